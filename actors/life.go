@@ -243,6 +243,7 @@ func (l *Life) Abandon() {
 		l.mu.Unlock()
 		return
 	}
+	l.fence.Store(fenced) // before anybody hears of it
 	l.abandoned = l.left > 0
 	zombie, reason := l.abandoned, ReasonAbandoned
 	if l.hung {

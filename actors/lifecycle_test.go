@@ -286,6 +286,29 @@ func TestAnAbandonedRunFunctionIsFencedInEveryCall(t *testing.T) {
 	})
 }
 
+// Those who asked it hear of its end while Abandon is still at work, and act on it: the hook holds that moment still.
+func TestWhatIsSaidToBeAbandonedIsFencedAndNotBlamedOnAStop(t *testing.T) {
+	said, goOn := make(chan int), make(chan int)
+	s, err := actors.New(actors.Config{Clock: actors.Real(), Dispatch: actors.Shared(2), Events: actors.Events{
+		Abandoned: func(actors.Name, actors.Epoch) { close(said); <-goOn },
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	left, other := begin(t, s, "left"), begin(t, s, "other")
+	left.Ready()
+	if err := left.Run("deaf", func(context.Context, actors.Outside) error { <-goOn; return nil }); err != nil {
+		t.Fatal(err)
+	}
+	go left.Abandon()
+	<-said
+	if err := left.Fence().Check(); !errors.Is(err, actors.ErrFenced) {
+		t.Errorf("Check() = %v, want ErrFenced", err)
+	}
+	context.AfterFunc(other.Context(), func() { close(goOn) }) // the stop has begun
+	stop(t, s)
+}
+
 func TestAPanickingHookStopsNothing(t *testing.T) {
 	cfg := actors.Config{Events: actors.Events{
 		Ended:      func(actors.Exit) { panic("hook") },

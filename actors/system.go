@@ -292,6 +292,7 @@ func (s *System) Stop(ctx context.Context) error {
 		s.stopOnce.Do(func() { close(s.drained) })
 	}
 	s.mu.Unlock()
+	all = slices.DeleteFunc(all, (*Life).Abandoned) // left behind before, and on their way off the list
 	slices.SortFunc(all, func(a, b *Life) int { return cmp.Compare(b.serial, a.serial) })
 	for _, l := range all {
 		l.Stop()
