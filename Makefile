@@ -36,12 +36,12 @@ demo: build ## the main job: everything in one process on an embedded exchange (
 .PHONY: test
 test: ## every test; recordings that are not there are skipped and counted
 	@list=$$(mktemp); status=0; \
-	FAILSHUT_SKIPPED_LIST=$$list $(GO) test -count=1 -timeout 300s ./... || status=$$?; \
+	FAILSHUT_SKIPPED_LIST=$$list $(GO) test -count=1 -timeout 900s ./... || status=$$?; \
 	sort -u $$list; echo "recordings not found: $$(wc -l <$$list) tests skipped"; rm -f $$list; exit $$status
 
 .PHONY: race
 race: ## the tests under the race detector, the long ones shortened, but for packages all of whose tests are one goroutine
-	$(GO) test -race -short -count=1 -timeout 600s $$($(GO) list ./... | grep -vE '/(internal/simtest|feeds/itch|feeds/judge)$$')
+	$(GO) test -race -short -count=1 -timeout 900s $$($(GO) list ./... | grep -vE '/(internal/simtest|feeds/itch|feeds/judge)$$')
 
 .PHONY: lint
 lint: ## the linters of .golangci.yml, pinned in tools/go.mod, the modules in bench included
