@@ -179,3 +179,13 @@ func TestResetWithoutReasonOrOfAStaleRevisionIsRefused(t *testing.T) {
 		t.Errorf("of the present revision error = %v", err)
 	}
 }
+
+func TestATripThatCannotBeWrittenLeavesNoFile(t *testing.T) {
+	dir := t.TempDir()
+	if err := risk.NewDirTrips(dir).Write("no/such/folder", []byte("trip")); err == nil {
+		t.Fatal("Write() error = nil, want one")
+	}
+	if left, err := os.ReadDir(dir); len(left) > 0 || err != nil {
+		t.Fatalf("the directory has %v, %v, want nothing", left, err)
+	}
+}

@@ -52,6 +52,7 @@ func (d DirTrips) Write(name string, body []byte) (err error) {
 		err = os.Rename(f.Name(), filepath.Join(d.dir, name))
 	}
 	if err != nil {
+		_ = os.Remove(f.Name()) // it is tried again and again while the disk is full
 		return fmt.Errorf("trip %s: %w", name, err)
 	}
 	return d.sync()
