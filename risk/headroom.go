@@ -31,7 +31,7 @@ func (h *Holder) askFor(l *ledger, key row, c *cell, own claim, limit, use, want
 	if c != nil {
 		free, limit = c.free(), c.limit
 	}
-	if c != nil && c.over || l.latched(key.scope) == Closed {
+	if c != nil && c.over || l.latched(key.scope) == Closed || h.journal.Scarce {
 		return market.Notional{}, false
 	}
 	if key.scope.Account != All {

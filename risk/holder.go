@@ -143,6 +143,9 @@ func (h *Holder) take(l *ledger, m Message) {
 	case Journal:
 		if m.State != JournalOK || m.Group != "" && m.Epoch > 0 {
 			h.rejected = h.rejected && m.Group == h.journal.Group && m.Epoch == h.journal.Epoch
+			if m.Scarce != h.journal.Scarce {
+				h.planAnew()
+			}
 			h.journal = m
 		}
 	case Session:

@@ -31,11 +31,12 @@ const (
 // evidenced, so the node stays bound and posts its facts, but its gates are CLOSED until there is room again. Stall shuts for as long
 // as it lasts, the node stays bound too: a disk that hangs is none that failed.
 type Journal struct {
-	State JournalState
-	Full  bool
-	Stall Stall
-	Group string
-	Epoch uint32
+	State  JournalState
+	Full   bool
+	Scarce bool // free space runs low: accounts trade within the capacity that they hold, and ask for no more
+	Stall  Stall
+	Group  string
+	Epoch  uint32
 }
 
 // Session tells that the ordered session of an account with its venue came up (the logon was answered, which proves that every

@@ -184,6 +184,29 @@ func TestFullDiskShutsUntilThereIsRoomAgain(t *testing.T) {
 	}
 }
 
+func TestScarceSpaceLeavesAnAccountWhatItHoldsAndNoMore(t *testing.T) {
+	w := opened(t, limits(map[string]string{"*/*/* max_long_notional": "3000"}))
+	journal := risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 1}
+	askedTwice := func(scarce bool) error {
+		journal.Scarce = scarce
+		w.tell(journal)
+		if _, err := w.check(quantity("20")); !errors.Is(err, risk.ErrNoCapacity) {
+			t.Fatalf("Check() of more than is held error = %v, want ErrNoCapacity", err)
+		}
+		w.pass(200 * time.Millisecond)
+		_, err := w.check(quantity("20"))
+		return err
+	}
+	if err := askedTwice(true); !errors.Is(err, risk.ErrNoCapacity) {
+		t.Fatalf("Check() with scarce space error = %v, want ErrNoCapacity", err)
+	}
+	w.mustCheck("within")
+	w.pass(200 * time.Millisecond)
+	if err := askedTwice(false); err != nil {
+		t.Fatalf("Check() with room again error = %v, want nil", err)
+	}
+}
+
 func TestDiskThatDoesNotAnswerShutsForAsLong(t *testing.T) {
 	for stall, want := range map[risk.Stall]struct {
 		mode risk.Mode

@@ -34,9 +34,7 @@ func (h *Holder) sync(l *ledger) {
 	moves, more := h.moves(l)
 	h.more = more
 	if !due && !h.pressing && !more {
-		for _, p := range h.trades {
-			p.fresh = false // the rest waits for the renewal
-		}
+		h.planAnew() // the rest waits for the renewal
 		return
 	}
 	moves.node, moves.inc, moves.seq, moves.sentTerm, moves.want = h.desk.cfg.Node, h.inc, n.seq+1, h.log.Term(), true
@@ -52,6 +50,13 @@ func (h *Holder) sync(l *ledger) {
 	h.lastSync, h.synced = h.now.Mono, true
 	h.lastTry, h.tried = h.now.Mono, true
 	h.send("sync", b)
+}
+
+// planAnew has the next Sync look at every account, also at one that has done nothing since.
+func (h *Holder) planAnew() {
+	for _, p := range h.trades {
+		p.fresh = false
+	}
 }
 
 // repeat sends the Sync under way again, at most once in an interval. While one is with the log there is nothing to look at before
@@ -108,6 +113,9 @@ func (h *Holder) moves(l *ledger) (s syncUp, more bool) {
 func (h *Holder) movesOf(l *ledger, name string, p *plan, posted []market.Notional, s *syncUp) (full bool) {
 	p.look(l)
 	p.due = 0
+	if h.journal.Scarce {
+		clear(p.want) // nobody is to wait behind an account that will not ask
+	}
 	mayAsk := l.opened == l.term && l.accounts[name].reconciled == l.opened && len(l.accounts[name].orphans) == 0
 	for i, key := range p.keys {
 		if s.moves() >= maxMoves {

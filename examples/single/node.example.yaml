@@ -210,8 +210,8 @@ watchdog:
   disk:
     slow: 400ms                           # default; a commit of the journal that is not back: CANCEL_ONLY until it is. One of the log: another leads
     dead: 2s                              # default; then CLOSED until it is. Of the log: the node ends, unless it is alone
-    no_grants: 64MiB                      # default 1GiB
-    no_grants_bps: 500                    # default; counts only where the file system holds no_grants_bps_from or more
+    no_grants: 64MiB                      # default 1GiB; less free space: no more capacity is asked for, and another node leads
+    no_grants_bps: 0                      # default 500; counts only where the file system holds no_grants_bps_from or more
     no_grants_bps_from: 20GiB             # default
     shut: 32MiB                           # default 128MiB
     ballast: 16MiB                        # default; freed to write the last trip

@@ -7,9 +7,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/failshut/failshut/internal/control"
 )
 
 // syncing has every sync of a node's disk come out as strace is told: error=EIO, or delay_enter=60s. The node ends of it, and is started again.
@@ -81,6 +84,30 @@ func filled(ctx context.Context, c *cluster, hit []*node) (func(context.Context)
 		}
 		return felt, errors.Join(err, c.revive(hit))
 	}, nil
+}
+
+// filledAndTripped fills the disks, waits until a node with room leads, and trips the account of each that has none: the trip has to be written down.
+func filledAndTripped(ctx context.Context, c *cluster, hit []*node) (func(context.Context) (int, error), error) {
+	end, err := filled(ctx, c, hit)
+	if err != nil {
+		return nil, err
+	}
+	err = until(ctx, "a leader with room", func() (bool, error) {
+		leader, err := c.leads(ctx)
+		return !slices.Contains(hit, leader), err
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range hit {
+		if err := n.order(ctx, "/api/v1/trips", control.TripRequest{Scope: n.account(), Mode: "CLOSED", Reason: "no room"}, &struct{}{}); err != nil {
+			return nil, err
+		}
+		if kept, _ := filepath.Glob(c.at("data", n.id, "trips", "[^.]*")); len(kept) == 0 {
+			return nil, fmt.Errorf("%s has not written its trip down", n.id)
+		}
+	}
+	return end, nil
 }
 
 // fill writes until something is wrong.

@@ -35,6 +35,7 @@ var faults = []fault{
 	{name: "a follower's disk fails", to: aFollower, harm: thenReset(syncing("error=EIO")), lasts: 3 * time.Second},
 	{name: "the leader's disk hangs", to: theLeader, harm: thenReset(syncing("delay_enter=60s")), lasts: 4 * time.Second},
 	{name: "a follower's disk is full", to: aFollower, harm: filled, lasts: 3 * time.Second, before: smallDisks},
+	{name: "the leader's disk is full, and it trips", to: theLeader, harm: thenReset(filledAndTripped), lasts: 2 * time.Second, before: smallDisks},
 	{name: "a bit of a follower's log is another", to: aFollower, harm: bent("raft/wal/*.wal", acknowledged), lasts: 2 * time.Second, forGood: true},
 	{
 		name: "a bit of a follower's snapshot is another", to: aFollower, harm: bent("raft/snapshots/*[0-9]/state.bin", middle), lasts: 2 * time.Second,

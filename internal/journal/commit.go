@@ -200,11 +200,12 @@ func (l *Log) stop(s State, why error) {
 
 // watchSpace looks whether free space is below the floor.
 func (l *Log) watchSpace() {
-	free, err := l.fs.Free(l.dir)
+	free, size, err := l.fs.Free(l.dir)
 	if err != nil {
 		free = -1
 	}
 	l.free.Store(free)
+	l.diskSize.Store(size)
 	floor := l.o.Floor
 	if l.low.Load() {
 		floor += l.o.Segment // what the log takes next would bring it below again: a gate that flaps is worse than one that is shut

@@ -209,17 +209,18 @@ func (f *FaultFS) Lock(name, text string) (io.Closer, error) {
 }
 
 // Free implements FS.
-func (f *FaultFS) Free(dir string) (int64, error) {
+func (f *FaultFS) Free(dir string) (free, size int64, err error) {
 	if _, err := f.call(CallFree); err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	f.mu.Lock()
 	space := f.space
 	f.mu.Unlock()
+	free, size, err = f.mem.Free(dir)
 	if space != nil {
-		return *space, nil
+		free = *space
 	}
-	return f.mem.Free(dir)
+	return free, size, err
 }
 
 type faultFile struct {

@@ -29,8 +29,8 @@ type FS interface {
 	// Lock takes the exclusive lock of the file name, making it if need be, and
 	// writes text into it. Held by another: a *LockedError. Closing lets it go.
 	Lock(name, text string) (io.Closer, error)
-	// Free returns the bytes that can still be written in dir's file system.
-	Free(dir string) (int64, error)
+	// Free returns the bytes that can still be written in dir's file system, and how many it holds in all.
+	Free(dir string) (free, size int64, err error)
 }
 
 // File is an open file of an FS.

@@ -28,7 +28,8 @@ type Log struct {
 	watermark atomic.Uint64
 	state     atomic.Uint32
 	low       atomic.Bool
-	free      atomic.Int64  // at the last look; -1: unknown
+	free      atomic.Int64 // at the last look; -1: unknown
+	diskSize  atomic.Int64
 	wake      chan struct{} // one token: something is queued and no commit is under way
 
 	mu         sync.Mutex // guards what follows
@@ -283,6 +284,9 @@ func (l *Log) Free() (bytes int64, known bool) {
 	free := l.free.Load()
 	return free, free >= 0
 }
+
+// DiskSize returns how many bytes the file system held in all at the last look, 0 if it could not be asked.
+func (l *Log) DiskSize() int64 { return l.diskSize.Load() }
 
 // Look looks at the free space now, makes the reserve if it is gone, and
 // returns what Low then is. Others fill a disk too, and a log that is low gets

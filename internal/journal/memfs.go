@@ -272,10 +272,10 @@ func (m *MemFS) Lock(name, text string) (io.Closer, error) {
 }
 
 // Free implements FS.
-func (m *MemFS) Free(string) (int64, error) {
+func (m *MemFS) Free(string) (free, size int64, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return max(0, m.space-m.used()), nil
+	return max(0, m.space-m.used()), m.space, nil
 }
 
 type memLock struct {

@@ -93,12 +93,12 @@ func writeAll(w io.WriterAt, b []byte) error {
 	return err
 }
 
-func (osFS) Free(dir string) (int64, error) {
+func (osFS) Free(dir string) (free, size int64, err error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
-		return 0, fmt.Errorf("statfs %s: %w", dir, err)
+		return 0, 0, fmt.Errorf("statfs %s: %w", dir, err)
 	}
-	return int64(st.Bavail) * blockSize(&st), nil
+	return int64(st.Bavail) * blockSize(&st), int64(st.Blocks) * blockSize(&st), nil
 }
 
 func (f osFile) Size() (int64, error) {

@@ -20,7 +20,7 @@ type heard struct {
 	at int64 // instant
 }
 
-// shine tells the others how this node is until ctx ends. It is for people alone, so what does not leave is not told again.
+// shine tells the others how this node is until ctx ends. No promise rests on it, so what does not leave is not told again.
 func (p *peers) shine(ctx context.Context, out actors.Outside) error {
 	for {
 		b := p.beacon()
@@ -51,7 +51,7 @@ func (p *peers) beacon() link.Beacon {
 	return b
 }
 
-// Beacon notes how another node is. It decides nothing.
+// Beacon notes how another node is.
 func (p *peers) Beacon(from string, b link.Beacon) {
 	at := p.n.Now().Mono
 	p.mu.Lock()

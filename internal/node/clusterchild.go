@@ -79,6 +79,7 @@ func (n *Node) startRaft(m Membership, b *supervision.Birth) error {
 		b.Run(func(ctx context.Context, _ actors.Outside) error { return p.link.Run(ctx) })
 		b.Run(p.spread)
 		b.Run(p.shine)
+		b.Run(p.makeWay)
 	}
 	return nil
 }

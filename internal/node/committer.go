@@ -28,8 +28,9 @@ type committer struct {
 	work *actors.Pipe[errand]
 	at   atomic.Int64 // instant at which the call to the disk that is under way began; 0: none is
 
-	mu   sync.Mutex // so that what risk hears last is what was seen last
-	told risk.Journal
+	mu     sync.Mutex // so that what risk hears last is what was seen last
+	told   risk.Journal
+	scarce atomic.Bool // free space is; written under mu
 }
 
 // run commits batch by batch until ctx ends; then what is left.
@@ -81,6 +82,7 @@ func (c *committer) tell() {
 		return // another opening of the journal counts, or none
 	}
 	now := c.state()
+	now.Scarce = c.judgeSpace()
 	if now == c.told {
 		return
 	}

@@ -107,6 +107,7 @@ func (d *Demo) open(ctx context.Context) error {
 	}
 	plan.alone()
 	plan.Journal.Segment, plan.Journal.Floor = config.MiB, 64*config.MiB
+	plan.Disk = config.DiskWatch{Slow: plan.Disk.Slow, Dead: plan.Disk.Dead} // that floor alone, so that it opens on a small disk
 	if d.cfg.Change != nil {
 		d.cfg.Change(plan)
 	}

@@ -145,3 +145,32 @@ func TestNodeThatStartsOnAFullDiskStaysShutAndSaysWhy(t *testing.T) {
 	disk.AnswerFree(plenty)
 	h.trades()
 }
+
+func TestSpaceRunsOutInSteps(t *testing.T) {
+	disk := journal.NewFaultFS(journal.NewMemFS(1))
+	disk.AnswerFree(plenty / 25)
+	h := open(t, shipped(), func(c *node.DemoConfig) {
+		c.Disk = disk
+		c.Change = func(p *node.Plan) {
+			quick(p)
+			p.Disk.NoGrantsBps, p.Disk.Shut = 500, 1<<30
+		}
+	})
+	warned := func() bool {
+		return slices.ContainsFunc(h.Node().Warnings(), func(w string) bool { return strings.Contains(w, "no_grants") })
+	}
+	h.untilShown("ok", plenty/25, "")
+	if !warned() {
+		t.Errorf("with 4 %% free the warnings are %q, want one of no_grants", h.Node().Warnings())
+	}
+	disk.AnswerFree(1<<30 - 1)
+	h.untilShown("full", 1<<30-1, "DISK_FULL")
+	if h.Fills() != 0 {
+		t.Error("a node that never had room for a grant has traded")
+	}
+	disk.AnswerFree(plenty)
+	h.trades()
+	if warned() {
+		t.Errorf("with room the warnings are %q, want none of no_grants", h.Node().Warnings())
+	}
+}

@@ -38,3 +38,6 @@ func Prices(b *feeds.Board) risk.Prices { return prices{b} }
 
 // CertificateEnds is what a status says of a certificate with so many days left.
 var CertificateEnds = certificateEnds
+
+// Warnings are those of a status.
+func (n *Node) Warnings() []string { return n.warnings() }

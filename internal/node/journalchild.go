@@ -30,7 +30,7 @@ func (n *Node) startJournal(_ context.Context, b *supervision.Birth) error {
 	}
 	j := n.plan.Journal
 	log, _, err := journal.Open(n.world.Disk, n.world.Dir, journal.Options{
-		Node: n.plan.Node, Group: n.plan.Group, Build: Build(), Segment: int64(j.Segment), Floor: int64(j.Floor),
+		Node: n.plan.Node, Group: n.plan.Group, Build: Build(), Segment: int64(j.Segment), Floor: n.plan.shutFloor(),
 		Queue: j.Queue, BatchRecords: j.Batch.Records, BatchBytes: int(j.Batch.Bytes),
 		Wall:     func() int64 { return n.sys.Now().UnixNano() },
 		OnQueued: func() { _ = work.Offer(commitQueued) }, // a full pipe says that a commit is due already
@@ -92,7 +92,7 @@ func every(d time.Duration, do func()) func(context.Context, actors.Outside) err
 
 func (n *Node) spaceChanged(low bool, free int64) {
 	if low {
-		n.log.Error("free space is below the journal's floor: shut", "event", "disk", "code", risk.CodeDiskFull, "free_bytes", free)
+		n.log.Error("free space is below journal.floor or watchdog.disk.shut: shut", "event", "disk", "code", risk.CodeDiskFull, "free_bytes", free)
 		return
 	}
 	n.log.Warn("there is room for the journal again", "event", "disk", "free_bytes", free)

@@ -38,7 +38,7 @@ type Plan struct {
 	SelfTrade   orders.SelfTrade
 	BreakAfter  time.Duration // how long a drop copy may differ
 	Journal     config.Journal
-	Disk        config.DiskWatch // how long the journal's disk may take; zero: it is not watched
+	Disk        config.DiskWatch // how long the journal's disk may take, and how full it may be; zero: it is not watched
 	Supervision config.Supervision
 }
 

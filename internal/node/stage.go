@@ -83,7 +83,8 @@ func (s *stage) openNode(ctx context.Context, plan *Plan, c staged) error {
 		return err
 	}
 	world := World{
-		System: s.sys, Disk: c.Disk, Dir: filepath.Join(c.Dir, "journal"), Trips: risk.NewDirTrips(trips),
+		System: s.sys, Disk: c.Disk, Dir: filepath.Join(c.Dir, "journal"),
+		Trips: withBallast(risk.NewDirTrips(trips), journal.OS(), filepath.Join(c.Dir, "ballast"), int64(plan.Disk.Ballast), c.Log),
 		Nonce: uint64(s.started.UnixNano()), Seed: c.Seed, Snapshots: filepath.Join(c.Dir, "snapshots"), Boot: bootClock, Log: c.Log,
 		Cluster: RaftCluster(c.Raft), Decisions: c.Decisions,
 		Rulings: rulings.Options{Dir: filepath.Join(c.Dir, "decisions"), Size: c.Decisions.Size, Files: c.Decisions.Files},

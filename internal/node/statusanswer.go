@@ -116,6 +116,9 @@ func (n *Node) warnings() []string {
 	if n.plan.Risk.FirstOpen == policyOf("auto") {
 		out = append(out, "risk.first_open is auto: the first start opens without an operator")
 	}
+	if c := n.journal.Load(); c != nil && c.scarce.Load() {
+		out = append(out, spaceIsScarce)
+	}
 	if n.papers != nil {
 		out = append(out, certificateEnds(n.papers.DaysLeft())...)
 	}
