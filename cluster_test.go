@@ -326,6 +326,10 @@ func TestAStandbyTradesForANodeThatIsDead(t *testing.T) {
 	if got := owned("n2"); len(got) != 0 {
 		t.Errorf("n2 has %v, want nothing while n3 trades for it", got)
 	}
+	c.ask("n2", "failshut.trip/1", "trip", "--scope", "A2/*/*", "--reason", "asked at its home", "--wait", "10s")
+	if got := owned("n3")["A2"]; got != "CLOSED" {
+		t.Errorf("A2 is %s after a trip at its home, want CLOSED", got)
+	}
 	c.ask("n1", "failshut.trip/1", "trip", "--reason", "the end of the test", "--wait", "10s") // so that nothing moves while it is compared
 	if got := owned("n3"); len(got) != 2 {
 		t.Errorf("n3 has %v, want A2 and A3", got)

@@ -114,7 +114,7 @@ func (n *Node) tripped(r control.TripRequest) (risk.Scope, risk.Mode, error) {
 	if err != nil {
 		return scope, risk.Closed, err
 	}
-	if scope.Account == risk.All || slices.Contains(n.plan.Elsewhere, market.Account(scope.Account)) {
+	if a := market.Account(scope.Account); scope.Account == risk.All || n.plan.owns(a) || slices.Contains(n.plan.Elsewhere, a) { // whoever has it now
 		err = n.named(scope, n.plan.Entitled)
 	} else if why := n.covers(scope); why != "" {
 		err = errors.New(why)
