@@ -42,7 +42,7 @@ func (m *Machine) stranger(live bool) {
 // What becomes neither clean nor unclean by a change waits for the next tick, so
 // that an account that comes back with many orders does not fill the log.
 func (d *Desk) report(tick bool) {
-	if d.m.heir && d.said.clean { // it was known, and is not any more
+	if d.m.heir && d.said != (standing{}) { // it was known, and is not any more
 		d.said = standing{}
 		d.post(risk.Reconciled{Account: d.p.Options.Account, Epoch: d.p.Log.Epoch(), Unknown: d.m.Unknown(), Differences: []string{"what the account holds"}})
 	}

@@ -196,3 +196,28 @@ func TestAWordOfTheNodeBeforeHasTheHoldingsAskedForAnew(t *testing.T) {
 		t.Errorf("the account holds %v, open %v, want 3 long", got, b.isOpen())
 	}
 }
+
+// TestHoldingsInDoubtShutBesideAnUnknownOrder: such an order shuts its instrument alone, so the account is open when the word of the node before comes.
+func TestHoldingsInDoubtShutBesideAnUnknownOrder(t *testing.T) {
+	b := newBench(t)
+	b.commit()
+	b.elsewhere(7)
+	b.hear(orders.MassEnd{})
+	b.handle(orders.AskPositions{})
+	b.hear(orders.PositionReport{Instrument: acme, Qty: 5 * market.Unit, Price: 50 * 1e9, Total: 1})
+	b.risk.Pass(200 * time.Millisecond)
+	b.place(1)
+	b.commit()
+	b.risk.Pass(5 * time.Second)
+	b.handle(orders.Tick{})
+	if n := b.desk.Machine().Unknown(); n != 1 || !b.isOpen() {
+		t.Fatalf("%d orders are unknown, open %v, want one, and open", n, b.isOpen())
+	}
+	bust := stranger(orders.StatusCanceled, "E7")
+	bust.Type, bust.ExecRef, bust.Cum, bust.LastQty, bust.LastPx = orders.ExecBust, "E1", 3*market.Unit, 2*market.Unit, 50*1e9
+	b.hear(bust)
+	b.handle(orders.Tick{})
+	if b.isOpen() {
+		t.Error("the account is open, and nobody knows what it holds")
+	}
+}
