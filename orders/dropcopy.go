@@ -133,7 +133,7 @@ func (d *Desk) executedOf(of Ref) (market.Qty, bool) {
 func (d *Desk) confirm(e Event) {
 	of := Ref{ID: e.Order, OrderID: e.OrderID}
 	own, known := d.executedOf(of)
-	if !d.p.DropCopy || of.OrderID == "" || !known {
+	if !d.p.DropCopy || of.OrderID == "" || !known || d.m.heir { // at a takeover the copy begins anew, and what the venue says is held is the witness
 		return
 	}
 	copied := own - e.LastQty // where nothing was in dispute both had the same

@@ -221,3 +221,26 @@ func TestHoldingsInDoubtShutBesideAnUnknownOrder(t *testing.T) {
 		t.Error("the account is open, and nobody knows what it holds")
 	}
 }
+
+// TestACopyOwesNothingOfBeforeATakeover: an order was filled while the account was elsewhere. The copy's session begins anew, and never tells of it.
+func TestACopyOwesNothingOfBeforeATakeover(t *testing.T) {
+	b, n := copyBench(t)
+	b.commit()
+	copied := b.wrap
+	b.wrap = func(p orders.Parts) orders.Parts {
+		p.Takeover = 7
+		return copied(p)
+	}
+	b.restart()
+	b.connect()
+	state := fill(n, "0", n.Qty, 0)
+	state.Type = orders.ExecStatus
+	b.hear(orders.Found(state))
+	b.hear(orders.CancelReject{ID: b.wire.cancelled[0].ID, Status: orders.StatusFilled})
+	b.handle(orders.AskPositions{})
+	b.hear(orders.PositionReport{Instrument: acme, Qty: n.Qty, Price: n.Price, Total: 1})
+	if b.desk.Status().Heir {
+		t.Fatal("the takeover has not ended")
+	}
+	b.stands(2*time.Second, risk.Open)
+}
