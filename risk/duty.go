@@ -15,9 +15,10 @@ type Duty struct {
 
 // onDuty is whether an account is this node's, and since which takeover.
 type onDuty struct {
-	here    bool   // as far as is known: an account is at home until the log says otherwise
-	granted bool   // the log has said so to this process, or nobody else can trade it
-	taken   uint64 // index of the entry that gave the account to this node; 0: it never was elsewhere
+	here    bool    // as far as is known: an account is at home until the log says otherwise
+	granted bool    // the log has said so to this process, or nobody else can trade it
+	taken   uint64  // index of the entry that gave the account to this node; 0: it never was elsewhere
+	since   Reading // when it was granted
 }
 
 // Here reports whether an account is this node's as far as it knows. Safe for any number of goroutines.
@@ -44,8 +45,12 @@ func (d *Desk) MayLogOn(a market.Account, now Reading) bool {
 	if _, granted := d.Granted(a); !granted {
 		return false
 	}
-	p, within := d.permission.Load(), int64(d.cfg.Opening.AdoptAfter-d.cfg.Permission.TTL) // which began when the log heard of it, and after that nobody takes over for so long
-	return d.cfg.shared(a) == nil || p == nil || now.Mono-p.Until.Mono < within && now.Wall-p.Until.Wall < within
+	last := d.gates[a].duty.Load().since // stands for the end of a permission until there is one
+	if p := d.permission.Load(); p != nil {
+		last = p.Until
+	}
+	within := int64(d.cfg.Opening.AdoptAfter - d.cfg.Permission.TTL) // which began when the log heard of it, and after that nobody takes over for so long
+	return d.cfg.shared(a) == nil || now.Mono-last.Mono < within && now.Wall-last.Wall < within
 }
 
 // here returns the accounts that are this node's to trade, in order.
@@ -91,7 +96,10 @@ func (h *Holder) duties(l *ledger) {
 		switch {
 		case a.owner != h.desk.cfg.Node:
 		case h.inc != 0 && a.inc == h.inc:
-			is = onDuty{true, true, a.taken}
+			is = onDuty{true, true, a.taken, was.since}
+			if !was.granted {
+				is.since = h.now
+			}
 		default: // given up, or not greeted yet: nobody else has it
 			is = was
 			is.here = true

@@ -244,3 +244,22 @@ func TestWhatAnOldBuildCannotReadWaits(t *testing.T) {
 		t.Error("all nodes read the command, and it is not in the log")
 	}
 }
+
+// TestANodeThatNeverHadAPermissionStopsLoggingOn: the log hears its hello and nothing more, so that another one takes over.
+func TestANodeThatNeverHadAPermissionStopsLoggingOn(t *testing.T) {
+	w := newWorld(t, func(c *risk.Config) { *c = withStandby("n1") })
+	w.fail = func() error {
+		if risk.Lives(w.desk, "n1") {
+			return risk.ErrNotAppended
+		}
+		return nil
+	}
+	w.open(1)
+	if !w.desk.MayLogOn("A1", w.now) {
+		t.Error("n1 may not log on right after its hello")
+	}
+	w.pass(5 * time.Second)
+	if w.desk.MayLogOn("A1", w.now) {
+		t.Error("n1 may log on, and another node may have the session by now")
+	}
+}
