@@ -117,11 +117,11 @@ func (h *Holder) duties(l *ledger) {
 	}
 }
 
-// relieve takes over each account whose node was given up so long ago, unless one that comes before this node lives.
+// relieve takes over each account whose node was given up so long ago, unless one that comes before this node lives. That may be one of its own, which its hello has left out.
 func (h *Holder) relieve(l *ledger) {
 	for _, d := range h.desk.cfg.Duties {
 		a := l.accounts[string(d.Account)]
-		if a == nil || a.inc != 0 || a.owner == h.desk.cfg.Node || slices.ContainsFunc(d.Before, l.lives) {
+		if a == nil || a.inc != 0 || slices.ContainsFunc(d.Before, l.lives) {
 			delete(h.vacant, d.Account)
 			continue
 		}

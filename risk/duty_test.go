@@ -263,3 +263,19 @@ func TestANodeThatNeverHadAPermissionStopsLoggingOn(t *testing.T) {
 		t.Error("n1 may log on, and another node may have the session by now")
 	}
 }
+
+// TestWhatAHelloHasLeftOutIsTakenOverAgain: n2 has A1, and begins anew with a replica in which that is nobody's yet, as in the snapshot of a recovery.
+func TestWhatAHelloHasLeftOutIsTakenOverAgain(t *testing.T) {
+	w := newWorld(t, func(c *risk.Config) { *c = withStandby("n1") })
+	w.open(1)
+	w.another("n2", 2, "A2")
+	w.pass(9 * time.Second)
+	if _, err := w.log.Propose(context.Background(), risk.HelloFor("n2", "20", 3, "A2")); err != nil {
+		t.Fatal(err)
+	}
+	w.again("n2", 3, "A2")
+	w.pass(9 * time.Second)
+	if _, granted := w.desk.Granted("A1"); !granted {
+		t.Error("nobody trades A1")
+	}
+}

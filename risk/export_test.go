@@ -113,3 +113,12 @@ func (g *Gate) CaseNow(in Intent, now Reading) Case {
 	}
 	return g.caseOf(in, now, Refusal{Code: CodeNoPermission}) // which leaves the term as it is
 }
+
+// HelloFor is what a life of a node says that greets some accounts alone.
+func HelloFor(node, group string, life uint32, accounts ...string) []byte {
+	b, err := encodeCommand(header{actor: node}, &hello{node, group, life, uint64(life), accounts, "", CommandVersion})
+	if err != nil {
+		panic(err)
+	}
+	return b
+}

@@ -23,7 +23,7 @@ func (l *ledger) adopt(c *adopt) code {
 	switch {
 	case a == nil || n == nil || c.inc == 0 || n.inc != c.inc:
 		return resStaleIncarnation
-	case a.owner != c.expected || a.owner == c.node:
+	case a.owner != c.expected:
 		return resNotOwner
 	case a.inc != 0:
 		return resNotReady // its owner lives, and has to be given up first
