@@ -3,6 +3,7 @@ package risk_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -277,5 +278,24 @@ func TestWhatAHelloHasLeftOutIsTakenOverAgain(t *testing.T) {
 	w.pass(9 * time.Second)
 	if _, granted := w.desk.Granted("A1"); !granted {
 		t.Error("nobody trades A1")
+	}
+}
+
+// TestAfterARecoveryAHomeAsksWhatIsHeld: n1 was cut off before the others were lost, so nothing in its log says whether its standby has traded A1.
+func TestAfterARecoveryAHomeAsksWhatIsHeld(t *testing.T) {
+	w := newWorld(t, func(c *risk.Config) { *c = withStandby("n1") })
+	w.open(1)
+	var left, recovered bytes.Buffer
+	r := risk.NewRecovery()
+	if err := errors.Join(w.desk.Machine().Freeze()(&left), r.Restore(&left)); err != nil {
+		t.Fatal(err)
+	}
+	_, err := r.Distrust(nil)
+	if err = errors.Join(err, r.Freeze()(&recovered), w.desk.Machine().Restore(&recovered)); err != nil {
+		t.Fatal(err)
+	}
+	w.again("n1", 2)
+	if taken, granted := w.desk.Granted("A1"); !granted || taken == 0 {
+		t.Errorf("A1 is granted: %v, by takeover %d, want one that its journal does not know", granted, taken)
 	}
 }

@@ -62,6 +62,7 @@ func (r *Recovery) Distrust(accounts []string) ([]string, error) {
 			a.orphans = slices.Insert(a.orphans, 0, lostHolder)
 		}
 		a.owner, a.fenced, a.reconciled, a.matched = "", 0, 0, ""
+		a.taken = l.index + 1 // a standby may have had it by an entry that is lost: not even its home believes its own journal
 		l.phase(Scope{name, All, All})
 	}
 	l.phase(Firm)
