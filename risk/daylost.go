@@ -1,12 +1,32 @@
 package risk
 
-import "github.com/failshut/failshut/market"
+import (
+	"slices"
+
+	"github.com/failshut/failshut/market"
+)
 
 // dayLost is what an account has lost in a day. Where another node may take the account over it is in the log, so that the limits of a day hold whoever trades.
 type dayLost struct {
 	begun  int64           // of the day, wall nanoseconds; 0: nobody has said
 	lost   market.Notional // since it began; below 0: gained
 	fallen market.Notional // since the account was worth most in it
+	held   []stake         // by which it goes on losing when its node is dead; never changed
+	more   bool            // it holds more than maxStakes
+}
+
+// stake is a position, and the price at which it stands in what was lost.
+type stake struct {
+	instrument string
+	qty        market.Qty
+	mark       market.Price
+}
+
+// maxStakes keeps what a day has lost below the 64 KiB of a command.
+const maxStakes = 500
+
+func (d *dayLost) equal(o *dayLost) bool {
+	return o != nil && d.begun == o.begun && d.lost == o.lost && d.fallen == o.fallen && d.more == o.more && slices.Equal(d.held, o.held)
 }
 
 // lostEvery is how often a node tells it, while it changes.
@@ -16,7 +36,7 @@ const lostEvery = int64(1_000_000_000)
 func (h *Holder) tellLost(l *ledger) {
 	for _, d := range h.desk.cfg.Duties {
 		a, now := l.accounts[string(d.Account)], h.desk.gates[d.Account].results.lately.Load()
-		if a == nil || a.inc != h.inc || a.matched == "" && a.lost.begun != 0 || now == nil || *now == a.lost || h.now.Mono-h.toldLost[d.Account] < lostEvery {
+		if a == nil || a.inc != h.inc || a.matched == "" && a.lost.begun != 0 || now == nil || now.equal(&a.lost) || h.now.Mono-h.toldLost[d.Account] < lostEvery {
 			continue
 		}
 		if h.propose("lost/"+string(d.Account), &lost{string(d.Account), h.inc, *now}) {
@@ -43,10 +63,18 @@ func (l *ledger) lose(c *lost) code {
 
 // publishLost shows the holder what the day has lost.
 func (g *Gate) publishLost(worth market.Notional) {
+	if g.desk.cfg.shared(g.account) == nil {
+		return
+	}
 	r := &g.results
 	lost, err1 := r.day.From.Sub(worth)
 	fallen, err2 := r.day.Peak.Sub(worth)
-	if now := (dayLost{r.day.Begun, lost, fallen}); first(err1, err2) == nil && (r.lately.Load() == nil || *r.lately.Load() != now) {
+	now, leaves := dayLost{begun: r.day.Begun, lost: lost, fallen: fallen, more: len(r.marked) > maxStakes}, *g.leaves.Load()
+	for _, n := range r.marked[:min(len(r.marked), maxStakes)] {
+		l := leaves[n]
+		now.held = append(now.held, stake{l.instrument.String(), l.pos, l.last})
+	}
+	if first(err1, err2) == nil && !now.equal(r.lately.Load()) {
 		r.lately.Store(&now)
 	}
 }
@@ -75,17 +103,54 @@ func (g *Gate) TakeOver() {
 	r.lately.Store(nil) // of another time
 }
 
-// goOn takes up the day of the node before, now that the account's worth is known.
-func (g *Gate) goOn(worth market.Notional) error {
+// goOn takes up the day of the node before, now that the account's worth is known. It waits for a price of all that was held then.
+func (g *Gate) goOn(worth market.Notional) (known bool, err error) {
 	r := &g.results
 	old := r.inherited
+	since, known, err := g.lostSince(old.held)
+	if !known || err != nil {
+		return known, err
+	}
 	r.inherited, r.day.Taken = nil, g.duty.Load().taken
 	if old.begun == 0 {
 		r.lost = !r.cash.IsZero()
-		return nil
+		return true, nil
 	}
-	from, err1 := worth.Add(old.lost)
-	peak, err2 := worth.Add(old.fallen)
-	r.day, r.lost = dayMark{g.account, old.begun, from, peak, worth, r.day.Taken}, false
-	return first(err1, err2)
+	then, err := worth.Add(since)
+	from, err1 := then.Add(old.lost)
+	peak, err2 := then.Add(old.fallen)
+	r.day = dayMark{g.account, old.begun, from, peak, worth, r.day.Taken}
+	r.lost = old.more || slices.ContainsFunc(old.held, func(s stake) bool { return g.anyLeaf(s) == nil })
+	return true, first(err, err1, err2)
+}
+
+// lostSince is what positions have lost since the node before told of them. They may have been closed in its last moment, so a gain does not count.
+func (g *Gate) lostSince(held []stake) (sum market.Notional, known bool, err error) {
+	for _, s := range held {
+		l := g.anyLeaf(s)
+		if l == nil {
+			continue
+		}
+		at := g.closingPrice(l.instrument, s.qty)
+		if at == 0 {
+			return sum, false, nil
+		}
+		lost, err := market.Worth(s.mark-at, s.qty, l.multiplier, true)
+		if err == nil {
+			sum, err = sum.Add(lost)
+		}
+		if err != nil {
+			return sum, false, err
+		}
+	}
+	return sum.Max(market.Notional{}), true, nil
+}
+
+// anyLeaf returns any leaf of a stake's instrument, nil where this node knows none.
+func (g *Gate) anyLeaf(s stake) *leaf {
+	i, err := market.ParseInstrument(s.instrument)
+	if line := g.lines[i]; err == nil && line != nil {
+		return line.leaves[0]
+	}
+	return nil
 }

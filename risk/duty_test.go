@@ -221,6 +221,44 @@ func TestADaysLossIsThatOfAllNodesThatTradedTheAccount(t *testing.T) {
 	}
 }
 
+// TestWhatIsLostWhileNobodyTradesTheAccountCounts: n1 dies with a position that is worth 100 a piece, and the market goes on until n2 has the account. It may lose 500.
+func TestWhatIsLostWhileNobodyTradesTheAccountCounts(t *testing.T) {
+	for name, tt := range map[string]struct {
+		then, now string   // what is held
+		prices    []string // from the takeover on
+		latched   bool
+	}{
+		"up to the limit":                   {"100", "100", []string{"95"}, false},
+		"beyond it":                         {"100", "100", []string{"94.99"}, true},
+		"of a short position":               {"-100", "-100", []string{"105.01"}, true},
+		"sold, and nobody knows for what":   {"100", "0", []string{"94.99"}, true},
+		"a gain is nothing to lose again":   {"100", "100", []string{"110", "104.99"}, true},
+		"what is not held has no price yet": {"100", "0", []string{"0", "94.99"}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, func(c *risk.Config) { *c = withStandby("n1") })
+			w.open(1)
+			hold := func(held string, prices ...string) {
+				g := w.desk.Gate("A1")
+				g.Restore([]risk.Position{{Strategy: "cross1", Instrument: acme, Qty: qty(held), Price: px("100")}}, nil)
+				g.TakeOver()
+				for _, at := range prices {
+					w.quotes[acme] = risk.Price{Bid: px(at), Ask: px(at), Last: px(at), State: risk.PriceLive, Mono: w.now.Mono}
+					g.Watch(w.now)
+				}
+			}
+			hold(tt.then, "100")
+			w.pass(2 * time.Second)
+			w.another("n2", 2, "A2")
+			w.pass(9 * time.Second)
+			hold(tt.now, tt.prices...)
+			if l := w.desk.Latches(); len(l) > 0 != tt.latched {
+				t.Errorf("latches = %+v, want one: %v", l, tt.latched)
+			}
+		})
+	}
+}
+
 // TestWhatAnOldBuildCannotReadWaits: while the nodes of a cluster are replaced one after the other, none of them is stopped by a command of a newer one.
 func TestWhatAnOldBuildCannotReadWaits(t *testing.T) {
 	w := newWorld(t, func(c *risk.Config) { *c = withStandby("n1") })

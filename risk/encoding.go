@@ -210,5 +210,23 @@ func (c *digest) decode(d *decoder) { c.index, c.layout, c.sum = d.uint(), d.uin
 func (c lost) encode(e *encoder)  { e.string(c.account); e.uint(c.inc); e.dayLost(c.dayLost) }
 func (c *lost) decode(d *decoder) { c.account, c.inc, c.dayLost = d.string(), d.uint(), d.dayLost() }
 
-func (e *encoder) dayLost(v dayLost) { e.int(v.begun); e.amount(v.lost); e.amount(v.fallen) }
-func (d *decoder) dayLost() dayLost  { return dayLost{d.int(), d.amount(), d.amount()} }
+func (e *encoder) dayLost(v dayLost) {
+	e.int(v.begun)
+	e.amount(v.lost)
+	e.amount(v.fallen)
+	e.bool(v.more)
+	e.uint(uint64(len(v.held)))
+	for _, s := range v.held {
+		e.string(s.instrument)
+		e.int(int64(s.qty))
+		e.int(int64(s.mark))
+	}
+}
+
+func (d *decoder) dayLost() dayLost {
+	v := dayLost{begun: d.int(), lost: d.amount(), fallen: d.amount(), more: d.bool()}
+	for range d.list() {
+		v.held = append(v.held, stake{d.string(), market.Qty(d.int()), market.Price(d.int())})
+	}
+	return v
+}

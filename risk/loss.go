@@ -88,18 +88,26 @@ func (g *Gate) holds(l *leaf) {
 
 // mark is the price at which the position of a leaf could be closed. While its book is not live the last one counts; 0 if there was none in this process.
 func (g *Gate) mark(l *leaf) market.Price {
-	q, _ := g.desk.prices.Price(l.instrument)
+	if at := g.closingPrice(l.instrument, l.pos); at > 0 {
+		l.last = at
+	}
+	return l.last
+}
+
+// closingPrice is the price at which a position could be closed now, 0 while its book is not live.
+func (g *Gate) closingPrice(i market.Instrument, pos market.Qty) market.Price {
+	q, _ := g.desk.prices.Price(i)
+	if q.State != PriceLive {
+		return 0
+	}
 	at := q.Ask
-	if l.pos > 0 {
+	if pos > 0 {
 		at = q.Bid
 	}
 	if at == 0 {
 		at = q.Last
 	}
-	if q.State == PriceLive && at > 0 {
-		l.last = at
-	}
-	return l.last
+	return max(0, at)
 }
 
 // worth is what the account has gained since its journal began, positions as they stand. It is not known while one of them has no price.
@@ -136,7 +144,7 @@ func (g *Gate) Watch(now Reading) {
 	}
 	worth, known, err := g.worth()
 	if known && err == nil && r.inherited != nil {
-		err = g.goOn(worth)
+		known, err = g.goOn(worth)
 	}
 	if err != nil {
 		g.broken.Store(true)
