@@ -132,7 +132,8 @@ type Desk struct {
 	copyMode   risk.Mode                            // what those leave open
 	anew       uint64                               // the takeover that was under way when this desk was opened; 0: none was
 	holds      map[market.Instrument]PositionReport // what the venue has said of a question about positions; nil: none is under way
-	holdsAsOf  uint64                               // how many executions were known when it was asked
+	holdsAsOf  uint64                               // how many moves were known when it was asked
+	amended    uint64                               // busts and corrections that this desk has heard of
 	inheriting bool                                 // what is told was executed elsewhere, some time ago
 	revealed   bool                                 // something came to light that may have to be withdrawn
 }

@@ -147,6 +147,7 @@ func (m *Machine) Step(now int64, in Input) []Output {
 	case MassCancelAck:
 		m.massCancelAck(v.Accepted)
 	case Link:
+		m.heir = m.heir || m.takeover != 0 && v.beganAnew()
 		m.link(v.Event)
 	default:
 		m.local(in)

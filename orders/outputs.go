@@ -17,6 +17,9 @@ func (d *Desk) received(in Inbound) {
 		d.reported(r)
 		return
 	}
+	if r, ok := in.(Report); ok && r.amends() {
+		d.amended++
+	}
 	in = legible(in)
 	d.evidence = d.witness(in)
 	count(d.nextIn, in)

@@ -75,11 +75,14 @@ func (d *Desk) flat() bool {
 func (d *Desk) askPositions() {
 	if d.m.heir && d.flat() && d.p.Gateway.Ask(Question{Positions: true, Account: d.p.Options.Account}) == nil {
 		if d.holds == nil { // else the answer to an earlier question may yet come
-			d.holdsAsOf = d.m.executed
+			d.holdsAsOf = d.moves()
 		}
 		d.holds = map[market.Instrument]PositionReport{}
 	}
 }
+
+// moves counts what may have changed the holdings.
+func (d *Desk) moves() uint64 { return d.m.executed + d.amended }
 
 // reported takes one answer. The last of them ends the takeover, unless something has come to work or was executed meanwhile, or the answers contradict each other: then the venue is asked again.
 func (d *Desk) reported(r PositionReport) {
@@ -94,7 +97,7 @@ func (d *Desk) reported(r PositionReport) {
 	}
 	holds := d.holds
 	d.holds = nil
-	if len(holds) > r.Total || !d.flat() || d.holdsAsOf != d.m.executed {
+	if len(holds) > r.Total || !d.flat() || d.holdsAsOf != d.moves() {
 		return
 	}
 	end := Inherit{d.lots(holds)}
@@ -143,8 +146,15 @@ func (d *Desk) lots(holds map[market.Instrument]PositionReport) (out []Lot) {
 // ofBefore reports whether the first word of an order speaks of what was executed before it. After a takeover that is of the node before, such as a bust, and stands in what was inherited already:
 // what the account holds is asked for anew.
 func (r *Report) ofBefore() bool {
-	return r.Type == ExecBust || r.Type == ExecCorrect || r.Cum > 0 && (r.Type != ExecTrade || r.Cum != r.LastQty)
+	return r.amends() || r.Cum > 0 && (r.Type != ExecTrade || r.Cum != r.LastQty)
 }
+
+// amends reports whether an execution is taken back or put right.
+func (r *Report) amends() bool { return r.Type == ExecBust || r.Type == ExecCorrect }
+
+// beganAnew reports whether the answer to a logon was the first message of its session. After a takeover the node before may have had the session once more, and what the venue told that one is
+// not told again: what the account holds is asked for anew.
+func (l Link) beganAnew() bool { return l.Event != LinkLogout && l.Seq == 1 }
 
 // inherit books what was taken over, each lot as an order that the venue has filled.
 func (m *Machine) inherit(v *Inherit) {

@@ -244,3 +244,56 @@ func TestACopyOwesNothingOfBeforeATakeover(t *testing.T) {
 	}
 	b.stands(2*time.Second, risk.Open)
 }
+
+// TestASessionThatBeginsAnewHasTheHoldingsAskedForAgain: the node before has logged on once more, and what the venue told it is told to nobody again.
+func TestASessionThatBeginsAnewHasTheHoldingsAskedForAgain(t *testing.T) {
+	b := newBench(t)
+	b.commit()
+	b.elsewhere(7)
+	b.hear(orders.MassEnd{})
+	holds := func(q market.Qty) {
+		b.handle(orders.AskPositions{})
+		b.hear(orders.PositionReport{Instrument: acme, Qty: q * market.Unit, Price: 50 * 1e9, Total: 1})
+	}
+	opensAt := func(seq uint64) bool {
+		b.hear(orders.Link{Event: orders.LinkLogout})
+		b.hear(orders.Link{Event: orders.LinkLogon})
+		b.hear(orders.Link{Origin: orders.Origin{Session: "S1", Seq: seq}, Event: orders.LinkReplayed})
+		b.hear(orders.MassEnd{})
+		return b.isOpen()
+	}
+	holds(5)
+	if !opensAt(9) {
+		t.Fatal("the account is not open on a session that goes on")
+	}
+	if opensAt(1) {
+		t.Fatal("the account is open on a session that began anew, and nobody has asked what it holds")
+	}
+	holds(3)
+	if got := b.desk.Machine().Positions(); len(got) != 1 || got[0].Qty != 3*market.Unit || !b.isOpen() {
+		t.Errorf("the account holds %v, open %v, want 3 long", got, b.isOpen())
+	}
+}
+
+// TestABustSinceTheQuestionSpoilsItsAnswer: nobody knows whether the answer has it.
+func TestABustSinceTheQuestionSpoilsItsAnswer(t *testing.T) {
+	b := newBench(t)
+	b.commit()
+	b.elsewhere(7)
+	b.hear(orders.MassEnd{})
+	trade := stranger(orders.StatusFilled, "E1")
+	trade.Type, trade.Cum, trade.Leaves, trade.LastQty, trade.LastPx = orders.ExecTrade, trade.Qty, 0, trade.Qty, 50*1e9
+	b.hear(trade)
+	b.handle(orders.AskPositions{})
+	bust := trade
+	bust.Type, bust.Status, bust.ExecID, bust.ExecRef, bust.Cum = orders.ExecBust, orders.StatusCanceled, "E2", "E1", 0
+	b.hear(bust)
+	bust.Type, bust.ExecID = orders.ExecStatus, "0"
+	b.hear(orders.Found(bust))
+	b.hear(orders.PositionReport{Instrument: acme, Qty: trade.Qty, Price: 50 * 1e9, Total: 1})
+	b.handle(orders.AskPositions{})
+	b.hear(orders.PositionReport{})
+	if got := b.desk.Machine().Positions(); len(got) != 0 && got[0].Qty != 0 || !b.isOpen() {
+		t.Errorf("the account holds %v, open %v, want nothing", got, b.isOpen())
+	}
+}
