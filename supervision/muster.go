@@ -27,12 +27,13 @@ type seat struct {
 type stand uint8
 
 const (
-	absent  stand = iota // not asked for
-	waiting              // to be asked for again, after a backoff
-	asked                // a start_child is on its way
-	present              // it runs
-	leaving              // a terminate_child is on its way
-	left                 // down for good: an operator's matter
+	absent    stand = iota // not asked for
+	waiting                // to be asked for again, after a backoff
+	asked                  // a start_child is on its way
+	present                // it runs
+	leaving                // a terminate_child is on its way
+	left                   // down for good: an operator's matter
+	inherited              // an earlier incarnation of the roster may have started it
 )
 
 // errand is one thing a muster asks for.
@@ -60,6 +61,22 @@ func (m *muster) seat(name string) *seat {
 	return m.seats[i]
 }
 
+// names lists the children that may run.
+func (m *muster) names() []string {
+	out := make([]string, len(m.seats))
+	for i, s := range m.seats {
+		out[i] = s.child.Name
+	}
+	return out
+}
+
+// inherit takes the names of an earlier muster, so that the first look ends those that are not wanted any more.
+func (m *muster) inherit(names []string) {
+	for _, name := range names {
+		m.seats = append(m.seats, &seat{child: Child{Name: name}, stand: inherited})
+	}
+}
+
 // look takes what is wanted now: what is missing is asked for, what is too much is terminated. What waits for its backoff goes on
 // waiting.
 func (m *muster) look(want []Child) (todo []errand) {
@@ -74,12 +91,12 @@ func (m *muster) look(want []Child) (todo []errand) {
 			m.seats = append(m.seats, s)
 		}
 		s.child, s.wanted = c, true
-		if s.stand == absent {
+		if s.stand == absent || s.stand == inherited {
 			todo = append(todo, s.ask()...)
 		}
 	}
 	for _, s := range m.seats {
-		if !s.wanted && (s.stand == present || s.stand == asked) { // a start may take for ever, and what it began works meanwhile
+		if !s.wanted && (s.stand == present || s.stand == asked || s.stand == inherited) { // a start may take for ever, and what it began works meanwhile
 			s.stand = leaving
 			todo = append(todo, errand{do: terminateIt, child: s.child})
 		}

@@ -16,10 +16,11 @@ import (
 //
 // A call that fails, and a child that gave up, is asked for again after the backoff; after GiveUps of them Within it is left
 // down and Events.GaveUp of the tree is called: an operator's matter. The roster itself may crash and come back at any moment:
-// it only adds what is missing.
+// it adds what is missing, and ends what it has started and is not wanted any more.
 type Roster struct {
-	o    RosterOptions
-	addr atomic.Pointer[actors.Address[rosterNote]]
+	o     RosterOptions
+	addr  atomic.Pointer[actors.Address[rosterNote]]
+	names atomic.Pointer[[]string] // of the children that may run, for the next incarnation
 }
 
 // RosterOptions say what a roster starts.
@@ -72,6 +73,9 @@ func (r *Roster) Start(_ context.Context, b *Birth) error {
 		r: r, tree: b.Tree(), above: b.Above(), self: actors.Follow[rosterNote](b.System(), b.Path()),
 		m: muster{backoff: r.o.Backoff, giveUps: r.o.GiveUps, within: r.o.Within},
 	}
+	if names := r.names.Load(); names != nil {
+		a.m.inherit(*names)
+	}
 	r.addr.Store(&a.self)
 	_, err := Spawn(b, a, actors.WithLane(func(n rosterNote) mailbox.Lane {
 		if n.kind == noteLook {
@@ -112,6 +116,8 @@ func (a *rosterActor) Receive(c *actors.Context[rosterNote], n rosterNote) error
 	switch n.kind {
 	case noteLook:
 		todo = a.m.look(a.r.o.Children())
+		names := a.m.names()
+		a.r.names.Store(&names)
 	case noteAnswered:
 		todo = a.m.answered(n.name, n.answer, now, draw)
 	case noteDue:

@@ -152,6 +152,30 @@ func TestARosterFollowsWhatIsWanted(t *testing.T) {
 	})
 }
 
+// TestARosterEndsWhatWasGivenAwayWhileItWasDown: what its last incarnation has started is its own.
+func TestARosterEndsWhatWasGivenAwayWhileItWasDown(t *testing.T) {
+	worlds(t, func(w *world) {
+		var looks atomic.Int32
+		r := supervision.NewRoster(supervision.RosterOptions{Children: func() []supervision.Child {
+			switch looks.Add(1) {
+			case 1:
+				return []supervision.Child{account("a1", worker("orders"))}
+			case 2:
+				panic("just as a1 is given away")
+			}
+			return nil
+		}})
+		spec := venues(r)
+		spec.Children[0].Sub.Intensity = 1
+		tree := w.start(spec)
+		w.sees("started venues/a1#1")
+		w.until("look", func() bool { return r.Look() == nil })
+		w.sees("exit venues/a1#1 shutdown")
+		tree.Stop()
+		w.result(tree)
+	})
+}
+
 // TestARosterEndsWhatIsNotUpYet: an account that waits for its venue may be given to another node, and come back.
 func TestARosterEndsWhatIsNotUpYet(t *testing.T) {
 	worlds(t, func(w *world) {
