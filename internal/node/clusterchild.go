@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/cluster/link"
 	"github.com/failshut/failshut/internal/papers"
+	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/supervision"
 )
 
@@ -44,6 +46,9 @@ func (n *Node) startRaft(m Membership, b *supervision.Birth) error {
 			return
 		}
 		n.log.Info("the cluster has a leader again", "event", "leader", "code", "known")
+	}
+	cfg.Events.StoreSlow = func(age time.Duration) {
+		n.log.Error("the disk under the cluster's log does not answer", "event", "disk", "code", risk.CodeDiskSlow, "age", age)
 	}
 	if m.Port != "" {
 		port, err := link.Open(p.port(m, b))
