@@ -25,8 +25,8 @@ func (l *Life) hanging(now int64) (part string, hung bool) {
 		}
 	}
 	for _, w := range l.works {
-		b := w.beats.Load()
-		if b != w.seen || w.parked.Load() || w.since == 0 {
+		parked, b := w.parked.Load(), w.beats.Load() // in this order: who is not parked any more has beaten
+		if b != w.seen || parked || w.since == 0 {
 			w.seen, w.since = b, now
 		}
 		if now-w.since >= int64(l.watchdog) {

@@ -87,7 +87,7 @@ func TestARunFunctionThatDoesNotBeatIsHung(t *testing.T) {
 		}
 		hold := make(chan int)
 		err = l.Run("reader", func(ctx context.Context, out actors.Outside) error {
-			if err := out.Until(ctx, out.Now().Add(time.Minute)); err != nil { // waiting here is alive
+			if err := out.Until(ctx, out.Now().Add(time.Minute+200*time.Millisecond)); err != nil { // waiting here is alive, to its end between two looks
 				return err
 			}
 			for range 10 {

@@ -147,7 +147,7 @@ func (w *work) wake() {
 func (w *work) park(ctx context.Context) error {
 	w.parked.Store(true)
 	defer w.parked.Store(false)
-	w.beats.Add(1)
+	defer w.beats.Add(1) // the watchdog counts from the end of the wait, and not from its last look at it
 	if w.permit != nil {
 		select {
 		case <-w.permit:
