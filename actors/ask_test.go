@@ -221,7 +221,7 @@ func TestT15OneReplyIsTheAnswerAndTheSecondIsRefused(t *testing.T) {
 func TestAnAskEndsWithItsTimeAndALateReplyIsCounted(t *testing.T) {
 	var late atomic.Int64
 	events := actors.Events{LateReply: func(actors.Class) { late.Add(1) }}
-	systems(t, actors.Config{Events: events, AskMax: time.Millisecond}, func(t *testing.T, s *actors.System) {
+	punctualSystems(t, actors.Config{Events: events, AskMax: time.Millisecond}, func(t *testing.T, s *actors.System) {
 		late.Store(0)
 		ref := spawnCallee(t, s, "a")
 		var kept []actors.ReplyTo[int]

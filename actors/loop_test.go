@@ -129,12 +129,14 @@ func TestTheOthersOfALoopGoOn(t *testing.T) {
 				}
 				good := spawnScript(t, s, "good", &script{})
 				pass(0)
-				handled := make(chan int, 10)
+				handled, queued := make(chan int, 10), make(chan int)
+				fail := func() error { <-queued; return tt.do() }
 				for range 3 { // what was queued behind the failure is handled too
-					if err := errors.Join(bad.Tell(tt.do), good.Tell(func() error { handled <- 1; return nil })); err != nil {
+					if err := errors.Join(bad.Tell(fail), good.Tell(func() error { handled <- 1; return nil })); err != nil {
 						t.Fatal(err)
 					}
 				}
+				close(queued)
 				pass(2 * time.Second)
 				if x := <-ended; x.Name != "bad" || x.Reason != tt.reason || len(ended) != 0 {
 					t.Fatalf("exit = %+v and %d more, want bad, %s", x, len(ended), tt.reason)

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -24,34 +25,46 @@ var places sync.Map
 // systems runs a test on each dispatch and place.
 func systems(t *testing.T, cfg actors.Config, test func(t *testing.T, s *actors.System)) {
 	t.Helper()
-	for _, kind := range []string{"shared", "deterministic", "loop", "pinned"} {
-		t.Run(kind, func(t *testing.T) {
-			c := cfg
-			c.Clock, c.Dispatch = actors.Real(), actors.Shared(2)
-			if kind == "deterministic" {
-				c.Clock, c.Dispatch = actors.Virtual(start), actors.Deterministic()
+	for _, kind := range systemKinds {
+		t.Run(kind, func(t *testing.T) { onSystem(t, kind, cfg, test) })
+	}
+}
+
+// punctualSystems is systems on a clock that stands while anybody works: nothing is late because the machine is busy.
+func punctualSystems(t *testing.T, cfg actors.Config, test func(t *testing.T, s *actors.System)) {
+	t.Helper()
+	for _, kind := range systemKinds {
+		t.Run(kind, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { onSystem(t, kind, cfg, test) }) })
+	}
+}
+
+var systemKinds = []string{"shared", "deterministic", "loop", "pinned"}
+
+func onSystem(t *testing.T, kind string, c actors.Config, test func(t *testing.T, s *actors.System)) {
+	t.Helper()
+	c.Clock, c.Dispatch = actors.Real(), actors.Shared(2)
+	if kind == "deterministic" {
+		c.Clock, c.Dispatch = actors.Virtual(start), actors.Deterministic()
+	}
+	s, err := actors.New(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer places.Delete(s)
+	switch kind {
+	case "loop":
+		places.Store(s, newLoop(t, s, actors.Park).Place())
+	case "pinned":
+		places.Store(s, actors.Pinned(actors.Park).OnThread())
+	}
+	test(t, s)
+	stop(t, s)
+	for _, b := range s.Boxes() {
+		for i, l := range b.Lanes {
+			if !l.Balanced() || l.Queued != 0 {
+				t.Errorf("%s lane %s does not balance after stop: %+v", b.Name, mailbox.Lane(i+1), l)
 			}
-			s, err := actors.New(c)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer places.Delete(s)
-			switch kind {
-			case "loop":
-				places.Store(s, newLoop(t, s, actors.Park).Place())
-			case "pinned":
-				places.Store(s, actors.Pinned(actors.Park).OnThread())
-			}
-			test(t, s)
-			stop(t, s)
-			for _, b := range s.Boxes() {
-				for i, l := range b.Lanes {
-					if !l.Balanced() || l.Queued != 0 {
-						t.Errorf("%s lane %s does not balance after stop: %+v", b.Name, mailbox.Lane(i+1), l)
-					}
-				}
-			}
-		})
+		}
 	}
 }
 
