@@ -98,8 +98,8 @@ func (h *house) admit(s *session, in Session, f firing) error {
 	if in.Reset && s.cfg.Reset != ResetAlways && (s.cfg.Reset != ResetTakeover || !moved) {
 		return fmt.Errorf("%w: policy %q, node %q after %q", ErrReset, s.cfg.Reset, in.Sub, s.sub)
 	}
-	if !in.Reset && in.Seq < s.in {
-		return fmt.Errorf("%w: logon number %d, want at least %d", ErrSequence, in.Seq, s.in)
+	if !in.Reset && in.Seq < s.in { // FIX has no code for it: clients know it by these words
+		return fmt.Errorf("%w: MsgSeqNum too low: logon number %d, want at least %d", ErrSequence, in.Seq, s.in)
 	}
 	if !in.Reset && in.Expect > s.out {
 		return fmt.Errorf("%w: client expects %d, next is %d", ErrSequence, in.Expect, s.out)
