@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"runtime/debug"
 	"testing"
 	"time"
 
@@ -61,7 +62,7 @@ func TestTenThousandIdleActorsAndAThousandRefusedSendersUseNoCPU(t *testing.T) {
 	if refused != 1000 {
 		t.Fatalf("%d senders were refused, want 1000", refused)
 	}
-	runtime.GC()
+	debug.FreeOSMemory() // else the runtime does it meanwhile
 	before := cpu()
 	<-time.NewTimer(time.Second).C
 	// 1 % of a core; what is measured is a fiftieth of that.

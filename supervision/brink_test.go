@@ -65,8 +65,8 @@ func TestAStartEndsWithItsSystem(t *testing.T) {
 		}
 		select {
 		case err := <-over:
-			if !errors.Is(err, supervision.ErrNotRunning) {
-				t.Errorf("Start() error = %v, want not running", err)
+			if !errors.Is(err, supervision.ErrNotRunning) && !errors.Is(err, supervision.ErrStartFailed) { // the child is stopped first, and the keeper may still hear of it
+				t.Errorf("Start() error = %v, want not running, or the failed start", err)
 			}
 		case <-ctx.Done():
 			t.Error("Start() still waits for a keeper that is over")

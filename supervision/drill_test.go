@@ -186,6 +186,9 @@ func TestADrillOfAStartMakesTheNextStartPanicOnce(t *testing.T) {
 func TestADrillOfAStopBreaksItAndTheStopGoesOn(t *testing.T) {
 	worlds(t, func(w *world) {
 		tree := w.start(drilled())
+		for _, path := range []actors.Name{"actor", "both", "sup/x"} {
+			w.tell(path, "a message") // an actor that has not begun is not told of its stop
+		}
 		for _, path := range []string{"actor", "run", "both", "sup/x"} {
 			if err := tree.Inject(path, supervision.PanicStop); err != nil {
 				t.Fatal(err)

@@ -159,6 +159,7 @@ func TestAnOwnerThatCannotFollowHearsItAgain(t *testing.T) {
 	mu.Unlock()
 	o.limit("m1", market.Sell, 2*unit, 99*dollar)
 	x.until("the link is cut", func() bool { return x.links("disconnect") == 1 })
+	x.until("the owner is told", func() bool { mu.Lock(); defer mu.Unlock(); return broken > 0 })
 	mu.Lock()
 	full = false
 	if broken != 1 {
