@@ -392,3 +392,25 @@ func TestWhatADayHasLostOutlivesTheProcess(t *testing.T) {
 		}
 	})
 }
+
+// TestADayBeginsWithTheLastWorthOfTheDayBefore: nobody has looked overnight, and a position opens 400 lower, of the 500 that a day may lose.
+func TestADayBeginsWithTheLastWorthOfTheDayBefore(t *testing.T) {
+	w := opened(t, nil)
+	look := func(at string) {
+		w.quotes[acme] = risk.Price{Bid: px(at), Ask: px(at), Last: px(at), State: risk.PriceLive, Mono: w.now.Mono}
+		w.desk.Gate("A1").Watch(w.now)
+	}
+	fill(market.Buy, acme, "40", "100")(w)
+	look("100")
+	w.now.Wall += int64(24 * time.Hour)
+	look("90")
+	w.pass(3 * time.Second)
+	look("90")
+	if l := w.desk.Latches(); len(l) != 0 {
+		t.Fatalf("a loss of 400 has latched %+v", l)
+	}
+	look("87")
+	if len(w.desk.Latches()) == 0 {
+		t.Fatal("a loss of 520 since the day before has latched nothing")
+	}
+}

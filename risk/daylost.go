@@ -103,54 +103,52 @@ func (g *Gate) TakeOver() {
 	r.lately.Store(nil) // of another time
 }
 
-// goOn takes up the day of the node before, now that the account's worth is known. It waits for a price of all that was held then.
-func (g *Gate) goOn(worth market.Notional) (known bool, err error) {
+// goOn takes up the day of the node before, now that the account's worth is known.
+func (g *Gate) goOn(worth market.Notional) error {
 	r := &g.results
 	old := r.inherited
-	since, known, err := g.lostSince(old.held)
-	if !known || err != nil {
-		return known, err
-	}
 	r.inherited, r.day.Taken = nil, g.duty.Load().taken
 	if old.begun == 0 {
 		r.lost = !r.cash.IsZero()
-		return true, nil
+		return nil
 	}
-	then, err := worth.Add(since)
-	from, err1 := then.Add(old.lost)
-	peak, err2 := then.Add(old.fallen)
-	r.day = dayMark{g.account, old.begun, from, peak, worth, r.day.Taken}
-	r.lost = old.more || slices.ContainsFunc(old.held, func(s stake) bool { return g.anyLeaf(s) == nil })
-	return true, first(err, err1, err2)
+	since, whole, err := g.lostSince(old.held)
+	then, err1 := worth.Add(since)
+	from, err2 := then.Add(old.lost)
+	peak, err3 := then.Add(old.fallen)
+	r.day, r.lost = dayMark{g.account, old.begun, from, peak, then, r.day.Taken}, old.more || !whole
+	return first(err, err1, err2, err3)
 }
 
-// lostSince is what positions have lost since the node before told of them. They may have been closed in its last moment, so a gain does not count.
-func (g *Gate) lostSince(held []stake) (sum market.Notional, known bool, err error) {
+// lostSince is what positions have lost in all since the node before told of them; it is not whole where one has no price. They may have been closed in that node's last moment, so it is never a gain.
+func (g *Gate) lostSince(held []stake) (sum market.Notional, whole bool, err error) {
+	whole = true
 	for _, s := range held {
-		l := g.anyLeaf(s)
-		if l == nil {
+		at, multiplier := g.markOf(s)
+		if at == 0 {
+			whole = false
 			continue
 		}
-		at := g.closingPrice(l.instrument, s.qty)
-		if at == 0 {
-			return sum, false, nil
+		lost, errLost := market.Worth(s.mark-at, s.qty, multiplier, true)
+		if errLost == nil {
+			sum, errLost = sum.Add(lost)
 		}
-		lost, err := market.Worth(s.mark-at, s.qty, l.multiplier, true)
-		if err == nil {
-			sum, err = sum.Add(lost)
-		}
-		if err != nil {
-			return sum, false, err
-		}
+		err = first(err, errLost)
 	}
-	return sum.Max(market.Notional{}), true, nil
+	return sum.Max(market.Notional{}), whole, err
 }
 
-// anyLeaf returns any leaf of a stake's instrument, nil where this node knows none.
-func (g *Gate) anyLeaf(s stake) *leaf {
+// markOf is the price at which a stake could be closed now, or else that at which the account holds its instrument; 0 if there is neither.
+func (g *Gate) markOf(s stake) (at market.Price, multiplier market.Factor) {
 	i, err := market.ParseInstrument(s.instrument)
-	if line := g.lines[i]; err == nil && line != nil {
-		return line.leaves[0]
+	if err != nil || g.lines[i] == nil {
+		return 0, 0
 	}
-	return nil
+	at = g.closingPrice(i, s.qty)
+	for _, l := range g.lines[i].leaves {
+		if multiplier = l.multiplier; at == 0 && l.pos != 0 {
+			at = l.last
+		}
+	}
+	return at, multiplier
 }

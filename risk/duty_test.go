@@ -228,12 +228,12 @@ func TestWhatIsLostWhileNobodyTradesTheAccountCounts(t *testing.T) {
 		prices    []string // from the takeover on
 		latched   bool
 	}{
-		"up to the limit":                   {"100", "100", []string{"95"}, false},
-		"beyond it":                         {"100", "100", []string{"94.99"}, true},
-		"of a short position":               {"-100", "-100", []string{"105.01"}, true},
-		"sold, and nobody knows for what":   {"100", "0", []string{"94.99"}, true},
-		"a gain is nothing to lose again":   {"100", "100", []string{"110", "104.99"}, true},
-		"what is not held has no price yet": {"100", "0", []string{"0", "94.99"}, true},
+		"up to the limit":                 {"100", "100", []string{"95"}, false},
+		"beyond it":                       {"100", "100", []string{"94.99"}, true},
+		"of a short position":             {"-100", "-100", []string{"105.01"}, true},
+		"sold, and nobody knows for what": {"100", "0", []string{"94.99"}, true},
+		"a gain is nothing to lose again": {"100", "100", []string{"110", "104.99"}, true},
+		"sold, and it has no price":       {"100", "0", []string{"0"}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, func(c *risk.Config) { *c = withStandby("n1") })

@@ -3,6 +3,7 @@ package risk
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -144,7 +145,7 @@ func (g *Gate) Watch(now Reading) {
 	}
 	worth, known, err := g.worth()
 	if known && err == nil && r.inherited != nil {
-		known, err = g.goOn(worth)
+		err = g.goOn(worth)
 	}
 	if err != nil {
 		g.broken.Store(true)
@@ -152,13 +153,16 @@ func (g *Gate) Watch(now Reading) {
 	}
 	if r.lost {
 		r.lost = false
-		g.desk.tripBy(CodeDailyLoss, AccountScope(g.account), ReduceOnly, "nothing was kept of what the day had lost", now)
+		g.desk.tripBy(CodeDailyLoss, AccountScope(g.account), ReduceOnly, "nobody knows what the day has lost", now)
 	}
 	if r.blind = !known; r.blind {
 		return
 	}
 	g.turnDay(worth, now)
-	r.day.Peak, r.day.Last = r.day.Peak.Max(worth), worth
+	r.day.Peak = r.day.Peak.Max(worth)
+	if r.turns == 0 { // else this worth is of the next day already
+		r.day.Last = worth
+	}
 	g.keepDay(now.Mono)
 	g.publishLost(worth)
 	g.judgeLoss(CodeDrawdown, r.day.Peak, worth, v.drawdown, now)
@@ -245,6 +249,9 @@ func (g *Gate) keepDay(now int64) {
 }
 
 const dayPrefix = "day-"
+
+// IsTripFile reports whether a name in a TripStore is that of a trip. The others are marks of a day, which are written again and again.
+func IsTripFile(name string) bool { return !strings.HasPrefix(name, dayPrefix) }
 
 func dayName(a market.Account) string { return dayPrefix + string(a) + tripSuffix }
 

@@ -175,7 +175,7 @@ func (d *Desk) restoreTrips() {
 	}
 	for _, name := range names {
 		body, err := d.files.store.Read(name)
-		if strings.HasPrefix(name, dayPrefix) {
+		if !IsTripFile(name) {
 			if err == nil {
 				err = d.restoreDay(name, body)
 			}
