@@ -36,9 +36,10 @@ func withBallast(trips risk.TripStore, disk journal.FS, name string, size int64,
 	return ballast{trips, disk, name}
 }
 
-// Write gives the ballast up where the trip finds no room. The next start lays it again.
+// Write gives the ballast up where a trip finds no room. The next start lays it again.
 func (b ballast) Write(name string, body []byte) error {
-	if err := b.TripStore.Write(name, body); !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
+	err := b.TripStore.Write(name, body)
+	if full := errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT); !full || !risk.IsTripFile(name) {
 		return err
 	}
 	_ = b.disk.Remove(b.name) // another trip may have been first; whether there is room, the write tells

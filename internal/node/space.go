@@ -31,11 +31,16 @@ func (p *Plan) scarceFloor(size int64, was bool) int64 {
 	return floor
 }
 
-// judgeSpace reports whether space was scarce at the journal's last look, and says when that changes. What could not be asked for is.
+// roomToLead is the free space in bytes that a successor must have: what would be enough here, or, since its disk may be smaller, twice what is left here.
+func (p *Plan) roomToLead(free, size int64) int64 {
+	return min(p.scarceFloor(size, true), max(p.scarceFloor(0, true), 2*free))
+}
+
+// judgeSpace reports whether space was scarce at the journal's last look, and says when that changes. What could not be asked for shuts anyway.
 func (c *committer) judgeSpace() bool {
 	free, known := c.log.Free()
 	was := c.scarce.Load()
-	is := !known || free < c.n.plan.scarceFloor(c.log.DiskSize(), was)
+	is := known && free < c.n.plan.scarceFloor(c.log.DiskSize(), was)
 	c.scarce.Store(is)
 	switch {
 	case is && !was:
@@ -69,7 +74,8 @@ func (p *peers) roomier() string {
 	if c == nil || !c.scarce.Load() || m.Leader() != p.id {
 		return ""
 	}
-	return roomiest(m.Members().List, uint64(max(1, p.n.plan.scarceFloor(c.log.DiskSize(), true))), func(id string) uint64 {
+	free, _ := c.log.Free()
+	return roomiest(m.Members().List, uint64(max(1, p.n.plan.roomToLead(free, c.log.DiskSize()))), func(id string) uint64 {
 		if b, known := p.beaconOf(id); known {
 			return b.Free
 		}

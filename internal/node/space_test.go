@@ -34,6 +34,16 @@ func TestSpaceIsScarceBelowTheHighestFloor(t *testing.T) {
 	}
 }
 
+func TestASmallerDiskIsNotHeldToTheShareOfALargeOne(t *testing.T) {
+	defaults := config.DefaultNode()
+	p := Plan{Journal: defaults.Journal, Disk: defaults.Watchdog.Disk}
+	for free, want := range map[int64]int64{40e9: 50e9 + 64<<20, 10e9: 20e9, 0: 1<<30 + 64<<20} {
+		if got := p.roomToLead(free, 1000e9); got != want {
+			t.Errorf("roomToLead() with %d bytes of a terabyte free = %d, want %d", free, got, want)
+		}
+	}
+}
+
 func TestTheLeadGoesOnlyToAHealthyVoterWithRoom(t *testing.T) {
 	members := []cluster.Member{
 		{Peer: cluster.Peer{ID: "leader", Role: cluster.Voter}, Healthy: true, Leads: true},
@@ -76,14 +86,13 @@ func TestTheBallastMakesRoomForATripOnAFullDisk(t *testing.T) {
 	if err := disk.MkdirAll("data"); err != nil {
 		t.Fatal(err)
 	}
-	bare := &tripsOn{disk: disk}
-	trips := withBallast(bare, disk, "data/ballast", size, slog.New(slog.DiscardHandler))
+	trips := withBallast(&tripsOn{disk: disk}, disk, "data/ballast", size, slog.New(slog.DiscardHandler))
 	if err := trips.Write("with room", []byte("a")); err != nil {
 		t.Fatal(err)
 	}
 	disk.SetSpace(size)
-	if err := bare.Write("last", []byte("b")); !errors.Is(err, syscall.ENOSPC) {
-		t.Fatalf("Write() beside the ballast error = %v, want ENOSPC", err)
+	if err := trips.Write("day-A1.json", []byte("b")); !errors.Is(err, syscall.ENOSPC) {
+		t.Fatalf("Write() of what is no trip error = %v, want ENOSPC", err)
 	}
 	if err := trips.Write("last", []byte("b")); err != nil {
 		t.Fatalf("Write() on a full disk error = %v, want nil", err)
