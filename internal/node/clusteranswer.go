@@ -3,6 +3,8 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net"
 	"net/http"
 	"strconv"
 	"time"
@@ -115,6 +117,10 @@ func (f *Face) AddMember(ctx context.Context, r control.MemberRequest) (any, err
 	if r.ID == "" || r.Addr == "" {
 		return nil, wrongWord(errors.New("id and addr are missing, want both"))
 	}
+	host, port, _ := net.SplitHostPort(r.Addr)
+	if n, err := strconv.ParseUint(port, 10, 16); host == "" || n == 0 || err != nil { // a member keeps its address, and its removal uses its name up
+		return nil, wrongWord(fmt.Errorf("addr is %q, want host:port", r.Addr))
+	}
 	return f.change(r.ID, r.Expect, func(m *cluster.Node, seen uint64) error {
 		return m.Add(ctx, cluster.Peer{ID: r.ID, Addr: r.Addr, Role: role}, seen)
 	}, func(l *link.Link, leader string) (link.Step, error) {
@@ -160,6 +166,9 @@ func (f *Face) change(id, expect string, here func(*cluster.Node, uint64) error,
 func changeRefused(err error) error {
 	if errors.Is(err, cluster.ErrFateUnknown) {
 		return &control.Problem{Status: http.StatusGatewayTimeout, Code: "unreachable", Message: err.Error(), Exit: 4}
+	}
+	if r, is := errors.AsType[link.Refused](err); is && r.Code == "refused" { // the leader's own words say so already
+		return control.Precondition("refused", "%s", r.Why)
 	}
 	return control.Precondition("refused", "%v", err)
 }

@@ -103,6 +103,17 @@ func TestALimitHoldsFromTheNextOrderOn(t *testing.T) {
 	h.setLimit(control.LimitRequest{Scope: "A1/*/*", Measure: "max_gross", Value: "1", Expect: "1"}, `"exit":6`, "revision")
 }
 
+func TestWhatIsMisspeltIsNotTakenForDone(t *testing.T) {
+	h := open(t, shipped(), nil)
+	h.trades()
+	for scope, want := range map[string]string{"A9/*/ACME": `"exit":2`, "A1/cros1/ACME": `"exit":2`, "+/+/ACMF": `"exit":2`, "+/cross1/+": `"state":"applied"`} {
+		h.setLimit(control.LimitRequest{Scope: scope, Measure: "max_order_qty", Value: "1"}, want)
+	}
+	for _, addr := range []string{"junk", ":7104", "n5:0", "n5:65536"} {
+		h.asks("unix:"+h.Socket(), "", "/api/v1/cluster/members", control.MemberRequest{ID: "n5", Addr: addr, Reason: "a test"}, `"exit":2`, "want host:port")
+	}
+}
+
 // secondPerson is the token of bob in the example file.
 const secondPerson = "example-bob-not-for-production"
 

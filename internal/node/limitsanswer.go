@@ -94,6 +94,9 @@ func wrongWord(err error) *control.Problem {
 // SetLimit has the ledger take another value of one limit, and waits for its answer.
 func (f *Face) SetLimit(ctx context.Context, r control.LimitRequest) (any, error) {
 	limit, err := risk.ParseLimit(r.Scope, r.Measure, r.Value)
+	if err == nil {
+		err = f.n.bounds(limit)
+	}
 	if err != nil {
 		return nil, wrongWord(err)
 	}
@@ -130,6 +133,23 @@ func (f *Face) SetLimit(ctx context.Context, r control.LimitRequest) (any, error
 	case <-ctx.Done():
 		return nil, &control.Problem{Status: http.StatusGatewayTimeout, Code: "unreachable", Message: "the log has not answered; what became of the limit is unknown", Exit: 4}
 	}
+}
+
+// bounds says why a new row would bound nobody: a cut with a name that is misspelt would look applied, and cut nothing.
+func (n *Node) bounds(l risk.Limit) error {
+	if _, there, _ := n.Desk.Limits().Loosens(l); there {
+		return nil
+	}
+	k := l.Scope
+	for _, part := range []*string{&k.Account, &k.Strategy, &k.Instrument} {
+		if *part == risk.Each {
+			*part = risk.All
+		}
+	}
+	if !n.knows(k.Account) {
+		return fmt.Errorf("scope %s: found account %q, want one of the node file", l.Scope, k.Account)
+	}
+	return n.named(k, n.plan.Entitled)
 }
 
 // wouldSet says what a change would do, as this replica has the ledger.

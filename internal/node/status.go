@@ -114,7 +114,7 @@ func (n *Node) tripped(r control.TripRequest) (risk.Scope, risk.Mode, error) {
 	if err != nil {
 		return scope, risk.Closed, err
 	}
-	if a := market.Account(scope.Account); scope.Account == risk.All || n.plan.owns(a) || slices.Contains(n.plan.Elsewhere, a) { // whoever has it now
+	if n.knows(scope.Account) {
 		err = n.named(scope, n.plan.Entitled)
 	} else if why := n.covers(scope); why != "" {
 		err = errors.New(why)
@@ -132,6 +132,12 @@ func (n *Node) tripped(r control.TripRequest) (risk.Scope, risk.Mode, error) {
 		return scope, mode, fmt.Errorf("mode is %s, want CLOSED, CANCEL_ONLY or REDUCE_ONLY: a trip shuts", mode)
 	}
 	return scope, mode, nil
+}
+
+// knows reports whether the account of a scope is all of them, or one of the cluster, whoever has it now.
+func (n *Node) knows(account string) bool {
+	a := market.Account(account)
+	return account == risk.All || n.plan.owns(a) || slices.Contains(n.plan.Elsewhere, a)
 }
 
 // covers says why a scope holds nothing that this node could trade: a trip of it would shut nothing, and look confirmed.
