@@ -9,7 +9,7 @@ node:
   dispatch: shared                        # shared (default) | loop | pinned
   spin: false                             # default; true only where a core is spare
   seed: 0                                 # jitter only; 0 (default) = drawn at start and logged
-  log: {level: info, format: json}        # debug | info | warn | error; json | text
+  log: {level: info, format: json}        # debug | info | warn | error; json | text. No effect yet: --verbose and --quiet decide
 
 cluster:
   name: local
