@@ -42,6 +42,9 @@ func ownerBox() mailbox.Config {
 // LaneOf says in which lane of an owner's mailbox a message waits: cancels in
 // Control, what the venue and the journal say in Reports, the rest in Commands.
 func LaneOf(m Message) mailbox.Lane {
+	if r, ok := m.(Recall); ok && r.Ahead {
+		return mailbox.Control
+	}
 	switch m.(type) {
 	case CancelOrder, CancelAll:
 		return mailbox.Control

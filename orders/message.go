@@ -98,6 +98,9 @@ type Day struct{}
 type Recall struct {
 	Strategy string
 	Reply    func(Recalled)
+	// Ahead has it wait among the cancels, so that it sees the orders which a cancel
+	// behind it ends. Orders that are asked for and not handled yet it does not see.
+	Ahead bool
 }
 
 // Recalled is what the journal knows of a strategy: its orders that are not

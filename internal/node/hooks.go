@@ -115,7 +115,7 @@ func (n *Node) policyTaken(s *StrategyPlan, kept bool) {
 	if told == nil {
 		return
 	}
-	_ = n.accountOf(s.Account).Tell(orders.Recall{Strategy: s.Name, Reply: func(r orders.Recalled) {
+	_ = n.accountOf(s.Account).Tell(orders.Recall{Strategy: s.Name, Ahead: true, Reply: func(r orders.Recalled) {
 		if kept {
 			told(s.Name, 0, len(r.Orders))
 		} else {
