@@ -33,7 +33,7 @@ func hanging(t *testing.T) (h *house, release func()) {
 			p.Disk.Slow, p.Disk.Dead = 100*time.Millisecond, 300*time.Millisecond
 		}
 	})
-	h.until("an order that rests", func() bool { return h.Node().Live("A1") == 1 })
+	h.until("an order that rests", h.rests)
 	back := make(chan struct{})
 	release = sync.OnceFunc(func() { close(back) })
 	t.Cleanup(release) // before the node's own end, which waits for it
@@ -61,7 +61,7 @@ func TestADiskThatHangsShutsTheGateAndCancelsLeave(t *testing.T) {
 	}
 	release()
 	h.untilShown("ok", plenty, "")
-	h.until("an order that rests", func() bool { return h.Node().Live("A1") == 1 })
+	h.until("an order that rests", h.rests)
 }
 
 func TestAnOrderlyStopOverADiskThatHangsLeavesNoOrder(t *testing.T) {

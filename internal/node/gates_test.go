@@ -174,7 +174,7 @@ func TestWhatBecomesOfOrdersAtAnEndIsTold(t *testing.T) {
 				cfg.Hooks.Strategy.Policy = func(_ string, cancelled, kept int) { told <- [2]int{cancelled, kept} }
 				cfg.Hooks.Strategy.Ended = func(_, reason string) { ended <- reason }
 			})
-			h.until("an order that rests", func() bool { return h.Node().Live("A1") == 1 })
+			h.until("an order that rests", h.rests)
 			if err := h.Node().Tree().Inject("strategies/cross1/strategy", supervision.Panic); err != nil {
 				t.Fatal(err)
 			}
@@ -225,7 +225,7 @@ func TestOrdersThatAreNotKeptAnyMoreAreTold(t *testing.T) {
 				}
 			})
 			t.Cleanup(func() { close(until) }) // before the node is stopped
-			h.until("an order that rests", func() bool { return h.Node().Live("A1") == 1 })
+			h.until("an order that rests", h.rests)
 			if err := h.Node().Tree().Inject("strategies/cross1/strategy", supervision.Panic); err != nil {
 				t.Fatal(err)
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/internal/control"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 )
@@ -59,13 +60,12 @@ func (h *house) trip(scope string, mode risk.Mode) (out node.TripAnswer) {
 // Working orders stay under CANCEL_ONLY and REDUCE_ONLY, and go under CLOSED: of the scope that is held, whoever asks.
 func TestATripDrivesOrdersToZeroOnlyWhenItCloses(t *testing.T) {
 	h := open(t, strategy.Define("cross", func() *resting { return &resting{} }), nil)
-	rests := func() bool { return h.Node().Live("A1") == 1 }
-	h.until("an order that rests", rests)
+	h.until("an order that rests", h.rests)
 	if got := h.Node().ClosedScopes("A1"); len(got) != 0 {
 		t.Errorf("with the node up %v is held CLOSED, want nothing", got)
 	}
 	for _, mode := range []risk.Mode{risk.ReduceOnly, risk.CancelOnly} {
-		if a := h.trip("A1/cross1/*", mode); a.State != "CONFIRMED" || a.LiveOrders != 1 || !rests() {
+		if a := h.trip("A1/cross1/*", mode); a.State != "CONFIRMED" || a.LiveOrders != 1 || !h.rests() {
 			t.Fatalf("a trip to %s is %s with %d live orders, want it CONFIRMED and the order resting", mode, a.State, a.LiveOrders)
 		}
 	}
@@ -93,11 +93,17 @@ func TestATripIsConfirmedWhileAnotherInstrumentsOrdersWork(t *testing.T) {
 			p.Strategies[0].Contracts = p.Contracts
 		}
 	})
-	h.until("an order that rests in each of two instruments", func() bool { return h.Node().Live("A1") == 2 })
+	h.until("an order that rests in each of two instruments", func() bool { return h.Node().Stands("A1").ByStatus[orders.StatusNew] == 2 })
 	if a := h.trip("A1/*/ACME@SIM", risk.Closed); a.State != "CONFIRMED" || a.LiveOrders != 0 {
 		t.Errorf("the trip is %s with %d live orders, want it CONFIRMED with none", a.State, a.LiveOrders)
 	}
 	if n := h.Node().Live("A1"); n != 1 {
 		t.Errorf("%d orders are live, want the other instrument's", n)
 	}
+}
+
+// rests reports whether the account has one order, and the venue has taken it: one that is only live may still be kept back.
+func (h *house) rests() bool {
+	s := h.Node().Stands("A1")
+	return s.Live == 1 && s.ByStatus[orders.StatusNew] == 1
 }
