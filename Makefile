@@ -50,7 +50,7 @@ RACE_NODE_TESTS := TestANodeTradesOverFIX|TestFIXResetByOperator|TestNodeTakesSp
 
 .PHONY: race
 race: ## run the short tests under the race detector, except in packages that use one goroutine
-	$(RACE) $$($(GO) list ./... | grep -vE '/(internal/simtest|feeds/itch|feeds/judge)$$')
+	$(RACE) $$($(GO) list ./... | grep -vE '/(internal/testing/simtest|feeds/itch|feeds/judge)$$')
 
 .PHONY: race-smoke
 race-smoke: ## run the concurrent core and a few whole-node tests under the race detector
@@ -95,17 +95,17 @@ crash-each: ## cross and quoter broken at every one of a thousand messages (abou
 
 .PHONY: crash
 crash: ## the order side of a node ended at each of its points (SEEDS=200), answers lost 10^5 times, 10^4 storms of reports; prints its tables
-	$(GO) test -count=1 -timeout 3600s -v ./internal/simtest -run 'CrashMatrix|Ambiguous|FillsOnce' -seeds $(or $(SEEDS),200) -outcomes 100000 -storms 10000
+	$(GO) test -count=1 -timeout 3600s -v ./internal/testing/simtest -run 'CrashMatrix|Ambiguous|FillsOnce' -seeds $(or $(SEEDS),200) -outcomes 100000 -storms 10000
 
 .PHONY: prove
 prove: ## that no more can arise than the limits admit: every state of a small world (STATES=500000, for each of two limits), 10^6 steps of three nodes on a bad log, of their risk alone and of whole nodes at one exchange, and an hour (VIRTUAL=1h) of real clusters in virtual time, with what their clients saw; prints what it saw
 	GOGC=400 $(GO) test -count=1 -timeout 1200s -v ./risk -run 'Exhaustive|SeveralNodes' -args -states $(or $(STATES),500000) -nodes.seeds 200 -nodes.steps 5000
-	GOGC=400 $(GO) test -count=1 -timeout 1200s -v ./internal/simtest -run 'SeveralNodes$$' -args -fleet.seeds 200 -fleet.steps 5000
+	GOGC=400 $(GO) test -count=1 -timeout 1200s -v ./internal/testing/simtest -run 'SeveralNodes$$' -args -fleet.seeds 200 -fleet.steps 5000
 	$(GO) test -count=1 -timeout 1200s -v ./cluster -run 'Synctest|DoesTwice|RT1Unknown' -args -virtual $(or $(VIRTUAL),1h) -cuts 1000
 
 .PHONY: mutants
 mutants: ## defects put into risk, orders and cluster, one after the other, each of which a test has to find; writes risk/MUTANTS.md (ONLY=M1,X2: these alone)
-	$(GO) run ./internal/mutants -only "$(ONLY)"
+	$(GO) run ./internal/testing/mutants -only "$(ONLY)"
 
 .PHONY: kills
 kills: ## a node killed KILLS times in either mode of durability, and its exchange as often, over FIX and the datagram feed; the ledger judges (KILLS=50)
@@ -113,17 +113,17 @@ kills: ## a node killed KILLS times in either mode of durability, and its exchan
 
 .PHONY: chaos
 chaos: build ## an exchange and three nodes as processes, harmed in each way of a table; the ledger judges; root on Linux (RUNS=1, ONLY="disk,killed")
-	$(GO) build -o bin/chaos ./internal/chaos
+	$(GO) build -o bin/chaos ./internal/testing/chaos
 	bin/chaos -runs $(or $(RUNS),1) -only "$(ONLY)"
 
 .PHONY: chaos-times
 chaos-times: build ## how long their gates take to shut and to open, RUNS (50) times in one cluster; root on Linux
-	$(GO) build -o bin/chaos ./internal/chaos
+	$(GO) build -o bin/chaos ./internal/testing/chaos
 	bin/chaos -times -runs $(or $(RUNS),50) -only "$(ONLY)"
 
 .PHONY: interop
 interop: ## our FIX against what others wrote: all definitions of QuickFIX, and its programs in C++, which it fetches from Debian (SOAK=10m)
-	test -n "$$FAILSHUT_COUNTERPARTS" || internal/counterparts/fetch $(COUNTERPARTS)
+	test -n "$$FAILSHUT_COUNTERPARTS" || internal/testing/counterparts/fetch $(COUNTERPARTS)
 	export FAILSHUT_COUNTERPARTS=$${FAILSHUT_COUNTERPARTS:-$(abspath $(COUNTERPARTS))} FAILSHUT_INTEROP_REQUIRED=1; \
 	$(GO) test -count=1 -timeout 1800s -v ./venues/fix -run 'TestAcceptance|TestInterop' && \
 	$(GO) test -count=1 -timeout 3600s -v ./orders/fix -run TestInterop -args -soak $(or $(SOAK),10m)

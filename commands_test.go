@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/failshut/failshut/internal/recordings"
+	"github.com/failshut/failshut/internal/testing/recordings"
 )
 
 const deepFile = "iex_deep10_20170425_part1.pcap.gz"

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/certs/certtest"
 	"github.com/failshut/failshut/internal/control"
-	"github.com/failshut/failshut/internal/papers/papertest"
 )
 
 // doored is a node's file whose admin listener is as the words say.
@@ -19,14 +19,14 @@ func doored(t *testing.T, listen, tls string, change ...string) string {
 
 // TestANodeIsOperatedOverTLS, by whoever has a certificate and a token, and has its own certificate renewed while it runs.
 func TestANodeIsOperatedOverTLS(t *testing.T) {
-	ours, foreign := papertest.NewAuthority(t, "ours"), papertest.NewAuthority(t, "foreign")
+	ours, foreign := certtest.NewAuthority(t, "ours"), certtest.NewAuthority(t, "foreign")
 	year := time.Now().AddDate(1, 0, 0)
 	file := doored(t, "127.0.0.1:0", "{mode: mutual, cert: door.pem, key: door.key, ca: "+ours.File+"}",
 		"anonymous: viewer", "anonymous: none", `{path: admin.sock, mode: "0600"}`, `{path: door.sock, mode: "0660"}`, "pprof: false", "pprof: true")
 	dir := filepath.Dir(file)
 	door := control.Files{Cert: filepath.Join(dir, "door.pem"), Key: filepath.Join(dir, "door.key")}
 	first, second := ours.Issue(t, year, nil), ours.Issue(t, time.Now().AddDate(0, 0, 5), nil)
-	papertest.Replace(t, door, first)
+	certtest.Replace(t, door, first)
 	if r := run("cluster", "init", "--config", file); r.code != 0 {
 		t.Fatal(r)
 	}
@@ -85,7 +85,7 @@ func TestANodeIsOperatedOverTLS(t *testing.T) {
 		t.Errorf("nothing was asked, and the command does not know what became of it: %v", r)
 	}
 
-	papertest.Replace(t, door, second)
+	certtest.Replace(t, door, second)
 	p.until(t, "the certificate was renewed")
 	if r := asks(own, "status", "--token-file", token); r.code != 0 || !strings.Contains(r.stdout, "the certificate ends in 4 days") {
 		t.Errorf("with 5 days left the status is %v, want a warning", r)
@@ -101,7 +101,7 @@ func TestANodeIsOperatedOverTLS(t *testing.T) {
 	p.stopped(t, 0)
 	heard.WriteString(p.out.String() + p.seen.String())
 	for _, key := range []string{first.Key, second.Key, own.Key, stranger.Key, late.Key} {
-		if leaks := papertest.Leaks(t, key, heard.String()); len(leaks) > 0 {
+		if leaks := certtest.Leaks(t, key, heard.String()); len(leaks) > 0 {
 			t.Errorf("%q of the key %s was said", leaks, key)
 		}
 	}
@@ -137,7 +137,7 @@ func looksInside(t *testing.T, addr string, own control.Files) {
 
 // TestADoorThatIsNotSafeIsNotOpened: a node without one is better than one that anybody may ask.
 func TestADoorThatIsNotSafeIsNotOpened(t *testing.T) {
-	ours := papertest.NewAuthority(t, "ours")
+	ours := certtest.NewAuthority(t, "ours")
 	files := ours.Issue(t, time.Now().AddDate(1, 0, 0), nil)
 	server := "{mode: server, cert: " + files.Cert + ", key: " + files.Key + "}"
 	bare := ours.Issue(t, time.Now().AddDate(1, 0, 0), nil)

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failshut/failshut/internal/journal"
-	"github.com/failshut/failshut/internal/rulings"
+	"github.com/failshut/failshut/internal/risklog"
 	"github.com/failshut/failshut/risk"
 )
 
@@ -60,7 +60,7 @@ func (c *cli) gateReplay(files []string, list bool, code risk.Code) error {
 	var broken error // of the printing
 	lines := json.NewEncoder(c.stdout)
 	lines.SetEscapeHTML(false)
-	see := func(no *rulings.Refusal, mode *rulings.Mode) {
+	see := func(no *risklog.Refusal, mode *risklog.Mode) {
 		switch {
 		case !list, broken != nil:
 		case no != nil && (code == "" || no.Code == code):
@@ -70,7 +70,7 @@ func (c *cli) gateReplay(files []string, list bool, code risk.Code) error {
 		}
 	}
 	for _, j := range journals {
-		r, err := rulings.Judge(journal.Read(j, j.dir, 0), see)
+		r, err := risklog.Judge(journal.Read(j, j.dir, 0), see)
 		if r.Records == 0 {
 			err = cmp.Or(err, r.Damage, errors.New("found no record, want the decision log of a node"))
 		}
@@ -95,7 +95,7 @@ func (c *cli) gateReplay(files []string, list bool, code risk.Code) error {
 	return nil
 }
 
-func (a *gateReplayAnswer) add(r rulings.Replay) {
+func (a *gateReplayAnswer) add(r risklog.Replay) {
 	a.Records, a.Judged, a.Dropped = a.Records+r.Records, a.Judged+r.Judged, a.Dropped+r.Lost
 	if d := r.First; d != nil && a.First == nil {
 		a.First = &gateDifference{d.Record, string(d.Of.Order), d.Of.Ruling().Error(), cmp.Or(d.Got.Error(), "admitted"), "same"}

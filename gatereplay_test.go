@@ -7,7 +7,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/journal"
-	"github.com/failshut/failshut/internal/rulings"
+	"github.com/failshut/failshut/internal/risklog"
 	"github.com/failshut/failshut/risk"
 )
 
@@ -19,7 +19,7 @@ func refusedBy(t *testing.T, codes ...risk.Code) string {
 		t.Fatal(err)
 	}
 	dir := filepath.Join(t.TempDir(), "decisions")
-	log, err := rulings.New(sys, rulings.Options{Dir: dir, Node: "n1", Size: journal.SegmentMin, Queue: 2})
+	log, err := risklog.New(sys, risklog.Options{Dir: dir, Node: "n1", Size: journal.SegmentMin, Queue: 2})
 	if err != nil {
 		t.Fatal(err)
 	}

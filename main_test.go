@@ -12,7 +12,7 @@ import (
 
 	"github.com/failshut/failshut"
 	"github.com/failshut/failshut/internal/fix44/fix44test"
-	"github.com/failshut/failshut/internal/recordings"
+	"github.com/failshut/failshut/internal/testing/recordings"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/strategy/cross"
 	"github.com/failshut/failshut/strategy/quoter"

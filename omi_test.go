@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/failshut/failshut/internal/recordings"
+	"github.com/failshut/failshut/internal/testing/recordings"
 )
 
 const omiFile = "omi_packets_open.tar.gz"

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/failshut/failshut/internal/recordings"
+	"github.com/failshut/failshut/internal/testing/recordings"
 )
 
 const (

@@ -14,17 +14,17 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/cluster/link"
-	"github.com/failshut/failshut/internal/papers"
-	"github.com/failshut/failshut/internal/papers/papertest"
+	"github.com/failshut/failshut/internal/certs"
+	"github.com/failshut/failshut/internal/certs/certtest"
 )
 
 // town is a cluster of links on a network in memory.
 type town struct {
 	*testing.T
 	wires
-	authority *papertest.Authority    // nil: plain text
-	files     map[string]papers.Files // by node
-	members   []link.Member           // guarded by wires.mu
+	authority *certtest.Authority    // nil: plain text
+	files     map[string]certs.Files // by node
+	members   []link.Member          // guarded by wires.mu
 }
 
 // newTown makes a registry of nodes, who have certificates unless it is plain. It opens none.
@@ -32,8 +32,8 @@ func newTown(t *testing.T, plain bool, nodes ...string) *town {
 	t.Helper()
 	w := &town{T: t}
 	if !plain {
-		after(time.Until(time.Date(2026, 1, 5, 0, 0, 0, 0, time.UTC))) // papertest's hold from 2020
-		w.authority, w.files = papertest.NewAuthority(t, "local"), map[string]papers.Files{}
+		after(time.Until(time.Date(2026, 1, 5, 0, 0, 0, 0, time.UTC))) // certtest's hold from 2020
+		w.authority, w.files = certtest.NewAuthority(t, "local"), map[string]certs.Files{}
 	}
 	for i, node := range nodes {
 		w.members = append(w.members, link.Member{Node: node, Addr: "127.0.0.1:" + string(rune('1'+i)), Name: link.Name("local", node)})
@@ -178,7 +178,7 @@ func (w *town) start(node string, change ...func(*link.Config)) *citizen {
 }
 
 // call dials a node as somebody who has those papers, if any, and sends some bytes.
-func (w *town) call(node string, own *papers.Files, first []byte) (net.Conn, error) {
+func (w *town) call(node string, own *certs.Files, first []byte) (net.Conn, error) {
 	socket, err := w.dial(w.Context(), w.at(node))
 	if err != nil {
 		w.Fatal(err)

@@ -13,7 +13,7 @@ import (
 	"regexp"
 	"sync"
 
-	"github.com/failshut/failshut/internal/papers"
+	"github.com/failshut/failshut/internal/certs"
 	"github.com/failshut/failshut/mailbox"
 )
 
@@ -34,7 +34,7 @@ type Config struct {
 	// Listen is host and port.
 	Listen string
 	// Files are the certificate, its key and the authorities of all members. None: plain text, and then every address must be a loopback one.
-	Files papers.Files
+	Files certs.Files
 	// Members gives the registry as it is now. It is asked at each greeting and each second, from any goroutine, and must not block.
 	// Nobody changes what it gave. This node may be among them.
 	Members func() []Member
@@ -99,7 +99,7 @@ func (c Config) Validate() error {
 		return errors.Join(errs...)
 	}
 	f := c.Files
-	if f != (papers.Files{}) {
+	if f != (certs.Files{}) {
 		if f.Cert == "" || f.Key == "" || f.CA == "" {
 			wrong("certificate = %q, key = %q, authorities = %q, want all or none", f.Cert, f.Key, f.CA)
 		}
@@ -129,7 +129,7 @@ func loopback(addr string) bool {
 type Link struct {
 	cfg       Config
 	log       *slog.Logger
-	papers    *papers.Papers // nil: plain text
+	papers    *certs.Papers // nil: plain text
 	listener  net.Listener
 	ctx       context.Context // ends with the link
 	end       context.CancelFunc
@@ -148,7 +148,7 @@ type Link struct {
 // mostStrangers is how many may be on the way to being known.
 const mostStrangers = 64
 
-// Open reads the certificates and binds the port. It starts nothing: call Run, or Close. Errors: ErrConfig, papers.ErrPapers, or what the
+// Open reads the certificates and binds the port. It starts nothing: call Run, or Close. Errors: ErrConfig, certs.ErrPapers, or what the
 // listener said.
 func Open(cfg Config) (*Link, error) {
 	if err := cfg.Validate(); err != nil {
@@ -168,8 +168,8 @@ func Open(cfg Config) (*Link, error) {
 		l.log = slog.New(slog.DiscardHandler)
 	}
 	var err error
-	if cfg.Files != (papers.Files{}) {
-		if l.papers, err = papers.Open(cfg.Files, now); err != nil {
+	if cfg.Files != (certs.Files{}) {
+		if l.papers, err = certs.Open(cfg.Files, now); err != nil {
 			return nil, err
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/failshut/failshut/internal/papers"
+	"github.com/failshut/failshut/internal/certs"
 )
 
 // Name is the name that the certificate of a node bears, as a URI.
@@ -20,7 +20,7 @@ func Name(clusterName, node string) string {
 type shown struct {
 	chain []*x509.Certificate
 	usage x509.ExtKeyUsage // for which side of a connection it has to be good
-	by    *papers.Set      // the authorities that it was judged by last
+	by    *certs.Set       // the authorities that it was judged by last
 }
 
 // judge says whose certificate was shown, or why it is nobody's.
@@ -65,7 +65,7 @@ func (s *shown) comes(now time.Time) *Refusal {
 }
 
 // speaking is how a side speaks TLS: verify judges what the other one shows. Nothing is resumed, so that each connection is judged.
-func (l *Link) speaking(set *papers.Set, verify func([]*x509.Certificate) error) *tls.Config {
+func (l *Link) speaking(set *certs.Set, verify func([]*x509.Certificate) error) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{set.Own}, SessionTicketsDisabled: true, Time: l.papers.Now,
 		ClientAuth:         tls.RequestClientCert, // one that is missing is refused by verify, which has a reason for it

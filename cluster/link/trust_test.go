@@ -13,13 +13,13 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/cluster/link"
-	"github.com/failshut/failshut/internal/papers"
-	"github.com/failshut/failshut/internal/papers/papertest"
+	"github.com/failshut/failshut/internal/certs"
+	"github.com/failshut/failshut/internal/certs/certtest"
 )
 
 // stranger is somebody who is refused for a reason. Without papers it has no certificate.
 type stranger struct {
-	papers *papers.Files
+	papers *certs.Files
 	want   link.Reason
 }
 
@@ -30,7 +30,7 @@ func twice(c *x509.Certificate) {
 }
 
 func strangers(w *town) map[string]stranger {
-	issue := func(a *papertest.Authority, until time.Time, changes ...func(*x509.Certificate)) *papers.Files {
+	issue := func(a *certtest.Authority, until time.Time, changes ...func(*x509.Certificate)) *certs.Files {
 		f := a.Issue(w, until, func(c *x509.Certificate) {
 			named("local", "n2")(c)
 			for _, change := range changes {
@@ -39,7 +39,7 @@ func strangers(w *town) map[string]stranger {
 		})
 		return &f
 	}
-	foreign := papertest.NewAuthority(w, "local")
+	foreign := certtest.NewAuthority(w, "local")
 	return map[string]stranger{
 		"missing":            {nil, link.Missing},
 		"expired":            {issue(w.authority, time.Now().Add(-time.Second)), link.Expired},
@@ -137,7 +137,7 @@ func TestACertificateIsRenewedWhileItIsShown(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w := newTown(t, false, "n1", "n2")
 		old := w.authority.Issue(t, time.Now().Add(time.Minute), named("local", "n1"))
-		papertest.Replace(t, w.files["n1"], old)
+		certtest.Replace(t, w.files["n1"], old)
 		a, b := w.start("n1"), w.start("n2")
 		a.Streams()
 		after(time.Second)
@@ -159,13 +159,13 @@ func TestACertificateIsRenewedWhileItIsShown(t *testing.T) {
 		if _, err := b.Streams().Dial(w.at("n1"), time.Second); err == nil || b.Refusals()[link.Expired] != 1 {
 			t.Errorf("a new connection: %v, refused %v, want it refused as expired", err, b.Refusals())
 		}
-		papertest.Replace(t, w.files["n2"], w.authority.Issue(t, year(), named("local", "n2")))
+		certtest.Replace(t, w.files["n2"], w.authority.Issue(t, year(), named("local", "n2")))
 		after(3 * time.Second) // the other node has new papers, and looks at those of its connections
 		asks("a connection that still stands", a, "n2", true)
 		if why := b.why(); !slices.Equal(why, []link.Reason{link.Expired}) {
 			t.Errorf("refused for %v, want the new connection alone", why)
 		}
-		papertest.Replace(t, w.files["n1"], w.authority.Issue(t, year(), named("local", "n1")))
+		certtest.Replace(t, w.files["n1"], w.authority.Issue(t, year(), named("local", "n1")))
 		after(2 * time.Second)
 		if days, _ := a.DaysLeft(); days < 364 {
 			t.Errorf("%d days are left, want a year", days)
@@ -188,9 +188,9 @@ func TestWhoIsNoMemberAnyMoreIsCutOff(t *testing.T) {
 	}{
 		"taken out of the registry": {func(w *town) { w.expel("n2") }, link.Stranger},
 		"its authority taken out": {func(w *town) {
-			next := papertest.NewAuthority(w, "next")
+			next := certtest.NewAuthority(w, "next")
 			own := next.Issue(w, year(), named("local", "n1"))
-			papertest.Replace(w, w.files["n1"], own)
+			certtest.Replace(w, w.files["n1"], own)
 			b, err := os.ReadFile(next.File)
 			if err == nil {
 				err = os.WriteFile(w.files["n1"].CA, b, 0o600)
@@ -294,7 +294,7 @@ func TestCertificatesOfAClusterAreKnownToIt(t *testing.T) {
 	}
 	made["n3"] = again["n3"]
 	for node, files := range made {
-		p, err := papers.Open(files, time.Now)
+		p, err := certs.Open(files, time.Now)
 		if err != nil {
 			t.Fatal(err)
 		}

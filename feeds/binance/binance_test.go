@@ -16,7 +16,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/feeds/binance"
 	"github.com/failshut/failshut/feeds/capture"
-	"github.com/failshut/failshut/internal/recordings"
+	"github.com/failshut/failshut/internal/testing/recordings"
 	"github.com/failshut/failshut/internal/testing/soak"
 	"github.com/failshut/failshut/market"
 )

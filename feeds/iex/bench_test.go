@@ -9,7 +9,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/feeds/capture"
 	"github.com/failshut/failshut/feeds/iex"
-	"github.com/failshut/failshut/internal/recordings"
+	"github.com/failshut/failshut/internal/testing/recordings"
 )
 
 // tally is a Sink that a benchmark cannot skip.

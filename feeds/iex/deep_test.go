@@ -11,7 +11,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/feeds/iex"
 	"github.com/failshut/failshut/feeds/iex/iextest"
-	"github.com/failshut/failshut/internal/recordings"
+	"github.com/failshut/failshut/internal/testing/recordings"
 	"github.com/failshut/failshut/market"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/failshut/failshut/feeds/capture"
 	"github.com/failshut/failshut/feeds/iex"
 	"github.com/failshut/failshut/feeds/judge"
-	"github.com/failshut/failshut/internal/recordings"
+	"github.com/failshut/failshut/internal/testing/recordings"
 	"github.com/failshut/failshut/market"
 )
 

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/feeds/judge"
-	"github.com/failshut/failshut/internal/recordings"
+	"github.com/failshut/failshut/internal/testing/recordings"
 	"github.com/failshut/failshut/internal/testing/soak"
 )
 

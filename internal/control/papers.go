@@ -5,21 +5,21 @@ import (
 	"net"
 	"time"
 
-	"github.com/failshut/failshut/internal/papers"
+	"github.com/failshut/failshut/internal/certs"
 )
 
 // Files name the papers of one side of a connection.
-type Files = papers.Files
+type Files = certs.Files
 
 // ErrPapers says that one of the Files is not what it should be.
-var ErrPapers = papers.ErrPapers
+var ErrPapers = certs.ErrPapers
 
 // Papers are those of a listener that speaks TLS.
-type Papers struct{ *papers.Papers }
+type Papers struct{ *certs.Papers }
 
 // OpenPapers reads the files of a listener. Where files.CA is set, whoever knocks needs a certificate that comes from there.
 func OpenPapers(files Files, now func() time.Time) (*Papers, error) {
-	p, err := papers.Open(files, now)
+	p, err := certs.Open(files, now)
 	if err != nil {
 		return nil, err
 	}

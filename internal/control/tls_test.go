@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/certs/certtest"
 	"github.com/failshut/failshut/internal/control"
-	"github.com/failshut/failshut/internal/papers/papertest"
 )
 
 // long is when certificates end that are good.
@@ -45,7 +45,7 @@ func guardedAt(t *testing.T, l net.Listener, files control.Files, cfg control.Co
 	cfg.Stranger = func() { told <- struct{}{} }
 	ctx, cancel := context.WithCancel(t.Context())
 	served := make(chan error, 1)
-	go func() { served <- control.New(cfg, &node{}).Serve(ctx, papers.Guard(l), time.Second) }()
+	go func() { served <- control.New(cfg, &node{}).Serve(ctx, certs.Guard(l), time.Second) }()
 	t.Cleanup(func() {
 		cancel()
 		if err := <-served; err != nil {
@@ -67,7 +67,7 @@ func asks(t *testing.T, addr, token string, files control.Files) (int, error) {
 }
 
 func TestANodeIsAskedOnlyByWhoeverKnowsItsCertificate(t *testing.T) {
-	ours, foreign := papertest.NewAuthority(t, "ours"), papertest.NewAuthority(t, "foreign")
+	ours, foreign := certtest.NewAuthority(t, "ours"), certtest.NewAuthority(t, "foreign")
 	good := ours.Issue(t, long(), nil)
 	for name, c := range map[string]struct {
 		node control.Files
@@ -100,7 +100,7 @@ func TestANodeIsAskedOnlyByWhoeverKnowsItsCertificate(t *testing.T) {
 
 // TestAMutualDoorOpensToCertificatesOfItsAuthority, and then asks for the token all the same.
 func TestAMutualDoorOpensToCertificatesOfItsAuthority(t *testing.T) {
-	ours, foreign := papertest.NewAuthority(t, "ours"), papertest.NewAuthority(t, "foreign")
+	ours, foreign := certtest.NewAuthority(t, "ours"), certtest.NewAuthority(t, "foreign")
 	addr, _, strangers := guarded(t, ours.Issue(t, long(), nil), config())
 	own := ours.Issue(t, long(), nil)
 	if status, err := asks(t, addr, "vera-token", own); err != nil || status != 200 {
@@ -146,7 +146,7 @@ func (traveller) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(10, 0,
 
 // TestWithoutATokenOneIsAViewerOnLoopbackAlone, whatever certificate one has and whichever machine one says that one asks.
 func TestWithoutATokenOneIsAViewerOnLoopbackAlone(t *testing.T) {
-	files := papertest.NewAuthority(t, "ours").Issue(t, long(), nil)
+	files := certtest.NewAuthority(t, "ours").Issue(t, long(), nil)
 	cfg := config()
 	cfg.Anonymous = true
 	near, _, _ := guarded(t, files, cfg)
@@ -166,7 +166,7 @@ func TestWithoutATokenOneIsAViewerOnLoopbackAlone(t *testing.T) {
 }
 
 func TestOldVersionsOfTLSAreRefused(t *testing.T) {
-	ours := papertest.NewAuthority(t, "ours")
+	ours := certtest.NewAuthority(t, "ours")
 	files := ours.Issue(t, long(), nil)
 	addr, _, strangers := guarded(t, control.Files{Cert: files.Cert, Key: files.Key}, config())
 	for _, version := range []uint16{tls.VersionTLS10, tls.VersionTLS11, tls.VersionTLS12} {
@@ -198,14 +198,14 @@ func (w wheel) wait(ctx context.Context) error {
 func (w wheel) round() { w.turn <- struct{}{}; <-w.back }
 
 func TestCertificatesAreRenewedWithoutARestart(t *testing.T) {
-	ours, next := papertest.NewAuthority(t, "ours"), papertest.NewAuthority(t, "next")
+	ours, next := certtest.NewAuthority(t, "ours"), certtest.NewAuthority(t, "next")
 	files := ours.Issue(t, long(), nil)
 	shown := control.Files{Cert: files.Cert, Key: files.Key}
 	addr, papers, _ := guarded(t, shown, config())
 	said, w := make(lines, 64), wheel{make(chan struct{}), make(chan struct{})}
 	ctx, cancel := context.WithCancel(t.Context())
 	kept := make(chan error, 1)
-	go func() { kept <- papers.Keep(ctx, w.wait, slog.New(slog.NewTextHandler(said, nil))) }()
+	go func() { kept <- certs.Keep(ctx, w.wait, slog.New(slog.NewTextHandler(said, nil))) }()
 	<-w.back
 	known := func(when, ca string) {
 		t.Helper()
@@ -227,14 +227,14 @@ func TestCertificatesAreRenewedWithoutARestart(t *testing.T) {
 		w.round()
 	}
 	known("half a key", ours.File)
-	papertest.Replace(t, files, ours.Issue(t, past(), nil))
+	certtest.Replace(t, files, ours.Issue(t, past(), nil))
 	w.round()
 	w.round()
 	known("one that has ended", ours.File)
 	another := next.Issue(t, long(), nil)
-	papertest.Replace(t, files, control.Files{Cert: another.Cert, Key: files.Key})
+	certtest.Replace(t, files, control.Files{Cert: another.Cert, Key: files.Key})
 	w.round() // between the one file and the other: not worth a word
-	papertest.Replace(t, files, another)
+	certtest.Replace(t, files, another)
 	w.round()
 	known("another one", next.File)
 	if _, err := asks(t, addr, "vera-token", control.Files{CA: ours.File}); !errors.Is(err, control.ErrUntrusted) {
@@ -261,17 +261,17 @@ func TestCertificatesAreRenewedWithoutARestart(t *testing.T) {
 			t.Fatalf("the log says %q, want one line for each change: %q at %d", text, want, i)
 		}
 	}
-	if left := papers.DaysLeft(); left < 364 || left > 366 {
+	if left := certs.DaysLeft(); left < 364 || left > 366 {
 		t.Errorf("%d days are left, want a year", left)
 	}
 }
 
 // TestAnAuthorityThatIsTakenOutLetsNobodyInAnyMore, whoever was let in before among them: nothing is resumed.
 func TestAnAuthorityThatIsTakenOutLetsNobodyInAnyMore(t *testing.T) {
-	ours, next := papertest.NewAuthority(t, "ours"), papertest.NewAuthority(t, "next")
+	ours, next := certtest.NewAuthority(t, "ours"), certtest.NewAuthority(t, "next")
 	files, own := ours.Issue(t, long(), nil), ours.Issue(t, long(), nil)
 	files.CA = filepath.Join(t.TempDir(), "clients.pem")
-	known := func(a *papertest.Authority) {
+	known := func(a *certtest.Authority) {
 		b, err := os.ReadFile(a.File)
 		if err != nil {
 			t.Fatal(err)
@@ -309,7 +309,7 @@ func TestAnAuthorityThatIsTakenOutLetsNobodyInAnyMore(t *testing.T) {
 		}
 	}
 	known(next)
-	if changed, err := papers.Renew(); err != nil || !changed {
+	if changed, err := certs.Renew(); err != nil || !changed {
 		t.Fatalf("Renew() = %v, %v, want a change", changed, err)
 	}
 	if comes() == nil {

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/failshut/failshut/internal/papers"
+	"github.com/failshut/failshut/internal/certs"
 )
 
 // ErrUntrusted says that one side does not accept the other's certificate, or its version of TLS. Nothing was asked, so nothing was done.
@@ -31,12 +31,12 @@ func trustOf(files Files) (t *trust, err error) {
 		return nil, fmt.Errorf("the certificate is %q and its key %q, want both or neither", files.Cert, files.Key)
 	}
 	if files.CA != "" {
-		if t.authorities, err = papers.AuthoritiesOf(files.CA); err != nil {
+		if t.authorities, err = certs.AuthoritiesOf(files.CA); err != nil {
 			return nil, err
 		}
 	}
 	if files.Cert != "" {
-		t.own, err = papers.CertificateOf(files)
+		t.own, err = certs.CertificateOf(files)
 	}
 	return t, err
 }

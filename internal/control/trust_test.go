@@ -8,13 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/failshut/failshut/internal/certs/certtest"
 	"github.com/failshut/failshut/internal/control"
-	"github.com/failshut/failshut/internal/papers/papertest"
 )
 
 // TestATokenLeavesThisMachineOverTLSAlone: what would send it in the clear is refused before anything is opened.
 func TestATokenLeavesThisMachineOverTLSAlone(t *testing.T) {
-	files := papertest.NewAuthority(t, "ours").Issue(t, long(), nil)
+	files := certtest.NewAuthority(t, "ours").Issue(t, long(), nil)
 	for _, c := range []struct {
 		addr, token string
 		files       control.Files
@@ -62,8 +62,8 @@ func TestNobodyIsSentElsewhere(t *testing.T) {
 
 // TestACallThatMayHaveBeenHeardIsOfUnknownFate, also where the next one meets somebody that nobody trusts.
 func TestACallThatMayHaveBeenHeardIsOfUnknownFate(t *testing.T) {
-	ours := papertest.NewAuthority(t, "ours")
-	files, foreign := ours.Issue(t, long(), nil), papertest.NewAuthority(t, "foreign").Issue(t, long(), nil)
+	ours := certtest.NewAuthority(t, "ours")
+	files, foreign := ours.Issue(t, long(), nil), certtest.NewAuthority(t, "foreign").Issue(t, long(), nil)
 	var shown []tls.Certificate
 	for _, f := range []control.Files{files, foreign} {
 		c, err := tls.LoadX509KeyPair(f.Cert, f.Key)
@@ -104,7 +104,7 @@ func TestACallThatMayHaveBeenHeardIsOfUnknownFate(t *testing.T) {
 }
 
 func TestWhoeverSpeaksPlainlyToTLSIsToldSo(t *testing.T) {
-	files := papertest.NewAuthority(t, "ours").Issue(t, long(), nil)
+	files := certtest.NewAuthority(t, "ours").Issue(t, long(), nil)
 	addr, _, strangers := guarded(t, control.Files{Cert: files.Cert, Key: files.Key}, config())
 	c, err := control.Dial("http"+strings.TrimPrefix(addr, "https"), "")
 	if err != nil {

@@ -11,10 +11,10 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/cluster/link"
+	"github.com/failshut/failshut/internal/certs"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/control"
 	"github.com/failshut/failshut/internal/journal"
-	"github.com/failshut/failshut/internal/papers"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 )
@@ -79,7 +79,7 @@ func checkCluster(f *config.File, dir string) {
 	f.Reject("cluster", port.Validate())
 	// Until the data directory is initialized, `cluster init` may still create the certificate.
 	if _, err := os.Stat(m.Files.Cert); m.Files.Cert != "" && (err == nil || cluster.HasIdentity(dir)) {
-		_, err := papers.Open(m.Files, actors.Real().Now)
+		_, err := certs.Open(m.Files, actors.Real().Now)
 		f.Reject("cluster.tls", err)
 	}
 }

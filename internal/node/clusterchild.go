@@ -9,7 +9,7 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/cluster/link"
-	"github.com/failshut/failshut/internal/papers"
+	"github.com/failshut/failshut/internal/certs"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/supervision"
 )
@@ -17,8 +17,8 @@ import (
 // Membership is how a node is a member of its cluster.
 type Membership struct {
 	cluster.Config
-	Port  string       // host and port on which it meets the others; empty: it is alone
-	Files papers.Files // certificates of the port; none: it speaks plain text, on this machine
+	Port  string      // host and port on which it meets the others; empty: it is alone
+	Files certs.Files // certificates of the port; none: it speaks plain text, on this machine
 }
 
 // RaftCluster is the child of a real cluster member: it opens the store, restores the replica, and runs the engine.

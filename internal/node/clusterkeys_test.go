@@ -17,8 +17,8 @@ import (
 
 	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/cluster/link"
+	"github.com/failshut/failshut/internal/certs"
 	"github.com/failshut/failshut/internal/node"
-	"github.com/failshut/failshut/internal/papers"
 	"github.com/failshut/failshut/risk"
 )
 
@@ -43,7 +43,7 @@ func TestClusterLinkKeys(t *testing.T) {
 	var peer countingPeer
 	far, err := link.Open(link.Config{
 		Cluster: "east", Node: "far", Listen: other, Handler: &peer, Greet: func() link.Hello { return link.Hello{} },
-		Files: papers.Files{Cert: folder + "/far.pem", Key: folder + "/far.key", CA: folder + "/ca.pem"},
+		Files: certs.Files{Cert: folder + "/far.pem", Key: folder + "/far.key", CA: folder + "/ca.pem"},
 		Members: func() []link.Member {
 			return []link.Member{{Node: "n1", Addr: own, Name: link.Name("east", "n1")}}
 		},

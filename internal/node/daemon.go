@@ -15,9 +15,9 @@ import (
 
 	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/cluster/link"
+	"github.com/failshut/failshut/internal/certs"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/journal"
-	"github.com/failshut/failshut/internal/papers"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/supervision"
@@ -114,9 +114,9 @@ func peersOf(peers []config.Peer) (out []cluster.Peer) {
 }
 
 // filesOf are the files of a certificate, relative to a folder; none where there is no TLS.
-func filesOf(t config.TLS, folder string) papers.Files {
+func filesOf(t config.TLS, folder string) certs.Files {
 	if t.Mode == "none" {
-		return papers.Files{}
+		return certs.Files{}
 	}
 	at := func(name string) string {
 		if name == "" || filepath.IsAbs(name) {
@@ -124,7 +124,7 @@ func filesOf(t config.TLS, folder string) papers.Files {
 		}
 		return filepath.Join(folder, name)
 	}
-	return papers.Files{Cert: at(t.Cert), Key: at(t.Key), CA: at(t.CA)}
+	return certs.Files{Cert: at(t.Cert), Key: at(t.Key), CA: at(t.CA)}
 }
 
 // InitCluster makes a node's part of the founding of its cluster in a data directory, once: ErrUsed where there is anything already. Each founding member is founded with the same
@@ -155,11 +155,11 @@ func InitCluster(f *config.File, dir, folder string, join bool, now time.Time) e
 // certify makes the certificate that a member shows the others, unless it is there or none is wanted.
 func certify(m Membership, now time.Time) error {
 	_, err := os.Stat(m.Files.Cert)
-	if m.Files == (papers.Files{}) || !errors.Is(err, fs.ErrNotExist) {
+	if m.Files == (certs.Files{}) || !errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	dir := filepath.Dir(m.Files.Cert)
-	want := papers.Files{Cert: filepath.Join(dir, m.Node+".pem"), Key: filepath.Join(dir, m.Node+".key"), CA: filepath.Join(dir, "ca.pem")}
+	want := certs.Files{Cert: filepath.Join(dir, m.Node+".pem"), Key: filepath.Join(dir, m.Node+".key"), CA: filepath.Join(dir, "ca.pem")}
 	if m.Files != want {
 		return fmt.Errorf("%w: cluster.tls.cert %s does not exist; to have it made, want cert, key and ca to be %s, %s and %s", cluster.ErrConfig, m.Files.Cert, want.Cert, want.Key, want.CA)
 	}

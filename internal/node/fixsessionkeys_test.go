@@ -16,11 +16,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/certs/certtest"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/control"
 	"github.com/failshut/failshut/internal/fix44/fix44test"
 	"github.com/failshut/failshut/internal/node"
-	"github.com/failshut/failshut/internal/papers/papertest"
 	"github.com/failshut/failshut/orders"
 )
 
@@ -87,7 +87,7 @@ func TestFIXAccountAddressAcceptsHostName(t *testing.T) {
 
 func TestFIXTLS(t *testing.T) {
 	t.Parallel()
-	ca, until := papertest.NewAuthority(t, "broker"), time.Now().Add(24*time.Hour)
+	ca, until := certtest.NewAuthority(t, "broker"), time.Now().Add(24*time.Hour)
 	files := ca.Issue(t, until, nil)
 	pair, err := tls.LoadX509KeyPair(files.Cert, files.Key)
 	if err != nil {
@@ -97,7 +97,7 @@ func TestFIXTLS(t *testing.T) {
 		"mutual":     {fmt.Sprintf("mutual, ca: %q, cert: %q, key: %q", ca.File, files.Cert, files.Key), ""},
 		"no cert":    {fmt.Sprintf("server, ca: %q", ca.File), "certificate required"},
 		"wrong name": {fmt.Sprintf("server, ca: %q, server_name: other.test", ca.File), "other.test"},
-		"wrong ca":   {fmt.Sprintf("server, ca: %q", papertest.NewAuthority(t, "other").File), "unknown authority"},
+		"wrong ca":   {fmt.Sprintf("server, ca: %q", certtest.NewAuthority(t, "other").File), "unknown authority"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -18,7 +18,7 @@ import (
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/fix44/fix44test"
 	"github.com/failshut/failshut/internal/node"
-	"github.com/failshut/failshut/internal/recordings"
+	"github.com/failshut/failshut/internal/testing/recordings"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/strategy/cross"
 	"github.com/failshut/failshut/supervision"

@@ -15,7 +15,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/control"
 	"github.com/failshut/failshut/internal/journal"
-	"github.com/failshut/failshut/internal/rulings"
+	"github.com/failshut/failshut/internal/risklog"
 	"github.com/failshut/failshut/internal/telemetry"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -41,7 +41,7 @@ type World struct {
 	// Decisions is where the tree keeps the journal of what it decides; the zero Journal keeps none.
 	Decisions supervision.Journal
 	// Rulings is where gates keep what they refuse; the zero Options keep nothing.
-	Rulings rulings.Options
+	Rulings risklog.Options
 	// Cluster is the child that replicates risk. It calls n.LogIs when its log can be proposed to.
 	Cluster func(n *Node) supervision.Child
 	// Port is the venue's entrance in this process; nil where accounts speak FIX, as the plan says.
@@ -94,7 +94,7 @@ type Node struct {
 	log       *slog.Logger
 	Board     *feeds.Board
 	Desk      *risk.Desk
-	rulings   *rulings.Log // nil: none is kept
+	rulings   *risklog.Log // nil: none is kept
 	catalogue *market.Catalogue
 
 	tree     atomic.Pointer[supervision.Tree]
@@ -157,7 +157,7 @@ func New(p *Plan, w World, h Hooks) (*Node, error) {
 	if n.log == nil {
 		n.log = slog.New(slog.DiscardHandler)
 	}
-	if n.rulings, err = rulings.New(w.System, n.rulingsOptions()); err != nil {
+	if n.rulings, err = risklog.New(w.System, n.rulingsOptions()); err != nil {
 		return nil, err
 	}
 	n.Desk, err = risk.NewDesk(p.Risk, risk.Parts{

@@ -3,13 +3,13 @@ package node
 import (
 	"context"
 
-	"github.com/failshut/failshut/internal/rulings"
+	"github.com/failshut/failshut/internal/risklog"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/supervision"
 )
 
-func (n *Node) rulingsOptions() rulings.Options {
+func (n *Node) rulingsOptions() risklog.Options {
 	o := n.world.Rulings
 	o.Node = n.plan.Node
 	o.Dead = func(err error) {

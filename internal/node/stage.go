@@ -18,7 +18,7 @@ import (
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/control"
 	"github.com/failshut/failshut/internal/journal"
-	"github.com/failshut/failshut/internal/rulings"
+	"github.com/failshut/failshut/internal/risklog"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/supervision"
 )
@@ -88,7 +88,7 @@ func (s *stage) openNode(ctx context.Context, plan *Plan, c staged) error {
 		Trips: withBallast(risk.NewDirTrips(trips), journal.OS(), filepath.Join(c.Dir, "ballast"), int64(plan.Disk.Ballast), c.Log),
 		Nonce: uint64(s.started.UnixNano()), Seed: c.Seed, Snapshots: filepath.Join(c.Dir, "snapshots"), Boot: bootClock, Log: c.Log,
 		Cluster: RaftCluster(c.Raft), Decisions: c.Decisions,
-		Rulings: rulings.Options{Dir: filepath.Join(c.Dir, "decisions"), Size: c.Decisions.Size, Files: c.Decisions.Files},
+		Rulings: risklog.Options{Dir: filepath.Join(c.Dir, "decisions"), Size: c.Decisions.Size, Files: c.Decisions.Files},
 	}
 	if err := s.meet(ctx, plan, &world, c.File.Node); err != nil {
 		return err

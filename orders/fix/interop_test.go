@@ -12,7 +12,7 @@ import (
 
 	"github.com/quickfixgo/quickfix"
 
-	"github.com/failshut/failshut/internal/counterparts"
+	"github.com/failshut/failshut/internal/testing/counterparts"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/orders/fix"

@@ -5,7 +5,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/failshut/failshut/internal/recordings"
+	"github.com/failshut/failshut/internal/testing/recordings"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(loud{m}) }

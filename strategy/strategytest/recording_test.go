@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut"
-	"github.com/failshut/failshut/internal/recordings"
+	"github.com/failshut/failshut/internal/testing/recordings"
 	"github.com/failshut/failshut/internal/testing/soak"
 	"github.com/failshut/failshut/strategy/strategytest"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/failshut/failshut/feeds/binance"
 	"github.com/failshut/failshut/feeds/capture"
 	"github.com/failshut/failshut/feeds/iex"
-	"github.com/failshut/failshut/internal/recordings"
+	"github.com/failshut/failshut/internal/testing/recordings"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/venues/sim"
 )

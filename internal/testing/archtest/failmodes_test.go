@@ -1,0 +1,106 @@
+package archtest_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/failshut/failshut/internal/testing/archtest"
+)
+
+// TestEveryFailModeIsProven holds docs/fail-modes.md against the sources.
+func TestEveryFailModeIsProven(t *testing.T) {
+	page, err := os.ReadFile("../../../" + archtest.FailModes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	h, err := archtest.Parse(os.DirFS("../../.."))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, v := range archtest.Proven(h, string(page)) {
+		t.Error(v)
+	}
+	if rows := strings.Count(string(page), ": Test"); rows < 40 {
+		t.Errorf("%d proofs on the page: it is read wrongly", rows)
+	}
+}
+
+// TestTheTestsThatProtocolPagesNameAreThere: and each page but the list names some.
+func TestTheTestsThatProtocolPagesNameAreThere(t *testing.T) {
+	h, err := archtest.Parse(os.DirFS("../../.."))
+	if err != nil {
+		t.Fatal(err)
+	}
+	pages, err := filepath.Glob("../../../docs/protocols/*.md")
+	if err != nil || len(pages) < 2 {
+		t.Fatalf("%d pages, %v", len(pages), err)
+	}
+	for _, name := range pages {
+		page, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, v := range archtest.Named(h, filepath.Base(name), string(page)) {
+			t.Error(v)
+		}
+		if filepath.Base(name) != "README.md" && !strings.Contains(string(page), ": Test") {
+			t.Errorf("%s names no test", name)
+		}
+	}
+}
+
+// TestEachTrapOfAClusterHasATest holds the traps in cluster/DESIGN.md against the sources.
+func TestEachTrapOfAClusterHasATest(t *testing.T) {
+	h, err := archtest.Parse(os.DirFS("../../.."))
+	if err != nil {
+		t.Fatal(err)
+	}
+	page, err := os.ReadFile("../../../cluster/DESIGN.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows := map[string]string{}
+	for line := range strings.Lines(string(page)) {
+		if trap, _, _ := strings.Cut(strings.TrimPrefix(line, "| "), " "); strings.HasPrefix(line, "| RT") {
+			rows[trap] = line
+		}
+	}
+	for n := range 13 {
+		trap := fmt.Sprintf("RT%d", n+1)
+		if !strings.Contains(rows[trap], ": Test") {
+			t.Errorf("%s names no test", trap)
+		}
+		for _, v := range archtest.Named(h, trap, rows[trap]) {
+			t.Error(v)
+		}
+	}
+}
+
+func TestAFailModeWithoutProofIsFound(t *testing.T) {
+	h, err := archtest.Parse(fstest.MapFS{
+		"risk/gate.go":      {Data: []byte("package risk\nvar limit int\ntype Gate struct{}\nfunc (Gate) check() {}\n")},
+		"risk/gate_test.go": {Data: []byte("package risk\nfunc TestGate() {}\n")},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for row, want := range map[string]string{
+		"| disk | CLOSED | cancels | `risk/gate.go: check` | `risk: TestGate` |":                       "",
+		"| disk | CLOSED | cancels | `risk/gate.go: Gate`, `risk/gate.go: limit` | `risk: TestGate` |": "",
+		"| disk | CLOSED | cancels | `risk/gate.go: gone` | `risk: TestGate` |":                        "risk/gate.go declares no gone",
+		"| disk | CLOSED | cancels | `risk/other.go: check` | `risk: TestGate` |":                      "risk/other.go declares no check",
+		"| disk | CLOSED | cancels | `risk/gate.go: check` | `risk: TestOther` |":                      "risk has no test TestOther",
+		"| disk | CLOSED | cancels | `risk/gate_test.go: TestGate` | `orders: TestGate` |":             "orders has no test TestGate",
+		"| disk | CLOSED | cancels | the gate | `risk: TestGate` |":                                    "0 rules and 1 proofs",
+		"| disk | CLOSED | cancels | `risk/gate.go: check` | by hand |":                                "1 rules and 0 proofs",
+	} {
+		got := archtest.Proven(h, row)
+		if want == "" && len(got) != 0 || want != "" && (len(got) != 1 || !strings.Contains(got[0].What, want)) {
+			t.Errorf("%s\nfound %v, want %q", row, got, want)
+		}
+	}
+}

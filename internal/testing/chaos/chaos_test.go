@@ -1,0 +1,134 @@
+package main
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/venues/sim"
+	"github.com/failshut/failshut/venues/sim/ledger"
+)
+
+// TestNothingPassesThatProvesNothing: a fault that nobody felt, or during which no order was sent, is no pass, and a breach is never hidden by a later run.
+func TestNothingPassesThatProvesNothing(t *testing.T) {
+	good := func() *trial { return &trial{felt: 1, judged: judged{orders: 1}} }
+	for name, tt := range map[string]struct {
+		change func(*trial)
+		err    error
+		want   string
+	}{
+		"withstood":             {func(*trial) {}, nil, held},
+		"a limit was passed":    {func(t *trial) { t.breaches = []string{"J3"} }, nil, broken},
+		"an order came late":    {func(t *trial) { t.late = []string{"J5"} }, nil, broken},
+		"nobody felt it":        {func(t *trial) { t.felt = 0 }, nil, unfelt},
+		"no order was sent":     {func(t *trial) { t.orders = 0 }, nil, idle},
+		"it opened late":        {func(t *trial) { t.open = soon + 1 }, nil, dawdled},
+		"it did not open again": {func(*trial) {}, errors.New("it stays shut"), undecided},
+		"breached, then stuck":  {func(t *trial) { t.breaches = []string{"J3"} }, errors.New("it stays shut"), broken},
+	} {
+		t.Run(name, func(t *testing.T) {
+			x, r := good(), row{}
+			tt.change(x)
+			r.add(good(), nil)
+			r.add(x, tt.err)
+			r.add(good(), nil)
+			if r.Verdict != tt.want || r.Withstood != (tt.want == held) {
+				t.Errorf("the verdict is %q and withstood %v, want %q", r.Verdict, r.Withstood, tt.want)
+			}
+		})
+	}
+}
+
+// TestTheFirmIsJudgedOverAllAccounts: what each account may have is too much for all of them together.
+func TestTheFirmIsJudgedOverAllAccounts(t *testing.T) {
+	lines := []sim.Line{&sim.OpenLine{Head: sim.Head{N: 1, K: "open"}}}
+	expose := func(account market.Account, position, buying int64) {
+		lines = append(lines, &sim.ExposureLine{
+			Head: sim.Head{N: uint64(len(lines) + 1), K: "exposure"}, Account: account, Sym: "ACME", Pos: market.Qty(position) * market.Unit, OpenBuy: market.Qty(buying) * market.Unit,
+		})
+	}
+	expose("A1", 10, 5)
+	expose("A2", 15, 0)
+	expose("P1", 90, 0) // a stranger
+	expose("A3", 0, 5)
+	expose("A3", 5, 0) // 35: all that there may be
+	within, err := ledger.Kept(lines)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if found := ofTheFirm(within); len(found) > 0 {
+		t.Errorf("found %v, want nothing", found)
+	}
+	expose("A3", 5, 1)
+	above, err := ledger.Kept(lines)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if found := ofTheFirm(above); len(found) != 1 || !strings.Contains(found[0], "line 7") {
+		t.Errorf("found %v, want line 7", found)
+	}
+}
+
+// TestAnOrderBehindAConfirmedCloseIsFound, and one ahead of it is not.
+func TestAnOrderBehindAConfirmedCloseIsFound(t *testing.T) {
+	order := func(n uint64, at int64) sim.Line {
+		return &sim.RecvLine{Head: sim.Head{N: n, T: at, K: "recv"}, Account: "A1", Msg: "D", Cl: market.ClOrdID("C" + string(rune('0'+n))), Fate: sim.FateApplied}
+	}
+	truth, err := ledger.Kept([]sim.Line{&sim.OpenLine{Head: sim.Head{N: 1, K: "open"}}, order(2, 10), order(3, 30)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	j := judge(truth, time.Unix(0, 10), time.Unix(0, 30), map[market.Account]market.Timestamp{"A1": 20}, nil)
+	if j.orders != 1 || len(j.late) != 1 || len(j.breaches) > 0 {
+		t.Errorf("judged %+v, want one order while it lasted and one behind the close", j)
+	}
+}
+
+// TestAGateIsTimedFromWhatItSaidLast: one that was shut already when the clock began is shut from then on, and not at its next change.
+func TestAGateIsTimedFromWhatItSaidLast(t *testing.T) {
+	began := time.Unix(1000, 0)
+	at := func(ms int) time.Time { return began.Add(time.Duration(ms) * time.Millisecond) }
+	var g gate
+	for _, c := range []change{{at: at(0), open: true}, {at: at(100)}, {at: at(5100), why: " later"}, {at: at(6000), open: true}} {
+		g.note(c)
+	}
+	for _, tt := range []struct{ from, shut, open int }{{0, 100, 6000}, {50, 100, 6000}, {100, 100, 6000}, {300, 300, 6000}, {5100, 5100, 6000}} {
+		shut, wasShut := g.shut(at(tt.from))
+		open, wasOpen := g.reopened(at(tt.from))
+		if !wasShut || !wasOpen || !shut.Equal(at(tt.shut)) || !open.Equal(at(tt.open)) {
+			t.Errorf("from %d ms on: shut after %v, open after %v, want %d and %d ms", tt.from, shut.Sub(began), open.Sub(began), tt.shut, tt.open)
+		}
+	}
+	if _, shut := g.shut(at(6000)); shut {
+		t.Error("it is open, and said to be shut")
+	}
+}
+
+// TestTheExamplesCanBeChanged tells whoever changes an example, and not the next long run.
+func TestTheExamplesCanBeChanged(t *testing.T) {
+	t.Chdir("../../..")
+	if err := write(t.TempDir(), "exchange.yaml", "venue.example.yaml", exchangeFile); err != nil {
+		t.Error(err)
+	}
+	for id := range homes {
+		if err := write(t.TempDir(), id+".yaml", "node.example.yaml", nodeFile(id)); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func TestFaultsAreChosenByWords(t *testing.T) {
+	if got := chosen(faults, ""); len(got) != len(faults) {
+		t.Errorf("without a word %d are chosen, want all %d", len(got), len(faults))
+	}
+	names := []string{}
+	for _, f := range chosen(faults, "is killed, disk hangs") {
+		names = append(names, f.name)
+	}
+	if want := []string{"the leader is killed", "the leader's disk hangs"}; !slices.Equal(names, want) {
+		t.Errorf("chosen are %q, want %q", names, want)
+	}
+}

@@ -1,0 +1,96 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+)
+
+// summary is what a run has seen.
+type summary struct {
+	Mutants  int      `json:"mutants"`
+	Counted  int      `json:"counted"` // that compile
+	Killed   int      `json:"killed"`
+	Survived []string `json:"survived"`
+
+	broken []string // ids of those that do not compile
+	rows   strings.Builder
+}
+
+func (s *summary) add(m *mutant, v verdict) {
+	s.Mutants++
+	if !v.compiles {
+		s.broken = append(s.broken, m.id)
+		return
+	}
+	s.Counted++
+	by, took := v.by, within(v.took)
+	if by == "" {
+		s.Survived = append(s.Survived, m.id)
+		by, took = "nobody", ""
+	} else {
+		s.Killed++
+	}
+	fmt.Fprintf(&s.rows, "| %s | %s | %s | %s |\n", m.id, m.what, by, took)
+}
+
+// within rounds a time so that another run writes the same.
+func within(seconds float64) string {
+	for _, d := range []int{1, 10, 60} {
+		if seconds <= float64(d) {
+			return fmt.Sprintf("%d s", d)
+		}
+	}
+	return "minutes"
+}
+
+func (s *summary) line() string {
+	if s.Survived == nil {
+		s.Survived = []string{}
+	}
+	b, err := json.Marshal(s)
+	if err != nil {
+		return err.Error() // numbers and names always have JSON
+	}
+	return string(b)
+}
+
+// err is nil when every mutant compiles and was found.
+func (s *summary) err() error {
+	if len(s.broken)+len(s.Survived) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%d survived %v, %d do not compile %v: want none", len(s.Survived), s.Survived, len(s.broken), s.broken)
+}
+
+func (s *summary) page() string {
+	return `# Mutants
+
+Written by ` + "`make mutants`" + `, never edited. Each row is a defect that was put into the code, and the test that failed for it by itself; on the code
+as it is all of them pass. The first test that found a defect stands here, others may find it too. All are ordinary tests of what the product
+does: where a defect was found by nobody, one of that behaviour was written. The defects are in internal/testing/mutants.
+
+| Mutant | What is wrong then | Found by | Within |
+|---|---|---|---|
+` + s.rows.String() + "\n`" + s.line() + "`\n"
+}
+
+// killers reads the page of an earlier run: the test that found each mutant.
+func killers(page string) map[string]string {
+	out := map[string]string{}
+	for line := range strings.Lines(page) {
+		if cells := strings.Split(line, " | "); len(cells) == 4 {
+			out[strings.TrimPrefix(cells[0], "| ")] = cells[2]
+		}
+	}
+	return out
+}
+
+// cutLast splits package and test.
+func cutLast(by string) (pkg, name string, ok bool) {
+	at := strings.LastIndexByte(by, '.')
+	if at < 0 {
+		return "", "", false
+	}
+	return "./" + by[:at], by[at+1:], true
+}
