@@ -109,7 +109,7 @@ mutants: ## defects put into risk, orders and cluster, one after the other, each
 
 .PHONY: kills
 kills: ## a node killed KILLS times in either mode of durability, and its exchange as often, over FIX and the datagram feed; the ledger judges (KILLS=50)
-	$(GO) test -count=1 -timeout 3600s -v . -run 'TestANodeThatIsKilled|TestAnExchangeThatIsKilled' -args -kill-seed $(or $(SEED),0) -kills $(or $(KILLS),50)
+	$(GO) test -count=1 -timeout 3600s -v ./test/e2e -run 'TestANodeThatIsKilled|TestAnExchangeThatIsKilled' -args -kill-seed $(or $(SEED),0) -kills $(or $(KILLS),50)
 
 .PHONY: chaos
 chaos: build ## an exchange and three nodes as processes, harmed in each way of a table; the ledger judges; root on Linux (RUNS=1, ONLY="disk,killed")

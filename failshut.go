@@ -1,156 +1,56 @@
-// Package failshut is the whole of Failshut as one binary: Main is every command, with a user's own strategies in it.
-// The daemon, the demo, the replay of a recording and the tools that operate a node are subcommands of the same binary,
-// so that what was tested is what runs. Exit codes and JSON answers are frozen (see Exit… and docs/cli.md); an unknown
-// answer is never green (P2).
+// Package failshut builds a Failshut binary that contains your own strategies.
+//
+// Call [Main] from your main function:
+//
+//	func main() {
+//		failshut.Main(failshut.Strategy("cross", cross.New))
+//	}
+//
+// The binary has every command, including the trading node, the demo, backtests and the operator
+// tools, so the code that you backtest is the code that trades. See docs/reference/cli.md.
 package failshut
 
 import (
-	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
 	"io"
 	"os"
-	"os/signal"
-	"syscall"
-	"time"
 
-	"github.com/spf13/cobra"
-
-	"github.com/failshut/failshut/internal/safetext"
+	"github.com/failshut/failshut/internal/cli"
+	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/strategy"
 )
 
-// Strategy makes a strategy that Main can hold of a function that returns a fresh value with default parameters: one for
-// each incarnation, never used twice.
+// Exit statuses of all commands. The values are stable, so scripts can rely on them.
+const (
+	ExitOK           = cli.ExitOK           // 0: success
+	ExitFailure      = cli.ExitFailure      // 1: general failure, such as unreadable input
+	ExitUsage        = cli.ExitUsage        // 2: invalid command, flag or argument
+	ExitConfig       = cli.ExitConfig       // 3: invalid config file
+	ExitUnreachable  = cli.ExitUnreachable  // 4: no valid response from the node in time
+	ExitForbidden    = cli.ExitForbidden    // 5: missing or invalid token, or missing role
+	ExitPrecondition = cli.ExitPrecondition // 6: not possible in the current state
+	ExitPartial      = cli.ExitPartial      // 7: the operation or its result is incomplete
+	ExitVerification = cli.ExitVerification // 8: a data check or benchmark threshold failed
+	ExitTripped      = cli.ExitTripped      // 70: a supervisor exceeded its restart limit
+	ExitInterrupted  = cli.ExitInterrupted  // 130: interrupted by a signal
+)
+
+// Strategy defines a named strategy for [Main] or [Run]. The function fresh is called each time the
+// strategy starts or restarts, and must return a new value that holds the default parameters.
 func Strategy[T any](name string, fresh func() T) strategy.Def { return strategy.Define(name, fresh) }
 
-// Main runs the command that the process was called with and exits with its code. The strategies given are those that
-// configuration and flags may name. A strategy that cannot work (no handler, a handler's name with another signature)
-// ends the process with 1 before anything starts.
+// Main runs the command in os.Args and exits with its status. Config files and flags can refer to
+// the given strategies by name. If a strategy is invalid, for example because it has no event
+// handler or one with the wrong signature, Main exits with status 1 without running the command.
 func Main(defs ...strategy.Def) {
 	os.Exit(Run(os.Args[1:], os.Stdout, os.Stderr, defs...))
 }
 
-// Run is Main without the exit: it runs one command over the arguments given and returns its exit code. It must not run
-// twice at once in one process, for it takes the process's signals.
+// Run is like [Main], but takes the arguments without the program name and returns the exit status.
+// It installs process-wide signal handlers, so it must not be called concurrently.
 func Run(args []string, stdout, stderr io.Writer, defs ...strategy.Def) int {
-	known, err := strategy.Collect(defs...)
-	if err != nil {
-		_, _ = fmt.Fprintf(stderr, "failshut: %v\n", err)
-		return ExitFailure
-	}
-	c := &cli{stdout: stdout, stderr: stderr, defs: known}
-	return c.run(args)
+	return cli.Run(args, stdout, stderr, assets, defs...)
 }
 
-// cli is one run of the binary: where it prints, what it holds, and the flags that every command takes.
-type cli struct {
-	stdout, stderr io.Writer
-	defs           strategy.Defs
-
-	output  string
-	noColor bool
-	quiet   bool
-	verbose bool
-	timeout time.Duration
-
-	asksJSON bool // by the arguments as they stand, also when they could not be read
-}
-
-func (c *cli) run(args []string) int {
-	root := c.root()
-	c.asksJSON = wantsJSON(args)
-	root.SetArgs(args)
-	root.SetOut(c.stdout)
-	root.SetErr(c.stderr)
-	signal.Ignore(syscall.SIGPIPE) // a reader that goes away is an error of the write, and a quiet end
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	defer context.AfterFunc(ctx, stop)() // a command that does not heed the first signal is ended by the second
-	err := root.ExecuteContext(ctx)
-	if err == nil {
-		return ExitOK
-	}
-	return c.fail(err, stoppedBy(ctx, err))
-}
-
-// stoppedBy reports whether err is the end of ctx and nothing else.
-func stoppedBy(ctx context.Context, err error) bool {
-	return ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx)))
-}
-
-// wantsJSON says whether arguments that were not read to their end, for a mistake came first, ask for JSON.
-func wantsJSON(args []string) bool {
-	for i, a := range args {
-		if a == "--output=json" || a == "--output" && i+1 < len(args) && args[i+1] == "json" {
-			return true
-		}
-	}
-	return false
-}
-
-// fail prints why a command ended and returns its code.
-func (c *cli) fail(err error, interrupted bool) int {
-	e := exitOf(err)
-	if interrupted {
-		e = &ending{code: ExitInterrupted, err: err}
-	}
-	if errors.Is(err, syscall.EPIPE) {
-		return ExitOK
-	}
-	if !e.quiet && c.asksJSON {
-		b, _ := json.Marshal(e.json())
-		_, _ = fmt.Fprintf(c.stdout, "%s\n", b)
-	}
-	_, _ = fmt.Fprintf(c.stderr, "failshut: %s\n", safetext.Lines(err.Error()))
-	return e.code
-}
-
-func (c *cli) root() *cobra.Command {
-	root := &cobra.Command{
-		Use:           "failshut",
-		Short:         "A runtime for trading systems that fails shut",
-		SilenceErrors: true,
-		SilenceUsage:  true,
-		Args:          cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return cmd.Help()
-		},
-		PersistentPreRunE: func(*cobra.Command, []string) error {
-			if c.output != "table" && c.output != "json" {
-				return usagef("--output is %q, want table or json", c.output)
-			}
-			return nil
-		},
-	}
-	root.CompletionOptions.HiddenDefaultCmd = true
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return endWith(ExitUsage, badFlag(err)) })
-	flags := root.PersistentFlags()
-	flags.StringVar(&c.output, "output", "table", "table or json")
-	flags.BoolVar(&c.noColor, "no-color", false, "no colours, even on a terminal")
-	flags.BoolVar(&c.quiet, "quiet", false, "nothing on stderr but errors")
-	flags.BoolVar(&c.verbose, "verbose", false, "a line on stderr for each change of state")
-	spanVar(flags, &c.timeout, "timeout", 10*time.Second, time.Millisecond, time.Hour, "how long an answer may take")
-	root.AddCommand(c.commands()...)
-	for _, cmd := range all(root) {
-		wordsAreUsage(cmd)
-	}
-	return root
-}
-
-// all lists a command and everything below it.
-func all(cmd *cobra.Command) []*cobra.Command {
-	out := []*cobra.Command{cmd}
-	for _, sub := range cmd.Commands() {
-		out = append(out, all(sub)...)
-	}
-	return out
-}
-
-// say prints progress for a person, unless told to be quiet.
-func (c *cli) say(format string, args ...any) {
-	if !c.quiet {
-		_, _ = fmt.Fprintf(c.stderr, format+"\n", args...)
-	}
-}
+// World returns the test runner for package strategytest. It runs a strategy in a real node on a
+// virtual clock, and fills its orders against the order book that the test supplies.
+func World() strategy.Trials { return node.Trials{Tapes: &node.Tapes{}} }

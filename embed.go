@@ -1,0 +1,21 @@
+package failshut
+
+import (
+	_ "embed" // for the directives below
+
+	"github.com/failshut/failshut/internal/cli"
+)
+
+// These files are embedded here because a package cannot embed files from a parent directory.
+var (
+	//go:embed go.mod
+	goMod string
+	//go:embed go.sum
+	goSum string
+	//go:embed examples/cluster/node.example.yaml
+	exampleNode []byte
+	//go:embed examples/cluster/venue.example.yaml
+	exampleVenue []byte
+
+	assets = cli.Assets{GoMod: goMod, GoSum: goSum, ExampleNode: exampleNode, ExampleVenue: exampleVenue}
+)

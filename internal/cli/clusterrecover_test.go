@@ -1,0 +1,34 @@
+package cli
+
+import (
+	"io"
+	"os"
+	"strings"
+	"testing"
+)
+
+// TestNobodyIsAskedWhereNobodyTypes: a script that forgot the name of the cluster hears so, instead of waiting.
+func TestNobodyIsAskedWhereNobodyTypes(t *testing.T) {
+	t.Parallel()
+	in, out, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = in.Close() }()
+	defer func() { _ = out.Close() }()
+	c := &cli{stderr: io.Discard}
+	for flag, want := range map[string]int{"local": ExitOK, "": ExitUsage, "Local": ExitUsage} {
+		code := ExitOK
+		if err := c.confirmed(flag, "local", in); err != nil {
+			code = exitOf(err).code
+		}
+		if code != want {
+			t.Errorf("--confirm %q: exit %d, want %d", flag, code, want)
+		}
+	}
+	for _, line := range []string{"local\n", " local \nmore", "local"} {
+		if got, err := typed(strings.NewReader(line)); got != "local" || err != nil {
+			t.Errorf("typed(%q) = %q, %v, want local", line, got, err)
+		}
+	}
+}

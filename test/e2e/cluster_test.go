@@ -1,0 +1,358 @@
+package e2e_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/venues/sim"
+	"github.com/failshut/failshut/venues/sim/ledger"
+)
+
+// trio is an exchange and the three nodes of a cluster that trade on it, each a process, with certificates.
+type trio struct {
+	t     *testing.T
+	dir   string
+	ports []string // of the loopback, in the places of those of the examples
+	venue *process
+	nodes map[string]*process
+}
+
+func openTrio(t *testing.T) *trio {
+	t.Helper()
+	c := &trio{t: t, dir: t.TempDir(), nodes: map[string]*process{}}
+	c.ports = free(t)
+	c.files().write("venue.yaml", "examples/cluster/venue.example.yaml", c.ports)
+	for i := range 3 {
+		c.found(i + 1)
+	}
+	c.venue = start(t, "trader", "venue", "--config", c.path("venue.yaml"), "--output", "json")
+	c.venue.until(t, "control: ")
+	for _, id := range []string{"n1", "n2", "n3"} {
+		c.run(id)
+	}
+	for _, p := range c.nodes {
+		p.until(t, "gate: OPEN")
+	}
+	return c
+}
+
+// files writes files and knows where they are.
+func (c *trio) files() *duel { return &duel{t: c.t, dir: c.dir} }
+
+func (c *trio) path(name string) string { return filepath.Join(c.dir, name) }
+
+// found writes the file of the nth node, which differs from the others' where the example says so, and makes its data directory.
+func (c *trio) found(n int, how ...string) {
+	c.t.Helper()
+	id := fmt.Sprintf("n%d", n)
+	change := slices.Clone(c.ports)
+	if n > 3 { // of the founding members nobody knows it
+		change = append(change, "  raft:  ", fmt.Sprintf("    - {id: %s, addr: \"127.0.0.1%s\", role: nonvoter}\n  raft:  ", id, portOf(c.ports, fmt.Sprintf(":710%d", n))))
+	}
+	c.files().write(id+".yaml", "examples/cluster/node.example.yaml", append(change,
+		"id: n1 ", "id: "+id+" ", "./data/n1", "./data/"+id, "listen: 127.0.0.1:7101", "listen: 127.0.0.1"+portOf(c.ports, fmt.Sprintf(":710%d", n)),
+		"listen: 127.0.0.1:7201", "listen: 127.0.0.1:0", `group: "10"`, fmt.Sprintf(`group: "%d0"`, n),
+		"tls: {mode: none}                       # none: every", fmt.Sprintf("tls: {mode: mutual, cert: certs/%s.pem, key: certs/%s.key, ca: certs/ca.pem} #", id, id),
+		"first_open: operator", "first_open: auto",
+		`max_repeat_executions: "100"`, `max_repeat_executions: "1000000"`, // cross can trade that often
+	))
+	if p := start(c.t, "trader", append([]string{"cluster", "init", "--config", c.path(id + ".yaml")}, how...)...); p.end(c.t) != 0 {
+		c.t.Fatal(p.seen.String())
+	}
+}
+
+// run starts a node that was founded.
+func (c *trio) run(id string) *process {
+	c.t.Helper()
+	c.nodes[id] = start(c.t, "trader", "run", "--config", c.path(id+".yaml"), "--output", "json")
+	return c.nodes[id]
+}
+
+// ask has a command of a node answered.
+func (c *trio) ask(id, schema string, args ...string) map[string]any {
+	c.t.Helper()
+	nextPoll() // most callers ask in a loop
+	r := run(append(args, "--addr", "unix:"+filepath.Join(c.dir, "data", id, "admin.sock"), "--output", "json")...)
+	if r.stdout == "" {
+		c.t.Fatalf("%s: %v: %v", id, args, r)
+	}
+	return object(c.t, r.stdout, schema)
+}
+
+// leader is who leads, once two nodes say the same.
+func (c *trio) leader() string {
+	c.t.Helper()
+	for end := time.Now().Add(patience); time.Now().Before(end); {
+		says := map[any]int{}
+		for id := range c.nodes {
+			says[c.ask(id, "failshut.cluster.peers/1", "cluster", "peers")["leader"]]++
+		}
+		for id, n := range says {
+			if name, known := id.(string); known && n >= 2 && c.nodes[name] != nil {
+				return name
+			}
+		}
+	}
+	c.t.Fatal("no leader")
+	return ""
+}
+
+// trades waits until an account has another execution.
+func (c *trio) trades(account string) {
+	c.t.Helper()
+	file, err := os.Open(c.path("data/venue/ledger.jsonl"))
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer func() { _ = file.Close() }()
+	if _, err := file.Seek(0, io.SeekEnd); err != nil {
+		c.t.Fatal(err)
+	}
+	var unread bytes.Buffer
+	traded := func() bool {
+		if _, err := unread.ReadFrom(file); err != nil {
+			c.t.Fatal(err)
+		}
+		for line := range bytes.Lines(unread.Next(bytes.LastIndexByte(unread.Bytes(), '\n') + 1)) {
+			var l sim.SendLine
+			if bytes.Contains(line, []byte(`"k":"send"`)) && json.Unmarshal(line, &l) == nil &&
+				string(l.Account) == account && l.Type == sim.ExecTrade {
+				return true
+			}
+		}
+		return false
+	}
+	for end := time.Now().Add(patience); !traded(); nextPoll() {
+		if time.Now().After(end) {
+			for id, p := range c.nodes {
+				c.t.Logf("%s:\n%s\n%s", id, run("gate", "--addr", "unix:"+filepath.Join(c.dir, "data", id, "admin.sock")).stdout, strings.Join(tail(p.seen.String(), 30), "\n"))
+			}
+			c.t.Fatalf("%s has traded nothing for %v", account, patience)
+		}
+	}
+}
+
+// end stops everything in order, and has the exchange's ledger judge: no order was applied twice, none went over a limit, and where the nodes said what they hold it is so.
+func (c *trio) end() {
+	t := c.t
+	t.Helper()
+	holds := map[market.Account]map[market.Symbol]market.Qty{}
+	for id := range c.nodes {
+		for _, row := range c.ask(id, "failshut.status/1", "status")["accounts"].([]any) {
+			a := row.(map[string]any)
+			held := map[market.Symbol]market.Qty{}
+			for _, row := range a["positions"].([]any) {
+				p := row.(map[string]any)
+				q, err := market.ParseQty(p["qty"].(string))
+				if err != nil {
+					t.Fatal(err)
+				}
+				held[market.Symbol(p["symbol"].(string))] = q
+			}
+			holds[market.Account(a["account"].(string))] = held
+		}
+	}
+	for id, p := range c.nodes {
+		if err := p.Process.Signal(syscall.SIGTERM); err != nil {
+			t.Fatal(err)
+		}
+		if code := p.end(t); code != 0 {
+			t.Errorf("%s ended with %d, want 0\n%s", id, code, p.seen.String())
+		}
+	}
+	if err := c.venue.Process.Signal(syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	c.venue.end(t)
+	truth, err := ledger.Open(filepath.Join(c.dir, "data", "venue", "ledger.jsonl"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	limits := ledger.Limits{Long: 150 * market.Unit, Short: 150 * market.Unit}
+	findings := ledger.J1(truth)
+	for a, held := range holds {
+		findings = append(findings, ledger.J3(truth, a, map[market.Symbol]ledger.Limits{"ACME": limits, "BOLT": limits})...)
+		findings = append(findings, ledger.J2(truth, a, held)...)
+	}
+	for _, f := range findings {
+		t.Error(f)
+	}
+	if t.Failed() {
+		for id, p := range c.nodes {
+			t.Logf("%s:\n%s", id, strings.Join(tail(p.seen.String(), 30), "\n"))
+		}
+	}
+}
+
+// TestAClusterOutlivesItsLeader: three nodes share the limits of the firm. When the leader is killed the others shut, elect another, and open by themselves. A trip asked of one of them
+// shuts both, and what the dead one held stays charged: its account is nobody's.
+func TestAClusterOutlivesItsLeader(t *testing.T) {
+	t.Parallel()
+	c := openTrio(t)
+	homes := map[string]string{"n1": "A1", "n2": "A2", "n3": "A3"}
+	c.trades("A2")
+	first := c.leader()
+	if err := c.nodes[first].Process.Signal(syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	c.nodes[first].end(t)
+	delete(c.nodes, first)
+	for _, p := range c.nodes {
+		p.until(t, "gate: OPEN")
+	}
+	if second := c.leader(); second == first {
+		t.Errorf("%s leads, and it is dead", second)
+	}
+	for id := range c.nodes {
+		c.trades(homes[id])
+	}
+	var asked string
+	for asked = range c.nodes {
+		break
+	}
+	answer := c.ask(asked, "failshut.trip/1", "trip", "--reason", "the end of the test", "--wait", "10s")
+	states := map[string]string{}
+	for _, n := range answer["nodes"].([]any) {
+		row := n.(map[string]any)
+		states[row["node"].(string)] = row["state"].(string)
+	}
+	for id := range homes {
+		if want := map[bool]string{true: "CONFIRMED", false: "ASSUMED"}[c.nodes[id] != nil]; states[id] != want {
+			t.Errorf("after the trip %s is %q, want %s: %v", id, states[id], want, answer)
+		}
+	}
+	c.end()
+}
+
+// TestANodeThatTradesNothingRuns: a fourth machine is let into the cluster before anybody gives it an account. It follows the log, its gate is no account's, and it ends in order.
+func TestANodeThatTradesNothingRuns(t *testing.T) {
+	t.Parallel()
+	c := openTrio(t)
+	c.found(4, "--join")
+	fourth := c.run("n4")
+	fourth.until(t, "socket: ")
+	add := []string{"cluster", "add", "n4", "127.0.0.1" + portOf(c.ports, ":7104"), "--reason", "a fourth machine"}
+	if step := c.ask("n2", "failshut.cluster.change/1", add...)["step"]; step != "done" {
+		t.Fatalf("step %v, want done: it has no vote to wait for", step)
+	}
+	var gate map[string]any
+	for end := time.Now().Add(patience); ; {
+		gate = c.ask("n4", "failshut.gate/1", "gate")
+		if gate["term"].(float64) > 0 {
+			break // it has what the others have written
+		}
+		if time.Now().After(end) {
+			t.Fatalf("n4 follows nobody: %v", gate)
+		}
+	}
+	status, _ := (&square{door: c.admin("n4")}).ask(t, http.MethodGet, "/gatez", "")
+	why := gate["why"].([]any)
+	if status != http.StatusServiceUnavailable || len(why) != 1 || why[0].(map[string]any)["code"] != "NO_ACCOUNT" {
+		t.Errorf("/gatez is %d with %v, want 503 with NO_ACCOUNT alone", status, why)
+	}
+	for end := time.Now().Add(patience); ; { // each says of itself how it is
+		known := 0
+		nodes := c.ask("n2", "failshut.cluster.peers/1", "cluster", "peers")["nodes"].([]any)
+		for _, n := range nodes {
+			row := n.(map[string]any)
+			wants := "OPEN"
+			if row["id"] == "n4" {
+				wants = "CLOSED"
+			}
+			if applied, _ := row["applied_index"].(float64); applied > 0 && row["disk_write_age_ms"] != nil && row["free_bytes"] != nil && row["mode"] == wants {
+				known++
+			}
+		}
+		if known == 4 {
+			break
+		}
+		if time.Now().After(end) {
+			t.Fatalf("n2 knows this of the others: %v", nodes)
+		}
+	}
+	if conn, err := net.Dial("tcp", "127.0.0.1"+portOf(c.ports, ":7104")); err != nil { //nolint:noctx // of this machine
+		t.Error(err)
+	} else if _, err = io.WriteString(conn, "who is there?"); err != nil || conn.Close() != nil {
+		t.Error("the port for other nodes takes nothing")
+	}
+	for end := time.Now().Add(patience); ; {
+		_, metrics := (&square{door: c.admin("n4")}).ask(t, http.MethodGet, "/metrics", "")
+		if strings.Contains(metrics, "failshut_cluster_led 1\n") && strings.Contains(metrics, `failshut_cluster_refused_total{reason="handshake"} 1`) &&
+			strings.Contains(metrics, "failshut_cluster_certificate_days_left 36") {
+			break
+		}
+		if time.Now().After(end) {
+			t.Fatalf("of the cluster is measured:\n%s", strings.Join(slices.DeleteFunc(strings.Split(metrics, "\n"), func(l string) bool { return !strings.HasPrefix(l, "failshut_cluster") }), "\n"))
+		}
+	}
+	if err := fourth.Process.Signal(syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	if code := fourth.end(t); code != 0 {
+		t.Errorf("it ended with %d, want 0: %s", code, strings.Join(tail(fourth.seen.String(), 30), "\n"))
+	}
+}
+
+func tail(s string, n int) []string {
+	lines := strings.Split(s, "\n")
+	return lines[max(0, len(lines)-n):]
+}
+
+// TestAStandbyTradesForANodeThatIsDead: when a node is killed and does not come back, the one that stands by takes its account over: it takes the session, ends what works, asks what is
+// held, and opens. The node that comes back finds its account taken.
+func TestAStandbyTradesForANodeThatIsDead(t *testing.T) {
+	t.Parallel()
+	c := openTrio(t)
+	c.trades("A2")
+	if err := c.nodes["n2"].Process.Signal(syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	c.nodes["n2"].end(t)
+	delete(c.nodes, "n2")
+	owned := func(id string) map[string]string {
+		out := map[string]string{}
+		for _, a := range c.ask(id, "failshut.status/1", "status")["accounts"].([]any) {
+			row := a.(map[string]any)
+			out[row["account"].(string)] = row["mode"].(string)
+		}
+		return out
+	}
+	for end := time.Now().Add(patience); owned("n3")["A2"] != "OPEN"; {
+		if time.Now().After(end) {
+			t.Fatalf("n3 has %v, want A2 OPEN", owned("n3"))
+		}
+	}
+	c.trades("A2")
+	c.nodes["n2"] = start(t, "trader", "run", "--config", filepath.Join(c.dir, "n2.yaml"), "--output", "json")
+	c.nodes["n2"].until(t, "admin: ")
+	for end := time.Now().Add(patience); c.ask("n2", "failshut.status/1", "status")["incarnation"] == 0.0; {
+		if time.Now().After(end) {
+			t.Fatal("the log has not heard of n2")
+		}
+	}
+	c.trades("A2")
+	if got := owned("n2"); len(got) != 0 {
+		t.Errorf("n2 has %v, want nothing while n3 trades for it", got)
+	}
+	c.ask("n2", "failshut.trip/1", "trip", "--scope", "A2/*/*", "--reason", "asked at its home", "--wait", "10s")
+	if got := owned("n3")["A2"]; got != "CLOSED" {
+		t.Errorf("A2 is %s after a trip at its home, want CLOSED", got)
+	}
+	c.ask("n1", "failshut.trip/1", "trip", "--reason", "the end of the test", "--wait", "10s") // so that nothing moves while it is compared
+	if got := owned("n3"); len(got) != 2 {
+		t.Errorf("n3 has %v, want A2 and A3", got)
+	}
+	c.end()
+}

@@ -1,0 +1,90 @@
+// Package e2e_test tests the commands as a user runs them, both in process and as child processes.
+// The tests run in the repository root, so their file paths are relative to it.
+package e2e_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"go.uber.org/goleak"
+
+	"github.com/failshut/failshut"
+	"github.com/failshut/failshut/internal/fix44/fix44test"
+	"github.com/failshut/failshut/internal/testing/recordings"
+	"github.com/failshut/failshut/strategy"
+	"github.com/failshut/failshut/strategy/cross"
+	"github.com/failshut/failshut/strategy/quoter"
+)
+
+// childVariable makes the test binary the product: a process of its own, for what takes signals or runs beside a client.
+const childVariable = "FAILSHUT_TEST_CHILD"
+
+func TestMain(m *testing.M) {
+	if os.Getenv(childVariable) != "" {
+		go endWithParent()
+	}
+	switch kind := os.Getenv(childVariable); kind {
+	case "": // the tests
+	case "product":
+		failshut.Main(failshut.Strategy("cross", cross.New))
+	case "trader":
+		failshut.Main(failshut.Strategy("cross", cross.New), failshut.Strategy("quoter", quoter.New))
+	case "stubborn":
+		failshut.Main(failshut.Strategy("cross", func() *stubborn { return &stubborn{Cross: *cross.New()} }))
+	default:
+		panic(childVariable + " is " + kind + ", want product, trader or stubborn: the tests would run in themselves")
+	}
+	if err := os.Chdir("../.."); err != nil {
+		panic(err)
+	}
+	code := recordings.Main(m)
+	if code == 0 {
+		if err := goleak.Find(fix44test.EngineLeaves()...); err != nil {
+			fmt.Fprintf(os.Stderr, "goroutines are left: %v\n", err)
+			code = 1
+		}
+	}
+	os.Exit(code)
+}
+
+// stubborn is a cross that never comes back from being told to stop.
+type stubborn struct{ cross.Cross }
+
+// OnStop does not return.
+func (*stubborn) OnStop(*strategy.Context, strategy.Stop) error { select {} }
+
+// ran is what a command left behind.
+type ran struct {
+	code           int
+	stdout, stderr string
+}
+
+func run(args ...string) ran {
+	var out, err bytes.Buffer
+	code := failshut.Run(args, &out, &err, failshut.Strategy("cross", cross.New))
+	return ran{code, out.String(), err.String()}
+}
+
+func (r ran) String() string {
+	return fmt.Sprintf("exit %d\nstdout: %.2000s\nstderr: %.2000s", r.code, r.stdout, r.stderr)
+}
+
+// object reads a JSON answer and checks that it is one object, on one line, that begins with its schema.
+func object(t *testing.T, text, schema string) map[string]any {
+	t.Helper()
+	var v map[string]any
+	if err := json.Unmarshal([]byte(text), &v); err != nil {
+		t.Fatalf("the answer is no JSON object: %v\n%.500s", err, text)
+	}
+	if want := `{"schema":"` + schema + `",`; !strings.HasPrefix(text, want) {
+		t.Fatalf("the answer begins with %.60s, want %s", text, want)
+	}
+	if strings.Count(text, "\n") != 1 || !strings.HasSuffix(text, "}\n") {
+		t.Fatalf("the answer is not one line: %.200q", text)
+	}
+	return v
+}
