@@ -14,8 +14,8 @@ import (
 	"io"
 	"os"
 
+	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/cli"
-	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -53,4 +53,4 @@ func Run(args []string, stdout, stderr io.Writer, defs ...strategy.Def) int {
 
 // World returns the test runner for package strategytest. It runs a strategy in a real node on a
 // virtual clock, and fills its orders against the order book that the test supplies.
-func World() strategy.Trials { return node.Trials{Tapes: &node.Tapes{}} }
+func World() strategy.Trials { return backtest.TestRunner{Tapes: &backtest.RecordingCache{}} }

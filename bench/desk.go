@@ -13,8 +13,10 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -90,7 +92,7 @@ var deskInstrument = market.MustListed("SIM", "ACME")
 
 // rig is a node that trades on an exchange, and what its owner of orders hands over.
 type rig struct {
-	demo *node.Demo
+	demo *daemon.Demo
 	disk *brittle
 	dir  string
 
@@ -120,11 +122,11 @@ func (c DeskConfig) openRig(ctx context.Context) (*rig, error) {
 	if r.dir, err = os.MkdirTemp(c.Dir, "failshut-bench-path-"); err != nil {
 		return nil, fmt.Errorf("folder for the node: %w", err)
 	}
-	r.demo, err = node.OpenDemo(ctx, node.DemoConfig{
+	r.demo, err = daemon.OpenDemo(ctx, daemon.DemoConfig{
 		Node: nodeFile, Venue: venueFile, Defs: c.Defs, Seed: 1, Listen: "127.0.0.1:0", Dir: filepath.Join(r.dir, "data"),
 		Log: slog.New(slog.DiscardHandler), Metrics: func(*node.Node) http.Handler { return http.NotFoundHandler() },
 		Said: func(string, ...any) {}, Disk: r.disk,
-		Change: func(p *node.Plan) {
+		Change: func(p *nodeplan.Plan) {
 			p.Orders.Mode, p.Orders.TTL, p.CancelsCut = c.Mode, time.Minute, false
 			p.Rate, p.Risk.Controls.VenueRate = config.Rate{}, 0 // unlimited
 			p.Journal.Segment, p.Supervision.Watchdogs, p.Disk = 64*config.MiB, config.Timeouts{}, config.DiskWatch{}
@@ -132,7 +134,7 @@ func (c DeskConfig) openRig(ctx context.Context) (*rig, error) {
 		Hooks: node.Hooks{
 			Tripped: func(risk.Latch) { r.latched.Store(new(time.Now())) },
 			Sent:    func(_ market.Account, n orders.New) { heard(&r.sent, n) },
-			Order: func(o node.OrderTold) {
+			Order: func(o node.OrderEvent) {
 				switch o.Event.Kind {
 				case orders.EventRefused:
 					r.refused.Store(&o.Event)

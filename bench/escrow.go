@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/bench/load"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
@@ -120,7 +120,7 @@ func openShared(ctx context.Context, defs strategy.Defs, nodes int, seed uint64)
 }
 
 func (s *shared) open(defs strategy.Defs, at int, phase float64) (*sharer, error) {
-	plan, err := node.PaperPlan("SIM", []market.Instrument{escrowInstrument}, "cross", defs)
+	plan, err := nodeplan.Paper("SIM", []market.Instrument{escrowInstrument}, "cross", defs)
 	if err != nil {
 		return nil, err
 	}

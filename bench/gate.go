@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/bench/load"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
@@ -168,7 +168,7 @@ func (g *gated) reading(now time.Time) risk.Reading {
 
 func (g *gated) order(n uint64, id market.ClOrdID) risk.Intent {
 	in := risk.Intent{
-		ID: id, Account: node.PaperAccount, Strategy: g.strategy, Instrument: g.traded, Side: market.Buy, Type: market.Limit, TIF: market.Day,
+		ID: id, Account: nodeplan.PaperAccount, Strategy: g.strategy, Instrument: g.traded, Side: market.Buy, Type: market.Limit, TIF: market.Day,
 		Qty: market.Unit, Price: gateMid - market.Price(n%gatePrices)*1e7,
 	}
 	if n%2 == 1 {
@@ -179,7 +179,7 @@ func (g *gated) order(n uint64, id market.ClOrdID) risk.Intent {
 
 func openGated(defs strategy.Defs) (*gated, error) {
 	g := &gated{traded: market.MustListed("SIM", "ACME"), strategy: "cross", start: time.Now()}
-	plan, err := node.PaperPlan("SIM", []market.Instrument{g.traded}, g.strategy, defs)
+	plan, err := nodeplan.Paper("SIM", []market.Instrument{g.traded}, g.strategy, defs)
 	if err != nil {
 		return nil, err
 	}
@@ -198,15 +198,15 @@ func openGated(defs strategy.Defs) (*gated, error) {
 	if err != nil {
 		return nil, err
 	}
-	g.gate = desk.Gate(node.PaperAccount)
+	g.gate = desk.Gate(nodeplan.PaperAccount)
 	g.gate.Restore(nil, nil)
 	g.log = risk.NewMemoryLog(desk.Machine(), 1)
 	g.holder = risk.NewHolder(desk, g.log, "bench")
 	g.queue = []risk.Message{
 		risk.Leading{Term: 1, Yes: true},
 		risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 1},
-		risk.Session{Account: node.PaperAccount, Up: true},
-		risk.Reconciled{Account: node.PaperAccount, Epoch: 1},
+		risk.Session{Account: nodeplan.PaperAccount, Up: true},
+		risk.Reconciled{Account: nodeplan.PaperAccount, Epoch: 1},
 	}
 	desk.Post(func(m risk.Message) error {
 		g.queue = append(g.queue, m)

@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/backtest"
 )
 
 // Replayed are the figures of a replay that was run again and again.
@@ -22,7 +22,7 @@ type Replayed struct {
 
 // PathConfig is a benchmark of the whole path over a recording.
 type PathConfig struct {
-	Replay     node.ReplayConfig
+	Replay     backtest.ReplayConfig
 	Loops      int
 	Thresholds []string
 }
@@ -37,7 +37,7 @@ func Path(ctx context.Context, cfg PathConfig) (Answer, error) {
 		return Answer{}, err // a mistake of the caller's shows before the work, not after it
 	}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	path, err := node.OpenPath(ctx, cfg.Replay)
+	path, err := backtest.Load(ctx, cfg.Replay)
 	if err != nil {
 		return Answer{}, err
 	}
@@ -85,10 +85,10 @@ func figures(r Replayed, median Row) map[string]float64 {
 	}
 }
 
-func loop(ctx context.Context, path *node.Path, messages uint64) (Row, node.ReplayAnswer, error) {
+func loop(ctx context.Context, path *backtest.Recording, messages uint64) (Row, backtest.ReplaySummary, error) {
 	run, err := path.Ready(ctx)
 	if err != nil {
-		return Row{}, node.ReplayAnswer{}, err
+		return Row{}, backtest.ReplaySummary{}, err
 	}
 	runtime.GC() // what starting left behind is not the path's
 	m := startMeter()

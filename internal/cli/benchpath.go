@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failshut/failshut/bench"
+	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/config"
-	"github.com/failshut/failshut/internal/node"
 )
 
 // deskFlags are those of `bench path` without a recording: orders through a whole node.
@@ -136,7 +136,7 @@ func (c *cli) benchPath(ctx context.Context, f pathFlags, more []string) error {
 	if err := c.known(f.strategy); err != nil {
 		return err
 	}
-	recording := node.ReplayConfig{
+	recording := backtest.ReplayConfig{
 		Format: format, Files: append([]string{f.replay}, more...), Snapshots: f.snapshots, Strategy: f.strategy,
 		Seed: f.seed, Defs: c.defs,
 	}

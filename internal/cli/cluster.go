@@ -10,7 +10,8 @@ import (
 	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/control"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/daemon"
+	"github.com/failshut/failshut/internal/datadir"
 )
 
 func (c *cli) clusterCommand() *cobra.Command {
@@ -125,8 +126,8 @@ func (c *cli) clusterInit(name, data string, join bool) error {
 		return err
 	}
 	dir := dataOf(data, name, f)
-	switch err := node.InitCluster(f, dir, filepath.Dir(name), join, c.clock()); {
-	case errors.Is(err, cluster.ErrFounded), errors.Is(err, node.ErrUsed), errors.Is(err, node.ErrLocked):
+	switch err := daemon.InitCluster(f, dir, filepath.Dir(name), join, c.clock()); {
+	case errors.Is(err, cluster.ErrFounded), errors.Is(err, datadir.ErrUsed), errors.Is(err, datadir.ErrLocked):
 		return endWith(ExitPrecondition, err)
 	case errors.Is(err, cluster.ErrIdentity), errors.Is(err, cluster.ErrConfig):
 		return endWith(ExitConfig, err)

@@ -12,7 +12,8 @@ import (
 
 	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/internal/config"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/daemon"
+	"github.com/failshut/failshut/internal/datadir"
 	"github.com/failshut/failshut/risk"
 )
 
@@ -59,9 +60,9 @@ func (c *cli) clusterRecover(f recoverFlags) error {
 	if err := c.confirmed(f.confirm, file.Node.Cluster.Name, os.Stdin); err != nil {
 		return err
 	}
-	a, err := node.RecoverCluster(file, dataOf(f.data, f.file, file), left, c.clock())
+	a, err := daemon.RecoverCluster(file, dataOf(f.data, f.file, file), left, c.clock())
 	switch {
-	case errors.Is(err, cluster.ErrNotFounded), errors.Is(err, node.ErrLocked), errors.Is(err, risk.ErrFrozen):
+	case errors.Is(err, cluster.ErrNotFounded), errors.Is(err, datadir.ErrLocked), errors.Is(err, risk.ErrFrozen):
 		return endWith(ExitPrecondition, err)
 	case errors.Is(err, cluster.ErrIdentity), errors.Is(err, cluster.ErrConfig):
 		return endWith(ExitConfig, err)

@@ -11,7 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failshut/failshut/internal/config"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/daemon"
+	"github.com/failshut/failshut/internal/simserver"
 	"github.com/failshut/failshut/risk"
 )
 
@@ -64,9 +65,9 @@ func (c *cli) configCheck(ctx context.Context, names []string) error {
 		switch {
 		case len(f.Mistakes) > 0:
 		case f.Kind == config.KindNode:
-			node.Check(ctx, f, c.defs, dataOf("", name, f))
+			daemon.Check(ctx, f, c.defs, dataOf("", name, f))
 		case f.Kind == config.KindVenue:
-			f.Reject("", node.CheckVenue(f.Exchange, filepath.Dir(name)))
+			f.Reject("", simserver.CheckVenue(f.Exchange, filepath.Dir(name)))
 		}
 		checked := configCheckedFile{
 			File: name, Kind: f.Kind, OK: len(f.Mistakes) == 0,

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/supervision"
@@ -126,8 +127,8 @@ func (c *cli) demo(ctx context.Context, f demoFlags) error {
 	}
 	signals := takeSignals()
 	defer signals.leave()
-	metrics, hooks := node.Measured()
-	d, err := node.OpenDemo(ctx, node.DemoConfig{
+	metrics, hooks := node.NewMetrics()
+	d, err := daemon.OpenDemo(ctx, daemon.DemoConfig{
 		Node: nodeFile, Venue: venueFile, Defs: c.defs, Seed: f.seed, Listen: f.listen, Dir: dir, Log: c.log(),
 		Metrics: metrics, Hooks: hooks, Said: c.say,
 	})
@@ -159,7 +160,7 @@ func (c *cli) demo(ctx context.Context, f demoFlags) error {
 }
 
 // demoEnding is the code a demo ends with: what does not balance first, then how the tree ended, then whether it traded.
-func demoEnding(a node.DemoAnswer, ran time.Duration) error {
+func demoEnding(a daemon.DemoSummary, ran time.Duration) error {
 	switch {
 	case len(a.Differences) > 0:
 		return answered(ExitVerification, "does not balance: "+strings.Join(a.Differences, "; "))

@@ -15,7 +15,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/feeds/capture"
 	"github.com/failshut/failshut/feeds/judge"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/market"
 )
 
@@ -34,7 +34,7 @@ func (f *recordingFlags) on(cmd *cobra.Command) {
 
 // recordingFormat returns the format that the flags name, with their capture filter.
 func (f *recordingFlags) recordingFormat() (judge.Format, error) {
-	format, err := node.FormatOf(f.format)
+	format, err := backtest.FormatOf(f.format)
 	if err != nil {
 		return format, err
 	}
@@ -121,7 +121,7 @@ func verdictOf(r judge.Report) error {
 // that does not verify and from one that cannot be read.
 func readingFailed(err error) error {
 	switch {
-	case errors.Is(err, capture.ErrOrder), errors.Is(err, bench.ErrThreshold), errors.Is(err, node.ErrWindow):
+	case errors.Is(err, capture.ErrOrder), errors.Is(err, bench.ErrThreshold), errors.Is(err, backtest.ErrWindow):
 		return endWith(ExitUsage, err)
 	case errors.Is(err, bench.ErrRecording):
 		return endWith(ExitVerification, err)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/failshut/failshut/feeds/faultproxy"
 	"github.com/failshut/failshut/internal/config"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/simserver"
 	"github.com/failshut/failshut/supervision"
 )
 
@@ -78,7 +78,7 @@ func (c *cli) feedProxy(ctx context.Context, f proxyFlags) error {
 	}
 	signals := takeSignals()
 	defer signals.leave()
-	p, err := node.OpenFeedProxy(ctx, node.FeedProxyConfig{
+	p, err := simserver.OpenFeedProxy(ctx, simserver.FeedProxyConfig{
 		Links: links, Interface: f.by, Script: script, Seed: f.seed, Control: f.control, Told: c.tellFault, Log: c.log(), Said: c.say,
 	})
 	switch {
@@ -107,7 +107,7 @@ func (c *cli) feedProxy(ctx context.Context, f proxyFlags) error {
 }
 
 // tellFault writes the line of a fault. Where nobody reads it any more, the links go on.
-func (c *cli) tellFault(f node.FaultTold) {
+func (c *cli) tellFault(f simserver.FaultEvent) {
 	if c.output == "json" {
 		b, _ := json.Marshal(f) // it holds nothing that has no JSON
 		_, _ = fmt.Fprintf(c.stdout, "%s\n", b)

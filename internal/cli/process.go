@@ -9,8 +9,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/failshut/failshut/internal/datadir"
 	"github.com/failshut/failshut/internal/journal"
-	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/supervision"
 )
 
@@ -92,7 +92,7 @@ func unfinished(r supervision.Result, unheard []string) string {
 func bootFailed(err error) error {
 	var locked *journal.LockedError
 	switch {
-	case errors.Is(err, node.ErrLocked), errors.Is(err, node.ErrUsed), errors.As(err, &locked):
+	case errors.Is(err, datadir.ErrLocked), errors.Is(err, datadir.ErrUsed), errors.As(err, &locked):
 		return endWith(ExitPrecondition, err)
 	}
 	return endWith(ExitFailure, err)

@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/config"
-	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/market"
 )
 
@@ -66,7 +66,7 @@ func (c *cli) replay(ctx context.Context, f replayFlags, files []string) error {
 	if err != nil {
 		return endWith(ExitUsage, err)
 	}
-	cfg := node.ReplayConfig{
+	cfg := backtest.ReplayConfig{
 		Format: format, Files: files, Snapshots: f.snapshots, Strategy: f.strategy, Seed: f.seed, Defs: c.defs, Log: c.log(),
 	}
 	if err := c.window(&cfg, f); err != nil {
@@ -83,9 +83,9 @@ func (c *cli) replay(ctx context.Context, f replayFlags, files []string) error {
 	if cfg.Events, err = made.create(f.events); err != nil {
 		return err
 	}
-	result, err := node.Replay(ctx, cfg)
+	result, err := backtest.Replay(ctx, cfg)
 	err = errors.Join(err, made.close())
-	if errors.Is(err, node.ErrNoSymbols) {
+	if errors.Is(err, backtest.ErrNoSymbols) {
 		return endWith(ExitConfig, err)
 	}
 	if err != nil {
@@ -102,7 +102,7 @@ func (c *cli) replay(ctx context.Context, f replayFlags, files []string) error {
 }
 
 // replayVerdict fails a replay whose recording did not verify or whose strategy stayed down.
-func replayVerdict(result node.ReplayAnswer) error {
+func replayVerdict(result backtest.ReplaySummary) error {
 	if err := verdictOf(result.Report); err != nil {
 		return err
 	}
@@ -116,7 +116,7 @@ func replayVerdict(result node.ReplayAnswer) error {
 }
 
 // readTwice wants files that can be: a recording is judged before it is run, and of a pipe nothing would be left by then.
-func readTwice(cfg node.ReplayConfig) error {
+func readTwice(cfg backtest.ReplayConfig) error {
 	if err := regular(append(slices.Clone(cfg.Files), cfg.Snapshots...)...); err != nil {
 		return endWith(ExitFailure, fmt.Errorf("a recording is read twice: %w", err))
 	}
@@ -124,7 +124,7 @@ func readTwice(cfg node.ReplayConfig) error {
 }
 
 // window takes what a replay is bounded by and whom it runs: one strategy by name, or those of a file.
-func (c *cli) window(cfg *node.ReplayConfig, f replayFlags) (err error) {
+func (c *cli) window(cfg *backtest.ReplayConfig, f replayFlags) (err error) {
 	if cfg.From, err = instantOf("--from", f.from); err != nil {
 		return err
 	}
@@ -156,7 +156,7 @@ func (c *cli) window(cfg *node.ReplayConfig, f replayFlags) (err error) {
 }
 
 // givenBy takes a strategy and its parameters from flags.
-func (c *cli) givenBy(cfg *node.ReplayConfig, f replayFlags) error {
+func (c *cli) givenBy(cfg *backtest.ReplayConfig, f replayFlags) error {
 	if err := c.known(f.strategy); err != nil {
 		return err
 	}

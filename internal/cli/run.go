@@ -13,7 +13,9 @@ import (
 	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/control"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/supervision"
 )
 
@@ -73,7 +75,7 @@ func (c *cli) runNode(ctx context.Context, f runFlags) error {
 		return err
 	}
 	dir := dataOf(f.data, f.file, file)
-	node.Check(ctx, file, c.defs, dir)
+	daemon.Check(ctx, file, c.defs, dir)
 	if err := file.Err(); err != nil {
 		return endWith(ExitConfig, err)
 	}
@@ -88,8 +90,8 @@ func (c *cli) runNode(ctx context.Context, f runFlags) error {
 	// Nothing is read again and nothing is dumped yet; a node must not die of being asked for it.
 	signal.Ignore(syscall.SIGHUP, syscall.SIGUSR2)
 	defer signal.Reset(syscall.SIGHUP, syscall.SIGUSR2)
-	metrics, hooks := node.Measured()
-	d, err := node.OpenDaemon(ctx, node.DaemonConfig{
+	metrics, hooks := node.NewMetrics()
+	d, err := daemon.Open(ctx, daemon.Config{
 		File: file, Venue: venue, Defs: c.defs, Dir: dir, Folder: filepath.Dir(f.file),
 		Log: c.logAs(file.Node.Node.Log), Metrics: metrics, Hooks: hooks, Said: c.say,
 	})
@@ -99,7 +101,7 @@ func (c *cli) runNode(ctx context.Context, f runFlags) error {
 		return nil // undone in order: nothing was traded and nothing runs
 	case errors.Is(err, cluster.ErrNotFounded):
 		return endWith(ExitPrecondition, fmt.Errorf("%w; `failshut cluster init --config %s` makes it, once", err, f.file))
-	case errors.Is(err, cluster.ErrIdentity), errors.Is(err, cluster.ErrConfig), errors.Is(err, node.ErrKind), errors.Is(err, control.ErrPapers):
+	case errors.Is(err, cluster.ErrIdentity), errors.Is(err, cluster.ErrConfig), errors.Is(err, nodeplan.ErrKind), errors.Is(err, control.ErrPapers):
 		return endWith(ExitConfig, err)
 	case err != nil:
 		return bootFailed(err)

@@ -11,7 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failshut/failshut/internal/config"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
+	"github.com/failshut/failshut/internal/simserver"
 	"github.com/failshut/failshut/supervision"
 	"github.com/failshut/failshut/venues/sim"
 )
@@ -77,16 +78,16 @@ func (c *cli) runVenue(ctx context.Context, f venueFlags, file *config.Exchange)
 	defer signals.leave()
 	signal.Ignore(syscall.SIGHUP, syscall.SIGUSR2) // nothing is read again, and an exchange must not die of being asked for it
 	defer signal.Reset(syscall.SIGHUP, syscall.SIGUSR2)
-	v, err := node.OpenVenue(ctx, node.VenueConfig{
+	v, err := simserver.OpenVenue(ctx, simserver.VenueConfig{
 		File: file, Dir: filepath.Dir(f.file), Ledger: f.ledger, Log: c.logAs(file.Venue.Log), Said: c.say,
 	})
 	switch {
 	case err != nil && stoppedBy(ctx, err):
 		c.say("stopped while it started: %v", err)
 		return nil
-	case errors.Is(err, node.ErrKind):
+	case errors.Is(err, nodeplan.ErrKind):
 		return endWith(ExitConfig, err)
-	case errors.Is(err, node.ErrDay), errors.Is(err, sim.ErrInputs), errors.Is(err, sim.ErrLedger):
+	case errors.Is(err, simserver.ErrDay), errors.Is(err, sim.ErrInputs), errors.Is(err, sim.ErrLedger):
 		return endWith(ExitPrecondition, fmt.Errorf("%w; an empty venue.data and another ledger begin a new day", err))
 	case err != nil:
 		return bootFailed(err)

@@ -11,6 +11,7 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/resilience"
@@ -25,13 +26,13 @@ const (
 	modeHorizon  = "horizon" // orders leave ahead of the disk
 )
 
-func sessionName(a market.Account) actors.Name { return path(inVenues, string(a), sessionChild) }
+func sessionName(a market.Account) actors.Name { return ActorPath(VenuesPath, string(a), sessionChild) }
 
-// account is one venue account of the node over all incarnations of its parts.
-type account struct {
+// Account is one venue account of the node over all incarnations of its parts.
+type Account struct {
 	*orders.Account
 	n       *Node
-	plan    AccountPlan
+	plan    nodeplan.AccountPlan
 	breaker atomic.Uint32 // state of the one before questions to the venue
 	fix     *fixSession   // nil where order entry is in the process
 	copy    *fixSession   // likewise, of the drop copy
@@ -39,12 +40,12 @@ type account struct {
 	copies  inProcess
 }
 
-func newAccount(n *Node, p AccountPlan) (*account, error) {
+func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 	gate := n.Desk.Gate(p.Account)
 	if gate == nil {
 		return nil, fmt.Errorf("account %s has no entitlement, want one: its gate would not exist", p.Account)
 	}
-	a := &account{n: n, plan: p}
+	a := &Account{n: n, plan: p}
 	a.breaker.Store(uint32(resilience.BreakerClosed))
 	dial, witness := a.dialled(&a.dial, p.Session), a.dialled(&a.copies, p.Copy)
 	if n.wired() {
@@ -77,7 +78,7 @@ func newAccount(n *Node, p AccountPlan) (*account, error) {
 
 // moreCapacity has an account try what waits for capacity. An owner that does not take it tries by itself in a moment.
 func (n *Node) moreCapacity(name market.Account) {
-	for _, a := range n.accounts() {
+	for _, a := range n.OwnedAccounts() {
 		if a.plan.Account == name {
 			_ = a.Tell(orders.Capacity{})
 		}
@@ -92,12 +93,12 @@ type inProcess struct {
 
 // dialled makes lines of in-process order entry: the counterpart of a FIX initiator, with the same numbers and faults. The
 // first number lies above all that an earlier life of this journal can have used; the venue fills the gap.
-func (a *account) dialled(s *inProcess, session string) func(orders.Ear) (orders.Line, error) {
+func (a *Account) dialled(s *inProcess, session string) func(orders.Ear) (orders.Line, error) {
 	return func(ear orders.Ear) (orders.Line, error) {
 		s.once.Do(func() {
 			s.dial = sim.Dial(sim.GatewayConfig{
 				Port: a.n.world.Port, Session: sim.SessionID(session), Node: a.n.plan.Node, Venue: a.n.plan.Venue, Now: a.n.Now,
-				NextOut: uint64(a.n.lifeOfJournal()-min(1, a.n.lifeOfJournal()))<<32 + 1,
+				NextOut: uint64(a.n.JournalEpoch()-min(1, a.n.JournalEpoch()))<<32 + 1,
 			})
 		})
 		return s.dial(ear)
@@ -109,7 +110,7 @@ func (n *Node) wired() bool { return n.world.Port == nil }
 
 // closed lists what may not work now: the whole account by its effective mode, what latches of narrower scopes hold CLOSED, and
 // strategies that are down and keep nothing.
-func (a *account) closed(now risk.Reading) []risk.Scope {
+func (a *Account) closed(now risk.Reading) []risk.Scope {
 	if mode, _ := a.n.Desk.Mode(a.plan.Account, now); mode == risk.Closed {
 		return []risk.Scope{risk.AccountScope(a.plan.Account)}
 	}
@@ -142,7 +143,7 @@ func blockUnknown(word string) orders.BlockUnknown {
 
 // openJournal gives an owner the log that the journal's child has opened.
 func (n *Node) openJournal() (orders.Log, iter.Seq2[journal.Record, error]) {
-	log := n.openedJournal()
+	log := n.OpenedJournal()
 	if log == nil {
 		return nil, nil
 	}
@@ -158,7 +159,7 @@ func (n *Node) accountChildren() []supervision.Child {
 		c.Sub.Intensity, c.Sub.Period = s.Groups.Account.Intensity, s.Groups.Account.Period
 		for i := range c.Sub.Children {
 			part := &c.Sub.Children[i]
-			part.Backoff = backoffOf(s.Groups.Account.Backoff)
+			part.Backoff = BackoffOf(s.Groups.Account.Backoff)
 			switch part.Name {
 			case sessionChild, "copy":
 				*part = timed(*part, s.Shutdown.Session, s.Watchdogs.Session)
@@ -181,14 +182,14 @@ func (n *Node) accountChildren() []supervision.Child {
 
 // opened tells the account's strategies that a new owner speaks: what the last one knew and did not tell is missed, so who
 // is up starts again from the journal, and who is not takes no state that the last one gave.
-func (a *account) opened(epoch uint64) {
+func (a *Account) opened(epoch uint64) {
 	if epoch > 1 {
 		a.reload()
 	}
 }
 
 // positionsChecked logs a change in the result of the position check.
-func (a *account) positionsChecked(c orders.PositionCheck) {
+func (a *Account) positionsChecked(c orders.PositionCheck) {
 	log := a.n.log.With("event", "positions", "account", a.plan.Account, "code", string(c.State))
 	for _, p := range c.Mismatches {
 		log.Error("position differs from the venue's", "instrument", p.Instrument.String(), "own", p.Own.String(), "venue", p.Venue.String())
@@ -200,7 +201,7 @@ func (a *account) positionsChecked(c orders.PositionCheck) {
 }
 
 // adjusted restarts the strategies that a split affects: their positions and prices are in old units.
-func (a *account) adjusted(v orders.Adjustment) {
+func (a *Account) adjusted(v orders.Adjustment) {
 	if v.NewShares == 0 {
 		return
 	}
@@ -210,7 +211,7 @@ func (a *account) adjusted(v orders.Adjustment) {
 			continue
 		}
 		// A requested restart is not a failure and does not count towards the restart intensity.
-		tree, sup := a.n.Tree(), string(path(inStrategies, s.Name))
+		tree, sup := a.n.Tree(), string(ActorPath(StrategiesPath, s.Name))
 		tree.TerminateChild(sup, strategyChild, func(answer supervision.Answer) {
 			if answer.Word == "busy" { // it must not keep running on the old position
 				a.n.restart(s.Name)
@@ -222,12 +223,12 @@ func (a *account) adjusted(v orders.Adjustment) {
 }
 
 // reload restarts the account's strategies from the journal.
-func (a *account) reload() {
+func (a *Account) reload() {
 	for _, s := range a.n.plan.Strategies {
 		if s.Account != a.plan.Account {
 			continue
 		}
-		err := actors.Follow[strategy.Message](a.n.sys, strategyName(s.Name)).Tell(strategy.Missed(a.n.told[s.Name].Add(1)))
+		err := actors.Follow[strategy.Message](a.n.sys, StrategyActor(s.Name)).Tell(strategy.Missed(a.n.told[s.Name].Add(1)))
 		if errors.Is(err, actors.ErrFull) {
 			a.n.restart(s.Name)
 		}
@@ -236,5 +237,5 @@ func (a *account) reload() {
 
 // restart ends the present incarnation of a strategy; its supervisor starts the next.
 func (n *Node) restart(name string) {
-	_ = n.sys.StopActor(strategyName(name), 0) // none lives: the next one starts from the journal anyway
+	_ = n.sys.StopActor(StrategyActor(name), 0) // none lives: the next one starts from the journal anyway
 }

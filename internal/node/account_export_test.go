@@ -6,4 +6,4 @@ import (
 )
 
 // OrderManager returns the order manager of an account.
-func (n *Node) OrderManager(a market.Account) *orders.Account { return n.accountOf(a).Account }
+func (n *Node) OrderManager(a market.Account) *orders.Account { return n.AccountOf(a).Account }

@@ -13,7 +13,9 @@ import (
 
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/control"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/internal/testing/ports"
 	"github.com/failshut/failshut/internal/testing/scenario"
 	"github.com/failshut/failshut/strategy"
@@ -32,7 +34,7 @@ func (s *drawer) OnStart(c *strategy.Context, _ strategy.Start) error {
 
 // keyedDaemon is a daemon on the embedded exchange, with some keys of its node file overridden.
 type keyedDaemon struct {
-	*node.Daemon
+	*daemon.Daemon
 	t     *testing.T
 	dir   string
 	drawn uint64
@@ -55,12 +57,12 @@ func startKeyedDaemon(t *testing.T, set ...string) keyedDaemon {
 	}, set...)...), defs)
 	check(file.Err())
 	d := keyedDaemon{t: t, dir: filepath.Join(t.TempDir(), "d")}
-	check(node.InitCluster(file, d.dir, "", false, time.Now()))
-	metrics, hooks := node.Measured()
-	d.Daemon, err = node.OpenDaemon(t.Context(), node.DaemonConfig{
+	check(daemon.InitCluster(file, d.dir, "", false, time.Now()))
+	metrics, hooks := node.NewMetrics()
+	d.Daemon, err = daemon.Open(t.Context(), daemon.Config{
 		File: file, Venue: example(t, "venue.example.yaml"), Defs: defs, Dir: d.dir, Log: slog.New(slog.DiscardHandler),
 		Metrics: metrics, Hooks: hooks, Said: func(string, ...any) {},
-		Change: func(p *node.Plan) {
+		Change: func(p *nodeplan.Plan) {
 			quick(p)
 			p.Disk = file.Node.Watchdog.Disk
 		},

@@ -21,7 +21,7 @@ type heard struct {
 }
 
 // shine tells the others how this node is until ctx ends. No promise rests on it, so what does not leave is not told again.
-func (p *peers) shine(ctx context.Context, out actors.Outside) error {
+func (p *Peers) shine(ctx context.Context, out actors.Outside) error {
 	for {
 		b := p.beacon()
 		for _, other := range p.link.Peers() {
@@ -36,7 +36,7 @@ func (p *peers) shine(ctx context.Context, out actors.Outside) error {
 }
 
 // beacon is how this node is now.
-func (p *peers) beacon() link.Beacon {
+func (p *Peers) beacon() link.Beacon {
 	now, m := p.n.Now(), p.n.Desk.Machine()
 	b := link.Beacon{DiskAge: p.member.Load().StoreAge(now.Mono)}
 	b.Applied, _ = m.Applied()
@@ -52,7 +52,7 @@ func (p *peers) beacon() link.Beacon {
 }
 
 // Beacon notes how another node is.
-func (p *peers) Beacon(from string, b link.Beacon) {
+func (p *Peers) Beacon(from string, b link.Beacon) {
 	at := p.n.Now().Mono
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -60,7 +60,7 @@ func (p *peers) Beacon(from string, b link.Beacon) {
 }
 
 // beaconOf returns how a node is, itself included, if it has said so a moment ago.
-func (p *peers) beaconOf(id string) (b link.Beacon, known bool) {
+func (p *Peers) beaconOf(id string) (b link.Beacon, known bool) {
 	if id == p.id {
 		return p.beacon(), true
 	}
@@ -71,8 +71,8 @@ func (p *peers) beaconOf(id string) (b link.Beacon, known bool) {
 	return h.Beacon, ok && now-h.at <= int64(beaconOld)
 }
 
-// condition is what a beacon says, as people read it. What is not known is null.
-type condition struct {
+// PeerHealth is what a beacon says, as people read it. What is not known is null.
+type PeerHealth struct {
 	AppliedIndex   *uint64 `json:"applied_index"`
 	DigestOK       *bool   `json:"digest_ok"` // its state is this node's, behind the newest entry that both have summed
 	DiskWriteAgeMS *int64  `json:"disk_write_age_ms"`
@@ -80,13 +80,13 @@ type condition struct {
 	Mode           *string `json:"mode"` // of its gates together
 }
 
-func (p *peers) conditionOf(id string) (c condition) {
+func (p *Peers) HealthOf(id string) (c PeerHealth) {
 	b, known := p.beaconOf(id)
 	if !known {
 		return c
 	}
 	age, mode := b.DiskAge.Milliseconds(), risk.Mode(b.Mode).String()
-	c = condition{AppliedIndex: &b.Applied, DiskWriteAgeMS: &age, Mode: &mode}
+	c = PeerHealth{AppliedIndex: &b.Applied, DiskWriteAgeMS: &age, Mode: &mode}
 	if same, both := p.n.Desk.Machine().Agrees(b.DigestAt, b.Digest); both {
 		c.DigestOK = &same
 	}

@@ -11,8 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/journal"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 )
 
 // kept is where elsewhere has every file, whatever directory is named: that of a demonstration must be a new one.
@@ -62,12 +63,12 @@ func TestANodeStartsFromACheckpointWhenWhatItCoversIsGone(t *testing.T) {
 	if err := disk.MkdirAll(kept); err != nil {
 		t.Fatal(err)
 	}
-	change := func(c *node.DemoConfig) {
+	change := func(c *daemon.DemoConfig) {
 		if len(segments(t, disk)) == 0 {
 			filled(t, disk, c.Node.Node.Node.ID, c.Node.Node.Journal.Group)
 		}
 		c.Disk = elsewhere{disk}
-		c.Change = func(p *node.Plan) {
+		c.Change = func(p *nodeplan.Plan) {
 			quick(p)
 			p.Journal.Segment, p.Journal.Floor, p.Journal.Keep = journal.SegmentMin, 2*journal.SegmentMin, time.Nanosecond
 		}

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/internal/config"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/testing/scenario"
 )
 
@@ -14,7 +14,7 @@ func TestPasswordIsReadOnlyByNodesWithASession(t *testing.T) {
 		f, defs := memberFile(t, append(threeVoters(virtualAddrs...)[0], "node.id="+id,
 			"venues[0].accounts=[{account: A1, addr: '127.0.0.1:24001', sender: A1, target: SIM, home: n1, standby: [n2]}]",
 			"venues[0].kind=fix", "venues[0].session.password=file:missing")...)
-		node.Check(t.Context(), f, defs, "data")
+		daemon.Check(t.Context(), f, defs, "data")
 		if got := f.Mistakes.Error(); strings.Contains(got, "session.password") != needed || !needed && got != "" {
 			t.Errorf("%s has the errors %q, want a password error: %t", id, got, needed)
 		}

@@ -7,8 +7,10 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -51,11 +53,11 @@ func besieged(t *testing.T) *siege {
 	if err := disk.MkdirAll(kept); err != nil {
 		t.Fatal(err)
 	}
-	h := open(t, mute(), func(c *node.DemoConfig) {
+	h := open(t, mute(), func(c *daemon.DemoConfig) {
 		c.Disk = elsewhere{disk}
 		c.Hooks.Sent = func(market.Account, orders.New) { s.sent.Add(1) }
 		c.Hooks.Cancelling = func(market.Account, market.ClOrdID) { s.cancels.Add(1) }
-		c.Hooks.Order = func(o node.OrderTold) {
+		c.Hooks.Order = func(o node.OrderEvent) {
 			switch o.Event.Kind {
 			case orders.EventRefused:
 				s.refused.Add(1)
@@ -69,7 +71,7 @@ func besieged(t *testing.T) *siege {
 		for i := range c.Venue.Exchange.Sessions {
 			c.Venue.Exchange.Sessions[i].CancelOnDisconnect = "off"
 		}
-		c.Change = func(p *node.Plan) {
+		c.Change = func(p *nodeplan.Plan) {
 			quick(p)
 			p.Rate.Cancels, p.Rate.Questions, p.Risk.Controls.VenueRate = 0, 0, 0 // unlimited
 			for i := range p.Risk.Limits {

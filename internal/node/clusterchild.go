@@ -25,14 +25,14 @@ type Membership struct {
 // Ready does not mean led: a node alone comes up and can cancel.
 func RaftCluster(m Membership) func(n *Node) supervision.Child {
 	return func(n *Node) supervision.Child {
-		return supervision.DefaultChild(inCluster, func(_ context.Context, b *supervision.Birth) error {
+		return supervision.DefaultChild(ClusterPath, func(_ context.Context, b *supervision.Birth) error {
 			return n.failed(n.startRaft(m, b))
 		})
 	}
 }
 
 func (n *Node) startRaft(m Membership, b *supervision.Birth) error {
-	p := &peers{n: n, id: m.Node, acks: map[string]map[string]ack{}, since: map[string]moment{}, beacons: map[string]heard{}}
+	p := &Peers{n: n, id: m.Node, acks: map[string]map[string]ack{}, since: map[string]moment{}, beacons: map[string]heard{}}
 	for _, first := range m.Peers {
 		p.first = append(p.first, link.Member{Node: first.ID, Addr: first.Addr, Name: link.Name(m.Cluster, first.ID)})
 	}
@@ -97,4 +97,11 @@ func (n *Node) lead(ctx context.Context, term uint64) error {
 	n.log.Info("leadership", "event", "owner", "term", term, "leads", false)
 	n.LeaderIs(term, false)
 	return nil
+}
+
+// ValidateLink checks the settings of the link to the other nodes.
+func (m Membership) ValidateLink() error {
+	p := &Peers{}
+	port := link.Config{Cluster: m.Cluster, Node: m.Node, Listen: m.Port, Files: m.Files, Members: p.members, Handler: p}
+	return port.Validate()
 }

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/risk"
 )
@@ -15,7 +16,7 @@ import (
 func TestTheClusterWatchesItsDiskAsTheFileSays(t *testing.T) {
 	f := example(t, "node.example.yaml")
 	f.Node.Watchdog.Disk.Slow, f.Node.Watchdog.Disk.Dead = 300*time.Millisecond, 5*time.Second
-	m, err := node.ClusterOf(f, t.TempDir(), "")
+	m, err := daemon.MembershipOf(f, t.TempDir(), "")
 	if err != nil || m.Tuning.DiskSlow != 300*time.Millisecond || m.Tuning.DiskHung != 5*time.Second {
 		t.Errorf("slow after %v, hung after %v (%v), want 300ms and 5s", m.Tuning.DiskSlow, m.Tuning.DiskHung, err)
 	}

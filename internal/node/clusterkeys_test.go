@@ -18,6 +18,7 @@ import (
 	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/cluster/link"
 	"github.com/failshut/failshut/internal/certs"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/risk"
 )
@@ -131,7 +132,7 @@ func (c pipeConn) Write(b []byte) (int, error) {
 // raftMember starts a node with real Raft in a synctest bubble. A single node needs no wire.
 func raftMember(t *testing.T, dir string, wire cluster.Wire, set ...string) *member {
 	f, _ := memberFile(t, set...)
-	raft, err := node.ClusterOf(f, dir, "")
+	raft, err := daemon.MembershipOf(f, dir, "")
 	mustSucceed(t, err)
 	raft.Tuning.Segment = 1 << 20
 	mustSucceed(t, cluster.Found(raft.Config))
@@ -199,7 +200,7 @@ func TestRaftSnapshotKeys(t *testing.T) {
 func TestRaftTimingsBelowTheLibraryMinimumAreRejected(t *testing.T) {
 	for _, set := range []string{"lease=1ms", "commit=1us", "snapshot_interval=1ms"} {
 		f, _ := memberFile(t, "cluster.raft."+set)
-		if _, err := node.ClusterOf(f, t.TempDir(), ""); !errors.Is(err, cluster.ErrConfig) {
+		if _, err := daemon.MembershipOf(f, t.TempDir(), ""); !errors.Is(err, cluster.ErrConfig) {
 			t.Errorf("%s: error %v, want ErrConfig", set, err)
 		}
 	}

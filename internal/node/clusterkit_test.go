@@ -13,9 +13,12 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/admin"
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/internal/testing/ports"
 	"github.com/failshut/failshut/internal/testing/scenario"
 	"github.com/failshut/failshut/risk"
@@ -83,7 +86,7 @@ func reservedAddr(t *testing.T) string { return fmt.Sprintf("127.0.0.1:%d", port
 func virtualMember(t *testing.T, cluster func(*node.Node) supervision.Child, set ...string) *member {
 	t.Helper()
 	m := &member{t: t}
-	plan, err := node.PlanOf(memberFile(t, set...))
+	plan, err := nodeplan.FromFile(memberFile(t, set...))
 	mustSucceed(t, err)
 	sys, err := actors.New(node.SystemConfig("node", actors.Real(), actors.Shared(4), 1, m.logger()))
 	mustSucceed(t, err)
@@ -94,7 +97,7 @@ func virtualMember(t *testing.T, cluster func(*node.Node) supervision.Child, set
 	}
 	exchange, _, err := sim.NewPaperExchange(venue, sim.PaperLatency, sim.Outlets{})
 	mustSucceed(t, err)
-	m.Node, err = node.New(plan, node.World{
+	m.Node, err = node.New(plan, node.Env{
 		System: sys, Disk: journal.NewMemFS(1), Dir: "journal", Trips: &risk.MemTrips{}, Nonce: 1, Log: m.logger(),
 		Boot: m.bootClock, Cluster: cluster, Port: sim.NewEntrance(actors.Follow[sim.ExchangeMessage](sys, "exchange")),
 		Before: []supervision.Child{exchange.Child("exchange")}, Control: []supervision.Child{idleChild(func() {})},
@@ -118,7 +121,7 @@ func idleChild(started func()) supervision.Child {
 func daemonMember(t *testing.T, folder string, set ...string) *member {
 	t.Helper()
 	f, _ := memberFile(t, set...)
-	mustSucceed(t, node.InitCluster(f, folder+"/d", folder, false, time.Now()))
+	mustSucceed(t, daemon.InitCluster(f, folder+"/d", folder, false, time.Now()))
 	m, err := reopenMember(t, folder, set...)
 	mustSucceed(t, err)
 	return m
@@ -134,7 +137,7 @@ func reopenMember(t *testing.T, folder string, set ...string) (*member, error) {
 	}, set...)...)
 	venue := example(t, "venue.example.yaml")
 	venue.Exchange.Flow.Rate = 10
-	d, err := node.OpenDaemon(t.Context(), node.DaemonConfig{
+	d, err := daemon.Open(t.Context(), daemon.Config{
 		File: f, Venue: venue, Defs: defs, Dir: folder + "/d", Folder: folder, Log: m.logger(), Hooks: m.hooks(),
 		Metrics: func(*node.Node) http.Handler { return http.NotFoundHandler() }, Said: func(string, ...any) {},
 	})
@@ -251,8 +254,8 @@ func (m *member) crash(path string) {
 	m.until("the failure of "+path, func() bool { return count() > before })
 }
 
-func (m *member) status() node.StatusAnswer {
-	return node.NewFace(m.Node, nil).Status().(node.StatusAnswer)
+func (m *member) status() admin.StatusResponse {
+	return admin.New(m.Node, nil).Status().(admin.StatusResponse)
 }
 
 func (m *member) ownsA1() bool {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/cluster"
+	"github.com/failshut/failshut/internal/nodeplan"
 )
 
 func TestConfigVote(t *testing.T) {
@@ -60,7 +61,7 @@ func FuzzFingerprintRoundTrip(f *testing.F) {
 	f.Add(fingerprintMark+"%zz;", "")
 	f.Fuzz(func(t *testing.T, key, hash string) {
 		fingerprintOf(key) // any text must be safe to read
-		got := fingerprintOf(withFingerprint(Build(), map[string]string{key: hash}))
+		got := fingerprintOf(withFingerprint(nodeplan.Build(), map[string]string{key: hash}))
 		if len(got) != 1 || got.Get(key) != hash {
 			t.Errorf("read back %q, want %q: %q", got, key, hash)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -135,13 +136,13 @@ func newWard(t *testing.T, seed uint64) *ward {
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan, err := node.PaperPlan(wardVenue, []market.Instrument{denied}, "cross", defs)
+	plan, err := nodeplan.Paper(wardVenue, []market.Instrument{denied}, "cross", defs)
 	if err != nil {
 		t.Fatal(err)
 	}
 	plan.Strategies = nil // the test is the only one who asks
 	exchange := w.exchange(plan)
-	world := node.World{
+	world := node.Env{
 		System: w.sys, Disk: journal.NewMemFS(seed), Dir: "journal", Trips: &risk.MemTrips{}, Nonce: 1, Cluster: node.MemoryCluster,
 		Port:   gatekeeper{sim.NewEntrance(actors.Follow[sim.ExchangeMessage](w.sys, "exchange")), w},
 		Before: []supervision.Child{exchange},
@@ -158,7 +159,7 @@ func newWard(t *testing.T, seed uint64) *ward {
 	return w
 }
 
-func (w *ward) exchange(plan *node.Plan) supervision.Child {
+func (w *ward) exchange(plan *nodeplan.Plan) supervision.Child {
 	w.t.Helper()
 	cfg := sim.DefaultConfig()
 	cfg.MarkEvery = 0
@@ -229,7 +230,7 @@ func (w *ward) attempt() {
 	}
 	n := w.serial
 	w.waiting[n] = true
-	err := w.node.Place(node.PaperAccount, orders.Place{Intent: in})
+	err := w.node.Place(nodeplan.PaperAccount, orders.Place{Intent: in})
 	if err == nil {
 		return
 	}
@@ -264,7 +265,7 @@ func (w *ward) refused(reason string) {
 }
 
 // told takes the verdict on an attempt.
-func (w *ward) told(o node.OrderTold) {
+func (w *ward) told(o node.OrderEvent) {
 	n := binary.LittleEndian.Uint64(o.Event.Cause[:])
 	if !w.waiting[n] {
 		return

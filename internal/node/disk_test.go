@@ -10,8 +10,9 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/control"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/journal"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/supervision"
 )
@@ -24,9 +25,9 @@ func hanging(t *testing.T) (h *house, release func()) {
 	t.Helper()
 	disk := journal.NewFaultFS(journal.NewMemFS(1))
 	disk.AnswerFree(plenty)
-	h = open(t, strategy.Define("cross", func() *resting { return &resting{} }), func(c *node.DemoConfig) {
+	h = open(t, strategy.Define("cross", func() *resting { return &resting{} }), func(c *daemon.DemoConfig) {
 		c.Disk = disk
-		c.Change = func(p *node.Plan) {
+		c.Change = func(p *nodeplan.Plan) {
 			quick(p)
 			p.Supervision.Watchdogs.Journal = 50 * time.Millisecond
 			p.Orders.QuietAfter = 100 * time.Millisecond // the venue is asked, and its answers are something to write
@@ -85,7 +86,7 @@ func onDisk(t *testing.T, free int64) (*house, *journal.FaultFS) {
 	t.Helper()
 	disk := journal.NewFaultFS(journal.NewMemFS(1))
 	disk.AnswerFree(free)
-	return open(t, shipped(), func(c *node.DemoConfig) { c.Disk = disk }), disk
+	return open(t, shipped(), func(c *daemon.DemoConfig) { c.Disk = disk }), disk
 }
 
 // journalShown is the journal in what `status` prints, and the first reason why the gate is shut.
@@ -154,9 +155,9 @@ func TestSpaceRunsOutInSteps(t *testing.T) {
 	t.Parallel()
 	disk := journal.NewFaultFS(journal.NewMemFS(1))
 	disk.AnswerFree(plenty / 25)
-	h := open(t, shipped(), func(c *node.DemoConfig) {
+	h := open(t, shipped(), func(c *daemon.DemoConfig) {
 		c.Disk = disk
-		c.Change = func(p *node.Plan) {
+		c.Change = func(p *nodeplan.Plan) {
 			quick(p)
 			p.Disk.NoGrantsBps, p.Disk.Shut = 500, 1<<30
 		}

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/internal/control"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/risk"
 )
 
@@ -71,7 +71,7 @@ func wantGate(t *testing.T, when, addr string, status int, mode risk.Mode) gatez
 func TestTheGateIsGreenOnlyBetweenReconciliationAndTrip(t *testing.T) {
 	var admin string
 	early := make(chan gatez, 1)
-	h := open(t, shipped(), func(c *node.DemoConfig) {
+	h := open(t, shipped(), func(c *daemon.DemoConfig) {
 		c.Said = func(format string, args ...any) {
 			if line := fmt.Sprintf(format, args...); strings.HasPrefix(line, "admin: ") {
 				admin = strings.TrimPrefix(line, "admin: ")

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/internal/config"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/venues/sim"
 )
@@ -43,7 +43,7 @@ func (p *pages) tells(words ...string) bool {
 func TestTheDropCopyFindsWhatNobodyReported(t *testing.T) {
 	t.Parallel()
 	log := &pages{}
-	h := open(t, shipped(), func(c *node.DemoConfig) {
+	h := open(t, shipped(), func(c *daemon.DemoConfig) {
 		x := c.Venue.Exchange
 		x.Sessions = append(x.Sessions, config.Target{Target: "A1-COPY", Account: "A1", CancelOnDisconnect: "off", Reset: "never", DropCopy: true})
 		x.Faults = append(x.Faults, config.Fault{ID: "lost", Kind: string(sim.DropAfter), On: config.FaultOn{Session: "A1", Msg: "8"}, When: config.FaultWhen{P: market.Unit / 2}})

@@ -3,6 +3,7 @@ package node
 import (
 	"slices"
 
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 )
 
@@ -17,18 +18,18 @@ func (n *Node) granted(account string) bool {
 
 // runs reports whether a strategy's account is granted.
 func (n *Node) runs(strategy string) bool {
-	i := slices.IndexFunc(n.plan.Strategies, func(s StrategyPlan) bool { return s.Name == strategy })
+	i := slices.IndexFunc(n.plan.Strategies, func(s nodeplan.StrategyPlan) bool { return s.Name == strategy })
 	return i >= 0 && n.granted(string(n.plan.Strategies[i].Account))
 }
 
-// accounts are those that are this node's now, as far as it knows.
-func (n *Node) accounts() []*account {
-	return slices.DeleteFunc(slices.Clone(n.all), func(a *account) bool { return !n.Desk.Here(a.plan.Account) })
+// OwnedAccounts are those that are this node's now, as far as it knows.
+func (n *Node) OwnedAccounts() []*Account {
+	return slices.DeleteFunc(slices.Clone(n.all), func(a *Account) bool { return !n.Desk.Here(a.plan.Account) })
 }
 
 // working are those of them that have an owner, and so may have orders.
-func (n *Node) working() []*account {
-	return slices.DeleteFunc(n.accounts(), func(a *account) bool { return !n.granted(string(a.plan.Account)) })
+func (n *Node) working() []*Account {
+	return slices.DeleteFunc(n.OwnedAccounts(), func(a *Account) bool { return !n.granted(string(a.plan.Account)) })
 }
 
 // dutyChanged starts what an account needs that has come here, and ends it for one that was taken away.
@@ -40,15 +41,15 @@ func (n *Node) dutyChanged(a market.Account, granted bool) {
 }
 
 // takeover is the number of the one by which the account came here.
-func (a *account) takeover() uint64 {
+func (a *Account) takeover() uint64 {
 	number, _ := a.n.Desk.Granted(a.plan.Account)
 	return number
 }
 
-func (a *account) mayLogOn() bool { return a.n.Desk.MayLogOn(a.plan.Account, a.n.Now()) }
+func (a *Account) mayLogOn() bool { return a.n.Desk.MayLogOn(a.plan.Account, a.n.Now()) }
 
 // heir is the strategy that has what the account is found to hold in an instrument: the first that trades it.
-func (a *account) heir(i market.Instrument) string {
+func (a *Account) heir(i market.Instrument) string {
 	for _, s := range a.n.plan.Strategies {
 		if s.Account == a.plan.Account && slices.ContainsFunc(s.Contracts, func(c market.Contract) bool { return c.Instrument == i }) {
 			return s.Name

@@ -10,25 +10,19 @@ import (
 )
 
 // ClosedScopes is what the owner of an account hears when it asks what is held CLOSED.
-func (n *Node) ClosedScopes(a market.Account) []risk.Scope { return n.accountOf(a).closed(n.Now()) }
+func (n *Node) ClosedScopes(a market.Account) []risk.Scope { return n.AccountOf(a).closed(n.Now()) }
 
 // Live is how many orders of an account are not closed.
-func (n *Node) Live(a market.Account) int { return n.accountOf(a).Status().Live }
+func (n *Node) Live(a market.Account) int { return n.AccountOf(a).Status().Live }
 
 // Stands is how an account stood at its owner's last look.
-func (n *Node) Stands(a market.Account) orders.AccountStatus { return n.accountOf(a).Status() }
+func (n *Node) Stands(a market.Account) orders.AccountStatus { return n.AccountOf(a).Status() }
 
 // Place asks the owner of an account for an order.
-func (n *Node) Place(a market.Account, p orders.Place) error { return n.accountOf(a).Tell(p) }
+func (n *Node) Place(a market.Account, p orders.Place) error { return n.AccountOf(a).Tell(p) }
 
 // Bounded is the log as risk sees it.
 func Bounded(log risk.Log, within time.Duration) risk.Log { return proposer{log, within} }
-
-// ClusterOf is the cluster of a node file.
-var ClusterOf = clusterOf
-
-// SystemConfig is that of every system of a node.
-var SystemConfig = systemConfig
 
 // BothTold is bothTold.
 var BothTold = bothTold
@@ -38,6 +32,3 @@ func Prices(b *feeds.Board) risk.Prices { return prices{b} }
 
 // CertificateEnds is what a status says of a certificate with so many days left.
 var CertificateEnds = certificateEnds
-
-// Warnings are those of a status.
-func (n *Node) Warnings() []string { return n.warnings() }

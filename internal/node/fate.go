@@ -116,7 +116,7 @@ func (n *Node) withdrawn(a market.Account, now risk.Reading) (out []risk.Scope) 
 func (n *Node) strategyEnded(e supervision.End) {
 	for i := range n.plan.Strategies {
 		s := &n.plan.Strategies[i]
-		if e.Late || e.Part != "" || string(strategyName(s.Name)) != e.Path {
+		if e.Late || e.Part != "" || string(StrategyActor(s.Name)) != e.Path {
 			continue
 		}
 		orderly, told := supervision.Reason(e.Reason).Orderly(), n.fates[s.Name].withdrawing()
@@ -127,7 +127,7 @@ func (n *Node) strategyEnded(e supervision.End) {
 		if kept {
 			return
 		}
-		_ = desk{n: n, a: n.accountOf(s.Account), name: s.Name}.CancelAll(s.Name)
+		_ = desk{n: n, a: n.AccountOf(s.Account), name: s.Name}.CancelAll(s.Name)
 	}
 }
 
@@ -138,11 +138,11 @@ func (n *Node) strategyGone(d supervision.Decision) {
 	}
 	for i := range n.plan.Strategies {
 		s := &n.plan.Strategies[i]
-		if string(path(inStrategies, s.Name)) == d.Path {
+		if string(ActorPath(StrategiesPath, s.Name)) == d.Path {
 			if n.fates[s.Name].gone(n.Now().Mono) {
 				n.policyTaken(s, false)
 			}
-			_ = desk{n: n, a: n.accountOf(s.Account), name: s.Name}.CancelAll(s.Name)
+			_ = desk{n: n, a: n.AccountOf(s.Account), name: s.Name}.CancelAll(s.Name)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/internal/config"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/venues/sim"
 )
 
@@ -39,7 +39,7 @@ func fired(t *testing.T, file string) map[string]sim.FaultLine {
 func TestAFaultOfTheVenueFileFires(t *testing.T) {
 	t.Parallel()
 	dir := ""
-	h := open(t, shipped(), func(c *node.DemoConfig) {
+	h := open(t, shipped(), func(c *daemon.DemoConfig) {
 		dir = c.Dir
 		c.Venue.Exchange.Faults = append(c.Venue.Exchange.Faults, config.Fault{
 			ID: "told-twice", Kind: "dup_exec", On: config.FaultOn{Session: "A1"}, When: config.FaultWhen{Nth: 1},

@@ -18,18 +18,12 @@ const (
 	copyWireChild = "copy_fix"
 )
 
-// The kinds of a venue, by how orders get there.
-const (
-	kindFIX = "fix" // over a wire
-	kindSim = "sim" // to the exchange in this process
-)
-
 var errNoWire = errors.New("the FIX engine of the account does not run")
 
 // fixSession is the FIX session of an account over all incarnations of its child. The engine is made at the first of them, when the journal is
 // open: that says which message numbers are free.
 type fixSession struct {
-	a      *account
+	a      *Account
 	name   string // of the child
 	sender string // our CompID
 	engine atomic.Pointer[ordersfix.Engine]
@@ -82,8 +76,8 @@ func (s *fixSession) config(log *slog.Logger) ordersfix.Config {
 	c.Addr, c.Sender, c.Target, c.Node, c.Venue = p.Addr, s.sender, p.Target, n.plan.Node, n.plan.Venue
 	c.Version, c.Heartbeat, c.LogonWithin = n.plan.Version, n.plan.Link.Heartbeat, n.plan.Link.LogonTimeout
 	c.WriteStuck, c.MaxAge = n.plan.Orders.WriteStuck, n.plan.Orders.TTL
-	c.Username, c.Password, c.TLS = n.plan.Link.Username, n.plan.fix.password, n.plan.fix.tls
-	c.ResetOnLogon, c.ResetSchedule = n.plan.Link.Reset.OnLogon, n.plan.fix.schedule
+	c.Username, c.Password, c.TLS = n.plan.Link.Username, n.plan.FIX.Password, n.plan.FIX.TLS
+	c.ResetOnLogon, c.ResetSchedule = n.plan.Link.Reset.OnLogon, n.plan.FIX.Schedule
 	c.NextOut, c.Out = n.numbers.first(), n.numbers.used
 	c.Now, c.Log = n.Now, log
 	return c
@@ -93,6 +87,14 @@ func (s *fixSession) config(log *slog.Logger) ordersfix.Config {
 func (s *fixSession) child() supervision.Child {
 	c := supervision.DefaultChild(s.name, s.start)
 	times := s.a.n.plan.Supervision
-	c.Backoff = backoffOf(times.Groups.Account.Backoff)
+	c.Backoff = BackoffOf(times.Groups.Account.Backoff)
 	return timed(c, times.Shutdown.Session, 0)
+}
+
+// started returns the engine, or nil if s is nil or has never started.
+func (s *fixSession) started() *ordersfix.Engine {
+	if s == nil {
+		return nil
+	}
+	return s.engine.Load()
 }

@@ -3,13 +3,13 @@ package node_test
 import (
 	"testing"
 
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/daemon"
 )
 
 // TestANodeTradesOverFIXAndComesBackWhenItsWireEnds has one house over the wire, for a FIX engine knows all sessions of the process. Its
 // positions are held against the exchange's ledger at the end, as those of every house.
 func TestANodeTradesOverFIXAndComesBackWhenItsWireEnds(t *testing.T) {
-	p := newPatient(t, "venues/A1/fix", nil, func(c *node.DemoConfig) { c.Node.Node.Venues[0].Kind = "fix" })
+	p := newPatient(t, "venues/A1/fix", nil, func(c *daemon.DemoConfig) { c.Node.Node.Venues[0].Kind = "fix" })
 	p.trades()
 	mark := p.mark()
 	e, ok := p.Node().Tree().Snapshot().Find(p.who)

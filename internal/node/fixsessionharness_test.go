@@ -15,8 +15,10 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/fix44/fix44test"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/simserver"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -43,10 +45,10 @@ var brokerClients atomic.Int64
 // brokerNode is the single-node example with a long limit of 2, trading at a scripted broker. The
 // simulated exchange supplies only market data.
 type brokerNode struct {
-	*node.Daemon
+	*daemon.Daemon
 	t        *testing.T
 	broker   *fix44test.Broker
-	cfg      node.DaemonConfig
+	cfg      daemon.Config
 	sender   string
 	intents  int
 	refusals chan orders.Reason
@@ -73,12 +75,12 @@ func newBrokerNode(t *testing.T, b *fix44test.Broker, edits ...string) *brokerNo
 
 	venue := example(t, "venue.example.yaml").Exchange
 	venue.Flow.Rate = 20
-	x, err := node.OpenExchange(t.Context(), node.ExchangeConfig{
+	x, err := simserver.OpenExchange(t.Context(), simserver.ExchangeConfig{
 		File: venue, Seed: 1, Ledger: io.Discard, Log: slog.New(slog.DiscardHandler), Inside: true,
 	})
 	n.must(err)
 	t.Cleanup(func() { n.must(x.Stop(context.WithoutCancel(t.Context()))) })
-	n.must(x.PointFeed(t.Context(), &file.Node.Feeds[0]))
+	n.must(pointFeed(t.Context(), x, &file.Node.Feeds[0]))
 
 	defs, err := strategy.Collect(mute())
 	n.must(err)
@@ -86,18 +88,18 @@ func newBrokerNode(t *testing.T, b *fix44test.Broker, edits ...string) *brokerNo
 	log, err := os.Create(filepath.Join(folder, "log"))
 	n.must(err)
 	t.Cleanup(func() { n.must(log.Close()) })
-	n.cfg = node.DaemonConfig{
+	n.cfg = daemon.Config{
 		File: file, Defs: defs, Dir: filepath.Join(folder, "d"), Folder: folder, Said: func(string, ...any) {},
 		Log:     slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 		Metrics: func(*node.Node) http.Handler { return http.NotFoundHandler() },
 		Change:  quick,
-		Hooks: node.Hooks{Order: func(o node.OrderTold) {
+		Hooks: node.Hooks{Order: func(o node.OrderEvent) {
 			if o.Event.Kind == orders.EventRefused || o.Event.Kind == orders.EventUnsent {
 				n.refusals <- o.Event.Reason
 			}
 		}},
 	}
-	n.must(node.InitCluster(file, n.cfg.Dir, folder, false, time.Now()))
+	n.must(daemon.InitCluster(file, n.cfg.Dir, folder, false, time.Now()))
 	t.Cleanup(n.stop)
 	return n
 }
@@ -117,7 +119,7 @@ func (n *brokerNode) must(err error) {
 func (n *brokerNode) start() *brokerNode {
 	n.t.Helper()
 	var err error
-	n.Daemon, err = node.OpenDaemon(n.t.Context(), n.cfg)
+	n.Daemon, err = daemon.Open(n.t.Context(), n.cfg)
 	n.must(err)
 	return n
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/failshut/failshut/internal/certs/certtest"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/control"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/fix44/fix44test"
-	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/orders"
 )
 
@@ -37,7 +37,7 @@ func TestFIXIdentityKeys(t *testing.T) {
 	n := newBrokerNode(t, b, append(withSession(`username: ann, password: "file:password"`),
 		"SIM", "XNAS", "A1", "B7", "target: BROKER", "target: OTHER", "heartbeat: 60s", "heartbeat: 45s", "live: false", "live: true",
 		"FIX.4.4, mass_status: true, mass_cancel: true", "FIX.4.2, mass_status: false, mass_cancel: false")...)
-	if _, err := node.OpenDaemon(t.Context(), n.cfg); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := daemon.Open(t.Context(), n.cfg); !errors.Is(err, fs.ErrNotExist) {
 		t.Fatalf("start without the password file: %v", err)
 	}
 	n.must(os.WriteFile(filepath.Join(n.cfg.Folder, "password"), []byte(password+"\n"), 0o600))

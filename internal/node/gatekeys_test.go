@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/config"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/internal/testing/scenario"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
@@ -263,7 +263,7 @@ func riskOfFile(t *testing.T, set []string) (*risktest.Node, market.Instrument) 
 	if err := file.Err(); err != nil {
 		t.Fatal(err)
 	}
-	plan, err := node.PlanOf(file, defs)
+	plan, err := nodeplan.FromFile(file, defs)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
@@ -26,7 +27,7 @@ func (b *gateBook) all() map[market.Instrument]strategy.Gate {
 }
 
 // gateOf is how things stand now for a strategy in an instrument. Since when is known of a mode that was looked at before.
-func (n *Node) gateOf(s *StrategyPlan, i market.Instrument, now risk.Reading) strategy.Gate {
+func (n *Node) gateOf(s *nodeplan.StrategyPlan, i market.Instrument, now risk.Reading) strategy.Gate {
 	mode, why := n.Desk.ModeOf(s.Account, s.Name, i, now)
 	g := strategy.Gate{Scope: risk.Scope{Account: string(s.Account), Strategy: s.Name, Instrument: risk.All}, Instrument: i, Mode: mode}
 	if i.Valid() {
@@ -74,7 +75,7 @@ func (n *Node) gatesLooked(now risk.Reading) {
 			continue
 		}
 		book.told.Store(&after) // who is told may ask at once
-		to := actors.Follow[strategy.Message](n.sys, strategyName(s.Name))
+		to := actors.Follow[strategy.Message](n.sys, StrategyActor(s.Name))
 		for _, g := range tell {
 			_ = to.Tell(strategy.GateChanged(g)) // one that is down reads its gate when it starts
 		}

@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/control"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/daemon"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
@@ -63,8 +64,8 @@ func (n *notes) since(mark int) []strategy.Gate {
 func listening(t *testing.T) (*house, *notes) {
 	t.Helper()
 	n := &notes{latest: map[market.Instrument]risk.Mode{}}
-	h := open(t, strategy.Define("cross", func() *listener { return &listener{notes: n} }), func(c *node.DemoConfig) {
-		c.Change = func(p *node.Plan) {
+	h := open(t, strategy.Define("cross", func() *listener { return &listener{notes: n} }), func(c *daemon.DemoConfig) {
+		c.Change = func(p *nodeplan.Plan) {
 			quick(p)
 			p.Strategies[0].Contracts = p.Contracts
 		}
@@ -170,7 +171,7 @@ func TestWhatBecomesOfOrdersAtAnEndIsTold(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			told, ended := make(chan [2]int, 16), make(chan string, 16)
-			h := open(t, c.def, func(cfg *node.DemoConfig) {
+			h := open(t, c.def, func(cfg *daemon.DemoConfig) {
 				cfg.Hooks.Strategy.Policy = func(_ string, cancelled, kept int) { told <- [2]int{cancelled, kept} }
 				cfg.Hooks.Strategy.Ended = func(_, reason string) { ended <- reason }
 			})
@@ -214,14 +215,14 @@ func TestOrdersThatAreNotKeptAnyMoreAreTold(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			told, until := make(chan [2]int, 16), make(chan struct{})
 			def := strategy.Define("cross", func() *absent { return &absent{until: until, fails: fails} })
-			h := open(t, def, func(cfg *node.DemoConfig) {
+			h := open(t, def, func(cfg *daemon.DemoConfig) {
 				cfg.Hooks.Strategy.Policy = func(_ string, cancelled, kept int) {
 					if cancelled+kept > 0 { // the roster may try again, many times, with no orders to tell of
 						told <- [2]int{cancelled, kept}
 					}
 				}
 				if fails {
-					cfg.Change = func(p *node.Plan) { quick(p); p.Supervision.Groups.Strategy.Intensity = 0 }
+					cfg.Change = func(p *nodeplan.Plan) { quick(p); p.Supervision.Groups.Strategy.Intensity = 0 }
 				}
 			})
 			t.Cleanup(func() { close(until) }) // before the node is stopped

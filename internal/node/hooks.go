@@ -1,37 +1,34 @@
 package node
 
 import (
-	"context"
 	"errors"
-	"fmt"
-	"strings"
 	"time"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/resilience"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
-	"github.com/failshut/failshut/supervision"
 )
 
-// OrderTold is one event of an order, as its owner told it.
-type OrderTold struct {
+// OrderEvent is one event of an order, as its owner told it.
+type OrderEvent struct {
 	Account market.Account
 	Event   orders.Event
 }
 
 // told takes each event of the account's orders, in the owner's turn: the strategy hears of its own.
-func (a *account) told(e orders.Event) {
+func (a *Account) told(e orders.Event) {
 	n := a.n
 	if f := n.hooks.Order; f != nil {
-		f(OrderTold{a.plan.Account, e})
+		f(OrderEvent{a.plan.Account, e})
 	}
 	if count := n.told[e.Strategy]; count != nil {
 		number := count.Add(1)
 		n.untold[e.Strategy].add(number, e)
-		err := actors.Follow[strategy.Message](n.sys, strategyName(e.Strategy)).Tell(strategy.Told(e, number))
+		err := actors.Follow[strategy.Message](n.sys, StrategyActor(e.Strategy)).Tell(strategy.Told(e, number))
 		if errors.Is(err, actors.ErrFull) {
 			n.lostEvent(e.Strategy, err)
 		}
@@ -49,7 +46,7 @@ func (n *Node) lostEvent(name string, err error) {
 	n.restart(name)
 }
 
-func (a *account) events() orders.Events {
+func (a *Account) events() orders.Events {
 	return orders.Events{
 		Sent: func(n orders.New, _ risk.Reading) {
 			if f := a.n.hooks.Sent; f != nil {
@@ -110,12 +107,12 @@ func (n *Node) strategyEvents() strategy.Events {
 }
 
 // policyTaken counts the working orders of a strategy that has ended, before the cancel that its policy may mean.
-func (n *Node) policyTaken(s *StrategyPlan, kept bool) {
+func (n *Node) policyTaken(s *nodeplan.StrategyPlan, kept bool) {
 	told := n.hooks.Strategy.Policy
 	if told == nil {
 		return
 	}
-	_ = n.accountOf(s.Account).Tell(orders.Recall{Strategy: s.Name, Ahead: true, Reply: func(r orders.Recalled) {
+	_ = n.AccountOf(s.Account).Tell(orders.Recall{Strategy: s.Name, Ahead: true, Reply: func(r orders.Recalled) {
 		if kept {
 			told(s.Name, 0, len(r.Orders))
 		} else {
@@ -166,7 +163,7 @@ func (n *Node) modeChanged(k risk.Scope, from, to risk.Mode, why risk.Code) {
 	if f := n.hooks.Mode; f != nil {
 		f(k, from, to, why)
 	}
-	a := n.accountOf(market.Account(k.Account))
+	a := n.AccountOf(market.Account(k.Account))
 	if a == nil {
 		return
 	}
@@ -182,7 +179,7 @@ func (n *Node) onTrip(l risk.Latch) {
 		p.begun(l.ID)
 		p.tell(l)
 	}
-	for _, a := range n.accounts() {
+	for _, a := range n.OwnedAccounts() {
 		if l.Scope.Account != risk.All && l.Scope.Account != string(a.plan.Account) {
 			continue
 		}
@@ -191,7 +188,7 @@ func (n *Node) onTrip(l risk.Latch) {
 			scope.Strategy = l.Scope.Strategy
 		}
 		if l.Scope.Instrument != risk.All {
-			scope.Instrument = n.instrumentOf(l.Scope.Instrument)
+			scope.Instrument = n.InstrumentOf(l.Scope.Instrument)
 			if !scope.Instrument.Valid() {
 				continue // no order here can be in it, and no instrument would mean all of them
 			}
@@ -203,128 +200,11 @@ func (n *Node) onTrip(l risk.Latch) {
 	}
 }
 
-func (n *Node) instrumentOf(text string) market.Instrument {
+func (n *Node) InstrumentOf(text string) market.Instrument {
 	for _, c := range n.plan.Contracts {
 		if c.Instrument.String() == text || string(c.Instrument.Symbol()) == text {
 			return c.Instrument
 		}
 	}
 	return market.Instrument{}
-}
-
-// treeEvents log the tree's decisions, one line each, and carry out what the end of a strategy means for its orders.
-func (n *Node) treeEvents() supervision.Events {
-	return supervision.Events{
-		Decision: func(_ time.Time, d supervision.Decision) {
-			n.judgesSeen()
-			if f := n.hooks.Line; f != nil {
-				f(d.String())
-			}
-			n.log.Debug("tree", "event", "tree", "line", d.String())
-			n.strategyGone(d)
-		},
-		Ended: func(e supervision.End) {
-			if f := n.hooks.Ended; f != nil {
-				f(e)
-			}
-			if e.Reason.Abnormal() {
-				n.logFailure(e)
-			}
-			n.wrecks.panicked(e.Path, e.Stack)
-			n.strategyEnded(e)
-		},
-		Escalated: func(sup, child string) {
-			n.log.Error("a supervisor gave up", "event", "escalate", "actor", sup, "child", child)
-		},
-		GaveUp: func(path string, times int) {
-			n.log.Error("left down", "event", "gave_up", "actor", path, "times", times)
-		},
-		Late: func(path string, epoch uint64) { n.wrecks.late(supervision.Incarnation{Path: path, Epoch: epoch}) },
-		Zombie: func(path string, epoch uint64, cause supervision.Reason) {
-			n.wrecks.leave(supervision.Incarnation{Path: path, Epoch: epoch}, cause, n.sys.Now())
-			n.log.Error("abandoned", "event", "abandon", "actor", path, "epoch", epoch, "code", cause)
-		},
-		Phase: func(name string, ok bool, why supervision.Reason, took time.Duration) {
-			n.log.Info("phase", "event", "phase", "phase", name, "ok", ok, "code", why, "took", took)
-		},
-		JournalDropped: func(decisions int) {
-			n.log.Warn("decisions of the tree are not in its journal", "event", "tree_journal", "dropped", decisions)
-		},
-	}
-}
-
-// look is how often a phase looks whether what it waits for has come.
-const look = 5 * time.Millisecond
-
-// phases are the steps of an orderly stop, while sessions still live: shut, cancel, confirm.
-func (n *Node) phases() []supervision.Phase {
-	p := n.plan.Supervision.Phases
-	return []supervision.Phase{
-		{Name: "trip", Timeout: p.Trip, Run: n.shut},
-		{Name: "cancel_all", Timeout: p.CancelAll, Run: n.cancelAll},
-		{Name: "confirm", Timeout: p.Confirm, Run: n.confirm},
-	}
-}
-
-// shut closes the gates. An orderly stop leaves no latch behind; a tree that gave up does, for whoever starts the node again
-// must look first.
-func (n *Node) shut(ctx context.Context) error {
-	if !n.stopping.Swap(true) {
-		n.tripOwn("supervision", "the tree gave up")
-	}
-	n.tellRisk(risk.Stop{})
-	return n.until(ctx, func() bool {
-		for _, a := range n.working() {
-			if mode, _ := n.Desk.Mode(a.plan.Account, n.Now()); mode != risk.Closed {
-				return false
-			}
-		}
-		return true
-	})
-}
-
-func (n *Node) cancelAll(context.Context) error {
-	var errs []error
-	for _, a := range n.working() {
-		if err := a.Tell(orders.CancelAll{Why: "shutdown"}); err != nil {
-			errs = append(errs, fmt.Errorf("account %s: %w", a.plan.Account, err))
-		}
-	}
-	return errors.Join(errs...)
-}
-
-// confirm waits for each order's own report. What is left is named.
-func (n *Node) confirm(ctx context.Context) error {
-	since := n.Now().Mono
-	err := n.until(ctx, func() bool { return len(n.open(since)) == 0 })
-	if left := n.open(since); len(left) > 0 {
-		return fmt.Errorf("orders are left: %s", strings.Join(left, ", "))
-	}
-	return err
-}
-
-// open names the accounts that have orders which are not closed, or have not looked since.
-func (n *Node) open(since int64) []string {
-	var out []string
-	for _, a := range n.working() {
-		s := a.Status()
-		if s.At.Mono < since || s.Live > 0 || s.Unknown > 0 || s.Waiting > 0 {
-			out = append(out, string(a.plan.Account))
-		}
-	}
-	return out
-}
-
-// until waits for a condition as a phase may: in the system's own time.
-func (n *Node) until(ctx context.Context, ok func() bool) error {
-	out, in := supervision.OutsideOf(ctx)
-	if !in {
-		return errors.New("not in a phase")
-	}
-	for !ok() {
-		if err := out.Until(ctx, out.Now().Add(look)); err != nil {
-			return err
-		}
-	}
-	return nil
 }

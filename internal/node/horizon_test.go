@@ -3,8 +3,9 @@ package node_test
 import (
 	"testing"
 
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/journal"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/orders"
 )
 
@@ -16,9 +17,9 @@ func TestANodeInHorizonModeTradesAheadOfItsDiskAndGivesItsNamesBack(t *testing.T
 	if err := disk.MkdirAll(kept); err != nil {
 		t.Fatal(err)
 	}
-	change := func(c *node.DemoConfig) {
+	change := func(c *daemon.DemoConfig) {
 		c.Disk = elsewhere{disk}
-		c.Change = func(p *node.Plan) { quick(p); p.Orders.Mode, p.Orders.Block = "horizon", 16 }
+		c.Change = func(p *nodeplan.Plan) { quick(p); p.Orders.Mode, p.Orders.Block = "horizon", 16 }
 	}
 	h := open(t, shipped(), change)
 	h.trades()

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/backtest"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/testing/scenario"
 	"github.com/failshut/failshut/market"
@@ -60,7 +62,7 @@ func placeChanged(t *testing.T, change func(*risk.Intent)) string {
 	r := scenario.Scenario{
 		Set:    []string{"risk.controls.phases.continuous=[limit, market, stop]"},
 		Steps:  []string{"1 place ACME"},
-		Adjust: func(c *node.ReplayConfig) { c.Ledger = &ledger },
+		Adjust: func(c *backtest.ReplayConfig) { c.Ledger = &ledger },
 		Actions: map[string]scenario.Action{"place": func(c *strategy.Context, i market.Instrument) error {
 			in := buyFive(i)
 			change(&in)
@@ -107,10 +109,10 @@ func (*shortLived) OnTrade(c *strategy.Context, t feeds.Trade) error {
 func TestIntentTTLStopsLateOrder(t *testing.T) {
 	t.Parallel()
 	var expired, stamped atomic.Bool
-	h := open(t, strategy.Define("cross", func() *shortLived { return &shortLived{} }), func(c *node.DemoConfig) {
+	h := open(t, strategy.Define("cross", func() *shortLived { return &shortLived{} }), func(c *daemon.DemoConfig) {
 		c.Hooks.Intent = func(in risk.Intent) { stamped.Store(in.Read == 2 && in.DecidedWall == 3) }
 		next := c.Hooks.Order
-		c.Hooks.Order = func(o node.OrderTold) {
+		c.Hooks.Order = func(o node.OrderEvent) {
 			if o.Event.Reason == orders.ReasonStale {
 				expired.Store(true)
 			}

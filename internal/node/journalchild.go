@@ -19,15 +19,7 @@ const lookEvery = time.Second
 // the log and its disk are. A log that is dead or corrupt, or whose disk is full or hangs, is a state of a child that goes on:
 // its end would take the sessions down, and so the cancels. So no watchdog ends it either: it shuts instead.
 func (n *Node) journalChild() supervision.Child {
-	return timed(supervision.DefaultChild(inJournal, n.startJournal), n.plan.Supervision.Shutdown.Journal, 0)
-}
-
-func (p *Plan) journalOptions() journal.Options {
-	j := p.Journal
-	return journal.Options{
-		Node: p.Node, Group: p.Group, Build: Build(), Segment: int64(j.Segment), Floor: p.shutFloor(),
-		Queue: j.Queue, BatchRecords: j.Batch.Records, BatchBytes: int(j.Batch.Bytes),
-	}
+	return timed(supervision.DefaultChild(JournalPath, n.startJournal), n.plan.Supervision.Shutdown.Journal, 0)
 }
 
 func (n *Node) startJournal(_ context.Context, b *supervision.Birth) error {
@@ -36,7 +28,7 @@ func (n *Node) startJournal(_ context.Context, b *supervision.Birth) error {
 	if err := errors.Join(err, err2); err != nil {
 		return err
 	}
-	options := n.plan.journalOptions()
+	options := n.plan.JournalOptions()
 	options.Wall = func() int64 { return n.sys.Now().UnixNano() }
 	options.OnQueued = func() { _ = work.Offer(commitQueued) } // a full pipe says that a commit is due already
 	options.Events = journal.Events{Low: n.spaceChanged}
@@ -110,8 +102,8 @@ func (n *Node) closeJournal(c *committer) {
 	}
 }
 
-// openedJournal is the log as the journal's child last opened it, nil when there is none.
-func (n *Node) openedJournal() *journal.Log {
+// OpenedJournal is the log as the journal's child last opened it, nil when there is none.
+func (n *Node) OpenedJournal() *journal.Log {
 	if c := n.journal.Load(); c != nil {
 		return c.log
 	}

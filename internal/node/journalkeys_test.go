@@ -14,6 +14,7 @@ import (
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/internal/testing/scenario"
 	"github.com/failshut/failshut/risk"
 )
@@ -38,11 +39,11 @@ func startIdleNode(t *testing.T, set ...string) *idleNode {
 	base := []string{"strategies=[]", "risk.controls.entitlements[0].strategies=[]", "journal.segment=1MiB"}
 	file := config.Read("node.yaml", scenario.NodeFile(t, append(base, set...)...), nil)
 	check(file.Err())
-	plan, err := node.PlanOf(file, nil)
+	plan, err := nodeplan.FromFile(file, nil)
 	check(err)
 	sys, err := actors.New(node.SystemConfig("node", actors.Real(), actors.Shared(1), 1, slog.New(slog.DiscardHandler)))
 	check(err)
-	world, err := node.IdleWorld(sys, plan)
+	world, err := idleWorld(sys, plan)
 	check(err)
 	n := &idleNode{t: t, disk: journal.NewFaultFS(journal.NewMemFS(1))}
 	world.Disk, world.Boot = tenthFreeDisk{n.disk}, func() int64 { return time.Now().UnixNano() + n.suspended.Load() }

@@ -1,15 +1,23 @@
 package node_test
 
 import (
+	"context"
 	"net/http"
 	"strings"
 	"sync/atomic"
 	"testing"
 
+	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/backtest"
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
+	"github.com/failshut/failshut/internal/simserver"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
+	"github.com/failshut/failshut/venues/sim"
 )
 
 // counting counts the trades that it subscribes to, and notes a parameter of the file and one of the defaults.
@@ -35,8 +43,8 @@ func (s *counting) OnTrade(*strategy.Context, feeds.Trade) error {
 
 func TestWhatAStrategyMeasuresIsAmongTheNodesMetrics(t *testing.T) {
 	var params atomic.Pointer[[2]strategy.Param]
-	metrics, hooks := node.Measured()
-	h := open(t, strategy.Define("cross", func() *counting { return &counting{Extra: 0.5, params: &params} }), func(c *node.DemoConfig) {
+	metrics, hooks := node.NewMetrics()
+	h := open(t, strategy.Define("cross", func() *counting { return &counting{Extra: 0.5, params: &params} }), func(c *daemon.DemoConfig) {
 		c.Metrics, c.Hooks = metrics, hooks
 	})
 	h.until("a trade that is counted", func() bool {
@@ -48,4 +56,22 @@ func TestWhatAStrategyMeasuresIsAmongTheNodesMetrics(t *testing.T) {
 	if got := *params.Load(); got != want {
 		t.Errorf("parameters %+v, want %+v", got, want)
 	}
+}
+
+// idleWorld returns an in-memory environment with a paper venue and no market data.
+func idleWorld(sys *actors.System, plan *nodeplan.Plan) (node.Env, error) {
+	exchange, book, err := backtest.PaperVenue(plan, 1, sim.DefaultConfig().Dedupe, nil, sim.Outlets{})
+	w := backtest.PaperEnv(sys, 1, nil, exchange, book, nil)
+	w.Feeds = nil
+	return w, err
+}
+
+// pointFeed makes f read the market data of x.
+func pointFeed(ctx context.Context, x *simserver.Exchange, f *config.Feed) error {
+	at, err := x.Feed(ctx)
+	for i, l := range at.Lines {
+		f.Lines[i].Group = l.Address.String()
+	}
+	f.Request, f.Snapshot = at.Request.String(), at.Snapshot
+	return err
 }

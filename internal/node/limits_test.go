@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/internal/control"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -60,9 +61,9 @@ func (h *house) asks(addr, token, path string, r any, words ...string) {
 func TestALimitHoldsFromTheNextOrderOn(t *testing.T) {
 	t.Parallel()
 	var refused atomic.Bool
-	h := open(t, shipped(), func(c *node.DemoConfig) {
+	h := open(t, shipped(), func(c *daemon.DemoConfig) {
 		rings := c.Hooks.Order
-		c.Hooks.Order = func(o node.OrderTold) {
+		c.Hooks.Order = func(o node.OrderEvent) {
 			if o.Event.Kind == orders.EventRefused && o.Event.Reason == orders.Reason(risk.CodeOrderQty) {
 				refused.Store(true)
 			}

@@ -19,6 +19,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/feeds/mold"
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/testing/ports"
 	"github.com/failshut/failshut/internal/testing/scenario"
@@ -93,9 +94,9 @@ func (m *mockFeed) startNode(text []byte) {
 	file, dir := config.Read(filepath.Join(folder, "node.yaml"), text, defs), filepath.Join(folder, "data")
 	m.check(file.Err())
 	m.check(os.WriteFile(filepath.Join(folder, "password"), []byte("sesame\n"), 0o600))
-	m.check(node.InitCluster(file, dir, folder, false, time.Now()))
+	m.check(daemon.InitCluster(file, dir, folder, false, time.Now()))
 	ctx := context.WithoutCancel(m.t.Context())
-	d, err := node.OpenDaemon(ctx, node.DaemonConfig{
+	d, err := daemon.Open(ctx, daemon.Config{
 		File: file, Defs: defs, Dir: dir, Folder: folder, Log: slog.New(slog.NewTextHandler(m, nil)), Change: quick,
 		Metrics: func(*node.Node) http.Handler { return http.NotFoundHandler() }, Said: func(string, ...any) {},
 	})

@@ -16,8 +16,10 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/fix44/fix44test"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/internal/testing/recordings"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/strategy/cross"
@@ -45,7 +47,7 @@ const patience = time.Minute
 // house is a demonstration under test, with what it has said so far.
 type house struct {
 	t *testing.T
-	*node.Demo
+	*daemon.Demo
 	ended bool
 
 	mu    sync.Mutex
@@ -54,7 +56,7 @@ type house struct {
 }
 
 // open starts a demonstration with the strategy named cross being def; change may alter its plan.
-func open(t *testing.T, def strategy.Def, change func(*node.DemoConfig)) *house {
+func open(t *testing.T, def strategy.Def, change func(*daemon.DemoConfig)) *house {
 	t.Helper()
 	h := &house{t: t, rung: make(chan struct{})}
 	cfg := h.config(def)
@@ -63,7 +65,7 @@ func open(t *testing.T, def strategy.Def, change func(*node.DemoConfig)) *house 
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	d, err := node.OpenDemo(ctx, cfg)
+	d, err := daemon.OpenDemo(ctx, cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +74,7 @@ func open(t *testing.T, def strategy.Def, change func(*node.DemoConfig)) *house 
 	return h
 }
 
-func (h *house) config(def strategy.Def) node.DemoConfig {
+func (h *house) config(def strategy.Def) daemon.DemoConfig {
 	h.t.Helper()
 	defs, err := strategy.Collect(def)
 	if err != nil {
@@ -87,14 +89,14 @@ func (h *house) config(def strategy.Def) node.DemoConfig {
 		}
 	}
 	file.Node.Strategies = kept
-	cfg := node.DemoConfig{
+	cfg := daemon.DemoConfig{
 		Node: file, Venue: example(h.t, "venue.example.yaml"), Defs: defs, Seed: 1, Listen: "127.0.0.1:0",
 		Dir: filepath.Join(h.t.TempDir(), "data"), Log: slog.New(slog.DiscardHandler),
 		Metrics: func(*node.Node) http.Handler { return http.NotFoundHandler() },
 		Said:    func(string, ...any) {},
 		Hooks: node.Hooks{
 			Line:  h.said,
-			Order: func(node.OrderTold) { h.ring() },
+			Order: func(node.OrderEvent) { h.ring() },
 		},
 	}
 	cfg.Change = quick
@@ -103,7 +105,7 @@ func (h *house) config(def strategy.Def) node.DemoConfig {
 
 // quick shortens the backoffs, so that a test need not wait for them, takes the watchdogs away, and lets a permission outlast every wait:
 // a machine that is busy elsewhere ends no actor here and shuts no gate.
-func quick(p *node.Plan) {
+func quick(p *nodeplan.Plan) {
 	p.Risk.Permission.TTL = 2 * patience
 	p.Supervision.Watchdogs, p.Disk = config.Timeouts{}, config.DiskWatch{}
 	g := &p.Supervision.Groups
@@ -199,10 +201,10 @@ func (h *house) trades() {
 }
 
 // end takes the demonstration down, once, and gives its summary.
-func (h *house) end() node.DemoAnswer {
+func (h *house) end() daemon.DemoSummary {
 	h.t.Helper()
 	if h.ended {
-		return node.DemoAnswer{}
+		return daemon.DemoSummary{}
 	}
 	h.ended = true
 	h.Shutdown()

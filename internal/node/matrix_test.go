@@ -10,7 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/internal/testing/soak"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
@@ -89,12 +91,12 @@ type patient struct {
 	execs map[string]bool // of the fills that the account's owners told
 }
 
-func newPatient(t *testing.T, who string, faults []supervision.Fault, changes ...func(*node.DemoConfig)) *patient {
+func newPatient(t *testing.T, who string, faults []supervision.Fault, changes ...func(*daemon.DemoConfig)) *patient {
 	p := &patient{who: who, faults: faults, execs: map[string]bool{}}
-	p.house = open(t, shipped(), func(c *node.DemoConfig) {
+	p.house = open(t, shipped(), func(c *daemon.DemoConfig) {
 		p.dir = c.Dir
 		ring := c.Hooks.Order
-		c.Hooks.Order = func(o node.OrderTold) {
+		c.Hooks.Order = func(o node.OrderEvent) {
 			if o.Event.Exec != "" {
 				p.heard.Lock()
 				p.execs[o.Event.Exec] = true
@@ -112,7 +114,7 @@ func newPatient(t *testing.T, who string, faults []supervision.Fault, changes ..
 
 // plan grants as many restarts as there are rows, and watches the actor that is to hang, and no other: a machine that is busy
 // elsewhere ends none of them.
-func (p *patient) plan(plan *node.Plan) {
+func (p *patient) plan(plan *nodeplan.Plan) {
 	quick(plan)
 	s := &plan.Supervision
 	s.Root.Intensity, s.Budget.Restarts = 100, 100

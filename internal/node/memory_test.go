@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/backtest"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/journal"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -78,7 +80,7 @@ func (l *learned) try(t *testing.T, script ...strategy.Step) strategy.Outcome {
 		Instrument: market.MustListed("SIM", "ACME"), Currency: "USD", Tick: 10_000_000, Lot: market.Unit, MinQty: market.Unit,
 		MaxQty: 1000 * market.Unit, Multiplier: market.One,
 	}
-	out, err := node.Trials{Log: slog.New(slog.DiscardHandler)}.Try(t.Context(), strategy.Trial{
+	out, err := backtest.TestRunner{Log: slog.New(slog.DiscardHandler)}.Try(t.Context(), strategy.Trial{
 		Def: strategy.Define("learning", func() *learning { return &learning{notes: l} }), Contracts: []market.Contract{acme}, Script: script,
 	})
 	if err != nil {
@@ -144,9 +146,9 @@ func TestADiskThatHangsUnderSnapshotsHoldsNoStrategy(t *testing.T) {
 	t.Parallel()
 	back := make(chan struct{})
 	l := &learned{}
-	h := open(t, strategy.Define("cross", func() *learning { return &learning{notes: l} }), func(c *node.DemoConfig) {
+	h := open(t, strategy.Define("cross", func() *learning { return &learning{notes: l} }), func(c *daemon.DemoConfig) {
 		c.Disk = stuck{journal.OS(), back}
-		c.Change = func(p *node.Plan) {
+		c.Change = func(p *nodeplan.Plan) {
 			quick(p)
 			p.Supervision.Shutdown.Strategy = 50 * time.Millisecond
 		}
@@ -170,7 +172,7 @@ func TestASnapshotIsOnTheDiskWhenTheNodeHasStopped(t *testing.T) {
 	t.Parallel()
 	l := &learned{}
 	dir := ""
-	h := open(t, strategy.Define("cross", func() *learning { return &learning{notes: l} }), func(c *node.DemoConfig) { dir = c.Dir })
+	h := open(t, strategy.Define("cross", func() *learning { return &learning{notes: l} }), func(c *daemon.DemoConfig) { dir = c.Dir })
 	h.until("the gate's opening", h.Node().Up)
 	h.end()
 	file, err := os.ReadFile(filepath.Join(dir, "snapshots", "cross1.snapshot"))

@@ -8,15 +8,17 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/supervision"
 )
 
 // measuredHouse is a demonstration whose door serves its metrics.
-func measuredHouse(t *testing.T, change func(*node.DemoConfig)) *house {
+func measuredHouse(t *testing.T, change func(*daemon.DemoConfig)) *house {
 	t.Helper()
-	return open(t, shipped(), func(c *node.DemoConfig) {
-		metrics, hooks := node.Measured()
+	return open(t, shipped(), func(c *daemon.DemoConfig) {
+		metrics, hooks := node.NewMetrics()
 		c.Metrics, c.Hooks.Tree = metrics, hooks.Tree
 		if change != nil {
 			change(c)
@@ -102,9 +104,9 @@ func TestAScrapeShowsWhatTheTreeDoes(t *testing.T) {
 func TestADeadJournalOfDecisionsIsShownAndChangesNothing(t *testing.T) {
 	t.Parallel()
 	died := make(chan error, 2)
-	h := measuredHouse(t, func(c *node.DemoConfig) {
+	h := measuredHouse(t, func(c *daemon.DemoConfig) {
 		change, tree := c.Change, c.Hooks.Tree
-		c.Change = func(p *node.Plan) {
+		c.Change = func(p *nodeplan.Plan) {
 			change(p)
 			if err := os.MkdirAll(c.Dir, 0o700); err != nil {
 				t.Error(err)

@@ -15,6 +15,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/control"
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/internal/risklog"
 	"github.com/failshut/failshut/internal/telemetry"
 	"github.com/failshut/failshut/market"
@@ -25,8 +26,8 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// World is what a node stands in: the same wiring runs on a disk and a real clock, and in memory on a virtual one.
-type World struct {
+// Env is what a node stands in: the same wiring runs on a disk and a real clock, and in memory on a virtual one.
+type Env struct {
 	System *actors.System
 	Disk   journal.FS // of the journal
 	Dir    string     // of the journal on Disk
@@ -64,7 +65,7 @@ type World struct {
 // Hooks are how others watch a node. Any may be nil; none may block.
 type Hooks struct {
 	Mode  func(scope risk.Scope, from, to risk.Mode, why risk.Code)
-	Order func(e OrderTold)
+	Order func(e OrderEvent)
 	Check func(in risk.Intent, err error)
 	// Tripped is told of each latch as soon as it stands, on whatever goroutine has set it.
 	Tripped func(l risk.Latch)
@@ -87,8 +88,8 @@ type Hooks struct {
 
 // Node is one node: its plan, its world, and what outlives the incarnations of its parts.
 type Node struct {
-	plan      *Plan
-	world     World
+	plan      *nodeplan.Plan
+	world     Env
 	hooks     Hooks
 	sys       *actors.System
 	log       *slog.Logger
@@ -100,8 +101,8 @@ type Node struct {
 	tree     atomic.Pointer[supervision.Tree]
 	journal  atomic.Pointer[committer]
 	replica  atomic.Pointer[replicated]
-	peers    atomic.Pointer[peers] // nil where the log is in memory
-	all      []*account            // that this node trades, or may come to trade
+	peers    atomic.Pointer[Peers] // nil where the log is in memory
+	all      []*Account            // that this node trades, or may come to trade
 	rosters  []*supervision.Roster
 	numbers  numbers
 	told     map[string]*atomic.Uint64 // events of each strategy's orders so far, over all owners
@@ -129,22 +130,11 @@ type replicated struct {
 	leads bool // this node does
 }
 
-// leader is who leads, as far as this node knows.
-func (n *Node) leader() string {
-	if p := n.peers.Load(); p != nil {
-		return p.member.Load().Leader()
-	}
-	if r := n.replica.Load(); r != nil && r.leads {
-		return n.plan.Node
-	}
-	return ""
-}
-
 // bootFailure keeps the error behind a start that failed, for its exit code.
 type bootFailure struct{ err error }
 
 // New makes a node that is shut and has started nothing.
-func New(p *Plan, w World, h Hooks) (*Node, error) {
+func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	catalogue, err := market.NewCatalogue(p.Contracts)
 	if err != nil {
 		return nil, fmt.Errorf("instruments: %w", err)
@@ -223,26 +213,12 @@ func (n *Node) tripOwn(by, reason string) {
 		n.TripFirm(by, reason)
 		return
 	}
-	for _, a := range n.accounts() {
+	for _, a := range n.OwnedAccounts() {
 		if _, err := n.Desk.Trip(risk.TripRequest{Scope: risk.AccountScope(a.plan.Account), Mode: risk.Closed, By: by, Reason: reason}, n.Now()); err != nil {
 			n.log.Error("the trip would not survive a restart", "event", "trip", "account", a.plan.Account, "err", err)
 		}
 	}
 }
-
-// Tree is the living tree, nil before Start has returned.
-func (n *Node) Tree() *supervision.Tree { return n.tree.Load() }
-
-// snapshot is the tree as last published, nil before Start has returned.
-func (n *Node) snapshot() *supervision.Snapshot {
-	if t := n.tree.Load(); t != nil {
-		return t.Snapshot()
-	}
-	return nil
-}
-
-// System is the system the node lives in.
-func (n *Node) System() *actors.System { return n.sys }
 
 // Now is one reading of both clocks.
 func (n *Node) Now() risk.Reading { return readingOf(n.sys, n.sys.Now()) }

@@ -9,12 +9,13 @@ import (
 
 	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/cluster/link"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/supervision"
 )
 
-// peers are the other nodes of the cluster, over one incarnation of the cluster's child: what they ask is answered here, and what this node has to tell them goes out.
-type peers struct {
+// Peers are the other nodes of the cluster, over one incarnation of the cluster's child: what they ask is answered here, and what this node has to tell them goes out.
+type Peers struct {
 	n      *Node
 	id     string
 	first  []link.Member // that founded the cluster
@@ -30,12 +31,12 @@ type peers struct {
 }
 
 // port is what the link to the others is made of.
-func (p *peers) port(m Membership, b *supervision.Birth) link.Config {
+func (p *Peers) port(m Membership, b *supervision.Birth) link.Config {
 	return link.Config{
 		Cluster: m.Cluster, Node: m.Node, Listen: m.Port, Files: m.Files, Members: p.members, Handler: p, Log: b.Log(), Seed: p.n.world.Seed,
 		Greet: func() link.Hello {
 			index, _ := p.n.Desk.Machine().Applied()
-			return link.Hello{Incarnation: uint64(p.n.lifeOfJournal()), Build: Build(), Commands: risk.CommandVersion, Applied: index}
+			return link.Hello{Incarnation: uint64(p.n.JournalEpoch()), Build: nodeplan.Build(), Commands: risk.CommandVersion, Applied: index}
 		},
 		Refused: func(r link.Refusal) {
 			p.n.log.Warn("another node was refused", "event", "peer", "code", r.Reason.String(), "node", r.Node, "remote", r.Addr, "err", r.Err)
@@ -44,7 +45,7 @@ func (p *peers) port(m Membership, b *supervision.Birth) link.Config {
 }
 
 // members is the registry: who founded the cluster, until the log says who is in it.
-func (p *peers) members() []link.Member {
+func (p *Peers) members() []link.Member {
 	m := p.member.Load()
 	if m == nil {
 		return p.first
@@ -59,10 +60,10 @@ func (p *peers) members() []link.Member {
 	return out
 }
 
-func (p *peers) cluster() string { return p.n.plan.Cluster }
+func (p *Peers) cluster() string { return p.n.plan.Cluster }
 
 // Propose puts a command of another node into the log, if that speaks for itself and this node leads.
-func (p *peers) Propose(ctx context.Context, from string, q link.Propose) (link.Index, error) {
+func (p *Peers) Propose(ctx context.Context, from string, q link.Propose) (link.Index, error) {
 	m := p.member.Load()
 	if m == nil {
 		return link.Index{}, link.Refused{Code: "starting", Why: "the log is not open yet"}
@@ -82,21 +83,21 @@ func (p *peers) Propose(ctx context.Context, from string, q link.Propose) (link.
 }
 
 // Join lets a node in, where this one leads.
-func (p *peers) Join(ctx context.Context, _ string, j link.Join) (link.Step, error) {
-	return p.change(func(m *cluster.Node) error {
+func (p *Peers) Join(ctx context.Context, _ string, j link.Join) (link.Step, error) {
+	return p.ChangeMembers(func(m *cluster.Node) error {
 		return m.Add(ctx, cluster.Peer{ID: j.ID, Addr: j.Addr, Role: j.Role}, 0)
 	})
 }
 
 // Leave leaves a node out, where this one leads.
-func (p *peers) Leave(ctx context.Context, _ string, l link.Leave) (link.Step, error) {
+func (p *Peers) Leave(ctx context.Context, _ string, l link.Leave) (link.Step, error) {
 	if owned := p.n.Desk.Owned(l.ID); len(owned) > 0 {
 		return link.Step{}, link.Refused{Code: "owns_accounts", Why: strings.Join(owned, ", ")}
 	}
-	return p.change(func(m *cluster.Node) error { return m.Remove(ctx, l.ID, 0) })
+	return p.ChangeMembers(func(m *cluster.Node) error { return m.Remove(ctx, l.ID, 0) })
 }
 
-func (p *peers) change(do func(m *cluster.Node) error) (link.Step, error) {
+func (p *Peers) ChangeMembers(do func(m *cluster.Node) error) (link.Step, error) {
 	m := p.member.Load()
 	if m == nil {
 		return link.Step{}, link.Refused{Code: "starting", Why: "the log is not open yet"}

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/failshut/failshut/internal/admin"
 	"github.com/failshut/failshut/internal/control"
-	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/venues/sim"
@@ -133,7 +133,7 @@ func TestNodeRefusesSplitAtOldPrice(t *testing.T) {
 	r := newVenueRig(t)
 	r.run(2)
 	for _, ratio := range []string{"2:1", "1:4", "21:20"} {
-		_, err := node.NewFace(r.node, nil).AdjustPosition(t.Context(), control.AdjustRequest{
+		_, err := admin.New(r.node, nil).AdjustPosition(t.Context(), control.AdjustRequest{
 			ID: "CA", Account: "A1", Symbol: "ACME", Split: ratio, Price: "100",
 		})
 		if !strings.Contains(fmt.Sprint(err), "does not reflect a "+ratio) {
@@ -151,7 +151,7 @@ func TestNodeWarnsOfHeldSymbolThatIsNotConfigured(t *testing.T) {
 		}))
 		r.fill()
 		r.run(3)
-		warnings := fmt.Sprint(node.NewFace(r.node, nil).Status().(node.StatusAnswer).Warnings)
+		warnings := fmt.Sprint(admin.New(r.node, nil).Status().(admin.StatusResponse).Warnings)
 		if strings.Contains(warnings, "GONE, which is not configured") != (side == market.Buy) {
 			t.Errorf("after the %s: mode %s, warnings %s", side, r.mode(), warnings)
 		}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
@@ -66,11 +67,11 @@ func (a *answers) counted() map[string]int {
 func TestARefusalIsToldAndCounted(t *testing.T) {
 	t.Parallel()
 	got := &answers{}
-	handler, measured := node.Measured()
-	h := open(t, strategy.Define("cross", func() *stubborn { return &stubborn{orders: got} }), func(c *node.DemoConfig) {
+	handler, measured := node.NewMetrics()
+	h := open(t, strategy.Define("cross", func() *stubborn { return &stubborn{orders: got} }), func(c *daemon.DemoConfig) {
 		c.Metrics = handler
 		ring := c.Hooks.Order
-		c.Hooks.Order = func(o node.OrderTold) {
+		c.Hooks.Order = func(o node.OrderEvent) {
 			measured.Order(o)
 			ring(o)
 		}

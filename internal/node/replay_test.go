@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/feeds"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/testing/scenario"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
@@ -116,7 +116,7 @@ func TestReplayFromBuildsBooksFromTheStart(t *testing.T) {
 	for _, format := range recordingFormats {
 		r := scenario.Scenario{
 			Format: format, Market: acmeBook + "89 level ACME B 100 9; 93 end", Steps: []string{"0 target ACME 5"},
-			Adjust: func(c *node.ReplayConfig) {
+			Adjust: func(c *backtest.ReplayConfig) {
 				if c.From = scenario.Start + 90e9; format == scenario.ITCH {
 					c.From %= 86400e9 // the file has no date
 				}

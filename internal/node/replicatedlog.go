@@ -10,9 +10,9 @@ import (
 )
 
 // log is the replicated log as a member proposes to it: the leader has it, and who does not lead asks that one.
-type log struct{ *peers }
+type log struct{ *Peers }
 
-func (p *peers) log() log { return log{p} }
+func (p *Peers) log() log { return log{p} }
 
 // Propose hands a command to the leader. Errors are cluster.ErrNotAppended and cluster.ErrFateUnknown. Where it is committed this node may apply it later.
 func (l log) Propose(ctx context.Context, cmd []byte) (uint64, error) {

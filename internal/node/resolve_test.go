@@ -7,21 +7,23 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/admin"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/control"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/daemon"
+	"github.com/failshut/failshut/internal/nodeplan"
 )
 
 // TestAnOrderThatNoAnswerSettlesIsResolvedByAPerson loses an order on its way and every answer about it. Lists of orders come, so that the account opens again
 // once a person has signed, and not before.
 func TestAnOrderThatNoAnswerSettlesIsResolvedByAPerson(t *testing.T) {
 	t.Parallel()
-	h := open(t, shipped(), func(c *node.DemoConfig) {
+	h := open(t, shipped(), func(c *daemon.DemoConfig) {
 		c.Venue.Exchange.Faults = []config.Fault{
 			{ID: "lost", Kind: "drop_before", On: config.FaultOn{Session: "A1", Msg: "D"}, When: config.FaultWhen{Nth: 3}},
 			{ID: "mute", Kind: "drop_before", On: config.FaultOn{Session: "A1", Msg: "H"}, When: config.FaultWhen{Every: 1}},
 		}
-		c.Change = func(p *node.Plan) { quick(p); p.Orders.AnswerAfter = 100 * time.Millisecond }
+		c.Change = func(p *nodeplan.Plan) { quick(p); p.Orders.AnswerAfter = 100 * time.Millisecond }
 	})
 	h.trades()
 	var lost string
@@ -62,7 +64,7 @@ func TestAnOrderThatNoAnswerSettlesIsResolvedByAPerson(t *testing.T) {
 	}
 	before := h.Fills()
 	status, body := resolve(lost, control.ResolveRequest{As: "rejected", Reason: "the venue's desk knows of none"})
-	var a node.ResolveAnswer
+	var a admin.ResolveResponse
 	if err := json.Unmarshal([]byte(body), &a); err != nil || status != http.StatusOK {
 		t.Fatalf("%d %s, %v", status, body, err)
 	}

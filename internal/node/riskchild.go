@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/nodeplan"
+	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/supervision"
 )
@@ -17,11 +20,11 @@ func (n *Node) riskChild() supervision.Child {
 	s := n.plan.Supervision
 	start := risk.StartHolder(n.Desk, risk.HolderOptions{
 		Log: n.replicatedLog, Boot: n.world.Boot,
-		Build: withFingerprint(Build(), n.plan.Fingerprint), CheckConfig: n.checkConfig,
+		Build: withFingerprint(nodeplan.Build(), n.plan.Fingerprint), CheckConfig: n.checkConfig,
 	})
 	holder := timed(supervision.DefaultChild(risk.HolderName, n.thenSessions(start)), s.Shutdown.Risk, s.Watchdogs.Risk)
-	holder.Class, holder.Backoff = supervision.RiskClass, backoffOf(s.Groups.Risk.Backoff)
-	return supervision.SubTree(inRisk, supervision.Spec{
+	holder.Class, holder.Backoff = supervision.RiskClass, BackoffOf(s.Groups.Risk.Backoff)
+	return supervision.SubTree(RiskPath, supervision.Spec{
 		Strategy: supervision.RestForOne, Intensity: s.Groups.Risk.Intensity, Period: s.Groups.Risk.Period,
 		Children: []supervision.Child{holder},
 	})
@@ -74,4 +77,27 @@ func (n *Node) memoryLog() risk.Log {
 		return r.log
 	}
 	return risk.NewMemoryLog(n.Desk.Machine(), 1)
+}
+
+// prices reads the board for the gate: anything but Live is unreadable there too.
+type prices struct{ board *feeds.Board }
+
+// Price returns the touch of i.
+func (p prices) Price(i market.Instrument) (risk.Price, bool) {
+	q, ok := p.board.Read(i)
+	if !ok {
+		return risk.Price{}, false
+	}
+	out := risk.Price{Bid: q.Bid.Price, Ask: q.Ask.Price, Last: q.Last, Mono: q.Mono, Status: q.Status}
+	switch q.State {
+	case feeds.Live:
+		out.State = risk.PriceLive
+	case feeds.Suspect:
+		out.State = risk.PriceSuspect
+	case feeds.Stale:
+		out.State = risk.PriceStale
+	default:
+		out.State = risk.PriceUnreadable
+	}
+	return out, true
 }

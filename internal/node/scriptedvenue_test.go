@@ -15,6 +15,7 @@ import (
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/internal/testing/scenario"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -167,17 +168,17 @@ func newVenueRig(t *testing.T, overrides ...string) *venueRig {
 	r.must(err)
 	file := config.Read("node.yaml", scenario.NodeFile(t, overrides...), defs)
 	r.must(file.Err())
-	plan, err := node.PlanOf(file, defs)
+	plan, err := nodeplan.FromFile(file, defs)
 	r.must(err)
 	plan.Journal.Segment, plan.Disk = config.MiB, config.DiskWatch{}
 	log, start := slog.New(slog.NewTextHandler(&r.log, nil)), time.Date(2026, 1, 5, 15, 0, 0, 0, time.UTC)
 	r.sys, err = actors.New(node.SystemConfig("test", actors.Virtual(start), actors.Deterministic(), 1, log))
 	r.must(err)
-	r.node, err = node.New(plan, node.World{
+	r.node, err = node.New(plan, node.Env{
 		System: r.sys, Disk: r.disk, Dir: "journal", Trips: &risk.MemTrips{}, Nonce: 1, Log: log,
 		Cluster: node.MemoryCluster, Port: &r.scriptedVenue,
 		Feeds: func(*node.Node, node.Subscribers) ([]supervision.Child, error) { return nil, nil },
-	}, node.Hooks{Order: func(o node.OrderTold) {
+	}, node.Hooks{Order: func(o node.OrderEvent) {
 		if o.Event.Kind == orders.EventRefused || o.Event.Kind == orders.EventUnsent {
 			r.refused = append(r.refused, string(o.Event.Reason))
 		}

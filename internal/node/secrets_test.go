@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/internal/control"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/daemon"
 )
 
 // heap keeps what is written, from any goroutine.
@@ -39,7 +39,7 @@ func (h *heap) String() string {
 // node. Who asks without a right to it is refused, and the log says so.
 func TestNoSecretIsToldOrKept(t *testing.T) {
 	said, data := &heap{}, ""
-	h := open(t, shipped(), func(c *node.DemoConfig) {
+	h := open(t, shipped(), func(c *daemon.DemoConfig) {
 		c.Log, data = slog.New(slog.NewTextHandler(said, &slog.HandlerOptions{Level: slog.LevelDebug})), c.Dir
 	})
 	h.trades()

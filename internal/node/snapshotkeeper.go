@@ -11,6 +11,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/supervision"
 )
@@ -18,7 +19,7 @@ import (
 const keeperChild = "snapshots"
 
 // snapshotsOf makes the memory of a strategy that has one. Without a directory it is the process's alone.
-func (n *Node) snapshotsOf(p *StrategyPlan) (*snapshots, error) {
+func (n *Node) snapshotsOf(p *nodeplan.StrategyPlan) (*snapshots, error) {
 	user, err := p.Fresh()
 	if err != nil {
 		return nil, fmt.Errorf("strategy %s: %w", p.Name, err)
@@ -37,7 +38,7 @@ func (n *Node) snapshotsOf(p *StrategyPlan) (*snapshots, error) {
 
 // keeperOf is the child that alone waits for the disk of a strategy's snapshots: it stands before the strategy, so that it is there
 // for the last one. A disk that hangs holds nothing but it.
-func (n *Node) keeperOf(p StrategyPlan, s *snapshots) supervision.Child {
+func (n *Node) keeperOf(p nodeplan.StrategyPlan, s *snapshots) supervision.Child {
 	c := supervision.DefaultChild(keeperChild, func(_ context.Context, b *supervision.Birth) error {
 		user, err := p.Fresh()
 		if err != nil {
@@ -45,7 +46,7 @@ func (n *Node) keeperOf(p StrategyPlan, s *snapshots) supervision.Child {
 		}
 		k := keeper{
 			s: s, disk: n.world.Disk, dir: n.world.Snapshots, epoch: b.Epoch(),
-			bound: boundOf(p.Name, paramsOf(&p, user), Build()),
+			bound: boundOf(p.Name, paramsOf(&p, user), nodeplan.Build()),
 		}
 		b.Run(k.run)
 		return nil

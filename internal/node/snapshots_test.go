@@ -33,7 +33,7 @@ type attic struct {
 
 func newAttic(t *testing.T) *attic {
 	t.Helper()
-	sys, err := actors.New(systemConfig("attic", actors.Virtual(trialStart), actors.Deterministic(), 0, slog.New(slog.DiscardHandler)))
+	sys, err := actors.New(SystemConfig("attic", actors.Virtual(time.Date(2026, time.January, 5, 14, 30, 0, 0, time.UTC)), actors.Deterministic(), 0, slog.New(slog.DiscardHandler)))
 	if err != nil {
 		t.Fatal(err)
 	}

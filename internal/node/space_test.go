@@ -8,7 +8,9 @@ import (
 
 	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/datadir"
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/risk"
 )
 
@@ -27,9 +29,9 @@ func TestSpaceIsScarceBelowTheHighestFloor(t *testing.T) {
 		"it takes a segment more to heal": {was: true, want: gib + 64<<20},
 	} {
 		defaults := config.DefaultNode()
-		p := Plan{Journal: defaults.Journal, Disk: defaults.Watchdog.Disk}
+		p := nodeplan.Plan{Journal: defaults.Journal, Disk: defaults.Watchdog.Disk}
 		p.Journal.Floor, p.Disk.NoGrantsBpsFrom = tt.journal, 100e9
-		if got := p.scarceFloor(tt.size, tt.was); got != tt.want {
+		if got := p.LowSpaceFloor(tt.size, tt.was); got != tt.want {
 			t.Errorf("%s: scarceFloor() = %d, want %d", name, got, tt.want)
 		}
 	}
@@ -38,9 +40,9 @@ func TestSpaceIsScarceBelowTheHighestFloor(t *testing.T) {
 func TestASmallerDiskIsNotHeldToTheShareOfALargeOne(t *testing.T) {
 	t.Parallel()
 	defaults := config.DefaultNode()
-	p := Plan{Journal: defaults.Journal, Disk: defaults.Watchdog.Disk}
+	p := nodeplan.Plan{Journal: defaults.Journal, Disk: defaults.Watchdog.Disk}
 	for free, want := range map[int64]int64{40e9: 50e9 + 64<<20, 10e9: 20e9, 0: 1<<30 + 64<<20} {
-		if got := p.roomToLead(free, 1000e9); got != want {
+		if got := p.SpaceToLead(free, 1000e9); got != want {
 			t.Errorf("roomToLead() with %d bytes of a terabyte free = %d, want %d", free, got, want)
 		}
 	}
@@ -90,7 +92,7 @@ func TestTheBallastMakesRoomForATripOnAFullDisk(t *testing.T) {
 	if err := disk.MkdirAll("data"); err != nil {
 		t.Fatal(err)
 	}
-	trips := withBallast(&tripsOn{disk: disk}, disk, "data/ballast", size, slog.New(slog.DiscardHandler))
+	trips := datadir.WithBallast(&tripsOn{disk: disk}, disk, "data/ballast", size, slog.New(slog.DiscardHandler))
 	if err := trips.Write("with room", []byte("a")); err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -16,7 +17,7 @@ import (
 
 const strategyChild = "strategy"
 
-func strategyName(name string) actors.Name { return path(inStrategies, name, strategyChild) }
+func StrategyActor(name string) actors.Name { return ActorPath(StrategiesPath, name, strategyChild) }
 
 // strategyChildren are the supervisors that the roster of strategies adds: one each, so that a bad one hurts itself alone.
 func (n *Node) strategyChildren() []supervision.Child {
@@ -27,7 +28,7 @@ func (n *Node) strategyChildren() []supervision.Child {
 		c := timed(supervision.DefaultChild(strategyChild, func(_ context.Context, b *supervision.Birth) error {
 			return n.startStrategy(b, p)
 		}), s.Shutdown.Strategy, s.Watchdogs.Strategy)
-		c.Class, c.StartTimeout, c.Backoff = supervision.StrategyClass, supervision.Infinity, backoffOf(g.Backoff)
+		c.Class, c.StartTimeout, c.Backoff = supervision.StrategyClass, supervision.Infinity, BackoffOf(g.Backoff)
 		children := []supervision.Child{c}
 		if k := n.kept[p.Name]; k != nil && k.wake != nil {
 			children = []supervision.Child{n.keeperOf(p, k), c}
@@ -39,7 +40,7 @@ func (n *Node) strategyChildren() []supervision.Child {
 	return out
 }
 
-func (n *Node) startStrategy(b *supervision.Birth, p StrategyPlan) error {
+func (n *Node) startStrategy(b *supervision.Birth, p nodeplan.StrategyPlan) error {
 	user, err := p.Fresh()
 	if err != nil {
 		return fmt.Errorf("strategy %s: %w", p.Name, err)
@@ -47,13 +48,13 @@ func (n *Node) startStrategy(b *supervision.Birth, p StrategyPlan) error {
 	n.setAside(&p)
 	fate := n.fates[p.Name]
 	why := fate.begin(strategy.PolicyOf(user), b.Epoch())
-	a := n.accountOf(p.Account)
+	a := n.AccountOf(p.Account)
 	var asked strategy.Desk = desk{n, a, p.Name, b.Fence().Check}
 	if n.world.Orders != nil {
 		asked = n.world.Orders(p.Name, asked)
 	}
 	cfg := strategy.Config{
-		Name: p.Name, Account: p.Account, Contracts: p.Contracts, Incarnation: n.lifeOfJournal(), TTL: n.plan.Orders.TTL,
+		Name: p.Name, Account: p.Account, Contracts: p.Contracts, Incarnation: n.JournalEpoch(), TTL: n.plan.Orders.TTL,
 		Desk: asked, World: world{n, &p}, Events: n.strategyEvents(),
 		Params: paramsOf(&p, user), Seed: n.world.Seed, Interest: n.wants[p.Name], Books: n.books[p.Name], Meters: &n.meters, Show: n.shower(p.Name),
 		Horizon: n.plan.Orders.Mode == modeHorizon, MaxQuoteAge: n.plan.Risk.Controls.MaxAge,
@@ -86,7 +87,7 @@ func (n *Node) shower(name string) func() error {
 }
 
 // paramsOf lists the parameters that a value of the strategy has in force, and where they came from.
-func paramsOf(p *StrategyPlan, user any) []strategy.Param {
+func paramsOf(p *nodeplan.StrategyPlan, user any) []strategy.Param {
 	var out []strategy.Param
 	for _, x := range config.ParamsInForce(p.Params, user) {
 		from := strategy.FromDefault
@@ -98,14 +99,14 @@ func paramsOf(p *StrategyPlan, user any) []strategy.Param {
 	return out
 }
 
-func (n *Node) lifeOfJournal() uint32 {
-	if log := n.openedJournal(); log != nil {
+func (n *Node) JournalEpoch() uint32 {
+	if log := n.OpenedJournal(); log != nil {
 		return log.Epoch()
 	}
 	return 0
 }
 
-func (n *Node) accountOf(a market.Account) *account {
+func (n *Node) AccountOf(a market.Account) *Account {
 	for _, acc := range n.all {
 		if acc.plan.Account == a {
 			return acc
@@ -115,7 +116,7 @@ func (n *Node) accountOf(a market.Account) *account {
 }
 
 // subscriber is a strategy as the feed of that number sees it.
-func (n *Node) subscriber(p StrategyPlan, feed uint8) (feeds.Subscriber, error) {
+func (n *Node) subscriber(p nodeplan.StrategyPlan, feed uint8) (feeds.Subscriber, error) {
 	user, err := p.Fresh()
 	if err != nil {
 		return feeds.Subscriber{}, fmt.Errorf("strategy %s: %w", p.Name, err)
@@ -136,7 +137,7 @@ func (n *Node) subscriber(p StrategyPlan, feed uint8) (feeds.Subscriber, error) 
 	for _, c := range p.Contracts {
 		instruments = append(instruments, c.Instrument)
 	}
-	to := actors.Follow[strategy.Message](n.sys, strategyName(p.Name))
+	to := actors.Follow[strategy.Message](n.sys, StrategyActor(p.Name))
 	sink := strategy.Inlet(to, feed, p.Contracts, needs)
 	if n.hooks.Delivered != nil {
 		sink = both{n.hooks.Delivered, sink}
@@ -171,7 +172,7 @@ func (b both) Status(c feeds.StatusChange) {
 // desk is what a strategy asks of its account's orders: messages to the owner, whichever lives.
 type desk struct {
 	n    *Node
-	a    *account
+	a    *Account
 	name string
 	// alive is nil while the incarnation lives: what one that was left behind still asks for is refused.
 	alive func() error
@@ -203,7 +204,7 @@ func (d desk) Attach(name string, epoch uint64) error {
 			return err
 		}
 	}
-	to := actors.Follow[strategy.Message](d.n.sys, strategyName(name))
+	to := actors.Follow[strategy.Message](d.n.sys, StrategyActor(name))
 	return d.a.Tell(orders.Recall{Strategy: name, Reply: func(r orders.Recalled) {
 		state := restored(r)
 		state.Seq = d.n.told[name].Load()
@@ -229,7 +230,7 @@ func restored(r orders.Recalled) strategy.State {
 // world is what a strategy may look at.
 type world struct {
 	n    *Node
-	plan *StrategyPlan
+	plan *nodeplan.StrategyPlan
 }
 
 // Quote reads the board.

@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"fmt"
+	"log/slog"
 	"math/bits"
 	"slices"
 	"strings"
@@ -15,13 +17,13 @@ import (
 
 // Names of the root's children, in the order in which they start.
 const (
-	inControl    = "control"
-	inJournal    = "journal"
-	inCluster    = "cluster"
-	inRisk       = "risk"
-	inVenues     = "venues"
-	inFeeds      = "feeds"
-	inStrategies = "strategies"
+	ControlPath    = "control"
+	JournalPath    = "journal"
+	ClusterPath    = "cluster"
+	RiskPath       = "risk"
+	VenuesPath     = "venues"
+	FeedsPath      = "feeds"
+	StrategiesPath = "strategies"
 )
 
 // spec is the tree: root is rest_for_one over what each room needs of the one before it. Whoever judges orders stands
@@ -42,7 +44,7 @@ func (n *Node) spec() (supervision.Spec, error) {
 			c.Start = n.seen(c.Start)
 			n.world.Control[i] = timed(c, s.Shutdown.Control, c.Watchdog)
 		}
-		control := supervision.SubTree(inControl, supervision.Spec{
+		control := supervision.SubTree(ControlPath, supervision.Spec{
 			Strategy: supervision.OneForOne, Intensity: 5, Period: time.Minute, Children: n.world.Control,
 		})
 		control.Restart = supervision.Temporary
@@ -52,9 +54,9 @@ func (n *Node) spec() (supervision.Spec, error) {
 		n.journalChild(),
 		n.clusterChild(),
 		n.riskChild(),
-		n.group(inVenues, s.Groups.Venues, s.Groups.Account.Backoff, n.accountChildren, n.granted),
-		n.group(inFeeds, s.Groups.Feeds, s.Groups.Channel.Backoff, func() []supervision.Child { return channels }, nil),
-		n.group(inStrategies, s.Groups.Strategies, s.Groups.Strategy.Backoff, n.strategyChildren, n.runs),
+		n.group(VenuesPath, s.Groups.Venues, s.Groups.Account.Backoff, n.accountChildren, n.granted),
+		n.group(FeedsPath, s.Groups.Feeds, s.Groups.Channel.Backoff, func() []supervision.Child { return channels }, nil),
+		n.group(StrategiesPath, s.Groups.Strategies, s.Groups.Strategy.Backoff, n.strategyChildren, n.runs),
 	)
 	n.setRecorders(root.Children)
 	return root, nil
@@ -87,7 +89,7 @@ func (n *Node) seen(start supervision.StartFunc) supervision.StartFunc {
 // group is a supervisor whose only static child is the roster that adds the others: those that are wanted now, by their names; nil wants all.
 func (n *Node) group(name string, in config.Intensity, b config.Backoff, children func() []supervision.Child, wanted func(child string) bool) supervision.Child {
 	n.grouped[name] = children()
-	members := supervision.NewRoster(supervision.RosterOptions{Backoff: backoffOf(b), Children: func() []supervision.Child {
+	members := supervision.NewRoster(supervision.RosterOptions{Backoff: BackoffOf(b), Children: func() []supervision.Child {
 		all := children()
 		n.setRecorders(all)
 		return slices.DeleteFunc(all, func(c supervision.Child) bool { return wanted != nil && !wanted(c.Name) })
@@ -103,7 +105,7 @@ func (n *Node) group(name string, in config.Intensity, b config.Backoff, childre
 	})
 }
 
-func backoffOf(b config.Backoff) supervision.Backoff {
+func BackoffOf(b config.Backoff) supervision.Backoff {
 	return supervision.Backoff{Base: b.Base, Cap: b.Cap, Reset: b.Reset}
 }
 
@@ -142,7 +144,7 @@ func (n *Node) subscribers(feed uint8) ([]feeds.Subscriber, error) {
 // clusterChild wraps the world's own, so that a failure of its start is kept.
 func (n *Node) clusterChild() supervision.Child {
 	c := n.world.Cluster(n)
-	c.Name = inCluster
+	c.Name = ClusterPath
 	// No watchdog: the engine's own loop waits where it shows nobody that it lives. What can hang in it is the disk, and
 	// that it says itself.
 	return timed(c, n.plan.Supervision.Shutdown.Cluster, 0)
@@ -150,15 +152,15 @@ func (n *Node) clusterChild() supervision.Child {
 
 // MemoryCluster is the child of a log in memory: it leads from the start, and forgets.
 func MemoryCluster(n *Node) supervision.Child {
-	return supervision.DefaultChild(inCluster, func(context.Context, *supervision.Birth) error {
+	return supervision.DefaultChild(ClusterPath, func(context.Context, *supervision.Birth) error {
 		n.LogIs(n.memoryLog())
 		n.LeaderIs(1, true)
 		return nil
 	})
 }
 
-// path joins names below the root.
-func path(names ...string) actors.Name {
+// ActorPath joins names below the root.
+func ActorPath(names ...string) actors.Name {
 	var out strings.Builder
 	for i, name := range names {
 		if i > 0 {
@@ -167,4 +169,34 @@ func path(names ...string) actors.Name {
 		out.WriteString(name)
 	}
 	return actors.Name(out.String())
+}
+
+// SystemConfig is that of every system of a node. Only strategies have a quarantine, see strategy.Options and aside.go: a report
+// that was set aside ahead of the owner of its account's orders would be a fill that the account does not know. The owner fails
+// again instead, until its supervisor gives up, which shuts the account (P4).
+func SystemConfig(name string, clock actors.Clock, dispatch actors.Dispatch, seed uint64, log *slog.Logger) actors.Config {
+	return actors.Config{Name: name, Clock: clock, Dispatch: dispatch, Seed: seed, Log: log, PoisonAfter: -1}
+}
+
+// Check adds to f the errors that would keep a part of the tree from starting. It starts nothing.
+func (n *Node) Check(f *config.File, overFIX bool) {
+	for _, a := range n.all {
+		for _, session := range []*fixSession{a.fix, a.copy} {
+			if overFIX && session != nil {
+				f.Reject("venues", session.config(n.log).Validate())
+			}
+		}
+	}
+	spec, err := n.spec()
+	if f.Reject("feeds", err) {
+		return
+	}
+	f.Reject("supervision", spec.Validate())
+	// Accounts, feeds and strategies are added to the running tree, so spec does not contain them.
+	for _, group := range []string{VenuesPath, FeedsPath, StrategiesPath} {
+		spec.Children = n.grouped[group]
+		if err := spec.Validate(); err != nil {
+			f.Reject(group, fmt.Errorf("cannot be started: %w", err))
+		}
+	}
 }

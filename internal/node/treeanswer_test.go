@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/failshut/failshut/internal/admin"
 	"github.com/failshut/failshut/internal/control"
-	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/supervision"
 )
 
@@ -19,7 +19,7 @@ func TestTheTreeShowsWhoWasRestartedAndWhy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	look := func(query string) (a node.TreeAnswer) {
+	look := func(query string) (a admin.TreeResponse) {
 		t.Helper()
 		status, body, err := client.Get(t.Context(), "/api/v1/tree"+query)
 		if err != nil || status != http.StatusOK {

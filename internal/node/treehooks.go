@@ -1,6 +1,11 @@
 package node
 
-import "github.com/failshut/failshut/supervision"
+import (
+	"time"
+
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/supervision"
+)
 
 // logFailure logs why an actor ended abnormally: its error or panic text, the type of the message
 // it was handling, and the stack of a panic.
@@ -67,4 +72,73 @@ func both4[A, B, C, D any](f, g func(A, B, C, D)) func(A, B, C, D) {
 		return f
 	}
 	return func(a A, b B, c C, d D) { f(a, b, c, d); g(a, b, c, d) }
+}
+
+// judges are the parts that stand above the orders, and why the gates are shut while one is not up.
+var judges = []struct {
+	path string
+	why  risk.Code
+}{
+	{JournalPath, risk.CodeJournalUnknown},
+	{ClusterPath, risk.CodeNoPermission},
+	{RiskPath, risk.CodeHolderSilent},
+	{string(ActorPath(RiskPath, risk.HolderName)), risk.CodeHolderSilent},
+}
+
+// judgesSeen shuts every gate while a part above the orders is down, starting or restarting. The tree stops the orders too, but
+// one after the other, and what is left of a permission would admit orders meanwhile. It comes with each decision of the tree,
+// behind the snapshot that shows it.
+func (n *Node) judgesSeen() {
+	s := n.TreeSnapshot()
+	if s == nil {
+		return // at boot nothing is open yet
+	}
+	for _, j := range judges {
+		if e, ok := s.Find(j.path); !ok || e.Status != supervision.Running {
+			n.Desk.Fallen(j.why)
+			return
+		}
+	}
+	n.Desk.Fallen("")
+}
+
+// treeEvents log the tree's decisions, one line each, and carry out what the end of a strategy means for its orders.
+func (n *Node) treeEvents() supervision.Events {
+	return supervision.Events{
+		Decision: func(_ time.Time, d supervision.Decision) {
+			n.judgesSeen()
+			if f := n.hooks.Line; f != nil {
+				f(d.String())
+			}
+			n.log.Debug("tree", "event", "tree", "line", d.String())
+			n.strategyGone(d)
+		},
+		Ended: func(e supervision.End) {
+			if f := n.hooks.Ended; f != nil {
+				f(e)
+			}
+			if e.Reason.Abnormal() {
+				n.logFailure(e)
+			}
+			n.wrecks.panicked(e.Path, e.Stack)
+			n.strategyEnded(e)
+		},
+		Escalated: func(sup, child string) {
+			n.log.Error("a supervisor gave up", "event", "escalate", "actor", sup, "child", child)
+		},
+		GaveUp: func(path string, times int) {
+			n.log.Error("left down", "event", "gave_up", "actor", path, "times", times)
+		},
+		Late: func(path string, epoch uint64) { n.wrecks.late(supervision.Incarnation{Path: path, Epoch: epoch}) },
+		Zombie: func(path string, epoch uint64, cause supervision.Reason) {
+			n.wrecks.leave(supervision.Incarnation{Path: path, Epoch: epoch}, cause, n.sys.Now())
+			n.log.Error("abandoned", "event", "abandon", "actor", path, "epoch", epoch, "code", cause)
+		},
+		Phase: func(name string, ok bool, why supervision.Reason, took time.Duration) {
+			n.log.Info("phase", "event", "phase", "phase", name, "ok", ok, "code", why, "took", took)
+		},
+		JournalDropped: func(decisions int) {
+			n.log.Warn("decisions of the tree are not in its journal", "event", "tree_journal", "dropped", decisions)
+		},
+	}
 }

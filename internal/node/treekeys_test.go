@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/admin"
 	"github.com/failshut/failshut/supervision"
 )
 
@@ -200,7 +200,7 @@ func TestNotReadyWithoutHolder(t *testing.T) {
 	const keys = "groups.risk={intensity: 3, period: 1m, backoff: {base: 20s, cap: 20s, reset: 1m}}"
 	supervised(t, holderPath, keys, func(t *testing.T, m *member) {
 		m.crash(holderPath)
-		for _, part := range node.NewFace(m.Node, nil).Readiness() {
+		for _, part := range admin.New(m.Node, nil).Readiness() {
 			if part.Ready != (part.Name != "risk") {
 				t.Errorf("%+v, want only risk not ready", part)
 			}

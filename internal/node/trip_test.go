@@ -7,8 +7,10 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/admin"
 	"github.com/failshut/failshut/internal/control"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/daemon"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -34,7 +36,7 @@ func (s *resting) OnTrade(c *strategy.Context, t feeds.Trade) error {
 }
 
 // trip asks the door for a trip, and gives its answer.
-func (h *house) trip(scope string, mode risk.Mode) (out node.TripAnswer) {
+func (h *house) trip(scope string, mode risk.Mode) (out admin.TripResponse) {
 	h.t.Helper()
 	client, err := control.Dial("unix:"+h.Socket(), "")
 	if err != nil {
@@ -54,7 +56,7 @@ func (h *house) trip(scope string, mode risk.Mode) (out node.TripAnswer) {
 	if err := json.Unmarshal(body, &a); err != nil {
 		h.t.Fatal(err)
 	}
-	return node.TripAnswer{TripID: a.ID, State: a.State, LiveOrders: a.Live}
+	return admin.TripResponse{TripID: a.ID, State: a.State, LiveOrders: a.Live}
 }
 
 // Working orders stay under CANCEL_ONLY and REDUCE_ONLY, and go under CLOSED: of the scope that is held, whoever asks.
@@ -89,8 +91,8 @@ func TestATripDrivesOrdersToZeroOnlyWhenItCloses(t *testing.T) {
 // A trip of one instrument is confirmed by the end of what is live there: a neighbour's orders go on, and say nothing of it.
 func TestATripIsConfirmedWhileAnotherInstrumentsOrdersWork(t *testing.T) {
 	t.Parallel()
-	h := open(t, strategy.Define("cross", func() *resting { return &resting{} }), func(c *node.DemoConfig) {
-		c.Change = func(p *node.Plan) {
+	h := open(t, strategy.Define("cross", func() *resting { return &resting{} }), func(c *daemon.DemoConfig) {
+		c.Change = func(p *nodeplan.Plan) {
 			quick(p)
 			p.Strategies[0].Contracts = p.Contracts
 		}

@@ -35,7 +35,7 @@ type moment struct {
 }
 
 // spread tells the others until ctx ends.
-func (p *peers) spread(ctx context.Context, out actors.Outside) error {
+func (p *Peers) spread(ctx context.Context, out actors.Outside) error {
 	for {
 		for _, l := range p.n.Desk.Latches() {
 			p.tell(l)
@@ -48,7 +48,7 @@ func (p *peers) spread(ctx context.Context, out actors.Outside) error {
 }
 
 // tell sends a latch to every node that has not confirmed it. What does not leave now leaves later.
-func (p *peers) tell(l risk.Latch) {
+func (p *Peers) tell(l risk.Latch) {
 	if p.link == nil {
 		return
 	}
@@ -63,7 +63,7 @@ func (p *peers) tell(l risk.Latch) {
 }
 
 // Trip sets a latch of another node, and says how far it is here.
-func (p *peers) Trip(_ context.Context, from string, t link.Trip) link.TripAck {
+func (p *Peers) Trip(_ context.Context, from string, t link.Trip) link.TripAck {
 	scope, err := risk.ParseScope(t.Scope, false)
 	l := risk.Latch{ID: t.ID, Scope: scope, Mode: risk.Mode(t.Mode), By: t.By, Reason: t.Reason, Origin: t.Origin, At: market.Timestamp(t.At)}
 	if err == nil {
@@ -76,12 +76,12 @@ func (p *peers) Trip(_ context.Context, from string, t link.Trip) link.TripAck {
 }
 
 // TripQuery says how far a trip is here.
-func (p *peers) TripQuery(_ context.Context, _ string, q link.TripQuery) link.TripAck {
+func (p *Peers) TripQuery(_ context.Context, _ string, q link.TripQuery) link.TripAck {
 	return p.standing(q.ID)
 }
 
 // TripAck notes how far another node is.
-func (p *peers) TripAck(from string, a link.TripAck) {
+func (p *Peers) TripAck(from string, a link.TripAck) {
 	p.mu.Lock()
 	if p.acks[a.ID] == nil {
 		p.acks[a.ID] = map[string]ack{}
@@ -91,14 +91,14 @@ func (p *peers) TripAck(from string, a link.TripAck) {
 	p.n.stirred()
 }
 
-func (p *peers) ackOf(id, node string) ack {
+func (p *Peers) ackOf(id, node string) ack {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.acks[id][node]
 }
 
 // begun returns when a trip came to this node, which is now for one that it has not heard of.
-func (p *peers) begun(id string) (m moment, fresh bool) {
+func (p *Peers) begun(id string) (m moment, fresh bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	m, known := p.since[id]
@@ -110,7 +110,7 @@ func (p *peers) begun(id string) (m moment, fresh bool) {
 }
 
 // standing is how far this node is with a trip. Of one that it does not hold, because it was reset or could not be read, it has nothing to say.
-func (p *peers) standing(id string) link.TripAck {
+func (p *Peers) standing(id string) link.TripAck {
 	all := p.n.Desk.Latches()
 	i := slices.IndexFunc(all, func(l risk.Latch) bool { return l.ID == id })
 	if i < 0 {
@@ -129,7 +129,7 @@ func (p *peers) standing(id string) link.TripAck {
 }
 
 // forget drops what is known of trips that were reset.
-func (p *peers) forget() {
+func (p *Peers) forget() {
 	held := map[string]bool{}
 	for _, l := range p.n.Desk.Latches() {
 		held[l.ID] = true
@@ -143,7 +143,7 @@ func (p *peers) forget() {
 
 // others is how far every other member is with a trip. One that says nothing is ASSUMED to be shut when the trip has been in the log for longer than any
 // permission lives: none is renewed past it, whatever the node itself knows.
-func (p *peers) others(id string) (out []TripNode) {
+func (p *Peers) others(id string) (out []TripNode) {
 	if p.link == nil {
 		return nil
 	}
@@ -156,13 +156,13 @@ func (p *peers) others(id string) (out []TripNode) {
 		if other.Node == p.id {
 			continue
 		}
-		t, a := TripNode{Node: other.Node, State: tripPending}, p.ackOf(id, other.Node)
+		t, a := TripNode{Node: other.Node, State: TripPending}, p.ackOf(id, other.Node)
 		silent := a.State == 0 || !up[other.Node] && market.Timestamp(p.n.Now().Wall)-a.at > ttl
 		switch {
 		case a.State == tripConfirmed:
-			t.State = tripIsConfirmed
+			t.State = TripConfirmed
 		case assumed && silent:
-			t.State = tripAssumed
+			t.State = TripAssumed
 		}
 		if a.State != 0 {
 			at := a.at.String()
@@ -175,7 +175,7 @@ func (p *peers) others(id string) (out []TripNode) {
 
 // outlived reports whether every permission from before a trip has ended. It counts from when this replica had the trip, which is after it was committed; a thousandth is for clocks
 // that run at another speed.
-func (p *peers) outlived(id string) bool {
+func (p *Peers) outlived(id string) bool {
 	if !p.n.Desk.Committed(id) {
 		return false
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/control"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -20,7 +20,7 @@ import (
 func TestATripIsPendingWhileTheVenueIsSilent(t *testing.T) {
 	t.Parallel()
 	sent, once := make(chan struct{}), sync.Once{}
-	h := open(t, strategy.Define("cross", func() *resting { return &resting{} }), func(c *node.DemoConfig) {
+	h := open(t, strategy.Define("cross", func() *resting { return &resting{} }), func(c *daemon.DemoConfig) {
 		c.Venue.Exchange.Faults = append(c.Venue.Exchange.Faults, config.Fault{
 			ID: "reads-nothing", Kind: "stuck", On: config.FaultOn{Session: "A1", Msg: "D"}, When: config.FaultWhen{Nth: 1}, With: config.FaultWith{Delay: 5 * time.Second},
 		})

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/config"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/testing/soak"
 	"github.com/failshut/failshut/orders"
 )
@@ -30,7 +30,7 @@ func TestNodeTradesOverFIXAtRandomBroker(t *testing.T) {
 			if coin() {
 				b.PendingNew, b.UnreadableEvery = 50*time.Millisecond, 2
 			}
-			h := open(t, shipped(), func(c *node.DemoConfig) {
+			h := open(t, shipped(), func(c *daemon.DemoConfig) {
 				x, v := c.Venue.Exchange, &c.Node.Node.Venues[0]
 				x.Broker, x.FIX.Sender = b, fmt.Sprint("BROKER", seed)
 				v.Kind, v.Accounts[0].Target = "fix", x.FIX.Sender

@@ -14,7 +14,8 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/config"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/daemon"
+	"github.com/failshut/failshut/internal/simserver"
 	"github.com/failshut/failshut/market"
 )
 
@@ -162,7 +163,7 @@ func TestVenueLedgerSync(t *testing.T) {
 	t.Parallel()
 	for _, want := range []bool{false, true} {
 		var ledger syncedLedger
-		x, err := node.OpenExchange(t.Context(), node.ExchangeConfig{
+		x, err := simserver.OpenExchange(t.Context(), simserver.ExchangeConfig{
 			File:   readVenue(t, editVenue(t, fmt.Sprint("sync: false => sync: ", want))),
 			Ledger: &ledger, Inside: true, Log: slog.New(slog.DiscardHandler),
 		})
@@ -183,7 +184,7 @@ func TestNodeStartedOutsideTradingSeesStatus(t *testing.T) {
 	} {
 		t.Run(phase, func(t *testing.T) {
 			t.Parallel()
-			h := open(t, shipped(), func(c *node.DemoConfig) {
+			h := open(t, shipped(), func(c *daemon.DemoConfig) {
 				c.Venue.Exchange.Phases = []config.PhaseAt{{Phase: phase}}
 				c.Venue.Exchange.Feed.Request.Messages = 1
 			})

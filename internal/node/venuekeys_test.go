@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/config"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/simserver"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/venues/sim"
 )
@@ -214,7 +214,7 @@ func TestVenueFileIsRejectedBeforeStart(t *testing.T) {
 		f := config.Read("venue.yaml", []byte(editVenue(t, edit)), nil)
 		err := f.Err()
 		if err == nil {
-			err = node.CheckVenue(f.Exchange, t.TempDir())
+			err = simserver.CheckVenue(f.Exchange, t.TempDir())
 		}
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: error %v, want one with %q", edit, err, want)

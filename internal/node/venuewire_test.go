@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/fix44/fix44test"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/simserver"
 	"github.com/failshut/failshut/internal/testing/ports"
 )
 
@@ -60,7 +60,7 @@ func (v *liveVenue) start(edits ...string) error {
 	for port, addr := range v.addr {
 		text = strings.Replace(text, fmt.Sprint("127.0.0.1:", port), addr, 1)
 	}
-	x, err := node.OpenVenue(v.t.Context(), node.VenueConfig{
+	x, err := simserver.OpenVenue(v.t.Context(), simserver.VenueConfig{
 		File: readVenue(v.t, text), Dir: v.dir, Log: slog.New(slog.DiscardHandler),
 		Said: func(format string, args ...any) { fmt.Fprintf(&v.said, format+"\n", args...) },
 	})

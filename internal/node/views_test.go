@@ -10,8 +10,11 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/admin"
 	"github.com/failshut/failshut/internal/control"
+	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
@@ -173,7 +176,7 @@ func TestPositionsAreMarkedByALiveBookAlone(t *testing.T) {
 	}
 
 	h.end()
-	body, whole, err := node.NewFace(h.Node(), nil).Positions(control.PositionsQuery{Strategy: "cross1"})
+	body, whole, err := admin.New(h.Node(), nil).Positions(control.PositionsQuery{Strategy: "cross1"})
 	raw, _ := json.Marshal(body)
 	a = positionsView{}
 	if err := json.Unmarshal(raw, &a); err != nil || len(a.Positions) != 1 {
@@ -190,16 +193,16 @@ func TestPositionsAreMarkedByALiveBookAlone(t *testing.T) {
 
 func TestAnAccountThatWasNeverOpenedIsNotShownAsEmpty(t *testing.T) {
 	t.Parallel()
-	var plan *node.Plan
-	h := open(t, shipped(), func(c *node.DemoConfig) {
+	var plan *nodeplan.Plan
+	h := open(t, shipped(), func(c *daemon.DemoConfig) {
 		change := c.Change
-		c.Change = func(p *node.Plan) { change(p); plan = p }
+		c.Change = func(p *nodeplan.Plan) { change(p); plan = p }
 	})
-	n, err := node.New(plan, node.World{System: h.Node().System(), Trips: &risk.MemTrips{}, Nonce: 1}, node.Hooks{})
+	n, err := node.New(plan, node.Env{System: h.Node().System(), Trips: &risk.MemTrips{}, Nonce: 1}, node.Hooks{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	face := node.NewFace(n, nil)
+	face := admin.New(n, nil)
 	listed, whole, err := face.Orders(control.OrdersQuery{})
 	held, known, err2 := face.Positions(control.PositionsQuery{})
 	if err := errors.Join(err, err2); err != nil {

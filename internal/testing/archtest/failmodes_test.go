@@ -35,7 +35,7 @@ func TestTheTestsThatProtocolPagesNameAreThere(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pages, err := filepath.Glob("../../../docs/protocols/*.md")
+	pages, err := filepath.Glob("../../../docs/reference/protocols/*.md")
 	if err != nil || len(pages) < 2 {
 		t.Fatalf("%d pages, %v", len(pages), err)
 	}

@@ -17,7 +17,7 @@ var owners = []struct {
 	{"github.com/quickfixgo", []string{"orders/fix", "venues/fix", "internal/fix44/fix44test"}, "FIX stays behind Gateway and Port"},
 	{"github.com/prometheus/client_golang", []string{"internal/telemetry"}, "the core is observed through hooks"},
 	{"go.opentelemetry.io", []string{"internal/telemetry"}, "the core is observed through hooks"},
-	{"github.com/spf13/cobra", []string{"."}, "commands live in the root package"},
+	{"github.com/spf13/cobra", []string{"internal/cli"}, "commands live in one package"},
 	{"github.com/goccy/go-yaml", []string{"internal/config", "internal/testing/scenario"}, "configuration is read in one place"},
 	{"github.com/gopacket/gopacket", []string{"feeds/capture"}, "captures are opened in one place"},
 	{"github.com/klauspost/compress", []string{"feeds/capture"}, "captures are opened in one place"},

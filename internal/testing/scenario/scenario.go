@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/config"
-	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -36,7 +36,7 @@ type Scenario struct {
 	// Strategies can be named in the node file, in addition to "script".
 	Strategies []strategy.Def
 	// Adjust, if not nil, changes the replay's configuration before it runs.
-	Adjust func(*node.ReplayConfig)
+	Adjust func(*backtest.ReplayConfig)
 }
 
 // Action is a custom step of the scripted strategy.
@@ -47,7 +47,7 @@ const Quiet = "0 book ACME 99.99 100 100.01 100; 0 book BOLT 99.99 100 100.01 10
 
 // Result is the outcome of a run. The lists hold what the scripted strategies received, in order.
 type Result struct {
-	Summary  node.ReplayAnswer
+	Summary  backtest.ReplaySummary
 	Orders   []string // accepted by the venue: "buy ACME 5 at 100.06"
 	Fills    []string // "buy ACME 5 at 100.01"
 	Refusals []string // the reason of each refused intent: "PHASE"
@@ -82,25 +82,25 @@ func (s Scenario) Try(t testing.TB) (Result, error) {
 	if s.Adjust != nil {
 		s.Adjust(&cfg)
 	}
-	rec.result.Summary, err = node.Replay(t.Context(), cfg)
+	rec.result.Summary, err = backtest.Replay(t.Context(), cfg)
 	rec.result.Trace = rec.trace.String()
 	return rec.result, err
 }
 
-func (s Scenario) replayConfig(t testing.TB, rec *recorder) (node.ReplayConfig, error) {
+func (s Scenario) replayConfig(t testing.TB, rec *recorder) (backtest.ReplayConfig, error) {
 	t.Helper()
-	format, err := node.FormatOf(cmp.Or(s.Format, IEX))
+	format, err := backtest.FormatOf(cmp.Or(s.Format, IEX))
 	if err != nil {
-		return node.ReplayConfig{}, err
+		return backtest.ReplayConfig{}, err
 	}
 	scripted := strategy.Define("script", func() *script { return &script{rec: rec} })
 	defs, err := strategy.Collect(append([]strategy.Def{scripted}, s.Strategies...)...)
 	if err != nil {
-		return node.ReplayConfig{}, err
+		return backtest.ReplayConfig{}, err
 	}
 	steps := "strategies[0].params.steps=[" + strings.Join(s.Steps, ", ") + "]"
 	file := config.Read("node.yaml", NodeFile(t, append([]string{steps}, s.Set...)...), defs)
-	return node.ReplayConfig{
+	return backtest.ReplayConfig{
 		Format: format, Files: []string{Recording(t, format.Name, cmp.Or(s.Market, Quiet))}, Config: file, Defs: defs,
 		Log: slog.New(slog.NewTextHandler(&rec.trace, nil)),
 	}, file.Err()

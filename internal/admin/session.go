@@ -1,0 +1,43 @@
+package admin
+
+import (
+	"fmt"
+
+	"github.com/failshut/failshut/internal/control"
+	"github.com/failshut/failshut/market"
+)
+
+// sessionResetResponse confirms that a reset was requested. It takes effect at the next logon.
+type sessionResetResponse struct {
+	Schema      string         `json:"schema"`
+	Account     market.Account `json:"account"`
+	Session     string         `json:"session"`
+	RequestedBy string         `json:"requested_by"`
+}
+
+// ResetSession requests a sequence reset of an account's order entry or drop copy session.
+func (f *Service) ResetSession(r control.SessionResetRequest) (any, error) {
+	if len(r.Reason) > reasonMost {
+		return nil, badValue("reason has %d bytes, want at most %d", len(r.Reason), reasonMost)
+	}
+	if r.Account == "" {
+		return nil, badValue("account is missing")
+	}
+	accounts, _, err := f.asked(r.Account, "", "")
+	if err != nil {
+		return nil, err
+	}
+	a := accounts[0]
+	engine, kind := a.FIXEngine(), "order entry"
+	if r.DropCopy {
+		engine, kind = a.DropCopyEngine(), "drop copy"
+	}
+	if engine == nil {
+		return nil, control.Precondition("NO_SESSION", "account %s has no FIX %s session on this node", r.Account, kind)
+	}
+	who := by(r.Who, r.By)
+	engine.ResetSequence(fmt.Sprintf("operator %s: %s", who, r.Reason))
+	return sessionResetResponse{
+		Schema: control.SessionResetSchema, Account: a.ID(), Session: engine.Session(), RequestedBy: who,
+	}, nil
+}

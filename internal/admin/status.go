@@ -1,0 +1,156 @@
+package admin
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+)
+
+// StatusResponse is what `status` prints.
+type StatusResponse struct {
+	Schema      string             `json:"schema"`
+	Node        string             `json:"node"`
+	Version     string             `json:"version"`
+	Incarnation uint64             `json:"incarnation"`
+	StartedAt   string             `json:"started_at"`
+	Ready       bool               `json:"ready"`
+	Warnings    []string           `json:"warnings"`
+	Cluster     clusterStatus      `json:"cluster"`
+	Gate        gateAnswer         `json:"gate"`
+	Accounts    []accountStatus    `json:"accounts"`
+	Journal     node.JournalStatus `json:"journal"`
+	Feeds       []feedStatus       `json:"feeds"`
+	Strategies  []strategyStatus   `json:"strategies"`
+	SeedDiffers bool               `json:"seed_hash_differs"`
+}
+
+type clusterStatus struct {
+	Leader       string `json:"leader"`
+	Term         uint64 `json:"term"`
+	AppliedIndex uint64 `json:"applied_index"`
+}
+
+type accountStatus struct {
+	Account       market.Account   `json:"account"`
+	Owner         string           `json:"owner"`
+	Venue         market.Venue     `json:"venue"`
+	Session       string           `json:"session"`
+	Mode          string           `json:"mode"`
+	LiveOrders    int              `json:"live_orders"`
+	UnknownOrders int              `json:"unknown_orders"`
+	Positions     []positionStatus `json:"positions"`
+	PositionCheck string           `json:"position_check"`
+}
+
+type positionStatus struct {
+	Symbol market.Symbol `json:"symbol"`
+	Qty    market.Qty    `json:"qty"`
+}
+
+type feedStatus struct {
+	Name          string        `json:"name"`
+	Symbol        market.Symbol `json:"symbol"`
+	State         string        `json:"state"`
+	Epoch         uint32        `json:"epoch"`
+	Seq           string        `json:"seq"`
+	AgeMS         int64         `json:"age_ms"`
+	TradingStatus string        `json:"trading_status"`
+}
+
+type strategyStatus struct {
+	Name    string         `json:"name"`
+	Use     string         `json:"use"`
+	Account market.Account `json:"account"`
+	Status  string         `json:"status"`
+	Since   *string        `json:"since"`
+}
+
+// Status gathers what the node has published.
+func (f *Service) Status() any {
+	n := f.n
+	gate, _, _ := f.Gatez(nil)
+	a := StatusResponse{
+		Schema: "failshut.status/1", Node: n.Plan().Node, Version: nodeplan.Build(), StartedAt: market.StampOf(f.started).String(),
+		Ready: true, Warnings: n.Warnings(), Gate: gate.(gateAnswer), Accounts: []accountStatus{}, Journal: n.JournalStatus(),
+		Feeds: []feedStatus{}, Strategies: []strategyStatus{},
+	}
+	for _, p := range f.Readiness() {
+		a.Ready = a.Ready && p.Ready
+	}
+	a.Cluster.Leader, a.Cluster.Term = n.Leader()
+	if s := n.Desk.Status(); s != nil {
+		a.Incarnation, a.Cluster.AppliedIndex, a.SeedDiffers = s.Incarnation, s.Index, s.SeedDiffers
+	}
+	now := n.Now()
+	for _, acc := range n.OwnedAccounts() {
+		s := acc.Status()
+		mode, _ := n.Desk.Mode(acc.ID(), now)
+		out := accountStatus{
+			Account: acc.ID(), Owner: n.Plan().Node, Venue: n.Plan().Venue, Session: s.Session, Mode: mode.String(),
+			LiveOrders: s.Live, UnknownOrders: s.Unknown, Positions: []positionStatus{},
+			PositionCheck: string(s.PositionCheck.State),
+		}
+		a.Warnings = append(a.Warnings, positionWarnings(acc.ID(), s.PositionCheck)...)
+		for _, p := range s.Positions {
+			if p.Qty != 0 {
+				out.Positions = append(out.Positions, positionStatus{p.Instrument.Symbol(), p.Qty})
+			}
+			if _, listed := n.Catalogue().Contract(p.Instrument); !listed && p.Qty != 0 {
+				a.Warnings = append(a.Warnings, fmt.Sprintf(unlistedPosition, acc.ID(), p.Qty, p.Instrument.Symbol()))
+			}
+		}
+		a.Accounts = append(a.Accounts, out)
+	}
+	for _, c := range n.Plan().Contracts {
+		a.Feeds = append(a.Feeds, f.feedStatus(c.Instrument, now.Mono))
+	}
+	for _, s := range n.Plan().Strategies {
+		if !n.Desk.Here(s.Account) {
+			continue
+		}
+		a.Strategies = append(a.Strategies, f.strategyStatus(s))
+	}
+	return a
+}
+
+const unlistedPosition = "account %s holds %s %s, which is not configured, so it can only reduce: add the symbol " +
+	"to instruments and restart, or close the position at the broker and record that with `positions adjust`"
+
+// positionWarnings describes positions that the venue has not confirmed.
+func positionWarnings(account market.Account, c orders.PositionCheck) (out []string) {
+	if c.State == orders.PositionsUnverified {
+		out = append(out, fmt.Sprintf("account %s: positions are unverified: %s", account, c.Why))
+	}
+	for _, m := range c.Mismatches {
+		out = append(out, fmt.Sprintf("account %s: position in %s is %s here and %s at the venue",
+			account, m.Instrument.Symbol(), m.Own, m.Venue))
+	}
+	return out
+}
+
+func (f *Service) feedStatus(i market.Instrument, now int64) feedStatus {
+	q, ok := f.n.Board.Read(i)
+	out := feedStatus{Name: string(i.Venue()), Symbol: i.Symbol(), State: feeds.Unknown.String(), Seq: "0"}
+	out.TradingStatus = q.Status.String()
+	if ok {
+		out.State, out.Epoch, out.Seq = q.State.String(), q.Epoch, strconv.FormatUint(q.Seq, 10)
+		out.AgeMS = (now - q.Mono) / int64(time.Millisecond)
+	}
+	return out
+}
+
+func (f *Service) strategyStatus(s nodeplan.StrategyPlan) strategyStatus {
+	out := strategyStatus{Name: s.Name, Use: s.Use, Account: s.Account, Status: "down"}
+	if e, ok := f.find(string(node.StrategyActor(s.Name))); ok {
+		out.Status = e.Status.String()
+		since := market.StampOf(e.Since).String()
+		out.Since = &since
+	}
+	return out
+}

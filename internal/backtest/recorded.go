@@ -1,0 +1,224 @@
+package backtest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/feeds/capture"
+	"github.com/failshut/failshut/feeds/judge"
+	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/mailbox"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/supervision"
+)
+
+// packets is where a recorded channel reads: a recording, or one that was read into memory before.
+type packets interface {
+	Next() (capture.Packet, error)
+}
+
+// recorded is a channel whose line is a recording: the same feed code, books and fan-out as a live one, at the times at
+// which the packets were received.
+type recorded struct {
+	format   judge.Format
+	source   packets
+	page     *feeds.Page // whose place on the board the channel takes
+	readers  *feeds.Fanout
+	watch    func()           // called after each packet; may be nil
+	from     market.Timestamp // earlier packets only build the books
+	silence  int              // missed heartbeats after which books are stale; 0 is the default
+	finished atomic.Bool
+	failed   error // set before finished
+
+	feed    feeds.Feed
+	out     struct{ *feeds.Fanout } // has no readers until playing
+	playing bool                    // the clock has reached from
+	held    capture.Packet          // read, and not due yet
+	has     bool
+	end     bool
+}
+
+// turn asks the channel for its next packet or, if show is set, to send the current books there.
+type turn struct{ show feeds.Sink }
+
+var recordedName = node.ActorPath(node.FeedsPath, "recording", "channel")
+
+// child is the supervisor of the recorded channel.
+func (r *recorded) child() supervision.Child {
+	c := supervision.DefaultChild("channel", func(_ context.Context, b *supervision.Birth) error {
+		_, err := supervision.Spawn[turn](b, r, actors.WithBox(mailbox.One(1024, mailbox.Reject)))
+		return err
+	})
+	c.Restart = supervision.Temporary // a recording has no second reading
+	return supervision.SubTree("recording", supervision.Spec{
+		Strategy: supervision.OneForOne, Intensity: 0, Period: time.Second, Children: []supervision.Child{c},
+	})
+}
+
+// Starting makes the feed.
+func (r *recorded) Starting(c *actors.Context[turn]) error {
+	fence := c.Fence()
+	page := r.page.Turn(func() bool { return errors.Is(fence.Check(), actors.ErrFenced) }, &r.out)
+	cfg := feeds.Config{Venue: r.format.Venue, Name: r.format.Name, Limits: feeds.DefaultLimits(), Sink: page, Offline: true}
+	cfg.Limits.Silence = cmp.Or(r.silence, cfg.Limits.Silence)
+	var err error
+	if r.out.Fanout, err = feeds.NewFanout(); err != nil {
+		return err
+	}
+	r.feed, err = r.format.New(cfg)
+	return err
+}
+
+// Receive steps the feed through one packet, when it is due, and asks for the next.
+func (r *recorded) Receive(c *actors.Context[turn], m turn) error {
+	switch {
+	case m.show != nil:
+		r.feed.Desk().Show(m.show)
+		return nil
+	case r.end:
+		return nil
+	case !r.playing:
+		return r.begin(c)
+	}
+	if err := r.peek(); err != nil {
+		return r.over(c, err)
+	}
+	if wait := timeUntil(c, r.held.Recv); wait > 0 {
+		c.After(turn{}, min(wait, r.tick(c.Instant())), m)
+		return nil
+	}
+	r.has = false
+	r.feed.Step(c.Instant(), r.held.Input)
+	if r.watch != nil {
+		r.watch()
+	}
+	return c.Self().Tell(m)
+}
+
+func timeUntil(c *actors.Context[turn], t market.Timestamp) time.Duration {
+	return time.Duration(int64(t) - c.Now().UnixNano())
+}
+
+// peek reads the next packet into held, unless it is there already.
+func (r *recorded) peek() (err error) {
+	if !r.has {
+		r.held, err = r.source.Next()
+		r.has = err == nil
+	}
+	return err
+}
+
+// tick lets the feed detect silence, and returns the time until its next deadline.
+func (r *recorded) tick(now int64) time.Duration {
+	if due := r.feed.Deadline(); due != 0 && due <= now {
+		r.feed.Step(now, feeds.Input{Kind: feeds.Tick})
+	}
+	if due := r.feed.Deadline(); due > now {
+		return time.Duration(due - now)
+	}
+	return math.MaxInt64
+}
+
+// begin waits until from, builds the books from all earlier packets and shows them to the readers.
+// It does so in one turn, so that no strategy can act on an earlier price.
+func (r *recorded) begin(c *actors.Context[turn]) error {
+	if wait := timeUntil(c, r.from); r.from > 0 && wait > 0 {
+		c.After(turn{}, wait, turn{})
+		return nil
+	}
+	at := int64(0)
+	err := r.peek()
+	for ; err == nil && r.held.Recv < r.from; err = r.peek() {
+		at = max(1, at, c.Instant()+int64(timeUntil(c, r.held.Recv))) // backdated, so that prices keep their age
+		r.feed.Step(at, r.held.Input)
+		r.has = false
+	}
+	if at > 0 {
+		r.tick(c.Instant())
+		r.feed.Desk().Show(r.readers)
+	}
+	r.out.Fanout, r.playing = r.readers, true
+	if err != nil {
+		return r.over(c, err)
+	}
+	return c.Self().Tell(turn{})
+}
+
+// over ends the reading: what is held is judged, and the driver is told.
+func (r *recorded) over(c *actors.Context[turn], err error) error {
+	r.end = true
+	r.feed.Step(c.Instant(), feeds.Input{Kind: feeds.End})
+	if !errors.Is(err, io.EOF) {
+		r.failed = err
+	}
+	r.finished.Store(true)
+	return nil
+}
+
+// stamped gives packets without a receive time that at which the venue sent them, so that they come one after another.
+type stamped struct {
+	packets
+	time func(packet []byte) market.Timestamp // nil where all have one
+}
+
+// Next returns the next packet with its time.
+func (s stamped) Next() (capture.Packet, error) {
+	p, err := s.packets.Next()
+	if err == nil && p.Recv == 0 && s.time != nil {
+		p.Recv = s.time(p.Data)
+	}
+	return p, err
+}
+
+// window ends a recording at until, unless that is zero.
+type window struct {
+	packets
+	until market.Timestamp
+}
+
+// Next returns the next packet of the window.
+func (w *window) Next() (capture.Packet, error) {
+	p, err := w.packets.Next()
+	if err == nil && w.until > 0 && p.Recv >= w.until {
+		return capture.Packet{}, io.EOF
+	}
+	return p, err
+}
+
+// kept is a recording in memory, to be read again and again.
+type kept struct {
+	packets []capture.Packet
+	next    int
+}
+
+// keep reads a whole recording into memory.
+func keep(rec *capture.Recording) (*kept, error) {
+	k := &kept{}
+	for {
+		p, err := rec.Next()
+		if errors.Is(err, io.EOF) {
+			return k, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		p.Data = append([]byte(nil), p.Data...)
+		k.packets = append(k.packets, p)
+	}
+}
+
+// Next returns the next packet, io.EOF after the last.
+func (k *kept) Next() (capture.Packet, error) {
+	if k.next == len(k.packets) {
+		return capture.Packet{}, io.EOF
+	}
+	k.next++
+	return k.packets[k.next-1], nil
+}

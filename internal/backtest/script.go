@@ -1,0 +1,212 @@
+package backtest
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/mailbox"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy"
+	"github.com/failshut/failshut/supervision"
+)
+
+// script is a channel whose events are given: it is Live from the start, and does one step after the other. It stands where a
+// recorded channel stands.
+type script struct {
+	steps    []strategy.Step
+	page     *feeds.Page
+	readers  *feeds.Fanout
+	trip     func()
+	watch    func() // called after each step
+	finished atomic.Bool
+
+	sink  feeds.Sink
+	out   struct{ *feeds.Fanout } // has no readers before the first turn
+	next  int
+	due   bool // the next step's wait is over
+	seq   uint64
+	books []*shown // as they were told
+
+	tripped bool
+	paused  bool // who is told is dead
+}
+
+func newScript(steps []strategy.Step) *script { return &script{steps: steps} }
+
+func (s *script) child() supervision.Child {
+	c := supervision.DefaultChild("channel", func(_ context.Context, b *supervision.Birth) error {
+		_, err := supervision.Spawn[turn](b, s, actors.WithBox(mailbox.One(16, mailbox.Reject)))
+		return err
+	})
+	c.Restart = supervision.Temporary // a script is told once
+	return supervision.SubTree("recording", supervision.Spec{
+		Strategy: supervision.OneForOne, Intensity: 0, Period: time.Second, Children: []supervision.Child{c},
+	})
+}
+
+// Starting takes the channel's place on the board. It says that it is Live with the first turn, when who listens is there.
+// After a process restart it puts the books on the board at once, because the gate does not open
+// until restored positions have a price.
+func (s *script) Starting(c *actors.Context[turn]) (err error) {
+	if s.out.Fanout, err = feeds.NewFanout(); err != nil {
+		return err
+	}
+	fence := c.Fence()
+	s.sink = s.page.Turn(func() bool { return errors.Is(fence.Check(), actors.ErrFenced) }, &s.out)
+	if len(s.books) > 0 {
+		s.show(c)
+		s.seq = 0
+	}
+	return nil
+}
+
+// blocksOpening reports whether the script has left a trip or an unusable book, either of which
+// can keep the gate of a restarted node from opening.
+func (s *script) blocksOpening() bool {
+	return s.tripped || slices.ContainsFunc(s.books, func(b *shown) bool { return b.quote.Tradable() != nil })
+}
+
+// Receive does the step that is due, and waits for the next.
+func (s *script) Receive(c *actors.Context[turn], m turn) error {
+	if s.paused {
+		return nil
+	}
+	if s.seq == 0 {
+		s.out.Fanout = s.readers
+		s.show(c)
+	}
+	if s.due {
+		step := s.steps[s.next]
+		s.next++
+		for _, e := range step.Events {
+			s.tell(c, e)
+		}
+		if step.Trip {
+			s.trip()
+			s.tripped = true
+		}
+		s.watch()
+	}
+	s.due = s.next < len(s.steps)
+	if !s.due {
+		s.finished.Store(true)
+		return nil
+	}
+	c.After(turn{}, s.steps[s.next].Wait, m)
+	return nil
+}
+
+// tell says an event that changes what is known.
+func (s *script) tell(c *actors.Context[turn], e feeds.Event) {
+	s.keep(e)
+	s.say(c, e)
+}
+
+// say says an event with the present time and the next number.
+func (s *script) say(c *actors.Context[turn], e feeds.Event) {
+	s.seq++
+	pos, recv, mono := feeds.Pos{Epoch: 1, Seq: s.seq}, market.StampOf(c.Now()), c.Instant()
+	switch e := e.(type) {
+	case feeds.Quote:
+		e.Pos, e.Event, e.Recv, e.Mono = pos, recv, recv, mono
+		e.Status = s.of(e.Instrument).status
+		s.sink.Quote(e)
+	case feeds.Depth:
+		e.Pos, e.Event, e.Recv, e.Mono = pos, recv, recv, mono
+		s.sink.Depth(e)
+	case feeds.Trade:
+		e.Pos, e.Event, e.Recv, e.Mono = pos, recv, recv, mono
+		s.sink.Trade(e)
+	case feeds.StatusChange:
+		e.Pos, e.Event, e.Recv, e.Mono = pos, recv, recv, mono
+		feeds.SendStatus(s.sink, e)
+	case feeds.StateChange:
+		e.Pos, e.Recv, e.Mono = pos, recv, mono
+		s.sink.State(e)
+	}
+}
+
+// interrupted says that who was told is dead: the next one is shown where everything stands, and then told the next step.
+func (s *script) interrupted() {
+	s.seq, s.due, s.paused = 0, false, false
+}
+
+// shown is a book as the script has told it.
+type shown struct {
+	instrument market.Instrument
+	state      feeds.State // zero: nothing was said of it
+	status     market.TradingStatus
+	levels     []feeds.Depth
+	quote      feeds.Quote
+}
+
+// of finds the book of an instrument.
+func (s *script) of(i market.Instrument) *shown {
+	for _, b := range s.books {
+		if b.instrument == i {
+			return b
+		}
+	}
+	b := &shown{instrument: i}
+	s.books = append(s.books, b)
+	return b
+}
+
+// keep remembers what was told of books.
+func (s *script) keep(e feeds.Event) {
+	switch e := e.(type) {
+	case feeds.Quote:
+		s.of(e.Instrument).quote = e
+	case feeds.StatusChange:
+		s.of(e.Instrument).status = e.Status
+	case feeds.Depth:
+		s.of(e.Instrument).set(e)
+	case feeds.StateChange:
+		if e.Instrument.Valid() {
+			b := s.of(e.Instrument)
+			b.state, b.levels, b.quote = e.State, nil, feeds.Quote{}
+		}
+	}
+}
+
+// set takes one level.
+func (b *shown) set(d feeds.Depth) {
+	for n := range b.levels {
+		if l := &b.levels[n]; l.Side == d.Side && l.Price == d.Price {
+			l.Qty = d.Qty
+			if d.Qty == 0 {
+				b.levels = append(b.levels[:n], b.levels[n+1:]...)
+			}
+			return
+		}
+	}
+	if d.Qty != 0 {
+		b.levels = append(b.levels, d)
+	}
+}
+
+// show tells everything as it stands, to one who was told nothing.
+func (s *script) show(c *actors.Context[turn]) {
+	s.say(c, feeds.StateChange{State: feeds.Live, Reset: true})
+	for _, b := range s.books {
+		if b.status != market.StatusUnreported {
+			s.say(c, feeds.StatusChange{Instrument: b.instrument, Status: b.status})
+		}
+		if b.state != 0 && b.state != feeds.Live {
+			s.say(c, feeds.StateChange{Instrument: b.instrument, State: b.state, Why: "shown"})
+			continue
+		}
+		for n, d := range b.levels {
+			d.Complete = n == len(b.levels)-1
+			s.say(c, d)
+		}
+		if b.quote.Instrument.Valid() {
+			s.say(c, b.quote)
+		}
+	}
+}

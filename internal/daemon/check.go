@@ -1,0 +1,99 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/cluster"
+	"github.com/failshut/failshut/internal/certs"
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/control"
+	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy"
+)
+
+// Check adds to f.Mistakes everything in a node file that would keep the node, or a part of it, from
+// starting on the data directory dir. It builds the node in memory with the constructors that
+// OpenDaemon uses, and does not start it. It reads certificates and secrets, but writes no file and
+// opens no socket. f must have no mistakes yet.
+func Check(ctx context.Context, f *config.File, defs strategy.Defs, dir string) {
+	checkAdmin(f, dir)
+	checkCluster(f, dir)
+	if kindFits(f, &config.File{}) != nil { // kind sim needs only a venue file, which a flag names
+		f.Reject("venues", kindFits(f, nil))
+	}
+	if len(f.Node.Feeds) == 0 {
+		f.Reject("feeds", errors.New("feeds is empty, want one feed"))
+		return
+	}
+	section := ""
+	if len(f.Node.Venues) != 1 {
+		section = "venues"
+	}
+	plan, err := nodeplan.FromFile(f, defs)
+	if f.Reject(section, err) {
+		return
+	}
+	plan.FIX, err = nodeplan.LoadFIXSettings(f.Node, filepath.Dir(f.Name))
+	f.Reject("venues[0]", err)
+	f.Reject("journal", plan.JournalOptions().Validate())
+	var s stage
+	if f.Reject("node", s.begin(1, slog.New(slog.DiscardHandler))) {
+		return
+	}
+	s.checkNode(ctx, f, plan)
+	f.Reject("node", s.close(context.WithoutCancel(ctx)))
+}
+
+func checkAdmin(f *config.File, dir string) {
+	admin := f.Node.Admin
+	_, err := papersOf(admin.TLS, filepath.Dir(f.Name), actors.Real().Now)
+	f.Reject("admin.tls", err)
+	_, err = accessOf(admin, actors.Real().Now)
+	f.Reject("admin", err)
+	// The directory of the file does not count: the node can be started from inside it.
+	if data := f.Node.Node.Data; len(data) < len(dir) {
+		dir = data
+	}
+	socket := admin.Socket.Path
+	if !filepath.IsAbs(socket) {
+		socket = filepath.Join(dir, socket)
+	}
+	f.Reject("admin.socket.path", control.CheckSocketPath(socket))
+}
+
+func checkCluster(f *config.File, dir string) {
+	m, err := MembershipOf(f, dir, filepath.Dir(f.Name))
+	if f.Reject("cluster", err) || m.Port == "" {
+		return
+	}
+	f.Reject("cluster", m.ValidateLink())
+	// Until the data directory is initialized, `cluster init` may still create the certificate.
+	if _, err := os.Stat(m.Files.Cert); m.Files.Cert != "" && (err == nil || cluster.HasIdentity(dir)) {
+		_, err := certs.Open(m.Files, actors.Real().Now)
+		f.Reject("cluster.tls", err)
+	}
+}
+
+func (s *stage) checkNode(ctx context.Context, f *config.File, plan *nodeplan.Plan) {
+	world := node.Env{System: s.sys, Disk: journal.NewMemFS(1), Trips: &risk.MemTrips{}, Nonce: 1, Cluster: node.MemoryCluster}
+	if f.Reject("feeds", s.meet(ctx, plan, &world, f.Node)) {
+		return
+	}
+	overFIX := f.Node.Venues[0].Kind == kindFIX
+	if !overFIX {
+		world.Feeds = nil // the embedded exchange replaces the feed's addresses
+	}
+	n, err := node.New(plan, world, node.Hooks{})
+	if f.Reject("", err) {
+		return
+	}
+	n.Check(f, overFIX)
+}

@@ -1,0 +1,101 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"time"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/control"
+	"github.com/failshut/failshut/internal/nodeplan"
+	"github.com/failshut/failshut/supervision"
+)
+
+// AdminServer is where a node listens for those who operate it.
+type AdminServer struct {
+	Socket string // path of the unix socket
+	Mode   os.FileMode
+	Listen string          // of the admin listener
+	Papers *control.Papers // by which it speaks TLS; nil: it does not
+	Access control.Config
+	Bound  func(name, addr string) // told where each listener listens, when it does; may be nil
+}
+
+// answerGrace is how long a request under way may go on when the door closes.
+const answerGrace = time.Second
+
+// ControlChild is the child that serves the door: first up, last down. It is ready when both listeners are bound. A port that
+// was free to choose is kept over restarts, for whoever was told it.
+func ControlChild(d AdminServer, node control.Node) supervision.Child {
+	server := control.New(d.Access, node)
+	return supervision.DefaultChild("api", func(_ context.Context, b *supervision.Birth) error {
+		socket, err := control.ListenUnix(d.Socket, d.Mode)
+		if err != nil {
+			return err
+		}
+		tcp, err := control.ListenTCP(d.Listen)
+		if err != nil {
+			_ = socket.Close() // nothing was served on it
+			return err
+		}
+		d.Listen = tcp.Addr().String()
+		if d.Papers != nil {
+			tcp = d.Papers.Guard(tcp)
+		}
+		for name, l := range map[string]net.Listener{"socket": socket, "admin": tcp} {
+			b.Run(func(ctx context.Context, _ actors.Outside) error { return server.Serve(ctx, l, answerGrace) })
+			b.Log().Info("listening", "event", "listening", "name", name, "addr", l.Addr().String())
+			if d.Bound != nil {
+				d.Bound(name, l.Addr().String())
+			}
+		}
+		return nil
+	})
+}
+
+// accessOf is who may ask, by the configuration.
+func accessOf(a config.Admin, now func() time.Time) (control.Config, error) {
+	c := control.Config{Anonymous: a.Anonymous == "viewer", Profiles: a.Pprof, Now: now}
+	for _, u := range a.UIDs {
+		uid := uint32(os.Getuid())
+		if u.UID != "self" {
+			if _, err := fmt.Sscanf(u.UID, "%d", &uid); err != nil {
+				return c, fmt.Errorf("admin.uids: uid %q: %w", u.UID, err)
+			}
+		}
+		c.UIDs = append(c.UIDs, control.UID{UID: uid, Roles: rolesOf(u.Roles), Person: u.Person})
+	}
+	for _, t := range a.Tokens {
+		digest, err := control.ParseDigest(t.SHA256)
+		if err != nil {
+			return c, fmt.Errorf("admin.tokens: %s: %w", t.Name, err)
+		}
+		c.Tokens = append(c.Tokens, control.Token{Name: t.Name, SHA256: digest, Roles: rolesOf(t.Roles)})
+	}
+	return c, nil
+}
+
+func rolesOf(words []string) []control.Role {
+	out := make([]control.Role, len(words))
+	for i, w := range words {
+		out[i] = control.Role(w)
+	}
+	return out
+}
+
+// papersOf reads the certificate of a door, whose files are relative to a folder. Nil where there is none.
+func papersOf(t config.TLS, folder string, now func() time.Time) (*control.Papers, error) {
+	at := nodeplan.TLSFiles(t, folder)
+	files := control.Files{Cert: at.Cert, Key: at.Key}
+	switch t.Mode {
+	case "server":
+	case "mutual":
+		files.CA = at.CA
+	default:
+		return nil, nil
+	}
+	return control.OpenPapers(files, now)
+}

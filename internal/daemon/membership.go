@@ -1,0 +1,88 @@
+package daemon
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/failshut/failshut/cluster"
+	"github.com/failshut/failshut/cluster/link"
+	"github.com/failshut/failshut/internal/certs"
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/datadir"
+	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
+)
+
+// MembershipOf is the cluster of a node file, as the node's own member of it. Files of its certificates are relative to folder.
+func MembershipOf(f *config.File, dir, folder string) (node.Membership, error) {
+	c, t := f.Node.Cluster, cluster.DefaultTuning()
+	r := c.Raft
+	t.Heartbeat, t.Election, t.Lease, t.Commit = r.Heartbeat, r.Election, r.Lease, r.Commit
+	t.SnapshotInterval, t.SnapshotsKept = r.SnapshotInterval, r.SnapshotsKept
+	t.DiskSlow, t.DiskHung = f.Node.Watchdog.Disk.Slow, f.Node.Watchdog.Disk.Dead
+	t.SnapshotEntries, t.Trailing = uint64(r.SnapshotEntries), uint64(r.Trailing) //nolint:gosec // at least 1
+	m := node.Membership{Config: cluster.Config{Dir: dir, Cluster: c.Name, Node: f.Node.Node.ID, Tuning: t}}
+	m.Peers = peersOf(c.Peers)
+	if len(c.Peers) > 1 || c.Peers[0].ID != m.Node {
+		m.Port, m.Files = c.Listen, nodeplan.TLSFiles(c.TLS, folder)
+	}
+	return m, m.Validate()
+}
+
+func peersOf(peers []config.Peer) (out []cluster.Peer) {
+	for _, p := range peers {
+		role := cluster.Voter
+		if p.Role != "voter" {
+			role = cluster.NonVoter
+		}
+		out = append(out, cluster.Peer{ID: p.ID, Addr: p.Addr, Role: role})
+	}
+	return out
+}
+
+// InitCluster makes a node's part of the founding of its cluster in a data directory, once: ErrUsed where there is anything already. Each founding member is founded with the same
+// peers. The node's certificate is made where its file names one that is not there, by the authority beside it, which the first node founds. With join
+// the cluster is there already, and will let the node in.
+func InitCluster(f *config.File, dir, folder string, join bool, now time.Time) error {
+	raft, err := MembershipOf(f, dir, folder)
+	if err != nil {
+		return err
+	}
+	if err := datadir.RequireEmpty(dir); err != nil {
+		return err
+	}
+	if err := certify(raft, now); err != nil {
+		return err
+	}
+	lock, err := datadir.Acquire(dir, raft.Node, now)
+	if err != nil {
+		return err
+	}
+	found := cluster.Found
+	if join {
+		found = cluster.Join
+	}
+	return errors.Join(found(raft.Config), lock.Release())
+}
+
+// certify makes the certificate that a member shows the others, unless it is there or none is wanted.
+func certify(m node.Membership, now time.Time) error {
+	_, err := os.Stat(m.Files.Cert)
+	if m.Files == (certs.Files{}) || !errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	dir := filepath.Dir(m.Files.Cert)
+	want := certs.Files{Cert: filepath.Join(dir, m.Node+".pem"), Key: filepath.Join(dir, m.Node+".key"), CA: filepath.Join(dir, "ca.pem")}
+	if m.Files != want {
+		return fmt.Errorf("%w: cluster.tls.cert %s does not exist; to have it made, want cert, key and ca to be %s, %s and %s", cluster.ErrConfig, m.Files.Cert, want.Cert, want.Key, want.CA)
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	_, err = link.Certificates(dir, m.Cluster, []string{m.Node}, now)
+	return err
+}

@@ -1,0 +1,85 @@
+package node
+
+import (
+	"fmt"
+	"iter"
+	"log/slog"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/cluster"
+	"github.com/failshut/failshut/cluster/link"
+	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/nodeplan"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	ordersfix "github.com/failshut/failshut/orders/fix"
+	"github.com/failshut/failshut/supervision"
+)
+
+// Tell hands a message to the owner of an account, as its strategies do: for benchmarks and drills, which have none. The errors are those of
+// orders.Account.Tell, and actors.ErrUnknown for an account that is not here.
+func (n *Node) Tell(a market.Account, m orders.Message) error {
+	acc := n.AccountOf(a)
+	if acc == nil {
+		return fmt.Errorf("%w: account %q", actors.ErrUnknown, a)
+	}
+	return acc.Tell(m)
+}
+
+// Account returns how an account stood at its owner's last look; the zero status for one that is not here.
+func (n *Node) Account(a market.Account) orders.AccountStatus {
+	acc := n.AccountOf(a)
+	if acc == nil {
+		return orders.AccountStatus{}
+	}
+	return acc.Status()
+}
+
+// Tree is the living tree, nil before Start has returned.
+func (n *Node) Tree() *supervision.Tree { return n.tree.Load() }
+
+// TreeSnapshot is the tree as last published, nil before Start has returned.
+func (n *Node) TreeSnapshot() *supervision.Snapshot {
+	if t := n.tree.Load(); t != nil {
+		return t.Snapshot()
+	}
+	return nil
+}
+
+// System is the system the node lives in.
+func (n *Node) System() *actors.System { return n.sys }
+
+// Plan returns the node's resolved configuration. The caller must not modify it.
+func (n *Node) Plan() *nodeplan.Plan { return n.plan }
+
+// Log returns the node's logger.
+func (n *Node) Log() *slog.Logger { return n.log }
+
+// Catalogue returns the configured contracts.
+func (n *Node) Catalogue() *market.Catalogue { return n.catalogue }
+
+// ConfiguredAccounts returns the accounts that this node trades or is a standby for.
+func (n *Node) ConfiguredAccounts() []*Account { return n.all }
+
+// Peers returns the node's view of its cluster, or nil if it has no Raft log open.
+func (n *Node) Peers() *Peers { return n.peers.Load() }
+
+// ReadJournal reads the order journal from disk, starting at from.
+func (n *Node) ReadJournal(from journal.LSN) iter.Seq2[journal.Record, error] {
+	return journal.Read(n.world.Disk, n.world.Dir, from)
+}
+
+// Member returns this node's Raft member.
+func (p *Peers) Member() *cluster.Node { return p.member.Load() }
+
+// Link returns the link to the other nodes, or nil in a single-node cluster.
+func (p *Peers) Link() *link.Link { return p.link }
+
+// ID returns the account's name.
+func (a *Account) ID() market.Account { return a.plan.Account }
+
+// FIXEngine returns the FIX engine of the order entry session, or nil if none has started.
+func (a *Account) FIXEngine() *ordersfix.Engine { return a.fix.started() }
+
+// DropCopyEngine returns the FIX engine of the drop copy session, or nil if none has started.
+func (a *Account) DropCopyEngine() *ordersfix.Engine { return a.copy.started() }

@@ -1,0 +1,150 @@
+package node
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/market"
+	ordersfix "github.com/failshut/failshut/orders/fix"
+	"github.com/failshut/failshut/risk"
+)
+
+// sessionWarnings explains each FIX session that cannot log on or recover.
+func (n *Node) sessionWarnings() (out []string) {
+	for _, a := range n.OwnedAccounts() {
+		for _, e := range []*ordersfix.Engine{a.fix.started(), a.copy.started()} {
+			if e == nil {
+				continue
+			}
+			if problem := e.Problem(); problem != "" {
+				out = append(out, fmt.Sprintf("account %s, FIX session %s: %s", a.plan.Account, e.Session(), problem))
+			}
+		}
+	}
+	return out
+}
+
+// Warnings are what an operator should not overlook.
+func (n *Node) Warnings() []string {
+	out := []string{}
+	if n.plan.Risk.FirstOpen == risk.PolicyAuto {
+		out = append(out, "risk.first_open is auto: the first start opens without an operator")
+	}
+	if c := n.journal.Load(); c != nil && c.scarce.Load() {
+		out = append(out, spaceIsScarce)
+	}
+	out = append(out, n.configWarnings()...)
+	out = append(out, n.sessionWarnings()...)
+	if n.papers != nil {
+		out = append(out, certificateEnds(n.papers.DaysLeft())...)
+	}
+	return out
+}
+
+// fewDays are when an operator should see to another certificate.
+const fewDays = 14
+
+// certificateEnds is what to say of a certificate with so many whole days left; nothing while there are enough.
+func certificateEnds(days int) []string {
+	switch {
+	case days < 0:
+		return []string{"admin.tls: the certificate has ended, and nobody who checks it comes in"}
+	case days < fewDays:
+		return []string{fmt.Sprintf("admin.tls: the certificate ends in %d days", days)}
+	}
+	return nil
+}
+
+// JournalStatus is the journal in a status.
+type JournalStatus struct {
+	State     string `json:"state"`
+	Group     string `json:"group"`
+	Epoch     uint32 `json:"epoch"`
+	Watermark string `json:"watermark"`
+	FreeBytes *int64 `json:"free_bytes"` // at the last look; null: unknown
+}
+
+func (n *Node) JournalStatus() JournalStatus {
+	c := n.journal.Load()
+	if c == nil {
+		return JournalStatus{State: "closed"}
+	}
+	log := c.log
+	s := JournalStatus{State: stateOf(c), Group: log.Group(), Epoch: log.Epoch(), Watermark: strconv.FormatUint(uint64(log.Watermark()), 10)}
+	if free, known := log.Free(); known {
+		s.FreeBytes = &free
+	}
+	return s
+}
+
+// stateOf is the log's state; of one that goes on, what its disk lacks.
+func stateOf(c *committer) string {
+	stall := c.stall()
+	switch {
+	case c.log.State() != journal.OK:
+		return c.log.State().String()
+	case stall == risk.StallStuck:
+		return "stuck"
+	case c.log.Low():
+		return "full"
+	case stall == risk.StallSlow:
+		return "slow"
+	}
+	return c.log.State().String()
+}
+
+// Up says whether every account is OPEN and every strategy is ready: the node does what it is for.
+func (n *Node) Up() bool { return n.WhyNotUp() == "" }
+
+// WhyNotUp names the first thing that is not up, or nothing.
+func (n *Node) WhyNotUp() string {
+	if len(n.OwnedAccounts()) == 0 {
+		return "no account is this node's"
+	}
+	for _, a := range n.OwnedAccounts() {
+		mode, why := n.Desk.Mode(a.plan.Account, n.Now())
+		if mode != risk.Open {
+			return fmt.Sprintf("account %s is %s: %v", a.plan.Account, mode, why)
+		}
+	}
+	snapshot := n.TreeSnapshot()
+	for _, s := range n.plan.Strategies {
+		if !n.Desk.Here(s.Account) {
+			continue
+		}
+		at := string(StrategyActor(s.Name))
+		if e, ok := snapshot.Find(at); !ok || !e.Ready {
+			return "strategy " + s.Name + " is not ready"
+		}
+	}
+	return ""
+}
+
+// Positions gives the net position of each symbol over all accounts, zero ones left out.
+func (n *Node) Positions() map[string]market.Qty {
+	out := map[string]market.Qty{}
+	for _, a := range n.OwnedAccounts() {
+		for _, p := range a.Status().Positions {
+			symbol := string(p.Instrument.Symbol())
+			if out[symbol] += p.Qty; out[symbol] == 0 {
+				delete(out, symbol)
+			}
+		}
+	}
+	return out
+}
+
+// Leader returns the Raft leader and term as known to this node. The ID is empty if none is known.
+func (n *Node) Leader() (id string, term uint64) {
+	r := n.replica.Load()
+	if r == nil {
+		return "", 0
+	}
+	if p := n.peers.Load(); p != nil {
+		id = p.member.Load().Leader()
+	} else if r.leads {
+		id = n.plan.Node
+	}
+	return id, r.log.Term()
+}

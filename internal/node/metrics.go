@@ -1,0 +1,128 @@
+package node
+
+import (
+	"net/http"
+
+	"github.com/failshut/failshut/cluster/link"
+	"github.com/failshut/failshut/internal/telemetry"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/resilience"
+	"github.com/failshut/failshut/risk"
+)
+
+// NewMetrics makes the metrics of a process: a handler for its door, and hooks that feed what cannot be read at a scrape.
+func NewMetrics() (handler func(*Node) http.Handler, h Hooks) {
+	m := telemetry.New()
+	h.Order = func(o OrderEvent) {
+		switch o.Event.Kind {
+		case orders.EventFill:
+			m.Filled()
+		case orders.EventRefused:
+			m.Refused(string(o.Event.Reason))
+		default:
+		}
+	}
+	h.Ruled = func(no risk.Refusal) {
+		scope := ""
+		if k := no.Scope; k != (risk.Scope{}) {
+			if k.Instrument != risk.All {
+				k.Instrument = risk.Each // there may be a whole market of them; the decision log names each
+			}
+			scope = k.String()
+		}
+		m.Ruled(string(no.Code), scope)
+	}
+	h.Strategy = m.Strategies()
+	h.Tree = m.Tree()
+	h.Stranger = m.Stranger
+	return func(n *Node) http.Handler {
+		m.Read(n.source())
+		return m.Handler()
+	}, h
+}
+
+// source is what a scrape reads: published values alone.
+func (n *Node) source() telemetry.Source {
+	return telemetry.Source{
+		Boxes: n.sys.Boxes,
+		Feeds: func(visit func(feed, state string)) {
+			for _, c := range n.plan.Contracts {
+				if q, ok := n.Board.Read(c.Instrument); ok {
+					visit(c.Instrument.String(), q.State.String())
+				}
+			}
+		},
+		Gate: func(visit func(scope, mode string)) {
+			for _, a := range n.OwnedAccounts() {
+				mode, _ := n.Desk.Mode(a.plan.Account, n.Now())
+				visit(risk.AccountScope(a.plan.Account).String(), mode.String())
+			}
+		},
+		Aside: n.visitAside, Cluster: n.clusterMeasured,
+		Breakers: func(visit func(dependency, account, state string)) {
+			for _, a := range n.OwnedAccounts() {
+				visit("questions", string(a.plan.Account), resilience.State(a.breaker.Load()).String())
+			}
+		},
+		Certificate: func(visit func(days int)) {
+			if n.papers != nil {
+				visit(n.papers.DaysLeft())
+			}
+		},
+		Users: n.meters.Read, Tree: n.TreeSnapshot, Places: n.places.Load, Now: n.sys.Now,
+		Orders: func(visit func(account, status string, count int)) {
+			for _, a := range n.OwnedAccounts() {
+				s := a.Status()
+				for status, count := range s.ByStatus {
+					if count > 0 {
+						visit(string(a.plan.Account), orders.Status(status).String(), count)
+					}
+				}
+			}
+		},
+	}
+}
+
+// clusterMeasured is what a scrape shows of the cluster.
+func (n *Node) clusterMeasured() (c telemetry.Cluster, ok bool) {
+	p := n.peers.Load()
+	if p == nil {
+		return c, false
+	}
+	c.Led = !p.member.Load().Vacant()
+	if p.link == nil {
+		return c, true
+	}
+	c.Refused = map[string]uint64{}
+	for i, count := range p.link.Refusals() {
+		if i > 0 { // 0 is no reason
+			c.Refused[link.Reason(i).String()] = count //nolint:gosec // there are few
+		}
+	}
+	if days, has := p.link.DaysLeft(); has {
+		c.Days = &days
+	}
+	return c, true
+}
+
+// visitAside counts it, for each account.
+func (n *Node) visitAside(visit func(account, kind string, count int)) {
+	parked := n.sys.Quarantine()
+	for _, a := range n.OwnedAccounts() {
+		events, messages := 0, 0
+		for i := range n.plan.Strategies {
+			s := &n.plan.Strategies[i]
+			if s.Account != a.plan.Account {
+				continue
+			}
+			events += len(n.untold[s.Name].kept())
+			for _, p := range parked {
+				if p.Name == StrategyActor(s.Name) {
+					messages++
+				}
+			}
+		}
+		visit(string(a.plan.Account), KindEvent, events)
+		visit(string(a.plan.Account), KindMessage, messages)
+	}
+}

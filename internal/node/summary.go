@@ -1,0 +1,53 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/venues/sim/ledger"
+)
+
+// MailboxCounts is one mailbox over all its incarnations, in one cut after the stop.
+type MailboxCounts struct {
+	Name     string            `json:"name"`
+	Accepted uint64            `json:"accepted"`
+	Handled  uint64            `json:"handled"`
+	Dropped  map[string]uint64 `json:"dropped"`
+	Queued   int               `json:"queued"`
+}
+
+func AppendFindings(to []string, findings []ledger.Finding) []string {
+	for _, f := range findings {
+		to = append(to, f.String())
+	}
+	return to
+}
+
+// CountMailboxes gives every mailbox of the systems, sorted, and names those that do not balance.
+func CountMailboxes(systems ...*actors.System) (out []MailboxCounts, unbalanced []string) {
+	for _, sys := range systems {
+		for _, b := range sys.Boxes() {
+			t := b.Total()
+			m := MailboxCounts{Name: string(b.Name), Accepted: t.Accepted, Handled: t.Handled, Dropped: map[string]uint64{}, Queued: t.Queued}
+			if b.Name == "" {
+				m.Name = "ended:" + string(b.Class)
+			}
+			if sys.Name() != "node" {
+				m.Name = sys.Name() + ":" + m.Name
+			}
+			sum := m.Handled + uint64(m.Queued)
+			for reason, n := range t.Dropped.All() {
+				m.Dropped[reason.String()] = n
+				sum += n
+			}
+			if sum != m.Accepted {
+				unbalanced = append(unbalanced, fmt.Sprintf("mailbox %s: accepted %d, handled + dropped + queued %d", m.Name, m.Accepted, sum))
+			}
+			out = append(out, m)
+		}
+	}
+	slices.SortFunc(out, func(a, b MailboxCounts) int { return strings.Compare(a.Name, b.Name) })
+	return out, unbalanced
+}

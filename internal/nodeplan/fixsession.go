@@ -1,0 +1,105 @@
+package nodeplan
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/failshut/failshut/internal/certs"
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/orders"
+)
+
+// FIXSettings are the session keys that refer to files, the environment or the time zone database.
+type FIXSettings struct {
+	Password string
+	TLS      *tls.Config
+	Schedule func(wall int64) int64
+}
+
+// LoadFIXSettings resolves the session keys of the node's venue. Files are relative to folder.
+func LoadFIXSettings(n *config.Node, folder string) (s FIXSettings, err error) {
+	v := n.Venues[0]
+	if !v.HasFIXSession(n.Node.ID) {
+		return s, nil
+	}
+	if s.Password, err = v.Session.Password.Read(folder); err != nil {
+		return s, fmt.Errorf("venue %s: session.password: %w", v.Name, err)
+	}
+	if s.TLS, err = sessionTLS(v.Session.TLS, folder); err != nil {
+		return s, fmt.Errorf("venue %s: session.tls: %w", v.Name, err)
+	}
+	if s.Schedule, err = resetSchedule(v.Session.Reset); err != nil {
+		return s, fmt.Errorf("venue %s: session.reset: %w", v.Name, err)
+	}
+	return s, nil
+}
+
+// sessionTLS returns nil for plain TCP.
+func sessionTLS(t config.SessionTLS, folder string) (*tls.Config, error) {
+	if !t.Enabled() {
+		return nil, nil
+	}
+	c, files := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.ServerName}, TLSFiles(t.TLS, folder)
+	if files.CA != "" {
+		pem, err := os.ReadFile(files.CA)
+		if err != nil {
+			return nil, err
+		}
+		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("ca %s holds no PEM certificate", files.CA)
+		}
+	}
+	if files.Cert != "" {
+		pair, err := tls.LoadX509KeyPair(files.Cert, files.Key)
+		if err != nil {
+			return nil, fmt.Errorf("load %s and %s: %w", files.Cert, files.Key, err)
+		}
+		c.Certificates = []tls.Certificate{pair}
+	}
+	return c, nil
+}
+
+// resetSchedule returns the function that gives the latest scheduled reset, or nil for no schedule.
+func resetSchedule(r config.SequenceReset) (func(wall int64) int64, error) {
+	if r.At == "" {
+		return nil, nil
+	}
+	at, err := time.Parse("15:04", r.At)
+	if err != nil {
+		return nil, err
+	}
+	zone, err := time.LoadLocation(r.Zone)
+	if err != nil {
+		return nil, err
+	}
+	days := orders.Calendar{Zone: zone, Hour: at.Hour(), Minute: at.Minute()}
+	return func(wall int64) int64 {
+		latest := days.Begun(wall)
+		for range 6 {
+			if r.Weekday == "" || strings.EqualFold(time.Unix(0, latest).In(zone).Weekday().String(), r.Weekday) {
+				break
+			}
+			latest = days.Begun(latest - 1)
+		}
+		return latest
+	}, nil
+}
+
+// TLSFiles are the files of a certificate, relative to a folder; none where there is no TLS.
+func TLSFiles(t config.TLS, folder string) certs.Files {
+	if t.Mode == "none" {
+		return certs.Files{}
+	}
+	at := func(name string) string {
+		if name == "" || filepath.IsAbs(name) {
+			return name
+		}
+		return filepath.Join(folder, name)
+	}
+	return certs.Files{Cert: at(t.Cert), Key: at(t.Key), CA: at(t.CA)}
+}

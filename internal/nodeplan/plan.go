@@ -1,0 +1,176 @@
+// Package nodeplan resolves a config file into a Plan, from which a node is built.
+package nodeplan
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy"
+)
+
+// Plan is what a node is to be, with everything resolved: no name in it is left to look up. PlanOf makes it of a node
+// file, PaperPlan of a recording; wiring and worlds only carry it out.
+type Plan struct {
+	Node        string
+	Group       string // of the journal
+	Contracts   []market.Contract
+	Risk        risk.Config
+	Venue       market.Venue
+	Version     string // of FIX that the venue speaks; empty: nothing is said over FIX
+	MassStatus  bool
+	CancelsCut  bool // the venue is expected to cancel what works when a session ends
+	Link        config.Session
+	Dialect     config.Dialect // what the venue's order entry supports
+	Rate        config.Rate    // the venue's message rate limits; zero means unlimited
+	Accounts    []AccountPlan
+	Strategies  []StrategyPlan
+	Orders      config.Orders
+	Calendar    orders.Calendar    // trading days
+	Others      []string           // that founded the cluster too
+	Entitled    []risk.Entitlement // of all nodes; those of this one are in Risk
+	Elsewhere   []market.Account   // accounts that are at home on other nodes of the cluster
+	Cluster     string             // its name
+	TripResend  time.Duration      // how often others are told of a trip that they have not confirmed
+	NearLimit   config.NearLimit
+	SelfTrade   orders.SelfTrade
+	BreakAfter  time.Duration // how long a drop copy may differ
+	Journal     config.Journal
+	Disk        config.DiskWatch // how long the journal's disk may take, and how full it may be; zero: it is not watched
+	Supervision config.Supervision
+	Fingerprint map[string]string // of the settings that must be equal on all nodes
+
+	FIX FIXSettings // set by OpenDaemon
+}
+
+// AccountPlan is one account this node may own.
+type AccountPlan struct {
+	Account market.Account
+	Session string // the id of its session at the venue: our CompID
+	Target  string // the venue's
+	Addr    string // HOST:PORT of the venue
+	Copy    string // the id of its drop copy there: our CompID; empty: it has none
+}
+
+// StrategyPlan is one strategy of this node. Fresh makes a value of it with the file's parameters: a new one for each
+// incarnation.
+type StrategyPlan struct {
+	Name      string
+	Use       string
+	Account   market.Account
+	Contracts []market.Contract
+	NoFeeds   bool // its list of feeds is empty, so it receives no market events
+	Fresh     func() (any, error)
+	Params    config.Raw      // what was read over the defaults
+	From      strategy.Origin // where that came from
+}
+
+// FromFile resolves a node file that has no mistakes for the node that it names: the accounts that are at home there or that it stands by for, and their strategies.
+func FromFile(f *config.File, defs strategy.Defs) (*Plan, error) {
+	n := f.Node
+	contracts, err := n.Contracts()
+	limits, limitErr := n.Seed()
+	if err := errors.Join(err, limitErr); err != nil {
+		return nil, err
+	}
+	if len(n.Venues) != 1 {
+		return nil, fmt.Errorf("the file has %d venues, want one: more are not built yet", len(n.Venues))
+	}
+	venue := n.Venues[0]
+	p := &Plan{
+		Node: n.Node.ID, Group: n.Journal.Group, Contracts: contracts, Venue: venue.Name, Version: venue.Dialect.Version, MassStatus: venue.Dialect.MassStatus,
+		Orders: n.Orders, Journal: n.Journal, Disk: n.Watchdog.Disk, Supervision: n.Supervision,
+	}
+	p.CancelsCut, p.Link = venue.Session.CancelOnDisconnect, venue.Session
+	p.Dialect, p.Rate = venue.Dialect, venue.Rate
+	p.Cluster, p.TripResend = n.Cluster.Name, n.Risk.Trip.Resend
+	p.NearLimit, p.BreakAfter = n.Risk.NearLimit, n.Risk.Controls.Break.CloseAfter
+	p.SelfTrade = map[string]orders.SelfTrade{"cancel_old": orders.CancelOld, "cancel_both": orders.CancelBoth}[n.Risk.Controls.SelfTrade]
+	if p.Calendar, err = calendarOf(n.Risk.Controls.Loss); err != nil {
+		return nil, err
+	}
+	p.Risk = riskConfig(n, contracts, limits)
+	p.Risk.Controls.Day = p.Calendar.Begun
+	for _, a := range venue.Accounts {
+		order := append([]string{a.Home}, a.Standby...)
+		place := slices.Index(order, n.Node.ID)
+		if len(order) > 1 && place >= 0 {
+			p.Risk.Duties = append(p.Risk.Duties, risk.Duty{Account: a.Account, Before: order[:place]})
+		}
+		if place != 0 {
+			p.Elsewhere = append(p.Elsewhere, a.Account)
+		}
+		if place >= 0 {
+			p.Accounts = append(p.Accounts, AccountPlan{Account: a.Account, Session: a.Sender, Target: a.Target, Addr: a.Addr, Copy: a.DropCopy})
+		}
+	}
+	for _, s := range n.Strategies {
+		if p.Owns(s.Account) {
+			p.Strategies = append(p.Strategies, strategyPlan(f, s, contracts, defs))
+		}
+	}
+	if p.Fingerprint, err = f.Fingerprint(defs); err != nil {
+		return nil, err
+	}
+	p.Entitled = n.Entitlements()
+	p.Risk.Controls.Entitlements = p.own(p.Entitled)
+	for _, peer := range n.Cluster.Peers {
+		if peer.ID != p.Node {
+			p.Others = append(p.Others, peer.ID)
+		}
+	}
+	return p, nil
+}
+
+// Standalone makes it the plan of a node that has no others, whatever cluster its file is of: nobody stands by for its accounts, nor does it for others.
+func (p *Plan) Standalone() {
+	theirs := func(a market.Account) bool { return slices.Contains(p.Elsewhere, a) }
+	p.Accounts = slices.DeleteFunc(p.Accounts, func(a AccountPlan) bool { return theirs(a.Account) })
+	p.Strategies = slices.DeleteFunc(p.Strategies, func(s StrategyPlan) bool { return theirs(s.Account) })
+	p.Risk.Duties, p.Risk.Controls.Entitlements = nil, p.own(p.Entitled)
+}
+
+func (p *Plan) Owns(a market.Account) bool {
+	for _, own := range p.Accounts {
+		if own.Account == a {
+			return true
+		}
+	}
+	return false
+}
+
+// own keeps the entitlements of the node's accounts: a gate that nobody opens here would hold the node's answer shut. They are none where it trades nothing.
+func (p *Plan) own(all []risk.Entitlement) []risk.Entitlement {
+	out := []risk.Entitlement{}
+	for _, e := range all {
+		if p.Owns(e.Account) {
+			out = append(out, e)
+		}
+	}
+	return out
+}
+
+func strategyPlan(f *config.File, s config.Strategy, contracts []market.Contract, defs strategy.Defs) StrategyPlan {
+	out := StrategyPlan{Name: s.Name, Use: s.Use, Account: s.Account, Params: s.Params, From: strategy.FromFile}
+	out.NoFeeds = len(s.Feeds) == 0
+	for _, symbol := range s.Instruments {
+		for _, c := range contracts {
+			if c.Instrument.Symbol() == symbol {
+				out.Contracts = append(out.Contracts, c)
+			}
+		}
+	}
+	out.Fresh = func() (any, error) {
+		into := defs.Params(s.Use)
+		return into, f.Params(s.Params, into)
+	}
+	return out
+}
+
+// ErrKind says that a node file and the exchange that was given do not go together.
+var ErrKind = errors.New("the kind of the venue does not fit")

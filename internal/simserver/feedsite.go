@@ -1,0 +1,48 @@
+package simserver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/config"
+)
+
+// ParseLines are the lines of a file as sockets.
+func ParseLines(lines []config.Line) (out []feeds.Line, err error) {
+	for _, l := range lines {
+		at, bad := netip.ParseAddrPort(l.Group)
+		if bad != nil {
+			err = errors.Join(err, fmt.Errorf("line %s: %w", l.Name, bad))
+		}
+		out = append(out, feeds.Line{Name: l.Name, Address: at, Interface: l.Interface})
+	}
+	return out, err
+}
+
+// Feed is where the exchange of this process is heard.
+func (x *Exchange) Feed(ctx context.Context) (s FeedEndpoints, err error) {
+	for _, l := range x.lines {
+		s.Lines = append(s.Lines, feeds.Line{Name: l.Name, Address: l.Address, Interface: l.Interface})
+	}
+	if s.Request, err = x.request.wait(ctx, "re-request server"); err != nil {
+		return s, err
+	}
+	s.Snapshot, err = x.snapshot.wait(ctx, "snapshot server")
+	return s, err
+}
+
+// FeedEndpoints are the addresses of a market data feed.
+type FeedEndpoints struct {
+	Lines    []feeds.Line
+	Request  netip.AddrPort // retransmission server
+	Snapshot string         // snapshot server, as HOST:PORT
+}
+
+// FIXAddr waits until the FIX acceptor listens and returns its address.
+func (x *Exchange) FIXAddr(ctx context.Context) (net.Addr, error) {
+	return x.fix.wait(ctx, "order entry")
+}

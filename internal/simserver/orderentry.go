@@ -1,0 +1,77 @@
+package simserver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/supervision"
+	"github.com/failshut/failshut/venues/fix"
+	"github.com/failshut/failshut/venues/sim"
+)
+
+// orderEntryName is the child of an exchange that takes orders over the wire.
+const orderEntryName = "fix"
+
+// newAcceptor returns the FIX acceptor that the venue file describes.
+func (x *Exchange) newAcceptor() (*fix.Acceptor, error) {
+	file, b := x.cfg.File, x.cfg.File.Broker
+	c := fix.Config{
+		Listen: file.FIX.Listen, Sender: file.FIX.Sender, Keep: sessionKeeps, Port: x.Port(), Now: x.sys.Now, Log: x.cfg.Log,
+		Dir: x.cfg.Sessions, Day: uint64(x.cfg.Began), //nolint:gosec // a name, whatever its sign
+		MinHeartbeat: file.FIX.Heartbeat.Min, MaxHeartbeat: file.FIX.Heartbeat.Max,
+		LogonTimeout: file.FIX.LogonTimeout, NoResend: !file.FIX.Resend,
+		Quirks: fix.Quirks{
+			EmptyFields: b.EmptyFields, DataFields: b.DataFields, OddDecimals: b.OddDecimals,
+			UndefinedStatus: b.UndefinedStatus, PositionRows: b.PositionRows,
+		},
+		Bound: func(at net.Addr) {
+			x.fix.is(at)
+			_ = x.entry.Load().Ready("") // one that is ending owes no word any more
+		},
+	}
+	if x.cfg.Inside {
+		c.Listen = loopback().String()
+	}
+	var err error
+	if c.Clients, err = x.clients(); err != nil {
+		return nil, err
+	}
+	return fix.NewAcceptor(c)
+}
+
+// clients returns the FIX sessions of the venue file, with their passwords.
+func (x *Exchange) clients() (out []fix.Client, _ error) {
+	if len(x.cfg.File.Sessions) == 0 {
+		return nil, errors.New("sessions is empty, want at least one")
+	}
+	for i, s := range x.cfg.File.Sessions {
+		password, err := s.Password.Read(x.cfg.Folder)
+		if err != nil {
+			return nil, fmt.Errorf("sessions[%d].password: %w", i, err)
+		}
+		out = append(out, fix.Client{
+			ID: sim.SessionID(s.Target), Takeover: s.Takeover, Username: s.Username, Password: password,
+		})
+	}
+	return out, nil
+}
+
+// sessionKeeps is how many messages of a session can be sent again: a client that was away for longer asks for its orders.
+const sessionKeeps = 100_000
+
+// acceptorChild listens, and carries replies to each session. It is ready when it listens.
+func (x *Exchange) acceptorChild() supervision.Child {
+	child := supervision.DefaultChild(orderEntryName, func(_ context.Context, b *supervision.Birth) error {
+		x.entry.Store(b)
+		b.Run(func(ctx context.Context, _ actors.Outside) error { return x.acceptor.Run(ctx) })
+		for _, c := range x.acceptor.Clients() {
+			b.Run(func(ctx context.Context, _ actors.Outside) error { return x.acceptor.Serve(ctx, c.ID) })
+		}
+		return nil
+	})
+	child.Manual, child.Watchdog = true, 0 // its turns wait for sockets
+	return child
+}
