@@ -11,45 +11,46 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Message is what the actor of a channel takes: a datagram of one of its readers, a tick, or what the functions of this
-// package make. The zero Message does nothing.
+// Message is a message for a feed's channel actor: a received datagram, a timer tick, or the result
+// of [Show] or [Lift]. The zero Message is ignored.
 type Message struct {
 	kind   InputKind
-	show   string // name of a subscriber
+	show   string // subscriber to send the current state to
 	line   int
 	packet *buffer
 	recv   market.Timestamp
-	mono   int64 // Instant at which packet was read
+	mono   int64 // monotonic time at which packet was read
 }
 
-// Show asks that the subscriber called name be told how everything stands: a reader that was not there when the feed
-// went Live sends it once it can listen.
+// Show returns a message that makes the feed send its current states and books to the named
+// subscriber. A subscriber that starts after the feed went Live sends it once it can receive.
 func Show(name string) Message { return Message{show: name} }
 
-// Lift asks, in the name of an operator, that a quarantine be lifted.
+// Lift returns a message that ends the quarantine of the channel and its books, on behalf of an
+// operator. The books are rebuilt before they become Live again.
 func Lift() Message { return Message{kind: Retry} }
 
-// channelBox bounds what waits for a channel's actor: one lane, for nothing may overtake. A datagram that finds it full
-// is lost like any other, and the hole shows it.
+// channelBox configures the channel actor's mailbox. A single queue keeps messages in order. A
+// datagram that finds it full is dropped and later detected as a sequence gap.
 var channelBox = mailbox.One(8192, mailbox.Reject)
 
-// owner is the actor that owns one Feed. Each incarnation makes the Feed anew, so what was there is asked for again
-// from the start.
+// channelActor owns one Feed. After a restart it creates a new Feed, which recovers the session
+// from the beginning.
 type owner struct {
 	service  *Service
 	fence    actors.Fence
 	ready    func()
-	requests *actors.Pipe[Output] // nil: there is nobody to ask
-	fetches  *actors.Pipe[Output] // likewise
+	requests *actors.Pipe[Output] // nil without a retransmission server
+	fetches  *actors.Pipe[Output] // nil without a snapshot server
 
 	feed   Feed
 	fanout *Fanout
 	gate   gate
-	armed  int64 // Instant of the tick that is on its way; 0 for none
-	live   bool  // has been
+	armed  int64 // monotonic time of the pending tick; 0 if none
+	live   bool  // the feed has been Live at least once
 }
 
-// Starting takes back what an incarnation before has left with readers, and makes the feed.
+// Starting invalidates the books that subscribers received before a restart, and creates the Feed.
 func (a *owner) Starting(c *actors.Context[Message]) error {
 	a.fanout = a.service.fanout.turn(a.over)
 	defer a.fanout.leave()
@@ -69,13 +70,14 @@ func (a *owner) Starting(c *actors.Context[Message]) error {
 	return nil
 }
 
-// over reports whether this incarnation has ended or was left behind. Safe for any number of goroutines.
+// fenced reports whether this actor has stopped or was abandoned by its supervisor. It is safe for
+// concurrent use.
 func (a *owner) over() bool { return errors.Is(a.fence.Check(), actors.ErrFenced) }
 
-// Receive takes one message. A datagram is dated by when it was read, not by when it is its turn: what has waited proves
-// nothing about now.
+// Receive handles one message. A datagram is processed with the time at which it was read, so that
+// one that waited in the mailbox does not make the books look fresher than they are.
 func (a *owner) Receive(c *actors.Context[Message], m Message) error {
-	defer a.fanout.leave() // of one that panicked
+	defer a.fanout.leave() // releases a subscriber that panicked
 	switch {
 	case m.show != "":
 		if to, ok := a.fanout.only(m.show); ok {
@@ -93,7 +95,7 @@ func (a *owner) Receive(c *actors.Context[Message], m Message) error {
 	return nil
 }
 
-// Stopping turns readers away: from here on nobody watches.
+// Stopping notifies subscribers that the feed is Down.
 func (a *owner) Stopping(c *actors.Context[Message], r actors.Reason) error {
 	defer a.fanout.leave()
 	a.gate.State(StateChange{State: Down, Why: "feed stopped: " + string(r), Mono: c.Instant()})
@@ -103,7 +105,7 @@ func (a *owner) Stopping(c *actors.Context[Message], r actors.Reason) error {
 func (a *owner) step(c *actors.Context[Message], now int64, in Input) {
 	for _, o := range a.feed.Step(now, in) {
 		if wishes := a.carrier(o); wishes != nil && wishes.Offer(o) != nil {
-			a.service.unasked() // it is asked for again when the answer does not come
+			a.service.unasked() // the Channel repeats unanswered requests
 		}
 	}
 	a.fanout.owing(a.feed.Desk().Show)
@@ -114,7 +116,8 @@ func (a *owner) step(c *actors.Context[Message], now int64, in Input) {
 	}
 }
 
-// carrier is what brings o to whoever can answer it, nil for nobody. One book alone is not to be had whole.
+// pipeFor returns the queue of the worker that handles o, or nil if there is none. Snapshots of a
+// single instrument are not supported.
 func (a *owner) carrier(o Output) *actors.Pipe[Output] {
 	switch {
 	case o.Kind == Request:
@@ -126,8 +129,8 @@ func (a *owner) carrier(o Output) *actors.Pipe[Output] {
 	}
 }
 
-// arm sees to it that a tick comes at the feed's deadline. A later deadline leaves the tick that is set, which then sets the
-// next: deadlines move with every packet, timers should not.
+// arm schedules a tick for the feed's deadline. If an earlier tick is pending, that one schedules
+// the next. The deadline moves with every packet, and this avoids resetting the timer each time.
 func (a *owner) arm(c *actors.Context[Message]) {
 	at := a.feed.Deadline()
 	if at == 0 || a.armed != 0 && a.armed <= at {
@@ -137,8 +140,8 @@ func (a *owner) arm(c *actors.Context[Message]) {
 	c.After("deadline", time.Duration(max(0, at-c.Instant())), Message{kind: Tick})
 }
 
-// gate stands between a feed and its readers: once its incarnation is over nothing passes. It notes which books are in
-// doubt by themselves, for the next incarnation to take that back.
+// fencedSink passes a feed's events to subscribers until its actor stops or is abandoned. It
+// records which individual books are not Live, so that a restarted actor can reset their states.
 type gate struct {
 	service *Service
 	page    *Page
@@ -146,43 +149,44 @@ type gate struct {
 	log     *slog.Logger
 }
 
-// startOver tells readers, who were told everything before pos, that nothing which they know holds any longer.
+// startOver makes subscribers discard their books and resets the states of the given instruments.
+// Subscribers have already received the events before pos.
 func (g *gate) startOver(pos Pos, doubts []market.Instrument, mono int64) {
 	g.State(StateChange{Pos: pos, State: Down, Reset: true, Why: "feed starts", Mono: mono})
 	for _, i := range doubts {
-		g.State(StateChange{Pos: pos, Instrument: i, State: Live, Why: "feed starts", Mono: mono}) // as good as its channel, which is down
+		g.State(StateChange{Pos: pos, Instrument: i, State: Live, Why: "feed starts", Mono: mono}) // the channel's Down state still applies
 	}
 }
 
-// Quote passes q.
+// Quote implements Sink.
 func (g *gate) Quote(q Quote) {
 	if !g.over() {
 		g.page.Quote(q)
 	}
 }
 
-// Depth passes d.
+// Depth implements Sink.
 func (g *gate) Depth(d Depth) {
 	if !g.over() {
 		g.page.Depth(d)
 	}
 }
 
-// Trade passes t.
+// Trade implements Sink.
 func (g *gate) Trade(t Trade) {
 	if !g.over() {
 		g.page.Trade(t)
 	}
 }
 
-// Status passes c.
+// Status implements StatusSink.
 func (g *gate) Status(c StatusChange) {
 	if !g.over() {
 		g.page.Status(c)
 	}
 }
 
-// State passes c, and writes one line of log.
+// State logs c and passes it on.
 func (g *gate) State(c StateChange) {
 	if g.over() {
 		return
@@ -207,14 +211,14 @@ func (g *gate) State(c StateChange) {
 	g.page.State(c)
 }
 
-// Proven passes it on.
+// Proven implements Prover.
 func (g *gate) Proven(mono int64) {
 	if !g.over() {
 		g.page.Proven(mono)
 	}
 }
 
-// ProvenBook passes it on.
+// ProvenBook implements Prover.
 func (g *gate) ProvenBook(i market.Instrument, mono int64) {
 	if !g.over() {
 		g.page.ProvenBook(i, mono)

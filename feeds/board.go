@@ -7,40 +7,42 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Board shows the last Quote of every instrument to any goroutine. Each feed writes to a Page of its own; reading
-// takes no lock, waits for nobody and does not allocate. The zero Board is ready and empty.
-type Board struct{ spots sync.Map } // market.Instrument → *spot
+// Board holds the latest Quote of every instrument. Each feed writes through its own [Page]. Reads
+// are safe from any goroutine, take no lock and do not allocate. The zero Board is ready to use.
+type Board struct{ spots sync.Map } // market.Instrument → *boardEntry
 
-// Page is the part of a Board that one incarnation of a feed writes. It is a Sink, and may stand before another one:
-// what leaves Live is hidden from readers before the next Sink is told. One goroutine writes a Page.
+// Page is the Sink through which one run of a feed writes to a Board. It can forward events to
+// another Sink, and hides the prices of a book that is no longer Live before it forwards that
+// change. Only one goroutine may write to a Page.
 type Page struct {
 	board  *Board
 	column *column
-	number uint64 // of the page in its column
+	number uint64 // increases with each restart of the feed
 	over   func() bool
 	next   Sink
 	slots  map[market.Instrument]*slot
 
-	state  atomic.Uint32 // of the channel
-	hidden atomic.Uint64 // raised when everything that was shown stops being true
-	proven atomic.Int64  // Instant at which all that is shown was proven again
+	state  atomic.Uint32 // State of the channel
+	hidden atomic.Uint64 // incremented to invalidate all quotes at once
+	proven atomic.Int64  // monotonic time at which all quotes were last confirmed
 }
 
-// column is the place of one feed on a Board: the pages of its incarnations, of which the last one alone is read.
+// feedPages points to the current Page of one feed. Pages from before a restart are not read.
 type column struct{ page atomic.Pointer[Page] }
 
-// spot is where an instrument stands: in the column that spoke of it first, in the slot that its latest page wrote.
+// boardEntry links an instrument to the feed that first reported it, and to its latest slot.
 type spot struct {
 	column *column
 	slot   atomic.Pointer[slot]
 }
 
-// slot is one instrument on one page. version is odd while the writer is at work; readers try again.
+// slot holds one instrument's quote under a seqlock: version is odd during a write, and readers
+// retry.
 type slot struct {
 	page    *Page
 	version atomic.Uint64
-	shown   atomic.Uint64 // the value of page.hidden that the words belong to
-	state   atomic.Uint32 // of this book
+	shown   atomic.Uint64 // value of page.hidden when the quote was written
+	state   atomic.Uint32 // State of this book
 	status  atomic.Uint32
 	last    atomic.Int64
 	words   [quoteWords]atomic.Uint64
@@ -48,24 +50,27 @@ type slot struct {
 
 const quoteWords = 11
 
-// Page returns the first page of one feed, in state Unknown. What the page is told it tells next too; nil for nobody. An
-// instrument belongs to the feed that spoke of it first: list one on one feed only.
+// Page returns the first Page of a new feed, in state Unknown. It forwards events to next, which
+// may be nil. An instrument belongs to the feed that first reports it, so configure each instrument
+// on one feed only.
 func (b *Board) Page(next Sink) *Page {
 	p := &Page{board: b, column: &column{}, next: orDiscard(next), slots: map[market.Instrument]*slot{}}
 	p.column.page.Store(p)
 	return p
 }
 
-// Turn returns the empty page of the next incarnation of the feed, in state Down, which is read in place of p from now
-// on: what is still written to p nobody sees. From the moment at which over says true, nothing on the new page is Live,
-// whoever has written what; over is asked at each Read, on any goroutine, and must not block. Nil is never over.
+// Turn replaces p with an empty Page in state Down, for use after the feed restarts. Later writes
+// to p are not visible on the Board.
+//
+// Once stopped returns true, no quote on the new Page is Live. It is called by every Read, from any
+// goroutine, and must not block. It may be nil.
 func (p *Page) Turn(over func() bool, next Sink) *Page {
 	n := &Page{board: p.board, column: p.column, over: over, next: orDiscard(next), slots: map[market.Instrument]*slot{}}
 	n.state.Store(uint32(Down))
 	for {
 		old := p.column.page.Load()
 		if over != nil && over() {
-			return n // it may have a successor already, which must not lose its place
+			return n // do not replace a newer Page
 		}
 		n.number = old.number + 1
 		if p.column.page.CompareAndSwap(old, n) {
@@ -82,8 +87,8 @@ func orDiscard(s Sink) Sink {
 	return s
 }
 
-// Read returns the last quote of i, and false where no feed has spoken of it. A quote that is not Live says in which
-// State it is and holds no prices.
+// Read returns the latest quote of i, or false if no feed has reported i. A quote that is not Live
+// has its State set and no prices.
 func (b *Board) Read(i market.Instrument) (Quote, bool) {
 	v, ok := b.spots.Load(i)
 	if !ok {
@@ -92,11 +97,11 @@ func (b *Board) Read(i market.Instrument) (Quote, bool) {
 	return v.(*spot).read(i), true
 }
 
-// read asks which page counts before it reads, and whether that one still does after: a price that it returns was Live
-// in between, under an incarnation that was not over.
+// read returns the quote from the feed's current Page. It checks the state after loading the
+// prices, so any price it returns was Live during the call.
 func (t *spot) read(i market.Instrument) Quote {
 	p, s := t.column.page.Load(), t.slot.Load()
-	if s.page != p { // this incarnation has not spoken of it
+	if s.page != p { // not reported since the feed restarted
 		return p.judge(Quote{Instrument: i}, Live, ^uint64(0))
 	}
 	for {
@@ -111,16 +116,16 @@ func (t *spot) read(i market.Instrument) Quote {
 	}
 }
 
-// judge takes the prices away unless book and channel are Live and nothing was hidden since they were shown. It is
-// asked after the prices were read, so that what has been hidden meanwhile is not returned.
+// withState sets the State of q, and clears its prices unless book and channel are Live and the
+// quote has not been invalidated. Call it after reading the prices, to catch a concurrent change.
 func (p *Page) judge(q Quote, book State, shown uint64) Quote {
 	proven := p.proven.Load()
 	st := State(p.state.Load()).Worse(book)
 	if st == Live && shown != p.hidden.Load() {
-		st = Syncing // the channel is back, the book has not been shown again yet
+		st = Syncing // the channel is Live again, but this book is not yet republished
 	}
 	if p.over != nil && p.over() {
-		st = st.Worse(Down) // nobody watches
+		st = st.Worse(Down) // the feed has stopped
 	}
 	if st != Live {
 		return Quote{Pos: q.Pos, Instrument: q.Instrument, State: st, Status: q.Status, Event: q.Event, Recv: q.Recv, Mono: q.Mono}
@@ -142,7 +147,7 @@ func (s *slot) quote(i market.Instrument) (q Quote, shown uint64) {
 	return q, s.shown.Load()
 }
 
-// Quote shows q. A zero Status or Last leaves the previous value in place.
+// Quote stores q and passes it on. A zero Status or Last keeps the previous value.
 func (p *Page) Quote(q Quote) {
 	s := p.slot(q.Instrument)
 	s.version.Add(1)
@@ -167,21 +172,21 @@ func (p *Page) Quote(q Quote) {
 // Depth passes d on.
 func (p *Page) Depth(d Depth) { p.next.Depth(d) }
 
-// Trade shows the price of t as Quote.Last, then passes t on.
+// Trade stores the price of t as Quote.Last, then passes t on.
 func (p *Page) Trade(t Trade) {
-	if t.State == Live || p.slots[t.Instrument] != nil { // otherwise the first Quote brings it
+	if t.State == Live || p.slots[t.Instrument] != nil { // otherwise the first Quote sets it
 		p.slot(t.Instrument).last.Store(int64(t.Price))
 	}
 	p.next.Trade(t)
 }
 
-// Status shows the new trading status, then passes c on.
+// Status stores the new trading status, then passes c on.
 func (p *Page) Status(c StatusChange) {
 	p.slot(c.Instrument).status.Store(uint32(c.Status))
 	SendStatus(p.next, c)
 }
 
-// State hides what is no longer Live, then passes c on.
+// State hides the prices of books that are no longer Live, then passes c on.
 func (p *Page) State(c StateChange) {
 	if c.Instrument.Valid() {
 		s := p.slot(c.Instrument)
@@ -205,7 +210,7 @@ func (p *Page) State(c StateChange) {
 	p.next.State(c)
 }
 
-// Proven says that every Live book of the feed is as good at Instant mono as it was.
+// Proven records that every Live book of the feed was up to date at monotonic time mono.
 func (p *Page) Proven(mono int64) {
 	if mono > p.proven.Load() {
 		p.proven.Store(mono)
@@ -215,17 +220,17 @@ func (p *Page) Proven(mono int64) {
 	}
 }
 
-// ProvenBook says that the book of i, if Live, is as good at Instant mono as it was.
+// ProvenBook records that the book of i, if Live, was up to date at monotonic time mono.
 func (p *Page) ProvenBook(i market.Instrument, mono int64) {
 	if s := p.slots[i]; s != nil {
-		s.words[quoteWords-1].Store(uint64(mono)) // one word of a quote that is otherwise unchanged
+		s.words[quoteWords-1].Store(uint64(mono)) // a single word needs no seqlock
 	}
 	if n, ok := p.next.(Prover); ok {
 		n.ProvenBook(i, mono)
 	}
 }
 
-// slot returns the slot of i, made with the state of a book that has no quote yet.
+// slot returns the slot of i, creating one without a quote if needed.
 func (p *Page) slot(i market.Instrument) *slot {
 	if s := p.slots[i]; s != nil {
 		return s
@@ -242,7 +247,8 @@ func (p *Page) slot(i market.Instrument) *slot {
 	return s
 }
 
-// give makes s the slot of t, unless t is another feed's, or a later page has one.
+// setSlot makes s the current slot, unless the instrument belongs to another feed or a newer Page
+// has already set one.
 func (t *spot) give(s *slot) {
 	if t.column != s.page.column {
 		return

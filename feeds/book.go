@@ -6,30 +6,33 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Ladder is the price levels of one book, however it is kept.
+// Ladder gives read access to the price levels of an order book.
 type Ladder interface {
 	// Len returns the number of levels on side.
 	Len(side market.Side) int
-	// Level returns the level at place i of side, where 0 is the best one and i is below Len.
+	// Level returns the i-th best level on side, counting from 0. The index must be less than Len.
 	Level(side market.Side, i int) Level
-	// Range returns the prices that the ladder knows of.
+	// Range returns the price range within which the book is complete.
 	Range() PriceRange
 }
 
-// Book is a book of price levels: per side one slice sorted toward its end, where the best level stands and nearly
-// every change happens. The zero Book is not usable; NewBook makes one. It is not safe for concurrent use.
+// Book is an order book aggregated by price level. Create one with NewBook. It is not safe for
+// concurrent use.
+//
+// Each side is a sorted slice with the best level last. Most updates are near the best level, so
+// they move only a few cached entries, which is cheaper than walking a tree.
 type Book struct {
-	bids, asks []Level // bids rise and asks fall toward the end
+	bids, asks []Level // best level last
 	most       int
 	known      PriceRange
 }
 
-// NewBook returns an empty Book of at most levels a side. A level too many pushes the worst one out, and Range then
-// says from where on nothing is known.
+// NewBook returns an empty Book with at most the given number of levels per side. When a side
+// overflows, its worst level is dropped and Range narrows accordingly.
 func NewBook(levels int) *Book { return &Book{most: max(levels, 1)} }
 
-// Set makes qty what rests at price on side; 0 takes the level away. It reports whether the level was there before.
-// It allocates only to grow.
+// Set sets the quantity at price on side; 0 removes the level. It reports whether the level already
+// existed. It allocates only when the book grows.
 func (b *Book) Set(side market.Side, price market.Price, qty market.Qty) (known bool) {
 	if side == market.Buy {
 		b.bids, known = b.set(b.bids, price, qty, 1)
@@ -39,7 +42,7 @@ func (b *Book) Set(side market.Side, price market.Price, qty market.Qty) (known 
 	return known
 }
 
-// set changes one side; sign·price rises toward the end of levels.
+// set updates one side, whose levels are sorted by ascending sign*price.
 func (b *Book) set(levels []Level, price market.Price, qty market.Qty, sign market.Price) ([]Level, bool) {
 	i := place(levels, price, sign)
 	known := i < len(levels) && levels[i].Price == price
@@ -57,7 +60,7 @@ func (b *Book) set(levels []Level, price market.Price, qty market.Qty, sign mark
 
 func (b *Book) insert(levels []Level, i int, l Level, sign market.Price) []Level {
 	if len(levels) >= b.most {
-		if i == 0 { // worse than all of a full side
+		if i == 0 { // the side is full and l is its worst level
 			b.narrow(levels[0].Price, sign)
 			return levels
 		}
@@ -72,7 +75,7 @@ func (b *Book) insert(levels []Level, i int, l Level, sign market.Price) []Level
 	return levels
 }
 
-// narrow records that nothing is known beyond worst.
+// narrow shrinks the known price range so that it ends at worst.
 func (b *Book) narrow(worst, sign market.Price) {
 	if b.known == (PriceRange{}) {
 		b.known = PriceRange{math.MinInt64, math.MaxInt64}
@@ -84,7 +87,8 @@ func (b *Book) narrow(worst, sign market.Price) {
 	}
 }
 
-// place returns where price is or belongs. Changes cluster at the best level, so the last few are tried first.
+// searchLevels returns the index at which price is or would be inserted. It scans the best few
+// levels first, because most updates are there.
 func place(levels []Level, price, sign market.Price) int {
 	hi := len(levels)
 	for n := 0; n < 8 && hi > 0; n++ {
@@ -109,15 +113,15 @@ func place(levels []Level, price, sign market.Price) int {
 	return lo
 }
 
-// Clear takes every level away; afterwards an empty book is all there is to know.
+// Clear removes all levels and resets Range to cover all prices.
 func (b *Book) Clear() {
 	b.bids, b.asks, b.known = b.bids[:0], b.asks[:0], PriceRange{}
 }
 
-// SetRange records the prices that a snapshot of bounded depth covered.
+// SetRange records the price range covered by a snapshot of limited depth.
 func (b *Book) SetRange(r PriceRange) { b.known = r }
 
-// Range returns the prices that the book knows of.
+// Range returns the price range within which the book is complete.
 func (b *Book) Range() PriceRange { return b.known }
 
 // Len returns the number of levels on side.
@@ -128,7 +132,7 @@ func (b *Book) Len(side market.Side) int {
 	return len(b.asks)
 }
 
-// Level returns the level at place i of side, where 0 is the best one and i is below Len.
+// Level returns the i-th best level on side, counting from 0. The index must be less than Len.
 func (b *Book) Level(side market.Side, i int) Level {
 	if side == market.Buy {
 		return b.bids[len(b.bids)-1-i]
@@ -136,7 +140,7 @@ func (b *Book) Level(side market.Side, i int) Level {
 	return b.asks[len(b.asks)-1-i]
 }
 
-// Best returns the best level of side, the zero Level when there is none.
+// Best returns the best level on side, or the zero Level if the side is empty.
 func (b *Book) Best(side market.Side) Level { return best(b, side) }
 
 func best(l Ladder, side market.Side) Level {

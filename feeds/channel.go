@@ -8,8 +8,9 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Channel is one sequence of datagrams and the books that it makes: it judges sessions, epochs, duplicates and
-// holes, asks for what is missing, and hands each message to its Codec exactly once and in order. It is a Feed.
+// Channel is the Feed for sequenced datagrams. It merges redundant lines, detects session changes,
+// duplicates and gaps, requests missing messages, and passes each message to its Codec once and in
+// order.
 type Channel struct {
 	desk      Desk
 	cfg       Config
@@ -19,46 +20,47 @@ type Channel struct {
 	memory    *Memory
 
 	started bool
-	ended   bool  // the session has
-	spoken  int64 // Instant of the last well-formed packet of a line
+	ended   bool  // the venue has ended the session
+	spoken  int64 // monotonic time of the last well-formed packet on any line
 	session Session
-	expect  uint64 // the sequence to deliver next
-	high    uint64 // what readers were told ends before it
-	top     uint64 // what is known to exist ends before it
+	expect  uint64 // next sequence number to deliver
+	high    uint64 // subscribers have already received the messages before this one
+	top     uint64 // one past the highest sequence number known to exist
 	hold    hold
 	seen    seen
 	lines   []line
 	foreign candidate
-	left    [4]Session // sessions that were left, latest first
-	leaves  int        // how many of them there are
+	left    [4]Session // previous sessions, newest first
+	leaves  int        // number of previous sessions stored
 	heal    recovery
 	types   [256]uint64
 	head    Header
 }
 
-// Prover is a Sink that wants to know when what is Live was proven to be in sequence without news of its touch.
+// Prover is implemented by a Sink that tracks quote freshness. It is notified whenever Live books
+// are confirmed to be up to date, for example by a heartbeat, even if no price changed.
 type Prover interface {
-	// Proven says that every Live book of the feed is as good at Instant mono as it was.
+	// Proven reports that every Live book of the feed was up to date at monotonic time mono.
 	Proven(mono int64)
-	// ProvenBook says it of one book, on feeds whose books are in sequence one by one.
+	// ProvenBook reports the same for one book, on feeds that sequence each book separately.
 	ProvenBook(i market.Instrument, mono int64)
 }
 
-// NewChannel returns the Channel of cfg over transport and codec, or what Limits.Validate finds. It is Down until
-// its first packet.
+// NewChannel returns a Channel that reads datagrams with transport and applies messages with codec.
+// It returns an error if cfg is invalid. The Channel starts in state Down.
 func NewChannel(cfg Config, transport Transport, codec Codec) (*Channel, error) {
 	if err := cfg.Limits.Validate(); err != nil {
 		return nil, err
 	}
 	if cfg.Snapshots && !cfg.Requests {
-		return nil, errors.New("feeds: snapshots without requests, want both: what follows a snapshot may have to be asked for")
+		return nil, errors.New("feeds: Config.Snapshots requires Config.Requests, to recover the messages that follow a snapshot")
 	}
 	if !cfg.Venue.Valid() {
-		return nil, fmt.Errorf("feeds: venue = %q, want a valid one", cfg.Venue)
+		return nil, fmt.Errorf("feeds: invalid venue %q", cfg.Venue)
 	}
 	memory := cfg.Memory
 	if memory == nil && !cfg.Offline {
-		memory = &Memory{} // a session that is left may be taken back
+		memory = &Memory{} // needed if the channel returns to a previous session
 	}
 	c := &Channel{
 		cfg: cfg, transport: transport, traits: transport.Traits(), codec: codec, memory: memory,
@@ -70,16 +72,17 @@ func NewChannel(cfg Config, transport Transport, codec Codec) (*Channel, error) 
 	return c, nil
 }
 
-// Desk returns the books, their states and the counts.
+// Desk returns the feed's books, their states and its counters.
 func (c *Channel) Desk() *Desk { return &c.desk }
 
 // Detects returns BySequence.
 func (c *Channel) Detects() Detection { return BySequence }
 
-// Next returns the session and the sequence that is expected next; the zero Session before the first packet.
+// Next returns the current session and the next expected sequence number. The Session is zero
+// before the first packet.
 func (c *Channel) Next() (Session, uint64) { return c.session, c.expect }
 
-// ByType returns delivered messages by their type letter.
+// ByType returns the number of delivered messages for each type letter.
 func (c *Channel) ByType() map[string]uint64 {
 	by := map[string]uint64{}
 	for t, n := range c.types {
@@ -90,7 +93,7 @@ func (c *Channel) ByType() map[string]uint64 {
 	return by
 }
 
-// Step takes one Input at Instant now. Outputs are valid until the next Step.
+// Step processes one Input at monotonic time now. The result is valid until the next Step.
 func (c *Channel) Step(now int64, in Input) []Output {
 	switch in.Kind {
 	case Packet, Resent, Garbled:
@@ -121,7 +124,7 @@ func (c *Channel) lineDown() {
 	}
 }
 
-// datagram judges the form of one datagram, and takes it in when nothing is wrong with it.
+// datagram validates one datagram and processes it if it is well-formed.
 func (c *Channel) datagram(now int64, in Input) {
 	c.desk.Counts.Packets++
 	h := &c.head
@@ -148,7 +151,8 @@ func (c *Channel) datagram(now int64, in Input) {
 	c.route(now, in, h)
 }
 
-// lengths judges every message of h before any is used: a lie about one length makes all that follows unsafe.
+// checkLengths validates the length of every message before any is applied, because one wrong
+// length corrupts the rest of the datagram.
 func (c *Channel) lengths(h *Header) (why string, ok bool) {
 	body := h.Body
 	for range h.Count {
@@ -173,7 +177,7 @@ func (c *Channel) note(in Input, h *Header) {
 	}
 }
 
-// route finds the epoch that a well-formed datagram belongs to.
+// route handles session changes and sequence resets, then sequences a well-formed datagram.
 func (c *Channel) route(now int64, in Input, h *Header) {
 	switch {
 	case !c.started:
@@ -189,7 +193,7 @@ func (c *Channel) route(now int64, in Input, h *Header) {
 	c.sequence(now, in, h)
 }
 
-// startsOver begins a new epoch where h shows that the sequence of the session started over.
+// checkReset begins a new epoch if h shows that the session's sequence numbers were reset.
 func (c *Channel) startsOver(now int64, in Input, h *Header) {
 	if in.Kind == Packet && c.line(in.Line).resets(h, c.traits) {
 		c.flushHeld(now)
@@ -197,7 +201,7 @@ func (c *Channel) startsOver(now int64, in Input, h *Header) {
 	}
 }
 
-// sequence takes a datagram of the present epoch: delivers it, holds it, or finds it late.
+// sequence delivers a datagram of the current epoch, or buffers it if it arrived early.
 func (c *Channel) sequence(now int64, in Input, h *Header) {
 	end := h.First + uint64(h.Count)
 	c.top = max(c.top, end)
@@ -232,15 +236,15 @@ func (c *Channel) sequence(now int64, in Input, h *Header) {
 	}
 }
 
-// proves reports whether h shows that nothing is missing up to it that was not known before: it brings what is expected
-// next, or is the heartbeat that names it. A copy of what has been, or an old heartbeat, says nothing of the present, and
-// no more does a server that has nothing to send.
+// isProgress reports whether h carries the next expected message, or is a heartbeat with that
+// sequence number. Duplicates, old heartbeats and empty retransmissions do not show that the books
+// are up to date.
 func (c *Channel) proves(in Input, h *Header) bool {
 	end := h.First + uint64(h.Count)
 	return h.First <= c.expect && (end > c.expect || h.Count == 0 && end == c.expect && in.Kind == Packet)
 }
 
-// revive notes that the channel speaks and is in sequence.
+// markActive records that a packet arrived in sequence, and leaves state Stale or Down.
 func (c *Channel) revive(now int64) {
 	c.desk.heard = now
 	s := c.desk.state
@@ -257,7 +261,7 @@ func (c *Channel) revive(now int64) {
 	}
 }
 
-// deliver hands over what of e is new. Its first sequence is at or below the expected one.
+// deliver applies the new messages in e, which must start at or before the next expected one.
 func (c *Channel) deliver(e *early) {
 	body, seq := e.in.Data, e.first
 	for range e.count {
@@ -311,7 +315,8 @@ func (c *Channel) unknown(msg []byte) {
 	}
 }
 
-// duplicate judges a message at or below what was delivered or given up.
+// duplicate counts a message that was already delivered or skipped. It quarantines the channel if
+// the message differs from the delivered copy.
 func (c *Channel) duplicate(seq uint64, msg []byte, line int) {
 	c.desk.Counts.Duplicates++
 	if f := c.cfg.Events.Duplicate; f != nil {
@@ -327,7 +332,7 @@ func (c *Channel) duplicate(seq uint64, msg []byte, line int) {
 	c.quarantine("conflict")
 }
 
-// endSession shuts the channel: the venue says that nothing follows.
+// endSession marks the channel Down after the venue's end-of-session packet.
 func (c *Channel) endSession() {
 	c.ended = true
 	c.desk.Counts.EndOfSession = true
@@ -339,13 +344,13 @@ func (c *Channel) endSession() {
 	}
 }
 
-// finish judges what is still open when no input follows.
+// finish resolves open gaps and unconfirmed sessions at the end of input.
 func (c *Channel) finish(now int64) {
 	c.flushHeld(now)
 	c.foreign.stray(c)
 }
 
-// judgeTime does what is due at now, which in a recording is nothing but silence.
+// checkTimers marks a silent channel Stale and, on a live feed, advances gap recovery.
 func (c *Channel) judgeTime(now int64) {
 	if c.desk.state == Live && now-c.desk.heard > c.patience() {
 		if f := c.cfg.Events.Silence; f != nil {
@@ -358,10 +363,10 @@ func (c *Channel) judgeTime(now int64) {
 	}
 }
 
-// patience is for how long the channel may be silent, in nanoseconds.
+// silenceTimeout returns how long the channel may be silent before it is Stale, in nanoseconds.
 func (c *Channel) patience() int64 { return int64(c.cfg.Limits.Silence) * int64(c.traits.Heartbeat) }
 
-// Deadline returns the Instant of the next Tick, 0 for none.
+// Deadline returns the monotonic time at which the next Tick is due, or 0 if none is.
 func (c *Channel) Deadline() int64 {
 	at := int64(0)
 	if c.desk.state == Live && c.traits.Heartbeat > 0 {
@@ -373,7 +378,7 @@ func (c *Channel) Deadline() int64 {
 	return earlier(at, c.holeDeadline())
 }
 
-// earlier returns the lesser of two deadlines of which 0 is none.
+// earlier returns the earlier of two deadlines, where 0 means no deadline.
 func earlier(a, b int64) int64 {
 	if a == 0 || b != 0 && b < a {
 		return b

@@ -2,64 +2,66 @@ package feeds
 
 import "time"
 
-// Session names one run of a sequence as the venue writes it, padded with zero bytes. A Transport whose sequence
-// has further names (a channel, a protocol) puts them in too.
+// Session is the venue's session identifier, padded with zero bytes. A Transport also includes any
+// other fields that identify the stream, such as channel and protocol IDs.
 type Session [16]byte
 
-// Header is what the head of one datagram says. First is the sequence of its first message, and of the next one to
-// come where Count is 0. Sent is the venue's send time in ns, 0 where the transport has none.
+// Header is the parsed header of a datagram. First is the sequence number of its first message or,
+// if Count is 0, of the next message. Sent is the venue's send time in nanoseconds, or 0 if the
+// transport has none.
 type Header struct {
 	Session Session
 	First   uint64
 	Count   int
 	End     bool // the session has ended; Count is 0
 	Sent    int64
-	Body    []byte // the messages, within the datagram
+	Body    []byte // the messages; a slice of the datagram
 }
 
-// Traits are what differs between transports of datagrams.
+// Traits describes the properties of a Transport that affect sequencing.
 type Traits struct {
-	// Heartbeat is how often an idle line speaks.
+	// Heartbeat is the interval between packets on an idle line.
 	Heartbeat time.Duration
-	// SendTimes says that every header carries a send time. Then a first sequence below what the line has said, with
-	// a newer send time, is an epoch reset; without send times it takes three lower heartbeats in a row with nothing higher between.
+	// SendTimes is true if every header has a send time. A lower sequence number with a newer send
+	// time then indicates a sequence reset. Without send times, a reset is detected after three
+	// consecutive heartbeats with a lower sequence number.
 	SendTimes bool
-	// Images says that each message about a book holds the whole of it. Then what was missed is no matter to a book that
-	// such a message came for since; the others are in doubt one by one, and the channel is not.
+	// Images is true if each book message replaces the whole book, as in a top-of-book feed. After
+	// a lost message the channel returns to Live, and each book is Suspect until its next update.
 	Images bool
 }
 
-// Transport cuts datagrams into messages: IEX-TP and MoldUDP64 are Transports. It holds no state.
+// Transport splits datagrams into messages, as IEX-TP and MoldUDP64 do. It must be stateless.
 type Transport interface {
 	Traits() Traits
-	// Parse reads the head of d into h. It returns false and why for a datagram that must not be used: a short head,
-	// a wrong version, a length that does not add up, a sequence of 0 or one that wraps. When it returns true, Next
-	// succeeds exactly h.Count times on h.Body and leaves nothing.
+	// Parse reads the header of d into h. It returns a reason and false if the header is short, the
+	// version is wrong, the lengths are inconsistent, or the sequence number is 0 or would
+	// overflow. If it returns true, h.Count calls to Next must consume h.Body exactly.
 	Parse(d []byte, h *Header) (why string, ok bool)
-	// Next cuts the first message off body.
+	// Next returns the first message in body and the remaining bytes.
 	Next(body []byte) (msg, rest []byte)
 }
 
-// Judgement is what a codec says of one message before it is used.
+// Judgement is the result of checking a message's type and length.
 type Judgement uint8
 
-// The judgements of Codec.Check. The zero Judgement refuses.
+// The results of Codec.Check. The zero value rejects the message.
 const (
-	BadLength   Judgement = iota // a known type of a wrong length: the whole datagram counts as never received
-	KnownType                    // to be applied
-	UnknownType                  // skipped by its length, and counted
+	BadLength   Judgement = iota // wrong length for its type; the whole datagram is discarded
+	KnownType                    // the message can be applied
+	UnknownType                  // the message is skipped and counted
 )
 
-// Codec reads the messages of one format and owns the books that they make, L2 or L3. It is called only by the
-// Channel that it was given to, with messages in sequence, and tells its changes to that Channel's Desk.
+// Codec decodes one message format and maintains the resulting L2 or L3 books. A single Channel
+// calls it with messages in sequence, and it reports changes to that Channel's BookSet.
 type Codec interface {
-	// Check judges type and length of msg, and nothing else. It must not keep state.
+	// Check validates the type and length of msg. It must not change any state.
 	Check(msg []byte) Judgement
-	// Apply applies one message that Check found known. For a message about a book it asks d.Applies first, and
-	// leaves the book alone when the answer is no.
+	// Apply applies a message for which Check returned KnownType. It must call d.Applies before it
+	// changes a book, and leave the book unchanged if that returns false.
 	Apply(d *Desk, msg []byte)
-	// Flush ends a datagram, or a run of held ones. Books whose batch is the datagram are published here.
+	// Flush is called after each datagram, so that the codec can publish batched changes.
 	Flush(d *Desk)
-	// Reset empties every book: a new epoch begins.
+	// Reset empties every book at the start of a new epoch or a rebuild.
 	Reset(d *Desk)
 }

@@ -2,13 +2,13 @@ package feeds
 
 import "github.com/failshut/failshut/market"
 
-// Counts is what a feed has seen since it was made. Field names are those of the verify report; "messages" are
-// delivered messages, each counted once.
+// Counts holds a feed's counters since it was created. The fields match the report of "failshut
+// feed verify". Messages counts each delivered message once.
 type Counts struct {
 	Packets, Messages, Heartbeats, Control  uint64
 	Malformed, UnknownTypes                 uint64
 	Gaps, GapMessages                       uint64
-	GapUnsized                              bool // a gap whose size nobody can know
+	GapUnsized                              bool // at least one gap was of unknown size
 	Resets, Strays                          uint64
 	Duplicates, Conflicts, Reordered        uint64
 	StaleDropped                            uint64
@@ -18,20 +18,20 @@ type Counts struct {
 	ChecksumsOK, ChecksumsBad               uint64
 	Crossed, Locked                         uint64
 	OracleOK, OracleBad, OracleSkipped      uint64
-	Refused                                 uint64 // symbols shut for a number beyond the range or precision of ours
+	Refused                                 uint64 // symbols rejected for an unrepresentable name or value, or a size limit
 	Saturated                               uint64 // quantities of levels and trades shown as SaturatedQty
 	LateJoin, EndOfSession                  bool
-	Torn                                    bool // the last line ended within a frame
-	Adrift                                  bool // nothing marks where the next message begins: what follows cannot be read
+	Torn                                    bool // the recording ends in the middle of a frame
+	Adrift                                  bool // message framing was lost, so the rest cannot be read
 
-	First, Last market.Timestamp // of well-formed packets and received control frames
-	Received    bool             // First and Last are receive times, else event times
+	First, Last market.Timestamp // times of the first and last valid packet or control frame
+	Received    bool             // First and Last are receive times rather than event times
 	Silences    uint64
-	MaxSilence  int64 // ns; -1 without receive times
+	MaxSilence  int64 // in nanoseconds; -1 without receive times
 }
 
-// seen takes the time of a well-formed packet or received control frame. A silence is counted where heartbeat is
-// above 0 and recv follows the one before by more than three of them.
+// seen records the time of a valid packet or control frame. If heartbeat is positive, a pause of
+// more than three heartbeat intervals is counted in Silences.
 func (c *Counts) seen(recv, event market.Timestamp, heartbeat int64) {
 	at := recv
 	if recv == 0 {

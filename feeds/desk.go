@@ -6,67 +6,71 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// ErrTooMany says that a channel has as many instruments as Limits.Symbols allows.
+// ErrTooMany is returned when adding an instrument would exceed Limits.Symbols.
 var ErrTooMany = errors.New("feeds: too many symbols")
 
-// Seat is the place of one instrument at a Desk: its book and how far it can be trusted.
+// BookState holds the order book of one instrument in a BookSet, together with its State.
 type Seat struct {
 	instrument market.Instrument
 	ladder     Ladder
-	own        State // of this book alone; the channel's state comes on top
-	booked     bool  // a message about the book has come
+	own        State // state of this book, ignoring the channel's state
+	booked     bool  // a book message has been received
 	dirty      bool  // to be published when the datagram ends
-	shown      bool  // a quote is out and has not been taken back
+	shown      bool  // subscribers hold a valid quote
 	bid, ask   Level // as last published
-	proven     int64 // Instant at which the book was last proven by itself or by news of it
+	proven     int64 // monotonic time at which the book was last known to be up to date
 
-	last      market.Price // of the last trade
+	last      market.Price // price of the last trade
 	status    symbolStatus
-	published market.TradingStatus // as last sent to readers
+	published market.TradingStatus // as last sent to subscribers
 }
 
-// Instrument returns whose seat it is.
+// Instrument returns the instrument of the book.
 func (s *Seat) Instrument() market.Instrument { return s.instrument }
 
-// Ladder returns the book.
+// Ladder returns the price levels of the book.
 func (s *Seat) Ladder() Ladder { return s.ladder }
 
-// Booked reports whether a message about the book has come.
+// Booked reports whether a book message has been received for the instrument.
+//
+// Deprecated: Use [BookSet.States] to count such books, or [BookState.Ladder] to inspect one.
 func (s *Seat) Booked() bool { return s.booked }
 
-// Own returns the state of the book by itself, to which the state of its channel comes on top.
+// Own returns the state of the book alone. [BookSet.StateOf] combines it with the channel's state.
 func (s *Seat) Own() State { return s.own }
 
-// Book marks that a message about the book has come.
+// Book records that a book message was received, so that [BookSet.States] counts this book.
 func (s *Seat) Book() { s.booked = true }
 
-// Applied is one message that changed a book which is Live after it. Index counts messages of the feed from 0.
+// Applied describes a message that was applied to a book and left it Live. Seat is that book. Index
+// is the number of the message in the feed, counting from 0.
 type Applied struct {
 	Seat  *Seat
 	Index uint64
 	Event market.Timestamp
 }
 
-// Desk is where a codec reports what a message did. It keeps the states of one feed's books, publishes only what is
-// Live, and counts. One Desk belongs to one Feed.
+// BookSet holds the books of one Feed, their states and the feed's counters. A codec reports each
+// change to it, and it publishes the changes of Live books to the Sink. It is not safe for
+// concurrent use.
 type Desk struct {
 	Counts Counts
 
 	cfg    Config
 	sink   Sink
-	prover Prover  // sink, where it is one
-	memory *Memory // of a Channel
-	state  State   // of the channel
-	exact  bool    // every message since the epoch began has been applied, or would have been
-	images bool    // each message about a book holds the whole of it
-	old    bool    // the message was delivered before: books need it again, readers do not
+	prover Prover  // sink, if it implements Prover
+	memory *Memory // set only by a Channel
+	state  State   // state of the channel
+	exact  bool    // no message has been skipped since the epoch began
+	images bool    // see Traits.Images
+	old    bool    // the message only rebuilds the books and must not be published again
 	venue  venueStatus
 
 	pos   Pos
 	event market.Timestamp
 	recv  market.Timestamp
 	mono  int64
-	heard int64 // Instant of the last packet in sequence, where a Channel judges that
+	heard int64 // monotonic time of the last in-sequence packet
 	index uint64
 
 	seats []*Seat
@@ -74,8 +78,8 @@ type Desk struct {
 	out   []Output
 }
 
-// NewDesk returns the Desk of a feed in state. Exact says that its books are kept in sequence by the feed itself, one
-// by one, and not by a Channel: each seat's own state then says whether it is.
+// NewBookSet returns an empty BookSet whose channel is in the given state. Set exact if the feed
+// sequences each book separately, so that only a book's own state decides whether messages apply.
 func NewDesk(cfg Config, state State, exact bool) Desk {
 	sink := cfg.Sink
 	if sink == nil {
@@ -85,7 +89,8 @@ func NewDesk(cfg Config, state State, exact bool) Desk {
 	return Desk{cfg: cfg, sink: sink, prover: prover, state: state, exact: exact}
 }
 
-// Seat makes the seat of i with its book, in state. It returns ErrTooMany at the bound.
+// Seat adds the book l of instrument i, in the given state. It returns ErrTooMany if that would
+// exceed Limits.Symbols.
 func (d *Desk) Seat(i market.Instrument, l Ladder, state State) (*Seat, error) {
 	if len(d.seats) >= d.cfg.Limits.Symbols {
 		return nil, ErrTooMany
@@ -95,7 +100,7 @@ func (d *Desk) Seat(i market.Instrument, l Ladder, state State) (*Seat, error) {
 	return s, nil
 }
 
-// Seats returns the seats in the order in which they were made. The slice belongs to d.
+// Seats returns the books in the order in which they were added. Do not modify the slice.
 func (d *Desk) Seats() []*Seat { return d.seats }
 
 // State returns the state of the channel.
@@ -104,7 +109,8 @@ func (d *Desk) State() State { return d.state }
 // StateOf returns the worse of the channel's state and that of s.
 func (d *Desk) StateOf(s *Seat) State { return d.state.Worse(s.own) }
 
-// States counts the booked seats by state, and returns the worst of them; Syncing when there is none.
+// States returns the number of books in each state, and the worst of those states. It ignores
+// instruments without any book message. If that leaves none, worst is Syncing.
 func (d *Desk) States() (by map[State]int, worst State) {
 	by, worst = map[State]int{}, Syncing
 	for _, s := range d.seats {
@@ -121,36 +127,37 @@ func (d *Desk) States() (by map[State]int, worst State) {
 	return by, worst
 }
 
-// Seen notes the time of a well-formed packet, for feeds that are not Channels. Event is used without a receive time.
+// Seen records the time of a valid packet in Counts, using event if recv is 0. A Channel does this
+// itself.
 func (d *Desk) Seen(recv, event market.Timestamp) { d.Counts.seen(recv, event, 0) }
 
-// Stamp sets the times of the packet under way.
+// Stamp sets the wall-clock and monotonic receive times of the current packet.
 func (d *Desk) Stamp(recv market.Timestamp, mono int64) { d.recv, d.mono = recv, mono }
 
-// At sets position, index among messages and the venue's time of the message under way. Channel sets position and
-// index itself.
+// At sets the position, index and venue timestamp of the current message. A Channel sets the
+// position and index itself.
 func (d *Desk) At(pos Pos, index uint64, event market.Timestamp) {
 	d.pos, d.index, d.event = pos, index, event
 }
 
-// Time sets the venue's time of the message under way.
+// Time sets the venue timestamp of the current message.
 func (d *Desk) Time(event market.Timestamp) { d.event = event }
 
-// Pos returns the position of the message under way.
+// Pos returns the position of the current message.
 func (d *Desk) Pos() Pos { return d.pos }
 
-// Limits returns the bounds of the feed.
+// Limits returns the feed's limits.
 func (d *Desk) Limits() Limits { return d.cfg.Limits }
 
 // Venue returns the venue of the feed.
 func (d *Desk) Venue() market.Venue { return d.cfg.Venue }
 
-// Exact reports whether the message under way follows everything since the epoch began. A codec that keeps what is
-// not of one book (a directory, an order table) asks it, where Applies asks for one book.
+// Exact reports whether no message has been skipped since the epoch began. A codec checks it before
+// it changes state shared between books, such as an order table. For one book, use Applies.
 func (d *Desk) Exact() bool { return d.exact }
 
-// Applies reports whether the book message under way may be applied to the book of s, and counts it as unapplied
-// when it may not: a book that is not in sequence is neither touched nor judged.
+// Applies reports whether the book s is in sequence, so that the current message may be applied to
+// it. If not, it counts the message as unapplied.
 func (d *Desk) Applies(s *Seat) bool {
 	s.booked = true
 	if d.exact && s.own == Live {
@@ -160,8 +167,8 @@ func (d *Desk) Applies(s *Seat) bool {
 	return false
 }
 
-// Renews reports whether the message under way, which holds the whole book of s, may replace it, and counts it as unapplied
-// when it may not. It may unless book or channel are shut; the codec then turns the book Live.
+// Renews is like Applies for a message that replaces the whole book. It returns true unless the
+// book or the channel is Quarantined. The codec should then replace the book and set it Live.
 func (d *Desk) Renews(s *Seat) bool {
 	s.booked = true
 	if d.state != Quarantined && s.own != Quarantined {
@@ -171,7 +178,7 @@ func (d *Desk) Renews(s *Seat) bool {
 	return false
 }
 
-// Unapplied counts a book message that met a book which is not Live.
+// Unapplied counts a message that was not applied because its book is not Live.
 func (d *Desk) Unapplied(s *Seat) {
 	d.Counts.Unapplied++
 	if f := d.cfg.Events.Unapplied; f != nil {
@@ -181,7 +188,8 @@ func (d *Desk) Unapplied(s *Seat) {
 
 func (d *Desk) live(s *Seat) bool { return d.state == Live && s.own == Live }
 
-// Level tells readers that qty rests at price on side now. Complete ends the batch.
+// Level publishes the new quantity of a price level if the book is Live. Set complete on the last
+// change of a batch.
 func (d *Desk) Level(s *Seat, side market.Side, price market.Price, qty market.Qty, complete bool) {
 	if !d.live(s) {
 		return
@@ -192,7 +200,7 @@ func (d *Desk) Level(s *Seat, side market.Side, price market.Price, qty market.Q
 	})
 }
 
-// Trade tells readers of an execution, in whatever state the book is.
+// Trade publishes a trade, regardless of the book's state.
 func (d *Desk) Trade(s *Seat, price market.Price, qty market.Qty, aggressor market.Side) {
 	d.TradeWithID(s, price, qty, aggressor, 0)
 }
@@ -210,14 +218,15 @@ func (d *Desk) TradeWithID(s *Seat, price market.Price, qty market.Qty, aggresso
 	})
 }
 
-// Applied marks that the message under way was applied to the book of s.
+// Applied reports to Config.Applied that the current message was applied to s.
 func (d *Desk) Applied(s *Seat) {
 	if d.cfg.Applied != nil && !d.old {
 		d.cfg.Applied(Applied{s, d.index, d.event})
 	}
 }
 
-// Judge counts a batch after which the book of s stands crossed or locked, and returns whether it is crossed.
+// Judge reports whether the book s is crossed, and updates the Crossed and Locked counters. Call it
+// after a complete batch of changes.
 func (d *Desk) Judge(s *Seat) (crossed bool) {
 	bid, ask := best(s.ladder, market.Buy), best(s.ladder, market.Sell)
 	if bid.Qty == 0 || ask.Qty == 0 || bid.Price < ask.Price || d.old {
@@ -234,7 +243,7 @@ func (d *Desk) Judge(s *Seat) (crossed bool) {
 	return true
 }
 
-// Publish ends a batch of s: readers get its touch if that changed since they last got it.
+// Publish sends a Quote if s is Live and its best bid or ask has changed since the last one.
 func (d *Desk) Publish(s *Seat) {
 	if !d.live(s) {
 		return
@@ -251,8 +260,8 @@ func (d *Desk) Publish(s *Seat) {
 	})
 }
 
-// Prove tells readers that the book of s, if it is Live, was proven to be in sequence, whether or not its touch changed.
-// Codecs of a Channel have no need of it: there every packet in sequence proves all books.
+// Prove notifies the Sink that s, if Live, is up to date, even if no price changed. Codecs used
+// with a Channel need not call it, because each in-sequence packet confirms all books.
 func (d *Desk) Prove(s *Seat) {
 	if !d.live(s) {
 		return
@@ -263,7 +272,8 @@ func (d *Desk) Prove(s *Seat) {
 	}
 }
 
-// ProveAll is Prove for every book, on a feed that is one sequence but not a Channel.
+// ProveAll is like Prove for all books. It is for feeds that have a single sequence but do not use
+// a Channel.
 func (d *Desk) ProveAll() {
 	if d.state != Live {
 		return
@@ -274,7 +284,7 @@ func (d *Desk) ProveAll() {
 	}
 }
 
-// Touch asks for s to be published when the datagram ends.
+// Touch marks s to be published by the next Flush.
 func (d *Desk) Touch(s *Seat) {
 	if !s.dirty {
 		s.dirty = true
@@ -282,7 +292,8 @@ func (d *Desk) Touch(s *Seat) {
 	}
 }
 
-// Flush publishes every touched seat, in the order in which they were touched. Channel does it at the end of each datagram.
+// Flush publishes the books marked by Touch, in the order in which they were marked. A Channel
+// calls it after each datagram.
 func (d *Desk) Flush() {
 	for _, s := range d.dirty {
 		s.dirty = false
@@ -291,16 +302,18 @@ func (d *Desk) Flush() {
 	d.dirty = d.dirty[:0]
 }
 
-// UnknownLevel counts a level taken away that was not there, which is normal on feeds of price levels.
+// UnknownLevel counts the deletion of a level that did not exist, which is normal on L2 feeds.
 func (d *Desk) UnknownLevel() { d.Counts.UnknownLevels++ }
 
-// UnknownOrder counts a message about an order that is not there: something was lost, so the book is Suspect.
+// UnknownOrder counts a message that refers to an unknown order. That implies a lost message, so it
+// marks the book Suspect and requests a snapshot.
 func (d *Desk) UnknownOrder(s *Seat) {
 	d.Counts.UnknownOrders++
 	d.contradict(s, "unknown order")
 }
 
-// Contradict counts a message that cannot follow what came before: something was lost, so the book is Suspect.
+// Contradict counts a message that is inconsistent with the book. That implies a lost message, so
+// it marks the book Suspect and requests a snapshot.
 func (d *Desk) Contradict(s *Seat, kind string) {
 	d.Counts.Contradictions++
 	d.contradict(s, kind)
@@ -314,7 +327,7 @@ func (d *Desk) contradict(s *Seat, kind string) {
 	d.Ask(Output{Kind: NeedSnapshot, Instrument: s.instrument})
 }
 
-// Refuse shuts s for a number that cannot be held exactly: beyond the range or the precision of ours.
+// Refuse quarantines s because a value cannot be represented exactly or exceeds a limit.
 func (d *Desk) Refuse(s *Seat, kind string) {
 	d.Counts.Refused++
 	if f := d.cfg.Events.Refused; f != nil {
@@ -323,24 +336,26 @@ func (d *Desk) Refuse(s *Seat, kind string) {
 	d.Turn(s, Quarantined, kind)
 }
 
-// Ask adds o to what Step returns. A recording can be asked for nothing.
+// Ask queues the request o for Step to return. It does nothing if Config.Offline is set.
 func (d *Desk) Ask(o Output) {
 	if !d.cfg.Offline {
 		d.out = append(d.out, o)
 	}
 }
 
-// TakeOutputs returns what was asked for since the last call; it is valid until the next message is applied.
+// TakeOutputs returns and clears the queued requests. The slice is valid until the next message is
+// applied.
 func (d *Desk) TakeOutputs() []Output {
 	out := d.out
 	d.out = d.out[:0]
 	return out
 }
 
-// Unlisted counts a symbol that has no seat: its name is none, or the channel has as many as it may.
+// Unlisted counts a symbol that gets no book, because its name is invalid or Limits.Symbols was
+// reached.
 func (d *Desk) Unlisted() { d.Counts.Refused++ }
 
-// RefuseSymbol is Unlisted with a cause, which Events.Refused gets with a zero instrument.
+// RefuseSymbol is like Unlisted, and also passes cause to Events.Refused with a zero instrument.
 func (d *Desk) RefuseSymbol(cause error) {
 	d.Unlisted()
 	if f := d.cfg.Events.Refused; f != nil {

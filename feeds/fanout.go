@@ -9,7 +9,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Kinds is a set of the kinds of events that a Subscriber takes besides changes of state. The zero Kinds is none.
+// Kinds selects the market data events that a Subscriber receives. The zero value selects none.
+// State changes are always delivered.
 type Kinds uint8
 
 // The kinds of events.
@@ -20,47 +21,47 @@ const (
 	AllKinds = Quotes | Depths | Trades
 )
 
-// Subscriber is one reader of a feed. It gets the Kinds that it asks for of its Instruments, and with them, whatever
-// Kinds says, every change of their state and of the channel's. Its Sink must not block: what a reader cannot take is
-// for the Sink to count and to tell that reader.
+// Subscriber is a consumer of a feed. It receives the selected Kinds of events for its Instruments,
+// and every state change of those instruments and of the channel. Its Sink must not block; a Sink
+// that drops events must count them and notify its own consumer.
 type Subscriber struct {
 	Name        string
 	Kinds       Kinds
-	Instruments []market.Instrument // none: all
+	Instruments []market.Instrument // empty means all
 	Sink        Sink
 }
 
-// takes reports whether s gets events of i.
+// takes reports whether s subscribes to i.
 func (s *Subscriber) takes(i market.Instrument) bool {
 	return len(s.Instruments) == 0 || slices.Contains(s.Instruments, i)
 }
 
-// Fanout is a Sink that hands each event to the subscribers that want it, in their order and within the turn that
-// made it. It is not safe for concurrent use.
+// Fanout is a Sink that passes each event synchronously to the matching subscribers, in the order
+// in which they were given. It is not safe for concurrent use.
 type Fanout struct {
 	subscriptions []*subscription
 	provers       []*subscription
 	routes        map[market.Instrument]*route
 	last          *route
-	tenure        *tenure // nil where there is one incarnation alone
+	tenure        *tenure // nil unless a Service runs the feed
 }
 
-// subscription is one subscriber over all incarnations of a feed.
+// subscription is the state of a subscriber that is shared across restarts of the feed.
 type subscription struct {
 	Subscriber
-	prover Prover // Sink, where it is one
+	prover Prover // Sink, if it implements Prover
 	number int
-	busy   atomic.Bool // some incarnation is in a method of Sink
+	busy   atomic.Bool // a call to Sink is in progress
 }
 
-// route is who gets the events of one instrument.
+// route lists the subscribers of one instrument by event kind.
 type route struct {
 	instrument                     market.Instrument
 	quotes, depths, trades, states []*subscription
 }
 
-// NewFanout returns the Fanout to subscribers, or every mistake in them: a name that is missing or used twice, no Sink,
-// an invalid instrument.
+// NewFanout returns a Fanout to the subscribers. The error lists every missing or duplicate name,
+// nil Sink and invalid instrument.
 func NewFanout(subscribers ...Subscriber) (*Fanout, error) {
 	f := &Fanout{routes: map[market.Instrument]*route{}}
 	names := map[string]bool{}
@@ -70,7 +71,7 @@ func NewFanout(subscribers ...Subscriber) (*Fanout, error) {
 		case s.Name == "":
 			errs = append(errs, fmt.Errorf("feeds: subscriber %d has no name", n))
 		case names[s.Name]:
-			errs = append(errs, fmt.Errorf("feeds: two subscribers are called %q", s.Name))
+			errs = append(errs, fmt.Errorf("feeds: duplicate subscriber name %q", s.Name))
 		}
 		names[s.Name] = true
 		if s.Sink == nil {
@@ -78,7 +79,7 @@ func NewFanout(subscribers ...Subscriber) (*Fanout, error) {
 		}
 		for _, i := range s.Instruments {
 			if !i.Valid() {
-				errs = append(errs, fmt.Errorf("feeds: subscriber %q asks for an invalid instrument", s.Name))
+				errs = append(errs, fmt.Errorf("feeds: subscriber %q lists an invalid instrument", s.Name))
 			}
 		}
 		prover, _ := s.Sink.(Prover)
@@ -96,7 +97,7 @@ func (f *Fanout) findProvers() {
 	}
 }
 
-// Quote hands q on.
+// Quote passes q to the matching subscribers.
 func (f *Fanout) Quote(q Quote) {
 	for _, s := range f.route(q.Instrument).quotes {
 		if f.enter(s) {
@@ -106,7 +107,7 @@ func (f *Fanout) Quote(q Quote) {
 	}
 }
 
-// Depth hands d on.
+// Depth passes d to the matching subscribers.
 func (f *Fanout) Depth(d Depth) {
 	for _, s := range f.route(d.Instrument).depths {
 		if f.enter(s) {
@@ -116,7 +117,7 @@ func (f *Fanout) Depth(d Depth) {
 	}
 }
 
-// Trade hands t on.
+// Trade passes t to the matching subscribers.
 func (f *Fanout) Trade(t Trade) {
 	for _, s := range f.route(t.Instrument).trades {
 		if f.enter(s) {
@@ -126,7 +127,7 @@ func (f *Fanout) Trade(t Trade) {
 	}
 }
 
-// State hands c on: of the channel to everybody.
+// State passes c to the subscribers of its instrument, or to all if it applies to the channel.
 func (f *Fanout) State(c StateChange) {
 	to := f.subscriptions
 	if c.Instrument.Valid() {
@@ -150,7 +151,7 @@ func (f *Fanout) Status(c StatusChange) {
 	}
 }
 
-// Proven hands on to subscribers that are Provers.
+// Proven notifies the subscribers that implement Prover.
 func (f *Fanout) Proven(mono int64) {
 	for _, s := range f.provers {
 		if f.enter(s) {
@@ -160,7 +161,7 @@ func (f *Fanout) Proven(mono int64) {
 	}
 }
 
-// ProvenBook hands on to subscribers that are Provers.
+// ProvenBook notifies the subscribers that implement Prover.
 func (f *Fanout) ProvenBook(i market.Instrument, mono int64) {
 	for _, s := range f.provers {
 		if f.enter(s) {
@@ -170,7 +171,7 @@ func (f *Fanout) ProvenBook(i market.Instrument, mono int64) {
 	}
 }
 
-// route returns who gets events of i, found out at the first one.
+// route returns the subscribers of i and caches the result.
 func (f *Fanout) route(i market.Instrument) *route {
 	if f.last != nil && f.last.instrument == i {
 		return f.last
@@ -204,7 +205,7 @@ func (f *Fanout) plan(i market.Instrument) *route {
 	return r
 }
 
-// only returns a Sink that hands on to the subscriber called name, and to nobody else, what that one would get.
+// only returns a Sink that delivers to the named subscriber alone, applying its usual filters.
 func (f *Fanout) only(name string) (Sink, bool) {
 	for _, s := range f.subscriptions {
 		if s.Name == name {

@@ -2,97 +2,103 @@ package feeds
 
 import "github.com/failshut/failshut/market"
 
-// InputKind says what an Input is. The zero InputKind is not one.
+// InputKind is the type of an Input. The zero value is invalid.
 type InputKind uint8
 
 // The inputs of a feed.
 const (
-	Packet   InputKind = iota + 1 // a datagram, or a frame of a websocket, as it came from Line
-	Body                          // the body of a REST answer; Symbol is what was asked for, "" when unknown
-	Resent                        // a datagram that answers a retransmission request
-	Control                       // what a recorder wrote between frames: counted, never judged
-	Garbled                       // bytes that should have been a frame and are not
-	Tick                          // nothing but the time, asked for by Deadline
+	Packet   InputKind = iota + 1 // a datagram or WebSocket frame received on Line
+	Body                          // a REST response body; Symbol is the requested symbol, if known
+	Resent                        // a retransmitted datagram
+	Control                       // a recorder's own log line, which is only counted
+	Garbled                       // bytes that could not be read as a frame
+	Tick                          // the time returned by Deadline has come
 	LineUp                        // Line is connected
-	LineDown                      // Line is lost
-	End                           // no input follows: what is still held is judged
+	LineDown                      // Line is disconnected
+	End                           // end of input; open gaps are declared lost
 	Retry                         // an operator lifts a quarantine
-	Snapshot                      // the books of the channel, see AppendSnapshot; without Data: they were not to be had
+	Snapshot                      // all books, see AppendSnapshot; empty Data means the fetch failed
 )
 
-// Input is one thing that happens to a feed. Data belongs to the caller again when Step returns.
+// Input is a packet or other event for a Feed to process. The caller may reuse Data after Step
+// returns.
 type Input struct {
 	Kind   InputKind
 	Line   int
 	Data   []byte
-	Symbol string // Body only
+	Symbol string // set only for Body
 	Recv   market.Timestamp
-	Torn   bool // the last bytes of a recording, without the end that a whole one has
+	Torn   bool // Data ends the recording and may be truncated
 }
 
-// OutputKind says what an Output asks for. The zero OutputKind is not one.
+// OutputKind is the type of an Output. The zero value is invalid.
 type OutputKind uint8
 
-// What a feed may ask of the world.
+// The requests that a feed can make.
 const (
-	// Request asks the re-request server for messages From to To of Session.
+	// Request asks the retransmission server for messages From through To of Session.
 	Request OutputKind = iota + 1
-	// NeedSnapshot asks for a snapshot of Instrument, or of all that Session has where the Instrument is zero.
+	// NeedSnapshot asks for a snapshot of Instrument, or of all books in Session if Instrument is
+	// zero.
 	NeedSnapshot
 )
 
-// Output is one thing that a feed asks for.
+// Output is a request that the caller of Step should send on the feed's behalf.
 type Output struct {
 	Kind       OutputKind
 	Session    Session
-	From, To   uint64 // both included
+	From, To   uint64 // inclusive range of sequence numbers
 	Instrument market.Instrument
 }
 
-// Feed is one sequence of bytes and the books that it makes. Channel is the Feed of datagrams; websocket codecs
-// bring their own. A Feed is not safe for concurrent use: one actor owns it.
+// Feed is a state machine that builds order books from a stream of market data. Channel implements
+// it for datagrams; WebSocket protocols have their own implementations. A Feed is not safe for
+// concurrent use.
 type Feed interface {
-	// Step takes one Input at Instant now, tells the Sink what follows from it, and returns what is to be asked for.
-	// The returned slice is valid until the next Step.
+	// Step processes one Input at monotonic time now, sends the resulting events to the Sink, and
+	// returns any requests. The returned slice is valid until the next Step.
 	Step(now int64, in Input) []Output
-	// Deadline returns the Instant at which a Tick is due, and 0 for none.
+	// Deadline returns the monotonic time at which the next Tick is due, or 0 if none is.
 	Deadline() int64
-	// Desk returns the books of the feed with their states and counts.
+	// Desk returns the feed's books, their states and its counters.
 	Desk() *Desk
-	// ByType returns delivered messages by the name of their type, in a new map.
+	// ByType returns a new map with the number of delivered messages of each type.
 	ByType() map[string]uint64
-	// Detects says what can prove a loss on this feed.
+	// Detects returns how this feed detects lost messages.
 	Detects() Detection
 }
 
-// Detection is the limit of what a feed can prove.
+// Detection is the method by which a feed detects lost messages.
 type Detection string
 
-// What can prove a loss.
+// The methods of detecting a loss.
 const (
-	BySequence  Detection = "sequence"  // what is missing, and how much
-	ByChain     Detection = "chain"     // that something is missing
-	ByChecksum  Detection = "checksum"  // a difference, once it reaches the top of the book
-	ByReference Detection = "reference" // only a message that contradicts
+	BySequence  Detection = "sequence"  // sequence numbers show exactly what is missing
+	ByChain     Detection = "chain"     // chained update IDs show a loss but not its size
+	ByChecksum  Detection = "checksum"  // a checksum shows errors that reach the top of the book
+	ByReference Detection = "reference" // only a later inconsistent message reveals a loss
 	ByNothing   Detection = "none"
 )
 
-// Config is what every feed is made of besides its codec.
+// Config holds the settings common to all feeds.
 type Config struct {
 	Venue   market.Venue
-	Name    string // of the channel, for readers
+	Name    string // identifies the feed in logs
 	Limits  Limits
-	Sink    Sink // nil is Discard
+	Sink    Sink // nil discards events
 	Events  Events
-	Applied func(Applied) // each message applied to a book that is Live after it; nil for none
-	Seed    uint64        // of the jitter of retries
-	// Offline says that the input is a recording: no Tick judges a hole, nothing can be asked for, and a hole is
-	// lost when one datagram more than Limits.Hold would be held, at a reset, or at the end.
+	Applied func(Applied) // optional; called for each message that leaves its book Live
+	Seed    uint64        // seeds the retry jitter
+	// Offline is true if the input is a recording. The feed then makes no requests and gaps do not
+	// time out. A gap is declared lost when more than Limits.Hold datagrams would be buffered, at a
+	// sequence reset, or at the end of input.
 	Offline bool
-	// Requests says that a re-request server can be asked, back to sequence 1.
+	// Requests is true if a retransmission server can resend messages, starting from sequence 1.
 	Requests bool
-	// Snapshots says that the books of a channel can be had whole, too. What lies between them and the line is asked for, so it needs Requests.
+	// Snapshots is true if a snapshot of all books can be fetched. It requires Requests, to recover
+	// the messages between the snapshot and the live stream.
 	Snapshots bool
-	// Memory is what readers were told by incarnations of a live Channel before this one, to which it adds; nil for none.
+	// Memory records what a live Channel published before it restarted. The Channel keeps it up to
+	// date. It may be nil.
 	Memory *Memory
 }

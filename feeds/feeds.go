@@ -1,16 +1,18 @@
-// Package feeds turns the bytes of a venue into sequenced, recovered, gated books.
+// Package feeds builds order books from a venue's market data, detecting and recovering from lost
+// messages.
 //
-// It keeps promise P5: a book is read only while it is provably in sequence, and doubt travels in the same stream as
-// data, ahead of what comes after it. It gives P2 its "the price is Live", holds every queue within Limits (P6),
-// lets one bad frame or book fall alone (P8), and gives the same events for the same recording again (P9).
+// Every price carries a [State]. A book is published only while it is [Live], meaning that it is
+// known to be in sequence. State changes travel in the same stream as the data, so a subscriber
+// learns of a gap before any later event. All buffers are bounded by [Limits].
 //
-// It never guesses a missing message, never switches a check off to stay up, never merges a snapshot into an old
-// book, and never hands out a price without its State. Its core, everything behind Feed, reads no clock, starts no
-// goroutine and does no I/O: time is an argument, bytes come in by Step, and what is to be asked of the world comes
-// back as Outputs. The shell around it (Service) reads sockets as work under supervision. DESIGN.md and LIVE.md say
-// why they are cut this way.
+// A [Feed] is a deterministic state machine: it reads no clock, starts no goroutine and does no
+// I/O. The caller passes time and bytes to Step and carries out the requests that it returns.
+// [Service] runs a Feed on UDP sockets under a supervisor. The subpackages iex, mold, itch and
+// binance implement the protocols.
 //
-// A codec (feeds/iex, feeds/mold with feeds/itch, feeds/binance) imports this package; this package imports none.
+// A channel is one sequenced stream of messages, which may arrive on several redundant lines (A/B
+// feeds). An epoch lasts until the session changes or its sequence numbers restart. Monotonic times
+// are in nanoseconds.
 package feeds
 
 import (
@@ -21,31 +23,32 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Why a Quote may not be traded on. Quote.Tradable returns them wrapped with the values that matter.
+// Errors wrapped by Quote.Tradable.
 var (
-	// ErrNotLive says that the book is in a State other than Live.
-	ErrNotLive = errors.New("feeds: not live")
-	// ErrOneSided says that the bid or the ask is missing.
-	ErrOneSided = errors.New("feeds: one-sided")
-	// ErrCrossed says that the bid is above the ask.
-	ErrCrossed = errors.New("feeds: crossed")
-	// ErrOutOfRange says that the touch lies outside the prices that the last snapshot covered.
-	ErrOutOfRange = errors.New("feeds: out of range")
+	// ErrNotLive means that the book is in a State other than Live.
+	ErrNotLive = errors.New("feeds: book is not live")
+	// ErrOneSided means that the bid or the ask is missing.
+	ErrOneSided = errors.New("feeds: one-sided quote")
+	// ErrCrossed means that the bid is above the ask.
+	ErrCrossed = errors.New("feeds: crossed quote")
+	// ErrOutOfRange means that the best bid or ask is outside the price range of the last snapshot.
+	ErrOutOfRange = errors.New("feeds: quote is outside the known price range")
 )
 
-// Pos is a place in a feed: Seq rises by one per message within an Epoch and never returns. Epochs count from 1 in
-// the order in which this process saw them. On websocket feeds Seq is the venue's update id. The zero Pos is none.
+// Pos is a position in a feed. Epoch starts at 1 and increases whenever this process sees a new
+// session or a sequence reset. Seq increases by one per message within an epoch; on WebSocket feeds
+// it is the venue's update ID. The zero Pos means no position.
 type Pos struct {
 	Epoch uint32
 	Seq   uint64
 }
 
-// Before reports whether p comes ahead of o.
+// Before reports whether p is earlier than o.
 func (p Pos) Before(o Pos) bool {
 	return p.Epoch < o.Epoch || p.Epoch == o.Epoch && p.Seq < o.Seq
 }
 
-// Level is one price of a book with the quantity that rests there. The zero Level is an absent one.
+// Level is a price and the total quantity resting at it. The zero Level means no level.
 type Level struct {
 	Price market.Price
 	Qty   market.Qty
@@ -55,11 +58,11 @@ type Level struct {
 // market.Qty. The true quantity is larger, so sums of such quantities need an overflow check.
 const SaturatedQty = market.Qty(math.MaxInt64)
 
-// Saturated reports whether more rests at l than Qty can hold.
+// Saturated reports whether the true quantity is too large for Qty.
 func (l Level) Saturated() bool { return l.Qty == SaturatedQty }
 
-// PriceRange is the span of prices that a snapshot of bounded depth covers, both ends included: nothing is known of
-// levels outside. The zero PriceRange covers everything.
+// PriceRange is the inclusive range of prices covered by a snapshot of limited depth. Levels
+// outside it are unknown. The zero PriceRange covers all prices.
 type PriceRange struct{ Low, High market.Price }
 
 // Holds reports whether p lies in r.
@@ -67,26 +70,30 @@ func (r PriceRange) Holds(p market.Price) bool {
 	return r == PriceRange{} || r.Low <= p && p <= r.High
 }
 
-// Event is what a feed tells its readers: Quote, Depth, Trade, StateChange or StatusChange, all values.
+// Event is a Quote, Depth, Trade, StateChange or StatusChange value.
 type Event interface{ feedEvent() }
 
-// Quote is the touch of one instrument, with the State that it was read in. A Quote that is not Live carries no
-// prices. An absent side is the zero Level. Mono is the Instant (nanoseconds of the system's monotonic clock) at
-// which the price was last proven, which a heartbeat does too; Event and Recv are data, and never judge staleness.
+// Quote is the best bid and ask of an instrument, with the State of its book. A Quote that is not
+// Live has no prices. An empty side is the zero Level.
+//
+// Mono is the monotonic time, in nanoseconds, at which a message or heartbeat last confirmed the
+// prices. Use it to measure staleness. Event and Recv, the venue's timestamp and the receive time,
+// are informational.
 type Quote struct {
 	Pos
 	Instrument  market.Instrument
 	State       State
 	Status      market.TradingStatus // current only while State is Live
 	Bid, Ask    Level
-	Last        market.Price // of the last trade in this epoch; 0 if none is known
+	Last        market.Price // last trade price in this epoch; 0 if unknown
 	Range       PriceRange
 	Event, Recv market.Timestamp
 	Mono        int64
 }
 
-// Tradable returns nil, or why no order may be priced by q: ErrNotLive, ErrOneSided, ErrCrossed or ErrOutOfRange,
-// in that order. A locked market (bid equal to ask) is tradable. It checks prices only, not Status.
+// Tradable returns nil if q can be used to price an order. Otherwise it returns the first of
+// ErrNotLive, ErrOneSided, ErrCrossed and ErrOutOfRange that applies. A locked market (bid equal to
+// ask) is tradable. Status is not checked.
 func (q Quote) Tradable() error {
 	switch {
 	case q.State != Live:
@@ -101,8 +108,8 @@ func (q Quote) Tradable() error {
 	return nil
 }
 
-// Trade is one execution that the venue printed. Aggressor is 0 where the venue does not say. A trade is delivered
-// in every State, with the State that its book had.
+// Trade is an execution reported by the venue. Aggressor is 0 if unknown. Trades are delivered even
+// when the book is not Live; State is the book's state at the time.
 type Trade struct {
 	Pos
 	Instrument  market.Instrument
@@ -115,9 +122,11 @@ type Trade struct {
 	Mono        int64
 }
 
-// Depth is one level of a Live book that changed: Qty is what rests there now, 0 when the level is gone. Complete
-// ends a batch; between batches a book may stand crossed without meaning it. Depth comes only while the book is
-// Live: a reader forgets the book at any other StateChange, and at the next Live it is sent whole, level by level.
+// Depth is a change to one price level. Qty is the new total, or 0 if the level was removed.
+// Complete marks the last change of a batch; until then the book may appear crossed.
+//
+// Depth is sent only while the book is Live. A subscriber must discard its copy of the book on a
+// change to any other state. All levels are sent again when the book returns to Live.
 type Depth struct {
 	Pos
 	Instrument  market.Instrument
@@ -130,9 +139,9 @@ type Depth struct {
 	Mono        int64
 }
 
-// StateChange says that a book, or with a zero Instrument every book of the channel, entered State. It comes ahead
-// of everything that was read in that State. Reset marks the start of a new epoch, in which every book is empty.
-// A book is as good as the worse of what was last said of it and of its channel.
+// StateChange reports the new State of a book or, if Instrument is zero, of the channel. It
+// precedes all events produced in that state. A book's effective state is the worse of its own and
+// the channel's. Reset means that every book was emptied, as at the start of an epoch.
 type StateChange struct {
 	Pos
 	Instrument market.Instrument
@@ -148,8 +157,8 @@ func (Depth) feedEvent()       {}
 func (Trade) feedEvent()       {}
 func (StateChange) feedEvent() {}
 
-// Sink takes the events of one feed, in order, within the Step that made them. Its methods must neither block nor
-// call back into the feed.
+// Sink receives the events of one feed, in order, during Step. Its methods must not block or call
+// back into the feed.
 type Sink interface {
 	Quote(Quote)
 	Depth(Depth)

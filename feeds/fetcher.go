@@ -7,19 +7,21 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Fetch has the books of a session brought whole, as the Data of a Snapshot input. It is called within a Run function, one call at a time, and must end with ctx.
+// Fetch downloads a snapshot of all books in a session and returns it as the Data of a Snapshot
+// input. A supervised worker makes one call at a time. Fetch must return when ctx is done.
 type Fetch func(ctx context.Context, out actors.Outside, session Session) ([]byte, error)
 
-// fetcher brings snapshots to one incarnation of a channel. When to ask again is the Channel's to decide.
+// fetcher downloads snapshots for a channel actor. The Channel decides when to retry.
 type fetcher struct {
 	service *Service
 	wishes  *actors.Pipe[Output]
 }
 
-// fetchesWaiting bounds what waits to be brought. The Channel waits for one at a time.
+// fetchQueueSize limits the queued snapshot requests. The Channel waits for one at a time.
 const fetchesWaiting = 2
 
-// brings is the work that brings them. One that was not to be had is said to the channel, so that it need not wait.
+// run fetches the requested snapshots. It also reports failures, so that the channel need not wait
+// for its timeout.
 func (f *fetcher) brings(ctx context.Context, out actors.Outside, to actors.Recipient[Message]) error {
 	for {
 		wish, err := f.wishes.Next(ctx, out)
@@ -28,7 +30,7 @@ func (f *fetcher) brings(ctx context.Context, out actors.Outside, to actors.Reci
 		}
 		data, err := f.service.cfg.Fetch(ctx, out, wish.Session)
 		if err != nil {
-			out.Log().Warn("no snapshot", "feed", f.service.cfg.Feed.Name, "err", err)
+			out.Log().Warn("snapshot fetch failed", "feed", f.service.cfg.Feed.Name, "err", err)
 			data = nil
 		}
 		f.service.hand(to, Snapshot, 0, data, out.Instant(), market.StampOf(out.Now()))

@@ -2,20 +2,20 @@ package feeds
 
 import "bytes"
 
-// early is one datagram that came ahead of what is expected.
+// heldDatagram is a datagram that may have to wait for earlier messages.
 type early struct {
 	first uint64
 	count int
 	end   bool
 	line  int
-	in    Input // its Data is a copy of the body in a buffer of the hold
+	in    Input // Data is the body, copied when the datagram is buffered
 }
 
-// hold keeps early datagrams in order of their first sequence. It copies what it keeps into buffers of its own, which
-// it uses again.
+// reorderBuffer stores early datagrams, sorted by first sequence number. It copies their data into
+// buffers that it reuses.
 type hold struct {
 	kept     []early
-	base     []early // the whole of the array that kept lies in
+	base     []early // the full backing array of kept
 	messages int
 	bytes    int
 	free     [][]byte
@@ -23,10 +23,10 @@ type hold struct {
 
 func (h *hold) len() int { return len(h.kept) }
 
-// first returns the lowest sequence held; there must be one.
+// first returns the lowest buffered sequence number. The buffer must not be empty.
 func (h *hold) first() uint64 { return h.kept[0].first }
 
-// has reports whether the very same datagram is held.
+// has reports whether an identical datagram is already buffered.
 func (h *hold) has(first uint64, count int, body []byte) bool {
 	for i := len(h.kept) - 1; i >= 0 && h.kept[i].first >= first; i-- {
 		if e := &h.kept[i]; e.first == first && e.count == count && bytes.Equal(e.in.Data, body) {
@@ -58,7 +58,7 @@ func (h *hold) put(e early) {
 	h.kept[i] = e
 }
 
-// buffer returns an empty buffer, a used one where there is one.
+// buffer returns an empty byte slice, reusing a released one if possible.
 func (h *hold) buffer() []byte {
 	if n := len(h.free); n > 0 {
 		b := h.free[n-1]
@@ -68,7 +68,7 @@ func (h *hold) buffer() []byte {
 	return nil
 }
 
-// pop takes the lowest one out. Its data stays valid until release.
+// pop removes the datagram with the lowest sequence number. Its data is valid until release.
 func (h *hold) pop() early {
 	e := h.kept[0]
 	h.kept[0] = early{}
@@ -78,15 +78,15 @@ func (h *hold) pop() early {
 	return e
 }
 
-// release gives the buffer of e back.
+// release makes the memory of e available for reuse.
 func (h *hold) release(e early) {
-	const spare = 256 // buffers kept beyond need
+	const spare = 256 // maximum number of free buffers
 	if len(h.free) < spare {
 		h.free = append(h.free, e.in.Data)
 	}
 }
 
-// drop lets everything go.
+// drop discards all buffered datagrams.
 func (h *hold) drop() {
 	for _, e := range h.kept {
 		h.release(e)

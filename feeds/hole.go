@@ -2,8 +2,8 @@ package feeds
 
 import "time"
 
-// keep holds an early datagram. In a recording one too many ends the wait for what is missing; a live channel goes
-// on to the next rung, and then holds as much as the ring does.
+// bufferEarly buffers a datagram that arrived after a gap. Beyond Limits.Hold datagrams, it starts
+// recovery if possible, during which Limits.Ring applies. Otherwise it declares the gap lost.
 func (c *Channel) keep(now int64, e early) {
 	if c.hold.has(e.first, e.count, e.in.Data) {
 		c.desk.Counts.Duplicates += uint64(e.count)
@@ -31,7 +31,7 @@ func (c *Channel) keep(now int64, e early) {
 	}
 }
 
-// openHole turns readers away at the first sign of a hole.
+// openGap records a new gap and immediately takes the channel out of state Live.
 func (c *Channel) openHole(now int64) {
 	if c.heal.since != 0 || c.hold.len() > 0 {
 		return
@@ -51,7 +51,7 @@ func (c *Channel) openHole(now int64) {
 	}
 }
 
-// boundRing lets the ring go when e does not fit: what was in it is missing again, and asked for again.
+// boundRing empties the reorder buffer if e does not fit. The dropped messages are requested again.
 func (c *Channel) boundRing(e early) {
 	l := c.cfg.Limits
 	if c.hold.messages+e.count <= l.Ring && c.hold.bytes+len(e.in.Data) <= l.RingBytes {
@@ -63,7 +63,8 @@ func (c *Channel) boundRing(e early) {
 	c.hold.drop()
 }
 
-// drain delivers what is no longer early, and closes the hole when nothing is missing any more.
+// drain delivers the buffered datagrams that are now in sequence, and closes the gap if nothing is
+// missing.
 func (c *Channel) drain(now int64) {
 	c.drainKept()
 	if c.heal.since == 0 || c.heal.restart != 0 || c.hold.len() > 0 || c.expect < c.top {
@@ -80,7 +81,7 @@ func (c *Channel) drain(now int64) {
 	c.heal.close()
 	lost := !c.desk.exact
 	if lost && !c.traits.Images || c.ended {
-		return // what was given up stays missing
+		return // the books cannot be Live after a loss or the end of the session
 	}
 	if f := c.cfg.Events.GapClosed; f != nil && !lost {
 		f(how, time.Duration(took))
@@ -91,8 +92,8 @@ func (c *Channel) drain(now int64) {
 	}
 }
 
-// whole shows books that lack nothing of what is known to exist. Where the lines are silent nobody can tell what there is by now: answers of a server prove the
-// past alone.
+// caughtUp sets the channel Live after all known messages were applied. If the lines are silent it
+// sets Stale instead, because retransmissions do not show whether newer messages exist.
 func (c *Channel) whole(now int64, why string) {
 	if !c.cfg.Offline && now-c.spoken > c.patience() {
 		c.desk.TurnAll(Stale, "silence")
@@ -112,7 +113,8 @@ func (c *Channel) drainKept() {
 	}
 }
 
-// lose gives up what is missing before to. Nothing that follows can make a book exact again, but for a whole one.
+// lose declares the missing messages before sequence number to lost. The books are then unusable
+// until they are replaced.
 func (c *Channel) lose(to uint64) {
 	n := to - c.expect
 	c.desk.Counts.Gaps++
@@ -129,7 +131,7 @@ func (c *Channel) lose(to uint64) {
 	}
 }
 
-// flushHeld gives up every hole and delivers what was held behind it.
+// flushHeld declares all gaps lost and delivers the buffered datagrams.
 func (c *Channel) flushHeld(now int64) {
 	for c.hold.len() > 0 {
 		c.lose(c.hold.first())
@@ -141,7 +143,7 @@ func (c *Channel) flushHeld(now int64) {
 	c.drain(now)
 }
 
-// quarantine shuts the channel until an operator, or a retry where there are some left, says otherwise.
+// quarantine disables the channel until an operator or an automatic retry lifts the quarantine.
 func (c *Channel) quarantine(why string) {
 	c.desk.exact = false
 	if c.desk.state != Quarantined && !c.cfg.Offline {

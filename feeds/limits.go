@@ -6,38 +6,38 @@ import (
 	"time"
 )
 
-// Limits bounds everything that a feed keeps and every wait that it makes. Start from DefaultLimits.
+// Limits holds the buffer sizes, timeouts and retry limits of a feed. Start from DefaultLimits.
 type Limits struct {
-	Hold         int           // datagrams held for an early one before the hole counts as a gap
-	HoldFor      time.Duration // or for how long; a recording knows only Hold
+	Hold         int           // out-of-order datagrams buffered before gap recovery starts
+	HoldFor      time.Duration // longest wait before gap recovery starts; ignored for recordings
 	Silence      int           // heartbeats that a channel may miss before it is Stale
-	Ring         int           // messages held while a gap is being refilled
-	RingBytes    int           // bytes of them, or of what the books of a websocket keep until they are linked
-	Seen         int           // delivered messages remembered to judge duplicates; a power of two
-	Symbols      int           // instruments of one channel
-	Levels       int           // levels a side of one book
-	SymbolEvents int           // events buffered for one symbol that waits for its snapshot
-	SymbolSeen   int           // events remembered for one symbol to judge duplicates
-	Oracle       int           // depth events of one symbol waiting for their cross-check
+	Ring         int           // messages buffered during gap recovery
+	RingBytes    int           // bytes buffered during gap recovery or while awaiting snapshots
+	Seen         int           // recent messages that duplicates are compared with; a power of two
+	Symbols      int           // instruments per channel
+	Levels       int           // price levels per side of a book
+	SymbolEvents int           // events buffered per symbol while awaiting its snapshot
+	SymbolSeen   int           // recent events per symbol that duplicates are compared with
+	Oracle       int           // depth events per symbol awaiting comparison with the venue's quote
 	Types        int           // distinct stream names counted by name
 
 	Requests     int           // retransmission requests in flight
-	RequestRetry time.Duration // the longest wait, drawn evenly from 0, before a request is made again
-	RequestTries int           // tries of one request
-	RequestFor   time.Duration // without any progress: then the rung is given up
-	SnapshotFor  time.Duration // for how long one is waited for
-	Recoveries   int           // recoveries from the start within RecoverySpan: then Quarantined
+	RequestRetry time.Duration // upper bound of the random delay before a request is repeated
+	RequestTries int           // times that a request may be repeated
+	RequestFor   time.Duration // time without progress before retransmission is abandoned
+	SnapshotFor  time.Duration // timeout of a snapshot request
+	Recoveries   int           // this many recoveries within RecoverySpan cause a quarantine
 	RecoverySpan time.Duration
-	Retry        time.Duration // after which a quarantined channel is tried again
-	Retries      int           // how often
-	CrossedFor   time.Duration // a book that stays crossed for this long
-	CrossedRuns  int           // or for so many batches in a row is Suspect, where the venue has snapshots
-	OracleRuns   int           // disagreements in a row that make a live book Suspect
+	Retry        time.Duration // delay before a quarantine is lifted automatically
+	Retries      int           // times that a quarantine is lifted automatically
+	CrossedFor   time.Duration // a Binance book that stays crossed this long becomes Suspect
+	CrossedRuns  int           // so does one that is crossed after this many consecutive batches
+	OracleRuns   int           // consecutive mismatches with the venue's quote that make a book Suspect
 }
 
-const mostSilence = 1000 // heartbeats
+const mostSilence = 1000 // in heartbeats
 
-// DefaultLimits returns the bounds that feeds run with.
+// DefaultLimits returns the default Limits.
 func DefaultLimits() Limits {
 	return Limits{
 		Hold: 64, HoldFor: 20 * time.Millisecond, Silence: 3, Ring: 65_536, RingBytes: 64 << 20, Seen: 65_536,
@@ -48,7 +48,7 @@ func DefaultLimits() Limits {
 	}
 }
 
-// Validate lists every bound that cannot work, with the value found and the value wanted.
+// Validate returns an error that lists every invalid limit and its allowed range.
 func (l Limits) Validate() error {
 	var errs []error
 	for _, c := range []struct {

@@ -7,18 +7,18 @@ import (
 	"net/netip"
 )
 
-// Line is one socket of a feed: a multicast group on a named interface (which may be lo), or a unicast address. Port 0
-// takes a free one of the system, which Hooks.Bound tells.
+// Line is a UDP address on which a feed is received: a multicast group or a local unicast address.
+// With port 0 the system picks a free port, which Hooks.Bound reports.
 type Line struct {
 	Name      string
 	Address   netip.AddrPort
-	Interface string // of a multicast group; "" lets the system choose
+	Interface string // network interface for multicast; "" lets the system choose
 }
 
-// receiveBuffer is what the system is asked to keep for a reader that is not running. It may give less.
+// receiveBuffer is the requested socket receive buffer size. The system may grant less.
 const receiveBuffer = 4 << 20
 
-// Open opens the socket that hears l. The caller closes it.
+// Open returns a socket listening on l. The caller must close it.
 func (l Line) Open() (*net.UDPConn, error) {
 	var conn *net.UDPConn
 	var err error
@@ -30,7 +30,7 @@ func (l Line) Open() (*net.UDPConn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("feeds: line %s: %w", l.Name, err)
 	}
-	_ = conn.SetReadBuffer(receiveBuffer) // a smaller one loses more in a burst, and losses are recovered
+	_ = conn.SetReadBuffer(receiveBuffer) // best effort: dropped datagrams are recovered
 	return conn, nil
 }
 
@@ -52,11 +52,10 @@ func (l Line) join() (*net.UDPConn, error) {
 	return conn, nil
 }
 
-// validate returns what is wrong with l.
 func (l Line) validate() error {
 	switch {
 	case l.Name == "" || l.Name == channelName:
-		return fmt.Errorf("feeds: line name = %q, want one that is not %q", l.Name, channelName)
+		return fmt.Errorf("feeds: invalid line name %q: must not be empty or %q", l.Name, channelName)
 	case !l.Address.IsValid():
 		return fmt.Errorf("feeds: line %s has no address", l.Name)
 	case l.Address.Addr().IsUnspecified():

@@ -5,27 +5,29 @@ import (
 	"sync"
 )
 
-// Memory is what the incarnations of one channel have told readers of the latest sessions, and how far they know those
-// to go. By it the next one, which reads its session from the start again, tells each trade once, goes on with the epoch
-// that readers know, and is Live no earlier than it is where the one before has been. It does not know books: those are
-// made anew. The nil Memory remembers nothing. It is safe for any number of goroutines.
+// Memory records a channel's progress in recent sessions and survives restarts. A restarted channel
+// replays its session from the beginning. Memory lets it skip trades already published, keep its
+// epoch number, and delay going Live until it has reached its previous position. It stores no
+// books.
+//
+// A nil Memory records nothing. Memory is safe for concurrent use.
 type Memory struct {
 	mu       sync.Mutex
 	epoch    uint32
 	sessions []recalled // latest first
 }
 
-// recalled is one session.
+// sessionProgress is what a Memory records about one session.
 type recalled struct {
 	session Session
-	told    uint64 // every trade that was told lies before it
-	lines   []line // what its lines have said
+	told    uint64 // one past the sequence number of the last published trade
+	lines   []line // progress of each line
 }
 
-// mostRecalled bounds the sessions of a Memory: the present one, and as many as a channel takes back.
+// maxSessions covers the current session and the four previous ones that a channel can return to.
 const mostRecalled = 5
 
-// heir returns a copy of m for the next incarnation. What is written to m from now on it does not learn.
+// clone returns an independent copy of m for a restarted channel.
 func (m *Memory) heir() *Memory {
 	h := &Memory{}
 	if m == nil {
@@ -40,7 +42,7 @@ func (m *Memory) heir() *Memory {
 	return h
 }
 
-// pos returns the position before which everything was told.
+// pos returns the position just after the last published trade.
 func (m *Memory) pos() Pos {
 	if m == nil {
 		return Pos{}
@@ -54,7 +56,7 @@ func (m *Memory) pos() Pos {
 	return p
 }
 
-// of returns what m knows of s, and whether s is the session of its latest epoch.
+// lookup returns the progress recorded for s, and whether s is the most recent session.
 func (m *Memory) of(s Session) (r recalled, latest bool) {
 	if m == nil {
 		return recalled{}, false
@@ -70,7 +72,7 @@ func (m *Memory) of(s Session) (r recalled, latest bool) {
 	return r, i == 0
 }
 
-// begin notes that epoch begins, with what r knows of its session.
+// begin records the start of an epoch and makes r the current session.
 func (m *Memory) begin(epoch uint32, r recalled) {
 	if m == nil {
 		return
@@ -84,7 +86,8 @@ func (m *Memory) begin(epoch uint32, r recalled) {
 	m.sessions = m.sessions[:min(len(m.sessions), mostRecalled)]
 }
 
-// tells notes that readers are about to be told the trade at seq of the present session.
+// recordTrade records the trade at seq before it is published, so that a crash cannot cause it to
+// be published twice.
 func (m *Memory) tells(seq uint64) {
 	if m == nil {
 		return
@@ -97,7 +100,7 @@ func (m *Memory) tells(seq uint64) {
 	}
 }
 
-// saw notes what line n has said in the present session.
+// recordLine stores the progress of line n in the current session.
 func (m *Memory) saw(n int, l line) {
 	if m == nil {
 		return
@@ -114,7 +117,7 @@ func (m *Memory) saw(n int, l line) {
 	r.lines[n] = l
 }
 
-// top returns the end of what is known to exist.
+// top returns one past the highest sequence number known to exist.
 func (r *recalled) top() uint64 {
 	top := r.told
 	for _, l := range r.lines {

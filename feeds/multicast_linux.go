@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// onlyJoined keeps out packets of groups that other sockets of this machine have joined: Linux would deliver them to every
-// socket of the same port.
+// onlyJoined restricts conn to the multicast groups that it joined. By default Linux also delivers
+// packets for the same port from groups that other sockets joined.
 func onlyJoined(conn *net.UDPConn) error {
 	raw, err := conn.SyscallConn()
 	if err != nil {

@@ -2,24 +2,24 @@ package feeds
 
 import "sync"
 
-// buffer is the bytes of one datagram on their way from a reader to the channel's actor. Whoever holds it releases it once; a
-// buffer that is lost with a mailbox is the collector's.
+// buffer carries one datagram from a socket reader to the channel actor. Its owner must release it
+// once. Buffers in a discarded mailbox are garbage collected.
 type buffer struct {
 	data []byte
 	pool *pool
-	out  bool // of the pool
+	out  bool // currently in use
 }
 
-// spareBuffers bounds what a pool keeps.
+// spareBuffers is the maximum number of free buffers in a pool.
 const spareBuffers = 1024
 
-// pool lends buffers. It is safe for any number of goroutines.
+// pool reuses buffers. It is safe for concurrent use.
 type pool struct {
 	mu   sync.Mutex
 	free []*buffer
 }
 
-// lend returns a buffer with a copy of data.
+// get returns a buffer that holds a copy of data.
 func (p *pool) lend(data []byte) *buffer {
 	p.mu.Lock()
 	var b *buffer
@@ -36,7 +36,7 @@ func (p *pool) lend(data []byte) *buffer {
 	return b
 }
 
-// release gives b back to its pool. A second release is a bug, for the bytes may be somebody else's already: it panics.
+// release returns b to its pool. It panics if b was already released.
 func (b *buffer) release() {
 	p := b.pool
 	p.mu.Lock()
@@ -46,7 +46,7 @@ func (b *buffer) release() {
 	}
 	b.out = false
 	poison(b.data)
-	if len(p.free) < spareBuffers && cap(b.data) <= largestDatagram { // a snapshot is not kept
+	if len(p.free) < spareBuffers && cap(b.data) <= largestDatagram { // do not retain large snapshot buffers
 		p.free = append(p.free, b)
 	}
 }

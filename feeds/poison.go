@@ -2,8 +2,8 @@
 
 package feeds
 
-// poison does nothing: only builds that look for races spoil what was released.
+// poison does nothing. Only race detector builds overwrite released memory.
 func poison([]byte) {}
 
-// poisonBook does nothing, and says so.
+// poisonBook does nothing and returns false.
 func poisonBook(*Book) (spoiled bool) { return false }

@@ -2,14 +2,14 @@
 
 package feeds
 
-// poison spoils bytes that were released, so that whoever kept them reads nonsense.
+// poison overwrites released bytes, to expose code that still uses them.
 func poison(b []byte) {
 	for i := range b {
 		b[i] = 0xDB
 	}
 }
 
-// poisonBook spoils a book that was lent, so that whoever kept a view of it on another goroutine reads nonsense, and says so.
+// poisonBook overwrites the levels of b, to expose use of an expired BookView, and returns true.
 func poisonBook(b *Book) (spoiled bool) {
 	for _, side := range [2][]Level{b.bids, b.asks} {
 		for i := range side {

@@ -15,22 +15,23 @@ import (
 
 const (
 	largestDatagram = 64 << 10
-	// pulse is how often a socket that hears nothing is looked up from, to show that its reader lives.
+	// pollInterval is the read timeout, after which an idle reader signals its watchdog.
 	pulse = 250 * time.Millisecond
 )
 
-// listener is one socket that is read.
+// listener tracks the read deadline of a socket.
 type listener struct {
 	conn  *net.UDPConn
-	renew time.Time // when the deadline of the socket has to be moved on
+	renew time.Time // when the read deadline must be extended
 }
 
-// Listen reads datagrams of conn until ctx ends or reading fails, and returns why it ended. It gives each, with its sender
-// and the time at which it was read, to take; what take is given is valid until it returns. It closes conn, and shows out
-// that it lives. It is the work of a child under supervision.
+// Listen reads datagrams from conn until ctx is done or a read fails, then closes conn and returns
+// the cause. It calls handle with each datagram, its sender and its receive time. The datagram is
+// valid only during the call. Listen runs in a supervised worker and sends watchdog heartbeats
+// through out.
 func Listen(ctx context.Context, out actors.Outside, conn *net.UDPConn, take func(d []byte, from netip.AddrPort, at time.Time)) error {
 	defer func() { _ = conn.Close() }()
-	// A deadline in the past is what ends a read that waits.
+	// A deadline in the past interrupts a blocked read.
 	defer context.AfterFunc(ctx, func() { _ = conn.SetReadDeadline(time.Unix(1, 0)) })()
 	l := listener{conn: conn}
 	buf := make([]byte, largestDatagram)
@@ -51,7 +52,7 @@ func Listen(ctx context.Context, out actors.Outside, conn *net.UDPConn, take fun
 	}
 }
 
-// keepAwake moves the deadline on, and shows that the reader lives, once every pulse.
+// renewDeadline extends the read deadline and signals the watchdog, once per pollInterval.
 func (l *listener) keepAwake(ctx context.Context, out actors.Outside, now time.Time) error {
 	if now.Before(l.renew) {
 		return ctx.Err()
@@ -61,16 +62,16 @@ func (l *listener) keepAwake(ctx context.Context, out actors.Outside, now time.T
 	if err := l.conn.SetReadDeadline(l.renew); err != nil {
 		return err
 	}
-	return ctx.Err() // after the deadline was set, lest the one that ends the read be overwritten unseen
+	return ctx.Err() // checked last, in case the new deadline overwrote the one set on cancellation
 }
 
-// read is the work of one line: its socket, its datagrams to the channel's actor.
+// read opens the socket of one line and forwards its datagrams to the channel actor.
 func (s *Service) read(ctx context.Context, out actors.Outside, line int, to actors.Recipient[Message], ready func()) error {
 	conn, err := s.open(line)
 	if err != nil {
 		return err
 	}
-	_ = to.Tell(Message{kind: LineUp, line: line}) // nobody listens yet at the first start: the actor begins with its lines up
+	_ = to.Tell(Message{kind: LineUp, line: line}) // fails before the actor starts, which assumes its lines are up
 	defer func() { _ = to.Tell(Message{kind: LineDown, line: line}) }()
 	ready()
 	return Listen(ctx, out, conn, func(d []byte, _ netip.AddrPort, at time.Time) {
@@ -78,7 +79,7 @@ func (s *Service) read(ctx context.Context, out actors.Outside, line int, to act
 	})
 }
 
-// hand tells one datagram to the channel's actor.
+// forward sends a copy of d to the channel actor.
 func (s *Service) hand(to actors.Recipient[Message], kind InputKind, line int, d []byte, mono int64, recv market.Timestamp) {
 	b := s.pool.lend(d)
 	if err := to.Tell(Message{kind: kind, line: line, packet: b, recv: recv, mono: mono}); err != nil {

@@ -2,6 +2,6 @@ package feeds
 
 import "github.com/failshut/failshut/market"
 
-// Recv returns the receive time of the packet under way, 0 where the input has none. It is for codecs whose messages
-// say only the time of day.
+// Recv returns the receive time of the current packet, or 0 if unknown. Codecs use it to find the
+// date of messages that carry only a time of day.
 func (d *Desk) Recv() market.Timestamp { return d.recv }

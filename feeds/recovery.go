@@ -4,30 +4,30 @@ import (
 	"time"
 )
 
-// inquiry is one request that is on its way.
+// pendingRequest is a retransmission request in flight.
 type inquiry struct {
-	from, to uint64 // both included
+	from, to uint64 // inclusive range of sequence numbers
 	asked    int64
-	due      int64 // when it is made again
+	due      int64 // when to repeat the request
 	tries    int
 }
 
-// recovery is what a channel does about a hole: since when, what it has asked for, and how often it came to that.
+// recovery is the state of a channel's gap recovery. All times are monotonic.
 type recovery struct {
 	limits  Limits
-	since   int64 // Instant at which the hole opened; 0 for none
+	since   int64 // when the gap opened; 0 if there is none
 	asking  bool
-	moved   int64 // Instant of the last progress
+	moved   int64 // time of the last progress
 	slots   []inquiry
-	chunk   uint64 // messages that one answer brings, as far as learned
-	full    int    // answers that may still bring what was asked for before more is asked for
+	chunk   uint64 // estimated number of messages that fit in one response
+	full    int    // complete responses to wait for before increasing chunk
 	rand    uint64
-	begun   []int64 // Instants of the latest recoveries
-	restart int64   // when the start is asked for again; 0 for not
-	whole   bool    // by a snapshot, or the present recovery was by one
-	awaited int64   // until when a snapshot is waited for; 0 for none
+	begun   []int64 // start times of recent recoveries
+	restart int64   // when to rebuild the books; 0 if not scheduled
+	whole   bool    // the current or scheduled recovery uses a snapshot
+	awaited int64   // deadline of the pending snapshot request; 0 if none
 	backoff time.Duration
-	retryAt int64 // when a quarantine is lifted by itself; 0 for never
+	retryAt int64 // when to lift the quarantine automatically; 0 for never
 	retries int
 }
 
@@ -42,7 +42,7 @@ func (r *recovery) close() {
 	r.slots = r.slots[:0]
 }
 
-// draw returns a number from 0 to below n, by SplitMix64.
+// draw returns a pseudo-random number in [0, n), using SplitMix64.
 func (r *recovery) draw(n int64) int64 {
 	r.rand += 0x9E3779B97F4A7C15
 	z := r.rand
@@ -52,11 +52,13 @@ func (r *recovery) draw(n int64) int64 {
 	return int64(z % uint64(max(n, 1)))
 }
 
-// fullAnswers is after how many the bound is tried anew: what an answer lacks costs a round trip more, during which the others wait.
+// probeAfter is the number of complete responses after which a larger request is tried again.
+// Probing is rare because each partial response costs an extra round trip.
 const fullAnswers = 64
 
-// answered learns how many messages one answer brings, from an answer of count that begins at first. One that is
-// shorter than what was asked for shows the bound; until then each full one lets the next be longer, and later one in many.
+// answered adapts the request size after a response of count messages starting at first. Only the
+// server knows how many messages fit in a datagram, so the size grows until a partial response
+// reveals the limit.
 func (r *recovery) answered(first uint64, count int) {
 	for _, s := range r.slots {
 		asked := s.to - s.from + 1
@@ -72,7 +74,8 @@ func (r *recovery) answered(first uint64, count int) {
 	}
 }
 
-// escalate goes from holding to asking. It returns false where nobody can be asked.
+// escalate stops waiting for the other line and requests the missing data. It returns false if that
+// is not possible.
 func (c *Channel) escalate(now int64) bool {
 	if c.cfg.Offline || !c.cfg.Requests || c.desk.state == Quarantined || !c.desk.exact {
 		return false
@@ -87,7 +90,7 @@ func (c *Channel) escalate(now int64) bool {
 	}
 	r.asking, r.moved = true, now
 	if c.far() {
-		if c.desk.state == Recovering { // readers have been told what was before
+		if c.desk.state == Recovering { // subscribers will miss the trades in the gap
 			c.countLost()
 		}
 		c.await(now)
@@ -97,7 +100,7 @@ func (c *Channel) escalate(now int64) bool {
 	return true
 }
 
-// flaps notes a recovery and reports whether it is one too many within the span.
+// flaps records a recovery and reports whether Limits.Recoveries was reached within RecoverySpan.
 func (r *recovery) flaps(now int64) bool {
 	kept := r.begun[:0]
 	for _, at := range r.begun {
@@ -117,7 +120,7 @@ func (r *recovery) quarantined(now int64) {
 	}
 }
 
-// missing returns the end of the first hole: everything from expect to before it has not come.
+// gapEnd returns one past the last sequence number of the first gap.
 func (c *Channel) missing() uint64 {
 	if c.hold.len() > 0 {
 		return c.hold.first()
@@ -125,7 +128,7 @@ func (c *Channel) missing() uint64 {
 	return c.top
 }
 
-// ask keeps the allowed number of requests on their way, lowest sequences first.
+// requestMissing keeps up to Limits.Requests requests in flight, lowest sequence numbers first.
 func (c *Channel) ask(now int64) {
 	r, end := &c.heal, c.missing()
 	kept := r.slots[:0]
@@ -137,7 +140,7 @@ func (c *Channel) ask(now int64) {
 			}
 			continue
 		}
-		if s.from < c.expect { // answered in part: the rest is asked for at once
+		if s.from < c.expect { // partial response: request the rest immediately
 			s.from, s.tries, s.due = c.expect, 0, now
 			r.moved = now
 		}
@@ -159,14 +162,14 @@ func (c *Channel) ask(now int64) {
 
 func (c *Channel) request(now int64, s *inquiry) {
 	s.tries++
-	s.due = now + 1 + c.heal.draw(int64(c.cfg.Limits.RequestRetry)) // full jitter: those who lost the same packet do not ask together
+	s.due = now + 1 + c.heal.draw(int64(c.cfg.Limits.RequestRetry)) // full jitter spreads the retries of clients that lost the same packet
 	c.desk.Ask(Output{Kind: Request, Session: c.session, From: s.from, To: s.to})
 	if f := c.cfg.Events.Request; f != nil {
 		f(s.from, s.to)
 	}
 }
 
-// judgeHole carries a recovery on: the next rung when a wait has ended, the next requests when answers have come.
+// advanceRecovery handles recovery timeouts and sends the requests that are due.
 func (c *Channel) judgeHole(now int64) {
 	r := &c.heal
 	if r.retryAt != 0 && now >= r.retryAt {
@@ -188,7 +191,7 @@ func (c *Channel) judgeHole(now int64) {
 		return
 	}
 	if !r.asking {
-		// What was missed before this channel listened will not come by itself.
+		// Messages sent before the channel joined will not arrive on another line, so do not wait.
 		if now-r.since >= int64(c.cfg.Limits.HoldFor) || c.desk.state == Syncing && c.desk.exact {
 			c.nextRung(now)
 		}
@@ -201,7 +204,7 @@ func (c *Channel) judgeHole(now int64) {
 	c.giveUp(now)
 }
 
-// nextRung is taken when waiting for the line has been in vain.
+// recoverOrSkip starts recovery, or declares the gap lost if recovery is not possible.
 func (c *Channel) nextRung(now int64) {
 	if c.escalate(now) {
 		return
@@ -209,7 +212,7 @@ func (c *Channel) nextRung(now int64) {
 	c.flushHeld(now)
 }
 
-// movedTo notes progress: some request has been overtaken by what came.
+// movedTo records and reports progress: the oldest request, if any, was at least partly answered.
 func (r *recovery) movedTo(expect uint64, now int64) bool {
 	if len(r.slots) > 0 && r.slots[0].from >= expect {
 		return false
@@ -218,12 +221,12 @@ func (r *recovery) movedTo(expect uint64, now int64) bool {
 	return true
 }
 
-// spent reports whether a request has been made as often as allowed and is due again. Its answer will not come.
+// exhausted reports whether the oldest request has used up its retries.
 func (r *recovery) spent() bool {
 	return len(r.slots) > 0 && r.slots[0].tries > r.limits.RequestTries
 }
 
-// giveUp ends a recovery that gets no answers. The books are worth nothing now, and are made anew.
+// giveUp abandons unanswered retransmission requests and schedules a rebuild of the books.
 func (c *Channel) giveUp(now int64) {
 	if f := c.cfg.Events.NoAnswer; f != nil {
 		f()
@@ -235,7 +238,7 @@ func (c *Channel) giveUp(now int64) {
 	}
 }
 
-// countLost counts a hole of which readers will not be told everything.
+// countLost counts the current gap as lost.
 func (c *Channel) countLost() {
 	n := c.missing() - c.expect
 	c.desk.Counts.Gaps++
@@ -245,7 +248,8 @@ func (c *Channel) countLost() {
 	}
 }
 
-// again has the books made anew after a wait that grows to 30 s: by a snapshot, or from the start of the session.
+// scheduleRebuild schedules a rebuild of the books, from a snapshot or from sequence 1, with
+// exponential backoff of up to 30 seconds.
 func (c *Channel) again(now int64, whole bool) {
 	const most = 30 * time.Second
 	r := &c.heal
@@ -258,7 +262,8 @@ func (c *Channel) again(now int64, whole bool) {
 	r.restart = now + 1 + r.draw(int64(wait))
 }
 
-// startOver empties the books and asks for a snapshot, or for the session from sequence 1. Readers are told nothing twice.
+// startOver empties the books and requests a snapshot or the whole session. Events that subscribers
+// already received are not repeated.
 func (c *Channel) startOver(now int64) {
 	wait, whole := c.heal.backoff, c.heal.whole
 	c.heal.close()
@@ -281,11 +286,12 @@ func (c *Channel) startOver(now int64) {
 	c.ask(now)
 }
 
-// unquarantine lets a channel try again from the start, or from the next epoch where nobody can be asked.
+// unquarantine lifts all quarantines and rebuilds the books. Without a retransmission server, the
+// channel waits for the next epoch instead.
 func (c *Channel) unquarantine(now int64) {
 	shut := c.desk.state == Quarantined
 	for _, s := range c.desk.seats {
-		if s.own == Quarantined { // its book has missed what came meanwhile
+		if s.own == Quarantined { // the book missed updates while quarantined
 			c.desk.Turn(s, Suspect, "retry")
 			shut = true
 		}
@@ -295,14 +301,14 @@ func (c *Channel) unquarantine(now int64) {
 	case c.cfg.Requests && c.started:
 		c.heal.begun = c.heal.begun[:0]
 		c.desk.TurnAll(Recovering, "retry")
-		c.heal.whole = c.cfg.Snapshots && c.top > uint64(c.cfg.Limits.Ring) //nolint:gosec // above 0
+		c.heal.whole = c.cfg.Snapshots && c.top > uint64(c.cfg.Limits.Ring) //nolint:gosec // Ring is positive
 		c.startOver(now)
 	case c.desk.state == Quarantined:
 		c.desk.TurnAll(Syncing, "retry")
 	}
 }
 
-// holeDeadline returns the Instant at which judgeHole has something to do, 0 for none.
+// gapDeadline returns the monotonic time at which advanceRecovery must run next, or 0 for never.
 func (c *Channel) holeDeadline() int64 {
 	r := &c.heal
 	at := earlier(r.retryAt, r.restart)

@@ -12,19 +12,19 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// requester is the socket by which one incarnation of a channel asks the re-request server. What to ask for, when
-// again, and when to give up is the Channel's to decide: here requests are only carried, each once.
+// requester is the client of the retransmission server. It sends each request once; the Channel
+// decides when to retry or give up.
 type requester struct {
 	service *Service
 	wishes  *actors.Pipe[Output]
-	conn    atomic.Pointer[net.UDPConn] // of the answers; nil until it is open
+	conn    atomic.Pointer[net.UDPConn] // nil until the socket is open
 }
 
-// requestsWaiting bounds what waits to be sent. The Channel has at most Limits.Requests on their way.
+// requestQueueSize limits the unsent requests. The Channel has at most Limits.Requests in flight.
 const requestsWaiting = 64
 
-// answers is the work that owns the socket: it hands answers to the channel's actor. What another than the server sends is
-// not looked at.
+// receive opens the socket and forwards the server's responses to the channel actor. It ignores
+// other senders.
 func (r *requester) answers(ctx context.Context, out actors.Outside, to actors.Recipient[Message]) error {
 	server := r.service.cfg.Request
 	local := netip.IPv4Unspecified()
@@ -36,7 +36,7 @@ func (r *requester) answers(ctx context.Context, out actors.Outside, to actors.R
 	}
 	conn, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(local, 0)))
 	if err != nil {
-		return fmt.Errorf("feeds: re-request: %w", err)
+		return fmt.Errorf("feeds: open retransmission socket: %w", err)
 	}
 	_ = conn.SetReadBuffer(receiveBuffer)
 	r.conn.Store(conn)
@@ -47,7 +47,7 @@ func (r *requester) answers(ctx context.Context, out actors.Outside, to actors.R
 	})
 }
 
-// asks is the work that sends requests. One that cannot be sent is as lost as its answer could be.
+// send transmits queued requests. It drops those that fail, because the Channel repeats them.
 func (r *requester) asks(ctx context.Context, out actors.Outside) error {
 	var buf []byte
 	for {

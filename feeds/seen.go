@@ -5,15 +5,15 @@ import (
 	"math/bits"
 )
 
-// seen remembers the bytes of delivered messages by a 64-bit digest, so that a second copy can be told from a
-// contradiction. A digest of 0 says that the message was given up, not delivered.
+// digestRing stores 64-bit digests of recent messages, to detect duplicates with different content
+// without copying messages. A digest of 0 marks a message that was skipped.
 type seen struct{ digests []uint64 }
 
 func newSeen(n int) seen { return seen{make([]uint64, n)} }
 
 func (s *seen) put(seq uint64, msg []byte) { s.digests[seq&uint64(len(s.digests)-1)] = Digest(msg) }
 
-// skip forgets what stood where from … to-1 will be looked for.
+// skip marks the sequence numbers in [from, to) as skipped.
 func (s *seen) skip(from, to uint64) {
 	n := uint64(len(s.digests))
 	if to-from >= n {
@@ -25,8 +25,8 @@ func (s *seen) skip(from, to uint64) {
 	}
 }
 
-// differs reports whether seq, which is below next, was delivered with other bytes. It is false where seq was given
-// up or lies beyond what is remembered.
+// differs reports whether msg differs from the message delivered as seq, which must be less than
+// next. It returns false if seq was skipped or is too old.
 func (s *seen) differs(seq, next uint64, msg []byte) bool {
 	n := uint64(len(s.digests))
 	if next-seq > n {
@@ -38,9 +38,8 @@ func (s *seen) differs(seq, next uint64, msg []byte) bool {
 
 func (s *seen) clear() { clear(s.digests) }
 
-// Digest folds b into 64 bits by multiplication, eight bytes at a time, and is never 0. Two copies of one message
-// that differ share a digest by an accident of 1 in 2^64; nobody gains by making one happen, so it need not be a
-// cryptographic one.
+// Digest returns a fast, non-cryptographic 64-bit hash of b that is never 0. It detects accidental
+// differences between two copies of a message.
 func Digest(b []byte) uint64 {
 	const k0, k1 = 0x9E3779B97F4A7C15, 0xD1B54A32D192ED03
 	h := uint64(len(b))*k0 ^ k1
@@ -51,7 +50,7 @@ func Digest(b []byte) uint64 {
 		}
 		return fold(h^all, k1) | 1
 	}
-	tail := b[len(b)-8:] // some of it may be in what comes before, too
+	tail := b[len(b)-8:] // may overlap the previous word
 	for len(b) > 8 {
 		h = fold(h^binary.LittleEndian.Uint64(b), k0)
 		b = b[8:]
@@ -59,7 +58,7 @@ func Digest(b []byte) uint64 {
 	return fold(h^binary.LittleEndian.Uint64(tail), k1) | 1
 }
 
-// fold mixes the 128-bit product. Zero as a factor would absorb everything, so the sum of both is kept in.
+// fold combines both halves of the 128-bit product a*k with a itself.
 func fold(a, k uint64) uint64 {
 	hi, lo := bits.Mul64(a, k)
 	return hi ^ lo ^ a

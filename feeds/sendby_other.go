@@ -7,5 +7,7 @@ import (
 	"net"
 )
 
-// SendBy is not built for this system.
-func SendBy(*net.UDPConn, string) error { return errors.New("multicast is not built for this system") }
+// SendBy returns an error, because sending multicast is not supported on this platform.
+func SendBy(*net.UDPConn, string) error {
+	return errors.New("sending multicast is not supported on this platform")
+}

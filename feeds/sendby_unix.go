@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// SendBy makes conn send multicast by the named interface, one hop far, and no further than this machine when that is the loopback. Listeners of
-// this machine hear it too.
+// SendBy configures conn to send multicast through the named interface, with a TTL of 1, or 0 on a
+// loopback interface. Local listeners also receive the packets.
 func SendBy(conn *net.UDPConn, name string) error {
 	card, err := net.InterfaceByName(name)
 	if err != nil {

@@ -12,55 +12,57 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// ServiceConfig is a feed as it is to run.
+// ServiceConfig configures a Service.
 type ServiceConfig struct {
-	// Feed is what the feed is made of. Sink, Offline, Requests and Snapshots are set by the Service.
+	// Feed is passed to New. The Service sets Sink, Memory, Offline, Requests and Snapshots.
 	Feed Config
-	// New makes the feed: its transport, its codec and the machine over them.
+	// New creates the Feed. It is called again after each restart.
 	New func(Config) (Feed, error)
-	// Lines are its sockets. Their order gives the numbers of lines.
+	// Lines lists the addresses to listen on. A line's number is its index.
 	Lines []Line
-	// Request is the re-request server; the zero one says that there is none. Ask writes one request as a datagram.
+	// Request is the address of the retransmission server, or zero if there is none. Ask encodes a
+	// request for that server and appends it to b.
 	Request netip.AddrPort
 	Ask     func(b []byte, o Output) []byte
-	// Fetch brings the books whole where messages are not to be had any more; nil says that nobody does. It needs Request.
+	// Fetch downloads a snapshot when retransmission cannot fill a gap. It is optional and requires
+	// Request.
 	Fetch Fetch
-	// Board shows the last quotes, and Subscribers are told everything, in their order.
+	// Board receives the latest quotes. Subscribers then receive each event, in the order listed.
 	Board       *Board
 	Subscribers []Subscriber
 	Hooks       Hooks
 }
 
-// Hooks tell what happens to sockets and mailbox. Any may be nil. They are called on the goroutines where it happens, and
-// must not block.
+// Hooks holds optional callbacks for socket and mailbox events. They are called from several
+// goroutines and must not block.
 type Hooks struct {
-	// Bound says where a line listens, each time it is opened.
+	// Bound reports the address of a line each time its socket is opened.
 	Bound func(line string, at netip.AddrPort)
-	// Dropped says that a datagram did not reach the channel's actor: its mailbox is full, or it is not there. The hole
-	// will show it.
+	// Dropped reports a datagram lost because the channel actor is not running or its mailbox is
+	// full. The loss is later detected as a sequence gap.
 	Dropped func(line int, err error)
-	// Unasked says that a request was not sent. It is made again.
+	// Unasked reports that a request could not be sent. The channel will retry.
 	Unasked func()
 }
 
-// channelName is the name of the child that owns the feed, beside its lines.
+// channelName is the name of the supervised child that owns the Feed.
 const channelName = "channel"
 
-// Service is a feed as it runs, over all incarnations of its parts: what readers know of it outlives them. Make one with
-// NewService and run its Spec.
+// Service runs a Feed on UDP sockets and holds the state that must survive restarts. Create one
+// with NewService and run its Spec under a supervisor.
 type Service struct {
 	cfg    ServiceConfig
 	pool   pool
-	fanout *Fanout // each incarnation of the owner has one of its own that follows from it
-	page   *Page   // likewise
+	fanout *Fanout // each start of the channel actor derives its own Fanout from this one
+	page   *Page   // each start derives its own Page from this one
 
-	mu       sync.Mutex // of what follows, and of the addresses in cfg.Lines
+	mu       sync.Mutex // guards the fields below and the addresses in cfg.Lines
 	doubts   map[market.Instrument]bool
-	doubting *Page   // of the incarnation that doubts belongs to
-	memory   *Memory // of that incarnation
+	doubting *Page   // Page of the current channel actor
+	memory   *Memory // Memory of the current channel actor
 }
 
-// NewService returns the Service of cfg, or every mistake in it.
+// NewService returns a Service, or an error that lists every problem in cfg.
 func NewService(cfg ServiceConfig) (*Service, error) {
 	var errs []error
 	want := func(ok bool, what string) {
@@ -68,16 +70,16 @@ func NewService(cfg ServiceConfig) (*Service, error) {
 			errs = append(errs, errors.New("feeds: "+what))
 		}
 	}
-	want(cfg.New != nil, "no function that makes the feed")
-	want(cfg.Board != nil, "no board")
-	want(len(cfg.Lines) > 0, "no lines, want at least one")
-	want(!cfg.Request.IsValid() || cfg.Ask != nil, "a re-request server and no function that writes requests")
-	want(cfg.Fetch == nil || cfg.Request.IsValid(), "snapshots and no re-request server, want both")
+	want(cfg.New != nil, "ServiceConfig.New is required")
+	want(cfg.Board != nil, "ServiceConfig.Board is required")
+	want(len(cfg.Lines) > 0, "at least one line is required")
+	want(!cfg.Request.IsValid() || cfg.Ask != nil, "ServiceConfig.Request requires ServiceConfig.Ask to encode requests")
+	want(cfg.Fetch == nil || cfg.Request.IsValid(), "snapshots require a retransmission server")
 	names := map[string]bool{}
 	for _, l := range cfg.Lines {
 		errs = append(errs, l.validate())
 		if names[l.Name] {
-			errs = append(errs, fmt.Errorf("feeds: two lines are called %q", l.Name))
+			errs = append(errs, fmt.Errorf("feeds: duplicate line name %q", l.Name))
 		}
 		names[l.Name] = true
 	}
@@ -90,8 +92,8 @@ func NewService(cfg ServiceConfig) (*Service, error) {
 	return &Service{cfg: cfg, fanout: fanout, page: cfg.Board.Page(nil), doubts: map[market.Instrument]bool{}}, nil
 }
 
-// doubt notes that the incarnation that writes p has told readers that the book of i is in doubt by itself, or no
-// longer. One that has a successor is not listened to.
+// setNotLive records whether the last state published for the book of i was other than Live. It
+// ignores the call unless p is the current Page.
 func (s *Service) doubt(p *Page, i market.Instrument, is bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -104,20 +106,21 @@ func (s *Service) doubt(p *Page, i market.Instrument, is bool) {
 	}
 }
 
-// takeOver makes the incarnation that writes p the present one, and returns what the one before it doubted and remembers.
+// takeOver makes p the current Page. It returns the instruments that the previous actor left in a
+// state other than Live, and a copy of that actor's Memory.
 func (s *Service) takeOver(p *Page) ([]market.Instrument, *Memory) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	memory := s.memory.heir()
 	if p.over() {
-		return nil, memory // it may have a successor already
+		return nil, memory // do not replace a newer actor
 	}
 	s.doubting, s.memory = p, memory
 	return slices.SortedFunc(maps.Keys(s.doubts), market.Instrument.Compare), memory
 }
 
-// open opens the socket of a line, and tells where it listens. A port that the system chose is kept: whoever sends to it
-// knows no other.
+// open opens the socket of a line and reports its address. A port chosen by the system is reused
+// after a restart, because senders know only that port.
 func (s *Service) open(line int) (*net.UDPConn, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,17 +1,17 @@
 package feeds
 
 const (
-	confirmations = 3  // packets in a row that make a new session, or heartbeats that prove a restart
-	mostLines     = 16 // lines told apart; those beyond share the last place
+	confirmations = 3  // consecutive packets that confirm a new session or a sequence reset
+	mostLines     = 16 // any further lines share the last entry
 )
 
-// line is what one line of a channel has said in the present epoch. A sequence is judged against the line that it
-// came on and never against the channel, for another line may be ahead.
+// line is the progress of one line in the current epoch. Resets and reordering are detected per
+// line, because one line may lag behind another.
 type line struct {
-	next uint64 // what follows the newest packet
-	sent int64  // its send time
-	high uint64 // everything that the line has shown ends before it
-	lows int    // heartbeats in a row below high
+	next uint64 // sequence number that follows the newest packet
+	sent int64  // send time of the newest packet
+	high uint64 // one past the highest sequence number seen
+	lows int    // consecutive heartbeats below high
 }
 
 func (c *Channel) line(n int) *line {
@@ -22,10 +22,10 @@ func (c *Channel) line(n int) *line {
 	return &c.lines[n]
 }
 
-// lineNumber returns the place of line n.
+// lineNumber clamps n to a valid line index.
 func lineNumber(n int) int { return min(max(n, 0), mostLines-1) }
 
-// resets reports whether h shows that the sequence of the session started over.
+// resets reports whether h shows that the session's sequence numbers were reset.
 func (l *line) resets(h *Header, t Traits) bool {
 	if t.SendTimes {
 		return l.high > 0 && h.First < l.next && h.Sent > l.sent
@@ -47,13 +47,13 @@ func (l *line) saw(h *Header, end uint64) {
 	l.high = max(l.high, end)
 }
 
-// candidate is a session that nobody has confirmed: it may be a new one, or one flipped bit.
+// candidate is an unconfirmed session: either a new one or a corrupted session ID.
 type candidate struct {
 	session Session
-	packets []Input // with data of their own
+	packets []Input // copies of the packets received so far
 }
 
-// stray drops a candidate that a packet of the present session, or of a third one, has refuted.
+// discard drops the candidate's packets and counts them as strays.
 func (k *candidate) stray(c *Channel) {
 	for _, p := range k.packets {
 		c.desk.Counts.Strays++
@@ -65,11 +65,12 @@ func (k *candidate) stray(c *Channel) {
 	k.packets = k.packets[:0]
 }
 
-// unseen judges a packet of another session than the present one. A session that was left is late; but where the
-// present one has fallen silent and the one that was left goes on, leaving it was the mistake.
+// otherSession handles a packet that is not from the current session. Packets of a previous session
+// are dropped as late, unless the current session is silent. In that case the switch may have been
+// a mistake, and the channel can switch back.
 func (c *Channel) unseen(now int64, in Input, h *Header) {
 	if in.Kind != Packet {
-		return // an answer of a server that was asked before
+		return // a late response to an earlier request
 	}
 	silent := !c.cfg.Offline && now-c.desk.heard > c.patience()
 	left := c.wasLeft(h.Session)
@@ -104,7 +105,7 @@ func (c *Channel) wasLeft(s Session) bool {
 	return false
 }
 
-// adopt leaves the present session for the candidate, and takes in the packets that confirmed it.
+// adopt switches to the candidate session and processes its buffered packets.
 func (c *Channel) adopt(now int64) {
 	c.flushHeld(now)
 	copy(c.left[1:], c.left[:])
@@ -115,7 +116,7 @@ func (c *Channel) adopt(now int64) {
 	for i, p := range packets {
 		var h Header
 		if _, ok := c.transport.Parse(p.Data, &h); !ok {
-			continue // cannot be: it was parsed when it came
+			continue // unreachable: the packet was parsed on arrival
 		}
 		c.desk.Stamp(p.Recv, now)
 		if i == 0 {
@@ -125,9 +126,8 @@ func (c *Channel) adopt(now int64) {
 	}
 }
 
-// begin starts an epoch with the packet of h. Seen from sequence 1 its books are exact, for they are empty;
-// otherwise the start is missing. Of a session that readers have been told of, by this incarnation or one before, they
-// are told the rest; where its sequence starts over they know nothing.
+// begin starts an epoch at packet h, with empty books. If Memory knows the session, trades that
+// were already published are not repeated, unless the sequence numbers were reset.
 func (c *Channel) begin(now int64, h *Header, why string) {
 	d := &c.desk
 	old := Pos{d.pos.Epoch, c.expect}
@@ -139,7 +139,7 @@ func (c *Channel) begin(now int64, h *Header, why string) {
 	known.session = h.Session
 	epoch := old.Epoch + 1
 	if first && latest {
-		epoch = old.Epoch // as readers know it
+		epoch = old.Epoch // keep the epoch number from before the restart
 	}
 	c.memory.begin(epoch, known)
 	c.started, c.ended, c.session, d.heard = true, false, h.Session, now
@@ -166,8 +166,8 @@ func (c *Channel) begin(now int64, h *Header, why string) {
 	}
 }
 
-// join returns the state of an epoch that begins with h and is known to go to top. A server is asked for what is missing
-// of it like for any hole, unless each book comes whole sooner or later.
+// join returns the initial state of an epoch whose first packet is h and whose messages before top
+// are known to exist. A late join is recovered like any gap, unless Traits.Images is set.
 func (c *Channel) join(now int64, h *Header, top uint64) State {
 	if c.traits.Images {
 		c.desk.exact = true
@@ -181,7 +181,7 @@ func (c *Channel) join(now int64, h *Header, top uint64) State {
 	case h.First != 1:
 		return Syncing
 	case c.top > 1:
-		c.heal.open(now) // more has been than this packet shows
+		c.heal.open(now) // later messages are known to exist
 		if f := c.cfg.Events.GapOpen; f != nil {
 			f(c.expect, c.top-1)
 		}

@@ -2,9 +2,9 @@ package feeds
 
 import "github.com/failshut/failshut/market"
 
-// Show tells one reader how everything stands, as if it had listened from the start: the state of the channel, the state
-// of every book that is in doubt by itself, and every book that is Live, whole. Others are told nothing. It must be
-// called between two Steps.
+// Show brings a late subscriber up to date. It sends the channel's state, each trading status, the
+// state of each book that is not Live, and the full contents of each Live book. It must not be
+// called during Step.
 func (d *Desk) Show(to Sink) {
 	to.State(StateChange{Pos: d.pos, State: d.state, Reset: true, Why: "shown", Recv: d.recv, Mono: d.mono})
 	for _, s := range d.seats {
@@ -20,7 +20,8 @@ func (d *Desk) Show(to Sink) {
 	}
 }
 
-// showBook sends the levels of s, worst first, and its touch, as of when the book was last proven.
+// showBook sends the levels of s, worst first, and its quote. They carry the time at which the book
+// was last known to be up to date.
 func (d *Desk) showBook(s *Seat, to Sink) {
 	mono := max(s.proven, d.heard)
 	var levels []Depth

@@ -6,22 +6,22 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// A snapshot is the books of a whole channel at one place of its sequence, as messages of the feed's own format. It is the last rung of a recovery:
-// for a hole that is longer than what a channel holds, or that the re-request server does not fill any more. It takes the place of everything that
-// was, and what follows it comes as ever: from the ring, from the line, and by re-request.
+// A snapshot holds all books of a channel at one sequence number, as messages in the feed's own
+// format. It is the last resort of recovery, used when a gap exceeds Limits.Ring or retransmission
+// fails. It replaces all books, and normal sequencing resumes after it.
 
-// AppendSnapshot begins the Data of a Snapshot input in b: the books of session as they stood ahead of its message next. The messages that make
-// them follow by AppendSnapshotMessage.
+// AppendSnapshot appends to b the header for the Data of a Snapshot input. The snapshot describes
+// the books of session just before message next. Add its messages with AppendSnapshotMessage.
 func AppendSnapshot(b []byte, session Session, next uint64) []byte {
 	return binary.BigEndian.AppendUint64(append(b, session[:]...), next)
 }
 
 // AppendSnapshotMessage adds one message, of at most 65,535 bytes.
 func AppendSnapshotMessage(b, msg []byte) []byte {
-	return append(binary.BigEndian.AppendUint16(b, uint16(len(msg))), msg...) //nolint:gosec // as documented
+	return append(binary.BigEndian.AppendUint16(b, uint16(len(msg))), msg...) //nolint:gosec // the caller limits the length
 }
 
-// cutSnapshot reads the head of a snapshot.
+// cutSnapshot parses the header of a snapshot.
 func cutSnapshot(b []byte) (session Session, next uint64, messages []byte, ok bool) {
 	const head = len(session) + 8
 	if len(b) < head {
@@ -44,18 +44,19 @@ func cutMessage(b []byte) (msg, rest []byte, ok bool) {
 	return b[:size], b[size:], true
 }
 
-// far reports whether what is missing is more than a ring holds: then it is not asked for message by message.
+// needsSnapshot reports whether snapshots are available and the gap exceeds Limits.Ring.
 func (c *Channel) far() bool {
-	return c.cfg.Snapshots && c.missing()-c.expect > uint64(c.cfg.Limits.Ring) //nolint:gosec // above 0
+	return c.cfg.Snapshots && c.missing()-c.expect > uint64(c.cfg.Limits.Ring) //nolint:gosec // Ring is positive
 }
 
-// await asks for a snapshot. Until it comes, or the wait is over, nothing else is asked for.
+// requestSnapshot requests a snapshot. No other request is made until it arrives or times out.
 func (c *Channel) await(now int64) {
 	c.heal.awaited = now + int64(c.cfg.Limits.SnapshotFor)
 	c.desk.Ask(Output{Kind: NeedSnapshot, Session: c.session})
 }
 
-// snapshot judges what was asked for as a whole before any of it is used. One that is not waited for any more has no effect: the hole has closed.
+// snapshot validates a complete snapshot and then applies it. It ignores a snapshot that is no
+// longer expected.
 func (c *Channel) snapshot(now int64, in Input) {
 	if c.heal.awaited == 0 {
 		return
@@ -76,7 +77,7 @@ func (c *Channel) snapshot(now int64, in Input) {
 	}
 }
 
-// sound judges every message of a snapshot.
+// validSnapshot checks the length of every message in a snapshot.
 func (c *Channel) sound(messages []byte) bool {
 	for len(messages) > 0 {
 		msg, rest, ok := cutMessage(messages)
@@ -88,8 +89,8 @@ func (c *Channel) sound(messages []byte) bool {
 	return true
 }
 
-// renew puts a snapshot in the place of the books, and goes on with message next. Readers are told nothing of what it says until everything that is
-// known to exist has come.
+// applySnapshot replaces the books and resumes at message next. The books are published only after
+// all later messages known to exist have been applied.
 func (c *Channel) renew(now int64, next uint64, messages []byte) {
 	d, r := &c.desk, &c.heal
 	r.awaited, r.whole, r.moved = 0, true, now
@@ -115,11 +116,11 @@ func (c *Channel) renew(now int64, next uint64, messages []byte) {
 	}
 	c.drain(now)
 	if r.since != 0 {
-		c.ask(now) // what the ring has let go
+		c.ask(now) // request the messages between the snapshot and the buffer
 	}
 }
 
-// noSnapshot has the next start over ask for messages: one of the two may be broken, or have forgotten.
+// snapshotFailed schedules a rebuild by retransmission, in case only the snapshot server is broken.
 func (c *Channel) noSnapshot(now int64, why string) {
 	if f := c.cfg.Events.Snapshot; f != nil {
 		f(market.Instrument{}, false, why)

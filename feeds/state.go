@@ -1,19 +1,20 @@
 package feeds
 
-// State says how far a book can be trusted. Only Live is readable; the zero State is Unknown, which is not.
+// State is the synchronization state of a book or channel. Prices are available only in state Live.
+// The zero State is Unknown.
 type State uint8
 
 // The states of a channel and of a book.
 const (
-	Unknown     State = iota // nothing is known
-	Down                     // no line, or the session has ended
-	Connecting               // a line is being made
-	Syncing                  // the start is missing: nothing is applied until it is there
-	Live                     // provably in sequence
-	Suspect                  // something is missing or contradicts
-	Stale                    // in sequence as far as known, but silent for too long
-	Recovering               // the missing part has been asked for
-	Quarantined              // shut until an operator, or a scheduled retry, says otherwise
+	Unknown     State = iota // no state has been reported
+	Down                     // disconnected, or the session has ended
+	Connecting               // a connection is being established
+	Syncing                  // waiting for the start of the session or a snapshot
+	Live                     // known to be in sequence
+	Suspect                  // a message is missing or inconsistent
+	Stale                    // no known gap, but silent for too long
+	Recovering               // the missing data has been requested
+	Quarantined              // disabled until an operator or a timer triggers a retry
 )
 
 var stateNames = [...]string{"unknown", "down", "connecting", "syncing", "live", "suspect", "stale", "recovering", "quarantined"}
@@ -26,8 +27,7 @@ func (s State) String() string {
 	return stateNames[s]
 }
 
-// badness orders states: live < stale < syncing < recovering < suspect < down < quarantined. Connecting stands with
-// down, and Unknown is worse than everything.
+// severity ranks the states for Worse.
 func (s State) badness() int {
 	switch s {
 	case Live:

@@ -81,7 +81,7 @@ func (d *Desk) SetMarketStatus(status market.TradingStatus) {
 	d.publishStatuses()
 }
 
-// publishStatuses skips instruments that readers know nothing of yet; Publish covers those.
+// publishStatuses skips instruments that subscribers have not seen yet; Publish covers those.
 func (d *Desk) publishStatuses() {
 	for _, s := range d.seats {
 		if s.booked || s.published != market.StatusUnreported {

@@ -9,16 +9,18 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// Watch says how the parts of one feed are watched, and started again. DefaultWatch fills what a node presumes.
+// Watch holds the supervision settings for a feed's socket readers and channel actor. Start from
+// DefaultWatch.
 type Watch struct {
 	Intensity int // restarts allowed within Period
 	Period    time.Duration
 	Backoff   supervision.Backoff
-	Shutdown  time.Duration // how long the stop of one part may last
-	Watchdog  time.Duration // longest time for one datagram; 0 is unwatched
+	Shutdown  time.Duration // time allowed for each child to stop
+	Watchdog  time.Duration // time allowed to process one datagram; 0 disables the watchdog
 }
 
-// DefaultWatch allows 5 restarts a minute, waits between 100 ms and 10 s for each, and takes a part for hung after 1 s.
+// DefaultWatch returns settings that allow 5 restarts a minute, with backoff from 100 ms to 10 s,
+// and treat a child as hung after 1 s.
 func DefaultWatch() Watch {
 	return Watch{
 		Intensity: 5, Period: time.Minute, Backoff: supervision.Backoff{Base: 100 * time.Millisecond, Cap: 10 * time.Second, Reset: time.Minute},
@@ -26,9 +28,11 @@ func DefaultWatch() Watch {
 	}
 }
 
-// Spec returns the supervisor of the feed: rest_for_one, its lines and then the channel, which is ready when it has been
-// Live: evidence Synced. It may take as long as that needs, since who waits for its exchange is not broken. A line that ends
-// takes the channel with it, and a channel that starts again asks for the session from sequence 1.
+// Spec returns a rest-for-one supervisor with one child per line, followed by the channel actor. A
+// failed line therefore restarts the channel, which recovers the session from sequence 1.
+//
+// The channel reports ready, with supervision.Synced, when it first becomes Live. It has no start
+// timeout, because a restart does not help while the exchange is silent.
 func (s *Service) Spec(w Watch) supervision.Spec {
 	spec := supervision.Spec{Strategy: supervision.RestForOne, Intensity: w.Intensity, Period: w.Period}
 	for line, l := range s.cfg.Lines {
@@ -48,7 +52,7 @@ func (w Watch) child(name string, start supervision.StartFunc) supervision.Child
 	return c
 }
 
-// Address returns where the channel of the feed takes messages, when its supervisor is at path.
+// Address returns the address of the channel actor of the feed whose supervisor is at path.
 func Address(sys *actors.System, path actors.Name) actors.Address[Message] {
 	return actors.Follow[Message](sys, path+"/"+channelName)
 }
@@ -64,7 +68,8 @@ func (s *Service) startLine(line int) supervision.StartFunc {
 	}
 }
 
-// startChannel starts the owner of the feed and, where there is a server to ask, what carries requests and answers.
+// startChannel starts the channel actor and, if configured, the retransmission and snapshot
+// workers.
 func (s *Service) startChannel(_ context.Context, b *supervision.Birth) error {
 	a := &owner{service: s, fence: b.Fence(), ready: func() { _ = b.Ready(supervision.Synced) }}
 	if s.cfg.Request.IsValid() {
@@ -95,7 +100,7 @@ func (s *Service) startChannel(_ context.Context, b *supervision.Birth) error {
 	return nil
 }
 
-// beside returns the path of the sibling called name of the child at path.
+// sibling returns path with its last element replaced by name.
 func beside(path actors.Name, name string) actors.Name {
 	return path[:strings.LastIndexByte(string(path), '/')+1] + actors.Name(name)
 }

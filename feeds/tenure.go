@@ -2,16 +2,17 @@ package feeds
 
 import "github.com/failshut/failshut/market"
 
-// tenure is the time in which one incarnation of a feed may tell its subscribers anything. When it is over, an
-// incarnation that was hung in one of them tells the rest nothing when it is released; and until it is released its
-// successor leaves that subscriber alone, for a Sink takes one event at a time. What it is not told it is shown after.
+// deliveryGuard serializes calls to subscribers across restarts of a feed. If an actor hangs in a
+// subscriber and is abandoned, it delivers nothing more when the call returns. Until then the new
+// actor skips that subscriber, and afterwards sends it the current state.
 type tenure struct {
 	over func() bool
-	in   *subscription // whose Sink is taking an event
-	owed []bool        // by number: what it was not told it is to be shown
+	in   *subscription // the subscriber being called
+	owed []bool        // subscribers that were skipped, by index
 }
 
-// turn returns the Fanout of the next incarnation to the same subscribers, which tells nothing once over says true.
+// guarded returns a new Fanout to the same subscribers that stops delivering once over returns
+// true.
 func (f *Fanout) turn(over func() bool) *Fanout {
 	n := &Fanout{
 		subscriptions: f.subscriptions, routes: map[market.Instrument]*route{},
@@ -21,8 +22,8 @@ func (f *Fanout) turn(over func() bool) *Fanout {
 	return n
 }
 
-// enter reports whether s may be told something now. The tenure is looked at again after s is taken: either this
-// incarnation sees that it is over, or its successor sees that s is busy.
+// enter tries to acquire s for one call. It checks the fence again after acquiring s, so either
+// this actor sees that it was replaced or its replacement sees that s is busy.
 func (f *Fanout) enter(s *subscription) bool {
 	t := f.tenure
 	if t == nil {
@@ -43,7 +44,7 @@ func (f *Fanout) enter(s *subscription) bool {
 	return true
 }
 
-// leave lets the next one tell the subscriber that was entered last. After a panic it is still to be called.
+// leave releases the subscriber acquired by enter. It must also be called after a panic.
 func (f *Fanout) leave() {
 	if t := f.tenure; t != nil && t.in != nil {
 		t.in.busy.Store(false)
@@ -51,7 +52,7 @@ func (f *Fanout) leave() {
 	}
 }
 
-// owing calls show for each subscriber that was not told something and can be now.
+// catchUp calls show for each subscriber that was skipped and is no longer busy.
 func (f *Fanout) owing(show func(Sink)) {
 	for _, s := range f.subscriptions {
 		if f.tenure.owed[s.number] && !s.busy.Load() {

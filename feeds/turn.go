@@ -2,7 +2,8 @@ package feeds
 
 import "github.com/failshut/failshut/market"
 
-// Turn brings the book of s into state to, and tells readers. Coming to Live it sends them the whole book.
+// Turn sets the state of the book s and notifies the Sink. If the book becomes Live, Turn also
+// publishes all its levels.
 func (d *Desk) Turn(s *Seat, to State, why string) {
 	from := s.own
 	if from == to {
@@ -18,7 +19,8 @@ func (d *Desk) Turn(s *Seat, to State, why string) {
 	}
 }
 
-// TurnAll brings the channel into state to, and tells readers. Coming to Live it sends them every book that is.
+// TurnAll sets the state of the channel and notifies the Sink. If the channel becomes Live, TurnAll
+// also publishes every Live book in full.
 func (d *Desk) TurnAll(to State, why string) {
 	from := d.state
 	if from == to {
@@ -39,7 +41,7 @@ func (d *Desk) TurnAll(to State, why string) {
 	}
 }
 
-// doubtEach turns every Live book away from readers by itself, because of why.
+// suspectAll marks each Live book Suspect, without changing the channel's state.
 func (d *Desk) doubtEach(why string) {
 	for _, s := range d.seats {
 		if s.own == Live {
@@ -48,20 +50,21 @@ func (d *Desk) doubtEach(why string) {
 	}
 }
 
-// Begin starts an epoch in state, for feeds that are not Channels. Exact says that it is seen from its first message. The books
-// must be empty.
+// Begin starts an epoch in the given state, for feeds that do not use a Channel. Set exact if the
+// feed is being read from the epoch's first message. The books must be empty.
 func (d *Desk) Begin(state State, exact bool, why string) {
 	d.exact = exact
 	d.newEpoch(state, why)
 }
 
-// newEpoch empties every book and starts the channel over in state to. A quarantined book stays so.
+// newEpoch resets the state of the channel and its books, which the codec must have emptied.
+// Quarantined books stay quarantined.
 func (d *Desk) newEpoch(to State, why string) {
 	from := d.state
 	d.state = to
 	d.hide()
 	d.told(market.Instrument{}, from, to, why, true)
-	own := Live // they stand empty, as exact as the channel
+	own := Live // an empty book is correct at the start of an epoch
 	if d.images {
 		own = Syncing
 	}
@@ -75,7 +78,7 @@ func (d *Desk) newEpoch(to State, why string) {
 	}
 }
 
-// hide forgets what readers were shown. They clear it themselves at the StateChange that follows at once.
+// hide marks all quotes as unpublished. Subscribers discard theirs on the StateChange that follows.
 func (d *Desk) hide() {
 	for _, s := range d.dirty {
 		s.dirty = false
@@ -93,8 +96,7 @@ func (d *Desk) told(i market.Instrument, from, to State, why string, reset bool)
 	d.sink.State(StateChange{Pos: d.pos, Instrument: i, State: to, Reset: reset, Why: why, Recv: d.recv, Mono: d.mono})
 }
 
-// image sends the whole book of s to readers who have just forgotten it, worst levels first so that the last one
-// they get, which completes the batch, is at the touch.
+// publishBook sends all levels of s, worst first, and then its quote.
 func (d *Desk) image(s *Seat) {
 	d.publishStatus(s)
 	bids, asks := s.ladder.Len(market.Buy), s.ladder.Len(market.Sell)

@@ -8,16 +8,16 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// ErrView says that a BookView was kept: what it showed has been given back.
-var ErrView = errors.New("feeds: the view of a book was kept")
+// ErrView means that a BookView was used after it expired.
+var ErrView = errors.New("feeds: book view used after it expired")
 
-// BookView shows a book as it stood after a batch, for as long as its Lender lends it: to a strategy, until the handler that was
-// given it returns. It is Live when it is lent. Used later it answers ErrView, or no levels. The zero BookView has been given back.
-// It belongs to the goroutine that it was given to.
+// BookView is a temporary, read-only view of a Live book after a complete batch of changes. In a
+// strategy it expires when the handler that received it returns. An expired or zero BookView
+// returns ErrView or no levels. Use it only on the goroutine that received it.
 type BookView struct {
-	Pos         // of the batch
+	Pos         // position of the batch
 	Instrument  market.Instrument
-	Known       PriceRange // prices outside it are not known; the zero PriceRange covers everything
+	Known       PriceRange // levels outside this range are unknown; zero covers all prices
 	Event, Recv market.Timestamp
 	Mono        int64
 
@@ -25,7 +25,7 @@ type BookView struct {
 	loan   uint64
 }
 
-// Err is ErrView where the view was kept, else nil.
+// Err returns an error wrapping ErrView if the view has expired, and nil otherwise.
 func (v BookView) Err() error {
 	if v.lender == nil || v.lender.loan.Load() != v.loan {
 		return fmt.Errorf("%w: %s", ErrView, v.Instrument)
@@ -33,7 +33,7 @@ func (v BookView) Err() error {
 	return nil
 }
 
-// Len returns the number of levels on side, 0 where the view was kept.
+// Len returns the number of levels on side, or 0 if the view has expired.
 func (v BookView) Len(side market.Side) int {
 	if v.Err() != nil {
 		return 0
@@ -41,7 +41,7 @@ func (v BookView) Len(side market.Side) int {
 	return v.lender.book.Len(side)
 }
 
-// Level returns the level at place i of side, where 0 is the best one, and the zero Level where there is none.
+// Level returns the i-th best level on side, counting from 0, or the zero Level if there is none.
 func (v BookView) Level(side market.Side, i int) (Level, error) {
 	if err := v.Err(); err != nil || i < 0 || i >= v.lender.book.Len(side) {
 		return Level{}, err
@@ -49,10 +49,11 @@ func (v BookView) Level(side market.Side, i int) (Level, error) {
 	return v.lender.book.Level(side, i), nil
 }
 
-// Best returns the best level of side, and the zero Level where there is none.
+// Best returns the best level on side, or the zero Level if the side is empty.
 func (v BookView) Best(side market.Side) (Level, error) { return v.Level(side, 0) }
 
-// AppendTo appends the levels of side to dst, best first, n at most. What it appends is the caller's to keep.
+// AppendTo appends up to n levels of side to dst, best first. The copies remain valid after the
+// view expires.
 func (v BookView) AppendTo(dst []Level, side market.Side, n int) ([]Level, error) {
 	if err := v.Err(); err != nil {
 		return dst, err
@@ -63,32 +64,34 @@ func (v BookView) AppendTo(dst []Level, side market.Side, n int) ([]Level, error
 	return dst, nil
 }
 
-// Lender lends its Book to one reader at a time. The zero Lender has an unusable Book; NewLender makes one. It is not safe for
-// concurrent use, but for views that were kept.
+// Lender owns a Book and issues one BookView of it at a time. Create one with NewLender. It is not
+// safe for concurrent use, but expired views fail safely on any goroutine.
 type Lender struct {
 	book *Book
 	loan atomic.Uint64
 }
 
-// NewLender returns the Lender of an empty Book of at most levels a side.
+// NewLender returns a Lender with an empty Book of at most the given number of levels per side.
 func NewLender(levels int) *Lender { return &Lender{book: NewBook(levels)} }
 
-// Book returns the book that is lent, to be changed while no view of it is out.
+// Book returns the underlying book. Modify it only while no view is valid.
 func (l *Lender) Book() *Book { return l.book }
 
-// Lend returns a view of the book that says of when it is. Each view that was lent before is a kept one from now on.
+// Lend returns v attached to the book, and expires all earlier views.
 func (l *Lender) Lend(v BookView) BookView {
 	v.lender, v.loan = l, l.loan.Add(1)
 	return v
 }
 
-// Return ends every loan. In builds that look for races the book is spoiled, and Return says so: it is to be made anew.
+// Return expires all views. In race detector builds it also overwrites the book and returns true;
+// the caller must then refill the book.
 func (l *Lender) Return() (spoiled bool) {
 	l.loan.Add(1)
 	return poisonBook(l.book)
 }
 
-// Copy makes b what o is, but for how many levels it may have: the caller sees to it that b may have as many.
+// Copy replaces the levels and range of b with those of o. The caller must ensure that they fit
+// within the level limit of b.
 func (b *Book) Copy(o *Book) {
 	b.bids, b.asks, b.known = append(b.bids[:0], o.bids...), append(b.asks[:0], o.asks...), o.known
 }

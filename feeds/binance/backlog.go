@@ -6,25 +6,26 @@ import (
 	"github.com/failshut/failshut/feeds"
 )
 
-// backlog is what the books of one connection keep until they are linked. Its bytes are bounded for all of them together by
-// Limits.RingBytes, for one line may hold hundreds of thousands of levels, and there may be as many books as lines.
+// backlog tracks the memory of events and snapshots buffered while books synchronize.
+// Limits.RingBytes bounds the total over all symbols, because a single frame can hold hundreds of
+// thousands of levels.
 type backlog struct {
 	bytes int
-	spare []event // used buffers
+	spare []event // free buffers for reuse
 }
 
 const (
-	mostSpare   = 64      // used buffers kept
-	spareLevels = 1 << 10 // of the longest of them
+	mostSpare   = 64      // free buffers kept
+	spareLevels = 1 << 10 // larger buffers are not reused
 	eventBytes  = 128     // an event without its levels
 	levelBytes  = 16      // a price and a quantity
 )
 
-// weight is the bytes that e keeps.
+// size estimates the memory used by e, in bytes.
 func (e *event) weight() int { return eventBytes + levelBytes*(cap(e.bids)+cap(e.asks)) }
 
-// keep buffers an event until a snapshot comes. Where there is no room the oldest goes, and a snapshot must then be
-// newer.
+// bufferEvent stores e until a snapshot arrives. If the buffer is full it drops the oldest event,
+// so a newer snapshot will be needed.
 func (f *Feed) keep(y *symbol, e event) {
 	if len(y.buffer) == 0 && y.seat.Own() == feeds.Syncing {
 		f.desk.Ask(feeds.Output{Kind: feeds.NeedSnapshot, Instrument: y.seat.Instrument()})
@@ -45,8 +46,8 @@ func (f *Feed) keep(y *symbol, e event) {
 	y.buffer = append(y.buffer, kept)
 }
 
-// room reports whether e may be kept for y. Where it may not, everything that is kept for y goes, and readers are told: no
-// older snapshot could link any more.
+// makeRoom reports whether e fits in the backlog. If necessary it first drops the events buffered
+// for y, marks the book Suspect and requests a new snapshot.
 func (f *Feed) room(y *symbol, e event) bool {
 	most, n := f.cfg.Limits.RingBytes, eventBytes+levelBytes*(len(e.bids)+len(e.asks))
 	if f.backlog.bytes+n <= most {
@@ -61,7 +62,7 @@ func (f *Feed) room(y *symbol, e event) bool {
 	return f.backlog.bytes+n <= most
 }
 
-// blank returns an event whose level slices may be used.
+// blank returns an event whose level slices can be overwritten.
 func (f *Feed) blank() event {
 	b := &f.backlog
 	n := len(b.spare)
@@ -88,7 +89,7 @@ func (f *Feed) drop(y *symbol, n int) {
 	y.buffer = y.buffer[:rest]
 }
 
-// unbuffer gives up the events that wait for a snapshot.
+// unbuffer discards the buffered events of y and counts them as unapplied.
 func (f *Feed) unbuffer(y *symbol) {
 	for range y.buffer {
 		f.desk.Unapplied(y.seat)
@@ -96,10 +97,10 @@ func (f *Feed) unbuffer(y *symbol) {
 	f.drop(y, len(y.buffer))
 }
 
-// await keeps a snapshot until the depth event comes that it must link to.
+// holdSnapshot stores a snapshot until the depth event that follows it arrives.
 func (f *Feed) await(y *symbol, s event) {
 	if !f.room(y, s) {
-		f.reject(y, "no room to keep it")
+		f.reject(y, "buffer is full")
 		return
 	}
 	s.bids, s.asks = append([]level(nil), s.bids...), append([]level(nil), s.asks...)
@@ -107,7 +108,7 @@ func (f *Feed) await(y *symbol, s event) {
 	y.wait = &s
 }
 
-// unwait gives up the snapshot that waits, if one does.
+// dropSnapshot discards the stored snapshot of y, if any.
 func (f *Feed) unwait(y *symbol) {
 	if y.wait != nil {
 		f.backlog.bytes -= y.wait.weight()

@@ -1,10 +1,10 @@
-// Package binance reads the spot streams of Binance: depth, bookTicker, trade, aggTrade and kline frames of a
-// websocket, and the REST snapshots that the depth stream starts from, as published in "Web Socket Streams for
-// Binance" (binance-spot-api-docs).
+// Package binance builds order books from Binance spot WebSocket streams and REST depth snapshots,
+// following "Web Socket Streams for Binance" (binance-spot-api-docs). It decodes depth, bookTicker,
+// trade and aggTrade frames, and counts the others.
 //
-// It keeps P5 for them: a book begins with a snapshot that the first event proves to link, goes on only with the event
-// whose ids cover the next one, and is given up at any doubt. It never merges a snapshot into an old book. It
-// does no I/O: snapshots are asked for by feeds.NeedSnapshot, and come in as feeds.Body.
+// A book becomes Live when the update IDs show that a depth event continues a snapshot without a
+// gap. After a gap it is rebuilt from a new snapshot. The package does no I/O: it requests
+// snapshots with feeds.NeedSnapshot and receives them as feeds.Body inputs.
 package binance
 
 import (
@@ -15,13 +15,13 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Feed is one connection: the books of its symbols, each with a state of its own. NewSpot makes one. It is a
-// feeds.Feed, and not safe for concurrent use.
+// Feed is the feeds.Feed for one WebSocket connection. Each symbol's book has its own state. Create
+// one with NewSpot. It is not safe for concurrent use.
 type Feed struct {
 	desk    feeds.Desk
 	cfg     feeds.Config
 	now     int64
-	due     int64 // the first retry of a quarantined book; 0 for none
+	due     int64 // time of the next retry of a quarantined book; 0 if none
 	frame   frame
 	symbols map[string]*symbol
 	order   []*symbol
@@ -29,7 +29,7 @@ type Feed struct {
 	backlog backlog
 }
 
-// NewSpot returns the Feed of cfg without symbols, or what Limits.Validate finds.
+// NewSpot returns a Feed with no books. It returns an error if cfg.Limits is invalid.
 func NewSpot(cfg feeds.Config) (*Feed, error) {
 	if err := cfg.Limits.Validate(); err != nil {
 		return nil, err
@@ -40,17 +40,17 @@ func NewSpot(cfg feeds.Config) (*Feed, error) {
 	}, nil
 }
 
-// Desk returns the books, their states and the counts.
+// Desk returns the feed's books, their states and its counters.
 func (f *Feed) Desk() *feeds.Desk { return &f.desk }
 
-// Detects returns feeds.ByChain: that something is missing, not how much.
+// Detects returns feeds.ByChain, because update IDs reveal a gap but not its size.
 func (f *Feed) Detects() feeds.Detection { return feeds.ByChain }
 
-// Deadline returns the Instant at which a quarantine is to be lifted, 0 for none. A silent websocket is found by its
-// pings, by the one who holds the connection.
+// Deadline returns the monotonic time at which the next quarantine ends, or 0 for none. The Feed
+// does not detect a silent connection; the caller must do that with WebSocket pings.
 func (f *Feed) Deadline() int64 { return f.due }
 
-// ByType returns delivered messages by the name of their stream.
+// ByType returns the number of delivered messages for each stream name.
 func (f *Feed) ByType() map[string]uint64 {
 	by := make(map[string]uint64, len(f.types))
 	for name, n := range f.types {
@@ -61,7 +61,7 @@ func (f *Feed) ByType() map[string]uint64 {
 	return by
 }
 
-// Step takes one Input at Instant now.
+// Step processes one Input at monotonic time now.
 func (f *Feed) Step(now int64, in feeds.Input) []feeds.Output {
 	f.now = now
 	f.retryDue()
@@ -85,7 +85,7 @@ func (f *Feed) Step(now int64, in feeds.Input) []feeds.Output {
 	return f.desk.TakeOutputs()
 }
 
-// text takes one frame or REST body.
+// handleJSON processes one frame or REST response.
 func (f *Feed) text(in feeds.Input) {
 	m := &f.frame
 	if !m.parse(in.Data) {
@@ -123,7 +123,7 @@ func (f *Feed) text(in feeds.Input) {
 
 func (m *frame) at() market.Timestamp { return timestamp(m.time) }
 
-// dispatch counts the message and takes it to its book.
+// dispatch counts the message and routes it to its book.
 func (f *Feed) dispatch(in feeds.Input, k kind, name []byte) {
 	if k == snapshot {
 		f.count(name)
@@ -166,7 +166,7 @@ func (f *Feed) trade(y *symbol) {
 	m := &f.frame
 	side := market.Buy
 	if m.maker {
-		side = market.Sell // the buyer was resting, so the seller came
+		side = market.Sell // the buyer was the maker, so the seller was the aggressor
 	}
 	if m.has&hasMaker == 0 {
 		side = 0
@@ -177,7 +177,7 @@ func (f *Feed) trade(y *symbol) {
 	f.desk.TradeWithID(y.seat, m.price, m.qty, side, f.desk.Counts.Messages)
 }
 
-// count counts a message, by name while there are not too many names.
+// count counts a message by stream name. Names beyond Limits.Types are counted as unknown.
 func (f *Feed) count(name []byte) {
 	f.desk.Counts.Messages++
 	n := f.types[string(name)]
@@ -192,7 +192,8 @@ func (f *Feed) count(name []byte) {
 	*n++
 }
 
-// duplicate reports whether a depth event was applied before, and judges whether it was the same one.
+// duplicate reports whether the current depth event was already applied. It quarantines the book if
+// the two copies differ.
 func (f *Feed) duplicate(in feeds.Input, y *symbol) bool {
 	if !y.live() || f.frame.last > y.last {
 		return false
@@ -211,7 +212,7 @@ func (f *Feed) duplicate(in feeds.Input, y *symbol) bool {
 	return true
 }
 
-// refuse shuts a symbol over a number that is right in form and cannot be held exactly.
+// refuse quarantines a symbol because a well-formed number cannot be represented exactly.
 func (f *Feed) refuse(y *symbol, k kind) {
 	if k == depth {
 		y.seat.Book()
@@ -222,7 +223,7 @@ func (f *Feed) refuse(y *symbol, k kind) {
 	f.desk.Refuse(y.seat, f.frame.refused.Error())
 }
 
-// snapshot finds whose book a REST body is.
+// snapshot routes a REST snapshot to its book.
 func (f *Feed) snapshot(in feeds.Input) {
 	m := &f.frame
 	y := f.only()
@@ -231,7 +232,7 @@ func (f *Feed) snapshot(in feeds.Input) {
 	}
 	switch {
 	case y == nil:
-		f.reject(nil, "of no known symbol")
+		f.reject(nil, "unknown symbol")
 	case m.refused != nil:
 		y.seat.Book()
 		f.refuse(y, snapshot)
@@ -242,7 +243,7 @@ func (f *Feed) snapshot(in feeds.Input) {
 	}
 }
 
-// only returns the symbol of a connection that has depth events of one alone.
+// only returns the one symbol that has depth events, or nil if there is not exactly one.
 func (f *Feed) only() *symbol {
 	var found *symbol
 	for _, y := range f.order {
@@ -257,7 +258,7 @@ func (f *Feed) only() *symbol {
 	return found
 }
 
-// symbol returns the book of name, made at first sight; nil for a name that cannot be listed.
+// symbol returns the book of name, creating it if needed. It returns nil if the symbol is rejected.
 func (f *Feed) symbol(name string) *symbol {
 	if y, ok := f.symbols[name]; ok {
 		return y
@@ -292,9 +293,10 @@ func (f *Feed) list(name string) *symbol {
 	return y
 }
 
-// malformed counts what is no frame. It could have been of any symbol, so each of them is in doubt.
+// malformed counts an unreadable frame. It could have been for any symbol, so all books become
+// Suspect.
 func (f *Feed) malformed(in feeds.Input, why string) {
-	if in.Torn { // the end of a recording, not of a book
+	if in.Torn { // a truncated last line does not affect the books
 		f.desk.Counts.Torn = true
 		return
 	}
@@ -304,7 +306,7 @@ func (f *Feed) malformed(in feeds.Input, why string) {
 		h(in.Line, why)
 	}
 	if in.Kind == feeds.Body {
-		return // nothing was sent on the line
+		return // a bad REST response does not imply a lost update
 	}
 	for _, y := range f.order {
 		f.doubt(y, "malformed frame")
@@ -338,14 +340,14 @@ func (f *Feed) retry() {
 	}
 }
 
-// finish judges what is still open when no input follows.
+// finish counts and discards buffered data at the end of input.
 func (f *Feed) finish() {
 	for _, y := range f.order {
 		f.unbuffer(y)
 		f.desk.Counts.OracleSkipped += uint64(y.oracle.forget())
 		if y.wait != nil && !y.depth {
 			f.unwait(y)
-			f.reject(y, "of no known symbol")
+			f.reject(y, "unknown symbol")
 		}
 	}
 }

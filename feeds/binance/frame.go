@@ -15,7 +15,7 @@ type level struct {
 	qty   market.Qty
 }
 
-// fields says which of its fields a frame had.
+// fields is the set of fields present in a frame.
 type fields uint32
 
 const (
@@ -41,9 +41,9 @@ const (
 	hasDetails
 )
 
-// frame is what one text frame or REST body says. Byte slices lie within the frame; level slices are used again.
-// A key means the same in every message of the venue but for b and a, which are prices in a bookTicker, levels in a
-// depth message and order ids in a trade, and told apart by their form.
+// frame is a parsed WebSocket frame or REST response. Its byte slices refer to the input, and its
+// level slices are reused. The keys "b" and "a" hold prices in a bookTicker, levels in a depth
+// event and order IDs in a trade; their JSON type distinguishes them.
 type frame struct {
 	has           fields
 	stream, event []byte
@@ -57,7 +57,7 @@ type frame struct {
 	qty           market.Qty
 	bid, ask      level
 	maker         bool   // the buyer is the maker
-	refused       error  // a number that is right in form but cannot be held exactly
+	refused       error  // set if a well-formed number cannot be represented exactly
 	saturated     uint64 // quantities read as feeds.SaturatedQty
 	invalid       []byte // the first key whose value has the wrong form for the streams that are used
 	missing       fields // set by classify
@@ -83,7 +83,7 @@ func (f *frame) element() bool {
 	return k == other
 }
 
-// members reads an object. What the venue wraps in "data" counts like what stands beside "stream".
+// members reads an object. Fields nested in "data" are treated as top-level fields.
 func (f *frame) members(depth int) bool {
 	s := &f.scan
 	if !s.take('{') {
@@ -150,7 +150,7 @@ func (f *frame) member(key []byte, depth int) bool {
 	return f.scan.skip(1)
 }
 
-// short reads the value of a key of one letter.
+// short reads the value of a one-letter key.
 func (f *frame) short(key byte) bool {
 	quoted, listed := f.scan.space() == '"', f.scan.space() == '['
 	switch {
@@ -222,7 +222,7 @@ func (f *frame) number(p *market.Price, q *market.Qty, bit fields) bool {
 	return ok
 }
 
-// levels reads [["price","quantity"],…]. Values behind the first two of a level are skipped.
+// levels reads [["price","quantity"],…], ignoring any extra values in a level.
 func (f *frame) levels(to *[]level, bit fields) bool {
 	f.has |= bit
 	s := &f.scan
@@ -260,9 +260,9 @@ func (f *frame) level() (l level, ok bool) {
 	return l, true
 }
 
-// decimal reads b in units of 1e-9. A number of the right form that we cannot hold exactly is noted and read as 0;
-// one of the wrong form, or below 0, which no price or quantity of the venue is, returns false.
-// A quantity that is too large saturates.
+// decimal parses b in units of 1e-9. It returns false if b is malformed or negative. A quantity
+// that is too large saturates. Any other number that cannot be represented exactly sets f.refused
+// and is read as 0.
 func (f *frame) decimal(b []byte, quantity bool) (int64, bool) {
 	p, err := market.ParsePriceBytes(b)
 	switch {
@@ -278,7 +278,7 @@ func (f *frame) decimal(b []byte, quantity bool) (int64, bool) {
 	return 0, b[0] != '-'
 }
 
-// kind is what a frame is to a book. The zero kind says nothing about one.
+// kind is the type of a frame. The zero value is a stream that does not affect books.
 type kind uint8
 
 const (
@@ -288,8 +288,8 @@ const (
 	trade
 	snapshot
 	control
-	broken  // lacks what its kind must have
-	unknown // of no kind that is known
+	broken  // a required field is missing or invalid
+	unknown // has no stream or event name
 )
 
 // classify returns the kind of f, and the name that it is counted by.
@@ -306,7 +306,7 @@ func (f *frame) classify(body bool) (kind, []byte) {
 	case body && f.has&hasBook != 0, len(name) == 0 && f.has&(hasBook|hasStream) == hasBook:
 		return need(hasBook|hasBids|hasAsks, snapshot), []byte("snapshot")
 	case body && f.has&(hasCode|hasDetails) == hasCode|hasDetails:
-		return control, nil // the venue says why it sends no book
+		return control, nil // an error response to a snapshot request
 	case body:
 		return need(hasBook, broken), nil
 	case string(name) == "depth":
@@ -353,7 +353,8 @@ func (f *frame) digest() (sum uint64) {
 	return sum
 }
 
-// name returns the name of the stream without its symbol and parameters, or without a stream that of the event.
+// name returns the stream name without its symbol and parameters, or the event name if there is no
+// stream name.
 func (f *frame) name() []byte {
 	if f.has&hasStream == 0 {
 		switch {

@@ -1,10 +1,11 @@
 package binance
 
-// The venue sends its touch on a second stream, bookTicker, that bears the same update ids but is not ordered to the
-// depth stream. So a book is not compared with what comes at the same moment: a depth event with final id u is judged
-// once a bookTicker above u has come, against the bookTicker with the greatest id at or below u.
+// The bookTicker stream reports the best bid and ask with the same update IDs as the depth stream,
+// but the two are not ordered relative to each other. Books are therefore compared by ID, not by
+// arrival. A depth event with final ID u is checked once a bookTicker above u arrives, against the
+// latest bookTicker at or below u.
 
-// touch is a best bid and ask as of an update id. An absent side is the zero level.
+// topOfBook is the best bid and ask as of an update ID. An empty side is the zero level.
 type touch struct {
 	id       uint64
 	bid, ask level
@@ -20,7 +21,7 @@ func touchOf(id uint64, bid, ask level) touch {
 	return touch{id, bid, ask}
 }
 
-// verdict is what the oracle says of one depth event.
+// verdict is the result of comparing a book with bookTicker after one depth event.
 type verdict uint8
 
 const (
@@ -29,14 +30,14 @@ const (
 	skipped // there is no bookTicker to compare with
 )
 
-// oracle compares two streams. Its slices are bounded by most.
+// oracle cross-checks a book against the bookTicker stream. Each slice holds at most limit entries.
 type oracle struct {
-	tickers []touch // by rising id
-	pending []touch // depth events that wait, by rising id
+	tickers []touch // sorted by ID
+	pending []touch // depth events not yet checked, sorted by ID
 	most    int
 }
 
-// tell adds a bookTicker. One that comes late is put where it belongs.
+// addTicker inserts a bookTicker in ID order.
 func (o *oracle) tell(t touch) {
 	if len(o.tickers) >= o.most {
 		o.tickers = append(o.tickers[:0], o.tickers[len(o.tickers)/2:]...)
@@ -50,8 +51,8 @@ func (o *oracle) tell(t touch) {
 	o.tickers[i] = t
 }
 
-// expect adds the touch of the book after a depth event. At the bound it lets the older half go, and returns how many
-// those were.
+// expect queues the top of the book after a depth event. If the queue is full, it drops the older
+// half and returns the number dropped.
 func (o *oracle) expect(t touch) (gone int) {
 	if len(o.pending) >= o.most {
 		gone = (len(o.pending) + 1) / 2
@@ -61,7 +62,7 @@ func (o *oracle) expect(t touch) (gone int) {
 	return gone
 }
 
-// next judges the oldest depth event that can be judged, if there is one.
+// next checks the oldest pending depth event. It returns false if none can be checked yet.
 func (o *oracle) next() (verdict, bool) {
 	n := len(o.tickers)
 	if len(o.pending) == 0 || n == 0 || o.tickers[n-1].id <= o.pending[0].id {
@@ -76,7 +77,7 @@ func (o *oracle) next() (verdict, bool) {
 	if at < 0 {
 		return skipped, true
 	}
-	if at > 0 { // those below are never asked for again
+	if at > 0 { // older tickers are no longer needed
 		o.tickers = append(o.tickers[:0], o.tickers[at:]...)
 	}
 	if o.tickers[0].bid == p.bid && o.tickers[0].ask == p.ask {
@@ -85,7 +86,7 @@ func (o *oracle) next() (verdict, bool) {
 	return differs, true
 }
 
-// forget drops what waits: the book that it was taken from is no longer believed.
+// forget drops the pending checks of an invalidated book and returns their number.
 func (o *oracle) forget() int {
 	n := len(o.pending)
 	o.pending = o.pending[:0]

@@ -2,7 +2,8 @@ package binance
 
 import "github.com/failshut/failshut/feeds"
 
-// flaps notes that a broken book is about to be made anew, and reports whether that is once too often.
+// flaps records a rebuild of the book and reports whether l.Recoveries was reached within
+// l.RecoverySpan.
 func (y *symbol) flaps(now int64, l feeds.Limits) bool {
 	kept := y.again[:0]
 	for _, at := range y.again {
@@ -14,7 +15,7 @@ func (y *symbol) flaps(now int64, l feeds.Limits) bool {
 	return len(y.again) >= l.Recoveries
 }
 
-// quarantine shuts a book until an operator, or a retry where there are some left, says otherwise.
+// quarantine disables a book until an operator or an automatic retry lifts the quarantine.
 func (f *Feed) quarantine(y *symbol, why string) {
 	y.oracle.forget()
 	f.unwait(y)
@@ -28,7 +29,7 @@ func (f *Feed) quarantine(y *symbol, why string) {
 	}
 }
 
-// lift lets a quarantined book try again, from a new snapshot on.
+// lift ends the quarantine of a book, which then waits for a new snapshot.
 func (f *Feed) lift(y *symbol) {
 	y.retryAt = 0
 	y.again = y.again[:0]
@@ -37,7 +38,7 @@ func (f *Feed) lift(y *symbol) {
 	}
 }
 
-// retryDue lifts the quarantines whose time has come.
+// retryDue lifts the quarantines that have expired.
 func (f *Feed) retryDue() {
 	if f.due == 0 || f.now < f.due {
 		return

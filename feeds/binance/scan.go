@@ -1,14 +1,14 @@
 package binance
 
-// scanner walks over one JSON text without building anything from it. It accepts exactly the JSON grammar, but for
-// the encoding of strings, which it leaves as they stand. Its methods return false at the first byte that is wrong;
-// what they return lies within the text.
+// scanner reads JSON without allocating. It enforces the JSON grammar but does not decode strings
+// or validate their encoding. Its methods return false at the first invalid byte. Returned slices
+// refer to the input.
 type scanner struct {
 	b []byte
 	i int
 }
 
-const deepest = 32 // values within values; a frame of the venue has five
+const deepest = 32 // Binance frames nest five levels deep
 
 // space skips white space and returns the next byte, 0 at the end.
 func (s *scanner) space() byte {
@@ -38,7 +38,7 @@ func (s *scanner) take(c byte) bool {
 // end reports whether nothing but white space is left.
 func (s *scanner) end() bool { return s.space() == 0 && s.i == len(s.b) }
 
-// text takes a string and returns what stands between its quotes, escapes as they are.
+// text consumes a string and returns its contents without unescaping them.
 func (s *scanner) text() ([]byte, bool) {
 	if !s.take('"') {
 		return nil, false
@@ -90,8 +90,8 @@ func hex(c byte) bool {
 
 var scale = [10]int64{1e9, 1e8, 1e7, 1e6, 1e5, 1e4, 1e3, 1e2, 10, 1}
 
-// plain takes a quoted decimal as venues write it, with one to nine digits before the point and as many behind it, and
-// returns it in units of 1e-9. It takes nothing of any other form, which is left to text and to package market.
+// plain is the fast path for a quoted decimal with one to nine digits on each side of the point. It
+// returns the value in units of 1e-9. For any other input it consumes nothing and returns false.
 func (s *scanner) plain() (int64, bool) {
 	b, i := s.b, s.i
 	if i >= len(b) || b[i] != '"' {
@@ -121,7 +121,7 @@ func (s *scanner) plain() (int64, bool) {
 	return v * scale[n], true
 }
 
-// whole takes a number without sign, fraction or exponent that fits 64 bits.
+// unsigned consumes an unsigned integer that fits in 64 bits.
 func (s *scanner) whole() (uint64, bool) {
 	s.space()
 	var n uint64
@@ -147,7 +147,7 @@ func (s *scanner) whole() (uint64, bool) {
 	return n, true
 }
 
-// skip takes any value.
+// skip consumes any JSON value.
 func (s *scanner) skip(depth int) bool {
 	switch c := s.space(); {
 	case c == '"':
@@ -177,7 +177,7 @@ func (s *scanner) word(w string) bool {
 	return true
 }
 
-// number takes a number of any form.
+// number consumes any JSON number.
 func (s *scanner) number() bool {
 	if s.i < len(s.b) && s.b[s.i] == '-' {
 		s.i++
@@ -211,7 +211,7 @@ func (s *scanner) digits() bool {
 	return s.i > from
 }
 
-// object takes an object and calls value for each key, to take its value.
+// object consumes an object, calling value to consume the value of each key.
 func (s *scanner) object(value func(key []byte) bool) bool {
 	if !s.take('{') {
 		return false
@@ -233,7 +233,7 @@ func (s *scanner) object(value func(key []byte) bool) bool {
 	}
 }
 
-// array takes an array and calls value for each of its values, to take it.
+// array consumes an array, calling value to consume each element.
 func (s *scanner) array(value func() bool) bool {
 	if !s.take('[') {
 		return false

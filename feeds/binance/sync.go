@@ -8,7 +8,7 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// event is one depth message, kept until it can be applied. Its levels are its own.
+// event is a depth update or a snapshot. Its levels are copied when it is buffered.
 type event struct {
 	first, last uint64
 	time        market.Timestamp
@@ -18,30 +18,31 @@ type event struct {
 	bids, asks  []level
 }
 
-// symbol is one book and how far it is with the venue: it buffers depth events, takes a snapshot, links the two where
-// the ids prove that nothing is missing between, and from then on takes only the event that follows.
+// symbol is one book and its synchronization state. Depth events are buffered until they link to a
+// snapshot, meaning that the update IDs leave no gap. After that, each event must continue the
+// previous one.
 type symbol struct {
-	seat   *feeds.Seat // nil for a symbol that cannot be listed
+	seat   *feeds.Seat
 	book   *feeds.Book
 	epoch  uint32
-	last   uint64  // final id of what was applied last
-	wait   *event  // a snapshot that the next depth event must link to
-	buffer []event // depth events since the start or the break
+	last   uint64  // last update ID applied
+	wait   *event  // a snapshot waiting for the depth event that follows it
+	buffer []event // depth events waiting for a snapshot
 	oracle oracle
-	bad    int // disagreements of the oracle in a row
+	bad    int // consecutive mismatches with bookTicker
 	seen   history
-	runs   int   // batches in a row after which the book was crossed
-	since  int64 // Instant of the first of them
-	depth  bool  // a depth event has come
+	runs   int   // consecutive events that left the book crossed
+	since  int64 // monotonic time at which the book became crossed
+	depth  bool  // a depth event has been received
 
-	again   []int64 // Instants of the latest links after the first
-	retryAt int64   // when a quarantine is lifted by itself; 0 for never
+	again   []int64 // monotonic times of recent rebuilds
+	retryAt int64   // when to lift the quarantine automatically; 0 for never
 	retries int
 }
 
 func (y *symbol) live() bool { return y.seat.Own() == feeds.Live }
 
-// depthEvent takes one depth message.
+// depthEvent applies or buffers a depth event, depending on the book's state.
 func (f *Feed) depthEvent(y *symbol, e event) {
 	y.seat.Book()
 	y.depth = true
@@ -68,7 +69,7 @@ func (f *Feed) follow(y *symbol, e event) {
 	f.apply(y, e)
 }
 
-// breaks gives the book up: something is missing, and nobody can know how much.
+// gap counts a gap of unknown size and invalidates the book.
 func (f *Feed) breaks(y *symbol, why string) {
 	c := &f.desk.Counts
 	c.Gaps++
@@ -79,7 +80,7 @@ func (f *Feed) breaks(y *symbol, why string) {
 	f.doubt(y, why)
 }
 
-// doubt turns a live book away from readers until a snapshot makes it anew.
+// invalidate marks a Live book Suspect and requests a new snapshot.
 func (f *Feed) doubt(y *symbol, why string) {
 	y.oracle.forget()
 	y.bad, y.runs = 0, 0
@@ -89,7 +90,7 @@ func (f *Feed) doubt(y *symbol, why string) {
 	}
 }
 
-// snapshotBody takes a whole book as of update id s.last.
+// snapshotBody handles a snapshot taken at update ID s.last.
 func (f *Feed) snapshotBody(y *symbol, s event) {
 	switch {
 	case y.live():
@@ -99,7 +100,7 @@ func (f *Feed) snapshotBody(y *symbol, s event) {
 		f.reject(y, "quarantined")
 		return
 	case y.wait != nil:
-		f.reject(y, "replaced before it linked")
+		f.reject(y, "replaced by another snapshot")
 		f.unwait(y)
 	}
 	old := 0
@@ -123,7 +124,7 @@ func (f *Feed) snapshotBody(y *symbol, s event) {
 // links reports whether e follows snapshot s with nothing missing: first ≤ id+1 ≤ last.
 func links(s, e event) bool { return e.first <= s.last+1 && s.last < e.last }
 
-// linkTo takes a depth event while a snapshot waits for the one that it links to.
+// linkTo handles a depth event while a snapshot is waiting for the event that follows it.
 func (f *Feed) linkTo(y *symbol, e event) {
 	switch s := *y.wait; {
 	case e.last <= s.last:
@@ -143,8 +144,8 @@ func (f *Feed) linkTo(y *symbol, e event) {
 	}
 }
 
-// link makes the book anew from s, unless it was made anew too often of late: a book that breaks again and again is
-// not read in between.
+// link rebuilds the book from snapshot s. It quarantines the book instead if there were too many
+// recent rebuilds.
 func (f *Feed) link(y *symbol, s event) {
 	if y.epoch > 0 && !f.cfg.Offline && y.flaps(f.now, f.cfg.Limits) {
 		f.unbuffer(y)
@@ -161,7 +162,7 @@ func (f *Feed) link(y *symbol, s event) {
 	y.seat.Book()
 	y.book.Clear()
 	y.book.SetRange(span(s))
-	for _, l := range slices.Backward(s.bids) { // from the worst, so that each stands at the end of its side
+	for _, l := range slices.Backward(s.bids) { // worst first, so that each insertion is an append
 		y.book.Set(market.Buy, l.price, l.qty)
 	}
 	for _, l := range slices.Backward(s.asks) {
@@ -173,7 +174,7 @@ func (f *Feed) link(y *symbol, s event) {
 	f.judge(y)
 }
 
-// span returns the prices that a snapshot covers: it is cut at a number of levels, so nothing is known beyond.
+// span returns the price range that a snapshot covers. Snapshots have limited depth.
 func span(s event) feeds.PriceRange {
 	r := feeds.PriceRange{Low: math.MinInt64, High: math.MaxInt64}
 	if n := len(s.bids); n > 0 {
@@ -185,7 +186,7 @@ func span(s event) feeds.PriceRange {
 	return r
 }
 
-// drain applies what was buffered, until something is missing.
+// drain applies the buffered events up to the first gap.
 func (f *Feed) drain(y *symbol) {
 	n := 0
 	for ; n < len(y.buffer) && y.live(); n++ {
@@ -204,7 +205,7 @@ func (f *Feed) drain(y *symbol) {
 	f.drop(y, n)
 }
 
-// apply changes the book by e, which follows it.
+// apply applies e, which must be in sequence, and publishes the changes.
 func (f *Feed) apply(y *symbol, e event) {
 	d := &f.desk
 	d.At(feeds.Pos{Epoch: y.epoch, Seq: e.last}, e.index, e.time)
@@ -238,7 +239,7 @@ func best(b *feeds.Book, side market.Side) level {
 	return level{l.Price, l.Qty}
 }
 
-// judge counts a crossed book, and gives up one that stays so.
+// checkCrossed counts a crossed book, and invalidates one that stays crossed.
 func (f *Feed) judge(y *symbol) {
 	if !f.desk.Judge(y.seat) {
 		y.runs = 0
@@ -253,7 +254,8 @@ func (f *Feed) judge(y *symbol) {
 	}
 }
 
-// ask lets the oracle judge what it can.
+// crossCheck runs the pending comparisons with bookTicker. On a live feed, repeated mismatches
+// invalidate the book.
 func (f *Feed) ask(y *symbol) {
 	c := &f.desk.Counts
 	for {
@@ -301,7 +303,7 @@ func (f *Feed) reject(y *symbol, why string) {
 	}
 }
 
-// history remembers the depth events applied last, to tell a second copy from a contradiction.
+// history stores digests of recent depth events, to detect duplicates with different content.
 type history struct {
 	firsts, ids, sums []uint64
 	at                int
@@ -317,9 +319,9 @@ func (h *history) put(first, id, sum uint64) {
 	h.at = (h.at + 1) % h.most
 }
 
-// differs reports whether the updates first to id were applied with other levels than sum stands for.
+// differs reports whether the updates from first to id were applied with a digest other than sum.
 func (h *history) differs(first, id, sum uint64) bool {
-	lo, hi := 0, len(h.ids) // ids rise from at on, around the end
+	lo, hi := 0, len(h.ids) // ids is a sorted ring that starts at h.at
 	for lo < hi {
 		mid := int(uint(lo+hi) >> 1)
 		if k := (h.at + mid) % len(h.ids); h.ids[k] < id {

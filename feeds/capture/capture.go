@@ -1,9 +1,9 @@
-// Package capture reads recordings of feeds: captures of datagrams (pcap, pcapng) and lines of websocket frames, in
-// whatever compression they come. What a file is it finds from the bytes, never from the name.
+// Package capture reads recorded market data: pcap and pcapng captures, text files with one
+// WebSocket frame per line, and Nasdaq BinaryFILEs. It detects the container and the compression
+// from the content, not the file name.
 //
-// It keeps P9: the same bytes give the same packets in the same order, and P6: no record, line or fragment makes it
-// keep more than a stated bound. It never repairs: what is torn or broken is reported as such, and everything before
-// it is served. It knows no venue and no format.
+// Reading is deterministic and uses bounded memory. Truncation and damage are reported, never
+// repaired, and the packets before them are still returned. The package does not decode payloads.
 package capture
 
 import (
@@ -18,35 +18,38 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Why a recording cannot be read at all. They come wrapped with the file's name.
+// Errors that prevent a recording from being read. They are wrapped with the file name.
 var (
-	// ErrNoCapture says that datagrams were asked for and the bytes are neither pcap nor pcapng.
+	// ErrNoCapture means that a packet capture was expected and the file is neither pcap nor
+	// pcapng.
 	ErrNoCapture = errors.New("capture: neither pcap nor pcapng")
-	// ErrContainer says that the bytes are a container that does not hold what was asked for.
-	ErrContainer = errors.New("capture: wrong container")
-	// ErrCompression says that a compressed stream is damaged, other than by ending too early.
-	ErrCompression = errors.New("capture: damaged compression")
-	// ErrOrder says that a file begins more than five seconds before the one ahead of it ended.
+	// ErrContainer means that the file's container or text encoding does not match the requested
+	// Family.
+	ErrContainer = errors.New("capture: wrong file type")
+	// ErrCompression means that compressed data is corrupt. Truncation alone is not an error.
+	ErrCompression = errors.New("capture: cannot decompress")
+	// ErrOrder means that a file starts more than Overlap before the end of the previous file.
 	ErrOrder = errors.New("capture: files out of order")
 )
 
-// Overlap is how much earlier than the end of the file ahead a file may begin.
+// Overlap is the longest time by which consecutive files may overlap.
 const Overlap = 5 * time.Second
 
-// Family is what a format is made of, and so which containers can hold it. The zero Family is invalid.
+// Family is the kind of packet that a feed format uses. It determines which containers are
+// accepted. The zero value is invalid.
 type Family uint8
 
-// The families.
+// The packet families and their containers.
 const (
 	Datagrams Family = iota + 1 // UDP payloads: pcap, pcapng
-	Lines                       // one frame a line: json-lines, stamped-lines, capture-lines
+	Lines                       // one frame per line: json-lines, stamped-lines, capture-lines
 	Records                     // records of a 2-byte big-endian length and a message: binaryfile
 )
 
 // Container names how packets are laid out in a file.
 type Container string
 
-// The containers. Empty is a file without a byte.
+// The supported containers. Empty is reported for a file with no data.
 const (
 	Empty        Container = "empty"
 	Pcap         Container = "pcap"
@@ -57,39 +60,39 @@ const (
 	CaptureLines Container = "capture-lines"
 )
 
-// File says what one file turned out to be.
+// File describes the detected format of one file.
 type File struct {
-	Name        string      `json:"name"` // without its folder
+	Name        string      `json:"name"` // base name
 	Container   Container   `json:"container"`
 	Compression Compression `json:"compression"`
 }
 
-// Packet is one thing that was recorded, as an Input of a feed. Input.Data is valid until the next call of Next.
+// Packet is a recorded feed Input. Its Data is valid until the next call to Next.
 type Packet struct {
 	feeds.Input
-	File int // which of the files
+	File int // index of the source file; -1 for a snapshot file
 }
 
-// Recording is one or several files, read as one in the order given, with bodies from snapshot files merged in by
-// receive time. It is not safe for concurrent use. Close it.
+// Recording reads one or more files in order as a single stream, and merges in REST snapshots by
+// receive time. It is not safe for concurrent use and must be closed.
 type Recording struct {
 	family    Family
 	paths     []string
 	files     []File
 	snapshots []snapshot
 
-	ctx     context.Context   // a Recording is one reading, and lasts as long
+	ctx     context.Context   // cancels all reads
 	source  *openFile         // the file being read
-	early   map[int]*openFile // files that can be opened but once, and are open before it is their turn
+	early   map[int]*openFile // pipes, kept open after format detection because they cannot be reopened
 	next    int               // the file to open next
-	begun   bool              // the present file has given a receive time
+	begun   bool              // the current file has produced a receive time
 	last    market.Timestamp
-	ahead   Packet // read, but to be given after a snapshot
+	ahead   Packet // the next packet, held while earlier snapshots are returned
 	waiting bool
 	torn    bool
 	unread  int64
 	filter  Filter
-	at      position // of the last snapshot body, or the end of the last file
+	at      position // position of the last snapshot, or the end of the last file
 	notes   []string
 }
 
@@ -97,7 +100,7 @@ type Recording struct {
 type source interface {
 	// next returns the next packet, io.EOF at the end.
 	next() (feeds.Input, error)
-	// rest reports whether the file ends inside something, and how many of its bytes were not used.
+	// rest reports whether the file is truncated, and how many bytes were not used.
 	rest() (torn bool, unread int64)
 	// at returns the position of the last packet, without the file name.
 	at() position
@@ -113,9 +116,9 @@ const maxSkip = 16 << 20
 // skipRest drops what is left of a damaged file, up to maxSkip bytes, and returns their number.
 func skipRest(r io.Reader) (int64, error) { return io.Copy(io.Discard, io.LimitReader(r, maxSkip)) }
 
-// Open opens files as one recording of family, with the REST bodies of snapshots merged in, to be read as long as ctx
-// lasts: when it ends, Open and Next return its error, also where they wait for a pipe. Open returns an error for a file
-// that cannot be opened and for one whose container does not suit; it reads the snapshot files whole.
+// Open opens files as one recording, and loads the REST responses in the snapshot files into
+// memory. It returns an error if a file cannot be opened or does not match family. When ctx is
+// done, Open and Next return its error, even if they are blocked on a pipe.
 func Open(ctx context.Context, family Family, files, snapshots []string) (*Recording, error) {
 	r := &Recording{ctx: ctx, family: family, paths: files, early: map[int]*openFile{}}
 	for _, p := range snapshots {
@@ -126,7 +129,7 @@ func Open(ctx context.Context, family Family, files, snapshots []string) (*Recor
 		r.snapshots = append(r.snapshots, bodies...)
 	}
 	sortSnapshots(r.snapshots)
-	for n := range files { // what they are is found first, so that nothing is judged before all are known
+	for n := range files { // check every file before reading any packets
 		if err := r.look(n); err != nil {
 			return nil, errors.Join(err, r.Close())
 		}
@@ -134,7 +137,7 @@ func Open(ctx context.Context, family Family, files, snapshots []string) (*Recor
 	return r, nil
 }
 
-// look finds what file n is.
+// probe detects the container and compression of file n.
 func (r *Recording) look(n int) error {
 	o, err := openSource(r.ctx, r.paths[n], r.family)
 	if err != nil {
@@ -151,24 +154,26 @@ func (r *Recording) look(n int) error {
 	return nil
 }
 
-// Files says what each file turned out to be.
+// Files returns the detected format of each file.
 func (r *Recording) Files() []File { return r.files }
 
-// Truncated reports whether some file read so far ended inside a record, block, member or line.
+// Truncated reports whether any file read so far ended in the middle of a record, line or
+// compressed stream.
 func (r *Recording) Truncated() bool { return r.torn }
 
 // Unread returns the number of bytes, after decompression, that could not be used. It is a lower
 // bound where more than 16 MiB in a row were unusable.
 func (r *Recording) Unread() int64 { return r.unread }
 
-// Untaken adds n bytes that a reader could not use to those unread, and marks the recording as truncated when torn.
+// Untaken adds n bytes that the caller could not use to Unread. If torn is true, it also marks the
+// recording as truncated.
 func (r *Recording) Untaken(n int64, torn bool) {
 	r.unread += n
 	r.torn = r.torn || torn
 }
 
-// Abandon gives up the last packet and what is left of its file, and counts both as unread. It is for a reader who has found
-// that nothing marks the next packet any more, which can happen in a binaryfile alone.
+// Abandon skips the rest of the current BinaryFILE, and counts it and the last packet as unread.
+// Call it when record boundaries are lost. It does nothing for other containers.
 func (r *Recording) Abandon() error {
 	if r.source == nil {
 		return nil
@@ -183,7 +188,7 @@ func (r *Recording) Abandon() error {
 	return nil
 }
 
-// Close closes what is open. It is harmless twice.
+// Close closes all open files. It is safe to call more than once.
 func (r *Recording) Close() error {
 	err := r.closeSource()
 	for _, o := range r.early {
@@ -202,15 +207,15 @@ func (r *Recording) closeSource() error {
 	return o.Close()
 }
 
-// Next returns the next packet, io.EOF after the last one, or ErrOrder, ErrCompression or the error of the context,
-// after which nothing more can be read.
+// Next returns the next packet, or io.EOF after the last one. After ErrOrder, ErrCompression or a
+// context error, nothing more can be read.
 func (r *Recording) Next() (Packet, error) {
 	if !r.waiting {
 		p, err := r.read()
 		if err != nil && !errors.Is(err, io.EOF) {
 			return Packet{}, err
 		}
-		if err != nil { // what is left of the snapshots comes last
+		if err != nil { // return any remaining snapshots last
 			if len(r.snapshots) == 0 {
 				return Packet{}, io.EOF
 			}
@@ -225,7 +230,8 @@ func (r *Recording) Next() (Packet, error) {
 	return r.ahead, nil
 }
 
-// unstamped returns the latest time for a packet that has none, so that every snapshot comes ahead of it.
+// unstamped returns the maximum time if p has no receive time, and 0 otherwise, so that all
+// snapshots precede such a packet.
 func unstamped(p Packet) market.Timestamp {
 	if p.Recv == 0 {
 		return 1<<63 - 1
@@ -252,7 +258,7 @@ func (r *Recording) read() (Packet, error) {
 			return r.inOrder(in)
 		}
 		if ended := r.ctx.Err(); ended != nil {
-			return Packet{}, stopped(ended) // whatever the end of the bytes was taken for
+			return Packet{}, stopped(ended) // cancellation takes precedence over the read error it caused
 		}
 		if !errors.Is(err, io.EOF) {
 			return Packet{}, fmt.Errorf("%w: %s", err, r.name())
@@ -266,7 +272,7 @@ func (r *Recording) read() (Packet, error) {
 	}
 }
 
-// open opens the next file, io.EOF after the last one.
+// open opens the next file, or returns io.EOF if there is none.
 func (r *Recording) open() error {
 	if r.next >= len(r.paths) {
 		return io.EOF
@@ -292,7 +298,7 @@ func (r *Recording) name() string { return filepath.Base(r.paths[r.next-1]) }
 func (r *Recording) inOrder(in feeds.Input) (Packet, error) {
 	if in.Recv != 0 {
 		if !r.begun && r.next > 1 && r.last-in.Recv > market.Timestamp(Overlap) {
-			return Packet{}, fmt.Errorf("%w: %s begins at %d, %s before the file ahead of it ended", ErrOrder, r.name(), in.Recv, time.Duration(r.last-in.Recv))
+			return Packet{}, fmt.Errorf("%w: %s begins at %s, %s before the previous file ends", ErrOrder, r.name(), in.Recv, time.Duration(r.last-in.Recv))
 		}
 		r.begun = true
 		r.last = max(r.last, in.Recv)

@@ -20,19 +20,19 @@ import (
 // Compression names how a file is compressed.
 type Compression string
 
-// The compressions that are read.
+// The supported compression formats.
 const (
 	None  Compression = "none"
 	Gzip  Compression = "gzip"
 	Bzip2 Compression = "bzip2"
-	Zip   Compression = "zip" // the first entry
+	Zip   Compression = "zip" // only the first entry is read
 	Zstd  Compression = "zstd"
 )
 
 const bufferSize = 64 << 10
 
-// stream is the bytes of one file without their compression. It counts them, and where the compressed stream ends
-// inside a member it ends too and remembers that it is torn.
+// stream reads and counts the decompressed bytes of a file. If the compressed data is truncated, it
+// returns io.EOF and sets torn.
 type stream struct {
 	r    io.Reader
 	n    int64
@@ -55,7 +55,7 @@ func (s *stream) Read(p []byte) (int, error) {
 	return n, fmt.Errorf("%w: %w", ErrCompression, err)
 }
 
-// decompress finds how r is compressed and returns what is inside.
+// decompress detects the compression of r and returns the decompressed stream.
 func decompress(r io.Reader) (*stream, Compression, error) {
 	in := bufio.NewReaderSize(r, bufferSize)
 	head, err := in.Peek(4)
@@ -70,7 +70,7 @@ func decompress(r io.Reader) (*stream, Compression, error) {
 	case bytes.HasPrefix(head, []byte("PK\x03\x04")):
 		return opened(unzip(in))(Zip)
 	case bytes.HasPrefix(head, []byte{0x28, 0xb5, 0x2f, 0xfd}):
-		const window = 128 << 20 // the largest that zstd itself reads without being asked to
+		const window = 128 << 20 // the default limit of the zstd command
 		z, err := zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(window))
 		if err != nil {
 			return nil, Zstd, fmt.Errorf("%w: %w", ErrCompression, err)
@@ -80,7 +80,7 @@ func decompress(r io.Reader) (*stream, Compression, error) {
 	return &stream{r: in}, None, nil
 }
 
-// opened turns a compressed stream whose head is torn into an empty one that is.
+// opened wraps a new decompressor in a stream. A truncated header gives an empty, truncated stream.
 func opened(r io.Reader, err error) func(Compression) (*stream, Compression, error) {
 	return func(c Compression) (*stream, Compression, error) {
 		if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
@@ -93,7 +93,8 @@ func opened(r io.Reader, err error) func(Compression) (*stream, Compression, err
 	}
 }
 
-// unzip returns the first entry of a zip file, read from its front so that a torn file is served as far as it goes.
+// unzip returns the first entry of a zip file. It does not use the central directory, so a
+// truncated file can still be read.
 func unzip(in *bufio.Reader) (io.Reader, error) {
 	var head [30]byte
 	if _, err := io.ReadFull(in, head[:]); err != nil {
@@ -116,15 +117,15 @@ func unzip(in *bufio.Reader) (io.Reader, error) {
 	case method == 0 && flags&sizesFollow == 0:
 		r = &whole{r: in, left: size}
 	default:
-		return nil, fmt.Errorf("zip method %d, want 0 or 8", method)
+		return nil, fmt.Errorf("unsupported zip method %d, want 0 (stored) or 8 (deflate)", method)
 	}
 	if flags&sizesFollow != 0 {
-		return r, nil // the sum stands behind the entry, where a torn file has none
+		return r, nil // the checksum follows the entry and is not verified
 	}
 	return &summed{r: r, want: sum, sum: crc32.NewIEEE()}, nil
 }
 
-// whole reads exactly left bytes, and says so when they are not there.
+// exactReader reads exactly left bytes, or returns io.ErrUnexpectedEOF.
 type whole struct {
 	r    io.Reader
 	left int64
@@ -145,7 +146,7 @@ func (w *whole) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// summed checks a CRC at the end.
+// crcReader verifies a CRC-32 at the end of the data.
 type summed struct {
 	r    io.Reader
 	want uint32

@@ -16,7 +16,7 @@ type openFile struct {
 	source
 	what File
 	in   *input
-	free func() // of the decompressor; nil for none
+	free func() // releases the decompressor; may be nil
 }
 
 // Close closes the file.
@@ -27,7 +27,7 @@ func (o *openFile) Close() error {
 	return o.in.Close()
 }
 
-// openSource opens the file at path, to be read until ctx ends, and finds what it is.
+// openSource opens the file at path and detects its format. Reads fail once ctx is done.
 func openSource(ctx context.Context, path string, family Family) (*openFile, error) {
 	in, err := openInput(ctx, path)
 	if err != nil {
@@ -38,13 +38,13 @@ func openSource(ctx context.Context, path string, family Family) (*openFile, err
 		if ended := ctx.Err(); ended != nil {
 			err = stopped(ended)
 		}
-		_ = in.Close() // the first error is the one that counts
+		_ = in.Close() // report the first error
 		return nil, fmt.Errorf("%s: %w", filepath.Base(path), err)
 	}
 	return &openFile{s, File{Name: filepath.Base(path), Container: kind, Compression: compression}, in, free}, nil
 }
 
-// newSource finds how r is compressed and laid out.
+// newSource detects the compression and container of r.
 func newSource(r io.Reader, family Family) (source, Container, Compression, func(), error) {
 	st, compression, err := decompress(r)
 	if err != nil {
@@ -74,10 +74,10 @@ func unreadableText(head []byte) string {
 	return ""
 }
 
-const headSize = 4096 // bytes looked at to find a container
+const headSize = 4096 // bytes examined to detect the container
 
-// detect says what head is the head of. Text that is of no known kind is taken for json-lines, of which each line
-// will then be found malformed; bytes that are no capture are Records, for they have no mark of their own.
+// detect identifies the container from the first bytes of a file. Unrecognized text is treated as
+// JSON lines. BinaryFILE has no signature, so it is assumed for the Records family.
 func detect(head []byte, family Family) Container {
 	switch {
 	case len(head) == 0:
@@ -117,7 +117,7 @@ func isPcap(head []byte) bool {
 	return false
 }
 
-// source returns the reader of the container, or why family cannot be in it.
+// source returns a reader for the container, or an error if it does not match family.
 func (k Container) source(st *stream, in *bufio.Reader, family Family) (source, error) {
 	switch k {
 	case Empty:
@@ -141,7 +141,7 @@ func (k Container) source(st *stream, in *bufio.Reader, family Family) (source, 
 	return nil, fmt.Errorf("%w: found %q", ErrContainer, string(k))
 }
 
-// String says what the family reads.
+// String returns the name of the family and its containers.
 func (f Family) String() string {
 	switch f {
 	case Datagrams:

@@ -8,15 +8,16 @@ import (
 	"time"
 )
 
-// input is the bytes of one file as long as ctx lasts. What waits in a Read of a pipe is woken when ctx ends.
+// input is a file whose reads, including blocked reads of a pipe, end when ctx is done.
 type input struct {
-	ctx  context.Context // of this reading, which io.Reader has no word for
+	ctx  context.Context // stored because Read takes no context
 	file *os.File
 	calm func() bool
-	pipe bool // or a device: what has been read from it cannot be read again
+	pipe bool // a pipe or device, which can be read only once
 }
 
-// openInput opens the file at path, and waits where that is a pipe until somebody writes to it or ctx ends.
+// openInput opens the file at path. For a named pipe it blocks until there is a writer or ctx is
+// done.
 func openInput(ctx context.Context, path string) (*input, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, stopped(err)
@@ -34,17 +35,17 @@ func openInput(ctx context.Context, path string) (*input, error) {
 	}
 	in := &input{ctx: ctx, file: f, pipe: !info.Mode().IsRegular()}
 	in.calm = context.AfterFunc(ctx, func() {
-		_ = f.SetReadDeadline(time.Unix(1, 0)) // a file that has none does not wait
+		_ = f.SetReadDeadline(time.Unix(1, 0)) // fails only for files whose reads do not block
 	})
 	return in, nil
 }
 
-// wakeOpener is the writer whom somebody waits for in opening the pipe at path, from the end of ctx until the function
-// that it returns is called.
+// wakeOpener unblocks an open of the named pipe at path when ctx is done, by opening it for
+// writing. Call the returned function once the open has returned.
 func wakeOpener(ctx context.Context, path string) func() {
 	opened := make(chan struct{})
 	calm := context.AfterFunc(ctx, func() {
-		if w, err := os.OpenFile(path, os.O_RDWR, 0); err == nil { // for writing alone it would wait for a reader itself
+		if w, err := os.OpenFile(path, os.O_RDWR, 0); err == nil { // O_WRONLY would block until there is a reader
 			<-opened
 			_ = w.Close()
 		}
@@ -73,4 +74,4 @@ func (in *input) Close() error {
 	return in.file.Close()
 }
 
-func stopped(err error) error { return fmt.Errorf("capture: reading was stopped: %w", err) }
+func stopped(err error) error { return fmt.Errorf("capture: read interrupted: %w", err) }

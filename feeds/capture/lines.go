@@ -14,26 +14,26 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-const maxLine = 4 << 20 // bytes of a frame; a longer line is garbled
+const maxLine = 4 << 20 // in bytes; a longer line is returned as Garbled
 
-// nothing is a file without a byte.
+// emptySource is the source for an empty file.
 type nothing struct{ stream *stream }
 
 func (n *nothing) next() (feeds.Input, error) { return feeds.Input{}, io.EOF }
 func (n *nothing) at() position               { return position{unit: "byte"} }
 func (n *nothing) rest() (bool, int64)        { return n.stream.torn, 0 }
 
-// lines reads one frame a line.
+// lines reads one frame per line.
 type lines struct {
 	stream *stream
 	in     *bufio.Reader
 	kind   Container
 	long   []byte // a line longer than the buffer
-	size   int64  // of the line, also of what was forgotten
+	size   int64  // full length of the line, including discarded bytes
 	torn   bool
 	unread int64
-	number int    // of the last line
-	cause  string // why it is Garbled
+	number int    // number of the last line read
+	cause  string // why the last line is Garbled
 }
 
 func (l *lines) at() position { return position{unit: "line", n: l.number, cause: l.cause} }
@@ -64,7 +64,7 @@ func (l *lines) next() (feeds.Input, error) {
 	}
 }
 
-// line returns the next line without its end, and whether it had one.
+// line returns the next line without its line ending, and whether it had one.
 func (l *lines) line() (line []byte, whole bool, err error) {
 	if l.size > maxSkip {
 		return nil, false, io.EOF
@@ -76,7 +76,7 @@ func (l *lines) line() (line []byte, whole bool, err error) {
 		if err == nil && len(l.long) == 0 {
 			return bytes.TrimRight(part, "\r\n"), true, nil
 		}
-		if len(l.long) <= maxLine { // the rest of an endless line is read and forgotten
+		if len(l.long) <= maxLine { // discard the rest of an overlong line
 			l.long = append(l.long, part...)
 		}
 		switch {
@@ -120,8 +120,8 @@ func stamped(line []byte) feeds.Input {
 	return feeds.Input{Kind: feeds.Packet, Data: line[end+1:], Recv: at}
 }
 
-// captured reads "<seconds.fraction>: <json>", "https://… -> <seconds.fraction>: <json>", and what a recorder wrote
-// of its connections.
+// captured parses "<seconds.fraction>: <json>", "https://… -> <seconds.fraction>: <json>", and the
+// recorder's connection log lines.
 func captured(line []byte) feeds.Input {
 	switch {
 	case isControl(line):
@@ -163,7 +163,7 @@ func query(url []byte, key string) string {
 	return string(v)
 }
 
-// digits reads nanoseconds.
+// digits parses an unsigned decimal integer that fits in a Timestamp.
 func digits(b []byte) (market.Timestamp, bool) {
 	if len(b) == 0 || len(b) > 18 && (len(b) != 19 || b[0] >= '9') {
 		return 0, false
@@ -178,8 +178,8 @@ func digits(b []byte) (market.Timestamp, bool) {
 	return n, true
 }
 
-// seconds reads seconds with a fraction as the digits that they are: no float could hold them. Digits past the ninth
-// are dropped.
+// seconds parses decimal seconds exactly, which a float64 could not do. It ignores digits after the
+// ninth decimal place.
 func seconds(b []byte) (market.Timestamp, bool) {
 	whole, fraction, _ := bytes.Cut(b, []byte("."))
 	s, ok := digits(whole)
@@ -202,25 +202,25 @@ func seconds(b []byte) (market.Timestamp, bool) {
 	return s*1_000_000_000 + ns, true
 }
 
-// snapshot is one body out of a snapshot file.
+// snapshot is one REST response from a snapshot file.
 type snapshot struct {
 	feeds.Input
 	at position
 }
 
-// Bounds of one file of snapshots, which is kept whole.
+// Limits on a snapshot file, which is loaded into memory.
 const (
-	maxSnapshots     = 1 << 16 // bodies
+	maxSnapshots     = 1 << 16
 	maxSnapshotBytes = 256 << 20
 )
 
-// readSnapshots reads every body of the file at path.
+// readSnapshots reads all REST responses in the file at path.
 func readSnapshots(ctx context.Context, path string) ([]snapshot, error) {
 	s, err := openSource(ctx, path, Lines)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = s.Close() }() // nothing was written
+	defer func() { _ = s.Close() }() // read-only
 	var out []snapshot
 	for size := 0; len(out) < maxSnapshots && size <= maxSnapshotBytes; {
 		in, err := s.next()
@@ -243,7 +243,7 @@ func readSnapshots(ctx context.Context, path string) ([]snapshot, error) {
 		size += len(in.Data)
 		out = append(out, snapshot{in, s.position()})
 	}
-	return nil, fmt.Errorf("capture: %s: more than %d bodies, or than %d bytes of them", filepath.Base(path), maxSnapshots, maxSnapshotBytes)
+	return nil, fmt.Errorf("capture: %s: file exceeds the limit of %d snapshots or %d bytes", filepath.Base(path), maxSnapshots, maxSnapshotBytes)
 }
 
 func sortSnapshots(s []snapshot) {

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 )
 
-// Link types of captures that are understood; a frame of any other is skipped.
+// The supported link types. Frames of other types are skipped.
 const (
 	linkNull     = 0
 	linkEthernet = 1
@@ -20,13 +20,13 @@ const (
 
 const (
 	protocolUDP    = 17
-	mostFlows      = 1024 // destinations told apart as lines
-	mostFragmented = 64   // packets being put together; the oldest gives way
+	mostFlows      = 1024 // destinations that get their own line number
+	mostFragmented = 64   // packets in reassembly; the oldest is evicted
 	maxDatagram    = 64 << 10
 )
 
-// network finds the UDP payload in captured frames. Check sums are not judged: captures taken on the sending host
-// have none that would hold.
+// network extracts UDP payloads from captured frames. It ignores checksums, which are usually
+// invalid in captures taken on the sending host.
 type network struct {
 	flows   map[netip.AddrPort]int // destination address and port → line
 	key     []byte
@@ -34,17 +34,17 @@ type network struct {
 	done    []byte
 	filter  Filter
 
-	frames int            // read so far
-	link   uint32         // of the last frame
-	to     netip.AddrPort // of the last datagram
+	frames int            // frames read so far
+	link   uint32         // link type of the last frame
+	to     netip.AddrPort // destination of the last datagram
 	damage string         // why no further frame can be read
 }
 
-// fragmented is one IP packet that comes in parts.
+// fragmented is an IP packet being reassembled.
 type fragmented struct {
 	key   string
 	parts []fragment
-	total int // bytes, once the last part has come
+	total int // packet length, known once the last fragment arrives
 	bytes int
 }
 
@@ -53,8 +53,9 @@ type fragment struct {
 	data   []byte
 }
 
-// udp returns the payload of the datagram in frame, valid until the next call, and the number of its destination in
-// order of first sight. It returns false for everything that is not UDP, or not all there yet.
+// udp returns the UDP payload of frame, valid until the next call, and a line number for its
+// destination, assigned in order of appearance. It returns false for other protocols and incomplete
+// packets.
 func (n *network) udp(link uint32, frame []byte) (payload []byte, line int, ok bool) {
 	n.frames++
 	n.link = link
@@ -72,7 +73,7 @@ func (n *network) udp(link uint32, frame []byte) (payload []byte, line int, ok b
 	}
 }
 
-// ipPacket takes the link layer off.
+// ipPacket removes the link-layer header.
 func ipPacket(link uint32, b []byte) ([]byte, bool) {
 	skip := 0
 	switch link {
@@ -111,7 +112,7 @@ func untag(etherType uint16, b []byte) (uint16, []byte) {
 	return etherType, b
 }
 
-// ethernet takes the header and any VLAN tags off.
+// ethernet removes the Ethernet header and any VLAN tags.
 func ethernet(b []byte) ([]byte, bool) {
 	const header = 14
 	if len(b) < header {
@@ -129,7 +130,7 @@ func (n *network) ipv4(b []byte) ([]byte, int, bool) {
 	if header < 20 || total < header || len(b) < header {
 		return nil, 0, false
 	}
-	b = b[:min(total, len(b))] // what follows is padding of the frame
+	b = b[:min(total, len(b))] // drop frame padding
 	protocol, dst := b[9], b[16:20]
 	flags := binary.BigEndian.Uint16(b[6:])
 	more, offset := flags&0x2000 != 0, int(flags&0x1fff)*8
@@ -178,8 +179,8 @@ func (n *network) ipv6(b []byte) ([]byte, int, bool) {
 	}
 }
 
-// datagram takes the UDP header off. A datagram cut short by the capture is returned as far as it goes: its own
-// lengths will show it.
+// datagram removes the UDP header. A truncated payload is returned as it is, and will fail the
+// feed's length checks.
 func (n *network) datagram(protocol byte, dst, b []byte) ([]byte, int, bool) {
 	const header = 8
 	if protocol != protocolUDP || len(b) < header {
@@ -211,7 +212,7 @@ func (n *network) line(to netip.AddrPort) int {
 	return len(n.flows) - 1
 }
 
-// join keeps one part of an IP packet, and returns the packet when all of it is there.
+// join stores an IP fragment, and returns the reassembled packet once it is complete.
 func (n *network) join(key []byte, offset int, more bool, data []byte) []byte {
 	if offset+len(data) > maxDatagram || more && len(data)%8 != 0 {
 		return nil
@@ -219,7 +220,7 @@ func (n *network) join(key []byte, offset int, more bool, data []byte) []byte {
 	f := n.fragmented(hex.EncodeToString(key))
 	for _, p := range f.parts {
 		if p.offset == offset {
-			return nil // a second copy
+			return nil // duplicate fragment
 		}
 	}
 	if f.bytes+len(data) > maxDatagram {
@@ -250,7 +251,7 @@ func (n *network) fragmented(key string) *fragmented {
 	return f
 }
 
-// whole puts the parts of f together, unless they overlap.
+// assemble concatenates the fragments of f. It returns nil if they overlap.
 func (n *network) whole(f *fragmented) []byte {
 	for i, p := range n.partial {
 		if p == f {

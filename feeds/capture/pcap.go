@@ -11,7 +11,7 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-const maxFrame = 256 << 10 // bytes of one captured frame; tcpdump's own bound
+const maxFrame = 256 << 10 // maximum frame size in bytes, as in tcpdump
 
 // pcap reads a classic capture of either time unit and byte order.
 type pcap struct {
@@ -61,8 +61,8 @@ func (p *pcap) next() (feeds.Input, error) {
 	return feeds.Input{}, io.EOF
 }
 
-// end tells a whole file from a torn one, and both from one with a header that cannot be: behind that nothing marks
-// the next record.
+// end classifies a read error as a clean end, a truncated file or a corrupt record header. After a
+// corrupt header the next record cannot be located, so the rest is skipped.
 func (p *pcap) end(err error) (feeds.Input, error) {
 	p.broken = true
 	if errors.Is(err, ErrCompression) {

@@ -16,7 +16,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// pcapng reads a capture of the next generation, with its sections, interfaces and resolutions of time.
+// pcapng reads a pcapng file, which may have several sections, interfaces and timestamp
+// resolutions.
 type pcapng struct {
 	blocks *blocks
 	r      *pcapgo.NgReader
@@ -26,7 +27,7 @@ type pcapng struct {
 	torn   bool
 }
 
-var errBlock = errors.New("capture: a pcapng block that cannot be")
+var errBlock = errors.New("capture: invalid pcapng block")
 
 func newPcapng(st *stream, in *bufio.Reader) (source, error) {
 	p := &pcapng{blocks: &blocks{stream: st, in: in}}
@@ -47,8 +48,7 @@ func ngReader(b *blocks) (r *pcapgo.NgReader, err error) {
 	return pcapgo.NewNgReader(b, pcapgo.NgReaderOptions{WantMixedLinkType: true, SkipUnknownVersion: true})
 }
 
-// caught turns a panic of the library over options that contradict themselves into the error that it should have
-// been: the bytes are input, and input is never a panic of ours.
+// recoverBlock converts a panic to an error, because pcapgo panics on some malformed options.
 func caught(err *error) {
 	if v := recover(); v != nil {
 		*err = fmt.Errorf("%w: %v", errBlock, v)
@@ -107,15 +107,15 @@ func (p *pcapng) end(err error) (feeds.Input, error) {
 	return feeds.Input{}, io.EOF
 }
 
-// blocks hands whole blocks to the library, and none whose lengths contradict each other: the library trusts them.
+// blocks passes pcapgo only complete blocks with consistent lengths, which pcapgo does not check.
 type blocks struct {
 	stream *stream
 	in     *bufio.Reader
 	order  binary.ByteOrder
 	buf    []byte
 	left   []byte
-	good   int64 // bytes of the blocks before the one handed out last
-	used   int64 // bytes of all blocks handed out
+	good   int64 // offset of the current block
+	used   int64 // offset of the end of the current block
 	err    error
 }
 
@@ -145,7 +145,7 @@ func (b *blocks) fill() error {
 	head, err := b.in.Peek(12)
 	if err != nil {
 		if errors.Is(err, io.EOF) && len(head) > 0 {
-			_, _ = b.in.Discard(len(head)) // they are there: Peek has shown them
+			_, _ = b.in.Discard(len(head)) // cannot fail after Peek
 		}
 		return err
 	}
@@ -189,7 +189,7 @@ func (b *blocks) exactTime(t time.Time, intf pcapgo.NgInterface) time.Time {
 	return time.Unix(int64(ticks>>shift+intf.TimestampOffset), int64(nanos))
 }
 
-// holds reports whether the packet that a block tells of is in it.
+// holds reports whether a block is large enough for the packet length that it declares.
 func (b *blocks) holds(kind uint32, body []byte) bool {
 	var fixed int
 	switch kind {

@@ -10,7 +10,7 @@ type position struct {
 	file  string
 	unit  string         // "line", "packet" or "record"
 	n     int            // from 1, counting blank lines and skipped frames as editors and Wireshark do
-	to    netip.AddrPort // of a datagram
+	to    netip.AddrPort // destination of a datagram
 	cause string         // why the packet is Garbled
 }
 

@@ -9,8 +9,8 @@ import (
 	"github.com/failshut/failshut/feeds"
 )
 
-// records reads a 2-byte big-endian length and a message, over and over. A length of 0 is a packet without data: it
-// ends the session, so that bytes behind it are none of its records, and are given as one garbled packet.
+// records reads messages that each have a 2-byte big-endian length prefix. A length of 0 ends the
+// session, and any data after it is reported as one Garbled packet.
 type records struct {
 	stream  *stream
 	in      *bufio.Reader
@@ -18,13 +18,13 @@ type records struct {
 	over    bool
 	torn    bool
 	unread  int64
-	number  int  // of the last record
-	skipped bool // the rest of the file was given up
+	number  int  // number of the last record read
+	skipped bool // the rest of the file was skipped
 }
 
 func (r *records) at() position { return position{unit: "record", n: r.number} }
 
-const lengthSize = 2 // bytes ahead of each record
+const lengthSize = 2 // size of the length prefix
 
 func (r *records) rest() (bool, int64) { return r.torn || r.stream.torn, r.unread }
 
@@ -53,7 +53,8 @@ func (r *records) next() (feeds.Input, error) {
 	return feeds.Input{Kind: feeds.Packet, Data: r.buf}, nil
 }
 
-// end turns an end of input after n bytes of a record into the end of the file, torn where n is not 0.
+// end handles a read error n bytes into a record. If the input ended and n > 0, the file is
+// truncated.
 func (r *records) end(err error, n int) error {
 	if !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
 		return err
@@ -64,7 +65,7 @@ func (r *records) end(err error, n int) error {
 	return io.EOF
 }
 
-// behind gives everything behind the end of the session as one garbled packet, if there is anything.
+// trailing reports any data after the end of the session as one Garbled packet.
 func (r *records) behind() (feeds.Input, error) {
 	n, err := skipRest(r.in)
 	r.skipped = true
@@ -78,7 +79,7 @@ func (r *records) behind() (feeds.Input, error) {
 	return feeds.Input{Kind: feeds.Garbled}, nil
 }
 
-// abandon gives up the last record and everything behind it.
+// abandon counts the last record and the rest of the file as unread.
 func (r *records) abandon() error {
 	n, err := skipRest(r.in)
 	r.unread += lengthSize + int64(len(r.buf)) + n

@@ -28,10 +28,10 @@ func flipSession(a *armed, form form, p *parcel) []Detail {
 	return []Detail{{"byte", int64(at + 1)}}
 }
 
-// lieMost is how far a length is moved at most: what is nearly right is harder to find out than what is far off.
+// maxLengthError limits the change to a length field. Small errors are the hardest to detect.
 const lieMost = 8
 
-// lie makes the first length of a message another one.
+// corruptLength changes the first length field of a message.
 func lie(a *armed, form form, p *parcel) []Detail {
 	l, m := form.length(p.bytes), p.bytes
 	if l.text {
@@ -47,6 +47,6 @@ func lie(a *armed, form form, p *parcel) []Detail {
 	if l.little {
 		order = binary.LittleEndian
 	}
-	order.PutUint16(m[l.from:], order.Uint16(m[l.from:])+uint16(by)) //nolint:gosec // a length below 0 becomes a large one, as it would on the wire
+	order.PutUint16(m[l.from:], order.Uint16(m[l.from:])+uint16(by)) //nolint:gosec // a negative length wraps around, as it would on the wire
 	return []Detail{{"byte", int64(l.from + 1)}, {"by", int64(by)}}
 }

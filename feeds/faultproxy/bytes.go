@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// wire is a connection whose writes have an end.
+// timeoutConn is a TCP connection with a write timeout.
 type wire struct {
 	*net.TCPConn
 	link *link
 }
 
-// Write writes all of b, or fails when nobody has read for stuckAfter.
+// Write writes all of b, or fails after writeTimeout.
 func (w wire) Write(b []byte) (int, error) {
 	if err := w.SetWriteDeadline(w.link.proxy.cfg.Now().Add(stuckAfter)); err != nil {
 		return 0, err
@@ -22,7 +22,7 @@ func (w wire) Write(b []byte) (int, error) {
 	return w.TCPConn.Write(b)
 }
 
-// bytes carries one direction of c until one side has said all, or the connection is over. What the other direction does is its own.
+// relayTCP forwards one direction of c until the sender finishes or the connection is closed.
 func (f *flow) bytes(ctx context.Context, c *crossing) {
 	defer f.over()
 	var cut cutter
@@ -60,7 +60,8 @@ func (f *flow) bytes(ctx context.Context, c *crossing) {
 	f.swallow(c)
 }
 
-// cut gives the messages that b completes to the stream, up to one that ends the connection or silences it.
+// cut passes each message completed by b to the stream. Messages after a Reset or HalfOpen fault
+// are counted as lost.
 func (f *flow) cut(cut *cutter, c *crossing, b []byte, last bool) verdict {
 	v := goesOn
 	take := func(form form, m []byte) {
@@ -78,7 +79,7 @@ func (f *flow) cut(cut *cutter, c *crossing, b []byte, last bool) verdict {
 	return v
 }
 
-// finish sends what is still to leave, and then says that no more will come.
+// finish sends the queued messages and then closes the write side of the connection.
 func (f *flow) finish(ctx context.Context, c *crossing) {
 	for !f.stream.waiting.when().IsZero() && f.wait(ctx, c) && !c.silent.Load() {
 		if f.send() != nil {
@@ -87,11 +88,11 @@ func (f *flow) finish(ctx context.Context, c *crossing) {
 		}
 	}
 	if to, ok := f.to.(wire); ok && !c.silent.Load() {
-		_ = to.CloseWrite() // who is gone needs no word
+		_ = to.CloseWrite() // fails only if the peer has gone
 	}
 }
 
-// wait waits until the next message is due, and says whether the connection is still there.
+// wait blocks until the next message is due, and reports whether the connection is still open.
 func (f *flow) wait(ctx context.Context, c *crossing) bool {
 	due, cancel := context.WithDeadline(ctx, f.stream.waiting.when())
 	defer cancel()
@@ -103,8 +104,8 @@ func (f *flow) wait(ctx context.Context, c *crossing) bool {
 	}
 }
 
-// swallow reads what is said on a connection that is half open, until its speaker leaves. That the target has left is not told to the
-// client: a line that is dead tells nothing.
+// discard reads and drops data on a half-open connection until the sender disconnects. As on a dead
+// link, the client is not notified if the target disconnects.
 func (f *flow) swallow(c *crossing) {
 	buf := make([]byte, largest/2)
 	err := f.from.SetReadDeadline(time.Time{})

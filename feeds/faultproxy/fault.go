@@ -1,7 +1,8 @@
-// Package faultproxy stands between a sender and a reader and does to their traffic, on purpose, what networks do by accident: it
-// loses, doubles, delays, cuts and bends messages, and breaks connections. It serves P5 and P3 from the other side: a test that
-// knows every fault that was made can say what has to follow. What is decided depends on the seed and on the traffic alone, never on
-// a clock or on another connection. It never makes a fault that it does not tell, and it repairs nothing.
+// Package faultproxy is a UDP and TCP proxy that injects network faults. It drops, duplicates,
+// delays, reorders, truncates and corrupts messages, and breaks connections, according to a script.
+//
+// The choice of faults depends only on the seed and the traffic, never on timing or on other
+// connections. Every injected fault is reported, so that a test can predict its consequences.
 package faultproxy
 
 import (
@@ -13,16 +14,16 @@ import (
 // Certain is a probability of 1, in the units of When.P.
 const Certain = 1_000_000_000
 
-// Direction is which way a message goes.
+// Direction is the direction in which a message travels.
 type Direction string
 
 // The directions of a link.
 const (
-	Forward Direction = "forward" // from who speaks to the proxy to the target
-	Back    Direction = "back"    // what the target answers
+	Forward Direction = "forward" // from the client to the target
+	Back    Direction = "back"    // from the target to the client
 )
 
-// Fault is one entry of a script.
+// Fault is one entry of a fault script: what to inject, on which traffic, and when.
 type Fault struct {
 	ID   string
 	Kind Kind
@@ -31,34 +32,34 @@ type Fault struct {
 	With With
 }
 
-// On chooses the messages that a fault can be made on. Empty fields choose all.
+// On selects the traffic that a fault applies to. A zero field matches everything.
 type On struct {
 	Link       string // udp1, udp2 … tcp1, tcp2 …, in the order of Config.Links
 	Direction  Direction
-	Connection int // of a TCP link, from 1 in the order in which they were accepted
+	Connection int // TCP connection number, from 1 in order of acceptance
 }
 
-// When chooses when it is made: exactly one of the three is set. Messages are counted from 1 on each connection and in each direction
-// anew, and only those that On chooses and that the fault can be made on.
+// When selects the messages that trigger a fault. Set exactly one field. Messages are counted from
+// 1, separately for each connection and direction, and only if the fault can apply to them.
 type When struct {
 	Nth   int   // the nth message
-	Every int   // each nth
-	P     int64 // with this probability in 1e-9 units, drawn from the seed
+	Every int   // every nth message
+	P     int64 // each message with this probability, in billionths
 }
 
-// With is what a kind has to know. See the kinds for what each takes, and what it presumes for 0.
+// With holds the parameters of a fault. The Kind constants describe which ones each kind uses.
 type With struct {
-	Run    int // how many messages in a row are hit, the first included; 0 is 1
+	Run    int // consecutive messages affected per trigger; 0 means 1
 	Delay  time.Duration
-	Jitter time.Duration // up to so much more, drawn
-	Depth  int           // messages that overtake
+	Jitter time.Duration // maximum random addition to Delay
+	Depth  int           // number of later messages that overtake this one
 	Copies int
-	Rate   int // bytes a second
-	Byte   int // which byte of the message, from 1
-	Keep   int // bytes
+	Rate   int // bytes per second
+	Byte   int // position of the byte to corrupt, from 1
+	Keep   int // bytes to keep, or to send at a time
 }
 
-// Bounds of what a script may ask for.
+// The maximum number of faults in a script, and the maximum values of their parameters.
 const (
 	MostFaults = 1000
 	MostRun    = 1_000_000_000
@@ -66,7 +67,8 @@ const (
 	MostCopies = 100
 )
 
-// Validate lists what is wrong with f, each beginning with the key that it is about, as in "with.depth = 3, …".
+// Validate returns an error that lists every problem in f. Each starts with the name of the key, as
+// in "with.depth = 3, …".
 func (f Fault) Validate() error {
 	var errs []error
 	want := func(ok bool, format string, args ...any) {
@@ -85,7 +87,7 @@ func (f Fault) Validate() error {
 			set++
 		}
 	}
-	want(set == 1, "when names %d of nth, every and p, want exactly one", set)
+	want(set == 1, "when sets %d of nth, every and p, want exactly one", set)
 	want(f.When.Nth >= 0, "when.nth = %d, want at least 1", f.When.Nth)
 	want(f.When.Every >= 0, "when.every = %d, want at least 1", f.When.Every)
 	want(f.When.P >= 0 && f.When.P <= Certain, "when.p = %d billionths, want above 0 and at most 1", f.When.P)
@@ -94,19 +96,19 @@ func (f Fault) Validate() error {
 			needs, takes := r.with[p.name]
 			switch {
 			case !takes:
-				want(p.value == 0, "with.%s = %v, want none for %s", p.name, p.text, f.Kind)
+				want(p.value == 0, "with.%s = %v, but %s does not use this parameter", p.name, p.text, f.Kind)
 			case p.value == 0:
-				want(!needs, "with.%s is missing, want it for %s", p.name, f.Kind)
+				want(!needs, "with.%s is missing; %s requires it", p.name, f.Kind)
 			default:
 				want(p.value > 0 && p.value <= p.most, "with.%s = %v, want above 0 and at most %v", p.name, p.text, p.bound)
 			}
 		}
-		want(f.Kind != Delay || f.With.Delay+f.With.Jitter > 0, "with names neither delay nor jitter, want one for delay")
+		want(f.Kind != Delay || f.With.Delay+f.With.Jitter > 0, "with sets neither delay nor jitter; a delay fault requires one")
 	}
 	return errors.Join(errs...)
 }
 
-// param is one field of With, as its bounds are checked.
+// param is one field of With and its upper bound.
 type param struct {
 	name        string
 	value, most int64
@@ -122,7 +124,8 @@ func (w With) params() []param {
 	}
 }
 
-// Validate checks a script: each fault, and that their ids differ. Links are those that the script may name; nil is any.
+// Validate checks each fault in script and that the IDs are unique. If links is not nil, faults may
+// refer only to those links.
 func Validate(script []Fault, links []string) error {
 	var errs []error
 	if len(script) > MostFaults {
@@ -138,7 +141,7 @@ func Validate(script []Fault, links []string) error {
 			errs = append(errs, fmt.Errorf("fault %q: %w", f.ID, err))
 		}
 		if seen[f.ID] {
-			errs = append(errs, fmt.Errorf("fault %q: there are two of this id, want one", f.ID))
+			errs = append(errs, fmt.Errorf("fault %q: duplicate id", f.ID))
 		}
 		seen[f.ID] = true
 		if links != nil && !known[f.On.Link] {

@@ -6,21 +6,21 @@ import (
 	"time"
 )
 
-// end is one side of a link.
+// endpoint is one side of a link.
 type end interface {
 	Read([]byte) (int, error)
 	Write([]byte) (int, error)
 	SetReadDeadline(time.Time) error
 }
 
-// flow carries one direction: what it reads goes to the stream, and what the stream lets go is written. It is one goroutine's own, which
-// waits in its reads and no longer than until the next message is due.
+// flow forwards one direction of a link through a stream. A single goroutine runs it, using read
+// deadlines to wake up when a delayed message is due.
 type flow struct {
 	link   *link
 	from   end
 	to     end
 	stream stream
-	script *[]Fault // that the stream has
+	script *[]Fault // the script currently loaded into stream
 }
 
 func (l *link) flow(from, to end, d Direction, connection int) *flow {
@@ -30,12 +30,12 @@ func (l *link) flow(from, to end, d Direction, connection int) *flow {
 	}}
 }
 
-// soon is how far ahead a read looks at least, so that what is always about to leave cannot keep it from reading.
+// minReadWait is the shortest read timeout, so that pending writes cannot starve reads.
 const soon = 50 * time.Microsecond
 
-var errNothingYet = errors.New("faultproxy: nothing came until the next message is due")
+var errNothingYet = errors.New("faultproxy: read interrupted because a queued message is due")
 
-// read waits for bytes, errNothingYet when something is due first.
+// read waits for data. It returns errSendDue if a queued message becomes due first.
 func (f *flow) read(buf []byte) (int, error) {
 	due := f.stream.waiting.when()
 	if least := f.link.proxy.cfg.Now().Add(soon); !due.IsZero() && due.Before(least) {
@@ -51,7 +51,7 @@ func (f *flow) read(buf []byte) (int, error) {
 	return n, err
 }
 
-// take gives a message to the stream, under the script that is in force.
+// take passes a message to the stream, first loading the script if it has changed.
 func (f *flow) take(form form, m []byte) verdict {
 	if script := f.link.proxy.script.Load(); script != f.script {
 		f.script = script
@@ -61,7 +61,7 @@ func (f *flow) take(form form, m []byte) verdict {
 	return f.stream.take(f.link.proxy.cfg.Now(), form, m)
 }
 
-// send writes what is due. An error is that of the write.
+// send writes the messages that are due, and returns the first write error.
 func (f *flow) send() error {
 	for {
 		b, whole, ok := f.stream.waiting.next(f.link.proxy.cfg.Now())
@@ -81,5 +81,5 @@ func (f *flow) send() error {
 	}
 }
 
-// over counts what will not leave any more.
+// countUnsent counts the messages still queued as lost.
 func (f *flow) over() { f.link.lost.Add(uint64(len(f.stream.waiting.list))) }

@@ -5,24 +5,25 @@ import (
 	"encoding/binary"
 )
 
-// largest bounds a message: a datagram cannot be longer, and a connection whose next message is longer is one without messages.
+// maxMessage is the largest message size. A TCP stream with a longer message is treated as raw
+// bytes.
 const largest = 64 << 10
 
-// form is how a message is built, as far as a lie about it needs to know.
+// framing identifies the protocol of a message, to locate its length and session fields.
 type form uint8
 
 const (
-	formDatagram form = iota // of nothing that is known here
+	formDatagram form = iota // UDP, unknown protocol
 	formMold                 // MoldUDP64
 	formIEX                  // IEX-TP
-	formBytes                // of a connection: as it was read
+	formBytes                // TCP, unknown protocol: each read is one message
 	formFIX
-	formSoup // SoupBinTCP, with its length in front
+	formSoup // SoupBinTCP, including the length prefix
 )
 
 func (f form) connected() bool { return f >= formBytes }
 
-// datagramForm tells the form of a datagram by its content.
+// datagramForm detects the protocol of a datagram from its content.
 func datagramForm(m []byte) form {
 	switch {
 	case len(m) >= iexHead && m[0] == 1 && m[1] == 0 && m[3] == 0x80:
@@ -47,7 +48,7 @@ func printable(b []byte) bool {
 	return true
 }
 
-// field is where something stands in a message: digits, or a number of two bytes.
+// field is the location and encoding of a field in a message.
 type field struct {
 	from, to     int
 	text, little bool
@@ -55,7 +56,7 @@ type field struct {
 
 func (f field) there() bool { return f.to > f.from }
 
-// length is the first length that m states of itself or of a part, none where it states none.
+// length returns the first length field of m, or the zero field if it has none.
 func (f form) length(m []byte) field {
 	switch f {
 	case formMold:
@@ -77,7 +78,7 @@ func (f form) length(m []byte) field {
 	return field{}
 }
 
-// session is where m names its session, none where it does not.
+// session returns the session field of m, or the zero field if it has none.
 func (f form) session(m []byte) field {
 	switch {
 	case f == formMold && len(m) >= moldSession:
@@ -106,15 +107,15 @@ func tag(m []byte, number string) field {
 	return field{from: from, to: from + max(n, 0), text: true}
 }
 
-// cutter tells the messages of one direction of a connection apart. What they are shows in the first bytes; those of a protocol that
-// is not known here are passed on as they were read, so that nothing ever waits for an end that does not come.
+// splitter divides one direction of a TCP connection into messages. It detects the protocol from
+// the first bytes. Data of an unknown protocol is passed on as it is read, without buffering.
 type cutter struct {
 	begun bool
 	form  form
-	rest  []byte // of a message that has not ended
+	rest  []byte // start of an incomplete message
 }
 
-// cut gives each message that b completes to take. A message is valid until take returns.
+// cut calls take with each message that b completes. A message is valid until take returns.
 func (c *cutter) cut(b []byte, take func(form, []byte)) {
 	if !c.begun && len(b) > 0 {
 		c.begun, c.form = true, streamForm(b)
@@ -136,7 +137,7 @@ func (c *cutter) cut(b []byte, take func(form, []byte)) {
 	c.rest = append(c.rest[:0], c.rest[at:]...)
 }
 
-// flush gives what is left when the connection has ended.
+// flush passes any incomplete message to take when the connection ends.
 func (c *cutter) flush(take func(form, []byte)) {
 	if len(c.rest) > 0 {
 		take(formBytes, c.rest)
@@ -144,7 +145,7 @@ func (c *cutter) flush(take func(form, []byte)) {
 	}
 }
 
-// streamForm tells what a connection speaks by what it says first: a logon of FIX, or a packet that begins a SoupBinTCP session.
+// streamForm detects FIX or SoupBinTCP from the first bytes of a connection.
 func streamForm(b []byte) form {
 	if bytes.HasPrefix(b, []byte("8=FIX")) {
 		return formFIX
@@ -158,7 +159,7 @@ func streamForm(b []byte) form {
 	return formBytes
 }
 
-// end is the length of the message that b begins with, 0 while it has not ended.
+// end returns the length of the first message in b, or 0 if it is incomplete.
 func (f form) end(b []byte) int {
 	switch f {
 	case formFIX:

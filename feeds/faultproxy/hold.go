@@ -21,7 +21,7 @@ func delay(a *armed, _ form, p *parcel) []Detail {
 	return []Detail{{"delay_ns", int64(d)}}
 }
 
-// narrow sends p through a line that carries one message after the other.
+// throttle delays p as if it were queued on a link of limited bandwidth.
 func narrow(a *armed, _ form, p *parcel) []Detail {
 	came := p.due
 	if a.free.Before(came) {

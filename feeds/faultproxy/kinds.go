@@ -7,34 +7,35 @@ import (
 	"time"
 )
 
-// Kind is what a fault does.
+// Kind is a type of fault.
 type Kind string
 
-// The kinds. On TCP a message is one of FIX or SoupBinTCP where the connection speaks it, else what one read brought.
+// The fault kinds, described in terms of the fields of With. On TCP, a message is a FIX or
+// SoupBinTCP message if the connection uses one of those protocols, and otherwise one read.
 const (
-	Drop        Kind = "drop"         // the message is never sent
-	Duplicate   Kind = "duplicate"    // it is sent again, copies times, delay later
-	Reorder     Kind = "reorder"      // depth later messages overtake it, or delay passes
-	Delay       Kind = "delay"        // it is sent delay and up to jitter later
-	RateLimit   Kind = "rate_limit"   // it goes through a line that carries rate bytes a second
-	Truncate    Kind = "truncate"     // its first keep bytes are sent; 0: a number drawn
-	Corrupt     Kind = "corrupt"      // one bit is flipped, of the given byte; 0: of any
-	LengthLie   Kind = "length_lie"   // a length in it says more or less than is there
-	SessionFlip Kind = "session_flip" // the name or number of its session is another
-	Reset       Kind = "reset"        // the connection is reset at both ends, and the message lost
-	HalfOpen    Kind = "half_open"    // the connection stays open, and nothing is heard on it any more, either way
-	SlowLoris   Kind = "slow_loris"   // it trickles: keep bytes, a delay, the next ones
+	Drop        Kind = "drop"         // discard the message
+	Duplicate   Kind = "duplicate"    // send Copies extra copies (default 1), Delay apart
+	Reorder     Kind = "reorder"      // hold it for Depth messages (default 1), at most Delay (default 100ms)
+	Delay       Kind = "delay"        // delay it by Delay plus up to Jitter
+	RateLimit   Kind = "rate_limit"   // limit throughput to Rate bytes per second
+	Truncate    Kind = "truncate"     // send only the first Keep bytes (default random)
+	Corrupt     Kind = "corrupt"      // flip one bit at position Byte (default random)
+	LengthLie   Kind = "length_lie"   // make a length field slightly wrong
+	SessionFlip Kind = "session_flip" // flip one bit of the session ID
+	Reset       Kind = "reset"        // drop the message and reset both ends of the connection
+	HalfOpen    Kind = "half_open"    // keep the connection open but stop forwarding in both directions
+	SlowLoris   Kind = "slow_loris"   // send Keep bytes (default 1) every Delay (default 100ms)
 )
 
-// rule is what there is to know of a kind.
+// rule defines the behaviour of one fault kind.
 type rule struct {
-	with     map[string]bool // what it takes, and whether it must be given
+	with     map[string]bool // accepted parameters; true if required
 	presumed With
-	tcp      bool                                          // it is of connections
-	able     func(f *Fault, form form, m []byte) bool      // whether it would do something to m; nil: always
-	do       func(a *armed, form form, p *parcel) []Detail // p is its own to change; nil: there is nothing to change
-	loses    bool                                          // the message
-	then     verdict                                       // on the connection
+	tcp      bool                                          // applies to TCP only
+	able     func(f *Fault, form form, m []byte) bool      // whether it can affect m; nil means always
+	do       func(a *armed, form form, p *parcel) []Detail // modifies p; may be nil
+	loses    bool                                          // the message is dropped
+	then     verdict                                       // effect on the connection
 }
 
 var rules = map[Kind]rule{
@@ -78,7 +79,7 @@ func listed() string {
 	return strings.Join(words, ", ")
 }
 
-// withDefaults gives f with what its kind presumes for what is not said.
+// withDefaults returns f with its unset parameters filled in.
 func (f Fault) withDefaults() Fault {
 	p := rules[f.Kind].presumed
 	f.With.Run = max(1, f.With.Run)
@@ -97,7 +98,7 @@ func (f Fault) withDefaults() Fault {
 	return f
 }
 
-// able says whether f would do something to m.
+// applies reports whether f can affect m.
 func (f *Fault) able(form form, m []byte) bool {
 	r := rules[f.Kind]
 	return (!r.tcp || form.connected()) && (r.able == nil || r.able(f, form, m))

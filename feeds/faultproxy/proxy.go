@@ -11,34 +11,34 @@ import (
 	"time"
 )
 
-// Link is one way through the proxy.
+// Link forwards traffic from a listening address to a target.
 type Link struct {
 	Network string // udp or tcp
-	Listen  string // HOST:PORT; port 0 is a free one. On UDP a multicast group is joined
-	Target  string // HOST:PORT. On UDP a multicast group is sent to
+	Listen  string // HOST:PORT; port 0 picks a free port; may be a UDP multicast group
+	Target  string // HOST:PORT; may be a UDP multicast group
 }
 
-// Config is a proxy.
+// Config configures a Proxy.
 type Config struct {
 	Links     []Link
-	Interface string // by which multicast is heard and sent; "" is lo
+	Interface string // network interface for multicast; default "lo"
 	Script    []Fault
 	Seed      uint64
-	Now       func() time.Time // the clock by which messages are late
+	Now       func() time.Time // clock for delays; required
 
-	// Made is told each fault before it has its effect; Failed, why a connection or a datagram did not reach its target. They are
-	// called on the goroutines of the links, several at once, and must not block. Each may be nil.
+	// Made is called for each injected fault before it takes effect. Failed is called when a
+	// connection or datagram cannot reach its target. Both are optional, may be called concurrently
+	// and must not block.
 	Made   func(Made)
 	Failed func(link string, err error)
 }
 
-// ErrConfig is a configuration that no proxy can have.
-var ErrConfig = errors.New("faultproxy: configuration")
+// ErrConfig means that a Config or a fault script is invalid.
+var ErrConfig = errors.New("faultproxy: invalid configuration")
 
-// linksMost bounds the links of a proxy.
 const linksMost = 64
 
-// Names gives links the names by which a script knows them, in their order: udp1, udp2, tcp1 and so on.
+// Names returns the name that a script uses for each link: udp1, udp2, tcp1 and so on.
 func Names(links []Link) []string {
 	out, count := make([]string, len(links)), map[string]int{}
 	for i, l := range links {
@@ -51,7 +51,7 @@ func Names(links []Link) []string {
 func (c Config) validate() error {
 	var errs []error
 	if c.Now == nil {
-		errs = append(errs, errors.New("there is no clock"))
+		errs = append(errs, errors.New("a clock (Config.Now) is required"))
 	}
 	if len(c.Links) < 1 || len(c.Links) > linksMost {
 		errs = append(errs, fmt.Errorf("found %d links, want 1 to %d", len(c.Links), linksMost))
@@ -61,7 +61,7 @@ func (c Config) validate() error {
 			errs = append(errs, fmt.Errorf("links[%d].network = %q, want udp or tcp", i, l.Network))
 		}
 		if l.Listen == l.Target {
-			errs = append(errs, fmt.Errorf("links[%d] listens at its own target %s, want two addresses", i, l.Target))
+			errs = append(errs, fmt.Errorf("links[%d] has the same listen and target address %s", i, l.Target))
 		}
 	}
 	errs = append(errs, Validate(c.Script, Names(c.Links)))
@@ -71,14 +71,16 @@ func (c Config) validate() error {
 	return nil
 }
 
-// Proxy is open links. Whoever opens it runs its Turns, or closes it.
+// Proxy is a set of open links. After Open, either run the functions returned by Turns or call
+// Close.
 type Proxy struct {
 	cfg    Config
 	script atomic.Pointer[[]Fault]
 	links  []*link
 }
 
-// Open checks cfg and listens. The error is ErrConfig, or that of a socket; nothing is left open then.
+// Open validates cfg and opens the listening sockets. On failure it closes them and returns
+// ErrConfig or the socket error.
 func Open(ctx context.Context, cfg Config) (*Proxy, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
@@ -99,17 +101,17 @@ func Open(ctx context.Context, cfg Config) (*Proxy, error) {
 	return p, nil
 }
 
-// Close closes every socket, which ends the Turns.
+// Close closes every socket, which stops the functions returned by Turns.
 func (p *Proxy) Close() {
 	for _, l := range p.links {
 		for _, c := range l.sockets {
-			_ = c.Close() // one that is closed is closed
+			_ = c.Close() // may already be closed
 		}
 	}
 }
 
-// Turns is the work of the proxy. Each blocks until ctx ends and returns nil then, or why it ended before; they are to run side by
-// side, each on a goroutine of its own, and leave nothing open.
+// Turns returns the proxy's worker functions. Run each on its own goroutine. Each returns nil when
+// its context is done, which also closes the sockets, or an error if it fails earlier.
 func (p *Proxy) Turns() []func(context.Context) error {
 	var out []func(context.Context) error
 	for _, l := range p.links {
@@ -118,7 +120,8 @@ func (p *Proxy) Turns() []func(context.Context) error {
 	return out
 }
 
-// Arm puts another script in the place of the present one. Messages are counted anew from then on. The error is ErrConfig.
+// Arm replaces the fault script and restarts the message counts used by When. It returns ErrConfig
+// if the script is invalid.
 func (p *Proxy) Arm(script []Fault) error {
 	if err := Validate(script, Names(p.cfg.Links)); err != nil {
 		return fmt.Errorf("%w: %w", ErrConfig, err)
@@ -127,19 +130,19 @@ func (p *Proxy) Arm(script []Fault) error {
 	return nil
 }
 
-// Count is what went over a link so far, both directions together. Once it is at rest, in and the copies that were made are out, lost
-// and the messages that faults kept back.
+// Count holds the traffic counters of a link, summed over both directions. On an idle link, In plus
+// injected duplicates equals Out plus Lost plus the messages dropped by faults.
 type Count struct {
 	Name   string
-	Listen string // with the port that it has
+	Listen string // the bound address, with its actual port
 	Target string
-	In     uint64 // messages that came
-	Out    uint64 // messages that left
-	Lost   uint64 // messages that found no room or nobody, or whose connection had ended; no fault of the script
+	In     uint64 // messages received
+	Out    uint64 // messages sent
+	Lost   uint64 // messages lost to a full queue, a failed write or a closed connection
 	Faults map[Kind]uint64
 }
 
-// Counts returns the links in their order.
+// Counts returns the counters of each link, in the order of Config.Links.
 func (p *Proxy) Counts() []Count {
 	out := make([]Count, len(p.links))
 	for i, l := range p.links {
@@ -148,17 +151,17 @@ func (p *Proxy) Counts() []Count {
 	return out
 }
 
-// link is one Link as it runs.
+// link is a running Link.
 type link struct {
 	Link
 	name    string
 	proxy   *Proxy
-	at      net.Addr // where it listens
+	at      net.Addr // listening address
 	sockets []interface{ Close() error }
 	turns   func() []func(context.Context) error
 
 	in, out, lost atomic.Uint64
-	mu            sync.Mutex // of faults
+	mu            sync.Mutex // guards faults
 	faults        map[Kind]uint64
 }
 

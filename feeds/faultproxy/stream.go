@@ -8,27 +8,28 @@ import (
 	"time"
 )
 
-// Made is one fault that was made.
+// Made describes one injected fault.
 type Made struct {
-	Fault      string // its id
+	Fault      string // ID of the script entry
 	Kind       Kind
 	Link       string
 	Direction  Direction
-	Connection int    // of a TCP link, from 1; 0 on UDP
-	Message    uint64 // which one of its direction and connection, from 1
-	Offset     uint64 // bytes that came before it there
-	Bytes      int    // of the message as it came
-	Drawn      int64  // the number that chance gave, in 1e-9 units, below When.P; -1 where nothing was drawn
+	Connection int    // TCP connection number, from 1; 0 on UDP
+	Message    uint64 // message number in this connection and direction, from 1
+	Offset     uint64 // byte offset of the message in this connection and direction
+	Bytes      int    // original length of the message
+	Drawn      int64  // the random number compared with When.P; -1 if none was drawn
 	Detail     []Detail
 }
 
-// Detail is a word about how a fault was made. Times are nanoseconds.
+// Detail is a named value that describes an injected fault, such as the byte changed. Durations are
+// in nanoseconds.
 type Detail struct {
 	Name  string
 	Value int64
 }
 
-// verdict is what becomes of the connection that a message came on.
+// connAction is the effect of a fault on its connection.
 type verdict uint8
 
 const (
@@ -37,8 +38,8 @@ const (
 	isSilent
 )
 
-// stream decides what becomes of the messages of one direction of one connection, and keeps what is to leave later. It has no clock
-// and does no I/O: the same seed and the same messages give the same faults.
+// stream applies faults to one direction of one connection and queues the resulting messages. It
+// reads no clock and does no I/O, so the same seed and messages give the same faults.
 type stream struct {
 	seed       uint64
 	link       string
@@ -52,16 +53,16 @@ type stream struct {
 	waiting waiting
 }
 
-// armed is a fault as it stands in one stream.
+// activeFault is the state of one fault in one stream.
 type armed struct {
 	Fault
 	rng   *rand.Rand
 	count int
-	left  int       // messages that the run goes on for
-	free  time.Time // when the narrow line has carried what it has
+	left  int       // messages remaining in the current run
+	free  time.Time // when the rate-limited link is next idle
 }
 
-// arm makes script the faults in force, of which those of this stream are counted from the next message on.
+// arm loads the faults in script that match this stream. Their counts start at the next message.
 func (s *stream) arm(script []Fault) {
 	s.faults = nil
 	for _, f := range script {
@@ -69,14 +70,15 @@ func (s *stream) arm(script []Fault) {
 			f.On.Connection != 0 && f.On.Connection != s.connection {
 			continue
 		}
-		// Each fault of each stream draws from numbers of its own, so that none moves another.
+		// Each fault in each stream has its own random source, so that faults are independent.
 		h := fnv.New64a()
-		_, _ = fmt.Fprintf(h, "%s/%s/%d/%s", s.link, s.direction, s.connection, f.ID) // a hash takes all
+		_, _ = fmt.Fprintf(h, "%s/%s/%d/%s", s.link, s.direction, s.connection, f.ID) // writing to a hash cannot fail
 		s.faults = append(s.faults, armed{Fault: f.withDefaults(), rng: rand.New(rand.NewPCG(s.seed, h.Sum64()))})
 	}
 }
 
-// fires says whether the fault is made on the next message that it can be made on, and what was drawn for that.
+// fires counts an eligible message and reports whether it triggers the fault. It also returns the
+// random number drawn, or -1.
 func (a *armed) fires() (drawn int64, yes bool) {
 	drawn = -1
 	a.count++
@@ -99,7 +101,7 @@ func (a *armed) fires() (drawn int64, yes bool) {
 	return drawn, yes
 }
 
-// take decides about m, which came at now. It keeps no part of m.
+// take applies the faults to a copy of m, which arrived at now, and queues the result.
 func (s *stream) take(now time.Time, form form, m []byte) verdict {
 	s.seen++
 	p := parcel{bytes: bytes.Clone(m), due: now}

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	connections = 16               // of a link at once; others wait in the backlog of its listener
-	dialWithin  = 5 * time.Second  // for the target to answer
-	stuckAfter  = 30 * time.Second // for somebody to read what is written to him; then the connection is reset
+	connections = 16 // served at once per link; others wait in the listen backlog
+	dialWithin  = 5 * time.Second
+	stuckAfter  = 30 * time.Second // the connection is reset if the peer does not read for this long
 )
 
 func (l *link) openTCP(ctx context.Context) error {
@@ -35,15 +35,15 @@ func (l *link) openTCP(ctx context.Context) error {
 	return nil
 }
 
-// place serves one connection after the other, each direction by a turn of its own.
+// tcpWorker serves one connection at a time, with a goroutine for each direction.
 type place struct {
 	link     *link
 	listener net.Listener
 	accepted *atomic.Int64
-	answers  chan *crossing // to the other turn
+	answers  chan *crossing // passes each connection from forward to back
 }
 
-// crossing is one connection of each side.
+// connPair is a client connection and the matching connection to the target.
 type crossing struct {
 	client, target *net.TCPConn
 	number         int
@@ -53,12 +53,12 @@ type crossing struct {
 	once           sync.Once
 }
 
-// close ends both connections; a reset throws away what is not sent, and both ends hear of it at once.
+// close closes both connections. With reset, it discards unsent data and sends a TCP RST.
 func (c *crossing) close(reset bool) {
 	c.once.Do(func() {
 		for _, conn := range []*net.TCPConn{c.client, c.target} {
 			if reset {
-				_ = conn.SetLinger(0) // of a connection that is gone there is nothing to reset
+				_ = conn.SetLinger(0) // fails only if already closed
 			}
 			_ = conn.Close()
 		}
@@ -66,7 +66,7 @@ func (c *crossing) close(reset bool) {
 	})
 }
 
-// forward accepts, reaches the target, and carries what the client says.
+// forward accepts connections, dials the target and relays the client's data.
 func (p *place) forward(ctx context.Context) error {
 	defer context.AfterFunc(ctx, p.link.proxy.Close)()
 	for {
@@ -80,7 +80,7 @@ func (p *place) forward(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("faultproxy: %s: %w", p.link.name, err)
 		}
-		p.serve(ctx, client.(*net.TCPConn)) //nolint:forcetypeassert // of a TCP listener
+		p.serve(ctx, client.(*net.TCPConn)) //nolint:forcetypeassert // the listener is TCP
 	}
 }
 
@@ -109,7 +109,7 @@ func (p *place) serve(ctx context.Context, client *net.TCPConn) {
 	<-c.backOver
 }
 
-// back carries what targets say.
+// back relays the target's data to the client.
 func (p *place) back(ctx context.Context) error {
 	for {
 		select {

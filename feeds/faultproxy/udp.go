@@ -11,7 +11,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 )
 
-// openUDP opens two sockets: one that hears who speaks to the proxy, and one that speaks to the target.
+// openUDP opens one socket for clients and one for the target.
 func (l *link) openUDP() error {
 	listen, err := net.ResolveUDPAddr("udp", l.Listen)
 	if err != nil {
@@ -49,7 +49,7 @@ func (l *link) openUDP() error {
 
 func unmapped(a netip.AddrPort) netip.AddrPort { return netip.AddrPortFrom(a.Addr().Unmap(), a.Port()) }
 
-// datagrams carries datagrams until ctx ends.
+// relayUDP forwards datagrams until ctx is done.
 func (f *flow) datagrams(ctx context.Context) error {
 	defer f.over()
 	defer context.AfterFunc(ctx, f.link.proxy.Close)()
@@ -59,7 +59,7 @@ func (f *flow) datagrams(ctx context.Context) error {
 			if ctx.Err() != nil {
 				return nil
 			}
-			f.link.failed(err) // a datagram that cannot leave is lost, as anywhere
+			f.link.failed(err) // the datagram is dropped
 		}
 		n, err := f.read(buf)
 		switch {
@@ -77,13 +77,14 @@ func (f *flow) datagrams(ctx context.Context) error {
 	}
 }
 
-// speaker is the socket that others speak to. Answers go to whoever spoke last: a link serves one at a time.
+// clientSocket receives datagrams from clients. Responses go to the most recent sender, so a link
+// serves one client at a time.
 type speaker struct {
 	*net.UDPConn
 	last atomic.Pointer[netip.AddrPort]
 }
 
-var errNobody = errors.New("an answer, and nobody has asked")
+var errNobody = errors.New("cannot forward the target's datagram: no client has sent anything yet")
 
 // Read reads one datagram.
 func (s *speaker) Read(b []byte) (int, error) {
@@ -103,13 +104,13 @@ func (s *speaker) Write(b []byte) (int, error) {
 	return s.WriteToUDPAddrPort(b, *to)
 }
 
-// server is the socket that speaks to the target, and hears nobody else.
+// targetSocket exchanges datagrams with the target and ignores other senders.
 type server struct {
 	*net.UDPConn
 	at netip.AddrPort
 }
 
-// Read reads one datagram of the target.
+// Read reads one datagram from the target.
 func (s *server) Read(b []byte) (int, error) {
 	for {
 		n, from, err := s.ReadFromUDPAddrPort(b)

@@ -5,35 +5,35 @@ import (
 	"time"
 )
 
-// What one stream keeps at most: a datagram that finds no room is lost, a connection is not read from until there is some.
+// Limits of a stream's send queue. While it is full, datagrams are dropped and TCP reads pause.
 const (
 	waitingMost  = 4096
 	waitingBytes = 4 << 20
 )
 
-// parcel is a message on its way.
+// queuedMessage is a message waiting to be sent.
 type parcel struct {
 	bytes  []byte
 	due    time.Time
-	behind int           // messages that have to go ahead of it; 0: it waits for none
-	piece  int           // how many bytes leave at once; 0: all
-	gap    time.Duration // between pieces
-	copies int           // that follow it
-	apart  time.Duration // between copies
+	behind int           // number of messages that must overtake this one
+	piece  int           // bytes per write; 0 means all
+	gap    time.Duration // delay between partial writes
+	copies int           // number of duplicates to send
+	apart  time.Duration // delay between duplicates
 }
 
-// waiting are the messages of a stream that have not left, in the order in which they will.
+// sendQueue holds the unsent messages of a stream, in sending order.
 type waiting struct {
-	ordered bool // none overtakes another unless it was told to
+	ordered bool // preserve order, except for Reorder faults
 	last    time.Time
 	list    []parcel
 	bytes   int
-	begun   bool // the first has left in part, so nothing may come before it
+	begun   bool // the first message is partly sent and must stay first
 }
 
 func (w *waiting) full() bool { return len(w.list) >= waitingMost || w.bytes >= waitingBytes }
 
-// add puts p where it belongs, and returns when it leaves.
+// add queues p and returns its send time.
 func (w *waiting) add(p parcel) time.Time {
 	if w.ordered && p.behind == 0 {
 		if p.due.Before(w.last) {
@@ -49,7 +49,7 @@ func (w *waiting) add(p parcel) time.Time {
 	return p.due
 }
 
-// insert puts p behind everything that leaves no later.
+// insert places p after all messages that are due at the same time or earlier.
 func (w *waiting) insert(p parcel) {
 	at := len(w.list)
 	for at > 0 && w.list[at-1].due.After(p.due) && (at > 1 || !w.begun) {
@@ -58,7 +58,8 @@ func (w *waiting) insert(p parcel) {
 	w.list = slices.Insert(w.list, at, p)
 }
 
-// overtaken notes that a message leaves at due, and sends after it those that waited for no other.
+// overtaken records that a message sent at due overtakes those held for reordering, and releases
+// any that have now been overtaken often enough.
 func (w *waiting) overtaken(due time.Time) {
 	var free []parcel
 	kept := w.list[:0]
@@ -79,7 +80,8 @@ func (w *waiting) overtaken(due time.Time) {
 	}
 }
 
-// next takes what is to leave by now: all of a message, or a piece of it. Whole says that nothing of the message is left.
+// next dequeues the message, or part of one, that is due at now. The result whole is true if b ends
+// the message.
 func (w *waiting) next(now time.Time) (b []byte, whole, ok bool) {
 	if len(w.list) == 0 || w.list[0].due.After(now) {
 		return nil, false, false
@@ -88,7 +90,7 @@ func (w *waiting) next(now time.Time) (b []byte, whole, ok bool) {
 	b = p.bytes
 	if p.piece > 0 && p.piece < len(b) {
 		b, p.bytes, p.due, w.begun = b[:p.piece], b[p.piece:], p.due.Add(p.gap), true
-		p.behind = 0 // it cannot be taken back
+		p.behind = 0 // a partly sent message cannot be reordered
 		w.bytes -= len(b)
 		return b, false, true
 	}
@@ -98,7 +100,7 @@ func (w *waiting) next(now time.Time) (b []byte, whole, ok bool) {
 	return b, true, true
 }
 
-// when is the time at which the next leaves, the zero time when none waits.
+// when returns the next send time, or the zero time if the queue is empty.
 func (w *waiting) when() time.Time {
 	if len(w.list) == 0 {
 		return time.Time{}

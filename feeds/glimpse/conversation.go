@@ -13,7 +13,7 @@ import (
 	"github.com/failshut/failshut/feeds/soup"
 )
 
-// line is a connection that is read and written by one Run function, which shows that it lives meanwhile.
+// watchedConn is a connection that signals the worker's watchdog while it waits for I/O.
 type line struct {
 	net.Conn
 	out actors.Outside
@@ -25,12 +25,12 @@ func newLine(conn net.Conn, out actors.Outside) *line {
 	return &line{Conn: conn, out: out, end: out.Now().Add(within)}
 }
 
-// hear waits a little for bytes. None came when it returns none without an error.
+// read waits up to pollInterval for data. If none arrives, it returns no bytes and no error.
 func (l *line) hear(ctx context.Context) ([]byte, error) {
 	l.out.Beat()
 	now := l.out.Now()
 	if now.After(l.end) {
-		return nil, fmt.Errorf("%w in time", ErrSnapshot)
+		return nil, fmt.Errorf("%w: timed out", ErrSnapshot)
 	}
 	if err := errors.Join(ctx.Err(), l.SetReadDeadline(now.Add(pulse))); err != nil {
 		return nil, err
@@ -42,7 +42,7 @@ func (l *line) hear(ctx context.Context) ([]byte, error) {
 	return l.buf[:n], err
 }
 
-// say sends b, unless that takes too long.
+// write sends all of b, or fails when the transfer's deadline passes.
 func (l *line) say(ctx context.Context, b []byte) error {
 	for len(b) > 0 {
 		l.out.Beat()
@@ -67,8 +67,9 @@ func (l *line) heartbeat(ctx context.Context, client *soup.Client) error {
 	return err
 }
 
-// Fetch asks the server at addr for the books of session, and returns them as the Data of a feeds.Snapshot. It is the work of a Run function, and takes at
-// most some ten seconds. ErrSnapshot and the errors of soup say what is wrong with the answer.
+// Fetch downloads the books of session from the server at addr, and returns them as the Data of a
+// feeds.Snapshot input. It runs in a supervised worker and times out after about ten seconds. An
+// invalid response gives ErrSnapshot or an error of package soup.
 func Fetch(ctx context.Context, out actors.Outside, addr string, session feeds.Session) ([]byte, error) {
 	return FetchAs(ctx, out, addr, "", "", session)
 }
@@ -105,11 +106,12 @@ func FetchAs(ctx context.Context, out actors.Outside, addr, user, password strin
 	return r.data, nil
 }
 
-// Serve answers one client that has connected: admit judges its login, and says what it is given. It returns once that is sent, or why it was not, and
-// leaves closing conn to the caller. It is the work of a Run function.
+// Serve sends a snapshot to the client on conn. It calls admit to check the login and obtain the
+// snapshot. It runs in a supervised worker and returns when the transfer ends or fails. The caller
+// must close conn.
 func Serve(ctx context.Context, out actors.Outside, conn net.Conn, admit func(now int64, l soup.Login) (*Snapshot, soup.Refusal)) error {
 	l := newLine(conn, out)
-	l.end = out.Now().Add(greeting) // whoever says nothing must not hold up those who do
+	l.end = out.Now().Add(greeting) // an idle client must not delay others
 	server := soup.NewServer(out.Instant(), soup.DefaultPace(), func(now int64, login soup.Login) (soup.Source, soup.Refusal) {
 		l.end = out.Now().Add(within)
 		s, no := admit(now, login)
@@ -139,7 +141,7 @@ func Serve(ctx context.Context, out actors.Outside, conn net.Conn, admit func(no
 	return nil
 }
 
-// linger reads until the client disconnects or the conversation times out. Closing a socket with an
+// linger reads until the client disconnects or the transfer times out. Closing a socket with an
 // unread heartbeat would reset the connection and discard the end of the snapshot.
 func (l *line) linger(ctx context.Context) {
 	tcp, ok := l.Conn.(*net.TCPConn)

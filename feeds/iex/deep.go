@@ -25,8 +25,8 @@ const (
 	auctionInfo       = 'A'
 )
 
-// sizes is the least length of each type, 0 for one that is not known: a later version of the specification may add to
-// the end of a message.
+// sizes holds the minimum length of each message type, or 0 for an unknown type. Later versions of
+// the specification may append fields.
 type sizes [256]uint8
 
 var deepSizes = sizes{
@@ -45,19 +45,19 @@ func (s *sizes) check(msg []byte) feeds.Judgement {
 }
 
 const (
-	eventComplete = 1       // flag of a price level update: the book stands as the matching engine left it
+	eventComplete = 1       // flag on the last price level update of an atomic change
 	priceScale    = 100_000 // from 1e-4 to 1e-9
 	qtyScale      = market.Unit
 	maxPrice      = math.MaxInt64 / priceScale
 )
 
-// Deep applies DEEP 1.0 messages to books of price levels. NewDeep makes one for one feeds.Channel.
+// Deep is the feeds.Codec for DEEP 1.0, which builds price-level books. Use one per Channel.
 type Deep struct{ places places }
 
 // NewDeep returns a Deep without books.
 func NewDeep() *Deep { return &Deep{newPlaces(feeds.Live)} }
 
-// Check judges type and length of msg.
+// Check validates the type and length of msg.
 func (*Deep) Check(msg []byte) feeds.Judgement { return deepSizes.check(msg) }
 
 // Apply applies one message. Types other than price levels, trades and status have no effect.
@@ -100,7 +100,7 @@ func (c *Deep) level(d *feeds.Desk, msg []byte, side market.Side) {
 	}
 }
 
-// Flush has nothing to do: the batch of DEEP is the event, which may end within a segment or outlast it.
+// Flush does nothing. DEEP marks the end of a batch with a flag, independently of datagrams.
 func (*Deep) Flush(*feeds.Desk) {}
 
 // Reset empties every book.

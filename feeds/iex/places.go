@@ -8,26 +8,26 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// places finds the book that a message is about by the symbol in it.
+// symbolTable maps the symbol in a message to its book.
 type places struct {
 	all    map[uint64]*place
-	last   *place // messages about one symbol come in runs
+	last   *place // cached, because consecutive messages often share a symbol
 	symbol uint64
-	state  feeds.State // of a book that nothing was said of yet
+	state  feeds.State // initial state of a new book
 }
 
-// place is one symbol.
+// symbolBook is the book and halt state of one symbol.
 type place struct {
-	seat *feeds.Seat // nil for a symbol that cannot be listed
+	seat *feeds.Seat // nil if the symbol was rejected
 	book *feeds.Book
 	halts
 
-	unlisted error // why there is no seat; reported at the first book message
+	unlisted error // why the symbol was rejected; reported at its first book message
 }
 
 func newPlaces(state feeds.State) places { return places{all: map[uint64]*place{}, state: state} }
 
-// of returns the place of the symbol of msg, made at first sight.
+// lookup returns the entry for the symbol in msg, creating it if needed.
 func (c *places) of(d *feeds.Desk, msg []byte) *place {
 	symbol := binary.LittleEndian.Uint64(msg[10:])
 	if c.last != nil && c.symbol == symbol {
@@ -77,7 +77,7 @@ func (c *places) clear() {
 	}
 }
 
-// print tells of the execution in msg, a trade report.
+// publishTrade publishes the trade report in msg.
 func (c *places) print(d *feeds.Desk, msg []byte) {
 	p := c.of(d, msg)
 	price, ok := priceAt(msg, 22)
@@ -87,7 +87,7 @@ func (c *places) print(d *feeds.Desk, msg []byte) {
 	d.Trade(p.seat, price, qtyAt(msg, 18), 0)
 }
 
-// priceAt reads a price of 64 bits in 1e-4, which may be more than can be held.
+// priceAt reads a 64-bit price in units of 1e-4. It returns false if market.Price cannot hold it.
 func priceAt(msg []byte, at int) (market.Price, bool) {
 	price := int64(binary.LittleEndian.Uint64(msg[at:]))
 	if price > maxPrice || price < -maxPrice {

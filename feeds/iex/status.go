@@ -19,7 +19,7 @@ const (
 	flagUnavailable    = 0x80 // Quote Update: halted, paused or otherwise not available
 )
 
-// halts is the halt state of one symbol beyond what the Desk keeps.
+// halts is the halt state of one symbol beyond what the BookSet keeps.
 type halts struct {
 	operational bool
 	flagged     bool // a TOPS quote showed a halt that no status message explains

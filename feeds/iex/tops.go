@@ -13,14 +13,14 @@ var topsSizes = sizes{
 	tradeReport: 38, officialPrice: 26, tradeBreak: 38, auctionInfo: 80,
 }
 
-// Tops applies TOPS 1.6 messages to books of one level a side. Each quote is the whole of what the feed says of its symbol, so
-// it makes that symbol Live, whatever was missed before. NewTops makes one for one feeds.Channel.
+// Tops is the feeds.Codec for TOPS 1.6, which builds books of one level per side. Each quote
+// replaces the book, so it makes its symbol Live even after a gap. Use one per Channel.
 type Tops struct{ places places }
 
 // NewTops returns a Tops without books.
 func NewTops() *Tops { return &Tops{newPlaces(feeds.Syncing)} }
 
-// Check judges type and length of msg.
+// Check validates the type and length of msg.
 func (*Tops) Check(msg []byte) feeds.Judgement { return topsSizes.check(msg) }
 
 // Apply applies one message. Types other than quotes, trades and status have no effect.
@@ -57,7 +57,7 @@ func (c *Tops) quote(d *feeds.Desk, msg []byte) {
 	d.Publish(p.seat)
 }
 
-// show makes bid and ask all that the book holds, and tells readers which levels went and came.
+// replace sets the book to bid and ask, and publishes the levels that changed.
 func (p *place) show(d *feeds.Desk, bid, ask feeds.Level) {
 	type change struct {
 		side market.Side
@@ -83,7 +83,7 @@ func (p *place) show(d *feeds.Desk, bid, ask feeds.Level) {
 	p.book.SetRange(within(bid, ask))
 }
 
-// within returns the prices that a quote speaks of: what rests behind the touch is not told.
+// quotedRange returns the price range that a quote covers. TOPS does not report deeper levels.
 func within(bid, ask feeds.Level) feeds.PriceRange {
 	r := feeds.PriceRange{Low: math.MinInt64, High: math.MaxInt64}
 	if bid.Qty > 0 {

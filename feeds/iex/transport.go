@@ -1,8 +1,9 @@
-// Package iex reads the multicast feeds of IEX: the transport IEX-TP and the messages of DEEP 1.0 and TOPS 1.6, as
-// published in "IEX Transport Specification" 1.25, "IEX DEEP Specification" 1.0 and "IEX TOPS Specification" 1.6.
+// Package iex decodes the IEX multicast feeds DEEP 1.0 and TOPS 1.6 and their transport, IEX-TP. It
+// follows "IEX Transport Specification" 1.25, "IEX DEEP Specification" 1.0 and "IEX TOPS
+// Specification" 1.6.
 //
-// It keeps P5 for them: a datagram whose lengths do not add up is never used, a price level is only ever set from
-// messages in sequence, and after a loss each quote speaks for its own symbol alone. It reads no clock and does no I/O; feeds.Channel does the sequencing.
+// Pass a Transport and a codec to feeds.NewChannel, which handles sequencing and gaps. The package
+// reads no clock and does no I/O.
 package iex
 
 import (
@@ -28,13 +29,13 @@ const (
 // nothing.
 type Transport struct{ Protocol uint16 }
 
-// Traits returns a heartbeat of one second, that every header carries a send time, and that the quotes of TOPS are images.
+// Traits returns a one-second heartbeat with SendTimes set, and Images set for TOPS.
 func (t Transport) Traits() feeds.Traits {
 	return feeds.Traits{Heartbeat: time.Second, SendTimes: true, Images: t.Protocol == ProtocolTOPS}
 }
 
-// Parse reads the head of one segment. It refuses a segment that is not exactly as long as it says, whose messages
-// do not fill it exactly, or whose first sequence is 0 or would wrap.
+// Parse reads the header of one segment. It rejects a segment whose lengths are inconsistent, or
+// whose first sequence number is 0 or would overflow.
 func (t Transport) Parse(d []byte, h *feeds.Header) (why string, ok bool) {
 	if len(d) < headerSize {
 		return "short header", false
@@ -42,11 +43,11 @@ func (t Transport) Parse(d []byte, h *feeds.Header) (why string, ok bool) {
 	le := binary.LittleEndian
 	switch {
 	case d[0] != transportV1:
-		return "transport version", false
+		return "wrong transport version", false
 	case t.Protocol == 0 || le.Uint16(d[2:]) != t.Protocol:
-		return "message protocol", false
+		return "wrong message protocol", false
 	case int(le.Uint16(d[12:])) != len(d)-headerSize:
-		return "payload length", false
+		return "wrong payload length", false
 	}
 	h.Count, h.First, h.Sent = int(le.Uint16(d[14:])), le.Uint64(d[24:]), int64(le.Uint64(d[32:]))
 	h.Body, h.End = d[headerSize:], false
@@ -56,7 +57,7 @@ func (t Transport) Parse(d []byte, h *feeds.Header) (why string, ok bool) {
 		return "sequence", false
 	}
 	if !fills(h.Body, h.Count) {
-		return "message blocks", false
+		return "message lengths do not match the packet size", false
 	}
 	return "", true
 }
@@ -76,7 +77,7 @@ func fills(b []byte, n int) bool {
 	return len(b) == 0
 }
 
-// Next cuts the first message off body, which Parse has measured.
+// Next returns the first message in body and the remaining bytes. Parse must have validated body.
 func (Transport) Next(body []byte) (msg, rest []byte) {
 	size := int(binary.LittleEndian.Uint16(body))
 	return body[2 : 2+size], body[2+size:]

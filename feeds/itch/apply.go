@@ -30,7 +30,7 @@ func (c *Codec) add(d *feeds.Desk, msg []byte) {
 	}
 }
 
-// rest puts o, whose reference is not there, into the book of p.
+// insert adds o to the book of p. Its reference number must be unused.
 func (c *Codec) rest(d *feeds.Desk, p *place, o order) bool {
 	if !c.sound(d, p, o) {
 		return false
@@ -48,7 +48,7 @@ func (c *Codec) rest(d *feeds.Desk, p *place, o order) bool {
 	return true
 }
 
-// sound judges what an order that is to rest says of itself.
+// validOrder checks the size and price of a new order, and the limit on live orders.
 func (c *Codec) sound(d *feeds.Desk, p *place, o order) bool {
 	switch {
 	case o.shares == 0:
@@ -74,7 +74,8 @@ func (c *Codec) execute(d *feeds.Desk, msg []byte) {
 	}
 }
 
-// executeAt executes at a price of its own, which is but a print: what rests, rests at the order's price.
+// executeAt handles an execution with an explicit price. That price is used only for the trade; the
+// shares are removed from the level at the order's price.
 func (c *Codec) executeAt(d *feeds.Desk, msg []byte) {
 	p := c.named(d, msg, refOf(msg))
 	if p == nil {
@@ -98,7 +99,8 @@ func (c *Codec) cancel(d *feeds.Desk, msg []byte) {
 	}
 }
 
-// cut takes the shares that msg names off the order that it names, and returns the order as it was.
+// reduceOrder removes the shares in msg from the order it refers to, and returns the order as it
+// was before.
 func (c *Codec) cut(d *feeds.Desk, p *place, msg []byte) (order, bool) {
 	i, ok := c.resting(d, p, refOf(msg))
 	if !ok {
@@ -118,7 +120,7 @@ func (c *Codec) cut(d *feeds.Desk, p *place, msg []byte) (order, bool) {
 	return o, true
 }
 
-// lower takes shares of o off its level.
+// reduceLevel removes shares from the price level of o.
 func (c *Codec) lower(d *feeds.Desk, p *place, o order, shares uint32, complete bool) {
 	now := p.book.take(o.side, o.price, shares)
 	d.Level(p.seat, o.side.market(), priceOf(o.price), qtyOf(now), complete)
@@ -164,14 +166,14 @@ func (c *Codec) replace(d *feeds.Desk, msg []byte) {
 	}
 }
 
-// print tells of an execution against the resting order o.
+// publishTrade publishes an execution against the resting order o.
 func (c *Codec) print(d *feeds.Desk, p *place, o order, price, shares uint32) {
 	if shares > 0 {
 		d.Trade(p.seat, priceOf(price), qtyOf(uint64(shares)), o.side.market().Opposite())
 	}
 }
 
-// trade tells of an execution against an order that was never shown. No book is touched.
+// trade publishes an execution against a hidden order. The book does not change.
 func (c *Codec) trade(d *feeds.Desk, msg []byte) {
 	p := c.listed(d, locateOf(msg), msg[24:])
 	if shares := u32(msg, 20); p != nil && p.seat != nil && shares > 0 {
@@ -179,7 +181,7 @@ func (c *Codec) trade(d *feeds.Desk, msg []byte) {
 	}
 }
 
-// cross tells of an auction. One without shares is no trade.
+// cross publishes an auction trade, unless it has no shares.
 func (c *Codec) cross(d *feeds.Desk, msg []byte) {
 	p := c.listed(d, locateOf(msg), msg[19:])
 	if shares := binary.BigEndian.Uint64(msg[11:]); p != nil && p.seat != nil && shares > 0 {

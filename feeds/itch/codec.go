@@ -7,36 +7,37 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Codec applies ITCH 5.0 messages to books of orders. NewCodec makes one for one feeds.Channel.
+// Codec is the feeds.Codec for ITCH 5.0, which builds books from individual orders. Create one per
+// Channel with NewCodec.
 //
-// Each message is a batch of its own: after it the book stands as the venue left it. Quotes are published once a
-// datagram. Times of day become times by the receive time that they are nearest to, the day beginning at midnight UTC;
-// without a receive time they stay as they are.
+// Each message is a complete batch of depth changes. Quotes are published once per datagram. ITCH
+// timestamps are read as time since midnight UTC, on the date that puts them closest to the receive
+// time. Without a receive time they remain times of day.
 type Codec struct {
 	orders   orders
-	byLocate []*place // nil for a code that nothing has been listed under in this epoch
+	byLocate []*place // nil for locate codes not assigned in this epoch
 	bySymbol map[uint64]*place
 	midnight market.Timestamp
 	preOpen  bool // from the start of messages until system hours or the first release of a symbol
 }
 
-// place is one symbol.
+// symbolBook is the book and halt state of one symbol.
 type place struct {
-	seat   *feeds.Seat // nil for a symbol that cannot be listed
+	seat   *feeds.Seat // nil if the symbol was rejected
 	symbol uint64
-	locate int // -1 while it is not listed in this epoch
+	locate int // -1 until assigned in this epoch
 	book   ladder
 
 	haltedOn uint8 // one bit for each market with an operational halt
-	unlisted error // why there is no seat; reported at the first order
+	unlisted error // why the symbol was rejected; reported at its first order
 }
 
-// MaxOrders bounds the live orders of one Codec, where NewCodec is not told another number. A full day of Nasdaq has
-// between two and three million at a time.
+// MaxOrders is the default limit on live orders in a Codec. A Nasdaq trading day has two to three
+// million at a time.
 const MaxOrders = 1 << 23
 
-// NewCodec returns a Codec without books, for at most orders live orders; 0 or less is MaxOrders. A symbol whose order
-// would be one too many is shut.
+// NewCodec returns an empty Codec for at most the given number of live orders, or MaxOrders if that
+// is not positive. An order beyond the limit quarantines its symbol.
 func NewCodec(orders int) *Codec {
 	if orders <= 0 {
 		orders = MaxOrders
@@ -47,7 +48,7 @@ func NewCodec(orders int) *Codec {
 // Orders returns the number of live orders.
 func (c *Codec) Orders() int { return c.orders.live }
 
-// Check judges type and length of msg. The length of a known type is exact.
+// Check validates the type and length of msg. A known type must have exactly its specified length.
 func (*Codec) Check(msg []byte) feeds.Judgement {
 	switch size := sizes[msg[0]]; {
 	case size == 0:
@@ -58,7 +59,7 @@ func (*Codec) Check(msg []byte) feeds.Judgement {
 	return feeds.KnownType
 }
 
-// Apply applies one message. Types that speak of no order and no trade have no effect on a book.
+// Apply applies one message to the books, and publishes any trade or trading status in it.
 func (c *Codec) Apply(d *feeds.Desk, msg []byte) {
 	d.Time(c.time(d, msg))
 	switch msg[0] {
@@ -95,7 +96,7 @@ func locateOf(msg []byte) int       { return int(binary.BigEndian.Uint16(msg[1:]
 func refOf(msg []byte) uint64       { return binary.BigEndian.Uint64(msg[11:]) }
 func u32(msg []byte, at int) uint32 { return binary.BigEndian.Uint32(msg[at:]) }
 
-// time returns when msg happened.
+// time returns the timestamp of msg, with the date taken from the receive time.
 func (c *Codec) time(d *feeds.Desk, msg []byte) market.Timestamp {
 	since := TimeOf(msg)
 	recv := d.Recv()
@@ -115,7 +116,7 @@ func (c *Codec) time(d *feeds.Desk, msg []byte) market.Timestamp {
 	return c.midnight + since
 }
 
-// at returns the place listed under locate, nil when there is none.
+// at returns the symbol with the given locate code, or nil.
 func (c *Codec) at(locate int) *place {
 	if locate >= len(c.byLocate) {
 		return nil
@@ -123,7 +124,7 @@ func (c *Codec) at(locate int) *place {
 	return c.byLocate[locate]
 }
 
-// named returns the place that msg is about when its book may be touched. ref is the order that msg names.
+// bookFor returns the book for msg, which refers to order ref, or nil if msg must not be applied.
 func (c *Codec) named(d *feeds.Desk, msg []byte, ref uint64) *place {
 	p := c.at(locateOf(msg))
 	if p == nil {
@@ -136,7 +137,7 @@ func (c *Codec) named(d *feeds.Desk, msg []byte, ref uint64) *place {
 	return p
 }
 
-// orphan judges a message about an order of a symbol that was never listed.
+// unknownLocate handles an order message whose locate code has not been assigned.
 func (c *Codec) orphan(d *feeds.Desk, ref uint64) {
 	if !d.Exact() {
 		d.Counts.Unapplied++
@@ -148,21 +149,22 @@ func (c *Codec) orphan(d *feeds.Desk, ref uint64) {
 	}
 }
 
-// contradict turns the book of p Suspect, if there is one that is trusted.
+// contradict marks the book of p Suspect, if it exists and is in sequence.
 func (c *Codec) contradict(d *feeds.Desk, p *place, kind string) {
 	if p != nil && p.seat != nil && d.Exact() && p.seat.Own() == feeds.Live {
 		d.Contradict(p.seat, kind)
 	}
 }
 
-// both turns Suspect the book of p and the one that holds the order at place i: one of them is wrong, or both.
+// contradictBoth marks Suspect both p and the book of the order at index i, since either may be
+// wrong.
 func (c *Codec) both(d *feeds.Desk, p *place, i int, kind string) {
 	q := c.at(int(c.orders.table[i].locate))
 	c.contradict(d, p, kind)
 	c.contradict(d, q, kind)
 }
 
-// resting finds the order ref of p, and judges a message that names one that p does not have.
+// findOrder returns the table index of order ref. It marks p Suspect if p has no such order.
 func (c *Codec) resting(d *feeds.Desk, p *place, ref uint64) (i int, ok bool) {
 	i = c.orders.find(ref)
 	switch {
@@ -176,7 +178,7 @@ func (c *Codec) resting(d *feeds.Desk, p *place, ref uint64) (i int, ok bool) {
 	return i, true
 }
 
-// changed ends a message that was applied to the book of p.
+// changed finishes an update of p: it checks for a crossed book and schedules a quote.
 func (c *Codec) changed(d *feeds.Desk, p *place) {
 	d.Applied(p.seat)
 	if p.book.met {
@@ -185,8 +187,8 @@ func (c *Codec) changed(d *feeds.Desk, p *place) {
 	d.Touch(p.seat)
 }
 
-// listed returns the place of symbol under locate, listed there at first sight; nil when code and symbol do not go
-// together, which makes the books of both Suspect.
+// listed returns the book of symbol and assigns it the locate code on first use. If the two
+// conflict with an earlier assignment, it marks both books Suspect and returns nil.
 func (c *Codec) listed(d *feeds.Desk, locate int, symbol []byte) *place {
 	name := binary.BigEndian.Uint64(symbol)
 	p := c.at(locate)
@@ -210,7 +212,7 @@ func (c *Codec) listed(d *feeds.Desk, locate int, symbol []byte) *place {
 	return known
 }
 
-// seat makes the place of a symbol never seen before.
+// addSymbol creates the book of a new symbol.
 func (c *Codec) seat(d *feeds.Desk, name uint64) *place {
 	p := &place{symbol: name}
 	text := binary.BigEndian.AppendUint64(nil, name)
@@ -229,7 +231,7 @@ func (c *Codec) seat(d *feeds.Desk, name uint64) *place {
 	return p
 }
 
-// endDay empties every book that is trusted, and tells readers.
+// endDay empties every Live book and publishes the removed levels.
 func (c *Codec) endDay(d *feeds.Desk) {
 	if !d.Exact() {
 		return
@@ -250,10 +252,10 @@ func (c *Codec) endDay(d *feeds.Desk) {
 	c.orders.clear()
 }
 
-// Flush has nothing to do: the Channel publishes what was touched.
+// Flush does nothing, because the Channel publishes the changed books.
 func (*Codec) Flush(*feeds.Desk) {}
 
-// Reset empties every book and forgets the locate codes, which hold for a day.
+// Reset empties every book and clears the locate codes, which are valid for one day.
 func (c *Codec) Reset(*feeds.Desk) {
 	c.preOpen = false
 	c.orders.clear()

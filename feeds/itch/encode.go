@@ -9,33 +9,34 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Why a value cannot be written in ITCH 5.0. The errors name the value.
+// Errors for values that ITCH 5.0 cannot encode.
 var (
-	// ErrSymbol says that a symbol has more than eight characters, or is none.
-	ErrSymbol = errors.New("itch: symbol")
-	// ErrPrice says that a price is not above 0, finer than 1e-4, or beyond 32 bits of that.
+	// ErrSymbol means that a symbol is invalid or longer than eight characters.
+	ErrSymbol = errors.New("itch: invalid symbol")
+	// ErrPrice means that a price is not a positive multiple of 0.0001 that fits in 32 bits.
 	ErrPrice = errors.New("itch: price")
-	// ErrQty says that a quantity is not above 0, not whole, or beyond 32 bits.
+	// ErrQty means that a quantity is not a positive whole number that fits in 32 bits.
 	ErrQty = errors.New("itch: quantity")
-	// ErrSide says that a side is neither buy nor sell.
+	// ErrSide means that a side is neither buy nor sell.
 	ErrSide = errors.New("itch: side")
 )
 
-// Codes of events.
+// Codes for AppendSystem and AppendTrading.
 const (
-	StartOfMessages = startOfMessages // of a system event: the day begins
-	EndOfMessages   = endOfMessages   // of a system event: nothing follows, every book is empty
-	Trading         = 'T'             // of a trading action: the symbol is traded
-	Halted          = 'H'             // of a trading action: it is not
+	StartOfMessages = startOfMessages // system event: first message of the day
+	EndOfMessages   = endOfMessages   // system event: last message of the day, which empties all books
+	Trading         = 'T'             // trading action: the symbol is trading
+	Halted          = 'H'             // trading action: the symbol is halted
 )
 
-// Head is what every message begins with. Locate is 0 in system events. Time is written as the time since midnight UTC.
+// Head is the header common to all messages. Locate is the stock locate code, or 0 in system
+// events. Time is encoded as the time since midnight UTC.
 type Head struct {
 	Locate uint16
 	Time   market.Timestamp
 }
 
-// Order is what is written of an order that rests. Symbol is written only where it is added.
+// Order holds the fields of a resting order. AppendReplace ignores Symbol and Side.
 type Order struct {
 	Ref    uint64
 	Side   market.Side
@@ -44,13 +45,14 @@ type Order struct {
 	Price  market.Price
 }
 
-// The Append functions append one message to b and return it. Those that return an error leave b as it was then.
+// Each Append function appends one message to b and returns the result. On error it returns b
+// unchanged.
 
-// AppendSystem appends S, a system event of code.
+// AppendSystem appends a System Event (S) message.
 func AppendSystem(b []byte, h Head, code byte) []byte { return append(head(b, systemEvent, h), code) }
 
-// AppendDirectory appends R, which lists symbol under h.Locate. What it says besides is what suits a common share in
-// round lots of lot. ErrSymbol.
+// AppendDirectory appends a Stock Directory (R) message that assigns h.Locate to symbol, described
+// as a common stock with the given round lot size. It may return ErrSymbol.
 func AppendDirectory(b []byte, h Head, symbol market.Symbol, lot uint32) ([]byte, error) {
 	if err := Writable(symbol); err != nil {
 		return b, err
@@ -63,7 +65,8 @@ func AppendDirectory(b []byte, h Head, symbol market.Symbol, lot uint32) ([]byte
 	return append(b, 'N'), nil
 }
 
-// AppendTrading appends H, which brings symbol into state Trading or Halted. ErrSymbol.
+// AppendTrading appends a Stock Trading Action (H) message with a state such as Trading or Halted.
+// It may return ErrSymbol.
 func AppendTrading(b []byte, h Head, symbol market.Symbol, state byte) ([]byte, error) {
 	if err := Writable(symbol); err != nil {
 		return b, err
@@ -72,7 +75,7 @@ func AppendTrading(b []byte, h Head, symbol market.Symbol, state byte) ([]byte, 
 	return append(b, state, ' ', ' ', ' ', ' ', ' '), nil
 }
 
-// AppendAdd appends A, an order that begins to rest.
+// AppendAdd appends an Add Order (A) message.
 func AppendAdd(b []byte, h Head, o Order) ([]byte, error) {
 	v, err := o.wire()
 	if err != nil {
@@ -84,7 +87,7 @@ func AppendAdd(b []byte, h Head, o Order) ([]byte, error) {
 	return binary.BigEndian.AppendUint32(b, v.price), nil
 }
 
-// AppendExecuted appends E, an execution of qty at the price of the order ref.
+// AppendExecuted appends an Order Executed (E) message for qty shares of order ref.
 func AppendExecuted(b []byte, h Head, ref uint64, qty market.Qty, match uint64) ([]byte, error) {
 	shares, err := sharesOf(qty)
 	if err != nil {
@@ -95,7 +98,7 @@ func AppendExecuted(b []byte, h Head, ref uint64, qty market.Qty, match uint64) 
 	return binary.BigEndian.AppendUint64(b, match), nil
 }
 
-// AppendExecutedAt appends C, a printed execution of qty at a price of its own.
+// AppendExecutedAt appends a printable Order Executed With Price (C) message.
 func AppendExecutedAt(b []byte, h Head, ref uint64, qty market.Qty, match uint64, price market.Price) ([]byte, error) {
 	shares, err := sharesOf(qty)
 	if err != nil {
@@ -111,7 +114,7 @@ func AppendExecutedAt(b []byte, h Head, ref uint64, qty market.Qty, match uint64
 	return binary.BigEndian.AppendUint32(b, p), nil
 }
 
-// AppendCancel appends X, which takes qty off the order ref and leaves some.
+// AppendCancel appends an Order Cancel (X) message, which reduces order ref by qty.
 func AppendCancel(b []byte, h Head, ref uint64, qty market.Qty) ([]byte, error) {
 	shares, err := sharesOf(qty)
 	if err != nil {
@@ -121,12 +124,13 @@ func AppendCancel(b []byte, h Head, ref uint64, qty market.Qty) ([]byte, error) 
 	return binary.BigEndian.AppendUint32(b, shares), nil
 }
 
-// AppendDelete appends D, the end of the order ref.
+// AppendDelete appends an Order Delete (D) message.
 func AppendDelete(b []byte, h Head, ref uint64) []byte {
 	return binary.BigEndian.AppendUint64(head(b, orderDelete, h), ref)
 }
 
-// AppendReplace appends U, in which o takes the place of the order ref. Side and symbol are inherited.
+// AppendReplace appends an Order Replace (U) message that replaces order ref with o. The new order
+// inherits side and symbol.
 func AppendReplace(b []byte, h Head, ref uint64, o Order) ([]byte, error) {
 	shares, err := sharesOf(o.Qty)
 	if err != nil {
@@ -142,7 +146,7 @@ func AppendReplace(b []byte, h Head, ref uint64, o Order) ([]byte, error) {
 	return binary.BigEndian.AppendUint32(b, p), nil
 }
 
-// AppendTrade appends P, an execution against an order that was never shown.
+// AppendTrade appends a Trade (P) message for an execution against a hidden order.
 func AppendTrade(b []byte, h Head, o Order, match uint64) ([]byte, error) {
 	v, err := o.wire()
 	if err != nil {
@@ -155,12 +159,13 @@ func AppendTrade(b []byte, h Head, o Order, match uint64) ([]byte, error) {
 	return binary.BigEndian.AppendUint64(b, match), nil
 }
 
-// AppendBroken appends B, which says that the execution match did not take place.
+// AppendBroken appends a Broken Trade (B) message, which cancels the execution with that match
+// number.
 func AppendBroken(b []byte, h Head, match uint64) []byte {
 	return binary.BigEndian.AppendUint64(head(b, brokenTrade, h), match)
 }
 
-// Writable returns nil, or an ErrSymbol for a symbol that no message can name.
+// Writable returns ErrSymbol if s cannot be encoded in a message, and nil otherwise.
 func Writable(s market.Symbol) error {
 	if !s.Valid() || len(s) > symbolSize {
 		return fmt.Errorf("%w: %q has %d characters, want 1 to %d", ErrSymbol, s, len(s), symbolSize)
@@ -174,7 +179,7 @@ func head(b []byte, kind byte, h Head) []byte {
 	if since < 0 {
 		since += day
 	}
-	// Two bytes of tracking number, which we have no use for, then six of time.
+	// Two zero bytes for the unused tracking number, then the six-byte timestamp.
 	return binary.BigEndian.AppendUint64(b, uint64(since)&stampMost)
 }
 
@@ -186,7 +191,7 @@ func appendSymbol(b []byte, s market.Symbol) []byte {
 	return b
 }
 
-// wired is an Order in numbers of the wire.
+// wireOrder is an Order in wire units.
 type wired struct {
 	side          byte
 	price, shares uint32

@@ -7,14 +7,15 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// longest is the length above which a record is none: no message of the protocol comes near it.
+// maxRecord is the longest record accepted. All ITCH 5.0 messages are shorter.
 const longest = 64
 
-// File is the feed of a BinaryFILE with a day of messages: each Packet is one message, and an empty one ends the session.
-// NewFile makes one. It is a feeds.Feed, and not safe for concurrent use.
+// File is the feeds.Feed for a Nasdaq BinaryFILE of ITCH messages. Each Packet input is one
+// message, and an empty one ends the session. It is not safe for concurrent use.
 //
-// The records have no numbers, so a loss shows only where a message contradicts; and where a record has another length
-// than its type, nothing marks the next one. Then every book is Suspect, Counts.Adrift is set, and nothing more is read.
+// Records have no sequence numbers, so a loss is detected only if a later message is inconsistent.
+// After a record of the wrong length the next one cannot be located, so File marks every book
+// Suspect, sets Counts.Adrift and ignores further input.
 type File struct {
 	desk   feeds.Desk
 	cfg    feeds.Config
@@ -22,10 +23,11 @@ type File struct {
 	types  [256]uint64
 	epoch  uint32
 	seq    uint64
-	within bool // a session
+	within bool
 }
 
-// NewFile returns the File of cfg with the books of codec, or what Limits.Validate finds.
+// NewFile returns a File that applies messages with codec. It returns an error if cfg.Limits is
+// invalid.
 func NewFile(cfg feeds.Config, codec *Codec) (*File, error) {
 	if err := cfg.Limits.Validate(); err != nil {
 		return nil, err
@@ -33,16 +35,16 @@ func NewFile(cfg feeds.Config, codec *Codec) (*File, error) {
 	return &File{desk: feeds.NewDesk(cfg, feeds.Down, false), cfg: cfg, codec: codec}, nil
 }
 
-// Desk returns the books, their states and the counts.
+// Desk returns the feed's books, their states and its counters.
 func (f *File) Desk() *feeds.Desk { return &f.desk }
 
 // Detects returns feeds.ByReference.
 func (f *File) Detects() feeds.Detection { return feeds.ByReference }
 
-// Deadline returns 0: a file is never late.
+// Deadline returns 0, because a file has no timeouts.
 func (f *File) Deadline() int64 { return 0 }
 
-// ByType returns delivered messages by their type letter.
+// ByType returns the number of delivered messages for each type letter.
 func (f *File) ByType() map[string]uint64 {
 	by := map[string]uint64{}
 	for t, n := range f.types {
@@ -53,7 +55,7 @@ func (f *File) ByType() map[string]uint64 {
 	return by
 }
 
-// Step takes one record at Instant now. A file can be asked for nothing.
+// Step processes one record at monotonic time now. It always returns nil.
 func (f *File) Step(now int64, in feeds.Input) []feeds.Output {
 	if f.desk.Counts.Adrift {
 		return nil
@@ -65,7 +67,7 @@ func (f *File) Step(now int64, in feeds.Input) []feeds.Output {
 		f.record(in)
 	case feeds.Garbled:
 		f.desk.Counts.Packets++
-		f.malformed(in, "bytes behind the end of the session")
+		f.malformed(in, "data after the end of the session")
 	case feeds.Body, feeds.Resent, feeds.Control, feeds.Tick, feeds.LineUp, feeds.LineDown, feeds.End, feeds.Retry, feeds.Snapshot:
 	}
 	return nil
@@ -79,7 +81,7 @@ func (f *File) record(in feeds.Input) {
 	}
 	judged := f.codec.Check(msg)
 	if judged == feeds.BadLength || len(msg) > longest {
-		f.malformed(in, "message length")
+		f.malformed(in, "wrong message length")
 		f.desk.Counts.Adrift = true
 		f.desk.TurnAll(feeds.Suspect, "the rest cannot be read")
 		return
@@ -111,10 +113,10 @@ func (f *File) deliver(msg []byte, known bool) {
 	f.desk.Flush()
 }
 
-// begins reports whether msg is the first of a day, of which alone the books are known to be empty.
+// startsDay reports whether msg is the Start of Messages event, at which all books are empty.
 func begins(msg []byte) bool { return msg[0] == systemEvent && msg[11] == startOfMessages }
 
-// begin starts an epoch, which is seen from its first message or not.
+// begin starts an epoch. The books are Live only if it is read from its first message.
 func (f *File) begin(whole bool) {
 	old := f.desk.Pos()
 	f.within = true
@@ -153,7 +155,7 @@ func (f *File) malformed(in feeds.Input, why string) {
 	}
 }
 
-// TimeOf returns when msg was sent, in nanoseconds since midnight; 0 for what is too short to say.
+// TimeOf returns the timestamp of msg in nanoseconds since midnight, or 0 if msg is too short.
 func TimeOf(msg []byte) market.Timestamp {
 	if len(msg) < headSize {
 		return 0

@@ -1,11 +1,9 @@
-// Package itch reads and writes the messages of ITCH 5.0, as published in "Nasdaq TotalView-ITCH 5.0": every order of
-// a market by itself, from which the books are made. A Codec keeps them behind a feeds.Channel; the Append functions
-// write the messages of a venue.
+// Package itch decodes and encodes "Nasdaq TotalView-ITCH 5.0", an order-by-order market data feed.
+// A Codec builds books for a feeds.Channel, and the Append functions encode messages.
 //
-// It keeps P5 for them: a message that cannot follow what came before (an order that is not there, one that is there
-// already, more executed than rests) proves that something was lost, and turns its symbol Suspect; a number that cannot be
-// held exactly shuts its symbol. It never skips such a message and goes on. It reads no clock and does no I/O.
-// DESIGN.md says why the books are kept this way.
+// A message that is inconsistent with the book, such as an unknown order, a duplicate order or an
+// oversized execution, implies a loss and marks its symbol Suspect. A zero price or an exceeded
+// size limit quarantines the symbol. The package reads no clock and does no I/O.
 package itch
 
 import "github.com/failshut/failshut/market"

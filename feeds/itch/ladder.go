@@ -7,28 +7,28 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// level is one price in numbers of the wire, with the shares of all its orders. Eight bytes, so that a cache line holds
-// eight of them: shares beyond 2^32-1 are kept in ladder.excess.
+// level is one price level in wire units. It takes eight bytes, so a cache line holds eight levels.
+// Shares beyond 2^32-1 are kept in ladder.excess.
 type level struct{ key, shares uint32 }
 
-// side is one side of a book: 0 bids, 1 asks. Keys rise toward the best level on both: a bid's is its price, an ask's the
-// price with every bit flipped. So one search serves both, and no branch asks which side it is, which nobody could
-// foretell.
+// side is 0 for bids and 1 for asks. A bid's key is its price, and an ask's key is the bitwise
+// complement of its price. Better levels thus have higher keys on both sides, and one search serves
+// both without an unpredictable branch.
 type side uint8
 
-// sideFrom reads the side of a message, whose two letters differ in their last bit among others.
+// sideFrom decodes 'B' or 'S' from the lowest bit, and reports whether the letter is valid.
 func sideFrom(letter byte) (side, bool) {
 	return side(letter & 1), letter == buySide || letter == sellSide
 }
 
-// market returns the side as others know it.
+// market converts s to a market.Side.
 func (s side) market() market.Side { return market.Buy + market.Side(s) }
 
 // key turns a price into a key of side s, and back.
 func (s side) key(price uint32) uint32 { return price ^ -uint32(s) }
 
-// ladder is the levels of one symbol: a slice per side, sorted toward its end, where the best level stands. It is a
-// feeds.Ladder, without bounds to its range.
+// ladder holds the price levels of one symbol in a sorted slice per side, best level last. It
+// implements feeds.Ladder.
 type ladder struct {
 	sides [2][]level
 	met   bool // the best bid is at or above the best ask
@@ -65,7 +65,7 @@ func (l *ladder) store(s side, v *level, shares uint64) {
 // Len returns the number of levels on side.
 func (l *ladder) Len(s market.Side) int { return len(l.sides[(s-market.Buy)&1]) }
 
-// Level returns the level at place i of side, where 0 is the best one.
+// Level returns the i-th best level on side s, counting from 0.
 func (l *ladder) Level(s market.Side, i int) feeds.Level {
 	own := side(s-market.Buy) & 1
 	levels := l.sides[own]
@@ -73,10 +73,11 @@ func (l *ladder) Level(s market.Side, i int) feeds.Level {
 	return feeds.Level{Price: priceOf(own.key(v.key)), Qty: qtyOf(l.total(own, v))}
 }
 
-// Range says that every price is known.
+// Range returns the zero PriceRange, because ITCH reports the full depth.
 func (l *ladder) Range() feeds.PriceRange { return feeds.PriceRange{} }
 
-// meet compares the best levels, after one of them has changed: most messages touch neither, and need not look at the other side.
+// compareBest updates lockedOrCrossed. It is called only when a best price changes, so most
+// messages do not read the other side.
 func (l *ladder) meet() {
 	bids, asks := l.sides[0], l.sides[1]
 	l.met = len(bids) > 0 && len(asks) > 0 && bids[len(bids)-1].key >= ^asks[len(asks)-1].key
@@ -84,8 +85,8 @@ func (l *ladder) meet() {
 
 func (l *ladder) clear() { *l = ladder{sides: [2][]level{l.sides[0][:0], l.sides[1][:0]}} }
 
-// add puts shares at price on side s, and returns what rests there now. It allocates only to grow.
-// It returns false if the side already has the most levels allowed.
+// add adds shares at price on side s and returns the level's new total. It returns false if a new
+// level would exceed the limit. It allocates only when the side grows.
 func (l *ladder) add(s side, price, shares uint32, most int) (now uint64, ok bool) {
 	levels := l.sides[s&1]
 	key := s.key(price)
@@ -108,12 +109,12 @@ func (l *ladder) add(s side, price, shares uint32, most int) (now uint64, ok boo
 	return uint64(shares), true
 }
 
-// take takes shares of a live order from price on side s, and returns what is left there.
+// take removes shares of a live order from its level and returns the level's new total.
 func (l *ladder) take(s side, price, shares uint32) (now uint64) {
 	levels := l.sides[s&1]
 	i := find(levels, s.key(price))
 	if i >= len(levels) {
-		return 0 // cannot be: the order is live, so its level is there
+		return 0 // unreachable: every live order has a level
 	}
 	now = l.total(s, levels[i]) - uint64(shares)
 	if now > 0 {
@@ -127,11 +128,11 @@ func (l *ladder) take(s side, price, shares uint32) (now uint64) {
 	return 0
 }
 
-// near is how many levels from the best one are looked at first: changes cluster there.
+// near is the number of best levels that find scans first, because most updates are there.
 const near = 24
 
-// find returns how many of levels are below key, which is where it is or belongs. Where there are few, and near the best level, it counts them, for
-// a branch that depends on a price costs more than the counting.
+// find returns the index at which key is or would be inserted. Near the best level it counts the
+// smaller keys, which is cheaper than the mispredicted branches of a binary search.
 func find(levels []level, key uint32) int {
 	n := len(levels)
 	if n >= near && levels[n-near].key <= key {
@@ -159,7 +160,7 @@ func find(levels []level, key uint32) int {
 	return lo
 }
 
-// below is 1 where a < b, else 0, without a branch.
+// below returns 1 if a < b and 0 otherwise, without a branch.
 func below(a, b uint32) int { return int((uint64(a) - uint64(b)) >> 63) }
 
 func priceOf(wire uint32) market.Price { return market.Price(wire) * priceScale }

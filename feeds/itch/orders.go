@@ -2,31 +2,32 @@ package itch
 
 import "math/bits"
 
-// order is one order that rests. Numbers are those of the wire: price in 1e-4, shares whole.
+// order is a resting order, with its price in units of 1e-4 and its size in whole shares.
 type order struct {
 	ref    uint64
 	price  uint32
 	shares uint32
 	locate uint16
 	side   side
-	live   bool // false marks a free place
+	live   bool // false marks a free slot
 }
 
-// orders finds live orders by their reference: a table with open addressing and linear probing, whose places are moved
-// back when one before them is freed, so that a search ends at the first free one. References come in rising
-// order. It allocates only to grow.
+// orders is a hash table of live orders by reference number, with linear probing. Deletion shifts
+// entries back instead of leaving tombstones, so lookups do not slow down during the day. It
+// allocates only when it grows.
 type orders struct {
-	table []order // a power of two
+	table []order // the length is a power of two
 	shift uint
 	live  int
 	most  int
 }
 
-// startOrders is generous: in a sparse table one can foretell whether the next place is free.
+// startOrders is the initial table size. A sparse table keeps the probe loop's branches
+// predictable.
 const startOrders = 1 << 14
 
-// neighbours is the power of two of references that follow each other and have homes side by side. What a feed speaks of next is mostly near to what it spoke of
-// last, and so in the cache; the groups themselves are spread.
+// groupBits makes runs of 2^groupBits consecutive references hash to adjacent slots. Most messages
+// refer to recent orders, so this improves cache locality.
 const neighbours = 4
 
 func newOrders(most int) orders {
@@ -44,7 +45,7 @@ func (o *orders) home(ref uint64) int {
 	return int((ref>>neighbours)*0x9E3779B97F4A7C15>>o.shift)<<neighbours | int(ref&(1<<neighbours-1))
 }
 
-// find returns the place of ref, or -1.
+// find returns the index of ref, or -1.
 func (o *orders) find(ref uint64) int {
 	mask := len(o.table) - 1
 	for i := o.home(ref); ; i = (i + 1) & mask {
@@ -56,7 +57,7 @@ func (o *orders) find(ref uint64) int {
 	}
 }
 
-// add takes in e, whose reference must not be there. It returns false when there are as many as there may be.
+// add inserts e, whose reference must be unused. It returns false if the order limit is reached.
 func (o *orders) add(e order) bool {
 	if o.live >= o.most {
 		return false
@@ -88,7 +89,7 @@ func (o *orders) grow() {
 	}
 }
 
-// free frees place i and moves back those behind it that had to pass it.
+// free deletes slot i and shifts back the entries that probed past it.
 func (o *orders) free(i int) {
 	mask := len(o.table) - 1
 	for j := (i + 1) & mask; o.table[j].live; j = (j + 1) & mask {

@@ -14,9 +14,9 @@ import (
 // MaxDepth is the greatest depth that Book prints.
 const MaxDepth = 10_000
 
-// Book writes the book of symbol as CSV: a header, then one row after each message that was applied to it while it is
-// Live, whether or not the levels shown have changed. It returns what Verify returns. Report.SymbolSeen says whether
-// the feed spoke of the symbol at all.
+// Book writes the order book of symbol as CSV, with one row for each message applied while the book
+// is Live, even if the printed levels did not change. It returns the same results as Verify, and
+// sets Report.SymbolSeen.
 func Book(ctx context.Context, w io.Writer, f Format, symbol market.Symbol, depth int, files, snapshots []string) (Report, error) {
 	if depth < 1 || depth > MaxDepth {
 		return Report{}, fmt.Errorf("judge: depth = %d, want 1 to %d", depth, MaxDepth)
@@ -40,7 +40,7 @@ type csv struct {
 	w      *bufio.Writer
 	depth  int
 	symbol market.Symbol
-	seat   *feeds.Seat // the one that bears the symbol, once found
+	seat   *feeds.Seat // the symbol's book, once found
 	buf    []byte
 	err    error
 }

@@ -12,17 +12,17 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Format is how one kind of recording is read. The table of them is made by the caller, who knows the codecs.
+// Format describes how to open and decode one kind of recording.
 type Format struct {
 	Name   string
 	Family capture.Family
 	Venue  market.Venue
-	// New returns a feed of cfg. Judge sets cfg.Offline.
+	// New creates the feed. Verify and Book call it with cfg.Offline set.
 	New func(cfg feeds.Config) (feeds.Feed, error)
-	// TimeBase is what times count from: "unix" when "".
+	// TimeBase names the origin of the report's timestamps. The default is "unix".
 	TimeBase string
-	// Time returns when the venue sent a packet, 0 where it does not say. A replay goes by it where packets bear no receive
-	// time. Nil for formats whose packets always do.
+	// Time returns the venue's timestamp of a packet, or 0 if it has none. A replay uses it for
+	// packets without a receive time. It may be nil if packets always have one.
 	Time func(packet []byte) market.Timestamp
 	// Filter selects the feed's datagrams in a capture that also holds other traffic.
 	Filter capture.Filter
@@ -37,18 +37,18 @@ func (f Format) Open(ctx context.Context, files, snapshots []string) (*capture.R
 	return rec, err
 }
 
-// Verify reads the files as one recording, with the bodies of snapshots merged in by time, and reports what it
-// found. It returns an error only when the recording cannot be read at all, or its files are out of order
-// (capture.ErrOrder, which is a mistake of usage), or when ctx ends first, whose error it wraps.
+// Verify checks the files as one recording, merging in the snapshots by time. Problems in the data
+// are described in the Report. It returns an error only if the recording cannot be read, the files
+// are out of order (capture.ErrOrder), or ctx is done.
 func Verify(ctx context.Context, f Format, files, snapshots []string) (Report, error) {
 	r, _, err := run(ctx, f, files, snapshots, nil)
 	return r, err
 }
 
-// tap sees what a run sees.
+// tap observes the messages applied during a run.
 type tap struct {
 	applied func(feeds.Applied)
-	err     func() error // stops the run
+	err     func() error // a non-nil result stops the run
 }
 
 func run(ctx context.Context, f Format, files, snapshots []string, t *tap) (Report, *feeds.Desk, error) {
@@ -56,7 +56,7 @@ func run(ctx context.Context, f Format, files, snapshots []string, t *tap) (Repo
 	if err != nil {
 		return Report{}, nil, err
 	}
-	defer func() { _ = rec.Close() }() // it was only read
+	defer func() { _ = rec.Close() }() // read-only
 	cfg := feeds.Config{Venue: f.Venue, Name: f.Name, Limits: feeds.DefaultLimits(), Offline: true}
 	faults := &problems{rec: rec, seen: map[string]bool{}}
 	cfg.Events = faults.events(f.Family)
@@ -79,12 +79,12 @@ func run(ctx context.Context, f Format, files, snapshots []string, t *tap) (Repo
 	return r, feed.Desk(), nil
 }
 
-// play steps feed through rec. The time of a packet stands for the monotonic clock.
+// play passes every packet of rec to feed, using receive times as the monotonic clock.
 func play(ctx context.Context, feed feeds.Feed, rec *capture.Recording, t *tap, faults *problems) error {
 	now := int64(0)
 	for {
 		if err := ctx.Err(); err != nil {
-			return fmt.Errorf("judge: reading was stopped: %w", err)
+			return fmt.Errorf("judge: read interrupted: %w", err)
 		}
 		p, err := rec.Next()
 		if errors.Is(err, io.EOF) {

@@ -14,7 +14,7 @@ type problems struct {
 	rec   *capture.Recording
 	seen  map[string]bool
 	found []string
-	hole  string // where the current hole opened; it is declared lost some packets later
+	hole  string // where the current gap opened; it is declared lost some packets later
 }
 
 func (p *problems) note(kind, position, cause string) {

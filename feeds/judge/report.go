@@ -1,9 +1,8 @@
-// Package judge says of a recording whether its books can be trusted: it runs the same feed code as a live channel
-// does over the packets of a capture, counts what that code found, and gives a verdict. It also prints the book after
-// each message.
+// Package judge verifies market data recordings. It runs a recording through the same code as a
+// live feed, counts gaps and other problems, and returns a pass or fail verdict. It can also print
+// an order book as CSV after each message.
 //
-// It keeps P9: the same bytes give the same output. It never repairs and never asks the network: a hole in a
-// recording stays a hole.
+// The output is deterministic. Missing data is never repaired or fetched.
 package judge
 
 import (
@@ -15,17 +14,16 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Schema names the fields of Report.
+// Schema identifies the version of a Report's JSON format.
 const Schema = "failshut.feed.verify/1"
 
-// The verdicts.
+// The values of Report.Verdict.
 const (
 	Pass = "pass"
 	Fail = "fail"
 )
 
-// Report is what Verify finds, in the order and under the names of the JSON output. Counts are integers; times are
-// decimal nanoseconds.
+// Report is the result of Verify. Times are in nanoseconds.
 type Report struct {
 	Schema         string            `json:"schema"`
 	Format         string            `json:"format"`
@@ -43,7 +41,7 @@ type Report struct {
 	Truncated      bool              `json:"truncated"`
 	BytesUnread    int64             `json:"bytes_unread"`
 	Gaps           uint64            `json:"gaps"`
-	GapMessages    *uint64           `json:"gap_messages"` // null when nobody can know
+	GapMessages    *uint64           `json:"gap_messages"` // null if a gap's size is unknown
 	Resets         uint64            `json:"resets"`
 	Strays         uint64            `json:"strays"`
 	Duplicates     uint64            `json:"duplicates"`
@@ -79,13 +77,14 @@ type Report struct {
 	// Problems gives file, position and cause of the first fault of each kind.
 	Problems []string `json:"problems,omitempty"`
 
-	// SymbolSeen reports, after Book, whether the feed spoke of the symbol.
+	// SymbolSeen is set by Book if the requested symbol appears in the recording.
 	SymbolSeen bool `json:"-"`
 
 	everLive bool
 }
 
-// Nanos is a time in nanoseconds that is written as a decimal string, for it may pass what a JSON number holds.
+// Nanos is a time in nanoseconds. It is encoded as a JSON string, because many parsers would round
+// such a large number.
 type Nanos market.Timestamp
 
 // MarshalJSON writes n as a decimal string.
@@ -104,13 +103,13 @@ func (n *Nanos) UnmarshalJSON(b []byte) error {
 	return err
 }
 
-// Failed reports whether the verdict is anything but pass, which is exit code 8.
+// Failed reports whether the verdict is not Pass. The failshut command then exits with status 8.
 func (r Report) Failed() bool { return r.Verdict != Pass }
 
 // NeverLive reports whether no book was Live at any time. That does not fail the recording.
 func (r Report) NeverLive() bool { return !r.everLive && r.States[feeds.Live.String()] == 0 }
 
-// reasons lists what fails the recording, in the order in which they are always listed.
+// reasons lists the checks that the recording failed, in a fixed order.
 func (r Report) reasons(lines bool) []string {
 	out := []string{}
 	for _, c := range []struct {

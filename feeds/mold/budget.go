@@ -5,27 +5,29 @@ import (
 	"time"
 )
 
-// Budgets say how often each client of a server may ask. They are not safe for concurrent use.
+// Budgets rate-limits requests with a token bucket per client. It is not safe for concurrent use.
 type Budgets struct {
 	rate, burst, most int
 	clients           []client
 }
 
-// client is one asker and what is left of its budget, in tokens of one request at 1e-9.
+// client is the token bucket of one address. One request costs 1e9 tokens.
 type client struct {
 	addr   netip.AddrPort
 	tokens int64
-	at     int64 // Instant at which tokens was right
+	at     int64 // monotonic time of the last refill
 }
 
 const token = int64(time.Second)
 
-// NewBudgets gives each client rate requests a second and burst at once, and tells so many of them apart at a time. All are above 0.
+// NewBudgets allows each client rate requests per second with the given burst, and tracks at most
+// the given number of clients. All arguments must be positive.
 func NewBudgets(rate, burst, clients int) *Budgets {
 	return &Budgets{rate: rate, burst: burst, most: clients}
 }
 
-// Spend takes one request off the budget of a client, and reports whether there was one left.
+// Spend reports whether the client may make a request at monotonic time now, and if so charges it
+// for one.
 func (b *Budgets) Spend(now int64, from netip.AddrPort) bool {
 	c := b.client(now, from)
 	if c == nil {
@@ -39,7 +41,7 @@ func (b *Budgets) Spend(now int64, from netip.AddrPort) bool {
 	return true
 }
 
-// refilled returns what c has at now.
+// refilled returns the tokens that c has at now.
 func (b *Budgets) refilled(c *client, now int64) int64 {
 	most := int64(b.burst) * token
 	gone := now - c.at
@@ -52,8 +54,8 @@ func (b *Budgets) refilled(c *client, now int64) int64 {
 	return min(most, c.tokens+gone*int64(b.rate))
 }
 
-// client finds the budget of a client, or gives it the place of one whose budget has filled up again and so says
-// nothing any more. It returns nil when there is none: then a newcomer has to wait, not those who are served.
+// client returns the bucket of from. If the table is full, a new client replaces an idle one. If
+// none is idle it returns nil, so that new clients cannot displace active ones.
 func (b *Budgets) client(now int64, from netip.AddrPort) *client {
 	idle := -1
 	for i := range b.clients {

@@ -1,11 +1,9 @@
-// Package mold speaks MoldUDP64, Nasdaq's transport of numbered messages in datagrams, and its re-request protocol,
-// as published in "MoldUDP64 Protocol Specification" 1.00: the Transport that feeds.Channel reads with, the Packer
-// that a venue writes with, and the Server that sends again what was lost.
+// Package mold implements Nasdaq's "MoldUDP64 Protocol Specification" 1.00, which carries sequenced
+// messages over UDP. Transport parses packets for a feeds.Channel, Packer builds them, and Server
+// answers retransmission requests with bounded memory and per-client rate limits.
 //
-// It keeps P5 for them: a datagram whose lengths do not add up is never used, and an answer never says another thing
-// than the first sending did. What the Server keeps and what one client may ask of it is bounded (P6). It reads no
-// clock, opens no socket and asks for nothing: which range is missing, when to ask for it again and when to give up is
-// decided by feeds.Channel alone, for two layers that retry would ask for everything many times.
+// The package reads no clock and does no I/O. Only feeds.Channel retries requests, because retrying
+// in two layers would multiply them.
 package mold
 
 import (
@@ -18,24 +16,25 @@ import (
 	"github.com/failshut/failshut/feeds"
 )
 
-// HeaderSize is the length of the head of every packet, and of a whole request: session, sequence, count.
+// HeaderSize is the length of a packet header (session, sequence number and count), and also of a
+// retransmission request.
 const HeaderSize = 20
 
 const (
 	sessionSize = 10
-	lengthSize  = 2         // ahead of each message
-	countEnd    = 0xFFFF    // in place of a count: the session has ended
-	countMost   = 0xFFFE    // messages of one packet
-	maxPayload  = 65_507    // of a UDP datagram over IPv4
+	lengthSize  = 2         // size of each message's length prefix
+	countEnd    = 0xFFFF    // count that marks the end of the session
+	countMost   = 0xFFFE    // messages per packet
+	maxPayload  = 65_507    // largest UDP payload over IPv4
 	maxMessage  = 0xFFFF    // bytes
-	lastSeq     = 1<<64 - 2 // so that the sequence after the last message can still be told
+	lastSeq     = 1<<64 - 2 // leaves room to represent the next sequence number
 )
 
 // Session is the name of a session: ten characters, padded with blanks on the left.
 type Session [sessionSize]byte
 
-// ErrSession says that a name cannot be that of a session.
-var ErrSession = errors.New("mold: session name")
+// ErrSession means that a session name is invalid.
+var ErrSession = errors.New("mold: invalid session name")
 
 // NameSession returns the session called name: 1 to 10 printable ASCII characters. Shorter names are padded with
 // blanks on the left.
@@ -46,7 +45,7 @@ func NameSession(name string) (Session, error) {
 	}
 	for _, c := range []byte(name) {
 		if c <= ' ' || c > '~' {
-			return s, fmt.Errorf("%w: %q holds byte %#02x, want printable ASCII without blanks", ErrSession, name, c)
+			return s, fmt.Errorf("%w: %q contains byte %#02x, want printable ASCII without spaces", ErrSession, name, c)
 		}
 	}
 	n := sessionSize - len(name)
@@ -66,11 +65,11 @@ func (s Session) String() string {
 	return string(s[i:])
 }
 
-// Transport reads MoldUDP64 packets. All numbers are big-endian. Heartbeat is how often an idle line speaks; 0 is the
-// one second of the specification.
+// Transport is the feeds.Transport for MoldUDP64. Heartbeat is the interval between packets on an
+// idle line; 0 means the specification's one second.
 type Transport struct{ Heartbeat time.Duration }
 
-// Traits returns the heartbeat, and that headers carry no send time.
+// Traits returns the heartbeat interval. MoldUDP64 headers have no send time.
 func (t Transport) Traits() feeds.Traits {
 	if t.Heartbeat <= 0 {
 		return feeds.Traits{Heartbeat: time.Second}
@@ -78,8 +77,8 @@ func (t Transport) Traits() feeds.Traits {
 	return feeds.Traits{Heartbeat: t.Heartbeat}
 }
 
-// Parse reads the head of one packet. It refuses a packet whose messages do not fill it exactly, or whose sequence is 0
-// or would wrap. A message of length 0 is legal.
+// Parse reads the header of one packet. It rejects a packet whose messages do not fill it exactly,
+// or whose sequence number is 0 or would overflow. Empty messages are valid.
 func (Transport) Parse(d []byte, h *feeds.Header) (why string, ok bool) {
 	if len(d) < HeaderSize {
 		return "short header", false
@@ -96,7 +95,7 @@ func (Transport) Parse(d []byte, h *feeds.Header) (why string, ok bool) {
 		return "sequence", false
 	}
 	if !fills(h.Body, h.Count) {
-		return "message blocks", false
+		return "message lengths do not match the packet size", false
 	}
 	return "", true
 }
@@ -116,13 +115,13 @@ func fills(b []byte, n int) bool {
 	return len(b) == 0
 }
 
-// Next cuts the first message off body, which Parse has measured.
+// Next returns the first message in body and the remaining bytes. Parse must have validated body.
 func (Transport) Next(body []byte) (msg, rest []byte) {
 	size := int(binary.BigEndian.Uint16(body))
 	return body[lengthSize : lengthSize+size], body[lengthSize+size:]
 }
 
-// putHeader writes the head of a packet or a request over the first HeaderSize bytes of b.
+// putHeader writes a packet or request header to the first HeaderSize bytes of b.
 func putHeader(b []byte, s Session, seq uint64, count int) {
 	copy(b, s[:])
 	binary.BigEndian.PutUint64(b[10:], seq)

@@ -6,30 +6,31 @@ import (
 	"fmt"
 )
 
-// Why a Packer or a Server takes a message no more.
+// Errors returned by Packer and Server.
 var (
-	// ErrTooLong says that a message does not fit in a packet by itself.
+	// ErrTooLong means that a single message does not fit in a packet.
 	ErrTooLong = errors.New("mold: message too long")
-	// ErrExhausted says that the sequence of the session has no number left.
+	// ErrExhausted means that the session has run out of sequence numbers.
 	ErrExhausted = errors.New("mold: sequence exhausted")
-	// ErrPacket says that a packet size cannot work.
+	// ErrPacket means that a packet size is out of range.
 	ErrPacket = errors.New("mold: packet size")
 )
 
-// Packer numbers the messages of one session and packs them into packets, each as full as it gets. It is not safe for
-// concurrent use.
+// Packer assigns sequence numbers to the messages of one session and batches them into packets. It
+// is not safe for concurrent use.
 type Packer struct {
 	session Session
 	most    int
 	first   uint64 // sequence of the first message in buf
 	count   int
 	buf     []byte
-	other   []byte // where the last packet that was given out still lies
+	other   []byte // buffer of the last packet returned
 	head    [HeaderSize]byte
 }
 
-// NewPacker returns a Packer of session whose packets have at most size bytes. Its first message is number first.
-// ErrPacket when size is below 64 or above the 65,507 bytes of a datagram; ErrExhausted when first is 0 or the last number.
+// NewPacker returns a Packer that builds packets of at most size bytes and numbers messages from
+// first. It returns ErrPacket unless size is 64 to 65,507, and ErrExhausted if first is 0 or
+// 2^64-1.
 func NewPacker(session Session, size int, first uint64) (*Packer, error) {
 	if size < 64 || size > maxPayload {
 		return nil, fmt.Errorf("%w = %d, want 64 to %d", ErrPacket, size, maxPayload)
@@ -46,14 +47,15 @@ func NewPacker(session Session, size int, first uint64) (*Packer, error) {
 // Session returns the session.
 func (p *Packer) Session() Session { return p.session }
 
-// Next returns the number that the next message gets.
+// Next returns the sequence number of the next message.
 func (p *Packer) Next() uint64 { return p.first + uint64(p.count) }
 
-// Pending returns how many messages wait to be flushed.
+// Pending returns the number of messages not yet flushed.
 func (p *Packer) Pending() int { return p.count }
 
-// Add gives msg the next number. When it does not fit beside those that wait, they are returned as the packet full,
-// which is to be sent and is valid until the next call; else full is nil. ErrTooLong and ErrExhausted change nothing.
+// Add queues msg with the next sequence number. If msg does not fit in the current packet, Add
+// starts a new one and returns the full packet, which the caller must send before the next call. On
+// ErrTooLong or ErrExhausted the Packer is unchanged.
 func (p *Packer) Add(msg []byte) (full []byte, err error) {
 	if len(msg) > maxMessage || HeaderSize+lengthSize+len(msg) > p.most {
 		return nil, fmt.Errorf("%w: %d bytes, want at most %d", ErrTooLong, len(msg), p.most-HeaderSize-lengthSize)
@@ -70,7 +72,8 @@ func (p *Packer) Add(msg []byte) (full []byte, err error) {
 	return full, nil
 }
 
-// Flush returns what waits as one packet, nil when nothing does. It is valid until the next call that returns a packet.
+// Flush returns the pending messages as one packet, or nil if there are none. The packet is valid
+// until the next call that returns one.
 func (p *Packer) Flush() []byte {
 	if p.count == 0 {
 		return nil
@@ -83,12 +86,12 @@ func (p *Packer) Flush() []byte {
 	return full
 }
 
-// Heartbeat returns the packet that says which number comes next, valid until the next call. It speaks of what was
-// flushed, so that nobody asks for what was never sent.
+// Heartbeat returns a heartbeat packet, valid until the next call. Its sequence number excludes
+// pending messages, so that receivers do not request messages that were never sent.
 func (p *Packer) Heartbeat() []byte { return p.bare(0) }
 
-// End returns the packet that says that the session is over, valid until the next call. Flush first: what waits is not
-// among what it speaks of.
+// End returns the end-of-session packet, valid until the next call. Call Flush first, because its
+// sequence number excludes pending messages.
 func (p *Packer) End() []byte { return p.bare(countEnd) }
 
 func (p *Packer) bare(count int) []byte {

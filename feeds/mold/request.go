@@ -6,23 +6,23 @@ import (
 	"github.com/failshut/failshut/feeds"
 )
 
-// Request asks for Count messages of Session from number First on.
+// Request asks for retransmission of Count messages of Session, starting at sequence number First.
 type Request struct {
 	Session Session
 	First   uint64
 	Count   int
 }
 
-// AppendRequest appends r as a datagram to b. A Count beyond what a header can say is cut to it: the answer is bounded
-// by one datagram anyhow, and what is still missing is asked for again.
+// AppendRequest appends the encoding of r to b. Count is capped at 65,534, which is more than one
+// response can hold.
 func AppendRequest(b []byte, r Request) []byte {
 	var h [HeaderSize]byte
 	putHeader(h[:], r.Session, r.First, min(max(r.Count, 0), countMost))
 	return append(b, h[:]...)
 }
 
-// ParseRequest reads a request. It refuses, with false, another length than that of a header, a sequence of 0, and a
-// count of 0 or of end of session.
+// ParseRequest decodes a request. It returns false if the length is not HeaderSize, the sequence
+// number is 0, or the count is 0 or the end-of-session marker.
 func ParseRequest(d []byte) (Request, bool) {
 	if len(d) != HeaderSize {
 		return Request{}, false
@@ -32,7 +32,8 @@ func ParseRequest(d []byte) (Request, bool) {
 	return r, r.First != 0 && r.Count != 0 && r.Count != countEnd
 }
 
-// AppendAsk appends, as a datagram, the request that a feeds.Channel over Transport asks for with o.
+// AppendAsk appends the encoding of the retransmission request o to b. Use it as
+// feeds.ServiceConfig.Ask.
 func AppendAsk(b []byte, o feeds.Output) []byte {
 	r := Request{First: o.From, Count: int(min(o.To-o.From, countMost-1)) + 1}
 	copy(r.Session[:], o.Session[:])

@@ -1,19 +1,19 @@
 package mold
 
-// ring keeps the last messages of a session as bytes. It grows in blocks as messages come, and uses the oldest block
-// again once as many messages are kept as it may.
+// ring stores the most recent messages of a session. It grows in blocks, and reuses the oldest
+// block once it is full.
 type ring struct {
-	most   int // messages that are answered for
+	most   int // number of messages available for retransmission
 	next   uint64
 	blocks []*block // oldest first; all but the last are full
 }
 
 const blockSize = 4096 // messages
 
-// block is blockSize messages in a row, end to end.
+// block stores up to blockSize consecutive messages in one buffer.
 type block struct {
 	first uint64
-	ends  []uint32 // where each one ends in bytes
+	ends  []uint32 // end offset of each message
 	bytes []byte
 }
 
@@ -34,7 +34,7 @@ func (r *ring) tail() *block {
 		return r.blocks[n-1]
 	}
 	var b *block
-	if n > 0 && r.next-r.blocks[0].first >= uint64(r.most+blockSize) { // its last message is no longer answered for
+	if n > 0 && r.next-r.blocks[0].first >= uint64(r.most+blockSize) { // all messages in the oldest block have expired
 		b = r.blocks[0]
 		copy(r.blocks, r.blocks[1:])
 		r.blocks = r.blocks[:n-1]
@@ -47,7 +47,7 @@ func (r *ring) tail() *block {
 	return b
 }
 
-// oldest returns the lowest number that is answered for; next when there is none.
+// oldest returns the lowest available sequence number, or next if the ring is empty.
 func (r *ring) oldest() uint64 {
 	if len(r.blocks) == 0 {
 		return r.next
@@ -59,7 +59,7 @@ func (r *ring) oldest() uint64 {
 	return first
 }
 
-// at returns the message of number seq, which must be from oldest to before next.
+// at returns message seq, which must be in [oldest, next).
 func (r *ring) at(seq uint64) []byte {
 	at := seq - r.blocks[0].first
 	b, i := r.blocks[at/blockSize], at%blockSize

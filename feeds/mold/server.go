@@ -7,22 +7,22 @@ import (
 	"net/netip"
 )
 
-// Limits bounds what a Server keeps and gives.
+// Limits holds the memory and rate limits of a Server.
 type Limits struct {
-	Messages int // kept, the latest ones
-	Packet   int // bytes of one answer
-	Rate     int // requests a second that each client may make
-	Burst    int // and at once
-	Clients  int // told apart at a time
+	Messages int // recent messages kept for retransmission
+	Packet   int // maximum response size in bytes
+	Rate     int // requests per second per client
+	Burst    int // requests that a client may make at once
+	Clients  int // clients tracked at a time
 }
 
-// DefaultLimits returns the last million messages, answers of 1,400 bytes, and 100 requests a second with bursts of 200
-// for each of 256 clients.
+// DefaultLimits returns limits of one million messages, 1,400-byte responses and 256 clients, each
+// allowed 100 requests per second with bursts of 200.
 func DefaultLimits() Limits {
 	return Limits{Messages: 1_000_000, Packet: 1400, Rate: 100, Burst: 200, Clients: 256}
 }
 
-// Validate lists every bound that cannot work, with the value found and the value wanted.
+// Validate returns an error that lists every invalid limit and its allowed range.
 func (l Limits) Validate() error {
 	var errs []error
 	for _, c := range []struct {
@@ -43,17 +43,17 @@ func (l Limits) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Verdict says what became of a request. The zero Verdict is not one.
+// Verdict is the outcome of a retransmission request. The zero value is invalid.
 type Verdict uint8
 
-// What may become of a request. Only Answered has an answer; all others are met with silence, as the protocol has it.
+// The outcomes of a request. Only Answered produces a response; the protocol has no error replies.
 const (
 	Answered     Verdict = iota + 1
-	Garbled              // no request
-	OtherSession         // of another session than the server's
-	OverBudget           // the client has asked too often, or there are too many clients
-	Gone                 // begins before what is kept
-	Ahead                // begins at what has not been sent yet
+	Garbled              // not a valid request
+	OtherSession         // the request is for a different session
+	OverBudget           // rate limit exceeded, or too many clients
+	Gone                 // the first requested message is no longer stored
+	Ahead                // the first requested message has not been sent yet
 )
 
 var verdictNames = [...]string{"", "answered", "garbled", "other_session", "over_budget", "gone", "ahead"}
@@ -66,8 +66,8 @@ func (v Verdict) String() string {
 	return verdictNames[v]
 }
 
-// Server keeps the last messages of one session and answers requests for them. It is pure: requests and Instants come
-// in, packets go out. It is not safe for concurrent use.
+// Server stores the recent messages of one session and answers retransmission requests. It does no
+// I/O and is not safe for concurrent use.
 type Server struct {
 	session Session
 	limits  Limits
@@ -76,7 +76,8 @@ type Server struct {
 	counts  [len(verdictNames)]uint64
 }
 
-// NewServer returns the Server of session, whose first message will be number first, or what Limits.Validate finds.
+// NewServer returns a Server that numbers messages from first. It returns an error if first or l is
+// invalid.
 func NewServer(session Session, first uint64, l Limits) (*Server, error) {
 	if err := l.Validate(); err != nil {
 		return nil, err
@@ -87,8 +88,8 @@ func NewServer(session Session, first uint64, l Limits) (*Server, error) {
 	return &Server{session: session, limits: l, ring: newRing(l.Messages, first), clients: NewBudgets(l.Rate, l.Burst, l.Clients)}, nil
 }
 
-// Add keeps msg under the next number. It must be called with the same messages in the same order as Packer.Add.
-// ErrTooLong when an answer could not hold it, ErrExhausted when there is no number left; both change nothing.
+// Add stores msg with the next sequence number. Call it with the same messages, in the same order,
+// as Packer.Add. On ErrTooLong or ErrExhausted the Server is unchanged.
 func (s *Server) Add(msg []byte) error {
 	if len(msg) > maxMessage || HeaderSize+lengthSize+len(msg) > s.limits.Packet {
 		return fmt.Errorf("%w: %d bytes, want at most %d", ErrTooLong, len(msg), s.limits.Packet-HeaderSize-lengthSize)
@@ -100,10 +101,10 @@ func (s *Server) Add(msg []byte) error {
 	return nil
 }
 
-// Range returns the lowest number that is kept, and the one that the next message gets.
+// Range returns the oldest stored sequence number and the next one to be assigned.
 func (s *Server) Range() (oldest, next uint64) { return s.ring.oldest(), s.ring.next }
 
-// Count returns how many requests came to v.
+// Count returns the number of requests with outcome v.
 func (s *Server) Count(v Verdict) uint64 {
 	if int(v) >= len(s.counts) {
 		return 0
@@ -111,8 +112,8 @@ func (s *Server) Count(v Verdict) uint64 {
 	return s.counts[v]
 }
 
-// Answer judges the datagram d that came from a client at Instant now. When the Verdict is Answered, answer is one
-// packet, appended to buf[:0]: the messages asked for from the first one on, as many as exist and fit.
+// Answer handles the request d, received at monotonic time now. If the Verdict is Answered, it
+// returns one packet, appended to buf[:0], with as many of the requested messages as exist and fit.
 func (s *Server) Answer(now int64, from netip.AddrPort, d, buf []byte) (answer []byte, v Verdict) {
 	answer, v = s.answer(now, from, d, buf)
 	s.counts[v]++
@@ -122,7 +123,7 @@ func (s *Server) Answer(now int64, from netip.AddrPort, d, buf []byte) (answer [
 func (s *Server) answer(now int64, from netip.AddrPort, d, buf []byte) ([]byte, Verdict) {
 	r, ok := ParseRequest(d)
 	switch {
-	case !s.clients.Spend(now, from): // garbage costs a token as well
+	case !s.clients.Spend(now, from): // invalid requests count against the limit too
 		return nil, OverBudget
 	case !ok:
 		return nil, Garbled
@@ -136,7 +137,7 @@ func (s *Server) answer(now int64, from netip.AddrPort, d, buf []byte) ([]byte, 
 	var head [HeaderSize]byte
 	b := append(buf[:0], head[:]...)
 	n := 0
-	last := s.ring.next - r.First // how many there are
+	last := s.ring.next - r.First // number of messages available
 	for uint64(n) < min(uint64(r.Count), last) {
 		msg := s.ring.at(r.First + uint64(n))
 		if len(b)+lengthSize+len(msg) > s.limits.Packet {

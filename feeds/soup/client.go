@@ -6,25 +6,28 @@ import (
 	"time"
 )
 
-// Pace is how often an idle side speaks, and after what silence the other one is given up.
+// Pace holds the heartbeat interval (Beat) and the silence after which the peer is considered
+// disconnected (Dead).
 type Pace struct{ Beat, Dead time.Duration }
 
-// DefaultPace is that of the specification: a heartbeat after 1 s, dead after 15 s.
+// DefaultPace returns the specification's values: a 1 s heartbeat and a 15 s timeout.
 func DefaultPace() Pace { return Pace{Beat: time.Second, Dead: 15 * time.Second} }
 
-// Event is what a Client hears. Data is valid until the function that it was given to returns.
+// Event is a packet received by a Client. Data is valid only until the callback returns.
 type Event struct {
 	// Kind is Accepted, Sequenced, Unsequenced, Debug or EndOfSession.
 	Kind Kind
-	// Seq is the number of a Sequenced message; of the others, of the next one.
+	// Seq is the sequence number of a Sequenced message. For other kinds it is the next one
+	// expected.
 	Seq uint64
-	// Fresh says that the accepted session is another than before: its numbers have nothing to do with those heard so far.
+	// Fresh is true if Accepted starts a new session, whose sequence numbers are unrelated to
+	// earlier ones.
 	Fresh bool
-	// Data is the message, and the session of an Accepted.
+	// Data is the payload or, for Accepted, the session name.
 	Data []byte
 }
 
-// stage is how far a conversation has come.
+// stage is the protocol state of a connection.
 type stage uint8
 
 const (
@@ -34,44 +37,46 @@ const (
 	over
 )
 
-// Client reads one stream of messages. For each connection call Open, send what it returns, and hand on what comes. It is not safe
-// for concurrent use.
+// Client reads a stream of messages and resumes it across reconnections. For each connection, send
+// the bytes returned by Open and pass received bytes to Take. It is not safe for concurrent use.
 type Client struct {
 	login   Login
 	pace    Pace
-	known   bool // login.Session is one that was accepted
+	known   bool // the server has accepted login.Session
 	stage   stage
 	in      buffer
 	heard   int64
 	said    int64
-	started uint64 // what the present connection began with
+	started uint64 // sequence number of the next message on this connection
 }
 
-// NewClient returns the Client that logs in as l says. ErrForm when no packet can say that, or the pace is none.
+// NewClient returns a Client that logs in with l. It returns ErrForm if l or p is invalid.
 func NewClient(l Login, p Pace) (*Client, error) {
 	if p.Beat <= 0 || p.Dead <= p.Beat {
-		return nil, fmt.Errorf("%w: heartbeats of %v and dead after %v, want them above 0 and the second above the first", ErrForm, p.Beat, p.Dead)
+		return nil, fmt.Errorf("%w: heartbeat interval %v must be positive and shorter than the timeout %v", ErrForm, p.Beat, p.Dead)
 	}
 	return &Client{login: l, pace: p}, l.Validate()
 }
 
-// Open begins the conversation on a new connection, and returns what is to be sent first. A stream that was heard before goes on with
-// the message after the last one.
+// Open prepares for a new connection and returns the login packet to send. After a reconnection,
+// the login requests the message that follows the last one received.
 func (c *Client) Open(now int64) []byte {
 	c.in.clear()
 	c.stage, c.heard, c.said = greeting, now, now
 	return c.login.append(nil)
 }
 
-// Next returns the session, and the number of the message after the last one that was heard.
+// Next returns the session and the next expected sequence number.
 func (c *Client) Next() (Session, uint64) { return c.login.Session, c.login.Next }
 
-// Ended reports whether the session is over: there is nothing to come back for.
+// Ended reports whether the server has ended the session, so that there is no need to reconnect.
 func (c *Client) Ended() bool { return c.stage == over }
 
-// Take takes bytes that came at Instant now, and tells take what they say. An error of take is returned. After an error the
-// connection is of no use; of the errors of this package, ErrLost and an ErrRefused for the session's sake mean that the stream
-// cannot be gone on with, and the next Open begins with what there is.
+// Take parses bytes received at monotonic time now and calls take for each event. It returns any
+// error from take. After an error, close the connection.
+//
+// After ErrLost, or ErrRefused because the session is unavailable, the stream cannot be resumed,
+// and the next Open requests the server's current session from the beginning.
 func (c *Client) Take(now int64, b []byte, take func(Event) error) error {
 	if len(b) > 0 {
 		c.heard = now
@@ -98,13 +103,14 @@ func (c *Client) packet(p Packet, take func(Event) error) error {
 		c.stage = over
 		return take(Event{Kind: EndOfSession, Seq: c.login.Next})
 	}
-	return fmt.Errorf("%w: packet of type %q has no place here", ErrForm, p.Kind)
+	return fmt.Errorf("%w: unexpected packet of type %q", ErrForm, p.Kind)
 }
 
-// message counts: nothing on the wire says which one it is. Those that were heard on an earlier connection are not told again.
+// message assigns the next sequence number, which is not on the wire. It skips messages already
+// received on an earlier connection.
 func (c *Client) message(d []byte, take func(Event) error) error {
 	if c.started == math.MaxUint64 {
-		return fmt.Errorf("%w: a message after number 2^64-2", ErrForm)
+		return fmt.Errorf("%w: sequence number exceeds 2^64-2", ErrForm)
 	}
 	seq := c.started
 	c.started++
@@ -122,7 +128,7 @@ func (c *Client) accepted(d []byte, take func(Event) error) error {
 	}
 	fresh := !c.known || s != c.login.Session
 	if !fresh && next > c.login.Next {
-		err := fmt.Errorf("%w: session %s goes on with %d, want %d", ErrLost, s, next, c.login.Next)
+		err := fmt.Errorf("%w: session %s resumes at %d, want %d", ErrLost, s, next, c.login.Next)
 		c.forget()
 		return err
 	}
@@ -134,10 +140,10 @@ func (c *Client) accepted(d []byte, take func(Event) error) error {
 	return take(Event{Kind: Accepted, Seq: c.login.Next, Fresh: fresh, Data: s[:]})
 }
 
-// refused judges a rejected login. A session that is not to be had any more is not asked for again.
+// refused handles a rejected login. An unavailable session is not requested again.
 func (c *Client) refused(d []byte) error {
 	if len(d) != 1 {
-		return fmt.Errorf("%w: a rejected login of %d bytes, want 1", ErrForm, len(d))
+		return fmt.Errorf("%w: Login Rejected packet has %d bytes, want 1", ErrForm, len(d))
 	}
 	if Reason(d[0]) == NoSession && c.known {
 		c.forget()
@@ -145,10 +151,11 @@ func (c *Client) refused(d []byte) error {
 	return fmt.Errorf("%w: %s", ErrRefused, Reason(d[0]))
 }
 
-// forget begins anew with whatever session is on.
+// forget makes the next login request the server's current session from the beginning.
 func (c *Client) forget() { c.login.Session, c.login.Next, c.known = Current, 1, false }
 
-// Tick returns what is to be sent at Instant now, if anything, or ErrSilent when the server is to be given up.
+// Tick returns a heartbeat to send if one is due at monotonic time now. It returns ErrSilent if the
+// server has timed out.
 func (c *Client) Tick(now int64) ([]byte, error) {
 	if now-c.heard >= int64(c.pace.Dead) {
 		return nil, fmt.Errorf("%w for %v", ErrSilent, time.Duration(now-c.heard))
@@ -160,7 +167,7 @@ func (c *Client) Tick(now int64) ([]byte, error) {
 	return appendPacket(nil, ClientBeat, nil), nil
 }
 
-// Deadline returns the Instant at which Tick has something to do.
+// Deadline returns the monotonic time at which to call Tick next.
 func (c *Client) Deadline() int64 {
 	if c.stage != talking {
 		return c.heard + int64(c.pace.Dead)

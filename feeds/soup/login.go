@@ -15,26 +15,27 @@ const (
 	acceptSize   = sessionSize + numberSize
 )
 
-// Session is the name of a session: ten characters, padded with blanks on the left. All blanks ask for the one that is on.
+// Session is a session name of ten characters, padded on the left with spaces.
 type Session [sessionSize]byte
 
-// Current is the Session of a login that does not mind which one it gets.
+// Current is the blank Session, with which a login requests the server's current session.
 var Current = Session([]byte("          "))
 
 // String returns the name without padding.
 func (s Session) String() string { return strings.TrimLeft(string(s[:]), " ") }
 
-// Login is what a client asks for: the messages of Session from number Next on; 0 is those that are yet to come.
+// Login requests the messages of Session starting at sequence number Next. If Next is 0, it
+// requests only new messages.
 type Login struct {
 	User, Password string // at most 6 and 10 printable ASCII characters without blanks
 	Session        Session
 	Next           uint64
 }
 
-// Validate returns what of l no packet can say, as ErrForm.
+// Validate returns ErrForm if the user name or password cannot be encoded.
 func (l Login) Validate() error {
 	if len(l.User) > userSize || len(l.Password) > passwordSize {
-		return fmt.Errorf("%w: user of %d and password of %d characters, want at most %d and %d", ErrForm, len(l.User), len(l.Password), userSize, passwordSize)
+		return fmt.Errorf("%w: user name and password have %d and %d characters, want at most %d and %d", ErrForm, len(l.User), len(l.Password), userSize, passwordSize)
 	}
 	for _, c := range []byte(l.User + l.Password) {
 		if c <= ' ' || c > '~' {
@@ -53,7 +54,7 @@ func (l Login) append(b []byte) []byte {
 // parseLogin reads the payload of a login request.
 func parseLogin(d []byte) (Login, error) {
 	if len(d) != loginSize {
-		return Login{}, fmt.Errorf("%w: a login of %d bytes, want %d", ErrForm, len(d), loginSize)
+		return Login{}, fmt.Errorf("%w: Login Request packet has %d bytes, want %d", ErrForm, len(d), loginSize)
 	}
 	const password, session, number = userSize, userSize + passwordSize, userSize + passwordSize + sessionSize
 	l := Login{User: strings.TrimRight(string(d[:password]), " "), Password: strings.TrimRight(string(d[password:session]), " ")}
@@ -70,7 +71,7 @@ func appendAccept(b []byte, s Session, next uint64) []byte {
 // parseAccept reads the payload of an accepted login. Numbers count from 1.
 func parseAccept(d []byte) (s Session, next uint64, err error) {
 	if len(d) != acceptSize {
-		return s, 0, fmt.Errorf("%w: an accepted login of %d bytes, want %d", ErrForm, len(d), acceptSize)
+		return s, 0, fmt.Errorf("%w: Login Accepted packet has %d bytes, want %d", ErrForm, len(d), acceptSize)
 	}
 	copy(s[:], d)
 	next, err = parseNumber(d[sessionSize:])
@@ -80,12 +81,12 @@ func parseAccept(d []byte) (s Session, next uint64, err error) {
 	return s, next, err
 }
 
-// parseNumber reads digits behind blanks.
+// parseNumber parses a decimal number padded on the left with spaces.
 func parseNumber(d []byte) (uint64, error) {
 	text := strings.TrimLeft(string(d), " ")
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("%w: number %q, want digits up to 2^64-1 behind blanks", ErrForm, d)
+		return 0, fmt.Errorf("%w: sequence number %q, want a left-padded decimal up to 2^64-1", ErrForm, d)
 	}
 	return n, nil
 }

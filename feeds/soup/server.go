@@ -8,10 +8,10 @@ import (
 // Reason is why a login is refused.
 type Reason byte
 
-// The reasons of the specification.
+// The reject codes defined by the specification.
 const (
-	NoAuthority Reason = 'A' // user, password, or more than that user may ask for
-	NoSession   Reason = 'S' // the session, or the messages of it that are asked for, are not to be had
+	NoAuthority Reason = 'A' // invalid credentials, or the request is not permitted
+	NoSession   Reason = 'S' // the session or the requested messages are unavailable
 )
 
 // String returns the reason in words.
@@ -25,42 +25,47 @@ func (r Reason) String() string {
 	return fmt.Sprintf("reason %q", byte(r))
 }
 
-// Refusal is a login that is turned away. Text is told ahead of it, for people. The zero Refusal is none.
+// Refusal describes a rejected login. Text, if set, is sent first in a Debug packet. The zero
+// Refusal accepts the login.
 type Refusal struct {
 	Reason Reason
 	Text   string
 }
 
-// Source is what a Server sends: one session of messages that count from 1.
+// Source provides a Server with the messages of one session, numbered from 1.
 type Source interface {
 	Session() Session
-	// Range returns the lowest number that is kept, and the one after the last. Ended says that no other follows.
+	// Range returns the oldest available sequence number, the number after the newest, and whether
+	// the session has ended.
 	Range() (oldest, next uint64, ended bool)
-	// Message returns message seq, which is kept. It is valid until the next call, and has at most 65,534 bytes.
+	// Message returns message seq, which must be within Range. The result has at most 65,534 bytes
+	// and is valid until the next call.
 	Message(seq uint64) []byte
 }
 
-// Server is the server's side of one connection. It is pure, and not safe for concurrent use.
+// Server is the server side of one connection. It does no I/O and is not safe for concurrent use.
 type Server struct {
 	pace   Pace
 	admit  func(now int64, l Login) (Source, Refusal)
 	source Source
-	next   uint64 // of the message that is sent next
-	answer []byte // to the login, until it is sent
+	next   uint64 // next sequence number to send
+	answer []byte // login response that has not been sent yet
 	stage  stage
 	in     buffer
 	heard  int64
 	said   int64
 }
 
-// NewServer returns the Server of a connection that was opened at Instant now. Admit judges its login and says what it is to be sent;
-// that the session is the one that was asked for, and has the messages, is judged here.
+// NewServer returns a Server for a connection opened at monotonic time now. It calls admit to
+// authenticate the login and select a Source, and then checks that the Source has the requested
+// session and messages.
 func NewServer(now int64, p Pace, admit func(now int64, l Login) (Source, Refusal)) *Server {
 	return &Server{pace: p, admit: admit, stage: greeting, heard: now, said: now}
 }
 
-// Take takes bytes that came at Instant now, and tells take of what the client says besides, which may be nil. ErrLogout when the
-// client leaves; after that and any other error the connection is to be closed, when what Say returns has been sent.
+// Take parses bytes received at monotonic time now. It passes Unsequenced and Debug packets to
+// take, which may be nil. It returns ErrLogout if the client logs out. After any error, send the
+// output of Say and close the connection.
 func (s *Server) Take(now int64, b []byte, take func(Packet) error) error {
 	if len(b) > 0 {
 		s.heard = now
@@ -80,11 +85,11 @@ func (s *Server) Take(now int64, b []byte, take func(Packet) error) error {
 			}
 			return nil
 		}
-		return fmt.Errorf("%w: packet of type %q has no place here", ErrForm, p.Kind)
+		return fmt.Errorf("%w: unexpected packet of type %q", ErrForm, p.Kind)
 	})
 }
 
-// greet answers the login.
+// handleLogin validates a login request and queues the response.
 func (s *Server) greet(now int64, d []byte) error {
 	l, err := parseLogin(d)
 	if err != nil {
@@ -107,24 +112,24 @@ func (s *Server) greet(now int64, d []byte) error {
 	return nil
 }
 
-// start returns the number that l begins with. What is not kept any more, or was never sent, is refused: a server that began
-// elsewhere would leave it to the client to find out.
+// start returns the first sequence number to send for l. It rejects a request for unavailable
+// messages instead of silently starting elsewhere.
 func start(source Source, l Login) (uint64, Refusal) {
 	on := source.Session()
 	oldest, next, _ := source.Range()
 	switch {
 	case l.Session != Current && l.Session != on:
-		return 0, Refusal{NoSession, fmt.Sprintf("session %s, want %s", l.Session, on)}
+		return 0, Refusal{NoSession, fmt.Sprintf("requested session %s, but the current one is %s", l.Session, on)}
 	case l.Next == 0:
 		return next, Refusal{}
 	case l.Next < oldest || l.Next > next:
-		return 0, Refusal{NoSession, fmt.Sprintf("message %d, want %d to %d", l.Next, oldest, next)}
+		return 0, Refusal{NoSession, fmt.Sprintf("requested message %d, but the valid range is %d to %d", l.Next, oldest, next)}
 	}
 	return l.Next, Refusal{}
 }
 
-// Say appends to b what is to be sent at Instant now, until it has most bytes or more: call it again when that is sent. An empty
-// answer says that there is nothing at present.
+// Say appends the packets to send at monotonic time now to b. It stops once it has added at least
+// limit bytes, so call it again after sending. It appends nothing if nothing is pending.
 func (s *Server) Say(now int64, b []byte, most int) []byte {
 	before := len(b)
 	b = append(b, s.answer...)
@@ -153,10 +158,10 @@ func (s *Server) messages(b []byte, most int) []byte {
 	return b
 }
 
-// Over reports whether nothing follows what Say has returned: the connection may be closed.
+// Over reports whether Say has returned all output, so that the connection can be closed.
 func (s *Server) Over() bool { return s.stage == over && len(s.answer) == 0 }
 
-// Silent returns ErrSilent when the client is to be given up at Instant now.
+// Silent returns ErrSilent if the client has timed out at monotonic time now.
 func (s *Server) Silent(now int64) error {
 	if now-s.heard < int64(s.pace.Dead) {
 		return nil
@@ -164,7 +169,8 @@ func (s *Server) Silent(now int64) error {
 	return fmt.Errorf("%w for %v", ErrSilent, time.Duration(now-s.heard))
 }
 
-// Deadline returns the Instant at which Say or Silent has something to do by itself.
+// Deadline returns the monotonic time at which to call Say and Silent next, for heartbeats and
+// timeouts.
 func (s *Server) Deadline() int64 {
 	if s.stage != talking {
 		return s.heard + int64(s.pace.Dead)

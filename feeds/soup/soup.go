@@ -1,10 +1,10 @@
-// Package soup speaks SoupBinTCP, Nasdaq's transport of numbered messages over a stream, as published in "SoupBinTCP 3.00":
-// the Client that reads one stream over as many connections as it takes, and the Server of one connection.
+// Package soup implements the client and server of Nasdaq's "SoupBinTCP 3.00", which carries
+// sequenced messages over TCP.
 //
-// It keeps P5 for them: messages bear no number on the wire, so each side counts from the accepted login, and a client that comes
-// back asks for the message after its last one. A message that it was told is not told again, and one that is no longer to be had is
-// an error and not a jump. What either side keeps is bounded by one packet (P6). Nothing here reads a clock or a socket: Instants and
-// bytes come in, bytes go out.
+// Sequence numbers are not on the wire: both sides count from the accepted login. A Client that
+// reconnects resumes after its last message, never delivers one twice, and returns an error if
+// messages are no longer available. The package reads no clock and does no I/O; callers pass in
+// bytes and monotonic times in nanoseconds. Each side buffers at most one incomplete packet.
 package soup
 
 import (
@@ -13,24 +13,25 @@ import (
 	"fmt"
 )
 
-// Why a conversation cannot go on. The connection is to be closed.
+// Errors after which the connection must be closed.
 var (
-	// ErrForm says that bytes are no packet, or a packet that has no place there.
-	ErrForm = errors.New("soup: malformed")
-	// ErrSilent says that the other side has said nothing for too long.
-	ErrSilent = errors.New("soup: the other side is silent")
-	// ErrRefused says that a login was refused.
+	// ErrForm means that a packet is malformed or unexpected, or that a setting is invalid.
+	ErrForm = errors.New("soup: invalid data")
+	// ErrSilent means that the peer has timed out.
+	ErrSilent = errors.New("soup: no data from the peer")
+	// ErrRefused means that the login was rejected.
 	ErrRefused = errors.New("soup: login refused")
-	// ErrLost says that messages between the last one and the next are no longer to be had.
+	// ErrLost means that the server no longer has the messages needed to resume.
 	ErrLost = errors.New("soup: messages are lost")
-	// ErrLogout says that the client has taken its leave.
+	// ErrLogout means that the client logged out.
 	ErrLogout = errors.New("soup: logged out")
 )
 
 // Kind is the type of a packet.
 type Kind byte
 
-// The packets. A server sends Accepted to EndOfSession, a client LoginRequest to Logout, and both Debug and Unsequenced.
+// The packet types. Servers send those from Accepted to EndOfSession, and clients those from
+// LoginRequest to Logout. Either side may send Debug and Unsequenced.
 const (
 	Debug        Kind = '+'
 	Unsequenced  Kind = 'U'
@@ -45,24 +46,25 @@ const (
 )
 
 const (
-	lengthSize = 2          // ahead of each packet; it counts the type and the payload
-	mostData   = 0xFFFF - 1 // bytes of one payload
+	lengthSize = 2          // size of the length prefix, which counts type and payload
+	mostData   = 0xFFFF - 1 // in bytes
 )
 
-// Packet is one packet. Its Data lies in the bytes that it was cut from.
+// Packet is a parsed packet. Data refers to the buffer that it was parsed from.
 type Packet struct {
 	Kind Kind
 	Data []byte
 }
 
-// Cut cuts the first packet off b. It returns false where b ends within it, and ErrForm for a packet without a type.
+// Cut parses the first packet in b. It returns false if the packet is incomplete, and ErrForm if
+// its length is 0.
 func Cut(b []byte) (p Packet, rest []byte, ok bool, err error) {
 	if len(b) < lengthSize {
 		return p, b, false, nil
 	}
 	size := int(binary.BigEndian.Uint16(b))
 	if size == 0 {
-		return p, b, false, fmt.Errorf("%w: a packet of 0 bytes, want at least its type", ErrForm)
+		return p, b, false, fmt.Errorf("%w: packet length is 0, want at least 1", ErrForm)
 	}
 	if len(b) < lengthSize+size {
 		return p, b, false, nil
@@ -70,7 +72,7 @@ func Cut(b []byte) (p Packet, rest []byte, ok bool, err error) {
 	return Packet{Kind(b[lengthSize]), b[lengthSize+1 : lengthSize+size]}, b[lengthSize+size:], true, nil
 }
 
-// Append appends one packet to b. ErrForm for data of more than 65,534 bytes, which leaves b as it was.
+// Append appends one packet to b. If data exceeds 65,534 bytes, it returns b unchanged and ErrForm.
 func Append(b []byte, kind Kind, data []byte) ([]byte, error) {
 	if len(data) > mostData {
 		return b, fmt.Errorf("%w: %d bytes in one packet, want at most %d", ErrForm, len(data), mostData)
@@ -78,16 +80,16 @@ func Append(b []byte, kind Kind, data []byte) ([]byte, error) {
 	return appendPacket(b, kind, data), nil
 }
 
-// appendPacket is Append of data that is known to fit.
+// appendPacket is Append without the length check.
 func appendPacket(b []byte, kind Kind, data []byte) []byte {
 	b = binary.BigEndian.AppendUint16(b, uint16(len(data)+1))
 	return append(append(b, byte(kind)), data...)
 }
 
-// buffer keeps the start of a packet whose end has not come. It never holds more than what was read at once and one packet.
+// buffer holds an incomplete packet between reads.
 type buffer struct{ kept []byte }
 
-// each gives every whole packet of what was kept and b to take, and keeps the rest.
+// each adds b to the buffer and calls take for each complete packet.
 func (k *buffer) each(b []byte, take func(Packet) error) error {
 	k.kept = append(k.kept, b...)
 	rest := k.kept

@@ -1,5 +1,5 @@
-// Package iextest writes IEX-TP segments with DEEP 1.0 and TOPS 1.6 messages, and captures of them, for tests. It promises only
-// what a test can check (P9): the same arguments give the same bytes. It is no venue and no recorder.
+// Package iextest builds IEX-TP segments, DEEP 1.0 and TOPS 1.6 messages, and packet captures for
+// tests. Its output is deterministic.
 package iextest
 
 import (
@@ -8,11 +8,11 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Start is the time at which the feeds of tests begin, in ns.
+// Start is the base time of all generated data, in Unix nanoseconds.
 const Start = 1_700_000_000_000_000_000
 
-// Segment is one IEX-TP segment. Sent is its send time in ns after Start. Count is that of Messages unless Heartbeat
-// of a sequence is wanted, which is a Segment without Messages.
+// Segment is one IEX-TP segment. Sent is its send time in nanoseconds after Start. A Segment
+// without Messages is a heartbeat.
 type Segment struct {
 	Tops     bool // TOPS 1.6 instead of DEEP 1.0
 	Session  uint32
@@ -43,7 +43,7 @@ func (s Segment) Bytes() []byte {
 	return b
 }
 
-// Level is a price level update of symbol: price in units of 1e-4.
+// Level returns a DEEP price level update. The price is in units of 1e-4.
 func Level(symbol string, side market.Side, price int64, size uint32, complete bool) []byte {
 	m := message(symbol, size, price, 30)
 	m[0] = '8'
@@ -56,7 +56,7 @@ func Level(symbol string, side market.Side, price int64, size uint32, complete b
 	return m
 }
 
-// Quote is a TOPS quote update of symbol: prices in units of 1e-4.
+// Quote returns a TOPS quote update. Prices are in units of 1e-4.
 func Quote(symbol string, bidSize uint32, bid, ask int64, askSize uint32) []byte {
 	m := message(symbol, bidSize, bid, 42)
 	m[0] = 'Q'
@@ -65,7 +65,7 @@ func Quote(symbol string, bidSize uint32, bid, ask int64, askSize uint32) []byte
 	return m
 }
 
-// Trade is a trade report of symbol: price in units of 1e-4.
+// Trade returns a trade report. The price is in units of 1e-4.
 func Trade(symbol string, price int64, size uint32) []byte {
 	m := message(symbol, size, price, 38)
 	m[0] = 'T'
@@ -83,7 +83,7 @@ func message(symbol string, size uint32, price int64, length int) []byte {
 	return m
 }
 
-// Frame is payload as an Ethernet frame with IPv4 and UDP to group 224.0.0.n, without checksums.
+// Frame wraps payload in UDP, IPv4 and Ethernet headers for group 224.0.0.n, without checksums.
 func Frame(payload []byte, n byte) []byte {
 	be := binary.BigEndian
 	b := make([]byte, 14+20+8, 14+20+8+len(payload))
@@ -99,7 +99,7 @@ func Frame(payload []byte, n byte) []byte {
 	return append(b, payload...)
 }
 
-// Pcap is a nanosecond capture of payloads, one each millisecond after Start.
+// Pcap returns a nanosecond pcap file with one payload per millisecond, beginning at Start.
 func Pcap(payloads ...[]byte) []byte {
 	le := binary.LittleEndian
 	b := make([]byte, 24)

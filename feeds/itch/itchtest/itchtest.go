@@ -1,5 +1,5 @@
-// Package itchtest writes days of ITCH 5.0 for tests: seeded, and always in accordance with themselves, beside the books that
-// they must make. It promises only what a test can check (P9): the same seed gives the same bytes. It is no venue; that is
+// Package itchtest generates random but consistent ITCH 5.0 messages for tests, along with the
+// books that they should produce. The same seed gives the same bytes. For a simulated exchange, see
 // venues/sim.
 package itchtest
 
@@ -16,12 +16,12 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Start is when a Flow begins: half past nine UTC of some day.
+// Start is the time of the first message of a Flow.
 var Start = market.StampOf(time.Date(2026, 1, 5, 9, 30, 0, 0, time.UTC))
 
 const cent = market.Price(10_000_000)
 
-// Day returns all messages of a day of f: its first ones, n more, and its end.
+// Day returns a full day from f: the opening messages, n random ones, and End of Messages.
 func Day(f *Flow, n int) ([][]byte, error) {
 	msgs := f.Open()
 	for range n {
@@ -34,7 +34,7 @@ func Day(f *Flow, n int) ([][]byte, error) {
 	return append(msgs, itch.AppendSystem(nil, itch.Head{Time: f.now}, itch.EndOfMessages)), nil
 }
 
-// File returns msgs as a BinaryFILE, whose end is marked by an empty message if one is given.
+// File encodes msgs as a BinaryFILE. Pass an empty last message to mark the end of the session.
 func File(msgs ...[]byte) []byte {
 	var b []byte
 	for _, m := range msgs {
@@ -52,7 +52,7 @@ type resting struct {
 	qty    market.Qty
 }
 
-// model is the naive book: every order is kept by itself, and levels are summed up whenever somebody asks.
+// model is a simple reference book that stores every order and sums the levels on demand.
 type model map[uint64]resting
 
 func (m model) levels(symbol int) (bids, asks []feeds.Level) {
@@ -72,12 +72,12 @@ func (m model) levels(symbol int) (bids, asks []feeds.Level) {
 	return bids, asks
 }
 
-// Flow makes the messages of a market that lives: the same for the same seed, and always in accordance with itself.
+// Flow generates a deterministic stream of consistent order and trade messages.
 type Flow struct {
-	Symbols []market.Symbol // locate codes count them from 1
-	Apart   bool            // bids and asks never meet
-	Keep    bool            // every order, for Levels and Orders
-	Every   time.Duration   // between two messages
+	Symbols []market.Symbol // the locate code is the index plus 1
+	Apart   bool            // never lock or cross the book
+	Keep    bool            // track all orders, as Levels and Orders require
+	Every   time.Duration   // time between messages
 
 	rnd    *rand.Rand
 	now    market.Timestamp
@@ -88,7 +88,7 @@ type Flow struct {
 	orders model
 }
 
-// NewFlow returns the Flow of seed for that many symbols, with at most about that many orders at a time.
+// NewFlow returns a Flow with the given number of symbols and at most about maxOrders live orders.
 func NewFlow(seed uint64, symbols, most int) *Flow {
 	f := &Flow{rnd: rand.New(rand.NewPCG(seed, 50)), now: Start, most: most, next: 1, orders: model{}}
 	for i := range symbols {
@@ -97,7 +97,7 @@ func NewFlow(seed uint64, symbols, most int) *Flow {
 	return f
 }
 
-// Orders returns how many orders rest. Keep must be set.
+// Orders returns the number of resting orders. Keep must be set.
 func (f *Flow) Orders() int { return len(f.orders) }
 
 // Levels sums up the orders of a symbol by price, best first. Keep must be set.
@@ -115,7 +115,8 @@ func (f *Flow) Open() [][]byte {
 	return msgs
 }
 
-// Step makes one message and says which symbol it is about. An error is a mistake in this package.
+// Step returns the next message and the index of its symbol. An error indicates a bug in this
+// package.
 func (f *Flow) Step() (msg []byte, symbol int, err error) {
 	f.now += market.Timestamp(f.Every)
 	switch r := f.rnd.IntN(100); {
@@ -143,7 +144,7 @@ func (f *Flow) wire(o resting) itch.Order {
 	return itch.Order{Ref: o.ref, Side: o.side, Qty: o.qty, Price: o.price, Symbol: f.Symbols[o.symbol]}
 }
 
-// fresh draws an order: most are near the middle, some far away, some across.
+// randomOrder returns a new order. Most are near the mid price; a few are far away or cross it.
 func (f *Flow) fresh(symbol int) resting {
 	o := resting{ref: f.next, symbol: symbol, side: market.Buy, qty: market.Qty(1+f.rnd.IntN(500)) * market.Unit}
 	f.next += 1 + f.rnd.Uint64N(3)
@@ -179,7 +180,7 @@ func (f *Flow) put(o resting) {
 	}
 }
 
-// pick prefers orders that came lately, as a market does.
+// pick returns the index of a random order, favouring recent ones as real markets do.
 func (f *Flow) pick() int {
 	n := len(f.live)
 	if f.rnd.IntN(3) > 0 {
@@ -194,7 +195,7 @@ func (f *Flow) drop(i int) {
 	f.live = f.live[:len(f.live)-1]
 }
 
-// take takes part of order i, or all of it.
+// take removes some or all shares of order i.
 func (f *Flow) take(i int, all bool) (resting, market.Qty) {
 	o := f.live[i]
 	n := int(o.qty / market.Unit)
