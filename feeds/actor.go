@@ -36,7 +36,7 @@ var channelBox = mailbox.One(8192, mailbox.Reject)
 
 // channelActor owns one Feed. After a restart it creates a new Feed, which recovers the session
 // from the beginning.
-type owner struct {
+type channelActor struct {
 	service  *Service
 	fence    actors.Fence
 	ready    func()
@@ -45,20 +45,20 @@ type owner struct {
 
 	feed   Feed
 	fanout *Fanout
-	gate   gate
+	sink   fencedSink
 	armed  int64 // monotonic time of the pending tick; 0 if none
 	live   bool  // the feed has been Live at least once
 }
 
 // Starting invalidates the books that subscribers received before a restart, and creates the Feed.
-func (a *owner) Starting(c *actors.Context[Message]) error {
-	a.fanout = a.service.fanout.turn(a.over)
+func (a *channelActor) Starting(c *actors.Context[Message]) error {
+	a.fanout = a.service.fanout.guarded(a.fenced)
 	defer a.fanout.leave()
-	a.gate = gate{service: a.service, page: a.service.page.Turn(a.over, a.fanout), over: a.over, log: c.Log()}
-	doubts, memory := a.service.takeOver(a.gate.page)
-	a.gate.startOver(memory.pos(), doubts, c.Instant())
+	a.sink = fencedSink{service: a.service, page: a.service.page.Turn(a.fenced, a.fanout), over: a.fenced, log: c.Log()}
+	doubts, memory := a.service.takeOver(a.sink.page)
+	a.sink.startOver(memory.pos(), doubts, c.Instant())
 	cfg := a.service.cfg.Feed
-	cfg.Sink, cfg.Memory = &a.gate, memory
+	cfg.Sink, cfg.Memory = &a.sink, memory
 	cfg.Offline, cfg.Requests, cfg.Snapshots = false, a.requests != nil, a.fetches != nil
 	var err error
 	if a.feed, err = a.service.cfg.New(cfg); err != nil {
@@ -72,11 +72,11 @@ func (a *owner) Starting(c *actors.Context[Message]) error {
 
 // fenced reports whether this actor has stopped or was abandoned by its supervisor. It is safe for
 // concurrent use.
-func (a *owner) over() bool { return errors.Is(a.fence.Check(), actors.ErrFenced) }
+func (a *channelActor) fenced() bool { return errors.Is(a.fence.Check(), actors.ErrFenced) }
 
 // Receive handles one message. A datagram is processed with the time at which it was read, so that
 // one that waited in the mailbox does not make the books look fresher than they are.
-func (a *owner) Receive(c *actors.Context[Message], m Message) error {
+func (a *channelActor) Receive(c *actors.Context[Message], m Message) error {
 	defer a.fanout.leave() // releases a subscriber that panicked
 	switch {
 	case m.show != "":
@@ -96,19 +96,19 @@ func (a *owner) Receive(c *actors.Context[Message], m Message) error {
 }
 
 // Stopping notifies subscribers that the feed is Down.
-func (a *owner) Stopping(c *actors.Context[Message], r actors.Reason) error {
+func (a *channelActor) Stopping(c *actors.Context[Message], r actors.Reason) error {
 	defer a.fanout.leave()
-	a.gate.State(StateChange{State: Down, Why: "feed stopped: " + string(r), Mono: c.Instant()})
+	a.sink.State(StateChange{State: Down, Why: "feed stopped: " + string(r), Mono: c.Instant()})
 	return nil
 }
 
-func (a *owner) step(c *actors.Context[Message], now int64, in Input) {
+func (a *channelActor) step(c *actors.Context[Message], now int64, in Input) {
 	for _, o := range a.feed.Step(now, in) {
-		if wishes := a.carrier(o); wishes != nil && wishes.Offer(o) != nil {
+		if queue := a.pipeFor(o); queue != nil && queue.Offer(o) != nil {
 			a.service.unasked() // the Channel repeats unanswered requests
 		}
 	}
-	a.fanout.owing(a.feed.Desk().Show)
+	a.fanout.catchUp(a.feed.Desk().Show)
 	a.arm(c)
 	if !a.live && a.feed.Desk().State() == Live {
 		a.live = true
@@ -118,7 +118,7 @@ func (a *owner) step(c *actors.Context[Message], now int64, in Input) {
 
 // pipeFor returns the queue of the worker that handles o, or nil if there is none. Snapshots of a
 // single instrument are not supported.
-func (a *owner) carrier(o Output) *actors.Pipe[Output] {
+func (a *channelActor) pipeFor(o Output) *actors.Pipe[Output] {
 	switch {
 	case o.Kind == Request:
 		return a.requests
@@ -131,7 +131,7 @@ func (a *owner) carrier(o Output) *actors.Pipe[Output] {
 
 // arm schedules a tick for the feed's deadline. If an earlier tick is pending, that one schedules
 // the next. The deadline moves with every packet, and this avoids resetting the timer each time.
-func (a *owner) arm(c *actors.Context[Message]) {
+func (a *channelActor) arm(c *actors.Context[Message]) {
 	at := a.feed.Deadline()
 	if at == 0 || a.armed != 0 && a.armed <= at {
 		return
@@ -142,7 +142,7 @@ func (a *owner) arm(c *actors.Context[Message]) {
 
 // fencedSink passes a feed's events to subscribers until its actor stops or is abandoned. It
 // records which individual books are not Live, so that a restarted actor can reset their states.
-type gate struct {
+type fencedSink struct {
 	service *Service
 	page    *Page
 	over    func() bool
@@ -151,43 +151,43 @@ type gate struct {
 
 // startOver makes subscribers discard their books and resets the states of the given instruments.
 // Subscribers have already received the events before pos.
-func (g *gate) startOver(pos Pos, doubts []market.Instrument, mono int64) {
+func (g *fencedSink) startOver(pos Pos, notLive []market.Instrument, mono int64) {
 	g.State(StateChange{Pos: pos, State: Down, Reset: true, Why: "feed starts", Mono: mono})
-	for _, i := range doubts {
+	for _, i := range notLive {
 		g.State(StateChange{Pos: pos, Instrument: i, State: Live, Why: "feed starts", Mono: mono}) // the channel's Down state still applies
 	}
 }
 
 // Quote implements Sink.
-func (g *gate) Quote(q Quote) {
+func (g *fencedSink) Quote(q Quote) {
 	if !g.over() {
 		g.page.Quote(q)
 	}
 }
 
 // Depth implements Sink.
-func (g *gate) Depth(d Depth) {
+func (g *fencedSink) Depth(d Depth) {
 	if !g.over() {
 		g.page.Depth(d)
 	}
 }
 
 // Trade implements Sink.
-func (g *gate) Trade(t Trade) {
+func (g *fencedSink) Trade(t Trade) {
 	if !g.over() {
 		g.page.Trade(t)
 	}
 }
 
 // Status implements StatusSink.
-func (g *gate) Status(c StatusChange) {
+func (g *fencedSink) Status(c StatusChange) {
 	if !g.over() {
 		g.page.Status(c)
 	}
 }
 
 // State logs c and passes it on.
-func (g *gate) State(c StateChange) {
+func (g *fencedSink) State(c StateChange) {
 	if g.over() {
 		return
 	}
@@ -198,10 +198,10 @@ func (g *gate) State(c StateChange) {
 			level = slog.LevelWarn
 		}
 	case c.State == Live:
-		g.service.doubt(g.page, c.Instrument, false)
+		g.service.setNotLive(g.page, c.Instrument, false)
 	default:
 		level = slog.LevelWarn
-		g.service.doubt(g.page, c.Instrument, true)
+		g.service.setNotLive(g.page, c.Instrument, true)
 	}
 	attrs := []slog.Attr{slog.String("feed", g.service.cfg.Feed.Name), slog.String("state", c.State.String()), slog.String("why", c.Why)}
 	if c.Instrument.Valid() {
@@ -212,14 +212,14 @@ func (g *gate) State(c StateChange) {
 }
 
 // Proven implements Prover.
-func (g *gate) Proven(mono int64) {
+func (g *fencedSink) Proven(mono int64) {
 	if !g.over() {
 		g.page.Proven(mono)
 	}
 }
 
 // ProvenBook implements Prover.
-func (g *gate) ProvenBook(i market.Instrument, mono int64) {
+func (g *fencedSink) ProvenBook(i market.Instrument, mono int64) {
 	if !g.over() {
 		g.page.ProvenBook(i, mono)
 	}

@@ -9,14 +9,14 @@ import (
 
 // Board holds the latest Quote of every instrument. Each feed writes through its own [Page]. Reads
 // are safe from any goroutine, take no lock and do not allocate. The zero Board is ready to use.
-type Board struct{ spots sync.Map } // market.Instrument → *boardEntry
+type Board struct{ entries sync.Map } // market.Instrument → *boardEntry
 
 // Page is the Sink through which one run of a feed writes to a Board. It can forward events to
 // another Sink, and hides the prices of a book that is no longer Live before it forwards that
 // change. Only one goroutine may write to a Page.
 type Page struct {
 	board  *Board
-	column *column
+	feed   *feedPages
 	number uint64 // increases with each restart of the feed
 	over   func() bool
 	next   Sink
@@ -28,12 +28,12 @@ type Page struct {
 }
 
 // feedPages points to the current Page of one feed. Pages from before a restart are not read.
-type column struct{ page atomic.Pointer[Page] }
+type feedPages struct{ page atomic.Pointer[Page] }
 
 // boardEntry links an instrument to the feed that first reported it, and to its latest slot.
-type spot struct {
-	column *column
-	slot   atomic.Pointer[slot]
+type boardEntry struct {
+	feed *feedPages
+	slot atomic.Pointer[slot]
 }
 
 // slot holds one instrument's quote under a seqlock: version is odd during a write, and readers
@@ -54,8 +54,8 @@ const quoteWords = 11
 // may be nil. An instrument belongs to the feed that first reports it, so configure each instrument
 // on one feed only.
 func (b *Board) Page(next Sink) *Page {
-	p := &Page{board: b, column: &column{}, next: orDiscard(next), slots: map[market.Instrument]*slot{}}
-	p.column.page.Store(p)
+	p := &Page{board: b, feed: &feedPages{}, next: orDiscard(next), slots: map[market.Instrument]*slot{}}
+	p.feed.page.Store(p)
 	return p
 }
 
@@ -64,16 +64,16 @@ func (b *Board) Page(next Sink) *Page {
 //
 // Once stopped returns true, no quote on the new Page is Live. It is called by every Read, from any
 // goroutine, and must not block. It may be nil.
-func (p *Page) Turn(over func() bool, next Sink) *Page {
-	n := &Page{board: p.board, column: p.column, over: over, next: orDiscard(next), slots: map[market.Instrument]*slot{}}
+func (p *Page) Turn(stopped func() bool, next Sink) *Page {
+	n := &Page{board: p.board, feed: p.feed, over: stopped, next: orDiscard(next), slots: map[market.Instrument]*slot{}}
 	n.state.Store(uint32(Down))
 	for {
-		old := p.column.page.Load()
-		if over != nil && over() {
+		old := p.feed.page.Load()
+		if stopped != nil && stopped() {
 			return n // do not replace a newer Page
 		}
 		n.number = old.number + 1
-		if p.column.page.CompareAndSwap(old, n) {
+		if p.feed.page.CompareAndSwap(old, n) {
 			return n
 		}
 		n.number = 0
@@ -90,19 +90,19 @@ func orDiscard(s Sink) Sink {
 // Read returns the latest quote of i, or false if no feed has reported i. A quote that is not Live
 // has its State set and no prices.
 func (b *Board) Read(i market.Instrument) (Quote, bool) {
-	v, ok := b.spots.Load(i)
+	v, ok := b.entries.Load(i)
 	if !ok {
 		return Quote{}, false
 	}
-	return v.(*spot).read(i), true
+	return v.(*boardEntry).read(i), true
 }
 
 // read returns the quote from the feed's current Page. It checks the state after loading the
 // prices, so any price it returns was Live during the call.
-func (t *spot) read(i market.Instrument) Quote {
-	p, s := t.column.page.Load(), t.slot.Load()
+func (t *boardEntry) read(i market.Instrument) Quote {
+	p, s := t.feed.page.Load(), t.slot.Load()
 	if s.page != p { // not reported since the feed restarted
-		return p.judge(Quote{Instrument: i}, Live, ^uint64(0))
+		return p.withState(Quote{Instrument: i}, Live, ^uint64(0))
 	}
 	for {
 		before := s.version.Load()
@@ -111,14 +111,14 @@ func (t *spot) read(i market.Instrument) Quote {
 		}
 		q, shown := s.quote(i)
 		if s.version.Load() == before {
-			return p.judge(q, State(s.state.Load()), shown)
+			return p.withState(q, State(s.state.Load()), shown)
 		}
 	}
 }
 
 // withState sets the State of q, and clears its prices unless book and channel are Live and the
 // quote has not been invalidated. Call it after reading the prices, to catch a concurrent change.
-func (p *Page) judge(q Quote, book State, shown uint64) Quote {
+func (p *Page) withState(q Quote, book State, shown uint64) Quote {
 	proven := p.proven.Load()
 	st := State(p.state.Load()).Worse(book)
 	if st == Live && shown != p.hidden.Load() {
@@ -239,18 +239,18 @@ func (p *Page) slot(i market.Instrument) *slot {
 	s.state.Store(uint32(Live))
 	s.shown.Store(^uint64(0))
 	p.slots[i] = s
-	fresh := &spot{column: p.column}
+	fresh := &boardEntry{feed: p.feed}
 	fresh.slot.Store(s)
-	if v, taken := p.board.spots.LoadOrStore(i, fresh); taken {
-		v.(*spot).give(s)
+	if v, taken := p.board.entries.LoadOrStore(i, fresh); taken {
+		v.(*boardEntry).setSlot(s)
 	}
 	return s
 }
 
 // setSlot makes s the current slot, unless the instrument belongs to another feed or a newer Page
 // has already set one.
-func (t *spot) give(s *slot) {
-	if t.column != s.page.column {
+func (t *boardEntry) setSlot(s *slot) {
+	if t.feed != s.page.feed {
 		return
 	}
 	for {

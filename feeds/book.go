@@ -23,13 +23,13 @@ type Ladder interface {
 // they move only a few cached entries, which is cheaper than walking a tree.
 type Book struct {
 	bids, asks []Level // best level last
-	most       int
+	maxLevels  int
 	known      PriceRange
 }
 
 // NewBook returns an empty Book with at most the given number of levels per side. When a side
 // overflows, its worst level is dropped and Range narrows accordingly.
-func NewBook(levels int) *Book { return &Book{most: max(levels, 1)} }
+func NewBook(levels int) *Book { return &Book{maxLevels: max(levels, 1)} }
 
 // Set sets the quantity at price on side; 0 removes the level. It reports whether the level already
 // existed. It allocates only when the book grows.
@@ -44,7 +44,7 @@ func (b *Book) Set(side market.Side, price market.Price, qty market.Qty) (known 
 
 // set updates one side, whose levels are sorted by ascending sign*price.
 func (b *Book) set(levels []Level, price market.Price, qty market.Qty, sign market.Price) ([]Level, bool) {
-	i := place(levels, price, sign)
+	i := searchLevels(levels, price, sign)
 	known := i < len(levels) && levels[i].Price == price
 	switch {
 	case known && qty != 0:
@@ -59,7 +59,7 @@ func (b *Book) set(levels []Level, price market.Price, qty market.Qty, sign mark
 }
 
 func (b *Book) insert(levels []Level, i int, l Level, sign market.Price) []Level {
-	if len(levels) >= b.most {
+	if len(levels) >= b.maxLevels {
 		if i == 0 { // the side is full and l is its worst level
 			b.narrow(levels[0].Price, sign)
 			return levels
@@ -89,7 +89,7 @@ func (b *Book) narrow(worst, sign market.Price) {
 
 // searchLevels returns the index at which price is or would be inserted. It scans the best few
 // levels first, because most updates are there.
-func place(levels []Level, price, sign market.Price) int {
+func searchLevels(levels []Level, price, sign market.Price) int {
 	hi := len(levels)
 	for n := 0; n < 8 && hi > 0; n++ {
 		p := levels[hi-1].Price

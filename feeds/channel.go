@@ -12,29 +12,29 @@ import (
 // duplicates and gaps, requests missing messages, and passes each message to its Codec once and in
 // order.
 type Channel struct {
-	desk      Desk
+	books     BookSet
 	cfg       Config
 	transport Transport
 	traits    Traits
 	codec     Codec
 	memory    *Memory
 
-	started bool
-	ended   bool  // the venue has ended the session
-	spoken  int64 // monotonic time of the last well-formed packet on any line
-	session Session
-	expect  uint64 // next sequence number to deliver
-	high    uint64 // subscribers have already received the messages before this one
-	top     uint64 // one past the highest sequence number known to exist
-	hold    hold
-	seen    seen
-	lines   []line
-	foreign candidate
-	left    [4]Session // previous sessions, newest first
-	leaves  int        // number of previous sessions stored
-	heal    recovery
-	types   [256]uint64
-	head    Header
+	started     bool
+	ended       bool  // the venue has ended the session
+	lastPacket  int64 // monotonic time of the last well-formed packet on any line
+	session     Session
+	expect      uint64 // next sequence number to deliver
+	high        uint64 // subscribers have already received the messages before this one
+	top         uint64 // one past the highest sequence number known to exist
+	hold        reorderBuffer
+	seen        digestRing
+	lines       []line
+	foreign     candidate
+	previous    [4]Session // previous sessions, newest first
+	numPrevious int        // number of previous sessions stored
+	recovery    recovery
+	types       [256]uint64
+	head        Header
 }
 
 // Prover is implemented by a Sink that tracks quote freshness. It is notified whenever Live books
@@ -64,16 +64,16 @@ func NewChannel(cfg Config, transport Transport, codec Codec) (*Channel, error) 
 	}
 	c := &Channel{
 		cfg: cfg, transport: transport, traits: transport.Traits(), codec: codec, memory: memory,
-		desk: NewDesk(cfg, Down, false), seen: newSeen(cfg.Limits.Seen),
+		books: NewBookSet(cfg, Down, false), seen: newDigestRing(cfg.Limits.Seen),
 	}
-	c.desk.memory, c.desk.images = memory, c.traits.Images
-	c.desk.pos.Epoch = memory.pos().Epoch
-	c.heal.init(cfg)
+	c.books.memory, c.books.images = memory, c.traits.Images
+	c.books.pos.Epoch = memory.pos().Epoch
+	c.recovery.init(cfg)
 	return c, nil
 }
 
 // Desk returns the feed's books, their states and its counters.
-func (c *Channel) Desk() *Desk { return &c.desk }
+func (c *Channel) Desk() *BookSet { return &c.books }
 
 // Detects returns BySequence.
 func (c *Channel) Detects() Detection { return BySequence }
@@ -99,10 +99,10 @@ func (c *Channel) Step(now int64, in Input) []Output {
 	case Packet, Resent, Garbled:
 		c.datagram(now, in)
 	case Control, Body:
-		c.desk.Counts.Control++
+		c.books.Counts.Control++
 	case LineUp:
 		if !c.started {
-			c.desk.TurnAll(Syncing, "line up")
+			c.books.TurnAll(Syncing, "line up")
 		}
 	case LineDown:
 		c.lineDown()
@@ -114,38 +114,38 @@ func (c *Channel) Step(now int64, in Input) []Output {
 		c.finish(now)
 	case Tick:
 	}
-	c.judgeTime(now)
-	return c.desk.TakeOutputs()
+	c.checkTimers(now)
+	return c.books.TakeOutputs()
 }
 
 func (c *Channel) lineDown() {
-	if c.desk.state != Quarantined && c.desk.state != Suspect && c.desk.state != Recovering {
-		c.desk.TurnAll(Down, "line lost")
+	if c.books.state != Quarantined && c.books.state != Suspect && c.books.state != Recovering {
+		c.books.TurnAll(Down, "line lost")
 	}
 }
 
 // datagram validates one datagram and processes it if it is well-formed.
 func (c *Channel) datagram(now int64, in Input) {
-	c.desk.Counts.Packets++
+	c.books.Counts.Packets++
 	h := &c.head
 	why, ok := "not a datagram", false
 	if in.Kind != Garbled {
 		why, ok = c.transport.Parse(in.Data, h)
 	}
 	if ok {
-		why, ok = c.lengths(h)
+		why, ok = c.checkLengths(h)
 	}
 	if !ok {
-		c.desk.Counts.Malformed++
+		c.books.Counts.Malformed++
 		if f := c.cfg.Events.Malformed; f != nil {
 			f(in.Line, why)
 		}
 		return
 	}
-	c.desk.Counts.seen(in.Recv, 0, int64(c.traits.Heartbeat))
-	c.desk.Stamp(in.Recv, now)
+	c.books.Counts.seen(in.Recv, 0, int64(c.traits.Heartbeat))
+	c.books.Stamp(in.Recv, now)
 	if in.Kind == Packet {
-		c.spoken = now
+		c.lastPacket = now
 	}
 	c.note(in, h)
 	c.route(now, in, h)
@@ -153,13 +153,13 @@ func (c *Channel) datagram(now int64, in Input) {
 
 // checkLengths validates the length of every message before any is applied, because one wrong
 // length corrupts the rest of the datagram.
-func (c *Channel) lengths(h *Header) (why string, ok bool) {
+func (c *Channel) checkLengths(h *Header) (why string, ok bool) {
 	body := h.Body
 	for range h.Count {
 		var msg []byte
 		msg, body = c.transport.Next(body)
 		if len(msg) > 0 && c.codec.Check(msg) == BadLength {
-			return "message length", false
+			return "wrong message length", false
 		}
 	}
 	return "", true
@@ -167,7 +167,7 @@ func (c *Channel) lengths(h *Header) (why string, ok bool) {
 
 func (c *Channel) note(in Input, h *Header) {
 	if h.Count == 0 && !h.End {
-		c.desk.Counts.Heartbeats++
+		c.books.Counts.Heartbeats++
 		if f := c.cfg.Events.Heartbeat; f != nil {
 			f(in.Line)
 		}
@@ -182,19 +182,19 @@ func (c *Channel) route(now int64, in Input, h *Header) {
 	switch {
 	case !c.started:
 		c.begin(now, h, "first packet")
-		c.startsOver(now, in, h)
+		c.checkReset(now, in, h)
 	case h.Session != c.session:
-		c.unseen(now, in, h)
+		c.otherSession(now, in, h)
 		return
 	default:
-		c.foreign.stray(c)
-		c.startsOver(now, in, h)
+		c.foreign.discard(c)
+		c.checkReset(now, in, h)
 	}
 	c.sequence(now, in, h)
 }
 
 // checkReset begins a new epoch if h shows that the session's sequence numbers were reset.
-func (c *Channel) startsOver(now int64, in Input, h *Header) {
+func (c *Channel) checkReset(now int64, in Input, h *Header) {
 	if in.Kind == Packet && c.line(in.Line).resets(h, c.traits) {
 		c.flushHeld(now)
 		c.begin(now, h, "sequence started over")
@@ -207,62 +207,62 @@ func (c *Channel) sequence(now int64, in Input, h *Header) {
 	c.top = max(c.top, end)
 	fresh := max(h.First, c.expect)
 	before := c.expect
-	if c.proves(in, h) {
-		c.revive(now)
+	if c.isProgress(in, h) {
+		c.markActive(now)
 	}
-	e := early{first: h.First, count: h.Count, end: h.End, line: in.Line, in: in}
+	e := heldDatagram{first: h.First, count: h.Count, end: h.End, line: in.Line, in: in}
 	e.in.Data = h.Body
 	if h.First > c.expect {
-		c.keep(now, e)
+		c.bufferEarly(now, e)
 	} else {
 		c.deliver(&e)
 		c.drain(now)
 	}
 	l := c.line(in.Line)
 	if in.Kind == Packet && h.Count > 0 && end > before && fresh < l.high {
-		c.desk.Counts.Reordered++
+		c.books.Counts.Reordered++
 		if f := c.cfg.Events.Reordered; f != nil {
 			f(in.Line)
 		}
 	}
 	if in.Kind == Packet {
 		l.saw(h, end)
-		c.memory.saw(lineNumber(in.Line), *l)
+		c.memory.recordLine(lineNumber(in.Line), *l)
 	} else {
-		c.heal.answered(h.First, h.Count)
+		c.recovery.answered(h.First, h.Count)
 	}
-	if c.desk.prover != nil && c.desk.state == Live {
-		c.desk.prover.Proven(c.desk.heard)
+	if c.books.prover != nil && c.books.state == Live {
+		c.books.prover.Proven(c.books.lastProgress)
 	}
 }
 
 // isProgress reports whether h carries the next expected message, or is a heartbeat with that
 // sequence number. Duplicates, old heartbeats and empty retransmissions do not show that the books
 // are up to date.
-func (c *Channel) proves(in Input, h *Header) bool {
+func (c *Channel) isProgress(in Input, h *Header) bool {
 	end := h.First + uint64(h.Count)
 	return h.First <= c.expect && (end > c.expect || h.Count == 0 && end == c.expect && in.Kind == Packet)
 }
 
 // markActive records that a packet arrived in sequence, and leaves state Stale or Down.
-func (c *Channel) revive(now int64) {
-	c.desk.heard = now
-	s := c.desk.state
+func (c *Channel) markActive(now int64) {
+	c.books.lastProgress = now
+	s := c.books.state
 	if s != Stale && (s != Down || c.ended) {
 		return
 	}
 	switch {
-	case !c.desk.exact:
-		c.desk.TurnAll(Syncing, "start is missing")
-	case c.heal.since == 0:
-		c.desk.TurnAll(Live, "in sequence again")
+	case !c.books.exact:
+		c.books.TurnAll(Syncing, "start is missing")
+	case c.recovery.since == 0:
+		c.books.TurnAll(Live, "in sequence again")
 	default:
-		c.desk.TurnAll(Syncing, "a hole is open")
+		c.books.TurnAll(Syncing, "a hole is open")
 	}
 }
 
 // deliver applies the new messages in e, which must start at or before the next expected one.
-func (c *Channel) deliver(e *early) {
+func (c *Channel) deliver(e *heldDatagram) {
 	body, seq := e.in.Data, e.first
 	for range e.count {
 		var msg []byte
@@ -274,8 +274,8 @@ func (c *Channel) deliver(e *early) {
 		}
 		seq++
 	}
-	c.codec.Flush(&c.desk)
-	c.desk.Flush()
+	c.codec.Flush(&c.books)
+	c.books.Flush()
 	if e.end && e.first >= c.expect && !c.ended {
 		c.endSession()
 	}
@@ -283,10 +283,10 @@ func (c *Channel) deliver(e *early) {
 
 func (c *Channel) apply(seq uint64, msg []byte) {
 	c.expect = seq + 1
-	d := &c.desk
-	d.old = seq < c.high
+	d := &c.books
+	d.replaying = seq < c.high
 	known := len(msg) > 0 && c.codec.Check(msg) == KnownType
-	if !d.old {
+	if !d.replaying {
 		c.high = c.expect
 		d.Counts.Messages++
 		if known {
@@ -301,11 +301,11 @@ func (c *Channel) apply(seq uint64, msg []byte) {
 	}
 	d.At(Pos{d.pos.Epoch, seq}, d.Counts.Messages-1, 0)
 	c.codec.Apply(d, msg)
-	d.old = false
+	d.replaying = false
 }
 
 func (c *Channel) unknown(msg []byte) {
-	c.desk.Counts.UnknownTypes++
+	c.books.Counts.UnknownTypes++
 	if f := c.cfg.Events.UnknownType; f != nil {
 		var kind byte
 		if len(msg) > 0 {
@@ -318,16 +318,16 @@ func (c *Channel) unknown(msg []byte) {
 // duplicate counts a message that was already delivered or skipped. It quarantines the channel if
 // the message differs from the delivered copy.
 func (c *Channel) duplicate(seq uint64, msg []byte, line int) {
-	c.desk.Counts.Duplicates++
+	c.books.Counts.Duplicates++
 	if f := c.cfg.Events.Duplicate; f != nil {
 		f(line)
 	}
 	if !c.seen.differs(seq, c.expect, msg) {
 		return
 	}
-	c.desk.Counts.Conflicts++
+	c.books.Counts.Conflicts++
 	if f := c.cfg.Events.Conflict; f != nil {
-		f(Pos{c.desk.pos.Epoch, seq})
+		f(Pos{c.books.pos.Epoch, seq})
 	}
 	c.quarantine("conflict")
 }
@@ -335,9 +335,9 @@ func (c *Channel) duplicate(seq uint64, msg []byte, line int) {
 // endSession marks the channel Down after the venue's end-of-session packet.
 func (c *Channel) endSession() {
 	c.ended = true
-	c.desk.Counts.EndOfSession = true
-	if c.desk.state != Quarantined {
-		c.desk.TurnAll(Down, "end of session")
+	c.books.Counts.EndOfSession = true
+	if c.books.state != Quarantined {
+		c.books.TurnAll(Down, "end of session")
 	}
 	if f := c.cfg.Events.EndOfSession; f != nil {
 		f()
@@ -347,35 +347,37 @@ func (c *Channel) endSession() {
 // finish resolves open gaps and unconfirmed sessions at the end of input.
 func (c *Channel) finish(now int64) {
 	c.flushHeld(now)
-	c.foreign.stray(c)
+	c.foreign.discard(c)
 }
 
 // checkTimers marks a silent channel Stale and, on a live feed, advances gap recovery.
-func (c *Channel) judgeTime(now int64) {
-	if c.desk.state == Live && now-c.desk.heard > c.patience() {
+func (c *Channel) checkTimers(now int64) {
+	if c.books.state == Live && now-c.books.lastProgress > c.silenceTimeout() {
 		if f := c.cfg.Events.Silence; f != nil {
-			f(time.Duration(now - c.desk.heard))
+			f(time.Duration(now - c.books.lastProgress))
 		}
-		c.desk.TurnAll(Stale, "silence")
+		c.books.TurnAll(Stale, "silence")
 	}
 	if !c.cfg.Offline {
-		c.judgeHole(now)
+		c.advanceRecovery(now)
 	}
 }
 
 // silenceTimeout returns how long the channel may be silent before it is Stale, in nanoseconds.
-func (c *Channel) patience() int64 { return int64(c.cfg.Limits.Silence) * int64(c.traits.Heartbeat) }
+func (c *Channel) silenceTimeout() int64 {
+	return int64(c.cfg.Limits.Silence) * int64(c.traits.Heartbeat)
+}
 
 // Deadline returns the monotonic time at which the next Tick is due, or 0 if none is.
 func (c *Channel) Deadline() int64 {
 	at := int64(0)
-	if c.desk.state == Live && c.traits.Heartbeat > 0 {
-		at = c.desk.heard + c.patience() + 1
+	if c.books.state == Live && c.traits.Heartbeat > 0 {
+		at = c.books.lastProgress + c.silenceTimeout() + 1
 	}
 	if c.cfg.Offline {
 		return at
 	}
-	return earlier(at, c.holeDeadline())
+	return earlier(at, c.gapDeadline())
 }
 
 // earlier returns the earlier of two deadlines, where 0 means no deadline.

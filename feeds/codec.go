@@ -59,9 +59,9 @@ type Codec interface {
 	Check(msg []byte) Judgement
 	// Apply applies a message for which Check returned KnownType. It must call d.Applies before it
 	// changes a book, and leave the book unchanged if that returns false.
-	Apply(d *Desk, msg []byte)
+	Apply(d *BookSet, msg []byte)
 	// Flush is called after each datagram, so that the codec can publish batched changes.
-	Flush(d *Desk)
+	Flush(d *BookSet)
 	// Reset empties every book at the start of a new epoch or a rebuild.
-	Reset(d *Desk)
+	Reset(d *BookSet)
 }

@@ -12,7 +12,7 @@ type Requests = actors.Pipe[Output]
 
 // Own spawns the owner of s as the next incarnation of name, without lines and without a requester.
 func Own(sys *actors.System, s *Service, name actors.Name, ready func()) (*actors.Life, actors.Ref[Message], *Requests, error) {
-	requests, err := actors.NewPipe[Output](sys, requestsWaiting)
+	requests, err := actors.NewPipe[Output](sys, requestQueueSize)
 	if err != nil {
 		return nil, actors.Ref[Message]{}, nil, err
 	}
@@ -20,7 +20,7 @@ func Own(sys *actors.System, s *Service, name actors.Name, ready func()) (*actor
 	if err != nil {
 		return nil, actors.Ref[Message]{}, nil, err
 	}
-	a := &owner{service: s, fence: life.Fence(), ready: ready, requests: requests}
+	a := &channelActor{service: s, fence: life.Fence(), ready: ready, requests: requests}
 	ref, err := actors.Spawn(sys, actors.Spec[Message]{Life: life, Name: name, Box: channelBox, Actor: a})
 	life.Open()
 	return life, ref, requests, err
@@ -28,13 +28,13 @@ func Own(sys *actors.System, s *Service, name actors.Name, ready func()) (*actor
 
 // Hand gives d to the owner as a reader would that read it at Instant mono.
 func Hand(s *Service, to actors.Recipient[Message], d []byte, mono int64) {
-	s.hand(to, Packet, 0, d, mono, market.Timestamp(mono))
+	s.forward(to, Packet, 0, d, mono, market.Timestamp(mono))
 }
 
 // LentTwice lends a buffer and releases it twice.
 func LentTwice() {
 	var p pool
-	b := p.lend([]byte("x"))
+	b := p.get([]byte("x"))
 	b.release()
 	b.release()
 }
@@ -42,10 +42,10 @@ func LentTwice() {
 // Lent lends copies of a and b, one after the other from one buffer, and returns what the first one's bytes have become.
 func Lent(a, b []byte) (first, second string) {
 	var p pool
-	x := p.lend(a)
+	x := p.get(a)
 	kept := x.data
 	x.release()
-	y := p.lend(b)
+	y := p.get(b)
 	return string(kept), string(y.data)
 }
 
@@ -55,13 +55,13 @@ func Read(ctx context.Context, out actors.Outside, s *Service, line int, to acto
 }
 
 // Turn returns the Fanout of the next incarnation, which is over when over says so.
-func (f *Fanout) Turn(over func() bool) *Fanout { return f.turn(over) }
+func (f *Fanout) Turn(over func() bool) *Fanout { return f.guarded(over) }
 
 // Leave is what an owner does at the end of each message, also after a panic.
 func (f *Fanout) Leave() { f.leave() }
 
 // Owing calls show for each subscriber that is to be shown something and can be.
-func (f *Fanout) Owing(show func(Sink)) { f.owing(show) }
+func (f *Fanout) Owing(show func(Sink)) { f.catchUp(show) }
 
 // Heir is the Memory of the next incarnation.
-func (m *Memory) Heir() *Memory { return m.heir() }
+func (m *Memory) Heir() *Memory { return m.clone() }

@@ -43,7 +43,7 @@ type Fanout struct {
 	provers       []*subscription
 	routes        map[market.Instrument]*route
 	last          *route
-	tenure        *tenure // nil unless a Service runs the feed
+	guard         *deliveryGuard // nil unless a Service runs the feed
 }
 
 // subscription is the state of a subscriber that is shared across restarts of the feed.
@@ -216,8 +216,8 @@ func (f *Fanout) only(name string) (Sink, bool) {
 }
 
 func (f *Fanout) onlyTo(s *subscription) *Fanout {
-	if f.tenure != nil {
-		f.tenure.owed[s.number] = false
+	if f.guard != nil {
+		f.guard.skipped[s.number] = false
 	}
-	return &Fanout{subscriptions: []*subscription{s}, routes: map[market.Instrument]*route{}, tenure: f.tenure}
+	return &Fanout{subscriptions: []*subscription{s}, routes: map[market.Instrument]*route{}, guard: f.guard}
 }

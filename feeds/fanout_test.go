@@ -84,7 +84,7 @@ func TestFanoutNamesEveryMistake(t *testing.T) {
 	if err == nil {
 		t.Fatal("NewFanout() accepted them")
 	}
-	for _, want := range []string{"subscriber 0 has no name", `"x" has no sink`, `two subscribers are called "x"`, `"x" asks for an invalid instrument`} {
+	for _, want := range []string{"subscriber 0 has no name", `"x" has no sink`, `duplicate subscriber name "x"`, `"x" lists an invalid instrument`} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("error %q does not say %q", err, want)
 		}
@@ -217,12 +217,12 @@ func TestServiceNamesEveryMistake(t *testing.T) {
 	if err == nil {
 		t.Fatal("NewService() accepted them")
 	}
-	for _, want := range []string{"no function that makes", "no board", "re-request server and no function", "line a has no address", `want one that is not "channel"`, `two lines are called "a"`, "want a multicast group", "hold = 0"} {
+	for _, want := range []string{"New is required", "Board is required", "Request requires ServiceConfig.Ask", "line a has no address", `must not be empty or "channel"`, `duplicate line name "a"`, "want a multicast group", "hold = 0"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("error %q does not say %q", err, want)
 		}
 	}
-	if _, err := feeds.NewService(feeds.ServiceConfig{}); err == nil || !strings.Contains(err.Error(), "no lines") {
+	if _, err := feeds.NewService(feeds.ServiceConfig{}); err == nil || !strings.Contains(err.Error(), "at least one line") {
 		t.Errorf("error = %v, want one that says that there are no lines", err)
 	}
 }

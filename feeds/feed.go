@@ -61,7 +61,7 @@ type Feed interface {
 	// Deadline returns the monotonic time at which the next Tick is due, or 0 if none is.
 	Deadline() int64
 	// Desk returns the feed's books, their states and its counters.
-	Desk() *Desk
+	Desk() *BookSet
 	// ByType returns a new map with the number of delivered messages of each type.
 	ByType() map[string]uint64
 	// Detects returns how this feed detects lost messages.

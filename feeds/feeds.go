@@ -142,6 +142,9 @@ type Depth struct {
 // StateChange reports the new State of a book or, if Instrument is zero, of the channel. It
 // precedes all events produced in that state. A book's effective state is the worse of its own and
 // the channel's. Reset means that every book was emptied, as at the start of an epoch.
+//
+// Why is a short reason. Strategies hash it into the IDs of their decisions, so the reasons that a
+// recording can produce must not be reworded.
 type StateChange struct {
 	Pos
 	Instrument market.Instrument

@@ -14,25 +14,25 @@ type Fetch func(ctx context.Context, out actors.Outside, session Session) ([]byt
 // fetcher downloads snapshots for a channel actor. The Channel decides when to retry.
 type fetcher struct {
 	service *Service
-	wishes  *actors.Pipe[Output]
+	queue   *actors.Pipe[Output]
 }
 
 // fetchQueueSize limits the queued snapshot requests. The Channel waits for one at a time.
-const fetchesWaiting = 2
+const fetchQueueSize = 2
 
 // run fetches the requested snapshots. It also reports failures, so that the channel need not wait
 // for its timeout.
-func (f *fetcher) brings(ctx context.Context, out actors.Outside, to actors.Recipient[Message]) error {
+func (f *fetcher) run(ctx context.Context, out actors.Outside, to actors.Recipient[Message]) error {
 	for {
-		wish, err := f.wishes.Next(ctx, out)
+		req, err := f.queue.Next(ctx, out)
 		if err != nil {
 			return err
 		}
-		data, err := f.service.cfg.Fetch(ctx, out, wish.Session)
+		data, err := f.service.cfg.Fetch(ctx, out, req.Session)
 		if err != nil {
 			out.Log().Warn("snapshot fetch failed", "feed", f.service.cfg.Feed.Name, "err", err)
 			data = nil
 		}
-		f.service.hand(to, Snapshot, 0, data, out.Instant(), market.StampOf(out.Now()))
+		f.service.forward(to, Snapshot, 0, data, out.Instant(), market.StampOf(out.Now()))
 	}
 }

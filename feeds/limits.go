@@ -35,7 +35,7 @@ type Limits struct {
 	OracleRuns   int           // consecutive mismatches with the venue's quote that make a book Suspect
 }
 
-const mostSilence = 1000 // in heartbeats
+const maxSilence = 1000 // in heartbeats
 
 // DefaultLimits returns the default Limits.
 func DefaultLimits() Limits {
@@ -92,8 +92,8 @@ func (l Limits) Validate() error {
 			errs = append(errs, fmt.Errorf("feeds: %s = %v, want above 0", c.name, c.v))
 		}
 	}
-	if l.Silence > mostSilence {
-		errs = append(errs, fmt.Errorf("feeds: silence = %d, want at most %d", l.Silence, mostSilence))
+	if l.Silence > maxSilence {
+		errs = append(errs, fmt.Errorf("feeds: silence = %d, want at most %d", l.Silence, maxSilence))
 	}
 	if l.Seen&(l.Seen-1) != 0 {
 		errs = append(errs, fmt.Errorf("feeds: seen = %d, want a power of two", l.Seen))

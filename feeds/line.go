@@ -35,14 +35,14 @@ func (l Line) Open() (*net.UDPConn, error) {
 }
 
 func (l Line) join() (*net.UDPConn, error) {
-	var card *net.Interface
+	var iface *net.Interface
 	if l.Interface != "" {
 		var err error
-		if card, err = net.InterfaceByName(l.Interface); err != nil {
+		if iface, err = net.InterfaceByName(l.Interface); err != nil {
 			return nil, fmt.Errorf("interface %q: %w", l.Interface, err)
 		}
 	}
-	conn, err := net.ListenMulticastUDP("udp", card, net.UDPAddrFromAddrPort(l.Address))
+	conn, err := net.ListenMulticastUDP("udp", iface, net.UDPAddrFromAddrPort(l.Address))
 	if err != nil {
 		return nil, err
 	}

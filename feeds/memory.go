@@ -14,21 +14,21 @@ import (
 type Memory struct {
 	mu       sync.Mutex
 	epoch    uint32
-	sessions []recalled // latest first
+	sessions []sessionProgress // latest first
 }
 
 // sessionProgress is what a Memory records about one session.
-type recalled struct {
-	session Session
-	told    uint64 // one past the sequence number of the last published trade
-	lines   []line // progress of each line
+type sessionProgress struct {
+	session   Session
+	published uint64 // one past the sequence number of the last published trade
+	lines     []line // progress of each line
 }
 
 // maxSessions covers the current session and the four previous ones that a channel can return to.
-const mostRecalled = 5
+const maxSessions = 5
 
 // clone returns an independent copy of m for a restarted channel.
-func (m *Memory) heir() *Memory {
+func (m *Memory) clone() *Memory {
 	h := &Memory{}
 	if m == nil {
 		return h
@@ -51,21 +51,21 @@ func (m *Memory) pos() Pos {
 	defer m.mu.Unlock()
 	p := Pos{Epoch: m.epoch}
 	if len(m.sessions) > 0 {
-		p.Seq = m.sessions[0].told
+		p.Seq = m.sessions[0].published
 	}
 	return p
 }
 
 // lookup returns the progress recorded for s, and whether s is the most recent session.
-func (m *Memory) of(s Session) (r recalled, latest bool) {
+func (m *Memory) lookup(s Session) (r sessionProgress, latest bool) {
 	if m == nil {
-		return recalled{}, false
+		return sessionProgress{}, false
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	i := slices.IndexFunc(m.sessions, func(r recalled) bool { return r.session == s })
+	i := slices.IndexFunc(m.sessions, func(r sessionProgress) bool { return r.session == s })
 	if i < 0 {
-		return recalled{}, false
+		return sessionProgress{}, false
 	}
 	r = m.sessions[i]
 	r.lines = slices.Clone(r.lines)
@@ -73,22 +73,22 @@ func (m *Memory) of(s Session) (r recalled, latest bool) {
 }
 
 // begin records the start of an epoch and makes r the current session.
-func (m *Memory) begin(epoch uint32, r recalled) {
+func (m *Memory) begin(epoch uint32, r sessionProgress) {
 	if m == nil {
 		return
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.epoch = epoch
-	m.sessions = slices.DeleteFunc(m.sessions, func(o recalled) bool { return o.session == r.session })
+	m.sessions = slices.DeleteFunc(m.sessions, func(o sessionProgress) bool { return o.session == r.session })
 	r.lines = slices.Clone(r.lines)
 	m.sessions = slices.Insert(m.sessions, 0, r)
-	m.sessions = m.sessions[:min(len(m.sessions), mostRecalled)]
+	m.sessions = m.sessions[:min(len(m.sessions), maxSessions)]
 }
 
 // recordTrade records the trade at seq before it is published, so that a crash cannot cause it to
 // be published twice.
-func (m *Memory) tells(seq uint64) {
+func (m *Memory) recordTrade(seq uint64) {
 	if m == nil {
 		return
 	}
@@ -96,12 +96,12 @@ func (m *Memory) tells(seq uint64) {
 	defer m.mu.Unlock()
 	if len(m.sessions) > 0 {
 		r := &m.sessions[0]
-		r.told = max(r.told, seq+1)
+		r.published = max(r.published, seq+1)
 	}
 }
 
 // recordLine stores the progress of line n in the current session.
-func (m *Memory) saw(n int, l line) {
+func (m *Memory) recordLine(n int, l line) {
 	if m == nil {
 		return
 	}
@@ -118,8 +118,8 @@ func (m *Memory) saw(n int, l line) {
 }
 
 // top returns one past the highest sequence number known to exist.
-func (r *recalled) top() uint64 {
-	top := r.told
+func (r *sessionProgress) top() uint64 {
+	top := r.published
 	for _, l := range r.lines {
 		top = max(top, l.high)
 	}

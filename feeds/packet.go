@@ -20,7 +20,7 @@ type pool struct {
 }
 
 // get returns a buffer that holds a copy of data.
-func (p *pool) lend(data []byte) *buffer {
+func (p *pool) get(data []byte) *buffer {
 	p.mu.Lock()
 	var b *buffer
 	if n := len(p.free); n > 0 {

@@ -5,7 +5,7 @@ import (
 )
 
 // pendingRequest is a retransmission request in flight.
-type inquiry struct {
+type pendingRequest struct {
 	from, to uint64 // inclusive range of sequence numbers
 	asked    int64
 	due      int64 // when to repeat the request
@@ -14,21 +14,21 @@ type inquiry struct {
 
 // recovery is the state of a channel's gap recovery. All times are monotonic.
 type recovery struct {
-	limits  Limits
-	since   int64 // when the gap opened; 0 if there is none
-	asking  bool
-	moved   int64 // time of the last progress
-	slots   []inquiry
-	chunk   uint64 // estimated number of messages that fit in one response
-	full    int    // complete responses to wait for before increasing chunk
-	rand    uint64
-	begun   []int64 // start times of recent recoveries
-	restart int64   // when to rebuild the books; 0 if not scheduled
-	whole   bool    // the current or scheduled recovery uses a snapshot
-	awaited int64   // deadline of the pending snapshot request; 0 if none
-	backoff time.Duration
-	retryAt int64 // when to lift the quarantine automatically; 0 for never
-	retries int
+	limits           Limits
+	since            int64 // when the gap opened; 0 if there is none
+	asking           bool
+	moved            int64 // time of the last progress
+	slots            []pendingRequest
+	chunk            uint64 // estimated number of messages that fit in one response
+	full             int    // complete responses to wait for before increasing chunk
+	rand             uint64
+	begun            []int64 // start times of recent recoveries
+	restart          int64   // when to rebuild the books; 0 if not scheduled
+	useSnapshot      bool    // the current or scheduled recovery uses a snapshot
+	snapshotDeadline int64   // deadline of the pending snapshot request; 0 if none
+	backoff          time.Duration
+	retryAt          int64 // when to lift the quarantine automatically; 0 for never
+	retries          int
 }
 
 func (r *recovery) init(cfg Config) {
@@ -38,7 +38,7 @@ func (r *recovery) init(cfg Config) {
 func (r *recovery) open(now int64) { r.since, r.moved = max(now, 1), now }
 
 func (r *recovery) close() {
-	r.since, r.asking, r.restart, r.backoff, r.awaited, r.whole = 0, false, 0, 0, 0, false
+	r.since, r.asking, r.restart, r.backoff, r.snapshotDeadline, r.useSnapshot = 0, false, 0, 0, 0, false
 	r.slots = r.slots[:0]
 }
 
@@ -54,7 +54,7 @@ func (r *recovery) draw(n int64) int64 {
 
 // probeAfter is the number of complete responses after which a larger request is tried again.
 // Probing is rare because each partial response costs an extra round trip.
-const fullAnswers = 64
+const probeAfter = 64
 
 // answered adapts the request size after a response of count messages starting at first. Only the
 // server knows how many messages fit in a datagram, so the size grows until a partial response
@@ -65,7 +65,7 @@ func (r *recovery) answered(first uint64, count int) {
 		switch n := uint64(count); {
 		case s.from != first || n == 0:
 		case n < asked:
-			r.chunk, r.full = n, fullAnswers
+			r.chunk, r.full = n, probeAfter
 		case n == asked && n >= r.chunk && r.full > 0:
 			r.full--
 		case n == asked && n >= r.chunk:
@@ -77,26 +77,26 @@ func (r *recovery) answered(first uint64, count int) {
 // escalate stops waiting for the other line and requests the missing data. It returns false if that
 // is not possible.
 func (c *Channel) escalate(now int64) bool {
-	if c.cfg.Offline || !c.cfg.Requests || c.desk.state == Quarantined || !c.desk.exact {
+	if c.cfg.Offline || !c.cfg.Requests || c.books.state == Quarantined || !c.books.exact {
 		return false
 	}
-	r := &c.heal
-	if c.desk.state == Suspect {
+	r := &c.recovery
+	if c.books.state == Suspect {
 		if r.flaps(now) {
 			c.quarantine("too many recoveries")
 			return false
 		}
-		c.desk.TurnAll(Recovering, "retransmission asked for")
+		c.books.TurnAll(Recovering, "retransmission requested")
 	}
 	r.asking, r.moved = true, now
-	if c.far() {
-		if c.desk.state == Recovering { // subscribers will miss the trades in the gap
+	if c.needsSnapshot() {
+		if c.books.state == Recovering { // subscribers will miss the trades in the gap
 			c.countLost()
 		}
-		c.await(now)
+		c.requestSnapshot(now)
 		return true
 	}
-	c.ask(now)
+	c.requestMissing(now)
 	return true
 }
 
@@ -121,7 +121,7 @@ func (r *recovery) quarantined(now int64) {
 }
 
 // gapEnd returns one past the last sequence number of the first gap.
-func (c *Channel) missing() uint64 {
+func (c *Channel) gapEnd() uint64 {
 	if c.hold.len() > 0 {
 		return c.hold.first()
 	}
@@ -129,8 +129,8 @@ func (c *Channel) missing() uint64 {
 }
 
 // requestMissing keeps up to Limits.Requests requests in flight, lowest sequence numbers first.
-func (c *Channel) ask(now int64) {
-	r, end := &c.heal, c.missing()
+func (c *Channel) requestMissing(now int64) {
+	r, end := &c.recovery, c.gapEnd()
 	kept := r.slots[:0]
 	next := c.expect
 	for _, s := range r.slots {
@@ -150,7 +150,7 @@ func (c *Channel) ask(now int64) {
 	r.slots = kept
 	for len(r.slots) < r.limits.Requests && next < end {
 		to := min(next+r.chunk-1, end-1)
-		r.slots = append(r.slots, inquiry{from: next, to: to, asked: now, due: now})
+		r.slots = append(r.slots, pendingRequest{from: next, to: to, asked: now, due: now})
 		next = to + 1
 	}
 	for i := range r.slots {
@@ -160,18 +160,18 @@ func (c *Channel) ask(now int64) {
 	}
 }
 
-func (c *Channel) request(now int64, s *inquiry) {
+func (c *Channel) request(now int64, s *pendingRequest) {
 	s.tries++
-	s.due = now + 1 + c.heal.draw(int64(c.cfg.Limits.RequestRetry)) // full jitter spreads the retries of clients that lost the same packet
-	c.desk.Ask(Output{Kind: Request, Session: c.session, From: s.from, To: s.to})
+	s.due = now + 1 + c.recovery.draw(int64(c.cfg.Limits.RequestRetry)) // full jitter spreads the retries of clients that lost the same packet
+	c.books.Ask(Output{Kind: Request, Session: c.session, From: s.from, To: s.to})
 	if f := c.cfg.Events.Request; f != nil {
 		f(s.from, s.to)
 	}
 }
 
 // advanceRecovery handles recovery timeouts and sends the requests that are due.
-func (c *Channel) judgeHole(now int64) {
-	r := &c.heal
+func (c *Channel) advanceRecovery(now int64) {
+	r := &c.recovery
 	if r.retryAt != 0 && now >= r.retryAt {
 		r.retryAt = 0
 		c.unquarantine(now)
@@ -184,28 +184,28 @@ func (c *Channel) judgeHole(now int64) {
 	if r.since == 0 || r.restart != 0 {
 		return
 	}
-	if r.awaited != 0 {
-		if now >= r.awaited {
-			c.noSnapshot(now, "no answer")
+	if r.snapshotDeadline != 0 {
+		if now >= r.snapshotDeadline {
+			c.snapshotFailed(now, "timed out")
 		}
 		return
 	}
 	if !r.asking {
 		// Messages sent before the channel joined will not arrive on another line, so do not wait.
-		if now-r.since >= int64(c.cfg.Limits.HoldFor) || c.desk.state == Syncing && c.desk.exact {
-			c.nextRung(now)
+		if now-r.since >= int64(c.cfg.Limits.HoldFor) || c.books.state == Syncing && c.books.exact {
+			c.recoverOrSkip(now)
 		}
 		return
 	}
-	if r.movedTo(c.expect, now) || now-r.moved < int64(c.cfg.Limits.RequestFor) && !r.spent() {
-		c.ask(now)
+	if r.movedTo(c.expect, now) || now-r.moved < int64(c.cfg.Limits.RequestFor) && !r.exhausted() {
+		c.requestMissing(now)
 		return
 	}
 	c.giveUp(now)
 }
 
 // recoverOrSkip starts recovery, or declares the gap lost if recovery is not possible.
-func (c *Channel) nextRung(now int64) {
+func (c *Channel) recoverOrSkip(now int64) {
 	if c.escalate(now) {
 		return
 	}
@@ -222,7 +222,7 @@ func (r *recovery) movedTo(expect uint64, now int64) bool {
 }
 
 // exhausted reports whether the oldest request has used up its retries.
-func (r *recovery) spent() bool {
+func (r *recovery) exhausted() bool {
 	return len(r.slots) > 0 && r.slots[0].tries > r.limits.RequestTries
 }
 
@@ -232,17 +232,17 @@ func (c *Channel) giveUp(now int64) {
 		f()
 	}
 	c.countLost()
-	c.again(now, c.cfg.Snapshots)
-	if c.desk.state != Quarantined {
-		c.desk.TurnAll(Suspect, "no answer to retransmission")
+	c.scheduleRebuild(now, c.cfg.Snapshots)
+	if c.books.state != Quarantined {
+		c.books.TurnAll(Suspect, "no answer to retransmission")
 	}
 }
 
 // countLost counts the current gap as lost.
 func (c *Channel) countLost() {
-	n := c.missing() - c.expect
-	c.desk.Counts.Gaps++
-	c.desk.Counts.GapMessages += n
+	n := c.gapEnd() - c.expect
+	c.books.Counts.Gaps++
+	c.books.Counts.GapMessages += n
 	if f := c.cfg.Events.GapLost; f != nil {
 		f(n)
 	}
@@ -250,14 +250,14 @@ func (c *Channel) countLost() {
 
 // scheduleRebuild schedules a rebuild of the books, from a snapshot or from sequence 1, with
 // exponential backoff of up to 30 seconds.
-func (c *Channel) again(now int64, whole bool) {
+func (c *Channel) scheduleRebuild(now int64, useSnapshot bool) {
 	const most = 30 * time.Second
-	r := &c.heal
+	r := &c.recovery
 	wait := min(max(2*r.backoff, time.Second), most)
-	c.desk.exact = false
+	c.books.exact = false
 	c.hold.drop()
 	r.close()
-	r.backoff, r.whole = wait, whole
+	r.backoff, r.useSnapshot = wait, useSnapshot
 	r.since = max(now, 1)
 	r.restart = now + 1 + r.draw(int64(wait))
 }
@@ -265,57 +265,57 @@ func (c *Channel) again(now int64, whole bool) {
 // startOver empties the books and requests a snapshot or the whole session. Events that subscribers
 // already received are not repeated.
 func (c *Channel) startOver(now int64) {
-	wait, whole := c.heal.backoff, c.heal.whole
-	c.heal.close()
-	c.heal.backoff = wait
+	wait, whole := c.recovery.backoff, c.recovery.useSnapshot
+	c.recovery.close()
+	c.recovery.backoff = wait
 	c.hold.drop()
 	c.expect = 1
-	c.desk.exact = true
-	c.codec.Reset(&c.desk)
-	c.desk.newEpoch(Recovering, "from the start")
+	c.books.exact = true
+	c.codec.Reset(&c.books)
+	c.books.newEpoch(Recovering, "rebuilding books")
 	if c.top <= 1 {
-		c.whole(now, "nothing has been sent")
+		c.caughtUp(now, "nothing has been sent")
 		return
 	}
-	c.heal.open(now)
-	c.heal.asking = true
+	c.recovery.open(now)
+	c.recovery.asking = true
 	if whole {
-		c.await(now)
+		c.requestSnapshot(now)
 		return
 	}
-	c.ask(now)
+	c.requestMissing(now)
 }
 
 // unquarantine lifts all quarantines and rebuilds the books. Without a retransmission server, the
 // channel waits for the next epoch instead.
 func (c *Channel) unquarantine(now int64) {
-	shut := c.desk.state == Quarantined
-	for _, s := range c.desk.seats {
+	shut := c.books.state == Quarantined
+	for _, s := range c.books.all {
 		if s.own == Quarantined { // the book missed updates while quarantined
-			c.desk.Turn(s, Suspect, "retry")
+			c.books.Turn(s, Suspect, "retry")
 			shut = true
 		}
 	}
 	switch {
 	case !shut:
 	case c.cfg.Requests && c.started:
-		c.heal.begun = c.heal.begun[:0]
-		c.desk.TurnAll(Recovering, "retry")
-		c.heal.whole = c.cfg.Snapshots && c.top > uint64(c.cfg.Limits.Ring) //nolint:gosec // Ring is positive
+		c.recovery.begun = c.recovery.begun[:0]
+		c.books.TurnAll(Recovering, "retry")
+		c.recovery.useSnapshot = c.cfg.Snapshots && c.top > uint64(c.cfg.Limits.Ring) //nolint:gosec // Ring is positive
 		c.startOver(now)
-	case c.desk.state == Quarantined:
-		c.desk.TurnAll(Syncing, "retry")
+	case c.books.state == Quarantined:
+		c.books.TurnAll(Syncing, "retry")
 	}
 }
 
 // gapDeadline returns the monotonic time at which advanceRecovery must run next, or 0 for never.
-func (c *Channel) holeDeadline() int64 {
-	r := &c.heal
+func (c *Channel) gapDeadline() int64 {
+	r := &c.recovery
 	at := earlier(r.retryAt, r.restart)
 	switch {
 	case r.since == 0 || r.restart != 0:
-	case r.awaited != 0:
-		at = earlier(at, r.awaited)
+	case r.snapshotDeadline != 0:
+		at = earlier(at, r.snapshotDeadline)
 	case !r.asking:
 		at = earlier(at, r.since+int64(c.cfg.Limits.HoldFor))
 	default:

@@ -16,16 +16,16 @@ import (
 // decides when to retry or give up.
 type requester struct {
 	service *Service
-	wishes  *actors.Pipe[Output]
+	queue   *actors.Pipe[Output]
 	conn    atomic.Pointer[net.UDPConn] // nil until the socket is open
 }
 
 // requestQueueSize limits the unsent requests. The Channel has at most Limits.Requests in flight.
-const requestsWaiting = 64
+const requestQueueSize = 64
 
 // receive opens the socket and forwards the server's responses to the channel actor. It ignores
 // other senders.
-func (r *requester) answers(ctx context.Context, out actors.Outside, to actors.Recipient[Message]) error {
+func (r *requester) receive(ctx context.Context, out actors.Outside, to actors.Recipient[Message]) error {
 	server := r.service.cfg.Request
 	local := netip.IPv4Unspecified()
 	switch {
@@ -42,16 +42,16 @@ func (r *requester) answers(ctx context.Context, out actors.Outside, to actors.R
 	r.conn.Store(conn)
 	return Listen(ctx, out, conn, func(d []byte, from netip.AddrPort, at time.Time) {
 		if from == server {
-			r.service.hand(to, Resent, 0, d, out.System().Instant(at), market.StampOf(at))
+			r.service.forward(to, Resent, 0, d, out.System().Instant(at), market.StampOf(at))
 		}
 	})
 }
 
 // send transmits queued requests. It drops those that fail, because the Channel repeats them.
-func (r *requester) asks(ctx context.Context, out actors.Outside) error {
+func (r *requester) send(ctx context.Context, out actors.Outside) error {
 	var buf []byte
 	for {
-		wish, err := r.wishes.Next(ctx, out)
+		req, err := r.queue.Next(ctx, out)
 		if err != nil {
 			return err
 		}
@@ -60,7 +60,7 @@ func (r *requester) asks(ctx context.Context, out actors.Outside) error {
 			r.service.unasked()
 			continue
 		}
-		buf = r.service.cfg.Ask(buf[:0], wish)
+		buf = r.service.cfg.Ask(buf[:0], req)
 		if _, err := conn.WriteToUDPAddrPort(buf, r.service.cfg.Request); err != nil {
 			r.service.unasked()
 		}

@@ -13,16 +13,16 @@ import (
 // SendBy configures conn to send multicast through the named interface, with a TTL of 1, or 0 on a
 // loopback interface. Local listeners also receive the packets.
 func SendBy(conn *net.UDPConn, name string) error {
-	card, err := net.InterfaceByName(name)
+	iface, err := net.InterfaceByName(name)
 	if err != nil {
 		return err
 	}
-	addr, err := firstIPv4(card)
+	addr, err := firstIPv4(iface)
 	if err != nil {
 		return err
 	}
 	hops := 1
-	if card.Flags&net.FlagLoopback != 0 {
+	if iface.Flags&net.FlagLoopback != 0 {
 		hops = 0
 	}
 	raw, err := conn.SyscallConn()
@@ -40,8 +40,8 @@ func SendBy(conn *net.UDPConn, name string) error {
 	return errors.Join(err, set)
 }
 
-func firstIPv4(card *net.Interface) (a [4]byte, err error) {
-	addrs, err := card.Addrs()
+func firstIPv4(iface *net.Interface) (a [4]byte, err error) {
+	addrs, err := iface.Addrs()
 	if err != nil {
 		return a, err
 	}
@@ -50,5 +50,5 @@ func firstIPv4(card *net.Interface) (a [4]byte, err error) {
 			return [4]byte(n.IP.To4()), nil
 		}
 	}
-	return a, fmt.Errorf("%s has no IPv4 address", card.Name)
+	return a, fmt.Errorf("%s has no IPv4 address", iface.Name)
 }

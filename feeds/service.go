@@ -56,10 +56,10 @@ type Service struct {
 	fanout *Fanout // each start of the channel actor derives its own Fanout from this one
 	page   *Page   // each start derives its own Page from this one
 
-	mu       sync.Mutex // guards the fields below and the addresses in cfg.Lines
-	doubts   map[market.Instrument]bool
-	doubting *Page   // Page of the current channel actor
-	memory   *Memory // Memory of the current channel actor
+	mu      sync.Mutex // guards the fields below and the addresses in cfg.Lines
+	notLive map[market.Instrument]bool
+	current *Page   // Page of the current channel actor
+	memory  *Memory // Memory of the current channel actor
 }
 
 // NewService returns a Service, or an error that lists every problem in cfg.
@@ -89,20 +89,20 @@ func NewService(cfg ServiceConfig) (*Service, error) {
 		return nil, err
 	}
 	cfg.Lines = slices.Clone(cfg.Lines)
-	return &Service{cfg: cfg, fanout: fanout, page: cfg.Board.Page(nil), doubts: map[market.Instrument]bool{}}, nil
+	return &Service{cfg: cfg, fanout: fanout, page: cfg.Board.Page(nil), notLive: map[market.Instrument]bool{}}, nil
 }
 
 // setNotLive records whether the last state published for the book of i was other than Live. It
 // ignores the call unless p is the current Page.
-func (s *Service) doubt(p *Page, i market.Instrument, is bool) {
+func (s *Service) setNotLive(p *Page, i market.Instrument, is bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.doubting != p:
+	case s.current != p:
 	case is:
-		s.doubts[i] = true
+		s.notLive[i] = true
 	default:
-		delete(s.doubts, i)
+		delete(s.notLive, i)
 	}
 }
 
@@ -111,12 +111,12 @@ func (s *Service) doubt(p *Page, i market.Instrument, is bool) {
 func (s *Service) takeOver(p *Page) ([]market.Instrument, *Memory) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	memory := s.memory.heir()
+	memory := s.memory.clone()
 	if p.over() {
 		return nil, memory // do not replace a newer actor
 	}
-	s.doubting, s.memory = p, memory
-	return slices.SortedFunc(maps.Keys(s.doubts), market.Instrument.Compare), memory
+	s.current, s.memory = p, memory
+	return slices.SortedFunc(maps.Keys(s.notLive), market.Instrument.Compare), memory
 }
 
 // open opens the socket of a line and reports its address. A port chosen by the system is reused

@@ -2,7 +2,7 @@ package feeds
 
 const (
 	confirmations = 3  // consecutive packets that confirm a new session or a sequence reset
-	mostLines     = 16 // any further lines share the last entry
+	maxLines      = 16 // any further lines share the last entry
 )
 
 // line is the progress of one line in the current epoch. Resets and reordering are detected per
@@ -23,7 +23,7 @@ func (c *Channel) line(n int) *line {
 }
 
 // lineNumber clamps n to a valid line index.
-func lineNumber(n int) int { return min(max(n, 0), mostLines-1) }
+func lineNumber(n int) int { return min(max(n, 0), maxLines-1) }
 
 // resets reports whether h shows that the session's sequence numbers were reset.
 func (l *line) resets(h *Header, t Traits) bool {
@@ -54,9 +54,9 @@ type candidate struct {
 }
 
 // discard drops the candidate's packets and counts them as strays.
-func (k *candidate) stray(c *Channel) {
+func (k *candidate) discard(c *Channel) {
 	for _, p := range k.packets {
-		c.desk.Counts.Strays++
+		c.books.Counts.Strays++
 		if f := c.cfg.Events.Stray; f != nil {
 			f(p.Line)
 		}
@@ -68,14 +68,14 @@ func (k *candidate) stray(c *Channel) {
 // otherSession handles a packet that is not from the current session. Packets of a previous session
 // are dropped as late, unless the current session is silent. In that case the switch may have been
 // a mistake, and the channel can switch back.
-func (c *Channel) unseen(now int64, in Input, h *Header) {
+func (c *Channel) otherSession(now int64, in Input, h *Header) {
 	if in.Kind != Packet {
 		return // a late response to an earlier request
 	}
-	silent := !c.cfg.Offline && now-c.desk.heard > c.patience()
-	left := c.wasLeft(h.Session)
+	silent := !c.cfg.Offline && now-c.books.lastProgress > c.silenceTimeout()
+	left := c.isPrevious(h.Session)
 	if left {
-		c.desk.Counts.StaleDropped += uint64(h.Count)
+		c.books.Counts.StaleDropped += uint64(h.Count)
 		if f := c.cfg.Events.StaleDropped; f != nil {
 			f(uint64(h.Count))
 		}
@@ -85,7 +85,7 @@ func (c *Channel) unseen(now int64, in Input, h *Header) {
 	}
 	k := &c.foreign
 	if h.Session != k.session {
-		k.stray(c)
+		k.discard(c)
 	}
 	k.session = h.Session
 	kept := in
@@ -96,9 +96,9 @@ func (c *Channel) unseen(now int64, in Input, h *Header) {
 	}
 }
 
-func (c *Channel) wasLeft(s Session) bool {
-	for i := range c.leaves {
-		if c.left[i] == s {
+func (c *Channel) isPrevious(s Session) bool {
+	for i := range c.numPrevious {
+		if c.previous[i] == s {
 			return true
 		}
 	}
@@ -108,9 +108,9 @@ func (c *Channel) wasLeft(s Session) bool {
 // adopt switches to the candidate session and processes its buffered packets.
 func (c *Channel) adopt(now int64) {
 	c.flushHeld(now)
-	copy(c.left[1:], c.left[:])
-	c.left[0] = c.session
-	c.leaves = min(c.leaves+1, len(c.left))
+	copy(c.previous[1:], c.previous[:])
+	c.previous[0] = c.session
+	c.numPrevious = min(c.numPrevious+1, len(c.previous))
 	packets := c.foreign.packets
 	c.foreign.packets = nil
 	for i, p := range packets {
@@ -118,7 +118,7 @@ func (c *Channel) adopt(now int64) {
 		if _, ok := c.transport.Parse(p.Data, &h); !ok {
 			continue // unreachable: the packet was parsed on arrival
 		}
-		c.desk.Stamp(p.Recv, now)
+		c.books.Stamp(p.Recv, now)
 		if i == 0 {
 			c.begin(now, &h, "new session")
 		}
@@ -129,12 +129,12 @@ func (c *Channel) adopt(now int64) {
 // begin starts an epoch at packet h, with empty books. If Memory knows the session, trades that
 // were already published are not repeated, unless the sequence numbers were reset.
 func (c *Channel) begin(now int64, h *Header, why string) {
-	d := &c.desk
+	d := &c.books
 	old := Pos{d.pos.Epoch, c.expect}
 	first := !c.started
-	known, latest := c.memory.of(h.Session)
+	known, latest := c.memory.lookup(h.Session)
 	if c.started && h.Session == c.session {
-		known = recalled{}
+		known = sessionProgress{}
 	}
 	known.session = h.Session
 	epoch := old.Epoch + 1
@@ -142,12 +142,12 @@ func (c *Channel) begin(now int64, h *Header, why string) {
 		epoch = old.Epoch // keep the epoch number from before the restart
 	}
 	c.memory.begin(epoch, known)
-	c.started, c.ended, c.session, d.heard = true, false, h.Session, now
-	c.expect, c.high, c.top = h.First, known.told, h.First
+	c.started, c.ended, c.session, d.lastProgress = true, false, h.Session, now
+	c.expect, c.high, c.top = h.First, known.published, h.First
 	c.lines = append(c.lines[:0], known.lines...)
 	c.seen.clear()
 	c.hold.drop()
-	c.heal.close()
+	c.recovery.close()
 	d.At(Pos{epoch, h.First}, d.Counts.Messages, 0)
 	state := c.join(now, h, known.top())
 	if h.First != 1 {
@@ -170,18 +170,18 @@ func (c *Channel) begin(now int64, h *Header, why string) {
 // are known to exist. A late join is recovered like any gap, unless Traits.Images is set.
 func (c *Channel) join(now int64, h *Header, top uint64) State {
 	if c.traits.Images {
-		c.desk.exact = true
+		c.books.exact = true
 		return Live
 	}
-	c.desk.exact = h.First == 1 || c.cfg.Requests
-	if c.desk.exact {
+	c.books.exact = h.First == 1 || c.cfg.Requests
+	if c.books.exact {
 		c.expect, c.top = 1, max(c.top, top)
 	}
 	switch {
 	case h.First != 1:
 		return Syncing
 	case c.top > 1:
-		c.heal.open(now) // later messages are known to exist
+		c.recovery.open(now) // later messages are known to exist
 		if f := c.cfg.Events.GapOpen; f != nil {
 			f(c.expect, c.top-1)
 		}

@@ -5,9 +5,9 @@ import "github.com/failshut/failshut/market"
 // Show brings a late subscriber up to date. It sends the channel's state, each trading status, the
 // state of each book that is not Live, and the full contents of each Live book. It must not be
 // called during Step.
-func (d *Desk) Show(to Sink) {
+func (d *BookSet) Show(to Sink) {
 	to.State(StateChange{Pos: d.pos, State: d.state, Reset: true, Why: "shown", Recv: d.recv, Mono: d.mono})
-	for _, s := range d.seats {
+	for _, s := range d.all {
 		if s.published != market.StatusUnreported {
 			SendStatus(to, d.statusChange(s)) // also if not Live: only changes are sent later
 		}
@@ -22,8 +22,8 @@ func (d *Desk) Show(to Sink) {
 
 // showBook sends the levels of s, worst first, and its quote. They carry the time at which the book
 // was last known to be up to date.
-func (d *Desk) showBook(s *Seat, to Sink) {
-	mono := max(s.proven, d.heard)
+func (d *BookSet) showBook(s *BookState, to Sink) {
+	mono := max(s.proven, d.lastProgress)
 	var levels []Depth
 	for _, side := range [2]market.Side{market.Buy, market.Sell} {
 		for i := s.ladder.Len(side) - 1; i >= 0; i-- {

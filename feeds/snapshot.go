@@ -45,40 +45,40 @@ func cutMessage(b []byte) (msg, rest []byte, ok bool) {
 }
 
 // needsSnapshot reports whether snapshots are available and the gap exceeds Limits.Ring.
-func (c *Channel) far() bool {
-	return c.cfg.Snapshots && c.missing()-c.expect > uint64(c.cfg.Limits.Ring) //nolint:gosec // Ring is positive
+func (c *Channel) needsSnapshot() bool {
+	return c.cfg.Snapshots && c.gapEnd()-c.expect > uint64(c.cfg.Limits.Ring) //nolint:gosec // Ring is positive
 }
 
 // requestSnapshot requests a snapshot. No other request is made until it arrives or times out.
-func (c *Channel) await(now int64) {
-	c.heal.awaited = now + int64(c.cfg.Limits.SnapshotFor)
-	c.desk.Ask(Output{Kind: NeedSnapshot, Session: c.session})
+func (c *Channel) requestSnapshot(now int64) {
+	c.recovery.snapshotDeadline = now + int64(c.cfg.Limits.SnapshotFor)
+	c.books.Ask(Output{Kind: NeedSnapshot, Session: c.session})
 }
 
 // snapshot validates a complete snapshot and then applies it. It ignores a snapshot that is no
 // longer expected.
 func (c *Channel) snapshot(now int64, in Input) {
-	if c.heal.awaited == 0 {
+	if c.recovery.snapshotDeadline == 0 {
 		return
 	}
 	session, next, messages, ok := cutSnapshot(in.Data)
 	switch {
 	case len(in.Data) == 0:
-		c.noSnapshot(now, "none was to be had")
-	case !ok || !c.sound(messages):
-		c.noSnapshot(now, "malformed")
+		c.snapshotFailed(now, "fetch failed")
+	case !ok || !c.validSnapshot(messages):
+		c.snapshotFailed(now, "malformed")
 	case session != c.session:
-		c.noSnapshot(now, "of another session")
+		c.snapshotFailed(now, "wrong session")
 	case next < c.expect:
-		c.noSnapshot(now, "older than what is missing")
+		c.snapshotFailed(now, "older than the gap")
 	default:
-		c.desk.Stamp(in.Recv, now)
-		c.renew(now, next, messages)
+		c.books.Stamp(in.Recv, now)
+		c.applySnapshot(now, next, messages)
 	}
 }
 
 // validSnapshot checks the length of every message in a snapshot.
-func (c *Channel) sound(messages []byte) bool {
+func (c *Channel) validSnapshot(messages []byte) bool {
 	for len(messages) > 0 {
 		msg, rest, ok := cutMessage(messages)
 		if !ok || len(msg) == 0 || c.codec.Check(msg) == BadLength {
@@ -91,13 +91,13 @@ func (c *Channel) sound(messages []byte) bool {
 
 // applySnapshot replaces the books and resumes at message next. The books are published only after
 // all later messages known to exist have been applied.
-func (c *Channel) renew(now int64, next uint64, messages []byte) {
-	d, r := &c.desk, &c.heal
-	r.awaited, r.whole, r.moved = 0, true, now
+func (c *Channel) applySnapshot(now int64, next uint64, messages []byte) {
+	d, r := &c.books, &c.recovery
+	r.snapshotDeadline, r.useSnapshot, r.moved = 0, true, now
 	c.codec.Reset(d)
 	d.exact = true
 	d.newEpoch(Recovering, "snapshot")
-	d.old = true
+	d.replaying = true
 	d.At(Pos{d.pos.Epoch, next - 1}, d.Counts.Messages, 0)
 	for len(messages) > 0 {
 		msg, rest, _ := cutMessage(messages)
@@ -108,7 +108,7 @@ func (c *Channel) renew(now int64, next uint64, messages []byte) {
 	}
 	c.codec.Flush(d)
 	d.Flush()
-	d.old = false
+	d.replaying = false
 	c.seen.skip(c.expect, next)
 	c.expect, c.top, c.high = next, max(c.top, next), max(c.high, next)
 	if f := c.cfg.Events.Snapshot; f != nil {
@@ -116,17 +116,17 @@ func (c *Channel) renew(now int64, next uint64, messages []byte) {
 	}
 	c.drain(now)
 	if r.since != 0 {
-		c.ask(now) // request the messages between the snapshot and the buffer
+		c.requestMissing(now) // request the messages between the snapshot and the buffer
 	}
 }
 
 // snapshotFailed schedules a rebuild by retransmission, in case only the snapshot server is broken.
-func (c *Channel) noSnapshot(now int64, why string) {
+func (c *Channel) snapshotFailed(now int64, why string) {
 	if f := c.cfg.Events.Snapshot; f != nil {
 		f(market.Instrument{}, false, why)
 	}
-	c.again(now, false)
-	if c.desk.state != Quarantined {
-		c.desk.TurnAll(Suspect, "no snapshot: "+why)
+	c.scheduleRebuild(now, false)
+	if c.books.state != Quarantined {
+		c.books.TurnAll(Suspect, "no usable snapshot: "+why)
 	}
 }

@@ -28,7 +28,7 @@ func (s State) String() string {
 }
 
 // severity ranks the states for Worse.
-func (s State) badness() int {
+func (s State) severity() int {
 	switch s {
 	case Live:
 		return 0
@@ -54,7 +54,7 @@ func (s State) badness() int {
 // Worse returns the worse of s and o, in the order live, stale, syncing, recovering, suspect, connecting, down,
 // quarantined, unknown.
 func (s State) Worse(o State) State {
-	if o.badness() > s.badness() {
+	if o.severity() > s.severity() {
 		return o
 	}
 	return s

@@ -43,7 +43,7 @@ type venueStatus struct {
 
 // Status returns the trading status of s. A market-wide close or halt takes precedence over an
 // operational halt, and that over the instrument's regulatory status.
-func (d *Desk) Status(s *Seat) market.TradingStatus {
+func (d *BookSet) Status(s *BookState) market.TradingStatus {
 	switch {
 	case !d.venue.status.Continuous():
 		return d.venue.status
@@ -59,7 +59,7 @@ func (d *Desk) Status(s *Seat) market.TradingStatus {
 }
 
 // SetStatus records the regulatory status of s. It does not end an operational halt.
-func (d *Desk) SetStatus(s *Seat, status market.TradingStatus) {
+func (d *BookSet) SetStatus(s *BookState, status market.TradingStatus) {
 	s.status.regulatory = status
 	d.publishStatus(s)
 	if status == market.StatusTrading && !d.venue.releases {
@@ -69,35 +69,35 @@ func (d *Desk) SetStatus(s *Seat, status market.TradingStatus) {
 }
 
 // SetOperationalHalt starts or ends an operational halt of s. It does not end a regulatory halt.
-func (d *Desk) SetOperationalHalt(s *Seat, halted bool) {
+func (d *BookSet) SetOperationalHalt(s *BookState, halted bool) {
 	s.status.operationalHalt = halted
 	d.publishStatus(s)
 }
 
 // SetMarketStatus records the status of the whole market. StatusTrading means that the venue is
 // open, and each instrument has its own status.
-func (d *Desk) SetMarketStatus(status market.TradingStatus) {
+func (d *BookSet) SetMarketStatus(status market.TradingStatus) {
 	d.venue.status = status
 	d.publishStatuses()
 }
 
 // publishStatuses skips instruments that subscribers have not seen yet; Publish covers those.
-func (d *Desk) publishStatuses() {
-	for _, s := range d.seats {
+func (d *BookSet) publishStatuses() {
+	for _, s := range d.all {
 		if s.booked || s.published != market.StatusUnreported {
 			d.publishStatus(s)
 		}
 	}
 }
 
-func (d *Desk) publishStatus(s *Seat) {
+func (d *BookSet) publishStatus(s *BookState) {
 	if status := d.Status(s); status != s.published && d.live(s) {
 		s.published = status
 		SendStatus(d.sink, d.statusChange(s))
 	}
 }
 
-func (d *Desk) statusChange(s *Seat) StatusChange {
+func (d *BookSet) statusChange(s *BookState) StatusChange {
 	return StatusChange{
 		Pos: d.pos, Instrument: s.instrument, Status: s.published, Event: d.event, Recv: d.recv, Mono: d.mono,
 	}

@@ -60,7 +60,7 @@ func Address(sys *actors.System, path actors.Name) actors.Address[Message] {
 // startLine starts the reader of one line. It is ready when its socket is open.
 func (s *Service) startLine(line int) supervision.StartFunc {
 	return func(_ context.Context, b *supervision.Birth) error {
-		to := actors.Follow[Message](b.System(), beside(b.Path(), channelName))
+		to := actors.Follow[Message](b.System(), sibling(b.Path(), channelName))
 		b.Run(func(ctx context.Context, out actors.Outside) error {
 			return s.read(ctx, out, line, to, func() { _ = b.Ready("") })
 		})
@@ -71,36 +71,36 @@ func (s *Service) startLine(line int) supervision.StartFunc {
 // startChannel starts the channel actor and, if configured, the retransmission and snapshot
 // workers.
 func (s *Service) startChannel(_ context.Context, b *supervision.Birth) error {
-	a := &owner{service: s, fence: b.Fence(), ready: func() { _ = b.Ready(supervision.Synced) }}
+	a := &channelActor{service: s, fence: b.Fence(), ready: func() { _ = b.Ready(supervision.Synced) }}
 	if s.cfg.Request.IsValid() {
-		wishes, err := actors.NewPipe[Output](b.System(), requestsWaiting)
+		queue, err := actors.NewPipe[Output](b.System(), requestQueueSize)
 		if err != nil {
 			return err
 		}
-		a.requests = wishes
+		a.requests = queue
 	}
 	if s.cfg.Fetch != nil {
-		wishes, err := actors.NewPipe[Output](b.System(), fetchesWaiting)
+		queue, err := actors.NewPipe[Output](b.System(), fetchQueueSize)
 		if err != nil {
 			return err
 		}
-		a.fetches = wishes
+		a.fetches = queue
 	}
 	ref, err := supervision.Spawn[Message](b, a, actors.WithBox(channelBox))
 	if err != nil || a.requests == nil {
 		return err
 	}
-	r := &requester{service: s, wishes: a.requests}
-	b.Run(func(ctx context.Context, out actors.Outside) error { return r.answers(ctx, out, ref) })
-	b.Run(r.asks)
+	r := &requester{service: s, queue: a.requests}
+	b.Run(func(ctx context.Context, out actors.Outside) error { return r.receive(ctx, out, ref) })
+	b.Run(r.send)
 	if a.fetches != nil {
-		f := &fetcher{service: s, wishes: a.fetches}
-		b.Run(func(ctx context.Context, out actors.Outside) error { return f.brings(ctx, out, ref) })
+		f := &fetcher{service: s, queue: a.fetches}
+		b.Run(func(ctx context.Context, out actors.Outside) error { return f.run(ctx, out, ref) })
 	}
 	return nil
 }
 
 // sibling returns path with its last element replaced by name.
-func beside(path actors.Name, name string) actors.Name {
+func sibling(path actors.Name, name string) actors.Name {
 	return path[:strings.LastIndexByte(string(path), '/')+1] + actors.Name(name)
 }

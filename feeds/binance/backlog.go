@@ -15,40 +15,40 @@ type backlog struct {
 }
 
 const (
-	mostSpare   = 64      // free buffers kept
+	maxSpare    = 64      // free buffers kept
 	spareLevels = 1 << 10 // larger buffers are not reused
 	eventBytes  = 128     // an event without its levels
 	levelBytes  = 16      // a price and a quantity
 )
 
 // size estimates the memory used by e, in bytes.
-func (e *event) weight() int { return eventBytes + levelBytes*(cap(e.bids)+cap(e.asks)) }
+func (e *event) size() int { return eventBytes + levelBytes*(cap(e.bids)+cap(e.asks)) }
 
 // bufferEvent stores e until a snapshot arrives. If the buffer is full it drops the oldest event,
 // so a newer snapshot will be needed.
-func (f *Feed) keep(y *symbol, e event) {
-	if len(y.buffer) == 0 && y.seat.Own() == feeds.Syncing {
-		f.desk.Ask(feeds.Output{Kind: feeds.NeedSnapshot, Instrument: y.seat.Instrument()})
+func (f *Feed) bufferEvent(y *symbol, e event) {
+	if len(y.buffer) == 0 && y.state.Own() == feeds.Syncing {
+		f.books.Ask(feeds.Output{Kind: feeds.NeedSnapshot, Instrument: y.state.Instrument()})
 	}
 	if len(y.buffer) >= f.cfg.Limits.SymbolEvents {
-		f.desk.Unapplied(y.seat)
+		f.books.Unapplied(y.state)
 		f.drop(y, 1)
 	}
-	if !f.room(y, e) {
-		f.desk.Unapplied(y.seat)
+	if !f.makeRoom(y, e) {
+		f.books.Unapplied(y.state)
 		return
 	}
 	kept := f.blank()
 	bids, asks := append(kept.bids[:0], e.bids...), append(kept.asks[:0], e.asks...)
 	kept = e
 	kept.bids, kept.asks = bids, asks
-	f.backlog.bytes += kept.weight()
+	f.backlog.bytes += kept.size()
 	y.buffer = append(y.buffer, kept)
 }
 
 // makeRoom reports whether e fits in the backlog. If necessary it first drops the events buffered
 // for y, marks the book Suspect and requests a new snapshot.
-func (f *Feed) room(y *symbol, e event) bool {
+func (f *Feed) makeRoom(y *symbol, e event) bool {
 	most, n := f.cfg.Limits.RingBytes, eventBytes+levelBytes*(len(e.bids)+len(e.asks))
 	if f.backlog.bytes+n <= most {
 		return true
@@ -57,8 +57,8 @@ func (f *Feed) room(y *symbol, e event) bool {
 		h(len(y.buffer))
 	}
 	f.unbuffer(y)
-	f.desk.Turn(y.seat, feeds.Suspect, fmt.Sprintf("what waits for snapshots is more than %d bytes", most))
-	f.desk.Ask(feeds.Output{Kind: feeds.NeedSnapshot, Instrument: y.seat.Instrument()})
+	f.books.Turn(y.state, feeds.Suspect, fmt.Sprintf("what waits for snapshots is more than %d bytes", most))
+	f.books.Ask(feeds.Output{Kind: feeds.NeedSnapshot, Instrument: y.state.Instrument()})
 	return f.backlog.bytes+n <= most
 }
 
@@ -79,8 +79,8 @@ func (f *Feed) drop(y *symbol, n int) {
 	b := &f.backlog
 	for i := range y.buffer[:n] {
 		e := &y.buffer[i]
-		b.bytes -= e.weight()
-		if len(b.spare) < mostSpare && max(cap(e.bids), cap(e.asks)) <= spareLevels {
+		b.bytes -= e.size()
+		if len(b.spare) < maxSpare && max(cap(e.bids), cap(e.asks)) <= spareLevels {
 			b.spare = append(b.spare, *e)
 		}
 	}
@@ -92,26 +92,26 @@ func (f *Feed) drop(y *symbol, n int) {
 // unbuffer discards the buffered events of y and counts them as unapplied.
 func (f *Feed) unbuffer(y *symbol) {
 	for range y.buffer {
-		f.desk.Unapplied(y.seat)
+		f.books.Unapplied(y.state)
 	}
 	f.drop(y, len(y.buffer))
 }
 
 // holdSnapshot stores a snapshot until the depth event that follows it arrives.
-func (f *Feed) await(y *symbol, s event) {
-	if !f.room(y, s) {
+func (f *Feed) holdSnapshot(y *symbol, s event) {
+	if !f.makeRoom(y, s) {
 		f.reject(y, "buffer is full")
 		return
 	}
 	s.bids, s.asks = append([]level(nil), s.bids...), append([]level(nil), s.asks...)
-	f.backlog.bytes += s.weight()
+	f.backlog.bytes += s.size()
 	y.wait = &s
 }
 
 // dropSnapshot discards the stored snapshot of y, if any.
-func (f *Feed) unwait(y *symbol) {
+func (f *Feed) dropSnapshot(y *symbol) {
 	if y.wait != nil {
-		f.backlog.bytes -= y.wait.weight()
+		f.backlog.bytes -= y.wait.size()
 		y.wait = nil
 	}
 }

@@ -88,7 +88,7 @@ func TestHugeSnapshotsThatLinkToNothingAreBounded(t *testing.T) {
 	for n := range 4 {
 		f.Step(1, feeds.Input{Kind: feeds.Body, Data: huge, Symbol: fmt.Sprint("S", n)})
 	}
-	if want := []string{"no room to keep it", "no room to keep it"}; !slices.Equal(why, want) {
+	if want := []string{"buffer is full", "buffer is full"}; !slices.Equal(why, want) {
 		t.Errorf("refused %q, want %q", why, want)
 	}
 }

@@ -18,7 +18,7 @@ import (
 // Feed is the feeds.Feed for one WebSocket connection. Each symbol's book has its own state. Create
 // one with NewSpot. It is not safe for concurrent use.
 type Feed struct {
-	desk    feeds.Desk
+	books   feeds.BookSet
 	cfg     feeds.Config
 	now     int64
 	due     int64 // time of the next retry of a quarantined book; 0 if none
@@ -35,13 +35,13 @@ func NewSpot(cfg feeds.Config) (*Feed, error) {
 		return nil, err
 	}
 	return &Feed{
-		desk: feeds.NewDesk(cfg, feeds.Down, true), cfg: cfg,
+		books: feeds.NewBookSet(cfg, feeds.Down, true), cfg: cfg,
 		symbols: map[string]*symbol{}, types: map[string]*uint64{},
 	}, nil
 }
 
 // Desk returns the feed's books, their states and its counters.
-func (f *Feed) Desk() *feeds.Desk { return &f.desk }
+func (f *Feed) Desk() *feeds.BookSet { return &f.books }
 
 // Detects returns feeds.ByChain, because update IDs reveal a gap but not its size.
 func (f *Feed) Detects() feeds.Detection { return feeds.ByChain }
@@ -67,11 +67,11 @@ func (f *Feed) Step(now int64, in feeds.Input) []feeds.Output {
 	f.retryDue()
 	switch in.Kind {
 	case feeds.Packet, feeds.Body, feeds.Resent:
-		f.text(in)
+		f.handleJSON(in)
 	case feeds.Garbled:
 		f.malformed(in, "not a frame")
 	case feeds.Control:
-		f.desk.Counts.Control++
+		f.books.Counts.Control++
 	case feeds.LineDown:
 		f.lineDown()
 	case feeds.LineUp:
@@ -82,11 +82,11 @@ func (f *Feed) Step(now int64, in feeds.Input) []feeds.Output {
 		f.retry()
 	case feeds.Tick, feeds.Snapshot:
 	}
-	return f.desk.TakeOutputs()
+	return f.books.TakeOutputs()
 }
 
 // handleJSON processes one frame or REST response.
-func (f *Feed) text(in feeds.Input) {
+func (f *Feed) handleJSON(in feeds.Input) {
 	m := &f.frame
 	if !m.parse(in.Data) {
 		f.malformed(in, fmt.Sprintf("not a Binance JSON message (at byte %d of the frame)", m.scan.i+1))
@@ -97,26 +97,26 @@ func (f *Feed) text(in feeds.Input) {
 		f.malformed(in, m.defect())
 		return
 	}
-	f.desk.Seen(in.Recv, m.at())
-	f.desk.Stamp(in.Recv, f.now)
+	f.books.Seen(in.Recv, m.at())
+	f.books.Stamp(in.Recv, f.now)
 	if in.Kind == feeds.Packet {
-		f.desk.TurnAll(feeds.Live, "the line speaks")
+		f.books.TurnAll(feeds.Live, "the line speaks")
 	}
 	if k == control {
-		f.desk.Counts.Control++
+		f.books.Counts.Control++
 		return
 	}
-	f.desk.Counts.Packets++
+	f.books.Counts.Packets++
 	if h := f.cfg.Events.Packet; h != nil {
 		h(in.Line, len(in.Data), 1)
 	}
 	if k == unknown {
-		f.desk.Counts.Messages++
-		f.desk.Counts.UnknownTypes++
+		f.books.Counts.Messages++
+		f.books.Counts.UnknownTypes++
 		return
 	}
 	if k != other {
-		f.desk.Counts.Saturated += m.saturated
+		f.books.Counts.Saturated += m.saturated
 	}
 	f.dispatch(in, k, name)
 }
@@ -150,12 +150,12 @@ func (f *Feed) dispatch(in feeds.Input, k kind, name []byte) {
 	switch k {
 	case depth:
 		f.depthEvent(y, event{
-			first: m.first, last: m.last, time: m.at(), recv: in.Recv, index: f.desk.Counts.Messages - 1,
+			first: m.first, last: m.last, time: m.at(), recv: in.Recv, index: f.books.Counts.Messages - 1,
 			sum: m.digest(), bids: m.bids, asks: m.asks,
 		})
 	case ticker:
-		y.oracle.tell(touchOf(m.last, m.bid, m.ask))
-		f.ask(y)
+		y.oracle.addTicker(newTopOfBook(m.last, m.bid, m.ask))
+		f.crossCheck(y)
 	case trade:
 		f.trade(y)
 	case other, snapshot, control, broken, unknown:
@@ -171,19 +171,19 @@ func (f *Feed) trade(y *symbol) {
 	if m.has&hasMaker == 0 {
 		side = 0
 	}
-	f.desk.At(feeds.Pos{Epoch: y.epoch, Seq: y.last}, f.desk.Counts.Messages-1, timestamp(m.traded))
+	f.books.At(feeds.Pos{Epoch: y.epoch, Seq: y.last}, f.books.Counts.Messages-1, timestamp(m.traded))
 	// All trades between two depth events share a position. The venue's own IDs would not do:
 	// trade and aggTrade count separately.
-	f.desk.TradeWithID(y.seat, m.price, m.qty, side, f.desk.Counts.Messages)
+	f.books.TradeWithID(y.state, m.price, m.qty, side, f.books.Counts.Messages)
 }
 
 // count counts a message by stream name. Names beyond Limits.Types are counted as unknown.
 func (f *Feed) count(name []byte) {
-	f.desk.Counts.Messages++
+	f.books.Counts.Messages++
 	n := f.types[string(name)]
 	if n == nil {
 		if len(f.types) >= f.cfg.Limits.Types {
-			f.desk.Counts.UnknownTypes++
+			f.books.Counts.UnknownTypes++
 			return
 		}
 		n = new(uint64)
@@ -198,12 +198,12 @@ func (f *Feed) duplicate(in feeds.Input, y *symbol) bool {
 	if !y.live() || f.frame.last > y.last {
 		return false
 	}
-	f.desk.Counts.Duplicates++
+	f.books.Counts.Duplicates++
 	if h := f.cfg.Events.Duplicate; h != nil {
 		h(in.Line)
 	}
 	if y.seen.differs(f.frame.first, f.frame.last, f.frame.digest()) {
-		f.desk.Counts.Conflicts++
+		f.books.Counts.Conflicts++
 		if h := f.cfg.Events.Conflict; h != nil {
 			h(feeds.Pos{Epoch: y.epoch, Seq: f.frame.last})
 		}
@@ -215,12 +215,12 @@ func (f *Feed) duplicate(in feeds.Input, y *symbol) bool {
 // refuse quarantines a symbol because a well-formed number cannot be represented exactly.
 func (f *Feed) refuse(y *symbol, k kind) {
 	if k == depth {
-		y.seat.Book()
-		f.desk.Unapplied(y.seat)
+		y.state.Book()
+		f.books.Unapplied(y.state)
 	}
 	y.oracle.forget()
 	f.unbuffer(y)
-	f.desk.Refuse(y.seat, f.frame.refused.Error())
+	f.books.Refuse(y.state, f.frame.refused.Error())
 }
 
 // snapshot routes a REST snapshot to its book.
@@ -234,11 +234,11 @@ func (f *Feed) snapshot(in feeds.Input) {
 	case y == nil:
 		f.reject(nil, "unknown symbol")
 	case m.refused != nil:
-		y.seat.Book()
+		y.state.Book()
 		f.refuse(y, snapshot)
 	default:
 		f.snapshotBody(y, event{
-			last: m.book, recv: in.Recv, index: f.desk.Counts.Messages - 1, bids: m.bids, asks: m.asks,
+			last: m.book, recv: in.Recv, index: f.books.Counts.Messages - 1, bids: m.bids, asks: m.asks,
 		})
 	}
 }
@@ -264,7 +264,7 @@ func (f *Feed) symbol(name string) *symbol {
 		return y
 	}
 	if len(f.symbols) >= f.cfg.Limits.Symbols {
-		f.desk.RefuseSymbol(feeds.ErrTooMany)
+		f.books.RefuseSymbol(feeds.ErrTooMany)
 		return nil
 	}
 	y := f.list(name)
@@ -278,16 +278,16 @@ func (f *Feed) symbol(name string) *symbol {
 func (f *Feed) list(name string) *symbol {
 	i, err := market.Listed(f.cfg.Venue, market.Symbol(strings.Clone(name)))
 	if err != nil {
-		f.desk.RefuseSymbol(err)
+		f.books.RefuseSymbol(err)
 		return nil
 	}
 	y := &symbol{
 		book:   feeds.NewBook(f.cfg.Limits.Levels),
-		oracle: oracle{most: f.cfg.Limits.Oracle},
-		seen:   history{most: f.cfg.Limits.SymbolSeen},
+		oracle: oracle{limit: f.cfg.Limits.Oracle},
+		seen:   history{limit: f.cfg.Limits.SymbolSeen},
 	}
-	if y.seat, err = f.desk.Seat(i, y.book, feeds.Syncing); err != nil {
-		f.desk.RefuseSymbol(err)
+	if y.state, err = f.books.Seat(i, y.book, feeds.Syncing); err != nil {
+		f.books.RefuseSymbol(err)
 		return nil
 	}
 	return y
@@ -297,11 +297,11 @@ func (f *Feed) list(name string) *symbol {
 // Suspect.
 func (f *Feed) malformed(in feeds.Input, why string) {
 	if in.Torn { // a truncated last line does not affect the books
-		f.desk.Counts.Torn = true
+		f.books.Counts.Torn = true
 		return
 	}
-	f.desk.Counts.Packets++
-	f.desk.Counts.Malformed++
+	f.books.Counts.Packets++
+	f.books.Counts.Malformed++
 	if h := f.cfg.Events.Malformed; h != nil {
 		h(in.Line, why)
 	}
@@ -309,27 +309,27 @@ func (f *Feed) malformed(in feeds.Input, why string) {
 		return // a bad REST response does not imply a lost update
 	}
 	for _, y := range f.order {
-		f.doubt(y, "malformed frame")
+		f.invalidate(y, "malformed frame")
 	}
 }
 
 func (f *Feed) lineDown() {
-	f.desk.TurnAll(feeds.Down, "line lost")
+	f.books.TurnAll(feeds.Down, "line lost")
 	for _, y := range f.order {
 		y.oracle.forget()
-		f.unwait(y)
+		f.dropSnapshot(y)
 		f.unbuffer(y)
-		if y.seat.Own() != feeds.Quarantined {
-			f.desk.Turn(y.seat, feeds.Down, "line lost")
+		if y.state.Own() != feeds.Quarantined {
+			f.books.Turn(y.state, feeds.Down, "line lost")
 		}
 	}
 }
 
 func (f *Feed) lineUp() {
-	f.desk.TurnAll(feeds.Live, "line up")
+	f.books.TurnAll(feeds.Live, "line up")
 	for _, y := range f.order {
-		if y.seat.Own() == feeds.Down {
-			f.desk.Turn(y.seat, feeds.Syncing, "line up")
+		if y.state.Own() == feeds.Down {
+			f.books.Turn(y.state, feeds.Syncing, "line up")
 		}
 	}
 }
@@ -344,9 +344,9 @@ func (f *Feed) retry() {
 func (f *Feed) finish() {
 	for _, y := range f.order {
 		f.unbuffer(y)
-		f.desk.Counts.OracleSkipped += uint64(y.oracle.forget())
+		f.books.Counts.OracleSkipped += uint64(y.oracle.forget())
 		if y.wait != nil && !y.depth {
-			f.unwait(y)
+			f.dropSnapshot(y)
 			f.reject(y, "unknown symbol")
 		}
 	}

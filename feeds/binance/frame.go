@@ -1,6 +1,7 @@
 package binance
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math/bits"
@@ -133,7 +134,7 @@ func (f *frame) member(key []byte, depth int) bool {
 		}
 		return f.members(1)
 	case "lastUpdateId":
-		return f.whole(&f.book, hasBook)
+		return f.unsigned(&f.book, hasBook)
 	case "bids":
 		return f.levels(&f.bids, hasBids)
 	case "asks":
@@ -159,13 +160,13 @@ func (f *frame) short(key byte) bool {
 	case key == 's' && quoted:
 		return f.text(&f.symbol, hasSymbol)
 	case key == 'E' && !quoted:
-		return f.whole(&f.time, hasTime)
+		return f.unsigned(&f.time, hasTime)
 	case key == 'T' && !quoted:
-		return f.whole(&f.traded, 0)
+		return f.unsigned(&f.traded, 0)
 	case key == 'U' && !quoted:
-		return f.whole(&f.first, hasFirst)
+		return f.unsigned(&f.first, hasFirst)
 	case key == 'u' && !quoted:
-		return f.whole(&f.last, hasLast)
+		return f.unsigned(&f.last, hasLast)
 	case key == 'b' && listed:
 		return f.levels(&f.bids, hasBids)
 	case key == 'a' && listed:
@@ -196,8 +197,8 @@ func (f *frame) text(to *[]byte, bit fields) bool {
 	return ok
 }
 
-func (f *frame) whole(to *uint64, bit fields) bool {
-	v, ok := f.scan.whole()
+func (f *frame) unsigned(to *uint64, bit fields) bool {
+	v, ok := f.scan.unsigned()
 	*to = v
 	f.has |= bit
 	return ok
@@ -368,7 +369,7 @@ func (f *frame) name() []byte {
 		return nil
 	}
 	n := f.stream
-	if i := index(n, '@'); i >= 0 && n[0] != '!' {
+	if i := bytes.IndexByte(n, '@'); i >= 0 && n[0] != '!' {
 		n = n[i+1:]
 	} else if len(n) > 0 && n[0] == '!' {
 		n = n[1:]
@@ -379,13 +380,4 @@ func (f *frame) name() []byte {
 		}
 	}
 	return n
-}
-
-func index(b []byte, c byte) int {
-	for i, v := range b {
-		if v == c {
-			return i
-		}
-	}
-	return -1
 }

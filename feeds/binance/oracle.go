@@ -6,19 +6,19 @@ package binance
 // latest bookTicker at or below u.
 
 // topOfBook is the best bid and ask as of an update ID. An empty side is the zero level.
-type touch struct {
+type topOfBook struct {
 	id       uint64
 	bid, ask level
 }
 
-func touchOf(id uint64, bid, ask level) touch {
+func newTopOfBook(id uint64, bid, ask level) topOfBook {
 	if bid.qty == 0 {
 		bid = level{}
 	}
 	if ask.qty == 0 {
 		ask = level{}
 	}
-	return touch{id, bid, ask}
+	return topOfBook{id, bid, ask}
 }
 
 // verdict is the result of comparing a book with bookTicker after one depth event.
@@ -32,14 +32,14 @@ const (
 
 // oracle cross-checks a book against the bookTicker stream. Each slice holds at most limit entries.
 type oracle struct {
-	tickers []touch // sorted by ID
-	pending []touch // depth events not yet checked, sorted by ID
-	most    int
+	tickers []topOfBook // sorted by ID
+	pending []topOfBook // depth events not yet checked, sorted by ID
+	limit   int
 }
 
 // addTicker inserts a bookTicker in ID order.
-func (o *oracle) tell(t touch) {
-	if len(o.tickers) >= o.most {
+func (o *oracle) addTicker(t topOfBook) {
+	if len(o.tickers) >= o.limit {
 		o.tickers = append(o.tickers[:0], o.tickers[len(o.tickers)/2:]...)
 	}
 	i := len(o.tickers)
@@ -53,8 +53,8 @@ func (o *oracle) tell(t touch) {
 
 // expect queues the top of the book after a depth event. If the queue is full, it drops the older
 // half and returns the number dropped.
-func (o *oracle) expect(t touch) (gone int) {
-	if len(o.pending) >= o.most {
+func (o *oracle) expect(t topOfBook) (gone int) {
+	if len(o.pending) >= o.limit {
 		gone = (len(o.pending) + 1) / 2
 		o.pending = append(o.pending[:0], o.pending[gone:]...)
 	}

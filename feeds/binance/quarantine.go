@@ -5,21 +5,21 @@ import "github.com/failshut/failshut/feeds"
 // flaps records a rebuild of the book and reports whether l.Recoveries was reached within
 // l.RecoverySpan.
 func (y *symbol) flaps(now int64, l feeds.Limits) bool {
-	kept := y.again[:0]
-	for _, at := range y.again {
+	kept := y.rebuilds[:0]
+	for _, at := range y.rebuilds {
 		if now-at < int64(l.RecoverySpan) {
 			kept = append(kept, at)
 		}
 	}
-	y.again = append(kept, now)
-	return len(y.again) >= l.Recoveries
+	y.rebuilds = append(kept, now)
+	return len(y.rebuilds) >= l.Recoveries
 }
 
 // quarantine disables a book until an operator or an automatic retry lifts the quarantine.
 func (f *Feed) quarantine(y *symbol, why string) {
 	y.oracle.forget()
-	f.unwait(y)
-	f.desk.Turn(y.seat, feeds.Quarantined, why)
+	f.dropSnapshot(y)
+	f.books.Turn(y.state, feeds.Quarantined, why)
 	if l := f.cfg.Limits; !f.cfg.Offline && y.retries < l.Retries {
 		y.retries++
 		y.retryAt = f.now + int64(l.Retry)
@@ -32,9 +32,9 @@ func (f *Feed) quarantine(y *symbol, why string) {
 // lift ends the quarantine of a book, which then waits for a new snapshot.
 func (f *Feed) lift(y *symbol) {
 	y.retryAt = 0
-	y.again = y.again[:0]
-	if y.seat.Own() == feeds.Quarantined {
-		f.desk.Turn(y.seat, feeds.Syncing, "retry")
+	y.rebuilds = y.rebuilds[:0]
+	if y.state.Own() == feeds.Quarantined {
+		f.books.Turn(y.state, feeds.Syncing, "retry")
 	}
 }
 

@@ -8,7 +8,7 @@ type scanner struct {
 	i int
 }
 
-const deepest = 32 // Binance frames nest five levels deep
+const maxNesting = 32 // Binance frames nest five levels deep
 
 // space skips white space and returns the next byte, 0 at the end.
 func (s *scanner) space() byte {
@@ -122,7 +122,7 @@ func (s *scanner) plain() (int64, bool) {
 }
 
 // unsigned consumes an unsigned integer that fits in 64 bits.
-func (s *scanner) whole() (uint64, bool) {
+func (s *scanner) unsigned() (uint64, bool) {
 	s.space()
 	var n uint64
 	from := s.i
@@ -154,9 +154,9 @@ func (s *scanner) skip(depth int) bool {
 		_, ok := s.text()
 		return ok
 	case c == '{':
-		return depth < deepest && s.object(func([]byte) bool { return s.skip(depth + 1) })
+		return depth < maxNesting && s.object(func([]byte) bool { return s.skip(depth + 1) })
 	case c == '[':
-		return depth < deepest && s.array(func() bool { return s.skip(depth + 1) })
+		return depth < maxNesting && s.array(func() bool { return s.skip(depth + 1) })
 	case c == 't':
 		return s.word("true")
 	case c == 'f':

@@ -22,7 +22,7 @@ type event struct {
 // snapshot, meaning that the update IDs leave no gap. After that, each event must continue the
 // previous one.
 type symbol struct {
-	seat   *feeds.Seat
+	state  *feeds.BookState
 	book   *feeds.Book
 	epoch  uint32
 	last   uint64  // last update ID applied
@@ -35,26 +35,26 @@ type symbol struct {
 	since  int64 // monotonic time at which the book became crossed
 	depth  bool  // a depth event has been received
 
-	again   []int64 // monotonic times of recent rebuilds
-	retryAt int64   // when to lift the quarantine automatically; 0 for never
-	retries int
+	rebuilds []int64 // monotonic times of recent rebuilds
+	retryAt  int64   // when to lift the quarantine automatically; 0 for never
+	retries  int
 }
 
-func (y *symbol) live() bool { return y.seat.Own() == feeds.Live }
+func (y *symbol) live() bool { return y.state.Own() == feeds.Live }
 
 // depthEvent applies or buffers a depth event, depending on the book's state.
 func (f *Feed) depthEvent(y *symbol, e event) {
-	y.seat.Book()
+	y.state.Book()
 	y.depth = true
 	switch {
-	case y.seat.Own() == feeds.Quarantined:
-		f.desk.Unapplied(y.seat)
+	case y.state.Own() == feeds.Quarantined:
+		f.books.Unapplied(y.state)
 	case y.live():
 		f.follow(y, e)
 	case y.wait != nil:
 		f.linkTo(y, e)
 	default:
-		f.keep(y, e)
+		f.bufferEvent(y, e)
 	}
 }
 
@@ -62,31 +62,31 @@ func (f *Feed) depthEvent(y *symbol, e event) {
 // what was applied: its quantities are absolute.
 func (f *Feed) follow(y *symbol, e event) {
 	if e.first > y.last+1 {
-		f.breaks(y, "update ids do not chain")
-		f.keep(y, e)
+		f.gap(y, "update ids do not chain")
+		f.bufferEvent(y, e)
 		return
 	}
 	f.apply(y, e)
 }
 
 // gap counts a gap of unknown size and invalidates the book.
-func (f *Feed) breaks(y *symbol, why string) {
-	c := &f.desk.Counts
+func (f *Feed) gap(y *symbol, why string) {
+	c := &f.books.Counts
 	c.Gaps++
 	c.GapUnsized = true
 	if h := f.cfg.Events.GapLost; h != nil {
 		h(0)
 	}
-	f.doubt(y, why)
+	f.invalidate(y, why)
 }
 
 // invalidate marks a Live book Suspect and requests a new snapshot.
-func (f *Feed) doubt(y *symbol, why string) {
+func (f *Feed) invalidate(y *symbol, why string) {
 	y.oracle.forget()
 	y.bad, y.runs = 0, 0
 	if y.live() {
-		f.desk.Turn(y.seat, feeds.Suspect, why)
-		f.desk.Ask(feeds.Output{Kind: feeds.NeedSnapshot, Instrument: y.seat.Instrument()})
+		f.books.Turn(y.state, feeds.Suspect, why)
+		f.books.Ask(feeds.Output{Kind: feeds.NeedSnapshot, Instrument: y.state.Instrument()})
 	}
 }
 
@@ -96,12 +96,12 @@ func (f *Feed) snapshotBody(y *symbol, s event) {
 	case y.live():
 		f.reject(y, "the book is live")
 		return
-	case y.seat.Own() == feeds.Quarantined:
+	case y.state.Own() == feeds.Quarantined:
 		f.reject(y, "quarantined")
 		return
 	case y.wait != nil:
 		f.reject(y, "replaced by another snapshot")
-		f.unwait(y)
+		f.dropSnapshot(y)
 	}
 	old := 0
 	for old < len(y.buffer) && y.buffer[old].last <= s.last {
@@ -110,7 +110,7 @@ func (f *Feed) snapshotBody(y *symbol, s event) {
 	f.stale(uint64(old))
 	f.drop(y, old)
 	if len(y.buffer) == 0 {
-		f.await(y, s)
+		f.holdSnapshot(y, s)
 		return
 	}
 	if !links(s, y.buffer[0]) {
@@ -130,17 +130,17 @@ func (f *Feed) linkTo(y *symbol, e event) {
 	case e.last <= s.last:
 		f.stale(1)
 	case links(s, e):
-		f.unwait(y)
+		f.dropSnapshot(y)
 		f.link(y, s)
 		if y.live() {
 			f.apply(y, e)
 		} else {
-			f.desk.Unapplied(y.seat)
+			f.books.Unapplied(y.state)
 		}
 	default:
-		f.unwait(y)
+		f.dropSnapshot(y)
 		f.reject(y, "older than the first event")
-		f.keep(y, e)
+		f.bufferEvent(y, e)
 	}
 }
 
@@ -153,13 +153,13 @@ func (f *Feed) link(y *symbol, s event) {
 		f.reject(y, "too many recoveries")
 		return
 	}
-	f.desk.Counts.Snapshots++
+	f.books.Counts.Snapshots++
 	if h := f.cfg.Events.Snapshot; h != nil {
-		h(y.seat.Instrument(), true, "")
+		h(y.state.Instrument(), true, "")
 	}
 	y.epoch++
 	y.last = s.last
-	y.seat.Book()
+	y.state.Book()
 	y.book.Clear()
 	y.book.SetRange(span(s))
 	for _, l := range slices.Backward(s.bids) { // worst first, so that each insertion is an append
@@ -168,10 +168,10 @@ func (f *Feed) link(y *symbol, s event) {
 	for _, l := range slices.Backward(s.asks) {
 		y.book.Set(market.Sell, l.price, l.qty)
 	}
-	f.desk.At(feeds.Pos{Epoch: y.epoch, Seq: s.last}, s.index, s.time)
-	f.desk.Turn(y.seat, feeds.Live, "snapshot linked")
-	f.desk.Applied(y.seat)
-	f.judge(y)
+	f.books.At(feeds.Pos{Epoch: y.epoch, Seq: s.last}, s.index, s.time)
+	f.books.Turn(y.state, feeds.Live, "snapshot linked")
+	f.books.Applied(y.state)
+	f.checkCrossed(y)
 }
 
 // span returns the price range that a snapshot covers. Snapshots have limited depth.
@@ -196,10 +196,10 @@ func (f *Feed) drain(y *symbol) {
 			continue
 		}
 		if e.first > y.last+1 {
-			f.breaks(y, "update ids do not chain")
+			f.gap(y, "update ids do not chain")
 			break
 		}
-		f.desk.Stamp(e.recv, f.now)
+		f.books.Stamp(e.recv, f.now)
 		f.apply(y, e)
 	}
 	f.drop(y, n)
@@ -207,30 +207,30 @@ func (f *Feed) drain(y *symbol) {
 
 // apply applies e, which must be in sequence, and publishes the changes.
 func (f *Feed) apply(y *symbol, e event) {
-	d := &f.desk
+	d := &f.books
 	d.At(feeds.Pos{Epoch: y.epoch, Seq: e.last}, e.index, e.time)
 	y.last = e.last
 	y.seen.put(e.first, e.last, e.sum)
 	f.side(y, market.Buy, e.bids, len(e.asks) == 0)
 	f.side(y, market.Sell, e.asks, true)
-	d.Applied(y.seat)
-	f.judge(y)
+	d.Applied(y.state)
+	f.checkCrossed(y)
 	if !y.live() {
 		return
 	}
-	d.Publish(y.seat)
-	d.Prove(y.seat)
-	gone := y.oracle.expect(touchOf(e.last, best(y.book, market.Buy), best(y.book, market.Sell)))
+	d.Publish(y.state)
+	d.Prove(y.state)
+	gone := y.oracle.expect(newTopOfBook(e.last, best(y.book, market.Buy), best(y.book, market.Sell)))
 	d.Counts.OracleSkipped += uint64(gone)
-	f.ask(y)
+	f.crossCheck(y)
 }
 
 func (f *Feed) side(y *symbol, side market.Side, levels []level, final bool) {
 	for i, l := range levels {
 		if known := y.book.Set(side, l.price, l.qty); !known && l.qty == 0 {
-			f.desk.UnknownLevel()
+			f.books.UnknownLevel()
 		}
-		f.desk.Level(y.seat, side, l.price, l.qty, final && i == len(levels)-1)
+		f.books.Level(y.state, side, l.price, l.qty, final && i == len(levels)-1)
 	}
 }
 
@@ -240,8 +240,8 @@ func best(b *feeds.Book, side market.Side) level {
 }
 
 // checkCrossed counts a crossed book, and invalidates one that stays crossed.
-func (f *Feed) judge(y *symbol) {
-	if !f.desk.Judge(y.seat) {
+func (f *Feed) checkCrossed(y *symbol) {
+	if !f.books.Judge(y.state) {
 		y.runs = 0
 		return
 	}
@@ -250,14 +250,14 @@ func (f *Feed) judge(y *symbol) {
 	}
 	y.runs++
 	if y.runs >= f.cfg.Limits.CrossedRuns || f.now-y.since >= int64(f.cfg.Limits.CrossedFor) {
-		f.doubt(y, "crossed for too long")
+		f.invalidate(y, "crossed for too long")
 	}
 }
 
 // crossCheck runs the pending comparisons with bookTicker. On a live feed, repeated mismatches
 // invalidate the book.
-func (f *Feed) ask(y *symbol) {
-	c := &f.desk.Counts
+func (f *Feed) crossCheck(y *symbol) {
+	c := &f.books.Counts
 	for {
 		v, ok := y.oracle.next()
 		if !ok {
@@ -268,7 +268,7 @@ func (f *Feed) ask(y *symbol) {
 			continue
 		}
 		if h := f.cfg.Events.Oracle; h != nil {
-			h(y.seat.Instrument(), v == agrees)
+			h(y.state.Instrument(), v == agrees)
 		}
 		if v == agrees {
 			c.OracleOK++
@@ -277,29 +277,29 @@ func (f *Feed) ask(y *symbol) {
 		}
 		c.OracleBad++
 		if y.bad++; !f.cfg.Offline && y.bad >= f.cfg.Limits.OracleRuns {
-			f.doubt(y, "bookTicker disagrees")
+			f.invalidate(y, "bookTicker disagrees")
 		}
 	}
 }
 
 func (f *Feed) stale(n uint64) {
-	f.desk.Counts.StaleDropped += n
+	f.books.Counts.StaleDropped += n
 	if h := f.cfg.Events.StaleDropped; h != nil && n > 0 {
 		h(n)
 	}
 }
 
 func (f *Feed) reject(y *symbol, why string) {
-	f.desk.Counts.SnapshotsRejected++
+	f.books.Counts.SnapshotsRejected++
 	var i market.Instrument
 	if y != nil {
-		i = y.seat.Instrument()
+		i = y.state.Instrument()
 	}
 	if h := f.cfg.Events.Snapshot; h != nil {
 		h(i, false, why)
 	}
-	if y != nil && !y.live() && y.seat.Own() != feeds.Quarantined {
-		f.desk.Ask(feeds.Output{Kind: feeds.NeedSnapshot, Instrument: i})
+	if y != nil && !y.live() && y.state.Own() != feeds.Quarantined {
+		f.books.Ask(feeds.Output{Kind: feeds.NeedSnapshot, Instrument: i})
 	}
 }
 
@@ -307,16 +307,16 @@ func (f *Feed) reject(y *symbol, why string) {
 type history struct {
 	firsts, ids, sums []uint64
 	at                int
-	most              int
+	limit             int
 }
 
 func (h *history) put(first, id, sum uint64) {
-	if len(h.ids) < h.most {
+	if len(h.ids) < h.limit {
 		h.firsts, h.ids, h.sums = append(h.firsts, first), append(h.ids, id), append(h.sums, sum)
 		return
 	}
 	h.firsts[h.at], h.ids[h.at], h.sums[h.at] = first, id, sum
-	h.at = (h.at + 1) % h.most
+	h.at = (h.at + 1) % h.limit
 }
 
 // differs reports whether the updates from first to id were applied with a digest other than sum.

@@ -130,7 +130,7 @@ func Open(ctx context.Context, family Family, files, snapshots []string) (*Recor
 	}
 	sortSnapshots(r.snapshots)
 	for n := range files { // check every file before reading any packets
-		if err := r.look(n); err != nil {
+		if err := r.probe(n); err != nil {
 			return nil, errors.Join(err, r.Close())
 		}
 	}
@@ -138,7 +138,7 @@ func Open(ctx context.Context, family Family, files, snapshots []string) (*Recor
 }
 
 // probe detects the container and compression of file n.
-func (r *Recording) look(n int) error {
+func (r *Recording) probe(n int) error {
 	o, err := openSource(r.ctx, r.paths[n], r.family)
 	if err != nil {
 		return err

@@ -115,23 +115,23 @@ func unzip(in *bufio.Reader) (io.Reader, error) {
 	case method == 8:
 		r = flate.NewReader(in)
 	case method == 0 && flags&sizesFollow == 0:
-		r = &whole{r: in, left: size}
+		r = &exactReader{r: in, left: size}
 	default:
 		return nil, fmt.Errorf("unsupported zip method %d, want 0 (stored) or 8 (deflate)", method)
 	}
 	if flags&sizesFollow != 0 {
 		return r, nil // the checksum follows the entry and is not verified
 	}
-	return &summed{r: r, want: sum, sum: crc32.NewIEEE()}, nil
+	return &crcReader{r: r, want: sum, sum: crc32.NewIEEE()}, nil
 }
 
 // exactReader reads exactly left bytes, or returns io.ErrUnexpectedEOF.
-type whole struct {
+type exactReader struct {
 	r    io.Reader
 	left int64
 }
 
-func (w *whole) Read(p []byte) (int, error) {
+func (w *exactReader) Read(p []byte) (int, error) {
 	if w.left == 0 {
 		return 0, io.EOF
 	}
@@ -147,13 +147,13 @@ func (w *whole) Read(p []byte) (int, error) {
 }
 
 // crcReader verifies a CRC-32 at the end of the data.
-type summed struct {
+type crcReader struct {
 	r    io.Reader
 	want uint32
 	sum  hash.Hash32
 }
 
-func (s *summed) Read(p []byte) (int, error) {
+func (s *crcReader) Read(p []byte) (int, error) {
 	n, err := s.r.Read(p)
 	_, _ = s.sum.Write(p[:n]) // a hash never fails
 	if err == io.EOF && s.sum.Sum32() != s.want {

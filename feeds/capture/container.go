@@ -121,7 +121,7 @@ func isPcap(head []byte) bool {
 func (k Container) source(st *stream, in *bufio.Reader, family Family) (source, error) {
 	switch k {
 	case Empty:
-		return &nothing{st}, nil
+		return &emptySource{st}, nil
 	case Pcap, Pcapng:
 		if family != Datagrams {
 			return nil, fmt.Errorf("%w: found %s, want %s", ErrContainer, k, family)

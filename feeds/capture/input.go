@@ -10,10 +10,10 @@ import (
 
 // input is a file whose reads, including blocked reads of a pipe, end when ctx is done.
 type input struct {
-	ctx  context.Context // stored because Read takes no context
-	file *os.File
-	calm func() bool
-	pipe bool // a pipe or device, which can be read only once
+	ctx      context.Context // stored because Read takes no context
+	file     *os.File
+	stopWake func() bool
+	pipe     bool // a pipe or device, which can be read only once
 }
 
 // openInput opens the file at path. For a named pipe it blocks until there is a writer or ctx is
@@ -34,7 +34,7 @@ func openInput(ctx context.Context, path string) (*input, error) {
 		return nil, fmt.Errorf("capture: %w", err)
 	}
 	in := &input{ctx: ctx, file: f, pipe: !info.Mode().IsRegular()}
-	in.calm = context.AfterFunc(ctx, func() {
+	in.stopWake = context.AfterFunc(ctx, func() {
 		_ = f.SetReadDeadline(time.Unix(1, 0)) // fails only for files whose reads do not block
 	})
 	return in, nil
@@ -44,7 +44,7 @@ func openInput(ctx context.Context, path string) (*input, error) {
 // writing. Call the returned function once the open has returned.
 func wakeOpener(ctx context.Context, path string) func() {
 	opened := make(chan struct{})
-	calm := context.AfterFunc(ctx, func() {
+	stopWake := context.AfterFunc(ctx, func() {
 		if w, err := os.OpenFile(path, os.O_RDWR, 0); err == nil { // O_WRONLY would block until there is a reader
 			<-opened
 			_ = w.Close()
@@ -52,7 +52,7 @@ func wakeOpener(ctx context.Context, path string) func() {
 	})
 	return func() {
 		close(opened)
-		calm()
+		stopWake()
 	}
 }
 
@@ -70,7 +70,7 @@ func (in *input) Read(p []byte) (int, error) {
 
 // Close closes the file.
 func (in *input) Close() error {
-	in.calm()
+	in.stopWake()
 	return in.file.Close()
 }
 

@@ -3,6 +3,7 @@ package capture
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,11 +18,11 @@ import (
 const maxLine = 4 << 20 // in bytes; a longer line is returned as Garbled
 
 // emptySource is the source for an empty file.
-type nothing struct{ stream *stream }
+type emptySource struct{ stream *stream }
 
-func (n *nothing) next() (feeds.Input, error) { return feeds.Input{}, io.EOF }
-func (n *nothing) at() position               { return position{unit: "byte"} }
-func (n *nothing) rest() (bool, int64)        { return n.stream.torn, 0 }
+func (n *emptySource) next() (feeds.Input, error) { return feeds.Input{}, io.EOF }
+func (n *emptySource) at() position               { return position{unit: "byte"} }
+func (n *emptySource) rest() (bool, int64)        { return n.stream.torn, 0 }
 
 // lines reads one frame per line.
 type lines struct {
@@ -247,13 +248,5 @@ func readSnapshots(ctx context.Context, path string) ([]snapshot, error) {
 }
 
 func sortSnapshots(s []snapshot) {
-	slices.SortStableFunc(s, func(a, b snapshot) int {
-		switch {
-		case a.Recv < b.Recv:
-			return -1
-		case a.Recv > b.Recv:
-			return 1
-		}
-		return 0
-	})
+	slices.SortStableFunc(s, func(a, b snapshot) int { return cmp.Compare(a.Recv, b.Recv) })
 }

@@ -19,10 +19,10 @@ const (
 )
 
 const (
-	protocolUDP    = 17
-	mostFlows      = 1024 // destinations that get their own line number
-	mostFragmented = 64   // packets in reassembly; the oldest is evicted
-	maxDatagram    = 64 << 10
+	protocolUDP   = 17
+	maxFlows      = 1024 // destinations that get their own line number
+	maxFragmented = 64   // packets in reassembly; the oldest is evicted
+	maxDatagram   = 64 << 10
 )
 
 // network extracts UDP payloads from captured frames. It ignores checksums, which are usually
@@ -205,8 +205,8 @@ func (n *network) line(to netip.AddrPort) int {
 	if n.flows == nil {
 		n.flows = map[netip.AddrPort]int{}
 	}
-	if len(n.flows) >= mostFlows {
-		return mostFlows
+	if len(n.flows) >= maxFlows {
+		return maxFlows
 	}
 	n.flows[to] = len(n.flows)
 	return len(n.flows) - 1
@@ -234,7 +234,7 @@ func (n *network) join(key []byte, offset int, more bool, data []byte) []byte {
 	if f.total == 0 || f.bytes != f.total {
 		return nil
 	}
-	return n.whole(f)
+	return n.assemble(f)
 }
 
 func (n *network) fragmented(key string) *fragmented {
@@ -243,7 +243,7 @@ func (n *network) fragmented(key string) *fragmented {
 			return f
 		}
 	}
-	if len(n.partial) >= mostFragmented {
+	if len(n.partial) >= maxFragmented {
 		n.partial = append(n.partial[:0], n.partial[1:]...)
 	}
 	f := &fragmented{key: key}
@@ -252,7 +252,7 @@ func (n *network) fragmented(key string) *fragmented {
 }
 
 // assemble concatenates the fragments of f. It returns nil if they overlap.
-func (n *network) whole(f *fragmented) []byte {
+func (n *network) assemble(f *fragmented) []byte {
 	for i, p := range n.partial {
 		if p == f {
 			n.partial = append(n.partial[:i], n.partial[i+1:]...)

@@ -44,12 +44,12 @@ func newPcapng(st *stream, in *bufio.Reader) (source, error) {
 }
 
 func ngReader(b *blocks) (r *pcapgo.NgReader, err error) {
-	defer caught(&err)
+	defer recoverBlock(&err)
 	return pcapgo.NewNgReader(b, pcapgo.NgReaderOptions{WantMixedLinkType: true, SkipUnknownVersion: true})
 }
 
 // recoverBlock converts a panic to an error, because pcapgo panics on some malformed options.
-func caught(err *error) {
+func recoverBlock(err *error) {
 	if v := recover(); v != nil {
 		*err = fmt.Errorf("%w: %v", errBlock, v)
 	}
@@ -83,7 +83,7 @@ func (p *pcapng) next() (feeds.Input, error) {
 }
 
 func (p *pcapng) frame() (b []byte, ci gopacket.CaptureInfo, err error) {
-	defer caught(&err)
+	defer recoverBlock(&err)
 	return p.r.ZeroCopyReadPacketData()
 }
 

@@ -34,7 +34,7 @@ func (r *records) next() (feeds.Input, error) {
 	}
 	r.number++
 	if r.over {
-		return r.behind()
+		return r.trailing()
 	}
 	var size [lengthSize]byte
 	n, err := io.ReadFull(r.in, size[:])
@@ -66,7 +66,7 @@ func (r *records) end(err error, n int) error {
 }
 
 // trailing reports any data after the end of the session as one Garbled packet.
-func (r *records) behind() (feeds.Input, error) {
+func (r *records) trailing() (feeds.Input, error) {
 	n, err := skipRest(r.in)
 	r.skipped = true
 	r.unread += n

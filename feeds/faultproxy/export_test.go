@@ -7,7 +7,7 @@ import (
 // Track is one direction of a connection without a socket, on a clock that the test moves.
 type Track struct {
 	s    stream
-	cut  cutter
+	cut  splitter
 	Made []Made
 	Over string // how the connection ended, "" while it goes on
 }
@@ -22,7 +22,7 @@ var start = time.Unix(1_700_000_000, 0)
 
 // NewTrack makes the stream of datagrams, or of a connection, of link under script.
 func NewTrack(seed uint64, link string, tcp bool, script ...Fault) *Track {
-	t := &Track{s: stream{seed: seed, link: link, direction: Forward, waiting: waiting{ordered: tcp}}}
+	t := &Track{s: stream{seed: seed, link: link, direction: Forward, waiting: sendQueue{ordered: tcp}}}
 	if tcp {
 		t.s.connection = 1
 	}
@@ -34,9 +34,9 @@ func NewTrack(seed uint64, link string, tcp bool, script ...Fault) *Track {
 // Take gives the stream what came at a time, and returns what has left by then.
 func (t *Track) Take(at time.Duration, b string) []Sent {
 	out := t.Until(at)
-	take := func(f form, m []byte) {
+	take := func(f framing, m []byte) {
 		if t.Over == "" {
-			t.Over = map[verdict]string{isReset: "reset", isSilent: "silent"}[t.s.take(start.Add(at), f, m)]
+			t.Over = map[connAction]string{isReset: "reset", isSilent: "silent"}[t.s.take(start.Add(at), f, m)]
 		}
 	}
 	if t.s.waiting.ordered {
@@ -62,9 +62,9 @@ func (t *Track) Until(at time.Duration) []Sent {
 
 // Cut gives the messages that a connection says when it is read in these pieces.
 func Cut(pieces ...[]byte) []string {
-	var c cutter
+	var c splitter
 	var out []string
-	take := func(_ form, m []byte) { out = append(out, string(m)) }
+	take := func(_ framing, m []byte) { out = append(out, string(m)) }
 	for _, p := range pieces {
 		c.cut(p, take)
 	}

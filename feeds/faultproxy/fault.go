@@ -119,8 +119,8 @@ func (w With) params() []param {
 	count := func(name string, v, most int) param { return param{name, int64(v), int64(most), v, most} }
 	span := func(name string, v time.Duration) param { return param{name, int64(v), int64(MostDelay), v, MostDelay} }
 	return []param{
-		count("run", w.Run, MostRun), span("delay", w.Delay), span("jitter", w.Jitter), count("depth", w.Depth, waitingMost/2),
-		count("copies", w.Copies, MostCopies), count("rate", w.Rate, 1<<40), count("byte", w.Byte, largest), count("keep", w.Keep, largest),
+		count("run", w.Run, MostRun), span("delay", w.Delay), span("jitter", w.Jitter), count("depth", w.Depth, maxQueued/2),
+		count("copies", w.Copies, MostCopies), count("rate", w.Rate, 1<<40), count("byte", w.Byte, maxMessage), count("keep", w.Keep, maxMessage),
 	}
 }
 

@@ -17,16 +17,16 @@ func TestAFaultThatCannotBeMadeIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, change := range map[string]func(*faultproxy.Fault){
-		"id is empty":                         func(f *faultproxy.Fault) { f.ID = "" },
-		`kind = "dorp", want one of corrupt`:  func(f *faultproxy.Fault) { f.Kind = "dorp" },
-		`on.direction = "up"`:                 func(f *faultproxy.Fault) { f.On.Direction = "up" },
-		"when names 0 of nth, every and p":    func(f *faultproxy.Fault) { f.When = faultproxy.When{} },
-		"when names 2 of nth, every and p":    func(f *faultproxy.Fault) { f.When.P = 1 },
-		"when.p = 1000000001 billionths":      func(f *faultproxy.Fault) { f.When = faultproxy.When{P: faultproxy.Certain + 1} },
-		"with.delay = 1s, want none for drop": func(f *faultproxy.Fault) { f.With.Delay = time.Second },
-		"with.run = -1, want above 0":         func(f *faultproxy.Fault) { f.With.Run = -1 },
-		"with.rate is missing":                func(f *faultproxy.Fault) { f.Kind = faultproxy.RateLimit },
-		"neither delay nor jitter":            func(f *faultproxy.Fault) { f.Kind = faultproxy.Delay },
+		"id is empty":                            func(f *faultproxy.Fault) { f.ID = "" },
+		`kind = "dorp", want one of corrupt`:     func(f *faultproxy.Fault) { f.Kind = "dorp" },
+		`on.direction = "up"`:                    func(f *faultproxy.Fault) { f.On.Direction = "up" },
+		"when sets 0 of nth, every and p":        func(f *faultproxy.Fault) { f.When = faultproxy.When{} },
+		"when sets 2 of nth, every and p":        func(f *faultproxy.Fault) { f.When.P = 1 },
+		"when.p = 1000000001 billionths":         func(f *faultproxy.Fault) { f.When = faultproxy.When{P: faultproxy.Certain + 1} },
+		"with.delay = 1s, but drop does not use": func(f *faultproxy.Fault) { f.With.Delay = time.Second },
+		"with.run = -1, want above 0":            func(f *faultproxy.Fault) { f.With.Run = -1 },
+		"with.rate is missing":                   func(f *faultproxy.Fault) { f.Kind = faultproxy.RateLimit },
+		"neither delay nor jitter":               func(f *faultproxy.Fault) { f.Kind = faultproxy.Delay },
 		"with.jitter = 1h0m0s, want above 0 and at most 10m0s": func(f *faultproxy.Fault) {
 			f.Kind, f.With.Jitter = faultproxy.Delay, time.Hour
 		},
@@ -37,7 +37,7 @@ func TestAFaultThatCannotBeMadeIsRefused(t *testing.T) {
 			t.Errorf("%+v: %v, want %q", f, err, want)
 		}
 	}
-	if err := faultproxy.Validate([]faultproxy.Fault{good, good}, nil); err == nil || !strings.Contains(err.Error(), "two of this id") {
+	if err := faultproxy.Validate([]faultproxy.Fault{good, good}, nil); err == nil || !strings.Contains(err.Error(), "duplicate id") {
 		t.Errorf("two of one id: %v", err)
 	}
 	good.On.Link = "udp2"

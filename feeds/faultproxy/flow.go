@@ -7,7 +7,7 @@ import (
 )
 
 // endpoint is one side of a link.
-type end interface {
+type endpoint interface {
 	Read([]byte) (int, error)
 	Write([]byte) (int, error)
 	SetReadDeadline(time.Time) error
@@ -17,28 +17,28 @@ type end interface {
 // deadlines to wake up when a delayed message is due.
 type flow struct {
 	link   *link
-	from   end
-	to     end
+	from   endpoint
+	to     endpoint
 	stream stream
 	script *[]Fault // the script currently loaded into stream
 }
 
-func (l *link) flow(from, to end, d Direction, connection int) *flow {
+func (l *link) flow(from, to endpoint, d Direction, connection int) *flow {
 	return &flow{link: l, from: from, to: to, stream: stream{
 		seed: l.proxy.cfg.Seed, link: l.name, direction: d, connection: connection, made: l.made,
-		waiting: waiting{ordered: l.Network == "tcp"},
+		waiting: sendQueue{ordered: l.Network == "tcp"},
 	}}
 }
 
 // minReadWait is the shortest read timeout, so that pending writes cannot starve reads.
-const soon = 50 * time.Microsecond
+const minReadWait = 50 * time.Microsecond
 
-var errNothingYet = errors.New("faultproxy: read interrupted because a queued message is due")
+var errSendDue = errors.New("faultproxy: read interrupted because a queued message is due")
 
 // read waits for data. It returns errSendDue if a queued message becomes due first.
 func (f *flow) read(buf []byte) (int, error) {
 	due := f.stream.waiting.when()
-	if least := f.link.proxy.cfg.Now().Add(soon); !due.IsZero() && due.Before(least) {
+	if least := f.link.proxy.cfg.Now().Add(minReadWait); !due.IsZero() && due.Before(least) {
 		due = least
 	}
 	if err := f.from.SetReadDeadline(due); err != nil {
@@ -46,13 +46,13 @@ func (f *flow) read(buf []byte) (int, error) {
 	}
 	n, err := f.from.Read(buf)
 	if n == 0 && errors.Is(err, os.ErrDeadlineExceeded) {
-		return 0, errNothingYet
+		return 0, errSendDue
 	}
 	return n, err
 }
 
 // take passes a message to the stream, first loading the script if it has changed.
-func (f *flow) take(form form, m []byte) verdict {
+func (f *flow) take(form framing, m []byte) connAction {
 	if script := f.link.proxy.script.Load(); script != f.script {
 		f.script = script
 		f.stream.arm(*script)
@@ -82,4 +82,4 @@ func (f *flow) send() error {
 }
 
 // countUnsent counts the messages still queued as lost.
-func (f *flow) over() { f.link.lost.Add(uint64(len(f.stream.waiting.list))) }
+func (f *flow) countUnsent() { f.link.lost.Add(uint64(len(f.stream.waiting.list))) }

@@ -30,41 +30,41 @@ const (
 // rule defines the behaviour of one fault kind.
 type rule struct {
 	with     map[string]bool // accepted parameters; true if required
-	presumed With
-	tcp      bool                                          // applies to TCP only
-	able     func(f *Fault, form form, m []byte) bool      // whether it can affect m; nil means always
-	do       func(a *armed, form form, p *parcel) []Detail // modifies p; may be nil
-	loses    bool                                          // the message is dropped
-	then     verdict                                       // effect on the connection
+	defaults With
+	tcp      bool                                                          // applies to TCP only
+	applies  func(f *Fault, form framing, m []byte) bool                   // whether it can affect m; nil means always
+	do       func(a *activeFault, form framing, p *queuedMessage) []Detail // modifies p; may be nil
+	loses    bool                                                          // the message is dropped
+	then     connAction                                                    // effect on the connection
 }
 
 var rules = map[Kind]rule{
 	Drop:      {with: map[string]bool{"run": false}, loses: true},
-	Duplicate: {with: map[string]bool{"run": false, "copies": false, "delay": false}, presumed: With{Copies: 1}, do: duplicate},
-	Reorder:   {with: map[string]bool{"depth": false, "delay": false}, presumed: With{Depth: 1, Delay: 100 * time.Millisecond}, do: reorder},
+	Duplicate: {with: map[string]bool{"run": false, "copies": false, "delay": false}, defaults: With{Copies: 1}, do: duplicate},
+	Reorder:   {with: map[string]bool{"depth": false, "delay": false}, defaults: With{Depth: 1, Delay: 100 * time.Millisecond}, do: reorder},
 	Delay:     {with: map[string]bool{"run": false, "delay": false, "jitter": false}, do: delay},
-	RateLimit: {with: map[string]bool{"run": false, "rate": true}, do: narrow},
+	RateLimit: {with: map[string]bool{"run": false, "rate": true}, do: throttle},
 	Truncate: {
 		with: map[string]bool{"run": false, "keep": false}, do: truncate,
-		able: func(f *Fault, _ form, m []byte) bool { return len(m) > max(1, f.With.Keep) },
+		applies: func(f *Fault, _ framing, m []byte) bool { return len(m) > max(1, f.With.Keep) },
 	},
 	Corrupt: {
 		with: map[string]bool{"run": false, "byte": false}, do: corrupt,
-		able: func(f *Fault, _ form, m []byte) bool { return len(m) >= max(1, f.With.Byte) },
+		applies: func(f *Fault, _ framing, m []byte) bool { return len(m) >= max(1, f.With.Byte) },
 	},
 	LengthLie: {
-		with: map[string]bool{"run": false}, do: lie,
-		able: func(_ *Fault, form form, m []byte) bool { return form.length(m).there() },
+		with: map[string]bool{"run": false}, do: corruptLength,
+		applies: func(_ *Fault, form framing, m []byte) bool { return form.length(m).present() },
 	},
 	SessionFlip: {
 		with: map[string]bool{"run": false}, do: flipSession,
-		able: func(_ *Fault, form form, m []byte) bool { return form.session(m).there() },
+		applies: func(_ *Fault, form framing, m []byte) bool { return form.session(m).present() },
 	},
 	Reset:    {tcp: true, loses: true, then: isReset},
 	HalfOpen: {tcp: true, loses: true, then: isSilent},
 	SlowLoris: {
 		with:     map[string]bool{"run": false, "keep": false, "delay": false},
-		presumed: With{Keep: 1, Delay: 100 * time.Millisecond}, tcp: true, do: trickle,
+		defaults: With{Keep: 1, Delay: 100 * time.Millisecond}, tcp: true, do: trickle,
 	},
 }
 
@@ -81,7 +81,7 @@ func listed() string {
 
 // withDefaults returns f with its unset parameters filled in.
 func (f Fault) withDefaults() Fault {
-	p := rules[f.Kind].presumed
+	p := rules[f.Kind].defaults
 	f.With.Run = max(1, f.With.Run)
 	if f.With.Copies == 0 {
 		f.With.Copies = p.Copies
@@ -99,7 +99,7 @@ func (f Fault) withDefaults() Fault {
 }
 
 // applies reports whether f can affect m.
-func (f *Fault) able(form form, m []byte) bool {
+func (f *Fault) applies(form framing, m []byte) bool {
 	r := rules[f.Kind]
-	return (!r.tcp || form.connected()) && (r.able == nil || r.able(f, form, m))
+	return (!r.tcp || form.connected()) && (r.applies == nil || r.applies(f, form, m))
 }

@@ -36,7 +36,7 @@ type Config struct {
 // ErrConfig means that a Config or a fault script is invalid.
 var ErrConfig = errors.New("faultproxy: invalid configuration")
 
-const linksMost = 64
+const maxLinks = 64
 
 // Names returns the name that a script uses for each link: udp1, udp2, tcp1 and so on.
 func Names(links []Link) []string {
@@ -53,8 +53,8 @@ func (c Config) validate() error {
 	if c.Now == nil {
 		errs = append(errs, errors.New("a clock (Config.Now) is required"))
 	}
-	if len(c.Links) < 1 || len(c.Links) > linksMost {
-		errs = append(errs, fmt.Errorf("found %d links, want 1 to %d", len(c.Links), linksMost))
+	if len(c.Links) < 1 || len(c.Links) > maxLinks {
+		errs = append(errs, fmt.Errorf("found %d links, want 1 to %d", len(c.Links), maxLinks))
 	}
 	for i, l := range c.Links {
 		if l.Network != "udp" && l.Network != "tcp" {
@@ -115,7 +115,7 @@ func (p *Proxy) Close() {
 func (p *Proxy) Turns() []func(context.Context) error {
 	var out []func(context.Context) error
 	for _, l := range p.links {
-		out = append(out, l.turns()...)
+		out = append(out, l.workers()...)
 	}
 	return out
 }
@@ -158,7 +158,7 @@ type link struct {
 	proxy   *Proxy
 	at      net.Addr // listening address
 	sockets []interface{ Close() error }
-	turns   func() []func(context.Context) error
+	workers func() []func(context.Context) error
 
 	in, out, lost atomic.Uint64
 	mu            sync.Mutex // guards faults

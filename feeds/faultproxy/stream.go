@@ -30,10 +30,10 @@ type Detail struct {
 }
 
 // connAction is the effect of a fault on its connection.
-type verdict uint8
+type connAction uint8
 
 const (
-	goesOn verdict = iota
+	keepOpen connAction = iota
 	isReset
 	isSilent
 )
@@ -47,14 +47,14 @@ type stream struct {
 	connection int
 	made       func(Made)
 
-	faults  []armed
+	faults  []activeFault
 	seen    uint64
 	offset  uint64
-	waiting waiting
+	waiting sendQueue
 }
 
 // activeFault is the state of one fault in one stream.
-type armed struct {
+type activeFault struct {
 	Fault
 	rng   *rand.Rand
 	count int
@@ -73,13 +73,13 @@ func (s *stream) arm(script []Fault) {
 		// Each fault in each stream has its own random source, so that faults are independent.
 		h := fnv.New64a()
 		_, _ = fmt.Fprintf(h, "%s/%s/%d/%s", s.link, s.direction, s.connection, f.ID) // writing to a hash cannot fail
-		s.faults = append(s.faults, armed{Fault: f.withDefaults(), rng: rand.New(rand.NewPCG(s.seed, h.Sum64()))})
+		s.faults = append(s.faults, activeFault{Fault: f.withDefaults(), rng: rand.New(rand.NewPCG(s.seed, h.Sum64()))})
 	}
 }
 
 // fires counts an eligible message and reports whether it triggers the fault. It also returns the
 // random number drawn, or -1.
-func (a *armed) fires() (drawn int64, yes bool) {
+func (a *activeFault) fires() (drawn int64, yes bool) {
 	drawn = -1
 	a.count++
 	if a.left > 0 {
@@ -102,14 +102,14 @@ func (a *armed) fires() (drawn int64, yes bool) {
 }
 
 // take applies the faults to a copy of m, which arrived at now, and queues the result.
-func (s *stream) take(now time.Time, form form, m []byte) verdict {
+func (s *stream) take(now time.Time, form framing, m []byte) connAction {
 	s.seen++
-	p := parcel{bytes: bytes.Clone(m), due: now}
+	p := queuedMessage{bytes: bytes.Clone(m), due: now}
 	made := Made{Link: s.link, Direction: s.direction, Connection: s.connection, Message: s.seen, Offset: s.offset, Bytes: len(m)}
 	s.offset += uint64(len(m))
 	for i := range s.faults {
 		a := &s.faults[i]
-		if !a.able(form, p.bytes) {
+		if !a.applies(form, p.bytes) {
 			continue
 		}
 		drawn, yes := a.fires()
@@ -134,5 +134,5 @@ func (s *stream) take(now time.Time, form form, m []byte) verdict {
 	if p.behind == 0 {
 		s.waiting.overtaken(due)
 	}
-	return goesOn
+	return keepOpen
 }

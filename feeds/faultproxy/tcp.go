@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	connections = 16 // served at once per link; others wait in the listen backlog
-	dialWithin  = 5 * time.Second
-	stuckAfter  = 30 * time.Second // the connection is reset if the peer does not read for this long
+	connections  = 16 // served at once per link; others wait in the listen backlog
+	dialTimeout  = 5 * time.Second
+	writeTimeout = 30 * time.Second // the connection is reset if the peer does not read for this long
 )
 
 func (l *link) openTCP(ctx context.Context) error {
@@ -24,10 +24,10 @@ func (l *link) openTCP(ctx context.Context) error {
 	l.at = listener.Addr()
 	l.sockets = append(l.sockets, listener)
 	accepted := new(atomic.Int64)
-	l.turns = func() []func(context.Context) error {
+	l.workers = func() []func(context.Context) error {
 		var out []func(context.Context) error
 		for range connections {
-			p := place{link: l, listener: listener, accepted: accepted, answers: make(chan *crossing)}
+			p := tcpWorker{link: l, listener: listener, accepted: accepted, answers: make(chan *connPair)}
 			out = append(out, p.forward, p.back)
 		}
 		return out
@@ -36,15 +36,15 @@ func (l *link) openTCP(ctx context.Context) error {
 }
 
 // tcpWorker serves one connection at a time, with a goroutine for each direction.
-type place struct {
+type tcpWorker struct {
 	link     *link
 	listener net.Listener
 	accepted *atomic.Int64
-	answers  chan *crossing // passes each connection from forward to back
+	answers  chan *connPair // passes each connection from forward to back
 }
 
 // connPair is a client connection and the matching connection to the target.
-type crossing struct {
+type connPair struct {
 	client, target *net.TCPConn
 	number         int
 	silent         atomic.Bool
@@ -54,7 +54,7 @@ type crossing struct {
 }
 
 // close closes both connections. With reset, it discards unsent data and sends a TCP RST.
-func (c *crossing) close(reset bool) {
+func (c *connPair) close(reset bool) {
 	c.once.Do(func() {
 		for _, conn := range []*net.TCPConn{c.client, c.target} {
 			if reset {
@@ -67,7 +67,7 @@ func (c *crossing) close(reset bool) {
 }
 
 // forward accepts connections, dials the target and relays the client's data.
-func (p *place) forward(ctx context.Context) error {
+func (p *tcpWorker) forward(ctx context.Context) error {
 	defer context.AfterFunc(ctx, p.link.proxy.Close)()
 	for {
 		client, err := p.listener.Accept()
@@ -84,9 +84,9 @@ func (p *place) forward(ctx context.Context) error {
 	}
 }
 
-func (p *place) serve(ctx context.Context, client *net.TCPConn) {
+func (p *tcpWorker) serve(ctx context.Context, client *net.TCPConn) {
 	number := int(p.accepted.Add(1))
-	d := net.Dialer{Timeout: dialWithin}
+	d := net.Dialer{Timeout: dialTimeout}
 	target, err := d.DialContext(ctx, "tcp", p.link.Target)
 	if err != nil {
 		_ = client.SetLinger(0)
@@ -94,7 +94,7 @@ func (p *place) serve(ctx context.Context, client *net.TCPConn) {
 		p.link.failed(err)
 		return
 	}
-	c := &crossing{
+	c := &connPair{
 		client: client, target: target.(*net.TCPConn), number: number, //nolint:forcetypeassert // dialled as TCP
 		gone: make(chan struct{}), backOver: make(chan struct{}),
 	}
@@ -105,16 +105,16 @@ func (p *place) serve(ctx context.Context, client *net.TCPConn) {
 	case <-ctx.Done():
 		return
 	}
-	p.link.flow(wire{c.client, p.link}, wire{c.target, p.link}, Forward, number).bytes(ctx, c)
+	p.link.flow(timeoutConn{c.client, p.link}, timeoutConn{c.target, p.link}, Forward, number).relayTCP(ctx, c)
 	<-c.backOver
 }
 
 // back relays the target's data to the client.
-func (p *place) back(ctx context.Context) error {
+func (p *tcpWorker) back(ctx context.Context) error {
 	for {
 		select {
 		case c := <-p.answers:
-			p.link.flow(wire{c.target, p.link}, wire{c.client, p.link}, Back, c.number).bytes(ctx, c)
+			p.link.flow(timeoutConn{c.target, p.link}, timeoutConn{c.client, p.link}, Back, c.number).relayTCP(ctx, c)
 			close(c.backOver)
 		case <-ctx.Done():
 			return nil

@@ -26,23 +26,23 @@ func (l *link) openUDP() error {
 	if err != nil {
 		return err
 	}
-	near := &speaker{UDPConn: conn}
+	near := &clientSocket{UDPConn: conn}
 	l.sockets = append(l.sockets, near)
 	l.at = net.UDPAddrFromAddrPort(netip.AddrPortFrom(heard.Address.Addr(), near.LocalAddr().(*net.UDPAddr).AddrPort().Port())) //nolint:forcetypeassert // a UDP socket
 	out, err := net.ListenUDP("udp", nil)
 	if err != nil {
 		return err
 	}
-	far := &server{UDPConn: out, at: unmapped(target.AddrPort())}
+	far := &targetSocket{UDPConn: out, at: unmapped(target.AddrPort())}
 	l.sockets = append(l.sockets, far)
 	if far.at.Addr().IsMulticast() {
 		if err := feeds.SendBy(far.UDPConn, l.proxy.cfg.Interface); err != nil {
 			return fmt.Errorf("interface %q: %w", l.proxy.cfg.Interface, err)
 		}
 	}
-	l.turns = func() []func(context.Context) error {
+	l.workers = func() []func(context.Context) error {
 		forward, back := l.flow(near, far, Forward, 0), l.flow(far, near, Back, 0)
-		return []func(context.Context) error{forward.datagrams, back.datagrams}
+		return []func(context.Context) error{forward.relayUDP, back.relayUDP}
 	}
 	return nil
 }
@@ -50,10 +50,10 @@ func (l *link) openUDP() error {
 func unmapped(a netip.AddrPort) netip.AddrPort { return netip.AddrPortFrom(a.Addr().Unmap(), a.Port()) }
 
 // relayUDP forwards datagrams until ctx is done.
-func (f *flow) datagrams(ctx context.Context) error {
-	defer f.over()
+func (f *flow) relayUDP(ctx context.Context) error {
+	defer f.countUnsent()
 	defer context.AfterFunc(ctx, f.link.proxy.Close)()
-	buf := make([]byte, largest)
+	buf := make([]byte, maxMessage)
 	for {
 		for err := f.send(); err != nil; err = f.send() {
 			if ctx.Err() != nil {
@@ -63,7 +63,7 @@ func (f *flow) datagrams(ctx context.Context) error {
 		}
 		n, err := f.read(buf)
 		switch {
-		case errors.Is(err, errNothingYet):
+		case errors.Is(err, errSendDue):
 		case ctx.Err() != nil:
 			return nil
 		case err != nil:
@@ -79,15 +79,15 @@ func (f *flow) datagrams(ctx context.Context) error {
 
 // clientSocket receives datagrams from clients. Responses go to the most recent sender, so a link
 // serves one client at a time.
-type speaker struct {
+type clientSocket struct {
 	*net.UDPConn
 	last atomic.Pointer[netip.AddrPort]
 }
 
-var errNobody = errors.New("cannot forward the target's datagram: no client has sent anything yet")
+var errNoClient = errors.New("cannot forward the target's datagram: no client has sent anything yet")
 
 // Read reads one datagram.
-func (s *speaker) Read(b []byte) (int, error) {
+func (s *clientSocket) Read(b []byte) (int, error) {
 	n, from, err := s.ReadFromUDPAddrPort(b)
 	if err == nil {
 		s.last.Store(&from)
@@ -96,22 +96,22 @@ func (s *speaker) Read(b []byte) (int, error) {
 }
 
 // Write writes one datagram.
-func (s *speaker) Write(b []byte) (int, error) {
+func (s *clientSocket) Write(b []byte) (int, error) {
 	to := s.last.Load()
 	if to == nil {
-		return 0, errNobody
+		return 0, errNoClient
 	}
 	return s.WriteToUDPAddrPort(b, *to)
 }
 
 // targetSocket exchanges datagrams with the target and ignores other senders.
-type server struct {
+type targetSocket struct {
 	*net.UDPConn
 	at netip.AddrPort
 }
 
 // Read reads one datagram from the target.
-func (s *server) Read(b []byte) (int, error) {
+func (s *targetSocket) Read(b []byte) (int, error) {
 	for {
 		n, from, err := s.ReadFromUDPAddrPort(b)
 		if err != nil || unmapped(from) == s.at {
@@ -121,4 +121,4 @@ func (s *server) Read(b []byte) (int, error) {
 }
 
 // Write writes one datagram.
-func (s *server) Write(b []byte) (int, error) { return s.WriteToUDPAddrPort(b, s.at) }
+func (s *targetSocket) Write(b []byte) (int, error) { return s.WriteToUDPAddrPort(b, s.at) }

@@ -13,5 +13,5 @@ func Read(session feeds.Session, events ...soup.Event) (data []byte, whole bool,
 			break
 		}
 	}
-	return r.data, r.whole, err
+	return r.data, r.complete, err
 }

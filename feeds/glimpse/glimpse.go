@@ -20,13 +20,13 @@ import (
 var ErrSnapshot = errors.New("glimpse: snapshot failed")
 
 const (
-	endOfSnapshot = 'G' // type of the last message; a 20-digit sequence number follows
-	digits        = 20
-	greeting      = time.Second
-	within        = 10 * time.Second
-	pulse         = 250 * time.Millisecond // how often blocked I/O signals the watchdog
-	readSize      = 64 << 10
-	largest       = 256 << 20
+	endOfSnapshot    = 'G' // type of the last message; a 20-digit sequence number follows
+	digits           = 20
+	loginTimeout     = time.Second
+	transferTimeout  = 10 * time.Second
+	pollInterval     = 250 * time.Millisecond // how often blocked I/O signals the watchdog
+	readSize         = 64 << 10
+	maxSnapshotBytes = 256 << 20
 )
 
 // sessionOf converts a MoldUDP64 session name to a SoupBinTCP one. Both have ten characters.
@@ -70,9 +70,9 @@ func (s *Snapshot) Message(seq uint64) []byte {
 
 // reader assembles received messages into the Data of a feeds.Snapshot input.
 type reader struct {
-	session feeds.Session
-	data    []byte
-	whole   bool
+	session  feeds.Session
+	data     []byte
+	complete bool
 }
 
 func newReader(session feeds.Session) *reader {
@@ -83,9 +83,9 @@ func (r *reader) take(e soup.Event) error {
 	switch asked := sessionOf(r.session); {
 	case e.Kind == soup.Accepted && string(e.Data) != string(asked[:]):
 		return fmt.Errorf("%w: got session %q, want %q", ErrSnapshot, e.Data, asked[:])
-	case e.Kind == soup.EndOfSession && !r.whole:
+	case e.Kind == soup.EndOfSession && !r.complete:
 		return fmt.Errorf("%w: the session ended before the end-of-snapshot message", ErrSnapshot)
-	case e.Kind != soup.Sequenced || r.whole:
+	case e.Kind != soup.Sequenced || r.complete:
 		return nil
 	case len(e.Data) > 0 && e.Data[0] == endOfSnapshot:
 		next, err := strconv.ParseUint(strings.Trim(string(e.Data[1:]), " "), 10, 64)
@@ -93,10 +93,10 @@ func (r *reader) take(e soup.Event) error {
 			return fmt.Errorf("%w: invalid end-of-snapshot message %q, want %c and a positive %d-digit number", ErrSnapshot, e.Data, endOfSnapshot, digits)
 		}
 		copy(r.data, feeds.AppendSnapshot(nil, r.session, next)) // overwrite the placeholder header
-		r.whole = true
+		r.complete = true
 		return nil
-	case len(r.data)+len(e.Data) > largest:
-		return fmt.Errorf("%w: larger than %d bytes", ErrSnapshot, largest)
+	case len(r.data)+len(e.Data) > maxSnapshotBytes:
+		return fmt.Errorf("%w: larger than %d bytes", ErrSnapshot, maxSnapshotBytes)
 	}
 	r.data = feeds.AppendSnapshotMessage(r.data, e.Data)
 	return nil

@@ -52,16 +52,16 @@ const (
 )
 
 // Deep is the feeds.Codec for DEEP 1.0, which builds price-level books. Use one per Channel.
-type Deep struct{ places places }
+type Deep struct{ symbols symbolTable }
 
 // NewDeep returns a Deep without books.
-func NewDeep() *Deep { return &Deep{newPlaces(feeds.Live)} }
+func NewDeep() *Deep { return &Deep{newSymbolTable(feeds.Live)} }
 
 // Check validates the type and length of msg.
 func (*Deep) Check(msg []byte) feeds.Judgement { return deepSizes.check(msg) }
 
 // Apply applies one message. Types other than price levels, trades and status have no effect.
-func (c *Deep) Apply(d *feeds.Desk, msg []byte) {
+func (c *Deep) Apply(d *feeds.BookSet, msg []byte) {
 	d.Time(market.Timestamp(binary.LittleEndian.Uint64(msg[2:])))
 	switch msg[0] {
 	case buyLevel:
@@ -69,22 +69,22 @@ func (c *Deep) Apply(d *feeds.Desk, msg []byte) {
 	case sellLevel:
 		c.level(d, msg, market.Sell)
 	case tradeReport:
-		c.places.print(d, msg)
+		c.symbols.publishTrade(d, msg)
 	case tradingStatus, operationalHalt:
-		c.places.status(d, msg)
+		c.symbols.status(d, msg)
 	case systemEvent:
 		applySystemEvent(d, msg[1])
 	}
 }
 
-func (c *Deep) level(d *feeds.Desk, msg []byte, side market.Side) {
-	p := c.places.of(d, msg)
-	if !p.listed(d) || !d.Applies(p.seat) {
+func (c *Deep) level(d *feeds.BookSet, msg []byte, side market.Side) {
+	p := c.symbols.lookup(d, msg)
+	if !p.listed(d) || !d.Applies(p.state) {
 		return
 	}
 	price, ok := priceAt(msg, 22)
 	if !ok {
-		d.Refuse(p.seat, "price beyond range")
+		d.Refuse(p.state, "price beyond range")
 		return
 	}
 	qty := qtyAt(msg, 18)
@@ -92,16 +92,16 @@ func (c *Deep) level(d *feeds.Desk, msg []byte, side market.Side) {
 		d.UnknownLevel()
 	}
 	complete := msg[1]&eventComplete != 0
-	d.Level(p.seat, side, price, qty, complete)
-	d.Applied(p.seat)
+	d.Level(p.state, side, price, qty, complete)
+	d.Applied(p.state)
 	if complete {
-		d.Judge(p.seat)
-		d.Publish(p.seat)
+		d.Judge(p.state)
+		d.Publish(p.state)
 	}
 }
 
 // Flush does nothing. DEEP marks the end of a batch with a flag, independently of datagrams.
-func (*Deep) Flush(*feeds.Desk) {}
+func (*Deep) Flush(*feeds.BookSet) {}
 
 // Reset empties every book.
-func (c *Deep) Reset(*feeds.Desk) { c.places.clear() }
+func (c *Deep) Reset(*feeds.BookSet) { c.symbols.clear() }

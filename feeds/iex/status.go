@@ -28,7 +28,7 @@ type halts struct {
 
 // applySystemEvent applies a System Event. Orders match throughout system hours, so the end of
 // regular market hours changes no status.
-func applySystemEvent(d *feeds.Desk, code byte) {
+func applySystemEvent(d *feeds.BookSet, code byte) {
 	switch code {
 	case startOfMessages:
 		d.SetMarketStatus(market.StatusPreOpen)
@@ -40,9 +40,9 @@ func applySystemEvent(d *feeds.Desk, code byte) {
 }
 
 // status applies a Trading Status or an Operational Halt Status. An unknown state counts as a halt.
-func (c *places) status(d *feeds.Desk, msg []byte) {
-	p := c.of(d, msg)
-	if p.seat == nil {
+func (c *symbolTable) status(d *feeds.BookSet, msg []byte) {
+	p := c.lookup(d, msg)
+	if p.state == nil {
 		return
 	}
 	var halted bool
@@ -51,12 +51,12 @@ func (c *places) status(d *feeds.Desk, msg []byte) {
 		p.operational = halted
 	} else {
 		halted = msg[1] != stateTrading
-		d.SetStatus(p.seat, statusOf(msg[1]))
+		d.SetStatus(p.state, statusOf(msg[1]))
 	}
 	if halted {
-		p.flagged, p.sinceGap = false, p.seat.Own() == feeds.Suspect
+		p.flagged, p.sinceGap = false, p.state.Own() == feeds.Suspect
 	}
-	d.SetOperationalHalt(p.seat, p.operational || p.flagged)
+	d.SetOperationalHalt(p.state, p.operational || p.flagged)
 }
 
 func statusOf(state byte) market.TradingStatus {
@@ -73,16 +73,16 @@ func statusOf(state byte) market.TradingStatus {
 
 // availability applies the flags of a TOPS quote. A quote makes its symbol Live after a late join
 // or a gap, so it must also stand in for the status messages that were missed.
-func (p *place) availability(d *feeds.Desk, flags byte) {
-	switch trading := d.Status(p.seat).Continuous(); {
+func (p *symbolBook) availability(d *feeds.BookSet, flags byte) {
+	switch trading := d.Status(p.state).Continuous(); {
 	case flags&flagUnavailable != 0:
 		p.flagged = p.flagged || trading
-	case !trading && p.seat.Own() == feeds.Suspect && !p.sinceGap:
+	case !trading && p.state.Own() == feeds.Suspect && !p.sinceGap:
 		p.halts = halts{}
-		d.SetStatus(p.seat, market.StatusTrading)
+		d.SetStatus(p.state, market.StatusTrading)
 	default:
 		p.flagged = false
 	}
 	p.sinceGap = false
-	d.SetOperationalHalt(p.seat, p.operational || p.flagged)
+	d.SetOperationalHalt(p.state, p.operational || p.flagged)
 }

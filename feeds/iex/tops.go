@@ -15,50 +15,50 @@ var topsSizes = sizes{
 
 // Tops is the feeds.Codec for TOPS 1.6, which builds books of one level per side. Each quote
 // replaces the book, so it makes its symbol Live even after a gap. Use one per Channel.
-type Tops struct{ places places }
+type Tops struct{ symbols symbolTable }
 
 // NewTops returns a Tops without books.
-func NewTops() *Tops { return &Tops{newPlaces(feeds.Syncing)} }
+func NewTops() *Tops { return &Tops{newSymbolTable(feeds.Syncing)} }
 
 // Check validates the type and length of msg.
 func (*Tops) Check(msg []byte) feeds.Judgement { return topsSizes.check(msg) }
 
 // Apply applies one message. Types other than quotes, trades and status have no effect.
-func (c *Tops) Apply(d *feeds.Desk, msg []byte) {
+func (c *Tops) Apply(d *feeds.BookSet, msg []byte) {
 	d.Time(market.Timestamp(binary.LittleEndian.Uint64(msg[2:])))
 	switch msg[0] {
 	case quoteUpdate:
 		c.quote(d, msg)
 	case tradeReport:
-		c.places.print(d, msg)
+		c.symbols.publishTrade(d, msg)
 	case tradingStatus, operationalHalt:
-		c.places.status(d, msg)
+		c.symbols.status(d, msg)
 	case systemEvent:
 		applySystemEvent(d, msg[1])
 	}
 }
 
-func (c *Tops) quote(d *feeds.Desk, msg []byte) {
-	p := c.places.of(d, msg)
-	if !p.listed(d) || !d.Renews(p.seat) {
+func (c *Tops) quote(d *feeds.BookSet, msg []byte) {
+	p := c.symbols.lookup(d, msg)
+	if !p.listed(d) || !d.Renews(p.state) {
 		return
 	}
 	bid, fits := priceAt(msg, 22)
 	ask, too := priceAt(msg, 30)
 	if !fits || !too {
-		d.Refuse(p.seat, "price beyond range")
+		d.Refuse(p.state, "price beyond range")
 		return
 	}
 	p.availability(d, msg[1])
-	p.show(d, feeds.Level{Price: bid, Qty: qtyAt(msg, 18)}, feeds.Level{Price: ask, Qty: qtyAt(msg, 38)})
-	d.Turn(p.seat, feeds.Live, "quoted")
-	d.Applied(p.seat)
-	d.Judge(p.seat)
-	d.Publish(p.seat)
+	p.replace(d, feeds.Level{Price: bid, Qty: qtyAt(msg, 18)}, feeds.Level{Price: ask, Qty: qtyAt(msg, 38)})
+	d.Turn(p.state, feeds.Live, "quoted")
+	d.Applied(p.state)
+	d.Judge(p.state)
+	d.Publish(p.state)
 }
 
 // replace sets the book to bid and ask, and publishes the levels that changed.
-func (p *place) show(d *feeds.Desk, bid, ask feeds.Level) {
+func (p *symbolBook) replace(d *feeds.BookSet, bid, ask feeds.Level) {
 	type change struct {
 		side market.Side
 		feeds.Level
@@ -78,13 +78,13 @@ func (p *place) show(d *feeds.Desk, bid, ask feeds.Level) {
 	}
 	for i, c := range changes[:n] {
 		p.book.Set(c.side, c.Price, c.Qty)
-		d.Level(p.seat, c.side, c.Price, c.Qty, i == n-1)
+		d.Level(p.state, c.side, c.Price, c.Qty, i == n-1)
 	}
-	p.book.SetRange(within(bid, ask))
+	p.book.SetRange(quotedRange(bid, ask))
 }
 
 // quotedRange returns the price range that a quote covers. TOPS does not report deeper levels.
-func within(bid, ask feeds.Level) feeds.PriceRange {
+func quotedRange(bid, ask feeds.Level) feeds.PriceRange {
 	r := feeds.PriceRange{Low: math.MinInt64, High: math.MaxInt64}
 	if bid.Qty > 0 {
 		r.Low = bid.Price
@@ -96,7 +96,7 @@ func within(bid, ask feeds.Level) feeds.PriceRange {
 }
 
 // Flush has nothing to do: each quote is a batch of its own.
-func (*Tops) Flush(*feeds.Desk) {}
+func (*Tops) Flush(*feeds.BookSet) {}
 
 // Reset empties every book.
-func (c *Tops) Reset(*feeds.Desk) { c.places.clear() }
+func (c *Tops) Reset(*feeds.BookSet) { c.symbols.clear() }

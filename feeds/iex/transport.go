@@ -54,7 +54,7 @@ func (t Transport) Parse(d []byte, h *feeds.Header) (why string, ok bool) {
 	h.Session = feeds.Session{}
 	copy(h.Session[:], d[2:12]) // protocol, channel, session
 	if h.First == 0 || h.First > math.MaxUint64-uint64(h.Count) {
-		return "sequence", false
+		return "invalid sequence number", false
 	}
 	if !fills(h.Body, h.Count) {
 		return "message lengths do not match the packet size", false

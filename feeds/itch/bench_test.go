@@ -98,7 +98,7 @@ func BenchmarkBook(b *testing.B) {
 		b.Run(set.name, func(b *testing.B) {
 			stream, count := blocks(b, set.symbols, set.most, set.msgs)
 			codec := itch.NewCodec(0)
-			desk := feeds.NewDesk(feeds.Config{Venue: "SIM", Limits: feeds.DefaultLimits()}, feeds.Live, true)
+			desk := feeds.NewBookSet(feeds.Config{Venue: "SIM", Limits: feeds.DefaultLimits()}, feeds.Live, true)
 			own := func() { booked(codec, &desk, stream) }
 			allocs := testing.AllocsPerRun(1, own) // after a first run, in which grows what grows
 			best, naively := time.Duration(math.MaxInt64), time.Duration(math.MaxInt64)
@@ -140,7 +140,7 @@ func took(run func()) time.Duration {
 	return time.Since(start)
 }
 
-func booked(codec *itch.Codec, desk *feeds.Desk, stream []byte) {
+func booked(codec *itch.Codec, desk *feeds.BookSet, stream []byte) {
 	codec.Reset(desk)
 	for len(stream) > 0 {
 		var m []byte

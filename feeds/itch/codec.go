@@ -15,15 +15,15 @@ import (
 // time. Without a receive time they remain times of day.
 type Codec struct {
 	orders   orders
-	byLocate []*place // nil for locate codes not assigned in this epoch
-	bySymbol map[uint64]*place
+	byLocate []*symbolBook // nil for locate codes not assigned in this epoch
+	bySymbol map[uint64]*symbolBook
 	midnight market.Timestamp
 	preOpen  bool // from the start of messages until system hours or the first release of a symbol
 }
 
 // symbolBook is the book and halt state of one symbol.
-type place struct {
-	seat   *feeds.Seat // nil if the symbol was rejected
+type symbolBook struct {
+	state  *feeds.BookState // nil if the symbol was rejected
 	symbol uint64
 	locate int // -1 until assigned in this epoch
 	book   ladder
@@ -42,7 +42,7 @@ func NewCodec(orders int) *Codec {
 	if orders <= 0 {
 		orders = MaxOrders
 	}
-	return &Codec{orders: newOrders(orders), bySymbol: map[uint64]*place{}}
+	return &Codec{orders: newOrders(orders), bySymbol: map[uint64]*symbolBook{}}
 }
 
 // Orders returns the number of live orders.
@@ -60,7 +60,7 @@ func (*Codec) Check(msg []byte) feeds.Judgement {
 }
 
 // Apply applies one message to the books, and publishes any trade or trading status in it.
-func (c *Codec) Apply(d *feeds.Desk, msg []byte) {
+func (c *Codec) Apply(d *feeds.BookSet, msg []byte) {
 	d.Time(c.time(d, msg))
 	switch msg[0] {
 	case addOrder, addAttributed:
@@ -97,7 +97,7 @@ func refOf(msg []byte) uint64       { return binary.BigEndian.Uint64(msg[11:]) }
 func u32(msg []byte, at int) uint32 { return binary.BigEndian.Uint32(msg[at:]) }
 
 // time returns the timestamp of msg, with the date taken from the receive time.
-func (c *Codec) time(d *feeds.Desk, msg []byte) market.Timestamp {
+func (c *Codec) time(d *feeds.BookSet, msg []byte) market.Timestamp {
 	since := TimeOf(msg)
 	recv := d.Recv()
 	if recv == 0 {
@@ -117,7 +117,7 @@ func (c *Codec) time(d *feeds.Desk, msg []byte) market.Timestamp {
 }
 
 // at returns the symbol with the given locate code, or nil.
-func (c *Codec) at(locate int) *place {
+func (c *Codec) at(locate int) *symbolBook {
 	if locate >= len(c.byLocate) {
 		return nil
 	}
@@ -125,20 +125,20 @@ func (c *Codec) at(locate int) *place {
 }
 
 // bookFor returns the book for msg, which refers to order ref, or nil if msg must not be applied.
-func (c *Codec) named(d *feeds.Desk, msg []byte, ref uint64) *place {
+func (c *Codec) bookFor(d *feeds.BookSet, msg []byte, ref uint64) *symbolBook {
 	p := c.at(locateOf(msg))
 	if p == nil {
-		c.orphan(d, ref)
+		c.unknownLocate(d, ref)
 		return nil
 	}
-	if p.seat == nil || !d.Applies(p.seat) {
+	if p.state == nil || !d.Applies(p.state) {
 		return nil
 	}
 	return p
 }
 
 // unknownLocate handles an order message whose locate code has not been assigned.
-func (c *Codec) orphan(d *feeds.Desk, ref uint64) {
+func (c *Codec) unknownLocate(d *feeds.BookSet, ref uint64) {
 	if !d.Exact() {
 		d.Counts.Unapplied++
 		return
@@ -150,46 +150,46 @@ func (c *Codec) orphan(d *feeds.Desk, ref uint64) {
 }
 
 // contradict marks the book of p Suspect, if it exists and is in sequence.
-func (c *Codec) contradict(d *feeds.Desk, p *place, kind string) {
-	if p != nil && p.seat != nil && d.Exact() && p.seat.Own() == feeds.Live {
-		d.Contradict(p.seat, kind)
+func (c *Codec) contradict(d *feeds.BookSet, p *symbolBook, kind string) {
+	if p != nil && p.state != nil && d.Exact() && p.state.Own() == feeds.Live {
+		d.Contradict(p.state, kind)
 	}
 }
 
 // contradictBoth marks Suspect both p and the book of the order at index i, since either may be
 // wrong.
-func (c *Codec) both(d *feeds.Desk, p *place, i int, kind string) {
+func (c *Codec) contradictBoth(d *feeds.BookSet, p *symbolBook, i int, kind string) {
 	q := c.at(int(c.orders.table[i].locate))
 	c.contradict(d, p, kind)
 	c.contradict(d, q, kind)
 }
 
 // findOrder returns the table index of order ref. It marks p Suspect if p has no such order.
-func (c *Codec) resting(d *feeds.Desk, p *place, ref uint64) (i int, ok bool) {
+func (c *Codec) findOrder(d *feeds.BookSet, p *symbolBook, ref uint64) (i int, ok bool) {
 	i = c.orders.find(ref)
 	switch {
 	case i < 0:
-		d.UnknownOrder(p.seat)
+		d.UnknownOrder(p.state)
 		return i, false
 	case int(c.orders.table[i].locate) != p.locate:
-		c.both(d, p, i, "order of another symbol")
+		c.contradictBoth(d, p, i, "order of another symbol")
 		return i, false
 	}
 	return i, true
 }
 
 // changed finishes an update of p: it checks for a crossed book and schedules a quote.
-func (c *Codec) changed(d *feeds.Desk, p *place) {
-	d.Applied(p.seat)
-	if p.book.met {
-		d.Judge(p.seat)
+func (c *Codec) changed(d *feeds.BookSet, p *symbolBook) {
+	d.Applied(p.state)
+	if p.book.lockedOrCrossed {
+		d.Judge(p.state)
 	}
-	d.Touch(p.seat)
+	d.Touch(p.state)
 }
 
 // listed returns the book of symbol and assigns it the locate code on first use. If the two
 // conflict with an earlier assignment, it marks both books Suspect and returns nil.
-func (c *Codec) listed(d *feeds.Desk, locate int, symbol []byte) *place {
+func (c *Codec) listed(d *feeds.BookSet, locate int, symbol []byte) *symbolBook {
 	name := binary.BigEndian.Uint64(symbol)
 	p := c.at(locate)
 	if p != nil && p.symbol == name {
@@ -202,7 +202,7 @@ func (c *Codec) listed(d *feeds.Desk, locate int, symbol []byte) *place {
 		return nil
 	}
 	if known == nil {
-		known = c.seat(d, name)
+		known = c.addSymbol(d, name)
 	}
 	known.locate = locate
 	for len(c.byLocate) <= locate {
@@ -213,15 +213,15 @@ func (c *Codec) listed(d *feeds.Desk, locate int, symbol []byte) *place {
 }
 
 // addSymbol creates the book of a new symbol.
-func (c *Codec) seat(d *feeds.Desk, name uint64) *place {
-	p := &place{symbol: name}
+func (c *Codec) addSymbol(d *feeds.BookSet, name uint64) *symbolBook {
+	p := &symbolBook{symbol: name}
 	text := binary.BigEndian.AppendUint64(nil, name)
 	for len(text) > 0 && text[len(text)-1] == ' ' {
 		text = text[:len(text)-1]
 	}
 	i, err := market.Listed(d.Venue(), market.Symbol(text))
 	if err == nil {
-		p.seat, err = d.Seat(i, &p.book, feeds.Live)
+		p.state, err = d.Seat(i, &p.book, feeds.Live)
 	}
 	if err != nil {
 		p.unlisted = err
@@ -232,31 +232,31 @@ func (c *Codec) seat(d *feeds.Desk, name uint64) *place {
 }
 
 // endDay empties every Live book and publishes the removed levels.
-func (c *Codec) endDay(d *feeds.Desk) {
+func (c *Codec) endDay(d *feeds.BookSet) {
 	if !d.Exact() {
 		return
 	}
 	for _, p := range c.byLocate {
-		if p == nil || p.seat == nil || p.seat.Own() != feeds.Live {
+		if p == nil || p.state == nil || p.state.Own() != feeds.Live {
 			continue
 		}
 		for _, side := range [2]market.Side{market.Buy, market.Sell} {
 			for i := p.book.Len(side) - 1; i >= 0; i-- {
 				last := i == 0 && (side == market.Sell || p.book.Len(market.Sell) == 0)
-				d.Level(p.seat, side, p.book.Level(side, i).Price, 0, last)
+				d.Level(p.state, side, p.book.Level(side, i).Price, 0, last)
 			}
 		}
 		p.book.clear()
-		d.Touch(p.seat)
+		d.Touch(p.state)
 	}
 	c.orders.clear()
 }
 
 // Flush does nothing, because the Channel publishes the changed books.
-func (*Codec) Flush(*feeds.Desk) {}
+func (*Codec) Flush(*feeds.BookSet) {}
 
 // Reset empties every book and clears the locate codes, which are valid for one day.
-func (c *Codec) Reset(*feeds.Desk) {
+func (c *Codec) Reset(*feeds.BookSet) {
 	c.preOpen = false
 	c.orders.clear()
 	for _, p := range c.byLocate {

@@ -12,7 +12,7 @@ import (
 // Errors for values that ITCH 5.0 cannot encode.
 var (
 	// ErrSymbol means that a symbol is invalid or longer than eight characters.
-	ErrSymbol = errors.New("itch: invalid symbol")
+	ErrSymbol = errors.New("itch: symbol")
 	// ErrPrice means that a price is not a positive multiple of 0.0001 that fits in 32 bits.
 	ErrPrice = errors.New("itch: price")
 	// ErrQty means that a quantity is not a positive whole number that fits in 32 bits.
@@ -180,7 +180,7 @@ func head(b []byte, kind byte, h Head) []byte {
 		since += day
 	}
 	// Two zero bytes for the unused tracking number, then the six-byte timestamp.
-	return binary.BigEndian.AppendUint64(b, uint64(since)&stampMost)
+	return binary.BigEndian.AppendUint64(b, uint64(since)&maxStamp)
 }
 
 func appendSymbol(b []byte, s market.Symbol) []byte {
@@ -192,13 +192,13 @@ func appendSymbol(b []byte, s market.Symbol) []byte {
 }
 
 // wireOrder is an Order in wire units.
-type wired struct {
+type wireOrder struct {
 	side          byte
 	price, shares uint32
 }
 
-func (o Order) wire() (wired, error) {
-	var v wired
+func (o Order) wire() (wireOrder, error) {
+	var v wireOrder
 	var err error
 	switch o.Side {
 	case market.Buy:

@@ -8,7 +8,7 @@ import (
 )
 
 // maxRecord is the longest record accepted. All ITCH 5.0 messages are shorter.
-const longest = 64
+const maxRecord = 64
 
 // File is the feeds.Feed for a Nasdaq BinaryFILE of ITCH messages. Each Packet input is one
 // message, and an empty one ends the session. It is not safe for concurrent use.
@@ -17,13 +17,13 @@ const longest = 64
 // After a record of the wrong length the next one cannot be located, so File marks every book
 // Suspect, sets Counts.Adrift and ignores further input.
 type File struct {
-	desk   feeds.Desk
-	cfg    feeds.Config
-	codec  *Codec
-	types  [256]uint64
-	epoch  uint32
-	seq    uint64
-	within bool
+	books     feeds.BookSet
+	cfg       feeds.Config
+	codec     *Codec
+	types     [256]uint64
+	epoch     uint32
+	seq       uint64
+	inSession bool
 }
 
 // NewFile returns a File that applies messages with codec. It returns an error if cfg.Limits is
@@ -32,11 +32,11 @@ func NewFile(cfg feeds.Config, codec *Codec) (*File, error) {
 	if err := cfg.Limits.Validate(); err != nil {
 		return nil, err
 	}
-	return &File{desk: feeds.NewDesk(cfg, feeds.Down, false), cfg: cfg, codec: codec}, nil
+	return &File{books: feeds.NewBookSet(cfg, feeds.Down, false), cfg: cfg, codec: codec}, nil
 }
 
 // Desk returns the feed's books, their states and its counters.
-func (f *File) Desk() *feeds.Desk { return &f.desk }
+func (f *File) Desk() *feeds.BookSet { return &f.books }
 
 // Detects returns feeds.ByReference.
 func (f *File) Detects() feeds.Detection { return feeds.ByReference }
@@ -57,16 +57,16 @@ func (f *File) ByType() map[string]uint64 {
 
 // Step processes one record at monotonic time now. It always returns nil.
 func (f *File) Step(now int64, in feeds.Input) []feeds.Output {
-	if f.desk.Counts.Adrift {
+	if f.books.Counts.Adrift {
 		return nil
 	}
 	switch in.Kind {
 	case feeds.Packet:
-		f.desk.Counts.Packets++
-		f.desk.Stamp(in.Recv, now)
+		f.books.Counts.Packets++
+		f.books.Stamp(in.Recv, now)
 		f.record(in)
 	case feeds.Garbled:
-		f.desk.Counts.Packets++
+		f.books.Counts.Packets++
 		f.malformed(in, "data after the end of the session")
 	case feeds.Body, feeds.Resent, feeds.Control, feeds.Tick, feeds.LineUp, feeds.LineDown, feeds.End, feeds.Retry, feeds.Snapshot:
 	}
@@ -80,76 +80,76 @@ func (f *File) record(in feeds.Input) {
 		return
 	}
 	judged := f.codec.Check(msg)
-	if judged == feeds.BadLength || len(msg) > longest {
+	if judged == feeds.BadLength || len(msg) > maxRecord {
 		f.malformed(in, "wrong message length")
-		f.desk.Counts.Adrift = true
-		f.desk.TurnAll(feeds.Suspect, "the rest cannot be read")
+		f.books.Counts.Adrift = true
+		f.books.TurnAll(feeds.Suspect, "the rest cannot be read")
 		return
 	}
-	if first := begins(msg); first || !f.within {
+	if first := startsDay(msg); first || !f.inSession {
 		f.begin(first)
 	}
-	f.desk.Seen(in.Recv, TimeOf(msg))
+	f.books.Seen(in.Recv, TimeOf(msg))
 	if h := f.cfg.Events.Packet; h != nil {
 		h(in.Line, len(msg), 1)
 	}
-	f.desk.ProveAll() // a book that no message has changed is still current
+	f.books.ProveAll() // a book that no message has changed is still current
 	f.deliver(msg, judged == feeds.KnownType)
 }
 
 func (f *File) deliver(msg []byte, known bool) {
 	f.seq++
-	f.desk.Counts.Messages++
+	f.books.Counts.Messages++
 	if !known {
-		f.desk.Counts.UnknownTypes++
+		f.books.Counts.UnknownTypes++
 		if h := f.cfg.Events.UnknownType; h != nil {
 			h(msg[0])
 		}
 		return
 	}
 	f.types[msg[0]]++
-	f.desk.At(feeds.Pos{Epoch: f.epoch, Seq: f.seq}, f.desk.Counts.Messages-1, 0)
-	f.codec.Apply(&f.desk, msg)
-	f.desk.Flush()
+	f.books.At(feeds.Pos{Epoch: f.epoch, Seq: f.seq}, f.books.Counts.Messages-1, 0)
+	f.codec.Apply(&f.books, msg)
+	f.books.Flush()
 }
 
 // startsDay reports whether msg is the Start of Messages event, at which all books are empty.
-func begins(msg []byte) bool { return msg[0] == systemEvent && msg[11] == startOfMessages }
+func startsDay(msg []byte) bool { return msg[0] == systemEvent && msg[11] == startOfMessages }
 
 // begin starts an epoch. The books are Live only if it is read from its first message.
 func (f *File) begin(whole bool) {
-	old := f.desk.Pos()
-	f.within = true
+	old := f.books.Pos()
+	f.inSession = true
 	f.epoch++
 	f.seq = 0
-	f.desk.At(feeds.Pos{Epoch: f.epoch, Seq: 1}, f.desk.Counts.Messages, 0)
-	f.codec.Reset(&f.desk)
+	f.books.At(feeds.Pos{Epoch: f.epoch, Seq: 1}, f.books.Counts.Messages, 0)
+	f.codec.Reset(&f.books)
 	if whole {
-		f.desk.Begin(feeds.Live, true, "start of messages")
+		f.books.Begin(feeds.Live, true, "start of messages")
 	} else {
-		f.desk.Begin(feeds.Syncing, false, "start is missing")
+		f.books.Begin(feeds.Syncing, false, "start is missing")
 	}
 	if f.epoch == 1 {
-		f.desk.Counts.LateJoin = !whole
+		f.books.Counts.LateJoin = !whole
 		return
 	}
-	f.desk.Counts.Resets++
+	f.books.Counts.Resets++
 	if h := f.cfg.Events.Reset; h != nil {
-		h(old, f.desk.Pos())
+		h(old, f.books.Pos())
 	}
 }
 
 func (f *File) end() {
-	f.within = false
-	f.desk.Counts.EndOfSession = true
-	f.desk.TurnAll(feeds.Down, "end of session")
+	f.inSession = false
+	f.books.Counts.EndOfSession = true
+	f.books.TurnAll(feeds.Down, "end of session")
 	if h := f.cfg.Events.EndOfSession; h != nil {
 		h()
 	}
 }
 
 func (f *File) malformed(in feeds.Input, why string) {
-	f.desk.Counts.Malformed++
+	f.books.Counts.Malformed++
 	if h := f.cfg.Events.Malformed; h != nil {
 		h(in.Line, why)
 	}
@@ -160,5 +160,5 @@ func TimeOf(msg []byte) market.Timestamp {
 	if len(msg) < headSize {
 		return 0
 	}
-	return market.Timestamp(binary.BigEndian.Uint64(msg[3:]) & stampMost)
+	return market.Timestamp(binary.BigEndian.Uint64(msg[3:]) & maxStamp)
 }

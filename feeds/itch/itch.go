@@ -40,9 +40,9 @@ const (
 	printable       = 'Y'
 	headSize        = 11 // type, locate code, tracking number and time
 	symbolSize      = 8
-	stampMost       = 1<<48 - 1
+	maxStamp        = 1<<48 - 1
 	priceScale      = 100_000 // from 1e-4 to 1e-9
-	sharesMost      = (1<<63 - 1) / uint64(market.Unit)
+	maxShares       = (1<<63 - 1) / uint64(market.Unit)
 	day             = market.Timestamp(24 * 60 * 60 * 1_000_000_000)
 	halfDay         = day / 2
 )

@@ -30,8 +30,8 @@ func (s side) key(price uint32) uint32 { return price ^ -uint32(s) }
 // ladder holds the price levels of one symbol in a sorted slice per side, best level last. It
 // implements feeds.Ladder.
 type ladder struct {
-	sides [2][]level
-	met   bool // the best bid is at or above the best ask
+	sides           [2][]level
+	lockedOrCrossed bool // the best bid is at or above the best ask
 
 	excess map[levelID]uint64 // shares beyond 2^32-1; nil until a level has that many
 }
@@ -78,9 +78,9 @@ func (l *ladder) Range() feeds.PriceRange { return feeds.PriceRange{} }
 
 // compareBest updates lockedOrCrossed. It is called only when a best price changes, so most
 // messages do not read the other side.
-func (l *ladder) meet() {
+func (l *ladder) compareBest() {
 	bids, asks := l.sides[0], l.sides[1]
-	l.met = len(bids) > 0 && len(asks) > 0 && bids[len(bids)-1].key >= ^asks[len(asks)-1].key
+	l.lockedOrCrossed = len(bids) > 0 && len(asks) > 0 && bids[len(bids)-1].key >= ^asks[len(asks)-1].key
 }
 
 func (l *ladder) clear() { *l = ladder{sides: [2][]level{l.sides[0][:0], l.sides[1][:0]}} }
@@ -104,7 +104,7 @@ func (l *ladder) add(s side, price, shares uint32, most int) (now uint64, ok boo
 	levels[i] = level{key, shares}
 	l.sides[s&1] = levels
 	if i == len(levels)-1 {
-		l.meet()
+		l.compareBest()
 	}
 	return uint64(shares), true
 }
@@ -123,7 +123,7 @@ func (l *ladder) take(s side, price, shares uint32) (now uint64) {
 	}
 	l.sides[s&1] = append(levels[:i], levels[i+1:]...)
 	if i == len(levels)-1 {
-		l.meet()
+		l.compareBest()
 	}
 	return 0
 }
@@ -166,7 +166,7 @@ func below(a, b uint32) int { return int((uint64(a) - uint64(b)) >> 63) }
 func priceOf(wire uint32) market.Price { return market.Price(wire) * priceScale }
 
 func qtyOf(shares uint64) market.Qty {
-	if shares > sharesMost {
+	if shares > maxShares {
 		return feeds.SaturatedQty
 	}
 	return market.Qty(shares) * market.Unit

@@ -15,7 +15,7 @@ import (
 // blind keeps no book, so that the work of the Channel is left.
 type blind struct{ *itch.Codec }
 
-func (blind) Apply(*feeds.Desk, []byte) {}
+func (blind) Apply(*feeds.BookSet, []byte) {}
 
 // packet is a datagram of messages from first on.
 type packet struct {

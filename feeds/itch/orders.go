@@ -19,7 +19,7 @@ type orders struct {
 	table []order // the length is a power of two
 	shift uint
 	live  int
-	most  int
+	limit int
 }
 
 // startOrders is the initial table size. A sparse table keeps the probe loop's branches
@@ -28,21 +28,21 @@ const startOrders = 1 << 14
 
 // groupBits makes runs of 2^groupBits consecutive references hash to adjacent slots. Most messages
 // refer to recent orders, so this improves cache locality.
-const neighbours = 4
+const groupBits = 4
 
 func newOrders(most int) orders {
-	o := orders{most: most}
+	o := orders{limit: most}
 	o.size(startOrders)
 	return o
 }
 
 func (o *orders) size(n int) {
 	o.table = make([]order, n)
-	o.shift = uint(64 - bits.TrailingZeros(uint(n)) + neighbours)
+	o.shift = uint(64 - bits.TrailingZeros(uint(n)) + groupBits)
 }
 
 func (o *orders) home(ref uint64) int {
-	return int((ref>>neighbours)*0x9E3779B97F4A7C15>>o.shift)<<neighbours | int(ref&(1<<neighbours-1))
+	return int((ref>>groupBits)*0x9E3779B97F4A7C15>>o.shift)<<groupBits | int(ref&(1<<groupBits-1))
 }
 
 // find returns the index of ref, or -1.
@@ -59,7 +59,7 @@ func (o *orders) find(ref uint64) int {
 
 // add inserts e, whose reference must be unused. It returns false if the order limit is reached.
 func (o *orders) add(e order) bool {
-	if o.live >= o.most {
+	if o.live >= o.limit {
 		return false
 	}
 	if o.live >= len(o.table)/4*3 {

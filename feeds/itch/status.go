@@ -20,7 +20,7 @@ const marketCodes = "QBX"
 
 // systemEvent applies a System Event. Orders match throughout system hours, so the start and end of
 // regular market hours change no status.
-func (c *Codec) systemEvent(d *feeds.Desk, code byte) {
+func (c *Codec) systemEvent(d *feeds.BookSet, code byte) {
 	switch code {
 	case startOfMessages:
 		// Some venues never announce system hours, so a released symbol does not wait for them.
@@ -43,9 +43,9 @@ func (c *Codec) systemEvent(d *feeds.Desk, code byte) {
 }
 
 // tradingAction applies a Stock Trading Action. An unknown state counts as a halt.
-func (c *Codec) tradingAction(d *feeds.Desk, msg []byte) {
+func (c *Codec) tradingAction(d *feeds.BookSet, msg []byte) {
 	p := c.listed(d, locateOf(msg), msg[11:])
-	if p == nil || p.seat == nil {
+	if p == nil || p.state == nil {
 		return
 	}
 	status := market.StatusHalted
@@ -60,14 +60,14 @@ func (c *Codec) tradingAction(d *feeds.Desk, msg []byte) {
 			status = market.StatusPreOpen
 		}
 	}
-	d.SetStatus(p.seat, status)
+	d.SetStatus(p.state, status)
 }
 
 // operationalHalt applies an Operational Halt. The three markets share this format and a feed does
 // not say which one it belongs to, so the symbol is halted while any of them halts it.
-func (c *Codec) operationalHalt(d *feeds.Desk, msg []byte) {
+func (c *Codec) operationalHalt(d *feeds.BookSet, msg []byte) {
 	p := c.listed(d, locateOf(msg), msg[11:])
-	if p == nil || p.seat == nil {
+	if p == nil || p.state == nil {
 		return
 	}
 	bit := uint8(1) << (strings.IndexByte(marketCodes, msg[19]) + 1) // bit 0 is any other market
@@ -76,12 +76,12 @@ func (c *Codec) operationalHalt(d *feeds.Desk, msg []byte) {
 	} else {
 		p.haltedOn |= bit
 	}
-	d.SetOperationalHalt(p.seat, p.haltedOn != 0)
+	d.SetOperationalHalt(p.state, p.haltedOn != 0)
 }
 
 // circuitBreaker applies a breach of the market-wide circuit breaker. After level 1 or 2 each symbol
 // reopens with its own trading action. Level 3 halts the market for the rest of the day.
-func circuitBreaker(d *feeds.Desk, level byte) {
+func circuitBreaker(d *feeds.BookSet, level byte) {
 	if level == '3' {
 		d.SetMarketStatus(market.StatusHalted)
 	}

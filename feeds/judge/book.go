@@ -40,7 +40,7 @@ type csv struct {
 	w      *bufio.Writer
 	depth  int
 	symbol market.Symbol
-	seat   *feeds.Seat // the symbol's book, once found
+	book   *feeds.BookState // the symbol's book, once found
 	buf    []byte
 	err    error
 }
@@ -57,10 +57,10 @@ func (c *csv) header() {
 }
 
 func (c *csv) row(a feeds.Applied) {
-	if c.seat == nil && a.Seat.Instrument().Symbol() == c.symbol {
-		c.seat = a.Seat
+	if c.book == nil && a.Seat.Instrument().Symbol() == c.symbol {
+		c.book = a.Seat
 	}
-	if a.Seat != c.seat {
+	if a.Seat != c.book {
 		return
 	}
 	b := strconv.AppendUint(c.buf[:0], a.Index, 10)

@@ -51,7 +51,7 @@ type tap struct {
 	err     func() error // a non-nil result stops the run
 }
 
-func run(ctx context.Context, f Format, files, snapshots []string, t *tap) (Report, *feeds.Desk, error) {
+func run(ctx context.Context, f Format, files, snapshots []string, t *tap) (Report, *feeds.BookSet, error) {
 	rec, err := f.Open(ctx, files, snapshots)
 	if err != nil {
 		return Report{}, nil, err

@@ -14,7 +14,7 @@ type problems struct {
 	rec   *capture.Recording
 	seen  map[string]bool
 	found []string
-	hole  string // where the current gap opened; it is declared lost some packets later
+	gapAt string // where the current gap opened; it is declared lost some packets later
 }
 
 func (p *problems) note(kind, position, cause string) {
@@ -49,8 +49,8 @@ func (p *problems) events(family capture.Family) feeds.Events {
 		Conflict: func(at feeds.Pos) {
 			p.noteHere("conflict", none, fmt.Sprintf("message %d differs from its earlier copy", at.Seq))
 		},
-		GapOpen: func(_, _ uint64) { p.hole = p.rec.Position() },
-		GapLost: func(uint64) { p.note("gap", cmp.Or(p.hole, p.rec.Position()), "earlier messages are missing") },
+		GapOpen: func(_, _ uint64) { p.gapAt = p.rec.Position() },
+		GapLost: func(uint64) { p.note("gap", cmp.Or(p.gapAt, p.rec.Position()), "earlier messages are missing") },
 	}
 	if family == capture.Lines {
 		e.Crossed = func(i market.Instrument) { p.noteHere("crossed", i, "the bid is above the ask") }

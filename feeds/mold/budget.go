@@ -7,8 +7,8 @@ import (
 
 // Budgets rate-limits requests with a token bucket per client. It is not safe for concurrent use.
 type Budgets struct {
-	rate, burst, most int
-	clients           []client
+	rate, burst, maxClients int
+	clients                 []client
 }
 
 // client is the token bucket of one address. One request costs 1e9 tokens.
@@ -23,7 +23,7 @@ const token = int64(time.Second)
 // NewBudgets allows each client rate requests per second with the given burst, and tracks at most
 // the given number of clients. All arguments must be positive.
 func NewBudgets(rate, burst, clients int) *Budgets {
-	return &Budgets{rate: rate, burst: burst, most: clients}
+	return &Budgets{rate: rate, burst: burst, maxClients: clients}
 }
 
 // Spend reports whether the client may make a request at monotonic time now, and if so charges it
@@ -69,7 +69,7 @@ func (b *Budgets) client(now int64, from netip.AddrPort) *client {
 	}
 	fresh := client{addr: from, tokens: int64(b.burst) * token, at: now}
 	switch {
-	case len(b.clients) < b.most:
+	case len(b.clients) < b.maxClients:
 		b.clients = append(b.clients, fresh)
 		return &b.clients[len(b.clients)-1]
 	case idle >= 0:

@@ -24,7 +24,7 @@ const (
 	sessionSize = 10
 	lengthSize  = 2         // size of each message's length prefix
 	countEnd    = 0xFFFF    // count that marks the end of the session
-	countMost   = 0xFFFE    // messages per packet
+	maxCount    = 0xFFFE    // messages per packet
 	maxPayload  = 65_507    // largest UDP payload over IPv4
 	maxMessage  = 0xFFFF    // bytes
 	lastSeq     = 1<<64 - 2 // leaves room to represent the next sequence number
@@ -92,7 +92,7 @@ func (Transport) Parse(d []byte, h *feeds.Header) (why string, ok bool) {
 	h.Session = feeds.Session{}
 	copy(h.Session[:], d[:sessionSize])
 	if h.First == 0 || h.First > math.MaxUint64-uint64(h.Count) {
-		return "sequence", false
+		return "invalid sequence number", false
 	}
 	if !fills(h.Body, h.Count) {
 		return "message lengths do not match the packet size", false

@@ -20,7 +20,7 @@ var (
 // is not safe for concurrent use.
 type Packer struct {
 	session Session
-	most    int
+	maxSize int
 	first   uint64 // sequence of the first message in buf
 	count   int
 	buf     []byte
@@ -38,7 +38,7 @@ func NewPacker(session Session, size int, first uint64) (*Packer, error) {
 	if first == 0 || first > lastSeq {
 		return nil, fmt.Errorf("%w: first = %d, want 1 to %d", ErrExhausted, first, uint64(lastSeq))
 	}
-	p := &Packer{session: session, most: size, first: first}
+	p := &Packer{session: session, maxSize: size, first: first}
 	p.buf = append(make([]byte, 0, size), p.head[:]...)
 	p.other = make([]byte, 0, size)
 	return p, nil
@@ -57,13 +57,13 @@ func (p *Packer) Pending() int { return p.count }
 // starts a new one and returns the full packet, which the caller must send before the next call. On
 // ErrTooLong or ErrExhausted the Packer is unchanged.
 func (p *Packer) Add(msg []byte) (full []byte, err error) {
-	if len(msg) > maxMessage || HeaderSize+lengthSize+len(msg) > p.most {
-		return nil, fmt.Errorf("%w: %d bytes, want at most %d", ErrTooLong, len(msg), p.most-HeaderSize-lengthSize)
+	if len(msg) > maxMessage || HeaderSize+lengthSize+len(msg) > p.maxSize {
+		return nil, fmt.Errorf("%w: %d bytes, want at most %d", ErrTooLong, len(msg), p.maxSize-HeaderSize-lengthSize)
 	}
 	if p.Next() > lastSeq {
 		return nil, ErrExhausted
 	}
-	if len(p.buf)+lengthSize+len(msg) > p.most || p.count == countMost {
+	if len(p.buf)+lengthSize+len(msg) > p.maxSize || p.count == maxCount {
 		full = p.Flush()
 	}
 	p.buf = binary.BigEndian.AppendUint16(p.buf, uint16(len(msg)))

@@ -17,7 +17,7 @@ type Request struct {
 // response can hold.
 func AppendRequest(b []byte, r Request) []byte {
 	var h [HeaderSize]byte
-	putHeader(h[:], r.Session, r.First, min(max(r.Count, 0), countMost))
+	putHeader(h[:], r.Session, r.First, min(max(r.Count, 0), maxCount))
 	return append(b, h[:]...)
 }
 
@@ -35,7 +35,7 @@ func ParseRequest(d []byte) (Request, bool) {
 // AppendAsk appends the encoding of the retransmission request o to b. Use it as
 // feeds.ServiceConfig.Ask.
 func AppendAsk(b []byte, o feeds.Output) []byte {
-	r := Request{First: o.From, Count: int(min(o.To-o.From, countMost-1)) + 1}
+	r := Request{First: o.From, Count: int(min(o.To-o.From, maxCount-1)) + 1}
 	copy(r.Session[:], o.Session[:])
 	return AppendRequest(b, r)
 }

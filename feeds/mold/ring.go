@@ -3,7 +3,7 @@ package mold
 // ring stores the most recent messages of a session. It grows in blocks, and reuses the oldest
 // block once it is full.
 type ring struct {
-	most   int // number of messages available for retransmission
+	limit  int // number of messages available for retransmission
 	next   uint64
 	blocks []*block // oldest first; all but the last are full
 }
@@ -17,7 +17,7 @@ type block struct {
 	bytes []byte
 }
 
-func newRing(most int, first uint64) ring { return ring{most: most, next: first} }
+func newRing(most int, first uint64) ring { return ring{limit: most, next: first} }
 
 // put keeps a copy of msg under the next number.
 func (r *ring) put(msg []byte) {
@@ -34,7 +34,7 @@ func (r *ring) tail() *block {
 		return r.blocks[n-1]
 	}
 	var b *block
-	if n > 0 && r.next-r.blocks[0].first >= uint64(r.most+blockSize) { // all messages in the oldest block have expired
+	if n > 0 && r.next-r.blocks[0].first >= uint64(r.limit+blockSize) { // all messages in the oldest block have expired
 		b = r.blocks[0]
 		copy(r.blocks, r.blocks[1:])
 		r.blocks = r.blocks[:n-1]
@@ -53,8 +53,8 @@ func (r *ring) oldest() uint64 {
 		return r.next
 	}
 	first := r.blocks[0].first
-	if r.next-first > uint64(r.most) {
-		return r.next - uint64(r.most)
+	if r.next-first > uint64(r.limit) {
+		return r.next - uint64(r.limit)
 	}
 	return first
 }

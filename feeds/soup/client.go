@@ -32,22 +32,22 @@ type stage uint8
 
 const (
 	closed stage = iota
-	greeting
-	talking
+	loggingIn
+	loggedIn
 	over
 )
 
 // Client reads a stream of messages and resumes it across reconnections. For each connection, send
 // the bytes returned by Open and pass received bytes to Take. It is not safe for concurrent use.
 type Client struct {
-	login   Login
-	pace    Pace
-	known   bool // the server has accepted login.Session
-	stage   stage
-	in      buffer
-	heard   int64
-	said    int64
-	started uint64 // sequence number of the next message on this connection
+	login    Login
+	pace     Pace
+	known    bool // the server has accepted login.Session
+	stage    stage
+	in       buffer
+	lastRecv int64
+	lastSent int64
+	started  uint64 // sequence number of the next message on this connection
 }
 
 // NewClient returns a Client that logs in with l. It returns ErrForm if l or p is invalid.
@@ -62,7 +62,7 @@ func NewClient(l Login, p Pace) (*Client, error) {
 // the login requests the message that follows the last one received.
 func (c *Client) Open(now int64) []byte {
 	c.in.clear()
-	c.stage, c.heard, c.said = greeting, now, now
+	c.stage, c.lastRecv, c.lastSent = loggingIn, now, now
 	return c.login.append(nil)
 }
 
@@ -79,7 +79,7 @@ func (c *Client) Ended() bool { return c.stage == over }
 // and the next Open requests the server's current session from the beginning.
 func (c *Client) Take(now int64, b []byte, take func(Event) error) error {
 	if len(b) > 0 {
-		c.heard = now
+		c.lastRecv = now
 	}
 	return c.in.each(b, func(p Packet) error { return c.packet(p, take) })
 }
@@ -88,11 +88,11 @@ func (c *Client) packet(p Packet, take func(Event) error) error {
 	switch {
 	case p.Kind == Debug:
 		return take(Event{Kind: Debug, Seq: c.login.Next, Data: p.Data})
-	case c.stage == greeting && p.Kind == Accepted:
+	case c.stage == loggingIn && p.Kind == Accepted:
 		return c.accepted(p.Data, take)
-	case c.stage == greeting && p.Kind == Rejected:
+	case c.stage == loggingIn && p.Kind == Rejected:
 		return c.refused(p.Data)
-	case c.stage != talking:
+	case c.stage != loggedIn:
 	case p.Kind == Sequenced:
 		return c.message(p.Data, take)
 	case p.Kind == Unsequenced:
@@ -132,7 +132,7 @@ func (c *Client) accepted(d []byte, take func(Event) error) error {
 		c.forget()
 		return err
 	}
-	c.stage, c.started = talking, next
+	c.stage, c.started = loggedIn, next
 	if fresh {
 		c.login.Next = next
 	}
@@ -157,20 +157,20 @@ func (c *Client) forget() { c.login.Session, c.login.Next, c.known = Current, 1,
 // Tick returns a heartbeat to send if one is due at monotonic time now. It returns ErrSilent if the
 // server has timed out.
 func (c *Client) Tick(now int64) ([]byte, error) {
-	if now-c.heard >= int64(c.pace.Dead) {
-		return nil, fmt.Errorf("%w for %v", ErrSilent, time.Duration(now-c.heard))
+	if now-c.lastRecv >= int64(c.pace.Dead) {
+		return nil, fmt.Errorf("%w for %v", ErrSilent, time.Duration(now-c.lastRecv))
 	}
-	if c.stage != talking || now-c.said < int64(c.pace.Beat) {
+	if c.stage != loggedIn || now-c.lastSent < int64(c.pace.Beat) {
 		return nil, nil
 	}
-	c.said = now
+	c.lastSent = now
 	return appendPacket(nil, ClientBeat, nil), nil
 }
 
 // Deadline returns the monotonic time at which to call Tick next.
 func (c *Client) Deadline() int64 {
-	if c.stage != talking {
-		return c.heard + int64(c.pace.Dead)
+	if c.stage != loggedIn {
+		return c.lastRecv + int64(c.pace.Dead)
 	}
-	return min(c.heard+int64(c.pace.Dead), c.said+int64(c.pace.Beat))
+	return min(c.lastRecv+int64(c.pace.Dead), c.lastSent+int64(c.pace.Beat))
 }

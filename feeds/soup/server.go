@@ -45,22 +45,22 @@ type Source interface {
 
 // Server is the server side of one connection. It does no I/O and is not safe for concurrent use.
 type Server struct {
-	pace   Pace
-	admit  func(now int64, l Login) (Source, Refusal)
-	source Source
-	next   uint64 // next sequence number to send
-	answer []byte // login response that has not been sent yet
-	stage  stage
-	in     buffer
-	heard  int64
-	said   int64
+	pace     Pace
+	admit    func(now int64, l Login) (Source, Refusal)
+	source   Source
+	next     uint64 // next sequence number to send
+	answer   []byte // login response that has not been sent yet
+	stage    stage
+	in       buffer
+	lastRecv int64
+	lastSent int64
 }
 
 // NewServer returns a Server for a connection opened at monotonic time now. It calls admit to
 // authenticate the login and select a Source, and then checks that the Source has the requested
 // session and messages.
 func NewServer(now int64, p Pace, admit func(now int64, l Login) (Source, Refusal)) *Server {
-	return &Server{pace: p, admit: admit, stage: greeting, heard: now, said: now}
+	return &Server{pace: p, admit: admit, stage: loggingIn, lastRecv: now, lastSent: now}
 }
 
 // Take parses bytes received at monotonic time now. It passes Unsequenced and Debug packets to
@@ -68,13 +68,13 @@ func NewServer(now int64, p Pace, admit func(now int64, l Login) (Source, Refusa
 // output of Say and close the connection.
 func (s *Server) Take(now int64, b []byte, take func(Packet) error) error {
 	if len(b) > 0 {
-		s.heard = now
+		s.lastRecv = now
 	}
 	return s.in.each(b, func(p Packet) error {
 		switch {
-		case s.stage == greeting && p.Kind == LoginRequest:
-			return s.greet(now, p.Data)
-		case s.stage == greeting:
+		case s.stage == loggingIn && p.Kind == LoginRequest:
+			return s.handleLogin(now, p.Data)
+		case s.stage == loggingIn:
 		case p.Kind == ClientBeat:
 			return nil
 		case p.Kind == Logout:
@@ -90,7 +90,7 @@ func (s *Server) Take(now int64, b []byte, take func(Packet) error) error {
 }
 
 // handleLogin validates a login request and queues the response.
-func (s *Server) greet(now int64, d []byte) error {
+func (s *Server) handleLogin(now int64, d []byte) error {
 	l, err := parseLogin(d)
 	if err != nil {
 		return err
@@ -102,12 +102,12 @@ func (s *Server) greet(now int64, d []byte) error {
 	if no != (Refusal{}) {
 		s.stage = over
 		if no.Text != "" {
-			s.answer = appendPacket(s.answer, Debug, []byte(no.Text)[:min(len(no.Text), mostData)])
+			s.answer = appendPacket(s.answer, Debug, []byte(no.Text)[:min(len(no.Text), maxPayload)])
 		}
 		s.answer = appendPacket(s.answer, Rejected, []byte{byte(no.Reason)})
 		return fmt.Errorf("%w: %s: %s", ErrRefused, no.Reason, no.Text)
 	}
-	s.source, s.stage = source, talking
+	s.source, s.stage = source, loggedIn
 	s.answer = appendAccept(s.answer, source.Session(), s.next)
 	return nil
 }
@@ -130,18 +130,18 @@ func start(source Source, l Login) (uint64, Refusal) {
 
 // Say appends the packets to send at monotonic time now to b. It stops once it has added at least
 // limit bytes, so call it again after sending. It appends nothing if nothing is pending.
-func (s *Server) Say(now int64, b []byte, most int) []byte {
+func (s *Server) Say(now int64, b []byte, limit int) []byte {
 	before := len(b)
 	b = append(b, s.answer...)
 	s.answer = s.answer[:0]
-	if s.stage == talking {
-		b = s.messages(b, before+most)
-		if len(b) == before && now-s.said >= int64(s.pace.Beat) {
+	if s.stage == loggedIn {
+		b = s.messages(b, before+limit)
+		if len(b) == before && now-s.lastSent >= int64(s.pace.Beat) {
 			b = appendPacket(b, ServerBeat, nil)
 		}
 	}
 	if len(b) > before {
-		s.said = now
+		s.lastSent = now
 	}
 	return b
 }
@@ -163,17 +163,17 @@ func (s *Server) Over() bool { return s.stage == over && len(s.answer) == 0 }
 
 // Silent returns ErrSilent if the client has timed out at monotonic time now.
 func (s *Server) Silent(now int64) error {
-	if now-s.heard < int64(s.pace.Dead) {
+	if now-s.lastRecv < int64(s.pace.Dead) {
 		return nil
 	}
-	return fmt.Errorf("%w for %v", ErrSilent, time.Duration(now-s.heard))
+	return fmt.Errorf("%w for %v", ErrSilent, time.Duration(now-s.lastRecv))
 }
 
 // Deadline returns the monotonic time at which to call Say and Silent next, for heartbeats and
 // timeouts.
 func (s *Server) Deadline() int64 {
-	if s.stage != talking {
-		return s.heard + int64(s.pace.Dead)
+	if s.stage != loggedIn {
+		return s.lastRecv + int64(s.pace.Dead)
 	}
-	return min(s.heard+int64(s.pace.Dead), s.said+int64(s.pace.Beat))
+	return min(s.lastRecv+int64(s.pace.Dead), s.lastSent+int64(s.pace.Beat))
 }

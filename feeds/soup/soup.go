@@ -47,7 +47,7 @@ const (
 
 const (
 	lengthSize = 2          // size of the length prefix, which counts type and payload
-	mostData   = 0xFFFF - 1 // in bytes
+	maxPayload = 0xFFFF - 1 // in bytes
 )
 
 // Packet is a parsed packet. Data refers to the buffer that it was parsed from.
@@ -74,8 +74,8 @@ func Cut(b []byte) (p Packet, rest []byte, ok bool, err error) {
 
 // Append appends one packet to b. If data exceeds 65,534 bytes, it returns b unchanged and ErrForm.
 func Append(b []byte, kind Kind, data []byte) ([]byte, error) {
-	if len(data) > mostData {
-		return b, fmt.Errorf("%w: %d bytes in one packet, want at most %d", ErrForm, len(data), mostData)
+	if len(data) > maxPayload {
+		return b, fmt.Errorf("%w: %d bytes in one packet, want at most %d", ErrForm, len(data), maxPayload)
 	}
 	return appendPacket(b, kind, data), nil
 }

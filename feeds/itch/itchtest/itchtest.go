@@ -79,18 +79,18 @@ type Flow struct {
 	Keep    bool            // track all orders, as Levels and Orders require
 	Every   time.Duration   // time between messages
 
-	rnd    *rand.Rand
-	now    market.Timestamp
-	most   int
-	live   []resting
-	next   uint64
-	match  uint64
-	orders model
+	rnd       *rand.Rand
+	now       market.Timestamp
+	maxOrders int
+	live      []resting
+	next      uint64
+	match     uint64
+	orders    model
 }
 
 // NewFlow returns a Flow with the given number of symbols and at most about maxOrders live orders.
-func NewFlow(seed uint64, symbols, most int) *Flow {
-	f := &Flow{rnd: rand.New(rand.NewPCG(seed, 50)), now: Start, most: most, next: 1, orders: model{}}
+func NewFlow(seed uint64, symbols, maxOrders int) *Flow {
+	f := &Flow{rnd: rand.New(rand.NewPCG(seed, 50)), now: Start, maxOrders: maxOrders, next: 1, orders: model{}}
 	for i := range symbols {
 		f.Symbols = append(f.Symbols, market.Symbol(fmt.Sprintf("S%d", i+1)))
 	}
@@ -120,7 +120,7 @@ func (f *Flow) Open() [][]byte {
 func (f *Flow) Step() (msg []byte, symbol int, err error) {
 	f.now += market.Timestamp(f.Every)
 	switch r := f.rnd.IntN(100); {
-	case len(f.live) == 0 || r < 45 && len(f.live) < f.most:
+	case len(f.live) == 0 || r < 45 && len(f.live) < f.maxOrders:
 		return f.add()
 	case r < 60:
 		return f.execute()
@@ -129,7 +129,7 @@ func (f *Flow) Step() (msg []byte, symbol int, err error) {
 	case r < 80:
 		return f.replace()
 	case r < 83:
-		o := f.fresh(f.rnd.IntN(len(f.Symbols)))
+		o := f.randomOrder(f.rnd.IntN(len(f.Symbols)))
 		msg, err = itch.AppendTrade(nil, f.head(o.symbol), f.wire(o), f.match)
 		return msg, o.symbol, err
 	default:
@@ -145,7 +145,7 @@ func (f *Flow) wire(o resting) itch.Order {
 }
 
 // randomOrder returns a new order. Most are near the mid price; a few are far away or cross it.
-func (f *Flow) fresh(symbol int) resting {
+func (f *Flow) randomOrder(symbol int) resting {
 	o := resting{ref: f.next, symbol: symbol, side: market.Buy, qty: market.Qty(1+f.rnd.IntN(500)) * market.Unit}
 	f.next += 1 + f.rnd.Uint64N(3)
 	if f.rnd.IntN(2) == 0 {
@@ -163,7 +163,7 @@ func (f *Flow) fresh(symbol int) resting {
 }
 
 func (f *Flow) add() ([]byte, int, error) {
-	o := f.fresh(f.rnd.IntN(len(f.Symbols)))
+	o := f.randomOrder(f.rnd.IntN(len(f.Symbols)))
 	f.put(o)
 	msg, err := itch.AppendAdd(nil, f.head(o.symbol), f.wire(o))
 	if f.rnd.IntN(10) == 0 {
@@ -235,7 +235,7 @@ func (f *Flow) replace() ([]byte, int, error) {
 	i := f.pick()
 	old := f.live[i]
 	f.drop(i)
-	o := f.fresh(old.symbol)
+	o := f.randomOrder(old.symbol)
 	if o.side != old.side {
 		o.side, o.price = old.side, 20_000*cent-o.price
 	}

@@ -7,24 +7,24 @@ import (
 
 // maxMessage is the largest message size. A TCP stream with a longer message is treated as raw
 // bytes.
-const largest = 64 << 10
+const maxMessage = 64 << 10
 
 // framing identifies the protocol of a message, to locate its length and session fields.
-type form uint8
+type framing uint8
 
 const (
-	formDatagram form = iota // UDP, unknown protocol
-	formMold                 // MoldUDP64
-	formIEX                  // IEX-TP
-	formBytes                // TCP, unknown protocol: each read is one message
+	formDatagram framing = iota // UDP, unknown protocol
+	formMold                    // MoldUDP64
+	formIEX                     // IEX-TP
+	formBytes                   // TCP, unknown protocol: each read is one message
 	formFIX
 	formSoup // SoupBinTCP, including the length prefix
 )
 
-func (f form) connected() bool { return f >= formBytes }
+func (f framing) connected() bool { return f >= formBytes }
 
 // datagramForm detects the protocol of a datagram from its content.
-func datagramForm(m []byte) form {
+func datagramForm(m []byte) framing {
 	switch {
 	case len(m) >= iexHead && m[0] == 1 && m[1] == 0 && m[3] == 0x80:
 		return formIEX
@@ -54,10 +54,10 @@ type field struct {
 	text, little bool
 }
 
-func (f field) there() bool { return f.to > f.from }
+func (f field) present() bool { return f.to > f.from }
 
 // length returns the first length field of m, or the zero field if it has none.
-func (f form) length(m []byte) field {
+func (f framing) length(m []byte) field {
 	switch f {
 	case formMold:
 		if len(m) >= moldHead+2 && binary.BigEndian.Uint16(m[18:]) != 0xFFFF {
@@ -79,7 +79,7 @@ func (f form) length(m []byte) field {
 }
 
 // session returns the session field of m, or the zero field if it has none.
-func (f form) session(m []byte) field {
+func (f framing) session(m []byte) field {
 	switch {
 	case f == formMold && len(m) >= moldSession:
 		return field{from: 0, to: moldSession}
@@ -109,14 +109,14 @@ func tag(m []byte, number string) field {
 
 // splitter divides one direction of a TCP connection into messages. It detects the protocol from
 // the first bytes. Data of an unknown protocol is passed on as it is read, without buffering.
-type cutter struct {
+type splitter struct {
 	begun bool
-	form  form
+	form  framing
 	rest  []byte // start of an incomplete message
 }
 
 // cut calls take with each message that b completes. A message is valid until take returns.
-func (c *cutter) cut(b []byte, take func(form, []byte)) {
+func (c *splitter) cut(b []byte, take func(framing, []byte)) {
 	if !c.begun && len(b) > 0 {
 		c.begun, c.form = true, streamForm(b)
 	}
@@ -124,7 +124,7 @@ func (c *cutter) cut(b []byte, take func(form, []byte)) {
 	at := 0
 	for at < len(c.rest) {
 		n := c.form.end(c.rest[at:])
-		if n == 0 && len(c.rest)-at > largest {
+		if n == 0 && len(c.rest)-at > maxMessage {
 			c.form = formBytes
 			continue
 		}
@@ -138,7 +138,7 @@ func (c *cutter) cut(b []byte, take func(form, []byte)) {
 }
 
 // flush passes any incomplete message to take when the connection ends.
-func (c *cutter) flush(take func(form, []byte)) {
+func (c *splitter) flush(take func(framing, []byte)) {
 	if len(c.rest) > 0 {
 		take(formBytes, c.rest)
 		c.rest = nil
@@ -146,7 +146,7 @@ func (c *cutter) flush(take func(form, []byte)) {
 }
 
 // streamForm detects FIX or SoupBinTCP from the first bytes of a connection.
-func streamForm(b []byte) form {
+func streamForm(b []byte) framing {
 	if bytes.HasPrefix(b, []byte("8=FIX")) {
 		return formFIX
 	}
@@ -160,7 +160,7 @@ func streamForm(b []byte) form {
 }
 
 // end returns the length of the first message in b, or 0 if it is incomplete.
-func (f form) end(b []byte) int {
+func (f framing) end(b []byte) int {
 	switch f {
 	case formFIX:
 		sum := bytes.Index(b, []byte("\x0110="))

@@ -9,24 +9,24 @@ import (
 )
 
 // timeoutConn is a TCP connection with a write timeout.
-type wire struct {
+type timeoutConn struct {
 	*net.TCPConn
 	link *link
 }
 
 // Write writes all of b, or fails after writeTimeout.
-func (w wire) Write(b []byte) (int, error) {
-	if err := w.SetWriteDeadline(w.link.proxy.cfg.Now().Add(stuckAfter)); err != nil {
+func (w timeoutConn) Write(b []byte) (int, error) {
+	if err := w.SetWriteDeadline(w.link.proxy.cfg.Now().Add(writeTimeout)); err != nil {
 		return 0, err
 	}
 	return w.TCPConn.Write(b)
 }
 
 // relayTCP forwards one direction of c until the sender finishes or the connection is closed.
-func (f *flow) bytes(ctx context.Context, c *crossing) {
-	defer f.over()
-	var cut cutter
-	buf := make([]byte, largest/2)
+func (f *flow) relayTCP(ctx context.Context, c *connPair) {
+	defer f.countUnsent()
+	var cut splitter
+	buf := make([]byte, maxMessage/2)
 	for !c.silent.Load() {
 		if f.send() != nil {
 			c.close(true)
@@ -39,7 +39,7 @@ func (f *flow) bytes(ctx context.Context, c *crossing) {
 			continue
 		}
 		n, err := f.read(buf)
-		if errors.Is(err, errNothingYet) {
+		if errors.Is(err, errSendDue) {
 			continue
 		}
 		v := f.cut(&cut, c, buf[:n], err != nil)
@@ -57,15 +57,15 @@ func (f *flow) bytes(ctx context.Context, c *crossing) {
 			return
 		}
 	}
-	f.swallow(c)
+	f.discard(c)
 }
 
 // cut passes each message completed by b to the stream. Messages after a Reset or HalfOpen fault
 // are counted as lost.
-func (f *flow) cut(cut *cutter, c *crossing, b []byte, last bool) verdict {
-	v := goesOn
-	take := func(form form, m []byte) {
-		if v != goesOn || c.silent.Load() {
+func (f *flow) cut(cut *splitter, c *connPair, b []byte, last bool) connAction {
+	v := keepOpen
+	take := func(form framing, m []byte) {
+		if v != keepOpen || c.silent.Load() {
 			f.link.in.Add(1)
 			f.link.lost.Add(1)
 			return
@@ -80,20 +80,20 @@ func (f *flow) cut(cut *cutter, c *crossing, b []byte, last bool) verdict {
 }
 
 // finish sends the queued messages and then closes the write side of the connection.
-func (f *flow) finish(ctx context.Context, c *crossing) {
+func (f *flow) finish(ctx context.Context, c *connPair) {
 	for !f.stream.waiting.when().IsZero() && f.wait(ctx, c) && !c.silent.Load() {
 		if f.send() != nil {
 			c.close(true)
 			return
 		}
 	}
-	if to, ok := f.to.(wire); ok && !c.silent.Load() {
+	if to, ok := f.to.(timeoutConn); ok && !c.silent.Load() {
 		_ = to.CloseWrite() // fails only if the peer has gone
 	}
 }
 
 // wait blocks until the next message is due, and reports whether the connection is still open.
-func (f *flow) wait(ctx context.Context, c *crossing) bool {
+func (f *flow) wait(ctx context.Context, c *connPair) bool {
 	due, cancel := context.WithDeadline(ctx, f.stream.waiting.when())
 	defer cancel()
 	select {
@@ -106,8 +106,8 @@ func (f *flow) wait(ctx context.Context, c *crossing) bool {
 
 // discard reads and drops data on a half-open connection until the sender disconnects. As on a dead
 // link, the client is not notified if the target disconnects.
-func (f *flow) swallow(c *crossing) {
-	buf := make([]byte, largest/2)
+func (f *flow) discard(c *connPair) {
+	buf := make([]byte, maxMessage/2)
 	err := f.from.SetReadDeadline(time.Time{})
 	for err == nil {
 		_, err = f.from.Read(buf)

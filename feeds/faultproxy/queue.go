@@ -7,12 +7,12 @@ import (
 
 // Limits of a stream's send queue. While it is full, datagrams are dropped and TCP reads pause.
 const (
-	waitingMost  = 4096
-	waitingBytes = 4 << 20
+	maxQueued      = 4096
+	maxQueuedBytes = 4 << 20
 )
 
 // queuedMessage is a message waiting to be sent.
-type parcel struct {
+type queuedMessage struct {
 	bytes  []byte
 	due    time.Time
 	behind int           // number of messages that must overtake this one
@@ -23,18 +23,18 @@ type parcel struct {
 }
 
 // sendQueue holds the unsent messages of a stream, in sending order.
-type waiting struct {
+type sendQueue struct {
 	ordered bool // preserve order, except for Reorder faults
 	last    time.Time
-	list    []parcel
+	list    []queuedMessage
 	bytes   int
 	begun   bool // the first message is partly sent and must stay first
 }
 
-func (w *waiting) full() bool { return len(w.list) >= waitingMost || w.bytes >= waitingBytes }
+func (w *sendQueue) full() bool { return len(w.list) >= maxQueued || w.bytes >= maxQueuedBytes }
 
 // add queues p and returns its send time.
-func (w *waiting) add(p parcel) time.Time {
+func (w *sendQueue) add(p queuedMessage) time.Time {
 	if w.ordered && p.behind == 0 {
 		if p.due.Before(w.last) {
 			p.due = w.last
@@ -50,7 +50,7 @@ func (w *waiting) add(p parcel) time.Time {
 }
 
 // insert places p after all messages that are due at the same time or earlier.
-func (w *waiting) insert(p parcel) {
+func (w *sendQueue) insert(p queuedMessage) {
 	at := len(w.list)
 	for at > 0 && w.list[at-1].due.After(p.due) && (at > 1 || !w.begun) {
 		at--
@@ -60,8 +60,8 @@ func (w *waiting) insert(p parcel) {
 
 // overtaken records that a message sent at due overtakes those held for reordering, and releases
 // any that have now been overtaken often enough.
-func (w *waiting) overtaken(due time.Time) {
-	var free []parcel
+func (w *sendQueue) overtaken(due time.Time) {
+	var free []queuedMessage
 	kept := w.list[:0]
 	for _, p := range w.list {
 		if p.behind > 0 {
@@ -82,7 +82,7 @@ func (w *waiting) overtaken(due time.Time) {
 
 // next dequeues the message, or part of one, that is due at now. The result whole is true if b ends
 // the message.
-func (w *waiting) next(now time.Time) (b []byte, whole, ok bool) {
+func (w *sendQueue) next(now time.Time) (b []byte, whole, ok bool) {
 	if len(w.list) == 0 || w.list[0].due.After(now) {
 		return nil, false, false
 	}
@@ -101,7 +101,7 @@ func (w *waiting) next(now time.Time) (b []byte, whole, ok bool) {
 }
 
 // when returns the next send time, or the zero time if the queue is empty.
-func (w *waiting) when() time.Time {
+func (w *sendQueue) when() time.Time {
 	if len(w.list) == 0 {
 		return time.Time{}
 	}

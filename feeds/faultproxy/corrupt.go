@@ -2,7 +2,7 @@ package faultproxy
 
 import "encoding/binary"
 
-func truncate(a *armed, _ form, p *parcel) []Detail {
+func truncate(a *activeFault, _ framing, p *queuedMessage) []Detail {
 	keep := a.With.Keep
 	if keep == 0 {
 		keep = 1 + a.rng.IntN(len(p.bytes)-1)
@@ -11,7 +11,7 @@ func truncate(a *armed, _ form, p *parcel) []Detail {
 	return []Detail{{"kept", int64(keep)}}
 }
 
-func corrupt(a *armed, _ form, p *parcel) []Detail {
+func corrupt(a *activeFault, _ framing, p *queuedMessage) []Detail {
 	at := a.With.Byte - 1
 	if at < 0 {
 		at = a.rng.IntN(len(p.bytes))
@@ -21,7 +21,7 @@ func corrupt(a *armed, _ form, p *parcel) []Detail {
 	return []Detail{{"byte", int64(at + 1)}, {"bit", int64(bit)}}
 }
 
-func flipSession(a *armed, form form, p *parcel) []Detail {
+func flipSession(a *activeFault, form framing, p *queuedMessage) []Detail {
 	s := form.session(p.bytes)
 	at := s.from + a.rng.IntN(s.to-s.from)
 	p.bytes[at] ^= 1
@@ -29,17 +29,17 @@ func flipSession(a *armed, form form, p *parcel) []Detail {
 }
 
 // maxLengthError limits the change to a length field. Small errors are the hardest to detect.
-const lieMost = 8
+const maxLengthError = 8
 
 // corruptLength changes the first length field of a message.
-func lie(a *armed, form form, p *parcel) []Detail {
+func corruptLength(a *activeFault, form framing, p *queuedMessage) []Detail {
 	l, m := form.length(p.bytes), p.bytes
 	if l.text {
 		old := m[l.to-1]
 		m[l.to-1] = '0' + (old-'0'+byte(1+a.rng.IntN(9)))%10
 		return []Detail{{"byte", int64(l.to)}, {"by", int64(m[l.to-1]) - int64(old)}}
 	}
-	by := 1 + a.rng.IntN(lieMost)
+	by := 1 + a.rng.IntN(maxLengthError)
 	if a.rng.IntN(2) == 0 {
 		by = -by
 	}

@@ -2,17 +2,17 @@ package faultproxy
 
 import "time"
 
-func duplicate(a *armed, _ form, p *parcel) []Detail {
+func duplicate(a *activeFault, _ framing, p *queuedMessage) []Detail {
 	p.copies, p.apart = p.copies+a.With.Copies, max(p.apart, a.With.Delay)
 	return []Detail{{"copies", int64(a.With.Copies)}}
 }
 
-func reorder(a *armed, _ form, p *parcel) []Detail {
+func reorder(a *activeFault, _ framing, p *queuedMessage) []Detail {
 	p.behind, p.due = a.With.Depth, p.due.Add(a.With.Delay)
 	return []Detail{{"depth", int64(a.With.Depth)}}
 }
 
-func delay(a *armed, _ form, p *parcel) []Detail {
+func delay(a *activeFault, _ framing, p *queuedMessage) []Detail {
 	d := a.With.Delay
 	if a.With.Jitter > 0 {
 		d += time.Duration(a.rng.Int64N(int64(a.With.Jitter)))
@@ -22,7 +22,7 @@ func delay(a *armed, _ form, p *parcel) []Detail {
 }
 
 // throttle delays p as if it were queued on a link of limited bandwidth.
-func narrow(a *armed, _ form, p *parcel) []Detail {
+func throttle(a *activeFault, _ framing, p *queuedMessage) []Detail {
 	came := p.due
 	if a.free.Before(came) {
 		a.free = came
@@ -32,7 +32,7 @@ func narrow(a *armed, _ form, p *parcel) []Detail {
 	return []Detail{{"delay_ns", int64(p.due.Sub(came))}}
 }
 
-func trickle(a *armed, _ form, p *parcel) []Detail {
+func trickle(a *activeFault, _ framing, p *queuedMessage) []Detail {
 	p.piece, p.gap = a.With.Keep, a.With.Delay
 	return []Detail{{"pieces", int64((len(p.bytes) + p.piece - 1) / p.piece)}}
 }

@@ -9,26 +9,28 @@ import (
 )
 
 // symbolTable maps the symbol in a message to its book.
-type places struct {
-	all    map[uint64]*place
-	last   *place // cached, because consecutive messages often share a symbol
+type symbolTable struct {
+	all    map[uint64]*symbolBook
+	last   *symbolBook // cached, because consecutive messages often share a symbol
 	symbol uint64
 	state  feeds.State // initial state of a new book
 }
 
 // symbolBook is the book and halt state of one symbol.
-type place struct {
-	seat *feeds.Seat // nil if the symbol was rejected
-	book *feeds.Book
+type symbolBook struct {
+	state *feeds.BookState // nil if the symbol was rejected
+	book  *feeds.Book
 	halts
 
 	unlisted error // why the symbol was rejected; reported at its first book message
 }
 
-func newPlaces(state feeds.State) places { return places{all: map[uint64]*place{}, state: state} }
+func newSymbolTable(state feeds.State) symbolTable {
+	return symbolTable{all: map[uint64]*symbolBook{}, state: state}
+}
 
 // lookup returns the entry for the symbol in msg, creating it if needed.
-func (c *places) of(d *feeds.Desk, msg []byte) *place {
+func (c *symbolTable) lookup(d *feeds.BookSet, msg []byte) *symbolBook {
 	symbol := binary.LittleEndian.Uint64(msg[10:])
 	if c.last != nil && c.symbol == symbol {
 		return c.last
@@ -44,31 +46,31 @@ func (c *places) of(d *feeds.Desk, msg []byte) *place {
 	return p
 }
 
-func (c *places) list(d *feeds.Desk, symbol []byte) *place {
+func (c *symbolTable) list(d *feeds.BookSet, symbol []byte) *symbolBook {
 	name := string(bytes.TrimRight(symbol, " "))
 	i, err := market.Listed(d.Venue(), market.Symbol(name))
 	if err != nil {
-		return &place{unlisted: err}
+		return &symbolBook{unlisted: err}
 	}
 	book := feeds.NewBook(d.Limits().Levels)
 	seat, err := d.Seat(i, book, c.state)
 	if err != nil {
-		return &place{unlisted: err}
+		return &symbolBook{unlisted: err}
 	}
-	return &place{seat: seat, book: book}
+	return &symbolBook{state: seat, book: book}
 }
 
 // listed reports whether p has a book, and counts the symbol as refused if it has none.
-func (p *place) listed(d *feeds.Desk) bool {
+func (p *symbolBook) listed(d *feeds.BookSet) bool {
 	if p.unlisted != nil {
 		d.RefuseSymbol(p.unlisted)
 		p.unlisted = nil
 	}
-	return p.seat != nil
+	return p.state != nil
 }
 
 // clear empties every book.
-func (c *places) clear() {
+func (c *symbolTable) clear() {
 	for _, p := range c.all {
 		p.halts = halts{}
 		if p.book != nil {
@@ -78,13 +80,13 @@ func (c *places) clear() {
 }
 
 // publishTrade publishes the trade report in msg.
-func (c *places) print(d *feeds.Desk, msg []byte) {
-	p := c.of(d, msg)
+func (c *symbolTable) publishTrade(d *feeds.BookSet, msg []byte) {
+	p := c.lookup(d, msg)
 	price, ok := priceAt(msg, 22)
-	if p.seat == nil || !ok {
+	if p.state == nil || !ok {
 		return
 	}
-	d.Trade(p.seat, price, qtyAt(msg, 18), 0)
+	d.Trade(p.state, price, qtyAt(msg, 18), 0)
 }
 
 // priceAt reads a 64-bit price in units of 1e-4. It returns false if market.Price cannot hold it.

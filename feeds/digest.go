@@ -7,14 +7,16 @@ import (
 
 // digestRing stores 64-bit digests of recent messages, to detect duplicates with different content
 // without copying messages. A digest of 0 marks a message that was skipped.
-type seen struct{ digests []uint64 }
+type digestRing struct{ digests []uint64 }
 
-func newSeen(n int) seen { return seen{make([]uint64, n)} }
+func newDigestRing(n int) digestRing { return digestRing{make([]uint64, n)} }
 
-func (s *seen) put(seq uint64, msg []byte) { s.digests[seq&uint64(len(s.digests)-1)] = Digest(msg) }
+func (s *digestRing) put(seq uint64, msg []byte) {
+	s.digests[seq&uint64(len(s.digests)-1)] = Digest(msg)
+}
 
 // skip marks the sequence numbers in [from, to) as skipped.
-func (s *seen) skip(from, to uint64) {
+func (s *digestRing) skip(from, to uint64) {
 	n := uint64(len(s.digests))
 	if to-from >= n {
 		clear(s.digests)
@@ -27,7 +29,7 @@ func (s *seen) skip(from, to uint64) {
 
 // differs reports whether msg differs from the message delivered as seq, which must be less than
 // next. It returns false if seq was skipped or is too old.
-func (s *seen) differs(seq, next uint64, msg []byte) bool {
+func (s *digestRing) differs(seq, next uint64, msg []byte) bool {
 	n := uint64(len(s.digests))
 	if next-seq > n {
 		return false
@@ -36,7 +38,7 @@ func (s *seen) differs(seq, next uint64, msg []byte) bool {
 	return d != 0 && d != Digest(msg)
 }
 
-func (s *seen) clear() { clear(s.digests) }
+func (s *digestRing) clear() { clear(s.digests) }
 
 // Digest returns a fast, non-cryptographic 64-bit hash of b that is never 0. It detects accidental
 // differences between two copies of a message.

@@ -4,13 +4,13 @@ import "time"
 
 // bufferEarly buffers a datagram that arrived after a gap. Beyond Limits.Hold datagrams, it starts
 // recovery if possible, during which Limits.Ring applies. Otherwise it declares the gap lost.
-func (c *Channel) keep(now int64, e early) {
+func (c *Channel) bufferEarly(now int64, e heldDatagram) {
 	if c.hold.has(e.first, e.count, e.in.Data) {
-		c.desk.Counts.Duplicates += uint64(e.count)
+		c.books.Counts.Duplicates += uint64(e.count)
 		return
 	}
-	c.openHole(now)
-	if !c.heal.asking {
+	c.openGap(now)
+	if !c.recovery.asking {
 		for c.hold.len() >= c.cfg.Limits.Hold && e.first > c.expect {
 			if c.escalate(now) {
 				break
@@ -32,27 +32,27 @@ func (c *Channel) keep(now int64, e early) {
 }
 
 // openGap records a new gap and immediately takes the channel out of state Live.
-func (c *Channel) openHole(now int64) {
-	if c.heal.since != 0 || c.hold.len() > 0 {
+func (c *Channel) openGap(now int64) {
+	if c.recovery.since != 0 || c.hold.len() > 0 {
 		return
 	}
-	c.heal.open(now)
+	c.recovery.open(now)
 	if f := c.cfg.Events.GapOpen; f != nil {
 		f(c.expect, c.top-1)
 	}
-	switch c.desk.state {
+	switch c.books.state {
 	case Live:
-		c.desk.TurnAll(Suspect, "gap")
+		c.books.TurnAll(Suspect, "gap")
 	case Stale, Down:
 		if !c.ended {
-			c.desk.TurnAll(Syncing, "gap after silence")
+			c.books.TurnAll(Syncing, "gap after silence")
 		}
 	default:
 	}
 }
 
 // boundRing empties the reorder buffer if e does not fit. The dropped messages are requested again.
-func (c *Channel) boundRing(e early) {
+func (c *Channel) boundRing(e heldDatagram) {
 	l := c.cfg.Limits
 	if c.hold.messages+e.count <= l.Ring && c.hold.bytes+len(e.in.Data) <= l.RingBytes {
 		return
@@ -67,47 +67,47 @@ func (c *Channel) boundRing(e early) {
 // missing.
 func (c *Channel) drain(now int64) {
 	c.drainKept()
-	if c.heal.since == 0 || c.heal.restart != 0 || c.hold.len() > 0 || c.expect < c.top {
+	if c.recovery.since == 0 || c.recovery.restart != 0 || c.hold.len() > 0 || c.expect < c.top {
 		return
 	}
 	how := "line"
 	switch {
-	case c.heal.whole:
+	case c.recovery.useSnapshot:
 		how = "snapshot"
-	case c.heal.asking:
+	case c.recovery.asking:
 		how = "retransmission"
 	}
-	took := now - c.heal.since
-	c.heal.close()
-	lost := !c.desk.exact
+	took := now - c.recovery.since
+	c.recovery.close()
+	lost := !c.books.exact
 	if lost && !c.traits.Images || c.ended {
 		return // the books cannot be Live after a loss or the end of the session
 	}
 	if f := c.cfg.Events.GapClosed; f != nil && !lost {
 		f(how, time.Duration(took))
 	}
-	if c.desk.state != Quarantined {
-		c.desk.exact = true
-		c.whole(now, "gap closed")
+	if c.books.state != Quarantined {
+		c.books.exact = true
+		c.caughtUp(now, "gap closed")
 	}
 }
 
 // caughtUp sets the channel Live after all known messages were applied. If the lines are silent it
 // sets Stale instead, because retransmissions do not show whether newer messages exist.
-func (c *Channel) whole(now int64, why string) {
-	if !c.cfg.Offline && now-c.spoken > c.patience() {
-		c.desk.TurnAll(Stale, "silence")
+func (c *Channel) caughtUp(now int64, why string) {
+	if !c.cfg.Offline && now-c.lastPacket > c.silenceTimeout() {
+		c.books.TurnAll(Stale, "silence")
 		return
 	}
-	c.desk.heard = now
-	c.desk.TurnAll(Live, why)
+	c.books.lastProgress = now
+	c.books.TurnAll(Live, why)
 }
 
 func (c *Channel) drainKept() {
-	mono := c.desk.mono
+	mono := c.books.mono
 	for c.hold.len() > 0 && c.hold.first() <= c.expect {
 		e := c.hold.pop()
-		c.desk.Stamp(e.in.Recv, mono)
+		c.books.Stamp(e.in.Recv, mono)
 		c.deliver(&e)
 		c.hold.release(e)
 	}
@@ -117,11 +117,11 @@ func (c *Channel) drainKept() {
 // until they are replaced.
 func (c *Channel) lose(to uint64) {
 	n := to - c.expect
-	c.desk.Counts.Gaps++
-	c.desk.Counts.GapMessages += n
-	c.desk.exact = false
+	c.books.Counts.Gaps++
+	c.books.Counts.GapMessages += n
+	c.books.exact = false
 	if c.traits.Images {
-		c.desk.doubtEach("gap")
+		c.books.suspectAll("gap")
 	}
 	c.seen.skip(c.expect, to)
 	c.expect = to
@@ -137,7 +137,7 @@ func (c *Channel) flushHeld(now int64) {
 		c.lose(c.hold.first())
 		c.drainKept()
 	}
-	if c.expect < c.top && c.heal.since != 0 {
+	if c.expect < c.top && c.recovery.since != 0 {
 		c.lose(c.top)
 	}
 	c.drain(now)
@@ -145,9 +145,9 @@ func (c *Channel) flushHeld(now int64) {
 
 // quarantine disables the channel until an operator or an automatic retry lifts the quarantine.
 func (c *Channel) quarantine(why string) {
-	c.desk.exact = false
-	if c.desk.state != Quarantined && !c.cfg.Offline {
-		c.heal.quarantined(c.desk.mono)
+	c.books.exact = false
+	if c.books.state != Quarantined && !c.cfg.Offline {
+		c.recovery.quarantined(c.books.mono)
 	}
-	c.desk.TurnAll(Quarantined, why)
+	c.books.TurnAll(Quarantined, why)
 }

@@ -5,18 +5,18 @@ import "github.com/failshut/failshut/market"
 // deliveryGuard serializes calls to subscribers across restarts of a feed. If an actor hangs in a
 // subscriber and is abandoned, it delivers nothing more when the call returns. Until then the new
 // actor skips that subscriber, and afterwards sends it the current state.
-type tenure struct {
-	over func() bool
-	in   *subscription // the subscriber being called
-	owed []bool        // subscribers that were skipped, by index
+type deliveryGuard struct {
+	over    func() bool
+	in      *subscription // the subscriber being called
+	skipped []bool        // subscribers that were skipped, by index
 }
 
 // guarded returns a new Fanout to the same subscribers that stops delivering once over returns
 // true.
-func (f *Fanout) turn(over func() bool) *Fanout {
+func (f *Fanout) guarded(over func() bool) *Fanout {
 	n := &Fanout{
 		subscriptions: f.subscriptions, routes: map[market.Instrument]*route{},
-		tenure: &tenure{over: over, owed: make([]bool, len(f.subscriptions))},
+		guard: &deliveryGuard{over: over, skipped: make([]bool, len(f.subscriptions))},
 	}
 	n.findProvers()
 	return n
@@ -25,15 +25,15 @@ func (f *Fanout) turn(over func() bool) *Fanout {
 // enter tries to acquire s for one call. It checks the fence again after acquiring s, so either
 // this actor sees that it was replaced or its replacement sees that s is busy.
 func (f *Fanout) enter(s *subscription) bool {
-	t := f.tenure
+	t := f.guard
 	if t == nil {
 		return true
 	}
-	if t.owed[s.number] || t.over() {
+	if t.skipped[s.number] || t.over() {
 		return false
 	}
 	if !s.busy.CompareAndSwap(false, true) {
-		t.owed[s.number] = true
+		t.skipped[s.number] = true
 		return false
 	}
 	t.in = s
@@ -46,16 +46,16 @@ func (f *Fanout) enter(s *subscription) bool {
 
 // leave releases the subscriber acquired by enter. It must also be called after a panic.
 func (f *Fanout) leave() {
-	if t := f.tenure; t != nil && t.in != nil {
+	if t := f.guard; t != nil && t.in != nil {
 		t.in.busy.Store(false)
 		t.in = nil
 	}
 }
 
 // catchUp calls show for each subscriber that was skipped and is no longer busy.
-func (f *Fanout) owing(show func(Sink)) {
+func (f *Fanout) catchUp(show func(Sink)) {
 	for _, s := range f.subscriptions {
-		if f.tenure.owed[s.number] && !s.busy.Load() {
+		if f.guard.skipped[s.number] && !s.busy.Load() {
 			show(f.onlyTo(s))
 		}
 	}

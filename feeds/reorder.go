@@ -3,7 +3,7 @@ package feeds
 import "bytes"
 
 // heldDatagram is a datagram that may have to wait for earlier messages.
-type early struct {
+type heldDatagram struct {
 	first uint64
 	count int
 	end   bool
@@ -13,21 +13,21 @@ type early struct {
 
 // reorderBuffer stores early datagrams, sorted by first sequence number. It copies their data into
 // buffers that it reuses.
-type hold struct {
-	kept     []early
-	base     []early // the full backing array of kept
+type reorderBuffer struct {
+	kept     []heldDatagram
+	base     []heldDatagram // the full backing array of kept
 	messages int
 	bytes    int
 	free     [][]byte
 }
 
-func (h *hold) len() int { return len(h.kept) }
+func (h *reorderBuffer) len() int { return len(h.kept) }
 
 // first returns the lowest buffered sequence number. The buffer must not be empty.
-func (h *hold) first() uint64 { return h.kept[0].first }
+func (h *reorderBuffer) first() uint64 { return h.kept[0].first }
 
 // has reports whether an identical datagram is already buffered.
-func (h *hold) has(first uint64, count int, body []byte) bool {
+func (h *reorderBuffer) has(first uint64, count int, body []byte) bool {
 	for i := len(h.kept) - 1; i >= 0 && h.kept[i].first >= first; i-- {
 		if e := &h.kept[i]; e.first == first && e.count == count && bytes.Equal(e.in.Data, body) {
 			return true
@@ -37,7 +37,7 @@ func (h *hold) has(first uint64, count int, body []byte) bool {
 }
 
 // put keeps a copy of e.
-func (h *hold) put(e early) {
+func (h *reorderBuffer) put(e heldDatagram) {
 	e.in.Data = append(h.buffer(), e.in.Data...)
 	h.messages += e.count
 	h.bytes += len(e.in.Data)
@@ -59,7 +59,7 @@ func (h *hold) put(e early) {
 }
 
 // buffer returns an empty byte slice, reusing a released one if possible.
-func (h *hold) buffer() []byte {
+func (h *reorderBuffer) buffer() []byte {
 	if n := len(h.free); n > 0 {
 		b := h.free[n-1]
 		h.free = h.free[:n-1]
@@ -69,9 +69,9 @@ func (h *hold) buffer() []byte {
 }
 
 // pop removes the datagram with the lowest sequence number. Its data is valid until release.
-func (h *hold) pop() early {
+func (h *reorderBuffer) pop() heldDatagram {
 	e := h.kept[0]
-	h.kept[0] = early{}
+	h.kept[0] = heldDatagram{}
 	h.kept = h.kept[1:]
 	h.messages -= e.count
 	h.bytes -= len(e.in.Data)
@@ -79,7 +79,7 @@ func (h *hold) pop() early {
 }
 
 // release makes the memory of e available for reuse.
-func (h *hold) release(e early) {
+func (h *reorderBuffer) release(e heldDatagram) {
 	const spare = 256 // maximum number of free buffers
 	if len(h.free) < spare {
 		h.free = append(h.free, e.in.Data)
@@ -87,7 +87,7 @@ func (h *hold) release(e early) {
 }
 
 // drop discards all buffered datagrams.
-func (h *hold) drop() {
+func (h *reorderBuffer) drop() {
 	for _, e := range h.kept {
 		h.release(e)
 	}
