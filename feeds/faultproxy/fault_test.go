@@ -48,17 +48,17 @@ func TestAFaultThatCannotBeMadeIsRefused(t *testing.T) {
 
 // TestThePageNamesEveryKind of ours, and no other.
 func TestThePageNamesEveryKind(t *testing.T) {
-	page, err := os.ReadFile("../../docs/faults.md")
+	page, err := os.ReadFile("../../docs/reference/faults.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, ours, _ := strings.Cut(string(page), "\n## Faults of the lines\n")
+	_, ours, _ := strings.Cut(string(page), "\n## Network faults\n")
 	var kinds []faultproxy.Kind
 	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\|").FindAllStringSubmatch(ours, -1) {
 		kinds = append(kinds, faultproxy.Kind(m[1]))
 	}
 	slices.Sort(kinds)
 	if want := faultproxy.Kinds(); !slices.Equal(kinds, want) {
-		t.Errorf("docs/faults.md names %v, want %v", kinds, want)
+		t.Errorf("docs/reference/faults.md names %v, want %v", kinds, want)
 	}
 }
