@@ -8,11 +8,12 @@ import (
 	"github.com/failshut/failshut/actors"
 )
 
-// proposalsBound is how many commands may wait for the log. Each is proposed again if it found no room, so the bound costs time only.
+// proposalsBound limits the commands queued for the log. A command that does not fit is retried
+// later.
 const proposalsBound = 256
 
-// Actor is the shell of a Holder: one actor that receives risk messages and one function beside it that proposes, since Propose may
-// block. It is the holder and the renewer of a node, and the authority while the node leads.
+// Actor runs a Holder in an actor system. Log.Propose may block, so the actor queues commands and
+// Actor.Propose submits them outside the message handler.
 type Actor struct {
 	holder *Holder
 	pipe   *actors.Pipe[Proposal]
@@ -21,25 +22,26 @@ type Actor struct {
 	first  []Message
 }
 
-// NewActor returns the shell of a holder in a system. boot reads the clock that counts suspended time, in nanoseconds, once a renewal;
-// nil where there is none. first are messages it gives itself before any other, beside what the desk was told.
+// NewActor returns an actor for h. boot, which may be nil, returns the nanoseconds since system
+// boot including suspended time; it is called at each lease renewal. The messages in first are
+// processed at startup, before any from the mailbox.
 func NewActor(sys *actors.System, h *Holder, boot func() int64, first ...Message) (*Actor, error) {
 	pipe, err := actors.NewPipe[Proposal](sys, proposalsBound)
 	if err != nil {
 		return nil, err
 	}
-	return &Actor{holder: h, pipe: pipe, renew: h.desk.cfg.Permission.Renew, boot: boot, first: first}, nil
+	return &Actor{holder: h, pipe: pipe, renew: h.engine.cfg.Permission.Renew, boot: boot, first: first}, nil
 }
 
-// ReadingOf returns both clocks of a moment that an actor or a Run function read from its system.
+// ReadingOf converts a time taken from sys into a wall and monotonic clock reading.
 func ReadingOf(sys *actors.System, t time.Time) Reading {
 	return Reading{Wall: t.UnixNano(), Mono: sys.Instant(t)}
 }
 
-// Starting sets the renewal timer and takes the desk's messages.
+// Starting routes the engine's messages to this actor and starts the lease renewal timer.
 func (a *Actor) Starting(c *actors.Context[Message]) error {
 	self := actors.Follow[Message](c.System(), c.Name())
-	a.holder.desk.Post(self.Tell)
+	a.holder.engine.Post(self.Tell)
 	c.Every("renew", a.renew, Renew{})
 	for _, m := range append(a.first, Message(Renew{})) {
 		if err := a.Receive(c, m); err != nil {
@@ -49,7 +51,7 @@ func (a *Actor) Starting(c *actors.Context[Message]) error {
 	return nil
 }
 
-// Receive gives one message to the holder and what it proposes to the log's side.
+// Receive passes m to the holder and queues the resulting commands for the log.
 func (a *Actor) Receive(c *actors.Context[Message], m Message) error {
 	now := ReadingOf(c.System(), c.Now())
 	if _, ok := m.(Renew); ok {
@@ -84,14 +86,14 @@ func (a *Actor) tick(sys *actors.System) (t Tick) {
 	return t
 }
 
-// Stopping shuts what this holder kept open, however it ended.
+// Stopping closes all gates, whatever the reason for stopping.
 func (a *Actor) Stopping(c *actors.Context[Message], _ actors.Reason) error {
 	a.holder.Close(ReadingOf(c.System(), c.Now()))
 	return nil
 }
 
-// Propose hands what the holder proposes to the log, one command after the other, and brings each outcome back. It runs until ctx
-// ends, then returns nil.
+// Propose submits queued commands to the log one at a time and sends each outcome to self. It
+// returns nil when ctx is cancelled.
 func (a *Actor) Propose(ctx context.Context, out actors.Outside, self actors.Recipient[Message]) error {
 	for {
 		p, err := a.pipe.Next(ctx, out)
@@ -102,19 +104,19 @@ func (a *Actor) Propose(ctx context.Context, out actors.Outside, self actors.Rec
 			return err
 		}
 		index, err := a.holder.log.Propose(ctx, p.Command)
-		if err := bring(ctx, out, self, p.Done(index, err)); err != nil {
+		if err := deliverOutcome(ctx, out, self, p.Done(index, err)); err != nil {
 			return err
 		}
 	}
 }
 
-// bring tells the holder an outcome, and waits while its mailbox is full or not open yet: an outcome that is lost would leave its
-// proposal under way for good. Only the end of either stops it.
-func bring(ctx context.Context, out actors.Outside, self actors.Recipient[Message], m Message) error {
+// deliverOutcome sends m to the holder, retrying while its mailbox is full or suspended. A dropped
+// outcome would leave its proposal pending forever.
+func deliverOutcome(ctx context.Context, out actors.Outside, self actors.Recipient[Message], m Message) error {
 	for {
 		err := self.Tell(m)
 		if !errors.Is(err, actors.ErrFull) && !errors.Is(err, actors.ErrSuspended) {
-			return nil // delivered, or nobody is there who waits for it
+			return nil // delivered, or the holder has stopped
 		}
 		if err := out.Until(ctx, out.Now().Add(time.Millisecond)); err != nil {
 			if ctx.Err() != nil {

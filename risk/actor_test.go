@@ -34,7 +34,7 @@ type house struct {
 	t      *testing.T
 	sys    *actors.System
 	tree   *supervision.Tree
-	desk   *risk.Desk
+	desk   *risk.Engine
 	trips  *risk.MemTrips
 	feed   *feed
 	modes  chan change // of the whole node
@@ -54,7 +54,7 @@ func newHouse(t *testing.T, sys *actors.System) *house {
 	began := sys.Now()
 	c := exampleConfig()
 	c.Controls.Entitlements = c.Controls.Entitlements[:1] // A1 alone
-	desk, err := risk.NewDesk(c, risk.Parts{
+	desk, err := risk.NewEngine(c, risk.Deps{
 		Nonce: 7, Catalogue: exampleCatalogue(), Prices: h.feed, Trips: h.trips, OnTrip: func(l risk.Latch) { h.cancel <- l },
 		Events: risk.Events{Mode: func(k risk.Scope, from, to risk.Mode, why risk.Code) {
 			if k == risk.Firm {

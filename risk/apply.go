@@ -7,10 +7,10 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// code is the answer of the ledger to one command. Answers are codes, never panics, and the same on every replica.
+// code is the result of applying a command. It is the same on every replica.
 type code uint8
 
-// The codes of results. Numbers are for good.
+// Result codes. The numbers are stored in snapshots and must not change.
 const (
 	resOK code = iota + 1
 	resMalformed
@@ -49,15 +49,15 @@ func (c code) String() string {
 	return codeNames[c]
 }
 
-// apply takes one committed entry. A command that does not decode is an answer, one of an unknown kind or version freezes the ledger:
-// nothing after it is applied, since a replica that skips an entry differs from those that do not. A broken invariant shuts every
-// scope, deterministically.
+// apply applies one committed log entry. A malformed command returns resMalformed. An unknown kind
+// or version freezes the ledger, because skipping the entry would make replicas diverge. An
+// invariant violation freezes it too, and closes every scope.
 func (l *ledger) apply(index, term uint64, cmd []byte) (code, header, body) {
 	if l.frozen != "" {
 		return resFrozen, header{}, nil
 	}
 	if index <= l.index {
-		return resOK, header{}, nil // a log that replays after a restore repeats what the snapshot holds
+		return resOK, header{}, nil // already included in the restored snapshot
 	}
 	l.index, l.term = index, max(l.term, term)
 	h, c, err := decodeCommand(cmd)
@@ -70,7 +70,7 @@ func (l *ledger) apply(index, term uint64, cmd []byte) (code, header, body) {
 	}
 	l.at = max(l.at, h.at)
 	l.touched.reset()
-	l.person = personOf(h.actor)
+	l.operator = operatorOf(h.actor)
 	l.expire()
 	res := l.run(term, c)
 	if err := l.check(&l.touched); err != nil {
@@ -102,19 +102,19 @@ func (l *ledger) run(term uint64, c body) code {
 	case *phase:
 		return l.openPhase(term, c)
 	case *orphan:
-		return l.giveUp(c)
+		return l.evict(c)
 	case *adopt:
 		return l.adopt(c)
 	case *lost:
-		return l.lose(c)
+		return l.recordLoss(c)
 	case *digest:
 		l.digested = max(l.digested, c.index)
-		return resOK // each replica compares by itself: Machine.compare
+		return resOK // Machine.Apply does the comparison
 	}
 	return resMalformed
 }
 
-// breach answers a broken invariant: every scope CLOSED, and the ledger frozen with what was found.
+// breach handles an invariant violation by closing every scope and freezing the ledger.
 func (l *ledger) breach(err error) {
 	for _, k := range sortedScopes(l.phases) {
 		l.setMode(k, Closed)
@@ -122,7 +122,7 @@ func (l *ledger) breach(err error) {
 	l.frozen = err.Error()
 }
 
-// seed puts the limits of the configuration in, once for a cluster.
+// seed installs the initial limits from the configuration. It succeeds once per cluster.
 func (l *ledger) seed(c *seed) code {
 	if l.seeded {
 		return resAlreadySeeded
@@ -142,7 +142,7 @@ func (l *ledger) seed(c *seed) code {
 	return resOK
 }
 
-// resolve gives cells the limit that holds for them now.
+// resolve recomputes the effective limit of the cells selected by which.
 func (l *ledger) resolve(which func(row) bool) {
 	for c := range l.scopes.cells() {
 		if !which(c.key) {
@@ -160,8 +160,8 @@ func (l *ledger) resolve(which func(row) bool) {
 	l.moved++
 }
 
-// hello binds a journal's (node, group, epoch) to the next incarnation. What the accounts' former incarnations held becomes orphan,
-// whole: they may still have orders at the venue.
+// hello registers a node and its journal under a new incarnation number. Capacity granted to the
+// node's previous incarnation stays charged as orphaned, because its orders may still be live.
 func (l *ledger) hello(c *hello) code {
 	if c.node == "" || c.group == "" || c.epoch == 0 || c.version == 0 {
 		return resMalformed
@@ -195,22 +195,22 @@ func (l *ledger) hello(c *hello) code {
 	return resOK
 }
 
-// own gives an account to the living incarnation of a node. It waits to be opened.
+// own assigns an account to a node's current incarnation. The account must then be opened again.
 func (l *ledger) own(name string, a *account, node string, n *node) {
 	l.touched.accounts = append(l.touched.accounts, name)
 	a.owner, a.inc = node, n.inc
-	l.setMode(Scope{name, All, All}, CancelOnly.Merge(l.shutUntilOpened()))
+	l.setMode(Scope{name, All, All}, CancelOnly.Merge(l.initialMode()))
 }
 
-// shutUntilOpened is the mode of a scope that waits to be opened.
-func (l *ledger) shutUntilOpened() Mode {
+// initialMode returns the mode of a scope that has not been opened yet.
+func (l *ledger) initialMode() Mode {
 	if l.opened == 0 {
 		return Closed
 	}
 	return CancelOnly
 }
 
-// orphanAllOf ends the living incarnations of a node's accounts.
+// orphanAllOf orphans every account that the node owns.
 func (l *ledger) orphanAllOf(node string) {
 	for _, name := range sortedAccounts(l.accounts) {
 		if a := l.accounts[name]; a.owner == node {
@@ -219,14 +219,15 @@ func (l *ledger) orphanAllOf(node string) {
 	}
 }
 
-// orphan ends an account's living incarnation: its whole grant stays charged (I3), and nothing of it opens before fence and reconcile.
+// orphan detaches an account from its owner's incarnation. Its whole grant stays charged, and it
+// cannot open until it is fenced and reconciled.
 func (l *ledger) orphan(name string, a *account) {
 	l.touched.accounts = append(l.touched.accounts, name)
 	if a.inc == 0 {
 		return
 	}
 	a.orphans = append(a.orphans, a.inc)
-	a.inc, a.reconciled, a.matched, a.doubt = 0, 0, "", 0
+	a.inc, a.reconciled, a.matched, a.reconcileErr = 0, 0, "", 0
 	for c := range l.scopes.cellsOf(name) {
 		if c.part(name).granted.Sign() <= 0 {
 			continue
@@ -239,17 +240,17 @@ func (l *ledger) orphan(name string, a *account) {
 		p.orphan, p.granted = sum, market.Notional{}
 	}
 	l.moved++
-	l.setMode(Scope{name, All, All}, CancelOnly.Merge(l.shutUntilOpened()))
+	l.setMode(Scope{name, All, All}, CancelOnly.Merge(l.initialMode()))
 }
 
-// fence records that nothing more can come from former incarnations of an account, and where in the log that stands.
+// fence records that the account's previous owners can no longer send orders to the venue.
 func (l *ledger) fence(c *fence) code {
 	a := l.accounts[c.account]
 	switch {
 	case a == nil || a.inc == 0:
 		return resNotOwner
 	case c.inc != a.inc-1:
-		return resStaleIncarnation // the proof is of an owner of before
+		return resStaleIncarnation // sent by a previous owner
 	case c.reference == "":
 		return resMalformed
 	case c.proof == proofOperator:
@@ -262,14 +263,15 @@ func (l *ledger) fence(c *fence) code {
 	return resOK
 }
 
-// reconcile replaces what the account's former incarnations left by what venue and journal agree on.
+// reconcile replaces an account's orphaned capacity with the positions and live orders on which the
+// venue and the journal agree.
 func (l *ledger) reconcile(c *reconcile) code {
 	a := l.accounts[c.account]
 	if a == nil || a.inc == 0 || a.inc != c.inc {
 		return resStaleIncarnation
 	}
 	if res := a.mayReconcile(c); res != resOK {
-		a.doubt = res
+		a.reconcileErr = res
 		l.moved++
 		return res
 	}
@@ -278,7 +280,7 @@ func (l *ledger) reconcile(c *reconcile) code {
 		return resMalformed
 	}
 	hadOrphans := len(a.orphans) > 0
-	a.orphans, a.fenced, a.reconciled, a.matched, a.doubt = nil, 0, l.opened, c.reference, 0
+	a.orphans, a.fenced, a.reconciled, a.matched, a.reconcileErr = nil, 0, l.opened, c.reference, 0
 	for cell := range l.scopes.cellsOf(c.account) {
 		if p := cell.part(c.account); p.granted.Sign() != 0 || p.posted.Sign() != 0 || p.orphan.Sign() != 0 {
 			if _, given := facts[cell.key]; !given {
@@ -307,8 +309,9 @@ func (a *account) mayReconcile(c *reconcile) code {
 	return resOK
 }
 
-// settle sets an account's part of one cell by facts: posted is the position, and the grant covers at least what live orders and closing the position need.
-// A life that went on keeps G + P as it was; what orphans leave over is free again.
+// settle sets an account's share of a cell after reconciliation. The position becomes the posted
+// amount, and the grant is raised to cover live orders and closing the position. Leftover orphaned
+// capacity is freed. If there were no orphans, the sum of granted and posted is preserved.
 func (l *ledger) settle(key row, name string, f claim, hadOrphans bool) {
 	c := l.touch(key.scope, key.measure)
 	p := c.claim(name)
@@ -324,8 +327,8 @@ func (l *ledger) settle(key row, name string, f claim, hadOrphans bool) {
 	c.mark(true)
 }
 
-// sumFacts adds the facts of an account's leaves up by scope and measure: posted is the part of positions, granted that of live
-// orders.
+// sumFacts totals reconciled exposure by scope and measure, with positions in posted and live
+// orders in granted. It returns false on invalid input or overflow.
 func sumFacts(c *reconcile) (map[row]claim, bool) {
 	sums := map[row]claim{}
 	for _, f := range c.facts {
@@ -352,7 +355,8 @@ type factPart struct {
 	posted, granted market.Notional
 }
 
-// parts returns what one leaf adds to a group scope or to an instrument scope.
+// parts returns what f contributes to a scope: notional amounts if group is set, otherwise
+// quantities.
 func (f fact) parts(group bool) []factPart {
 	if !group {
 		return []factPart{{MaxLongQty, amount(f.pos), amount(f.buys)}, {MaxShortQty, amount(-f.pos), amount(f.sells)}}
@@ -370,7 +374,7 @@ func (f fact) parts(group bool) []factPart {
 	}
 }
 
-// minus returns a − b, never below zero: what live orders add to a position's charge.
+// minus returns a − b, but not less than zero.
 func minus(a, b market.Notional) market.Notional {
 	d, err := a.Sub(b)
 	if err != nil {
@@ -394,18 +398,19 @@ func (r code) err() error {
 	case resFrozen:
 		return ErrFrozen
 	case resMalformed:
-		return fmt.Errorf("%w: the ledger answers %s", ErrInvalid, r)
+		return fmt.Errorf("%w: the risk ledger rejected the command as %s", ErrInvalid, r)
 	default:
 		return fmt.Errorf("%w: %s", ErrPrecondition, r)
 	}
 }
 
-// What the ledger may answer to a person's command. All of them are exit 6, but for ErrInvalid.
+// Errors returned for an operator's reset or limit change. ErrTwoPersons and ErrSamePerson concern
+// four-eyes approval, which is required to loosen or reset anything firm-wide.
 var (
-	ErrTwoPersons    = errors.New("the firm scope needs two persons, and nobody is known to ask")
-	ErrSamePerson    = errors.New("the same person has asked for it before, want another one")
-	ErrStaleRevision = errors.New("revision is not the present one")
+	ErrTwoPersons    = errors.New("firm-wide changes need two operators, but the caller has no operator identity")
+	ErrSamePerson    = errors.New("this operator made the request; a different operator must approve it")
+	ErrStaleRevision = errors.New("the expected revision is out of date")
 	ErrUnknownLatch  = errors.New("no such latch")
-	ErrFrozen        = errors.New("replica is frozen")
-	ErrPrecondition  = errors.New("precondition does not hold")
+	ErrFrozen        = errors.New("risk ledger replica is frozen after a fatal error")
+	ErrPrecondition  = errors.New("precondition failed")
 )

@@ -8,14 +8,15 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// maxCleared bounds the ids of reset latches that the ledger remembers, so that a node coming back with an old file learns of it.
+// maxCleared limits how many reset latch IDs the ledger remembers. They let a returning node
+// discard its stale trip files.
 const maxCleared = 1024
 
-// sync moves capacity for one node's living incarnation: returns and facts first, then what it asks for. The same number again is
-// answered as the first time and moves nothing.
+// sync applies a node's capacity returns, position updates and capacity requests, in that order. A
+// repeated sequence number returns the earlier result and changes nothing.
 func (l *ledger) sync(term uint64, c *syncUp) code {
 	n := l.nodes[c.node]
-	if n == nil || c.inc == 0 || n.inc != c.inc { // 0 is nobody's, and a node's that was given up
+	if n == nil || c.inc == 0 || n.inc != c.inc { // an evicted node has incarnation 0
 		return resStaleIncarnation
 	}
 	if c.seq == n.seq {
@@ -26,7 +27,7 @@ func (l *ledger) sync(term uint64, c *syncUp) code {
 	}
 	n.seq = c.seq
 	if n.last = l.moves(n, c); n.last != resOK {
-		l.moved++ // what it has counted as given back is its own again
+		l.moved++ // lets the sender reuse the capacity that it tried to return
 	}
 	if c.sentTerm == term && term == l.opened {
 		n.term = term
@@ -56,7 +57,7 @@ func (l *ledger) moves(n *node, c *syncUp) code {
 		l.moved++
 	}
 	for _, m := range c.returns {
-		l.handOn(m)
+		l.grantToWaiter(m)
 	}
 	for _, m := range c.posts {
 		l.post(m, c.absolute)
@@ -67,8 +68,9 @@ func (l *ledger) moves(n *node, c *syncUp) code {
 	return resOK
 }
 
-// post moves an amount from the grant to the facts, or back for a credit: the sum stays as it was (never credit the holder and the
-// pool). More than was granted is the venue's doing: it counts, and nothing is granted there until the charge is below the limit. An absolute amount is what the facts are to be.
+// post moves an amount between an account's grant and its posted position, keeping their sum. If
+// the venue executed more than was granted, the excess is still charged and may put the cell over
+// its limit. If absolute is set, the amount is the new posted total instead of a change.
 func (l *ledger) post(m move, absolute bool) {
 	cell := l.touch(m.scope, m.measure)
 	p := cell.claim(m.account)
@@ -85,23 +87,24 @@ func (l *ledger) post(m move, absolute bool) {
 	p.posted, p.granted = posted, left.Max(market.Notional{})
 	cell.mark(left.Sign() < 0)
 	if left.Sign() < 0 || cell.over {
-		l.moved++ // otherwise G + P, and so what the account may use, is as it was
+		l.moved++ // in all other cases the account's usable capacity is unchanged
 	}
 }
 
-// handOn gives what was returned to the account that went without.
-func (l *ledger) handOn(back move) {
+// grantToWaiter grants returned capacity to the account that is waiting for it.
+func (l *ledger) grantToWaiter(back move) {
 	c := l.touch(back.scope, back.measure)
 	if wants, who := c.short, c.waits; wants.Sign() > 0 {
 		c.short, c.waits = market.Notional{}, ""
-		if who != back.account { // which does not want it any more
+		if who != back.account { // an account that returns capacity no longer needs more
 			l.grant(move{account: who, scope: back.scope, measure: back.measure, amount: wants})
 		}
 	}
 }
 
-// lacks notes what an ask went without. Who waits is served before the next may wait, unless it is no more.
-func (l *ledger) lacks(c *cell, account string, n market.Notional) {
+// recordShortfall records the unmet part of a capacity request. Only one account waits per cell,
+// and it keeps its place while it has a live owner.
+func (l *ledger) recordShortfall(c *cell, account string, n market.Notional) {
 	if a := l.accounts[c.waits]; !c.short.IsZero() && c.waits != account && a != nil && a.inc != 0 {
 		return
 	}
@@ -114,12 +117,12 @@ func (l *ledger) lacks(c *cell, account string, n market.Notional) {
 	}
 }
 
-// grant gives what is free, at most what is asked for: only in the opened term, to an account that is reconciled and has no orphans,
-// in a scope that is not CLOSED.
+// grant grants free capacity up to the requested amount. The account must be reconciled in the
+// current term and have no orphaned capacity, and the scope must not be latched CLOSED.
 func (l *ledger) grant(m move) {
 	if c := l.scopes.cell(row{m.scope, m.measure}); m.amount.IsZero() && c != nil && c.waits == m.account {
 		c = l.touch(m.scope, m.measure)
-		c.short, c.waits = market.Notional{}, "" // it waits no more
+		c.short, c.waits = market.Notional{}, "" // a request for zero cancels the wait
 		l.moved++
 		return
 	}
@@ -133,7 +136,7 @@ func (l *ledger) grant(m move) {
 	c := l.touch(m.scope, m.measure)
 	give := m.amount.Min(c.free())
 	if m.scope.Account == All {
-		l.lacks(c, m.account, minus(m.amount, give))
+		l.recordShortfall(c, m.account, minus(m.amount, give))
 	}
 	if give.Sign() <= 0 {
 		return
@@ -148,7 +151,8 @@ func (l *ledger) grant(m move) {
 	l.moved++
 }
 
-// setLimit changes one measure of one row. Anything that may admit more in the firm's scopes needs two persons.
+// setLimit changes one limit. Adding or raising a firm-wide limit needs approval by a second
+// operator.
 func (l *ledger) setLimit(c *setLimit) code {
 	if c.limit.Validate() != nil || c.reason == "" || c.expires != 0 && c.expires <= l.at {
 		return resMalformed
@@ -158,16 +162,16 @@ func (l *ledger) setLimit(c *setLimit) code {
 	}
 	key := row{c.limit.Scope, c.limit.Measure}
 	old, had := l.scopes.limit(key)
-	least := old.value // what one person may keep to
+	least := old.value // the highest value that needs no approval
 	if old.expires != 0 {
-		least = least.Min(old.before) // 0 where there was none: what two persons loosened for a time, one does not loosen for good
+		least = least.Min(old.before) // making a temporary increase permanent needs approval too
 	}
 	if loosens := !had || c.limit.Value.Cmp(least) > 0; loosens && c.limit.Scope.Account == All {
-		if res := l.second(c.text()); res != resOK {
+		if res := l.requireApproval(c.text()); res != resOK {
 			return res
 		}
 	}
-	if old.expires != 0 { // a second change for a time goes back to what held before the first
+	if old.expires != 0 { // successive temporary changes revert to the original value
 		old.value, had = old.before, old.had
 	}
 	l.revision++
@@ -184,7 +188,8 @@ func (l *ledger) setLimit(c *setLimit) code {
 	return resOK
 }
 
-// expire gives limits that were changed for a time back what held before, shard by shard.
+// expire reverts temporary limit changes that have expired. The reason text is replicated state and
+// must not change.
 func (l *ledger) expire() {
 	if l.nextExpiry == 0 || l.at < l.nextExpiry {
 		return
@@ -218,8 +223,8 @@ func (l *ledger) expire() {
 	})
 }
 
-// trip sets a latch; the same id again changes nothing, and an id that was reset stays so. What was open below it has to be opened
-// anew after the reset.
+// trip records a latch. It ignores duplicates and IDs that were already reset. Scopes covered by
+// the latch must be opened again after it is reset.
 func (l *ledger) trip(c *trip) code {
 	t := c.latch
 	if !goodTripID(t.ID) || t.Scope.validate(false) != nil || t.Mode == Open || !t.Mode.Valid() {
@@ -243,7 +248,8 @@ func (l *ledger) trip(c *trip) code {
 	return resOK
 }
 
-// reset clears the latches it names, all of them or none, and opens nothing. Without any it is an operator's consent to open the scope.
+// reset clears all of the named latches or none, and does not itself open any scope. With no IDs it
+// represents an operator's consent to open the scope.
 func (l *ledger) reset(c *reset) code {
 	switch {
 	case c.reason == "" || c.scope.validate(false) != nil:
@@ -258,7 +264,7 @@ func (l *ledger) reset(c *reset) code {
 		}
 	}
 	if c.scope.Account == All {
-		if res := l.second("reset " + c.scope.String() + " " + strings.Join(slices.Sorted(slices.Values(c.ids)), " ")); res != resOK {
+		if res := l.requireApproval("reset " + c.scope.String() + " " + strings.Join(slices.Sorted(slices.Values(c.ids)), " ")); res != resOK {
 			return res
 		}
 	}
@@ -276,7 +282,8 @@ func (l *ledger) reset(c *reset) code {
 	return resOK
 }
 
-// termOpen is a leader's first own entry: everything that was open is CANCEL_ONLY until the conditions hold in this term.
+// termOpen applies a new leader's first entry. Every scope becomes CANCEL_ONLY, or CLOSED if so
+// latched, until it meets the opening conditions in this term.
 func (l *ledger) termOpen(term uint64, c *termOpen) code {
 	if c.term != term || term <= l.opened {
 		return resStaleTerm
@@ -298,7 +305,8 @@ func (l *ledger) termOpen(term uint64, c *termOpen) code {
 	return resOK
 }
 
-// openPhase moves a scope toward OPEN, one step at a time, when every condition of opening holds in this state; or toward CLOSED.
+// openPhase changes a scope's mode. Relaxing it requires all opening conditions to hold, and OPEN
+// can be reached only from REDUCE_ONLY.
 func (l *ledger) openPhase(term uint64, c *phase) code {
 	p, known := l.phases[c.scope]
 	switch {
@@ -308,7 +316,7 @@ func (l *ledger) openPhase(term uint64, c *phase) code {
 		return resMalformed
 	}
 	if c.mode.Severity() < p.mode.Severity() {
-		if why := l.opening(c.scope, consent{c.auto, c.first, c.by}); why != "" {
+		if why := l.openingBlocker(c.scope, consent{c.auto, c.first, c.by}); why != "" {
 			return resNotReady
 		}
 		if c.mode == Open && p.mode != ReduceOnly {
@@ -319,7 +327,8 @@ func (l *ledger) openPhase(term uint64, c *phase) code {
 	return resOK
 }
 
-// mayHoldFor reports whether the limit of a row can be the one that holds for a cell: a row has a name or + where the cell has a name, and * where it has *.
+// mayHoldFor reports whether limit row r can apply to a cell. The row needs the same name or +
+// where the cell has a name, and * where the cell has *.
 func (r row) mayHoldFor(cell row) bool {
 	a, b := r.scope, cell.scope
 	return r.measure == cell.measure && (a.Account == All) == (b.Account == All) && (a.Strategy == All) == (b.Strategy == All) &&

@@ -1,8 +1,9 @@
 package risk
 
-// Break says what a difference between the account and its venue's drop copy leaves open: REDUCE_ONLY while the copy knows of an execution that the account does not, CLOSED
-// when the two have differed for too long, OPEN when they agree again (RTS 6, Art. 17). It joins the other modes that the account is under, and is no latch.
+// Break restricts the account because its executions disagree with the venue's drop copy. Pass
+// ReduceOnly while the drop copy shows an extra execution, Closed if the mismatch persists, and
+// Open once they agree. It sets no latch, and any stricter mode still applies.
 func (g *Gate) Break(m Mode) { g.breaks.Store(uint32(m.Severity())) }
 
-// broke is the mode that Break has set.
-func (g *Gate) broke() Mode { return Open - Mode(g.breaks.Load()) }
+// breakMode returns the mode set by Break.
+func (g *Gate) breakMode() Mode { return Open - Mode(g.breaks.Load()) }

@@ -9,16 +9,17 @@ import (
 // caseRules is the version of the rules that the gate applies. See Case.Rules.
 const caseRules = 1
 
-// Case is everything that one judgement of a gate rests on, as plain values: with it, anybody can judge again and must come to the same
-// code (P9). Package plain does. A gate fills one in only after it has refused, and nobody reads it on the way of an order that leaves.
-// Prices, quantities and money are decimal text in JSON, durations nanoseconds. What the gate had not come to when it said no is as it
-// stood just after.
+// Case records all inputs of a refused check, so that package plain can repeat the check and get
+// the same result. The gate builds one only after a refusal. Inputs that the check did not reach
+// are read immediately afterwards.
+//
+// In JSON, prices, quantities and money are decimal strings and durations are nanoseconds.
 type Case struct {
 	At       market.Timestamp `json:"at"`
-	Mono     int64            `json:"mono_ns"` // the same moment by the system's monotonic clock
-	Account  market.Account   `json:"account"` // whose gate it is
-	Term     uint64           `json:"term"`    // of the newest entry of the log
-	Epoch    uint64           `json:"epoch"`   // of modes
+	Mono     int64            `json:"mono_ns"` // At on the monotonic clock
+	Account  market.Account   `json:"account"` // the gate's account
+	Term     uint64           `json:"term"`    // Raft term of the last applied entry
+	Epoch    uint64           `json:"epoch"`   // increases with each mode change in the ledger
 	Revision uint64           `json:"revision"`
 
 	// Rules is the version of the rules that were applied. In version 0, an order that only reduces
@@ -26,33 +27,34 @@ type Case struct {
 	Rules int `json:"rules,omitempty"`
 
 	Order  CaseOrder  `json:"order"`
-	Amends *CaseLive  `json:"amends,omitempty"` // the live order of that id; nil: there is none
-	Modes  []CaseMode `json:"modes"`            // those that are not OPEN; what this node itself knows comes first
+	Amends *CaseLive  `json:"amends,omitempty"` // the live order being replaced, if any
+	Modes  []CaseMode `json:"modes"`            // active restrictions, node-local ones first
 
 	Permission CasePermission   `json:"permission"`
 	Entitled   bool             `json:"entitled"`
 	Restricted bool             `json:"restricted"`
 	Missing    *CaseMissing     `json:"missing,omitempty"`  // the first limit that is not set
 	Contract   *market.Contract `json:"contract,omitempty"` // in the base currency; nil: not in the catalogue
-	Types      []string         `json:"types"`              // that the venue's phase takes
-	Seen       bool             `json:"seen"`               // an order had this id before
+	Types      []string         `json:"types"`              // order types allowed in the current trading status
+	Seen       bool             `json:"seen"`               // the order ID was used before
 
 	Pace       CasePace       `json:"pace"`
 	Quote      CaseQuote      `json:"quote"`
 	Collar     CaseCollar     `json:"collar"`
-	Parts      *CaseParts     `json:"parts,omitempty"` // of the decision that the order is a part of
+	Parts      *CaseParts     `json:"parts,omitempty"` // other child orders of the same parent
 	Duplicates CaseDuplicates `json:"duplicates"`
 	Size       CaseSize       `json:"size"`
-	Book       CaseBook       `json:"book"`   // of the strategy in the instrument
-	Scopes     []CaseScope    `json:"scopes"` // the six, from wide to narrow: three in money, then three of the instrument
+	Book       CaseBook       `json:"book"`   // the strategy's position and live orders in the instrument
+	Scopes     []CaseScope    `json:"scopes"` // firm, account and strategy, then the same three for the instrument
 	Whole      CaseAccount    `json:"whole"`
 	Own        CaseOwn        `json:"own"`
 }
 
-// CaseOrder is what was asked for. Words are text, since an order may be refused for having none of them.
+// CaseOrder is the requested order. Enumerations are strings so that invalid values can be
+// recorded.
 type CaseOrder struct {
 	ID         market.ClOrdID `json:"id"`
-	Cause      string         `json:"cause,omitempty"` // hexadecimal, as Parent
+	Cause      string         `json:"cause,omitempty"` // hexadecimal, like Parent
 	Account    market.Account `json:"account"`
 	Strategy   string         `json:"strategy"`
 	Instrument string         `json:"instrument"`
@@ -67,32 +69,32 @@ type CaseOrder struct {
 	Confirm    bool           `json:"confirm,omitempty"`
 	TTL        time.Duration  `json:"ttl_ns"`
 	Parent     string         `json:"parent,omitempty"`
-	Whole      market.Qty     `json:"whole"`            // of the parent
-	Amends     market.ClOrdID `json:"amends,omitempty"` // the live order that gets other terms
-	Done       market.Qty     `json:"done"`             // what of that has executed
-	Least      market.Qty     `json:"least"`            // the least that it may be for already
-	Was        market.Price   `json:"was"`              // the price at which that would execute latest
+	Whole      market.Qty     `json:"whole"`            // total quantity of the parent order
+	Amends     market.ClOrdID `json:"amends,omitempty"` // ID of the order being replaced
+	Done       market.Qty     `json:"done"`             // see Amends.Done
+	Least      market.Qty     `json:"least"`            // see Amends.Least
+	Was        market.Price   `json:"was"`              // see Amends.Price
 }
 
-// CaseLive is a live order that the gate holds.
+// CaseLive describes the live order that a replace request refers to.
 type CaseLive struct {
-	Same     bool            `json:"same"` // of the same strategy, instrument and side
+	Same     bool            `json:"same"` // strategy, instrument and side match the request
 	Leaves   market.Qty      `json:"leaves"`
 	Executed market.Qty      `json:"executed"`
-	Price    market.Price    `json:"price"` // that it is charged at
+	Price    market.Price    `json:"price"` // price used to value its exposure
 	Charge   market.Notional `json:"charge"`
 	Short    bool            `json:"short"`
 	Parent   string          `json:"parent,omitempty"`
 }
 
-// CaseMode is one cause for which less than everything may leave.
+// CaseMode is one trading restriction and its cause.
 type CaseMode struct {
 	Mode  Mode  `json:"mode"`
 	Code  Code  `json:"code"`
 	Scope Scope `json:"scope"`
 }
 
-// CasePermission is what the node had heard of the log.
+// CasePermission is the node's trading lease at the time of the check.
 type CasePermission struct {
 	Incarnation uint64 `json:"incarnation"`
 	Term        uint64 `json:"term"`
@@ -106,88 +108,90 @@ type CaseMissing struct {
 	Measure string `json:"measure"`
 }
 
-// CasePace is how fast messages come, new orders or replaces, whichever this one is.
+// CasePace holds the rate limiter state for the request's kind, either new order or replace.
 type CasePace struct {
 	Account  CaseRate        `json:"account"`
-	Strategy *CaseRate       `json:"strategy,omitempty"` // nil: it has none of its own
-	Messages int64           `json:"messages"`           // of the window, cancels with them
-	Trades   int64           `json:"trades"`             // of the window
-	PerTrade market.Notional `json:"per_trade"`          // so many messages may come for each of them
+	Strategy *CaseRate       `json:"strategy,omitempty"` // nil if the strategy has no rate limit
+	Messages int64           `json:"messages"`           // messages in the order-to-trade window, including cancels
+	Trades   int64           `json:"trades"`             // trades in the order-to-trade window
+	PerTrade market.Notional `json:"per_trade"`          // maximum messages per trade
 
 	VenueFull bool `json:"venue_full,omitempty"` // the venue's rate is used up
 }
 
-// CaseRate is one rate. Were messages to come evenly, this one would be early by Early.
+// CaseRate is the state of one rate limiter. Early is how far the message is ahead of an evenly
+// spaced schedule.
 type CaseRate struct {
-	Every time.Duration `json:"every_ns"` // between two messages; 0: none may leave
+	Every time.Duration `json:"every_ns"` // interval between messages; 0 allows none
 	Early time.Duration `json:"early_ns"`
-	May   time.Duration `json:"may_ns"` // be early, because of the burst
+	May   time.Duration `json:"may_ns"` // largest Early that the burst size allows
 }
 
-// CaseQuote is what the book said.
+// CaseQuote is the market data used by the check.
 type CaseQuote struct {
 	Known     bool          `json:"known"`
 	State     string        `json:"state"`
 	Bid       market.Price  `json:"bid"`
 	Ask       market.Price  `json:"ask"`
 	Last      market.Price  `json:"last"`
-	Age       time.Duration `json:"age_ns"` // since it was proven last
+	Age       time.Duration `json:"age_ns"` // time since the feed last confirmed the quote
 	MaxAge    time.Duration `json:"max_age_ns"`
-	Reference string        `json:"reference"` // mid or last: what the collar is measured from
+	Reference string        `json:"reference"` // the collar's reference price: mid or last
 	Unpriced  bool          `json:"unpriced"`  // a restored position has had no price yet
-	Blind     bool          `json:"blind"`     // a position has none, so nobody knows what the day has lost
+	Blind     bool          `json:"blind"`     // a position cannot be valued, so the daily loss is unknown
 
 	Status string `json:"status,omitempty"` // the trading status that selected Case.Types
 }
 
-// CaseCollar is how far from the reference a price may be.
+// CaseCollar describes the price collar, the allowed range around the reference price.
 type CaseCollar struct {
 	Bps      int64         `json:"bps"`
 	Distance market.Price  `json:"distance"` // the collar in ticks, as a price
 	Window   time.Duration `json:"window_ns"`
-	Begun    time.Duration `json:"begun_ns"` // how long ago the present window began
-	Began    market.Price  `json:"began"`    // the reference then; 0: there was no window
-	Market   bool          `json:"market"`   // a market order may leave as a limit order at the collar
+	Begun    time.Duration `json:"begun_ns"` // age of the current collar window
+	Began    market.Price  `json:"began"`    // reference price at the start of the window; 0 if none
+	Market   bool          `json:"market"`   // market orders are converted to limit orders at the collar
 }
 
-// CaseParts is what the other parts of a decision come to.
+// CaseParts describes the other child orders of the same parent order.
 type CaseParts struct {
 	Done market.Qty   `json:"done"`
-	Live []market.Qty `json:"live"` // what each of them could still execute
-	Full bool         `json:"full"` // too many decisions come in parts to take up another one
+	Live []market.Qty `json:"live"` // open quantity of each live child
+	Full bool         `json:"full"` // the gate cannot track another parent
 }
 
-// CaseDuplicates is how many orders of the last moments said the same.
+// CaseDuplicates holds the number of recent identical orders and the limit on it.
 type CaseDuplicates struct {
 	Same int64 `json:"same"`
 	Most int64 `json:"most"`
-	Full bool  `json:"full"` // there were more orders than can be compared
+	Full bool  `json:"full"` // the duplicate detector's buffer is full
 }
 
-// CaseSize bounds one order.
+// CaseSize holds the size limits for a single order.
 type CaseSize struct {
 	MaxQty      market.Qty      `json:"max_qty"`
-	SoftQty     *market.Qty     `json:"soft_qty,omitempty"` // nil: no bound
+	SoftQty     *market.Qty     `json:"soft_qty,omitempty"` // nil if not set
 	MaxNotional market.Notional `json:"max_notional"`
 }
 
-// CaseBook is a position and what live orders could make of it.
+// CaseBook holds a strategy's position and live orders in one instrument.
 type CaseBook struct {
 	Position  market.Qty      `json:"position"`
-	LongCost  market.Notional `json:"long_cost"` // charge of a long position
+	LongCost  market.Notional `json:"long_cost"` // notional charged for a long position
 	ShortCost market.Notional `json:"short_cost"`
 	Buys      CaseFlow        `json:"buys"`
 	Sells     CaseFlow        `json:"sells"`
 }
 
-// CaseFlow is what the live orders of a side could still execute.
+// CaseFlow totals the open quantity and notional of the live orders on one side.
 type CaseFlow struct {
 	Qty    market.Qty      `json:"qty"`
 	Cost   market.Notional `json:"cost"`
-	Lowest market.Price    `json:"lowest"` // no live order is charged at less; 0: there is none
+	Lowest market.Price    `json:"lowest"` // lower bound on the orders' valuation prices; 0 if there are none
 }
 
-// CaseScope is the worst case of a scope before the order, and what it may come to. In the last three, limits are quantities.
+// CaseScope holds a scope's worst-case exposure before the order, and its limits. The limits of
+// single-instrument scopes are quantities; the others are notional.
 type CaseScope struct {
 	Scope    Scope           `json:"scope"`
 	LongQty  market.Qty      `json:"long_qty"`
@@ -195,17 +199,17 @@ type CaseScope struct {
 	Long     market.Notional `json:"long"`
 	Short    market.Notional `json:"short"`
 	Limit    CaseBounds      `json:"limit"`
-	Granted  CaseBounds      `json:"granted"` // what this account may use of the limit now
+	Granted  CaseBounds      `json:"granted"` // the part of Limit granted to this account
 }
 
-// CaseBounds are the most that a worst case may come to. Gross is that of both sides in money.
+// CaseBounds holds upper bounds on exposure. Gross bounds long plus short notional.
 type CaseBounds struct {
 	Long  market.Notional `json:"long"`
 	Short market.Notional `json:"short"`
 	Gross market.Notional `json:"gross"`
 }
 
-// CaseAccount is what bounds the account as a whole.
+// CaseAccount holds account-wide usage and limits.
 type CaseAccount struct {
 	Open              int64           `json:"open"`
 	MaxOpen           int64           `json:"max_open"`
@@ -214,14 +218,15 @@ type CaseAccount struct {
 	Unknown           int64           `json:"unknown"` // orders of unknown state in the instrument
 	MaxUnknown        int64           `json:"max_unknown"`
 	Credit            market.Notional `json:"credit"`
-	ShareBps          int64           `json:"share_bps"` // of the gross exposure that the instrument may be
+	ShareBps          int64           `json:"share_bps"` // the instrument's maximum share of gross exposure
 	ConcentrationFrom market.Notional `json:"concentration_from"`
-	Located           market.Qty      `json:"located"` // that may be short of the instrument
+	Located           market.Qty      `json:"located"` // quantity located for short sales
 	Full              bool            `json:"full"`    // the gate can hold no more orders
 }
 
-// CaseOwn is how far the account's own live orders in the instrument reach; nil: there is none of that side.
+// CaseOwn holds the account's own best prices in the instrument, for self-trade prevention. A side
+// without live orders is nil.
 type CaseOwn struct {
-	Bid *market.Price `json:"bid,omitempty"` // no live buy pays more
-	Ask *market.Price `json:"ask,omitempty"` // no live sell takes less
+	Bid *market.Price `json:"bid,omitempty"` // highest live buy price
+	Ask *market.Price `json:"ask,omitempty"` // lowest live sell price
 }

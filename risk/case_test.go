@@ -17,7 +17,7 @@ type rulings struct {
 	of   map[risk.Code]int
 }
 
-func judged(t testing.TB, d *risk.Desk) *rulings {
+func judged(t testing.TB, d *risk.Engine) *rulings {
 	r := &rulings{t: t, of: map[risk.Code]int{}}
 	d.SetRuled(func(_ risk.Refusal, of func() risk.Case) {
 		c := of()

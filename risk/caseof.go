@@ -8,87 +8,87 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// sight is what a check has read of things that others may change while it judges, and of the intent what it changes itself. It is kept
-// so that a refusal can be told with what it was judged by, and not with what is there a moment later.
-type sight struct {
+// checkInputs saves the inputs of a check that can change during or after it, so that a Case
+// records the values that were actually used.
+type checkInputs struct {
 	view  *view
 	asked market.OrderType
 	short bool
 	mode  Mode
 	held  *Permission
 	quote Price
-	known bool // the quote
+	known bool // the instrument has a quote
 
 	quoted    bool // quote and known are set
 	venueFull bool // the venue's rate was used up
 }
 
-func (s *sight) read(prices Prices, i market.Instrument) {
+func (s *checkInputs) read(prices Prices, i market.Instrument) {
 	s.quote, s.known = prices.Price(i)
 	s.quoted = true
 }
 
-// ruled tells a refusal to whoever wants to know. The case is made only if that one asks for it, before it returns.
-func (g *Gate) ruled(in Intent, now Reading, err error) {
-	no, ok := err.(Refusal) //nolint:errorlint // a check returns nothing else, and wraps nothing
+// reportRefusal calls Events.Ruled. The Case is built only if the hook asks for it.
+func (g *Gate) reportRefusal(in Intent, now Reading, err error) {
+	no, ok := err.(Refusal) //nolint:errorlint // check returns only unwrapped Refusals
 	if !ok {
 		return
 	}
-	g.desk.events.Ruled(no, func() Case { return g.caseOf(in, now, no) })
+	g.engine.events.Ruled(no, func() Case { return g.caseOf(in, now, no) })
 }
 
-// caseOf lists what an intent was judged by. Nothing has moved since, but for what others do.
+// caseOf builds the Case of a refusal. It must run before the gate's state changes again.
 func (g *Gate) caseOf(in Intent, now Reading, no Refusal) Case {
-	saw := &g.saw
-	judged := in.Price // of a market order: where it would have left
+	saw := &g.inputs
+	judged := in.Price // for a market order, the limit price it was given
 	if saw.asked == market.Market && in.Type == market.Limit {
 		in.Type, in.Price = market.Market, 0
 	}
 	in.Short = saw.short
-	c := Case{At: market.Timestamp(now.Wall), Mono: now.Mono, Account: g.account, Term: g.desk.logTerm.Load(), Order: orderOf(&in), Seen: g.seen(in.ID)}
+	c := Case{At: market.Timestamp(now.Wall), Mono: now.Mono, Account: g.account, Term: g.engine.logTerm.Load(), Order: orderOf(&in), Seen: g.seen(in.ID)}
 	c.Rules = caseRules
-	if s := g.desk.status.Load(); s != nil {
+	if s := g.engine.status.Load(); s != nil {
 		c.Epoch, c.Revision = s.Epoch, s.Revision
 	}
 	held := saw.held
-	if no.Code == CodeShut { // nobody has looked
-		held = g.desk.permission.Load()
+	if no.Code == CodeShut { // the check ended before it read the lease
+		held = g.engine.permission.Load()
 	}
 	if held != nil {
 		c.Permission = CasePermission{held.Incarnation, held.Term, held.Until.Wall, held.Until.Mono}
 		if no.Code != CodeShut && no.Code != CodeNoPermission {
-			c.Term = held.Term // a newer one came later
+			c.Term = held.Term // ignore a term change after the check
 		}
 	}
 	if !saw.quoted {
-		saw.read(g.desk.prices, in.Instrument)
+		saw.read(g.engine.prices, in.Instrument)
 	}
 	for t := market.Limit; t <= market.Stop; t++ {
-		if g.desk.phases.allow(saw.quote.Status, t) {
+		if g.engine.phases.allow(saw.quote.Status, t) {
 			c.Types = append(c.Types, t.String())
 		}
 	}
 	c.Whole.Open, c.Whole.Live, c.Whole.Full = g.open, g.live, g.idleLen == 0
-	c.Whole.ConcentrationFrom = g.desk.cfg.Controls.ConcentrationFrom
+	c.Whole.ConcentrationFrom = g.engine.cfg.Controls.ConcentrationFrom
 	if saw.view == nil {
 		c.Modes = []CaseMode{{Closed, CodeTermOpening, AccountScope(g.account)}}
 		return c
 	}
-	l, r := g.judgedBy(saw.view, &in)
+	l, r := g.ruleFor(saw.view, &in)
 	g.modesOf(&c, l, r, no)
 	g.accountOf(&c, saw.view, l, &in)
 	if l != nil {
 		g.leafOf(&c, l, r, &in, now.Mono)
 		g.quoteOf(&c, l, r, now.Mono)
-		w := wish{l.at, in.Side, in.Qty, judged}
-		since := now.Mono - int64(g.desk.cfg.Controls.DuplicateWindow)
-		c.Duplicates = CaseDuplicates{g.conduct.twins.count(w, since, r.same), r.same, g.conduct.twins.full(since)}
+		w := duplicateKey{l.at, in.Side, in.Qty, judged}
+		since := now.Mono - int64(g.engine.cfg.Controls.DuplicateWindow)
+		c.Duplicates = CaseDuplicates{g.activity.duplicates.count(w, since, r.same), r.same, g.activity.duplicates.full(since)}
 	}
 	return c
 }
 
-// judgedBy returns the leaf and the rule of an intent, or nils.
-func (g *Gate) judgedBy(v *view, in *Intent) (*leaf, *rule) {
+// ruleFor returns the leaf and rule for an intent, or nil for both.
+func (g *Gate) ruleFor(v *view, in *Intent) (*leaf, *rule) {
 	l := g.find(in.Strategy, in.Instrument)
 	if l == nil || int(l.at) >= len(v.rules) {
 		return nil, nil
@@ -98,17 +98,17 @@ func (g *Gate) judgedBy(v *view, in *Intent) (*leaf, *rule) {
 
 func orderOf(in *Intent) CaseOrder {
 	return CaseOrder{
-		ID: legible(in.ID), Cause: in.Cause.text(), Account: legible(in.Account), Strategy: legible(in.Strategy), Instrument: in.Instrument.String(),
+		ID: validUTF8(in.ID), Cause: in.Cause.text(), Account: validUTF8(in.Account), Strategy: validUTF8(in.Strategy), Instrument: in.Instrument.String(),
 		Side: in.Side.String(), Type: in.Type.String(), TIF: in.TIF.String(), Qty: in.Qty, Price: in.Price, StopPrice: in.StopPrice,
 		ReduceOnly: in.ReduceOnly, Short: in.Short, Confirm: in.Confirm, TTL: in.TTL, Parent: in.Parent.text(), Whole: in.Whole,
-		Amends: legible(in.Amends.Order), Done: in.Amends.Done, Least: in.Amends.Least, Was: in.Amends.Price,
+		Amends: validUTF8(in.Amends.Order), Done: in.Amends.Done, Least: in.Amends.Least, Was: in.Amends.Price,
 	}
 }
 
-// legible is a name as JSON can hold it. One that has to be changed for it is no name, before and after.
-func legible[T ~string](name T) T { return T(strings.ToValidUTF8(string(name), "\uFFFD")) }
+// validUTF8 replaces bytes that JSON cannot represent. An invalid name remains invalid.
+func validUTF8[T ~string](name T) T { return T(strings.ToValidUTF8(string(name), "\uFFFD")) }
 
-// text is the cause in hexadecimal digits, and nothing for none.
+// text returns c in hexadecimal, or "" if c is zero.
 func (c Cause) text() string {
 	if c == (Cause{}) {
 		return ""
@@ -116,7 +116,8 @@ func (c Cause) text() string {
 	return hex.EncodeToString(c[:])
 }
 
-// modesOf lists the causes that stand now. Where one came or went since the check has looked, it lists what that saw.
+// modesOf records the active restrictions. If they have changed since the check, it records only
+// the mode that the check used.
 func (g *Gate) modesOf(c *Case, l *leaf, r *rule, no Refusal) {
 	c.Modes = []CaseMode{}
 	add := func(m Mode, why Code, k Scope) {
@@ -127,7 +128,7 @@ func (g *Gate) modesOf(c *Case, l *leaf, r *rule, no Refusal) {
 	scope := AccountScope(g.account)
 	local, why := g.localMode()
 	add(local, why, scope)
-	add(g.saw.view.mode, g.saw.view.why, g.saw.view.scope)
+	add(g.inputs.view.mode, g.inputs.view.why, g.inputs.view.scope)
 	if l != nil {
 		scope = l.scopes[5]
 		if r.over {
@@ -135,7 +136,7 @@ func (g *Gate) modesOf(c *Case, l *leaf, r *rule, no Refusal) {
 		}
 	}
 	add(g.valuationMode())
-	for _, t := range g.desk.Latches() {
+	for _, t := range g.engine.Latches() {
 		if t.Scope.Covers(scope) {
 			add(t.Mode, CodeTripped, t.Scope)
 		}
@@ -146,14 +147,14 @@ func (g *Gate) modesOf(c *Case, l *leaf, r *rule, no Refusal) {
 			worst = m
 		}
 	}
-	if worst.Mode == g.saw.mode && (no.Code != CodeShut || worst.Code == no.Why && worst.Scope == no.Scope) {
+	if worst.Mode == g.inputs.mode && (no.Code != CodeShut || worst.Code == no.Why && worst.Scope == no.Scope) {
 		return
 	}
 	c.Modes = c.Modes[:0]
-	add(g.saw.mode, no.Why, no.Scope)
+	add(g.inputs.mode, no.Why, no.Scope)
 }
 
-// accountOf adds what bounds the account, and the order that is to have other terms.
+// accountOf records the account's limits and the order being replaced.
 func (g *Gate) accountOf(c *Case, v *view, l *leaf, in *Intent) {
 	c.Whole.MaxOpen, c.Whole.MaxLive, c.Whole.MaxUnknown, c.Whole.Credit = v.maxOpen, v.maxLive, v.maxUnknown, v.credit
 	if n, ok := g.slotOf(in.Amends.Order); ok && in.Amends.Order != "" && g.slots[n].live {
@@ -165,7 +166,7 @@ func (g *Gate) accountOf(c *Case, v *view, l *leaf, in *Intent) {
 	}
 }
 
-// leafOf adds what bounds the strategy in the instrument.
+// leafOf records the limits and exposure of the strategy in the instrument.
 func (g *Gate) leafOf(c *Case, l *leaf, r *rule, in *Intent, now int64) {
 	c.Entitled, c.Restricted = l.entitled, l.restricted
 	if !r.complete {
@@ -203,13 +204,13 @@ func (g *Gate) leafOf(c *Case, l *leaf, r *rule, in *Intent, now int64) {
 func flowOf(f flow) CaseFlow { return CaseFlow{f.qty, f.cost, f.floor} }
 
 func (g *Gate) paceOf(l *leaf, r *rule, replace bool, now int64) CasePace {
-	rate := func(s *schedule, p pace) CaseRate {
+	rate := func(s *schedule, p rateLimit) CaseRate {
 		return CaseRate{time.Duration(p.every), time.Duration(int64(*s) - now), time.Duration(p.early)}
 	}
 	p := CasePace{
-		Account:  rate(g.conduct.account.of(replace), g.saw.view.paces.of(replace)),
-		Messages: g.conduct.messages.count(now), Trades: g.conduct.trades.count(now), PerTrade: g.saw.view.orderToTrade,
-		VenueFull: g.saw.venueFull,
+		Account:  rate(g.activity.account.of(replace), g.inputs.view.paces.of(replace)),
+		Messages: g.activity.messages.count(now), Trades: g.activity.trades.count(now), PerTrade: g.inputs.view.orderToTrade,
+		VenueFull: g.inputs.venueFull,
 	}
 	if r.paced {
 		own := rate(l.trader.of(replace), r.paces.of(replace))
@@ -218,13 +219,13 @@ func (g *Gate) paceOf(l *leaf, r *rule, replace bool, now int64) CasePace {
 	return p
 }
 
-// partsOf lists the other parts of the decision that an intent is a part of.
+// partsOf describes the other child orders of the intent's parent.
 func (g *Gate) partsOf(in *Intent) *CaseParts {
 	if in.Parent == (Cause{}) {
 		return nil
 	}
-	f, known := g.families[in.Parent]
-	p := &CaseParts{Done: f.done, Full: !known && len(g.families) >= len(g.slots), Live: []market.Qty{}}
+	f, known := g.parents[in.Parent]
+	p := &CaseParts{Done: f.done, Full: !known && len(g.parents) >= len(g.slots), Live: []market.Qty{}}
 	for _, n := range g.working {
 		if s := &g.slots[n]; s.parent == in.Parent && s.id != in.Amends.Order {
 			p.Live = append(p.Live, s.leaves)
@@ -233,11 +234,11 @@ func (g *Gate) partsOf(in *Intent) *CaseParts {
 	return p
 }
 
-// ownOf looks at every live order of the account in the instrument. A stop order reaches nobody before the market has come to it.
+// ownOf returns the account's own best bid and ask in the instrument, ignoring stop orders.
 func (g *Gate) ownOf(l *leaf) (own CaseOwn) {
 	for _, n := range g.working {
 		s := &g.slots[n]
-		if s.leaf.line != l.line || s.stop || s.leaves <= 0 && !s.doubt {
+		if s.leaf.line != l.line || s.stop || s.leaves <= 0 && !s.unknown {
 			continue
 		}
 		at := reach(s.side, s.limit)
@@ -252,14 +253,14 @@ func (g *Gate) ownOf(l *leaf) (own CaseOwn) {
 }
 
 func (g *Gate) quoteOf(c *Case, l *leaf, r *rule, now int64) {
-	quote, known := g.saw.quote, g.saw.known
-	controls, w := &g.desk.cfg.Controls, &l.line.window
+	quote, known := g.inputs.quote, g.inputs.known
+	controls, w := &g.engine.cfg.Controls, &l.line.window
 	c.Quote = CaseQuote{
 		Known: known, State: quote.State.String(), Bid: quote.Bid, Ask: quote.Ask, Last: quote.Last, Age: time.Duration(now - quote.Mono),
 		MaxAge: controls.MaxAge, Reference: controls.Reference.String(), Unpriced: g.unpriced > 0,
-		Blind: g.results.unvalued.Load() != nil, Status: quote.Status.String(),
+		Blind: g.pnl.unvalued.Load() != nil, Status: quote.Status.String(),
 	}
 	c.Collar = CaseCollar{
-		Bps: r.bps, Distance: r.ticks, Window: controls.CollarWindow, Begun: time.Duration(now - w.since), Began: w.ref, Market: g.desk.marketAtCollar,
+		Bps: r.bps, Distance: r.ticks, Window: controls.CollarWindow, Begun: time.Duration(now - w.since), Began: w.ref, Market: g.engine.marketAtCollar,
 	}
 }

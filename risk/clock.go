@@ -1,26 +1,27 @@
 package risk
 
-// Clocks is a reading of the third clock, the one that counts suspended time, taken at each renewal by whoever has it.
+// Clocks extends a Reading with the boot clock, which keeps running while the machine is suspended.
 type Clocks struct {
 	Reading
-	Boot int64 // nanoseconds since the machine started, suspended time counted; 0: not to be had
+	Boot int64 // nanoseconds since boot; 0 if unavailable
 }
 
-// clockWatch compares the clocks from one renewal to the next. When they disagree by more than the step, or the holder itself came
-// late by more than half a permission, nobody can say how old the permission is: the node shuts until the next clean renewal.
+// clockWatch detects clock jumps between lease renewals. If the clocks drift apart by more than
+// Config.ClockStep, or a renewal is late by more than half the lease TTL, the lease's age is
+// uncertain. The node is then CANCEL_ONLY until the next normal renewal.
 type clockWatch struct {
 	last   Clocks
 	begun  bool
 	jumped bool
 }
 
-// Tick is the holder's timer message with the three clocks. Renew is the same without the third.
+// Tick is a Renew message with clock readings, which the holder uses to detect clock jumps.
 type Tick struct{ Clocks }
 
 func (Tick) riskMessage() {}
 
-// look compares a new reading with the last one.
-func (w *clockWatch) look(c Clocks, step, late int64) {
+// observe compares a reading with the previous one and updates jumped.
+func (w *clockWatch) observe(c Clocks, step, late int64) {
 	last := w.last
 	w.last = c
 	if !w.begun || step == 0 {
@@ -35,23 +36,23 @@ func (w *clockWatch) look(c Clocks, step, late int64) {
 	w.jumped = apart > step || mono > late
 }
 
-// watch notes when the permission is missing and when it is back.
+// watch records when the lease was lost, and schedules a step for when the gates must close.
 func (h *Holder) watch() {
-	p := h.desk.permission.Load()
-	if p.valid(h.now) && p.Term == h.desk.logTerm.Load() {
+	p := h.engine.permission.Load()
+	if p.valid(h.now) && p.Term == h.engine.logTerm.Load() {
 		h.lostAt = 0
 		return
 	}
 	if h.lostAt == 0 {
 		h.lostAt = h.now.Mono
 		if p != nil && p.Until.Mono < h.now.Mono {
-			h.lostAt = p.Until.Mono // it ran out while nobody looked
+			h.lostAt = p.Until.Mono // the lease expired between steps
 		}
 		if h.lostAt == 0 {
 			h.lostAt = 1
 		}
 	}
-	if closes := h.lostAt + int64(h.desk.cfg.Permission.CancelAfter); closes > h.now.Mono {
+	if closes := h.lostAt + int64(h.engine.cfg.Permission.CancelAfter); closes > h.now.Mono {
 		h.at(closes)
 	}
 }

@@ -6,7 +6,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// collar returns the lowest and highest price admitted around a reference: both the basis points and the ticks must pass.
+// collar returns the allowed price range around ref, using the tighter of the basis point and tick
+// limits. ok is false on overflow.
 func (r *rule) collar(ref market.Price) (low, high market.Price, ok bool) {
 	by, err := ref.Bps(r.bps, false)
 	if err != nil {
@@ -19,7 +20,7 @@ func (r *rule) collar(ref market.Price) (low, high market.Price, ok bool) {
 	return ref - by, ref + by, true
 }
 
-// atCollar turns a market order into a limit order at the worst price the collar admits, on the tick and inside.
+// atCollar converts a market order to a limit order at the most aggressive tick inside the collar.
 func (l *leaf) atCollar(in *Intent, low, high market.Price) bool {
 	at, up := high, false
 	if in.Side == market.Sell {
@@ -33,18 +34,20 @@ func (l *leaf) atCollar(in *Intent, low, high market.Price) bool {
 	return true
 }
 
-// collarWindow is the reference that the first order of a window was judged by: a price that runs away takes no collar with it before the next one.
+// collarWindow holds the reference price at the start of a time window. It keeps the collar from
+// following a runaway market until the next window.
 type collarWindow struct {
 	since int64
 	ref   market.Price
 }
 
-// narrow keeps of a collar what lies within that of the window's start as well. There may be nothing left: then low is above high.
+// narrow intersects a collar with the collar at the start of the window. If they do not overlap,
+// the returned low is above the high.
 func (w *collarWindow) narrow(r *rule, low, high, ref market.Price, now, lasts int64) (market.Price, market.Price) {
 	if w.ref == 0 || now-w.since >= lasts {
 		*w = collarWindow{now, ref}
 		return low, high
 	}
-	least, most, _ := r.collar(w.ref) // it fitted when the window began, and only the limits can have changed
+	least, most, _ := r.collar(w.ref) // checked for overflow when the window began
 	return max(low, least), min(high, most)
 }

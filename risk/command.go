@@ -7,23 +7,23 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// CommandVersion is the greatest version of commands that this package reads. It writes the least that holds what there is to say, so that a build of
-// before reads as much of the log as it can.
+// CommandVersion is the highest command version that this package reads. Each command is written in
+// the lowest version that can represent it, so that older builds can read it if possible.
 const CommandVersion = 4
 
-// everybodyReads is the version that every build reads with which a cluster can be shared.
-const everybodyReads = 3
+// baseCommandVersion is the command version that all compatible builds can read.
+const baseCommandVersion = 3
 
-// maxCommand bounds one command in bytes.
+// maxCommand is the maximum size of an encoded command in bytes.
 const maxCommand = 64 << 10
 
-// errUnknownCommand says that a command is of a kind or version this build does not know. It is never skipped: a replica that skips
-// differs from one that does not.
+// errUnknownCommand reports a command that this build cannot interpret. It freezes the ledger, and
+// its text becomes part of the ledger's state.
 var errUnknownCommand = errors.New("command of an unknown kind or version")
 
 type kind uint8
 
-// The kinds of commands. Numbers are for good.
+// Command kinds. The numbers are stored in the log and must not change.
 const (
 	kindSeed kind = iota + 1
 	kindHello
@@ -56,14 +56,14 @@ func (k kind) String() string {
 	return kindNames[k]
 }
 
-// header is what every command begins with.
+// header holds the fields common to all commands.
 type header struct {
-	actor string // node or user
-	key   string // idempotency
-	at    int64  // wall nanoseconds of the proposer; the ledger makes it monotone
+	actor string // the proposer: node, or node/operator
+	key   string // idempotency key
+	at    int64  // the proposer's wall time in nanoseconds
 }
 
-// body is one command's own fields.
+// body is the kind-specific part of a command.
 type body interface {
 	kind() kind
 	encode(e *encoder)
@@ -91,7 +91,7 @@ type move struct {
 	measure Measure
 	amount  market.Notional
 
-	cell int32 // its number in the plan of who returns it; not in the log
+	cell int32 // index in the sender's plan, for returns; not encoded
 }
 
 type syncUp struct {
@@ -101,34 +101,34 @@ type syncUp struct {
 	sentTerm uint64
 	asks     []move
 	returns  []move
-	posts    []move // facts: signed
-	want     bool   // the sender wants a permission
-	absolute bool   // posts say what is posted, and not what is added to it. Version 3
+	posts    []move // position updates, signed
+	want     bool   // the sender requests a lease
+	absolute bool   // posts are totals instead of changes (version 3)
 }
 
-// proof says why nothing more can come from an earlier holder.
+// proof is the reason why an account's previous owner can no longer send orders.
 type proof uint8
 
 const (
-	proofSessionTaken proof = iota + 1 // the venue answered our logon to the account's one session
+	proofSessionTaken proof = iota + 1 // the venue accepted our logon to the account's only session
 	proofSessionEnded
 	proofVenueKill
-	proofOperator // needs two persons
+	proofOperator // an operator's assertion; always rejected
 )
 
 type fence struct {
 	account   string
-	inc       uint64 // the living incarnation less 1: whatever was before it is fenced
+	inc       uint64 // the current incarnation minus 1; all up to this one are fenced
 	proof     proof
 	reference string
 }
 
-// fact is what the journal and the venue agree on for one leaf.
+// fact is the reconciled position and open quantity of one strategy in one instrument.
 type fact struct {
 	strategy, instrument string
 	pos, buys, sells     market.Qty
-	longCost, shortCost  market.Notional // of the position
-	long, short          market.Notional // worst cases
+	longCost, shortCost  market.Notional // notional charged for the position
+	long, short          market.Notional // worst-case notional, including live orders
 }
 
 type reconcile struct {
@@ -147,10 +147,10 @@ type setLimit struct {
 	reason  string
 	by      string
 	expect  uint64
-	expires int64 // log time at which the value of before holds again; 0: never. Version 2
+	expires int64 // log time at which the change reverts; 0 for never (version 2)
 }
 
-// version returns the least version that holds a command.
+// version returns the lowest version that can represent c.
 func version(c body) uint64 {
 	switch c := c.(type) {
 	case *setLimit:
@@ -188,39 +188,41 @@ type phase struct {
 	term  uint64
 	scope Scope
 	mode  Mode
-	auto  bool   // the policy admits opening without a person
-	first bool   // also of a scope that was never open
-	by    string // the operator who consented; empty: none
+	auto  bool   // policy allows reopening without an operator
+	first bool   // policy also allows the first opening
+	by    string // the operator who consented, if any
 }
 
-// orphan gives up a node that is silent: whatever its accounts held stays charged until somebody has fenced and reconciled them.
+// orphan evicts an unresponsive node. Its accounts' capacity stays charged until they are fenced
+// and reconciled.
 type orphan struct {
 	node string
 	inc  uint64
-	seq  uint64 // of the last Sync that was heard of it: one that came after refuses the orphaning
+	seq  uint64 // the node's last sync; a later one cancels the eviction
 	why  string
 }
 
-// adopt moves an account without a living owner to a node that lives.
+// adopt transfers an account from an evicted node to a live one.
 type adopt struct {
 	account  string
 	node     string
-	inc      uint64 // of that node
-	expected string // the owner of before
+	inc      uint64 // the new owner's incarnation
+	expected string // the previous owner
 }
 
-// digest is the leader's sum of the state at an index, which every replica compares with its own.
+// digest carries the leader's hash of the state at a log index, for each replica to compare with
+// its own.
 type digest struct {
 	index  uint64
-	layout uint64 // version of the snapshot that was summed up: another one has another sum
+	layout uint64 // snapshot version; hashes of different versions are not comparable
 	sum    string
 }
 
-// lost is what an account has lost in a day.
+// lost reports an account's loss for the trading day.
 type lost struct {
 	account string
 	inc     uint64
-	dayLost
+	dailyLoss
 }
 
 func (seed) kind() kind      { return kindSeed }
@@ -253,11 +255,11 @@ func encodeCommand(h header, c body) ([]byte, error) {
 	return e.b, nil
 }
 
-// decodeCommand reads what encodeCommand wrote: errUnknownCommand for a kind or version of another build, ErrInvalid for bytes that
-// are no command at all.
+// decodeCommand reverses encodeCommand. It returns errUnknownCommand for an unsupported kind or
+// version, and ErrInvalid for malformed input.
 func decodeCommand(b []byte) (header, body, error) {
 	if len(b) > maxCommand {
-		return header{}, nil, fmt.Errorf("%w: command of %d bytes", ErrInvalid, len(b))
+		return header{}, nil, fmt.Errorf("%w: command of %d bytes is too large", ErrInvalid, len(b))
 	}
 	d := &decoder{b: b}
 	v := d.uint()

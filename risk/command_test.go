@@ -33,7 +33,7 @@ func samples() []body {
 		&orphan{"n2", 3, 4, "silent"},
 		&adopt{"A1", "n1", 2, "n2"},
 		&digest{1000, 3, "sum"},
-		&lost{"A1", 2, dayLost{1_767_571_200_000_000_000, m.amount, m.amount, []stake{{"ACME@SIM", -2e9, 100e9}}, true}},
+		&lost{"A1", 2, dailyLoss{1_767_571_200_000_000_000, m.amount, m.amount, []markedPosition{{"ACME@SIM", -2e9, 100e9}}, true}},
 	}
 }
 

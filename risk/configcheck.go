@@ -35,7 +35,7 @@ func (h *Holder) checkConfig(l *ledger, m Message) {
 	for name, n := range l.nodes {
 		builds[name] = n.build
 	}
-	builds[h.desk.cfg.Node] = h.build
+	builds[h.engine.cfg.Node] = h.build
 	differing, decided := c.check(builds)
 	c.checked, c.lastInc, c.differing, c.undecided = true, l.lastInc, differing, !decided
 }
@@ -45,11 +45,11 @@ func (c *configState) differs(node string) bool { return len(c.differing[node]) 
 // opensAutomatically reports whether this node's policy under key is auto and is the cluster's. The
 // leader's policy opens the accounts of all nodes.
 func (h *Holder) opensAutomatically(key string, p Policy) bool {
-	return p == PolicyAuto && !h.config.undecided && !slices.Contains(h.config.differing[h.desk.cfg.Node], key)
+	return p == PolicyAuto && !h.config.undecided && !slices.Contains(h.config.differing[h.engine.cfg.Node], key)
 }
 
 // nextInLine reports whether this node is the first of an account's nodes that can trade it.
 func (h *Holder) nextInLine(l *ledger, d Duty) bool {
-	able := func(node string) bool { return l.lives(node) && !h.config.differs(node) }
-	return !h.config.undecided && able(h.desk.cfg.Node) && !slices.ContainsFunc(d.Before, able)
+	able := func(node string) bool { return l.isLive(node) && !h.config.differs(node) }
+	return !h.config.undecided && able(h.engine.cfg.Node) && !slices.ContainsFunc(d.Before, able)
 }

@@ -9,16 +9,16 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Policy says who may open a scope.
+// Policy selects whether trading opens automatically or waits for an operator.
 type Policy uint8
 
-// The policies of risk.reopen and risk.first_open. The zero value needs an operator.
+// Values of risk.reopen and risk.first_open. The default is to wait for an operator.
 const (
 	PolicyOperator Policy = iota
 	PolicyAuto
 )
 
-// String returns the word of the configuration.
+// String returns "auto" or "operator".
 func (p Policy) String() string {
 	if p == PolicyAuto {
 		return "auto"
@@ -26,11 +26,11 @@ func (p Policy) String() string {
 	return "operator"
 }
 
-// Entitlement says what one account may trade, and through whom.
+// Entitlement lists the strategies and traders that may trade a set of instruments for an account.
 type Entitlement struct {
 	Account     market.Account
 	Strategies  []string
-	Traders     []string // names of persons, who place orders by hand under their own name
+	Traders     []string // users who may place manual orders
 	Instruments []market.Instrument
 }
 
@@ -51,22 +51,23 @@ func (e Entitlement) leaves() []entitledLeaf {
 	return out
 }
 
-// Controls is what orders are judged by beside the limits: lists, windows and modes. They are configuration, equal on every node.
+// Controls holds the pre-trade settings other than numeric limits. They must be the same on every
+// node.
 type Controls struct {
 	Entitlements   []Entitlement
-	Restricted     []market.Instrument // must exist; may be empty, not nil
-	Types          []market.OrderType  // what the venue's continuous phase takes; a type not named is refused
-	Reference      Reference           // what collars are measured from
-	MaxAge         time.Duration       // of a price: from the last proof of it to the check
-	MarketAtCollar bool                // a market order leaves as a limit order at the collar; false: it is refused
+	Restricted     []market.Instrument // instruments that may not be traded; may be empty but not nil
+	Types          []market.OrderType  // order types allowed in continuous trading
+	Reference      Reference           // the price that collars are centered on
+	MaxAge         time.Duration       // maximum time since the feed last confirmed a price
+	MarketAtCollar bool                // convert market orders to limit orders at the collar instead of refusing them
 
-	CollarWindow       time.Duration          // collars hold against the reference at its start, too
-	DuplicateWindow    time.Duration          // in which max_duplicates orders may say the same
-	OrderToTradeWindow time.Duration          // in which messages and trades are counted
-	RepeatWindow       time.Duration          // in which executions and rejects of a strategy are counted
-	ConcentrationFrom  market.Notional        // gross exposure up to which one instrument may be all of it
-	Locates            []Locate               // what may be short; without one nothing is sold that is not there
-	Day                func(wall int64) int64 // when the trading day began that a wall time is in, both in nanoseconds since 1970 UTC; nil: days of UTC
+	CollarWindow       time.Duration          // orders must also be inside the collar as it was at the start of this window
+	DuplicateWindow    time.Duration          // window for max_duplicates
+	OrderToTradeWindow time.Duration          // window for max_order_to_trade
+	RepeatWindow       time.Duration          // window for max_repeat_executions and max_repeat_rejects
+	ConcentrationFrom  market.Notional        // gross exposure above which the concentration limit applies
+	Locates            []Locate               // short sales without a locate are refused
+	Day                func(wall int64) int64 // maps a time to the start of its trading day, in Unix nanoseconds; nil uses UTC days
 
 	// Phases lists the order types allowed outside continuous trading. A missing status allows none.
 	Phases map[market.TradingStatus][]market.OrderType
@@ -77,14 +78,14 @@ type Controls struct {
 	VenueRate int
 }
 
-// Locate is how much of an instrument an account may be short.
+// Locate is the maximum quantity of an instrument that an account may be short.
 type Locate struct {
 	Account    market.Account
 	Instrument market.Instrument
 	Qty        market.Qty
 }
 
-// begun returns when the day began that a wall time is in.
+// begun returns the start of the trading day that contains wall.
 func (c *Controls) begun(wall int64) int64 {
 	if c.Day == nil {
 		return wall - (wall%civilDay+civilDay)%civilDay
@@ -92,7 +93,7 @@ func (c *Controls) begun(wall int64) int64 {
 	return c.Day(wall)
 }
 
-// located is how much of an instrument an account may be short.
+// located returns the total of an account's locates in an instrument.
 func (c *Controls) located(a market.Account, i market.Instrument) (most market.Qty) {
 	for _, l := range c.Locates {
 		if l.Account == a && l.Instrument == i {
@@ -102,31 +103,31 @@ func (c *Controls) located(a market.Account, i market.Instrument) (most market.Q
 	return most
 }
 
-// PermissionConfig bounds how long a holder may trade on without hearing from the log.
+// PermissionConfig configures the trading lease, which limits how long a node may trade without
+// contact with the cluster.
 type PermissionConfig struct {
-	TTL         time.Duration // from the moment the request was sent
-	Renew       time.Duration // less than half of TTL
-	CancelAfter time.Duration // without permission: CANCEL_ONLY, and after this CLOSED; 0 is at once
+	TTL         time.Duration // lease duration, measured from when the renewal was sent
+	Renew       time.Duration // renewal interval; must be less than half of TTL
+	CancelAfter time.Duration // time spent in CANCEL_ONLY after losing the lease, before CLOSED; may be 0
 }
 
-// OpeningConfig bounds the steps of a term's opening.
+// OpeningConfig holds the timeouts for failover and for reopening after a leader election.
 type OpeningConfig struct {
-	Collect     time.Duration // for each holder's next Sync in a new term; one that is silent for longer is given up
-	OrphanAfter time.Duration // and later one that is silent for so long
-	AdoptAfter  time.Duration // so long after that one who stands by takes over its accounts
-	StuckAfter  time.Duration // without progress: an event
+	Collect     time.Duration // a node that does not renew this soon after an election is evicted
+	OrphanAfter time.Duration // at other times, a node that is silent for this long is evicted
+	AdoptAfter  time.Duration // delay before a standby takes over an evicted node's accounts
+	StuckAfter  time.Duration // time without progress before Events.Stuck is called
 }
 
-// EscrowConfig sizes what a holder asks for.
+// EscrowConfig controls how much of a firm-wide limit an account reserves in advance.
 type EscrowConfig struct {
-	Urgent      time.Duration // least time between two Syncs
-	AskMinBps   int64         // of the limit of a shared scope, in basis points: what a holder keeps free at least, where there is so much,
-	AskMaxBps   int64         // and at most
-	ReturnAfter time.Duration // to spare for this long: returned
+	Urgent      time.Duration // minimum interval between capacity requests
+	AskMinBps   int64         // minimum headroom to request, in basis points of the limit
+	AskMaxBps   int64         // maximum headroom to request, in basis points of the limit
+	ReturnAfter time.Duration // excess capacity is returned after being unused for this long
 }
 
-// Config is everything a Desk is made from. DefaultConfig has what may be left out; limits, entitlements and the price rule have no
-// default that trades.
+// Config configures an Engine. Start from DefaultConfig and set Node, Controls and Limits.
 type Config struct {
 	Node       string
 	Permission PermissionConfig
@@ -134,14 +135,15 @@ type Config struct {
 	Escrow     EscrowConfig
 	Reopen     Policy
 	FirstOpen  Policy
-	ClockStep  time.Duration // disagreement of clocks that shuts; 0 switches the watch off, for virtual time only
+	ClockStep  time.Duration // clock jump that suspends trading; 0 disables detection and is for virtual time only
 	Controls   Controls
-	Duties     []Duty  // of the accounts that have an entitlement here, those that other nodes can trade too
-	Limits     []Limit // the seed of the cluster's limits
-	MaxOrders  int     // bound of the orders a gate remembers, live and ended; 64 to 1<<20
+	Duties     []Duty  // failover order of the accounts that other nodes can also trade
+	Limits     []Limit // initial limits, used only when the cluster first starts
+	MaxOrders  int     // live and finished orders tracked per gate; 64 to 1<<20
 }
 
-// DefaultConfig returns the defaults of the configuration reference. It does not validate: a node, limits and controls are missing.
+// DefaultConfig returns the default timeouts and sizes. The caller must set Node, Controls and
+// Limits.
 func DefaultConfig() Config {
 	return Config{
 		Permission: PermissionConfig{TTL: 500 * time.Millisecond, Renew: 100 * time.Millisecond, CancelAfter: 5 * time.Second},
@@ -152,8 +154,8 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate lists every mistake with the value found and the value wanted; it returns nil when there is none. Limits that are missing
-// are not mistakes here, since an order they would judge is refused: MissingLimits lists them.
+// Validate returns all configuration errors, joined. A missing limit is not an error here, because
+// the gate refuses orders that need it; use MissingLimits to find them.
 func (c Config) Validate() error {
 	var errs []error
 	bad := func(format string, args ...any) {
@@ -208,7 +210,7 @@ func (c Config) Validate() error {
 			errs = append(errs, err)
 		}
 		if k := (row{l.Scope, l.Measure}); seen[k] {
-			bad("%s %s stands twice, want it once", l.Scope, l.Measure)
+			bad("limit %s %s is set more than once", l.Scope, l.Measure)
 		} else {
 			seen[k] = true
 		}
@@ -221,7 +223,7 @@ func (c Controls) validate() (errs []error) {
 		errs = append(errs, fmt.Errorf("%w: "+format, append([]any{ErrInvalid}, args...)...))
 	}
 	if c.Entitlements == nil {
-		bad("controls.entitlements is missing, want a list, which is empty where the node trades nothing")
+		bad("controls.entitlements is required; use an empty list if the node does not trade")
 	}
 	for n, e := range c.Entitlements {
 		if !e.Account.Valid() {
@@ -239,10 +241,10 @@ func (c Controls) validate() (errs []error) {
 		}
 	}
 	if c.Restricted == nil {
-		bad("controls.restricted is missing, want a list, which may be empty")
+		bad("controls.restricted is required; use an empty list to restrict nothing")
 	}
 	if len(c.Types) == 0 {
-		bad("controls.phases names no order type, want at least limit")
+		bad("controls.phases allows no order type in continuous trading; list at least one, such as limit")
 	}
 	for _, t := range c.Types {
 		if !t.Valid() {
@@ -271,7 +273,7 @@ func (c Controls) validate() (errs []error) {
 	}
 	for n, l := range c.Locates {
 		if l.Qty <= 0 || !l.Instrument.Valid() {
-			bad("controls.short_sale.locates[%d]: %s of %s, want a quantity above 0 of an instrument", n, l.Qty, l.Instrument)
+			bad("controls.short_sale.locates[%d]: %s of %s, want a positive quantity and a valid instrument", n, l.Qty, l.Instrument)
 		}
 	}
 	return errs

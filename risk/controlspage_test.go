@@ -11,7 +11,7 @@ import (
 
 // TestEveryControlOfThePageIsTested: by a no, by a yes, and by a limit that is not set, where it has one.
 func TestEveryControlOfThePageIsTested(t *testing.T) {
-	page, err := os.ReadFile("../docs/controls.md")
+	page, err := os.ReadFile("../docs/reference/controls.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,24 +5,25 @@ import (
 	"fmt"
 )
 
-// digestEvery is after how many entries replicas compare their states.
+// digestEvery is the number of log entries between comparisons of replica state.
 const digestEvery = 1000
 
-// digestAt is the digest of the state behind one entry.
+// digestAt is the hash of the state after a log entry.
 type digestAt struct {
 	index uint64
 	sum   [sha256.Size]byte
 }
 
-// digests are those of every thousandth state, for the leader to tell and for a leader's to be compared with. One shard of it is summed with each entry that follows, so that none
-// waits for all. Replicas that apply the same entries have the whole at the same one; so whoever applies what a leader has told of it has it too.
+// digests hashes the state every digestEvery entries. To keep Apply fast, it hashes one shard per
+// subsequent entry. All replicas therefore finish at the same index, before the leader's digest can
+// arrive.
 type digests struct {
 	whole  [2]digestAt // newest first
-	under  *image      // that is being summed; nil: none
-	summed int         // shards of it
+	under  *image      // the image being hashed, or nil
+	summed int         // number of shards hashed so far
 }
 
-// step goes on with the digest under way, and begins one where it is time. It is called once for each entry.
+// step advances the digest in progress, or starts one if it is due. It is called once per entry.
 func (s *digests) step(l *ledger) {
 	if s.under != nil {
 		s.under.scopes.parts[s.summed].digest()
@@ -37,8 +38,8 @@ func (s *digests) step(l *ledger) {
 	}
 }
 
-// compare holds a leader's digest against this replica's own. One that differs has gone another way, and goes no further: nobody can tell which of its numbers are right. A replica
-// that has no digest of that state, because it began later or is of another build, has nothing to compare.
+// compare freezes the ledger if the leader's digest differs from the local one. It does nothing if
+// there is no local digest for that index and snapshot version.
 func (s *digests) compare(l *ledger, c *digest) {
 	if c.layout != snapshotVersion {
 		return
@@ -50,21 +51,23 @@ func (s *digests) compare(l *ledger, c *digest) {
 	}
 }
 
-// tellDigest puts the newest digest into the log.
-func (h *Holder) tellDigest(l *ledger) {
-	if newest := &h.desk.machine.sums.whole[0]; newest.index > l.digested {
+// proposeDigest proposes the latest digest unless the log already has it.
+func (h *Holder) proposeDigest(l *ledger) {
+	if newest := &h.engine.machine.sums.whole[0]; newest.index > l.digested {
 		h.propose("digest", &digest{newest.index, snapshotVersion, string(newest.sum[:])})
 	}
 }
 
-// Newest returns the newest digest that this replica has of itself, and the entry behind which it was taken; 0: none yet.
+// Newest returns the replica's latest periodic state hash and its log index. The index is 0 if
+// there is none yet.
 func (m *Machine) Newest() (index uint64, sum [sha256.Size]byte) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.sums.whole[0].index, m.sums.whole[0].sum
 }
 
-// Agrees holds another replica's digest against this one's own. It is not known to agree where this one has none of that state.
+// Agrees compares another replica's state hash with the local one. known is false if there is no
+// local hash for index.
 func (m *Machine) Agrees(index uint64, sum [sha256.Size]byte) (same, known bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

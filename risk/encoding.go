@@ -207,10 +207,10 @@ func (c *adopt) decode(d *decoder) {
 func (c digest) encode(e *encoder)  { e.uint(c.index); e.uint(c.layout); e.string(c.sum) }
 func (c *digest) decode(d *decoder) { c.index, c.layout, c.sum = d.uint(), d.uint(), d.string() }
 
-func (c lost) encode(e *encoder)  { e.string(c.account); e.uint(c.inc); e.dayLost(c.dayLost) }
-func (c *lost) decode(d *decoder) { c.account, c.inc, c.dayLost = d.string(), d.uint(), d.dayLost() }
+func (c lost) encode(e *encoder)  { e.string(c.account); e.uint(c.inc); e.dayLost(c.dailyLoss) }
+func (c *lost) decode(d *decoder) { c.account, c.inc, c.dailyLoss = d.string(), d.uint(), d.dayLost() }
 
-func (e *encoder) dayLost(v dayLost) {
+func (e *encoder) dayLost(v dailyLoss) {
 	e.int(v.begun)
 	e.amount(v.lost)
 	e.amount(v.fallen)
@@ -223,10 +223,10 @@ func (e *encoder) dayLost(v dayLost) {
 	}
 }
 
-func (d *decoder) dayLost() dayLost {
-	v := dayLost{begun: d.int(), lost: d.amount(), fallen: d.amount(), more: d.bool()}
+func (d *decoder) dayLost() dailyLoss {
+	v := dailyLoss{begun: d.int(), lost: d.amount(), fallen: d.amount(), more: d.bool()}
 	for range d.list() {
-		v.held = append(v.held, stake{d.string(), market.Qty(d.int()), market.Price(d.int())})
+		v.held = append(v.held, markedPosition{d.string(), market.Qty(d.int()), market.Price(d.int())})
 	}
 	return v
 }

@@ -22,7 +22,7 @@ func (w *smallWorld) key() [16]byte {
 	e.uint(w.ledger.opened)
 	e.uint(uint64(w.acts))
 	e.uint(uint64(len(w.ledger.latches)<<1 | len(w.ledger.cleared)))
-	for _, x := range w.ledger.wanted {
+	for _, x := range w.ledger.approvals {
 		e.string(x.what)
 	}
 	if p := w.ledger.phases[Firm]; p != nil {

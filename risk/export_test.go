@@ -19,7 +19,7 @@ func (g *Gate) BookSums(strategy string, i market.Instrument) (leafLong, leafSho
 func (g *Gate) Standing(strategy string, i market.Instrument) func() (pos, buys market.Qty, ok bool) {
 	at := g.find(strategy, i).at
 	return func() (pos, buys market.Qty, ok bool) {
-		all, _, ok := g.standings()
+		all, _, ok := g.snapshotLeaves()
 		if !ok {
 			return 0, 0, false
 		}
@@ -31,7 +31,7 @@ func (g *Gate) Standing(strategy string, i market.Instrument) func() (pos, buys 
 func (h *Holder) Lost(p Proposal) { h.lost(p) }
 
 // SetLooked sets the hook that is called when all modes were looked at.
-func (d *Desk) SetLooked(f func(Reading)) { d.events.Looked = f }
+func (e *Engine) SetLooked(f func(Reading)) { e.events.Looked = f }
 
 // KindOf names a command, and says how many amounts a Sync returns.
 func KindOf(cmd []byte) (kind string, returns int) {
@@ -58,8 +58,8 @@ func HelloOfBuild(node string, epoch uint32, reads uint64) []byte {
 }
 
 // Taken is what the log says when a node is given up and another one has its account.
-func Taken(d *Desk, account, by string) (cmds [][]byte) {
-	l := d.machine.ledger
+func Taken(e *Engine, account, by string) (cmds [][]byte) {
+	l := e.machine.ledger
 	a := l.accounts[account]
 	for _, c := range []body{&orphan{node: a.owner, inc: a.inc, seq: l.nodes[a.owner].seq}, &adopt{account, by, l.nodes[by].inc, a.owner}} {
 		b, err := encodeCommand(header{actor: by}, c)
@@ -72,8 +72,8 @@ func Taken(d *Desk, account, by string) (cmds [][]byte) {
 }
 
 // Orphaned reports whether what former lives had of an account is still charged.
-func Orphaned(d *Desk, account string) bool {
-	return len(d.machine.ledger.accounts[account].orphans) > 0
+func Orphaned(e *Engine, account string) bool {
+	return len(e.machine.ledger.accounts[account].orphans) > 0
 }
 
 // Greeted lists the accounts that a hello is for; nil for another command.
@@ -86,36 +86,36 @@ func Greeted(cmd []byte) []string {
 }
 
 // DayLost reports whether the ledger knows what the day of an account has lost.
-func DayLost(d *Desk, account string) bool {
-	a := d.machine.ledger.accounts[account]
+func DayLost(e *Engine, account string) bool {
+	a := e.machine.ledger.accounts[account]
 	return a != nil && a.lost.begun != 0
 }
 
 // Lives reports whether the ledger knows a living incarnation of a node.
-func Lives(d *Desk, node string) bool {
-	n := d.machine.ledger.nodes[node]
+func Lives(e *Engine, node string) bool {
+	n := e.machine.ledger.nodes[node]
 	return n != nil && n.inc != 0
 }
 
 // SetRuled sets the hook that is told refusals.
-func (d *Desk) SetRuled(f func(Refusal, func() Case)) { d.events.Ruled = f }
+func (e *Engine) SetRuled(f func(Refusal, func() Case)) { e.events.Ruled = f }
 
 // CaseNow is what an intent would be judged by now, of which nothing was asked yet.
 func (g *Gate) CaseNow(in Intent, now Reading) Case {
-	if g.results.unjudged {
+	if g.pnl.unchecked {
 		g.Watch(now) // as a check does
 	}
 	if g.unpriced > 0 {
 		g.priceRestored() // as a check does
 	}
 	v := g.view.Load()
-	g.saw = sight{view: v, asked: in.Type, short: in.Short, mode: Closed, held: g.desk.permission.Load()}
+	g.inputs = checkInputs{view: v, asked: in.Type, short: in.Short, mode: Closed, held: g.engine.permission.Load()}
 	if v != nil {
-		l, r := g.judgedBy(v, &in)
-		g.saw.mode, _ = g.mode(v, l, r)
+		l, r := g.ruleFor(v, &in)
+		g.inputs.mode, _ = g.mode(v, l, r)
 	}
-	if g.saw.venueFull = !g.desk.venueRate.claim(now.Mono); !g.saw.venueFull {
-		g.desk.venueRate.release(false, now.Mono)
+	if g.inputs.venueFull = !g.engine.venueRate.claim(now.Mono); !g.inputs.venueFull {
+		g.engine.venueRate.release(false, now.Mono)
 	}
 	return g.caseOf(in, now, Refusal{Code: CodeNoPermission}) // which leaves the term as it is
 }
@@ -131,6 +131,6 @@ func HelloFor(node, group string, life uint32, accounts ...string) []byte {
 
 // LossAndDrawdown returns the two figures that the loss limits last checked.
 func (g *Gate) LossAndDrawdown() string {
-	d := g.results.day
+	d := g.pnl.day
 	return minusSigned(d.From, d.Last).String() + " " + minusSigned(d.Peak, d.Last).String()
 }

@@ -2,46 +2,46 @@ package risk
 
 import "github.com/failshut/failshut/market"
 
-// flow is what the live orders of one side of one leaf could still execute.
+// flow totals the live orders on one side of a book.
 type flow struct {
-	qty   market.Qty      // sum of leaves
-	cost  market.Notional // sum of the orders' charges, each rounded up
-	floor market.Price    // not above the charge price of any live order; 0 while there is none
+	qty   market.Qty      // total open quantity
+	cost  market.Notional // total notional, rounded up per order
+	floor market.Price    // lower bound on the orders' valuation prices; 0 if there are none
 }
 
-// burden is the worst case of one side: what it would be if every live order of it executed.
-type burden struct {
+// sideExposure is the exposure of one side if all its live orders were filled.
+type sideExposure struct {
 	qty  market.Qty
 	cost market.Notional
 }
 
-// exposure is the worst case of one leaf, or a sum of them. An order moves one side of it, an execution both.
-type exposure struct{ long, short burden }
+// exposure is worst-case long and short exposure. An order changes one side; a fill changes both.
+type exposure struct{ long, short sideExposure }
 
 // of returns the side that orders of s add to.
-func (e *exposure) of(s market.Side) *burden {
+func (e *exposure) of(s market.Side) *sideExposure {
 	if s == market.Sell {
 		return &e.short
 	}
 	return &e.long
 }
 
-// book is the exposure of one leaf in its parts.
+// book holds the position and live orders of one strategy in one instrument.
 type book struct {
-	pos        market.Qty      // signed
-	longCost   market.Notional // charge of a long position, at the charge prices of the orders that made it
-	shortCost  market.Notional // charge of a short one
+	pos        market.Qty      // negative when short
+	longCost   market.Notional // notional charged for a long position, at its orders' valuation prices
+	shortCost  market.Notional // notional charged for a short position
 	buys       flow
 	sells      flow
 	multiplier market.Factor
 }
 
-// worst returns the worst case of one side, if f were its live orders.
+// worst returns the worst-case exposure of side s with live orders f. fits is false on overflow.
 //
-// Quantities are net of position. Notional is per side: the position's charge, and that of live orders but for the part that only
-// reduces the opposite position. That part is taken at the lowest price among them, so that whichever order turns out to be the
-// reducing one, the rest is charged for at least what it may cost. The charge never grows by a fill of an order that is live.
-func (b *book) worst(s market.Side, f *flow) (worst burden, fits bool) {
+// The quantity is net of the position. The notional covers the position and the live orders, less
+// the part that only closes an opposite position. That part is valued at the lowest order price, so
+// no sequence of fills can increase the result.
+func (b *book) worst(s market.Side, f *flow) (worst sideExposure, fits bool) {
 	held := b.longCost
 	qty, fitsQty := f.qty.Plus(b.pos)
 	if s == market.Sell {
@@ -50,7 +50,7 @@ func (b *book) worst(s market.Side, f *flow) (worst burden, fits bool) {
 	}
 	adds, err := b.adding(f, b.opposite(s))
 	cost, fitsCost := held.Plus(adds)
-	return burden{qty, cost}, err == nil && fitsQty && fitsCost
+	return sideExposure{qty, cost}, err == nil && fitsQty && fitsCost
 }
 
 // opposite is the size of the position that orders of a side reduce.
@@ -61,10 +61,10 @@ func (b *book) opposite(s market.Side) market.Qty {
 	return max(0, -b.pos)
 }
 
-// reduces reports whether live orders of a side, executed together, could only bring the position nearer to zero.
+// reduces reports whether filling the quantity live on side s could only reduce the position.
 func (b *book) reduces(s market.Side, live market.Qty) bool { return live <= b.opposite(s) }
 
-// adding returns the charge of what f adds beyond reducing an opposite position of size against.
+// adding returns the notional of f that remains after closing an opposite position of size against.
 func (b *book) adding(f *flow, against market.Qty) (market.Notional, error) {
 	reducing := min(f.qty, against)
 	if reducing == 0 {
@@ -89,7 +89,7 @@ func (b *book) side(s market.Side) *flow {
 	return &b.buys
 }
 
-// change replaces what one order contributes to a flow, or leaves it as it is and returns false where a sum does not fit.
+// change replaces one order's contribution to f. On overflow it returns false and changes nothing.
 func (f *flow) change(oldQty, newQty market.Qty, oldCost, newCost market.Notional, price market.Price) bool {
 	qty, fitsQty := f.qty.Plus(newQty - oldQty)
 	rest, fitsRest := f.cost.Minus(oldCost)
@@ -107,8 +107,9 @@ func (f *flow) change(oldQty, newQty market.Qty, oldCost, newCost market.Notiona
 	return true
 }
 
-// execute moves the position by a signed quantity. What opens or adds is charged with cost, what reduces frees its share of the
-// position's charge, rounded down. price is the charge price of what moved it.
+// execute changes the position by a signed quantity with the given valuation price and notional.
+// The part that reduces the position releases a proportional share of its charge, rounded down. The
+// remainder adds to the charge.
 func (b *book) execute(by market.Qty, price market.Price, cost market.Notional) error {
 	pos, err := b.pos.Add(by)
 	if err != nil {
@@ -150,8 +151,8 @@ func (b *book) execute(by market.Qty, price market.Price, cost market.Notional) 
 	return nil
 }
 
-// take adds a difference, or leaves b as it is and returns false where the sum does not fit.
-func (b *burden) take(by *burden) bool {
+// take adds by to b. On overflow it returns false and changes nothing.
+func (b *sideExposure) take(by *sideExposure) bool {
 	qty, fitsQty := b.qty.Plus(by.qty)
 	cost, fitsCost := b.cost.Plus(by.cost)
 	if !fitsQty || !fitsCost {
@@ -162,26 +163,26 @@ func (b *burden) take(by *burden) bool {
 }
 
 // giveBack undoes take.
-func (b *burden) giveBack(by *burden) {
+func (b *sideExposure) giveBack(by *sideExposure) {
 	b.qty -= by.qty
 	b.cost, _ = b.cost.Sub(by.cost)
 }
 
-// since returns what has come to a burden that was old.
-func (b *burden) since(old *burden) (by burden, fits bool) {
+// since returns b minus old.
+func (b *sideExposure) since(old *sideExposure) (by sideExposure, fits bool) {
 	qty, fitsQty := b.qty.Minus(old.qty)
 	cost, fitsCost := b.cost.Minus(old.cost)
-	return burden{qty, cost}, fitsQty && fitsCost
+	return sideExposure{qty, cost}, fitsQty && fitsCost
 }
 
-// gross is what both sides cost together, and so much more.
+// gross returns long plus short notional, plus more.
 func (e *exposure) gross(more market.Notional) (sum market.Notional, fits bool) {
 	both, fitsBoth := e.long.cost.Plus(e.short.cost)
 	sum, fits = both.Plus(more)
 	return sum, fits && fitsBoth
 }
 
-// first returns the first error that is one, without allocating.
+// first returns the first non-nil error.
 func first(errs ...error) error {
 	for _, err := range errs {
 		if err != nil {
@@ -191,12 +192,13 @@ func first(errs ...error) error {
 	return nil
 }
 
-// amount widens a quantity to the type that the ledger counts everything in; both count 1e-9 units.
+// amount converts a quantity to Notional, which the ledger uses for all measures. Both count 1e-9
+// units.
 func amount(q market.Qty) market.Notional {
 	return market.NotionalFromWords(int64(q)>>63, uint64(q))
 }
 
-// narrow brings an amount back to a quantity, at the bounds of which it stays.
+// narrow converts an amount to a quantity, saturating on overflow.
 func narrow(n market.Notional) market.Qty {
 	hi, lo := n.Words()
 	switch {

@@ -6,51 +6,53 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Gate judges the orders of one account. Its methods are called by one goroutine at a time, the account's orders actor; what other
-// goroutines need of it they read from atomics. A gate never waits, never allocates on a yes, and holds no state about time: it is
-// told the time.
+// Gate runs the pre-trade controls for one account. Unless noted otherwise, its methods must be
+// called from one goroutine at a time, normally the account's order manager. It does not wait for
+// I/O, read a clock or allocate for an accepted order.
 //
-// One pass, cheapest first, the first refusal wins. What passes is reserved in six scopes at once, and stays so until Hold, Execute
-// or Veto say otherwise (invariant I5).
+// Controls run cheapest first and stop at the first refusal. An accepted order's exposure stays
+// reserved until Hold, Execute or Veto changes it.
 type Gate struct {
-	desk    *Desk
+	engine  *Engine
 	account market.Account
-	scope   Scope // everything of the account
+	scope   Scope // the whole account
 
-	view   atomic.Pointer[view]    // limits, capacity and modes, made by the desk
-	local  atomic.Uint32           // mode and reason from what this node alone knows
-	turn   atomic.Uint64           // odd while a call is inside: readers of published leaves try again
-	leaves atomic.Pointer[[]*leaf] // grows only
-	short  atomic.Bool             // somebody was refused, or soon will be, for want of capacity
-	lacked atomic.Bool             // somebody was refused for want of it since there was more
+	view   atomic.Pointer[view]    // limits, capacity and mode, published by the holder
+	local  atomic.Uint32           // node-local mode and reason; see packLocal
+	turn   atomic.Uint64           // seqlock for published exposure; odd during an update
+	leaves atomic.Pointer[[]*leaf] // append-only
+	short  atomic.Bool             // capacity is exhausted or running low
+	lacked atomic.Bool             // an order was refused for lack of capacity since the last view
 
-	entitled map[entitledLeaf]*leaf // not changed after NewDesk, so any goroutine may read it
+	entitled map[entitledLeaf]*leaf // immutable after NewEngine
 
-	lines    map[market.Instrument]*line
-	traders  map[string]*trader
-	total    exposure        // own share of the firm's, too
-	live     market.Notional // charge of all live orders, without netting
-	open     int64           // live orders
-	unpriced int             // restored positions without a price yet
-	broken   atomic.Bool     // a sum left its range: shut for good
-	restored atomic.Bool
-	breaks   atomic.Uint32 // severity of what a difference from the drop copy leaves open
-	duty     atomic.Pointer[onDuty]
-	withheld atomic.Int32 // reports that are set aside: shut while there is one
-	conduct  conduct
-	results  results
-	families map[Cause]family // decisions that come in parts
-	saw      sight            // of the present check
+	lines     map[market.Instrument]*instrumentState
+	traders   map[string]*trader
+	total     exposure        // the account's exposure, which is also its share of the firm's
+	live      market.Notional // notional of all live orders, without netting
+	open      int64           // number of live orders
+	unpriced  int             // restored positions without a price yet
+	broken    atomic.Bool     // a total overflowed; the gate is closed until Restore
+	restored  atomic.Bool
+	breaks    atomic.Uint32 // severity of the mode set by Break
+	ownership atomic.Pointer[ownership]
+	withheld  atomic.Int32 // number of quarantined reports; closes the gate while above 0
+	activity  activity
+	pnl       pnlState
+	parents   map[Cause]parentOrder // parent orders that are being executed as child orders
+	inputs    checkInputs           // inputs of the current check
 
 	orders
 }
 
-// Check judges one intent now. It returns a permit, or a Refusal, which errors.Is can tell apart: ErrShut, ErrNoPermission,
-// ErrNotEntitled, ErrInvalid, ErrInstrument, ErrStalePrice, ErrOverLimit, ErrNoLimit, ErrDuplicate, ErrUnknown, ErrNoCapacity,
-// ErrOverflow. After a refusal nothing is reserved. An intent that amends a live order is charged for the worse of both terms: see
-// replace.go.
+// Check runs the pre-trade controls on in, reserves its exposure and returns a permit to send it. A
+// replace is charged for the worse of its old and new terms.
+//
+// If a control fails, nothing is reserved and the error is a Refusal that matches ErrShut,
+// ErrNoPermission, ErrNotEntitled, ErrInvalid, ErrInstrument, ErrStalePrice, ErrOverLimit,
+// ErrNoLimit, ErrDuplicate, ErrUnknown, ErrNoCapacity or ErrOverflow.
 func (g *Gate) Check(in Intent, now Reading) (p Permit, err error) {
-	if g.results.unjudged {
+	if g.pnl.unchecked {
 		g.Watch(now) // an order must not overtake the first loss check
 	}
 	g.turn.Add(1)
@@ -58,19 +60,19 @@ func (g *Gate) Check(in Intent, now Reading) (p Permit, err error) {
 		p = Permit{}
 	}
 	g.turn.Add(1)
-	if g.desk.events.Checked != nil {
-		g.desk.events.Checked(in, err)
+	if g.engine.events.Checked != nil {
+		g.engine.events.Checked(in, err)
 	}
-	if err != nil && g.desk.events.Ruled != nil {
-		g.ruled(in, now, err)
+	if err != nil && g.engine.events.Ruled != nil {
+		g.reportRefusal(in, now, err)
 	}
 	return p, err
 }
 
-// check fills p in, of which nothing is left when it returns an error.
+// check runs the controls and fills in p. The caller must discard p on error.
 func (g *Gate) check(p *Permit, in *Intent, now Reading) error {
 	v := g.view.Load()
-	g.saw = sight{view: v, asked: in.Type, short: in.Short}
+	g.inputs = checkInputs{view: v, asked: in.Type, short: in.Short}
 	if v == nil {
 		return Refusal{Code: CodeShut, Why: CodeTermOpening, Scope: AccountScope(g.account)}
 	}
@@ -80,13 +82,13 @@ func (g *Gate) check(p *Permit, in *Intent, now Reading) error {
 	}
 	lowers := in.Amends.Order != "" && g.lowers(in)
 	mode, err := g.mode(v, l, r)
-	g.saw.mode = mode
+	g.inputs.mode = mode
 	if err != nil && (!lowers || mode != CancelOnly) {
 		return err
 	}
-	held := g.desk.permission.Load()
-	g.saw.held = held
-	if !held.valid(now) || held.Term != g.desk.logTerm.Load() {
+	held := g.engine.permission.Load()
+	g.inputs.held = held
+	if !held.valid(now) || held.Term != g.engine.logTerm.Load() {
 		return Refusal{Code: CodeNoPermission, Scope: AccountScope(g.account)}
 	}
 	if r == nil || !l.entitled || in.Account != g.account {
@@ -95,56 +97,56 @@ func (g *Gate) check(p *Permit, in *Intent, now Reading) error {
 	if !r.complete {
 		return Refusal{Code: CodeNoLimit, Scope: r.missing.Scope, Limit: r.missing.Measure.String()}
 	}
-	g.saw.read(g.desk.prices, in.Instrument)
-	if err := g.shape(l, in); err != nil {
+	g.inputs.read(g.engine.prices, in.Instrument)
+	if err := g.checkFields(l, in); err != nil {
 		return err
 	}
 	replaces := in.Amends.Order != ""
-	if err := g.inPace(v, r, l, replaces, now.Mono); err != nil {
+	if err := g.checkRate(v, r, l, replaces, now.Mono); err != nil {
 		return err
 	}
-	if g.saw.venueFull = !g.desk.venueRate.claim(now.Mono); g.saw.venueFull {
-		return Refusal{Code: CodeRate, Scope: Firm, Limit: text(int64(g.desk.cfg.Controls.VenueRate)) + " a second at the venue"}
+	if g.inputs.venueFull = !g.engine.venueRate.claim(now.Mono); g.inputs.venueFull {
+		return Refusal{Code: CodeRate, Scope: Firm, Limit: text(int64(g.engine.cfg.Controls.VenueRate)) + " a second at the venue"}
 	}
 	p.gate, p.leaf, p.limits, p.turns, p.lowers = g, l, v.limits, l.out.turns.Load(), lowers
 	p.term, p.inc, p.until, p.asked = held.Term, held.Incarnation, held.Until, in.Type
 	if lowers {
 		err = g.lower(p, l, in)
 	} else {
-		err = g.adds(v, r, p, in, mode, now)
+		err = g.checkAddedRisk(v, r, p, in, mode, now)
 	}
-	g.desk.venueRate.release(err == nil, now.Mono)
+	g.engine.venueRate.release(err == nil, now.Mono)
 	if err == nil {
 		g.sent(v, r, l, replaces, now.Mono)
 	}
 	return err
 }
 
-// adds judges what may add risk: a new order, or better terms of a live one.
-func (g *Gate) adds(v *view, r *rule, p *Permit, in *Intent, mode Mode, now Reading) error {
+// checkAddedRisk checks a new order, or a replace that may increase risk.
+func (g *Gate) checkAddedRisk(v *view, r *rule, p *Permit, in *Intent, mode Mode, now Reading) error {
 	l := p.leaf
 	charge, err := g.price(l, r, in, now)
 	if err != nil {
 		return err
 	}
-	if err := g.ofParent(l, in, now.Mono); err != nil {
+	if err := g.checkParent(l, in, now.Mono); err != nil {
 		return err
 	}
 	if in.Amends.Order != "" {
 		return g.amend(v, r, p, in, mode, charge)
 	}
-	if err := g.repeats(r, l, in, now.Mono); err != nil {
+	if err := g.checkDuplicate(r, l, in, now.Mono); err != nil {
 		return err
 	}
 	if err = g.capacity(v, r, p, in, mode, charge); err == nil {
-		g.joins(in.Parent, now.Mono)
-		g.conduct.twins.add(wish{l.at, in.Side, in.Qty, in.Price}, now.Mono)
+		g.touchParent(in.Parent, now.Mono)
+		g.activity.duplicates.add(duplicateKey{l.at, in.Side, in.Qty, in.Price}, now.Mono)
 	}
 	return err
 }
 
-// mode merges every mode that the order is under; among equally strict ones what this node itself knows explains most. It refuses from
-// CANCEL_ONLY on. It reads nothing that the gate's own goroutine writes, so any goroutine may call it.
+// mode returns the strictest mode that applies to an order, with a Refusal if it is CANCEL_ONLY or
+// CLOSED. On a tie, the node-local reason is reported. It is safe for concurrent use.
 func (g *Gate) mode(v *view, l *leaf, r *rule) (Mode, error) {
 	mode, why := g.localMode()
 	scope, narrowest := &g.scope, &g.scope
@@ -157,11 +159,11 @@ func (g *Gate) mode(v *view, l *leaf, r *rule) (Mode, error) {
 			mode, why, scope = ReduceOnly, CodeBreach, &r.scope
 		}
 	}
-	if mode == Open && g.results.unvalued.Load() != nil {
+	if mode == Open && g.pnl.unvalued.Load() != nil {
 		mode = ReduceOnly
 	}
-	if g.desk.latches.Load() != nil {
-		if m, code, at := g.desk.latched(*narrowest); m.Severity() > mode.Severity() {
+	if g.engine.latches.Load() != nil {
+		if m, code, at := g.engine.latched(*narrowest); m.Severity() > mode.Severity() {
 			mode, why, scope = m, code, &at
 		}
 	}
@@ -171,32 +173,34 @@ func (g *Gate) mode(v *view, l *leaf, r *rule) (Mode, error) {
 	return mode, nil
 }
 
-// localMode is what this node alone knows: journal, session, clock, an orderly stop, a part that fell, a sum out of range.
+// localMode returns the mode required by node-local conditions, such as journal health, session
+// state and shutdown.
 func (g *Gate) localMode() (Mode, Code) {
 	if g.broken.Load() {
 		return Closed, CodeOverflow
 	}
-	if g.desk.dead.Load() {
+	if g.engine.dead.Load() {
 		return Closed, CodeDigest
 	}
-	if g.desk.stopping.Load() {
+	if g.engine.stopping.Load() {
 		return Closed, CodeStopping
 	}
-	if why := g.desk.fallen.Load(); why != nil {
+	if why := g.engine.fallen.Load(); why != nil {
 		return Closed, *why
 	}
 	if g.withheld.Load() > 0 {
 		return Closed, CodeEvidenceWaits
 	}
 	mode, why := unpackLocal(g.local.Load())
-	if broke := g.broke(); broke.Severity() > mode.Severity() {
+	if broke := g.breakMode(); broke.Severity() > mode.Severity() {
 		return broke, CodeBreak
 	}
 	return mode, why
 }
 
-// shape judges what the intent says by itself and by its contract.
-func (g *Gate) shape(l *leaf, in *Intent) error {
+// checkFields validates the intent against the restricted list, the contract and the trading
+// status.
+func (g *Gate) checkFields(l *leaf, in *Intent) error {
 	c := &l.contract
 	switch {
 	case l.restricted:
@@ -211,8 +215,8 @@ func (g *Gate) shape(l *leaf, in *Intent) error {
 		return Refusal{Code: CodeInvalid, Value: "a buy that is marked as a short sale"}
 	case in.TTL < 0:
 		return Refusal{Code: CodeInvalid, Value: "ttl " + in.TTL.String()}
-	case !g.desk.phases.allow(g.saw.quote.Status, in.Type):
-		return phaseRefusal(g.saw.quote.Status, in.Type)
+	case !g.engine.phases.allow(g.inputs.quote.Status, in.Type):
+		return phaseRefusal(g.inputs.quote.Status, in.Type)
 	case in.Qty <= 0 || !c.OnLot(in.Qty):
 		return Refusal{Code: CodeLot, Value: in.Qty.String(), Limit: c.Lot.String()}
 	case in.Qty < c.MinQty:
@@ -234,12 +238,12 @@ func (g *Gate) shape(l *leaf, in *Intent) error {
 // reference returns the price that an order is collared against. An order that adds risk also needs
 // a value for every position of the account.
 func (g *Gate) reference(l *leaf, s market.Side, exit bool, now int64) (market.Price, error) {
-	quote := &g.saw.quote
-	ref := quote.reference(g.desk.reference)
+	quote := &g.inputs.quote
+	ref := quote.reference(g.engine.reference)
 	if exit {
-		ref = quote.exitReference(g.desk.reference, s)
+		ref = quote.exitReference(g.engine.reference, s)
 	}
-	if !g.saw.known || !quote.current(now, g.desk.maxAge) || ref == 0 {
+	if !g.inputs.known || !quote.current(now, g.engine.maxAge) || ref == 0 {
 		return 0, Refusal{Code: CodeStalePrice, Scope: l.scopes[5], Value: quote.State.String()}
 	}
 	if exit {
@@ -248,8 +252,9 @@ func (g *Gate) reference(l *leaf, s market.Side, exit bool, now int64) (market.P
 	return ref, g.requireValued()
 }
 
-// price judges quantity and price against the market, and returns the price the order is charged at for life: what a buy may cost at
-// most, and what a sell may bring at most, since a sell may fill above its limit.
+// price checks the order's size and collar, and returns the price at which its exposure is valued.
+// That is the limit price for a limit buy, and the top of the collar for a sell or stop order,
+// which may fill higher.
 func (g *Gate) price(l *leaf, r *rule, in *Intent, now Reading) (market.Price, error) {
 	exit := g.isExit(l, in)
 	ref, err := g.reference(l, in.Side, exit, now.Mono)
@@ -268,10 +273,10 @@ func (g *Gate) price(l *leaf, r *rule, in *Intent, now Reading) (market.Price, e
 	}
 	high := top
 	if !exit {
-		low, high = l.line.window.narrow(r, low, top, ref, now.Mono, int64(g.desk.cfg.Controls.CollarWindow))
+		low, high = l.line.window.narrow(r, low, top, ref, now.Mono, int64(g.engine.cfg.Controls.CollarWindow))
 	}
 	if in.Type == market.Market {
-		if !g.desk.marketAtCollar {
+		if !g.engine.marketAtCollar {
 			return 0, Refusal{Code: CodeMarketNoCollar, Scope: l.scopes[5]}
 		}
 		if ok := l.atCollar(in, low, high); !ok {
@@ -287,7 +292,7 @@ func (g *Gate) price(l *leaf, r *rule, in *Intent, now Reading) (market.Price, e
 	return in.Price, nil
 }
 
-// capacity judges the worst case that a new order would make in its six scopes, and reserves it.
+// capacity checks a new order's worst-case exposure in all six scopes and reserves it.
 func (g *Gate) capacity(v *view, r *rule, p *Permit, in *Intent, mode Mode, at market.Price) error {
 	l := p.leaf
 	cost, err := market.Worth(at, in.Qty, l.contract.Multiplier, true)
@@ -304,50 +309,51 @@ func (g *Gate) capacity(v *view, r *rule, p *Permit, in *Intent, mode Mode, at m
 	if !after.change(0, in.Qty, market.Notional{}, cost, at) {
 		return Refusal{Code: CodeOverflow, Scope: l.scopes[5]}
 	}
-	by, err := g.judge(v, r, l, in, mode, &after, cost, 1)
+	by, err := g.checkExposure(v, r, l, in, mode, &after, cost, 1)
 	if err != nil {
 		return err
 	}
-	if err := g.crossesOwn(l, in); err != nil { // last: older orders make way only for one that may leave
+	if err := g.checkSelfTrade(l, in); err != nil { // checked last, so resting orders are cancelled only for an otherwise valid order
 		return err
 	}
 	p.intent, p.reduces, p.charge = *in, l.reduces(in.Side, after.qty), cost
 	return g.reserve(p, in, &after, &by, at)
 }
 
-// judge holds the live orders of an order's side, that one among them, against all that bounds them: what it adds to the value of live orders, and so many
-// orders more. It returns what it adds to every sum. The other side stays as it is.
-func (g *Gate) judge(v *view, r *rule, l *leaf, in *Intent, mode Mode, after *flow, cost market.Notional, more int64) (burden, error) {
+// checkExposure checks an order against the account and exposure limits, and returns the exposure
+// that it adds. after is the order's side with the order included. cost and more are the increases
+// in live notional and in the number of open orders.
+func (g *Gate) checkExposure(v *view, r *rule, l *leaf, in *Intent, mode Mode, after *flow, cost market.Notional, more int64) (sideExposure, error) {
 	if (mode == ReduceOnly || in.ReduceOnly) && !l.reduces(in.Side, after.qty) {
-		return burden{}, l.notReducing(mode, in.Qty)
+		return sideExposure{}, l.notReducing(mode, in.Qty)
 	}
-	if err := g.ofAccount(v, l, cost, more); err != nil {
-		return burden{}, err
+	if err := g.checkAccount(v, l, cost, more); err != nil {
+		return sideExposure{}, err
 	}
 	worst, fitsWorst := l.worst(in.Side, after)
 	by, fits := worst.since(l.now.of(in.Side))
 	if !fitsWorst || !fits {
-		return burden{}, Refusal{Code: CodeOverflow, Scope: l.scopes[5]}
+		return sideExposure{}, Refusal{Code: CodeOverflow, Scope: l.scopes[5]}
 	}
-	if err := g.covered(l, in, by.qty); err != nil {
-		return burden{}, err
+	if err := g.checkShortSale(l, in, by.qty); err != nil {
+		return sideExposure{}, err
 	}
-	short, err := g.within(r, l, in.Side, &by)
+	short, err := g.checkLimits(r, l, in.Side, &by)
 	if err != nil {
-		return burden{}, err
+		return sideExposure{}, err
 	}
-	if err := g.inAll(v, r, l, by.cost); err != nil {
-		return burden{}, err
+	if err := g.checkCredit(v, r, l, by.cost); err != nil {
+		return sideExposure{}, err
 	}
 	if short >= 0 {
 		g.lacked.Store(true)
 		g.wantCapacity(l, in.Side, in.Qty, cost)
-		return burden{}, Refusal{Code: CodeNoCapacity, Scope: l.scopes[short]}
+		return sideExposure{}, Refusal{Code: CodeNoCapacity, Scope: l.scopes[short]}
 	}
 	return by, nil
 }
 
-// reducesNow is book.reduces of what is published, so any goroutine may ask.
+// reducesNow is like book.reduces, but reads the published values and is safe for concurrent use.
 func (l *leaf) reducesNow(s market.Side) bool {
 	pos, live := l.out.pos.Load(), l.out.sells.Load()
 	if s == market.Buy {
@@ -356,7 +362,8 @@ func (l *leaf) reducesNow(s market.Side) bool {
 	return live <= max(0, pos)
 }
 
-// notReducing refuses an order that would open or widen a position. It reads what is published, so any goroutine may call it.
+// notReducing returns the refusal for an order that violates reduce-only. It is safe for concurrent
+// use.
 func (l *leaf) notReducing(mode Mode, size market.Qty) error {
 	r := Refusal{Code: CodeReduceOnly, Scope: l.scopes[5], Value: size.String(), Limit: market.Qty(l.out.pos.Load()).String()}
 	if mode == ReduceOnly {

@@ -6,7 +6,7 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// GatezBody is the answer of `/gatez`, field by field as documented.
+// GatezBody is the JSON response of the /gatez endpoint.
 type GatezBody struct {
 	Open        bool            `json:"open"`
 	Mode        Mode            `json:"mode"`
@@ -24,14 +24,15 @@ type GatezBody struct {
 	Latches     []GatezLatch    `json:"latches"`
 }
 
-// GatezReason is one cause. Since is RFC 3339 UTC, null when nobody saw it begin.
+// GatezReason is one reason why trading is restricted. Since is in RFC 3339 UTC, or null if
+// unknown.
 type GatezReason struct {
 	Code  Code    `json:"code"`
 	Scope Scope   `json:"scope"`
 	Since *string `json:"since"`
 }
 
-// GatezPermission is the node's permission, judged at the request.
+// GatezPermission is the state of the node's trading lease at the time of the request.
 type GatezPermission struct {
 	Valid  bool   `json:"valid"`
 	Term   uint64 `json:"term"`
@@ -44,7 +45,7 @@ type GatezScope struct {
 	Mode  Mode  `json:"mode"`
 }
 
-// GatezLatch is one latch of this process.
+// GatezLatch describes an active kill switch latch.
 type GatezLatch struct {
 	TripID string  `json:"trip_id"`
 	Scope  Scope   `json:"scope"`
@@ -55,39 +56,39 @@ type GatezLatch struct {
 	State  string  `json:"state"`
 }
 
-// Gatez answers how the gates stand now: of the scope given as text, or of every account of this node when it is empty. It is open
-// only when all of them are OPEN under a valid permission; a scope that cannot be read, or whose account has no gate here, is CLOSED.
-// It reads atomics only, so it answers with everything else dead, and tests the deadlines anew each time.
-func (d *Desk) Gatez(now Reading, scope string) GatezBody {
-	s := d.status.Load()
+// Gatez returns the gate status for a scope, or for all of this node's accounts if scope is empty.
+// Open is true only if all are OPEN and the lease is valid at now. An invalid scope or unknown
+// account is CLOSED. Gatez takes no locks, so it works even when the rest of the node is stuck.
+func (e *Engine) Gatez(now Reading, scope string) GatezBody {
+	s := e.status.Load()
 	if s == nil {
-		s = &Status{Node: d.cfg.Node, Phase: "TERM_OPENING"}
+		s = &Status{Node: e.cfg.Node, Phase: "TERM_OPENING"}
 	}
 	body := GatezBody{
 		Node: s.Node, Incarnation: s.Incarnation, Term: s.Term, Phase: s.Phase, Epoch: s.Epoch, Revision: s.Revision,
-		Why: []GatezReason{}, Scopes: []GatezScope{{Firm, s.Firm.Merge(d.firmLatch())}}, Latches: []GatezLatch{},
+		Why: []GatezReason{}, Scopes: []GatezScope{{Firm, s.Firm.Merge(e.firmLatch())}}, Latches: []GatezLatch{},
 		OpenedAt: stamp(int64(s.OpenedAt)), ShutAt: stamp(int64(s.ShutAt)),
 	}
-	if p := d.permission.Load(); p != nil {
-		body.Permission = GatezPermission{Valid: p.valid(now) && p.Term == d.logTerm.Load(), Term: p.Term}
+	if p := e.permission.Load(); p != nil {
+		body.Permission = GatezPermission{Valid: p.valid(now) && p.Term == e.logTerm.Load(), Term: p.Term}
 		if p.valid(now) {
 			body.Permission.LeftMS = min(p.Until.Mono-now.Mono, p.Until.Wall-now.Wall) / 1e6
 		}
 	}
-	mode, why := d.modeOf(now, scope, &body)
+	mode, why := e.modeOf(now, scope, &body)
 	body.Mode, body.Open = mode, mode == Open && body.Permission.Valid
 	for _, r := range why {
 		body.Why = append(body.Why, GatezReason{r.Code, r.Scope, stamp(s.since[r])})
 	}
 	if !body.Open && body.OpenedAt != nil {
 		body.OpenedAt = nil
-		if p := d.permission.Load(); p != nil && !p.valid(now) {
+		if p := e.permission.Load(); p != nil && !p.valid(now) {
 			body.ShutAt = stamp(min(p.Until.Wall, now.Wall))
 		}
 	}
-	for _, t := range d.Latches() {
+	for _, t := range e.Latches() {
 		state := "PENDING"
-		if d.Confirmed(t.ID) {
+		if e.Confirmed(t.ID) {
 			state = "CONFIRMED"
 		}
 		body.Latches = append(body.Latches, GatezLatch{t.ID, t.Scope, t.Mode, t.By, t.Reason, stamp(int64(t.At)), state})
@@ -98,14 +99,14 @@ func (d *Desk) Gatez(now Reading, scope string) GatezBody {
 	return body
 }
 
-// firmLatch is the mode that firm latches hold, whatever the log says.
-func (d *Desk) firmLatch() Mode {
-	m, _, _ := d.latched(Firm)
+// firmLatch returns the mode imposed by firm-wide latches, including those not yet replicated.
+func (e *Engine) firmLatch() Mode {
+	m, _, _ := e.latched(Firm)
 	return m
 }
 
-// modeOf judges the scope asked for, and lists the accounts it looked at.
-func (d *Desk) modeOf(now Reading, scope string, body *GatezBody) (Mode, []Reason) {
+// modeOf returns a scope's mode and reasons, and adds the matching accounts to body.
+func (e *Engine) modeOf(now Reading, scope string, body *GatezBody) (Mode, []Reason) {
 	k := Firm
 	if scope != "" {
 		var err error
@@ -117,13 +118,13 @@ func (d *Desk) modeOf(now Reading, scope string, body *GatezBody) (Mode, []Reaso
 	var why []Reason
 	seen := map[Reason]bool{}
 	found := false
-	for _, a := range d.accounts {
-		if k.Account != All && k.Account != string(a) || !d.Here(a) {
+	for _, a := range e.accounts {
+		if k.Account != All && k.Account != string(a) || !e.Here(a) {
 			continue
 		}
 		found = true
-		m, reasons := d.Mode(a, now)
-		if latched, code, at := d.latched(k); latched.Severity() > m.Severity() {
+		m, reasons := e.Mode(a, now)
+		if latched, code, at := e.latched(k); latched.Severity() > m.Severity() {
 			m, reasons = latched, append([]Reason{{code, at}}, reasons...)
 		}
 		body.Scopes = append(body.Scopes, GatezScope{AccountScope(a), m})

@@ -2,8 +2,8 @@ package risk
 
 import "github.com/failshut/failshut/market"
 
-// Veto frees the reservation of an intent that is proven not to have been sent: its permit was refused before the bytes left, and
-// the veto stands in the journal. An id that is not reserved is ignored.
+// Veto releases the reservation of an order that was never sent, and invalidates its permit. The
+// caller must have recorded the veto in the journal. Unknown IDs are ignored.
 func (g *Gate) Veto(id market.ClOrdID) {
 	n, ok := g.slotOf(id)
 	if !ok {
@@ -16,17 +16,19 @@ func (g *Gate) Veto(id market.ClOrdID) {
 	g.hold(n, 0, s.price, false)
 }
 
-// Hold sets what an order could still execute, as the order machine knows it: after every change of an order, also of one that this
-// gate never saw, which is charged without being asked. Only a quantity of 0 frees capacity, and the caller gives it only for a fact
-// of the venue or a proof that nothing was sent (invariant I5). Repeating it is harmless, and it may come before or after the
-// Execute of the same report.
+// Hold sets the quantity that an order could still execute. Call it after every change to an order.
+// An order that did not pass through Check is charged unconditionally.
+//
+// A quantity of 0 releases the reservation, so pass it only if the venue has ended the order or it
+// was provably never sent. Hold is idempotent and may come before or after Execute for the same
+// report.
 func (g *Gate) Hold(h Held) {
 	g.turn.Add(1)
 	defer g.turn.Add(1)
 	g.charge(h)
 }
 
-// charge is Hold inside a turn.
+// charge implements Hold. The caller holds the seqlock.
 func (g *Gate) charge(h Held) {
 	if h.Qty > 0 || h.Unknown {
 		g.dropReusedID(h.Order, h.Instrument, h.Side)
@@ -37,7 +39,7 @@ func (g *Gate) charge(h Held) {
 			return
 		}
 		if n = g.foreign(h); n < 0 {
-			g.broken.Store(true) // more live orders than slots: what is charged is no longer known
+			g.broken.Store(true) // out of slots, so exposure can no longer be tracked
 			return
 		}
 	}
@@ -61,7 +63,8 @@ func (g *Gate) dropReusedID(id market.ClOrdID, i market.Instrument, side market.
 	}
 }
 
-// foreign makes a slot for an order that did not come through Check: restored, adopted, or reported by the venue as somebody else's.
+// foreign allocates a slot for an order that did not pass through Check, such as a restored or
+// externally entered one. It returns -1 if none is free.
 func (g *Gate) foreign(h Held) int32 {
 	l := g.leaf(h.Strategy, h.Instrument)
 	n := g.take(h.Order)
@@ -75,17 +78,17 @@ func (g *Gate) foreign(h Held) int32 {
 	return n
 }
 
-// chargeOf returns the price that an order is charged at by what Hold says of it: a sell may fill above its limit, up to the top of
-// the collar where a price is to be had.
+// chargeOf returns the valuation price for h. A sell may fill above its limit, so it is valued at
+// no less than the highest quoted price.
 func (g *Gate) chargeOf(h Held) market.Price {
 	if h.Side != market.Sell {
 		return h.Price
 	}
-	quote, _ := g.desk.prices.Price(h.Instrument)
+	quote, _ := g.engine.prices.Price(h.Instrument)
 	return max(h.Price, quote.Ask, quote.Bid, quote.Last)
 }
 
-// hold changes one order's slot, its leaf and every sum.
+// hold updates an order's slot and all exposure totals.
 func (g *Gate) hold(n int32, qty market.Qty, at market.Price, doubt bool) {
 	s := &g.slots[n]
 	l := s.leaf
@@ -97,8 +100,8 @@ func (g *Gate) hold(n int32, qty market.Qty, at market.Price, doubt bool) {
 	case !wanted && s.live:
 		g.open--
 	}
-	if s.doubt != doubt {
-		s.doubt = doubt
+	if s.unknown != doubt {
+		s.unknown = doubt
 		if doubt {
 			l.line.unknown++
 		} else {
@@ -121,7 +124,8 @@ func (g *Gate) hold(n int32, qty market.Qty, at market.Price, doubt bool) {
 	}
 }
 
-// live returns the charge of what an order could still execute: of the whole of it less of what has executed, each rounded up.
+// live returns the notional of an order's open quantity, computed as total minus executed so that
+// rounding errors do not accumulate.
 func (b *book) live(cum, leaves market.Qty, at market.Price) (market.Notional, error) {
 	whole, err := cum.Add(leaves)
 	if err != nil {
@@ -138,8 +142,8 @@ func (b *book) live(cum, leaves market.Qty, at market.Price) (market.Notional, e
 	return all.Sub(done)
 }
 
-// Execute takes one fact of the venue into the position: a fill, a bust or the change that a correction makes. The caller counts
-// each ExecID once (invariant I6). It does not change what the order could still execute; Hold does.
+// Execute applies a fill, bust or correction to the position. The caller must deduplicate by
+// ExecID, and must call Hold to update the order's open quantity.
 func (g *Gate) Execute(e Execution) {
 	if e.Qty == 0 && e.Was == 0 || !e.Side.Valid() {
 		return
@@ -148,9 +152,9 @@ func (g *Gate) Execute(e Execution) {
 	defer g.turn.Add(1)
 	l := g.leaf(e.Strategy, e.Instrument)
 	if !l.listed || e.Price == 0 {
-		g.results.unjudged = true // the position may have no value
+		g.pnl.unchecked = true // the position may have no value
 	}
-	if g.paid(l, &e) != nil {
+	if g.bookCash(l, &e) != nil {
 		g.broken.Store(true)
 		return
 	}
@@ -172,11 +176,12 @@ func (g *Gate) Execute(e Execution) {
 	}
 }
 
-// moved returns the charge price of an execution and the charge that goes from the order to the position with it.
+// moved returns an execution's valuation price and the notional that it moves from the order to the
+// position. It returns false on overflow.
 func (g *Gate) moved(l *leaf, e Execution) (market.Price, market.Notional, bool) {
 	n, known := g.slotOf(e.Order)
 	if !known || g.slots[n].leaf != l || g.slots[n].side != e.Side {
-		g.part(e.Parent, e.Qty)
+		g.addParentFill(e.Parent, e.Qty)
 		size, at := max(e.Qty, -e.Qty), max(e.Price, -e.Price) // a negative charge would free capacity
 		cost, err := market.Worth(at, size, l.multiplier, true)
 		return at, cost, err == nil
@@ -194,7 +199,7 @@ func (g *Gate) moved(l *leaf, e Execution) (market.Price, market.Notional, bool)
 		return 0, market.Notional{}, false
 	}
 	s.cum = after
-	g.part(s.parent, after-before)
+	g.addParentFill(s.parent, after-before)
 	left, err := l.live(after, s.leaves, s.price)
 	if err != nil {
 		return 0, market.Notional{}, false
@@ -203,10 +208,9 @@ func (g *Gate) moved(l *leaf, e Execution) (market.Price, market.Notional, bool)
 	return at, cost, true
 }
 
-// Restore makes the gate what the replayed journal says: positions, and what orders could still execute. It is called once by each
-// incarnation of the account's orders actor before anything else, with nothing when there is nothing; until then the account stays
-// shut. Whatever the gate held before is forgotten, since the journal knows more; permits given before are void. It is one turn:
-// nobody reads positions without the orders, or what was before without what is now.
+// Restore atomically replaces the gate's positions and live orders with those recovered from the
+// journal, and invalidates all earlier permits. The order manager must call it first on every
+// start, even with nothing to restore. The account cannot open before the first call.
 func (g *Gate) Restore(positions []Position, held []Held) {
 	g.turn.Add(1)
 	g.forget()
@@ -226,28 +230,28 @@ func (g *Gate) Restore(positions []Position, held []Held) {
 	}
 	for _, h := range held {
 		g.charge(h)
-		g.part(h.Parent, h.Done)
+		g.addParentFill(h.Parent, h.Done)
 	}
-	g.recallDay()
-	g.results.unjudged = true
+	g.loadDay()
+	g.pnl.unchecked = true
 	if _, _, err := g.revalue(); err != nil {
 		g.broken.Store(true)
 	}
 	g.turn.Add(1)
 	g.restored.Store(true)
-	g.desk.wake()
+	g.engine.wake()
 }
 
-// Restored reports whether Restore was called: until then the account stays shut. Safe for any number of goroutines.
+// Restored reports whether Restore has been called. It is safe for concurrent use.
 func (g *Gate) Restored() bool { return g.restored.Load() }
 
-// forget empties orders and exposures; leaves stay, since rules are by leaf.
+// forget clears all orders and exposure. It keeps the leaves, because rules are indexed by leaf.
 func (g *Gate) forget() {
 	clear(g.ids.entries)
 	for i := range g.slots {
 		s := &g.slots[i]
 		s.ticket.Store(s.ticket.Load() | 1)
-		s.id, s.known, s.live, s.doubt, s.leaves, s.cum, s.price, s.cost = "", false, false, false, 0, 0, 0, market.Notional{}
+		s.id, s.known, s.live, s.unknown, s.leaves, s.cum, s.price, s.cost = "", false, false, false, 0, 0, 0, market.Notional{}
 		g.idle[i] = int32(i)
 	}
 	g.idleAt, g.idleLen, g.working = 0, len(g.idle), g.working[:0]
@@ -258,8 +262,8 @@ func (g *Gate) forget() {
 		l.line.sum, l.line.unknown, l.line.touch = exposure{}, 0, noTouch
 		l.publish()
 	}
-	clear(g.families)
-	g.results.cash, g.results.marked = market.Notional{}, g.results.marked[:0]
+	clear(g.parents)
+	g.pnl.cash, g.pnl.marked = market.Notional{}, g.pnl.marked[:0]
 	g.total, g.live, g.open, g.unpriced = exposure{}, market.Notional{}, 0, 0
 	g.broken.Store(false)
 }
@@ -270,7 +274,7 @@ func (g *Gate) priceRestored() bool {
 		if !l.unpriced {
 			continue
 		}
-		quote, _ := g.desk.prices.Price(l.instrument)
+		quote, _ := g.engine.prices.Price(l.instrument)
 		at := max(quote.Bid, quote.Ask, quote.Last)
 		if quote.State != PriceLive || at <= 0 {
 			continue

@@ -6,16 +6,16 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// ids finds an order's slot by its id. Each order comes in, and displaces the id of one that ended long ago; so the table is made for that: entries of eight
-// bytes in one array that never grows, searched from where the id's hash points to up to the first free one (open addressing, linear probing).
+// ids maps order IDs to slots. It is a fixed-size hash table with linear probing, built for one
+// insertion and one deletion per order without allocation.
 type ids struct {
 	seed    maphash.Seed
-	entries []idEntry // a power of two of them, at least four times as many as slots: most searches end where they begin
+	entries []idEntry // length is a power of two, at least four times the slot count
 }
 
 type idEntry struct {
 	hash uint32
-	slot int32 // one more than the slot's number; 0: free
+	slot int32 // slot index plus 1; 0 if empty
 }
 
 func newIDs(slots int) ids {
@@ -28,13 +28,13 @@ func newIDs(slots int) ids {
 
 func (t *ids) hash(id market.ClOrdID) uint32 { return uint32(maphash.String(t.seed, string(id))) }
 
-// after is the place behind another one; the last is followed by the first.
+// after returns the next index, wrapping around.
 func (t *ids) after(at uint32) uint32 { return (at + 1) & uint32(len(t.entries)-1) }
 
-// home is where the search for a hash begins.
+// home returns the first index to probe for a hash.
 func (t *ids) home(hash uint32) uint32 { return hash & uint32(len(t.entries)-1) }
 
-// put adds an id that is not there.
+// put inserts an ID, which must not be present.
 func (t *ids) put(hash uint32, slot int32) {
 	at := t.home(hash)
 	for t.entries[at].slot != 0 {
@@ -43,22 +43,22 @@ func (t *ids) put(hash uint32, slot int32) {
 	t.entries[at] = idEntry{hash, slot + 1}
 }
 
-// drop takes out the id of a slot, and closes the gap: what was only behind it because its own place was taken moves up.
+// drop deletes a slot's ID and shifts later entries back to close the gap.
 func (t *ids) drop(hash uint32, slot int32) {
 	gap := t.home(hash)
 	for t.entries[gap].slot != slot+1 {
 		gap = t.after(gap)
 	}
 	for at := t.after(gap); t.entries[at].slot != 0; at = t.after(at) {
-		if e := t.entries[at]; t.way(t.home(e.hash), at) >= t.way(gap, at) {
+		if e := t.entries[at]; t.distance(t.home(e.hash), at) >= t.distance(gap, at) {
 			t.entries[gap], gap = e, at
 		}
 	}
 	t.entries[gap] = idEntry{}
 }
 
-// way is how many places on from one to another.
-func (t *ids) way(from, to uint32) uint32 { return (to - from) & uint32(len(t.entries)-1) }
+// distance returns the number of probes from one index to another.
+func (t *ids) distance(from, to uint32) uint32 { return (to - from) & uint32(len(t.entries)-1) }
 
 // slotOf returns the slot of an order that the gate remembers.
 func (o *orders) slotOf(id market.ClOrdID) (int32, bool) {

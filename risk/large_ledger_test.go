@@ -20,7 +20,7 @@ type largeHouse struct {
 }
 
 func newLargeHouse(tb testing.TB, accounts, instruments int) *largeHouse {
-	w := &largeHouse{tb: tb, accounts: accounts, instruments: instruments, m: &Machine{ledger: newLedger(), desk: &Desk{events: Events{Fatal: func(err error) { tb.Fatal(err) }}}}}
+	w := &largeHouse{tb: tb, accounts: accounts, instruments: instruments, m: &Machine{ledger: newLedger(), engine: &Engine{events: Events{Fatal: func(err error) { tb.Fatal(err) }}}}}
 	var limits []Limit
 	for _, x := range [][2]string{
 		{"*/*/*", "max_long_notional"},

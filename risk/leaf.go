@@ -7,13 +7,14 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// leaf is one strategy's book in one instrument of an account. Its gate writes it; its published copy is for the holder.
+// leaf is the state of the narrowest scope: one strategy in one instrument of an account. The gate
+// writes it, and other goroutines read the copy in out.
 type leaf struct {
 	book
-	now        exposure // worst case of book, as it stands in every sum
-	line       *line
+	now        exposure // worst-case exposure currently included in the totals
+	line       *instrumentState
 	trader     *trader
-	at         int32 // among all leaves
+	at         int32 // index in Gate.leaves
 	strategy   string
 	instrument market.Instrument
 	contract   market.Contract
@@ -23,45 +24,45 @@ type leaf struct {
 	unpriced   bool
 	scopes     [6]Scope
 
-	marked bool         // it may hold a position
-	last   market.Price // that this could have been closed at, or was traded at; 0: none in this process
+	marked bool         // listed in pnlState.marked
+	last   market.Price // latest mark or fill price; 0 if none since startup
 
 	out published
 }
 
-// line is what an account has in one instrument, whoever trades it.
-type line struct {
+// instrumentState is an account's state in one instrument, across all strategies.
+type instrumentState struct {
 	sum     exposure
 	unknown int // orders of unknown state
 	touch   touch
 	window  collarWindow
-	located market.Qty // that may be short
-	leaves  []*leaf    // few: one for each strategy, then one for each person who trades by hand
+	located market.Qty // quantity located for short sales
+	leaves  []*leaf    // one per strategy or manual trader
 }
 
-// trader is what an account does through one strategy, or through one person who trades by hand.
+// trader holds the exposure and activity counters of one strategy or manual trader.
 type trader struct {
 	sum exposure
 	schedules
-	fills, rejects recent
+	fills, rejects windowCounter
 }
 
-// published is the copy of a leaf that other goroutines read: words that the gate stores one by one between two steps of its turn
-// counter, so that a reader who saw the same even count before and after has one moment's values.
+// published is the copy of a leaf for other goroutines. A read is consistent if the seqlock
+// Gate.turn has the same even value before and after it.
 type published struct {
 	pos, buys, sells                    atomic.Int64
 	longCost, shortCost, long, short    [2]atomic.Uint64
 	wantLong, wantShort                 atomic.Int64
-	turns                               atomic.Uint64 // how often something else than a check left orders less to reduce
+	turns                               atomic.Uint64 // counts busts and order increases that bypassed Check
 	wantLongNotional, wantShortNotional [2]atomic.Uint64
 }
 
-// standing is one moment's reading of a leaf.
-type standing struct {
+// leafSnapshot is a consistent copy of a leaf's position and exposure.
+type leafSnapshot struct {
 	leaf                market.Instrument
 	pos, buys, sells    market.Qty
-	longCost, shortCost market.Notional // of the position
-	long, short         market.Notional // worst cases, position and live orders
+	longCost, shortCost market.Notional // notional charged for the position
+	long, short         market.Notional // worst-case notional, including live orders
 }
 
 func (l *leaf) publish() {
@@ -74,7 +75,7 @@ func (l *leaf) publish() {
 	put(&l.out.short, l.now.short.cost)
 }
 
-// store writes only what changed: a load is far cheaper than a store that every processor must see.
+// store skips unchanged values, because an atomic load is much cheaper than an atomic store.
 func store(w *atomic.Int64, v int64) {
 	if w.Load() != v {
 		w.Store(v)
@@ -95,17 +96,18 @@ func get(w *[2]atomic.Uint64) market.Notional {
 	return market.NotionalFromWords(int64(w[0].Load()), w[1].Load())
 }
 
-// standings reads every leaf at one moment, or reports false when the gate was inside a call each time.
-func (g *Gate) standings() ([]standing, []*leaf, bool) {
+// snapshotLeaves returns a consistent copy of all leaves, or false if every attempt raced with an
+// update.
+func (g *Gate) snapshotLeaves() ([]leafSnapshot, []*leaf, bool) {
 	for range 64 {
 		before := g.turn.Load()
 		if before&1 == 1 {
 			continue
 		}
 		leaves := *g.leaves.Load()
-		out := make([]standing, len(leaves))
+		out := make([]leafSnapshot, len(leaves))
 		for i, l := range leaves {
-			out[i] = standing{
+			out[i] = leafSnapshot{
 				l.instrument, market.Qty(l.out.pos.Load()), market.Qty(l.out.buys.Load()), market.Qty(l.out.sells.Load()),
 				get(&l.out.longCost), get(&l.out.shortCost), get(&l.out.long), get(&l.out.short),
 			}
@@ -129,14 +131,14 @@ func (g *Gate) find(strategy string, i market.Instrument) *leaf {
 	return nil
 }
 
-// leaf returns the leaf of a strategy in an instrument, and makes one that may trade nothing when there is none: a position or an
-// order counts whoever made it.
+// leaf returns the leaf of a strategy in an instrument. If there is none, it creates one without
+// entitlement, so that unexpected orders and positions still count toward limits.
 func (g *Gate) leaf(strategy string, i market.Instrument) *leaf {
 	if l := g.find(strategy, i); l != nil {
 		return l
 	}
 	l := g.addLeaf(strategy, i, false)
-	g.desk.wake()
+	g.engine.wake()
 	return l
 }
 
@@ -144,20 +146,20 @@ func (g *Gate) addLeaf(strategy string, i market.Instrument, entitled bool) *lea
 	leaves := *g.leaves.Load()
 	l := &leaf{
 		line: g.lines[i], trader: g.traders[strategy], at: int32(len(leaves)),
-		strategy: strategy, instrument: i, entitled: entitled, restricted: g.desk.restricted[i],
+		strategy: strategy, instrument: i, entitled: entitled, restricted: g.engine.restricted[i],
 		scopes: six(string(g.account), strategyPart(strategy), i.String()),
 	}
-	l.contract, l.listed = g.desk.catalogue.Contract(i)
+	l.contract, l.listed = g.engine.catalogue.Contract(i)
 	if l.multiplier = l.contract.Multiplier; !l.listed {
 		l.multiplier = market.Factor(market.Unit)
 	}
-	controls := &g.desk.cfg.Controls
+	controls := &g.engine.cfg.Controls
 	if l.trader == nil {
-		l.trader = &trader{fills: over(controls.RepeatWindow), rejects: over(controls.RepeatWindow)}
+		l.trader = &trader{fills: newWindowCounter(controls.RepeatWindow), rejects: newWindowCounter(controls.RepeatWindow)}
 		g.traders[strategy] = l.trader
 	}
 	if l.line == nil {
-		l.line = &line{touch: noTouch, located: controls.located(g.account, i)}
+		l.line = &instrumentState{touch: noTouch, located: controls.located(g.account, i)}
 		g.lines[i] = l.line
 	}
 	l.line.leaves = append(l.line.leaves, l)
@@ -166,7 +168,7 @@ func (g *Gate) addLeaf(strategy string, i market.Instrument, entitled bool) *lea
 	return l
 }
 
-// strategyPart is how orders without a strategy stand in scopes.
+// strategyPart returns a strategy's name for use in a Scope, with "-" for no strategy.
 func strategyPart(s string) string {
 	if s == "" {
 		return "-"
@@ -174,7 +176,7 @@ func strategyPart(s string) string {
 	return s
 }
 
-// wantCapacity tells the holder what one refused order would have needed.
+// wantCapacity asks the holder for the capacity that a refused order needed.
 func (g *Gate) wantCapacity(l *leaf, s market.Side, q market.Qty, n market.Notional) {
 	if s == market.Buy {
 		store(&l.out.wantLong, int64(q))
@@ -186,14 +188,14 @@ func (g *Gate) wantCapacity(l *leaf, s market.Side, q market.Qty, n market.Notio
 	g.runsShort()
 }
 
-// runsShort wakes the holder once until it has looked.
+// runsShort signals low capacity to the holder, unless a signal is already pending.
 func (g *Gate) runsShort() {
 	if !g.short.Load() && g.short.CompareAndSwap(false, true) {
-		g.desk.wake()
+		g.engine.wake()
 	}
 }
 
-// distance returns n ticks as a price, the greatest price when that is more.
+// distance returns n ticks as a price, saturating on overflow.
 func distance(n int64, tick market.Price) market.Price {
 	if tick <= 0 || n > math.MaxInt64/int64(tick) {
 		return math.MaxInt64

@@ -8,40 +8,41 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// ledger is the replicated state: what is allowed, what is granted to whom, what the facts are, and who may trade. It changes only by
-// apply, one command after the other, the same on every replica. Nothing in it is read in the order of a map.
+// ledger is the replicated state machine. It holds limits, capacity grants, positions, account
+// ownership and modes. Applying a command must be deterministic, so results must never depend on
+// map iteration order.
 type ledger struct {
-	index, term uint64 // of the last entry
-	at          int64  // log time: never runs backward
+	index, term uint64 // position of the last applied entry
+	at          int64  // log time: the highest command timestamp so far
 	seeded      bool
 	seedHash    string
-	scopes      shards     // limits and cells, which are many
-	table       limitTable // limits without their history
-	revision    uint64     // of limits, latches and phases: what compare-and-set compares
-	epoch       uint64     // of modes
-	opened      uint64     // term that TermOpen opened
+	scopes      shards     // limits and capacity cells
+	table       limitTable // limit values, for lookup
+	revision    uint64     // version of limits, latches and modes, for compare-and-set
+	epoch       uint64     // increases with each mode change
+	opened      uint64     // the latest term whose termOpen was applied
 	leader      string
 
-	nodes    map[string]*node
-	groups   map[string]groupEntry // journal groups, which never change hands
-	lastInc  uint64
-	accounts map[string]*account
-	phases   map[Scope]*phaseEntry
-	latches  []Latch  // sorted by id
-	cleared  []string // ids of latches that were reset, oldest first, bounded
-	wanted   []wanted // oldest first
-	frozen   string   // why no further entry is applied; empty: none
-	digested uint64   // index of the newest state that a leader's digest stands in the log of
+	nodes     map[string]*node
+	groups    map[string]groupEntry // the permanent owner of each journal group
+	lastInc   uint64
+	accounts  map[string]*account
+	phases    map[Scope]*phaseEntry
+	latches   []Latch           // sorted by id
+	cleared   []string          // ids of latches that were reset, oldest first, bounded
+	approvals []pendingApproval // oldest first
+	frozen    string            // why the ledger stopped applying entries; empty if it has not
+	digested  uint64            // index of the latest state whose digest is in the log
 
-	nextExpiry int64 // log time at which a limit expires, or earlier; 0: none does
+	nextExpiry int64 // lower bound on the next limit expiry; 0 if none
 
 	limitsAt uint64 // counts changes of limits
 	touched  touched
-	person   string // who is behind it, "" for a node's own
-	moved    uint64 // counts changes of capacity, limits, modes and phases: who follows the ledger looks here
+	operator string // the operator behind the current command, if any
+	moved    uint64 // change counter that tells the holder to refresh the gates
 }
 
-// touched is what the command under way changed, and so what is looked at behind it.
+// touched lists what the current command changed, so that only those invariants are checked.
 type touched struct {
 	cells    []*cell
 	accounts []string
@@ -55,28 +56,29 @@ type limitEntry struct {
 	at         int64
 	revision   uint64
 
-	expires int64           // log time; 0: never
-	before  market.Notional // what holds again then,
-	had     bool            // if anything did
+	expires int64           // log time at which the value reverts; 0 for never
+	before  market.Notional // the value to revert to
+	had     bool            // false if the limit is removed on expiry
 }
 
-// cell is one capacity measure of one scope: L, and who has what of it.
+// cell tracks one exposure limit in one scope, and each account's share of it.
 type cell struct {
-	key  row
-	turn uint64 // of shards, in which it was made
-	heir *cell  // that took its place, once it was shared: the only thing in a shared cell that changes, and nobody but the ledger reads it
+	key       row
+	turn      uint64 // copy-on-write generation
+	successor *cell  // the copy that replaced this cell; the only field written after sharing
 
-	entry  uint64 // the last that touched it, so that it is looked at once behind it
+	entry  uint64 // index of the last entry that changed the cell
 	limit  market.Notional
 	set    bool
-	over   bool    // charged above the limit by a cut of it or by the venue: nothing is granted until it is below again
+	over   bool    // over the limit after a limit cut or an overfill; blocks new grants
 	claims []claim // sorted by account
 
-	short market.Notional // what the newest ask went without: whoever has it to spare returns it,
-	waits string          // and it goes to this account
+	short market.Notional // unmet part of a capacity request
+	waits string          // the account waiting for that capacity
 }
 
-// claim is one account's part of a cell: granted to its present incarnation (G), facts (P), and left by former ones (O).
+// claim is one account's share of a cell: capacity granted to its current owner, exposure posted
+// for its positions, and capacity orphaned by previous owners.
 type claim struct {
 	account                 string
 	granted, posted, orphan market.Notional
@@ -87,15 +89,15 @@ type node struct {
 	epoch uint32
 	nonce uint64
 	build string
-	inc   uint64 // 0: it was given up, and has to say hello anew
-	seq   uint64 // of its last Sync applied
-	last  code   // result of that
-	term  uint64 // in which that was applied and sent
-	reads uint64 // the greatest version of a command that its build reads
+	inc   uint64 // incarnation number; 0 after eviction, until it registers again
+	seq   uint64 // sequence number of the last applied sync
+	last  code   // result of that sync
+	term  uint64 // latest term in which a sync was both sent and applied
+	reads uint64 // highest command version that the node supports
 }
 
-// reads returns the greatest version that every living node reads.
-func (l *ledger) reads() uint64 {
+// commonVersion returns the highest command version that all live nodes support.
+func (l *ledger) commonVersion() uint64 {
 	least := uint64(CommandVersion)
 	for _, n := range l.nodes {
 		if n.inc != 0 {
@@ -105,7 +107,7 @@ func (l *ledger) reads() uint64 {
 	return least
 }
 
-// same reports whether a node says hello for the life that it has.
+// same reports whether c comes from the process that is already registered as n.
 func (n *node) same(c *hello) bool {
 	return n != nil && n.group == c.group && n.epoch == c.epoch && n.nonce == c.nonce
 }
@@ -116,17 +118,17 @@ type groupEntry struct {
 }
 
 type account struct {
-	owner      string
-	inc        uint64   // of the owner; 0: nobody lives
-	orphans    []uint64 // incarnations that left capacity, oldest first
-	fenced     uint64   // how many of those, from the first, can send nothing more
-	fenceIndex uint64
-	reference  string
-	reconciled uint64 // term
-	matched    string // reference of the session that was reconciled
-	doubt      code   // why the last Reconcile was refused
-	lost       dayLost
-	taken      uint64 // index of the entry by which it last came to another node; 0: none
+	owner        string
+	inc          uint64   // the owner's incarnation; 0 if there is no live owner
+	orphans      []uint64 // previous incarnations whose capacity is still charged, oldest first
+	fenced       uint64   // how many of orphans are fenced
+	fenceIndex   uint64
+	reference    string
+	reconciled   uint64 // term of the last reconciliation
+	matched      string // reference of the session that was reconciled
+	reconcileErr code   // why the last Reconcile was refused
+	lost         dailyLoss
+	taken        uint64 // log index of the latest takeover; 0 if none
 }
 
 type phaseEntry struct {
@@ -142,7 +144,7 @@ func newLedger() *ledger {
 	}
 }
 
-// touch returns the cell of a charged scope and a capacity measure to be written to, made when there is none, and has its invariants asserted after the command.
+// touch returns a writable cell, creating it if needed, and schedules its invariant check.
 func (l *ledger) touch(k Scope, m Measure) *cell {
 	c, isNew := l.scopes.write(row{k, m})
 	if isNew {
@@ -155,7 +157,8 @@ func (l *ledger) touch(k Scope, m Measure) *cell {
 	return c
 }
 
-// claim returns an account's part of the cell. The pointer is good until the next call.
+// claim returns an account's share of the cell, creating it if needed. The pointer is valid until
+// the next call.
 func (c *cell) claim(account string) *claim {
 	at, found := slices.BinarySearchFunc(c.claims, account, func(a claim, s string) int { return strings.Compare(a.account, s) })
 	if !found {
@@ -164,7 +167,7 @@ func (c *cell) claim(account string) *claim {
 	return &c.claims[at]
 }
 
-// part returns an account's part without making one.
+// part returns a copy of an account's share. c may be nil.
 func (c *cell) part(account string) claim {
 	if c == nil {
 		return claim{}
@@ -176,7 +179,7 @@ func (c *cell) part(account string) claim {
 	return c.claims[at]
 }
 
-// charge is ΣG + P + O, or ErrOverflow.
+// charge returns the total of granted, posted and orphaned amounts, or an overflow error.
 func (c *cell) charge() (market.Notional, error) {
 	var sum market.Notional
 	for _, p := range c.claims {
@@ -191,7 +194,8 @@ func (c *cell) charge() (market.Notional, error) {
 	return sum, nil
 }
 
-// free is what may be granted: nothing without a limit, while the cell is over, or when a sum leaves its range.
+// free returns the capacity available to grant. It is zero if the limit is unset or exceeded, or on
+// overflow.
 func (c *cell) free() market.Notional {
 	if !c.set || c.over {
 		return market.Notional{}
@@ -207,7 +211,8 @@ func (c *cell) free() market.Notional {
 	return free.Max(market.Notional{})
 }
 
-// mark keeps over in step: set where the charge passed the limit for a reason that I1 names, cleared once it is below.
+// mark updates c.over. It sets the flag only if mayPass says that exceeding the limit is
+// legitimate; any other excess fails the invariant check.
 func (c *cell) mark(mayPass bool) {
 	sum, err := c.charge()
 	above := err != nil || !c.set && sum.Sign() > 0 || c.set && sum.Cmp(c.limit) > 0
@@ -218,7 +223,9 @@ func (c *cell) mark(mayPass bool) {
 	}
 }
 
-// check asserts the invariants that one state shows by itself, of what is given: after every entry what it touched, in production too, and everything where a state was read.
+// check verifies the invariants of the listed state. It runs after every entry and after loading a
+// snapshot. Its error texts become replicated state and must not change; their prefixes are the
+// invariant numbers in DESIGN.md.
 func (l *ledger) check(t *touched) error {
 	for _, c := range t.cells {
 		if err := l.checkCell(c); err != nil {
@@ -243,7 +250,7 @@ func (l *ledger) check(t *touched) error {
 	return nil
 }
 
-// everything is all that check can look at.
+// everything lists the whole state, for a full check.
 func (l *ledger) everything() *touched {
 	t := &touched{accounts: sortedAccounts(l.accounts), phases: sortedScopes(l.phases)}
 	for c := range l.scopes.cells() {
@@ -278,7 +285,7 @@ func (l *ledger) checkCell(c *cell) error {
 	return nil
 }
 
-// latched returns the strictest mode that the ledger's own latches hold a scope at.
+// latched returns the strictest mode that replicated latches impose on a scope.
 func (l *ledger) latched(k Scope) Mode {
 	mode := Open
 	for _, t := range l.latches {
@@ -293,7 +300,7 @@ func (l *ledger) findLatch(id string) (int, bool) {
 	return slices.BinarySearchFunc(l.latches, id, func(a Latch, id string) int { return strings.Compare(a.ID, id) })
 }
 
-// phase returns the entry of a scope, which is shut when it is new.
+// phase returns a scope's mode entry, creating it as CLOSED if needed.
 func (l *ledger) phase(k Scope) *phaseEntry {
 	p := l.phases[k]
 	if p == nil {
@@ -303,7 +310,7 @@ func (l *ledger) phase(k Scope) *phaseEntry {
 	return p
 }
 
-// setMode moves a scope to a mode, under a new epoch when it changes.
+// setMode sets a scope's mode and advances the epoch if it changed.
 func (l *ledger) setMode(k Scope, m Mode) {
 	p := l.phase(k)
 	if p.mode == m {

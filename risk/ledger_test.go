@@ -275,7 +275,7 @@ func TestPhaseOpensOnlyUnderTheConditions(t *testing.T) {
 	b.want(resOK, &termOpen{2, "n1"})
 	b.want(resStaleTerm, &termOpen{2, "n1"})
 	b.sync(syncUp{})
-	if why := b.opening(k, consent{auto: true}); why != CodeReconciling {
+	if why := b.openingBlocker(k, consent{auto: true}); why != CodeReconciling {
 		t.Fatalf("in a new term the account waits for %q, want RECONCILING", why)
 	}
 }

@@ -6,32 +6,34 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// LimitRow is one limit as the ledger has it, and who set it.
+// LimitRow is a limit with its audit details and current usage.
 type LimitRow struct {
 	Limit
 	By, Reason string
-	At         market.Timestamp // log time
-	Revision   uint64           // that it came with
-	Expires    market.Timestamp // log time at which what was before holds again; 0: never
-	Charges    []Charge         // of a measure that capacity is granted by: each scope that the row holds for and something is charged to
+	At         market.Timestamp // when the limit was set
+	Revision   uint64           // ledger revision that set it
+	Expires    market.Timestamp // when it reverts to its previous value; 0 for never
+	Charges    []Charge         // usage in each scope that the row applies to; exposure limits only
 }
 
-// Charge is what is charged to a limit in one scope: granted to those who trade, posted as facts of the venue, left by incarnations that are over,
-// and what is free. Free is never below 0.
+// Charge is the usage of a limit in one scope. Granted is reserved for accounts, Posted is used by
+// positions, and Orphan is held for previous owners until reconciliation. Free is the remainder and
+// is never negative.
 type Charge struct {
 	Scope                         Scope
 	Granted, Posted, Orphan, Free market.Notional
 }
 
-// LimitTable is the limits of the ledger at one entry of the log.
+// LimitTable is a snapshot of all limits at one log index.
 type LimitTable struct {
 	Revision, Term, Index uint64
-	Rows                  []LimitRow // by scope, then by measure
+	Rows                  []LimitRow // sorted by scope, then measure
 }
 
-// Limits returns the limits as this node's replica has them. It is safe for any number of goroutines, asks nobody, and holds nobody up: it reads an image.
-func (d *Desk) Limits() LimitTable {
-	m := d.machine
+// Limits returns the limits in the local replica, which may lag the leader. It is safe for
+// concurrent use and holds the lock only to take a copy-on-write snapshot.
+func (e *Engine) Limits() LimitTable {
+	m := e.machine
 	m.mu.Lock()
 	out, scopes := LimitTable{Revision: m.ledger.revision, Term: m.ledger.term, Index: m.ledger.index}, m.ledger.scopes.share()
 	m.mu.Unlock()
@@ -46,7 +48,7 @@ func (d *Desk) Limits() LimitTable {
 	return out
 }
 
-// charges are those of each row, by scope.
+// charges returns the usage of each limit row, sorted by scope.
 func (s *shards) charges() map[row][]Charge {
 	table := limitTable{}
 	for x := range s.limits() {
@@ -78,7 +80,8 @@ func (r row) compare(o row) int {
 	return int(r.measure) - int(o.measure)
 }
 
-// Loosens reports whether l may admit more than the table does: it is above the row that there is, or there is none.
+// Loosens reports whether l would raise an existing row or add a new one, and returns the existing
+// value if there is one.
 func (t LimitTable) Loosens(l Limit) (old market.Notional, had, loosens bool) {
 	for _, r := range t.Rows {
 		if r.Scope == l.Scope && r.Measure == l.Measure {

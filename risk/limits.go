@@ -10,10 +10,11 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Measure names one number of a limit row. The zero Measure is invalid.
+// Measure identifies what a limit constrains. The zero Measure is invalid.
 type Measure uint8
 
-// The measures of limit rows. Quantities, money, counts and basis points are all decimals in 1e-9 units, as market.Notional.
+// The measures. All values, including counts and basis points, are decimals of type
+// market.Notional.
 const (
 	MaxLongQty Measure = iota + 1
 	MaxShortQty
@@ -46,45 +47,44 @@ const (
 )
 
 type measureInfo struct {
-	name    string
-	count   bool   // whole numbers only
-	control string // that enforces it
+	name  string
+	count bool // whole numbers only
 }
 
 var measures = [measureEnd]measureInfo{
-	MaxLongQty:          {"max_long_qty", false, "worst long"},
-	MaxShortQty:         {"max_short_qty", false, "worst short"},
-	MaxLongNotional:     {"max_long_notional", false, "notional per side"},
-	MaxShortNotional:    {"max_short_notional", false, "notional per side"},
-	MaxGross:            {"max_gross", false, "gross"},
-	MaxConcentrationBps: {"max_concentration_bps", true, "concentration"},
-	Credit:              {"credit", false, "credit"},
-	MaxOpenOrders:       {"max_open_orders", true, "open orders"},
-	MaxLiveNotional:     {"max_live_notional", false, "live value"},
-	SubmitRate:          {"submit_rate", false, "rate"},
-	SubmitBurst:         {"submit_burst", true, "rate"},
-	ModifyRate:          {"modify_rate", false, "rate"},
-	ModifyBurst:         {"modify_burst", true, "rate"},
-	MaxOrderToTrade:     {"max_order_to_trade", false, "order to trade"},
-	MaxRepeatExecutions: {"max_repeat_executions", true, "repeated executions"},
-	MaxRepeatRejects:    {"max_repeat_rejects", true, "repeated rejects"},
-	DailyLossReduce:     {"daily_loss_reduce", false, "daily loss"},
-	DailyLossClose:      {"daily_loss_close", false, "daily loss"},
-	DrawdownReduce:      {"drawdown_reduce", false, "drawdown"},
-	DrawdownClose:       {"drawdown_close", false, "drawdown"},
-	MaxOrderQty:         {"max_order_qty", false, "order qty"},
-	MaxOrderNotional:    {"max_order_notional", false, "order notional"},
-	CollarBps:           {"collar_bps", true, "price collar"},
-	CollarTicks:         {"collar_ticks", true, "price collar"},
-	MaxDuplicates:       {"max_duplicates", true, "duplicate order"},
-	SoftOrderQty:        {"soft_order_qty", false, "order qty"},
-	MaxUnknownOrders:    {"max_unknown_orders", true, "unknown orders"},
+	MaxLongQty:          {"max_long_qty", false},
+	MaxShortQty:         {"max_short_qty", false},
+	MaxLongNotional:     {"max_long_notional", false},
+	MaxShortNotional:    {"max_short_notional", false},
+	MaxGross:            {"max_gross", false},
+	MaxConcentrationBps: {"max_concentration_bps", true},
+	Credit:              {"credit", false},
+	MaxOpenOrders:       {"max_open_orders", true},
+	MaxLiveNotional:     {"max_live_notional", false},
+	SubmitRate:          {"submit_rate", false},
+	SubmitBurst:         {"submit_burst", true},
+	ModifyRate:          {"modify_rate", false},
+	ModifyBurst:         {"modify_burst", true},
+	MaxOrderToTrade:     {"max_order_to_trade", false},
+	MaxRepeatExecutions: {"max_repeat_executions", true},
+	MaxRepeatRejects:    {"max_repeat_rejects", true},
+	DailyLossReduce:     {"daily_loss_reduce", false},
+	DailyLossClose:      {"daily_loss_close", false},
+	DrawdownReduce:      {"drawdown_reduce", false},
+	DrawdownClose:       {"drawdown_close", false},
+	MaxOrderQty:         {"max_order_qty", false},
+	MaxOrderNotional:    {"max_order_notional", false},
+	CollarBps:           {"collar_bps", true},
+	CollarTicks:         {"collar_ticks", true},
+	MaxDuplicates:       {"max_duplicates", true},
+	SoftOrderQty:        {"soft_order_qty", false},
+	MaxUnknownOrders:    {"max_unknown_orders", true},
 }
 
 // Valid reports whether m is a measure.
 func (m Measure) Valid() bool { return m > 0 && m < measureEnd }
 
-// String returns the key of the configuration, such as "max_gross".
+// String returns the configuration key, such as "max_gross".
 func (m Measure) String() string {
 	if !m.Valid() {
 		return "invalid"
@@ -92,20 +92,20 @@ func (m Measure) String() string {
 	return measures[m].name
 }
 
-// MarshalText writes the key of the configuration.
+// MarshalText returns the configuration key.
 func (m Measure) MarshalText() ([]byte, error) { return []byte(m.String()), nil }
 
-// ParseMeasure reads the key of the configuration.
+// ParseMeasure parses a configuration key such as "max_gross".
 func ParseMeasure(s string) (Measure, error) {
 	for m := Measure(1); m < measureEnd; m++ {
 		if measures[m].name == s {
 			return m, nil
 		}
 	}
-	return 0, fmt.Errorf("%w: measure %q, want one such as max_gross", ErrInvalid, s)
+	return 0, fmt.Errorf("%w: unknown measure %q, want a limit name such as max_gross", ErrInvalid, s)
 }
 
-// Measures returns every measure in the order of the documentation.
+// Measures returns all measures in declaration order.
 func Measures() []Measure {
 	all := make([]Measure, 0, measureEnd-1)
 	for m := Measure(1); m < measureEnd; m++ {
@@ -114,17 +114,19 @@ func Measures() []Measure {
 	return all
 }
 
-// capacity reports whether m is granted through the ledger: the five that worst cases are charged to.
+// capacity reports whether m is one of the five exposure measures that the ledger allocates among
+// accounts.
 func (m Measure) capacity() bool { return m >= MaxLongQty && m <= MaxGross }
 
-// Limit is one measure of one limit row. Scope may hold + for "each one separately".
+// Limit sets the value of one measure in a scope. A + in Scope applies it to each account, strategy
+// or instrument separately.
 type Limit struct {
 	Scope   Scope
 	Measure Measure
 	Value   market.Notional // decimal in 1e-9 units; counts and basis points too
 }
 
-// ParseLimit reads the three texts of a limit row's entry and says everything that is wrong with them.
+// ParseLimit parses and validates a limit. Multiple errors are joined.
 func ParseLimit(scope, measure, value string) (Limit, error) {
 	k, errScope := ParseScope(scope, true)
 	m, errMeasure := ParseMeasure(measure)
@@ -139,14 +141,14 @@ func ParseLimit(scope, measure, value string) (Limit, error) {
 	return l, l.Validate()
 }
 
-// Validate lists every mistake of the limit. A limit of 0 is refused only where it could be taken for "none": nowhere; it denies.
+// Validate returns all errors in l, joined. A value of 0 is valid and never means unlimited.
 func (l Limit) Validate() error {
 	var errs []error
 	if err := l.Scope.validate(true); err != nil {
 		errs = append(errs, err)
 	}
 	if !l.Measure.Valid() {
-		return errors.Join(append(errs, fmt.Errorf("%w: measure %d, want a measure", ErrInvalid, l.Measure))...)
+		return errors.Join(append(errs, fmt.Errorf("%w: unknown measure %d", ErrInvalid, l.Measure))...)
 	}
 	if l.Value.Sign() < 0 {
 		errs = append(errs, fmt.Errorf("%w: %s %s = %s, want 0 or more", ErrInvalid, l.Scope, l.Measure, l.Value))
@@ -158,14 +160,14 @@ func (l Limit) Validate() error {
 	}
 	switch group := l.Scope.group(); {
 	case (l.Measure == MaxLongQty || l.Measure == MaxShortQty) && group:
-		errs = append(errs, fmt.Errorf("%w: %s in %s: quantities do not add over instruments, want a notional", ErrInvalid, l.Measure, l.Scope))
+		errs = append(errs, fmt.Errorf("%w: %s in %s: quantities cannot be summed across instruments; use a notional limit", ErrInvalid, l.Measure, l.Scope))
 	case (l.Measure == MaxLongNotional || l.Measure == MaxShortNotional || l.Measure == MaxGross) && !group:
-		errs = append(errs, fmt.Errorf("%w: %s in %s, want it where the instrument is *", ErrInvalid, l.Measure, l.Scope))
+		errs = append(errs, fmt.Errorf("%w: %s in %s: this limit requires * as the instrument", ErrInvalid, l.Measure, l.Scope))
 	}
 	return errors.Join(errs...)
 }
 
-// count reads an amount as a whole number, or says that it is none.
+// count converts n to an integer. It returns false if n is negative, fractional or too large.
 func count(n market.Notional) (int64, bool) {
 	hi, lo := n.Words()
 	if hi < 0 || uint64(hi) >= uint64(market.Unit)/2 {
@@ -181,11 +183,11 @@ type row struct {
 	measure Measure
 }
 
-// limitTable resolves measures of charged scopes. It is not changed once made.
+// limitTable maps limit rows to their values.
 type limitTable map[row]market.Notional
 
-// resolve returns the value that holds for a charged scope: the exact row that names the measure, else the most exact row with +.
-// Among equally exact ones the one that is exact further left wins. False means unset, and so no.
+// resolve returns the limit that applies to a scope, and the row it comes from. The most specific
+// row wins; see exactness. It returns false if the limit is unset.
 func (t limitTable) resolve(k Scope, m Measure) (market.Notional, Scope, bool) {
 	var names [3][]string
 	for i, part := range [3]string{k.Account, k.Strategy, k.Instrument} {
@@ -215,7 +217,8 @@ func (t limitTable) resolve(k Scope, m Measure) (market.Notional, Scope, bool) {
 	return t[row{best, m}], best, true
 }
 
-// exactness ranks a row: the number of names in it first, then how far left they stand, then whether the venue is named.
+// exactness ranks a row by the number of parts other than +, then by how far left they are, then by
+// whether it names a venue.
 func exactness(k Scope) int {
 	n := 0
 	for i, part := range [3]string{k.Account, k.Strategy, k.Instrument} {
@@ -229,7 +232,8 @@ func exactness(k Scope) int {
 	return n
 }
 
-// six returns the scopes that an order touches: three groups from wide to narrow, then three of its instrument.
+// six returns the scopes that an order counts toward: firm, account and strategy, then the same
+// three for its instrument.
 func six(account, strategy, instrument string) [6]Scope {
 	return [6]Scope{
 		{All, All, All},
@@ -241,7 +245,7 @@ func six(account, strategy, instrument string) [6]Scope {
 	}
 }
 
-// Missing is a measure that an order would be refused for with NO_LIMIT.
+// Missing identifies a required limit that is unset. Orders that need it are refused with NO_LIMIT.
 type Missing struct {
 	Scope   Scope
 	Measure Measure
@@ -257,8 +261,8 @@ var (
 	requiredSomewhere = []Measure{MaxOrderQty, MaxOrderNotional, CollarBps, CollarTicks, MaxDuplicates}
 )
 
-// missing lists what the six scopes of one leaf lack, in the order of the documentation. The result
-// is valid until the next call.
+// missing lists the required limits that are unset in an order's scopes. The result is valid until
+// the next call.
 func (c *limitCache) missing(scopes [6]Scope) []Missing {
 	out := c.lacks[:0]
 	want := func(k Scope, ms []Measure) {
@@ -285,7 +289,7 @@ func (c *limitCache) missing(scopes [6]Scope) []Missing {
 	return out
 }
 
-// tightest returns the lowest value of a measure that any of the six scopes has: each that has it must pass.
+// tightest returns the lowest value of a measure in any of the scopes.
 func (c *limitCache) tightest(scopes [6]Scope, m Measure) (market.Notional, bool) {
 	var least market.Notional
 	found := false
@@ -297,8 +301,8 @@ func (c *limitCache) tightest(scopes [6]Scope, m Measure) (market.Notional, bool
 	return least, found
 }
 
-// MissingLimits lists every measure that is unset in a scope that an entitlement can reach: an order there would be refused with
-// NO_LIMIT. It is sorted by scope, each pair once.
+// MissingLimits lists the unset limits for which an entitled order would be refused with NO_LIMIT.
+// The result is sorted by scope and has no duplicates.
 func MissingLimits(limits []Limit, entitlements []Entitlement) []Missing {
 	t := newLimitCache(tableOf(limits))
 	seen := map[Missing]bool{}

@@ -6,29 +6,29 @@ import (
 	"sync"
 )
 
-// Log is the one thing risk asks of a cluster: that a command stands in the replicated log, in one order for everybody.
+// Log is the replicated log that orders risk commands.
 //
-// Propose returns nil when the command is committed (index then says where), ErrNotAppended when it is proven not to be in the log,
-// and ErrFateUnknown otherwise. Each is harmless: capacity travels by the log, not by the answer. It may block, so no actor calls
-// it in a turn. Term is the term this node believes in; it is read from any goroutine.
+// Propose returns the command's index once it is committed, ErrNotAppended if it is certainly not
+// in the log, and ErrFateUnknown otherwise. It may block, so it must not be called from a message
+// handler. Term returns the node's current Raft term and must be safe for concurrent use.
 type Log interface {
 	Propose(ctx context.Context, cmd []byte) (index uint64, err error)
 	Term() uint64
 }
 
-// The answers of a Log to a command that is not known to be committed.
+// Errors returned by Log.Propose.
 var (
-	ErrNotAppended = errors.New("command is not in the log")
-	ErrFateUnknown = errors.New("fate of the command is unknown")
+	ErrNotAppended = errors.New("command was not appended to the replicated log")
+	ErrFateUnknown = errors.New("command may or may not have been committed")
 )
 
-// Applier takes committed commands in order. Machine is one.
+// Applier applies committed commands in order. Machine implements it.
 type Applier interface {
 	Apply(index, term uint64, cmd []byte) []byte
 }
 
-// MemoryLog is a Log without disk or network, which applies what it is given at once. It has one term for its whole life. Replay
-// and tests use it; a node that trades never does, since it forgets. Safe for concurrent use.
+// MemoryLog is a Log for backtests and tests. It has a fixed term, applies commands immediately and
+// stores nothing. It is safe for concurrent use.
 type MemoryLog struct {
 	mu    sync.Mutex
 	to    Applier
@@ -36,12 +36,13 @@ type MemoryLog struct {
 	index uint64
 }
 
-// NewMemoryLog returns a log of the given term, at least 1, that applies to the machine given.
+// NewMemoryLog returns a log that applies commands to the given Applier. A term of 0 is treated as
+// 1.
 func NewMemoryLog(to Applier, term uint64) *MemoryLog {
 	return &MemoryLog{to: to, term: max(term, 1)}
 }
 
-// Propose applies cmd and returns its index. It fails only when ctx has ended: then cmd is not in the log.
+// Propose applies cmd and returns its index. It fails, with ErrNotAppended, only if ctx is done.
 func (l *MemoryLog) Propose(ctx context.Context, cmd []byte) (uint64, error) {
 	if ctx.Err() != nil {
 		return 0, errors.Join(ErrNotAppended, ctx.Err())

@@ -7,47 +7,49 @@ import (
 	"sync"
 )
 
-// Machine is this node's replica of the ledger: what a cluster replicates. Apply, Freeze and Restore are called by one goroutine, the
-// log's; everything else reads under a lock that none of the order's way ever takes.
+// Machine is this node's replica of the risk ledger, the state machine that the cluster replicates.
+// Apply, Freeze and Restore must be called from one goroutine. The other methods are safe for
+// concurrent use, and order checks never take the machine's lock.
 //
-// What must not wait for an actor happens in Apply itself: a newer term ends permissions, other limits end permits, a trip latches,
-// this node's own Sync renews its permission.
+// Urgent effects happen directly in Apply: a new term ends the lease, a limit change invalidates
+// permits, a trip sets its latch, and this node's renewal extends the lease.
 type Machine struct {
 	mu     sync.RWMutex
 	ledger *ledger
-	desk   *Desk
-	sent   sentSync // the newest Sync of this process
+	engine *Engine
+	sent   sentSync // the latest sync sent by this process
 	nodeID string
 	sums   digests
 
-	answers map[string]answer // of the newest commands that carried a key
+	answers map[string]answer // results of this node's recent commands, by key
 	asked   []string          // their keys, oldest first
 }
 
-// maxAnswers bounds the answers kept for who proposed.
+// maxAnswers limits the number of command results kept.
 const maxAnswers = 256
 
-// answer is what the ledger said to one command, and where.
+// answer is a command's result, with the log index and revision after it.
 type answer struct {
 	res             code
 	index, revision uint64
 }
 
-// sentSync is what a permission is made from when the replica applies it: when it was first sent, under which number. It is under way
-// until the replica shows its number; until then its bytes do not change. It outlives the holder that sent it and a snapshot, since
-// the log may still bring it.
+// sentSync records a sync command and when it was first sent, which is when its lease starts.
+// Retries send the same bytes. The record survives holder restarts and snapshot restores, because
+// the command may still commit.
 type sentSync struct {
 	inc, seq uint64
 	at       Reading
 	command  []byte
-	returns  []move // in it: gone for the gates from before it was sent
+	returns  []move // returned capacity, already removed from the gates
 }
 
-// Machine returns the desk's replica. There is one a process.
-func (d *Desk) Machine() *Machine { return d.machine }
+// Machine returns the engine's ledger replica.
+func (e *Engine) Machine() *Machine { return e.machine }
 
-// Apply takes one committed entry and returns the ledger's answer as text. It never panics on bytes; what it cannot apply freezes the
-// replica, is told to Events.Fatal, and shuts every gate.
+// Apply applies a committed entry and returns its result code as text. It does not panic on invalid
+// input. An unsupported command or invariant violation freezes the replica, closes every gate and
+// calls Events.Fatal.
 func (m *Machine) Apply(index, term uint64, cmd []byte) []byte {
 	m.mu.Lock()
 	before := m.ledger.frozen
@@ -57,14 +59,14 @@ func (m *Machine) Apply(index, term uint64, cmd []byte) []byte {
 		m.sums.compare(m.ledger, d)
 	}
 	frozen := m.ledger.frozen
-	if hi, greets := c.(*hello); !greets || hi.nonce == m.desk.nonce { // one of an earlier life may be committed late, and is refused then
+	if hi, greets := c.(*hello); !greets || hi.nonce == m.engine.nonce { // ignore a late registration from a previous process
 		m.keep(h, res)
 	}
 	permission := m.renew(res, term, c)
-	m.desk.limits.Store(m.ledger.limitsAt)
+	m.engine.limits.Store(m.ledger.limitsAt)
 	m.mu.Unlock()
 
-	d := m.desk
+	d := m.engine
 	if old := d.logTerm.Load(); term > old {
 		d.logTerm.Store(term)
 		if d.events.Term != nil {
@@ -86,13 +88,13 @@ func (m *Machine) Apply(index, term uint64, cmd []byte) []byte {
 		}
 	}
 	if o, ok := c.(*orphan); ok && res == resOK && o.node == m.nodeID {
-		d.permission.Store(d.permission.Load().ended()) // given up while it was away: nothing of that life leaves any more
+		d.permission.Store(d.permission.Load().ended()) // this node was evicted
 	}
 	d.wake()
 	return []byte(res.String())
 }
 
-// keep remembers the answer to a command of this node, or of somebody who asked here, by its key. Other nodes use the same keys.
+// keep stores a command's result if this node proposed it. Keys are unique only within a node.
 func (m *Machine) keep(h header, res code) {
 	key := h.key
 	if speaker, _, _ := strings.Cut(h.actor, "/"); key == "" || speaker != m.nodeID {
@@ -111,19 +113,20 @@ func (m *Machine) keep(h header, res code) {
 	}
 }
 
-// renew makes the permission that this node's own Sync brings: only in the opened term, only of the living incarnation, only if it was
-// sent in that term, and running from the moment it was first sent.
+// renew returns the lease granted by c, or nil. c must be this process's latest sync, both sent and
+// applied in the current term. The lease runs from when it was first sent.
 func (m *Machine) renew(res code, term uint64, c body) *Permission {
 	s, ok := c.(*syncUp)
 	if !ok || res != resOK || s.node != m.nodeID || !s.want || term != m.ledger.opened || s.sentTerm != term ||
 		s.inc != m.sent.inc || s.seq != m.sent.seq {
 		return nil
 	}
-	ttl := int64(m.desk.cfg.Permission.TTL)
+	ttl := int64(m.engine.cfg.Permission.TTL)
 	return &Permission{Incarnation: s.inc, Term: term, Until: Reading{m.sent.at.Wall + ttl, m.sent.at.Mono + ttl}}
 }
 
-// Freeze returns the encoding of the state as it is now; the function may run aside while further entries are applied.
+// Freeze captures the current state and returns a function that writes it as a snapshot. The
+// function may run concurrently with Apply.
 func (m *Machine) Freeze() (encode func(io.Writer) error) { return m.image().write }
 
 func (m *Machine) image() *image {
@@ -132,8 +135,8 @@ func (m *Machine) image() *image {
 	return m.ledger.image()
 }
 
-// Restore replaces the state by a snapshot, or returns ErrSnapshot and changes nothing. The permission ends: whatever a snapshot says,
-// this process opens only by an entry that it applies itself.
+// Restore replaces the state with a snapshot, or returns ErrSnapshot and changes nothing. It ends
+// the lease, so trading resumes only after a new renewal is applied.
 func (m *Machine) Restore(r io.Reader) error {
 	l, err := readSnapshot(r)
 	if err != nil {
@@ -142,34 +145,35 @@ func (m *Machine) Restore(r io.Reader) error {
 	m.mu.Lock()
 	l.moved, l.limitsAt = m.ledger.moved+1, m.ledger.limitsAt+1
 	m.ledger = l
-	m.desk.limits.Store(l.limitsAt)
+	m.engine.limits.Store(l.limitsAt)
 	m.mu.Unlock()
-	m.desk.permission.Store(m.desk.permission.Load().ended())
-	m.desk.logTerm.Store(max(m.desk.logTerm.Load(), l.term))
+	m.engine.permission.Store(m.engine.permission.Load().ended())
+	m.engine.logTerm.Store(max(m.engine.logTerm.Load(), l.term))
 	for _, t := range l.latches {
-		m.desk.latch(t)
+		m.engine.latch(t)
 	}
 	if l.frozen != "" {
-		m.desk.fatal(errors.New(l.frozen))
+		m.engine.fatal(errors.New(l.frozen))
 	}
-	m.desk.wake()
+	m.engine.wake()
 	return nil
 }
 
-// Digest returns the SHA-256 of the state: equal on replicas that applied the same entries (I8).
+// Digest returns the SHA-256 hash of the state. Replicas that applied the same entries return the
+// same hash.
 func (m *Machine) Digest() [32]byte { return m.image().digest() }
 
-// Applied returns the index of the last entry applied, and the term that is opened.
+// Applied returns the index of the last applied entry and the latest term that a leader has opened.
 func (m *Machine) Applied() (index, opened uint64) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.ledger.index, m.ledger.opened
 }
 
-// fatal shuts every gate for the life of the process.
-func (d *Desk) fatal(err error) {
-	d.dead.Store(true)
-	if d.events.Fatal != nil {
-		d.events.Fatal(err)
+// fatal closes every gate until the process exits.
+func (e *Engine) fatal(err error) {
+	e.dead.Store(true)
+	if e.events.Fatal != nil {
+		e.events.Fatal(err)
 	}
 }

@@ -7,7 +7,7 @@ import "github.com/failshut/failshut/market"
 // worst of the previous mark, the book and the last trade. While the book is not live the previous
 // mark stands. 0 means that no price is known.
 func (g *Gate) markPrice(i market.Instrument, pos market.Qty, previous market.Price) market.Price {
-	q, _ := g.desk.prices.Price(i)
+	q, _ := g.engine.prices.Price(i)
 	if q.State != PriceLive {
 		return previous
 	}
@@ -33,7 +33,7 @@ func (g *Gate) markPrice(i market.Instrument, pos market.Qty, previous market.Pr
 // revalue marks every position and returns the account's PnL since its journal began. If a position
 // has no price or no contract, known is false and the account is REDUCE_ONLY until a later call.
 func (g *Gate) revalue() (sum market.Notional, known bool, err error) {
-	r := &g.results
+	r := &g.pnl
 	sum = r.cash
 	var unvalued *leaf
 	still := r.marked[:0]
@@ -57,7 +57,7 @@ func (g *Gate) revalue() (sum market.Notional, known bool, err error) {
 	}
 	r.marked = still
 	if r.unvalued.Swap(unvalued) != unvalued {
-		g.desk.wake()
+		g.engine.wake()
 	}
 	return sum, unvalued == nil, err
 }
@@ -65,7 +65,7 @@ func (g *Gate) revalue() (sum market.Notional, known bool, err error) {
 // valuationMode returns ReduceOnly, with the cause and the position's scope, while a position cannot
 // be valued. It is safe for concurrent use.
 func (g *Gate) valuationMode() (Mode, Code, Scope) {
-	switch l := g.results.unvalued.Load(); {
+	switch l := g.pnl.unvalued.Load(); {
 	case l == nil:
 		return Open, "", Scope{}
 	case !l.listed:
@@ -80,7 +80,7 @@ func (g *Gate) requireValued() error {
 	if g.unpriced > 0 && !g.priceRestored() {
 		return Refusal{Code: CodeStalePrice, Scope: g.scope, Value: "a restored position has no price"}
 	}
-	if l := g.results.unvalued.Load(); l != nil {
+	if l := g.pnl.unvalued.Load(); l != nil {
 		what := "a position in " + l.instrument.String() + " that cannot be valued"
 		return Refusal{Code: CodeStalePrice, Scope: g.scope, Value: what}
 	}

@@ -2,91 +2,94 @@ package risk
 
 import "github.com/failshut/failshut/market"
 
-// Message is what the holder actor of a node receives: a closed set of values.
+// Message is a message for the lease holder. Only types in this package implement it.
 type Message interface{ riskMessage() }
 
-// JournalState says whether the journal can keep evidence. The zero value is unknown, which shuts.
+// JournalState is the health of the order journal. Any state other than JournalOK closes the gates.
 type JournalState uint8
 
 // The states of the journal.
 const (
 	JournalUnknown JournalState = iota
 	JournalOK
-	JournalDead    // a write failed: no evidence can be kept until the node restarts
-	JournalCorrupt // a record in the middle does not read
+	JournalDead    // a write failed; the node must be restarted
+	JournalCorrupt // a record before the end of the journal is unreadable
 )
 
-// Stall is for how long the commit under way has not come back from the disk.
+// Stall classifies how long the current journal commit has been waiting for the disk.
 type Stall uint8
 
-// The stalls.
+// Stall levels.
 const (
 	StallNone  Stall = iota
-	StallSlow        // longer than it should: nothing new may rest on it, working orders stay
-	StallStuck       // so long that it may never: live orders are withdrawn
+	StallSlow        // new orders are refused; live orders remain
+	StallStuck       // the gates close and live orders are cancelled
 )
 
-// Journal tells how the journal is. Group and Epoch are the journal's durable identity, made at open; JournalOK without them is
-// ignored, because an incarnation is bound to them. Full says that free space is below the floor: what is under way can still be
-// evidenced, so the node stays bound and posts its facts, but its gates are CLOSED until there is room again. Stall shuts for as long
-// as it lasts, the node stays bound too: a disk that hangs is none that failed.
+// Journal reports the state of the order journal. Group and Epoch identify the journal; JournalOK
+// is ignored without them.
+//
+// Full means that free disk space is below the minimum. The gates close, which cancels live orders
+// and so limits further writes, but the node keeps reporting positions. Neither Full nor Stall sets
+// a latch: trading resumes when the condition ends.
 type Journal struct {
 	State  JournalState
 	Full   bool
-	Scarce bool // free space runs low: accounts trade within the capacity that they hold, and ask for no more
+	Scarce bool // disk space is low; accounts keep their capacity but request no more
 	Stall  Stall
 	Group  string
 	Epoch  uint32
 }
 
-// Session tells that the ordered session of an account with its venue came up (the logon was answered, which proves that every
-// earlier holder of the session has lost it) or went down.
+// Session reports that an account's venue session is up or down. An accepted logon is taken as
+// proof that previous owners are disconnected.
 type Session struct {
 	Account market.Account
 	Up      bool
 }
 
-// Reconciled tells that the venue's answers were compared with the account's journal, after the session came up. Unknown counts the
-// orders still of unknown state; Differences names what the journal cannot explain. With both empty the account may open; once it has, a
-// difference shuts it again, and an order of unknown state shuts its instrument alone (max_unknown_orders).
+// Reconciled reports the result of comparing the journal with the venue after a logon. The account
+// can open if there are no orders in an unknown state and no differences. After that, a difference
+// stops new orders for the account, while an unknown order affects only its instrument.
 type Reconciled struct {
 	Account     market.Account
-	Epoch       uint32 // of the journal that was compared
-	Digest      uint64 // of the order machine's state, for the log
+	Epoch       uint32 // epoch of the journal that was compared
+	Digest      uint64 // hash of the order manager's state
 	Unknown     int
 	Differences []string
 }
 
-// Tripped tells the holder that a latch was set in this process, so that the log learns of it. Desk.Trip posts it; nothing waits
-// for it.
+// Tripped prompts the holder to replicate a latch that was set locally. Engine.Trip sends it.
 type Tripped struct{ ID string }
 
-// Reset asks to clear the latches named. Done is called once with the outcome, in the holder's turn: it must not block. A holder
-// that is killed or left behind does not call it, so whoever waits needs a deadline.
+// Reset asks the holder to clear latches. The holder calls Done once with the outcome, and Done
+// must not block. If the holder is killed or replaced, Done may never be called, so wait with a
+// timeout.
 type Reset struct {
 	Request ResetRequest
 	Done    func(ResetResult)
 }
 
-// SetLimit asks for a new value of one measure. Done is called as that of a Reset.
+// SetLimit asks the holder to change a limit. Done behaves as in Reset.
 type SetLimit struct {
 	Request LimitRequest
 	Done    func(LimitResult)
 }
 
-// Wake tells the holder that something changed that it may act on: an entry was applied, a gate runs short, a restore is done.
+// Wake prompts the holder to re-evaluate its state, for example after a log entry is applied.
 type Wake struct{}
 
-// Renew is the holder's own timer.
+// Renew is the holder's lease renewal timer message.
 type Renew struct{}
 
-// Leading tells whether this node leads the cluster, so that the leader-only duties start or stop.
+// Leading reports whether this node is the cluster leader.
 type Leading struct {
 	Term uint64
 	Yes  bool
 }
 
-// Stop shuts the node for an orderly end: CLOSED without a latch. Nothing opens it again in this process.
+// Stop closes all gates for a graceful shutdown. It sets no latch, but the gates stay closed until
+// the process exits.
 type Stop struct{}
 
 func (Journal) riskMessage()    {}

@@ -2,15 +2,15 @@ package risk
 
 import "fmt"
 
-// Mode says what may leave. The zero value is Closed, so whatever nobody opened is shut (P2).
+// Mode determines which orders may be sent. The zero value is Closed.
 type Mode uint8
 
-// The modes, from shut to open. Cancels pass in all of them.
+// The modes, strictest first. Cancels are allowed in all of them.
 const (
-	Closed     Mode = iota // nothing new, and live orders are driven to zero
-	CancelOnly             // nothing new; working orders stay
-	ReduceOnly             // only what brings the position nearer to zero, own live orders counted
-	Open                   // everything the controls admit
+	Closed     Mode = iota // no new orders; live orders are cancelled
+	CancelOnly             // no new orders; live orders remain
+	ReduceOnly             // only orders that reduce the position, counting other live orders
+	Open                   // any order that passes the controls
 )
 
 var modeNames = [...]string{Closed: "CLOSED", CancelOnly: "CANCEL_ONLY", ReduceOnly: "REDUCE_ONLY", Open: "OPEN"}
@@ -18,7 +18,7 @@ var modeNames = [...]string{Closed: "CLOSED", CancelOnly: "CANCEL_ONLY", ReduceO
 // Valid reports whether m is one of the four modes.
 func (m Mode) Valid() bool { return m <= Open }
 
-// String returns the mode's word as `/gatez` shows it. An unknown value reads as CLOSED.
+// String returns the mode's name, such as "REDUCE_ONLY". An invalid mode is "CLOSED".
 func (m Mode) String() string {
 	if !m.Valid() {
 		return modeNames[Closed]
@@ -34,7 +34,7 @@ func (m Mode) Severity() int {
 	return int(Open - m)
 }
 
-// Merge returns the stricter of the two modes (invariant I7).
+// Merge returns the stricter of the two modes.
 func (m Mode) Merge(o Mode) Mode {
 	if m.Severity() >= o.Severity() {
 		return m
@@ -42,10 +42,10 @@ func (m Mode) Merge(o Mode) Mode {
 	return o
 }
 
-// MarshalText writes the mode's word.
+// MarshalText returns the mode's name.
 func (m Mode) MarshalText() ([]byte, error) { return []byte(m.String()), nil }
 
-// UnmarshalText reads one of the four words and refuses everything else.
+// UnmarshalText parses a mode's name, like ParseMode.
 func (m *Mode) UnmarshalText(b []byte) error {
 	got, err := ParseMode(string(b))
 	if err != nil {
@@ -55,7 +55,7 @@ func (m *Mode) UnmarshalText(b []byte) error {
 	return nil
 }
 
-// ParseMode reads one of the four words, upper case.
+// ParseMode parses OPEN, REDUCE_ONLY, CANCEL_ONLY or CLOSED. It is case-sensitive.
 func ParseMode(s string) (Mode, error) {
 	for m, name := range modeNames {
 		if s == name {

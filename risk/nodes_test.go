@@ -63,7 +63,7 @@ type islander struct {
 	up      bool
 	asleep  int64 // until when the process is paused
 	epoch   uint32
-	desk    *risk.Desk
+	desk    *risk.Engine
 	holder  *risk.Holder
 	queue   []risk.Message
 	applied int
@@ -148,7 +148,7 @@ func (n *islander) start() {
 	c.Controls.Locates = []risk.Locate{{Account: n.account, Instrument: acme, Qty: qty("1000")}, {Account: n.account, Instrument: bolt, Qty: qty("1000")}}
 	n.epoch++
 	var err error
-	n.desk, err = risk.NewDesk(c, risk.Parts{
+	n.desk, err = risk.NewEngine(c, risk.Deps{
 		Nonce: uint64(n.epoch), Catalogue: exampleCatalogue(), Prices: n.book, Trips: &n.trips,
 		Events: risk.Events{Fatal: func(err error) { n.world.t.Errorf("%s: %v", c.Node, err) }},
 	})

@@ -7,8 +7,8 @@ import "github.com/failshut/failshut/market"
 // max_order_notional allows at the top of the current collar. The result is not rounded to the lot.
 // ok is false if the limits are not known yet or the strategy is not entitled. It is safe for
 // concurrent use.
-func (d *Desk) OrderSizeLimit(a market.Account, strategy string, i market.Instrument) (most market.Qty, ok bool) {
-	g := d.gates[a]
+func (e *Engine) OrderSizeLimit(a market.Account, strategy string, i market.Instrument) (most market.Qty, ok bool) {
+	g := e.gates[a]
 	if g == nil {
 		return 0, false
 	}
@@ -24,7 +24,7 @@ func (g *Gate) sizeLimit(l *leaf, r *rule) market.Qty {
 	if r.soft {
 		most = min(most, r.softQty)
 	}
-	q, _ := g.desk.prices.Price(l.instrument)
+	q, _ := g.engine.prices.Price(l.instrument)
 	_, top, _ := r.collar(max(0, q.Bid, q.Ask, q.Last))
 	cost, err := market.Worth(top, market.Unit, l.contract.Multiplier, true)
 	if err != nil {

@@ -1,14 +1,14 @@
 package risk
 
-// giveUp ends the incarnation of a node that has been silent for long. It frees nothing (I3): the node may only sleep, and have orders at the venue. It may come back with the same
-// life, and says hello anew for it.
-func (l *ledger) giveUp(c *orphan) code {
+// evict ends the incarnation of an unresponsive node, which must then register again. It frees no
+// capacity, because the node may only be paused and still have live orders.
+func (l *ledger) evict(c *orphan) code {
 	n := l.nodes[c.node]
 	switch {
 	case n == nil || c.inc == 0 || n.inc != c.inc:
 		return resStaleIncarnation
 	case n.seq != c.seq:
-		return resNotReady // it has spoken since
+		return resNotReady // the node has synced since the eviction was proposed
 	}
 	l.orphanAllOf(c.node)
 	n.inc = 0
@@ -16,8 +16,8 @@ func (l *ledger) giveUp(c *orphan) code {
 	return resOK
 }
 
-// adopt gives an account that nobody trades to another node. What the owner of before had is orphan, and stays so until the adopter has taken the session and reconciled; it starts
-// CANCEL_ONLY. The owner of before finds its account taken when it comes back.
+// adopt assigns an account without a live owner to another node. The account is CANCEL_ONLY, and
+// its previous capacity stays charged, until the new owner has logged on and reconciled.
 func (l *ledger) adopt(c *adopt) code {
 	a, n := l.accounts[c.account], l.nodes[c.node]
 	switch {
@@ -26,7 +26,7 @@ func (l *ledger) adopt(c *adopt) code {
 	case a.owner != c.expected:
 		return resNotOwner
 	case a.inc != 0:
-		return resNotReady // its owner lives, and has to be given up first
+		return resNotReady // the current owner must be evicted first
 	}
 	l.own(c.account, a, c.node, n)
 	a.taken = l.index

@@ -95,7 +95,7 @@ func TestAReplicaThatWentAnotherWayGoesNoFurther(t *testing.T) {
 	const summed = digestEvery + shardCount
 	run := func(limit string) (*Machine, *string) {
 		var fatal string
-		m := &Machine{ledger: newLedger(), desk: &Desk{events: Events{Fatal: func(err error) { fatal = err.Error() }}}}
+		m := &Machine{ledger: newLedger(), engine: &Engine{events: Events{Fatal: func(err error) { fatal = err.Error() }}}}
 		l, err := ParseLimit("*/*/+", "max_long_qty", limit)
 		if err != nil {
 			t.Fatal(err)

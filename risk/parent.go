@@ -6,26 +6,28 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// family is what the parts of one decision have executed. What they could still execute stands in their slots.
-type family struct {
+// parentOrder tracks the total executed quantity of a parent's child orders.
+type parentOrder struct {
 	done market.Qty
-	at   int64 // instant at which the newest part was permitted; 0: none in this process
+	at   int64 // when the latest child was permitted; 0 if none since startup
 }
 
-// familyKept is how long the parts of a decision are remembered after the last of them, where there are as many decisions as the gate remembers orders.
-const familyKept = int64(24 * time.Hour)
+// parentRetention is the minimum time that a parent with fills is tracked after its last child.
+// Parents are pruned only when the table is full.
+const parentRetention = int64(24 * time.Hour)
 
-// ofParent refuses a part that could make more of its parent than that was: all parts together, executed and live.
-func (g *Gate) ofParent(l *leaf, in *Intent, now int64) error {
+// checkParent refuses a child order if the executed and open quantity of all children would exceed
+// the parent's quantity.
+func (g *Gate) checkParent(l *leaf, in *Intent, now int64) error {
 	if in.Parent == (Cause{}) {
 		return nil
 	}
 	if in.Whole <= 0 {
-		return Refusal{Code: CodeInvalid, Value: "a part of a decision of " + in.Whole.String()}
+		return Refusal{Code: CodeInvalid, Value: "parent order quantity " + in.Whole.String()}
 	}
-	f, known := g.families[in.Parent]
-	if !known && len(g.families) >= len(g.slots) && !g.forgetFamilies(now) {
-		return Refusal{Code: CodeOverParent, Scope: l.scopes[2], Value: "too many decisions in parts"}
+	f, known := g.parents[in.Parent]
+	if !known && len(g.parents) >= len(g.slots) && !g.pruneParents(now) {
+		return Refusal{Code: CodeOverParent, Scope: l.scopes[2], Value: "too many parent orders"}
 	}
 	sum, err := f.done, error(nil)
 	for _, n := range g.working {
@@ -42,44 +44,44 @@ func (g *Gate) ofParent(l *leaf, in *Intent, now int64) error {
 	return nil
 }
 
-// joins notes a part that was permitted.
-func (g *Gate) joins(of Cause, now int64) {
+// touchParent records when a parent's latest child order was permitted.
+func (g *Gate) touchParent(of Cause, now int64) {
 	if of != (Cause{}) {
-		f := g.families[of]
+		f := g.parents[of]
 		f.at = now
-		g.families[of] = f
+		g.parents[of] = f
 	}
 }
 
-// forgetFamilies makes room for another decision, and reports whether there is some.
-func (g *Gate) forgetFamilies(now int64) bool {
+// pruneParents removes inactive parents and reports whether there is room for another.
+func (g *Gate) pruneParents(now int64) bool {
 	live := map[Cause]bool{}
 	for _, n := range g.working {
 		live[g.slots[n].parent] = true
 	}
-	for c, f := range g.families {
+	for c, f := range g.parents {
 		switch {
 		case live[c]:
 		case f.done == 0:
-			delete(g.families, c)
-		case f.at == 0: // restored: its time begins now
+			delete(g.parents, c)
+		case f.at == 0: // restored from the journal; start its retention period now
 			f.at = now
-			g.families[c] = f
-		case now-f.at >= familyKept:
-			delete(g.families, c)
+			g.parents[c] = f
+		case now-f.at >= parentRetention:
+			delete(g.parents, c)
 		}
 	}
-	return len(g.families) < len(g.slots)
+	return len(g.parents) < len(g.slots)
 }
 
-// part counts what a part of a decision has executed, or what was taken back of it.
-func (g *Gate) part(of Cause, by market.Qty) {
+// addParentFill adds a child's fill, or a negative bust, to its parent's executed quantity.
+func (g *Gate) addParentFill(of Cause, by market.Qty) {
 	if of == (Cause{}) || by == 0 {
 		return
 	}
-	f := g.families[of]
+	f := g.parents[of]
 	if sum, err := f.done.Add(by); err == nil {
 		f.done = max(0, sum)
 	}
-	g.families[of] = f
+	g.parents[of] = f
 }

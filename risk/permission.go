@@ -1,20 +1,21 @@
 package risk
 
-// Permission lets a node's gates admit orders until a deadline on both clocks. It is made when the node's own replica applies the
-// node's own Sync, in the term that is opened, and runs from the moment that Sync was sent. It is not changed once made.
+// Permission is a node's trading lease. Gates accept orders only until either clock reaches Until.
+// A lease is created when the local replica applies the node's renewal, runs from when that renewal
+// was sent, and is immutable.
 type Permission struct {
 	Incarnation uint64
 	Term        uint64
 	Until       Reading
 }
 
-// valid reports whether the permission holds now. The zero and the nil permission never do.
+// valid reports whether the lease is unexpired. A nil or zero lease is invalid.
 func (p *Permission) valid(now Reading) bool {
 	return p != nil && p.Incarnation > 0 && p.Term > 0 && now.Mono < p.Until.Mono && now.Wall < p.Until.Wall
 }
 
-// ended is what is left of a permission that something other than time has taken: nobody's, with the deadline it had, so that its loss
-// closes no sooner than any other. Of one that never was nothing is left.
+// ended returns a revoked copy of p, or nil if p is nil. It keeps the deadline, so that live orders
+// are cancelled no sooner than after a normal expiry.
 func (p *Permission) ended() *Permission {
 	if p == nil {
 		return nil
@@ -22,7 +23,7 @@ func (p *Permission) ended() *Permission {
 	return &Permission{Until: p.Until}
 }
 
-// local reasons in a word that a gate reads at once: mode in the low byte, reason above.
+// Reasons for a node-local mode. packLocal combines a mode and a reason into one atomic word.
 const (
 	localUnknown = iota
 	localJournalDead
@@ -56,7 +57,7 @@ var localCodes = [...]Code{
 
 func packLocal(m Mode, reason int) uint32 { return uint32(m) | uint32(reason)<<8 }
 
-// unpackLocal reads the word; the zero word is CLOSED because nobody has said how the journal is.
+// unpackLocal reverses packLocal. Zero decodes as CLOSED with the journal state unknown.
 func unpackLocal(w uint32) (Mode, Code) {
 	reason := int(w >> 8)
 	if reason >= len(localCodes) {

@@ -6,39 +6,44 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Permit is the yes of a gate to one intent. Only Gate.Check makes one that authorises anything: the fields are not to be had from
-// outside, and the zero Permit is refused. It is good for one handing over to a venue, until its deadline on both clocks, in its
-// term, under the limits it was judged by, while its scopes are in a mode that admits it. Copies share the one use.
+// Permit authorizes sending one order. Only Gate.Check creates a valid one, and it can be spent
+// once, even if copied. It becomes invalid when the lease it was issued under expires, the Raft
+// term or any limit changes, or the mode no longer allows the order.
 type Permit struct {
 	gate    *Gate
 	intent  Intent
-	ticket  uint64 // which reservation; slots are used again, tickets never
+	ticket  uint64 // identifies the reservation; unlike slots, tickets are never reused
 	slot    int32
-	leaf    *leaf            // of it only what never changes, and what is published
-	limits  uint64           // which limits it was judged by
-	asked   market.OrderType // before a market order became a limit order
-	lowers  bool             // it takes away from a live order and adds nothing
-	reduces bool             // all live orders of its side, this one included, could only bring the position nearer to zero
-	turns   uint64           // of the leaf, when that was so
+	leaf    *leaf            // only immutable and published fields may be read
+	limits  uint64           // version of the limits at the check
+	asked   market.OrderType // the order type before market orders were converted
+	lowers  bool             // a replace that only lowers the order's risk
+	reduces bool             // the side's live orders, including this one, could only reduce the position
+	turns   uint64           // published.turns at the check
 	term    uint64
 	inc     uint64
 	until   Reading
 	charge  market.Notional
 }
 
-// Intent returns what was permitted. It may differ from what was asked: a market order comes back as a limit order at the collar.
+// Intent returns the order to send. It may differ from the request: a market order becomes a limit
+// order at the collar.
 func (p Permit) Intent() Intent { return p.intent }
 
-// Charge returns the notional charged for the life of the order: quantity × charge price × multiplier, rounded up. Of other terms of a
-// live order it is what they add to that, never below 0.
+// Charge returns the notional reserved for the order: quantity × valuation price × multiplier,
+// rounded up. For a replace it returns the increase, which is never negative.
 func (p Permit) Charge() market.Notional { return p.charge }
 
-// Test says whether the permit still authorises its intent: nil, ErrNoPermit for the zero Permit, ErrPermitUsed, ErrPermitExpired
-// (a deadline has passed, or the term, the incarnation or the limits are others), or a Refusal that is ErrShut: one of its scopes is
-// in a mode that does not admit it any more, by whatever cause. In REDUCE_ONLY, and for an order that may only reduce, a permit is
-// good whose order reduced when it was checked, unless the position was taken back since; one that only takes away from a live order
-// is good up to CANCEL_ONLY. It is to be called just before the bytes leave; a check is not good across a wait. Safe for any number of goroutines.
-// It returns a Refusal with CodePhase if the trading status no longer allows the order type.
+// Test returns nil if the permit is still valid. Call it immediately before sending. It is safe for
+// concurrent use. The errors are:
+//   - ErrNoPermit for the zero Permit
+//   - ErrPermitUsed if it was spent or withdrawn
+//   - ErrPermitExpired if its deadline passed or the term, incarnation or limits changed
+//   - a Refusal with CodePhase if the trading status no longer allows the order type
+//   - a Refusal matching ErrShut if the mode no longer allows the order
+//
+// In REDUCE_ONLY, and for reduce-only orders, the order must still reduce the position. A replace
+// that only lowers an order's risk remains valid in CANCEL_ONLY.
 func (p Permit) Test(now Reading) error {
 	if p.gate == nil {
 		return ErrNoPermit
@@ -53,7 +58,7 @@ func (p Permit) Test(now Reading) error {
 	if v == nil || int(p.leaf.at) >= len(v.rules) {
 		return Refusal{Code: CodeShut, Why: CodeTermOpening, Scope: AccountScope(p.gate.account)}
 	}
-	if q, _ := p.gate.desk.prices.Price(p.intent.Instrument); !p.gate.desk.phases.allow(q.Status, p.asked) {
+	if q, _ := p.gate.engine.prices.Price(p.intent.Instrument); !p.gate.engine.phases.allow(q.Status, p.asked) {
 		return phaseRefusal(q.Status, p.asked)
 	}
 	mode, err := p.gate.mode(v, p.leaf, &v.rules[p.leaf.at])
@@ -66,23 +71,25 @@ func (p Permit) Test(now Reading) error {
 	return err
 }
 
-// stillReduces reports whether the order can only bring the position nearer to zero. What fills and new orders did since its check
-// was theirs to answer for; but a bust, or an order that came to light, may have left less to reduce than was counted on, and then
-// all live orders of the side must fit what is there now.
+// stillReduces reports whether the order can still only reduce the position. Fills and checked
+// orders do not affect this, but after a bust or a newly discovered order, all live orders on the
+// side must fit within the current position.
 func (p *Permit) stillReduces() bool {
 	return p.reduces && (p.leaf.out.turns.Load() == p.turns || p.leaf.reducesNow(p.intent.Side))
 }
 
-// expired reports whether what the check rested on is past: the permission's time, its term and incarnation, the limits. Any other
-// limits will do, also looser ones: only a new check can tell, and they change rarely.
+// expired reports whether the deadline has passed or the term, incarnation or limits have changed.
+// Raising a limit also counts: limits change rarely, and only a full check can tell whether the
+// order still fits.
 func (p *Permit) expired(now Reading) bool {
-	desk := p.gate.desk
-	held := desk.permission.Load()
+	engine := p.gate.engine
+	held := engine.permission.Load()
 	return now.Mono >= p.until.Mono || now.Wall >= p.until.Wall || held == nil || held.Term != p.term || held.Incarnation != p.inc ||
-		desk.logTerm.Load() != p.term || desk.limits.Load() != p.limits
+		engine.logTerm.Load() != p.term || engine.limits.Load() != p.limits
 }
 
-// Spend is Test, and uses the permit up: it returns nil once, over all copies. The gateway calls it where it hands the order over.
+// Spend is like Test but also consumes the permit, so it succeeds at most once across all copies.
+// The gateway calls it as it sends the order.
 func (p Permit) Spend(now Reading) error {
 	if err := p.Test(now); err != nil {
 		return err

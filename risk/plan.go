@@ -2,45 +2,46 @@ package risk
 
 import "github.com/failshut/failshut/market"
 
-// plan is the list of cells that one account's leaves are charged to, so that use can be summed and bounds be read without a look-up
-// per leaf: a whole market has tens of thousands of cells, and every entry of the log that grants makes the bounds anew.
+// plan indexes the ledger cells that an account uses. There can be tens of thousands, and every
+// grant rebuilds the gate's bounds, so they are addressed by index instead of by key.
 type plan struct {
 	leaves   int
 	keys     []row
-	at       [][15]int32 // of each leaf: three measures of three groups, then two of three books
-	groups   []int32     // first key of each group scope; its other two follow
-	books    []int32     // first key of each instrument scope; the other follows
-	groupsOf [][3]int32  // of each leaf
+	at       [][15]int32 // indexes into keys per leaf: 3 scopes × 3 notional measures, then 3 scopes × 2 quantities
+	groups   []int32     // index of the first of three keys for each multi-instrument scope
+	books    []int32     // index of the first of two keys for each single-instrument scope
+	groupsOf [][3]int32  // indexes into groups per leaf
 	booksOf  [][3]int32
 
 	use   []market.Notional
 	want  []market.Notional
-	idle  []int64 // instants since which the account has had more than it needs; 0: it has not
-	due   int64   // instant at which some of that is to be returned; 0: none
-	turn  uint64  // of the gate when use was summed
+	idle  []int64 // when each cell began to have surplus capacity; 0 if it has none
+	due   int64   // when surplus is next due to be returned; 0 if never
+	turn  uint64  // Gate.turn when use was computed
 	fresh bool
 
-	of     *ledger           // that the rest was read from
-	cells  []*cell           // nil where there is none yet
-	seen   int               // cells that the ledger had when they were looked up,
-	copied uint64            // and how many had given way to others
-	limits []market.Notional // where there is no cell
-	since  uint64            // limits of the ledger when they were resolved
+	of     *ledger           // the ledger that the fields below were read from
+	cells  []*cell           // nil for cells that do not exist yet
+	seen   int               // shards.made at the last lookup
+	copied uint64            // shards.copied at the last lookup
+	limits []market.Notional // limits of the cells that do not exist yet
+	since  uint64            // ledger.limitsAt at the last lookup
 }
 
 // layout returns an account's plan for the leaves given.
 func (h *Holder) layout(name market.Account, leaves []*leaf) *plan {
-	p := h.trades[name]
+	p := h.plans[name]
 	if p == nil || p.leaves != len(leaves) {
 		p = newPlan(leaves)
-		h.trades[name] = p
+		h.plans[name] = p
 	}
 	return p
 }
 
-// planOf returns an account's plan with the use of every cell, or false while the gate cannot be read at one moment.
-func (h *Holder) planOf(name market.Account) (*plan, []standing, bool) {
-	all, leaves, ok := h.desk.gates[name].standings()
+// planOf returns an account's plan with current usage, or false if it could not read the gate
+// consistently.
+func (h *Holder) planOf(name market.Account) (*plan, []leafSnapshot, bool) {
+	all, leaves, ok := h.engine.gates[name].snapshotLeaves()
 	if !ok {
 		return nil, nil, false
 	}
@@ -74,7 +75,7 @@ func newPlan(leaves []*leaf) *plan {
 	return p
 }
 
-// place returns the number of a scope among those of its kind, and gives it keys when it is new.
+// place returns a scope's index, adding its keys if it is new.
 func (p *plan) place(index map[Scope]int32, firsts *[]int32, k Scope, ms []Measure) int32 {
 	if n, ok := index[k]; ok {
 		return n
@@ -88,8 +89,8 @@ func (p *plan) place(index map[Scope]int32, firsts *[]int32, k Scope, ms []Measu
 	return n
 }
 
-// look finds the cells of the plan in a ledger, and the limits of those that are not there yet, where either may have changed.
-func (p *plan) look(l *ledger) {
+// resolve refreshes the cached cells and limits if the ledger has changed them.
+func (p *plan) resolve(l *ledger) {
 	if p.of != l {
 		p.of, p.cells, p.limits = l, make([]*cell, len(p.keys)), make([]market.Notional, len(p.keys))
 		p.seen, p.since = -1, l.limitsAt-1
@@ -133,8 +134,8 @@ func (p *plan) over(leaf, scope int) bool {
 	return false
 }
 
-// sum adds up what every cell is used for. A sum that leaves its range stays at the greatest amount: nothing fits above it.
-func (p *plan) sum(all []standing) {
+// sum computes the usage of every cell, saturating on overflow.
+func (p *plan) sum(all []leafSnapshot) {
 	clear(p.use)
 	for i, s := range all {
 		at := &p.at[i]
@@ -158,7 +159,7 @@ func (p *plan) add(at int32, n market.Notional) {
 	}
 }
 
-// plus adds, and stays at the greatest amount.
+// plus returns a + b, or the maximum amount on overflow.
 func plus(a, b market.Notional) market.Notional {
 	if s, err := a.Add(b); err == nil {
 		return s
@@ -173,8 +174,9 @@ func minusSigned(a, b market.Notional) market.Notional {
 	return market.MaxNotional()
 }
 
-// positions returns the posted part that every cell should have: what positions, without live orders, charge.
-func (p *plan) positions(all []standing) []market.Notional {
+// positions returns each cell's exposure from positions alone, which is the amount to post to the
+// ledger.
+func (p *plan) positions(all []leafSnapshot) []market.Notional {
 	posted := make([]market.Notional, len(p.keys))
 	add := func(at int32, n market.Notional) {
 		if !n.IsZero() {

@@ -2,24 +2,24 @@ package risk
 
 import "github.com/failshut/failshut/market"
 
-// Prices is the one thing risk asks of feeds: the price an order is judged by. Price must be one read without lock, message or
-// allocation, safe for any number of goroutines. False means that the instrument has no book here.
+// Prices supplies market data to the gate. Price returns false if the instrument has no book. It
+// must be safe for concurrent use and should not lock or allocate.
 type Prices interface {
 	Price(i market.Instrument) (Price, bool)
 }
 
-// PriceState says what a price is worth. The zero value is unreadable, so a price nobody filled in denies.
+// PriceState describes how reliable a price is. The zero value is PriceUnreadable.
 type PriceState uint8
 
-// The states of a price. Only PriceLive is fit to judge an order by.
+// Price states. Orders are checked only against PriceLive prices.
 const (
-	PriceUnreadable PriceState = iota // unknown, down, syncing, in recovery, quarantined
-	PriceLive                         // provably in sequence
-	PriceSuspect                      // in doubt
-	PriceStale                        // silent for too long
+	PriceUnreadable PriceState = iota // the book is unknown, down, recovering or quarantined
+	PriceLive                         // the feed is up to date, with no gaps
+	PriceSuspect                      // the book may be incorrect
+	PriceStale                        // the feed has been silent for too long
 )
 
-// String returns the lower case word of the state.
+// String returns the state's name in lower case.
 func (s PriceState) String() string {
 	switch s {
 	case PriceLive:
@@ -34,25 +34,25 @@ func (s PriceState) String() string {
 	return "unreadable"
 }
 
-// Price is what a book says of one instrument. A price of 0 is none.
+// Price is an instrument's top of book and last trade. A value of 0 means no price.
 type Price struct {
 	Bid, Ask, Last market.Price
 	State          PriceState
-	Mono           int64 // instant at which data or a heartbeat in sequence last proved it
+	Mono           int64 // monotonic time of the last in-sequence update or heartbeat
 	Status         market.TradingStatus
 }
 
 // Reference selects the price that collars are measured from.
 type Reference uint8
 
-// The references of risk.controls.price.reference. The zero value is none and denies.
+// Values of risk.controls.price.reference. ReferenceNone is not a valid setting.
 const (
 	ReferenceNone Reference = iota
 	ReferenceMid            // (bid + ask) / 2, rounded down
 	ReferenceLast           // last trade
 )
 
-// String returns the word used in the configuration.
+// String returns the name used in the configuration.
 func (r Reference) String() string {
 	switch r {
 	case ReferenceMid:

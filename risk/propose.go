@@ -9,13 +9,14 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Proposal is one command for the log. Whoever proposes it hands the outcome back to the holder as the message that Done makes.
+// Proposal is a command to submit to the log. Afterwards, the caller must pass the message from
+// Done to the holder.
 type Proposal struct {
 	Command []byte
 	key     string
 }
 
-// Done returns the message that tells the holder how proposing went; err is what Log.Propose returned.
+// Done wraps the results of Log.Propose in a message for the holder.
 func (p Proposal) Done(index uint64, err error) Message { return proposed{p.key, index, err} }
 
 type proposed struct {
@@ -26,12 +27,12 @@ type proposed struct {
 
 func (proposed) riskMessage() {}
 
-// propose sends a command unless one under the same key is under way, or failed a moment ago.
-func (h *Holder) propose(key string, c body) bool { return h.proposeAs(h.desk.cfg.Node, key, c) }
+// propose queues a command, unless one with the same key is in flight or has just failed.
+func (h *Holder) propose(key string, c body) bool { return h.proposeAs(h.engine.cfg.Node, key, c) }
 
 func (h *Holder) proposeAs(actor, key string, c body) bool {
-	if v := version(c); h.busy[key] || v > everybodyReads && v > h.desk.machine.ledger.reads() {
-		return false // a node that cannot read an entry stops for good: what only newer ones know waits until the last of them has been replaced
+	if v := version(c); h.busy[key] || v > baseCommandVersion && v > h.engine.machine.ledger.commonVersion() {
+		return false // an older node would freeze on this command, so wait until all are upgraded
 	}
 	if until, ok := h.failed[key]; ok {
 		if h.now.Mono < until {
@@ -42,8 +43,8 @@ func (h *Holder) proposeAs(actor, key string, c body) bool {
 	}
 	b, err := encodeCommand(header{actor, key, h.now.Wall}, c)
 	if err != nil {
-		if h.desk.events.Refused != nil {
-			h.desk.events.Refused(key, err.Error())
+		if h.engine.events.Refused != nil {
+			h.engine.events.Refused(key, err.Error())
 		}
 		return false
 	}
@@ -53,11 +54,11 @@ func (h *Holder) proposeAs(actor, key string, c body) bool {
 
 func (h *Holder) send(key string, b []byte) {
 	h.busy[key] = true
-	delete(h.desk.machine.answers, key)
+	delete(h.engine.machine.answers, key)
 	h.out = append(h.out, Proposal{b, key})
 }
 
-// lost takes back a proposal that found no room: it is not in the log.
+// lost fails a proposal that did not fit in the queue.
 func (h *Holder) lost(p Proposal) {
 	delete(h.busy, p.key)
 	if done := h.waiting[p.key]; done != nil {
@@ -68,27 +69,27 @@ func (h *Holder) lost(p Proposal) {
 	h.unsent(proposed{key: p.key, err: ErrNotAppended})
 }
 
-// proposed takes the outcome of a proposal. An error changes nothing here: what the replica does not show is proposed again, after a
-// moment.
+// proposed handles the outcome of a proposal. Errors need no rollback, because commands missing
+// from the replica are proposed again.
 func (h *Holder) proposed(m proposed) {
 	delete(h.busy, m.key)
 	done := h.waiting[m.key]
 	delete(h.waiting, m.key)
-	a, known := h.desk.machine.answers[m.key]
-	if known && a.res != resOK && a.res != resPending && h.desk.events.Refused != nil {
-		h.desk.events.Refused(m.key, a.res.String())
+	a, known := h.engine.machine.answers[m.key]
+	if known && a.res != resOK && a.res != resPending && h.engine.events.Refused != nil {
+		h.engine.events.Refused(m.key, a.res.String())
 	}
 	if known && m.key == "hello" && a.res == resStaleIncarnation {
 		h.rejected = true
 	}
 	if done == nil {
 		h.unsent(m)
-		if m.key == "sync" && m.err == nil { // it is on its way to this replica: repeated meanwhile, it would hold up the next one
-			h.lastTry = h.now.Mono + int64(h.desk.cfg.Permission.Renew) - int64(h.desk.cfg.Escrow.Urgent)
+		if m.key == "sync" && m.err == nil { // committed; a retry now would only delay the next sync
+			h.lastTry = h.now.Mono + int64(h.engine.cfg.Permission.Renew) - int64(h.engine.cfg.Escrow.Urgent)
 		}
-		if (m.err != nil || !known) && m.key != "sync" { // which keeps an interval of its own
-			// A log without a leader answers at once, and what is committed may be applied here later: neither is asked without end.
-			h.failed[m.key] = h.now.Mono + max(int64(h.desk.cfg.Escrow.Urgent), int64(time.Millisecond))
+		if (m.err != nil || !known) && m.key != "sync" { // sync has its own retry interval
+			// Back off to avoid a busy loop while there is no leader or the replica is lagging.
+			h.failed[m.key] = h.now.Mono + max(int64(h.engine.cfg.Escrow.Urgent), int64(time.Millisecond))
 		}
 		return
 	}
@@ -99,10 +100,10 @@ func (h *Holder) proposed(m proposed) {
 	done(a, m.err)
 }
 
-// answerWaiting answers those whose command was committed before this replica had applied it.
+// answerWaiting completes requests that were committed earlier and have now been applied locally.
 func (h *Holder) answerWaiting() {
 	for _, key := range slices.Sorted(maps.Keys(h.waiting)) {
-		if a, known := h.desk.machine.answers[key]; known && !h.busy[key] {
+		if a, known := h.engine.machine.answers[key]; known && !h.busy[key] {
 			done := h.waiting[key]
 			delete(h.waiting, key)
 			done(a, nil)
@@ -110,7 +111,7 @@ func (h *Holder) answerWaiting() {
 	}
 }
 
-// unsent has a report that the log did not take be proposed again: whether it was decides nothing but whether it is repeated.
+// unsent marks a reconciliation report for retry if proposing it failed.
 func (h *Holder) unsent(m proposed) {
 	name, ok := strings.CutPrefix(m.key, "reconcile/")
 	if s := h.sessions[market.Account(name)]; ok && m.err != nil && s != nil {

@@ -10,23 +10,25 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// lostHolder is the incarnation that is orphaned in each account by a recovery: of whoever the lost part of the log gave capacity to. No node has it.
+// lostHolder is a placeholder incarnation for any owner recorded only in the lost part of the log.
+// Recovery adds it to every account's orphans.
 const lostHolder = 0
 
-// Recovery is a replica of no node: it reads what is left of a log whose quorum is lost for good, and gives up whatever may rest on what is gone. The
-// zero value is not usable. It is for one goroutine.
+// Recovery is an offline ledger replica for rebuilding a cluster that has permanently lost its
+// quorum. Replay the surviving log into it, then call Distrust. Create it with NewRecovery. It is
+// not safe for concurrent use.
 type Recovery struct{ ledger *ledger }
 
 // NewRecovery returns an empty replica.
 func NewRecovery() *Recovery { return &Recovery{newLedger()} }
 
-// Apply takes one entry, as Machine.Apply does.
+// Apply applies one log entry, like Machine.Apply.
 func (r *Recovery) Apply(index, term uint64, cmd []byte) []byte {
 	res, _, _ := r.ledger.apply(index, term, cmd)
 	return []byte(res.String())
 }
 
-// Freeze returns the encoding of the state as it is now.
+// Freeze returns a function that writes the current state as a snapshot.
 func (r *Recovery) Freeze() (encode func(io.Writer) error) { return r.ledger.image().write }
 
 // Restore replaces the state by a snapshot, or returns ErrSnapshot and changes nothing.
@@ -38,9 +40,13 @@ func (r *Recovery) Restore(from io.Reader) error {
 	return err
 }
 
-// Distrust shuts everything, whatever the policy of reopening is. The firm's scope is latched, which two persons reset. No account has an owner; what it held
-// stays charged, and nothing at all opens before each of them, and each of those given, has been taken, fenced and reconciled: capacity that only the lost
-// nodes knew of may be at work in any. It returns the accounts. The same replica comes to the same state, so that each node that is left can do it. The error is ErrFrozen.
+// Distrust closes every scope, removes all account owners and sets a firm-wide latch that two
+// operators must reset. Lost entries may have granted capacity to any account, so nothing opens
+// until every account in the ledger or in accounts is fenced and reconciled. It returns those
+// accounts, or ErrFrozen.
+//
+// Each surviving node can run it independently and reach the same state. The latch's reason text is
+// part of that state and must not change.
 func (r *Recovery) Distrust(accounts []string) ([]string, error) {
 	l := r.ledger
 	if l.frozen != "" {
@@ -62,7 +68,7 @@ func (r *Recovery) Distrust(accounts []string) ([]string, error) {
 			a.orphans = slices.Insert(a.orphans, 0, lostHolder)
 		}
 		a.owner, a.fenced, a.reconciled, a.matched = "", 0, 0, ""
-		a.taken = l.index + 1 // a standby may have had it by an entry that is lost: not even its home believes its own journal
+		a.taken = l.index + 1 // a lost entry may have been a takeover, so no journal can be assumed complete
 		l.phase(Scope{name, All, All})
 	}
 	l.phase(Firm)
@@ -80,7 +86,8 @@ func (r *Recovery) Distrust(accounts []string) ([]string, error) {
 	return sortedAccounts(l.accounts), nil
 }
 
-// recoveryID names the latch of a recovery. Nodes that are recovered each for itself are not equally far, and mean the same one: else the latch of who was behind would shut them all once more.
+// recoveryID returns the ID of the recovery latch. It does not depend on the log index, so nodes
+// recovered from logs of different lengths create the same latch and one reset clears it.
 func (l *ledger) recoveryID() string {
 	for i := 1; ; i++ {
 		if id := "t-recovered-" + strconv.Itoa(i); !slices.Contains(l.cleared, id) {
@@ -89,5 +96,5 @@ func (l *ledger) recoveryID() string {
 	}
 }
 
-// unseen reports whether capacity that nobody knows of may be at work in an account.
+// unseen reports whether the account may have exposure that was recorded only in lost log entries.
 func (a *account) unseen() bool { return slices.Contains(a.orphans, lostHolder) }

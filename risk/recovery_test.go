@@ -52,7 +52,7 @@ func TestNothingOpensAfterARecoveryBeforeEachAccountWasLookedAt(t *testing.T) {
 	}
 	why := func(k Scope, c consent, want Code) {
 		t.Helper()
-		if got := b.opening(k, c); got != want {
+		if got := b.openingBlocker(k, c); got != want {
 			t.Fatalf("%s waits for %q, want %q", k, got, want)
 		}
 	}

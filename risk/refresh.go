@@ -10,9 +10,10 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// seenState is what the holder made its tables from, so that it makes them again only when something changed.
+// seenState records the versions of the holder's inputs, so that it rebuilds views only after a
+// change.
 type seenState struct {
-	moved uint64 // of the ledger, when moves were planned
+	moved uint64 // ledger.moved when capacity changes were last planned
 	keys  uint64
 	hash  string
 	views map[market.Account]seenView
@@ -26,7 +27,7 @@ type seenView struct {
 	terms  []terms
 }
 
-// LimitsHash is the hash of a seed, equal for equal limits in any order.
+// LimitsHash returns a hash of limits that does not depend on their order.
 func LimitsHash(limits []Limit) string {
 	sorted := slices.Clone(limits)
 	slices.SortFunc(sorted, func(a, b Limit) int {
@@ -40,13 +41,13 @@ func LimitsHash(limits []Limit) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// refresh hands every gate what it judges by, and publishes how things stand.
+// refresh updates each gate's mode, limits and capacity, and publishes the node's status.
 func (h *Holder) refresh(l *ledger) {
 	if h.seen.views == nil {
 		h.seen.views = map[market.Account]seenView{}
 	}
-	for _, name := range h.desk.accounts {
-		g := h.desk.gates[name]
+	for _, name := range h.engine.accounts {
+		g := h.engine.gates[name]
 		if w := packLocal(h.localMode(l, name)); g.local.Load() != w {
 			g.local.Store(w)
 		}
@@ -61,17 +62,17 @@ func (h *Holder) refresh(l *ledger) {
 		seen.moved, seen.leaves, seen.ledger, seen.limits = l.moved, len(leaves), l, l.limitsAt
 		g.view.Store(h.viewOf(l, name, leaves, seen.terms))
 		h.seen.views[name] = seen
-		if f := h.desk.events.Capacity; f != nil && g.lacked.Swap(false) {
+		if f := h.engine.events.Capacity; f != nil && g.lacked.Swap(false) {
 			f(name)
 		}
 	}
 	h.publish(l)
 }
 
-// remake hands one gate a table of what it may use now, made of the limits that it knows.
+// remake rebuilds one gate's view, reusing the resolved limits if they are current.
 func (h *Holder) remake(l *ledger, name market.Account) {
 	if seen, ok := h.seen.views[name]; ok && seen.ledger == l && seen.limits == l.limitsAt {
-		g := h.desk.gates[name]
+		g := h.engine.gates[name]
 		if leaves := *g.leaves.Load(); len(leaves) == seen.leaves {
 			g.view.Store(h.viewOf(l, name, leaves, seen.terms))
 			return
@@ -81,16 +82,17 @@ func (h *Holder) remake(l *ledger, name market.Account) {
 	h.refresh(l)
 }
 
-// localMode is what this node alone knows of an account: the strictest first, and among equals the one that explains most.
+// localMode returns an account's mode according to node-local conditions. Cases are ordered by
+// strictness, then by how informative the reason is.
 func (h *Holder) localMode(l *ledger, name market.Account) (Mode, int) {
 	switch {
-	case h.desk.stopping.Load():
+	case h.engine.stopping.Load():
 		return Closed, localStopping
 	case h.ended:
 		return Closed, localNoHolder
 	case l.frozen != "":
 		return Closed, localFatal
-	case !h.desk.Here(name):
+	case !h.engine.Here(name):
 		return Closed, localElsewhere
 	case h.journal.State == JournalDead:
 		return Closed, localJournalDead
@@ -106,9 +108,9 @@ func (h *Holder) localMode(l *ledger, name market.Account) (Mode, int) {
 		return Closed, localStale
 	case h.config.undecided:
 		return Closed, localNoHolder
-	case h.config.differs(h.desk.cfg.Node):
+	case h.config.differs(h.engine.cfg.Node):
 		return Closed, localConfigDiffers
-	case h.lostAt != 0 && h.now.Mono-h.lostAt >= int64(h.desk.cfg.Permission.CancelAfter):
+	case h.lostAt != 0 && h.now.Mono-h.lostAt >= int64(h.engine.cfg.Permission.CancelAfter):
 		return Closed, localPermission
 	case h.journal.Stall != StallNone:
 		return CancelOnly, localDiskSlow
@@ -121,7 +123,7 @@ func (h *Holder) localMode(l *ledger, name market.Account) (Mode, int) {
 		return CancelOnly, localSessionDown
 	case s.report != nil && len(s.report.Differences) > 0:
 		return CancelOnly, localDifference
-	case a == nil || a.matched != s.reference: // an UNKNOWN order keeps from opening; later it shuts its instrument alone
+	case a == nil || a.matched != s.reference: // unknown orders block opening; once open, they block only their instrument
 		if s.report != nil && s.report.Unknown > 0 {
 			return CancelOnly, localUnknownOrders
 		}
@@ -132,7 +134,7 @@ func (h *Holder) localMode(l *ledger, name market.Account) (Mode, int) {
 	return Open, localNone
 }
 
-// termsOf resolves what each leaf's orders are judged by beside capacity.
+// termsOf resolves the per-order limits of each leaf.
 func termsOf(l *ledger, leaves []*leaf) []terms {
 	out, limits := make([]terms, len(leaves)), newLimitCache(l.table)
 	for i, f := range leaves {
@@ -155,13 +157,13 @@ func termsOf(l *ledger, leaves []*leaf) []terms {
 		same, _ := limits.tightest(f.scopes, MaxDuplicates)
 		t.same, _ = count(same)
 		t.share = wholeOr(l.table, f.scopes[3], MaxConcentrationBps)
-		t.paces, t.paced = pacesOf(l.table, f.scopes[2])
+		t.paces, t.paced = rateLimitsOf(l.table, f.scopes[2])
 		t.maxQty, t.softQty, t.soft, t.maxNotional, t.ticks = narrow(maxQty), narrow(soft), hasSoft, maxNotional, distance(n, f.contract.Tick)
 	}
 	return out
 }
 
-// viewOf makes an account's table from the ledger.
+// viewOf builds an account's view from the ledger.
 func (h *Holder) viewOf(l *ledger, name market.Account, leaves []*leaf, ts []terms) *view {
 	account := AccountScope(name)
 	v := &view{rules: make([]rule, len(leaves)), limits: l.limitsAt, breached: map[entitledLeaf]Scope{}}
@@ -170,13 +172,13 @@ func (h *Holder) viewOf(l *ledger, name market.Account, leaves []*leaf, ts []ter
 	v.maxUnknown = wholeOr(l.table, account, MaxUnknownOrders)
 	v.maxLive, _, _ = l.table.resolve(account, MaxLiveNotional)
 	v.credit, _, _ = l.table.resolve(account, Credit)
-	v.paces, _ = pacesOf(l.table, account)
+	v.paces, _ = rateLimitsOf(l.table, account)
 	v.orderToTrade, _, _ = l.table.resolve(account, MaxOrderToTrade)
 	v.repeatFills, v.repeatRejects = wholeOr(l.table, account, MaxRepeatExecutions), wholeOr(l.table, account, MaxRepeatRejects)
-	v.dailyLoss, v.judgesLoss = lossOf(l.table, account, DailyLossReduce, DailyLossClose)
+	v.dailyLoss, v.hasLossLimits = lossOf(l.table, account, DailyLossReduce, DailyLossClose)
 	v.drawdown, _ = lossOf(l.table, account, DrawdownReduce, DrawdownClose)
 	p := h.layout(name, leaves)
-	p.look(l)
+	p.resolve(l)
 	back := h.returning(string(name))
 	groups, books := make([]groupBound, len(p.groups)), make([]bookBound, len(p.books))
 	for i, at := range p.groups {
@@ -191,7 +193,7 @@ func (h *Holder) viewOf(l *ledger, name market.Account, leaves []*leaf, ts []ter
 		for j := range 3 {
 			r.groups[j], r.books[j] = &groups[p.groupsOf[i][j]], &books[p.booksOf[i][j]]
 		}
-		r.calm()
+		r.mergeFastBounds()
 		for j, k := range f.scopes {
 			if p.over(i, j) {
 				r.over, r.scope = true, k
@@ -203,21 +205,22 @@ func (h *Holder) viewOf(l *ledger, name market.Account, leaves []*leaf, ts []ter
 	return v
 }
 
-// pacesOf returns the rates of a scope, and whether it has any: one that is not set bounds nothing, and one without its burst lets nothing leave.
-func pacesOf(t limitTable, k Scope) (p paces, own bool) {
+// rateLimitsOf returns a scope's rate limits and whether any is set. An unset rate is unlimited; a
+// rate without a burst size allows nothing.
+func rateLimitsOf(t limitTable, k Scope) (p rateLimits, own bool) {
 	for _, m := range [2]struct {
 		rate, burst Measure
-		into        *pace
+		into        *rateLimit
 	}{{SubmitRate, SubmitBurst, &p.submit}, {ModifyRate, ModifyBurst, &p.modify}} {
-		*m.into = pace{every: 1, early: math.MaxInt64 / 4}
+		*m.into = rateLimit{every: 1, early: math.MaxInt64 / 4}
 		if rate, _, set := t.resolve(k, m.rate); set {
-			*m.into, own = paceOf(rate, wholeOr(t, k, m.burst)), true
+			*m.into, own = rateLimitOf(rate, wholeOr(t, k, m.burst)), true
 		}
 	}
 	return p, own
 }
 
-// lossOf returns the two steps of a loss limit, and whether the account has one.
+// lossOf returns a pair of loss limits and whether both are set.
 func lossOf(t limitTable, k Scope, reduce, shut Measure) (lossLimits, bool) {
 	first, _, ok1 := t.resolve(k, reduce)
 	last, _, ok2 := t.resolve(k, shut)
@@ -233,7 +236,8 @@ func wholeOr(t limitTable, k Scope, m Measure) int64 {
 	return n
 }
 
-// phaseMode is what the log says of an account: the stricter of its own phase and the firm's.
+// phaseMode returns the stricter of the account's and the firm's mode in the ledger, with its
+// reason and scope.
 func (h *Holder) phaseMode(l *ledger, account Scope) (Mode, Code, Scope) {
 	if l.opened == 0 || l.opened != l.term {
 		return Closed, CodeTermOpening, Firm
@@ -251,18 +255,19 @@ func (h *Holder) phaseMode(l *ledger, account Scope) (Mode, Code, Scope) {
 	if worst == Open {
 		return Open, "", Scope{}
 	}
-	why := l.opening(scope, h.consent(scope))
+	why := l.openingBlocker(scope, h.consent(scope))
 	if why == "" {
-		why = CodeTermOpening // all conditions hold; the entry that opens is on its way
+		why = CodeTermOpening // ready, but the entry that opens it has not been applied yet
 	}
 	return worst, why, scope
 }
 
 func inQty(b bound[market.Notional]) bound[market.Qty] {
-	return bound[market.Qty]{narrow(b.limit), narrow(b.allow), narrow(b.low), narrow(b.calm)}
+	return bound[market.Qty]{narrow(b.limit), narrow(b.allow), narrow(b.low), narrow(b.fast)}
 }
 
-// bound reads one cell: what this account was granted and has posted, less what it has given back, never more than the limit.
+// bound returns an account's bounds in one cell. It may use its granted and posted amounts less
+// pending returns, up to the limit.
 func (h *Holder) bound(p *plan, at int32, account string, back map[int32]market.Notional) bound[market.Notional] {
 	c := p.cells[at]
 	if c == nil {
@@ -272,7 +277,7 @@ func (h *Holder) bound(p *plan, at int32, account string, back map[int32]market.
 	allow := minusSigned(plus(own.granted, own.posted), back[at]).Min(c.limit)
 	low := market.NotionalFromWords(math.MaxInt64, math.MaxUint64)
 	if p.keys[at].scope.Account == All && allow.Cmp(c.limit) < 0 {
-		low = minusSigned(allow, fraction(h.desk.cfg.Escrow.headroom(c.limit, c.free()), 5_000))
+		low = minusSigned(allow, fraction(h.engine.cfg.Escrow.headroom(c.limit, c.free()), 5_000))
 	}
 	return boundOf(c.limit, allow, low)
 }

@@ -2,10 +2,11 @@ package risk
 
 import "errors"
 
-// Code names the control that refused. Codes are stable: scripts, metrics and the decision log hold them.
+// Code identifies why an order was refused or trading is restricted. The values are stable and
+// appear in metrics and the decision log.
 type Code string
 
-// The codes of refusals, and of the reasons why a scope is shut.
+// Refusal codes and restriction reasons. See docs/reference/controls.md.
 const (
 	CodeShut              Code = "SHUT"
 	CodeNoPermission      Code = "NO_PERMISSION"
@@ -72,37 +73,37 @@ const (
 	CodeStaleIncarnation Code = "STALE_INCARNATION"
 )
 
-// The decisions a caller can make, for errors.Is. Several codes may share one.
+// Errors from checks and permits, for use with errors.Is. Several codes may match the same error.
 var (
-	ErrShut         = errors.New("gate is shut")
-	ErrNoPermission = errors.New("no permission")
-	ErrNotEntitled  = errors.New("not entitled")
+	ErrShut         = errors.New("gate is closed")
+	ErrNoPermission = errors.New("no valid trading lease")
+	ErrNotEntitled  = errors.New("not entitled to trade this instrument")
 	ErrInvalid      = errors.New("invalid")
-	ErrInstrument   = errors.New("instrument does not admit this order")
+	ErrInstrument   = errors.New("order is not valid for the instrument")
 	ErrStalePrice   = errors.New("price is not live")
-	ErrOverLimit    = errors.New("over the limit")
+	ErrOverLimit    = errors.New("risk limit exceeded")
 	ErrNoLimit      = errors.New("limit is not set")
-	ErrNoCapacity   = errors.New("no capacity at this holder")
-	ErrDuplicate    = errors.New("seen before")
-	ErrUnknown      = errors.New("orders of unknown state")
+	ErrNoCapacity   = errors.New("not enough limit capacity granted to this node")
+	ErrDuplicate    = errors.New("duplicate order")
+	ErrUnknown      = errors.New("too many orders in an unknown state")
 	ErrOverflow     = errors.New("number out of range")
 
-	ErrNoPermit      = errors.New("not a permit")
+	ErrNoPermit      = errors.New("order has no risk permit")
 	ErrPermitExpired = errors.New("permit has expired")
-	ErrPermitUsed    = errors.New("permit was used")
+	ErrPermitUsed    = errors.New("permit was already used")
 )
 
-// Refusal is a no, with what a person needs to understand it. It is a value and an error; errors.Is matches the sentinel of its
-// code.
+// Refusal is the error returned when an order fails a control. errors.Is matches it against the
+// sentinel error for its Code.
 type Refusal struct {
 	Code  Code
-	Why   Code   // of SHUT: the first cause
-	Scope Scope  // whose limit or mode it was; zero where the order itself is at fault
-	Value string // what was found, decimal text
-	Limit string // what was wanted, decimal text
+	Why   Code   // for CodeShut, why the gate is closed
+	Scope Scope  // scope of the limit or mode; zero if the order itself is invalid
+	Value string // the offending value
+	Limit string // the allowed value or range
 }
 
-// Error writes the refusal as one line.
+// Error formats the refusal on one line.
 func (r Refusal) Error() string {
 	s := string(r.Code)
 	if r.Why != "" {

@@ -9,57 +9,59 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// ResetRequest names the latches to clear. With no ids it names every latch whose scope is exactly Scope; where there is none, and the scope waits for an operator, it is
-// the operator's consent. Expect is the revision the caller saw, 0 for any.
+// ResetRequest selects latches to clear. Empty IDs selects all latches whose scope is exactly
+// Scope; if there are none, the request approves opening a scope that is waiting for an operator. A
+// nonzero Expect must equal the ledger's revision.
 type ResetRequest struct {
 	Scope  Scope
 	IDs    []string
 	Reason string
-	By     string // for the record
-	Who    string // identity that was authenticated: what needs two persons tells them apart by it
+	By     string // name for the audit trail
+	Who    string // authenticated identity, used for four-eyes approval
 	Expect uint64
-	Key    string // idempotency: the same key again is answered as the first time
+	Key    string // idempotency key
 }
 
-// ResetResult says what a reset did. Err is nil, or ErrTwoPersons, ErrSamePerson, ErrStaleRevision, ErrUnknownLatch, ErrInvalid, ErrEvidence,
+// ResetResult is the outcome of a reset. Err is nil or matches ErrTwoPersons, ErrSamePerson,
+// ErrStaleRevision, ErrUnknownLatch, ErrInvalid, ErrEvidence, ErrPrecondition, ErrFrozen,
 // ErrNotAppended or ErrFateUnknown.
 type ResetResult struct {
 	Cleared  []string
 	Remain   []string
-	Pending  string // id of what waits for the same request by another person; nothing was done
+	Pending  string // change ID if a second operator must repeat the request before it takes effect
 	Revision uint64
 	Index    uint64
 	Err      error
 }
 
-// LimitRequest asks for a new value of one measure of one row. Expect is the revision the caller saw, 0 for any.
+// LimitRequest asks to change one limit. A nonzero Expect must equal the ledger's revision.
 type LimitRequest struct {
 	Limit  Limit
 	Reason string
 	By     string
-	Who    string        // as in ResetRequest
-	For    time.Duration // after which what held before holds again, by the time of the log; 0: for good
+	Who    string        // authenticated identity, used for four-eyes approval
+	For    time.Duration // time until the change reverts; 0 makes it permanent
 	Expect uint64
 	Key    string
 }
 
-// LimitResult says what a change of a limit did. Err is as in ResetResult.
+// LimitResult is the outcome of a limit change. Err is as in ResetResult.
 type LimitResult struct {
 	Old      market.Notional
 	HadOld   bool
 	Loosened bool
-	Pending  string // as in ResetResult
+	Pending  string // change ID if a second operator must repeat the request before it takes effect
 	Revision uint64
 	Index    uint64
 	Err      error
 }
 
-// reset proposes to clear latches, and answers at once what needs no log.
+// reset proposes clearing latches, or fails the request immediately if it cannot succeed.
 func (h *Holder) reset(l *ledger, m Reset) {
-	h.carryTrips(l) // one that was set a moment ago stands in the log ahead of its reset
+	h.syncTrips(l) // a new latch must reach the log before its reset
 	ids := m.Request.IDs
 	if len(ids) == 0 {
-		for _, t := range h.desk.Latches() {
+		for _, t := range h.engine.Latches() {
 			if t.Scope == m.Request.Scope {
 				ids = append(ids, t.ID)
 			}
@@ -92,7 +94,7 @@ func (h *Holder) reset(l *ledger, m Reset) {
 		done(answer{res: resUnknownLatch, index: l.index, revision: l.revision}, nil)
 		return
 	}
-	if err := h.desk.waits(append(named(l.latches, ids), named(h.desk.Latches(), ids)...)); err != nil {
+	if err := h.engine.checkQuarantine(append(named(l.latches, ids), named(h.engine.Latches(), ids)...)); err != nil {
 		done(answer{index: l.index, revision: l.revision}, err)
 		return
 	}
@@ -100,12 +102,13 @@ func (h *Holder) reset(l *ledger, m Reset) {
 	h.ask(r.Who, "reset/"+h.key(r.Key), &reset{r.Scope, ids, clip(r.Reason), clip(r.By), r.Expect}, l, done)
 }
 
-// needsOperator reports whether something in a scope would open if a person said so.
+// needsOperator reports whether any part of a scope is waiting only for an operator's consent to
+// open.
 func (h *Holder) needsOperator(l *ledger, of Scope) bool {
-	return slices.ContainsFunc(l.unopened(), func(k Scope) bool { return of.Covers(k) && l.opening(k, h.consent(k)) == CodeNeedsOperator })
+	return slices.ContainsFunc(l.unopened(), func(k Scope) bool { return of.Covers(k) && l.openingBlocker(k, h.consent(k)) == CodeNeedsOperator })
 }
 
-// consents notes that whoever reset a scope wants it open: what the policy leaves to an operator opens when its conditions hold.
+// consents records a reset as the operator's consent to open the scopes that it covers.
 func (h *Holder) consents(l *ledger, r ResetRequest) {
 	for _, k := range l.unopened() {
 		if r.Scope.Covers(k) {
@@ -114,7 +117,7 @@ func (h *Holder) consents(l *ledger, r ResetRequest) {
 	}
 }
 
-// named are the latches with the ids.
+// named returns the latches with the given IDs.
 func named(latches []Latch, ids []string) (out []Latch) {
 	for _, t := range latches {
 		if slices.Contains(ids, t.ID) {
@@ -146,31 +149,31 @@ func (h *Holder) setLimit(l *ledger, m SetLimit) {
 		}
 		m.Done(x)
 	}
-	if !l.seeded { // the seed would take its place
+	if !l.seeded { // the initial limits would overwrite this change
 		done(answer{res: resNotReady, index: l.index, revision: l.revision}, nil)
 		return
 	}
 	h.ask(r.Who, "limit/"+h.key(r.Key), c, l, done)
 }
 
-// ask proposes a person's command and keeps who waits for the answer.
+// ask proposes an operator's command and registers done to receive the result.
 func (h *Holder) ask(who, key string, c body, l *ledger, done func(answer, error)) {
 	if l.frozen != "" {
 		done(answer{res: resFrozen, index: l.index, revision: l.revision}, nil)
 		return
 	}
-	if !h.proposeAs(personAt(h.desk.cfg.Node, who), key, c) {
+	if !h.proposeAs(operatorAt(h.engine.cfg.Node, who), key, c) {
 		done(answer{res: resNotReady, index: l.index, revision: l.revision}, nil)
 		return
 	}
 	h.waiting[key] = done
 }
 
-// key returns a caller's idempotency key, or one of the holder's own.
+// key returns the caller's idempotency key, or generates one if k is empty.
 func (h *Holder) key(k string) string {
 	if k != "" {
 		return clip(k)
 	}
 	h.seen.keys++
-	return h.desk.cfg.Node + "-" + strconv.FormatUint(h.desk.nonce, 36) + "-" + strconv.FormatUint(h.seen.keys, 36)
+	return h.engine.cfg.Node + "-" + strconv.FormatUint(h.engine.nonce, 36) + "-" + strconv.FormatUint(h.seen.keys, 36)
 }

@@ -7,38 +7,38 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// orders is what a gate remembers of orders: what each could still execute, and the ids it has seen. Slots are used again, the ones
-// longest ended first, so an id is known for at least as many orders as there are slots beyond the live ones.
+// orders is a gate's fixed-size table of live and recently finished orders. The slot that has been
+// idle longest is reused first, so duplicate IDs are detected for as long as possible.
 type orders struct {
 	slots   []slot
 	ids     ids
-	idle    []int32 // ring of slots without a live order, longest ended first
+	idle    []int32 // ring of free slots, oldest first
 	idleAt  int
 	idleLen int
 	tickets uint64
-	working []int32 // slots with a live order, in no order
+	working []int32 // slots of live orders, unordered
 }
 
-// slot is one order. Its live charge and what its executions moved to the position add up to one rounding of its whole quantity, so
-// no number of partial fills can pass what was reserved.
+// slot tracks one order. Its open and executed notional add up to the rounded notional of the whole
+// order, so partial fills cannot exceed the reservation.
 type slot struct {
-	ticket atomic.Uint64 // even: the permit may be spent; odd: it was
-	id     market.ClOrdID
-	hash   uint32 // of the id
-	at     int32  // place among the working ones, while live
-	known  bool   // the id is in the table
-	live   bool
-	doubt  bool // of unknown state
-	stop   bool
-	short  bool // the venue knows it as a short sale
-	side   market.Side
-	leaf   *leaf
-	parent Cause        // the decision that it is a part of
-	limit  market.Price // the price at which it executes soonest; 0: any
-	leaves market.Qty   // could still execute
-	cum    market.Qty   // has executed
-	price  market.Price // charge price, for life; it only rises
-	cost   market.Notional
+	ticket  atomic.Uint64 // even while the permit can be spent, odd afterwards
+	id      market.ClOrdID
+	hash    uint32 // hash of id
+	at      int32  // index in orders.working while live
+	known   bool   // the id is in the table
+	live    bool
+	unknown bool // the order's state is UNKNOWN
+	stop    bool
+	short   bool // sent as a short sale
+	side    market.Side
+	leaf    *leaf
+	parent  Cause
+	limit   market.Price // most aggressive limit price that may be in force; 0 if none
+	leaves  market.Qty   // open quantity
+	cum     market.Qty   // executed quantity
+	price   market.Price // valuation price; never decreases
+	cost    market.Notional
 }
 
 func newOrders(n int) orders {
@@ -71,14 +71,14 @@ func (o *orders) take(id market.ClOrdID) int32 {
 	s.ticket.Store(o.tickets)
 	s.id, s.hash, s.known = id, o.ids.hash(id), true
 	s.leaf, s.side, s.limit, s.leaves, s.cum, s.price, s.cost = nil, 0, 0, 0, 0, 0, market.Notional{}
-	s.doubt, s.stop, s.short = false, false, false
+	s.unknown, s.stop, s.short = false, false, false
 	s.parent = Cause{}
 	o.ids.put(s.hash, n)
 	o.works(n)
 	return n
 }
 
-// inRing is the place in the ring that is so many behind the slot which ended longest ago.
+// inRing returns the index of the nth element of the idle ring.
 func (o *orders) inRing(n int) int {
 	if at := o.idleAt + n; at < len(o.idle) {
 		return at
@@ -86,7 +86,7 @@ func (o *orders) inRing(n int) int {
 	return o.idleAt + n - len(o.idle)
 }
 
-// works puts a slot among those with a live order.
+// works marks a slot as live.
 func (o *orders) works(n int32) {
 	o.slots[n].live, o.slots[n].at = true, int32(len(o.working))
 	o.working = append(o.working, n)
@@ -102,7 +102,7 @@ func (o *orders) retire(n int32) {
 	o.idleLen++
 }
 
-// revive takes an ended slot out of the ring: an order came back.
+// revive makes a retired slot live again.
 func (o *orders) revive(n int32) {
 	for i := range o.idleLen {
 		if o.idle[o.inRing(i)] != n {
@@ -117,9 +117,9 @@ func (o *orders) revive(n int32) {
 	o.works(n)
 }
 
-// reserve charges an order that passed, and completes its permit: after is its side's live orders with it among them, by what that adds to
-// every sum, at the price it is charged at.
-func (g *Gate) reserve(p *Permit, in *Intent, after *flow, by *burden, at market.Price) error {
+// reserve records an accepted order and completes its permit. after is the order's side with the
+// order included, by is the added exposure, and at is the valuation price.
+func (g *Gate) reserve(p *Permit, in *Intent, after *flow, by *sideExposure, at market.Price) error {
 	l := p.leaf
 	live, fits := g.live.Plus(p.charge)
 	if !fits {
@@ -156,8 +156,8 @@ func (g *Gate) put(l *leaf, s *slot, leaves market.Qty, at market.Price, cost ma
 	s.leaves, s.price, s.cost = leaves, at, cost
 }
 
-// settle brings the sums of the six scopes to what the leaf is now, and publishes the leaf. A sum that leaves its range shuts the
-// gate for good: nothing can be judged by it any more.
+// settle recomputes a leaf's exposure, updates the totals and publishes the leaf. An overflow
+// closes the gate.
 func (g *Gate) settle(l *leaf) {
 	for _, s := range [2]market.Side{market.Buy, market.Sell} {
 		worst, fitsWorst := l.worst(s, l.side(s))
@@ -169,8 +169,9 @@ func (g *Gate) settle(l *leaf) {
 	l.publish()
 }
 
-// settleBy makes after the live orders of a leaf's side, which adds a difference to every sum; or it leaves all as it is and returns false.
-func (g *Gate) settleBy(l *leaf, s market.Side, after *flow, by *burden) bool {
+// settleBy sets one side of a leaf to after and adds by to the totals. On overflow it returns false
+// and changes nothing.
+func (g *Gate) settleBy(l *leaf, s market.Side, after *flow, by *sideExposure) bool {
 	if !g.add(l, s, by) {
 		return false
 	}
@@ -179,9 +180,10 @@ func (g *Gate) settleBy(l *leaf, s market.Side, after *flow, by *burden) bool {
 	return true
 }
 
-// add adds a difference to the leaf's worst case and to every sum it stands in, or to none.
-func (g *Gate) add(l *leaf, s market.Side, by *burden) bool {
-	sums := [...]*burden{l.now.of(s), g.total.of(s), l.trader.sum.of(s), l.line.sum.of(s)}
+// add adds exposure to a leaf and all totals that include it. On overflow it returns false and
+// changes nothing.
+func (g *Gate) add(l *leaf, s market.Side, by *sideExposure) bool {
+	sums := [...]*sideExposure{l.now.of(s), g.total.of(s), l.trader.sum.of(s), l.line.sum.of(s)}
 	for i := range sums {
 		if !sums[i].take(by) {
 			for _, done := range sums[:i] {

@@ -26,7 +26,7 @@ func (w *world) restart(nonce uint64) {
 	w.t.Helper()
 	b := w.snapshot()
 	index, _ := w.desk.Machine().Applied()
-	w.process(exampleConfig(), func(d *risk.Desk) {
+	w.process(exampleConfig(), func(d *risk.Engine) {
 		if err := d.Machine().Restore(bytes.NewReader(b)); err != nil {
 			w.t.Fatalf("Restore() error = %v", err)
 		}

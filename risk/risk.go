@@ -1,11 +1,17 @@
-// Package risk answers one question: may this order leave? Every doubt is answered with no: an unset limit, a price that is not
-// Live, a permission that ran out, a term that is not opened, a latch, a replica that has not caught up.
+// Package risk implements pre-trade risk controls that fail closed. An order is refused if a
+// required limit is unset, market data is stale, the node's trading lease has expired or a kill
+// switch is active. Cancels are always allowed.
 //
-// It keeps promise P1 by escrow, which needs no clock: what may still be executed at a venue is charged against capacity that the
-// replicated ledger granted, and stays charged until the venue or a proof says otherwise. It keeps P2 by starting everything
-// CLOSED (the zero Mode), P7 by letting cancels pass in every mode and by latching a trip without anybody's help, P8 by addressing
-// capacity to one incarnation of a holder, and P9 by being step functions of their input.
+// Each process has one [Engine], with a [Gate] for each account. [Gate.Check] checks an order
+// request (an [Intent]), reserves its exposure and returns a single-use [Permit] to send it.
+// [Engine.Trip] is the kill switch: it sets a [Latch] that restricts trading until an operator
+// resets it.
 //
-// The package never reads a clock, opens no socket, starts no goroutine of its own, and never frees capacity by time: time only
-// shuts. The rules are in DESIGN.md.
+// Limits hold across a cluster through escrow. A replicated ledger ([Machine]) grants each account
+// a share of every exposure limit, called capacity, and the gate checks orders against that share
+// locally. The [Holder] requests capacity and renews the node's lease ([Permission]). A timeout can
+// stop trading but never frees a failed node's capacity, so limits do not depend on clocks.
+//
+// The package opens no sockets, and its rules take the time as an argument. See DESIGN.md for the
+// invariants and docs/reference/controls.md for the controls.
 package risk

@@ -7,29 +7,31 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// All in a part of a Scope stands for the sum over every account, strategy or instrument.
+// All, as a part of a Scope, selects the total over all accounts, strategies or instruments.
 const All = "*"
 
-// Each in a part of a limit row stands for every one separately. It never stands in a scope that is charged.
+// Each, as a part of a limit's Scope, applies the limit to every account, strategy or instrument
+// separately.
 const Each = "+"
 
-// Scope is what a limit, a mode or a latch applies to: account/strategy/instrument, written with slashes. The instrument part is
-// SYMBOL@VENUE; in limit rows, trips and questions SYMBOL alone means it at every venue. The zero Scope is invalid.
+// Scope selects what a limit, mode or latch applies to, written account/strategy/instrument. The
+// instrument is SYMBOL@VENUE, or SYMBOL to match any venue. The zero Scope is invalid.
 type Scope struct {
 	Account    string
 	Strategy   string
 	Instrument string
 }
 
-// Firm is the widest scope.
+// Firm is the scope that covers all trading.
 var Firm = Scope{All, All, All}
 
-// AccountScope is everything of one account.
+// AccountScope returns the scope that covers one account.
 func AccountScope(a market.Account) Scope { return Scope{string(a), All, All} }
 
-// ParseScope reads account/strategy/instrument. Each part is a name or *; + is admitted where a limit row may hold it.
+// ParseScope parses account/strategy/instrument, where each part is a name or *. If row is true,
+// the scope belongs to a limit and may also use +.
 func ParseScope(s string, row bool) (Scope, error) {
-	parts := strings.SplitN(s, "/", 3) // a symbol may hold a slash, an account and a strategy may not
+	parts := strings.SplitN(s, "/", 3) // only the instrument may contain a slash
 	if len(parts) != 3 {
 		return Scope{}, fmt.Errorf("%w: scope %q, want account/strategy/instrument", ErrInvalid, s)
 	}
@@ -37,13 +39,13 @@ func ParseScope(s string, row bool) (Scope, error) {
 	return k, k.validate(row)
 }
 
-// String writes the scope as ParseScope reads it.
+// String formats the scope as account/strategy/instrument.
 func (k Scope) String() string { return k.Account + "/" + k.Strategy + "/" + k.Instrument }
 
-// MarshalText writes the scope as ParseScope reads it.
+// MarshalText returns the same text as String.
 func (k Scope) MarshalText() ([]byte, error) { return []byte(k.String()), nil }
 
-// UnmarshalText reads what MarshalText writes, of a limit row too.
+// UnmarshalText parses a scope, allowing +.
 func (k *Scope) UnmarshalText(b []byte) error {
 	read, err := ParseScope(string(b), true)
 	if err == nil {
@@ -71,19 +73,21 @@ func (k Scope) validate(row bool) error {
 	return nil
 }
 
-// charged reports whether an order can touch a scope of this form: there are six forms, and */S/* is not among them.
+// charged reports whether orders can count toward k. A scope cannot name a strategy without an
+// account.
 func (k Scope) charged() bool { return k.Account != All || k.Strategy == All }
 
 // group reports whether the scope sums over instruments and so is limited in notional, not in quantity.
 func (k Scope) group() bool { return k.Instrument == All }
 
-// Covers reports whether everything of o is also of k: a trip of k shuts o.
+// Covers reports whether k includes all of o, so that tripping k also restricts o.
 func (k Scope) Covers(o Scope) bool {
 	return covers(k.Account, o.Account) && covers(k.Strategy, o.Strategy) &&
 		(covers(k.Instrument, o.Instrument) || symbolOf(o.Instrument) == k.Instrument)
 }
 
-// MayHold reports whether a limit row of scope k can be the one that holds for an order in o. Parts of o that are * stand for any.
+// MayHold reports whether a limit with scope k can apply to an order in o. A * or + in either
+// matches anything.
 func (k Scope) MayHold(o Scope) bool {
 	part := func(row, order string) bool {
 		return row == All || order == All || row == Each || order == Each || row == order
@@ -101,7 +105,7 @@ func symbolOf(instrument string) string {
 	return instrument
 }
 
-// compare orders scopes for iteration: deterministic, wide before narrow within a name.
+// compare orders scopes by account, strategy and instrument.
 func (k Scope) compare(o Scope) int {
 	if c := strings.Compare(k.Account, o.Account); c != 0 {
 		return c

@@ -6,14 +6,14 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// touch is how far the account's own live orders in one instrument reach: no live buy pays more than bid, and no live sell takes less
-// than ask. Orders that end leave it as it is, so it is a bound until somebody looks.
+// touch bounds the account's own best bid and ask in an instrument. It is not updated when orders
+// end; checkSelfTrade recomputes it when an order appears to cross.
 type touch struct{ bid, ask market.Price }
 
-// noTouch is that of an instrument without live orders.
+// noTouch is the touch of an instrument without live orders.
 var noTouch = touch{0, math.MaxInt64}
 
-// reach is the price up to which an order may execute: no price at all goes as far as there is.
+// reach returns an order's effective limit price, treating 0 as unlimited.
 func reach(s market.Side, limit market.Price) market.Price {
 	if limit == 0 && s == market.Buy {
 		return math.MaxInt64
@@ -21,7 +21,7 @@ func reach(s market.Side, limit market.Price) market.Price {
 	return limit
 }
 
-// sooner returns that of two limits at which an order executes earlier.
+// sooner returns the more aggressive of two limit prices.
 func sooner(s market.Side, a, b market.Price) market.Price {
 	if (reach(s, a) > reach(s, b)) == (s == market.Buy) {
 		return a
@@ -44,16 +44,16 @@ func (t touch) meets(s market.Side, limit market.Price) bool {
 	return reach(s, limit) <= t.bid
 }
 
-// crossesOwn refuses an order that could execute against one of the account's own, whatever strategy that is of: the newer one is the
-// one that does not leave. A stop order meets nobody before the market has come to it, and then the venue has to keep them apart.
-func (g *Gate) crossesOwn(l *leaf, in *Intent) error {
+// checkSelfTrade refuses an order that could match a live order of the same account, from any
+// strategy. Stop orders are exempt and rely on the venue's self-trade prevention.
+func (g *Gate) checkSelfTrade(l *leaf, in *Intent) error {
 	t := &l.line.touch
 	if in.Type == market.Stop || !t.meets(in.Side, in.Price) {
 		return nil
 	}
 	*t = noTouch
 	for _, n := range g.working {
-		if s := &g.slots[n]; s.leaf.line == l.line && !s.stop && (s.leaves > 0 || s.doubt) {
+		if s := &g.slots[n]; s.leaf.line == l.line && !s.stop && (s.leaves > 0 || s.unknown) {
 			t.widen(s.side, s.limit)
 		}
 	}

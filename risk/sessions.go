@@ -7,11 +7,11 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// session is what is known of an account's session with its venue.
+// session is the holder's record of an account's venue session.
 type session struct {
 	up        bool
 	count     uint64
-	reference string // names this logon in the log; new for each
+	reference string // unique ID of this logon in the ledger
 	report    *Reconciled
 	sent      bool // the report was proposed
 }
@@ -25,10 +25,9 @@ func (h *Holder) session(a market.Account) *session {
 	return s
 }
 
-// accounts has each account whose session is up fenced, which the answered logon proves, and then reconciled by what its orders actor
-// reports and its gate holds.
+// accounts proposes a fence, and then a reconciliation, for each owned account whose session is up.
 func (h *Holder) accounts(l *ledger) {
-	for _, name := range h.desk.accounts {
+	for _, name := range h.engine.accounts {
 		s, a := h.sessions[name], l.accounts[string(name)]
 		if s == nil || !s.up || a == nil || a.inc != h.inc {
 			continue
@@ -37,14 +36,14 @@ func (h *Holder) accounts(l *ledger) {
 			h.propose("fence/"+string(name), &fence{string(name), h.inc - 1, proofSessionTaken, s.reference})
 			continue
 		}
-		if s.report == nil || s.sent && a.doubt == 0 && a.matched == s.reference && a.reconciled == l.opened {
+		if s.report == nil || s.sent && a.reconcileErr == 0 && a.matched == s.reference && a.reconciled == l.opened {
 			continue
 		}
-		if s.sent && a.doubt != 0 && a.doubt == s.report.refused() {
-			continue // the next report decides; facts that were only too old are told again
+		if s.sent && a.reconcileErr != 0 && a.reconcileErr == s.report.refused() {
+			continue // the ledger rejected this report; wait for a new one
 		}
 		facts, ok := h.facts(name)
-		if !ok || h.owesLost(l, name, a) || h.awaitsBaseline(h.desk.gates[name]) {
+		if !ok || h.awaitsLossReport(l, name, a) || h.awaitsBaseline(h.engine.gates[name]) {
 			continue
 		}
 		s.sent = h.propose("reconcile/"+string(name), &reconcile{
@@ -54,8 +53,8 @@ func (h *Holder) accounts(l *ledger) {
 	}
 }
 
-// refused is what the ledger answers to a report that keeps the account shut, 0 to one that does not. Another answer is to an earlier report,
-// which the log took late: then this one is told again.
+// refused returns the code with which the ledger will reject r, or 0 if r is clean. A different
+// code in the ledger belongs to an earlier report, so r must be proposed again.
 func (r *Reconciled) refused() code {
 	switch {
 	case r.Unknown > 0:
@@ -66,7 +65,7 @@ func (r *Reconciled) refused() code {
 	return 0
 }
 
-// clipAll bounds what a report may carry into the log.
+// clipAll truncates a list and its strings to fit in a command.
 func clipAll(list []string) []string {
 	if len(list) > 16 {
 		list = append(append([]string(nil), list[:16]...), fmt.Sprintf("and %d more", len(list)-16))
@@ -78,13 +77,14 @@ func clipAll(list []string) []string {
 	return out
 }
 
-// facts returns what a gate holds, leaf by leaf, or false while it is not restored.
+// facts returns an account's positions and open quantities, or false if its gate is busy or not yet
+// restored.
 func (h *Holder) facts(name market.Account) ([]fact, bool) {
-	g := h.desk.gates[name]
+	g := h.engine.gates[name]
 	if !g.restored.Load() {
 		return nil, false
 	}
-	all, leaves, ok := g.standings()
+	all, leaves, ok := g.snapshotLeaves()
 	if !ok {
 		h.at(h.now.Mono + int64(time.Millisecond))
 		return nil, false

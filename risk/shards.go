@@ -7,27 +7,27 @@ import (
 	"sync/atomic"
 )
 
-// shardCount is how many shards there are. It is of the format of snapshots, as is Scope.shard.
+// shardCount is part of the snapshot format, as is Scope.shard.
 const shardCount = 256
 
-// shards are what the ledger keeps scope by scope: limits and cells. A copy of all as they are is 256 pointers, and whoever writes afterwards copies first: one shard, which is a
-// list of pointers, and the one cell. So nothing is written to but through write, setLimit and dropLimit.
+// shards stores limits and cells with copy-on-write, so a snapshot copies only shardCount pointers.
+// All changes must go through write, setLimit or dropLimit.
 type shards struct {
 	parts  [shardCount]*shard
-	turn   uint64 // counts copies: a shard or a cell of an earlier turn is shared, and never changes again
-	made   int    // cells that there are
-	copied uint64 // counts cells that gave way to a copy: who keeps pointers to cells looks for their heirs
+	turn   uint64 // current generation; shards and cells of earlier ones are immutable
+	made   int    // number of cells
+	copied uint64 // number of cell copies; when it changes, cached cell pointers may be stale
 }
 
-// shard has what it keeps in the order of rows, so that what it is encoded as depends on nothing else.
+// shard keeps its limits and cells sorted, so that its encoding is deterministic.
 type shard struct {
 	turn   uint64
 	limits []limitEntry
 	cells  []*cell
-	sum    atomic.Pointer[[sha256.Size]byte] // of a shared one, once somebody has asked for it
+	sum    atomic.Pointer[[sha256.Size]byte] // cached hash, set only once the shard is immutable
 }
 
-// vacant stands where nothing was written yet. Its turn is over, so it stays as it is.
+// vacant is the shared empty shard. Its generation is 0, so it is always copied before a write.
 var vacant shard
 
 func newShards() shards {
@@ -38,26 +38,26 @@ func newShards() shards {
 	return s
 }
 
-// shard is the number of the shard that a scope belongs to, for good: FNV-1a over its parts, folded.
+// shard returns the scope's shard number, a folded FNV-1a hash. It must not change.
 func (k Scope) shard() int {
 	h := uint32(2166136261)
 	for _, part := range [3]string{k.Account, k.Strategy, k.Instrument} {
 		for i := range len(part) {
 			h = (h ^ uint32(part[i])) * 16777619
 		}
-		h *= 16777619 // as for a byte of 0, which no part holds
+		h *= 16777619 // hash a zero byte as a separator
 	}
 	return int((h ^ h>>8 ^ h>>16 ^ h>>24) % shardCount)
 }
 
-// share returns everything as it is now, to be read on any goroutine for as long as one likes.
+// share returns an immutable snapshot that any goroutine may read.
 func (s *shards) share() *shards {
 	s.turn++
 	shared := *s
 	return &shared
 }
 
-// own returns the shard of a scope to be written to.
+// own returns a writable shard for a scope, copying it if it is shared.
 func (s *shards) own(k Scope) *shard {
 	at := k.shard()
 	if old := s.parts[at]; old.turn != s.turn {
@@ -74,7 +74,7 @@ func (p *shard) findLimit(key row) (int, bool) {
 	return slices.BinarySearchFunc(p.limits, key, func(x limitEntry, key row) int { return x.key.compare(key) })
 }
 
-// cell returns a cell to be read, or nil.
+// cell returns a read-only cell, or nil.
 func (s *shards) cell(key row) *cell {
 	p := s.parts[key.scope.shard()]
 	if at, found := p.findCell(key); found {
@@ -83,7 +83,7 @@ func (s *shards) cell(key row) *cell {
 	return nil
 }
 
-// write returns a cell to be written to, and whether it is new.
+// write returns a writable cell and whether it was just created.
 func (s *shards) write(key row) (c *cell, isNew bool) {
 	p := s.own(key.scope)
 	at, found := p.findCell(key)
@@ -98,12 +98,12 @@ func (s *shards) write(key row) (c *cell, isNew bool) {
 		c = &cell{}
 		*c = *old
 		c.turn, c.claims = s.turn, slices.Clone(old.claims)
-		old.heir, p.cells[at] = c, c
+		old.successor, p.cells[at] = c, c
 	}
 	return p.cells[at], false
 }
 
-// limit returns the limit that stands under exactly this key.
+// limit returns the limit with exactly this key.
 func (s *shards) limit(key row) (limitEntry, bool) {
 	p := s.parts[key.scope.shard()]
 	if at, found := p.findLimit(key); found {
@@ -129,7 +129,7 @@ func (s *shards) dropLimit(key row) {
 	}
 }
 
-// limits goes through every limit, shard by shard. None may be set or dropped meanwhile.
+// limits iterates over all limits. They must not be changed during iteration.
 func (s *shards) limits() iter.Seq[limitEntry] {
 	return func(yield func(limitEntry) bool) {
 		for _, p := range &s.parts {
@@ -142,7 +142,8 @@ func (s *shards) limits() iter.Seq[limitEntry] {
 	}
 }
 
-// cells goes through every cell, shard by shard, to be read. They may be written to meanwhile, and none may be made.
+// cells iterates over read-only cells. The caller may call write for existing cells, but must not
+// create any.
 func (s *shards) cells() iter.Seq[*cell] {
 	return func(yield func(*cell) bool) {
 		for _, p := range &s.parts {
@@ -155,7 +156,7 @@ func (s *shards) cells() iter.Seq[*cell] {
 	}
 }
 
-// cellsOf is cells, of those that an account can have a part of: its own, and everybody's.
+// cellsOf is like cells, but yields only the account's own cells and firm-wide ones.
 func (s *shards) cellsOf(account string) iter.Seq[*cell] {
 	return func(yield func(*cell) bool) {
 		for _, p := range &s.parts {
@@ -171,10 +172,10 @@ func (s *shards) cellsOf(account string) iter.Seq[*cell] {
 	}
 }
 
-// now returns the cell that has taken this one's place, which is itself for as long as nobody shared it.
+// now returns the latest copy of c.
 func (c *cell) now() *cell {
-	for c.heir != nil {
-		c = c.heir
+	for c.successor != nil {
+		c = c.successor
 	}
 	return c
 }

@@ -89,7 +89,7 @@ type randomHouse struct {
 
 func (w *randomHouse) step() {
 	c := w.draw()
-	cmd, err := encodeCommand(header{actor: personAt("n0", fmt.Sprint(w.rng.IntN(2))), at: int64(w.index) * 1000}, c)
+	cmd, err := encodeCommand(header{actor: operatorAt("n0", fmt.Sprint(w.rng.IntN(2))), at: int64(w.index) * 1000}, c)
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -121,7 +121,7 @@ func (w *randomHouse) draw() body {
 	case k < 7:
 		return &adopt{name, host, n.inc, a.owner}
 	case k < 9:
-		return &lost{name, a.inc, dayLost{int64(w.rng.IntN(3)), units(int8(w.rng.IntN(5))), units(3), []stake{{"ACME@SIM", 1e9, 100e9}}, false}}
+		return &lost{name, a.inc, dailyLoss{int64(w.rng.IntN(3)), units(int8(w.rng.IntN(5))), units(3), []markedPosition{{"ACME@SIM", 1e9, 100e9}}, false}}
 	case k < 12:
 		limit := Limit{Scope{All, All, Each}, MaxLongQty, units(int8(5 + w.rng.IntN(20)))}
 		if w.rng.IntN(2) == 0 {

@@ -24,7 +24,7 @@ func TestWorstCaseInSixScopesAgreesWithBigIntegers(t *testing.T) {
 		}
 		want, short, low := c.plain()
 		before := c.sums()
-		by, err := c.gate.judge(c.view, c.rule, c.leaf, &c.in, c.mode, &c.after, c.cost, c.more)
+		by, err := c.gate.checkExposure(c.view, c.rule, c.leaf, &c.in, c.mode, &c.after, c.cost, c.more)
 		var got Refusal
 		if errors.As(err, &got); got.Code != want.Code || got.Scope != want.Scope {
 			t.Fatalf("case %d: judge() error = %v, the plain rule says %s in %s\n%s", n, err, want.Code, want.Scope, c)
@@ -103,13 +103,13 @@ func drawOrder(r *rand.Rand) *orderCase {
 	if r.IntN(2) == 0 {
 		pos = -pos
 	}
-	l := &leaf{book: book{pos: pos, buys: live(), sells: live(), multiplier: market.One}, line: &line{}, trader: &trader{}, scopes: six("A", "S", "I@V")}
+	l := &leaf{book: book{pos: pos, buys: live(), sells: live(), multiplier: market.One}, line: &instrumentState{}, trader: &trader{}, scopes: six("A", "S", "I@V")}
 	if pos > 0 {
 		l.longCost = money()
 	} else if pos < 0 {
 		l.shortCost = money()
 	}
-	c := &orderCase{gate: &Gate{desk: &Desk{}, live: money(), open: r.Int64N(3)}, view: &view{}, rule: &rule{}, leaf: l, mode: Open, more: r.Int64N(2)}
+	c := &orderCase{gate: &Gate{engine: &Engine{}, live: money(), open: r.Int64N(3)}, view: &view{}, rule: &rule{}, leaf: l, mode: Open, more: r.Int64N(2)}
 	g := c.gate
 	for _, s := range []market.Side{market.Buy, market.Sell} {
 		now, fits := l.worst(s, l.side(s))
@@ -117,7 +117,7 @@ func drawOrder(r *rand.Rand) *orderCase {
 			return nil // such a gate is shut for good
 		}
 		*l.now.of(s) = now
-		others := burden{size() - size()/2, money()}
+		others := sideExposure{size() - size()/2, money()}
 		for _, sum := range []*exposure{&l.line.sum, &g.total, &l.trader.sum} {
 			*sum.of(s) = now
 			if r.IntN(2) == 0 && !sum.of(s).take(&others) {
@@ -204,13 +204,13 @@ func (c *orderCase) bound(r *rand.Rand) {
 		*b = boundOf(b.limit, b.allow, market.MaxNotional()) // nobody is asked for more of what only this account may use
 	}
 	for _, b := range c.rule.books[1:] {
-		b.of(s).low, b.of(s).calm = math.MaxInt64, b.of(s).allow
+		b.of(s).low, b.of(s).fast = math.MaxInt64, b.of(s).allow
 	}
-	c.rule.calm()
+	c.rule.mergeFastBounds()
 	c.rule.share = 10_000 - r.Int64N(2)*r.Int64N(10_000)
 	c.view.credit, c.view.maxLive = near(c.gross(&g.total)), near(add(bigOfMoney(g.live), bigOfMoney(c.cost)))
 	c.view.maxOpen, c.view.maxUnknown = g.open+r.Int64N(30), 1
-	g.desk.cfg.Controls.ConcentrationFrom = near(c.gross(&g.total))
+	g.engine.cfg.Controls.ConcentrationFrom = near(c.gross(&g.total))
 	l.line.unknown = r.IntN(40) / 38 * 2
 	l.line.located = narrow(near(add(bigOf(l.line.sum.short.qty), c.by[0])))
 }
@@ -293,7 +293,7 @@ func (c *orderCase) plain() (no Refusal, short, low bool) {
 		switch {
 		case all.Cmp(bigOfMoney(v.credit)) > 0:
 			return refuse(CodeCredit, 1)
-		case all.Cmp(bigOfMoney(g.desk.cfg.Controls.ConcentrationFrom)) > 0 && one.Cmp(new(big.Int).Mul(all, big.NewInt(c.rule.share))) > 0:
+		case all.Cmp(bigOfMoney(g.engine.cfg.Controls.ConcentrationFrom)) > 0 && one.Cmp(new(big.Int).Mul(all, big.NewInt(c.rule.share))) > 0:
 			return refuse(CodeConcentration, 3)
 		}
 	}

@@ -83,7 +83,7 @@ func (l *ledger) clone(limits bool) *ledger {
 	if limits {
 		n.table = maps.Clone(l.table)
 	}
-	n.latches, n.cleared, n.wanted = slices.Clone(l.latches), slices.Clone(l.cleared), slices.Clone(l.wanted)
+	n.latches, n.cleared, n.approvals = slices.Clone(l.latches), slices.Clone(l.cleared), slices.Clone(l.approvals)
 	for i, p := range &l.scopes.parts {
 		if p == &vacant {
 			continue
@@ -172,9 +172,9 @@ func (w *smallWorld) moves(t *testing.T) []smallMove {
 		for _, act := range w.actsOfPersons() {
 			add(act.kind().String(), func(n *smallWorld) bool {
 				n.acts++
-				res := n.applyAs(personAt("n0", "ann"), act)
+				res := n.applyAs(operatorAt("n0", "ann"), act)
 				if res == resPending {
-					res = n.applyAs(personAt("n0", "bob"), act)
+					res = n.applyAs(operatorAt("n0", "bob"), act)
 				}
 				return res == resOK
 			})

@@ -9,27 +9,29 @@ import (
 	"slices"
 )
 
-// snapshotVersion is the version of a snapshot that this package reads and writes. Raise it also where the same entries come to another state than before, or digests are taken
-// otherwise: a node that reads its log again holds the digests in it against its own, if they are of this version, and stops where they differ.
+// snapshotVersion is the version of the snapshot format. Also raise it if the same entries would
+// produce a different state or digest. Otherwise a node that replays its log would freeze on the
+// stored digests.
 const snapshotVersion = 5
 
-// maxSnapshot bounds a snapshot in bytes.
+// maxSnapshot is the maximum snapshot size in bytes.
 const maxSnapshot = 64 << 20
 
-// ErrSnapshot says that bytes are not a whole snapshot of the version this build reads. Nothing was taken from them.
-var ErrSnapshot = errors.New("not a snapshot")
+// ErrSnapshot means that a snapshot is truncated, corrupt or of an unsupported version.
+var ErrSnapshot = errors.New("invalid risk snapshot")
 
-// image is the state behind one entry, the same on every replica (I8). Nobody writes to what it holds, so it may be encoded and summed on any goroutine while the ledger goes on.
+// image is an immutable copy of the ledger. It can be encoded or hashed while further entries are
+// applied.
 type image struct {
 	index  uint64
 	head   []byte // everything but the shards
 	scopes *shards
 }
 
-// image takes the state as it is now. What it costs does not depend on how many cells and limits there are.
+// image captures the current state. Its cost does not depend on the number of cells or limits.
 func (l *ledger) image() *image { return &image{l.index, l.encodeHead(), l.scopes.share()} }
 
-// digest is the SHA-256 over the head and the sums of the shards.
+// digest returns the SHA-256 of the head followed by the hashes of the shards.
 func (i *image) digest() [sha256.Size]byte {
 	h := sha256.New()
 	h.Write(i.head)
@@ -49,7 +51,7 @@ func (i *image) write(w io.Writer) error {
 	for _, p := range &i.scopes.parts {
 		e.b = e.b[:0]
 		p.encode(e)
-		p.know(sha256.Sum256(e.b))
+		p.cacheDigest(sha256.Sum256(e.b))
 		if _, err := w.Write(e.b); err != nil {
 			return err
 		}
@@ -59,17 +61,17 @@ func (i *image) write(w io.Writer) error {
 	return err
 }
 
-// digest is the sum of a shard that nobody writes to any more. It is kept: a shard that stays as it is is summed once.
+// digest returns the hash of an immutable shard, and caches it.
 func (p *shard) digest() [sha256.Size]byte {
 	if sum := p.sum.Load(); sum != nil {
 		return *sum
 	}
 	e := &encoder{}
 	p.encode(e)
-	return p.know(sha256.Sum256(e.b))
+	return p.cacheDigest(sha256.Sum256(e.b))
 }
 
-func (p *shard) know(sum [sha256.Size]byte) [sha256.Size]byte {
+func (p *shard) cacheDigest(sum [sha256.Size]byte) [sha256.Size]byte {
 	p.sum.Store(&sum)
 	return sum
 }
@@ -102,8 +104,8 @@ func (l *ledger) encodeHead() []byte {
 		e.latch(t)
 	}
 	e.strings(l.cleared)
-	e.uint(uint64(len(l.wanted)))
-	for _, w := range l.wanted {
+	e.uint(uint64(len(l.approvals)))
+	for _, w := range l.approvals {
 		e.string(w.what)
 		e.string(w.who)
 		e.int(w.at)
@@ -179,13 +181,13 @@ func (l *ledger) encodeHolders(e *encoder) {
 		e.string(a.reference)
 		e.uint(a.reconciled)
 		e.string(a.matched)
-		e.uint(uint64(a.doubt))
+		e.uint(uint64(a.reconcileErr))
 		e.uint(a.taken)
 		e.dayLost(a.lost)
 	}
 }
 
-// readSnapshot reads a snapshot whole and checks that it is what was written, or returns ErrSnapshot.
+// readSnapshot decodes a snapshot and verifies its digest. Errors wrap ErrSnapshot.
 func readSnapshot(r io.Reader) (*ledger, error) {
 	b, err := io.ReadAll(io.LimitReader(r, maxSnapshot+1))
 	if err != nil {
@@ -226,7 +228,7 @@ func decodeLedger(b []byte) (*ledger, error) {
 	}
 	l.cleared = d.strings()
 	for range d.list() {
-		l.wanted = append(l.wanted, wanted{d.string(), d.string(), d.int(), d.uint()})
+		l.approvals = append(l.approvals, pendingApproval{d.string(), d.string(), d.int(), d.uint()})
 	}
 	l.digested = d.uint()
 	for range shardCount {
@@ -278,7 +280,7 @@ func (l *ledger) decodeCells(d *decoder) {
 		}
 		c, isNew := l.scopes.write(key)
 		if !isNew {
-			d.fail("a cell twice")
+			d.fail("duplicate cell")
 		}
 		c.over = d.bool()
 		for range d.list() {
@@ -310,7 +312,7 @@ func (l *ledger) decodeHolders(d *decoder) {
 			a.orphans = append(a.orphans, d.uint())
 		}
 		a.fenced, a.fenceIndex, a.reference = d.uint(), d.uint(), d.string()
-		a.reconciled, a.matched, a.doubt = d.uint(), d.string(), code(d.small())
+		a.reconciled, a.matched, a.reconcileErr = d.uint(), d.string(), code(d.small())
 		a.taken, a.lost = d.uint(), d.dayLost()
 		l.accounts[name] = a
 	}

@@ -43,7 +43,7 @@ func (g *Gate) valuePositions(out valuedPositions) valuedPositions {
 	}
 	clear(out)
 	leaves := *g.leaves.Load()
-	for _, n := range g.results.marked {
+	for _, n := range g.pnl.marked {
 		l := leaves[n]
 		value, _ := market.Worth(l.last, l.pos, l.multiplier, false) // revalue has reported any overflow
 		symbol := l.instrument.Symbol()
@@ -54,7 +54,7 @@ func (g *Gate) valuePositions(out valuedPositions) valuedPositions {
 
 // raisePeak makes worth the day's peak if it is at least the current one.
 func (g *Gate) raisePeak(worth market.Notional) {
-	r := &g.results
+	r := &g.pnl
 	if worth.Cmp(r.day.Peak) < 0 {
 		return
 	}
@@ -74,7 +74,7 @@ func (g *Gate) raisePeak(worth market.Notional) {
 // market must already quote the new shares. Split corrects the loss day, and discards the marks and
 // the collar window: a position in i has no value until its book is live.
 func (g *Gate) Split(i market.Instrument, newShares, oldShares int64) {
-	at, r := g.lines[i], &g.results
+	at, r := g.lines[i], &g.pnl
 	if at == nil {
 		return
 	}
@@ -100,7 +100,7 @@ func (g *Gate) Split(i market.Instrument, newShares, oldShares int64) {
 	correct(&r.day.From, r.positions.From)
 	correct(&r.day.Peak, r.positions.Peak)
 	correct(&r.day.Last, r.positions.Last)
-	at.window, r.unjudged, r.asked = collarWindow{}, true, 0
+	at.window, r.unchecked, r.asked = collarWindow{}, true, 0
 	for _, l := range at.leaves {
 		l.last = 0
 	}

@@ -9,34 +9,36 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// HolderName is the name of the holder's child below the supervisor of risk.
+// HolderName is the lease holder's child name in the risk supervisor.
 const HolderName = "holder"
 
-// HolderOptions is what each incarnation of the holder is made with.
+// HolderOptions configures the supervised lease holder.
 type HolderOptions struct {
-	// Log returns the log to propose to, with its snapshot restored into the desk's Machine: that is what makes the holder ready. It
-	// is asked at each start, since a cluster that restarts has another. Its error fails the start.
+	// Log returns the replicated log, after its snapshot has been restored into the engine's
+	// Machine. It is called on every start of the holder, and an error fails that start.
 	Log func() (Log, error)
 	// Build is recorded in the log.
 	Build string
-	// Boot reads the clock that counts suspended time, in nanoseconds, once a renewal; nil where there is none, and in virtual time.
+	// Boot returns the nanoseconds since system boot, including suspended time. Leave it nil if no
+	// such clock exists or time is virtual.
 	Boot func() int64
 	// CheckConfig keeps nodes closed whose configuration differs from the cluster's. It may be nil.
 	CheckConfig ConfigCheck
 }
 
-// StartHolder returns what starts the holder of a desk as a child of class supervision.RiskClass. It is ready, with the evidence
-// caught_up, as soon as it stands on a restored replica: no leader is needed, and nothing is open yet.
-func StartHolder(d *Desk, o HolderOptions) supervision.StartFunc {
+// StartHolder returns the start function for a lease holder of class supervision.RiskClass. The
+// child reports ready as soon as the replica is restored, without waiting for a leader or for the
+// gates to open.
+func StartHolder(e *Engine, o HolderOptions) supervision.StartFunc {
 	return func(_ context.Context, b *supervision.Birth) error {
 		if o.Log == nil {
-			return fmt.Errorf("%w: holder without log", ErrInvalid)
+			return fmt.Errorf("%w: HolderOptions.Log is nil", ErrInvalid)
 		}
 		log, err := o.Log()
 		if err != nil {
-			return fmt.Errorf("log of the holder: %w", err)
+			return fmt.Errorf("get replicated log for the lease holder: %w", err)
 		}
-		h := NewHolder(d, log, o.Build)
+		h := NewHolder(e, log, o.Build)
 		h.config.check = o.CheckConfig
 		a, err := NewActor(b.System(), h, o.Boot)
 		if err != nil {
@@ -47,23 +49,23 @@ func StartHolder(d *Desk, o HolderOptions) supervision.StartFunc {
 			return err
 		}
 		b.Run(func(ctx context.Context, out actors.Outside) error { return a.Propose(ctx, out, ref) })
-		supervision.WhenUp[Message](b, Wake{}) // what the desk was told while the mailbox was shut
+		supervision.WhenUp[Message](b, Wake{}) // pick up state reported while the mailbox was suspended
 		return b.Ready(supervision.CaughtUp)
 	}
 }
 
-// Spec returns the supervisor of risk: rest_for_one, the holder as its child. Gates are no children; each belongs to its account's
-// orders actor. Intensity, backoff and deadlines are the defaults, for the caller to change.
-func Spec(d *Desk, o HolderOptions) supervision.Spec {
-	holder := supervision.DefaultChild(HolderName, StartHolder(d, o))
+// Spec returns a rest_for_one supervisor with the lease holder as its only child. The caller may
+// change the default restart intensity, backoff and timeouts.
+func Spec(e *Engine, o HolderOptions) supervision.Spec {
+	holder := supervision.DefaultChild(HolderName, StartHolder(e, o))
 	holder.Class = supervision.RiskClass
 	s := supervision.DefaultSpec("risk", holder)
 	s.Strategy = supervision.RestForOne
 	return s
 }
 
-// LaneOf says where a message waits for the holder: what shuts and what keeps a permission alive first, then what the log answered,
-// then what persons ask for, then the notes that there is something to look at.
+// LaneOf returns the mailbox lane for a message. State changes and lease renewals have the highest
+// priority, followed by results, operator requests and wake-ups.
 func LaneOf(m Message) mailbox.Lane {
 	switch m.(type) {
 	case Stop, Tripped, Journal, Session, Leading, Renew, Tick:
@@ -78,7 +80,8 @@ func LaneOf(m Message) mailbox.Lane {
 	return mailbox.Data
 }
 
-// HolderBox bounds the holder's mailbox. Who brings the log's answers may wait for room; everybody else is refused.
+// HolderBox returns the holder's mailbox configuration. When full, the lane for results blocks and
+// the others reject.
 func HolderBox() mailbox.Config {
 	return mailbox.Config{Class: "risk", Lanes: [4]mailbox.LaneConfig{
 		{Cap: 1024, Policy: mailbox.Reject},

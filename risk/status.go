@@ -7,79 +7,81 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Status is one moment of the node's standing in the log, as its holder saw it. It is not changed once published; what can change
-// between two steps of the holder (latches, permission, session) is not in it: Gatez looks at that anew.
+// Status is an immutable snapshot of the node's risk state after the holder's last step. Latches
+// and the lease can change between steps; use Engine.Gatez for their current state.
 type Status struct {
 	Node        string
-	Incarnation uint64 // 0: the journal's identity is not bound
-	Term        uint64 // that is opened; 0: none
-	Epoch       uint64 // of modes
-	Revision    uint64 // of limits, latches and modes
-	Index       uint64 // of the last entry applied
+	Incarnation uint64 // 0 until the node is registered in the ledger
+	Term        uint64 // latest term opened by a leader; 0 if none
+	Epoch       uint64 // increases with each mode change
+	Revision    uint64 // increases with each change to limits, latches or modes
+	Index       uint64 // index of the last applied entry
 	Phase       string // TERM_OPENING, COLLECT, RECONCILING, REDUCE_ONLY, OPEN, TRIPPED or WAITING
-	SeedHash    string // of the limits that the cluster was seeded with
-	SeedDiffers bool   // from those of this node's configuration
+	SeedHash    string // hash of the cluster's initial limits
+	SeedDiffers bool   // this node's configured limits differ from the initial ones
 	Firm        Mode
 	Accounts    []AccountStatus
-	OpenedAt    market.Timestamp // 0 while shut
-	ShutAt      market.Timestamp // of the last shutting
-	Logged      map[string]bool  // ids of the latches that stand in the log
+	OpenedAt    market.Timestamp // 0 while not open
+	ShutAt      market.Timestamp // when the node last stopped being open
+	Logged      map[string]bool  // IDs of the latches that have been replicated
 	since       map[Reason]int64
 }
 
-// AccountStatus is one account of a node.
+// AccountStatus is the risk state of one account.
 type AccountStatus struct {
 	Account market.Account
-	Owner   string // node, by the log; empty: none
-	Session bool   // up
-	Unknown int    // orders of unknown state, by the last report
-	Mode    Mode   // effective, when the status was made
+	Owner   string // the owning node, if any
+	Session bool   // the venue session is up
+	Unknown int    // orders in an unknown state at the last reconciliation
+	Mode    Mode   // effective mode when the snapshot was taken
 	Why     []Reason
 }
 
-// Reason is one cause of a mode, and the scope it stands in.
+// Reason is the cause of a trading restriction and the scope it applies to.
 type Reason struct {
 	Code  Code
 	Scope Scope
 }
 
-type statusBook struct {
+type statusHistory struct {
 	since  map[Reason]int64
 	modes  map[Scope]Mode
 	open   bool
 	opened int64
 	shut   int64
-	until  Reading // of the permission that was seen last
+	until  Reading // expiry of the last lease seen
 }
 
-// Status returns the last status published, or nil before the holder's first step. Safe for any number of goroutines.
-func (d *Desk) Status() *Status { return d.status.Load() }
+// Status returns the latest status, or nil before the holder's first step. It is safe for
+// concurrent use.
+func (e *Engine) Status() *Status { return e.status.Load() }
 
-// Confirm notes that a trip is confirmed closed on this node: its orders actor passed the latch, and the venue answered something
-// later on the same session, or the session is proven ended. It cannot be taken back.
-func (d *Desk) Confirm(tripID string) {
+// Confirm permanently records that a trip has taken effect at the venue. Call it once the order
+// manager has seen the latch and the venue has either answered a later request or ended the
+// session.
+func (e *Engine) Confirm(tripID string) {
 	for {
-		old := d.confirmed.Load()
+		old := e.confirmed.Load()
 		next := map[string]bool{tripID: true}
 		if old != nil {
 			maps.Copy(next, *old)
 		}
-		if d.confirmed.CompareAndSwap(old, &next) {
+		if e.confirmed.CompareAndSwap(old, &next) {
 			return
 		}
 	}
 }
 
 // Confirmed reports whether Confirm was called for a trip.
-func (d *Desk) Confirmed(tripID string) bool {
-	p := d.confirmed.Load()
+func (e *Engine) Confirmed(tripID string) bool {
+	p := e.confirmed.Load()
 	return p != nil && (*p)[tripID]
 }
 
-// Mode returns the effective mode of an account now, and every cause of it, the strictest first. An account without a gate is
-// CLOSED. It reads atomics only; safe for any number of goroutines.
-func (d *Desk) Mode(a market.Account, now Reading) (Mode, []Reason) {
-	g := d.gates[a]
+// Mode returns an account's effective mode and all reasons for it, strictest first. An account
+// without a gate is CLOSED. It is lock-free and safe for concurrent use.
+func (e *Engine) Mode(a market.Account, now Reading) (Mode, []Reason) {
+	g := e.gates[a]
 	if g == nil {
 		return Closed, []Reason{{CodeNoAccount, AccountScope(a)}}
 	}
@@ -92,11 +94,11 @@ func (d *Desk) Mode(a market.Account, now Reading) (Mode, []Reason) {
 		all.add(v.mode, v.why, v.scope)
 	}
 	all.add(g.valuationMode())
-	latched, code, scope := d.latched(AccountScope(a))
+	latched, code, scope := e.latched(AccountScope(a))
 	all.add(latched, code, scope)
-	if p := d.permission.Load(); !p.valid(now) || p.Term != d.logTerm.Load() {
+	if p := e.permission.Load(); !p.valid(now) || p.Term != e.logTerm.Load() {
 		m := CancelOnly
-		if p == nil || now.Mono-p.Until.Mono >= int64(d.cfg.Permission.CancelAfter) {
+		if p == nil || now.Mono-p.Until.Mono >= int64(e.cfg.Permission.CancelAfter) {
 			m = Closed
 		}
 		all.add(m, CodeNoPermission, AccountScope(a))
@@ -104,20 +106,20 @@ func (d *Desk) Mode(a market.Account, now Reading) (Mode, []Reason) {
 	return all.mode(), all.why
 }
 
-// ModeOf returns the effective mode of one strategy in one instrument of an account now, and every cause of it, the strictest first:
-// that of the account, latches of narrower scopes, and a limit that is charged above. With the zero Instrument it is what holds for
-// the strategy in all of them. It reads atomics only; safe for any number of goroutines.
-func (d *Desk) ModeOf(a market.Account, strategy string, i market.Instrument, now Reading) (Mode, []Reason) {
-	mode, why := d.Mode(a, now)
+// ModeOf is like Mode for one strategy in one instrument, and includes narrower latches and
+// exceeded limits. With the zero Instrument it returns the mode that applies to the strategy as a
+// whole. It is lock-free and safe for concurrent use.
+func (e *Engine) ModeOf(a market.Account, strategy string, i market.Instrument, now Reading) (Mode, []Reason) {
+	mode, why := e.Mode(a, now)
 	all := causes{mode.Severity(), why}
 	k := Scope{string(a), strategy, All}
 	if i.Valid() {
 		k.Instrument = i.String()
-		if at, over := d.breached(a)[entitledLeaf{strategy, i}]; over {
+		if at, over := e.breached(a)[entitledLeaf{strategy, i}]; over {
 			all.add(ReduceOnly, CodeBreach, at)
 		}
 	}
-	if m, code, at := d.latched(k); !all.named(Reason{code, at}) {
+	if m, code, at := e.latched(k); !all.named(Reason{code, at}) {
 		all.add(m, code, at)
 	}
 	return all.mode(), all.why
@@ -125,14 +127,14 @@ func (d *Desk) ModeOf(a market.Account, strategy string, i market.Instrument, no
 
 // ModeVariesByInstrument reports whether ModeOf may depend on its instrument for an account. While it
 // is false, one call with the zero Instrument covers a strategy. It is safe for concurrent use.
-func (d *Desk) ModeVariesByInstrument(a market.Account) bool {
+func (e *Engine) ModeVariesByInstrument(a market.Account) bool {
 	ofInstrument := func(l Latch) bool { return l.Scope.Instrument != All }
-	return len(d.breached(a)) > 0 || slices.ContainsFunc(d.Latches(), ofInstrument)
+	return len(e.breached(a)) > 0 || slices.ContainsFunc(e.Latches(), ofInstrument)
 }
 
 // breached returns the leaves of an account that are over a limit.
-func (d *Desk) breached(a market.Account) map[entitledLeaf]Scope {
-	if g := d.gates[a]; g != nil {
+func (e *Engine) breached(a market.Account) map[entitledLeaf]Scope {
+	if g := e.gates[a]; g != nil {
 		if v := g.view.Load(); v != nil {
 			return v.breached
 		}
@@ -140,7 +142,7 @@ func (d *Desk) breached(a market.Account) map[entitledLeaf]Scope {
 	return nil
 }
 
-// causes are modes that hold at once, the strictest first.
+// causes collects restrictions, keeping the strictest first.
 type causes struct {
 	severity int
 	why      []Reason
@@ -161,13 +163,14 @@ func (c *causes) named(r Reason) bool { return slices.Contains(c.why, r) }
 
 func (c *causes) mode() Mode { return Open - Mode(c.severity) }
 
-// Positions returns what an account's gate holds, leaf by leaf, flat ones left out. Safe for any number of goroutines.
-func (d *Desk) Positions(a market.Account) []Position {
-	g := d.gates[a]
+// Positions returns an account's nonzero positions, without Price and Cash. It returns nil if the
+// account is unknown or its gate is too busy to read consistently. It is safe for concurrent use.
+func (e *Engine) Positions(a market.Account) []Position {
+	g := e.gates[a]
 	if g == nil {
 		return nil
 	}
-	all, leaves, ok := g.standings()
+	all, leaves, ok := g.snapshotLeaves()
 	if !ok {
 		return nil
 	}
@@ -180,14 +183,14 @@ func (d *Desk) Positions(a market.Account) []Position {
 	return out
 }
 
-// publish makes the status of this step, and tells which modes changed.
+// publish stores a new Status and reports mode changes.
 func (h *Holder) publish(l *ledger) {
-	b := &h.desk.book
+	b := &h.engine.history
 	if b.modes == nil {
 		b.modes, b.since, b.shut = map[Scope]Mode{}, map[Reason]int64{}, h.now.Wall
 	}
 	s := &Status{
-		Node: h.desk.cfg.Node, Incarnation: h.inc, Term: l.opened, Epoch: l.epoch, Revision: l.revision, Index: l.index,
+		Node: h.engine.cfg.Node, Incarnation: h.inc, Term: l.opened, Epoch: l.epoch, Revision: l.revision, Index: l.index,
 		SeedHash: l.seedHash, SeedDiffers: l.seeded && l.seedHash != h.seedHash(), Logged: map[string]bool{},
 	}
 	for _, t := range l.latches {
@@ -197,14 +200,14 @@ func (h *Holder) publish(l *ledger) {
 		s.Firm = p.mode
 	}
 	standing := map[Reason]int64{}
-	here := h.desk.here()
+	here := h.engine.here()
 	worst, why, open := Open, []Reason(nil), len(here) > 0
 	if !open {
 		worst, why = Closed, []Reason{{CodeNoAccount, Firm}}
 	}
 	for _, name := range here {
 		a := AccountStatus{Account: name}
-		a.Mode, a.Why = h.desk.Mode(name, h.now)
+		a.Mode, a.Why = h.engine.Mode(name, h.now)
 		if e := l.accounts[string(name)]; e != nil {
 			a.Owner = e.owner
 		}
@@ -227,50 +230,52 @@ func (h *Holder) publish(l *ledger) {
 		open = open && a.Mode == Open
 	}
 	b.since, s.since = standing, standing
-	h.openOrShut(open)
+	h.trackOpenTimes(open)
 	if b.open {
 		s.OpenedAt = market.Timestamp(b.opened)
 	}
 	s.ShutAt = market.Timestamp(b.shut)
 	s.Phase = phaseOf(l, s, worst)
-	h.desk.status.Store(s)
-	for _, a := range s.Accounts { // who is told may ask at once
+	h.engine.status.Store(s)
+	for _, a := range s.Accounts { // after the store, so that hooks see the new status
 		h.changed(AccountScope(a.Account), a.Mode, a.Why)
 	}
 	h.changed(Firm, worst, why)
-	if f := h.desk.events.Looked; f != nil {
+	if f := h.engine.events.Looked; f != nil {
 		f(h.now)
 	}
 }
 
 func (h *Holder) seedHash() string {
 	if h.seen.hash == "" {
-		h.seen.hash = LimitsHash(h.desk.cfg.Limits)
+		h.seen.hash = LimitsHash(h.engine.cfg.Limits)
 	}
 	return h.seen.hash
 }
 
-// changed tells a change of a scope's effective mode, once over all holders; the first word of a scope tells it as it is.
+// changed calls Events.Mode for a scope's initial mode and for each change. A holder restart does
+// not repeat events.
 func (h *Holder) changed(k Scope, to Mode, why []Reason) {
-	from, known := h.desk.book.modes[k]
+	from, known := h.engine.history.modes[k]
 	if known && from == to {
 		return
 	}
-	h.desk.book.modes[k] = to
-	if h.desk.events.Mode == nil {
+	h.engine.history.modes[k] = to
+	if h.engine.events.Mode == nil {
 		return
 	}
 	var code Code
 	if len(why) > 0 {
 		code = why[0].Code
 	}
-	h.desk.events.Mode(k, from, to, code)
+	h.engine.events.Mode(k, from, to, code)
 }
 
-// openOrShut keeps when this node was opened and shut. A permission that ran out and came back between two steps was a shutting.
-func (h *Holder) openOrShut(open bool) {
-	b := &h.desk.book
-	p := h.desk.permission.Load()
+// trackOpenTimes records when the node opened and closed. A lease that expired and was renewed
+// between two steps counts as a closure.
+func (h *Holder) trackOpenTimes(open bool) {
+	b := &h.engine.history
+	p := h.engine.permission.Load()
 	if p != nil {
 		if b.open && b.until.Mono != 0 && p.Until != b.until && b.until.Mono < h.now.Mono {
 			b.shut, b.open = b.until.Wall, false
@@ -286,7 +291,7 @@ func (h *Holder) openOrShut(open bool) {
 	b.open = open
 }
 
-// phaseOf names how far the opening of the term is.
+// phaseOf returns the value of Status.Phase.
 func phaseOf(l *ledger, s *Status, worst Mode) string {
 	if l.opened == 0 || l.opened != l.term {
 		return "TERM_OPENING"

@@ -12,7 +12,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Latch is one trip: it holds a scope at a mode until a committed Reset names it. Nothing else clears it, a restart neither.
+// Latch is an activated kill switch. It restricts a scope to a mode, across restarts, until a Reset
+// is committed.
 type Latch struct {
 	ID     string
 	Scope  Scope
@@ -31,11 +32,12 @@ type TripRequest struct {
 	Reason string
 }
 
-// ErrTripNotKept says that a latch is set and works, but that its file could not be written: it would not survive a restart.
-var ErrTripNotKept = errors.New("trip is set but not kept")
+// ErrTripNotKept means that a latch is active but its file could not be written, so it may not
+// survive a restart.
+var ErrTripNotKept = errors.New("trip is active but could not be saved to disk")
 
-// TripStore keeps one file a latch. Write returns when the file and its directory are on disk, whole or not at all. Methods may be
-// called from any goroutine.
+// TripStore stores one file per latch, and each account's daily PnL. Write must be atomic and
+// durable. All methods must be safe for concurrent use.
 type TripStore interface {
 	Names() ([]string, error)
 	Read(name string) ([]byte, error)
@@ -43,10 +45,13 @@ type TripStore interface {
 	Remove(name string) error
 }
 
-// Trip latches a scope now: from any goroutine, with journal, log, leader and mailboxes dead. In this order: the latch, which every
-// gate of this process reads at its next check and every permit at its test; the cancel-all hook, Parts.OnTrip; the file, so that a
-// restart finds it; the log, which others learn it from. It returns the latch, also together with ErrTripNotKept.
-func (d *Desk) Trip(r TripRequest, now Reading) (Latch, error) {
+// Trip activates the kill switch for a scope. It is safe for concurrent use and works without the
+// journal, the cluster or any actor.
+//
+// It sets the latch, which immediately affects all checks and permits, then calls Deps.OnTrip,
+// writes the trip file and asks the holder to replicate it. If the write fails, it returns the
+// active latch and ErrTripNotKept.
+func (e *Engine) Trip(r TripRequest, now Reading) (Latch, error) {
 	if err := r.Scope.validate(false); err != nil {
 		return Latch{}, err
 	}
@@ -54,61 +59,61 @@ func (d *Desk) Trip(r TripRequest, now Reading) (Latch, error) {
 		return Latch{}, fmt.Errorf("%w: trip to %s, want CLOSED, CANCEL_ONLY or REDUCE_ONLY", ErrInvalid, r.Mode)
 	}
 	l := Latch{
-		ID:    d.tripID(),
-		Scope: r.Scope, Mode: r.Mode, By: clip(r.By), Reason: clip(r.Reason), Origin: d.cfg.Node, At: market.Timestamp(now.Wall),
+		ID:    e.tripID(),
+		Scope: r.Scope, Mode: r.Mode, By: clip(r.By), Reason: clip(r.Reason), Origin: e.cfg.Node, At: market.Timestamp(now.Wall),
 	}
-	write := d.files.claim(l)
-	d.latch(l)
+	write := e.files.claim(l)
+	e.latch(l)
 	err := write()
 	if err != nil {
 		err = fmt.Errorf("%w: %s: %w", ErrTripNotKept, l.ID, err)
 	}
-	_ = d.post(Tripped{ID: l.ID}) // if nobody hears it, the holder finds the latch at its next renewal
+	_ = e.post(Tripped{ID: l.ID}) // if this fails, the holder finds the latch at its next renewal
 	return l, err
 }
 
-// tripBy latches a scope for a control, unless the control holds it as strictly already. What another latch holds is not enough: that one may be
-// reset for reasons of its own. It waits for no disk: the holder has the file written, as that of a latch which came by the log.
-func (d *Desk) tripBy(control Code, k Scope, m Mode, reason string, now Reading) {
-	for _, l := range d.Latches() {
+// tripBy latches a scope on behalf of a control, unless that control already has a latch at least
+// as strict. Other latches do not count, because they can be reset independently. The holder writes
+// the file later, so tripBy never waits for the disk.
+func (e *Engine) tripBy(control Code, k Scope, m Mode, reason string, now Reading) {
+	for _, l := range e.Latches() {
 		if l.Scope == k && l.By == byControl && l.Mode.Severity() >= m.Severity() && strings.HasPrefix(l.Reason, string(control)+":") {
 			return
 		}
 	}
-	l := Latch{ID: d.tripID(), Scope: k, Mode: m, By: byControl, Reason: clip(string(control) + ": " + reason), Origin: d.cfg.Node, At: market.Timestamp(now.Wall)}
-	d.latch(l)
-	_ = d.post(Tripped{ID: l.ID}) // as in Trip
+	l := Latch{ID: e.tripID(), Scope: k, Mode: m, By: byControl, Reason: clip(string(control) + ": " + reason), Origin: e.cfg.Node, At: market.Timestamp(now.Wall)}
+	e.latch(l)
+	_ = e.post(Tripped{ID: l.ID}) // if this fails, the holder finds the latch at its next renewal
 }
 
-// byControl is who sets the latches of controls.
+// byControl is the Latch.By value of automatic trips.
 const byControl = "risk"
 
-// tripID returns a name that no other trip has, ever: of this node, this life of its process, and the trip's count in it. Neither of
-// the last two has a hyphen, so no two nodes can make the same one. It is no time: a second trip at one reading of the clock, or
-// after the clock went back, would be taken for the first and latch nothing.
-func (d *Desk) tripID() string {
-	return "t-" + d.cfg.Node + "-" + strconv.FormatUint(d.nonce, 36) + "-" + strconv.FormatUint(d.trips.Add(1), 36)
+// tripID returns a unique ID built from the node name, the process nonce and a counter. It uses no
+// timestamp, because a repeated clock reading would make a new trip look like a duplicate.
+func (e *Engine) tripID() string {
+	return "t-" + e.cfg.Node + "-" + strconv.FormatUint(e.nonce, 36) + "-" + strconv.FormatUint(e.trips.Add(1), 36)
 }
 
-// Latches returns the latches of this process in the order of their ids. Safe for any number of goroutines.
-func (d *Desk) Latches() []Latch {
-	if p := d.latches.Load(); p != nil {
+// Latches returns a copy of the active latches, sorted by ID. It is safe for concurrent use.
+func (e *Engine) Latches() []Latch {
+	if p := e.latches.Load(); p != nil {
 		return slices.Clone(*p)
 	}
 	return nil
 }
 
-// latch sets a latch, wherever it comes from, and has everything in its scope cancelled. The same id again changes nothing.
-func (d *Desk) latch(l Latch) {
-	if d.add(l) && d.onTrip != nil {
-		d.onTrip(l)
+// latch sets a latch and calls Deps.OnTrip, unless it is already set.
+func (e *Engine) latch(l Latch) {
+	if e.add(l) && e.onTrip != nil {
+		e.onTrip(l)
 	}
 }
 
 // add adds a latch to the set that gates read, and reports whether it is new there.
-func (d *Desk) add(l Latch) bool {
+func (e *Engine) add(l Latch) bool {
 	for {
-		old := d.latches.Load()
+		old := e.latches.Load()
 		var set []Latch
 		if old != nil {
 			set = slices.Clone(*old)
@@ -118,20 +123,20 @@ func (d *Desk) add(l Latch) bool {
 			return false
 		}
 		set = slices.Insert(set, at, l)
-		if d.latches.CompareAndSwap(old, &set) {
+		if e.latches.CompareAndSwap(old, &set) {
 			break
 		}
 	}
-	if d.events.Tripped != nil {
-		d.events.Tripped(l)
+	if e.events.Tripped != nil {
+		e.events.Tripped(l)
 	}
 	return true
 }
 
-// unlatch takes one latch out of the set: only an applied Reset that names it does so.
-func (d *Desk) unlatch(id string) {
+// unlatch removes a latch. It must be called only after the ledger has applied its reset.
+func (e *Engine) unlatch(id string) {
 	for {
-		old := d.latches.Load()
+		old := e.latches.Load()
 		if old == nil {
 			return
 		}
@@ -140,15 +145,15 @@ func (d *Desk) unlatch(id string) {
 		if len(set) == 0 {
 			next = nil
 		}
-		if len(set) == len(*old) || d.latches.CompareAndSwap(old, next) {
+		if len(set) == len(*old) || e.latches.CompareAndSwap(old, next) {
 			return
 		}
 	}
 }
 
-// latched returns the strictest mode that the latches hold a scope at, and OPEN when none covers it.
-func (d *Desk) latched(k Scope) (Mode, Code, Scope) {
-	set := d.latches.Load()
+// latched returns the strictest mode that any latch imposes on a scope, or Open if none covers it.
+func (e *Engine) latched(k Scope) (Mode, Code, Scope) {
+	set := e.latches.Load()
 	if set == nil {
 		return Open, "", Scope{}
 	}
@@ -165,36 +170,36 @@ func (d *Desk) latched(k Scope) (Mode, Code, Scope) {
 	return mode, CodeTripped, scope
 }
 
-// restoreTrips sets every latch that the store holds, before there is a gate. What cannot be read is a firm trip: nobody can say
-// what it was meant to shut.
-func (d *Desk) restoreTrips() {
-	names, err := d.files.store.Names()
+// restoreTrips loads the stored latches and daily PnL. An unreadable file latches the whole firm,
+// because its scope is unknown.
+func (e *Engine) restoreTrips() {
+	names, err := e.files.store.Names()
 	if err != nil {
-		d.add(unreadable(d.cfg.Node, "directory", err))
+		e.add(unreadable(e.cfg.Node, "directory", err))
 		return
 	}
 	for _, name := range names {
-		body, err := d.files.store.Read(name)
+		body, err := e.files.store.Read(name)
 		if !IsTripFile(name) {
 			if err == nil {
-				err = d.restoreDay(name, body)
+				err = e.restoreDay(name, body)
 			}
-			if err != nil { // by another name each time: that one was reset before says nothing of this one
-				d.add(unreadable(d.cfg.Node, name+strconv.FormatUint(d.nonce, 36), err))
+			if err != nil { // use a new ID on each start, so an earlier reset does not clear it
+				e.add(unreadable(e.cfg.Node, name+strconv.FormatUint(e.nonce, 36), err))
 			}
 			continue
 		}
-		d.files.found(strings.TrimSuffix(name, tripSuffix))
+		e.files.found(strings.TrimSuffix(name, tripSuffix))
 		if err != nil {
-			d.add(unreadable(d.cfg.Node, name, err))
+			e.add(unreadable(e.cfg.Node, name, err))
 			continue
 		}
 		l, err := decodeTrip(body)
 		if err != nil || tripName(l.ID) != name {
-			d.add(unreadable(d.cfg.Node, name, errors.Join(err, errors.New("name and content differ"))))
+			e.add(unreadable(e.cfg.Node, name, errors.Join(err, errors.New("content does not match the file name"))))
 			continue
 		}
-		d.add(l)
+		e.add(l)
 	}
 }
 
@@ -216,7 +221,7 @@ func goodTripID(id string) bool {
 	})
 }
 
-// tripFile is what a trip's file holds. The sum is over the body's bytes as they stand in the file.
+// tripFile is the envelope of a stored file. The checksum covers the raw bytes of Trip.
 type tripFile struct {
 	Version int             `json:"version"`
 	CRC32C  uint32          `json:"crc32c"`
@@ -236,14 +241,14 @@ type tripBody struct {
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func encodeTrip(l Latch) []byte {
-	return summed(tripBody{l.ID, l.Scope.String(), l.Mode, l.By, l.Reason, l.Origin, int64(l.At)})
+	return addChecksum(tripBody{l.ID, l.Scope.String(), l.Mode, l.By, l.Reason, l.Origin, int64(l.At)})
 }
 
-// summed is a file of the store: what it says, and a sum over its bytes.
-func summed(v any) []byte {
+// addChecksum encodes v as JSON inside a tripFile envelope.
+func addChecksum(v any) []byte {
 	body, err := json.Marshal(v)
 	if err != nil {
-		return nil // text and numbers always have JSON
+		return nil // unreachable for the types stored here
 	}
 	file, err := json.Marshal(tripFile{1, crc32.Checksum(body, castagnoli), body})
 	if err != nil {
@@ -252,20 +257,20 @@ func summed(v any) []byte {
 	return file
 }
 
-// unsummed returns what a file of the store says.
-func unsummed(b []byte) (json.RawMessage, error) {
+// verifyChecksum validates a tripFile envelope and returns its payload.
+func verifyChecksum(b []byte) (json.RawMessage, error) {
 	var f tripFile
 	if err := json.Unmarshal(b, &f); err != nil {
 		return nil, err
 	}
 	if f.Version != 1 || crc32.Checksum(f.Trip, castagnoli) != f.CRC32C {
-		return nil, fmt.Errorf("%w: version %d or sum %08x", ErrInvalid, f.Version, f.CRC32C)
+		return nil, fmt.Errorf("%w: unsupported version (%d) or wrong checksum (%08x)", ErrInvalid, f.Version, f.CRC32C)
 	}
 	return f.Trip, nil
 }
 
 func decodeTrip(b []byte) (Latch, error) {
-	body, err := unsummed(b)
+	body, err := verifyChecksum(b)
 	if err != nil {
 		return Latch{}, err
 	}
@@ -278,7 +283,7 @@ func decodeTrip(b []byte) (Latch, error) {
 		return Latch{}, err
 	}
 	if !goodTripID(t.ID) || t.Mode == Open {
-		return Latch{}, fmt.Errorf("%w: trip %q to %s", ErrInvalid, t.ID, t.Mode)
+		return Latch{}, fmt.Errorf("%w: trip %q with mode %s, want a valid trip ID and a mode other than OPEN", ErrInvalid, t.ID, t.Mode)
 	}
 	return Latch{t.ID, scope, t.Mode, t.By, t.Reason, t.Origin, market.Timestamp(t.At)}, nil
 }

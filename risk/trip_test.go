@@ -97,8 +97,8 @@ func TestUnreadableTripFileIsAFirmTrip(t *testing.T) {
 func TestTripFilesOnDiskAreReadBackAndDamageIsSeen(t *testing.T) {
 	dir := t.TempDir()
 	c := exampleConfig()
-	desk := func() *risk.Desk {
-		d, err := risk.NewDesk(c, risk.Parts{Nonce: 1, Catalogue: exampleCatalogue(), Prices: quotes{}, Trips: risk.NewDirTrips(dir)})
+	desk := func() *risk.Engine {
+		d, err := risk.NewEngine(c, risk.Deps{Nonce: 1, Catalogue: exampleCatalogue(), Prices: quotes{}, Trips: risk.NewDirTrips(dir)})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,26 +7,28 @@ import (
 	"sync/atomic"
 )
 
-// tripFiles keeps a file for each latch. A disk may hang: then whoever set the latch waits for its file, and nobody else does. The
-// holder, without which no permission lives and no trip reaches the others, has its files written and removed beside it.
+// tripFiles maintains one file per latch. A hung disk blocks only the caller of Trip. The holder's
+// file operations run in the background, so that it can keep renewing the lease and replicating
+// trips.
 type tripFiles struct {
-	store  TripStore
-	beside atomic.Pointer[func(work func()) error]
+	store    TripStore
+	executor atomic.Pointer[func(work func()) error]
 
 	mu   sync.Mutex
-	kept map[string]bool // ids of files that are there, or may be
+	kept map[string]bool // IDs whose files may exist
 	busy map[string]bool // ids of files that are being written or removed
 }
 
-// FileBy sets who writes and removes the files of trips for the holder: f hands work on and does not wait for it, and its error says
-// that it did not. The holder asks again. While nothing is set it does the work in its own turn.
-func (d *Desk) FileBy(f func(work func()) error) { d.files.beside.Store(&f) }
+// FileBy sets the executor for background writes and removals in the TripStore. f must queue work
+// without waiting, or return an error, in which case the work is retried later. Without an executor
+// the work runs synchronously.
+func (e *Engine) FileBy(f func(work func()) error) { e.files.executor.Store(&f) }
 
-// found takes note of a file that an earlier life has left.
+// found records a file left by a previous process.
 func (f *tripFiles) found(id string) { f.end(id, true) }
 
-// claim takes up the file of a latch that is about to be set, so that nobody else does. What it returns writes it, in the time of
-// whoever sets the latch.
+// claim reserves a new latch's file so that the holder does not also write it. It returns a
+// function that writes the file synchronously.
 func (f *tripFiles) claim(l Latch) (write func() error) {
 	f.begin(l.ID, true)
 	return func() error {
@@ -36,17 +38,17 @@ func (f *tripFiles) claim(l Latch) (write func() error) {
 	}
 }
 
-// keep has the file of a latch written that has none.
+// keep schedules writing a latch's file if it has none.
 func (f *tripFiles) keep(l Latch) {
 	if f.begin(l.ID, true) {
-		f.aside(l.ID, false, func() { f.end(l.ID, f.store.Write(tripName(l.ID), encodeTrip(l)) == nil) })
+		f.submit(l.ID, false, func() { f.end(l.ID, f.store.Write(tripName(l.ID), encodeTrip(l)) == nil) })
 	}
 }
 
-// drop has a file removed, and calls done when it is gone.
+// drop schedules removing a file, and calls done on success.
 func (f *tripFiles) drop(id string, done func()) {
 	if f.begin(id, false) {
-		f.aside(id, true, func() {
+		f.submit(id, true, func() {
 			err := f.store.Remove(tripName(id))
 			f.end(id, err != nil)
 			if err == nil {
@@ -56,14 +58,14 @@ func (f *tripFiles) drop(id string, done func()) {
 	}
 }
 
-// ids lists the files in order.
+// ids returns the sorted IDs of the stored latches.
 func (f *tripFiles) ids() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return slices.Sorted(maps.Keys(f.kept))
 }
 
-// begin takes a file up, unless it is as it should be, or somebody has.
+// begin marks a file as busy. It returns false if the file is already busy or in the desired state.
 func (f *tripFiles) begin(id string, there bool) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -91,8 +93,8 @@ func (f *tripFiles) end(id string, there bool) {
 	}
 }
 
-func (f *tripFiles) aside(id string, was bool, work func()) {
-	by := f.beside.Load()
+func (f *tripFiles) submit(id string, was bool, work func()) {
+	by := f.executor.Load()
 	if by == nil {
 		work()
 		return

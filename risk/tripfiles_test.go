@@ -44,7 +44,7 @@ func (h *hungTrips) Remove(name string) error {
 func onHungDisk(t *testing.T) (*world, *hungTrips) {
 	w := newWorld(t, nil)
 	disk := &hungTrips{TripStore: w.trips}
-	d, err := risk.NewDesk(exampleConfig(), risk.Parts{Nonce: 2, Catalogue: exampleCatalogue(), Prices: w.quotes, Trips: disk})
+	d, err := risk.NewEngine(exampleConfig(), risk.Deps{Nonce: 2, Catalogue: exampleCatalogue(), Prices: w.quotes, Trips: disk})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,14 +10,14 @@ import (
 	"sync"
 )
 
-// DirTrips keeps trips as files of mode 0600 in one directory, which must exist. A file is written aside, synced, renamed, and the
-// directory synced, so that after a crash it is whole or absent.
+// DirTrips is a TripStore backed by an existing directory. Files have mode 0600 and are replaced
+// atomically.
 type DirTrips struct{ dir string }
 
-// NewDirTrips returns the store of a directory.
+// NewDirTrips returns a store that uses dir.
 func NewDirTrips(dir string) DirTrips { return DirTrips{dir} }
 
-// Names returns the names of the files that are trips, or may be: only half-written ones of this store are left out.
+// Names lists the directory, skipping temporary files, whose names start with a dot.
 func (d DirTrips) Names() ([]string, error) {
 	entries, err := os.ReadDir(d.dir)
 	if err != nil {
@@ -35,7 +35,7 @@ func (d DirTrips) Names() ([]string, error) {
 // Read returns the content of one file.
 func (d DirTrips) Read(name string) ([]byte, error) { return os.ReadFile(filepath.Join(d.dir, name)) }
 
-// Write makes a file durable, or says why it is not.
+// Write replaces a file atomically and syncs it to disk.
 func (d DirTrips) Write(name string, body []byte) (err error) {
 	f, err := os.CreateTemp(d.dir, ".trip-*")
 	if err != nil {
@@ -53,12 +53,12 @@ func (d DirTrips) Write(name string, body []byte) (err error) {
 	}
 	if err != nil {
 		_ = os.Remove(f.Name()) // it is tried again and again while the disk is full
-		return fmt.Errorf("trip %s: %w", name, err)
+		return fmt.Errorf("write trip file %s: %w", name, err)
 	}
 	return d.sync()
 }
 
-// Remove takes a file away and syncs the directory. A file that is not there is no error.
+// Remove deletes a file and syncs the directory. A missing file is not an error.
 func (d DirTrips) Remove(name string) error {
 	if err := os.Remove(filepath.Join(d.dir, name)); err != nil && !os.IsNotExist(err) {
 		return err
@@ -82,10 +82,10 @@ func (d DirTrips) sync() error {
 type MemTrips struct {
 	mu    sync.Mutex
 	files map[string][]byte
-	Fail  error // what Write answers, when not nil; set before use
+	Fail  error // if not nil, Write returns this error; set it before use
 }
 
-// Names returns the names in order.
+// Names returns the sorted file names.
 func (m *MemTrips) Names() ([]string, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -108,7 +108,7 @@ func (m *MemTrips) Read(name string) ([]byte, error) {
 	return slices.Clone(b), nil
 }
 
-// Write keeps a copy, or returns Fail.
+// Write stores a copy of body, or returns m.Fail if it is set.
 func (m *MemTrips) Write(name string, body []byte) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -122,7 +122,7 @@ func (m *MemTrips) Write(name string, body []byte) error {
 	return nil
 }
 
-// Remove forgets one file.
+// Remove deletes a file.
 func (m *MemTrips) Remove(name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 // window.
 const maxRateSlots = 1 << 14
 
-// venueRate limits the orders and replaces of all gates of a desk in a sliding window. A token
+// venueRate limits the orders and replaces of all gates of an engine in a sliding window. A token
 // bucket would admit up to twice the rate in one second. A nil venueRate admits everything.
 type venueRate struct {
 	window int64

@@ -124,7 +124,7 @@ type world struct {
 	now     risk.Reading
 	quotes  quotes
 	trips   *risk.MemTrips
-	desk    *risk.Desk
+	desk    *risk.Engine
 	log     risk.Log
 	holder  *risk.Holder
 	queue   []risk.Message
@@ -152,9 +152,9 @@ func newWorld(t testing.TB, change func(*risk.Config)) *world {
 }
 
 // process starts a process: a new desk on the trips that are kept, a log, a holder with its own nonce.
-func (w *world) process(c risk.Config, snapshot func(*risk.Desk), nonce uint64) {
+func (w *world) process(c risk.Config, snapshot func(*risk.Engine), nonce uint64) {
 	w.t.Helper()
-	d, err := risk.NewDesk(c, risk.Parts{
+	d, err := risk.NewEngine(c, risk.Deps{
 		Nonce: nonce, Catalogue: exampleCatalogue(), Prices: w.quotes, Trips: w.trips,
 		OnTrip: func(l risk.Latch) { w.cancels = append(w.cancels, l) },
 	})

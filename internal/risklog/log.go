@@ -1,6 +1,6 @@
-// Package risklog keeps what gates refuse: each refusal with all that it rests on, and each change of a mode, so that anybody can judge
-// again later and comes to the same codes (P9). It never holds up a gate: what it has no room for is counted, and the next record says how
-// much is missing. It is evidence for people; nothing in a node rests on it.
+// Package risklog records refused orders with their inputs, and mode changes, for auditing and
+// replay. It never blocks a gate: when its queue is full it drops records and notes the count in
+// the next one. Trading does not depend on this log.
 package risklog
 
 import (
@@ -15,38 +15,39 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Options say where a log is and how much it may hold. Zero numbers are replaced by defaults.
+// Options configures a Log. Zero numbers select the defaults.
 type Options struct {
-	Dir   string     // of its own; "": nothing is kept
-	Node  string     // whose it is
-	Size  int64      // of a file in bytes; 0 is 16 MiB
-	Files int        // kept besides the one that is written; 0 is 4
-	Disk  journal.FS // nil is the operating system's
-	Queue int        // records that may wait for the disk; 0 is 1024
+	Dir   string     // dedicated directory; empty disables the log
+	Node  string     // node name
+	Size  int64      // file size in bytes; default 16 MiB
+	Files int        // old files to keep; default 4
+	Disk  journal.FS // nil uses the operating system
+	Queue int        // queue capacity in records; default 1024
 
-	// Dead is told, once, that nothing is written any more. Lost is told of records that were not kept. Both are called by Run.
+	// Run calls Dead once if writing fails, and Lost with the number of dropped records.
 	Dead func(error)
 	Lost func(uint64)
 }
 
-// Log is a decision log. Refused and Mode are safe for any number of goroutines and never wait; Run writes. A nil Log keeps nothing.
+// Log is the risk decision log. Refused and Mode queue records for Run to write. They never block,
+// are safe for concurrent use, and do nothing on a nil Log.
 type Log struct {
 	o     Options
 	queue *actors.Pipe[entry]
 	room  int
-	lost  atomic.Uint64 // since the last one that found room
+	lost  atomic.Uint64 // records dropped since the last one was queued
 	dead  atomic.Bool
 }
 
-// entry is a record on its way to the disk: a refusal with its case, or a mode.
+// entry is a queued refusal or mode change.
 type entry struct {
 	no   risk.Refusal
 	of   *risk.Case
 	mode Mode
-	lost uint64 // records that had no room ahead of it
+	lost uint64 // records dropped just before this one
 }
 
-// New makes a log that writes nothing yet: nil where there is to be none.
+// New returns a log, or nil if o.Dir is empty. Nothing is written until Run is called.
 func New(sys *actors.System, o Options) (*Log, error) {
 	if o.Dir == "" {
 		return nil, nil
@@ -56,7 +57,8 @@ func New(sys *actors.System, o Options) (*Log, error) {
 	return &Log{o: o, queue: queue, room: room}, err
 }
 
-// Refused keeps a refusal, as risk.Events.Ruled tells it. Where there is no room the case is not even made.
+// Refused queues a refusal from risk.Events.Ruled. If the queue is full, it does not build the
+// case.
 func (l *Log) Refused(no risk.Refusal, of func() risk.Case) {
 	if l == nil {
 		return
@@ -69,7 +71,7 @@ func (l *Log) Refused(no risk.Refusal, of func() risk.Case) {
 	l.offer(entry{no: no, of: &c})
 }
 
-// Mode keeps a change of a scope's mode.
+// Mode queues a mode change.
 func (l *Log) Mode(at market.Timestamp, k risk.Scope, from, to risk.Mode, why risk.Code) {
 	if l != nil && from != to {
 		l.offer(entry{mode: Mode{At: at, Scope: k, From: from, To: to, Why: why}})
@@ -83,8 +85,9 @@ func (l *Log) offer(e entry) {
 	}
 }
 
-// Run writes until ctx has ended and nothing waits any more. A disk that fails ends no node: it is told, and what comes is counted. Whoever
-// has seen it end may call it again.
+// Run writes records until ctx is done and the queue is empty. After a disk error it calls
+// Options.Dead and discards further records instead of failing. It may be called again after it
+// returns.
 func (l *Log) Run(ctx context.Context, out actors.Outside) error {
 	l.dead.Store(false)
 	err := l.keep(ctx, out)
@@ -95,7 +98,7 @@ func (l *Log) Run(ctx context.Context, out actors.Outside) error {
 	if l.o.Dead != nil {
 		l.o.Dead(err)
 	}
-	for { // what waits, and whoever was quicker than the word above, is lost and counted
+	for { // count records that were queued before dead was set
 		if _, err := l.queue.Next(ctx, out); err != nil {
 			return nil
 		}
@@ -116,14 +119,14 @@ func (l *Log) keep(ctx context.Context, out actors.Outside) (err error) {
 	if log == nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, log.Close()) }() // also in a panic: the next one has to find it unlocked
+	defer func() { err = errors.Join(err, log.Close()) }() // release the lock even on panic
 	if recovery.Err != nil {
 		return recovery.Err
 	}
 	return l.write(ctx, out, log)
 }
 
-// commitMax is how many records are written at once.
+// commitMax is the maximum number of records per commit.
 const commitMax = 64
 
 func (l *Log) write(ctx context.Context, out actors.Outside, log *journal.Log) error {
@@ -144,7 +147,7 @@ func (l *Log) write(ctx context.Context, out actors.Outside, log *journal.Log) e
 	}
 }
 
-// append frames one record. One that is too large is missing itself.
+// append adds a record to the journal. One that is too large counts as dropped.
 func (l *Log) append(log *journal.Log, e *entry) error {
 	if e.lost > 0 && l.o.Lost != nil {
 		l.o.Lost(e.lost)
@@ -174,7 +177,7 @@ func (e *entry) encode() (journal.Kind, []byte, error) {
 	return kindRefusal, body, err
 }
 
-// last says what no other record will say any more.
+// last writes the final count of dropped records and commits.
 func (l *Log) last(log *journal.Log) error {
 	if missing := l.lost.Swap(0); missing > 0 {
 		body, err := encode(lost{missing})

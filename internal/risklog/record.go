@@ -12,32 +12,32 @@ import (
 )
 
 const (
-	group = "decisions" // what every file of such a log says that it is
+	group = "decisions" // journal group name that marks a decision log
 
 	recordVersion = 2 // version 1 lacks the fields rules, status and venue_full of a case
 	kindRefusal   = journal.KindFirst
 	kindMode      = journal.KindFirst + 1
-	kindLost      = journal.KindFirst + 2 // the log ended before there was another record to say so
+	kindLost      = journal.KindFirst + 2 // count of records dropped just before shutdown
 )
 
-// Refusal is one no of a gate, as the log keeps it.
+// Refusal is the stored record of a refused order.
 type Refusal struct {
 	At       market.Timestamp `json:"at"`
 	Account  market.Account   `json:"account"`
 	Strategy string           `json:"strategy"`
 	Order    market.ClOrdID   `json:"order"`
 	Code     risk.Code        `json:"code"`
-	Why      risk.Code        `json:"why,omitempty"` // of SHUT: the first cause
-	Scope    *risk.Scope      `json:"scope"`         // null where the order itself is at fault
-	Value    string           `json:"value"`         // what was found
-	Limit    string           `json:"limit"`         // what was wanted
-	Epoch    uint64           `json:"epoch"`         // of modes
-	Lost     uint64           `json:"lost"`          // records that are missing ahead of this one
+	Why      risk.Code        `json:"why,omitempty"` // for SHUT, why the gate was closed
+	Scope    *risk.Scope      `json:"scope"`         // null if the order itself is invalid
+	Value    string           `json:"value"`         // the offending value
+	Limit    string           `json:"limit"`         // the allowed value or range
+	Epoch    uint64           `json:"epoch"`         // see risk.Case.Epoch
+	Lost     uint64           `json:"lost"`          // records dropped just before this one
 	Input    string           `json:"input"`         // SHA-256 of the bytes of Case
-	Case     json.RawMessage  `json:"case"`          // a risk.Case: all that it rests on
+	Case     json.RawMessage  `json:"case"`          // the check's inputs, a risk.Case
 }
 
-// Mode is a change of what may leave in a scope.
+// Mode is the stored record of a mode change.
 type Mode struct {
 	At    market.Timestamp `json:"at"`
 	Scope risk.Scope       `json:"scope"`
@@ -47,7 +47,7 @@ type Mode struct {
 	Lost  uint64           `json:"lost"`
 }
 
-// lost says how many records are missing.
+// lost is the stored count of dropped records.
 type lost struct {
 	Lost uint64 `json:"lost"`
 }
@@ -68,7 +68,7 @@ func refusalOf(no risk.Refusal, c *risk.Case) (Refusal, error) {
 	return r, nil
 }
 
-// Ruling is what has to come out again: code, cause and scope.
+// Ruling returns the fields that a replay must reproduce: code, reason and scope.
 func (r *Refusal) Ruling() risk.Refusal {
 	no := risk.Refusal{Code: r.Code, Why: r.Why}
 	if r.Scope != nil {
@@ -82,7 +82,7 @@ func hash(body []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// encode writes a record as it is read: quotes of a name stay what they are.
+// encode returns v as JSON without HTML escaping or a trailing newline.
 func encode(v any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)

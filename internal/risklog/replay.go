@@ -12,28 +12,29 @@ import (
 	"github.com/failshut/failshut/risk/plain"
 )
 
-// ErrForeign says that a record is none of a decision log, or of another version.
-var ErrForeign = errors.New("no decision log")
+// ErrForeign means that the input is not a decision log or has an unsupported version.
+var ErrForeign = errors.New("not a supported decision log")
 
-// Replay is what came of a log that was judged again.
+// Replay summarizes the replay of a decision log.
 type Replay struct {
-	Records uint64      // of refusals and of modes
-	Judged  uint64      // refusals that were judged again
-	Lost    uint64      // records that are missing
-	First   *Difference // the first refusal that came out otherwise
-	Damage  error       // the first damage of the files
+	Records uint64      // refusals and mode changes read
+	Judged  uint64      // refusals re-evaluated
+	Lost    uint64      // records dropped when the log was written
+	First   *Difference // the first mismatch, if any
+	Damage  error       // the first file corruption found, if any
 }
 
-// Difference is a refusal that is judged otherwise now.
+// Difference is a stored refusal that the replay did not reproduce.
 type Difference struct {
-	Record uint64 // its number in the log
+	Record uint64 // sequence number in the log
 	Of     Refusal
-	Got    risk.Refusal // the zero one: the order may leave
-	Input  bool         // the case is not the one that was judged
+	Got    risk.Refusal // the replay's result; zero if the order passed
+	Input  bool         // the stored inputs do not match their hash
 }
 
-// Judge judges every refusal of a log again. It gives each record to see, which may be nil: a refusal, or a change of a mode. It reads to the end, or to the first error: a record
-// that is none of such a log, or of another version.
+// Judge re-evaluates every refusal in a log with package plain. If see is not nil, it receives each
+// refusal or mode change. Judge continues past file corruption, but returns an error for a record
+// that it cannot decode.
 func Judge(records iter.Seq2[journal.Record, error], see func(*Refusal, *Mode)) (r Replay, err error) {
 	for x, err := range records {
 		switch {
@@ -42,7 +43,7 @@ func Judge(records iter.Seq2[journal.Record, error], see func(*Refusal, *Mode)) 
 			continue
 		case x.Kind == journal.KindEpoch:
 			if of, err := journal.DecodeEpochBody(x.Body); err == nil && of.Group != group {
-				return r, fmt.Errorf("%w: it is the journal of group %q, want %q", ErrForeign, of.Group, group)
+				return r, fmt.Errorf("%w: journal group is %q, want %q", ErrForeign, of.Group, group)
 			}
 			continue
 		case x.Version < 1 || x.Version > recordVersion:
@@ -91,7 +92,7 @@ func (r *Replay) take(x journal.Record, see func(*Refusal, *Mode)) error {
 func (r *Replay) judge(record uint64, no *Refusal) error {
 	var c risk.Case
 	if err := json.Unmarshal(no.Case, &c); err != nil {
-		return fmt.Errorf("its case: %w", err)
+		return fmt.Errorf("decode check inputs: %w", err)
 	}
 	r.Judged++
 	got, altered := plain.Judge(c), hash(no.Case) != no.Input

@@ -2,31 +2,31 @@ package plain
 
 import "github.com/failshut/failshut/risk"
 
-// side returns of a worst case what the order's own side comes to.
-func (j *judgement) side(w worst) (qty, cost number) {
+// side returns the exposure on the order's side.
+func (j *evaluation) side(w worst) (qty, cost number) {
 	if j.buys() {
 		return w.longQty, w.long
 	}
 	return w.shortQty, w.short
 }
 
-// more is what the order adds to the worst case of its side.
-func (j *judgement) more() (qty, cost number) {
+// more returns the exposure that the order adds.
+func (j *evaluation) more() (qty, cost number) {
 	qty, cost = j.side(j.after)
 	beforeQty, before := j.side(j.before)
 	return qty.minus(beforeQty), cost.minus(before)
 }
 
-// sideOf is the worst case of a scope before the order, and of its bounds the one of the order's side.
-func (j *judgement) sideOf(k risk.CaseScope, b risk.CaseBounds) (qty, cost, bound number) {
+// sideOf returns a scope's existing exposure and its bound on the order's side.
+func (j *evaluation) sideOf(k risk.CaseScope, b risk.CaseBounds) (qty, cost, bound number) {
 	if j.buys() {
 		return of(k.LongQty), money(k.Long), money(b.Long)
 	}
 	return of(k.ShortQty), money(k.Short), money(b.Short)
 }
 
-// books: the worst position in the instrument is within the limits of firm, account and strategy.
-func (j *judgement) books() risk.Refusal {
+// books checks the worst-case position against the firm, account and strategy quantity limits.
+func (j *evaluation) books() risk.Refusal {
 	code := risk.CodeLongLimit
 	if !j.buys() {
 		code = risk.CodeShortLimit
@@ -44,8 +44,8 @@ func (j *judgement) books() risk.Refusal {
 	return risk.Refusal{}
 }
 
-// groups: so is the worst case in money, of the order's side and of both together; nothing nets over instruments.
-func (j *judgement) groups() risk.Refusal {
+// groups checks the per-side and gross notional limits, without netting across instruments.
+func (j *evaluation) groups() risk.Refusal {
 	_, more := j.more()
 	if !more.above(zero) {
 		return risk.Refusal{}
@@ -67,8 +67,8 @@ func (j *judgement) groups() risk.Refusal {
 	return risk.Refusal{}
 }
 
-// wholeAccount: the account's worst case costs at most its credit, and not too much of it is in one instrument, once it is large enough to be judged.
-func (j *judgement) wholeAccount() risk.Refusal {
+// wholeAccount checks the credit and concentration limits.
+func (j *evaluation) wholeAccount() risk.Refusal {
 	_, more := j.more()
 	if more.is(zero) {
 		return risk.Refusal{}
@@ -87,8 +87,8 @@ func (j *judgement) wholeAccount() risk.Refusal {
 	return risk.Refusal{}
 }
 
-// capacity: the log has granted this account what it would use of each limit. Of a limit that others share that may be less than the whole.
-func (j *judgement) capacity() risk.Refusal {
+// capacity checks that the account has been granted enough of each limit.
+func (j *evaluation) capacity() risk.Refusal {
 	moreQty, more := j.more()
 	for _, i := range [...]int{3, 4, 5, 0, 1, 2} {
 		k := j.Scopes[i]
@@ -105,8 +105,8 @@ func (j *judgement) capacity() risk.Refusal {
 	return risk.Refusal{}
 }
 
-// ownOrders: the order cannot execute against one of the same account. A stop order meets nobody before the market has come to it.
-func (j *judgement) ownOrders() risk.Refusal {
+// selfTrade checks that the order cannot match one of the same account. Stop orders are exempt.
+func (j *evaluation) selfTrade() risk.Refusal {
 	own := j.Own
 	if j.order.Type == "stop" {
 		return risk.Refusal{}
@@ -117,8 +117,8 @@ func (j *judgement) ownOrders() risk.Refusal {
 	return risk.Refusal{}
 }
 
-// room: the gate can remember one order more, and hold every sum with it.
-func (j *judgement) room() risk.Refusal {
+// room checks that the gate has a free order slot and that no total overflows.
+func (j *evaluation) room() risk.Refusal {
 	if !j.replaces() && j.Whole.Full {
 		return j.in(1, risk.CodeOpenOrders)
 	}

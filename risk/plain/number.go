@@ -6,7 +6,7 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// number is an amount of anything in 1e-9 units, as large as it comes. It is never changed once made.
+// number is an immutable arbitrary-precision amount in 1e-9 units.
 type number struct{ v *big.Int }
 
 var (
@@ -26,7 +26,7 @@ func (a number) plus(b number) number  { return number{new(big.Int).Add(a.v, b.v
 func (a number) minus(b number) number { return number{new(big.Int).Sub(a.v, b.v)} }
 func (a number) times(b number) number { return number{new(big.Int).Mul(a.v, b.v)} }
 
-// over divides, and rounds toward zero, or away from it where up.
+// over divides a by b, rounding away from zero if up is set and toward zero otherwise.
 func (a number) over(b number, up bool) number {
 	whole, rest := new(big.Int).QuoRem(a.v, b.v, new(big.Int))
 	if up && rest.Sign() != 0 {
@@ -52,7 +52,8 @@ func lower(a, b number) number {
 	return a
 }
 
-// fits64 and fits128 say whether a quantity or a price, and money, can be held by who trades with them. What cannot is refused.
+// fits64 and fits128 report whether a fits the gate's types: 64 bits for prices and quantities, 128
+// for money.
 func (a number) fits64() bool  { return fits(a.v, 63) }
 func (a number) fits128() bool { return fits(a.v, 127) }
 
@@ -61,7 +62,7 @@ func fits(v *big.Int, bits uint) bool {
 	return v.Cmp(most) < 0 && v.Cmp(most.Neg(most)) >= 0
 }
 
-// worth is what a quantity costs at a price, of a contract with a multiplier.
+// worth returns the notional value price × qty × multiplier.
 func worth(price, qty, multiplier number, up bool) number {
 	return price.times(qty).times(multiplier).over(one.times(one), up)
 }

@@ -1,6 +1,6 @@
-// Package plain is the rules of the gate once more, in their order, for people and for whoever checks the gate: slow, with numbers of
-// any size, and a pure function of a risk.Case. It shares no arithmetic with the gate. Whoever wants to know why an order was refused,
-// or what a gate would say, reads Judge from top to bottom. What each rule is for stands in docs/controls.md.
+// Package plain is a readable reference implementation of the pre-trade controls, used to verify
+// risk.Gate and to replay its refusals. It uses arbitrary-precision numbers and shares no
+// arithmetic with the gate. docs/reference/controls.md describes the controls.
 package plain
 
 import (
@@ -10,38 +10,39 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Judge returns the first no, with its code, the scope it is of, and what had shut the gate; or the zero Refusal, when the order may leave.
+// Judge runs the controls on c in the gate's order. It returns the Code, Scope and Why of the first
+// refusal, or the zero Refusal if the order passes.
 func Judge(c risk.Case) risk.Refusal {
-	j := &judgement{Case: c, order: c.Order, price: of(c.Order.Price), qty: of(c.Order.Qty)}
-	for _, rule := range [...]func(*judgement) risk.Refusal{
-		(*judgement).mode,
-		(*judgement).standing,
-		(*judgement).shape,
-		(*judgement).pace,
+	j := &evaluation{Case: c, order: c.Order, price: of(c.Order.Price), qty: of(c.Order.Qty)}
+	for _, rule := range [...]func(*evaluation) risk.Refusal{
+		(*evaluation).mode,
+		(*evaluation).authorization,
+		(*evaluation).shape,
+		(*evaluation).pace,
 	} {
 		if no := rule(j); no.Code != "" {
 			return no
 		}
 	}
-	if j.takesAway() { // it needs no price and no capacity
+	if j.onlyLowers() { // needs no market price or capacity
 		return j.amended()
 	}
-	for _, rule := range [...]func(*judgement) risk.Refusal{
-		(*judgement).market,
-		(*judgement).collar,
-		(*judgement).parts,
-		(*judgement).sameAgain,
-		(*judgement).amended,
-		(*judgement).size,
-		(*judgement).onlyReduces,
-		(*judgement).account,
-		(*judgement).shortSale,
-		(*judgement).books,
-		(*judgement).groups,
-		(*judgement).wholeAccount,
-		(*judgement).capacity,
-		(*judgement).ownOrders,
-		(*judgement).room,
+	for _, rule := range [...]func(*evaluation) risk.Refusal{
+		(*evaluation).market,
+		(*evaluation).collar,
+		(*evaluation).parts,
+		(*evaluation).duplicate,
+		(*evaluation).amended,
+		(*evaluation).size,
+		(*evaluation).onlyReduces,
+		(*evaluation).account,
+		(*evaluation).shortSale,
+		(*evaluation).books,
+		(*evaluation).groups,
+		(*evaluation).wholeAccount,
+		(*evaluation).capacity,
+		(*evaluation).selfTrade,
+		(*evaluation).room,
 	} {
 		if no := rule(j); no.Code != "" {
 			return no
@@ -50,34 +51,35 @@ func Judge(c risk.Case) risk.Refusal {
 	return risk.Refusal{}
 }
 
-// judgement is a case, and what rules have found out for those behind them.
-type judgement struct {
+// evaluation holds a case and the intermediate results that later rules need.
+type evaluation struct {
 	risk.Case
 
 	order      risk.CaseOrder
-	price, qty number // of the order; a market order gets its price from the collar
-	charge     number // the price that it is charged at
-	adds       number // to the value of the account's live orders
-	before     worst  // of the strategy in the instrument, without the order
-	after      worst  // and with it
-	reduces    bool   // all live orders of its side, this one included, can only bring the position nearer to zero
+	price, qty number // a market order gets its price from the collar
+	charge     number // valuation price
+	adds       number // increase in the account's live notional
+	before     worst  // the strategy's exposure in the instrument without the order
+	after      worst  // the same exposure with the order
+	reduces    bool   // the side's live orders, including this one, can only reduce the position
 }
 
 func no(c risk.Code) risk.Refusal { return risk.Refusal{Code: c} }
 
-// in is a no that is of one of the six scopes: 0 firm, 1 account, 2 strategy; 3 firm, 4 account and 5 strategy in the instrument.
-func (j *judgement) in(scope int, c risk.Code) risk.Refusal {
+// in returns a refusal in a scope: 0 is the firm, 1 the account, 2 the strategy, and 3 to 5 the
+// same for the instrument.
+func (j *evaluation) in(scope int, c risk.Code) risk.Refusal {
 	return risk.Refusal{Code: c, Scope: j.Scopes[scope].Scope}
 }
 
-func (j *judgement) buys() bool { return j.order.Side == market.Buy.String() }
+func (j *evaluation) buys() bool { return j.order.Side == market.Buy.String() }
 
-func (j *judgement) is(t market.OrderType) bool { return j.order.Type == t.String() }
+func (j *evaluation) is(t market.OrderType) bool { return j.order.Type == t.String() }
 
-func (j *judgement) replaces() bool { return j.order.Amends != "" }
+func (j *evaluation) replaces() bool { return j.order.Amends != "" }
 
 // strictest is the first of the strictest modes.
-func (j *judgement) strictest() risk.CaseMode {
+func (j *evaluation) strictest() risk.CaseMode {
 	found := risk.CaseMode{Mode: risk.Open}
 	for _, m := range j.Modes {
 		if m.Mode.Severity() > found.Mode.Severity() {
@@ -87,17 +89,18 @@ func (j *judgement) strictest() risk.CaseMode {
 	return found
 }
 
-// mode: nothing new leaves from CANCEL_ONLY on, by whatever cause. A replace that only takes away does until all is to end.
-func (j *judgement) mode() risk.Refusal {
+// mode refuses everything in CLOSED. In CANCEL_ONLY it allows only replaces that lower risk.
+func (j *evaluation) mode() risk.Refusal {
 	m := j.strictest()
-	if m.Mode == risk.Closed || m.Mode == risk.CancelOnly && !j.takesAway() {
+	if m.Mode == risk.Closed || m.Mode == risk.CancelOnly && !j.onlyLowers() {
 		return risk.Refusal{Code: risk.CodeShut, Why: m.Code, Scope: m.Scope}
 	}
 	return risk.Refusal{}
 }
 
-// takesAway: a limit order whose other terms leave no more to execute, and at no better a price for the other side, than any that may be in force, adds nothing to any risk.
-func (j *judgement) takesAway() bool {
+// onlyLowers reports whether a replace makes a limit order smaller or less aggressive, and
+// increases neither, compared with any terms that may be in force.
+func (j *evaluation) onlyLowers() bool {
 	if _, err := market.ParseSide(j.order.Side); err != nil || !j.replaces() || j.Amends == nil || !j.is(market.Limit) {
 		return false
 	}
@@ -110,9 +113,8 @@ func (j *judgement) takesAway() bool {
 		(worse || j.order.Price == j.order.Was && of(j.order.Least).above(of(j.order.Qty)))
 }
 
-// standing: the node has heard from the log in time, by both clocks, and in the present term; whoever asks may trade here, and every limit
-// is set.
-func (j *judgement) standing() risk.Refusal {
+// authorization checks the trading lease and the entitlement, and that all required limits are set.
+func (j *evaluation) authorization() risk.Refusal {
 	account := risk.AccountScope(j.Account)
 	p := j.Permission
 	switch {
@@ -126,8 +128,9 @@ func (j *judgement) standing() risk.Refusal {
 	return risk.Refusal{}
 }
 
-// shape: the order says what the contract and the venue's phase take.
-func (j *judgement) shape() risk.Refusal {
+// shape validates the order's fields against the restricted list, the contract and the trading
+// status.
+func (j *evaluation) shape() risk.Refusal {
 	o, c := j.order, j.Contract
 	side, errSide := market.ParseSide(o.Side)
 	_, errType := market.ParseOrderType(o.Type)
@@ -156,8 +159,8 @@ func (j *judgement) shape() risk.Refusal {
 	return risk.Refusal{}
 }
 
-// pace: messages come no faster than the rates of account and strategy, and not too many of them for each trade. Cancels are not asked for.
-func (j *judgement) pace() risk.Refusal {
+// pace checks the account, strategy and venue rates and the order-to-trade ratio.
+func (j *evaluation) pace() risk.Refusal {
 	tooFast := func(r risk.CaseRate) bool { return r.Every == 0 || r.Early > r.May }
 	p := j.Pace
 	switch {

@@ -5,8 +5,9 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// market: the book is live, not crossed, and was proven a moment ago; so was the price of everything that the account holds.
-func (j *judgement) market() risk.Refusal {
+// market checks that the book is live, recent and not crossed. Unless the order is an exit, every
+// position must also have a price.
+func (j *evaluation) market() risk.Refusal {
 	q := j.Quote
 	switch {
 	case !q.Known, q.State != risk.PriceLive.String(), q.Age < 0, q.Age > q.MaxAge, q.Bid > 0 && q.Ask > 0 && q.Bid >= q.Ask, j.reference().is(zero):
@@ -19,7 +20,7 @@ func (j *judgement) market() risk.Refusal {
 
 // exits reports whether the order and the other live orders of its side can only reduce the
 // position. An exit needs no price for other positions and is not bound by the collar window.
-func (j *judgement) exits() bool {
+func (j *evaluation) exits() bool {
 	if j.Rules == 0 {
 		return false
 	}
@@ -39,7 +40,7 @@ func (j *judgement) exits() bool {
 
 // reference is the price that collars are measured from; 0: there is none. An exit needs only the
 // side that it trades against, and its reference is never outside the book.
-func (j *judgement) reference() number {
+func (j *evaluation) reference() number {
 	q := j.Quote
 	against := q.Bid
 	if j.buys() {
@@ -60,9 +61,9 @@ func (j *judgement) reference() number {
 	return zero
 }
 
-// collar: the quantity is one that nobody types by mistake, and the price is near the market, and near where that was when the window began. A
-// market order leaves as a limit order at the collar.
-func (j *judgement) collar() risk.Refusal {
+// collar checks the order's quantity, and its price against the current collar and the collar at
+// the start of the window. It prices a market order at the edge of the collar.
+func (j *evaluation) collar() risk.Refusal {
 	size := j.Size
 	switch {
 	case j.order.Qty > size.MaxQty:
@@ -81,7 +82,7 @@ func (j *judgement) collar() risk.Refusal {
 	}
 	if j.is(market.Market) {
 		tick := of(j.Contract.Tick)
-		j.price = highest.over(tick, false).times(tick) // the last tick inside
+		j.price = highest.over(tick, false).times(tick) // the highest tick inside the collar
 		if !j.buys() {
 			j.price = lowest.over(tick, lowest.above(zero)).times(tick)
 		}
@@ -93,20 +94,21 @@ func (j *judgement) collar() risk.Refusal {
 		return j.in(5, risk.CodeCollar)
 	}
 	j.charge = j.price
-	if !j.buys() || j.is(market.Stop) { // which may execute above its limit
+	if !j.buys() || j.is(market.Stop) { // these may fill above their price
 		j.charge = higher(j.price, top)
 	}
 	return risk.Refusal{}
 }
 
-// around returns the collar of a reference: both the basis points and the ticks have to hold.
-func (j *judgement) around(ref number) (lowest, highest number) {
+// around returns the collar around ref, using the tighter of the basis point and tick limits.
+func (j *evaluation) around(ref number) (lowest, highest number) {
 	by := lower(ref.times(of(j.Collar.Bps)).over(of(int64(10_000)), false), of(j.Collar.Distance))
 	return ref.minus(by), ref.plus(by)
 }
 
-// parts: where the order is a part of a larger decision, all parts together, executed and live, come to at most the whole.
-func (j *judgement) parts() risk.Refusal {
+// parts checks that the executed and open quantity of all child orders is within the parent's
+// quantity.
+func (j *evaluation) parts() risk.Refusal {
 	p := j.Parts
 	if p == nil {
 		return risk.Refusal{}
@@ -124,8 +126,8 @@ func (j *judgement) parts() risk.Refusal {
 	return risk.Refusal{}
 }
 
-// sameAgain: a loop that places the same order again and again looks like nothing else.
-func (j *judgement) sameAgain() risk.Refusal {
+// duplicate limits the number of identical recent orders.
+func (j *evaluation) duplicate() risk.Refusal {
 	d := j.Duplicates
 	switch {
 	case j.replaces():
@@ -137,8 +139,9 @@ func (j *judgement) sameAgain() risk.Refusal {
 	return risk.Refusal{}
 }
 
-// amended: a replace names a live order of the same strategy, instrument and side, of which something is left, under an id of its own.
-func (j *judgement) amended() risk.Refusal {
+// amended checks that a replace has a new ID, leaves some quantity open, and refers to a live order
+// with the same strategy, instrument and side.
+func (j *evaluation) amended() risk.Refusal {
 	switch {
 	case !j.replaces():
 	case j.Amends == nil, !j.Amends.Same, j.order.Done < 0, j.order.Done >= j.order.Qty:

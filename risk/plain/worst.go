@@ -2,16 +2,16 @@ package plain
 
 import "github.com/failshut/failshut/risk"
 
-// worst is what a book comes to if every live buy executes, and if every live sell does: in quantity, net of the position, and in money,
-// where a side pays for what it adds and not for what only brings the opposite position nearer to zero.
+// worst is the exposure if all live buys fill (long) or all live sells fill (short). Quantities are
+// net of the position. Notional amounts exclude the part that only closes an opposite position.
 type worst struct{ longQty, shortQty, long, short number }
 
-// flow is what the live orders of one side could still execute: how much, what that was charged, and the lowest price among them.
+// flow holds the open quantity, notional and lowest valuation price of one side's live orders.
 type flow struct{ qty, cost, lowest number }
 
 func flowOf(f risk.CaseFlow) flow { return flow{of(f.Qty), money(f.Cost), of(f.Lowest)} }
 
-func (j *judgement) worstOf(buys, sells flow) worst {
+func (j *evaluation) worstOf(buys, sells flow) worst {
 	pos := of(j.Book.Position)
 	multiplier := of(j.Contract.Multiplier)
 	adds := func(f flow, opposite number) number {
@@ -28,9 +28,9 @@ func (j *judgement) worstOf(buys, sells flow) worst {
 	}
 }
 
-// size: what the order may cost is at most what one order may, and its id is new. It is charged for life, with quantity × charge price ×
-// multiplier, rounded up. A replace may have arrived or not, so its order is charged for the worse of both terms.
-func (j *judgement) size() risk.Refusal {
+// size checks the order's notional and that its ID is new, then computes exposure before and after
+// it. A replace is charged for the worse of its old and new terms.
+func (j *evaluation) size() risk.Refusal {
 	multiplier := of(j.Contract.Multiplier)
 	buys, sells := flowOf(j.Book.Buys), flowOf(j.Book.Sells)
 	j.before = j.worstOf(buys, sells)
@@ -50,7 +50,7 @@ func (j *judgement) size() risk.Refusal {
 	if a := j.Amends; a != nil {
 		left := higher(of(a.Leaves), j.qty.minus(of(j.order.Done)))
 		more = left.minus(of(a.Leaves))
-		if a.Parent != j.order.Parent && more.above(zero) { // how large the whole is was said of the part alone
+		if a.Parent != j.order.Parent && more.above(zero) { // a child order cannot grow without a check against its parent
 			return j.in(2, risk.CodeOverParent)
 		}
 		cum := of(a.Executed)
@@ -76,8 +76,8 @@ func (j *judgement) size() risk.Refusal {
 	return risk.Refusal{}
 }
 
-// onlyReduces: in REDUCE_ONLY, and where the order says so itself, it leaves only if the position cannot but come nearer to zero.
-func (j *judgement) onlyReduces() risk.Refusal {
+// onlyReduces enforces REDUCE_ONLY mode and the order's reduce-only flag.
+func (j *evaluation) onlyReduces() risk.Refusal {
 	m := j.strictest()
 	if (m.Mode != risk.ReduceOnly && !j.order.ReduceOnly) || j.reduces {
 		return risk.Refusal{}
@@ -89,8 +89,8 @@ func (j *judgement) onlyReduces() risk.Refusal {
 	return r
 }
 
-// account: not too many orders are of unknown state, there is room for one more, and all live ones together are not worth too much.
-func (j *judgement) account() risk.Refusal {
+// account checks the limits on unknown orders, open orders and live notional.
+func (j *evaluation) account() risk.Refusal {
 	a := j.Whole
 	live := money(a.Live).plus(j.adds)
 	switch {
@@ -110,8 +110,9 @@ func (j *judgement) account() risk.Refusal {
 	return risk.Refusal{}
 }
 
-// shortSale: what the account could be short of was located. Other terms make no short sale of an order that the venue knows as another.
-func (j *judgement) shortSale() risk.Refusal {
+// shortSale checks that locates cover the worst-case short position, and that a replace does not
+// turn a long sale into a short one.
+func (j *evaluation) shortSale() risk.Refusal {
 	more := j.after.shortQty.minus(j.before.shortQty)
 	if j.buys() || !more.above(zero) {
 		return risk.Refusal{}

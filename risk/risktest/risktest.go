@@ -1,5 +1,5 @@
-// Package risktest brings up the risk of one node in tests of what stands above it: a desk whose gates open by the real conditions, on
-// a log in memory, driven by hand and without a goroutine. It grants nothing by itself and has no switch around a control.
+// Package risktest runs a real risk engine for tests, with an in-memory log, a manual clock and no
+// goroutines. All controls and opening conditions apply.
 package risktest
 
 import (
@@ -13,7 +13,7 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Quotes is a book of prices that a test writes; the key's price is read by every check.
+// Quotes is a risk.Prices whose prices are set by the test.
 type Quotes map[market.Instrument]risk.Price
 
 // quotesMu guards every Quotes: a map type cannot hold its own lock.
@@ -26,7 +26,7 @@ func (q Quotes) Set(i market.Instrument, p risk.Price) {
 	q[i] = p
 }
 
-// Price returns the price of i as it was written.
+// Price implements risk.Prices.
 func (q Quotes) Price(i market.Instrument) (risk.Price, bool) {
 	quotesMu.RLock()
 	defer quotesMu.RUnlock()
@@ -34,24 +34,24 @@ func (q Quotes) Price(i market.Instrument) (risk.Price, bool) {
 	return p, ok
 }
 
-// Live returns a Live price around mid, one tick of 1e-2 wide on each side, proven at the instant mono.
+// Live returns a live price with bid and ask 0.01 from mid, last confirmed at monotonic time mono.
 func Live(mid market.Price, mono int64) risk.Price {
 	return risk.Price{Bid: mid - 10_000_000, Ask: mid + 10_000_000, Last: mid, State: risk.PriceLive, Mono: mono}
 }
 
-// Node is the risk of one node. Its methods are for one goroutine.
+// Node is a risk engine with its lease holder and log. It is not safe for concurrent use.
 type Node struct {
-	Desk   *risk.Desk
+	Desk   *risk.Engine
 	Holder *risk.Holder
 	Log    risk.Log
 	Now    risk.Reading
-	Trips  []risk.Latch // latches that the cancel-all hook was called with
+	Trips  []risk.Latch // latches passed to Deps.OnTrip
 
 	queue []risk.Message
 }
 
-// Config returns a configuration that admits ordinary orders of the accounts, strategies and instruments given, under wide limits in
-// every required scope, and opens by itself.
+// Config returns a configuration with the given entitlements, generous limits and automatic
+// opening.
 func Config(entitlements ...risk.Entitlement) risk.Config {
 	c := risk.DefaultConfig()
 	c.Node, c.Reopen, c.FirstOpen = "n1", risk.PolicyAuto, risk.PolicyAuto
@@ -65,7 +65,7 @@ func Config(entitlements ...risk.Entitlement) risk.Config {
 	return c
 }
 
-// locates lets every account be short of everything it may trade.
+// locates allows each account to short every instrument that it may trade.
 func locates(all []risk.Entitlement) (out []risk.Locate) {
 	for _, e := range all {
 		for _, i := range e.Instruments {
@@ -75,7 +75,7 @@ func locates(all []risk.Entitlement) (out []risk.Locate) {
 	return out
 }
 
-// WideLimits sets every measure, required or not, in every form of scope.
+// WideLimits returns generous limits in every scope, for all measures except soft_order_qty.
 func WideLimits() []risk.Limit {
 	wide := map[risk.Measure]string{
 		risk.MaxOrderNotional: "10000000", risk.CollarBps: "1000", risk.CollarTicks: "1000000000000000", risk.MaxOpenOrders: "1000",
@@ -98,21 +98,21 @@ func WideLimits() []risk.Limit {
 	return out
 }
 
-// New makes a node that is shut. A mistake in the configuration ends the test.
+// New returns a node with closed gates. It fails the test if the configuration is invalid.
 func New(t testing.TB, c risk.Config, catalogue *market.Catalogue, prices risk.Prices, now risk.Reading) *Node {
 	t.Helper()
 	return Watched(t, c, catalogue, prices, now, risk.Events{})
 }
 
-// Watched is New with hooks.
+// Watched is like New but installs event hooks.
 func Watched(t testing.TB, c risk.Config, catalogue *market.Catalogue, prices risk.Prices, now risk.Reading, e risk.Events) *Node {
 	t.Helper()
 	n := &Node{Now: now}
-	d, err := risk.NewDesk(c, risk.Parts{
+	d, err := risk.NewEngine(c, risk.Deps{
 		Nonce: 1, Catalogue: catalogue, Prices: prices, Trips: &risk.MemTrips{}, OnTrip: func(l risk.Latch) { n.Trips = append(n.Trips, l) }, Events: e,
 	})
 	if err != nil {
-		t.Fatalf("risk.NewDesk() error = %v", err)
+		t.Fatalf("risk.NewEngine() error = %v", err)
 	}
 	n.Desk, n.Log = d, risk.NewMemoryLog(d.Machine(), 1)
 	n.Holder = risk.NewHolder(d, n.Log, "test")
@@ -123,8 +123,9 @@ func Watched(t testing.TB, c risk.Config, catalogue *market.Catalogue, prices ri
 	return n
 }
 
-// Open brings the node up as a process does: leadership, journal, sessions, restored gates, clean reconciliation. Gates that were
-// restored before keep what they hold. It ends the test when an account does not open.
+// Open opens all gates by reporting leadership, a healthy journal, sessions and clean
+// reconciliations. Gates that were already restored keep their state. It fails the test if an
+// account does not open.
 func (n *Node) Open(t testing.TB) {
 	t.Helper()
 	n.Tell(risk.Leading{Term: n.Log.Term(), Yes: true}, risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 1})
@@ -140,7 +141,7 @@ func (n *Node) Open(t testing.TB) {
 	}
 }
 
-// Tell gives the holder messages, and everything that follows from them now.
+// Tell delivers messages to the holder and runs it until no messages or proposals remain.
 func (n *Node) Tell(ms ...risk.Message) {
 	n.queue = append(n.queue, ms...)
 	for len(n.queue) > 0 {
@@ -152,7 +153,8 @@ func (n *Node) Tell(ms ...risk.Message) {
 	}
 }
 
-// Pass moves both clocks, while the holder renews in time. Prices are the test's own: what it does not write anew grows old.
+// Pass advances the clocks by d while renewing the lease. Prices become stale unless the test
+// updates them.
 func (n *Node) Pass(d time.Duration) {
 	for left := d; left > 0; {
 		step := min(left, 100*time.Millisecond)

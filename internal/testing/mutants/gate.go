@@ -1,21 +1,21 @@
 package main
 
-// ofTheGate are defects of what an order is judged by, and charged.
+// ofTheGate lists defects in order checks and exposure accounting.
 var ofTheGate = []mutant{
 	{
-		id: "M10", what: "an execution that the venue takes back stays in the position",
+		id: "M10", what: "a busted fill stays in the position",
 		file: "risk/hold.go", judges: byRisk,
 		old: `if e.Qty == 0 && e.Was == 0 || !e.Side.Valid() {`,
 		new: `if e.Qty < 0 || e.Qty == 0 && e.Was == 0 || !e.Side.Valid() {`,
 	},
 	{
-		id: "M16", what: "an account goes on using what its node is about to return",
+		id: "M16", what: "an account keeps using capacity that is being returned",
 		file: "risk/refresh.go", judges: byRisk,
 		old: `allow := minusSigned(plus(own.granted, own.posted), back[at]).Min(c.limit)`,
 		new: `allow := plus(own.granted, own.posted).Min(c.limit)`,
 	},
 	{
-		id: "M17", what: "what was returned is used again when nobody knows whether the log has the return",
+		id: "M17", what: "returned capacity is reused while the outcome of the return is unknown",
 		file: "risk/propose.go", judges: byRisk,
 		old: `	delete(h.busy, m.key)
 	done := h.waiting[m.key]
@@ -23,7 +23,7 @@ var ofTheGate = []mutant{
 	a, known`,
 		new: `	delete(h.busy, m.key)
 	if m.key == "sync" && m.err != nil {
-		h.desk.machine.sent.returns = nil
+		h.engine.machine.sent.returns = nil
 		clear(h.seen.views)
 	}
 	done := h.waiting[m.key]
@@ -31,7 +31,7 @@ var ofTheGate = []mutant{
 	a, known`,
 	},
 	{
-		id: "M20", what: "a replace is charged for the new terms alone, though the old ones may hold",
+		id: "M20", what: "a pending replace is charged for its new terms only",
 		file: "risk/replace.go", judges: byRisk,
 		old: `left, after := max(s.leaves, in.Qty-in.Amends.Done), *l.side(in.Side)`,
 		new: `left, after := in.Qty-in.Amends.Done, *l.side(in.Side)`,
@@ -43,7 +43,7 @@ var ofTheGate = []mutant{
 		new: `if in.Type == market.Stop {`,
 	},
 	{
-		id: "M26", what: "a permit is not looked at again where the order leaves, whatever has shut since",
+		id: "M26", what: "a permit is not revalidated when the order is sent",
 		file: "risk/permit.go", judges: byRisk,
 		old: `	if err := p.Test(now); err != nil {
 		return err
@@ -61,25 +61,25 @@ var ofTheGate = []mutant{
 		new: `(mode == ReduceOnly || in.ReduceOnly) && l.reduces(in.Side, after.qty)`,
 	},
 	{
-		id: "X12", what: "two sells may both lean on one long position",
+		id: "X12", what: "two sells both count as reducing the same long position",
 		file: "risk/exposure.go", judges: byRisk,
 		old: `{ return live <= b.opposite(s) }`,
 		new: `{ return b.opposite(s) > 0 }`,
 	},
 	{
-		id: "X13", what: "an order is judged by a price that has been silent for long",
+		id: "X13", what: "an order is checked against a stale price",
 		file: "risk/price.go", judges: byRisk,
 		old: `p.Mono > now || now-p.Mono > maxAge {`,
 		new: `p.Mono > now {`,
 	},
 	{
-		id: "X14", what: "a market order leaves without the price of its collar",
+		id: "X14", what: "a market order is not converted to a limit order",
 		file: "risk/collar.go", judges: byRisk,
 		old: `in.Type, in.Price = market.Limit, at`,
 		new: `in.Price = at`,
 	},
 	{
-		id: "X15", what: "after a restart the gate knows positions, and not what could still execute",
+		id: "X15", what: "a restart restores positions but not live orders",
 		file: "risk/hold.go", judges: byRisk,
 		old: `	for _, h := range held {
 		g.charge(h)`,
@@ -87,25 +87,25 @@ var ofTheGate = []mutant{
 		g.charge(h)`,
 	},
 	{
-		id: "X16", what: "a permit is good for as many orders as there are copies of it",
+		id: "X16", what: "each copy of a permit can be spent",
 		file: "risk/permit.go", judges: byRisk,
 		old: `ticket.CompareAndSwap(p.ticket, p.ticket|1)`,
 		new: `ticket.CompareAndSwap(p.ticket, p.ticket)`,
 	},
 	{
-		id: "X17", what: "an order that was permitted leaves under limits that were cut since",
+		id: "X17", what: "a permit stays valid after a limit is cut",
 		file: "risk/permit.go", judges: byRisk,
-		old: `desk.logTerm.Load() != p.term || desk.limits.Load() != p.limits`,
-		new: `desk.logTerm.Load() != p.term`,
+		old: `engine.logTerm.Load() != p.term || engine.limits.Load() != p.limits`,
+		new: `engine.logTerm.Load() != p.term`,
 	},
 	{
-		id: "X30", what: "an account returns the room that it needs to close its position",
+		id: "X30", what: "an account returns the capacity that it needs to close its position",
 		file: "risk/headroom.go", judges: byRisk,
 		old: `.Min(own.granted).Min(allow.Max(market.Notional{}))`,
 		new: `.Min(own.granted)`,
 	},
 	{
-		id: "X31", what: "two accounts that both want more than there is displace each other without end",
+		id: "X31", what: "two accounts waiting for capacity keep displacing each other",
 		file: "risk/applylimits.go", judges: byRisk,
 		old: `	if a := l.accounts[c.waits]; !c.short.IsZero() && c.waits != account && a != nil && a.inc != 0 {
 		return
@@ -114,13 +114,13 @@ var ofTheGate = []mutant{
 		new: ``,
 	},
 	{
-		id: "X34", what: "an account whose order never fitted waits for ever, and everybody else behind it",
+		id: "X34", what: "an account never stops waiting for capacity and blocks the others",
 		file: "risk/applylimits.go", judges: byRisk,
 		old: `m.amount.IsZero() && c != nil && c.waits == m.account {`,
 		new: `false && m.amount.IsZero() && c != nil && c.waits == m.account {`,
 	},
 	{
-		id: "X35", what: "a part of a decision may be larger than what is left of the whole",
+		id: "X35", what: "child orders can exceed the parent's quantity",
 		file: "risk/parent.go", judges: byRisk,
 		old: `if err != nil || sum > in.Whole {`,
 		new: `if err != nil {`,

@@ -14,20 +14,20 @@ import (
 	"time"
 )
 
-// Bounds of a run of a package's tests, and of one test by itself.
+// Timeouts for a package's tests and for a single test.
 const (
 	packageEnds = "6m"
 	testEnds    = "2m"
 )
 
-// outcome is what a run of tests came to.
+// outcome is the result of one go test run.
 type outcome struct {
 	built  bool
 	passed bool
-	test   string  // the first that failed; "" where none is to blame
-	hung   bool    // it did not end
-	took   float64 // seconds, of that test
-	said   string  // the end of what was printed
+	test   string  // the first failed test, if any
+	hung   bool    // the run timed out
+	took   float64 // duration of the failed test in seconds
+	said   string  // tail of the output
 }
 
 // event is a line of go test -json.
@@ -36,8 +36,8 @@ type event struct {
 	Elapsed                           float64
 }
 
-// test runs the tests that judge, a package or some of its tests, up to the first that fails. A result that go has kept is as good as a new one: it is of
-// the same sources.
+// test runs the tests selected by who, a package or package:regexp, until the first failure. Cached
+// results are valid, because the cache key includes the overlay.
 func test(ctx context.Context, overlay, who string, flags ...string) (outcome, error) {
 	pkg, some, _ := strings.Cut(who, ":")
 	args := append([]string{"test", "-json", "-short", "-failfast", "-vet=off", "-overlay", overlay, "-timeout", packageEnds, "-run", some}, flags...)
@@ -58,7 +58,8 @@ func test(ctx context.Context, overlay, who string, flags ...string) (outcome, e
 	return o, nil
 }
 
-// read takes the first test that failed out of what go test -json prints. Where a panic ended everything it is the last that had begun.
+// read finds the first failed test in go test -json output. A panic or timeout is attributed to the
+// last test started.
 func read(r io.Reader) (outcome, error) {
 	o := outcome{built: true}
 	var running string
@@ -69,7 +70,7 @@ func read(r io.Reader) (outcome, error) {
 			break
 		}
 		if err != nil {
-			return o, fmt.Errorf("what go test prints: %w", err)
+			return o, fmt.Errorf("parse go test output: %w", err)
 		}
 		o.built = o.built && e.FailedBuild == ""
 		o.said = tail(o.said + e.Output)
@@ -92,15 +93,15 @@ func read(r io.Reader) (outcome, error) {
 
 func tail(s string) string { return s[max(0, len(s)-4000):] }
 
-// verdict is what became of a mutant.
+// verdict is the result of testing one mutant.
 type verdict struct {
 	compiles bool
-	by       string  // package and test that found it, "" for none
-	took     float64 // seconds, of that test by itself
-	said     string  // of the compiler
+	by       string  // package and test that detected it; empty if it survived
+	took     float64 // duration of that test in seconds
+	said     string  // compiler output
 }
 
-// String returns it for people.
+// String describes the verdict.
 func (v verdict) String() string {
 	switch {
 	case !v.compiles:
@@ -111,8 +112,8 @@ func (v verdict) String() string {
 	return "found by " + v.by
 }
 
-// judge has the tests look for a mutant until one has found it. That has to fail by itself too: one that failed among others, on a
-// busy machine, may have failed for another reason. The test that found it the last time is asked first.
+// judge looks for a test that detects m, starting with the one from the previous run. A test counts
+// only if it also fails when run alone, which excludes failures caused by load.
 func judge(ctx context.Context, overlay string, m *mutant, before string) (verdict, error) {
 	if pkg, name, ok := cutLast(before); ok {
 		if o, err := alone(ctx, overlay, pkg, name); err != nil || o.found(m, name) {
@@ -144,7 +145,7 @@ func alone(ctx context.Context, overlay, pkg, name string) (outcome, error) {
 	return test(ctx, overlay, pkg, "-run", "^"+name+"$", "-timeout", testEnds)
 }
 
-// found reports whether a test has found a mutant. One that did not end may have waited for something else.
+// found reports whether the named test detected m. A timeout counts only if m.hangs is set.
 func (o outcome) found(m *mutant, name string) bool {
 	return o.built && o.test == name && (!o.hung || m.hangs)
 }

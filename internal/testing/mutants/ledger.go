@@ -1,9 +1,9 @@
 package main
 
-// ofTheLedger are defects of what is granted, and of what persons may change.
+// ofTheLedger lists defects in capacity grants and operator commands.
 var ofTheLedger = []mutant{
 	{
-		id: "M4", what: "a Sync that the log brings twice moves capacity twice",
+		id: "M4", what: "a duplicated sync moves capacity twice",
 		file: "risk/applylimits.go", judges: byRisk,
 		old: `	if c.seq == n.seq {
 		return n.last
@@ -12,31 +12,31 @@ var ofTheLedger = []mutant{
 		new: `	if c.seq != n.seq && c.seq != n.seq+1 {`,
 	},
 	{
-		id: "M5", what: "an account is reconciled while a former life may still send",
+		id: "M5", what: "an account is reconciled before its previous owner is fenced",
 		file: "risk/apply.go", judges: byRisk,
 		old: `case a.fenced < uint64(len(a.orphans)):`,
 		new: `case a.fenced > uint64(len(a.orphans)):`,
 	},
 	{
-		id: "M6", what: "facts that were read before the fence are believed",
+		id: "M6", what: "reconciliation accepts data read before the fence",
 		file: "risk/apply.go", judges: byRisk,
 		old: `case c.reference == "" || c.reference != a.reference || c.fenceIndex != a.fenceIndex:`,
 		new: `case c.reference == "":`,
 	},
 	{
-		id: "M15", what: "what an execution gives back is free for others, and the holder keeps it as well",
+		id: "M15", what: "capacity released by a fill is credited to both the account and the pool",
 		file: "risk/applylimits.go", judges: byRisk,
 		old: `p.posted, p.granted = posted, left.Max(market.Notional{})`,
 		new: `p.posted, p.granted = posted, left.Min(p.granted).Max(market.Notional{})`,
 	},
 	{
-		id: "M18", what: "orders of a former life that still work are charged to nobody",
+		id: "M18", what: "a previous owner's live orders are not charged",
 		file: "risk/apply.go", judges: byRisk,
 		old: `grant.Max(f.granted).Max(minus(market.Notional{}, f.posted))`,
 		new: `grant.Max(minus(market.Notional{}, f.posted))`,
 	},
 	{
-		id: "M22", what: "a limit that is not set is no limit",
+		id: "M22", what: "an unset limit is treated as unlimited",
 		file: "risk/limits.go", judges: byRisk,
 		old: `	if found < 0 {
 		return market.Notional{}, Scope{}, false`,
@@ -50,7 +50,7 @@ var ofTheLedger = []mutant{
 		new: `l.latches = slices.Delete(l.latches, min(at, 0), len(l.latches))`,
 	},
 	{
-		id: "M25", what: "the ledger goes through scopes in the order of a map, so replicas differ",
+		id: "M25", what: "the ledger iterates in map order, so replicas diverge",
 		file: "risk/applylimits.go", judges: byRisk,
 		old: `	for _, k := range sortedScopes(l.phases) {
 		p := l.phases[k]`,
@@ -58,13 +58,13 @@ var ofTheLedger = []mutant{
 		p := l.phases[k]`,
 	},
 	{
-		id: "X1", what: "what a life leaves that is over is free at once, without a fence",
+		id: "X1", what: "a previous owner's capacity is freed without a fence",
 		file: "risk/apply.go", judges: byRisk,
 		old: `p.orphan, p.granted = sum, market.Notional{}`,
 		new: `p.orphan, p.granted = sum.Min(market.Notional{}), market.Notional{}`,
 	},
 	{
-		id: "X2", what: "a limit that was loosened for a time stays so",
+		id: "X2", what: "a temporary limit change never reverts",
 		file: "risk/applylimits.go", judges: byRisk,
 		old: `		l.table[x.key] = x.before
 `,
@@ -72,56 +72,56 @@ var ofTheLedger = []mutant{
 `,
 	},
 	{
-		id: "X3", what: "one person who asks twice is two persons",
-		file: "risk/secondperson.go", judges: byRisk,
-		old: `if w.who == l.person {`,
+		id: "X3", what: "an operator can approve their own request",
+		file: "risk/approval.go", judges: byRisk,
+		old: `if w.who == l.operator {`,
 		new: `if w.who == "" {`,
 	},
 	{
-		id: "X4", what: "a limit that was cut is cut for nobody who was granted more",
+		id: "X4", what: "a limit cut does not affect existing grants",
 		file: "risk/applylimits.go", judges: byRisk,
 		old: `	l.table[key] = c.limit.Value
 	l.resolve(key.mayHoldFor)`,
 		new: `	l.table[key] = c.limit.Value`,
 	},
 	{
-		id: "X5", what: "a journal that was put back to an earlier copy trades on under names that were given before",
+		id: "X5", what: "a journal restored from an old copy is accepted and reuses order IDs",
 		file: "risk/apply.go", judges: byRisk,
 		old: `(g.node != c.node || c.epoch <= g.epoch)`,
 		new: `g.node != c.node`,
 	},
 	{
-		id: "X6", what: "an account opens with a difference to its venue that nobody has signed for",
+		id: "X6", what: "an account opens with an unapproved reconciliation break",
 		file: "risk/apply.go", judges: byRisk,
 		old: `case len(c.differences) > 0 && c.signedBy == "":`,
 		new: `case len(c.differences) > 16 && c.signedBy == "":`,
 	},
 	{
-		id: "X26", what: "capacity that a holder returns is free for others, and stays granted to it",
+		id: "X26", what: "returned capacity is freed but also stays granted",
 		file: "risk/applylimits.go", judges: byRisk,
 		old: `p.granted = minus(p.granted, m.amount)`,
 		new: `cell.limit = plus(cell.limit, m.amount)`,
 	},
 	{
-		id: "X27", what: "a node is given up as silent though it has spoken since",
+		id: "X27", what: "a node is evicted although it has synced since",
 		file: "risk/owners.go", judges: byRisk,
 		old: `case n.seq != c.seq:`,
 		new: `case n.seq < c.seq:`,
 	},
 	{
-		id: "X28", what: "a replica whose state differs from the leader's goes on",
+		id: "X28", what: "a replica keeps running after its state diverges from the leader's",
 		file: "risk/digests.go", judges: byRisk,
 		old: `string(own.sum[:]) != c.sum {`,
 		new: `len(own.sum) != len(c.sum) {`,
 	},
 	{
-		id: "X40", what: "a snapshot that is being written has some of what came after it",
+		id: "X40", what: "a snapshot includes changes made while it is being written",
 		file: "risk/shards.go", judges: byRisk,
 		old: `c.turn, c.claims = s.turn, slices.Clone(old.claims)`,
 		new: `c.turn = s.turn`,
 	},
 	{
-		id: "X41", what: "after a snapshot gates go on by the limits that there were",
+		id: "X41", what: "gates use stale limits after a snapshot",
 		file: "risk/plan.go", judges: byRisk,
 		old: `p.cells[i] = p.cells[i].now()`,
 		new: `_ = p.cells[i].now()`,

@@ -1,6 +1,6 @@
-// Command mutants shows that the tests of risk, orders and cluster can fail. It puts the defects that the design fears into the code, one
-// after the other, and wants an ordinary test of the product to find each of them. The sources stay as they are: a defect is given
-// to the build beside them (go test -overlay). What it saw is written to risk/MUTANTS.md.
+// Command mutants runs mutation tests on risk, orders and cluster. It injects known defects one at
+// a time with go test -overlay, leaving the sources untouched, and requires a test to detect each.
+// It writes a report to bin/mutants.md.
 package main
 
 import (
@@ -15,11 +15,11 @@ import (
 	"strings"
 )
 
-// pageName is the page that a whole run writes.
-const pageName = "risk/MUTANTS.md"
+// pageName is the path of the report that a full run writes.
+const pageName = "bin/mutants.md"
 
 func main() {
-	only := flag.String("only", "", "ids with a comma between them: judge these alone, and write no page")
+	only := flag.String("only", "", "test only these comma-separated mutant IDs, and write no report")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	err := run(ctx, os.Stdout, *only)
@@ -30,7 +30,8 @@ func main() {
 	}
 }
 
-// run judges the table, or a part of it. Its last line is the sum in JSON; the error says what keeps the run from being a proof.
+// run tests the selected mutants and prints a JSON summary as its last line. It fails if a mutant
+// survives or does not compile.
 func run(ctx context.Context, out io.Writer, only string) error {
 	list, err := chosen(table(), only)
 	if err != nil {
@@ -41,7 +42,7 @@ func run(ctx context.Context, out io.Writer, only string) error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	overlays, err := writeAll(dir, list) // before anything is built: a table that does not fit the sources proves nothing
+	overlays, err := writeAll(dir, list) // detect outdated patterns before building anything
 	if err != nil {
 		return err
 	}
@@ -53,7 +54,7 @@ func run(ctx context.Context, out io.Writer, only string) error {
 		return err
 	}
 	if only == "" {
-		if err := os.WriteFile(pageName, []byte(sum.page()), 0o644); err != nil {
+		if err := errors.Join(os.MkdirAll("bin", 0o755), os.WriteFile(pageName, []byte(sum.page()), 0o644)); err != nil {
 			return err
 		}
 	}
@@ -61,9 +62,9 @@ func run(ctx context.Context, out io.Writer, only string) error {
 	return errors.Join(err, sum.err())
 }
 
-// judgeAll tells of each mutant as soon as it is judged: all of them take minutes.
+// judgeAll tests each mutant and prints its result immediately, because a full run takes minutes.
 func judgeAll(ctx context.Context, out io.Writer, list []mutant, overlays []string) (*summary, error) {
-	page, _ := os.ReadFile(pageName) // without one nobody is asked first
+	page, _ := os.ReadFile(pageName) // optional; the previous report only speeds up the search
 	before, sum := killers(string(page)), &summary{}
 	for i := range list {
 		m := &list[i]
@@ -79,7 +80,7 @@ func judgeAll(ctx context.Context, out io.Writer, list []mutant, overlays []stri
 	return sum, nil
 }
 
-// chosen returns the mutants that are named, all of them where none is.
+// chosen returns the mutants listed in only, or all if it is empty.
 func chosen(all []mutant, only string) ([]mutant, error) {
 	if only == "" {
 		return all, nil
@@ -87,12 +88,12 @@ func chosen(all []mutant, only string) ([]mutant, error) {
 	ids := strings.Split(only, ",")
 	list := slices.DeleteFunc(all, func(m mutant) bool { return !slices.Contains(ids, m.id) })
 	if len(list) != len(ids) {
-		return nil, fmt.Errorf("-only %s names %d of the table, want each of its %d ids there once", only, len(list), len(ids))
+		return nil, fmt.Errorf("-only %s: matched %d of %d IDs; check for unknown or repeated IDs", only, len(list), len(ids))
 	}
 	return list, nil
 }
 
-// green wants every test that is to judge to pass on the sources as they are.
+// green verifies that the tests pass on the unmodified sources.
 func green(ctx context.Context, dir string, list []mutant) error {
 	nothing, err := writeOverlay(dir, "none", nil)
 	if err != nil {
@@ -105,7 +106,7 @@ func green(ctx context.Context, dir string, list []mutant) error {
 			return err
 		}
 		if !o.passed {
-			errs = append(errs, fmt.Errorf("without any defect %s does not pass, so its tests judge nothing: %s\n%s", pkg, o.test, o.said))
+			errs = append(errs, fmt.Errorf("tests of %s fail without any mutation: %s\n%s", pkg, o.test, o.said))
 		}
 	}
 	return errors.Join(errs...)

@@ -10,21 +10,21 @@ import (
 	"strings"
 )
 
-// mutant is one defect: a text of one file, and what stands there instead.
+// mutant is a defect, injected by replacing text in one file.
 type mutant struct {
-	id     string   // M and a number is that of the design, X one that was added to it
-	what   string   // what is wrong then, in one sentence
-	file   string   // from the root of the module
-	old    string   // stands in the file once
-	new    string   // compiles there
-	judges []string // packages whose tests have to find it, asked in this order; after a colon: those of its tests with names like that
-	hangs  bool     // a test that does not end has found it as well
+	id     string   // M or X followed by a number
+	what   string   // one-sentence description of the defect
+	file   string   // path relative to the module root
+	old    string   // text to replace; must occur exactly once
+	new    string   // replacement; must compile
+	judges []string // tests to run in order, as package or package:regexp
+	hangs  bool     // a test timeout counts as detection
 }
 
 // in returns the source with the defect in it.
 func (m *mutant) in(source string) (string, error) {
 	if m.old == "" || m.old == m.new {
-		return "", fmt.Errorf("%s changes nothing in %s, want another text", m.id, m.file)
+		return "", fmt.Errorf("%s changes nothing in %s; old must be nonempty and differ from new", m.id, m.file)
 	}
 	if n := strings.Count(source, m.old); n != 1 {
 		return "", fmt.Errorf("%s: %s has this text %d times, want it once:\n%s", m.id, m.file, n, m.old)
@@ -32,7 +32,7 @@ func (m *mutant) in(source string) (string, error) {
 	return strings.Replace(source, m.old, m.new, 1), nil
 }
 
-// packages returns who judges, each once.
+// packages returns the distinct test selectors of the mutants.
 func packages(list []mutant) []string {
 	var out []string
 	for _, m := range list {
@@ -45,7 +45,8 @@ func packages(list []mutant) []string {
 	return out
 }
 
-// writeAll writes each mutant into a folder, and returns the file that has the build take it. It reports every text that does not fit.
+// writeAll writes the mutated sources to dir and returns their overlay files. It reports every
+// pattern that does not match.
 func writeAll(dir string, list []mutant) (overlays []string, err error) {
 	var errs []error
 	for i := range list {
@@ -72,7 +73,7 @@ func write(dir string, m *mutant) (overlay string, err error) {
 	return writeOverlay(dir, m.id, map[string]string{m.file: name})
 }
 
-// writeOverlay writes what go test -overlay reads: the file that is built instead of each.
+// writeOverlay writes a file for go test -overlay and returns its path.
 func writeOverlay(dir, id string, replace map[string]string) (string, error) {
 	b, err := json.Marshal(map[string]map[string]string{"Replace": replace})
 	if err != nil {

@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// summary is what a run has seen.
+// summary holds the results of a run.
 type summary struct {
 	Mutants  int      `json:"mutants"`
-	Counted  int      `json:"counted"` // that compile
+	Counted  int      `json:"counted"` // mutants that compile
 	Killed   int      `json:"killed"`
 	Survived []string `json:"survived"`
 
-	broken []string // ids of those that do not compile
+	broken []string // IDs of mutants that do not compile
 	rows   strings.Builder
 }
 
@@ -27,14 +27,14 @@ func (s *summary) add(m *mutant, v verdict) {
 	by, took := v.by, within(v.took)
 	if by == "" {
 		s.Survived = append(s.Survived, m.id)
-		by, took = "nobody", ""
+		by, took = "no test", ""
 	} else {
 		s.Killed++
 	}
 	fmt.Fprintf(&s.rows, "| %s | %s | %s | %s |\n", m.id, m.what, by, took)
 }
 
-// within rounds a time so that another run writes the same.
+// within rounds a duration up coarsely, to keep reports comparable.
 func within(seconds float64) string {
 	for _, d := range []int{1, 10, 60} {
 		if seconds <= float64(d) {
@@ -50,7 +50,7 @@ func (s *summary) line() string {
 	}
 	b, err := json.Marshal(s)
 	if err != nil {
-		return err.Error() // numbers and names always have JSON
+		return err.Error() // unreachable for these field types
 	}
 	return string(b)
 }
@@ -66,16 +66,15 @@ func (s *summary) err() error {
 func (s *summary) page() string {
 	return `# Mutants
 
-Written by ` + "`make mutants`" + `, never edited. Each row is a defect that was put into the code, and the test that failed for it by itself; on the code
-as it is all of them pass. The first test that found a defect stands here, others may find it too. All are ordinary tests of what the product
-does: where a defect was found by nobody, one of that behaviour was written. The defects are in internal/testing/mutants.
+Written by ` + "`make mutants`" + `. Each row is an injected defect and the first test that detected it.
+The defects are defined in internal/testing/mutants.
 
-| Mutant | What is wrong then | Found by | Within |
+| Mutant | Defect | Found by | Within |
 |---|---|---|---|
 ` + s.rows.String() + "\n`" + s.line() + "`\n"
 }
 
-// killers reads the page of an earlier run: the test that found each mutant.
+// killers parses an earlier report and returns the test that detected each mutant.
 func killers(page string) map[string]string {
 	out := map[string]string{}
 	for line := range strings.Lines(page) {

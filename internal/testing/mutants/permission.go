@@ -1,25 +1,25 @@
 package main
 
-// ofPermission are defects of what lets a node trade for a moment, and of what shuts it.
+// ofPermission lists defects in the trading lease and the kill switch.
 var ofPermission = []mutant{
 	{
-		id: "M2", what: "a permission runs from the moment its answer came, and not from when it was asked for",
+		id: "M2", what: "a lease starts when its renewal is answered instead of when it is sent",
 		file: "risk/propose.go", judges: byRisk,
 		old: `	delete(h.busy, m.key)
 	done := h.waiting[m.key]
 	delete(h.waiting, m.key)
 	a, known`,
 		new: `	delete(h.busy, m.key)
-	if p := h.desk.permission.Load(); m.key == "sync" && m.err == nil && p != nil {
-		ttl := int64(h.desk.cfg.Permission.TTL)
-		h.desk.permission.Store(&Permission{p.Incarnation, p.Term, Reading{h.now.Wall + ttl, h.now.Mono + ttl}})
+	if p := h.engine.permission.Load(); m.key == "sync" && m.err == nil && p != nil {
+		ttl := int64(h.engine.cfg.Permission.TTL)
+		h.engine.permission.Store(&Permission{p.Incarnation, p.Term, Reading{h.now.Wall + ttl, h.now.Mono + ttl}})
 	}
 	done := h.waiting[m.key]
 	delete(h.waiting, m.key)
 	a, known`,
 	},
 	{
-		id: "M3", what: "a gate of which nobody has said anything yet is OPEN",
+		id: "M3", what: "an uninitialized gate is OPEN",
 		file: "risk/permission.go", judges: byRisk,
 		old: `	reason := int(w >> 8)
 `,
@@ -30,13 +30,13 @@ var ofPermission = []mutant{
 `,
 	},
 	{
-		id: "M8", what: "a permission ends by one clock alone, which stands still while the machine sleeps",
+		id: "M8", what: "a lease uses only the monotonic clock, which stops during suspend",
 		file: "risk/permission.go", judges: byRisk,
 		old: `now.Mono < p.Until.Mono && now.Wall < p.Until.Wall`,
 		new: `now.Mono < p.Until.Mono`,
 	},
 	{
-		id: "M24", what: "of two modes the last one holds, and not the stricter",
+		id: "M24", what: "merging modes picks the last instead of the strictest",
 		file: "risk/mode.go", judges: byRisk,
 		old: `	if m.Severity() >= o.Severity() {
 		return m
@@ -45,19 +45,19 @@ var ofPermission = []mutant{
 		new: `	return o`,
 	},
 	{
-		id: "M27", what: "a Sync that was sent in an earlier term brings a permission in this one",
+		id: "M27", what: "a sync sent in an earlier term grants a lease",
 		file: "risk/machine.go", judges: byRisk,
 		old: `term != m.ledger.opened || s.sentTerm != term ||`,
 		new: `term != m.ledger.opened ||`,
 	},
 	{
-		id: "X7", what: "an entry of a newer term leaves the permissions of the last one as they are",
+		id: "X7", what: "a lease stays valid after the term changes",
 		file: "risk/gate.go", judges: byRisk,
-		old: `if !held.valid(now) || held.Term != g.desk.logTerm.Load() {`,
+		old: `if !held.valid(now) || held.Term != g.engine.logTerm.Load() {`,
 		new: `if !held.valid(now) {`,
 	},
 	{
-		id: "X8", what: "a trip is written to no file, and the next process opens",
+		id: "X8", what: "a trip is not saved, so a restart clears it",
 		file: "risk/tripfiles.go", judges: byRisk,
 		old: `		err := f.store.Write(tripName(l.ID), encodeTrip(l))
 `,
@@ -65,23 +65,23 @@ var ofPermission = []mutant{
 `,
 	},
 	{
-		id: "X9", what: "a trip shuts nothing before the log has it",
+		id: "X9", what: "a trip has no effect until it is replicated",
 		file: "risk/trip.go", judges: byRisk,
-		old: `	write := d.files.claim(l)
-	d.latch(l)
+		old: `	write := e.files.claim(l)
+	e.latch(l)
 	err := write()`,
-		new: `	write := d.files.claim(l)
+		new: `	write := e.files.claim(l)
 	err := write()`,
 	},
 	{
-		id: "X10", what: "a process that starts from a snapshot goes on under the permission that it had",
+		id: "X10", what: "a lease stays valid after a snapshot is restored",
 		file: "risk/machine.go", judges: byRisk,
-		old: `	m.desk.permission.Store(m.desk.permission.Load().ended())
+		old: `	m.engine.permission.Store(m.engine.permission.Load().ended())
 `,
 		new: ``,
 	},
 	{
-		id: "X29", what: "a Sync of unknown fate is taken for one that is not in the log, and made anew",
+		id: "X29", what: "a sync with an unknown outcome is rebuilt instead of resent",
 		file: "risk/propose.go", judges: byRisk,
 		old: `	delete(h.busy, m.key)
 	done := h.waiting[m.key]
@@ -89,7 +89,7 @@ var ofPermission = []mutant{
 	a, known`,
 		new: `	delete(h.busy, m.key)
 	if m.key == "sync" && m.err != nil {
-		h.desk.machine.sent = sentSync{}
+		h.engine.machine.sent = sentSync{}
 	}
 	done := h.waiting[m.key]
 	delete(h.waiting, m.key)

@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// table returns every mutant in the order of the ids. A text that is in its file no more, or twice, fails the run and a test: then find the same
-// rule in the code as it is now, and break it there.
+// table returns all mutants sorted by ID. If a pattern no longer matches the source, update it to
+// break the same rule in the current code.
 func table() []mutant {
 	return slices.SortedFunc(slices.Values(slices.Concat(ofTheLedger, ofPermission, ofTheGate, ofTheOrders, ofTheCluster)), func(a, b mutant) int {
 		return cmp.Or(cmp.Compare(a.id[:1], b.id[:1]), cmp.Compare(a.number(), b.number()))
@@ -22,8 +22,8 @@ func (m *mutant) number() int {
 	return n
 }
 
-// Who judges: the tests of the room, and where those are not enough the next ones up. Of a whole node only the tests that are about the matter do: the others
-// take minutes, and fail on a machine that is busy.
+// Test selectors for mutant.judges. Only the relevant whole-node tests are selected, because the
+// rest are slow and sensitive to load.
 var (
 	byRisk    = []string{"./risk", "./orders"}
 	byOrders  = []string{"./orders"}

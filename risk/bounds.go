@@ -4,15 +4,15 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// view is what a gate judges by, made by the holder from the ledger and the configuration, and swapped as a whole. It is not changed
-// once made.
+// view is an immutable table of a gate's limits, capacity and mode. The holder builds it from the
+// ledger and swaps it in atomically.
 type view struct {
-	rules []rule // by leaf
-	mode  Mode   // of the account, by the phases of the log
+	rules []rule // indexed by leaf.at
+	mode  Mode   // the account's mode in the ledger
 	why   Code
-	scope Scope // whose mode it is
+	scope Scope // the scope that imposes mode
 
-	limits uint64 // which of the ledger's limits it is made of
+	limits uint64 // version of the limits used
 
 	breached map[entitledLeaf]Scope // the rules that are over a limit, and the scope of that limit
 
@@ -21,20 +21,20 @@ type view struct {
 	credit     market.Notional
 	maxUnknown int64
 
-	paces                      paces
+	paces                      rateLimits
 	orderToTrade               market.Notional
 	repeatFills, repeatRejects int64
-	judgesLoss                 bool
+	hasLossLimits              bool
 	dailyLoss, drawdown        lossLimits
 }
 
-// rule is everything that one leaf's orders are judged by.
+// rule holds all limits for one strategy in one instrument.
 type rule struct {
 	terms
 	groups [3]*groupBound // firm, account, strategy
 	books  [3]*bookBound  // firm, account and leaf in one instrument
-	over   bool           // one of the six scopes is charged above its limit: only what reduces
-	scope  Scope          // which
+	over   bool           // a scope is over its limit, so orders may only reduce
+	scope  Scope          // the scope that is over its limit
 }
 
 // terms is the part of a rule that changes only with the limits.
@@ -47,15 +47,16 @@ type terms struct {
 	maxNotional market.Notional
 	bps         int64
 	ticks       market.Price // the collar in ticks, as a distance
-	same        int64        // orders that may say the same
-	share       int64        // of the account's gross exposure that the instrument may be, in basis points
+	same        int64        // max_duplicates
+	share       int64        // max_concentration_bps
 	paced       bool         // the strategy has rates of its own
-	paces       paces
+	paces       rateLimits
 }
 
-// bound is a limit, what this account may use of it now (its grant and its posted facts, never above the limit), the use above
-// which the holder should ask for more, and the lowest of the three: up to there a check has nothing else to ask.
-type bound[T any] struct{ limit, allow, low, calm T }
+// bound holds the thresholds for one exposure measure. allow is the part of limit that the account
+// may use, and low is the usage at which to request more. fast is the minimum of the three; usage
+// up to it needs no further comparison.
+type bound[T any] struct{ limit, allow, low, fast T }
 
 func boundOf(limit, allow, low market.Notional) bound[market.Notional] {
 	return bound[market.Notional]{limit, allow, low, limit.Min(allow).Min(low)}
@@ -79,36 +80,38 @@ func (b *bookBound) of(s market.Side) *bound[market.Qty] {
 	return &b.long
 }
 
-// calm makes the account's bounds calm only where the firm's are as well: both are held against the same sums here, so one look does for two scopes.
-func (r *rule) calm() {
+// mergeFastBounds folds the firm's fast-path bounds into the account's. Both apply to the same
+// totals, so one comparison covers both.
+func (r *rule) mergeFastBounds() {
 	firm, account := r.groups[0], r.groups[1]
-	account.long.calm, account.short.calm = account.long.calm.Min(firm.long.calm), account.short.calm.Min(firm.short.calm)
-	account.gross.calm = account.gross.calm.Min(firm.gross.calm)
+	account.long.fast, account.short.fast = account.long.fast.Min(firm.long.fast), account.short.fast.Min(firm.short.fast)
+	account.gross.fast = account.gross.fast.Min(firm.gross.fast)
 	all, own := r.books[0], r.books[1]
-	own.long.calm, own.short.calm = min(own.long.calm, all.long.calm), min(own.short.calm, all.short.calm)
+	own.long.fast, own.short.fast = min(own.long.fast, all.long.fast), min(own.short.fast, all.short.fast)
 }
 
-// roomy reports whether an addition stays within what is calm in all six scopes, as most do: then within has nothing to say.
-func (g *Gate) roomy(r *rule, l *leaf, s market.Side, by *burden) bool {
-	return r.books[1].roomy(&l.line.sum, s, by.qty) && r.books[2].roomy(&l.now, s, by.qty) &&
-		(by.cost.Sign() <= 0 || r.groups[1].roomy(&g.total, s, by.cost) && r.groups[2].roomy(&l.trader.sum, s, by.cost))
+// fitsFast reports whether the added exposure is within the fast-path bounds of all six scopes, as
+// it is for most orders.
+func (g *Gate) fitsFast(r *rule, l *leaf, s market.Side, by *sideExposure) bool {
+	return r.books[1].fitsFast(&l.line.sum, s, by.qty) && r.books[2].fitsFast(&l.now, s, by.qty) &&
+		(by.cost.Sign() <= 0 || r.groups[1].fitsFast(&g.total, s, by.cost) && r.groups[2].fitsFast(&l.trader.sum, s, by.cost))
 }
 
-func (b *bookBound) roomy(sum *exposure, s market.Side, add market.Qty) bool {
+func (b *bookBound) fitsFast(sum *exposure, s market.Side, add market.Qty) bool {
 	worst, fits := sum.of(s).qty.Plus(add)
-	return fits && worst <= b.of(s).calm
+	return fits && worst <= b.of(s).fast
 }
 
-func (b *groupBound) roomy(sum *exposure, s market.Side, add market.Notional) bool {
+func (b *groupBound) fitsFast(sum *exposure, s market.Side, add market.Notional) bool {
 	worst, fits := sum.of(s).cost.Plus(add)
 	gross, fitsGross := sum.gross(add)
-	return fits && fitsGross && worst.Cmp(b.of(s).calm) <= 0 && gross.Cmp(b.gross.calm) <= 0
+	return fits && fitsGross && worst.Cmp(b.of(s).fast) <= 0 && gross.Cmp(b.gross.fast) <= 0
 }
 
-// within compares the worst case with what an order would add to it in the six scopes. It returns a refusal when a limit is passed, else the scope
-// whose capacity does not suffice, or -1.
-func (g *Gate) within(r *rule, l *leaf, s market.Side, by *burden) (int, error) {
-	if g.roomy(r, l, s, by) {
+// checkLimits checks added exposure in all six scopes and returns a Refusal if it exceeds a limit.
+// Otherwise it returns the index of the first scope that lacks granted capacity, or -1.
+func (g *Gate) checkLimits(r *rule, l *leaf, s market.Side, by *sideExposure) (int, error) {
+	if g.fitsFast(r, l, s, by) {
 		return -1, nil
 	}
 	short, code := -1, CodeLongLimit
@@ -135,7 +138,7 @@ func (g *Gate) within(r *rule, l *leaf, s market.Side, by *burden) (int, error) 
 		return short, nil
 	}
 	for i, sum := range [3]*exposure{&g.total, &g.total, &l.trader.sum} {
-		full, low, err := r.groups[i].judge(sum, s, by.cost)
+		full, low, err := r.groups[i].check(sum, s, by.cost)
 		if err != nil {
 			err.Scope = l.scopes[i]
 			return short, *err
@@ -150,9 +153,9 @@ func (g *Gate) within(r *rule, l *leaf, s market.Side, by *burden) (int, error) 
 	return short, nil
 }
 
-// judge compares a group's sum after an addition to one side with its bounds: full when only the capacity does not suffice, low
-// when it soon will not.
-func (b *groupBound) judge(sum *exposure, s market.Side, add market.Notional) (full, low bool, refused *Refusal) {
+// check tests added notional against b. full means that it is within the limit but exceeds the
+// granted capacity, and low that capacity is running out.
+func (b *groupBound) check(sum *exposure, s market.Side, add market.Notional) (full, low bool, refused *Refusal) {
 	side := b.of(s)
 	worst, fits := sum.of(s).cost.Plus(add)
 	gross, fitsGross := sum.gross(add)
@@ -169,8 +172,8 @@ func (b *groupBound) judge(sum *exposure, s market.Side, add market.Notional) (f
 	return worst.Cmp(side.allow) > 0 || gross.Cmp(b.gross.allow) > 0, worst.Cmp(side.low) > 0 || gross.Cmp(b.gross.low) > 0, nil
 }
 
-// ofAccount judges what the account as a whole is bound by: orders of unknown state, open orders if there are to be more, live value.
-func (g *Gate) ofAccount(v *view, l *leaf, cost market.Notional, more int64) error {
+// checkAccount checks the limits on unknown orders, open orders and live notional.
+func (g *Gate) checkAccount(v *view, l *leaf, cost market.Notional, more int64) error {
 	if n := l.line.unknown; int64(n) > v.maxUnknown {
 		return Refusal{Code: CodeUnknownOrders, Scope: l.scopes[4], Value: text(int64(n)), Limit: text(v.maxUnknown)}
 	}
@@ -187,9 +190,9 @@ func (g *Gate) ofAccount(v *view, l *leaf, cost market.Notional, more int64) err
 	return nil
 }
 
-// inAll judges what an order would make of the whole account: what its worst case would cost, and how much of that would be in one instrument. Where each
-// account keeps within that share the firm does, but for accounts that are too small to be judged.
-func (g *Gate) inAll(v *view, r *rule, l *leaf, by market.Notional) error {
+// checkCredit checks the account's credit and concentration limits. Checking concentration per
+// account also bounds the firm's, apart from accounts below ConcentrationFrom.
+func (g *Gate) checkCredit(v *view, r *rule, l *leaf, by market.Notional) error {
 	if by.IsZero() {
 		return nil
 	}
@@ -200,7 +203,7 @@ func (g *Gate) inAll(v *view, r *rule, l *leaf, by market.Notional) error {
 	if all.Cmp(v.credit) > 0 {
 		return Refusal{Code: CodeCredit, Scope: l.scopes[1], Value: all.String(), Limit: v.credit.String()}
 	}
-	if all.Cmp(g.desk.cfg.Controls.ConcentrationFrom) <= 0 || by.Sign() <= 0 {
+	if all.Cmp(g.engine.cfg.Controls.ConcentrationFrom) <= 0 || by.Sign() <= 0 {
 		return nil
 	}
 	one, fits := l.line.sum.gross(by)
@@ -210,9 +213,9 @@ func (g *Gate) inAll(v *view, r *rule, l *leaf, by market.Notional) error {
 	return nil
 }
 
-// covered judges a sell that could leave the account short: no more than was located may be, and it is marked as what it is. Other terms of a live order cannot make a short sale of
-// one that the venue knows as a long one.
-func (g *Gate) covered(l *leaf, in *Intent, by market.Qty) error {
+// checkShortSale requires a locate for a sell that could leave the account short, and marks it as a
+// short sale. A replace cannot turn a long sale into a short one.
+func (g *Gate) checkShortSale(l *leaf, in *Intent, by market.Qty) error {
 	if in.Side != market.Sell || by <= 0 {
 		return nil
 	}
@@ -227,7 +230,7 @@ func (g *Gate) covered(l *leaf, in *Intent, by market.Qty) error {
 	case in.Amends.Order == "":
 		in.Short = worst > 0
 	case worst > 0 && !in.Short:
-		return Refusal{Code: CodeNoLocate, Scope: l.scopes[4], Value: "the order is not marked as a short sale"}
+		return Refusal{Code: CodeNoLocate, Scope: l.scopes[4], Value: "a replace that would turn a long sale into a short sale"}
 	}
 	return nil
 }

@@ -6,61 +6,62 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// maxMoves bounds one Sync: with names of ordinary length it stays below the 64 KiB of a command.
+// maxMoves limits the capacity changes in one sync, to fit maxCommand with names of typical length.
 const maxMoves = 300
 
-// sync renews, posts and asks: one Sync under way at a time, repeated with the same content under the same number until the replica
-// shows it applied, by whichever holder lives: the log may bring what a former one sent, and a permission runs from then.
+// sync proposes the command that renews the lease, posts positions and moves capacity. Only one is
+// pending at a time. It is resent unchanged until the replica applies it, even across holder
+// restarts.
 func (h *Holder) sync(l *ledger) {
-	n := l.nodes[h.desk.cfg.Node]
-	renew, urgent := int64(h.desk.cfg.Permission.Renew), int64(h.desk.cfg.Escrow.Urgent)
-	if sent := &h.desk.machine.sent; sent.command != nil && sent.inc == h.inc && sent.seq > n.seq {
+	n := l.nodes[h.engine.cfg.Node]
+	renew, urgent := int64(h.engine.cfg.Permission.Renew), int64(h.engine.cfg.Escrow.Urgent)
+	if sent := &h.engine.machine.sent; sent.command != nil && sent.inc == h.inc && sent.seq > n.seq {
 		h.repeat(sent.command, urgent)
 		return
 	}
 	if h.busy["sync"] {
-		return // it was repeated and is here by now: behind it the next one would only wait, and its outcome be taken for that of the next
+		return // a retry is still in flight, and its outcome would be mistaken for the next sync's
 	}
 	elapsed := h.now.Mono - h.lastSync
-	due := !h.synced || elapsed >= renew-renew/10 || n.term != l.opened // a timer may come a little early
+	due := !h.synced || elapsed >= renew-renew/10 || n.term != l.opened // the timer may fire slightly early
 	if !due && h.seen.moved == l.moved && !h.runsShort() {
 		return
 	}
 	if h.synced && h.now.Mono-h.planned < urgent && !h.more && n.term == l.opened {
-		h.at(h.planned + urgent) // nothing is planned before it may be sent, so that no plan is lost
+		h.at(h.planned + urgent) // planning consumes requests, so wait until the result can be sent
 		return
 	}
 	h.planned, h.pressing = h.now.Mono, false
 	moves, more := h.moves(l)
 	h.more = more
 	if !due && !h.pressing && !more {
-		h.planAnew() // the rest waits for the renewal
+		h.invalidatePlans() // nothing is urgent; plan again at the next renewal
 		return
 	}
-	moves.node, moves.inc, moves.seq, moves.sentTerm, moves.want = h.desk.cfg.Node, h.inc, n.seq+1, h.log.Term(), true
-	moves.absolute = true // so that a Reconcile on its way beside it counts nothing twice
+	moves.node, moves.inc, moves.seq, moves.sentTerm, moves.want = h.engine.cfg.Node, h.inc, n.seq+1, h.log.Term(), true
+	moves.absolute = true // avoids double counting with a concurrent reconciliation
 	h.giveBack(l, &moves)
-	b, err := encodeCommand(header{h.desk.cfg.Node, "sync", h.now.Wall}, &moves)
+	b, err := encodeCommand(header{h.engine.cfg.Node, "sync", h.now.Wall}, &moves)
 	if err != nil {
-		h.desk.machine.sent = sentSync{}
-		clear(h.seen.views) // nothing is given back
+		h.engine.machine.sent = sentSync{}
+		clear(h.seen.views) // restore the capacity that giveBack removed
 		return
 	}
-	h.desk.machine.sent = sentSync{h.inc, moves.seq, h.now, b, moves.returns}
+	h.engine.machine.sent = sentSync{h.inc, moves.seq, h.now, b, moves.returns}
 	h.lastSync, h.synced = h.now.Mono, true
 	h.lastTry, h.tried = h.now.Mono, true
 	h.send("sync", b)
 }
 
-// planAnew has the next Sync look at every account, also at one that has done nothing since.
-func (h *Holder) planAnew() {
-	for _, p := range h.trades {
+// invalidatePlans makes the next sync re-evaluate every account, including idle ones.
+func (h *Holder) invalidatePlans() {
+	for _, p := range h.plans {
 		p.fresh = false
 	}
 }
 
-// repeat sends the Sync under way again, at most once in an interval. While one is with the log there is nothing to look at before
-// its outcome.
+// repeat resends the pending sync at most once per interval, and never while an attempt is in
+// flight.
 func (h *Holder) repeat(command []byte, interval int64) {
 	switch {
 	case h.busy["sync"]:
@@ -72,32 +73,33 @@ func (h *Holder) repeat(command []byte, interval int64) {
 	}
 }
 
-// runsShort reports whether a gate was refused capacity, or soon will be.
+// runsShort reports whether any gate is low on capacity.
 func (h *Holder) runsShort() bool {
-	for _, name := range h.desk.accounts {
-		if h.desk.gates[name].short.Load() {
+	for _, name := range h.engine.accounts {
+		if h.engine.gates[name].short.Load() {
 			return true
 		}
 	}
 	return false
 }
 
-// moves collects what every account that is reconciled in this life posts, asks for and returns. More says that some was left for the next Sync.
+// moves collects the position updates, capacity requests and returns of all reconciled accounts.
+// more is true if some did not fit.
 func (h *Holder) moves(l *ledger) (s syncUp, more bool) {
-	for _, name := range h.desk.accounts {
-		g, a := h.desk.gates[name], l.accounts[string(name)]
+	for _, name := range h.engine.accounts {
+		g, a := h.engine.gates[name], l.accounts[string(name)]
 		if a == nil || a.inc != h.inc || a.matched == "" {
 			continue
 		}
 		turn, short := g.turn.Load(), g.short.Load()
-		if p := h.trades[name]; p != nil && p.fresh && p.turn == turn && !short && h.seen.moved == l.moved && (p.due == 0 || h.now.Mono < p.due) {
+		if p := h.plans[name]; p != nil && p.fresh && p.turn == turn && !short && h.seen.moved == l.moved && (p.due == 0 || h.now.Mono < p.due) {
 			continue
 		}
 		g.short.Store(false)
 		p, all, ok := h.planOf(name)
 		if !ok {
-			g.short.Store(true) // look again
-			h.at(h.now.Mono + int64(h.desk.cfg.Escrow.Urgent))
+			g.short.Store(true) // retry later
+			h.at(h.now.Mono + int64(h.engine.cfg.Escrow.Urgent))
 			continue
 		}
 		h.wanted(g, p)
@@ -111,10 +113,10 @@ func (h *Holder) moves(l *ledger) (s syncUp, more bool) {
 }
 
 func (h *Holder) movesOf(l *ledger, name string, p *plan, posted []market.Notional, s *syncUp) (full bool) {
-	p.look(l)
+	p.resolve(l)
 	p.due = 0
 	if h.journal.Scarce {
-		clear(p.want) // nobody is to wait behind an account that will not ask
+		clear(p.want) // this account will not request more, so it must not block other waiters
 	}
 	mayAsk := l.opened == l.term && l.accounts[name].reconciled == l.opened && len(l.accounts[name].orphans) == 0
 	for i, key := range p.keys {
@@ -139,16 +141,17 @@ func (h *Holder) movesOf(l *ledger, name string, p *plan, posted []market.Notion
 				h.pressing = h.pressing || !c.short.IsZero()
 				s.returns = append(s.returns, move{name, key.scope, key.measure, back, int32(i)})
 			}
-			p.wait(i, int64(h.desk.cfg.Escrow.ReturnAfter))
+			p.wait(i, int64(h.engine.cfg.Escrow.ReturnAfter))
 		}
 		p.want[i] = market.Notional{}
 	}
 	return false
 }
 
-// withdraw says that an account waits for capacity no more, when no order has wanted it for as long as one may wait: an ask of nothing, so that others are served.
+// withdraw cancels an account's wait for capacity, by requesting zero, once no order has needed it
+// for a renewal interval. This lets another account wait.
 func (h *Holder) withdraw(asks []move, p *plan, cell int, name string) []move {
-	long := int64(h.desk.cfg.Permission.Renew)
+	long := int64(h.engine.cfg.Permission.Renew)
 	switch since := &p.idle[cell]; {
 	case !p.want[cell].IsZero():
 		*since = 0
@@ -165,14 +168,14 @@ func (h *Holder) withdraw(asks []move, p *plan, cell int, name string) []move {
 
 func (s *syncUp) moves() int { return len(s.posts) + len(s.asks) + len(s.returns) }
 
-// wait has a cell that lies idle looked at again when it has done so for long enough.
+// wait schedules a re-evaluation for when a cell will have been idle for the given time.
 func (p *plan) wait(cell int, long int64) {
 	if at := p.idle[cell]; at != 0 && (p.due == 0 || at+long < p.due) {
 		p.due = at + long
 	}
 }
 
-// wanted brings what refused orders would have needed into the plan, once.
+// wanted moves the capacity needs of refused orders from the gate into the plan.
 func (h *Holder) wanted(g *Gate, p *plan) {
 	for i, l := range *g.leaves.Load() {
 		if i >= p.leaves {
@@ -201,7 +204,7 @@ func (h *Holder) wanted(g *Gate, p *plan) {
 	}
 }
 
-// forgetWant clears a want that was taken over, unless the gate has put another in its place meanwhile.
+// forgetWant clears a recorded capacity need, unless the gate has since replaced it.
 func (l *leaf) forgetWant(long, short market.Notional) {
 	if get(&l.out.wantLongNotional) == long {
 		put(&l.out.wantLongNotional, market.Notional{})

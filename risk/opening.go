@@ -2,17 +2,16 @@ package risk
 
 import "slices"
 
-// consent says who wants a scope opened.
+// consent is the authorization to open a scope.
 type consent struct {
-	auto  bool   // the policy reopens what was open
-	first bool   // and opens what never was
-	by    string // an operator
+	auto  bool   // policy allows reopening
+	first bool   // policy allows the first opening
+	by    string // the operator who consented, if any
 }
 
-// opening returns the first condition that keeps a scope from opening, in the order of the documentation, or "" when all hold. The
-// firm and each account have a phase; what is narrower follows its account, its own latches and its limits. Prices (condition 4) are
-// judged order by order, for the instrument alone.
-func (l *ledger) opening(k Scope, c consent) Code {
+// openingBlocker returns the first reason why the firm or an account cannot open, or "" if it can.
+// Market data is not a condition, because it is checked for each order.
+func (l *ledger) openingBlocker(k Scope, c consent) Code {
 	if l.opened == 0 || l.opened != l.term || !l.seeded {
 		return CodeTermOpening
 	}
@@ -39,8 +38,8 @@ func (l *ledger) opening(k Scope, c consent) Code {
 	return ""
 }
 
-// accountReady is conditions 2 and 3 of an account: its owner spoke in this term, nothing of former owners is open, and the venue's
-// answer equals the ledger.
+// accountReady returns "" if the account's owner has synced and reconciled in this term and no
+// orphaned capacity remains. Otherwise it returns the reason.
 func (l *ledger) accountReady(name string) Code {
 	a := l.accounts[name]
 	if a == nil || a.inc == 0 {
@@ -49,7 +48,7 @@ func (l *ledger) accountReady(name string) Code {
 	if n := l.nodes[a.owner]; n == nil || n.term != l.opened {
 		return CodeHolderSilent
 	}
-	switch a.doubt {
+	switch a.reconcileErr {
 	case resUnknownOrders:
 		return CodeUnknownOrders
 	case resDifference:
@@ -65,8 +64,9 @@ func (l *ledger) accountReady(name string) Code {
 	return ""
 }
 
-// othersReady is condition 2 of the wide scopes: every living incarnation spoke in this term. What the dead hold stays charged, if that is known: it is not
-// after a recovery.
+// othersReady returns "" if the firm scope can open: every live account owner must have synced in
+// this term. Evicted nodes do not block it, because their capacity stays charged, except after a
+// quorum recovery, when the amount is unknown.
 func (l *ledger) othersReady() Code {
 	living := false
 	for _, name := range sortedAccounts(l.accounts) {
@@ -88,7 +88,7 @@ func (l *ledger) othersReady() Code {
 	return ""
 }
 
-// unopened returns the scopes that have a phase and are not OPEN, the firm first.
+// unopened returns the firm and account scopes that are not OPEN, the firm first.
 func (l *ledger) unopened() []Scope {
 	return slices.DeleteFunc(sortedScopes(l.phases), func(k Scope) bool { return l.phases[k].mode == Open })
 }

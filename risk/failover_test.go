@@ -38,7 +38,7 @@ func (w *world) again(node string, nonce uint64, accounts ...string) {
 	if err := w.desk.Machine().Freeze()(&ledger); err != nil {
 		w.t.Fatal(err)
 	}
-	w.process(withStandby(node), func(d *risk.Desk) {
+	w.process(withStandby(node), func(d *risk.Engine) {
 		if err := d.Machine().Restore(&ledger); err != nil {
 			w.t.Fatal(err)
 		}
@@ -159,7 +159,7 @@ func TestAStandbyGreetsWhatItMayHaveTakenOver(t *testing.T) {
 	if err := w.desk.Machine().Freeze()(&ledger); err != nil {
 		t.Fatal(err)
 	}
-	w.process(withStandby("n2"), func(d *risk.Desk) {
+	w.process(withStandby("n2"), func(d *risk.Engine) {
 		if err := d.Machine().Restore(&ledger); err != nil {
 			t.Fatal(err)
 		}

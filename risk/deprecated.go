@@ -1,0 +1,16 @@
+package risk
+
+// Desk is the former name of [Engine].
+//
+// Deprecated: Use [Engine].
+type Desk = Engine
+
+// Parts is the former name of [Deps].
+//
+// Deprecated: Use [Deps].
+type Parts = Deps
+
+// NewDesk is the former name of [NewEngine].
+//
+// Deprecated: Use [NewEngine].
+func NewDesk(cfg Config, p Deps) (*Engine, error) { return NewEngine(cfg, p) }

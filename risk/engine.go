@@ -1,0 +1,148 @@
+package risk
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/failshut/failshut/market"
+)
+
+// Engine holds the risk state of one process: a Gate per account, the kill switch latches, the
+// trading lease and the ledger replica. Create it once, before anything that trades; it outlives
+// actor restarts. Its methods are safe for concurrent use.
+type Engine struct {
+	cfg            Config
+	nonce          uint64
+	catalogue      *market.Catalogue // in the base currency
+	valuation      uint64            // fingerprint of its multipliers
+	prices         Prices
+	files          tripFiles
+	onTrip         func(Latch)
+	events         Events
+	reference      Reference
+	maxAge         int64
+	phases         phaseTypes
+	venueRate      *venueRate
+	marketAtCollar bool
+	restricted     map[market.Instrument]bool
+	accounts       []market.Account             // sorted
+	days           map[market.Account]storedDay // daily PnL files read at startup
+	gates          map[market.Account]*Gate
+	machine        *Machine
+
+	latches    atomic.Pointer[[]Latch]
+	permission atomic.Pointer[Permission]
+	logTerm    atomic.Uint64 // term of the last applied entry; a new term invalidates the lease
+	limits     atomic.Uint64 // version of the limits; a change invalidates all permits
+	trips      atomic.Uint64
+	dead       atomic.Bool // the replica is frozen
+	woken      atomic.Bool // a Wake message is pending
+	holderSeq  atomic.Uint64
+	poster     atomic.Pointer[func(Message) error]
+	stopping   atomic.Bool // graceful shutdown has begun; never cleared
+	fallen     atomic.Pointer[Code]
+	notices    notices
+	quarantine quarantine
+	status     atomic.Pointer[Status]
+	confirmed  atomic.Pointer[map[string]bool]
+	history    statusHistory // survives holder restarts; guarded by the machine's lock
+}
+
+// Deps holds the dependencies of an Engine. OnTrip and Events are optional.
+type Deps struct {
+	// Nonce identifies this run of the process in the log and in trip IDs. It must be nonzero and
+	// different on every start.
+	Nonce     uint64
+	Catalogue *market.Catalogue
+	Prices    Prices
+	Trips     TripStore
+	// OnTrip is called once after each latch is set, locally or by replication, but not for latches
+	// that NewEngine loads from disk. It should cancel all orders in the latch's scope and must not
+	// block.
+	OnTrip func(Latch)
+	Events Events
+}
+
+// Events holds optional hooks for observing the engine. Hooks run synchronously, sometimes under a
+// lock, and must not block. The only Engine methods they may call are Trip, Tell, Mode and Gatez.
+type Events struct {
+	Checked  func(in Intent, err error)                   // called after each check; err is nil or a Refusal
+	Ruled    func(no Refusal, of func() Case)             // called on each refusal; of is valid only until the hook returns
+	Mode     func(k Scope, from, to Mode, why Code)       // an account's mode changed; scope Firm reports the strictest of all accounts
+	Looked   func(now Reading)                            // modes were re-evaluated; strategy or instrument modes may have changed
+	Duty     func(a market.Account, granted bool)         // this node gained or lost an account that can fail over
+	Capacity func(a market.Account)                       // an account's capacity changed after a NO_CAPACITY refusal
+	Tripped  func(l Latch)                                // a latch was set in this process
+	Reset    func(id string)                              // a latch was cleared in this process
+	Term     func(term uint64)                            // an entry of a newer term was applied
+	Stuck    func(k Scope, why Code, since time.Duration) // a scope has been unable to open for Opening.StuckAfter
+	Refused  func(command string, result string)          // the ledger rejected a command from this node
+	Fatal    func(err error)                              // the replica is frozen; the process should trip and exit with status 70
+}
+
+// NewEngine returns an engine with all gates CLOSED. It restores the latches in p.Trips; an
+// unreadable file latches the whole firm. Validation errors are joined and wrap ErrInvalid.
+func NewEngine(cfg Config, p Deps) (*Engine, error) {
+	errs := []error{cfg.Validate()}
+	if p.Catalogue == nil || p.Prices == nil || p.Trips == nil {
+		errs = append(errs, fmt.Errorf("%w: the risk engine requires Deps.Catalogue, Deps.Prices and Deps.Trips", ErrInvalid))
+	}
+	if p.Nonce == 0 {
+		errs = append(errs, fmt.Errorf("%w: the risk engine requires a nonzero Deps.Nonce", ErrInvalid))
+	}
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
+	}
+	catalogue, err := cfg.Controls.Currencies.convertAll(p.Catalogue)
+	if err != nil {
+		return nil, err
+	}
+	e := &Engine{
+		cfg: cfg, nonce: p.Nonce, catalogue: catalogue, prices: p.Prices, files: tripFiles{store: p.Trips}, onTrip: p.OnTrip, events: p.Events,
+		reference: cfg.Controls.Reference, maxAge: int64(cfg.Controls.MaxAge), marketAtCollar: cfg.Controls.MarketAtCollar,
+		restricted: map[market.Instrument]bool{}, gates: map[market.Account]*Gate{},
+		phases: phaseTypesOf(&cfg.Controls), venueRate: newVenueRate(cfg.Controls.VenueRate), valuation: valuationOf(catalogue),
+	}
+	for _, i := range cfg.Controls.Restricted {
+		e.restricted[i] = true
+	}
+	e.machine = &Machine{ledger: newLedger(), engine: e, nodeID: cfg.Node}
+	e.restoreTrips()
+	for _, ent := range cfg.Controls.Entitlements {
+		g := e.gates[ent.Account]
+		if g == nil {
+			g = e.newGate(ent.Account)
+			e.gates[ent.Account] = g
+			e.accounts = append(e.accounts, ent.Account)
+		}
+		for _, l := range ent.leaves() {
+			if g.entitled[l] == nil {
+				g.entitled[l] = g.addLeaf(l.strategy, l.instrument, true)
+			}
+		}
+	}
+	slices.Sort(e.accounts)
+	return e, nil
+}
+
+func (e *Engine) newGate(a market.Account) *Gate {
+	g := &Gate{
+		engine: e, account: a, scope: AccountScope(a), lines: map[market.Instrument]*instrumentState{}, traders: map[string]*trader{}, orders: newOrders(e.cfg.MaxOrders), parents: map[Cause]parentOrder{},
+		entitled: map[entitledLeaf]*leaf{},
+	}
+	window := e.cfg.Controls.OrderToTradeWindow
+	g.activity = activity{messages: newWindowCounter(window), trades: newWindowCounter(window), duplicates: newDuplicateDetector(e.cfg.MaxOrders)}
+	g.leaves.Store(&[]*leaf{})
+	g.ownership.Store(&ownership{here: e.cfg.home(a), granted: e.cfg.shared(a) == nil})
+	return g
+}
+
+// Gate returns the gate of an account, or nil if the account has no entitlement. Only the account's
+// order manager may use it.
+func (e *Engine) Gate(a market.Account) *Gate { return e.gates[a] }
+
+// Accounts returns a new, sorted slice of the accounts that have a gate.
+func (e *Engine) Accounts() []market.Account { return slices.Clone(e.accounts) }

@@ -1,0 +1,150 @@
+package risk
+
+import (
+	"slices"
+
+	"github.com/failshut/failshut/market"
+)
+
+// Duty gives this node's place in the failover order of an account that several nodes can trade.
+type Duty struct {
+	Account market.Account
+	// Before lists the nodes with priority over this one: the account's home node, then earlier
+	// standbys. It is empty on the home node.
+	Before []string
+}
+
+// ownership records whether this node owns an account.
+type ownership struct {
+	here    bool    // the account is believed to be here; initially true on its home node
+	granted bool    // the log confirmed ownership, or the account has no standby
+	taken   uint64  // log index of the takeover; 0 if there was none
+	since   Reading // when it was granted
+}
+
+// Here reports whether this node believes that it owns the account. It is safe for concurrent use.
+func (e *Engine) Here(a market.Account) bool {
+	g := e.gates[a]
+	return g != nil && g.ownership.Load().here
+}
+
+// Granted reports whether the log has assigned the account to this process, or no other node can
+// trade it. Logging on without a grant would disconnect the real owner. A grant lasts until the log
+// reassigns the account, so orders can still be cancelled without a quorum.
+//
+// taken identifies the latest takeover, or is 0. If it changes, another node may have traded the
+// account in between. Granted is safe for concurrent use.
+func (e *Engine) Granted(a market.Account) (taken uint64, granted bool) {
+	g := e.gates[a]
+	if g == nil {
+		return 0, false
+	}
+	o := g.ownership.Load()
+	return o.taken, o.granted
+}
+
+// MayLogOn reports whether this node may start a venue session for the account. A logon ends any
+// other node's session, so an account with standbys needs a lease recent enough to rule out a
+// takeover. It is safe for concurrent use.
+func (e *Engine) MayLogOn(a market.Account, now Reading) bool {
+	if _, granted := e.Granted(a); !granted {
+		return false
+	}
+	last := e.gates[a].ownership.Load().since // used until the first lease arrives
+	if p := e.permission.Load(); p != nil {
+		last = p.Until
+	}
+	within := int64(e.cfg.Opening.AdoptAfter - e.cfg.Permission.TTL) // no takeover can happen within AdoptAfter of the lease's start
+	return e.cfg.shared(a) == nil || now.Mono-last.Mono < within && now.Wall-last.Wall < within
+}
+
+// here returns this node's accounts, sorted.
+func (e *Engine) here() []market.Account {
+	return slices.DeleteFunc(e.Accounts(), func(a market.Account) bool { return !e.Here(a) })
+}
+
+// shared returns an account's failover order, or nil if only this node can trade it.
+func (c *Config) shared(a market.Account) *Duty {
+	if i := slices.IndexFunc(c.Duties, func(d Duty) bool { return d.Account == a }); i >= 0 {
+		return &c.Duties[i]
+	}
+	return nil
+}
+
+// home reports whether this is the account's home node.
+func (c *Config) home(a market.Account) bool {
+	d := c.shared(a)
+	return d == nil || len(d.Before) == 0
+}
+
+// helloAccounts lists the accounts to claim on registration: this node's home accounts and any that
+// already have an owner. The replica may be too stale to show a takeover by this node, and the
+// ledger ignores claims on another node's accounts.
+func (h *Holder) helloAccounts(l *ledger) []string {
+	var out []string
+	for _, name := range h.engine.accounts {
+		a := l.accounts[string(name)]
+		if h.engine.cfg.home(name) || a != nil && a.owner != "" {
+			out = append(out, string(name))
+		}
+	}
+	return out
+}
+
+// updateOwnership copies account ownership from the ledger to the gates.
+func (h *Holder) updateOwnership(l *ledger) {
+	for _, d := range h.engine.cfg.Duties {
+		g, a := h.engine.gates[d.Account], l.accounts[string(d.Account)]
+		if g == nil || a == nil || a.owner == "" {
+			continue
+		}
+		was, is := *g.ownership.Load(), ownership{}
+		switch {
+		case a.owner != h.engine.cfg.Node:
+		case h.inc != 0 && a.inc == h.inc:
+			is = ownership{true, true, a.taken, was.since}
+			if !was.granted {
+				is.since = h.now
+			}
+		default: // evicted or not yet registered, but still the owner
+			is = was
+			is.here = true
+		}
+		if is == was {
+			continue
+		}
+		if is.taken != was.taken { // session state from before a takeover is stale
+			delete(h.sessions, d.Account)
+		}
+		g.ownership.Store(&is)
+		if f := h.engine.events.Duty; f != nil {
+			f(d.Account, is.granted)
+		}
+	}
+}
+
+// adoptVacant proposes taking over each account that has had no live owner for AdoptAfter, if this
+// node is next in its failover order.
+func (h *Holder) adoptVacant(l *ledger) {
+	for _, d := range h.engine.cfg.Duties {
+		a := l.accounts[string(d.Account)]
+		if a == nil || a.inc != 0 || !h.nextInLine(l, d) {
+			delete(h.vacant, d.Account)
+			continue
+		}
+		since, known := h.vacant[d.Account]
+		if !known {
+			since = h.now.Mono
+			h.vacant[d.Account] = since
+		}
+		if h.now.Mono-since >= int64(h.engine.cfg.Opening.AdoptAfter) {
+			h.propose("adopt/"+string(d.Account), &adopt{string(d.Account), h.engine.cfg.Node, h.inc, a.owner})
+		}
+	}
+}
+
+// isLive reports whether a node is registered and has not been evicted.
+func (l *ledger) isLive(name string) bool {
+	n := l.nodes[name]
+	return n != nil && n.inc != 0
+}
