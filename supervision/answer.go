@@ -5,22 +5,22 @@ import (
 	"fmt"
 )
 
-// What a call, or a start, may be told instead of yes.
+// Errors returned by Start, Answer.Err and Tree.Inject.
 var (
-	ErrNotRunning     = errors.New("supervision: not running")           // the supervisor is not up, is stopping, or the tree goes down
-	ErrAlreadyStarted = errors.New("supervision: already started")       // an incarnation of that name exists
-	ErrAlreadyPresent = errors.New("supervision: already present")       // the name is in the list, and down
-	ErrNameTaken      = errors.New("supervision: name taken")            // it belongs to another supervisor
-	ErrBadSpec        = errors.New("supervision: bad spec")              // Name and field are in the answer
-	ErrStartFailed    = errors.New("supervision: start failed")          // path and reason are in the answer
-	ErrInterrupted    = errors.New("supervision: interrupted")           // a restart or a terminate came between
-	ErrNotFound       = errors.New("supervision: not found")             // no such child
-	ErrRunning        = errors.New("supervision: running")               // it has an incarnation
-	ErrRestarting     = errors.New("supervision: restarting")            // it is about to have one
-	ErrSimple         = errors.New("supervision: not for simple ones")   // a simple supervisor does not do that
-	ErrBusy           = errors.New("supervision: too many calls wait")   // more than 1,024 of them
-	ErrFault          = errors.New("supervision: no such fault here")    // a drill that the child cannot have
-	ErrStalled        = errors.New("supervision: nothing left to drive") // a deterministic boot that waits for nobody
+	ErrNotRunning     = errors.New("supervision: not running")                                                // the supervisor is down, starting or stopping
+	ErrAlreadyStarted = errors.New("supervision: already started")                                            // a child with that name is running
+	ErrAlreadyPresent = errors.New("supervision: already present")                                            // a child with that name exists but is stopped
+	ErrNameTaken      = errors.New("supervision: name taken")                                                 // another supervisor has a child with that name
+	ErrBadSpec        = errors.New("supervision: bad spec")                                                   // the error text names the child and the field
+	ErrStartFailed    = errors.New("supervision: start failed")                                               // the error text has the path and the reason
+	ErrInterrupted    = errors.New("supervision: interrupted")                                                // a group restart or TerminateChild cancelled the start
+	ErrNotFound       = errors.New("supervision: not found")                                                  // no such child
+	ErrRunning        = errors.New("supervision: running")                                                    // the child must be stopped first
+	ErrRestarting     = errors.New("supervision: restarting")                                                 // the child is waiting to be restarted
+	ErrSimple         = errors.New("supervision: operation not supported by a simple_one_for_one supervisor") // from RestartChild and DeleteChild
+	ErrBusy           = errors.New("supervision: too many pending calls")                                     // the limit is 1,024
+	ErrFault          = errors.New("supervision: cannot inject fault")                                        // the fault does not apply to the child
+	ErrStalled        = errors.New("supervision: startup stalled with no runnable work")                      // only under deterministic dispatch
 )
 
 var answerErrors = map[string]error{
@@ -29,7 +29,8 @@ var answerErrors = map[string]error{
 	"restarting": ErrRestarting, "simple_one_for_one": ErrSimple, "busy": ErrBusy,
 }
 
-// Err is nil for a yes, and otherwise matches one of the errors of this package.
+// Err returns nil if the call succeeded, and otherwise an error that matches one of the package's
+// Err variables.
 func (a Answer) Err() error {
 	if a.OK {
 		return nil

@@ -12,79 +12,87 @@ import (
 	"github.com/failshut/failshut/actors"
 )
 
-// ErrIgnore leaves the child out when its Start function returns it: a success without a process.
+// ErrIgnore is returned by a Start function to skip the child. The start counts as a success, but
+// nothing runs.
 var ErrIgnore = errors.New("supervision: ignore")
 
-// ErrEvidence says that a child is not ready by what it states: the evidence is not that of its class.
-var ErrEvidence = errors.New("supervision: not the evidence of its class")
+// ErrEvidence is returned by StartContext.Ready when the child's Class requires different Evidence.
+var ErrEvidence = errors.New("supervision: wrong readiness evidence")
 
-// StartFunc starts a child: nil when it has started, ErrIgnore to be left out, or why not. It runs outside the supervisor and
-// may block (under the deterministic dispatch, in the Outside of its ctx alone), but not beyond ctx, which ends at the child's
-// StartTimeout and when it is to stop. A panic is a failed start. The child's Watchdog looks at it too.
+// StartFunc starts a child. It returns nil on success, ErrIgnore to skip the child, or another
+// error to fail the start. A panic also fails the start.
+//
+// It runs outside the supervisor and may block until ctx is cancelled, which happens after the
+// child's StartTimeout or when the child must stop. The child's Watchdog also applies. Under
+// deterministic dispatch it may block only through OutsideOf(ctx).
 type StartFunc func(ctx context.Context, b *Birth) error
 
-// Birth is one attempt to start a child: what its Start function is given. It stays good for the life of the incarnation, and
-// is safe for any number of goroutines.
+// StartContext is passed to a Start function and represents one incarnation (one run) of a child.
+// It remains valid until that incarnation exits and is safe for concurrent use.
 type Birth struct {
 	tree  *Tree
 	child *Child
 	life  *actors.Life
 	above string // path of the supervisor
 	class actors.Class
-	fault atomic.Uint32 // the Fault at the next message
+	fault atomic.Uint32 // Fault to inject at the next message
 
-	broken atomic.Uint32 // the Fault of a Run function when it returns
-	stops  atomic.Bool   // by a drill: PanicStop
+	broken atomic.Uint32 // Fault to inject when a Run function returns
+	stops  atomic.Bool   // set when PanicStop has been injected
 
 	mu     sync.Mutex
 	runs   []func(ctx context.Context, out actors.Outside) error
 	parts  int
 	opened bool
-	actor  any          // the Ref of its actor
-	up     func() error // of WhenUp
-	err    error        // a mistake made with the Birth
+	actor  any          // Ref of the child's actor
+	up     func() error // sends the message registered with WhenUp
+	err    error        // API misuse that will fail the start
 }
 
-// Path is the child's path from below the root, which is the name of its actor.
+// Path returns the child's path relative to the root. It is also the name of the child's actor.
 func (b *Birth) Path() actors.Name { return b.life.Name() }
 
-// Epoch is the ordinal of this attempt: 1, 2, 3 …, never used again for this path.
+// Epoch returns the number of this start attempt. Epochs count from 1 and are never reused for a
+// path.
 func (b *Birth) Epoch() uint64 { return uint64(b.life.Epoch()) }
 
-// Fence answers whether this incarnation may have an effect outside the process: ErrNotReady until it is ready, ErrFenced
-// once it has ended or was left.
+// Fence returns the guard that the child must check before each external side effect. The check
+// fails with ErrNotReady until the child is ready, and with ErrFenced once this incarnation has
+// exited or been abandoned.
 func (b *Birth) Fence() actors.Fence { return b.life.Fence() }
 
-// Log is a logger that names the child and its epoch.
+// Log returns a logger with the child's path and epoch as attributes.
 func (b *Birth) Log() *slog.Logger {
 	return b.tree.sys.Log().With("actor", string(b.Path()), "epoch", b.Epoch())
 }
 
-// System is the system that the child lives in.
+// System returns the actor system in which the child runs.
 func (b *Birth) System() *actors.System { return b.tree.sys }
 
-// Tree is the tree that the child lives in, and Above the path of its supervisor, "" for the root: what a child needs that
-// starts others beside it. A call from inside a Start function is answered not running while the supervisor comes up; see
-// WhenUp.
+// Tree returns the child's supervision tree, for example to start siblings. Calls to a supervisor
+// that is still starting fail with ErrNotRunning; use WhenUp to defer them.
 func (b *Birth) Tree() *Tree { return b.tree }
 
-// Above is the path of the child's supervisor, "" for the root.
+// Above returns the path of the child's supervisor, or "" if that is the root.
 func (b *Birth) Above() string { return b.above }
 
-// Ready tells the supervisor that the child is ready, on the evidence that its class owes; a plain child with Manual owes
-// none. It may be told from the Start function, from a Run function and from the actor. ErrEvidence when it is the wrong
-// evidence: the child is not ready then.
+// Ready reports to the supervisor that the child is ready. It may be called from the Start
+// function, a Run function or the actor. If the child's Class does not accept ev, Ready returns
+// ErrEvidence and the child does not become ready. A Plain child needs no evidence.
 func (b *Birth) Ready(ev Evidence) error {
 	b.tree.post(Ready{Path: string(b.Path()), Epoch: b.Epoch(), Evidence: ev})
 	if !b.child.Class.Accepts(ev) {
-		return fmt.Errorf("%w: %s: %q is not for class %s", ErrEvidence, b.Path(), ev, b.child.Class)
+		return fmt.Errorf("%w: %s: %q is not accepted for class %s", ErrEvidence, b.Path(), ev, b.child.Class)
 	}
 	return nil
 }
 
-// Run makes f a part of the child: work that blocks. It is started once Start has returned nil, or at once when it has. The
-// first part of a child to end ends the child with its reason (nil is normal); the others are asked to stop, inside the
-// child's Shutdown. The rules of actors.Life.Run hold.
+// Run adds the blocking function f to the child. It starts f as soon as the Start function has
+// returned nil.
+//
+// The actor and the Run functions are the child's parts. The first part to exit sets the child's
+// exit reason (a nil error means Normal), and the others must stop within the child's Shutdown
+// timeout. The rules of actors.Life.Run apply.
 func (b *Birth) Run(f func(ctx context.Context, out actors.Outside) error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -97,11 +105,11 @@ func (b *Birth) Run(f func(ctx context.Context, out actors.Outside) error) {
 
 func (b *Birth) run(f func(ctx context.Context, out actors.Outside) error) {
 	b.parts++
-	// A child that is stopping starts nothing any more: its end is on its way already.
+	// This fails only if the child is already stopping, in which case f need not run.
 	_ = b.life.Run("run"+strconv.Itoa(b.parts), b.breakable(f))
 }
 
-// startPart is the part of an incarnation that its Start function is.
+// startPart is the part name under which the Start function runs.
 const startPart = "start"
 
 // begin runs the Start function.
@@ -120,8 +128,9 @@ func (b *Birth) begin() error {
 	})
 }
 
-// open lets the actor take messages and starts what was to run. It comes when the supervisor knows that the start has
-// returned, so that no end of a Run function is ever taken for a start that failed.
+// open enables message delivery and starts the pending Run functions. It is called after the
+// supervisor has seen Start return, so that the exit of a Run function is never mistaken for a
+// failed start.
 func (b *Birth) open() {
 	b.life.Open()
 	b.mu.Lock()
@@ -133,9 +142,9 @@ func (b *Birth) open() {
 	b.runs = nil
 }
 
-// Spawn starts the actor of a child, of which there is at most one, under the child's path. Its mailbox is
-// mailbox.DefaultConfig, and messages wait in Data, unless options say otherwise. It takes messages once the Start function
-// has returned nil. A second actor is an error.
+// Spawn starts the child's actor under the child's path. A child has at most one actor; a second
+// call returns an error. By default the actor uses mailbox.DefaultConfig and queues all messages in
+// the Data lane. Delivery begins once the Start function has returned nil.
 func Spawn[M any](b *Birth, a actors.Actor[M], o ...actors.Option) (actors.Ref[M], error) {
 	sp, err := specFor[M](b, a).With(o...)
 	if err != nil {
@@ -144,7 +153,7 @@ func Spawn[M any](b *Birth, a actors.Actor[M], o ...actors.Option) (actors.Ref[M
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.actor != nil {
-		return actors.Ref[M]{}, fmt.Errorf("%w: %s has an actor", actors.ErrNameTaken, b.Path())
+		return actors.Ref[M]{}, fmt.Errorf("%w: %s already has an actor", actors.ErrNameTaken, b.Path())
 	}
 	ref, err := actors.Spawn(b.tree.sys, sp)
 	if err != nil {
@@ -154,15 +163,15 @@ func Spawn[M any](b *Birth, a actors.Actor[M], o ...actors.Option) (actors.Ref[M
 	return ref, nil
 }
 
-// WhenUp tells m to the child's actor once the supervisor above is started, and the child with it: at once, for a child that
-// is started again under a running supervisor. Which lane it waits in is the actor's to say, as for any message; Control is
-// the one for it. The actor has to be spawned before; else the start fails.
+// WhenUp sends m to the child's actor once both the child and its supervisor have started. The
+// actor's lane function applies as usual and should put m in the Control lane. Call Spawn first, or
+// the start fails.
 func WhenUp[M any](b *Birth, m M) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	ref, ok := b.actor.(actors.Ref[M])
 	if !ok {
-		b.err = fmt.Errorf("%w: WhenUp with a %T for the actor of %s", actors.ErrType, m, b.Path())
+		b.err = fmt.Errorf("%w: WhenUp cannot send a %T to %s; first spawn an actor with that message type", actors.ErrType, m, b.Path())
 		return
 	}
 	b.up = func() error { return ref.Tell(m) }

@@ -5,17 +5,17 @@ import (
 	"slices"
 )
 
-// blockSize is how many children one block of a list shows.
+// blockSize is the maximum number of children in a block.
 const blockSize = 16
 
-// block is a stretch of the list of a supervisor, in its order, and how it was last shown. A snapshot shares with the one before
-// the blocks in which nothing has changed: with ten thousand children, a decision about one of them must not copy all.
+// block is a run of consecutive children with their cached snapshot. Snapshots share unchanged
+// blocks, so a change to one child does not copy a large supervisor's whole list.
 type block struct {
 	entries []*entry
-	shown   *[]Entry // nil when something has changed since
+	shown   *[]Entry // nil if the cache is stale
 }
 
-// show puts e at the end of what is shown.
+// addToBlock appends e to the last block, starting a new block if that one is full.
 func (s *State) show(e *entry) {
 	if n := len(s.blocks); n == 0 || len(s.blocks[n-1].entries) == blockSize {
 		s.blocks = append(s.blocks, &block{entries: make([]*entry, 0, blockSize)})
@@ -25,7 +25,7 @@ func (s *State) show(e *entry) {
 	e.touch()
 }
 
-// hide takes e out again.
+// removeFromBlock removes e from its block and drops the block if it becomes empty.
 func (s *State) hide(e *entry) {
 	b := e.block
 	if b == nil {
@@ -39,14 +39,14 @@ func (s *State) hide(e *entry) {
 	}
 }
 
-// touch is told of every change of what a snapshot shows of e.
+// touch invalidates the cached snapshot of e. Call it after changing any field that Entry exposes.
 func (e *entry) touch() {
 	if e.block != nil {
 		e.block.shown = nil
 	}
 }
 
-// show is the block as it stands. What it returns is never changed again.
+// snapshot returns an immutable copy of the block's entries.
 func (b *block) show() *[]Entry {
 	if b.shown == nil {
 		shown := make([]Entry, len(b.entries))
@@ -58,7 +58,7 @@ func (b *block) show() *[]Entry {
 	return b.shown
 }
 
-// Len is how many children are in the list.
+// Len returns the number of children, whether running or not.
 func (v *Supervisor) Len() int {
 	n := 0
 	for _, b := range v.blocks {
@@ -67,7 +67,7 @@ func (v *Supervisor) Len() int {
 	return n
 }
 
-// Children are the entries of the list, in its order.
+// Children iterates over the children in start order.
 func (v *Supervisor) Children() iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
 		for _, b := range v.blocks {

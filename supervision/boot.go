@@ -1,6 +1,6 @@
 package supervision
 
-// boot begins the walk over the list: each child is started when the one before it is ready.
+// boot begins starting the children in order, each after the previous one is ready.
 func (s *State) boot() {
 	if s.life != unborn {
 		return
@@ -13,7 +13,7 @@ func (s *State) boot() {
 	s.advance()
 }
 
-// advance starts the next child of the operation, unless one is still on its way.
+// advance starts the operation's next child, unless one is still starting.
 func (s *State) advance() {
 	if s.op.part != starting || s.op.cur != nil || s.frozen {
 		return
@@ -43,7 +43,7 @@ func (s *State) begin(e *entry) {
 	s.do(Action{Do: DoStart, Path: e.path, Epoch: e.epoch, Child: e.child})
 }
 
-// onStarted takes note that a start returned nil. A child that was told to stop meanwhile stays told.
+// onStarted handles a Start function that returned nil. It does not cancel a pending stop.
 func (s *State) onStarted(e *entry) {
 	if e == nil || e.start || e.status != Starting || e.ending != "" {
 		return
@@ -61,13 +61,13 @@ func (s *State) onStarted(e *entry) {
 	}
 }
 
-// onReady judges what a child says of itself: without the evidence of its class it is not ready.
+// onReady marks the child ready if its class accepts the evidence.
 func (s *State) onReady(e *entry, ev Evidence) {
 	if e == nil || e.ready || e.status != Starting || e.ending != "" || e.child.auto() {
 		return
 	}
-	if !e.start { // said from inside its start
-		if e.early == nil || !e.child.Class.Accepts(*e.early) { // what it has shown stands
+	if !e.start { // Ready was called before Start returned.
+		if e.early == nil || !e.child.Class.Accepts(*e.early) { // Never overwrite valid evidence.
 			e.early = &ev
 		}
 		return
@@ -83,7 +83,7 @@ func (s *State) onReady(e *entry, ev Evidence) {
 	s.isReady(e)
 }
 
-// isReady lets the next in line start, and answers the call that brought e up.
+// markReady marks e ready, replies to the call that started it and starts the next child.
 func (s *State) isReady(e *entry) {
 	e.ready, e.until = true, s.at.Now
 	s.do(Action{Do: DoReady, Path: e.path, Epoch: e.epoch})
@@ -93,7 +93,7 @@ func (s *State) isReady(e *entry) {
 	s.pass(e)
 }
 
-// pass goes on with the operation behind e.
+// advancePast continues the current operation if it was waiting for e.
 func (s *State) pass(e *entry) {
 	if s.op.cur == e {
 		s.op.cur = nil
@@ -101,7 +101,7 @@ func (s *State) pass(e *entry) {
 	}
 }
 
-// onIgnored takes note of a start that asked to be left out: a success without a process.
+// onIgnored handles a Start function that returned ErrIgnore.
 func (s *State) onIgnored(e *entry) {
 	if e == nil || e.start {
 		return
@@ -120,7 +120,7 @@ func (s *State) onIgnored(e *entry) {
 	s.pass(e)
 }
 
-// onFailed takes note of a start that failed by itself. One that was being stopped has stopped.
+// onFailed handles a failed start. If the child was being stopped, the failure counts as its exit.
 func (s *State) onFailed(e *entry, f Failed) {
 	switch {
 	case e == nil || e.ready:
@@ -134,8 +134,8 @@ func (s *State) onFailed(e *entry, f Failed) {
 	}
 }
 
-// onStartTimeout ends an attempt that is not ready in time: a start that has not returned is left, what has started is
-// stopped. A supervisor whose children keep it has started.
+// onStartTimeout handles a child that is not ready in time. It abandons the child if Start has not
+// returned, and otherwise stops it. A supervisor that is waiting for its own children is stopped.
 func (s *State) onStartTimeout(e *entry) {
 	if !e.alive || e.status != Starting {
 		return
@@ -150,7 +150,8 @@ func (s *State) onStartTimeout(e *entry) {
 	s.startFailed(e, Failed{Reason: TimedOut})
 }
 
-// startFailed decides about an attempt that failed: a call is answered, a boot is undone, a restart is tried again.
+// startFailed handles a failed attempt. Depending on what triggered the start, it replies to the
+// caller, aborts the supervisor's startup or schedules another restart.
 func (s *State) startFailed(e *entry, f Failed) {
 	s.emit(Decision{Kind: LineFailed, Path: e.path, Epoch: e.epoch, Reason: f.Reason})
 	if f.Deepest == "" {
@@ -176,7 +177,7 @@ func (s *State) startFailed(e *entry, f Failed) {
 	}
 }
 
-// below is how much of a path lies above the children of s.
+// prefixLen returns the length of the path prefix shared by all children of s.
 func (s *State) below() int {
 	if s.path == "" {
 		return 0

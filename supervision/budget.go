@@ -5,23 +5,22 @@ import (
 	"time"
 )
 
-// budget bounds the restarts of a whole tree: a restart takes a place when it begins, and the place is free again when
-// within has passed.
+// budget limits the restart rate of a whole tree. Each restart occupies one slot for a fixed time.
 type budget struct {
-	size    int // 0 is no bound
+	size    int // number of slots; 0 means unlimited
 	within  time.Duration
 	taken   int
-	waiting []routed // in the order of service; the input is what they are told
-	fifo    bool     // classes have no priority: only for the replay of a version 2 journal
+	waiting []routed // Granted inputs to deliver as slots become free, in order
+	fifo    bool     // ignore class priorities; set only when replaying a version 2 journal
 }
 
 func (b *budget) forget(path string) {
 	b.waiting = slices.DeleteFunc(b.waiting, func(w routed) bool { return w.in == Input(Granted{path}) })
 }
 
-// claim gives a place at once, or holds the restart until one comes free. Failing strategies
-// must not delay what protects against them: a child of RiskClass needs no place, and children of
-// StrategyClass wait behind all others.
+// claim grants a slot or queues the restart until one is free. Failing strategies must not delay
+// the risk controls, so RiskClass children need no slot and StrategyClass children wait behind all
+// others.
 func (t *trunk) claim(s *State, path string) {
 	w := routed{s.path, s.epoch, Granted{path}}
 	switch class := t.budgetClass(w); {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// onCall answers a call, or puts it in line behind the operation of a group supervisor.
+// onCall handles a call, or queues it if the supervisor is busy.
 func (s *State) onCall(c Call) {
 	if s.life != up || s.frozen || s.reason != "" {
 		s.answer(c, Answer{Word: "not_running"})
@@ -20,7 +20,8 @@ func (s *State) onCall(c Call) {
 	s.handle(c)
 }
 
-// busy reports whether calls have to wait: a group supervisor does one thing at a time, but waits for nobody's backoff.
+// busy reports whether calls must be queued. A RestForOne or OneForAll supervisor runs one
+// operation at a time, but does accept calls during a backoff.
 func (s *State) busy() bool {
 	if !s.spec.Strategy.group() {
 		return false
@@ -36,13 +37,14 @@ func (s *State) busy() bool {
 	return false
 }
 
-// passes reports whether a call need not wait in line: to end a child that is on its way up, or that waits to be.
+// bypassesQueue reports whether c terminates a child that is starting or waiting to start. Such a
+// call is handled immediately.
 func (s *State) passes(c Call) bool {
 	e := s.index[join(s.path, c.Name)]
 	return c.Verb == TerminateChild && e != nil && (e.status == Starting || e.status == Waiting)
 }
 
-// serve answers the calls in line as far as the operation lets it.
+// serve handles queued calls until the supervisor is busy again.
 func (s *State) serve() {
 	for len(s.line) > 0 && s.life == up && !s.busy() {
 		c := s.line[0]
@@ -71,7 +73,7 @@ func (s *State) handle(c Call) {
 	}
 }
 
-// startChild adds a child at the end of the list and starts it; the call is answered when it is ready.
+// startChild appends a child and starts it. The reply is sent when the child is ready.
 func (s *State) startChild(c Call, e *entry) {
 	switch {
 	case e != nil && e.alive:
@@ -97,7 +99,8 @@ func (s *State) startChild(c Call, e *entry) {
 	s.begin(e)
 }
 
-// childOf is the child that a start_child asks for: of a simple supervisor, its template under another name.
+// childOf returns the child spec for a StartChild call. A SimpleOneForOne supervisor uses a renamed
+// copy of its template.
 func (s *State) childOf(c Call) (*Child, *BadSpec) {
 	if s.simple() {
 		if len(c.Child.unread) > 0 {
@@ -115,11 +118,12 @@ func (s *State) childOf(c Call) (*Child, *BadSpec) {
 	return &child, checkChild(&child, s.spec, s.ledger.names)
 }
 
-// terminateChild stops a child, or what would start it. The call is answered when the child is down.
+// terminateChild stops a child or cancels its pending start. The reply is sent when the child is
+// down.
 func (s *State) terminateChild(c Call, e *entry) {
 	switch {
 	case e == nil && s.simple() && s.ledger.epochs[join(s.path, c.Name)] > 0:
-		s.answer(c, Answer{OK: true}) // was an instance once
+		s.answer(c, Answer{OK: true}) // The instance has already exited.
 		return
 	case e == nil:
 		s.answer(c, Answer{Word: "not_found"})
@@ -144,7 +148,7 @@ func (s *State) terminateChild(c Call, e *entry) {
 	}
 }
 
-// terminated answers those who asked for the end of e.
+// terminated completes the TerminateChild calls that were waiting for e to exit.
 func (s *State) terminated(e *entry) {
 	enders := e.enders
 	e.enders, e.todo, e.late, e.member = nil, false, false, false
@@ -161,7 +165,7 @@ func (s *State) terminated(e *entry) {
 	}
 }
 
-// again starts a child that is down (restart_child), or forgets it (delete_child).
+// restartOrDelete handles RestartChild and DeleteChild, both of which require a stopped child.
 func (s *State) again(c Call, e *entry) {
 	switch {
 	case s.simple():
@@ -181,7 +185,7 @@ func (s *State) again(c Call, e *entry) {
 	}
 }
 
-// answerUp answers the call that was bringing e up, if one was.
+// answerStart replies to the call that started e, if any.
 func (s *State) answerUp(e *entry, a Answer) {
 	if e.by == nil {
 		return
@@ -196,7 +200,7 @@ func (s *State) answer(c Call, a Answer) {
 	s.do(Action{Do: DoReply, Tag: c.Tag, Answer: a, Line: line})
 }
 
-// refuseAll answers every call that is not answered yet, in order of arrival: the supervisor is going down.
+// refuseAll fails all pending calls, in order of arrival, because the supervisor is stopping.
 func (s *State) refuseAll() {
 	open := s.line
 	s.line = nil

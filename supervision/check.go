@@ -5,45 +5,46 @@ import (
 	"time"
 )
 
-// Names says how far the uniqueness of names reaches. It is asked by the check of specs and of start_child, and by nothing
-// else in a decision.
+// Names is the scope within which child names must be unique. It affects only the validation of
+// specs and of StartChild calls.
 type Names uint8
 
-// How far a name is unique.
+// The uniqueness scopes for child names.
 const (
-	Siblings Names = iota + 1 // within its supervisor: the living tree, where the path is the name
-	TreeWide                  // in the whole tree: scripts, where a command names a child without its path
+	Siblings Names = iota + 1 // unique within one supervisor; used by Start
+	TreeWide                  // unique in the whole tree; used by test scripts, which omit paths
 )
 
-// BadSpec is a mistake of a specification. Mistakes are in the order of the search: the supervisor's own fields, then child by
-// child, and below a child that is a supervisor before the next. A call is told the first.
+// BadSpec identifies an invalid field of a supervisor or child. Validation checks a supervisor's
+// own fields first and then its children, depth first. Start reports all errors; a call reports
+// only the first.
 type BadSpec struct{ Name, Field string }
 
-// wanted is what the fields of a spec may be.
+// validValues describes the accepted values of each field, for error messages.
 var wanted = map[string]string{
-	"strategy": "one of the four", "intensity": "0 or more", "period": "more than 0",
-	"auto_shutdown": "never, any or all significant; never for a simple one", "budget": "of the root only, starts and within more than 0, or none",
-	"children":  "no more than 256 supervisors below each other; of a simple one, exactly one, that is none",
+	"strategy": "one_for_one, rest_for_one, one_for_all or simple_one_for_one", "intensity": "0 or more", "period": "more than 0",
+	"auto_shutdown": "never, any_significant or all_significant (only never with simple_one_for_one)", "budget": "no budget, or positive Starts and Within on the root supervisor",
+	"children":  "at most 256 nested supervisors, and exactly one worker with simple_one_for_one",
 	"duplicate": "a name that no sibling has", "name": "1 to 64 letters, digits, '_', '-', '.'", "restart": "permanent, transient or temporary",
-	"significant": "a child that is not permanent, below an auto_shutdown", "shutdown": "0 or more, or brutal, but for a supervisor",
-	"start_timeout": "more than 0", "class": "one of the five; plain for a supervisor", "ready": "not by itself but for plain",
+	"significant": "a non-permanent child of a supervisor that has auto_shutdown enabled", "shutdown": "0 or more, or Brutal (workers only)",
+	"start_timeout": "more than 0", "class": "plain, feed, strategy, orders or risk (only plain for a supervisor)", "ready": "manual readiness unless the class is plain",
 	"backoff": "0 < base <= cap and reset > 0, or none", "watchdog": "0 or more", "recorder": "a power of two up to 65536, 0 or none",
-	"start": "a Start function, or a supervisor",
+	"start": "exactly one of Start and Sub",
 }
 
-// Error names the child or supervisor, its field, and what that may be.
+// Error returns the name of the child or supervisor, the invalid field and its accepted values.
 func (b *BadSpec) Error() string {
 	return fmt.Sprintf("%s: %s, want %s", b.Name, b.Field, wanted[b.Field])
 }
 
-// check walks a spec and lists its mistakes, in the order of the search.
+// check collects the validation errors of a spec, depth first.
 type check struct {
 	names Names
-	seen  map[string]bool // under TreeWide
+	seen  map[string]bool // names seen so far; used with TreeWide
 	bad   []*BadSpec
 }
 
-// checkTree lists all mistakes of root and all below it.
+// checkTree returns all validation errors of root and its descendants.
 func checkTree(root *Spec, names Names) []*BadSpec {
 	c := check{names: names, seen: map[string]bool{}}
 	if !nests(root, 0) {
@@ -58,7 +59,8 @@ func checkTree(root *Spec, names Names) []*BadSpec {
 	return c.bad
 }
 
-// checkChild is the first mistake of a child that comes by call, without regard to the names of others.
+// checkChild returns the first validation error of a dynamically added child. It does not compare
+// the name with those of existing children.
 func checkChild(ch *Child, sup *Spec, names Names) *BadSpec {
 	c := check{names: names, seen: map[string]bool{}}
 	if ch.Sub != nil && !nests(ch.Sub, 1) {
@@ -71,7 +73,7 @@ func checkChild(ch *Child, sup *Spec, names Names) *BadSpec {
 	return c.bad[0]
 }
 
-// nests reports whether supervisors stand no deeper below s than can be written down, which one that holds itself does not.
+// depthOK reports whether s is nested less than nestMax deep. It is false for a cyclic spec.
 func nests(s *Spec, depth int) bool {
 	if depth >= nestMax {
 		return false
@@ -117,7 +119,7 @@ func (c *check) sup(name string, s *Spec, root bool) {
 	}
 }
 
-// child checks one child without regard to the names of others.
+// child validates one child. The caller checks for duplicate names.
 func (c *check) child(ch *Child, sup *Spec) {
 	sub := ch.Sub != nil
 	for _, f := range []struct {
@@ -160,7 +162,7 @@ func validName(s string) bool {
 	return true
 }
 
-// filled is s with the zero values of its children replaced by what a living tree presumes.
+// withDefaults returns a copy of s with defaults applied to all of its descendants.
 func filled(s Spec) Spec {
 	kids := make([]Child, len(s.Children))
 	for i, c := range s.Children {

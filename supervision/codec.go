@@ -10,29 +10,30 @@ import (
 	"time"
 )
 
-// errCodec is why bytes are no record of a decision.
-var errCodec = errors.New("supervision: not a record of decisions")
+// errCodec is wrapped by all errors from decoding a journal record.
+var errCodec = errors.New("supervision: invalid decision journal record")
 
-// codec writes values behind buf, or reads them off its head. One description of a value serves both ways, so that they cannot
-// part. Numbers are varints, texts and lists have their length before them. Times are counted from base, the first decision
-// of the tree, by the monotonic clock where there is one: a clock that is set does not change what a replay decides.
+// codec encodes or decodes journal records. Each type has one function for both directions, so the
+// two cannot diverge. Integers are varints; strings and lists are length-prefixed. Times are
+// monotonic offsets from base, the time of the tree's first decision, so wall clock adjustments do
+// not affect replay.
 type codec struct {
 	buf     []byte
 	reading bool
-	err     error // the first mistake; nothing is read behind it
+	err     error // first decoding error; nothing is read after it
 	base    time.Time
 
 	depth   int
-	specs   []*Spec       // read so far, by number
-	numbers map[*Spec]int // written so far
+	specs   []*Spec       // specs decoded so far, by number
+	numbers map[*Spec]int // numbers of the specs encoded so far
 	made    int
-	hint    int // where the next child of a supervisor is looked for
+	hint    int // index at which childIndex starts its next search
 }
 
-// nestMax is how deep supervisors may stand below each other in what is read.
+// nestMax is the maximum nesting depth of supervisors.
 const nestMax = 256
 
-// fresh begins to write, into the same memory.
+// reset prepares the codec to encode a new value, reusing its buffer.
 func (c *codec) fresh() {
 	c.buf, c.depth, c.made = c.buf[:0], 0, 0
 	clear(c.numbers)
@@ -45,15 +46,15 @@ func (c *codec) fail(format string, a ...any) {
 	}
 }
 
-// end wants that nothing is left.
+// end returns the first decoding error. Trailing bytes are an error.
 func (c *codec) end() error {
 	if c.err == nil && len(c.buf) > 0 {
-		c.fail("%d bytes are left behind its end", len(c.buf))
+		c.fail("%d trailing bytes", len(c.buf))
 	}
 	return c.err
 }
 
-// count is a number that is not negative.
+// uvarint encodes or decodes an unsigned integer.
 func count[T ~uint8 | ~uint64](c *codec, v *T) {
 	if !c.reading {
 		c.buf = binary.AppendUvarint(c.buf, uint64(*v))
@@ -61,13 +62,13 @@ func count[T ~uint8 | ~uint64](c *codec, v *T) {
 	}
 	n, size := binary.Uvarint(c.buf)
 	if size <= 0 || n > uint64(^T(0)) {
-		c.fail("a number is cut short or too large")
+		c.fail("truncated or out-of-range integer")
 		return
 	}
 	c.buf, *v = c.buf[size:], T(n)
 }
 
-// whole is any number.
+// varint encodes or decodes a signed integer.
 func whole[T ~int | ~int64](c *codec, v *T) {
 	if !c.reading {
 		c.buf = binary.AppendVarint(c.buf, int64(*v))
@@ -75,19 +76,19 @@ func whole[T ~int | ~int64](c *codec, v *T) {
 	}
 	n, size := binary.Varint(c.buf)
 	if size <= 0 {
-		c.fail("a number is cut short or too large")
+		c.fail("truncated or out-of-range integer")
 		return
 	}
 	c.buf, *v = c.buf[size:], T(n)
 }
 
-// bits are 8 bytes as they are.
+// fixed64 encodes or decodes 8 little-endian bytes.
 func (c *codec) bits(v *uint64) {
 	switch {
 	case !c.reading:
 		c.buf = binary.LittleEndian.AppendUint64(c.buf, *v)
 	case len(c.buf) < 8:
-		c.fail("8 bytes are wanted, %d are left", len(c.buf))
+		c.fail("need 8 bytes, have %d", len(c.buf))
 	default:
 		*v, c.buf = binary.LittleEndian.Uint64(c.buf), c.buf[8:]
 	}
@@ -100,7 +101,7 @@ func (c *codec) flag(v *bool) {
 	case !c.reading:
 		c.buf = append(c.buf, 0)
 	case len(c.buf) == 0 || c.buf[0] > 1:
-		c.fail("a yes or no is missing")
+		c.fail("missing or invalid boolean")
 	default:
 		*v, c.buf = c.buf[0] == 1, c.buf[1:]
 	}
@@ -113,7 +114,7 @@ func text[T ~string](c *codec, v *T) {
 	case !c.reading:
 		c.buf = append(c.buf, *v...)
 	case n > uint64(len(c.buf)):
-		c.fail("a text of %d bytes is wanted, %d are left", n, len(c.buf))
+		c.fail("string needs %d bytes, have %d", n, len(c.buf))
 	default:
 		*v, c.buf = T(c.buf[:n]), c.buf[n:]
 	}
@@ -138,7 +139,8 @@ func (c *codec) float(v *float64) {
 	*v = math.Float64frombits(n)
 }
 
-// list is a slice. What is read grows with what is there, so that a wrong length costs nothing.
+// list encodes or decodes a slice. Decoding appends one element at a time, so a corrupt length
+// cannot cause a large allocation.
 func list[T any](c *codec, v *[]T, each func(*T)) {
 	n := uint64(len(*v))
 	count(c, &n)
@@ -155,7 +157,7 @@ func list[T any](c *codec, v *[]T, each func(*T)) {
 	}
 }
 
-// table is a map, in the order of its keys.
+// table encodes or decodes a map, in sorted key order.
 func table[V any](c *codec, v *map[string]V, each func(*V)) {
 	keys := slices.Sorted(maps.Keys(*v))
 	list(c, &keys, func(key *string) {

@@ -2,39 +2,39 @@ package supervision
 
 import "time"
 
-// State is one supervisor as a value: its list of children, the window of its restarts, the operation it is in, and the calls
-// in line. It is changed by Decide alone, and by nothing that happens meanwhile: it holds no clock, no lock and no goroutine.
-// It is not safe for concurrent use.
+// State is the state machine of one supervisor: its children, recent restarts, current operation
+// and queued calls. It changes only in Decide and uses no clock, lock or goroutine. It is not safe
+// for concurrent use.
 type State struct {
 	spec   *Spec
 	path   string // "" is the root
 	epoch  uint64
 	ledger *Ledger
-	budget bool // restarts ask the tree's budget for a place
+	budget bool // restarts need a slot in the tree's restart budget
 
 	life   life
-	frozen bool // the tree is going down
-	told   bool // to stop, from above
-	booted bool // all children in the list have been ready once
+	frozen bool // the tree is shutting down
+	told   bool // the parent has asked this supervisor to stop
+	booted bool // the initial startup has completed
 	reason Reason
-	failed Failed // the start that made the boot fail
+	failed Failed // the child failure that aborted startup
 
 	kids     []*entry // in start order
-	blocks   []*block // the same, as snapshots show them
+	blocks   []*block // the same children, grouped for snapshots
 	index    map[string]*entry
-	window   []time.Time // when restarts were granted
+	window   []time.Time // times of recent restarts
 	op       operation
-	line     []Call // calls that wait for the operation
-	timer    uint64 // the last timer's number
-	deadline uint64 // the timer of all instances of a simple supervisor that closes
-	last     uint64 // the last call's place in the order of arrival
+	line     []Call // calls waiting for the current operation to finish
+	timer    uint64 // number of the most recent timer
+	deadline uint64 // stop timer shared by all SimpleOneForOne instances
+	last     uint64 // sequence number of the most recent call
 
 	at   At
 	out  []Action
-	view *Supervisor // as last shown; nil when something may have changed
+	view *Supervisor // cached snapshot; nil if stale
 }
 
-// life is how far a supervisor has come.
+// lifecycle is a supervisor's progress from creation to termination.
 type life uint8
 
 const (
@@ -45,26 +45,27 @@ const (
 	over
 )
 
-// operation is a walk over several children: the boot, or the restart of a group. The children it has still to start are
-// those with entry.todo, in list order.
+// operation is a multi-child procedure: the initial startup or a group restart. It starts the
+// children that have entry.todo set, in list order.
 type operation struct {
 	part part
-	x    *entry // over whom the group is restarted; nil at boot
-	cur  *entry // the one that is starting now: the next waits until it is ready
+	x    *entry // child whose failure caused the group restart; nil at startup
+	cur  *entry // child now starting; the next waits until it is ready
 }
 
-// part is what an operation is doing. The zero part is that there is no operation.
+// opStep is the current step of an operation. The zero value means that none is in progress.
 type part uint8
 
 const (
 	idle     part = iota
-	stopping      // the live members, in reverse, one by one
-	pausing       // backoff, then a place in the budget
-	starting      // the members, in order, each when the one before is ready
+	stopping      // stopping the group's children one at a time, in reverse
+	pausing       // waiting for the backoff, then for a restart budget slot
+	starting      // starting the group's children one at a time, in order
 )
 
-// NewState returns the supervisor that runs spec under path ("" for the root) as incarnation epoch. The ledger is shared by
-// all supervisors of a tree; budget says that restarts have to ask for a place. Spec is read and never written.
+// NewState returns the state of a supervisor with the given path ("" for the root) and epoch. All
+// supervisors of a tree share one ledger. If budget is true, each restart emits DoClaim and waits
+// for Granted. The spec is not modified.
 func NewState(spec *Spec, path string, epoch uint64, ledger *Ledger, budget bool) *State {
 	s := &State{spec: spec, path: path, epoch: epoch, ledger: ledger, budget: budget, index: map[string]*entry{}}
 	if spec.Strategy == SimpleOneForOne {
@@ -76,9 +77,9 @@ func NewState(spec *Spec, path string, epoch uint64, ledger *Ledger, budget bool
 	return s
 }
 
-// Decide takes one input and returns what is to be done about it, in order. It is the only way a State changes. It never
-// panics, on any input in any state: an input that is late (of an earlier epoch, a timer that was disarmed) changes nothing.
-// The slice belongs to the State and is good until the next Decide.
+// Decide applies one input and returns the actions to perform, in order. It never panics. Stale
+// inputs, such as those for an earlier epoch or a cancelled timer, are ignored. The returned slice
+// is valid until the next call.
 func (s *State) Decide(in Input, at At) []Action {
 	s.at, s.out, s.view = at, s.out[:0], nil
 	switch in := in.(type) {
@@ -119,7 +120,6 @@ func (s *State) Decide(in Input, at At) []Action {
 	return s.out
 }
 
-// onExited decides what the end of an incarnation means.
 func (s *State) onExited(e *entry, reason Reason) {
 	if e == nil {
 		return
@@ -128,7 +128,7 @@ func (s *State) onExited(e *entry, reason Reason) {
 	s.gone(e, reason)
 }
 
-// onHung leaves an incarnation that hangs. It is fenced, so whatever it still does has no effect.
+// onHung abandons a hung worker. The worker is fenced, so it has no external effect if it resumes.
 func (s *State) onHung(e *entry) {
 	if e == nil || e.child.Sub != nil {
 		return
@@ -144,8 +144,8 @@ func (s *State) onHung(e *entry) {
 	s.gone(e, reason)
 }
 
-// onEnding asks the parts that are left of a child that is ending by itself to stop, inside its Shutdown. What it is ending
-// with stays the reason.
+// onEnding handles the exit of a child's actor or of one Run function by stopping the rest of the
+// child. The first exit determines the reason.
 func (s *State) onEnding(e *entry, reason Reason) {
 	if e == nil || e.status == Stopping || e.ending != "" {
 		return
@@ -160,8 +160,8 @@ func (s *State) onEnding(e *entry, reason Reason) {
 	s.do(Action{Do: DoStop, Path: e.path, Epoch: e.epoch})
 }
 
-// gone takes note that e has no incarnation any more. The order of the cases is the order of the rules: what was asked of
-// the child comes before what it did.
+// afterExit decides what follows the exit or abandonment of e. The order of the cases matters: a
+// requested stop takes precedence over the child's own exit reason.
 func (s *State) gone(e *entry, reason Reason) {
 	own := e.status != Stopping
 	e.end, e.endAt = reason, s.at.Now
@@ -175,7 +175,7 @@ func (s *State) gone(e *entry, reason Reason) {
 		s.closeNext()
 	case len(e.enders) > 0:
 		s.terminated(e)
-	case e.late: // told to stop because it was not ready in time
+	case e.late: // It was stopped for exceeding its StartTimeout.
 		e.late = false
 		s.startFailed(e, Failed{Reason: NotReady})
 	case e.member && s.op.part == stopping:
@@ -194,7 +194,7 @@ func (s *State) gone(e *entry, reason Reason) {
 	}
 }
 
-// ended takes note of an end for good, which may shut the supervisor down with it.
+// ended handles a child that will not be restarted, which may trigger AutoShutdown.
 func (s *State) ended(e *entry) {
 	s.retire(e)
 	if !e.child.Significant || !s.significant() {
@@ -204,7 +204,7 @@ func (s *State) ended(e *entry) {
 	s.giveUp(ShutdownEnd)
 }
 
-// significant reports whether the end of a significant child, just now, shuts the supervisor down.
+// significant reports whether AutoShutdown applies now that a significant child has exited.
 func (s *State) significant() bool {
 	switch s.spec.AutoShutdown {
 	case AnySignificant:
@@ -221,8 +221,8 @@ func (s *State) significant() bool {
 	return false
 }
 
-// giveUp ends the supervisor for a reason of its own. The root's end is the tree's: its phases run while the children live,
-// and then it is told to stop.
+// giveUp shuts the supervisor down without a request from its parent. A running root first has the
+// tree run its shutdown phases, while the children are still alive.
 func (s *State) giveUp(reason Reason) {
 	if s.path == "" && s.life == up {
 		s.reason = reason

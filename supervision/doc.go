@@ -1,8 +1,15 @@
-// Package supervision decides what the end of a part means, and carries it out: it starts children in order, each when the
-// one before is ready, restarts them within an intensity, and when it can no longer help it gives up upward until the root
-// shuts the tree. It keeps promise P8 (let it crash) and, by order, readiness and fencing, the ground under P1, P2, P3 and P7.
+// Package supervision provides Erlang/OTP-style supervision trees for actors and goroutines.
 //
-// Every decision is a pure function of state and input (promise P9): State.Decide is one supervisor, and the scripts of
-// testdata and the living tree run the same one. The package never restarts an incarnation in place, never waits without an
-// end, never kills a goroutine (what does not end is fenced and left), and never lets two unfenced incarnations of a name be.
+// Describe a tree with [Spec] and [Child], and run it with [Start]. A supervisor starts its
+// children in order, each after the previous one is ready, and restarts those that fail. If it
+// exceeds its restart limit, it fails in turn. When the root fails, the tree runs its shutdown
+// phases and stops.
+//
+// Each run of a child is an incarnation, numbered by an epoch. Go cannot kill a goroutine, so an
+// incarnation that does not stop in time is abandoned and fenced: its [StartContext.Fence] check
+// fails from then on. A child must check its fence before each external side effect. At most one
+// incarnation of a child is unfenced at any time.
+//
+// Every decision is a deterministic function of state and input (see [State.Decide]), so decisions
+// can be recorded in a [Journal] and replayed.
 package supervision

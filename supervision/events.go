@@ -6,46 +6,47 @@ import (
 	"github.com/failshut/failshut/actors"
 )
 
-// Events are hooks, for metrics, logs and the roster of who is told. A nil hook is skipped. They are called by the tree in the
-// order of its decisions, after the snapshot that shows them, must not block, and must not wait for the tree; a panic in one
-// is caught and logged, and silences no other.
+// Events holds optional hooks for metrics and logging. The tree calls them in decision order, after
+// publishing the snapshot that reflects the decision. Hooks must not block or wait for the tree. A
+// panic in a hook is logged and does not affect other hooks.
 type Events struct {
-	Decision  func(at time.Time, d Decision)                          // every line of the trace
-	Ended     func(End)                                               // a part of a child has ended
-	Ready     func(path string, epoch uint64, took time.Duration)     // since its start
-	Stopped   func(path string, epoch uint64, took time.Duration)     // since it was told to
-	Held      func(path string, waiting int)                          // by the budget, waiting in all
-	Escalated func(sup, child string)                                 // sup gave up over child ("" when it broke itself)
-	GaveUp    func(path string, times int)                            // a roster leaves a child down
-	Zombie    func(path string, epoch uint64, cause Reason)           // left
-	Late      func(path string, epoch uint64)                         // ended after all
-	Phase     func(name string, ok bool, why Reason, d time.Duration) // a phase is over
-	Unstopped func([]Incarnation)                                     // at the end of the tree
+	Decision  func(at time.Time, d Decision)                          // called for every trace line
+	Ended     func(End)                                               // an actor, Start or Run function exited
+	Ready     func(path string, epoch uint64, took time.Duration)     // a child became ready; took is its startup time
+	Stopped   func(path string, epoch uint64, took time.Duration)     // a child stopped; took counts from the stop request
+	Held      func(path string, waiting int)                          // the budget delayed a restart; waiting is the queue length
+	Escalated func(sup, child string)                                 // sup failed because of child ("" if sup itself crashed)
+	GaveUp    func(path string, times int)                            // a Roster stopped restarting a child
+	Zombie    func(path string, epoch uint64, cause Reason)           // a child was abandoned while still running
+	Late      func(path string, epoch uint64)                         // an abandoned child finally exited
+	Phase     func(name string, ok bool, why Reason, d time.Duration) // a shutdown phase finished
+	Unstopped func([]Incarnation)                                     // abandoned children outlived the tree
 
-	JournalDropped func(n int)     // decisions that the journal had no room for; a replay misses them
-	JournalDead    func(err error) // once: no decision is written any more; the tree goes on
+	JournalDropped func(n int)     // the journal queue was full and n decisions were lost
+	JournalDead    func(err error) // journaling failed permanently; the tree keeps running
 }
 
-// End is how a part of a child ended.
+// End describes the exit of a child's actor, Start function or Run function.
 type End struct {
 	Path        string
 	Epoch       uint64
-	Part        string // "" is its actor, "start" its Start function, else a Run function
+	Part        string // "" for the actor, "start" for the Start function, otherwise a Run function
 	Reason      actors.Reason
 	Err         error
-	Stack       []byte          // of a panic or Goexit; 64 KiB at most
-	MessageType string          // what was handled then
-	Fingerprint uint64          // of that message; 0 is none
+	Stack       []byte          // stack trace of a panic or Goexit, at most 64 KiB
+	MessageType string          // type of the message being handled
+	Fingerprint uint64          // fingerprint of that message, or 0
 	Recent      []actors.Record // the last messages of an actor that failed or hung, oldest first
 	Uptime      time.Duration
-	Late        bool // it had been left before
+	Late        bool // the child had already been abandoned
 }
 
-// watch turns decisions into hooks, which are called later: what it notes is noted at once.
+// hookTracker turns decisions into deferred Events calls and measures the durations that they
+// report.
 type watch struct {
 	e     Events
-	began map[Incarnation]time.Time // start
-	told  map[Incarnation]time.Time // stop
+	began map[Incarnation]time.Time // start times
+	told  map[Incarnation]time.Time // times of stop requests
 	phase time.Time
 }
 
@@ -53,7 +54,8 @@ func newWatch(e Events) *watch {
 	return &watch{e: e, began: map[Incarnation]time.Time{}, told: map[Incarnation]time.Time{}}
 }
 
-// tell is one call of a hook on the list of what is to be called. Each is a call of its own: one that panics silences no other.
+// appendHook queues call if its hook is set. Hooks are queued separately so that a panic in one
+// does not skip the others.
 func tell(later []func(), hook bool, call func()) []func() {
 	if !hook {
 		return later
@@ -61,7 +63,8 @@ func tell(later []func(), hook bool, call func()) []func() {
 	return append(later, call)
 }
 
-// decision adds the hooks for one line to those that are to be called. held is how many wait for the budget.
+// decision appends the hook calls for d to later. held is the number of restarts waiting for the
+// budget.
 func (w *watch) decision(later []func(), at time.Time, d Decision, held int) []func() {
 	e := &w.e
 	if e.Decision != nil {

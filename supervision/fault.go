@@ -11,31 +11,35 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// Fault is something that a drill does to a child. The zero Fault is none, and refused.
+// Fault is a failure that Tree.Inject can cause in a child. The zero value is invalid.
 type Fault uint32
 
-// The faults that can be injected. What is said of an actor holds for the Run functions of a child without one, which take
-// the fault in their return: the call of its Outside that each is in, or its next, ends with the cause of its ctx. One that
-// heeds neither is abandoned after the child's Shutdown. A child that has neither just ends with the reason.
+// The faults that can be injected. If the child has no actor, the fault applies to its Run
+// functions: their context is cancelled, and the fault occurs when they return. A Run function that
+// ignores the cancellation is abandoned after the child's Shutdown timeout. A child with neither an
+// actor nor a Run function simply exits with the corresponding reason.
 const (
-	// Panic makes the child's actor panic at its next message. A supervisor breaks itself.
+	// Panic makes the child's actor panic at its next message. Injected into a supervisor, it
+	// crashes the supervisor.
 	Panic Fault = iota + 1
 	// Fail makes the child's actor return an error at its next message.
 	Fail
-	// PanicRun is Panic for the Run functions of a child that has an actor too.
+	// PanicRun makes the child's Run functions panic, even if the child has an actor.
 	PanicRun
-	// Goexit ends the goroutine under the actor at its next message.
+	// Goexit makes the actor call runtime.Goexit at its next message.
 	Goexit
-	// Hang blocks the actor in its next message until Release; then the message is handled, by one that was left long ago if
-	// a watchdog looked. It is refused under the deterministic dispatch, which would hang with it.
+	// Hang blocks the actor at its next message until Tree.Release is called. The actor then
+	// handles the message, even if the watchdog has abandoned it. Hang is rejected under
+	// deterministic dispatch, where it would block the whole system.
 	Hang
-	// NilMap makes the actor write to a nil map at its next message, and Runtime index a slice out of its range.
+	// NilMap makes the actor write to a nil map at its next message. Runtime causes an
+	// index-out-of-range panic instead.
 	NilMap
 	Runtime
-	// PanicStart makes the next Start function of the child panic. It ends nothing by itself.
+	// PanicStart makes the child's next start panic. It does not affect the running child.
 	PanicStart
-	// PanicStop makes the present incarnation panic when it is stopped: the actor when it is told so, the Run functions
-	// behind their return.
+	// PanicStop makes the running child panic when it is stopped: the actor in its Stopping hook,
+	// and Run functions after they return.
 	PanicStop
 	faultEnd
 )
@@ -44,31 +48,31 @@ var faultNames = [...]string{
 	"", "panic", "fail", "panic_run", "goexit", "hang", "nil_map", "runtime", "panic_start", "panic_stop",
 }
 
-// String returns the name of f, "invalid" for a value that is none.
+// String returns the name of f, or "invalid".
 func (f Fault) String() string { return nameOf(faultNames[:], int(f)) }
 
-// errInjected is what an injected fault says.
-var errInjected = errors.New("supervision: fault injected by a drill")
+// errInjected is the error or panic value of an injected fault.
+var errInjected = errors.New("supervision: injected fault")
 
-// drills are the faults of a tree that wait for something: for the next start of a child, or to be released.
+// faultInjector holds the faults that are waiting for a child's next start or for Release.
 type drills struct {
-	starts sync.Map // by path
+	starts sync.Map // pending PanicStart faults, by path
 
 	mu   sync.Mutex
 	hold chan struct{} // closed by Release
 }
 
-// Inject does a fault to the present incarnation of the child at path; a supervisor ("" is the root) takes Panic only. It is
-// for drills and tests: a node has no way to it unless it is built with one. What it costs when it is not used is one atomic
-// load a message. ErrNotFound when there is no such incarnation, ErrFault when that child cannot have it. Safe for any number
-// of goroutines; the fault itself happens later.
+// Inject schedules a fault in the running child at path, for tests and failure drills. A supervisor
+// ("" is the root) accepts only Panic. Inject returns ErrNotFound if the child is not running and
+// ErrFault if the fault does not apply to it. It is safe for concurrent use and does not wait for
+// the fault to occur.
 func (t *Tree) Inject(path string, f Fault) error {
 	if f == 0 || f >= faultEnd {
 		return fmt.Errorf("%w: %d", ErrFault, f)
 	}
 	if _, ok := t.Snapshot().Sup(path); ok {
 		if f != Panic {
-			return fmt.Errorf("%w: %s for a supervisor, %q", ErrFault, f, path)
+			return fmt.Errorf("%w: %s: %q is a supervisor and accepts only panic", ErrFault, f, path)
 		}
 		t.post(supCrash{path})
 		return nil
@@ -81,9 +85,9 @@ func (t *Tree) Inject(path string, f Fault) error {
 	acts, runs := b.has()
 	switch {
 	case f == Hang && t.sys.Deterministic():
-		return fmt.Errorf("%w: %s under the deterministic dispatch, %s", ErrFault, f, path)
+		return fmt.Errorf("%w: %s in %s would block the deterministic dispatcher", ErrFault, f, path)
 	case (f == Hang || f == PanicStop) && !acts && !runs:
-		return fmt.Errorf("%w: %s for a child without a part, %s", ErrFault, f, path)
+		return fmt.Errorf("%w: %s: %s has no actor or Run function", ErrFault, f, path)
 	case f == PanicStart:
 		t.drills.starts.Store(path, f)
 	case f == PanicStop:
@@ -96,7 +100,7 @@ func (t *Tree) Inject(path string, f Fault) error {
 	return nil
 }
 
-// Release lets go on whatever hangs by a drill now.
+// Release unblocks every child that is currently blocked by an injected Hang.
 func (t *Tree) Release() {
 	d := &t.drills
 	d.mu.Lock()
@@ -107,7 +111,7 @@ func (t *Tree) Release() {
 	}
 }
 
-// released is closed at the next Release.
+// released returns a channel that the next Release closes.
 func (d *drills) released() <-chan struct{} {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -117,7 +121,8 @@ func (d *drills) released() <-chan struct{} {
 	return d.hold
 }
 
-// strike does a fault to whoever calls it. Nil says that it may go on.
+// trigger causes the fault on the calling goroutine. If it returns nil, the caller continues
+// normally.
 func (d *drills) strike(f Fault) error {
 	switch f {
 	case Panic, PanicRun, PanicStart, PanicStop:
@@ -138,10 +143,11 @@ func (d *drills) strike(f Fault) error {
 	return nil
 }
 
-// written writes to a map: where the compiler and its helpers do not see that there is none.
+// writeToMap is a separate function so that static analysis does not flag the deliberate nil map
+// write.
 func written(m map[Fault]string, f Fault) { m[f] = f.String() }
 
-// reason is how a child ends by a fault in its Run functions.
+// reason returns the exit reason of a child whose Run functions fail with f.
 func (f Fault) reason() Reason {
 	switch f {
 	case Fail:
@@ -155,20 +161,20 @@ func (f Fault) reason() Reason {
 	return Crashed
 }
 
-// has reports whether the child has an actor, and whether it has run anything.
+// hasParts reports whether the child has an actor and whether it has registered any Run function.
 func (b *Birth) has() (actor, runs bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.actor != nil, b.parts > 0 || len(b.runs) > 0
 }
 
-// drill breaks the Run functions of a child.
+// runFault is a request to inject a fault into a child's Run functions.
 type drill struct {
 	id    Incarnation
 	fault Fault
 }
 
-// drill carries one out: the parts are asked to stop, and each Run function breaks behind its return.
+// injectRunFault stops the child and makes each of its Run functions fail on return.
 func (k *keeper) drill(d drill) {
 	in := k.lives[d.id]
 	if in == nil || in.stopping || in.abandoned || in.first != "" || in.final != nil {
@@ -184,7 +190,7 @@ func (k *keeper) drill(d drill) {
 	k.decide(Ending{d.id.Path, d.id.Epoch, in.first})
 }
 
-// breakable is f, which breaks when it returns if a drill has asked for that.
+// withFaults wraps f so that any injected fault occurs after f returns.
 func (b *Birth) breakable(f func(ctx context.Context, out actors.Outside) error) func(ctx context.Context, out actors.Outside) error {
 	return func(ctx context.Context, out actors.Outside) error {
 		err := f(ctx, out)
@@ -198,8 +204,8 @@ func (b *Birth) breakable(f func(ctx context.Context, out actors.Outside) error)
 	}
 }
 
-// specFor is how the actor of a child is spawned: with a place for a fault in front of its handler, which costs one atomic
-// load a message.
+// specFor returns the default spec for a child's actor. Support for fault injection costs one
+// atomic load per message.
 func specFor[M any](b *Birth, a actors.Actor[M]) actors.Spec[M] {
 	sp := actors.Spec[M]{
 		Life: b.life, Name: b.life.Name(), Class: b.class, Box: mailbox.DefaultConfig(string(b.class)),
@@ -211,13 +217,13 @@ func specFor[M any](b *Birth, a actors.Actor[M]) actors.Spec[M] {
 	return sp
 }
 
-// guarded is the actor of a child behind its fault.
+// faultableActor wraps a child's actor so that faults can be injected into it.
 type guarded[M any] struct {
 	b *Birth
 	a actors.Actor[M]
 }
 
-// Receive breaks if it is to, and hands the message on.
+// Receive triggers any pending fault and then forwards the message.
 func (g *guarded[M]) Receive(c *actors.Context[M], m M) error {
 	if g.b.fault.Load() != 0 {
 		if err := g.b.tree.drills.strike(Fault(g.b.fault.Swap(0))); err != nil {
@@ -227,7 +233,7 @@ func (g *guarded[M]) Receive(c *actors.Context[M], m M) error {
 	return g.a.Receive(c, m)
 }
 
-// Starting hands on to the actor, if it wants to know.
+// Starting calls the wrapped actor's Starting method, if it has one.
 func (g *guarded[M]) Starting(c *actors.Context[M]) error {
 	if s, ok := g.a.(actors.Starter[M]); ok {
 		return s.Starting(c)
@@ -235,7 +241,8 @@ func (g *guarded[M]) Starting(c *actors.Context[M]) error {
 	return nil
 }
 
-// Stopping breaks if it is to, and hands on to the actor, if it wants to know.
+// Stopping triggers a pending PanicStop, or calls the wrapped actor's Stopping method if it has
+// one.
 func (g *guarded[M]) Stopping(c *actors.Context[M], r actors.Reason) error {
 	if g.b.stops.Load() {
 		return g.b.tree.drills.strike(PanicStop)

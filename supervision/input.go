@@ -2,41 +2,45 @@ package supervision
 
 import "time"
 
-// At is what a decision may know besides its state and its input: the time, and one draw of chance, uniform in [0,1).
+// At holds the nondeterministic arguments of a decision: the current time and a random number,
+// uniform in [0,1).
 type At struct {
 	Now  time.Time
 	Draw float64
 }
 
-// Input is what can happen to a supervisor: a closed set. Path is the child's path from below the root, Epoch its
-// incarnation; an input of another epoch than the present one changes nothing.
+// Input is an event for State.Decide. Only this package implements it. In inputs about a child,
+// Path is relative to the root and Epoch identifies the incarnation. An input with a stale epoch is
+// ignored.
 type Input interface{ input() }
 
 type (
 	// Boot starts the children in the list for the first time.
 	Boot struct{}
-	// Begun tells that the init of a child that is a supervisor has returned, so that its own children are starting.
+	// Begun reports that a child supervisor has begun to start its own children.
 	Begun struct {
 		Path  string
 		Epoch uint64
 	}
-	// Started tells that a child's start returned nil; of a supervisor, that all its children are ready.
+	// Started reports that a worker's Start function returned nil, or that all children of a child
+	// supervisor are ready.
 	Started struct {
 		Path  string
 		Epoch uint64
 	}
-	// Ready tells that a child says it is ready, on some evidence.
+	// Ready reports that a child called StartContext.Ready.
 	Ready struct {
 		Path     string
 		Epoch    uint64
 		Evidence Evidence
 	}
-	// Ignored tells that a child's start asked to be left out.
+	// Ignored reports that a child's Start function returned ErrIgnore.
 	Ignored struct {
 		Path  string
 		Epoch uint64
 	}
-	// Failed tells that a child's start failed. Deepest and Why name the child below it that made it fail, if there is one.
+	// Failed reports that a child failed to start. If a descendant caused the failure, Deepest is
+	// its path and Why is its reason.
 	Failed struct {
 		Path    string
 		Epoch   uint64
@@ -44,42 +48,44 @@ type (
 		Deepest string
 		Why     Reason
 	}
-	// Exited tells that an incarnation has ended.
+	// Exited reports that a child has exited completely.
 	Exited struct {
 		Path   string
 		Epoch  uint64
 		Reason Reason
 	}
-	// Ending tells that a part of a child has ended, with Reason, and that other parts are still there: they are asked to
-	// stop, and Exited follows when the last is gone.
+	// Ending reports that a child's actor or one of its Run functions exited while others are still
+	// running. The supervisor stops the others, and Exited follows.
 	Ending struct {
 		Path   string
 		Epoch  uint64
 		Reason Reason
 	}
-	// Hung tells that a child was found hanging: in one message beyond its watchdog, or when it was to be killed.
+	// Hung reports that a child exceeded its Watchdog timeout or did not exit when killed.
 	Hung struct {
 		Path  string
 		Epoch uint64
 	}
-	// Fired tells that a timer which was armed is due.
+	// Fired reports that a timer has expired.
 	Fired struct{ Timer Timer }
-	// Granted tells that the tree's budget lets the restart of a child begin.
+	// Granted reports that the restart budget allows the child to restart.
 	Granted struct{ Path string }
-	// Call asks for a change of the children and is answered by a Reply that carries its Tag.
+	// Call is a request to add, stop, restart or delete a child. It results in a DoReply action
+	// with the same Tag.
 	Call struct {
 		Verb  Verb
 		Name  string
-		Child Child // of StartChild
+		Child Child // used only by StartChild
 		Tag   uint64
 
-		order uint64 // of arrival
+		order uint64 // sequence number, in order of arrival
 	}
-	// Stop tells the supervisor to stop its children in reverse and to end.
+	// Stop makes the supervisor stop its children in reverse order and exit.
 	Stop struct{}
-	// Crash tells that the supervisor itself broke: it stops its children and ends with the reason crash.
+	// Crash reports a failure of the supervisor itself. It stops its children and exits with
+	// Crashed.
 	Crash struct{}
-	// Freeze tells that the tree is going down: ends are recorded, nothing is restarted any more.
+	// Freeze disables restarts because the tree is shutting down. Exits are still recorded.
 	Freeze struct{}
 )
 
@@ -99,10 +105,10 @@ func (Stop) input()    {}
 func (Crash) input()   {}
 func (Freeze) input()  {}
 
-// Verb names a call. The zero Verb is invalid and answered so.
+// Verb is the operation that a Call requests. The zero value is invalid.
 type Verb uint8
 
-// The calls that change a supervisor's children, and the two that are the tree's own.
+// The operations on a supervisor's children. The unexported ones apply to the whole tree.
 const (
 	StartChild Verb = iota + 1
 	TerminateChild
@@ -114,56 +120,56 @@ const (
 
 var verbNames = [...]string{"", "start_child", "terminate_child", "restart_child", "delete_child", "start", "stop"}
 
-// String returns the verb as scripts write it, "invalid" for a value that is none.
+// String returns the name of v, such as "start_child", or "invalid".
 func (v Verb) String() string { return nameOf(verbNames[:], int(v)) }
 
-// TimerKind says what a timer is for.
+// TimerKind identifies the purpose of a timer.
 type TimerKind uint8
 
 // The timers of a supervisor, and those of a tree.
 const (
 	startTimer  TimerKind = iota + 1 // StartTimeout of a child
-	stopTimer                        // Shutdown of a child, or of all instances of a simple supervisor
-	waitTimer                        // backoff
+	stopTimer                        // Shutdown timeout of a child, or of all SimpleOneForOne instances
+	waitTimer                        // restart backoff
 	rootTimer                        // the root's own StartTimeout or Shutdown
-	budgetTimer                      // a place of the budget comes free
-	phaseTimer                       // a phase's timeout
+	budgetTimer                      // frees a restart budget slot
+	phaseTimer                       // timeout of a shutdown phase
 )
 
-// Timer names one timer that was armed. It is never used twice.
+// Timer identifies a timer started by DoArm. Values are never reused.
 type Timer struct {
 	Sup   string // path of the supervisor that armed it
-	Epoch uint64 // and its incarnation
-	Path  string // the child it is about; the supervisor's own where it is about all
+	Epoch uint64 // epoch of that supervisor
+	Path  string // path of the child, or of the supervisor if the timer covers all children
 	Kind  TimerKind
 	N     uint64
 }
 
-// Do says what an Action does. The zero Do is invalid.
+// Do is the kind of an Action. The zero value is invalid.
 type Do uint8
 
-// What a decision can ask for.
+// The kinds of Action. The comments refer to the Action's fields.
 const (
-	DoStart   Do = iota + 1 // start the incarnation Path#Epoch of Child
-	DoOpen                  // its start has returned: it may be told messages
-	DoReady                 // it is ready: it may act
-	DoStop                  // ask it to stop
-	DoKill                  // fence it at once; answered by Exited with killed, or by Hung
-	DoAbandon               // fence it and leave it (Reason is the cause)
-	DoArm                   // Timer fires in Delay
-	DoDisarm                // Timer does not fire any more
-	DoReply                 // Answer goes to the caller of Tag
-	DoEmit                  // Line is a line of the trace
-	DoClaim                 // ask the budget for a place for Path
-	DoUnclaim               // no longer
-	DoUp                    // the supervisor is started
-	DoDone                  // the supervisor is down, with Reason
-	DoTrip                  // the root gives up or shuts down, with Reason: phases, then its Stop
-	doPhase                 // run phase Path
-	doHalt                  // the tree is over, with exit code N of Line
+	DoStart   Do = iota + 1 // start Child with the given Path and Epoch
+	DoOpen                  // Start has returned: begin delivering messages
+	DoReady                 // the child is ready: allow external side effects
+	DoStop                  // ask the child to stop
+	DoKill                  // fence the child immediately, then report Exited (Killed) or Hung
+	DoAbandon               // fence the child and stop waiting for it, because of Reason
+	DoArm                   // start Timer, to fire after Delay
+	DoDisarm                // cancel Timer
+	DoReply                 // send Answer to the caller identified by Tag
+	DoEmit                  // add Line to the trace
+	DoClaim                 // request a restart budget slot for Path
+	DoUnclaim               // withdraw the DoClaim request for Path
+	DoUp                    // the supervisor has finished starting
+	DoDone                  // the supervisor has exited with Reason
+	DoTrip                  // the root is exiting with Reason: run the shutdown phases, then send it Stop
+	doPhase                 // run the shutdown phase named Path
+	doHalt                  // the tree has exited with code Line.N
 )
 
-// Action is one thing a decision asks for. They are carried out in order.
+// Action is a side effect requested by State.Decide. The caller must perform actions in order.
 type Action struct {
 	Do     Do
 	Path   string
@@ -175,5 +181,5 @@ type Action struct {
 	Line   Decision
 	Tag    uint64
 	Answer Answer
-	failed Failed // of DoDone before the supervisor was started
+	failed Failed // set with DoDone if the supervisor failed during startup
 }

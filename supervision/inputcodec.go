@@ -6,9 +6,9 @@ import (
 	"strconv"
 )
 
-// The kinds of inputs in a record. A number is never used again for another.
+// Input kinds as stored in the journal. The numbers must never change or be reused.
 const (
-	noInput uint8 = iota // one that a tree does not heed
+	noInput uint8 = iota // an input that the tree ignores
 	inTreeStart
 	inTreeStop
 	inTreeShutdown
@@ -62,7 +62,7 @@ func inputKind(in Input) uint8 {
 	return noInput
 }
 
-// as is an input of one type.
+// as encodes or decodes an input of concrete type T.
 func as[T Input](c *codec, v *Input, each func(*T)) {
 	in, _ := (*v).(T)
 	each(&in)
@@ -71,7 +71,7 @@ func as[T Input](c *codec, v *Input, each func(*T)) {
 	}
 }
 
-// input is any input of a tree; those that it does not heed are written as none.
+// input encodes or decodes any input. Inputs that the tree ignores are stored as noInput.
 func (c *codec) input(v *Input) {
 	kind := noInput
 	if !c.reading {
@@ -99,7 +99,7 @@ func (c *codec) input(v *Input) {
 	}
 }
 
-// report is an input about one incarnation, or of a timer.
+// report encodes or decodes an input about a child or a timer.
 func (c *codec) report(kind uint8, v *Input) {
 	switch kind {
 	case inFired:
@@ -175,7 +175,8 @@ func (c *codec) line(v *Decision) {
 	list(c, &v.Left, c.incarnation)
 }
 
-// action is all that an action says; of its child, what is below is left out: that was in the spec, or in the call.
+// action encodes an action. It omits the child's subtree, which is recorded with the spec or the
+// call.
 func (c *codec) action(v *Action) {
 	count(c, &v.Do)
 	c.about(&v.Path, &v.Epoch)
@@ -195,7 +196,7 @@ func (c *codec) action(v *Action) {
 
 var sumTable = crc64.MakeTable(crc64.ECMA)
 
-// sum is the hash of what was decided: it differs when one bit of an action does.
+// sum returns the CRC-64 of the encoded actions.
 func (c *codec) sum(actions []Action) uint64 {
 	c.fresh()
 	for i := range actions {
@@ -204,7 +205,7 @@ func (c *codec) sum(actions []Action) uint64 {
 	return crc64.Checksum(c.buf, sumTable)
 }
 
-// inputText is an input for people.
+// inputText formats an input for Difference.Input.
 func inputText(in Input) string {
 	id := func(path string, epoch uint64) string { return path + "#" + strconv.FormatUint(epoch, 10) }
 	switch in := in.(type) {

@@ -9,34 +9,38 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 )
 
-// Journal says where a tree keeps the journal of its decisions: every input with what else was known, and a hash of what was
-// decided, for a replay. It is written without sync and beside the tree: a full queue drops records and counts them, a log that
-// dies is told once, and neither delays or ends anything.
+// Journal configures the decision journal, which records each input with its time, its random
+// number and a hash of the resulting actions, for ReplayJournal. It is written asynchronously and
+// without fsync. A full queue or a failed disk is reported through Events and never delays or stops
+// the tree.
 type Journal struct {
-	Dir   string     // of its own; "" keeps no journal
-	Node  string     // whose it is, 1 to 64 bytes; "" is "tree". Another's files are not written into
-	Size  int64      // of a file in bytes, 64 KiB to 1 GiB; 0 is 16 MiB
-	Files int        // kept besides the one that is written; 0 is 4
-	Disk  journal.FS // nil is the operating system's
+	Dir   string     // dedicated directory; "" disables the journal
+	Node  string     // owner name, 1 to 64 bytes, default "tree"; must match existing files
+	Size  int64      // file size in bytes, 64 KiB to 1 GiB; default 16 MiB
+	Files int        // number of old files to keep; default 4
+	Disk  journal.FS // nil means the operating system's file system
 
-	queue int // records that may wait for the disk; 0 is queueMax
+	queue int // write queue capacity; default queueMax
 }
 
 const (
-	// stateEvery is how many decisions stand between two whole states: a gap costs at most so many.
+	// stateEvery is the number of decisions between full state records. After a gap, replay resumes
+	// at the next such record.
 	stateEvery = 1000
-	// queueMax is how many records may wait for the disk.
+	// queueMax is the default capacity of the write queue, in records.
 	queueMax = 4096
 
-	// group is what every file of such a journal says that it is.
+	// group is the name that identifies a file as part of a decision journal.
 	group = "supervision"
 
-	// Version 2 has the same layout, but was decided with a first-come, first-served restart budget.
+	// Version 2 has the same layout as version 3, but its restart budget was first come, first
+	// served.
 	fifoVersion   = 2
 	recordVersion = 3
 	kindDecision  = journal.KindFirst
 	kindState     = journal.KindFirst + 1
-	// The first byte of a record's body: a body that is too long for one record goes on in those behind it.
+	// A long body is split across records. Flags in each record's first byte mark the first and
+	// last piece.
 	pieceFirst byte = 1
 	pieceLast  byte = 2
 	pieceMax        = journal.MaxBody - 1
@@ -50,7 +54,7 @@ func (o Journal) options() journal.Options {
 	}
 }
 
-// pieces cuts a body into what fits into records.
+// pieces splits body into pieces that each fit in one record.
 func pieces(body []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		mark := pieceFirst
@@ -67,14 +71,15 @@ func pieces(body []byte) iter.Seq[[]byte] {
 	}
 }
 
-// gatherer puts pieces together again. The first of a body must be there: without it the rest says nothing.
+// reassembler joins the pieces of a split body. It discards a body whose first piece is missing.
 type gatherer struct {
 	kind journal.Kind
 	body []byte
 	open bool
 }
 
-// take gives a body when its last piece has come; it is good until the next piece.
+// take adds a piece and returns the body once it is complete. The body is valid until the next
+// call.
 func (g *gatherer) take(r journal.Record) (body []byte, whole bool) {
 	switch {
 	case len(r.Body) == 0:
@@ -91,8 +96,9 @@ func (g *gatherer) take(r journal.Record) (body []byte, whole bool) {
 	return g.body, whole
 }
 
-// ReplayJournal decides again about all that the records of a journal say, in their order, and holds the outcome against what
-// they say of it. It reads to the end, or to the first error: a record that is none of such a journal, or of another version.
+// ReplayJournal recomputes the recorded decisions and compares the results with the journal. It
+// stops with an error at a record that is malformed, has an unsupported version or belongs to
+// another kind of journal. Read errors are reported in Replay.Damage.
 func ReplayJournal(records iter.Seq2[journal.Record, error]) (Replay, error) {
 	var j judge
 	var g gatherer
@@ -104,7 +110,7 @@ func ReplayJournal(records iter.Seq2[journal.Record, error]) (Replay, error) {
 		}
 		if r.Kind == journal.KindEpoch {
 			if of, err := journal.DecodeEpochBody(r.Body); err == nil && of.Group != group {
-				return j.Replay, fmt.Errorf("%w: it is the journal of group %q, want %q", errCodec, of.Group, group)
+				return j.Replay, fmt.Errorf("%w: journal belongs to group %q, want %q", errCodec, of.Group, group)
 			}
 			j.life()
 			g.open = false

@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// note is one decision as the journal keeps it: its place in the order of all decisions of the tree, what was decided about
-// and when, and a hash of what came out.
+// decisionRecord is one journaled decision: its sequence number, its arguments and a hash of the
+// resulting actions.
 type note struct {
 	seq     uint64
 	in      Input
 	at      At
-	actions uint64 // how many
+	actions uint64 // number of actions
 	sum     uint64
 }
 
@@ -25,10 +25,10 @@ func (c *codec) note(n *note) {
 	c.bits(&n.sum)
 }
 
-// moment is the state of a tree before decision seq+1. Times are counted from base.
+// stateRecord is the full state of a tree before decision seq+1. Its times are relative to base.
 type moment struct {
 	seq  uint64
-	base int64 // ns since 1970 UTC
+	base int64 // Unix time in nanoseconds
 	t    *trunk
 }
 
@@ -41,43 +41,43 @@ func (c *codec) moment(w *moment) {
 	c.state(w.t)
 }
 
-// Replay is what came of deciding again about everything in a journal.
+// Replay is the result of ReplayJournal.
 type Replay struct {
-	Records uint64      // decisions that were read
-	Judged  uint64      // of them, decided again: the rest stand behind a gap, or before the first state that is left
-	Dropped uint64      // decisions that are missing, by their numbers
-	First   *Difference // nil when all that was judged is as the journal says
-	Damage  error       // the first damage of the files; what it cost is in Dropped unless nothing could be read behind it
+	Records uint64      // number of decisions read
+	Judged  uint64      // number recomputed; excludes those between a gap and the next state record
+	Dropped uint64      // number missing, according to the sequence numbers
+	First   *Difference // first mismatch, or nil if there is none
+	Damage  error       // first read error; lost decisions count in Dropped if a later record was readable
 }
 
-// Difference is where a replay first decides otherwise than the journal says.
+// Difference describes a mismatch between a replay and the journal.
 type Difference struct {
-	Seq   uint64   // of the decision, from 1
-	Input string   // what was decided about; "state" when the whole state differs before the decision after it
-	Want  []string // what the journal says
-	Got   []string // what was decided now
+	Seq   uint64   // sequence number of the decision, starting at 1
+	Input string   // the decision's input, or "state" if the state record after it differs
+	Want  []string // recorded result
+	Got   []string // recomputed result
 }
 
-// judge holds a journal against the rules: it decides again about each input, from the last state that the journal has.
+// replayer recomputes journaled decisions, starting from the most recent state record.
 type judge struct {
 	Replay
 
-	t    *trunk // nil behind a gap, until the next state
-	c    codec  // writes what is judged
+	t    *trunk // nil from a gap until the next state record
+	c    codec  // encodes recomputed results for comparison
 	base time.Time
-	next uint64 // the decision that comes next; 0 is not known
+	next uint64 // expected sequence number; 0 if unknown
 }
 
-// life begins another tree: its decisions are counted from 1.
+// newRun handles a restart of the tree, after which sequence numbers start at 1 again.
 func (j *judge) life() { j.t, j.next = nil, 1 }
 
-// state takes the whole state, and holds it against what the decisions before it have led to.
+// state loads a state record and compares it with the state reached by replay.
 func (j *judge) state(body []byte) error {
 	var w moment
 	in := codec{buf: body, reading: true}
 	in.moment(&w)
 	if err := in.end(); err != nil {
-		return fmt.Errorf("the state at decision %d: %w", w.seq, err)
+		return fmt.Errorf("state record at decision %d: %w", w.seq, err)
 	}
 	if err := j.missing(w.seq + 1); err != nil {
 		return err
@@ -94,7 +94,7 @@ func (j *judge) state(body []byte) error {
 	return nil
 }
 
-// decision takes one record and decides about its input again.
+// decision replays one decision record.
 func (j *judge) decision(body []byte) error {
 	var n note
 	in := codec{buf: body, reading: true, base: j.base}
@@ -122,13 +122,12 @@ func (j *judge) decision(body []byte) error {
 	return nil
 }
 
-// missing counts the decisions between the one that was to come and seq. What follows on a gap cannot be judged before the
-// next state.
+// missing counts the decisions lost before seq. A gap suspends replay until the next state record.
 func (j *judge) missing(seq uint64) error {
 	switch {
 	case j.next == 0 || seq == j.next:
 	case seq < j.next:
-		return fmt.Errorf("%w: decision %d is next, want %d or later", errCodec, seq, j.next)
+		return fmt.Errorf("%w: decision %d is out of order, want %d or later", errCodec, seq, j.next)
 	default:
 		j.Dropped += seq - j.next
 		j.t, j.next = nil, seq
@@ -136,7 +135,8 @@ func (j *judge) missing(seq uint64) error {
 	return nil
 }
 
-// decide is the trunk's, and says so when it panics: what was read may be what no tree wrote.
+// decide recomputes one decision. It recovers from panics because a corrupt journal may hold an
+// impossible state.
 func (j *judge) decide(n note) (actions []Action, broke string) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -146,7 +146,7 @@ func (j *judge) decide(n note) (actions []Action, broke string) {
 	return j.t.Decide(n.in, n.at), ""
 }
 
-// lines are the lines of the trace that were decided, and what else was asked for.
+// lines returns the trace lines contained in actions.
 func (j *judge) lines(actions []Action) (out []string) {
 	for _, a := range actions {
 		if a.Do == DoEmit || a.Do == DoReply {

@@ -12,8 +12,8 @@ import (
 	"github.com/failshut/failshut/actors"
 )
 
-// keeper is the actor that carries a tree out: it takes what has happened, lets the trunk decide, does what the trunk asks,
-// and publishes the snapshot. What it does not know is no rule of its own.
+// treeActor runs a tree. It passes events to treeState, performs the resulting actions and
+// publishes snapshots. All supervision rules are in treeState.
 type keeper struct {
 	tree  *Tree
 	t     *trunk
@@ -22,25 +22,26 @@ type keeper struct {
 
 	lives   map[Incarnation]*incarnation
 	pending []Input
-	ended   []string // paths whose incarnation has ended in this turn
+	ended   []string // paths of children that exited during this Receive
 	draw    func() float64
-	later   []func()                // hooks and answers, after the snapshot
-	asked   map[uint64]order        // by tag
-	tag     uint64                  // the last one
-	gone    map[string]func(Reason) // of children that somebody minds
-	ends    map[string]Reason       // how paths ended in this turn
-	down    bool                    // some may be down for good in this turn
+	later   []func()                // hooks and replies to call after the snapshot is published
+	asked   map[uint64]order        // pending requests, by tag
+	tag     uint64                  // most recent request tag
+	gone    map[string]func(Reason) // exit callbacks from StartChild, by path
+	ends    map[string]Reason       // exit reasons seen during this Receive, by path
+	down    bool                    // a child may have stopped permanently during this Receive
 	waiting map[Incarnation]func() error
 	serial  uint64
-	phase   string // the part that runs the present phase
+	phase   string // part name of the running shutdown phase
 	phaseN  int
 	cancel  context.CancelFunc
 	over    bool
 	result  Result
-	minutes *minutes // nil: no journal is kept
+	minutes *minutes // nil if journaling is disabled
 }
 
-// knock wakes the keeper: something lies in the inbox, a timer is due, or a killed child has had its grace.
+// wakeup signals that the inbox has items, a timer has fired or a killed child's grace period has
+// expired.
 type knock struct {
 	fired bool
 	timer Timer
@@ -55,13 +56,13 @@ func newKeeper(t *Tree, names Names) *keeper {
 	}
 }
 
-// Starting looks once into the inbox as soon as the mailbox is open: a knock that came before was refused.
+// Starting schedules an inbox check, because wake-ups sent before the mailbox opened were rejected.
 func (k *keeper) Starting(c *actors.Context[knock]) error {
 	c.After("open", 0, knock{})
 	return nil
 }
 
-// Receive takes all that has happened, in order of arrival.
+// Receive processes all pending events in order of arrival.
 func (k *keeper) Receive(c *actors.Context[knock], m knock) error {
 	k.c = c
 	if m.fired {
@@ -109,7 +110,7 @@ func (k *keeper) onOrder(o order) {
 	}
 }
 
-// decide lets the trunk decide about one input and all that follows from carrying it out.
+// decide processes one input and any further inputs that its actions produce.
 func (k *keeper) decide(in Input) {
 	k.tell(in)
 	k.run()
@@ -168,7 +169,7 @@ func (k *keeper) carryOut(a Action, now time.Time) {
 	}
 }
 
-// emit hands a line to the hooks, after the snapshot.
+// emit queues the hooks for a trace line and records its effect on the tree's result.
 func (k *keeper) emit(d Decision, now time.Time) {
 	held := len(k.t.places.waiting)
 	k.later = k.watch.decision(k.later, now, d, held)
@@ -183,14 +184,14 @@ func (k *keeper) emit(d Decision, now time.Time) {
 		k.result.Unstopped = d.Left
 	case LineExit, LineFailed, LineIgnore, LineAbandon:
 		k.ends[d.Path], k.down = d.Reason, true
-	case LineReply, LineEscalate, LinePhase: // what waited to be started again may not be
+	case LineReply, LineEscalate, LinePhase: // A pending restart may have been cancelled.
 		k.down = true
 	case LineStart, LineStarted, LineReady, LineRefuse, LineStop, LineKill, LineLate, LineRestart, LineBackoff, LineHold,
 		LineAutoShutdown, LineHalt:
 	}
 }
 
-// reply answers whoever asked.
+// reply completes the request identified by a.Tag.
 func (k *keeper) reply(a Action) {
 	o, ok := k.asked[a.Tag]
 	if !ok {
@@ -216,7 +217,8 @@ func (k *keeper) reply(a Action) {
 	}
 }
 
-// refuseAll answers who still waits when the keeper has ended, in order of asking: every call is answered once.
+// refuseAll fails the pending requests in order after the tree actor exits, so that every call gets
+// exactly one reply.
 func (k *keeper) refuseAll() {
 	for _, tag := range slices.Sorted(maps.Keys(k.asked)) {
 		k.tree.refuse(k.asked[tag])
@@ -224,7 +226,7 @@ func (k *keeper) refuseAll() {
 	clear(k.asked)
 }
 
-// goneAll tells who minds a child that there is none any more.
+// notifyAllExited calls and removes every registered exit callback.
 func (k *keeper) goneAll(reason Reason) {
 	for _, path := range slices.Sorted(maps.Keys(k.gone)) {
 		gone := k.gone[path]
@@ -233,8 +235,8 @@ func (k *keeper) goneAll(reason Reason) {
 	clear(k.gone)
 }
 
-// mind notes who is to hear of a child's end. One that was there already is minded by whoever asked for it first; where that
-// one's own call failed, since the child was stopped before it was ready, there is nobody yet.
+// watchExit registers the exit callback of a StartChild call. If the child was already running, an
+// existing callback takes precedence.
 func (k *keeper) mind(path string, verb Verb, a Answer, gone func(Reason)) {
 	if verb != StartChild || gone == nil {
 		return
@@ -244,7 +246,7 @@ func (k *keeper) mind(path string, verb Verb, a Answer, gone func(Reason)) {
 	}
 }
 
-// settle publishes what was decided, and only then tells anybody.
+// publish stores a new snapshot and only then calls hooks and reply callbacks.
 func (k *keeper) settle() {
 	k.over = k.t.root.epoch > 0 && !k.t.root.alive
 	k.whenUp()
@@ -258,7 +260,7 @@ func (k *keeper) settle() {
 	}
 }
 
-// tellMinutes tells what became of the journal of decisions.
+// reportJournal queues the hooks for dropped records and journal failure.
 func (k *keeper) tellMinutes() {
 	dropped, broke := k.minutes.news()
 	if dropped > 0 && k.tree.o.Events.JournalDropped != nil {
@@ -269,17 +271,18 @@ func (k *keeper) tellMinutes() {
 	}
 }
 
-// guard calls a hook or an answer of somebody else: a panic there is theirs.
+// guard calls a user callback and logs any panic instead of propagating it.
 func (k *keeper) guard(f func()) {
 	defer func() {
 		if p := recover(); p != nil {
-			k.tree.sys.Log().Error("a hook of the tree panicked", "panic", fmt.Sprint(p))
+			k.tree.sys.Log().Error("supervision callback panicked", "panic", fmt.Sprint(p))
 		}
 	}()
 	f()
 }
 
-// expect tells the system which of the names that ended will be back, and the minders of those that will not.
+// expect informs the actor system which exited children will restart, and queues the exit callbacks
+// of those that will not.
 func (k *keeper) expect() {
 	for _, path := range k.ended {
 		k.tree.sys.Expect(actors.Name(path), k.t.underWay(path))
@@ -296,7 +299,7 @@ func (k *keeper) expect() {
 			continue
 		}
 		gone, reason := k.gone[path], k.ends[path]
-		if reason == "" { // with its supervisor
+		if reason == "" { // The child stopped together with its supervisor.
 			reason = ShutdownEnd
 		}
 		delete(k.gone, path)
@@ -305,7 +308,8 @@ func (k *keeper) expect() {
 	clear(k.ends)
 }
 
-// whenUp tells the actors that wait for their supervisor. One whose mailbox is not open yet is told soon.
+// whenUp sends the WhenUp messages of children whose supervisor has started. It retries shortly if
+// a mailbox is full or not yet open.
 func (k *keeper) whenUp() {
 	byPath := func(a, b Incarnation) int { return cmp.Compare(a.Path, b.Path) }
 	for _, id := range slices.SortedFunc(maps.Keys(k.waiting), byPath) {
@@ -321,7 +325,7 @@ func (k *keeper) whenUp() {
 	}
 }
 
-// inOrder lists the lives in order of their start.
+// inOrder returns the incarnations in start order.
 func (k *keeper) inOrder() []*incarnation {
 	return slices.SortedFunc(maps.Values(k.lives), func(a, b *incarnation) int { return cmp.Compare(a.serial, b.serial) })
 }

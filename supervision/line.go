@@ -10,7 +10,7 @@ import (
 // Reason is why an incarnation ended or a start failed: one word, or "shutdown:WORD".
 type Reason string
 
-// The reasons that the package itself gives.
+// The reasons that this package reports.
 const (
 	Normal      Reason = "normal"
 	ShutdownEnd Reason = "shutdown"
@@ -24,7 +24,8 @@ const (
 	Panicked    Reason = "panic"
 )
 
-// Orderly reports whether r is an end that a transient child is not restarted for: normal, shutdown, shutdown:WORD.
+// Orderly reports whether r is a clean exit: "normal", "shutdown" or "shutdown:WORD". A Transient
+// child is not restarted after a clean exit.
 func (r Reason) Orderly() bool {
 	return r == Normal || r == ShutdownEnd || strings.HasPrefix(string(r), "shutdown:")
 }
@@ -32,7 +33,7 @@ func (r Reason) Orderly() bool {
 // Kind is the kind of a trace line.
 type Kind uint8
 
-// The lines of a trace.
+// The kinds of trace line.
 const (
 	LineStart Kind = iota + 1
 	LineStarted
@@ -66,40 +67,40 @@ var kindNames = [...]string{
 // String returns the first word of the line.
 func (k Kind) String() string { return nameOf(kindNames[:], int(k)) }
 
-// Incarnation is one life of a name.
+// Incarnation identifies one run of a child. Each restart has the same Path and a higher Epoch.
 type Incarnation struct {
 	Path  string
 	Epoch uint64
 }
 
-// Decision is one line of the trace as a value.
+// Decision is one line of the supervision trace, in structured form.
 type Decision struct {
 	Kind   Kind
-	Sup    string        // the supervisor that decides: restart, auto_shutdown, escalate
-	Path   string        // the child, the supervisor or the phase it is about
-	Epoch  uint64        // its incarnation, where the line shows one
-	Reason Reason        // reason, cause or evidence
-	N, M   int           // restart N of M; the exit code of halt
-	Delay  time.Duration // of backoff
-	Verb   Verb          // of reply
-	Answer Answer        // of reply
-	Left   []Incarnation // of unstopped
+	Sup    string        // deciding supervisor, for LineRestart, LineAutoShutdown and LineEscalate
+	Path   string        // affected child, supervisor or shutdown phase
+	Epoch  uint64        // epoch of Path, if applicable
+	Reason Reason        // exit reason, cause of abandonment or rejected evidence
+	N, M   int           // restart N of M allowed; for LineHalt, N is the exit code
+	Delay  time.Duration // set for LineBackoff
+	Verb   Verb          // set for LineReply
+	Answer Answer        // set for LineReply
+	Left   []Incarnation // children still running, for LineUnstopped
 }
 
-// Answer is what a call is told.
+// Answer is the reply to a Call. Use Err to convert it to an error.
 type Answer struct {
 	OK      bool
-	Ignored bool   // its start asked to be left out
-	Epoch   uint64 // the incarnation that was started, or that was there already
-	Word    string // why not
-	At      string // start_failed: the path of the deepest that failed, from below the supervisor asked; bad_spec: its name
-	Detail  string // start_failed: its reason; bad_spec: the field
+	Ignored bool   // the Start function returned ErrIgnore
+	Epoch   uint64 // epoch of the child that was started or was already running
+	Word    string // error code, such as "not_found"
+	At      string // for start_failed, the relative path of the child at fault; for bad_spec, its name
+	Detail  string // for start_failed, the reason; for bad_spec, the invalid field
 }
 
-// String is the line of the trace, with whole paths.
+// String formats the trace line with full paths.
 func (d Decision) String() string { return d.text(func(path string) string { return path }) }
 
-// Short is the line with the last part of every path alone, as scripts write it, where names are unique in the whole tree.
+// Short formats the trace line with only the last element of each path.
 func (d Decision) Short() string {
 	return d.text(func(path string) string { return path[strings.LastIndexByte(path, '/')+1:] })
 }

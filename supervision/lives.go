@@ -8,7 +8,8 @@ import (
 	"github.com/failshut/failshut/actors"
 )
 
-// incarnation is one life that the keeper has begun.
+// incarnation is the tree actor's record of one run of a worker. A worker's parts are its Start
+// function, actor and Run functions.
 type incarnation struct {
 	id        Incarnation
 	b         *Birth
@@ -17,13 +18,14 @@ type incarnation struct {
 	stopping  bool
 	killed    bool
 	abandoned bool
-	told      int    // ends of its parts that were heard of
-	own       bool   // it is ending by itself: the first reason stays
-	first     Reason // of the first part that ended
-	final     Input  // what to tell when the last part is gone; nil is Exited
+	told      int    // number of part exits received
+	own       bool   // exiting without a stop request, so the first reason is final
+	first     Reason // exit reason of the first part to exit
+	final     Input  // input to report after the last part exits; nil means Exited
 }
 
-// start begins the life of an incarnation. A supervisor has none of its own: the trunk is its life.
+// start launches a worker. A supervisor exists only in treeState, so there is nothing to launch for
+// it.
 func (k *keeper) start(a Action, now time.Time) {
 	if a.Child.Sub != nil {
 		k.tell(Started{a.Path, a.Epoch})
@@ -41,12 +43,12 @@ func (k *keeper) start(a Action, now time.Time) {
 		}
 		k.forget(k.lives[id])
 	}
-	k.tree.sys.Log().Error("cannot begin", "actor", a.Path, "epoch", a.Epoch, "err", err)
+	k.tree.sys.Log().Error("failed to start child", "actor", a.Path, "epoch", a.Epoch, "err", err)
 	k.tell(Failed{Path: a.Path, Epoch: a.Epoch, Reason: "error"})
 }
 
-// class labels the actor of a child: its path, or for one that came by call its supervisor's, so that labels stay as few as
-// the spec has children.
+// class returns the metrics label of a child's actor, normally its path. Dynamic children share one
+// label per supervisor, to bound cardinality.
 func (k *keeper) class(path string) actors.Class {
 	i := max(strings.LastIndexByte(path, '/'), 0)
 	if s := k.t.sups[path[:i]]; s != nil {
@@ -57,7 +59,7 @@ func (k *keeper) class(path string) actors.Class {
 	return actors.Class(path)
 }
 
-// open lets the actor take messages, and has it told what it wants to hear once its supervisor is up.
+// open enables message delivery to the child and registers its WhenUp message.
 func (k *keeper) open(in *incarnation) {
 	if in == nil {
 		return
@@ -77,7 +79,8 @@ func (k *keeper) stop(in *incarnation) {
 	k.goneIfEmpty(in)
 }
 
-// killGrace is how long a killed child may take to be seen ended. It is fenced already.
+// killGrace is how long to wait for a killed child to exit before abandoning it. The child is
+// already fenced.
 const killGrace = 100 * time.Millisecond
 
 func (k *keeper) kill(in *incarnation) {
@@ -91,10 +94,10 @@ func (k *keeper) kill(in *incarnation) {
 	}
 }
 
-// empty reports whether no part is left, and none has ended of which the keeper has not heard yet.
+// empty reports whether all parts have exited and all of their exits have been received.
 func (in *incarnation) empty() bool { return in.b.life.Parts() == 0 && in.told == in.b.life.Begun() }
 
-// goneIfEmpty ends a child that has no part which could tell its end.
+// finishIfEmpty reports the exit of a child that has nothing running and so would never report one.
 func (k *keeper) goneIfEmpty(in *incarnation) bool {
 	if !in.empty() || in.final != nil || in.first != "" {
 		return false
@@ -109,7 +112,7 @@ func (k *keeper) abandon(in *incarnation) {
 	}
 	in.abandoned = true
 	in.b.life.Abandon()
-	if in.empty() { // nothing is left that could tell its end
+	if in.empty() { // No further exit notification will arrive.
 		k.forget(in)
 		k.tell(Exited{in.id.Path, in.id.Epoch, ShutdownEnd})
 		return
@@ -119,8 +122,8 @@ func (k *keeper) abandon(in *incarnation) {
 	delete(k.waiting, in.id)
 }
 
-// onExit takes the end of one part of an incarnation. The first part to end ends the child; it is told so when the last is
-// gone.
+// onExit handles the exit of an actor, Start function or Run function. The child's exit is reported
+// after the last of them.
 func (k *keeper) onExit(x actors.Exit) {
 	if x.Name == k.tree.life.Name() {
 		k.phaseEnded(x)
@@ -158,13 +161,13 @@ func (k *keeper) onExit(x actors.Exit) {
 	}
 }
 
-// isNotice reports whether x tells that a watchdog has left the incarnation behind, which is no end of a part. An actor may call
-// its own end hung too.
+// isWatchdogNotice reports whether x is a watchdog timeout and not a real exit. The reason alone is
+// not enough, because an actor can exit with ReasonHung itself.
 func (in *incarnation) isNotice(x actors.Exit) bool {
 	return x.Reason == actors.ReasonHung && !x.Late && !in.killed && errors.Is(in.b.life.Fence().Check(), actors.ErrFenced)
 }
 
-// startReturned takes the result of a Start function.
+// startReturned handles the result of a Start function.
 func (k *keeper) startReturned(in *incarnation, x actors.Exit) {
 	path, epoch := in.id.Path, in.id.Epoch
 	reason := Reason(x.Reason)
@@ -189,7 +192,8 @@ func (k *keeper) startReturned(in *incarnation, x actors.Exit) {
 	k.decide(Ending{path, epoch, reason})
 }
 
-// partEnded notes why a child ends: its first part says it, and a part that breaks while the others stop.
+// partEnded records the child's exit reason. The first reason is kept, except that a failure during
+// a requested stop overrides a clean exit.
 func (k *keeper) partEnded(in *incarnation, x actors.Exit) {
 	reason := Reason(x.Reason)
 	switch {
@@ -204,7 +208,7 @@ func (k *keeper) partEnded(in *incarnation, x actors.Exit) {
 	}
 }
 
-// lastGone tells the end of an incarnation that has no part left.
+// finish reports the exit of a child after its last part has exited.
 func (k *keeper) lastGone(in *incarnation) {
 	k.forget(in)
 	reason := in.first
@@ -221,7 +225,7 @@ func (k *keeper) lastGone(in *incarnation) {
 	k.tell(Exited{in.id.Path, in.id.Epoch, reason})
 }
 
-// forget ends the life of an incarnation.
+// forget releases an incarnation and removes all references to it.
 func (k *keeper) forget(in *incarnation) {
 	in.b.life.End(true)
 	delete(k.lives, in.id)

@@ -9,21 +9,21 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 )
 
-// minutes is the keeper's side of the journal of decisions: it puts each into a queue for whoever writes, and never waits. A
-// nil minutes keeps nothing.
+// decisionLog encodes decisions and queues them for the journal writer without blocking. A nil
+// decisionLog records nothing.
 type minutes struct {
-	put   func(entryOfMinutes) bool // false: no room
-	every uint64                    // decisions between two whole states
-	off   atomic.Bool               // nobody writes any more
+	put   func(entryOfMinutes) bool // returns false if the queue is full
+	every uint64                    // number of decisions between state records
+	off   atomic.Bool               // journaling has stopped
 
 	c       codec
-	seq     uint64 // of the last decision
-	due     bool   // a whole state has to go in before the next decision
-	dropped int    // since it was last asked for
-	broke   error  // a mistake of ours, which is no end of the tree
+	seq     uint64 // sequence number of the last decision
+	due     bool   // a state record must precede the next decision
+	dropped int    // decisions dropped since the last takeStatus
+	broke   error  // recovered encoder panic, not yet reported
 }
 
-// entryOfMinutes is a record on its way to the disk, of any length.
+// logRecord is a queued record, before it is split into pieces.
 type entryOfMinutes struct {
 	kind journal.Kind
 	body []byte
@@ -33,8 +33,8 @@ func newMinutes(put func(entryOfMinutes) bool) *minutes {
 	return &minutes{put: put, every: stateEvery, due: true}
 }
 
-// before puts the whole state in when it is due: at the start and then every so many decisions. One that finds no room is due
-// again.
+// before queues a full state record at the start and then periodically. If the queue is full, it
+// retries before the next decision.
 func (m *minutes) before(t *trunk, now time.Time) {
 	if m == nil || m.off.Load() {
 		return
@@ -51,7 +51,7 @@ func (m *minutes) before(t *trunk, now time.Time) {
 	m.due = !m.offer(kindState)
 }
 
-// after puts in what was decided.
+// after queues the record of one decision.
 func (m *minutes) after(in Input, at At, actions []Action) {
 	if m == nil || m.off.Load() {
 		return
@@ -70,7 +70,8 @@ func (m *minutes) offer(kind journal.Kind) bool {
 	return m.put(entryOfMinutes{kind, slices.Clone(m.c.buf)})
 }
 
-// guard takes a panic: the tree does not end over its journal.
+// guard recovers from a panic and disables the journal, so that an encoder bug cannot stop the
+// tree.
 func (m *minutes) guard() {
 	if p := recover(); p != nil {
 		m.off.Store(true)
@@ -78,7 +79,7 @@ func (m *minutes) guard() {
 	}
 }
 
-// news is what there is to tell since it was last asked for.
+// takeStatus returns and clears the drop count and the error.
 func (m *minutes) news() (dropped int, broke error) {
 	if m == nil {
 		return 0, nil

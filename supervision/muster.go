@@ -5,15 +5,16 @@ import (
 	"time"
 )
 
-// muster is what a roster knows of its children, as a value: which are wanted, how each stands, and what to do when one fails.
+// childSet is the state machine of a Roster. It compares the wanted children with the running ones
+// and decides when to retry.
 type muster struct {
 	backoff Backoff
-	giveUps int           // so many failures in a row of calm, within
-	within  time.Duration // this long, and the child is left down
-	seats   []*seat       // in the order in which they were first wanted
+	giveUps int           // number of failures after which a child is not restarted
+	within  time.Duration // window in which failures are counted
+	seats   []*seat       // in the order in which they were added
 }
 
-// seat is one child of a roster.
+// managedChild is one child of a Roster.
 type seat struct {
 	child  Child
 	wanted bool
@@ -23,34 +24,34 @@ type seat struct {
 	upAt   time.Time
 }
 
-// stand is how a child of a roster stands.
+// childState is the lifecycle state of a managedChild.
 type stand uint8
 
 const (
-	absent    stand = iota // not asked for
-	waiting                // to be asked for again, after a backoff
-	asked                  // a start_child is on its way
-	present                // it runs
-	leaving                // a terminate_child is on its way
-	left                   // down for good: an operator's matter
-	inherited              // an earlier incarnation of the roster may have started it
+	absent    stand = iota // not started
+	waiting                // waiting for its backoff to expire
+	asked                  // StartChild is pending
+	present                // running
+	leaving                // TerminateChild is pending
+	left                   // will not be restarted automatically
+	inherited              // may have been started before the Roster itself restarted
 )
 
-// errand is one thing a muster asks for.
+// rosterAction is a side effect requested by a childSet.
 type errand struct {
 	do    errandKind
 	child Child
-	delay time.Duration // of again
-	times int           // of page
+	delay time.Duration // set for actionRetry
+	times int           // failure count, for actionGiveUp
 }
 
 type errandKind uint8
 
 const (
 	startIt     errandKind = iota + 1
-	terminateIt            // it is not wanted any more
-	again                  // ask for it once more in delay
-	page                   // it is left down, after so many times
+	terminateIt            // stop a child that is no longer wanted
+	again                  // start the child again after delay
+	page                   // report that the child will not be restarted
 )
 
 func (m *muster) seat(name string) *seat {
@@ -61,7 +62,7 @@ func (m *muster) seat(name string) *seat {
 	return m.seats[i]
 }
 
-// names lists the children that may run.
+// names returns the names of the children that may be running.
 func (m *muster) names() []string {
 	out := make([]string, len(m.seats))
 	for i, s := range m.seats {
@@ -70,15 +71,15 @@ func (m *muster) names() []string {
 	return out
 }
 
-// inherit takes the names of an earlier muster, so that the first look ends those that are not wanted any more.
+// inherit adds the children known before the Roster restarted, so that the first reconcile stops
+// those that are no longer wanted.
 func (m *muster) inherit(names []string) {
 	for _, name := range names {
 		m.seats = append(m.seats, &seat{child: Child{Name: name}, stand: inherited})
 	}
 }
 
-// look takes what is wanted now: what is missing is asked for, what is too much is terminated. What waits for its backoff goes on
-// waiting.
+// reconcile starts missing children and terminates unwanted ones. It does not shorten a backoff.
 func (m *muster) look(want []Child) (todo []errand) {
 	for _, s := range m.seats {
 		s.wanted = false
@@ -96,7 +97,7 @@ func (m *muster) look(want []Child) (todo []errand) {
 		}
 	}
 	for _, s := range m.seats {
-		if !s.wanted && (s.stand == present || s.stand == asked || s.stand == inherited) { // a start may take for ever, and what it began works meanwhile
+		if !s.wanted && (s.stand == present || s.stand == asked || s.stand == inherited) { // Do not wait for a pending start, which may never finish.
 			s.stand = leaving
 			todo = append(todo, errand{do: terminateIt, child: s.child})
 		}
@@ -107,7 +108,7 @@ func (m *muster) look(want []Child) (todo []errand) {
 	return todo
 }
 
-// answered takes the answer to a start: one that is there already is there.
+// answered handles the reply to StartChild. A child that was already running counts as started.
 func (m *muster) answered(name string, a Answer, now time.Time, draw float64) []errand {
 	s := m.seat(name)
 	switch {
@@ -127,7 +128,7 @@ func (m *muster) answered(name string, a Answer, now time.Time, draw float64) []
 	return m.later(s, draw)
 }
 
-// later asks for a child again after the backoff of the group.
+// retryLater schedules another start after a backoff, if the child is still wanted.
 func (m *muster) later(s *seat, draw float64) []errand {
 	s.stand = absent
 	if !s.wanted {
@@ -138,7 +139,7 @@ func (m *muster) later(s *seat, draw float64) []errand {
 	return []errand{{do: again, child: s.child, delay: m.backoff.delay(s.fails, draw)}}
 }
 
-// due takes the end of a wait.
+// due handles an expired backoff.
 func (m *muster) due(name string) []errand {
 	s := m.seat(name)
 	if s == nil || s.stand != waiting {
@@ -152,8 +153,8 @@ func (s *seat) ask() []errand {
 	return []errand{{do: startIt, child: s.child}}
 }
 
-// gone takes the end of a child. One that gave up is asked for again, unless it has done so too often; one that ended in order
-// was meant to.
+// exited handles a child's exit. A failed child is restarted unless it has failed too often. A
+// child that exited cleanly stays stopped.
 func (m *muster) gone(name string, reason Reason, now time.Time, draw float64) []errand {
 	s := m.seat(name)
 	switch {
@@ -161,7 +162,7 @@ func (m *muster) gone(name string, reason Reason, now time.Time, draw float64) [
 		return nil
 	case s.stand == leaving:
 		s.stand = absent
-		if s.wanted { // again, meanwhile
+		if s.wanted { // It was added again while it was stopping.
 			return s.ask()
 		}
 		return nil

@@ -7,11 +7,11 @@ import (
 	"github.com/failshut/failshut/actors"
 )
 
-// outsideKey is where a phase or a Start function finds its Outside.
+// outsideKey is the context key used by OutsideOf.
 type outsideKey struct{}
 
-// OutsideOf is the Outside of a phase or a Start function: how it waits and reads the time. The zero Outside, and false, for a
-// context that belongs to neither.
+// OutsideOf returns the actors.Outside with which a shutdown phase or Start function should wait
+// and read the clock. It returns false if ctx belongs to neither.
 func OutsideOf(ctx context.Context) (actors.Outside, bool) {
 	out, ok := ctx.Value(outsideKey{}).(actors.Outside)
 	return out, ok
@@ -24,7 +24,7 @@ func (p Phase) run(ctx context.Context, out actors.Outside) error {
 	return p.Run(context.WithValue(ctx, outsideKey{}, out))
 }
 
-// runPhase runs phase n, counted from 1, as a part of the keeper's own life.
+// runPhase starts shutdown phase n, counted from 1, in the background.
 func (k *keeper) runPhase(n int) {
 	p := k.tree.o.Phases[n-1]
 	ctx, cancel := context.WithCancel(k.tree.life.Context())
@@ -35,7 +35,7 @@ func (k *keeper) runPhase(n int) {
 	}
 }
 
-// phaseEnded takes the end of a phase; one that was left behind by its timeout ends late and means nothing.
+// phaseEnded handles the return of a shutdown phase. It ignores a phase that has already timed out.
 func (k *keeper) phaseEnded(x actors.Exit) {
 	if x.Part != k.phase {
 		return

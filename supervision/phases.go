@@ -5,24 +5,25 @@ import (
 	"time"
 )
 
-// Phase is one step of going down while everything still lives: trip the gate, cancel all, confirm. None can stop the next.
+// Phase is a shutdown step, such as cancelling open orders, that runs before any child is stopped.
+// A phase that fails or times out does not prevent the next from running.
 type Phase struct {
 	Name    string
-	Timeout time.Duration                   // 0 is 5 s; Infinity waits for Run
-	Run     func(ctx context.Context) error // ctx ends at the timeout; nil is ok
+	Timeout time.Duration                   // default 5 s; Infinity disables the timeout
+	Run     func(ctx context.Context) error // ctx is cancelled at the timeout; a nil Run succeeds
 }
 
-// course is how far a tree that goes down has come.
+// shutdownProgress tracks the tree's progress through its shutdown phases.
 type course struct {
 	phases []Phase
 	down   bool // the phases have begun
-	closed bool // the root was told to stop
+	closed bool // the root has been asked to stop
 	next   int
 	timer  uint64
 	failed bool
 }
 
-// goDown freezes the tree and begins the phases.
+// beginShutdown disables restarts and starts the first phase.
 func (t *trunk) goDown() {
 	t.course.down = true
 	t.places.waiting = nil
@@ -30,7 +31,7 @@ func (t *trunk) goDown() {
 	t.nextPhase()
 }
 
-// freeze tells a supervisor and all below it, from the top, that nothing is restarted any more.
+// freeze disables restarts in a supervisor and then in its descendants.
 func (t *trunk) freeze(path string) {
 	s := t.sups[path]
 	if s == nil {
@@ -61,7 +62,7 @@ func (t *trunk) nextPhase() {
 	t.out = append(t.out, Action{Do: doPhase, Path: p.Name, Epoch: uint64(c.next), Delay: p.Timeout})
 }
 
-// phaseEnded takes the result of phase n, counted from 1; one that comes late changes nothing.
+// phaseEnded records the result of phase n, counted from 1. It ignores stale results.
 func (t *trunk) phaseEnded(n int, reason Reason) {
 	c := &t.course
 	if !c.down || c.closed || n != c.next {
@@ -87,7 +88,7 @@ func (t *trunk) phaseTimeout(n uint64) {
 	t.phaseEnded(t.course.next, TimedOut)
 }
 
-// skip leaves out the phases that are left, and the one that runs.
+// skip abandons the running shutdown phase and skips the remaining ones.
 func (t *trunk) skip() {
 	c := &t.course
 	if !c.down || c.closed {

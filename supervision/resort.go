@@ -8,11 +8,11 @@ import (
 	"github.com/failshut/failshut/actors"
 )
 
-// lastResort shuts a tree whose keeper broke: the phases run once more if they had not, without a keeper to bound each of them,
-// but all of them together; then every incarnation is fenced, last started first, and the tree is over with CodeTripped.
+// emergencyShutdown stops a tree whose tree actor has failed. It runs all shutdown phases under one
+// combined timeout, fences every child and finishes with CodeTripped.
 func (t *Tree) lastResort() {
 	l, err := t.sys.Begin(actors.Birth{Name: t.life.Name() + "!"})
-	if err != nil { // the system itself is stopping, and asks all that lives to end; what does not, it names and fences
+	if err != nil { // The actor system is stopping and will stop or fence the children itself.
 		t.over(Result{Code: CodeTripped, Reason: Crashed})
 		return
 	}
@@ -28,7 +28,7 @@ func (t *Tree) lastResort() {
 		defer end()
 		for _, p := range t.o.Phases {
 			if err := p.run(ctx, out); err != nil {
-				t.sys.Log().Error("phase failed", "phase", p.Name, "err", err)
+				t.sys.Log().Error("shutdown phase failed", "phase", p.Name, "err", err)
 			}
 		}
 		return nil
@@ -44,7 +44,7 @@ func (t *Tree) lastResort() {
 	}
 }
 
-// fenceAll fences what lives, last started first, and says that the tree is over.
+// fenceAll fences all children in reverse start order and publishes the tree's Result.
 func (t *Tree) fenceAll() {
 	t.once.Do(func() {
 		left := t.keeper.inOrder()
@@ -63,7 +63,7 @@ func (t *Tree) fenceAll() {
 	})
 }
 
-// over says that the tree is over and leaves what lives in it to the system.
+// detach publishes the tree's Result and leaves the running children for the actor system to stop.
 func (t *Tree) over(r Result) {
 	t.keeper.goneAll(r.Reason)
 	t.finish(r)

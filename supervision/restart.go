@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// restart decides about a child that has to run and does not: it is started again, with its group, or the supervisor gives
-// up over it.
+// restart schedules the restart of e and of the siblings that the strategy includes. It fails the
+// supervisor if the restart limit is exceeded.
 func (s *State) restart(e *entry) {
 	n, granted := s.grant()
 	if !granted {
@@ -30,7 +30,8 @@ func (s *State) restart(e *entry) {
 	s.pause(e)
 }
 
-// grant asks the window for one more restart. A restart exactly one period old still counts.
+// grant records a restart if the intensity allows it. A restart exactly one period old still
+// counts.
 func (s *State) grant() (n int, ok bool) {
 	s.window = s.window[expired(s.window, s.at.Now, s.spec.Period):]
 	if len(s.window) >= s.spec.Intensity {
@@ -40,7 +41,7 @@ func (s *State) grant() (n int, ok bool) {
 	return len(s.window), true
 }
 
-// expired is how many at the beginning of a window are out of it.
+// expired returns the number of leading entries in window that are older than period.
 func expired(window []time.Time, now time.Time, period time.Duration) int {
 	n := 0
 	for n < len(window) && now.Sub(window[n]) > period {
@@ -49,7 +50,7 @@ func expired(window []time.Time, now time.Time, period time.Duration) int {
 	return n
 }
 
-// pause waits the backoff of e, if there is any, before its place in the budget is asked for.
+// pause applies the backoff of e, if any, before requesting a restart budget slot.
 func (s *State) pause(e *entry) {
 	if d := e.child.Backoff.delay(e.fails, s.at.Draw); d > 0 {
 		s.emit(Decision{Kind: LineBackoff, Path: e.path, Delay: d})
@@ -61,7 +62,7 @@ func (s *State) pause(e *entry) {
 	s.claim(e)
 }
 
-// claim asks the budget for a place; without a budget there is always one.
+// claim requests a restart budget slot. Without a budget, the restart proceeds immediately.
 func (s *State) claim(e *entry) {
 	e.held, e.next = true, time.Time{}
 	e.touch()
@@ -72,7 +73,7 @@ func (s *State) claim(e *entry) {
 	s.onGranted(e)
 }
 
-// onGranted begins the attempt that the budget let through.
+// onGranted begins a restart that the budget has allowed.
 func (s *State) onGranted(e *entry) {
 	if e == nil || !e.held {
 		return
@@ -89,7 +90,7 @@ func (s *State) onGranted(e *entry) {
 	s.advance()
 }
 
-// unwait ends the backoff and the hold of e.
+// cancelWait cancels the backoff of e and its request for a budget slot.
 func (s *State) unwait(e *entry) {
 	s.disarm(e, waitTimer)
 	if !e.next.IsZero() {
@@ -102,8 +103,8 @@ func (s *State) unwait(e *entry) {
 	}
 }
 
-// takeOver restarts the group of e, whatever operation there was: the whole list, or from e on. What an earlier operation
-// had still to start is in the new one.
+// restartGroup restarts all children (OneForAll) or e and those after it (RestForOne). It replaces
+// any current operation and includes the children that the operation had yet to start.
 func (s *State) takeOver(e *entry) {
 	if x := s.op.x; x != nil && x != e {
 		s.unwait(x)
@@ -114,12 +115,12 @@ func (s *State) takeOver(e *entry) {
 	for _, m := range s.kids {
 		in = in || m == e || m.todo || m == s.op.cur
 		switch {
-		case m.alive && m.member: // stays as it was told: only its place in the group matters
+		case m.alive && m.member: // Keep what the earlier operation decided for this child.
 			m.late = false
 		case !in:
 		case m.alive:
 			m.member, m.late = true, false
-			s.disarm(m, startTimer) // it is stopped in its turn, ready or not
+			s.disarm(m, startTimer) // It will be stopped whether or not it becomes ready.
 			m.todo = m.child.Restart != Temporary && len(m.enders) == 0 && !m.drop
 		case m.status == Stopped:
 		default:
@@ -133,7 +134,8 @@ func (s *State) takeOver(e *entry) {
 	s.stopNext()
 }
 
-// interrupt ends the calls that were bringing a child up: the child stops with the group and is not started again.
+// interrupt fails the pending StartChild and RestartChild calls. Their children stop with the group
+// and are not restarted.
 func (s *State) interrupt() {
 	for _, m := range s.kids {
 		if m.by == nil {
@@ -145,7 +147,7 @@ func (s *State) interrupt() {
 	}
 }
 
-// stopNext stops the last live member of the group; when none is left, the group waits and starts.
+// stopNext stops the last running member of the group. When none is left, it begins the backoff.
 func (s *State) stopNext() {
 	for _, e := range slices.Backward(s.kids) {
 		if !e.member || !e.alive {
@@ -160,8 +162,8 @@ func (s *State) stopNext() {
 	s.pause(s.op.x)
 }
 
-// endOperation forgets what the operation had still to do: who was waiting is stopped. Who lives is what it was, be it running or
-// told to stop already.
+// endOperation cancels the current operation. Children that were waiting to start become Stopped;
+// live children are unaffected.
 func (s *State) endOperation() {
 	for _, e := range s.kids {
 		s.unwait(e)

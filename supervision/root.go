@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// The exit codes of a tree that is over.
+// The values of Result.Code, suitable as process exit codes.
 const (
-	CodeOrderly = 0  // down in order
-	CodeFailed  = 1  // it did not come up
-	CodePartial = 7  // in order, but a phase failed or somebody did not stop
-	CodeTripped = 70 // the root gave up or broke
+	CodeOrderly = 0  // clean shutdown
+	CodeFailed  = 1  // startup failed
+	CodePartial = 7  // shut down, but a phase failed or a child did not stop
+	CodeTripped = 70 // the root exceeded its restart limit or crashed
 )
 
-// rootSeat is the place above the root: it starts it, stops it, and says what its end means for the process.
+// rootState tracks the start and stop of the root supervisor, which has no parent to do so.
 type rootSeat struct {
 	startTimeout time.Duration
 	shutdown     time.Duration
@@ -21,15 +21,15 @@ type rootSeat struct {
 	epoch   uint64
 	alive   bool
 	started bool
-	pending bool // the call that started it is not answered
+	pending bool // the start request is awaiting its reply
 	starter uint64
-	late    bool // told to stop because it was not up in time
+	late    bool // stopping because startup timed out
 	stopper uint64
-	stops   bool // by a call to stop
+	stops   bool // stopping because of Tree.Stop
 	timer   uint64
 }
 
-// start checks the specs of the whole tree and boots it.
+// start validates the whole spec and starts the root.
 func (t *trunk) start(tag uint64) {
 	r := &t.root
 	if r.alive {
@@ -48,7 +48,7 @@ func (t *trunk) start(tag uint64) {
 	t.out = append(t.out, Action{Do: DoStart, Epoch: r.epoch, Child: &Child{Name: t.spec.Name, Sub: t.spec}})
 }
 
-// rootBegun boots the root when its init has returned.
+// rootBegun creates the root supervisor and begins starting its children.
 func (t *trunk) rootBegun(epoch uint64) {
 	if !t.root.alive || epoch != t.root.epoch || t.sups[""] != nil {
 		return
@@ -65,7 +65,7 @@ func (t *trunk) rootUp() {
 	t.answerStart(Answer{OK: true, Epoch: t.root.epoch})
 }
 
-// rootReport takes what is known of the root's init.
+// rootReport handles a root that ends before its State has been created.
 func (t *trunk) rootReport(epoch uint64, in Input) {
 	if !t.root.alive || epoch != t.root.epoch || t.sups[""] != nil {
 		return
@@ -82,7 +82,7 @@ func (t *trunk) rootReport(epoch uint64, in Input) {
 	}
 }
 
-// rootFailed ends a boot that did not come up. It runs no phases and does not halt.
+// rootFailed reports a failed startup. It runs no shutdown phases and emits no halt line.
 func (t *trunk) rootFailed(f Failed) {
 	t.rootOver()
 	t.emitRoot(LineFailed, f.Reason)
@@ -93,7 +93,7 @@ func (t *trunk) rootFailed(f Failed) {
 	t.answerStart(Answer{Word: "start_failed", At: f.Deepest, Detail: string(f.Why)})
 }
 
-// rootDown says what the end of the root means.
+// rootDown handles the exit of the root supervisor.
 func (t *trunk) rootDown(a *Action) {
 	if a.failed.Reason != "" {
 		t.rootFailed(a.failed)
@@ -108,7 +108,7 @@ func (t *trunk) rootDown(a *Action) {
 	t.finish(a.Reason)
 }
 
-// finish answers and halts, when the root's last line is written.
+// finish replies to a stop request or emits the exit code, after the root has exited.
 func (t *trunk) finish(reason Reason) {
 	t.unstopped()
 	r := &t.root
@@ -137,7 +137,7 @@ func (t *trunk) rootOver() {
 	t.disarmRoot()
 }
 
-// stop takes the tree down without phases.
+// stop stops the tree without running the shutdown phases.
 func (t *trunk) stop(tag uint64) {
 	r := &t.root
 	if !r.alive || r.stops || t.course.down {
@@ -149,7 +149,7 @@ func (t *trunk) stop(tag uint64) {
 	t.closeRoot()
 }
 
-// shutdown takes the tree down with its phases; during the boot there is nothing that they could serve.
+// shutdown runs the shutdown phases and stops the tree. The phases are skipped during startup.
 func (t *trunk) shutdown() {
 	r := &t.root
 	switch {
@@ -176,7 +176,7 @@ func (t *trunk) closeRoot() {
 	t.out = append(t.out, Action{Do: DoStop, Epoch: t.root.epoch})
 }
 
-// rootTimeout ends a start, or a stop, that took longer than the whole tree may.
+// rootTimeout handles the expiry of the tree-wide start or stop timeout.
 func (t *trunk) rootTimeout(n uint64) {
 	r := &t.root
 	if r.timer != n || n == 0 {
@@ -184,7 +184,7 @@ func (t *trunk) rootTimeout(n uint64) {
 	}
 	r.timer = 0
 	switch {
-	case !r.pending: // the stop
+	case !r.pending: // The stop timed out.
 		reason := ShutdownEnd
 		if s := t.sups[""]; s != nil && s.reason != "" {
 			reason = s.reason
@@ -232,7 +232,7 @@ func (t *trunk) emitRoot(k Kind, reason Reason) {
 	t.emit(Decision{Kind: k, Path: t.spec.Name, Epoch: t.root.epoch, Reason: reason})
 }
 
-// unstopped names those that were left and have not ended.
+// unstopped emits the list of abandoned children that are still running.
 func (t *trunk) unstopped() {
 	if len(t.zombies) > 0 {
 		t.emit(Decision{Kind: LineUnstopped, Left: slices.Clone(t.zombies)})

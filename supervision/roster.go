@@ -9,31 +9,33 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// Roster is a child that starts others beside it: one supervisor per account, channel or strategy. It is a plain child, ready
-// at once, so that nobody waits for an account or a feed; once the supervisor above is up it asks for what is wanted, without
-// waiting for one before it asks for the next. What it starts is temporary, so that it never spends the intensity of the
-// supervisor above: its giving up leaves its own scope shut and touches no sibling.
+// Roster manages a dynamic set of children, such as one subtree per account. It runs as their
+// sibling and is ready immediately, so they never delay the tree's startup. Once its supervisor has
+// started, it starts the wanted children without waiting for one before requesting the next. They
+// are Temporary, so their failures do not count toward the supervisor's restart limit or affect
+// siblings.
 //
-// A call that fails, and a child that gave up, is asked for again after the backoff; after GiveUps of them Within it is left
-// down and Events.GaveUp of the tree is called: an operator's matter. The roster itself may crash and come back at any moment:
-// it adds what is missing, and ends what it has started and is not wanted any more.
+// The Roster retries failed starts and restarts failed children after a backoff. After GiveUps
+// failures of a running child in the Within window, it leaves the child stopped and calls
+// Events.GaveUp. If the Roster itself restarts, it starts missing children and stops those that are
+// no longer wanted.
 type Roster struct {
 	o     RosterOptions
 	addr  atomic.Pointer[actors.Address[rosterNote]]
-	names atomic.Pointer[[]string] // of the children that may run, for the next incarnation
+	names atomic.Pointer[[]string] // children that may be running; survives a Roster restart
 }
 
-// RosterOptions say what a roster starts.
+// RosterOptions configures a Roster.
 type RosterOptions struct {
-	// Children lists what is wanted now. It is called in the roster's handler, when it comes up and at each Look, and must
-	// not block. Their Restart is set to Temporary.
+	// Children returns the children that should be running. The Roster's actor calls it at startup
+	// and after each Look, so it must not block. Each child's Restart is overridden with Temporary.
 	Children func() []Child
-	Backoff  Backoff       // the zero Backoff is 1 s .. 30 s, forgotten after 1 min
-	GiveUps  int           // 0 is 3
-	Within   time.Duration // 0 is 10 min
+	Backoff  Backoff       // retry delay; default 1 s to 30 s, reset after 1 min
+	GiveUps  int           // failures after which a child stays stopped; default 3
+	Within   time.Duration // window in which failures are counted; default 10 min
 }
 
-// NewRoster returns a roster. Its Start is the Start function of a permanent plain child, see RosterChild.
+// NewRoster returns a Roster. Use RosterChild to add it to a supervisor.
 func NewRoster(o RosterOptions) *Roster {
 	if o.Backoff == (Backoff{}) {
 		o.Backoff = Backoff{Base: time.Second, Cap: 30 * time.Second, Reset: time.Minute}
@@ -47,10 +49,10 @@ func NewRoster(o RosterOptions) *Roster {
 	return &Roster{o: o}
 }
 
-// RosterChild is the child that runs r, under the name "roster".
+// RosterChild returns a permanent child named "roster" that runs r.
 func RosterChild(r *Roster) Child { return DefaultChild("roster", r.Start) }
 
-// rosterNote is what a roster is told.
+// rosterMsg is a message to the Roster's actor.
 type rosterNote struct {
 	kind   noteKind
 	name   string
@@ -61,10 +63,10 @@ type rosterNote struct {
 type noteKind uint8
 
 const (
-	noteLook     noteKind = iota + 1 // compare what is wanted with what is there
-	noteAnswered                     // a start_child was answered
-	noteDue                          // a wait is over
-	noteGone                         // a child has ended
+	noteLook     noteKind = iota + 1 // reconcile the wanted and the running children
+	noteAnswered                     // StartChild has replied
+	noteDue                          // a backoff has expired
+	noteGone                         // a child has exited
 )
 
 // Start is the Start function of the roster.
@@ -90,8 +92,9 @@ func (r *Roster) Start(_ context.Context, b *Birth) error {
 	return nil
 }
 
-// Look tells the roster that what is wanted may have changed: what is missing is started, what is not wanted any more is
-// terminated. The errors are those of a Tell; a roster that is down looks by itself when it comes up.
+// Look asks the Roster to call RosterOptions.Children again, start missing children and terminate
+// unwanted ones. It returns an error if the message cannot be sent. A Roster that is down
+// reconciles when it next starts.
 func (r *Roster) Look() error {
 	addr := r.addr.Load()
 	if addr == nil {
@@ -100,7 +103,7 @@ func (r *Roster) Look() error {
 	return addr.Tell(rosterNote{kind: noteLook})
 }
 
-// rosterActor carries a muster out.
+// rosterActor performs the actions that a childSet requests.
 type rosterActor struct {
 	r     *Roster
 	tree  *Tree
@@ -109,7 +112,7 @@ type rosterActor struct {
 	m     muster
 }
 
-// Receive does what the muster asks for.
+// Receive applies a message to the childSet and performs the resulting actions.
 func (a *rosterActor) Receive(c *actors.Context[rosterNote], n rosterNote) error {
 	now, draw := c.Now(), a.tree.draw()
 	var todo []errand
@@ -131,7 +134,8 @@ func (a *rosterActor) Receive(c *actors.Context[rosterNote], n rosterNote) error
 	return nil
 }
 
-// run does one errand. Whoever answers tells the present roster, which need not be the one that asked.
+// run performs one action. Replies are addressed by name, so they reach the Roster even after it
+// restarts.
 func (a *rosterActor) run(c *actors.Context[rosterNote], e errand) {
 	name := e.child.Name
 	gone := func(r Reason) { a.note(rosterNote{kind: noteGone, name: name, reason: r}) }
@@ -144,12 +148,13 @@ func (a *rosterActor) run(c *actors.Context[rosterNote], e errand) {
 	case again:
 		c.After(name, e.delay, rosterNote{kind: noteDue, name: name})
 	case page:
-		c.Log().Error("left down", "child", join(a.above, name), "times", e.times)
+		c.Log().Error("child failed too often and will not be restarted", "child", join(a.above, name), "times", e.times)
 		if gaveUp := a.tree.o.Events.GaveUp; gaveUp != nil {
 			a.tree.post(func() { gaveUp(join(a.above, name), e.times) })
 		}
 	}
 }
 
-// note tells the present roster. One that is down asks anew when it comes up, so nothing is lost with the note.
+// send delivers n to the Roster. Errors are ignored because a Roster that is down reconciles when
+// it restarts.
 func (a *rosterActor) note(n rosterNote) { _ = a.self.Tell(n) }

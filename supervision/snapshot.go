@@ -7,58 +7,59 @@ import (
 	"time"
 )
 
-// Snapshot is a tree as it stood after a decision. It is immutable and may be read by any goroutine, also when the tree that
-// it shows is dead.
+// Snapshot is an immutable view of a tree. Any goroutine may read it, even after the tree has
+// stopped.
 type Snapshot struct {
-	Name    string        // of the root
-	Epoch   uint64        // of the root; 0 when it does not run
-	Up      bool          // every child of the spec has been ready
-	Frozen  bool          // going down: ends are recorded, nothing is restarted
-	Phase   string        // the phase that runs
-	Budget  Budget        // of the whole tree; zero is none
-	Taken   int           // its places that are taken
-	Held    []string      // who waits for one, in order
-	Sups    []*Supervisor // those that run, sorted by path; the root's is ""
-	Zombies []Incarnation // left and not ended, in order
+	Name    string        // name of the root
+	Epoch   uint64        // epoch of the root; 0 if it is not running
+	Up      bool          // startup has completed
+	Frozen  bool          // the tree is shutting down and restarts are disabled
+	Phase   string        // name of the running shutdown phase
+	Budget  Budget        // tree-wide restart limit; zero means unlimited
+	Taken   int           // restarts currently counted against Budget
+	Held    []string      // paths of children waiting for Budget, in order
+	Sups    []*Supervisor // running supervisors, sorted by path ("" is the root)
+	Zombies []Incarnation // abandoned children that are still running, oldest first
 }
 
-// Supervisor is one running supervisor.
+// Supervisor is the snapshot of one running supervisor.
 type Supervisor struct {
 	Path     string
 	Epoch    uint64
 	Strategy Strategy
-	Used     int // restarts in the window, as of the last decision; see UsedAt
-	Allowed  int // the intensity
+	Used     int // restarts within Period, as of the last decision; see UsedAt
+	Allowed  int // restart limit (Spec.Intensity)
 	Period   time.Duration
 
 	window []time.Time
-	blocks []*[]Entry // of the list, in its order
+	blocks []*[]Entry // children in start order
 }
 
-// UsedAt counts the restarts that are in the window at now: it empties by time alone, and a snapshot is of the last decision.
+// UsedAt returns the number of restarts in the Period before now. Unlike Used, it excludes restarts
+// that have expired since the snapshot.
 func (v *Supervisor) UsedAt(now time.Time) int {
 	return len(v.window) - expired(v.window, now, v.Period)
 }
 
-// Entry is one child in the list of a supervisor.
+// Entry is the snapshot of one child.
 type Entry struct {
 	Name    string
 	Path    string
-	Sup     bool   // it is a supervisor
-	Epoch   uint64 // of its incarnation; 0 when there is none
+	Sup     bool   // the child is a supervisor
+	Epoch   uint64 // 0 if the child is not running
 	Status  Status
 	Since   time.Time
-	Started bool // its start has returned, and it has not ended
+	Started bool // Start has returned and the child has not exited
 	Ready   bool
 	Class   Class
 	Restart Restart
-	// Watchdog is how long one message may take, 0 for any time.
+	// Watchdog is the time limit for handling one message, or 0 for no limit.
 	Watchdog time.Duration
-	Starts   uint64 // attempts of the path so far
-	End      Reason // how its last incarnation ended, or its last start failed
+	Starts   uint64 // number of start attempts so far
+	End      Reason // reason for the last exit or failed start
 	EndAt    time.Time
-	Fails    int       // failures in a row
-	Next     time.Time // when its backoff ends
+	Fails    int       // consecutive failures
+	Next     time.Time // end of the current backoff
 }
 
 // Sup returns the running supervisor at path ("" is the root).
@@ -70,7 +71,7 @@ func (s *Snapshot) Sup(path string) (*Supervisor, bool) {
 	return s.Sups[i], true
 }
 
-// Find returns the entry at path, in the list of the supervisor above it.
+// Find returns the child at path.
 func (s *Snapshot) Find(path string) (Entry, bool) {
 	sup, ok := s.Sup(path[:max(strings.LastIndexByte(path, '/'), 0)])
 	if !ok {
@@ -86,8 +87,8 @@ func (s *Snapshot) Find(path string) (Entry, bool) {
 	return Entry{}, false
 }
 
-// Count returns the counts of OTP: a simple supervisor has one spec, its template; active are
-// those that have started and not ended.
+// Count returns the same counts as OTP's supervisor:count_children. Active children have started
+// and not exited. A SimpleOneForOne supervisor has one spec, its template.
 func (v *Supervisor) Count() (specs, active, supervisors, workers int) {
 	specs = v.Len()
 	if v.Strategy == SimpleOneForOne {
@@ -106,7 +107,7 @@ func (v *Supervisor) Count() (specs, active, supervisors, workers int) {
 	return specs, active, supervisors, workers
 }
 
-// snapshot is the tree now. What has not changed since the last one is shared with it.
+// snapshot returns the current view of the tree, sharing unchanged parts with the previous one.
 func (t *trunk) snapshot() *Snapshot {
 	s := &Snapshot{Name: t.spec.Name, Up: t.root.started, Frozen: t.course.down, Zombies: slices.Clone(t.zombies)}
 	s.Budget, s.Taken = t.spec.Budget, t.places.taken
@@ -131,7 +132,7 @@ func (s *State) snapshot() *Supervisor {
 		return s.view
 	}
 	v := &Supervisor{Path: s.path, Epoch: s.epoch, Strategy: s.spec.Strategy, Allowed: s.spec.Intensity, Period: s.spec.Period}
-	v.window = slices.Clip(s.window) // it is only added to behind its end, and cut at its beginning
+	v.window = slices.Clip(s.window) // Safe to share: existing elements are never overwritten.
 	v.Used = v.UsedAt(s.at.Now)
 	v.blocks = make([]*[]Entry, len(s.blocks))
 	for i, b := range s.blocks {
@@ -152,17 +153,16 @@ func (e *entry) snapshot() Entry {
 	return v
 }
 
-// Standing is what an incarnation may do outside the process.
+// Standing indicates whether an incarnation may have external side effects.
 type Standing uint8
 
-// What an incarnation may do. The zero Standing is invalid, and nothing.
+// The values of Standing. The zero value is invalid and permits nothing.
 const (
-	Fenced Standing = iota + 1 // nothing, ever again
-	NotYet                     // nothing yet: it is not ready
-	MayAct                     // act; also while it stops
+	Fenced Standing = iota + 1 // side effects are permanently forbidden
+	NotYet                     // side effects are forbidden until the child is ready
+	MayAct                     // side effects are allowed, even while stopping
 )
 
-// standing is that of path#epoch.
 func (t *trunk) standing(path string, epoch uint64) Standing {
 	p := t.parent(path)
 	if p == nil {

@@ -5,90 +5,92 @@ import (
 	"time"
 )
 
-// Strategy says who else is stopped and started again when a child has to be restarted. The zero Strategy is invalid.
+// Strategy determines which children are restarted when one fails. The zero value is invalid.
 type Strategy uint8
 
-// The strategies of OTP.
+// The restart strategies, as in Erlang/OTP.
 const (
-	OneForOne       Strategy = iota + 1 // the child alone
-	RestForOne                          // the child and those after it in the list
-	OneForAll                           // every child
-	SimpleOneForOne                     // the child alone; one template, instances by StartChild, and nothing else
+	OneForOne       Strategy = iota + 1 // restart only the failed child
+	RestForOne                          // restart the failed child and those after it
+	OneForAll                           // restart all children
+	SimpleOneForOne                     // like OneForOne, but StartChild creates all children from one template
 	strategyEnd
 )
 
 var strategyNames = [...]string{"", "one_for_one", "rest_for_one", "one_for_all", "simple_one_for_one"}
 
-// String returns the name of s in scripts and files, "invalid" for a value that is none.
+// String returns the name of s, such as "one_for_one", or "invalid".
 func (s Strategy) String() string { return nameOf(strategyNames[:], int(s)) }
 
 func (s Strategy) valid() bool { return s > 0 && s < strategyEnd }
 func (s Strategy) group() bool { return s == RestForOne || s == OneForAll }
 
-// Restart says whether a child that ended by itself is started again. The zero Restart is invalid: nobody is permanent by
-// having been forgotten.
+// Restart determines whether a child is restarted after it exits. The zero value is invalid, so the
+// choice must be explicit.
 type Restart uint8
 
-// The restart types of OTP.
+// The restart types, as in Erlang/OTP.
 const (
-	Permanent Restart = iota + 1 // always
-	Transient                    // unless it ended with normal, shutdown or shutdown:WORD
-	Temporary                    // never; its entry is dropped at its end
+	Permanent Restart = iota + 1 // always restarted
+	Transient                    // restarted unless it exits cleanly (see Reason.Orderly)
+	Temporary                    // never restarted, and removed when it exits
 	restartEnd
 )
 
 var restartNames = [...]string{"", "permanent", "transient", "temporary"}
 
-// String returns the name of r in scripts and files, "invalid" for a value that is none.
+// String returns the name of r, such as "permanent", or "invalid".
 func (r Restart) String() string { return nameOf(restartNames[:], int(r)) }
 
 func (r Restart) valid() bool { return r > 0 && r < restartEnd }
 
-// again reports whether a child of this type that ended with reason by itself is started again.
+// restartsAfter reports whether a child of this type is restarted after exiting with reason.
 func (r Restart) again(reason Reason) bool {
 	return r == Permanent || (r == Transient && !reason.Orderly())
 }
 
-// AutoShutdown says whether the own end of significant children shuts their supervisor down. The zero value is never.
+// AutoShutdown determines whether a supervisor shuts down when its Significant children exit on
+// their own and are not restarted.
 type AutoShutdown uint8
 
-// When a supervisor shuts down by itself.
+// The automatic shutdown modes.
 const (
-	NeverShutdown  AutoShutdown = iota // not for a child's end
-	AnySignificant                     // when one significant child has ended for good
-	AllSignificant                     // when the last of them has
+	NeverShutdown  AutoShutdown = iota // never shut down automatically (the default)
+	AnySignificant                     // shut down when any significant child has exited
+	AllSignificant                     // shut down when all significant children have exited
 	autoShutdownEnd
 )
 
 var autoShutdownNames = [...]string{"never", "any_significant", "all_significant"}
 
-// String returns the name of a in scripts and files, "invalid" for a value that is none.
+// String returns the name of a, such as "any_significant", or "invalid".
 func (a AutoShutdown) String() string { return nameOf(autoShutdownNames[:], int(a)) }
 
-// Class says what evidence a child owes before it counts as ready. The zero Class is invalid in a checked spec.
+// Class determines which Evidence a child must report to become ready, and its priority under the
+// restart Budget. Start treats the zero value as Plain.
 type Class uint8
 
-// The restart classes.
+// The child classes.
 const (
 	Plain         Class = iota + 1 // ready when started
 	FeedClass                      // ready when Synced: snapshot and gap fill are done
 	StrategyClass                  // ready when Rehydrated or Flat
 	OrdersClass                    // ready when Reconciled with the venue
-	RiskClass                      // ready when CaughtUp: snapshot and log of this disk are restored
+	RiskClass                      // ready when CaughtUp: the local snapshot and log are restored
 	classEnd
 )
 
 var classNames = [...]string{"", "plain", "feed", "strategy", "orders", "risk"}
 
-// String returns the name of c in scripts and files, "invalid" for a value that is none.
+// String returns the name of c, such as "feed", or "invalid".
 func (c Class) String() string { return nameOf(classNames[:], int(c)) }
 
 func (c Class) valid() bool { return c > 0 && c < classEnd }
 
-// Evidence is what a child states when it says that it is ready.
+// Evidence names the recovery step that a child has completed when it reports that it is ready.
 type Evidence string
 
-// The evidence that a class other than plain is asked for.
+// The evidence that the classes other than Plain require.
 const (
 	Synced     Evidence = "synced"
 	Rehydrated Evidence = "rehydrated"
@@ -97,7 +99,7 @@ const (
 	CaughtUp   Evidence = "caught_up"
 )
 
-// Accepts reports whether ev makes a child of class c ready. A plain child needs none and is not asked for any.
+// Accepts reports whether ev makes a child of class c ready. Plain accepts any value.
 func (c Class) Accepts(ev Evidence) bool {
 	switch c {
 	case Plain:
@@ -115,22 +117,24 @@ func (c Class) Accepts(ev Evidence) bool {
 	return false
 }
 
-// Infinity is a deadline that never comes, and Brutal is the Shutdown of a child that is killed: fenced at once, without
-// being asked. Brutal is refused for supervisors, whose children it would orphan.
+// Special timeout values. Infinity disables a timeout. Brutal, as a Child.Shutdown, fences the
+// child immediately without a graceful stop. It is invalid for a supervisor, whose children it
+// would orphan.
 const (
 	Infinity time.Duration = math.MaxInt64
 	Brutal   time.Duration = -1
 )
 
-// Backoff makes a restart wait draw × min(Cap, Base·2^(k−1)), where draw is uniform in [0,1) and k counts the failures and
-// failed starts of the child since it was last ready for Reset. The zero Backoff waits for nothing.
+// Backoff configures exponential restart backoff with full jitter. After the k-th consecutive
+// failure or failed start, the delay is uniform in [0, min(Cap, Base·2^(k−1))). The count starts
+// over once the child has stayed ready for Reset. The zero value means no delay.
 type Backoff struct{ Base, Cap, Reset time.Duration }
 
 func (b Backoff) valid() bool {
 	return b == Backoff{} || (b.Base > 0 && b.Base <= b.Cap && b.Reset > 0)
 }
 
-// delay is the wait before attempt k (1 is the first restart), full jitter.
+// delay returns the wait before restart k, counted from 1, given a random draw in [0,1).
 func (b Backoff) delay(k int, draw float64) time.Duration {
 	bound := b.Base
 	for i := 1; i < k && bound < b.Cap; i++ {
@@ -140,14 +144,15 @@ func (b Backoff) delay(k int, draw float64) time.Duration {
 		}
 	}
 	bound = min(bound, b.Cap)
-	if d := draw * float64(bound); d < float64(bound) { // else it may not fit
+	if d := draw * float64(bound); d < float64(bound) { // Otherwise the conversion could overflow.
 		return time.Duration(d)
 	}
 	return bound
 }
 
-// Budget bounds the restarts of a whole tree: at most Starts of them begin within Within; the rest are held in order of
-// arrival, never dropped. The zero Budget is no bound.
+// Budget limits a whole tree to Starts restarts in any period of length Within. Further restarts
+// are queued, never dropped. RiskClass children are exempt, and StrategyClass children wait behind
+// all others. The zero value means no limit.
 type Budget struct {
 	Starts int
 	Within time.Duration
@@ -155,56 +160,57 @@ type Budget struct {
 
 func (b Budget) valid() bool { return b == Budget{} || (b.Starts > 0 && b.Within > 0) }
 
-// Spec is a supervisor: its strategy and its children in the order in which they start. DefaultSpec fills what OTP presumes.
+// Spec describes a supervisor and its children. DefaultSpec returns one with the OTP defaults.
 type Spec struct {
-	Name         string        // letters, digits, '_', '-', '.'; used of the root only, a child's name is in its Child
-	Strategy     Strategy      // SimpleOneForOne takes exactly one child, the template, which is no supervisor
-	Intensity    int           // restarts that are allowed within Period, 0 or more
-	Period       time.Duration // more than 0; inclusive, a restart exactly one period old counts
-	AutoShutdown AutoShutdown  // never with SimpleOneForOne
-	Budget       Budget        // of the root only
-	Children     []Child       // read, never written; the caller must not change it after Start
+	Name         string        // letters, digits, '_', '-' and '.'; used only for the root
+	Strategy     Strategy      // SimpleOneForOne requires exactly one child, a worker template
+	Intensity    int           // maximum number of restarts within Period; 0 or more
+	Period       time.Duration // must be positive; a restart exactly one Period old still counts
+	AutoShutdown AutoShutdown  // not allowed with SimpleOneForOne
+	Budget       Budget        // allowed only on the root
+	Children     []Child       // in start order; must not be modified after Start
 
-	unread fields // fields whose text a reader could not make a value of
+	unread fields // fields that the test script parser could not parse
 }
 
-// DefaultSpec is one_for_one with OTP's one restart within five seconds.
+// DefaultSpec returns a OneForOne supervisor that allows one restart in five seconds, as in OTP.
 func DefaultSpec(name string, children ...Child) Spec {
 	return Spec{Name: name, Strategy: OneForOne, Intensity: 1, Period: 5 * time.Second, Children: children}
 }
 
-// Child is one entry of a supervisor: a worker with a Start function, or a supervisor of its own (Sub). The zero Restart is
-// invalid. In a living tree a zero Class is Plain, and a zero Shutdown and StartTimeout are those of DefaultChild.
+// Child describes a worker (set Start) or a nested supervisor (set Sub). Name and Restart are
+// required.
 type Child struct {
-	Name         string        // unique within its supervisor; the live name is the path from below the root
-	Start        StartFunc     // of a worker; nil for a supervisor
-	Restart      Restart       // when it is started again
-	Significant  bool          // its own end may shut the supervisor down (AutoShutdown); never with Permanent
-	Shutdown     time.Duration // how long its stop may last: 5 s, for a supervisor Infinity; or Brutal
-	StartTimeout time.Duration // from its start until it is ready: 10 s, for a supervisor Infinity
-	Class        Class         // what evidence makes it ready
-	Manual       bool          // a plain child that calls Birth.Ready itself
-	Backoff      Backoff       // the wait before a restart
-	Watchdog     time.Duration // longest time for one message; 0 is unwatched
-	// Recorder is how many messages the flight recorder of its actor remembers: a power of two up to 65,536; 0 is 64, and none for a temporary
-	// child, of which there may be many; actors.NoRecorder is none. An actors.WithRecorder of its Spawn is stronger.
+	Name         string        // unique among siblings; the last element of the child's path
+	Start        StartFunc     // starts a worker; nil for a supervisor
+	Restart      Restart       // whether to restart the child after it exits
+	Significant  bool          // the child's exit can trigger AutoShutdown; not allowed with Permanent
+	Shutdown     time.Duration // stop timeout, or Brutal; default 5 s (Infinity for a supervisor)
+	StartTimeout time.Duration // time allowed to become ready; default 10 s (Infinity for a supervisor)
+	Class        Class         // readiness requirement; default Plain
+	Manual       bool          // a Plain child is not ready until it calls StartContext.Ready
+	Backoff      Backoff       // delay before a restart
+	Watchdog     time.Duration // time limit for handling one message; 0 means no limit
+	// Recorder is the number of recent messages kept for crash reports: a power of two up to
+	// 65,536, or actors.NoRecorder. The default is 64, or none for Temporary children, which may be
+	// numerous. Passing actors.WithRecorder to Spawn overrides it.
 	Recorder int
-	Sub      *Spec // the supervisor that this child is; its Name is not used
+	Sub      *Spec // nested supervisor; its Name is ignored
 
 	unread fields
 }
 
-// DefaultChild is a permanent plain worker with OTP's five seconds to stop and ten to become ready.
+// DefaultChild returns a Permanent, Plain worker that has ten seconds to start and five to stop.
 func DefaultChild(name string, start StartFunc) Child {
 	return Child{Name: name, Start: start, Restart: Permanent, Shutdown: 5 * time.Second, StartTimeout: 10 * time.Second, Class: Plain}
 }
 
-// SubTree is a permanent child that is a supervisor: its start and its stop take as long as its children need.
+// SubTree returns a Permanent child supervisor with no start or stop timeout of its own.
 func SubTree(name string, sub Spec) Child {
 	return Child{Name: name, Restart: Permanent, Shutdown: Infinity, StartTimeout: Infinity, Class: Plain, Sub: &sub}
 }
 
-// noRecorder is actors.NoRecorder, and recorderMax bounds what one child may remember.
+// noRecorder equals actors.NoRecorder. recorderMax is the largest valid Child.Recorder.
 const (
 	noRecorder  = -1
 	recorderMax = 1 << 16
@@ -214,13 +220,13 @@ func validRecorder(n int) bool {
 	return n == 0 || n == noRecorder || 0 < n && n <= recorderMax && n&(n-1) == 0
 }
 
-// auto reports whether the child is ready by having started.
+// auto reports whether the child is ready as soon as it has started.
 func (c *Child) auto() bool { return c.Sub != nil || (c.Class == Plain && !c.Manual) }
 
 // fields is a set of field names.
 type fields map[string]bool
 
-// nameOf is names[i], or "invalid" where there is none.
+// nameOf returns names[i], or "invalid" if there is no such name.
 func nameOf(names []string, i int) string {
 	if i >= 0 && i < len(names) && names[i] != "" {
 		return names[i]

@@ -2,7 +2,8 @@ package supervision
 
 import "context"
 
-// standIn is the Start function of a child that is read: that it had one counts in a decision, what it does cannot be written.
+// placeholderStart replaces the Start function of a decoded child. Decisions depend only on whether
+// Start is nil.
 func standIn(context.Context, *Birth) error { return nil }
 
 func (c *codec) child(v *Child) {
@@ -14,7 +15,7 @@ func (c *codec) child(v *Child) {
 	}
 }
 
-// worker is a child without what is below it.
+// worker encodes or decodes a child without its subtree.
 func (c *codec) worker(v *Child) {
 	text(c, &v.Name)
 	starts := v.Start != nil
@@ -36,13 +37,14 @@ func (c *codec) worker(v *Child) {
 	c.unread(&v.unread)
 }
 
-// sub is the spec below a child. It is always written out, so that what is read can have no circle.
+// sub encodes or decodes a nested spec. It is always stored inline, so a decoded spec cannot be
+// cyclic.
 func (c *codec) sub(v **Spec) {
 	if c.reading {
 		*v = &Spec{}
 	}
 	if c.depth++; c.depth > nestMax && c.reading {
-		c.fail("supervisors stand more than %d deep", nestMax)
+		c.fail("supervisors are nested more than %d deep", nestMax)
 	}
 	if c.err == nil {
 		c.spec(*v)
@@ -63,7 +65,7 @@ func (c *codec) spec(v *Spec) {
 	c.unread(&v.unread)
 }
 
-// number gives a spec its place in the order in which they are written, so that a supervisor can name its own.
+// number assigns the next number to a spec, so that a supervisor's state can refer to it.
 func (c *codec) number(v *Spec) {
 	if c.reading {
 		c.specs = append(c.specs, v)
@@ -78,7 +80,8 @@ func (c *codec) number(v *Spec) {
 	c.made++
 }
 
-// specOf is the spec that a supervisor runs: one that was written before, or its own.
+// specOf encodes or decodes a supervisor's spec, by number if it has appeared before and otherwise
+// inline.
 func (c *codec) specOf(v **Spec) {
 	n, known := c.numbers[*v]
 	c.flag(&known)
@@ -90,7 +93,7 @@ func (c *codec) specOf(v **Spec) {
 	switch {
 	case !c.reading:
 	case n < 0 || n >= len(c.specs):
-		c.fail("spec %d is wanted, there are %d", n, len(c.specs))
+		c.fail("spec index %d is out of range (%d specs)", n, len(c.specs))
 	default:
 		*v = c.specs[n]
 	}

@@ -5,27 +5,27 @@ import (
 	"time"
 )
 
-// Status is how an entry of a supervisor stands. The zero Status is invalid.
+// Status is the lifecycle state of a child. The zero value is invalid.
 type Status uint8
 
-// The states of an entry.
+// The lifecycle states of a child.
 const (
-	Waiting    Status = iota + 1 // down, to be started by an operation in progress
-	Starting                     // an attempt is in progress, until it is ready
-	Running                      // ready
-	Stopping                     // told to stop
-	Restarting                   // down, between its end and its next attempt
-	Stopped                      // down by a call, by a failed start, or with its supervisor
-	Done                         // ended by itself and not restarted
-	Excused                      // its start asked to be left out
+	Waiting    Status = iota + 1 // waiting for its turn during startup or a group restart
+	Starting                     // started but not yet ready
+	Running                      // started and ready
+	Stopping                     // asked to stop
+	Restarting                   // exited and waiting to be restarted
+	Stopped                      // stopped by a call or its supervisor, or failed to start
+	Done                         // exited on its own and will not be restarted
+	Excused                      // skipped because Start returned ErrIgnore
 )
 
 var statusNames = [...]string{"", "waiting", "starting", "running", "stopping", "restarting", "stopped", "done", "ignored"}
 
-// String returns the status as scripts write it, "invalid" for a value that is none.
+// String returns the name of s, such as "running", or "invalid".
 func (s Status) String() string { return nameOf(statusNames[:], int(s)) }
 
-// underWay reports whether a child in this state runs or will run again without being asked to.
+// active reports whether a child in this state is running or will be started automatically.
 func (s Status) underWay() bool {
 	return s == Running || s == Starting || s == Stopping || s == Restarting || s == Waiting
 }
@@ -38,12 +38,13 @@ const (
 	causeParent Reason = "parent"
 )
 
-// Ledger is what a tree never forgets: the last epoch of every path, and which supervisor a name belongs to. It is plain
-// data, shared by the States of one tree, which are never decided at the same time.
+// Ledger holds the data that outlives supervisor restarts: the last epoch of each path and the
+// owner of each name. The States of one tree share it, so their Decide methods must not run
+// concurrently.
 type Ledger struct {
 	epochs map[string]uint64
 	names  Names
-	owner  map[string]string // under TreeWide: name to the path of its supervisor; of a template, to a path that is none
+	owner  map[string]string // with TreeWide, maps a name to its supervisor's path or to noOwner
 }
 
 // NewLedger returns the ledger of a tree that has not started.
@@ -51,16 +52,16 @@ func NewLedger(names Names) *Ledger {
 	return &Ledger{epochs: map[string]uint64{}, names: names, owner: map[string]string{}}
 }
 
-// next is the ordinal of the next start attempt of path: 1, 2, 3, never used again.
+// next allocates the next epoch of path, starting at 1.
 func (l *Ledger) next(path string) uint64 {
 	l.epochs[path]++
 	return l.epochs[path]
 }
 
-// noOwner is the owner of names that no start_child may take: no path looks like it.
+// noOwner marks a reserved name that StartChild may not use. It is not a valid path.
 const noOwner = "/"
 
-// claimSpec notes the names of a spec and of all below it.
+// claimSpec records the owner of each name in s and its descendants.
 func (l *Ledger) claimSpec(s *Spec, path string) {
 	if l.names != TreeWide {
 		return
@@ -77,7 +78,7 @@ func (l *Ledger) claimSpec(s *Spec, path string) {
 	}
 }
 
-// taken reports whether name belongs to another supervisor than the one at path, and otherwise gives it to that.
+// taken reports whether name belongs to a supervisor other than the one at path.
 func (l *Ledger) taken(name, path string) bool {
 	if l.names != TreeWide {
 		return false
@@ -91,35 +92,35 @@ type entry struct {
 	child   *Child
 	name    string
 	path    string
-	dynamic bool // came by start_child
+	dynamic bool // added by StartChild
 
 	status Status
 	since  time.Time
 	epoch  uint64
-	alive  bool // an incarnation exists
-	begun  bool // a supervisor's init has returned
-	start  bool // its start has returned nil
+	alive  bool // the child has not exited or been abandoned
+	begun  bool // a child supervisor has begun starting its children
+	start  bool // Start has returned nil
 	ready  bool
-	early  *Evidence // said before its start had returned
-	until  time.Time // since when it has been ready
-	fails  int       // failures in a row, for the backoff
+	early  *Evidence // evidence reported before Start returned
+	until  time.Time // when the child became ready
+	fails  int       // consecutive failures, for the backoff
 
-	ending Reason // a part of it has ended so, and the others are asked to stop
-	late   bool   // stopping, because it was not ready in time
-	member bool   // of the group that the operation restarts
-	todo   bool   // to be started by the operation
-	drop   bool   // leaves the list when it is down
-	shared bool   // stops under the one deadline of a simple supervisor
-	held   bool   // has asked the budget for a place
+	ending Reason // reason of the first part to exit, while the others stop
+	late   bool   // stopping because StartTimeout expired
+	member bool   // included in the current group restart
+	todo   bool   // to be started by the current operation
+	drop   bool   // remove the entry when the child exits
+	shared bool   // uses the shared SimpleOneForOne stop timer
+	held   bool   // waiting for a restart budget slot
 	by     *Call
 	enders []Call
 	timers [waitTimer + 1]uint64
 
-	end   Reason // the last one
+	end   Reason // most recent exit reason
 	endAt time.Time
-	next  time.Time // when its backoff ends
+	next  time.Time // end of the current backoff
 
-	block *block // in which it is shown
+	block *block // snapshot block that contains the entry
 }
 
 func (s *State) add(c *Child, name string, dynamic bool) *entry {
@@ -139,7 +140,7 @@ func (s *State) remove(e *entry) {
 	e.todo, e.member = false, false
 }
 
-// live is the entry of the incarnation path#epoch, nil when it is not the present one.
+// live returns the entry at path if it is alive with the given epoch, and otherwise nil.
 func (s *State) live(path string, epoch uint64) *entry {
 	if e := s.index[path]; e != nil && e.alive && e.epoch == epoch {
 		return e
@@ -152,7 +153,7 @@ func (s *State) set(e *entry, status Status) {
 	e.touch()
 }
 
-// down takes note that the incarnation of e is no more: it has no timer any more either.
+// down marks e as no longer alive and cancels its start and stop timers.
 func (s *State) down(e *entry) {
 	e.alive, e.start, e.begun, e.early, e.ending = false, false, false, nil, ""
 	e.touch()
@@ -160,7 +161,8 @@ func (s *State) down(e *entry) {
 	s.disarm(e, stopTimer)
 }
 
-// rest is the state of a child that was stopped: it leaves, or waits for its operation, or stays stopped.
+// afterStop handles a child that stopped on request. The child is removed, waits for the group
+// restart or stays stopped.
 func (s *State) rest(e *entry) {
 	e.member = false
 	switch {
@@ -175,7 +177,7 @@ func (s *State) rest(e *entry) {
 	}
 }
 
-// retire is the state of a child that ended by itself for good.
+// retire marks a child that exited on its own and will not be restarted.
 func (s *State) retire(e *entry) {
 	s.set(e, Done)
 	if e.child.Restart == Temporary || s.simple() {
@@ -185,7 +187,7 @@ func (s *State) retire(e *entry) {
 
 func (s *State) simple() bool { return s.spec.Strategy == SimpleOneForOne }
 
-// name is the path of the supervisor as lines show it: the root has its own name.
+// name returns the supervisor's path for trace lines, or its name if it is the root.
 func (s *State) name() string {
 	if s.path == "" {
 		return s.spec.Name
@@ -200,7 +202,7 @@ func (s *State) emitChild(k Kind, e *entry) {
 	s.emit(Decision{Kind: k, Path: e.path, Epoch: e.epoch})
 }
 
-// arm starts a timer about e. A deadline of infinity has none.
+// arm starts a timer for e, unless d is Infinity.
 func (s *State) arm(e *entry, kind TimerKind, d time.Duration) {
 	if d == Infinity {
 		return
@@ -222,7 +224,7 @@ func (s *State) timerOf(e *entry, kind TimerKind) Timer {
 	return Timer{Sup: s.path, Epoch: s.epoch, Path: e.path, Kind: kind, N: e.timers[kind]}
 }
 
-// onFired hands a timer to what it is for, unless it was disarmed meanwhile.
+// onFired dispatches an expired timer, unless it has been cancelled.
 func (s *State) onFired(t Timer) {
 	if t.Sup == s.path && t.Epoch == s.epoch && t.Path == s.path && t.Kind == stopTimer && t.N != 0 && t.N == s.deadline {
 		s.onDeadline()
@@ -244,7 +246,7 @@ func (s *State) onFired(t Timer) {
 	}
 }
 
-// join is the path of name under path.
+// join returns the path of the child name of the supervisor at path.
 func join(path, name string) string {
 	if path == "" {
 		return name

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// state is a whole trunk between two decisions: nothing is on its way then.
+// state encodes or decodes a treeState between decisions, when its internal queue is empty.
 func (c *codec) state(t *trunk) {
 	if c.reading {
 		t.spec, t.ledger, t.sups, t.running = &Spec{}, NewLedger(0), map[string]*State{}, nil
@@ -33,17 +33,17 @@ func (c *codec) state(t *trunk) {
 	}
 }
 
-// sound refuses a state that no tree can be in, where a decision would look for what is not there.
+// validate rejects impossible decoded states that would make Decide panic.
 func (c *codec) sound(t *trunk) {
 	if at := t.course; at.next < 0 || at.next > len(at.phases) || (at.down && !at.closed && at.next == 0) {
-		c.fail("phase %d of %d", at.next, len(at.phases))
+		c.fail("invalid shutdown phase %d of %d", at.next, len(at.phases))
 	}
 	for _, s := range t.sups {
 		if s.simple() && len(s.spec.Children) != 1 {
-			c.fail("%s is simple with %d children, want its template alone", s.path, len(s.spec.Children))
+			c.fail("simple_one_for_one supervisor %s has %d child specs, want 1", s.path, len(s.spec.Children))
 		}
 		if s.op.part == pausing && s.op.x == nil {
-			c.fail("%s restarts nobody", s.path)
+			c.fail("supervisor %s has a group restart without a failed child", s.path)
 		}
 		for _, e := range s.kids {
 			c.below(s, e)
@@ -51,11 +51,12 @@ func (c *codec) sound(t *trunk) {
 	}
 }
 
-// below refuses a child that does not stand below its supervisor: whoever walks down would not come to an end.
+// validatePath rejects a child whose path is not under its supervisor's, which could cause infinite
+// recursion.
 func (c *codec) below(s *State, e *entry) {
 	own := e.path == s.path && (e.child.Sub != nil || e.epoch == s.epoch)
 	if own || e.path != join(s.path, e.name) {
-		c.fail("%q stands below %q as %q", e.path, s.path, e.name)
+		c.fail("invalid path %q for supervisor %q and child %q", e.path, s.path, e.name)
 	}
 }
 
@@ -134,7 +135,8 @@ func (c *codec) supervisor(s *State) {
 	count(c, &s.last)
 }
 
-// entryIn is an entry that the operation points at: none, one of the list, or one that has left it meanwhile.
+// entryIn encodes or decodes a reference to an entry, which may be nil, in the child list or
+// already removed from it.
 func (c *codec) entryIn(s *State, e **entry) {
 	const none, gone = -1, -2
 	at := none
@@ -149,7 +151,7 @@ func (c *codec) entryIn(s *State, e **entry) {
 		c.entryOf(s, e)
 	case !c.reading || at == none:
 	case at < 0 || at >= len(s.kids):
-		c.fail("entry %d of %s is wanted, there are %d", at, s.path, len(s.kids))
+		c.fail("entry index %d of %s is out of range (%d entries)", at, s.path, len(s.kids))
 	default:
 		*e = s.kids[at]
 	}
@@ -199,7 +201,8 @@ func (c *codec) entryOf(s *State, v **entry) {
 	c.time(&e.next)
 }
 
-// childOf is the child of an entry: one in the spec, or one that came by call.
+// childOf encodes or decodes an entry's Child, as an index into the spec or inline if it was added
+// dynamically.
 func (c *codec) childOf(s *State, e *entry) {
 	kids, at := s.spec.Children, -1
 	if !c.reading {
@@ -215,14 +218,14 @@ func (c *codec) childOf(s *State, e *entry) {
 	case !c.reading:
 	case at < 0 || at >= len(kids):
 		e.child = &Child{}
-		c.fail("child %d of %s is wanted, there are %d", at, s.path, len(kids))
+		c.fail("child index %d of %s is out of range (%d children)", at, s.path, len(kids))
 	default:
 		e.child = &kids[at]
 	}
 }
 
-// place is where in a spec a child stands, -1 when it is not one of it. Entries are in the order of their spec, so the search
-// begins behind the last that was found.
+// childIndex returns the index of child in the slice, or -1. Entries are in spec order, so the
+// search starts after the previous match.
 func (c *codec) place(kids []Child, child *Child) int {
 	for i := range kids {
 		at := (c.hint + i) % len(kids)

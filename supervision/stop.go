@@ -2,7 +2,7 @@ package supervision
 
 import "slices"
 
-// stop tells e to stop. Its deadline runs before it is told, so that the deadline wins a tie.
+// stop asks e to stop. The timer is armed first, so that the timeout wins a tie.
 func (s *State) stop(e *entry) {
 	s.disarm(e, startTimer)
 	s.disarm(e, stopTimer)
@@ -17,7 +17,7 @@ func (s *State) stop(e *entry) {
 	s.do(Action{Do: DoStop, Path: e.path, Epoch: e.epoch})
 }
 
-// leave abandons a child that did not stop in time. No wait has no end.
+// onStopTimeout abandons a child that did not stop in time.
 func (s *State) leave(e *entry) {
 	reason := causeStop
 	switch {
@@ -30,7 +30,7 @@ func (s *State) leave(e *entry) {
 	s.gone(e, reason)
 }
 
-// onDeadline abandons the instances of a simple supervisor that were told to stop together and have not.
+// onDeadline abandons the SimpleOneForOne instances that missed their shared stop deadline.
 func (s *State) onDeadline() {
 	s.deadline = 0
 	for _, e := range slices.Clone(s.kids) {
@@ -40,14 +40,14 @@ func (s *State) onDeadline() {
 	}
 }
 
-// onStop stops the supervisor because it is told to from above. One that is closing already keeps its own reason, unless it
-// had not come up: then it was told before it could fail.
+// onStop handles a stop request from the parent. A supervisor that is already stopping keeps its
+// exit reason, unless it never finished starting.
 func (s *State) onStop() {
 	s.told = true
 	switch s.life {
 	case unborn, booting, up:
 		reason := ShutdownEnd
-		if s.reason != "" { // the root's, that gave up
+		if s.reason != "" { // A root that gave up keeps its reason.
 			reason = s.reason
 		}
 		s.shut(reason)
@@ -59,8 +59,8 @@ func (s *State) onStop() {
 	}
 }
 
-// onCrash stops the children of a supervisor that broke, in reverse like any other stop. A root that goes down already goes on
-// with it: its phases run once.
+// onCrash stops the children of a crashed supervisor in reverse order. If the root is already
+// shutting down, the shutdown phases are not started again.
 func (s *State) onCrash() {
 	switch s.life {
 	case unborn, booting, up:
@@ -79,7 +79,8 @@ func (s *State) onCrash() {
 	}
 }
 
-// shut begins the end of the supervisor: its timers end, its calls are answered, its live children stop in reverse.
+// beginStop cancels pending starts, fails pending calls and begins stopping the children in reverse
+// order.
 func (s *State) shut(reason Reason) {
 	s.life, s.reason = closing, reason
 	s.endOperation()
@@ -93,7 +94,8 @@ func (s *State) shut(reason Reason) {
 	s.closeNext()
 }
 
-// stopAll tells all instances of a simple supervisor to stop, with one deadline, which is armed before the first is told.
+// stopAll stops all SimpleOneForOne instances concurrently. Their shared timer is armed before the
+// first stop request.
 func (s *State) stopAll() {
 	limit := s.spec.Children[0].Shutdown
 	for _, e := range s.kids {
@@ -115,12 +117,13 @@ func (s *State) stopAll() {
 	}
 }
 
-// ownTimer is the deadline of all instances.
+// ownTimer returns the stop timer shared by all SimpleOneForOne instances.
 func (s *State) ownTimer() Timer {
 	return Timer{Sup: s.path, Epoch: s.epoch, Path: s.path, Kind: stopTimer, N: s.deadline}
 }
 
-// letGo ends all that a supervisor waits for, because it is left: nobody asks it any more.
+// cancelPending cancels the calls, timers and budget requests of a supervisor that is being
+// abandoned.
 func (s *State) letGo() []Action {
 	s.out, s.view = s.out[:0], nil
 	s.refuseAll()
@@ -140,8 +143,8 @@ func (s *State) disarmDeadline() {
 	}
 }
 
-// closeNext stops the last live child, or ends the supervisor when none is left. The instances of a simple supervisor have
-// all been told.
+// closeNext stops the last live child, or terminates the supervisor if none is left.
+// SimpleOneForOne instances have already been asked to stop.
 func (s *State) closeNext() {
 	if s.life != closing {
 		return
@@ -164,7 +167,7 @@ func (s *State) closeNext() {
 	s.do(Action{Do: DoDone, Reason: s.reason, failed: failed})
 }
 
-// onFreeze ends everything that would start a child: backoffs, holds, operations. Starts in progress only report.
+// onFreeze cancels all pending starts and restarts. Starts already in progress continue.
 func (s *State) onFreeze() {
 	if s.frozen {
 		return

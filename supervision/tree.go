@@ -13,70 +13,72 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// Options are what a tree takes besides its spec.
+// Options holds the optional settings of a tree.
 type Options struct {
-	Phases []Phase // run in order when the tree goes down, before anything is stopped
+	Phases []Phase // run in order at shutdown, before any child is stopped
 	Events Events
-	// Shutdown bounds the stop of the whole tree; 0 leaves it to the children's own.
+	// Shutdown is the timeout for stopping all children. If it is 0, only each child's own timeout
+	// applies.
 	Shutdown time.Duration
-	Journal  Journal // of the decisions; the zero Journal keeps none
+	Journal  Journal // decision journal; disabled by default
 }
 
-// Result is how a tree ended.
+// Result describes how a tree terminated.
 type Result struct {
-	Code      int    // CodeOrderly, CodePartial, CodeTripped
-	Reason    Reason // of the root
+	Code      int    // CodeOrderly, CodePartial or CodeTripped
+	Reason    Reason // exit reason of the root
 	Unstopped []Incarnation
 	Phases    []PhaseResult
 }
 
-// PhaseResult is how a phase ended.
+// PhaseResult is the outcome of one shutdown phase.
 type PhaseResult struct {
 	Name   string
 	OK     bool
 	Reason Reason
 }
 
-// Tree is a living tree of supervisors. Its methods are safe for any number of goroutines and never wait, so that actors of
-// the tree may use them; Start alone waits.
+// Tree is a running supervision tree. Its methods are safe for concurrent use and never block, so
+// the tree's own actors may call them.
 type Tree struct {
 	sys    *actors.System
 	o      Options
 	spec   Spec
-	life   *actors.Life // of the keeper
+	life   *actors.Life // incarnation of the tree actor
 	ref    actors.Ref[knock]
 	keeper *keeper
-	writer *writer // nil: no journal is kept
+	writer *writer // nil if journaling is disabled
 	snap   atomic.Pointer[Snapshot]
-	births sync.Map // path to the *Birth of its present incarnation
+	births sync.Map // maps the path of each running worker to its *StartContext
 	drills drills
 	done   chan Result
-	gone   chan struct{} // closed when the keeper is over
+	gone   chan struct{} // closed when the tree has terminated
 
 	mu     sync.Mutex
-	inbox  []any // what has come since the keeper last looked: at most what its incarnations and maxCalls calls can say
+	inbox  []any // unprocessed events; bounded by the number of children and maxCalls
 	calls  int
 	closed bool
 	once   sync.Once
 }
 
-// maxCalls is how many calls may wait for an answer.
+// maxCalls is the maximum number of pending calls.
 const maxCalls = 1024
 
-// order is an input of somebody who waits for the answer.
+// request is an input with the caller's reply and exit callbacks.
 type order struct {
 	in   Input
 	done func(Answer)
 	gone func(Reason)
 }
 
-// Start checks the spec of a whole tree, starts it in sys and waits until it is up: every child in the list is ready. An error
-// says what failed (of a bad spec, every mistake), matches ErrBadSpec or ErrStartFailed, or is the cause of ctx; then all that was started is stopped again.
-// A deterministic system is driven meanwhile by Start itself; afterwards its owner drives it.
+// Start validates spec, starts the tree in sys and waits until every child is ready. On failure it
+// stops whatever it started and returns ErrBadSpec (listing every invalid field), ErrStartFailed or
+// the cause of ctx.
 //
-// The tree takes the system's OnExit. It runs until Done.
+// Start drives a deterministic system until it returns; after that the caller must drive it. The
+// tree installs the system's OnExit handler, so a system can run only one tree.
 func Start(ctx context.Context, sys *actors.System, spec Spec, o Options) (*Tree, error) {
-	if nests(&spec, 0) { // else nothing can be filled in, and that is the mistake
+	if nests(&spec, 0) {
 		spec = filled(spec)
 	}
 	if bad := checkTree(&spec, Siblings); len(bad) > 0 {
@@ -105,7 +107,8 @@ func newTree(sys *actors.System, spec Spec, o Options, names Names) *Tree {
 	return t
 }
 
-// open begins the life of the keeper. Strangers in the system may end meanwhile, of which the tree hears as soon as it is the guardian.
+// open starts the tree actor. Once OnExit is set, exits of unrelated actors may arrive
+// concurrently.
 func (t *Tree) open() (err error) {
 	if t.life, err = t.sys.Begin(actors.Birth{Name: actors.Name("/" + t.spec.Name)}); err != nil {
 		return err
@@ -134,7 +137,7 @@ func (t *Tree) open() (err error) {
 	return nil
 }
 
-// draw is the chance of one decision, from the seeded source of the system.
+// draw returns a random number in [0,1) from the system's seeded source.
 func (t *Tree) draw() float64 { return float64(t.sys.Rand()>>11) / (1 << 53) }
 
 func filledPhases(phases []Phase) []Phase {
@@ -148,7 +151,7 @@ func filledPhases(phases []Phase) []Phase {
 	return out
 }
 
-// boot waits for the answer to the start.
+// boot starts the root and waits for the result.
 func (t *Tree) boot(ctx context.Context) (*Tree, error) {
 	answered := make(chan Answer, 1)
 	t.post(order{in: treeStart{}, done: func(a Answer) { answered <- a }})
@@ -169,7 +172,7 @@ func (t *Tree) boot(ctx context.Context) (*Tree, error) {
 	return nil, err
 }
 
-// await waits for a value in ch, or drives until there is one.
+// await blocks until ch holds a value, driving the system if it is deterministic.
 func (t *Tree) await(ctx context.Context, ready func() bool, ch chan Answer) error {
 	if t.sys.Deterministic() {
 		if err := t.sys.Drive(ctx, ready); err != nil {
@@ -189,7 +192,7 @@ func (t *Tree) await(ctx context.Context, ready func() bool, ch chan Answer) err
 	}
 }
 
-// wait waits until the keeper is over: every stop of the tree has an end.
+// wait blocks until the tree has terminated. The children's stop timeouts bound the wait.
 func (t *Tree) wait() error {
 	if t.sys.Deterministic() {
 		return t.sys.Drive(context.Background(), func() bool {
@@ -205,29 +208,33 @@ func (t *Tree) wait() error {
 	return nil
 }
 
-// Done gives one Result when the tree is over.
+// Done returns a channel that delivers a single Result when the tree has terminated.
 func (t *Tree) Done() <-chan Result { return t.done }
 
-// Snapshot is the tree as it stood after the last decisions: one atomic load. It is never nil, and may be read when the tree
-// is dead.
+// Snapshot returns the latest view of the tree with one atomic load. It never returns nil, even
+// after the tree has terminated.
 func (t *Tree) Snapshot() *Snapshot { return t.snap.Load() }
 
-// Shutdown takes the tree down in order: it is frozen, the phases run while everything lives, then the children stop in
-// reverse. Twice is harmless.
+// Shutdown begins a graceful shutdown: it disables restarts, runs Options.Phases and then stops the
+// children in reverse order. Repeated calls have no effect.
 func (t *Tree) Shutdown() { t.post(treeShutdown{}) }
 
-// SkipPhases leaves out the phases that are left, and the one that runs, of a tree that goes down: to the stop.
+// SkipPhases speeds up a shutdown in progress by cancelling the current phase and skipping the
+// rest.
 func (t *Tree) SkipPhases() { t.post(treeSkip{}) }
 
-// Stop stops the tree in reverse, without phases. It changes nothing for a tree that is going down already: see SkipPhases.
+// Stop stops the children in reverse order without running the shutdown phases. It has no effect
+// during a shutdown; use SkipPhases then.
 func (t *Tree) Stop() { t.post(order{in: treeStop{}}) }
 
-// StartChild asks the supervisor at path sup ("" is the root) to add a child at the end of its list and to start it. done is
-// told the answer, when the child is ready or not to be; gone is told when the child that was added, or was there already and is
-// minded by nobody else, has ended for good, by itself or otherwise. Both may be nil; they are called by the tree and must not block: telling an actor is what they are for.
-// Of a simple supervisor, only c's Name and Start are used, and without a Start it is the template's.
+// StartChild appends c to the supervisor at path sup ("" is the root) and starts it. A
+// SimpleOneForOne supervisor uses only c.Name and, if set, c.Start.
+//
+// The tree calls done when the child is ready or the request has failed. It calls gone when the
+// child has exited and will not be restarted. If the child was already running, gone is registered
+// only if no other caller has registered one. Both callbacks may be nil and must not block.
 func (t *Tree) StartChild(sup string, c Child, done func(Answer), gone func(Reason)) {
-	if c.Sub != nil && !nests(c.Sub, 1) { // it cannot be written down either
+	if c.Sub != nil && !nests(c.Sub, 1) { // Reject it here: a cyclic spec cannot be journaled.
 		if done != nil {
 			done(Answer{Word: "bad_spec", At: c.Name, Detail: "children"})
 		}
@@ -236,17 +243,17 @@ func (t *Tree) StartChild(sup string, c Child, done func(Answer), gone func(Reas
 	t.call(order{in: supCall{sup, Call{Verb: StartChild, Name: c.Name, Child: filledChild(c)}}, done: done, gone: gone})
 }
 
-// TerminateChild asks for the end of a child; done is told when it is down. A temporary one leaves the list.
+// TerminateChild stops a child and calls done when it is down. A Temporary child is also removed.
 func (t *Tree) TerminateChild(sup, name string, done func(Answer)) {
 	t.call(order{in: supCall{sup, Call{Verb: TerminateChild, Name: name}}, done: done})
 }
 
-// RestartChild asks for the start of a child that is down.
+// RestartChild starts a stopped child and calls done with the result.
 func (t *Tree) RestartChild(sup, name string, done func(Answer)) {
 	t.call(order{in: supCall{sup, Call{Verb: RestartChild, Name: name}}, done: done})
 }
 
-// DeleteChild takes a child that is down off the list.
+// DeleteChild removes a stopped child and calls done with the result.
 func (t *Tree) DeleteChild(sup, name string, done func(Answer)) {
 	t.call(order{in: supCall{sup, Call{Verb: DeleteChild, Name: name}}, done: done})
 }
@@ -261,7 +268,7 @@ func (t *Tree) call(o order) {
 	t.post(o)
 }
 
-// admit counts a call, or says why it cannot be taken.
+// admit counts a new pending call, or returns the error code with which to reject it.
 func (t *Tree) admit() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -275,7 +282,8 @@ func (t *Tree) admit() string {
 	return ""
 }
 
-// post leaves something for the keeper and wakes it. A full mailbox means that it is being woken already.
+// post adds an item to the inbox and wakes the tree actor. A full mailbox means that a wake-up is
+// already pending.
 func (t *Tree) post(item any) {
 	t.mu.Lock()
 	if t.closed {
@@ -289,7 +297,7 @@ func (t *Tree) post(item any) {
 	_ = ref.Tell(knock{})
 }
 
-// refuse answers what comes when nobody decides any more.
+// refuse fails a request that the tree actor can no longer process.
 func (t *Tree) refuse(item any) {
 	if o, ok := item.(order); ok && o.done != nil {
 		t.keeper.guard(func() { o.done(Answer{Word: "not_running"}) })
@@ -304,7 +312,7 @@ func (t *Tree) take() []any {
 	return in
 }
 
-// close ends the taking of anything: what is left is refused.
+// close closes the inbox and fails the requests that remain in it.
 func (t *Tree) close() {
 	t.mu.Lock()
 	t.closed = true
@@ -316,7 +324,8 @@ func (t *Tree) close() {
 	}
 }
 
-// onExit is the guardian of the system: every end is the keeper's to decide about, but its own.
+// onExit is the system's exit handler. It forwards exits to the tree actor, except those of the
+// tree actor itself and of the journal writer.
 func (t *Tree) onExit(x actors.Exit) {
 	if x.Name == t.life.Name() && x.Part == "" && x.Epoch == t.life.Epoch() {
 		t.keeperEnded(x)
@@ -329,7 +338,8 @@ func (t *Tree) onExit(x actors.Exit) {
 	t.post(x)
 }
 
-// keeperEnded ends the tree with its keeper. A keeper that broke has nobody who decides: the tree is shut by what is left.
+// actorExited finishes the tree after the tree actor exits. An unexpected exit triggers an
+// emergency shutdown.
 func (t *Tree) keeperEnded(x actors.Exit) {
 	t.close()
 	t.keeper.refuseAll()
@@ -340,10 +350,10 @@ func (t *Tree) keeperEnded(x actors.Exit) {
 		return
 	}
 	level := slog.LevelError
-	if Reason(x.Reason).Orderly() { // somebody stopped the whole system under a tree that lives
+	if Reason(x.Reason).Orderly() { // The actor system was stopped before the tree.
 		level = slog.LevelWarn
 	}
-	t.sys.Log().Log(context.Background(), level, "the keeper of the tree has ended", "reason", string(x.Reason), "err", x.Err, "stack", string(x.Stack))
+	t.sys.Log().Log(context.Background(), level, "supervision tree actor exited unexpectedly", "reason", string(x.Reason), "err", x.Err, "stack", string(x.Stack))
 	t.lastResort()
 }
 

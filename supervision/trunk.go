@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// trunk is a whole tree as a value: the States of its supervisors, what passes between them, and what only the tree has, its
-// epochs, its budget, its phases and the incarnations it has left. One input is followed through all supervisors that it
-// concerns before the next is taken, first in first out. Scripts and the living tree run the same trunk.
+// treeState is the state machine of a whole tree: its supervisors, epochs, restart budget, shutdown
+// phases and abandoned children. Each input propagates through all affected supervisors, in FIFO
+// order, before the next is accepted. Test scripts and Tree both use it.
 type trunk struct {
 	spec   *Spec
 	root   rootSeat
@@ -17,10 +17,10 @@ type trunk struct {
 	places budget
 	course course
 
-	running []*State // sups in order of their paths
+	running []*State // the values of sups, sorted by path
 
 	queue   []routed
-	zombies []Incarnation // left and not ended, in order
+	zombies []Incarnation // abandoned children that are still running, oldest first
 	tripped Reason
 	timer   uint64
 
@@ -28,14 +28,14 @@ type trunk struct {
 	out []Action
 }
 
-// routed is an input on its way to a supervisor.
+// routed is an input addressed to a supervisor.
 type routed struct {
 	sup   string
 	epoch uint64
 	in    Input
 }
 
-// The inputs of a tree, besides those of its supervisors.
+// Inputs that apply to the tree as a whole.
 type (
 	treeStart    struct{ tag uint64 }
 	treeStop     struct{ tag uint64 }
@@ -43,7 +43,7 @@ type (
 	treeSkip     struct{}
 	phaseEnded   struct {
 		n      int
-		reason Reason // "" is ok
+		reason Reason // "" means success
 	}
 	supCall struct {
 		sup  string
@@ -60,8 +60,8 @@ func (phaseEnded) input()   {}
 func (supCall) input()      {}
 func (supCrash) input()     {}
 
-// newTrunk returns a tree that has not started. Of root, only the deadlines are used: how long the whole may take to come up
-// and to go down.
+// newTreeState returns a tree that has not started. It uses only the StartTimeout and Shutdown of
+// root, as tree-wide timeouts.
 func newTrunk(spec *Spec, root Child, phases []Phase, names Names) *trunk {
 	t := &trunk{spec: spec, ledger: NewLedger(names), sups: map[string]*State{}}
 	t.root.startTimeout, t.root.shutdown = root.StartTimeout, root.Shutdown
@@ -72,8 +72,8 @@ func newTrunk(spec *Spec, root Child, phases []Phase, names Names) *trunk {
 	return t
 }
 
-// Decide takes one input of the tree and follows it until nothing is left to decide without the world's answer. Like a
-// State's, the slice is good until the next Decide.
+// Decide applies one input, propagates it between supervisors and returns the actions to perform.
+// The slice is valid until the next call.
 func (t *trunk) Decide(in Input, at At) []Action {
 	t.at, t.out = at, t.out[:0]
 	t.accept(in)
@@ -86,7 +86,7 @@ func (t *trunk) Decide(in Input, at At) []Action {
 	return t.out
 }
 
-// accept finds out whom an input is for.
+// accept routes an input to its handler.
 func (t *trunk) accept(in Input) {
 	switch in := in.(type) {
 	case treeStart:
@@ -140,7 +140,7 @@ func (t *trunk) deliver(m routed) {
 	}
 }
 
-// carry does what concerns other supervisors and the tree, and passes the rest to whoever carries out.
+// route handles the actions that are internal to the tree and outputs the rest.
 func (t *trunk) carry(s *State, actions []Action) {
 	for i := range actions {
 		a := &actions[i]
@@ -179,11 +179,11 @@ func (t *trunk) isUp(s *State) {
 	}
 }
 
-// add takes a supervisor that runs into the tree.
+// add registers a running supervisor.
 func (t *trunk) add(s *State) {
 	t.sups[s.path] = s
 	at, found := slices.BinarySearchFunc(t.running, s, byPath)
-	if found { // in a state that was read, and is damaged
+	if found { // This happens only when decoding a corrupt state.
 		t.running[at] = s
 		return
 	}
@@ -215,7 +215,7 @@ func (t *trunk) isDown(s *State, a *Action) {
 	}
 }
 
-// started makes the supervisor of a child whose init has returned, and tells the parent about any other.
+// started creates the State of a child supervisor, or reports a worker's start to its parent.
 func (t *trunk) started(in Started) {
 	if in.Path == "" {
 		t.rootBegun(in.Epoch)
@@ -240,7 +240,8 @@ func (t *trunk) started(in Started) {
 	}
 }
 
-// report hands what is known of an incarnation to its supervisor. The end of one that was left is late, and no end.
+// report forwards an input about a child to its supervisor. The exit of an abandoned child is only
+// traced, as LineLate.
 func (t *trunk) report(path string, epoch uint64, in Input) {
 	if i := t.zombie(path, epoch); i >= 0 {
 		switch in.(type) {
@@ -268,8 +269,8 @@ func (t *trunk) zombie(path string, epoch uint64) int {
 	return -1
 }
 
-// abandon leaves an incarnation and all that live below it, last in list first and below first. Who waits for an answer of a
-// supervisor that is left gets it now: there is no later. Nor is anything of it that waits for a timer or the budget.
+// abandon abandons a child and its descendants, deepest first and in reverse start order. An
+// abandoned supervisor's pending calls fail, and its timers and budget requests are cancelled.
 func (t *trunk) abandon(path string, epoch uint64, cause Reason) {
 	if s := t.sups[path]; s != nil && s.epoch == epoch {
 		t.carry(s, s.letGo())
@@ -312,7 +313,7 @@ func (t *trunk) fired(timer Timer) {
 	}
 }
 
-// arm starts a timer of the tree's own.
+// arm starts a tree-level timer.
 func (t *trunk) arm(kind TimerKind, a Action) uint64 {
 	t.timer++
 	a.Do, a.Timer = DoArm, Timer{Kind: kind, N: t.timer}
@@ -328,13 +329,13 @@ func (t *trunk) disarm(kind TimerKind, n uint64) {
 
 func (t *trunk) emit(d Decision) { t.out = append(t.out, Action{Do: DoEmit, Line: d}) }
 
-// parent is the supervisor of path, nil when it does not run.
+// parent returns the supervisor of path, or nil if it is not running.
 func (t *trunk) parent(path string) *State {
 	i := strings.LastIndexByte(path, '/')
 	return t.sups[path[:max(i, 0)]]
 }
 
-// underWay reports whether the child at path runs, or will again without being asked to.
+// active reports whether the child at path is running or will be started automatically.
 func (t *trunk) underWay(path string) bool {
 	p := t.parent(path)
 	if p == nil {
@@ -344,7 +345,7 @@ func (t *trunk) underWay(path string) bool {
 	return e != nil && e.status.underWay()
 }
 
-// name is path as lines show it: the root has its own name.
+// name returns path for use in trace lines, or the root's name if path is empty.
 func (t *trunk) name(path string) string {
 	if path == "" {
 		return t.spec.Name

@@ -10,8 +10,8 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 )
 
-// writer is the other end of the minutes: a life beside the tree that waits for the disk, so that nobody else does. It is no
-// child: its end is decided about by nobody.
+// writer writes queued journal records in the background, so that the tree never waits for the
+// disk. It is not supervised.
 type writer struct {
 	tree  *Tree
 	life  *actors.Life
@@ -19,7 +19,7 @@ type writer struct {
 	queue *actors.Pipe[entryOfMinutes]
 }
 
-// newWriter makes the queue of decisions and the life of whoever writes them, if there is to be any.
+// newWriter creates the decision queue and its writer, if journaling is enabled.
 func (t *Tree) newWriter() error {
 	o := t.o.Journal
 	if o.Dir == "" {
@@ -38,7 +38,7 @@ func (t *Tree) newWriter() error {
 	return nil
 }
 
-// open begins to write. A tree whose decisions cannot be written is a tree.
+// open starts the writer. A failure disables the journal but does not stop the tree.
 func (w *writer) open() {
 	if w == nil {
 		return
@@ -49,31 +49,31 @@ func (w *writer) open() {
 	}
 }
 
-// stop lets the writer write what waits, and end.
+// stop asks the writer to flush its queue and exit.
 func (w *writer) stop() {
 	if w != nil {
 		w.life.Stop()
 	}
 }
 
-// is reports whether an end is the writer's.
+// is reports whether x is the writer's exit.
 func (w *writer) is(x actors.Exit) bool { return w != nil && x.Name == w.life.Name() }
 
-// ended takes the end of the writer. Nothing starts it again.
+// ended handles the writer's exit. The writer is never restarted.
 func (w *writer) ended(x actors.Exit) {
 	if x.Reason.Abnormal() {
-		w.dead(errors.Join(fmt.Errorf("%w: its writer ended: %s", journal.ErrDead, x.Reason), x.Err))
+		w.dead(errors.Join(fmt.Errorf("%w: writer exited: %s", journal.ErrDead, x.Reason), x.Err))
 	}
 	w.m.off.Store(true)
 	w.life.End(false)
 }
 
-// dead tells, once, that nothing is written any more.
+// dead disables the journal and reports the first failure.
 func (w *writer) dead(err error) {
 	if w.m.off.Swap(true) {
 		return
 	}
-	w.tree.sys.Log().Error("the journal of decisions is dead", "event", "tree_journal", "err", err)
+	w.tree.sys.Log().Error("supervision journal failed; decisions are no longer recorded", "event", "tree_journal", "err", err)
 	w.tree.post(w.tree.journalDead(err))
 }
 
@@ -109,12 +109,12 @@ func (w *writer) run(ctx context.Context, out actors.Outside) error {
 	return nil
 }
 
-// write writes until the tree is over and nothing waits any more, or until the log is dead.
+// write appends records until the tree has stopped and the queue is empty, or until a write fails.
 func (w *writer) write(ctx context.Context, out actors.Outside, log *journal.Log) error {
 	for {
 		e, err := w.queue.Next(ctx, out)
 		if err != nil {
-			return nil // the tree is over
+			return nil // The tree has stopped.
 		}
 		for piece := range pieces(e.body) {
 			if _, err := log.Append(e.kind, recordVersion, piece); err != nil {
@@ -135,5 +135,5 @@ func (w *writer) write(ctx context.Context, out actors.Outside, log *journal.Log
 	}
 }
 
-// commitMax is how many records are written at once.
+// commitMax is the number of records that triggers a commit while more are queued.
 const commitMax = 256
