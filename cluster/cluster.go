@@ -1,10 +1,11 @@
-// Package cluster is a Raft node that replicates opaque commands to a Machine:
-// what a promise about limits rests on when processes and disks fail (P1, P9).
-// It founds a cluster only when told to, answers every proposal with committed,
-// not appended or fate unknown, and treats the first failed store call, the
-// first damaged entry and the first panic of the machine as the end of the node
-// (P2: doubt shuts). It never decides what a command means, never serves an older
-// state than the one it acknowledged, and no type of its engine is in its API.
+// Package cluster replicates a state machine with Raft. It wraps hashicorp/raft without exposing
+// its types, and treats commands as opaque bytes.
+//
+// Bootstrap a data directory with [Found] or [Join], then call [Open] and [Node.Run]. Every
+// proposal has one of three outcomes: committed, [ErrNotAppended] or [ErrFateUnknown].
+//
+// The node fails closed. It stops at the first failed log write, corrupt entry or [Machine] panic,
+// and refuses to start if it detects that acknowledged entries are missing.
 package cluster
 
 import (
@@ -19,57 +20,59 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// MaxCommand is the most bytes a command may have: 64 KiB.
+// MaxCommand is the maximum size of a command: 64 KiB.
 const MaxCommand = 64 << 10
 
-// MaxSnapshot is the most bytes a machine's snapshot may have: 64 MiB.
+// MaxSnapshot is the maximum size of a snapshot: 64 MiB.
 const MaxSnapshot = 64 << 20
 
-// Machine is what is replicated. Apply, Freeze and Restore are called by one
-// goroutine at a time, in the order of the log, which waits for them: what takes
-// long belongs into encode. Equal commands in equal order must give equal states
-// on every node, and equal states equal bytes.
+// Machine is the replicated state machine. Its methods are called one at a time, in log order, and
+// delay later entries while they run, so slow work belongs in the function that Freeze returns. It
+// must be deterministic: the same commands must produce the same state and the same snapshot bytes
+// on every node.
 type Machine interface {
-	// Apply carries out the committed command at index, which a leader of term
-	// appended. cmd is the machine's to keep. The result goes to nobody but this node's proposer.
+	// Apply executes the committed command with the given log index and term. It may retain cmd.
+	// The result is not replicated.
 	Apply(index, term uint64, cmd []byte) []byte
-	// Freeze returns a function that writes the state as it is now. It is called on
-	// another goroutine, beside later Applies, and must not see them.
+	// Freeze captures the current state and returns a function that serializes it. That function
+	// runs concurrently with later Apply calls and must not observe their effects.
 	Freeze() (encode func(io.Writer) error)
-	// Restore replaces the state with a written one: while Open runs, and whenever this
-	// node was so far behind that the leader sent it a snapshot. What is frozen next must
-	// write the same bytes again. An error ends the node.
+	// Restore replaces the state with a snapshot, during Open or when the leader sends one to a
+	// lagging node. A Freeze immediately afterwards must produce identical bytes. An error stops
+	// the node.
 	Restore(io.Reader) error
 }
 
-// The decisions a caller can make.
+// Errors that callers can test for with errors.Is.
 var (
-	// ErrNotAppended means that the command is in no log and never will be. It may be proposed again.
-	ErrNotAppended = errors.New("cluster: not appended")
-	// ErrFateUnknown means that the command may be committed, now or later, or never.
-	// Nothing may be undone because of it; the machine's state tells.
-	ErrFateUnknown = errors.New("cluster: fate unknown")
-	// ErrNotFounded is the answer of Open when the directory holds no cluster (exit 6).
-	ErrNotFounded = errors.New("cluster: not founded")
-	// ErrFounded is the answer of Found when the directory already holds a cluster (exit 6).
-	ErrFounded = errors.New("cluster: already founded")
-	// ErrIdentity is the answer when the directory belongs to another cluster or node (exit 3).
-	ErrIdentity = errors.New("cluster: identity differs")
-	// ErrCorrupt means damage on the disk: the node must not start, or must end.
-	ErrCorrupt = errors.New("cluster: corrupt")
-	// ErrStore means that a write to the disk failed. It is never tried again: the node must end (exit 70).
+	// ErrNotAppended means that the command is not in any node's log and never will be. It is safe
+	// to retry.
+	ErrNotAppended = errors.New("cluster: command not appended")
+	// ErrFateUnknown means that the command may have been committed, or may still be. Do not roll
+	// anything back; check the state machine for the outcome.
+	ErrFateUnknown = errors.New("cluster: command outcome unknown")
+	// ErrNotFounded means that the data directory has not been initialized by Found or Join.
+	ErrNotFounded = errors.New("cluster: not initialized")
+	// ErrFounded is returned by Found and Join if the data directory already holds Raft state.
+	ErrFounded = errors.New("cluster: already initialized")
+	// ErrIdentity means that the data directory belongs to another cluster or node.
+	ErrIdentity = errors.New("cluster: identity mismatch")
+	// ErrCorrupt means that stored data is damaged. The node stops, or refuses to start.
+	ErrCorrupt = errors.New("cluster: corrupt data")
+	// ErrStore means that a disk write failed or hung. The write is not retried and the node stops.
 	ErrStore = errors.New("cluster: store failed")
-	// ErrMachine means that the machine panicked or failed to freeze: the node must end (exit 70).
-	ErrMachine = errors.New("cluster: machine failed")
-	// ErrDuty means that the leader's duty panicked or failed: the node must end.
-	ErrDuty = errors.New("cluster: duty failed")
-	// ErrConfig is the answer to a configuration that cannot work (exit 3).
-	ErrConfig = errors.New("cluster: configuration")
+	// ErrMachine means that the Machine panicked or could not write or restore a snapshot.
+	ErrMachine = errors.New("cluster: state machine failed")
+	// ErrDuty means that the leader task, Config.Duty, panicked or failed. The node stops.
+	ErrDuty = errors.New("cluster: leader task failed")
+	// ErrConfig means that the Config is invalid.
+	ErrConfig = errors.New("cluster: invalid configuration")
 )
 
-// NotLeaderError is the ErrNotAppended of a node that does not lead.
+// NotLeaderError is returned when a request needs the leader and this node is not the leader. It
+// wraps ErrNotAppended.
 type NotLeaderError struct {
-	// Leader is the id of the node to ask instead, "" if this one knows of none.
+	// Leader is the ID of the current leader, or "" if unknown.
 	Leader string
 }
 
@@ -84,51 +87,51 @@ func (e *NotLeaderError) Error() string {
 // Unwrap returns ErrNotAppended.
 func (*NotLeaderError) Unwrap() error { return ErrNotAppended }
 
-// Role is what a peer does in the cluster. The zero Role is none.
+// Role determines whether a member votes. The zero value is invalid.
 type Role uint8
 
 const (
-	// Voter counts in the quorum.
+	// Voter is a member that counts toward the quorum.
 	Voter Role = iota + 1
-	// NonVoter replicates and may trade.
+	// NonVoter is a member that replicates the log but does not vote.
 	NonVoter
 )
 
-// Wire is how nodes reach each other: a listener, and a way to call another one's.
-// Whoever comes out of Accept and Dial must be known to be a member. Closing the
-// wire ends Accept.
+// Wire is the network transport between nodes. Accept and Dial must return only connections to
+// authenticated members. Close must unblock Accept.
 type Wire interface {
 	net.Listener
 	Dial(addr string, timeout time.Duration) (net.Conn, error)
 }
 
-// Peer is a member. ID is its name, Addr the host and port it listens on.
+// Peer identifies a cluster member by its node ID and its host:port address.
 type Peer struct {
 	ID, Addr string
 	Role     Role
 }
 
-// Tuning are the engine's times and sizes.
+// Tuning holds the Raft timeouts and storage limits.
 type Tuning struct {
 	Heartbeat, Election, Lease, Commit time.Duration
-	// SnapshotInterval and SnapshotEntries say when a snapshot is taken: looked at
-	// once an interval, if so many entries came since the last one.
+	// Every SnapshotInterval, the node takes a snapshot if at least SnapshotEntries entries have
+	// been appended since the last one.
 	SnapshotInterval time.Duration
 	SnapshotEntries  uint64
-	// Trailing is how many entries stay in the log behind a snapshot.
+	// Trailing is the number of log entries retained after a snapshot.
 	Trailing uint64
-	// SnapshotsKept is how many snapshots stay on the disk.
+	// SnapshotsKept is the number of snapshots retained on disk.
 	SnapshotsKept int
 	// Segment is the size of a log segment in bytes.
 	Segment int
-	// Enqueue is how long a proposal may wait for the engine to take it; then it is ErrNotAppended.
+	// Enqueue is how long a proposal may wait for Raft to accept it before failing with
+	// ErrNotAppended.
 	Enqueue time.Duration
-	// DiskSlow is when a write that is under way counts as slow: a leader then gives way.
-	// DiskHung is when it counts as lost: the node ends with ErrStore, unless it is the only voter.
+	// A leader steps down when a write has been in progress for DiskSlow. After DiskHung, a node
+	// stops with ErrStore unless it is the only voter.
 	DiskSlow, DiskHung time.Duration
 }
 
-// DefaultTuning returns the times and sizes that a node runs with.
+// DefaultTuning returns the settings used in production.
 func DefaultTuning() Tuning {
 	return Tuning{
 		Heartbeat: 200 * time.Millisecond, Election: 200 * time.Millisecond, Lease: 100 * time.Millisecond, Commit: 5 * time.Millisecond,
@@ -137,68 +140,69 @@ func DefaultTuning() Tuning {
 	}
 }
 
-// Config says who a node is and what it replicates.
+// Config configures a Node.
 type Config struct {
-	// Dir is the node's data directory: the files identity and raft/ in it are the
-	// cluster's. The caller holds the directory's lock.
+	// Dir is the data directory, in which this package owns "identity" and "raft/". The caller must
+	// lock the directory against other processes.
 	Dir string
-	// Cluster and Node are the names of the cluster and of this member of it.
+	// Cluster is the cluster's name and Node is this member's ID.
 	Cluster, Node string
-	// Listen is the host and port for other nodes, in plain text; the host must be a
-	// loopback address. "" opens no port: for a cluster of one, or with a Wire.
+	// Listen is a loopback host:port for unencrypted Raft traffic. Leave it empty for a single node
+	// or when Wire is set.
 	Listen string
-	// Wire reaches other nodes, and is theirs to reach this one; nil: Listen does. Open
-	// owns it, also when it fails.
+	// Wire is the transport to use instead of Listen. Open takes ownership of it, even on failure.
 	Wire Wire
-	// Peers are the founding members; Found needs them, and Open a way to reach them where there are several. This node must be one of them.
+	// Peers lists the initial members for Found and must include this node. If there is more than
+	// one, Open requires Listen or Wire.
 	Peers []Peer
-	// Machine is what is replicated. The node owns it from Open to the end of Close.
+	// Machine is the state machine to replicate. The node owns it from Open until Close returns.
 	Machine Machine
-	// Tuning has the engine's times and sizes; start from DefaultTuning.
+	// Tuning holds timeouts and storage limits. Start from DefaultTuning.
 	Tuning Tuning
-	// Log takes the engine's lines; nil drops them.
+	// Log receives the Raft library's log output. If it is nil, the output is discarded.
 	Log *slog.Logger
-	// OnLeadership is called by Run for each change of leadership, in order. It
-	// must not block: with 16 changes waiting the engine does.
+	// OnLeadership is called by Run, in order, whenever this node gains or loses leadership. It
+	// must not block: Raft stalls once 16 changes are pending.
 	OnLeadership func(Leadership)
-	// Duty is work that only the leader does. Run starts it for a term that this node
-	// leads, once everything of earlier terms and an entry of this one are applied here.
-	// Its context ends with the leadership; it must then return, and no other term's
-	// begins before it has. Terms ascend; one that was over too soon is left out. An error before
-	// its context ended, or a panic, ends the node: ErrDuty.
+	// Duty is an optional task that runs only on the leader. Run starts it after each election win,
+	// once an entry of the new term, and therefore every earlier entry, has been applied locally.
+	// It must return when ctx is cancelled, which happens when leadership ends.
+	//
+	// Calls never overlap and their terms increase; a very short term may be skipped. A panic, or
+	// an error before ctx is cancelled, stops the node with ErrDuty.
 	Duty func(ctx context.Context, term uint64) error
-	// Instant returns nanoseconds of a monotonic clock. nil: StoreAge is always 0, nobody
-	// watches the disk, and no member is known to be healthy.
+	// Instant returns monotonic time in nanoseconds. If it is nil, the disk watchdog is disabled,
+	// StoreAge returns 0 and no other member is reported as healthy.
 	Instant func() int64
-	// Events are hooks for those who watch. Nil ones are skipped.
+	// Events holds optional monitoring hooks.
 	Events Events
 
-	fault func(call string) error           // asked ahead of each write to the disk, in tests
-	disk  func() (disk, raft.SnapshotStore) // instead of the one in Dir, in tests
-	link  func() transport                  // instead of the network, in tests
+	fault func(call string) error           // test hook called before each disk write
+	disk  func() (disk, raft.SnapshotStore) // replaces the storage in tests
+	link  func() transport                  // replaces the network in tests
 }
 
-// Leadership tells that this node became the leader, or is no longer. Term is
-// the one that it leads, or led.
+// Leadership reports that this node gained or lost leadership for Term.
 type Leadership struct {
 	Leading bool
 	Term    uint64
 }
 
-// Events are hooks; they must not block and must not call the node.
+// Events holds optional monitoring hooks. They must not block or call the Node.
 type Events struct {
-	// StoreBegin and StoreEnd stand around each call that writes to the disk.
+	// StoreBegin and StoreEnd are called before and after each disk write.
 	StoreBegin func()
 	StoreEnd   func(err error)
-	// StoreSlow tells that a write has been under way for Tuning.DiskSlow, and is. Once for each write.
+	// StoreSlow is called once for each write that is still in progress after Tuning.DiskSlow.
 	StoreSlow func(age time.Duration)
-	// Vacant tells that for three elections this node has known of no leader, and then that there is one again.
+	// Vacant is called with true after three election timeouts without a known leader, and with
+	// false when there is a leader again.
 	Vacant func(yes bool)
-	// Fatal tells, once, why the node must end.
+	// Fatal is called once, with the error that stops the node.
 	Fatal func(err error)
 }
 
-// Validate lists every mistake. Its error is ErrConfig.
+// Validate reports all invalid settings in one error, which wraps ErrConfig.
 func (c Config) Validate() error {
 	var errs []error
 	wrong := func(format string, args ...any) {
@@ -208,23 +212,23 @@ func (c Config) Validate() error {
 		wrong("dir is empty, want the data directory")
 	}
 	if c.Cluster == "" || c.Node == "" {
-		wrong("cluster = %q, node = %q, want both", c.Cluster, c.Node)
+		wrong("cluster = %q, node = %q; both names are required", c.Cluster, c.Node)
 	}
 	if c.Listen != "" && !loopback(c.Listen) {
-		wrong("listen = %q, want a loopback address: there is no TLS", c.Listen)
+		wrong("listen = %q, want a loopback address because this listener has no TLS", c.Listen)
 	}
 	if c.Listen != "" && c.Wire != nil {
-		wrong("listen = %q beside a wire, want one of them", c.Listen)
+		wrong("listen = %q and Wire are both set; set only one", c.Listen)
 	}
 	t := c.Tuning
 	if t.DiskSlow <= 0 || t.DiskHung <= t.DiskSlow {
-		wrong("disk slow = %v, disk hung = %v, want them above 0 and ascending", t.DiskSlow, t.DiskHung)
+		wrong("disk slow = %v, disk hung = %v, want 0 < disk slow < disk hung", t.DiskSlow, t.DiskHung)
 	}
 	if t.Segment < 1<<16 || t.SnapshotsKept < 1 || t.Enqueue <= 0 || t.SnapshotEntries < 1 {
 		wrong("segment = %d, snapshots kept = %d, enqueue = %v, snapshot entries = %d, want at least 64 KiB, 1, above 0 and 1", t.Segment, t.SnapshotsKept, t.Enqueue, t.SnapshotEntries)
 	}
 	if t.Lease > t.Heartbeat || t.Election < t.Heartbeat {
-		wrong("lease = %v, heartbeat = %v, election = %v, want them ascending", t.Lease, t.Heartbeat, t.Election)
+		wrong("lease = %v, heartbeat = %v, election = %v, want lease <= heartbeat <= election", t.Lease, t.Heartbeat, t.Election)
 	}
 	if err := raft.ValidateConfig(engineConfig(c, nil, nil)); err != nil && len(errs) == 0 {
 		wrong("raft: %v", err)

@@ -12,23 +12,23 @@ import (
 
 var crcTable = crc32.MakeTable(crc32.Castagnoli)
 
-// codecID names our entry format in the log's segments; a log of another format is refused.
+// codecID identifies the entry format in WAL segments. A log in another format is rejected.
 const codecID = 0x46530001
 
 const codecHead = 4 + 8 + 8 + 1 + 8 + 4 + 4
 
-// codec writes log entries with a checksum each and verifies it at every read:
-// the store itself checks none when it reads. An entry is, little endian:
+// codec adds a checksum to each log entry and verifies it on every read, which raft-wal does not
+// do. The layout is little-endian:
 //
 //	u32 CRC32C of all that follows · u64 index · u64 term · u8 type ·
-//	i64 appended at, ns since 1970 or 0 · u32 length of data ·
+//	i64 append time in Unix nanoseconds, or 0 · u32 length of data ·
 //	u32 length of extensions · data · extensions
 type codec struct{}
 
-// ID implements the store's Codec.
+// ID implements wal.Codec.
 func (codec) ID() uint64 { return codecID }
 
-// Encode implements the store's Codec.
+// Encode implements wal.Codec.
 func (codec) Encode(l *raft.Log, w io.Writer) error {
 	var head [codecHead]byte
 	binary.LittleEndian.PutUint64(head[4:], l.Index)
@@ -51,7 +51,7 @@ func (codec) Encode(l *raft.Log, w io.Writer) error {
 	return nil
 }
 
-// Decode implements the store's Codec. Its error is ErrCorrupt. l keeps nothing of b.
+// Decode implements wal.Codec. It does not retain b. Errors wrap ErrCorrupt.
 func (codec) Decode(b []byte, l *raft.Log) error {
 	if len(b) < codecHead {
 		return fmt.Errorf("%w: log entry of %d bytes, want at least %d", ErrCorrupt, len(b), codecHead)

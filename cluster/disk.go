@@ -11,8 +11,7 @@ import (
 	wal "github.com/hashicorp/raft-wal"
 )
 
-// disk is what the store writes to: entries without gaps, and values by key. A
-// call that came back without error outlives the process.
+// disk stores a contiguous log and key-value pairs. A write that returns nil is durable.
 type disk interface {
 	FirstIndex() (uint64, error)
 	LastIndex() (uint64, error)
@@ -24,20 +23,20 @@ type disk interface {
 	Close() error
 }
 
-// markedLog is the log in a directory, and the mark of what it acknowledged.
+// markedLog is a write-ahead log with a separate record of its highest acknowledged index.
 type markedLog struct {
 	*wal.WAL
 	mark *mark
 }
 
-// openLog opens or makes the log in dir and reads every entry once.
+// openLog opens or creates the log in dir and verifies every entry.
 func openLog(dir string, segment int, log hclog.Logger) (d *markedLog, err error) {
 	logs := filepath.Join(dir, "wal")
 	if err := os.MkdirAll(logs, 0o700); err != nil {
 		return nil, err
 	}
 	defer func() {
-		// The store's own index panics on some damage; that is damage, and not a bug of ours.
+		// The WAL's metadata database panics on some kinds of corruption.
 		if r := recover(); r != nil {
 			d, err = nil, fmt.Errorf("%w: opening the log in %s: %v", ErrCorrupt, dir, r)
 		}
@@ -58,7 +57,7 @@ func openLog(dir string, segment int, log hclog.Logger) (d *markedLog, err error
 	return d, nil
 }
 
-// verifyLog reads every entry: a damaged one is found before it is used.
+// verifyLog reads every entry, so that corruption is detected at startup.
 func verifyLog(d disk) error {
 	first, err := d.FirstIndex()
 	if err != nil {
@@ -74,13 +73,13 @@ func verifyLog(d disk) error {
 			return fmt.Errorf("%w: entry %d of %d to %d: %w", ErrCorrupt, i, first, last, err)
 		}
 		if l.Index != i {
-			return fmt.Errorf("%w: entry %d calls itself %d", ErrCorrupt, i, l.Index)
+			return fmt.Errorf("%w: entry %d contains index %d", ErrCorrupt, i, l.Index)
 		}
 	}
 	return nil
 }
 
-// StoreLogs appends, and marks what was acknowledged.
+// StoreLogs appends entries and advances the high-water mark.
 func (d *markedLog) StoreLogs(logs []*raft.Log) error {
 	if err := d.WAL.StoreLogs(logs); err != nil || len(logs) == 0 {
 		return err
@@ -88,7 +87,8 @@ func (d *markedLog) StoreLogs(logs []*raft.Log) error {
 	return d.mark.set(logs[len(logs)-1].Index)
 }
 
-// DeleteRange cuts the log at either end. When its end goes, the mark goes first: it must never be ahead.
+// DeleteRange truncates either end of the log. Before truncating the tail, it lowers and syncs the
+// high-water mark, which must never be ahead of the log.
 func (d *markedLog) DeleteRange(from, to uint64) error {
 	if to >= d.mark.last() {
 		if err := errors.Join(d.mark.set(max(from, 1)-1), d.mark.f.Sync()); err != nil {
@@ -98,20 +98,22 @@ func (d *markedLog) DeleteRange(from, to uint64) error {
 	return d.WAL.DeleteRange(from, to)
 }
 
-// cover says that a snapshot up to index is on the disk. The mark stays there when the log behind it is cleared.
+// cover records a durable snapshot up to index. Log truncation will not lower the high-water mark
+// below it.
 func (d *markedLog) cover(index uint64) error { return d.mark.cover(index) }
 
-// reach refuses a disk on which log and newest snapshot end before what was acknowledged.
+// verifyMark returns ErrCorrupt if both the log and the newest snapshot end before the high-water
+// mark.
 func (d *markedLog) reach(snapshot uint64) error {
 	last, err := d.LastIndex()
 	if err != nil {
 		return err
 	}
 	if marked := d.mark.last(); max(last, snapshot) < marked {
-		return fmt.Errorf("%w: the log ends at entry %d, the newest snapshot at %d, and entry %d was acknowledged", ErrCorrupt, last, snapshot, marked)
+		return fmt.Errorf("%w: the log ends at entry %d and the newest snapshot at %d, but entry %d was acknowledged", ErrCorrupt, last, snapshot, marked)
 	}
 	return d.cover(snapshot)
 }
 
-// Close closes the log and its mark.
+// Close closes the log and the high-water mark file.
 func (d *markedLog) Close() error { return errors.Join(d.WAL.Close(), d.mark.close()) }

@@ -7,17 +7,17 @@ import (
 	"runtime/debug"
 )
 
-// duty runs the leader's work of one term after the other. All its methods are
-// called by Run's loop.
+// leaderTask runs Config.Duty for one term at a time. It is driven only by Node.Run.
 type duty struct {
 	work  func(ctx context.Context, term uint64) error
 	aside func(func())
-	next  uint64             // the term to begin, 0 none
-	stop  context.CancelFunc // of the one under way, nil none
+	next  uint64             // term to start next, or 0
+	stop  context.CancelFunc // cancels the running task; nil if there is none
 	ended chan error
 }
 
-// told takes a change of leadership. Of terms that came and went while an older one's work was ending, only the last is begun.
+// onLeadership cancels or starts the task. If several terms begin while the previous task is still
+// stopping, only the latest gets a task.
 func (d *duty) told(ctx context.Context, l Leadership) {
 	d.next = 0
 	if l.Leading {
@@ -40,7 +40,7 @@ func (d *duty) begin(ctx context.Context) {
 	d.aside(func() { d.ended <- d.do(ctx, term) })
 }
 
-// do is the work of one term. What it says after its context ended is of no account.
+// do runs the task for one term. It ignores an error returned after ctx is cancelled.
 func (d *duty) do(ctx context.Context, term uint64) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -53,14 +53,14 @@ func (d *duty) do(ctx context.Context, term uint64) (err error) {
 	return nil
 }
 
-// over is called with what came from ended.
+// onExit must be called after receiving from d.ended. It starts the next term's task, if any.
 func (d *duty) over(ctx context.Context) {
 	d.stop()
 	d.stop = nil
 	d.begin(ctx)
 }
 
-// end waits for the work under way.
+// end cancels the running task and waits for it.
 func (d *duty) end() error {
 	if d.stop == nil {
 		return nil
@@ -70,7 +70,7 @@ func (d *duty) end() error {
 	return <-d.ended
 }
 
-// serve is the duty of the configuration, once the term is settled.
+// serve runs Config.Duty once the state machine has caught up with term.
 func (n *Node) serve(ctx context.Context, term uint64) error {
 	if err := n.settle(ctx, term); err != nil {
 		return err
@@ -78,12 +78,12 @@ func (n *Node) serve(ctx context.Context, term uint64) error {
 	return n.cfg.Duty(ctx, term)
 }
 
-// settle waits until an entry of this term, and so all before it, is applied here.
-// That the engine said "leader" proves neither.
+// awaitTerm waits until an entry of term, and so every earlier entry, has been applied locally.
+// Winning the election does not guarantee that.
 func (n *Node) settle(ctx context.Context, term uint64) error {
 	for ctx.Err() == nil {
 		index, err := n.barrier(ctx)
-		if err != nil { // A transfer that may yet fail, a full queue: this node may go on leading.
+		if err != nil { // Retry: after a full queue or a failed transfer, this node may still be the leader.
 			pause(ctx, n.cfg.Tuning.Commit)
 			continue
 		}
@@ -94,7 +94,7 @@ func (n *Node) settle(ctx context.Context, term uint64) error {
 		if entry == term {
 			return nil
 		}
-		<-ctx.Done() // Elected again since: this term is over, and Run is about to hear of it.
+		<-ctx.Done() // The node has won a later term, so Run is about to cancel ctx.
 	}
 	return errors.Join(ErrNotAppended, ctx.Err())
 }

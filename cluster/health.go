@@ -8,12 +8,12 @@ import (
 )
 
 const (
-	silentMax = time.Second      // who has answered within this is healthy
-	lagMax    = 100              // entries that a member may lack and count as caught up
-	steady    = 10 * time.Second // for how long it must have been both before it gets a vote
+	silentMax = time.Second      // a member is healthy if it has responded within this time
+	lagMax    = 100              // a member is caught up if it lags by fewer entries than this
+	steady    = 10 * time.Second // how long a member must be healthy and caught up to become a voter
 )
 
-// health is what a leader saw of the others in its term.
+// health tracks the followers' responses during the leader's current term.
 type health struct {
 	instant func() int64
 
@@ -23,12 +23,12 @@ type health struct {
 }
 
 type contact struct {
-	at     int64  // instant of the last answer
-	since  int64  // from which on it was never silent nor behind
-	stored uint64 // the last entry that it is known to have
+	at     int64  // monotonic time of the last response
+	since  int64  // healthy and caught up continuously since this time
+	stored uint64 // highest index known to be replicated
 }
 
-// answered takes a member's answer to a heartbeat or an append; last is the end of our own log.
+// answered records a member's response to AppendEntries. last is the leader's last log index.
 func (h *health) answered(id string, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, last uint64) {
 	if h.instant == nil || !resp.Success {
 		return
@@ -51,7 +51,7 @@ func (h *health) answered(id string, args *raft.AppendEntriesRequest, resp *raft
 	h.of[id] = c
 }
 
-// see returns what is known of a member in this term.
+// lookup returns what is known about a member in the given term.
 func (h *health) see(id string, term uint64) (c contact, now int64, ok bool) {
 	if h.instant == nil {
 		return contact{}, 0, false

@@ -11,13 +11,13 @@ import (
 	"path/filepath"
 )
 
-// identity is the file that says whose a data directory is.
+// identity is the content of the file that binds a data directory to one cluster and node.
 type identity struct {
 	Version    int    `json:"version"`
 	Cluster    string `json:"cluster"`
 	Node       string `json:"node"`
 	Generation uint64 `json:"generation"`
-	CRC        string `json:"crc32c"` // of the other fields, as JSON without spaces, in hex
+	CRC        string `json:"crc32c"` // hex checksum of the compact JSON with this field empty
 }
 
 const identityName = "identity"
@@ -41,8 +41,8 @@ func (id identity) encode() []byte {
 	return append(b, '\n')
 }
 
-// HasIdentity reports whether a directory has the file that says whose it is, damaged or not; one that cannot be looked into counts
-// as one that has, so that Open says why.
+// HasIdentity reports whether dir contains a node identity file, valid or not. It also returns true
+// if dir is unreadable, so that Open can report the cause.
 func HasIdentity(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, identityName))
 	return !errors.Is(err, fs.ErrNotExist)
@@ -62,9 +62,9 @@ func readIdentity(dir string) (identity, error) {
 	if want := id.sum(); id.CRC != want {
 		return identity{}, fmt.Errorf("%w: %s: checksum %q, want %q", ErrCorrupt, name, id.CRC, want)
 	}
-	// The reader of JSON forgives (case of keys, blanks); damage must not hide there.
+	// JSON decoding ignores key case and whitespace, which could hide corruption.
 	if !bytes.Equal(b, id.encode()) {
-		return identity{}, fmt.Errorf("%w: %s is not written as it was", ErrCorrupt, name)
+		return identity{}, fmt.Errorf("%w: %s has been modified", ErrCorrupt, name)
 	}
 	if id.Version != 1 {
 		return identity{}, fmt.Errorf("%w: %s: version = %d, want 1", ErrIdentity, name, id.Version)
@@ -72,10 +72,10 @@ func readIdentity(dir string) (identity, error) {
 	return id, nil
 }
 
-// is compares the identity with what the configuration says.
+// check returns ErrIdentity unless the identity matches the given names.
 func (id identity) is(cluster, node string) error {
 	if id.Cluster != cluster || id.Node != node {
-		return fmt.Errorf("%w: the directory is of cluster %q, node %q, want %q, %q", ErrIdentity, id.Cluster, id.Node, cluster, node)
+		return fmt.Errorf("%w: the directory belongs to cluster %q, node %q, but the configuration has cluster %q, node %q", ErrIdentity, id.Cluster, id.Node, cluster, node)
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func syncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// ensureIdentity writes the identity if there is none, and compares it if there is.
+// ensureIdentity creates the identity file, or checks it if it exists.
 func ensureIdentity(dir, cluster, node string) error {
 	id, err := readIdentity(dir)
 	if errors.Is(err, fs.ErrNotExist) {

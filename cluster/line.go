@@ -7,19 +7,18 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// transport is what the engine needs of one: votes that are asked for ahead, and an end.
+// transport is a Raft transport that supports pre-vote and Close.
 type transport interface {
 	raft.Transport
 	raft.WithPreVote
 	raft.WithClose
 }
 
-var errSilent = errors.New("cluster: silent, the disk is late or the node must end")
+var errSilent = errors.New("cluster: replication suspended because the disk is slow or the node is stopping")
 
-// line stands between the engine and its transport. It closes three gaps of the
-// engine: heartbeats that go on while its disk hangs, heartbeats that change the
-// term beside the thread that owns it, and votes for an address. And it sees who
-// answers.
+// guardedTransport tracks follower health and works around three problems in hashicorp/raft:
+// heartbeats continue while the leader's disk hangs, heartbeat handling races with elections, and
+// votes are recorded by address instead of ID.
 type line struct {
 	transport
 	id     string
@@ -30,12 +29,12 @@ type line struct {
 	appendEntries func(raft.RPC) // the library's handler; set before engine
 }
 
-// LocalAddr implements the engine's Transport. The engine remembers whom it voted
-// for by this address, and nodes that listen on every interface have the same one:
-// two of them would get one vote of one term. It calls nobody by it, so it is the id.
+// LocalAddr returns the node ID. Raft records its vote by the candidate's LocalAddr, so two nodes
+// listening on the same wildcard address could both win a vote in one term. Raft never dials this
+// value.
 func (l *line) LocalAddr() raft.ServerAddress { return raft.ServerAddress(l.id) }
 
-// AppendEntries implements the engine's Transport.
+// AppendEntries implements raft.Transport.
 func (l *line) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if l.silent.Load() {
 		return errSilent
@@ -51,17 +50,16 @@ func (l *line) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *
 	return err
 }
 
-// AppendEntriesPipeline implements the engine's Transport: one call at a time.
+// AppendEntriesPipeline implements raft.Transport. Pipelining is disabled.
 func (*line) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
 	return nil, raft.ErrPipelineReplicationNotSupported
 }
 
-// SetHeartbeatHandler implements the engine's Transport. The engine handles
-// heartbeats beside its own thread, so that a slow disk does not hold them up; but
-// there it also gives up a candidacy and sets the term, while that thread may be
-// winning the vote of the next one. So only what changes nothing goes this way: a
-// follower's heartbeat of its own term. The next append, a few milliseconds later,
-// tells the others on the right thread.
+// SetHeartbeatHandler implements raft.Transport. Raft handles heartbeats outside its main goroutine
+// so that a slow disk cannot delay them, but that handler can change the state and term while the
+// main goroutine is winning an election. This wrapper therefore forwards only heartbeats that
+// change neither: those that a follower receives for its current term. In other cases the next
+// regular append makes the change on the main goroutine.
 func (l *line) SetHeartbeatHandler(handle func(raft.RPC)) {
 	l.appendEntries = handle
 	l.transport.SetHeartbeatHandler(func(rpc raft.RPC) {

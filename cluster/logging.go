@@ -10,9 +10,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// engineLog returns a logger for the engine whose lines go to log. What the
-// engine calls information is a detail here: a change of state is told once, by
-// whoever acts on it.
+// raftLogger adapts log for the Raft library. It lowers most log levels, because the application
+// logs state changes itself.
 func engineLog(log *slog.Logger) hclog.Logger {
 	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Name: "raft", Level: hclog.Off, Output: io.Discard})
 	if log != nil {
@@ -21,17 +20,17 @@ func engineLog(log *slog.Logger) hclog.Logger {
 	return l
 }
 
-// unanswered begins what the engine says ten times a second while another node is
-// away. Who is away is in the list of members.
+// unreachablePrefixes match errors that Raft logs ten times a second while a peer is down. They are
+// logged at debug level; Node.Members reports unreachable peers.
 var unanswered = []string{"failed to heartbeat", "failed to appendEntries", "failed to make requestVote"}
 
 type slogSink struct{ log *slog.Logger }
 
-// Accept implements the engine logger's SinkAdapter.
+// Accept implements hclog.SinkAdapter.
 func (s slogSink) Accept(name string, level hclog.Level, msg string, args ...any) {
 	to := slog.LevelDebug
 	switch level {
-	case hclog.Warn: // an election is no alarm: who leads is told by whoever acts on it
+	case hclog.Warn: // Raft logs routine elections as warnings.
 		to = slog.LevelInfo
 	case hclog.Error:
 		to = slog.LevelError

@@ -13,9 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// fsm stands between the engine and the machine. A machine that panicked is
-// never called again: what it holds is half a command, and a snapshot of it
-// would make that durable.
+// fsm adapts a Machine to raft.FSM. After a panic it stops applying commands and taking snapshots,
+// which could persist a half-applied command.
 type fsm struct {
 	machine Machine
 	fatal   func(error)
@@ -26,16 +25,16 @@ type fsm struct {
 	restored func() // called after each successful Restore; may be nil
 }
 
-// StoreConfiguration implements the engine's ConfigurationStore: it is called for
-// each committed list of members, in the order of the log.
+// StoreConfiguration implements raft.ConfigurationStore. It is called for each committed membership
+// change, in log order.
 func (f *fsm) StoreConfiguration(index uint64, members raft.Configuration) {
 	f.roll.add(index, members)
 }
 
-// Apply implements the engine's FSM.
+// Apply implements raft.FSM.
 func (f *fsm) Apply(l *raft.Log) (response any) {
 	if f.broken.Load() {
-		return fmt.Errorf("%w: entry %d is not applied", ErrMachine, l.Index)
+		return fmt.Errorf("%w: entry %d is not applied because of an earlier failure", ErrMachine, l.Index)
 	}
 	defer func() {
 		if r := recover(); r != nil {
@@ -53,10 +52,10 @@ func (f *fsm) fail(err error) error {
 	return err
 }
 
-// Snapshot implements the engine's FSM. It runs between two Applies.
+// Snapshot implements raft.FSM. It never runs concurrently with Apply.
 func (f *fsm) Snapshot() (snap raft.FSMSnapshot, err error) {
 	if f.broken.Load() {
-		return nil, fmt.Errorf("%w: nothing to keep", ErrMachine)
+		return nil, fmt.Errorf("%w: cannot take a snapshot after an earlier failure", ErrMachine)
 	}
 	defer func() {
 		if r := recover(); r != nil {
@@ -74,20 +73,22 @@ const (
 	snapshotTrailer = 4
 )
 
-// frozen is a snapshot being written: magic (8) · u32 version · u32 length of our
-// own · our own: u64 index of the last command, roll · what the machine writes ·
-// u32 CRC32C of all before.
+// fsmSnapshot is a snapshot waiting to be written. The layout is little-endian:
+//
+//	magic (8 bytes) · u32 version · u32 metadata length ·
+//	metadata (u64 index of the last command, member history) ·
+//	Machine state · u32 CRC32C of all preceding bytes
 type frozen struct {
 	own    []byte
 	encode func(io.Writer) error
 	fatal  func(error) error
 }
 
-// Persist implements the engine's FSMSnapshot.
+// Persist implements raft.FSMSnapshot.
 func (f frozen) Persist(sink raft.SnapshotSink) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = f.fatal(fmt.Errorf("%w: panic while a snapshot was written: %v\n%s", ErrMachine, r, debug.Stack()))
+			err = f.fatal(fmt.Errorf("%w: panic while writing a snapshot: %v\n%s", ErrMachine, r, debug.Stack()))
 		}
 		if err != nil {
 			err = errors.Join(err, sink.Cancel())
@@ -99,10 +100,10 @@ func (f frozen) Persist(sink raft.SnapshotSink) (err error) {
 	return sink.Close()
 }
 
-// Release implements the engine's FSMSnapshot.
+// Release implements raft.FSMSnapshot.
 func (frozen) Release() {}
 
-// summer counts and sums what is written, and refuses what is too much.
+// checksumWriter computes a running CRC32C and enforces MaxSnapshot.
 type summer struct {
 	w   io.Writer
 	n   int
@@ -111,7 +112,7 @@ type summer struct {
 
 func (s *summer) Write(b []byte) (int, error) {
 	if s.n+len(b) > MaxSnapshot {
-		return 0, fmt.Errorf("%w: snapshot of more than %d bytes", ErrMachine, MaxSnapshot)
+		return 0, fmt.Errorf("%w: snapshot exceeds %d bytes", ErrMachine, MaxSnapshot)
 	}
 	n, err := s.w.Write(b)
 	s.n, s.sum = s.n+n, crc32.Update(s.sum, crcTable, b[:n])
@@ -132,9 +133,8 @@ func writeSnapshot(w io.Writer, own []byte, encode func(io.Writer) error) error 
 	return err
 }
 
-// Restore implements the engine's FSM: the machine gets what it wrote, and must
-// write the same again. After an error it holds neither the old state nor the
-// new one, so there is no going on.
+// Restore implements raft.FSM and checks that the restored Machine serializes to the same bytes.
+// Any error is fatal, because the Machine may be partly restored.
 func (f *fsm) Restore(rc io.ReadCloser) error {
 	b, err := io.ReadAll(io.LimitReader(rc, MaxSnapshot+snapshotTrailer+1))
 	if err != nil {
@@ -145,7 +145,7 @@ func (f *fsm) Restore(rc io.ReadCloser) error {
 		return f.fail(err)
 	}
 	if len(own) < 8 || !f.roll.decode(own[8:]) {
-		return f.fail(fmt.Errorf("%w: snapshot: the members of old do not fit their length", ErrCorrupt))
+		return f.fail(fmt.Errorf("%w: snapshot: truncated member history", ErrCorrupt))
 	}
 	if err := f.restore(body); err != nil {
 		return f.fail(err)
@@ -157,14 +157,15 @@ func (f *fsm) Restore(rc io.ReadCloser) error {
 	return nil
 }
 
-// openSnapshot takes a written snapshot apart. Its error is ErrCorrupt.
+// openSnapshot verifies a snapshot and splits it into metadata and Machine state. Errors wrap
+// ErrCorrupt.
 func openSnapshot(b []byte) (own, body []byte, err error) {
 	if len(b) < snapshotHead+snapshotTrailer || len(b) > MaxSnapshot+4 {
-		return nil, nil, fmt.Errorf("%w: snapshot of %d bytes", ErrCorrupt, len(b))
+		return nil, nil, fmt.Errorf("%w: snapshot: invalid size of %d bytes", ErrCorrupt, len(b))
 	}
 	end := len(b) - 4
 	if crc32.Checksum(b[:end], crcTable) != binary.LittleEndian.Uint32(b[end:]) {
-		return nil, nil, fmt.Errorf("%w: snapshot: checksum differs", ErrCorrupt)
+		return nil, nil, fmt.Errorf("%w: snapshot: checksum mismatch", ErrCorrupt)
 	}
 	if v := binary.LittleEndian.Uint32(b[8:]); string(b[:8]) != snapshotMagic || v != snapshotVersion {
 		return nil, nil, fmt.Errorf("%w: snapshot: magic %q, version %d, want %q, %d", ErrCorrupt, b[:8], v, snapshotMagic, snapshotVersion)
@@ -172,7 +173,7 @@ func openSnapshot(b []byte) (own, body []byte, err error) {
 	b = b[:end]
 	n := uint64(binary.LittleEndian.Uint32(b[12:]))
 	if snapshotHead+n > uint64(len(b)) {
-		return nil, nil, fmt.Errorf("%w: snapshot: %d bytes of our own in %d", ErrCorrupt, n, len(b))
+		return nil, nil, fmt.Errorf("%w: snapshot: metadata length %d does not fit in %d bytes", ErrCorrupt, n, len(b))
 	}
 	return b[snapshotHead : snapshotHead+n], b[snapshotHead+n:], nil
 }
@@ -191,7 +192,7 @@ func (f *fsm) restore(body []byte) (err error) {
 		return fmt.Errorf("%w: restore: %w", ErrMachine, err)
 	}
 	if !bytes.Equal(again.Bytes(), body) {
-		return fmt.Errorf("%w: snapshot: the machine was given %d bytes and writes %d others", ErrCorrupt, len(body), again.Len())
+		return fmt.Errorf("%w: snapshot: restored state serializes differently (read %d bytes, wrote %d)", ErrCorrupt, len(body), again.Len())
 	}
 	return nil
 }

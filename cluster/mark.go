@@ -9,20 +9,20 @@ import (
 	"sync"
 )
 
-// mark remembers the highest log entry that the store acknowledged. The store
-// itself takes damage near the end of its log for a torn write and forgets what
-// is behind it, acknowledged or not; with the mark that is found at the next
-// start. It is written after each acknowledged append and not synced: it may be
-// behind the log after a loss of power, never ahead of it.
+// mark is the high-water mark: the highest acknowledged log index. raft-wal treats corruption near
+// the end of the log as a torn write and silently drops the rest; the mark exposes that loss at
+// startup. It is written after each append without fsync, so after a power failure it may be behind
+// the log but never ahead.
 //
-// Two slots, little endian, written in turn: u32 CRC32C of what follows · u32
-// zero · u64 count of writes · u64 index.
+// The file has two little-endian slots, written alternately:
+//
+//	u32 CRC32C of what follows · u32 zero · u64 write count · u64 index
 type mark struct {
 	f     *os.File
-	mu    sync.Mutex // the log is cleared beside appends
+	mu    sync.Mutex // compaction runs concurrently with appends
 	index uint64
 	count uint64
-	floor uint64 // the end of the newest snapshot: no clearing of the log takes the mark below
+	floor uint64 // index of the newest snapshot, a lower bound for the mark
 }
 
 const (
@@ -30,7 +30,8 @@ const (
 	markGap  = 512
 )
 
-// openMark reads the mark in name, making one at 0 if there is none. Two damaged slots are ErrCorrupt.
+// openMark opens the mark file, creating it if needed. It returns ErrCorrupt if both slots are
+// damaged.
 func openMark(name string) (*mark, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -67,14 +68,14 @@ func (m *mark) read() error {
 	return nil
 }
 
-// set takes the end of the log, and writes it into the older slot.
+// set records the last log index in the older slot.
 func (m *mark) set(index uint64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.write(max(index, m.floor))
 }
 
-// cover takes the end of a snapshot that is on the disk.
+// cover records the index of a durable snapshot.
 func (m *mark) cover(index uint64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

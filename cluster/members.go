@@ -10,39 +10,42 @@ import (
 )
 
 var (
-	// ErrRefused means that a change of members would do harm; its text says which (exit 6).
+	// ErrRefused means that a membership change or leadership transfer is invalid or unsafe. The
+	// error text gives the reason.
 	ErrRefused = errors.New("cluster: refused")
-	// ErrBehind means that a node replicates, and gets its vote when it has caught up: ask again.
+	// ErrBehind means that a new member is replicating but is not yet ready to vote. Call Add again
+	// later.
 	ErrBehind = errors.New("cluster: not caught up yet")
 )
 
-// Members is the list of members as a node knows it. Only a leader knows how the
-// others are; elsewhere only the node itself is healthy.
+// Members is one node's view of the cluster membership. Only the leader tracks the health of other
+// members; a follower reports only itself as healthy.
 type Members struct {
-	// Index is the place in the log of the entry that made the list. Whoever asks for
-	// a change names the one that it has seen.
+	// Index is the log index of the last membership change. Pass it to Add or Remove to detect
+	// concurrent changes.
 	Index uint64
-	// Term and Commit are this node's term and the last entry that it knows to be committed.
+	// Term and Commit are this node's current term and commit index.
 	Term, Commit uint64
 	List         []Member
 }
 
-// Member is one of them.
+// Member is the status of one cluster member.
 type Member struct {
 	Peer
 	Leads   bool
 	Healthy bool
-	// Silent is how long ago it answered the leader last, -1 if that is not known.
+	// Silent is the time since the member last responded to the leader, or -1 if unknown.
 	Silent time.Duration
-	// Stored is the last log entry that it is known to have, and Lag how many it lacks.
+	// Stored is the highest log index that the member is known to have. Lag is the number of
+	// entries that it is behind.
 	Stored, Lag uint64
 
-	steady time.Duration // for how long it has been healthy and caught up
+	steady time.Duration // how long the member has been healthy and caught up
 }
 
-// Members returns the list of members.
+// Members returns this node's view of the membership.
 func (n *Node) Members() Members {
-	// The engine does not tell the place of its list.
+	// Raft does not report the configuration's index, so it comes from the member history.
 	f := n.raft.GetConfiguration()
 	out := Members{Index: n.fsm.roll.at(), Term: n.Term(), Commit: n.raft.CommitIndex()}
 	last, leader := n.raft.LastIndex(), n.Leader()
@@ -62,7 +65,6 @@ func (n *Node) Members() Members {
 	return out
 }
 
-// find returns the member of that id.
 func (m Members) find(id string) (Member, bool) {
 	for _, one := range m.List {
 		if one.ID == id {
@@ -72,53 +74,54 @@ func (m Members) find(id string) (Member, bool) {
 	return Member{}, false
 }
 
-// joining says why p may not become a member, or get a vote. left says that its id was one and is not now.
+// checkJoin returns an error if p may not be added with its role. left is true if the ID has been
+// used before.
 func (m Members) joining(p Peer, left bool) error {
 	if p.ID == "" || p.Addr == "" || p.Role != Voter && p.Role != NonVoter {
-		return fmt.Errorf("%w: id = %q, addr = %q, role = %d, want all three", ErrRefused, p.ID, p.Addr, p.Role)
+		return fmt.Errorf("%w: id = %q, addr = %q, role = %d; all three are required", ErrRefused, p.ID, p.Addr, p.Role)
 	}
 	now, is := m.find(p.ID)
 	switch {
 	case is && now.Addr != p.Addr:
 		return fmt.Errorf("%w: %s is a member at %s, not %s", ErrRefused, p.ID, now.Addr, p.Addr)
 	case is && now.Role == Voter && p.Role == NonVoter:
-		return fmt.Errorf("%w: %s has a vote; only its removal takes it", ErrRefused, p.ID)
+		return fmt.Errorf("%w: %s is a voter and cannot be demoted, only removed", ErrRefused, p.ID)
 	case is:
 		return nil
 	case left:
-		return fmt.Errorf("%w: %s was a member before; an id is never used again", ErrRefused, p.ID)
+		return fmt.Errorf("%w: %s was a member before; choose a new node ID", ErrRefused, p.ID)
 	}
 	for _, other := range m.List {
 		if other.Addr == p.Addr {
-			return fmt.Errorf("%w: %s is the address of %s", ErrRefused, p.Addr, other.ID)
+			return fmt.Errorf("%w: address %s is already used by %s", ErrRefused, p.Addr, other.ID)
 		}
 	}
 	return nil
 }
 
-// rising says why a member may not have a vote now.
+// checkPromote returns an error if the member may not become a voter yet.
 func (m Members) rising(one Member) error {
 	if one.steady < steady || one.Lag >= lagMax || !one.Healthy {
-		return fmt.Errorf("%w: %s lacks %d entries and has been in contact and within %d for %v of %v",
+		return fmt.Errorf("%w: %s is %d entries behind; it has been reachable with a lag under %d for %v of the required %v",
 			ErrBehind, one.ID, one.Lag, lagMax, one.steady.Round(time.Millisecond), steady)
 	}
 	return m.quorum(one.ID, true)
 }
 
-// leaving says why a member may not be removed.
+// checkRemove returns an error if the member may not be removed.
 func (m Members) leaving(id string) error {
 	switch now, is := m.find(id); {
 	case !is:
-		return fmt.Errorf("%w: %s is no member", ErrRefused, id)
+		return fmt.Errorf("%w: %s is not a member", ErrRefused, id)
 	case now.Leads:
-		return fmt.Errorf("%w: %s leads; transfer the leadership first", ErrRefused, id)
+		return fmt.Errorf("%w: %s is the leader; transfer the leadership first", ErrRefused, id)
 	case now.Role != Voter:
 		return nil
 	}
 	return m.quorum(id, false)
 }
 
-// quorum refuses a change after which the healthy voters are too few to decide.
+// quorum rejects a change that would leave too few healthy voters for a majority.
 func (m Members) quorum(id string, votes bool) error {
 	voters, healthy := 0, 0
 	for _, one := range m.List {
@@ -131,16 +134,17 @@ func (m Members) quorum(id string, votes bool) error {
 		}
 	}
 	if need := voters/2 + 1; healthy < need {
-		return fmt.Errorf("%w: %d of %d voters would be healthy, and %d must agree", ErrRefused, healthy, voters, need)
+		return fmt.Errorf("%w: %d of %d voters would be healthy, but a quorum needs %d", ErrRefused, healthy, voters, need)
 	}
 	return nil
 }
 
-// Add makes p a member, step by step: first it replicates without a vote, and once
-// it has kept up for 10 s the same call gives it the vote that p.Role asks for. nil
-// means that p is what was asked for; ErrBehind that it is on its way. seen is
-// Members.Index of the list that the caller has looked at, 0 for any. Other errors:
-// ErrRefused, and those of Propose. Only the leader does it.
+// Add adds p to the cluster and must be called on the leader. A new member starts as a non-voter.
+// If p.Role is Voter, Add returns ErrBehind; repeat the call until it returns nil, which requires p
+// to have kept up with the log for 10 s.
+//
+// If seen is not 0, it must equal the current Members.Index. Add also returns ErrRefused and the
+// errors of Propose.
 func (n *Node) Add(ctx context.Context, p Peer, seen uint64) error {
 	m, err := n.current(ctx, seen)
 	if err == nil {
@@ -165,12 +169,13 @@ func (n *Node) Add(ctx context.Context, p Peer, seen uint64) error {
 		return n.raft.AddNonvoter(raft.ServerID(p.ID), raft.ServerAddress(p.Addr), m.Index, n.cfg.Tuning.Enqueue)
 	})
 	if err == nil && p.Role == Voter {
-		err = fmt.Errorf("%w: %s has joined without a vote", ErrBehind, p.ID)
+		err = fmt.Errorf("%w: %s has joined as a non-voter", ErrBehind, p.ID)
 	}
 	return err
 }
 
-// Remove ends the membership of id, for ever. One that has left already is no error. seen and the errors are those of Add.
+// Remove removes a member permanently; its ID cannot be reused. Removing a former member succeeds.
+// See Add for seen and for the errors.
 func (n *Node) Remove(ctx context.Context, id string, seen uint64) error {
 	m, err := n.current(ctx, seen)
 	if err != nil {
@@ -185,14 +190,15 @@ func (n *Node) Remove(ctx context.Context, id string, seen uint64) error {
 	return n.change(ctx, func() raft.IndexFuture { return n.raft.RemoveServer(raft.ServerID(id), m.Index, n.cfg.Tuning.Enqueue) })
 }
 
-// current returns the list of members once all earlier changes are applied here, if it is the one that was seen.
+// current waits for earlier changes to be applied and returns the membership. It fails if seen is
+// out of date.
 func (n *Node) current(ctx context.Context, seen uint64) (Members, error) {
 	if _, err := n.barrier(ctx); err != nil {
 		return Members{}, err
 	}
 	m := n.Members()
 	if seen != 0 && seen != m.Index {
-		return m, fmt.Errorf("%w: the members changed at entry %d, and %d was seen", ErrRefused, m.Index, seen)
+		return m, fmt.Errorf("%w: membership changed at entry %d, but the request is based on entry %d", ErrRefused, m.Index, seen)
 	}
 	return m, nil
 }
@@ -201,10 +207,9 @@ func (n *Node) change(ctx context.Context, do func() raft.IndexFuture) error {
 	return n.ask(ctx, func() error { return do().Error() })
 }
 
-// Transfer hands the leadership to a voter, "" for the one that has most of the
-// log. nil means that this node leads no more, and has seen who does. Proposals are
-// ErrNotAppended meanwhile. When the other does not take over in time, this node
-// leads on: ErrRefused.
+// Transfer transfers leadership to the given voter, or to the most up-to-date one if to is "".
+// Proposals fail with ErrNotAppended in the meantime. It waits up to three election timeouts for a
+// new leader, and returns ErrRefused if this node has not stepped down by then.
 func (n *Node) Transfer(ctx context.Context, to string) error {
 	reign := n.office.reign.Load()
 	if reign == nil {
@@ -220,13 +225,13 @@ func (n *Node) Transfer(ctx context.Context, to string) error {
 		next, _ := m.find(to)
 		n.raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(next.Addr))
 	}
-	// The engine's own answer may never come, when it ends first.
+	// Do not wait on Raft's future, which never completes if Raft shuts down first.
 	ctx, stop := context.WithTimeout(ctx, 3*n.cfg.Tuning.Election)
 	defer stop()
 	select {
 	case <-reign.over:
 	case <-ctx.Done():
-		return fmt.Errorf("%w: nobody took over within %v", ErrRefused, 3*n.cfg.Tuning.Election)
+		return fmt.Errorf("%w: leadership transfer timed out after %v", ErrRefused, 3*n.cfg.Tuning.Election)
 	}
 	for n.Leader() == "" && ctx.Err() == nil {
 		pause(ctx, n.cfg.Tuning.Commit)
@@ -234,10 +239,11 @@ func (n *Node) Transfer(ctx context.Context, to string) error {
 	return nil
 }
 
-// succeeding says why the leadership cannot go from one node to another, "" for any.
+// checkTransfer returns an error if the target is not a healthy voter. An empty target matches any
+// other member.
 func (m Members) succeeding(from, to string) error {
 	if to == from {
-		return fmt.Errorf("%w: %s leads already", ErrRefused, to)
+		return fmt.Errorf("%w: %s is already the leader", ErrRefused, to)
 	}
 	for _, one := range m.List {
 		if one.ID != from && one.Role == Voter && one.Healthy && (to == "" || to == one.ID) {
@@ -250,8 +256,8 @@ func (m Members) succeeding(from, to string) error {
 	return fmt.Errorf("%w: there is no healthy voter %q", ErrRefused, to)
 }
 
-// abdicate hands the leadership over ahead of the end, if there is one and somebody to take it. A node
-// that must end may not be able to, and would lead on and commit nothing: its lease ends with its heartbeats.
+// stepDown tries to transfer leadership before shutdown. A failed node also stops its heartbeats,
+// so that it loses leadership even if the transfer is impossible.
 func (n *Node) abdicate() {
 	var why error
 	select {
@@ -261,7 +267,7 @@ func (n *Node) abdicate() {
 	default:
 	}
 	if n.store.failed() != nil || errors.Is(why, ErrCorrupt) {
-		return // It cannot keep the term in which it would step down, or not read what the other lacks.
+		return // A transfer needs to persist a new term and read the log.
 	}
-	_ = n.Transfer(context.Background(), "") // Without it the others elect, a little later.
+	_ = n.Transfer(context.Background(), "") // On failure, the other nodes hold a normal election.
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-const notices = 16 // changes of leadership that may wait for Run; the engine blocks on the next
+const notices = 16 // leadership changes buffered for Run before Raft blocks
 
-// Node is a member of a cluster. Its methods are safe for any number of goroutines.
+// Node is a running cluster member. It is safe for concurrent use.
 type Node struct {
 	cfg      Config
 	store    *store
@@ -28,23 +28,23 @@ type Node struct {
 	duty     duty
 	watchdog watchdog
 	vacancy  vacancy
-	vacant   atomic.Bool // its last word
+	vacant   atomic.Bool // latest result of the leaderless timer
 	notify   chan bool
-	failed   chan struct{} // closed when there is a why
-	hung     atomic.Bool   // a write is lost in the disk
+	failed   chan struct{} // closed when fatalErr is set
+	hung     atomic.Bool   // a disk write exceeded Tuning.DiskHung
 
-	once    sync.Once // for why
+	once    sync.Once // guards fatalErr
 	why     error
 	closing sync.Once
 	ended   error
 	closed  atomic.Bool
-	gate    sync.RWMutex // proposals hold it to enter, Close to keep them out
+	gate    sync.RWMutex // read-locked to admit a request, write-locked by Close
 	waiting sync.WaitGroup
 }
 
-// Found makes a new cluster of cfg.Peers in cfg.Dir, which must not hold one
-// (ErrFounded). Every founding member is founded with the same peers. One that
-// was cut short can be repeated. It starts nothing.
+// Found bootstraps a new cluster in cfg.Dir without starting the node. Call it on every initial
+// member with the same cfg.Peers. It returns ErrFounded if the directory already holds Raft state.
+// An interrupted call can be repeated.
 func Found(cfg Config) error {
 	if err := cfg.Validate(); err != nil {
 		return err
@@ -54,7 +54,7 @@ func Found(cfg Config) error {
 		return err
 	}
 	return prepare(cfg, func(st *store, snaps raft.SnapshotStore, log hclog.Logger) error {
-		_, transport := raft.NewInmemTransport(raft.ServerAddress(cfg.Node)) // The founding entry needs no network.
+		_, transport := raft.NewInmemTransport(raft.ServerAddress(cfg.Node)) // Bootstrapping needs no network.
 		err := raft.BootstrapCluster(engineConfig(cfg, log, nil), st, st, snaps, transport, raft.Configuration{Servers: servers})
 		if errors.Is(err, raft.ErrCantBootstrap) {
 			err = fmt.Errorf("%w: %s", ErrFounded, cfg.Dir)
@@ -63,9 +63,9 @@ func Found(cfg Config) error {
 	})
 }
 
-// Join makes cfg.Dir the directory of a node that the members of a cluster will add
-// (Node.Add). It must not hold one (ErrFounded), and it starts nothing. Opened, the
-// node waits for a leader to call. A node whose disk was lost joins under another name.
+// Join initializes cfg.Dir for a node that will be added to an existing cluster with Node.Add. Once
+// opened, the node waits for the leader to contact it. Join returns ErrFounded if the directory
+// already holds Raft state. A node that has lost its disk must join under a new ID.
 func Join(cfg Config) error {
 	if err := cfg.Validate(); err != nil {
 		return err
@@ -74,12 +74,12 @@ func Join(cfg Config) error {
 		if used, err := raft.HasExistingState(st, st, snaps); err != nil || used {
 			return errors.Join(err, fmt.Errorf("%w: %s", ErrFounded, cfg.Dir))
 		}
-		// With a term it is told from a directory that lost its log.
+		// The stored term distinguishes this directory from one that has lost its log.
 		return st.SetUint64([]byte(termKey), 1)
 	})
 }
 
-// prepare opens a directory that may be new, and closes it behind do.
+// prepare opens or creates the data directory, calls do and closes the store.
 func prepare(cfg Config, do func(*store, raft.SnapshotStore, hclog.Logger) error) error {
 	if cfg.disk == nil {
 		if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
@@ -122,7 +122,7 @@ func servers(cfg Config) ([]raft.Server, error) {
 	return out, nil
 }
 
-// openDisk opens the log and the snapshots, and refuses what is damaged.
+// openDisk opens and verifies the log and the snapshots.
 func openDisk(cfg Config, log hclog.Logger) (*store, raft.SnapshotStore, error) {
 	if cfg.disk != nil {
 		d, snaps := cfg.disk()
@@ -154,7 +154,7 @@ func engineConfig(cfg Config, log hclog.Logger, notify chan<- bool) *raft.Config
 	c.MaxAppendEntries = 512
 	c.SnapshotInterval, c.SnapshotThreshold = cfg.Tuning.SnapshotInterval, cfg.Tuning.SnapshotEntries
 	c.TrailingLogs = cfg.Tuning.Trailing
-	c.BatchApplyCh = false // With it a proposal that timed out may already be in the queue.
+	c.BatchApplyCh = false // With batching, a proposal that timed out could still be queued.
 	c.ShutdownOnRemove = true
 	c.NoSnapshotRestoreOnStart = false
 	c.PreVoteDisabled = false
@@ -164,15 +164,15 @@ func engineConfig(cfg Config, log hclog.Logger, notify chan<- bool) *raft.Config
 	return c
 }
 
-// Open starts the node that Found or Join made in cfg.Dir: identity compared, every log
-// entry read, the newest snapshot restored into the machine. It comes back with
-// the engine running, with or without a leader. Errors: ErrConfig and
-// ErrIdentity (exit 3), ErrNotFounded (exit 6), ErrCorrupt, or what the disk or
-// the listener said. Call Run, or Close.
+// Open starts the node in cfg.Dir, which Found or Join must have initialized. It checks the
+// directory's identity, verifies every log entry and restores the newest snapshot. It does not wait
+// for a leader. The caller must then call Run or Close.
+//
+// It returns ErrConfig, ErrIdentity, ErrNotFounded, ErrCorrupt or an I/O error.
 func Open(cfg Config) (*Node, error) {
 	n, err := open(cfg)
 	if err != nil && cfg.Wire != nil {
-		_ = cfg.Wire.Close() // A second time, if the engine had it already; the first reason counts.
+		_ = cfg.Wire.Close() // The transport may have closed it already.
 	}
 	return n, err
 }
@@ -204,11 +204,11 @@ func open(cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// ours says why the directory is not this node's, nil if it is.
+// checkIdentity returns an error unless the data directory belongs to this node.
 func ours(cfg Config) error {
 	id, err := readIdentity(cfg.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w: %s has no identity", ErrNotFounded, cfg.Dir)
+		return fmt.Errorf("%w: %s has no identity file", ErrNotFounded, cfg.Dir)
 	}
 	if err != nil {
 		return err
@@ -222,7 +222,7 @@ func start(cfg Config, st *store, snaps raft.SnapshotStore, log hclog.Logger) (*
 		return nil, err
 	}
 	if !founded {
-		return nil, fmt.Errorf("%w: %s has no log: it was lost, or founding was cut short", ErrNotFounded, cfg.Dir)
+		return nil, fmt.Errorf("%w: %s has no log; it was lost or initialization was interrupted", ErrNotFounded, cfg.Dir)
 	}
 	n := &Node{cfg: cfg, store: st, notify: make(chan bool, notices), failed: make(chan struct{})}
 	n.watchdog = watchdog{slow: cfg.Tuning.DiskSlow, hung: cfg.Tuning.DiskHung}
@@ -243,21 +243,21 @@ func start(cfg Config, st *store, snaps raft.SnapshotStore, log hclog.Logger) (*
 	return n, nil
 }
 
-// elect starts the engine, and has each of its elections watched.
+// startRaft starts Raft and registers the leadership observer.
 func (n *Node) elect(snaps raft.SnapshotStore, log hclog.Logger) (err error) {
 	if n.raft, err = raft.NewRaft(engineConfig(n.cfg, log, n.notify), n.fsm, n.store, n.store, snaps, n.line); err != nil {
-		return errors.Join(err, n.why) // The engine says only that it could not; nothing else runs yet that could set why.
+		return errors.Join(err, n.why) // Raft's error omits the cause. No other goroutine can set fatalErr yet.
 	}
 	n.line.engine.Store(n.raft)
 	n.raft.RegisterObserver(raft.NewObserver(nil, false, n.office.watch))
 	if n.raft.State() == raft.Leader || len(n.notify) > 0 {
-		// The first election is at the earliest 200 ms after the start of the engine.
-		return errors.Join(errors.New("the process was stopped for so long that an election was missed"), n.raft.Shutdown().Error())
+		// The first election takes at least one heartbeat timeout, so only a long pause gets here.
+		return errors.Join(errors.New("the process was paused during startup and missed a leader election; restart it"), n.raft.Shutdown().Error())
 	}
 	return nil
 }
 
-// fatal keeps the first reason why the node must end.
+// fatal records the first fatal error and makes Run return.
 func (n *Node) fatal(err error) {
 	n.once.Do(func() {
 		n.why = err
@@ -268,10 +268,10 @@ func (n *Node) fatal(err error) {
 	})
 }
 
-// Run tells changes of leadership, runs the duty and watches the disk until ctx
-// ends (nil) or the node must end (ErrStore, ErrCorrupt, ErrMachine or ErrDuty), and
-// closes the node. When the disk does not give a write back, it waits for nothing: the
-// process must end.
+// Run reports leadership changes, runs Config.Duty and monitors the disk until ctx is cancelled or
+// the node fails, and then closes the node. It returns nil after cancellation, and otherwise
+// ErrStore, ErrCorrupt, ErrMachine or ErrDuty. If a disk write hangs, Run returns without waiting
+// for it and the process must exit.
 func (n *Node) Run(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -314,16 +314,16 @@ func (n *Node) loop(ctx context.Context) error {
 	}
 }
 
-// Close hands a leadership over, stops the engine and what belongs to it, and
-// waits for them. Proposals under way end first, later ones are ErrNotAppended. A
-// second Close returns what the first one did.
+// Close transfers leadership if possible, waits for pending proposals and shuts the node down.
+// Later proposals fail with ErrNotAppended. Repeated calls return the first result.
 func (n *Node) Close() error {
 	n.closing.Do(func() {
 		n.gate.Lock()
 		n.closed.Store(true)
 		n.gate.Unlock()
 		n.abdicate()
-		// The engine forgets whom it owes an answer when it ends; without a quorum it answers after its lease.
+		// Raft drops pending futures at shutdown, so wait for them first. Without a quorum they
+		// fail when the leader lease expires.
 		answered := make(chan struct{})
 		n.aside(func() { n.waiting.Wait(); close(answered) })
 		n.discard(answered)
@@ -332,7 +332,7 @@ func (n *Node) Close() error {
 	return n.ended
 }
 
-// discard drops changes of leadership, for which the engine would wait, until done is closed.
+// discard drains leadership notifications until done is closed, so that Raft does not block.
 func (n *Node) discard(done <-chan struct{}) {
 	for {
 		select {
@@ -343,14 +343,15 @@ func (n *Node) discard(done <-chan struct{}) {
 	}
 }
 
-// aside is the only way here to do something beside the caller.
+// spawn is the only place where this package starts a goroutine.
 func (*Node) aside(f func()) { go f() }
 
-// Propose asks the leader, if that is this node, to replicate cmd and waits
-// until it is committed and applied here: then index is its place in the log.
-// Otherwise the error is ErrNotAppended (no leader, queue full, closed, too
-// large, empty) or ErrFateUnknown (leadership lost, store failed, ctx ended). cmd must
-// not be changed afterwards.
+// Propose replicates cmd, waits until it is committed and applied locally, and returns its log
+// index. The caller must not modify cmd afterwards.
+//
+// It returns ErrNotAppended if this node is not the leader, is overloaded or closed, or if cmd is
+// empty or too large. It returns ErrFateUnknown if leadership is lost, the store fails or ctx is
+// cancelled while it waits.
 func (n *Node) Propose(ctx context.Context, cmd []byte) (index uint64, err error) {
 	if len(cmd) == 0 || len(cmd) > MaxCommand {
 		return 0, fmt.Errorf("%w: command of %d bytes, want 1 to %d", ErrNotAppended, len(cmd), MaxCommand)
@@ -358,7 +359,7 @@ func (n *Node) Propose(ctx context.Context, cmd []byte) (index uint64, err error
 	if ctx.Err() != nil {
 		return 0, fmt.Errorf("%w: %w", ErrNotAppended, ctx.Err())
 	}
-	var at uint64 // The engine may still write it when ctx has ended.
+	var at uint64 // Separate from index, because it may be written after Propose returns.
 	err = n.ask(ctx, func() error {
 		f := n.raft.Apply(cmd, n.cfg.Tuning.Enqueue)
 		if err := f.Error(); err != nil {
@@ -376,7 +377,8 @@ func (n *Node) Propose(ctx context.Context, cmd []byte) (index uint64, err error
 	return at, nil
 }
 
-// barrier waits until all that was appended before it is applied here, and returns its own place in the log.
+// barrier appends a barrier entry, waits until all earlier entries are applied locally and returns
+// its index.
 func (n *Node) barrier(ctx context.Context) (uint64, error) {
 	var at uint64
 	err := n.ask(ctx, func() error {
@@ -386,7 +388,7 @@ func (n *Node) barrier(ctx context.Context) (uint64, error) {
 		}
 		placed, ok := f.(raft.IndexFuture)
 		if !ok {
-			return errors.New("the engine's barrier has no place in the log")
+			return errors.New("raft barrier returned no log index")
 		}
 		at = placed.Index()
 		return nil
@@ -397,7 +399,8 @@ func (n *Node) barrier(ctx context.Context) (uint64, error) {
 	return at, nil
 }
 
-// ask waits for an answer of the engine, or for the end of ctx. What do sets may be read only after nil.
+// await runs do in a goroutine and waits for it or for ctx. Variables that do sets may be read only
+// if the result is nil.
 func (n *Node) ask(ctx context.Context, do func() error) error {
 	n.gate.RLock()
 	if n.closed.Load() {
@@ -407,7 +410,7 @@ func (n *Node) ask(ctx context.Context, do func() error) error {
 	n.waiting.Add(1)
 	n.gate.RUnlock()
 	done := make(chan error, 1)
-	// The engine's future can only be waited for; it ends at the latest with the engine, for which Close waits.
+	// Raft futures do not accept a context. Close waits for this goroutine.
 	n.aside(func() {
 		defer n.waiting.Done()
 		done <- do()
@@ -420,9 +423,8 @@ func (n *Node) ask(ctx context.Context, do func() error) error {
 	}
 }
 
-// fate sorts the engine's errors by what they say about the log. Only those that
-// the engine answers before it appends are ErrNotAppended; all others, and those
-// we do not know, are ErrFateUnknown.
+// classify maps errors that Raft returns before appending to ErrNotAppended, and all others to
+// ErrFateUnknown.
 func (n *Node) fate(err error) error {
 	switch {
 	case err == nil:
@@ -436,20 +438,20 @@ func (n *Node) fate(err error) error {
 	}
 }
 
-// Term returns the engine's present term.
+// Term returns the current Raft term.
 func (n *Node) Term() uint64 { return n.raft.CurrentTerm() }
 
-// Leader returns the id of the leader this node knows of, "" if none. It may be
-// out of date: nothing may be allowed by it.
+// Leader returns the ID of the last known leader, or "". The value may be stale, so never use it to
+// authorize an action.
 func (n *Node) Leader() string {
 	_, id := n.raft.LeaderWithID()
 	return string(id)
 }
 
-// Applied returns the index of the last command that the machine carried out since Open, 0 if none.
+// Applied returns the log index of the last command applied to the Machine, or 0 if there is none.
 func (n *Node) Applied() uint64 { return n.fsm.applied.Load() }
 
-// Addr returns where the node listens, "" if nowhere; with port 0 in the configuration it has the real one.
+// Addr returns the address to which the node is bound, or "" if it is not listening.
 func (n *Node) Addr() string {
 	if n.cfg.Listen == "" && n.cfg.Wire == nil {
 		return ""
@@ -457,12 +459,12 @@ func (n *Node) Addr() string {
 	return string(n.line.transport.LocalAddr())
 }
 
-// StoreAge returns how long the write to the disk that is under way has taken
-// at now (of Config.Instant's clock), 0 if there is none: what a watchdog of a
-// hung disk asks.
+// StoreAge returns how long the current disk write has been in progress, or 0 if there is none. now
+// must come from Config.Instant.
 func (n *Node) StoreAge(now int64) time.Duration { return n.store.age(now) }
 
-// Snapshot takes a snapshot now and waits for it. The engine takes them by itself too.
+// Snapshot takes a snapshot and waits for it to be written. The node also takes snapshots
+// automatically.
 func (n *Node) Snapshot() error {
 	err := n.raft.Snapshot().Error()
 	if errors.Is(err, raft.ErrNothingNewToSnapshot) {

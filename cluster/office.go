@@ -7,23 +7,22 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// office knows the term of each leadership of this node. The engine tells only
-// that there was a change, on a channel that is read later, when the term may be
-// another one; so the term is taken down at the moment of the election.
+// leadershipTracker records the term of each election that this node wins. Raft's notification
+// channel carries no term, and the current term may have changed by the time Run reads it.
 type office struct {
 	mu    sync.Mutex
-	won   []uint64 // elections that Run has not told of, the oldest first
-	held  uint64   // the term that Run told of last
+	won   []uint64 // terms won that Run has not yet reported, oldest first
+	held  uint64   // term that Run last reported
 	reign atomic.Pointer[reign]
 }
 
-// reign is one leadership.
+// leaderTerm is one period of leadership. Its channel is closed when the period ends.
 type reign struct {
 	term uint64
 	over chan struct{}
 }
 
-// watch is called by the engine at each change of its state, on the thread that makes it.
+// observe is called synchronously by Raft at each state change.
 func (o *office) watch(seen *raft.Observation) bool {
 	state, ok := seen.Data.(raft.RaftState)
 	if !ok {
@@ -33,7 +32,7 @@ func (o *office) watch(seen *raft.Observation) bool {
 		r := &reign{term: seen.Raft.CurrentTerm(), over: make(chan struct{})}
 		o.reign.Store(r)
 		o.mu.Lock()
-		o.won = append(o.won, r.term) // No longer than the engine's channel: it waits there.
+		o.won = append(o.won, r.term) // Bounded, because Raft blocks when its notification channel is full.
 		o.mu.Unlock()
 	} else if r := o.reign.Swap(nil); r != nil {
 		close(r.over)
@@ -41,7 +40,7 @@ func (o *office) watch(seen *raft.Observation) bool {
 	return false
 }
 
-// told turns what the engine says into a leadership. Its changes alternate.
+// resolve adds the term to a Raft notification. Notifications alternate between true and false.
 func (o *office) told(leading bool) Leadership {
 	o.mu.Lock()
 	defer o.mu.Unlock()

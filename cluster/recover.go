@@ -8,31 +8,30 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Recovered says what a recovery found.
+// Recovered describes the state that Recover found on disk.
 type Recovered struct {
-	// Old are the members by what is left of the log.
+	// Old is the membership before recovery.
 	Old []Peer
-	// Index and Term are of the last entry that is left.
+	// Index and Term identify the last surviving log entry.
 	Index, Term uint64
 }
 
-// Recover forces cfg.Peers on the stopped node in cfg.Dir, for a quorum that is lost
-// for good. Everything in its log counts as committed from then on, acknowledged or
-// not, and what only the lost nodes had is gone: nothing here can tell how much that
-// is. So distrust is called behind the last command, and ahead of the snapshot with
-// which the node goes on: it has cfg.Machine give up whatever rests on what is gone,
-// and does the same each time and on each node. Its error leaves everything as it was.
-// The machine is used up by this; the node is opened with a new one.
+// Recover forces the membership of the stopped node in cfg.Dir to cfg.Peers, after a permanent loss
+// of quorum. Every local log entry is treated as committed. An unknown number of entries that only
+// the lost nodes held may be missing.
 //
-// The nodes that are not in cfg.Peers can never come back under their ids. One that
-// runs on still has the old list and would elect with the others of it: end them
-// first. A call that was cut short can be repeated. It starts nothing.
+// Recover replays the log into cfg.Machine, calls invalidate and writes a snapshot. invalidate must
+// deterministically discard any state that could depend on missing entries; if it fails, nothing is
+// changed. Open the node with a new Machine afterwards. An interrupted call can be repeated.
+//
+// Stop all excluded nodes first, or they may elect a leader of their own. Their IDs can never be
+// reused.
 func Recover(cfg Config, distrust func() error) (Recovered, error) {
 	if err := cfg.Validate(); err != nil {
 		return Recovered{}, err
 	}
 	if cfg.Machine == nil || distrust == nil {
-		return Recovered{}, fmt.Errorf("%w: machine or distrust is nil", ErrConfig)
+		return Recovered{}, fmt.Errorf("%w: Recover requires a Machine and an invalidate function", ErrConfig)
 	}
 	servers, err := servers(cfg)
 	if err != nil {
@@ -53,11 +52,11 @@ func Recover(cfg Config, distrust func() error) (Recovered, error) {
 	return r.found, err
 }
 
-// forced is where the engine says that a forced list of members was made: nowhere in the log.
+// forcedIndex is the placeholder log index that Raft assigns to a forced membership.
 const forced = 1
 
-// recovery is the machine of a recovery. The engine hands it commands alone, and the
-// lists of members in the log have to be remembered too.
+// recovery is the FSM used by Recover. Raft replays only commands to it, so it reads the membership
+// entries from the log itself.
 type recovery struct {
 	*fsm
 	log      *store
@@ -81,20 +80,20 @@ func (r *recovery) force(cfg Config, log hclog.Logger) error {
 	return nil
 }
 
-// Snapshot implements the engine's FSM. It is the last thing that the engine asks for.
+// Snapshot implements raft.FSM. Raft calls it after replaying the whole log.
 func (r *recovery) Snapshot() (raft.FSMSnapshot, error) {
 	if err := r.read(); err != nil {
 		return nil, err
 	}
 	r.roll.add(forced, r.members)
 	if err := r.distrust(); err != nil {
-		r.fatal(err) // the engine keeps its text alone
+		r.fatal(err) // Raft does not wrap the error, so keep it for errors.Is.
 		return nil, err
 	}
 	return r.fsm.Snapshot()
 }
 
-// read finds the members of old and the end of the log.
+// read finds the previous membership and the last log entry.
 func (r *recovery) read() error {
 	kept, err := r.snaps.List()
 	if err != nil {

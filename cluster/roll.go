@@ -8,17 +8,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// roll is every id that ever was a member. One that is not a member now never
-// comes back: a node that was removed may have forgotten what it acknowledged, and
-// two nodes of one name would vote twice. It is made of the committed lists of
-// members alone, so that it is the same on every replica.
+// memberHistory holds every ID that has ever been a member. IDs must not be reused: a removed node
+// may have lost entries that it acknowledged, and two nodes with one ID could vote twice. The
+// history is derived only from committed membership entries, so it is identical on all replicas.
 type roll struct {
 	mu    sync.Mutex
-	index uint64   // of the entry that made the present list
+	index uint64   // log index of the current membership
 	ids   []string // sorted
 }
 
-// add takes the list of members that the entry at index made.
+// add records the membership committed at index.
 func (r *roll) add(index uint64, members raft.Configuration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -37,14 +36,14 @@ func (r *roll) has(id string) bool {
 	return found
 }
 
-// at returns the place in the log of the present list of members.
+// at returns the log index of the current membership.
 func (r *roll) at() uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.index
 }
 
-// encode appends the index, and each id behind its length of 4 bytes.
+// encode appends the index and then each ID with a 4-byte length prefix.
 func (r *roll) encode(b []byte) []byte {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -55,7 +54,7 @@ func (r *roll) encode(b []byte) []byte {
 	return b
 }
 
-// decode replaces the roll by what encode wrote. It reports whether b is that, and changes nothing if not.
+// decode is the inverse of encode. If b is malformed, it returns false and changes nothing.
 func (r *roll) decode(b []byte) bool {
 	if len(b) < 8 {
 		return false

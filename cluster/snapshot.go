@@ -15,23 +15,22 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// snapshots is the engine's file store with what it lacks: a checksum over what
-// it says of a snapshot (which entry it ends at, who the members were), kept in
-// front of the content, and no way back to an older one. When the newest is
-// damaged the node must not start from an older state.
+// snapshots wraps Raft's file snapshot store. It adds a checksum of each snapshot's metadata and
+// lists only the newest snapshot, so that Raft cannot fall back to an older state when that one is
+// corrupt.
 type snapshots struct {
 	*raft.FileSnapshotStore
 	log *markedLog
 }
 
-// sink tells the log's mark of a snapshot that is whole.
+// sink updates the log's high-water mark when a snapshot is complete.
 type sink struct {
 	raft.SnapshotSink
 	log   *markedLog
 	index uint64
 }
 
-// Close implements the engine's SnapshotSink.
+// Close implements raft.SnapshotSink.
 func (s sink) Close() error {
 	if err := s.SnapshotSink.Close(); err != nil {
 		return err
@@ -39,7 +38,8 @@ func (s sink) Close() error {
 	return s.log.cover(s.index)
 }
 
-// metaSize is what stands before the content: u32 CRC32C of the description · u32 version.
+// metaSize is the size of the header before a snapshot's content: u32 CRC32C of the metadata, u32
+// version.
 const metaSize = 8
 
 func metaHead(index, term uint64, members raft.Configuration, membersIndex uint64) []byte {
@@ -52,13 +52,13 @@ func metaHead(index, term uint64, members raft.Configuration, membersIndex uint6
 	return binary.LittleEndian.AppendUint32(head, 1)
 }
 
-// List implements the engine's SnapshotStore: the newest one, or none.
+// List implements raft.SnapshotStore. It returns only the newest snapshot.
 func (s snapshots) List() ([]*raft.SnapshotMeta, error) {
 	all, err := s.FileSnapshotStore.List()
 	return all[:min(1, len(all))], err
 }
 
-// Create implements the engine's SnapshotStore.
+// Create implements raft.SnapshotStore.
 func (s snapshots) Create(
 	version raft.SnapshotVersion, index, term uint64, members raft.Configuration, membersIndex uint64, trans raft.Transport,
 ) (raft.SnapshotSink, error) {
@@ -72,7 +72,7 @@ func (s snapshots) Create(
 	return sink{to, s.log, index}, nil
 }
 
-// Open implements the engine's SnapshotStore.
+// Open implements raft.SnapshotStore.
 func (s snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	meta, content, err := s.FileSnapshotStore.Open(id)
 	if err != nil {
@@ -81,7 +81,7 @@ func (s snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	var head [metaSize]byte
 	_, err = io.ReadFull(content, head[:])
 	if want := metaHead(meta.Index, meta.Term, meta.Configuration, meta.ConfigurationIndex); err == nil && string(head[:]) != string(want) {
-		err = fmt.Errorf("its description has checksum and version % x, want % x", want, head)
+		err = fmt.Errorf("metadata checksum and version are % x, want % x", want, head)
 	}
 	if err != nil {
 		return nil, nil, errors.Join(fmt.Errorf("%w: snapshot %s: %w", ErrCorrupt, id, err), content.Close())
@@ -90,8 +90,8 @@ func (s snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return meta, content, nil
 }
 
-// verifySnapshots refuses a directory with a snapshot that cannot be told, and a
-// log that begins behind the newest one: what is missing between is lost.
+// verifySnapshots returns ErrCorrupt if any snapshot's metadata is unreadable or if entries are
+// missing after the newest snapshot.
 func verifySnapshots(dir string, st *markedLog, log hclog.Logger) error {
 	all, err := raft.NewFileSnapshotStoreWithLogger(filepath.Dir(dir), math.MaxInt32, log)
 	if err != nil {
@@ -112,7 +112,7 @@ func verifySnapshots(dir string, st *markedLog, log hclog.Logger) error {
 		}
 	}
 	if n != len(list) {
-		return fmt.Errorf("%w: %s: %d snapshots, %d can be read", ErrCorrupt, dir, n, len(list))
+		return fmt.Errorf("%w: %s has %d snapshots, but only %d can be read", ErrCorrupt, dir, n, len(list))
 	}
 	first, err := st.FirstIndex()
 	if err != nil {
@@ -123,14 +123,13 @@ func verifySnapshots(dir string, st *markedLog, log hclog.Logger) error {
 		snap = list[0].Index
 	}
 	if first > snap+1 {
-		return fmt.Errorf("%w: the log begins at entry %d, the newest snapshot ends at %d", ErrCorrupt, first, snap)
+		return fmt.Errorf("%w: the log begins at entry %d, but the newest snapshot ends at %d", ErrCorrupt, first, snap)
 	}
 	return st.reach(snap)
 }
 
-// dropCovered clears a log that ends before the newest snapshot. A node that was
-// sent one clears its log after it; ended in between, it would have a gap, and
-// could never append again.
+// dropCovered deletes a log that ends before the newest snapshot. A crash just after installing a
+// snapshot leaves such a log, and the gap would make every later append fail.
 func dropCovered(snaps raft.SnapshotStore, d disk) error {
 	list, err := snaps.List()
 	if err != nil || len(list) == 0 {

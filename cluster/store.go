@@ -11,27 +11,26 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// termKey is under which the engine keeps its term.
+// termKey is the stable store key under which Raft keeps the current term.
 const termKey = "CurrentTerm"
 
-// deletes is the call that clears what a snapshot covers, beside the others. Its
-// time is not taken: an append that has to wait for it has its own.
+// deleteCall names log truncation, which can run concurrently with other writes. The watchdog does
+// not time it; an append that it blocks is timed anyway.
 const deletes = "delete"
 
-// store is the log and the stable store on the disk, with what they lack: a
-// first failure that is the last call, time of the present call, and checksums of
-// the stable values.
+// store implements raft.LogStore and raft.StableStore. It rejects all writes after the first
+// failure, times the current write and checksums the stable values.
 type store struct {
 	disk    disk
 	instant func() int64
 	events  Events
 	fatal   func(error)
-	fault   func(call string) error // nil but in tests
+	fault   func(call string) error // set only in tests
 
 	resetting atomic.Bool // Node.resetLastLog is running
 
 	dead  atomic.Bool
-	since atomic.Int64 // instant at which the call under way began, 0 none
+	since atomic.Int64 // monotonic start time of the current write, or 0
 }
 
 func newStore(d disk) *store { return &store{disk: d, fatal: func(error) {}} }
@@ -45,7 +44,7 @@ func (s *store) term(index uint64) (uint64, error) {
 
 func (s *store) close() error { return s.disk.Close() }
 
-// age returns how long the call under way has been, 0 if there is none.
+// age returns how long the current write has been in progress, or 0.
 func (s *store) age(now int64) time.Duration {
 	if since := s.since.Load(); since != 0 {
 		return time.Duration(max(0, now-since))
@@ -53,15 +52,15 @@ func (s *store) age(now int64) time.Duration {
 	return 0
 }
 
-// failed returns why there is no more writing, nil if there is.
+// failed returns ErrStore if an earlier write failed.
 func (s *store) failed() error {
 	if s.dead.Load() {
-		return fmt.Errorf("%w: an earlier call failed", ErrStore)
+		return fmt.Errorf("%w: an earlier write failed", ErrStore)
 	}
 	return nil
 }
 
-// do makes one call that writes. After the first that fails none is made.
+// do performs one write, unless an earlier one failed. A failure is fatal to the node.
 func (s *store) do(call string, write func() error) error {
 	if err := s.failed(); err != nil {
 		return err
@@ -91,13 +90,13 @@ func (s *store) do(call string, write func() error) error {
 	return err
 }
 
-// FirstIndex implements the engine's LogStore.
+// FirstIndex implements raft.LogStore.
 func (s *store) FirstIndex() (uint64, error) { return s.disk.FirstIndex() }
 
-// LastIndex implements the engine's LogStore.
+// LastIndex implements raft.LogStore.
 func (s *store) LastIndex() (uint64, error) { return s.disk.LastIndex() }
 
-// GetLog implements the engine's LogStore.
+// GetLog implements raft.LogStore.
 func (s *store) GetLog(index uint64, l *raft.Log) error {
 	if s.isReset(index) {
 		*l = raft.Log{Term: 1} // conflicts with the term 0 of the appended entry
@@ -110,10 +109,10 @@ func (s *store) GetLog(index uint64, l *raft.Log) error {
 	return err
 }
 
-// StoreLog implements the engine's LogStore.
+// StoreLog implements raft.LogStore.
 func (s *store) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 
-// StoreLogs implements the engine's LogStore.
+// StoreLogs implements raft.LogStore.
 func (s *store) StoreLogs(logs []*raft.Log) error {
 	if len(logs) == 1 && s.isReset(logs[0].Index) {
 		return nil
@@ -121,7 +120,7 @@ func (s *store) StoreLogs(logs []*raft.Log) error {
 	return s.do("append", func() error { return s.disk.StoreLogs(logs) })
 }
 
-// DeleteRange implements the engine's LogStore.
+// DeleteRange implements raft.LogStore.
 func (s *store) DeleteRange(from, to uint64) error {
 	if s.isReset(from) {
 		return nil
@@ -129,10 +128,10 @@ func (s *store) DeleteRange(from, to uint64) error {
 	return s.do(deletes, func() error { return s.disk.DeleteRange(from, to) })
 }
 
-// IsMonotonic tells the engine that the log may not have gaps.
+// IsMonotonic implements raft.MonotonicLogStore: the log must not have gaps.
 func (*store) IsMonotonic() bool { return true }
 
-// Set implements the engine's StableStore: the value with a checksum behind it.
+// Set implements raft.StableStore. It appends a checksum to the value.
 func (s *store) Set(key, val []byte) error {
 	return s.do("set", func() error {
 		b := append([]byte(nil), val...)
@@ -140,31 +139,30 @@ func (s *store) Set(key, val []byte) error {
 	})
 }
 
-// Get implements the engine's StableStore.
+// Get implements raft.StableStore.
 func (s *store) Get(key []byte) ([]byte, error) {
 	b, err := s.disk.Get(key)
 	if err != nil || len(b) == 0 {
 		return nil, err
 	}
 	if len(b) < 4 {
-		return nil, fmt.Errorf("%w: stable value %s of %d bytes", ErrCorrupt, key, len(b))
+		return nil, fmt.Errorf("%w: stable value %s is truncated to %d bytes", ErrCorrupt, key, len(b))
 	}
 	val := b[:len(b)-4]
 	if binary.LittleEndian.Uint32(b[len(b)-4:]) != stableSum(key, val) {
-		return nil, fmt.Errorf("%w: stable value %s: checksum differs", ErrCorrupt, key)
+		return nil, fmt.Errorf("%w: stable value %s: checksum mismatch", ErrCorrupt, key)
 	}
 	return val, nil
 }
 
-// stableSum covers the key too, so that a value cannot come back under another one.
+// stableSum includes the key in the checksum, to detect a value stored under the wrong key.
 func stableSum(key, val []byte) uint32 {
 	return crc32.Update(crc32.Checksum(key, crcTable), crcTable, val)
 }
 
-// SetUint64 implements the engine's StableStore. The engine panics when it
-// cannot keep its term, and with it would go the cancels that a node in trouble
-// has to send; so it is told yes, and Run ends it. No vote and no entry can
-// follow from such a term: both have writes of their own, which fail.
+// SetUint64 implements raft.StableStore. It hides a failure to store the term, because Raft would
+// panic and kill the process before it could cancel its orders. Run still returns ErrStore. This is
+// safe because voting or appending in that term requires another write, which fails.
 func (s *store) SetUint64(key []byte, val uint64) error {
 	err := s.Set(key, binary.LittleEndian.AppendUint64(nil, val))
 	if string(key) == termKey {
@@ -173,7 +171,7 @@ func (s *store) SetUint64(key []byte, val uint64) error {
 	return err
 }
 
-// GetUint64 implements the engine's StableStore. A value never set is 0.
+// GetUint64 implements raft.StableStore. It returns 0 for a missing key.
 func (s *store) GetUint64(key []byte) (uint64, error) {
 	b, err := s.Get(key)
 	if err != nil || len(b) == 0 {

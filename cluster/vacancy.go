@@ -2,17 +2,17 @@ package cluster
 
 import "time"
 
-// vacancy judges for how long nobody has led, look by look. The first looks of a
-// process, and those after it was stopped itself, begin anew: it has heard nobody.
+// leaderlessTimer measures, on each poll, how long the cluster has had no leader. It starts over
+// after a process pause, during which no heartbeat could have been received.
 type vacancy struct {
-	after time.Duration // when it is an alarm
-	pause time.Duration // between two looks that shows that nobody looked
-	since int64         // the instant of the first look without a leader, of an unbroken row
-	last  int64         // of the last look
+	after time.Duration // alert threshold
+	pause time.Duration // a longer gap between polls means that the process was paused
+	since int64         // start of the current leaderless period
+	last  int64         // time of the last poll
 	told  bool
 }
 
-// look takes whether a leader is known at now, and reports whether there is news of that.
+// poll records whether a leader is known and reports whether the alert state changed.
 func (v *vacancy) look(now int64, led bool) (news bool) {
 	slept := time.Duration(now-v.last) > v.pause
 	v.last = now
@@ -26,7 +26,7 @@ func (v *vacancy) look(now int64, led bool) (news bool) {
 	return false
 }
 
-// missLeader looks whether this node knows of a leader.
+// checkLeader polls the leaderless timer and reports changes to Events.Vacant.
 func (n *Node) missLeader() {
 	if n.cfg.Instant == nil || !n.vacancy.look(n.cfg.Instant(), n.Leader() != "") {
 		return
@@ -37,6 +37,6 @@ func (n *Node) missLeader() {
 	}
 }
 
-// Vacant reports whether this node has known of no leader for three elections.
-// It is always false without Config.Instant, and before Run.
+// Vacant reports whether this node has had no known leader for three election timeouts. It is
+// always false before Run and without Config.Instant.
 func (n *Node) Vacant() bool { return n.vacant.Load() }

@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// looks is how often a slow write is looked for within the time that it may take.
+// pollsPerTimeout is the number of watchdog polls per Tuning.DiskSlow.
 const looks = 4
 
-// watchdog judges the age of the write under way, look by look.
+// watchdog detects slow and hung disk writes by polling.
 type watchdog struct {
 	slow, hung time.Duration
-	last       int64         // the instant of the last look
-	told       bool          // of this write
+	last       int64         // time of the last poll
+	told       bool          // the current write has been reported as slow
 	paused     time.Duration // the part of this write's age in which the process did not run
 }
 
@@ -21,16 +21,16 @@ type verdict uint8
 
 const (
 	fine verdict = iota
-	slow         // for the first time
+	slow         // returned once per write
 	hung
 )
 
-// look judges a write of this age at now. A poll that is much too late means that the process was
-// paused, and the write with it: that time does not count.
+// poll classifies a write of the given age. A very late poll means that the process was paused, and
+// that time is not counted.
 func (w *watchdog) look(now int64, age time.Duration) verdict {
 	since := time.Duration(now - w.last)
 	w.last = now
-	if age < since { // another write, or none
+	if age < since { // The write seen by the previous poll has finished.
 		w.paused = 0
 	}
 	if interval := w.slow / looks; since > 2*interval {
@@ -49,8 +49,8 @@ func (w *watchdog) look(now int64, age time.Duration) verdict {
 	return slow
 }
 
-// watch looks after the write under way. A leader falls silent while it is late,
-// for its heartbeats do not wait for its disk, and hands over as soon as it can.
+// checkDisk polls the disk watchdog. During a slow write the leader suspends its heartbeats, which
+// do not depend on the disk and would otherwise prevent an election.
 func (n *Node) watch() {
 	if n.cfg.Instant == nil {
 		return
@@ -64,14 +64,14 @@ func (n *Node) watch() {
 			n.cfg.Events.StoreSlow(age)
 		}
 		if n.office.reign.Load() != nil {
-			n.raft.LeadershipTransfer() // It is carried out when the write is back; there may be no answer.
+			n.raft.LeadershipTransfer() // The transfer runs only after the write returns, so do not wait for it.
 		}
 	case hung:
 		if n.alone() {
-			return // Nobody could take over, and the cancels of this process would go with it.
+			return // No node could take over, and exiting would prevent this one from cancelling orders.
 		}
 		n.hung.Store(true)
-		n.fatal(fmt.Errorf("%w: a write has not come back for %v", ErrStore, age))
+		n.fatal(fmt.Errorf("%w: a disk write has been blocked for %v", ErrStore, age))
 	case fine:
 		if !n.watchdog.told {
 			n.line.silent.Store(false)
@@ -79,7 +79,7 @@ func (n *Node) watch() {
 	}
 }
 
-// alone says that no other node has a vote.
+// soleVoter reports whether no other member is a voter.
 func (n *Node) alone() bool {
 	for _, m := range n.Members().List {
 		if m.Role == Voter && m.ID != n.cfg.Node {
@@ -89,7 +89,7 @@ func (n *Node) alone() bool {
 	return true
 }
 
-// alarm is done after a time, or with the context that it was made from.
+// timer is a context with a timeout, together with its cancel function.
 type alarm struct {
 	context.Context
 	off context.CancelFunc

@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	callMax = 2 * time.Second // an answer later than this is none: a hung disk has ended its node by then
+	callMax = 2 * time.Second // RPC timeout; a peer with a hung disk has stopped by then
 	poolMax = 3               // idle connections to each node
 )
 
-// openTransport gives the engine its way to other nodes: the wire, plain text on a
-// loopback address, or none for a node alone.
+// openTransport returns a Raft transport over cfg.Wire, over loopback TCP or, for a single node, in
+// memory.
 func openTransport(cfg Config, log hclog.Logger) (transport, error) {
 	switch {
 	case cfg.link != nil:
@@ -35,16 +35,16 @@ func openTransport(cfg Config, log hclog.Logger) (transport, error) {
 	return newStreams(plain{l}, log), nil
 }
 
-// plain is the wire without TLS.
+// plain is a Wire over unencrypted TCP.
 type plain struct{ net.Listener }
 
-// Dial calls another node.
+// Dial connects to another node.
 func (plain) Dial(addr string, timeout time.Duration) (net.Conn, error) {
 	return net.DialTimeout("tcp", addr, timeout)
 }
 
-// streams is the engine's transport over a wire. The engine closes the listener
-// alone: connections would live on until the other side gave up.
+// streams is a Raft transport over a Wire. Unlike raft.NetworkTransport, it closes established
+// connections as well as the listener.
 type streams struct {
 	*raft.NetworkTransport
 	conns *conns
@@ -57,18 +57,18 @@ func newStreams(w Wire, log hclog.Logger) streams {
 	})}
 }
 
-// Close ends the listener and every connection.
+// Close closes the listener and every connection.
 func (s streams) Close() error {
 	err := s.NetworkTransport.Close()
 	s.conns.end()
 	return err
 }
 
-// conns is the wire in the engine's shape, and remembers what is open.
+// conns adapts a Wire to raft.StreamLayer and tracks the open connections.
 type conns struct {
 	wire Wire
 	mu   sync.Mutex
-	open map[*conn]bool // nil: ended
+	open map[*conn]bool // nil after shutdown
 }
 
 type conn struct {
@@ -104,20 +104,20 @@ func (c *conns) end() {
 	c.open = nil
 	c.mu.Unlock()
 	for k := range open {
-		_ = k.Conn.Close() // The other side sees its end; there is nothing else to do about an error.
+		_ = k.Conn.Close() // A close error is of no use during shutdown.
 	}
 }
 
-// Accept implements the engine's StreamLayer.
+// Accept implements raft.StreamLayer.
 func (c *conns) Accept() (net.Conn, error) { return c.keep(c.wire.Accept()) }
 
-// Dial implements the engine's StreamLayer.
+// Dial implements raft.StreamLayer.
 func (c *conns) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	return c.keep(c.wire.Dial(string(addr), timeout))
 }
 
-// Close implements the engine's StreamLayer.
+// Close implements raft.StreamLayer.
 func (c *conns) Close() error { return c.wire.Close() }
 
-// Addr implements the engine's StreamLayer.
+// Addr implements raft.StreamLayer.
 func (c *conns) Addr() net.Addr { return c.wire.Addr() }

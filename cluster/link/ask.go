@@ -10,10 +10,10 @@ import (
 	"github.com/failshut/failshut/cluster"
 )
 
-// ErrNotSent says that a message never left this node.
+// ErrNotSent means that a message never left this node.
 var ErrNotSent = errors.New("link: not sent")
 
-// Notice is a message that expects no answer to itself.
+// Notice is a message that is sent without waiting for a response: Trip, TripQuery or Beacon.
 type Notice interface {
 	Message
 	notice()
@@ -23,16 +23,18 @@ func (Trip) notice()      {}
 func (TripQuery) notice() {}
 func (Beacon) notice()    {}
 
-// Error makes the answer an error: what was asked is in no log.
-func (m NotLeader) Error() string { return fmt.Sprintf("not the leader, which may be %q", m.Leader) }
+// Error implements error.
+func (m NotLeader) Error() string {
+	return fmt.Sprintf("peer is not the leader; its last known leader is %q", m.Leader)
+}
 
-// Error makes the answer an error: what was asked is not done.
+// Error implements error.
 func (m Refused) Error() string { return fmt.Sprintf("refused: %s: %s", m.Code, m.Why) }
 
-// Send tells a member something, or says at once that it does not: ErrNotSent, with the reason. Nil promises nothing: a Trip is to be sent
-// again until its TripAck has come.
+// Send queues m for a member without blocking, or returns ErrNotSent. A nil result does not
+// guarantee delivery, so resend a Trip until its TripAck arrives.
 func (l *Link) Send(to string, m Notice) error {
-	if trip, ok := m.(Trip); ok { // no trip stays for its words
+	if trip, ok := m.(Trip); ok { // Overlong text must not prevent delivery of a kill switch trip.
 		trip.By, trip.Reason = clip(trip.By), clip(trip.Reason)
 		m = trip
 	}
@@ -46,9 +48,9 @@ func (l *Link) Send(to string, m Notice) error {
 	return nil
 }
 
-// Propose asks a member, which should be the leader, to put a command into the log, and waits for what becomes of it, 10 s at most. It asks
-// once. Errors: cluster.ErrNotAppended where the command is in no log, because of a NotLeader, a Refused or ErrNotSent;
-// cluster.ErrFateUnknown in every other case.
+// Propose forwards a command to a member, normally the leader, and waits up to 10 s for the result.
+// It never retries. After NotLeader, Refused or ErrNotSent, the error wraps cluster.ErrNotAppended.
+// Every other error wraps cluster.ErrFateUnknown.
 func (l *Link) Propose(ctx context.Context, to, key string, cmd []byte) (Index, error) {
 	m, err := l.ask(ctx, to, Propose{Sender: l.cfg.Node, Key: key, Command: cmd})
 	if index, ok := m.(Index); ok {
@@ -57,12 +59,13 @@ func (l *Link) Propose(ctx context.Context, to, key string, cmd []byte) (Index, 
 	return Index{}, fateOf(m, err)
 }
 
-// Join asks a member, which should be the leader, to take a node in. Errors as of Propose.
+// Join asks a member, normally the leader, to add a node. It returns the same errors as Propose.
 func (l *Link) Join(ctx context.Context, to string, j Join) (Step, error) {
 	return l.change(ctx, to, j)
 }
 
-// Leave asks a member, which should be the leader, to leave a node out. Errors as of Propose.
+// Leave asks a member, normally the leader, to remove a node. It returns the same errors as
+// Propose.
 func (l *Link) Leave(ctx context.Context, to string, m Leave) (Step, error) {
 	return l.change(ctx, to, m)
 }
@@ -75,7 +78,7 @@ func (l *Link) change(ctx context.Context, to string, asked Message) (Step, erro
 	return Step{}, fateOf(m, err)
 }
 
-// fateOf is the error that an answer stands for, or none that came.
+// responseError converts a negative or missing response to an error.
 func fateOf(answer Message, err error) error {
 	switch m := answer.(type) {
 	case nil:
@@ -90,11 +93,12 @@ func fateOf(answer Message, err error) error {
 	case FateUnknown:
 		return fmt.Errorf("%w: %s", cluster.ErrFateUnknown, m.Why)
 	default:
-		return fmt.Errorf("%w: the answer is a %s", cluster.ErrFateUnknown, m.kind())
+		return fmt.Errorf("%w: unexpected %s response", cluster.ErrFateUnknown, m.kind())
 	}
 }
 
-// ask waits for the answer to a question. Without one the error is ErrNotSent where that is proven.
+// roundTrip sends a request and waits for its response. It returns ErrNotSent only if the request
+// was definitely not written.
 func (l *Link) ask(ctx context.Context, to string, m Message) (Message, error) {
 	t, err := l.talkTo(to)
 	if err == nil {
@@ -113,7 +117,7 @@ func (l *Link) ask(ctx context.Context, to string, m Message) (Message, error) {
 	case a := <-q.answer:
 		return a, nil
 	case <-t.over:
-		err = errors.New("the connection ended")
+		err = errors.New("connection closed")
 	case <-ctx.Done():
 		err = context.Cause(ctx)
 	}
@@ -122,28 +126,28 @@ func (l *Link) ask(ctx context.Context, to string, m Message) (Message, error) {
 		return nil, fmt.Errorf("%w: %s to %s: %w", ErrNotSent, m.kind(), to, err)
 	}
 	select {
-	case a := <-q.answer: // it came at the same moment
+	case a := <-q.answer: // The response arrived just as the wait ended.
 		return a, nil
 	default:
-		return nil, fmt.Errorf("no answer to %s from %s: %w", m.kind(), to, err)
+		return nil, fmt.Errorf("no response to %s from %s: %w", m.kind(), to, err)
 	}
 }
 
-// talkTo is the connection on which a member can be asked now.
+// clientFor returns the open outbound connection to a member.
 func (l *Link) talkTo(node string) (*talk, error) {
 	l.mu.Lock()
 	w := l.ways[node]
 	l.mu.Unlock()
 	if w == nil {
-		return nil, errors.New("it is no other member")
+		return nil, errors.New("unknown peer")
 	}
 	if t := w.talking(); t != nil {
 		return t, nil
 	}
-	return nil, errors.New("there is no connection")
+	return nil, errors.New("not connected")
 }
 
-// Peers are the other members, by name.
+// Peers returns the connection status of the other members, sorted by name.
 func (l *Link) Peers() []Peer {
 	l.mu.Lock()
 	all := make([]Peer, 0, len(l.ways))

@@ -8,13 +8,13 @@ import (
 	"github.com/failshut/failshut/internal/certs"
 )
 
-// Certificates makes those of a cluster's nodes in a folder: NODE.pem and NODE.key, signed by the authority in ca.pem and ca.key, which is founded
-// where there is none. The files of a node that are there already are replaced: a running node takes them up. Each node needs its own two and
-// ca.pem; ca.key belongs on none.
+// Certificates writes NODE.pem and NODE.key to dir for each node. They are signed by the CA in
+// ca.pem and ca.key, which is created if missing. Existing node files are replaced, and running
+// nodes reload them. Give each node its own two files and ca.pem; keep ca.key off the nodes.
 func Certificates(dir, clusterName string, nodes []string, now time.Time) (map[string]certs.Files, error) {
 	for _, name := range append([]string{clusterName}, nodes...) {
 		if !wellNamed(name) {
-			return nil, fmt.Errorf("%w: a name is %q, want letters, digits, dots, dashes and underscores, at most 64", ErrConfig, name)
+			return nil, fmt.Errorf("%w: name %q must be 1 to 64 letters, digits, dots, dashes or underscores", ErrConfig, name)
 		}
 	}
 	authority, err := certs.OpenAuthority(dir, "failshut cluster "+clusterName, now)

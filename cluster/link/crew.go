@@ -7,13 +7,12 @@ import (
 	"sync"
 )
 
-// errPanic says that something which the link had started panicked.
+// errPanic wraps a panic in one of the link's goroutines.
 var errPanic = errors.New("link: panic")
 
-// crew is everything that a link has started, and why it has to end before its time. A socket is read, written and accepted from by calls
-// that block, so each needs a goroutine of its own: they are started here and nowhere else.
+// goroutineGroup starts and tracks all goroutines of a link and records their first failure.
 type crew struct {
-	failed func() // called once, when there is a why
+	failed func() // called once, at the first failure
 
 	mu    sync.Mutex
 	ended bool
@@ -21,7 +20,7 @@ type crew struct {
 	all   sync.WaitGroup
 }
 
-// start has f done beside the caller, false once the crew is dismissed.
+// start runs f in a new goroutine. It returns false if wait has been called.
 func (c *crew) start(f func()) bool {
 	c.mu.Lock()
 	if c.ended {
@@ -42,7 +41,7 @@ func (c *crew) start(f func()) bool {
 	return true
 }
 
-// fail keeps the first reason.
+// fail records err if it is the first failure.
 func (c *crew) fail(err error) {
 	c.mu.Lock()
 	first := c.why == nil
@@ -55,7 +54,8 @@ func (c *crew) fail(err error) {
 	}
 }
 
-// dismiss waits for all, of whom nobody may be left waiting, and says why if it was before their time.
+// wait prevents new goroutines, waits for the running ones and returns the first failure. The
+// caller must unblock them first.
 func (c *crew) dismiss() error {
 	c.mu.Lock()
 	c.ended = true

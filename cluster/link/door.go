@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// accept takes in whoever dials, until the listener is closed.
+// accept accepts connections until the listener is closed.
 func (l *Link) accept() {
 	for l.ctx.Err() == nil {
 		socket, err := l.listener.Accept()
@@ -18,7 +18,7 @@ func (l *Link) accept() {
 				l.crew.fail(fmt.Errorf("link: %w", err))
 			}
 			return
-		case err != nil: // too many open files: some will be closed
+		case err != nil: // Probably out of file descriptors, which is temporary.
 			pause(l.ctx, restFor, nil)
 			continue
 		}
@@ -28,12 +28,12 @@ func (l *Link) accept() {
 	}
 }
 
-// letIn has a goroutine find out who it is.
+// admit starts the handshake in a new goroutine, unless too many are in progress.
 func (l *Link) letIn(ln *line) {
 	select {
 	case l.strangers <- struct{}{}:
 	default:
-		ln.cut(refuse(Crowded, "%d are on the way to being known", mostStrangers))
+		ln.cut(refuse(Crowded, "%d handshakes are already in progress", mostStrangers))
 		return
 	}
 	if !l.crew.start(func() { l.open(ln) }) {
@@ -41,7 +41,7 @@ func (l *Link) letIn(ln *line) {
 	}
 }
 
-// open serves a line, or gives it to the engine.
+// open authenticates an inbound connection and dispatches it by its protocol byte.
 func (l *Link) open(ln *line) {
 	purpose, why := l.purposeOf(ln)
 	<-l.strangers
@@ -53,7 +53,7 @@ func (l *Link) open(ln *line) {
 	case purpose == forFrames:
 		l.host(ln)
 	default:
-		ln.cut(refuse(Garbled, "the first byte is %#02x, want %q or %q", purpose, forStreams, forFrames))
+		ln.cut(refuse(Garbled, "protocol byte is %#02x, want %q or %q", purpose, forStreams, forFrames))
 	}
 }
 
@@ -63,12 +63,12 @@ func (l *Link) purposeOf(ln *line) (byte, *Refusal) {
 	}
 	var first [1]byte
 	if _, err := io.ReadFull(ln, first[:]); err != nil {
-		return 0, refuse(Handshake, "no first byte: %w", err)
+		return 0, refuse(Handshake, "read protocol byte: %w", err)
 	}
 	return first[0], nil
 }
 
-// handOn gives a stream to the engine.
+// deliverStream queues an inbound Raft connection for Streams.Accept.
 func (l *Link) handOn(ln *line) {
 	l.mu.Lock()
 	s, n := l.streams, 0
@@ -80,7 +80,7 @@ func (l *Link) handOn(ln *line) {
 	ln.stream = s
 	l.mu.Unlock()
 	if s == nil || n >= mostStreams {
-		ln.cut(refuse(Crowded, "%d streams are open, want an engine and at most %d", n, mostStreams))
+		ln.cut(refuse(Crowded, "Raft is not running or the peer has too many streams (%d open, limit %d)", n, mostStreams))
 		return
 	}
 	if err := ln.SetDeadline(time.Time{}); err != nil {
@@ -90,6 +90,6 @@ func (l *Link) handOn(ln *line) {
 	select {
 	case s.arrived <- ln:
 	default:
-		ln.cut(refuse(Crowded, "%d streams wait for the engine", cap(s.arrived)))
+		ln.cut(refuse(Crowded, "%d Raft streams are already waiting to be accepted", cap(s.arrived)))
 	}
 }

@@ -6,23 +6,23 @@ import (
 	"fmt"
 )
 
-// What a field may hold at most, in bytes. Names are ids, addresses and keys; words are what people wrote.
+// Field size limits in bytes: maxName for IDs, addresses and keys, and maxText for free text.
 const (
 	maxName = 256
 	maxWord = 1 << 10
 )
 
-var errShort = errors.New("it ends too early")
+var errShort = errors.New("message is truncated")
 
-// fields writes the fields of a message behind its bytes, or reads them off their front: a message lists its fields once, so that the two
-// cannot differ. After an error it does nothing more.
+// fields encodes or decodes a message body. Each message lists its fields once for both directions,
+// so the two cannot diverge. Only the first error is kept.
 type fields struct {
 	bytes   []byte
 	reading bool
 	err     error
 }
 
-// take gives the next n bytes that were read, nil when there are not as many.
+// take consumes n bytes, or returns nil if fewer remain.
 func (f *fields) take(n int) []byte {
 	if f.err == nil && n > len(f.bytes) {
 		f.err = errShort
@@ -65,7 +65,7 @@ func (f *fields) u8(v *uint8) {
 	}
 }
 
-// signed is a number that may be below 0: a time or a length of time, in nanoseconds.
+// signed encodes or decodes a timestamp or duration in nanoseconds.
 func signed[T ~int64](f *fields, v *T) {
 	u := uint64(*v)
 	f.u64(&u)
@@ -79,7 +79,7 @@ func (f *fields) truth(v *bool) {
 	}
 	f.u8(&b)
 	if b > 1 {
-		f.fail("a truth is %d, want 0 or 1", b)
+		f.fail("boolean field is %d, want 0 or 1", b)
 	}
 	*v = b == 1
 }
@@ -90,14 +90,15 @@ func (f *fields) text(v *string, most int) {
 	*v = string(b)
 }
 
-// data has its length in two bytes, which is compared with what is there before anything is copied.
+// data encodes or decodes bytes with a 2-byte length prefix. It validates the length before
+// copying.
 func (f *fields) data(v *[]byte, most int) {
 	if !f.reading {
 		if len(*v) > most {
 			f.fail("a field has %d bytes, want at most %d", len(*v), most)
 			return
 		}
-		f.bytes = binary.LittleEndian.AppendUint16(f.bytes, uint16(len(*v))) //nolint:gosec // most is less
+		f.bytes = binary.LittleEndian.AppendUint16(f.bytes, uint16(len(*v))) //nolint:gosec // every field limit fits in 16 bits
 		f.bytes = append(f.bytes, *v...)
 		return
 	}
@@ -113,7 +114,7 @@ func (f *fields) data(v *[]byte, most int) {
 	*v = append([]byte(nil), f.take(n)...)
 }
 
-// sum is a hash of 32 bytes.
+// sum encodes or decodes a 32-byte hash.
 func (f *fields) sum(v *[32]byte) {
 	if !f.reading {
 		f.bytes = append(f.bytes, v[:]...)
@@ -122,7 +123,7 @@ func (f *fields) sum(v *[32]byte) {
 	copy(v[:], f.take(len(v)))
 }
 
-// rest is all that is left: the last field of a message.
+// rest encodes or decodes a final field, which has no length prefix.
 func (f *fields) rest(v *[]byte, most int) {
 	if !f.reading {
 		if len(*v) > most {

@@ -10,27 +10,30 @@ import (
 	"github.com/failshut/failshut/cluster"
 )
 
-// maxBody is the most bytes that a frame may have behind its head: the largest command, and what says whose it is.
+// maxBody is the maximum size of a frame body: the largest command plus its envelope.
 const maxBody = cluster.MaxCommand + 1<<10
 
-// version is the one way of writing frames there is so far.
+// version is the frame format version.
 const version = 1
 
-// A head is: u32 length of the body, u32 checksum of all the rest, u8 version, u8 kind, u32 number.
+// A frame header holds: u32 body length, u32 checksum of all other bytes, u8 version, u8 kind, u32
+// request number.
 const headSize = 4 + 4 + 1 + 1 + 4
 
-// errFrame says that what came is no frame of ours.
+// errFrame is wrapped by errors about malformed or unexpected frames.
 var errFrame = errors.New("bad frame")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// frame is a message on its way, with the number that pairs an answer with its question; 0 expects none.
+// frame is a message with the number that matches a response to its request. The number is 0 if the
+// sender is not waiting for a response.
 type frame struct {
 	number  uint32
 	message Message
 }
 
-// appendFrame writes f behind b. A field that is too long for its message is an error, and b as it was.
+// appendFrame appends the encoding of f to b. If a field is too long, it returns b unchanged and an
+// error.
 func appendFrame(b []byte, f frame) ([]byte, error) {
 	at := len(b)
 	w := fields{bytes: append(b, make([]byte, headSize)...)}
@@ -44,25 +47,26 @@ func appendFrame(b []byte, f frame) ([]byte, error) {
 		return b[:at], fmt.Errorf("%w: %s: %w", errFrame, k, w.err)
 	}
 	head := w.bytes[at:]
-	binary.LittleEndian.PutUint32(head, uint32(body)) //nolint:gosec // compared above
+	binary.LittleEndian.PutUint32(head, uint32(body)) //nolint:gosec // checked against maxBody above
 	head[8], head[9] = version, byte(k)
 	binary.LittleEndian.PutUint32(head[10:], f.number)
 	binary.LittleEndian.PutUint32(head[4:], sumOf(head))
 	return w.bytes, nil
 }
 
-// sumOf is the checksum of a whole frame without the checksum in it.
+// sumOf returns the checksum of a frame, excluding its checksum field.
 func sumOf(b []byte) uint32 {
 	return crc32.Update(crc32.Checksum(b[:4], castagnoli), castagnoli, b[8:])
 }
 
-// frames reads one after the other. What it returns keeps nothing of its buffer.
+// frameReader reads frames from a stream. Returned messages do not alias its buffer.
 type frames struct {
 	from io.Reader
 	buf  []byte
 }
 
-// next reads a frame. Its error is errFrame, or what the reader said: io.EOF alone between two frames, io.ErrUnexpectedEOF within one.
+// next reads one frame. It returns errFrame for invalid data, io.EOF at a frame boundary,
+// io.ErrUnexpectedEOF inside a frame, or another read error.
 func (r *frames) next() (frame, error) {
 	var head [headSize]byte
 	if _, err := io.ReadFull(r.from, head[:]); err != nil {

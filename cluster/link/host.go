@@ -9,25 +9,25 @@ import (
 	"github.com/failshut/failshut/cluster"
 )
 
-// How many requests of one node are worked on at the same time.
+// Limits on concurrent requests from one peer, by priority lane.
 const (
 	tripsAtWork = 64
 	syncsAtWork = 128
 	restsAtWork = 4
 )
 
-// guest is a node that asks here.
+// inboundPeer serves the requests that another node sends over one connection.
 type guest struct {
 	*post
 	link   *Link
 	node   string
 	frames frames
-	ctx    context.Context // ends with its connection
+	ctx    context.Context // cancelled when the connection closes
 
-	trips, syncs, rests chan struct{} // places
+	trips, syncs, rests chan struct{} // semaphores that limit concurrent requests
 }
 
-// host greets a node and serves it until its connection ends.
+// serve performs the Hello exchange and handles requests until the connection closes.
 func (l *Link) host(ln *line) {
 	ln.hurry()
 	g := &guest{
@@ -50,7 +50,7 @@ func (l *Link) host(ln *line) {
 	g.close()
 }
 
-// greet hears who it is and answers.
+// greet reads the peer's Hello and replies with HelloAck or Refused.
 func (g *guest) greet() error {
 	f, err := g.frames.next()
 	if err != nil {
@@ -58,12 +58,12 @@ func (g *guest) greet() error {
 	}
 	m, ok := f.message.(Hello)
 	if !ok {
-		return fmt.Errorf("%w: %s ahead of a hello", errFrame, f.message.kind())
+		return fmt.Errorf("%w: received %s before hello", errFrame, f.message.kind())
 	}
 	g.node = m.Node
 	if why := g.link.unwelcome(g.line, m); why != nil {
 		if b, err := appendFrame(nil, frame{message: Refused{Code: why.Reason.String(), Why: clip(why.Err.Error())}}); err == nil {
-			_ = g.put(b) // it is cut off either way
+			_ = g.put(b) // The connection is about to be closed anyway.
 		}
 		return why
 	}
@@ -74,27 +74,27 @@ func (g *guest) greet() error {
 	return g.put(b)
 }
 
-// unwelcome says why a node that said hello is not served.
+// checkHello verifies the peer's cluster, identity and membership.
 func (l *Link) unwelcome(ln *line, m Hello) *Refusal {
 	if m.Cluster != l.cfg.Cluster {
-		return refuse(Elsewhere, "it is of cluster %q, want %q", m.Cluster, l.cfg.Cluster)
+		return refuse(Elsewhere, "peer belongs to cluster %q, want %q", m.Cluster, l.cfg.Cluster)
 	}
 	if l.papers != nil && m.Node != ln.node {
-		return refuse(Impostor, "it says that it is %q, and its certificate %q", m.Node, ln.node)
+		return refuse(Impostor, "peer claims to be %q, but its certificate is for %q", m.Node, ln.node)
 	}
 	for _, member := range l.cfg.Members() {
 		if member.Node == m.Node {
 			return nil
 		}
 	}
-	return refuse(Stranger, "%q is no member", m.Node)
+	return refuse(Stranger, "%q is not a member", m.Node)
 }
 
-// seat gives a node its one place: the connection that it had before is of a process or a link that is no more.
+// register records a peer's inbound connection and closes its previous, stale one.
 func (l *Link) seat(g *guest) {
 	l.mu.Lock()
 	before := l.hosted[g.node]
-	g.line.node = g.node // in plain text nothing else says it
+	g.line.node = g.node // Without TLS, only the Hello identifies the peer.
 	l.hosted[g.node] = g.line
 	l.mu.Unlock()
 	if before != nil {
@@ -102,7 +102,7 @@ func (l *Link) seat(g *guest) {
 	}
 }
 
-// read takes what the node asks, until its connection ends.
+// read dispatches requests until the connection closes.
 func (g *guest) read() error {
 	for {
 		if err := g.line.SetReadDeadline(by(silentFor)); err != nil {
@@ -118,7 +118,7 @@ func (g *guest) read() error {
 	}
 }
 
-// take has one request worked on.
+// dispatch passes one message to the Handler.
 func (g *guest) take(f frame) error {
 	h := g.link.cfg.Handler
 	switch m := f.message.(type) {
@@ -131,7 +131,7 @@ func (g *guest) take(f frame) error {
 		return g.work(g.trips, f.number, func() Message { return h.TripQuery(g.ctx, g.node, m) })
 	case Propose:
 		if m.Sender != g.node {
-			return refuse(Impostor, "it proposes in the name of %q", m.Sender)
+			return refuse(Impostor, "peer sent a proposal on behalf of %q", m.Sender)
 		}
 		return g.work(g.syncs, f.number, func() Message {
 			index, err := h.Propose(g.ctx, g.node, m)
@@ -148,12 +148,13 @@ func (g *guest) take(f frame) error {
 			return answerOf(step, err)
 		})
 	default:
-		return fmt.Errorf("%w: %s asks nothing", errFrame, m.kind())
+		return fmt.Errorf("%w: %s is not a request", errFrame, m.kind())
 	}
 	return nil
 }
 
-// work answers a request beside the reading of the next. Without a place the request was not begun; a trip is sent again anyway.
+// work handles a request in a new goroutine. At the concurrency limit it replies "busy", or drops a
+// trip, which the sender will repeat.
 func (g *guest) work(places chan struct{}, number uint32, do func() Message) error {
 	select {
 	case places <- struct{}{}:
@@ -161,7 +162,7 @@ func (g *guest) work(places chan struct{}, number uint32, do func() Message) err
 		if number == 0 {
 			return nil
 		}
-		return g.reply(number, Refused{Code: "busy", Why: fmt.Sprintf("%d requests of this node are under way", cap(places))})
+		return g.reply(number, Refused{Code: "busy", Why: fmt.Sprintf("%d requests from this node are already in progress", cap(places))})
 	}
 	if !g.link.crew.start(func() {
 		defer func() { <-places }()
@@ -174,7 +175,7 @@ func (g *guest) work(places chan struct{}, number uint32, do func() Message) err
 	return nil
 }
 
-// reply sends an answer. Who does not read its answers is cut off, and knows then what it does not know.
+// reply queues a response. An error means that the peer is not reading and must be disconnected.
 func (g *guest) reply(number uint32, m Message) error {
 	err := g.send(frame{number, m}, nil)
 	if err == nil || g.ctx.Err() != nil {
@@ -183,7 +184,8 @@ func (g *guest) reply(number uint32, m Message) error {
 	return refuse(Stuck, "%s: %w", m.kind(), err)
 }
 
-// answerOf is what to say of a proposal's end. Only what proves that it is in no log is told as that.
+// responseFor converts a handler's result to a response. An error becomes FateUnknown unless it
+// proves that the command was not appended.
 func answerOf(done Message, err error) Message {
 	if err == nil {
 		return done
@@ -203,7 +205,7 @@ func answerOf(done Message, err error) Message {
 	return FateUnknown{clip(err.Error())}
 }
 
-// clip keeps as much of a text as a frame takes.
+// clip truncates s to the size limit of a text field.
 func clip(s string) string {
 	if len(s) <= maxWord {
 		return s

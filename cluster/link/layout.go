@@ -5,14 +5,14 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// The lanes of a connection, in the order in which they are served.
+// The send queue's lanes, highest priority first.
 const (
 	tripLane = mailbox.Control
 	syncLane = mailbox.Commands
 	restLane = mailbox.Data
 )
 
-// layout is how the messages of one kind are written, and in which lane they wait.
+// layout holds the name, priority lane and codec of one message kind.
 type layout struct {
 	name  string
 	lane  mailbox.Lane
@@ -20,7 +20,7 @@ type layout struct {
 	write func(*fields, Message)
 }
 
-// listed is a message that lists its fields.
+// listed is a pointer to a message that can encode and decode its fields.
 type listed[T any] interface {
 	*T
 	list(*fields)

@@ -12,44 +12,46 @@ import (
 	"time"
 )
 
-// What whoever dialed says with the first byte.
+// The first byte that the dialer sends selects the protocol: Raft stream or frames.
 const (
 	forStreams = 'R'
 	forFrames  = 'N'
 )
 
-// kernelBuffer is what the kernel of either side may hold of frames that are not read: a trip cannot overtake it.
+// kernelBuffer is the socket buffer size. It is small because an urgent message cannot overtake
+// data already in the kernel.
 const kernelBuffer = 64 << 10
 
-// line is one connection, from its first byte to its last. Whoever reads or writes it cuts it when something is wrong.
+// connection is a connection to or from a peer. Its reader or its writer aborts it on error.
 type line struct {
-	net.Conn // as it is spoken: the socket, or TLS over it
+	net.Conn // the socket, or TLS over it
 	socket   net.Conn
 	link     *Link
 	once     sync.Once
 	why      *Refusal // written once, before the socket is closed
 
 	// Written with link.mu held.
-	met    time.Time // when the other side was known; zero: not yet
-	node   string    // "" for a stream in plain text
+	met    time.Time // when the peer was authenticated; zero until then
+	node   string    // "" for an inbound Raft stream without TLS
 	shown  shown
-	stream *Streams // nil: it carries frames
+	stream *Streams // nil unless the connection carries Raft traffic
 }
 
-// enter makes a socket a line of the link, nil if that is closed.
+// track registers a new socket. If the link is closed, it closes the socket and returns nil.
 func (l *Link) enter(socket net.Conn) *line {
 	ln := &line{Conn: socket, socket: socket, link: l}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {
-		_ = socket.Close() // nobody has used it
+		_ = socket.Close() // The socket is unused, so no data is lost.
 		return nil
 	}
 	l.lines[ln] = true
 	return ln
 }
 
-// cut ends a line at once. The first reason counts; nil is an end without one.
+// abort closes the socket immediately and reports the refusal, if not nil. Only the first call has
+// an effect.
 func (ln *line) cut(why *Refusal) {
 	ln.once.Do(func() {
 		l := ln.link
@@ -65,11 +67,11 @@ func (ln *line) cut(why *Refusal) {
 			ln.why = why
 			l.refused(why)
 		}
-		_ = ln.socket.Close() // what was not sent is lost anyway
+		_ = ln.socket.Close() // Unsent data is discarded on purpose.
 	})
 }
 
-// Close ends a stream as the engine does when it has no more use for it: the other side is told.
+// Close closes a Raft stream gracefully, notifying the peer.
 func (ln *line) Close() error {
 	err := ln.Conn.Close()
 	ln.cut(nil)
@@ -83,14 +85,14 @@ func (l *Link) refused(why *Refusal) {
 	}
 }
 
-// meet finds out who is at the other end: the member that was dialed, or, where to is the zero Member, any that dialed us.
-// The deadline stays until the connection is in use.
+// authenticate verifies that the peer is the dialed member or, if to is zero, any member. Without
+// TLS it only requires a loopback address. It leaves the deadline set.
 func (l *Link) meet(ln *line, to Member, until time.Time) *Refusal {
-	_ = ln.socket.SetDeadline(until) // errs on a closed socket, as all that follows
+	_ = ln.socket.SetDeadline(until) // If the socket is closed, the next I/O fails too.
 	who, seen := to, shown{}
 	if l.papers == nil {
 		if a, ok := ln.socket.RemoteAddr().(*net.TCPAddr); !ok || !a.IP.IsLoopback() {
-			return refuse(Abroad, "plain text with %s, want a loopback address", ln.socket.RemoteAddr())
+			return refuse(Abroad, "unencrypted connection with %s; TLS is required except on loopback", ln.socket.RemoteAddr())
 		}
 	} else {
 		var r *Refusal
@@ -104,7 +106,7 @@ func (l *Link) meet(ln *line, to Member, until time.Time) *Refusal {
 	return nil
 }
 
-// shakeHands is the part of meet that speaks TLS.
+// handshake performs the TLS handshake and identifies the peer by its certificate.
 func (l *Link) shakeHands(ln *line, to Member) (who Member, seen shown, why *Refusal) {
 	set := l.papers.Shown()
 	seen = shown{usage: x509.ExtKeyUsageClientAuth, by: set}
@@ -117,7 +119,7 @@ func (l *Link) shakeHands(ln *line, to Member) (who Member, seen shown, why *Ref
 			return why
 		}
 		if to != (Member{}) && who.Node != to.Node {
-			why = refuse(Misnamed, "%s has the certificate of %s, want that of %s", to.Addr, who.Node, to.Node)
+			why = refuse(Misnamed, "%s presented a certificate for %s, want %s", to.Addr, who.Node, to.Node)
 			return why
 		}
 		return nil
@@ -133,11 +135,12 @@ func (l *Link) shakeHands(ln *line, to Member) (who Member, seen shown, why *Ref
 	return who, seen, why
 }
 
-// judgeAgain says why a line that was let in would not be today. That a certificate has ended meanwhile is no reason. One goroutine calls it.
+// revalidate checks an established connection against the current members and CAs. It ignores
+// certificate expiry since the handshake. It must not be called concurrently.
 func (l *Link) judgeAgain(ln *line, node string, members []Member) *Refusal {
 	if l.papers == nil {
 		if node != "" && !slices.ContainsFunc(members, func(m Member) bool { return m.Node == node }) {
-			return refuse(Stranger, "%s is no member any more", node)
+			return refuse(Stranger, "%s is no longer a member", node)
 		}
 		return nil
 	}
@@ -151,7 +154,7 @@ func (l *Link) judgeAgain(ln *line, node string, members []Member) *Refusal {
 	return r
 }
 
-// reasonOf sorts what ended a connection; nil where it just ended.
+// reasonOf classifies the error that ended a connection. It returns nil for an ordinary disconnect.
 func reasonOf(err error, late Reason) *Refusal {
 	var timeout net.Error
 	switch {
@@ -168,7 +171,7 @@ func reasonOf(err error, late Reason) *Refusal {
 	return nil
 }
 
-// sockets is the network of this machine.
+// sockets returns the real TCP network.
 func sockets() network {
 	var d net.Dialer
 	return network{
@@ -183,9 +186,9 @@ func sockets() network {
 	}
 }
 
-// hurry has the kernel hold little of what is written, on its way out and in.
+// limitBuffers sets the socket's send and receive buffers to kernelBuffer.
 func (ln *line) hurry() {
-	if c, ok := ln.socket.(*net.TCPConn); ok { // without it a trip may come later, and still comes
+	if c, ok := ln.socket.(*net.TCPConn); ok { // Best effort: larger buffers only add latency.
 		_ = c.SetWriteBuffer(kernelBuffer)
 		_ = c.SetReadBuffer(kernelBuffer)
 	}

@@ -1,7 +1,10 @@
-// Package link is the one port on which the nodes of a cluster talk to each other: streams for the engine's replication, and frames for
-// what nodes ask and tell. It lets in whoever bears the certificate of a member and nobody else (P2), bounds every queue and counts what
-// it refuses (P6), and lets a trip overtake all that waits (P7). A question ends with an answer, with the proof that it was never sent, or
-// as of unknown fate (P3). It never asks twice, never keeps a message for later, and never says what a message means.
+// Package link is the transport between cluster nodes. One port carries both Raft traffic and
+// node-to-node messages: forwarded proposals, membership changes, status heartbeats and kill switch
+// trips.
+//
+// Peers authenticate with mutual TLS. All queues are bounded, and kill switch messages overtake
+// other queued messages. A request ends with a response, with [ErrNotSent] or with an unknown
+// outcome. The package never retries a request or stores messages for a disconnected peer.
 package link
 
 import (
@@ -17,91 +20,101 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// ErrConfig is the answer to a configuration that cannot work.
-var ErrConfig = errors.New("link: configuration")
+// ErrConfig means that the Config is invalid.
+var ErrConfig = errors.New("link: invalid configuration")
 
-// Member is one of a cluster's nodes as its registry has it.
+// Member identifies a node that is allowed to connect.
 type Member struct {
 	Node string
-	Addr string // host and port of its link
-	Name string // what its certificate bears, see the function Name
+	Addr string // host:port on which the node listens
+	Name string // URI in the node's certificate; see the Name function
 }
 
-// Config says who a node is, where it listens, and who the others are.
+// Config configures a Link.
 type Config struct {
-	// Cluster and Node are names: letters, digits, dots, dashes and underscores.
+	// Cluster and Node name the cluster and this node, using letters, digits, dots, dashes and
+	// underscores.
 	Cluster, Node string
-	// Listen is host and port.
+	// Listen is the host:port to listen on.
 	Listen string
-	// Files are the certificate, its key and the authorities of all members. None: plain text, and then every address must be a loopback one.
+	// Files names this node's TLS certificate, key and trusted CAs. The zero value disables TLS, in
+	// which case all addresses must be loopback addresses.
 	Files certs.Files
-	// Members gives the registry as it is now. It is asked at each greeting and each second, from any goroutine, and must not block.
-	// Nobody changes what it gave. This node may be among them.
+	// Members returns the current members and may include this node. It is called concurrently, for
+	// each new connection and once a second, and must not block. The returned slice must not be
+	// modified afterwards.
 	Members func() []Member
-	// Handler is asked and told by the others.
+	// Handler receives the messages from other nodes.
 	Handler Handler
-	// Greet says what this node is when a connection begins; Cluster and Node are filled in. nil: nothing more.
+	// Greet optionally supplies the Hello for each new connection. The link sets its Cluster and
+	// Node fields.
 	Greet func() Hello
-	// Seed is the chance in the waits before a peer is dialed again.
+	// Seed seeds the jitter of the reconnect backoff.
 	Seed uint64
-	// Log takes the changes of certificates and ways; nil drops them.
+	// Log receives certificate reloads and peer connection changes. It may be nil.
 	Log *slog.Logger
-	// Refused tells of each connection that was refused or cut off. It must not block, nor call the link. nil: they are counted alone.
+	// Refused, if set, is called for each rejected or aborted connection. It must not block or call
+	// the Link.
 	Refused func(Refusal)
-	// Queues are told what becomes of messages; the class of all is "link".
+	// Queues receives the events of the send queues, whose mailbox class is "link".
 	Queues mailbox.Events
 
 	network network
 }
 
-// network is where connections come from; tests have one without sockets.
+// network abstracts listening and dialing, so that tests can run without sockets.
 type network struct {
 	listen func(addr string) (net.Listener, error)
 	dial   func(ctx context.Context, addr string) (net.Conn, error)
 }
 
-// Handler is what a node does for the others. from is the member that asks, as its certificate names it; over plain text, as it says.
-// Beacon and TripAck are called by who reads the connection and must not block; the others on goroutines of their own, any number of them at the same
-// time. ctx ends with the connection, and they have to end with it: Close waits for them, so none may call it.
+// Handler handles messages from other nodes. The from argument is the sender's name, verified by
+// its certificate if TLS is enabled.
+//
+// Beacon and TripAck run on the connection's reader and must not block. The other methods run
+// concurrently and must return when ctx is cancelled, which happens when the connection closes. No
+// method may call Link.Close, which waits for them.
 type Handler interface {
-	// Propose puts a command into the log. Errors that prove that it is in none are NotLeader, Refused and cluster.ErrNotAppended; any other
-	// one leaves its fate unknown. Who proposes it is in the command too, and must be from or somebody who asked there.
+	// Propose appends a command to the Raft log. NotLeader, Refused and cluster.ErrNotAppended mean
+	// that it was definitely not appended; any other error is reported as an unknown outcome. The
+	// handler must check that the originator named in the command is the sending node or one of its
+	// clients.
 	Propose(ctx context.Context, from string, p Propose) (Index, error)
-	// Trip sets a latch that may be set already, and says how far it is.
+	// Trip activates a kill switch and returns its progress. It must be idempotent.
 	Trip(ctx context.Context, from string, t Trip) TripAck
-	// TripQuery says how far it is.
+	// TripQuery returns the progress of an earlier Trip.
 	TripQuery(ctx context.Context, from string, q TripQuery) TripAck
-	// TripAck is the answer to a Trip or TripQuery that this node has sent.
+	// TripAck receives the response to a Trip or TripQuery that this node sent.
 	TripAck(from string, a TripAck)
-	// Beacon tells how a node is.
+	// Beacon receives a peer's status heartbeat.
 	Beacon(from string, b Beacon)
-	// Join and Leave change the members; errors as of Propose.
+	// Join and Leave add and remove a member. Their errors are treated like those of Propose.
 	Join(ctx context.Context, from string, j Join) (Step, error)
 	Leave(ctx context.Context, from string, l Leave) (Step, error)
 }
 
 var nameShape = regexp.MustCompile(`^[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*$`)
 
-// wellNamed says whether a name can stand in a URI as it is.
+// validName reports whether name has at most 64 bytes and can appear in a URI without escaping.
 func wellNamed(name string) bool { return len(name) <= 64 && nameShape.MatchString(name) }
 
-// Validate lists every mistake. Its error is ErrConfig.
+// Validate reports all invalid settings in one error, which wraps ErrConfig.
 func (c Config) Validate() error {
 	var errs []error
 	wrong := func(format string, args ...any) {
 		errs = append(errs, fmt.Errorf("%w: %s", ErrConfig, fmt.Sprintf(format, args...)))
 	}
 	if !wellNamed(c.Cluster) || !wellNamed(c.Node) {
-		wrong("cluster = %q, node = %q, want names of letters, digits, dots, dashes and underscores, at most 64", c.Cluster, c.Node)
+		wrong("cluster = %q, node = %q; each must be 1 to 64 letters, digits, dots, dashes or underscores", c.Cluster, c.Node)
 	}
 	if c.Members == nil || c.Handler == nil {
-		wrong("members or handler are nil, want both")
+		wrong("Members and Handler are both required")
 		return errors.Join(errs...)
 	}
 	f := c.Files
 	if f != (certs.Files{}) {
 		if f.Cert == "" || f.Key == "" || f.CA == "" {
-			wrong("certificate = %q, key = %q, authorities = %q, want all or none", f.Cert, f.Key, f.CA)
+			wrong("certificate = %q, key = %q, CA = %q, want all or none", f.Cert, f.Key, f.CA)
 		}
 		return errors.Join(errs...)
 	}
@@ -125,31 +138,31 @@ func loopback(addr string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// Link is the port of a node. Its methods are safe for any number of goroutines.
+// Link is a node's endpoint for cluster traffic. It is safe for concurrent use.
 type Link struct {
 	cfg       Config
 	log       *slog.Logger
-	papers    *certs.Papers // nil: plain text
+	papers    *certs.Papers // nil without TLS
 	listener  net.Listener
-	ctx       context.Context // ends with the link
+	ctx       context.Context // cancelled when the link closes or fails
 	end       context.CancelFunc
 	crew      crew
 	counts    refusals
-	strangers chan struct{} // those that are not known yet
+	strangers chan struct{} // semaphore for unauthenticated connections
 
 	mu      sync.Mutex
 	closed  bool
 	lines   map[*line]bool
 	ways    map[string]*way
-	hosted  map[string]*line // by node, the connection on which it asks
-	streams *Streams         // the engine's; nil: there is none
+	hosted  map[string]*line // inbound message connections, by node
+	streams *Streams         // current Raft transport, or nil
 }
 
-// mostStrangers is how many may be on the way to being known.
+// maxHandshakes is the maximum number of concurrent unauthenticated connections.
 const mostStrangers = 64
 
-// Open reads the certificates and binds the port. It starts nothing: call Run, or Close. Errors: ErrConfig, certs.ErrPapers, or what the
-// listener said.
+// Open validates cfg, loads the certificates and binds the port. It starts no goroutines. The
+// caller must then call Run or Close.
 func Open(cfg Config) (*Link, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -181,8 +194,9 @@ func Open(cfg Config) (*Link, error) {
 	return l, nil
 }
 
-// Run lets others in and dials them until ctx ends or Close is called; then it returns nil. Any other error is a reason to begin anew.
-// Nothing is left running. Call it once.
+// Run accepts connections and dials peers until ctx is cancelled or Close is called, and then
+// returns nil. After an error, open a new Link. All goroutines have exited when Run returns. Call
+// it only once.
 func (l *Link) Run(ctx context.Context) error {
 	l.crew.start(l.accept)
 	if l.papers != nil {
@@ -195,7 +209,8 @@ func (l *Link) Run(ctx context.Context) error {
 	return l.Close()
 }
 
-// Close ends every connection and waits for all that the link has started. A second Close returns what the first one did.
+// Close closes all connections and waits for the link's goroutines. Repeated calls return the same
+// result.
 func (l *Link) Close() error {
 	l.mu.Lock()
 	l.closed = true
@@ -206,23 +221,24 @@ func (l *Link) Close() error {
 	streams := l.streams
 	l.mu.Unlock()
 	l.end()
-	_ = l.listener.Close() // an error says that it is closed
+	_ = l.listener.Close() // It may be closed already.
 	for _, ln := range open {
 		ln.cut(nil)
 	}
 	if streams != nil {
-		_ = streams.Close() // it has none
+		_ = streams.Close() // It never fails.
 	}
 	return l.crew.dismiss()
 }
 
-// Addr is where the link listens; with port 0 in the configuration it has the real one.
+// Addr returns the address to which the link is bound.
 func (l *Link) Addr() string { return l.listener.Addr().String() }
 
-// Refusals counts the connections that were refused or cut off.
+// Refusals returns the number of rejected or aborted connections for each Reason.
 func (l *Link) Refusals() Refusals { return l.counts.read() }
 
-// DaysLeft is how many whole days the certificate still holds, below 0 when it has ended; false where there is none.
+// DaysLeft returns the number of whole days until the node's certificate expires, negative if it
+// has expired. ok is false without TLS.
 func (l *Link) DaysLeft() (days int, ok bool) {
 	if l.papers == nil {
 		return 0, false
@@ -230,15 +246,17 @@ func (l *Link) DaysLeft() (days int, ok bool) {
 	return l.papers.DaysLeft(), true
 }
 
-// renew reads the certificates again each second. A disk that hangs under them holds up nothing else.
+// renew reloads the certificates once a second. It has its own goroutine, so a hung disk blocks
+// nothing else.
 func (l *Link) renew() {
-	_ = l.papers.Keep(l.ctx, func(ctx context.Context) error { // it ends with the link alone
+	_ = l.papers.Keep(l.ctx, func(ctx context.Context) error { // Keep returns only when the link closes.
 		pause(ctx, lookEvery, nil)
 		return ctx.Err()
 	}, l.log)
 }
 
-// look has the ways and connections follow the registry and the authorities.
+// reconcile starts and stops dialers to match the membership, and closes connections that are no
+// longer authorized.
 func (l *Link) look() {
 	members := l.cfg.Members()
 	byNode := make(map[string]Member, len(members))

@@ -7,13 +7,14 @@ import (
 	"github.com/failshut/failshut/cluster"
 )
 
-// Message is what nodes tell each other: one of the types of this file. Nobody changes one that was sent or came.
+// Message is a node-to-node message. Only this package implements it. A message must not be
+// modified after it is sent or received.
 type Message interface{ kind() kind }
 
-// kind says which message a frame holds. The zero kind is none. The numbers are on the wire and never change.
+// kind is the message type in a frame header. Zero is invalid. The values are part of the protocol
+// and must not change.
 type kind uint8
 
-// The kinds.
 const (
 	kindHello kind = iota + 1
 	kindHelloAck
@@ -35,7 +36,7 @@ const (
 
 func (k kind) valid() bool { return k > 0 && k < kindsEnd }
 
-// String gives the kind's name, "kind(N)" where there is none.
+// String returns the name of k, or "kind(N)" if it is invalid.
 func (k kind) String() string {
 	if !k.valid() {
 		return fmt.Sprintf("kind(%d)", uint8(k))
@@ -43,85 +44,87 @@ func (k kind) String() string {
 	return layouts[k].name
 }
 
-// Hello is what a node says of itself to one that it has dialed. The link fills in Cluster and Node.
+// Hello introduces the dialing node on a new connection. The link sets Cluster and Node.
 type Hello struct {
 	Cluster, Node string
 	Incarnation   uint64
 	Build         string
-	Commands      uint32 // the newest version of commands that it can apply
-	Applied       uint64 // the last entry that it has applied
+	Commands      uint32 // highest command format version that the node supports
+	Applied       uint64 // index of the last applied log entry
 }
 
-// HelloAck is the same of the node that was dialed.
+// HelloAck is the response to Hello and describes the accepting node.
 type HelloAck Hello
 
-// Refused says that what was asked is not done and will not be: for a Propose that it is in no log.
+// Refused reports that a request was rejected and had no effect.
 type Refused struct{ Code, Why string }
 
-// Propose asks for a command to be put into the log. The link fills in Sender, the node that asks.
+// Propose is a request to append a command to the Raft log. The link sets Sender.
 type Propose struct {
 	Sender  string
 	Key     string // the command's idempotency key
 	Command []byte
 }
 
-// Index says where in the log a command was committed.
+// Index is the log position of a committed command.
 type Index struct{ Index, Term uint64 }
 
-// NotLeader says that a command is in no log, because who was asked is not the leader. Leader may be, "" where none is known.
+// NotLeader reports that a command was not appended because the peer is not the leader. Leader is
+// its last known leader, or "".
 type NotLeader struct{ Leader string }
 
-// FateUnknown says that a command may be in the log, now or later, or never.
+// FateUnknown reports that a command may have been committed, or may still be.
 type FateUnknown struct{ Why string }
 
-// Trip tells of a latch. Mode, Scope and times are package risk's.
+// Trip announces the activation of a kill switch. Package risk defines the values of Mode and
+// Scope.
 type Trip struct {
 	ID, Scope          string
 	Mode               uint8
 	By, Reason, Origin string
-	At                 int64 // wall time in nanoseconds since 1970
-	Relayed            bool  // by another node than Origin: it is relayed no further
+	At                 int64 // Unix time in nanoseconds
+	Relayed            bool  // forwarded by a node other than Origin; must not be forwarded again
 }
 
-// TripAck says how far a node is with a trip.
+// TripAck reports a node's progress in enforcing a kill switch.
 type TripAck struct {
 	ID         string
 	State      uint8
 	LiveOrders uint64
 	Drained    bool
-	At         int64 // wall time in nanoseconds since 1970
+	At         int64 // Unix time in nanoseconds
 }
 
-// TripQuery asks how far a node is with a trip.
+// TripQuery requests a TripAck for an earlier Trip.
 type TripQuery struct{ ID string }
 
-// Beacon tells how a node is. Its loss affects what is shown, and nothing else.
+// Beacon is a status heartbeat. Losing one affects only monitoring.
 type Beacon struct {
 	Applied        uint64
-	DigestAt       uint64 // the entry after which Digest was taken
+	DigestAt       uint64 // log index at which Digest was computed
 	Digest         [32]byte
-	DiskAge        time.Duration // of the write that is under way
-	Free           uint64        // bytes on the disk
+	DiskAge        time.Duration // duration so far of the current disk write
+	Free           uint64        // free disk space in bytes
 	PermissionLeft time.Duration
 	Mode           uint8
 }
 
-// Join asks for a node to become a member, or one of another role.
+// Join is a request to add a member or promote it to voter.
 type Join struct {
 	ID, Addr string
 	Role     cluster.Role
 }
 
-// Leave asks for a member to be none any more.
+// Leave is a request to remove a member.
 type Leave struct{ ID string }
 
-// Step says how far a change of the members has come.
+// Step reports the progress of a membership change.
 type Step struct {
 	Step string
-	Lag  uint64 // entries that the node has still to apply
+	Lag  uint64 // number of log entries that the node is behind
 }
 
-// alive says that there is nothing to say.
+// keepalive is sent on an idle connection.
 type alive struct{}
 
 func (Hello) kind() kind       { return kindHello }

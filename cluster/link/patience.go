@@ -5,22 +5,22 @@ import (
 	"time"
 )
 
-// How long things may take. Whoever takes longer is cut off, or given up.
+// Connection timeouts and polling intervals.
 const (
-	reachWithin  = time.Second            // a packet and its answer; those that were lost the kernel repeats later and later
-	greetWithin  = 5 * time.Second        // from the first byte of a connection to the end of its greeting
-	quietFor     = 500 * time.Millisecond // without a frame; then one says that there is nothing to say
-	silentFor    = 2 * time.Second        // without one of the other side's
-	writeWithin  = time.Second            // one frame
+	reachWithin  = time.Second            // TCP connect; redialing is faster than the kernel's SYN backoff
+	greetWithin  = 5 * time.Second        // TLS handshake and Hello exchange
+	quietFor     = 500 * time.Millisecond // idle time before a keepalive is sent
+	silentFor    = 2 * time.Second        // longest wait for the peer's next frame
+	writeWithin  = time.Second            // longest time to write one frame
 	answerWithin = 10 * time.Second
-	lookEvery    = time.Second           // for other members and other certificates
-	restFor      = 50 * time.Millisecond // where the machine has no connection left to accept
+	lookEvery    = time.Second           // how often members and certificates are rechecked
+	restFor      = 50 * time.Millisecond // delay after a failed Accept
 )
 
-// by is the moment d from now, for the deadline of a socket: those are of the machine's own clock.
+// deadlineIn returns the time d from now. Socket deadlines always use the system clock.
 func by(d time.Duration) time.Time { return time.Now().Add(d) }
 
-// pause waits for d at most, until somebody wakes it or ctx ends.
+// pause waits for d, a signal on wake or the cancellation of ctx.
 func pause(ctx context.Context, d time.Duration, wake <-chan struct{}) {
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -7,24 +7,25 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// How many frames may wait in each lane of a connection.
+// The capacity of each lane of a send queue, in frames.
 const (
 	tripsWaiting = 256
-	syncsWaiting = 128 // of 64 KiB at most
+	syncsWaiting = 128 // each up to about 64 KiB
 	restsWaiting = 64
 )
 
-// parcel is a frame as it will be written.
+// queuedFrame is an encoded frame waiting to be written.
 type parcel struct {
 	bytes    []byte
-	question *question // nil: nobody waits for an answer
+	question *question // nil if no caller is waiting for a response
 }
 
-// post is what waits to be written to a line. Senders never wait; one goroutine writes.
+// sendQueue is a connection's outgoing priority queue. Senders never block, and one goroutine
+// writes.
 type post struct {
 	line *line
 	box  *mailbox.Box[parcel]
-	wake chan struct{} // has one place
+	wake chan struct{} // capacity 1
 }
 
 func newPost(ln *line, events mailbox.Events) (*post, error) {
@@ -32,11 +33,11 @@ func newPost(ln *line, events mailbox.Events) (*post, error) {
 	c.Lanes[tripLane-1] = mailbox.LaneConfig{Cap: tripsWaiting, Policy: mailbox.Reject}
 	c.Lanes[syncLane-1] = mailbox.LaneConfig{Cap: syncsWaiting, Policy: mailbox.Reject}
 	c.Lanes[restLane-1] = mailbox.LaneConfig{Cap: restsWaiting, Policy: mailbox.Reject}
-	box, err := mailbox.New(c, mailbox.ByLane(func(parcel) mailbox.Lane { return restLane })) // each offer names its lane
+	box, err := mailbox.New(c, mailbox.ByLane(func(parcel) mailbox.Lane { return restLane })) // unused default: send always picks the lane
 	return &post{ln, box, make(chan struct{}, 1)}, err
 }
 
-// send puts a frame into the lane of its kind, or says why it cannot.
+// send encodes f and queues it in the lane for its kind.
 func (p *post) send(f frame, q *question) error {
 	bytes, err := appendFrame(nil, f)
 	if err != nil {
@@ -47,12 +48,13 @@ func (p *post) send(f frame, q *question) error {
 	}
 	select {
 	case p.wake <- struct{}{}:
-	default: // it is awake
+	default: // A wake-up is already pending.
 	}
 	return nil
 }
 
-// write writes what waits, the highest lane first, and says now and then that there is nothing, until ctx ends or the other side does not read.
+// write sends queued frames in priority order, and keepalives when idle, until ctx is cancelled or
+// a write fails.
 func (p *post) write(ctx context.Context) {
 	still, err := appendFrame(nil, frame{message: alive{}})
 	var next [1]mailbox.Item[parcel]
@@ -80,10 +82,10 @@ func (p *post) put(bytes []byte) error {
 		return err
 	}
 	if _, err := p.line.Write(bytes); err != nil {
-		return fmt.Errorf("writing: %w", err)
+		return fmt.Errorf("write frame: %w", err)
 	}
 	return nil
 }
 
-// close gives up what waits.
+// close discards the queued frames.
 func (p *post) close() { p.box.Close(mailbox.Stopped) }

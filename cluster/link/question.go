@@ -2,24 +2,25 @@ package link
 
 import "sync/atomic"
 
-// What has become of a question. QUEUED is left once.
+// The states of a request. It leaves the queued state at most once.
 const (
 	queued uint32 = iota
 	handed
 	withdrawn
 )
 
-// question is something that was asked and has one answer at most.
+// request is an outbound message that awaits at most one response.
 type question struct {
 	number uint32
 	state  atomic.Uint32
-	answer chan Message // has one place
+	answer chan Message // capacity 1
 }
 
-// hand says whether the writer may hand it to the socket: from then on nobody can tell what becomes of it but the answer.
+// markSent reports whether the writer may send the request. After it returns true, the request
+// cannot be withdrawn.
 func (q *question) hand() bool { return q.state.CompareAndSwap(queued, handed) }
 
-// withdraw says whether it is proven that it was not sent, and never will be.
+// withdraw cancels a queued request. It returns true if the request was not sent and never will be.
 func (q *question) withdraw() bool {
 	return q.state.CompareAndSwap(queued, withdrawn) || q.state.Load() == withdrawn
 }

@@ -5,24 +5,24 @@ import (
 	"sync/atomic"
 )
 
-// Reason says why a connection was refused or cut off. The set is closed; the zero Reason is none.
+// Reason is the cause of a rejected or aborted connection. The zero value means none.
 type Reason uint8
 
-// The reasons. Those of certificates come first.
+// The reasons for rejecting or aborting a connection.
 const (
-	Missing   Reason = iota + 1 // no certificate
-	Expired                     // its time is over, or has not come
-	Foreign                     // it is not of our authorities, or not for this side of a connection
-	Misnamed                    // it bears no name of a node, or not that of the one we dialed
-	Stranger                    // nobody of that name is a member, or not any more
-	Handshake                   // no TLS 1.3, none in time, or the other side refused us
-	Abroad                      // plain text from or to another machine
-	Crowded                     // no place for one more connection
-	Garbled                     // a frame that is none, or one that does not belong there
-	Elsewhere                   // another cluster
-	Impostor                    // it speaks in the name of another node
-	Silent                      // nothing came in time
-	Stuck                       // it did not read what was written in time, or not its answers
+	Missing   Reason = iota + 1 // the peer presented no certificate
+	Expired                     // the certificate has expired or is not yet valid
+	Foreign                     // the certificate has an untrusted CA or the wrong key usage
+	Misnamed                    // the certificate does not name a node, or not the dialed node
+	Stranger                    // the peer is not a current member
+	Handshake                   // the TLS 1.3 handshake failed or timed out
+	Abroad                      // an unencrypted connection used a non-loopback address
+	Crowded                     // a connection limit was reached
+	Garbled                     // the peer sent a malformed or unexpected frame
+	Elsewhere                   // the peer belongs to another cluster
+	Impostor                    // the peer claimed to be another node
+	Silent                      // a read timed out
+	Stuck                       // the peer is not reading: a write timed out or the response queue is full
 	reasonsEnd
 )
 
@@ -31,7 +31,7 @@ var reasonNames = [reasonsEnd]string{
 	"garbled", "elsewhere", "impostor", "silent", "stuck",
 }
 
-// String gives the reason as metrics and logs show it.
+// String returns the name used in metrics and logs.
 func (r Reason) String() string {
 	if r >= reasonsEnd {
 		return fmt.Sprintf("reason(%d)", uint8(r))
@@ -39,30 +39,30 @@ func (r Reason) String() string {
 	return reasonNames[r]
 }
 
-// Refusal is a connection that was refused or cut off, by either side's call.
+// Refusal describes an inbound or outbound connection that was rejected or aborted.
 type Refusal struct {
 	Reason Reason
-	Node   string // as far as it is known
-	Addr   string // of the other side
+	Node   string // peer name, if known
+	Addr   string // remote address
 	Err    error
 }
 
-// Error gives the reason and what was found.
+// Error returns the reason, the peer and the underlying error.
 func (r *Refusal) Error() string {
 	return fmt.Sprintf("%s: %s (%s): %v", r.Reason, r.Addr, r.Node, r.Err)
 }
 
-// Unwrap gives what was found.
+// Unwrap returns the underlying error.
 func (r *Refusal) Unwrap() error { return r.Err }
 
 func refuse(r Reason, format string, args ...any) *Refusal {
 	return &Refusal{Reason: r, Err: fmt.Errorf(format, args...)}
 }
 
-// Refusals counts connections that were refused or cut off, by reason.
+// Refusals holds counts of rejected or aborted connections, indexed by Reason.
 type Refusals [reasonsEnd]uint64
 
-// refusals are the counts of a link.
+// refusals holds the atomic counters behind Refusals.
 type refusals [reasonsEnd]atomic.Uint64
 
 func (r *refusals) read() (all Refusals) {

@@ -10,11 +10,11 @@ import (
 )
 
 const (
-	mostStreams  = 64 // of one node; in plain text, of all together
+	mostStreams  = 64 // per peer with TLS, in total without
 	mostArriving = 16
 )
 
-// Streams are connections for the engine's own protocol: a net.Listener that also dials. Both ends are members.
+// Streams carries Raft connections between members. It implements cluster.Wire.
 type Streams struct {
 	link    *Link
 	arrived chan *line
@@ -22,7 +22,7 @@ type Streams struct {
 	end     chan struct{}
 }
 
-// Streams gives the streams to an engine. Those that another one had before are closed.
+// Streams returns a new Raft transport and closes the previous one, if any.
 func (l *Link) Streams() *Streams {
 	s := &Streams{link: l, arrived: make(chan *line, mostArriving), end: make(chan struct{})}
 	l.mu.Lock()
@@ -31,7 +31,7 @@ func (l *Link) Streams() *Streams {
 	closed := l.closed
 	l.mu.Unlock()
 	if before != nil {
-		_ = before.Close() // it has no error
+		_ = before.Close() // It never fails.
 	}
 	if closed {
 		_ = s.Close()
@@ -39,7 +39,7 @@ func (l *Link) Streams() *Streams {
 	return s
 }
 
-// Accept waits for the next stream that another member has opened; net.ErrClosed after Close.
+// Accept waits for a Raft connection from another member. It returns net.ErrClosed after Close.
 func (s *Streams) Accept() (net.Conn, error) {
 	select {
 	case ln := <-s.arrived:
@@ -49,13 +49,14 @@ func (s *Streams) Accept() (net.Conn, error) {
 	}
 }
 
-// Dial opens a stream to the member at addr; to nobody else, whoever listens there.
+// Dial opens a Raft connection to the member at addr. It fails if no member has that address or,
+// with TLS, if a different node answers.
 func (s *Streams) Dial(addr string, timeout time.Duration) (net.Conn, error) {
 	l := s.link
 	members := l.cfg.Members()
 	i := slices.IndexFunc(members, func(m Member) bool { return m.Addr == addr })
 	if i < 0 {
-		return nil, fmt.Errorf("link: no member is at %s", addr)
+		return nil, fmt.Errorf("link: no member has the address %s", addr)
 	}
 	if timeout <= 0 || timeout > greetWithin {
 		timeout = greetWithin
@@ -79,7 +80,7 @@ func (s *Streams) Dial(addr string, timeout time.Duration) (net.Conn, error) {
 	return ln, nil
 }
 
-// dial opens a line to a member, which it has met then. ctx has an end.
+// dial connects to a member and authenticates it. ctx must have a deadline.
 func (l *Link) dial(ctx context.Context, to Member, s *Streams) (*line, error) {
 	reach, cancel := context.WithTimeout(ctx, reachWithin)
 	defer cancel()
@@ -102,10 +103,10 @@ func (l *Link) dial(ctx context.Context, to Member, s *Streams) (*line, error) {
 	return ln, nil
 }
 
-// Addr is where the link listens.
+// Addr returns the link's listen address.
 func (s *Streams) Addr() net.Addr { return s.link.listener.Addr() }
 
-// Close ends all streams of this engine. The link goes on.
+// Close closes all Raft connections of s. The Link stays open.
 func (s *Streams) Close() error {
 	if s.over.Swap(true) {
 		return nil

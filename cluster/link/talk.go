@@ -8,16 +8,16 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// mostAsked is how many questions may be open on one connection.
+// maxPending is the maximum number of pending requests on one connection.
 const mostAsked = 128
 
-var errAsked = errors.New("too many questions are open")
+var errAsked = errors.New("too many pending requests")
 
-// talk is an open connection on which this node asks another one.
+// client is an outbound connection on which this node sends requests.
 type talk struct {
 	*post
 	frames frames
-	over   chan struct{} // closed when no more answers will come
+	over   chan struct{} // closed when no more responses can arrive
 
 	mu    sync.Mutex
 	last  uint32
@@ -29,7 +29,7 @@ func newTalk(ln *line, events mailbox.Events) (*talk, error) {
 	return &talk{post: p, frames: frames{from: ln}, over: make(chan struct{}), asked: map[uint32]*question{}}, err
 }
 
-// ask sends a question. An error says that it was not sent.
+// submit queues a request. An error means that it was not sent.
 func (t *talk) ask(m Message) (*question, error) {
 	q := &question{answer: make(chan Message, 1)}
 	t.mu.Lock()
@@ -37,7 +37,7 @@ func (t *talk) ask(m Message) (*question, error) {
 		t.mu.Unlock()
 		return nil, errAsked
 	}
-	for t.last++; t.last == 0 || t.asked[t.last] != nil; t.last++ { // 0 expects no answer
+	for t.last++; t.last == 0 || t.asked[t.last] != nil; t.last++ { // 0 is reserved for notices.
 	}
 	q.number = t.last
 	t.asked[q.number] = q
@@ -49,14 +49,14 @@ func (t *talk) ask(m Message) (*question, error) {
 	return q, nil
 }
 
-// forget makes the place of a question free.
+// forget removes q from the pending requests.
 func (t *talk) forget(q *question) {
 	t.mu.Lock()
 	delete(t.asked, q.number)
 	t.mu.Unlock()
 }
 
-// answered gives an answer to who asked. One that comes too late is nobody's.
+// deliver passes a response to the waiting caller. A late response is dropped.
 func (t *talk) answered(f frame) {
 	t.mu.Lock()
 	q := t.asked[f.number]
@@ -67,7 +67,7 @@ func (t *talk) answered(f frame) {
 	}
 }
 
-// read takes what the other side answers, until the connection ends.
+// read dispatches responses until the connection closes.
 func (t *talk) read(w *way) error {
 	for {
 		if err := t.line.SetReadDeadline(by(silentFor)); err != nil {
@@ -85,12 +85,12 @@ func (t *talk) read(w *way) error {
 		case Index, NotLeader, FateUnknown, Refused, Step:
 			t.answered(f)
 		default:
-			return fmt.Errorf("%w: %s is no answer", errFrame, m.kind())
+			return fmt.Errorf("%w: %s is not a response", errFrame, m.kind())
 		}
 	}
 }
 
-// end says that no more answers will come.
+// end wakes all waiting callers and discards the send queue.
 func (t *talk) end() {
 	close(t.over)
 	t.close()

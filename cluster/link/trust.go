@@ -11,19 +11,19 @@ import (
 	"github.com/failshut/failshut/internal/certs"
 )
 
-// Name is the name that the certificate of a node bears, as a URI.
+// Name returns the URI that identifies a node in its certificate: failshut://CLUSTER/NODE.
 func Name(clusterName, node string) string {
 	return (&url.URL{Scheme: "failshut", Host: clusterName, Path: "/" + node}).String()
 }
 
-// shown is what a side has shown of itself.
+// peerCert is the certificate chain that a peer presented.
 type shown struct {
 	chain []*x509.Certificate
-	usage x509.ExtKeyUsage // for which side of a connection it has to be good
-	by    *certs.Set       // the authorities that it was judged by last
+	usage x509.ExtKeyUsage // required key usage: client or server
+	by    *certs.Set       // CAs against which the chain was last verified
 }
 
-// judge says whose certificate was shown, or why it is nobody's.
+// verify validates the chain and returns the member that it identifies.
 func (s *shown) judge(members []Member, now time.Time) (Member, *Refusal) {
 	if len(s.chain) == 0 {
 		return Member{}, refuse(Missing, "no certificate")
@@ -34,21 +34,21 @@ func (s *shown) judge(members []Member, now time.Time) (Member, *Refusal) {
 	return s.member(members)
 }
 
-// member says whose name the certificate bears.
+// member returns the member named by the certificate's URI.
 func (s *shown) member(members []Member) (Member, *Refusal) {
 	uris := s.chain[0].URIs
 	if len(uris) != 1 {
-		return Member{}, refuse(Misnamed, "the certificate bears %d URIs, want that of a node", len(uris))
+		return Member{}, refuse(Misnamed, "certificate has %d URIs, want exactly one node URI", len(uris))
 	}
 	name := uris[0].String()
 	i := slices.IndexFunc(members, func(m Member) bool { return m.Name == name })
 	if i < 0 {
-		return Member{}, refuse(Stranger, "the certificate is of %s, which is no member", name)
+		return Member{}, refuse(Stranger, "certificate is for %s, which is not a member", name)
 	}
 	return members[i], nil
 }
 
-// comes says why a certificate does not come from our authorities, nil when it does.
+// verifyChain checks the chain against the trusted CAs at the given time.
 func (s *shown) comes(now time.Time) *Refusal {
 	leaf, between := s.chain[0], x509.NewCertPool()
 	for _, c := range s.chain[1:] {
@@ -64,12 +64,13 @@ func (s *shown) comes(now time.Time) *Refusal {
 	return refuse(Foreign, "%w", err)
 }
 
-// speaking is how a side speaks TLS: verify judges what the other one shows. Nothing is resumed, so that each connection is judged.
+// tlsConfig returns the TLS settings for either side of a connection. Session resumption is
+// disabled so that verify checks every connection.
 func (l *Link) speaking(set *certs.Set, verify func([]*x509.Certificate) error) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{set.Own}, SessionTicketsDisabled: true, Time: l.papers.Now,
-		ClientAuth:         tls.RequestClientCert, // one that is missing is refused by verify, which has a reason for it
-		InsecureSkipVerify: true,                  //nolint:gosec // verify does all of it, by the names of nodes and not of machines
+		ClientAuth:         tls.RequestClientCert, // verify rejects a missing certificate, so the reason can be counted.
+		InsecureSkipVerify: true,                  //nolint:gosec // verify checks the chain and the node URI instead of a host name
 		VerifyConnection:   func(s tls.ConnectionState) error { return verify(s.PeerCertificates) },
 	}
 }

@@ -11,10 +11,11 @@ import (
 	"github.com/failshut/failshut/resilience"
 )
 
-// again says when a peer is dialed again: soon, for a trip may have to reach it, and not by all at the same moment.
+// redialBackoff is short so that kill switch messages reach a returning peer quickly, and jittered
+// so that nodes do not redial together.
 var again = resilience.Backoff{Base: 50 * time.Millisecond, Cap: time.Second, Jitter: resilience.Full, First: resilience.Now}
 
-// way is how this node asks another one: a connection that is opened again whenever it ends.
+// dialer maintains the outbound connection to one peer, reconnecting whenever it closes.
 type way struct {
 	link   *Link
 	to     Member
@@ -22,34 +23,34 @@ type way struct {
 	stop   context.CancelFunc
 	chance *rand.Rand
 
-	heard atomic.Int64 // when the other side last said anything, in nanoseconds since 1970; 0: never
+	heard atomic.Int64 // Unix nanoseconds of the last frame received, or 0
 
 	mu   sync.Mutex
-	open *talk // nil: it is not UP
+	open *talk // nil while disconnected
 	peer Peer
 }
 
-// Peer is another member as this node sees it.
+// Peer is the status of this node's connection to another member.
 type Peer struct {
 	Member
 	Up      bool
-	Contact time.Time // when it last said anything; zero: never
-	Said    Hello     // what it said of itself when the connection was made
-	Why     error     // what ended the last connection or attempt; nil: nothing did
+	Contact time.Time // when the last frame was received; zero if never
+	Said    Hello     // the peer's response to the most recent Hello
+	Why     error     // why the last connection or attempt failed; nil while connected
 }
 
 func newWay(l *Link, to Member) *way {
 	w := &way{link: l, to: to, peer: Peer{Member: to}}
 	w.ctx, w.stop = context.WithCancel(l.ctx)
 	seed := uint64(0)
-	for _, b := range []byte(l.cfg.Node + "/" + to.Node) { // two nodes with one seed do not wait alike
+	for _, b := range []byte(l.cfg.Node + "/" + to.Node) { // Nodes with the same seed must still get different jitter.
 		seed = seed*31 + uint64(b)
 	}
 	w.chance = rand.New(rand.NewPCG(l.cfg.Seed, seed))
 	return w
 }
 
-// run keeps the way open until it is stopped.
+// run connects and reconnects until the dialer is stopped.
 func (w *way) run() {
 	for attempt := 0; ; attempt++ {
 		wait, _, _ := again.Next(0, resilience.Never, attempt, 0, w.chance, resilience.Hint{})
@@ -69,7 +70,7 @@ func (w *way) run() {
 	}
 }
 
-// talk opens a connection and reads it to its end.
+// connect opens a connection and reads from it until it closes.
 func (w *way) talk() error {
 	ctx, cancel := context.WithTimeout(w.ctx, greetWithin)
 	defer cancel()
@@ -100,7 +101,7 @@ func (w *way) talk() error {
 	return err
 }
 
-// greet says who this node is, and hears who the other one is.
+// greet sends Hello and validates the response.
 func (w *way) greet(ln *line) (*talk, HelloAck, error) {
 	ln.hurry()
 	t, err := newTalk(ln, w.link.cfg.Queues)
@@ -121,20 +122,20 @@ func (w *way) greet(ln *line) (*talk, HelloAck, error) {
 	switch m := f.message.(type) {
 	case HelloAck:
 		if m.Cluster != w.link.cfg.Cluster {
-			return nil, m, refuse(Elsewhere, "it is of cluster %q, want %q", m.Cluster, w.link.cfg.Cluster)
+			return nil, m, refuse(Elsewhere, "peer belongs to cluster %q, want %q", m.Cluster, w.link.cfg.Cluster)
 		}
 		if m.Node != w.to.Node {
-			return nil, m, refuse(Impostor, "it says that it is %q, want %q", m.Node, w.to.Node)
+			return nil, m, refuse(Impostor, "peer claims to be %q, want %q", m.Node, w.to.Node)
 		}
 		return t, m, nil
 	case Refused:
 		return nil, HelloAck{}, m
 	default:
-		return nil, HelloAck{}, fmt.Errorf("%w: %s in answer to a hello", errFrame, m.kind())
+		return nil, HelloAck{}, fmt.Errorf("%w: unexpected %s in response to hello", errFrame, m.kind())
 	}
 }
 
-// hello is what this node says of itself.
+// hello returns this node's Hello message.
 func (l *Link) hello() Hello {
 	h := l.cfg.Greet()
 	h.Cluster, h.Node = l.cfg.Cluster, l.cfg.Node
@@ -145,17 +146,17 @@ func (w *way) up(t *talk, said Hello) {
 	w.mu.Lock()
 	w.open, w.peer.Up, w.peer.Said, w.peer.Why = t, true, said, nil
 	w.mu.Unlock()
-	w.link.log.Info("a node can be asked", "event", "link_up", "peer", w.to.Node)
+	w.link.log.Info("peer connected", "event", "link_up", "peer", w.to.Node)
 }
 
-// down keeps why. It is logged where it is another state than before.
+// down records a connection failure. It logs only the first of consecutive failures.
 func (w *way) down(err error) {
 	w.mu.Lock()
 	was := w.peer.Up || w.peer.Why == nil
 	w.open, w.peer.Up, w.peer.Why = nil, false, err
 	w.mu.Unlock()
 	if was {
-		w.link.log.Warn("a node cannot be asked", "event", "link_down", "peer", w.to.Node, "err", err)
+		w.link.log.Warn("peer unreachable", "event", "link_down", "peer", w.to.Node, "err", err)
 	}
 }
 

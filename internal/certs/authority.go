@@ -17,23 +17,24 @@ import (
 	"time"
 )
 
-// How long certificates hold. That of an authority is in the files of every member, so it outlives those it signs by far.
+// Certificate lifetimes. The CA lasts much longer because replacing it affects every node.
 const (
 	authorityYears = 10
 	memberYears    = 1
 )
 
-// early is how far behind the clock of another machine may be.
+// clockSkew is how far certificates are backdated, to allow for slow clocks.
 const early = time.Hour
 
-// Authority makes the certificates of one cluster. Whoever has its key can make a member, so the key belongs where no node runs.
+// Authority is a cluster's certificate authority (CA). Its key can issue a certificate for any
+// member, so keep it off the nodes.
 type Authority struct {
 	cert *x509.Certificate
 	key  crypto.Signer
 	file string
 }
 
-// OpenAuthority reads the authority whose files ca.pem and ca.key are in a folder, and founds it where there is neither.
+// OpenAuthority loads the CA from ca.pem and ca.key in dir, creating it if neither file exists.
 func OpenAuthority(dir, name string, now time.Time) (*Authority, error) {
 	files := Files{Cert: filepath.Join(dir, "ca.pem"), Key: filepath.Join(dir, "ca.key")}
 	_, noCert := os.Stat(files.Cert)
@@ -49,7 +50,7 @@ func OpenAuthority(dir, name string, now time.Time) (*Authority, error) {
 	}
 	key, ok := pair.PrivateKey.(crypto.Signer)
 	if !ok || !pair.Leaf.IsCA || pair.Leaf.Subject.CommonName != name {
-		return nil, fmt.Errorf("%w: %s is of %q, want the authority %q", ErrPapers, files.Cert, pair.Leaf.Subject.CommonName, name)
+		return nil, fmt.Errorf("%w: %s has common name %q, want a CA certificate named %q", ErrPapers, files.Cert, pair.Leaf.Subject.CommonName, name)
 	}
 	return &Authority{pair.Leaf, key, files.Cert}, nil
 }
@@ -62,11 +63,11 @@ func found(files Files, name string, now time.Time) error {
 	return sign(files, cert, cert, nil)
 }
 
-// Issue makes a certificate that bears a name, for either side of a connection, and its key: FILE.pem and FILE.key in a folder. Those that
-// are there are replaced, so this is also how one is renewed. File is no path, and not "ca".
+// Issue creates a client and server certificate for the URI name and writes FILE.pem and FILE.key
+// to dir. It replaces existing files, so it also renews. file must be a base name other than "ca".
 func (a *Authority) Issue(dir, file string, name *url.URL, now time.Time) (Files, error) {
 	if file == "ca" || file != filepath.Base(file) {
-		return Files{}, fmt.Errorf("%w: a certificate would be in %s.pem, want a name of its own", ErrPapers, file)
+		return Files{}, fmt.Errorf("%w: cannot write %s.pem: the name must not be \"ca\" or contain a directory", ErrPapers, file)
 	}
 	files := Files{Cert: filepath.Join(dir, file+".pem"), Key: filepath.Join(dir, file+".key"), CA: a.file}
 	until := now.AddDate(memberYears, 0, 0)
@@ -79,7 +80,8 @@ func (a *Authority) Issue(dir, file string, name *url.URL, now time.Time) (Files
 	}, a.cert, a.key)
 }
 
-// sign makes a key and a certificate for it, by another one; with nil by itself.
+// sign generates a key and writes it with its certificate, which is self-signed if the signer is
+// nil.
 func sign(files Files, cert, by *x509.Certificate, with crypto.Signer) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -88,7 +90,7 @@ func sign(files Files, cert, by *x509.Certificate, with crypto.Signer) error {
 	if with == nil {
 		with = key
 	}
-	der, err := x509.CreateCertificate(rand.Reader, cert, by, &key.PublicKey, with) // it draws the serial number
+	der, err := x509.CreateCertificate(rand.Reader, cert, by, &key.PublicKey, with) // This generates the serial number.
 	if err != nil {
 		return err
 	}
@@ -96,13 +98,13 @@ func sign(files Files, cert, by *x509.Certificate, with crypto.Signer) error {
 	if err != nil {
 		return err
 	}
-	if err := put(files.Key, "PRIVATE KEY", secret); err != nil { // between the two they do not fit, and whoever reads them waits
+	if err := put(files.Key, "PRIVATE KEY", secret); err != nil { // Renew rejects the mismatched pair until both are written.
 		return err
 	}
 	return put(files.Cert, "CERTIFICATE", der)
 }
 
-// put writes a file whole or not at all, for its owner alone.
+// writePEM atomically writes one PEM block to a file with mode 0600.
 func put(name, kind string, der []byte) error {
 	f, err := os.OpenFile(name+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {

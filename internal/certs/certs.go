@@ -1,6 +1,6 @@
-// Package certs reads the certificates and keys by which a node speaks TLS, and reads them again when their files change, so that no
-// certificate costs a restart. A handshake waits for no disk (P7): it is shown what was read last. What is not whole is refused by the
-// name of its file, and never shown. Who is let in by a certificate is for others to say.
+// Package certs issues and loads TLS certificates, and reloads them without a restart. Handshakes
+// use the last valid copy in memory and never wait for the disk. Authorizing peers is the caller's
+// job.
 package certs
 
 import (
@@ -16,21 +16,22 @@ import (
 	"time"
 )
 
-// Set is what the files held at one time. Nobody changes it.
+// Set is an immutable copy of the loaded certificate files.
 type Set struct {
-	Own         tls.Certificate // with its Leaf
-	Authorities *x509.CertPool  // nil where no file names any
+	Own         tls.Certificate // Leaf is always set
+	Authorities *x509.CertPool  // nil if no CA file is configured
 }
 
-// Papers are those of one side that goes on for long. They are read when they are opened and by Renew alone.
-// Safe for any number of goroutines.
+// Papers is a reloadable TLS certificate with its key and trusted CAs. Only Open and Renew read the
+// files. It is safe for concurrent use.
 type Papers struct {
 	files Files
 	now   func() time.Time
 	shown atomic.Pointer[Set]
 }
 
-// Open reads the files. A certificate that is out of date is taken all the same: a node without a door could not be told to shut.
+// Open loads the files. It accepts an expired certificate, because a node without its admin API
+// could not be told to stop trading.
 func Open(files Files, now func() time.Time) (*Papers, error) {
 	p := &Papers{files: files, now: now}
 	first, err := files.read()
@@ -41,13 +42,14 @@ func Open(files Files, now func() time.Time) (*Papers, error) {
 	return p, nil
 }
 
-// Shown is what was read last.
+// Shown returns the certificates currently in use.
 func (p *Papers) Shown() *Set { return p.shown.Load() }
 
-// Now reads the clock that the papers are judged by.
+// Now returns the time used for validity checks.
 func (p *Papers) Now() time.Time { return p.now() }
 
-// Renew reads the files again, and says whether they hold something else now. An error changes nothing: the papers from before go on being shown.
+// Renew reloads the files and reports whether they changed. On error, the previous certificates
+// stay in use.
 func (p *Papers) Renew() (changed bool, err error) {
 	next, err := p.files.read()
 	if err != nil {
@@ -58,21 +60,22 @@ func (p *Papers) Renew() (changed bool, err error) {
 		return false, nil
 	}
 	if leaf := next.Own.Leaf; !p.holds(leaf) && p.holds(old.Own.Leaf) {
-		return false, fmt.Errorf("%w: the certificate in %s holds from %s to %s alone", ErrPapers, p.files.Cert,
+		return false, fmt.Errorf("%w: the certificate in %s is valid only from %s to %s", ErrPapers, p.files.Cert,
 			leaf.NotBefore.UTC().Format(time.DateTime), leaf.NotAfter.UTC().Format(time.DateTime))
 	}
 	p.shown.Store(next)
 	return true, nil
 }
 
-// holds says whether a certificate is of use now.
+// validNow reports whether c is within its validity period.
 func (p *Papers) holds(c *x509.Certificate) bool {
 	now := p.now()
 	return !now.Before(c.NotBefore) && !now.After(c.NotAfter)
 }
 
-// Keep renews the papers each time that wait has returned, until that errs, and logs each change. What is in the way of one is logged once, and not
-// before it was found twice: whoever replaces the files does it one by one.
+// Keep calls Renew each time wait returns, until wait fails, and logs each change. It logs an error
+// only on its second consecutive occurrence, because the files are briefly inconsistent while they
+// are replaced.
 func (p *Papers) Keep(ctx context.Context, wait func(context.Context) error, log *slog.Logger) error {
 	last, said := "", false
 	for {
@@ -90,12 +93,13 @@ func (p *Papers) Keep(ctx context.Context, wait func(context.Context) error, log
 			last, said = err.Error(), false
 		case !said:
 			said = true
-			log.Error("the certificate could not be renewed, the one from before stays", "event", "certificate", "err", err)
+			log.Error("certificate reload failed; keeping the previous certificate", "event", "certificate", "err", err)
 		}
 	}
 }
 
-// DaysLeft is how many whole days the certificate still holds, below 0 when it has ended.
+// DaysLeft returns the number of whole days until the certificate expires, negative if it has
+// expired.
 func (p *Papers) DaysLeft() int {
 	left := p.shown.Load().Own.Leaf.NotAfter.Sub(p.now())
 	return int(math.Floor(left.Hours() / 24))

@@ -10,17 +10,17 @@ import (
 	"os"
 )
 
-// Files name the papers of one side of a connection, in PEM. None need be there but what the side is to show or to check.
+// Files holds the paths of a TLS endpoint's PEM files. Paths that are not needed may be empty.
 type Files struct {
-	Cert string // its certificate, ahead of those that lead from it to its authority
-	Key  string // the private key of that; nobody but its owner may have a right to the file
-	CA   string // the authorities from which the other side's certificate has to come
+	Cert string // certificate, followed by any intermediates
+	Key  string // private key; must be accessible only to its owner
+	CA   string // CA certificates used to verify the peer
 }
 
-// ErrPapers says that one of the Files is not what it should be.
-var ErrPapers = errors.New("no papers")
+// ErrPapers means that a certificate, key or CA file is missing or invalid.
+var ErrPapers = errors.New("invalid TLS certificate files")
 
-// longestPaper is more than any of the files needs, in bytes.
+// maxFileSize is the size limit of a PEM file, in bytes.
 const longestPaper = 1 << 20
 
 func (f Files) read() (*Set, error) {
@@ -32,7 +32,7 @@ func (f Files) read() (*Set, error) {
 	return &Set{own, authorities}, err
 }
 
-// CertificateOf reads a certificate and its key. Its error is ErrPapers.
+// CertificateOf loads a certificate and its key. Errors wrap ErrPapers.
 func CertificateOf(files Files) (tls.Certificate, error) {
 	cert, err := paperOf(files.Cert, 0)
 	if err != nil {
@@ -46,13 +46,14 @@ func CertificateOf(files Files) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, fmt.Errorf("%w: %s with the key %s: %w", ErrPapers, files.Cert, files.Key, err)
 	}
-	if begun := bytes.Count(cert, []byte("-----BEGIN CERTIFICATE")); begun != len(pair.Certificate) { // X509KeyPair passes over what is cut short
-		return tls.Certificate{}, fmt.Errorf("%w: %s has %d certificates and %d of them whole, want the whole chain", ErrPapers, files.Cert, begun, len(pair.Certificate))
+	if begun := bytes.Count(cert, []byte("-----BEGIN CERTIFICATE")); begun != len(pair.Certificate) { // X509KeyPair skips truncated blocks.
+		return tls.Certificate{}, fmt.Errorf("%w: %s has %d certificates, of which %d are complete; want the whole chain", ErrPapers, files.Cert, begun, len(pair.Certificate))
 	}
 	return pair, nil
 }
 
-// AuthoritiesOf reads every certificate of a file. One that is cut short is an error: half of the authorities would shut the other half out. Its error is ErrPapers.
+// AuthoritiesOf loads all CA certificates in a file. A truncated certificate is an error, because
+// skipping it would lock out the peers that it signed. Errors wrap ErrPapers.
 func AuthoritiesOf(name string) (*x509.CertPool, error) {
 	read, err := paperOf(name, 0)
 	if err != nil {
@@ -62,27 +63,27 @@ func AuthoritiesOf(name string) (*x509.CertPool, error) {
 	for block, rest := pem.Decode(read); block != nil; block, rest = pem.Decode(rest) {
 		cert, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
-			return nil, fmt.Errorf("%w: %s holds a %q that is no certificate: %w", ErrPapers, name, block.Type, err)
+			return nil, fmt.Errorf("%w: %s contains a %q block that is not a certificate: %w", ErrPapers, name, block.Type, err)
 		}
 		pool.AddCert(cert)
 		found++
 	}
 	if begun := bytes.Count(read, []byte("-----BEGIN")); found == 0 || found != begun {
-		return nil, fmt.Errorf("%w: %s has %d certificates and %d of them whole, want those of the authorities, in PEM", ErrPapers, name, begun, found)
+		return nil, fmt.Errorf("%w: %s has %d certificates, of which %d are complete; want CA certificates in PEM format", ErrPapers, name, begun, found)
 	}
 	return pool, nil
 }
 
-// paperOf reads a regular file, to which nobody has a right that forbidden names.
+// readFile reads a regular file, rejecting it if any of the forbidden permission bits is set.
 func paperOf(name string, forbidden os.FileMode) ([]byte, error) {
 	info, err := os.Stat(name)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("%w: %w", ErrPapers, err)
 	case !info.Mode().IsRegular() || info.Size() > longestPaper:
-		return nil, fmt.Errorf("%w: %s is %s with %d bytes, want a regular file of at most %d", ErrPapers, name, info.Mode(), info.Size(), longestPaper)
+		return nil, fmt.Errorf("%w: %s has mode %s and %d bytes, want a regular file of at most %d bytes", ErrPapers, name, info.Mode(), info.Size(), longestPaper)
 	case info.Mode().Perm()&forbidden != 0:
-		return nil, fmt.Errorf("%w: %s has the mode %04o, want 0600 or less: it is a secret", ErrPapers, name, info.Mode().Perm())
+		return nil, fmt.Errorf("%w: private key %s has mode %04o, want 0600 or stricter", ErrPapers, name, info.Mode().Perm())
 	}
 	read, err := os.ReadFile(name)
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package certtest makes authorities and certificates for tests of what speaks TLS. They stand in the folder of the test and end with it.
+// Package certtest creates CAs and TLS certificates in a test's temporary directory.
 package certtest
 
 import (
@@ -22,15 +22,15 @@ import (
 
 // Authority signs certificates.
 type Authority struct {
-	File string // its own certificate, in PEM
+	File string // path of the CA certificate, in PEM format
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
 }
 
-// begun is when everything here began to hold.
+// notBefore is the start of every test certificate's validity.
 var begun = time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// NewAuthority makes one that nobody trusts yet.
+// NewAuthority creates a self-signed CA.
 func NewAuthority(t testing.TB, name string) *Authority {
 	t.Helper()
 	a := &Authority{key: newKey(t), File: filepath.Join(t.TempDir(), "ca.pem")}
@@ -42,8 +42,8 @@ func NewAuthority(t testing.TB, name string) *Authority {
 	return a
 }
 
-// Issue makes a certificate of this machine's loopback that holds until then, for either side of a connection, with the authority's own beside it. Change,
-// which may be nil, has the last word on it.
+// Issue creates a client and server certificate for 127.0.0.1 that expires at until. If change is
+// not nil, it can edit the template before signing.
 func (a *Authority) Issue(t testing.TB, until time.Time, change func(*x509.Certificate)) certs.Files {
 	t.Helper()
 	dir := t.TempDir()
@@ -66,7 +66,8 @@ func (a *Authority) Issue(t testing.TB, until time.Time, change func(*x509.Certi
 	return files
 }
 
-// Replace puts what is in the files of from into those of to, each at once.
+// Replace overwrites the certificate and key of to with those of from. Each file is replaced
+// atomically.
 func Replace(t testing.TB, to, from certs.Files) {
 	t.Helper()
 	for _, f := range [][2]string{{to.Cert, from.Cert}, {to.Key, from.Key}} {
@@ -83,7 +84,8 @@ func Replace(t testing.TB, to, from certs.Files) {
 	}
 }
 
-// Leaks gives what of the private key in a file stands in a text: a line of the file, or the secret number in the forms in which Go would print it.
+// Leaks returns the parts of the private key in file that appear in text: PEM lines, or the secret
+// as hex, decimal or raw bytes.
 func Leaks(t testing.TB, file, text string) []string {
 	t.Helper()
 	b, err := os.ReadFile(file)
@@ -92,7 +94,7 @@ func Leaks(t testing.TB, file, text string) []string {
 	}
 	block, _ := pem.Decode(b)
 	if block == nil {
-		t.Fatalf("%s holds no key to look for", file)
+		t.Fatalf("%s contains no PEM key", file)
 	}
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
