@@ -230,7 +230,7 @@ func (c Config) Validate() error {
 	if t.Lease > t.Heartbeat || t.Election < t.Heartbeat {
 		wrong("lease = %v, heartbeat = %v, election = %v, want lease <= heartbeat <= election", t.Lease, t.Heartbeat, t.Election)
 	}
-	if err := raft.ValidateConfig(engineConfig(c, nil, nil)); err != nil && len(errs) == 0 {
+	if err := raft.ValidateConfig(raftConfig(c, nil, nil)); err != nil && len(errs) == 0 {
 		wrong("raft: %v", err)
 	}
 	return errors.Join(errs...)

@@ -104,7 +104,7 @@ func (d *markedLog) cover(index uint64) error { return d.mark.cover(index) }
 
 // verifyMark returns ErrCorrupt if both the log and the newest snapshot end before the high-water
 // mark.
-func (d *markedLog) reach(snapshot uint64) error {
+func (d *markedLog) verifyMark(snapshot uint64) error {
 	last, err := d.LastIndex()
 	if err != nil {
 		return err

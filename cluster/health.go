@@ -52,7 +52,7 @@ func (h *health) answered(id string, args *raft.AppendEntriesRequest, resp *raft
 }
 
 // lookup returns what is known about a member in the given term.
-func (h *health) see(id string, term uint64) (c contact, now int64, ok bool) {
+func (h *health) lookup(id string, term uint64) (c contact, now int64, ok bool) {
 	if h.instant == nil {
 		return contact{}, 0, false
 	}

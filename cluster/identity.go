@@ -9,6 +9,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/failshut/failshut/internal/atomicfile"
 )
 
 // identity is the content of the file that binds a data directory to one cluster and node.
@@ -73,46 +75,22 @@ func readIdentity(dir string) (identity, error) {
 }
 
 // check returns ErrIdentity unless the identity matches the given names.
-func (id identity) is(cluster, node string) error {
+func (id identity) check(cluster, node string) error {
 	if id.Cluster != cluster || id.Node != node {
 		return fmt.Errorf("%w: the directory belongs to cluster %q, node %q, but the configuration has cluster %q, node %q", ErrIdentity, id.Cluster, id.Node, cluster, node)
 	}
 	return nil
 }
 
-// write makes the identity durable in dir under its name, whole or not at all.
-func (id identity) write(dir string) error {
-	temp := filepath.Join(dir, identityName+".tmp")
-	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(id.encode())
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(temp, filepath.Join(dir, identityName)); err != nil {
-		return err
-	}
-	return syncDir(dir)
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
-
 // ensureIdentity creates the identity file, or checks it if it exists.
 func ensureIdentity(dir, cluster, node string) error {
 	id, err := readIdentity(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return identity{Version: 1, Cluster: cluster, Node: node, Generation: 1}.write(dir)
+		id = identity{Version: 1, Cluster: cluster, Node: node, Generation: 1}
+		return atomicfile.Write(filepath.Join(dir, identityName), id.encode())
 	}
 	if err != nil {
 		return err
 	}
-	return id.is(cluster, node)
+	return id.check(cluster, node)
 }

@@ -13,14 +13,14 @@ import "github.com/hashicorp/raft"
 //
 // It is called from FSM.Restore, while the library's main goroutine waits to delete the log.
 func (n *Node) resetLastLog() {
-	engine := n.line.engine.Load()
+	engine := n.transport.engine.Load()
 	if engine == nil {
 		return // the restore at startup keeps the log
 	}
 	n.store.resetting.Store(true)
 	defer n.store.resetting.Store(false)
 	addr, id := engine.LeaderWithID()
-	n.line.appendEntries(raft.RPC{
+	n.transport.appendEntries(raft.RPC{
 		Command: &raft.AppendEntriesRequest{
 			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: []byte(addr)},
 			Term:      engine.CurrentTerm(),

@@ -12,7 +12,7 @@ import (
 
 // raftLogger adapts log for the Raft library. It lowers most log levels, because the application
 // logs state changes itself.
-func engineLog(log *slog.Logger) hclog.Logger {
+func raftLogger(log *slog.Logger) hclog.Logger {
 	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Name: "raft", Level: hclog.Off, Output: io.Discard})
 	if log != nil {
 		l.RegisterSink(slogSink{log})
@@ -22,7 +22,7 @@ func engineLog(log *slog.Logger) hclog.Logger {
 
 // unreachablePrefixes match errors that Raft logs ten times a second while a peer is down. They are
 // logged at debug level; Node.Members reports unreachable peers.
-var unanswered = []string{"failed to heartbeat", "failed to appendEntries", "failed to make requestVote"}
+var unreachablePrefixes = []string{"failed to heartbeat", "failed to appendEntries", "failed to make requestVote"}
 
 type slogSink struct{ log *slog.Logger }
 
@@ -34,7 +34,7 @@ func (s slogSink) Accept(name string, level hclog.Level, msg string, args ...any
 		to = slog.LevelInfo
 	case hclog.Error:
 		to = slog.LevelError
-		if slices.ContainsFunc(unanswered, func(about string) bool { return strings.HasPrefix(msg, about) }) {
+		if slices.ContainsFunc(unreachablePrefixes, func(about string) bool { return strings.HasPrefix(msg, about) }) {
 			to = slog.LevelDebug
 		}
 	case hclog.NoLevel, hclog.Trace, hclog.Debug, hclog.Info, hclog.Off:

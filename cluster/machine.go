@@ -20,7 +20,7 @@ type fsm struct {
 	fatal   func(error)
 	applied atomic.Uint64
 	broken  atomic.Bool
-	roll    roll
+	history memberHistory
 
 	restored func() // called after each successful Restore; may be nil
 }
@@ -28,7 +28,7 @@ type fsm struct {
 // StoreConfiguration implements raft.ConfigurationStore. It is called for each committed membership
 // change, in log order.
 func (f *fsm) StoreConfiguration(index uint64, members raft.Configuration) {
-	f.roll.add(index, members)
+	f.history.add(index, members)
 }
 
 // Apply implements raft.FSM.
@@ -62,8 +62,8 @@ func (f *fsm) Snapshot() (snap raft.FSMSnapshot, err error) {
 			snap, err = nil, f.fail(fmt.Errorf("%w: panic in Freeze: %v\n%s", ErrMachine, r, debug.Stack()))
 		}
 	}()
-	own := f.roll.encode(binary.LittleEndian.AppendUint64(nil, f.applied.Load()))
-	return frozen{own: own, encode: f.machine.Freeze(), fatal: f.fail}, nil
+	own := f.history.encode(binary.LittleEndian.AppendUint64(nil, f.applied.Load()))
+	return fsmSnapshot{own: own, encode: f.machine.Freeze(), fatal: f.fail}, nil
 }
 
 const (
@@ -78,14 +78,14 @@ const (
 //	magic (8 bytes) · u32 version · u32 metadata length ·
 //	metadata (u64 index of the last command, member history) ·
 //	Machine state · u32 CRC32C of all preceding bytes
-type frozen struct {
+type fsmSnapshot struct {
 	own    []byte
 	encode func(io.Writer) error
 	fatal  func(error) error
 }
 
 // Persist implements raft.FSMSnapshot.
-func (f frozen) Persist(sink raft.SnapshotSink) (err error) {
+func (f fsmSnapshot) Persist(sink raft.SnapshotSink) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = f.fatal(fmt.Errorf("%w: panic while writing a snapshot: %v\n%s", ErrMachine, r, debug.Stack()))
@@ -101,16 +101,16 @@ func (f frozen) Persist(sink raft.SnapshotSink) (err error) {
 }
 
 // Release implements raft.FSMSnapshot.
-func (frozen) Release() {}
+func (fsmSnapshot) Release() {}
 
 // checksumWriter computes a running CRC32C and enforces MaxSnapshot.
-type summer struct {
+type checksumWriter struct {
 	w   io.Writer
 	n   int
 	sum uint32
 }
 
-func (s *summer) Write(b []byte) (int, error) {
+func (s *checksumWriter) Write(b []byte) (int, error) {
 	if s.n+len(b) > MaxSnapshot {
 		return 0, fmt.Errorf("%w: snapshot exceeds %d bytes", ErrMachine, MaxSnapshot)
 	}
@@ -120,7 +120,7 @@ func (s *summer) Write(b []byte) (int, error) {
 }
 
 func writeSnapshot(w io.Writer, own []byte, encode func(io.Writer) error) error {
-	s := &summer{w: w}
+	s := &checksumWriter{w: w}
 	head := binary.LittleEndian.AppendUint32([]byte(snapshotMagic), snapshotVersion)
 	head = binary.LittleEndian.AppendUint32(head, uint32(len(own)))
 	if _, err := s.Write(append(head, own...)); err != nil {
@@ -144,7 +144,7 @@ func (f *fsm) Restore(rc io.ReadCloser) error {
 	if err != nil {
 		return f.fail(err)
 	}
-	if len(own) < 8 || !f.roll.decode(own[8:]) {
+	if len(own) < 8 || !f.history.decode(own[8:]) {
 		return f.fail(fmt.Errorf("%w: snapshot: truncated member history", ErrCorrupt))
 	}
 	if err := f.restore(body); err != nil {

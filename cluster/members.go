@@ -47,7 +47,7 @@ type Member struct {
 func (n *Node) Members() Members {
 	// Raft does not report the configuration's index, so it comes from the member history.
 	f := n.raft.GetConfiguration()
-	out := Members{Index: n.fsm.roll.at(), Term: n.Term(), Commit: n.raft.CommitIndex()}
+	out := Members{Index: n.fsm.history.at(), Term: n.Term(), Commit: n.raft.CommitIndex()}
 	last, leader := n.raft.LastIndex(), n.Leader()
 	for _, s := range f.Configuration().Servers {
 		m := Member{Peer: Peer{ID: string(s.ID), Addr: string(s.Address), Role: Voter}, Leads: string(s.ID) == leader, Silent: -1}
@@ -56,7 +56,7 @@ func (n *Node) Members() Members {
 		}
 		if m.ID == n.cfg.Node {
 			m.Healthy, m.Silent, m.Stored = n.store.failed() == nil, 0, last
-		} else if c, now, ok := n.line.health.see(m.ID, out.Term); ok {
+		} else if c, now, ok := n.transport.health.lookup(m.ID, out.Term); ok {
 			m.Silent, m.Stored, m.Lag = time.Duration(now-c.at), c.stored, last-min(last, c.stored)
 			m.Healthy, m.steady = m.Silent <= silentMax, time.Duration(now-c.since)
 		}
@@ -76,7 +76,7 @@ func (m Members) find(id string) (Member, bool) {
 
 // checkJoin returns an error if p may not be added with its role. left is true if the ID has been
 // used before.
-func (m Members) joining(p Peer, left bool) error {
+func (m Members) checkJoin(p Peer, left bool) error {
 	if p.ID == "" || p.Addr == "" || p.Role != Voter && p.Role != NonVoter {
 		return fmt.Errorf("%w: id = %q, addr = %q, role = %d; all three are required", ErrRefused, p.ID, p.Addr, p.Role)
 	}
@@ -100,7 +100,7 @@ func (m Members) joining(p Peer, left bool) error {
 }
 
 // checkPromote returns an error if the member may not become a voter yet.
-func (m Members) rising(one Member) error {
+func (m Members) checkPromote(one Member) error {
 	if one.steady < steady || one.Lag >= lagMax || !one.Healthy {
 		return fmt.Errorf("%w: %s is %d entries behind; it has been reachable with a lag under %d for %v of the required %v",
 			ErrBehind, one.ID, one.Lag, lagMax, one.steady.Round(time.Millisecond), steady)
@@ -109,7 +109,7 @@ func (m Members) rising(one Member) error {
 }
 
 // checkRemove returns an error if the member may not be removed.
-func (m Members) leaving(id string) error {
+func (m Members) checkRemove(id string) error {
 	switch now, is := m.find(id); {
 	case !is:
 		return fmt.Errorf("%w: %s is not a member", ErrRefused, id)
@@ -148,7 +148,7 @@ func (m Members) quorum(id string, votes bool) error {
 func (n *Node) Add(ctx context.Context, p Peer, seen uint64) error {
 	m, err := n.current(ctx, seen)
 	if err == nil {
-		err = m.joining(p, n.fsm.roll.has(p.ID))
+		err = m.checkJoin(p, n.fsm.history.has(p.ID))
 	}
 	if err != nil {
 		return err
@@ -158,7 +158,7 @@ func (n *Node) Add(ctx context.Context, p Peer, seen uint64) error {
 	case is && now.Role == p.Role:
 		return nil
 	case is:
-		if err := m.rising(now); err != nil {
+		if err := m.checkPromote(now); err != nil {
 			return err
 		}
 		return n.change(ctx, func() raft.IndexFuture {
@@ -181,10 +181,10 @@ func (n *Node) Remove(ctx context.Context, id string, seen uint64) error {
 	if err != nil {
 		return err
 	}
-	if _, is := m.find(id); !is && n.fsm.roll.has(id) {
+	if _, is := m.find(id); !is && n.fsm.history.has(id) {
 		return nil
 	}
-	if err := m.leaving(id); err != nil {
+	if err := m.checkRemove(id); err != nil {
 		return err
 	}
 	return n.change(ctx, func() raft.IndexFuture { return n.raft.RemoveServer(raft.ServerID(id), m.Index, n.cfg.Tuning.Enqueue) })
@@ -204,19 +204,19 @@ func (n *Node) current(ctx context.Context, seen uint64) (Members, error) {
 }
 
 func (n *Node) change(ctx context.Context, do func() raft.IndexFuture) error {
-	return n.ask(ctx, func() error { return do().Error() })
+	return n.await(ctx, func() error { return do().Error() })
 }
 
 // Transfer transfers leadership to the given voter, or to the most up-to-date one if to is "".
 // Proposals fail with ErrNotAppended in the meantime. It waits up to three election timeouts for a
 // new leader, and returns ErrRefused if this node has not stepped down by then.
 func (n *Node) Transfer(ctx context.Context, to string) error {
-	reign := n.office.reign.Load()
-	if reign == nil {
+	term := n.leadership.current.Load()
+	if term == nil {
 		return &NotLeaderError{Leader: n.Leader()}
 	}
 	m := n.Members()
-	if err := m.succeeding(n.cfg.Node, to); err != nil {
+	if err := m.checkTransfer(n.cfg.Node, to); err != nil {
 		return err
 	}
 	if to == "" {
@@ -229,7 +229,7 @@ func (n *Node) Transfer(ctx context.Context, to string) error {
 	ctx, stop := context.WithTimeout(ctx, 3*n.cfg.Tuning.Election)
 	defer stop()
 	select {
-	case <-reign.over:
+	case <-term.over:
 	case <-ctx.Done():
 		return fmt.Errorf("%w: leadership transfer timed out after %v", ErrRefused, 3*n.cfg.Tuning.Election)
 	}
@@ -241,7 +241,7 @@ func (n *Node) Transfer(ctx context.Context, to string) error {
 
 // checkTransfer returns an error if the target is not a healthy voter. An empty target matches any
 // other member.
-func (m Members) succeeding(from, to string) error {
+func (m Members) checkTransfer(from, to string) error {
 	if to == from {
 		return fmt.Errorf("%w: %s is already the leader", ErrRefused, to)
 	}
@@ -258,12 +258,12 @@ func (m Members) succeeding(from, to string) error {
 
 // stepDown tries to transfer leadership before shutdown. A failed node also stops its heartbeats,
 // so that it loses leadership even if the transfer is impossible.
-func (n *Node) abdicate() {
+func (n *Node) stepDown() {
 	var why error
 	select {
 	case <-n.failed:
-		why = n.why
-		defer n.line.silent.Store(true)
+		why = n.fatalErr
+		defer n.transport.silent.Store(true)
 	default:
 	}
 	if n.store.failed() != nil || errors.Is(why, ErrCorrupt) {

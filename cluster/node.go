@@ -15,31 +15,31 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-const notices = 16 // leadership changes buffered for Run before Raft blocks
+const notifyBuffer = 16 // leadership changes buffered for Run before Raft blocks
 
 // Node is a running cluster member. It is safe for concurrent use.
 type Node struct {
-	cfg      Config
-	store    *store
-	fsm      *fsm
-	raft     *raft.Raft
-	line     *line
-	office   office
-	duty     duty
-	watchdog watchdog
-	vacancy  vacancy
-	vacant   atomic.Bool // latest result of the leaderless timer
-	notify   chan bool
-	failed   chan struct{} // closed when fatalErr is set
-	hung     atomic.Bool   // a disk write exceeded Tuning.DiskHung
+	cfg        Config
+	store      *store
+	fsm        *fsm
+	raft       *raft.Raft
+	transport  *guardedTransport
+	leadership leadershipTracker
+	task       leaderTask
+	watchdog   watchdog
+	leaderless leaderlessTimer
+	vacant     atomic.Bool // latest result of the leaderless timer
+	notify     chan bool
+	failed     chan struct{} // closed when fatalErr is set
+	hung       atomic.Bool   // a disk write exceeded Tuning.DiskHung
 
-	once    sync.Once // guards fatalErr
-	why     error
-	closing sync.Once
-	ended   error
-	closed  atomic.Bool
-	gate    sync.RWMutex // read-locked to admit a request, write-locked by Close
-	waiting sync.WaitGroup
+	once     sync.Once // guards fatalErr
+	fatalErr error
+	closing  sync.Once
+	ended    error
+	closed   atomic.Bool
+	gate     sync.RWMutex // read-locked to admit a request, write-locked by Close
+	waiting  sync.WaitGroup
 }
 
 // Found bootstraps a new cluster in cfg.Dir without starting the node. Call it on every initial
@@ -55,7 +55,7 @@ func Found(cfg Config) error {
 	}
 	return prepare(cfg, func(st *store, snaps raft.SnapshotStore, log hclog.Logger) error {
 		_, transport := raft.NewInmemTransport(raft.ServerAddress(cfg.Node)) // Bootstrapping needs no network.
-		err := raft.BootstrapCluster(engineConfig(cfg, log, nil), st, st, snaps, transport, raft.Configuration{Servers: servers})
+		err := raft.BootstrapCluster(raftConfig(cfg, log, nil), st, st, snaps, transport, raft.Configuration{Servers: servers})
 		if errors.Is(err, raft.ErrCantBootstrap) {
 			err = fmt.Errorf("%w: %s", ErrFounded, cfg.Dir)
 		}
@@ -89,7 +89,7 @@ func prepare(cfg Config, do func(*store, raft.SnapshotStore, hclog.Logger) error
 			return err
 		}
 	}
-	log := engineLog(cfg.Log)
+	log := raftLogger(cfg.Log)
 	st, snaps, err := openDisk(cfg, log)
 	if err != nil {
 		return err
@@ -146,7 +146,7 @@ func openDisk(cfg Config, log hclog.Logger) (*store, raft.SnapshotStore, error) 
 	return newStore(d), snapshots{files, d}, nil
 }
 
-func engineConfig(cfg Config, log hclog.Logger, notify chan<- bool) *raft.Config {
+func raftConfig(cfg Config, log hclog.Logger, notify chan<- bool) *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(cfg.Node)
 	c.HeartbeatTimeout, c.ElectionTimeout = cfg.Tuning.Heartbeat, cfg.Tuning.Election
@@ -188,11 +188,11 @@ func open(cfg Config) (*Node, error) {
 		return nil, fmt.Errorf("%w: listen is empty, want host and port for a cluster of %d", ErrConfig, len(cfg.Peers))
 	}
 	if cfg.disk == nil {
-		if err := ours(cfg); err != nil {
+		if err := checkIdentity(cfg); err != nil {
 			return nil, err
 		}
 	}
-	log := engineLog(cfg.Log)
+	log := raftLogger(cfg.Log)
 	st, snaps, err := openDisk(cfg, log)
 	if err != nil {
 		return nil, err
@@ -205,7 +205,7 @@ func open(cfg Config) (*Node, error) {
 }
 
 // checkIdentity returns an error unless the data directory belongs to this node.
-func ours(cfg Config) error {
+func checkIdentity(cfg Config) error {
 	id, err := readIdentity(cfg.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w: %s has no identity file", ErrNotFounded, cfg.Dir)
@@ -213,7 +213,7 @@ func ours(cfg Config) error {
 	if err != nil {
 		return err
 	}
-	return id.is(cfg.Cluster, cfg.Node)
+	return id.check(cfg.Cluster, cfg.Node)
 }
 
 func start(cfg Config, st *store, snaps raft.SnapshotStore, log hclog.Logger) (*Node, error) {
@@ -224,32 +224,32 @@ func start(cfg Config, st *store, snaps raft.SnapshotStore, log hclog.Logger) (*
 	if !founded {
 		return nil, fmt.Errorf("%w: %s has no log; it was lost or initialization was interrupted", ErrNotFounded, cfg.Dir)
 	}
-	n := &Node{cfg: cfg, store: st, notify: make(chan bool, notices), failed: make(chan struct{})}
+	n := &Node{cfg: cfg, store: st, notify: make(chan bool, notifyBuffer), failed: make(chan struct{})}
 	n.watchdog = watchdog{slow: cfg.Tuning.DiskSlow, hung: cfg.Tuning.DiskHung}
-	n.vacancy = vacancy{after: 3 * cfg.Tuning.Election, pause: cfg.Tuning.DiskSlow}
-	n.duty = duty{aside: n.aside, ended: make(chan error, 1)}
+	n.leaderless = leaderlessTimer{after: 3 * cfg.Tuning.Election, pause: cfg.Tuning.DiskSlow}
+	n.task = leaderTask{spawn: n.spawn, ended: make(chan error, 1)}
 	if cfg.Duty != nil {
-		n.duty.work = n.serve
+		n.task.work = n.serve
 	}
 	n.fsm = &fsm{machine: cfg.Machine, fatal: n.fatal, restored: n.resetLastLog}
 	st.fatal, st.fault, st.instant, st.events = n.fatal, cfg.fault, cfg.Instant, cfg.Events
-	n.line = &line{id: cfg.Node, health: &health{instant: cfg.Instant}}
-	if n.line.transport, err = openTransport(cfg, log); err != nil {
+	n.transport = &guardedTransport{id: cfg.Node, health: &health{instant: cfg.Instant}}
+	if n.transport.transport, err = openTransport(cfg, log); err != nil {
 		return nil, err
 	}
-	if err := n.elect(snaps, log); err != nil {
-		return nil, errors.Join(fmt.Errorf("start: %w", err), n.line.Close())
+	if err := n.startRaft(snaps, log); err != nil {
+		return nil, errors.Join(fmt.Errorf("start: %w", err), n.transport.Close())
 	}
 	return n, nil
 }
 
 // startRaft starts Raft and registers the leadership observer.
-func (n *Node) elect(snaps raft.SnapshotStore, log hclog.Logger) (err error) {
-	if n.raft, err = raft.NewRaft(engineConfig(n.cfg, log, n.notify), n.fsm, n.store, n.store, snaps, n.line); err != nil {
-		return errors.Join(err, n.why) // Raft's error omits the cause. No other goroutine can set fatalErr yet.
+func (n *Node) startRaft(snaps raft.SnapshotStore, log hclog.Logger) (err error) {
+	if n.raft, err = raft.NewRaft(raftConfig(n.cfg, log, n.notify), n.fsm, n.store, n.store, snaps, n.transport); err != nil {
+		return errors.Join(err, n.fatalErr) // Raft's error omits the cause. No other goroutine can set fatalErr yet.
 	}
-	n.line.engine.Store(n.raft)
-	n.raft.RegisterObserver(raft.NewObserver(nil, false, n.office.watch))
+	n.transport.engine.Store(n.raft)
+	n.raft.RegisterObserver(raft.NewObserver(nil, false, n.leadership.observe))
 	if n.raft.State() == raft.Leader || len(n.notify) > 0 {
 		// The first election takes at least one heartbeat timeout, so only a long pause gets here.
 		return errors.Join(errors.New("the process was paused during startup and missed a leader election; restart it"), n.raft.Shutdown().Error())
@@ -260,7 +260,7 @@ func (n *Node) elect(snaps raft.SnapshotStore, log hclog.Logger) (err error) {
 // fatal records the first fatal error and makes Run return.
 func (n *Node) fatal(err error) {
 	n.once.Do(func() {
-		n.why = err
+		n.fatalErr = err
 		close(n.failed)
 		if n.cfg.Events.Fatal != nil {
 			n.cfg.Events.Fatal(err)
@@ -277,38 +277,38 @@ func (n *Node) Run(ctx context.Context) error {
 	defer stop()
 	err := n.loop(ctx)
 	if n.hung.Load() {
-		return errors.Join(err, n.line.Close())
+		return errors.Join(err, n.transport.Close())
 	}
 	stop()
-	return errors.Join(err, n.duty.end(), n.Close())
+	return errors.Join(err, n.task.end(), n.Close())
 }
 
 func (n *Node) loop(ctx context.Context) error {
-	every := n.cfg.Tuning.DiskSlow / looks
+	every := n.cfg.Tuning.DiskSlow / pollsPerTimeout
 	look := after(ctx, every)
-	defer func() { look.off() }()
+	defer func() { look.cancel() }()
 	for {
 		select {
 		case leading := <-n.notify:
-			l := n.office.told(leading)
+			l := n.leadership.resolve(leading)
 			if n.cfg.OnLeadership != nil {
 				n.cfg.OnLeadership(l)
 			}
-			n.duty.told(ctx, l)
-		case err := <-n.duty.ended:
+			n.task.onLeadership(ctx, l)
+		case err := <-n.task.ended:
 			if err != nil {
 				n.fatal(err)
 			}
-			n.duty.over(ctx)
+			n.task.onExit(ctx)
 		case <-n.failed:
-			return n.why
+			return n.fatalErr
 		case <-look.Done():
 			if ctx.Err() != nil {
 				return nil
 			}
-			n.watch()
-			n.missLeader()
-			look.off()
+			n.checkDisk()
+			n.checkLeader()
+			look.cancel()
 			look = after(ctx, every)
 		}
 	}
@@ -321,11 +321,11 @@ func (n *Node) Close() error {
 		n.gate.Lock()
 		n.closed.Store(true)
 		n.gate.Unlock()
-		n.abdicate()
+		n.stepDown()
 		// Raft drops pending futures at shutdown, so wait for them first. Without a quorum they
 		// fail when the leader lease expires.
 		answered := make(chan struct{})
-		n.aside(func() { n.waiting.Wait(); close(answered) })
+		n.spawn(func() { n.waiting.Wait(); close(answered) })
 		n.discard(answered)
 		n.ended = errors.Join(n.raft.Shutdown().Error(), n.store.close())
 	})
@@ -344,7 +344,7 @@ func (n *Node) discard(done <-chan struct{}) {
 }
 
 // spawn is the only place where this package starts a goroutine.
-func (*Node) aside(f func()) { go f() }
+func (*Node) spawn(f func()) { go f() }
 
 // Propose replicates cmd, waits until it is committed and applied locally, and returns its log
 // index. The caller must not modify cmd afterwards.
@@ -360,7 +360,7 @@ func (n *Node) Propose(ctx context.Context, cmd []byte) (index uint64, err error
 		return 0, fmt.Errorf("%w: %w", ErrNotAppended, ctx.Err())
 	}
 	var at uint64 // Separate from index, because it may be written after Propose returns.
-	err = n.ask(ctx, func() error {
+	err = n.await(ctx, func() error {
 		f := n.raft.Apply(cmd, n.cfg.Tuning.Enqueue)
 		if err := f.Error(); err != nil {
 			return err
@@ -381,7 +381,7 @@ func (n *Node) Propose(ctx context.Context, cmd []byte) (index uint64, err error
 // its index.
 func (n *Node) barrier(ctx context.Context) (uint64, error) {
 	var at uint64
-	err := n.ask(ctx, func() error {
+	err := n.await(ctx, func() error {
 		f := n.raft.Barrier(n.cfg.Tuning.Enqueue)
 		if err := f.Error(); err != nil {
 			return err
@@ -401,7 +401,7 @@ func (n *Node) barrier(ctx context.Context) (uint64, error) {
 
 // await runs do in a goroutine and waits for it or for ctx. Variables that do sets may be read only
 // if the result is nil.
-func (n *Node) ask(ctx context.Context, do func() error) error {
+func (n *Node) await(ctx context.Context, do func() error) error {
 	n.gate.RLock()
 	if n.closed.Load() {
 		n.gate.RUnlock()
@@ -411,13 +411,13 @@ func (n *Node) ask(ctx context.Context, do func() error) error {
 	n.gate.RUnlock()
 	done := make(chan error, 1)
 	// Raft futures do not accept a context. Close waits for this goroutine.
-	n.aside(func() {
+	n.spawn(func() {
 		defer n.waiting.Done()
 		done <- do()
 	})
 	select {
 	case err := <-done:
-		return n.fate(err)
+		return n.classify(err)
 	case <-ctx.Done():
 		return fmt.Errorf("%w: %w", ErrFateUnknown, ctx.Err())
 	}
@@ -425,7 +425,7 @@ func (n *Node) ask(ctx context.Context, do func() error) error {
 
 // classify maps errors that Raft returns before appending to ErrNotAppended, and all others to
 // ErrFateUnknown.
-func (n *Node) fate(err error) error {
+func (n *Node) classify(err error) error {
 	switch {
 	case err == nil:
 		return nil
@@ -456,7 +456,7 @@ func (n *Node) Addr() string {
 	if n.cfg.Listen == "" && n.cfg.Wire == nil {
 		return ""
 	}
-	return string(n.line.transport.LocalAddr())
+	return string(n.transport.transport.LocalAddr())
 }
 
 // StoreAge returns how long the current disk write has been in progress, or 0 if there is none. now

@@ -26,11 +26,11 @@ type Recovered struct {
 //
 // Stop all excluded nodes first, or they may elect a leader of their own. Their IDs can never be
 // reused.
-func Recover(cfg Config, distrust func() error) (Recovered, error) {
+func Recover(cfg Config, invalidate func() error) (Recovered, error) {
 	if err := cfg.Validate(); err != nil {
 		return Recovered{}, err
 	}
-	if cfg.Machine == nil || distrust == nil {
+	if cfg.Machine == nil || invalidate == nil {
 		return Recovered{}, fmt.Errorf("%w: Recover requires a Machine and an invalidate function", ErrConfig)
 	}
 	servers, err := servers(cfg)
@@ -38,32 +38,32 @@ func Recover(cfg Config, distrust func() error) (Recovered, error) {
 		return Recovered{}, err
 	}
 	if cfg.disk == nil {
-		if err := ours(cfg); err != nil {
+		if err := checkIdentity(cfg); err != nil {
 			return Recovered{}, err
 		}
 	}
-	log := engineLog(cfg.Log)
+	log := raftLogger(cfg.Log)
 	st, snaps, err := openDisk(cfg, log)
 	if err != nil {
 		return Recovered{}, err
 	}
-	r := &recovery{log: st, snaps: snaps, members: raft.Configuration{Servers: servers}, distrust: distrust}
+	r := &recovery{log: st, snaps: snaps, members: raft.Configuration{Servers: servers}, invalidate: invalidate}
 	err = errors.Join(r.force(cfg, log), st.close())
 	return r.found, err
 }
 
 // forcedIndex is the placeholder log index that Raft assigns to a forced membership.
-const forced = 1
+const forcedIndex = 1
 
 // recovery is the FSM used by Recover. Raft replays only commands to it, so it reads the membership
 // entries from the log itself.
 type recovery struct {
 	*fsm
-	log      *store
-	snaps    raft.SnapshotStore
-	members  raft.Configuration
-	distrust func() error
-	found    Recovered
+	log        *store
+	snaps      raft.SnapshotStore
+	members    raft.Configuration
+	invalidate func() error
+	found      Recovered
 }
 
 func (r *recovery) force(cfg Config, log hclog.Logger) error {
@@ -73,7 +73,7 @@ func (r *recovery) force(cfg Config, log hclog.Logger) error {
 	var why error
 	r.fsm = &fsm{machine: cfg.Machine, fatal: func(err error) { why = errors.Join(why, err) }}
 	_, transport := raft.NewInmemTransport(raft.ServerAddress(cfg.Node))
-	err := raft.RecoverCluster(engineConfig(cfg, log, nil), r, r.log, r.log, r.snaps, transport, r.members)
+	err := raft.RecoverCluster(raftConfig(cfg, log, nil), r, r.log, r.log, r.snaps, transport, r.members)
 	if err = errors.Join(err, why, transport.Close()); err != nil {
 		return fmt.Errorf("recover %s: %w", cfg.Dir, err)
 	}
@@ -85,8 +85,8 @@ func (r *recovery) Snapshot() (raft.FSMSnapshot, error) {
 	if err := r.read(); err != nil {
 		return nil, err
 	}
-	r.roll.add(forced, r.members)
-	if err := r.distrust(); err != nil {
+	r.history.add(forcedIndex, r.members)
+	if err := r.invalidate(); err != nil {
 		r.fatal(err) // Raft does not wrap the error, so keep it for errors.Is.
 		return nil, err
 	}
@@ -118,7 +118,7 @@ func (r *recovery) read() error {
 		r.found.Index, r.found.Term = l.Index, l.Term
 		if l.Type == raft.LogConfiguration {
 			members := raft.DecodeConfiguration(l.Data)
-			r.roll.add(l.Index, members)
+			r.history.add(l.Index, members)
 			r.found.Old = peersOf(members)
 		}
 	}

@@ -23,9 +23,7 @@ func retryRefused(send func() error, wanted func() bool) error {
 		if !errors.Is(err, syscall.ECONNREFUSED) || !wanted() {
 			break
 		}
-		pause, cancel := context.WithTimeout(context.Background(), redialEvery)
-		<-pause.Done()
-		cancel()
+		pause(context.Background(), redialEvery)
 		if wanted() {
 			err = send()
 		}

@@ -125,7 +125,7 @@ func verifySnapshots(dir string, st *markedLog, log hclog.Logger) error {
 	if first > snap+1 {
 		return fmt.Errorf("%w: the log begins at entry %d, but the newest snapshot ends at %d", ErrCorrupt, first, snap)
 	}
-	return st.reach(snap)
+	return st.verifyMark(snap)
 }
 
 // dropCovered deletes a log that ends before the newest snapshot. A crash just after installing a

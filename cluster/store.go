@@ -16,7 +16,7 @@ const termKey = "CurrentTerm"
 
 // deleteCall names log truncation, which can run concurrently with other writes. The watchdog does
 // not time it; an append that it blocks is timed anyway.
-const deletes = "delete"
+const deleteCall = "delete"
 
 // store implements raft.LogStore and raft.StableStore. It rejects all writes after the first
 // failure, times the current write and checksums the stable values.
@@ -65,7 +65,7 @@ func (s *store) do(call string, write func() error) error {
 	if err := s.failed(); err != nil {
 		return err
 	}
-	if s.instant != nil && call != deletes {
+	if s.instant != nil && call != deleteCall {
 		s.since.Store(max(1, s.instant()))
 		defer s.since.Store(0)
 	}
@@ -125,7 +125,7 @@ func (s *store) DeleteRange(from, to uint64) error {
 	if s.isReset(from) {
 		return nil
 	}
-	return s.do(deletes, func() error { return s.disk.DeleteRange(from, to) })
+	return s.do(deleteCall, func() error { return s.disk.DeleteRange(from, to) })
 }
 
 // IsMonotonic implements raft.MonotonicLogStore: the log must not have gaps.

@@ -9,7 +9,7 @@ import (
 
 func openTestStore(t *testing.T, dir string) *store {
 	t.Helper()
-	d, err := openLog(dir, 64<<10, engineLog(nil))
+	d, err := openLog(dir, 64<<10, raftLogger(nil))
 	if err != nil {
 		t.Fatalf("openLog() error = %v", err)
 	}

@@ -23,7 +23,7 @@ func TestWatchdogAccusesTheDiskAndNotItsOwnSleep(t *testing.T) {
 	for name, looks := range tests {
 		w := watchdog{slow: 400 * ms, hung: 2000 * ms}
 		for i, l := range looks {
-			if got := w.look(int64(l.at), l.age); got != l.want {
+			if got := w.poll(int64(l.at), l.age); got != l.want {
 				t.Errorf("%s: look %d = %d, want %d", name, i, got, l.want)
 			}
 		}

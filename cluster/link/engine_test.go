@@ -80,7 +80,7 @@ type ups struct {
 func (u ups) Enabled(context.Context, slog.Level) bool { return true }
 
 func (u ups) Handle(_ context.Context, r slog.Record) error {
-	if r.Message == "a node can be asked" {
+	if r.Message == "peer connected" {
 		u.up <- struct{}{}
 	}
 	return nil

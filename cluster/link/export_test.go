@@ -24,7 +24,7 @@ func Write(b []byte, number uint32, m Message) ([]byte, error) {
 
 // Reader reads frames.
 func Reader(r io.Reader) func() (uint32, Message, error) {
-	f := frames{from: r}
+	f := frameReader{from: r}
 	return func() (uint32, Message, error) {
 		got, err := f.next()
 		return got.number, got.message, err

@@ -9,7 +9,7 @@ import (
 // Field size limits in bytes: maxName for IDs, addresses and keys, and maxText for free text.
 const (
 	maxName = 256
-	maxWord = 1 << 10
+	maxText = 1 << 10
 )
 
 var errShort = errors.New("message is truncated")
@@ -72,7 +72,7 @@ func signed[T ~int64](f *fields, v *T) {
 	*v = T(u)
 }
 
-func (f *fields) truth(v *bool) {
+func (f *fields) boolean(v *bool) {
 	var b uint8
 	if *v {
 		b = 1

@@ -60,14 +60,14 @@ func sumOf(b []byte) uint32 {
 }
 
 // frameReader reads frames from a stream. Returned messages do not alias its buffer.
-type frames struct {
+type frameReader struct {
 	from io.Reader
 	buf  []byte
 }
 
 // next reads one frame. It returns errFrame for invalid data, io.EOF at a frame boundary,
 // io.ErrUnexpectedEOF inside a frame, or another read error.
-func (r *frames) next() (frame, error) {
+func (r *frameReader) next() (frame, error) {
 	var head [headSize]byte
 	if _, err := io.ReadFull(r.from, head[:]); err != nil {
 		return frame{}, err

@@ -7,9 +7,9 @@ import (
 
 // The send queue's lanes, highest priority first.
 const (
-	tripLane = mailbox.Control
-	syncLane = mailbox.Commands
-	restLane = mailbox.Data
+	tripLane     = mailbox.Control
+	proposalLane = mailbox.Commands
+	defaultLane  = mailbox.Data
 )
 
 // layout holds the name, priority lane and codec of one message kind.
@@ -35,21 +35,21 @@ func of[T Message, P listed[T]](name string, lane mailbox.Lane) layout {
 }
 
 var layouts = [kindsEnd]layout{
-	kindHello:       of[Hello]("hello", restLane),
-	kindHelloAck:    of[HelloAck]("hello_ack", restLane),
-	kindRefused:     of[Refused]("refused", syncLane),
-	kindPropose:     of[Propose]("propose", syncLane),
-	kindIndex:       of[Index]("index", syncLane),
-	kindNotLeader:   of[NotLeader]("not_leader", syncLane),
-	kindFateUnknown: of[FateUnknown]("fate_unknown", syncLane),
+	kindHello:       of[Hello]("hello", defaultLane),
+	kindHelloAck:    of[HelloAck]("hello_ack", defaultLane),
+	kindRefused:     of[Refused]("refused", proposalLane),
+	kindPropose:     of[Propose]("propose", proposalLane),
+	kindIndex:       of[Index]("index", proposalLane),
+	kindNotLeader:   of[NotLeader]("not_leader", proposalLane),
+	kindFateUnknown: of[FateUnknown]("fate_unknown", proposalLane),
 	kindTrip:        of[Trip]("trip", tripLane),
 	kindTripAck:     of[TripAck]("trip_ack", tripLane),
 	kindTripQuery:   of[TripQuery]("trip_query", tripLane),
-	kindBeacon:      of[Beacon]("beacon", restLane),
-	kindJoin:        of[Join]("join", restLane),
-	kindLeave:       of[Leave]("leave", restLane),
-	kindStep:        of[Step]("step", restLane),
-	kindAlive:       of[alive]("alive", restLane),
+	kindBeacon:      of[Beacon]("beacon", defaultLane),
+	kindJoin:        of[Join]("join", defaultLane),
+	kindLeave:       of[Leave]("leave", defaultLane),
+	kindStep:        of[Step]("step", defaultLane),
+	kindAlive:       of[alive]("alive", defaultLane),
 }
 
 func (m *Hello) list(f *fields) {
@@ -65,7 +65,7 @@ func (m *HelloAck) list(f *fields) { (*Hello)(m).list(f) }
 
 func (m *Refused) list(f *fields) {
 	f.text(&m.Code, maxName)
-	f.text(&m.Why, maxWord)
+	f.text(&m.Why, maxText)
 }
 
 func (m *Propose) list(f *fields) {
@@ -80,24 +80,24 @@ func (m *Index) list(f *fields) {
 }
 
 func (m *NotLeader) list(f *fields)   { f.text(&m.Leader, maxName) }
-func (m *FateUnknown) list(f *fields) { f.text(&m.Why, maxWord) }
+func (m *FateUnknown) list(f *fields) { f.text(&m.Why, maxText) }
 
 func (m *Trip) list(f *fields) {
 	f.text(&m.ID, maxName)
-	f.text(&m.Scope, maxWord)
+	f.text(&m.Scope, maxText)
 	f.u8(&m.Mode)
-	f.text(&m.By, maxWord)
-	f.text(&m.Reason, maxWord)
+	f.text(&m.By, maxText)
+	f.text(&m.Reason, maxText)
 	f.text(&m.Origin, maxName)
 	signed(f, &m.At)
-	f.truth(&m.Relayed)
+	f.boolean(&m.Relayed)
 }
 
 func (m *TripAck) list(f *fields) {
 	f.text(&m.ID, maxName)
 	f.u8(&m.State)
 	f.u64(&m.LiveOrders)
-	f.truth(&m.Drained)
+	f.boolean(&m.Drained)
 	signed(f, &m.At)
 }
 

@@ -39,7 +39,7 @@ type Config struct {
 	Listen string
 	// Files names this node's TLS certificate, key and trusted CAs. The zero value disables TLS, in
 	// which case all addresses must be loopback addresses.
-	Files certs.Files
+	Files TLSFiles
 	// Members returns the current members and may include this node. It is called concurrently, for
 	// each new connection and once a second, and must not block. The returned slice must not be
 	// modified afterwards.
@@ -96,7 +96,7 @@ type Handler interface {
 var nameShape = regexp.MustCompile(`^[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*$`)
 
 // validName reports whether name has at most 64 bytes and can appear in a URI without escaping.
-func wellNamed(name string) bool { return len(name) <= 64 && nameShape.MatchString(name) }
+func validName(name string) bool { return len(name) <= 64 && nameShape.MatchString(name) }
 
 // Validate reports all invalid settings in one error, which wraps ErrConfig.
 func (c Config) Validate() error {
@@ -104,7 +104,7 @@ func (c Config) Validate() error {
 	wrong := func(format string, args ...any) {
 		errs = append(errs, fmt.Errorf("%w: %s", ErrConfig, fmt.Sprintf(format, args...)))
 	}
-	if !wellNamed(c.Cluster) || !wellNamed(c.Node) {
+	if !validName(c.Cluster) || !validName(c.Node) {
 		wrong("cluster = %q, node = %q; each must be 1 to 64 letters, digits, dots, dashes or underscores", c.Cluster, c.Node)
 	}
 	if c.Members == nil || c.Handler == nil {
@@ -112,7 +112,7 @@ func (c Config) Validate() error {
 		return errors.Join(errs...)
 	}
 	f := c.Files
-	if f != (certs.Files{}) {
+	if f != (TLSFiles{}) {
 		if f.Cert == "" || f.Key == "" || f.CA == "" {
 			wrong("certificate = %q, key = %q, CA = %q, want all or none", f.Cert, f.Key, f.CA)
 		}
@@ -140,26 +140,26 @@ func loopback(addr string) bool {
 
 // Link is a node's endpoint for cluster traffic. It is safe for concurrent use.
 type Link struct {
-	cfg       Config
-	log       *slog.Logger
-	papers    *certs.Papers // nil without TLS
-	listener  net.Listener
-	ctx       context.Context // cancelled when the link closes or fails
-	end       context.CancelFunc
-	crew      crew
-	counts    refusals
-	strangers chan struct{} // semaphore for unauthenticated connections
+	cfg        Config
+	log        *slog.Logger
+	certs      *certs.Papers // nil without TLS
+	listener   net.Listener
+	ctx        context.Context // cancelled when the link closes or fails
+	end        context.CancelFunc
+	group      goroutineGroup
+	counts     refusals
+	handshakes chan struct{} // semaphore for unauthenticated connections
 
 	mu      sync.Mutex
 	closed  bool
-	lines   map[*line]bool
-	ways    map[string]*way
-	hosted  map[string]*line // inbound message connections, by node
-	streams *Streams         // current Raft transport, or nil
+	conns   map[*connection]bool
+	dialers map[string]*dialer
+	inbound map[string]*connection // inbound message connections, by node
+	streams *Streams               // current Raft transport, or nil
 }
 
 // maxHandshakes is the maximum number of concurrent unauthenticated connections.
-const mostStrangers = 64
+const maxHandshakes = 64
 
 // Open validates cfg, loads the certificates and binds the port. It starts no goroutines. The
 // caller must then call Run or Close.
@@ -174,15 +174,15 @@ func Open(cfg Config) (*Link, error) {
 		cfg.Greet = func() Hello { return Hello{} }
 	}
 	l := &Link{
-		cfg: cfg, log: cfg.Log, strangers: make(chan struct{}, mostStrangers),
-		lines: map[*line]bool{}, ways: map[string]*way{}, hosted: map[string]*line{},
+		cfg: cfg, log: cfg.Log, handshakes: make(chan struct{}, maxHandshakes),
+		conns: map[*connection]bool{}, dialers: map[string]*dialer{}, inbound: map[string]*connection{},
 	}
 	if l.log == nil {
 		l.log = slog.New(slog.DiscardHandler)
 	}
 	var err error
-	if cfg.Files != (certs.Files{}) {
-		if l.papers, err = certs.Open(cfg.Files, now); err != nil {
+	if cfg.Files != (TLSFiles{}) {
+		if l.certs, err = certs.Open(cfg.Files, now); err != nil {
 			return nil, err
 		}
 	}
@@ -190,7 +190,7 @@ func Open(cfg Config) (*Link, error) {
 		return nil, fmt.Errorf("link: listen on %s: %w", cfg.Listen, err)
 	}
 	l.ctx, l.end = context.WithCancel(context.Background())
-	l.crew.failed = l.end
+	l.group.failed = l.end
 	return l, nil
 }
 
@@ -198,13 +198,13 @@ func Open(cfg Config) (*Link, error) {
 // returns nil. After an error, open a new Link. All goroutines have exited when Run returns. Call
 // it only once.
 func (l *Link) Run(ctx context.Context) error {
-	l.crew.start(l.accept)
-	if l.papers != nil {
-		l.crew.start(l.renew)
+	l.group.start(l.accept)
+	if l.certs != nil {
+		l.group.start(l.renew)
 	}
 	for ctx.Err() == nil && l.ctx.Err() == nil {
-		l.look()
-		pause(ctx, lookEvery, l.ctx.Done())
+		l.reconcile()
+		pause(ctx, pollInterval, l.ctx.Done())
 	}
 	return l.Close()
 }
@@ -214,8 +214,8 @@ func (l *Link) Run(ctx context.Context) error {
 func (l *Link) Close() error {
 	l.mu.Lock()
 	l.closed = true
-	open := make([]*line, 0, len(l.lines))
-	for ln := range l.lines {
+	open := make([]*connection, 0, len(l.conns))
+	for ln := range l.conns {
 		open = append(open, ln)
 	}
 	streams := l.streams
@@ -223,12 +223,12 @@ func (l *Link) Close() error {
 	l.end()
 	_ = l.listener.Close() // It may be closed already.
 	for _, ln := range open {
-		ln.cut(nil)
+		ln.abort(nil)
 	}
 	if streams != nil {
 		_ = streams.Close() // It never fails.
 	}
-	return l.crew.dismiss()
+	return l.group.wait()
 }
 
 // Addr returns the address to which the link is bound.
@@ -240,24 +240,24 @@ func (l *Link) Refusals() Refusals { return l.counts.read() }
 // DaysLeft returns the number of whole days until the node's certificate expires, negative if it
 // has expired. ok is false without TLS.
 func (l *Link) DaysLeft() (days int, ok bool) {
-	if l.papers == nil {
+	if l.certs == nil {
 		return 0, false
 	}
-	return l.papers.DaysLeft(), true
+	return l.certs.DaysLeft(), true
 }
 
 // renew reloads the certificates once a second. It has its own goroutine, so a hung disk blocks
 // nothing else.
 func (l *Link) renew() {
-	_ = l.papers.Keep(l.ctx, func(ctx context.Context) error { // Keep returns only when the link closes.
-		pause(ctx, lookEvery, nil)
+	_ = l.certs.Keep(l.ctx, func(ctx context.Context) error { // Keep returns only when the link closes.
+		pause(ctx, pollInterval, nil)
 		return ctx.Err()
 	}, l.log)
 }
 
 // reconcile starts and stops dialers to match the membership, and closes connections that are no
 // longer authorized.
-func (l *Link) look() {
+func (l *Link) reconcile() {
 	members := l.cfg.Members()
 	byNode := make(map[string]Member, len(members))
 	for _, m := range members {
@@ -265,29 +265,29 @@ func (l *Link) look() {
 	}
 	delete(byNode, l.cfg.Node)
 	l.mu.Lock()
-	for node, w := range l.ways {
+	for node, w := range l.dialers {
 		if byNode[node] != w.to {
 			w.stop()
-			delete(l.ways, node)
+			delete(l.dialers, node)
 		}
 	}
 	for node, m := range byNode {
-		if l.ways[node] == nil && !l.closed {
-			w := newWay(l, m)
-			l.ways[node] = w
-			l.crew.start(w.run)
+		if l.dialers[node] == nil && !l.closed {
+			w := newDialer(l, m)
+			l.dialers[node] = w
+			l.group.start(w.run)
 		}
 	}
-	known := make(map[*line]string, len(l.lines))
-	for ln := range l.lines {
-		if !ln.met.IsZero() {
+	known := make(map[*connection]string, len(l.conns))
+	for ln := range l.conns {
+		if !ln.authenticated.IsZero() {
 			known[ln] = ln.node
 		}
 	}
 	l.mu.Unlock()
 	for ln, node := range known {
-		if r := l.judgeAgain(ln, node, members); r != nil {
-			ln.cut(r)
+		if r := l.revalidate(ln, node, members); r != nil {
+			ln.abort(r)
 		}
 	}
 }

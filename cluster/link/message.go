@@ -124,7 +124,7 @@ type Step struct {
 	Lag  uint64 // number of log entries that the node is behind
 }
 
-// keepalive is sent on an idle connection.
+// alive is the keepalive message sent on an idle connection.
 type alive struct{}
 
 func (Hello) kind() kind       { return kindHello }

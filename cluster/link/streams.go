@@ -10,21 +10,21 @@ import (
 )
 
 const (
-	mostStreams  = 64 // per peer with TLS, in total without
-	mostArriving = 16
+	maxStreams    = 64 // per peer with TLS, in total without
+	acceptBacklog = 16
 )
 
 // Streams carries Raft connections between members. It implements cluster.Wire.
 type Streams struct {
 	link    *Link
-	arrived chan *line
+	arrived chan *connection
 	over    atomic.Bool
 	end     chan struct{}
 }
 
 // Streams returns a new Raft transport and closes the previous one, if any.
 func (l *Link) Streams() *Streams {
-	s := &Streams{link: l, arrived: make(chan *line, mostArriving), end: make(chan struct{})}
+	s := &Streams{link: l, arrived: make(chan *connection, acceptBacklog), end: make(chan struct{})}
 	l.mu.Lock()
 	before := l.streams
 	l.streams = s
@@ -58,8 +58,8 @@ func (s *Streams) Dial(addr string, timeout time.Duration) (net.Conn, error) {
 	if i < 0 {
 		return nil, fmt.Errorf("link: no member has the address %s", addr)
 	}
-	if timeout <= 0 || timeout > greetWithin {
-		timeout = greetWithin
+	if timeout <= 0 || timeout > handshakeTimeout {
+		timeout = handshakeTimeout
 	}
 	ctx, cancel := context.WithTimeout(l.ctx, timeout)
 	defer cancel()
@@ -74,21 +74,21 @@ func (s *Streams) Dial(addr string, timeout time.Duration) (net.Conn, error) {
 		err = net.ErrClosed
 	}
 	if err != nil {
-		ln.cut(nil)
+		ln.abort(nil)
 		return nil, fmt.Errorf("link: %s: %w", members[i].Node, err)
 	}
 	return ln, nil
 }
 
 // dial connects to a member and authenticates it. ctx must have a deadline.
-func (l *Link) dial(ctx context.Context, to Member, s *Streams) (*line, error) {
-	reach, cancel := context.WithTimeout(ctx, reachWithin)
+func (l *Link) dial(ctx context.Context, to Member, s *Streams) (*connection, error) {
+	reach, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	socket, err := l.cfg.network.dial(reach, to.Addr)
 	if err != nil {
 		return nil, err
 	}
-	ln := l.enter(socket)
+	ln := l.track(socket)
 	if ln == nil {
 		return nil, net.ErrClosed
 	}
@@ -96,8 +96,8 @@ func (l *Link) dial(ctx context.Context, to Member, s *Streams) (*line, error) {
 	ln.stream = s
 	l.mu.Unlock()
 	until, _ := ctx.Deadline()
-	if why := l.meet(ln, to, until); why != nil {
-		ln.cut(why)
+	if why := l.authenticate(ln, to, until); why != nil {
+		ln.abort(why)
 		return nil, why
 	}
 	return ln, nil
@@ -117,15 +117,15 @@ func (s *Streams) Close() error {
 	if l.streams == s {
 		l.streams = nil
 	}
-	var open []*line
-	for ln := range l.lines {
+	var open []*connection
+	for ln := range l.conns {
 		if ln.stream == s {
 			open = append(open, ln)
 		}
 	}
 	l.mu.Unlock()
 	for _, ln := range open {
-		ln.cut(nil)
+		ln.abort(nil)
 	}
 	return nil
 }

@@ -17,25 +17,25 @@ func Name(clusterName, node string) string {
 }
 
 // peerCert is the certificate chain that a peer presented.
-type shown struct {
+type peerCert struct {
 	chain []*x509.Certificate
 	usage x509.ExtKeyUsage // required key usage: client or server
-	by    *certs.Set       // CAs against which the chain was last verified
+	roots *certs.Set       // CAs against which the chain was last verified
 }
 
 // verify validates the chain and returns the member that it identifies.
-func (s *shown) judge(members []Member, now time.Time) (Member, *Refusal) {
+func (s *peerCert) verify(members []Member, now time.Time) (Member, *Refusal) {
 	if len(s.chain) == 0 {
 		return Member{}, refuse(Missing, "no certificate")
 	}
-	if r := s.comes(now); r != nil {
+	if r := s.verifyChain(now); r != nil {
 		return Member{}, r
 	}
 	return s.member(members)
 }
 
 // member returns the member named by the certificate's URI.
-func (s *shown) member(members []Member) (Member, *Refusal) {
+func (s *peerCert) member(members []Member) (Member, *Refusal) {
 	uris := s.chain[0].URIs
 	if len(uris) != 1 {
 		return Member{}, refuse(Misnamed, "certificate has %d URIs, want exactly one node URI", len(uris))
@@ -49,12 +49,12 @@ func (s *shown) member(members []Member) (Member, *Refusal) {
 }
 
 // verifyChain checks the chain against the trusted CAs at the given time.
-func (s *shown) comes(now time.Time) *Refusal {
+func (s *peerCert) verifyChain(now time.Time) *Refusal {
 	leaf, between := s.chain[0], x509.NewCertPool()
 	for _, c := range s.chain[1:] {
 		between.AddCert(c)
 	}
-	_, err := leaf.Verify(x509.VerifyOptions{Roots: s.by.Authorities, Intermediates: between, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{s.usage}})
+	_, err := leaf.Verify(x509.VerifyOptions{Roots: s.roots.Authorities, Intermediates: between, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{s.usage}})
 	if err == nil {
 		return nil
 	}
@@ -66,9 +66,9 @@ func (s *shown) comes(now time.Time) *Refusal {
 
 // tlsConfig returns the TLS settings for either side of a connection. Session resumption is
 // disabled so that verify checks every connection.
-func (l *Link) speaking(set *certs.Set, verify func([]*x509.Certificate) error) *tls.Config {
+func (l *Link) tlsConfig(set *certs.Set, verify func([]*x509.Certificate) error) *tls.Config {
 	return &tls.Config{
-		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{set.Own}, SessionTicketsDisabled: true, Time: l.papers.Now,
+		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{set.Own}, SessionTicketsDisabled: true, Time: l.certs.Now,
 		ClientAuth:         tls.RequestClientCert, // verify rejects a missing certificate, so the reason can be counted.
 		InsecureSkipVerify: true,                  //nolint:gosec // verify checks the chain and the node URI instead of a host name
 		VerifyConnection:   func(s tls.ConnectionState) error { return verify(s.PeerCertificates) },

@@ -15,6 +15,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/failshut/failshut/internal/atomicfile"
 )
 
 // Certificate lifetimes. The CA lasts much longer because replacing it affects every node.
@@ -24,7 +26,7 @@ const (
 )
 
 // clockSkew is how far certificates are backdated, to allow for slow clocks.
-const early = time.Hour
+const clockSkew = time.Hour
 
 // Authority is a cluster's certificate authority (CA). Its key can issue a certificate for any
 // member, so keep it off the nodes.
@@ -40,7 +42,7 @@ func OpenAuthority(dir, name string, now time.Time) (*Authority, error) {
 	_, noCert := os.Stat(files.Cert)
 	_, noKey := os.Stat(files.Key)
 	if errors.Is(noCert, fs.ErrNotExist) && errors.Is(noKey, fs.ErrNotExist) {
-		if err := found(files, name, now); err != nil {
+		if err := createCA(files, name, now); err != nil {
 			return nil, err
 		}
 	}
@@ -55,9 +57,9 @@ func OpenAuthority(dir, name string, now time.Time) (*Authority, error) {
 	return &Authority{pair.Leaf, key, files.Cert}, nil
 }
 
-func found(files Files, name string, now time.Time) error {
+func createCA(files Files, name string, now time.Time) error {
 	cert := &x509.Certificate{
-		Subject: pkix.Name{CommonName: name}, NotBefore: now.Add(-early), NotAfter: now.AddDate(authorityYears, 0, 0),
+		Subject: pkix.Name{CommonName: name}, NotBefore: now.Add(-clockSkew), NotAfter: now.AddDate(authorityYears, 0, 0),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
 	}
 	return sign(files, cert, cert, nil)
@@ -75,22 +77,22 @@ func (a *Authority) Issue(dir, file string, name *url.URL, now time.Time) (Files
 		until = a.cert.NotAfter
 	}
 	return files, sign(files, &x509.Certificate{
-		Subject: pkix.Name{CommonName: file}, URIs: []*url.URL{name}, NotBefore: now.Add(-early), NotAfter: until,
+		Subject: pkix.Name{CommonName: file}, URIs: []*url.URL{name}, NotBefore: now.Add(-clockSkew), NotAfter: until,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}, a.cert, a.key)
 }
 
 // sign generates a key and writes it with its certificate, which is self-signed if the signer is
 // nil.
-func sign(files Files, cert, by *x509.Certificate, with crypto.Signer) error {
+func sign(files Files, cert, parent *x509.Certificate, signer crypto.Signer) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return err
 	}
-	if with == nil {
-		with = key
+	if signer == nil {
+		signer = key
 	}
-	der, err := x509.CreateCertificate(rand.Reader, cert, by, &key.PublicKey, with) // This generates the serial number.
+	der, err := x509.CreateCertificate(rand.Reader, cert, parent, &key.PublicKey, signer) // This generates the serial number.
 	if err != nil {
 		return err
 	}
@@ -98,21 +100,13 @@ func sign(files Files, cert, by *x509.Certificate, with crypto.Signer) error {
 	if err != nil {
 		return err
 	}
-	if err := put(files.Key, "PRIVATE KEY", secret); err != nil { // Renew rejects the mismatched pair until both are written.
+	if err := writePEM(files.Key, "PRIVATE KEY", secret); err != nil { // Renew rejects the mismatched pair until both are written.
 		return err
 	}
-	return put(files.Cert, "CERTIFICATE", der)
+	return writePEM(files.Cert, "CERTIFICATE", der)
 }
 
 // writePEM atomically writes one PEM block to a file with mode 0600.
-func put(name, kind string, der []byte) error {
-	f, err := os.OpenFile(name+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	err = errors.Join(pem.Encode(f, &pem.Block{Type: kind, Bytes: der}), f.Sync(), f.Close())
-	if err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), name)
+func writePEM(name, kind string, der []byte) error {
+	return atomicfile.Write(name, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
 }

@@ -25,9 +25,9 @@ type Set struct {
 // Papers is a reloadable TLS certificate with its key and trusted CAs. Only Open and Renew read the
 // files. It is safe for concurrent use.
 type Papers struct {
-	files Files
-	now   func() time.Time
-	shown atomic.Pointer[Set]
+	files   Files
+	now     func() time.Time
+	current atomic.Pointer[Set]
 }
 
 // Open loads the files. It accepts an expired certificate, because a node without its admin API
@@ -38,12 +38,12 @@ func Open(files Files, now func() time.Time) (*Papers, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.shown.Store(first)
+	p.current.Store(first)
 	return p, nil
 }
 
 // Shown returns the certificates currently in use.
-func (p *Papers) Shown() *Set { return p.shown.Load() }
+func (p *Papers) Shown() *Set { return p.current.Load() }
 
 // Now returns the time used for validity checks.
 func (p *Papers) Now() time.Time { return p.now() }
@@ -55,20 +55,20 @@ func (p *Papers) Renew() (changed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	old := p.shown.Load()
+	old := p.current.Load()
 	if old.Authorities.Equal(next.Authorities) && slices.EqualFunc(old.Own.Certificate, next.Own.Certificate, bytes.Equal) {
 		return false, nil
 	}
-	if leaf := next.Own.Leaf; !p.holds(leaf) && p.holds(old.Own.Leaf) {
+	if leaf := next.Own.Leaf; !p.validNow(leaf) && p.validNow(old.Own.Leaf) {
 		return false, fmt.Errorf("%w: the certificate in %s is valid only from %s to %s", ErrPapers, p.files.Cert,
 			leaf.NotBefore.UTC().Format(time.DateTime), leaf.NotAfter.UTC().Format(time.DateTime))
 	}
-	p.shown.Store(next)
+	p.current.Store(next)
 	return true, nil
 }
 
 // validNow reports whether c is within its validity period.
-func (p *Papers) holds(c *x509.Certificate) bool {
+func (p *Papers) validNow(c *x509.Certificate) bool {
 	now := p.now()
 	return !now.Before(c.NotBefore) && !now.After(c.NotAfter)
 }
@@ -101,6 +101,6 @@ func (p *Papers) Keep(ctx context.Context, wait func(context.Context) error, log
 // DaysLeft returns the number of whole days until the certificate expires, negative if it has
 // expired.
 func (p *Papers) DaysLeft() int {
-	left := p.shown.Load().Own.Leaf.NotAfter.Sub(p.now())
+	left := p.current.Load().Own.Leaf.NotAfter.Sub(p.now())
 	return int(math.Floor(left.Hours() / 24))
 }

@@ -46,8 +46,8 @@ func TestPapersThatAreNoneAreRefusedByName(t *testing.T) {
 		"the key of another":            {certs.Files{Cert: good.Cert, Key: other.Key}, []string{good.Cert, other.Key, "does not match"}},
 		"a key that is torn":            {certs.Files{Cert: good.Cert, Key: torn}, []string{torn}},
 		"one for the other":             {certs.Files{Cert: good.Key, Key: good.Cert}, []string{good.Cert}},
-		"half of the authorities":       {certs.Files{Cert: good.Cert, Key: good.Key, CA: half}, []string{half, "2 certificates and 1 of them whole"}},
-		"a key among the authorities":   {certs.Files{Cert: good.Cert, Key: good.Key, CA: good.Key}, []string{good.Key, "no certificate"}},
+		"half of the authorities":       {certs.Files{Cert: good.Cert, Key: good.Key, CA: half}, []string{half, "2 certificates, of which 1 are complete"}},
+		"a key among the authorities":   {certs.Files{Cert: good.Cert, Key: good.Key, CA: good.Key}, []string{good.Key, "not a certificate"}},
 		"no authority among the others": {certs.Files{Cert: good.Cert, Key: good.Key, CA: put("empty", "", 0o600)}, []string{"0 certificates"}},
 	} {
 		t.Run(name, func(t *testing.T) {

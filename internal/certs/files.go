@@ -21,7 +21,7 @@ type Files struct {
 var ErrPapers = errors.New("invalid TLS certificate files")
 
 // maxFileSize is the size limit of a PEM file, in bytes.
-const longestPaper = 1 << 20
+const maxFileSize = 1 << 20
 
 func (f Files) read() (*Set, error) {
 	own, err := CertificateOf(f)
@@ -34,11 +34,11 @@ func (f Files) read() (*Set, error) {
 
 // CertificateOf loads a certificate and its key. Errors wrap ErrPapers.
 func CertificateOf(files Files) (tls.Certificate, error) {
-	cert, err := paperOf(files.Cert, 0)
+	cert, err := readFile(files.Cert, 0)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := paperOf(files.Key, 0o077)
+	key, err := readFile(files.Key, 0o077)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
@@ -55,7 +55,7 @@ func CertificateOf(files Files) (tls.Certificate, error) {
 // AuthoritiesOf loads all CA certificates in a file. A truncated certificate is an error, because
 // skipping it would lock out the peers that it signed. Errors wrap ErrPapers.
 func AuthoritiesOf(name string) (*x509.CertPool, error) {
-	read, err := paperOf(name, 0)
+	read, err := readFile(name, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -75,13 +75,13 @@ func AuthoritiesOf(name string) (*x509.CertPool, error) {
 }
 
 // readFile reads a regular file, rejecting it if any of the forbidden permission bits is set.
-func paperOf(name string, forbidden os.FileMode) ([]byte, error) {
+func readFile(name string, forbidden os.FileMode) ([]byte, error) {
 	info, err := os.Stat(name)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("%w: %w", ErrPapers, err)
-	case !info.Mode().IsRegular() || info.Size() > longestPaper:
-		return nil, fmt.Errorf("%w: %s has mode %s and %d bytes, want a regular file of at most %d bytes", ErrPapers, name, info.Mode(), info.Size(), longestPaper)
+	case !info.Mode().IsRegular() || info.Size() > maxFileSize:
+		return nil, fmt.Errorf("%w: %s has mode %s and %d bytes, want a regular file of at most %d bytes", ErrPapers, name, info.Mode(), info.Size(), maxFileSize)
 	case info.Mode().Perm()&forbidden != 0:
 		return nil, fmt.Errorf("%w: private key %s has mode %04o, want 0600 or stricter", ErrPapers, name, info.Mode().Perm())
 	}

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/atomicfile"
 	"github.com/failshut/failshut/internal/certs"
 )
 
@@ -28,14 +29,14 @@ type Authority struct {
 }
 
 // notBefore is the start of every test certificate's validity.
-var begun = time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
+var notBefore = time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // NewAuthority creates a self-signed CA.
 func NewAuthority(t testing.TB, name string) *Authority {
 	t.Helper()
 	a := &Authority{key: newKey(t), File: filepath.Join(t.TempDir(), "ca.pem")}
 	a.cert = &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, NotBefore: begun, NotAfter: begun.AddDate(100, 0, 0),
+		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, NotBefore: notBefore, NotAfter: notBefore.AddDate(100, 0, 0),
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
 	}
 	write(t, a.File, "CERTIFICATE", sign(t, a.cert, a.cert, a.key, a.key))
@@ -49,7 +50,7 @@ func (a *Authority) Issue(t testing.TB, until time.Time, change func(*x509.Certi
 	dir := t.TempDir()
 	files := certs.Files{Cert: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem"), CA: a.File}
 	cert := &x509.Certificate{
-		SerialNumber: big.NewInt(until.UnixNano()), Subject: pkix.Name{CommonName: "test"}, NotBefore: begun, NotAfter: until,
+		SerialNumber: big.NewInt(until.UnixNano()), Subject: pkix.Name{CommonName: "test"}, NotBefore: notBefore, NotAfter: until,
 		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, KeyUsage: x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
@@ -75,10 +76,7 @@ func Replace(t testing.TB, to, from certs.Files) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(f[0]+".new", b, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Rename(f[0]+".new", f[0]); err != nil {
+		if err := atomicfile.Write(f[0], b); err != nil {
 			t.Fatal(err)
 		}
 	}

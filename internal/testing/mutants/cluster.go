@@ -1,18 +1,18 @@
 package main
 
-// ofTheCluster are defects of the replicated log: of who leads, who votes, and what is on the disk.
+// ofTheCluster lists the defects injected into Raft leadership, membership and storage.
 var ofTheCluster = []mutant{
 	{
-		id: "M7", what: "a leader acts before it has applied what was acknowledged before its term",
-		file: "cluster/duty.go", judges: byCluster,
-		old: `	if err := n.settle(ctx, term); err != nil {
+		id: "M7", what: "a leader acts before applying the entries of earlier terms",
+		file: "cluster/leadertask.go", judges: byCluster,
+		old: `	if err := n.awaitTerm(ctx, term); err != nil {
 		return err
 	}
 `,
 		new: ``,
 	},
 	{
-		id: "M12", what: "of several changes of leadership the newest alone is heard, as from the engine's own channel",
+		id: "M12", what: "only the latest of several leadership changes is reported",
 		file: "cluster/node.go", judges: byCluster,
 		old: `		case leading := <-n.notify:
 `,
@@ -23,8 +23,8 @@ var ofTheCluster = []mutant{
 `,
 	},
 	{
-		id: "M13", what: "a write that failed is taken for one that is on the disk",
-		file: "cluster/store.go", judges: []string{"./cluster:Store|Disk"}, // the others wait for nodes that should have ended
+		id: "M13", what: "a failed write is treated as durable",
+		file: "cluster/store.go", judges: []string{"./cluster:Store|Disk"}, // other tests would hang waiting for the node to stop
 		old: `	if err != nil {
 		s.dead.Store(true)
 		err = fmt.Errorf("%w: %s: %w", ErrStore, call, err)
@@ -36,19 +36,19 @@ var ofTheCluster = []mutant{
 }`,
 	},
 	{
-		id: "M14", what: "an entry of the log is believed without its checksum",
+		id: "M14", what: "a log entry's checksum is not verified",
 		file: "cluster/codec.go", judges: byCluster,
 		old: `binary.LittleEndian.Uint32(b); got != want {`,
 		new: `binary.LittleEndian.Uint32(b); got != want && len(b) == 0 {`,
 	},
 	{
-		id: "M29", what: "members without a vote count where it is asked whether enough voters are left",
+		id: "M29", what: "non-voters count toward the quorum in a membership change",
 		file: "cluster/members.go", judges: byCluster,
 		old: `one.ID == id && !votes || one.ID != id && one.Role != Voter {`,
 		new: `one.ID == id && !votes {`,
 	},
 	{
-		id: "M30", what: "a node that was removed may come back under its name",
+		id: "M30", what: "a removed node can rejoin with its old ID",
 		file: "cluster/members.go", judges: byCluster,
 		old: `	case left:
 `,

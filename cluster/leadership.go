@@ -9,39 +9,39 @@ import (
 
 // leadershipTracker records the term of each election that this node wins. Raft's notification
 // channel carries no term, and the current term may have changed by the time Run reads it.
-type office struct {
-	mu    sync.Mutex
-	won   []uint64 // terms won that Run has not yet reported, oldest first
-	held  uint64   // term that Run last reported
-	reign atomic.Pointer[reign]
+type leadershipTracker struct {
+	mu      sync.Mutex
+	won     []uint64 // terms won that Run has not yet reported, oldest first
+	held    uint64   // term that Run last reported
+	current atomic.Pointer[leaderTerm]
 }
 
 // leaderTerm is one period of leadership. Its channel is closed when the period ends.
-type reign struct {
+type leaderTerm struct {
 	term uint64
 	over chan struct{}
 }
 
 // observe is called synchronously by Raft at each state change.
-func (o *office) watch(seen *raft.Observation) bool {
+func (o *leadershipTracker) observe(seen *raft.Observation) bool {
 	state, ok := seen.Data.(raft.RaftState)
 	if !ok {
 		return false
 	}
 	if state == raft.Leader {
-		r := &reign{term: seen.Raft.CurrentTerm(), over: make(chan struct{})}
-		o.reign.Store(r)
+		r := &leaderTerm{term: seen.Raft.CurrentTerm(), over: make(chan struct{})}
+		o.current.Store(r)
 		o.mu.Lock()
 		o.won = append(o.won, r.term) // Bounded, because Raft blocks when its notification channel is full.
 		o.mu.Unlock()
-	} else if r := o.reign.Swap(nil); r != nil {
+	} else if r := o.current.Swap(nil); r != nil {
 		close(r.over)
 	}
 	return false
 }
 
 // resolve adds the term to a Raft notification. Notifications alternate between true and false.
-func (o *office) told(leading bool) Leadership {
+func (o *leadershipTracker) resolve(leading bool) Leadership {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if leading {

@@ -39,7 +39,7 @@ func TestHeartbeatThatWouldChangeTheTermWaitsForTheEngine(t *testing.T) {
 			t.Fatal(err)
 		}
 		seen, handled := &beats{}, 0
-		l := &line{transport: seen}
+		l := &guardedTransport{transport: seen}
 		l.engine.Store(n.raft)
 		l.SetHeartbeatHandler(func(rpc raft.RPC) { handled++; rpc.Respond(&raft.AppendEntriesResponse{Success: true}, nil) })
 		beat := func(term uint64) bool {

@@ -38,7 +38,7 @@ func (l *Link) Send(to string, m Notice) error {
 		trip.By, trip.Reason = clip(trip.By), clip(trip.Reason)
 		m = trip
 	}
-	t, err := l.talkTo(to)
+	t, err := l.clientFor(to)
 	if err == nil {
 		err = t.send(frame{message: m}, nil)
 	}
@@ -52,11 +52,11 @@ func (l *Link) Send(to string, m Notice) error {
 // It never retries. After NotLeader, Refused or ErrNotSent, the error wraps cluster.ErrNotAppended.
 // Every other error wraps cluster.ErrFateUnknown.
 func (l *Link) Propose(ctx context.Context, to, key string, cmd []byte) (Index, error) {
-	m, err := l.ask(ctx, to, Propose{Sender: l.cfg.Node, Key: key, Command: cmd})
+	m, err := l.roundTrip(ctx, to, Propose{Sender: l.cfg.Node, Key: key, Command: cmd})
 	if index, ok := m.(Index); ok {
 		return index, nil
 	}
-	return Index{}, fateOf(m, err)
+	return Index{}, responseError(m, err)
 }
 
 // Join asks a member, normally the leader, to add a node. It returns the same errors as Propose.
@@ -71,15 +71,15 @@ func (l *Link) Leave(ctx context.Context, to string, m Leave) (Step, error) {
 }
 
 func (l *Link) change(ctx context.Context, to string, asked Message) (Step, error) {
-	m, err := l.ask(ctx, to, asked)
+	m, err := l.roundTrip(ctx, to, asked)
 	if step, ok := m.(Step); ok {
 		return step, nil
 	}
-	return Step{}, fateOf(m, err)
+	return Step{}, responseError(m, err)
 }
 
 // responseError converts a negative or missing response to an error.
-func fateOf(answer Message, err error) error {
+func responseError(answer Message, err error) error {
 	switch m := answer.(type) {
 	case nil:
 		if errors.Is(err, ErrNotSent) {
@@ -99,22 +99,22 @@ func fateOf(answer Message, err error) error {
 
 // roundTrip sends a request and waits for its response. It returns ErrNotSent only if the request
 // was definitely not written.
-func (l *Link) ask(ctx context.Context, to string, m Message) (Message, error) {
-	t, err := l.talkTo(to)
+func (l *Link) roundTrip(ctx context.Context, to string, m Message) (Message, error) {
+	t, err := l.clientFor(to)
 	if err == nil {
 		err = ctx.Err()
 	}
-	var q *question
+	var q *request
 	if err == nil {
-		q, err = t.ask(m)
+		q, err = t.submit(m)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s to %s: %w", ErrNotSent, m.kind(), to, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerWithin)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	select {
-	case a := <-q.answer:
+	case a := <-q.response:
 		return a, nil
 	case <-t.over:
 		err = errors.New("connection closed")
@@ -126,7 +126,7 @@ func (l *Link) ask(ctx context.Context, to string, m Message) (Message, error) {
 		return nil, fmt.Errorf("%w: %s to %s: %w", ErrNotSent, m.kind(), to, err)
 	}
 	select {
-	case a := <-q.answer: // The response arrived just as the wait ended.
+	case a := <-q.response: // The response arrived just as the wait ended.
 		return a, nil
 	default:
 		return nil, fmt.Errorf("no response to %s from %s: %w", m.kind(), to, err)
@@ -134,14 +134,14 @@ func (l *Link) ask(ctx context.Context, to string, m Message) (Message, error) {
 }
 
 // clientFor returns the open outbound connection to a member.
-func (l *Link) talkTo(node string) (*talk, error) {
+func (l *Link) clientFor(node string) (*client, error) {
 	l.mu.Lock()
-	w := l.ways[node]
+	w := l.dialers[node]
 	l.mu.Unlock()
 	if w == nil {
 		return nil, errors.New("unknown peer")
 	}
-	if t := w.talking(); t != nil {
+	if t := w.current(); t != nil {
 		return t, nil
 	}
 	return nil, errors.New("not connected")
@@ -150,8 +150,8 @@ func (l *Link) talkTo(node string) (*talk, error) {
 // Peers returns the connection status of the other members, sorted by name.
 func (l *Link) Peers() []Peer {
 	l.mu.Lock()
-	all := make([]Peer, 0, len(l.ways))
-	for _, w := range l.ways {
+	all := make([]Peer, 0, len(l.dialers))
+	for _, w := range l.dialers {
 		all = append(all, w.state())
 	}
 	l.mu.Unlock()

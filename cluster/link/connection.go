@@ -23,48 +23,48 @@ const (
 const kernelBuffer = 64 << 10
 
 // connection is a connection to or from a peer. Its reader or its writer aborts it on error.
-type line struct {
+type connection struct {
 	net.Conn // the socket, or TLS over it
 	socket   net.Conn
 	link     *Link
 	once     sync.Once
-	why      *Refusal // written once, before the socket is closed
+	refusal  *Refusal // written once, before the socket is closed
 
 	// Written with link.mu held.
-	met    time.Time // when the peer was authenticated; zero until then
-	node   string    // "" for an inbound Raft stream without TLS
-	shown  shown
-	stream *Streams // nil unless the connection carries Raft traffic
+	authenticated time.Time // when the peer was authenticated; zero until then
+	node          string    // "" for an inbound Raft stream without TLS
+	cert          peerCert
+	stream        *Streams // nil unless the connection carries Raft traffic
 }
 
 // track registers a new socket. If the link is closed, it closes the socket and returns nil.
-func (l *Link) enter(socket net.Conn) *line {
-	ln := &line{Conn: socket, socket: socket, link: l}
+func (l *Link) track(socket net.Conn) *connection {
+	ln := &connection{Conn: socket, socket: socket, link: l}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {
 		_ = socket.Close() // The socket is unused, so no data is lost.
 		return nil
 	}
-	l.lines[ln] = true
+	l.conns[ln] = true
 	return ln
 }
 
 // abort closes the socket immediately and reports the refusal, if not nil. Only the first call has
 // an effect.
-func (ln *line) cut(why *Refusal) {
+func (ln *connection) abort(why *Refusal) {
 	ln.once.Do(func() {
 		l := ln.link
 		l.mu.Lock()
 		node := ln.node
-		delete(l.lines, ln)
-		if l.hosted[node] == ln {
-			delete(l.hosted, node)
+		delete(l.conns, ln)
+		if l.inbound[node] == ln {
+			delete(l.inbound, node)
 		}
 		l.mu.Unlock()
 		if why != nil {
 			why.Addr, why.Node = ln.socket.RemoteAddr().String(), node
-			ln.why = why
+			ln.refusal = why
 			l.refused(why)
 		}
 		_ = ln.socket.Close() // Unsent data is discarded on purpose.
@@ -72,9 +72,9 @@ func (ln *line) cut(why *Refusal) {
 }
 
 // Close closes a Raft stream gracefully, notifying the peer.
-func (ln *line) Close() error {
+func (ln *connection) Close() error {
 	err := ln.Conn.Close()
-	ln.cut(nil)
+	ln.abort(nil)
 	return err
 }
 
@@ -87,35 +87,35 @@ func (l *Link) refused(why *Refusal) {
 
 // authenticate verifies that the peer is the dialed member or, if to is zero, any member. Without
 // TLS it only requires a loopback address. It leaves the deadline set.
-func (l *Link) meet(ln *line, to Member, until time.Time) *Refusal {
+func (l *Link) authenticate(ln *connection, to Member, until time.Time) *Refusal {
 	_ = ln.socket.SetDeadline(until) // If the socket is closed, the next I/O fails too.
-	who, seen := to, shown{}
-	if l.papers == nil {
+	who, seen := to, peerCert{}
+	if l.certs == nil {
 		if a, ok := ln.socket.RemoteAddr().(*net.TCPAddr); !ok || !a.IP.IsLoopback() {
 			return refuse(Abroad, "unencrypted connection with %s; TLS is required except on loopback", ln.socket.RemoteAddr())
 		}
 	} else {
 		var r *Refusal
-		if who, seen, r = l.shakeHands(ln, to); r != nil {
+		if who, seen, r = l.handshake(ln, to); r != nil {
 			return r
 		}
 	}
 	l.mu.Lock()
-	ln.met, ln.node, ln.shown = now(), who.Node, seen
+	ln.authenticated, ln.node, ln.cert = now(), who.Node, seen
 	l.mu.Unlock()
 	return nil
 }
 
 // handshake performs the TLS handshake and identifies the peer by its certificate.
-func (l *Link) shakeHands(ln *line, to Member) (who Member, seen shown, why *Refusal) {
-	set := l.papers.Shown()
-	seen = shown{usage: x509.ExtKeyUsageClientAuth, by: set}
+func (l *Link) handshake(ln *connection, to Member) (who Member, seen peerCert, why *Refusal) {
+	set := l.certs.Shown()
+	seen = peerCert{usage: x509.ExtKeyUsageClientAuth, roots: set}
 	if to != (Member{}) {
 		seen.usage = x509.ExtKeyUsageServerAuth
 	}
-	c := l.speaking(set, func(chain []*x509.Certificate) error {
+	c := l.tlsConfig(set, func(chain []*x509.Certificate) error {
 		seen.chain = chain
-		if who, why = seen.judge(l.cfg.Members(), l.papers.Now()); why != nil {
+		if who, why = seen.verify(l.cfg.Members(), l.certs.Now()); why != nil {
 			return why
 		}
 		if to != (Member{}) && who.Node != to.Node {
@@ -137,20 +137,20 @@ func (l *Link) shakeHands(ln *line, to Member) (who Member, seen shown, why *Ref
 
 // revalidate checks an established connection against the current members and CAs. It ignores
 // certificate expiry since the handshake. It must not be called concurrently.
-func (l *Link) judgeAgain(ln *line, node string, members []Member) *Refusal {
-	if l.papers == nil {
+func (l *Link) revalidate(ln *connection, node string, members []Member) *Refusal {
+	if l.certs == nil {
 		if node != "" && !slices.ContainsFunc(members, func(m Member) bool { return m.Node == node }) {
 			return refuse(Stranger, "%s is no longer a member", node)
 		}
 		return nil
 	}
-	if set := l.papers.Shown(); set != ln.shown.by {
-		ln.shown.by = set
-		if r := ln.shown.comes(ln.met); r != nil {
+	if set := l.certs.Shown(); set != ln.cert.roots {
+		ln.cert.roots = set
+		if r := ln.cert.verifyChain(ln.authenticated); r != nil {
 			return r
 		}
 	}
-	_, r := ln.shown.member(members)
+	_, r := ln.cert.member(members)
 	return r
 }
 
@@ -187,7 +187,7 @@ func sockets() network {
 }
 
 // limitBuffers sets the socket's send and receive buffers to kernelBuffer.
-func (ln *line) hurry() {
+func (ln *connection) limitBuffers() {
 	if c, ok := ln.socket.(*net.TCPConn); ok { // Best effort: larger buffers only add latency.
 		_ = c.SetWriteBuffer(kernelBuffer)
 		_ = c.SetReadBuffer(kernelBuffer)

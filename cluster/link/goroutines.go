@@ -11,17 +11,17 @@ import (
 var errPanic = errors.New("link: panic")
 
 // goroutineGroup starts and tracks all goroutines of a link and records their first failure.
-type crew struct {
+type goroutineGroup struct {
 	failed func() // called once, at the first failure
 
 	mu    sync.Mutex
 	ended bool
-	why   error
+	err   error
 	all   sync.WaitGroup
 }
 
 // start runs f in a new goroutine. It returns false if wait has been called.
-func (c *crew) start(f func()) bool {
+func (c *goroutineGroup) start(f func()) bool {
 	c.mu.Lock()
 	if c.ended {
 		c.mu.Unlock()
@@ -42,11 +42,11 @@ func (c *crew) start(f func()) bool {
 }
 
 // fail records err if it is the first failure.
-func (c *crew) fail(err error) {
+func (c *goroutineGroup) fail(err error) {
 	c.mu.Lock()
-	first := c.why == nil
+	first := c.err == nil
 	if first {
-		c.why = err
+		c.err = err
 	}
 	c.mu.Unlock()
 	if first {
@@ -56,12 +56,12 @@ func (c *crew) fail(err error) {
 
 // wait prevents new goroutines, waits for the running ones and returns the first failure. The
 // caller must unblock them first.
-func (c *crew) dismiss() error {
+func (c *goroutineGroup) wait() error {
 	c.mu.Lock()
 	c.ended = true
 	c.mu.Unlock()
 	c.all.Wait()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.why
+	return c.err
 }

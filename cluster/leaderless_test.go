@@ -21,9 +21,9 @@ func TestNobodyLeadsIsToldOnceAndNotByWhoSlept(t *testing.T) {
 		"slept, and told by it": {{1000 * ms, false, false}, {1300 * ms, false, false}, {1600 * ms, false, true}, {9000 * ms, false, false}, {9100 * ms, true, true}},
 	}
 	for name, looks := range tests {
-		v := vacancy{after: 600 * ms, pause: 400 * ms}
+		v := leaderlessTimer{after: 600 * ms, pause: 400 * ms}
 		for i, l := range looks {
-			if got := v.look(int64(l.at), l.led); got != l.news {
+			if got := v.poll(int64(l.at), l.led); got != l.news {
 				t.Errorf("%s: look %d has news: %v, want %v", name, i, got, l.news)
 			}
 		}

@@ -19,7 +19,7 @@ var errSilent = errors.New("cluster: replication suspended because the disk is s
 // guardedTransport tracks follower health and works around three problems in hashicorp/raft:
 // heartbeats continue while the leader's disk hangs, heartbeat handling races with elections, and
 // votes are recorded by address instead of ID.
-type line struct {
+type guardedTransport struct {
 	transport
 	id     string
 	engine atomic.Pointer[raft.Raft]
@@ -32,10 +32,10 @@ type line struct {
 // LocalAddr returns the node ID. Raft records its vote by the candidate's LocalAddr, so two nodes
 // listening on the same wildcard address could both win a vote in one term. Raft never dials this
 // value.
-func (l *line) LocalAddr() raft.ServerAddress { return raft.ServerAddress(l.id) }
+func (l *guardedTransport) LocalAddr() raft.ServerAddress { return raft.ServerAddress(l.id) }
 
 // AppendEntries implements raft.Transport.
-func (l *line) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (l *guardedTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if l.silent.Load() {
 		return errSilent
 	}
@@ -51,7 +51,7 @@ func (l *line) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *
 }
 
 // AppendEntriesPipeline implements raft.Transport. Pipelining is disabled.
-func (*line) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
+func (*guardedTransport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
 	return nil, raft.ErrPipelineReplicationNotSupported
 }
 
@@ -60,7 +60,7 @@ func (*line) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.Appe
 // main goroutine is winning an election. This wrapper therefore forwards only heartbeats that
 // change neither: those that a follower receives for its current term. In other cases the next
 // regular append makes the change on the main goroutine.
-func (l *line) SetHeartbeatHandler(handle func(raft.RPC)) {
+func (l *guardedTransport) SetHeartbeatHandler(handle func(raft.RPC)) {
 	l.appendEntries = handle
 	l.transport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		beat, ok := rpc.Command.(*raft.AppendEntriesRequest)

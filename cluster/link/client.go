@@ -9,38 +9,38 @@ import (
 )
 
 // maxPending is the maximum number of pending requests on one connection.
-const mostAsked = 128
+const maxPending = 128
 
-var errAsked = errors.New("too many pending requests")
+var errTooManyPending = errors.New("too many pending requests")
 
 // client is an outbound connection on which this node sends requests.
-type talk struct {
-	*post
-	frames frames
+type client struct {
+	*sendQueue
+	frames frameReader
 	over   chan struct{} // closed when no more responses can arrive
 
-	mu    sync.Mutex
-	last  uint32
-	asked map[uint32]*question
+	mu      sync.Mutex
+	last    uint32
+	pending map[uint32]*request
 }
 
-func newTalk(ln *line, events mailbox.Events) (*talk, error) {
-	p, err := newPost(ln, events)
-	return &talk{post: p, frames: frames{from: ln}, over: make(chan struct{}), asked: map[uint32]*question{}}, err
+func newClient(ln *connection, events mailbox.Events) (*client, error) {
+	p, err := newSendQueue(ln, events)
+	return &client{sendQueue: p, frames: frameReader{from: ln}, over: make(chan struct{}), pending: map[uint32]*request{}}, err
 }
 
 // submit queues a request. An error means that it was not sent.
-func (t *talk) ask(m Message) (*question, error) {
-	q := &question{answer: make(chan Message, 1)}
+func (t *client) submit(m Message) (*request, error) {
+	q := &request{response: make(chan Message, 1)}
 	t.mu.Lock()
-	if len(t.asked) >= mostAsked {
+	if len(t.pending) >= maxPending {
 		t.mu.Unlock()
-		return nil, errAsked
+		return nil, errTooManyPending
 	}
-	for t.last++; t.last == 0 || t.asked[t.last] != nil; t.last++ { // 0 is reserved for notices.
+	for t.last++; t.last == 0 || t.pending[t.last] != nil; t.last++ { // 0 is reserved for notices.
 	}
 	q.number = t.last
-	t.asked[q.number] = q
+	t.pending[q.number] = q
 	t.mu.Unlock()
 	if err := t.send(frame{q.number, m}, q); err != nil {
 		t.forget(q)
@@ -50,40 +50,40 @@ func (t *talk) ask(m Message) (*question, error) {
 }
 
 // forget removes q from the pending requests.
-func (t *talk) forget(q *question) {
+func (t *client) forget(q *request) {
 	t.mu.Lock()
-	delete(t.asked, q.number)
+	delete(t.pending, q.number)
 	t.mu.Unlock()
 }
 
 // deliver passes a response to the waiting caller. A late response is dropped.
-func (t *talk) answered(f frame) {
+func (t *client) deliver(f frame) {
 	t.mu.Lock()
-	q := t.asked[f.number]
-	delete(t.asked, f.number)
+	q := t.pending[f.number]
+	delete(t.pending, f.number)
 	t.mu.Unlock()
 	if q != nil {
-		q.answer <- f.message
+		q.response <- f.message
 	}
 }
 
 // read dispatches responses until the connection closes.
-func (t *talk) read(w *way) error {
+func (t *client) read(w *dialer) error {
 	for {
-		if err := t.line.SetReadDeadline(by(silentFor)); err != nil {
+		if err := t.conn.SetReadDeadline(deadlineIn(readTimeout)); err != nil {
 			return err
 		}
 		f, err := t.frames.next()
 		if err != nil {
 			return err
 		}
-		w.heard.Store(now().UnixNano())
+		w.lastReceived.Store(now().UnixNano())
 		switch m := f.message.(type) {
 		case alive:
 		case TripAck:
 			w.link.cfg.Handler.TripAck(w.to.Node, m)
 		case Index, NotLeader, FateUnknown, Refused, Step:
-			t.answered(f)
+			t.deliver(f)
 		default:
 			return fmt.Errorf("%w: %s is not a response", errFrame, m.kind())
 		}
@@ -91,7 +91,7 @@ func (t *talk) read(w *way) error {
 }
 
 // end wakes all waiting callers and discards the send queue.
-func (t *talk) end() {
+func (t *client) end() {
 	close(t.over)
 	t.close()
 }

@@ -8,9 +8,9 @@ import (
 )
 
 // leaderTask runs Config.Duty for one term at a time. It is driven only by Node.Run.
-type duty struct {
+type leaderTask struct {
 	work  func(ctx context.Context, term uint64) error
-	aside func(func())
+	spawn func(func())
 	next  uint64             // term to start next, or 0
 	stop  context.CancelFunc // cancels the running task; nil if there is none
 	ended chan error
@@ -18,7 +18,7 @@ type duty struct {
 
 // onLeadership cancels or starts the task. If several terms begin while the previous task is still
 // stopping, only the latest gets a task.
-func (d *duty) told(ctx context.Context, l Leadership) {
+func (d *leaderTask) onLeadership(ctx context.Context, l Leadership) {
 	d.next = 0
 	if l.Leading {
 		d.next = l.Term
@@ -30,18 +30,18 @@ func (d *duty) told(ctx context.Context, l Leadership) {
 	d.begin(ctx)
 }
 
-func (d *duty) begin(ctx context.Context) {
+func (d *leaderTask) begin(ctx context.Context) {
 	if d.work == nil || d.next == 0 {
 		return
 	}
 	term := d.next
 	d.next = 0
 	ctx, d.stop = context.WithCancel(ctx)
-	d.aside(func() { d.ended <- d.do(ctx, term) })
+	d.spawn(func() { d.ended <- d.do(ctx, term) })
 }
 
 // do runs the task for one term. It ignores an error returned after ctx is cancelled.
-func (d *duty) do(ctx context.Context, term uint64) (err error) {
+func (d *leaderTask) do(ctx context.Context, term uint64) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("%w: panic in term %d: %v\n%s", ErrDuty, term, r, debug.Stack())
@@ -54,14 +54,14 @@ func (d *duty) do(ctx context.Context, term uint64) (err error) {
 }
 
 // onExit must be called after receiving from d.ended. It starts the next term's task, if any.
-func (d *duty) over(ctx context.Context) {
+func (d *leaderTask) onExit(ctx context.Context) {
 	d.stop()
 	d.stop = nil
 	d.begin(ctx)
 }
 
 // end cancels the running task and waits for it.
-func (d *duty) end() error {
+func (d *leaderTask) end() error {
 	if d.stop == nil {
 		return nil
 	}
@@ -72,7 +72,7 @@ func (d *duty) end() error {
 
 // serve runs Config.Duty once the state machine has caught up with term.
 func (n *Node) serve(ctx context.Context, term uint64) error {
-	if err := n.settle(ctx, term); err != nil {
+	if err := n.awaitTerm(ctx, term); err != nil {
 		return err
 	}
 	return n.cfg.Duty(ctx, term)
@@ -80,7 +80,7 @@ func (n *Node) serve(ctx context.Context, term uint64) error {
 
 // awaitTerm waits until an entry of term, and so every earlier entry, has been applied locally.
 // Winning the election does not guarantee that.
-func (n *Node) settle(ctx context.Context, term uint64) error {
+func (n *Node) awaitTerm(ctx context.Context, term uint64) error {
 	for ctx.Err() == nil {
 		index, err := n.barrier(ctx)
 		if err != nil { // Retry: after a full queue or a failed transfer, this node may still be the leader.

@@ -11,14 +11,14 @@ import (
 // memberHistory holds every ID that has ever been a member. IDs must not be reused: a removed node
 // may have lost entries that it acknowledged, and two nodes with one ID could vote twice. The
 // history is derived only from committed membership entries, so it is identical on all replicas.
-type roll struct {
+type memberHistory struct {
 	mu    sync.Mutex
 	index uint64   // log index of the current membership
 	ids   []string // sorted
 }
 
 // add records the membership committed at index.
-func (r *roll) add(index uint64, members raft.Configuration) {
+func (r *memberHistory) add(index uint64, members raft.Configuration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.index = index
@@ -29,7 +29,7 @@ func (r *roll) add(index uint64, members raft.Configuration) {
 	}
 }
 
-func (r *roll) has(id string) bool {
+func (r *memberHistory) has(id string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	_, found := slices.BinarySearch(r.ids, id)
@@ -37,14 +37,14 @@ func (r *roll) has(id string) bool {
 }
 
 // at returns the log index of the current membership.
-func (r *roll) at() uint64 {
+func (r *memberHistory) at() uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.index
 }
 
 // encode appends the index and then each ID with a 4-byte length prefix.
-func (r *roll) encode(b []byte) []byte {
+func (r *memberHistory) encode(b []byte) []byte {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	b = binary.LittleEndian.AppendUint64(b, r.index)
@@ -55,7 +55,7 @@ func (r *roll) encode(b []byte) []byte {
 }
 
 // decode is the inverse of encode. If b is malformed, it returns false and changes nothing.
-func (r *roll) decode(b []byte) bool {
+func (r *memberHistory) decode(b []byte) bool {
 	if len(b) < 8 {
 		return false
 	}

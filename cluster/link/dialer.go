@@ -13,20 +13,20 @@ import (
 
 // redialBackoff is short so that kill switch messages reach a returning peer quickly, and jittered
 // so that nodes do not redial together.
-var again = resilience.Backoff{Base: 50 * time.Millisecond, Cap: time.Second, Jitter: resilience.Full, First: resilience.Now}
+var redialBackoff = resilience.Backoff{Base: 50 * time.Millisecond, Cap: time.Second, Jitter: resilience.Full, First: resilience.Now}
 
 // dialer maintains the outbound connection to one peer, reconnecting whenever it closes.
-type way struct {
+type dialer struct {
 	link   *Link
 	to     Member
 	ctx    context.Context
 	stop   context.CancelFunc
-	chance *rand.Rand
+	jitter *rand.Rand
 
-	heard atomic.Int64 // Unix nanoseconds of the last frame received, or 0
+	lastReceived atomic.Int64 // Unix nanoseconds of the last frame received, or 0
 
 	mu   sync.Mutex
-	open *talk // nil while disconnected
+	open *client // nil while disconnected
 	peer Peer
 }
 
@@ -39,31 +39,31 @@ type Peer struct {
 	Why     error     // why the last connection or attempt failed; nil while connected
 }
 
-func newWay(l *Link, to Member) *way {
-	w := &way{link: l, to: to, peer: Peer{Member: to}}
+func newDialer(l *Link, to Member) *dialer {
+	w := &dialer{link: l, to: to, peer: Peer{Member: to}}
 	w.ctx, w.stop = context.WithCancel(l.ctx)
 	seed := uint64(0)
 	for _, b := range []byte(l.cfg.Node + "/" + to.Node) { // Nodes with the same seed must still get different jitter.
 		seed = seed*31 + uint64(b)
 	}
-	w.chance = rand.New(rand.NewPCG(l.cfg.Seed, seed))
+	w.jitter = rand.New(rand.NewPCG(l.cfg.Seed, seed))
 	return w
 }
 
 // run connects and reconnects until the dialer is stopped.
-func (w *way) run() {
+func (w *dialer) run() {
 	for attempt := 0; ; attempt++ {
-		wait, _, _ := again.Next(0, resilience.Never, attempt, 0, w.chance, resilience.Hint{})
+		wait, _, _ := redialBackoff.Next(0, resilience.Never, attempt, 0, w.jitter, resilience.Hint{})
 		pause(w.ctx, time.Duration(wait), nil)
 		if w.ctx.Err() != nil {
 			return
 		}
 		began := now()
-		err := w.talk()
+		err := w.connect()
 		if w.ctx.Err() != nil {
 			return
 		}
-		if now().Sub(began) > again.Cap {
+		if now().Sub(began) > redialBackoff.Cap {
 			attempt = 0
 		}
 		w.down(err)
@@ -71,40 +71,40 @@ func (w *way) run() {
 }
 
 // connect opens a connection and reads from it until it closes.
-func (w *way) talk() error {
-	ctx, cancel := context.WithTimeout(w.ctx, greetWithin)
+func (w *dialer) connect() error {
+	ctx, cancel := context.WithTimeout(w.ctx, handshakeTimeout)
 	defer cancel()
 	ln, err := w.link.dial(ctx, w.to, nil)
 	if err != nil {
 		return err
 	}
-	letGo := context.AfterFunc(w.ctx, func() { ln.cut(nil) })
+	letGo := context.AfterFunc(w.ctx, func() { ln.abort(nil) })
 	defer letGo()
 	t, said, err := w.greet(ln)
 	if err != nil {
-		ln.cut(reasonOf(err, Silent))
+		ln.abort(reasonOf(err, Silent))
 		return err
 	}
 	talking, done := context.WithCancel(w.ctx)
 	defer done()
-	if !w.link.crew.start(func() { t.write(talking) }) {
-		ln.cut(nil)
+	if !w.link.group.start(func() { t.write(talking) }) {
+		ln.abort(nil)
 		return nil
 	}
 	w.up(t, Hello(said))
 	err = t.read(w)
-	ln.cut(reasonOf(err, Silent))
+	ln.abort(reasonOf(err, Silent))
 	t.end()
-	if ln.why != nil {
-		return ln.why
+	if ln.refusal != nil {
+		return ln.refusal
 	}
 	return err
 }
 
 // greet sends Hello and validates the response.
-func (w *way) greet(ln *line) (*talk, HelloAck, error) {
-	ln.hurry()
-	t, err := newTalk(ln, w.link.cfg.Queues)
+func (w *dialer) greet(ln *connection) (*client, HelloAck, error) {
+	ln.limitBuffers()
+	t, err := newClient(ln, w.link.cfg.Queues)
 	if err != nil {
 		return nil, HelloAck{}, err
 	}
@@ -142,7 +142,7 @@ func (l *Link) hello() Hello {
 	return h
 }
 
-func (w *way) up(t *talk, said Hello) {
+func (w *dialer) up(t *client, said Hello) {
 	w.mu.Lock()
 	w.open, w.peer.Up, w.peer.Said, w.peer.Why = t, true, said, nil
 	w.mu.Unlock()
@@ -150,7 +150,7 @@ func (w *way) up(t *talk, said Hello) {
 }
 
 // down records a connection failure. It logs only the first of consecutive failures.
-func (w *way) down(err error) {
+func (w *dialer) down(err error) {
 	w.mu.Lock()
 	was := w.peer.Up || w.peer.Why == nil
 	w.open, w.peer.Up, w.peer.Why = nil, false, err
@@ -160,17 +160,17 @@ func (w *way) down(err error) {
 	}
 }
 
-func (w *way) talking() *talk {
+func (w *dialer) current() *client {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.open
 }
 
-func (w *way) state() Peer {
+func (w *dialer) state() Peer {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p := w.peer
-	if at := w.heard.Load(); at != 0 {
+	if at := w.lastReceived.Load(); at != 0 {
 		p.Contact = time.Unix(0, at)
 	}
 	return p

@@ -15,50 +15,50 @@ func (l *Link) accept() {
 		switch {
 		case errors.Is(err, net.ErrClosed):
 			if l.ctx.Err() == nil {
-				l.crew.fail(fmt.Errorf("link: %w", err))
+				l.group.fail(fmt.Errorf("link: %w", err))
 			}
 			return
 		case err != nil: // Probably out of file descriptors, which is temporary.
-			pause(l.ctx, restFor, nil)
+			pause(l.ctx, acceptRetryDelay, nil)
 			continue
 		}
-		if ln := l.enter(socket); ln != nil {
-			l.letIn(ln)
+		if ln := l.track(socket); ln != nil {
+			l.admit(ln)
 		}
 	}
 }
 
 // admit starts the handshake in a new goroutine, unless too many are in progress.
-func (l *Link) letIn(ln *line) {
+func (l *Link) admit(ln *connection) {
 	select {
-	case l.strangers <- struct{}{}:
+	case l.handshakes <- struct{}{}:
 	default:
-		ln.cut(refuse(Crowded, "%d handshakes are already in progress", mostStrangers))
+		ln.abort(refuse(Crowded, "%d handshakes are already in progress", maxHandshakes))
 		return
 	}
-	if !l.crew.start(func() { l.open(ln) }) {
-		ln.cut(nil)
+	if !l.group.start(func() { l.open(ln) }) {
+		ln.abort(nil)
 	}
 }
 
 // open authenticates an inbound connection and dispatches it by its protocol byte.
-func (l *Link) open(ln *line) {
-	purpose, why := l.purposeOf(ln)
-	<-l.strangers
+func (l *Link) open(ln *connection) {
+	purpose, why := l.readProtocol(ln)
+	<-l.handshakes
 	switch {
 	case why != nil:
-		ln.cut(why)
+		ln.abort(why)
 	case purpose == forStreams:
-		l.handOn(ln)
+		l.deliverStream(ln)
 	case purpose == forFrames:
-		l.host(ln)
+		l.serve(ln)
 	default:
-		ln.cut(refuse(Garbled, "protocol byte is %#02x, want %q or %q", purpose, forStreams, forFrames))
+		ln.abort(refuse(Garbled, "protocol byte is %#02x, want %q or %q", purpose, forStreams, forFrames))
 	}
 }
 
-func (l *Link) purposeOf(ln *line) (byte, *Refusal) {
-	if why := l.meet(ln, Member{}, by(greetWithin)); why != nil {
+func (l *Link) readProtocol(ln *connection) (byte, *Refusal) {
+	if why := l.authenticate(ln, Member{}, deadlineIn(handshakeTimeout)); why != nil {
 		return 0, why
 	}
 	var first [1]byte
@@ -69,27 +69,27 @@ func (l *Link) purposeOf(ln *line) (byte, *Refusal) {
 }
 
 // deliverStream queues an inbound Raft connection for Streams.Accept.
-func (l *Link) handOn(ln *line) {
+func (l *Link) deliverStream(ln *connection) {
 	l.mu.Lock()
 	s, n := l.streams, 0
-	for other := range l.lines {
+	for other := range l.conns {
 		if other.stream != nil && other.node == ln.node {
 			n++
 		}
 	}
 	ln.stream = s
 	l.mu.Unlock()
-	if s == nil || n >= mostStreams {
-		ln.cut(refuse(Crowded, "Raft is not running or the peer has too many streams (%d open, limit %d)", n, mostStreams))
+	if s == nil || n >= maxStreams {
+		ln.abort(refuse(Crowded, "Raft is not running or the peer has too many streams (%d open, limit %d)", n, maxStreams))
 		return
 	}
 	if err := ln.SetDeadline(time.Time{}); err != nil {
-		ln.cut(nil)
+		ln.abort(nil)
 		return
 	}
 	select {
 	case s.arrived <- ln:
 	default:
-		ln.cut(refuse(Crowded, "%d Raft streams are already waiting to be accepted", cap(s.arrived)))
+		ln.abort(refuse(Crowded, "%d Raft streams are already waiting to be accepted", cap(s.arrived)))
 	}
 }

@@ -11,47 +11,47 @@ import (
 
 // Limits on concurrent requests from one peer, by priority lane.
 const (
-	tripsAtWork = 64
-	syncsAtWork = 128
-	restsAtWork = 4
+	maxActiveTrips     = 64
+	maxActiveProposals = 128
+	maxActiveChanges   = 4
 )
 
 // inboundPeer serves the requests that another node sends over one connection.
-type guest struct {
-	*post
+type inboundPeer struct {
+	*sendQueue
 	link   *Link
 	node   string
-	frames frames
+	frames frameReader
 	ctx    context.Context // cancelled when the connection closes
 
-	trips, syncs, rests chan struct{} // semaphores that limit concurrent requests
+	trips, proposals, changes chan struct{} // semaphores that limit concurrent requests
 }
 
 // serve performs the Hello exchange and handles requests until the connection closes.
-func (l *Link) host(ln *line) {
-	ln.hurry()
-	g := &guest{
-		link: l, frames: frames{from: ln},
-		trips: make(chan struct{}, tripsAtWork), syncs: make(chan struct{}, syncsAtWork), rests: make(chan struct{}, restsAtWork),
+func (l *Link) serve(ln *connection) {
+	ln.limitBuffers()
+	g := &inboundPeer{
+		link: l, frames: frameReader{from: ln},
+		trips: make(chan struct{}, maxActiveTrips), proposals: make(chan struct{}, maxActiveProposals), changes: make(chan struct{}, maxActiveChanges),
 	}
 	var err error
-	if g.post, err = newPost(ln, l.cfg.Queues); err == nil {
+	if g.sendQueue, err = newSendQueue(ln, l.cfg.Queues); err == nil {
 		err = g.greet()
 	}
 	if err == nil {
-		l.seat(g)
+		l.register(g)
 		var leave context.CancelFunc
 		g.ctx, leave = context.WithCancel(l.ctx)
-		l.crew.start(func() { g.write(g.ctx) })
+		l.group.start(func() { g.write(g.ctx) })
 		err = g.read()
 		leave()
 	}
-	ln.cut(reasonOf(err, Silent))
+	ln.abort(reasonOf(err, Silent))
 	g.close()
 }
 
 // greet reads the peer's Hello and replies with HelloAck or Refused.
-func (g *guest) greet() error {
+func (g *inboundPeer) greet() error {
 	f, err := g.frames.next()
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (g *guest) greet() error {
 		return fmt.Errorf("%w: received %s before hello", errFrame, f.message.kind())
 	}
 	g.node = m.Node
-	if why := g.link.unwelcome(g.line, m); why != nil {
+	if why := g.link.checkHello(g.conn, m); why != nil {
 		if b, err := appendFrame(nil, frame{message: Refused{Code: why.Reason.String(), Why: clip(why.Err.Error())}}); err == nil {
 			_ = g.put(b) // The connection is about to be closed anyway.
 		}
@@ -75,11 +75,11 @@ func (g *guest) greet() error {
 }
 
 // checkHello verifies the peer's cluster, identity and membership.
-func (l *Link) unwelcome(ln *line, m Hello) *Refusal {
+func (l *Link) checkHello(ln *connection, m Hello) *Refusal {
 	if m.Cluster != l.cfg.Cluster {
 		return refuse(Elsewhere, "peer belongs to cluster %q, want %q", m.Cluster, l.cfg.Cluster)
 	}
-	if l.papers != nil && m.Node != ln.node {
+	if l.certs != nil && m.Node != ln.node {
 		return refuse(Impostor, "peer claims to be %q, but its certificate is for %q", m.Node, ln.node)
 	}
 	for _, member := range l.cfg.Members() {
@@ -91,35 +91,35 @@ func (l *Link) unwelcome(ln *line, m Hello) *Refusal {
 }
 
 // register records a peer's inbound connection and closes its previous, stale one.
-func (l *Link) seat(g *guest) {
+func (l *Link) register(g *inboundPeer) {
 	l.mu.Lock()
-	before := l.hosted[g.node]
-	g.line.node = g.node // Without TLS, only the Hello identifies the peer.
-	l.hosted[g.node] = g.line
+	before := l.inbound[g.node]
+	g.conn.node = g.node // Without TLS, only the Hello identifies the peer.
+	l.inbound[g.node] = g.conn
 	l.mu.Unlock()
 	if before != nil {
-		before.cut(nil)
+		before.abort(nil)
 	}
 }
 
 // read dispatches requests until the connection closes.
-func (g *guest) read() error {
+func (g *inboundPeer) read() error {
 	for {
-		if err := g.line.SetReadDeadline(by(silentFor)); err != nil {
+		if err := g.conn.SetReadDeadline(deadlineIn(readTimeout)); err != nil {
 			return err
 		}
 		f, err := g.frames.next()
 		if err != nil {
 			return err
 		}
-		if err := g.take(f); err != nil {
+		if err := g.dispatch(f); err != nil {
 			return err
 		}
 	}
 }
 
 // dispatch passes one message to the Handler.
-func (g *guest) take(f frame) error {
+func (g *inboundPeer) dispatch(f frame) error {
 	h := g.link.cfg.Handler
 	switch m := f.message.(type) {
 	case alive:
@@ -133,19 +133,19 @@ func (g *guest) take(f frame) error {
 		if m.Sender != g.node {
 			return refuse(Impostor, "peer sent a proposal on behalf of %q", m.Sender)
 		}
-		return g.work(g.syncs, f.number, func() Message {
+		return g.work(g.proposals, f.number, func() Message {
 			index, err := h.Propose(g.ctx, g.node, m)
-			return answerOf(index, err)
+			return responseFor(index, err)
 		})
 	case Join:
-		return g.work(g.rests, f.number, func() Message {
+		return g.work(g.changes, f.number, func() Message {
 			step, err := h.Join(g.ctx, g.node, m)
-			return answerOf(step, err)
+			return responseFor(step, err)
 		})
 	case Leave:
-		return g.work(g.rests, f.number, func() Message {
+		return g.work(g.changes, f.number, func() Message {
 			step, err := h.Leave(g.ctx, g.node, m)
-			return answerOf(step, err)
+			return responseFor(step, err)
 		})
 	default:
 		return fmt.Errorf("%w: %s is not a request", errFrame, m.kind())
@@ -155,7 +155,7 @@ func (g *guest) take(f frame) error {
 
 // work handles a request in a new goroutine. At the concurrency limit it replies "busy", or drops a
 // trip, which the sender will repeat.
-func (g *guest) work(places chan struct{}, number uint32, do func() Message) error {
+func (g *inboundPeer) work(places chan struct{}, number uint32, do func() Message) error {
 	select {
 	case places <- struct{}{}:
 	default:
@@ -164,10 +164,10 @@ func (g *guest) work(places chan struct{}, number uint32, do func() Message) err
 		}
 		return g.reply(number, Refused{Code: "busy", Why: fmt.Sprintf("%d requests from this node are already in progress", cap(places))})
 	}
-	if !g.link.crew.start(func() {
+	if !g.link.group.start(func() {
 		defer func() { <-places }()
 		if err := g.reply(number, do()); err != nil {
-			g.line.cut(reasonOf(err, Stuck))
+			g.conn.abort(reasonOf(err, Stuck))
 		}
 	}) {
 		<-places
@@ -176,7 +176,7 @@ func (g *guest) work(places chan struct{}, number uint32, do func() Message) err
 }
 
 // reply queues a response. An error means that the peer is not reading and must be disconnected.
-func (g *guest) reply(number uint32, m Message) error {
+func (g *inboundPeer) reply(number uint32, m Message) error {
 	err := g.send(frame{number, m}, nil)
 	if err == nil || g.ctx.Err() != nil {
 		return nil
@@ -186,7 +186,7 @@ func (g *guest) reply(number uint32, m Message) error {
 
 // responseFor converts a handler's result to a response. An error becomes FateUnknown unless it
 // proves that the command was not appended.
-func answerOf(done Message, err error) Message {
+func responseFor(done Message, err error) Message {
 	if err == nil {
 		return done
 	}
@@ -207,8 +207,8 @@ func answerOf(done Message, err error) Message {
 
 // clip truncates s to the size limit of a text field.
 func clip(s string) string {
-	if len(s) <= maxWord {
+	if len(s) <= maxText {
 		return s
 	}
-	return strings.ToValidUTF8(s[:maxWord], "")
+	return strings.ToValidUTF8(s[:maxText], "")
 }
