@@ -63,7 +63,7 @@ func BenchmarkSnapshot(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	idle := DefaultChild("a", func(context.Context, *Birth) error { return nil })
+	idle := DefaultChild("a", func(context.Context, *StartContext) error { return nil })
 	tree, err := Start(b.Context(), sys, DefaultSpec("root", idle), Options{})
 	if err != nil {
 		b.Fatal(err)

@@ -12,11 +12,11 @@ const blockSize = 16
 // blocks, so a change to one child does not copy a large supervisor's whole list.
 type block struct {
 	entries []*entry
-	shown   *[]Entry // nil if the cache is stale
+	cached  *[]Entry // nil if the cache is stale
 }
 
 // addToBlock appends e to the last block, starting a new block if that one is full.
-func (s *State) show(e *entry) {
+func (s *State) addToBlock(e *entry) {
 	if n := len(s.blocks); n == 0 || len(s.blocks[n-1].entries) == blockSize {
 		s.blocks = append(s.blocks, &block{entries: make([]*entry, 0, blockSize)})
 	}
@@ -26,7 +26,7 @@ func (s *State) show(e *entry) {
 }
 
 // removeFromBlock removes e from its block and drops the block if it becomes empty.
-func (s *State) hide(e *entry) {
+func (s *State) removeFromBlock(e *entry) {
 	b := e.block
 	if b == nil {
 		return
@@ -42,20 +42,20 @@ func (s *State) hide(e *entry) {
 // touch invalidates the cached snapshot of e. Call it after changing any field that Entry exposes.
 func (e *entry) touch() {
 	if e.block != nil {
-		e.block.shown = nil
+		e.block.cached = nil
 	}
 }
 
 // snapshot returns an immutable copy of the block's entries.
-func (b *block) show() *[]Entry {
-	if b.shown == nil {
+func (b *block) snapshot() *[]Entry {
+	if b.cached == nil {
 		shown := make([]Entry, len(b.entries))
 		for i, e := range b.entries {
 			shown[i] = e.snapshot()
 		}
-		b.shown = &shown
+		b.cached = &shown
 	}
-	return b.shown
+	return b.cached
 }
 
 // Len returns the number of children, whether running or not.

@@ -2,23 +2,23 @@ package supervision
 
 // boot begins starting the children in order, each after the previous one is ready.
 func (s *State) boot() {
-	if s.life != unborn {
+	if s.lifecycle != notStarted {
 		return
 	}
-	s.life = booting
-	for _, e := range s.kids {
+	s.lifecycle = booting
+	for _, e := range s.children {
 		e.todo = true
 	}
-	s.op = operation{part: starting}
+	s.op = operation{step: starting}
 	s.advance()
 }
 
 // advance starts the operation's next child, unless one is still starting.
 func (s *State) advance() {
-	if s.op.part != starting || s.op.cur != nil || s.frozen {
+	if s.op.step != starting || s.op.cur != nil || s.frozen {
 		return
 	}
-	for _, e := range s.kids {
+	for _, e := range s.children {
 		if e.todo {
 			e.todo = false
 			s.op.cur = e
@@ -27,8 +27,8 @@ func (s *State) advance() {
 		}
 	}
 	s.op = operation{}
-	if s.life == booting {
-		s.life, s.booted = up, true
+	if s.lifecycle == booting {
+		s.lifecycle, s.booted = up, true
 		s.do(Action{Do: DoUp})
 	}
 }
@@ -53,7 +53,7 @@ func (s *State) onStarted(e *entry) {
 	s.do(Action{Do: DoOpen, Path: e.path, Epoch: e.epoch})
 	s.emitChild(LineStarted, e)
 	if e.child.auto() {
-		s.isReady(e)
+		s.markReady(e)
 		return
 	}
 	if e.early != nil {
@@ -80,21 +80,21 @@ func (s *State) onReady(e *entry, ev Evidence) {
 		return
 	}
 	s.emitChild(LineReady, e)
-	s.isReady(e)
+	s.markReady(e)
 }
 
 // markReady marks e ready, replies to the call that started it and starts the next child.
-func (s *State) isReady(e *entry) {
-	e.ready, e.until = true, s.at.Now
+func (s *State) markReady(e *entry) {
+	e.ready, e.readyAt = true, s.at.Now
 	s.do(Action{Do: DoReady, Path: e.path, Epoch: e.epoch})
 	s.set(e, Running)
 	s.disarm(e, startTimer)
-	s.answerUp(e, Answer{OK: true, Epoch: e.epoch})
-	s.pass(e)
+	s.answerStart(e, Answer{OK: true, Epoch: e.epoch})
+	s.advancePast(e)
 }
 
 // advancePast continues the current operation if it was waiting for e.
-func (s *State) pass(e *entry) {
+func (s *State) advancePast(e *entry) {
 	if s.op.cur == e {
 		s.op.cur = nil
 		s.advance()
@@ -116,8 +116,8 @@ func (s *State) onIgnored(e *entry) {
 	if e.child.Restart == Temporary || s.simple() {
 		s.remove(e)
 	}
-	s.answerUp(e, Answer{OK: true, Ignored: true})
-	s.pass(e)
+	s.answerStart(e, Answer{OK: true, Ignored: true})
+	s.advancePast(e)
 }
 
 // onFailed handles a failed start. If the child was being stopped, the failure counts as its exit.
@@ -160,25 +160,25 @@ func (s *State) startFailed(e *entry, f Failed) {
 	e.end, e.endAt = f.Reason, s.at.Now
 	e.touch()
 	switch {
-	case e.by != nil:
+	case e.startCall != nil:
 		s.set(e, Stopped)
-		if e.dynamic && e.by.Verb == StartChild {
+		if e.dynamic && e.startCall.Verb == StartChild {
 			s.remove(e)
 		}
-		s.answerUp(e, Answer{Word: "start_failed", At: f.Deepest[min(len(f.Deepest), s.below()):], Detail: string(f.Why)})
-	case s.frozen || s.life == closing:
+		s.answerStart(e, Answer{Word: "start_failed", At: f.Deepest[min(len(f.Deepest), s.prefixLen()):], Detail: string(f.Why)})
+	case s.frozen || s.lifecycle == closing:
 		s.set(e, Stopped)
-	case s.life == booting && s.op.cur == e:
+	case s.lifecycle == booting && s.op.cur == e:
 		s.set(e, Stopped)
 		s.failed = Failed{Reason: StartFailed, Deepest: f.Deepest, Why: f.Why}
-		s.shut(StartFailed)
+		s.beginStop(StartFailed)
 	default:
 		s.restart(e)
 	}
 }
 
 // prefixLen returns the length of the path prefix shared by all children of s.
-func (s *State) below() int {
+func (s *State) prefixLen() int {
 	if s.path == "" {
 		return 0
 	}

@@ -47,7 +47,7 @@ func TestAnAnswerThatPanicsWhenTheTreeIsOverHarmsNobody(t *testing.T) {
 func TestAStartEndsWithItsSystem(t *testing.T) {
 	worldOf(t, "shared", func(w *world) {
 		starting := make(chan int)
-		slow := supervision.DefaultChild("a", func(ctx context.Context, _ *supervision.Birth) error {
+		slow := supervision.DefaultChild("a", func(ctx context.Context, _ *supervision.StartContext) error {
 			close(starting)
 			<-ctx.Done()
 			return ctx.Err()
@@ -194,7 +194,7 @@ func TestAPanicInTheMomentOfAStopIsKnown(t *testing.T) {
 // A second word that was refused does not take back the first.
 func TestEvidenceThatWasGivenInTheStartStands(t *testing.T) {
 	worlds(t, func(w *world) {
-		c := supervision.DefaultChild("f", func(_ context.Context, b *supervision.Birth) error {
+		c := supervision.DefaultChild("f", func(_ context.Context, b *supervision.StartContext) error {
 			if err := b.Ready(supervision.Synced); err != nil {
 				return err
 			}
@@ -215,7 +215,7 @@ func TestEvidenceThatWasGivenInTheStartStands(t *testing.T) {
 func TestALookDoesNotShortenABackoff(t *testing.T) {
 	worldOf(t, "deterministic", func(w *world) {
 		tries := 0
-		broken := supervision.DefaultChild("orders", func(context.Context, *supervision.Birth) error { tries++; return errors.New("no") })
+		broken := supervision.DefaultChild("orders", func(context.Context, *supervision.StartContext) error { tries++; return errors.New("no") })
 		r := supervision.NewRoster(supervision.RosterOptions{
 			Children: func() []supervision.Child { return []supervision.Child{account("a1", broken)} },
 			Backoff:  supervision.Backoff{Base: time.Hour, Cap: time.Hour, Reset: time.Hour},
@@ -286,7 +286,7 @@ func TestStrangersMayEndWhileATreeIsMade(t *testing.T) {
 // An actor may use the word of the watchdog for an end of its own, which leaves nothing behind.
 func TestAnEndThatIsCalledHungIsAnEnd(t *testing.T) {
 	worldOf(t, "deterministic", func(w *world) {
-		c := supervision.DefaultChild("a", func(_ context.Context, b *supervision.Birth) error {
+		c := supervision.DefaultChild("a", func(_ context.Context, b *supervision.StartContext) error {
 			_, err := supervision.Spawn(b, actors.Func[string](func(*actors.Context[string], string) error {
 				return actors.ExitWith(actors.ReasonHung)
 			}))

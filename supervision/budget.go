@@ -21,26 +21,26 @@ func (b *budget) forget(path string) {
 // claim grants a slot or queues the restart until one is free. Failing strategies must not delay
 // the risk controls, so RiskClass children need no slot and StrategyClass children wait behind all
 // others.
-func (t *trunk) claim(s *State, path string) {
+func (t *treeState) claim(s *State, path string) {
 	w := routed{s.path, s.epoch, Granted{path}}
 	switch class := t.budgetClass(w); {
 	case class == RiskClass:
 		t.queue = append(t.queue, w)
-	case t.places.taken < t.places.size:
+	case t.budget.taken < t.budget.size:
 		t.grant(w)
 	default:
-		at := len(t.places.waiting)
-		for class != StrategyClass && at > 0 && t.budgetClass(t.places.waiting[at-1]) == StrategyClass {
+		at := len(t.budget.waiting)
+		for class != StrategyClass && at > 0 && t.budgetClass(t.budget.waiting[at-1]) == StrategyClass {
 			at--
 		}
-		t.places.waiting = slices.Insert(t.places.waiting, at, w)
+		t.budget.waiting = slices.Insert(t.budget.waiting, at, w)
 		t.emit(Decision{Kind: LineHold, Path: path})
 	}
 }
 
 // budgetClass returns the class that sets the priority of a restart.
-func (t *trunk) budgetClass(w routed) Class {
-	if s := t.sups[w.sup]; s != nil && !t.places.fifo {
+func (t *treeState) budgetClass(w routed) Class {
+	if s := t.sups[w.sup]; s != nil && !t.budget.fifo {
 		if e := s.index[w.in.(Granted).Path]; e != nil {
 			return e.child.Class
 		}
@@ -48,17 +48,17 @@ func (t *trunk) budgetClass(w routed) Class {
 	return Plain
 }
 
-func (t *trunk) grant(w routed) {
-	t.places.taken++
-	t.arm(budgetTimer, Action{Delay: t.places.within})
+func (t *treeState) grant(w routed) {
+	t.budget.taken++
+	t.arm(budgetTimer, Action{Delay: t.budget.within})
 	t.queue = append(t.queue, w)
 }
 
-func (t *trunk) placeFree() {
-	t.places.taken--
-	for len(t.places.waiting) > 0 {
-		w := t.places.waiting[0]
-		t.places.waiting = t.places.waiting[1:]
+func (t *treeState) releaseSlot() {
+	t.budget.taken--
+	for len(t.budget.waiting) > 0 {
+		w := t.budget.waiting[0]
+		t.budget.waiting = t.budget.waiting[1:]
 		if s := t.sups[w.sup]; s != nil && s.epoch == w.epoch {
 			t.grant(w)
 			return

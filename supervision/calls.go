@@ -7,14 +7,14 @@ import (
 
 // onCall handles a call, or queues it if the supervisor is busy.
 func (s *State) onCall(c Call) {
-	if s.life != up || s.frozen || s.reason != "" {
+	if s.lifecycle != up || s.frozen || s.reason != "" {
 		s.answer(c, Answer{Word: "not_running"})
 		return
 	}
 	s.last++
 	c.order = s.last
-	if s.busy() && !s.passes(c) {
-		s.line = append(s.line, c)
+	if s.busy() && !s.bypassesQueue(c) {
+		s.queued = append(s.queued, c)
 		return
 	}
 	s.handle(c)
@@ -26,11 +26,11 @@ func (s *State) busy() bool {
 	if !s.spec.Strategy.group() {
 		return false
 	}
-	if s.op.part == stopping || s.op.part == starting {
+	if s.op.step == stopping || s.op.step == starting {
 		return true
 	}
-	for _, e := range s.kids {
-		if e.by != nil || len(e.enders) > 0 {
+	for _, e := range s.children {
+		if e.startCall != nil || len(e.stopCalls) > 0 {
 			return true
 		}
 	}
@@ -39,16 +39,16 @@ func (s *State) busy() bool {
 
 // bypassesQueue reports whether c terminates a child that is starting or waiting to start. Such a
 // call is handled immediately.
-func (s *State) passes(c Call) bool {
+func (s *State) bypassesQueue(c Call) bool {
 	e := s.index[join(s.path, c.Name)]
 	return c.Verb == TerminateChild && e != nil && (e.status == Starting || e.status == Waiting)
 }
 
 // serve handles queued calls until the supervisor is busy again.
 func (s *State) serve() {
-	for len(s.line) > 0 && s.life == up && !s.busy() {
-		c := s.line[0]
-		s.line = s.line[1:]
+	for len(s.queued) > 0 && s.lifecycle == up && !s.busy() {
+		c := s.queued[0]
+		s.queued = s.queued[1:]
 		if s.frozen {
 			s.answer(c, Answer{Word: "not_running"})
 			continue
@@ -65,7 +65,7 @@ func (s *State) handle(c Call) {
 	case TerminateChild:
 		s.terminateChild(c, e)
 	case RestartChild, DeleteChild:
-		s.again(c, e)
+		s.restartOrDelete(c, e)
 	case startTree, stopTree:
 		s.answer(c, Answer{Word: "not_found"})
 	default:
@@ -95,7 +95,7 @@ func (s *State) startChild(c Call, e *entry) {
 		s.ledger.owner[c.Name] = s.path
 	}
 	e = s.add(child, c.Name, true)
-	e.by = &c
+	e.startCall = &c
 	s.begin(e)
 }
 
@@ -132,14 +132,14 @@ func (s *State) terminateChild(c Call, e *entry) {
 	if s.spec.Strategy.group() && (e.status == Restarting || e == s.op.cur) {
 		s.endOperation()
 	}
-	s.unwait(e)
+	s.cancelWait(e)
 	e.todo, e.late = false, false
-	if e.by != nil {
-		e.drop = e.dynamic && e.by.Verb == StartChild
-		s.answerUp(e, Answer{Word: "interrupted"})
+	if e.startCall != nil {
+		e.drop = e.dynamic && e.startCall.Verb == StartChild
+		s.answerStart(e, Answer{Word: "interrupted"})
 	}
 	e.drop = e.drop || s.simple()
-	e.enders = append(e.enders, c)
+	e.stopCalls = append(e.stopCalls, c)
 	switch {
 	case !e.alive:
 		s.terminated(e)
@@ -150,8 +150,8 @@ func (s *State) terminateChild(c Call, e *entry) {
 
 // terminated completes the TerminateChild calls that were waiting for e to exit.
 func (s *State) terminated(e *entry) {
-	enders := e.enders
-	e.enders, e.todo, e.late, e.member = nil, false, false, false
+	enders := e.stopCalls
+	e.stopCalls, e.todo, e.late, e.member = nil, false, false, false
 	if e.drop || e.child.Restart == Temporary {
 		s.remove(e)
 	} else {
@@ -160,13 +160,13 @@ func (s *State) terminated(e *entry) {
 	for _, c := range enders {
 		s.answer(c, Answer{OK: true})
 	}
-	if s.op.part == stopping {
+	if s.op.step == stopping {
 		s.stopNext()
 	}
 }
 
 // restartOrDelete handles RestartChild and DeleteChild, both of which require a stopped child.
-func (s *State) again(c Call, e *entry) {
+func (s *State) restartOrDelete(c Call, e *entry) {
 	switch {
 	case s.simple():
 		s.answer(c, Answer{Word: "simple_one_for_one"})
@@ -180,18 +180,18 @@ func (s *State) again(c Call, e *entry) {
 		s.remove(e)
 		s.answer(c, Answer{OK: true})
 	default:
-		e.by = &c
+		e.startCall = &c
 		s.begin(e)
 	}
 }
 
 // answerStart replies to the call that started e, if any.
-func (s *State) answerUp(e *entry, a Answer) {
-	if e.by == nil {
+func (s *State) answerStart(e *entry, a Answer) {
+	if e.startCall == nil {
 		return
 	}
-	c := *e.by
-	e.by = nil
+	c := *e.startCall
+	e.startCall = nil
 	s.answer(c, a)
 }
 
@@ -202,15 +202,15 @@ func (s *State) answer(c Call, a Answer) {
 
 // refuseAll fails all pending calls, in order of arrival, because the supervisor is stopping.
 func (s *State) refuseAll() {
-	open := s.line
-	s.line = nil
-	for _, e := range s.kids {
-		if e.by != nil {
-			open = append(open, *e.by)
-			e.by = nil
+	open := s.queued
+	s.queued = nil
+	for _, e := range s.children {
+		if e.startCall != nil {
+			open = append(open, *e.startCall)
+			e.startCall = nil
 		}
-		open = append(open, e.enders...)
-		e.enders = nil
+		open = append(open, e.stopCalls...)
+		e.stopCalls = nil
 	}
 	slices.SortFunc(open, func(a, b Call) int { return cmp.Compare(a.order, b.order) })
 	for _, c := range open {

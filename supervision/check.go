@@ -21,7 +21,7 @@ const (
 type BadSpec struct{ Name, Field string }
 
 // validValues describes the accepted values of each field, for error messages.
-var wanted = map[string]string{
+var validValues = map[string]string{
 	"strategy": "one_for_one, rest_for_one, one_for_all or simple_one_for_one", "intensity": "0 or more", "period": "more than 0",
 	"auto_shutdown": "never, any_significant or all_significant (only never with simple_one_for_one)", "budget": "no budget, or positive Starts and Within on the root supervisor",
 	"children":  "at most 256 nested supervisors, and exactly one worker with simple_one_for_one",
@@ -34,7 +34,7 @@ var wanted = map[string]string{
 
 // Error returns the name of the child or supervisor, the invalid field and its accepted values.
 func (b *BadSpec) Error() string {
-	return fmt.Sprintf("%s: %s, want %s", b.Name, b.Field, wanted[b.Field])
+	return fmt.Sprintf("%s: %s, want %s", b.Name, b.Field, validValues[b.Field])
 }
 
 // check collects the validation errors of a spec, depth first.
@@ -47,7 +47,7 @@ type check struct {
 // checkTree returns all validation errors of root and its descendants.
 func checkTree(root *Spec, names Names) []*BadSpec {
 	c := check{names: names, seen: map[string]bool{}}
-	if !nests(root, 0) {
+	if !depthOK(root, 0) {
 		c.report(root.Name, "children")
 		return c.bad
 	}
@@ -63,7 +63,7 @@ func checkTree(root *Spec, names Names) []*BadSpec {
 // the name with those of existing children.
 func checkChild(ch *Child, sup *Spec, names Names) *BadSpec {
 	c := check{names: names, seen: map[string]bool{}}
-	if ch.Sub != nil && !nests(ch.Sub, 1) {
+	if ch.Sub != nil && !depthOK(ch.Sub, 1) {
 		return &BadSpec{ch.Name, "children"}
 	}
 	c.child(ch, sup)
@@ -74,12 +74,12 @@ func checkChild(ch *Child, sup *Spec, names Names) *BadSpec {
 }
 
 // depthOK reports whether s is nested less than nestMax deep. It is false for a cyclic spec.
-func nests(s *Spec, depth int) bool {
+func depthOK(s *Spec, depth int) bool {
 	if depth >= nestMax {
 		return false
 	}
 	for i := range s.Children {
-		if sub := s.Children[i].Sub; sub != nil && !nests(sub, depth+1) {
+		if sub := s.Children[i].Sub; sub != nil && !depthOK(sub, depth+1) {
 			return false
 		}
 	}
@@ -163,19 +163,19 @@ func validName(s string) bool {
 }
 
 // withDefaults returns a copy of s with defaults applied to all of its descendants.
-func filled(s Spec) Spec {
+func withDefaults(s Spec) Spec {
 	kids := make([]Child, len(s.Children))
 	for i, c := range s.Children {
-		kids[i] = filledChild(c)
+		kids[i] = childWithDefaults(c)
 	}
 	s.Children = kids
 	return s
 }
 
-func filledChild(c Child) Child {
+func childWithDefaults(c Child) Child {
 	stop, start := 5*time.Second, 10*time.Second
 	if c.Sub != nil {
-		sub := filled(*c.Sub)
+		sub := withDefaults(*c.Sub)
 		c.Sub, stop, start = &sub, Infinity, Infinity
 	}
 	if c.Shutdown == 0 {

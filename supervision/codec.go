@@ -34,7 +34,7 @@ type codec struct {
 const nestMax = 256
 
 // reset prepares the codec to encode a new value, reusing its buffer.
-func (c *codec) fresh() {
+func (c *codec) reset() {
 	c.buf, c.depth, c.made = c.buf[:0], 0, 0
 	clear(c.numbers)
 }
@@ -55,7 +55,7 @@ func (c *codec) end() error {
 }
 
 // uvarint encodes or decodes an unsigned integer.
-func count[T ~uint8 | ~uint64](c *codec, v *T) {
+func uvarint[T ~uint8 | ~uint64](c *codec, v *T) {
 	if !c.reading {
 		c.buf = binary.AppendUvarint(c.buf, uint64(*v))
 		return
@@ -69,7 +69,7 @@ func count[T ~uint8 | ~uint64](c *codec, v *T) {
 }
 
 // varint encodes or decodes a signed integer.
-func whole[T ~int | ~int64](c *codec, v *T) {
+func varint[T ~int | ~int64](c *codec, v *T) {
 	if !c.reading {
 		c.buf = binary.AppendVarint(c.buf, int64(*v))
 		return
@@ -83,7 +83,7 @@ func whole[T ~int | ~int64](c *codec, v *T) {
 }
 
 // fixed64 encodes or decodes 8 little-endian bytes.
-func (c *codec) bits(v *uint64) {
+func (c *codec) fixed64(v *uint64) {
 	switch {
 	case !c.reading:
 		c.buf = binary.LittleEndian.AppendUint64(c.buf, *v)
@@ -109,7 +109,7 @@ func (c *codec) flag(v *bool) {
 
 func text[T ~string](c *codec, v *T) {
 	n := uint64(len(*v))
-	count(c, &n)
+	uvarint(c, &n)
 	switch {
 	case !c.reading:
 		c.buf = append(c.buf, *v...)
@@ -127,7 +127,7 @@ func (c *codec) time(v *time.Time) {
 		return
 	}
 	since := v.Sub(c.base)
-	whole(c, &since)
+	varint(c, &since)
 	if c.reading {
 		*v = c.base.Add(since)
 	}
@@ -135,7 +135,7 @@ func (c *codec) time(v *time.Time) {
 
 func (c *codec) float(v *float64) {
 	n := math.Float64bits(*v)
-	c.bits(&n)
+	c.fixed64(&n)
 	*v = math.Float64frombits(n)
 }
 
@@ -143,7 +143,7 @@ func (c *codec) float(v *float64) {
 // cannot cause a large allocation.
 func list[T any](c *codec, v *[]T, each func(*T)) {
 	n := uint64(len(*v))
-	count(c, &n)
+	uvarint(c, &n)
 	if !c.reading {
 		for i := range *v {
 			each(&(*v)[i])

@@ -12,19 +12,19 @@ type State struct {
 	ledger *Ledger
 	budget bool // restarts need a slot in the tree's restart budget
 
-	life   life
-	frozen bool // the tree is shutting down
-	told   bool // the parent has asked this supervisor to stop
-	booted bool // the initial startup has completed
-	reason Reason
-	failed Failed // the child failure that aborted startup
+	lifecycle     lifecycle
+	frozen        bool // the tree is shutting down
+	stopRequested bool // the parent has asked this supervisor to stop
+	booted        bool // the initial startup has completed
+	reason        Reason
+	failed        Failed // the child failure that aborted startup
 
-	kids     []*entry // in start order
+	children []*entry // in start order
 	blocks   []*block // the same children, grouped for snapshots
 	index    map[string]*entry
 	window   []time.Time // times of recent restarts
 	op       operation
-	line     []Call // calls waiting for the current operation to finish
+	queued   []Call // calls waiting for the current operation to finish
 	timer    uint64 // number of the most recent timer
 	deadline uint64 // stop timer shared by all SimpleOneForOne instances
 	last     uint64 // sequence number of the most recent call
@@ -35,32 +35,32 @@ type State struct {
 }
 
 // lifecycle is a supervisor's progress from creation to termination.
-type life uint8
+type lifecycle uint8
 
 const (
-	unborn life = iota
+	notStarted lifecycle = iota
 	booting
 	up
 	closing
-	over
+	finished
 )
 
 // operation is a multi-child procedure: the initial startup or a group restart. It starts the
 // children that have entry.todo set, in list order.
 type operation struct {
-	part part
-	x    *entry // child whose failure caused the group restart; nil at startup
-	cur  *entry // child now starting; the next waits until it is ready
+	step  opStep
+	cause *entry // child whose failure caused the group restart; nil at startup
+	cur   *entry // child now starting; the next waits until it is ready
 }
 
 // opStep is the current step of an operation. The zero value means that none is in progress.
-type part uint8
+type opStep uint8
 
 const (
-	idle     part = iota
-	stopping      // stopping the group's children one at a time, in reverse
-	pausing       // waiting for the backoff, then for a restart budget slot
-	starting      // starting the group's children one at a time, in order
+	idle     opStep = iota
+	stopping        // stopping the group's children one at a time, in reverse
+	pausing         // waiting for the backoff, then for a restart budget slot
+	starting        // starting the group's children one at a time, in order
 )
 
 // NewState returns the state of a supervisor with the given path ("" for the root) and epoch. All
@@ -125,7 +125,7 @@ func (s *State) onExited(e *entry, reason Reason) {
 		return
 	}
 	s.emit(Decision{Kind: LineExit, Path: e.path, Epoch: e.epoch, Reason: reason})
-	s.gone(e, reason)
+	s.afterExit(e, reason)
 }
 
 // onHung abandons a hung worker. The worker is fenced, so it has no external effect if it resumes.
@@ -141,7 +141,7 @@ func (s *State) onHung(e *entry) {
 		reason = e.ending
 	}
 	s.do(Action{Do: DoAbandon, Path: e.path, Epoch: e.epoch, Reason: cause})
-	s.gone(e, reason)
+	s.afterExit(e, reason)
 }
 
 // onEnding handles the exit of a child's actor or of one Run function by stopping the rest of the
@@ -162,32 +162,32 @@ func (s *State) onEnding(e *entry, reason Reason) {
 
 // afterExit decides what follows the exit or abandonment of e. The order of the cases matters: a
 // requested stop takes precedence over the child's own exit reason.
-func (s *State) gone(e *entry, reason Reason) {
+func (s *State) afterExit(e *entry, reason Reason) {
 	own := e.status != Stopping
 	e.end, e.endAt = reason, s.at.Now
 	s.down(e)
 	switch {
-	case s.life == closing:
+	case s.lifecycle == closing:
 		s.set(e, Stopped)
 		if own {
 			s.set(e, Done)
 		}
 		s.closeNext()
-	case len(e.enders) > 0:
+	case len(e.stopCalls) > 0:
 		s.terminated(e)
 	case e.late: // It was stopped for exceeding its StartTimeout.
 		e.late = false
 		s.startFailed(e, Failed{Reason: NotReady})
-	case e.member && s.op.part == stopping:
-		s.rest(e)
+	case e.member && s.op.step == stopping:
+		s.afterStop(e)
 		s.stopNext()
 	case !own:
-		s.rest(e)
+		s.afterStop(e)
 	case !e.ready:
 		s.startFailed(e, Failed{Reason: reason})
 	case s.frozen:
 		s.retire(e)
-	case e.child.Restart.again(reason):
+	case e.child.Restart.restartsAfter(reason):
 		s.restart(e)
 	default:
 		s.ended(e)
@@ -210,8 +210,8 @@ func (s *State) significant() bool {
 	case AnySignificant:
 		return true
 	case AllSignificant:
-		for _, e := range s.kids {
-			if e.child.Significant && e.status.underWay() {
+		for _, e := range s.children {
+			if e.child.Significant && e.status.active() {
 				return false
 			}
 		}
@@ -224,10 +224,10 @@ func (s *State) significant() bool {
 // giveUp shuts the supervisor down without a request from its parent. A running root first has the
 // tree run its shutdown phases, while the children are still alive.
 func (s *State) giveUp(reason Reason) {
-	if s.path == "" && s.life == up {
+	if s.path == "" && s.lifecycle == up {
 		s.reason = reason
 		s.do(Action{Do: DoTrip, Reason: reason})
 		return
 	}
-	s.shut(reason)
+	s.beginStop(reason)
 }

@@ -135,7 +135,7 @@ func (p *plot) build(d *declared, path string) *Spec {
 }
 
 // start is a Start function that hands out what the child does instead of doing it.
-func (b *behaviour) start(ctx context.Context, _ *Birth) error {
+func (b *behaviour) start(ctx context.Context, _ *StartContext) error {
 	*ctx.Value(askedKey{}).(**behaviour) = b
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 func both(name string) supervision.Child {
 	c := worker(name)
 	start := c.Start
-	c.Start = func(ctx context.Context, b *supervision.Birth) error {
+	c.Start = func(ctx context.Context, b *supervision.StartContext) error {
 		b.Run(waits)
 		return start(ctx, b)
 	}
@@ -24,7 +24,7 @@ func both(name string) supervision.Child {
 
 // bare is a child without any part.
 func bare(name string) supervision.Child {
-	return supervision.Child{Name: name, Restart: supervision.Permanent, Start: func(context.Context, *supervision.Birth) error { return nil }}
+	return supervision.Child{Name: name, Restart: supervision.Permanent, Start: func(context.Context, *supervision.StartContext) error { return nil }}
 }
 
 func drilled() supervision.Spec {

@@ -43,20 +43,20 @@ type End struct {
 
 // hookTracker turns decisions into deferred Events calls and measures the durations that they
 // report.
-type watch struct {
-	e     Events
-	began map[Incarnation]time.Time // start times
-	told  map[Incarnation]time.Time // times of stop requests
-	phase time.Time
+type hookTracker struct {
+	e             Events
+	began         map[Incarnation]time.Time // start times
+	stopRequested map[Incarnation]time.Time // times of stop requests
+	phase         time.Time
 }
 
-func newWatch(e Events) *watch {
-	return &watch{e: e, began: map[Incarnation]time.Time{}, told: map[Incarnation]time.Time{}}
+func newHookTracker(e Events) *hookTracker {
+	return &hookTracker{e: e, began: map[Incarnation]time.Time{}, stopRequested: map[Incarnation]time.Time{}}
 }
 
 // appendHook queues call if its hook is set. Hooks are queued separately so that a panic in one
 // does not skip the others.
-func tell(later []func(), hook bool, call func()) []func() {
+func appendHook(later []func(), hook bool, call func()) []func() {
 	if !hook {
 		return later
 	}
@@ -65,7 +65,7 @@ func tell(later []func(), hook bool, call func()) []func() {
 
 // decision appends the hook calls for d to later. held is the number of restarts waiting for the
 // budget.
-func (w *watch) decision(later []func(), at time.Time, d Decision, held int) []func() {
+func (w *hookTracker) decision(later []func(), at time.Time, d Decision, held int) []func() {
 	e := &w.e
 	if e.Decision != nil {
 		later = append(later, func() { e.Decision(at, d) })
@@ -75,31 +75,31 @@ func (w *watch) decision(later []func(), at time.Time, d Decision, held int) []f
 	case LineStart:
 		w.began[id] = at
 	case LineStop, LineKill:
-		w.told[id] = at
+		w.stopRequested[id] = at
 	case LineExit, LineFailed, LineIgnore:
 		later = w.over(later, at, id)
 	case LineAbandon:
 		later = w.over(later, at, id)
-		later = tell(later, e.Zombie != nil, func() { e.Zombie(d.Path, d.Epoch, d.Reason) })
+		later = appendHook(later, e.Zombie != nil, func() { e.Zombie(d.Path, d.Epoch, d.Reason) })
 	case LineLate:
-		later = tell(later, e.Late != nil, func() { e.Late(d.Path, d.Epoch) })
+		later = appendHook(later, e.Late != nil, func() { e.Late(d.Path, d.Epoch) })
 	case LineHold:
-		later = tell(later, e.Held != nil, func() { e.Held(d.Path, held) })
+		later = appendHook(later, e.Held != nil, func() { e.Held(d.Path, held) })
 	case LineEscalate:
-		later = tell(later, e.Escalated != nil, func() { e.Escalated(d.Sup, d.Path) })
+		later = appendHook(later, e.Escalated != nil, func() { e.Escalated(d.Sup, d.Path) })
 	case LinePhase:
 		w.phase = at
 	case LinePhaseOK, LinePhaseFailed:
 		took := at.Sub(w.phase)
-		later = tell(later, e.Phase != nil, func() { e.Phase(d.Path, d.Kind == LinePhaseOK, d.Reason, took) })
+		later = appendHook(later, e.Phase != nil, func() { e.Phase(d.Path, d.Kind == LinePhaseOK, d.Reason, took) })
 	case LineUnstopped:
-		later = tell(later, e.Unstopped != nil, func() { e.Unstopped(d.Left) })
+		later = appendHook(later, e.Unstopped != nil, func() { e.Unstopped(d.Left) })
 	case LineStarted, LineReady, LineRefuse, LineRestart, LineBackoff, LineAutoShutdown, LineHalt, LineReply:
 	}
 	return later
 }
 
-func (w *watch) ready(later []func(), at time.Time, id Incarnation) []func() {
+func (w *hookTracker) ready(later []func(), at time.Time, id Incarnation) []func() {
 	took := at.Sub(w.began[id])
 	if w.e.Ready == nil {
 		return later
@@ -107,17 +107,17 @@ func (w *watch) ready(later []func(), at time.Time, id Incarnation) []func() {
 	return append(later, func() { w.e.Ready(id.Path, id.Epoch, took) })
 }
 
-func (w *watch) over(later []func(), at time.Time, id Incarnation) []func() {
-	told, ok := w.told[id]
+func (w *hookTracker) over(later []func(), at time.Time, id Incarnation) []func() {
+	told, ok := w.stopRequested[id]
 	delete(w.began, id)
-	delete(w.told, id)
+	delete(w.stopRequested, id)
 	if !ok || w.e.Stopped == nil {
 		return later
 	}
 	return append(later, func() { w.e.Stopped(id.Path, id.Epoch, at.Sub(told)) })
 }
 
-func (w *watch) ended(later []func(), x actors.Exit, up time.Duration) []func() {
+func (w *hookTracker) ended(later []func(), x actors.Exit, up time.Duration) []func() {
 	if w.e.Ended == nil {
 		return later
 	}

@@ -55,7 +55,7 @@ func (f Fault) String() string { return nameOf(faultNames[:], int(f)) }
 var errInjected = errors.New("supervision: injected fault")
 
 // faultInjector holds the faults that are waiting for a child's next start or for Release.
-type drills struct {
+type faultInjector struct {
 	starts sync.Map // pending PanicStart faults, by path
 
 	mu   sync.Mutex
@@ -77,23 +77,23 @@ func (t *Tree) Inject(path string, f Fault) error {
 		t.post(supCrash{path})
 		return nil
 	}
-	v, ok := t.births.Load(path)
+	v, ok := t.workers.Load(path)
 	if !ok {
 		return fmt.Errorf("%w: %s", ErrNotFound, path)
 	}
-	b := v.(*Birth)
-	acts, runs := b.has()
+	b := v.(*StartContext)
+	acts, runs := b.hasParts()
 	switch {
 	case f == Hang && t.sys.Deterministic():
 		return fmt.Errorf("%w: %s in %s would block the deterministic dispatcher", ErrFault, f, path)
 	case (f == Hang || f == PanicStop) && !acts && !runs:
 		return fmt.Errorf("%w: %s: %s has no actor or Run function", ErrFault, f, path)
 	case f == PanicStart:
-		t.drills.starts.Store(path, f)
+		t.faults.starts.Store(path, f)
 	case f == PanicStop:
-		b.stops.Store(true)
+		b.panicOnStop.Store(true)
 	case f == PanicRun || !acts:
-		t.post(drill{Incarnation{path, b.Epoch()}, f})
+		t.post(runFault{Incarnation{path, b.Epoch()}, f})
 	default:
 		b.fault.Store(uint32(f))
 	}
@@ -102,7 +102,7 @@ func (t *Tree) Inject(path string, f Fault) error {
 
 // Release unblocks every child that is currently blocked by an injected Hang.
 func (t *Tree) Release() {
-	d := &t.drills
+	d := &t.faults
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.hold != nil {
@@ -112,7 +112,7 @@ func (t *Tree) Release() {
 }
 
 // released returns a channel that the next Release closes.
-func (d *drills) released() <-chan struct{} {
+func (d *faultInjector) released() <-chan struct{} {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.hold == nil {
@@ -123,7 +123,7 @@ func (d *drills) released() <-chan struct{} {
 
 // trigger causes the fault on the calling goroutine. If it returns nil, the caller continues
 // normally.
-func (d *drills) strike(f Fault) error {
+func (d *faultInjector) trigger(f Fault) error {
 	switch f {
 	case Panic, PanicRun, PanicStart, PanicStop:
 		panic(errInjected)
@@ -135,7 +135,7 @@ func (d *drills) strike(f Fault) error {
 		<-d.released()
 	case NilMap:
 		var none map[Fault]string
-		written(none, f)
+		writeToMap(none, f)
 	case Runtime:
 		_ = faultNames[len(faultNames)+int(f)]
 	case faultEnd:
@@ -145,7 +145,7 @@ func (d *drills) strike(f Fault) error {
 
 // writeToMap is a separate function so that static analysis does not flag the deliberate nil map
 // write.
-func written(m map[Fault]string, f Fault) { m[f] = f.String() }
+func writeToMap(m map[Fault]string, f Fault) { m[f] = f.String() }
 
 // reason returns the exit reason of a child whose Run functions fail with f.
 func (f Fault) reason() Reason {
@@ -162,28 +162,28 @@ func (f Fault) reason() Reason {
 }
 
 // hasParts reports whether the child has an actor and whether it has registered any Run function.
-func (b *Birth) has() (actor, runs bool) {
+func (b *StartContext) hasParts() (actor, runs bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.actor != nil, b.parts > 0 || len(b.runs) > 0
 }
 
 // runFault is a request to inject a fault into a child's Run functions.
-type drill struct {
+type runFault struct {
 	id    Incarnation
 	fault Fault
 }
 
 // injectRunFault stops the child and makes each of its Run functions fail on return.
-func (k *keeper) drill(d drill) {
-	in := k.lives[d.id]
+func (k *treeActor) injectRunFault(d runFault) {
+	in := k.incarnations[d.id]
 	if in == nil || in.stopping || in.abandoned || in.first != "" || in.final != nil {
 		return
 	}
-	in.b.broken.Store(uint32(d.fault))
+	in.b.runFault.Store(uint32(d.fault))
 	in.first, in.own = d.fault.reason(), true
 	if in.empty() {
-		k.lastGone(in)
+		k.finish(in)
 		k.run()
 		return
 	}
@@ -191,14 +191,14 @@ func (k *keeper) drill(d drill) {
 }
 
 // withFaults wraps f so that any injected fault occurs after f returns.
-func (b *Birth) breakable(f func(ctx context.Context, out actors.Outside) error) func(ctx context.Context, out actors.Outside) error {
+func (b *StartContext) withFaults(f func(ctx context.Context, out actors.Outside) error) func(ctx context.Context, out actors.Outside) error {
 	return func(ctx context.Context, out actors.Outside) error {
 		err := f(ctx, out)
-		if b.stops.Load() && ctx.Err() != nil {
-			return b.tree.drills.strike(PanicStop)
+		if b.panicOnStop.Load() && ctx.Err() != nil {
+			return b.tree.faults.trigger(PanicStop)
 		}
-		if fault := Fault(b.broken.Load()); fault != 0 {
-			return b.tree.drills.strike(fault)
+		if fault := Fault(b.runFault.Load()); fault != 0 {
+			return b.tree.faults.trigger(fault)
 		}
 		return err
 	}
@@ -206,10 +206,10 @@ func (b *Birth) breakable(f func(ctx context.Context, out actors.Outside) error)
 
 // specFor returns the default spec for a child's actor. Support for fault injection costs one
 // atomic load per message.
-func specFor[M any](b *Birth, a actors.Actor[M]) actors.Spec[M] {
+func specFor[M any](b *StartContext, a actors.Actor[M]) actors.Spec[M] {
 	sp := actors.Spec[M]{
 		Life: b.life, Name: b.life.Name(), Class: b.class, Box: mailbox.DefaultConfig(string(b.class)),
-		Lane: func(M) mailbox.Lane { return mailbox.Data }, Actor: &guarded[M]{b: b, a: a},
+		Lane: func(M) mailbox.Lane { return mailbox.Data }, Actor: &faultableActor[M]{b: b, a: a},
 	}
 	if sp.Recorder = b.child.Recorder; sp.Recorder == 0 && b.child.Restart == Temporary {
 		sp.Recorder = actors.NoRecorder
@@ -218,15 +218,15 @@ func specFor[M any](b *Birth, a actors.Actor[M]) actors.Spec[M] {
 }
 
 // faultableActor wraps a child's actor so that faults can be injected into it.
-type guarded[M any] struct {
-	b *Birth
+type faultableActor[M any] struct {
+	b *StartContext
 	a actors.Actor[M]
 }
 
 // Receive triggers any pending fault and then forwards the message.
-func (g *guarded[M]) Receive(c *actors.Context[M], m M) error {
+func (g *faultableActor[M]) Receive(c *actors.Context[M], m M) error {
 	if g.b.fault.Load() != 0 {
-		if err := g.b.tree.drills.strike(Fault(g.b.fault.Swap(0))); err != nil {
+		if err := g.b.tree.faults.trigger(Fault(g.b.fault.Swap(0))); err != nil {
 			return err
 		}
 	}
@@ -234,7 +234,7 @@ func (g *guarded[M]) Receive(c *actors.Context[M], m M) error {
 }
 
 // Starting calls the wrapped actor's Starting method, if it has one.
-func (g *guarded[M]) Starting(c *actors.Context[M]) error {
+func (g *faultableActor[M]) Starting(c *actors.Context[M]) error {
 	if s, ok := g.a.(actors.Starter[M]); ok {
 		return s.Starting(c)
 	}
@@ -243,9 +243,9 @@ func (g *guarded[M]) Starting(c *actors.Context[M]) error {
 
 // Stopping triggers a pending PanicStop, or calls the wrapped actor's Stopping method if it has
 // one.
-func (g *guarded[M]) Stopping(c *actors.Context[M], r actors.Reason) error {
-	if g.b.stops.Load() {
-		return g.b.tree.drills.strike(PanicStop)
+func (g *faultableActor[M]) Stopping(c *actors.Context[M], r actors.Reason) error {
+	if g.b.panicOnStop.Load() {
+		return g.b.tree.faults.trigger(PanicStop)
 	}
 	if s, ok := g.a.(actors.Stopper[M]); ok {
 		return s.Stopping(c, r)

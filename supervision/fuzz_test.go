@@ -99,7 +99,7 @@ func (r *reel) input(l *Ledger, timers []Timer) Input {
 }
 
 // stale says whether an input is about an incarnation that is over: it must change nothing.
-func (t *trunk) stale(in Input) bool {
+func (t *treeState) stale(in Input) bool {
 	var path string
 	var epoch uint64
 	switch in := in.(type) {
@@ -154,7 +154,7 @@ func fuzzTrunk(data []byte) error {
 	r := &reel{data}
 	strategy := []Strategy{OneForOne, RestForOne, OneForAll}[r.byte()%3]
 	phases := []Phase{{Name: "trip", Timeout: time.Second}, {Name: "cancel", Timeout: Infinity}}
-	t := newTrunk(fuzzSpec(strategy), Child{StartTimeout: time.Minute, Shutdown: time.Minute}, phases, Siblings)
+	t := newTreeState(fuzzSpec(strategy), Child{StartTimeout: time.Minute, Shutdown: time.Minute}, phases, Siblings)
 	var timers []Timer
 	now := time.Unix(0, 0)
 	for steps := 0; len(r.left) > 0 && steps < 500; steps++ {

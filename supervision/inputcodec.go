@@ -77,19 +77,19 @@ func (c *codec) input(v *Input) {
 	if !c.reading {
 		kind = inputKind(*v)
 	}
-	count(c, &kind)
+	uvarint(c, &kind)
 	switch kind {
 	case noInput:
 	case inTreeStart:
-		as(c, v, func(in *treeStart) { count(c, &in.tag) })
+		as(c, v, func(in *treeStart) { uvarint(c, &in.tag) })
 	case inTreeStop:
-		as(c, v, func(in *treeStop) { count(c, &in.tag) })
+		as(c, v, func(in *treeStop) { uvarint(c, &in.tag) })
 	case inTreeShutdown:
 		as(c, v, func(*treeShutdown) {})
 	case inTreeSkip:
 		as(c, v, func(*treeSkip) {})
 	case inPhaseEnded:
-		as(c, v, func(in *phaseEnded) { whole(c, &in.n); text(c, &in.reason) })
+		as(c, v, func(in *phaseEnded) { varint(c, &in.n); text(c, &in.reason) })
 	case inSupCall:
 		as(c, v, func(in *supCall) { text(c, &in.sup); c.call(&in.call) })
 	case inSupCrash:
@@ -125,7 +125,7 @@ func (c *codec) report(kind uint8, v *Input) {
 
 func (c *codec) about(path *string, epoch *uint64) {
 	text(c, path)
-	count(c, epoch)
+	uvarint(c, epoch)
 }
 
 func (c *codec) incarnation(v *Incarnation) { c.about(&v.Path, &v.Epoch) }
@@ -139,38 +139,38 @@ func (c *codec) failed(v *Failed) {
 
 func (c *codec) timer(v *Timer) {
 	text(c, &v.Sup)
-	count(c, &v.Epoch)
+	uvarint(c, &v.Epoch)
 	text(c, &v.Path)
-	count(c, &v.Kind)
-	count(c, &v.N)
+	uvarint(c, &v.Kind)
+	uvarint(c, &v.N)
 }
 
 func (c *codec) call(v *Call) {
-	count(c, &v.Verb)
+	uvarint(c, &v.Verb)
 	text(c, &v.Name)
 	c.child(&v.Child)
-	count(c, &v.Tag)
-	count(c, &v.order)
+	uvarint(c, &v.Tag)
+	uvarint(c, &v.order)
 }
 
 func (c *codec) answer(v *Answer) {
 	c.flag(&v.OK)
 	c.flag(&v.Ignored)
-	count(c, &v.Epoch)
+	uvarint(c, &v.Epoch)
 	text(c, &v.Word)
 	text(c, &v.At)
 	text(c, &v.Detail)
 }
 
 func (c *codec) line(v *Decision) {
-	count(c, &v.Kind)
+	uvarint(c, &v.Kind)
 	text(c, &v.Sup)
 	c.about(&v.Path, &v.Epoch)
 	text(c, &v.Reason)
-	whole(c, &v.N)
-	whole(c, &v.M)
-	whole(c, &v.Delay)
-	count(c, &v.Verb)
+	varint(c, &v.N)
+	varint(c, &v.M)
+	varint(c, &v.Delay)
+	uvarint(c, &v.Verb)
 	c.answer(&v.Answer)
 	list(c, &v.Left, c.incarnation)
 }
@@ -178,7 +178,7 @@ func (c *codec) line(v *Decision) {
 // action encodes an action. It omits the child's subtree, which is recorded with the spec or the
 // call.
 func (c *codec) action(v *Action) {
-	count(c, &v.Do)
+	uvarint(c, &v.Do)
 	c.about(&v.Path, &v.Epoch)
 	child := Child{}
 	if v.Child != nil {
@@ -186,10 +186,10 @@ func (c *codec) action(v *Action) {
 	}
 	c.worker(&child)
 	c.timer(&v.Timer)
-	whole(c, &v.Delay)
+	varint(c, &v.Delay)
 	text(c, &v.Reason)
 	c.line(&v.Line)
-	count(c, &v.Tag)
+	uvarint(c, &v.Tag)
 	c.answer(&v.Answer)
 	c.failed(&v.failed)
 }
@@ -198,7 +198,7 @@ var sumTable = crc64.MakeTable(crc64.ECMA)
 
 // sum returns the CRC-64 of the encoded actions.
 func (c *codec) sum(actions []Action) uint64 {
-	c.fresh()
+	c.reset()
 	for i := range actions {
 		c.action(&actions[i])
 	}

@@ -72,7 +72,7 @@ func pieces(body []byte) iter.Seq[[]byte] {
 }
 
 // reassembler joins the pieces of a split body. It discards a body whose first piece is missing.
-type gatherer struct {
+type reassembler struct {
 	kind journal.Kind
 	body []byte
 	open bool
@@ -80,7 +80,7 @@ type gatherer struct {
 
 // take adds a piece and returns the body once it is complete. The body is valid until the next
 // call.
-func (g *gatherer) take(r journal.Record) (body []byte, whole bool) {
+func (g *reassembler) take(r journal.Record) (body []byte, whole bool) {
 	switch {
 	case len(r.Body) == 0:
 		return nil, false
@@ -100,8 +100,8 @@ func (g *gatherer) take(r journal.Record) (body []byte, whole bool) {
 // stops with an error at a record that is malformed, has an unsupported version or belongs to
 // another kind of journal. Read errors are reported in Replay.Damage.
 func ReplayJournal(records iter.Seq2[journal.Record, error]) (Replay, error) {
-	var j judge
-	var g gatherer
+	var j replayer
+	var g reassembler
 	for r, err := range records {
 		if err != nil {
 			j.Damage = cmp.Or(j.Damage, err)
@@ -112,7 +112,7 @@ func ReplayJournal(records iter.Seq2[journal.Record, error]) (Replay, error) {
 			if of, err := journal.DecodeEpochBody(r.Body); err == nil && of.Group != group {
 				return j.Replay, fmt.Errorf("%w: journal belongs to group %q, want %q", errCodec, of.Group, group)
 			}
-			j.life()
+			j.newRun()
 			g.open = false
 			continue
 		}
@@ -123,7 +123,7 @@ func ReplayJournal(records iter.Seq2[journal.Record, error]) (Replay, error) {
 	return j.Replay, nil
 }
 
-func (j *judge) take(g *gatherer, r journal.Record) error {
+func (j *replayer) take(g *reassembler, r journal.Record) error {
 	if !slices.Contains([]journal.Kind{kindDecision, kindState}, r.Kind) {
 		return fmt.Errorf("%w: kind = %d, want %d or %d", errCodec, r.Kind, kindDecision, kindState)
 	}
@@ -138,7 +138,7 @@ func (j *judge) take(g *gatherer, r journal.Record) error {
 		return j.state(body)
 	}
 	if j.t != nil {
-		j.t.places.fifo = r.Version == fifoVersion
+		j.t.budget.fifo = r.Version == fifoVersion
 	}
 	return j.decision(body)
 }

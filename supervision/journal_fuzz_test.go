@@ -34,7 +34,7 @@ func unpacked(b []byte) (records []journal.Record) {
 func fuzzStory(seed uint64, n int) (*plot, []fed) {
 	p := &plot{spec: fuzzSpec(OneForOne), root: Child{StartTimeout: Infinity, Shutdown: time.Minute}, phases: []Phase{{Name: "trip", Timeout: time.Second}}}
 	r := rand.New(rand.NewPCG(seed, 1))
-	t := newTrunk(p.spec, p.root, p.phases, TreeWide)
+	t := newTreeState(p.spec, p.root, p.phases, TreeWide)
 	var timers []Timer
 	var story []fed
 	for i := range n {
@@ -84,36 +84,36 @@ func FuzzOneValueBothWays(f *testing.F) {
 	f.Fuzz(func(t *testing.T, state bool, b []byte) {
 		in, out := codec{buf: slices.Clone(b), reading: true}, codec{}
 		if !state {
-			var n note
-			in.note(&n)
+			var n decisionRecord
+			in.decisionRecord(&n)
 			if in.end() != nil {
 				return
 			}
-			out.note(&n)
+			out.decisionRecord(&n)
 			again := codec{buf: slices.Clone(out.buf), reading: true}
-			var m note
-			again.note(&m)
+			var m decisionRecord
+			again.decisionRecord(&m)
 			if again.end() != nil || inputText(m.in) != inputText(n.in) || m.seq != n.seq || m.sum != n.sum {
 				t.Fatalf("%+v is written as %+v", n, m)
 			}
 			return
 		}
-		var w moment
-		in.moment(&w)
+		var w stateRecord
+		in.stateRecord(&w)
 		if in.end() != nil {
 			return
 		}
 		out.base = in.base
-		out.moment(&w)
+		out.stateRecord(&w)
 		once := slices.Clone(out.buf)
 		again := codec{buf: slices.Clone(once), reading: true}
-		var v moment
-		again.moment(&v)
+		var v stateRecord
+		again.stateRecord(&v)
 		if err := again.end(); err != nil {
 			t.Fatalf("what was written is not read: %v", err)
 		}
-		out.fresh()
-		out.moment(&v)
+		out.reset()
+		out.stateRecord(&v)
 		if !slices.Equal(once, out.buf) {
 			t.Fatal("a state that was read and written twice has two forms")
 		}

@@ -12,20 +12,20 @@ import (
 
 // recordsOf is the journal of a story that a trunk was given.
 func recordsOf(p *plot, story []fed, every uint64) (out []journal.Record) {
-	m := newMinutes(func(e entryOfMinutes) bool {
+	m := newDecisionLog(func(e logRecord) bool {
 		for b := range pieces(e.body) {
 			out = append(out, journal.Record{LSN: journal.LSN(len(out) + 1), Kind: e.kind, Version: recordVersion, Body: b})
 		}
 		return true
 	})
 	m.every = every
-	t := newTrunk(p.spec, p.root, p.phases, TreeWide)
+	t := newTreeState(p.spec, p.root, p.phases, TreeWide)
 	for _, f := range story {
 		m.before(t, f.at.Now)
 		m.after(f.in, f.at, t.Decide(f.in, f.at))
 	}
-	if m.broke != nil {
-		panic(m.broke)
+	if m.err != nil {
+		panic(m.err)
 	}
 	return out
 }
@@ -105,8 +105,8 @@ func flipBits(r *rand.Rand, records []journal.Record) error {
 	for records[at].Kind != kindDecision || records[at].Body[0] != pieceFirst|pieceLast {
 		at = (at + 1) % len(records)
 	}
-	var n note
-	(&codec{buf: slices.Clone(records[at].Body[1:]), reading: true}).note(&n)
+	var n decisionRecord
+	(&codec{buf: slices.Clone(records[at].Body[1:]), reading: true}).decisionRecord(&n)
 	got, err := read(flipped(records, at, 8*(len(records[at].Body)-1-r.IntN(8))+r.IntN(8)))
 	if err != nil || got.First == nil || got.First.Seq != n.seq || got.First.Input != inputText(n.in) {
 		return fmt.Errorf("a bit of the hash of decision %d flipped: difference %+v, error %w", n.seq, got.First, err)
@@ -138,13 +138,13 @@ func TestTheJournalKnowsEveryField(t *testing.T) {
 		fields int
 		left   string
 	}{
-		{trunk{}, 13, "running is made; queue and out are empty between decisions, at is that of the next"},
+		{treeState{}, 13, "running is made; queue and out are empty between decisions, at is that of the next"},
 		{State{}, 23, "ledger, index and blocks are made; at, out and view say nothing of the next decision"},
 		{entry{}, 28, "block is made"},
 		{operation{}, 3, ""},
-		{rootSeat{}, 11, ""},
+		{rootState{}, 11, ""},
 		{budget{}, 5, "fifo follows from the version of a record"},
-		{course{}, 6, ""},
+		{shutdownProgress{}, 6, ""},
 		{Phase{}, 3, "Run cannot be written"},
 		{routed{}, 3, ""},
 		{Ledger{}, 3, ""},

@@ -130,8 +130,8 @@ func newLiveStage(p *plot, sys *actors.System) *liveStage {
 		l.emit(d.Short())
 	}}
 	l.tree = newTree(sys, *p.spec, Options{Phases: phases, Events: ev, Shutdown: Infinity}, TreeWide)
-	l.tree.keeper.draw = func() float64 { return l.jitter }
-	l.t = l.tree.keeper.t
+	l.tree.actor.draw = func() float64 { return l.jitter }
+	l.t = l.tree.actor.t
 	return l
 }
 
@@ -162,7 +162,7 @@ func (l *liveStage) animate(s *Spec) {
 // instance begins the sequence anew for each name it is started under first.
 func (l *liveStage) instance(from func() *behaviour) StartFunc {
 	of := map[*Child]*behaviour{}
-	return func(ctx context.Context, b *Birth) error {
+	return func(ctx context.Context, b *StartContext) error {
 		if of[b.child] == nil {
 			f := from()
 			of[b.child] = &behaviour{starts: f.starts, stop: f.stop, delay: f.delay}
@@ -194,7 +194,7 @@ func act(ctx context.Context, o outcome) error {
 }
 
 func (l *liveStage) startOf(beh *behaviour) StartFunc {
-	return func(ctx context.Context, b *Birth) error {
+	return func(ctx context.Context, b *StartContext) error {
 		id := Incarnation{string(b.Path()), b.Epoch()}
 		l.fences[id] = b.Fence()
 		me := &sighted{Incarnation: id, above: b.Above(), sup: l.t.sups[b.Above()].epoch, fence: b.Fence().Check}
@@ -282,7 +282,7 @@ func (l *liveStage) command(ctx context.Context, st statement) error {
 				}
 			})
 		}
-		l.tree.post(order{in: treeStart{}})
+		l.tree.post(request{in: treeStart{}})
 	case "stop":
 		l.tree.Stop()
 	case "shutdown":
@@ -309,7 +309,7 @@ func (l *liveStage) command(ctx context.Context, st statement) error {
 			return err
 		}
 	case "terminate_child", "restart_child", "delete_child":
-		l.tree.call(order{in: supCall{l.sups[args[0]], Call{Verb: callVerbs[verb], Name: args[1]}}})
+		l.tree.call(request{in: supCall{l.sups[args[0]], Call{Verb: callVerbs[verb], Name: args[1]}}})
 	default:
 		if err := l.poke(st); err != nil {
 			return err
@@ -340,7 +340,7 @@ func (l *liveStage) startChild(st statement) error {
 			c.unread["simple"] = true
 		}
 	}
-	l.tree.call(order{in: supCall{path, Call{Verb: StartChild, Name: c.Name, Child: c}}})
+	l.tree.call(request{in: supCall{path, Call{Verb: StartChild, Name: c.Name, Child: c}}})
 	return nil
 }
 

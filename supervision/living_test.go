@@ -15,9 +15,9 @@ import (
 )
 
 // keeps is a worker that hands out the Birth of each of its incarnations.
-func keeps(c supervision.Child, births *[]*supervision.Birth) supervision.Child {
+func keeps(c supervision.Child, births *[]*supervision.StartContext) supervision.Child {
 	start := c.Start
-	c.Start = func(ctx context.Context, b *supervision.Birth) error {
+	c.Start = func(ctx context.Context, b *supervision.StartContext) error {
 		*births = append(*births, b)
 		return start(ctx, b)
 	}
@@ -26,7 +26,7 @@ func keeps(c supervision.Child, births *[]*supervision.Birth) supervision.Child 
 
 func TestAPanicRestartsUnderTheNextEpochAndFencesTheLast(t *testing.T) {
 	worlds(t, func(w *world) {
-		var births []*supervision.Birth
+		var births []*supervision.StartContext
 		tree := w.start(supervision.DefaultSpec("root", keeps(worker("a"), &births)))
 		first := births[0].Fence()
 		if err := first.Check(); err != nil {
@@ -71,7 +71,7 @@ func TestT12EscalationThroughThreeLevelsEndsItsTreeAndNotTheProcess(t *testing.T
 
 func TestAChildThatHangsIsAbandonedFencedAndReplaced(t *testing.T) {
 	hold := func(release chan struct{}) map[string]supervision.Child {
-		hung := supervision.DefaultChild("h", func(_ context.Context, b *supervision.Birth) error {
+		hung := supervision.DefaultChild("h", func(_ context.Context, b *supervision.StartContext) error {
 			_, err := supervision.Spawn(b, actors.Func[string](func(*actors.Context[string], string) error { <-release; return nil }))
 			return err
 		})
@@ -85,7 +85,7 @@ func TestAChildThatHangsIsAbandonedFencedAndReplaced(t *testing.T) {
 				c := hold(release)[name]
 				c.Watchdog = time.Second
 				c.Shutdown = time.Second
-				var births []*supervision.Birth
+				var births []*supervision.StartContext
 				spec := supervision.DefaultSpec("root", keeps(c, &births), worker("b"))
 				spec.Strategy, spec.Intensity = supervision.RestForOne, 1
 				tree := w.start(spec)
@@ -156,7 +156,7 @@ reply stop root ok`)
 
 func TestPhasesRunWhileEverythingLivesAndNoneStopsTheNext(t *testing.T) {
 	inBubble(t, func(w *world) {
-		var births []*supervision.Birth
+		var births []*supervision.StartContext
 		var lived []bool
 		see := func(do func(ctx context.Context) error) func(context.Context) error {
 			return func(ctx context.Context) error {
@@ -253,7 +253,7 @@ func TestHowARunFunctionEndsIsHowItsChildEnds(t *testing.T) {
 			worlds(t, func(w *world) {
 				c := worker("c") // its actor is asked to stop when its Run function has ended
 				start := c.Start
-				c.Start = func(ctx context.Context, b *supervision.Birth) error {
+				c.Start = func(ctx context.Context, b *supervision.StartContext) error {
 					if b.Epoch() == 1 {
 						b.Run(tt.run)
 					} else {
@@ -279,7 +279,7 @@ func TestThePartsOfAChildThatEndsHaveItsShutdown(t *testing.T) {
 		c := runner("c", func(context.Context, actors.Outside) error { <-release; return nil })
 		c.Shutdown = 2 * time.Second
 		start := c.Start
-		c.Start = func(ctx context.Context, b *supervision.Birth) error {
+		c.Start = func(ctx context.Context, b *supervision.StartContext) error {
 			if b.Epoch() == 1 {
 				b.Run(func(_ context.Context, out actors.Outside) error {
 					if err := out.Until(context.Background(), out.Now().Add(time.Second)); err != nil {

@@ -172,8 +172,8 @@ func (m *model) together(path, up string) {
 		return
 	}
 	over, restarted := m.group[up]
-	from := slices.IndexFunc(s.kids, func(e *entry) bool { return e.path == over })
-	for i, e := range s.kids {
+	from := slices.IndexFunc(s.children, func(e *entry) bool { return e.path == over })
+	for i, e := range s.children {
 		switch {
 		case e.path == path || m.live[e.path] == 0:
 		case restarted && (s.spec.Strategy == OneForAll || (from >= 0 && i >= from)):
@@ -218,7 +218,7 @@ func (m *model) stop(path string) {
 	over, restarted := m.group[up]
 	group := restarted && s.spec.Strategy == OneForAll
 	seen := false
-	for _, e := range s.kids {
+	for _, e := range s.children {
 		group = group || (restarted && e.path == over)
 		if seen && m.live[e.path] != 0 && (group || m.closing[up]) {
 			m.fail("stop of %s before %s, which comes later", path, e.path)
@@ -369,17 +369,17 @@ func (m *model) add(sum *tally) {
 }
 
 // sharedRightly compares a snapshot, most of which is the one before, with one that is made anew.
-func sharedRightly(t *trunk, v *Snapshot) error {
+func sharedRightly(t *treeState, v *Snapshot) error {
 	if len(v.Sups) != len(t.sups) {
 		return fmt.Errorf("snapshot shows %d supervisors, want %d", len(v.Sups), len(t.sups))
 	}
 	for _, sup := range v.Sups {
 		s := t.sups[sup.Path]
 		shown := slices.Collect(sup.Children())
-		if len(shown) != len(s.kids) || len(shown) != sup.Len() {
-			return fmt.Errorf("snapshot shows %d below %q, want %d", len(shown), sup.Path, len(s.kids))
+		if len(shown) != len(s.children) || len(shown) != sup.Len() {
+			return fmt.Errorf("snapshot shows %d below %q, want %d", len(shown), sup.Path, len(s.children))
 		}
-		for i, e := range s.kids {
+		for i, e := range s.children {
 			if shown[i] != e.snapshot() {
 				return fmt.Errorf("snapshot shows %+v, want %+v", shown[i], e.snapshot())
 			}

@@ -25,18 +25,18 @@ func (p Phase) run(ctx context.Context, out actors.Outside) error {
 }
 
 // runPhase starts shutdown phase n, counted from 1, in the background.
-func (k *keeper) runPhase(n int) {
+func (k *treeActor) runPhase(n int) {
 	p := k.tree.o.Phases[n-1]
 	ctx, cancel := context.WithCancel(k.tree.life.Context())
 	k.phase, k.phaseN, k.cancel = "phase"+strconv.Itoa(n), n, cancel
 	err := k.tree.life.Run(k.phase, func(_ context.Context, out actors.Outside) error { return p.run(ctx, out) })
 	if err != nil {
-		k.tell(phaseEnded{n, "error"})
+		k.enqueue(phaseEnded{n, "error"})
 	}
 }
 
 // phaseEnded handles the return of a shutdown phase. It ignores a phase that has already timed out.
-func (k *keeper) phaseEnded(x actors.Exit) {
+func (k *treeActor) phaseEnded(x actors.Exit) {
 	if x.Part != k.phase {
 		return
 	}

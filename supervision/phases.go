@@ -14,7 +14,7 @@ type Phase struct {
 }
 
 // shutdownProgress tracks the tree's progress through its shutdown phases.
-type course struct {
+type shutdownProgress struct {
 	phases []Phase
 	down   bool // the phases have begun
 	closed bool // the root has been asked to stop
@@ -24,29 +24,29 @@ type course struct {
 }
 
 // beginShutdown disables restarts and starts the first phase.
-func (t *trunk) goDown() {
-	t.course.down = true
-	t.places.waiting = nil
+func (t *treeState) beginShutdown() {
+	t.progress.down = true
+	t.budget.waiting = nil
 	t.freeze("")
 	t.nextPhase()
 }
 
 // freeze disables restarts in a supervisor and then in its descendants.
-func (t *trunk) freeze(path string) {
+func (t *treeState) freeze(path string) {
 	s := t.sups[path]
 	if s == nil {
 		return
 	}
-	t.carry(s, s.Decide(Freeze{}, t.at))
-	for _, e := range s.kids {
+	t.route(s, s.Decide(Freeze{}, t.at))
+	for _, e := range s.children {
 		if e.child.Sub != nil {
 			t.freeze(e.path)
 		}
 	}
 }
 
-func (t *trunk) nextPhase() {
-	c := &t.course
+func (t *treeState) nextPhase() {
+	c := &t.progress
 	if c.next == len(c.phases) {
 		c.closed = true
 		t.closeRoot()
@@ -63,8 +63,8 @@ func (t *trunk) nextPhase() {
 }
 
 // phaseEnded records the result of phase n, counted from 1. It ignores stale results.
-func (t *trunk) phaseEnded(n int, reason Reason) {
-	c := &t.course
+func (t *treeState) phaseEnded(n int, reason Reason) {
+	c := &t.progress
 	if !c.down || c.closed || n != c.next {
 		return
 	}
@@ -80,17 +80,17 @@ func (t *trunk) phaseEnded(n int, reason Reason) {
 	t.nextPhase()
 }
 
-func (t *trunk) phaseTimeout(n uint64) {
-	if t.course.timer != n {
+func (t *treeState) phaseTimeout(n uint64) {
+	if t.progress.timer != n {
 		return
 	}
-	t.course.timer = 0
-	t.phaseEnded(t.course.next, TimedOut)
+	t.progress.timer = 0
+	t.phaseEnded(t.progress.next, TimedOut)
 }
 
 // skip abandons the running shutdown phase and skips the remaining ones.
-func (t *trunk) skip() {
-	c := &t.course
+func (t *treeState) skip() {
+	c := &t.progress
 	if !c.down || c.closed {
 		return
 	}

@@ -11,8 +11,8 @@ import (
 // TestDecisionsKnowNoClockNoLockAndNoChance: what decides imports nothing that could make two runs differ.
 func TestDecisionsKnowNoClockNoLockAndNoChance(t *testing.T) {
 	pure := []string{
-		"answer", "boot", "budget", "calls", "check", "codec", "decide", "input", "inputcodec", "judge", "line", "muster", "phases", "restart", "root", "snapshot", "spec",
-		"speccodec", "state", "statecodec", "stop", "trunk",
+		"answer", "boot", "budget", "calls", "check", "codec", "decide", "input", "inputcodec", "replay", "trace", "childset", "phases", "restart", "root", "snapshot", "spec",
+		"speccodec", "state", "statecodec", "stop", "treestate",
 	}
 	allowed := map[string]bool{
 		"encoding/binary": true, "hash/crc64": true, "maps": true,

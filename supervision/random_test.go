@@ -240,7 +240,7 @@ func (g *grower) play(sum *tally) error {
 
 // replay gives a new trunk what the first was given: it must say the same.
 func replay(p *plot, s *stage, want []string) error {
-	t := newTrunk(p.spec, p.root, p.phases, TreeWide)
+	t := newTreeState(p.spec, p.root, p.phases, TreeWide)
 	i := 0
 	for _, f := range s.fed {
 		for _, a := range t.Decide(f.in, f.at) {

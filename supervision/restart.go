@@ -17,14 +17,14 @@ func (s *State) restart(e *entry) {
 	}
 	s.emit(Decision{Kind: LineRestart, Sup: s.name(), Path: e.path, N: n, M: s.spec.Intensity})
 	b := e.child.Backoff
-	if e.ready && b != (Backoff{}) && s.at.Now.Sub(e.until) >= b.Reset {
+	if e.ready && b != (Backoff{}) && s.at.Now.Sub(e.readyAt) >= b.Reset {
 		e.fails = 0
 	}
 	e.fails++
 	e.ready = false
 	s.set(e, Restarting)
 	if s.spec.Strategy.group() {
-		s.takeOver(e)
+		s.restartGroup(e)
 		return
 	}
 	s.pause(e)
@@ -86,12 +86,12 @@ func (s *State) onGranted(e *entry) {
 	if e.todo && e.status == Restarting {
 		s.set(e, Waiting)
 	}
-	s.op.part = starting
+	s.op.step = starting
 	s.advance()
 }
 
 // cancelWait cancels the backoff of e and its request for a budget slot.
-func (s *State) unwait(e *entry) {
+func (s *State) cancelWait(e *entry) {
 	s.disarm(e, waitTimer)
 	if !e.next.IsZero() {
 		e.next = time.Time{}
@@ -105,14 +105,14 @@ func (s *State) unwait(e *entry) {
 
 // restartGroup restarts all children (OneForAll) or e and those after it (RestForOne). It replaces
 // any current operation and includes the children that the operation had yet to start.
-func (s *State) takeOver(e *entry) {
-	if x := s.op.x; x != nil && x != e {
-		s.unwait(x)
+func (s *State) restartGroup(e *entry) {
+	if x := s.op.cause; x != nil && x != e {
+		s.cancelWait(x)
 	}
-	s.unwait(e)
+	s.cancelWait(e)
 	s.interrupt()
 	in := s.spec.Strategy == OneForAll
-	for _, m := range s.kids {
+	for _, m := range s.children {
 		in = in || m == e || m.todo || m == s.op.cur
 		switch {
 		case m.alive && m.member: // Keep what the earlier operation decided for this child.
@@ -121,7 +121,7 @@ func (s *State) takeOver(e *entry) {
 		case m.alive:
 			m.member, m.late = true, false
 			s.disarm(m, startTimer) // It will be stopped whether or not it becomes ready.
-			m.todo = m.child.Restart != Temporary && len(m.enders) == 0 && !m.drop
+			m.todo = m.child.Restart != Temporary && len(m.stopCalls) == 0 && !m.drop
 		case m.status == Stopped:
 		default:
 			m.todo = true
@@ -130,26 +130,26 @@ func (s *State) takeOver(e *entry) {
 			}
 		}
 	}
-	s.op = operation{part: stopping, x: e}
+	s.op = operation{step: stopping, cause: e}
 	s.stopNext()
 }
 
 // interrupt fails the pending StartChild and RestartChild calls. Their children stop with the group
 // and are not restarted.
 func (s *State) interrupt() {
-	for _, m := range s.kids {
-		if m.by == nil {
+	for _, m := range s.children {
+		if m.startCall == nil {
 			continue
 		}
 		m.member, m.todo = true, false
-		m.drop = m.dynamic && m.by.Verb == StartChild
-		s.answerUp(m, Answer{Word: "interrupted"})
+		m.drop = m.dynamic && m.startCall.Verb == StartChild
+		s.answerStart(m, Answer{Word: "interrupted"})
 	}
 }
 
 // stopNext stops the last running member of the group. When none is left, it begins the backoff.
 func (s *State) stopNext() {
-	for _, e := range slices.Backward(s.kids) {
+	for _, e := range slices.Backward(s.children) {
 		if !e.member || !e.alive {
 			continue
 		}
@@ -158,15 +158,15 @@ func (s *State) stopNext() {
 		}
 		return
 	}
-	s.op.part = pausing
-	s.pause(s.op.x)
+	s.op.step = pausing
+	s.pause(s.op.cause)
 }
 
 // endOperation cancels the current operation. Children that were waiting to start become Stopped;
 // live children are unaffected.
 func (s *State) endOperation() {
-	for _, e := range s.kids {
-		s.unwait(e)
+	for _, e := range s.children {
+		s.cancelWait(e)
 		waited := e.todo || e.status == Waiting || e.status == Restarting
 		e.member, e.todo = false, false
 		if waited && !e.alive {

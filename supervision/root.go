@@ -14,7 +14,7 @@ const (
 )
 
 // rootState tracks the start and stop of the root supervisor, which has no parent to do so.
-type rootSeat struct {
+type rootState struct {
 	startTimeout time.Duration
 	shutdown     time.Duration
 
@@ -30,7 +30,7 @@ type rootSeat struct {
 }
 
 // start validates the whole spec and starts the root.
-func (t *trunk) start(tag uint64) {
+func (t *treeState) start(tag uint64) {
 	r := &t.root
 	if r.alive {
 		t.reply(startTree, tag, Answer{Word: "already_started", Epoch: r.epoch})
@@ -40,8 +40,8 @@ func (t *trunk) start(tag uint64) {
 		t.reply(startTree, tag, Answer{Word: "bad_spec", At: bad[0].Name, Detail: bad[0].Field})
 		return
 	}
-	t.course = course{phases: t.course.phases}
-	*r = rootSeat{startTimeout: r.startTimeout, shutdown: r.shutdown, alive: true, pending: true, starter: tag}
+	t.progress = shutdownProgress{phases: t.progress.phases}
+	*r = rootState{startTimeout: r.startTimeout, shutdown: r.shutdown, alive: true, pending: true, starter: tag}
 	r.epoch = t.ledger.next("")
 	t.emitRoot(LineStart, "")
 	t.armRoot(r.startTimeout)
@@ -49,16 +49,16 @@ func (t *trunk) start(tag uint64) {
 }
 
 // rootBegun creates the root supervisor and begins starting its children.
-func (t *trunk) rootBegun(epoch uint64) {
+func (t *treeState) rootBegun(epoch uint64) {
 	if !t.root.alive || epoch != t.root.epoch || t.sups[""] != nil {
 		return
 	}
-	s := NewState(t.spec, "", epoch, t.ledger, t.places.size > 0)
+	s := NewState(t.spec, "", epoch, t.ledger, t.budget.size > 0)
 	t.add(s)
 	t.send(s, Boot{})
 }
 
-func (t *trunk) rootUp() {
+func (t *treeState) rootUp() {
 	t.root.started = true
 	t.disarmRoot()
 	t.emitRoot(LineStarted, "")
@@ -66,7 +66,7 @@ func (t *trunk) rootUp() {
 }
 
 // rootReport handles a root that ends before its State has been created.
-func (t *trunk) rootReport(epoch uint64, in Input) {
+func (t *treeState) rootReport(epoch uint64, in Input) {
 	if !t.root.alive || epoch != t.root.epoch || t.sups[""] != nil {
 		return
 	}
@@ -83,7 +83,7 @@ func (t *trunk) rootReport(epoch uint64, in Input) {
 }
 
 // rootFailed reports a failed startup. It runs no shutdown phases and emits no halt line.
-func (t *trunk) rootFailed(f Failed) {
+func (t *treeState) rootFailed(f Failed) {
 	t.rootOver()
 	t.emitRoot(LineFailed, f.Reason)
 	if f.Deepest == "" {
@@ -94,7 +94,7 @@ func (t *trunk) rootFailed(f Failed) {
 }
 
 // rootDown handles the exit of the root supervisor.
-func (t *trunk) rootDown(a *Action) {
+func (t *treeState) rootDown(a *Action) {
 	if a.failed.Reason != "" {
 		t.rootFailed(a.failed)
 		return
@@ -109,7 +109,7 @@ func (t *trunk) rootDown(a *Action) {
 }
 
 // finish replies to a stop request or emits the exit code, after the root has exited.
-func (t *trunk) finish(reason Reason) {
+func (t *treeState) finish(reason Reason) {
 	t.unstopped()
 	r := &t.root
 	if r.stops {
@@ -117,14 +117,14 @@ func (t *trunk) finish(reason Reason) {
 		t.reply(stopTree, r.stopper, Answer{OK: true})
 		return
 	}
-	if !t.course.down {
+	if !t.progress.down {
 		return
 	}
 	code := CodeOrderly
 	switch {
 	case !reason.Orderly():
 		code = CodeTripped
-	case t.course.failed || len(t.zombies) > 0:
+	case t.progress.failed || len(t.zombies) > 0:
 		code = CodePartial
 	}
 	d := Decision{Kind: LineHalt, N: code, Reason: reason}
@@ -132,15 +132,15 @@ func (t *trunk) finish(reason Reason) {
 	t.out = append(t.out, Action{Do: doHalt, Line: d})
 }
 
-func (t *trunk) rootOver() {
+func (t *treeState) rootOver() {
 	t.root.alive, t.root.started = false, false
 	t.disarmRoot()
 }
 
 // stop stops the tree without running the shutdown phases.
-func (t *trunk) stop(tag uint64) {
+func (t *treeState) stop(tag uint64) {
 	r := &t.root
-	if !r.alive || r.stops || t.course.down {
+	if !r.alive || r.stops || t.progress.down {
 		t.reply(stopTree, tag, Answer{Word: "not_running"})
 		return
 	}
@@ -150,21 +150,21 @@ func (t *trunk) stop(tag uint64) {
 }
 
 // shutdown runs the shutdown phases and stops the tree. The phases are skipped during startup.
-func (t *trunk) shutdown() {
+func (t *treeState) shutdown() {
 	r := &t.root
 	switch {
-	case !r.alive || r.stops || t.course.down:
+	case !r.alive || r.stops || t.progress.down:
 	case r.pending:
 		r.late = false
 		t.answerStart(Answer{Word: "start_failed", At: t.spec.Name, Detail: string(ShutdownEnd)})
 		t.closeRoot()
 	case r.started:
-		t.goDown()
+		t.beginShutdown()
 	}
 }
 
 // closeRoot tells the root to stop.
-func (t *trunk) closeRoot() {
+func (t *treeState) closeRoot() {
 	t.disarmRoot()
 	if t.root.shutdown >= 0 {
 		t.armRoot(t.root.shutdown)
@@ -177,7 +177,7 @@ func (t *trunk) closeRoot() {
 }
 
 // rootTimeout handles the expiry of the tree-wide start or stop timeout.
-func (t *trunk) rootTimeout(n uint64) {
+func (t *treeState) rootTimeout(n uint64) {
 	r := &t.root
 	if r.timer != n || n == 0 {
 		return
@@ -205,35 +205,35 @@ func (t *trunk) rootTimeout(n uint64) {
 	}
 }
 
-func (t *trunk) armRoot(d time.Duration) {
+func (t *treeState) armRoot(d time.Duration) {
 	if d > 0 && d != Infinity {
 		t.root.timer = t.arm(rootTimer, Action{Delay: d})
 	}
 }
 
-func (t *trunk) disarmRoot() {
+func (t *treeState) disarmRoot() {
 	t.disarm(rootTimer, t.root.timer)
 	t.root.timer = 0
 }
 
-func (t *trunk) answerStart(a Answer) {
+func (t *treeState) answerStart(a Answer) {
 	if t.root.pending {
 		t.root.pending = false
 		t.reply(startTree, t.root.starter, a)
 	}
 }
 
-func (t *trunk) reply(v Verb, tag uint64, a Answer) {
+func (t *treeState) reply(v Verb, tag uint64, a Answer) {
 	line := Decision{Kind: LineReply, Path: t.spec.Name, Verb: v, Answer: a}
 	t.out = append(t.out, Action{Do: DoReply, Tag: tag, Answer: a, Line: line})
 }
 
-func (t *trunk) emitRoot(k Kind, reason Reason) {
+func (t *treeState) emitRoot(k Kind, reason Reason) {
 	t.emit(Decision{Kind: k, Path: t.spec.Name, Epoch: t.root.epoch, Reason: reason})
 }
 
 // unstopped emits the list of abandoned children that are still running.
-func (t *trunk) unstopped() {
+func (t *treeState) unstopped() {
 	if len(t.zombies) > 0 {
 		t.emit(Decision{Kind: LineUnstopped, Left: slices.Clone(t.zombies)})
 	}

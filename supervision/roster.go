@@ -21,7 +21,7 @@ import (
 // no longer wanted.
 type Roster struct {
 	o     RosterOptions
-	addr  atomic.Pointer[actors.Address[rosterNote]]
+	addr  atomic.Pointer[actors.Address[rosterMsg]]
 	names atomic.Pointer[[]string] // children that may be running; survives a Roster restart
 }
 
@@ -53,34 +53,34 @@ func NewRoster(o RosterOptions) *Roster {
 func RosterChild(r *Roster) Child { return DefaultChild("roster", r.Start) }
 
 // rosterMsg is a message to the Roster's actor.
-type rosterNote struct {
-	kind   noteKind
+type rosterMsg struct {
+	kind   rosterMsgKind
 	name   string
 	answer Answer
 	reason Reason
 }
 
-type noteKind uint8
+type rosterMsgKind uint8
 
 const (
-	noteLook     noteKind = iota + 1 // reconcile the wanted and the running children
-	noteAnswered                     // StartChild has replied
-	noteDue                          // a backoff has expired
-	noteGone                         // a child has exited
+	msgReconcile rosterMsgKind = iota + 1 // reconcile the wanted and the running children
+	msgAnswered                           // StartChild has replied
+	msgRetry                              // a backoff has expired
+	msgExited                             // a child has exited
 )
 
 // Start is the Start function of the roster.
-func (r *Roster) Start(_ context.Context, b *Birth) error {
+func (r *Roster) Start(_ context.Context, b *StartContext) error {
 	a := &rosterActor{
-		r: r, tree: b.Tree(), above: b.Above(), self: actors.Follow[rosterNote](b.System(), b.Path()),
-		m: muster{backoff: r.o.Backoff, giveUps: r.o.GiveUps, within: r.o.Within},
+		r: r, tree: b.Tree(), parent: b.Above(), self: actors.Follow[rosterMsg](b.System(), b.Path()),
+		m: childSet{backoff: r.o.Backoff, giveUps: r.o.GiveUps, within: r.o.Within},
 	}
 	if names := r.names.Load(); names != nil {
 		a.m.inherit(*names)
 	}
 	r.addr.Store(&a.self)
-	_, err := Spawn(b, a, actors.WithLane(func(n rosterNote) mailbox.Lane {
-		if n.kind == noteLook {
+	_, err := Spawn(b, a, actors.WithLane(func(n rosterMsg) mailbox.Lane {
+		if n.kind == msgReconcile {
 			return mailbox.Control
 		}
 		return mailbox.Reports
@@ -88,7 +88,7 @@ func (r *Roster) Start(_ context.Context, b *Birth) error {
 	if err != nil {
 		return err
 	}
-	WhenUp(b, rosterNote{kind: noteLook})
+	WhenUp(b, rosterMsg{kind: msgReconcile})
 	return nil
 }
 
@@ -100,33 +100,33 @@ func (r *Roster) Look() error {
 	if addr == nil {
 		return actors.ErrUnknown
 	}
-	return addr.Tell(rosterNote{kind: noteLook})
+	return addr.Tell(rosterMsg{kind: msgReconcile})
 }
 
 // rosterActor performs the actions that a childSet requests.
 type rosterActor struct {
-	r     *Roster
-	tree  *Tree
-	above string
-	self  actors.Address[rosterNote]
-	m     muster
+	r      *Roster
+	tree   *Tree
+	parent string
+	self   actors.Address[rosterMsg]
+	m      childSet
 }
 
 // Receive applies a message to the childSet and performs the resulting actions.
-func (a *rosterActor) Receive(c *actors.Context[rosterNote], n rosterNote) error {
+func (a *rosterActor) Receive(c *actors.Context[rosterMsg], n rosterMsg) error {
 	now, draw := c.Now(), a.tree.draw()
-	var todo []errand
+	var todo []rosterAction
 	switch n.kind {
-	case noteLook:
-		todo = a.m.look(a.r.o.Children())
+	case msgReconcile:
+		todo = a.m.reconcile(a.r.o.Children())
 		names := a.m.names()
 		a.r.names.Store(&names)
-	case noteAnswered:
+	case msgAnswered:
 		todo = a.m.answered(n.name, n.answer, now, draw)
-	case noteDue:
+	case msgRetry:
 		todo = a.m.due(n.name)
-	case noteGone:
-		todo = a.m.gone(n.name, n.reason, now, draw)
+	case msgExited:
+		todo = a.m.exited(n.name, n.reason, now, draw)
 	}
 	for _, e := range todo {
 		a.run(c, e)
@@ -136,25 +136,25 @@ func (a *rosterActor) Receive(c *actors.Context[rosterNote], n rosterNote) error
 
 // run performs one action. Replies are addressed by name, so they reach the Roster even after it
 // restarts.
-func (a *rosterActor) run(c *actors.Context[rosterNote], e errand) {
+func (a *rosterActor) run(c *actors.Context[rosterMsg], e rosterAction) {
 	name := e.child.Name
-	gone := func(r Reason) { a.note(rosterNote{kind: noteGone, name: name, reason: r}) }
+	gone := func(r Reason) { a.send(rosterMsg{kind: msgExited, name: name, reason: r}) }
 	switch e.do {
-	case startIt:
-		answered := func(ans Answer) { a.note(rosterNote{kind: noteAnswered, name: name, answer: ans}) }
-		a.tree.StartChild(a.above, e.child, answered, gone)
-	case terminateIt:
-		a.tree.TerminateChild(a.above, name, func(Answer) { gone(ShutdownEnd) })
-	case again:
-		c.After(name, e.delay, rosterNote{kind: noteDue, name: name})
-	case page:
-		c.Log().Error("child failed too often and will not be restarted", "child", join(a.above, name), "times", e.times)
+	case actionStart:
+		answered := func(ans Answer) { a.send(rosterMsg{kind: msgAnswered, name: name, answer: ans}) }
+		a.tree.StartChild(a.parent, e.child, answered, gone)
+	case actionTerminate:
+		a.tree.TerminateChild(a.parent, name, func(Answer) { gone(ShutdownEnd) })
+	case actionRetry:
+		c.After(name, e.delay, rosterMsg{kind: msgRetry, name: name})
+	case actionGiveUp:
+		c.Log().Error("child failed too often and will not be restarted", "child", join(a.parent, name), "times", e.times)
 		if gaveUp := a.tree.o.Events.GaveUp; gaveUp != nil {
-			a.tree.post(func() { gaveUp(join(a.above, name), e.times) })
+			a.tree.post(func() { gaveUp(join(a.parent, name), e.times) })
 		}
 	}
 }
 
 // send delivers n to the Roster. Errors are ignored because a Roster that is down reconciles when
 // it restarts.
-func (a *rosterActor) note(n rosterNote) { _ = a.self.Tell(n) }
+func (a *rosterActor) send(n rosterMsg) { _ = a.self.Tell(n) }

@@ -72,7 +72,7 @@ func TestOneAccountThatIsNeverReadyHoldsOnlyItself(t *testing.T) {
 		orders := func(ready bool) supervision.Child {
 			return supervision.Child{
 				Name: "orders", Restart: supervision.Permanent, Class: supervision.OrdersClass, StartTimeout: supervision.Infinity,
-				Start: func(_ context.Context, b *supervision.Birth) error {
+				Start: func(_ context.Context, b *supervision.StartContext) error {
 					if ready {
 						return b.Ready(supervision.Reconciled)
 					}
@@ -181,7 +181,7 @@ func TestARosterEndsWhatIsNotUpYet(t *testing.T) {
 	worlds(t, func(w *world) {
 		never := supervision.Child{
 			Name: "orders", Restart: supervision.Permanent, Class: supervision.OrdersClass, StartTimeout: supervision.Infinity,
-			Start: func(context.Context, *supervision.Birth) error { return nil },
+			Start: func(context.Context, *supervision.StartContext) error { return nil },
 		}
 		var away atomic.Bool
 		r := supervision.NewRoster(supervision.RosterOptions{Children: func() []supervision.Child {
@@ -206,7 +206,7 @@ func TestARosterEndsWhatIsNotUpYet(t *testing.T) {
 func TestStartChildInsideAStartIsAnsweredAtOnce(t *testing.T) {
 	worlds(t, func(w *world) {
 		answers := make(chan supervision.Answer, 1)
-		asks := supervision.Child{Name: "asks", Restart: supervision.Permanent, Start: func(_ context.Context, b *supervision.Birth) error {
+		asks := supervision.Child{Name: "asks", Restart: supervision.Permanent, Start: func(_ context.Context, b *supervision.StartContext) error {
 			b.Tree().StartChild(b.Above(), worker("x"), func(a supervision.Answer) { answers <- a }, nil)
 			return nil
 		}}

@@ -69,7 +69,7 @@ func (y *yard) end() supervision.Result {
 
 // light is a child with one lane of 16 and no flight recorder, whose actor breaks as it is told.
 func light(name string) supervision.Child {
-	c := supervision.DefaultChild(name, func(_ context.Context, b *supervision.Birth) error {
+	c := supervision.DefaultChild(name, func(_ context.Context, b *supervision.StartContext) error {
 		_, err := supervision.Spawn(b, actors.Func[string](func(c *actors.Context[string], m string) error {
 			switch m {
 			case "panic":
@@ -164,7 +164,7 @@ type lateness struct {
 	late []time.Duration
 }
 
-func (l *lateness) start(_ context.Context, b *supervision.Birth) error {
+func (l *lateness) start(_ context.Context, b *supervision.StartContext) error {
 	_, err := supervision.Spawn(b, actors.Func[time.Time](func(_ *actors.Context[time.Time], sent time.Time) error {
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -221,7 +221,7 @@ func stopTree(b *testing.B, hung int) time.Duration {
 	release := make(chan struct{})
 	stuck := light("stuck")
 	stuck.Shutdown = time.Second
-	stuck.Start = func(_ context.Context, b *supervision.Birth) error {
+	stuck.Start = func(_ context.Context, b *supervision.StartContext) error {
 		_, err := supervision.Spawn(b, actors.Func[string](func(*actors.Context[string], string) error { <-release; return nil }))
 		return err
 	}

@@ -108,16 +108,16 @@ func (v *Supervisor) Count() (specs, active, supervisors, workers int) {
 }
 
 // snapshot returns the current view of the tree, sharing unchanged parts with the previous one.
-func (t *trunk) snapshot() *Snapshot {
-	s := &Snapshot{Name: t.spec.Name, Up: t.root.started, Frozen: t.course.down, Zombies: slices.Clone(t.zombies)}
-	s.Budget, s.Taken = t.spec.Budget, t.places.taken
-	for _, w := range t.places.waiting {
+func (t *treeState) snapshot() *Snapshot {
+	s := &Snapshot{Name: t.spec.Name, Up: t.root.started, Frozen: t.progress.down, Zombies: slices.Clone(t.zombies)}
+	s.Budget, s.Taken = t.spec.Budget, t.budget.taken
+	for _, w := range t.budget.waiting {
 		s.Held = append(s.Held, w.in.(Granted).Path)
 	}
 	if t.root.alive {
 		s.Epoch = t.root.epoch
 	}
-	if c := t.course; c.down && !c.closed && c.next > 0 {
+	if c := t.progress; c.down && !c.closed && c.next > 0 {
 		s.Phase = c.phases[c.next-1].Name
 	}
 	s.Sups = make([]*Supervisor, len(t.running))
@@ -136,7 +136,7 @@ func (s *State) snapshot() *Supervisor {
 	v.Used = v.UsedAt(s.at.Now)
 	v.blocks = make([]*[]Entry, len(s.blocks))
 	for i, b := range s.blocks {
-		v.blocks[i] = b.show()
+		v.blocks[i] = b.snapshot()
 	}
 	s.view = v
 	return v
@@ -163,7 +163,7 @@ const (
 	MayAct                     // side effects are allowed, even while stopping
 )
 
-func (t *trunk) standing(path string, epoch uint64) Standing {
+func (t *treeState) standing(path string, epoch uint64) Standing {
 	p := t.parent(path)
 	if p == nil {
 		return Fenced

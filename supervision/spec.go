@@ -45,7 +45,7 @@ func (r Restart) String() string { return nameOf(restartNames[:], int(r)) }
 func (r Restart) valid() bool { return r > 0 && r < restartEnd }
 
 // restartsAfter reports whether a child of this type is restarted after exiting with reason.
-func (r Restart) again(reason Reason) bool {
+func (r Restart) restartsAfter(reason Reason) bool {
 	return r == Permanent || (r == Transient && !reason.Orderly())
 }
 

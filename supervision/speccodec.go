@@ -4,7 +4,7 @@ import "context"
 
 // placeholderStart replaces the Start function of a decoded child. Decisions depend only on whether
 // Start is nil.
-func standIn(context.Context, *Birth) error { return nil }
+func placeholderStart(context.Context, *StartContext) error { return nil }
 
 func (c *codec) child(v *Child) {
 	c.worker(v)
@@ -21,19 +21,19 @@ func (c *codec) worker(v *Child) {
 	starts := v.Start != nil
 	c.flag(&starts)
 	if c.reading && starts {
-		v.Start = standIn
+		v.Start = placeholderStart
 	}
-	count(c, &v.Restart)
+	uvarint(c, &v.Restart)
 	c.flag(&v.Significant)
-	whole(c, &v.Shutdown)
-	whole(c, &v.StartTimeout)
-	count(c, &v.Class)
+	varint(c, &v.Shutdown)
+	varint(c, &v.StartTimeout)
+	uvarint(c, &v.Class)
 	c.flag(&v.Manual)
-	whole(c, &v.Backoff.Base)
-	whole(c, &v.Backoff.Cap)
-	whole(c, &v.Backoff.Reset)
-	whole(c, &v.Watchdog)
-	whole(c, &v.Recorder)
+	varint(c, &v.Backoff.Base)
+	varint(c, &v.Backoff.Cap)
+	varint(c, &v.Backoff.Reset)
+	varint(c, &v.Watchdog)
+	varint(c, &v.Recorder)
 	c.unread(&v.unread)
 }
 
@@ -55,12 +55,12 @@ func (c *codec) sub(v **Spec) {
 func (c *codec) spec(v *Spec) {
 	c.number(v)
 	text(c, &v.Name)
-	count(c, &v.Strategy)
-	whole(c, &v.Intensity)
-	whole(c, &v.Period)
-	count(c, &v.AutoShutdown)
-	whole(c, &v.Budget.Starts)
-	whole(c, &v.Budget.Within)
+	uvarint(c, &v.Strategy)
+	varint(c, &v.Intensity)
+	varint(c, &v.Period)
+	uvarint(c, &v.AutoShutdown)
+	varint(c, &v.Budget.Starts)
+	varint(c, &v.Budget.Within)
 	list(c, &v.Children, c.child)
 	c.unread(&v.unread)
 }
@@ -89,7 +89,7 @@ func (c *codec) specOf(v **Spec) {
 		c.sub(v)
 		return
 	}
-	whole(c, &n)
+	varint(c, &n)
 	switch {
 	case !c.reading:
 	case n < 0 || n >= len(c.specs):

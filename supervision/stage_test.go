@@ -12,7 +12,7 @@ import (
 // stage plays one case: fake children, a virtual clock, and the trunk that decides about them.
 type stage struct {
 	*plot
-	t      *trunk
+	t      *treeState
 	now    time.Duration
 	jitter float64
 	alarms []alarm // in order of creation
@@ -64,7 +64,7 @@ type fed struct {
 }
 
 func newStage(p *plot) *stage {
-	return &stage{plot: p, t: newTrunk(p.spec, p.root, p.phases, TreeWide), jitter: 1, limit: maxLines, acts: map[Incarnation]*actor{}}
+	return &stage{plot: p, t: newTreeState(p.spec, p.root, p.phases, TreeWide), jitter: 1, limit: maxLines, acts: map[Incarnation]*actor{}}
 }
 
 // emit writes one line of the trace.

@@ -17,7 +17,7 @@ func TestTheNextStartsOnlyWhenTheOneBeforeIsReady(t *testing.T) {
 		said := make(chan error, 8)
 		risk := runner("risk", func(ctx context.Context, out actors.Outside) error { return nil })
 		risk.Class = supervision.RiskClass
-		risk.Start = func(_ context.Context, b *supervision.Birth) error {
+		risk.Start = func(_ context.Context, b *supervision.StartContext) error {
 			said <- b.Fence().Check()
 			b.Run(func(ctx context.Context, out actors.Outside) error {
 				if err := out.Until(ctx, out.Now().Add(5*time.Millisecond)); err != nil {
@@ -79,27 +79,27 @@ func TestAStartThatFailsUndoesTheBootAndIsNamed(t *testing.T) {
 		class supervision.Class
 		want  string
 	}{
-		"error":  {func(context.Context, *supervision.Birth) error { return errors.New("no") }, supervision.Plain, "error"},
-		"a word": {func(context.Context, *supervision.Birth) error { return actors.ExitWith("port_in_use") }, supervision.Plain, "port_in_use"},
-		"panic":  {func(context.Context, *supervision.Birth) error { panic("no") }, supervision.Plain, "panic"},
-		"goexit": {func(context.Context, *supervision.Birth) error { runtime.Goexit(); return nil }, supervision.Plain, "goexit"},
+		"error":  {func(context.Context, *supervision.StartContext) error { return errors.New("no") }, supervision.Plain, "error"},
+		"a word": {func(context.Context, *supervision.StartContext) error { return actors.ExitWith("port_in_use") }, supervision.Plain, "port_in_use"},
+		"panic":  {func(context.Context, *supervision.StartContext) error { panic("no") }, supervision.Plain, "panic"},
+		"goexit": {func(context.Context, *supervision.StartContext) error { runtime.Goexit(); return nil }, supervision.Plain, "goexit"},
 		"waits too long": {
-			func(ctx context.Context, _ *supervision.Birth) error {
+			func(ctx context.Context, _ *supervision.StartContext) error {
 				out, _ := supervision.OutsideOf(ctx)
 				return waits(ctx, out)
 			}, supervision.Plain, "timeout",
 		},
 		"is never ready": {
-			func(_ context.Context, b *supervision.Birth) error { b.Run(waits); return nil }, supervision.OrdersClass, "not_ready",
+			func(_ context.Context, b *supervision.StartContext) error { b.Run(waits); return nil }, supervision.OrdersClass, "not_ready",
 		},
 		"ends before it is ready": {
-			func(_ context.Context, b *supervision.Birth) error {
+			func(_ context.Context, b *supervision.StartContext) error {
 				b.Run(func(context.Context, actors.Outside) error { return nil })
 				return nil
 			}, supervision.FeedClass, "normal",
 		},
 		"actor that does not come up": {
-			func(_ context.Context, b *supervision.Birth) error {
+			func(_ context.Context, b *supervision.StartContext) error {
 				_, err := supervision.Spawn(b, actors.Func[string](func(*actors.Context[string], string) error { return nil }))
 				if err == nil {
 					_, err = supervision.Spawn(b, actors.Func[string](func(*actors.Context[string], string) error { return nil }))
@@ -132,7 +132,7 @@ func TestAStartThatFailsUndoesTheBootAndIsNamed(t *testing.T) {
 
 func TestAStartThatAsksToBeLeftOutIsNoFailure(t *testing.T) {
 	worlds(t, func(w *world) {
-		out := supervision.DefaultChild("out", func(context.Context, *supervision.Birth) error { return supervision.ErrIgnore })
+		out := supervision.DefaultChild("out", func(context.Context, *supervision.StartContext) error { return supervision.ErrIgnore })
 		tree := w.start(supervision.DefaultSpec("root", out, worker("b")))
 		if e, ok := tree.Snapshot().Find("out"); !ok || e.Status != supervision.Excused || e.Epoch != 0 {
 			t.Errorf("entry = %+v, want one that is ignored", e)
@@ -171,7 +171,7 @@ func TestAWrongSpecIsNamedBeforeAnythingStarts(t *testing.T) {
 
 func TestOneNameUnderTwoSupervisorsHasTwoLives(t *testing.T) {
 	worlds(t, func(w *world) {
-		var one, two []*supervision.Birth
+		var one, two []*supervision.StartContext
 		tree := w.start(supervision.DefaultSpec("root",
 			supervision.SubTree("a1", supervision.DefaultSpec("a1", keeps(worker("orders"), &one))),
 			supervision.SubTree("a2", supervision.DefaultSpec("a2", keeps(worker("orders"), &two)))))

@@ -26,7 +26,7 @@ var statusNames = [...]string{"", "waiting", "starting", "running", "stopping", 
 func (s Status) String() string { return nameOf(statusNames[:], int(s)) }
 
 // active reports whether a child in this state is running or will be started automatically.
-func (s Status) underWay() bool {
+func (s Status) active() bool {
 	return s == Running || s == Starting || s == Stopping || s == Restarting || s == Waiting
 }
 
@@ -94,27 +94,27 @@ type entry struct {
 	path    string
 	dynamic bool // added by StartChild
 
-	status Status
-	since  time.Time
-	epoch  uint64
-	alive  bool // the child has not exited or been abandoned
-	begun  bool // a child supervisor has begun starting its children
-	start  bool // Start has returned nil
-	ready  bool
-	early  *Evidence // evidence reported before Start returned
-	until  time.Time // when the child became ready
-	fails  int       // consecutive failures, for the backoff
+	status  Status
+	since   time.Time
+	epoch   uint64
+	alive   bool // the child has not exited or been abandoned
+	begun   bool // a child supervisor has begun starting its children
+	start   bool // Start has returned nil
+	ready   bool
+	early   *Evidence // evidence reported before Start returned
+	readyAt time.Time // when the child became ready
+	fails   int       // consecutive failures, for the backoff
 
-	ending Reason // reason of the first part to exit, while the others stop
-	late   bool   // stopping because StartTimeout expired
-	member bool   // included in the current group restart
-	todo   bool   // to be started by the current operation
-	drop   bool   // remove the entry when the child exits
-	shared bool   // uses the shared SimpleOneForOne stop timer
-	held   bool   // waiting for a restart budget slot
-	by     *Call
-	enders []Call
-	timers [waitTimer + 1]uint64
+	ending    Reason // reason of the first part to exit, while the others stop
+	late      bool   // stopping because StartTimeout expired
+	member    bool   // included in the current group restart
+	todo      bool   // to be started by the current operation
+	drop      bool   // remove the entry when the child exits
+	shared    bool   // uses the shared SimpleOneForOne stop timer
+	held      bool   // waiting for a restart budget slot
+	startCall *Call
+	stopCalls []Call
+	timers    [waitTimer + 1]uint64
 
 	end   Reason // most recent exit reason
 	endAt time.Time
@@ -125,18 +125,18 @@ type entry struct {
 
 func (s *State) add(c *Child, name string, dynamic bool) *entry {
 	e := &entry{child: c, name: name, path: join(s.path, name), dynamic: dynamic, status: Waiting, since: s.at.Now}
-	s.kids = append(s.kids, e)
-	s.show(e)
+	s.children = append(s.children, e)
+	s.addToBlock(e)
 	s.index[e.path] = e
 	return e
 }
 
 func (s *State) remove(e *entry) {
-	if i := slices.Index(s.kids, e); i >= 0 {
-		s.kids = slices.Delete(s.kids, i, i+1)
+	if i := slices.Index(s.children, e); i >= 0 {
+		s.children = slices.Delete(s.children, i, i+1)
 	}
 	delete(s.index, e.path)
-	s.hide(e)
+	s.removeFromBlock(e)
 	e.todo, e.member = false, false
 }
 
@@ -163,12 +163,12 @@ func (s *State) down(e *entry) {
 
 // afterStop handles a child that stopped on request. The child is removed, waits for the group
 // restart or stays stopped.
-func (s *State) rest(e *entry) {
+func (s *State) afterStop(e *entry) {
 	e.member = false
 	switch {
 	case e.drop || e.child.Restart == Temporary:
 		s.remove(e)
-	case e.todo && e == s.op.x:
+	case e.todo && e == s.op.cause:
 		s.set(e, Restarting)
 	case e.todo:
 		s.set(e, Waiting)
@@ -239,7 +239,7 @@ func (s *State) onFired(t Timer) {
 	case startTimer:
 		s.onStartTimeout(e)
 	case stopTimer:
-		s.leave(e)
+		s.onStopTimeout(e)
 	case waitTimer:
 		s.claim(e)
 	case rootTimer, budgetTimer, phaseTimer:

@@ -6,18 +6,18 @@ import (
 )
 
 // state encodes or decodes a treeState between decisions, when its internal queue is empty.
-func (c *codec) state(t *trunk) {
+func (c *codec) state(t *treeState) {
 	if c.reading {
 		t.spec, t.ledger, t.sups, t.running = &Spec{}, NewLedger(0), map[string]*State{}, nil
 	}
 	c.spec(t.spec)
-	c.seat(&t.root)
+	c.rootState(&t.root)
 	c.ledger(t.ledger)
-	c.places(&t.places)
-	c.course(&t.course)
+	c.budget(&t.budget)
+	c.shutdownProgress(&t.progress)
 	list(c, &t.zombies, c.incarnation)
 	text(c, &t.tripped)
-	count(c, &t.timer)
+	uvarint(c, &t.timer)
 	running := t.running
 	list(c, &running, func(v **State) {
 		if c.reading {
@@ -29,61 +29,61 @@ func (c *codec) state(t *trunk) {
 		}
 	})
 	if c.reading && c.err == nil {
-		c.sound(t)
+		c.validate(t)
 	}
 }
 
 // validate rejects impossible decoded states that would make Decide panic.
-func (c *codec) sound(t *trunk) {
-	if at := t.course; at.next < 0 || at.next > len(at.phases) || (at.down && !at.closed && at.next == 0) {
+func (c *codec) validate(t *treeState) {
+	if at := t.progress; at.next < 0 || at.next > len(at.phases) || (at.down && !at.closed && at.next == 0) {
 		c.fail("invalid shutdown phase %d of %d", at.next, len(at.phases))
 	}
 	for _, s := range t.sups {
 		if s.simple() && len(s.spec.Children) != 1 {
 			c.fail("simple_one_for_one supervisor %s has %d child specs, want 1", s.path, len(s.spec.Children))
 		}
-		if s.op.part == pausing && s.op.x == nil {
+		if s.op.step == pausing && s.op.cause == nil {
 			c.fail("supervisor %s has a group restart without a failed child", s.path)
 		}
-		for _, e := range s.kids {
-			c.below(s, e)
+		for _, e := range s.children {
+			c.validatePath(s, e)
 		}
 	}
 }
 
 // validatePath rejects a child whose path is not under its supervisor's, which could cause infinite
 // recursion.
-func (c *codec) below(s *State, e *entry) {
+func (c *codec) validatePath(s *State, e *entry) {
 	own := e.path == s.path && (e.child.Sub != nil || e.epoch == s.epoch)
 	if own || e.path != join(s.path, e.name) {
 		c.fail("invalid path %q for supervisor %q and child %q", e.path, s.path, e.name)
 	}
 }
 
-func (c *codec) seat(v *rootSeat) {
-	whole(c, &v.startTimeout)
-	whole(c, &v.shutdown)
-	count(c, &v.epoch)
+func (c *codec) rootState(v *rootState) {
+	varint(c, &v.startTimeout)
+	varint(c, &v.shutdown)
+	uvarint(c, &v.epoch)
 	c.flag(&v.alive)
 	c.flag(&v.started)
 	c.flag(&v.pending)
-	count(c, &v.starter)
+	uvarint(c, &v.starter)
 	c.flag(&v.late)
-	count(c, &v.stopper)
+	uvarint(c, &v.stopper)
 	c.flag(&v.stops)
-	count(c, &v.timer)
+	uvarint(c, &v.timer)
 }
 
 func (c *codec) ledger(v *Ledger) {
-	table(c, &v.epochs, func(n *uint64) { count(c, n) })
-	count(c, &v.names)
+	table(c, &v.epochs, func(n *uint64) { uvarint(c, n) })
+	uvarint(c, &v.names)
 	table(c, &v.owner, func(s *string) { text(c, s) })
 }
 
-func (c *codec) places(v *budget) {
-	whole(c, &v.size)
-	whole(c, &v.within)
-	whole(c, &v.taken)
+func (c *codec) budget(v *budget) {
+	varint(c, &v.size)
+	varint(c, &v.within)
+	varint(c, &v.taken)
 	list(c, &v.waiting, func(w *routed) {
 		c.about(&w.sup, &w.epoch)
 		granted, _ := w.in.(Granted)
@@ -92,15 +92,15 @@ func (c *codec) places(v *budget) {
 	})
 }
 
-func (c *codec) course(v *course) {
+func (c *codec) shutdownProgress(v *shutdownProgress) {
 	list(c, &v.phases, func(p *Phase) {
 		text(c, &p.Name)
-		whole(c, &p.Timeout)
+		varint(c, &p.Timeout)
 	})
 	c.flag(&v.down)
 	c.flag(&v.closed)
-	whole(c, &v.next)
-	count(c, &v.timer)
+	varint(c, &v.next)
+	uvarint(c, &v.timer)
 	c.flag(&v.failed)
 }
 
@@ -108,9 +108,9 @@ func (c *codec) supervisor(s *State) {
 	c.specOf(&s.spec)
 	c.about(&s.path, &s.epoch)
 	c.flag(&s.budget)
-	count(c, &s.life)
+	uvarint(c, &s.lifecycle)
 	c.flag(&s.frozen)
-	c.flag(&s.told)
+	c.flag(&s.stopRequested)
 	c.flag(&s.booted)
 	text(c, &s.reason)
 	c.failed(&s.failed)
@@ -118,21 +118,21 @@ func (c *codec) supervisor(s *State) {
 		return
 	}
 	c.hint = 0
-	list(c, &s.kids, func(e **entry) {
+	list(c, &s.children, func(e **entry) {
 		c.entryOf(s, e)
 		if c.reading {
 			s.index[(*e).path] = *e
-			s.show(*e)
+			s.addToBlock(*e)
 		}
 	})
 	list(c, &s.window, func(t *time.Time) { c.time(t) })
-	count(c, &s.op.part)
-	c.entryIn(s, &s.op.x)
+	uvarint(c, &s.op.step)
+	c.entryIn(s, &s.op.cause)
 	c.entryIn(s, &s.op.cur)
-	list(c, &s.line, c.call)
-	count(c, &s.timer)
-	count(c, &s.deadline)
-	count(c, &s.last)
+	list(c, &s.queued, c.call)
+	uvarint(c, &s.timer)
+	uvarint(c, &s.deadline)
+	uvarint(c, &s.last)
 }
 
 // entryIn encodes or decodes a reference to an entry, which may be nil, in the child list or
@@ -141,19 +141,19 @@ func (c *codec) entryIn(s *State, e **entry) {
 	const none, gone = -1, -2
 	at := none
 	if *e != nil {
-		if at = slices.Index(s.kids, *e); at < 0 {
+		if at = slices.Index(s.children, *e); at < 0 {
 			at = gone
 		}
 	}
-	whole(c, &at)
+	varint(c, &at)
 	switch {
 	case at == gone:
 		c.entryOf(s, e)
 	case !c.reading || at == none:
-	case at < 0 || at >= len(s.kids):
-		c.fail("entry index %d of %s is out of range (%d entries)", at, s.path, len(s.kids))
+	case at < 0 || at >= len(s.children):
+		c.fail("entry index %d of %s is out of range (%d entries)", at, s.path, len(s.children))
 	default:
-		*e = s.kids[at]
+		*e = s.children[at]
 	}
 }
 
@@ -166,9 +166,9 @@ func (c *codec) entryOf(s *State, v **entry) {
 	text(c, &e.name)
 	text(c, &e.path)
 	c.flag(&e.dynamic)
-	count(c, &e.status)
+	uvarint(c, &e.status)
 	c.time(&e.since)
-	count(c, &e.epoch)
+	uvarint(c, &e.epoch)
 	for _, yes := range []*bool{&e.alive, &e.begun, &e.start, &e.ready} {
 		c.flag(yes)
 	}
@@ -179,22 +179,22 @@ func (c *codec) entryOf(s *State, v **entry) {
 		}
 		text(c, e.early)
 	}
-	c.time(&e.until)
-	whole(c, &e.fails)
+	c.time(&e.readyAt)
+	varint(c, &e.fails)
 	text(c, &e.ending)
 	for _, yes := range []*bool{&e.late, &e.member, &e.todo, &e.drop, &e.shared, &e.held} {
 		c.flag(yes)
 	}
-	called := e.by != nil
+	called := e.startCall != nil
 	if c.flag(&called); called {
 		if c.reading {
-			e.by = &Call{}
+			e.startCall = &Call{}
 		}
-		c.call(e.by)
+		c.call(e.startCall)
 	}
-	list(c, &e.enders, c.call)
+	list(c, &e.stopCalls, c.call)
 	for i := range e.timers {
-		count(c, &e.timers[i])
+		uvarint(c, &e.timers[i])
 	}
 	text(c, &e.end)
 	c.time(&e.endAt)
@@ -206,9 +206,9 @@ func (c *codec) entryOf(s *State, v **entry) {
 func (c *codec) childOf(s *State, e *entry) {
 	kids, at := s.spec.Children, -1
 	if !c.reading {
-		at = c.place(kids, e.child)
+		at = c.childIndex(kids, e.child)
 	}
-	whole(c, &at)
+	varint(c, &at)
 	switch {
 	case at == -1:
 		if c.reading {
@@ -226,7 +226,7 @@ func (c *codec) childOf(s *State, e *entry) {
 
 // childIndex returns the index of child in the slice, or -1. Entries are in spec order, so the
 // search starts after the previous match.
-func (c *codec) place(kids []Child, child *Child) int {
+func (c *codec) childIndex(kids []Child, child *Child) int {
 	for i := range kids {
 		at := (c.hint + i) % len(kids)
 		if &kids[at] == child {

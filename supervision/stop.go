@@ -18,7 +18,7 @@ func (s *State) stop(e *entry) {
 }
 
 // onStopTimeout abandons a child that did not stop in time.
-func (s *State) leave(e *entry) {
+func (s *State) onStopTimeout(e *entry) {
 	reason := causeStop
 	switch {
 	case !e.alive || (e.status != Stopping && e.ending == ""):
@@ -27,15 +27,15 @@ func (s *State) leave(e *entry) {
 		reason = e.ending
 	}
 	s.do(Action{Do: DoAbandon, Path: e.path, Epoch: e.epoch, Reason: causeStop})
-	s.gone(e, reason)
+	s.afterExit(e, reason)
 }
 
 // onDeadline abandons the SimpleOneForOne instances that missed their shared stop deadline.
 func (s *State) onDeadline() {
 	s.deadline = 0
-	for _, e := range slices.Clone(s.kids) {
+	for _, e := range slices.Clone(s.children) {
 		if e.shared {
-			s.leave(e)
+			s.onStopTimeout(e)
 		}
 	}
 }
@@ -43,28 +43,28 @@ func (s *State) onDeadline() {
 // onStop handles a stop request from the parent. A supervisor that is already stopping keeps its
 // exit reason, unless it never finished starting.
 func (s *State) onStop() {
-	s.told = true
-	switch s.life {
-	case unborn, booting, up:
+	s.stopRequested = true
+	switch s.lifecycle {
+	case notStarted, booting, up:
 		reason := ShutdownEnd
 		if s.reason != "" { // A root that gave up keeps its reason.
 			reason = s.reason
 		}
-		s.shut(reason)
+		s.beginStop(reason)
 	case closing:
 		if !s.booted {
 			s.reason = ShutdownEnd
 		}
-	case over:
+	case finished:
 	}
 }
 
 // onCrash stops the children of a crashed supervisor in reverse order. If the root is already
 // shutting down, the shutdown phases are not started again.
 func (s *State) onCrash() {
-	switch s.life {
-	case unborn, booting, up:
-		if s.path == "" && s.life == up {
+	switch s.lifecycle {
+	case notStarted, booting, up:
+		if s.path == "" && s.lifecycle == up {
 			s.emit(Decision{Kind: LineEscalate, Sup: s.name(), Reason: Crashed})
 			if s.frozen {
 				s.reason = Crashed
@@ -75,16 +75,16 @@ func (s *State) onCrash() {
 		s.giveUp(Crashed)
 	case closing:
 		s.reason = Crashed
-	case over:
+	case finished:
 	}
 }
 
 // beginStop cancels pending starts, fails pending calls and begins stopping the children in reverse
 // order.
-func (s *State) shut(reason Reason) {
-	s.life, s.reason = closing, reason
+func (s *State) beginStop(reason Reason) {
+	s.lifecycle, s.reason = closing, reason
 	s.endOperation()
-	for _, e := range s.kids {
+	for _, e := range s.children {
 		s.disarm(e, startTimer)
 	}
 	s.refuseAll()
@@ -98,7 +98,7 @@ func (s *State) shut(reason Reason) {
 // first stop request.
 func (s *State) stopAll() {
 	limit := s.spec.Children[0].Shutdown
-	for _, e := range s.kids {
+	for _, e := range s.children {
 		switch {
 		case !e.alive || e.status == Stopping:
 		case limit == Brutal:
@@ -124,11 +124,11 @@ func (s *State) ownTimer() Timer {
 
 // cancelPending cancels the calls, timers and budget requests of a supervisor that is being
 // abandoned.
-func (s *State) letGo() []Action {
+func (s *State) cancelPending() []Action {
 	s.out, s.view = s.out[:0], nil
 	s.refuseAll()
-	for _, e := range s.kids {
-		s.unwait(e)
+	for _, e := range s.children {
+		s.cancelWait(e)
 		s.disarm(e, startTimer)
 		s.disarm(e, stopTimer)
 	}
@@ -146,10 +146,10 @@ func (s *State) disarmDeadline() {
 // closeNext stops the last live child, or terminates the supervisor if none is left.
 // SimpleOneForOne instances have already been asked to stop.
 func (s *State) closeNext() {
-	if s.life != closing {
+	if s.lifecycle != closing {
 		return
 	}
-	for _, e := range slices.Backward(s.kids) {
+	for _, e := range slices.Backward(s.children) {
 		if !e.alive {
 			continue
 		}
@@ -158,10 +158,10 @@ func (s *State) closeNext() {
 		}
 		return
 	}
-	s.life = over
+	s.lifecycle = finished
 	s.disarmDeadline()
 	failed := Failed{}
-	if !s.booted && !s.told {
+	if !s.booted && !s.stopRequested {
 		failed = Failed{Path: s.path, Epoch: s.epoch, Reason: s.reason, Deepest: s.failed.Deepest, Why: s.failed.Why}
 	}
 	s.do(Action{Do: DoDone, Reason: s.reason, failed: failed})
@@ -173,7 +173,7 @@ func (s *State) onFreeze() {
 		return
 	}
 	s.frozen = true
-	if s.life == booting || s.life == up {
+	if s.lifecycle == booting || s.lifecycle == up {
 		s.endOperation()
 	}
 }

@@ -41,18 +41,18 @@ type PhaseResult struct {
 // Tree is a running supervision tree. Its methods are safe for concurrent use and never block, so
 // the tree's own actors may call them.
 type Tree struct {
-	sys    *actors.System
-	o      Options
-	spec   Spec
-	life   *actors.Life // incarnation of the tree actor
-	ref    actors.Ref[knock]
-	keeper *keeper
-	writer *writer // nil if journaling is disabled
-	snap   atomic.Pointer[Snapshot]
-	births sync.Map // maps the path of each running worker to its *StartContext
-	drills drills
-	done   chan Result
-	gone   chan struct{} // closed when the tree has terminated
+	sys     *actors.System
+	o       Options
+	spec    Spec
+	life    *actors.Life // incarnation of the tree actor
+	ref     actors.Ref[wakeup]
+	actor   *treeActor
+	writer  *writer // nil if journaling is disabled
+	snap    atomic.Pointer[Snapshot]
+	workers sync.Map // maps the path of each running worker to its *StartContext
+	faults  faultInjector
+	done    chan Result
+	gone    chan struct{} // closed when the tree has terminated
 
 	mu     sync.Mutex
 	inbox  []any // unprocessed events; bounded by the number of children and maxCalls
@@ -65,7 +65,7 @@ type Tree struct {
 const maxCalls = 1024
 
 // request is an input with the caller's reply and exit callbacks.
-type order struct {
+type request struct {
 	in   Input
 	done func(Answer)
 	gone func(Reason)
@@ -78,21 +78,18 @@ type order struct {
 // Start drives a deterministic system until it returns; after that the caller must drive it. The
 // tree installs the system's OnExit handler, so a system can run only one tree.
 func Start(ctx context.Context, sys *actors.System, spec Spec, o Options) (*Tree, error) {
-	if nests(&spec, 0) {
-		spec = filled(spec)
+	if err := spec.Validate(); err != nil {
+		return nil, err
 	}
-	if bad := checkTree(&spec, Siblings); len(bad) > 0 {
-		return nil, mistakes(bad)
-	}
-	o.Phases = filledPhases(o.Phases)
-	t := newTree(sys, spec, o, Siblings)
+	o.Phases = phasesWithDefaults(o.Phases)
+	t := newTree(sys, withDefaults(spec), o, Siblings)
 	if err := t.open(); err != nil {
 		return nil, err
 	}
 	return t.boot(ctx)
 }
 
-func mistakes(bad []*BadSpec) error {
+func specError(bad []*BadSpec) error {
 	errs := make([]error, len(bad))
 	for i, b := range bad {
 		errs[i] = b
@@ -103,7 +100,7 @@ func mistakes(bad []*BadSpec) error {
 func newTree(sys *actors.System, spec Spec, o Options, names Names) *Tree {
 	t := &Tree{sys: sys, o: o, spec: spec, done: make(chan Result, 1), gone: make(chan struct{})}
 	t.snap.Store(&Snapshot{Name: spec.Name})
-	t.keeper = newKeeper(t, names)
+	t.actor = newTreeActor(t, names)
 	return t
 }
 
@@ -118,8 +115,8 @@ func (t *Tree) open() (err error) {
 		return err
 	}
 	t.sys.OnExit(t.onExit)
-	ref, err := actors.Spawn(t.sys, actors.Spec[knock]{
-		Life: t.life, Name: t.life.Name(), Class: "supervisor", Box: mailbox.One(1, mailbox.Reject), Actor: t.keeper,
+	ref, err := actors.Spawn(t.sys, actors.Spec[wakeup]{
+		Life: t.life, Name: t.life.Name(), Class: "supervisor", Box: mailbox.One(1, mailbox.Reject), Actor: t.actor,
 	})
 	if err != nil {
 		if t.writer != nil {
@@ -140,7 +137,7 @@ func (t *Tree) open() (err error) {
 // draw returns a random number in [0,1) from the system's seeded source.
 func (t *Tree) draw() float64 { return float64(t.sys.Rand()>>11) / (1 << 53) }
 
-func filledPhases(phases []Phase) []Phase {
+func phasesWithDefaults(phases []Phase) []Phase {
 	out := make([]Phase, len(phases))
 	for i, p := range phases {
 		if p.Timeout == 0 {
@@ -154,7 +151,7 @@ func filledPhases(phases []Phase) []Phase {
 // boot starts the root and waits for the result.
 func (t *Tree) boot(ctx context.Context) (*Tree, error) {
 	answered := make(chan Answer, 1)
-	t.post(order{in: treeStart{}, done: func(a Answer) { answered <- a }})
+	t.post(request{in: treeStart{}, done: func(a Answer) { answered <- a }})
 	err := t.await(ctx, func() bool { return len(answered) > 0 }, answered)
 	if err == nil {
 		a := <-answered
@@ -225,7 +222,7 @@ func (t *Tree) SkipPhases() { t.post(treeSkip{}) }
 
 // Stop stops the children in reverse order without running the shutdown phases. It has no effect
 // during a shutdown; use SkipPhases then.
-func (t *Tree) Stop() { t.post(order{in: treeStop{}}) }
+func (t *Tree) Stop() { t.post(request{in: treeStop{}}) }
 
 // StartChild appends c to the supervisor at path sup ("" is the root) and starts it. A
 // SimpleOneForOne supervisor uses only c.Name and, if set, c.Start.
@@ -234,31 +231,31 @@ func (t *Tree) Stop() { t.post(order{in: treeStop{}}) }
 // child has exited and will not be restarted. If the child was already running, gone is registered
 // only if no other caller has registered one. Both callbacks may be nil and must not block.
 func (t *Tree) StartChild(sup string, c Child, done func(Answer), gone func(Reason)) {
-	if c.Sub != nil && !nests(c.Sub, 1) { // Reject it here: a cyclic spec cannot be journaled.
+	if c.Sub != nil && !depthOK(c.Sub, 1) { // Reject it here: a cyclic spec cannot be journaled.
 		if done != nil {
 			done(Answer{Word: "bad_spec", At: c.Name, Detail: "children"})
 		}
 		return
 	}
-	t.call(order{in: supCall{sup, Call{Verb: StartChild, Name: c.Name, Child: filledChild(c)}}, done: done, gone: gone})
+	t.call(request{in: supCall{sup, Call{Verb: StartChild, Name: c.Name, Child: childWithDefaults(c)}}, done: done, gone: gone})
 }
 
 // TerminateChild stops a child and calls done when it is down. A Temporary child is also removed.
 func (t *Tree) TerminateChild(sup, name string, done func(Answer)) {
-	t.call(order{in: supCall{sup, Call{Verb: TerminateChild, Name: name}}, done: done})
+	t.call(request{in: supCall{sup, Call{Verb: TerminateChild, Name: name}}, done: done})
 }
 
 // RestartChild starts a stopped child and calls done with the result.
 func (t *Tree) RestartChild(sup, name string, done func(Answer)) {
-	t.call(order{in: supCall{sup, Call{Verb: RestartChild, Name: name}}, done: done})
+	t.call(request{in: supCall{sup, Call{Verb: RestartChild, Name: name}}, done: done})
 }
 
 // DeleteChild removes a stopped child and calls done with the result.
 func (t *Tree) DeleteChild(sup, name string, done func(Answer)) {
-	t.call(order{in: supCall{sup, Call{Verb: DeleteChild, Name: name}}, done: done})
+	t.call(request{in: supCall{sup, Call{Verb: DeleteChild, Name: name}}, done: done})
 }
 
-func (t *Tree) call(o order) {
+func (t *Tree) call(o request) {
 	if word := t.admit(); word != "" {
 		if o.done != nil {
 			o.done(Answer{Word: word})
@@ -294,13 +291,13 @@ func (t *Tree) post(item any) {
 	t.inbox = append(t.inbox, item)
 	ref := t.ref
 	t.mu.Unlock()
-	_ = ref.Tell(knock{})
+	_ = ref.Tell(wakeup{})
 }
 
 // refuse fails a request that the tree actor can no longer process.
 func (t *Tree) refuse(item any) {
-	if o, ok := item.(order); ok && o.done != nil {
-		t.keeper.guard(func() { o.done(Answer{Word: "not_running"}) })
+	if o, ok := item.(request); ok && o.done != nil {
+		t.actor.guard(func() { o.done(Answer{Word: "not_running"}) })
 	}
 }
 
@@ -328,7 +325,7 @@ func (t *Tree) close() {
 // tree actor itself and of the journal writer.
 func (t *Tree) onExit(x actors.Exit) {
 	if x.Name == t.life.Name() && x.Part == "" && x.Epoch == t.life.Epoch() {
-		t.keeperEnded(x)
+		t.actorExited(x)
 		return
 	}
 	if t.writer.is(x) {
@@ -340,13 +337,13 @@ func (t *Tree) onExit(x actors.Exit) {
 
 // actorExited finishes the tree after the tree actor exits. An unexpected exit triggers an
 // emergency shutdown.
-func (t *Tree) keeperEnded(x actors.Exit) {
+func (t *Tree) actorExited(x actors.Exit) {
 	t.close()
-	t.keeper.refuseAll()
+	t.actor.refuseAll()
 	t.writer.stop()
 	t.life.End(false)
-	if t.keeper.over {
-		t.finish(t.keeper.result)
+	if t.actor.over {
+		t.finish(t.actor.result)
 		return
 	}
 	level := slog.LevelError
@@ -354,7 +351,7 @@ func (t *Tree) keeperEnded(x actors.Exit) {
 		level = slog.LevelWarn
 	}
 	t.sys.Log().Log(context.Background(), level, "supervision tree actor exited unexpectedly", "reason", string(x.Reason), "err", x.Err, "stack", string(x.Stack))
-	t.lastResort()
+	t.emergencyShutdown()
 }
 
 func (t *Tree) finish(r Result) {

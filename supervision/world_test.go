@@ -207,7 +207,7 @@ func (w *world) never(prefixes ...string) {
 
 // worker is a child whose actor does what it is told.
 func worker(name string) supervision.Child {
-	return supervision.Child{Name: name, Restart: supervision.Permanent, Start: func(_ context.Context, b *supervision.Birth) error {
+	return supervision.Child{Name: name, Restart: supervision.Permanent, Start: func(_ context.Context, b *supervision.StartContext) error {
 		_, err := supervision.Spawn(b, actors.Func[string](func(_ *actors.Context[string], m string) error {
 			switch m {
 			case "panic":
@@ -225,7 +225,7 @@ func worker(name string) supervision.Child {
 
 // runner is a child that is one Run function.
 func runner(name string, f func(ctx context.Context, out actors.Outside) error) supervision.Child {
-	return supervision.Child{Name: name, Restart: supervision.Permanent, Start: func(_ context.Context, b *supervision.Birth) error {
+	return supervision.Child{Name: name, Restart: supervision.Permanent, Start: func(_ context.Context, b *supervision.StartContext) error {
 		b.Run(f)
 		return nil
 	}}

@@ -15,8 +15,8 @@ import (
 type writer struct {
 	tree  *Tree
 	life  *actors.Life
-	m     *minutes
-	queue *actors.Pipe[entryOfMinutes]
+	m     *decisionLog
+	queue *actors.Pipe[logRecord]
 }
 
 // newWriter creates the decision queue and its writer, if journaling is enabled.
@@ -25,7 +25,7 @@ func (t *Tree) newWriter() error {
 	if o.Dir == "" {
 		return nil
 	}
-	queue, err := actors.NewPipe[entryOfMinutes](t.sys, cmp.Or(o.queue, queueMax))
+	queue, err := actors.NewPipe[logRecord](t.sys, cmp.Or(o.queue, queueMax))
 	if err != nil {
 		return err
 	}
@@ -33,8 +33,8 @@ func (t *Tree) newWriter() error {
 	if err != nil {
 		return err
 	}
-	t.keeper.minutes = newMinutes(func(e entryOfMinutes) bool { return queue.Offer(e) == nil })
-	t.writer = &writer{tree: t, life: life, m: t.keeper.minutes, queue: queue}
+	t.actor.decisions = newDecisionLog(func(e logRecord) bool { return queue.Offer(e) == nil })
+	t.writer = &writer{tree: t, life: life, m: t.actor.decisions, queue: queue}
 	return nil
 }
 

@@ -9,13 +9,13 @@ import (
 // treeState is the state machine of a whole tree: its supervisors, epochs, restart budget, shutdown
 // phases and abandoned children. Each input propagates through all affected supervisors, in FIFO
 // order, before the next is accepted. Test scripts and Tree both use it.
-type trunk struct {
-	spec   *Spec
-	root   rootSeat
-	ledger *Ledger
-	sups   map[string]*State // by path; "" is the root
-	places budget
-	course course
+type treeState struct {
+	spec     *Spec
+	root     rootState
+	ledger   *Ledger
+	sups     map[string]*State // by path; "" is the root
+	budget   budget
+	progress shutdownProgress
 
 	running []*State // the values of sups, sorted by path
 
@@ -62,11 +62,11 @@ func (supCrash) input()     {}
 
 // newTreeState returns a tree that has not started. It uses only the StartTimeout and Shutdown of
 // root, as tree-wide timeouts.
-func newTrunk(spec *Spec, root Child, phases []Phase, names Names) *trunk {
-	t := &trunk{spec: spec, ledger: NewLedger(names), sups: map[string]*State{}}
+func newTreeState(spec *Spec, root Child, phases []Phase, names Names) *treeState {
+	t := &treeState{spec: spec, ledger: NewLedger(names), sups: map[string]*State{}}
 	t.root.startTimeout, t.root.shutdown = root.StartTimeout, root.Shutdown
-	t.places = budget{size: spec.Budget.Starts, within: spec.Budget.Within}
-	t.course.phases = phases
+	t.budget = budget{size: spec.Budget.Starts, within: spec.Budget.Within}
+	t.progress.phases = phases
 	t.ledger.owner[spec.Name] = noOwner
 	t.ledger.claimSpec(spec, "")
 	return t
@@ -74,7 +74,7 @@ func newTrunk(spec *Spec, root Child, phases []Phase, names Names) *trunk {
 
 // Decide applies one input, propagates it between supervisors and returns the actions to perform.
 // The slice is valid until the next call.
-func (t *trunk) Decide(in Input, at At) []Action {
+func (t *treeState) Decide(in Input, at At) []Action {
 	t.at, t.out = at, t.out[:0]
 	t.accept(in)
 	for len(t.queue) > 0 {
@@ -87,7 +87,7 @@ func (t *trunk) Decide(in Input, at At) []Action {
 }
 
 // accept routes an input to its handler.
-func (t *trunk) accept(in Input) {
+func (t *treeState) accept(in Input) {
 	switch in := in.(type) {
 	case treeStart:
 		t.start(in.tag)
@@ -124,24 +124,24 @@ func (t *trunk) accept(in Input) {
 	}
 }
 
-func (t *trunk) send(s *State, in Input) {
+func (t *treeState) send(s *State, in Input) {
 	t.queue = append(t.queue, routed{s.path, s.epoch, in})
 }
 
-func (t *trunk) deliver(m routed) {
+func (t *treeState) deliver(m routed) {
 	s := t.sups[m.sup]
 	if s == nil || s.epoch != m.epoch {
 		return
 	}
-	t.carry(s, s.Decide(m.in, t.at))
+	t.route(s, s.Decide(m.in, t.at))
 	if t.tripped != "" {
 		t.tripped = ""
-		t.goDown()
+		t.beginShutdown()
 	}
 }
 
 // route handles the actions that are internal to the tree and outputs the rest.
-func (t *trunk) carry(s *State, actions []Action) {
+func (t *treeState) route(s *State, actions []Action) {
 	for i := range actions {
 		a := &actions[i]
 		switch a.Do {
@@ -156,7 +156,7 @@ func (t *trunk) carry(s *State, actions []Action) {
 		case DoClaim:
 			t.claim(s, a.Path)
 		case DoUnclaim:
-			t.places.forget(a.Path)
+			t.budget.forget(a.Path)
 		case DoUp:
 			t.isUp(s)
 		case DoDone:
@@ -169,7 +169,7 @@ func (t *trunk) carry(s *State, actions []Action) {
 	}
 }
 
-func (t *trunk) isUp(s *State) {
+func (t *treeState) isUp(s *State) {
 	if s.path == "" {
 		t.rootUp()
 		return
@@ -180,7 +180,7 @@ func (t *trunk) isUp(s *State) {
 }
 
 // add registers a running supervisor.
-func (t *trunk) add(s *State) {
+func (t *treeState) add(s *State) {
 	t.sups[s.path] = s
 	at, found := slices.BinarySearchFunc(t.running, s, byPath)
 	if found { // This happens only when decoding a corrupt state.
@@ -190,7 +190,7 @@ func (t *trunk) add(s *State) {
 	t.running = slices.Insert(t.running, at, s)
 }
 
-func (t *trunk) remove(s *State) {
+func (t *treeState) remove(s *State) {
 	delete(t.sups, s.path)
 	if at, found := slices.BinarySearchFunc(t.running, s, byPath); found {
 		t.running = slices.Delete(t.running, at, at+1)
@@ -199,7 +199,7 @@ func (t *trunk) remove(s *State) {
 
 func byPath(a, b *State) int { return cmp.Compare(a.path, b.path) }
 
-func (t *trunk) isDown(s *State, a *Action) {
+func (t *treeState) isDown(s *State, a *Action) {
 	t.remove(s)
 	if s.path == "" {
 		t.rootDown(a)
@@ -216,7 +216,7 @@ func (t *trunk) isDown(s *State, a *Action) {
 }
 
 // started creates the State of a child supervisor, or reports a worker's start to its parent.
-func (t *trunk) started(in Started) {
+func (t *treeState) started(in Started) {
 	if in.Path == "" {
 		t.rootBegun(in.Epoch)
 		return
@@ -233,8 +233,8 @@ func (t *trunk) started(in Started) {
 	case e.status != Starting:
 		t.send(p, Exited{in.Path, in.Epoch, ShutdownEnd})
 	default:
-		t.carry(p, p.Decide(Begun(in), t.at))
-		s := NewState(e.child.Sub, in.Path, in.Epoch, t.ledger, t.places.size > 0)
+		t.route(p, p.Decide(Begun(in), t.at))
+		s := NewState(e.child.Sub, in.Path, in.Epoch, t.ledger, t.budget.size > 0)
 		t.add(s)
 		t.send(s, Boot{})
 	}
@@ -242,7 +242,7 @@ func (t *trunk) started(in Started) {
 
 // report forwards an input about a child to its supervisor. The exit of an abandoned child is only
 // traced, as LineLate.
-func (t *trunk) report(path string, epoch uint64, in Input) {
+func (t *treeState) report(path string, epoch uint64, in Input) {
 	if i := t.zombie(path, epoch); i >= 0 {
 		switch in.(type) {
 		case Exited, Failed, Ignored:
@@ -260,7 +260,7 @@ func (t *trunk) report(path string, epoch uint64, in Input) {
 	}
 }
 
-func (t *trunk) zombie(path string, epoch uint64) int {
+func (t *treeState) zombie(path string, epoch uint64) int {
 	for i, z := range t.zombies {
 		if z.Path == path && z.Epoch == epoch {
 			return i
@@ -271,10 +271,10 @@ func (t *trunk) zombie(path string, epoch uint64) int {
 
 // abandon abandons a child and its descendants, deepest first and in reverse start order. An
 // abandoned supervisor's pending calls fail, and its timers and budget requests are cancelled.
-func (t *trunk) abandon(path string, epoch uint64, cause Reason) {
+func (t *treeState) abandon(path string, epoch uint64, cause Reason) {
 	if s := t.sups[path]; s != nil && s.epoch == epoch {
-		t.carry(s, s.letGo())
-		for _, e := range slices.Backward(s.kids) {
+		t.route(s, s.cancelPending())
+		for _, e := range slices.Backward(s.children) {
 			if e.alive {
 				t.abandon(e.path, e.epoch, causeParent)
 			}
@@ -288,7 +288,7 @@ func (t *trunk) abandon(path string, epoch uint64, cause Reason) {
 	t.out = append(t.out, Action{Do: DoAbandon, Path: path, Epoch: epoch, Reason: cause})
 }
 
-func (t *trunk) call(in supCall) {
+func (t *treeState) call(in supCall) {
 	if s := t.sups[in.sup]; s != nil {
 		t.send(s, in.call)
 		return
@@ -298,12 +298,12 @@ func (t *trunk) call(in supCall) {
 	t.out = append(t.out, Action{Do: DoReply, Tag: in.call.Tag, Answer: a, Line: line})
 }
 
-func (t *trunk) fired(timer Timer) {
+func (t *treeState) fired(timer Timer) {
 	switch timer.Kind {
 	case rootTimer:
 		t.rootTimeout(timer.N)
 	case budgetTimer:
-		t.placeFree()
+		t.releaseSlot()
 	case phaseTimer:
 		t.phaseTimeout(timer.N)
 	case startTimer, stopTimer, waitTimer:
@@ -314,39 +314,39 @@ func (t *trunk) fired(timer Timer) {
 }
 
 // arm starts a tree-level timer.
-func (t *trunk) arm(kind TimerKind, a Action) uint64 {
+func (t *treeState) arm(kind TimerKind, a Action) uint64 {
 	t.timer++
 	a.Do, a.Timer = DoArm, Timer{Kind: kind, N: t.timer}
 	t.out = append(t.out, a)
 	return t.timer
 }
 
-func (t *trunk) disarm(kind TimerKind, n uint64) {
+func (t *treeState) disarm(kind TimerKind, n uint64) {
 	if n != 0 {
 		t.out = append(t.out, Action{Do: DoDisarm, Timer: Timer{Kind: kind, N: n}})
 	}
 }
 
-func (t *trunk) emit(d Decision) { t.out = append(t.out, Action{Do: DoEmit, Line: d}) }
+func (t *treeState) emit(d Decision) { t.out = append(t.out, Action{Do: DoEmit, Line: d}) }
 
 // parent returns the supervisor of path, or nil if it is not running.
-func (t *trunk) parent(path string) *State {
+func (t *treeState) parent(path string) *State {
 	i := strings.LastIndexByte(path, '/')
 	return t.sups[path[:max(i, 0)]]
 }
 
 // active reports whether the child at path is running or will be started automatically.
-func (t *trunk) underWay(path string) bool {
+func (t *treeState) active(path string) bool {
 	p := t.parent(path)
 	if p == nil {
 		return false
 	}
 	e := p.index[path]
-	return e != nil && e.status.underWay()
+	return e != nil && e.status.active()
 }
 
 // name returns path for use in trace lines, or the root's name if path is empty.
-func (t *trunk) name(path string) string {
+func (t *treeState) name(path string) string {
 	if path == "" {
 		return t.spec.Name
 	}

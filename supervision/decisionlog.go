@@ -11,31 +11,31 @@ import (
 
 // decisionLog encodes decisions and queues them for the journal writer without blocking. A nil
 // decisionLog records nothing.
-type minutes struct {
-	put   func(entryOfMinutes) bool // returns false if the queue is full
-	every uint64                    // number of decisions between state records
-	off   atomic.Bool               // journaling has stopped
+type decisionLog struct {
+	put   func(logRecord) bool // returns false if the queue is full
+	every uint64               // number of decisions between state records
+	off   atomic.Bool          // journaling has stopped
 
 	c       codec
 	seq     uint64 // sequence number of the last decision
 	due     bool   // a state record must precede the next decision
 	dropped int    // decisions dropped since the last takeStatus
-	broke   error  // recovered encoder panic, not yet reported
+	err     error  // recovered encoder panic, not yet reported
 }
 
 // logRecord is a queued record, before it is split into pieces.
-type entryOfMinutes struct {
+type logRecord struct {
 	kind journal.Kind
 	body []byte
 }
 
-func newMinutes(put func(entryOfMinutes) bool) *minutes {
-	return &minutes{put: put, every: stateEvery, due: true}
+func newDecisionLog(put func(logRecord) bool) *decisionLog {
+	return &decisionLog{put: put, every: stateEvery, due: true}
 }
 
 // before queues a full state record at the start and then periodically. If the queue is full, it
 // retries before the next decision.
-func (m *minutes) before(t *trunk, now time.Time) {
+func (m *decisionLog) before(t *treeState, now time.Time) {
 	if m == nil || m.off.Load() {
 		return
 	}
@@ -46,45 +46,45 @@ func (m *minutes) before(t *trunk, now time.Time) {
 	if m.due = m.due || m.seq%m.every == 0; !m.due {
 		return
 	}
-	m.c.fresh()
-	m.c.moment(&moment{m.seq, m.c.base.UnixNano(), t})
+	m.c.reset()
+	m.c.stateRecord(&stateRecord{m.seq, m.c.base.UnixNano(), t})
 	m.due = !m.offer(kindState)
 }
 
 // after queues the record of one decision.
-func (m *minutes) after(in Input, at At, actions []Action) {
+func (m *decisionLog) after(in Input, at At, actions []Action) {
 	if m == nil || m.off.Load() {
 		return
 	}
 	defer m.guard()
 	m.seq++
 	sum := m.c.sum(actions)
-	m.c.fresh()
-	m.c.note(&note{m.seq, in, at, uint64(len(actions)), sum})
+	m.c.reset()
+	m.c.decisionRecord(&decisionRecord{m.seq, in, at, uint64(len(actions)), sum})
 	if !m.offer(kindDecision) {
 		m.dropped++
 	}
 }
 
-func (m *minutes) offer(kind journal.Kind) bool {
-	return m.put(entryOfMinutes{kind, slices.Clone(m.c.buf)})
+func (m *decisionLog) offer(kind journal.Kind) bool {
+	return m.put(logRecord{kind, slices.Clone(m.c.buf)})
 }
 
 // guard recovers from a panic and disables the journal, so that an encoder bug cannot stop the
 // tree.
-func (m *minutes) guard() {
+func (m *decisionLog) guard() {
 	if p := recover(); p != nil {
 		m.off.Store(true)
-		m.broke = fmt.Errorf("%w: panic: %v", journal.ErrDead, p)
+		m.err = fmt.Errorf("%w: panic: %v", journal.ErrDead, p)
 	}
 }
 
 // takeStatus returns and clears the drop count and the error.
-func (m *minutes) news() (dropped int, broke error) {
+func (m *decisionLog) takeStatus() (dropped int, broke error) {
 	if m == nil {
 		return 0, nil
 	}
-	dropped, broke = m.dropped, m.broke
-	m.dropped, m.broke = 0, nil
+	dropped, broke = m.dropped, m.err
+	m.dropped, m.err = 0, nil
 	return dropped, broke
 }

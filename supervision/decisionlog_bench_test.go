@@ -9,8 +9,8 @@ import (
 // BenchmarkMinutes is what the journal costs the keeper: the record of the end of a child, and the whole state of a tree.
 func BenchmarkMinutes(b *testing.B) {
 	b.Run("decision", func(b *testing.B) {
-		m := newMinutes(func(entryOfMinutes) bool { return true })
-		t := newTrunk(fuzzSpec(OneForOne), Child{StartTimeout: Infinity, Shutdown: Infinity}, nil, TreeWide)
+		m := newDecisionLog(func(logRecord) bool { return true })
+		t := newTreeState(fuzzSpec(OneForOne), Child{StartTimeout: Infinity, Shutdown: Infinity}, nil, TreeWide)
 		at := At{Now: caseBegan}
 		for _, in := range []Input{treeStart{1}, Started{"", 1}, Started{"a", 1}} {
 			t.Decide(in, at)
@@ -26,10 +26,10 @@ func BenchmarkMinutes(b *testing.B) {
 		b.Run(fmt.Sprintf("state_of_%d", n), func(b *testing.B) {
 			spec := DefaultSpec("root")
 			for i := range n {
-				spec.Children = append(spec.Children, DefaultChild(fmt.Sprintf("c%d", i), standIn))
+				spec.Children = append(spec.Children, DefaultChild(fmt.Sprintf("c%d", i), placeholderStart))
 			}
-			m := newMinutes(func(entryOfMinutes) bool { return true })
-			t := newTrunk(&spec, Child{StartTimeout: Infinity, Shutdown: Infinity}, nil, Siblings)
+			m := newDecisionLog(func(logRecord) bool { return true })
+			t := newTreeState(&spec, Child{StartTimeout: Infinity, Shutdown: Infinity}, nil, Siblings)
 			at := At{Now: caseBegan.Add(time.Hour)}
 			for _, in := range []Input{treeStart{1}, Started{"", 1}} {
 				t.Decide(in, at)

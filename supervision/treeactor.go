@@ -14,91 +14,91 @@ import (
 
 // treeActor runs a tree. It passes events to treeState, performs the resulting actions and
 // publishes snapshots. All supervision rules are in treeState.
-type keeper struct {
+type treeActor struct {
 	tree  *Tree
-	t     *trunk
-	watch *watch
-	c     *actors.Context[knock]
+	t     *treeState
+	hooks *hookTracker
+	c     *actors.Context[wakeup]
 
-	lives   map[Incarnation]*incarnation
-	pending []Input
-	ended   []string // paths of children that exited during this Receive
-	draw    func() float64
-	later   []func()                // hooks and replies to call after the snapshot is published
-	asked   map[uint64]order        // pending requests, by tag
-	tag     uint64                  // most recent request tag
-	gone    map[string]func(Reason) // exit callbacks from StartChild, by path
-	ends    map[string]Reason       // exit reasons seen during this Receive, by path
-	down    bool                    // a child may have stopped permanently during this Receive
-	waiting map[Incarnation]func() error
-	serial  uint64
-	phase   string // part name of the running shutdown phase
-	phaseN  int
-	cancel  context.CancelFunc
-	over    bool
-	result  Result
-	minutes *minutes // nil if journaling is disabled
+	incarnations  map[Incarnation]*incarnation
+	pending       []Input
+	ended         []string // paths of children that exited during this Receive
+	draw          func() float64
+	later         []func()                // hooks and replies to call after the snapshot is published
+	requests      map[uint64]request      // pending requests, by tag
+	tag           uint64                  // most recent request tag
+	exitCallbacks map[string]func(Reason) // exit callbacks from StartChild, by path
+	ends          map[string]Reason       // exit reasons seen during this Receive, by path
+	down          bool                    // a child may have stopped permanently during this Receive
+	waiting       map[Incarnation]func() error
+	serial        uint64
+	phase         string // part name of the running shutdown phase
+	phaseN        int
+	cancel        context.CancelFunc
+	over          bool
+	result        Result
+	decisions     *decisionLog // nil if journaling is disabled
 }
 
 // wakeup signals that the inbox has items, a timer has fired or a killed child's grace period has
 // expired.
-type knock struct {
+type wakeup struct {
 	fired bool
 	timer Timer
 	grace Incarnation
 }
 
-func newKeeper(t *Tree, names Names) *keeper {
+func newTreeActor(t *Tree, names Names) *treeActor {
 	root := Child{StartTimeout: Infinity, Shutdown: t.o.Shutdown}
-	return &keeper{
-		tree: t, t: newTrunk(&t.spec, root, t.o.Phases, names), draw: t.draw, watch: newWatch(t.o.Events), lives: map[Incarnation]*incarnation{},
-		asked: map[uint64]order{}, gone: map[string]func(Reason){}, ends: map[string]Reason{}, waiting: map[Incarnation]func() error{},
+	return &treeActor{
+		tree: t, t: newTreeState(&t.spec, root, t.o.Phases, names), draw: t.draw, hooks: newHookTracker(t.o.Events), incarnations: map[Incarnation]*incarnation{},
+		requests: map[uint64]request{}, exitCallbacks: map[string]func(Reason){}, ends: map[string]Reason{}, waiting: map[Incarnation]func() error{},
 	}
 }
 
 // Starting schedules an inbox check, because wake-ups sent before the mailbox opened were rejected.
-func (k *keeper) Starting(c *actors.Context[knock]) error {
-	c.After("open", 0, knock{})
+func (k *treeActor) Starting(c *actors.Context[wakeup]) error {
+	c.After("open", 0, wakeup{})
 	return nil
 }
 
 // Receive processes all pending events in order of arrival.
-func (k *keeper) Receive(c *actors.Context[knock], m knock) error {
+func (k *treeActor) Receive(c *actors.Context[wakeup], m wakeup) error {
 	k.c = c
 	if m.fired {
 		k.decide(Fired{m.timer})
 	}
-	if in := k.lives[m.grace]; in != nil && !in.abandoned {
+	if in := k.incarnations[m.grace]; in != nil && !in.abandoned {
 		k.decide(Hung(m.grace))
 	}
 	for _, item := range k.tree.take() {
 		k.accept(item)
 	}
-	k.settle()
+	k.publish()
 	if k.over {
 		return actors.ErrDone
 	}
 	return nil
 }
 
-func (k *keeper) accept(item any) {
+func (k *treeActor) accept(item any) {
 	switch item := item.(type) {
 	case actors.Exit:
 		k.onExit(item)
-	case order:
-		k.onOrder(item)
+	case request:
+		k.onRequest(item)
 	case func():
 		k.later = append(k.later, item)
-	case drill:
-		k.drill(item)
+	case runFault:
+		k.injectRunFault(item)
 	case Input:
 		k.decide(item)
 	}
 }
 
-func (k *keeper) onOrder(o order) {
+func (k *treeActor) onRequest(o request) {
 	k.tag++
-	k.asked[k.tag] = o
+	k.requests[k.tag] = o
 	switch in := o.in.(type) {
 	case treeStart:
 		k.decide(treeStart{k.tag})
@@ -111,31 +111,31 @@ func (k *keeper) onOrder(o order) {
 }
 
 // decide processes one input and any further inputs that its actions produce.
-func (k *keeper) decide(in Input) {
-	k.tell(in)
+func (k *treeActor) decide(in Input) {
+	k.enqueue(in)
 	k.run()
 }
 
-func (k *keeper) run() {
+func (k *treeActor) run() {
 	for len(k.pending) > 0 {
 		in := k.pending[0]
 		k.pending = k.pending[1:]
 		at := At{Now: k.c.Now(), Draw: k.draw()}
-		k.minutes.before(k.t, at.Now)
+		k.decisions.before(k.t, at.Now)
 		actions := k.t.Decide(in, at)
-		k.minutes.after(in, at, actions)
+		k.decisions.after(in, at, actions)
 		for _, a := range actions {
-			k.carryOut(a, at.Now)
+			k.perform(a, at.Now)
 		}
 	}
 	k.pending = nil
 }
 
-func (k *keeper) tell(in Input) { k.pending = append(k.pending, in) }
+func (k *treeActor) enqueue(in Input) { k.pending = append(k.pending, in) }
 
-func (k *keeper) carryOut(a Action, now time.Time) {
+func (k *treeActor) perform(a Action, now time.Time) {
 	id := Incarnation{a.Path, a.Epoch}
-	in := k.lives[id]
+	in := k.incarnations[id]
 	switch a.Do {
 	case DoStart:
 		k.start(a, now)
@@ -145,7 +145,7 @@ func (k *keeper) carryOut(a Action, now time.Time) {
 		if in != nil {
 			in.b.life.Ready()
 		}
-		k.later = k.watch.ready(k.later, now, id)
+		k.later = k.hooks.ready(k.later, now, id)
 	case DoStop:
 		k.stop(in)
 	case DoKill:
@@ -153,7 +153,7 @@ func (k *keeper) carryOut(a Action, now time.Time) {
 	case DoAbandon:
 		k.abandon(in)
 	case DoArm:
-		k.c.After(a.Timer, a.Delay, knock{fired: true, timer: a.Timer})
+		k.c.After(a.Timer, a.Delay, wakeup{fired: true, timer: a.Timer})
 	case DoDisarm:
 		k.c.Cancel(a.Timer)
 	case DoReply:
@@ -170,9 +170,9 @@ func (k *keeper) carryOut(a Action, now time.Time) {
 }
 
 // emit queues the hooks for a trace line and records its effect on the tree's result.
-func (k *keeper) emit(d Decision, now time.Time) {
-	held := len(k.t.places.waiting)
-	k.later = k.watch.decision(k.later, now, d, held)
+func (k *treeActor) emit(d Decision, now time.Time) {
+	held := len(k.t.budget.waiting)
+	k.later = k.hooks.decision(k.later, now, d, held)
 	switch d.Kind {
 	case LinePhaseOK, LinePhaseFailed:
 		k.result.Phases = append(k.result.Phases, PhaseResult{d.Path, d.Kind == LinePhaseOK, d.Reason})
@@ -192,12 +192,12 @@ func (k *keeper) emit(d Decision, now time.Time) {
 }
 
 // reply completes the request identified by a.Tag.
-func (k *keeper) reply(a Action) {
-	o, ok := k.asked[a.Tag]
+func (k *treeActor) reply(a Action) {
+	o, ok := k.requests[a.Tag]
 	if !ok {
 		return
 	}
-	delete(k.asked, a.Tag)
+	delete(k.requests, a.Tag)
 	switch in := o.in.(type) {
 	case treeStart:
 		k.result.Code, k.result.Reason = CodeFailed, StartFailed
@@ -210,7 +210,7 @@ func (k *keeper) reply(a Action) {
 		k.tree.mu.Lock()
 		k.tree.calls--
 		k.tree.mu.Unlock()
-		k.mind(join(in.sup, in.call.Name), in.call.Verb, a.Answer, o.gone)
+		k.watchExit(join(in.sup, in.call.Name), in.call.Verb, a.Answer, o.gone)
 	}
 	if o.done != nil {
 		k.later = append(k.later, func() { o.done(a.Answer) })
@@ -219,39 +219,39 @@ func (k *keeper) reply(a Action) {
 
 // refuseAll fails the pending requests in order after the tree actor exits, so that every call gets
 // exactly one reply.
-func (k *keeper) refuseAll() {
-	for _, tag := range slices.Sorted(maps.Keys(k.asked)) {
-		k.tree.refuse(k.asked[tag])
+func (k *treeActor) refuseAll() {
+	for _, tag := range slices.Sorted(maps.Keys(k.requests)) {
+		k.tree.refuse(k.requests[tag])
 	}
-	clear(k.asked)
+	clear(k.requests)
 }
 
 // notifyAllExited calls and removes every registered exit callback.
-func (k *keeper) goneAll(reason Reason) {
-	for _, path := range slices.Sorted(maps.Keys(k.gone)) {
-		gone := k.gone[path]
+func (k *treeActor) notifyAllExited(reason Reason) {
+	for _, path := range slices.Sorted(maps.Keys(k.exitCallbacks)) {
+		gone := k.exitCallbacks[path]
 		k.guard(func() { gone(reason) })
 	}
-	clear(k.gone)
+	clear(k.exitCallbacks)
 }
 
 // watchExit registers the exit callback of a StartChild call. If the child was already running, an
 // existing callback takes precedence.
-func (k *keeper) mind(path string, verb Verb, a Answer, gone func(Reason)) {
+func (k *treeActor) watchExit(path string, verb Verb, a Answer, gone func(Reason)) {
 	if verb != StartChild || gone == nil {
 		return
 	}
-	if a.OK || (a.Word == "already_started" && k.gone[path] == nil) {
-		k.gone[path] = gone
+	if a.OK || (a.Word == "already_started" && k.exitCallbacks[path] == nil) {
+		k.exitCallbacks[path] = gone
 	}
 }
 
 // publish stores a new snapshot and only then calls hooks and reply callbacks.
-func (k *keeper) settle() {
+func (k *treeActor) publish() {
 	k.over = k.t.root.epoch > 0 && !k.t.root.alive
 	k.whenUp()
 	k.expect()
-	k.tellMinutes()
+	k.reportJournal()
 	k.tree.snap.Store(k.t.snapshot())
 	later := k.later
 	k.later = nil
@@ -261,8 +261,8 @@ func (k *keeper) settle() {
 }
 
 // reportJournal queues the hooks for dropped records and journal failure.
-func (k *keeper) tellMinutes() {
-	dropped, broke := k.minutes.news()
+func (k *treeActor) reportJournal() {
+	dropped, broke := k.decisions.takeStatus()
 	if dropped > 0 && k.tree.o.Events.JournalDropped != nil {
 		k.later = append(k.later, func() { k.tree.o.Events.JournalDropped(dropped) })
 	}
@@ -272,7 +272,7 @@ func (k *keeper) tellMinutes() {
 }
 
 // guard calls a user callback and logs any panic instead of propagating it.
-func (k *keeper) guard(f func()) {
+func (k *treeActor) guard(f func()) {
 	defer func() {
 		if p := recover(); p != nil {
 			k.tree.sys.Log().Error("supervision callback panicked", "panic", fmt.Sprint(p))
@@ -283,26 +283,26 @@ func (k *keeper) guard(f func()) {
 
 // expect informs the actor system which exited children will restart, and queues the exit callbacks
 // of those that will not.
-func (k *keeper) expect() {
+func (k *treeActor) expect() {
 	for _, path := range k.ended {
-		k.tree.sys.Expect(actors.Name(path), k.t.underWay(path))
+		k.tree.sys.Expect(actors.Name(path), k.t.active(path))
 	}
 	k.ended = k.ended[:0]
 	down := k.down
 	k.down = false
-	if !down || len(k.gone) == 0 {
+	if !down || len(k.exitCallbacks) == 0 {
 		clear(k.ends)
 		return
 	}
-	for _, path := range slices.Sorted(maps.Keys(k.gone)) {
-		if k.t.underWay(path) {
+	for _, path := range slices.Sorted(maps.Keys(k.exitCallbacks)) {
+		if k.t.active(path) {
 			continue
 		}
-		gone, reason := k.gone[path], k.ends[path]
+		gone, reason := k.exitCallbacks[path], k.ends[path]
 		if reason == "" { // The child stopped together with its supervisor.
 			reason = ShutdownEnd
 		}
-		delete(k.gone, path)
+		delete(k.exitCallbacks, path)
 		k.later = append(k.later, func() { gone(reason) })
 	}
 	clear(k.ends)
@@ -310,15 +310,15 @@ func (k *keeper) expect() {
 
 // whenUp sends the WhenUp messages of children whose supervisor has started. It retries shortly if
 // a mailbox is full or not yet open.
-func (k *keeper) whenUp() {
+func (k *treeActor) whenUp() {
 	byPath := func(a, b Incarnation) int { return cmp.Compare(a.Path, b.Path) }
 	for _, id := range slices.SortedFunc(maps.Keys(k.waiting), byPath) {
-		if s := k.t.parent(id.Path); s == nil || s.life != up {
+		if s := k.t.parent(id.Path); s == nil || s.lifecycle != up {
 			continue
 		}
 		err := k.waiting[id]()
 		if errors.Is(err, actors.ErrSuspended) || errors.Is(err, actors.ErrFull) {
-			k.c.After("up", time.Millisecond, knock{})
+			k.c.After("up", time.Millisecond, wakeup{})
 			continue
 		}
 		delete(k.waiting, id)
@@ -326,6 +326,6 @@ func (k *keeper) whenUp() {
 }
 
 // inOrder returns the incarnations in start order.
-func (k *keeper) inOrder() []*incarnation {
-	return slices.SortedFunc(maps.Values(k.lives), func(a, b *incarnation) int { return cmp.Compare(a.serial, b.serial) })
+func (k *treeActor) inOrder() []*incarnation {
+	return slices.SortedFunc(maps.Values(k.incarnations), func(a, b *incarnation) int { return cmp.Compare(a.serial, b.serial) })
 }

@@ -28,7 +28,7 @@ func TestAKeeperThatBreaksShutsTheTree(t *testing.T) {
 	sys := deterministic(t)
 	var fences []actors.Fence
 	child := func(name string) Child {
-		return DefaultChild(name, func(_ context.Context, b *Birth) error {
+		return DefaultChild(name, func(_ context.Context, b *StartContext) error {
 			fences = append(fences, b.Fence())
 			b.Run(func(ctx context.Context, out actors.Outside) error { return out.Until(ctx, out.Now().Add(time.Hour)) })
 			return nil
@@ -55,7 +55,7 @@ func TestAKeeperThatBreaksShutsTheTree(t *testing.T) {
 	if err := sys.Drive(t.Context(), func() bool { return up }); err != nil {
 		t.Fatal(err)
 	}
-	tree.keeper.draw = func() float64 { panic("the keeper breaks") }
+	tree.actor.draw = func() float64 { panic("the keeper breaks") }
 	asked := make(chan Answer, 1)
 	tree.StartChild("", child("c"), func(a Answer) { asked <- a }, nil)
 	if err := sys.Drive(t.Context(), func() bool { return len(tree.Done()) > 0 }); err != nil {
@@ -88,7 +88,7 @@ func TestAKeeperThatBreaksShutsTheTree(t *testing.T) {
 // TestAHookThatPanicsHarmsNobody: hooks are other people's code.
 func TestAHookThatPanicsHarmsNobody(t *testing.T) {
 	sys := deterministic(t)
-	idle := DefaultChild("a", func(context.Context, *Birth) error { return nil })
+	idle := DefaultChild("a", func(context.Context, *StartContext) error { return nil })
 	tree, err := Start(t.Context(), sys, DefaultSpec("root", idle), Options{Events: Events{
 		Decision: func(time.Time, Decision) { panic("no") },
 		Ready:    func(string, uint64, time.Duration) { panic("no") },

@@ -10,10 +10,10 @@ import (
 
 // emergencyShutdown stops a tree whose tree actor has failed. It runs all shutdown phases under one
 // combined timeout, fences every child and finishes with CodeTripped.
-func (t *Tree) lastResort() {
+func (t *Tree) emergencyShutdown() {
 	l, err := t.sys.Begin(actors.Birth{Name: t.life.Name() + "!"})
 	if err != nil { // The actor system is stopping and will stop or fence the children itself.
-		t.over(Result{Code: CodeTripped, Reason: Crashed})
+		t.detach(Result{Code: CodeTripped, Reason: Crashed})
 		return
 	}
 	limit := time.Duration(0)
@@ -47,7 +47,7 @@ func (t *Tree) lastResort() {
 // fenceAll fences all children in reverse start order and publishes the tree's Result.
 func (t *Tree) fenceAll() {
 	t.once.Do(func() {
-		left := t.keeper.inOrder()
+		left := t.actor.inOrder()
 		slices.Reverse(left)
 		for _, in := range left {
 			in.b.life.Kill()
@@ -57,14 +57,14 @@ func (t *Tree) fenceAll() {
 			r.Unstopped = append(r.Unstopped, in.id)
 			in.b.life.End(false)
 		}
-		t.keeper.goneAll(Crashed)
+		t.actor.notifyAllExited(Crashed)
 		t.done <- r
 		close(t.gone)
 	})
 }
 
 // detach publishes the tree's Result and leaves the running children for the actor system to stop.
-func (t *Tree) over(r Result) {
-	t.keeper.goneAll(r.Reason)
+func (t *Tree) detach(r Result) {
+	t.actor.notifyAllExited(r.Reason)
 	t.finish(r)
 }

@@ -8,7 +8,7 @@ import (
 
 // decisionRecord is one journaled decision: its sequence number, its arguments and a hash of the
 // resulting actions.
-type note struct {
+type decisionRecord struct {
 	seq     uint64
 	in      Input
 	at      At
@@ -16,27 +16,27 @@ type note struct {
 	sum     uint64
 }
 
-func (c *codec) note(n *note) {
-	count(c, &n.seq)
+func (c *codec) decisionRecord(n *decisionRecord) {
+	uvarint(c, &n.seq)
 	c.time(&n.at.Now)
 	c.float(&n.at.Draw)
 	c.input(&n.in)
-	count(c, &n.actions)
-	c.bits(&n.sum)
+	uvarint(c, &n.actions)
+	c.fixed64(&n.sum)
 }
 
 // stateRecord is the full state of a tree before decision seq+1. Its times are relative to base.
-type moment struct {
+type stateRecord struct {
 	seq  uint64
 	base int64 // Unix time in nanoseconds
-	t    *trunk
+	t    *treeState
 }
 
-func (c *codec) moment(w *moment) {
-	count(c, &w.seq)
-	whole(c, &w.base)
+func (c *codec) stateRecord(w *stateRecord) {
+	uvarint(c, &w.seq)
+	varint(c, &w.base)
 	if c.reading {
-		c.base, w.t = time.Unix(0, w.base).UTC(), &trunk{}
+		c.base, w.t = time.Unix(0, w.base).UTC(), &treeState{}
 	}
 	c.state(w.t)
 }
@@ -59,23 +59,23 @@ type Difference struct {
 }
 
 // replayer recomputes journaled decisions, starting from the most recent state record.
-type judge struct {
+type replayer struct {
 	Replay
 
-	t    *trunk // nil from a gap until the next state record
-	c    codec  // encodes recomputed results for comparison
+	t    *treeState // nil from a gap until the next state record
+	c    codec      // encodes recomputed results for comparison
 	base time.Time
 	next uint64 // expected sequence number; 0 if unknown
 }
 
 // newRun handles a restart of the tree, after which sequence numbers start at 1 again.
-func (j *judge) life() { j.t, j.next = nil, 1 }
+func (j *replayer) newRun() { j.t, j.next = nil, 1 }
 
 // state loads a state record and compares it with the state reached by replay.
-func (j *judge) state(body []byte) error {
-	var w moment
+func (j *replayer) state(body []byte) error {
+	var w stateRecord
 	in := codec{buf: body, reading: true}
-	in.moment(&w)
+	in.stateRecord(&w)
 	if err := in.end(); err != nil {
 		return fmt.Errorf("state record at decision %d: %w", w.seq, err)
 	}
@@ -83,9 +83,9 @@ func (j *judge) state(body []byte) error {
 		return err
 	}
 	if j.t != nil && j.First == nil {
-		j.c.fresh()
+		j.c.reset()
 		j.c.base = j.base
-		j.c.moment(&moment{j.next - 1, j.base.UnixNano(), j.t})
+		j.c.stateRecord(&stateRecord{j.next - 1, j.base.UnixNano(), j.t})
 		if want, got := sumOf(body), sumOf(j.c.buf); want != got {
 			j.First = &Difference{Seq: w.seq, Input: "state", Want: []string{hashText(want)}, Got: []string{hashText(got)}}
 		}
@@ -95,10 +95,10 @@ func (j *judge) state(body []byte) error {
 }
 
 // decision replays one decision record.
-func (j *judge) decision(body []byte) error {
-	var n note
+func (j *replayer) decision(body []byte) error {
+	var n decisionRecord
 	in := codec{buf: body, reading: true, base: j.base}
-	in.note(&n)
+	in.decisionRecord(&n)
 	if err := in.end(); err != nil {
 		return fmt.Errorf("decision %d: %w", n.seq, err)
 	}
@@ -123,7 +123,7 @@ func (j *judge) decision(body []byte) error {
 }
 
 // missing counts the decisions lost before seq. A gap suspends replay until the next state record.
-func (j *judge) missing(seq uint64) error {
+func (j *replayer) missing(seq uint64) error {
 	switch {
 	case j.next == 0 || seq == j.next:
 	case seq < j.next:
@@ -137,7 +137,7 @@ func (j *judge) missing(seq uint64) error {
 
 // decide recomputes one decision. It recovers from panics because a corrupt journal may hold an
 // impossible state.
-func (j *judge) decide(n note) (actions []Action, broke string) {
+func (j *replayer) decide(n decisionRecord) (actions []Action, broke string) {
 	defer func() {
 		if p := recover(); p != nil {
 			broke = fmt.Sprint("panic: ", p)
@@ -147,7 +147,7 @@ func (j *judge) decide(n note) (actions []Action, broke string) {
 }
 
 // lines returns the trace lines contained in actions.
-func (j *judge) lines(actions []Action) (out []string) {
+func (j *replayer) lines(actions []Action) (out []string) {
 	for _, a := range actions {
 		if a.Do == DoEmit || a.Do == DoReply {
 			out = append(out, a.Line.String())

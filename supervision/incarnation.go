@@ -12,13 +12,13 @@ import (
 // function, actor and Run functions.
 type incarnation struct {
 	id        Incarnation
-	b         *Birth
+	b         *StartContext
 	serial    uint64
 	began     time.Time
 	stopping  bool
 	killed    bool
 	abandoned bool
-	told      int    // number of part exits received
+	exits     int    // number of part exits received
 	own       bool   // exiting without a stop request, so the first reason is final
 	first     Reason // exit reason of the first part to exit
 	final     Input  // input to report after the last part exits; nil means Exited
@@ -26,30 +26,30 @@ type incarnation struct {
 
 // start launches a worker. A supervisor exists only in treeState, so there is nothing to launch for
 // it.
-func (k *keeper) start(a Action, now time.Time) {
+func (k *treeActor) start(a Action, now time.Time) {
 	if a.Child.Sub != nil {
-		k.tell(Started{a.Path, a.Epoch})
+		k.enqueue(Started{a.Path, a.Epoch})
 		return
 	}
 	life, err := k.tree.sys.Begin(actors.Birth{Name: actors.Name(a.Path), Epoch: actors.Epoch(a.Epoch), Class: k.class(a.Path), Watchdog: a.Child.Watchdog})
 	if err == nil {
-		b := &Birth{tree: k.tree, child: a.Child, life: life, class: k.class(a.Path), above: a.Path[:max(strings.LastIndexByte(a.Path, '/'), 0)]}
+		b := &StartContext{tree: k.tree, child: a.Child, life: life, class: k.class(a.Path), parent: a.Path[:max(strings.LastIndexByte(a.Path, '/'), 0)]}
 		k.serial++
 		id := Incarnation{a.Path, a.Epoch}
-		k.lives[id] = &incarnation{id: id, b: b, serial: k.serial, began: now}
-		k.tree.births.Store(a.Path, b)
+		k.incarnations[id] = &incarnation{id: id, b: b, serial: k.serial, began: now}
+		k.tree.workers.Store(a.Path, b)
 		if err = b.begin(); err == nil {
 			return
 		}
-		k.forget(k.lives[id])
+		k.forget(k.incarnations[id])
 	}
 	k.tree.sys.Log().Error("failed to start child", "actor", a.Path, "epoch", a.Epoch, "err", err)
-	k.tell(Failed{Path: a.Path, Epoch: a.Epoch, Reason: "error"})
+	k.enqueue(Failed{Path: a.Path, Epoch: a.Epoch, Reason: "error"})
 }
 
 // class returns the metrics label of a child's actor, normally its path. Dynamic children share one
 // label per supervisor, to bound cardinality.
-func (k *keeper) class(path string) actors.Class {
+func (k *treeActor) class(path string) actors.Class {
 	i := max(strings.LastIndexByte(path, '/'), 0)
 	if s := k.t.sups[path[:i]]; s != nil {
 		if e := s.index[path]; e != nil && e.dynamic {
@@ -60,7 +60,7 @@ func (k *keeper) class(path string) actors.Class {
 }
 
 // open enables message delivery to the child and registers its WhenUp message.
-func (k *keeper) open(in *incarnation) {
+func (k *treeActor) open(in *incarnation) {
 	if in == nil {
 		return
 	}
@@ -70,43 +70,43 @@ func (k *keeper) open(in *incarnation) {
 	}
 }
 
-func (k *keeper) stop(in *incarnation) {
+func (k *treeActor) stop(in *incarnation) {
 	if in == nil {
 		return
 	}
 	in.stopping = true
 	in.b.life.Stop()
-	k.goneIfEmpty(in)
+	k.finishIfEmpty(in)
 }
 
 // killGrace is how long to wait for a killed child to exit before abandoning it. The child is
 // already fenced.
 const killGrace = 100 * time.Millisecond
 
-func (k *keeper) kill(in *incarnation) {
+func (k *treeActor) kill(in *incarnation) {
 	if in == nil {
 		return
 	}
 	in.stopping, in.killed = true, true
 	in.b.life.Kill()
-	if !k.goneIfEmpty(in) {
-		k.c.After(in.id, killGrace, knock{grace: in.id})
+	if !k.finishIfEmpty(in) {
+		k.c.After(in.id, killGrace, wakeup{grace: in.id})
 	}
 }
 
 // empty reports whether all parts have exited and all of their exits have been received.
-func (in *incarnation) empty() bool { return in.b.life.Parts() == 0 && in.told == in.b.life.Begun() }
+func (in *incarnation) empty() bool { return in.b.life.Parts() == 0 && in.exits == in.b.life.Begun() }
 
 // finishIfEmpty reports the exit of a child that has nothing running and so would never report one.
-func (k *keeper) goneIfEmpty(in *incarnation) bool {
+func (k *treeActor) finishIfEmpty(in *incarnation) bool {
 	if !in.empty() || in.final != nil || in.first != "" {
 		return false
 	}
-	k.lastGone(in)
+	k.finish(in)
 	return true
 }
 
-func (k *keeper) abandon(in *incarnation) {
+func (k *treeActor) abandon(in *incarnation) {
 	if in == nil {
 		return
 	}
@@ -114,31 +114,31 @@ func (k *keeper) abandon(in *incarnation) {
 	in.b.life.Abandon()
 	if in.empty() { // No further exit notification will arrive.
 		k.forget(in)
-		k.tell(Exited{in.id.Path, in.id.Epoch, ShutdownEnd})
+		k.enqueue(Exited{in.id.Path, in.id.Epoch, ShutdownEnd})
 		return
 	}
 	k.ended = append(k.ended, in.id.Path)
-	k.tree.births.CompareAndDelete(in.id.Path, in.b)
+	k.tree.workers.CompareAndDelete(in.id.Path, in.b)
 	delete(k.waiting, in.id)
 }
 
 // onExit handles the exit of an actor, Start function or Run function. The child's exit is reported
 // after the last of them.
-func (k *keeper) onExit(x actors.Exit) {
+func (k *treeActor) onExit(x actors.Exit) {
 	if x.Name == k.tree.life.Name() {
 		k.phaseEnded(x)
 		return
 	}
-	in := k.lives[Incarnation{string(x.Name), uint64(x.Epoch)}]
+	in := k.incarnations[Incarnation{string(x.Name), uint64(x.Epoch)}]
 	if in == nil {
 		return
 	}
-	notice := in.isNotice(x)
+	notice := in.isWatchdogNotice(x)
 	if !notice {
-		in.told++
+		in.exits++
 	}
 	up := k.c.Now().Sub(in.began)
-	k.later = k.watch.ended(k.later, x, up)
+	k.later = k.hooks.ended(k.later, x, up)
 	switch {
 	case in.abandoned || x.Late:
 		if x.Left == 0 {
@@ -156,19 +156,19 @@ func (k *keeper) onExit(x actors.Exit) {
 		k.partEnded(in, x)
 	}
 	if x.Left == 0 && (in.stopping || in.first != "" || in.final != nil) {
-		k.lastGone(in)
+		k.finish(in)
 		k.run()
 	}
 }
 
 // isWatchdogNotice reports whether x is a watchdog timeout and not a real exit. The reason alone is
 // not enough, because an actor can exit with ReasonHung itself.
-func (in *incarnation) isNotice(x actors.Exit) bool {
+func (in *incarnation) isWatchdogNotice(x actors.Exit) bool {
 	return x.Reason == actors.ReasonHung && !x.Late && !in.killed && errors.Is(in.b.life.Fence().Check(), actors.ErrFenced)
 }
 
 // startReturned handles the result of a Start function.
-func (k *keeper) startReturned(in *incarnation, x actors.Exit) {
+func (k *treeActor) startReturned(in *incarnation, x actors.Exit) {
 	path, epoch := in.id.Path, in.id.Epoch
 	reason := Reason(x.Reason)
 	switch {
@@ -184,7 +184,7 @@ func (k *keeper) startReturned(in *incarnation, x actors.Exit) {
 		in.final = Failed{Path: path, Epoch: epoch, Reason: reason}
 	}
 	if x.Left == 0 {
-		k.lastGone(in)
+		k.finish(in)
 		k.run()
 		return
 	}
@@ -194,7 +194,7 @@ func (k *keeper) startReturned(in *incarnation, x actors.Exit) {
 
 // partEnded records the child's exit reason. The first reason is kept, except that a failure during
 // a requested stop overrides a clean exit.
-func (k *keeper) partEnded(in *incarnation, x actors.Exit) {
+func (k *treeActor) partEnded(in *incarnation, x actors.Exit) {
 	reason := Reason(x.Reason)
 	switch {
 	case in.first == "":
@@ -209,7 +209,7 @@ func (k *keeper) partEnded(in *incarnation, x actors.Exit) {
 }
 
 // finish reports the exit of a child after its last part has exited.
-func (k *keeper) lastGone(in *incarnation) {
+func (k *treeActor) finish(in *incarnation) {
 	k.forget(in)
 	reason := in.first
 	switch {
@@ -219,18 +219,18 @@ func (k *keeper) lastGone(in *incarnation) {
 		reason = ShutdownEnd
 	}
 	if in.final != nil {
-		k.tell(in.final)
+		k.enqueue(in.final)
 		return
 	}
-	k.tell(Exited{in.id.Path, in.id.Epoch, reason})
+	k.enqueue(Exited{in.id.Path, in.id.Epoch, reason})
 }
 
 // forget releases an incarnation and removes all references to it.
-func (k *keeper) forget(in *incarnation) {
+func (k *treeActor) forget(in *incarnation) {
 	in.b.life.End(true)
-	delete(k.lives, in.id)
+	delete(k.incarnations, in.id)
 	delete(k.waiting, in.id)
 	k.c.Cancel(in.id)
-	k.tree.births.CompareAndDelete(in.id.Path, in.b)
+	k.tree.workers.CompareAndDelete(in.id.Path, in.b)
 	k.ended = append(k.ended, in.id.Path)
 }

@@ -25,20 +25,20 @@ var ErrEvidence = errors.New("supervision: wrong readiness evidence")
 // It runs outside the supervisor and may block until ctx is cancelled, which happens after the
 // child's StartTimeout or when the child must stop. The child's Watchdog also applies. Under
 // deterministic dispatch it may block only through OutsideOf(ctx).
-type StartFunc func(ctx context.Context, b *Birth) error
+type StartFunc func(ctx context.Context, b *StartContext) error
 
 // StartContext is passed to a Start function and represents one incarnation (one run) of a child.
 // It remains valid until that incarnation exits and is safe for concurrent use.
-type Birth struct {
-	tree  *Tree
-	child *Child
-	life  *actors.Life
-	above string // path of the supervisor
-	class actors.Class
-	fault atomic.Uint32 // Fault to inject at the next message
+type StartContext struct {
+	tree   *Tree
+	child  *Child
+	life   *actors.Life
+	parent string // path of the supervisor
+	class  actors.Class
+	fault  atomic.Uint32 // Fault to inject at the next message
 
-	broken atomic.Uint32 // Fault to inject when a Run function returns
-	stops  atomic.Bool   // set when PanicStop has been injected
+	runFault    atomic.Uint32 // Fault to inject when a Run function returns
+	panicOnStop atomic.Bool   // set when PanicStop has been injected
 
 	mu     sync.Mutex
 	runs   []func(ctx context.Context, out actors.Outside) error
@@ -50,36 +50,36 @@ type Birth struct {
 }
 
 // Path returns the child's path relative to the root. It is also the name of the child's actor.
-func (b *Birth) Path() actors.Name { return b.life.Name() }
+func (b *StartContext) Path() actors.Name { return b.life.Name() }
 
 // Epoch returns the number of this start attempt. Epochs count from 1 and are never reused for a
 // path.
-func (b *Birth) Epoch() uint64 { return uint64(b.life.Epoch()) }
+func (b *StartContext) Epoch() uint64 { return uint64(b.life.Epoch()) }
 
 // Fence returns the guard that the child must check before each external side effect. The check
 // fails with ErrNotReady until the child is ready, and with ErrFenced once this incarnation has
 // exited or been abandoned.
-func (b *Birth) Fence() actors.Fence { return b.life.Fence() }
+func (b *StartContext) Fence() actors.Fence { return b.life.Fence() }
 
 // Log returns a logger with the child's path and epoch as attributes.
-func (b *Birth) Log() *slog.Logger {
+func (b *StartContext) Log() *slog.Logger {
 	return b.tree.sys.Log().With("actor", string(b.Path()), "epoch", b.Epoch())
 }
 
 // System returns the actor system in which the child runs.
-func (b *Birth) System() *actors.System { return b.tree.sys }
+func (b *StartContext) System() *actors.System { return b.tree.sys }
 
 // Tree returns the child's supervision tree, for example to start siblings. Calls to a supervisor
 // that is still starting fail with ErrNotRunning; use WhenUp to defer them.
-func (b *Birth) Tree() *Tree { return b.tree }
+func (b *StartContext) Tree() *Tree { return b.tree }
 
 // Above returns the path of the child's supervisor, or "" if that is the root.
-func (b *Birth) Above() string { return b.above }
+func (b *StartContext) Above() string { return b.parent }
 
 // Ready reports to the supervisor that the child is ready. It may be called from the Start
 // function, a Run function or the actor. If the child's Class does not accept ev, Ready returns
 // ErrEvidence and the child does not become ready. A Plain child needs no evidence.
-func (b *Birth) Ready(ev Evidence) error {
+func (b *StartContext) Ready(ev Evidence) error {
 	b.tree.post(Ready{Path: string(b.Path()), Epoch: b.Epoch(), Evidence: ev})
 	if !b.child.Class.Accepts(ev) {
 		return fmt.Errorf("%w: %s: %q is not accepted for class %s", ErrEvidence, b.Path(), ev, b.child.Class)
@@ -93,7 +93,7 @@ func (b *Birth) Ready(ev Evidence) error {
 // The actor and the Run functions are the child's parts. The first part to exit sets the child's
 // exit reason (a nil error means Normal), and the others must stop within the child's Shutdown
 // timeout. The rules of actors.Life.Run apply.
-func (b *Birth) Run(f func(ctx context.Context, out actors.Outside) error) {
+func (b *StartContext) Run(f func(ctx context.Context, out actors.Outside) error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.opened {
@@ -103,20 +103,20 @@ func (b *Birth) Run(f func(ctx context.Context, out actors.Outside) error) {
 	b.run(f)
 }
 
-func (b *Birth) run(f func(ctx context.Context, out actors.Outside) error) {
+func (b *StartContext) run(f func(ctx context.Context, out actors.Outside) error) {
 	b.parts++
 	// This fails only if the child is already stopping, in which case f need not run.
-	_ = b.life.Run("run"+strconv.Itoa(b.parts), b.breakable(f))
+	_ = b.life.Run("run"+strconv.Itoa(b.parts), b.withFaults(f))
 }
 
 // startPart is the part name under which the Start function runs.
 const startPart = "start"
 
 // begin runs the Start function.
-func (b *Birth) begin() error {
+func (b *StartContext) begin() error {
 	return b.life.Run(startPart, func(ctx context.Context, out actors.Outside) error {
-		if _, ok := b.tree.drills.starts.LoadAndDelete(string(b.Path())); ok {
-			_ = b.tree.drills.strike(PanicStart)
+		if _, ok := b.tree.faults.starts.LoadAndDelete(string(b.Path())); ok {
+			_ = b.tree.faults.trigger(PanicStart)
 		}
 		err := b.child.Start(context.WithValue(ctx, outsideKey{}, out), b)
 		b.mu.Lock()
@@ -131,7 +131,7 @@ func (b *Birth) begin() error {
 // open enables message delivery and starts the pending Run functions. It is called after the
 // supervisor has seen Start return, so that the exit of a Run function is never mistaken for a
 // failed start.
-func (b *Birth) open() {
+func (b *StartContext) open() {
 	b.life.Open()
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -145,7 +145,7 @@ func (b *Birth) open() {
 // Spawn starts the child's actor under the child's path. A child has at most one actor; a second
 // call returns an error. By default the actor uses mailbox.DefaultConfig and queues all messages in
 // the Data lane. Delivery begins once the Start function has returned nil.
-func Spawn[M any](b *Birth, a actors.Actor[M], o ...actors.Option) (actors.Ref[M], error) {
+func Spawn[M any](b *StartContext, a actors.Actor[M], o ...actors.Option) (actors.Ref[M], error) {
 	sp, err := specFor[M](b, a).With(o...)
 	if err != nil {
 		return actors.Ref[M]{}, err
@@ -166,7 +166,7 @@ func Spawn[M any](b *Birth, a actors.Actor[M], o ...actors.Option) (actors.Ref[M
 // WhenUp sends m to the child's actor once both the child and its supervisor have started. The
 // actor's lane function applies as usual and should put m in the Control lane. Call Spawn first, or
 // the start fails.
-func WhenUp[M any](b *Birth, m M) {
+func WhenUp[M any](b *StartContext, m M) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	ref, ok := b.actor.(actors.Ref[M])
@@ -177,7 +177,7 @@ func WhenUp[M any](b *Birth, m M) {
 	b.up = func() error { return ref.Tell(m) }
 }
 
-func (b *Birth) whenUp() func() error {
+func (b *StartContext) whenUp() func() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.up

@@ -1,0 +1,6 @@
+package supervision
+
+// Birth is the former name of StartContext.
+//
+// Deprecated: Use StartContext.
+type Birth = StartContext
