@@ -3,11 +3,12 @@ package supervision
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
 	"time"
+
+	"github.com/failshut/failshut/internal/binenc"
 )
 
 // errCodec is wrapped by all errors from decoding a journal record.
@@ -18,10 +19,8 @@ var errCodec = errors.New("supervision: invalid decision journal record")
 // monotonic offsets from base, the time of the tree's first decision, so wall clock adjustments do
 // not affect replay.
 type codec struct {
-	buf     []byte
-	reading bool
-	err     error // first decoding error; nothing is read after it
-	base    time.Time
+	binenc.Codec
+	base time.Time
 
 	depth   int
 	specs   []*Spec       // specs decoded so far, by number
@@ -33,102 +32,43 @@ type codec struct {
 // nestMax is the maximum nesting depth of supervisors.
 const nestMax = 256
 
+// newDecoder returns a codec that reads b.
+func newDecoder(b []byte) *codec { return &codec{Codec: binenc.Codec{Buf: b, Reading: true}} }
+
 // reset prepares the codec to encode a new value, reusing its buffer.
 func (c *codec) reset() {
-	c.buf, c.depth, c.made = c.buf[:0], 0, 0
+	c.Buf, c.depth, c.made = c.Buf[:0], 0, 0
 	clear(c.numbers)
 }
 
-func (c *codec) fail(format string, a ...any) {
-	if c.err == nil {
-		c.err = fmt.Errorf("%w: %s", errCodec, fmt.Sprintf(format, a...))
-		c.buf = nil
-	}
-}
-
 // end returns the first decoding error. Trailing bytes are an error.
-func (c *codec) end() error {
-	if c.err == nil && len(c.buf) > 0 {
-		c.fail("%d trailing bytes", len(c.buf))
-	}
-	return c.err
-}
+func (c *codec) end() error { return c.End(errCodec) }
 
 // uvarint encodes or decodes an unsigned integer.
-func uvarint[T ~uint8 | ~uint64](c *codec, v *T) {
-	if !c.reading {
-		c.buf = binary.AppendUvarint(c.buf, uint64(*v))
-		return
-	}
-	n, size := binary.Uvarint(c.buf)
-	if size <= 0 || n > uint64(^T(0)) {
-		c.fail("truncated or out-of-range integer")
-		return
-	}
-	c.buf, *v = c.buf[size:], T(n)
-}
+func uvarint[T ~uint8 | ~uint64](c *codec, v *T) { binenc.Uint(&c.Codec, v) }
 
 // varint encodes or decodes a signed integer.
-func varint[T ~int | ~int64](c *codec, v *T) {
-	if !c.reading {
-		c.buf = binary.AppendVarint(c.buf, int64(*v))
-		return
-	}
-	n, size := binary.Varint(c.buf)
-	if size <= 0 {
-		c.fail("truncated or out-of-range integer")
-		return
-	}
-	c.buf, *v = c.buf[size:], T(n)
-}
+func varint[T ~int | ~int64](c *codec, v *T) { binenc.Int(&c.Codec, v) }
 
 // fixed64 encodes or decodes 8 little-endian bytes.
 func (c *codec) fixed64(v *uint64) {
-	switch {
-	case !c.reading:
-		c.buf = binary.LittleEndian.AppendUint64(c.buf, *v)
-	case len(c.buf) < 8:
-		c.fail("need 8 bytes, have %d", len(c.buf))
-	default:
-		*v, c.buf = binary.LittleEndian.Uint64(c.buf), c.buf[8:]
-	}
+	var b [8]byte
+	binary.LittleEndian.PutUint64(b[:], *v)
+	c.Fixed(b[:])
+	*v = binary.LittleEndian.Uint64(b[:])
 }
 
-func (c *codec) flag(v *bool) {
-	switch {
-	case !c.reading && *v:
-		c.buf = append(c.buf, 1)
-	case !c.reading:
-		c.buf = append(c.buf, 0)
-	case len(c.buf) == 0 || c.buf[0] > 1:
-		c.fail("missing or invalid boolean")
-	default:
-		*v, c.buf = c.buf[0] == 1, c.buf[1:]
-	}
-}
-
-func text[T ~string](c *codec, v *T) {
-	n := uint64(len(*v))
-	uvarint(c, &n)
-	switch {
-	case !c.reading:
-		c.buf = append(c.buf, *v...)
-	case n > uint64(len(c.buf)):
-		c.fail("string needs %d bytes, have %d", n, len(c.buf))
-	default:
-		*v, c.buf = T(c.buf[:n]), c.buf[n:]
-	}
-}
+func text[T ~string](c *codec, v *T) { binenc.String(&c.Codec, v) }
 
 func (c *codec) time(v *time.Time) {
 	set := !v.IsZero()
-	c.flag(&set)
+	c.Bool(&set)
 	if !set {
 		return
 	}
 	since := v.Sub(c.base)
 	varint(c, &since)
-	if c.reading {
+	if c.Reading {
 		*v = c.base.Add(since)
 	}
 }
@@ -144,13 +84,13 @@ func (c *codec) float(v *float64) {
 func list[T any](c *codec, v *[]T, each func(*T)) {
 	n := uint64(len(*v))
 	uvarint(c, &n)
-	if !c.reading {
+	if !c.Reading {
 		for i := range *v {
 			each(&(*v)[i])
 		}
 		return
 	}
-	for ; n > 0 && c.err == nil; n-- {
+	for ; n > 0 && c.Err == nil; n-- {
 		var e T
 		each(&e)
 		*v = append(*v, e)
@@ -164,7 +104,7 @@ func table[V any](c *codec, v *map[string]V, each func(*V)) {
 		text(c, key)
 		e := (*v)[*key]
 		each(&e)
-		if c.reading {
+		if c.Reading {
 			(*v)[*key] = e
 		}
 	})

@@ -19,7 +19,7 @@ func decodeDecision(t *testing.T, words string) (decisionRecord, error) {
 		t.Fatal(err)
 	}
 	var r decisionRecord
-	c := codec{buf: b, reading: true}
+	c := newDecoder(b)
 	c.decisionRecord(&r)
 	return r, c.end()
 }
@@ -31,7 +31,7 @@ func TestDecisionRecordBytes(t *testing.T) {
 	}
 	var c codec
 	c.decisionRecord(&want)
-	if got := hex.EncodeToString(c.buf); got != strings.ReplaceAll(goldenDecision, " ", "") {
+	if got := hex.EncodeToString(c.Buf); got != strings.ReplaceAll(goldenDecision, " ", "") {
 		t.Errorf("encoded %s, want %s", got, goldenDecision)
 	}
 	overlong := strings.NewReplacer("ac02", "ac8200", " 03 ", " 8300 ").Replace(goldenDecision)

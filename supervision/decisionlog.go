@@ -67,7 +67,7 @@ func (m *decisionLog) after(in Input, at At, actions []Action) {
 }
 
 func (m *decisionLog) offer(kind journal.Kind) bool {
-	return m.put(logRecord{kind, slices.Clone(m.c.buf)})
+	return m.put(logRecord{kind, slices.Clone(m.c.Buf)})
 }
 
 // guard recovers from a panic and disables the journal, so that an encoder bug cannot stop the

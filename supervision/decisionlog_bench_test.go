@@ -39,7 +39,7 @@ func BenchmarkMinutes(b *testing.B) {
 				m.due = true
 				m.before(t, at.Now)
 			}
-			b.ReportMetric(float64(len(m.c.buf)), "bytes")
+			b.ReportMetric(float64(len(m.c.Buf)), "bytes")
 		})
 	}
 }

@@ -66,7 +66,7 @@ func inputKind(in Input) uint8 {
 func as[T Input](c *codec, v *Input, each func(*T)) {
 	in, _ := (*v).(T)
 	each(&in)
-	if c.reading {
+	if c.Reading {
 		*v = in
 	}
 }
@@ -74,7 +74,7 @@ func as[T Input](c *codec, v *Input, each func(*T)) {
 // input encodes or decodes any input. Inputs that the tree ignores are stored as noInput.
 func (c *codec) input(v *Input) {
 	kind := noInput
-	if !c.reading {
+	if !c.Reading {
 		kind = inputKind(*v)
 	}
 	uvarint(c, &kind)
@@ -119,7 +119,7 @@ func (c *codec) report(kind uint8, v *Input) {
 	case inHung:
 		as(c, v, func(in *Hung) { c.about(&in.Path, &in.Epoch) })
 	default:
-		c.fail("input of kind %d, want at most %d", kind, inHung)
+		c.Failf("input of kind %d, want at most %d", kind, inHung)
 	}
 }
 
@@ -154,8 +154,8 @@ func (c *codec) call(v *Call) {
 }
 
 func (c *codec) answer(v *Answer) {
-	c.flag(&v.OK)
-	c.flag(&v.Ignored)
+	c.Bool(&v.OK)
+	c.Bool(&v.Ignored)
 	uvarint(c, &v.Epoch)
 	text(c, &v.Word)
 	text(c, &v.At)
@@ -202,7 +202,7 @@ func (c *codec) sum(actions []Action) uint64 {
 	for i := range actions {
 		c.action(&actions[i])
 	}
-	return crc64.Checksum(c.buf, sumTable)
+	return crc64.Checksum(c.Buf, sumTable)
 }
 
 // inputText formats an input for Difference.Input.

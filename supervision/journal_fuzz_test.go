@@ -82,7 +82,7 @@ func FuzzOneValueBothWays(f *testing.F) {
 		f.Add(r.Kind == kindState, r.Body[1:])
 	}
 	f.Fuzz(func(t *testing.T, state bool, b []byte) {
-		in, out := codec{buf: slices.Clone(b), reading: true}, codec{}
+		in, out := newDecoder(slices.Clone(b)), codec{}
 		if !state {
 			var n decisionRecord
 			in.decisionRecord(&n)
@@ -90,7 +90,7 @@ func FuzzOneValueBothWays(f *testing.F) {
 				return
 			}
 			out.decisionRecord(&n)
-			again := codec{buf: slices.Clone(out.buf), reading: true}
+			again := newDecoder(slices.Clone(out.Buf))
 			var m decisionRecord
 			again.decisionRecord(&m)
 			if again.end() != nil || inputText(m.in) != inputText(n.in) || m.seq != n.seq || m.sum != n.sum {
@@ -105,8 +105,8 @@ func FuzzOneValueBothWays(f *testing.F) {
 		}
 		out.base = in.base
 		out.stateRecord(&w)
-		once := slices.Clone(out.buf)
-		again := codec{buf: slices.Clone(once), reading: true}
+		once := slices.Clone(out.Buf)
+		again := newDecoder(slices.Clone(once))
 		var v stateRecord
 		again.stateRecord(&v)
 		if err := again.end(); err != nil {
@@ -114,7 +114,7 @@ func FuzzOneValueBothWays(f *testing.F) {
 		}
 		out.reset()
 		out.stateRecord(&v)
-		if !slices.Equal(once, out.buf) {
+		if !slices.Equal(once, out.Buf) {
 			t.Fatal("a state that was read and written twice has two forms")
 		}
 	})

@@ -106,7 +106,7 @@ func flipBits(r *rand.Rand, records []journal.Record) error {
 		at = (at + 1) % len(records)
 	}
 	var n decisionRecord
-	(&codec{buf: slices.Clone(records[at].Body[1:]), reading: true}).decisionRecord(&n)
+	newDecoder(slices.Clone(records[at].Body[1:])).decisionRecord(&n)
 	got, err := read(flipped(records, at, 8*(len(records[at].Body)-1-r.IntN(8))+r.IntN(8)))
 	if err != nil || got.First == nil || got.First.Seq != n.seq || got.First.Input != inputText(n.in) {
 		return fmt.Errorf("a bit of the hash of decision %d flipped: difference %+v, error %w", n.seq, got.First, err)

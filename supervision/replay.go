@@ -35,7 +35,7 @@ type stateRecord struct {
 func (c *codec) stateRecord(w *stateRecord) {
 	uvarint(c, &w.seq)
 	varint(c, &w.base)
-	if c.reading {
+	if c.Reading {
 		c.base, w.t = time.Unix(0, w.base).UTC(), &treeState{}
 	}
 	c.state(w.t)
@@ -74,7 +74,7 @@ func (j *replayer) newRun() { j.t, j.next = nil, 1 }
 // state loads a state record and compares it with the state reached by replay.
 func (j *replayer) state(body []byte) error {
 	var w stateRecord
-	in := codec{buf: body, reading: true}
+	in := newDecoder(body)
 	in.stateRecord(&w)
 	if err := in.end(); err != nil {
 		return fmt.Errorf("state record at decision %d: %w", w.seq, err)
@@ -86,7 +86,7 @@ func (j *replayer) state(body []byte) error {
 		j.c.reset()
 		j.c.base = j.base
 		j.c.stateRecord(&stateRecord{j.next - 1, j.base.UnixNano(), j.t})
-		if want, got := sumOf(body), sumOf(j.c.buf); want != got {
+		if want, got := sumOf(body), sumOf(j.c.Buf); want != got {
 			j.First = &Difference{Seq: w.seq, Input: "state", Want: []string{hashText(want)}, Got: []string{hashText(got)}}
 		}
 	}
@@ -97,7 +97,8 @@ func (j *replayer) state(body []byte) error {
 // decision replays one decision record.
 func (j *replayer) decision(body []byte) error {
 	var n decisionRecord
-	in := codec{buf: body, reading: true, base: j.base}
+	in := newDecoder(body)
+	in.base = j.base
 	in.decisionRecord(&n)
 	if err := in.end(); err != nil {
 		return fmt.Errorf("decision %d: %w", n.seq, err)

@@ -9,8 +9,8 @@ func placeholderStart(context.Context, *StartContext) error { return nil }
 func (c *codec) child(v *Child) {
 	c.worker(v)
 	below := v.Sub != nil
-	c.flag(&below)
-	if below && c.err == nil {
+	c.Bool(&below)
+	if below && c.Err == nil {
 		c.sub(&v.Sub)
 	}
 }
@@ -19,16 +19,16 @@ func (c *codec) child(v *Child) {
 func (c *codec) worker(v *Child) {
 	text(c, &v.Name)
 	starts := v.Start != nil
-	c.flag(&starts)
-	if c.reading && starts {
+	c.Bool(&starts)
+	if c.Reading && starts {
 		v.Start = placeholderStart
 	}
 	uvarint(c, &v.Restart)
-	c.flag(&v.Significant)
+	c.Bool(&v.Significant)
 	varint(c, &v.Shutdown)
 	varint(c, &v.StartTimeout)
 	uvarint(c, &v.Class)
-	c.flag(&v.Manual)
+	c.Bool(&v.Manual)
 	varint(c, &v.Backoff.Base)
 	varint(c, &v.Backoff.Cap)
 	varint(c, &v.Backoff.Reset)
@@ -40,13 +40,13 @@ func (c *codec) worker(v *Child) {
 // sub encodes or decodes a nested spec. It is always stored inline, so a decoded spec cannot be
 // cyclic.
 func (c *codec) sub(v **Spec) {
-	if c.reading {
+	if c.Reading {
 		*v = &Spec{}
 	}
-	if c.depth++; c.depth > nestMax && c.reading {
-		c.fail("supervisors are nested more than %d deep", nestMax)
+	if c.depth++; c.depth > nestMax && c.Reading {
+		c.Failf("supervisors are nested more than %d deep", nestMax)
 	}
-	if c.err == nil {
+	if c.Err == nil {
 		c.spec(*v)
 	}
 	c.depth--
@@ -67,7 +67,7 @@ func (c *codec) spec(v *Spec) {
 
 // number assigns the next number to a spec, so that a supervisor's state can refer to it.
 func (c *codec) number(v *Spec) {
-	if c.reading {
+	if c.Reading {
 		c.specs = append(c.specs, v)
 		return
 	}
@@ -84,16 +84,16 @@ func (c *codec) number(v *Spec) {
 // inline.
 func (c *codec) specOf(v **Spec) {
 	n, known := c.numbers[*v]
-	c.flag(&known)
+	c.Bool(&known)
 	if !known {
 		c.sub(v)
 		return
 	}
 	varint(c, &n)
 	switch {
-	case !c.reading:
+	case !c.Reading:
 	case n < 0 || n >= len(c.specs):
-		c.fail("spec index %d is out of range (%d specs)", n, len(c.specs))
+		c.Failf("spec index %d is out of range (%d specs)", n, len(c.specs))
 	default:
 		*v = c.specs[n]
 	}
@@ -101,11 +101,11 @@ func (c *codec) specOf(v **Spec) {
 
 func (c *codec) unread(v *fields) {
 	m := map[string]bool(*v)
-	if c.reading {
+	if c.Reading {
 		m = map[string]bool{}
 	}
-	table(c, &m, c.flag)
-	if c.reading && len(m) > 0 {
+	table(c, &m, c.Bool)
+	if c.Reading && len(m) > 0 {
 		*v = m
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 // state encodes or decodes a treeState between decisions, when its internal queue is empty.
 func (c *codec) state(t *treeState) {
-	if c.reading {
+	if c.Reading {
 		t.spec, t.ledger, t.sups, t.running = &Spec{}, NewLedger(0), map[string]*State{}, nil
 	}
 	c.spec(t.spec)
@@ -20,15 +20,15 @@ func (c *codec) state(t *treeState) {
 	uvarint(c, &t.timer)
 	running := t.running
 	list(c, &running, func(v **State) {
-		if c.reading {
+		if c.Reading {
 			*v = &State{ledger: t.ledger, index: map[string]*entry{}}
 		}
 		c.supervisor(*v)
-		if c.reading {
+		if c.Reading {
 			t.add(*v)
 		}
 	})
-	if c.reading && c.err == nil {
+	if c.Reading && c.Err == nil {
 		c.validate(t)
 	}
 }
@@ -36,14 +36,14 @@ func (c *codec) state(t *treeState) {
 // validate rejects impossible decoded states that would make Decide panic.
 func (c *codec) validate(t *treeState) {
 	if at := t.progress; at.next < 0 || at.next > len(at.phases) || (at.down && !at.closed && at.next == 0) {
-		c.fail("invalid shutdown phase %d of %d", at.next, len(at.phases))
+		c.Failf("invalid shutdown phase %d of %d", at.next, len(at.phases))
 	}
 	for _, s := range t.sups {
 		if s.simple() && len(s.spec.Children) != 1 {
-			c.fail("simple_one_for_one supervisor %s has %d child specs, want 1", s.path, len(s.spec.Children))
+			c.Failf("simple_one_for_one supervisor %s has %d child specs, want 1", s.path, len(s.spec.Children))
 		}
 		if s.op.step == pausing && s.op.cause == nil {
-			c.fail("supervisor %s has a group restart without a failed child", s.path)
+			c.Failf("supervisor %s has a group restart without a failed child", s.path)
 		}
 		for _, e := range s.children {
 			c.validatePath(s, e)
@@ -56,7 +56,7 @@ func (c *codec) validate(t *treeState) {
 func (c *codec) validatePath(s *State, e *entry) {
 	own := e.path == s.path && (e.child.Sub != nil || e.epoch == s.epoch)
 	if own || e.path != join(s.path, e.name) {
-		c.fail("invalid path %q for supervisor %q and child %q", e.path, s.path, e.name)
+		c.Failf("invalid path %q for supervisor %q and child %q", e.path, s.path, e.name)
 	}
 }
 
@@ -64,13 +64,13 @@ func (c *codec) rootState(v *rootState) {
 	varint(c, &v.startTimeout)
 	varint(c, &v.shutdown)
 	uvarint(c, &v.epoch)
-	c.flag(&v.alive)
-	c.flag(&v.started)
-	c.flag(&v.pending)
+	c.Bool(&v.alive)
+	c.Bool(&v.started)
+	c.Bool(&v.pending)
 	uvarint(c, &v.starter)
-	c.flag(&v.late)
+	c.Bool(&v.late)
 	uvarint(c, &v.stopper)
-	c.flag(&v.stops)
+	c.Bool(&v.stops)
 	uvarint(c, &v.timer)
 }
 
@@ -97,30 +97,30 @@ func (c *codec) shutdownProgress(v *shutdownProgress) {
 		text(c, &p.Name)
 		varint(c, &p.Timeout)
 	})
-	c.flag(&v.down)
-	c.flag(&v.closed)
+	c.Bool(&v.down)
+	c.Bool(&v.closed)
 	varint(c, &v.next)
 	uvarint(c, &v.timer)
-	c.flag(&v.failed)
+	c.Bool(&v.failed)
 }
 
 func (c *codec) supervisor(s *State) {
 	c.specOf(&s.spec)
 	c.about(&s.path, &s.epoch)
-	c.flag(&s.budget)
+	c.Bool(&s.budget)
 	uvarint(c, &s.lifecycle)
-	c.flag(&s.frozen)
-	c.flag(&s.stopRequested)
-	c.flag(&s.booted)
+	c.Bool(&s.frozen)
+	c.Bool(&s.stopRequested)
+	c.Bool(&s.booted)
 	text(c, &s.reason)
 	c.failed(&s.failed)
-	if c.err != nil {
+	if c.Err != nil {
 		return
 	}
 	c.hint = 0
 	list(c, &s.children, func(e **entry) {
 		c.entryOf(s, e)
-		if c.reading {
+		if c.Reading {
 			s.index[(*e).path] = *e
 			s.addToBlock(*e)
 		}
@@ -149,32 +149,32 @@ func (c *codec) entryIn(s *State, e **entry) {
 	switch {
 	case at == gone:
 		c.entryOf(s, e)
-	case !c.reading || at == none:
+	case !c.Reading || at == none:
 	case at < 0 || at >= len(s.children):
-		c.fail("entry index %d of %s is out of range (%d entries)", at, s.path, len(s.children))
+		c.Failf("entry index %d of %s is out of range (%d entries)", at, s.path, len(s.children))
 	default:
 		*e = s.children[at]
 	}
 }
 
 func (c *codec) entryOf(s *State, v **entry) {
-	if c.reading {
+	if c.Reading {
 		*v = &entry{}
 	}
 	e := *v
 	c.childOf(s, e)
 	text(c, &e.name)
 	text(c, &e.path)
-	c.flag(&e.dynamic)
+	c.Bool(&e.dynamic)
 	uvarint(c, &e.status)
 	c.time(&e.since)
 	uvarint(c, &e.epoch)
 	for _, yes := range []*bool{&e.alive, &e.begun, &e.start, &e.ready} {
-		c.flag(yes)
+		c.Bool(yes)
 	}
 	said := e.early != nil
-	if c.flag(&said); said {
-		if c.reading {
+	if c.Bool(&said); said {
+		if c.Reading {
 			e.early = new(Evidence)
 		}
 		text(c, e.early)
@@ -183,11 +183,11 @@ func (c *codec) entryOf(s *State, v **entry) {
 	varint(c, &e.fails)
 	text(c, &e.ending)
 	for _, yes := range []*bool{&e.late, &e.member, &e.todo, &e.drop, &e.shared, &e.held} {
-		c.flag(yes)
+		c.Bool(yes)
 	}
 	called := e.startCall != nil
-	if c.flag(&called); called {
-		if c.reading {
+	if c.Bool(&called); called {
+		if c.Reading {
 			e.startCall = &Call{}
 		}
 		c.call(e.startCall)
@@ -205,20 +205,20 @@ func (c *codec) entryOf(s *State, v **entry) {
 // dynamically.
 func (c *codec) childOf(s *State, e *entry) {
 	kids, at := s.spec.Children, -1
-	if !c.reading {
+	if !c.Reading {
 		at = c.childIndex(kids, e.child)
 	}
 	varint(c, &at)
 	switch {
 	case at == -1:
-		if c.reading {
+		if c.Reading {
 			e.child = &Child{}
 		}
 		c.child(e.child)
-	case !c.reading:
+	case !c.Reading:
 	case at < 0 || at >= len(kids):
 		e.child = &Child{}
-		c.fail("child index %d of %s is out of range (%d children)", at, s.path, len(kids))
+		c.Failf("child index %d of %s is out of range (%d children)", at, s.path, len(kids))
 	default:
 		e.child = &kids[at]
 	}
