@@ -1,4 +1,4 @@
-// Command failshut is the daemon and its tools, with the strategies that Failshut ships.
+// Command failshut runs, backtests and operates trading nodes with the two example strategies.
 package main
 
 import (

@@ -1,36 +1,39 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"os"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/failshut/failshut/bench"
 )
 
 func (c *cli) benchCommand() *cobra.Command {
-	parent := &cobra.Command{Use: "bench", Short: "Measure, with the machine and the method beside each figure", Args: cobra.NoArgs, RunE: help}
+	parent := &cobra.Command{Use: "bench", Short: "Run benchmarks on this machine", Args: cobra.NoArgs, RunE: help}
 	parent.AddCommand(c.benchMailboxCommand(), c.benchPathCommand(), c.benchJournalCommand(), c.benchGateCommand(), c.benchRaftCommand())
 	return parent
 }
 
-// benched shows what was measured: as it is for a program, and as view for a person.
-func (c *cli) benched(result bench.Answer, view any) error {
+// printBench prints result as JSON, or view as a table. It fails if a threshold was not met.
+func (c *cli) printBench(result bench.Answer, view any) error {
 	if c.output == "json" {
 		view = result
 	}
-	if err := answer(c.stdout, c.output, view); err != nil {
+	if err := printResult(c.stdout, c.output, view); err != nil {
 		return err
 	}
 	if result.Failed() {
-		return answered(ExitVerification, "a threshold was not met")
+		return exitAfterOutput(ExitVerification, "the benchmark did not meet a --threshold")
 	}
 	return nil
 }
 
-// progressOf tells a person at a terminal which run comes next; nil for anybody else.
-func (c *cli) progressOf(what string) func(int, int, string) {
+// progressBar returns a callback that draws a progress bar. It returns nil if stderr is not a
+// terminal or --quiet is set.
+func (c *cli) progressBar(what string) func(int, int, string) {
 	file, ok := c.stderr.(*os.File)
 	if !ok || c.quiet || !isTerminal(file) {
 		return nil
@@ -50,4 +53,22 @@ const bar = "=============================="
 func isTerminal(f *os.File) bool {
 	info, err := f.Stat()
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
+}
+
+// runBench validates cfg, runs the benchmark and prints its result.
+func runBench[C interface{ Validate() error }, V any](
+	ctx context.Context, c *cli, cfg C, measure func(context.Context, C) (bench.Answer, error), view func(bench.Answer) V,
+) error {
+	if err := cfg.Validate(); err != nil {
+		return withExit(ExitUsage, err)
+	}
+	result, err := measure(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	return c.printBench(result, view(result))
+}
+
+func thresholdVar(flags *pflag.FlagSet, p *[]string, example string) {
+	flags.StringArrayVar(p, "threshold", nil, "exit with status 8 unless this bound holds, such as '"+example+"' (repeatable)")
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,44 +14,33 @@ func (c *cli) benchGateCommand() *cobra.Command {
 	escrow, seed := false, uint64(1)
 	cmd := &cobra.Command{
 		Use:     "gate",
-		Short:   "Checks a second of the gate that every order passes, in six scopes by every control",
+		Short:   "Measure the throughput and latency of pre-trade risk checks",
 		Example: "  failshut bench gate --runs 3 --threshold 'p99<=2000'\n  failshut bench gate --escrow --duration 10s",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if escrow {
 				return c.benchEscrow(cmd.Context(), f, seed)
 			}
-			return c.benchGate(cmd.Context(), f)
+			f.Progress = c.progressBar("bench gate")
+			return runBench(cmd.Context(), c, f, bench.Gate, bench.Answer.DeskView)
 		},
 	}
 	flags := cmd.Flags()
-	spanVar(flags, &f.Duration, "duration", f.Duration, time.Millisecond, 20*time.Second, "of each run")
-	flags.IntVar(&f.Runs, "runs", f.Runs, "medians are shown")
-	flags.StringArrayVar(&f.Thresholds, "threshold", nil, "bound such as 'p99<=2000' (repeatable); one that fails ends with 8")
-	flags.BoolVar(&escrow, "escrow", false, "two and three nodes share a limit that is almost used up, for one run in virtual time")
-	flags.Uint64Var(&seed, "seed", seed, "of --escrow: the same seed gives the same figures")
+	durationVar(flags, &f.Duration, "duration", f.Duration, time.Millisecond, 20*time.Second, "length of each run, at most 20s")
+	flags.IntVar(&f.Runs, "runs", f.Runs, "number of runs; the median is shown")
+	thresholdVar(flags, &f.Thresholds, "p99<=2000")
+	flags.BoolVar(&escrow, "escrow", false, "instead, simulate nodes that share a nearly exhausted limit")
+	flags.Uint64Var(&seed, "seed", seed, "random seed for --escrow")
 	return cmd
 }
 
 func (c *cli) benchEscrow(ctx context.Context, f bench.GateConfig, seed uint64) error {
 	if len(f.Thresholds) > 0 {
-		return usagef("--threshold is for the time of checks, want none with --escrow")
+		return usagef("--threshold cannot be combined with --escrow")
 	}
 	result, err := bench.Escrow(ctx, f.Defs, f.Duration, seed)
 	if err != nil {
 		return err
 	}
-	return c.benched(result, result.DeskView())
-}
-
-func (c *cli) benchGate(ctx context.Context, f bench.GateConfig) error {
-	f.Progress = c.progressOf("bench gate")
-	result, err := bench.Gate(ctx, f)
-	if errors.Is(err, bench.ErrGate) {
-		return endWith(ExitUsage, err)
-	}
-	if err != nil {
-		return err
-	}
-	return c.benched(result, result.DeskView())
+	return c.printBench(result, result.DeskView())
 }

@@ -28,8 +28,8 @@ type Assets struct {
 	ExampleNode, ExampleVenue []byte // config files for the demo and the benchmarks
 }
 
-// Run is Main without the exit: it runs one command over the arguments given and returns its exit code. It must not run
-// twice at once in one process, for it takes the process's signals.
+// Run runs the command in args and returns its exit status. It installs process-wide signal
+// handlers, so it must not be called concurrently.
 func Run(args []string, stdout, stderr io.Writer, assets Assets, defs ...strategy.Def) int {
 	known, err := strategy.Collect(defs...)
 	if err != nil {
@@ -40,7 +40,7 @@ func Run(args []string, stdout, stderr io.Writer, assets Assets, defs ...strateg
 	return c.run(args)
 }
 
-// cli is one run of the binary: where it prints, what it holds, and the flags that every command takes.
+// cli holds the output streams, strategies and global flags of one invocation.
 type cli struct {
 	stdout, stderr io.Writer
 	assets         Assets
@@ -52,7 +52,7 @@ type cli struct {
 	verbose bool
 	timeout time.Duration
 
-	asksJSON bool // by the arguments as they stand, also when they could not be read
+	asksJSON bool // taken from the raw arguments, so it is set even if flag parsing fails
 }
 
 func (c *cli) run(args []string) int {
@@ -61,10 +61,10 @@ func (c *cli) run(args []string) int {
 	root.SetArgs(args)
 	root.SetOut(c.stdout)
 	root.SetErr(c.stderr)
-	signal.Ignore(syscall.SIGPIPE) // a reader that goes away is an error of the write, and a quiet end
+	signal.Ignore(syscall.SIGPIPE) // writes to a closed pipe return EPIPE, which fail handles
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	defer context.AfterFunc(ctx, stop)() // a command that does not heed the first signal is ended by the second
+	defer context.AfterFunc(ctx, stop)() // a second signal kills a command that ignores the first
 	err := root.ExecuteContext(ctx)
 	if err == nil {
 		return ExitOK
@@ -72,12 +72,12 @@ func (c *cli) run(args []string) int {
 	return c.fail(err, stoppedBy(ctx, err))
 }
 
-// stoppedBy reports whether err is the end of ctx and nothing else.
+// stoppedBy reports whether err was caused by the cancellation of ctx.
 func stoppedBy(ctx context.Context, err error) bool {
 	return ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx)))
 }
 
-// wantsJSON says whether arguments that were not read to their end, for a mistake came first, ask for JSON.
+// wantsJSON reports whether the unparsed arguments ask for JSON output.
 func wantsJSON(args []string) bool {
 	for i, a := range args {
 		if a == "--output=json" || a == "--output" && i+1 < len(args) && args[i+1] == "json" {
@@ -87,11 +87,11 @@ func wantsJSON(args []string) bool {
 	return false
 }
 
-// fail prints why a command ended and returns its code.
+// fail prints err and returns the exit status for it. A closed output pipe counts as success.
 func (c *cli) fail(err error, interrupted bool) int {
-	e := exitOf(err)
+	e := asExitError(err)
 	if interrupted {
-		e = &ending{code: ExitInterrupted, err: err}
+		e = &exitError{code: ExitInterrupted, err: err}
 	}
 	if errors.Is(err, syscall.EPIPE) {
 		return ExitOK
@@ -107,7 +107,7 @@ func (c *cli) fail(err error, interrupted bool) int {
 func (c *cli) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:           "failshut",
-		Short:         "A runtime for trading systems that fails shut",
+		Short:         "Run, backtest and operate trading strategies with fail-closed risk controls",
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          cobra.NoArgs,
@@ -122,31 +122,32 @@ func (c *cli) root() *cobra.Command {
 		},
 	}
 	root.CompletionOptions.HiddenDefaultCmd = true
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return endWith(ExitUsage, badFlag(err)) })
+	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return withExit(ExitUsage, flagError(err)) })
 	flags := root.PersistentFlags()
-	flags.StringVar(&c.output, "output", "table", "table or json")
-	flags.BoolVar(&c.noColor, "no-color", false, "no colours, even on a terminal")
-	flags.BoolVar(&c.quiet, "quiet", false, "nothing on stderr but errors")
-	flags.BoolVar(&c.verbose, "verbose", false, "a line on stderr for each change of state")
-	spanVar(flags, &c.timeout, "timeout", 10*time.Second, time.Millisecond, time.Hour, "how long an answer may take")
+	flags.StringVar(&c.output, "output", "table", "output format: table or json")
+	flags.BoolVar(&c.noColor, "no-color", false, "no effect; output is never coloured")
+	flags.BoolVar(&c.quiet, "quiet", false, "print only errors on stderr")
+	flags.BoolVar(&c.verbose, "verbose", false, "log every state change on stderr")
+	durationVar(flags, &c.timeout, "timeout", 10*time.Second, time.Millisecond, time.Hour, "how long to wait for a node's response, 1ms to 1h")
 	root.AddCommand(c.commands()...)
-	for _, cmd := range all(root) {
-		wordsAreUsage(cmd)
+	for _, cmd := range allCommands(root) {
+		wrapArgErrors(cmd)
+		cmd.Long = longHelp(cmd)
 	}
 	return root
 }
 
-// all lists a command and everything below it.
-func all(cmd *cobra.Command) []*cobra.Command {
+// allCommands returns cmd and its subcommands, recursively.
+func allCommands(cmd *cobra.Command) []*cobra.Command {
 	out := []*cobra.Command{cmd}
 	for _, sub := range cmd.Commands() {
-		out = append(out, all(sub)...)
+		out = append(out, allCommands(sub)...)
 	}
 	return out
 }
 
-// say prints progress for a person, unless told to be quiet.
-func (c *cli) say(format string, args ...any) {
+// progressf prints a progress line on stderr unless --quiet is set.
+func (c *cli) progressf(format string, args ...any) {
 	if !c.quiet {
 		_, _ = fmt.Fprintf(c.stderr, format+"\n", args...)
 	}
@@ -186,5 +187,5 @@ func (c *cli) logAs(l config.Log) *slog.Logger {
 	return slog.New(slog.NewTextHandler(c.stderr, options))
 }
 
-// clock reads the time, as the systems of this process do.
-func (c *cli) clock() time.Time { return actors.Real().Now() }
+// now returns the time of the clock that the actor systems use.
+func (c *cli) now() time.Time { return actors.Real().Now() }

@@ -16,76 +16,82 @@ import (
 	"github.com/failshut/failshut/internal/control"
 )
 
-// clientFlags say at which node's door a command knocks.
+// clientFlags holds the address and credentials for a node's admin API.
 type clientFlags struct {
 	addr      string
 	tokenFile string
-	files     control.Files // by which node and client know each other over https
+	files     control.Files // TLS files for an https address
 }
 
-// longestToken is what is read of a token file, in bytes.
-const longestToken = 4096
+// maxTokenBytes limits how much of a token file is read.
+const maxTokenBytes = 4096
 
 const defaultAddr = "unix:./data/n1/admin.sock"
 
-func (f *clientFlags) on(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.addr, "addr", "", "unix:PATH, http://HOST:PORT or https://HOST:PORT (else FAILSHUT_ADDR, else "+defaultAddr+")")
-	cmd.Flags().StringVar(&f.files.CA, "ca", "", "file of the authorities of an https node's certificate (else those that this machine trusts)")
-	cmd.Flags().StringVar(&f.files.Cert, "cert", "", "file of the certificate to show to a node that wants one")
-	cmd.Flags().StringVar(&f.files.Key, "key", "", "file of its private key")
-	cmd.Flags().StringVar(&f.tokenFile, "token-file", "", "file that holds the token (else FAILSHUT_TOKEN)")
+func (f *clientFlags) register(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.addr, "addr", "", "node address: unix:PATH or http[s]://HOST:PORT (default: $FAILSHUT_ADDR or "+defaultAddr+")")
+	cmd.Flags().StringVar(&f.files.CA, "ca", "", "PEM file of the CAs that verify the node (default: system CAs)")
+	cmd.Flags().StringVar(&f.files.Cert, "cert", "", "client certificate file for mutual TLS")
+	cmd.Flags().StringVar(&f.files.Key, "key", "", "private key file for --cert")
+	cmd.Flags().StringVar(&f.tokenFile, "token-file", "", "file that contains the API token (default: the token in $FAILSHUT_TOKEN)")
 }
 
-// door is the address that was given, else FAILSHUT_ADDR; nothing when there is neither.
-func (f *clientFlags) door() string { return cmp.Or(f.addr, os.Getenv("FAILSHUT_ADDR")) }
+// address returns --addr, or else FAILSHUT_ADDR. It is empty if neither is set.
+func (f *clientFlags) address() string { return cmp.Or(f.addr, os.Getenv("FAILSHUT_ADDR")) }
 
-// unanswered adds where it was that a command knocked, when nobody told it where.
-func (f *clientFlags) unanswered(err error) error {
-	if f.door() != "" {
+// withAddrHint explains how to select a node if err came from trying the default address.
+func (f *clientFlags) withAddrHint(err error) error {
+	if f.address() != "" {
 		return err
 	}
-	return fmt.Errorf("%w (%s is the default; another node is named by --addr or FAILSHUT_ADDR)", err, defaultAddr)
+	return fmt.Errorf("%w (tried the default address %s; set --addr or FAILSHUT_ADDR to use another)", err, defaultAddr)
 }
 
 func (f *clientFlags) dial() (*control.Client, error) {
-	addr := cmp.Or(f.door(), defaultAddr)
+	addr := cmp.Or(f.address(), defaultAddr)
 	token := os.Getenv("FAILSHUT_TOKEN")
 	if f.tokenFile != "" {
-		b, err := readSmall(f.tokenFile, longestToken)
+		b, err := readLimited(f.tokenFile, maxTokenBytes)
 		if err != nil {
-			return nil, endWith(ExitFailure, fmt.Errorf("reading the token: %w", err))
+			return nil, withExit(ExitFailure, fmt.Errorf("read token file: %w", err))
 		}
 		token = strings.TrimSpace(config.Text(b))
 	}
 	client, err := control.DialTLS(addr, token, f.files)
 	if errors.Is(err, control.ErrPapers) {
-		return nil, endWith(ExitFailure, err)
+		return nil, withExit(ExitFailure, err)
 	}
-	return client, endWith(ExitUsage, err)
+	return client, withExit(ExitUsage, err)
 }
 
-// mutationFlags are those of every command that changes a node.
+// mutationFlags holds the flags shared by commands that change a node's state.
 type mutationFlags struct {
 	clientFlags
 	reason, by, expect string
 }
 
-func (f *mutationFlags) on(cmd *cobra.Command) {
-	f.clientFlags.on(cmd)
-	cmd.Flags().StringVar(&f.reason, "reason", "", "why (required)")
-	cmd.Flags().StringVar(&f.by, "by", "", "who, for the record; proves nothing")
+func (f *mutationFlags) register(cmd *cobra.Command) {
+	f.clientFlags.register(cmd)
+	cmd.Flags().StringVar(&f.reason, "reason", "", "reason for the change, for the audit log (required)")
+	cmd.Flags().StringVar(&f.by, "by", "", "operator name for the audit log; not authenticated")
 }
 
-// reasoned wants a reason for a change that is evidence.
-func (f *mutationFlags) reasoned() error {
+func (f *mutationFlags) requireReason() error {
 	if f.reason == "" {
-		return endWith(ExitPrecondition, errors.New("--reason is missing: a change of the cluster is evidence"))
+		return withExit(ExitPrecondition, errors.New("--reason is required: this change is recorded in the audit log"))
 	}
 	return nil
 }
 
-// show prints an answer of the API and ends with the code that its status and body stand for.
-func (c *cli) show(status int, body []byte, schema string) error {
+// response describes what a command expects from the admin API. Both functions are optional.
+type response struct {
+	schema string
+	view   func(body []byte) (v any, ok bool) // selects what the table shows; all fields if !ok
+	check  func(body []byte) error            // can reject a GET response despite HTTP status 200
+}
+
+// show prints an admin API response and maps its HTTP status and body to an exit status.
+func (c *cli) show(status int, body []byte, want response) error {
 	var head struct {
 		Schema  string `json:"schema"`
 		Code    string `json:"code"`
@@ -93,58 +99,65 @@ func (c *cli) show(status int, body []byte, schema string) error {
 		Exit    int    `json:"exit"`
 	}
 	if err := json.Unmarshal(body, &head); err != nil {
-		return endWith(ExitUnreachable, fmt.Errorf("the answer is no JSON object: %w", err))
+		return withExit(ExitUnreachable, fmt.Errorf("the node's response is not a JSON object: %w", err))
 	}
-	if head.Schema == schemaOfErrors {
-		return refusedBy(head.Exit, head.Code, head.Message)
+	if head.Schema == errorSchema {
+		return apiError(head.Exit, head.Code, head.Message)
 	}
-	if head.Schema != schema {
-		return endWith(ExitUnreachable, fmt.Errorf("the answer's schema is %q, want %q", head.Schema, schema))
+	if head.Schema != want.schema {
+		return withExit(ExitUnreachable, fmt.Errorf("the node's response has schema %q, want %q", head.Schema, want.schema))
 	}
-	if err := answer(c.stdout, c.output, json.RawMessage(body)); err != nil {
+	var shown any = json.RawMessage(body)
+	if c.output != "json" && want.view != nil {
+		if view, ok := want.view(body); ok {
+			shown = view
+		}
+	}
+	if err := printResult(c.stdout, c.output, shown); err != nil {
 		return err
 	}
 	switch status {
 	case http.StatusOK:
 		return nil
 	case http.StatusAccepted:
-		return answered(ExitPrecondition, "it waits for the same command by another person")
+		return exitAfterOutput(ExitPrecondition, "approval pending: a second operator must run the same command")
 	case http.StatusMultiStatus:
-		return answered(ExitPartial, "not all of it is done")
+		return exitAfterOutput(ExitPartial, "the result is incomplete or not yet confirmed; see the output for details")
 	case http.StatusServiceUnavailable:
-		return answered(ExitPrecondition, "the gate is not open")
+		return exitAfterOutput(ExitPrecondition, "the gate is not open")
 	}
-	return endWith(ExitUnreachable, fmt.Errorf("the answer's status is %d, which says nothing", status))
+	return withExit(ExitUnreachable, fmt.Errorf("the node responded with unexpected HTTP status %d", status))
 }
 
-// refusedBy is the node's no. One that names no code this binary knows, or success, is no answer: it is never green (P2).
-func refusedBy(exit int, word, message string) error {
+// apiError converts an error response. An exit status that is zero or unknown makes the response
+// invalid, so an error can never be reported as success.
+func apiError(exit int, code, message string) error {
 	if _, known := codeNames[exit]; !known {
-		return endWith(ExitUnreachable, fmt.Errorf("the answer is an error with exit %d, which says nothing: %s", exit, message))
+		return withExit(ExitUnreachable, fmt.Errorf("the node returned an error with invalid exit status %d: %s", exit, message))
 	}
-	return &ending{code: exit, word: word, err: errors.New(message)}
+	return &exitError{code: exit, apiCode: code, err: errors.New(message)}
 }
 
-func (c *cli) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+func (c *cli) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, c.timeout)
 }
 
-// get asks and shows. Says, which may be nil, has the last word on a body that came with a good status.
-func (c *cli) get(ctx context.Context, f clientFlags, path, schema string, says func(body []byte) error) error {
+// get sends a GET request and prints the response.
+func (c *cli) get(ctx context.Context, f clientFlags, path string, want response) error {
 	client, err := f.dial()
 	if err != nil {
 		return err
 	}
-	ctx, cancel := c.bounded(ctx)
+	ctx, cancel := c.withTimeout(ctx)
 	defer cancel()
 	status, body, err := client.Get(ctx, path)
 	if err != nil {
-		return endWith(ExitUnreachable, f.unanswered(err))
+		return withExit(ExitUnreachable, f.withAddrHint(err))
 	}
-	if err := c.show(status, body, schema); err != nil || says == nil {
+	if err := c.show(status, body, want); err != nil || want.check == nil {
 		return err
 	}
-	return says(body)
+	return want.check(body)
 }
 
 func (c *cli) post(ctx context.Context, f mutationFlags, path, schema string, request any) error {
@@ -152,17 +165,17 @@ func (c *cli) post(ctx context.Context, f mutationFlags, path, schema string, re
 	if err != nil {
 		return err
 	}
-	ctx, cancel := c.bounded(ctx)
+	ctx, cancel := c.withTimeout(ctx)
 	defer cancel()
 	key := control.NewKey()
 	status, body, err := client.Post(ctx, path, key, request)
 	switch {
-	case errors.Is(err, control.ErrUntrusted): // it was not asked
-		return endWith(ExitUnreachable, err)
+	case errors.Is(err, control.ErrUntrusted): // the TLS handshake failed, so nothing was changed
+		return withExit(ExitUnreachable, err)
 	case err != nil:
-		return endWith(ExitUnreachable, fmt.Errorf(
-			"%w; what became of it is unknown: to repeat it as the same change, send it to the API with the header Idempotency-Key: %s", f.unanswered(err), key,
+		return withExit(ExitUnreachable, fmt.Errorf(
+			"%w; the change may or may not have been applied: to retry safely, send it to the admin API with the header Idempotency-Key: %s", f.withAddrHint(err), key,
 		))
 	}
-	return c.show(status, body, schema)
+	return c.show(status, body, response{schema: schema})
 }

@@ -15,20 +15,20 @@ import (
 )
 
 func (c *cli) clusterCommand() *cobra.Command {
-	parent := &cobra.Command{Use: "cluster", Short: "The replicated risk state of a node's cluster", Args: cobra.NoArgs, RunE: help}
+	parent := &cobra.Command{Use: "cluster", Short: "Manage the Raft cluster that replicates risk state", Args: cobra.NoArgs, RunE: help}
 	var file, data string
 	var join bool
-	found := &cobra.Command{
+	initCmd := &cobra.Command{
 		Use:     "init --config FILE",
-		Short:   "Make a node's part of the founding of its cluster, once before its first run",
+		Short:   "Bootstrap this node's Raft state (run once, before the first start)",
 		Example: "  failshut cluster init --config node.yaml",
 		Args:    cobra.NoArgs,
 		RunE:    func(*cobra.Command, []string) error { return c.clusterInit(file, data, join) },
 	}
-	found.Flags().StringVar(&file, "config", "", "node file")
-	found.Flags().StringVar(&data, "data", "", "data directory (node.data of the file without it)")
-	found.Flags().BoolVar(&join, "join", false, "the cluster is there: `cluster add` will let this node in")
-	parent.AddCommand(found, c.clusterPeersCommand(), c.clusterAddCommand(), c.clusterRemoveCommand(), c.clusterTransferCommand(), c.clusterRecoverCommand())
+	initCmd.Flags().StringVar(&file, "config", "", "node config file (required)")
+	initCmd.Flags().StringVar(&data, "data", "", "data directory (default: node.data in the config file)")
+	initCmd.Flags().BoolVar(&join, "join", false, "prepare to join an existing cluster instead of creating one")
+	parent.AddCommand(initCmd, c.clusterPeersCommand(), c.clusterAddCommand(), c.clusterRemoveCommand(), c.clusterTransferCommand(), c.clusterRecoverCommand())
 	return parent
 }
 
@@ -36,14 +36,14 @@ func (c *cli) clusterPeersCommand() *cobra.Command {
 	var f clientFlags
 	cmd := &cobra.Command{
 		Use:     "peers",
-		Short:   "The members of a node's cluster, who leads, and how far each is",
+		Short:   "Show cluster members, the leader and replication progress",
 		Example: "  failshut cluster peers --addr unix:./data/n1/admin.sock",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return c.get(cmd.Context(), f, "/api/v1/cluster", "failshut.cluster.peers/1", nil)
+			return c.get(cmd.Context(), f, "/api/v1/cluster", response{schema: "failshut.cluster.peers/1"})
 		},
 	}
-	f.on(cmd)
+	f.register(cmd)
 	return cmd
 }
 
@@ -52,11 +52,11 @@ func (c *cli) clusterAddCommand() *cobra.Command {
 	var voter bool
 	cmd := &cobra.Command{
 		Use:     "add ID HOST:PORT --reason TEXT",
-		Short:   "Let a node into the cluster, or give it a vote; repeat it until the step is done",
+		Short:   "Add a node to the cluster, or promote it to voter",
 		Example: "  failshut cluster add n4 127.0.0.1:7104 --voter --reason 'a fourth machine'",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := f.reasoned(); err != nil {
+			if err := f.requireReason(); err != nil {
 				return err
 			}
 			return c.post(cmd.Context(), f, "/api/v1/cluster/members", "failshut.cluster.change/1", control.MemberRequest{
@@ -64,9 +64,9 @@ func (c *cli) clusterAddCommand() *cobra.Command {
 			})
 		},
 	}
-	f.on(cmd)
-	cmd.Flags().BoolVar(&voter, "voter", false, "it counts in the quorum")
-	cmd.Flags().StringVar(&f.expect, "expect", "", "only while config_index of `cluster peers` is this; at the leader alone")
+	f.register(cmd)
+	cmd.Flags().BoolVar(&voter, "voter", false, "make the node a voter once it has caught up")
+	cmd.Flags().StringVar(&f.expect, "expect", "", "apply only if the cluster's config index has this value (leader only)")
 	return cmd
 }
 
@@ -74,11 +74,11 @@ func (c *cli) clusterRemoveCommand() *cobra.Command {
 	var f mutationFlags
 	cmd := &cobra.Command{
 		Use:     "remove ID --reason TEXT",
-		Short:   "Leave a node out of the cluster, for ever: it comes back under another name",
+		Short:   "Permanently remove a node from the cluster",
 		Example: "  failshut cluster remove n4 --reason 'the machine is gone'",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := f.reasoned(); err != nil {
+			if err := f.requireReason(); err != nil {
 				return err
 			}
 			return c.post(cmd.Context(), f, "/api/v1/cluster/members/"+url.PathEscape(args[0])+"/remove", "failshut.cluster.change/1", control.LeaveRequest{
@@ -86,8 +86,8 @@ func (c *cli) clusterRemoveCommand() *cobra.Command {
 			})
 		},
 	}
-	f.on(cmd)
-	cmd.Flags().StringVar(&f.expect, "expect", "", "only while config_index of `cluster peers` is this; at the leader alone")
+	f.register(cmd)
+	cmd.Flags().StringVar(&f.expect, "expect", "", "apply only if the cluster's config index has this value (leader only)")
 	return cmd
 }
 
@@ -96,22 +96,22 @@ func (c *cli) clusterTransferCommand() *cobra.Command {
 	var to string
 	cmd := &cobra.Command{
 		Use:     "transfer --reason TEXT",
-		Short:   "Have another node lead; asked of the leader",
-		Example: "  failshut cluster transfer --to n2 --reason 'n1 gets another disk'",
+		Short:   "Transfer leadership to another node",
+		Example: "  failshut cluster transfer --to n2 --reason 'replacing a disk on n1'",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := f.reasoned(); err != nil {
+			if err := f.requireReason(); err != nil {
 				return err
 			}
 			return c.post(cmd.Context(), f, "/api/v1/cluster/transfer", "failshut.cluster.transfer/1", control.TransferRequest{To: to, Reason: f.reason, By: f.by})
 		},
 	}
-	f.on(cmd)
-	cmd.Flags().StringVar(&to, "to", "", "a voter; the one that has most of the log without it")
+	f.register(cmd)
+	cmd.Flags().StringVar(&to, "to", "", "ID of the new leader (default: the most up-to-date voter)")
 	return cmd
 }
 
-type clusterInitAnswer struct {
+type clusterInitOutput struct {
 	Schema       string   `json:"schema"`
 	ClusterID    string   `json:"cluster_id"`
 	Node         string   `json:"node"`
@@ -121,18 +121,18 @@ type clusterInitAnswer struct {
 }
 
 func (c *cli) clusterInit(name, data string, join bool) error {
-	f, err := c.fileOf("config", name, config.KindNode)
+	f, err := c.loadConfig("config", name, config.KindNode)
 	if err != nil {
 		return err
 	}
-	dir := dataOf(data, name, f)
-	switch err := daemon.InitCluster(f, dir, filepath.Dir(name), join, c.clock()); {
+	dir := dataDir(data, name, f)
+	switch err := daemon.InitCluster(f, dir, filepath.Dir(name), join, c.now()); {
 	case errors.Is(err, cluster.ErrFounded), errors.Is(err, datadir.ErrUsed), errors.Is(err, datadir.ErrLocked):
-		return endWith(ExitPrecondition, err)
+		return withExit(ExitPrecondition, err)
 	case errors.Is(err, cluster.ErrIdentity), errors.Is(err, cluster.ErrConfig):
-		return endWith(ExitConfig, err)
+		return withExit(ExitConfig, err)
 	case err != nil:
-		return endWith(ExitFailure, err)
+		return withExit(ExitFailure, err)
 	}
 	var voters []string
 	for _, p := range f.Node.Cluster.Peers {
@@ -140,7 +140,7 @@ func (c *cli) clusterInit(name, data string, join bool) error {
 			voters = append(voters, p.ID)
 		}
 	}
-	return answer(c.stdout, c.output, clusterInitAnswer{
+	return printResult(c.stdout, c.output, clusterInitOutput{
 		Schema: "failshut.cluster.init/1", ClusterID: f.Node.Cluster.Name, Node: f.Node.Node.ID, Generation: 1,
 		Voters: voters, Bootstrapped: !join,
 	})

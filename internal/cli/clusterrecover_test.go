@@ -19,15 +19,15 @@ func TestNobodyIsAskedWhereNobodyTypes(t *testing.T) {
 	c := &cli{stderr: io.Discard}
 	for flag, want := range map[string]int{"local": ExitOK, "": ExitUsage, "Local": ExitUsage} {
 		code := ExitOK
-		if err := c.confirmed(flag, "local", in); err != nil {
-			code = exitOf(err).code
+		if err := c.confirm(flag, "local", in); err != nil {
+			code = asExitError(err).code
 		}
 		if code != want {
 			t.Errorf("--confirm %q: exit %d, want %d", flag, code, want)
 		}
 	}
 	for _, line := range []string{"local\n", " local \nmore", "local"} {
-		if got, err := typed(strings.NewReader(line)); got != "local" || err != nil {
+		if got, err := readLine(strings.NewReader(line)); got != "local" || err != nil {
 			t.Errorf("typed(%q) = %q, %v, want local", line, got, err)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-type configCheckAnswer struct {
+type configCheckOutput struct {
 	Schema        string              `json:"schema"`
 	Files         []configCheckedFile `json:"files"`
 	SeedHash      *string             `json:"seed_hash"`
@@ -38,10 +38,10 @@ type missingLimit struct {
 }
 
 func (c *cli) configCommand() *cobra.Command {
-	parent := &cobra.Command{Use: "config", Short: "Look at configuration before it is used", Args: cobra.NoArgs, RunE: help}
+	parent := &cobra.Command{Use: "config", Short: "Work with config files", Args: cobra.NoArgs, RunE: help}
 	parent.AddCommand(&cobra.Command{
 		Use:     "check FILE...",
-		Short:   "Every mistake in node and venue files, with its place",
+		Short:   "Validate config files and report every error with its line",
 		Example: "  failshut config check examples/cluster/venue.example.yaml",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {
@@ -52,7 +52,7 @@ func (c *cli) configCommand() *cobra.Command {
 }
 
 func (c *cli) configCheck(ctx context.Context, names []string) error {
-	a := configCheckAnswer{
+	a := configCheckOutput{
 		Schema: "failshut.config.check/1", Files: []configCheckedFile{},
 		MissingLimits: []missingLimit{},
 	}
@@ -65,7 +65,7 @@ func (c *cli) configCheck(ctx context.Context, names []string) error {
 		switch {
 		case len(f.Mistakes) > 0:
 		case f.Kind == config.KindNode:
-			daemon.Check(ctx, f, c.defs, dataOf("", name, f))
+			daemon.Check(ctx, f, c.defs, dataDir("", name, f))
 		case f.Kind == config.KindVenue:
 			f.Reject("", simserver.CheckVenue(f.Exchange, filepath.Dir(name)))
 		}
@@ -75,35 +75,35 @@ func (c *cli) configCheck(ctx context.Context, names []string) error {
 		}
 		if !checked.OK {
 			bad++
-			c.say("%s", f.Mistakes.Text(name))
+			c.progressf("%s", f.Mistakes.Text(name))
 		}
-		c.warnAbout(f)
+		c.printWarnings(f)
 		a.Files = append(a.Files, checked)
-		a.of(f)
+		a.addRisk(f)
 	}
 	var shown any = a
 	if c.output != "json" {
 		shown = a.view()
 	}
-	if err := answer(c.stdout, c.output, shown); err != nil {
+	if err := printResult(c.stdout, c.output, shown); err != nil {
 		return err
 	}
 	if bad > 0 {
-		return answered(ExitConfig, fmt.Sprintf("%d of %d files have mistakes", bad, len(names)))
+		return exitAfterOutput(ExitConfig, fmt.Sprintf("%d of %d files have errors", bad, len(names)))
 	}
 	return nil
 }
 
-// warnAbout prints the warnings of a config file, one a line.
-func (c *cli) warnAbout(f *config.File) {
+// printWarnings prints the warnings of a config file, one per line.
+func (c *cli) printWarnings(f *config.File) {
 	for _, w := range f.Warnings {
 		w.Message, w.Excerpt = "warning: "+w.Message, ""
-		c.say("%s", config.Mistakes{w}.Text(f.Name))
+		c.progressf("%s", config.Mistakes{w}.Text(f.Name))
 	}
 }
 
-// view is what the table shows: how many mistakes each file has. They stand on stderr, one below another.
-func (a configCheckAnswer) view() any {
+// view returns the table output, which only counts errors and warnings. Their text goes to stderr.
+func (a configCheckOutput) view() any {
 	type row struct {
 		File     string      `json:"file"`
 		Kind     config.Kind `json:"kind"`
@@ -116,13 +116,14 @@ func (a configCheckAnswer) view() any {
 		rows = append(rows, row{f.File, f.Kind, f.OK, len(f.Errors), len(f.Warnings)})
 	}
 	return struct {
-		configCheckAnswer
+		configCheckOutput
 		Files []row `json:"files"`
 	}{a, rows}
 }
 
-// of adds what a node file says of risk: hashes by which nodes are compared, and the limits it lacks.
-func (a *configCheckAnswer) of(f *config.File) {
+// addRisk adds the file's missing limits, and the hashes used to compare risk settings across
+// nodes.
+func (a *configCheckOutput) addRisk(f *config.File) {
 	if f.Node == nil {
 		return
 	}
@@ -143,11 +144,12 @@ func (a *configCheckAnswer) of(f *config.File) {
 	}
 }
 
-// readConfig reads a configuration file; one that cannot be read at all is a failure, its mistakes are not.
+// readConfig reads and parses a config file. It returns only I/O errors; validation errors are
+// recorded in the File.
 func readConfig(name string, known config.Strategies) (*config.File, error) {
-	src, err := readSmall(name, config.MaxBytes)
+	src, err := readLimited(name, config.MaxBytes)
 	if err != nil {
-		return nil, endWith(ExitFailure, fmt.Errorf("reading the configuration: %w", err))
+		return nil, withExit(ExitFailure, fmt.Errorf("read config file: %w", err))
 	}
 	return config.Read(name, src, known), nil
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// longestDemo is no limit to be met: it keeps a mistyped duration from meaning for ever.
-const longestDemo = 30 * 24 * time.Hour
+// maxDemoDuration bounds --for, to catch a mistyped duration.
+const maxDemoDuration = 30 * 24 * time.Hour
 
 type demoFlags struct {
 	length time.Duration
@@ -33,38 +33,33 @@ type demoFlags struct {
 func (c *cli) demoCommand() *cobra.Command {
 	var f demoFlags
 	cmd := &cobra.Command{
-		Use:   "demo",
-		Short: "Everything in one process on an embedded exchange: watch a strategy trade",
-		Long: "Everything in one process: the embedded exchange with its ITCH feed over UDP on loopback, a node with a one-member\n" +
-			"Raft log and a journal on disk, and the shipped strategies. Ends by --for or by Ctrl-C, in order, and prints a summary.",
+		Use:     "demo",
+		Short:   "Watch strategies trade on a simulated exchange, with no setup",
 		Example: "  failshut demo --for 20s --output json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return c.demo(cmd.Context(), f)
 		},
 	}
-	spanVar(cmd.Flags(), &f.length, "for", 0, 0, longestDemo, "how long; until stopped without it")
-	cmd.Flags().Uint64Var(&f.seed, "seed", 1, "of the exchange's flow")
-	cmd.Flags().StringVar(&f.listen, "listen", "127.0.0.1:0", "admin listener")
-	cmd.Flags().StringVar(&f.data, "data", "", "data directory, absent or empty (a temporary one without it)")
-	cmd.Flags().BoolVar(&f.keep, "keep", false, "keep the temporary directory")
+	durationVar(cmd.Flags(), &f.length, "for", 0, 0, maxDemoDuration, "stop after this long; 0 runs until interrupted")
+	cmd.Flags().Uint64Var(&f.seed, "seed", 1, "random seed for the simulated order flow")
+	cmd.Flags().StringVar(&f.listen, "listen", "127.0.0.1:0", "loopback address of the admin API; port 0 picks a free port")
+	cmd.Flags().StringVar(&f.data, "data", "", "data directory, which must be new or empty (default: a temporary directory)")
+	cmd.Flags().BoolVar(&f.keep, "keep", false, "keep the temporary data directory on exit")
 	return cmd
 }
 
-// demoConfig is the two example files, cut to what this binary holds.
-func (c *cli) demoConfig() (nodeFile, venueFile *config.File, err error) {
+// exampleConfigs parses the embedded example config files.
+func (c *cli) exampleConfigs() (nodeFile, venueFile *config.File, err error) {
 	nodeFile = config.Read("node.example.yaml", c.assets.ExampleNode, nil)
 	venueFile = config.Read("venue.example.yaml", c.assets.ExampleVenue, nil)
-	if err := errors.Join(nodeFile.Err(), venueFile.Err()); err != nil {
-		return nil, nil, err
-	}
-	c.demoStrategies(nodeFile)
-	return nodeFile, venueFile, nil
+	return nodeFile, venueFile, errors.Join(nodeFile.Err(), venueFile.Err())
 }
 
-// demoStrategies has the demo run every strategy of this binary: those that the example file uses as it says, unless its
-// parameters are not theirs, the others beside the first of them, with the parameters they come with. Each has instruments of its own as far as they go: an account does
-// not trade with itself, and one strategy's quotes would be in the way of another's orders.
+// demoStrategies edits f to run every strategy in this binary. A strategy that f already lists
+// keeps its settings, unless the parameters do not fit its type. The others run in the first
+// account with default parameters. Each gets its own instrument where possible, because self-trade
+// prevention would otherwise let one strategy's quotes block another's orders.
 func (c *cli) demoStrategies(f *config.File) {
 	n := f.Node
 	first := n.Strategies[0]
@@ -79,7 +74,7 @@ func (c *cli) demoStrategies(f *config.File) {
 			s.Params = config.Raw{}
 		}
 		kept = append(kept, s)
-		used[s.Use] = used[s.Use] || s.Account == first.Account // the other accounts are not this node's
+		used[s.Use] = used[s.Use] || s.Account == first.Account // other nodes own the other accounts
 	}
 	for _, use := range c.defs.Names() {
 		if used[use] {
@@ -101,73 +96,75 @@ func (c *cli) demoStrategies(f *config.File) {
 	n.Strategies = kept
 }
 
-// untraded are the instruments that no strategy of an account trades.
-func untraded(of []market.Symbol, account market.Account, by []config.Strategy) []market.Symbol {
-	return slices.DeleteFunc(slices.Clone(of), func(s market.Symbol) bool {
-		return slices.ContainsFunc(by, func(b config.Strategy) bool { return b.Account == account && slices.Contains(b.Instruments, s) })
+// untraded returns the symbols that none of the account's strategies trades.
+func untraded(symbols []market.Symbol, account market.Account, strategies []config.Strategy) []market.Symbol {
+	return slices.DeleteFunc(slices.Clone(symbols), func(s market.Symbol) bool {
+		return slices.ContainsFunc(strategies, func(b config.Strategy) bool { return b.Account == account && slices.Contains(b.Instruments, s) })
 	})
 }
 
 func (c *cli) demo(ctx context.Context, f demoFlags) error {
 	if at, err := netip.ParseAddrPort(f.listen); err != nil || !at.Addr().IsLoopback() {
-		return usagef("--listen is %q, want a loopback address and a port such as 127.0.0.1:0: there is no TLS here", f.listen)
+		return usagef("--listen is %q, want a loopback address such as 127.0.0.1:0, because the demo does not use TLS", f.listen)
 	}
-	nodeFile, venueFile, err := c.demoConfig()
+	nodeFile, venueFile, err := c.exampleConfigs()
 	if err != nil {
 		return err
 	}
+	c.demoStrategies(nodeFile)
 	dir := f.data
 	if dir == "" {
 		if dir, err = os.MkdirTemp("", "failshut-demo-"); err != nil {
-			return endWith(ExitFailure, fmt.Errorf("making a data directory: %w", err))
+			return withExit(ExitFailure, fmt.Errorf("create data directory: %w", err))
 		}
 		if !f.keep {
 			defer func() { _ = os.RemoveAll(dir) }()
 		}
 	}
-	signals := takeSignals()
-	defer signals.leave()
+	signals := notifySignals()
+	defer signals.stop()
 	metrics, hooks := node.NewMetrics()
 	d, err := daemon.OpenDemo(ctx, daemon.DemoConfig{
 		Node: nodeFile, Venue: venueFile, Defs: c.defs, Seed: f.seed, Listen: f.listen, Dir: dir, Log: c.log(),
-		Metrics: metrics, Hooks: hooks, Said: c.say,
+		Metrics: metrics, Hooks: hooks, Said: c.progressf,
 	})
 	if err != nil && stoppedBy(ctx, err) {
-		c.say("stopped while it started: %v", err)
-		return nil // undone in order: nothing was traded and nothing runs
+		c.progressf("interrupted during startup: %v", err)
+		return nil // startup was rolled back before any trading
 	}
 	if err != nil {
-		return bootFailed(err)
+		return startupError(err)
 	}
 	if f.length > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, f.length)
 		defer cancel()
 	}
-	began := c.clock()
-	result, err := untilEnded(ctx, d, signals)
+	began := c.now()
+	result, err := awaitShutdown(ctx, d, signals)
 	if err != nil {
 		return err
 	}
 	summary, err := d.Close(context.WithoutCancel(ctx), result)
 	if err != nil {
-		return endWith(ExitTripped, err)
+		return withExit(ExitTripped, err)
 	}
-	if err := answer(c.stdout, c.output, summary); err != nil {
+	if err := printResult(c.stdout, c.output, summary); err != nil {
 		return err
 	}
-	return demoEnding(summary, c.clock().Sub(began))
+	return demoError(summary, c.now().Sub(began))
 }
 
-// demoEnding is the code a demo ends with: what does not balance first, then how the tree ended, then whether it traded.
-func demoEnding(a daemon.DemoSummary, ran time.Duration) error {
+// demoError returns the demo's most serious failure: an accounting mismatch, then an unclean
+// shutdown, then a long run without a fill.
+func demoError(a daemon.DemoSummary, ran time.Duration) error {
 	switch {
 	case len(a.Differences) > 0:
-		return answered(ExitVerification, "does not balance: "+strings.Join(a.Differences, "; "))
+		return exitAfterOutput(ExitVerification, "final consistency check failed: "+strings.Join(a.Differences, "; "))
 	case a.Result.Code != supervision.CodeOrderly:
-		return answered(a.Result.Code, unfinished(a.Result, a.Unheard))
+		return exitAfterOutput(a.Result.Code, describeShutdown(a.Result, a.Unheard))
 	case a.Fills == 0 && ran >= 10*time.Second:
-		return answered(ExitFailure, "nothing was filled")
+		return exitAfterOutput(ExitFailure, "no order was filled during the demo")
 	}
 	return nil
 }

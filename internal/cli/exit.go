@@ -5,72 +5,74 @@ import (
 	"fmt"
 )
 
-// Exit codes of every command. They are frozen: scripts and orchestrators lean on them.
+// Exit statuses, which package failshut exports and documents. Scripts rely on the values.
 const (
-	ExitOK            = 0   // done
-	ExitFailure       = 1   // failure; also a port in use, a data directory that cannot be written, unreadable input
-	ExitUsage         = 2   // unknown flag or command, bad value, unknown instrument or strategy given as a flag
-	ExitConfig        = 3   // configuration invalid
-	ExitUnreachable   = 4   // nobody answers, or the time is up
-	ExitForbidden     = 5   // no or bad token, role missing
-	ExitPrecondition  = 6   // gate shut, not leader, stale revision, data directory locked
-	ExitPartial       = 7   // some nodes, orders or phases were not done
-	ExitVerification  = 8   // a recording, threshold, ledger or replay differs
-	ExitTripped       = 70  // the tree gave up
-	ExitInterrupted   = 130 // a signal
-	schemaOfErrors    = "failshut.error/1"
-	ownNameOfFailures = "failure"
+	ExitOK           = 0
+	ExitFailure      = 1
+	ExitUsage        = 2
+	ExitConfig       = 3
+	ExitUnreachable  = 4
+	ExitForbidden    = 5
+	ExitPrecondition = 6
+	ExitPartial      = 7
+	ExitVerification = 8
+	ExitTripped      = 70
+	ExitInterrupted  = 130
 )
 
-// codeNames are the words that stand for the exit codes in an error's JSON.
+const errorSchema = "failshut.error/1"
+
+// codeNames maps each exit status to the "code" field of a JSON error.
 var codeNames = map[int]string{
-	ExitFailure: ownNameOfFailures, ExitUsage: "usage", ExitConfig: "config", ExitUnreachable: "unreachable",
+	ExitFailure: "failure", ExitUsage: "usage", ExitConfig: "config", ExitUnreachable: "unreachable",
 	ExitForbidden: "forbidden", ExitPrecondition: "precondition", ExitPartial: "partial",
 	ExitVerification: "verification", ExitTripped: "tripped", ExitInterrupted: "interrupted",
 }
 
-// ending is an error that knows with which code the process ends. Quiet endings have printed their answer already.
-type ending struct {
-	code  int
-	word  string // the stable word of the code when the node's answer had one of its own
-	quiet bool
-	err   error
+// exitError is an error with an exit status. If quiet is set, the command has already printed its
+// result, so no JSON error object follows.
+type exitError struct {
+	code    int
+	apiCode string // error code from the node, if any; overrides codeNames
+	quiet   bool
+	err     error
 }
 
-func (e *ending) Error() string { return e.err.Error() }
-func (e *ending) Unwrap() error { return e.err }
+func (e *exitError) Error() string { return e.err.Error() }
+func (e *exitError) Unwrap() error { return e.err }
 
-// endWith wraps err so that the process ends with code.
-func endWith(code int, err error) error {
+// withExit attaches an exit status to err. It returns nil if err is nil.
+func withExit(code int, err error) error {
 	if err == nil {
 		return nil
 	}
-	return &ending{code: code, err: err}
+	return &exitError{code: code, err: err}
 }
 
-// answered ends with code after the command has printed its whole answer: nothing more is said on stdout.
-func answered(code int, why string) error {
+// exitAfterOutput returns the error for a command that has already printed its result. It returns
+// nil for ExitOK.
+func exitAfterOutput(code int, why string) error {
 	if code == ExitOK {
 		return nil
 	}
-	return &ending{code: code, quiet: true, err: errors.New(why)}
+	return &exitError{code: code, quiet: true, err: errors.New(why)}
 }
 
-// usagef is a mistake in the command's own words.
+// usagef returns an error for an invalid command line.
 func usagef(format string, args ...any) error {
-	return endWith(ExitUsage, fmt.Errorf(format, args...))
+	return withExit(ExitUsage, fmt.Errorf(format, args...))
 }
 
-// exitOf gives the code an error ends with; an error that names none is a failure.
-func exitOf(err error) *ending {
-	if e, ok := errors.AsType[*ending](err); ok {
+// asExitError returns the exitError in err's chain, or wraps err with ExitFailure.
+func asExitError(err error) *exitError {
+	if e, ok := errors.AsType[*exitError](err); ok {
 		return e
 	}
-	return &ending{code: ExitFailure, err: err}
+	return &exitError{code: ExitFailure, err: err}
 }
 
-// failure is the JSON of an error.
-type failure struct {
+// errorOutput is the JSON form of an error.
+type errorOutput struct {
 	Schema       string  `json:"schema"`
 	Code         string  `json:"code"`
 	Message      string  `json:"message"`
@@ -79,10 +81,10 @@ type failure struct {
 	RetryAfterMS *int64  `json:"retry_after_ms"`
 }
 
-func (e *ending) json() failure {
-	f := failure{Schema: schemaOfErrors, Code: codeNames[e.code], Message: e.Error(), Exit: e.code}
-	if e.word != "" {
-		f.Code = e.word
+func (e *exitError) json() errorOutput {
+	f := errorOutput{Schema: errorSchema, Code: codeNames[e.code], Message: e.Error(), Exit: e.code}
+	if e.apiCode != "" {
+		f.Code = e.apiCode
 	}
 	return f
 }

@@ -19,15 +19,17 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
+const neverLiveWarning = "no order book was ever live (in sync with the feed), so this recording has no tradable prices"
+
 type recordingFlags struct {
 	format        string
 	snapshots     []string
 	groups, ports []string
 }
 
-func (f *recordingFlags) on(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.format, "format", "", "format of the recording, such as iex-deep10")
-	cmd.Flags().StringArrayVar(&f.snapshots, "snapshot", nil, "file of snapshots to merge in by time (repeatable)")
+func (f *recordingFlags) register(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.format, "format", "", "recording format: itch50, moldudp64-itch50, iex-deep10, iex-tops16 or binance-spot")
+	cmd.Flags().StringArrayVar(&f.snapshots, "snapshot", nil, "file of order book snapshots to merge in by time (repeatable)")
 	cmd.Flags().StringSliceVar(&f.groups, "group", nil, "read only datagrams sent to this IP address (repeatable)")
 	cmd.Flags().StringSliceVar(&f.ports, "port", nil, "read only datagrams sent to this UDP port (repeatable)")
 }
@@ -59,7 +61,7 @@ func (f *recordingFlags) recordingFormat() (judge.Format, error) {
 }
 
 func (c *cli) feedCommand() *cobra.Command {
-	parent := &cobra.Command{Use: "feed", Short: "Judge and read recordings of market data, and carry feeds with faults", Args: cobra.NoArgs, RunE: help}
+	parent := &cobra.Command{Use: "feed", Short: "Inspect market data recordings and inject network faults", Args: cobra.NoArgs, RunE: help}
 	parent.AddCommand(c.feedVerifyCommand(), c.feedBookCommand(), c.feedProxyCommand())
 	return parent
 }
@@ -68,65 +70,65 @@ func (c *cli) feedVerifyCommand() *cobra.Command {
 	var flags recordingFlags
 	cmd := &cobra.Command{
 		Use:     "verify --format F FILE...",
-		Short:   "Whether a recording's books can be trusted: gaps, resets, duplicates, malformed, oracle",
+		Short:   "Check a recording for gaps, malformed messages and inconsistent order books",
 		Example: "  failshut feed verify --format iex-deep10 day.pcap.gz\n  failshut feed verify --format binance-spot --snapshot rest.gz ws.gz --output json",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {
 			return c.feedVerify(cmd.Context(), flags, files)
 		},
 	}
-	flags.on(cmd)
+	flags.register(cmd)
 	return cmd
 }
 
 func (c *cli) feedVerify(ctx context.Context, flags recordingFlags, files []string) error {
 	format, err := flags.recordingFormat()
 	if err != nil {
-		return endWith(ExitUsage, err)
+		return withExit(ExitUsage, err)
 	}
 	report, err := judge.Verify(ctx, format, files, flags.snapshots)
 	if err != nil {
-		return readingFailed(err)
+		return recordingError(err)
 	}
-	if err := answer(c.stdout, c.output, report); err != nil {
+	if err := printResult(c.stdout, c.output, report); err != nil {
 		return err
 	}
 	if c.output == "table" && report.NeverLive() {
-		_, _ = fmt.Fprintln(c.stdout, "\nno book was ever live: nothing in this recording can be traded on")
+		_, _ = fmt.Fprintln(c.stdout, "\n"+neverLiveWarning)
 	}
-	c.unknown(report)
-	return verdictOf(report)
+	c.warnRecording(report)
+	return verificationError(report)
 }
 
-// unknown warns of a recording that may well have no gap, and of which nothing was understood.
-// It also warns of saturated quantities.
-func (c *cli) unknown(r judge.Report) {
+// warnRecording warns about two problems that do not fail verification: no message was recognised,
+// or quantities were capped.
+func (c *cli) warnRecording(r judge.Report) {
 	if r.Messages > 0 && r.UnknownTypes == r.Messages {
-		c.say("none of the %d messages is known: is this a recording of %s?", r.Messages, r.Format)
+		c.progressf("none of the %d messages has a known type: check that the recording's format is %s", r.Messages, r.Format)
 	}
 	if r.Saturated > 0 {
-		c.say("quantities above %s are capped at that value: %d in this recording", feeds.SaturatedQty, r.Saturated)
+		c.progressf("quantities above %s are capped at that value: %d in this recording", feeds.SaturatedQty, r.Saturated)
 	}
 }
 
-func verdictOf(r judge.Report) error {
+func verificationError(r judge.Report) error {
 	if r.Failed() {
 		summary := "verification failed: " + strings.Join(r.Reasons, ", ")
-		return answered(ExitVerification, strings.Join(append([]string{summary}, r.Problems...), "; "))
+		return exitAfterOutput(ExitVerification, strings.Join(append([]string{summary}, r.Problems...), "; "))
 	}
 	return nil
 }
 
-// readingFailed tells a mistake of usage (files out of order, a threshold that is none, a window of nothing) from a recording
-// that does not verify and from one that cannot be read.
-func readingFailed(err error) error {
+// recordingError attaches the exit status for an error from processing a recording: invalid
+// arguments, failed verification or unreadable input.
+func recordingError(err error) error {
 	switch {
 	case errors.Is(err, capture.ErrOrder), errors.Is(err, bench.ErrThreshold), errors.Is(err, backtest.ErrWindow):
-		return endWith(ExitUsage, err)
+		return withExit(ExitUsage, err)
 	case errors.Is(err, bench.ErrRecording):
-		return endWith(ExitVerification, err)
+		return withExit(ExitVerification, err)
 	}
-	return endWith(ExitFailure, err)
+	return withExit(ExitFailure, err)
 }
 
 func (c *cli) feedBookCommand() *cobra.Command {
@@ -135,26 +137,26 @@ func (c *cli) feedBookCommand() *cobra.Command {
 	var depth int
 	cmd := &cobra.Command{
 		Use:     "book --format F --symbol S --depth N FILE...",
-		Short:   "The book after each event, as CSV",
+		Short:   "Print a symbol's order book after each update, as CSV",
 		Example: "  failshut feed book --format iex-deep10 --symbol MSFT --depth 1 day.pcap.gz",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {
 			return c.feedBook(cmd.Context(), flags, symbol, depth, files)
 		},
 	}
-	flags.on(cmd)
-	cmd.Flags().StringVar(&symbol, "symbol", "", "symbol, as the venue writes it")
-	cmd.Flags().IntVar(&depth, "depth", 1, "levels a side")
+	flags.register(cmd)
+	cmd.Flags().StringVar(&symbol, "symbol", "", "symbol as it appears in the recording (required)")
+	cmd.Flags().IntVar(&depth, "depth", 1, "price levels per side, 1 to 10000")
 	return cmd
 }
 
 func (c *cli) feedBook(ctx context.Context, flags recordingFlags, symbol string, depth int, files []string) error {
 	format, err := flags.recordingFormat()
 	if err != nil {
-		return endWith(ExitUsage, err)
+		return withExit(ExitUsage, err)
 	}
 	if !market.Symbol(symbol).Valid() {
-		return usagef("--symbol is %q, want a symbol as the venue writes it", symbol)
+		return usagef("--symbol is %q, want a symbol from the recording, such as MSFT", symbol)
 	}
 	if depth < 1 || depth > judge.MaxDepth {
 		return usagef("--depth is %d, want 1 to %d", depth, judge.MaxDepth)
@@ -162,16 +164,16 @@ func (c *cli) feedBook(ctx context.Context, flags recordingFlags, symbol string,
 	out := bufio.NewWriterSize(c.stdout, 1<<16)
 	report, err := judge.Book(ctx, out, format, market.Symbol(symbol), depth, files, flags.snapshots)
 	if err != nil {
-		return readingFailed(err) // what is held back stays so: an error alone is no book
+		return recordingError(err) // discard the buffered rows
 	}
 	if err := out.Flush(); err != nil {
-		return fmt.Errorf("writing the book: %w", err)
+		return fmt.Errorf("write order book: %w", err)
 	}
 	if !report.SymbolSeen {
-		_, _ = fmt.Fprintf(c.stderr, "failshut: warning: the recording never speaks of %s\n", symbol)
+		_, _ = fmt.Fprintf(c.stderr, "failshut: warning: symbol %s does not appear in the recording\n", symbol)
 	} else if report.NeverLive() {
-		c.say("no book was ever live, so there are no rows")
+		c.progressf(neverLiveWarning)
 	}
-	c.unknown(report)
-	return verdictOf(report)
+	c.warnRecording(report)
+	return verificationError(report)
 }

@@ -16,32 +16,30 @@ import (
 )
 
 type proxyFlags struct {
-	script, by, control string
-	udp, tcp            []string
-	seed                uint64
+	script, iface, control string
+	udp, tcp               []string
+	seed                   uint64
 }
 
 func (c *cli) feedProxyCommand() *cobra.Command {
 	var f proxyFlags
 	cmd := &cobra.Command{
-		Use:   "proxy --script FILE (--udp LISTEN=TARGET | --tcp LISTEN=TARGET)...",
-		Short: "Carry traffic from one place to another with the faults of a script, until it is stopped",
-		Long: "Carry datagrams and connections from one place to another with the faults of a script, until it is stopped. Each fault is told in a\n" +
-			"line as it is made. What is made depends on the seed and on the traffic alone.",
+		Use:     "proxy --script FILE (--udp LISTEN=TARGET | --tcp LISTEN=TARGET)...",
+		Short:   "Forward UDP and TCP traffic while injecting scripted faults",
 		Example: "  failshut feed proxy --script faults.yaml --udp 239.0.0.1:7011=239.0.0.1:8011 --tcp 127.0.0.1:8001=127.0.0.1:7001",
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.feedProxy(cmd.Context(), f) },
 	}
-	cmd.Flags().StringVar(&f.script, "script", "", "file of faults; without it everything is carried as it is")
-	cmd.Flags().StringArrayVar(&f.udp, "udp", nil, "a link for datagrams: where it listens and where it sends to, HOST:PORT=HOST:PORT; repeatable")
-	cmd.Flags().StringArrayVar(&f.tcp, "tcp", nil, "a link for connections; repeatable")
-	cmd.Flags().StringVar(&f.by, "interface", "lo", "by which multicast is heard and sent")
-	cmd.Flags().StringVar(&f.control, "control", "", "loopback address of a control port, on which the script can be changed")
-	cmd.Flags().Uint64Var(&f.seed, "seed", 1, "of what is left to chance")
+	cmd.Flags().StringVar(&f.script, "script", "", "YAML file of faults to inject (default: no faults)")
+	cmd.Flags().StringArrayVar(&f.udp, "udp", nil, "forward UDP datagrams, given as LISTEN=TARGET (repeatable)")
+	cmd.Flags().StringArrayVar(&f.tcp, "tcp", nil, "forward TCP connections, given as LISTEN=TARGET (repeatable)")
+	cmd.Flags().StringVar(&f.iface, "interface", "lo", "network interface for multicast")
+	cmd.Flags().StringVar(&f.control, "control", "", "loopback address of an HTTP API for replacing the script")
+	cmd.Flags().Uint64Var(&f.seed, "seed", 1, "seed for random faults")
 	return cmd
 }
 
-// links reads the flags, the datagrams first.
+// links parses --udp and --tcp, and returns the UDP links first.
 func (f proxyFlags) links() (out []faultproxy.Link, err error) {
 	for _, kind := range []struct {
 		name  string
@@ -56,7 +54,7 @@ func (f proxyFlags) links() (out []faultproxy.Link, err error) {
 		}
 	}
 	if len(out) == 0 {
-		return nil, usagef("there is no link, want --udp or --tcp")
+		return nil, usagef("at least one --udp or --tcp is required")
 	}
 	return out, nil
 }
@@ -68,50 +66,51 @@ func (c *cli) feedProxy(ctx context.Context, f proxyFlags) error {
 	}
 	var script []faultproxy.Fault
 	if f.script != "" {
-		src, err := readSmall(f.script, config.MaxBytes)
+		src, err := readLimited(f.script, config.MaxBytes)
 		if err != nil {
-			return endWith(ExitFailure, fmt.Errorf("reading the script: %w", err))
+			return withExit(ExitFailure, fmt.Errorf("read fault script: %w", err))
 		}
 		if script, err = config.ReadFaultScript(f.script, src, faultproxy.Names(links)); err != nil {
-			return endWith(ExitConfig, err)
+			return withExit(ExitConfig, err)
 		}
 	}
-	signals := takeSignals()
-	defer signals.leave()
+	signals := notifySignals()
+	defer signals.stop()
 	p, err := simserver.OpenFeedProxy(ctx, simserver.FeedProxyConfig{
-		Links: links, Interface: f.by, Script: script, Seed: f.seed, Control: f.control, Told: c.tellFault, Log: c.log(), Said: c.say,
+		Links: links, Interface: f.iface, Script: script, Seed: f.seed, Control: f.control, Told: c.printFault, Log: c.log(), Said: c.progressf,
 	})
 	switch {
 	case err != nil && stoppedBy(ctx, err):
-		return endWith(ExitInterrupted, err)
+		return withExit(ExitInterrupted, err)
 	case errors.Is(err, faultproxy.ErrConfig):
-		return endWith(ExitUsage, err)
+		return withExit(ExitUsage, err)
 	case err != nil:
-		return endWith(ExitFailure, err)
+		return withExit(ExitFailure, err)
 	}
-	result, err := untilEnded(ctx, p, signals)
+	result, err := awaitShutdown(ctx, p, signals)
 	if err != nil {
 		return err
 	}
 	ended, err := p.Close(context.WithoutCancel(ctx), result)
 	if err != nil {
-		return endWith(ExitFailure, err)
+		return withExit(ExitFailure, err)
 	}
-	if err := answer(c.stdout, c.output, ended); err != nil {
+	if err := printResult(c.stdout, c.output, ended); err != nil {
 		return err
 	}
 	if result.Code != supervision.CodeOrderly {
-		return answered(ExitFailure, unfinished(result, nil))
+		return exitAfterOutput(ExitFailure, describeShutdown(result, nil))
 	}
 	return nil
 }
 
-// tellFault writes the line of a fault. Where nobody reads it any more, the links go on.
-func (c *cli) tellFault(f simserver.FaultEvent) {
+// printFault prints one line for an injected fault. It ignores write errors so that forwarding
+// continues after stdout is closed.
+func (c *cli) printFault(f simserver.FaultEvent) {
 	if c.output == "json" {
-		b, _ := json.Marshal(f) // it holds nothing that has no JSON
+		b, _ := json.Marshal(f) // cannot fail for this type
 		_, _ = fmt.Fprintf(c.stdout, "%s\n", b)
 		return
 	}
-	_, _ = fmt.Fprintf(c.stdout, "%s  %d  %s %s on message %d, %s of %s\n", f.T, f.N, f.ID, f.Kind, f.Message, f.Direction, f.Link)
+	_, _ = fmt.Fprintf(c.stdout, "%s  #%d  %s: %s on message %d, direction %s, link %s\n", formatTime(f.T), f.N, f.ID, f.Kind, f.Message, f.Direction, f.Link)
 }

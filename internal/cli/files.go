@@ -6,8 +6,9 @@ import (
 	"os"
 )
 
-// regular wants names to be regular files. It looks before they are opened, which may wait for ever.
-func regular(names ...string) error {
+// requireRegular returns an error unless every name is a regular file. It does not open them,
+// because opening a pipe can block forever.
+func requireRegular(names ...string) error {
 	for _, name := range names {
 		info, err := os.Stat(name)
 		if err != nil {
@@ -20,16 +21,16 @@ func regular(names ...string) error {
 	return nil
 }
 
-// readSmall reads a regular file of which no more than most bytes are wanted: of a longer one it gives one byte more than
-// that, so that its reader can say so. Anything else, a pipe that nobody writes to or a device that never ends, is refused.
-func readSmall(name string, most int64) ([]byte, error) {
-	if err := regular(name); err != nil {
+// readLimited reads at most limit+1 bytes of a regular file, so the caller can detect an oversized
+// one. It rejects pipes and devices.
+func readLimited(name string, limit int64) ([]byte, error) {
+	if err := requireRegular(name); err != nil {
 		return nil, err
 	}
 	f, err := os.Open(name)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = f.Close() }() // it was only read
-	return io.ReadAll(io.LimitReader(f, most+1))
+	defer func() { _ = f.Close() }()
+	return io.ReadAll(io.LimitReader(f, limit+1))
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"encoding/json"
-	"errors"
 	"net/url"
 	"time"
 
@@ -17,7 +16,7 @@ func (c *cli) gateCommand() *cobra.Command {
 	var scope string
 	cmd := &cobra.Command{
 		Use:     "gate [--scope S]",
-		Short:   "Whether orders may leave, and why not (exit 0 open, 6 otherwise)",
+		Short:   "Show whether the risk gate allows new orders, and if not, why",
 		Example: "  failshut gate --addr unix:./data/n1/admin.sock\n  failshut gate --scope 'A1/*/*'",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -25,23 +24,24 @@ func (c *cli) gateCommand() *cobra.Command {
 			if cmd.Flags().Changed("scope") {
 				path += "?scope=" + url.QueryEscape(scope)
 			}
-			return c.get(cmd.Context(), f, path, "failshut.gate/1", gateIsOpen)
+			return c.get(cmd.Context(), f, path, response{schema: "failshut.gate/1", check: requireOpenGate})
 		},
 	}
-	f.on(cmd)
-	cmd.Flags().StringVar(&scope, "scope", "", "account/strategy/instrument; the whole node without it")
+	f.register(cmd)
+	cmd.Flags().StringVar(&scope, "scope", "", "scope to check, as account/strategy/instrument (default: the whole node)")
 	cmd.AddCommand(c.gateReplayCommand())
 	return cmd
 }
 
-// gateIsOpen wants the body to say what the status says. A mode that is not known here is shut (P2).
-func gateIsOpen(body []byte) error {
+// requireOpenGate checks that the response body agrees with its HTTP status 200. An unknown mode
+// counts as closed.
+func requireOpenGate(body []byte) error {
 	var gate struct {
 		Open bool   `json:"open"`
 		Mode string `json:"mode"`
 	}
 	if err := json.Unmarshal(body, &gate); err != nil || !gate.Open || gate.Mode != risk.Open.String() {
-		return answered(ExitPrecondition, "the gate is not open")
+		return exitAfterOutput(ExitPrecondition, "the gate is not open")
 	}
 	return nil
 }
@@ -52,12 +52,12 @@ func (c *cli) tripCommand() *cobra.Command {
 	var wait time.Duration
 	cmd := &cobra.Command{
 		Use:     "trip --scope S --reason TEXT",
-		Short:   "Shut a scope at once and latch it; needs no leader and no journal",
+		Short:   "Stop trading in a scope until it is reset (kill switch)",
 		Example: "  failshut trip --scope 'A1/*/*' --reason 'fat finger'",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if f.reason == "" {
-				return usagef("--reason is missing, want why, for the record")
+				return usagef("--reason is required: a trip is recorded in the audit log")
 			}
 			if m, err := risk.ParseMode(mode); err != nil || m == risk.Open {
 				return usagef("--mode is %q, want CLOSED, CANCEL_ONLY or REDUCE_ONLY", mode)
@@ -65,16 +65,16 @@ func (c *cli) tripCommand() *cobra.Command {
 			if _, err := risk.ParseScope(scope, false); err != nil {
 				return usagef("--scope: %v", err)
 			}
-			c.timeout += wait // which only lengthens the answer
+			c.timeout += wait // the node can delay its response for this long
 			return c.post(cmd.Context(), f, "/api/v1/trips", "failshut.trip/1", control.TripRequest{
 				Scope: scope, Mode: mode, Reason: f.reason, By: f.by, WaitMS: wait.Milliseconds(),
 			})
 		},
 	}
-	f.on(cmd)
-	cmd.Flags().StringVar(&scope, "scope", "*/*/*", "account/strategy/instrument")
-	cmd.Flags().StringVar(&mode, "mode", "CLOSED", "CLOSED, CANCEL_ONLY or REDUCE_ONLY")
-	spanVar(cmd.Flags(), &wait, "wait", 5*time.Second, 0, control.LongestWait, "how long to wait for confirmation; the latch waits for nothing")
+	f.register(cmd)
+	cmd.Flags().StringVar(&scope, "scope", "*/*/*", "scope to stop, as account/strategy/instrument")
+	cmd.Flags().StringVar(&mode, "mode", "CLOSED", "restriction to apply: CLOSED, CANCEL_ONLY or REDUCE_ONLY")
+	durationVar(cmd.Flags(), &wait, "wait", 5*time.Second, 0, control.LongestWait, "how long to wait for confirmation, at most 1m; added to --timeout")
 	return cmd
 }
 
@@ -84,12 +84,12 @@ func (c *cli) resetCommand() *cobra.Command {
 	var trips []string
 	cmd := &cobra.Command{
 		Use:     "reset --scope S --reason TEXT",
-		Short:   "Clear latches of a scope; opens nothing by itself",
+		Short:   "Clear the kill switch of a scope so that trading can resume",
 		Example: "  failshut reset --scope 'A1/*/*' --reason 'checked with the desk'",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if f.reason == "" {
-				return endWith(ExitPrecondition, errors.New("--reason is missing: a reset is evidence"))
+			if err := f.requireReason(); err != nil {
+				return err
 			}
 			if scope == "" {
 				return usagef("--scope is missing, want account/strategy/instrument, such as A1/*/*")
@@ -102,9 +102,9 @@ func (c *cli) resetCommand() *cobra.Command {
 			})
 		},
 	}
-	f.on(cmd)
-	cmd.Flags().StringVar(&scope, "scope", "", "account/strategy/instrument")
-	cmd.Flags().StringVar(&f.expect, "expect", "", "only at this revision")
-	cmd.Flags().StringArrayVar(&trips, "trip", nil, "the latch to clear (repeatable); all of the scope without it")
+	f.register(cmd)
+	cmd.Flags().StringVar(&scope, "scope", "", "scope to reset, as account/strategy/instrument (required)")
+	cmd.Flags().StringVar(&f.expect, "expect", "", "apply only if the risk state is at this revision")
+	cmd.Flags().StringArrayVar(&trips, "trip", nil, "ID of a trip to clear (repeatable; default: all trips of the scope)")
 	return cmd
 }

@@ -18,23 +18,23 @@ func (c *cli) gateReplayCommand() *cobra.Command {
 	var code string
 	cmd := &cobra.Command{
 		Use:     "replay FILE...",
-		Short:   "Judge again what the gates of a node have refused, and name the first difference; or print the refusals",
+		Short:   "Verify or list the order rejections in a risk decision log",
 		Example: "  failshut gate replay ./data/n1/decisions\n  failshut gate replay --code COLLAR ./data/n1/decisions",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {
 			if cmd.Flags().Changed("code") && code == "" {
-				return usagef("--code is empty, want that of a refusal, such as COLLAR")
+				return usagef("--code is empty, want a rejection code such as COLLAR")
 			}
 			return c.gateReplay(files, list || code != "", risk.Code(code))
 		},
 	}
-	cmd.Flags().BoolVar(&list, "list", false, "print each refusal with all that it rests on, and each change of a mode: one JSON object a line, and no summary")
-	cmd.Flags().StringVar(&code, "code", "", "print the refusals of this code alone, such as COLLAR")
+	cmd.Flags().BoolVar(&list, "list", false, "print each rejection and gate mode change as a JSON line, instead of the summary")
+	cmd.Flags().StringVar(&code, "code", "", "list only the rejections with this code, such as COLLAR")
 	return cmd
 }
 
-// gateReplayAnswer is what came of all logs that were named.
-type gateReplayAnswer struct {
+// gateReplayOutput sums the results of all replayed logs.
+type gateReplayOutput struct {
 	Schema  string          `json:"schema"`
 	Records uint64          `json:"records"`
 	Judged  uint64          `json:"judged"`
@@ -48,54 +48,54 @@ type gateDifference struct {
 	Order  string `json:"order"`
 	Want   string `json:"want"`
 	Got    string `json:"got"`
-	Input  string `json:"input"` // same, or altered
+	Input  string `json:"input"` // "same" or "altered", by the hash of the recorded inputs
 }
 
 func (c *cli) gateReplay(files []string, list bool, code risk.Code) error {
-	a := gateReplayAnswer{Schema: "failshut.gate.replay/1"}
+	a := gateReplayOutput{Schema: "failshut.gate.replay/1"}
 	journals, err := decisionJournals(files)
 	if err != nil {
-		return endWith(ExitFailure, err)
+		return withExit(ExitFailure, err)
 	}
-	var broken error // of the printing
+	var writeErr error // first error from writing to stdout
 	lines := json.NewEncoder(c.stdout)
 	lines.SetEscapeHTML(false)
 	see := func(no *risklog.Refusal, mode *risklog.Mode) {
 		switch {
-		case !list, broken != nil:
+		case !list, writeErr != nil:
 		case no != nil && (code == "" || no.Code == code):
-			broken = lines.Encode(no)
+			writeErr = lines.Encode(no)
 		case mode != nil && code == "":
-			broken = lines.Encode(mode)
+			writeErr = lines.Encode(mode)
 		}
 	}
 	for _, j := range journals {
 		r, err := risklog.Judge(journal.Read(j, j.dir, 0), see)
 		if r.Records == 0 {
-			err = cmp.Or(err, r.Damage, errors.New("found no record, want the decision log of a node"))
+			err = cmp.Or(err, r.Damage, errors.New("no records found, want a node's risk decision log"))
 		}
-		if err := cmp.Or(err, broken); err != nil {
-			return endWith(ExitFailure, fmt.Errorf("%s: %w", j.dir, err))
+		if err := cmp.Or(err, writeErr); err != nil {
+			return withExit(ExitFailure, fmt.Errorf("%s: %w", j.dir, err))
 		}
 		a.add(r)
 	}
 	if !list {
-		if err := answer(c.stdout, c.output, a); err != nil {
+		if err := printResult(c.stdout, c.output, a); err != nil {
 			return err
 		}
 	}
 	switch {
 	case a.First != nil:
-		return answered(ExitVerification, fmt.Sprintf("record %d is judged otherwise: %s, and was %s", a.First.Record, a.First.Got, a.First.Want))
+		return exitAfterOutput(ExitVerification, fmt.Sprintf("record %d differs: the replay gives %s, but the log has %s", a.First.Record, a.First.Got, a.First.Want))
 	case a.Dropped > 0:
-		return answered(ExitPartial, fmt.Sprintf("%d records are missing", a.Dropped))
+		return exitAfterOutput(ExitPartial, fmt.Sprintf("%d records are missing from the log", a.Dropped))
 	case a.Damage != nil:
-		return answered(ExitPartial, *a.Damage)
+		return exitAfterOutput(ExitPartial, *a.Damage)
 	}
 	return nil
 }
 
-func (a *gateReplayAnswer) add(r risklog.Replay) {
+func (a *gateReplayOutput) add(r risklog.Replay) {
 	a.Records, a.Judged, a.Dropped = a.Records+r.Records, a.Judged+r.Judged, a.Dropped+r.Lost
 	if d := r.First; d != nil && a.First == nil {
 		a.First = &gateDifference{d.Record, string(d.Of.Order), d.Of.Ruling().Error(), cmp.Or(d.Got.Error(), "admitted"), "same"}

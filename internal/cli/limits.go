@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"net/url"
 	"time"
 
@@ -12,7 +11,7 @@ import (
 )
 
 func (c *cli) limitsCommand() *cobra.Command {
-	parent := &cobra.Command{Use: "limits", Short: "The limits of the replicated ledger, and changes of them", Args: cobra.NoArgs, RunE: help}
+	parent := &cobra.Command{Use: "limits", Short: "Show and change risk limits", Args: cobra.NoArgs, RunE: help}
 	parent.AddCommand(c.limitsGetCommand(), c.limitsSetCommand())
 	return parent
 }
@@ -22,7 +21,7 @@ func (c *cli) limitsGetCommand() *cobra.Command {
 	var scope string
 	cmd := &cobra.Command{
 		Use:     "get",
-		Short:   "Each limit, who set it, and what is charged to it",
+		Short:   "Show risk limits, their usage and who set them",
 		Example: "  failshut limits get --scope 'A1/cross1/ACME'",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -33,11 +32,11 @@ func (c *cli) limitsGetCommand() *cobra.Command {
 				}
 				path += "?scope=" + url.QueryEscape(scope)
 			}
-			return c.get(cmd.Context(), f, path, "failshut.limits/1", nil)
+			return c.get(cmd.Context(), f, path, response{schema: "failshut.limits/1"})
 		},
 	}
-	f.on(cmd)
-	cmd.Flags().StringVar(&scope, "scope", "", "only those that may hold for orders in this scope")
+	f.register(cmd)
+	cmd.Flags().StringVar(&scope, "scope", "", "show only limits that can apply to this account/strategy/instrument")
 	return cmd
 }
 
@@ -47,12 +46,12 @@ func (c *cli) limitsSetCommand() *cobra.Command {
 	var lasts time.Duration
 	cmd := &cobra.Command{
 		Use:     "set --scope S --measure M --value V --reason TEXT",
-		Short:   "Another value of one limit, from the next order on",
+		Short:   "Change a risk limit",
 		Example: "  failshut limits set --scope 'A1/*/*' --measure max_gross --value 50000 --reason 'volatile day'",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if f.reason == "" {
-				return endWith(ExitPrecondition, errors.New("--reason is missing: a change of a limit is evidence"))
+			if err := f.requireReason(); err != nil {
+				return err
 			}
 			if _, err := risk.ParseLimit(r.Scope, r.Measure, r.Value); err != nil {
 				return usagef("--scope, --measure and --value: %v", err)
@@ -61,12 +60,12 @@ func (c *cli) limitsSetCommand() *cobra.Command {
 			return c.post(cmd.Context(), f, "/api/v1/limits", "failshut.limits.set/1", r)
 		},
 	}
-	f.on(cmd)
-	cmd.Flags().StringVar(&r.Scope, "scope", "", "account/strategy/instrument of the row; + is each one by itself")
-	cmd.Flags().StringVar(&r.Measure, "measure", "", "such as max_gross; `limits get` names them")
-	cmd.Flags().StringVar(&r.Value, "value", "", "decimal; 0 admits nothing")
-	cmd.Flags().StringVar(&f.expect, "expect", "", "only at this revision")
-	spanVar(cmd.Flags(), &lasts, "for", 0, 0, 365*24*time.Hour, "after which what held before holds again; 0 is for good")
-	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "only say what it would do")
+	f.register(cmd)
+	cmd.Flags().StringVar(&r.Scope, "scope", "", "account/strategy/instrument; * means all combined, + means each separately (required)")
+	cmd.Flags().StringVar(&r.Measure, "measure", "", "name of the limit, such as max_gross (required)")
+	cmd.Flags().StringVar(&r.Value, "value", "", "new limit as a decimal number; 0 allows nothing (required)")
+	cmd.Flags().StringVar(&f.expect, "expect", "", "apply only if the risk state is at this revision")
+	durationVar(cmd.Flags(), &lasts, "for", 0, 0, 365*24*time.Hour, "restore the previous value after this long; 0 makes the change permanent")
+	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "show the effect without applying the change")
 	return cmd
 }

@@ -15,7 +15,7 @@ import (
 )
 
 func (c *cli) newCommand() *cobra.Command {
-	parent := &cobra.Command{Use: "new", Short: "Begin something of your own", Args: cobra.NoArgs, RunE: help}
+	parent := &cobra.Command{Use: "new", Short: "Generate starter code", Args: cobra.NoArgs, RunE: help}
 	parent.AddCommand(c.newStrategyCommand())
 	return parent
 }
@@ -24,17 +24,17 @@ func (c *cli) newStrategyCommand() *cobra.Command {
 	var replace string
 	cmd := &cobra.Command{
 		Use:     "strategy NAME",
-		Short:   "A module with a strategy, its main, and a test that passes",
+		Short:   "Create a Go module with a strategy, a main function and tests",
 		Example: "  failshut new strategy my",
 		Args:    cobra.ExactArgs(1),
 		RunE:    func(_ *cobra.Command, args []string) error { return c.newStrategy(args[0], replace) },
 	}
-	cmd.Flags().StringVar(&replace, "replace", "", "checkout of Failshut that the module uses; default: the one this binary was built in, if it was")
+	cmd.Flags().StringVar(&replace, "replace", "", "directory of the Failshut checkout to build against")
 	return cmd
 }
 
-// newStrategyAnswer is what was written, and what to do next.
-type newStrategyAnswer struct {
+// newStrategyOutput lists the created files and the commands to run next.
+type newStrategyOutput struct {
 	Schema  string   `json:"schema"`
 	Dir     string   `json:"dir"`
 	Files   []string `json:"files"`
@@ -44,11 +44,11 @@ type newStrategyAnswer struct {
 
 func (c *cli) newStrategy(name, replace string) error {
 	if err := scaffold.CheckName(name); err != nil {
-		return endWith(ExitUsage, err)
+		return withExit(ExitUsage, err)
 	}
 	s := scaffold.Strategy{Name: name, GoMod: c.assets.GoMod, GoSum: c.assets.GoSum}
 	var err error
-	if s.Replace, s.Version, err = sourceOf(replace); err != nil {
+	if s.Replace, s.Version, err = moduleSource(replace); err != nil {
 		return err
 	}
 	files, err := scaffold.Write(name, s)
@@ -57,24 +57,24 @@ func (c *cli) newStrategy(name, replace string) error {
 		if errors.Is(err, scaffold.ErrTaken) {
 			code = ExitPrecondition
 		}
-		return endWith(code, err)
+		return withExit(code, err)
 	}
-	a := newStrategyAnswer{Schema: "failshut.new.strategy/1", Dir: name, Files: files, Next: []string{"cd " + name, "go test ./..."}}
+	a := newStrategyOutput{Schema: "failshut.new.strategy/1", Dir: name, Files: files, Next: []string{"cd " + name, "go test ./..."}}
 	if s.Replace != "" {
 		a.Replace = &s.Replace
 	}
-	return answer(c.stdout, c.output, a)
+	return printResult(c.stdout, c.output, a)
 }
 
-// sourceOf says where a new module finds Failshut: in the checkout that is named, else in the one that this binary was built in,
-// else by the version that it was built of.
-func sourceOf(replace string) (dir, version string, err error) {
+// moduleSource returns where a new module gets Failshut from. It prefers the --replace directory,
+// then the checkout that this binary was built in, then the binary's published version.
+func moduleSource(replace string) (dir, version string, err error) {
 	if replace != "" {
 		dir, err = filepath.Abs(replace)
 		if err == nil && !isCheckout(dir) {
-			err = fmt.Errorf("--replace is %q, want the folder of a checkout of %s", replace, scaffold.Module)
+			err = fmt.Errorf("--replace is %q, want the root directory of a checkout of %s", replace, scaffold.Module)
 		}
-		return dir, "", endWith(ExitUsage, err)
+		return dir, "", withExit(ExitUsage, err)
 	}
 	_, file, _, ok := runtime.Caller(0)
 	if root := filepath.Join(filepath.Dir(file), "..", ".."); ok && isCheckout(root) {
@@ -83,16 +83,16 @@ func sourceOf(replace string) (dir, version string, err error) {
 	if v := builtVersion(); v != "" {
 		return "", v, nil
 	}
-	return "", "", usagef("this binary was not built in a checkout that is still there, nor of a published version; want --replace DIR, a checkout of %s", scaffold.Module)
+	return "", "", usagef("cannot find the source of this binary: set --replace to a checkout of %s", scaffold.Module)
 }
 
-// isCheckout reports whether dir is the top of a module of Failshut.
+// isCheckout reports whether dir is the root of the Failshut module.
 func isCheckout(dir string) bool {
-	mod, err := os.ReadFile(filepath.Join(dir, "go.mod")) //nolint:gosec // the user names a folder to be built from
+	mod, err := os.ReadFile(filepath.Join(dir, "go.mod")) //nolint:gosec // the user chooses the directory
 	return err == nil && strings.HasPrefix(string(mod), "module "+scaffold.Module+"\n")
 }
 
-// builtVersion is the published version of Failshut in this binary, or nothing.
+// builtVersion returns the published Failshut version in this binary, or "" if there is none.
 func builtVersion() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {

@@ -1,14 +1,10 @@
 package cli
 
 import (
-	"context"
 	"encoding/json"
-	"fmt"
-	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
-	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -19,7 +15,6 @@ import (
 
 const ordersSchema = "failshut.orders/1"
 
-// ordersFlags are the words of a question about orders.
 type ordersFlags struct {
 	clientFlags
 	account, symbol, strategy, status, since, after string
@@ -27,22 +22,22 @@ type ordersFlags struct {
 	limit                                           int
 }
 
-func (f *ordersFlags) on(cmd *cobra.Command) {
-	f.clientFlags.on(cmd)
+func (f *ordersFlags) register(cmd *cobra.Command) {
+	f.clientFlags.register(cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&f.account, "account", "", "of this account alone; of one order, where two accounts have the id")
-	flags.StringVar(&f.symbol, "symbol", "", "in this instrument alone")
-	flags.StringVar(&f.strategy, "strategy", "", "of this strategy or trader alone")
-	flags.StringVar(&f.status, "status", "", "in this state alone, such as NEW, PF, F, CXL or UNKNOWN")
-	flags.BoolVar(&f.unknown, "unknown", false, "only those of unknown state")
-	flags.BoolVar(&f.open, "open", false, "only those that are not closed")
-	flags.StringVar(&f.since, "since", "", "only those that came to be at this time (RFC 3339) or later")
-	flags.IntVar(&f.limit, "limit", control.OrdersLimit, "how many at most, 1 to "+strconv.Itoa(control.MaxOrdersLimit))
-	flags.StringVar(&f.after, "after", "", "those behind this one: the `next` of an earlier answer")
+	flags.StringVar(&f.account, "account", "", "show only this account; required with ID if two accounts use that ID")
+	flags.StringVar(&f.symbol, "symbol", "", "show only this symbol")
+	flags.StringVar(&f.strategy, "strategy", "", "show only this strategy or trader")
+	flags.StringVar(&f.status, "status", "", "show only orders with this status, such as NEW, PF, F, CXL or UNKNOWN")
+	flags.BoolVar(&f.unknown, "unknown", false, "show only orders whose state at the venue is unknown")
+	flags.BoolVar(&f.open, "open", false, "show only open orders")
+	flags.StringVar(&f.since, "since", "", "hide orders created before this RFC 3339 time")
+	flags.IntVar(&f.limit, "limit", control.OrdersLimit, "maximum number of orders, 1 to "+strconv.Itoa(control.MaxOrdersLimit))
+	flags.StringVar(&f.after, "after", "", "continue from the \"next\" value of the previous page")
 }
 
-// listing are the flags that mean a list, and nothing to one order.
-var listing = []string{"symbol", "strategy", "status", "unknown", "open", "since", "limit", "after"}
+// listOnlyFlags cannot be combined with an order ID.
+var listOnlyFlags = []string{"symbol", "strategy", "status", "unknown", "open", "since", "limit", "after"}
 
 func (f *ordersFlags) query() (url.Values, error) {
 	if f.limit < 1 || f.limit > control.MaxOrdersLimit {
@@ -50,13 +45,13 @@ func (f *ordersFlags) query() (url.Values, error) {
 	}
 	if f.status != "" {
 		if _, ok := orders.ParseStatus(f.status); !ok {
-			return nil, usagef("--status is %q, want one such as NEW, PF, F, CXL or UNKNOWN", f.status)
+			return nil, usagef("--status is %q, want an order status such as NEW, PF, F, CXL or UNKNOWN", f.status)
 		}
 	}
 	if _, err := market.ParseTimestamp(f.since); err != nil {
 		return nil, usagef("--since: %v", err)
 	}
-	q := wordsOf(map[string]string{
+	q := queryOf(map[string]string{
 		"account": f.account, "symbol": f.symbol, "strategy": f.strategy, "status": f.status, "since": f.since, "after": f.after,
 	})
 	if f.unknown {
@@ -71,12 +66,12 @@ func (f *ordersFlags) query() (url.Values, error) {
 	return q, nil
 }
 
-// wordsOf is a query of the words that say something.
-func wordsOf(words map[string]string) url.Values {
+// queryOf builds a URL query from the non-empty values.
+func queryOf(params map[string]string) url.Values {
 	q := url.Values{}
-	for word, value := range words {
+	for key, value := range params {
 		if value != "" {
-			q.Set(word, value)
+			q.Set(key, value)
 		}
 	}
 	return q
@@ -93,7 +88,7 @@ func (c *cli) ordersCommand() *cobra.Command {
 	var f ordersFlags
 	cmd := &cobra.Command{
 		Use:     "orders [ID]",
-		Short:   "The orders of a node; of one order also its life, as the journal has it",
+		Short:   "List orders, or show the full history of one order",
 		Example: "  failshut orders --open --addr unix:./data/n1/admin.sock\n  failshut orders 1000001000000001",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -102,26 +97,27 @@ func (c *cli) ordersCommand() *cobra.Command {
 				return err
 			}
 			if len(args) == 0 {
-				return c.orders(cmd.Context(), f.clientFlags, q)
+				return c.get(cmd.Context(), f.clientFlags, withQuery("/api/v1/orders", q), response{schema: ordersSchema, view: orderListView})
 			}
-			for _, name := range listing {
+			for _, name := range listOnlyFlags {
 				if cmd.Flags().Changed(name) {
-					return usagef("--%s is of a list of orders, want ID or --%s", name, name)
+					return usagef("--%s cannot be combined with an order ID", name)
 				}
 			}
 			if args[0] == "" {
-				return usagef("ID is empty, want an id of an order, or @ and the venue's")
+				return usagef("ID is empty, want a client order ID, or @ followed by the venue's order ID")
 			}
-			return c.order(cmd.Context(), f.clientFlags, withQuery("/api/v1/orders/"+url.PathEscape(args[0]), q))
+			path := withQuery("/api/v1/orders/"+url.PathEscape(args[0]), q)
+			return c.get(cmd.Context(), f.clientFlags, path, response{schema: ordersSchema, view: orderView})
 		},
 	}
-	f.on(cmd)
+	f.register(cmd)
 	cmd.AddCommand(c.ordersResolveCommand())
 	return cmd
 }
 
-// orderLine is what the table shows of one order: the answer itself has more, as JSON.
-type orderLine struct {
+// orderRow holds the fields of an order that the table shows.
+type orderRow struct {
 	ID       string   `json:"id"`
 	Account  string   `json:"account"`
 	Strategy *string  `json:"strategy"`
@@ -138,8 +134,8 @@ type orderLine struct {
 	OpenedAt *string  `json:"opened_at"`
 }
 
-// accountLine is what a table says of an account that is not shown whole.
-type accountLine struct {
+// accountRow reports whether an account's order list is complete, and its reconciliation breaks.
+type accountRow struct {
 	Account string  `json:"account"`
 	Whole   bool    `json:"whole"`
 	Why     *string `json:"why"`
@@ -150,105 +146,34 @@ type accountLine struct {
 	} `json:"differences"`
 }
 
-func (c *cli) orders(ctx context.Context, f clientFlags, q url.Values) error {
-	status, body, err := c.ask(ctx, f, withQuery("/api/v1/orders", q))
-	if err != nil {
-		return err
+// healthy reports whether the account has nothing that the operator needs to see.
+func (a accountRow) healthy() bool { return a.Whole && len(a.Differences) == 0 }
+
+func orderListView(body []byte) (any, bool) {
+	var v struct {
+		Node     string       `json:"node"`
+		At       string       `json:"at"`
+		Unknown  int          `json:"unknown"`
+		Next     *string      `json:"next,omitempty"`
+		Accounts []accountRow `json:"accounts,omitempty"`
+		Orders   []orderRow   `json:"orders"`
 	}
-	var a struct {
-		Schema   string        `json:"schema"`
-		Node     string        `json:"node"`
-		At       string        `json:"at"`
-		Unknown  int           `json:"unknown"`
-		Next     *string       `json:"next"`
-		Accounts []accountLine `json:"accounts"`
-		Orders   []orderLine   `json:"orders"`
-	}
-	if err := json.Unmarshal(body, &a); err != nil || a.Schema != ordersSchema || c.output == "json" {
-		return c.show(status, body, ordersSchema)
-	}
-	w := tabwriter.NewWriter(c.stdout, 0, 4, 2, ' ', 0)
-	_, _ = fmt.Fprintf(w, "node\t%s\nat\t%s\nunknown\t%d\nnext\t%s\n", a.Node, a.At, a.Unknown, dash(a.Next))
-	notWhole(w, a.Accounts)
-	_, _ = fmt.Fprint(w, "\nID\tOPENED\tACCOUNT\tSTRATEGY\tSYMBOL\tSIDE\tQTY\tPRICE\tCUM\tAVG\tHELD\tSTATUS\tREASON\tDOUBTS\n")
-	for _, o := range a.Orders {
-		doubts := "-"
-		if len(o.Doubts) > 0 {
-			doubts = strings.Join(o.Doubts, " ")
-		}
-		_, _ = fmt.Fprintln(w, strings.Join([]string{
-			o.ID, dash(o.OpenedAt), o.Account, dash(o.Strategy), o.Symbol, o.Side, o.Qty, dash(o.Price), o.Cum, dash(o.Avg), o.Held, o.Status,
-			dash(o.Reason), doubts,
-		}, "\t"))
-	}
-	if err := w.Flush(); err != nil {
-		return err
-	}
-	return endOf(status)
+	err := json.Unmarshal(body, &v)
+	v.Accounts = slices.DeleteFunc(v.Accounts, accountRow.healthy)
+	return v, err == nil
 }
 
-func dash(s *string) string {
-	if s == nil {
-		return "-"
-	}
-	return *s
-}
-
-func notWhole(w *tabwriter.Writer, accounts []accountLine) {
-	for _, v := range accounts {
-		if !v.Whole {
-			_, _ = fmt.Fprintf(w, "not whole\t%s: %s\n", v.Account, dash(v.Why))
-		}
-		for _, d := range v.Differences {
-			_, _ = fmt.Fprintf(w, "difference\t%s: %d, %s\n", v.Account, d.Number, d.Text)
-		}
-	}
-}
-
-// order shows one order: its plain figures first, then requests, history and executions as tables.
-func (c *cli) order(ctx context.Context, f clientFlags, path string) error {
-	status, body, err := c.ask(ctx, f, path)
-	if err != nil {
-		return err
-	}
-	var a struct {
-		Schema   string            `json:"schema"`
-		Accounts []accountLine     `json:"accounts"`
+// orderView shows every field of a single order, and any problem with its account.
+func orderView(body []byte) (any, bool) {
+	var v struct {
+		Accounts []accountRow      `json:"accounts"`
 		Orders   []json.RawMessage `json:"orders"`
 	}
-	if err := json.Unmarshal(body, &a); err != nil || a.Schema != ordersSchema || len(a.Orders) != 1 || c.output == "json" {
-		return c.show(status, body, ordersSchema)
+	if json.Unmarshal(body, &v) != nil || len(v.Orders) != 1 {
+		return nil, false
 	}
-	w := tabwriter.NewWriter(c.stdout, 0, 4, 2, ' ', 0)
-	notWhole(w, a.Accounts)
-	if err := w.Flush(); err != nil {
-		return err
+	if accounts := slices.DeleteFunc(v.Accounts, accountRow.healthy); len(accounts) > 0 {
+		return map[string]any{"accounts": accounts, "order": v.Orders[0]}, true
 	}
-	if err := answer(c.stdout, c.output, a.Orders[0]); err != nil {
-		return err
-	}
-	return endOf(status)
-}
-
-// ask is one question to the node.
-func (c *cli) ask(ctx context.Context, f clientFlags, path string) (int, []byte, error) {
-	client, err := f.dial()
-	if err != nil {
-		return 0, nil, err
-	}
-	ctx, cancel := c.bounded(ctx)
-	defer cancel()
-	status, body, err := client.Get(ctx, path)
-	return status, body, endWith(ExitUnreachable, err)
-}
-
-// endOf ends a command that has drawn its table with the code that the status stands for.
-func endOf(status int) error {
-	switch status {
-	case http.StatusOK:
-		return nil
-	case http.StatusMultiStatus:
-		return answered(ExitPartial, "not all of it is known")
-	}
-	return endWith(ExitUnreachable, fmt.Errorf("the answer's status is %d, which says nothing", status))
+	return v.Orders[0], true
 }

@@ -2,20 +2,25 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
+	"math"
+	"slices"
+	"strconv"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"github.com/failshut/failshut/internal/safetext"
 )
 
-// answer prints v as one JSON object, or as a table drawn from that same object, so that the two cannot differ.
-func answer(w io.Writer, format string, v any) error {
+// printResult prints v as one JSON object, or as a table derived from that object.
+func printResult(w io.Writer, format string, v any) error {
 	b, err := json.Marshal(v)
 	if err != nil {
-		return fmt.Errorf("encoding the answer: %w", err)
+		return fmt.Errorf("encode output: %w", err)
 	}
 	if format == "json" {
 		_, err = fmt.Fprintf(w, "%s\n", b)
@@ -23,18 +28,19 @@ func answer(w io.Writer, format string, v any) error {
 	}
 	tree, err := parseOrdered(b)
 	if err != nil {
-		return fmt.Errorf("reading the answer back: %w", err)
+		return fmt.Errorf("format output as a table: %w", err)
 	}
 	return drawTable(w, tree)
 }
 
-// member is one key of an object, in the order in which it was written.
+// member is one field of a JSON object.
 type member struct {
 	key   string
 	value any
 }
 
-// parseOrdered reads JSON keeping the order of keys: objects become []member, lists []any, the rest plain text.
+// parseOrdered parses JSON and preserves key order. Objects become []member, arrays become []any,
+// and all other values become strings.
 func parseOrdered(b []byte) (any, error) {
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.UseNumber()
@@ -53,7 +59,7 @@ func orderedValue(d *json.Decoder) (any, error) {
 		}
 		return orderedList(d)
 	case nil:
-		return "-", nil
+		return absent, nil
 	default:
 		return fmt.Sprint(x), nil
 	}
@@ -89,25 +95,36 @@ func orderedList(d *json.Decoder) (any, error) {
 	return out, err
 }
 
-// drawTable prints the plain keys of an object first, then each list of objects as a table of its own.
+// drawTable prints the fields of an object one per line, followed by a table for each list of
+// objects.
 func drawTable(w io.Writer, v any) error {
+	object, _ := v.([]member)
+	var fields, tables bytes.Buffer
+	drawObject(&fields, &tables, "", object)
 	tw := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
-	object, ok := v.([]member)
-	if !ok {
-		_, _ = fmt.Fprintln(tw, flat(v))
-		return tw.Flush()
-	}
-	for _, m := range object {
-		if !isTable(m.value) {
-			_, _ = fmt.Fprintf(tw, "%s\t%s\n", m.key, flat(m.value))
-		}
-	}
-	for _, m := range object {
-		if isTable(m.value) {
-			drawRows(tw, m.key, m.value.([]any))
-		}
+	if _, err := tw.Write(append(fields.Bytes(), tables.Bytes()...)); err != nil {
+		return err
 	}
 	return tw.Flush()
+}
+
+func drawObject(fields, tables io.Writer, prefix string, object []member) {
+	for _, m := range object {
+		name := prefix + label(m.key)
+		switch nested, ok := m.value.([]member); {
+		case m.key == "schema":
+		case ok && !slices.Contains(mapFields, m.key):
+			drawObject(fields, tables, name+" ", nested)
+		case isTable(m.value):
+			drawRows(tables, name, m.value.([]any))
+		default:
+			text := cell(m)
+			if len(text) > maxListWidth {
+				text = strings.Join(items(m), "\n\t")
+			}
+			_, _ = fmt.Fprintf(fields, "%s\t%s\n", name, text)
+		}
+	}
 }
 
 func isTable(v any) bool {
@@ -119,44 +136,142 @@ func isTable(v any) bool {
 	return rows
 }
 
+// drawRows prints a list of objects as a table, without the columns that are empty in every row.
 func drawRows(w io.Writer, name string, rows []any) {
-	_, _ = fmt.Fprintf(w, "\n%s\n", name)
-	first := rows[0].([]member)
-	heads := make([]string, len(first))
-	for i, m := range first {
-		heads[i] = strings.ToUpper(m.key)
-	}
-	_, _ = fmt.Fprintf(w, "%s\n", strings.Join(heads, "\t"))
-	for _, row := range rows {
-		cells := []string{}
-		if object, ok := row.([]member); ok {
-			for _, m := range object {
-				cells = append(cells, flat(m.value))
+	var keys []string
+	filled := map[string]bool{}
+	cells := make([]map[string]string, len(rows)+1) // the headings come first
+	cells[0] = map[string]string{}
+	for i, row := range rows {
+		object, _ := row.([]member)
+		cells[i+1] = map[string]string{}
+		for _, m := range object {
+			if !slices.Contains(keys, m.key) {
+				keys, cells[0][m.key] = append(keys, m.key), strings.ToUpper(label(m.key))
+			}
+			if text := cell(m); text != absent {
+				cells[i+1][m.key], filled[m.key] = text, true
 			}
 		}
-		_, _ = fmt.Fprintf(w, "%s\n", strings.Join(cells, "\t"))
+	}
+	_, _ = fmt.Fprintf(w, "\n%s\n", name)
+	for _, row := range cells {
+		var line []string
+		for _, key := range keys {
+			if filled[key] {
+				line = append(line, cmp.Or(row[key], absent))
+			}
+		}
+		_, _ = fmt.Fprintln(w, strings.Join(line, "\t"))
 	}
 }
 
-// flat writes a value on one line.
-func flat(v any) string {
-	switch x := v.(type) {
-	case []member:
-		parts := make([]string, len(x))
-		for i, m := range x {
-			parts[i] = flat(m.key) + "=" + flat(m.value)
-		}
-		return strings.Join(parts, " ")
-	case []any:
-		parts := make([]string, len(x))
-		for i, item := range x {
-			parts[i] = flat(item)
-		}
-		if len(parts) == 0 {
-			return "-"
-		}
-		return strings.Join(parts, ", ")
-	default:
-		return safetext.Line(fmt.Sprint(v))
+// cell formats the value of a field on one line.
+func cell(m member) string {
+	separator := ", "
+	if isTable(m.value) {
+		separator = "; "
 	}
+	return cmp.Or(strings.Join(items(m), separator), absent)
+}
+
+// items formats each element of a list or object, or a single scalar value.
+func items(m member) (out []string) {
+	switch v := m.value.(type) {
+	case []member:
+		for _, field := range v {
+			if slices.Contains(mapFields, m.key) {
+				out = append(out, safetext.Line(field.key)+"="+cell(member{value: field.value}))
+			} else {
+				out = append(out, label(field.key)+"="+cell(field))
+			}
+		}
+	case []any:
+		for _, item := range v {
+			out = append(out, cell(member{value: item}))
+		}
+	case string:
+		out = []string{safetext.Line(formatValue(m.key, v))}
+	}
+	return out
+}
+
+const (
+	absent       = "-" // shown for null and empty values
+	maxListWidth = 100 // a longer list is printed one item per line
+)
+
+// mapFields are the JSON objects whose keys are data, such as symbols. Those keys are not reworded.
+var mapFields = []string{"by_type", "dropped", "faults", "modules", "positions", "refused", "schemas", "state_changes", "states"}
+
+// labels holds the headings of the JSON fields whose names do not explain themselves.
+var labels = map[string]string{
+	"at": "time", "avg": "avg price", "brief": "summary", "charges": "usage", "cum": "filled",
+	"doubts": "in doubt after", "free_bytes": "free space", "frozen": "shutting down", "held": "max fillable",
+	"held_after": "max fillable after", "held_before": "max fillable before", "judged": "checked",
+	"last_end": "last exit", "latches": "active trips", "left_ms": "time left",
+	"permission": "lease", "rss_bytes": "peak memory", "seed_hash": "initial limits hash",
+	"seed_hash_differs": "initial limits differ", "shut_at": "closed at", "unknown": "unknown orders",
+	"unstopped": "failed to stop", "use": "type", "whole": "complete", "why": "reasons", "zombies": "failed to stop",
+}
+
+// label returns the heading for a JSON field. It drops a unit suffix because the value shows the unit.
+func label(key string) string {
+	name := strings.TrimSuffix(strings.TrimSuffix(key, "_ms"), "_ns")
+	return cmp.Or(labels[key], safetext.Line(strings.ReplaceAll(name, "_", " ")))
+}
+
+// formatValue makes times, durations, sizes, PnL and averages readable, going by the last word of
+// the field name. It returns all other values unchanged, so prices and quantities stay exact.
+func formatValue(key, text string) string {
+	n, err := strconv.ParseFloat(text, 64)
+	switch word := key[strings.LastIndex(key, "_")+1:]; {
+	case word == "at", word == "since", word == "time", strings.HasPrefix(key, "virtual_"):
+		return formatTime(text)
+	case err != nil:
+	case word == "ms":
+		return formatDuration(time.Duration(n * 1e6))
+	case word == "ns":
+		return formatDuration(time.Duration(n))
+	case word == "bytes" && n >= 1<<30:
+		return round(n/(1<<30)) + " GiB"
+	case word == "bytes":
+		return round(n/(1<<20)) + " MiB"
+	case word == "op", key == "cost", key == "realised", key == "unrealised", key == "total":
+		return round(n)
+	}
+	return text
+}
+
+// formatTime formats an RFC 3339 time or a nanosecond timestamp to the millisecond.
+func formatTime(text string) string {
+	t, err := time.Parse(time.RFC3339Nano, text)
+	if ns, notNumber := strconv.ParseInt(text, 10, 64); notNumber == nil {
+		t, err = time.Unix(0, ns), nil
+	}
+	switch {
+	case err != nil:
+		return text
+	case t.UTC().Year() == 1970: // ITCH files count from midnight and have no date
+		return t.UTC().Format("15:04:05.000")
+	}
+	return t.UTC().Format("2006-01-02 15:04:05.000 UTC")
+}
+
+// formatDuration rounds d to three significant digits, but never to more than a second.
+func formatDuration(d time.Duration) string {
+	step := time.Nanosecond
+	for step < time.Second && d.Abs() >= 1000*step {
+		step *= 10
+	}
+	return d.Round(step).String()
+}
+
+// round keeps two decimal places, or two significant digits of a small number, so that an amount
+// in a currency such as BTC is not shown as zero.
+func round(n float64) string {
+	if n == 0 {
+		return "0"
+	}
+	return strconv.FormatFloat(n, 'f', max(2, 1-int(math.Floor(math.Log10(math.Abs(n))))), 64)
 }

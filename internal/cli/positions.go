@@ -11,18 +11,18 @@ func (c *cli) positionsCommand() *cobra.Command {
 	var account, symbol, strategy string
 	cmd := &cobra.Command{
 		Use:     "positions [flags]",
-		Short:   "What strategies hold and have gained, per account; exit 7 when a figure is not known",
+		Short:   "Show positions and PnL by account and strategy",
 		Example: "  failshut positions --addr unix:./data/n1/admin.sock\n  failshut positions --strategy cross1",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			q := wordsOf(map[string]string{"account": account, "symbol": symbol, "strategy": strategy})
-			return c.get(cmd.Context(), f, withQuery("/api/v1/positions", q), "failshut.positions/1", nil)
+			q := queryOf(map[string]string{"account": account, "symbol": symbol, "strategy": strategy})
+			return c.get(cmd.Context(), f, withQuery("/api/v1/positions", q), response{schema: "failshut.positions/1"})
 		},
 	}
-	f.on(cmd)
-	cmd.Flags().StringVar(&account, "account", "", "of this account alone")
-	cmd.Flags().StringVar(&symbol, "symbol", "", "in this instrument alone")
-	cmd.Flags().StringVar(&strategy, "strategy", "", "of this strategy or trader alone")
+	f.register(cmd)
+	cmd.Flags().StringVar(&account, "account", "", "show only this account")
+	cmd.Flags().StringVar(&symbol, "symbol", "", "show only this symbol")
+	cmd.Flags().StringVar(&strategy, "strategy", "", "show only this strategy or trader")
 	cmd.AddCommand(c.positionsAdjustCommand())
 	return cmd
 }
@@ -33,8 +33,6 @@ func (c *cli) positionsAdjustCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "adjust --account A --symbol S --id ID --reason TEXT",
 		Short: "Record opening holdings, a manual trade or a split",
-		Long: "Record a position change that did not come from this node's orders. No order is sent.\n" +
-			"Give --price and either --qty or --split. Repeating the command with the same --id changes nothing.",
 		Example: "  failshut positions adjust --account A1 --symbol ACME --qty -5 --price 99.50 --id T5512 --reason 'sold by phone'\n" +
 			"  failshut positions adjust --account A1 --symbol ACME --split 2:1 --price 100 --id CA-77 --reason 'two-for-one split'",
 		Args: cobra.NoArgs,
@@ -46,7 +44,7 @@ func (c *cli) positionsAdjustCommand() *cobra.Command {
 			return c.post(cmd.Context(), f, "/api/v1/positions/adjustments", "failshut.positions.adjust/1", r)
 		},
 	}
-	f.on(cmd)
+	f.register(cmd)
 	flags := cmd.Flags()
 	flags.StringVar(&r.ID, "id", "", "your reference, such as a ticket number; each id is applied once (required)")
 	flags.StringVar(&r.Account, "account", "", "account to adjust (required)")

@@ -14,22 +14,23 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// signals are what a process is told from outside, from before it starts: none is lost, and none ends it in another way.
+// signals buffers the stop and trip signals. Commands subscribe before startup, so that an early
+// signal is neither lost nor fatal.
 type signals struct{ end, trip chan os.Signal }
 
-func takeSignals() signals {
+func notifySignals() signals {
 	s := signals{end: make(chan os.Signal, 4), trip: make(chan os.Signal, 1)}
 	signal.Notify(s.end, os.Interrupt, syscall.SIGTERM)
 	signal.Notify(s.trip, syscall.SIGUSR1)
 	return s
 }
 
-func (s signals) leave() {
+func (s signals) stop() {
 	signal.Stop(s.end)
 	signal.Stop(s.trip)
 }
 
-// process is what signals speak to.
+// process is a long-running server that signals control.
 type process interface {
 	Trip()
 	Ended() <-chan supervision.Result
@@ -37,10 +38,10 @@ type process interface {
 	Skip()
 }
 
-// untilEnded waits for the first reason to stop, and then for the tree; SIGUSR1 trips meanwhile, and the process stays up.
-// The first signal ends ctx, as the end of its time does; the next skips what is left of the phases, and one more ends the
-// process at once. Signals are those since the process began, so that three within a moment are three.
-func untilEnded(ctx context.Context, d process, signals signals) (supervision.Result, error) {
+// awaitShutdown waits until d exits, and starts a graceful shutdown when ctx is done. Until then,
+// SIGUSR1 trips the kill switch. The first SIGINT or SIGTERM cancels ctx, the second skips the
+// remaining shutdown phases, and the third makes awaitShutdown return at once.
+func awaitShutdown(ctx context.Context, d process, signals signals) (supervision.Result, error) {
 	for waiting := true; waiting; {
 		select {
 		case result := <-d.Ended():
@@ -54,7 +55,7 @@ func untilEnded(ctx context.Context, d process, signals signals) (supervision.Re
 	d.Shutdown()
 	asked := 0
 	if errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
-		asked = 1 // the end of the time stands for the first signal
+		asked = 1 // the deadline counts as the first signal
 	}
 	for {
 		select {
@@ -66,34 +67,62 @@ func untilEnded(ctx context.Context, d process, signals signals) (supervision.Re
 		case 2:
 			d.Skip()
 		case 3:
-			return supervision.Result{}, endWith(ExitInterrupted, errors.New("interrupted"))
+			return supervision.Result{}, withExit(ExitInterrupted, errors.New("interrupted"))
 		}
 	}
 }
 
-// unfinished says in what a tree's end was no orderly one.
-func unfinished(r supervision.Result, unheard []string) string {
-	why := []string{fmt.Sprintf("the tree ended with %s", r.Reason)}
+// describeShutdown explains why a shutdown was not clean.
+func describeShutdown(r supervision.Result, unreconciled []string) string {
+	why := []string{fmt.Sprintf("unclean shutdown (exit reason: %s)", r.Reason)}
 	for _, p := range r.Phases {
 		if !p.OK {
 			why = append(why, fmt.Sprintf("phase %s: %s", p.Name, p.Reason))
 		}
 	}
 	if len(r.Unstopped) > 0 {
-		why = append(why, fmt.Sprintf("unstopped %v", r.Unstopped))
+		why = append(why, fmt.Sprintf("actors that failed to stop: %v", r.Unstopped))
 	}
-	for _, u := range unheard {
-		why = append(why, "unheard "+u)
+	for _, u := range unreconciled {
+		why = append(why, "not reconciled with the venue: "+u)
 	}
 	return strings.Join(why, "; ")
 }
 
-// bootFailed gives the code of a start that failed.
-func bootFailed(err error) error {
+// startupError attaches the exit status for a failed startup.
+func startupError(err error) error {
 	var locked *journal.LockedError
 	switch {
 	case errors.Is(err, datadir.ErrLocked), errors.Is(err, datadir.ErrUsed), errors.As(err, &locked):
-		return endWith(ExitPrecondition, err)
+		return withExit(ExitPrecondition, err)
 	}
-	return endWith(ExitFailure, err)
+	return withExit(ExitFailure, err)
+}
+
+// ignoreReloadSignals ignores SIGHUP and SIGUSR2. Operators often send them to reload a server, and
+// they must not terminate this one.
+func ignoreReloadSignals() (restore func()) {
+	signal.Ignore(syscall.SIGHUP, syscall.SIGUSR2)
+	return func() { signal.Reset(syscall.SIGHUP, syscall.SIGUSR2) }
+}
+
+// serve waits until p stops, then calls finish and prints the summary that it returns.
+func serve[T any](
+	ctx context.Context, c *cli, p process, signals signals, finish func(context.Context, supervision.Result) (T, error),
+) error {
+	result, err := awaitShutdown(ctx, p, signals)
+	if err != nil {
+		return err
+	}
+	summary, err := finish(context.WithoutCancel(ctx), result)
+	if err != nil {
+		return withExit(ExitTripped, err)
+	}
+	if err := printResult(c.stdout, c.output, summary); err != nil {
+		return err
+	}
+	if result.Code != supervision.CodeOrderly {
+		return exitAfterOutput(result.Code, describeShutdown(result, nil))
+	}
+	return nil
 }

@@ -1,81 +1,111 @@
 package cli
 
 import (
+	"flag"
 	"fmt"
-	"io"
 	"os"
-	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"text/template"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
-var flagName = regexp.MustCompile(`--[a-z][a-z-]*`)
+var update = flag.Bool("update", false, "rewrite docs/reference/cli.md")
 
-// TestCommandsAreDocumented holds docs/cli.md against the command tree: each command that does something has a heading
-// of its own, and each of its flags stands in the section under it.
-func TestCommandsAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../docs/cli.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	sections := sectionsOf(string(page))
-	c := &cli{stdout: io.Discard, stderr: io.Discard}
-	root := c.root()
-	for _, cmd := range all(root) {
-		name := cmd.CommandPath()
-		switch {
-		case cmd == root:
-			name = "For every command"
-		case cmd.HasSubCommands() && cmd.Use == cmd.Name(): // it has no answer of its own
-			continue
-		}
-		section, ok := sections[name]
-		if !ok {
-			t.Errorf("docs/cli.md has no heading %q", name)
-			continue
-		}
-		delete(sections, name)
-		for _, flag := range flagName.FindAllString(cmd.LocalFlags().FlagUsages(), -1) {
-			if !strings.Contains(section, "`"+flag+"`") {
-				t.Errorf("docs/cli.md: the section %q does not name %s", name, flag)
-			}
+var exitMeanings = map[int]string{
+	ExitFailure:      "General failure, such as unreadable input, a port in use or an overloaded node",
+	ExitUsage:        "Invalid command, flag or argument, including an unknown account, order or actor",
+	ExitConfig:       "Invalid config file",
+	ExitUnreachable:  "No valid response from the node in time, or a failed TLS handshake",
+	ExitForbidden:    "Missing or invalid token, or missing role",
+	ExitPrecondition: "Gate not open, approval pending, stale revision, or data directory in use",
+	ExitPartial:      "Incomplete result, unconfirmed trip or failed shutdown phase",
+	ExitVerification: "A recording, log replay, consistency check or benchmark threshold failed",
+	ExitTripped:      "A supervisor exceeded its restart limit",
+	ExitInterrupted:  "Interrupted by a signal",
+}
+
+func TestReferenceIsCurrent(t *testing.T) {
+	const path = "../../docs/reference/cli.md"
+	want := renderReference(t)
+	if *update {
+		if err := os.WriteFile(path, []byte(want), 0o600); err != nil {
+			t.Fatal(err)
 		}
 	}
-	for name := range sections {
-		if strings.HasPrefix(name, root.Name()+" ") {
-			t.Errorf("docs/cli.md describes %q, which is no command", name)
+	if got, err := os.ReadFile(path); err != nil || string(got) != want {
+		t.Errorf("%s is out of date; run make docs (read error: %v)", path, err)
+	}
+	for status := range codeNames {
+		if exitMeanings[status] == "" {
+			t.Errorf("exit status %d is not explained", status)
+		}
+	}
+	for name, version := range schemas {
+		if schema := fmt.Sprintf("%s/%d", name, version); !strings.Contains(want, schema) {
+			t.Errorf("schema %s is not documented", schema)
 		}
 	}
 }
 
-// sectionsOf gives the text under each heading, up to the next one.
-func sectionsOf(page string) map[string]string {
-	out := map[string]string{}
-	name := ""
-	for line := range strings.Lines(page) {
-		if strings.HasPrefix(line, "#") {
-			name = strings.TrimSpace(strings.TrimLeft(line, "#"))
-			continue
+func TestHelpSectionsMatchCommands(t *testing.T) {
+	headings := map[string]bool{}
+	for _, cmd := range allCommands(new(cli).root()) {
+		heading := "# " + cmd.CommandPath() + "\n"
+		headings[heading] = true
+		isGroup := cmd.HasSubCommands() && cmd.Use == cmd.Name()
+		if !isGroup && !strings.Contains(helpText, heading) {
+			t.Errorf("help.txt has no section %q", heading)
 		}
-		out[name] += line
 	}
-	return out
+	for line := range strings.Lines(helpText) {
+		if strings.HasPrefix(line, "# ") && !headings[line] {
+			t.Errorf("help.txt section %q matches no command", line)
+		}
+	}
 }
 
-// TestContractsAreDocumented wants every exit code with its word, and every schema with its number, in docs/cli.md.
-func TestContractsAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../docs/cli.md")
-	if err != nil {
+func renderReference(t *testing.T) string {
+	t.Helper()
+	t.Setenv("TMPDIR", "$TMPDIR") // keeps the default of --dir independent of the machine
+	root, client := new(cli).root(), &cobra.Command{}
+	new(clientFlags).register(client)
+	page := template.Must(template.New("reference.tmpl").Funcs(template.FuncMap{
+		"anchor":    func(cmd *cobra.Command) string { return strings.ReplaceAll(cmd.CommandPath(), " ", "-") },
+		"flagTable": flagTable,
+		"ownFlags": func(cmd *cobra.Command) *pflag.FlagSet {
+			own := pflag.NewFlagSet("", pflag.ContinueOnError)
+			cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+				if shared := client.Flag(f.Name); shared == nil || shared.Usage != f.Usage {
+					own.AddFlag(f)
+				}
+			})
+			return own
+		},
+	}).ParseFiles("testdata/reference.tmpl"))
+	var out strings.Builder
+	if err := page.Execute(&out, map[string]any{
+		"Root": root, "Commands": allCommands(root)[1:], "Connection": client.Flags(), "Codes": codeNames, "Meanings": exitMeanings,
+	}); err != nil {
 		t.Fatal(err)
 	}
-	for code, word := range codeNames {
-		if row := fmt.Sprintf("| %d | `%s` |", code, word); !strings.Contains(string(page), row) {
-			t.Errorf("docs/cli.md has no row that begins %q", row)
-		}
+	return out.String()
+}
+
+func flagTable(flags *pflag.FlagSet) string {
+	if !flags.HasFlags() {
+		return ""
 	}
-	for name, number := range schemas {
-		if schema := fmt.Sprintf("%s/%d", name, number); !strings.Contains(string(page), schema) {
-			t.Errorf("docs/cli.md does not name the schema %s", schema)
+	table := []byte("| Flag | Description |\n|---|---|\n")
+	flags.VisitAll(func(f *pflag.Flag) {
+		kind, usage := pflag.UnquoteUsage(f)
+		if !slices.Contains([]string{"", "0", "0s", "false", "[]"}, f.DefValue) {
+			usage += " (default: `" + f.DefValue + "`)"
 		}
-	}
+		table = fmt.Appendf(table, "| `--%s` | %s |\n", strings.TrimSpace(f.Name+" "+kind), usage)
+	})
+	return string(table)
 }

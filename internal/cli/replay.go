@@ -32,27 +32,27 @@ func (c *cli) replayCommand() *cobra.Command {
 	var f replayFlags
 	cmd := &cobra.Command{
 		Use:     "replay --format F --strategy S FILE...",
-		Short:   "A recording through the same tree as a live node: paper fills, virtual time",
+		Short:   "Backtest strategies on recorded market data",
 		Example: "  failshut replay --format iex-deep10 --strategy cross day.pcap.gz --output json",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {
 			return c.replay(cmd.Context(), f, files)
 		},
 	}
-	f.on(cmd)
-	cmd.Flags().StringVar(&f.strategy, "strategy", "", "strategy of this binary")
-	cmd.Flags().StringVar(&f.params, "params", "", "its parameters, as params of a node file: '{fast: 5, slow: 20}'")
-	cmd.Flags().Uint64Var(&f.seed, "seed", 0, "order in which actors take turns: 0 by arrival, else drawn")
-	cmd.Flags().StringVar(&f.config, "config", "", "node file whose orders, instruments, risk, strategies and supervision count; venues are paper")
+	f.register(cmd)
+	cmd.Flags().StringVar(&f.strategy, "strategy", "", "name of the strategy to run")
+	cmd.Flags().StringVar(&f.params, "params", "", "strategy parameters as YAML, such as '{fast: 5, slow: 20}'")
+	cmd.Flags().Uint64Var(&f.seed, "seed", 0, "random seed for actor scheduling; 0 uses arrival order")
+	cmd.Flags().StringVar(&f.config, "config", "", "node config file with the strategies and limits to use, instead of --strategy")
 	cmd.Flags().StringVar(&f.from, "from", "", "start trading at this UTC date, RFC 3339 time or Unix nanosecond")
 	cmd.Flags().StringVar(&f.until, "until", "", "stop before this UTC date, RFC 3339 time or Unix nanosecond")
-	cmd.Flags().StringVar(&f.ledger, "ledger", "", "file for the paper venue's ledger")
-	cmd.Flags().StringVar(&f.events, "events", "", "file for the event log")
+	cmd.Flags().StringVar(&f.ledger, "ledger", "", "write the paper venue's orders and fills to this file as JSON lines")
+	cmd.Flags().StringVar(&f.events, "events", "", "write the event log to this file")
 	return cmd
 }
 
-// known checks a strategy named by a flag.
-func (c *cli) known(name string) error {
+// checkStrategy returns a usage error unless this binary contains the named strategy.
+func (c *cli) checkStrategy(name string) error {
 	names := c.defs.Names()
 	if !slices.Contains(names, name) {
 		slices.Sort(names)
@@ -64,15 +64,15 @@ func (c *cli) known(name string) error {
 func (c *cli) replay(ctx context.Context, f replayFlags, files []string) error {
 	format, err := f.recordingFormat()
 	if err != nil {
-		return endWith(ExitUsage, err)
+		return withExit(ExitUsage, err)
 	}
 	cfg := backtest.ReplayConfig{
 		Format: format, Files: files, Snapshots: f.snapshots, Strategy: f.strategy, Seed: f.seed, Defs: c.defs, Log: c.log(),
 	}
-	if err := c.window(&cfg, f); err != nil {
+	if err := c.configureReplay(&cfg, f); err != nil {
 		return err
 	}
-	if err := readTwice(cfg); err != nil {
+	if err := requireRereadable(cfg); err != nil {
 		return err
 	}
 	var made outputs
@@ -86,78 +86,80 @@ func (c *cli) replay(ctx context.Context, f replayFlags, files []string) error {
 	result, err := backtest.Replay(ctx, cfg)
 	err = errors.Join(err, made.close())
 	if errors.Is(err, backtest.ErrNoSymbols) {
-		return endWith(ExitConfig, err)
+		return withExit(ExitConfig, err)
 	}
 	if err != nil {
-		return readingFailed(err)
+		return recordingError(err)
 	}
-	if err := answer(c.stdout, c.output, result); err != nil {
+	if err := printResult(c.stdout, c.output, result); err != nil {
 		return err
 	}
-	c.unknown(result.Report)
+	c.warnRecording(result.Report)
 	if result.Report.NeverLive() {
-		c.say("no book was ever live: nothing in this recording can be traded on")
+		c.progressf(neverLiveWarning)
 	}
-	return replayVerdict(result)
+	return replayError(result)
 }
 
-// replayVerdict fails a replay whose recording did not verify or whose strategy stayed down.
-func replayVerdict(result backtest.ReplaySummary) error {
-	if err := verdictOf(result.Report); err != nil {
+// replayError returns an error if the recording failed verification or a strategy exceeded its
+// restart limit.
+func replayError(result backtest.ReplaySummary) error {
+	if err := verificationError(result.Report); err != nil {
 		return err
 	}
 	for _, f := range result.Failures {
 		if f.GaveUp {
-			return answered(ExitTripped, fmt.Sprintf("gave up on strategy %s after %d failures; the first, at %s: %s",
+			return exitAfterOutput(ExitTripped, fmt.Sprintf("gave up on strategy %s after %d failures; the first, at %s: %s",
 				f.Strategy, f.Count, f.FirstTime, f.FirstError))
 		}
 	}
 	return nil
 }
 
-// readTwice wants files that can be: a recording is judged before it is run, and of a pipe nothing would be left by then.
-func readTwice(cfg backtest.ReplayConfig) error {
-	if err := regular(append(slices.Clone(cfg.Files), cfg.Snapshots...)...); err != nil {
-		return endWith(ExitFailure, fmt.Errorf("a recording is read twice: %w", err))
+// requireRereadable rejects pipes, because a recording is read once to verify it and again to
+// replay it.
+func requireRereadable(cfg backtest.ReplayConfig) error {
+	if err := requireRegular(append(slices.Clone(cfg.Files), cfg.Snapshots...)...); err != nil {
+		return withExit(ExitFailure, fmt.Errorf("open recording for replay: %w", err))
 	}
 	return nil
 }
 
-// window takes what a replay is bounded by and whom it runs: one strategy by name, or those of a file.
-func (c *cli) window(cfg *backtest.ReplayConfig, f replayFlags) (err error) {
-	if cfg.From, err = instantOf("--from", f.from); err != nil {
+// configureReplay sets the time window in cfg, and the strategies from --strategy or --config.
+func (c *cli) configureReplay(cfg *backtest.ReplayConfig, f replayFlags) (err error) {
+	if cfg.From, err = parseTimeFlag("--from", f.from); err != nil {
 		return err
 	}
-	if cfg.Until, err = instantOf("--until", f.until); err != nil {
+	if cfg.Until, err = parseTimeFlag("--until", f.until); err != nil {
 		return err
 	}
 	if cfg.From > 0 && cfg.Until > 0 && cfg.From >= cfg.Until {
-		return usagef("--from is %s and --until %s, want from before until", f.from, f.until)
+		return usagef("--from %s must be before --until %s", f.from, f.until)
 	}
 	if f.config == "" {
-		return c.givenBy(cfg, f)
+		return c.strategyFromFlags(cfg, f)
 	}
 	if f.params != "" {
-		return usagef("--params is %q beside --config, want one of them: the file has its strategies' parameters", f.params)
+		return usagef("--params cannot be combined with --config: set the parameters in the config file")
 	}
 	if f.strategy != "" {
-		return usagef("--strategy is %q beside --config, want one of them: the file names its strategies", f.strategy)
+		return usagef("--strategy cannot be combined with --config: the config file selects the strategies")
 	}
 	file, err := readConfig(f.config, c.defs)
 	if err != nil {
 		return err
 	}
 	if file.Kind != config.KindNode && len(file.Mistakes) == 0 {
-		return endWith(ExitConfig, fmt.Errorf("%s is a %s file, want a node file", f.config, file.Kind))
+		return withExit(ExitConfig, fmt.Errorf("%s is a %s file, want a node file", f.config, file.Kind))
 	}
-	c.warnAbout(file)
+	c.printWarnings(file)
 	cfg.Config = file
-	return endWith(ExitConfig, file.Err())
+	return withExit(ExitConfig, file.Err())
 }
 
-// givenBy takes a strategy and its parameters from flags.
-func (c *cli) givenBy(cfg *backtest.ReplayConfig, f replayFlags) error {
-	if err := c.known(f.strategy); err != nil {
+// strategyFromFlags validates --strategy and --params, and stores the parameters in cfg.
+func (c *cli) strategyFromFlags(cfg *backtest.ReplayConfig, f replayFlags) error {
+	if err := c.checkStrategy(f.strategy); err != nil {
 		return err
 	}
 	if err := config.ReadParams(f.params, c.defs.Params(f.strategy)); err != nil {
@@ -170,8 +172,8 @@ func (c *cli) givenBy(cfg *backtest.ReplayConfig, f replayFlags) error {
 	return nil
 }
 
-// instantOf reads a time of a recording.
-func instantOf(flag, text string) (market.Timestamp, error) {
+// parseTimeFlag parses a UTC date, an RFC 3339 time or Unix nanoseconds. Empty text gives zero.
+func parseTimeFlag(flag, text string) (market.Timestamp, error) {
 	if text == "" {
 		return 0, nil
 	}
@@ -189,17 +191,17 @@ func instantOf(flag, text string) (market.Timestamp, error) {
 	return t, nil
 }
 
-// outputs are the files that a command writes beside its answer.
+// outputs tracks the files that a command creates, so that they can be closed together.
 type outputs struct{ files []*os.File }
 
-// create makes a file, or gives a nil Writer for no name.
+// create creates a file. It returns a nil Writer if name is empty.
 func (o *outputs) create(name string) (io.Writer, error) {
 	if name == "" {
 		return nil, nil
 	}
 	f, err := os.Create(name)
 	if err != nil {
-		return nil, endWith(ExitFailure, fmt.Errorf("creating an output: %w", err))
+		return nil, withExit(ExitFailure, fmt.Errorf("create output file: %w", err))
 	}
 	o.files = append(o.files, f)
 	return f, nil

@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"errors"
-
 	"github.com/spf13/cobra"
 
 	"github.com/failshut/failshut/internal/control"
@@ -14,25 +12,23 @@ func (c *cli) sessionCommand() *cobra.Command {
 		r control.SessionResetRequest
 	)
 	reset := &cobra.Command{
-		Use:   "reset --account A --reason TEXT",
-		Short: "Reset the sequence numbers of an account's FIX session",
-		Long: "Log out, log on again with both sequence numbers at 1 (141=Y), and reconcile orders and positions.\n" +
-			"The venue cannot resend earlier messages afterwards. The command returns before the logon; check `failshut status`.",
+		Use:     "reset --account A --reason TEXT",
+		Short:   "Reset the sequence numbers of an account's FIX session",
 		Example: "  failshut session reset --account A1 --reason 'broker restarted its gateway'",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if r.Account == "" {
 				return usagef("--account is missing")
 			}
-			if f.reason == "" {
-				return endWith(ExitPrecondition, errors.New("--reason is missing: a sequence reset is audited"))
+			if err := f.requireReason(); err != nil {
+				return err
 			}
 			r.Reason, r.By = f.reason, f.by
 			return c.post(cmd.Context(), f, "/api/v1/sessions/reset", control.SessionResetSchema, r)
 		},
 	}
-	f.on(reset)
-	reset.Flags().StringVar(&r.Account, "account", "", "the account (required)")
+	f.register(reset)
+	reset.Flags().StringVar(&r.Account, "account", "", "account whose session to reset; this node must own it (required)")
 	reset.Flags().BoolVar(&r.DropCopy, "drop-copy", false, "reset the drop copy session instead of order entry")
 	parent := &cobra.Command{Use: "session", Short: "Manage FIX sessions", Args: cobra.NoArgs, RunE: help}
 	parent.AddCommand(reset)

@@ -8,13 +8,13 @@ func (c *cli) statusCommand() *cobra.Command {
 	var f clientFlags
 	cmd := &cobra.Command{
 		Use:     "status",
-		Short:   "What a node is, owns and is held up by",
+		Short:   "Show node status, owned accounts and anything blocking trading",
 		Example: "  failshut status --addr unix:./data/n1/admin.sock",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return c.get(cmd.Context(), f, "/api/v1/status", "failshut.status/1", nil)
+			return c.get(cmd.Context(), f, "/api/v1/status", response{schema: "failshut.status/1"})
 		},
 	}
-	f.on(cmd)
+	f.register(cmd)
 	return cmd
 }

@@ -4,11 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -21,7 +18,7 @@ func (c *cli) treeCommand() *cobra.Command {
 	var unhealthy bool
 	parent := &cobra.Command{
 		Use:     "tree [PATH]",
-		Short:   "The actors of a node, as their supervisors have them",
+		Short:   "Show the supervision tree and the health of each actor",
 		Example: "  failshut tree strategies --unhealthy --addr unix:./data/n1/admin.sock",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -38,12 +35,12 @@ func (c *cli) treeCommand() *cobra.Command {
 			if unhealthy {
 				q.Set("unhealthy", "true")
 			}
-			return c.tree(cmd.Context(), f, q)
+			return c.get(cmd.Context(), f, withQuery("/api/v1/tree", q), response{schema: "failshut.tree/1", view: treeView})
 		},
 	}
-	f.on(parent)
-	parent.Flags().IntVar(&depth, "depth", 0, "levels below PATH; 0: all")
-	parent.Flags().BoolVar(&unhealthy, "unhealthy", false, "only what does not run, is not ready, was restarted within its supervisor's period, or left somebody behind")
+	f.register(parent)
+	parent.Flags().IntVar(&depth, "depth", 0, "number of levels to show below PATH (default: all)")
+	parent.Flags().BoolVar(&unhealthy, "unhealthy", false, "show only actors that are down, not ready, recently restarted or failed to stop")
 	parent.AddCommand(c.treeDumpCommand(), c.treeReplayCommand())
 	return parent
 }
@@ -52,7 +49,7 @@ func (c *cli) treeDumpCommand() *cobra.Command {
 	var f clientFlags
 	cmd := &cobra.Command{
 		Use:     "dump NAME",
-		Short:   "The last messages of one actor, also of one that hangs",
+		Short:   "Show the most recent messages of an actor, even if it is stuck",
 		Example: "  failshut tree dump venues/A1/orders --addr unix:./data/n1/admin.sock",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -62,28 +59,27 @@ func (c *cli) treeDumpCommand() *cobra.Command {
 			return c.dump(cmd.Context(), f, args[0])
 		},
 	}
-	f.on(cmd)
+	f.register(cmd)
 	return cmd
 }
 
-// dump asks under a key of its own, as the API wants it, and changes nothing: without an answer there is nothing to repeat.
+// dump fetches an actor's recent messages. The route is a POST but changes nothing, so unlike post
+// it gives no retry advice on failure.
 func (c *cli) dump(ctx context.Context, f clientFlags, path string) error {
 	client, err := f.dial()
 	if err != nil {
 		return err
 	}
-	ctx, cancel := c.bounded(ctx)
+	ctx, cancel := c.withTimeout(ctx)
 	defer cancel()
 	status, body, err := client.Post(ctx, "/api/v1/tree/dump", control.NewKey(), control.DumpRequest{Path: path})
 	if err != nil {
-		return endWith(ExitUnreachable, f.unanswered(err))
+		return withExit(ExitUnreachable, f.withAddrHint(err))
 	}
-	return c.show(status, body, "failshut.tree.dump/1")
+	return c.show(status, body, response{schema: "failshut.tree.dump/1"})
 }
 
-const treeSchema = "failshut.tree/1"
-
-// treeRow is what the table shows of one node of the tree: the answer itself has more, as JSON.
+// treeRow holds the fields of a supervised child that the table shows.
 type treeRow struct {
 	Path      string `json:"path"`
 	Epoch     uint64 `json:"epoch"`
@@ -106,65 +102,32 @@ type treeRow struct {
 	Zombies []struct {
 		Epoch uint64 `json:"epoch"`
 	} `json:"zombies"`
+
+	// treeView derives these columns from Intensity and Mailbox.
+	Recent string `json:"recent_restarts"`
+	Queued *int   `json:"queued"`
 }
 
-// tree asks for the tree and shows it: whole as JSON, and as a table what one looks for first.
-func (c *cli) tree(ctx context.Context, f clientFlags, q url.Values) error {
-	client, err := f.dial()
-	if err != nil {
-		return err
-	}
-	ctx, cancel := c.bounded(ctx)
-	defer cancel()
-	path := "/api/v1/tree"
-	if len(q) > 0 {
-		path += "?" + q.Encode()
-	}
-	status, body, err := client.Get(ctx, path)
-	if err != nil {
-		return endWith(ExitUnreachable, f.unanswered(err))
-	}
-	var a struct {
-		Schema string    `json:"schema"`
+func treeView(body []byte) (any, bool) {
+	var v struct {
 		Node   string    `json:"node"`
 		At     string    `json:"at"`
 		Frozen bool      `json:"frozen"`
 		Nodes  []treeRow `json:"nodes"`
 	}
-	if err := json.Unmarshal(body, &a); err != nil || a.Schema != treeSchema || status != http.StatusOK || c.output == "json" {
-		return c.show(status, body, treeSchema)
-	}
-	w := tabwriter.NewWriter(c.stdout, 0, 4, 2, ' ', 0)
-	_, _ = fmt.Fprintf(w, "node\t%s\nat\t%s\nfrozen\t%t\n\nPATH\tEPOCH\tSTATUS\tREADY\tRESTARTS\tWINDOW\tQUEUED\tLAST END\tLEFT BEHIND\n", a.Node, a.At, a.Frozen)
-	for _, n := range a.Nodes {
-		_, _ = fmt.Fprintln(w, strings.Join(n.cells(), "\t"))
-	}
-	return w.Flush()
-}
-
-func (n *treeRow) cells() []string {
-	window, queued, end := "-", "-", "-"
-	if n.Intensity != nil {
-		window = fmt.Sprintf("%d/%d", n.Intensity.Used, n.Intensity.Allowed)
-	}
-	if n.Mailbox != nil {
-		sum := 0
-		for _, l := range n.Mailbox.Lanes {
-			sum += l.Queued
+	err := json.Unmarshal(body, &v)
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if n.Intensity != nil {
+			n.Recent = fmt.Sprintf("%d of %d", n.Intensity.Used, n.Intensity.Allowed)
 		}
-		queued = fmt.Sprint(sum)
+		if n.Mailbox != nil {
+			n.Queued = new(int)
+			for _, lane := range n.Mailbox.Lanes {
+				*n.Queued += lane.Queued
+			}
+		}
+		n.Intensity, n.Mailbox = nil, nil // tables omit empty columns
 	}
-	if n.LastEnd != nil {
-		end = n.LastEnd.Reason + " " + n.LastEnd.At
-	}
-	left := make([]string, len(n.Zombies))
-	for i, z := range n.Zombies {
-		left[i] = fmt.Sprintf("#%d", z.Epoch)
-	}
-	if len(left) == 0 {
-		left = []string{"-"}
-	}
-	return []string{
-		n.Path, fmt.Sprint(n.Epoch), n.Status, fmt.Sprint(n.Ready), fmt.Sprint(n.Restarts), window, queued, end, strings.Join(left, " "),
-	}
+	return v, err == nil
 }

@@ -18,7 +18,7 @@ import (
 func (c *cli) treeReplayCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "replay FILE...",
-		Short:   "Decide again what the tree of a node has decided, and name the first difference",
+		Short:   "Verify the supervisor decisions recorded in a node's journal",
 		Example: "  failshut tree replay ./data/n1/supervision",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, files []string) error {
@@ -27,8 +27,8 @@ func (c *cli) treeReplayCommand() *cobra.Command {
 	}
 }
 
-// treeReplayAnswer is what came of all journals that were named.
-type treeReplayAnswer struct {
+// treeReplayOutput sums the results of all replayed journals.
+type treeReplayOutput struct {
 	Schema  string          `json:"schema"`
 	Records uint64          `json:"records"`
 	Judged  uint64          `json:"judged"`
@@ -45,38 +45,38 @@ type treeDifference struct {
 }
 
 func (c *cli) treeReplay(files []string) error {
-	a := treeReplayAnswer{Schema: "failshut.tree.replay/1"}
+	a := treeReplayOutput{Schema: "failshut.tree.replay/1"}
 	journals, err := decisionJournals(files)
 	if err != nil {
-		return endWith(ExitFailure, err)
+		return withExit(ExitFailure, err)
 	}
 	for _, j := range journals {
 		r, err := supervision.ReplayJournal(journal.Read(j, j.dir, 0))
 		if r.Records == 0 {
-			err = cmp.Or(err, r.Damage, errors.New("found no decision, want the journal of a tree's decisions"))
+			err = cmp.Or(err, r.Damage, errors.New("no decisions found, want a node's supervision journal"))
 		}
 		if err != nil {
-			return endWith(ExitFailure, fmt.Errorf("%s: %w", j.dir, err))
+			return withExit(ExitFailure, fmt.Errorf("%s: %w", j.dir, err))
 		}
 		a.add(r)
 	}
-	if err := answer(c.stdout, c.output, a); err != nil {
+	if err := printResult(c.stdout, c.output, a); err != nil {
 		return err
 	}
 	switch {
 	case a.First != nil:
-		return answered(ExitVerification, fmt.Sprintf("decision %d is decided otherwise", a.First.Seq))
+		return exitAfterOutput(ExitVerification, fmt.Sprintf("the replay of decision %d differs from the journal", a.First.Seq))
 	case a.Dropped > 0:
-		return answered(ExitPartial, fmt.Sprintf("%d decisions are missing", a.Dropped))
+		return exitAfterOutput(ExitPartial, fmt.Sprintf("%d decisions are missing from the journal", a.Dropped))
 	case a.Damage != nil:
-		return answered(ExitPartial, *a.Damage)
+		return exitAfterOutput(ExitPartial, *a.Damage)
 	case a.Judged == 0:
-		return answered(ExitPartial, "no decision stands behind a whole state, so none could be judged")
+		return exitAfterOutput(ExitPartial, "no decision could be verified: none follows a state snapshot in the journal")
 	}
 	return nil
 }
 
-func (a *treeReplayAnswer) add(r supervision.Replay) {
+func (a *treeReplayOutput) add(r supervision.Replay) {
 	a.Records, a.Judged, a.Dropped = a.Records+r.Records, a.Judged+r.Judged, a.Dropped+r.Dropped
 	if d := r.First; d != nil && a.First == nil {
 		a.First = &treeDifference{d.Seq, d.Input, d.Want, d.Got}
@@ -87,7 +87,7 @@ func (a *treeReplayAnswer) add(r supervision.Replay) {
 	}
 }
 
-// decisionJournal is a directory of segments, or some of those in it.
+// decisionJournal is a file system that lists only the selected segments of a journal directory.
 type decisionJournal struct {
 	journal.FS
 
@@ -95,12 +95,12 @@ type decisionJournal struct {
 	names []string
 }
 
-// List gives the segments that are to be read.
+// List returns the selected segment names.
 func (j decisionJournal) List(string) ([]string, error) { return j.names, nil }
 
 var segmentName = regexp.MustCompile(`^\d{20}\.seg$`)
 
-// decisionJournals sorts what was named: each directory is a journal, and files of one directory are one.
+// decisionJournals groups the given directories and segment files into one journal per directory.
 func decisionJournals(files []string) (out []decisionJournal, err error) {
 	for _, name := range files {
 		info, err := os.Stat(name)
@@ -114,7 +114,7 @@ func decisionJournals(files []string) (out []decisionJournal, err error) {
 				return nil, err
 			}
 		} else if !segmentName.MatchString(names[0]) {
-			return nil, fmt.Errorf("%s is named as no segment, want a name of 20 digits and .seg, or a directory of such files", name)
+			return nil, fmt.Errorf("%s is not a journal segment, want a file name of 20 digits plus .seg, or a directory of such files", name)
 		}
 		at := slices.IndexFunc(out, func(j decisionJournal) bool { return j.dir == dir })
 		if at < 0 {
@@ -126,7 +126,7 @@ func decisionJournals(files []string) (out []decisionJournal, err error) {
 		slices.Sort(out[i].names)
 		out[i].names = slices.Compact(out[i].names)
 		for _, name := range out[i].names {
-			if err := regular(filepath.Join(out[i].dir, name)); err != nil {
+			if err := requireRegular(filepath.Join(out[i].dir, name)); err != nil {
 				return nil, err
 			}
 		}
@@ -145,7 +145,7 @@ func segmentsIn(dir string) (names []string, err error) {
 		}
 	}
 	if len(names) == 0 {
-		return nil, fmt.Errorf("%s has %d files and no segment, want files of 20 digits and .seg", dir, len(files))
+		return nil, fmt.Errorf("%s contains %d files but no segment of a journal (a name of 20 digits plus .seg)", dir, len(files))
 	}
 	return names, nil
 }

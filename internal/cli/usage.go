@@ -1,6 +1,7 @@
 package cli
 
 import (
+	_ "embed" // for helpText
 	"errors"
 	"fmt"
 	"strconv"
@@ -13,9 +14,9 @@ import (
 	"github.com/failshut/failshut/internal/config"
 )
 
-// wordsAreUsage makes a wrong number of arguments, or an unknown command, a mistake of usage that says what was found and
-// what is wanted.
-func wordsAreUsage(cmd *cobra.Command) {
+// wrapArgErrors makes cmd report an unknown subcommand or a wrong number of arguments as a usage
+// error that shows the correct form.
+func wrapArgErrors(cmd *cobra.Command) {
 	check := cmd.Args
 	if check == nil {
 		check = cobra.ArbitraryArgs
@@ -27,15 +28,15 @@ func wordsAreUsage(cmd *cobra.Command) {
 		if check(cmd, args) == nil {
 			return nil
 		}
-		if names := below(cmd); len(names) > 0 && !takesWords(cmd) {
+		if names := subcommandNames(cmd); len(names) > 0 && !takesArgs(cmd) {
 			return usagef("unknown command %q for %q, want one of %s", args[0], cmd.CommandPath(), strings.Join(names, ", "))
 		}
-		return usagef("found %s, want %s", counted(args), strings.TrimSuffix(cmd.UseLine(), " [flags]"))
+		return usagef("got %s; usage: %s", describeArgs(args), strings.TrimSuffix(cmd.UseLine(), " [flags]"))
 	}
 }
 
-// below names the commands of a command that help shows.
-func below(cmd *cobra.Command) (names []string) {
+// subcommandNames returns the names of the visible subcommands of cmd.
+func subcommandNames(cmd *cobra.Command) (names []string) {
 	for _, sub := range cmd.Commands() {
 		if sub.IsAvailableCommand() {
 			names = append(names, sub.Name())
@@ -44,37 +45,37 @@ func below(cmd *cobra.Command) (names []string) {
 	return names
 }
 
-// takesWords reports whether a command has arguments of its own, such as the PATH of tree.
-func takesWords(cmd *cobra.Command) bool { return strings.Contains(cmd.Use, " ") }
+// takesArgs reports whether the usage line of cmd has anything after the command name.
+func takesArgs(cmd *cobra.Command) bool { return strings.Contains(cmd.Use, " ") }
 
-func counted(args []string) string {
+func describeArgs(args []string) string {
 	switch len(args) {
 	case 0:
-		return "no argument"
+		return "no arguments"
 	case 1:
 		return fmt.Sprintf("the argument %q", args[0])
 	}
 	return fmt.Sprintf("%d arguments %q", len(args), args)
 }
 
-// badFlag says which flag holds what, and what it may hold, in the words of all other mistakes.
-func badFlag(err error) error {
+// flagError rewrites a pflag parsing error to name the flag, its value and the accepted values.
+func flagError(err error) error {
 	bad, ok := errors.AsType[*pflag.InvalidValueError](err)
 	if !ok {
 		return err
 	}
 	why := bad.Unwrap().Error()
 	if _, number := errors.AsType[*strconv.NumError](err); number {
-		why = "want " + wantOf(bad.GetFlag().Value.Type())
+		why = "want " + describeFlagType(bad.GetFlag().Value.Type())
 	}
 	return fmt.Errorf("--%s is %q, %s", bad.GetFlag().Name, bad.GetValue(), why)
 }
 
-// wantOf is what a flag of one of pflag's own types may hold.
-func wantOf(kind string) string {
+// describeFlagType describes the values that a built-in pflag type accepts.
+func describeFlagType(kind string) string {
 	switch {
 	case strings.HasPrefix(kind, "uint"):
-		return "a whole number from 0 on"
+		return "a non-negative whole number"
 	case strings.HasPrefix(kind, "int"):
 		return "a whole number"
 	case strings.HasPrefix(kind, "float"):
@@ -85,33 +86,45 @@ func wantOf(kind string) string {
 	return "a " + kind
 }
 
-// span is a flag that holds a duration between two bounds: what is outside of them is a mistake of usage, and never a wait
-// that has ended before it began.
-type span struct {
-	of          *time.Duration
+// boundedDuration is a duration flag that rejects values outside an inclusive range.
+type boundedDuration struct {
+	value       *time.Duration
 	least, most time.Duration
 }
 
-func spanVar(flags *pflag.FlagSet, of *time.Duration, name string, standard time.Duration, least, most time.Duration, usage string) {
-	*of = standard
-	flags.Var(&span{of, least, most}, name, usage)
+func durationVar(flags *pflag.FlagSet, value *time.Duration, name string, initial time.Duration, least, most time.Duration, usage string) {
+	*value = initial
+	flags.Var(&boundedDuration{value, least, most}, name, usage)
 }
 
-func (s *span) String() string {
-	if s.of == nil { // pflag asks the zero value for its text
+func (s *boundedDuration) String() string {
+	if s.value == nil { // pflag may call String on the zero value
 		return "0s"
 	}
-	return s.of.String()
+	return s.value.String()
 }
 
-func (s *span) Set(text string) error {
+func (s *boundedDuration) Set(text string) error {
 	d, err := config.ParseDuration(text)
 	if err != nil || d < s.least || d > s.most {
 		return fmt.Errorf("want a duration from %v to %v, such as 10s", s.least, s.most)
 	}
-	*s.of = d
+	*s.value = d
 	return nil
 }
 
-// Type is the word for the flag's value in the help.
-func (s *span) Type() string { return "duration" }
+// Type returns the value's placeholder in help text.
+func (s *boundedDuration) Type() string { return "duration" }
+
+// helpText holds the long help of all commands, each under a line "# failshut COMMAND". It is also
+// rendered as Markdown in docs/reference/cli.md; run "make docs" after changing it.
+//
+//go:embed help.txt
+var helpText string
+
+// longHelp returns the summary of cmd followed by its section of helpText, if there is one.
+func longHelp(cmd *cobra.Command) string {
+	_, rest, _ := strings.Cut(helpText, "# "+cmd.CommandPath()+"\n")
+	section, _, _ := strings.Cut(rest, "\n# ")
+	return strings.TrimSpace(cmd.Short + ".\n\n" + section)
+}

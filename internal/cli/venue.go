@@ -4,16 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/signal"
 	"path/filepath"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/internal/simserver"
-	"github.com/failshut/failshut/supervision"
 	"github.com/failshut/failshut/venues/sim"
 )
 
@@ -26,85 +23,68 @@ type venueFlags struct {
 func (c *cli) venueCommand() *cobra.Command {
 	var f venueFlags
 	cmd := &cobra.Command{
-		Use:   "venue --config FILE",
-		Short: "The embedded exchange as a process of its own, until it is stopped",
-		Long: "The embedded exchange as a process of its own: orders over FIX 4.4, market data as ITCH over MoldUDP64, faults as its file says, and every\n" +
-			"truth in a ledger. One that was killed goes on where it was; an orderly stop ends the day.",
+		Use:     "venue --config FILE",
+		Short:   "Run the simulated exchange as a separate process",
 		Example: "  failshut venue --config venue.yaml",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			file, err := c.exchangeOf(f, cmd.Flags().Changed("seed"))
+			file, err := c.exchangeConfig(f, cmd.Flags().Changed("seed"))
 			if err != nil {
 				return err
 			}
 			return c.runVenue(cmd.Context(), f, file)
 		},
 	}
-	cmd.Flags().StringVar(&f.file, "config", "", "venue file")
-	cmd.Flags().StringVar(&f.ledger, "ledger", "", "file of the ledger (ledger.file of the file without it)")
-	cmd.Flags().BoolVar(&f.sync, "ledger-sync", false, "force the ledger to the disk before each message leaves")
-	cmd.Flags().StringVar(&f.faults, "faults", "", "file whose faults stand in place of those of the venue file")
-	cmd.Flags().Uint64Var(&f.seed, "seed", 0, "of flow and faults (venue.seed of the file without it)")
+	cmd.Flags().StringVar(&f.file, "config", "", "venue config file (required)")
+	cmd.Flags().StringVar(&f.ledger, "ledger", "", "file that records all orders and trades (default: ledger.file in the config file)")
+	cmd.Flags().BoolVar(&f.sync, "ledger-sync", false, "sync the ledger to disk before sending each message")
+	cmd.Flags().StringVar(&f.faults, "faults", "", "YAML file whose faults key replaces the one in the config file")
+	cmd.Flags().Uint64Var(&f.seed, "seed", 0, "random seed for order flow and faults (default: venue.seed in the config file)")
 	return cmd
 }
 
-// exchangeOf is the exchange of the file, with what the flags say in its place.
-func (c *cli) exchangeOf(f venueFlags, seeded bool) (*config.Exchange, error) {
-	file, err := c.fileOf("config", f.file, config.KindVenue)
+// exchangeConfig loads the venue config file and applies the flag overrides.
+func (c *cli) exchangeConfig(f venueFlags, seeded bool) (*config.Exchange, error) {
+	file, err := c.loadConfig("config", f.file, config.KindVenue)
 	if err != nil {
 		return nil, err
 	}
 	x := file.Exchange
 	x.Ledger.Sync = x.Ledger.Sync || f.sync
 	if seeded {
-		x.Venue.Seed = int64(f.seed) //nolint:gosec // it comes back as the same bits
+		x.Venue.Seed = int64(f.seed) //nolint:gosec // only the bit pattern matters
 	}
 	if f.faults == "" {
 		return x, nil
 	}
-	src, err := readSmall(f.faults, config.MaxBytes)
+	src, err := readLimited(f.faults, config.MaxBytes)
 	if err != nil {
-		return nil, endWith(ExitFailure, fmt.Errorf("reading the faults: %w", err))
+		return nil, withExit(ExitFailure, fmt.Errorf("read faults file: %w", err))
 	}
 	var mistakes config.Mistakes
 	if x.Faults, mistakes = config.ReadFaults(src, x); len(mistakes) > 0 {
-		return nil, endWith(ExitConfig, errors.New(mistakes.Text(f.faults)))
+		return nil, withExit(ExitConfig, errors.New(mistakes.Text(f.faults)))
 	}
 	return x, nil
 }
 
 func (c *cli) runVenue(ctx context.Context, f venueFlags, file *config.Exchange) error {
-	signals := takeSignals()
-	defer signals.leave()
-	signal.Ignore(syscall.SIGHUP, syscall.SIGUSR2) // nothing is read again, and an exchange must not die of being asked for it
-	defer signal.Reset(syscall.SIGHUP, syscall.SIGUSR2)
+	signals := notifySignals()
+	defer signals.stop()
+	defer ignoreReloadSignals()()
 	v, err := simserver.OpenVenue(ctx, simserver.VenueConfig{
-		File: file, Dir: filepath.Dir(f.file), Ledger: f.ledger, Log: c.logAs(file.Venue.Log), Said: c.say,
+		File: file, Dir: filepath.Dir(f.file), Ledger: f.ledger, Log: c.logAs(file.Venue.Log), Said: c.progressf,
 	})
 	switch {
 	case err != nil && stoppedBy(ctx, err):
-		c.say("stopped while it started: %v", err)
+		c.progressf("interrupted during startup: %v", err)
 		return nil
 	case errors.Is(err, nodeplan.ErrKind):
-		return endWith(ExitConfig, err)
+		return withExit(ExitConfig, err)
 	case errors.Is(err, simserver.ErrDay), errors.Is(err, sim.ErrInputs), errors.Is(err, sim.ErrLedger):
-		return endWith(ExitPrecondition, fmt.Errorf("%w; an empty venue.data and another ledger begin a new day", err))
+		return withExit(ExitPrecondition, fmt.Errorf("%w; to start a new trading day, use an empty venue.data directory and a new ledger file", err))
 	case err != nil:
-		return bootFailed(err)
+		return startupError(err)
 	}
-	result, err := untilEnded(ctx, v, signals)
-	if err != nil {
-		return err
-	}
-	ended, err := v.Close(context.WithoutCancel(ctx), result)
-	if err != nil {
-		return endWith(ExitTripped, err)
-	}
-	if err := answer(c.stdout, c.output, ended); err != nil {
-		return err
-	}
-	if result.Code != supervision.CodeOrderly {
-		return answered(result.Code, unfinished(result, nil))
-	}
-	return nil
+	return serve(ctx, c, v, signals, v.Close)
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// schemas are the versions of every answer this binary prints. A change of a name or field there changes the number.
+// schemas holds the JSON schema versions that the version command reports. Renaming or changing a
+// field requires a new version.
 var schemas = map[string]int{
 	"failshut.error": 1, "failshut.version": 1, "failshut.config.check": 1, "failshut.feed.verify": 1,
 	"failshut.demo": 1, "failshut.run": 1, "failshut.cluster.init": 1, "failshut.cluster.recover": 1, "failshut.replay": 1, "failshut.bench": 1, "failshut.status": 1, "failshut.trip": 1,
@@ -17,7 +18,7 @@ var schemas = map[string]int{
 	"failshut.positions.adjust": 1, "failshut.session.reset": 1,
 }
 
-type versionAnswer struct {
+type versionOutput struct {
 	Schema         string            `json:"schema"`
 	Version        string            `json:"version"`
 	Commit         *string           `json:"commit"`
@@ -33,17 +34,17 @@ type versionAnswer struct {
 func (c *cli) versionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "version",
-		Short:   "What this binary is made of",
+		Short:   "Show version and build information",
 		Example: "  failshut version\n  failshut version --output json",
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			return answer(c.stdout, c.output, versionOf(debug.ReadBuildInfo()))
+			return printResult(c.stdout, c.output, versionOf(debug.ReadBuildInfo()))
 		},
 	}
 }
 
-func versionOf(info *debug.BuildInfo, ok bool) versionAnswer {
-	a := versionAnswer{
+func versionOf(info *debug.BuildInfo, ok bool) versionOutput {
+	a := versionOutput{
 		Schema: "failshut.version/1", Version: "(devel)", Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH,
 		Schemas: schemas, CommandVersion: commandVersion, Modules: map[string]string{},
 	}
@@ -67,5 +68,5 @@ func versionOf(info *debug.BuildInfo, ok bool) versionAnswer {
 	return a
 }
 
-// commandVersion is the newest version of the replicated machine's commands that this binary applies.
+// commandVersion is the newest version of Raft log commands that this binary can apply.
 const commandVersion = 1

@@ -81,7 +81,7 @@ func TestANodeIsOperatedOverTLS(t *testing.T) {
 			t.Errorf("%s: want exit %d and %q, got %v", name, c.code, c.said, r)
 		}
 	}
-	if r := asks(control.Files{CA: foreign.File}, trip...); strings.Contains(r.stderr, "what became of it") {
+	if r := asks(control.Files{CA: foreign.File}, trip...); strings.Contains(r.stderr, "may or may not have been applied") {
 		t.Errorf("nothing was asked, and the command does not know what became of it: %v", r)
 	}
 

@@ -64,11 +64,11 @@ func TestMistakesOfUsageEndWith2(t *testing.T) {
 		{"unknown command below another", []string{"feed", "nonsense"}, 2, "nonsense"},
 		{"unknown command of bench", []string{"bench", "nonsense"}, 2, "nonsense"},
 		{"unknown command of config", []string{"config", "nonsense"}, 2, `unknown command "nonsense" for "failshut config", want one of check`},
-		{"no argument", []string{"tree", "dump"}, 2, "found no argument, want failshut tree dump NAME"},
-		{"two arguments", []string{"tree", "a", "b"}, 2, `found 2 arguments ["a" "b"], want failshut tree [PATH]`},
-		{"an argument where there is none", []string{"status", "x"}, 2, `found the argument "x", want failshut status`},
+		{"no argument", []string{"tree", "dump"}, 2, "got no arguments; usage: failshut tree dump NAME"},
+		{"two arguments", []string{"tree", "a", "b"}, 2, `got 2 arguments ["a" "b"]; usage: failshut tree [PATH]`},
+		{"an argument where there is none", []string{"status", "x"}, 2, `got the argument "x"; usage: failshut status`},
 		{"a number that is none", []string{"tree", "--depth", "x"}, 2, `--depth is "x", want a whole number`},
-		{"a number below 0", []string{"demo", "--seed", "-1"}, 2, `--seed is "-1", want a whole number from 0 on`},
+		{"a number below 0", []string{"demo", "--seed", "-1"}, 2, `--seed is "-1", want a non-negative whole number`},
 		{"a truth that is none", []string{"tree", "--unhealthy=maybe"}, 2, `--unhealthy is "maybe", want true or false`},
 		{"a duration that is none", []string{"demo", "--for", "x"}, 2, `--for is "x", want a duration`},
 		{"a rate below 0", []string{"bench", "mailbox", "--mode", "steady", "--rate", "-5"}, 2, "rate = -5, want 0 or more"},
@@ -97,7 +97,7 @@ func TestMistakesOfUsageEndWith2(t *testing.T) {
 		{"replay with a parameter that is none", []string{"replay", "--format", "iex-deep10", "--strategy", "cross", "--params", "{fsat: 2}", file}, 2, `did you mean "fast"?`},
 		{"replay with a value that is none", []string{"replay", "--format", "iex-deep10", "--strategy", "cross", "--params", "{fast: 2", file}, 2, "--params"},
 		{"replay with parameters that are no mapping", []string{"replay", "--format", "iex-deep10", "--strategy", "cross", "--params", "fast", file}, 2, "--params:1:1: found fast, want a mapping such as {key: value}"},
-		{"replay with parameters beside a file", []string{"replay", "--format", "iex-deep10", "--config", file, "--params", "{fast: 2}", file}, 2, "one of them"},
+		{"replay with parameters beside a file", []string{"replay", "--format", "iex-deep10", "--config", file, "--params", "{fast: 2}", file}, 2, "--params cannot be combined with --config"},
 		{"replay of an unknown format", []string{"replay", "--format", "nope", "--strategy", "cross", file}, 2, "nope"},
 		{"bench of an unknown mode", []string{"bench", "mailbox", "--mode", "fast"}, 2, "throughput"},
 		{"bench of an unknown mailbox figure", []string{"bench", "mailbox", "--threshold", "speed<=1"}, 2, "speed"},
@@ -209,7 +209,7 @@ func TestARecordingOfAnotherVenueIsSaidToBeOne(t *testing.T) {
 	file := write(t, "recording", "{\"op\":\"mcm\",\"pt\":1}\n")
 	for _, args := range [][]string{{"feed", "verify"}, {"replay", "--strategy", "cross"}} {
 		r := run(append(args, "--format", "binance-spot", file, "--output", "json")...)
-		if !strings.Contains(r.stderr, "none of the 1 messages is known") {
+		if !strings.Contains(r.stderr, "none of the 1 messages has a known type") {
 			t.Errorf("%v: want a warning, got %v", args, r)
 		}
 	}
@@ -218,7 +218,7 @@ func TestARecordingOfAnotherVenueIsSaidToBeOne(t *testing.T) {
 func TestAWindowOfNothingIsAMistake(t *testing.T) {
 	file := recordings.Open(t, deepFile)
 	for _, e := range []ends{
-		{"inside out", []string{"--from", "2017-04-25T15:00:00Z", "--until", "2017-04-25T14:00:00Z"}, 2, "before until"},
+		{"inside out", []string{"--from", "2017-04-25T15:00:00Z", "--until", "2017-04-25T14:00:00Z"}, 2, "must be before --until"},
 		{"before the recording", []string{"--until", "2000-01-01T00:00:00Z"}, 2, "the recording is from 2017-04-25T"},
 		{"after the recording", []string{"--from", "2027-01-01T00:00:00Z"}, 2, "the recording is from 2017-04-25T"},
 	} {

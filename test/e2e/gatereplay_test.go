@@ -76,7 +76,7 @@ func TestGateReplaySaysWhatAFileIsNot(t *testing.T) {
 		{"no such file", []string{"gate", "replay", filepath.Join(t.TempDir(), "none")}, 1, "none"},
 		{"the journal of a tree", []string{"gate", "replay", decided(t)}, 1, `group "supervision", want "decisions"`},
 		{"no code", []string{"gate", "replay", "--code", "", "x"}, 2, "--code is empty"},
-		{"nothing named", []string{"gate", "replay"}, 2, "found no argument, want failshut gate replay FILE..."},
+		{"nothing named", []string{"gate", "replay"}, 2, "got no arguments; usage: failshut gate replay FILE..."},
 	} {
 		t.Run(e.name, e.check)
 	}

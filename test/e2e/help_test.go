@@ -135,8 +135,10 @@ func TestTheTableIsDrawnFromTheJSON(t *testing.T) {
 			t.Fatal(err)
 		}
 		table := run(args...).stdout
+		delete(v, "schema") // only JSON output has a schema
+		headings := strings.NewReplacer("seed_hash", "initial limits hash", "_", " ")
 		for key, value := range v {
-			if !strings.Contains(table, key) {
+			if !strings.Contains(table, headings.Replace(key)) {
 				t.Errorf("%v: the table has no %s", args, key)
 			}
 			for _, text := range scalars(value) {

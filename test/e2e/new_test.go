@@ -59,7 +59,7 @@ func TestANewStrategyIsWrittenOverNothing(t *testing.T) {
 		{"a name with a space", []string{"new", "strategy", "my own"}, 2, `NAME is "my own"`},
 		{"a path", []string{"new", "strategy", "../my"}, 2, "want 1 to 40"},
 		{"no name", []string{"new", "strategy"}, 2, ""},
-		{"a checkout that is none", []string{"new", "strategy", "other", "--replace", dir}, 2, "want the folder of a checkout"},
+		{"a checkout that is none", []string{"new", "strategy", "other", "--replace", dir}, 2, "want the root directory of a checkout"},
 	} {
 		t.Run(e.name, e.check)
 	}

@@ -35,9 +35,10 @@ func TestOrdersAndPositionsEndWithWhatTheirAnswerIs(t *testing.T) {
 		says   []string
 	}{
 		"a list":                   {[]string{"orders"}, 200, list, 0, []string{"X1", "UNKNOWN", "crash", "5.5", "unknown"}},
-		"half a list":              {[]string{"orders"}, 207, part, 7, []string{"not whole", "the journal is torn", "X1"}},
-		"one order":                {[]string{"orders", "X1"}, 200, list, 0, []string{"X1", "UNKNOWN", "doubts"}},
+		"half a list":              {[]string{"orders"}, 207, part, 7, []string{"COMPLETE", "false", "the journal is torn", "X1"}},
+		"one order":                {[]string{"orders", "X1"}, 200, list, 0, []string{"X1", "UNKNOWN", "in doubt after"}},
 		"half of one":              {[]string{"orders", "X1"}, 207, part, 7, []string{"the journal is torn", "X1"}},
+		"control characters":       {[]string{"orders"}, 200, strings.Replace(list, `"reason":null`, `"reason":"a\u001bb"`, 1), 0, []string{"a b"}},
 		"a list of tomorrow":       {[]string{"orders"}, 200, strings.Replace(list, "/1", "/2", 1), 4, nil},
 		"half a JSON":              {[]string{"orders"}, 200, list[:50], 4, nil},
 		"a status of no meaning":   {[]string{"orders"}, 302, list, 4, nil},

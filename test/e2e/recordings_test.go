@@ -134,7 +134,7 @@ func blank(v any) bool {
 
 func TestTheSecondDayAloneIsSaidToBeUntradable(t *testing.T) {
 	r := run("feed", "verify", "--format", "binance-spot", recordings.Open(t, nextEthFile))
-	if r.code != 0 || !strings.Contains(r.stdout, "no book was ever live") {
+	if r.code != 0 || !strings.Contains(r.stdout, "no order book was ever live") {
 		t.Fatalf("want exit 0 and a plain word, got %v", r)
 	}
 }
