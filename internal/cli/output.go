@@ -267,11 +267,11 @@ func formatDuration(d time.Duration) string {
 	return d.Round(step).String()
 }
 
-// round keeps two decimal places, or two significant digits of a small number, so that an amount
+// round keeps two decimal places, or two significant digits below 0.01, so that an amount
 // in a currency such as BTC is not shown as zero.
 func round(n float64) string {
-	if n == 0 {
-		return "0"
+	if n == 0 || math.Abs(n) >= 0.01 {
+		return strconv.FormatFloat(n, 'f', 2, 64)
 	}
-	return strconv.FormatFloat(n, 'f', max(2, 1-int(math.Floor(math.Log10(math.Abs(n))))), 64)
+	return strconv.FormatFloat(n, 'f', 1-int(math.Floor(math.Log10(math.Abs(n)))), 64)
 }
