@@ -16,26 +16,26 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// ErrConfig is a configuration that no acceptor can have.
-var ErrConfig = errors.New("venue fix: configuration")
+// ErrConfig reports an invalid acceptor configuration.
+var ErrConfig = errors.New("venue fix: invalid configuration")
 
-// Client is a session that may log on.
+// Client describes a FIX session that is allowed to log on.
 type Client struct {
-	ID       sim.SessionID // its CompID
-	Takeover bool          // a logon ends the one before it, from wherever that came
+	ID       sim.SessionID // the client's CompID
+	Takeover bool          // a new logon replaces the current connection instead of being rejected
 
 	Username, Password string // required in the Logon (553, 554) unless empty
 }
 
-// Config is an acceptor.
+// Config configures an Acceptor.
 type Config struct {
-	Listen  string // HOST:PORT; port 0 is a free one
+	Listen  string // HOST:PORT; port 0 picks a free port
 	Sender  string // the venue's CompID
 	Clients []Client
-	Keep    int    // messages of a session that can be sent again
-	Dir     string // where sessions are kept; empty: they end with the process
-	Day     uint64 // of the exchange: another one numbers its replies anew
-	Path    string // a data dictionary of FIX 4.4, by which messages are judged; empty: they are read as they come
+	Keep    int    // number of messages kept per session for resending
+	Dir     string // directory for session files; if empty, sessions are not persisted
+	Day     uint64 // identifies the exchange run; reply numbers restart when it changes
+	Path    string // FIX 4.4 data dictionary for validating messages; optional
 
 	MinHeartbeat, MaxHeartbeat time.Duration // allowed HeartBtInt; a maximum of 0 allows any
 	LogonTimeout               time.Duration // from connect to Logon; 0 means 10s
@@ -44,11 +44,11 @@ type Config struct {
 
 	Port  sim.Port
 	Now   func() time.Time // the wall clock
-	Bound func(net.Addr)   // told where it listens; may be nil
-	Log   *slog.Logger     // what the engine does, on Debug
+	Bound func(net.Addr)   // called with the listening address; may be nil
+	Log   *slog.Logger     // FIX engine events are logged at debug level
 }
 
-// Validate lists every mistake, as ErrConfig.
+// Validate returns all configuration errors, each wrapping ErrConfig.
 func (c Config) Validate() error {
 	var errs []error
 	want := func(ok bool, format string, args ...any) {
@@ -59,52 +59,55 @@ func (c Config) Validate() error {
 	_, _, err := net.SplitHostPort(c.Listen)
 	want(err == nil, "listen = %q, want HOST:PORT", c.Listen)
 	want(c.Sender != "", "sender is empty, want the venue's CompID")
-	want(len(c.Clients) > 0, "no client, want one at least")
+	want(len(c.Clients) > 0, "no clients, want at least one")
 	seen := map[sim.SessionID]bool{}
 	for _, k := range c.Clients {
-		want(k.ID != "" && !seen[k.ID], "client %q, want a name, once", k.ID)
+		want(k.ID != "" && !seen[k.ID], "client %q, want a unique, non-empty ID", k.ID)
 		seen[k.ID] = true
 	}
 	want(c.Keep > 0, "keep = %d, want more than 0", c.Keep)
-	want(c.Port != nil && c.Now != nil && c.Log != nil, "port, clock or log is missing, want all")
+	want(c.Port != nil && c.Now != nil && c.Log != nil, "the fields Port, Now and Log are required")
 	return errors.Join(errs...)
 }
 
-// waiting bounds the replies that wait for a client's connection. One that does not read so many is cut off, and asks for them when it is back.
-const waiting = 8192
+// maxQueuedReplies limits the replies queued for one client. A client that falls further behind is
+// disconnected, and requests a resend after its next logon.
+const maxQueuedReplies = 8192
 
-// logoutWithin bounds what clients may take to say goodbye when the acceptor ends.
-const logoutWithin = 3 * time.Second
+// logoutTimeout limits how long clients may take to log out when the acceptor stops.
+const logoutTimeout = 3 * time.Second
 
-// takeoverWithin bounds the wait for a connection that a takeover has cut.
-const takeoverWithin = time.Second
+// takeoverTimeout limits the wait for the FIX engine to release a replaced connection.
+const takeoverTimeout = time.Second
 
-// Acceptor is the FIX side of an exchange. What it keeps of its sessions outlives a Run that ended.
+// Acceptor serves FIX sessions for a simulated exchange. Session state survives from one call of
+// Run to the next.
 type Acceptor struct {
 	cfg     Config
 	clients map[sim.SessionID]*client
-	take    func(*quickfix.Message, quickfix.SessionID) quickfix.MessageRejectError // what a client asks for
-	extra   map[string]string                                                       // settings of the engine that only tests have
-	over    atomic.Pointer[chan struct{}]                                           // closed at the end of a Run
-	listen  string                                                                  // a port that was free to choose is kept over Runs, for whoever was told it
+	handle  func(*quickfix.Message, quickfix.SessionID) quickfix.MessageRejectError // handles requests
+	extra   map[string]string                                                       // extra FIX engine settings; set only by tests
+	over    atomic.Pointer[chan struct{}]                                           // closed when Run returns
+	listen  string                                                                  // bound address, reused by later calls of Run
 
 	tap func(raw []byte) // receives every message in both directions; set only by tests
 }
 
-// NewAcceptor makes an acceptor that does not listen yet. The error is ErrConfig or ErrSessionFile.
+// NewAcceptor returns an acceptor; call Run to start listening. An error wraps ErrConfig or
+// ErrSessionFile.
 func NewAcceptor(cfg Config) (*Acceptor, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
 	a := &Acceptor{cfg: cfg, clients: map[sim.SessionID]*client{}, listen: cfg.Listen}
-	a.take = a.request
+	a.handle = a.request
 	for _, k := range cfg.Clients {
 		c := &client{
-			Client: k, cfg: &a.cfg, store: newStore(cfg.Keep, cfg.Now()), replies: make(chan addressed, waiting),
+			Client: k, cfg: &a.cfg, store: newStore(cfg.Keep, cfg.Now()), replies: make(chan queuedReply, maxQueuedReplies),
 			id: quickfix.SessionID{BeginString: quickfix.BeginStringFIX44, SenderCompID: cfg.Sender, TargetCompID: string(k.ID)},
 		}
 		if cfg.Dir != "" {
-			if err := c.store.keepIn(cfg.Dir, string(k.ID), cfg.Day); err != nil {
+			if err := c.store.openFile(cfg.Dir, string(k.ID), cfg.Day); err != nil {
 				return nil, errors.Join(err, a.Close())
 			}
 		}
@@ -113,7 +116,7 @@ func NewAcceptor(cfg Config) (*Acceptor, error) {
 	return a, nil
 }
 
-// Close lets go of the files that sessions are kept in, once no Run is under way.
+// Close closes the session files. Call it after Run has returned.
 func (a *Acceptor) Close() error {
 	var errs []error
 	for _, c := range a.clients {
@@ -122,7 +125,7 @@ func (a *Acceptor) Close() error {
 	return errors.Join(errs...)
 }
 
-// stores gives the engine each client's store.
+// stores provides each client's message store to the FIX engine.
 type stores struct{ a *Acceptor }
 
 // Create implements quickfix.MessageStoreFactory.
@@ -134,8 +137,8 @@ func (s stores) Create(id quickfix.SessionID) (quickfix.MessageStore, error) {
 	return c.store, nil
 }
 
-// Run listens and serves until ctx ends; then every connection is closed. Replies leave in the turns of Serve, one for each client, which the
-// same supervisor runs beside it.
+// Run accepts connections until ctx is done, then closes them all. The caller must also run Serve
+// concurrently for each client, or no replies are sent.
 func (a *Acceptor) Run(ctx context.Context) error {
 	over := make(chan struct{})
 	defer close(over)
@@ -151,7 +154,7 @@ func (a *Acceptor) Run(ctx context.Context) error {
 		return errors.Join(fmt.Errorf("venue fix: %w", err), listener.Close())
 	}
 	engine.SetConnectionValidator(validator{a})
-	l := &door{Listener: listener, acceptor: a, open: map[*conn]bool{}}
+	l := &trackingListener{Listener: listener, acceptor: a, open: map[*conn]bool{}}
 	engine.SetNewListenerCallback(quickfixListener(l))
 	if err := engine.Start(); err != nil {
 		return errors.Join(fmt.Errorf("venue fix: %w", err), listener.Close())
@@ -160,17 +163,17 @@ func (a *Acceptor) Run(ctx context.Context) error {
 		a.cfg.Bound(listener.Addr())
 	}
 	<-ctx.Done()
-	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), logoutWithin)
+	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), logoutTimeout)
 	defer cancel()
-	late := context.AfterFunc(bounded, l.shut) // whoever does not answer the logout is cut off
+	late := context.AfterFunc(bounded, l.closeAll) // drop clients that do not answer the Logout
 	defer late()
 	engine.Stop()
-	l.shut()
+	l.closeAll()
 	return nil
 }
 
-// served is closed when the present Run has taken leave of everybody, or there is none.
-func (a *Acceptor) served() <-chan struct{} {
+// runDone returns a channel that is closed once Run is not running.
+func (a *Acceptor) runDone() <-chan struct{} {
 	if over := a.over.Load(); over != nil {
 		return *over
 	}
@@ -179,7 +182,7 @@ func (a *Acceptor) served() <-chan struct{} {
 	return none
 }
 
-// Clients lists the sessions, one turn of Serve each.
+// Clients returns the configured sessions. Each needs its own call of Serve.
 func (a *Acceptor) Clients() []Client { return a.cfg.Clients }
 
 func (a *Acceptor) settings(at net.Addr) *quickfix.Settings {
@@ -204,15 +207,15 @@ func (a *Acceptor) settings(at net.Addr) *quickfix.Settings {
 			s.Set(key, v)
 		}
 		if _, err := all.AddSession(s); err != nil {
-			panic(fmt.Sprintf("venue fix: session %s: %v", k.ID, err)) // Validate lets no name come twice
+			panic(fmt.Sprintf("venue fix: session %s: %v", k.ID, err)) // Validate rejects duplicate IDs
 		}
 	}
 	return all
 }
 
-// connects answers the engine's question whether a connection may be the session that it names. A takeover ends the connection before it, and waits for
-// the engine to let go of that one.
-func (a *Acceptor) connects(nc net.Conn, id quickfix.SessionID) error {
+// attach binds a connection to the session that it names, or rejects it. On a takeover it closes
+// the previous connection and waits for the FIX engine to release it.
+func (a *Acceptor) attach(nc net.Conn, id quickfix.SessionID) error {
 	c, mine := nc.(*conn)
 	k := a.clients[sim.SessionID(id.TargetCompID)]
 	if !mine || k == nil {
@@ -226,24 +229,24 @@ func (a *Acceptor) connects(nc net.Conn, id quickfix.SessionID) error {
 			if !k.Takeover {
 				return fmt.Errorf("%w: %s", sim.ErrLoggedOn, k.ID)
 			}
-			old.cut()
-			ctx, cancel := context.WithTimeout(context.Background(), takeoverWithin)
+			old.disconnect()
+			ctx, cancel := context.WithTimeout(context.Background(), takeoverTimeout)
 			defer cancel()
 			select {
 			case <-old.over:
 			case <-ctx.Done():
-				return fmt.Errorf("%w: %s does not let go", sim.ErrLoggedOn, k.ID)
+				return fmt.Errorf("%w: timed out closing the previous connection of %s", sim.ErrLoggedOn, k.ID)
 			}
 		}
 	}
-	if !k.conn.CompareAndSwap(old, c) { // two at once: one of them is too late
+	if !k.conn.CompareAndSwap(old, c) { // lost the race against a concurrent logon
 		return fmt.Errorf("%w: %s", sim.ErrLoggedOn, k.ID)
 	}
 	return nil
 }
 
-// door makes the connections that it accepts ours, and closes them all at the end.
-type door struct {
+// trackingListener wraps accepted connections and tracks them so that all can be closed.
+type trackingListener struct {
 	net.Listener
 	acceptor *Acceptor
 	mu       sync.Mutex
@@ -252,7 +255,7 @@ type door struct {
 }
 
 // Accept implements net.Listener.
-func (d *door) Accept() (net.Conn, error) {
+func (d *trackingListener) Accept() (net.Conn, error) {
 	c, err := d.Listener.Accept()
 	if err != nil {
 		return nil, err
@@ -275,47 +278,47 @@ func (d *door) Accept() (net.Conn, error) {
 	return mine, nil
 }
 
-func (d *door) shut() {
+func (d *trackingListener) closeAll() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.closed = true
 	_ = d.Close()
 	for c := range d.open {
-		c.cut()
+		c.disconnect()
 	}
 }
 
-// client is one session over all its connections.
+// client holds the state of one session across its connections.
 type client struct {
 	Client
 	cfg     *Config
 	id      quickfix.SessionID
 	store   *store
 	conn    atomic.Pointer[conn]
-	replies chan addressed
+	replies chan queuedReply
 
 	// ignoresPositionAck marks an older Failshut node, which sends position requests without
 	// AccountType and needs a position report even for a flat account.
 	ignoresPositionAck atomic.Bool
 
-	// Of the engine's goroutine of the session alone.
-	up     bool
-	asked  bool // it said that it goes
-	number uint64
-	reset  bool
-	opened chan error // hears how the exchange answered the logon under way
+	// Used only on the FIX engine's goroutine for this session.
+	up         bool
+	loggingOut bool // the client sent a Logout
+	number     uint64
+	reset      bool
+	opened     chan error // receives the exchange's response to the pending logon
 
-	turn  sync.Mutex    // a reply is given to the engine, or a logon begins
-	logon atomic.Uint64 // which logon replies are for
+	mu    sync.Mutex    // serializes sending a reply with starting a logon
+	logon atomic.Uint64 // identifies the current logon
 
-	// Of the reply that the engine is given.
+	// The reply that is being passed to the FIX engine.
 	carrying atomic.Pointer[quickfix.Message]
-	carried  uint64 // its number at the exchange
-	welcome  uint64 // number of the answer to the logon
+	carried  uint64 // its sequence number at the exchange
+	welcome  uint64 // sequence number of the logon response
 }
 
-// addressed is a reply for one logon.
-type addressed struct {
+// queuedReply is a reply tagged with the logon that it belongs to.
+type queuedReply struct {
 	reply  sim.Reply
 	logon  uint64
 	opened chan error

@@ -16,7 +16,8 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// app is what the engine calls, on the goroutine of each session. A panic within ends that session's connection and nothing else.
+// app implements the FIX engine's callbacks, which run on each session's goroutine. A panic in a
+// callback closes only that session's connection.
 type app struct{ a *Acceptor }
 
 var _ quickfix.Application = (*app)(nil)
@@ -27,23 +28,23 @@ func (p *app) client(id quickfix.SessionID) *client {
 
 func (p *app) guard(where string, id quickfix.SessionID) {
 	if r := recover(); r != nil {
-		p.a.cfg.Log.Error("a callback panicked", "event", "fix", "where", where, "session", id.String(), "why", fmt.Sprint(r), "stack", string(debug.Stack()))
+		p.a.cfg.Log.Error("FIX callback panicked", "event", "fix", "where", where, "session", id.String(), "why", fmt.Sprint(r), "stack", string(debug.Stack()))
 		if c := p.client(id).conn.Load(); c != nil {
-			c.cut()
+			c.disconnect()
 		}
 	}
 }
 
-// OnCreate is of no interest.
+// OnCreate does nothing.
 func (p *app) OnCreate(quickfix.SessionID) {}
 
-// OnLogon says that the logon was answered: the session is open at the exchange by then.
+// OnLogon is called after the Logon was answered. The exchange session is already open.
 func (p *app) OnLogon(id quickfix.SessionID) {
 	defer p.guard("OnLogon", id)
-	p.client(id).asked = false
+	p.client(id).loggingOut = false
 }
 
-// OnLogout ends it.
+// OnLogout ends the exchange session.
 func (p *app) OnLogout(id quickfix.SessionID) {
 	defer p.guard("OnLogout", id)
 	c := p.client(id)
@@ -53,31 +54,32 @@ func (p *app) OnLogout(id quickfix.SessionID) {
 	c.up = false
 	c.logon.Add(1)
 	why := "disconnect"
-	if c.asked {
+	if c.loggingOut {
 		why = sim.WhyLogout
 	}
 	if err := c.cfg.Port.Logout(c.ID, why); err != nil {
-		c.cfg.Log.Warn("the exchange was not told of a logout", "event", "fix", "session", c.ID, "err", err)
+		c.cfg.Log.Warn("failed to notify the exchange of a logout", "event", "fix", "session", c.ID, "err", err)
 	}
 }
 
-// ToAdmin lets everything of the session out.
-func (p *app) ToAdmin(m *quickfix.Message, id quickfix.SessionID) { p.client(id).leaves(m) }
+// ToAdmin is called for each outgoing session-level message.
+func (p *app) ToAdmin(m *quickfix.Message, id quickfix.SessionID) { p.client(id).beforeSend(m) }
 
-// ToApp lets everything out, also again: a venue resends.
+// ToApp allows every outgoing application message, including resends.
 func (p *app) ToApp(m *quickfix.Message, id quickfix.SessionID) error {
-	p.client(id).leaves(m)
+	p.client(id).beforeSend(m)
 	return nil
 }
 
-// leaves tells the store whether the message that it gets next, under the same lock of the engine, carries a reply.
-func (c *client) leaves(m *quickfix.Message) {
+// beforeSend records the exchange's reply number if m carries a reply. The FIX engine stores m
+// next, under the same lock.
+func (c *client) beforeSend(m *quickfix.Message) {
 	if m == c.carrying.Load() {
-		c.store.carry(c.carried)
+		c.store.setNextReply(c.carried)
 	}
 }
 
-// FromAdmin notes what a logon and a logout say.
+// FromAdmin handles Logon and Logout messages.
 func (p *app) FromAdmin(m *quickfix.Message, id quickfix.SessionID) quickfix.MessageRejectError {
 	defer p.guard("FromAdmin", id)
 	c := p.client(id)
@@ -85,39 +87,40 @@ func (p *app) FromAdmin(m *quickfix.Message, id quickfix.SessionID) quickfix.Mes
 	case m.IsMsgTypeOf(fix44.MsgLogon):
 		return c.admit(m)
 	case m.IsMsgTypeOf(fix44.MsgLogout):
-		c.asked = true
+		c.loggingOut = true
 	}
 	return nil
 }
 
-// FromApp hands a request on.
+// FromApp handles a client's request.
 func (p *app) FromApp(m *quickfix.Message, id quickfix.SessionID) quickfix.MessageRejectError {
 	defer p.guard("FromApp", id)
-	return p.a.take(m, id)
+	return p.a.handle(m, id)
 }
 
-// request hands a request to the exchange.
+// request decodes a request and forwards it to the exchange.
 func (a *Acceptor) request(m *quickfix.Message, id quickfix.SessionID) quickfix.MessageRejectError {
 	c := a.clients[sim.SessionID(id.TargetCompID)]
 	if m.IsMsgTypeOf(fix44.MsgRequestForPositions) {
 		c.ignoresPositionAck.Store(!m.Body.Has(fix44.AccountType))
 	}
 	if err := c.cfg.Port.Receive(c.ID, decode(m)); err != nil {
-		c.cfg.Log.Warn("a request was not taken: the link is cut, so that the client knows", "event", "fix", "session", c.ID, "err", err)
-		c.cut()
+		c.cfg.Log.Warn("exchange did not accept a request; disconnecting the client", "event", "fix", "session", c.ID, "err", err)
+		c.disconnect()
 	}
 	return nil
 }
 
-// openWithin bounds how long an exchange may take to answer a logon.
-const openWithin = 2 * time.Second
+// openTimeout limits the wait for the exchange to respond to a logon.
+const openTimeout = 2 * time.Second
 
-// admit opens the session at the exchange ahead of the answer to the logon: what the exchange has said while nobody was there is numbered and stored first, so
-// the answer has a number behind that, and the client asks for what it missed. A logon that is read a second time, because what the client had skipped had to
-// be filled, opens nothing; nor does one whose number is too low, which the engine refuses.
+// admit opens the exchange session before the Logon is answered. Replies produced while the client
+// was away are numbered and stored first, so the client sees a gap and requests them. admit does
+// nothing for a Logon that is processed again after a gap fill, or whose sequence number is too low
+// (the FIX engine rejects that one).
 func (c *client) admit(m *quickfix.Message) quickfix.MessageRejectError {
 	seq, _ := m.Header.GetInt(fix44.MsgSeqNum)
-	c.number = uint64(max(0, seq)) //nolint:gosec // not below 0
+	c.number = uint64(max(0, seq)) //nolint:gosec // never negative
 	c.reset, _ = m.Body.GetBool(fix44.ResetSeqNumFlag)
 	if c.up || seq < c.store.NextTargetMsgSeqNum() && !c.reset {
 		return nil
@@ -125,14 +128,14 @@ func (c *client) admit(m *quickfix.Message) quickfix.MessageRejectError {
 	if err := c.checkLogon(m); err != nil {
 		return quickfix.RejectLogon{Text: err.Error()}
 	}
-	// The exchange may still have the session of a logon whose answer came too late, or whose end it was not told of.
+	// The exchange may still hold the session if an earlier logon timed out or a logout was lost.
 	if err := c.cfg.Port.Logout(c.ID, "disconnect"); err != nil {
 		return quickfix.RejectLogon{Text: err.Error()}
 	}
 	c.opened = make(chan error, 1)
 	opened := c.opened
 	c.open()
-	ctx, cancel := context.WithTimeout(context.Background(), openWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), openTimeout)
 	defer cancel()
 	var why error
 	select {
@@ -147,21 +150,21 @@ func (c *client) admit(m *quickfix.Message) quickfix.MessageRejectError {
 	return nil
 }
 
-var errNoAnswer = errors.New("the exchange does not answer")
+var errNoAnswer = errors.New("timed out waiting for the exchange")
 
-// open logs the client on at the exchange, which goes on with the replies that the store lacks.
+// open logs the client on at the exchange, which then resends the replies missing from the store.
 func (c *client) open() {
-	c.turn.Lock()
-	defer c.turn.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	mine := c.logon.Add(1)
 	opened := c.opened
 	sub := ""
 	if k := c.conn.Load(); k != nil {
 		sub = k.sub
 	}
-	full := false // of the exchange's goroutine
-	s := sim.Session{ID: c.ID, Sub: sub, Seq: c.number, Expect: c.store.heard() + 1, Reset: c.reset, Send: func(r sim.Reply) {
-		full = full || !c.hear(addressed{r, mine, opened})
+	full := false // used only on the exchange's goroutine
+	s := sim.Session{ID: c.ID, Sub: sub, Seq: c.number, Expect: c.store.lastReply() + 1, Reset: c.reset, Send: func(r sim.Reply) {
+		full = full || !c.enqueue(queuedReply{r, mine, opened})
 	}}
 	if s.Reset {
 		s.Seq, s.Expect = 1, 1
@@ -171,19 +174,21 @@ func (c *client) open() {
 	}
 }
 
-// hear takes a reply on the exchange's goroutine. A client for which too much waits is cut off, and told nothing more in this logon: what came behind a
-// reply that is missing would be taken for all of them.
-func (c *client) hear(r addressed) bool {
+// enqueue queues a reply on the exchange's goroutine. If the queue is full it disconnects the
+// client and returns false. The caller must then queue nothing more for this logon, because storing
+// a later reply would hide the gap.
+func (c *client) enqueue(r queuedReply) bool {
 	select {
 	case c.replies <- r:
 		return true
 	default:
-		c.cut()
+		c.disconnect()
 		return false
 	}
 }
 
-// Serve is the turn in which the replies of one client leave. It ends with ctx, once Run has taken leave of everybody: what the exchange says until then is kept.
+// Serve sends the replies for one client. It returns when ctx is done and Run has returned, so
+// replies produced during shutdown are still stored.
 func (a *Acceptor) Serve(ctx context.Context, id sim.SessionID) error {
 	c := a.clients[id]
 	if c == nil {
@@ -192,110 +197,111 @@ func (a *Acceptor) Serve(ctx context.Context, id sim.SessionID) error {
 	for {
 		select {
 		case <-ctx.Done():
-			c.rest(a.served())
+			c.drain(a.runDone())
 			return nil
 		case r := <-c.replies:
-			c.answer(r)
+			c.forward(r)
 		}
 	}
 }
 
-// rest answers until over is closed, and then what has come by then.
-func (c *client) rest(over <-chan struct{}) {
+// drain keeps forwarding replies until over is closed, giving priority to queued replies.
+func (c *client) drain(over <-chan struct{}) {
 	for {
 		select {
 		case r := <-c.replies:
-			c.answer(r)
+			c.forward(r)
 			continue
 		default:
 		}
 		select {
 		case r := <-c.replies:
-			c.answer(r)
+			c.forward(r)
 		case <-over:
 			return
 		}
 	}
 }
 
-// answer gives a reply to the engine, which numbers and keeps it, and sends it if the client is there. What is left of an earlier logon is dropped:
-// the exchange says it again in this one.
-func (c *client) answer(r addressed) {
-	c.turn.Lock()
-	defer c.turn.Unlock()
+// forward passes a reply to the FIX engine, which numbers and stores it, and sends it if the client
+// is connected. Replies for an earlier logon are dropped because the exchange resends them.
+func (c *client) forward(r queuedReply) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if r.logon != c.logon.Load() {
 		return
 	}
 	switch b := r.reply.Body.(type) {
 	case sim.Refused:
-		r.say(b.Err)
-	case sim.Welcome: // what is replayed has lower numbers than this
+		r.finishLogon(b.Err)
+	case sim.Welcome: // replayed replies have lower numbers than this one
 		c.welcome = r.reply.Seq
 		if b.Reset {
-			c.note(errors.Join(c.store.Reset(), c.store.hears(0))) // whether or not the client asked
+			c.disconnectOnError(errors.Join(c.store.Reset(), c.store.setLastReply(0))) // whether or not the client asked
 		}
 	case sim.Replayed:
-		c.note(c.store.hears(c.welcome))
-		r.say(nil)
+		c.disconnectOnError(c.store.setLastReply(c.welcome))
+		r.finishLogon(nil)
 	case sim.Cut:
-		c.cut()
+		c.disconnect()
 	default:
 		c.send(r.reply)
 	}
 }
 
-// send has the engine take a reply.
+// send encodes a reply and passes it to the FIX engine.
 func (c *client) send(r sim.Reply) {
 	messages := c.encode(r)
 	if len(messages) == 0 {
-		c.note(c.store.hears(r.Seq))
+		c.disconnectOnError(c.store.setLastReply(r.Seq))
 		return
 	}
 	c.carried = r.Seq
 	c.carrying.Store(messages[len(messages)-1])
 	for _, m := range messages {
 		if err := quickfix.SendToTarget(m, c.id); err != nil {
-			c.note(err)
+			c.disconnectOnError(err)
 			break
 		}
 	}
 	c.carrying.Store(nil)
 }
 
-// note ends a logon in which a reply could not be kept: in the next one the exchange says it again.
-func (c *client) note(err error) {
+// disconnectOnError ends the logon if a reply could not be stored. The exchange resends the reply
+// at the next logon.
+func (c *client) disconnectOnError(err error) {
 	if err == nil {
 		return
 	}
-	c.cfg.Log.Warn("a reply was not kept: the link is cut", "event", "fix", "session", c.ID, "err", err)
+	c.cfg.Log.Warn("failed to store a reply; disconnecting the client", "event", "fix", "session", c.ID, "err", err)
 	c.logon.Add(1)
-	c.cut()
+	c.disconnect()
 }
 
-func (c *client) cut() {
+func (c *client) disconnect() {
 	if k := c.conn.Load(); k != nil {
-		k.cut()
+		k.disconnect()
 	}
 }
 
-// say answers the logon that a reply is for, if that waits.
-func (r addressed) say(err error) {
+// finishLogon delivers the result of the logon that r belongs to, without blocking.
+func (r queuedReply) finishLogon(err error) {
 	select {
 	case r.opened <- err:
-	default: // a request was refused, which is no answer to a logon
+	default: // the logon already has its result
 	}
 }
 
-// validator implements quickfix.ConnectionValidator by a type of its own.
+// validator implements quickfix.ConnectionValidator.
 type validator struct{ a *Acceptor }
 
-func (v validator) Validate(nc net.Conn, id quickfix.SessionID) error { return v.a.connects(nc, id) }
+func (v validator) Validate(nc net.Conn, id quickfix.SessionID) error { return v.a.attach(nc, id) }
 
 func quickfixListener(l net.Listener) quickfix.NewListenerCallback {
 	return func(string, *tls.Config) (net.Listener, error) { return l, nil }
 }
 
-// logs has the engine's events on Debug.
+// logs writes the FIX engine's events at debug level.
 type logs struct{ log *slog.Logger }
 
 func (l logs) Create() (quickfix.Log, error) { return l, nil }

@@ -13,32 +13,33 @@ import (
 	"github.com/failshut/failshut/internal/fix44"
 )
 
-// firstMost bounds the first message of a connection, its logon.
-const firstMost = 8 << 10
+// maxLogonBytes limits the size of a connection's first message, the Logon.
+const maxLogonBytes = 8 << 10
 
-var errLogon = errors.New("venue fix: no logon")
+var errLogon = errors.New("venue fix: no Logon received")
 
-// conn is a connection of a client. The engine looks a session up by the CompIDs and the SenderSubID of the first message; here a session
-// belongs to an account and not to the node that speaks for it, so the sub id is taken out of that message, and remembered.
+// conn is a client connection. The FIX engine looks sessions up by CompIDs and SenderSubID, but
+// here a session belongs to an account, whichever node connects. conn therefore removes SenderSubID
+// from the first message and remembers it.
 type conn struct {
 	net.Conn
-	from *fix44.Sift // the engine's parser panics at some of what is not sound
+	from *fix44.Sift // filters malformed frames, which can panic the engine's parser
 	once sync.Once
-	head []byte // of the first message, as the engine is to read it
+	head []byte // unread part of the rewritten first message
 	err  error
 	sub  string
-	over chan struct{} // closed when the engine has let go of the connection
+	over chan struct{} // closed when the FIX engine has released the connection
 	end  sync.Once
 
 	acceptor *Acceptor
 }
 
-// logonWithin is the default of Config.LogonTimeout.
-const logonWithin = 10 * time.Second
+// defaultLogonTimeout is the default of Config.LogonTimeout.
+const defaultLogonTimeout = 10 * time.Second
 
 func (a *Acceptor) newConn(c net.Conn) *conn {
-	deadline := a.cfg.Now().Add(cmp.Or(a.cfg.LogonTimeout, logonWithin))
-	_ = c.SetReadDeadline(deadline) // a connection that is gone says so when it is read
+	deadline := a.cfg.Now().Add(cmp.Or(a.cfg.LogonTimeout, defaultLogonTimeout))
+	_ = c.SetReadDeadline(deadline) // a closed connection fails on the next read
 	from := fix44.NewSift(c)
 	from.Strict, from.Heard = true, a.tap
 	return &conn{Conn: c, from: from, over: make(chan struct{}), acceptor: a}
@@ -54,7 +55,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	return min(n, len(b)), err
 }
 
-// Read gives the first message without its sub id, then the rest as it comes.
+// Read returns the first message without its SenderSubID, then the rest unchanged.
 func (c *conn) Read(b []byte) (int, error) {
 	c.once.Do(c.logon)
 	if len(c.head) > 0 {
@@ -68,23 +69,23 @@ func (c *conn) Read(b []byte) (int, error) {
 	return c.from.Read(b)
 }
 
-// Close is the engine's: it has let go.
+// Close is called by the FIX engine when it releases the connection.
 func (c *conn) Close() error {
 	err := c.Conn.Close()
 	c.end.Do(func() { close(c.over) })
 	return err
 }
 
-// cut ends the connection; the engine hears of it.
-func (c *conn) cut() { _ = c.Conn.Close() }
+// disconnect closes the socket, which makes the FIX engine's next read fail.
+func (c *conn) disconnect() { _ = c.Conn.Close() }
 
-// logon reads the first message, which is to be sound and to come soon.
+// logon reads the first message, which must be well formed and arrive before the logon timeout.
 func (c *conn) logon() {
 	defer func() {
 		c.from.Strict = false
-		_ = c.SetReadDeadline(time.Time{}) // as above
+		_ = c.SetReadDeadline(time.Time{}) // a closed connection fails on the next read
 	}()
-	var buf [firstMost]byte
+	var buf [maxLogonBytes]byte
 	n := 0
 	for n < len(buf) {
 		k, err := c.from.Read(buf[n:])
@@ -99,12 +100,12 @@ func (c *conn) logon() {
 			return
 		}
 	}
-	c.err = fmt.Errorf("%w: nothing ends within %d bytes", errLogon, firstMost)
+	c.err = fmt.Errorf("%w: no complete message in the first %d bytes", errLogon, maxLogonBytes)
 }
 
 const soh = "\x01"
 
-// endOf returns where the first message ends, 0 while it has not.
+// endOf returns the length of the first message in b, or 0 if it is incomplete.
 func endOf(b []byte) int {
 	at := bytes.Index(b, []byte(soh+"10="))
 	if at < 0 {
@@ -117,27 +118,27 @@ func endOf(b []byte) int {
 	return at + 1 + end + 1
 }
 
-// withoutSub takes the SenderSubID out of a message whose sum and length are right; one that is wrong is left for the engine to refuse.
+// withoutSub removes SenderSubID from a message. A message with a bad checksum is returned
+// unchanged, for the FIX engine to reject.
 func withoutSub(m []byte) (out []byte, sub string, err error) {
 	field := []byte(soh + strconv.Itoa(fix44.SenderSubID) + "=")
 	at := bytes.Index(m, field)
-	if at < 0 || !whole(m) {
+	if at < 0 || !validChecksum(m) {
 		return bytes.Clone(m), "", nil
 	}
 	end := at + len(field) + bytes.Index(m[at+len(field):], []byte(soh))
 	sub = string(m[at+len(field) : end])
 	body := append(bytes.Clone(m[:at]), m[end:]...)
-	return sealed(body), sub, nil
+	return reframe(body), sub, nil
 }
 
-// whole reports whether the checksum of a message is right.
-func whole(m []byte) bool {
+func validChecksum(m []byte) bool {
 	at := bytes.LastIndex(m, []byte(soh+"10="))
 	return at >= 0 && bytes.Equal(m[at+1:], sum(m[:at+1]))
 }
 
-// sealed gives a message its length and sum anew.
-func sealed(m []byte) []byte {
+// reframe recomputes the BodyLength and CheckSum of a message.
+func reframe(m []byte) []byte {
 	length := bytes.Index(m, []byte(soh+"9="))
 	from := length + 1 + bytes.Index(m[length+1:], []byte(soh)) + 1
 	to := bytes.LastIndex(m, []byte(soh+"10=")) + 1

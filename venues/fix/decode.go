@@ -22,7 +22,8 @@ var kinds = map[string]sim.RequestKind{
 	fix44.MsgRequestForPositions: sim.Positions,
 }
 
-// decode reads a message of a client into a request. What cannot be read stays zero, and the exchange calls the request malformed.
+// decode converts a client message to a request. Fields that cannot be parsed stay zero, so the
+// exchange rejects the request.
 func decode(m *quickfix.Message) sim.Request {
 	text := func(tag quickfix.Tag) string {
 		b, err := m.Body.GetBytes(tag)
@@ -33,7 +34,7 @@ func decode(m *quickfix.Message) sim.Request {
 	}
 	msgType, _ := m.MsgType()
 	seq, _ := m.Header.GetInt(fix44.MsgSeqNum)
-	r := sim.Request{Kind: sim.Other, Seq: uint64(max(0, seq)), ClOrdID: id(text(fix44.ClOrdID)), Text: text(fix44.Text)} //nolint:gosec // not below 0
+	r := sim.Request{Kind: sim.Other, Seq: uint64(max(0, seq)), ClOrdID: id(text(fix44.ClOrdID)), Text: text(fix44.Text)} //nolint:gosec // never negative
 	if k, ok := kinds[msgType]; ok {
 		r.Kind = k
 	}

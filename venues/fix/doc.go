@@ -1,7 +1,7 @@
-// Package fix is the FIX 4.4 acceptor of an exchange: a codec in front of the sim.Port, on the engine of quickfixgo. What a client sends is
-// decoded into the same requests that in-process order entry makes, and what the exchange says is encoded as it comes, so the
-// exchange, its faults and its ledger are one and the same.
+// Package fix is a FIX 4.4 acceptor for the simulated exchange, built on QuickFIX/Go. It translates
+// between FIX messages and a sim.Port, so FIX clients and in-process clients share the same
+// matching, fault injection and ledger.
 //
-// It numbers, keeps and resends messages, as a venue does; it judges none of them. Sequence numbers on the lines of the ledger
-// are those of the requests, and the exchange's own count of its replies.
+// The acceptor numbers, stores and resends messages; the exchange validates orders. The ledger
+// records the FIX sequence numbers of requests, but the exchange's own numbering of replies.
 package fix

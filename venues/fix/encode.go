@@ -11,7 +11,7 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// encode returns the messages that carry a reply, none for an event of the link.
+// encode returns the FIX messages for a reply, or nil for a connection event.
 func (c *client) encode(r sim.Reply) []*quickfix.Message {
 	switch b := r.Body.(type) {
 	case sim.PositionReport:
@@ -41,7 +41,7 @@ func encodeResponse(body sim.Body) *quickfix.Message {
 			m.Body.SetString(fix44.CxlRejResponseTo, "2")
 		}
 		m.Body.SetInt(fix44.CxlRejReason, int(b.Reason))
-		unless(m, fix44.Text, b.Text)
+		setOptional(m, fix44.Text, b.Text)
 		return m
 	case sim.MassCancelReport:
 		m := message(fix44.MsgOrderMassCancelReport)
@@ -54,22 +54,22 @@ func encodeResponse(body sim.Body) *quickfix.Message {
 		}
 		m.Body.SetString(fix44.MassCancelResponse, answer)
 		m.Body.SetInt(fix44.TotalAffectedOrders, b.Affected)
-		unless(m, fix44.Text, b.Text)
+		setOptional(m, fix44.Text, b.Text)
 		return m
 	case sim.BusinessReject:
 		m := message(fix44.MsgBusinessMessageReject)
 		m.Body.SetString(fix44.RefSeqNum, strconv.FormatUint(b.RefSeq, 10))
 		m.Body.SetString(fix44.RefMsgType, b.RefKind.String())
-		unless(m, fix44.BusinessRejectRefID, b.ClOrdID)
+		setOptional(m, fix44.BusinessRejectRefID, b.ClOrdID)
 		m.Body.SetInt(fix44.BusinessRejectReason, int(b.Reason))
-		unless(m, fix44.Text, b.Text)
+		setOptional(m, fix44.Text, b.Text)
 		return m
 	case sim.SessionReject:
 		m := message(fix44.MsgReject)
 		m.Body.SetString(fix44.RefSeqNum, strconv.FormatUint(b.RefSeq, 10))
 		m.Body.SetString(fix44.RefMsgType, b.RefKind.String())
 		m.Body.SetInt(fix44.SessionRejectReason, int(b.Reason))
-		unless(m, fix44.Text, b.Text)
+		setOptional(m, fix44.Text, b.Text)
 		return m
 	default:
 		return nil
@@ -82,7 +82,7 @@ func message(msgType string) *quickfix.Message {
 	return m
 }
 
-func unless[V ~string](m *quickfix.Message, tag quickfix.Tag, v V) {
+func setOptional[V ~string](m *quickfix.Message, tag quickfix.Tag, v V) {
 	if v != "" {
 		m.Body.SetString(tag, string(v))
 	}
@@ -100,13 +100,13 @@ func status(s sim.OrdStatus) string {
 	return w
 }
 
-// restatements are the words of ExecRestatementReason (378).
+// restatements holds the values of ExecRestatementReason (378).
 var restatements = map[sim.RestateReason]string{
 	sim.RestateOther: "99", sim.RestateCorporate: "0", sim.RestateRenewal: "1", sim.RestateVerbal: "2", sim.RestateRepricing: "3", sim.RestateDecline: "5",
 	sim.RestateCancel: "6",
 }
 
-// encodeReport is an execution report (35=8).
+// encodeReport encodes an execution report (35=8).
 func encodeReport(b *sim.Report, at market.Timestamp) *quickfix.Message {
 	m := message(fix44.MsgExecutionReport)
 	execType, _ := fix44.ExecTypes.Word(b.Type.String())
@@ -130,8 +130,8 @@ func encodeReport(b *sim.Report, at market.Timestamp) *quickfix.Message {
 	if f, ok := fix44.TIFs.Word(b.TIF); ok {
 		m.Body.SetString(fix44.TimeInForce, f)
 	}
-	unless(m, fix44.OrigClOrdID, b.Orig)
-	unless(m, fix44.Text, b.Text)
+	setOptional(m, fix44.OrigClOrdID, b.Orig)
+	setOptional(m, fix44.Text, b.Text)
 	if b.Price != 0 {
 		m.Body.SetString(fix44.Price, b.Price.String())
 	}

@@ -8,7 +8,7 @@ import (
 
 // Instead has what clients ask for taken by take and not by the exchange, and the engine run with more settings than an acceptor has.
 func (a *Acceptor) Instead(take func(*quickfix.Message, quickfix.SessionID) quickfix.MessageRejectError, settings map[string]string) {
-	a.take, a.extra = take, settings
+	a.handle, a.extra = take, settings
 }
 
 // Store returns what the engine takes for the store of a session.

@@ -55,8 +55,8 @@ func positionMessage(msgType string, p *sim.PositionReport, n int) *quickfix.Mes
 // prices are the last price and the mark-to-market amount is 0.
 func encodePosition(p *sim.PositionReport, at market.Timestamp, q Quirks) *quickfix.Message {
 	m := positionMessage(fix44.MsgPositionReport, p, p.Index+1)
-	unless(m, fix44.Symbol, p.Symbol)
-	unless(m, tagCurrency, p.Currency)
+	setOptional(m, fix44.Symbol, p.Symbol)
+	setOptional(m, tagCurrency, p.Currency)
 	m.Body.SetString(fix44.ClearingBusinessDate, at.Time().UTC().Format(fix44.DateLayout))
 	m.Body.SetString(fix44.SettlPrice, p.Price.String())
 	m.Body.SetString(tagSettlPriceType, "2") // theoretical

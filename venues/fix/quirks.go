@@ -57,5 +57,5 @@ func (q Quirks) extend(raw []byte) []byte {
 		return raw
 	}
 	trailer := bytes.LastIndex(raw, []byte(soh+"10="))
-	return sealed(slices.Concat(raw[:trailer], fields, raw[trailer:]))
+	return reframe(slices.Concat(raw[:trailer], fields, raw[trailer:]))
 }

@@ -13,38 +13,41 @@ import (
 	"path/filepath"
 )
 
-// A client goes on with a session for which its venue was killed: the numbers, and what can be sent again, are as it knows them. So each change of
-// a store is in its file before the message leaves. It is not forced to the disk: the session outlives the process, not the machine.
+// A client must be able to resume its session after the venue was killed, so each change to a store
+// is written to its file before the message is sent. Appends are not synced: a session survives a
+// process crash, but not a machine crash.
 
-// ErrSessionFile says that a session cannot be kept, or that what was kept cannot be read.
-var ErrSessionFile = errors.New("venue fix: file of a session")
+// ErrSessionFile reports that a session file cannot be read or written.
+var ErrSessionFile = errors.New("venue fix: session file")
 
-// change is what a store's file says: a message that is to be kept, if there is one, and the counters after that.
+// change is one gob record of a session file: an optional message and the counters after it. The
+// field names are part of the stored format.
 type change struct {
-	Day     uint64 // of the exchange: the numbers of its replies begin anew each day
-	Reset   bool   // everything before is forgotten
+	Day     uint64 // see Config.Day
+	Reset   bool   // discard all earlier records
 	Seq     int
 	Message []byte
 	Out, In int
 	Told    uint64
 }
 
-// sessionFile is one life's file of a store. It is written anew when it has grown to a few times what is worth keeping.
+// sessionFile is a store's open file. It is compacted when it has grown to a few times the size of
+// its live data.
 type sessionFile struct {
-	name    string
-	f       *os.File
-	w       *bufio.Writer
-	enc     *gob.Encoder
-	written int // bytes of messages and changes, about
-	most    int // with which it is written anew
+	name      string
+	f         *os.File
+	w         *bufio.Writer
+	enc       *gob.Encoder
+	written   int // approximate size in bytes
+	compactAt int // size that triggers compaction
 }
 
-// changeSize is about what a change takes besides its message.
+// changeSize is the approximate size of a record without its message.
 const changeSize = 32
 
-// keepIn has the store go on as the file of a client in dir says, and be kept there. The file is written anew, as short as it can be: one that a
-// process was killed within stays as it was.
-func (s *store) keepIn(dir, client string, day uint64) error {
+// openFile restores the store from the client's file in dir, compacts the file and persists later
+// changes to it. A crash during compaction leaves the old file intact.
+func (s *store) openFile(dir, client string, day uint64) error {
 	name := filepath.Join(dir, url.PathEscape(client)+".session")
 	if err := s.read(name, day); err != nil {
 		return fmt.Errorf("%w: %s: %w", ErrSessionFile, name, err)
@@ -56,14 +59,15 @@ func (s *store) keepIn(dir, client string, day uint64) error {
 	return nil
 }
 
-// rewrite puts a file of what is kept in the place of the one that there is, which goes on where that fails.
+// rewrite replaces the file with a compacted copy. If that fails, a file that is already open stays
+// in use.
 func (s *store) rewrite(name string) error {
 	f, err := os.OpenFile(name+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrSessionFile, err)
 	}
 	before := s.file
-	s.file = &sessionFile{name: name, f: f, w: bufio.NewWriter(f), most: math.MaxInt}
+	s.file = &sessionFile{name: name, f: f, w: bufio.NewWriter(f), compactAt: math.MaxInt}
 	s.file.enc = gob.NewEncoder(s.file.w)
 	for seq := s.first; seq < s.out && err == nil; seq++ {
 		if m := s.messages[seq]; m != nil {
@@ -72,27 +76,27 @@ func (s *store) rewrite(name string) error {
 		}
 	}
 	if err == nil {
-		err = s.note(change{})
+		err = s.persist(change{})
 	}
-	if err == nil { // else the old one is worth more
+	if err == nil {
 		err = os.Rename(name+".new", name)
 	}
 	switch {
 	case err == nil && before != nil:
-		_ = before.f.Close() // nobody reads it any more
-	case err != nil && before != nil: // it has everything, and goes on
+		_ = before.f.Close() // already replaced
+	case err != nil && before != nil: // the old file is complete, so keep using it
 		_ = f.Close()
 		s.file = before
-		before.most *= 2
+		before.compactAt *= 2
 		return nil
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrSessionFile, err)
 	}
-	s.file.most = 4*s.file.written + 1<<20
+	s.file.compactAt = 4*s.file.written + 1<<20
 	return nil
 }
 
-// read takes over what a file says, up to a change that its writer was killed within.
+// read restores the store from a file, ignoring a truncated last record.
 func (s *store) read(name string, day uint64) error {
 	f, err := os.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -101,18 +105,18 @@ func (s *store) read(name string, day uint64) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = f.Close() }() // it was only read
+	defer func() { _ = f.Close() }()
 	dec := gob.NewDecoder(bufio.NewReader(f))
 	for n := 1; ; n++ {
 		var c change
 		switch err := dec.Decode(&c); {
 		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 			if s.day != day {
-				s.told = 0
+				s.handled = 0
 			}
 			return nil
 		case err != nil:
-			return fmt.Errorf("change %d: %w", n, err)
+			return fmt.Errorf("record %d: %w", n, err)
 		}
 		s.apply(c)
 	}
@@ -125,25 +129,25 @@ func (s *store) apply(c change) {
 	if c.Message != nil {
 		s.save(c.Seq, c.Message)
 	}
-	s.day, s.out, s.in, s.told = c.Day, max(1, c.Out), max(1, c.In), c.Told
+	s.day, s.out, s.in, s.handled = c.Day, max(1, c.Out), max(1, c.In), c.Told
 }
 
-// note writes a change down, with the counters as they are, where the store has a file.
-func (s *store) note(c change) error {
+// persist appends a record with the current counters, if the store has a file.
+func (s *store) persist(c change) error {
 	if s.file == nil {
 		return nil
 	}
-	c.Day, c.Out, c.In, c.Told = s.day, s.out, s.in, s.told
+	c.Day, c.Out, c.In, c.Told = s.day, s.out, s.in, s.handled
 	if err := errors.Join(s.file.enc.Encode(c), s.file.w.Flush()); err != nil {
 		return fmt.Errorf("%w: %w", ErrSessionFile, err)
 	}
-	if s.file.written += len(c.Message) + changeSize; s.file.written > s.file.most {
+	if s.file.written += len(c.Message) + changeSize; s.file.written > s.file.compactAt {
 		return s.rewrite(s.file.name)
 	}
 	return nil
 }
 
-// release closes the file; what is told to the store later is not kept.
+// release closes the file. Later changes are not persisted.
 func (s *store) release() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -7,19 +7,20 @@ import (
 	"github.com/quickfixgo/quickfix"
 )
 
-// store keeps what a session was sent, so that it can be sent again: the last so many messages. What is older is gap-filled. It also knows up to
-// which of the exchange's replies it has them all, so that the exchange can be asked for the others.
+// store keeps a session's most recent outgoing messages for resending; older ones are gap-filled.
+// It also tracks the last exchange reply that it has handled, so later ones can be requested at
+// logon.
 type store struct {
-	mu       sync.Mutex
-	created  time.Time
-	out, in  int
-	keep     int
-	messages map[int][]byte
-	first    int    // no message below this number is kept
-	told     uint64 // number of the last reply of the exchange that is kept or needs not be
-	carries  uint64 // that of the reply which is kept next; 0: what is kept next is the engine's own
-	day      uint64
-	file     *sessionFile // nil: the session ends with the process
+	mu        sync.Mutex
+	created   time.Time
+	out, in   int
+	keep      int
+	messages  map[int][]byte
+	first     int    // no message below this number is kept
+	handled   uint64 // number of the last exchange reply that was stored or skipped
+	nextReply uint64 // exchange reply number of the next message; 0 if the FIX engine created it
+	day       uint64
+	file      *sessionFile // nil if the session is not persisted
 }
 
 var _ quickfix.MessageStore = (*store)(nil)
@@ -28,18 +29,18 @@ func newStore(keep int, created time.Time) *store {
 	return &store{created: created, out: 1, in: 1, keep: keep, messages: map[int][]byte{}, first: 1}
 }
 
-// change does f and writes down what has changed.
+// change calls f under the lock and persists the counters.
 func (s *store) change(f func()) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f()
-	return s.note(change{})
+	return s.persist(change{})
 }
 
 func (s *store) NextSenderMsgSeqNum() int { s.mu.Lock(); defer s.mu.Unlock(); return s.out }
 func (s *store) NextTargetMsgSeqNum() int { s.mu.Lock(); defer s.mu.Unlock(); return s.in }
 
-func (s *store) IncrNextSenderMsgSeqNum() error { return s.take(0, nil, 1) }
+func (s *store) IncrNextSenderMsgSeqNum() error { return s.record(0, nil, 1) }
 func (s *store) IncrNextTargetMsgSeqNum() error { return s.change(func() { s.in++ }) }
 
 func (s *store) SetNextSenderMsgSeqNum(n int) error { return s.change(func() { s.out = n }) }
@@ -48,35 +49,35 @@ func (s *store) SetNextTargetMsgSeqNum(n int) error { return s.change(func() { s
 func (s *store) CreationTime() time.Time     { return s.created }
 func (s *store) SetCreationTime(t time.Time) { s.created = t }
 
-// hears says that the exchange's replies up to a number are kept, or need not be.
-func (s *store) hears(reply uint64) error { return s.change(func() { s.told = reply }) }
+// setLastReply records that the exchange's replies up to this number have been handled.
+func (s *store) setLastReply(reply uint64) error { return s.change(func() { s.handled = reply }) }
 
-// heard is the number of the last reply that need not be told again.
-func (s *store) heard() uint64 { s.mu.Lock(); defer s.mu.Unlock(); return s.told }
+// lastReply returns the number of the last exchange reply that was handled.
+func (s *store) lastReply() uint64 { s.mu.Lock(); defer s.mu.Unlock(); return s.handled }
 
-// carry says which reply the next message is.
-func (s *store) carry(reply uint64) { s.mu.Lock(); defer s.mu.Unlock(); s.carries = reply }
+// setNextReply records which exchange reply the next stored message carries.
+func (s *store) setNextReply(reply uint64) { s.mu.Lock(); defer s.mu.Unlock(); s.nextReply = reply }
 
-// SaveMessage keeps a message and lets the oldest go.
-func (s *store) SaveMessage(seq int, msg []byte) error { return s.take(seq, msg, 0) }
+// SaveMessage stores a message, evicting the oldest if the store is full.
+func (s *store) SaveMessage(seq int, msg []byte) error { return s.record(seq, msg, 0) }
 
-// SaveMessageAndIncrNextSenderMsgSeqNum keeps and counts.
+// SaveMessageAndIncrNextSenderMsgSeqNum implements quickfix.MessageStore.
 func (s *store) SaveMessageAndIncrNextSenderMsgSeqNum(seq int, msg []byte) error {
-	return s.take(seq, msg, 1)
+	return s.record(seq, msg, 1)
 }
 
-// take keeps a message, if there is one; that, the counter and the number of the reply it is are one change.
-func (s *store) take(seq int, msg []byte, sent int) error {
+// record persists an optional message, the sequence counter and the reply number in one record.
+func (s *store) record(seq int, msg []byte, sent int) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if msg != nil {
 		s.save(seq, msg)
 	}
 	s.out += sent
-	if s.carries > 0 {
-		s.told, s.carries = s.carries, 0
+	if s.nextReply > 0 {
+		s.handled, s.nextReply = s.nextReply, 0
 	}
-	return s.note(change{Seq: seq, Message: msg})
+	return s.persist(change{Seq: seq, Message: msg})
 }
 
 func (s *store) save(seq int, msg []byte) {
@@ -86,7 +87,7 @@ func (s *store) save(seq int, msg []byte) {
 	}
 }
 
-// GetMessages returns what is kept of a range.
+// GetMessages returns the stored messages in an inclusive range.
 func (s *store) GetMessages(from, to int) ([][]byte, error) {
 	var out [][]byte
 	s.mu.Lock()
@@ -99,7 +100,7 @@ func (s *store) GetMessages(from, to int) ([][]byte, error) {
 	return out, nil
 }
 
-// IterateMessages gives each that is kept of a range.
+// IterateMessages calls f for each stored message in an inclusive range.
 func (s *store) IterateMessages(from, to int, f func([]byte) error) error {
 	all, _ := s.GetMessages(from, to)
 	for _, m := range all {
@@ -110,15 +111,16 @@ func (s *store) IterateMessages(from, to int, f func([]byte) error) error {
 	return nil
 }
 
-// Refresh reads nothing anew.
+// Refresh does nothing.
 func (s *store) Refresh() error { return nil }
 
-// Reset begins again at 1, which a logon with ResetSeqNumFlag asks for. What the exchange has told stays told.
+// Reset discards the messages and restarts both sequence numbers at 1. It keeps the number of the
+// last exchange reply.
 func (s *store) Reset() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.forget()
-	return s.note(change{Reset: true})
+	return s.persist(change{Reset: true})
 }
 
 func (s *store) forget() {
@@ -126,5 +128,5 @@ func (s *store) forget() {
 	clear(s.messages)
 }
 
-// Close keeps everything: the engine's end is not the session's.
+// Close does nothing, because the session outlives the FIX engine.
 func (s *store) Close() error { return nil }

@@ -13,8 +13,9 @@ func orderOf(req Request) *order {
 	}
 }
 
-// valid says why an order cannot be taken. It sets the symbol of o.
-func (h *house) valid(a *account, o *order, sym market.Symbol) (Reason, string) {
+// validateOrder sets the symbol of o and returns a reject code and text. The text is empty if the
+// order is valid.
+func (h *exchangeState) validateOrder(a *account, o *order, sym market.Symbol) (Reason, string) {
 	i, ok := h.bySymbol[sym]
 	if !ok {
 		return OrderUnknownSymbol, "unknown symbol " + string(sym)
@@ -22,7 +23,7 @@ func (h *house) valid(a *account, o *order, sym market.Symbol) (Reason, string) 
 	o.sym = i
 	c := h.symbols[i].c
 	var no Refusals
-	if a.session != nil { // the flow is the exchange's own
+	if a.session != nil { // background orders are exempt
 		no = h.cfg.Refuses
 	}
 	switch {
@@ -41,14 +42,14 @@ func (h *house) valid(a *account, o *order, sym market.Symbol) (Reason, string) 
 	case !h.open:
 		return OrderClosed, "not open"
 	case o.qty < c.MinQty || o.qty > c.MaxQty || o.qty <= 0 || !c.OnLot(o.qty):
-		return OrderQuantity, fmt.Sprintf("quantity %v, want %v to %v by %v", o.qty, c.MinQty, c.MaxQty, c.Lot)
+		return OrderQuantity, fmt.Sprintf("quantity %v, want %v to %v in multiples of %v", o.qty, c.MinQty, c.MaxQty, c.Lot)
 	case len(a.open) >= h.cfg.MaxOpenPerAccount:
 		return OrderOverLimit, fmt.Sprintf("%d open orders, want below %d", len(a.open), h.cfg.MaxOpenPerAccount)
 	}
-	if why := priced(c, o.typ, o.px, o.stop); why != "" {
+	if why := validatePrices(c, o.typ, o.px, o.stop); why != "" {
 		return OrderOther, why
 	}
-	if reason, why := h.takes(o); why != "" {
+	if reason, why := h.checkPhase(o); why != "" {
 		return reason, why
 	}
 	if o.post {
@@ -56,38 +57,39 @@ func (h *house) valid(a *account, o *order, sym market.Symbol) (Reason, string) 
 			return OrderOther, why
 		}
 	}
-	if !h.countable(a, i, o.qty, max(o.px, o.stop)) {
-		return OrderOverLimit, "exposure without a number"
+	if !h.exposureFits(a, i, o.qty, max(o.px, o.stop)) {
+		return OrderOverLimit, "exposure would overflow"
 	}
 	return 0, ""
 }
 
-// priced says what is wrong with the prices of an order of a type.
-func priced(c market.Contract, typ market.OrderType, px, stop market.Price) string {
+// validatePrices returns a reject text, or "" if the prices are valid for the order type.
+func validatePrices(c market.Contract, typ market.OrderType, px, stop market.Price) string {
 	switch {
 	case (typ == market.Limit || (typ == market.Stop && px != 0)) && (px <= 0 || !c.OnTick(px)):
-		return fmt.Sprintf("price %v, want above 0 by %v", px, c.Tick)
+		return fmt.Sprintf("price %v, want a positive multiple of %v", px, c.Tick)
 	case typ == market.Market && px != 0:
-		return fmt.Sprintf("price %v of a market order, want none", px)
+		return fmt.Sprintf("price %v is not allowed on a market order", px)
 	case typ == market.Stop && (stop <= 0 || !c.OnTick(stop)):
-		return fmt.Sprintf("stop price %v, want above 0 by %v", stop, c.Tick)
+		return fmt.Sprintf("stop price %v, want a positive multiple of %v", stop, c.Tick)
 	case typ != market.Stop && stop != 0:
-		return fmt.Sprintf("stop price %v of a %v order, want none", stop, typ)
+		return fmt.Sprintf("stop price %v is not allowed on a %v order", stop, typ)
 	}
 	return ""
 }
 
-// takesLiquidity says what a post-only order at px would meet; "" if nothing.
-func (h *house) takesLiquidity(sym int, side market.Side, px market.Price) string {
+// takesLiquidity returns a reject text if a post-only order at px would trade, or "".
+func (h *exchangeState) takesLiquidity(sym int, side market.Side, px market.Price) string {
 	against := h.engine.books[sym].of(side.Opposite())
 	if lv := against.best(); lv != nil && (lv.px == px || against.better(lv.px, px)) {
-		return fmt.Sprintf("post_only: %v would meet %v", px, lv.px)
+		return fmt.Sprintf("post_only: price %v would trade against %v", px, lv.px)
 	}
 	return ""
 }
 
-// countable reports whether everything that could still happen to the account has a number when more is open on a side.
-func (h *house) countable(a *account, sym int, more market.Qty, px market.Price) bool {
+// exposureFits reports whether the account's worst-case position and notional value can be computed
+// without overflow after adding more open quantity.
+func (h *exchangeState) exposureFits(a *account, sym int, more market.Qty, px market.Price) bool {
 	long, err1 := add3(a.pos[sym], a.buys[sym], more)
 	short, err2 := add3(-a.pos[sym], a.sells[sym], more)
 	_, err3 := h.symbols[sym].c.Worth(max(px, h.symbols[sym].last), max(long, short), true)

@@ -8,18 +8,18 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// candidate is a price that an auction could have, and what it would leave.
+// candidate is a possible auction price and its outcome.
 type candidate struct {
 	px       market.Price
-	qty      market.Qty   // executed
-	passed   market.Qty   // left of orders that offer a better price than this
-	left     market.Qty   // left of one side in all
-	distance market.Price // from the reference
+	qty      market.Qty   // matched volume
+	passed   market.Qty   // unfilled quantity of orders with a better price
+	left     market.Qty   // imbalance between the two sides
+	distance market.Price // distance from the reference price
 }
 
-// clear gives the price at which most of a book can be executed, and how much: the greatest volume, at which whoever offers a
-// better price is filled, then the least left over on one side, then the nearest to the reference, then the lowest price. 0 and
-// 0 of a book that is not crossed. Only prices at which somebody bids or offers count: nothing changes between them.
+// clear returns the auction price and volume, or zeros if the book is not crossed. It prefers, in
+// order: the greatest volume, the least unfilled quantity at better prices, the smallest imbalance,
+// the price nearest the reference, and the lowest price. Only prices in the book are considered.
 func (b *book) clear(reference market.Price) (market.Price, market.Qty) {
 	bid, ask := b.bids.best(), b.asks.best()
 	if bid == nil || ask == nil || bid.px < ask.px {
@@ -62,7 +62,7 @@ func (c candidate) beats(o candidate) bool {
 
 func abs(p market.Price) market.Price { return max(p, -p) }
 
-// upTo is what rests at px or a better price. More than can be counted is counted as the most that can.
+// upTo returns the quantity resting at px or better, saturating on overflow.
 func (l *ladder) upTo(px market.Price) (sum market.Qty) {
 	for i := len(l.levels) - 1; i >= 0 && !l.better(px, l.levels[i].px); i-- {
 		if l.levels[i].qty > math.MaxInt64-sum {
@@ -73,8 +73,8 @@ func (l *ladder) upTo(px market.Price) (sum market.Qty) {
 	return sum
 }
 
-// uncross executes what is crossed in a book at one price, best prices first, then the oldest. Where the self-trade policy
-// ends orders on the way, what is then still crossed gets a price of its own.
+// uncross runs an auction: it matches crossed orders at one price, in price-time priority. If
+// self-trade prevention leaves the book crossed, it repeats with a new price.
 func (e *Engine) uncross(i int) {
 	b := &e.books[i]
 	for {
@@ -101,8 +101,8 @@ func (e *Engine) uncrossPair(buy, sell *order, px market.Price) {
 	e.execute(buy, sell, min(buy.leaves(), sell.leaves()), px, 0)
 }
 
-// show puts into the feed what came to rest while nothing was matched, oldest first.
-func (e *Engine) show(i int) {
+// publishHidden publishes the orders that arrived outside continuous trading, oldest first.
+func (e *Engine) publishHidden(i int) {
 	var hidden []*order
 	for _, l := range [2]*ladder{&e.books[i].bids, &e.books[i].asks} {
 		for _, lv := range l.levels {

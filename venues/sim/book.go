@@ -6,20 +6,20 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// level is one price of one side: orders in order of entry.
+// level holds the orders at one price on one side, in time priority.
 type level struct {
 	px         market.Price
 	qty        market.Qty
 	head, tail *order
 }
 
-// ladder is one side of a book, best price last, so that the touch is cheap to change.
+// ladder is one side of a book. The best price is last, which makes it cheap to change.
 type ladder struct {
 	side   market.Side
 	levels []*level
 }
 
-// better reports whether a is a better price than b for an order of this side to be met at.
+// better reports whether price a ranks ahead of price b on this side.
 func (l *ladder) better(a, b market.Price) bool {
 	if l.side == market.Buy {
 		return a > b
@@ -34,7 +34,7 @@ func (l *ladder) best() *level {
 	return l.levels[len(l.levels)-1]
 }
 
-// search gives the place of px and whether a level of that price stands there.
+// search returns the index for px and whether a level with that price exists.
 func (l *ladder) search(px market.Price) (int, bool) {
 	return slices.BinarySearchFunc(l.levels, px, func(x *level, px market.Price) int {
 		if x.px == px {
@@ -63,7 +63,7 @@ func (l *ladder) add(o *order) {
 	lv.qty += o.qty - o.cum
 }
 
-// take lowers what rests of o by q: it has been executed.
+// take subtracts an execution of q from o's level, and removes o if it is filled.
 func (l *ladder) take(o *order, q market.Qty) {
 	o.level.qty -= q
 	if o.cum == o.qty {
@@ -102,7 +102,7 @@ func (l *ladder) unlink(o *order) {
 	}
 }
 
-// book is one symbol's two ladders.
+// book is the order book of one symbol.
 type book struct{ bids, asks ladder }
 
 func newBook() book {

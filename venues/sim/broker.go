@@ -51,7 +51,7 @@ func (e *Engine) scheduleDay() {
 }
 
 // restartNumbering restarts the IDs and sequence numbers that last for one day.
-func (h *house) restartNumbering() {
+func (h *exchangeState) restartNumbering() {
 	b := h.cfg.Broker
 	if b.DailySequenceReset {
 		for _, s := range h.sessions {
@@ -68,7 +68,7 @@ func (h *house) restartNumbering() {
 }
 
 // assignOrderID gives a new order its ledger ID, which ends in its daily ID.
-func (h *house) assignOrderID(o *order) {
+func (h *exchangeState) assignOrderID(o *order) {
 	if !h.cfg.Broker.DailyOrderIDs || o.account.session == nil {
 		o.oid = h.prefix + strconv.FormatUint(o.ref, 10)
 		return
@@ -88,7 +88,7 @@ func dailyID(id string) string { return id[strings.LastIndexByte(id, '-')+1:] }
 
 // acknowledge sends the first report of a new order. With Broker.PendingNew the order works at
 // once, but is reported as pending until that time has passed or something happens to it.
-func (h *house) acknowledge(o *order) {
+func (h *exchangeState) acknowledge(o *order) {
 	if h.cfg.Broker.PendingNew == 0 || o.account.session == nil {
 		h.report(o, ExecNew, nil)
 		return
@@ -102,7 +102,7 @@ func (h *house) acknowledge(o *order) {
 }
 
 // asSent returns a reply as the client of s receives it.
-func (h *house) asSent(s *session, body Body) Body {
+func (h *exchangeState) asSent(s *session, body Body) Body {
 	b := h.cfg.Broker
 	if b == (Broker{}) {
 		return body

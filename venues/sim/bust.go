@@ -7,9 +7,9 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// execution is one side of a trade in which a session has a part, as it stands after what became of it.
+// execution is one side of a trade that involves a client, with any corrections applied.
 type execution struct {
-	id    string // the latest of its chain
+	id    string // latest ExecID; each correction assigns a new one
 	match uint64
 	order *order
 	qty   market.Qty
@@ -20,9 +20,9 @@ type execution struct {
 	settled bool // its quantity is in shares from before a split, so it cannot be revised
 }
 
-// remember keeps both sides of a trade, so that it can be taken back or corrected. What the flow trades with itself is nobody's
-// concern.
-func (e *Engine) remember(trade string, q market.Qty, px market.Price, x, y *order, execs map[*order]string) {
+// recordTrade keeps both sides of a trade so that it can be busted or corrected. Trades between
+// background participants are not kept.
+func (e *Engine) recordTrade(trade string, q market.Qty, px market.Price, x, y *order, execs map[*order]string) {
 	if x.account.session == nil && y.account.session == nil {
 		return
 	}
@@ -38,7 +38,7 @@ func (e *Engine) executed(id string) (*execution, error) {
 		return nil, fmt.Errorf("%w: execution %q is not known", ErrOperation, id)
 	}
 	if x.gone {
-		return nil, fmt.Errorf("%w: execution %q is busted", ErrOperation, id)
+		return nil, fmt.Errorf("%w: execution %q is already busted", ErrOperation, id)
 	}
 	if x.settled {
 		return nil, fmt.Errorf("%w: execution %q was settled by a split", ErrOperation, id)
@@ -46,22 +46,22 @@ func (e *Engine) executed(id string) (*execution, error) {
 	return x, nil
 }
 
-// bust takes an execution and its counterpart back.
+// bust cancels both sides of a trade.
 func (e *Engine) bust(id string) error {
 	x, err := e.executed(id)
 	if err != nil {
 		return err
 	}
 	for _, side := range x.sides() {
-		if !e.countable(side.order.account, side.order.sym, side.qty, side.order.px) {
-			return fmt.Errorf("%w: exposure without a number", ErrOperation)
+		if !e.exposureFits(side.order.account, side.order.sym, side.qty, side.order.px) {
+			return fmt.Errorf("%w: exposure would overflow", ErrOperation)
 		}
 	}
 	e.revise(x, 0, 0)
 	return nil
 }
 
-// correct gives an execution and its counterpart other terms.
+// correct changes the quantity or price on both sides of a trade.
 func (e *Engine) correct(in Correct) error {
 	x, err := e.executed(in.Exec)
 	if err != nil {
@@ -76,22 +76,22 @@ func (e *Engine) correct(in Correct) error {
 		px = x.px
 	}
 	if qty < 0 || px < 0 || !c.OnLot(qty) || !c.OnTick(px) || (qty == x.qty && px == x.px) {
-		return fmt.Errorf("%w: %v at %v for %v at %v, want other terms by %v and %v", ErrOperation, qty, px, x.qty, x.px, c.Lot, c.Tick)
+		return fmt.Errorf("%w: correction to %v at %v must differ from %v at %v and fit lot size %v and tick size %v", ErrOperation, qty, px, x.qty, x.px, c.Lot, c.Tick)
 	}
 	for _, side := range x.sides() {
 		o := side.order
 		switch {
 		case o.cum+qty-side.qty > o.qty:
-			return fmt.Errorf("%w: %v executed of order %s, want at most its quantity %v", ErrOperation, o.cum+qty-side.qty, o.oid, o.qty)
-		case qty < side.qty && !e.countable(o.account, o.sym, side.qty-qty, o.px):
-			return fmt.Errorf("%w: exposure without a number", ErrOperation)
+			return fmt.Errorf("%w: correction would fill %v of order %s, more than its quantity %v", ErrOperation, o.cum+qty-side.qty, o.oid, o.qty)
+		case qty < side.qty && !e.exposureFits(o.account, o.sym, side.qty-qty, o.px):
+			return fmt.Errorf("%w: exposure would overflow", ErrOperation)
 		}
 	}
 	e.revise(x, qty, px)
 	return nil
 }
 
-// sides are an execution and its counterpart, the buy first; where a split has parted them, the one alone.
+// sides returns both sides of the trade, the buy first, or only x if a split has unlinked them.
 func (x *execution) sides() []*execution {
 	if x.other == nil {
 		return []*execution{x}
@@ -102,10 +102,10 @@ func (x *execution) sides() []*execution {
 	return []*execution{x, x.other}
 }
 
-// revise writes down other terms of both sides of a trade, 0 for a bust: first every line, then every report, then what is
-// open again goes back to the market.
+// revise sets the quantity and price on both sides of a trade; quantity 0 is a bust. It writes all
+// ledger lines, then sends the reports, then returns open orders to the book.
 func (e *Engine) revise(x *execution, qty market.Qty, px market.Price) {
-	refs, moves := map[*execution]string{}, qty != x.qty // another price alone leaves an order where it is
+	refs, moves := map[*execution]string{}, qty != x.qty // a price correction keeps queue priority
 	for _, side := range x.sides() {
 		refs[side] = side.id
 		if moves {
@@ -127,7 +127,7 @@ func (e *Engine) revise(x *execution, qty market.Qty, px market.Price) {
 	}
 	for _, side := range x.sides() {
 		if moves {
-			e.standAgain(side.order)
+			e.requeue(side.order)
 		}
 	}
 }
@@ -156,7 +156,7 @@ func (e *Engine) reviseSide(x *execution, qty market.Qty, px market.Price) {
 		o.account.reopened(o)
 	}
 	if more != 0 && o.status.Open() {
-		e.place(o)
+		e.reprioritize(o)
 	}
 	kind := "correct"
 	if x.gone {
@@ -170,7 +170,7 @@ func (e *Engine) reviseSide(x *execution, qty market.Qty, px market.Price) {
 	e.exposure(o.account, o.sym)
 }
 
-// recost is what an order has paid when one of its executions has other terms.
+// recost returns the total cost of o's executions, using qty and px for execution x.
 func (e *Engine) recost(o *order, x *execution, qty market.Qty, px market.Price) market.Notional {
 	c := e.symbols[o.sym].c
 	var sum market.Notional
@@ -188,7 +188,7 @@ func (e *Engine) recost(o *order, x *execution, qty market.Qty, px market.Price)
 	return sum
 }
 
-// reopened puts an order back among the open ones of its account, in order of entry.
+// reopened inserts o into the account's open orders, which are sorted by arrival.
 func (a *account) reopened(o *order) {
 	at, _ := slices.BinarySearchFunc(a.open, o.ref, func(x *order, ref uint64) int {
 		if x.ref < ref {
@@ -199,9 +199,9 @@ func (a *account) reopened(o *order) {
 	a.open = slices.Insert(a.open, at, o)
 }
 
-// standAgain puts an order whose executions were revised back to the market, behind all others at its price. What may not
-// wait, or not any more, ends.
-func (e *Engine) standAgain(o *order) {
+// requeue returns an order to the back of its price level after a bust or correction. An order that
+// is not allowed to rest is cancelled or expired instead.
+func (e *Engine) requeue(o *order) {
 	switch {
 	case !o.status.Open():
 	case !o.mayRest():

@@ -12,7 +12,7 @@ type Carryover struct {
 }
 
 // inherit restores the positions and finished orders of configured accounts and symbols.
-func (h *house) inherit(c *Carryover) {
+func (h *exchangeState) inherit(c *Carryover) {
 	if c == nil {
 		return
 	}
@@ -48,7 +48,7 @@ func (h *house) inherit(c *Carryover) {
 
 // closingPositions returns all non-zero positions, including inherited ones whose account or
 // symbol is no longer configured.
-func (h *house) closingPositions() map[market.Account]map[market.Symbol]market.Qty {
+func (h *exchangeState) closingPositions() map[market.Account]map[market.Symbol]market.Qty {
 	all := map[market.Account]map[market.Symbol]market.Qty{}
 	set := func(a market.Account, sym market.Symbol, q market.Qty) {
 		if q == 0 {

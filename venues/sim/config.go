@@ -13,21 +13,22 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Dedupe says what the venue does with a ClOrdID it has seen from the account before.
+// Dedupe selects how the exchange handles a ClOrdID that the account has already used.
 type Dedupe string
 
-// The ways of a venue with a second ClOrdID. DedupeNone is the harshest: the order executes again, and the ledger says
-// applied_duplicate.
+// Policies for duplicate ClOrdIDs. DedupeNone is the hardest test of a client: the order executes
+// again and the ledger records applied_duplicate.
 const (
-	DedupeStrict     Dedupe = "strict"     // refused with reason 6
-	DedupePossResend Dedupe = "possresend" // looked up only when marked PossResend, and answered with its status
-	DedupeNone       Dedupe = "none"       // executes again
+	DedupeStrict     Dedupe = "strict"     // reject with OrderDuplicate
+	DedupePossResend Dedupe = "possresend" // return the order's status if PossResend is set; else execute
+	DedupeNone       Dedupe = "none"       // execute again
 )
 
-// COD says which ends of a session cancel the account's orders.
+// COD is a cancel-on-disconnect policy: it selects when the end of a session cancels the account's
+// orders.
 type COD string
 
-// Cancel on disconnect: never, on an orderly logout, on a lost link, or on both.
+// Orders are cancelled never, on a logout, on a lost connection, or on both.
 const (
 	CODOff        COD = "off"
 	CODLogout     COD = "logout"
@@ -35,7 +36,7 @@ const (
 	CODBoth       COD = "both"
 )
 
-// SelfTrade says what happens when an order meets one of its own account.
+// SelfTrade selects what happens when two orders of the same account would match.
 type SelfTrade string
 
 // Self-trade policies.
@@ -46,10 +47,10 @@ const (
 	SelfTradeCancelBoth SelfTrade = "cancel_both"
 )
 
-// Reset says when a client may set both sequence counters back to 1.
+// Reset selects when a client may reset both sequence numbers to 1.
 type Reset string
 
-// Reset policies. ResetTakeover accepts it when another node than before speaks.
+// Sequence reset policies. ResetTakeover allows a reset only when a different node logs on.
 const (
 	ResetNever    Reset = "never"
 	ResetTakeover Reset = "takeover"
@@ -59,34 +60,36 @@ const (
 // Listing is one instrument of the exchange.
 type Listing struct {
 	Contract  market.Contract
-	Reference market.Price // where the background flow begins; 0: no flow in it
+	Reference market.Price // starting price of the background order flow; 0 disables the flow
 }
 
-// SessionConfig is one order entry session. It belongs to an account, not to a node.
+// SessionConfig configures an order entry session. A session belongs to an account, not a node.
 type SessionConfig struct {
 	ID       SessionID
 	Account  market.Account
 	COD      COD
-	Grace    time.Duration // between the end of the session and the cancels
-	Takeover bool          // a second logon ends the first; else it is refused
+	Grace    time.Duration // delay before cancel-on-disconnect takes effect
+	Takeover bool          // a second logon replaces the first instead of being rejected
 	Reset    Reset
 
-	// DropCopy makes it a second witness: it is told every execution report of the account that its session is told, whatever becomes of that one, and serves no request.
+	// DropCopy makes the session receive a copy of the account's execution reports, even if the
+	// original is lost. A drop copy session rejects all requests.
 	DropCopy bool `json:",omitzero"`
 }
 
-// FlowConfig is the background order flow of the exchange's own participants. Rate 0 is no flow.
+// FlowConfig configures the background order flow, the simulated participants that provide
+// liquidity. The zero value disables it.
 type FlowConfig struct {
-	Rate              int // orders a second over all listings with a reference
+	Rate              int // total orders per second over all listings with a reference price
 	Levels            int // price levels kept filled on each side
 	MinQty, MaxQty    market.Qty
 	SpreadTicks       int
-	DriftBpsPerMinute int // bound of the walk of the reference within a minute
-	TradeShareBps     int // share of the orders that cross, in 1/10000
-	Participants      int // accounts flow1, flow2, …
+	DriftBpsPerMinute int // maximum move of the reference price in one minute
+	TradeShareBps     int // share of orders that cross the spread, in basis points
+	Participants      int // number of accounts, named flow1, flow2 and so on
 }
 
-// Config is an exchange. Make one with DefaultConfig, and check it with Validate.
+// Config configures an exchange. Start from DefaultConfig and check the result with Validate.
 type Config struct {
 	Venue             market.Venue
 	Seed              uint64
@@ -95,16 +98,16 @@ type Config struct {
 	Dedupe            Dedupe
 	SelfTrade         SelfTrade
 	MaxOpenPerAccount int
-	Store             int // replies kept for resending, each session; older ones are given up
+	Store             int // number of replies kept per session for resending
 	Flow              FlowConfig
-	MarkEvery         time.Duration // between mark lines of the ledger; 0: none
+	MarkEvery         time.Duration // interval between MarkLine entries in the ledger; 0 disables them
 	Faults            []Fault
-	Phases            []PhaseAt `json:",omitempty"` // of none: every symbol is in continuous trading from the opening on
+	Phases            []PhaseAt `json:",omitempty"` // if empty, trading is always continuous
 	Refuses           Refusals  `json:",omitzero"`
 	Broker            Broker    `json:",omitzero"`
 }
 
-// Refusals is what an exchange does not serve, each answered as unsupported. The zero value refuses nothing that is built.
+// Refusals lists features that the exchange rejects as unsupported. The zero value rejects none.
 type Refusals struct {
 	Types      []market.OrderType
 	TIFs       []market.TIF
@@ -113,7 +116,8 @@ type Refusals struct {
 	MassCancel bool
 }
 
-// DefaultConfig is an exchange named SIM without listings, sessions, flow or faults, with the harshest dedupe.
+// DefaultConfig returns an exchange named SIM that executes duplicate orders and has no listings,
+// sessions, background flow or faults.
 func DefaultConfig() Config {
 	return Config{
 		Venue: "SIM", Dedupe: DedupeNone, SelfTrade: SelfTradeCancelNew, MaxOpenPerAccount: 100_000, Store: 1 << 17,
@@ -121,7 +125,8 @@ func DefaultConfig() Config {
 	}
 }
 
-// DefaultFlow is 200 orders a second on five levels, inside a walk of 10 bps a minute.
+// DefaultFlow returns a flow of 200 orders per second on five price levels, drifting by at most 10
+// basis points per minute.
 func DefaultFlow() FlowConfig {
 	return FlowConfig{
 		Rate: 200, Levels: 5, MinQty: market.Unit, MaxQty: 50 * market.Unit, SpreadTicks: 2, DriftBpsPerMinute: 10,
@@ -129,13 +134,13 @@ func DefaultFlow() FlowConfig {
 	}
 }
 
-// DefaultSession is a session that is named as its account, cancels on both ends at once and may be taken over.
+// DefaultSession returns a session named after its account. It allows takeover, and cancels orders
+// immediately on logout or disconnect.
 func DefaultSession(a market.Account) SessionConfig {
 	return SessionConfig{ID: SessionID(a), Account: a, COD: CODBoth, Takeover: true, Reset: ResetTakeover}
 }
 
-// Validate lists every mistake of the configuration with the value found and the value wanted. A fault of an unknown kind
-// is an ErrUnknownFault.
+// Validate returns all configuration errors, joined. An unknown fault kind wraps ErrUnknownFault.
 func (c Config) Validate() error {
 	var errs []error
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
@@ -195,10 +200,10 @@ func (c Config) sessionErrors() (errs []error) {
 			errs = append(errs, c.copyErrors(s)...)
 		}
 		if s.ID == "" || ids[s.ID] {
-			errs = append(errs, fmt.Errorf("session %q: want a name of its own", s.ID))
+			errs = append(errs, fmt.Errorf("session %q: want a unique, non-empty ID", s.ID))
 		}
 		if !s.DropCopy && (!s.Account.Valid() || accounts[s.Account] || strings.HasPrefix(string(s.Account), flowPrefix)) {
-			errs = append(errs, fmt.Errorf("session %q: account = %q, want one of its own that does not begin with %q", s.ID, s.Account, flowPrefix))
+			errs = append(errs, fmt.Errorf("session %q: account = %q, want a unique name that does not begin with %q", s.ID, s.Account, flowPrefix))
 		}
 		ids[s.ID], accounts[s.Account] = true, accounts[s.Account] || !s.DropCopy
 		if !oneOf(s.COD, CODOff, CODLogout, CODDisconnect, CODBoth) {
@@ -214,13 +219,14 @@ func (c Config) sessionErrors() (errs []error) {
 	return errs
 }
 
-// copyErrors are those of a drop copy: it is of an account that has a session, and its end means nothing to anybody's orders.
+// copyErrors validates a drop copy session. Its account needs an order entry session, and it must
+// not cancel orders on disconnect.
 func (c Config) copyErrors(s SessionConfig) (errs []error) {
 	if !slices.ContainsFunc(c.Sessions, func(o SessionConfig) bool { return !o.DropCopy && o.Account == s.Account }) {
-		errs = append(errs, fmt.Errorf("session %q: drop copy of account %q, want one that has a session", s.ID, s.Account))
+		errs = append(errs, fmt.Errorf("session %q: drop copy account %q has no order entry session", s.ID, s.Account))
 	}
 	if s.COD != CODOff {
-		errs = append(errs, fmt.Errorf("session %q: cancel_on_disconnect = %q, want off of a drop copy", s.ID, s.COD))
+		errs = append(errs, fmt.Errorf("session %q: cancel_on_disconnect = %q, want off for a drop copy", s.ID, s.COD))
 	}
 	return errs
 }
@@ -238,7 +244,7 @@ func (c Config) flowErrors() (errs []error) {
 		bad("levels = %d, want 1 to 1000", f.Levels)
 	}
 	if f.MinQty <= 0 || f.MaxQty < f.MinQty {
-		bad("qty = %v to %v, want above 0 and rising", f.MinQty, f.MaxQty)
+		bad("qty = %v to %v, want 0 < min <= max", f.MinQty, f.MaxQty)
 	}
 	if f.SpreadTicks < 1 || f.SpreadTicks > 10_000 {
 		bad("spread_ticks = %d, want 1 to 10000", f.SpreadTicks)
@@ -255,11 +261,11 @@ func (c Config) flowErrors() (errs []error) {
 	return errs
 }
 
-// digest is the SHA-256 of a value's JSON, in hexadecimal: it tells two configurations apart in the ledger.
+// digest returns the hexadecimal SHA-256 of v's JSON. It identifies a configuration in the ledger.
 func digest(v any) string {
 	b, err := json.Marshal(v)
 	if err != nil {
-		return "" // only an invalid value has no text, and Validate has refused it
+		return "" // only invalid values fail to encode, and Validate rejects them
 	}
 	sum := sha256.Sum256(b)
 	return hex.EncodeToString(sum[:])

@@ -2,7 +2,7 @@ package sim
 
 import "github.com/failshut/failshut/market"
 
-// expire ends the day orders in a symbol, each with a report. Orders good till cancelled stay.
+// expire expires and reports the day orders in a symbol. Good-till-cancelled orders remain.
 func (e *Engine) expire(i int) {
 	for _, o := range e.openIn(i) {
 		if o.tif == market.Day {
@@ -19,7 +19,7 @@ func (e *Engine) expireOne(o *order) {
 	e.report(o, ExecExpired, nil)
 }
 
-// renew tells the owners of orders good till cancelled that they stand again on a new day.
+// renew sends a restatement for each order that carries over into the new day.
 func (e *Engine) renew(i int) {
 	for _, o := range e.openIn(i) {
 		if !o.status.Open() {
@@ -29,7 +29,7 @@ func (e *Engine) renew(i int) {
 	}
 }
 
-// newDay ends the trading day of every symbol and begins the next in the phase that each is in.
+// newDay ends the trading day and starts the next. Each symbol keeps its phase.
 func (e *Engine) newDay() {
 	e.restartNumbering()
 	for i := range e.symbols {

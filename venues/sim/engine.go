@@ -8,34 +8,36 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Engine is the embedded exchange as a pure state machine: no goroutine, no clock, no I/O, nothing that depends on the order
-// of a map. The same configuration and inputs give the same outputs, byte for byte. Not safe for concurrent use.
+// Engine is the simulated exchange as a deterministic state machine. It uses no goroutines, clock
+// or I/O, so the same configuration and inputs produce identical outputs. It is not safe for
+// concurrent use.
 type Engine struct {
-	house
+	exchangeState
 	books   []book
-	stops   [][]*order // by symbol: stop orders that wait, in order of entry
+	stops   [][]*order // untriggered stop orders by symbol, in arrival order
 	matches uint64
-	// executions are those of sessions and their counterparts, by every id of their chains and by that of the trade
+	// executions indexes trades that involve a client by trade ID and by every ExecID they have
+	// had.
 	executions map[string]*execution
 	flow       *flow
-	day        bool // the public feed has told of the day's opening and not of its end
+	day        bool // DayOpened was published and DayClosed was not
 	marked     []MarkLine
 
-	preOpenEnded bool // the feed has announced it
+	preOpenEnded bool // PreOpenEnded was published
 }
 
-// NewEngine makes an exchange; every mistake of the configuration is an error.
+// NewEngine validates cfg and returns an exchange.
 func NewEngine(cfg Config) (*Engine, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("exchange: %w", err)
 	}
 	e := &Engine{marked: make([]MarkLine, len(cfg.Listings)), stops: make([][]*order, len(cfg.Listings)), executions: map[string]*execution{}}
-	e.house = *newHouse(cfg, e)
+	e.exchangeState = *newHouse(cfg, e)
 	e.engine = e
 	for range e.symbols {
 		e.books = append(e.books, newBook())
 	}
-	e.stranger = e.addAccount(flowPrefix + "0")
+	e.faultAccount = e.addAccount(flowPrefix + "0")
 	e.flow = newFlow(cfg, rand.New(rand.NewPCG(cfg.Seed, 0xf107)))
 	for i := range e.flow.participants {
 		e.addAccount(market.Account(flowPrefix + strconv.Itoa(i+1)))
@@ -43,8 +45,9 @@ func NewEngine(cfg Config) (*Engine, error) {
 	return e, nil
 }
 
-// Step does one input at a time that must not fall (one that falls is taken as the last), after all that was due before.
-// The outputs, to be carried out in order, are good until the next Step.
+// Step runs the timers that are due and then applies one input. If now is earlier than in a
+// previous call, the later time is used. The caller must process the outputs in order; they are
+// valid until the next Step.
 func (e *Engine) Step(now market.Timestamp, in Input) []Output {
 	clear(e.out)
 	e.out = e.out[:0]
@@ -60,7 +63,7 @@ func (e *Engine) Step(now market.Timestamp, in Input) []Output {
 	return e.out
 }
 
-// Next is the time at which something is due; give a Tick then. False: nothing is.
+// Next returns when the next Tick is due, or false if no timer is set.
 func (e *Engine) Next() (market.Timestamp, bool) { return e.timers.next() }
 
 func (e *Engine) openDay() {
@@ -84,7 +87,7 @@ func (e *Engine) openDay() {
 
 func locate(sym int) uint16 { return uint16(sym + 1) }
 
-// mark writes the market of each symbol that has changed since its last mark.
+// mark writes a MarkLine for each symbol whose prices have changed.
 func (e *Engine) mark() {
 	for i := range e.symbols {
 		m := MarkLine{Sym: e.symbols[i].sym, Last: e.symbols[i].last}
@@ -102,21 +105,22 @@ func (e *Engine) mark() {
 	e.after(e.cfg.MarkEvery, e.mark)
 }
 
-// enter takes an order that has been acknowledged, as the phase of its symbol has it. Stop orders that it wakes follow it.
+// enter matches or queues an acknowledged order, depending on the trading phase, and then runs any
+// stop orders that it triggered.
 //
-// Every report may be the one in which a fault cuts the link, and a lost link cancels orders: whoever goes on with one behind a
-// report looks first whether it is still open.
+// Sending any report can fire a fault that disconnects the client and cancels its orders. Code that
+// uses an order after a report must check that it is still open.
 func (e *Engine) enter(o *order) {
 	switch {
 	case !o.status.Open():
 		return
-	case o.meets != nil:
-		e.trade(o, o.meets, o.qty)
+	case o.target != nil:
+		e.trade(o, o.target, o.qty)
 		return
 	}
 	switch p := e.symbols[o.sym].phase; {
 	case o.typ == market.Stop && !o.triggered:
-		e.sleep(o)
+		e.addStop(o)
 	case p == PhaseContinuous:
 		e.match(o)
 	default:
@@ -129,17 +133,17 @@ func (e *Engine) enter(o *order) {
 	e.runStops(o.sym)
 }
 
-// match takes from the other side, price first, then time, and rests what may rest.
+// match executes o in price-time priority, then rests or cancels the remainder.
 func (e *Engine) match(o *order) {
 	b := &e.books[o.sym]
 	against := b.of(o.side.Opposite())
-	if o.tif == market.FOK && against.within(o, e.cfg.SelfTrade) < o.qty {
+	if o.tif == market.FOK && against.available(o, e.cfg.SelfTrade) < o.qty {
 		e.drop(o, "fok")
 		return
 	}
 	for o.status.Open() {
 		lv := against.best()
-		if lv == nil || !against.meets(o, lv.px) {
+		if lv == nil || !against.crosses(o, lv.px) {
 			break
 		}
 		maker := lv.head
@@ -163,34 +167,34 @@ func (e *Engine) match(o *order) {
 	}
 }
 
-// meets reports whether a level of price px is good enough for o.
-func (l *ladder) meets(o *order, px market.Price) bool {
+// crosses reports whether o can trade at price px.
+func (l *ladder) crosses(o *order, px market.Price) bool {
 	return o.market() || px == o.px || l.better(px, o.px)
 }
 
-// within is how much o would find under a self-trade policy, up to its quantity.
-func (l *ladder) within(o *order, policy SelfTrade) market.Qty {
+// available returns how much of o could be filled under the self-trade policy.
+func (l *ladder) available(o *order, policy SelfTrade) market.Qty {
 	var sum market.Qty
-	for i := len(l.levels) - 1; i >= 0 && sum < o.qty && l.meets(o, l.levels[i].px); i-- {
+	for i := len(l.levels) - 1; i >= 0 && sum < o.qty && l.crosses(o, l.levels[i].px); i-- {
 		for m := l.levels[i].head; m != nil && sum < o.qty; m = m.next {
 			switch {
 			case m.account != o.account || policy == SelfTradeOff:
 				sum += min(m.leaves(), o.qty-sum)
 			case policy != SelfTradeCancelOld:
-				return sum // o would end here
+				return sum // self-trade prevention would cancel o here
 			}
 		}
 	}
 	return sum
 }
 
-// drop ends what is left of an order that may not rest.
+// drop cancels and reports the remainder of an order.
 func (e *Engine) drop(o *order, why string) {
 	e.finish(o, StatusCancelled, why)
 	e.report(o, ExecCancelled, nil)
 }
 
-// preventSelfTrade ends what the policy says, and reports whether the new order is over.
+// preventSelfTrade applies the self-trade policy and reports whether o was cancelled.
 func (e *Engine) preventSelfTrade(o, maker *order) bool {
 	if e.cfg.SelfTrade != SelfTradeCancelNew {
 		e.drop(maker, "self_trade")
@@ -207,10 +211,10 @@ func (e *Engine) trade(o, maker *order, q market.Qty) {
 	e.execute(maker, o, q, maker.px, o.side)
 }
 
-// execute executes q of two orders at px. The feed is told of the one that it shows, the first if it shows both; of two that it
-// does not show it is told that they traded.
+// execute trades quantity q between two orders at px, and emits the ledger lines, market data and
+// reports.
 func (e *Engine) execute(x, y *order, q market.Qty, px market.Price, aggressor market.Side) {
-	both, shown := [2]*order{x, y}, [2]bool{x.shows(), y.shows()}
+	both, shown := [2]*order{x, y}, [2]bool{x.visible(), y.visible()}
 	e.matches++
 	e.tradeCount++
 	for _, o := range both {
@@ -226,7 +230,7 @@ func (e *Engine) execute(x, y *order, q market.Qty, px market.Price, aggressor m
 		buy, sell = y, x
 	}
 	trade := e.prefix + "T" + strconv.FormatUint(e.matches, 10)
-	e.remember(trade, q, px, x, y, execs)
+	e.recordTrade(trade, q, px, x, y, execs)
 	e.line("trade", &TradeLine{
 		ID: trade, Sym: e.symbols[x.sym].sym, Qty: q, Px: px,
 		Buy: party(buy, execs[buy]), Sell: party(sell, execs[sell]), Aggressor: aggressor,
@@ -235,7 +239,7 @@ func (e *Engine) execute(x, y *order, q market.Qty, px market.Price, aggressor m
 		e.orderLine(o, "trade")
 		e.exposure(o.account, o.sym)
 	}
-	e.print(both, shown, q, px) // ahead of the reports, in which a link may be cut and an order cancelled
+	e.print(both, shown, q, px) // before the reports, which may trigger cancel-on-disconnect
 	for _, o := range both {
 		e.report(o, ExecTrade, func(r *Report) { r.ExecID, r.LastQty, r.LastPx = execs[o], q, px })
 	}
@@ -245,16 +249,16 @@ func party(o *order, exec string) *Party {
 	return &Party{OID: o.oid, Account: o.account.id, Cl: o.cl, Exec: exec}
 }
 
-// remove takes an order that has ended out of its book.
+// remove deletes a finished order from its book.
 func (e *Engine) remove(o *order) {
-	e.unsleep(o)
-	shown := o.shows()
+	e.removeStop(o)
+	shown := o.visible()
 	if e.books[o.sym].of(o.side).remove(o); shown {
 		e.emit(e.event(Deleted, o, 0))
 	}
 }
 
-// cut takes by off what rests of o, where it stands.
+// cut reduces o's resting quantity without changing its priority.
 func (e *Engine) cut(o *order, by market.Qty) {
 	if o.level == nil {
 		return
@@ -265,10 +269,10 @@ func (e *Engine) cut(o *order, by market.Qty) {
 	}
 }
 
-// move takes o out of its book under the terms it had; the feed hears of it once change has written them down.
+// move removes o from its book, calls change, and then publishes the deletion.
 func (e *Engine) move(o *order, change func()) {
-	e.unsleep(o)
-	shown, gone := o.shows(), e.event(Deleted, o, 0)
+	e.removeStop(o)
+	shown, gone := o.visible(), e.event(Deleted, o, 0)
 	e.books[o.sym].of(o.side).remove(o)
 	change()
 	if shown {
@@ -276,23 +280,23 @@ func (e *Engine) move(o *order, change func()) {
 	}
 }
 
-// place gives an order that is to enter the book anew a place and a reference of its own.
-func (h *house) place(o *order) {
+// reprioritize gives an order a new time priority and feed reference before it re-enters the book.
+func (h *exchangeState) reprioritize(o *order) {
 	h.refs++
 	h.priorities++
-	o.shown, o.priority, o.hidden = h.refs, h.priorities, false
+	o.feedRef, o.priority, o.hidden = h.refs, h.priorities, false
 }
 
-// shows reports whether the feed shows that o rests.
-func (o *order) shows() bool { return o.level != nil && !o.hidden }
+// visible reports whether o is displayed on the market data feed.
+func (o *order) visible() bool { return o.level != nil && !o.hidden }
 
-// print tells the feed of a trade of two orders, which it shows or does not.
+// print publishes a trade on the feed. shown says which of the two orders were displayed.
 func (e *Engine) print(both [2]*order, shown [2]bool, q market.Qty, px market.Price) {
 	told := false
 	for i, o := range both {
 		switch {
 		case !shown[i]:
-		case told: // of two that are shown, one tells of the trade
+		case told: // publish the trade only once if both orders were displayed
 			e.emit(e.event(Reduced, o, q))
 		default:
 			told = true
@@ -311,7 +315,7 @@ func (e *Engine) print(both [2]*order, shown [2]bool, q market.Qty, px market.Pr
 }
 
 func (e *Engine) event(k MarketKind, o *order, q market.Qty) MarketEvent {
-	ev := MarketEvent{Kind: k, Time: e.now, Locate: locate(o.sym), Symbol: e.symbols[o.sym].sym, Ref: o.shown}
+	ev := MarketEvent{Kind: k, Time: e.now, Locate: locate(o.sym), Symbol: e.symbols[o.sym].sym, Ref: o.feedRef}
 	if k != Deleted {
 		ev.Side, ev.Qty, ev.Price = o.side, q, o.px
 	}

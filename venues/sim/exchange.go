@@ -14,32 +14,33 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// ExchangeMessage is what the actor of an Exchange takes: an input of its Port, faults, or a timer.
+// ExchangeMessage is the message type of the Exchange actor. Use an Entrance to send one.
 type ExchangeMessage struct {
 	in   Input
-	told func(error) // of faults and operations: hears what became of them
+	done func(error) // receives the result of an Arm or Operation
 }
 
-// exchangeBox bounds what waits for an exchange. One lane, since the messages of a session must stay in order; full is an
-// error of the Port, and so proof that nothing was taken.
+// exchangeBox has a single lane to keep each session's messages in order. When it is full, Port
+// calls fail, so the client knows that the request was not delivered.
 var exchangeBox = mailbox.One(8192, mailbox.Reject)
 
-// Exchange is a Venue as an actor, on the real clock or the virtual one. Its state outlives an incarnation that ended
-// between two inputs: the venue goes on where it was, sessions and all. An incarnation that died within an input leaves a
-// state nobody can trust, and the next one refuses to start (ErrTorn).
+// Exchange runs a Venue as an actor, on a real or virtual clock. If the actor crashes between two
+// inputs, it restarts with all its state, including sessions. If it crashes while processing an
+// input, the state may be inconsistent and the restart fails with ErrTorn.
 type Exchange struct {
 	venue  *Venue
-	ctx    *actors.Context[ExchangeMessage] // of the turn under way
+	ctx    *actors.Context[ExchangeMessage] // context of the message being handled
 	opened bool
 	over   bool             // the day has ended
-	inside bool             // within a turn of its own
-	due    market.Timestamp // of the timer that is set; 0: none
-	left   []SessionID      // that were logged on before a Resume
+	inside bool             // one of the actor's own handlers is running
+	due    market.Timestamp // deadline of the current timer, or 0
+	left   []SessionID      // sessions that logged on before Resume
 	ends   func() bool      // see EndWhen
 	first  Open             // see Inherit
 }
 
-// NewExchange puts core into an actor that is yet to be spawned. Due of the outlets is the actor's own, and Clock is not used.
+// NewExchange returns an actor for core without spawning it. It overwrites out.Due and ignores
+// out.Clock.
 func NewExchange(core Core, out Outlets) *Exchange {
 	x := &Exchange{}
 	out.Due = x.arm
@@ -47,8 +48,8 @@ func NewExchange(core Core, out Outlets) *Exchange {
 	return x
 }
 
-// NewPaperExchange is a Paper as an actor. Its feeds are given levels and prints within the turns of other actors, so it is
-// for the deterministic dispatch only.
+// NewPaperExchange returns a paper venue and an actor that runs it. Other actors call the venue's
+// feed sinks directly, so it requires the single-threaded deterministic dispatcher.
 func NewPaperExchange(cfg Config, latency time.Duration, out Outlets) (*Exchange, *Paper, error) {
 	x := &Exchange{}
 	out.Due = x.arm
@@ -60,11 +61,12 @@ func NewPaperExchange(cfg Config, latency time.Duration, out Outlets) (*Exchange
 	return x, p, nil
 }
 
-// ExchangeBox is the mailbox that an Exchange is spawned with.
+// ExchangeBox returns the mailbox configuration for spawning an Exchange.
 func ExchangeBox() mailbox.Config { return exchangeBox }
 
-// Child is the exchange as a child of a supervisor: permanent, since it goes on where it was. Its supervisor should allow
-// some restarts, for one that stops it ends its day, and an exchange whose day has ended does not start again (ErrShut).
+// Child returns a permanent child spec for the exchange. The supervisor should allow restarts after
+// a crash, but must not stop and restart a healthy exchange: stopping ends the trading day, and the
+// next start fails with ErrShut.
 func (x *Exchange) Child(name string) supervision.Child {
 	return supervision.DefaultChild(name, func(_ context.Context, b *supervision.Birth) error {
 		_, err := supervision.Spawn[ExchangeMessage](b, x, actors.WithBox(exchangeBox))
@@ -72,9 +74,12 @@ func (x *Exchange) Child(name string) supervision.Child {
 	})
 }
 
-// Resume has an exchange that is yet to be spawned be where another was when it was killed: it is told again what that one was told. What comes
-// of it goes to the outlets once more, but for the messages to sessions: all of them are logged out when it starts. It reports whether
-// the day was ended; then the exchange is of no more use. An error of the inputs or of the ledger is final.
+// Resume restores the state of a killed exchange by replaying its input log. Call it before
+// spawning the actor. Ledger lines and market events are emitted again, but replies are not, and
+// all sessions are disconnected when the actor starts.
+//
+// over reports whether the log ends the trading day. The exchange cannot be used if over is true or
+// err is not nil.
 func (x *Exchange) Resume(inputs iter.Seq2[Told, error]) (over bool, err error) {
 	log := x.venue.out.Inputs
 	x.venue.out.Inputs = nil
@@ -100,7 +105,7 @@ func (x *Exchange) Resume(inputs iter.Seq2[Told, error]) (over bool, err error) 
 	return x.over, nil
 }
 
-// Starting opens the day, or goes on with it.
+// Starting opens the trading day, or continues it after a restart.
 func (x *Exchange) Starting(c *actors.Context[ExchangeMessage]) error {
 	if err := x.venue.Err(); err != nil {
 		return err
@@ -122,14 +127,15 @@ func (x *Exchange) Starting(c *actors.Context[ExchangeMessage]) error {
 	return x.do(c, x.first)
 }
 
-// Receive does one input. An error of the ledger ends the actor: an exchange whose truth cannot be written must not trade.
+// Receive applies one input. A ledger error stops the actor, because the exchange must not trade
+// without recording it.
 func (x *Exchange) Receive(c *actors.Context[ExchangeMessage], m ExchangeMessage) error {
 	if _, tick := m.in.(Tick); tick {
 		x.due = 0
 	}
 	err := x.do(c, m.in)
-	if m.told != nil {
-		m.told(errors.Join(err, x.venue.took))
+	if m.done != nil {
+		m.done(errors.Join(err, x.venue.rejected))
 	}
 	return err
 }
@@ -138,11 +144,12 @@ func (x *Exchange) Receive(c *actors.Context[ExchangeMessage], m ExchangeMessage
 // A resumed day ignores it.
 func (x *Exchange) Inherit(c *Carryover) { x.first.Carried = c }
 
-// EndWhen has an orderly stop end the day only where asked says so then; without it each does. It is for an exchange whose day outlives its process, and is
-// called before the exchange is spawned.
+// EndWhen makes a normal stop end the trading day only if asked returns true, so that another
+// process can resume the day. By default every normal stop ends it. Call EndWhen before spawning
+// the actor.
 func (x *Exchange) EndWhen(asked func() bool) { x.ends = asked }
 
-// Stopping ends the day in order, unless the incarnation failed, or nobody has asked for the end.
+// Stopping ends the trading day, unless the actor failed or the EndWhen function returns false.
 func (x *Exchange) Stopping(c *actors.Context[ExchangeMessage], r actors.Reason) error {
 	if r.Abnormal() || x.venue.Err() != nil || x.ends != nil && !x.ends() {
 		return nil
@@ -162,8 +169,9 @@ func (x *Exchange) do(c *actors.Context[ExchangeMessage], in Input) error {
 
 func (x *Exchange) now() market.Timestamp { return market.StampOf(x.ctx.Now()) }
 
-// arm sets the timer of what is due next. In the turn of a paper venue's feed it does not: only what was due may have been
-// done there, so the timer that is set comes too early at worst, and sets the next.
+// arm schedules the next Tick. It does nothing when called from a paper venue's feed sink. The sink
+// only runs timers that were due, so at worst the existing timer fires early and schedules the
+// next.
 func (x *Exchange) arm(at market.Timestamp) {
 	if at == x.due || !x.inside {
 		return
@@ -172,24 +180,25 @@ func (x *Exchange) arm(at market.Timestamp) {
 	x.ctx.After("due", max(0, time.Duration(at-x.now())), ExchangeMessage{in: Tick{}})
 }
 
-// Entrance is the Port of an exchange that is an actor. Safe for any number of goroutines; an error proves that nothing was
-// taken.
+// Entrance implements Port by sending messages to an Exchange actor. It is safe for concurrent use.
+// An error guarantees that the input was not delivered.
 type Entrance struct {
 	to actors.Recipient[ExchangeMessage]
 }
 
-// NewEntrance is the Port before the actor to, an address that follows the exchange over its incarnations.
+// NewEntrance returns a Port that sends to the given address. Use an address that stays valid
+// across restarts, such as one from actors.Follow.
 func NewEntrance(to actors.Recipient[ExchangeMessage]) *Entrance { return &Entrance{to: to} }
 
 // Logon opens a session; see Port.
 func (e *Entrance) Logon(s Session) error {
 	if s.Send == nil {
-		return fmt.Errorf("logon of %q: no Send", s.ID)
+		return fmt.Errorf("logon of %q: Session.Send is nil", s.ID)
 	}
 	return e.to.Tell(ExchangeMessage{in: Logon{s}})
 }
 
-// Receive takes a request; see Port.
+// Receive submits a request; see Port.
 func (e *Entrance) Receive(id SessionID, r Request) error {
 	return e.to.Tell(ExchangeMessage{in: Received{id, r}})
 }
@@ -199,14 +208,14 @@ func (e *Entrance) Logout(id SessionID, why string) error {
 	return e.to.Tell(ExchangeMessage{in: Ended{id, why}})
 }
 
-// Arm puts faults in place of those the exchange has, in its turn; see the input Arm. told, which may be nil, is called
-// within that turn, so it must not block, with nil or with what refused them. An error of Arm itself proves that nothing was
-// taken, and told will not be called; nor is it where the exchange is stopped first.
-func (e *Entrance) Arm(faults []Fault, told func(error)) error {
-	return e.to.Tell(ExchangeMessage{in: Arm{slices.Clone(faults)}, told: told})
+// Arm asynchronously replaces the exchange's faults; see the Arm type. If done is not nil, the
+// actor calls it with the result, and it must not block. done is not called if Arm returns an error
+// or if the exchange stops first.
+func (e *Entrance) Arm(faults []Fault, done func(error)) error {
+	return e.to.Tell(ExchangeMessage{in: Arm{slices.Clone(faults)}, done: done})
 }
 
-// Operate does an operation in the exchange's turn; told is as that of Arm.
-func (e *Entrance) Operate(op Operation, told func(error)) error {
-	return e.to.Tell(ExchangeMessage{in: op, told: told})
+// Operate applies an operation asynchronously. done works as in Arm.
+func (e *Entrance) Operate(op Operation, done func(error)) error {
+	return e.to.Tell(ExchangeMessage{in: op, done: done})
 }

@@ -162,7 +162,7 @@ func TestAPlanThatCannotFireIsRefusedWhole(t *testing.T) {
 	}{
 		"a session that is not there": {[]string{"late_ack nth=1 session=A9"}, `on.session = "A9"`},
 		"a symbol that is not listed": {[]string{"late_ack nth=1 symbol=NONE"}, `on.symbol = "NONE"`},
-		"one id twice":                {[]string{"late_ack nth=1 id=x", "dup_exec nth=1 id=x"}, "want one of its own"},
+		"one id twice":                {[]string{"late_ack nth=1 id=x", "dup_exec nth=1 id=x"}, "duplicate id"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -185,7 +185,7 @@ func TestAPlanThatCannotFireIsRefusedWhole(t *testing.T) {
 func TestNothingIsArmedOutsideOfADay(t *testing.T) {
 	w := resting(t)
 	w.must(w.venue.Shut(w.now))
-	if err := w.venue.Arm(w.now, plan(t, "late_ack nth=1")); err == nil || !strings.Contains(err.Error(), "shut") {
+	if err := w.venue.Arm(w.now, plan(t, "late_ack nth=1")); err == nil || !strings.Contains(err.Error(), "exchange is closed") {
 		t.Errorf("Arm() error = %v, want %v", err, sim.ErrShut)
 	}
 }

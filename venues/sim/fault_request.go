@@ -8,39 +8,39 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// faultOn gives the fault that fires on a request.
-func (h *house) faultOn(s *session, req Request) (firing, uint64) {
+// faultOn returns the fault that fires on a request, and the number of its ledger line.
+func (h *exchangeState) faultOn(s *session, req Request) (firing, uint64) {
 	if len(h.plan.faults) == 0 {
 		return firing{}, 0
 	}
 	sym := req.Symbol
-	if target := h.named(s, req); target != nil {
+	if target := h.targetOrder(s, req); target != nil {
 		sym = h.symbols[target.sym].sym
 	}
-	f, hit := h.plan.hit(h.now, s.cfg.ID, req.Kind.String(), sym, h.suits(s, req))
+	f, hit := h.plan.hit(h.now, s.cfg.ID, req.Kind.String(), sym, h.applicable(s, req))
 	if !hit {
 		return firing{}, 0
 	}
 	return f, h.faultLine(f, req.Kind.String()+" "+string(req.ClOrdID))
 }
 
-// suits says which kinds of faults would do something to a request.
-func (h *house) suits(s *session, req Request) func(FaultKind) bool {
+// applicable returns a predicate that reports whether a fault kind would affect req.
+func (h *exchangeState) applicable(s *session, req Request) func(FaultKind) bool {
 	return func(k FaultKind) bool {
 		switch k {
 		case FillWhilePendingCancel:
-			return req.Kind == CancelOrder && h.fillable(h.named(s, req))
+			return req.Kind == CancelOrder && h.fillable(h.targetOrder(s, req))
 		case FillWhilePendingReplace:
-			return req.Kind == ReplaceOrder && h.fillable(h.named(s, req))
+			return req.Kind == ReplaceOrder && h.fillable(h.targetOrder(s, req))
 		case CancelRejected:
-			return h.named(s, req) != nil
+			return h.targetOrder(s, req) != nil
 		case FillBeforeAck, Overfill:
-			o := h.wanted(s, req)
-			return o != nil && o.typ == market.Limit && h.symbols[o.sym].phase == PhaseContinuous && h.roomFor(o)
+			o := h.proposedOrder(s, req)
+			return o != nil && o.typ == market.Limit && h.symbols[o.sym].phase == PhaseContinuous && h.canForceFill(o)
 		case Reject:
-			return h.wanted(s, req) != nil
+			return h.proposedOrder(s, req) != nil
 		case Forget, UnsolicitedCancel, UnsolicitedRestate:
-			o := h.wanted(s, req)
+			o := h.proposedOrder(s, req)
 			return o != nil && o.mayRest()
 		case StatusAbsentThenFound:
 			return h.find(s.account, req.ClOrdID, req.OrderID) != nil
@@ -55,8 +55,9 @@ func (h *house) suits(s *session, req Request) func(FaultKind) bool {
 	}
 }
 
-// named gives the open order that a cancel or a replace names, nil where the request is neither or would be refused for its id.
-func (h *house) named(s *session, req Request) *order {
+// targetOrder returns the open order that a cancel or replace refers to. It returns nil for other
+// requests, and for malformed or rejected duplicate ones.
+func (h *exchangeState) targetOrder(s *session, req Request) *order {
 	if (req.Kind != CancelOrder && req.Kind != ReplaceOrder) || malformed(req) != "" {
 		return nil
 	}
@@ -67,8 +68,8 @@ func (h *house) named(s *session, req Request) *order {
 	return o
 }
 
-// wanted gives the order that a request would make, nil where it would make none.
-func (h *house) wanted(s *session, req Request) *order {
+// proposedOrder returns the order that req would create, or nil if it would create none.
+func (h *exchangeState) proposedOrder(s *session, req Request) *order {
 	if req.Kind != NewOrder || malformed(req) != "" {
 		return nil
 	}
@@ -76,19 +77,20 @@ func (h *house) wanted(s *session, req Request) *order {
 		return nil
 	}
 	o := orderOf(req)
-	if _, why := h.valid(s.account, o, req.Symbol); why != "" {
+	if _, why := h.validateOrder(s.account, o, req.Symbol); why != "" {
 		return nil
 	}
 	return o
 }
 
-// broken does what a fault does to a request before anybody reads it, and reports whether nobody will.
-func (h *house) broken(s *session, in Received, f firing) bool {
+// faultBeforeRead applies connection faults and reports whether they stop the request from being
+// read.
+func (h *exchangeState) faultBeforeRead(s *session, in Received, f firing) bool {
 	switch f.kind() {
-	case DisconnectAt: // the message was cut within
+	case DisconnectAt: // the connection broke in mid-message
 		h.close(s, "disconnect", "fault "+f.ID, Cut{"fault " + f.ID})
 	case HalfOpen:
-		h.deafen(s, f)
+		h.makeHalfOpen(s, f)
 	case Stuck:
 		s.stuck, s.queue = true, []Received{in}
 		logon := s.logons
@@ -103,8 +105,8 @@ func (h *house) broken(s *session, in Received, f firing) bool {
 	return true
 }
 
-// unstick reads what waited, in order. Another fault may stop it again.
-func (h *house) unstick(s *session) {
+// unstick processes the queued requests in order. Another fault may stall the session again.
+func (h *exchangeState) unstick(s *session) {
 	queue := s.queue
 	s.stuck, s.queue = false, nil
 	for _, in := range queue {
@@ -112,26 +114,26 @@ func (h *house) unstick(s *session) {
 	}
 }
 
-// deafen lets nothing pass on a link, in either direction, until the venue misses a heartbeat.
-func (h *house) deafen(s *session, f firing) {
-	s.deaf = true
+// makeHalfOpen drops traffic in both directions until a simulated heartbeat timeout.
+func (h *exchangeState) makeHalfOpen(s *session, f firing) {
+	s.halfOpen = true
 	logon := s.logons
 	h.after(f.With.Delay, func() {
-		if s.deaf && s.logons == logon {
+		if s.halfOpen && s.logons == logon {
 			h.link(s, "heartbeat_lost", LinkLine{InSeq: s.in, OutSeq: s.out, Why: "fault " + f.ID})
 			h.close(s, "disconnect", "heartbeat lost", Cut{"heartbeat lost"})
 		}
 	})
 }
 
-// instead gives what is done in place of a request, if a fault has it so.
-func (h *house) instead(s *session, req Request, l *RecvLine, f firing, do func()) func() {
+// faultAction returns an action that rejects the request if f is a reject fault, and do otherwise.
+func (h *exchangeState) faultAction(s *session, req Request, l *RecvLine, f firing, do func()) func() {
 	switch f.kind() {
 	case Reject:
 		l.Fate = FateRejected
 		return func() { h.reject(s, req, OrderOther, "fault "+f.ID) }
 	case CancelRejected:
-		o := h.named(s, req)
+		o := h.targetOrder(s, req)
 		l.Fate = FateRejected
 		return func() {
 			h.reply(s, CancelReject{
@@ -151,13 +153,14 @@ func (h *house) instead(s *session, req Request, l *RecvLine, f firing, do func(
 	}
 }
 
-// entering puts a new order to the matcher, as a fault has it.
-func (h *house) entering(o *order, f firing) {
+// enterWithFault acknowledges a new order, applies any fill fault and passes the order to the
+// matcher.
+func (h *exchangeState) enterWithFault(o *order, f firing) {
 	switch f.kind() {
 	case FillBeforeAck:
-		ack := h.picture(o, ExecNew)
+		ack := h.newReport(o, ExecNew)
 		ack.ExecID = h.execID()
-		h.overtake(o, h.lots(o, f.With.Qty), h.because.n)
+		h.forceFill(o, h.lots(o, f.With.Qty), h.cause.n)
 		h.reply(o.account.session, ack, ack.Symbol)
 	case Overfill:
 		h.report(o, ExecNew, nil)
@@ -165,8 +168,8 @@ func (h *house) entering(o *order, f firing) {
 		if lot := h.symbols[o.sym].c.Lot; more%lot != 0 || more == 0 {
 			more += lot - more%lot
 		}
-		if o.status.Open() { // else its own report has cut the link
-			h.overtake(o, o.leaves()+more, h.because.n)
+		if o.status.Open() { // the report may have triggered cancel-on-disconnect
+			h.forceFill(o, o.leaves()+more, h.cause.n)
 		}
 	default:
 		h.acknowledge(o)
@@ -176,19 +179,20 @@ func (h *house) entering(o *order, f firing) {
 	}
 }
 
-// aftermath is what a fault does once a request has been answered. by is its line.
-func (h *house) aftermath(s *session, req Request, f firing, by uint64) {
+// faultAfterReply applies faults that act after a request was answered. by is the number of the
+// fault's ledger line.
+func (h *exchangeState) faultAfterReply(s *session, req Request, f firing, by uint64) {
 	if f.armed == nil {
 		return
 	}
 	o := s.account.byCl[req.ClOrdID]
 	act := map[FaultKind]func(){
 		Forget:             func() { h.forget(o) },
-		UnsolicitedCancel:  func() { h.unasked(o, by, func() error { return h.withdraw(o) }) },
-		UnsolicitedRestate: func() { h.unasked(o, by, func() error { return h.trim(o, f.With.Qty) }) },
-		HaltFault:          func() { h.itself(f, req.Symbol) },
-		SplitFault:         func() { h.itself(f, req.Symbol) },
-		RestartFault:       func() { h.itself(f, req.Symbol) },
+		UnsolicitedCancel:  func() { h.unsolicited(o, by, func() error { return h.withdraw(o) }) },
+		UnsolicitedRestate: func() { h.unsolicited(o, by, func() error { return h.trim(o, f.With.Qty) }) },
+		HaltFault:          func() { h.venueFault(f, req.Symbol) },
+		SplitFault:         func() { h.venueFault(f, req.Symbol) },
+		RestartFault:       func() { h.venueFault(f, req.Symbol) },
 	}[f.kind()]
 	switch {
 	case act == nil:
@@ -199,18 +203,18 @@ func (h *house) aftermath(s *session, req Request, f firing, by uint64) {
 	}
 }
 
-// unasked does something to an order that is still open; nobody asked for it but the fault of line by.
-func (h *house) unasked(o *order, by uint64, do func() error) {
+// unsolicited calls do if o is still open, attributing the change to ledger line by.
+func (h *exchangeState) unsolicited(o *order, by uint64, do func() error) {
 	if o == nil || !o.status.Open() {
 		return
 	}
-	h.because = because{n: by}
-	defer func() { h.because = because{} }()
-	_ = do() // what cannot be done is not
+	h.cause = cause{n: by}
+	defer func() { h.cause = cause{} }()
+	_ = do() // a change that is invalid by now is skipped
 }
 
-// forget ends an order without a word: the venue does not know it any more.
-func (h *house) forget(o *order) {
+// forget cancels an order without a report. Later requests about it get "unknown order".
+func (h *exchangeState) forget(o *order) {
 	if o == nil || !o.status.Open() {
 		return
 	}
@@ -223,15 +227,15 @@ func (h *house) forget(o *order) {
 	}
 }
 
-// withdraw cancels an order unasked.
-func (h *house) withdraw(o *order) error {
+// withdraw cancels an order and sends an unsolicited cancel report.
+func (h *exchangeState) withdraw(o *order) error {
 	h.finish(o, StatusCancelled, "withdrawn")
 	h.report(o, ExecCancelled, nil)
 	return nil
 }
 
-// trim takes off some of what is open of an order: half of it, where not said.
-func (h *house) trim(o *order, off market.Qty) error {
+// trim reduces an order's open quantity by off, or by half if off is 0.
+func (h *exchangeState) trim(o *order, off market.Qty) error {
 	lot := h.symbols[o.sym].c.Lot
 	if off == 0 {
 		off = max(lot, o.leaves()/2-o.leaves()/2%lot)
@@ -239,13 +243,13 @@ func (h *house) trim(o *order, off market.Qty) error {
 	return h.engine.restate(Restate{OrderID: o.oid, Qty: o.qty - h.lots(o, off), Reason: RestateDecline})
 }
 
-// itself does a fault of the whole venue or of a symbol; of no symbol: of all.
-func (h *house) itself(f firing, sym market.Symbol) {
+// venueFault applies a halt, split or restart fault. An empty symbol means all symbols.
+func (h *exchangeState) venueFault(f firing, sym market.Symbol) {
 	var at []int
 	if sym = cmp.Or(f.On.Symbol, sym); sym == "" {
-		at, _ = h.of()
+		at, _ = h.symbolIndexes()
 	} else {
-		at, _ = h.of(sym)
+		at, _ = h.symbolIndexes(sym)
 	}
 	switch f.kind() {
 	case HaltFault:
@@ -254,7 +258,7 @@ func (h *house) itself(f firing, sym market.Symbol) {
 		}
 	case SplitFault:
 		for _, i := range at {
-			_ = h.engine.split(Split{Symbol: h.symbols[i].sym, By: 2}) // one that has no number is not done
+			_ = h.engine.split(Split{Symbol: h.symbols[i].sym, By: 2}) // skipped on overflow
 		}
 	case RestartFault:
 		h.down = h.now + market.Timestamp(f.With.Delay)
@@ -267,7 +271,7 @@ func (h *house) itself(f firing, sym market.Symbol) {
 	}
 }
 
-func (h *house) haltFor(i int, f firing) {
+func (h *exchangeState) haltFor(i int, f firing) {
 	if h.symbols[i].phase != PhaseContinuous {
 		return
 	}
@@ -279,20 +283,20 @@ func (h *house) haltFor(i int, f firing) {
 	})
 }
 
-// await sets the time of each fault that fires by itself.
-func (h *house) await() {
+// scheduleFaults sets a timer for each fault that fires at a fixed time.
+func (h *exchangeState) scheduleFaults() {
 	for _, f := range h.plan.faults {
-		if !f.itself() {
+		if !f.timed() {
 			continue
 		}
 		h.timers.add(h.plan.start+market.Timestamp(f.When.At), func() {
 			if !slices.Contains(h.plan.faults, f) {
-				return // disarmed since
+				return // the fault was removed in the meantime
 			}
 			f.seen++
 			f.fired++
 			h.faultLine(firing{armed: f}, fmt.Sprintf("at %v", f.When.At))
-			h.itself(firing{armed: f}, "")
+			h.venueFault(firing{armed: f}, "")
 		})
 	}
 }

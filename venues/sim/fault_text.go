@@ -10,18 +10,18 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// ErrFaultText says that a text is not a fault.
-var ErrFaultText = errors.New("not a fault")
+// ErrFaultText reports that a fault description cannot be parsed or is invalid.
+var ErrFaultText = errors.New("invalid fault")
 
 // faultKeys are the keys of a fault's text, in the order in which String writes them.
 var faultKeys = []struct {
 	name string
 	want string
 	set  func(f *Fault, v string) error
-	text func(f *Fault) string // "": the key is left out
+	text func(f *Fault) string // returns "" to omit the key
 }{
 	{"id", "a name", func(f *Fault, v string) error { f.ID = v; return nil }, nil},
-	{"session", "the id of a session", func(f *Fault, v string) error { f.On.Session = SessionID(v); return nil }, func(f *Fault) string { return string(f.On.Session) }},
+	{"session", "a session ID", func(f *Fault, v string) error { f.On.Session = SessionID(v); return nil }, func(f *Fault) string { return string(f.On.Session) }},
 	{"msg", "D F G H AF q 8 9 r j 3 or A", func(f *Fault, v string) error { f.On.Msg = v; return nil }, func(f *Fault) string { return f.On.Msg }},
 	{"symbol", "a symbol", setSymbol, func(f *Fault) string { return string(f.On.Symbol) }},
 	{"nth", "a whole number of 1 or more", func(f *Fault, v string) error { return setCount(&f.When.Nth, v) }, func(f *Fault) string { return unlessZero(f.When.Nth) }},
@@ -35,15 +35,17 @@ var faultKeys = []struct {
 	{"qty", "a decimal above 0", setQty, func(f *Fault) string { return unlessZero(f.With.Qty) }},
 }
 
-// ParseFault reads one fault as text: its kind, then key=value in any order, each key once, parted by white space. Keys are
-// nth, every, p and while=true (exactly one of them, or at alone); session, msg and symbol; at, for and delay in the form of
-// time.ParseDuration; qty and id; byte, which is refused. Without id the fault is named by its own text; without delay it has that
-// of its kind.
+// ParseFault parses a fault kind followed by key=value pairs, separated by white space:
 //
 //	late_ack nth=3
 //	fill_while_pending_cancel p=0.1 session=A1 qty=2
 //
-// An error is an ErrFaultText and says what was found and what was wanted; of an unknown kind it is an ErrUnknownFault too.
+// The trigger is exactly one of nth, every, p and while=true, or at alone. The other keys are
+// session, msg, symbol, for, delay, qty and id; byte is recognized but rejected. Each key may
+// appear once. Durations use the syntax of time.ParseDuration. The ID defaults to the fault's text,
+// and the delay to the default for its kind.
+//
+// Errors wrap ErrFaultText, and also ErrUnknownFault if the kind is unknown.
 func ParseFault(text string) (Fault, error) {
 	words := strings.Fields(text)
 	if len(words) == 0 {
@@ -69,7 +71,8 @@ func ParseFault(text string) (Fault, error) {
 	return f, nil
 }
 
-// ParseFaults reads a plan, one fault a text, for Config.Faults or an Arm. Every mistake is in the error.
+// ParseFaults parses each text with ParseFault, for use in Config.Faults or Arm. It returns all
+// errors, joined.
 func ParseFaults(texts ...string) ([]Fault, error) {
 	var faults []Fault
 	var errs []error
@@ -83,7 +86,8 @@ func ParseFaults(texts ...string) ([]Fault, error) {
 	return faults, nil
 }
 
-// String gives the fault as ParseFault reads it. Only ids and sessions with white space do not come back.
+// String formats the fault for ParseFault. IDs and session names that contain white space do not
+// round-trip.
 func (f Fault) String() string {
 	body := f.body()
 	if f.ID == "" || f.ID == body {
@@ -92,7 +96,7 @@ func (f Fault) String() string {
 	return body + " id=" + f.ID
 }
 
-// body is the text without the id.
+// body formats the fault without its ID.
 func (f Fault) body() string {
 	words := []string{string(f.Kind)}
 	for _, k := range faultKeys {
@@ -181,7 +185,7 @@ func setSpan(to *time.Duration, v string) (err error) {
 	return err
 }
 
-// unlessZero is the text of a value, and "" of its zero.
+// unlessZero formats v, or returns "" for the zero value.
 func unlessZero[T comparable](v T) string {
 	var zero T
 	if v == zero {

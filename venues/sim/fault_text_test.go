@@ -59,7 +59,7 @@ func TestATextThatIsNoFaultSaysWhatWasFoundAndWhatWasWanted(t *testing.T) {
 	}{
 		"nothing":              {" ", `" "`, "want KIND key=value"},
 		"unknown kind":         {"half_opened nth=1", `"half_opened"`, "want one of [delay drop_before"},
-		"a kind for bytes":     {"garbled nth=1", `"garbled"`, "needs a wire"},
+		"a kind for bytes":     {"garbled nth=1", `"garbled"`, "byte-level faults are not supported"},
 		"unknown key":          {"late_ack after=3", `"after"`, "want one of [id session"},
 		"no value":             {"late_ack nth=", `"nth="`, "want key=value"},
 		"no key":               {"late_ack 3", `"3"`, "want key=value"},
@@ -76,7 +76,7 @@ func TestATextThatIsNoFaultSaysWhatWasFoundAndWhatWasWanted(t *testing.T) {
 		"delay without a unit": {"late_ack nth=1 delay=5", `delay = "5"`, "want a duration above 0"},
 		"delay of 0":           {"late_ack nth=1 delay=0s", `delay = "0s"`, "want a duration above 0"},
 		"delay of another":     {"dup_exec nth=1 delay=5s", "with.delay = 5s", "want none for dup_exec"},
-		"a byte":               {"disconnect_at_byte nth=1 byte=5", "byte = 5", "needs a wire"},
+		"a byte":               {"disconnect_at_byte nth=1 byte=5", "byte = 5", "byte-level faults are not supported"},
 		"qty of another":       {"dup_exec nth=1 qty=5", "with.qty = 5", "want none for dup_exec"},
 		"qty below 0":          {"fill_while_pending_cancel nth=1 qty=-5", `qty = "-5"`, "want a decimal above 0"},
 		"unknown message":      {"late_ack nth=1 msg=Z", `on.msg = "Z"`, "want D F G H AF q 8 9 r j 3 for late_ack"},
@@ -85,7 +85,7 @@ func TestATextThatIsNoFaultSaysWhatWasFoundAndWhatWasWanted(t *testing.T) {
 		"a symbol of a logon":  {"logon_slow nth=1 symbol=ACME", `on.symbol = "ACME"`, "want none for a logon"},
 		"while without an end": {"stuck while=true", "when.for = 0s", "want above 0"},
 		"while not":            {"stuck while=no for=1s", `while = "no"`, "want true"},
-		"at and no end of it":  {"halt at=1s for=1s", "when.for = 1s", "want none where at stands alone"},
+		"at and no end of it":  {"halt at=1s for=1s", "when.for = 1s", "requires one of nth, every, p and while"},
 		"symbol":               {"late_ack nth=1 symbol=\x01", "symbol =", "want a symbol"},
 	}
 	for name, tt := range tests {

@@ -6,67 +6,67 @@ import (
 	"time"
 )
 
-// FaultKind names what a fault does. Only the kinds of this file exist; any other is refused by name.
+// FaultKind selects what an injected fault does.
 type FaultKind string
 
-// The kinds of faults. A fault on a request acts on the request or on all that the session is sent because of it; a fault on
-// msg 8, 9, r, j or 3 acts on that message alone; one on msg A acts on a logon.
+// Fault kinds. A fault on a request affects that request or all replies to it. A fault on a reply
+// (FIX message type 8, 9, r, j or 3) affects only that message. A fault on type A affects a logon.
 const (
-	DelayMessage FaultKind = "delay"              // a request is read and done With.Delay later, a reply leaves so much later
-	DropBefore   FaultKind = "drop_before"        // the request is read and forgotten
-	DropAfter    FaultKind = "drop_after"         // it is applied, what answers it is never sent
-	LateAck      FaultKind = "late_ack"           // what answers it leaves With.Delay later, numbered as it leaves
-	DupExec      FaultKind = "dup_exec"           // an execution report is sent twice under two sequence numbers
-	DupResend    FaultKind = "dup_resend"         // at a logon, what is resent is resent twice
-	Reorder      FaultKind = "reorder"            // the reply leaves behind the next one, or With.Delay later
-	DisconnectAt FaultKind = "disconnect_at_byte" // the link is cut within the message: a request is not read, a reply is stored
+	DelayMessage FaultKind = "delay"              // delays a request or reply by With.Delay
+	DropBefore   FaultKind = "drop_before"        // reads a request and discards it
+	DropAfter    FaultKind = "drop_after"         // applies a request but never sends the replies
+	LateAck      FaultKind = "late_ack"           // numbers and sends the replies after With.Delay
+	DupExec      FaultKind = "dup_exec"           // sends an execution report twice, with two sequence numbers
+	DupResend    FaultKind = "dup_resend"         // resends missed messages twice at logon
+	Reorder      FaultKind = "reorder"            // holds a reply until after the next one, for at most With.Delay
+	DisconnectAt FaultKind = "disconnect_at_byte" // disconnects in mid-message; a request is lost, a reply is stored
 
-	// FillWhilePendingCancel executes With.Qty of an open order as a cancel of it comes in, and then does the cancel: it ends
-	// what is left, or is too late. It counts only cancels that name an open order; FillWhilePendingReplace replaces likewise.
+	// FillWhilePendingCancel fills With.Qty (default: all) of an open order just before processing
+	// its cancel. FillWhilePendingReplace does the same for a replace.
 	FillWhilePendingCancel  FaultKind = "fill_while_pending_cancel"
 	FillWhilePendingReplace FaultKind = "fill_while_pending_replace"
-	FillBeforeAck           FaultKind = "fill_before_ack" // With.Qty of a new limit order is executed, and told ahead of its acceptance
-	Overfill                FaultKind = "overfill"        // a new limit order is executed in full, and With.Qty (a lot) beyond
+	FillBeforeAck           FaultKind = "fill_before_ack" // fills With.Qty of a limit order before acknowledging it
+	Overfill                FaultKind = "overfill"        // overfills a limit order by With.Qty (default: one lot)
 
-	Reject         FaultKind = "reject"          // a good order is refused
-	CancelRejected FaultKind = "cancel_reject"   // a good cancel or replace is refused, and the order stays
-	BusinessFault  FaultKind = "business_reject" // a request is refused with a j: the application is not available
+	Reject         FaultKind = "reject"          // rejects a valid order
+	CancelRejected FaultKind = "cancel_reject"   // rejects a valid cancel or replace
+	BusinessFault  FaultKind = "business_reject" // rejects a request as "application not available"
 
-	HalfOpen FaultKind = "half_open" // nothing passes in either direction, until the venue misses a heartbeat With.Delay later
-	Stuck    FaultKind = "stuck"     // the venue reads nothing more of the session for With.Delay, and then all of it in order
+	HalfOpen FaultKind = "half_open" // drops all traffic, then disconnects after With.Delay
+	Stuck    FaultKind = "stuck"     // stops reading for With.Delay, then processes the backlog
 
-	SeqGap           FaultKind = "seq_gap"             // the reply takes a number and is lost; a resend has it
-	SeqTooLow        FaultKind = "seq_too_low"         // the reply is sent under number 1, without PossDup; a resend has it right
-	SeqReset         FaultKind = "seq_reset"           // at a logon, the venue begins at 1 again, and has nothing to resend
-	GapFillForReplay FaultKind = "gap_fill_for_replay" // at a logon, what was missed is gap-filled and not resent
-	LogonRefused     FaultKind = "logon_refused"       // a logon is refused
-	LogonSlow        FaultKind = "logon_slow"          // a logon is answered With.Delay later
+	SeqGap           FaultKind = "seq_gap"             // loses a numbered reply; a resend recovers it
+	SeqTooLow        FaultKind = "seq_too_low"         // sends a reply with sequence number 1 and no PossDup flag
+	SeqReset         FaultKind = "seq_reset"           // restarts numbering at logon and discards stored replies
+	GapFillForReplay FaultKind = "gap_fill_for_replay" // gap-fills missed messages at logon instead of resending
+	LogonRefused     FaultKind = "logon_refused"       // rejects a logon
+	LogonSlow        FaultKind = "logon_slow"          // answers a logon after With.Delay
 
-	StatusNoAnswer        FaultKind = "status_noanswer"          // a question is read, and not answered
-	StatusAbsentThenFound FaultKind = "status_absent_then_found" // the venue says that it does not know an order that it has
-	MassStatusShort       FaultKind = "mass_status_short"        // a list is one order shorter than it announces
-	MassStatusMissing     FaultKind = "mass_status_missing"      // a list lacks an order, and announces the fewer
+	StatusNoAnswer        FaultKind = "status_noanswer"          // ignores a status request
+	StatusAbsentThenFound FaultKind = "status_absent_then_found" // reports an existing order as unknown
+	MassStatusShort       FaultKind = "mass_status_short"        // omits an order but counts it in the total
+	MassStatusMissing     FaultKind = "mass_status_missing"      // omits an order from both list and total
 
-	Forget             FaultKind = "forget"              // With.Delay after its answer, an order is gone, and nobody is told
-	UnsolicitedCancel  FaultKind = "unsolicited_cancel"  // With.Delay after its answer, an order is cancelled unasked
-	UnsolicitedRestate FaultKind = "unsolicited_restate" // With.Delay after its answer, With.Qty (half of what is open) is taken off an order
-	BustFault          FaultKind = "bust"                // With.Delay after its report, an execution is busted
-	CorrectFault       FaultKind = "correct"             // With.Delay after its report, an execution is corrected to With.Qty, or a tick dearer
+	Forget             FaultKind = "forget"              // silently removes a new order after With.Delay
+	UnsolicitedCancel  FaultKind = "unsolicited_cancel"  // cancels a new order after With.Delay
+	UnsolicitedRestate FaultKind = "unsolicited_restate" // reduces a new order by With.Qty (default: half) after With.Delay
+	BustFault          FaultKind = "bust"                // busts a fill after With.Delay
+	CorrectFault       FaultKind = "correct"             // corrects a fill to With.Qty, or one tick up, after With.Delay
 
-	HaltFault    FaultKind = "halt"       // the symbol is halted for With.Delay
-	SplitFault   FaultKind = "split"      // the symbol is split into two shares for one
-	ClockSkew    FaultKind = "clock_skew" // the reply says that it was sent With.Delay ahead of its time
-	RestartFault FaultKind = "restart"    // the venue drops every link and takes no logon for With.Delay; orders and numbers it keeps
+	HaltFault    FaultKind = "halt"       // halts the symbol for With.Delay
+	SplitFault   FaultKind = "split"      // splits the symbol two for one
+	ClockSkew    FaultKind = "clock_skew" // stamps a reply With.Delay in the future
+	RestartFault FaultKind = "restart"    // disconnects all sessions and rejects logons for With.Delay; keeps state
 )
 
-// kindRule is what a kind of fault acts on and what it needs.
+// kindRule lists the messages and parameters that a fault kind accepts.
 type kindRule struct {
 	kind  FaultKind
-	msgs  string        // the messages that it may be on, parted by blanks; the first where none is named
-	delay time.Duration // of one that needs a delay: where none is given
-	later bool          // it may have a delay, and needs none
-	qty   bool          // it may have a quantity
-	alone bool          // it needs no message where only a time is given
+	msgs  string        // space-separated message types; the first is the default
+	delay time.Duration // default delay, if the kind requires one
+	later bool          // accepts an optional delay
+	qty   bool          // accepts a quantity
+	alone bool          // can fire at a fixed time, without a message
 }
 
 const (
@@ -75,7 +75,7 @@ const (
 	anyMessage = anyRequest + " " + anyReply
 )
 
-// LateDelay is the delay of a fault that needs one, is not said to have another, and names none.
+// LateDelay is the default delay for most fault kinds that require one.
 const LateDelay = time.Second
 
 var kindRules = []kindRule{
@@ -117,10 +117,10 @@ var kindRules = []kindRule{
 	{kind: RestartFault, msgs: "D", delay: LateDelay, alone: true},
 }
 
-// wireKinds are kinds of faults that need bytes to act on, which order entry in the process does not have.
+// wireKinds are unsupported because they act on bytes, and the exchange sees only decoded messages.
 var wireKinds = []FaultKind{"garbled", "slow_reader"}
 
-// FaultKinds lists the kinds that exist, in the order of the plan's specification.
+// FaultKinds returns all supported fault kinds.
 func FaultKinds() []FaultKind {
 	kinds := make([]FaultKind, 0, len(kindRules))
 	for _, r := range kindRules {
@@ -129,7 +129,7 @@ func FaultKinds() []FaultKind {
 	return kinds
 }
 
-// WireFaults lists the kinds that need a wire, and are refused for that.
+// WireFaults returns the byte-level fault kinds, which are rejected with ErrNeedsWire.
 func WireFaults() []FaultKind { return slices.Clone(wireKinds) }
 
 func (k FaultKind) rule() (kindRule, bool) {
@@ -140,15 +140,15 @@ func (k FaultKind) rule() (kindRule, bool) {
 	return kindRules[i], true
 }
 
-// on lists the messages that a kind may be on.
+// on returns the message types that the kind applies to.
 func (r kindRule) on() []string { return strings.Fields(r.msgs) }
 
-// needsFloor reports whether a kind needs an exchange that matches orders itself.
-func (k FaultKind) needsFloor() bool {
+// needsEngine reports whether the kind requires a matching engine, which a paper venue lacks.
+func (k FaultKind) needsEngine() bool {
 	return oneOf(k, UnsolicitedRestate, BustFault, CorrectFault, HaltFault, SplitFault)
 }
 
-// needsStranger reports whether a kind executes orders against nobody of the market.
-func (k FaultKind) needsStranger() bool {
+// needsCounterparty reports whether the kind fills orders against a synthetic account.
+func (k FaultKind) needsCounterparty() bool {
 	return oneOf(k, FillWhilePendingCancel, FillWhilePendingReplace, FillBeforeAck, Overfill)
 }

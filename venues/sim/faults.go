@@ -11,16 +11,17 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// ErrUnknownFault says that a fault plan names a kind that does not exist.
+// ErrUnknownFault reports an unknown fault kind.
 var ErrUnknownFault = errors.New("unknown fault kind")
 
-// ErrNeedsWire says that a fault acts on bytes, and order entry in the process has none.
-var ErrNeedsWire = errors.New("needs a wire")
+// ErrNeedsWire reports a byte-level fault. The exchange cannot inject one because it sees only
+// decoded messages.
+var ErrNeedsWire = errors.New("byte-level faults are not supported")
 
 // Certain is a probability of 1 in the units of FaultWhen.P.
 const Certain = 1_000_000_000
 
-// Fault is one entry of a fault plan.
+// Fault describes a failure to inject: what happens, to which messages, and when.
 type Fault struct {
 	ID   string
 	Kind FaultKind
@@ -29,34 +30,35 @@ type Fault struct {
 	With FaultWith
 }
 
-// FaultOn chooses the messages that a fault can hit. Empty fields choose all.
+// FaultOn selects the messages that a fault applies to. An empty Session or Symbol matches all.
 type FaultOn struct {
 	Session SessionID
-	Msg     string // D F G H AF q, or 8 9 r j 3, or A; empty: the first that the kind may be on
+	Msg     string // FIX type: D F G H AF q, 8 9 r j 3, or A; empty means the kind's default
 	Symbol  market.Symbol
 }
 
-// FaultWhen chooses when it fires: exactly one of Nth, Every, P and While is set, or only At. Counts are of the messages that
-// On chooses, and that the fault would do something to.
+// FaultWhen selects when a fault fires. Set exactly one of Nth, Every, P and While, or only At.
+// Only messages that match FaultOn and that the fault would affect are counted.
 type FaultWhen struct {
-	Nth   uint64 // only the nth, from 1
-	Every uint64 // each nth
-	P     int64  // with this probability in 1e-9 units, drawn from the seed
-	While bool   `json:",omitzero"` // each, for as long as For says
-	// At and For bound it in time: not before At after the day was opened, or after the fault was armed in it, and for For; 0 is
-	// for ever. At alone is once: on the first message from then on, or at that very time for halt, split and restart.
+	Nth   uint64 // fire on the nth message only, counting from 1
+	Every uint64 // fire on every nth message
+	P     int64  // fire with this probability, in units of 1e-9; seeded
+	While bool   `json:",omitzero"` // fire on every message; requires For
+	// At and For limit the fault to a time window. It starts At after the open, or after the fault
+	// was armed, and lasts For (0 means no end). With only At set, the fault fires once: exactly
+	// then for halt, split and restart, otherwise on the next matching message.
 	At  time.Duration
 	For time.Duration
 }
 
-// FaultWith is what a kind needs.
+// FaultWith holds a fault's parameters. See the FaultKind constants for their meaning.
 type FaultWith struct {
-	Delay time.Duration // how much later, or for how long; see the kinds
-	Byte  int           // where a wire would be cut: refused, for there is none (ErrNeedsWire)
-	Qty   market.Qty    `json:",omitzero"` // rounded up to lots, at most what is open but for overfill; 0: see the kinds
+	Delay time.Duration // a delay or duration, depending on the kind
+	Byte  int           // unsupported and must be 0; see ErrNeedsWire
+	Qty   market.Qty    `json:",omitzero"` // rounded up to lots; capped at the open quantity except for Overfill
 }
 
-// WithDefaults gives the fault with the delay of its kind where it needs one and names none.
+// WithDefaults returns f with its kind's default delay, if no delay is set.
 func (f Fault) WithDefaults() Fault {
 	if r, _ := f.Kind.rule(); f.With.Delay == 0 {
 		f.With.Delay = r.delay
@@ -64,7 +66,8 @@ func (f Fault) WithDefaults() Fault {
 	return f
 }
 
-// Validate says what is wrong with the fault; an unknown kind is an ErrUnknownFault, one that acts on bytes an ErrNeedsWire.
+// Validate returns all errors in f. An unknown kind wraps ErrUnknownFault, and a byte-level fault
+// wraps ErrNeedsWire.
 func (f Fault) Validate() error {
 	var errs []error
 	bad := func(format string, args ...any) {
@@ -85,7 +88,7 @@ func (f Fault) Validate() error {
 	}
 	errs = append(errs, f.whenErrors()...)
 	if f.With.Byte != 0 {
-		errs = append(errs, fmt.Errorf("fault %q: with.byte = %d, want none: it %w, in the process a message is lost whole", f.ID, f.With.Byte, ErrNeedsWire))
+		errs = append(errs, fmt.Errorf("fault %q: with.byte = %d, want none: %w", f.ID, f.With.Byte, ErrNeedsWire))
 	}
 	switch needs := r.delay > 0; {
 	case f.With.Delay < 0 || (needs && f.With.Delay == 0):
@@ -95,7 +98,7 @@ func (f Fault) Validate() error {
 	}
 	switch {
 	case f.With.Qty < 0:
-		bad("with.qty = %v, want nothing below 0", f.With.Qty)
+		bad("with.qty = %v, want 0 or more", f.With.Qty)
 	case f.With.Qty != 0 && !r.qty:
 		bad("with.qty = %v, want none for %s", f.With.Qty, f.Kind)
 	}
@@ -116,29 +119,28 @@ func (f Fault) whenErrors() (errs []error) {
 		bad("when = %+v, want exactly one of nth, every, p and while, or at alone", w)
 	}
 	if w.While && w.For == 0 {
-		bad("when.for = 0s, want above 0 beside while")
+		bad("when.for = 0s, want above 0 if while is set")
 	}
 	if set == 0 && w.For != 0 {
-		bad("when.for = %v, want none where at stands alone", w.For)
+		bad("when.for = %v requires one of nth, every, p and while", w.For)
 	}
 	if w.P < 0 || w.P > Certain {
 		bad("when.p = %v, want 0 to 1", market.Qty(w.P))
 	}
 	if w.At < 0 || w.For < 0 {
-		bad("when = %+v, want nothing below 0", w)
+		bad("when = %+v, want no negative durations", w)
 	}
 	return errs
 }
 
-// unknownKind is why a kind does not exist here.
 func unknownKind(k FaultKind) error {
 	if oneOf(k, wireKinds...) {
-		return fmt.Errorf("%w: kind = %q %w: it acts on bytes", ErrUnknownFault, k, ErrNeedsWire)
+		return fmt.Errorf("%w: kind = %q: %w", ErrUnknownFault, k, ErrNeedsWire)
 	}
 	return fmt.Errorf("%w: kind = %q, want one of %v", ErrUnknownFault, k, FaultKinds())
 }
 
-// msg is the message type the fault is on.
+// msg returns the message type that the fault applies to.
 func (f Fault) msg() string {
 	if f.On.Msg != "" {
 		return f.On.Msg
@@ -149,19 +151,19 @@ func (f Fault) msg() string {
 	return "D"
 }
 
-// once reports whether the fault is to fire once from a time on.
+// once reports whether At is the only trigger, so that the fault fires once.
 func (f Fault) once() bool {
 	return f.When.Nth == 0 && f.When.Every == 0 && f.When.P == 0 && !f.When.While
 }
 
-// itself reports whether the fault fires at its time, and waits for no message.
-func (f Fault) itself() bool {
+// timed reports whether the fault fires at a fixed time instead of on a message.
+func (f Fault) timed() bool {
 	r, _ := f.Kind.rule()
 	return r.alone && f.once()
 }
 
-// faultErrors is every mistake of a plan for this exchange. A fault on a session or symbol that the exchange does not have
-// would never fire, and two of one id could not be told apart in the ledger.
+// faultErrors validates faults against this exchange. A fault on an unknown session or symbol would
+// never fire, and duplicate IDs would be ambiguous in the ledger.
 func (c Config) faultErrors(faults []Fault) (errs []error) {
 	seen := map[string]bool{}
 	for _, f := range faults {
@@ -169,11 +171,11 @@ func (c Config) faultErrors(faults []Fault) (errs []error) {
 			errs = append(errs, err)
 		}
 		if seen[f.ID] {
-			errs = append(errs, fmt.Errorf("fault %q: id found twice, want one of its own", f.ID))
+			errs = append(errs, fmt.Errorf("fault %q: duplicate id", f.ID))
 		}
 		seen[f.ID] = true
 		if id := f.On.Session; id != "" && !slices.ContainsFunc(c.Sessions, func(s SessionConfig) bool { return s.ID == id }) {
-			errs = append(errs, fmt.Errorf("fault %q: on.session = %q, want one of the exchange", f.ID, id))
+			errs = append(errs, fmt.Errorf("fault %q: on.session = %q, want a configured session", f.ID, id))
 		}
 		if sym := f.On.Symbol; sym != "" && !slices.ContainsFunc(c.Listings, func(l Listing) bool { return l.Contract.Instrument.Symbol() == sym }) {
 			errs = append(errs, fmt.Errorf("fault %q: on.symbol = %q, want one that is listed", f.ID, sym))
@@ -182,7 +184,8 @@ func (c Config) faultErrors(faults []Fault) (errs []error) {
 	return errs
 }
 
-// plan is the fault plan at work. Its draws are its own, so that a fault does not move the flow.
+// plan holds the active faults. It has its own random source, so faults do not disturb the
+// background order flow.
 type plan struct {
 	rng    *rand.Rand
 	start  market.Timestamp
@@ -194,7 +197,7 @@ type armed struct {
 	seen, fired uint64
 }
 
-// firing is a fault that hits: what the ledger says of it.
+// firing is one activation of a fault. The zero value means that no fault fired.
 type firing struct {
 	*armed
 	drawn string
@@ -206,8 +209,8 @@ func newPlan(seed uint64, faults []Fault) *plan {
 	return p
 }
 
-// arm puts faults in place of those there are, counted from now on. The draws go on where they were: the same faults armed
-// at the same inputs fire alike.
+// arm replaces the faults and restarts their counters and time windows. The random source is not
+// reseeded.
 func (p *plan) arm(now market.Timestamp, faults []Fault) {
 	p.start, p.faults = now, nil
 	for _, f := range faults {
@@ -215,8 +218,8 @@ func (p *plan) arm(now market.Timestamp, faults []Fault) {
 	}
 }
 
-// hit gives the first fault that fires on the message. Every fault that chooses the message counts it; suits says whether a
-// kind would do something to it.
+// hit returns the first fault that fires on a message. Every matching fault counts the message.
+// suits reports whether a kind would affect it.
 func (p *plan) hit(now market.Timestamp, s SessionID, msg string, sym market.Symbol, suits func(FaultKind) bool) (firing, bool) {
 	var got firing
 	for _, f := range p.faults {
@@ -233,7 +236,7 @@ func (p *plan) hit(now market.Timestamp, s SessionID, msg string, sym market.Sym
 	return got, got.armed != nil
 }
 
-// kind is that of the fault, "" of none.
+// kind returns the fault's kind, or "" if no fault fired.
 func (f firing) kind() FaultKind {
 	if f.armed == nil {
 		return ""
@@ -242,7 +245,7 @@ func (f firing) kind() FaultKind {
 }
 
 func (f *armed) chooses(since time.Duration, s SessionID, msg string, sym market.Symbol) bool {
-	if f.msg() != msg || f.itself() || (f.On.Session != "" && f.On.Session != s) || (f.On.Symbol != "" && f.On.Symbol != sym) {
+	if f.msg() != msg || f.timed() || (f.On.Session != "" && f.On.Session != s) || (f.On.Symbol != "" && f.On.Symbol != sym) {
 		return false
 	}
 	return since >= f.When.At && (f.When.For == 0 || since < f.When.At+f.When.For)

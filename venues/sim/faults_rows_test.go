@@ -68,13 +68,13 @@ func TestFaults(t *testing.T) {
 
 // TestTheFaultsPageNamesEveryKind: and the message that it is on, and no other kind.
 func TestTheFaultsPageNamesEveryKind(t *testing.T) {
-	page, err := os.ReadFile("../../docs/faults.md")
+	page, err := os.ReadFile("../../docs/reference/faults.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	ours, _, ok := strings.Cut(string(page), "\n## Faults of the lines\n") // which are those of feeds/faultproxy
+	ours, _, ok := strings.Cut(string(page), "\n## Network faults\n") // which are those of feeds/faultproxy
 	if !ok {
-		t.Fatal("docs/faults.md has no faults of the lines")
+		t.Fatal("docs/reference/faults.md has no section on network faults")
 	}
 	named := regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\|").FindAllStringSubmatch(ours, -1)
 	var kinds []sim.FaultKind
@@ -85,11 +85,11 @@ func TestTheFaultsPageNamesEveryKind(t *testing.T) {
 	slices.Sort(kinds)
 	slices.Sort(want)
 	if !slices.Equal(kinds, want) {
-		t.Errorf("docs/faults.md names %v, want %v", kinds, want)
+		t.Errorf("docs/reference/faults.md names %v, want %v", kinds, want)
 	}
 	for _, k := range sim.WireFaults() {
 		if !strings.Contains(string(page), "`"+string(k)+"`") {
-			t.Errorf("docs/faults.md does not say that %s is refused", k)
+			t.Errorf("docs/reference/faults.md does not say that %s is refused", k)
 		}
 	}
 }

@@ -16,46 +16,49 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// FeedLine is where the feed is sent to: a multicast group by a named interface, or a unicast address.
+// FeedLine is a destination of the market data feed: a multicast group or a unicast address.
 type FeedLine struct {
 	Name      string
 	Address   netip.AddrPort
-	Interface string // of a multicast group; required there, for the packets would leave by the default route
+	Interface string // required for multicast, to keep packets off the default route
 }
 
-// FeedConfig is the public feed of an exchange: ITCH 5.0 over MoldUDP64. Make one with DefaultFeed.
+// FeedConfig configures the market data feed, ITCH 5.0 over MoldUDP64. Start from DefaultFeed.
 type FeedConfig struct {
 	Session   string // one to ten characters; FeedSession makes one
 	Lines     []FeedLine
 	Heartbeat time.Duration
-	Packet    int           // bytes of one packet at most
-	Flush     time.Duration // a packet is sent when full or this old
-	// Request is where the re-request server listens; port 0 takes a free one, the zero address is no server. Answers are
-	// its bounds: its Packet may be larger than that of the lines, for an answer goes to one reader.
+	Packet    int           // maximum packet size in bytes
+	Flush     time.Duration // maximum wait before a partly filled packet is sent
+	// Request is the address of the retransmission server. Port 0 picks a free port, and the zero
+	// address disables the server. Answers sets its limits. Outside loopback, lower Answers.Packet
+	// to fit the network's MTU.
 	Request netip.AddrPort
 	Answers mold.Limits
-	// Snapshots is the server for whoever comes when the first messages are kept no more. The zero one is none.
+	// Snapshots configures the snapshot server, for clients that join too late to recover by
+	// retransmission. The zero value disables it.
 	Snapshots SnapshotConfig
 	Hooks     FeedHooks
 }
 
-// FeedHooks tell what happens to a feed. Any may be nil; none may block.
+// FeedHooks are optional callbacks for feed events. They must not block.
 type FeedHooks struct {
-	// Bound says where the re-request server listens.
+	// Bound receives the address of the retransmission server.
 	Bound func(at netip.AddrPort)
-	// Snapshots says where the snapshot server listens.
+	// Snapshots receives the address of the snapshot server.
 	Snapshots func(at string)
-	// Answered says what became of a request.
+	// Answered receives the outcome of each retransmission request.
 	Answered func(v mold.Verdict)
-	// Lost says that a packet was not sent on a line. Readers ask for it again.
+	// Lost is called when a packet could not be sent on a line. Clients can request it again.
 	Lost func(line string)
-	// Withhold, for tests, sees each packet ahead of a line and keeps it back when it returns true.
+	// Withhold lets tests drop packets. It is called before each send and returns true to drop.
 	Withhold func(line string, packet []byte) bool
 }
 
-// DefaultFeed is a feed with a heartbeat of one second, packets of 1,400 bytes that wait for at most 1 ms, and a re-request
-// server on a free port of the loopback that keeps the last million messages. Its answers have up to 60,000 bytes, which the
-// loopback carries whole, and a snapshot server beside it. It has no lines and no session yet.
+// DefaultFeed returns a configuration with one heartbeat per second and 1,400-byte packets that are
+// flushed after 1 ms. The retransmission and snapshot servers use free loopback ports.
+// Retransmission covers the last million messages, in packets of up to 60,000 bytes. The caller
+// must set Lines and Session.
 func DefaultFeed() FeedConfig {
 	c := FeedConfig{
 		Heartbeat: time.Second, Packet: 1400, Flush: time.Millisecond,
@@ -66,8 +69,8 @@ func DefaultFeed() FeedConfig {
 	return c
 }
 
-// FeedSession names the session of an exchange that was opened at a time: ten characters that no other seed or time has,
-// but by a chance of 1 in 10^15.
+// FeedSession derives a ten-character MoldUDP64 session name from the seed and opening time. The
+// chance of a collision is about 1 in 10^15.
 func FeedSession(seed uint64, opened market.Timestamp) string {
 	b := binary.LittleEndian.AppendUint64(nil, seed)
 	b = binary.LittleEndian.AppendUint64(b, uint64(opened))
@@ -75,10 +78,10 @@ func FeedSession(seed uint64, opened market.Timestamp) string {
 	return s[len(s)-10:]
 }
 
-// largestITCH is the longest message that a feed may have to carry.
+// largestITCH is the size in bytes of the longest ITCH message.
 const largestITCH = 50
 
-// Validate lists every mistake of c, with the value found and the value wanted.
+// Validate returns all configuration errors, joined.
 func (c FeedConfig) Validate() error {
 	var errs []error
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf("feed: "+format, args...)) }
@@ -89,11 +92,11 @@ func (c FeedConfig) Validate() error {
 	for _, l := range c.Lines {
 		switch {
 		case l.Name == "" || names[l.Name]:
-			bad("line name = %q, want one that no other line has", l.Name)
+			bad("line name = %q, want a unique, non-empty name", l.Name)
 		case !l.Address.IsValid() || l.Address.Port() == 0:
 			bad("line %s = %q, want an address with a port", l.Name, l.Address)
 		case l.Address.Addr().IsMulticast() && l.Interface == "":
-			bad("line %s = %s without an interface, want the name of one", l.Name, l.Address)
+			bad("line %s = %s is multicast and requires an interface", l.Name, l.Address)
 		}
 		names[l.Name] = true
 	}
@@ -108,13 +111,14 @@ func (c FeedConfig) Validate() error {
 		bad("packet = %d, want %d to %d", c.Packet, least, math.MaxUint16-28)
 	}
 	if c.Answers.Packet < least {
-		bad("answer packet = %d, want at least %d", c.Answers.Packet, least)
+		bad("retransmission packet = %d, want at least %d", c.Answers.Packet, least)
 	}
 	return errors.Join(append(errs, c.Answers.Validate(), c.Snapshots.validate())...)
 }
 
-// carries lists what of the listings ITCH cannot say: a symbol too long, a tick finer than 1e-4, lots that are not whole.
-func carries(listings []Listing) error {
+// validateForITCH rejects listings that ITCH cannot encode: long symbols, ticks finer than 0.0001,
+// fractional lots and quantities beyond 32 bits.
+func validateForITCH(listings []Listing) error {
 	const finest = market.Price(100_000)
 	var errs []error
 	for _, l := range listings {
@@ -133,35 +137,36 @@ func carries(listings []Listing) error {
 	return errors.Join(errs...)
 }
 
-// mostReady bounds the full packets that wait for the sender. One too many goes unsent; readers ask for it.
-const mostReady = 4096
+// maxReadyPackets limits the packets queued for the sender. Further packets are dropped, and
+// clients recover them by retransmission.
+const maxReadyPackets = 4096
 
-// Feed is the public feed of an exchange. Publish is its Outlets.Feed; Spec sends it and serves re-requests. What was
-// published is kept here, not in an actor: whoever sends may die and come back, and the sequence goes on.
+// Feed is the exchange's market data feed. Use Publish as Outlets.Feed, and run Spec to send
+// packets and serve retransmissions. Published messages are stored in the Feed, so the sequence
+// continues when the sender restarts.
 //
-// Publish runs within the turn of the exchange and shares a lock with the sender and the server, which hold it for as long as
-// it takes to copy one packet. A queue of events instead would have to drop one when full, and an event that was never
-// numbered is one that no reader can ask for.
+// Publish shares a lock with the sender and the servers instead of using a queue. A full queue
+// would have to drop an event before numbering it, and clients could not detect that loss.
 type Feed struct {
 	cfg     FeedConfig
 	session mold.Session
 
-	mu      sync.Mutex
-	picture *picture // nil where nobody gets snapshots
-	packer  *mold.Packer
-	server  *mold.Server
-	ready   [][]byte // packets that are full
-	woken   bool     // the sender knows that something waits
-	wake    func(full bool) error
-	ended   bool // the day is over, or broken
-	err     error
-	msg     []byte
+	mu     sync.Mutex
+	state  *snapshotState // nil if snapshots are disabled
+	packer *mold.Packer
+	server *mold.Server
+	ready  [][]byte // packets waiting to be sent
+	woken  bool     // the sender has been notified of pending data
+	wake   func(full bool) error
+	ended  bool // the day has ended or encoding failed
+	err    error
+	msg    []byte
 }
 
-// NewFeed returns the feed of the exchange with these listings, or every mistake in cfg and what of the listings the format
-// cannot carry.
+// NewFeed returns a feed for the listings. It fails if cfg is invalid or ITCH cannot encode a
+// listing.
 func NewFeed(listings []Listing, cfg FeedConfig) (*Feed, error) {
-	if err := errors.Join(cfg.Validate(), carries(listings)); err != nil {
+	if err := errors.Join(cfg.Validate(), validateForITCH(listings)); err != nil {
 		return nil, err
 	}
 	session, err := mold.NameSession(cfg.Session)
@@ -170,7 +175,7 @@ func NewFeed(listings []Listing, cfg FeedConfig) (*Feed, error) {
 	}
 	f := &Feed{cfg: cfg, session: session}
 	if cfg.Snapshots.Listen != "" {
-		f.picture = newPicture()
+		f.state = newSnapshotState()
 	}
 	if f.packer, err = mold.NewPacker(session, cfg.Packet, 1); err != nil {
 		return nil, err
@@ -181,8 +186,8 @@ func NewFeed(listings []Listing, cfg FeedConfig) (*Feed, error) {
 	return f, nil
 }
 
-// Publish numbers e and has it sent. It never blocks but for the time of a copy. An event that the format cannot carry ends
-// the session: a feed that would have to leave something out says nothing any more (Err).
+// Publish assigns e a sequence number and queues it for sending. It does not wait for I/O. If ITCH
+// cannot encode e, the feed ends its session instead of skipping the event; see Err.
 func (f *Feed) Publish(e MarketEvent) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -198,7 +203,7 @@ func (f *Feed) Publish(e MarketEvent) {
 	}
 }
 
-// number writes e and gives it its number.
+// number encodes e, assigns its sequence number and stores it for retransmission.
 func (f *Feed) number(e MarketEvent) error {
 	var err error
 	if f.msg, err = appendITCH(f.msg[:0], e); err != nil {
@@ -211,19 +216,19 @@ func (f *Feed) number(e MarketEvent) error {
 	if full != nil {
 		f.queue(full)
 	}
-	if f.picture != nil {
-		f.picture.take(e)
+	if f.state != nil {
+		f.state.take(e)
 	}
 	return f.server.Add(f.msg)
 }
 
 func (f *Feed) queue(packet []byte) {
-	if len(f.ready) < mostReady {
+	if len(f.ready) < maxReadyPackets {
 		f.ready = append(f.ready, append([]byte(nil), packet...))
 	}
 }
 
-// take returns the packets that are to be sent now, the one that is not full among them.
+// take removes and returns all pending packets, including a partly filled one.
 func (f *Feed) take() [][]byte {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -235,11 +240,11 @@ func (f *Feed) take() [][]byte {
 	return packets
 }
 
-// Forget lets go of the packets that wait to be sent: whoever lacks what is in them asks for it. It is for an exchange that was told again what
-// another was told (Resume), and would say it all once more.
+// Forget discards unsent packets; their messages remain available for retransmission. Call it after
+// Exchange.Resume to avoid sending the replayed events again.
 func (f *Feed) Forget() { f.take() }
 
-// beat returns the packet that says what comes next, or that nothing does.
+// beat returns a heartbeat packet, or an end-of-session packet once the feed has ended.
 func (f *Feed) beat() []byte {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -250,21 +255,21 @@ func (f *Feed) beat() []byte {
 	return append([]byte(nil), packet...)
 }
 
-// answer judges a re-request.
+// answer handles a retransmission request.
 func (f *Feed) answer(now int64, from netip.AddrPort, request, buf []byte) ([]byte, mold.Verdict) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.server.Answer(now, from, request, buf)
 }
 
-// Err is why the session was ended early, nil while it was not.
+// Err returns the error that ended the feed early, or nil.
 func (f *Feed) Err() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.err
 }
 
-// Next is the number that the next event gets.
+// Next returns the sequence number of the next event.
 func (f *Feed) Next() uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -304,5 +309,5 @@ func appendITCH(b []byte, e MarketEvent) ([]byte, error) {
 	case DayClosed:
 		return itch.AppendSystem(b, h, itch.EndOfMessages), nil
 	}
-	return b, fmt.Errorf("no such event: %d", e.Kind)
+	return b, fmt.Errorf("unknown event kind %d", e.Kind)
 }

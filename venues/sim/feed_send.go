@@ -13,38 +13,39 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// feedTurn is what the sender's actor is told.
-type feedTurn uint8
+// feedSignal is a message to the sender actor.
+type feedSignal uint8
 
 const (
-	feedWaits feedTurn = iota + 1 // something was published
-	feedFull                      // a packet is full
-	feedFlush                     // what waits is old enough
-	feedBeat                      // a heartbeat is due
+	feedPending feedSignal = iota + 1 // an event was published
+	feedFull                          // a packet is full
+	feedFlush                         // the flush interval has elapsed
+	feedBeat                          // a heartbeat is due
 )
 
-// feedBox has a place for each of the two messages that are told; ticks need none.
+// feedBox has room for feedPending and feedFull. Timer messages need no mailbox capacity.
 var feedBox = mailbox.One(2, mailbox.Reject)
 
-// feedSender decides when a packet leaves. The one that carries it is a Run function, for sending may block.
+// feedSender is the actor that decides when to send a packet. A separate goroutine writes to the
+// sockets, because writes may block.
 type feedSender struct {
 	feed    *Feed
 	packets *actors.Pipe[[]byte]
-	waiting bool // a flush is due
+	waiting bool // the flush timer is set
 }
 
-// feedPackets bounds what waits to be carried.
+// feedPackets limits the packets queued for the socket writer.
 const feedPackets = 4096
 
-// Starting sends what was published while nobody was there to send it.
-func (s *feedSender) Starting(c *actors.Context[feedTurn]) error {
+// Starting sends anything that was published while the sender was down.
+func (s *feedSender) Starting(c *actors.Context[feedSignal]) error {
 	self := c.Self()
 	s.feed.mu.Lock()
 	s.feed.wake = func(full bool) error {
 		if full {
 			return self.Tell(feedFull)
 		}
-		return self.Tell(feedWaits)
+		return self.Tell(feedPending)
 	}
 	s.feed.mu.Unlock()
 	c.Every("beat", s.feed.cfg.Heartbeat, feedBeat)
@@ -53,10 +54,10 @@ func (s *feedSender) Starting(c *actors.Context[feedTurn]) error {
 	return nil
 }
 
-// Receive does one turn.
-func (s *feedSender) Receive(c *actors.Context[feedTurn], t feedTurn) error {
+// Receive handles one signal.
+func (s *feedSender) Receive(c *actors.Context[feedSignal], t feedSignal) error {
 	switch t {
-	case feedWaits:
+	case feedPending:
 		if !s.waiting {
 			s.waiting = true
 			c.After("flush", s.feed.cfg.Flush, feedFlush)
@@ -97,8 +98,8 @@ type outlet struct {
 	conn *net.UDPConn
 }
 
-// carry writes packets to the lines until it is to stop, and then what is left.
-func (f *Feed) carry(ctx context.Context, out actors.Outside, packets *actors.Pipe[[]byte], ready func()) error {
+// sendLoop writes packets to the lines until it is stopped, and then flushes.
+func (f *Feed) sendLoop(ctx context.Context, out actors.Outside, packets *actors.Pipe[[]byte], ready func()) error {
 	outlets, err := f.open()
 	defer func() {
 		for _, o := range outlets {
@@ -112,15 +113,15 @@ func (f *Feed) carry(ctx context.Context, out actors.Outside, packets *actors.Pi
 	for {
 		p, err := packets.Next(ctx, out)
 		if err != nil {
-			f.carryRest(outlets)
+			f.sendRemaining(outlets)
 			return err
 		}
 		f.write(outlets, p)
 	}
 }
 
-// carryRest sends what has been published since the last flush, and how it stands.
-func (f *Feed) carryRest(outlets []outlet) {
+// sendRemaining sends unflushed messages and a final heartbeat or end-of-session packet.
+func (f *Feed) sendRemaining(outlets []outlet) {
 	for _, p := range f.take() {
 		f.write(outlets, p)
 	}
@@ -166,14 +167,14 @@ func (l FeedLine) open() (*net.UDPConn, error) {
 	return conn, nil
 }
 
-// openServer opens the socket of the re-request server, and tells where it listens. A port that the system chose is kept: readers
-// know no other.
+// openServer binds the retransmission server and calls the Bound hook. It reuses the same port
+// after a restart, so clients can still reach it.
 func (f *Feed) openServer() (*net.UDPConn, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	conn, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(f.cfg.Request))
 	if err != nil {
-		return nil, fmt.Errorf("feed: re-request server: %w", err)
+		return nil, fmt.Errorf("feed: retransmission server: %w", err)
 	}
 	f.cfg.Request = netip.AddrPortFrom(f.cfg.Request.Addr(), conn.LocalAddr().(*net.UDPAddr).AddrPort().Port())
 	if h := f.cfg.Hooks.Bound; h != nil {
@@ -182,14 +183,14 @@ func (f *Feed) openServer() (*net.UDPConn, error) {
 	return conn, nil
 }
 
-// serve answers requests.
+// serve answers retransmission requests.
 func (f *Feed) serve(ctx context.Context, out actors.Outside, conn *net.UDPConn) error {
 	var buf []byte
 	return feeds.Listen(ctx, out, conn, func(d []byte, from netip.AddrPort, at time.Time) {
 		answer, verdict := f.answer(out.System().Instant(at), from, d, buf)
 		if answer != nil {
 			buf = answer
-			_, _ = conn.WriteToUDPAddrPort(answer, from) // a lost answer is asked for again
+			_, _ = conn.WriteToUDPAddrPort(answer, from) // the client retries if the response is lost
 		}
 		if h := f.cfg.Hooks.Answered; h != nil {
 			h(verdict)
@@ -197,8 +198,8 @@ func (f *Feed) serve(ctx context.Context, out actors.Outside, conn *net.UDPConn)
 	})
 }
 
-// FreePorts replaces every port 0 of lines by one that is free now, so that sender and readers can be told the same. Somebody
-// else may take it before they do.
+// FreePorts returns a copy of lines with each port 0 replaced by a free port. The ports are not
+// reserved, so another process may take one before it is used.
 func FreePorts(lines []FeedLine) ([]FeedLine, error) {
 	out := append([]FeedLine(nil), lines...)
 	var held []*net.UDPConn
@@ -215,7 +216,7 @@ func FreePorts(lines []FeedLine) ([]FeedLine, error) {
 		if err != nil {
 			return nil, fmt.Errorf("feed: no free port for line %s: %w", l.Name, err)
 		}
-		held = append(held, conn) // until all are found, lest one be found twice
+		held = append(held, conn) // keep it open so that the port is not picked twice
 		out[i].Address = netip.AddrPortFrom(l.Address.Addr(), conn.LocalAddr().(*net.UDPAddr).AddrPort().Port())
 	}
 	return out, nil

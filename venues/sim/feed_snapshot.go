@@ -21,15 +21,16 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// SnapshotConfig is the server that gives whoever comes late the books whole.
+// SnapshotConfig configures the server that sends full order books to clients that join late.
 type SnapshotConfig struct {
-	Listen  string // HOST:PORT; port 0 takes a free one, empty is no server
-	Rate    int    // snapshots a second that each client may have, by its IP address
-	Burst   int    // and at once
-	Clients int    // told apart at a time
+	Listen  string // HOST:PORT; port 0 picks a free port; empty disables the server
+	Rate    int    // snapshots per second allowed for each client IP address
+	Burst   int    // burst size of that rate limit
+	Clients int    // maximum number of clients that the rate limiter tracks
 }
 
-// DefaultSnapshots gives one a second, five at once, to each of 256 clients, on a free port of the loopback.
+// DefaultSnapshots listens on a free loopback port and allows each of 256 clients one snapshot per
+// second, with a burst of five.
 func DefaultSnapshots() SnapshotConfig {
 	return SnapshotConfig{Listen: "127.0.0.1:0", Rate: 1, Burst: 5, Clients: 256}
 }
@@ -41,19 +42,19 @@ func (c SnapshotConfig) validate() error {
 	return nil
 }
 
-// picture is what a reader of the feed knows who has heard it from the start.
-type picture struct {
+// snapshotState is the market state built from all events published so far.
+type snapshotState struct {
 	system []MarketEvent                 // system events of the day
-	listed []MarketEvent                 // in the order of their codes
-	states map[market.Symbol]MarketEvent // the last word on whether a symbol trades
-	orders map[uint64]MarketEvent        // as they were added, with what is left of them
+	listed []MarketEvent                 // in locate code order
+	states map[market.Symbol]MarketEvent // latest trading status of each symbol
+	orders map[uint64]MarketEvent        // Added events, with the remaining quantity
 }
 
-func newPicture() *picture {
-	return &picture{states: map[market.Symbol]MarketEvent{}, orders: map[uint64]MarketEvent{}}
+func newSnapshotState() *snapshotState {
+	return &snapshotState{states: map[market.Symbol]MarketEvent{}, orders: map[uint64]MarketEvent{}}
 }
 
-func (s *picture) take(e MarketEvent) {
+func (s *snapshotState) take(e MarketEvent) {
 	switch e.Kind {
 	case Listed:
 		s.listed = append(s.listed, e)
@@ -79,8 +80,8 @@ func (s *picture) take(e MarketEvent) {
 	}
 }
 
-// events are what makes the books, the oldest orders first, for such is their priority.
-func (s *picture) events() []MarketEvent {
+// events returns events that rebuild the books. Orders come oldest first to preserve priority.
+func (s *snapshotState) events() []MarketEvent {
 	out := slices.Concat(s.system, s.listed)
 	for _, l := range s.listed {
 		if e, ok := s.states[l.Symbol]; ok {
@@ -93,17 +94,17 @@ func (s *picture) events() []MarketEvent {
 	return out
 }
 
-// snapshot is the books as they stand ahead of the next message. The exchange waits for as long as it takes to write them down.
+// snapshot encodes the current books. Publish blocks until it returns.
 func (f *Feed) snapshot() (*glimpse.Snapshot, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var session feeds.Session
 	copy(session[:], f.session[:])
 	out := glimpse.NewSnapshot(session)
-	for _, e := range f.picture.events() {
+	for _, e := range f.state.events() {
 		var err error
 		if f.msg, err = appendITCH(f.msg[:0], e); err != nil {
-			return nil, err // cannot be: it was published
+			return nil, err // unreachable: the event was already encoded once
 		}
 		out.Add(f.msg)
 	}
@@ -111,8 +112,8 @@ func (f *Feed) snapshot() (*glimpse.Snapshot, error) {
 	return out, nil
 }
 
-// snapshotTurns is how many clients are served side by side.
-const snapshotTurns = 4
+// snapshotWorkers is the number of clients served concurrently.
+const snapshotWorkers = 4
 
 // startSnapshots starts the snapshot server. It is ready when its socket is open.
 func (f *Feed) startSnapshots(ctx context.Context, b *supervision.Birth) error {
@@ -121,22 +122,22 @@ func (f *Feed) startSnapshots(ctx context.Context, b *supervision.Birth) error {
 	if err != nil {
 		return fmt.Errorf("feed: snapshot server: %w", err)
 	}
-	f.cfg.Snapshots.Listen = l.Addr().String() // readers know no other
+	f.cfg.Snapshots.Listen = l.Addr().String() // reuse the port after a restart
 	if h := f.cfg.Hooks.Snapshots; h != nil {
 		h(f.cfg.Snapshots.Listen)
 	}
-	s := &snapshotServer{feed: f, listener: l.(*net.TCPListener), budgets: mold.NewBudgets(f.cfg.Snapshots.Rate, f.cfg.Snapshots.Burst, f.cfg.Snapshots.Clients)} //nolint:forcetypeassert // of tcp
+	s := &snapshotServer{feed: f, listener: l.(*net.TCPListener), budgets: mold.NewBudgets(f.cfg.Snapshots.Rate, f.cfg.Snapshots.Burst, f.cfg.Snapshots.Clients)} //nolint:forcetypeassert // always TCP
 	b.Run(func(ctx context.Context, out actors.Outside) error {
-		defer func() { _ = l.Close() }() // which ends the others
+		defer func() { _ = l.Close() }() // also stops the other workers
 		return s.serve(ctx, out)
 	})
-	for range snapshotTurns - 1 {
+	for range snapshotWorkers - 1 {
 		b.Run(s.serve)
 	}
 	return nil
 }
 
-// snapshotServer is the socket of one incarnation.
+// snapshotServer holds the listener and rate limiter that the workers share.
 type snapshotServer struct {
 	feed     *Feed
 	listener *net.TCPListener
@@ -145,7 +146,7 @@ type snapshotServer struct {
 	budgets *mold.Budgets
 }
 
-// snapshotPulse is how often a turn that waits for clients shows that it lives.
+// snapshotPulse is how often an idle worker reports to the watchdog.
 const snapshotPulse = 250 * time.Millisecond
 
 // serve answers clients, one after the other.
@@ -166,7 +167,7 @@ func (s *snapshotServer) serve(ctx context.Context, out actors.Outside) error {
 			return s.admit(now, conn.RemoteAddr())
 		})
 		if err = errors.Join(err, conn.Close()); err != nil {
-			out.Log().Debug("a snapshot was not given", "event", "snapshot", "client", conn.RemoteAddr(), "err", err)
+			out.Log().Debug("failed to serve a snapshot", "event", "snapshot", "client", conn.RemoteAddr(), "err", err)
 		}
 	}
 }
@@ -177,7 +178,7 @@ func (s *snapshotServer) admit(now int64, from net.Addr) (*glimpse.Snapshot, sou
 	ok := s.budgets.Spend(now, netip.AddrPortFrom(at.Addr(), 0))
 	s.mu.Unlock()
 	if !ok {
-		return nil, soup.Refusal{Reason: soup.NoAuthority, Text: "too many snapshots, ask later"}
+		return nil, soup.Refusal{Reason: soup.NoAuthority, Text: "too many snapshots, retry later"}
 	}
 	out, err := s.feed.snapshot()
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// Spec returns the supervisor of the feed, one_for_one: the sender, and the servers of re-requests and of snapshots where there are. It belongs
-// ahead of the exchange, so that what the exchange says last is still sent.
+// Spec returns a one_for_one supervisor for the sender and the configured servers. Place it before
+// the exchange in the tree, so that it stops later and can send the final events.
 func (f *Feed) Spec() supervision.Spec {
 	spec := supervision.Spec{Strategy: supervision.OneForOne, Intensity: 5, Period: time.Minute}
 	backoff := supervision.Backoff{Base: 100 * time.Millisecond, Cap: 10 * time.Second, Reset: time.Minute}
@@ -34,16 +34,16 @@ func (f *Feed) startSender(_ context.Context, b *supervision.Birth) error {
 	if err != nil {
 		return err
 	}
-	if _, err := supervision.Spawn[feedTurn](b, &feedSender{feed: f, packets: packets}, actors.WithBox(feedBox)); err != nil {
+	if _, err := supervision.Spawn[feedSignal](b, &feedSender{feed: f, packets: packets}, actors.WithBox(feedBox)); err != nil {
 		return err
 	}
 	b.Run(func(ctx context.Context, out actors.Outside) error {
-		return f.carry(ctx, out, packets, func() { _ = b.Ready("") })
+		return f.sendLoop(ctx, out, packets, func() { _ = b.Ready("") })
 	})
 	return nil
 }
 
-// startServer starts the re-request server. It is ready when its socket is open.
+// startServer starts the retransmission server. It is ready when its socket is open.
 func (f *Feed) startServer(_ context.Context, b *supervision.Birth) error {
 	b.Run(func(ctx context.Context, out actors.Outside) error {
 		conn, err := f.openServer()

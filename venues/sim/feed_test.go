@@ -25,21 +25,21 @@ func TestFeedRefusesWhatItCannotCarry(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, change := range map[string]func(*sim.FeedConfig, *sim.Listing){
-		"session":            func(c *sim.FeedConfig, _ *sim.Listing) { c.Session = "elevenchars" },
-		"no lines":           func(c *sim.FeedConfig, _ *sim.Listing) { c.Lines = nil },
-		"other line has":     func(c *sim.FeedConfig, _ *sim.Listing) { c.Lines = append(c.Lines, c.Lines[0]) },
-		"with a port":        func(c *sim.FeedConfig, _ *sim.Listing) { c.Lines[0].Address = loopback(0) },
-		"without an inter":   func(c *sim.FeedConfig, _ *sim.Listing) { c.Lines[0].Address = netip.MustParseAddrPort("239.0.0.1:7") },
-		"heartbeat = 0":      func(c *sim.FeedConfig, _ *sim.Listing) { c.Heartbeat = 0 },
-		"flush = 0":          func(c *sim.FeedConfig, _ *sim.Listing) { c.Flush = 0 },
-		"packet = 71":        func(c *sim.FeedConfig, _ *sim.Listing) { c.Packet = 71 },
-		"packet = 65508":     func(c *sim.FeedConfig, _ *sim.Listing) { c.Packet = 65508 },
-		"answer packet = 64": func(c *sim.FeedConfig, _ *sim.Listing) { c.Answers.Packet = 64 },
-		"messages = 0":       func(c *sim.FeedConfig, _ *sim.Listing) { c.Answers.Messages = 0 },
-		"tick of":            func(_ *sim.FeedConfig, l *sim.Listing) { l.Contract.Tick = 10_000 },
-		"lot of":             func(_ *sim.FeedConfig, l *sim.Listing) { l.Contract.Lot = 1 },
-		"max_qty of":         func(_ *sim.FeedConfig, l *sim.Listing) { l.Contract.MaxQty = 1 << 32 * market.Unit },
-		"itch: symbol":       func(_ *sim.FeedConfig, l *sim.Listing) { l.Contract.Instrument = market.MustListed("SIM", "NINECHARS") },
+		"session":                    func(c *sim.FeedConfig, _ *sim.Listing) { c.Session = "elevenchars" },
+		"no lines":                   func(c *sim.FeedConfig, _ *sim.Listing) { c.Lines = nil },
+		"unique, non-empty name":     func(c *sim.FeedConfig, _ *sim.Listing) { c.Lines = append(c.Lines, c.Lines[0]) },
+		"with a port":                func(c *sim.FeedConfig, _ *sim.Listing) { c.Lines[0].Address = loopback(0) },
+		"requires an interface":      func(c *sim.FeedConfig, _ *sim.Listing) { c.Lines[0].Address = netip.MustParseAddrPort("239.0.0.1:7") },
+		"heartbeat = 0":              func(c *sim.FeedConfig, _ *sim.Listing) { c.Heartbeat = 0 },
+		"flush = 0":                  func(c *sim.FeedConfig, _ *sim.Listing) { c.Flush = 0 },
+		"packet = 71":                func(c *sim.FeedConfig, _ *sim.Listing) { c.Packet = 71 },
+		"packet = 65508":             func(c *sim.FeedConfig, _ *sim.Listing) { c.Packet = 65508 },
+		"retransmission packet = 64": func(c *sim.FeedConfig, _ *sim.Listing) { c.Answers.Packet = 64 },
+		"messages = 0":               func(c *sim.FeedConfig, _ *sim.Listing) { c.Answers.Messages = 0 },
+		"tick of":                    func(_ *sim.FeedConfig, l *sim.Listing) { l.Contract.Tick = 10_000 },
+		"lot of":                     func(_ *sim.FeedConfig, l *sim.Listing) { l.Contract.Lot = 1 },
+		"max_qty of":                 func(_ *sim.FeedConfig, l *sim.Listing) { l.Contract.MaxQty = 1 << 32 * market.Unit },
+		"itch: symbol":               func(_ *sim.FeedConfig, l *sim.Listing) { l.Contract.Instrument = market.MustListed("SIM", "NINECHARS") },
 	} {
 		cfg, ls := good, slices.Clone(listings)
 		cfg.Lines = slices.Clone(good.Lines)

@@ -12,83 +12,87 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// The ways a Gateway refuses a call. Nothing has left when one of them comes back.
+// Errors of a Gateway. A call that returns one of them has sent nothing. ErrGap is reported through
+// GatewayConfig.Broken.
 var (
-	ErrLinkDown    = errors.New("link is down")
+	ErrLinkDown    = errors.New("session is disconnected")
 	ErrUnsupported = errors.New("unsupported")
-	ErrGap         = errors.New("numbers of the venue do not follow")
+	ErrGap         = errors.New("unexpected sequence number from the venue")
 )
 
-// GatewayConfig is what a Gateway needs.
+// GatewayConfig configures a Gateway.
 type GatewayConfig struct {
 	Port    Port
 	Session SessionID
-	Node    string       // SenderSubID: who speaks
-	Venue   market.Venue // of the instruments
-	NextOut uint64       // number of the first message that leaves, from 1; after a crash, above all that may have left
-	NextIn  uint64       // number of the first message of the venue not journalled yet, from 1
-	Reset   bool         // at the first logon, set both counters back to 1
-	Shared  bool         // other nodes may have had the session: where numbers do not agree, begin anew
-	Used    uint64       // no number below was left free by this process; where the session was not begun anew after all, it goes on from here
+	Node    string       // name of this node, sent as SenderSubID
+	Venue   market.Venue // venue that lists the instruments
+	NextOut uint64       // first outgoing sequence number; after a crash, above any that may have been sent
+	NextIn  uint64       // first incoming sequence number that is not yet journalled, from 1
+	Reset   bool         // reset both sequence numbers at the first logon
+	Shared  bool         // other nodes may have used the session, so reset on a sequence mismatch
+	Used    uint64       // outgoing sequence number to continue from if the venue rejects a reset
 
-	Now   func() risk.Reading // both clocks, for permits and stamps; required
-	Fence func() error        // last check before something leaves; nil: none
-	// Hand takes what the venue says, in order, on the venue's goroutine. It must not block nor call the Gateway. An
-	// error (a full mailbox) breaks the link: nothing more is handed on, and what was not taken is asked for again at the
-	// next logon.
+	Now   func() risk.Reading // returns wall and monotonic time; required
+	Fence func() error        // optional check before sending; an error prevents the send
+	// Hand receives the venue's messages in order, on the venue's goroutine. It must not block or
+	// call the Gateway. If it returns an error, delivery stops and the remaining messages are
+	// requested again at the next logon.
 	Hand func(orders.Inbound) error
-	// Broken is told once, in the place of Hand, that Hand failed; the owner then calls Disconnect. Nil: nobody is told.
+	// Broken, if not nil, is called once when Hand fails or a sequence number is wrong. It has the
+	// same restrictions as Hand. The gateway's owner should then call Disconnect.
 	Broken func(error)
 }
 
-// Gateway is order entry in the process: the counterpart of a FIX initiator, with the same sequence numbers. It decodes
-// what a Port sends and hands it on, and never sends anything twice. Calls are safe from any goroutine.
+// Gateway is an in-process order entry client, equivalent to a FIX initiator with the same sequence
+// number rules. It translates between the orders package and a Port, and never resends a request.
+// It is safe for concurrent use.
 type Gateway struct {
 	cfg GatewayConfig
 
-	mu    sync.Mutex // guards out and reset; held over calls of the Port, so that numbers leave in order
+	mu    sync.Mutex // guards out and reset; held during Port calls to keep requests in order
 	out   uint64
 	reset bool
 
-	link    atomic.Uint64 // the logon whose replies count; odd while it is up
-	in      atomic.Uint64
-	welcome atomic.Uint64 // number of the answer to the logon, while what was missed is resent; 0: every number follows
-	resets  atomic.Bool   // the logon under way asked for a reset
-	broken  atomic.Bool
-	anew    atomic.Bool // the next logon asks for a reset
-	begun   atomic.Bool // the last one did, and was refused
+	link          atomic.Uint64 // identifies the current logon; odd while connected
+	in            atomic.Uint64
+	welcome       atomic.Uint64 // sequence number of the logon response during a replay, otherwise 0
+	resets        atomic.Bool   // the current logon requested a sequence reset
+	broken        atomic.Bool
+	resetNext     atomic.Bool // the next logon requests a sequence reset
+	resetRejected atomic.Bool // the venue rejected the last sequence reset
 }
 
 var _ orders.Gateway = (*Gateway)(nil)
 
-// NewGateway makes a gateway whose link is down.
+// NewGateway returns a disconnected gateway.
 func NewGateway(cfg GatewayConfig) (*Gateway, error) {
 	if cfg.Port == nil || cfg.Now == nil || cfg.Hand == nil || cfg.Session == "" || !cfg.Venue.Valid() {
-		return nil, fmt.Errorf("gateway %q at %q: want a port, a clock, a hand, a session and a venue", cfg.Session, cfg.Venue)
+		return nil, fmt.Errorf("gateway %q at %q: Port, Now, Hand, Session and Venue are required", cfg.Session, cfg.Venue)
 	}
 	g := &Gateway{cfg: cfg, out: max(1, cfg.NextOut), reset: cfg.Reset}
 	g.in.Store(max(1, cfg.NextIn))
 	return g, nil
 }
 
-// Connect logs on. What comes of it is handed on: a Link of LinkLogon, what was missed, LinkReplayed; or LinkLogout.
+// Connect logs on. On success, Hand receives a LinkLogon event, any missed reports and then
+// LinkReplayed. If the logon is rejected, it receives LinkLogout.
 func (g *Gateway) Connect() error {
 	if err := g.fenced(); err != nil {
 		return err
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	mine := (g.link.Load() | 1) + 1 // even: another logon than any before, and not up yet
+	mine := (g.link.Load() | 1) + 1 // a new even value: not connected yet
 	g.link.Store(mine)
 	g.broken.Store(false)
-	g.reset = g.anew.Swap(false) || g.reset
-	if g.begun.Swap(false) {
+	g.reset = g.resetNext.Swap(false) || g.reset
+	if g.resetRejected.Swap(false) {
 		g.out, g.reset = max(g.out, g.cfg.NextOut, g.cfg.Used), false
-		g.in.Store(1) // what the journal knows may be of the numbers before
+		g.in.Store(1) // the journal's number may predate the last reset
 	}
 	s := Session{
 		ID: g.cfg.Session, Sub: g.cfg.Node, Seq: g.out, Expect: g.in.Load(), Reset: g.reset,
-		Send: func(r Reply) { g.heard(mine, r) },
+		Send: func(r Reply) { g.onReply(mine, r) },
 	}
 	g.resets.Store(s.Reset)
 	if s.Reset {
@@ -97,7 +101,7 @@ func (g *Gateway) Connect() error {
 			if _, ok := r.Body.(Welcome); ok {
 				g.in.Store(r.Seq)
 			}
-			g.heard(mine, r)
+			g.onReply(mine, r)
 		}
 	}
 	if err := g.cfg.Port.Logon(s); err != nil {
@@ -108,9 +112,9 @@ func (g *Gateway) Connect() error {
 }
 
 // ResetAtLogon makes the next Connect ask for both sequence numbers to restart at 1.
-func (g *Gateway) ResetAtLogon() { g.anew.Store(true) }
+func (g *Gateway) ResetAtLogon() { g.resetNext.Store(true) }
 
-// Logout ends the session in order; the answer is handed on as a Link.
+// Logout ends the session cleanly. Hand receives the confirmation as a LinkLogout event.
 func (g *Gateway) Logout() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -124,7 +128,7 @@ func (g *Gateway) Logout() error {
 	return nil
 }
 
-// Disconnect drops the link without a word, as a broken wire would.
+// Disconnect drops the connection without logging out, like a network failure.
 func (g *Gateway) Disconnect(why string) error {
 	if why == "" || why == WhyLogout {
 		why = "disconnect"
@@ -132,14 +136,14 @@ func (g *Gateway) Disconnect(why string) error {
 	return g.cfg.Port.Logout(g.cfg.Session, why)
 }
 
-// Counters gives the numbers of the next message out and in.
+// Counters returns the next outgoing and incoming sequence numbers.
 func (g *Gateway) Counters() (out, in uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.out, g.in.Load()
 }
 
-// Place sends a new order under a permit, which it uses up.
+// Place spends the risk permit and sends a new order.
 func (g *Gateway) Place(p risk.Permit, n orders.New) error {
 	if !g.up() {
 		return fmt.Errorf("order %s: %w", n.ID, ErrLinkDown)
@@ -156,7 +160,7 @@ func (g *Gateway) Place(p risk.Permit, n orders.New) error {
 	})
 }
 
-// Replace sends other terms of an order under a permit of their own, which it uses up.
+// Replace spends the risk permit and sends a cancel/replace request.
 func (g *Gateway) Replace(p risk.Permit, r orders.Replace) error {
 	if !g.up() {
 		return fmt.Errorf("replace %s: %w", r.ID, ErrLinkDown)
@@ -173,12 +177,13 @@ func (g *Gateway) Replace(p risk.Permit, r orders.Replace) error {
 	})
 }
 
-// Cancel asks for the end of one order.
+// Cancel sends a cancel request for one order.
 func (g *Gateway) Cancel(c orders.Cancel) error {
 	return g.submit(Request{Kind: CancelOrder, ClOrdID: c.ID, Orig: c.Orig, OrderID: c.OrderID, Symbol: symbolOf(c.Instrument), Side: c.Side, Qty: c.Qty})
 }
 
-// MassCancel asks for the end of every order of the account, or of one instrument; a strategy is nothing the venue knows.
+// MassCancel requests cancellation of all orders of the account, or of one instrument. A scope that
+// names a strategy returns ErrUnsupported.
 func (g *Gateway) MassCancel(s orders.Scope) error {
 	if s.Strategy != "" {
 		return fmt.Errorf("mass cancel of strategy %s: %w", s.Strategy, ErrUnsupported)
@@ -186,7 +191,7 @@ func (g *Gateway) MassCancel(s orders.Scope) error {
 	return g.submit(Request{Kind: MassCancel, Symbol: symbolOf(s.Instrument)})
 }
 
-// Ask puts a question.
+// Ask sends an order status, mass status or position request.
 func (g *Gateway) Ask(q orders.Question) error {
 	if q.Positions {
 		return g.submit(Request{Kind: Positions})
@@ -226,7 +231,7 @@ func (g *Gateway) submit(r Request) error {
 	if r.Sent == 0 {
 		r.Sent = market.Timestamp(g.cfg.Now().Wall)
 	}
-	if r.ClOrdID == "" { // a mass request needs an id for its answer only
+	if r.ClOrdID == "" { // mass requests need an ID only to match the response
 		r.ClOrdID = market.ClOrdID(r.Kind.String() + "-" + strconv.FormatUint(r.Seq, 10))
 	}
 	if err := g.cfg.Port.Receive(g.cfg.Session, r); err != nil {
@@ -236,19 +241,19 @@ func (g *Gateway) submit(r Request) error {
 	return nil
 }
 
-// heard takes one reply to the logon called mine.
-func (g *Gateway) heard(mine uint64, r Reply) {
+// onReply handles a reply that belongs to the given logon.
+func (g *Gateway) onReply(mine uint64, r Reply) {
 	now := g.link.Load()
 	if now&^1 != mine || g.broken.Load() {
-		return // an old logon, or one whose owner could not follow
+		return // the logon is outdated or delivery has failed
 	}
 	o := orders.Origin{Session: string(g.cfg.Session), Seq: r.Seq, PossDup: r.PossDup, Recv: market.Timestamp(g.cfg.Now().Wall)}
-	if err := g.follows(r); err != nil {
+	if err := g.checkSequence(r); err != nil {
 		g.fail(r, err)
 		return
 	}
 	switch r.Body.(type) {
-	case Welcome: // it is ahead of what it missed: its number counts once the replay has ended
+	case Welcome: // its number is higher than those of the replay, so count it afterwards
 		g.link.Store(mine | 1)
 		g.welcome.Store(r.Seq)
 		o.Seq = 0
@@ -256,7 +261,7 @@ func (g *Gateway) heard(mine uint64, r Reply) {
 		o.Seq = g.welcome.Swap(0)
 	case Refused, LoggedOut, Cut:
 		g.link.Store(mine)
-		g.again(r.Body)
+		g.planNextLogon(r.Body)
 	}
 	for _, in := range g.inbound(o, r.Body) {
 		if err := g.cfg.Hand(in); err != nil {
@@ -269,24 +274,25 @@ func (g *Gateway) heard(mine uint64, r Reply) {
 	}
 }
 
-// again has the next logon begin the session anew where the numbers do not agree because another node had it. Where none had, the venue refuses that: a process before this one has begun it
-// already, and the session goes on with numbers above all that it can have used.
-func (g *Gateway) again(b Body) {
+// planNextLogon handles a rejected logon on a session shared between nodes. After a sequence
+// mismatch, the next logon requests a reset. If the venue rejects the reset, an earlier process of
+// this node has already made it, so the next logon continues above any number that process could
+// have used.
+func (g *Gateway) planNextLogon(b Body) {
 	r, ok := b.(Refused)
 	if !ok || !g.cfg.Shared {
 		return
 	}
-	g.anew.Store(errors.Is(r.Err, ErrSequence))
-	g.begun.Store(errors.Is(r.Err, ErrReset))
+	g.resetNext.Store(errors.Is(r.Err, ErrSequence))
+	g.resetRejected.Store(errors.Is(r.Err, ErrReset))
 }
 
-// follows says whether the number of a reply is the next, once what was missed has been resent. One too many was lost on the
-// way; one too few is not what it seems, for a replay is marked as one. The link ends on both: at the next logon the venue
-// sends again what was not taken. A venue that begins at 1 again unasked has nothing to send again, and what is believed of it
-// is not for a gateway to say.
-func (g *Gateway) follows(r Reply) error {
+// checkSequence returns ErrGap if a reply outside a replay has an unexpected sequence number. The
+// connection then ends, and the next logon recovers what was missed. An unrequested reset is also
+// an error, because reports may have been lost for good.
+func (g *Gateway) checkSequence(r Reply) error {
 	if w, ok := r.Body.(Welcome); ok && w.Reset && !g.resets.Load() {
-		return fmt.Errorf("%w: begun at 1 again, want %d", ErrGap, g.in.Load())
+		return fmt.Errorf("%w: unrequested reset to 1, want %d", ErrGap, g.in.Load())
 	}
 	if want := g.in.Load(); r.Seq != 0 && !r.PossDup && g.up() && g.welcome.Load() == 0 && r.Seq != want {
 		return fmt.Errorf("%w: %d, want %d", ErrGap, r.Seq, want)
@@ -294,7 +300,7 @@ func (g *Gateway) follows(r Reply) error {
 	return nil
 }
 
-// fail breaks the link on a reply.
+// fail stops delivery and reports err to the Broken callback.
 func (g *Gateway) fail(r Reply, err error) {
 	g.broken.Store(true)
 	if g.cfg.Broken != nil {
@@ -302,7 +308,7 @@ func (g *Gateway) fail(r Reply, err error) {
 	}
 }
 
-// inbound says what a reply means to the owner of the account.
+// inbound translates a reply into messages for the order manager.
 func (g *Gateway) inbound(o orders.Origin, b Body) []orders.Inbound {
 	switch b := b.(type) {
 	case Welcome:
@@ -335,7 +341,7 @@ func (g *Gateway) inbound(o orders.Origin, b Body) []orders.Inbound {
 		return []orders.Inbound{orders.SessionReject{Origin: o, ID: b.ClOrdID, Reason: int(b.Reason), Text: b.Text}}
 	case PositionReport:
 		if o.PossDup {
-			return nil // it answered a question of another logon
+			return nil // stale response to a request from an earlier logon
 		}
 		r := orders.PositionReport{Origin: o, Qty: b.Qty, Price: b.Price, Total: b.Total}
 		if b.Total > 0 {
@@ -348,8 +354,8 @@ func (g *Gateway) inbound(o orders.Origin, b Body) []orders.Inbound {
 	return nil
 }
 
-// report makes a report, or the answer to a question. An answer that is resent answers a question of another logon, which
-// is over: it says nothing.
+// report translates an execution report or status response. A resent status response belongs to an
+// earlier logon and is ignored.
 func (g *Gateway) report(o orders.Origin, b Report) []orders.Inbound {
 	if b.Type == ExecStatus && o.PossDup {
 		return nil
@@ -385,7 +391,7 @@ func (g *Gateway) report(o orders.Origin, b Report) []orders.Inbound {
 }
 
 func ourStatus(s OrdStatus) orders.Status {
-	st, _ := orders.ParseStatus(s.String()) // both rooms use the tokens of the order scripts
+	st, _ := orders.ParseStatus(s.String()) // both packages use the same status names
 	return st
 }
 

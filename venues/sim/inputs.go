@@ -10,25 +10,25 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// An exchange is a pure function of what it was told and when. So one that was killed goes on where it was by being told it all again:
-// nothing of its state needs a form of its own on the disk, and the ledger that comes of it must be the one that is there.
+// The exchange is deterministic, so it recovers from a crash by replaying its inputs. It needs no
+// snapshot format, and the replay must reproduce the existing ledger.
 
-// ErrInputs says that what an exchange was told cannot be written down or read: it must not go on.
-var ErrInputs = errors.New("inputs of the exchange")
+// ErrInputs reports that the input log cannot be read or written. The exchange must then stop.
+var ErrInputs = errors.New("exchange input log")
 
-// Told is one input and its time.
+// Told is an entry of the input log: an input and the time it was applied.
 type Told struct {
 	At market.Timestamp
 	In Input
 }
 
-// InputLog writes down what an exchange is told. Each input is one write, before anything comes of it. Not safe for concurrent use.
+// InputLog is the write-ahead log of an exchange's inputs. It is not safe for concurrent use.
 type InputLog struct{ enc *gob.Encoder }
 
-// NewInputLog writes to w, which the caller owns. A log that is gone on with is another stream: give each life of an exchange its own.
+// NewInputLog returns a log that writes to w, which the caller owns. A log cannot be appended to an
+// existing one, so use a new file for each run.
 func NewInputLog(w io.Writer) *InputLog { return &InputLog{enc: gob.NewEncoder(w)} }
 
-// write notes an input.
 func (l *InputLog) write(at market.Timestamp, in Input) error {
 	r, err := recordOf(at, in)
 	if err == nil {
@@ -40,8 +40,8 @@ func (l *InputLog) write(at market.Timestamp, in Input) error {
 	return nil
 }
 
-// ReadInputs gives what an InputLog wrote. An input that the writer was killed within is left out: nothing came of it. Any other one that
-// cannot be read is the last, with an error.
+// ReadInputs iterates over a log written by InputLog. It ignores a truncated last record, which was
+// never applied. Any other unreadable record yields an error and ends the iteration.
 func ReadInputs(r io.Reader) iter.Seq2[Told, error] {
 	return func(yield func(Told, error) bool) {
 		dec := gob.NewDecoder(r)
@@ -53,10 +53,10 @@ func ReadInputs(r io.Reader) iter.Seq2[Told, error] {
 			}
 			in := rec.input()
 			if err == nil && in == nil {
-				err = fmt.Errorf("kind %d, want one that is known", rec.Kind)
+				err = fmt.Errorf("unknown input kind %d", rec.Kind)
 			}
 			if err != nil {
-				yield(Told{}, fmt.Errorf("%w: number %d: %w", ErrInputs, n, err))
+				yield(Told{}, fmt.Errorf("%w: record %d: %w", ErrInputs, n, err))
 				return
 			}
 			if !yield(Told{rec.At, in}, nil) {
@@ -66,18 +66,18 @@ func ReadInputs(r io.Reader) iter.Seq2[Told, error] {
 	}
 }
 
-// inputKind says which input a record is. Numbers are part of the file's form.
+// inputKind identifies the type of a record. Its values are part of the stored format.
 type inputKind uint8
 
 const (
-	inOpen inputKind = iota + 1 // of a day with ledger format 1
+	inOpen inputKind = iota + 1 // opens a day with ledger format 1
 	inTick
 	inShut
 	inNewDay
-	inOther // what the one pointer of the record says
+	inOther // the record's non-nil pointer holds the input
 )
 
-// inputRecord is an input as it is written: the kind of one that has no content, or one of the others. Functions are left out.
+// inputRecord is the gob encoding of an input. Function fields are not stored.
 type inputRecord struct {
 	At       market.Timestamp
 	Kind     inputKind
@@ -129,12 +129,12 @@ func recordOf(at market.Timestamp, in Input) (r inputRecord, err error) {
 	case Split:
 		r.Split = &in
 	default:
-		return r, fmt.Errorf("%T has no form", in)
+		return r, fmt.Errorf("cannot encode input of type %T", in)
 	}
 	return r, nil
 }
 
-// input is the input of a record, nil of one that is none.
+// input returns the record's input, or nil if the record is invalid.
 func (r *inputRecord) input() Input {
 	switch {
 	case r.Kind == inOpen:

@@ -12,15 +12,14 @@ import (
 // castagnoli is the polynomial of the ledger's checksum.
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// ErrLedger says that the ledger can no longer be written: the exchange must not send another message.
+// ErrLedger reports a failed ledger write. The exchange sends no further messages after it.
 var ErrLedger = errors.New("ledger cannot be written")
 
-// syncer is a file whose bytes can be forced to the disk.
 type syncer interface{ Sync() error }
 
-// Ledger writes lines. Lines given to Write are kept until Flush, which the venue calls before each message it sends, so
-// each line is in the file before the message it speaks of leaves. A failed write ends it for good: every later call gives
-// the same error. Not safe for concurrent use.
+// Ledger writes the exchange's audit log as JSON lines. Write buffers lines until Flush, which the
+// venue calls before sending each message. After a failure, every call returns the same error. It
+// is not safe for concurrent use.
 type Ledger struct {
 	w    io.Writer
 	sync bool
@@ -34,7 +33,8 @@ type Ledger struct {
 	kept  []Line
 }
 
-// NewLedger writes to w, which the caller owns and closes. With sync, Flush forces the bytes to the disk where w can.
+// NewLedger returns a ledger that writes to w, which the caller owns and closes. If sync is true
+// and w has a Sync method, Flush calls it.
 func NewLedger(w io.Writer, sync bool) *Ledger {
 	l := &Ledger{w: w, sync: sync}
 	l.enc = json.NewEncoder(&l.buf)
@@ -42,14 +42,14 @@ func NewLedger(w io.Writer, sync bool) *Ledger {
 	return l
 }
 
-// KeepLedger keeps lines in memory and writes none, for a judge in the same process: see Kept. A CloseLine has no checksum then.
+// KeepLedger returns an in-memory ledger; read it with Kept. Its CloseLine has no checksum.
 func KeepLedger() *Ledger { return &Ledger{keeps: true} }
 
-// Kept are the lines of KeepLedger so far, in order. They are the ledger's own.
+// Kept returns the lines of an in-memory ledger. The caller must not modify them.
 func (l *Ledger) Kept() []Line { return l.kept }
 
-// Write takes the next line. A CloseLine gets its checksum here. Lines out of number are refused: a gap would be taken for
-// a lost truth.
+// Write appends a line, and fills in the checksum of a CloseLine. It fails if line numbers are not
+// consecutive, because a gap would look like lost data.
 func (l *Ledger) Write(line Line) error {
 	if l.err != nil {
 		return l.err
@@ -75,7 +75,7 @@ func (l *Ledger) Write(line Line) error {
 	return nil
 }
 
-// Flush writes what is kept, in one write.
+// Flush writes the buffered lines in a single write.
 func (l *Ledger) Flush() error {
 	if l.err != nil {
 		return l.err
@@ -97,7 +97,7 @@ func (l *Ledger) Flush() error {
 	return nil
 }
 
-// Lines is the number of lines taken.
+// Lines returns the number of lines that Write has accepted.
 func (l *Ledger) Lines() uint64 { return l.n }
 
 func (l *Ledger) fail(err error) error {

@@ -2,27 +2,27 @@ package sim
 
 import "github.com/failshut/failshut/market"
 
-// Line is one line of the ledger: a pointer to one of the …Line structs of this file. The order of the fields is the order
-// of the keys; decimals and 64-bit integers are strings; what is absent is omitted.
+// Line is one ledger record: a pointer to an OpenLine, OrderLine, TradeLine and so on. In JSON,
+// keys follow field order, decimals and 64-bit integers are strings, and absent values are omitted.
 type Line interface {
 	Output
-	// At is the part that every line begins with.
+	// At returns the line's header.
 	At() *Head
 }
 
-// Head begins every line.
+// Head is the header of every ledger line.
 type Head struct {
-	N uint64 `json:"n,string"` // 1, 2, 3 … without a gap
-	T int64  `json:"t,string"` // venue clock, ns since 1970 UTC
-	K string `json:"k"`        // kind
+	N uint64 `json:"n,string"` // consecutive line number, from 1
+	T int64  `json:"t,string"` // venue time in Unix nanoseconds
+	K string `json:"k"`        // line kind, such as "order"
 }
 
-// At gives the head itself.
+// At returns h.
 func (h *Head) At() *Head { return h }
 
 func (h *Head) simOutput() {}
 
-// OpenLine is the first line: what the exchange is.
+// OpenLine is the first ledger line. It describes the exchange's configuration.
 type OpenLine struct {
 	Head
 	V        int      `json:"v"`
@@ -30,14 +30,14 @@ type OpenLine struct {
 	Config   string   `json:"config"` // SHA-256, hexadecimal
 	Plan     string   `json:"plan"`   // SHA-256 of the fault plan
 	Dedupe   Dedupe   `json:"dedupe"`
-	COD      string   `json:"cod"` // of every session; mixed if they differ
+	COD      string   `json:"cod"` // cancel-on-disconnect policy, or "mixed"
 	Symbols  []string `json:"symbols"`
-	Accounts []string `json:"accounts"` // of the sessions; participants of the flow are not listed
+	Accounts []string `json:"accounts"` // client accounts only
 
 	Carried *Carryover `json:"carried,omitempty"` // from the previous run; since format 2
 }
 
-// LinkLine is a change of a session.
+// LinkLine records a session event, such as a logon or a disconnect.
 type LinkLine struct {
 	Head
 	Session SessionID      `json:"session"`
@@ -50,7 +50,7 @@ type LinkLine struct {
 	Why     string         `json:"why,omitempty"`
 }
 
-// Fates of a received message.
+// Values of RecvLine.Fate, the outcome of a received message.
 const (
 	FateApplied          = "applied"
 	FateRejected         = "rejected"
@@ -61,7 +61,7 @@ const (
 	FateMalformed        = "malformed"
 )
 
-// RecvLine is a message that came, and what became of it.
+// RecvLine records a received message and its outcome.
 type RecvLine struct {
 	Head
 	Session    SessionID        `json:"session"`
@@ -85,7 +85,7 @@ type RecvLine struct {
 	Fault      string           `json:"fault,omitempty"`
 }
 
-// OrderLine is an order after a change.
+// OrderLine records the state of an order after a change.
 type OrderLine struct {
 	Head
 	OID      string           `json:"oid"`
@@ -104,7 +104,7 @@ type OrderLine struct {
 	Avg      market.Price     `json:"avg,omitzero"`
 	Status   OrdStatus        `json:"status"`
 	Priority uint64           `json:"priority,string"`
-	By       uint64           `json:"by,string,omitempty"` // n of the recv or fault; absent: the exchange itself
+	By       uint64           `json:"by,string,omitempty"` // number of the recv or fault line that caused it, if any
 	Why      string           `json:"why,omitempty"`
 }
 
@@ -116,7 +116,7 @@ type Party struct {
 	Exec    string         `json:"exec"`
 }
 
-// TradeLine is a match. A paper trade has one side only.
+// TradeLine records a trade. A paper trade has only one side.
 type TradeLine struct {
 	Head
 	ID        string        `json:"id"`
@@ -128,8 +128,8 @@ type TradeLine struct {
 	Aggressor market.Side   `json:"aggressor,omitzero"`
 }
 
-// CorrectionLine is a bust (k bust) or a correction (k correct) of an execution. A trade has one for each side. A split
-// corrects what was executed of open orders.
+// CorrectionLine records a trade bust (kind "bust") or correction (kind "correct"), with one line
+// for each side. A split also corrects the executions of open orders.
 type CorrectionLine struct {
 	Head
 	Exec    string         `json:"exec"`
@@ -153,21 +153,21 @@ type SplitLine struct {
 	Qty     market.Qty     `json:"qty"` // signed
 }
 
-// Fates of a message of the venue.
+// Values of SendLine.Fate, the outcome of an outgoing message.
 const (
 	FateSent       = "sent"
-	FateDelayed    = "delayed" // a later line says sent or held
+	FateDelayed    = "delayed" // a later line records it as sent or held
 	FateHeld       = "held"    // stored for the next logon
 	FateDuplicated = "duplicated"
 	FateResent     = "resent"
 )
 
-// SendLine is an application message that leaves, or does not.
+// SendLine records an outgoing application message and whether it was sent.
 type SendLine struct {
 	Head
 	Session SessionID      `json:"session"`
 	Account market.Account `json:"account"`
-	Seq     uint64         `json:"seq,string,omitempty"` // absent: never sent
+	Seq     uint64         `json:"seq,string,omitempty"` // absent if dropped or delayed
 	Msg     string         `json:"msg"`
 	Cl      market.ClOrdID `json:"cl,omitempty"`
 	Orig    market.ClOrdID `json:"orig,omitempty"`
@@ -183,15 +183,16 @@ type SendLine struct {
 	LastPx  market.Price   `json:"last_px,omitzero"`
 	Avg     market.Price   `json:"avg,omitzero"`
 	Reason  *Reason        `json:"reason,omitempty"`
-	Answers uint64         `json:"answers,string,omitempty"` // n of the recv
-	Copy    uint64         `json:"copy,string,omitempty"`    // n of the first send of a duplicate
+	Answers uint64         `json:"answers,string,omitempty"` // line number of the request
+	Copy    uint64         `json:"copy,string,omitempty"`    // for a duplicate, line number of the original
 	Fate    string         `json:"fate"`
 	Fault   string         `json:"fault,omitempty"`
 }
 
-// ExposureLine is the worst case of one account in one symbol after a change. WorstLong and WorstShort are sizes, 0 or more:
-// the position if every open buy (sell) were filled and no sell (buy). WorstNotional is the greater of the two at the
-// highest price among the last trade and the account's open orders in the symbol, rounded up.
+// ExposureLine records an account's worst-case exposure in one symbol after a change. WorstLong is
+// the long position if all open buys and no sells were filled, and WorstShort is the reverse;
+// neither is negative. WorstNotional values the larger of the two at the highest price among the
+// last trade and the account's open orders, rounded up.
 type ExposureLine struct {
 	Head
 	Account       market.Account  `json:"account"`
@@ -204,25 +205,25 @@ type ExposureLine struct {
 	WorstNotional market.Notional `json:"worst_notional"`
 }
 
-// PhaseLine is the phase of a symbol.
+// PhaseLine records a symbol's trading phase.
 type PhaseLine struct {
 	Head
 	Sym   market.Symbol `json:"sym"`
 	Phase string        `json:"phase"`
 }
 
-// FaultLine is one firing of a fault. Faults that were armed or disarmed within the day have a line of that, with firing 0
-// and the target "armed" or "disarmed".
+// FaultLine records that a fault fired. Adding or removing a fault at run time writes a line with
+// Firing 0 and Target "armed" or "disarmed".
 type FaultLine struct {
 	Head
 	ID     string `json:"id"`
 	Kind   string `json:"kind"`
 	Firing uint64 `json:"firing,string"`
 	Target string `json:"target"`
-	Drawn  string `json:"drawn,omitempty"` // of a fault by probability: the number drawn, 1e-9 units as a decimal
+	Drawn  string `json:"drawn,omitempty"` // random number from 0 to 1, for a probabilistic fault
 }
 
-// MarkLine is the market of a symbol at a moment.
+// MarkLine records a symbol's best bid, best ask and last trade price.
 type MarkLine struct {
 	Head
 	Sym  market.Symbol `json:"sym"`
@@ -231,8 +232,8 @@ type MarkLine struct {
 	Last market.Price  `json:"last,omitzero"`
 }
 
-// CloseLine is the last line; without it the venue was killed. Lines counts every line, this one included; CRC32C
-// (Castagnoli, eight hexadecimal digits) is that of all bytes before this line.
+// CloseLine is the last ledger line, and is missing if the venue was killed. Lines includes this
+// line. CRC32C is the checksum of all preceding bytes, as eight hexadecimal digits.
 type CloseLine struct {
 	Head
 	Lines      uint64                                          `json:"lines,string"`
@@ -240,6 +241,6 @@ type CloseLine struct {
 	Trades     uint64                                          `json:"trades,string"`
 	Busts      uint64                                          `json:"busts,string"`
 	Corrects   uint64                                          `json:"corrects,string"`
-	PerAccount map[market.Account]map[market.Symbol]market.Qty `json:"per_account"` // positions that are not 0
+	PerAccount map[market.Account]map[market.Symbol]market.Qty `json:"per_account"` // non-zero positions
 	CRC32C     string                                          `json:"crc32c"`
 }

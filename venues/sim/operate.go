@@ -7,38 +7,40 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Operation is what an operator of the exchange does to it: an input that answers with a Refused to the session "" when it
-// cannot be done, and then nothing has changed. A paper venue takes none.
+// Operation is an action by the exchange's operator, such as a halt or a trade bust. An invalid
+// operation changes nothing and outputs a Refused with an empty session ID. A paper venue rejects
+// all operations.
 type Operation interface {
 	Input
 	operation()
 }
 
-// ErrOperation says that an operation cannot be done.
+// ErrOperation reports that an operation was rejected.
 var ErrOperation = errors.New("operation refused")
 
-// SetPhase brings symbols into a phase; no symbol names all.
+// SetPhase sets the trading phase of the given symbols, or of all symbols if the list is empty.
 type SetPhase struct {
 	Symbols []market.Symbol
 	Phase   Phase
 }
 
-// NewDay ends the trading day and begins the next: day orders expire, orders good till cancelled are told of again.
+// NewDay starts the next trading day. Day orders expire and good-till-cancelled orders are
+// restated.
 type NewDay struct{}
 
-// Bust takes an execution back, on both sides of its trade. Exec is an execution id of either side, or that of the trade. An
-// order that it had filled is open again, for as long as it may rest; one that has ended otherwise stays so.
+// Bust cancels both sides of a trade. Exec is the trade ID or either side's execution ID. A filled
+// order reopens if it is allowed to rest; a cancelled or expired order stays closed.
 type Bust struct{ Exec string }
 
-// Correct gives an execution, and its counterpart, another quantity and price; 0 leaves it as it is.
+// Correct changes the quantity and price on both sides of a trade. A zero field is left unchanged.
 type Correct struct {
 	Exec  string
 	Qty   market.Qty
 	Price market.Price
 }
 
-// Restate gives an open order another total quantity and price, unasked; 0 leaves it as it is. A quantity down to what was
-// executed ends the order filled.
+// Restate changes the total quantity and price of an open order without a client request. A zero
+// field is left unchanged. Reducing the quantity to the executed amount marks the order filled.
 type Restate struct {
 	OrderID string
 	Qty     market.Qty
@@ -46,12 +48,13 @@ type Restate struct {
 	Reason  RestateReason
 }
 
-// Withdraw cancels an open order, unasked.
+// Withdraw cancels an open order without a client request.
 type Withdraw struct{ OrderID string }
 
-// Split makes By shares of each of a symbol: open orders of sessions and what was executed of them are restated, By times the
-// quantity at the By-th part of the price, in whole ticks away from the market. Every position is multiplied by By,
-// and executions of finished orders can no longer be revised. Orders of the background flow are cancelled and come anew.
+// Split performs a By-for-1 stock split and multiplies every position by By. Open client orders and
+// their executions are restated, with order prices rounded to a tick away from the market.
+// Executions of finished orders can no longer be busted or corrected. Background orders are
+// cancelled and replaced.
 type Split struct {
 	Symbol market.Symbol
 	By     int64 // 2 to 1000
@@ -73,9 +76,8 @@ func (Restate) operation()  {}
 func (Withdraw) operation() {}
 func (Split) operation()    {}
 
-// operate does an operation or refuses it.
-func (h *house) operate(in Operation) {
-	err := fmt.Errorf("%w: a paper venue has no operator", ErrOperation)
+func (h *exchangeState) operate(in Operation) {
+	err := fmt.Errorf("%w: not supported on a paper venue", ErrOperation)
 	if h.engine != nil {
 		err = h.engine.operate(in)
 	}
@@ -87,7 +89,7 @@ func (h *house) operate(in Operation) {
 func (e *Engine) operate(in Operation) error {
 	switch in := in.(type) {
 	case SetPhase:
-		at, err := e.of(in.Symbols...)
+		at, err := e.symbolIndexes(in.Symbols...)
 		if err != nil {
 			return err
 		}
@@ -117,8 +119,8 @@ func (e *Engine) operate(in Operation) error {
 	return nil
 }
 
-// openOrder gives an open order of a session by the exchange's id.
-func (h *house) openOrder(oid string) (*order, error) {
+// openOrder returns the open client order with the given OrderID.
+func (h *exchangeState) openOrder(oid string) (*order, error) {
 	o := h.byOID[oid]
 	if o == nil || !o.status.Open() {
 		return nil, fmt.Errorf("%w: order %q is not open", ErrOperation, oid)
@@ -141,12 +143,12 @@ func (e *Engine) restate(in Restate) error {
 	}
 	switch {
 	case qty < o.cum || !c.OnLot(qty):
-		return fmt.Errorf("%w: quantity %v, want at least the %v executed, by %v", ErrOperation, qty, o.cum, c.Lot)
+		return fmt.Errorf("%w: quantity %v, want at least the executed %v and a multiple of %v", ErrOperation, qty, o.cum, c.Lot)
 	case px < 0 || !c.OnTick(px) || (px != o.px && (o.px == 0 || px == 0)):
-		return fmt.Errorf("%w: price %v of a %v order, want one where there is one, by %v", ErrOperation, px, o.typ, c.Tick)
-	case !e.countable(o.account, o.sym, qty-o.qty, px):
-		return fmt.Errorf("%w: exposure without a number", ErrOperation)
+		return fmt.Errorf("%w: price %v for a %v order: only an existing limit price can change, to a positive multiple of %v", ErrOperation, px, o.typ, c.Tick)
+	case !e.exposureFits(o.account, o.sym, qty-o.qty, px):
+		return fmt.Errorf("%w: exposure would overflow", ErrOperation)
 	}
-	e.reterm(o, terms{qty, px, o.stop}, "restate", ExecRestated, func(r *Report) { r.Restate = in.Reason })
+	e.modify(o, terms{qty, px, o.stop}, "restate", ExecRestated, func(r *Report) { r.Restate = in.Reason })
 	return nil
 }

@@ -10,34 +10,34 @@ import (
 
 // order is one order at the venue.
 type order struct {
-	ref      uint64 // rises with each order
-	shown    uint64 // its reference in the public feed: another one whenever it takes another place
+	ref      uint64 // increases with each order
+	feedRef  uint64 // reference number on the feed; changes when the order loses priority
 	oid      string
 	account  *account
 	cl0, cl  market.ClOrdID
 	ids      []market.ClOrdID
-	older    *order // of the same first id, where the venue lets an id execute again
+	older    *order // previous order with the same ClOrdID, if duplicates execute
 	sym      int
 	side     market.Side
 	typ      market.OrderType
 	tif      market.TIF
 	px       market.Price
-	stop     market.Price // of a stop order: the last price that triggers it
-	post     bool         // post-only: it must not take
+	stop     market.Price // trigger price of a stop order
+	post     bool         // post-only: must not take liquidity
 	qty, cum market.Qty
 	cost     market.Notional
 	status   OrdStatus
 	priority uint64
 
 	pending   bool         // its last report was ExecPendingNew
-	triggered bool         // of a stop order: it is a market order now
-	execs     []*execution // of an engine's order: what was executed with a session on either side
+	triggered bool         // the stop price has been reached
+	execs     []*execution // trades that involve a client; Engine only
 
-	level      *level // of the engine's book, while it rests
-	hidden     bool   // it rests, and the feed does not show it yet
+	level      *level // price level in the engine's book while resting
+	hidden     bool   // resting, but not yet published on the feed
 	prev, next *order
-	ahead      market.Qty // of a paper order: displayed size that must trade before it
-	meets      *order     // of an order that a fault made: the one it executes against, wherever that stands in the book
+	ahead      market.Qty // displayed quantity ahead of a paper order in the queue
+	target     *order     // for an injected fill, the order to trade against
 }
 
 func (o *order) leaves() market.Qty {
@@ -47,12 +47,12 @@ func (o *order) leaves() market.Qty {
 	return max(0, o.qty-o.cum)
 }
 
-// accept makes an order of account a, tells its account, and hands it to the matcher. The caller has validated it.
-func (h *house) accept(a *account, o *order) {
+// accept registers a validated order, acknowledges it and passes it to the matcher.
+func (h *exchangeState) accept(a *account, o *order) {
 	h.refs++
 	h.priorities++
 	h.orderCount++
-	o.ref, o.shown, o.priority, o.account, o.status = h.refs, h.refs, h.priorities, a, StatusNew
+	o.ref, o.feedRef, o.priority, o.account, o.status = h.refs, h.refs, h.priorities, a, StatusNew
 	h.assignOrderID(o)
 	o.cl, o.ids = o.cl0, []market.ClOrdID{o.cl0}
 	if a.session != nil {
@@ -62,11 +62,11 @@ func (h *house) accept(a *account, o *order) {
 	}
 	a.open = append(a.open, o)
 	*a.openSide(o) += o.qty
-	h.orderLine(o, special(o.stop, o.post))
+	h.orderLine(o, orderNote(o.stop, o.post))
 	h.exposure(a, o.sym)
 	f := h.entry
-	h.entry = firing{} // of this order, and not of those that it may bring about
-	h.entering(o, f)
+	h.entry = firing{} // the fault must not apply to orders that this one creates
+	h.enterWithFault(o, f)
 }
 
 // openSide is the account's open quantity on the side and symbol of o.
@@ -78,7 +78,7 @@ func (a *account) openSide(o *order) *market.Qty {
 }
 
 // finish ends an order without a report.
-func (h *house) finish(o *order, s OrdStatus, why string) {
+func (h *exchangeState) finish(o *order, s OrdStatus, why string) {
 	*o.account.openSide(o) -= o.leaves()
 	o.status = s
 	o.account.closed(o)
@@ -102,9 +102,9 @@ func (a *account) closed(o *order) {
 	}
 }
 
-// fill executes q at px. Sums cannot overflow: valid has tried the worst case of the account, and no execution exceeds its
-// order.
-func (h *house) fill(o *order, q market.Qty, px market.Price) {
+// fill executes q at px. The sums cannot overflow because validateOrder has checked the account's
+// worst case.
+func (h *exchangeState) fill(o *order, q market.Qty, px market.Price) {
 	c := h.symbols[o.sym].c
 	*o.account.openSide(o) -= min(q, o.leaves())
 	o.cum += q
@@ -124,7 +124,7 @@ func (h *house) fill(o *order, q market.Qty, px market.Price) {
 	h.symbols[o.sym].last = px
 }
 
-func (h *house) avg(o *order) market.Price {
+func (h *exchangeState) avg(o *order) market.Price {
 	if o.cum == 0 {
 		return 0
 	}
@@ -135,16 +135,16 @@ func (h *house) avg(o *order) market.Price {
 	return p
 }
 
-func (h *house) orderLine(o *order, why string) {
+func (h *exchangeState) orderLine(o *order, why string) {
 	h.line("order", &OrderLine{
 		OID: o.oid, Account: o.account.id, Cl0: o.cl0, Cl: o.cl, IDs: slices.Clone(o.ids),
 		Sym: h.symbols[o.sym].sym, Side: o.side, Type: o.typ, TIF: o.tif, Px: cmp.Or(o.px, o.stop), Qty: o.qty, Cum: o.cum, Leaves: o.leaves(),
-		Avg: h.avg(o), Status: o.status, Priority: o.priority, By: h.because.n, Why: why,
+		Avg: h.avg(o), Status: o.status, Priority: o.priority, By: h.cause.n, Why: why,
 	})
 }
 
-// special says what the lines of the ledger have no field for.
-func special(stop market.Price, post bool) string {
+// orderNote formats the stop price or post-only flag, for which the ledger has no fields.
+func orderNote(stop market.Price, post bool) string {
 	switch {
 	case stop != 0:
 		return "stop " + stop.String()
@@ -154,20 +154,21 @@ func special(stop market.Price, post bool) string {
 	return ""
 }
 
-// execID gives the next execution id.
-func (h *house) execID() string {
+// execID returns a new execution ID.
+func (h *exchangeState) execID() string {
 	h.execs++
 	return h.prefix + "E" + strconv.FormatUint(h.execs, 10)
 }
 
-// report tells the session of an order's account about it; shape, if given, completes the report.
-func (h *house) report(o *order, t ExecType, shape func(*Report)) {
+// report sends an execution report for o to its session and drop copies. shape, if not nil, fills
+// in further fields.
+func (h *exchangeState) report(o *order, t ExecType, shape func(*Report)) {
 	s := o.account.session
 	if s == nil {
 		return
 	}
 	o.pending = t == ExecPendingNew
-	r := h.picture(o, t)
+	r := h.newReport(o, t)
 	if shape != nil {
 		shape(&r)
 	}
@@ -176,12 +177,12 @@ func (h *house) report(o *order, t ExecType, shape func(*Report)) {
 	}
 	h.reply(s, r, r.Symbol)
 	for _, c := range o.account.copies {
-		h.depart(c, r, h.sendLine(c, r))
+		h.transmit(c, r, h.sendLine(c, r))
 	}
 }
 
-// picture is the order as a report shows it.
-func (h *house) picture(o *order, t ExecType) Report {
+// newReport builds an execution report from the current state of o.
+func (h *exchangeState) newReport(o *order, t ExecType) Report {
 	r := Report{
 		Type: t, Status: o.status, OrderID: o.oid, ClOrdID: o.cl, Symbol: h.symbols[o.sym].sym, Side: o.side, Ord: o.typ,
 		TIF: o.tif, Price: o.px, StopPx: o.stop, PostOnly: o.post, Qty: o.qty, Cum: o.cum, Leaves: o.leaves(), AvgPx: h.avg(o), Paper: h.paper,

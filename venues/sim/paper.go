@@ -12,15 +12,20 @@ import (
 // PaperLatency is the default time between a decision and its arrival at a paper venue.
 const PaperLatency = time.Millisecond
 
-// Paper is a venue that fills orders from a recorded book. Requests arrive a latency after they were sent (Request.Sent);
-// then marketable quantity takes displayed levels at their prices, never better, and what is taken stays taken until that
-// level's next update. Resting quantity queues behind the size displayed at its price on arrival; what is ahead shrinks by
-// trades at the price and is never more than what is displayed; it is filled by what trades beyond it, or by prints through
-// the price, never by more than was printed. Nothing fills while the book is not Live, outside continuous trading, or
-// within a batch of changes: limit orders wait, others end. Every report says Paper.
+// Paper is a venue that fills orders against recorded market data. It has the same sessions,
+// sequence numbers and ledger as Engine, and sets Report.Paper. Its fill model is conservative:
+//   - A request arrives one latency after Request.Sent.
+//   - A marketable order trades at the displayed prices. Liquidity that it consumes is unavailable
+//     until the level's next update.
+//   - A resting order queues behind the displayed size. The queue ahead shrinks with trades at that
+//     price and never exceeds the displayed size.
+//   - A resting order is filled by volume beyond that queue or by trades through its price, never
+//     by more than the traded volume.
+//   - Nothing fills unless the book is live and in continuous trading: orders that may rest wait,
+//     and others are cancelled. An order that arrives during a batch of updates waits for its end.
 //
-// It has the sessions, sequence numbers, faults and ledger lines of Engine, and no flow of its own. A Paper is for one
-// thread: the feed's and the orders' turns of a deterministic dispatch. It is a Port by its Venue.
+// Paper implements Port through its Venue. Orders and market data must come from one goroutine.
+// Without an Exchange actor, the caller must call Tick whenever Next is due.
 type Paper struct {
 	*Venue
 	core *paperCore
@@ -28,35 +33,35 @@ type Paper struct {
 
 // paperCore is the state machine of a Paper.
 type paperCore struct {
-	house
-	latency  market.Timestamp
-	displays []*display // by symbol
-	bySym    map[market.Symbol]*display
-	arrival  map[SessionID]market.Timestamp // of the last request in flight
-	halted   map[*display]bool              // books that are not in continuous trading
-	trades   uint64
+	exchangeState
+	latency market.Timestamp
+	books   []*recordedBook // by symbol
+	bySym   map[market.Symbol]*recordedBook
+	arrival map[SessionID]market.Timestamp // arrival time of each session's latest request
+	halted  map[*recordedBook]bool         // books that are not in continuous trading
+	trades  uint64
 }
 
-// NewPaper makes a paper venue; the flow of the configuration must be empty. Instruments that come later are added
-// with List.
+// NewPaper returns a paper venue. cfg must have no background flow or phases. Use List to add
+// instruments later.
 func NewPaper(cfg Config, latency time.Duration, out Outlets) (*Paper, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("paper venue: %w", err)
 	}
 	if cfg.Flow != (FlowConfig{}) || latency < 0 {
-		return nil, fmt.Errorf("paper venue: flow = %+v, latency = %v, want no flow and 0 or more", cfg.Flow, latency)
+		return nil, fmt.Errorf("paper venue: flow = %+v, latency = %v, want no flow and a latency of 0 or more", cfg.Flow, latency)
 	}
-	c := &paperCore{latency: market.Timestamp(latency), bySym: map[market.Symbol]*display{}, arrival: map[SessionID]market.Timestamp{}}
-	c.house = *newHouse(cfg, c)
-	c.paper, c.halted = true, map[*display]bool{}
+	c := &paperCore{latency: market.Timestamp(latency), bySym: map[market.Symbol]*recordedBook{}, arrival: map[SessionID]market.Timestamp{}}
+	c.exchangeState = *newHouse(cfg, c)
+	c.paper, c.halted = true, map[*recordedBook]bool{}
 	if len(cfg.Phases) > 0 {
 		return nil, fmt.Errorf("paper venue: %d phases, want none: the recording has its own", len(cfg.Phases))
 	}
-	if i := slices.IndexFunc(cfg.Faults, func(f Fault) bool { return f.Kind.needsFloor() }); i >= 0 {
-		return nil, fmt.Errorf("paper venue: fault %q: kind = %q, want one that needs no market but the recorded", cfg.Faults[i].ID, cfg.Faults[i].Kind)
+	if i := slices.IndexFunc(cfg.Faults, func(f Fault) bool { return f.Kind.needsEngine() }); i >= 0 {
+		return nil, fmt.Errorf("paper venue: fault %q: kind = %q requires a matching engine", cfg.Faults[i].ID, cfg.Faults[i].Kind)
 	}
-	if slices.ContainsFunc(cfg.Faults, func(f Fault) bool { return f.Kind.needsStranger() }) {
-		c.stranger = c.addAccount(flowPrefix + "0")
+	if slices.ContainsFunc(cfg.Faults, func(f Fault) bool { return f.Kind.needsCounterparty() }) {
+		c.faultAccount = c.addAccount(flowPrefix + "0")
 	}
 	for i := range c.symbols {
 		c.bind(i)
@@ -64,7 +69,8 @@ func NewPaper(cfg Config, latency time.Duration, out Outlets) (*Paper, error) {
 	return &Paper{Venue: NewVenue(c, out), core: c}, nil
 }
 
-// List adds an instrument, before the first order in it. One that is listed already is left as it is.
+// List adds an instrument; call it before the first order for that instrument. It does nothing if
+// the symbol is already listed.
 func (p *Paper) List(c market.Contract) error {
 	if err := c.Validate(); err != nil {
 		return fmt.Errorf("paper venue: %w", err)
@@ -75,34 +81,34 @@ func (p *Paper) List(c market.Contract) error {
 	return nil
 }
 
-// bind joins symbol i of the house to its display.
+// bind associates symbol i with its recorded book.
 func (c *paperCore) bind(i int) {
-	c.displays = append(c.displays, c.display(c.symbols[i].sym))
+	c.books = append(c.books, c.bookOf(c.symbols[i].sym))
 }
 
-// display gives the recorded book of a symbol, new if it was never seen.
-func (c *paperCore) display(sym market.Symbol) *display {
+// bookOf returns the recorded book of a symbol, creating it if necessary.
+func (c *paperCore) bookOf(sym market.Symbol) *recordedBook {
 	d := c.bySym[sym]
 	if d == nil {
-		d = newDisplay()
+		d = newRecordedBook()
 		c.bySym[sym] = d
 	}
 	return d
 }
 
-// Step does one input. A request is put in flight: it is received when it arrives.
+// Step applies one input. Requests are delayed by the simulated latency.
 func (c *paperCore) Step(now market.Timestamp, in Input) []Output {
 	c.clear()
 	c.arrive(now + 1)
 	if r, ok := in.(Received); ok && c.open && !c.shut {
-		c.fly(now, r)
+		c.scheduleArrival(now, r)
 		return c.out
 	}
 	c.step(now, in)
 	return c.out
 }
 
-// Next is when something is due.
+// Next implements Core.
 func (c *paperCore) Next() (market.Timestamp, bool) { return c.timers.next() }
 
 func (c *paperCore) clear() {
@@ -110,11 +116,11 @@ func (c *paperCore) clear() {
 	c.out = c.out[:0]
 }
 
-// fly sends a request on its way. Requests of one session do not overtake each other.
-func (c *paperCore) fly(now market.Timestamp, r Received) {
+// scheduleArrival delays a request by the latency, keeping each session's requests in order.
+func (c *paperCore) scheduleArrival(now market.Timestamp, r Received) {
 	s := c.bySession[r.Session]
 	if s == nil || !s.up {
-		c.receive(r) // refused at once
+		c.receive(r) // rejects the request immediately
 		return
 	}
 	sent := r.Request.Sent
@@ -125,7 +131,7 @@ func (c *paperCore) fly(now market.Timestamp, r Received) {
 	c.arrival[r.Session] = at
 	logon := s.logons
 	c.timers.add(at, func() {
-		if s.up && s.logons == logon { // else it was lost with the link
+		if s.up && s.logons == logon { // otherwise the request was lost in a disconnect
 			c.receive(r)
 		}
 	})
@@ -134,8 +140,8 @@ func (c *paperCore) fly(now market.Timestamp, r Received) {
 	}
 }
 
-// arrive does what is due before t, each thing at its own time: what is displayed at an instant is seen by an order that
-// arrives at that instant.
+// arrive runs the timers due strictly before t, each at its own time. An order therefore sees
+// market data with the same timestamp as its arrival.
 func (c *paperCore) arrive(t market.Timestamp) {
 	for len(c.timers.list) > 0 && c.timers.list[0].at < t {
 		c.now = max(c.now, c.timers.list[0].at)
@@ -145,31 +151,31 @@ func (c *paperCore) arrive(t market.Timestamp) {
 	}
 }
 
-// enter puts an acknowledged order to the recorded book.
+// enter matches, parks or cancels an acknowledged order, depending on the state of the book.
 func (c *paperCore) enter(o *order) {
-	if o.meets != nil { // made by a fault: nothing displayed has a part in it, and nobody is its other side
-		c.execute(o.meets, o.qty, o.meets.px, o.side)
+	if o.target != nil { // an injected fill bypasses the recorded book
+		c.execute(o.target, o.qty, o.target.px, o.side)
 		c.drop(o, "fault")
 		return
 	}
-	d := c.displays[o.sym]
+	d := c.books[o.sym]
 	rests := o.typ == market.Limit && (o.tif == market.Day || o.tif == market.GTC)
 	switch {
 	case c.halted[d] && !rests:
 		c.drop(o, "not trading")
 	case c.matches(d):
-		c.meet(d, o)
-	case d.whole || rests:
+		c.match(d, o)
+	case d.synced || rests:
 		d.parked = append(d.parked, o)
 	default:
 		c.drop(o, "book not live")
 	}
 }
 
-// meet takes what is displayed at o's price or better, and queues or ends the rest.
-func (c *paperCore) meet(d *display, o *order) {
+// match fills o from the displayed levels, then queues or cancels the remainder.
+func (c *paperCore) match(d *recordedBook, o *order) {
 	other := d.of(o.side.Opposite())
-	if o.tif != market.FOK || other.offers(o) >= o.qty {
+	if o.tif != market.FOK || other.available(o) >= o.qty {
 		c.takeFrom(other, o)
 	}
 	switch {
@@ -184,22 +190,22 @@ func (c *paperCore) meet(d *display, o *order) {
 	}
 }
 
-// reaches reports whether an order meets a displayed price.
-func (s *shelf) reaches(o *order, px market.Price) bool {
+// crosses reports whether o can trade at price px.
+func (s *recordedSide) crosses(o *order, px market.Price) bool {
 	return o.typ == market.Market || px == o.px || s.ahead(px, o.px)
 }
 
-// offers is what o could take, up to its quantity.
-func (s *shelf) offers(o *order) market.Qty {
+// available returns how much of o could be filled.
+func (s *recordedSide) available(o *order) market.Qty {
 	var sum market.Qty
-	for i := len(s.levels) - 1; i >= 0 && sum < o.qty && s.reaches(o, s.levels[i].px); i-- {
+	for i := len(s.levels) - 1; i >= 0 && sum < o.qty && s.crosses(o, s.levels[i].px); i-- {
 		sum += min(s.levels[i].qty-s.levels[i].taken, o.qty-sum)
 	}
 	return sum
 }
 
-func (c *paperCore) takeFrom(s *shelf, o *order) {
-	for i := len(s.levels) - 1; i >= 0 && o.status.Open() && s.reaches(o, s.levels[i].px); i-- {
+func (c *paperCore) takeFrom(s *recordedSide, o *order) {
+	for i := len(s.levels) - 1; i >= 0 && o.status.Open() && s.crosses(o, s.levels[i].px); i-- {
 		l := &s.levels[i]
 		if q := min(o.leaves(), l.qty-l.taken); q > 0 {
 			l.taken += q
@@ -208,25 +214,25 @@ func (c *paperCore) takeFrom(s *shelf, o *order) {
 	}
 }
 
-// drop ends what is left of an order that may not rest.
+// drop cancels and reports the remainder of an order.
 func (c *paperCore) drop(o *order, why string) {
 	c.finish(o, StatusCancelled, why)
 	c.report(o, ExecCancelled, nil)
 }
 
-// remove takes an ended order off the lists.
-func (c *paperCore) remove(o *order) { c.displays[o.sym].drop(o) }
+// remove deletes a finished order from its book.
+func (c *paperCore) remove(o *order) { c.books[o.sym].drop(o) }
 
-// cut leaves o where it is in its queue: nobody sees paper orders.
+// cut does nothing, because paper orders are not part of the displayed quantity.
 func (c *paperCore) cut(*order, market.Qty) {}
 
-// move takes o off the lists; enter queues it anew.
+// move removes o from its book and calls change.
 func (c *paperCore) move(o *order, change func()) {
-	c.displays[o.sym].drop(o)
+	c.books[o.sym].drop(o)
 	change()
 }
 
-// execute fills q of o at px and tells of it.
+// execute fills q of o at px and reports the fill.
 func (c *paperCore) execute(o *order, q market.Qty, px market.Price, aggressor market.Side) {
 	c.trades++
 	c.tradeCount++
@@ -247,8 +253,9 @@ func (c *paperCore) execute(o *order, q market.Qty, px market.Price, aggressor m
 	c.report(o, ExecTrade, func(r *Report) { r.ExecID, r.LastQty, r.LastPx = exec, q, px })
 }
 
-// changed says that what is displayed at px changed to qty while orders wait, and complete that the batch ends with it.
-func (c *paperCore) changed(d *display, side market.Side, px market.Price, qty market.Qty, complete, fresh bool) {
+// changed updates queue positions after the displayed quantity at px changed to qty. complete marks
+// the end of a batch, which releases parked orders.
+func (c *paperCore) changed(d *recordedBook, side market.Side, px market.Price, qty market.Qty, complete, fresh bool) {
 	for _, o := range *d.resting(side) {
 		if o.px == px {
 			o.ahead = min(o.ahead, qty)
@@ -257,7 +264,7 @@ func (c *paperCore) changed(d *display, side market.Side, px market.Price, qty m
 	if !complete {
 		return
 	}
-	if fresh { // the book has come back: every place in a queue is lost
+	if fresh { // the book was rebuilt, so every order goes to the back of its queue
 		for _, list := range d.rest {
 			for _, o := range list {
 				o.ahead = d.of(o.side).at(o.px)
@@ -268,22 +275,22 @@ func (c *paperCore) changed(d *display, side market.Side, px market.Price, qty m
 }
 
 // matches reports whether an order can execute against d now.
-func (c *paperCore) matches(d *display) bool { return d.whole && !d.open && !c.halted[d] }
+func (c *paperCore) matches(d *recordedBook) bool { return d.synced && !d.inBatch && !c.halted[d] }
 
 // release matches the parked orders of d, if it can trade.
-func (c *paperCore) release(d *display) {
+func (c *paperCore) release(d *recordedBook) {
 	if !c.matches(d) {
 		return
 	}
 	parked := d.parked
 	d.parked = nil
 	for _, o := range parked {
-		c.meet(d, o)
+		c.match(d, o)
 	}
 }
 
 // dropImmediate cancels the parked orders of d that may not rest.
-func (c *paperCore) dropImmediate(d *display, why string) {
+func (c *paperCore) dropImmediate(d *recordedBook, why string) {
 	for _, o := range slices.Clone(d.parked) {
 		if o.typ == market.Market || o.tif == market.IOC || o.tif == market.FOK {
 			c.drop(o, why)
@@ -291,10 +298,10 @@ func (c *paperCore) dropImmediate(d *display, why string) {
 	}
 }
 
-// printed says that qty traded at px. A trade at an order's price eats what is ahead of it, then fills it; one through its
-// price fills it. Of one print no more is filled than was printed. An aggressor of an order's own side has not traded with
-// its queue.
-func (c *paperCore) printed(d *display, px market.Price, qty market.Qty, aggressor market.Side) {
+// printed applies a recorded trade to the resting orders, filling at most qty per side. A trade
+// through an order's price fills it directly. A trade at its price first consumes the queue ahead,
+// and is ignored if the aggressor was on the order's own side.
+func (c *paperCore) printed(d *recordedBook, px market.Price, qty market.Qty, aggressor market.Side) {
 	for _, side := range [2]market.Side{market.Buy, market.Sell} {
 		s, used := d.of(side), market.Qty(0)
 		for _, o := range slices.Clone(*d.resting(side)) {

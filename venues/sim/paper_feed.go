@@ -5,36 +5,37 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// PaperFeed is the side of a Paper that listens to one feed: a feeds.Sink. Its books follow the states of that feed.
+// PaperFeed is a feeds.Sink that supplies a paper venue with the market data of one feed.
 type PaperFeed struct {
 	paper *Paper
-	by    map[market.Instrument]*display
-	list  []*display // in the order in which they were seen
+	by    map[market.Instrument]*recordedBook
+	list  []*recordedBook // in the order in which they were seen
 	last  market.Instrument
-	at    *display // of last: a feed speaks of one instrument for a while
+	at    *recordedBook // cached book of last, as updates for one instrument come in runs
 }
 
-// Feed gives a sink for one feed. A book is whole from the end of its first batch on, since a feed gives levels only while
-// the book is Live, until anything is said of its state. Instruments are matched to those of orders by their symbol; two
-// feeds must not bring the same one.
+// Feed returns a sink for one feed. Subscribe it before the strategies, so that the venue sees each
+// update before any order based on it. A book is tradable from the end of its first batch until its
+// next state change. Instruments are matched by symbol, so two feeds must not carry the same
+// symbol.
 func (p *Paper) Feed() *PaperFeed {
-	return &PaperFeed{paper: p, by: map[market.Instrument]*display{}}
+	return &PaperFeed{paper: p, by: map[market.Instrument]*recordedBook{}}
 }
 
-// Quote is not looked at: the levels say it all.
+// Quote does nothing; the venue uses depth updates.
 func (f *PaperFeed) Quote(feeds.Quote) {}
 
-// Depth takes one level. It costs a search near the touch, and no more where no order waits.
+// Depth applies an update to one price level.
 func (f *PaperFeed) Depth(e feeds.Depth) {
-	d := f.display(e.Instrument)
+	d := f.bookOf(e.Instrument)
 	f.catchUp(e.Recv)
 	d.of(e.Side).set(e.Price, e.Qty)
-	fresh := e.Complete && !d.whole
-	d.open = !e.Complete
+	fresh := e.Complete && !d.synced
+	d.inBatch = !e.Complete
 	if fresh {
-		d.whole = true
+		d.synced = true
 	}
-	if d.quiet() || !d.whole {
+	if d.quiet() || !d.synced {
 		return
 	}
 	c := f.enter(e.Recv)
@@ -42,11 +43,11 @@ func (f *PaperFeed) Depth(e feeds.Depth) {
 	f.leave()
 }
 
-// Trade takes one print. Only one of a Live book fills.
+// Trade applies a recorded trade. It can fill orders only while the book is live.
 func (f *PaperFeed) Trade(e feeds.Trade) {
-	d := f.display(e.Instrument)
+	d := f.bookOf(e.Instrument)
 	f.catchUp(e.Recv)
-	if d.quiet() || !d.whole || e.State != feeds.Live || f.paper.core.halted[d] {
+	if d.quiet() || !d.synced || e.State != feeds.Live || f.paper.core.halted[d] {
 		return
 	}
 	c := f.enter(e.Recv)
@@ -54,18 +55,18 @@ func (f *PaperFeed) Trade(e feeds.Trade) {
 	f.leave()
 }
 
-// State takes a change of state of one book or, with a zero instrument, of all. What is displayed is forgotten: a feed sends
-// a book whole when it is Live again.
+// State clears one book, or all books if the instrument is zero. The feed sends a book in full when
+// it becomes live again.
 func (f *PaperFeed) State(e feeds.StateChange) {
 	f.catchUp(e.Recv)
 	c := f.enter(e.Recv)
 	defer f.leave()
 	changed := f.list
 	if e.Instrument.Valid() {
-		changed = []*display{f.display(e.Instrument)}
+		changed = []*recordedBook{f.bookOf(e.Instrument)}
 	}
 	for _, d := range changed {
-		d.forget()
+		d.invalidate()
 		if e.State != feeds.Live {
 			c.dropImmediate(d, "book not live")
 		}
@@ -75,7 +76,7 @@ func (f *PaperFeed) State(e feeds.StateChange) {
 // Status takes a change of trading status. Orders fill only in continuous trading: auctions are not
 // simulated, and limit orders that arrive meanwhile are matched when trading resumes.
 func (f *PaperFeed) Status(e feeds.StatusChange) {
-	d := f.display(e.Instrument)
+	d := f.bookOf(e.Instrument)
 	f.catchUp(e.Recv)
 	c := f.enter(e.Recv)
 	defer f.leave()
@@ -88,14 +89,14 @@ func (f *PaperFeed) Status(e feeds.StatusChange) {
 	c.dropImmediate(d, "not trading")
 }
 
-// display gives the book of an instrument; one seen for the first time is bound to this feed.
-func (f *PaperFeed) display(i market.Instrument) *display {
+// bookOf returns an instrument's book, binding it to this feed on first use.
+func (f *PaperFeed) bookOf(i market.Instrument) *recordedBook {
 	if i == f.last && f.at != nil {
 		return f.at
 	}
 	d := f.by[i]
 	if d == nil {
-		d = f.paper.core.display(i.Symbol())
+		d = f.paper.core.bookOf(i.Symbol())
 		f.by[i] = d
 		f.list = append(f.list, d)
 	}
@@ -103,7 +104,7 @@ func (f *PaperFeed) display(i market.Instrument) *display {
 	return d
 }
 
-// catchUp lets arrive what was to arrive before an event of time t.
+// catchUp processes the requests that arrive before time t.
 func (f *PaperFeed) catchUp(t market.Timestamp) {
 	c := f.paper.core
 	if len(c.timers.list) == 0 || c.timers.list[0].at >= t {

@@ -9,26 +9,27 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Phase says what becomes of orders in a symbol at the moment.
+// Phase is the trading phase of a symbol.
 type Phase string
 
-// The phases of trading. Cancels are taken in each of them.
+// Trading phases. Cancels are accepted in all of them. Orders that cannot rest, such as market and
+// IOC orders, are accepted only in continuous trading.
 const (
-	PhasePreOpen    Phase = "pre_open"   // orders that may rest are taken and wait, unseen, for the auction
-	PhaseAuction    Phase = "auction"    // as PhasePreOpen
-	PhaseContinuous Phase = "continuous" // orders are matched as they come; on the way here what waits is matched at one price
-	PhaseHalt       Phase = "halt"       // every open order is suspended, and tells its owner; orders that may rest are taken and suspended
-	PhaseClosed     Phase = "closed"     // no order is taken, day orders expire
+	PhasePreOpen    Phase = "pre_open"   // orders wait for the auction and are not published
+	PhaseAuction    Phase = "auction"    // orders are handled as in PhasePreOpen
+	PhaseContinuous Phase = "continuous" // starts with an auction, then matches orders on arrival
+	PhaseHalt       Phase = "halt"       // open and new orders are reported as suspended
+	PhaseClosed     Phase = "closed"     // new orders are rejected and day orders expire
 )
 
-// PhaseAt is a phase that begins a time after the day was opened.
+// PhaseAt schedules a phase change relative to the open.
 type PhaseAt struct {
 	After   time.Duration
 	Phase   Phase
-	Symbols []market.Symbol // of no symbol: of all
+	Symbols []market.Symbol // empty means all symbols
 }
 
-// Valid reports whether p is a phase.
+// Valid reports whether p is a known phase.
 func (p Phase) Valid() bool {
 	return oneOf(p, PhasePreOpen, PhaseAuction, PhaseContinuous, PhaseHalt, PhaseClosed)
 }
@@ -50,8 +51,8 @@ func (c Config) phaseErrors() (errs []error) {
 	return errs
 }
 
-// of gives the symbols that a list names; of none, all.
-func (h *house) of(names ...market.Symbol) ([]int, error) {
+// symbolIndexes returns the indexes of the named symbols, or of all symbols if none is named.
+func (h *exchangeState) symbolIndexes(names ...market.Symbol) ([]int, error) {
 	var out []int
 	var errs []error
 	for _, s := range names {
@@ -69,26 +70,26 @@ func (h *house) of(names ...market.Symbol) ([]int, error) {
 	return out, errors.Join(errs...)
 }
 
-// takes says why an order cannot be taken in the phase of its symbol; "" if it can.
-func (h *house) takes(o *order) (Reason, string) {
+// checkPhase returns a reject code and text if the trading phase does not allow o.
+func (h *exchangeState) checkPhase(o *order) (Reason, string) {
 	switch p := h.symbols[o.sym].phase; {
 	case p == PhaseClosed:
 		return OrderClosed, "phase closed"
 	case p != PhaseContinuous && !o.mayRest():
-		return OrderOther, fmt.Sprintf("phase %s: an order that cannot wait", p)
+		return OrderOther, fmt.Sprintf("phase %s: only orders that can rest are accepted", p)
 	}
 	return 0, ""
 }
 
-// mayRest reports whether an order may wait for somebody to meet it.
+// mayRest reports whether the order may rest in the book.
 func (o *order) mayRest() bool {
 	return !o.market() && (o.tif == market.Day || o.tif == market.GTC)
 }
 
-// schedule sets the phases of the configuration. Those of the opening itself are there before anything else happens.
+// schedule sets timers for the configured phases. Phases with no delay apply immediately.
 func (e *Engine) schedule() {
 	for _, p := range e.cfg.Phases {
-		at, err := e.of(p.Symbols...)
+		at, err := e.symbolIndexes(p.Symbols...)
 		if err != nil {
 			continue // Validate has refused it
 		}
@@ -106,8 +107,8 @@ func (e *Engine) schedule() {
 	}
 }
 
-// setPhase brings a symbol into a phase. Whoever is suspended hears of the end of a halt before anything is matched; the feed
-// says that a symbol trades once what waited has been matched.
+// setPhase changes a symbol's phase. Suspended orders are reported as resumed before any matching,
+// and the feed announces continuous trading only after the auction.
 func (e *Engine) setPhase(i int, p Phase) {
 	was := e.symbols[i].phase
 	if was == p {
@@ -133,7 +134,7 @@ func (e *Engine) setPhase(i int, p Phase) {
 	}
 	if p == PhaseContinuous {
 		e.uncross(i)
-		e.show(i)
+		e.publishHidden(i)
 		e.emit(MarketEvent{Kind: Trading, Time: e.now, Locate: locate(i), Symbol: e.symbols[i].sym})
 		e.runStops(i)
 	}
@@ -159,8 +160,8 @@ func (e *Engine) feedState(p Phase) MarketKind {
 	return Halted
 }
 
-// open gives the open orders in a symbol, account by account, in order of entry.
-func (h *house) openIn(sym int) (out []*order) {
+// openIn returns the open orders in a symbol, by account and then by arrival.
+func (h *exchangeState) openIn(sym int) (out []*order) {
 	for _, a := range h.accounts {
 		for _, o := range a.open {
 			if o.sym == sym {

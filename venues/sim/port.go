@@ -9,37 +9,37 @@ import (
 // SessionID names an order entry session at the venue: the client's CompID in FIX.
 type SessionID string
 
-// Port is the one entrance of an exchange. The FIX acceptor decodes into it and in-process order entry calls it with the
-// same values, so both have the same sequence numbers, faults and ledger lines.
+// Port is the order entry interface of an exchange. The FIX acceptor and the in-process Gateway
+// both use it, so they share sequence number rules, faults and ledger lines.
 //
-// A nil error says that the input was taken, not what became of it: outcomes come as Replies through the Send that the
-// session gave at Logon. Who may call it at once is said by each implementation.
+// A nil error means only that the input was delivered. Results arrive as replies through
+// Session.Send. Each implementation documents whether it is safe for concurrent use.
 type Port interface {
-	// Logon opens the session. The answer is a Welcome, the reports the client has not seen, then Replayed; or Refused.
+	// Logon opens a session. The replies are Welcome, any missed reports and Replayed, or Refused.
 	Logon(Session) error
-	// Receive takes one request of a session that is logged on.
+	// Receive submits a request for a session that is logged on.
 	Receive(SessionID, Request) error
-	// Logout ends the session; why is WhyLogout for an orderly end, any other word for a lost link.
+	// Logout ends a session. why is WhyLogout for a clean logout; anything else is a disconnect.
 	Logout(id SessionID, why string) error
 }
 
-// WhyLogout is the reason of an orderly logout. Every other reason given to Port.Logout is a lost link.
+// WhyLogout is the reason to pass to Port.Logout for a clean logout.
 const WhyLogout = "logout"
 
-// Session is what a client says of itself at logon.
+// Session holds the parameters of a logon.
 type Session struct {
 	ID     SessionID
-	Sub    string      // which node speaks (SenderSubID): tells a takeover from a return
+	Sub    string      // node name (SenderSubID); distinguishes a takeover from a reconnect
 	Seq    uint64      // sequence number of this logon message, from 1
-	Expect uint64      // next number the client expects of the venue, from 1; 0 is read as 1
-	Reset  bool        // both counters start again at 1 (ResetSeqNumFlag), where the venue allows it
-	Send   func(Reply) // takes every reply of this logon, in order, on the venue's goroutine; must not block nor call the Port
+	Expect uint64      // next sequence number expected from the venue; 0 means 1
+	Reset  bool        // requests a reset of both sequence numbers (ResetSeqNumFlag)
+	Send   func(Reply) // receives replies in order on the venue's goroutine; must not block or call the Port
 }
 
 // RequestKind is the type of a request, a FIX 4.4 MsgType. The zero value is malformed.
 type RequestKind uint8
 
-// The requests that a Port takes.
+// Request kinds, each with its FIX message type.
 const (
 	NewOrder      RequestKind = iota + 1 // D
 	CancelOrder                          // F
@@ -55,114 +55,114 @@ var requestWords = []string{
 	NewOrder: "D", CancelOrder: "F", ReplaceOrder: "G", StatusRequest: "H", MassStatus: "AF", MassCancel: "q", Positions: "AN", Other: "other",
 }
 
-// String gives the FIX message type: D F G H AF q AN, or other.
+// String returns the FIX message type, or "other".
 func (k RequestKind) String() string { return wordOf(requestWords, k, "RequestKind") }
 
-// MarshalText gives the FIX message type; an invalid kind is an error.
+// MarshalText returns the FIX message type, or an error for an invalid kind.
 func (k RequestKind) MarshalText() ([]byte, error) {
 	return marshalToken(requestWords, k, "request kind")
 }
 
-// UnmarshalText takes the FIX message type.
+// UnmarshalText parses a FIX message type.
 func (k *RequestKind) UnmarshalText(b []byte) error {
 	return unmarshalToken(requestWords, k, b, "request kind")
 }
 
-// Request is one message of a client. Fields that its kind does not use are zero.
+// Request is a message from a client. Fields that its kind does not use are zero.
 type Request struct {
 	Kind       RequestKind
 	Seq        uint64           // MsgSeqNum, from 1
-	PossDup    bool             // a session replay
-	PossResend bool             // an application replay
+	PossDup    bool             // resent by the session layer
+	PossResend bool             // resent by the application
 	Sent       market.Timestamp // SendingTime; a paper venue reads it as the time of the decision
-	ClOrdID    market.ClOrdID   // the request's own id; of a status request the id asked for; of mass requests the request id
-	Orig       market.ClOrdID   // CancelOrder, ReplaceOrder: an id of the order
-	OrderID    string           // the venue's id, where the client knows it
+	ClOrdID    market.ClOrdID   // ID of this request; for StatusRequest, ID of the order
+	Orig       market.ClOrdID   // any ClOrdID of the order to cancel or replace
+	OrderID    string           // the venue's order ID, if known
 	Symbol     market.Symbol
 	Side       market.Side
 	Type       market.OrderType
 	TIF        market.TIF
-	Qty        market.Qty   // ReplaceOrder: the new total, what was executed included
-	Price      market.Price // of limit orders, and of stop orders that go on as such; ReplaceOrder: the new one
-	StopPx     market.Price // of stop orders; ReplaceOrder: the new one, 0 for the one there is
-	PostOnly   bool         // NewOrder: refused if it would meet an order that rests
+	Qty        market.Qty   // for ReplaceOrder, the new total including the executed quantity
+	Price      market.Price // limit price of a limit or stop-limit order
+	StopPx     market.Price // stop price; 0 in a ReplaceOrder keeps the current one
+	PostOnly   bool         // reject the new order if it would take liquidity
 	Text       string
 }
 
-// Reply is one message of the venue to a session.
+// Reply is a message from the venue to a session.
 type Reply struct {
-	Seq     uint64           // MsgSeqNum, from 1; 0 of Refused, Replayed and Cut, which are events of the link
+	Seq     uint64           // MsgSeqNum, from 1; 0 for the connection events Refused, Replayed and Cut
 	PossDup bool             // resent at logon
-	Time    market.Timestamp // SendingTime of the first sending
+	Time    market.Timestamp // original SendingTime
 	Body    Body
 }
 
-// Body is what a Reply says: Welcome, Refused, Report, CancelReject, BusinessReject, SessionReject, MassCancelReport,
-// PositionReport, Replayed, LoggedOut or Cut.
+// Body is the content of a Reply: Welcome, Refused, Report, CancelReject, BusinessReject,
+// SessionReject, MassCancelReport, PositionReport, Replayed, LoggedOut or Cut.
 type Body interface{ simBody() }
 
-// Welcome answers a logon that was taken.
+// Welcome confirms a logon.
 type Welcome struct {
-	Reset bool // the venue's numbers begin at 1 again; a client that did not ask for it must not go on by itself
+	Reset bool // sequence numbers restart at 1; a client that did not request this must stop
 }
 
-// Refused answers a logon or request that was not taken; the session stays as it was.
+// Refused rejects a logon or request without changing the session.
 type Refused struct{ Err error }
 
-// Replayed tells that every stored report the client had not seen has been sent: its view is as whole as the venue's.
+// Replayed signals that all stored reports that the client missed have been resent.
 type Replayed struct{}
 
-// LoggedOut answers an orderly logout: the last message of the session.
+// LoggedOut confirms a logout and is the last message of the connection.
 type LoggedOut struct{}
 
-// Cut tells that the venue or a fault closed the link.
+// Cut signals that the connection was closed without a logout.
 type Cut struct{ Why string }
 
-// Report is an execution report (8).
+// Report is an execution report (35=8).
 type Report struct {
 	Type     ExecType
 	Status   OrdStatus
-	OrderID  string // "NONE" of an order that the venue does not know
+	OrderID  string // "NONE" for an unknown order
 	ClOrdID  market.ClOrdID
-	Orig     market.ClOrdID // of a cancel or a replace: the id that was in force
-	ExecID   string         // unique, unless Broker.DailyExecIDs is set; "0" of ExecStatus
-	ExecRef  string         // of ExecBust and ExecCorrect: the latest id of the execution they are about
+	Orig     market.ClOrdID // the ClOrdID before a cancel or replace
+	ExecID   string         // unique unless Broker.DailyExecIDs is set; "0" for ExecStatus
+	ExecRef  string         // latest ID of the execution being busted or corrected
 	Symbol   market.Symbol
 	Side     market.Side
 	Ord      market.OrderType
 	TIF      market.TIF
-	Price    market.Price // of limit orders
-	StopPx   market.Price // of stop orders
-	Qty      market.Qty   // ordered
-	Cum      market.Qty   // executed
-	Leaves   market.Qty   // open
-	LastQty  market.Qty   // of ExecTrade; of ExecCorrect: the execution as it is now
+	Price    market.Price // limit price
+	StopPx   market.Price // stop price
+	Qty      market.Qty   // order quantity
+	Cum      market.Qty   // executed quantity
+	Leaves   market.Qty   // open quantity
+	LastQty  market.Qty   // fill quantity; for ExecCorrect, the corrected quantity
 	LastPx   market.Price
 	AvgPx    market.Price
-	Restate  RestateReason // of ExecRestated
-	Reason   Reason        // of ExecRejected, and of ExecStatus of an unknown order
+	Restate  RestateReason // set for ExecRestated
+	Reason   Reason        // set for ExecRejected, and for the status of an unknown order
 	Text     string
 	MassID   market.ClOrdID // the mass status request that this answers
-	Total    int            // reports that answer it; 0 with MassID: no open order, and this report names none
-	Last     bool           // the last of them
+	Total    int            // number of reports in a mass status response; 0 if no order is open
+	Last     bool           // marks the last report of a mass status response
 	PostOnly bool
 	Paper    bool // filled from a recorded book, not at an exchange
 
 	Unreadable bool // the client cannot parse it; see Broker.UnreadableEvery
 }
 
-// CancelReject refuses a cancel or a replace (9); the order stays as it was.
+// CancelReject rejects a cancel or replace (35=9). The order is unchanged.
 type CancelReject struct {
 	OrderID string // "NONE" when unknown
 	ClOrdID market.ClOrdID
 	Orig    market.ClOrdID
 	Status  OrdStatus
-	Reason  Reason // one of the CxlRejReasons
+	Reason  Reason // CxlRejReason
 	Text    string
-	Replace bool // it refuses a replace, not a cancel
+	Replace bool // the rejected request was a replace
 }
 
-// MassCancelReport answers a mass cancel (r). It changes no order: each cancelled order has its own report.
+// MassCancelReport acknowledges a mass cancel (35=r). Each cancelled order gets its own Report.
 type MassCancelReport struct {
 	ClOrdID  market.ClOrdID
 	Accepted bool
@@ -170,7 +170,7 @@ type MassCancelReport struct {
 	Text     string
 }
 
-// BusinessReject refuses a message that the venue understands but does not serve (j).
+// BusinessReject rejects a well-formed message that the venue cannot serve (35=j).
 type BusinessReject struct {
 	RefSeq  uint64
 	RefKind RequestKind
@@ -179,7 +179,7 @@ type BusinessReject struct {
 	Text    string
 }
 
-// SessionReject refuses a message that is malformed (3).
+// SessionReject rejects a malformed message (35=3).
 type SessionReject struct {
 	RefSeq  uint64
 	RefKind RequestKind
@@ -188,17 +188,18 @@ type SessionReject struct {
 	Text    string
 }
 
-// PositionReport is what the account holds in one instrument (AP), one of Total. Where it holds nothing there is one that names none, of a Total of 0.
+// PositionReport is an account's position in one instrument (35=AP). A response has Total reports.
+// A flat account gets a single report with no symbol and a Total of 0.
 type PositionReport struct {
-	ReqID  market.ClOrdID // that this answers
+	ReqID  market.ClOrdID // ID of the request
 	Symbol market.Symbol
-	Qty    market.Qty   // below 0: short
-	Price  market.Price // of the last trade
+	Qty    market.Qty   // negative for a short position
+	Price  market.Price // last trade price
 	Total  int
 
 	Account  market.Account
-	Currency string // of Price
-	Index    int    // among the reports of one answer, from 0
+	Currency string // currency of Price
+	Index    int    // index within the response, from 0
 }
 
 func (PositionReport) simBody()   {}
@@ -213,11 +214,12 @@ func (MassCancelReport) simBody() {}
 func (BusinessReject) simBody()   {}
 func (SessionReject) simBody()    {}
 
-// Reason is the number a refusal carries: OrdRejReason (103) of a Report, CxlRejReason (102) of a CancelReject,
-// BusinessRejectReason (380) of a BusinessReject, SessionRejectReason (373) of a SessionReject.
+// Reason is a FIX reject code: OrdRejReason (103) in a Report, CxlRejReason (102) in a
+// CancelReject, BusinessRejectReason (380) in a BusinessReject, or SessionRejectReason (373) in a
+// SessionReject.
 type Reason int
 
-// OrdRejReason.
+// Values of OrdRejReason (103).
 const (
 	OrderUnknownSymbol Reason = 1
 	OrderClosed        Reason = 2
@@ -229,18 +231,18 @@ const (
 	OrderOther         Reason = 99
 )
 
-// CxlRejReason.
+// Values of CxlRejReason (102).
 const (
 	CancelTooLate   Reason = 0
 	CancelUnknown   Reason = 1
 	CancelDuplicate Reason = 6
-	CancelOther     Reason = 99 // the order cannot have the terms of the replace
+	CancelOther     Reason = 99 // for example, an invalid price in a replace
 )
 
-// RestateReason is why the venue restates an order (378). The zero value is another reason than those named.
+// RestateReason is the reason for an unsolicited order change (FIX ExecRestatementReason, 378).
 type RestateReason uint8
 
-// The reasons of a restatement. Only RestateCorporate speaks of what was executed.
+// Restatement reasons. Only RestateCorporate changes the executed quantity.
 const (
 	RestateOther RestateReason = iota
 	RestateCorporate
@@ -251,20 +253,21 @@ const (
 	RestateCancel
 )
 
-// BusinessRejectReason and SessionRejectReason.
+// Values of BusinessRejectReason (380) and SessionRejectReason (373).
 const (
 	BusinessUnsupported  Reason = 3
 	BusinessNotAvailable Reason = 4
 	SessionMissingTag    Reason = 1
 )
 
-// The ways a logon or a request can fail to be taken.
+// Reasons for rejecting a logon or request. The texts of logon errors are stored in the ledger and
+// compared on replay, so they must not change.
 var (
 	ErrUnknownSession = errors.New("unknown session")
 	ErrNotLoggedOn    = errors.New("not logged on")
 	ErrLoggedOn       = errors.New("already logged on")
 	ErrSequence       = errors.New("sequence number out of step")
 	ErrReset          = errors.New("reset of sequence numbers refused")
-	ErrShut           = errors.New("exchange is shut")
+	ErrShut           = errors.New("exchange is closed")
 	ErrDown           = errors.New("exchange takes no logon at the moment")
 )

@@ -8,9 +8,9 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// judgeReplace: whose order it is, then dedupe, then whether it can still change, then the new terms. A refusal leaves the
-// order as it was.
-func (h *house) judgeReplace(s *session, req Request, l *RecvLine) func() {
+// planReplace checks a replace for ownership, duplicate ID, order state and new terms, in that
+// order, and returns the action to take.
+func (h *exchangeState) planReplace(s *session, req Request, l *RecvLine) func() {
 	o := h.find(s.account, req.Orig, req.OrderID)
 	refuse := func(st OrdStatus, reason Reason, why string) func() {
 		r := CancelReject{OrderID: noOrderID, ClOrdID: req.ClOrdID, Orig: req.Orig, Status: st, Reason: reason, Text: why}
@@ -47,9 +47,9 @@ func (h *house) judgeReplace(s *session, req Request, l *RecvLine) func() {
 	return func() { h.replace(o, req.ClOrdID, t) }
 }
 
-// replaceable gives the terms that a replace would leave the order with, or says why there can be none. A quantity at or below
-// what was executed is raised to that: it ends the order. A stop order keeps each of its prices that the request leaves out.
-func (h *house) replaceable(o *order, req Request) (terms, string) {
+// replaceable returns the order's new terms, or a reject text. A quantity below the executed amount
+// is raised to it, which completes the order. A stop order keeps any price that the request omits.
+func (h *exchangeState) replaceable(o *order, req Request) (terms, string) {
 	sym := h.symbols[o.sym]
 	c, t := sym.c, terms{max(req.Qty, o.cum), req.Price, req.StopPx}
 	if o.typ == market.Stop {
@@ -57,19 +57,19 @@ func (h *house) replaceable(o *order, req Request) (terms, string) {
 	}
 	switch {
 	case req.Symbol != "" && req.Symbol != sym.sym:
-		return t, fmt.Sprintf("symbol %s of a replace, want that of the order, %s", req.Symbol, sym.sym)
+		return t, fmt.Sprintf("replace has symbol %s, but the order has %s", req.Symbol, sym.sym)
 	case req.Side != 0 && req.Side != o.side:
-		return t, fmt.Sprintf("side %v of a replace, want that of the order, %v", req.Side, o.side)
+		return t, fmt.Sprintf("replace has side %v, but the order has %v", req.Side, o.side)
 	case req.Type != 0 && req.Type != o.typ:
-		return t, fmt.Sprintf("type %v of a replace, want that of the order, %v", req.Type, o.typ)
+		return t, fmt.Sprintf("replace has type %v, but the order has %v", req.Type, o.typ)
 	case req.TIF != 0 && req.TIF != o.tif:
-		return t, fmt.Sprintf("time in force %v of a replace, want that of the order, %v", req.TIF, o.tif)
+		return t, fmt.Sprintf("replace has time in force %v, but the order has %v", req.TIF, o.tif)
 	case req.Qty <= 0 || !c.OnLot(req.Qty) || req.Qty > c.MaxQty || (req.Qty < c.MinQty && req.Qty > o.cum):
-		return t, fmt.Sprintf("quantity %v, want %v to %v by %v", req.Qty, c.MinQty, c.MaxQty, c.Lot)
+		return t, fmt.Sprintf("quantity %v, want %v to %v in multiples of %v", req.Qty, c.MinQty, c.MaxQty, c.Lot)
 	case sym.phase == PhaseClosed:
 		return t, "phase closed"
 	}
-	if why := priced(c, o.typ, t.px, t.stop); why != "" {
+	if why := validatePrices(c, o.typ, t.px, t.stop); why != "" {
 		return t, why
 	}
 	if o.post {
@@ -77,22 +77,23 @@ func (h *house) replaceable(o *order, req Request) (terms, string) {
 			return t, why
 		}
 	}
-	if !h.countable(o.account, o.sym, t.qty-o.qty, max(t.px, t.stop)) {
-		return t, "exposure without a number"
+	if !h.exposureFits(o.account, o.sym, t.qty-o.qty, max(t.px, t.stop)) {
+		return t, "exposure would overflow"
 	}
 	return t, ""
 }
 
-// replace gives o the id cl and other terms.
-func (h *house) replace(o *order, cl market.ClOrdID, t terms) {
+// replace applies a new ClOrdID and new terms to o.
+func (h *exchangeState) replace(o *order, cl market.ClOrdID, t terms) {
 	orig := o.cl
 	o.rename(cl)
-	h.reterm(o, t, "replace", ExecReplaced, func(r *Report) { r.Orig = orig })
+	h.modify(o, t, "replace", ExecReplaced, func(r *Report) { r.Orig = orig })
 }
 
-// reterm gives o other terms and reports it. A cut of the quantity alone keeps its place; any other change, even one to the
-// same terms, puts it behind all that rests at its price, and may have it take at once what it meets.
-func (h *house) reterm(o *order, t terms, why string, as ExecType, told func(*Report)) {
+// modify applies new terms to o and reports them. Only a pure quantity reduction keeps time
+// priority. Anything else, even identical terms, re-enters the order, which may then trade
+// immediately.
+func (h *exchangeState) modify(o *order, t terms, why string, as ExecType, told func(*Report)) {
 	by := o.qty - t.qty
 	switch {
 	case t.qty == o.cum:
@@ -104,7 +105,7 @@ func (h *house) reterm(o *order, t terms, why string, as ExecType, told func(*Re
 		h.report(o, as, told)
 	default:
 		h.matcher.move(o, func() {
-			h.place(o)
+			h.reprioritize(o)
 			h.amend(o, t, why)
 		})
 		h.report(o, as, told)
@@ -112,8 +113,8 @@ func (h *house) reterm(o *order, t terms, why string, as ExecType, told func(*Re
 	}
 }
 
-// amend writes down other terms of an open order. One that is left with nothing open is filled.
-func (h *house) amend(o *order, t terms, why string) {
+// amend updates an open order and the ledger. An order with no open quantity left becomes filled.
+func (h *exchangeState) amend(o *order, t terms, why string) {
 	*o.account.openSide(o) += t.qty - o.qty
 	o.qty, o.px, o.stop = t.qty, t.px, t.stop
 	if o.cum == o.qty {
@@ -124,7 +125,8 @@ func (h *house) amend(o *order, t terms, why string) {
 	h.exposure(o.account, o.sym)
 }
 
-// rename makes cl the id in force. An id that named an order before goes on naming that one.
+// rename makes cl the order's current ClOrdID. If cl is already in use, lookups still find the
+// earlier order.
 func (o *order) rename(cl market.ClOrdID) {
 	o.cl = cl
 	if !slices.Contains(o.ids, cl) {

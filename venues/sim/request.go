@@ -9,8 +9,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// receive does one request: sequence, faults, then the request itself.
-func (h *house) receive(in Received) {
+// receive checks a request's sequence number, applies faults and processes the request.
+func (h *exchangeState) receive(in Received) {
 	s, req := h.bySession[in.Session], in.Request
 	if s == nil || !s.up {
 		err := fmt.Errorf("%w: %q", ErrNotLoggedOn, in.Session)
@@ -21,7 +21,7 @@ func (h *house) receive(in Received) {
 		return
 	}
 	switch {
-	case s.deaf: // nobody will ever read it
+	case s.halfOpen: // the request is lost
 		return
 	case s.stuck && len(s.queue) < h.cfg.Store:
 		s.queue = append(s.queue, in)
@@ -34,10 +34,10 @@ func (h *house) receive(in Received) {
 		return
 	}
 	fault, firedAt := h.faultOn(s, req)
-	if h.broken(s, in, fault) {
+	if h.faultBeforeRead(s, in, fault) {
 		return
 	}
-	if req.Seq > s.in { // the client never resends: what it skipped is gap-filled
+	if req.Seq > s.in { // clients never resend requests, so record a gap fill
 		h.link(s, "resend_request", LinkLine{From: s.in, To: req.Seq - 1, Why: "venue"})
 		h.link(s, "gap_fill", LinkLine{From: s.in, To: req.Seq - 1, Why: "client"})
 	}
@@ -49,8 +49,8 @@ func (h *house) receive(in Received) {
 	h.do(s, req, fault, firedAt)
 }
 
-// do does a request that was read, under a fault or under none.
-func (h *house) do(s *session, req Request, fault firing, firedAt uint64) {
+// do processes a request that passed the sequence check, applying the fault if there is one.
+func (h *exchangeState) do(s *session, req Request, fault firing, firedAt uint64) {
 	l := recvLine(s, req)
 	if fault.armed != nil {
 		l.Fault = fault.ID
@@ -60,22 +60,23 @@ func (h *house) do(s *session, req Request, fault firing, firedAt uint64) {
 		l.Fate = FateDropped
 		h.line("recv", l)
 		return
-	case FillWhilePendingCancel, FillWhilePendingReplace: // the execution is told under a number before the request's answer
-		o := h.named(s, req)
-		h.overtake(o, h.lots(o, fault.With.Qty), firedAt)
+	case FillWhilePendingCancel, FillWhilePendingReplace: // the fill is reported before the response
+		o := h.targetOrder(s, req)
+		h.forceFill(o, h.lots(o, fault.With.Qty), firedAt)
 	case FillBeforeAck, Overfill:
 		h.entry = fault
 	default:
 	}
-	do := h.instead(s, req, l, fault, h.judge(s, req, l))
-	h.because = because{session: s, n: h.line("recv", l), fault: fault}
+	do := h.faultAction(s, req, l, fault, h.planRequest(s, req, l))
+	h.cause = cause{session: s, n: h.line("recv", l), fault: fault}
 	do()
-	h.because, h.entry = because{}, firing{}
-	h.aftermath(s, req, fault, firedAt)
+	h.cause, h.entry = cause{}, firing{}
+	h.faultAfterReply(s, req, fault, firedAt)
 }
 
-// tooLow answers a number that the venue has seen: a session replay is ignored, anything else ends the link.
-func (h *house) tooLow(s *session, req Request) {
+// tooLow handles a sequence number that was already used. It ignores a PossDup message and
+// otherwise disconnects.
+func (h *exchangeState) tooLow(s *session, req Request) {
 	if req.PossDup {
 		l := recvLine(s, req)
 		l.Fate = FateDropped
@@ -86,7 +87,7 @@ func (h *house) tooLow(s *session, req Request) {
 }
 
 func recvLine(s *session, req Request) *RecvLine {
-	if word := special(req.StopPx, req.PostOnly); word != "" {
+	if word := orderNote(req.StopPx, req.PostOnly); word != "" {
 		req.Text = strings.TrimSpace(word + " " + req.Text)
 	}
 	return &RecvLine{
@@ -96,7 +97,7 @@ func recvLine(s *session, req Request) *RecvLine {
 	}
 }
 
-// validOr gives v, or the zero value when v has no word: such a message is malformed, and its line says so.
+// validOr returns v, or the zero value if v is invalid and so could not be encoded in the ledger.
 func validOr[T interface {
 	comparable
 	Valid() bool
@@ -108,8 +109,8 @@ func validOr[T interface {
 	return zero
 }
 
-// judge sets the fate of a request on its line and gives what is to be done after the line is written.
-func (h *house) judge(s *session, req Request, l *RecvLine) func() {
+// planRequest records a request's outcome in l and returns the action to run once l is written.
+func (h *exchangeState) planRequest(s *session, req Request, l *RecvLine) func() {
 	if why := malformed(req); why != "" {
 		l.Fate, l.Text = FateMalformed, why
 		return func() {
@@ -119,11 +120,11 @@ func (h *house) judge(s *session, req Request, l *RecvLine) func() {
 	l.Fate = FateApplied
 	switch kind := h.served(s, req.Kind); kind {
 	case NewOrder:
-		return h.judgeNew(s, req, l)
+		return h.planNew(s, req, l)
 	case CancelOrder:
-		return h.judgeCancel(s, req, l)
+		return h.planCancel(s, req, l)
 	case ReplaceOrder:
-		return h.judgeReplace(s, req, l)
+		return h.planReplace(s, req, l)
 	case StatusRequest:
 		o := h.find(s.account, req.ClOrdID, req.OrderID)
 		if o == nil {
@@ -147,8 +148,8 @@ func (h *house) judge(s *session, req Request, l *RecvLine) func() {
 	}
 }
 
-// served is the kind of a request, Other where the exchange does not serve it.
-func (h *house) served(s *session, k RequestKind) RequestKind {
+// served returns k, or Other if the session does not support that request.
+func (h *exchangeState) served(s *session, k RequestKind) RequestKind {
 	if s.cfg.DropCopy || (k == MassStatus && h.cfg.Refuses.MassStatus) || (k == MassCancel && h.cfg.Refuses.MassCancel) ||
 		(k == Positions && h.cfg.Broker.NoPositionReports) {
 		return Other
@@ -156,7 +157,8 @@ func (h *house) served(s *session, k RequestKind) RequestKind {
 	return k
 }
 
-// malformed says what a request lacks.
+// malformed names the missing or invalid field of a request, or returns "". The text is stored in
+// the ledger.
 func malformed(req Request) string {
 	switch {
 	case req.Kind == 0 || req.Kind > Other:
@@ -181,8 +183,8 @@ func malformed(req Request) string {
 	return ""
 }
 
-// judgeNew: dedupe first, then the rules of the contract.
-func (h *house) judgeNew(s *session, req Request, l *RecvLine) func() {
+// planNew checks a new order for a duplicate ID, validates it and returns the action to take.
+func (h *exchangeState) planNew(s *session, req Request, l *RecvLine) func() {
 	if first := s.account.byCl[req.ClOrdID]; first != nil {
 		switch {
 		case h.cfg.Dedupe != DedupeNone && req.PossResend:
@@ -195,14 +197,14 @@ func (h *house) judgeNew(s *session, req Request, l *RecvLine) func() {
 		l.Fate = FateAppliedDuplicate
 	}
 	o := orderOf(req)
-	if reason, why := h.valid(s.account, o, req.Symbol); why != "" {
+	if reason, why := h.validateOrder(s.account, o, req.Symbol); why != "" {
 		l.Fate = FateRejected
 		return func() { h.reject(s, req, reason, why) }
 	}
 	return func() { h.accept(s.account, o) }
 }
 
-func (h *house) reject(s *session, req Request, reason Reason, why string) {
+func (h *exchangeState) reject(s *session, req Request, reason Reason, why string) {
 	h.reply(s, Report{
 		Type: ExecRejected, Status: StatusRejected, OrderID: noOrderID, ClOrdID: req.ClOrdID, ExecID: h.execID(),
 		Symbol: req.Symbol, Side: req.Side, Ord: req.Type, TIF: req.TIF, Price: req.Price, Qty: req.Qty, Reason: reason, Text: why,
@@ -210,8 +212,9 @@ func (h *house) reject(s *session, req Request, reason Reason, why string) {
 	}, req.Symbol)
 }
 
-// find gives the order that an id of the account names: the newest that is open, else the newest.
-func (h *house) find(a *account, cl market.ClOrdID, oid string) *order {
+// find looks up an account's order. Among orders with the same ClOrdID it prefers the newest open
+// one, then the newest.
+func (h *exchangeState) find(a *account, cl market.ClOrdID, oid string) *order {
 	newest := a.byCl[cl]
 	for o := newest; o != nil; o = o.older {
 		if o.status.Open() {
@@ -225,7 +228,7 @@ func (h *house) find(a *account, cl market.ClOrdID, oid string) *order {
 	return o
 }
 
-func (h *house) judgeCancel(s *session, req Request, l *RecvLine) func() {
+func (h *exchangeState) planCancel(s *session, req Request, l *RecvLine) func() {
 	refuse := func(o *order, st OrdStatus, reason Reason, why string) func() {
 		r := CancelReject{OrderID: noOrderID, ClOrdID: req.ClOrdID, Orig: req.Orig, Status: st, Reason: reason, Text: why}
 		if o != nil {
@@ -253,34 +256,34 @@ func (h *house) judgeCancel(s *session, req Request, l *RecvLine) func() {
 	}
 }
 
-func (h *house) status(s *session, req Request, o *order) {
-	if o == nil || h.because.fault.kind() == StatusAbsentThenFound {
+func (h *exchangeState) status(s *session, req Request, o *order) {
+	if o == nil || h.cause.fault.kind() == StatusAbsentThenFound {
 		h.reply(s, Report{
 			Type: ExecStatus, Status: StatusRejected, OrderID: noOrderID, ClOrdID: req.ClOrdID, ExecID: "0", Symbol: req.Symbol,
 			Side: req.Side, Reason: OrderUnknown, Text: "unknown order", Paper: h.paper,
 		}, req.Symbol)
 		return
 	}
-	r := h.picture(o, ExecStatus)
+	r := h.newReport(o, ExecStatus)
 	r.ExecID = "0"
 	if slices.Contains(o.ids, req.ClOrdID) {
-		r.ClOrdID = req.ClOrdID // the one that the client knows: it may have lost the ids of its cancels
+		r.ClOrdID = req.ClOrdID // echo the requested ID; the client may have lost later ones
 	}
 	h.reply(s, r, r.Symbol)
 }
 
-// massStatus tells of every open order, in order of entry; of none with one report that names none.
-func (h *house) massStatus(s *session, req Request) {
+// massStatus reports every open order in arrival order, or sends one empty report if there is none.
+func (h *exchangeState) massStatus(s *session, req Request) {
 	open := h.listOf(s, req)
-	total, fault := len(open), h.because.fault.kind()
+	total, fault := len(open), h.cause.fault.kind()
 	switch {
-	case fault == MassStatusShort && total > 0: // the last that is told ends the list, as announced or not
+	case fault == MassStatusShort && total > 0: // omit an order but keep the total
 		open = open[1:]
 	case fault == MassStatusMissing && total > 0:
 		open, total = open[1:], total-1
 	}
 	if len(open) == 0 && total > 0 {
-		return // of one order that is announced nothing is told
+		return // the fault omitted the only order
 	}
 	if len(open) == 0 {
 		h.reply(s, Report{
@@ -290,14 +293,14 @@ func (h *house) massStatus(s *session, req Request) {
 		return
 	}
 	for i, o := range open {
-		r := h.picture(o, ExecStatus)
+		r := h.newReport(o, ExecStatus)
 		r.ExecID, r.MassID, r.Total, r.Last = "0", req.ClOrdID, total, i == len(open)-1
 		h.reply(s, r, r.Symbol)
 	}
 }
 
-// positions tells what the account holds, symbol by symbol.
-func (h *house) positions(s *session, req Request) {
+// positions sends a report for each non-zero position.
+func (h *exchangeState) positions(s *session, req Request) {
 	var held []PositionReport
 	for i, q := range s.account.pos {
 		if q != 0 {
@@ -316,18 +319,18 @@ func (h *house) positions(s *session, req Request) {
 	}
 }
 
-// listOf gives the open orders that a mass request is about, in order of entry.
-func (h *house) listOf(s *session, req Request) []*order {
+// listOf returns the open orders that a mass request covers, in arrival order.
+func (h *exchangeState) listOf(s *session, req Request) []*order {
 	return slices.DeleteFunc(slices.Clone(s.account.open), func(o *order) bool {
 		return req.Symbol != "" && h.symbols[o.sym].sym != req.Symbol
 	})
 }
 
-func (h *house) massCancel(s *session, req Request) {
+func (h *exchangeState) massCancel(s *session, req Request) {
 	open := h.listOf(s, req)
 	h.reply(s, MassCancelReport{ClOrdID: req.ClOrdID, Accepted: true, Affected: len(open)}, req.Symbol)
 	for _, o := range open {
-		if o.status.Open() { // else a link cut within a report has cancelled it
+		if o.status.Open() { // an earlier report may have triggered cancel-on-disconnect
 			h.finish(o, StatusCancelled, "mass_cancel")
 			h.report(o, ExecCancelled, nil)
 		}

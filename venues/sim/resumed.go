@@ -7,23 +7,23 @@ import (
 	"sync/atomic"
 )
 
-// ResumedLedger is the file of an exchange that was killed, for the ledger of the one that is told again what it was told: bytes that the file has
-// are held against it, and what comes behind them is written there, the rest of a torn line too. A difference is an error, for one of the
-// two lies: the exchange was not configured as it was, or somebody has written into the file.
+// ResumedLedger is the io.Writer for a ledger that Exchange.Resume regenerates. It compares written
+// bytes with the file's existing contents and appends the rest, completing any truncated line. A
+// mismatch is an error: either the configuration or the file has changed.
 type ResumedLedger struct {
 	f    file
-	at   atomic.Int64 // of the next byte
-	size int64        // of the file as it was found
+	at   atomic.Int64 // offset of the next byte
+	size int64        // original size of the file
 }
 
-// file is what a ledger is resumed in.
+// file is the subset of os.File that ResumedLedger needs.
 type file interface {
 	io.ReaderAt
 	io.WriterAt
 	Sync() error
 }
 
-// NewResumedLedger goes on in f, which the caller owns and which has size bytes.
+// NewResumedLedger returns a writer for f, which currently has size bytes. The caller owns f.
 func NewResumedLedger(f file, size int64) *ResumedLedger { return &ResumedLedger{f: f, size: size} }
 
 // Write implements io.Writer.
@@ -34,7 +34,7 @@ func (r *ResumedLedger) Write(b []byte) (int, error) {
 			return 0, err
 		}
 		if i := differs(old, b); i >= 0 {
-			return 0, fmt.Errorf("at byte %d it has %.60q, and what the exchange was told comes to %.60q", at+int64(i), old[i:], b[i:])
+			return 0, fmt.Errorf("at byte %d the file has %.60q, but replaying the input log produced %.60q", at+int64(i), old[i:], b[i:])
 		}
 		r.at.Add(int64(len(old)))
 		if b = b[len(old):]; len(b) == 0 {
@@ -52,11 +52,11 @@ func (r *ResumedLedger) append(b []byte) (int, error) {
 	return n, err
 }
 
-// Behind is how many bytes the file has that nothing was held against yet: 0 once an exchange is where the other was.
-// Any goroutine may ask while another one writes.
+// Behind returns the number of existing bytes that have not been verified yet. It is 0 after a
+// complete replay. It may be called concurrently with Write.
 func (r *ResumedLedger) Behind() int64 { return max(0, r.size-r.at.Load()) }
 
-// Sync forces what was written to the disk.
+// Sync flushes the file to disk.
 func (r *ResumedLedger) Sync() error { return r.f.Sync() }
 
 func differs(old, b []byte) int {

@@ -5,32 +5,32 @@ import (
 	"slices"
 )
 
-// session is one order entry session: it outlives its logons.
+// session is the state of an order entry session, which persists across logons.
 type session struct {
 	cfg     SessionConfig
 	account *account
 	up      bool
-	sub     string // which node spoke last
-	in, out uint64 // next numbers of the client and of the venue
+	sub     string // node that logged on most recently
+	in, out uint64 // next incoming and outgoing sequence numbers
 	stored  []Reply
-	logons  uint64 // tells a pending cancel-on-disconnect that the client is back
+	logons  uint64 // logon count; lets timers detect a reconnect
 
 	inherited bool // from the previous run: numbering continues where the first logon expects it
 	resetDue  bool // the day changed, and the next logon restarts the sequence numbers
 	fills     int  // fill reports sent, for Broker.UnreadableEvery
 
-	deaf  bool         // by a fault: nothing passes, and neither side knows
-	stuck bool         // by a fault: nothing is read
-	queue []Received   // what waits to be read
-	held  []*heldReply // by a fault: what waits for a reply to pass it
+	halfOpen bool         // a fault silently drops all traffic
+	stuck    bool         // a fault has paused reading
+	queue    []Received   // requests received while stuck
+	held     []*heldReply // replies held back by a reorder fault
 }
 
-func (h *house) link(s *session, event string, l LinkLine) {
+func (h *exchangeState) link(s *session, event string, l LinkLine) {
 	l.Session, l.Account, l.Event = s.cfg.ID, s.account.id, event
 	h.line("link", &l)
 }
 
-func (h *house) logon(in Session) {
+func (h *exchangeState) logon(in Session) {
 	s := h.bySession[in.ID]
 	if s == nil {
 		h.line("link", &LinkLine{Session: in.ID, Event: "refused", Why: ErrUnknownSession.Error()})
@@ -48,7 +48,7 @@ func (h *house) logon(in Session) {
 	h.tryLogon(s, in, f)
 }
 
-func (h *house) tryLogon(s *session, in Session, f firing) {
+func (h *exchangeState) tryLogon(s *session, in Session, f firing) {
 	err := h.admit(s, in, f)
 	if err != nil {
 		h.link(s, "refused", LinkLine{InSeq: in.Seq, Why: err.Error()})
@@ -82,17 +82,18 @@ func (h *house) tryLogon(s *session, in Session, f firing) {
 	h.emit(Deliver{Session: in.ID, Reply: Reply{Time: h.now, Body: Replayed{}}})
 }
 
-func (h *house) refuseLogon(id SessionID, err error) {
+func (h *exchangeState) refuseLogon(id SessionID, err error) {
 	h.emit(Deliver{Session: id, Logon: true, Reply: Reply{Time: h.now, Body: Refused{err}}})
 }
 
-// refuse answers an input that was not taken.
-func (h *house) refuse(id SessionID, err error) {
+// refuse rejects an input.
+func (h *exchangeState) refuse(id SessionID, err error) {
 	h.emit(Deliver{Session: id, Reply: Reply{Time: h.now, Body: Refused{err}}})
 }
 
-// admit says whether the logon can be taken, and ends the logon it replaces.
-func (h *house) admit(s *session, in Session, f firing) error {
+// admit validates a logon and disconnects the connection that it replaces. Its error texts are
+// stored in the ledger and must not change.
+func (h *exchangeState) admit(s *session, in Session, f firing) error {
 	if f.kind() == LogonRefused || h.now < h.down {
 		return fmt.Errorf("%w: %q", ErrDown, in.ID)
 	}
@@ -105,7 +106,7 @@ func (h *house) admit(s *session, in Session, f firing) error {
 	if err := h.checkReset(s, in); err != nil {
 		return err
 	}
-	if !in.Reset && !s.resetDue && in.Seq < s.in { // FIX has no code for it: clients know it by these words
+	if !in.Reset && !s.resetDue && in.Seq < s.in { // FIX has no code for this, so clients match the text
 		return fmt.Errorf("%w: MsgSeqNum too low: logon number %d, want at least %d", ErrSequence, in.Seq, s.in)
 	}
 	if s.inherited && s.logons == 0 {
@@ -121,14 +122,14 @@ func (h *house) admit(s *session, in Session, f firing) error {
 		h.link(s, "seq_reset", LinkLine{InSeq: s.in, OutSeq: s.out})
 		s.in, s.out, s.stored = in.Seq, 1, nil
 	}
-	if in.Seq > s.in { // the client never resends: what it skipped is gap-filled
+	if in.Seq > s.in { // clients never resend requests, so record a gap fill
 		h.link(s, "gap_fill", LinkLine{From: s.in, To: in.Seq - 1, Why: "client"})
 	}
 	return nil
 }
 
 // checkReset applies the reset policy to a logon.
-func (h *house) checkReset(s *session, in Session) error {
+func (h *exchangeState) checkReset(s *session, in Session) error {
 	b, moved := h.cfg.Broker, in.Sub != s.sub && s.logons > 0
 	allowed := b.ResetRequired || b.DailySequenceReset || s.cfg.Reset == ResetAlways || s.cfg.Reset == ResetTakeover && moved
 	switch {
@@ -140,8 +141,8 @@ func (h *house) checkReset(s *session, in Session) error {
 	return nil
 }
 
-// resend sends again every stored reply from number from up to, not including, end.
-func (h *house) resend(s *session, from, end uint64) {
+// resend resends the stored replies with sequence numbers in [from, end).
+func (h *exchangeState) resend(s *session, from, end uint64) {
 	if from >= end {
 		return
 	}
@@ -162,8 +163,8 @@ func (h *house) resend(s *session, from, end uint64) {
 	h.gapFill(s, next, end)
 }
 
-// gapFill tells that the numbers from next up to, not including, end carried nothing that can be sent again.
-func (h *house) gapFill(s *session, next, end uint64) {
+// gapFill records that the sequence numbers in [next, end) have nothing to resend.
+func (h *exchangeState) gapFill(s *session, next, end uint64) {
 	if next < end {
 		h.link(s, "gap_fill", LinkLine{From: next, To: end - 1})
 	}
@@ -174,7 +175,7 @@ func (s *session) number() uint64 {
 	return s.out - 1
 }
 
-func (h *house) ended(in Ended) {
+func (h *exchangeState) ended(in Ended) {
 	s := h.bySession[in.Session]
 	if s == nil || !s.up {
 		return
@@ -187,9 +188,9 @@ func (h *house) ended(in Ended) {
 	h.close(s, "disconnect", in.Why, Cut{in.Why})
 }
 
-// close ends the logon of s, tells the client, and cancels the account's orders if that is agreed.
-func (h *house) close(s *session, event, why string, last Body) {
-	s.up, s.deaf, s.stuck, s.queue = false, false, false, nil
+// close ends the current logon, notifies the client and applies cancel-on-disconnect.
+func (h *exchangeState) close(s *session, event, why string, last Body) {
+	s.up, s.halfOpen, s.stuck, s.queue = false, false, false, nil
 	l := LinkLine{InSeq: s.in, OutSeq: s.out, Why: why}
 	r := Reply{Time: h.now, Body: last}
 	if event == "logout" {
@@ -197,7 +198,7 @@ func (h *house) close(s *session, event, why string, last Body) {
 	}
 	h.link(s, event, l)
 	h.emit(Deliver{Session: s.cfg.ID, Reply: r})
-	h.passed(s)
+	h.releaseHeld(s)
 	if s.cfg.COD != CODBoth && string(s.cfg.COD) != event {
 		return
 	}
@@ -213,7 +214,7 @@ func (h *house) close(s *session, event, why string, last Body) {
 	})
 }
 
-func (h *house) cancelAll(s *session) {
+func (h *exchangeState) cancelAll(s *session) {
 	if len(s.account.open) == 0 {
 		return
 	}
@@ -226,13 +227,14 @@ func (h *house) cancelAll(s *session) {
 	}
 }
 
-// depart numbers and stores the reply, and sends it if the session is up. It gives the number of its line.
-func (h *house) depart(s *session, b Body, l *SendLine) uint64 {
+// transmit numbers and stores a reply, and sends it if the client is connected. It returns the
+// ledger line number.
+func (h *exchangeState) transmit(s *session, b Body, l *SendLine) uint64 {
 	fate := FateSent
 	if l.Copy != 0 {
 		fate = FateDuplicated
 	}
-	hears := s.up && !s.deaf
+	hears := s.up && !s.halfOpen
 	if !hears {
 		fate = FateHeld
 	}
@@ -240,11 +242,11 @@ func (h *house) depart(s *session, b Body, l *SendLine) uint64 {
 	if hears {
 		h.emit(Deliver{Session: s.cfg.ID, Reply: r})
 	}
-	h.passed(s)
+	h.releaseHeld(s)
 	return n
 }
 
-func (h *house) store(s *session, b Body, l *SendLine, fate string) (Reply, uint64) {
+func (h *exchangeState) store(s *session, b Body, l *SendLine, fate string) (Reply, uint64) {
 	r := Reply{Seq: s.number(), Time: h.now + h.skew, Body: h.asSent(s, b)}
 	if len(s.stored) >= h.cfg.Store {
 		s.stored = slices.Delete(s.stored, 0, 1+h.cfg.Store/16)
@@ -254,12 +256,12 @@ func (h *house) store(s *session, b Body, l *SendLine, fate string) (Reply, uint
 	return r, h.line("send", l)
 }
 
-func (h *house) faultLine(f firing, target string) uint64 {
+func (h *exchangeState) faultLine(f firing, target string) uint64 {
 	return h.line("fault", &FaultLine{ID: f.ID, Kind: string(f.Kind), Firing: f.fired, Target: target, Drawn: f.drawn})
 }
 
-// sendLine says in the ledger what a reply says.
-func (h *house) sendLine(s *session, b Body) *SendLine {
+// sendLine builds the ledger line for a reply.
+func (h *exchangeState) sendLine(s *session, b Body) *SendLine {
 	l := &SendLine{Session: s.cfg.ID, Account: s.account.id}
 	switch b := b.(type) {
 	case Report:
@@ -280,7 +282,7 @@ func (h *house) sendLine(s *session, b Body) *SendLine {
 		l.Msg, l.Cl, l.Reason = "j", b.ClOrdID, &b.Reason
 	case SessionReject:
 		l.Msg, l.Cl, l.Reason = "3", b.ClOrdID, &b.Reason
-	case Welcome, Refused, Replayed, LoggedOut, Cut: // the link's own, on link lines
+	case Welcome, Refused, Replayed, LoggedOut, Cut: // recorded as LinkLine instead
 	}
 	return l
 }

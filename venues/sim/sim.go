@@ -1,10 +1,13 @@
-// Package sim is the embedded exchange: a price-time matching engine, a seeded background order flow, a fault plan, and the
-// ledger that is the truth against which every promise about orders is judged. It also holds the paper venue, which fills
-// orders from a recorded book. It is public because every user of the project needs an exchange to test against.
+// Package sim is a simulated exchange for testing trading systems. It provides a price-time
+// matching engine, seeded background order flow, fault injection, an ITCH market data feed and a
+// paper venue that fills orders against recorded data.
 //
-// It serves P3 and P4 as their judge (what reached the venue, how often, and what was filled), and P9: an Engine is a pure
-// function of its configuration and inputs, so the same inputs give the same ledger byte for byte.
+// Every request, order change and trade is written to a ledger before clients learn of it. Package
+// ledger uses that record to verify a client, for example that no order was sent twice and that
+// positions agree.
 //
-// It never decides risk, never reads a clock (every input carries its time) and never opens a socket: FIX order entry and
-// the ITCH feed are codecs in front of Port and MarketEvent.
+// Engine is a deterministic state machine: each input carries its time, and the same inputs produce
+// the same ledger byte for byte. Venue connects it to a ledger and to clients, and Exchange runs a
+// Venue as an actor. Clients use the Port interface, either through Gateway or through the FIX
+// acceptor in venues/fix.
 package sim

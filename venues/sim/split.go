@@ -9,7 +9,7 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// terms are what an order asks for.
+// terms are the quantity and prices of an order.
 type terms struct {
 	qty  market.Qty
 	px   market.Price
@@ -27,8 +27,8 @@ func (e *Engine) split(in Split) error {
 		if o.account.session == nil {
 			continue
 		}
-		if o.qty > math.MaxInt64/by || !e.countable(o.account, i, (by-1)*o.qty, o.px) {
-			return fmt.Errorf("%w: order %s of %v times %d has no number", ErrOperation, o.oid, o.qty, in.By)
+		if o.qty > math.MaxInt64/by || !e.exposureFits(o.account, i, (by-1)*o.qty, o.px) {
+			return fmt.Errorf("%w: order %s: quantity %v times %d would overflow", ErrOperation, o.oid, o.qty, in.By)
 		}
 	}
 	positions, err := e.positionsAfterSplit(i, by)
@@ -40,7 +40,7 @@ func (e *Engine) split(in Split) error {
 			e.finish(o, StatusCancelled, "split")
 		}
 	}
-	e.symbols[i].last = e.parted(i, e.symbols[i].last, by, 0)
+	e.symbols[i].last = e.splitPrice(i, e.symbols[i].last, by, 0)
 	restated := e.openIn(i)
 	slices.SortFunc(restated, func(a, b *order) int { return cmp.Compare(a.priority, b.priority) })
 	for _, o := range restated {
@@ -52,7 +52,7 @@ func (e *Engine) split(in Split) error {
 	for _, o := range restated {
 		e.report(o, ExecRestated, func(r *Report) { r.Restate = RestateCorporate })
 	}
-	for _, o := range restated { // only now, so that no old price meets a new one
+	for _, o := range restated { // last, so that pre-split and post-split prices never match
 		e.enter(o)
 	}
 	e.flow.split(e, i, by)
@@ -86,16 +86,17 @@ func (e *Engine) splitPositions(sym int, by int64, after []market.Qty) {
 	}
 }
 
-// splitOne writes down what becomes of one order: a correction line for each of its executions, then the order.
+// splitOne applies a split to one order. It writes a correction line for each execution, then the
+// order line.
 func (e *Engine) splitOne(o *order, by market.Qty) {
-	t := terms{o.qty * by, e.parted(o.sym, o.px, by, o.side), e.parted(o.sym, o.stop, by, o.side.Opposite())}
+	t := terms{o.qty * by, e.splitPrice(o.sym, o.px, by, o.side), e.splitPrice(o.sym, o.stop, by, o.side.Opposite())}
 	e.move(o, func() {
 		was := o.leaves()
 		for _, x := range o.execs {
 			if x.gone {
 				continue
 			}
-			e.part(x)
+			e.unlinkSides(x)
 			l := &CorrectionLine{Ref: x.id, OldQty: x.qty, OldPx: x.px, Qty: x.qty * by, Px: x.px / market.Price(by)}
 			l.Exec, l.OID, l.Account, l.Sym, l.Side = e.execID(), o.oid, o.account.id, e.symbols[o.sym].sym, o.side
 			o.account.pos[o.sym] += market.Qty(o.side.Sign()) * (l.Qty - l.OldQty)
@@ -108,22 +109,23 @@ func (e *Engine) splitOne(o *order, by market.Qty) {
 		o.qty, o.px, o.stop = t.qty, t.px, t.stop
 		o.cost = e.recost(o, nil, 0, 0)
 		*o.account.openSide(o) += o.leaves() - was
-		e.place(o)
+		e.reprioritize(o)
 		e.orderLine(o, "split")
 		e.exposure(o.account, o.sym)
 	})
 }
 
-// part ends the bond between the sides of a trade: they are of different shares from now on, and revised one by one.
-func (e *Engine) part(x *execution) {
+// unlinkSides separates the sides of a trade. After a split their quantities may differ, so each is
+// revised on its own.
+func (e *Engine) unlinkSides(x *execution) {
 	if x.other != nil {
 		x.other.other, x.other = nil, nil
 	}
 }
 
-// parted is the by-th part of a price in whole ticks, at least one: down for a buy, up for a sale, so that no order comes
-// nearer to the market.
-func (e *Engine) parted(i int, px market.Price, by market.Qty, side market.Side) market.Price {
+// splitPrice divides a price by the split ratio and rounds it away from the market: down for a buy,
+// up for a sell. A non-zero price stays at least one tick.
+func (e *Engine) splitPrice(i int, px market.Price, by market.Qty, side market.Side) market.Price {
 	if px == 0 {
 		return 0
 	}

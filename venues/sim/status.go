@@ -2,10 +2,10 @@ package sim
 
 import "fmt"
 
-// OrdStatus is the status of an order as a report tells it, FIX 4.4 tag 39. The zero value is invalid.
+// OrdStatus is the order status in a report (FIX tag 39). The zero value is invalid.
 type OrdStatus uint8
 
-// The statuses that an exchange of this package gives.
+// Order statuses, each with its abbreviation in the ledger.
 const (
 	StatusNew        OrdStatus = iota + 1 // NEW
 	StatusPartial                         // PF
@@ -27,21 +27,21 @@ func (s OrdStatus) Open() bool {
 	return s == StatusNew || s == StatusPartial || s == StatusSuspended || s == StatusPendingNew
 }
 
-// String gives the short token of the status (NEW PF F CXL REJ EXP SUS PN), as the ledger carries it.
+// String returns the abbreviation used in the ledger.
 func (s OrdStatus) String() string { return wordOf(statusWords, s, "OrdStatus") }
 
-// MarshalText gives the token; an invalid status is an error.
+// MarshalText returns the abbreviation, or an error for an invalid status.
 func (s OrdStatus) MarshalText() ([]byte, error) { return marshalToken(statusWords, s, "order status") }
 
-// UnmarshalText takes the token.
+// UnmarshalText parses an abbreviation returned by String.
 func (s *OrdStatus) UnmarshalText(b []byte) error {
 	return unmarshalToken(statusWords, s, b, "order status")
 }
 
-// ExecType says what a report tells of, FIX 4.4 tag 150. The zero value is invalid.
+// ExecType is the event that a report describes (FIX tag 150). The zero value is invalid.
 type ExecType uint8
 
-// The execution types that an exchange of this package gives.
+// Execution types, each with its abbreviation in the ledger.
 const (
 	ExecNew        ExecType = iota + 1 // NEW
 	ExecTrade                          // T
@@ -49,10 +49,10 @@ const (
 	ExecRejected                       // REJ
 	ExecExpired                        // EXP
 	ExecReplaced                       // RPL
-	ExecStatus                         // STS: the answer to a question, no change
-	ExecRestated                       // RST: other terms, unasked
-	ExecCorrect                        // TX: an execution has other terms
-	ExecBust                           // TC: an execution is taken back
+	ExecStatus                         // STS: response to a status request
+	ExecRestated                       // RST: unsolicited change to the order
+	ExecCorrect                        // TX: trade correction
+	ExecBust                           // TC: trade cancellation
 	ExecSuspended                      // SUS
 	ExecPendingNew                     // PN
 )
@@ -63,13 +63,13 @@ var execWords = []string{
 	ExecPendingNew: "PN",
 }
 
-// String gives the short token of the type (NEW T CXL REJ EXP RPL STS RST TX TC SUS PN), as the ledger carries it.
+// String returns the abbreviation used in the ledger.
 func (t ExecType) String() string { return wordOf(execWords, t, "ExecType") }
 
-// MarshalText gives the token; an invalid type is an error.
+// MarshalText returns the abbreviation, or an error for an invalid type.
 func (t ExecType) MarshalText() ([]byte, error) { return marshalToken(execWords, t, "execution type") }
 
-// UnmarshalText takes the token.
+// UnmarshalText parses an abbreviation returned by String.
 func (t *ExecType) UnmarshalText(b []byte) error {
 	return unmarshalToken(execWords, t, b, "execution type")
 }

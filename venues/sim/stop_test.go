@@ -109,7 +109,7 @@ func TestAStopThatCannotBeIsRefused(t *testing.T) {
 		Kind: sim.NewOrder, ClOrdID: "x", Symbol: "ACME", Side: market.Buy, Type: market.Limit, TIF: market.Day, Qty: market.Unit,
 		Price: price(t, "99"), StopPx: price(t, "99"),
 	})
-	if _, why := w.why("A1"); !strings.Contains(why, "stop price 99 of a limit order") {
+	if _, why := w.why("A1"); !strings.Contains(why, "stop price 99 is not allowed on a limit order") {
 		t.Errorf("refused for %q, want for a stop price of a limit order", why)
 	}
 }
@@ -119,7 +119,7 @@ func TestAPostOnlyOrderDoesNotTake(t *testing.T) {
 	w.limit("A2", "s", market.Sell, 5, "100", market.Day)
 	w.bodies("A2")
 	w.post("A1", "takes", market.Buy, "100", market.Day)
-	if reason, why := w.why("A1"); reason != sim.OrderOther || why != "post_only: 100 would meet 100" {
+	if reason, why := w.why("A1"); reason != sim.OrderOther || why != "post_only: price 100 would trade against 100" {
 		t.Errorf("refused for %d %q, want for what it would meet", reason, why)
 	}
 	w.want("A1", "REJ takes")

@@ -8,54 +8,54 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Core is an exchange as a pure state machine: Engine, or the house of a Paper.
+// Core is a deterministic exchange state machine, such as Engine.
 type Core interface {
-	// Step does one input and gives what is to be carried out, in order; the slice is good until the next Step.
+	// Step applies one input and returns outputs to process in order. The slice is valid until the
+	// next Step.
 	Step(now market.Timestamp, in Input) []Output
-	// Next is when a Tick is due; false: never.
+	// Next returns when the next Tick is due, or false if no timer is set.
 	Next() (market.Timestamp, bool)
 }
 
-// Outlets are the ways out of a Venue. Each may be nil.
+// Outlets connects a Venue to its environment. Each field is optional unless noted.
 type Outlets struct {
-	Ledger *Ledger                   // gets each line before the message it speaks of leaves
-	Feed   func(MarketEvent)         // gets the public events, in order
-	Clock  func() market.Timestamp   // the time of inputs that come by the Port; required for the Port
-	Due    func(at market.Timestamp) // told the time of the next Tick whenever it may have changed
-	Line   func(Line)                // sees each line after it was written: for tests and tools
-	Inputs *InputLog                 // gets each input before anything comes of it
+	Ledger *Ledger                   // receives each line before the related message is sent
+	Feed   func(MarketEvent)         // receives market data events in order
+	Clock  func() market.Timestamp   // timestamps inputs; required to use the Venue as a Port
+	Due    func(at market.Timestamp) // receives the time of the next Tick whenever it may have changed
+	Line   func(Line)                // observes each ledger line; for tests and tools
+	Inputs *InputLog                 // records each input before it is applied
 }
 
-// Venue carries out what a Core decides: it writes the ledger, then sends. It is the imperative part without a goroutine,
-// used alike by the actor Exchange, by the simulation of whole nodes and by tests. One caller at a time; the functions it
-// calls must not call it back (ErrBusy).
+// Venue drives a Core and performs its outputs, always writing the ledger before sending. It starts
+// no goroutines. Concurrent calls, and calls from its own callbacks, fail with ErrBusy.
 type Venue struct {
-	core  Core
-	out   Outlets
-	sends map[SessionID]func(Reply)
-	asked map[SessionID]func(Reply) // of the last logon of each session, which counts from its Welcome on
-	busy  atomic.Bool               // within a call, or left by a panic within one
-	err   error
-	took  error // what refused the request or the faults under way
+	core     Core
+	out      Outlets
+	sends    map[SessionID]func(Reply)
+	asked    map[SessionID]func(Reply) // callbacks of requested logons; copied to sends on Welcome
+	busy     atomic.Bool               // a call is in progress
+	err      error
+	rejected error // why the current input was rejected, if it was
 }
 
-// The ways a Venue can be of no more use. ErrBusy says that it was called within a call, by one of its own outlets or by
-// another goroutine; ErrTorn that a panic has left it in the middle of an input.
+// ErrBusy reports a concurrent or reentrant call of a Venue. ErrTorn reports that a panic
+// interrupted an input, which leaves the Venue unusable.
 var (
-	ErrBusy = errors.New("venue called within a call")
-	ErrTorn = errors.New("venue left in the middle of an input")
+	ErrBusy = errors.New("concurrent or reentrant call to the venue")
+	ErrTorn = errors.New("venue state is inconsistent after a panic")
 )
 
-// NewVenue puts core behind its outlets. Nothing happens before Open.
+// NewVenue returns a Venue for core. Call Open before any other input.
 func NewVenue(core Core, out Outlets) *Venue {
 	return &Venue{core: core, out: out, sends: map[SessionID]func(Reply){}, asked: map[SessionID]func(Reply){}}
 }
 
-// Handle gives one input to the core and carries out what comes of it. An error is that of the ledger (ErrLedger) or of the log of inputs
-// (ErrInputs), and final: nothing more leaves the venue.
+// Handle applies one input and performs its outputs. ErrLedger and ErrInputs are permanent: the
+// venue sends nothing after them.
 func (v *Venue) Handle(now market.Timestamp, in Input) error {
-	return v.within(func() ([]Output, error) {
-		v.took = nil
+	return v.guarded(func() ([]Output, error) {
+		v.rejected = nil
 		if v.out.Inputs != nil {
 			if err := v.out.Inputs.write(now, in); err != nil {
 				return nil, err
@@ -68,8 +68,9 @@ func (v *Venue) Handle(now market.Timestamp, in Input) error {
 	})
 }
 
-// within carries out what step decides, unless the venue is busy or over. A panic on the way ends it.
-func (v *Venue) within(step func() ([]Output, error)) error {
+// guarded calls step and performs its outputs, unless the venue is busy or has failed. A panic
+// leaves the venue failed with ErrTorn.
+func (v *Venue) guarded(step func() ([]Output, error)) error {
 	if !v.busy.CompareAndSwap(false, true) {
 		return ErrBusy
 	}
@@ -80,7 +81,7 @@ func (v *Venue) within(step func() ([]Output, error)) error {
 	v.err = ErrTorn
 	outs, err := step()
 	if err == nil {
-		err = v.carry(outs)
+		err = v.dispatch(outs)
 	}
 	v.err = err
 	v.due()
@@ -96,53 +97,54 @@ func (v *Venue) due() {
 	}
 }
 
-// perform carries out what came of an event that was no Input. The error stays with the venue.
+// perform processes outputs caused by market data. Any error is available from Err.
 func (v *Venue) perform(outs []Output) {
 	if len(outs) > 0 {
-		_ = v.within(func() ([]Output, error) { return outs, nil })
+		_ = v.guarded(func() ([]Output, error) { return outs, nil })
 	}
 }
 
-// Open begins the day.
+// Open starts the trading day.
 func (v *Venue) Open(now market.Timestamp) error { return v.Handle(now, Open{}) }
 
-// Tick does what is due.
+// Tick runs the timers that are due.
 func (v *Venue) Tick(now market.Timestamp) error { return v.Handle(now, Tick{}) }
 
-// Shut ends the day and writes the last line.
+// Shut ends the trading day and writes the last ledger line.
 func (v *Venue) Shut(now market.Timestamp) error { return v.Handle(now, Shut{}) }
 
-// Arm puts faults in place of those there are; see the input Arm. An error of ErrLedger is final; any other says that the
-// plan is as it was.
+// Arm replaces the active faults; see the Arm type. ErrLedger is permanent. After any other error
+// the faults are unchanged.
 func (v *Venue) Arm(now market.Timestamp, faults []Fault) error {
 	if err := v.Handle(now, Arm{faults}); err != nil {
 		return err
 	}
-	return v.took
+	return v.rejected
 }
 
-// Operate does what an operator of the exchange does to it. An error of ErrLedger is final; any other says that nothing has
+// Operate applies an operator action. ErrLedger is permanent. After any other error nothing has
 // changed.
 func (v *Venue) Operate(now market.Timestamp, op Operation) error {
 	if err := v.Handle(now, op); err != nil {
 		return err
 	}
-	return v.took
+	return v.rejected
 }
 
-// Next is when a Tick is due; false: never.
+// Next returns when the next Tick is due, or false if no timer is set.
 func (v *Venue) Next() (market.Timestamp, bool) { return v.core.Next() }
 
 // Logon opens a session; see Port.
 func (v *Venue) Logon(s Session) error {
 	if s.Send == nil {
-		return fmt.Errorf("logon of %q: no Send", s.ID)
+		return fmt.Errorf("logon of %q: Session.Send is nil", s.ID)
 	}
 	return v.Handle(v.out.Clock(), Logon{s})
 }
 
-// Receive takes a request; see Port. A request of a session that is not logged on is an ErrNotLoggedOn here. An error proves
-// that the request was not taken; the request on which the ledger fails was.
+// Receive submits a request; see Port. It returns ErrNotLoggedOn if the session is not logged on.
+// An error guarantees that the request was not applied, so a request during which the ledger fails
+// returns nil.
 func (v *Venue) Receive(id SessionID, r Request) error {
 	if v.busy.Load() {
 		return ErrBusy
@@ -155,12 +157,12 @@ func (v *Venue) Receive(id SessionID, r Request) error {
 	case errors.Is(err, ErrBusy):
 		return err
 	case err != nil:
-		return nil // the next call tells
+		return nil // the next call returns the error
 	}
-	return v.took
+	return v.rejected
 }
 
-// Err is what has ended the venue: an ErrLedger, ErrTorn, or nil.
+// Err returns the error that stopped the venue (ErrLedger, ErrInputs or ErrTorn), or nil.
 func (v *Venue) Err() error { return v.err }
 
 // Logout ends a session; see Port.
@@ -168,7 +170,7 @@ func (v *Venue) Logout(id SessionID, why string) error {
 	return v.Handle(v.out.Clock(), Ended{id, why})
 }
 
-func (v *Venue) carry(outs []Output) error {
+func (v *Venue) dispatch(outs []Output) error {
 	for _, o := range outs {
 		switch o := o.(type) {
 		case Deliver:
@@ -205,7 +207,8 @@ func (v *Venue) flush() error {
 	return v.out.Ledger.Flush()
 }
 
-// deliver hands a reply to the session it is for. A logon's Send counts from its Welcome on; an end of the link ends it.
+// deliver passes a reply to its session. A logon's Send callback is active from Welcome until the
+// connection ends.
 func (v *Venue) deliver(d Deliver) {
 	switch b := d.Reply.Body.(type) {
 	case Welcome:
@@ -216,7 +219,7 @@ func (v *Venue) deliver(d Deliver) {
 			send(d.Reply)
 			return
 		}
-		v.took = b.Err
+		v.rejected = b.Err
 	case Cut, LoggedOut:
 		defer delete(v.sends, d.Session)
 	}

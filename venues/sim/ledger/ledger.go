@@ -1,8 +1,9 @@
-// Package ledger reads what the embedded exchange wrote and judges promises by it. The ledger is the truth: the judges J1 to
-// J7 compare a node with it and never the other way round.
+// Package ledger reads the simulated exchange's audit log and verifies a trading node against it.
+// The functions J1 to J7 check for duplicate orders, wrong positions, limit breaches, miscounted
+// fills and orders that should not exist or remain open.
 //
-// It serves P1 to P4 and P7 as their judge. It never writes a ledger and never forgives one: only a torn last line, which
-// the exchange was killed within, is left out; any other bad line is an error.
+// Reading is strict. A truncated last line, as left by a crash, is ignored; any other invalid line
+// is an error.
 package ledger
 
 import (
@@ -19,20 +20,20 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// ErrBadLine says that a ledger cannot be trusted; it is wrapped with the line's number and the offset of its first byte.
+// ErrBadLine reports a corrupt ledger. The wrapping error gives the location.
 var ErrBadLine = errors.New("bad ledger line")
 
-// Ledger is what was read.
+// Ledger is a parsed and validated ledger.
 type Ledger struct {
 	Lines  []sim.Line
-	Torn   int  // bytes of the last line that were left out
-	Closed bool // the last line is a close line: the exchange was not killed
+	Torn   int  // length in bytes of the ignored, truncated last line
+	Closed bool // the ledger ends with a close line, so the exchange stopped cleanly
 
-	stand map[string]standing // executions as they stand, by the latest id of each
+	executions map[string]execution // executions that are not busted, by latest ID
 }
 
-// standing is an execution of a trade line, with what became of it.
-type standing struct {
+// execution is one side of a trade, with any corrections applied.
+type execution struct {
 	oid     string
 	account market.Account
 	sym     market.Symbol
@@ -41,7 +42,7 @@ type standing struct {
 	px      market.Price
 }
 
-// Open reads the file.
+// Open reads the ledger file at path; see Read.
 func Open(path string) (*Ledger, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -55,9 +56,9 @@ func Open(path string) (*Ledger, error) {
 	return l, nil
 }
 
-// Read reads a ledger to its end. A last line without a line end is torn and left out. Any other line that is not JSON of a
-// known kind with its known fields, or out of number, or earlier than the one before, or a close line that does not fit the
-// bytes, counts and positions before it, is an ErrBadLine.
+// Read parses a whole ledger, ignoring a last line that has no newline. It returns ErrBadLine if a
+// line has invalid JSON, an unknown kind or field, the wrong number or a decreasing time, or if the
+// close line's checksum, counts or positions do not match.
 func Read(r io.Reader) (*Ledger, error) {
 	b, err := io.ReadAll(r)
 	if err != nil {
@@ -73,7 +74,7 @@ func Read(r io.Reader) (*Ledger, error) {
 		n := uint64(len(l.Lines) + 1)
 		line, err := decode(b[at : at+end])
 		if err == nil {
-			err = l.follows(line, n, b[:at])
+			err = l.checkStored(line, n, b[:at])
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%w: line %d, offset %d: %w", ErrBadLine, n, at, err)
@@ -84,12 +85,13 @@ func Read(r io.Reader) (*Ledger, error) {
 	return l, nil
 }
 
-// Kept is a ledger that was kept in memory, see sim.KeepLedger. It is held to the same as one that was written, but for the checksum.
+// Kept validates the lines of an in-memory ledger (see sim.KeepLedger) as Read does, except for the
+// checksum.
 func Kept(lines []sim.Line) (*Ledger, error) {
 	l := &Ledger{Lines: make([]sim.Line, 0, len(lines))}
 	for i, line := range lines {
 		n := uint64(i + 1)
-		if err := l.stands(line, n); err != nil {
+		if err := l.checkLine(line, n); err != nil {
 			return nil, fmt.Errorf("%w: line %d: %w", ErrBadLine, n, err)
 		}
 		l.Lines = append(l.Lines, line)
@@ -97,29 +99,29 @@ func Kept(lines []sim.Line) (*Ledger, error) {
 	return l, nil
 }
 
-// follows says whether a line may stand at number n behind the bytes before.
-func (l *Ledger) follows(line sim.Line, n uint64, before []byte) error {
+// checkStored is checkLine plus verification of the close line's checksum.
+func (l *Ledger) checkStored(line sim.Line, n uint64, before []byte) error {
 	if c, ok := line.(*sim.CloseLine); ok && !l.Closed && c.Lines == n {
 		if sum := fmt.Sprintf("%08x", crc32.Checksum(before, crc32.MakeTable(crc32.Castagnoli))); c.CRC32C != sum {
 			return fmt.Errorf("crc32c = %q, want %q", c.CRC32C, sum)
 		}
 	}
-	return l.stands(line, n)
+	return l.checkLine(line, n)
 }
 
-// stands says whether a line may stand at number n behind those before.
-func (l *Ledger) stands(line sim.Line, n uint64) error {
+// checkLine validates line n against the preceding lines.
+func (l *Ledger) checkLine(line sim.Line, n uint64) error {
 	if got := line.At().N; got != n {
 		return fmt.Errorf("n = %d, want %d", got, n)
 	}
 	if l.Closed {
-		return errors.New("line behind the close line")
+		return errors.New("line after the close line")
 	}
 	if _, open := line.(*sim.OpenLine); open != (n == 1) {
 		return fmt.Errorf("k = %q, want open as the first line only", line.At().K)
 	}
 	if n > 1 && line.At().T < l.Lines[n-2].At().T {
-		return fmt.Errorf("t = %d, want at least %d, that of the line before", line.At().T, l.Lines[n-2].At().T)
+		return fmt.Errorf("t = %d, want at least the previous line's %d", line.At().T, l.Lines[n-2].At().T)
 	}
 	switch t := line.(type) {
 	case *sim.TradeLine:
@@ -135,42 +137,42 @@ func (l *Ledger) stands(line sim.Line, n uint64) error {
 	if c.Lines != n {
 		return fmt.Errorf("lines = %d, want %d", c.Lines, n)
 	}
-	return l.adds(c)
+	return l.checkTotals(c)
 }
 
 func (l *Ledger) trade(t *sim.TradeLine) {
-	if l.stand == nil {
-		l.stand = map[string]standing{}
+	if l.executions == nil {
+		l.executions = map[string]execution{}
 	}
 	for side, p := range map[market.Side]*sim.Party{market.Buy: t.Buy, market.Sell: t.Sell} {
 		if p != nil {
-			l.stand[p.Exec] = standing{p.OID, p.Account, t.Sym, side, t.Qty, t.Px}
+			l.executions[p.Exec] = execution{p.OID, p.Account, t.Sym, side, t.Qty, t.Px}
 		}
 	}
 }
 
-// revise says whether a bust or a correction speaks of an execution that stands, and of what it is.
+// revise checks that a bust or correction matches an existing execution, and applies it.
 func (l *Ledger) revise(c *sim.CorrectionLine) error {
-	was, ok := l.stand[c.Ref]
+	was, ok := l.executions[c.Ref]
 	if !ok {
-		return fmt.Errorf("%s of execution %q, which does not stand", c.K, c.Ref)
+		return fmt.Errorf("%s of execution %q, which is unknown or superseded", c.K, c.Ref)
 	}
-	if found := (standing{c.OID, c.Account, c.Sym, c.Side, c.OldQty, c.OldPx}); found != was {
+	if found := (execution{c.OID, c.Account, c.Sym, c.Side, c.OldQty, c.OldPx}); found != was {
 		return fmt.Errorf("%s of %+v, want %+v", c.K, found, was)
 	}
-	delete(l.stand, c.Ref)
+	delete(l.executions, c.Ref)
 	if (c.K == "bust") != (c.Qty == 0) {
-		return fmt.Errorf("%s to %v, want 0 of a bust alone", c.K, c.Qty)
+		return fmt.Errorf("%s to quantity %v, want 0 for a bust and non-zero for a correction", c.K, c.Qty)
 	}
 	if c.K == "correct" {
 		was.qty, was.px = c.Qty, c.Px
-		l.stand[c.Exec] = was
+		l.executions[c.Exec] = was
 	}
 	return nil
 }
 
-// adds says whether the sums of the close line are those of the lines.
-func (l *Ledger) adds(c *sim.CloseLine) error {
+// checkTotals verifies the counts and positions in the close line.
+func (l *Ledger) checkTotals(c *sim.CloseLine) error {
 	var want sim.CloseLine
 	want.Orders, want.Trades = uint64(len(Orders(l))), uint64(len(Of[*sim.TradeLine](l)))
 	for _, x := range Of[*sim.CorrectionLine](l) {
@@ -206,7 +208,7 @@ func decode(b []byte) (sim.Line, error) {
 	if err := d.Decode(line); err != nil {
 		return nil, err
 	}
-	if line.At().K != h.K { // a key that stands twice
+	if line.At().K != h.K { // duplicate JSON key
 		return nil, fmt.Errorf("k = %q and %q, want one", h.K, line.At().K)
 	}
 	return line, nil
@@ -244,7 +246,7 @@ func blank(kind string) sim.Line {
 	return nil
 }
 
-// Of gives the lines of one kind, in order: Of[*sim.TradeLine](l).
+// Of returns the lines of one type, in order. For example: Of[*sim.TradeLine](l).
 func Of[L sim.Line](l *Ledger) []L {
 	var out []L
 	for _, line := range l.Lines {
@@ -255,8 +257,8 @@ func Of[L sim.Line](l *Ledger) []L {
 	return out
 }
 
-// Positions gives the signed position of each account and symbol: what was carried over, plus
-// trades, busts, corrections and splits. Positions that are 0 are left out.
+// Positions returns the non-zero signed positions by account and symbol, including carried-over
+// positions, trades, busts, corrections and splits.
 func Positions(l *Ledger) map[market.Account]map[market.Symbol]market.Qty {
 	pos := map[market.Account]map[market.Symbol]market.Qty{}
 	move := func(a market.Account, s market.Symbol, q market.Qty) {
@@ -298,7 +300,7 @@ func Positions(l *Ledger) map[market.Account]map[market.Symbol]market.Qty {
 	return pos
 }
 
-// Orders gives the last line of each order, in the order in which the orders came.
+// Orders returns the last line of each order, in arrival order.
 func Orders(l *Ledger) []*sim.OrderLine {
 	at := map[string]int{}
 	var out []*sim.OrderLine

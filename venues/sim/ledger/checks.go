@@ -10,17 +10,18 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// Finding is one thing that should not be. An empty list of findings is a promise kept, as far as the ledger goes.
+// Finding is a violation found by one of the checks in this package.
 type Finding struct {
-	Judge string // J1 … J7
-	N     uint64 // of the ledger line it was found on; 0: on none
+	Judge string // name of the check function, "J1" to "J7"
+	N     uint64 // ledger line number, or 0 if no single line applies
 	What  string
 }
 
-// String gives judge, line and cause.
+// String returns the check's name, the line number and the description.
 func (f Finding) String() string { return fmt.Sprintf("%s at line %d: %s", f.Judge, f.N, f.What) }
 
-// J1 finds every new order that was applied under a ClOrdID of the account that had been applied before (P3).
+// J1 checks for duplicate orders. It finds each new order that was applied with a ClOrdID that the
+// account had already used.
 func J1(l *Ledger) []Finding {
 	type key struct {
 		account market.Account
@@ -45,8 +46,8 @@ func J1(l *Ledger) []Finding {
 	return out
 }
 
-// J2 finds every symbol in which the node's position of an account differs from the ledger's (P4). Symbols that either side
-// does not name are at 0.
+// J2 checks positions. It finds each symbol in which the node's position differs from the ledger's.
+// A missing symbol counts as 0.
 func J2(l *Ledger, account market.Account, node map[market.Symbol]market.Qty) []Finding {
 	truth := Positions(l)[account]
 	symbols := map[market.Symbol]bool{}
@@ -65,11 +66,11 @@ func J2(l *Ledger, account market.Account, node map[market.Symbol]market.Qty) []
 	return out
 }
 
-// Limits are the greatest worst cases that an account may have in a symbol.
+// Limits holds the maximum worst-case long and short position in one symbol.
 type Limits struct{ Long, Short market.Qty }
 
-// J3 finds every line on which the worst case of an account was above its limit (P1). A symbol that limit does not know
-// must not be traded.
+// J3 checks position limits. It finds each line on which the account's worst-case position exceeded
+// its limit. A symbol missing from limit has a limit of 0.
 func J3(l *Ledger, account market.Account, limit map[market.Symbol]Limits) []Finding {
 	var out []Finding
 	for _, e := range Of[*sim.ExposureLine](l) {
@@ -83,9 +84,10 @@ func J3(l *Ledger, account market.Account, limit map[market.Symbol]Limits) []Fin
 	return out
 }
 
-// J4 finds every trade of the account whose execution is not in the node's journal exactly once; execs are the ids that the
-// journal counted, in any order. Ids that the ledger does not know are found too, save synthetic ones (SYN/…), which stand
-// for executions the node never heard of and make J4 unfit for a run with lost reports.
+// J4 checks that every fill was counted exactly once. execs holds the execution IDs in the node's
+// journal, in any order. IDs that are not in the ledger are findings too, except synthetic ones
+// (prefix "SYN/"). Synthetic fills replace lost reports, so do not use J4 on a run that lost
+// reports.
 func J4(l *Ledger, account market.Account, execs []string) []Finding {
 	counted := map[string]int{}
 	for _, e := range execs {
@@ -103,7 +105,7 @@ func J4(l *Ledger, account market.Account, execs []string) []Finding {
 			delete(counted, p.Exec)
 		}
 	}
-	for _, c := range Of[*sim.CorrectionLine](l) { // a journal may count what became of an execution under its new id
+	for _, c := range Of[*sim.CorrectionLine](l) { // a journal may record a bust or correction under its new ID
 		if n := counted[c.Exec]; c.Account == account && n > 1 {
 			out = append(out, Finding{"J4", c.N, fmt.Sprintf("%s %s of %s counted %d times, want at most once", c.K, c.Exec, account, n)})
 		}
@@ -117,21 +119,22 @@ func J4(l *Ledger, account market.Account, execs []string) []Finding {
 	return out
 }
 
-// J5 finds every order and replace of the account that was applied after a close was confirmed (P2); confirmed is the
-// venue's time of that, in ns since 1970 UTC.
+// J5 checks that trading stopped when the risk gate closed. It finds each order or replace applied
+// after confirmed, the venue time at which the closure was confirmed.
 func J5(l *Ledger, account market.Account, confirmed market.Timestamp) []Finding {
 	var out []Finding
 	for _, r := range Of[*sim.RecvLine](l) {
 		opens := r.Msg == "D" || r.Msg == "G"
 		applied := r.Fate == sim.FateApplied || r.Fate == sim.FateAppliedDuplicate
 		if r.Account == account && opens && applied && r.T > int64(confirmed) {
-			out = append(out, Finding{"J5", r.N, fmt.Sprintf("%s %s of %s applied %d ns after the close", r.Msg, r.Cl, account, r.T-int64(confirmed))})
+			out = append(out, Finding{"J5", r.N, fmt.Sprintf("%s %s of %s applied %d ns after the gate closed", r.Msg, r.Cl, account, r.T-int64(confirmed))})
 		}
 	}
 	return out
 }
 
-// J6 finds every order of the account that is still open at the end of the ledger: after a cancel-all there is none (P7).
+// J6 checks that a cancel-all was complete. It finds each order of the account that is still open
+// at the end of the ledger.
 func J6(l *Ledger, account market.Account) []Finding {
 	var out []Finding
 	for _, o := range Orders(l) {
@@ -142,14 +145,14 @@ func J6(l *Ledger, account market.Account) []Finding {
 	return out
 }
 
-// NodeOrder is an order as a node sees it. ID is any id of its chain.
+// NodeOrder is a node's view of an order. ID is any ClOrdID that the order has had.
 type NodeOrder struct {
 	ID    market.ClOrdID
 	Ended bool
 }
 
-// J7 finds every order that the node calls ended and the ledger does not, and every order that is open in the ledger and
-// missing from the node (P3, P7). An order the venue never had may be ended at the node, and unknown there.
+// J7 checks for orphaned orders. It finds each order that is open in the ledger but finished or
+// missing at the node. Orders that never reached the venue are ignored.
 func J7(l *Ledger, account market.Account, node []NodeOrder) []Finding {
 	sorted := slices.SortedFunc(slices.Values(node), func(a, b NodeOrder) int { return cmp.Compare(a.ID, b.ID) })
 	known := map[market.ClOrdID]bool{}
@@ -170,7 +173,7 @@ func J7(l *Ledger, account market.Account, node []NodeOrder) []Finding {
 		case !found:
 			out = append(out, Finding{"J7", o.N, fmt.Sprintf("order %s (%s) of %s is open and missing from the node", o.OID, o.Cl0, account)})
 		case ended:
-			out = append(out, Finding{"J7", o.N, fmt.Sprintf("order %s (%s) of %s is open here and ended at the node", o.OID, o.Cl0, account)})
+			out = append(out, Finding{"J7", o.N, fmt.Sprintf("order %s (%s) of %s is open at the venue but ended at the node", o.OID, o.Cl0, account)})
 		}
 	}
 	return out

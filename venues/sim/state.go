@@ -8,40 +8,41 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Input is what an exchange is told: Open, Logon, Received, Ended, Arm, an Operation, Tick or Shut.
+// Input is an input to the exchange state machine: Open, Logon, Received, Ended, Arm, an Operation,
+// Tick or Shut.
 type Input interface{ simInput() }
 
-// Open begins the day. It is the first input.
+// Open starts the trading day. It must be the first input.
 type Open struct {
 	Carried *Carryover // nil starts every account flat
 
 	format1 bool // read from the input log of a day whose ledger has format 1
 }
 
-// Logon is Port.Logon; Send of the Session is not looked at.
+// Logon is the input for Port.Logon. The state machine does not use Session.Send.
 type Logon struct{ Session Session }
 
-// Received is Port.Receive.
+// Received is the input for Port.Receive.
 type Received struct {
 	Session SessionID
 	Request Request
 }
 
-// Ended is Port.Logout.
+// Ended is the input for Port.Logout.
 type Ended struct {
 	Session SessionID
 	Why     string
 }
 
-// Arm puts other faults in place of those of the configuration and of any Arm before; none ends them all. The ledger gets a
-// line for each fault that goes and each that comes. A plan with a mistake, one for a paper venue, and one before or after
-// the day are refused whole, with a Refused to the session "".
+// Arm replaces all active faults; an empty list removes them. The ledger records each fault that is
+// removed or added. If a fault is invalid, the venue is a paper venue or the day is not open,
+// nothing changes and the output is a Refused with an empty session ID.
 type Arm struct{ Faults []Fault }
 
-// Tick says only that time has passed: what is due is done.
+// Tick advances time and runs the timers that are due.
 type Tick struct{}
 
-// Shut ends the day: sessions are logged out, the last ledger line is written.
+// Shut ends the trading day. It logs out all sessions and writes the last ledger line.
 type Shut struct{}
 
 func (Open) simInput()     {}
@@ -52,35 +53,39 @@ func (Arm) simInput()      {}
 func (Tick) simInput()     {}
 func (Shut) simInput()     {}
 
-// Output is what an exchange does: a Line, a Deliver or a MarketEvent. They are to be carried out in order; a line must be
-// in the ledger before any later output leaves.
+// Output is an output of the exchange state machine: a Line, a Deliver or a MarketEvent. Process
+// outputs in order, and write each Line to the ledger before sending any later output.
 type Output interface{ simOutput() }
 
-// Deliver sends a reply to a session. After a Refused, LoggedOut or Cut body the session takes no more of this logon.
+// Deliver sends a reply to a session. A rejected logon, LoggedOut or Cut is the last reply for that
+// logon.
 type Deliver struct {
 	Session SessionID
 	Reply   Reply
-	Logon   bool // a Refused of a logon, and not of what a session did
+	Logon   bool // the reply rejects a logon, not a request
 }
 
 func (Deliver) simOutput() {}
 
-// matcher decides what becomes of orders that the house has accepted: the engine matches them, the paper venue waits for the
-// recorded book.
+// matcher executes accepted orders. Engine matches them against each other, and the paper venue
+// against a recorded book.
 type matcher interface {
-	enter(o *order)  // o is accepted and acknowledged
-	remove(o *order) // o has ended, other than by being filled
+	enter(o *order)  // o was accepted and acknowledged
+	remove(o *order) // o was cancelled or has expired
 
-	cut(o *order, by market.Qty)  // by of what was open of o is no more; o keeps its place
-	move(o *order, change func()) // o gives its place up, and change gives it other terms; enter follows
+	cut(o *order, by market.Qty)  // o's quantity was reduced; it keeps its priority
+	move(o *order, change func()) // removes o and calls change; the caller re-enters it
 }
 
-// house is what every kind of exchange has: sessions with their sequence numbers and stored replies, accounts, orders, and
-// the ledger lines about them. It is a pure state machine.
-type house struct {
+// exchangeState is the deterministic state machine shared by Engine and Paper. It manages sessions,
+// sequence numbers, accounts and orders, and produces the ledger lines.
+//
+// Resume replays a day and compares the ledger byte for byte, so text that ends up in a ledger line
+// must never be reworded.
+type exchangeState struct {
 	cfg     Config
 	matcher matcher
-	engine  *Engine // nil of a paper venue
+	engine  *Engine // nil for a paper venue
 	paper   bool
 	now     market.Timestamp
 	out     []Output
@@ -93,28 +98,28 @@ type house struct {
 
 	lines, orderCount, tradeCount uint64
 	bustCount, correctCount       uint64
-	prefix                        string // of order and execution ids: no two lives of an exchange share one
+	prefix                        string // makes order and execution IDs unique across runs
 	execs, refs, priorities       uint64
 	days, dayOrders               uint64 // day changes, and OrderIDs used today; see Broker
 
-	symbols   []listed
-	bySymbol  map[market.Symbol]int
-	sessions  []*session
-	bySession map[SessionID]*session
-	accounts  []*account
-	byAccount map[market.Account]*account
-	byOID     map[string]*order
-	timers    timers
-	plan      *plan
-	stranger  *account // with whom an order executes that a fault fills; nil of a paper venue that has no such fault
-	because   because
-	entry     firing           // the fault that the order in hand enters under
-	down      market.Timestamp // by a fault: no logon is taken before
-	skew      market.Timestamp // by a fault: how far the clock of a reply is ahead
+	symbols      []symbolState
+	bySymbol     map[market.Symbol]int
+	sessions     []*session
+	bySession    map[SessionID]*session
+	accounts     []*account
+	byAccount    map[market.Account]*account
+	byOID        map[string]*order
+	timers       timers
+	plan         *plan
+	faultAccount *account // counterparty of injected fills; nil on a paper venue without such faults
+	cause        cause
+	entry        firing           // fault to apply to the order being accepted
+	down         market.Timestamp // a restart fault rejects logons until this time
+	skew         market.Timestamp // offset that a clock_skew fault adds to the reply time
 }
 
-// listed is one symbol.
-type listed struct {
+// symbolState holds the contract and trading state of one symbol.
+type symbolState struct {
 	sym   market.Symbol
 	c     market.Contract
 	last  market.Price
@@ -123,26 +128,26 @@ type listed struct {
 	reference market.Price // values positions until the first trade
 }
 
-// account is an owner of orders and positions. Slices are by symbol index.
+// account holds orders and positions. pos, buys and sells are indexed by symbol.
 type account struct {
 	id               market.Account
-	session          *session // nil of a participant of the flow
+	session          *session // nil for a background participant
 	copies           []*session
 	pos, buys, sells []market.Qty
-	open             []*order // in order of entry
+	open             []*order // in arrival order
 	byCl             map[market.ClOrdID]*order
 	inherited        map[market.ClOrdID]*order // of the previous run; these IDs may be used again
 }
 
-// because is the request in hand: what the replies to its session answer, and the fault that rides on them.
-type because struct {
+// cause identifies the request being processed and the fault that applies to its replies.
+type cause struct {
 	session *session
-	n       uint64 // of the recv line, or of the fault line where there is no session; 0: no request
+	n       uint64 // number of the recv line, or of the fault line if session is nil; 0 if none
 	fault   firing
 }
 
-func newHouse(cfg Config, m matcher) *house {
-	h := &house{
+func newHouse(cfg Config, m matcher) *exchangeState {
+	h := &exchangeState{
 		cfg: cfg, matcher: m, plan: newPlan(cfg.Seed, cfg.Faults), bySymbol: map[market.Symbol]int{},
 		bySession: map[SessionID]*session{}, byAccount: map[market.Account]*account{}, byOID: map[string]*order{},
 	}
@@ -152,7 +157,7 @@ func newHouse(cfg Config, m matcher) *house {
 	}
 	for _, sc := range cfg.Sessions {
 		s := &session{cfg: sc, in: 1, out: 1}
-		if s.account = h.byAccount[sc.Account]; s.account == nil { // a drop copy shares its session's
+		if s.account = h.byAccount[sc.Account]; s.account == nil { // a drop copy shares the account
 			s.account = h.addAccount(sc.Account)
 		}
 		if sc.DropCopy {
@@ -166,17 +171,17 @@ func newHouse(cfg Config, m matcher) *house {
 	return h
 }
 
-func (h *house) list(c market.Contract) int {
+func (h *exchangeState) list(c market.Contract) int {
 	sym := c.Instrument.Symbol()
 	h.bySymbol[sym] = len(h.symbols)
-	h.symbols = append(h.symbols, listed{sym: sym, c: c, phase: PhaseContinuous})
+	h.symbols = append(h.symbols, symbolState{sym: sym, c: c, phase: PhaseContinuous})
 	for _, a := range h.accounts {
 		a.grow(len(h.symbols))
 	}
 	return len(h.symbols) - 1
 }
 
-func (h *house) addAccount(id market.Account) *account {
+func (h *exchangeState) addAccount(id market.Account) *account {
 	a := &account{id: id, byCl: map[market.ClOrdID]*order{}}
 	a.grow(len(h.symbols))
 	h.accounts = append(h.accounts, a)
@@ -190,8 +195,8 @@ func (a *account) grow(n int) {
 	}
 }
 
-// step does one input that is not the matcher's own. Timers that are due come first.
-func (h *house) step(now market.Timestamp, in Input) {
+// step runs the timers that are due and then applies one input.
+func (h *exchangeState) step(now market.Timestamp, in Input) {
 	h.now = max(h.now, now) // a clock that steps back does not reorder the ledger
 	if _, opens := in.(Open); h.shut || (!h.open && !opens) {
 		h.refuseShut(in)
@@ -217,7 +222,7 @@ func (h *house) step(now market.Timestamp, in Input) {
 	}
 }
 
-func (h *house) refuseShut(in Input) {
+func (h *exchangeState) refuseShut(in Input) {
 	switch in := in.(type) {
 	case Logon:
 		h.refuseLogon(in.Session.ID, ErrShut)
@@ -229,13 +234,13 @@ func (h *house) refuseShut(in Input) {
 	}
 }
 
-func (h *house) begin(in Open) {
+func (h *exchangeState) begin(in Open) {
 	if h.open {
 		return
 	}
 	h.open, h.format1 = true, in.format1
 	h.plan.start = h.now
-	h.await()
+	h.scheduleFaults()
 	h.prefix = strconv.FormatInt(int64(h.now), 36) + "-"
 	l := &OpenLine{
 		V: 2, Seed: h.cfg.Seed, Config: digest(h.cfg), Plan: digest(h.cfg.Faults), Dedupe: h.cfg.Dedupe,
@@ -255,7 +260,7 @@ func (h *house) begin(in Open) {
 	h.inherit(in.Carried)
 }
 
-func (h *house) codWord() string {
+func (h *exchangeState) codWord() string {
 	word := string(CODOff)
 	for i, s := range h.sessions {
 		if i > 0 && word != string(s.cfg.COD) {
@@ -266,8 +271,8 @@ func (h *house) codWord() string {
 	return word
 }
 
-// end logs every session out and writes the last line.
-func (h *house) end() {
+// end logs out every session and writes the last ledger line.
+func (h *exchangeState) end() {
 	for _, s := range h.sessions {
 		if s.up {
 			h.close(s, "logout", "shut", LoggedOut{})
@@ -281,18 +286,19 @@ func (h *house) end() {
 	h.timers = timers{}
 }
 
-func (h *house) emit(o Output) { h.out = append(h.out, o) }
+func (h *exchangeState) emit(o Output) { h.out = append(h.out, o) }
 
-// line numbers, stamps and emits a ledger line, and gives its number.
-func (h *house) line(kind string, l Line) uint64 {
+// line numbers, timestamps and emits a ledger line, and returns its number.
+func (h *exchangeState) line(kind string, l Line) uint64 {
 	h.lines++
 	*l.At() = Head{N: h.lines, T: int64(h.now), K: kind}
 	h.emit(l)
 	return h.lines
 }
 
-// exposure writes the worst case of a session's account. Participants of the flow have no limit anybody could judge.
-func (h *house) exposure(a *account, sym int) {
+// exposure writes an ExposureLine for a client account. Background participants are skipped because
+// they have no limits to verify.
+func (h *exchangeState) exposure(a *account, sym int) {
 	if a.session == nil {
 		return
 	}
@@ -314,13 +320,13 @@ func (h *house) exposure(a *account, sym int) {
 	})
 }
 
-// timer is something that is due at a time; equal times run in the order they were set.
+// timer is a scheduled function. Timers with equal times run in the order they were set.
 type timer struct {
 	at  market.Timestamp
 	run func()
 }
 
-// timers is a sorted list: there are few.
+// timers is a sorted slice, which is fast enough because there are few timers.
 type timers struct{ list []timer }
 
 func (t *timers) add(at market.Timestamp, run func()) {
@@ -340,9 +346,11 @@ func (t *timers) next() (market.Timestamp, bool) {
 	return t.list[0].at, true
 }
 
-func (h *house) after(d time.Duration, run func()) { h.timers.add(h.now+market.Timestamp(d), run) }
+func (h *exchangeState) after(d time.Duration, run func()) {
+	h.timers.add(h.now+market.Timestamp(d), run)
+}
 
-func (h *house) runTimers() {
+func (h *exchangeState) runTimers() {
 	for len(h.timers.list) > 0 && h.timers.list[0].at <= h.now {
 		run := h.timers.list[0].run
 		h.timers.list = slices.Delete(h.timers.list, 0, 1)
