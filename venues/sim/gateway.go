@@ -366,15 +366,12 @@ func (g *Gateway) report(o orders.Origin, b Report) []orders.Inbound {
 		}
 		return []orders.Inbound{orders.Absent(b.ClOrdID)}
 	}
-	if b.Unreadable {
-		return []orders.Inbound{orders.Garbled(b.ClOrdID).About(b.ClOrdID, b.OrderID)}
-	}
 	if b.Status == StatusPendingNew {
 		b.OrderID = ""
 	}
 	i, err := market.Listed(g.cfg.Venue, b.Symbol)
-	if err != nil {
-		return nil // the venue repeats what it was sent: a symbol that cannot be is of an order that was never ours
+	if b.Unreadable || err != nil || ourType(b.Type) == 0 || ourStatus(b.Status) == 0 {
+		return []orders.Inbound{unreadable(o, b)}
 	}
 	r := orders.Report{
 		Origin: o, ID: b.ClOrdID, Orig: b.Orig, OrderID: b.OrderID, ExecID: b.ExecID, ExecRef: b.ExecRef, Restate: orders.RestateReason(b.Restate), Type: ourType(b.Type),
@@ -388,6 +385,18 @@ func (g *Gateway) report(o orders.Origin, b Report) []orders.Inbound {
 		return []orders.Inbound{orders.Found(r), orders.MassEnd{Origin: o, Count: b.Total}}
 	}
 	return []orders.Inbound{orders.Found(r)}
+}
+
+// unreadable returns the input that makes the order manager reconcile with the venue. A report that
+// cannot be translated may have been a fill, so it must not be dropped.
+func unreadable(o orders.Origin, b Report) orders.Inbound {
+	if b.OrderID == noOrderID {
+		b.OrderID = ""
+	}
+	if b.ClOrdID == "" && b.OrderID == "" {
+		return orders.Missed{Origin: o, Why: "unreadable execution report"}
+	}
+	return orders.Garbled(b.ClOrdID).About(b.ClOrdID, b.OrderID)
 }
 
 func ourStatus(s OrdStatus) orders.Status {
