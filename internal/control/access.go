@@ -7,11 +7,12 @@ import (
 	"strings"
 )
 
-// who finds the identity behind a request, or says why there is none.
-func (s *Server) who(r *http.Request) (identity, *Problem) {
+// authenticate identifies the caller by bearer token, by Unix socket user ID or as an anonymous
+// loopback client, in that order.
+func (s *Server) authenticate(r *http.Request) (identity, *Problem) {
 	for key := range r.URL.Query() {
 		if strings.Contains(strings.ToLower(key), "token") {
-			return identity{}, forbidden(http.StatusUnauthorized, "a token stands in the query string, want it in the Authorization header")
+			return identity{}, forbidden(http.StatusUnauthorized, "tokens are not accepted in the query string; use the Authorization header")
 		}
 	}
 	p, _ := r.Context().Value(peerKey{}).(peer)
@@ -20,27 +21,27 @@ func (s *Server) who(r *http.Request) (identity, *Problem) {
 		if id, known := s.cfg.byToken(token); ok && known {
 			return id, nil
 		}
-		return identity{}, forbidden(http.StatusUnauthorized, "the token is not known here")
+		return identity{}, forbidden(http.StatusUnauthorized, "unknown token")
 	}
 	if p.hasUID {
 		return s.cfg.byUID(p.uid), nil
 	}
-	if s.cfg.Anonymous && p.loopback && ourOwn(r.Host) {
+	if s.cfg.Anonymous && p.loopback && isLoopbackHost(r.Host) {
 		return identity{"anonymous", "", []Role{Viewer}}, nil
 	}
-	return identity{}, forbidden(http.StatusUnauthorized, "no token was shown")
+	return identity{}, forbidden(http.StatusUnauthorized, "a bearer token is required")
 }
 
 func (s *Server) viewer(next func(http.ResponseWriter, *http.Request, identity)) http.HandlerFunc {
-	return s.only(Viewer, next)
+	return s.requireRole(Viewer, next)
 }
 
-// only lets those through who have the role.
-func (s *Server) only(role Role, next func(http.ResponseWriter, *http.Request, identity)) http.HandlerFunc {
+// requireRole rejects callers that lack the role, and cross-origin requests.
+func (s *Server) requireRole(role Role, next func(http.ResponseWriter, *http.Request, identity)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		id, problem := s.who(r)
+		id, problem := s.authenticate(r)
 		if problem == nil && !id.may(role) {
-			problem = forbidden(http.StatusForbidden, "%s has not the role %s here", id.name, role)
+			problem = forbidden(http.StatusForbidden, "%s does not have the role %s", id.name, role)
 		}
 		if problem == nil {
 			problem = sameOrigin(r)
@@ -53,9 +54,9 @@ func (s *Server) only(role Role, next func(http.ResponseWriter, *http.Request, i
 	}
 }
 
-// ourOwn says whether a request was meant for this machine by name. A page whose name was bound anew to loopback reaches
-// the listener as any local program does; only the Host header still says for whom it was.
-func ourOwn(host string) bool {
+// isLoopbackHost reports whether host is localhost or a loopback address. Checking the Host header
+// defeats DNS rebinding, which lets a web page connect from loopback.
+func isLoopbackHost(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
 	}
@@ -63,7 +64,7 @@ func ourOwn(host string) bool {
 	return strings.EqualFold(host, "localhost") || ip != nil && ip.IsLoopback()
 }
 
-// sameOrigin refuses what a page of another origin made a browser send.
+// sameOrigin rejects cross-origin browser requests.
 func sameOrigin(r *http.Request) *Problem {
 	if site := r.Header.Get("Sec-Fetch-Site"); site != "" && site != "same-origin" && site != "none" {
 		return forbidden(http.StatusForbidden, "cross-origin requests are refused")

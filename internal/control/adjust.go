@@ -24,7 +24,7 @@ type AdjustRequest struct {
 
 func (s *Server) adjustPosition(ctx context.Context, m mutation) (int, any, error) {
 	var r AdjustRequest
-	if err := strict(m.body, &r); err != nil {
+	if err := decodeStrict(m.body, &r); err != nil {
 		return 0, nil, err
 	}
 	r.Who = m.id.name

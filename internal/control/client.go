@@ -15,26 +15,28 @@ import (
 	"github.com/failshut/failshut/resilience"
 )
 
-// Client knocks at one node. It is made by Dial or DialTLS and safe for concurrent use.
+// Client calls the admin API of one node. Create it with Dial or DialTLS. It is safe for concurrent
+// use.
 type Client struct {
 	http  *http.Client
 	base  string
 	token string
-	trust *trust
+	trust *clientTLS
 }
 
-// ErrUnreachable says that no whole answer came: nobody there, time up, or half an answer. What a mutation did is then unknown.
+// ErrUnreachable reports a failed connection, a timeout or an incomplete response. A requested
+// change may or may not have been applied.
 var ErrUnreachable = errors.New("unreachable")
 
-// NewKey draws an Idempotency-Key.
+// NewKey returns a random Idempotency-Key.
 func NewKey() string { return rand.Text() }
 
-// Get asks path and returns status and body.
+// Get sends a GET request and returns the status code and body.
 func (c *Client) Get(ctx context.Context, path string) (int, []byte, error) {
 	return c.do(ctx, http.MethodGet, path, "", nil)
 }
 
-// Post asks for a change under key, which the caller keeps for the repeat after a lost answer.
+// Post sends body as JSON with the given idempotency key. Reuse the key when retrying.
 func (c *Client) Post(ctx context.Context, path, key string, body any) (int, []byte, error) {
 	b, err := json.Marshal(body)
 	if err != nil {
@@ -43,42 +45,42 @@ func (c *Client) Post(ctx context.Context, path, key string, body any) (int, []b
 	return c.do(ctx, http.MethodPost, path, key, b)
 }
 
-// again is when a call that came to nothing is made once more: soon, since a person waits, and not by everybody at once.
-var again = resilience.Backoff{Base: 50 * time.Millisecond, Cap: 400 * time.Millisecond, Jitter: resilience.Full, Attempts: 3, First: resilience.Now}
+// retryBackoff is short because an operator is waiting.
+var retryBackoff = resilience.Backoff{Base: 50 * time.Millisecond, Cap: 400 * time.Millisecond, Jitter: resilience.Full, Attempts: 3, First: resilience.Now}
 
-// do calls, and calls again where no whole answer came: what is read may be asked twice, and a change goes under one key, so that the node makes it once
-// and gives its answer again.
+// do sends a request and retries on ErrUnreachable. Retries are safe because every change carries
+// an idempotency key.
 func (c *Client) do(ctx context.Context, method, path, key string, body []byte) (int, []byte, error) {
 	for attempt := 1; ; attempt++ {
 		status, answer, err := c.once(ctx, method, path, key, body)
-		if attempt > 1 && errors.Is(err, ErrUntrusted) { // nothing came of this call; what the one before it did is unknown
+		if attempt > 1 && errors.Is(err, ErrUntrusted) { // an earlier attempt may have been applied
 			err = fmt.Errorf("%w: %s", ErrUnreachable, err.Error())
 		}
 		if err == nil || !errors.Is(err, ErrUnreachable) || ctx.Err() != nil {
 			return status, answer, err
 		}
-		at, ok, _ := again.Next(0, resilience.Never, attempt, 0, chance{}, resilience.Hint{})
-		if !ok || !waited(ctx, at.Sub(0)) {
+		at, ok, _ := retryBackoff.Next(0, resilience.Never, attempt, 0, globalRand{}, resilience.Hint{})
+		if !ok || !sleep(ctx, at.Sub(0)) {
 			return status, answer, err
 		}
 	}
 }
 
-// chance draws from the process.
-type chance struct{}
+// globalRand draws jitter from the global random source.
+type globalRand struct{}
 
-// Uint64 draws.
-func (chance) Uint64() uint64 { return mathrand.Uint64() }
+// Uint64 returns a random number.
+func (globalRand) Uint64() uint64 { return mathrand.Uint64() }
 
-// waited waits, and reports whether anybody still waits for the answer.
-func waited(ctx context.Context, d time.Duration) bool {
+// sleep waits for d and reports whether ctx is still active.
+func sleep(ctx context.Context, d time.Duration) bool {
 	pause, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
 	<-pause.Done()
 	return ctx.Err() == nil
 }
 
-// once makes one call.
+// once makes a single attempt.
 func (c *Client) once(ctx context.Context, method, path, key string, body []byte) (int, []byte, error) {
 	r, err := http.NewRequestWithContext(ctx, method, c.base+path, bytes.NewReader(body))
 	if err != nil {
@@ -98,13 +100,13 @@ func (c *Client) once(ctx context.Context, method, path, key string, body []byte
 	defer func() { _ = answer.Body.Close() }()
 	b, err := io.ReadAll(io.LimitReader(answer.Body, 64<<20))
 	if err != nil {
-		return 0, nil, fmt.Errorf("%w: half an answer: %w", ErrUnreachable, err)
+		return 0, nil, fmt.Errorf("%w: incomplete response: %w", ErrUnreachable, err)
 	}
 	if answer.StatusCode == http.StatusBadRequest && answer.TLS == nil && bytes.Contains(b, []byte("HTTP request to an HTTPS server")) {
-		return 0, nil, fmt.Errorf("%w: the node speaks TLS, want an address that begins with https://", ErrUntrusted)
+		return 0, nil, fmt.Errorf("%w: the node requires TLS; use an address that begins with https://", ErrUntrusted)
 	}
 	if answer.Header.Get("Content-Type") == "application/json" && !json.Valid(b) {
-		return 0, nil, fmt.Errorf("%w: half an answer of %d bytes", ErrUnreachable, len(b))
+		return 0, nil, fmt.Errorf("%w: incomplete response of %d bytes", ErrUnreachable, len(b))
 	}
 	return answer.StatusCode, b, nil
 }

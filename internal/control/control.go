@@ -1,7 +1,10 @@
-// Package control is the door of a node: the API, health and metrics over a unix socket and a TCP listener, and the
-// client that knocks there. It keeps P7 (trip works with everything else dead) and P2 (an unknown answer is never
-// green): what it shows comes from atomics and published snapshots, never from a message to an actor, and trip, /livez
-// and /gatez have places of their own. It decides nothing about risk; it says who may ask.
+// Package control implements a node's admin API and its client. The server provides the API, health
+// checks and metrics on a Unix socket and a TCP listener. It authenticates and authorizes callers,
+// and leaves risk decisions to the node.
+//
+// The kill switch must work when the rest of the node is stuck. Reads therefore use published
+// snapshots instead of messages to actors, and trips, /livez and /gatez have their own concurrency
+// limits.
 package control
 
 import (
@@ -16,51 +19,53 @@ import (
 	"time"
 )
 
-// Node is what the API shows and what it asks. Each method but Reset, SetLimit, Resolve and Accept answers from what is published already. Trip sets its
-// latch, waits for nothing and gives what waits for the venues' word: confirm answers as soon as there is one, and when its
-// context ends with what is known then. Answers are encoded as they are.
+// Node is the backend of the admin API. Results are encoded as JSON. Methods that take no context
+// must not wait for an actor.
+//
+// Trip activates the kill switch and returns without waiting for the venues. The returned confirm
+// function waits for their confirmation, or returns the current state when its context ends.
 type Node interface {
 	Readiness() []Part
-	Gatez(scope *string) (body any, open bool, err error) // nil for the whole node
+	Gatez(scope *string) (body any, open bool, err error) // a nil scope means the whole node
 	Status() any
 	Tree(q TreeQuery) (any, error)
-	Dump(path string) (any, error) // without a message to the actor
-	// An answer that is not whole lacks something that it names.
+	Dump(path string) (any, error) // must not send a message to the actor
+	// In the next three methods, whole is false if some data was unavailable.
 	Orders(q OrdersQuery) (answer any, whole bool, err error)
-	Order(ctx context.Context, id, account string) (answer any, whole bool, err error) // of any account where that is empty
+	Order(ctx context.Context, id, account string) (answer any, whole bool, err error) // an empty account searches all
 	Positions(q PositionsQuery) (answer any, whole bool, err error)
 	Trip(r TripRequest) (confirm func(ctx context.Context) (answer any, confirmed bool), err error)
 	Reset(ctx context.Context, r ResetRequest) (any, error)
-	Limits(scope string) (any, error) // all where that is empty
+	Limits(scope string) (any, error) // an empty scope lists all
 	SetLimit(ctx context.Context, r LimitRequest) (any, error)
-	Resolve(ctx context.Context, r ResolveRequest) (any, error)   // answers when the word is durable
-	Accept(ctx context.Context, r DifferenceRequest) (any, error) // as Resolve
+	Resolve(ctx context.Context, r ResolveRequest) (any, error)   // returns once the change is durable
+	Accept(ctx context.Context, r DifferenceRequest) (any, error) // returns once the change is durable
 	AdjustPosition(ctx context.Context, r AdjustRequest) (any, error)
 	Cluster() any
 	AddMember(ctx context.Context, r MemberRequest) (any, error)
 	RemoveMember(ctx context.Context, r LeaveRequest) (any, error)
 	Transfer(ctx context.Context, r TransferRequest) (any, error)
-	Poison() any // what is set aside
+	Poison() any // lists quarantined messages
 	Release(r PoisonRequest) (any, error)
 	Discard(r PoisonRequest) (any, error)
 	Metrics() http.Handler
 }
 
-// Part is one static child of the root as /readyz shows it.
+// Component is the readiness of one top-level component, as shown by /readyz.
 type Part struct {
 	Name  string
 	Ready bool
-	State string // in words, for the verbose view
+	State string // description for verbose output
 }
 
-// TreeQuery says what of the tree is to be shown. The zero TreeQuery is all of it.
+// TreeQuery selects part of the supervision tree. The zero value selects all of it.
 type TreeQuery struct {
-	Path      string // this one and what is below it; "" is the root
-	Depth     int    // levels below Path; 0: all
-	Unhealthy bool   // only what is not as it should be
+	Path      string // subtree to show; empty means the root
+	Depth     int    // levels below Path; 0 means all
+	Unhealthy bool   // show only unhealthy children
 }
 
-// TripRequest asks for a latch.
+// TripRequest activates the kill switch for a scope.
 type TripRequest struct {
 	Scope  string `json:"scope"`
 	Mode   string `json:"mode"`
@@ -73,42 +78,42 @@ type TripRequest struct {
 
 // DumpRequest asks for the last messages of an actor.
 type DumpRequest struct {
-	Path string `json:"path"` // in the tree
+	Path string `json:"path"` // the actor's path in the supervision tree
 }
 
-// PoisonRequest asks what is to become of what was set aside.
+// PoisonRequest releases or discards a quarantined message.
 type PoisonRequest struct {
 	Reason string `json:"reason"`
 	By     string `json:"by"`
 
-	ID  string `json:"-"` // of the path
+	ID  string `json:"-"` // from the URL path
 	Who string `json:"-"`
 }
 
-// ResolveRequest says what has become of an order of unknown state.
+// ResolveRequest manually resolves an order whose state is unknown.
 type ResolveRequest struct {
-	Account string `json:"account"` // empty: whichever has the order
+	Account string `json:"account"` // empty searches all accounts
 	As      string `json:"as"`      // rejected, cancelled, working or filled
-	Qty     string `json:"qty"`     // of filled: all that executed
-	Price   string `json:"price"`   // of what was not known of that; empty: the order's
+	Qty     string `json:"qty"`     // total executed quantity, if filled
+	Price   string `json:"price"`   // price of the unreported fills; defaults to the order's price
 	Reason  string `json:"reason"`
 	By      string `json:"by"`
 
-	ID  string `json:"-"` // of the path: any id of the order, or @ and the venue's
+	ID  string `json:"-"` // from the URL path: a client order ID, or @ and the venue's order ID
 	Who string `json:"-"`
 }
 
-// DifferenceRequest signs for a difference between the venue and the journal.
+// DifferenceRequest accepts a reconciliation break between the venue and the journal.
 type DifferenceRequest struct {
 	Account string `json:"account"`
 	Reason  string `json:"reason"`
 	By      string `json:"by"`
 
-	Number uint64 `json:"-"` // of the path
+	Number uint64 `json:"-"` // from the URL path
 	Who    string `json:"-"`
 }
 
-// ResetRequest asks to clear the latches named.
+// ResetRequest clears the given kill switch trips, or all trips of the scope.
 type ResetRequest struct {
 	Scope  string   `json:"scope"`
 	Trips  []string `json:"trips"`
@@ -117,10 +122,10 @@ type ResetRequest struct {
 	Expect string   `json:"expect"`
 
 	Who    string `json:"-"`
-	Person string `json:"-"` // who that is where two are needed; "" is nobody
+	Person string `json:"-"` // identity for four-eyes approval; empty cannot approve
 }
 
-// Problem is an answer that is no success: the HTTP status, the stable word, and the exit code of the command that asked.
+// Problem is an API error, with its HTTP status, a stable error code and the CLI's exit status.
 type Problem struct {
 	Status  int    `json:"-"`
 	Code    string `json:"code"`
@@ -130,7 +135,7 @@ type Problem struct {
 
 func (p *Problem) Error() string { return p.Code + ": " + p.Message }
 
-// The problems that the door itself finds.
+// usage returns a 400 error.
 func usage(format string, args ...any) *Problem {
 	return &Problem{http.StatusBadRequest, "usage", fmt.Sprintf(format, args...), 2}
 }
@@ -139,15 +144,16 @@ func forbidden(status int, format string, args ...any) *Problem {
 	return &Problem{status, "forbidden", fmt.Sprintf(format, args...), 5}
 }
 
-// Precondition is the answer to what cannot be done in the node's present state.
+// Precondition returns a 409 error for a request that the node's current state does not allow.
 func Precondition(code, format string, args ...any) *Problem {
 	return &Problem{http.StatusConflict, code, fmt.Sprintf(format, args...), 6}
 }
 
-// Role is what an identity may do.
+// Role is a set of permissions.
 type Role string
 
-// The roles. Each of the last three includes Viewer, and trip; none includes another's powers.
+// Every role can read, and all but Viewer can trip the kill switch. Otherwise no role includes
+// another.
 const (
 	Viewer Role = "viewer"
 	Trader Role = "trader"
@@ -155,21 +161,21 @@ const (
 	Admin  Role = "admin"
 )
 
-// UID gives roles to a user of this machine, as the unix socket names its peer.
+// UID grants roles to a local user who connects through the Unix socket.
 type UID struct {
 	UID    uint32
 	Roles  []Role
-	Person string // who that is where two persons are needed; "" is nobody
+	Person string // identity for four-eyes approval; empty cannot approve
 }
 
-// Token gives roles to whoever shows a token with this SHA-256.
+// Token grants roles to the bearer of the token with this SHA-256 digest.
 type Token struct {
 	Name   string
 	SHA256 [sha256.Size]byte
 	Roles  []Role
 }
 
-// ParseDigest reads 64 hexadecimal digits.
+// ParseDigest parses a SHA-256 digest of 64 hexadecimal digits.
 func ParseDigest(s string) ([sha256.Size]byte, error) {
 	var d [sha256.Size]byte
 	raw, err := hex.DecodeString(s)
@@ -180,21 +186,21 @@ func ParseDigest(s string) ([sha256.Size]byte, error) {
 	return d, nil
 }
 
-// Config says who may ask. Now is the system's clock.
+// Config configures a Server.
 type Config struct {
 	UIDs      []UID
 	Tokens    []Token
-	Anonymous bool // without a token, on loopback, one is a viewer
-	Profiles  bool // whoever is Admin may look into the process
+	Anonymous bool // grants Viewer to loopback clients without a token
+	Profiles  bool // serves /debug/pprof to the Admin role
 	Now       func() time.Time
 	Log       *slog.Logger
-	Stranger  func() // told of each TLS handshake that came to nothing, whichever side refused; may be nil
+	Stranger  func() // called for each failed TLS handshake; may be nil
 }
 
-// identity is who asks, as far as that was proven.
+// identity is an authenticated caller.
 type identity struct {
 	name   string
-	person string // who that is where two are needed
+	person string // name used for four-eyes approval
 	roles  []Role
 }
 
@@ -205,12 +211,14 @@ func (i identity) may(role Role) bool {
 	return role == Viewer && len(i.roles) > 0
 }
 
-// mayTrip holds for anyone trusted with more than looking: few may open, anyone may close.
+// mayTrip is true for every role above Viewer: stopping trading needs less privilege than resuming
+// it.
 func (i identity) mayTrip() bool {
 	return i.may(Trader) || i.may(Risk) || i.may(Admin)
 }
 
-// byToken finds the token's owner. Every digest is compared, in constant time, so that time tells nothing.
+// byToken finds the token's owner. It compares every digest in constant time to prevent timing
+// attacks.
 func (c Config) byToken(token string) (identity, bool) {
 	sum := sha256.Sum256([]byte(token))
 	found := identity{}

@@ -10,46 +10,46 @@ import (
 	"syscall"
 )
 
-// maxToken is more than any token needs, in bytes.
+// maxToken is the maximum token length in bytes.
 const maxToken = 1024
 
-// Dial makes a client for unix:PATH, http://HOST:PORT or https://HOST:PORT. It opens nothing yet.
+// Dial returns a client for unix:PATH, http://HOST:PORT or https://HOST:PORT, without connecting.
 func Dial(addr, token string) (*Client, error) { return DialTLS(addr, token, Files{}) }
 
-// DialTLS is Dial for a node whose certificate comes from the authorities in files.CA, else from those that this machine trusts. The
-// certificate of files is shown to a node that wants one: ErrPapers where the files are not what they should be. A token goes to
-// another machine over TLS alone.
+// DialTLS is like Dial, but verifies the node against files.CA (default: the system roots) and
+// presents the client certificate in files if asked. It fails if the files are invalid, or if the
+// token would be sent to another host without TLS.
 func DialTLS(addr, token string, files Files) (*Client, error) {
 	if len(token) > maxToken || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return nil, fmt.Errorf("the token has %d bytes, want one word of at most %d", len(token), maxToken)
+		return nil, fmt.Errorf("invalid token of %d bytes, want at most %d printable ASCII characters without spaces", len(token), maxToken)
 	}
-	scheme, at := placeOf(addr)
+	scheme, at := splitAddress(addr)
 	switch {
 	case scheme == "":
 		return nil, fmt.Errorf("address is %q, want unix:PATH, http://HOST:PORT or https://HOST:PORT", addr)
 	case scheme != "https" && files != Files{}:
-		return nil, fmt.Errorf("address is %q, want https://HOST:PORT where certificates are given", addr)
-	case scheme == "http" && token != "" && !ourOwn(at):
-		return nil, fmt.Errorf("address is %q, want https://HOST:PORT: whoever is on the way could read the token", addr)
+		return nil, fmt.Errorf("address is %q, want https://HOST:PORT when certificates are given", addr)
+	case scheme == "http" && token != "" && !isLoopbackHost(at):
+		return nil, fmt.Errorf("address is %q, want https://HOST:PORT: the token would be sent unencrypted", addr)
 	}
 	c := &Client{base: strings.TrimSuffix(addr, "/"), token: token}
 	if scheme == "unix" {
 		c.base = "http://node"
 	}
-	way := wayTo(scheme, at, token != "")
+	way := newTransport(scheme, at, token != "")
 	if scheme == "https" {
 		var err error
-		if c.trust, err = trustOf(files); err != nil {
+		if c.trust, err = loadClientTLS(files); err != nil {
 			return nil, err
 		}
 		way.TLSClientConfig = c.trust.config()
 	}
-	c.http = &http.Client{Transport: way, CheckRedirect: stay}
+	c.http = &http.Client{Transport: way, CheckRedirect: noRedirect}
 	return c, nil
 }
 
-// placeOf takes an address apart: how to speak there, and the host or path. Both are empty where it is none.
-func placeOf(addr string) (scheme, at string) {
+// splitAddress returns the scheme and the host or path of addr, or empty strings if it is invalid.
+func splitAddress(addr string) (scheme, at string) {
 	if path, ok := strings.CutPrefix(addr, "unix:"); ok && path != "" {
 		return "unix", path
 	}
@@ -59,13 +59,14 @@ func placeOf(addr string) (scheme, at string) {
 	return "", ""
 }
 
-// wayTo is how calls get to a node. A secret that nothing hides stays on this machine, whatever a name like localhost may stand for.
-func wayTo(scheme, at string, secret bool) *http.Transport {
+// newTransport returns a transport for the address. With a token over plain HTTP it connects only
+// to loopback addresses, whatever the host name resolves to.
+func newTransport(scheme, at string, secret bool) *http.Transport {
 	var d net.Dialer
 	if scheme == "http" && secret {
 		d.Control = func(_, addr string, _ syscall.RawConn) error {
-			if !ourOwn(addr) {
-				return fmt.Errorf("%s is %s, want a loopback address: whoever is on the way could read the token", at, addr)
+			if !isLoopbackHost(addr) {
+				return fmt.Errorf("%s resolves to %s, want a loopback address: the token would be sent unencrypted", at, addr)
 			}
 			return nil
 		}
@@ -77,5 +78,5 @@ func wayTo(scheme, at string, secret bool) *http.Transport {
 	return way
 }
 
-// stay follows no redirection: a node gives none, and what comes with a call is for the node alone.
-func stay(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+// noRedirect disables redirects. A node never sends one, and following it could leak the token.
+func noRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }

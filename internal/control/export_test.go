@@ -11,17 +11,17 @@ func ListenFew(n int) (net.Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &crowd{l.(*net.TCPListener), make(chan struct{}, n)}, nil
+	return &limitListener{l.(*net.TCPListener), make(chan struct{}, n)}, nil
 }
 
 // Repeats is the memory of mutations, for tests of its bounds.
-type Repeats struct{ r *repeats }
+type Repeats struct{ r *idempotencyCache }
 
 // KeptBytes is what the memory may weigh.
-const KeptBytes = keptBytes
+const KeptBytes = maxCacheBytes
 
 // NewRepeats makes an empty memory.
-func NewRepeats() Repeats { return Repeats{newRepeats()} }
+func NewRepeats() Repeats { return Repeats{newIdempotencyCache()} }
 
 // Begin claims a key.
 func (r Repeats) Begin(now time.Time, key string) (answer []byte, fresh bool, problem *Problem) {
@@ -37,7 +37,7 @@ func (r Repeats) Forget(key string) { r.r.forget(key) }
 
 // Weighs is what the memory counts, and what is in it.
 func (r Repeats) Weighs() (counted, held int) {
-	for key, k := range r.r.kept {
+	for key, k := range r.r.entries {
 		held += len(key) + len(k.answer)
 	}
 	return r.r.bytes, held

@@ -46,7 +46,7 @@ func (s *Server) gatez(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	// Health checks need no token, but only a viewer may read who tripped the gate and why.
-	if id, problem := s.who(r); problem != nil || !id.may(Viewer) || sameOrigin(r) != nil {
+	if id, problem := s.authenticate(r); problem != nil || !id.may(Viewer) || sameOrigin(r) != nil {
 		if b, ok := body.(interface{ Redacted() any }); ok {
 			body = b.Redacted()
 		}

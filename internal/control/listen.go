@@ -7,17 +7,18 @@ import (
 	"os"
 )
 
-// maxSocketPath is what a unix socket's address can hold on Linux, less its end.
+// maxSocketPath is the longest Unix socket path on Linux, excluding the terminating NUL.
 const maxSocketPath = 107
 
-// ListenUnix binds the control socket with the given mode. A stale socket is removed first: the caller holds the lock of
-// the data directory, so nobody else can be serving there. Anything else at the path is somebody's, and stays.
+// ListenUnix binds the control socket with the given mode. It removes an existing socket, which
+// must be stale because the caller holds the data directory lock. Any other file at path is an
+// error.
 func ListenUnix(path string, mode os.FileMode) (net.Listener, error) {
 	if err := CheckSocketPath(path); err != nil {
 		return nil, err
 	}
 	if info, err := os.Lstat(path); err == nil && info.Mode().Type() != os.ModeSocket {
-		return nil, fmt.Errorf("binding the control socket: %s is there and no socket (%s)", path, info.Mode())
+		return nil, fmt.Errorf("binding the control socket: %s exists and is not a socket (%s)", path, info.Mode())
 	}
 	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("removing the stale socket: %w", err)
@@ -40,16 +41,16 @@ func CheckSocketPath(path string) error {
 	return nil
 }
 
-// ListenTCP binds the admin listener. A port in use is an error that names it.
+// ListenTCP binds the admin listener and limits its number of connections.
 func ListenTCP(addr string) (net.Listener, error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return nil, fmt.Errorf("binding the admin listener %s: %w", addr, err)
 	}
-	return &crowd{l.(*net.TCPListener), make(chan struct{}, mostGuests)}, nil
+	return &limitListener{l.(*net.TCPListener), make(chan struct{}, maxConnections)}, nil
 }
 
-// peerOf reads from the connection itself who is at the other end.
+// peerOf returns what the operating system knows about the remote end of c.
 func peerOf(c net.Conn) peer {
 	if t, ok := c.RemoteAddr().(*net.TCPAddr); ok {
 		return peer{loopback: t.IP.IsLoopback()}

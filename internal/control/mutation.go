@@ -13,29 +13,35 @@ import (
 	"time"
 )
 
-// mutation is a change under way: who asks for it, with what, and the place that it takes.
+// mutation is an authenticated POST request in progress.
 type mutation struct {
-	id    identity
-	body  []byte
-	place *place
-	what  string // that the path names
+	id     identity
+	body   []byte
+	slot   *slot
+	pathID string // the {id} segment of the URL path
 }
 
-// change is one kind of mutation. It answers, or errs and has then changed nothing, a Problem that says otherwise excepted.
+// change applies a mutation. An error means that nothing changed, unless it is a Problem that says
+// otherwise.
 type change func(ctx context.Context, m mutation) (status int, answer any, err error)
 
-// mutate checks identity, origin, key and body before anything is changed, and answers a repeated key as the first time.
-// Whoever asks may go away: the change goes on, as long as the server does, so that the repeat finds its answer.
-func (s *Server) mutate(may func(identity) bool, do change) placed { return s.demand(may, do, s.once) }
+// mutate returns a handler that checks the caller, origin, idempotency key and body, and then calls
+// do. A repeated key gets the first response. The change continues if the client disconnects, so
+// that a retry finds its result.
+func (s *Server) mutate(may func(identity) bool, do change) slotHandler {
+	return s.handlePost(may, do, s.executeOnce)
+}
 
-// inquire is mutate for what changes nothing: a repeat is asked anew, and no answer is kept.
-func (s *Server) inquire(may func(identity) bool, do change) placed { return s.demand(may, do, s.anew) }
+// auditedRead is like mutate, but for read-only requests. It does not cache responses.
+func (s *Server) auditedRead(may func(identity) bool, do change) slotHandler {
+	return s.handlePost(may, do, s.execute)
+}
 
-// carried is a way to carry a change out under its key: once and for all, or each time.
-type carried func(ctx context.Context, key string, m mutation, do change) (int, []byte, *Problem)
+// executor runs a change, with or without the idempotency cache.
+type executor func(ctx context.Context, key string, m mutation, do change) (int, []byte, *Problem)
 
-func (s *Server) demand(may func(identity) bool, do change, by carried) placed {
-	return func(w http.ResponseWriter, r *http.Request, p *place) {
+func (s *Server) handlePost(may func(identity) bool, do change, by executor) slotHandler {
+	return func(w http.ResponseWriter, r *http.Request, p *slot) {
 		id, problem := s.mutator(r, may)
 		if problem != nil {
 			s.refuse(w, r, id, nil, problem)
@@ -51,7 +57,7 @@ func (s *Server) demand(may func(identity) bool, do change, by carried) placed {
 			s.refuse(w, r, id, body, usage("the header Idempotency-Key is missing or longer than %d bytes", maxKey))
 			return
 		}
-		ctx, cancel := lasting(r)
+		ctx, cancel := mutationContext(r)
 		defer cancel()
 		full := strings.Join([]string{id.name, r.Method, r.URL.Path, key}, "\x00")
 		status, answer, problem := by(ctx, full, mutation{id, body, p, r.PathValue("id")}, do)
@@ -65,9 +71,9 @@ func (s *Server) demand(may func(identity) bool, do change, by carried) placed {
 }
 
 func (s *Server) mutator(r *http.Request, may func(identity) bool) (identity, *Problem) {
-	id, problem := s.who(r)
+	id, problem := s.authenticate(r)
 	if problem == nil && !may(id) {
-		problem = forbidden(http.StatusForbidden, "%s has none of the roles for this", id.name)
+		problem = forbidden(http.StatusForbidden, "%s does not have a role that allows this request", id.name)
 	}
 	if problem == nil {
 		problem = sameOrigin(r)
@@ -75,27 +81,27 @@ func (s *Server) mutator(r *http.Request, may func(identity) bool) (identity, *P
 	return id, problem
 }
 
-func (s *Server) once(ctx context.Context, key string, m mutation, do change) (int, []byte, *Problem) {
-	status, answer, fresh, problem := s.repeats.begin(s.cfg.Now(), key, m.body)
+func (s *Server) executeOnce(ctx context.Context, key string, m mutation, do change) (int, []byte, *Problem) {
+	status, answer, fresh, problem := s.responses.begin(s.cfg.Now(), key, m.body)
 	if problem != nil || !fresh {
 		return status, answer, problem
 	}
 	kept := false
 	defer func() {
-		if !kept { // a panic among it
-			s.repeats.forget(key)
+		if !kept { // also covers a panic
+			s.responses.forget(key)
 		}
 	}()
-	status, answer, problem = s.anew(ctx, key, m, do)
+	status, answer, problem = s.execute(ctx, key, m, do)
 	if problem != nil {
 		return 0, nil, problem
 	}
-	s.repeats.finish(key, status, answer)
+	s.responses.finish(key, status, answer)
 	kept = true
 	return status, answer, nil
 }
 
-func (s *Server) anew(ctx context.Context, _ string, m mutation, do change) (int, []byte, *Problem) {
+func (s *Server) execute(ctx context.Context, _ string, m mutation, do change) (int, []byte, *Problem) {
 	status, v, err := do(ctx, m)
 	if err != nil {
 		if p, ok := errors.AsType[*Problem](err); ok {
@@ -115,32 +121,32 @@ func (s *Server) refuse(w http.ResponseWriter, r *http.Request, id identity, bod
 	s.fail(w, p)
 }
 
-// audit leaves one line for each mutation asked for, those refused among them.
+// audit logs a mutation request, whether or not it succeeded.
 func (s *Server) audit(r *http.Request, id identity, body []byte, status int, code string) {
 	var free struct {
 		By string `json:"by"`
 	}
-	_ = json.Unmarshal(body, &free) // what is no request has no by
+	_ = json.Unmarshal(body, &free) // an invalid body leaves By empty
 	sum := sha256.Sum256(body)
 	s.cfg.Log.Warn("control", "event", "audit", "who", id.name, "roles", id.roles, "by", free.By[:min(len(free.By), maxKey)],
 		"remote", r.RemoteAddr, "path", r.URL.Path, "body_sha256", hex.EncodeToString(sum[:]), "status", status, "code", code)
 }
 
-func strict(body []byte, into any) error {
+func decodeStrict(body []byte, into any) error {
 	d := json.NewDecoder(strings.NewReader(string(body)))
 	d.DisallowUnknownFields()
 	if err := d.Decode(into); err != nil {
-		return usage("the body is no request: %v", err)
+		return usage("invalid request body: %v", err)
 	}
 	if d.More() {
-		return usage("the body holds more than one request")
+		return usage("the request body contains more than one JSON value")
 	}
 	return nil
 }
 
 func (s *Server) trip(ctx context.Context, m mutation) (int, any, error) {
 	var r TripRequest
-	if err := strict(m.body, &r); err != nil {
+	if err := decodeStrict(m.body, &r); err != nil {
 		return 0, nil, err
 	}
 	r.Who = m.id.name
@@ -151,7 +157,7 @@ func (s *Server) trip(ctx context.Context, m mutation) (int, any, error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	ctx, cancel := s.patience(ctx, m.place, r.WaitMS)
+	ctx, cancel := s.confirmContext(ctx, m.slot, r.WaitMS)
 	defer cancel()
 	answer, confirmed := confirm(ctx)
 	if confirmed {
@@ -160,9 +166,10 @@ func (s *Server) trip(ctx context.Context, m mutation) (int, any, error) {
 	return http.StatusMultiStatus, answer, nil
 }
 
-// patience is how long a trip's answer may wait for its confirmation. The latch is set: a trip that waits gives its place
-// to the next one, and where too many wait already it is answered at once.
-func (s *Server) patience(ctx context.Context, p *place, ms int64) (context.Context, context.CancelFunc) {
+// confirmContext bounds the wait for a trip's confirmation. The trip is already in effect, so the
+// request frees its slot for the next trip. If too many are waiting, the context expires
+// immediately.
+func (s *Server) confirmContext(ctx context.Context, p *slot, ms int64) (context.Context, context.CancelFunc) {
 	if !p.move(s.waiting) {
 		ms = 0
 	}
@@ -171,12 +178,12 @@ func (s *Server) patience(ctx context.Context, p *place, ms int64) (context.Cont
 
 func (s *Server) reset(ctx context.Context, m mutation) (int, any, error) {
 	var r ResetRequest
-	if err := strict(m.body, &r); err != nil {
+	if err := decodeStrict(m.body, &r); err != nil {
 		return 0, nil, err
 	}
 	r.Who, r.Person = m.id.name, m.id.person
 	if strings.TrimSpace(r.Reason) == "" {
-		return 0, nil, Precondition("NO_REASON", "a reset needs a reason: it is the evidence")
+		return 0, nil, Precondition("NO_REASON", "a reset needs a reason for the audit log")
 	}
 	ctx, cancel := context.WithTimeout(ctx, resetWait)
 	defer cancel()
@@ -184,7 +191,7 @@ func (s *Server) reset(ctx context.Context, m mutation) (int, any, error) {
 	return doneOr202(answer), answer, err
 }
 
-// doneOr202 is 202 for an answer that says that nothing was done yet: another person has to ask for the same.
+// doneOr202 returns 202 if the change awaits a second operator's approval, and 200 otherwise.
 func doneOr202(answer any) int {
 	if a, ok := answer.(interface{ Waits() bool }); ok && a.Waits() {
 		return http.StatusAccepted
@@ -192,15 +199,15 @@ func doneOr202(answer any) int {
 	return http.StatusOK
 }
 
-// resolve takes an operator's word about an order.
+// resolve handles a ResolveRequest.
 func (s *Server) resolve(ctx context.Context, m mutation) (int, any, error) {
 	var r ResolveRequest
-	if err := strict(m.body, &r); err != nil {
+	if err := decodeStrict(m.body, &r); err != nil {
 		return 0, nil, err
 	}
-	r.ID, r.Who = m.what, m.id.name
+	r.ID, r.Who = m.pathID, m.id.name
 	if strings.TrimSpace(r.Reason) == "" {
-		return 0, nil, Precondition("NO_REASON", "a word about an order needs a reason: it is the evidence")
+		return 0, nil, Precondition("NO_REASON", "resolving an order needs a reason for the audit log")
 	}
 	ctx, cancel := context.WithTimeout(ctx, resetWait)
 	defer cancel()
@@ -208,19 +215,19 @@ func (s *Server) resolve(ctx context.Context, m mutation) (int, any, error) {
 	return http.StatusOK, answer, err
 }
 
-// accept takes an operator's signature for a difference.
+// accept handles a DifferenceRequest.
 func (s *Server) accept(ctx context.Context, m mutation) (int, any, error) {
 	var r DifferenceRequest
-	if err := strict(m.body, &r); err != nil {
+	if err := decodeStrict(m.body, &r); err != nil {
 		return 0, nil, err
 	}
-	number, err := strconv.ParseUint(m.what, 10, 64)
+	number, err := strconv.ParseUint(m.pathID, 10, 64)
 	if err != nil || number == 0 {
-		return 0, nil, usage("the difference is %q, want its number", m.what)
+		return 0, nil, usage("difference number is %q, want a positive integer", m.pathID)
 	}
 	r.Number, r.Who = number, m.id.name
 	if strings.TrimSpace(r.Reason) == "" {
-		return 0, nil, Precondition("NO_REASON", "a signature for a difference needs a reason: it is the evidence")
+		return 0, nil, Precondition("NO_REASON", "accepting a reconciliation difference needs a reason for the audit log")
 	}
 	ctx, cancel := context.WithTimeout(ctx, resetWait)
 	defer cancel()
@@ -228,27 +235,27 @@ func (s *Server) accept(ctx context.Context, m mutation) (int, any, error) {
 	return http.StatusOK, answer, err
 }
 
-// poison asks for an end of what was set aside.
+// poison returns the handler that releases or discards a quarantined message.
 func (s *Server) poison(do func(PoisonRequest) (any, error)) change {
 	return func(_ context.Context, m mutation) (int, any, error) {
 		var r PoisonRequest
-		if err := strict(m.body, &r); err != nil {
+		if err := decodeStrict(m.body, &r); err != nil {
 			return 0, nil, err
 		}
-		r.ID, r.Who = m.what, m.id.name
+		r.ID, r.Who = m.pathID, m.id.name
 		if strings.TrimSpace(r.Reason) == "" {
-			return 0, nil, Precondition("NO_REASON", "the end of a quarantine needs a reason: it is the evidence")
+			return 0, nil, Precondition("NO_REASON", "releasing or discarding a quarantined message needs a reason for the audit log")
 		}
 		answer, err := do(r)
 		return http.StatusOK, answer, err
 	}
 }
 
-// dump changes nothing. It is asked for as a change is because what actors were told last is more than a viewer may see, so
-// it is audited; and its answer is long, so none is remembered.
+// dump returns an actor's recent messages. It is a POST so that access to this sensitive data is
+// audited. The response is too large to cache.
 func (s *Server) dump(_ context.Context, m mutation) (int, any, error) {
 	var r DumpRequest
-	if err := strict(m.body, &r); err != nil {
+	if err := decodeStrict(m.body, &r); err != nil {
 		return 0, nil, err
 	}
 	answer, err := s.node.Dump(r.Path)

@@ -8,37 +8,38 @@ import (
 	"strconv"
 )
 
-// The bounds of how many orders one answer lists.
+// The default and maximum number of orders in one response.
 const (
 	OrdersLimit    = 500
 	MaxOrdersLimit = 10_000
 )
 
-// OrdersQuery says which orders are to be listed. The zero OrdersQuery is all of them, newest first, up to OrdersLimit.
+// OrdersQuery filters the order list, which is sorted newest first. The zero value matches all
+// orders, up to OrdersLimit.
 type OrdersQuery struct {
-	Account, Symbol, Strategy, Status string // empty: any
+	Account, Symbol, Strategy, Status string // empty matches all
 
-	Unknown bool   // only those of unknown state
-	Open    bool   // only those that are not closed
-	Since   string // only those that came to be at this time or later
-	After   string // those behind this one in the list, by any of its ids
-	Limit   int    // 0: OrdersLimit
+	Unknown bool   // only orders whose state is unknown
+	Open    bool   // only open orders
+	Since   string // only orders created at or after this time
+	After   string // continue after the order with this ID
+	Limit   int    // 0 means OrdersLimit
 }
 
-// PositionsQuery says which positions are to be listed. The zero PositionsQuery is all of them.
+// PositionsQuery filters the position list. The zero value matches all positions.
 type PositionsQuery struct {
-	Account, Symbol, Strategy string // empty: any
+	Account, Symbol, Strategy string // empty matches all
 }
 
-// reading answers a question that changes nothing. An answer that lacks something is 207.
-func (s *Server) reading(ask func(r *http.Request) (body any, whole bool, err error)) http.HandlerFunc {
-	return s.within(s.all, still(s.viewer(func(w http.ResponseWriter, r *http.Request, _ identity) {
+// query returns a handler for a read-only request. An incomplete result has status 207.
+func (s *Server) query(ask func(r *http.Request) (body any, whole bool, err error)) http.HandlerFunc {
+	return s.limit(s.all, ignoreSlot(s.viewer(func(w http.ResponseWriter, r *http.Request, _ identity) {
 		body, whole, err := ask(r)
 		switch p, known := errors.AsType[*Problem](err); {
 		case known:
 			s.fail(w, p)
 		case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-			s.fail(w, &Problem{http.StatusGatewayTimeout, "unreachable", "the journal was not read in time: " + err.Error(), 4})
+			s.fail(w, &Problem{http.StatusGatewayTimeout, "unreachable", "timed out reading the journal: " + err.Error(), 4})
 		case err != nil:
 			s.fail(w, &Problem{http.StatusInternalServerError, "failure", err.Error(), 1})
 		case whole:
@@ -62,7 +63,7 @@ func (s *Server) order(r *http.Request) (any, bool, error) {
 	account := words.Get("account")
 	for word := range words {
 		if word != "account" {
-			return nil, false, usage("no such word in a query of one order: %q, want account", word)
+			return nil, false, usage("unknown query parameter %q, want account", word)
 		}
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
@@ -82,7 +83,7 @@ func (s *Server) positions(r *http.Request) (any, bool, error) {
 		case "strategy":
 			q.Strategy = value
 		default:
-			return nil, false, usage("no such word in a query of positions: %q, want account, symbol or strategy", word)
+			return nil, false, usage("unknown query parameter %q, want account, symbol or strategy", word)
 		}
 	}
 	return s.node.Positions(q)
@@ -107,7 +108,7 @@ func ordersQuery(words url.Values) (q OrdersQuery, err error) {
 				return q, usage("limit is %q, want 1 to %d orders", value, MaxOrdersLimit)
 			}
 		default:
-			return q, usage("no such word in a query of orders: %q, want account, symbol, strategy, status, unknown, open, since, limit or after", word)
+			return q, usage("unknown query parameter %q, want account, symbol, strategy, status, unknown, open, since, limit or after", word)
 		}
 	}
 	return q, nil

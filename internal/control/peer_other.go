@@ -4,5 +4,5 @@ package control
 
 import "syscall"
 
-// credentials knows nobody where the kernel is not asked yet: such a peer has to show a token.
+// credentials is not implemented on this platform, so socket clients need a token.
 func credentials(syscall.RawConn) peer { return peer{} }

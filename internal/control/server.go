@@ -13,41 +13,41 @@ import (
 	"time"
 )
 
-// LongestWait is how long the answer to a trip waits for its confirmation at most.
+// LongestWait is the maximum time that a trip request waits for the venues' confirmation.
 const LongestWait = time.Minute
 
-// The bounds of the door.
+// Server limits.
 const (
-	maxBody         = 64 << 10
-	maxKey          = 128
-	readTimeout     = 10 * time.Second
-	resetWait       = 8 * time.Second // less than a command's own patience, so that it hears what became of it
-	writeTimeout    = LongestWait + 2*readTimeout
-	idleTimeout     = 2 * time.Minute
-	placesForAll    = 256
-	placesForTrip   = 16
-	placesForHealth = 16
-	placesToWait    = 64
+	maxBody      = 64 << 10
+	maxKey       = 128
+	readTimeout  = 10 * time.Second
+	resetWait    = 8 * time.Second // shorter than the CLI's timeout, so that it gets a response
+	writeTimeout = LongestWait + 2*readTimeout
+	idleTimeout  = 2 * time.Minute
+	requestSlots = 256
+	tripSlots    = 16
+	healthSlots  = 16
+	confirmSlots = 64
 )
 
-// Server answers on whatever listeners it is given. It starts nothing: Serve is the work of one listener.
+// Server serves the admin API. Call Serve once for each listener.
 type Server struct {
-	cfg     Config
-	node    Node
-	handler http.Handler
-	repeats *repeats
-	all     chan struct{} // places of every other request
-	health  chan struct{} // places of /livez and /gatez alone
-	urgent  chan struct{} // places of trips until their latch is set
-	waiting chan struct{} // places of trips that wait for their confirmation
+	cfg       Config
+	node      Node
+	handler   http.Handler
+	responses *idempotencyCache
+	all       chan struct{} // slots for ordinary requests
+	health    chan struct{} // slots for /livez and /gatez
+	urgent    chan struct{} // slots for trips, until they take effect
+	waiting   chan struct{} // slots for trips that await confirmation
 }
 
-// New makes a Server. Cfg.Now and node must be set.
+// New returns a Server for node. cfg.Now must be set.
 func New(cfg Config, node Node) *Server {
 	s := &Server{
-		cfg: cfg, node: node, repeats: newRepeats(),
-		all: make(chan struct{}, placesForAll), health: make(chan struct{}, placesForHealth),
-		urgent: make(chan struct{}, placesForTrip), waiting: make(chan struct{}, placesToWait),
+		cfg: cfg, node: node, responses: newIdempotencyCache(),
+		all: make(chan struct{}, requestSlots), health: make(chan struct{}, healthSlots),
+		urgent: make(chan struct{}, tripSlots), waiting: make(chan struct{}, confirmSlots),
 	}
 	if s.cfg.Log == nil {
 		s.cfg.Log = slog.New(slog.DiscardHandler)
@@ -56,41 +56,43 @@ func New(cfg Config, node Node) *Server {
 	return s
 }
 
-// Serving makes a Server of another handler, for a door that is no node's: Serve answers with it, by the same bounds.
+// NewWithHandler returns a Server for an arbitrary handler, with the admin API's timeouts and shutdown
+// behaviour.
 func Serving(h http.Handler, log *slog.Logger) *Server {
 	return &Server{cfg: Config{Log: log}, handler: h}
 }
 
-// Handler is the whole API, for tests that need no socket.
+// Handler returns the server's HTTP handler.
 func (s *Server) Handler() http.Handler { return s.handler }
 
 type peerKey struct{}
 
-// peer is what the connection proves by itself.
+// peer is what the connection itself reveals about the client.
 type peer struct {
 	uid      uint32
 	hasUID   bool
 	loopback bool
 }
 
-type lastingKey struct{}
+type serverContextKey struct{}
 
-// Serve answers on l until ctx ends; then it gives running requests until grace is over, and closes l. It returns nil
-// after an end by ctx, and the listener's error otherwise; no request is under way any more.
+// Serve serves on l until ctx is done, then closes l and gives running requests the grace period to
+// finish. It returns nil if ctx stopped it, and otherwise the listener's error. No handler is
+// running once it returns.
 func (s *Server) Serve(ctx context.Context, l net.Listener, grace time.Duration) error {
 	lasting, end := context.WithCancel(context.WithoutCancel(ctx))
-	var door sync.RWMutex
-	defer door.Lock() // and never unlocked: whoever comes now finds it shut
+	var running sync.RWMutex
+	defer running.Lock() // waits for running handlers; never unlocked, so late ones abort
 	defer end()
 	srv := &http.Server{
-		Handler:     through(&door, s.handler),
+		Handler:     trackRequests(&running, s.handler),
 		ReadTimeout: readTimeout, ReadHeaderTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout,
 		MaxHeaderBytes: maxBody,
 		ErrorLog:       slog.NewLogLogger(s.cfg.Log.Handler(), slog.LevelDebug),
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
-			return context.WithValue(context.WithValue(ctx, peerKey{}, peerOf(c)), lastingKey{}, lasting)
+			return context.WithValue(context.WithValue(ctx, peerKey{}, peerOf(c)), serverContextKey{}, lasting)
 		},
-		ConnState: s.connection,
+		ConnState: s.onConnState,
 	}
 	down := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
@@ -111,29 +113,30 @@ func (s *Server) Serve(ctx context.Context, l net.Listener, grace time.Duration)
 	return errors.Join(err, srv.Close())
 }
 
-// connection tells of each that ends before both sides know each other.
-func (s *Server) connection(c net.Conn, state http.ConnState) {
+// onConnState reports connections that close before completing the TLS handshake.
+func (s *Server) onConnState(c net.Conn, state http.ConnState) {
 	if t, ok := c.(*tls.Conn); ok && state == http.StateClosed && s.cfg.Stranger != nil && !t.ConnectionState().HandshakeComplete {
 		s.cfg.Stranger()
 	}
 }
 
-// through lets requests in until the door is locked, which waits for those that are in.
-func through(door *sync.RWMutex, next http.Handler) http.Handler {
+// trackRequests holds a read lock during each request, and aborts requests once the write lock is
+// taken.
+func trackRequests(running *sync.RWMutex, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !door.TryRLock() {
+		if !running.TryRLock() {
 			panic(http.ErrAbortHandler)
 		}
-		defer door.RUnlock()
+		defer running.RUnlock()
 		next.ServeHTTP(w, r)
 	})
 }
 
-// lasting is the context of a change: it outlives the one who asked, and ends with the server.
-func lasting(r *http.Request) (context.Context, context.CancelFunc) {
+// mutationContext returns a context that survives a client disconnect but ends with the server.
+func mutationContext(r *http.Request) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(r.Context()))
-	server, ok := r.Context().Value(lastingKey{}).(context.Context)
-	if !ok { // no Serve is around it
+	server, ok := r.Context().Value(serverContextKey{}).(context.Context)
+	if !ok { // not running under Serve
 		server = r.Context()
 	}
 	stop := context.AfterFunc(server, cancel)
@@ -142,33 +145,33 @@ func lasting(r *http.Request) (context.Context, context.CancelFunc) {
 
 func (s *Server) routes() http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /livez", s.within(s.health, still(s.livez)))
-	mux.HandleFunc("GET /readyz", s.within(s.all, still(s.readyz)))
-	mux.HandleFunc("GET /gatez", s.within(s.health, still(s.gatez)))
-	mux.HandleFunc("GET /metrics", s.within(s.all, still(s.viewer(func(w http.ResponseWriter, r *http.Request, _ identity) {
+	mux.HandleFunc("GET /livez", s.limit(s.health, ignoreSlot(s.livez)))
+	mux.HandleFunc("GET /readyz", s.limit(s.all, ignoreSlot(s.readyz)))
+	mux.HandleFunc("GET /gatez", s.limit(s.health, ignoreSlot(s.gatez)))
+	mux.HandleFunc("GET /metrics", s.limit(s.all, ignoreSlot(s.viewer(func(w http.ResponseWriter, r *http.Request, _ identity) {
 		s.node.Metrics().ServeHTTP(w, r)
 	}))))
-	mux.HandleFunc("GET /api/v1/status", s.within(s.all, still(s.viewer(func(w http.ResponseWriter, _ *http.Request, _ identity) {
+	mux.HandleFunc("GET /api/v1/status", s.limit(s.all, ignoreSlot(s.viewer(func(w http.ResponseWriter, _ *http.Request, _ identity) {
 		s.write(w, http.StatusOK, s.node.Status())
 	}))))
-	mux.HandleFunc("GET /api/v1/tree", s.within(s.all, still(s.viewer(s.tree))))
-	mux.HandleFunc("GET /api/v1/orders", s.reading(s.orders))
-	mux.HandleFunc("GET /api/v1/orders/{id}", s.reading(s.order))
-	mux.HandleFunc("GET /api/v1/positions", s.reading(s.positions))
-	mux.HandleFunc("POST /api/v1/positions/adjustments", s.within(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.adjustPosition)))
-	mux.HandleFunc("POST /api/v1/tree/dump", s.within(s.all, s.inquire(func(i identity) bool { return i.may(Trader) }, s.dump)))
-	mux.HandleFunc("POST /api/v1/trips", s.within(s.urgent, s.mutate(identity.mayTrip, s.trip)))
-	mux.HandleFunc("POST /api/v1/resets", s.within(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.reset)))
-	mux.HandleFunc("GET /api/v1/limits", s.reading(s.limits))
-	mux.HandleFunc("POST /api/v1/limits", s.within(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.setLimit)))
-	mux.HandleFunc("POST /api/v1/orders/{id}/resolve", s.within(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.resolve)))
-	mux.HandleFunc("POST /api/v1/differences/{id}", s.within(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.accept)))
-	mux.HandleFunc("GET /api/v1/poison", s.within(s.all, still(s.viewer(func(w http.ResponseWriter, _ *http.Request, _ identity) {
+	mux.HandleFunc("GET /api/v1/tree", s.query(s.tree))
+	mux.HandleFunc("GET /api/v1/orders", s.query(s.orders))
+	mux.HandleFunc("GET /api/v1/orders/{id}", s.query(s.order))
+	mux.HandleFunc("GET /api/v1/positions", s.query(s.positions))
+	mux.HandleFunc("POST /api/v1/positions/adjustments", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.adjustPosition)))
+	mux.HandleFunc("POST /api/v1/tree/dump", s.limit(s.all, s.auditedRead(func(i identity) bool { return i.may(Trader) }, s.dump)))
+	mux.HandleFunc("POST /api/v1/trips", s.limit(s.urgent, s.mutate(identity.mayTrip, s.trip)))
+	mux.HandleFunc("POST /api/v1/resets", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.reset)))
+	mux.HandleFunc("GET /api/v1/limits", s.query(s.limits))
+	mux.HandleFunc("POST /api/v1/limits", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.setLimit)))
+	mux.HandleFunc("POST /api/v1/orders/{id}/resolve", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.resolve)))
+	mux.HandleFunc("POST /api/v1/differences/{id}", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.accept)))
+	mux.HandleFunc("GET /api/v1/poison", s.limit(s.all, ignoreSlot(s.viewer(func(w http.ResponseWriter, _ *http.Request, _ identity) {
 		s.write(w, http.StatusOK, s.node.Poison())
 	}))))
-	mux.HandleFunc("POST /api/v1/poison/{id}/release", s.within(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.poison(s.node.Release))))
-	mux.HandleFunc("POST /api/v1/poison/{id}/discard", s.within(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.poison(s.node.Discard))))
-	s.members(mux)
+	mux.HandleFunc("POST /api/v1/poison/{id}/release", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.poison(s.node.Release))))
+	mux.HandleFunc("POST /api/v1/poison/{id}/discard", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.poison(s.node.Discard))))
+	s.clusterRoutes(mux)
 	s.sessionRoutes(mux)
 	if s.cfg.Profiles {
 		s.profiles(mux)
@@ -179,21 +182,15 @@ func (s *Server) routes() http.Handler {
 	return mux
 }
 
-// tree answers a query of the tree. A word that it does not know is refused: an answer to another question would look green.
-func (s *Server) tree(w http.ResponseWriter, r *http.Request, _ identity) {
+// tree serves the supervision tree. It rejects unknown parameters, because ignoring a mistyped
+// filter would give a misleading result.
+func (s *Server) tree(r *http.Request) (any, bool, error) {
 	q, err := treeQuery(r.URL.Query())
-	var body any
-	if err == nil {
-		body, err = s.node.Tree(q)
+	if err != nil {
+		return nil, false, err
 	}
-	switch p, known := errors.AsType[*Problem](err); {
-	case known:
-		s.fail(w, p)
-	case err != nil:
-		s.fail(w, &Problem{http.StatusInternalServerError, "failure", err.Error(), 1})
-	default:
-		s.write(w, http.StatusOK, body)
-	}
+	body, err := s.node.Tree(q)
+	return body, true, err
 }
 
 func treeQuery(words url.Values) (q TreeQuery, err error) {
@@ -211,7 +208,7 @@ func treeQuery(words url.Values) (q TreeQuery, err error) {
 				return q, usage("unhealthy is %q, want true or false", value)
 			}
 		default:
-			return q, usage("no such word in a query of the tree: %q, want path, depth or unhealthy", word)
+			return q, usage("unknown query parameter %q, want path, depth or unhealthy", word)
 		}
 	}
 	return q, nil

@@ -31,7 +31,7 @@ func (s *Server) sessionRoutes(mux *http.ServeMux) {
 	}
 	reset := func(_ context.Context, m mutation) (int, any, error) {
 		r := SessionResetRequest{Who: m.id.name}
-		if err := strict(m.body, &r); err != nil {
+		if err := decodeStrict(m.body, &r); err != nil {
 			return 0, nil, err
 		}
 		if strings.TrimSpace(r.Reason) == "" {
@@ -40,5 +40,5 @@ func (s *Server) sessionRoutes(mux *http.ServeMux) {
 		answer, err := node.ResetSession(r)
 		return http.StatusOK, answer, err
 	}
-	mux.HandleFunc("POST /api/v1/sessions/reset", s.within(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, reset)))
+	mux.HandleFunc("POST /api/v1/sessions/reset", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, reset)))
 }

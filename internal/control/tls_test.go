@@ -45,7 +45,7 @@ func guardedAt(t *testing.T, l net.Listener, files control.Files, cfg control.Co
 	cfg.Stranger = func() { told <- struct{}{} }
 	ctx, cancel := context.WithCancel(t.Context())
 	served := make(chan error, 1)
-	go func() { served <- control.New(cfg, &node{}).Serve(ctx, certs.Guard(l), time.Second) }()
+	go func() { served <- control.New(cfg, &node{}).Serve(ctx, papers.Guard(l), time.Second) }()
 	t.Cleanup(func() {
 		cancel()
 		if err := <-served; err != nil {
@@ -76,7 +76,7 @@ func TestANodeIsAskedOnlyByWhoeverKnowsItsCertificate(t *testing.T) {
 	}{
 		"its authority is known":    {good, ours.File, ""},
 		"another one is known":      {good, foreign.File, "signed by unknown authority"},
-		"this machine knows it not": {good, "", "the trust of this machine"},
+		"this machine knows it not": {good, "", "the system trust store"},
 		"it has expired":            {ours.Issue(t, past(), nil), ours.File, "expired"},
 		"it is of another machine":  {ours.Issue(t, long(), func(c *x509.Certificate) { c.IPAddresses = []net.IP{net.IPv4(10, 0, 0, 1)} }), ours.File, "valid for 10.0.0.1"},
 		"it is a client's":          {ours.Issue(t, long(), func(c *x509.Certificate) { c.ExtKeyUsage = c.ExtKeyUsage[1:] }), ours.File, "incompatible key usage"},
@@ -116,10 +116,10 @@ func TestAMutualDoorOpensToCertificatesOfItsAuthority(t *testing.T) {
 		files control.Files
 		want  string
 	}{
-		"none":       {control.Files{}, "it wants a certificate, and none was given"},
-		"a foreign":  {foreign.Issue(t, long(), nil), "it was shown the certificate in "},
-		"an expired": {ours.Issue(t, past(), nil), "which holds until "},
-		"a server's": {ours.Issue(t, long(), func(c *x509.Certificate) { c.ExtKeyUsage = c.ExtKeyUsage[:1] }), "it was shown the certificate in "},
+		"none":       {control.Files{}, "the node requires a client certificate, and none was given"},
+		"a foreign":  {foreign.Issue(t, long(), nil), "the client certificate was "},
+		"an expired": {ours.Issue(t, past(), nil), "valid until "},
+		"a server's": {ours.Issue(t, long(), func(c *x509.Certificate) { c.ExtKeyUsage = c.ExtKeyUsage[:1] }), "the client certificate was "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.files.CA = ours.File
@@ -205,7 +205,7 @@ func TestCertificatesAreRenewedWithoutARestart(t *testing.T) {
 	said, w := make(lines, 64), wheel{make(chan struct{}), make(chan struct{})}
 	ctx, cancel := context.WithCancel(t.Context())
 	kept := make(chan error, 1)
-	go func() { kept <- certs.Keep(ctx, w.wait, slog.New(slog.NewTextHandler(said, nil))) }()
+	go func() { kept <- papers.Keep(ctx, w.wait, slog.New(slog.NewTextHandler(said, nil))) }()
 	<-w.back
 	known := func(when, ca string) {
 		t.Helper()
@@ -261,7 +261,7 @@ func TestCertificatesAreRenewedWithoutARestart(t *testing.T) {
 			t.Fatalf("the log says %q, want one line for each change: %q at %d", text, want, i)
 		}
 	}
-	if left := certs.DaysLeft(); left < 364 || left > 366 {
+	if left := papers.DaysLeft(); left < 364 || left > 366 {
 		t.Errorf("%d days are left, want a year", left)
 	}
 }
@@ -309,7 +309,7 @@ func TestAnAuthorityThatIsTakenOutLetsNobodyInAnyMore(t *testing.T) {
 		}
 	}
 	known(next)
-	if changed, err := certs.Renew(); err != nil || !changed {
+	if changed, err := papers.Renew(); err != nil || !changed {
 		t.Fatalf("Renew() = %v, %v, want a change", changed, err)
 	}
 	if comes() == nil {

@@ -16,7 +16,7 @@ func plain(w http.ResponseWriter, status int, text string) {
 func (s *Server) write(w http.ResponseWriter, status int, v any) {
 	b, err := json.Marshal(v)
 	if err != nil {
-		status, b = http.StatusInternalServerError, []byte(`{"schema":"failshut.error/1","code":"failure","message":"the answer could not be encoded","exit":1}`)
+		status, b = http.StatusInternalServerError, []byte(`{"schema":"failshut.error/1","code":"failure","message":"failed to encode the response","exit":1}`)
 	}
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("Content-Type", "application/json")

@@ -8,16 +8,17 @@ import (
 	"github.com/failshut/failshut/internal/certs"
 )
 
-// Files name the papers of one side of a connection.
+// Files names the TLS certificate, key and CA files of a client or server.
 type Files = certs.Files
 
-// ErrPapers says that one of the Files is not what it should be.
+// ErrCertFiles reports invalid TLS certificate files.
 var ErrPapers = certs.ErrPapers
 
-// Papers are those of a listener that speaks TLS.
+// ServerTLS holds the TLS certificates of a listener.
 type Papers struct{ *certs.Papers }
 
-// OpenPapers reads the files of a listener. Where files.CA is set, whoever knocks needs a certificate that comes from there.
+// LoadServerTLS loads a listener's certificates. If files.CA is set, clients must present a
+// certificate signed by it.
 func OpenPapers(files Files, now func() time.Time) (*Papers, error) {
 	p, err := certs.Open(files, now)
 	if err != nil {
@@ -26,16 +27,16 @@ func OpenPapers(files Files, now func() time.Time) (*Papers, error) {
 	return &Papers{p}, nil
 }
 
-// Guard has whoever comes to l speak TLS by the papers of that moment.
+// NewListener wraps l in TLS. Each handshake uses the most recently loaded certificates.
 func (p *Papers) Guard(l net.Listener) net.Listener {
-	c := speaking()
+	c := baseTLSConfig()
 	c.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return p.config(), nil }
 	return tls.NewListener(l, c)
 }
 
-// config is how the listener speaks by what its files held last.
+// config returns a TLS configuration with the current certificates.
 func (p *Papers) config() *tls.Config {
-	shown, c := p.Shown(), speaking()
+	shown, c := p.Shown(), baseTLSConfig()
 	c.Time, c.Certificates = p.Now, []tls.Certificate{shown.Own}
 	if shown.Authorities != nil {
 		c.ClientAuth, c.ClientCAs = tls.RequireAndVerifyClientCert, shown.Authorities
@@ -43,7 +44,7 @@ func (p *Papers) config() *tls.Config {
 	return c
 }
 
-// speaking is how a listener speaks TLS. Nothing is resumed, so that the papers of each connection are looked at.
-func speaking() *tls.Config {
+// baseTLSConfig disables session resumption, so that certificates are verified on every connection.
+func baseTLSConfig() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true, NextProtos: []string{"http/1.1"}}
 }
