@@ -2,31 +2,31 @@ package telemetry
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// Cluster is how a node stands with the others of its cluster.
+// Cluster is a node's view of its Raft cluster.
 type Cluster struct {
-	Led     bool              // somebody leads, or did a moment ago
-	Refused map[string]uint64 // connections of other nodes that were refused or cut off, by reason; nil: there is no port for them
-	Days    *int              // that the certificate of the port still holds; nil: it has none
+	Led     bool              // a leader is known, or was until very recently
+	Refused map[string]uint64 // rejected peer connections by reason; nil without a cluster port
+	Days    *int              // days until the cluster certificate expires; nil without TLS
 }
 
 var (
-	clusterLed     = desc("cluster_led", "1 while a leader is known, 0 when there has been none for three elections.")
-	clusterRefused = desc("cluster_refused_total", "Connections of other nodes that were refused or cut off, by reason.", "reason")
-	clusterDays    = desc("cluster_certificate_days_left", "Whole days that the certificate of the port for other nodes still holds, below 0 when it has ended.")
+	clusterLed     = desc("cluster_led", "1 while a Raft leader is known, 0 after three election timeouts without one.")
+	clusterRefused = desc("cluster_refused_total", "Peer connections that were rejected or dropped, by reason.", "reason")
+	clusterDays    = desc("cluster_certificate_days_left", "Whole days until the cluster TLS certificate expires; negative once expired.")
 )
 
-// members reads the cluster at each scrape.
-type members struct{ *Metrics }
+// clusterCollector reads the cluster state at each scrape.
+type clusterCollector struct{ *Metrics }
 
-// Describe names what Collect gives.
-func (members) Describe(ch chan<- *prometheus.Desc) {
+// Describe implements prometheus.Collector.
+func (clusterCollector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{clusterLed, clusterRefused, clusterDays} {
 		ch <- d
 	}
 }
 
-// Collect reads the source.
-func (m members) Collect(ch chan<- prometheus.Metric) {
+// Collect implements prometheus.Collector.
+func (m clusterCollector) Collect(ch chan<- prometheus.Metric) {
 	s := m.source.Load()
 	if s == nil || s.Cluster == nil {
 		return

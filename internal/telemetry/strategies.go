@@ -9,7 +9,8 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// strategies are what the hooks of strategies feed. Every label is of a closed set, but for the names that the configuration gives.
+// strategies holds the metrics fed by strategy hooks. Apart from configured strategy names, label
+// values come from fixed sets.
 type strategies struct {
 	starts, ready, decisions, effects, refused, held, lapsed, absorbed, repeated *prometheus.CounterVec
 	withdrawn, snapshots, setAside, ended, outOfTurn, remainders                 *prometheus.CounterVec
@@ -17,7 +18,7 @@ type strategies struct {
 	snapshotBytes, goroutines                                                    *prometheus.GaugeVec
 }
 
-// The bounds of times, in seconds.
+// Histogram buckets, in seconds.
 var (
 	quickTimes = prometheus.ExponentialBuckets(1e-6, 4, 10) // 1 µs to 262 ms
 	slowTimes  = prometheus.ExponentialBuckets(1e-3, 4, 8)  // 1 ms to 16 s
@@ -40,30 +41,30 @@ func newStrategies(r prometheus.Registerer) *strategies {
 		return v
 	}
 	return &strategies{
-		starts:        count("starts_total", "Incarnations whose state has come, by why they start.", "why"),
-		ready:         count("ready_total", "Incarnations that became ready, by evidence.", "evidence"),
-		decisions:     count("decisions_total", "Turns in which wishes left."),
-		effects:       count("wishes_total", "Wishes that left."),
-		refused:       count("refused_total", "Wishes that the strategy's own shell refused, by reason.", "reason"),
-		held:          count("held_total", "Goals that began to wait, by reason.", "reason"),
-		lapsed:        count("lapsed_total", "Goals that waited for too long."),
-		remainders:    count("remainders_total", "Targets that ended short by less than the smallest order."),
-		absorbed:      count("absorbed_total", "Goals that were said again with nothing to do."),
-		repeated:      count("repeated_total", "Decisions that had been made before."),
-		withdrawn:     count("policy_orders_total", "Working orders of incarnations that ended, by what became of them.", "fate"),
-		snapshots:     count("snapshots_total", "Snapshots that were taken."),
-		setAside:      count("snapshots_set_aside_total", "Snapshots that were set aside, by why.", "why"),
-		ended:         count("ended_total", "Incarnations that ended, by reason.", "reason"),
+		starts:        count("starts_total", "Strategy starts, by cause.", "why"),
+		ready:         count("ready_total", "Times a strategy became ready, by the condition that made it ready.", "evidence"),
+		decisions:     count("decisions_total", "Handler runs that submitted order requests or targets."),
+		effects:       count("wishes_total", "Order requests and targets submitted."),
+		refused:       count("refused_total", "Order requests rejected by the strategy runtime before the risk checks, by reason.", "reason"),
+		held:          count("held_total", "Targets that had to wait, by reason.", "reason"),
+		lapsed:        count("lapsed_total", "Targets that expired while waiting."),
+		remainders:    count("remainders_total", "Targets that ended with a remainder below the minimum order size."),
+		absorbed:      count("absorbed_total", "Repeated targets that required no new order."),
+		repeated:      count("repeated_total", "Duplicate decisions for which an order already existed."),
+		withdrawn:     count("policy_orders_total", "Working orders that were cancelled or kept when their strategy exited.", "fate"),
+		snapshots:     count("snapshots_total", "Strategy state snapshots taken."),
+		setAside:      count("snapshots_set_aside_total", "Strategy state snapshots rejected as unusable, by cause.", "why"),
+		ended:         count("ended_total", "Strategy exits, by reason.", "reason"),
 		outOfTurn:     count("out_of_turn_total", "Uses of a Context outside its handler."),
-		readyIn:       times("ready_seconds", "From the first asking for its state until an incarnation was ready.", slowTimes),
-		decidedIn:     times("decided_seconds", "From the beginning of a turn until its wishes had left.", quickTimes),
-		snapshotIn:    times("snapshot_seconds", "Time that a strategy takes for its snapshot, in its turn.", quickTimes),
-		snapshotBytes: gauge("snapshot_bytes", "Length of the last snapshot."),
-		goroutines:    gauge("goroutines", "Goroutines that the last incarnation to end has left behind."),
+		readyIn:       times("ready_seconds", "Time from requesting a strategy's initial state until it is ready.", slowTimes),
+		decidedIn:     times("decided_seconds", "Time from the start of a handler until its order requests are submitted.", quickTimes),
+		snapshotIn:    times("snapshot_seconds", "Time taken to snapshot a strategy's state.", quickTimes),
+		snapshotBytes: gauge("snapshot_bytes", "Size of the latest strategy state snapshot."),
+		goroutines:    gauge("goroutines", "Goroutines that a strategy left running at its last exit."),
 	}
 }
 
-// Strategies are hooks that count what strategies do.
+// Strategies returns hooks that update the strategy metrics.
 func (m *Metrics) Strategies() strategy.Events {
 	s := m.strategies
 	return strategy.Events{
@@ -102,7 +103,7 @@ func (m *Metrics) Strategies() strategy.Events {
 	}
 }
 
-// reasonLabel is a reason of the runtime's own, or "other": a strategy may end itself with any word.
+// reasonLabel maps custom exit reasons to "other", to bound label cardinality.
 func reasonLabel(reason string) string {
 	switch r := actors.Reason(reason); r {
 	case actors.ReasonNormal, actors.ReasonShutdown, actors.ReasonError, actors.ReasonCrash, actors.ReasonGoexit, actors.ReasonHung,

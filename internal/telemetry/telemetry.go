@@ -1,7 +1,7 @@
-// Package telemetry turns what the core publishes into Prometheus metrics. It is the only room that knows Prometheus and
-// OpenTelemetry; it reads at scrape time what is published anyway (P6: every mailbox is bounded and counted, and the
-// counts are shown), and it never slows an order. Labels are bounded: a mailbox is labelled by its class, a child by its
-// path in the static tree, where whatever is started into it later shares one name (Places).
+// Package telemetry exports a node's Prometheus metrics, and is the only package that imports
+// Prometheus. It counts events through hooks and reads published snapshots at scrape time, so a
+// scrape never delays an order. To bound cardinality, mailboxes are labelled by class and
+// supervised children by their path in the static tree.
 package telemetry
 
 import (
@@ -19,78 +19,79 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// Source is what is read at each scrape. Every function must answer from what is published, and may be nil.
+// Source supplies the values read at each scrape. Its functions may be nil and must not wait for an
+// actor.
 type Source struct {
 	Boxes    func() []actors.BoxStats
 	Feeds    func(visit func(feed, state string))                // each book or channel with its state
 	Gate     func(visit func(scope, mode string))                // each scope with its effective mode
 	Orders   func(visit func(account, status string, n int))     // open orders by status
-	Aside    func(visit func(account, kind string, n int))       // what is set aside
-	Breakers func(visit func(dependency, account, state string)) // each with its state
-	Users    func() []strategy.Meter                             // what strategies measure themselves
-	Tree     func() *supervision.Snapshot                        // nil before there is one; needs Now
-	Places   func() *Places                                      // of the tree; nil before there is one
-	Now      func() time.Time                                    // of the tree's clock
-	Cluster  func() (Cluster, bool)                              // false where the log is in memory
+	Aside    func(visit func(account, kind string, n int))       // quarantined messages
+	Breakers func(visit func(dependency, account, state string)) // circuit breaker states
+	Users    func() []strategy.Meter                             // metrics defined by strategies
+	Tree     func() *supervision.Snapshot                        // returns nil before the tree starts; requires Now
+	Places   func() *Places                                      // returns nil before the tree starts
+	Now      func() time.Time                                    // the supervision tree's clock
+	Cluster  func() (Cluster, bool)                              // returns false if the node runs without Raft
 
-	Certificate func(visit func(days int)) // of the admin listener, where it has one, with what is left of it
+	Certificate func(visit func(days int)) // days until the admin certificate expires, if any
 }
 
 // Metrics holds the registry of one process.
 type Metrics struct {
-	registry *prometheus.Registry
-	tree     *tree
-	refused  *prometheus.CounterVec
-	ruled    *prometheus.CounterVec
-	fills    prometheus.Counter
-	source   atomic.Pointer[Source]
+	registry     *prometheus.Registry
+	tree         *tree
+	refused      *prometheus.CounterVec
+	gateRefusals *prometheus.CounterVec
+	fills        prometheus.Counter
+	source       atomic.Pointer[Source]
 
-	strategies *strategies
-	strangers  prometheus.Counter
+	strategies       *strategies
+	failedHandshakes prometheus.Counter
 }
 
 var (
-	boxDepth    = desc("mailbox_queued", "Messages that wait, by class and lane.", "class", "lane")
-	boxCapacity = desc("mailbox_capacity", "Bound of a lane, summed over the mailboxes of a class.", "class", "lane")
-	boxAccepted = desc("mailbox_accepted_total", "Messages taken in.", "class", "lane")
+	boxDepth    = desc("mailbox_queued", "Messages waiting in mailboxes.", "class", "lane")
+	boxCapacity = desc("mailbox_capacity", "Capacity of a lane, summed over the mailboxes of a class.", "class", "lane")
+	boxAccepted = desc("mailbox_accepted_total", "Messages accepted; equals handled + dropped + queued.", "class", "lane")
 	boxHandled  = desc("mailbox_handled_total", "Messages handled.", "class", "lane")
 	boxDropped  = desc("mailbox_dropped_total", "Accepted messages that were not handled, by reason.", "class", "lane", "reason")
-	boxRefused  = desc("mailbox_refused_total", "Messages refused, by reason.", "class", "lane", "reason")
-	feedState   = desc("feed_state", "1 for the state a book is in.", "instrument", "state")
-	gateMode    = desc("gate_mode", "1 for the effective mode of a scope.", "scope", "mode")
-	breakers    = desc("breaker_state", "1 for the state of the breaker before a dependency.", "dependency", "account", "state")
-	aside       = desc("set_aside", "Events of orders and market data that no incarnation of a strategy has dealt with, since incarnations ended of it.", "account", "kind")
-	certificate = desc("certificate_days_left", "Whole days that the certificate of the admin listener still holds, below 0 when it has ended.")
-	ordersOpen  = desc("orders", "Orders that are not closed, by status.", "account", "status")
+	boxRefused  = desc("mailbox_refused_total", "Messages that a mailbox rejected, by reason.", "class", "lane", "reason")
+	feedState   = desc("feed_state", "1 for the current state of an order book.", "instrument", "state")
+	gateMode    = desc("gate_mode", "1 for the effective mode of the risk gate in a scope.", "scope", "mode")
+	breakers    = desc("breaker_state", "1 for the current state of a circuit breaker.", "dependency", "account", "state")
+	quarantined = desc("set_aside", "Order events and market data messages quarantined after repeatedly crashing a strategy.", "account", "kind")
+	certificate = desc("certificate_days_left", "Whole days until the admin TLS certificate expires; negative once expired. Absent without TLS.")
+	ordersOpen  = desc("orders", "Open orders, by status.", "account", "status")
 )
 
 func desc(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc("failshut_"+name, help, labels, nil)
 }
 
-// New makes the metrics of one process; Read says later what they read.
+// New returns a registry with all metrics. Call Read to connect it to a node.
 func New() *Metrics {
 	m := &Metrics{
-		registry: prometheus.NewRegistry(),
-		tree:     newTree(),
-		refused:  prometheus.NewCounterVec(prometheus.CounterOpts{Name: "failshut_refused_total", Help: "Orders refused, by reason."}, []string{"reason"}),
-		ruled:    prometheus.NewCounterVec(prometheus.CounterOpts{Name: "failshut_gate_refusals_total", Help: "Times that a gate said no, by code and scope."}, []string{"code", "scope"}),
-		fills:    prometheus.NewCounter(prometheus.CounterOpts{Name: "failshut_fills_total", Help: "Executions, each once."}),
+		registry:     prometheus.NewRegistry(),
+		tree:         newTree(),
+		refused:      prometheus.NewCounterVec(prometheus.CounterOpts{Name: "failshut_refused_total", Help: "Orders refused, by reason."}, []string{"reason"}),
+		gateRefusals: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "failshut_gate_refusals_total", Help: "Rejections by the risk gate. An order that waits for capacity may count more than once."}, []string{"code", "scope"}),
+		fills:        prometheus.NewCounter(prometheus.CounterOpts{Name: "failshut_fills_total", Help: "Executions, excluding duplicates."}),
 
-		strangers: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "failshut_handshakes_refused_total", Help: "TLS handshakes of the admin listener that came to nothing, whichever side refused.",
+		failedHandshakes: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "failshut_handshakes_refused_total", Help: "Failed TLS handshakes on the admin listener.",
 		}),
 	}
 	m.strategies = newStrategies(m.registry)
 	m.registry.MustRegister(m.tree.collectors()...)
-	m.registry.MustRegister(m.refused, m.ruled, m.fills, m.strangers, collector{m}, standing{m}, members{m}, users{m}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	m.registry.MustRegister(m.refused, m.gateRefusals, m.fills, m.failedHandshakes, collector{m}, treeCollector{m}, clusterCollector{m}, userCollector{m}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m
 }
 
-// Read says what is read from now on.
+// Read sets the source for later scrapes.
 func (m *Metrics) Read(s Source) { m.source.Store(&s) }
 
-// Handler answers a scrape.
+// Handler returns the handler for /metrics.
 func (m *Metrics) Handler() http.Handler {
 	return promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{})
 }
@@ -98,26 +99,27 @@ func (m *Metrics) Handler() http.Handler {
 // Refused counts an order that was refused.
 func (m *Metrics) Refused(reason string) { m.refused.WithLabelValues(reason).Inc() }
 
-// Ruled counts a no of a gate.
-func (m *Metrics) Ruled(code, scope string) { m.ruled.WithLabelValues(code, scope).Inc() }
+// GateRefused counts a rejection by the risk gate.
+func (m *Metrics) Ruled(code, scope string) { m.gateRefusals.WithLabelValues(code, scope).Inc() }
 
 // Filled counts an execution.
 func (m *Metrics) Filled() { m.fills.Inc() }
 
-// Stranger counts a TLS handshake that came to nothing.
-func (m *Metrics) Stranger() { m.strangers.Inc() }
+// HandshakeFailed counts a failed TLS handshake.
+func (m *Metrics) Stranger() { m.failedHandshakes.Inc() }
 
-// collector reads the source at each scrape. It is not exported, so that no type of Prometheus shows.
+// collector reads the source at each scrape. It is a separate type to keep Prometheus out of this
+// package's API.
 type collector struct{ *Metrics }
 
-// Describe names what Collect gives.
+// Describe implements prometheus.Collector.
 func (m collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{boxDepth, boxCapacity, boxAccepted, boxHandled, boxDropped, boxRefused, feedState, gateMode, ordersOpen, aside, breakers, certificate} {
+	for _, d := range []*prometheus.Desc{boxDepth, boxCapacity, boxAccepted, boxHandled, boxDropped, boxRefused, feedState, gateMode, ordersOpen, quarantined, breakers, certificate} {
 		ch <- d
 	}
 }
 
-// Collect reads the source.
+// Collect implements prometheus.Collector.
 func (m collector) Collect(ch chan<- prometheus.Metric) {
 	s := m.source.Load()
 	if s == nil {
@@ -149,7 +151,7 @@ func (m collector) Collect(ch chan<- prometheus.Metric) {
 		s.Orders(several(ordersOpen))
 	}
 	if s.Aside != nil {
-		s.Aside(several(aside))
+		s.Aside(several(quarantined))
 	}
 	if s.Certificate != nil {
 		s.Certificate(func(days int) { ch <- prometheus.MustNewConstMetric(certificate, prometheus.GaugeValue, float64(days)) })

@@ -10,51 +10,51 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// tree counts what the hooks of a supervision tree tell. Its hooks are called by the tree alone, one after the other, but for
-// GaveUp.
+// tree holds the metrics fed by supervision hooks. All hooks but GaveUp are called sequentially.
 type tree struct {
 	restarts, abandoned, escalations, gaveUp *prometheus.CounterVec
 	recovery, start, stop                    *prometheus.HistogramVec
 	dropped                                  prometheus.Counter
 	dead                                     prometheus.Gauge
-	down                                     [2]map[string]fall // by path: those noted lately, and those before them
+	down                                     [2]map[string]outage // current and previous generation, by path
 }
 
-// fall is since when a path is down, and why it ended last.
-type fall struct {
+// outage records when a child went down and its latest exit reason.
+type outage struct {
 	at    time.Time
 	why   string
-	again time.Duration // until its last start
+	again time.Duration // time from going down until the latest start
 }
 
-// falls is how many paths are remembered as down in each of two halves: what is longer ago than so many others is forgotten, so
-// that instances which never come back take no room. All of a tree may be down at once and still be known.
-const falls = 16_384
+// maxOutages is the size of each generation of outages. Dropping the older generation bounds the
+// memory used by children that never restart. It is large enough for a whole tree to be down at
+// once.
+const maxOutages = 16_384
 
-var took = []float64{.001, .005, .025, .1, .5, 1, 5, 10, 30, 60, 300}
+var durationBuckets = []float64{.001, .005, .025, .1, .5, 1, 5, 10, 30, 60, 300}
 
 func newTree() *tree {
 	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Name: "failshut_" + name, Help: help}, labels)
 	}
 	times := func(name, help string) *prometheus.HistogramVec {
-		return prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "failshut_" + name, Help: help, Buckets: took}, []string{"child"})
+		return prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "failshut_" + name, Help: help, Buckets: durationBuckets}, []string{"child"})
 	}
 	return &tree{
-		restarts:    counter("restarts_total", "Restarts granted, by what the child had ended with.", "supervisor", "child", "reason"),
-		abandoned:   counter("abandoned_total", "Incarnations that did not end in time and were fenced and left.", "child", "cause"),
-		escalations: counter("escalations_total", "Times a supervisor gave up.", "supervisor"),
-		gaveUp:      counter("gave_up_total", "Times a roster left a child down for an operator.", "child"),
-		recovery:    times("recovery_seconds", "From an end until the next incarnation is ready."),
-		start:       times("start_seconds", "From a start until it is ready."),
-		stop:        times("stop_seconds", "From being told to stop until the end, or until it is left."),
+		restarts:    counter("restarts_total", "Restarts of supervised children, by exit reason.", "supervisor", "child", "reason"),
+		abandoned:   counter("abandoned_total", "Children that did not exit in time and were fenced off and abandoned.", "child", "cause"),
+		escalations: counter("escalations_total", "Times a supervisor gave up and escalated a failure to its parent.", "supervisor"),
+		gaveUp:      counter("gave_up_total", "Times a dynamic child was left stopped, awaiting an operator.", "child"),
+		recovery:    times("recovery_seconds", "Time from a child's exit until it is ready again, including failed starts."),
+		start:       times("start_seconds", "Time from starting a child until it is ready."),
+		stop:        times("stop_seconds", "Time from asking a child to stop until it exits or is abandoned."),
 		dropped: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "failshut_tree_journal_dropped_total", Help: "Decisions of the tree that its journal had no room for.",
+			Name: "failshut_tree_journal_dropped_total", Help: "Supervisor decisions that were not journalled because the queue was full.",
 		}),
 		dead: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "failshut_tree_journal_dead", Help: "1 when no decision of the tree is written any more.",
+			Name: "failshut_tree_journal_dead", Help: "1 if supervisor decisions can no longer be journalled. Supervision continues.",
 		}),
-		down: [2]map[string]fall{{}, {}},
+		down: [2]map[string]outage{{}, {}},
 	}
 }
 
@@ -62,56 +62,56 @@ func (t *tree) collectors() []prometheus.Collector {
 	return []prometheus.Collector{t.restarts, t.abandoned, t.escalations, t.gaveUp, t.recovery, t.start, t.stop, t.dropped, t.dead}
 }
 
-// Tree are the hooks that count what a supervision tree does. They are for one tree.
+// Tree returns hooks that update the supervision metrics. Use them for only one tree.
 func (m *Metrics) Tree() supervision.Events {
 	t := m.tree
 	return supervision.Events{
 		Decision: m.decided,
 		Ready: func(path string, _ uint64, since time.Duration) {
-			t.start.WithLabelValues(m.place(path)).Observe(since.Seconds())
-			if f, ok := t.fell(path); ok {
-				t.recovery.WithLabelValues(m.place(path)).Observe((f.again + since).Seconds())
-				t.rose(path)
+			t.start.WithLabelValues(m.label(path)).Observe(since.Seconds())
+			if f, ok := t.outageOf(path); ok {
+				t.recovery.WithLabelValues(m.label(path)).Observe((f.again + since).Seconds())
+				t.markUp(path)
 			}
 		},
 		Stopped: func(path string, _ uint64, since time.Duration) {
-			t.stop.WithLabelValues(m.place(path)).Observe(since.Seconds())
+			t.stop.WithLabelValues(m.label(path)).Observe(since.Seconds())
 		},
-		GaveUp:         func(path string, _ int) { t.gaveUp.WithLabelValues(m.place(path)).Inc() },
+		GaveUp:         func(path string, _ int) { t.gaveUp.WithLabelValues(m.label(path)).Inc() },
 		JournalDropped: func(n int) { t.dropped.Add(float64(n)) },
 		JournalDead:    func(error) { t.dead.Set(1) },
 	}
 }
 
-// decided takes one line of the tree's trace.
+// decided records one supervisor decision.
 func (m *Metrics) decided(at time.Time, d supervision.Decision) {
 	t := m.tree
 	switch d.Kind {
 	case supervision.LineExit, supervision.LineFailed, supervision.LineIgnore:
-		t.fall(d.Path, at, bounded(d.Reason))
+		t.markDown(d.Path, at, bounded(d.Reason))
 	case supervision.LineAbandon:
-		t.abandoned.WithLabelValues(m.place(d.Path), bounded(d.Reason)).Inc()
-		t.fall(d.Path, at, bounded(d.Reason))
+		t.abandoned.WithLabelValues(m.label(d.Path), bounded(d.Reason)).Inc()
+		t.markDown(d.Path, at, bounded(d.Reason))
 	case supervision.LineStart:
-		if f, ok := t.fell(d.Path); ok {
+		if f, ok := t.outageOf(d.Path); ok {
 			f.again = at.Sub(f.at)
 			t.note(d.Path, f)
 		}
 	case supervision.LineRestart:
 		why := "other"
-		if f, ok := t.fell(d.Path); ok {
+		if f, ok := t.outageOf(d.Path); ok {
 			why = f.why
 		}
-		t.restarts.WithLabelValues(m.place(d.Sup), m.place(d.Path), why).Inc()
+		t.restarts.WithLabelValues(m.label(d.Sup), m.label(d.Path), why).Inc()
 	case supervision.LineEscalate:
-		t.escalations.WithLabelValues(m.place(d.Sup)).Inc()
-	default: // what is left is counted by nobody
+		t.escalations.WithLabelValues(m.label(d.Sup)).Inc()
+	default: // other decisions have no metric
 	}
 }
 
-// fall notes that a path is down, from its first end on.
-func (t *tree) fall(path string, at time.Time, why string) {
-	f, down := t.fell(path)
+// markDown records an exit, keeping the time of the first exit of the outage.
+func (t *tree) markDown(path string, at time.Time, why string) {
+	f, down := t.outageOf(path)
 	if !down {
 		f.at = at
 	}
@@ -119,7 +119,7 @@ func (t *tree) fall(path string, at time.Time, why string) {
 	t.note(path, f)
 }
 
-func (t *tree) fell(path string) (fall, bool) {
+func (t *tree) outageOf(path string) (outage, bool) {
 	f, ok := t.down[0][path]
 	if !ok {
 		f, ok = t.down[1][path]
@@ -127,25 +127,25 @@ func (t *tree) fell(path string) (fall, bool) {
 	return f, ok
 }
 
-func (t *tree) note(path string, f fall) {
-	if len(t.down[0]) >= falls {
-		t.down[1], t.down[0] = t.down[0], map[string]fall{}
+func (t *tree) note(path string, f outage) {
+	if len(t.down[0]) >= maxOutages {
+		t.down[1], t.down[0] = t.down[0], map[string]outage{}
 	}
 	t.down[0][path] = f
 }
 
-func (t *tree) rose(path string) {
+func (t *tree) markUp(path string) {
 	delete(t.down[0], path)
 	delete(t.down[1], path)
 }
 
-// bounded is a reason as a label: one of those that the runtime itself gives, for a program may end with any word.
+// bounded maps custom exit reasons to "other", to bound label cardinality.
 func bounded(why supervision.Reason) string {
 	switch why {
 	case supervision.Normal, supervision.ShutdownEnd, supervision.Crashed, supervision.Killed, supervision.Intensity, supervision.StartFailed,
 		supervision.TimedOut, supervision.NotReady, supervision.HungEnd, supervision.Panicked,
 		supervision.Reason(actors.ReasonError), supervision.Reason(actors.ReasonGoexit),
-		"stop", "start", "kill", "parent": // causes of being left
+		"stop", "start", "kill", "parent": // causes of abandonment
 		return string(why)
 	}
 	if strings.HasPrefix(string(why), "shutdown:") {
@@ -155,25 +155,25 @@ func bounded(why supervision.Reason) string {
 }
 
 var (
-	childState    = desc("children", "Children of the supervision tree by where they stand.", "child", "state")
-	intensityLeft = desc("intensity_left", "Restarts that a supervisor still allows within its period; of several under one label, the least.", "supervisor")
-	budgetLeft    = desc("restart_budget_left", "Restarts that the budget of the whole tree still lets begin.")
-	budgetHeld    = desc("restart_budget_held", "Children that wait for the budget of the whole tree.")
-	zombies       = desc("zombies", "Incarnations that were left and have not ended.", "child")
+	childState    = desc("children", "Supervised children, by state.", "child", "state")
+	intensityLeft = desc("intensity_left", "Restarts that a supervisor still allows in its period; the minimum if several share a label.", "supervisor")
+	budgetLeft    = desc("restart_budget_left", "Restarts left in the tree-wide restart budget. Absent without a budget.")
+	budgetHeld    = desc("restart_budget_held", "Children waiting for the tree-wide restart budget.")
+	zombies       = desc("zombies", "Abandoned children that are still running.", "child")
 )
 
-// standing reads the published tree at each scrape.
-type standing struct{ *Metrics }
+// treeCollector reads the supervision tree's snapshot at each scrape.
+type treeCollector struct{ *Metrics }
 
-// Describe names what Collect gives.
-func (standing) Describe(ch chan<- *prometheus.Desc) {
+// Describe implements prometheus.Collector.
+func (treeCollector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{childState, intensityLeft, budgetLeft, budgetHeld, zombies} {
 		ch <- d
 	}
 }
 
-// Collect reads the tree.
-func (m standing) Collect(ch chan<- prometheus.Metric) {
+// Collect implements prometheus.Collector.
+func (m treeCollector) Collect(ch chan<- prometheus.Metric) {
 	src := m.source.Load()
 	if src == nil || src.Tree == nil {
 		return
@@ -189,18 +189,18 @@ func (m standing) Collect(ch chan<- prometheus.Metric) {
 	type standing struct{ child, state string }
 	states, left, gone := map[standing]int{}, map[string]int{}, map[string]int{}
 	for _, sup := range s.Sups {
-		label := m.place(sup.Path)
+		label := m.label(sup.Path)
 		n := max(sup.Allowed-sup.UsedAt(now), 0)
 		if least, ok := left[label]; ok {
 			n = min(n, least)
 		}
 		left[label] = n
 		for e := range sup.Children() {
-			states[standing{m.place(e.Path), e.Status.String()}]++
+			states[standing{m.label(e.Path), e.Status.String()}]++
 		}
 	}
 	for _, z := range s.Zombies {
-		gone[m.place(z.Path)]++
+		gone[m.label(z.Path)]++
 	}
 	for k, n := range states {
 		gauge(childState, n, k.child, k.state)
@@ -217,8 +217,8 @@ func (m standing) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// place is the label of a path, "other" before anybody has said what there is.
-func (m *Metrics) place(path string) string {
+// label returns the label for a path, or "other" before the tree is known.
+func (m *Metrics) label(path string) string {
 	if s := m.source.Load(); s != nil && s.Places != nil {
 		if p := s.Places(); p != nil {
 			return p.Of(path)

@@ -6,14 +6,15 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// users shows what strategies measure themselves. Which numbers these are is known only while they run.
-type users struct{ *Metrics }
+// userCollector exports the metrics that strategies define at run time.
+type userCollector struct{ *Metrics }
 
-// Describe names nothing: the registry looks at what each scrape gives.
-func (users) Describe(chan<- *prometheus.Desc) {}
+// Describe sends nothing, which makes this an unchecked collector.
+func (userCollector) Describe(chan<- *prometheus.Desc) {}
 
-// Collect reads every number. One name has one help, whichever strategy has said it: Prometheus wants it so.
-func (u users) Collect(ch chan<- prometheus.Metric) {
+// Collect exports every strategy metric. Prometheus allows one help text per name, so the first is
+// used.
+func (u userCollector) Collect(ch chan<- prometheus.Metric) {
 	s := u.source.Load()
 	if s == nil || s.Users == nil {
 		return
