@@ -120,7 +120,7 @@ func unzip(in *bufio.Reader) (io.Reader, error) {
 		return nil, fmt.Errorf("unsupported zip method %d, want 0 (stored) or 8 (deflate)", method)
 	}
 	if flags&sizesFollow != 0 {
-		return r, nil // the checksum follows the entry and is not verified
+		return &crcReader{r: r, trailer: in, sum: crc32.NewIEEE()}, nil
 	}
 	return &crcReader{r: r, want: sum, sum: crc32.NewIEEE()}, nil
 }
@@ -148,14 +148,24 @@ func (w *exactReader) Read(p []byte) (int, error) {
 
 // crcReader verifies a CRC-32 at the end of the data.
 type crcReader struct {
-	r    io.Reader
-	want uint32
-	sum  hash.Hash32
+	r       io.Reader
+	want    uint32
+	sum     hash.Hash32
+	trailer *bufio.Reader // if set, want is read from the data descriptor that follows the entry
 }
 
 func (s *crcReader) Read(p []byte) (int, error) {
 	n, err := s.r.Read(p)
 	_, _ = s.sum.Write(p[:n]) // a hash never fails
+	if err == io.EOF && s.trailer != nil {
+		descriptor, short := s.trailer.Peek(8)
+		if errors.Is(short, io.EOF) {
+			return n, io.ErrUnexpectedEOF
+		} else if short != nil {
+			return n, short
+		}
+		s.want = binary.LittleEndian.Uint32(bytes.TrimPrefix(descriptor, []byte("PK\x07\x08"))) // the signature is optional
+	}
 	if err == io.EOF && s.sum.Sum32() != s.want {
 		return n, fmt.Errorf("zip: checksum %08x, want %08x", s.sum.Sum32(), s.want)
 	}
