@@ -1,6 +1,8 @@
 package e2e_test
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -158,7 +160,10 @@ func TestADoorThatIsNotSafeIsNotOpened(t *testing.T) {
 // TestATokenIsNotSentInTheClear to another machine: the command ends before it asks.
 func TestATokenIsNotSentInTheClear(t *testing.T) {
 	t.Setenv("FAILSHUT_TOKEN", "secret-word")
-	r := run("status", "--addr", "http://10.0.0.1:7201")
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the request was sent") }))
+	defer server.Close()
+	// 0.0.0.0 is not a loopback address, but a connection to it would reach the server above.
+	r := run("status", "--addr", strings.Replace(server.URL, "127.0.0.1", "0.0.0.0", 1))
 	if r.code != 2 || !strings.Contains(r.stderr, "want https://") || strings.Contains(r.stdout+r.stderr, "secret-word") {
 		t.Errorf("want exit 2 and no token, got %v", r)
 	}

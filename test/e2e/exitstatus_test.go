@@ -359,7 +359,11 @@ func TestADataDirectoryThatCannotServe(t *testing.T) {
 		ends{"read-only", []string{"demo", "--data", readOnly}, 1, "permission denied"}.check(t)
 	}
 	// A file system that is read-only for root too.
-	ends{"nothing can be made there", []string{"demo", "--data", "/proc/failshut"}, 1, ""}.check(t)
+	dangling := filepath.Join(t.TempDir(), "link")
+	if err := os.Symlink("missing", dangling); err != nil {
+		t.Fatal(err)
+	}
+	ends{"nothing can be made there", []string{"demo", "--data", filepath.Join(dangling, "data")}, 1, ""}.check(t)
 }
 
 func TestALockedDataDirectoryEndsWith6AndNamesTheHolder(t *testing.T) {
