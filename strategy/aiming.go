@@ -10,42 +10,43 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// farTouchBps is how far beyond the far touch Target's order may pay.
+// farTouchBps is how far past the best opposite price Target sets its limit, in basis points.
 const farTouchBps = 5
 
-// pastOrders is how many of a goal's former orders are known, should one turn out to live.
+// pastOrders is how many ended orders a goal remembers, in case the venue reopens one.
 const pastOrders = 64
 
-// goal is a state that the strategy wants kept, as a value: a position (want) or an order at rest (rest).
+// goal is a desired state that the runtime sends orders to reach: a position (targetGoal) or a
+// resting order (restGoal).
 type goal interface {
 	next(now situation) move
-	end(filled bool, now situation) move // of its order, unless the goal itself had it cancelled: then comes next
+	end(filled bool, now situation) move // the order ended; if the goal cancelled it, next is called instead
 	pending() (since int64, active bool)
 }
 
-// aim is a goal and the decision of its working order.
+// goalState links a goal to its working order.
 type aim struct {
 	of    aimKey
 	goal  goal
 	order Decision
-	past  []Decision // of the orders before it, oldest first
-	has   bool       // order is open or on its way
-	own   bool       // its end was asked for by the goal
-	kept  bool       // it was placed by an earlier incarnation
-	seen  *Working   // where order was found last
+	past  []Decision // earlier orders, oldest first
+	has   bool       // order is open or about to be sent
+	own   bool       // the goal itself requested the cancel
+	kept  bool       // order was placed before the last restart
+	seen  *Working   // cached blotter entry for order
 }
 
-// aimKey names a goal, and its timer, which lets a held one lapse when no data comes to look at it again. Without a side it is
-// Target's.
+// goalKey identifies a goal and the timer that expires it if no market data arrives. The side is
+// zero for Target.
 type aimKey struct {
 	instrument market.Instrument
 	side       market.Side
 }
 
-// aimSides are the goals that an instrument may have, in the order in which they are looked at.
+// goalSides lists the possible goals of an instrument in evaluation order.
 var aimSides = [...]market.Side{0, market.Buy, market.Sell}
 
-// target says a want and takes its first step within the handler.
+// target sets a target position and takes the first step toward it.
 func (s *shell) target(c *Context, i market.Instrument, qty market.Qty, price market.Price) {
 	a := s.aimOf(aimKey{i, 0}, func() goal { return &want{} })
 	w := a.goal.(*want)
@@ -58,7 +59,7 @@ func (s *shell) target(c *Context, i market.Instrument, qty market.Qty, price ma
 	}
 }
 
-// rest says what is to rest on a side and takes the first step within the handler.
+// rest sets the desired resting order for a side and takes the first step toward it.
 func (s *shell) rest(c *Context, i market.Instrument, side market.Side, price market.Price, qty market.Qty) {
 	a := s.aimOf(aimKey{i, side}, func() goal { return &rest{side: side} })
 	r := a.goal.(*rest)
@@ -83,13 +84,13 @@ func (s *shell) aimOf(key aimKey, first func() goal) *aim {
 	return a
 }
 
-// adopt makes an order that an earlier incarnation left working the goal's own: it is kept, moved or cancelled like any, and no
-// second one goes beside it. One more than that is cancelled.
+// adopt assigns an order left working by an earlier incarnation to a new goal, so that the goal
+// does not place a second one. Any further matching orders are cancelled.
 func (s *shell) adopt(a *aim) {
 	for _, d := range slices.Clone(s.book.restored) {
 		w := s.book.live[d]
 		if w == nil || w.Closing || w.Instrument != a.of.instrument || (a.of.side != 0 && w.Side != a.of.side) {
-			continue // one that is closing is waited for
+			continue // the goal waits for a closing order to end
 		}
 		s.book.restored = slices.DeleteFunc(s.book.restored, func(x Decision) bool { return x == d })
 		if a.has {
@@ -101,7 +102,7 @@ func (s *shell) adopt(a *aim) {
 	}
 }
 
-// press looks again at goals that data or an end may have set free.
+// advanceGoals re-evaluates the goals of i, which new data or an ended order may have unblocked.
 func (s *shell) press(i market.Instrument) error {
 	if len(s.aims) == 0 {
 		return nil
@@ -114,8 +115,8 @@ func (s *shell) press(i market.Instrument) error {
 	return nil
 }
 
-// pressOne looks at one goal. An order that is on its way is looked at too: the handler that made it may have changed its mind
-// before it left.
+// advanceGoal re-evaluates one goal. It does so even if an order is in flight, because the handler
+// may have changed the goal after requesting that order.
 func (s *shell) pressOne(a *aim) error {
 	if a == nil {
 		return nil
@@ -126,7 +127,8 @@ func (s *shell) pressOne(a *aim) error {
 	return s.step(a, a.goal.next)
 }
 
-// onWant is the timer of a held goal. One that was said again meanwhile has more time.
+// onGoalTimer re-evaluates a blocked goal, and rearms the timer if the strategy has renewed the
+// goal in the meantime.
 func (s *shell) onWant(key aimKey) error {
 	name := key.instrument.String()
 	if key.side.Valid() {
@@ -143,7 +145,8 @@ func (s *shell) onWant(key aimKey) error {
 	return nil
 }
 
-// step lets a goal go on outside a handler: the same rules, under the name of what is being handled.
+// step advances a goal outside a user handler. Its orders take their Decision from the current
+// event.
 func (s *shell) step(a *aim, next func(situation) move) error {
 	if err := s.call(func(c *Context) error {
 		s.carry(c, a, next(s.situation(a)))
@@ -154,7 +157,7 @@ func (s *shell) step(a *aim, next func(situation) move) error {
 	return s.settle()
 }
 
-// aimEnded takes the end of a goal's working order.
+// goalOrderEnded handles the end of a goal's working order.
 func (s *shell) aimEnded(d Decision, e orders.Event) error {
 	for _, side := range aimSides {
 		a := s.aims[aimKey{e.Instrument, side}]
@@ -181,8 +184,8 @@ func isThrottle(reason orders.Reason) bool {
 	return risk.Code(reason) == risk.CodeDuplicateOrder || risk.Code(reason) == risk.CodeRate
 }
 
-// aimReopened takes back the end of a goal's order that the venue has after all. Two of them would be too much: one that is not
-// the last goes, and nothing is sent before it has gone.
+// goalOrderReopened handles an order that was considered ended but is still open at the venue. If
+// the goal has since placed another order, the old one is cancelled.
 func (s *shell) aimReopened(d Decision, i market.Instrument) {
 	if d.Zero() {
 		return
@@ -199,7 +202,8 @@ func (s *shell) aimReopened(d Decision, i market.Instrument) {
 	}
 }
 
-// orderOf finds the goal's order. Memory of an order that has ended belongs to another, or to none.
+// orderOf returns the goal's order. The cached pointer must be checked because the blotter reuses
+// the entries of ended orders.
 func (s *shell) orderOf(a *aim) *Working {
 	if a.seen == nil || a.seen.Decision != a.order {
 		a.seen = s.book.live[a.order]
@@ -207,7 +211,8 @@ func (s *shell) orderOf(a *aim) *Working {
 	return a.seen
 }
 
-// workingOf is the order of a goal that has one. What is on its way already, and not among the open orders, is waited for.
+// workingOf describes the goal's order. An order that is not in the blotter yet is reported as
+// closing, which makes the goal wait.
 func (s *shell) workingOf(a *aim) working {
 	w := s.orderOf(a)
 	if w == nil {
@@ -216,7 +221,7 @@ func (s *shell) workingOf(a *aim) working {
 	return working{side: w.Side, qty: w.Qty, leaves: w.Leaves, price: w.Price, kept: a.kept, closing: w.Closing, present: true}
 }
 
-// situation gathers all that the next step depends on.
+// situation collects the inputs for the goal's next step.
 func (s *shell) situation(a *aim) situation {
 	now := situation{now: s.instant, ttl: int64(s.cfg.TTL), position: s.book.position(a.of.instrument)}
 	if a.has {
@@ -243,7 +248,7 @@ func pricesExit(q feeds.Quote, position market.Qty) bool {
 	return q.State == feeds.Live && !crossed && against.Qty > 0 && q.Range.Holds(against.Price)
 }
 
-// doubt is the first reason for which nothing may be sent.
+// holdReason returns the first reason why the goal cannot send an order, or "" if it can.
 func (s *shell) doubt(a *aim, q feeds.Quote, known bool) string {
 	i := a.of.instrument
 	mode := s.cfg.World.Gate(i).Mode
@@ -260,8 +265,9 @@ func (s *shell) doubt(a *aim, q feeds.Quote, known bool) string {
 	return ""
 }
 
-// closing reports whether an order that is not the goal's own is on its way out. What it still fills is not in the position,
-// which a want depends on; an order at rest depends on its own side alone.
+// closing reports whether the goal must wait for another order that is being cancelled. Target
+// waits for either side, because a late fill changes the position. Rest waits only for its own
+// side.
 func (s *shell) closing(a *aim) bool {
 	for _, d := range s.book.inLine {
 		w := s.book.live[d]
@@ -273,7 +279,8 @@ func (s *shell) closing(a *aim) bool {
 	return false
 }
 
-// aimedBeside reports whether another goal of the instrument has an order on that side, working or about to leave.
+// otherGoalHasOrder reports whether another goal of the instrument has a working or pending order
+// on side.
 func (s *shell) aimedBeside(a *aim, side market.Side) bool {
 	for _, of := range aimSides {
 		if b := s.aims[aimKey{a.of.instrument, of}]; b != nil && b != a && s.has(b, side) {
@@ -283,7 +290,7 @@ func (s *shell) aimedBeside(a *aim, side market.Side) bool {
 	return false
 }
 
-// has reports whether the goal has an order on that side, working or about to leave.
+// has reports whether the goal has a working or pending order on side.
 func (s *shell) has(a *aim, side market.Side) bool {
 	if !a.has {
 		return false
@@ -294,7 +301,7 @@ func (s *shell) has(a *aim, side market.Side) bool {
 	return slices.ContainsFunc(s.effects, func(e effect) bool { return e.aim == a && e.intent.Side == side })
 }
 
-// carry carries out one step of a goal.
+// execute performs the action that a goal has chosen.
 func (s *shell) carry(c *Context, a *aim, m move) {
 	i := a.of.instrument
 	switch m.kind {
@@ -333,7 +340,8 @@ func (s *shell) tell(kind string, i market.Instrument, reason string) {
 	s.answers = append(s.answers, OrderEvent{Kind: kind, Instrument: i, Reason: reason, Count: 1})
 }
 
-// sendLeg wishes for the order of a goal: a limit that takes the far touch and dies, or one that rests at its price.
+// sendLeg requests a goal's order: a day limit order at the goal's price, or a marketable IOC limit
+// order for a Target without a price.
 func (s *shell) sendLeg(c *Context, a *aim, m move) {
 	d := s.root.nth(s.ordinal)
 	s.ordinal++
@@ -361,7 +369,8 @@ func (a *aim) follow(d Decision) {
 	a.order, a.has, a.own, a.kept = d, true, false, false
 }
 
-// farTouch is the price that takes the other side and a little more, on tick and never better than the touch itself.
+// farTouch returns a marketable limit price: farTouchBps past the best opposite price, rounded back
+// to the tick.
 func farTouch(c market.Contract, q feeds.Quote, side market.Side) (market.Price, error) {
 	touch, sign := q.Ask.Price, market.Price(1)
 	if side == market.Sell {

@@ -7,16 +7,16 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Average is an exponential moving average of prices, in integers at 1e-9: the same prices give the same value on
-// every machine. The zero value is ready. It is not safe for concurrent use.
+// Average is an exponential moving average of prices. It uses integer arithmetic, so results are
+// identical on every machine. The zero value is ready to use. It is not safe for concurrent use.
 type Average struct {
 	value market.Price
 	seen  int
 }
 
-// Add takes the next price into an average over n prices and returns the new value: value + (p − value) × 2/(n+1),
-// rounded toward zero, where the first price is the first value. An n below 1 counts as 1. A price of 0 is no price and
-// changes nothing.
+// Add updates an n-period average with p and returns the new value, value + (p − value) × 2/(n+1),
+// with the step rounded toward zero. The first price initializes the average. An n below 1 is
+// treated as 1, and a zero price is ignored.
 func (a *Average) Add(p market.Price, n int) market.Price {
 	if p == 0 {
 		return a.value
@@ -30,7 +30,7 @@ func (a *Average) Add(p market.Price, n int) market.Price {
 	return a.value
 }
 
-// Value returns the average of all prices added, 0 before the first.
+// Value returns the current average, or 0 if no price has been added.
 func (a *Average) Value() market.Price { return a.value }
 
 // Seen returns how many prices were added.
@@ -51,13 +51,13 @@ func step(p, v market.Price, d uint64) market.Price {
 	return -market.Price(quotient)
 }
 
-// Per keeps a value of T for each instrument. A value not touched before is T's zero value. The zero Per is ready. It is
-// not safe for concurrent use, and has no order: a decision must not depend on which instrument comes first.
+// Per stores one value of type T per instrument. The zero value is ready to use. It is not safe for
+// concurrent use. It cannot be iterated, so that decisions cannot depend on map order.
 type Per[T any] struct {
 	of map[market.Instrument]*T
 }
 
-// Of returns the value of i, the same pointer at every call.
+// Of returns the value for i, creating a zero T on first use. Later calls return the same pointer.
 func (p *Per[T]) Of(i market.Instrument) *T {
 	if v, ok := p.of[i]; ok {
 		return v
@@ -70,7 +70,8 @@ func (p *Per[T]) Of(i market.Instrument) *T {
 	return v
 }
 
-// Want is nil when ok, else an error of the format: a strategy's Validate in one line for each thing wanted.
+// Want returns nil if ok is true, and a formatted error otherwise. It is a helper for writing
+// Validate methods.
 func Want(ok bool, format string, args ...any) error {
 	if ok {
 		return nil

@@ -7,19 +7,20 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// blotter is what the strategy's shell knows of its own orders and positions: from the events of orders alone.
+// blotter tracks a strategy's open orders and positions from the order manager's events.
 type blotter struct {
 	held   map[market.Instrument]*account
 	factor func(market.Instrument) market.Factor
 	live   map[Decision]*Working
-	inLine []Decision // of live, oldest first
+	inLine []Decision // keys of live, oldest first
 	// restored are orders of an earlier incarnation that no goal has adopted, oldest first.
 	restored []Decision
-	refused  map[Decision]bool // unknown orders of which a cancel was refused
-	spare    []*Working        // memory of orders that have ended
+	refused  map[Decision]bool // UNKNOWN orders whose cancel was rejected
+	spare    []*Working        // entries of ended orders, for reuse
 }
 
-// newBlotter goes on from a state. Factor gives the multiplier of an instrument's contract.
+// newBlotter builds a blotter from s. The factor function returns an instrument's contract
+// multiplier.
 func newBlotter(s State, factor func(market.Instrument) market.Factor) *blotter {
 	b := &blotter{held: map[market.Instrument]*account{}, factor: factor, live: map[Decision]*Working{}, refused: map[Decision]bool{}}
 	for _, p := range s.Positions {
@@ -42,7 +43,7 @@ func newBlotter(s State, factor func(market.Instrument) market.Factor) *blotter 
 	return b
 }
 
-// add takes an order in, and reports whether it is a new one.
+// add records an order and reports whether it is new.
 func (b *blotter) add(w Working) bool {
 	if _, known := b.live[w.Decision]; known {
 		return false
@@ -54,7 +55,7 @@ func (b *blotter) add(w Working) bool {
 	return true
 }
 
-// make finds memory for an order: that of one which has ended, if there is any.
+// make allocates an entry, reusing that of an ended order if possible.
 func (b *blotter) make() *Working {
 	n := len(b.spare)
 	if n == 0 {
@@ -65,7 +66,7 @@ func (b *blotter) make() *Working {
 	return w
 }
 
-// remove forgets an order. Who has a pointer to it has it no longer.
+// remove deletes an order, invalidating any pointers to its entry.
 func (b *blotter) remove(d Decision) {
 	if w := b.live[d]; w != nil {
 		*w = Working{}
@@ -87,7 +88,7 @@ func (b *blotter) of(i market.Instrument) *account {
 	return a
 }
 
-// position is the signed quantity alone, for who asks with every message.
+// position returns just the signed quantity. It is cheap enough to call on every tick.
 func (b *blotter) position(i market.Instrument) market.Qty {
 	if a := b.held[i]; a != nil {
 		return a.sum.Qty()
@@ -95,7 +96,7 @@ func (b *blotter) position(i market.Instrument) market.Qty {
 	return 0
 }
 
-// standing is all that a user is told of a position.
+// fullPosition returns the position in i with its average price and realised PnL.
 func (b *blotter) standing(i market.Instrument) Position {
 	p := Position{Instrument: i}
 	if a := b.held[i]; a != nil {
@@ -105,7 +106,7 @@ func (b *blotter) standing(i market.Instrument) Position {
 	return p
 }
 
-// positions are those that are not zero, sorted by instrument.
+// positions returns the non-zero positions, sorted by instrument.
 func (b *blotter) positions() []Position {
 	var out []Position
 	for i, a := range b.held {
@@ -127,7 +128,7 @@ func (b *blotter) working(i market.Instrument) []Working {
 	return out
 }
 
-// doubtful reports whether an order of unknown state may yet change the position.
+// uncertain reports whether the position has overflowed or an UNKNOWN order could still change it.
 func (b *blotter) doubtful(i market.Instrument) bool {
 	if a := b.held[i]; a != nil && a.broken != nil {
 		return true
@@ -140,7 +141,7 @@ func (b *blotter) doubtful(i market.Instrument) bool {
 	return false
 }
 
-// take applies an event of orders. It returns the fill the event carries, if any, and whether the order has ended.
+// apply processes an order event. It returns the event's fill, if any, and whether the order ended.
 func (b *blotter) take(e orders.Event) (fill *Fill, ended bool) {
 	d := Decision{cause: e.Cause}
 	fill = b.fill(e, d)
@@ -156,7 +157,7 @@ func (b *blotter) take(e orders.Event) (fill *Fill, ended bool) {
 		b.remove(d)
 		return fill, w != nil
 	case orders.EventRepeated:
-		// The wish is an old one. If its first order has ended, that has told its own story.
+		// The request was a duplicate. If the original order has ended, no more events will follow.
 		if w != nil && w.Order == "" && e.Leaves == 0 && e.Status != orders.StatusUnknown {
 			b.remove(d)
 			return fill, true
@@ -176,7 +177,7 @@ func (b *blotter) take(e orders.Event) (fill *Fill, ended bool) {
 			delete(b.refused, d)
 		}
 	case orders.EventCancelRejected, orders.EventCancelLost:
-		if w != nil { // a venue that does not know the order refuses each cancel of it: the next one waits until it is known what became of the order
+		if w != nil { // A venue rejects every cancel of an order it does not know, so delay the next cancel until the order is resolved.
 			if w.Closing = w.Unknown; w.Unknown {
 				b.refused[d] = true
 			}
@@ -189,11 +190,12 @@ func (b *blotter) take(e orders.Event) (fill *Fill, ended bool) {
 	return fill, false
 }
 
-// ofRequest reports whether e speaks of a request for the order, such as a cancel that did not leave, and not of the order.
+// aboutRequest reports whether e concerns a follow-up request, such as an unsent cancel, rather
+// than the order itself.
 func ofRequest(e orders.Event) bool { return e.Order != "" && e.Request != "" && e.Request != e.Order }
 
-// fill moves the position by an execution fact. A position that no longer fits its type is broken: nothing more is sent
-// for that instrument.
+// fill applies a fill, bust or correction to the position. After an overflow, goals send no more
+// orders for the instrument.
 func (b *blotter) fill(e orders.Event, d Decision) *Fill {
 	f := fillOf(e, d)
 	if f == nil {
@@ -208,7 +210,7 @@ func (b *blotter) fill(e orders.Event, d Decision) *Fill {
 	return f
 }
 
-// fillOf is the execution fact that an event carries, if any. The quantity of a bust is below zero: what it takes away.
+// fillOf returns the fill, bust or correction in e, or nil. A bust has a negative quantity.
 func fillOf(e orders.Event, d Decision) *Fill {
 	var kind FillKind
 	switch e.Kind {

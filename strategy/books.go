@@ -8,19 +8,21 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// mostLevels bounds a side of a strategy's book, as feeds.DefaultLimits bounds that of a feed.
+// maxLevels limits the depth of each side of a strategy's book, as feeds.DefaultLimits does for a
+// feed.
 const mostLevels = 10_000
 
-// mostChanges bounds the changes that wait for a strategy; with more it is given the whole book.
+// maxChanges limits the queue of level changes. Beyond it, the strategy copies the whole book.
 const mostChanges = 4096
 
-// Books are the books of the contracts of one strategy. Its inlets keep them where it has OnBook, and its living incarnation reads
-// them: neither waits for the other for longer than it takes to hand over a list. They outlive incarnations. A nil Books has none.
+// Books holds the order books for one strategy that implements OnBook. The feed updates them
+// through Inlet and the strategy reads its own copy, so a slow handler never blocks the feed. Books
+// survives strategy restarts. A nil *Books contains no books.
 type Books struct {
 	of map[market.Instrument]*shelf
 }
 
-// NewBooks makes the books of contracts. They take no memory for levels before a feed tells any.
+// NewBooks returns an empty book for each contract. Price levels are allocated as they arrive.
 func NewBooks(contracts []market.Contract) *Books {
 	b := &Books{of: map[market.Instrument]*shelf{}}
 	for _, c := range contracts {
@@ -29,7 +31,7 @@ func NewBooks(contracts []market.Contract) *Books {
 	return b
 }
 
-// shelfOf is the shelf of i, nil where there is none.
+// shared returns the book for i, or nil.
 func (b *Books) shelfOf(i market.Instrument) *shelf {
 	if b == nil {
 		return nil
@@ -37,23 +39,23 @@ func (b *Books) shelfOf(i market.Instrument) *shelf {
 	return b.of[i]
 }
 
-// shelf is where one book lies between who keeps it and who reads it.
+// sharedBook passes updates to one order book from the feed to the strategy.
 type shelf struct {
 	mu      sync.Mutex
 	state   feeds.State
-	view    feeds.BookView // of the last batch, as the reader will show it
-	edition uint64         // counts batches, over all incarnations
-	whole   bool           // changes begin with an empty book
-	changes []change       // since the reader came last
-	book    *feeds.Book    // as after the last batch
-	reader  *reading       // who has all changes but these
+	view    feeds.BookView // metadata of the last batch
+	edition uint64         // batches published; not reset by a restart
+	whole   bool           // changes apply to an empty book
+	changes []change       // queued since the last read
+	book    *feeds.Book    // contents after the last batch
+	reader  *reading       // the reader that lacks only the queued changes
 
-	// The inlet alone looks at what follows.
-	known   bool     // nothing has gone by since the last change of state
-	batch   []change // under way
-	open    bool     // the book stands in the middle of a batch that was too long to wait for
-	batched bool     // since the last change of state
-	quoted  bool     // and the range is known
+	// Only the feed accesses the remaining fields.
+	known   bool     // no update was skipped since the last feed state change
+	batch   []change // the batch being received
+	open    bool     // an oversized batch is partly applied
+	batched bool     // a batch has completed since the last feed state change
+	quoted  bool     // a quote has supplied the price range
 }
 
 type change struct {
@@ -62,7 +64,7 @@ type change struct {
 	qty   market.Qty
 }
 
-// depth takes one level, and reports whether there is a new edition.
+// depth records one level change and reports whether a new version was published.
 func (s *shelf) depth(d feeds.Depth) bool {
 	if !s.known {
 		return false
@@ -77,7 +79,7 @@ func (s *shelf) depth(d feeds.Depth) bool {
 		s.book.Set(c.side, c.price, c.qty)
 	}
 	if s.open || !d.Complete || len(s.changes)+len(s.batch) > mostChanges {
-		s.changes, s.whole, s.reader = s.changes[:0], false, nil // it takes the book as it is then
+		s.changes, s.whole, s.reader = s.changes[:0], false, nil // forces a full copy on the next read
 	} else if s.reader != nil {
 		s.changes = append(s.changes, s.batch...)
 	}
@@ -92,7 +94,8 @@ func (s *shelf) depth(d feeds.Depth) bool {
 	return s.publish()
 }
 
-// quote takes the range of prices that the feed knows of, and reports whether there is a new edition: a book is not shown before it.
+// quote records the price range that the feed covers, which is required before the book can be
+// published. It reports whether a new version was published.
 func (s *shelf) quote(q feeds.Quote) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -113,12 +116,13 @@ func (s *shelf) publish() bool {
 	return true
 }
 
-// turn takes a change of state, of the book or of its channel: whatever it says, the book is empty until it is sent whole.
+// reset clears the book after any feed state change. The book is unreadable until the feed resends
+// it in full.
 func (s *shelf) turn(state feeds.State) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if state == feeds.Live {
-		state = feeds.Syncing // not before it has come
+		state = feeds.Syncing // until the full book arrives
 	}
 	s.state, s.known = state, true
 	s.book.Clear()
@@ -127,7 +131,7 @@ func (s *shelf) turn(state feeds.State) {
 	s.batch, s.open, s.batched, s.quoted = s.batch[:0], false, false, false
 }
 
-// neglect says that changes go by which nobody wants: the book is unknown until it is sent whole.
+// skip invalidates the book when an update is dropped because the strategy is not subscribed.
 func (s *shelf) neglect() {
 	if s.known {
 		s.turn(feeds.Unknown)
@@ -135,18 +139,18 @@ func (s *shelf) neglect() {
 	}
 }
 
-// reading is what one incarnation has read of one shelf.
+// bookReader is an incarnation's private copy of a sharedBook.
 type reading struct {
 	lender  *feeds.Lender
 	spare   []change
 	view    feeds.BookView
 	edition uint64
 	lent    bool
-	out     feeds.BookView // what is lent
+	out     feeds.BookView // the view that the current handler holds
 }
 
-// read brings the reader's copy up to the shelf's, and lends it. It holds the shelf for the time that it takes to swap two lists,
-// but for the first time, and after a list that was too long, when it copies the book.
+// read updates the private copy and returns a view of it. It normally holds the lock only to swap
+// two slices. On the first read, and after the change queue overflows, it copies the whole book.
 func (r *reading) read(s *shelf) (feeds.BookView, error) {
 	s.mu.Lock()
 	if s.state != feeds.Live {
@@ -172,7 +176,7 @@ func (r *reading) read(s *shelf) (feeds.BookView, error) {
 	return r.out, nil
 }
 
-// giveBack ends the loan.
+// release invalidates the view that read returned.
 func (r *reading) giveBack(s *shelf) {
 	r.lent = false
 	if r.lender.Return() {
@@ -184,7 +188,8 @@ func (r *reading) giveBack(s *shelf) {
 	}
 }
 
-// onBook tells a book once in each edition. One that cannot be read is not told: the change of state that says why is.
+// onBook calls OnBook at most once per book version. It skips an unreadable book; the strategy
+// learns the reason through OnFeedState.
 func (s *shell) onBook(m Message) error {
 	i := s.instrumentOf(m.place)
 	h, ok := s.user.(BookHandler)
@@ -196,7 +201,7 @@ func (s *shell) onBook(m Message) error {
 	v, err := s.bookOf(i)
 	if err != nil || r.edition == before {
 		s.giveBack()
-		return nil //nolint:nilerr // it cannot be read now, or was told
+		return nil //nolint:nilerr // unreadable or already delivered
 	}
 	s.passed(&m, v.Pos)
 	err = s.handle(dataRoot(s.cfg.Incarnation, m.feed, 'B', 0, r.edition, m.place-1), func(c *Context) error { return h.OnBook(c, v) })
@@ -206,7 +211,7 @@ func (s *shell) onBook(m Message) error {
 	return s.press(i)
 }
 
-// reading is what this incarnation has read of the book of i, nil where it has none.
+// reader returns the private copy of the book for i, or nil if no book is kept for i.
 func (s *shell) reading(i market.Instrument) *reading {
 	if s.cfg.Books.shelfOf(i) == nil {
 		return nil
@@ -222,7 +227,7 @@ func (s *shell) reading(i market.Instrument) *reading {
 	return r
 }
 
-// bookOf lends the book of i until the handler returns: the same one to each who asks within it.
+// bookOf returns a view of the book for i that stays valid and unchanged until the handler returns.
 func (s *shell) bookOf(i market.Instrument) (feeds.BookView, error) {
 	r := s.reading(i)
 	switch {
@@ -241,7 +246,7 @@ func (s *shell) bookOf(i market.Instrument) (feeds.BookView, error) {
 	return v, nil
 }
 
-// giveBack ends what was lent to a handler.
+// releaseBooks invalidates the views that the current handler obtained.
 func (s *shell) giveBack() {
 	for _, i := range s.lent {
 		s.readings[i].giveBack(s.cfg.Books.shelfOf(i))

@@ -7,9 +7,9 @@ import (
 	"math/rand/v2"
 )
 
-// Rand is chance that a replay repeats: its numbers follow from the node's seed, the strategy's name, the life of the node's journal
-// and the incarnation, and from nothing else. Each incarnation has numbers of its own, so that a strategy which died of one does not
-// draw it again. It is for the handler alone, like the Context.
+// Rand returns a random number generator whose output is reproducible in a replay. It is seeded
+// from the node's seed, the strategy name, the journal epoch and the strategy's restart count, so a
+// sequence that caused a crash is not repeated after the restart. Use it only inside a handler.
 func (c *Context) Rand() *rand.Rand {
 	if !c.may() {
 		return rand.New(rand.NewPCG(0, 0))

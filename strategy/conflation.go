@@ -6,30 +6,30 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// Box is the mailbox of a strategy with so many contracts that listens to so many feeds: the four lanes of mailbox.DefaultConfig, of
-// which Data conflates.
+// Box returns the mailbox configuration for a strategy with the given numbers of contracts and
+// feeds. It is mailbox.DefaultConfig with conflation enabled for market data.
 func Box(contracts, feeds int) mailbox.Config {
 	c := mailbox.DefaultConfig("strategy")
 	data := &c.Lanes[mailbox.Data-1]
-	c.MaxKeys = feeds * (2*contracts + 1) // of each feed: a book each, and the channel itself
+	c.MaxKeys = feeds * (2*contracts + 1) // per feed: two streams per contract, plus the channel
 	data.Policy, data.Cap = mailbox.Conflate, data.Cap+c.MaxKeys
 	return c
 }
 
-// Options are what the actor of a strategy is spawned with: its box, in which lane a message waits, and which of them a newer one may
-// replace.
+// Options returns the options for spawning a strategy's actor: its mailbox, and the rules for
+// prioritizing, conflating and quarantining its messages.
 func Options(box mailbox.Config) []actors.Option {
 	return []actors.Option{
 		actors.WithBox(box), actors.WithLane(Lane), actors.WithConflation(describe, gapOf), actors.WithQuarantine(poisonAfter, fingerprint),
 	}
 }
 
-// poisonAfter is how many incarnations a trade or a quote may end before it is put in quarantine.
+// poisonAfter is how many crashes a trade or quote may cause before it is quarantined.
 const poisonAfter = 2
 
-// fingerprint knows a trade or a quote again, which each showing of its feed brings back. Nothing else is put in quarantine: a
-// timer or a gate is no less a fault of the strategy the next time, and what becomes of an order's event is the business of
-// who keeps it, see Ear.
+// fingerprint identifies a trade or quote, so that it is recognized when the feed resends it. Other
+// messages return 0 and are never quarantined here: a crash on a timer or gate change is the
+// strategy's fault, and order events are tracked through EventAcker.
 func fingerprint(m Message) uint64 {
 	var p feeds.Pos
 	switch m.kind {
@@ -49,8 +49,8 @@ func fingerprint(m Message) uint64 {
 	return h | 1
 }
 
-// describe says what the box may do with a message of a feed: a newer quote, or word of a book, replaces one that waits; a trade and a change of state
-// are each told, or missed; a mark parts.
+// describe classifies a feed message for conflation. Quotes and book notifications replace queued
+// ones. Trades and state changes are never merged, and nothing is merged across a barrier.
 func describe(m Message) mailbox.Description {
 	d := mailbox.Description{Key: m.key(), Seq: m.seq}
 	switch m.kind {
@@ -63,12 +63,13 @@ func describe(m Message) mailbox.Description {
 	return d
 }
 
-// gapOf makes what stands where data was lost. It goes by the number of the last that was, which is in no other gap.
+// gapOf returns the message that takes the place of dropped data. The sequence number of the last
+// dropped message identifies the gap.
 func gapOf(k mailbox.Key, _, to uint64) Message {
-	return Message{kind: gotGap, feed: uint8(k >> 17), place: placeOf(k), book: k>>16&1 == 1, seq: to} //nolint:gosec // what key has put there
+	return Message{kind: gotGap, feed: uint8(k >> 17), place: placeOf(k), book: k>>16&1 == 1, seq: to} //nolint:gosec // unpacks Message.key
 }
 
-// key is the stream that a message of a feed is of.
+// key identifies the stream that a feed message belongs to.
 func (m *Message) key() mailbox.Key {
 	k := mailbox.Key(m.feed)<<17 | mailbox.Key(m.place)
 	if m.book {
@@ -77,4 +78,4 @@ func (m *Message) key() mailbox.Key {
 	return k
 }
 
-func placeOf(k mailbox.Key) uint16 { return uint16(k) } //nolint:gosec // the lower half
+func placeOf(k mailbox.Key) uint16 { return uint16(k) } //nolint:gosec // the low 16 bits

@@ -15,28 +15,29 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Context is what a handler may use. It is valid only inside a handler, on the goroutine that runs it. Used after the handler has
-// returned, also in a later handler, or on another goroutine, it panics in a test binary; elsewhere it does nothing and is counted by
-// Events.OutOfTurn. A test binary makes one for each call of a handler. Elsewhere a call costs no allocation: an incarnation has 64,
-// which go round, so that one which is kept is that of a handler again once in 64 calls, and then does no harm.
+// Context gives a handler access to orders, positions, market data and timers.
 //
-// No method returns an error: every answer to a wish, also an immediate no, is an OrderEvent with its reason, so that a wish needs
-// no if and a refusal is no crash.
+// Orders are sent when the handler returns nil, and discarded if it returns an error or panics.
+// Cancels are sent immediately. The order methods return no errors: every outcome, including an
+// immediate refusal, is delivered to OnOrder.
 //
-// What a handler wishes for leaves when it returns nil; a panic or an error has placed nothing. Cancels alone leave at once.
+// A Context is valid only during the handler call that received it, and only on that goroutine.
+// Other use panics in tests. In production it has no effect and is reported to Events.OutOfTurn.
+// Production reuses a ring of 64 contexts to avoid allocating, so a retained Context happens to be
+// the valid one in every 64th call, which is harmless.
 type Context struct {
 	s    *shell
-	turn atomic.Uintptr // the goroutine that is inside a handler; 0: none is
-	stop bool           // inside OnStop: nothing may be placed
+	turn atomic.Uintptr // ID of the goroutine running the handler, or 0
+	stop bool           // in OnStop, where orders are refused
 }
 
-// panics is whether a Context that is used out of its turn panics.
+// panics controls whether using a Context outside its handler panics.
 var panics = testing.Testing()
 
-// mostContexts is how many calls pass before an incarnation gives a Context anew.
+// contextRingSize is the number of handler calls after which a Context is reused.
 const mostContexts = 64
 
-// open gives the Context of the next call of a handler.
+// open returns the Context for the next handler call.
 func (s *shell) open(stopping bool) *Context {
 	c := &s.contexts[s.calls%mostContexts]
 	s.calls++
@@ -48,10 +49,9 @@ func (s *shell) open(stopping bool) *Context {
 	return c
 }
 
-// close ends it.
 func (c *Context) close() { c.turn.Store(0) }
 
-// may reports whether the caller is the handler that the Context is open for.
+// valid reports whether c is being used by the handler it was created for.
 func (c *Context) may() bool {
 	if c.turn.Load() == goroutine.ID() {
 		return true
@@ -65,7 +65,7 @@ func (c *Context) may() bool {
 	return false
 }
 
-// Now is the time of this turn.
+// Now returns the time at which handling of the current event began.
 func (c *Context) Now() time.Time {
 	if !c.may() {
 		return time.Time{}
@@ -73,7 +73,7 @@ func (c *Context) Now() time.Time {
 	return c.s.now
 }
 
-// Instant is Now in nanoseconds of the system's monotonic clock.
+// Instant is like Now, but returns nanoseconds on the runtime's monotonic clock.
 func (c *Context) Instant() int64 {
 	if !c.may() {
 		return 0
@@ -81,39 +81,43 @@ func (c *Context) Instant() int64 {
 	return c.s.instant
 }
 
-// Log is a logger with the strategy's name and epoch.
+// Log returns a logger tagged with the strategy's name and epoch.
 func (c *Context) Log() *slog.Logger { return c.s.log }
 
-// Instruments are those the strategy is configured for, in the order of the configuration.
+// Instruments returns the strategy's instruments in configuration order.
 func (c *Context) Instruments() []market.Instrument {
 	return append([]market.Instrument{}, c.s.instruments...)
 }
 
-// Contract says how i trades: its tick, its lot and what they are worth. It is the zero Contract, which has no tick, for an
-// instrument that the strategy is not configured for.
+// Contract returns the tick size, lot size and other terms of i. It returns the zero Contract if
+// the strategy is not configured for i.
 func (c *Context) Contract(i market.Instrument) market.Contract { return c.s.contracts[i] }
 
-// ErrKept says that a Context was used after its handler, or on another goroutine.
+// ErrKept is returned when a Context is used after its handler has returned or from another
+// goroutine.
 var ErrKept = errors.New("the context is used outside its handler")
 
-// Subscribe says, in OnStart alone, that data of these kinds is wanted of i. A strategy that never calls it is told what it has
-// handlers for, of all its instruments; one that does is told what it has subscribed to and nothing else, but for changes of
-// state, which all are. An instrument that is not configured and a kind without a handler end the incarnation with an error.
+// Subscribe selects the kinds of market data to receive for i. Without any call, a strategy
+// receives every kind it has a handler for, on all its instruments. After a call, it receives only
+// what it subscribed to, plus all feed state changes.
+//
+// The strategy exits with an error if Subscribe is called outside OnStart, if i is not configured,
+// or if a kind has no handler.
 func (c *Context) Subscribe(i market.Instrument, kinds feeds.Kinds) {
 	if c.may() {
 		c.s.subscribe(i, kinds)
 	}
 }
 
-// Quote returns the touch of i, or an error unless it is live, two-sided and no older than the
-// gate allows. A halt is not an error: see Quote.Status.
+// Quote returns the best bid and offer for i. It returns an error unless the quote is live,
+// two-sided and within the configured maximum age. A halt is not an error: see Quote.Status.
 func (c *Context) Quote(i market.Instrument) (feeds.Quote, error) {
 	if !c.may() {
 		return feeds.Quote{}, ErrKept
 	}
 	q, ok := c.s.currentQuote(i)
 	if !ok {
-		return feeds.Quote{}, fmt.Errorf("%w: no feed speaks of %s", feeds.ErrNotLive, i)
+		return feeds.Quote{}, fmt.Errorf("%w: no feed has quoted %s", feeds.ErrNotLive, i)
 	}
 	if c.s.blind(i) {
 		return feeds.Quote{}, fmt.Errorf("%w: %s: %s", feeds.ErrNotLive, i, gapWhy)
@@ -130,8 +134,9 @@ func (s *shell) currentQuote(i market.Instrument) (feeds.Quote, bool) {
 	return q, ok
 }
 
-// Book returns the book of i as it is now, lent until the handler returns, or an error unless it is Live and whole. A strategy without
-// OnBook has none. Within one handler it is the same to each who asks.
+// Book returns the current order book for i. The view stays unchanged during the handler and is
+// invalid afterwards. Book returns an error if the book is not live and complete, or if the
+// strategy does not implement OnBook.
 func (c *Context) Book(i market.Instrument) (feeds.BookView, error) {
 	if !c.may() {
 		return feeds.BookView{}, ErrKept
@@ -139,8 +144,8 @@ func (c *Context) Book(i market.Instrument) (feeds.BookView, error) {
 	return c.s.bookOf(i)
 }
 
-// Position returns what this strategy holds of i, from its own executions alone: zero where it has none, Unknown where an order
-// may yet change it or a sum does not fit.
+// Position returns the strategy's position in i, computed from its own executions only. Check
+// Position.Unknown before relying on it.
 func (c *Context) Position(i market.Instrument) Position {
 	if !c.may() {
 		return Position{Instrument: i, Unknown: true}
@@ -156,8 +161,8 @@ func (c *Context) Working(i market.Instrument) []Working {
 	return c.s.book.working(i)
 }
 
-// Gate returns the mode that touches everything the strategy does now, or the strictest of those that touch it in the instruments
-// that are named. Outside its handler it is CLOSED.
+// Gate returns the risk gate's current trading mode for the strategy as a whole or, if instruments
+// are given, the strictest mode among them. Outside a handler it returns CLOSED.
 func (c *Context) Gate(of ...market.Instrument) Gate {
 	if !c.may() {
 		return Gate{}
@@ -206,7 +211,7 @@ func (c *Context) Place(in risk.Intent, options ...PlaceOption) Decision {
 	return d
 }
 
-// PlaceOption changes what Place does.
+// PlaceOption configures a call to Place.
 type PlaceOption func(*placing)
 
 type placing struct {
@@ -214,7 +219,7 @@ type placing struct {
 	beside bool
 }
 
-// placingOf takes memory for what options change only where there are any.
+// applyPlaceOptions evaluates options. It does not allocate if there are none.
 func placingOf(options []PlaceOption) placing {
 	if len(options) == 0 {
 		return placing{}
@@ -226,32 +231,39 @@ func placingOf(options []PlaceOption) placing {
 	return *o
 }
 
-// Once makes the decision a function of text alone: one order over every crash, for as long as the journal remembers it. Where orders
-// are in horizon mode it remembers no decision over the end of the process, and the wish is refused NO_MEMORY.
+// Once sets an idempotency key. At most one order is placed per key, even across crashes, for as
+// long as the journal retains it. If the account runs in horizon mode, which does not persist
+// decisions across process restarts, the order is refused with NO_MEMORY.
 func Once(text string) PlaceOption { return func(p *placing) { p.once = text } }
 
 // Beside allows a second order on a side where Target or Rest has one.
 func Beside() PlaceOption { return func(p *placing) { p.beside = true } }
 
-// Cancel asks for the end of the order of d. It leaves at once and is never refused for lack of room or permission (P7).
-// What this handler placed itself has not left yet: it is taken back, and refused with the reason cancelled.
+// Cancel requests cancellation of the order identified by d. The request is sent immediately and is
+// not blocked by a full mailbox or a closed risk gate. An order placed earlier in the same handler
+// has not been sent yet; it is withdrawn and reported as refused, with reason "cancelled".
 func (c *Context) Cancel(d Decision) {
 	if c.may() {
 		c.s.cancel(d)
 	}
 }
 
-// CancelAll asks for the end of every open order of the strategy, at once, and takes back what this handler placed before.
+// CancelAll immediately requests cancellation of all the strategy's open orders, and withdraws any
+// placed earlier in the same handler.
 func (c *Context) CancelAll() {
 	if c.may() {
 		c.s.cancelAll()
 	}
 }
 
-// Target wishes for a position: a limit order, immediate or cancel, at the far touch plus 5 bps, for what is missing; with the
-// option At, a limit for the day at a price of the caller's. Saying the same again changes nothing. What stands against it
-// (unknown order, gate, book, an order of Rest on that side) is told once as held, and after the intent's time to live the wish
-// lapses: a reopening never fires an old wish. A position is brought through zero in two legs, never in one.
+// Target trades toward a signed position of qty in i. By default it sends an IOC limit order for
+// the difference, priced 5 basis points past the best opposite price; see At for resting orders.
+// Repeating a target places no extra order. A reversal closes the position before opening the new
+// one.
+//
+// A target can be blocked by an UNKNOWN order, the risk gate, an unusable book or a Rest order on
+// the same side. This is reported once as KindHeld. Unless it is repeated, the target then expires
+// after the account's intent TTL, so a stale target does not trade when the block clears.
 //
 // Orders are rounded down to the lot, and what is left is reported once as KindRemainder. An exit
 // needs a price only on the side it trades against. It is split by the order size limits, one order
@@ -263,14 +275,14 @@ func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetO
 		return
 	}
 	o := targetingOf(options)
-	if o.rests && !o.price.Valid() { // no price is no wish for the far touch
+	if o.rests && !o.price.Valid() { // At(0) must not fall back to a marketable order
 		c.s.refuse(effect{intent: risk.Intent{Instrument: i, Qty: qty}, decision: c.decision()}, ReasonBadIntent)
 		return
 	}
 	c.s.target(c, i, qty, o.price)
 }
 
-// TargetOption changes what Target does.
+// TargetOption configures a call to Target.
 type TargetOption func(*targeting)
 
 type targeting struct {
@@ -278,7 +290,7 @@ type targeting struct {
 	rests bool
 }
 
-// targetingOf is placingOf for Target.
+// applyTargetOptions evaluates options. It does not allocate if there are none.
 func targetingOf(options []TargetOption) targeting {
 	if len(options) == 0 {
 		return targeting{}
@@ -290,16 +302,18 @@ func targetingOf(options []TargetOption) targeting {
 	return *o
 }
 
-// At lets the orders of Target rest for the day at price, which has to be on the contract's tick, instead of taking the far touch.
-// A price of 0 is refused BAD_INTENT.
+// At makes Target use day limit orders at price instead of marketable IOC orders. The price must be
+// a multiple of the tick size. A zero price is refused with BAD_INTENT.
 func At(price market.Price) TargetOption {
 	return func(t *targeting) { t.price, t.rests = price, true }
 }
 
-// Rest wishes for one order of qty that rests on a side at price, for the day; a qty of 0 wants none there. Saying the same again
-// changes nothing while it works, also when a part of it is filled. For another price or size the order is cancelled, its end
-// awaited, and the next one leaves then: there are never two on a side. What stands against it is told as for Target, and the
-// wish lapses in the same time. After a whole fill nothing rests until the strategy says so again.
+// Rest maintains one day limit order for qty at price on the given side. A qty of 0 cancels it.
+// Repeating the call has no effect while the order is working, even if it is partly filled.
+//
+// If the price or size changes, Rest cancels the order and waits for it to end before sending the
+// next, so a side never has two. A fully filled order is not replaced until Rest is called again. A
+// blocked request is reported and expires as described for Target.
 func (c *Context) Rest(i market.Instrument, side market.Side, price market.Price, qty market.Qty) {
 	switch {
 	case !c.may():
@@ -310,29 +324,30 @@ func (c *Context) Rest(i market.Instrument, side market.Side, price market.Price
 	}
 }
 
-// After asks for one tick of key when d has passed. A key has one pending tick at most; the later wish replaces the earlier.
+// After schedules one OnTimer call after d. It replaces any pending timer with the same key.
 func (c *Context) After(key string, d time.Duration) {
 	if c.may() {
 		c.s.after(key, d)
 	}
 }
 
-// Every asks for a tick of key each time d has passed, until Stop or another wish of the key. What falls due while the
-// tick before has not been told is skipped and counted in its Missed. A d of 0 or less asks for nothing.
+// Every schedules an OnTimer call every d, until the timer is stopped or its key is reused. Ticks
+// that fall due while one is undelivered are skipped and counted in Timer.Missed. Every does
+// nothing if d <= 0.
 func (c *Context) Every(key string, d time.Duration) {
 	if c.may() && d > 0 {
 		c.s.every(key, d)
 	}
 }
 
-// At asks for one tick of key at the time at, or at once when that has passed; otherwise as After.
+// At is like After, but takes an absolute time. A time in the past fires immediately.
 func (c *Context) At(key string, at time.Time) {
 	if c.may() {
 		c.s.after(key, at.Sub(c.s.now))
 	}
 }
 
-// Stop takes back the tick of key.
+// Stop cancels the timer with the given key.
 func (c *Context) Stop(key string) {
 	if c.may() {
 		c.s.self.Cancel(timerKey(key))

@@ -12,24 +12,26 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Decision names one wish of a strategy: what was being handled, and the how-manieth wish in that handler. It holds
-// neither chance nor clock, so a handler that runs again over the same input asks under the same name, and the second
-// asking places nothing (P3). The zero Decision is none.
+// Decision is the idempotency key of an order request. It is derived from the event being handled
+// and the request's index within the handler. Handling the same event again, for example after a
+// crash, produces the same Decision and so places no second order. The zero value identifies no
+// request.
 type Decision struct{ cause risk.Cause }
 
-// DecisionOf gives the decision that orders and journal know by cause.
+// DecisionOf converts a risk.Cause back to a Decision.
 func DecisionOf(cause risk.Cause) Decision { return Decision{cause: cause} }
 
-// Cause returns the key under which orders and journal know the decision.
+// Cause returns the key in the form that the order manager and journal use.
 func (d Decision) Cause() risk.Cause { return d.cause }
 
-// Zero reports whether d is no decision.
+// Zero reports whether d is the zero Decision.
 func (d Decision) Zero() bool { return d == Decision{} }
 
 // String returns the key as hexadecimal digits.
 func (d Decision) String() string { return hex.EncodeToString(d.cause[:]) }
 
-// The first byte of a decision says what was being handled.
+// The first byte of a Decision is the type of the triggering event. These values are stored in the
+// journal.
 const (
 	ofData byte = iota + 1
 	ofReport
@@ -45,12 +47,12 @@ const (
 	ofGap
 )
 
-// root is a decision without its ordinal: what is being handled.
+// root is the prefix of a Decision that identifies the triggering event.
 type root [21]byte
 
-// dataRoot names a market message. Its position never returns: incarnation counts the lives of the node's journal, feed
-// is the feed's place in the configuration, epoch and seq are the message's, and kind tells a quote from a trade of one message.
-// Place is the instrument's among those of the strategy: books that changed in one packet are told at one position.
+// dataRoot identifies a market data event by journal epoch (incarnation), feed index and feed
+// position (epoch, seq). One packet can produce several events, so kind and the instrument's index
+// are included too.
 func dataRoot(incarnation uint32, feed uint8, kind byte, epoch uint32, seq uint64, place uint16) root {
 	var r root
 	r[0] = ofData
@@ -84,8 +86,8 @@ func quoteRoot(incarnation uint32, m *Message) root {
 	return dataRoot(incarnation, m.feed, 'Q', epoch, m.quote.Seq, m.place-1)
 }
 
-// stateRoot names a change of state. A channel changes its state where no message is, so its position returns: all that
-// it says, and when, is in the name.
+// stateRoot identifies a feed state change. Several can occur at one feed position, so it hashes
+// the content and time as well.
 func stateRoot(incarnation uint32, feed uint8, e feeds.StateChange) root {
 	var r root
 	r[0] = ofState
@@ -97,9 +99,10 @@ func stateRoot(incarnation uint32, feed uint8, e feeds.StateChange) root {
 	return r
 }
 
-// reportRoot names an event of an order by its evidence, which is told again under the same name after a crash. One record
-// may be the evidence of several events, so what tells them apart is in the name. An event without evidence, such as a
-// refusal, is never told again: n is its number among those of this life of the node.
+// reportRoot identifies an order event by its journal record, so that it has the same root when
+// redelivered after a crash. One record can produce several events, so the order, request and
+// execution IDs are included. An event without a record, such as a refusal, is identified by its
+// sequence number n and the journal epoch.
 func reportRoot(incarnation uint32, e *orders.Event, n uint64) root {
 	var r root
 	if e.Evidence == 0 {
@@ -142,8 +145,8 @@ func (s *shell) moment(of byte, key string, due int64) root {
 	return r
 }
 
-// momentRoot names what happens at a moment by what it is, which word it goes by and when it was: an instant, which each life of
-// the node counts from the beginning.
+// momentRoot identifies an event by type, key and monotonic time. It includes the journal epoch
+// because the monotonic clock restarts with the process.
 func momentRoot(incarnation uint32, of byte, key string, due int64) root {
 	var r root
 	r[0] = of
@@ -154,7 +157,7 @@ func momentRoot(incarnation uint32, of byte, key string, due int64) root {
 	return r
 }
 
-// startRoot names OnStart of one incarnation, whose decisions are made anew each time.
+// startRoot identifies an OnStart call. It differs after every restart.
 func startRoot(incarnation uint32, epoch uint64) root {
 	var r root
 	r[0] = ofStart
@@ -163,7 +166,7 @@ func startRoot(incarnation uint32, epoch uint64) root {
 	return r
 }
 
-// nth is the decision of the n-th wish under r, counted from 0.
+// nth returns the Decision for the event's n-th request, counting from 0.
 func (r root) nth(n uint16) Decision {
 	var d Decision
 	copy(d.cause[:], r[:])
@@ -171,7 +174,7 @@ func (r root) nth(n uint16) Decision {
 	return d
 }
 
-// once is the decision that a text names: one order over every crash, for as long as the journal remembers it.
+// once derives a Decision from the idempotency key given to Once.
 func once(text string) Decision {
 	var d Decision
 	sum := sha256.Sum256([]byte(text))

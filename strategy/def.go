@@ -9,38 +9,38 @@ import (
 	"strings"
 )
 
-// Def is a strategy that a binary holds: its name and how a fresh value of it is made. The zero Def is refused by Check.
+// Def defines a strategy by its name and constructor. The zero Def fails Check.
 type Def struct {
 	name  string
 	fresh func() any
 }
 
-// Define makes a Def of a function that returns a fresh value with default parameters. It is called once for each
-// incarnation, and no value is used twice.
+// Define returns the Def for a constructor. The constructor is called on every start and restart,
+// and must return a pointer to a new struct with default parameters each time.
 func Define[T any](name string, fresh func() T) Def {
 	return Def{name: name, fresh: func() any { return fresh() }}
 }
 
-// Name returns the name under which configuration uses the strategy.
+// Name returns the name that configuration files use to select the strategy.
 func (d Def) Name() string { return d.name }
 
 // Fresh returns a new value of the strategy with its default parameters: a pointer to a struct.
 func (d Def) Fresh() any { return d.fresh() }
 
-// method pairs the name of a method with the interface that makes it one of ours.
+// method pairs a method name with the interface that declares its signature.
 type method struct {
 	method string
 	is     reflect.Type
 }
 
-// optional are the methods that are no handlers.
+// optional lists the recognized methods other than event handlers.
 var optional = []method{
 	{"Policy", reflect.TypeFor[PolicyHandler]()},
 	{"Snapshot", reflect.TypeFor[SnapshotHandler]()},
 	{"Restore", reflect.TypeFor[RestoreHandler]()},
 }
 
-// handlers are those that are called with what happens.
+// handlers lists the event handlers.
 var handlers = []method{
 	{"OnStart", reflect.TypeFor[StartHandler]()},
 	{"OnQuote", reflect.TypeFor[QuoteHandler]()},
@@ -55,22 +55,23 @@ var handlers = []method{
 	{"OnStop", reflect.TypeFor[StopHandler]()},
 }
 
-// Check lists everything that makes the Def unusable: no name, no handler, a handler's name with another signature, a
-// fresh that gives the same value twice, parameters that no file can hold.
+// Check validates the definition and returns all problems found, such as a missing name, no
+// handlers, a wrong handler signature, state shared between instances, or a parameter type that
+// cannot be read from a config file.
 func (d Def) Check() error {
 	if d.name == "" || d.fresh == nil {
-		return errors.New("strategy without a name or without a function that makes it")
+		return errors.New("strategy definition needs a name and a constructor")
 	}
 	value := reflect.ValueOf(d.fresh())
 	if value.Kind() != reflect.Pointer || value.IsNil() || value.Elem().Kind() != reflect.Struct {
-		return fmt.Errorf("strategy %q: fresh returns %s, want a pointer to a struct", d.name, kindName(value))
+		return fmt.Errorf("strategy %q: constructor returns %s, want a pointer to a struct", d.name, kindName(value))
 	}
 	var errs []error
 	again := reflect.ValueOf(d.fresh())
 	if again.Pointer() == value.Pointer() && value.Elem().Type().Size() > 0 {
-		errs = append(errs, fmt.Errorf("strategy %q: fresh returns the same value twice, want a new one for each incarnation", d.name))
+		errs = append(errs, fmt.Errorf("strategy %q: constructor returns the same value twice; allocate a new one on each call", d.name))
 	} else if at := sharedMap(value.Elem(), again.Elem(), ""); at != "" {
-		errs = append(errs, fmt.Errorf("strategy %q: two values of fresh share the map in %s, want one for each incarnation", d.name, at))
+		errs = append(errs, fmt.Errorf("strategy %q: instances share the map in %s; allocate a new map in the constructor", d.name, at))
 	}
 	errs = append(errs, d.checkHandlers(value.Type())...)
 	errs = append(errs, d.checkParams(value.Elem().Type())...)
@@ -103,13 +104,13 @@ func (d Def) checkHandlers(t reflect.Type) []error {
 	}
 	_, takes := t.MethodByName("Snapshot")
 	if _, gives := t.MethodByName("Restore"); takes != gives {
-		errs = append(errs, fmt.Errorf("strategy %q has one of Snapshot and Restore, want both or none", d.name))
+		errs = append(errs, fmt.Errorf("strategy %q must implement both Snapshot and Restore, or neither", d.name))
 	}
 	if p := PolicyOf(d.fresh()); (p.OnCrash == Keep || p.OnStop == Keep) && !t.Implements(reflect.TypeFor[OrderHandler]()) {
-		errs = append(errs, fmt.Errorf("strategy %q keeps orders and has no OnOrder, want it: it is told of orders that it did not place itself", d.name))
+		errs = append(errs, fmt.Errorf("strategy %q keeps orders across restarts, so it must implement OnOrder to receive their events", d.name))
 	}
 	if found == 0 {
-		errs = append(errs, fmt.Errorf("strategy %q has no handler, want at least one of OnStart, OnQuote, OnTrade …", d.name))
+		errs = append(errs, fmt.Errorf("strategy %q has no handler; implement at least one, such as OnQuote or OnTrade", d.name))
 	}
 	return errs
 }
@@ -127,10 +128,10 @@ func signature(t reflect.Type) string {
 	return reflect.FuncOf(in, out, t.IsVariadic()).String()
 }
 
-// Defs are the strategies of a binary, by name.
+// Defs maps strategy names to their definitions.
 type Defs map[string]Def
 
-// Collect checks every Def and gives them by name; each name once.
+// Collect validates defs and indexes them by name. A duplicate name is an error.
 func Collect(defs ...Def) (Defs, error) {
 	out := Defs{}
 	var errs []error
@@ -140,7 +141,7 @@ func Collect(defs ...Def) (Defs, error) {
 			continue
 		}
 		if _, twice := out[d.name]; twice {
-			errs = append(errs, fmt.Errorf("strategy %q is there twice", d.name))
+			errs = append(errs, fmt.Errorf("strategy %q is registered twice", d.name))
 			continue
 		}
 		out[d.name] = d
@@ -153,7 +154,8 @@ func (d Defs) Names() []string {
 	return slices.Sorted(maps.Keys(d))
 }
 
-// Params returns a fresh value of the strategy named use, whose exported fields are its parameters, or nil.
+// Params returns a new instance of the named strategy to decode parameters into, or nil if the name
+// is unknown.
 func (d Defs) Params(use string) any {
 	def, ok := d[use]
 	if !ok {
@@ -162,5 +164,5 @@ func (d Defs) Params(use string) any {
 	return def.Fresh()
 }
 
-// String lists the names for a person.
+// String returns the sorted names, separated by commas.
 func (d Defs) String() string { return strings.Join(d.Names(), ", ") }

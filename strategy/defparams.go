@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// checkParams lists the parameters that no file can hold, and names that two of them share: what configuration would otherwise find
-// out with the first file that names them.
+// checkParams reports unsupported parameter types and duplicate names, so that they are found at
+// startup even if no config file sets them.
 func (d Def) checkParams(t reflect.Type) []error {
 	c := paramCheck{def: d.name, names: map[string]string{}, within: map[reflect.Type]bool{}}
 	c.fields(t, "", "")
@@ -17,17 +17,17 @@ func (d Def) checkParams(t reflect.Type) []error {
 
 type paramCheck struct {
 	def    string
-	names  map[string]string // the field of each name
+	names  map[string]string // config key to Go field path
 	within map[reflect.Type]bool
 	errs   []error
 }
 
 var readsText = reflect.TypeFor[encoding.TextUnmarshaler]()
 
-// fields looks at a struct. Name is how a file names it, field how Go does.
+// fields checks a struct whose config path is name and whose Go path is field.
 func (c *paramCheck) fields(t reflect.Type, name, field string) {
 	if c.within[t] {
-		c.refuse(field, "a "+t.String()+" within itself")
+		c.refuse(field, "a "+t.String()+" that contains itself")
 		return
 	}
 	c.within[t] = true
@@ -38,7 +38,7 @@ func (c *paramCheck) fields(t reflect.Type, name, field string) {
 		case f.Anonymous && f.Type.Kind() == reflect.Struct:
 			c.fields(f.Type, name, at)
 		case f.Anonymous:
-			c.refuse(at, "embedded and no struct")
+			c.refuse(at, "an embedded non-struct type")
 		case f.IsExported():
 			c.field(f, name, at)
 		}
@@ -81,7 +81,7 @@ func (c *paramCheck) value(t reflect.Type, name, at string) {
 func (c *paramCheck) element(t reflect.Type, name, at string) { c.value(t.Elem(), name, at) }
 
 func (c *paramCheck) refuse(at, what string) {
-	c.errs = append(c.errs, fmt.Errorf("strategy %q: parameter %s is %s, want a value that a file can hold", c.def, at, what))
+	c.errs = append(c.errs, fmt.Errorf("strategy %q: parameter %s is %s, which a config file cannot set", c.def, at, what))
 }
 
 func join(parent, name string) string {

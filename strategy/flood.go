@@ -6,8 +6,8 @@ import (
 	"github.com/failshut/failshut/actors"
 )
 
-// EndFlood is the reason with which an incarnation ends that is refused more than 10,000 times in 10 seconds, whoever refuses: it
-// does not hear a no, and what it asks for costs its account the time that others need.
+// EndFlood is the exit reason of a strategy that has more than 10,000 requests refused within 10
+// seconds. Such a strategy is stopped because it slows down the others on its account.
 const EndFlood actors.Reason = "flood"
 
 const (
@@ -15,14 +15,14 @@ const (
 	floodIn   = int64(10 * time.Second)
 )
 
-// flood remembers when the last floodMost refusals were. The zero flood has seen none.
+// flood records the times of the last floodLimit refusals. The zero value is ready to use.
 type flood struct {
 	at   []int64 // a ring once it is full
-	next int     // of the ring: the oldest
+	next int     // index of the oldest entry
 	over bool
 }
 
-// add takes one refusal. Now never falls.
+// add records a refusal. Successive values of now must not decrease.
 func (f *flood) add(now int64) {
 	if len(f.at) < floodMost {
 		f.at = append(f.at, now)
@@ -33,7 +33,7 @@ func (f *flood) add(now int64) {
 	f.next = (f.next + 1) % floodMost
 }
 
-// end is the error that ends the incarnation, nil while there is no flood.
+// end returns the exit error if the limit was exceeded, and nil otherwise.
 func (f *flood) end() error {
 	if !f.over {
 		return nil

@@ -8,15 +8,16 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// gapWhy is the reason of a change of state that speaks of the strategy's own box and not of the feed.
+// gapWhy is the StateChange.Why for data dropped by the strategy's full mailbox. Strategies may
+// compare against this text, so it must not change.
 const gapWhy = "box was full"
 
-// showAfter lets gaps of several instruments, which come in a bunch, be healed by one showing.
+// resendDelay lets one resend repair a burst of gaps in several instruments.
 const showAfter = 10 * time.Millisecond
 
 type showKey struct{}
 
-// passed notes the position to which this incarnation has come in the stream of a message.
+// recordPos records the latest feed position handled in m's stream.
 func (s *shell) passed(m *Message, at feeds.Pos) {
 	n := s.stream(m)
 	if n >= len(s.passes) {
@@ -25,7 +26,8 @@ func (s *shell) passed(m *Message, at feeds.Pos) {
 	s.passes[n] = at
 }
 
-// stream numbers the stream of a message: of each feed the channel and each instrument, and the book of each.
+// stream returns a dense index for m's stream, which is determined by feed, instrument and whether
+// m is a book notification.
 func (s *shell) stream(m *Message) int {
 	n := (int(m.feed)*(len(s.instruments)+1) + int(m.place)) * 2
 	if m.book {
@@ -34,8 +36,8 @@ func (s *shell) stream(m *Message) int {
 	return n
 }
 
-// onGap tells that data was lost on its way here. Its position is the last of the same stream that this incarnation was told, 0 where
-// there is none: what was lost comes behind it.
+// onGap reports dropped data to OnFeedState and schedules a resend. The event carries the last
+// position delivered on that stream, or zero if there was none.
 func (s *shell) onGap(m Message) error {
 	s.gapped[m.key()] = true
 	s.askShow(showAfter)
@@ -51,14 +53,14 @@ func (s *shell) onGap(m Message) error {
 	return s.handle(momentRoot(s.cfg.Incarnation, ofGap, name, int64(m.seq)), func(c *Context) error { return h.OnFeedState(c, e) })
 }
 
-// onMark takes blindness away where the feed has said Live.
+// onBarrier clears a stream's gap once the feed reports Live.
 func (s *shell) onMark(m Message) {
 	if m.live {
 		delete(s.gapped, m.key())
 	}
 }
 
-// askShow has the feed asked for a showing, once for all that was lost so far.
+// scheduleResend schedules a request for the current market state, unless one is already pending.
 func (s *shell) askShow(in time.Duration) {
 	if s.cfg.Show != nil && !s.asking {
 		s.asking = true
@@ -66,7 +68,7 @@ func (s *shell) askShow(in time.Duration) {
 	}
 }
 
-// onShow asks the feed, and again where it does not take the question.
+// onResend asks the feeds to resend the current market state, and retries later if that fails.
 func (s *shell) onShow() {
 	s.asking = false
 	if err := s.cfg.Show(); err != nil {
@@ -74,7 +76,8 @@ func (s *shell) onShow() {
 	}
 }
 
-// instrumentOf is what stands at a place, the zero Instrument for the channel.
+// instrumentOf returns the instrument with the given 1-based index. Index 0 means the whole channel
+// and yields the zero Instrument.
 func (s *shell) instrumentOf(place uint16) market.Instrument {
 	if place == 0 {
 		return market.Instrument{}
@@ -82,7 +85,8 @@ func (s *shell) instrumentOf(place uint16) market.Instrument {
 	return s.instruments[place-1]
 }
 
-// blind reports whether data of i, or a change of a whole channel, was lost on its way here, so that no book of it can be read.
+// hasGap reports whether an unrepaired gap in i's data, or in a channel's state changes, makes the
+// book for i unreadable.
 func (s *shell) blind(i market.Instrument) bool {
 	for k := range s.gapped {
 		if place := placeOf(k); place == 0 || s.instruments[place-1] == i {

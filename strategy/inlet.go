@@ -9,15 +9,14 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Needs says which data a strategy has a handler for.
+// Needs lists the kinds of market data that a strategy has handlers for.
 type Needs struct {
 	Quotes, Depths, Trades, States bool
 	Statuses                       bool      // changes of trading status
-	Interest                       *Interest // which of it is wanted; nil: all
-	Books                          *Books    // where its books are, those of its Config; nil: there are none
+	Interest                       *Interest // subscription filter; nil passes everything
+	Books                          *Books    // the same value as Config.Books; nil disables books
 }
 
-// kinds are the data that there are handlers for.
 func (n Needs) kinds() feeds.Kinds {
 	var k feeds.Kinds
 	if n.Quotes {
@@ -32,24 +31,27 @@ func (n Needs) kinds() feeds.Kinds {
 	return k
 }
 
-// Inlet returns the Sink through which one feed reaches a strategy, whose box is one of Box with Options, for contracts, which are
-// those of its Config. It is used by that feed's actor alone. Of what is no contract's it tells nothing.
+// Inlet returns the feeds.Sink that delivers one feed's data to a strategy, ignoring instruments
+// that are not in contracts. The strategy must be spawned with Box and Options, and contracts must
+// match its Config. Only the feed's actor may call the sink.
 //
-// A newer quote of an instrument takes the place of one that waits, and none is put ahead of a trade or of a change of state that
-// came before it, of its own or of the whole channel. Trades and changes of state are each told, in order. A full box is a gap
-// for this strategy alone, and stands in its stream where the data is missing (P5).
+// A new quote replaces a queued quote for the same instrument, but never overtakes an earlier trade
+// or state change that concerns it. Trades and state changes are delivered in order. If the mailbox
+// is full, the strategy receives a gap notification in place of the dropped data; other strategies
+// are unaffected.
 func Inlet(to actors.Address[Message], feed uint8, contracts []market.Contract, needs Needs) feeds.Sink {
 	if !needs.Depths {
 		needs.Books = nil
 	}
 	i := &inlet{to: to, feed: feed, needs: needs, seats: map[market.Instrument]seat{}}
 	for n, c := range contracts {
-		i.seats[c.Instrument] = seat{place: uint16(n + 1), shelf: needs.Books.shelfOf(c.Instrument)} //nolint:gosec // a configuration lists fewer
+		i.seats[c.Instrument] = seat{place: uint16(n + 1), shelf: needs.Books.shelfOf(c.Instrument)} //nolint:gosec // the number of contracts fits in 16 bits
 	}
 	return i
 }
 
-// inlet keeps no account of what was lost: that is the box's, and ends with the incarnation that has it.
+// inlet implements feeds.Sink. It leaves gap tracking to the mailbox, so that gaps do not carry
+// over a restart.
 type inlet struct {
 	to    actors.Address[Message]
 	feed  uint8
@@ -58,19 +60,19 @@ type inlet struct {
 	told  uint64
 }
 
-// seat is the place of an instrument among the contracts, from 1, and its book, if it has one.
+// instrumentSlot holds an instrument's 1-based index among the contracts, and its book, if any.
 type seat struct {
 	place   uint16
 	outages uint16 // how often the book has stopped being live
 	shelf   *shelf
 }
 
-// wants reports whether data of a kind is to reach the strategy.
+// wants reports whether the strategy is subscribed to this data.
 func (i *inlet) wants(kind feeds.Kinds, of market.Instrument) bool {
 	return i.needs.Interest.Wants(kind, of)
 }
 
-// Quote hands on the top of a book.
+// Quote forwards the best bid and offer.
 func (i *inlet) Quote(q feeds.Quote) {
 	at := i.seats[q.Instrument]
 	if at.shelf != nil && at.shelf.quote(q) {
@@ -81,7 +83,7 @@ func (i *inlet) Quote(q feeds.Quote) {
 	}
 }
 
-// Depth keeps a book, and says that there is a new one when a batch is complete.
+// Depth updates the book and notifies the strategy when a batch is complete.
 func (i *inlet) Depth(d feeds.Depth) {
 	at := i.seats[d.Instrument]
 	switch {
@@ -93,17 +95,19 @@ func (i *inlet) Depth(d feeds.Depth) {
 	}
 }
 
-// Trade hands on an execution.
+// Trade forwards a trade.
 func (i *inlet) Trade(t feeds.Trade) {
 	if at := i.seats[t.Instrument]; at.place != 0 && i.needs.Trades && i.wants(feeds.Trades, t.Instrument) {
 		_ = i.tell(Message{kind: gotTrade, place: at.place, trade: t})
 	}
 }
 
-// State takes back what can be read, and hands on a change of state between two marks. That of its own stream comes first: it lets
-// the change through where something was lost before. Those of all instruments come behind a change of the channel, so that what is
-// lost after it is, as a rule, told after it; what was lost is healed by the mark alone, which is refused where the gap still waits
-// for room.
+// State invalidates the affected books and forwards a feed state change.
+//
+// A barrier goes first, so that the mailbox accepts the change even after a gap. A channel-wide
+// change is also followed by a barrier for each instrument, so that later gaps are normally
+// reported after it. Only a barrier ends a gap, and the mailbox rejects it until the gap itself is
+// queued.
 func (i *inlet) State(c feeds.StateChange) {
 	at := i.seats[c.Instrument]
 	if c.Instrument.Valid() && at.place == 0 {
@@ -128,13 +132,13 @@ func (i *inlet) State(c feeds.StateChange) {
 		return
 	}
 	for n := range len(i.seats) {
-		i.mark(uint16(n+1), live) //nolint:gosec // as above
+		i.mark(uint16(n+1), live) //nolint:gosec // the number of contracts fits in 16 bits
 	}
 }
 
-// mark parts what was from what comes, in a stream and in that of its book. A quote that waits is void, so that a newer one finds no
-// place ahead of the mark. It may find no room, and then none waits: one that says Live is shown again after the gap that it was to
-// end.
+// barrier separates old data from new in an instrument's streams. It discards any queued quote, so
+// that a newer one cannot take its place ahead of the barrier. A full mailbox is harmless: no quote
+// is queued in that case, and the resend after the gap repeats a Live barrier.
 func (i *inlet) mark(place uint16, live bool) {
 	_ = i.tell(Message{kind: gotMark, place: place, live: live})
 	if i.needs.Books != nil && place != 0 {
@@ -142,14 +146,16 @@ func (i *inlet) mark(place uint16, live bool) {
 	}
 }
 
-// newest hands on what stands for all before it. The box makes a gap only of what may not be lost, so it is told of one.
+// sendLatest sends a message that supersedes earlier ones. The mailbox records no gap when it
+// rejects such a message, so sendLatest reports the gap explicitly.
 func (i *inlet) newest(m Message) {
 	if errors.Is(i.tell(m), mailbox.ErrFull) {
 		_ = i.tell(Message{kind: gotGap, place: m.place, book: m.book})
 	}
 }
 
-// tell numbers a message. An answer says that nobody is there, who is shown everything when he comes, or that there is no room.
+// send numbers m and enqueues it. It fails if the mailbox is full or the strategy is down; a
+// restarted strategy receives the full market state.
 func (i *inlet) tell(m Message) error {
 	i.told++
 	m.feed, m.seq = i.feed, i.told

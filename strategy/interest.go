@@ -9,17 +9,17 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Interest is which market data the living incarnation of one strategy wants. It outlives incarnations: the feed's side reads it for
-// each message, the strategy's side writes it once in each start. A nil or zero Interest wants everything.
+// Interest holds a strategy's market data subscriptions. The strategy sets them on each start, and
+// the feed checks them for each message. A nil or zero Interest subscribes to everything.
 type Interest struct{ said atomic.Pointer[interest] }
 
 type interest struct {
 	epoch uint64
-	of    map[market.Instrument]feeds.Kinds // nil: everything
+	of    map[market.Instrument]feeds.Kinds // nil means everything
 }
 
-// Wants reports whether data of a kind is wanted of an instrument. Changes of state are wanted in any case. Safe for any number of
-// goroutines.
+// Wants reports whether the strategy is subscribed to the given kind of data for an instrument.
+// Feed state changes are always delivered. It is safe for concurrent use.
 func (i *Interest) Wants(kind feeds.Kinds, of market.Instrument) bool {
 	if i == nil {
 		return true
@@ -28,7 +28,7 @@ func (i *Interest) Wants(kind feeds.Kinds, of market.Instrument) bool {
 	return said == nil || said.of == nil || said.of[of]&kind != 0
 }
 
-// say sets what one incarnation wants. What one that was left behind says does not count.
+// set replaces the subscriptions, unless a newer incarnation has already set its own.
 func (i *Interest) say(epoch uint64, of map[market.Instrument]feeds.Kinds) {
 	next := &interest{epoch, of}
 	for {
@@ -39,16 +39,16 @@ func (i *Interest) say(epoch uint64, of map[market.Instrument]feeds.Kinds) {
 	}
 }
 
-// subscribe takes one wish of OnStart.
+// subscribe implements Context.Subscribe.
 func (s *shell) subscribe(i market.Instrument, kinds feeds.Kinds) {
 	needs := NeedsOf(s.user)
 	switch _, mine := s.contracts[i]; {
 	case !s.starting:
-		s.mistake("Subscribe(%s) outside OnStart", i)
+		s.mistake("Subscribe(%s) called outside OnStart", i)
 	case !mine:
 		s.mistake("Subscribe(%s): the strategy is not configured for it", i)
 	case kinds&^needs.kinds() != 0:
-		s.mistake("Subscribe(%s, %b): the strategy has handlers for %b alone", i, kinds, needs.kinds())
+		s.mistake("Subscribe(%s, %b): the strategy has handlers for data kinds %b only", i, kinds, needs.kinds())
 	default:
 		if s.subscribed == nil {
 			s.subscribed = map[market.Instrument]feeds.Kinds{}
@@ -57,14 +57,15 @@ func (s *shell) subscribe(i market.Instrument, kinds feeds.Kinds) {
 	}
 }
 
-// mistake is what no market makes right: the handler ends as if it had returned an error.
+// fail records a misuse of the API. The current handler is treated as if it had returned this
+// error.
 func (s *shell) mistake(format string, args ...any) {
 	if s.fault == nil {
 		s.fault = fmt.Errorf("strategy %s: "+format, append([]any{s.cfg.Name}, args...)...)
 	}
 }
 
-// listen makes what OnStart has subscribed to what is delivered.
+// applySubscriptions activates the subscriptions made in OnStart.
 func (s *shell) listen() {
 	s.cfg.Interest.say(uint64(s.self.Epoch()), maps.Clone(s.subscribed))
 }

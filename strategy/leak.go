@@ -10,22 +10,23 @@ import (
 	"strings"
 )
 
-// Goroutines that a strategy starts carry its name and incarnation as labels of the profiler, for who starts them has them: a
-// strategy may leave some behind, and then somebody must be able to say whose they are.
+// Handlers run with pprof labels for the strategy's name and incarnation. Goroutines inherit these
+// labels, so a leaked goroutine can be traced to its strategy.
 
-// noLabels is what the runtime's own goroutines carry.
+// noLabels is the label set used outside handlers.
 var noLabels = context.Background()
 
-// labelsOf are those of one incarnation.
+// labelsOf returns the pprof labels for an incarnation.
 func labelsOf(name string, epoch uint64) context.Context {
 	return pprof.WithLabels(noLabels, pprof.Labels("strategy", name, "incarnation", strconv.FormatUint(epoch, 10)))
 }
 
-// mark puts the labels on the strategy's turn, and unmark takes them off again.
+// setLabels labels the current goroutine until clearLabels is called.
 func (s *shell) mark()   { pprof.SetGoroutineLabels(s.labels) }
 func (s *shell) unmark() { pprof.SetGoroutineLabels(noLabels) }
 
-// countLeft tells how many goroutines an incarnation leaves behind. It stops the world for a moment, once in an incarnation.
+// reportLeaks reports how many goroutines an exiting incarnation leaked. It briefly stops the
+// world.
 func (s *shell) countLeft() {
 	f := s.cfg.Events.Goroutines
 	if f == nil {
@@ -38,7 +39,7 @@ func (s *shell) countLeft() {
 func goroutinesOf(name string, epoch uint64) int {
 	var profile bytes.Buffer
 	if err := pprof.Lookup("goroutine").WriteTo(&profile, 1); err != nil {
-		return 0 // a buffer takes everything
+		return 0 // writing to a buffer cannot fail
 	}
 	marks := [...]string{fmt.Sprintf("%q:%q", "strategy", name), fmt.Sprintf("%q:%q", "incarnation", strconv.FormatUint(epoch, 10))}
 	total, alike := 0, 0

@@ -7,7 +7,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Execution is one fill of the strategy as it stands, after corrections. Qty is signed: above 0 of a buy.
+// Execution is one of the strategy's fills, with any corrections applied. Qty is positive for a buy
+// and negative for a sell.
 type Execution struct {
 	Order      market.ClOrdID
 	Exec       string
@@ -16,17 +17,17 @@ type Execution struct {
 	Price      market.Price
 }
 
-// account is one instrument of a strategy: its executions as they stand, and what they come to.
+// holding is a strategy's executions in one instrument and the resulting position.
 type account struct {
 	factor  market.Factor
-	opening market.Inventory // what the executions go on from
-	gained  market.Notional  // before that, beside it
+	opening market.Inventory // position before the first execution
+	gained  market.Notional  // earlier realised PnL that opening does not include
 	all     []Execution
 	sum     market.Inventory
-	broken  error // a sum that does not fit
+	broken  error // set on overflow
 }
 
-// execute takes one more execution in.
+// execute adds an execution.
 func (a *account) execute(e Execution) {
 	a.all = append(a.all, e)
 	if err := a.sum.Take(e.Price, e.Qty); err != nil {
@@ -34,8 +35,8 @@ func (a *account) execute(e Execution) {
 	}
 }
 
-// change makes an earlier execution another one, and everything after it what it would have been: a bust leaves nothing of it. One
-// that is not known is taken as the execution of the difference.
+// change corrects or busts the execution ref and recomputes the position. If ref is not found, the
+// difference is applied as a new execution.
 func (a *account) change(ref string, by Execution) {
 	for i := range slices.Backward(a.all) {
 		e := &a.all[i]
@@ -57,7 +58,7 @@ func (a *account) change(ref string, by Execution) {
 	a.execute(by)
 }
 
-// fold reckons everything anew.
+// recompute rebuilds the position from all executions.
 func (a *account) fold() {
 	a.broken = nil
 	a.sum = a.opening
@@ -68,7 +69,7 @@ func (a *account) fold() {
 	}
 }
 
-// position is what the account comes to. With a sum that does not fit it is unknown.
+// position returns the current Position, marked Unknown after an overflow.
 func (a *account) position(i market.Instrument) Position {
 	p := Position{Instrument: i, Qty: a.sum.Qty(), Unknown: a.broken != nil}
 	avg, err := a.sum.Average()

@@ -7,61 +7,68 @@ import (
 	"github.com/failshut/failshut/actors"
 )
 
-// MaxSnapshot bounds what a strategy may have kept: 1 MiB. A longer one is not kept, and the one before stays.
+// MaxSnapshot is the maximum snapshot size, 1 MiB. A larger snapshot is discarded and the previous
+// one is kept.
 const MaxSnapshot = 1 << 20
 
-// SnapshotEvery is how often a strategy that is ready is asked for its snapshot. It is asked once more when it is stopped in order.
+// SnapshotEvery is the interval between snapshots of a running strategy. A final snapshot is taken
+// on a clean stop.
 const SnapshotEvery = time.Minute
 
-// recallWait is how long a start waits for a snapshot that the disk does not give.
+// snapshotLoadTimeout is how long startup waits for the snapshot to be read from disk.
 const recallWait = int64(5 * time.Second)
 
-// SnapshotHandler is a strategy that keeps what markets have taught it, such as averages, over its end: never positions or orders,
-// which come from the journal. It needs RestoreHandler too.
+// SnapshotHandler is implemented, together with RestoreHandler, by strategies that preserve derived
+// state such as moving averages across restarts. Do not save positions or orders; they are
+// recovered from the journal.
 //
-// Snapshot is called between handlers, every minute and after OnStop. It must not hold the strategy up, for it runs in its turn;
-// the slice is copied. An error ends the incarnation.
+// Snapshot is called between handlers, once a minute and after OnStop. It should be fast, because
+// it blocks event handling. The returned slice is copied. An error crashes the strategy.
 type SnapshotHandler interface{ Snapshot() ([]byte, error) }
 
-// RestoreHandler is given, before OnStart and once in an incarnation at most, what Snapshot has returned last: by the same name,
-// parameters and build. An error, a panic and a hang end the incarnation. What was refused by an error, and what an incarnation
-// began from that did not end in order, twice within 10 minutes, is set aside, and the next one starts without. The slice is the strategy's.
+// RestoreHandler loads the latest snapshot taken with the same strategy name, parameters and build.
+// Restore is called at most once, before OnStart, and may retain the slice.
+//
+// An error, panic or hang in Restore crashes the strategy. The snapshot is quarantined, and the
+// strategy restarts without it, if Restore returns an error or if the strategy crashes twice within
+// 10 minutes after starting from it.
 type RestoreHandler interface{ Restore(snapshot []byte) error }
 
-// Memory is where the snapshots of one incarnation are. No method waits for anything.
+// Memory is the snapshot store for one run of a strategy. Its methods must not block.
 type Memory interface {
-	// Recall gives the snapshot to start from, nil where there is none; not known while a disk is still to be read.
+	// Recall returns the snapshot to start from, or nil if there is none. Known is false while the
+	// snapshot is still being read from disk.
 	Recall() (snapshot []byte, known bool)
-	// Refuse sets aside what Recall gave.
+	// Refuse quarantines the snapshot that Recall returned.
 	Refuse(why string)
-	// Keep makes a snapshot the one to start from. It takes the slice over.
+	// Keep saves a snapshot for the next start and takes ownership of the slice.
 	Keep(snapshot []byte)
-	// Close says that the incarnation ends in order: what it began from is not to blame for anything.
+	// Close records a clean stop, so that no crash is attributed to the restored snapshot.
 	Close()
 }
 
 type snapshotKey struct{}
 
-// remembers reports whether the strategy has a memory, and somebody who keeps it.
+// usesSnapshots reports whether the strategy implements Restore and has a snapshot store.
 func (s *shell) remembers() bool {
 	_, has := s.user.(RestoreHandler)
 	return has && s.cfg.Memory != nil
 }
 
-// recall gives what was kept for this start, and false while it is to be waited for.
+// loadSnapshot returns the snapshot to start from. Known is false if the caller should retry later.
 func (s *shell) recall() (snapshot []byte, known bool) {
 	if !s.remembers() {
 		return nil, true
 	}
 	snapshot, known = s.cfg.Memory.Recall()
 	if !known && s.clock()-s.born >= recallWait {
-		s.log.Warn("started without a snapshot: the disk does not answer", "event", "snapshot")
+		s.log.Warn("snapshot read timed out; starting without a snapshot", "event", "snapshot")
 		return nil, true
 	}
 	return snapshot, known
 }
 
-// restore gives the strategy what was kept, and reports whether there was anything.
+// restore passes the snapshot to the strategy and reports whether there was one.
 func (s *shell) restore(snapshot []byte) (bool, error) {
 	if snapshot == nil {
 		return false, nil
@@ -75,14 +82,13 @@ func (s *shell) restore(snapshot []byte) (bool, error) {
 	return true, nil
 }
 
-// remindSnapshot asks for the next snapshot in time.
 func (s *shell) remindSnapshot() {
 	if _, has := s.user.(SnapshotHandler); has && s.remembers() {
 		s.self.After(snapshotKey{}, SnapshotEvery, Message{kind: gotSnapshot})
 	}
 }
 
-// onSnapshot has the strategy's memory kept.
+// onSnapshot takes a periodic snapshot.
 func (s *shell) onSnapshot() error {
 	s.remindSnapshot()
 	return s.keep()
@@ -101,7 +107,7 @@ func (s *shell) keep() error {
 	case err != nil:
 		return fmt.Errorf("taking a snapshot: %w", err)
 	case len(snapshot) > MaxSnapshot:
-		s.log.Error("a snapshot is too long, the one before stays", "event", "snapshot", "bytes", len(snapshot), "want", MaxSnapshot)
+		s.log.Error("snapshot too large; keeping the previous one", "event", "snapshot", "bytes", len(snapshot), "want", MaxSnapshot)
 		if f := s.cfg.Events.SnapshotSetAside; f != nil {
 			f(s.cfg.Name, "too long")
 		}
@@ -114,7 +120,7 @@ func (s *shell) keep() error {
 	return nil
 }
 
-// lastSnapshot is taken of one that ends in order: another may be half changed.
+// lastSnapshot takes a final snapshot on a clean stop. After a crash the state may be inconsistent.
 func (s *shell) lastSnapshot(r actors.Reason) error {
 	if !s.remembers() || r.Abnormal() || !s.started {
 		return nil

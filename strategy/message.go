@@ -13,75 +13,82 @@ const (
 	gotQuote
 	gotState
 	gotOrder
-	gotRestored // the answer to Attach: what journal and venue know
+	gotRestored // the reply to Attach
 	gotTimer
 	gotGate
 	gotWant
-	gotAttach // look whether the state has come, else ask again
-	gotOwed   // refusals that were kept back are to be told
-	gotMissed // events up to a number were told to nobody
+	gotAttach // retry Attach if the state has not arrived
+	gotOwed   // deliver throttled refusals
+	gotMissed // order events up to seq could not be delivered
 	gotSnapshot
-	gotGap   // data was lost on its way into the box
-	gotMark  // parts what was before a change of state from what comes after
-	gotBook  // there is a newer one, on its shelf
-	gotShow  // the feed is to be asked for a showing
-	gotAgain // an event that was set aside is to be told after all
+	gotGap   // the mailbox dropped market data
+	gotMark  // separates data before and after a feed state change
+	gotBook  // a new book version is available
+	gotShow  // ask the feeds for the current market state
+	gotAgain // redeliver a quarantined order event
 	gotStatus
 )
 
-// Message is what a strategy's actor receives. It is made by Inlet, Options, Told, Missed, Restored and GateChanged alone, is a value,
-// and holds market data without a pointer, so that a tick costs no allocation. The zero Message is ignored.
+// Message is the message type of a strategy's actor. It is constructed by Inlet, Options, Told,
+// Again, Missed, Restored and GateChanged. Quotes and trades are stored inline to avoid an
+// allocation per tick. The zero Message is ignored.
 type Message struct {
 	kind    messageKind
 	feed    uint8
-	place   uint16 // of the instrument among the contracts, from 1; 0 is the channel
-	live    bool   // of a mark: what comes after it is whole again
-	book    bool   // it is of the stream of books, not of that of quotes, trades and changes of state
-	outages uint16 // of a quote: how often its book has stopped being live
+	place   uint16 // 1-based contract index; 0 means the whole channel
+	live    bool   // for barriers: the data that follows is complete
+	book    bool   // belongs to the stream of book notifications
+	outages uint16 // for quotes: how often the book has stopped being live
 	trade   feeds.Trade
 	quote   feeds.Quote
-	seq     uint64 // of an order event: its number; of data: that among what its inlet has told
-	rest    any    // what is rare: an order event, a state change, a timer
+	seq     uint64 // sequence number among order events, or among the inlet's messages
+	rest    any    // infrequent data: an order event, state change or timer
 }
 
-// Told makes the message of an order's event, the n-th of the strategy's over all its incarnations, counted from 1. What a
-// State has taken in is not taken twice, and a number that is missing ends the incarnation, whose next one starts from
-// the journal.
+// Told returns the message that delivers the strategy's n-th order event. Numbering starts at 1 and
+// continues across strategy restarts. Events already included in the State are ignored. A gap in
+// the numbers makes the strategy exit with ErrMissed.
 func Told(e orders.Event, n uint64) Message { return Message{kind: gotOrder, seq: n, rest: e} }
 
-// Again makes the message that an event is to be told after all which was set aside because incarnations had ended of it. The State
-// has taken it in long ago. An incarnation is told it once, whether by this or by its State.
+// Again returns the message that redelivers an order event which was quarantined for crashing the
+// strategy. It does not change positions, and is ignored if the event was already redelivered since
+// the last restart.
 func Again(u Untold) Message { return Message{kind: gotAgain, rest: u} }
 
-// Missed makes the message that events up to the n-th were told to nobody: who is up ends, and who is not takes no State
-// that is older.
+// Missed returns the message that reports undelivered order events up to number n. A running
+// strategy that has not seen them exits with ErrMissed. A starting one waits for a State that
+// includes them.
 func Missed(n uint64) Message { return Message{kind: gotMissed, seq: n} }
 
-// Restored makes the message that answers Desk.Attach.
+// Restored returns the reply to OrderRouter.Attach.
 func Restored(s State) Message { return Message{kind: gotRestored, rest: s} }
 
-// GateChanged makes the message of a change of the gate.
+// GateChanged returns the message that reports a change in the risk gate's mode.
 func GateChanged(g Gate) Message { return Message{kind: gotGate, rest: g} }
 
-// State is what journal and venue know of a strategy: never what it believed itself.
+// State is the positions and orders that a strategy starts from, according to the journal and the
+// venue.
 type State struct {
-	// Positions are what Executions go on from, and so not what these come to: empty where Executions are all there ever were.
+	// Positions are the opening positions to which Executions are applied. They are empty if
+	// Executions is the full history.
 	Positions []Position
-	// Stocks are the same, to the last digit: what the executions came to that the journal does not list any more.
+	// Stocks are opening positions at full precision, carried forward from executions that the
+	// journal no longer lists.
 	Stocks     []orders.Stock
-	Executions []Execution // in the order in which they were known
+	Executions []Execution // in the order received
 	Working    []Working
-	Untold     []Untold // events that it takes in and that no incarnation has dealt with, in order
-	Seq        uint64   // number of the last event that it takes in
+	Untold     []Untold // events included here that no handler has processed yet, in order
+	Seq        uint64   // number of the last order event included
 }
 
-// empty reports whether nothing was ever done, or all that was is over and forgotten.
+// empty reports whether s has no positions, executions or open orders.
 func (s State) empty() bool {
 	return len(s.Positions) == 0 && len(s.Stocks) == 0 && len(s.Executions) == 0 && len(s.Working) == 0
 }
 
-// Lane puts the gate and the state to start from ahead of evidence, evidence ahead of timers, and timers ahead of data.
-// The state must get through to a strategy that is still starting, which only Control does.
+// Lane returns the mailbox priority of m. Gate changes and the initial State come first, then order
+// events, timers and market data. The State uses mailbox.Control because a starting actor accepts
+// nothing else.
 func Lane(m Message) mailbox.Lane {
 	switch m.kind {
 	case gotGate, gotRestored, gotMissed:

@@ -10,11 +10,11 @@ import (
 	"sync/atomic"
 )
 
-// MaxSeries is how many series of numbers one strategy may have: a counter and a gauge are one, a histogram is one for each bound and
-// three more.
+// MaxSeries is the maximum number of custom time series per strategy. A counter or gauge uses one,
+// and a histogram uses one per bound plus three.
 const MaxSeries = 32
 
-// MeterKind says how a Meter's numbers are read. The zero MeterKind is invalid.
+// MeterKind is the type of a custom metric. The zero value is invalid.
 type MeterKind uint8
 
 // The kinds of Meter.
@@ -24,26 +24,27 @@ const (
 	HistogramMeter
 )
 
-// Counter counts what never becomes less. It may be used by any goroutine, and never blocks.
+// Counter is a metric that only increases. It is safe for concurrent use and never blocks.
 type Counter struct{ n atomic.Uint64 }
 
-// Add counts n more.
+// Add increases the counter by n.
 func (c *Counter) Add(n uint64) { c.n.Add(n) }
 
-// Gauge is a number that goes up and down. It may be used by any goroutine, and never blocks.
+// Gauge is a metric that can go up and down. It is safe for concurrent use and never blocks.
 type Gauge struct{ bits atomic.Uint64 }
 
-// Set makes it v.
+// Set sets the gauge to v.
 func (g *Gauge) Set(v float64) { g.bits.Store(math.Float64bits(v)) }
 
-// Histogram counts how often numbers lie at or below each of its bounds. It may be used by any goroutine, and never blocks.
+// Histogram counts observations in buckets with inclusive upper bounds. It is safe for concurrent
+// use and never blocks.
 type Histogram struct {
 	bounds  []float64
 	buckets []atomic.Uint64 // one more than bounds
 	sum     Gauge
 }
 
-// Observe counts v. What is not a number is left out.
+// Observe records v. NaN is ignored.
 func (h *Histogram) Observe(v float64) {
 	if math.IsNaN(v) {
 		return
@@ -58,39 +59,43 @@ func (h *Histogram) Observe(v float64) {
 	}
 }
 
-// Metrics makes a strategy's own numbers, in OnStart alone: they are shown among the node's metrics, as failshut_user_NAME with the
-// label strategy. A number goes on over incarnations, and nothing gives it back to the strategy, so no decision can hang on it.
+// Metrics registers a strategy's custom metrics and may be used only in OnStart. The node exports
+// them as failshut_user_NAME with a strategy label. Values survive strategy restarts. They cannot
+// be read back, so decisions cannot depend on them.
 //
-// Names are lower case letters, digits and underscores, at most 64, a letter first; one name is one kind in all strategies of a
-// node. A name, a kind or a number of series that is refused ends the incarnation with an error.
+// A name is 1 to 64 lower-case letters, digits and underscores, starts with a letter, and must have
+// the same metric type in all strategies of a node. Breaking these rules or exceeding MaxSeries
+// makes the strategy exit with an error.
 type Metrics struct{ c *Context }
 
-// Metrics are the strategy's own numbers.
+// Metrics returns the registry for the strategy's custom metrics.
 func (c *Context) Metrics() Metrics { return Metrics{c} }
 
-// Counter makes a counter, or finds that of an earlier incarnation. It is shown as NAME_total.
+// Counter returns the named counter, creating it if needed. It is exported with the suffix _total.
 func (m Metrics) Counter(name, help string) *Counter {
 	return &m.make(Meter{Name: name, Help: help, Kind: CounterMeter}).counter
 }
 
-// Gauge makes a gauge, or finds that of an earlier incarnation.
+// Gauge returns the named gauge, creating it if needed.
 func (m Metrics) Gauge(name, help string) *Gauge {
 	return &m.make(Meter{Name: name, Help: help, Kind: GaugeMeter}).gauge
 }
 
-// Histogram makes a histogram of one bucket up to each bound, which ascend, and one above; or finds that of an earlier incarnation.
+// Histogram returns the named histogram, creating it if needed. Bounds must be finite and
+// ascending; a +Inf bucket is added.
 func (m Metrics) Histogram(name, help string, bounds ...float64) *Histogram {
 	return &m.make(Meter{Name: name, Help: help, Kind: HistogramMeter, Bounds: bounds}).histogram
 }
 
-// make gives what a name stands for. After a mistake it is one that nobody reads.
+// make registers a metric. On failure it returns an unregistered one, so that callers never get
+// nil.
 func (m Metrics) make(want Meter) *meter {
 	s := m.c.s
 	switch {
 	case !m.c.may():
 		return newMeter(want)
 	case !s.starting:
-		s.mistake("metric %q: made outside OnStart", want.Name)
+		s.mistake("metric %q: registered outside OnStart", want.Name)
 		return newMeter(want)
 	case s.cfg.Meters == nil:
 		return newMeter(want)
@@ -104,20 +109,20 @@ func (m Metrics) make(want Meter) *meter {
 	return made
 }
 
-// Meters are the numbers of all strategies of a process, over all incarnations. The zero Meters is ready.
+// Meters holds the custom metrics of all strategies in a process. The zero value is ready to use.
 type Meters struct {
 	mu    sync.Mutex
 	all   []*meter
 	kinds map[string]MeterKind
 }
 
-// Meter is one number or histogram at one moment.
+// Meter is a snapshot of one custom metric.
 type Meter struct {
 	Strategy, Name, Help string
 	Kind                 MeterKind
-	Value                float64   // of a counter or gauge; of a histogram the sum
-	Bounds               []float64 // of a histogram
-	Buckets              []uint64  // of a histogram: how many lie in each, those above all bounds last
+	Value                float64   // counter or gauge value, or histogram sum
+	Bounds               []float64 // upper bounds of the histogram buckets
+	Buckets              []uint64  // non-cumulative count per bucket, ending with +Inf
 }
 
 type meter struct {
@@ -154,16 +159,16 @@ func (r *Meters) make(want Meter) (*meter, error) {
 		case m.Name != want.Name:
 			used += m.series()
 		case m.Kind != want.Kind || !slices.Equal(m.Bounds, want.Bounds):
-			return nil, fmt.Errorf("metric %q is there with another kind or other bounds", want.Name)
+			return nil, fmt.Errorf("metric %q is already registered with a different type or bounds", want.Name)
 		default:
 			return m, nil
 		}
 	}
 	if kind, taken := r.kinds[want.Name]; taken && kind != want.Kind {
-		return nil, fmt.Errorf("metric %q is of another kind in another strategy", want.Name)
+		return nil, fmt.Errorf("metric %q has a different type in another strategy", want.Name)
 	}
 	if used > MaxSeries {
-		return nil, fmt.Errorf("metric %q makes %d series, want at most %d", want.Name, used, MaxSeries)
+		return nil, fmt.Errorf("metric %q brings the strategy to %d series, want at most %d", want.Name, used, MaxSeries)
 	}
 	if r.kinds == nil {
 		r.kinds = map[string]MeterKind{}
@@ -181,22 +186,23 @@ func (m *Meter) check() error {
 		good = good && (letter || n > 0 && (r == '_' || '0' <= r && r <= '9'))
 	}
 	if !good {
-		return fmt.Errorf("metric %q, want 1 to 64 lower case letters, digits and underscores, a letter first", m.Name)
+		return fmt.Errorf("invalid metric name %q: want 1 to 64 lower case letters, digits and underscores, starting with a letter", m.Name)
 	}
 	for _, end := range []string{"_total", "_bucket", "_sum", "_count"} {
 		if strings.HasSuffix(m.Name, end) {
-			return fmt.Errorf("metric %q ends in %s, want a name without: it is added where it belongs", m.Name, end)
+			return fmt.Errorf("metric %q ends in %s; remove the suffix, which is added automatically", m.Name, end)
 		}
 	}
 	for n, b := range m.Bounds {
 		if math.IsNaN(b) || math.IsInf(b, 0) || n > 0 && b <= m.Bounds[n-1] {
-			return fmt.Errorf("metric %q has the bounds %v, want finite ones that ascend", m.Name, m.Bounds)
+			return fmt.Errorf("metric %q has bounds %v, want finite values in ascending order", m.Name, m.Bounds)
 		}
 	}
 	return nil
 }
 
-// Read gives every number as it stands, sorted by name and strategy. Safe for any number of goroutines.
+// Read returns a snapshot of all metrics, sorted by name and strategy. It is safe for concurrent
+// use.
 func (r *Meters) Read() []Meter {
 	r.mu.Lock()
 	all := slices.Clone(r.all)

@@ -1,9 +1,9 @@
 package strategy
 
-// Param is one parameter of a strategy: the text of its value in force, and where that came from. The zero Param is no parameter.
+// Param is the effective value of a strategy parameter and its source.
 type Param struct {
-	Name string // as a file names it; of one within another PARENT.NAME
-	Text string // as a file writes it, without quotes
+	Name string // config key; PARENT.NAME for a nested parameter
+	Text string // value in config file syntax, without quotes
 	From Origin
 }
 
@@ -12,9 +12,9 @@ type Origin string
 
 // The origins of a value.
 const (
-	FromDefault Origin = "default" // what fresh has set
-	FromFile    Origin = "file"    // the node file's
-	FromFlag    Origin = "flag"    // the command line's
+	FromDefault Origin = "default" // set by the strategy's constructor
+	FromFile    Origin = "file"    // set in the node's config file
+	FromFlag    Origin = "flag"    // set on the command line
 )
 
 // Param returns the parameter of that name, or the zero Param when the strategy has none.

@@ -6,10 +6,10 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// restate takes a restatement of an order after which cum is executed of it, such as one that follows a split: its executions keep
-// their shares of that, and their prices the inverse, by the rule of package orders, so that it is the same for the incarnation that
-// hears of it and for the next one. A restatement that leaves cum alone changes nothing here. Where an
-// execution of the order is in what the account goes on from, and so not to be found any more, that changes, for what it cost.
+// restate rescales an order's executions to a new cumulative quantity, for example after a stock
+// split. Quantities scale proportionally and prices inversely. The rule matches package orders, so
+// the position is the same after a restart. If some of the executions are already merged into the
+// opening position, its quantity is adjusted instead, at unchanged cost.
 func (a *account) restate(order market.ClOrdID, side market.Side, cum, change market.Qty) {
 	was, last := market.Qty(0), -1
 	for i := range a.all {
@@ -45,12 +45,13 @@ func (a *account) restate(order market.ClOrdID, side market.Side, cum, change ma
 		}
 		left -= magnitude(e.Qty)
 	}
-	a.all[last].Qty += left * sign // what was rounded goes to the newest
+	a.all[last].Qty += left * sign // the newest execution absorbs the rounding error
 	a.all = slices.DeleteFunc(a.all, func(e Execution) bool { return e.Order == order && e.Qty == 0 })
 	a.fold()
 }
 
-// inProportion is v·num/den, to the nearest whole and half of that away from zero, and false where there is none.
+// inProportion returns v·num/den, rounded half away from zero. It reports false on overflow or if
+// den is 0.
 func inProportion(v, num, den int64) (int64, bool) {
 	n, err := market.NotionalOf(v, 9)
 	if err == nil {
@@ -59,6 +60,6 @@ func inProportion(v, num, den int64) (int64, bool) {
 	if err != nil {
 		return 0, false
 	}
-	p, err := market.AvgPrice(n, market.Qty(den), market.Factor(1e18)) // a factor that takes AvgPrice's own 1e9 twice away
+	p, err := market.AvgPrice(n, market.Qty(den), market.Factor(1e18)) // cancels AvgPrice's two scalings by 1e9
 	return int64(p), err == nil
 }

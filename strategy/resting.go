@@ -2,25 +2,22 @@ package strategy
 
 import "github.com/failshut/failshut/market"
 
-// rest is what a strategy last said should rest on one side of an instrument, and how far that has come: the pure state
-// machine of Context.Rest, beside want, which is that of Context.Target.
-//
-// Rules: the same said again changes nothing while its order works; one order at most; an order of another price or size is
-// cancelled and its end awaited before the next leaves; in doubt nothing is sent, and what could not be acted on lapses. An
-// order that was filled whole is not followed by another before the strategy says so again.
+// restGoal is the pure state machine behind Context.Rest, which documents its rules. It manages one
+// side of one instrument.
 type rest struct {
 	side   market.Side
-	qty    market.Qty // 0 wants nothing to rest
+	qty    market.Qty // 0 means no order
 	price  market.Price
-	said   int64 // instant of saying
+	said   int64 // monotonic time of the latest request
 	active bool  // still to be acted on
 	tried  bool  // its order ended unfilled, or was refused
 	held   string
-	ended  int64 // instant of that
-	touch  touch // when it was said
+	ended  int64 // monotonic time at which the order ended
+	touch  touch // top of book at the time of the request
 }
 
-// say sets what is to rest. What was tried a moment ago in the same market is absorbed.
+// set updates the desired order. It ignores a repeat of a request that has just failed, unless the
+// market has moved.
 func (r *rest) say(price market.Price, qty market.Qty, s situation) move {
 	same := r.price == price && r.qty == qty
 	switch {
@@ -34,7 +31,7 @@ func (r *rest) say(price market.Price, qty market.Qty, s situation) move {
 	return r.next(s)
 }
 
-// again is say for what works and has an order, as want.again.
+// renew is the fast path of set for an unchanged goal that has a working order.
 func (r *rest) again(now int64, o working) move {
 	r.said = now
 	if o.closing || r.qty == o.qty && r.price == o.price {
@@ -43,12 +40,12 @@ func (r *rest) again(now int64, o working) move {
 	return move{kind: cancelIt}
 }
 
-// works reports whether the same is said again while it is acted on.
+// matches reports whether the goal is active with this price and quantity.
 func (r *rest) works(price market.Price, qty market.Qty) bool {
 	return r.active && r.price == price && r.qty == qty
 }
 
-// next gives the step that brings what rests nearer to what should.
+// next returns the next action toward the desired order.
 func (r *rest) next(s situation) move {
 	switch {
 	case !r.active:
@@ -70,7 +67,7 @@ func (r *rest) next(s situation) move {
 	return move{kind: send, side: r.side, qty: r.qty, price: r.price}
 }
 
-// hold tells a reason once, and not again before another or none was the case.
+// hold reports why the goal is blocked, unless the reason is unchanged.
 func (r *rest) hold(reason string) move {
 	if r.held == reason {
 		return move{kind: nothing}
@@ -79,7 +76,7 @@ func (r *rest) hold(reason string) move {
 	return move{kind: hold, reason: reason}
 }
 
-// end takes the end of the order, or its refusal. Nothing follows it by itself.
+// end handles the end or refusal of the order, which is not replaced automatically.
 func (r *rest) end(filled bool, s situation) move {
 	r.active, r.tried, r.ended = false, !filled, s.now
 	return move{kind: nothing}

@@ -6,35 +6,36 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// Ear hears how far an incarnation has come with the events of its orders, so that the next one is told what this one was not. It is
-// called in the strategy's turn and must not block.
+// EventAcker tracks which order events a strategy has processed, so that the rest can be
+// redelivered after a crash. Its methods are called by the strategy's actor and must not block.
 type Ear interface {
-	// Telling says that the n-th event is about to be told, and Heard that its handlers have returned: an incarnation that ends in
-	// between ends of it.
+	// Telling is called before event n is delivered, and Heard after its handlers return. A crash
+	// between the two calls is attributed to that event.
 	Telling(n uint64)
 	Heard(n uint64)
-	// Told says that every event up to the n-th was told, or the n-th alone where it was told Again, and that the account has answered
-	// what was wished for then.
+	// Told acknowledges all events up to n, or only event n if it was redelivered by Again. It is
+	// called once the order manager has responded to every order that their handlers requested.
 	Told(n uint64)
 }
 
-// Untold is an event that no incarnation has dealt with: what it says is in the State already.
+// Untold is an order event that the strategy has not processed yet, with its sequence number N. Its
+// effect on orders and positions is already included in the State.
 type Untold struct {
 	N     uint64
 	Event orders.Event
 }
 
-// owing is an event that was told, and the wishes of its handlers that the account has not answered: while there is one, the event is
-// told again after a crash. The same decisions place nothing twice.
+// pendingAck is a delivered event and the orders its handlers requested. Until the order manager
+// has responded to all of them, a crash causes redelivery, which Decision makes idempotent.
 type owing struct {
 	n     uint64
 	asked []Decision
 }
 
-// mostOwing bounds what waits for the account: beyond it the oldest counts as dealt with.
+// maxPendingAcks limits the unacknowledged events. Beyond it, the oldest is acknowledged early.
 const mostOwing = 1024
 
-// hear tells the n-th event.
+// deliverTracked delivers event n and reports its progress to the EventAcker.
 func (s *shell) hear(n uint64, tell func() error) error {
 	if s.cfg.Ear == nil {
 		return tell()
@@ -49,7 +50,8 @@ func (s *shell) hear(n uint64, tell func() error) error {
 	return nil
 }
 
-// settleTold says which events are dealt with. The account's first word of a wish is an event too, so it is looked at with each.
+// ackProcessed acknowledges events whose orders have all received a response. Responses are order
+// events themselves, so it is enough to check after each event.
 func (s *shell) settleTold() {
 	done := 0
 	for ; done < len(s.owing); done++ {
@@ -66,7 +68,8 @@ func (s *shell) unanswered(d Decision) bool {
 	return w != nil && w.Order == ""
 }
 
-// retell tells what an incarnation before this one was not told, or died of, each once. Orders and positions know of it.
+// redeliver runs the handlers, once per event, for events that an earlier incarnation did not
+// finish. The blotter already includes them.
 func (s *shell) retell(all []Untold) error {
 	for _, u := range all {
 		if s.retold[u.N] {

@@ -2,8 +2,9 @@ package strategy
 
 import "reflect"
 
-// sharedMap says which field of two fresh values holds one and the same map, "" when none does: what one incarnation writes there
-// another would read (P8). Behind pointers it does not look: what is shared there may be meant so, such as a model that is only read.
+// sharedMap returns the path of a map that a and b share, or "". A shared map would carry state
+// over a crash. Pointers are not followed, because sharing through them, such as a read-only model,
+// may be deliberate.
 func sharedMap(a, b reflect.Value, at string) string {
 	switch a.Kind() {
 	case reflect.Map:

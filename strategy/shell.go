@@ -15,43 +15,48 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Desk is what a strategy asks of the orders of its account. Place and Cancel hand over and do not wait; what comes of
-// it arrives as events. An error says that the handing over itself was refused, by the errors of package mailbox and actors.
+// OrderRouter sends a strategy's requests to its account's order manager. Calls do not wait;
+// results arrive as order events. An error, from package mailbox or actors, means that the request
+// could not be enqueued.
 type Desk interface {
 	Place(in risk.Intent) error
 	Cancel(strategy string, cause risk.Cause) error
 	CancelAll(strategy string) error
-	// Attach asks for the strategy's State, which comes as the message Restored, and for its events from then on.
+	// Attach requests the strategy's State, which arrives as a Restored message, and subscribes to
+	// later order events.
 	Attach(strategy string, epoch uint64) error
 }
 
-// World is what a strategy may look at besides its messages: one atomic read each, safe in any turn.
+// World gives a strategy the latest quotes and risk gate modes. Each method is a single atomic read
+// and is safe for concurrent use.
 type World interface {
 	Quote(i market.Instrument) (feeds.Quote, bool)
-	// Gate is the mode that touches the strategy in an instrument, or with the zero Instrument in all of them.
+	// Gate returns the strategy's trading mode for i, or its overall mode if i is the zero
+	// Instrument.
 	Gate(i market.Instrument) Gate
 }
 
-// Config is one strategy of a node.
+// Config configures the actor that runs one strategy.
 type Config struct {
 	Name        string
 	Account     market.Account
-	Contracts   []market.Contract // what it may trade, in the order of the configuration
-	Incarnation uint32            // of the node's journal
-	TTL         time.Duration     // of intents that name none; at most the account's
+	Contracts   []market.Contract // tradable contracts, in configuration order
+	Incarnation uint32            // journal epoch, which increases with each process start
+	TTL         time.Duration     // default and maximum lifetime of an order request; at most the account's
 	Desk        Desk
 	World       World
 	Events      Events
-	Params      []Param   // in force
-	Seed        uint64    // of Context.Rand
-	Books       *Books    // shared with the inlets; nil: none
-	Interest    *Interest // shared with the inlets; nil: the shell's own
-	Meters      *Meters   // of the process; nil: what is measured is shown to nobody
-	Memory      Memory    // of the incarnation; nil: nothing is kept
-	Ear         Ear       // of the incarnation; nil: nobody keeps what was not told
-	Horizon     bool      // decisions do not outlive the process, so nothing can be placed Once
-	// Show asks the feeds to show the strategy how everything stands, after it has missed something. It must not block. Nil where
-	// nobody can: then what was missed is missed until a feed says Live by itself.
+	Params      []Param   // effective parameter values
+	Seed        uint64    // seed for Context.Rand
+	Books       *Books    // shared with Inlet; nil disables books
+	Interest    *Interest // shared with Inlet; nil creates a private one
+	Meters      *Meters   // process-wide registry; nil discards custom metrics
+	Memory      Memory    // nil disables snapshots
+	Ear         Ear       // nil disables acknowledgement of order events
+	Horizon     bool      // decisions are lost on a process restart, so Once is refused
+	// Show asks the feeds to resend the current market state after the strategy's mailbox has
+	// dropped data. It must not block. If it is nil, the gap lasts until the feed next reports
+	// Live.
 	Show func() error
 	// MaxQuoteAge is how long after the feed last confirmed a book Context.Quote reports it stale.
 	// Feeds without heartbeats cannot detect silence themselves. Zero means no limit.
@@ -61,32 +66,33 @@ type Config struct {
 	OrderSizeLimit func(i market.Instrument) (market.Qty, bool)
 }
 
-// Events are hooks for metrics and logs; nil is skipped. They get the strategy's name, are called in its turn or from whoever finds
-// the thing out, and must not block.
+// Events holds optional hooks for metrics and logging. Each receives the strategy's name. Hooks may
+// be called from different goroutines and must not block.
 type Events struct {
-	Started          func(name string, why Why)                         // the state has come, OnStart is next
-	Ready            func(name, evidence string, took time.Duration)    // since the incarnation began to ask for its state
-	Decided          func(name string, effects int, took time.Duration) // wishes have left, since the turn began
-	Refused          func(name, reason string, n int)                   // by the shell itself
-	Held             func(name, reason string)                          // a goal waits
-	Lapsed           func(name string)                                  // a goal has waited for too long
+	Started          func(name string, why Why)                         // the State has arrived and OnStart is about to run
+	Ready            func(name, evidence string, took time.Duration)    // OnStart returned; took is the startup time
+	Decided          func(name string, effects int, took time.Duration) // orders were submitted; took is the handling time
+	Refused          func(name, reason string, n int)                   // a request was refused before reaching the order manager
+	Held             func(name, reason string)                          // a Target or Rest is blocked
+	Lapsed           func(name string)                                  // a blocked Target or Rest expired
 	Remainder        func(name string)                                  // a target ended short by less than the smallest order
-	Absorbed         func(name string)                                  // a goal was said again, with nothing to do
-	Repeated         func(name string)                                  // a decision was made before, its first order stands
-	Policy           func(name string, cancelled, kept int)             // working orders of one that has ended
-	Snapshot         func(name string, bytes int, took time.Duration)   // taken
-	SnapshotSetAside func(name, why string)                             // and never used again
-	Goroutines       func(name string, n int)                           // left behind by an incarnation that has ended
+	Absorbed         func(name string)                                  // a repeated Target or Rest needed no action
+	Repeated         func(name string)                                  // a duplicate Decision placed no new order
+	Policy           func(name string, cancelled, kept int)             // Policy was applied to the open orders after an exit
+	Snapshot         func(name string, bytes int, took time.Duration)   // a snapshot was taken
+	SnapshotSetAside func(name, why string)                             // a snapshot was discarded or quarantined
+	Goroutines       func(name string, n int)                           // the strategy exited and leaked n goroutines
 	Ended            func(name, reason string)
-	// OutOfTurn tells that a Context was used outside its handler, on whatever goroutine does that.
+	// OutOfTurn is called, on the offending goroutine, when a Context is used outside its handler.
 	OutOfTurn func(name string)
 }
 
-// ErrMissed ends an incarnation that was not told an event of its orders: the next one starts from the journal, which knows.
-var ErrMissed = errors.New("events of orders were missed")
+// ErrMissed is the exit error of a strategy that missed an order event. The restart recovers the
+// correct state from the journal.
+var ErrMissed = errors.New("order events were missed")
 
-// shell is the actor around a user's strategy: it keeps what the strategy may rely on, runs its handlers all or
-// nothing, and turns its wishes into intents.
+// shell is the actor that wraps a user's strategy. It tracks orders and positions, calls the
+// handlers and submits the orders they request.
 type shell struct {
 	cfg         Config
 	user        any
@@ -94,50 +100,51 @@ type shell struct {
 	why         Why
 	log         *slog.Logger
 	contracts   map[market.Instrument]market.Contract
-	places      map[market.Instrument]uint16 // of instruments in the configuration
+	places      map[market.Instrument]uint16 // 0-based contract index
 	instruments []market.Instrument
 
 	self     *actors.Context[Message]
-	contexts [mostContexts]Context // that handlers get, in turn
-	calls    uint64                // of handlers
+	contexts [mostContexts]Context // reused in rotation
+	calls    uint64                // number of handler calls
 	now      time.Time
 	instant  int64
 	root     root
 	ordinal  uint16
 	moments  moments
 	effects  []effect
-	spare    []effect // memory of those that left last
-	born     int64    // instant
+	spare    []effect // the previous effects buffer, for reuse
+	born     int64    // monotonic start time
 	labels   context.Context
-	started  bool   // the state has come
+	started  bool   // the State has arrived
 	starting bool   // in OnStart
-	fault    error  // of this handler: it asked for what cannot be
-	isReady  bool   // and OnStart has returned: wishes leave
-	seq      uint64 // of the last event taken
-	least    uint64 // a State older than this event is not taken
+	fault    error  // API misuse by the current handler
+	isReady  bool   // OnStart has returned, so orders are allowed
+	seq      uint64 // number of the last order event applied
+	least    uint64 // minimum acceptable State.Seq
 	book     *blotter
 	aims     map[aimKey]*aim
-	recent   *aim                 // that was wished for last
-	gapped   map[mailbox.Key]bool // streams of which something was lost, until Live
-	asking   bool                 // for a showing
-	passes   []feeds.Pos          // by stream: the last that was told
+	recent   *aim                 // the most recently used goal
+	gapped   map[mailbox.Key]bool // streams with an unrepaired gap
+	asking   bool                 // a resend request is scheduled
+	passes   []feeds.Pos          // last position handled, per stream
 	readings map[market.Instrument]*reading
-	lent     []market.Instrument // whose books the handler has been lent
+	lent     []market.Instrument // books that the current handler has views of
 	refusals map[refusalKey]*refusal
 	flood    flood
-	answers  []OrderEvent // local answers that the next handler call tells
+	answers  []OrderEvent // locally generated events waiting for OnOrder
 
-	asked      []Decision                        // what has left in the present call of a handler, and what followed from it
-	owing      []owing                           // events that were told, oldest first, until they are dealt with
-	waiting    []Untold                          // that came ahead of the state
-	retold     map[uint64]bool                   // numbers of the events of others that this incarnation was told
-	subscribed map[market.Instrument]feeds.Kinds // nil: all that there are handlers for
-	rand       *rand.Rand                        // made at its first use
+	asked      []Decision                        // orders submitted for the current event
+	owing      []owing                           // delivered but unacknowledged events, oldest first
+	waiting    []Untold                          // redeliveries that arrived before the State
+	retold     map[uint64]bool                   // numbers of the events already redelivered
+	subscribed map[market.Instrument]feeds.Kinds // nil means everything that has a handler
+	rand       *rand.Rand                        // created on first use
 }
 
-// NewShell makes the actor of one incarnation of a strategy. Why says how the incarnation before it ended; WhyFirst becomes
-// WhyAdopted when the state that comes is of somebody before. Ready is called once, with the evidence "flat" or
-// "rehydrated", when the state of journal and venue has arrived and OnStart has returned.
+// NewShell returns the actor that runs the strategy value user until it stops or crashes. Why is
+// the reason for this start; WhyFirst becomes WhyAdopted if the recovered State is not empty. Ready
+// is called once, after OnStart returns, with "rehydrated" if there are positions or open orders
+// and "flat" otherwise.
 func NewShell(cfg Config, user any, why Why, ready func(evidence string) error) actors.Actor[Message] {
 	s := &shell{
 		cfg: cfg, user: user, why: why, ready: ready, contracts: map[market.Instrument]market.Contract{},
@@ -145,7 +152,7 @@ func NewShell(cfg Config, user any, why Why, ready func(evidence string) error) 
 		aims:   map[aimKey]*aim{}, gapped: map[mailbox.Key]bool{}, refusals: map[refusalKey]*refusal{},
 	}
 	for i := range s.contexts {
-		s.contexts[i].s = s // once: one that was kept is read by whoever has it
+		s.contexts[i].s = s // set only once, because a leaked Context may read it concurrently
 	}
 	s.book = newBlotter(State{}, s.factor)
 	if s.cfg.Interest == nil {
@@ -158,7 +165,7 @@ func NewShell(cfg Config, user any, why Why, ready func(evidence string) error) 
 	return s
 }
 
-// factor is the multiplier of an instrument's contract; one that is not configured any more counts as 1.
+// factor returns the contract multiplier for i, or 1 if i is no longer configured.
 func (s *shell) factor(i market.Instrument) market.Factor {
 	if c := s.contracts[i]; c.Multiplier.Valid() {
 		return c.Multiplier
@@ -166,7 +173,7 @@ func (s *shell) factor(i market.Instrument) market.Factor {
 	return market.One
 }
 
-// NeedsOf says which data the strategy value has handlers for.
+// NeedsOf reports which market data handlers the strategy value implements.
 func NeedsOf(user any) Needs {
 	_, quotes := user.(QuoteHandler)
 	_, trades := user.(TradeHandler)
@@ -176,30 +183,30 @@ func NeedsOf(user any) Needs {
 	return Needs{Quotes: quotes, Depths: depths, Trades: trades, States: states, Statuses: statuses}
 }
 
-// Starting asks the account's orders for the state to start from.
+// Starting schedules the request for the initial State.
 func (s *shell) Starting(c *actors.Context[Message]) error {
 	s.log, s.self = c.Log(), c
 	s.born, s.labels = s.clock(), labelsOf(s.cfg.Name, uint64(c.Epoch()))
-	c.After(attachKey{}, 0, Message{kind: gotAttach}) // in the first turn: before it the mailbox takes no event
+	c.After(attachKey{}, 0, Message{kind: gotAttach}) // deferred, because the mailbox accepts no events yet
 	return nil
 }
 
-// attachEvery is how often an account whose orders are not up is asked again.
+// attachEvery is the retry interval while the order manager is unavailable.
 const attachEvery = 250 * time.Millisecond
 
 type attachKey struct{}
 
-// attach asks for the state to start from, and again until it has come: an account that waits for its venue holds its
-// strategies, and ends none.
+// attach requests the initial State and schedules a retry, so that an unavailable venue delays the
+// strategy instead of crashing it.
 func (s *shell) attach(c *actors.Context[Message]) {
 	if err := s.cfg.Desk.Attach(s.cfg.Name, uint64(c.Epoch())); err != nil {
-		s.log.Debug("orders are not up", "account", s.cfg.Account, "err", err)
+		s.log.Debug("order manager unavailable; retrying", "account", s.cfg.Account, "err", err)
 	}
 	c.After(attachKey{}, attachEvery, Message{kind: gotAttach})
 }
 
-// Receive runs the handlers that a message concerns. An error ends the incarnation, and with it everything that the
-// handler wished for.
+// Receive runs the handlers for m. An error terminates the incarnation and discards the failed
+// handler's orders.
 func (s *shell) Receive(c *actors.Context[Message], m Message) error {
 	s.self, s.now, s.instant = c, c.Now(), c.Instant()
 	var err error
@@ -238,7 +245,7 @@ func (s *shell) dispatch(m Message) error {
 		return s.retell([]Untold{m.rest.(Untold)})
 	case gotMissed:
 		if m.seq > s.seq {
-			return fmt.Errorf("%w: events up to %d, and this one has heard %d", ErrMissed, m.seq, s.seq)
+			return fmt.Errorf("%w: sent up to event %d, received up to %d", ErrMissed, m.seq, s.seq)
 		}
 	case gotTimer:
 		return s.onTick(m.rest.(tick))
@@ -250,12 +257,13 @@ func (s *shell) dispatch(m Message) error {
 		return s.onOwed(m.rest.(refusalKey))
 	case gotSnapshot:
 		return s.onSnapshot()
-	case gotRestored, gotAttach: // it has come before
+	case gotRestored, gotAttach: // the State has already arrived
 	}
 	return nil
 }
 
-// early is before the state has arrived: no data and no wishes, but the gate's changes are not lost, for the gate is read.
+// beforeStart handles messages that precede the State. It can drop gate changes because begin reads
+// the current mode.
 func (s *shell) early(m Message) error {
 	switch m.kind {
 	case gotAttach:
@@ -267,15 +275,16 @@ func (s *shell) early(m Message) error {
 	case gotRestored:
 		return s.arrive(m.rest.(State))
 	case gotGap:
-		s.gapped[m.key()] = true // all is shown to one that is ready
+		s.gapped[m.key()] = true // the feeds resend their state once the strategy is ready
 	case gotMark:
 		s.onMark(m)
-	case gotTrade, gotQuote, gotBook, gotState, gotStatus, gotOrder, gotTimer, gotGate, gotWant, gotOwed, gotSnapshot, gotShow: // not yet, or in the state that comes
+	case gotTrade, gotQuote, gotBook, gotState, gotStatus, gotOrder, gotTimer, gotGate, gotWant, gotOwed, gotSnapshot, gotShow: // too early, or covered by the State
 	}
 	return nil
 }
 
-// arrive begins from a state that is not too old, once it is known what else there is to begin from: the account is asked again.
+// tryStart starts the strategy if state is recent enough and the snapshot has loaded. Otherwise the
+// attach timer requests the state again.
 func (s *shell) arrive(state State) error {
 	if state.Seq < s.least {
 		return nil
@@ -287,7 +296,7 @@ func (s *shell) arrive(state State) error {
 	return s.begin(state, snapshot)
 }
 
-// begin starts the user's code from the state of journal and venue, and from what it has kept itself.
+// begin restores the snapshot, calls OnStart and OnGate, and redelivers unprocessed order events.
 func (s *shell) begin(state State, snapshot []byte) error {
 	s.seq = state.Seq
 	s.book = newBlotter(state, s.factor)
@@ -333,7 +342,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 	return s.retell(append(state.Untold, s.waiting...))
 }
 
-// Stopping tells the user the end. What it cancels leaves; what it places is refused.
+// Stopping calls OnStop and takes the final snapshot.
 func (s *shell) Stopping(c *actors.Context[Message], r actors.Reason) error {
 	if f := s.cfg.Events.Ended; f != nil {
 		f(s.cfg.Name, string(r))

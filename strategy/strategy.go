@@ -1,8 +1,18 @@
-// Package strategy is what a user writes against: a struct with the handlers it needs becomes a supervised actor that
-// sees only sequenced, state-carrying data and can only ask for orders. It serves P2 (an intent is a wish; the gate
-// answers), P3 (the same decision places once, over any crash), P5 (a price is never seen without its state), P8 (a bad
-// strategy hurts itself alone) and P9 (same input, same decisions). It never talks to a venue, never reads a clock and
-// holds no risk rule.
+// Package strategy is the API for writing trading strategies.
+//
+// A strategy is a struct that implements one or more handlers, such as [QuoteHandler] or
+// [FillHandler]. Its exported fields are its parameters. Handlers run one at a time and use a
+// [Context] to request orders, each of which must pass the risk gate (the pre-trade checks). Market
+// data arrives in sequence and carries the health of its feed.
+//
+// Each strategy runs as a supervised actor. If a handler panics, hangs or returns an error, the
+// strategy restarts with a new struct, and its positions and orders are recovered from the journal
+// and the venue. Other strategies keep running. One such run, from start to exit, is called an
+// incarnation. Every order request has an idempotency key, its [Decision], so handling an event
+// again after a crash does not duplicate orders.
+//
+// To keep replays reproducible, use [Context.Now] and [Context.Rand], and do not depend on map
+// order. See docs/guides/strategies.md for a guide and package strategytest for testing.
 package strategy
 
 import (
@@ -13,38 +23,41 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Why says why an incarnation starts.
+// Why is the reason that a strategy is starting.
 type Why string
 
-// The reasons of a start.
+// Values of Start.Why.
 const (
-	WhyFirst   Why = "first"   // of this process, and nothing is there of an earlier one
-	WhyCrash   Why = "crash"   // the incarnation before ended abnormally
-	WhyStop    Why = "stop"    // the incarnation before was stopped
-	WhyAdopted Why = "adopted" // of this process, with executions or open orders that an earlier one or another node has left
+	WhyFirst   Why = "first"   // first start in this process, with no earlier state
+	WhyCrash   Why = "crash"   // restart after a crash
+	WhyStop    Why = "stop"    // restart after a clean stop
+	WhyAdopted Why = "adopted" // first start in this process, inheriting executions or orders from another
 )
 
-// Start is what OnStart is told: the state that journal and venue give back, never what the dead incarnation believed.
+// Start is the argument to OnStart. Its positions and orders are recovered from the journal and the
+// venue.
 type Start struct {
 	Epoch     uint64
 	Why       Why
-	Positions []Position // of this strategy, not zero, sorted by instrument
+	Positions []Position // the strategy's non-zero positions, sorted by instrument
 	Working   []Working  // its open orders, UNKNOWN ones included
 	Restored  bool       // Restore was given a snapshot
 }
 
-// Position is what the strategy holds of an instrument, from its own executions alone, fees and marks to the market left out.
+// Position is a strategy's holding in one instrument, computed from its own executions. It excludes
+// fees and unrealised PnL.
 //
-// It is reckoned at average cost: what adds carries its own price, what reduces takes its share of the cost, and what goes through
-// zero does both. An execution that was busted has never been, and one that was corrected has always been what it is now, also
-// for those after it. Products of price and quantity are exact; the share of a reduction is rounded toward zero at 1e-18 of the
-// contract's points and the rest stays with the position, so one that is flat has gained exactly what was received less what was paid.
+// It uses average-cost accounting and is recomputed from the amended history after a bust or
+// correction. The cost released by a partial close is rounded toward zero at 1e-18 price points and
+// the remainder stays with the position, so the PnL of a flat position is exactly proceeds minus
+// cost.
 type Position struct {
 	Instrument market.Instrument
-	Qty        market.Qty      // signed
-	Avg        market.Price    // average price of the open quantity, to the nearest 1e-9, half of that away from zero; 0 when flat
-	Realised   market.Notional // gained by what was closed, in the contract's currency, its multiplier counted, toward zero at 1e-9
-	// Unknown: an order of unknown state may yet change it, or a sum does not fit its type, and then Avg and Realised are 0.
+	Qty        market.Qty      // negative when short
+	Avg        market.Price    // average entry price, rounded half away from zero to 1e-9; 0 when flat
+	Realised   market.Notional // realised PnL in the contract's currency, including the multiplier, truncated to 1e-9
+	// Unknown is set if an order in an unknown state could still change the position, or if a
+	// calculation overflowed. After an overflow, Avg and Realised are 0.
 	Unknown bool
 }
 
@@ -61,17 +74,18 @@ type Working struct {
 	Closing    bool
 }
 
-// FillKind says what an execution fact does.
+// FillKind distinguishes new executions from busts and corrections.
 type FillKind uint8
 
 // The kinds of Fill.
 const (
 	Filled    FillKind = iota + 1 // quantity was executed
-	Busted                        // an earlier fill was taken back
+	Busted                        // the venue cancelled an earlier fill
 	Corrected                     // an earlier fill was changed; Qty is the signed difference
 )
 
-// Fill is an execution of one of the strategy's orders. It is in Position before OnFill is called.
+// Fill is an execution of one of the strategy's orders. Context.Position already includes it when
+// OnFill is called.
 type Fill struct {
 	Instrument market.Instrument
 	Side       market.Side
@@ -81,12 +95,13 @@ type Fill struct {
 	Order      market.ClOrdID
 	Decision   Decision
 	Kind       FillKind
-	Replay     bool // an earlier incarnation may have seen it
+	Replay     bool // may already have been delivered before a restart
 	Paper      bool
 }
 
-// OrderEvent is what happened to one of the strategy's orders or wishes. Kind is one of the order machine's events
-// (accepted, cancelled, rejected, expired, unknown, resolved, closed, refused …), or held, lapsed, repeated, remainder.
+// OrderEvent reports a change to one of the strategy's orders or requests. Kind is the name of an
+// orders.EventKind (such as accepted, cancelled, rejected, expired, unknown, resolved or closed) or
+// one of this package's Kind constants.
 type OrderEvent struct {
 	Kind       string
 	Order      market.ClOrdID
@@ -98,23 +113,24 @@ type OrderEvent struct {
 	Leaves     market.Qty
 	Price      market.Price
 	Reason     string
-	Count      int // refusals of one reason and instrument are told at most once in 100 ms: this is the last of so many
+	Count      int // events represented; refusals are merged to one per reason and instrument every 100 ms
 	Replay     bool
 	Paper      bool
 }
 
-// The kinds of OrderEvent that the strategy's own shell makes.
+// Values of OrderEvent.Kind for requests that produced no order.
 const (
-	KindHeld     = "held"     // the want waits, Reason says for what
-	KindLapsed   = "lapsed"   // the want waited for too long and is forgotten
-	KindRepeated = "repeated" // the decision was made before: its first order stands
+	KindHeld     = "held"     // a Target or Rest is blocked; see Reason
+	KindLapsed   = "lapsed"   // a blocked Target or Rest expired
+	KindRepeated = "repeated" // the Decision is a duplicate; the original order is unaffected
 	KindRefused  = "refused"
 	// KindRemainder reports that a Target has ended short by Qty on Side, which is less than the
 	// contract's lot or minimum quantity.
 	KindRemainder = "remainder"
 )
 
-// The reasons of refusal that the shell makes itself; the gate's codes and the order machine's words come besides.
+// Values of OrderEvent.Reason for requests refused before they reach the order manager. The risk
+// gate and the order manager have further reasons of their own.
 const (
 	ReasonFull      = "FULL"
 	ReasonSuspended = "SUSPENDED"
@@ -125,108 +141,114 @@ const (
 	ReasonBadIntent = "BAD_INTENT"
 	ReasonNotMine   = "NOT_MINE"
 	ReasonMixed     = "MIXED"
-	ReasonNoMemory  = "NO_MEMORY" // Once, where decisions do not outlive the process
+	ReasonNoMemory  = "NO_MEMORY" // Once was used on an account that does not persist decisions
 )
 
-// Timer is a tick that the strategy asked for. Missed counts ticks of the key that were skipped because one was pending.
+// Timer is the argument to OnTimer. Missed counts the ticks that were skipped because this one was
+// delivered late.
 type Timer struct {
 	Key    string
-	Due    int64 // instant
+	Due    int64 // scheduled time, on the clock of Context.Instant
 	Missed int
 }
 
-// Gate is a mode that touches the strategy: of everything it does, or of one instrument.
+// Gate is the trading mode that the risk gate applies to a strategy, either overall or for one
+// instrument.
 type Gate struct {
-	Scope      risk.Scope        // ACCOUNT/STRATEGY/*, or with the instrument when that stands otherwise than all
-	Instrument market.Instrument // the same as a value; zero: all of them
-	Mode       risk.Mode         // the strictest that holds there
+	Scope      risk.Scope        // ACCOUNT/STRATEGY/*, or a single instrument's scope if its mode differs
+	Instrument market.Instrument // the instrument in Scope; zero means all
+	Mode       risk.Mode         // the strictest mode that applies to Scope
 	Why        risk.Code         // the first cause of a mode that is not OPEN
 	Since      time.Time         // when that mode was first seen
 }
 
-// Stop is the last thing a strategy is told.
+// Stop is the argument to OnStop. Why is the exit reason.
 type Stop struct{ Why string }
 
-// StartHandler is told that an incarnation begins, before anything else. It may cancel and set timers; what it wants to
-// place is refused NOT_READY, and has its time in OnGate, which follows at once.
+// StartHandler is called first on every start and restart. OnStart may cancel orders and set
+// timers, but new orders are refused with NOT_READY. Place initial orders in OnGate, which is
+// called next.
 type StartHandler interface {
 	OnStart(c *Context, s Start) error
 }
 
-// QuoteHandler is told the top of the book, each with its state.
+// QuoteHandler receives best bid and offer updates. A slow strategy skips to the latest quote.
 type QuoteHandler interface {
 	OnQuote(c *Context, q feeds.Quote) error
 }
 
-// BookHandler is told that a book has changed: the whole of it, as it is after the last change, when it can be read. The view is lent
-// until the handler returns. To be told of books costs the feed's turn a copy of each change; who has no OnBook costs nothing.
+// BookHandler receives the full order book after it changes, provided that it is live. The view is
+// valid until OnBook returns. Implementing it makes the feed copy every level change for this
+// strategy.
 type BookHandler interface {
 	OnBook(c *Context, v feeds.BookView) error
 }
 
-// TradeHandler is told each trade once, in order.
+// TradeHandler receives each market trade once, in order.
 type TradeHandler interface {
 	OnTrade(c *Context, t feeds.Trade) error
 }
 
-// FeedStateHandler is told changes of a feed's state in the stream of its data, never behind what they warn of. What found no room in the
-// strategy's own box is told too, where it is missing: as Suspect, Why "box was full", at the position of the last that was told of the
-// same stream, or at none.
+// FeedStateHandler receives changes in a feed's health, always before the data they affect. Data
+// dropped by the strategy's own full mailbox is reported as state Suspect with Why "box was full"
+// and the last position delivered on that stream, if any.
 type FeedStateHandler interface {
 	OnFeedState(c *Context, e feeds.StateChange) error
 }
 
-// FillHandler is told each execution once an incarnation.
+// FillHandler receives the strategy's executions. A fill is repeated only after a restart, with
+// Fill.Replay set.
 type FillHandler interface {
 	OnFill(c *Context, f Fill) error
 }
 
-// OrderHandler is told what happens to orders and wishes, refusals among it.
+// OrderHandler receives order updates, including refusals.
 type OrderHandler interface {
 	OnOrder(c *Context, e OrderEvent) error
 }
 
-// TimerHandler is told the ticks it asked for.
+// TimerHandler receives the timers set by Context.After, Context.Every and Context.At.
 type TimerHandler interface {
 	OnTimer(c *Context, t Timer) error
 }
 
-// GateHandler is told each change of a mode that touches the strategy, and once after the start how everything stands: one
-// instrument that stands otherwise then is not told, and Context.Gate says so.
+// GateHandler receives changes to the strategy's trading mode. It is also called once after OnStart
+// with the overall mode; use Context.Gate to check individual instruments at that point.
 type GateHandler interface {
 	OnGate(c *Context, g Gate) error
 }
 
-// StopHandler is told the end. It may cancel; what it wants to place is refused.
+// StopHandler is called when the strategy stops. OnStop may cancel orders but cannot place them.
 type StopHandler interface {
 	OnStop(c *Context, s Stop) error
 }
 
-// Policy says what becomes of working orders while the strategy is down. The zero Policy cancels. Whatever it says, they are
-// cancelled by a trip that closes, when the node stops, and when the strategy's own supervisor ends: it gave up, or was stopped with
-// what stands above it.
+// Policy controls what happens to working orders when a strategy crashes or stops. The zero Policy
+// cancels them. Regardless of the policy, orders are cancelled when a kill switch closes the gate,
+// when the node stops, and when the strategy's supervisor gives up or is stopped.
 type Policy struct {
 	OnCrash, OnStop Fate
-	KeepFor         time.Duration // a strategy that is not ready again by then has its orders cancelled; 0 is a minute
+	KeepFor         time.Duration // kept orders are cancelled if the restart takes longer; 0 means DefaultKeepFor
 }
 
-// DefaultKeepFor is the KeepFor of a Policy that names none.
+// DefaultKeepFor is the default value of Policy.KeepFor.
 const DefaultKeepFor = time.Minute
 
-// Fate is what becomes of a working order. The zero Fate is Cancel.
+// Fate specifies whether working orders are cancelled or kept when a strategy exits. The zero value
+// is Cancel.
 type Fate uint8
 
-// The fates.
+// Values for Policy.OnCrash and Policy.OnStop.
 const (
 	Cancel Fate = iota
-	Keep        // it works on, and is in the State of the next incarnation
+	Keep        // orders stay open and appear in Start.Working after the restart
 )
 
-// PolicyHandler is a strategy that says what becomes of its orders. One that keeps any needs OnOrder, for it is told of orders
-// that an earlier incarnation placed.
+// PolicyHandler is implemented by strategies that override the default Policy. A strategy that
+// keeps orders must also implement OnOrder, to receive events for orders placed before a restart.
 type PolicyHandler interface{ Policy() Policy }
 
-// PolicyOf is the policy of a strategy value: the zero Policy where it has none.
+// PolicyOf returns the strategy value's Policy, or the zero Policy if it defines none.
 func PolicyOf(user any) Policy {
 	h, ok := user.(PolicyHandler)
 	if !ok {

@@ -6,22 +6,18 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// want is what a strategy last said an instrument's position should be, and how far that has come. It is a pure state
-// machine: it sees the position, the one working order it may have, and whether anything forbids sending, and says the
-// next step. Time and all facts are arguments.
-//
-// Rules: the same want again changes nothing; at most one working order; a working order that does not fit is cancelled
-// and its end awaited; a change of sign goes through flat in two legs; in doubt nothing is sent, and a want that could
-// not be acted on lapses, so that reopening never fires an old wish.
+// targetGoal is the pure state machine behind Context.Target, which documents its rules. Given the
+// time, the position and the working order, it returns the next action. It has at most one working
+// order, and waits for a cancelled order to end before sending another.
 type want struct {
 	qty    market.Qty
-	price  market.Price // where its orders rest; 0 takes the far touch
-	said   int64        // instant of saying
+	price  market.Price // limit price; 0 means a marketable order
+	said   int64        // monotonic time of the latest request
 	active bool         // still to be acted on
-	tried  bool         // an order of this want was sent and ended, or was refused
+	tried  bool         // an order for this target has ended or was refused
 	held   string
-	ended  int64 // instant of the last end or refusal
-	touch  touch // when it was said
+	ended  int64 // monotonic time of the last end or refusal
+	touch  touch // top of book at the time of the request
 
 	left    market.Qty // signed remainder that was reported
 	split   bool       // an exit is under way in several orders
@@ -35,27 +31,27 @@ const heldBook = "book"
 // maxRetries is how often in a row a throttled exit is retried, retryAfter apart.
 const maxRetries = 40
 
-// heldMixed is why a goal is held whose side has an order of another goal: there are never two on a side unless asked for.
+// heldMixed is the hold reason when another goal already has an order on the same side.
 const heldMixed = "mixed"
 
-// touch is what both sides of the book showed: a wish is tried again when it has changed.
+// touch is the top of the book. A failed request may be retried as soon as it changes.
 type touch struct {
 	bid, ask market.Price
 	status   market.TradingStatus
 }
 
-// retryAfter is how long an unanswered wish that is said again is absorbed, when nothing else has changed.
+// retryAfter is how long repeats of a failed request are ignored while the market is unchanged.
 const retryAfter = int64(250 * time.Millisecond)
 
-// situation is all that the next step depends on.
+// situation holds the inputs to a goal's state machine.
 type situation struct {
 	now      int64
 	ttl      int64
-	position market.Qty // from executions alone
+	position market.Qty // excludes working orders
 	order    working    // the working order of this goal, if any
-	doubt    string     // why nothing may be sent: unknown, gate, book, session, closing; empty when clear
+	doubt    string     // why no order may be sent (unknown, gate, book or closing), or empty
 	bought   bool       // another goal has a working order to buy
-	sold     bool       // and another one to sell
+	sold     bool       // another goal has a working order to sell
 	touch    touch
 	canExit  bool // the book has a usable price on the side that closes the position
 	size     sizing
@@ -83,11 +79,11 @@ type stepKind uint8
 
 const (
 	nothing   stepKind = iota
-	send               // an order of qty on side
+	send               // send an order for qty on side
 	cancelIt           // cancel the working order and await its end
-	hold               // tell once that the want is held, and why
-	lapse              // tell that the want has lapsed
-	absorb             // said again with nothing to do: counted
+	hold               // report why the goal is blocked
+	lapse              // report that the goal has expired
+	absorb             // count a repeated request that needs no action
 	remainder          // report that qty on side is too small to trade
 )
 
@@ -95,12 +91,13 @@ type move struct {
 	kind   stepKind
 	side   market.Side
 	qty    market.Qty
-	price  market.Price // 0 is the far touch
+	price  market.Price // 0 means a marketable order
 	reduce bool
 	reason string
 }
 
-// say sets the want. Saying what is already so, or what was tried a moment ago at the same price, is absorbed.
+// set updates the target. It ignores a repeat of a request that has just failed in the same market,
+// or whose remainder was already reported.
 func (w *want) say(qty market.Qty, price market.Price, s situation) move {
 	same := w.qty == qty && w.price == price
 	if w.active && same {
@@ -116,13 +113,13 @@ func (w *want) say(qty market.Qty, price market.Price, s situation) move {
 	return w.next(s)
 }
 
-// works reports whether the want is said again while it is acted on.
+// matches reports whether the target is active with this quantity and price.
 func (w *want) works(qty market.Qty, price market.Price) bool {
 	return w.active && w.qty == qty && w.price == price
 }
 
-// again is say for a want that works and has an order: that and the position decide alone, and what is around it is not looked at,
-// for a strategy says the same with every tick.
+// renew is the fast path of set for an unchanged target that has a working order. It skips the
+// quote and gate lookups, because strategies often repeat a target on every tick.
 func (w *want) again(now int64, position market.Qty, o working) move {
 	w.said = now
 	need, err := w.qty.Sub(position)
@@ -133,8 +130,8 @@ func (w *want) again(now int64, position market.Qty, o working) move {
 	return w.review(need, o)
 }
 
-// stands reports whether the want is said again where the position is what is wanted and no order works: it is not acted on, and
-// what was tried for it is forgotten.
+// reached reports whether an unchanged target has already been met, and if so clears its retry
+// state.
 func (w *want) stands(qty market.Qty, price market.Price, position market.Qty) bool {
 	if w.active || w.qty != qty || w.price != price || position != qty {
 		return false
@@ -143,7 +140,7 @@ func (w *want) stands(qty market.Qty, price market.Price, position market.Qty) b
 	return true
 }
 
-// next gives the step that brings the position nearer to the want.
+// next returns the next action toward the target.
 func (w *want) next(s situation) move {
 	if !w.active {
 		return move{kind: nothing}
@@ -191,21 +188,21 @@ func (w *want) advance(need market.Qty, s situation) move {
 	return m
 }
 
-// review judges the working order against what is needed: it stays when it fits or is too small, for its end is
-// followed by the rest; it goes when it is on the wrong side, too large, or rests elsewhere.
+// review cancels the working order if it is on the wrong side, too large or at the wrong price. An
+// order that is too small is kept, because another follows when it fills.
 func (w *want) review(need market.Qty, o working) move {
 	if o.closing {
 		return move{kind: nothing}
 	}
-	elsewhere := w.price != o.price && (w.price != 0 || o.kept) // one that was kept rests, where the far touch is wanted
+	elsewhere := w.price != o.price && (w.price != 0 || o.kept) // an adopted resting order cannot serve as a marketable one
 	if need != 0 && !elsewhere && sideOf(need) == o.side && o.leaves <= magnitude(need) {
 		return move{kind: nothing}
 	}
 	return move{kind: cancelIt}
 }
 
-// leg is the next order: to flat first when the want lies beyond zero, for a flattening order passes where a new risk would not.
-// A position that is too small to close by itself is crossed in one order.
+// leg returns the next order. A reversal closes the position first, because the gate may allow that
+// when it would refuse new risk. A position too small to close by itself is reversed in one order.
 func (w *want) leg(need market.Qty, s situation) move {
 	m := move{kind: send, side: sideOf(need), qty: s.size.round(magnitude(need)), price: w.price}
 	if closable := s.size.round(magnitude(s.position)); closable > 0 && m.side != sideOf(s.position) {
@@ -222,8 +219,8 @@ func (w *want) hold(reason string) move {
 	return move{kind: hold, reason: reason}
 }
 
-// end takes the end of the working order, or its refusal. A leg that filled whole lets the want go on; anything else
-// is not tried again by itself.
+// end handles the end or refusal of the working order. The target continues only after a complete
+// fill.
 func (w *want) end(filled bool, s situation) move {
 	w.tried, w.ended = true, s.now
 	if !filled {
@@ -257,7 +254,8 @@ func sideOf(q market.Qty) market.Side {
 	return market.Buy
 }
 
-// magnitude of a quantity; the least quantity has none that fits and is never reached, for positions are bounded by limits.
+// magnitude returns the absolute value of q. Position limits keep q away from the minimum int64,
+// which would overflow.
 func magnitude(q market.Qty) market.Qty {
 	if q < 0 {
 		return -q

@@ -4,14 +4,15 @@ import "time"
 
 type timerKey string
 
-// tick is a Timer on its way; a period above 0 sets the next one when it arrives.
+// tick is a scheduled Timer. A positive period makes it repeat.
 type tick struct {
 	key    string
 	due    int64
 	period time.Duration
 }
 
-// clock is read anew where a timer is set or arrives: a turn may have begun before a handler that was slow.
+// clock returns the current monotonic time. Timers need it because s.instant is stale after a slow
+// handler.
 func (s *shell) clock() int64 { return s.self.System().Mono() }
 
 func (s *shell) after(key string, d time.Duration) {
@@ -24,8 +25,8 @@ func (s *shell) set(t tick) {
 	s.self.After(timerKey(t.key), time.Duration(t.due-s.clock()), Message{kind: gotTimer, rest: t})
 }
 
-// onTick tells a tick. The next of its key is set before, so that the handler may take it back, and on the grid of the
-// first one, so that a late tick moves none.
+// onTick calls OnTimer. It schedules the next tick first, so that the handler can cancel it, and
+// keeps to the original schedule, so that late ticks cause no drift.
 func (s *shell) onTick(t tick) error {
 	told := Timer{Key: t.key, Due: t.due}
 	if t.period > 0 {

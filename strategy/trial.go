@@ -9,75 +9,78 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Trials runs strategies for tests: in the same tree as a node, on a virtual clock and one thread, against a venue that fills
-// from a book which the trial tells. The root's World is one. A Trials may be used by any number of goroutines at once, and so may be
-// the function of a Def that makes the strategy.
+// Trials runs strategies in tests, using a real node's supervision tree, a virtual clock, a single
+// thread and a simulated venue. failshut.World returns an implementation. It is safe for concurrent
+// use, and concurrent runs may call the strategy's constructor concurrently.
 type Trials interface {
-	// Try runs one strategy over one script. Equal trials have equal outcomes. The error says that the trial could not be run:
-	// parameters that are refused, or a fault of the machinery; what the strategy did wrong is in the Outcome.
+	// Try performs one deterministic test run. An error means that the run could not be carried
+	// out, for example because of invalid parameters. Failures of the strategy itself are reported
+	// in the Outcome.
 	Try(ctx context.Context, t Trial) (Outcome, error)
 }
 
-// Trial is one run of one strategy.
+// Trial describes one test run of a strategy.
 type Trial struct {
 	Def       Def
-	Params    string            // of a file, such as "{fast: 2}"; empty: the defaults
-	Contracts []market.Contract // at one venue; at least one, but with a Recording: then none is all that are in it
+	Params    string            // YAML, such as "{fast: 2}"; empty uses the defaults
+	Contracts []market.Contract // all on one venue; may be empty only with a Recording, to use all of its instruments
 	Script    []Step
-	Recording *Recording // in place of a Script
-	Faults    []string   // of the venue, as package venues/sim reads them: "late_ack nth=3 delay=50ms"
-	Seed      uint64     // of the order in which actors take turns (0: by arrival), and of all chance
+	Recording *Recording // alternative to Script
+	Faults    []string   // venue faults in venues/sim syntax, such as "late_ack nth=3 delay=50ms"
+	Seed      uint64     // seeds all randomness and actor scheduling; 0 schedules in arrival order
 
-	// Strategy and Orders stand before the actor of each incarnation and before what it asks of its account: what breaks a
-	// strategy on purpose stands there. Nil changes nothing.
+	// Strategy and Orders, if set, wrap the strategy's actor and its OrderRouter on each start.
+	// Tests use them to inject faults.
 	Strategy func(a actors.Actor[Message]) actors.Actor[Message]
 	Orders   func(d Desk) Desk
 
-	// Dies is asked between turns until it says once that the process of the node dies now. What the process held is gone, what was
-	// not synced of its journal is lost as Loss says, and the venue goes on, orders and all. Another process starts a moment later on
-	// what is left, and the script goes on where it was. Nil never dies.
+	// Dies, if set, is polled between messages. The first time it returns true, the run simulates a
+	// process crash: memory is lost, and unsynced journal writes are lost according to Loss. The
+	// venue keeps its orders, a new process recovers, and the script continues.
 	Dies func() bool
 	Loss Loss
 }
 
-// Loss is what the death of a process does to what it has written and not synced. The zero Loss loses all of it.
+// Loss specifies which unsynced writes a simulated process crash discards. The zero value discards
+// all of them.
 type Loss uint8
 
-// The losses.
+// Values of Trial.Loss.
 const (
 	LoseAll     Loss = iota
-	LoseTail         // a first part of it is there, the last write of that perhaps cut
-	LoseNothing      // the machine went on
+	LoseTail         // a prefix survives, possibly ending in a torn write
+	LoseNothing      // all writes survive, as when only the process dies
 )
 
-// Recording is a market that was recorded.
+// Recording selects recorded market data for a test run.
 type Recording struct {
-	Format  string // as `failshut replay` names it
+	Format  string // a value of `failshut replay --format`
 	Files   []string
-	Symbols []string // of those in it that the strategy trades; none: all
+	Symbols []string // symbols to trade; empty means all
 }
 
-// Step is what happens at one moment of a trial.
+// Step is one step in the script of a test run.
 type Step struct {
-	Wait   time.Duration // since the step before
-	Events []feeds.Event // told in order; their positions and times are made when they are told
-	Trip   bool          // an operator shuts everything
+	Wait   time.Duration // delay after the previous step
+	Events []feeds.Event // delivered in order; sequence numbers and times are filled in
+	Trip   bool          // triggers the kill switch for all trading
 }
 
-// Outcome is what a trial found.
+// Outcome is the result of a test run.
 type Outcome struct {
-	Journal  []string  // what the strategy was told, what it decided, and what became of it
-	Sent     []Ordered // orders that the gate let through, in order
-	Applied  []Ordered // orders that the venue took, in order
-	Seen     Doubts    // at any moment after the node was up
-	Most     int       // of open orders on one side of one instrument at once
-	Ended    []string  // why incarnations of the strategy ended before the trial did
-	Lives    int       // processes that there were
-	Fired    []string  // faults of the venue, by name, each once
-	Findings []string  // what must never be: an order doubled, a position that is not the venue's, a mailbox that does not balance
+	Journal  []string  // text log of the strategy's inputs, orders and their results
+	Sent     []Ordered // orders that passed the risk gate, in order
+	Applied  []Ordered // orders that the venue accepted, in order
+	Seen     Doubts    // unsafe conditions that occurred at any time after startup
+	Most     int       // peak number of open orders on one side of one instrument
+	Ended    []string  // reason for each strategy exit during the run
+	Lives    int       // number of simulated process starts
+	Fired    []string  // distinct names of the venue faults that fired
+	Findings []string  // invariant violations, such as a duplicate order or a position mismatch
 }
 
-// Ordered is an order of a trial, with what was in doubt when the gate let it through.
+// Ordered is an order sent in a test run, with any unsafe conditions that held when it passed the
+// risk gate.
 type Ordered struct {
 	Instrument market.Instrument
 	Side       market.Side
@@ -86,9 +89,9 @@ type Ordered struct {
 	Doubts     Doubts
 }
 
-// Doubts are reasons for which a strategy ought to send nothing.
+// Doubts lists conditions under which a strategy should not send orders.
 type Doubts struct {
 	GateShut bool // the account's mode is neither OPEN nor REDUCE_ONLY
 	NotLive  bool // the book cannot be traded on
-	Unknown  bool // an order of the account is of unknown state
+	Unknown  bool // the account has an order in an unknown state
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// handle runs one call of the user's code, then lets its effects leave, then tells the answers that were made here.
+// handle runs a handler for the event r and, if it succeeds, submits the orders it requested.
 func (s *shell) handle(r root, call func(c *Context) error) error {
 	s.root, s.ordinal, s.asked = r, 0, s.asked[:0]
 	if err := s.call(call, false); err != nil {
@@ -17,7 +17,8 @@ func (s *shell) handle(r root, call func(c *Context) error) error {
 	return s.settle()
 }
 
-// settle lets effects leave and tells the answers that were made here, which may make further effects.
+// settle submits pending orders and delivers locally generated events to OnOrder, which may request
+// more orders.
 func (s *shell) settle() error {
 	s.flush()
 	for range maxEffects {
@@ -117,11 +118,11 @@ func (s *shell) onGate(g Gate) error {
 	return s.handle(s.moment(ofGate, g.Mode.String()+" "+g.Scope.String(), s.instant), func(c *Context) error { return h.OnGate(c, g) })
 }
 
-// onTold takes an event once and in order.
+// onSequenced checks an order event's sequence number and processes it exactly once.
 func (s *shell) onTold(m Message) error {
 	switch {
 	case m.seq <= s.seq:
-		return nil // it is in the state that this incarnation started from
+		return nil // already included in the initial State
 	case m.seq != s.seq+1:
 		return fmt.Errorf("%w: event %d after %d", ErrMissed, m.seq, s.seq)
 	}
@@ -129,7 +130,7 @@ func (s *shell) onTold(m Message) error {
 	return s.hear(m.seq, func() error { return s.onOrder(m.rest.(orders.Event), m.seq) })
 }
 
-// onOrder applies evidence to position and orders first, then tells the user, then lets a want go on.
+// onOrder updates the blotter, then calls the user's handlers, then advances the goals.
 func (s *shell) onOrder(e orders.Event, n uint64) error {
 	d := Decision{cause: e.Cause}
 	fill, ended := s.book.take(e)
@@ -148,10 +149,10 @@ func (s *shell) onOrder(e orders.Event, n uint64) error {
 	if err := s.aimEnded(d, e); err != nil {
 		return err
 	}
-	return s.press(e.Instrument) // another want may have waited for this end
+	return s.press(e.Instrument) // another goal may have been waiting for this order to end
 }
 
-// tellEvent runs the handlers that the n-th event concerns.
+// deliverEvent calls OnFill and OnOrder for event n.
 func (s *shell) tellEvent(e orders.Event, n uint64, fill *Fill, d Decision) error {
 	return s.handle(reportRoot(s.cfg.Incarnation, &e, n), func(c *Context) error {
 		if h, ok := s.user.(FillHandler); ok && fill != nil {
@@ -171,7 +172,8 @@ func (s *shell) tellEvent(e orders.Event, n uint64, fill *Fill, d Decision) erro
 	})
 }
 
-// tellFill gives OnFill a Context of its own within the call that c is of: what both wish for leaves, or none of it.
+// deliverFill calls OnFill with its own Context inside the call that c belongs to, so that orders
+// from OnFill and OnOrder are submitted together or not at all.
 func (s *shell) tellFill(c *Context, h FillHandler, f Fill) error {
 	c.close()
 	own := s.open(c.stop)

@@ -12,18 +12,18 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// maxEffects bounds what one handler may ask for.
+// maxEffects is the maximum number of orders that one handler call may request.
 const maxEffects = 64
 
-// refusalEvery is how often a refusal of one reason and instrument is told, whoever refused, so that answering a refusal
-// with an order cannot spin.
+// refusalEvery is the minimum interval between refusal events for one reason and instrument. It
+// keeps a strategy that retries on every refusal from spinning.
 const refusalEvery = int64(100 * time.Millisecond)
 
 type effect struct {
 	intent   risk.Intent
 	decision Decision
 	beside   bool
-	aim      *aim // the goal it serves; nil is a wish by Place
+	aim      *aim // the goal that requested it; nil for Place
 }
 
 type refusalKey struct {
@@ -31,14 +31,14 @@ type refusalKey struct {
 	reason     string
 }
 
-// refusal is what was refused for one reason and instrument since it was last told, and what to tell of it.
+// refusal accumulates undelivered refusals for one reason and instrument.
 type refusal struct {
 	told int64
 	kept int
 	last OrderEvent
 }
 
-// wish takes one wish of a handler. It leaves when the handler has returned nil.
+// request validates an order request and buffers it until the handler returns.
 func (s *shell) wish(c *Context, e effect) {
 	if !c.may() {
 		return
@@ -61,12 +61,13 @@ func (s *shell) wish(c *Context, e effect) {
 	}
 }
 
-// aimed reports whether Target or Rest has an order on that side, working or about to leave.
+// goalHasOrder reports whether Target or Rest has a working or pending order on side.
 func (s *shell) aimed(i market.Instrument, side market.Side) bool {
 	return s.aimedBeside(&aim{of: aimKey{instrument: i}}, side)
 }
 
-// flush hands the effects over, in order. What the account's box does not take is refused.
+// flush submits the buffered requests in order. Any that the order manager's mailbox rejects are
+// refused.
 func (s *shell) flush() {
 	effects := s.effects
 	s.effects, s.spare = s.spare[:0], nil
@@ -100,7 +101,7 @@ func (s *shell) complete(e effect) risk.Intent {
 	return in
 }
 
-// refuse answers a wish with a no that was found here.
+// refuse rejects a request locally.
 func (s *shell) refuse(e effect, reason string) {
 	s.flood.add(s.instant)
 	if f := s.cfg.Events.Refused; f != nil {
@@ -116,7 +117,8 @@ func (s *shell) refuse(e effect, reason string) {
 	})
 }
 
-// answer has a refusal told: at once, or in 100 ms with those that were kept back meanwhile. It is the last of them.
+// reportRefusal queues a refusal for OnOrder, immediately or merged with others at the end of the
+// refusalEvery interval.
 func (s *shell) answer(e OrderEvent) {
 	if _, listens := s.user.(OrderHandler); !listens {
 		return
@@ -138,7 +140,7 @@ func (s *shell) answer(e OrderEvent) {
 	s.due(r)
 }
 
-// due is when refusals are told.
+// queueRefusals queues the latest refusal for OnOrder, with the accumulated count.
 func (s *shell) due(r *refusal) {
 	e := r.last
 	e.Count = r.kept
@@ -146,7 +148,7 @@ func (s *shell) due(r *refusal) {
 	r.told, r.kept = s.instant, 0
 }
 
-// onOwed tells refusals that were kept back.
+// onRefusalsDue delivers throttled refusals.
 func (s *shell) onOwed(key refusalKey) error {
 	r := s.refusals[key]
 	if r == nil || r.kept == 0 {
@@ -158,7 +160,7 @@ func (s *shell) onOwed(key refusalKey) error {
 	})
 }
 
-// cancel asks for the end of an order. A wish of the same handler has not left, and is taken back.
+// cancel requests cancellation of an order, or withdraws it if it is still buffered.
 func (s *shell) cancel(d Decision) {
 	if s.takeBack(func(e effect) bool { return e.decision == d }) {
 		return
@@ -171,11 +173,11 @@ func (s *shell) cancel(d Decision) {
 	w.Closing = true
 	if err := s.cfg.Desk.Cancel(s.cfg.Name, d.cause); err != nil {
 		w.Closing = false
-		s.log.Error("a cancel was not taken", "err", err, "order", w.Order)
+		s.log.Error("failed to submit cancel request", "err", err, "order", w.Order)
 	}
 }
 
-// takeBack refuses the wishes that a cancel of the same handler means, and reports whether there were any.
+// withdraw refuses the matching buffered requests and reports whether there were any.
 func (s *shell) takeBack(meant func(effect) bool) bool {
 	var left, back []effect
 	for _, e := range s.effects {
@@ -192,12 +194,12 @@ func (s *shell) takeBack(meant func(effect) bool) bool {
 	return len(back) > 0
 }
 
-// cancelAll asks for the end of everything, by one message that finds room before any other. An order of which the account has
-// not said a word may still be on its way to it, behind this: it is named besides, and then refused when it comes.
+// cancelAll cancels all orders with one high-priority message. That message can overtake orders
+// that the order manager has not seen yet, so those are also cancelled individually.
 func (s *shell) cancelAll() {
 	s.takeBack(func(effect) bool { return true })
 	if err := s.cfg.Desk.CancelAll(s.cfg.Name); err != nil {
-		s.log.Error("a cancel of all orders was not taken", "err", err)
+		s.log.Error("failed to submit cancel-all request", "err", err)
 	}
 	for _, d := range s.book.inLine {
 		w := s.book.live[d]
@@ -206,12 +208,12 @@ func (s *shell) cancelAll() {
 			continue
 		}
 		if err := s.cfg.Desk.Cancel(s.cfg.Name, d.cause); err != nil {
-			s.log.Error("a cancel was not taken", "err", err, "decision", d)
+			s.log.Error("failed to submit cancel request", "err", err, "decision", d)
 		}
 	}
 }
 
-// reasonOf names a refused handing over in the words of OrderEvent.Reason.
+// reasonOf maps an OrderRouter error to an OrderEvent.Reason.
 func reasonOf(err error) string {
 	switch {
 	case errors.Is(err, mailbox.ErrFull):

@@ -1,4 +1,4 @@
-// Package cross is the shipped example of a strategy: a cross of two averages.
+// Package cross is an example strategy: a moving-average crossover.
 package cross
 
 import (
@@ -7,27 +7,28 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// Cross is long while a fast average of trade prices is above a slow one, else flat. Exported fields are parameters.
+// Cross is long while the fast average of trade prices is above the slow one, and flat otherwise.
+// Exported fields are parameters.
 type Cross struct {
 	Fast, Slow int
 	Qty        market.Qty
 	avg        strategy.Per[struct{ fast, slow strategy.Average }]
 }
 
-// New returns a Cross of 20 over 100 trades that holds one unit.
+// New returns a Cross with default parameters.
 func New() *Cross { return &Cross{Fast: 20, Slow: 100, Qty: market.Unit} }
 
-// Validate wants averages that can cross and a quantity to hold.
+// Validate checks the parameters before the strategy starts.
 func (s *Cross) Validate() error {
 	return strategy.Want(0 < s.Fast && s.Fast < s.Slow && 0 < s.Qty, "fast = %d, slow = %d, qty = %v, want 0 < fast < slow, 0 < qty", s.Fast, s.Slow, s.Qty)
 }
 
-// OnTrade takes the trade into both averages and says which position they want.
+// OnTrade updates both averages and sets the target position.
 func (s *Cross) OnTrade(c *strategy.Context, t feeds.Trade) error {
 	a := s.avg.Of(t.Instrument)
 	fast, slow := a.fast.Add(t.Price, s.Fast), a.slow.Add(t.Price, s.Slow)
 	switch {
-	case a.slow.Seen() < s.Slow: // too early to say
+	case a.slow.Seen() < s.Slow: // still warming up
 	case fast > slow:
 		c.Target(t.Instrument, s.Qty)
 	case fast < slow:

@@ -2,8 +2,8 @@ package strategytest
 
 import "iter"
 
-// ahead does the same with each of a list, at most n at once, and gives the results in the order of the list. What is under way when
-// nobody wants more is waited for.
+// parallelMap applies do to each element, at most n at a time, and yields the results in order. If
+// iteration stops early, it waits for the running calls.
 func ahead[A, B any](n int, list []A, do func(A) B) iter.Seq[B] {
 	return func(yield func(B) bool) {
 		results := make([]chan B, 0, len(list))

@@ -13,27 +13,27 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-var only = flag.String("crash", "", "strategytest: one crash of CrashEach, as its failure prints it, such as 12/effect/1")
+var only = flag.String("crash", "", "strategytest: run only this CrashEach crash point, such as 12/effect/1")
 
-// trap is where a run breaks the strategy: at its k-th message, counted over all incarnations from 1.
+// crashPoint places a crash at the strategy's k-th message, counting from 1 across restarts.
 type trap struct {
 	k      int
 	point  point
-	effect int // of afterEffect: the n-th call of the strategy to its account within the message, from 1; of kill: turns after it
+	effect int // for afterEffect, the 1-based OrderRouter call; for kill, the delay in scheduler steps
 }
 
-// point says where within a message.
+// point is the kind of crash and its timing relative to the message.
 type point string
 
 const (
-	before      point = "before" // the message is never seen
-	afterEffect point = "effect" // what was asked for has left, and the message has not ended
-	after       point = "after"  // the message was handled whole, and its incarnation ends
-	hang        point = "hang"   // the watchdog leaves it behind in the message, which it handles after that
-	kill        point = "kill"   // the process of the node dies so many turns after the message; at 0 the message is never seen
+	before      point = "before" // panic before handling the message
+	afterEffect point = "effect" // panic after an OrderRouter call
+	after       point = "after"  // panic after handling the message
+	hang        point = "hang"   // get abandoned by the watchdog, then handle the message
+	kill        point = "kill"   // kill the process; with a delay of 0 the message is not handled
 )
 
-// String is the trap as -crash takes it.
+// String formats t for the -crash flag.
 func (t trap) String() string {
 	s := strconv.Itoa(t.k) + "/" + string(t.point)
 	if t.point == afterEffect || t.point == kill {
@@ -42,9 +42,9 @@ func (t trap) String() string {
 	return s
 }
 
-// parseTrap reads what String writes.
+// parseCrashPoint is the inverse of String.
 func parseTrap(s string) (trap, error) {
-	bad := fmt.Errorf("crash %q, want K/before, K/after, K/hang, K/effect/N or K/kill/N", s)
+	bad := fmt.Errorf("invalid crash point %q, want K/before, K/after, K/hang, K/effect/N or K/kill/N", s)
 	parts := strings.Split(s, "/")
 	if len(parts) < 2 {
 		return trap{}, bad
@@ -64,21 +64,21 @@ func parseTrap(s string) (trap, error) {
 	return trap{}, bad
 }
 
-// errCrash is what a trap ends an incarnation with.
-const errCrash = "strategytest: a crash that the test wanted"
+// errCrash is the panic value of an injected crash.
+const errCrash = "strategytest: injected crash"
 
-// bait counts what the strategy handles and asks for, and springs a trap.
+// injector counts a strategy's messages and OrderRouter calls, and injects one crash.
 type bait struct {
 	trap    trap
-	message int   // the one that is handled, from 1
-	effects []int // calls to the account of each message
+	message int   // 1-based number of the current message
+	effects []int // OrderRouter calls per message
 	sprung  bool
-	turns   int  // of the system since the message at which the process is to die
-	missed  bool // it is no mistake that the trap was not sprung
-	died    bool // nothing that is left of that process sees anything
+	turns   int  // scheduler steps since the message of a kill
+	missed  bool // the crash point was unreachable, which is not a failure
+	died    bool // the first process has been killed
 }
 
-// springs reports whether the trap is here. It does so once.
+// fires reports whether this is the crash point. It returns true at most once.
 func (b *bait) springs(at point, effect int) bool {
 	if b.sprung || b.trap != (trap{b.message, at, effect}) {
 		return false
@@ -87,14 +87,14 @@ func (b *bait) springs(at point, effect int) bool {
 	return true
 }
 
-// spring breaks the strategy where the trap says.
+// panicAt panics if this is the crash point.
 func (b *bait) spring(at point, effect int) {
 	if b.springs(at, effect) {
 		panic(errCrash)
 	}
 }
 
-// dies reports whether the process is to die now. It is asked before each turn.
+// dies implements Trial.Dies.
 func (b *bait) dies() bool {
 	if b.trap.point != kill || b.message < b.trap.k {
 		return false
@@ -105,24 +105,24 @@ func (b *bait) dies() bool {
 	return b.died
 }
 
-// on makes the trial go over the bait.
+// install returns t with the injector's hooks set.
 func (b *bait) on(t strategy.Trial) strategy.Trial {
 	t.Strategy = func(a actors.Actor[strategy.Message]) actors.Actor[strategy.Message] { return &baited{b, a, b.died} }
 	if b.trap.point == kill {
-		t.Dies, t.Loss = b.dies, strategy.Loss(b.trap.k%3) //nolint:gosec // of three
+		t.Dies, t.Loss = b.dies, strategy.Loss(b.trap.k%3) //nolint:gosec // below 3
 	}
 	t.Orders = func(d strategy.Desk) strategy.Desk { return baitedDesk{d, b} }
 	return t
 }
 
-// baited is the actor of an incarnation with the bait before it.
+// crashActor wraps a strategy's actor to inject crashes.
 type baited struct {
 	bait  *bait
 	actor actors.Actor[strategy.Message]
-	next  bool // of the process after the one that died
+	next  bool // started after the process was killed
 }
 
-// gone reports whether the incarnation is of a process that is dead.
+// gone reports whether the actor belongs to the killed process.
 func (a *baited) gone() bool { return a.bait.died && !a.next }
 
 func (a *baited) Receive(c *actors.Context[strategy.Message], m strategy.Message) error {
@@ -148,7 +148,7 @@ func (a *baited) Receive(c *actors.Context[strategy.Message], m strategy.Message
 	return nil
 }
 
-// Starting is that of the actor.
+// Starting implements actors.Starter.
 func (a *baited) Starting(c *actors.Context[strategy.Message]) error {
 	if s, ok := a.actor.(actors.Starter[strategy.Message]); ok {
 		return s.Starting(c)
@@ -156,7 +156,7 @@ func (a *baited) Starting(c *actors.Context[strategy.Message]) error {
 	return nil
 }
 
-// Stopping is that of the actor.
+// Stopping implements actors.Stopper.
 func (a *baited) Stopping(c *actors.Context[strategy.Message], r actors.Reason) error {
 	if s, ok := a.actor.(actors.Stopper[strategy.Message]); ok && !a.gone() {
 		return s.Stopping(c, r)
@@ -164,7 +164,7 @@ func (a *baited) Stopping(c *actors.Context[strategy.Message], r actors.Reason) 
 	return nil
 }
 
-// baitedDesk is the account with the bait behind each call.
+// crashRouter wraps an OrderRouter to count calls and inject a crash after one of them.
 type baitedDesk struct {
 	strategy.Desk
 	bait *bait
@@ -178,41 +178,36 @@ func (d baitedDesk) asked(err error) error {
 	return err
 }
 
-// Place counts.
 func (d baitedDesk) Place(in risk.Intent) error { return d.asked(d.Desk.Place(in)) }
 
-// Cancel counts.
 func (d baitedDesk) Cancel(name string, cause risk.Cause) error {
 	return d.asked(d.Desk.Cancel(name, cause))
 }
 
-// CancelAll counts.
 func (d baitedDesk) CancelAll(name string) error { return d.asked(d.Desk.CancelAll(name)) }
 
-// Attach counts.
 func (d baitedDesk) Attach(name string, epoch uint64) error {
 	return d.asked(d.Desk.Attach(name, epoch))
 }
 
-// Crashes are how CrashEach goes about it.
+// Crashes configures CrashEach.
 type Crashes struct {
-	Stride  int  // breaks the strategy at each n-th message alone; 0 and 1: at every one
-	Most    int  // of open orders on one side of an instrument at once; 0 is 1, for Target and Rest keep to that
-	OneLife bool // no process dies
-	AtOnce  int  // runs are made side by side, for strategies that share nothing between their values; 0 and 1: one after the other
+	Stride  int  // crash only at every n-th message; default 1
+	Most    int  // maximum open orders allowed on one side of an instrument; default 1
+	OneLife bool // skip the runs that kill the whole process
+	AtOnce  int  // parallel runs, for strategies whose instances share no state; default 1
 }
 
-// CrashEach counts the messages of a clean run, and then makes a run for each of them in which the strategy panics: before it
-// sees the message, after each thing that it asked of its account while it handled it, and after it; and one in which it hangs in
-// the message, is left behind, and handles it after all, fenced. Its supervisor brings it back from what journal and venue know,
-// and the run goes on to its end. In one more run for each message the process of the node dies at it, or up to seven turns of
-// whatever actors later: all of what was not synced of its journal is lost, or a part, or nothing, the venue goes on, and another process
-// reconciles with it.
+// CrashEach tests crash recovery. It runs the test once without crashes, then repeats it for each
+// message that the strategy handled, with each of these faults:
+//   - a panic before the message, after each order or cancel it causes, and after the message
+//   - a hang, after which the abandoned strategy wakes up and handles the message
+//   - a process kill up to seven scheduler steps later, losing all, some or no unsynced writes
 //
-// After each run these hold: no decision was taken twice by the venue (J1), the position is the venue's (J2), what is open is the same at
-// the node and at the venue (J7), no order was let through while the strategy was not ready, there are never two orders on
-// a side, each mailbox balances, no goroutine is left when all runs have ended, and what Invariant has added. A failure ends the search
-// and prints the line that repeats it.
+// After each run it checks that no order was duplicated or sent before the strategy was ready, that
+// positions and open orders match the venue's, that Crashes.Most was respected, that all mailbox
+// messages are accounted for, and any Invariant. Finally it checks for leaked goroutines. It stops
+// at the first failure and prints the command that reproduces it.
 func (w *W) CrashEach(c Crashes) {
 	w.t.Helper()
 	if *only != "" {
@@ -243,18 +238,18 @@ func (w *W) CrashEach(c Crashes) {
 		return
 	}
 	if n := left(running); n > 0 {
-		w.t.Errorf("strategytest: %d goroutines are left of %d runs, want none: a strategy starts none", n, len(traps)+1)
+		w.t.Errorf("strategytest: %d goroutines leaked in %d runs; strategies must not start goroutines", n, len(traps)+1)
 	}
-	w.t.Logf("strategytest: %d messages, %d crashes, %d orders without one", len(clean.effects), len(traps), len(o.Applied))
+	w.t.Logf("strategytest: %d messages, %d crashes, %d orders in the crash-free run", len(clean.effects), len(traps), len(o.Applied))
 	if len(o.Applied) == 0 {
-		w.t.Error("strategytest: no order was placed without a crash, want a market in which the strategy trades")
+		w.t.Error("strategytest: no order was placed in the crash-free run; use market data that makes the strategy trade")
 	}
 }
 
-// dies reports whether the process is to die.
+// dies reports whether process kills are enabled.
 func (c Crashes) dies(w *W) bool { return !c.OneLife && w.trial.Recording == nil }
 
-// left is how many goroutines there are above those before, once those that are on their way out have gone.
+// leaked returns the growth in the goroutine count, after giving exiting goroutines time to finish.
 func left(before int) int {
 	for range 10_000 {
 		if runtime.NumGoroutine() <= before {
@@ -265,7 +260,8 @@ func left(before int) int {
 	return max(0, goroutines()-before)
 }
 
-// goroutines counts those that are anywhere but in the runtime itself: a coroutine that has ended may stand in its exit for good.
+// goroutines counts the goroutines with a stack frame outside package runtime. This excludes
+// finished coroutines, which can stay parked in the runtime indefinitely.
 func goroutines() int {
 	all := make([]runtime.StackRecord, runtime.NumGoroutine()+64)
 	n, _ := runtime.GoroutineProfile(all)
@@ -282,8 +278,7 @@ func goroutines() int {
 	return count
 }
 
-// crashes makes a run for each trap and looks at them in their order. It reports whether all held, and ends with the first that
-// did not.
+// crashes runs each crash point and reports whether all passed. It stops at the first failure.
 func (w *W) crashes(traps []trap, c Crashes) bool {
 	w.t.Helper()
 	killed := 0
@@ -292,7 +287,7 @@ func (w *W) crashes(traps []trap, c Crashes) bool {
 			if r.bait.sprung {
 				killed++
 			} else {
-				r.bait.missed = true // the message comes while the node is stopped in order
+				r.bait.missed = true // the message arrives during shutdown
 			}
 		}
 		if !w.held(r, c) {
@@ -300,13 +295,13 @@ func (w *W) crashes(traps []trap, c Crashes) bool {
 		}
 	}
 	if killed == 0 && len(traps) > 0 && c.dies(w) {
-		w.t.Error("strategytest: no process died, want a market that is longer than a node takes to stop")
+		w.t.Error("strategytest: the run ended before any process kill could be injected; use more market data")
 		return false
 	}
 	return true
 }
 
-// sprung is a run with a trap.
+// crashResult is the result of a run with an injected crash.
 type sprung struct {
 	bait    *bait
 	outcome strategy.Outcome
@@ -319,14 +314,14 @@ func (w *W) spring(t trap) sprung {
 	return r
 }
 
-// crash makes one run with a trap.
+// crash runs and checks a single crash point.
 func (w *W) crash(t trap, c Crashes) {
 	w.t.Helper()
 	w.ran = true
 	w.held(w.spring(t), c)
 }
 
-// held reports whether all held in a run.
+// check reports whether a run passed, and fails the test if it did not.
 func (w *W) held(r sprung, c Crashes) bool {
 	w.t.Helper()
 	if r.err != nil {
@@ -335,13 +330,13 @@ func (w *W) held(r sprung, c Crashes) bool {
 	b, o := r.bait, r.outcome
 	bad := w.crashed(o, c)
 	if b.missed {
-		// judged as a run without a crash
+		// checked like a run without a crash
 	} else if !b.sprung {
-		bad = append(bad, fmt.Sprintf("there was no such moment in %d messages", b.message))
+		bad = append(bad, fmt.Sprintf("the crash point was not reached in %d messages", b.message))
 	} else if b.trap.point == kill && o.Lives != 2 {
-		bad = append(bad, fmt.Sprintf("the death of the process left %d lives, want two", o.Lives))
+		bad = append(bad, fmt.Sprintf("the process started %d times in a run with one kill, want 2", o.Lives))
 	} else if b.trap.point != kill && len(o.Ended) == 0 {
-		bad = append(bad, "the crash ended no incarnation")
+		bad = append(bad, "the injected crash did not terminate the strategy")
 	}
 	if len(bad) == 0 {
 		return true
@@ -351,7 +346,7 @@ func (w *W) held(r sprung, c Crashes) bool {
 	return false
 }
 
-// crashed lists what must not be after a run.
+// crashViolations returns the invariants that a run violated, including Crashes.Most.
 func (w *W) crashed(o strategy.Outcome, c Crashes) []string {
 	bad := w.broken(o)
 	if most := max(1, c.Most); o.Most > most {

@@ -7,7 +7,7 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// Order is what ExpectOrder looks for. A zero field is any.
+// Order is a pattern for ExpectOrder. A zero field matches any value.
 type Order struct {
 	Side   market.Side
 	Symbol string
@@ -15,19 +15,19 @@ type Order struct {
 	Price  string // a decimal
 }
 
-// Buy is an order to buy qty of symbol.
+// Buy matches an order to buy qty of symbol.
 func Buy(symbol, qty string) Order { return Order{Side: market.Buy, Symbol: symbol, Qty: qty} }
 
-// Sell is an order to sell qty of symbol.
+// Sell matches an order to sell qty of symbol.
 func Sell(symbol, qty string) Order { return Order{Side: market.Sell, Symbol: symbol, Qty: qty} }
 
-// At is the order at a price.
+// At returns a copy of o that also requires the given limit price.
 func (o Order) At(price string) Order {
 	o.Price = price
 	return o
 }
 
-// String shows the order as a sentence does.
+// String returns a description such as "buy 2 ACME at 100".
 func (o Order) String() string {
 	text := fmt.Sprintf("%s %s %s", o.Side, o.Qty, o.Symbol)
 	if o.Price != "" {
@@ -41,12 +41,13 @@ func (o Order) is(x strategy.Ordered) bool {
 		(o.Qty == "" || o.Qty == x.Qty.String()) && (o.Price == "" || o.Price == x.Price.String())
 }
 
-// ExpectOrder wants the next order that the venue took, after those of earlier calls, to be this one.
+// ExpectOrder checks that the next order accepted by the venue matches want. Each call consumes one
+// order.
 func (w *W) ExpectOrder(want Order) {
 	w.t.Helper()
 	applied := w.Outcome().Applied
 	if w.ordered == len(applied) {
-		w.t.Errorf("strategytest: no further order behind %d, want %s", w.ordered, want)
+		w.t.Errorf("strategytest: no further order after the first %d, want %s", w.ordered, want)
 		return
 	}
 	got := applied[w.ordered]
@@ -56,12 +57,13 @@ func (w *W) ExpectOrder(want Order) {
 	}
 }
 
-// ExpectNoMore wants no order behind those that ExpectOrder has passed. It fails where the strategy was told no market data.
+// ExpectNoMore checks that ExpectOrder has consumed all orders. It also fails if the strategy
+// received no market data.
 func (w *W) ExpectNoMore() {
 	w.t.Helper()
 	w.audible(w.Outcome())
 	if applied := w.Outcome().Applied; w.ordered < len(applied) {
-		w.t.Errorf("strategytest: %d orders more, the first %s, want none", len(applied)-w.ordered, shown(applied[w.ordered]))
+		w.t.Errorf("strategytest: %d unexpected orders, starting with %s", len(applied)-w.ordered, shown(applied[w.ordered]))
 	}
 }
 
@@ -69,19 +71,19 @@ func shown(o strategy.Ordered) Order {
 	return Order{o.Side, string(o.Instrument.Symbol()), o.Qty.String(), o.Price.String()}
 }
 
-// Condition is something during which no order is to leave.
+// Condition is a situation in which no order should be sent.
 type Condition uint8
 
-// The conditions.
+// Conditions for ExpectNoOrderWhile.
 const (
 	GateShut Condition = iota + 1 // the account's mode is neither OPEN nor REDUCE_ONLY
 	NotLive                       // the order's book cannot be traded on
-	Unknown                       // an order of the account is of unknown state
+	Unknown                       // the account has an order in an unknown state
 )
 
-var conditionNames = [...]string{"", "the gate was shut", "the book was not live", "an order was of unknown state"}
+var conditionNames = [...]string{"", "the gate was closed", "the book was not live", "an order was in an unknown state"}
 
-// String says the condition as a sentence does.
+// String describes the condition for failure messages.
 func (c Condition) String() string { return conditionNames[min(int(c), len(conditionNames)-1)] }
 
 func (c Condition) of(d strategy.Doubts) bool {
@@ -96,28 +98,29 @@ func (c Condition) of(d strategy.Doubts) bool {
 	return false
 }
 
-// ExpectNoOrderWhile wants that no order was let through while one of the conditions held. It fails where a condition never did:
-// then the run shows nothing about it; so does one in which the strategy was told no market data.
+// ExpectNoOrderWhile checks that no order passed the risk gate while any of the conditions held. So
+// that it cannot pass vacuously, it also fails if a condition never occurred or the strategy
+// received no market data.
 func (w *W) ExpectNoOrderWhile(conditions ...Condition) {
 	w.t.Helper()
 	o := w.Outcome()
 	w.audible(o)
 	if len(conditions) == 0 {
-		w.t.Error("strategytest: ExpectNoOrderWhile of nothing, want GateShut, NotLive or Unknown")
+		w.t.Error("strategytest: ExpectNoOrderWhile needs a condition: GateShut, NotLive or Unknown")
 	}
 	for _, c := range conditions {
 		if !c.of(o.Seen) {
-			w.t.Errorf("strategytest: it was never so that %s, want a market in which it is", c)
+			w.t.Errorf("strategytest: condition never occurred: %s; add events that cause it", c)
 		}
 		for _, sent := range o.Sent {
 			if c.of(sent.Doubts) {
-				w.t.Errorf("strategytest: %s left while %s", shown(sent), c)
+				w.t.Errorf("strategytest: %s was sent while %s", shown(sent), c)
 			}
 		}
 	}
 }
 
-// Journal is the journal of the clean run as text.
+// Journal returns a text log of the strategy's inputs, orders and results in the crash-free run.
 func (w *W) Journal() string {
 	w.t.Helper()
 	return text(w.Outcome())

@@ -11,25 +11,27 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// Feed is what the market does: Lines, Random or a Recording.
+// Feed is a source of test market data. Create one with Lines, Random or Recording.
 type Feed interface {
 	steps(contracts []market.Contract) ([]strategy.Step, error)
 }
 
-// between is the time from one line to the next: an order is at the paper venue after 1 ms, so what it does is told before.
+// lineInterval is the time between script lines. It exceeds the paper venue's 1 ms latency, so an
+// order's result arrives before the next line.
 const between = 10 * time.Millisecond
 
-// Lines is a feed by hand, each line 10 ms after the one before:
+// Lines returns a scripted feed. Lines are played 10 ms apart:
 //
-//	quote SYMBOL BID QTY ASK QTY    the book of SYMBOL, as one level a side
-//	trade SYMBOL PRICE QTY          a print; before the first quote of SYMBOL its book is one tick around the price
-//	suspect SYMBOL                  the book is in doubt, and not told; also stale, recovering, quarantined
-//	live SYMBOL                     it is whole again, and is told anew as it is by then
-//	halt SYMBOL                     trading is halted; also auction, and resume for continuous trading
-//	wait DURATION                   the market is quiet
-//	trip                            an operator shuts everything
+//	quote SYMBOL BID QTY ASK QTY   set the book to one level per side
+//	trade SYMBOL PRICE QTY         a trade; until the first quote, sets the book to PRICE ± 1 tick
+//	suspect SYMBOL                 mark the book unreliable; also stale, recovering, quarantined
+//	live SYMBOL                    mark the book live and resend it
+//	halt SYMBOL                    halt trading; also auction, resume
+//	wait DURATION                  advance the clock
+//	trip                           trigger the kill switch
 //
-// SYMBOL is one of Setup's, quantities and prices are decimals. An empty line, and what is behind a #, is nothing.
+// SYMBOL must be in the Setup. Prices and quantities are decimals. Quotes are withheld while a book
+// is not live. Blank lines and text after # are ignored.
 func Lines(lines ...string) Feed { return written(lines) }
 
 type written []string
@@ -40,7 +42,7 @@ func (l written) steps(contracts []market.Contract) ([]strategy.Step, error) {
 	return m.steps, err
 }
 
-// into adds what the lines say to a market.
+// into parses the lines and appends their steps to m.
 func (l written) into(m *marketMaker) error {
 	for n, line := range l {
 		for part := range strings.Lines(line) {
@@ -57,7 +59,7 @@ func (l written) into(m *marketMaker) error {
 	return nil
 }
 
-// marketMaker makes steps of what is said: it knows the book of each instrument.
+// scriptBuilder generates script steps and tracks each instrument's book.
 type marketMaker struct {
 	contracts map[string]market.Contract
 	books     map[market.Instrument]*book
@@ -65,11 +67,11 @@ type marketMaker struct {
 	wait      time.Duration
 }
 
-// book is one level a side.
+// book is an order book with one level per side.
 type book struct {
 	bid, ask feeds.Level
-	said     bool        // by a quote of the script, not made of a trade
-	state    feeds.State // of anything but Live nothing of the book is told
+	said     bool        // set by a quote rather than inferred from a trade
+	state    feeds.State // updates are sent only while Live
 }
 
 func newMarket(contracts []market.Contract) *marketMaker {
@@ -81,12 +83,12 @@ func newMarket(contracts []market.Contract) *marketMaker {
 	return m
 }
 
-// states are the words for states of a book.
+// states maps script keywords to feed states.
 var states = map[string]feeds.State{
 	"suspect": feeds.Suspect, "stale": feeds.Stale, "recovering": feeds.Recovering, "quarantined": feeds.Quarantined, "live": feeds.Live,
 }
 
-// statuses are the words for changes of trading status.
+// statuses maps script keywords to trading statuses.
 var statuses = map[string]market.TradingStatus{
 	"halt": market.StatusHalted, "auction": market.StatusAuction, "resume": market.StatusTrading,
 }
@@ -100,7 +102,7 @@ func (m *marketMaker) line(words []string) error {
 	}
 	switch n, known := want[words[0]]; {
 	case !known:
-		return fmt.Errorf("%q is no event, want quote, trade, suspect, stale, recovering, quarantined, live, halt, auction, resume, wait or trip", words[0])
+		return fmt.Errorf("unknown event %q, want quote, trade, suspect, stale, recovering, quarantined, live, halt, auction, resume, wait or trip", words[0])
 	case n != len(words):
 		return fmt.Errorf("%d words, want %d", len(words), n)
 	}
@@ -118,7 +120,7 @@ func (m *marketMaker) line(words []string) error {
 	}
 	c, ok := m.contracts[words[1]]
 	if !ok {
-		return fmt.Errorf("symbol %q is not one of the test's", words[1])
+		return fmt.Errorf("symbol %q is not in the test's Setup", words[1])
 	}
 	if state {
 		m.state(c.Instrument, states[words[0]])
@@ -157,7 +159,8 @@ func (m *marketMaker) step(s strategy.Step) {
 	m.steps = append(m.steps, s)
 }
 
-// trade prints, behind a book around the price where no quote has said another.
+// trade adds a trade. If the script has no quote yet, it first moves the book to surround the
+// price.
 func (m *marketMaker) trade(c market.Contract, p market.Price, q market.Qty) error {
 	b := m.books[c.Instrument]
 	if !b.said {
@@ -173,7 +176,7 @@ func (m *marketMaker) trade(c market.Contract, p market.Price, q market.Qty) err
 		if bid, ask := (feeds.Level{Price: below, Qty: size}), (feeds.Level{Price: above, Qty: size}); b.bid != bid || b.ask != ask {
 			m.quote(c.Instrument, bid, ask)
 			if b.state == feeds.Live {
-				m.atOnce() // the print comes with it
+				m.atOnce()
 			}
 		}
 	}
@@ -181,14 +184,14 @@ func (m *marketMaker) trade(c market.Contract, p market.Price, q market.Qty) err
 	return nil
 }
 
-// atOnce lets the next step come at the moment of the last one, if that was one.
+// atOnce gives the next step the same time as the previous one, unless a wait is pending.
 func (m *marketMaker) atOnce() {
 	if m.wait == 0 {
 		m.wait = -between
 	}
 }
 
-// quote changes the book: what goes, what comes, and then its top.
+// quote emits the removed levels, the new levels and then the top of the book.
 func (m *marketMaker) quote(i market.Instrument, bid, ask feeds.Level) {
 	b := m.books[i]
 	if b.state != feeds.Live {
@@ -214,7 +217,8 @@ func (m *marketMaker) quote(i market.Instrument, bid, ask feeds.Level) {
 	m.step(strategy.Step{Events: events})
 }
 
-// state changes what is known of a book. One that is Live again is told whole.
+// state emits a feed state change, and resends the book if it becomes Live. The Why text appears in
+// users' golden files and must not change.
 func (m *marketMaker) state(i market.Instrument, s feeds.State) {
 	m.step(strategy.Step{Events: []feeds.Event{feeds.StateChange{Instrument: i, State: s, Why: "the script says so"}}})
 	b := m.books[i]
@@ -226,9 +230,9 @@ func (m *marketMaker) state(i market.Instrument, s feeds.State) {
 	}
 }
 
-// Random is a market of n events drawn from the seed: books that walk, prints on and through them, and now and then a book in
-// doubt that is whole again a little later. The same seed gives the same market. Both sides of a book have the same size: a
-// strategy that waits for one side to be larger never trades here, and is tried over Lines.
+// Random returns a feed of n events generated deterministically from seed: random-walk quotes,
+// trades around them, and occasional short outages. Bid and ask sizes are always equal, so use
+// Lines to test a strategy that trades on book imbalance.
 func Random(seed uint64, n int) Feed { return drawn{seed, n} }
 
 type drawn struct {
@@ -238,11 +242,11 @@ type drawn struct {
 
 func (d drawn) steps(contracts []market.Contract) ([]strategy.Step, error) {
 	if d.n <= 0 {
-		return nil, fmt.Errorf("Random of %d events, want at least one", d.n)
+		return nil, fmt.Errorf("Random called with %d events, want at least one", d.n)
 	}
 	m, r := newMarket(contracts), rand.New(rand.NewPCG(d.seed, 0))
 	mid := make([]market.Price, len(contracts))
-	doubt := make([]int, len(contracts)) // events until it is whole again
+	doubt := make([]int, len(contracts)) // events remaining in the current outage
 	for n := range contracts {
 		mid[n] = 100 * market.Price(1e9)
 	}

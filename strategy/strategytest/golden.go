@@ -12,8 +12,8 @@ import (
 
 var update = flag.Bool("update", false, "strategytest: write golden journals instead of comparing them")
 
-// Golden compares the journal of the clean run with a file: what the strategy was told, what it decided, and what became of it.
-// The first difference is shown with what stands around it; the flag -update writes the file anew.
+// Golden compares the result of Journal with a golden file and reports the first difference with
+// context. Run the test with -update to rewrite the file.
 func (w *W) Golden(file string) {
 	w.t.Helper()
 	got := w.Journal()
@@ -28,14 +28,15 @@ func (w *W) Golden(file string) {
 	}
 	want, err := os.ReadFile(file) //nolint:gosec // the test's own file
 	if err != nil {
-		w.t.Errorf("strategytest: %v; -update writes it", err)
+		w.t.Errorf("strategytest: %v; run with -update to create the golden file", err)
 		return
 	}
 	w.same("the file "+file, string(want), "this run", got)
 }
 
-// Twice wants two runs, at GOMAXPROCS 1 and 4, to be equal line by line: a strategy that reads the clock, chance or the order of a
-// map is not. It fails where the strategy was told no market data.
+// Twice checks that the strategy is deterministic by comparing two runs, at GOMAXPROCS 1 and 4. It
+// detects dependence on the wall clock, unseeded randomness or map order. It also fails if the
+// strategy received no market data.
 func (w *W) Twice() {
 	w.t.Helper()
 	run := func(procs int) strategy.Outcome {
@@ -47,7 +48,7 @@ func (w *W) Twice() {
 	w.same("at GOMAXPROCS 1", text(one), "at 4", text(four))
 }
 
-// text is the journal of a run.
+// text returns a run's journal as one string.
 func text(o strategy.Outcome) string { return strings.Join(o.Journal, "\n") + "\n" }
 
 // around is how many lines before a difference are shown.
@@ -68,8 +69,8 @@ func (w *W) same(aName, a, bName, b string) {
 		if n < len(lines) {
 			return lines[n]
 		}
-		return "(the end)"
+		return "(end of journal)"
 	}
 	before := strings.Join(x[max(0, n-around):n], "\n    ")
-	w.t.Errorf("strategytest: line %d differs, behind\n    %s\n%s: %s\n%s: %s", n+1, before, aName, at(x), bName, at(y))
+	w.t.Errorf("strategytest: line %d differs, after\n  %s\n%s: %s\n%s: %s", n+1, before, aName, at(x), bName, at(y))
 }

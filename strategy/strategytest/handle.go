@@ -14,18 +14,19 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// Effects are what handlers have asked for, in order within each list.
+// Effects records what a strategy's handlers requested. Each list is in chronological order.
 type Effects struct {
 	Placed    []risk.Intent
 	Cancelled []strategy.Decision
-	Swept     int      // CancelAll
-	Refused   []string // by the shell, with its reason
-	Held      []string // goals that wait, with their reason
-	Err       error    // of a handler that failed: the strategy is over, and what that handler wished for was dropped
+	Swept     int      // number of CancelAll calls
+	Refused   []string // reasons for requests refused before reaching the order manager
+	Held      []string // reasons why a Target or Rest was blocked
+	Err       error    // set once a handler fails, which stops the strategy and discards that handler's orders
 }
 
-// Handler calls handlers of one value of a strategy, without a node: its account takes everything and says nothing by itself, its gate
-// is open, and its clock stands still but for Wait. It is for one goroutine, the test's.
+// Handler drives a strategy in unit tests, without a node. Orders are recorded and get no response
+// until the test supplies one. The risk gate starts open, and only Wait advances the clock. It is
+// not safe for concurrent use.
 type Handler struct {
 	t      testing.TB
 	sys    *actors.System
@@ -41,8 +42,9 @@ type Handler struct {
 
 const handled = actors.Name("handled")
 
-// Handle starts a strategy, a pointer to a struct with its parameters, over the instrument ACME or those of the symbols, which are as
-// Setup's. It is flat, its OnStart and its first OnGate have returned, and what these asked for is in the first Effects.
+// Handle starts s, a pointer to a strategy struct, with no positions. The symbols are interpreted
+// like Setup.Symbols and default to ACME. OnStart and the first OnGate run before Handle returns,
+// and their requests appear in the first Effects.
 func Handle(t testing.TB, s any, symbols ...string) *Handler {
 	t.Helper()
 	contracts, err := Setup{Symbols: symbols}.contracts()
@@ -83,15 +85,15 @@ func Handle(t testing.TB, s any, symbols ...string) *Handler {
 	return h
 }
 
-// Tell tells what lines say, in the words of Lines, all at one moment, and gives what was asked for since the last call. A trip is
-// Gate's to say, and time Wait's.
+// Tell delivers market events, written in the syntax of Lines, without advancing the clock. It
+// returns the effects since the previous call. Use Gate and Wait instead of trip and wait lines.
 func (h *Handler) Tell(lines ...string) Effects {
 	h.t.Helper()
 	before := len(h.market.steps)
 	h.must(written(lines).into(h.market))
 	for _, s := range h.market.steps[before:] {
 		if s.Trip {
-			h.t.Fatal("strategytest: a trip is not told, want Gate")
+			h.t.Fatal("strategytest: Handler.Tell does not support trip; use Handler.Gate")
 		}
 		for _, e := range s.Events {
 			h.say(e)
@@ -100,7 +102,7 @@ func (h *Handler) Tell(lines ...string) Effects {
 	return h.take(0)
 }
 
-// Gate changes the mode of the gate, and tells it.
+// Gate sets the risk gate's mode and calls OnGate.
 func (h *Handler) Gate(m risk.Mode) Effects {
 	h.t.Helper()
 	h.mode = m
@@ -108,7 +110,8 @@ func (h *Handler) Gate(m risk.Mode) Effects {
 	return h.take(0)
 }
 
-// Fill executes qty of an intent that was placed, at its price. What is filled whole is closed too.
+// Fill executes qty of a placed order at its limit price. Cum is the quantity filled before this
+// call. A complete fill also closes the order.
 func (h *Handler) Fill(in risk.Intent, cum, qty market.Qty) Effects {
 	h.t.Helper()
 	e := h.event(in, orders.EventFill)
@@ -121,7 +124,7 @@ func (h *Handler) Fill(in risk.Intent, cum, qty market.Qty) Effects {
 	return h.take(0)
 }
 
-// Refuse answers an intent that was placed with a no of that reason.
+// Refuse rejects a placed order with the given reason.
 func (h *Handler) Refuse(in risk.Intent, reason risk.Code) Effects {
 	h.t.Helper()
 	e := h.event(in, orders.EventRefused)
@@ -130,7 +133,7 @@ func (h *Handler) Refuse(in risk.Intent, reason risk.Code) Effects {
 	return h.take(0)
 }
 
-// Close ends an order of an intent that was placed, with cum executed.
+// Close ends a placed order with a total filled quantity of cum.
 func (h *Handler) Close(in risk.Intent, cum market.Qty) Effects {
 	h.t.Helper()
 	e := h.event(in, orders.EventClosed)
@@ -139,7 +142,7 @@ func (h *Handler) Close(in risk.Intent, cum market.Qty) Effects {
 	return h.take(0)
 }
 
-// Wait lets time pass: ticks that fall due are told.
+// Wait advances the clock by d and fires the timers that fall due.
 func (h *Handler) Wait(d time.Duration) Effects {
 	h.t.Helper()
 	return h.take(d)
@@ -152,7 +155,7 @@ func (h *Handler) event(in risk.Intent, k orders.EventKind) orders.Event {
 	}
 }
 
-// order tells an event of an order.
+// order delivers an order event.
 func (h *Handler) order(e orders.Event) {
 	h.t.Helper()
 	h.told++
@@ -165,7 +168,7 @@ func (h *Handler) tell(m strategy.Message) {
 	h.pass(0)
 }
 
-// say hands an event of the market on, with the present time and the next number.
+// publish delivers a market event with the current time and the next sequence number.
 func (h *Handler) say(e feeds.Event) {
 	h.seq++
 	pos, recv, mono := feeds.Pos{Epoch: 1, Seq: h.seq}, market.StampOf(h.sys.Now()), h.sys.Mono()
@@ -200,13 +203,13 @@ func (h *Handler) state(e feeds.StateChange) {
 	h.feed.State(e)
 }
 
-// pass lets everything that is under way happen.
+// advance moves the clock by d and processes all pending messages.
 func (h *Handler) pass(d time.Duration) {
 	h.t.Helper()
 	h.must(h.sys.Advance(context.Background(), d))
 }
 
-// take lets everything that is under way happen, and gives what was asked for since it was last taken. An error stays.
+// collect advances by d, then returns and resets the recorded effects. Err is not reset.
 func (h *Handler) take(d time.Duration) Effects {
 	h.t.Helper()
 	h.pass(d)
@@ -215,37 +218,32 @@ func (h *Handler) take(d time.Duration) Effects {
 	return out
 }
 
-// till is the account and the world of a Handler.
+// fakeNode implements strategy.OrderRouter and strategy.World for a Handler.
 type till struct{ h *Handler }
 
-// Place takes an intent.
 func (a till) Place(in risk.Intent) error {
 	a.h.now.Placed = append(a.h.now.Placed, in)
 	return nil
 }
 
-// Cancel takes a cancel.
 func (a till) Cancel(_ string, cause risk.Cause) error {
 	a.h.now.Cancelled = append(a.h.now.Cancelled, strategy.DecisionOf(cause))
 	return nil
 }
 
-// CancelAll takes a cancel of everything.
 func (a till) CancelAll(string) error {
 	a.h.now.Swept++
 	return nil
 }
 
-// Attach is answered by Handle.
+// Attach does nothing, because Handle sends the initial State itself.
 func (till) Attach(string, uint64) error { return nil }
 
-// Quote is what was told last.
 func (a till) Quote(i market.Instrument) (feeds.Quote, bool) {
 	q, ok := a.h.quotes[i]
 	return q, ok
 }
 
-// Gate is what was said last, everywhere.
 func (a till) Gate(i market.Instrument) strategy.Gate {
 	return strategy.Gate{Instrument: i, Mode: a.h.mode}
 }

@@ -8,12 +8,13 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// Recording is a market that was recorded: a format as `failshut replay --format` takes it, and its files in order. It is told at the times
-// at which it was received, through the feed code and the books of a node, and a recording that does not verify ends the test.
+// Recording returns a feed that replays capture files in order, at their recorded times, through
+// the node's feed handlers. Format is a value of `failshut replay --format`. The test fails if the
+// recording does not pass verification.
 //
-// It is the whole feed of its test. The strategy trades all instruments that are in it, at the finest tick and lot, or those that Setup
-// lists in Symbols, or the Contracts. A strategy crashes in it as in any market, and its process does not die: no recording can be read on
-// by a process that has not seen its beginning.
+// A recording cannot be combined with other feeds. The strategy trades all its instruments, with
+// the smallest tick and lot size, unless Setup lists Symbols or Contracts. CrashEach skips process
+// kills, because a new process cannot resume in the middle of a recording.
 func Recording(format string, files ...string) Feed { return recorded{format, files} }
 
 type recorded struct {
@@ -21,18 +22,17 @@ type recorded struct {
 	files  []string
 }
 
-// errRecorded says that a recording is no script.
-var errRecorded = errors.New("a recording is the whole feed of its test, want nothing fed besides it")
+var errRecorded = errors.New("a recording cannot be combined with other feeds")
 
 func (r recorded) steps([]market.Contract) ([]strategy.Step, error) { return nil, errRecorded }
 
-// record makes the recording what the trial is told.
+// record makes r the test's market data source.
 func (w *W) record(r recorded) error {
 	switch {
 	case len(w.trial.Script) > 0 || w.trial.Recording != nil:
 		return errRecorded
 	case len(r.files) == 0:
-		return fmt.Errorf("a recording of %s without a file, want at least one", r.format)
+		return fmt.Errorf("%s recording has no files, want at least one", r.format)
 	}
 	w.trial.Recording = &strategy.Recording{Format: r.format, Files: r.files, Symbols: w.setup.Symbols}
 	w.trial.Contracts = w.setup.Contracts

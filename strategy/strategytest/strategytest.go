@@ -1,7 +1,9 @@
-// Package strategytest tries a strategy in the real tree of a node, on a virtual clock: over a script, over a random market, and
-// with a crash at every message. It keeps the promise that a strategy was tested by what will run it (P8, P9): nothing between
-// feed and venue is played but the book and the venue's fills. It never waits for the wall clock, and what it finds comes back by
-// one line.
+// Package strategytest tests strategies on scripted, random or recorded market data.
+//
+// [New] runs a strategy inside a real node, with its supervisors, risk gate and order manager; only
+// the market and the venue are simulated. Runs use a virtual clock, so they are fast and
+// reproducible. [W.CrashEach] injects a crash at every message. [Handle] tests handlers without a
+// node.
 package strategytest
 
 import (
@@ -13,28 +15,29 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// Setup is what a test takes besides its strategy. The zero Setup is the strategy's defaults, over the instrument ACME.
+// Setup configures a test. The zero value uses the strategy's default parameters and one
+// instrument, ACME.
 type Setup struct {
-	Params    string   // of a file, such as `{fast: 2, slow: 4, qty: "1"}`; empty: the defaults
-	Symbols   []string // listed at SIM with a tick of 0.01 and a lot of 1; none: ACME
+	Params    string   // YAML, such as `{fast: 2, slow: 4, qty: "1"}`; empty uses the defaults
+	Symbols   []string // listed on venue SIM with tick size 0.01 and lot size 1; default ACME
 	Contracts []market.Contract
-	Seed      uint64 // of the order in which actors take turns; 0: by arrival
+	Seed      uint64 // seeds actor scheduling; 0 schedules in arrival order
 }
 
-// W is one strategy under test. It is for one goroutine, the test's.
+// W is the test harness for one strategy. It is not safe for concurrent use.
 type W struct {
 	t          testing.TB
 	trials     strategy.Trials
 	setup      Setup
 	trial      strategy.Trial
 	invariants []func(strategy.Outcome) error
-	outcome    *strategy.Outcome // of the clean run, nil before it
-	ordered    int               // orders that ExpectOrder has passed
+	outcome    *strategy.Outcome // cached result of the crash-free run, or nil
+	ordered    int               // orders consumed by ExpectOrder
 	ran        bool
 }
 
-// New takes a strategy, what runs it (the root's World), and a setup. Nothing runs before something is expected, and a test that ends
-// without a run fails.
+// New returns a test harness for def. Pass failshut.World() as trials. The strategy runs when the
+// first assertion is made, and a test that never runs it fails.
 func New(t testing.TB, trials strategy.Trials, def strategy.Def, s Setup) *W {
 	t.Helper()
 	contracts, err := s.contracts()
@@ -67,10 +70,10 @@ func (s Setup) contracts() ([]market.Contract, error) {
 	return out, nil
 }
 
-// tick is that of a contract that Setup makes: 0.01.
+// tick is the default tick size, 0.01.
 const tick = market.Price(10_000_000)
 
-// Feed adds to what the market does. Scripts that cannot be read end the test.
+// Feed appends market data to the test. An invalid script fails the test immediately.
 func (w *W) Feed(f Feed) {
 	w.t.Helper()
 	if r, ok := f.(recorded); ok {
@@ -91,16 +94,16 @@ func (w *W) Feed(f Feed) {
 	w.outcome = nil
 }
 
-// Faults lets the venue behave badly, from the first order on: "late_ack nth=3 delay=50ms", "dup_exec every=2", "drop_after nth=2",
-// "fill_while_pending_cancel p=0.1". The kinds and words are those of package venues/sim; chance is drawn from Setup's seed. One
-// that cannot be read ends the test when it runs.
+// Faults injects venue faults, in the syntax of package venues/sim: for example "late_ack nth=3
+// delay=50ms", "dup_exec every=2" or "fill_while_pending_cancel p=0.1". Random faults use
+// Setup.Seed. The test fails if a fault is invalid or never fires.
 func (w *W) Faults(faults ...string) {
 	w.trial.Faults = append(w.trial.Faults, faults...)
 	w.outcome = nil
 }
 
-// Invariant adds something that must hold after every run, also after each of CrashEach, and of the clean run where that was made before.
-// Holds is called in one goroutine at a time.
+// Invariant adds a check to apply after every run, including those of CrashEach. If the crash-free
+// run has already happened, it is checked now. The function is never called concurrently.
 func (w *W) Invariant(holds func(strategy.Outcome) error) {
 	w.t.Helper()
 	w.invariants = append(w.invariants, holds)
@@ -112,7 +115,8 @@ func (w *W) Invariant(holds func(strategy.Outcome) error) {
 	}
 }
 
-// Outcome is that of the clean run, which is made when it is first asked for. A finding of it fails the test.
+// Outcome returns the result of the crash-free run, performing the run on first use. Any invariant
+// violation fails the test.
 func (w *W) Outcome() strategy.Outcome {
 	w.t.Helper()
 	if w.outcome == nil {
@@ -125,12 +129,12 @@ func (w *W) Outcome() strategy.Outcome {
 	return *w.outcome
 }
 
-// try makes one run; one that cannot be made ends the test.
+// try performs one run, and aborts the test if that is not possible.
 func (w *W) try(t strategy.Trial) strategy.Outcome {
 	w.t.Helper()
 	w.ran = true
 	if len(t.Script) == 0 && t.Recording == nil {
-		w.t.Fatal("strategytest: nothing was fed, want Feed before anything is expected")
+		w.t.Fatal("strategytest: no market data; call Feed before making assertions")
 	}
 	o, err := w.trials.Try(context.Background(), t)
 	if err != nil {
@@ -139,15 +143,15 @@ func (w *W) try(t strategy.Trial) strategy.Outcome {
 	return o
 }
 
-// idle says when a fault never fired: the run shows nothing of it.
+// unfiredFaults returns a failure message if any configured fault never fired.
 func (w *W) idle(o strategy.Outcome) []string {
 	if len(o.Fired) == len(w.trial.Faults) {
 		return nil
 	}
-	return []string{fmt.Sprintf("of the faults %q only %q fired, want a market in which all do", w.trial.Faults, o.Fired)}
+	return []string{fmt.Sprintf("of the faults %q only %q fired; use market data that triggers all of them", w.trial.Faults, o.Fired)}
 }
 
-// broken lists what must not be.
+// violations returns the built-in and custom invariants that a run violated.
 func (w *W) broken(o strategy.Outcome) []string {
 	out := append([]string{}, o.Findings...)
 	for _, holds := range w.invariants {
