@@ -9,10 +9,10 @@ import (
 
 // blotter tracks a strategy's open orders and positions from the order manager's events.
 type blotter struct {
-	held   map[market.Instrument]*account
+	held   map[market.Instrument]*holding
 	factor func(market.Instrument) market.Factor
 	live   map[Decision]*Working
-	inLine []Decision // keys of live, oldest first
+	byAge  []Decision // keys of live, oldest first
 	// restored are orders of an earlier incarnation that no goal has adopted, oldest first.
 	restored []Decision
 	refused  map[Decision]bool // UNKNOWN orders whose cancel was rejected
@@ -22,7 +22,7 @@ type blotter struct {
 // newBlotter builds a blotter from s. The factor function returns an instrument's contract
 // multiplier.
 func newBlotter(s State, factor func(market.Instrument) market.Factor) *blotter {
-	b := &blotter{held: map[market.Instrument]*account{}, factor: factor, live: map[Decision]*Working{}, refused: map[Decision]bool{}}
+	b := &blotter{held: map[market.Instrument]*holding{}, factor: factor, live: map[Decision]*Working{}, refused: map[Decision]bool{}}
 	for _, p := range s.Positions {
 		a := b.of(p.Instrument)
 		a.opening, a.gained = market.Opened(p.Avg, p.Qty), p.Realised
@@ -51,7 +51,7 @@ func (b *blotter) add(w Working) bool {
 	kept := b.make()
 	*kept = w
 	b.live[w.Decision] = kept
-	b.inLine = append(b.inLine, w.Decision)
+	b.byAge = append(b.byAge, w.Decision)
 	return true
 }
 
@@ -74,15 +74,15 @@ func (b *blotter) remove(d Decision) {
 	}
 	delete(b.live, d)
 	delete(b.refused, d)
-	if i := slices.Index(b.inLine, d); i >= 0 {
-		b.inLine = slices.Delete(b.inLine, i, i+1)
+	if i := slices.Index(b.byAge, d); i >= 0 {
+		b.byAge = slices.Delete(b.byAge, i, i+1)
 	}
 }
 
-func (b *blotter) of(i market.Instrument) *account {
+func (b *blotter) of(i market.Instrument) *holding {
 	a := b.held[i]
 	if a == nil {
-		a = &account{factor: b.factor(i)}
+		a = &holding{factor: b.factor(i)}
 		b.held[i] = a
 	}
 	return a
@@ -97,12 +97,12 @@ func (b *blotter) position(i market.Instrument) market.Qty {
 }
 
 // fullPosition returns the position in i with its average price and realised PnL.
-func (b *blotter) standing(i market.Instrument) Position {
+func (b *blotter) fullPosition(i market.Instrument) Position {
 	p := Position{Instrument: i}
 	if a := b.held[i]; a != nil {
 		p = a.position(i)
 	}
-	p.Unknown = p.Unknown || b.doubtful(i)
+	p.Unknown = p.Unknown || b.uncertain(i)
 	return p
 }
 
@@ -111,7 +111,7 @@ func (b *blotter) positions() []Position {
 	var out []Position
 	for i, a := range b.held {
 		if a.sum.Qty() != 0 || a.broken != nil {
-			out = append(out, b.standing(i))
+			out = append(out, b.fullPosition(i))
 		}
 	}
 	slices.SortFunc(out, func(x, y Position) int { return x.Instrument.Compare(y.Instrument) })
@@ -120,7 +120,7 @@ func (b *blotter) positions() []Position {
 
 func (b *blotter) working(i market.Instrument) []Working {
 	var out []Working
-	for _, d := range b.inLine {
+	for _, d := range b.byAge {
 		if w := b.live[d]; w.Instrument == i {
 			out = append(out, *w)
 		}
@@ -129,11 +129,11 @@ func (b *blotter) working(i market.Instrument) []Working {
 }
 
 // uncertain reports whether the position has overflowed or an UNKNOWN order could still change it.
-func (b *blotter) doubtful(i market.Instrument) bool {
+func (b *blotter) uncertain(i market.Instrument) bool {
 	if a := b.held[i]; a != nil && a.broken != nil {
 		return true
 	}
-	for _, d := range b.inLine {
+	for _, d := range b.byAge {
 		if w := b.live[d]; w.Instrument == i && w.Unknown {
 			return true
 		}
@@ -142,13 +142,13 @@ func (b *blotter) doubtful(i market.Instrument) bool {
 }
 
 // apply processes an order event. It returns the event's fill, if any, and whether the order ended.
-func (b *blotter) take(e orders.Event) (fill *Fill, ended bool) {
+func (b *blotter) apply(e orders.Event) (fill *Fill, ended bool) {
 	d := Decision{cause: e.Cause}
 	fill = b.fill(e, d)
 	w := b.live[d]
 	switch e.Kind {
 	case orders.EventClosed, orders.EventRefused, orders.EventUnsent:
-		if ofRequest(e) {
+		if aboutRequest(e) {
 			if w != nil {
 				w.Closing = false
 			}
@@ -192,7 +192,9 @@ func (b *blotter) take(e orders.Event) (fill *Fill, ended bool) {
 
 // aboutRequest reports whether e concerns a follow-up request, such as an unsent cancel, rather
 // than the order itself.
-func ofRequest(e orders.Event) bool { return e.Order != "" && e.Request != "" && e.Request != e.Order }
+func aboutRequest(e orders.Event) bool {
+	return e.Order != "" && e.Request != "" && e.Request != e.Order
+}
 
 // fill applies a fill, bust or correction to the position. After an overflow, goals send no more
 // orders for the instrument.

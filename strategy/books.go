@@ -10,29 +10,29 @@ import (
 
 // maxLevels limits the depth of each side of a strategy's book, as feeds.DefaultLimits does for a
 // feed.
-const mostLevels = 10_000
+const maxLevels = 10_000
 
 // maxChanges limits the queue of level changes. Beyond it, the strategy copies the whole book.
-const mostChanges = 4096
+const maxChanges = 4096
 
 // Books holds the order books for one strategy that implements OnBook. The feed updates them
 // through Inlet and the strategy reads its own copy, so a slow handler never blocks the feed. Books
 // survives strategy restarts. A nil *Books contains no books.
 type Books struct {
-	of map[market.Instrument]*shelf
+	of map[market.Instrument]*sharedBook
 }
 
 // NewBooks returns an empty book for each contract. Price levels are allocated as they arrive.
 func NewBooks(contracts []market.Contract) *Books {
-	b := &Books{of: map[market.Instrument]*shelf{}}
+	b := &Books{of: map[market.Instrument]*sharedBook{}}
 	for _, c := range contracts {
-		b.of[c.Instrument] = &shelf{book: feeds.NewBook(mostLevels)}
+		b.of[c.Instrument] = &sharedBook{book: feeds.NewBook(maxLevels)}
 	}
 	return b
 }
 
 // shared returns the book for i, or nil.
-func (b *Books) shelfOf(i market.Instrument) *shelf {
+func (b *Books) shared(i market.Instrument) *sharedBook {
 	if b == nil {
 		return nil
 	}
@@ -40,15 +40,15 @@ func (b *Books) shelfOf(i market.Instrument) *shelf {
 }
 
 // sharedBook passes updates to one order book from the feed to the strategy.
-type shelf struct {
+type sharedBook struct {
 	mu      sync.Mutex
 	state   feeds.State
 	view    feeds.BookView // metadata of the last batch
-	edition uint64         // batches published; not reset by a restart
+	version uint64         // batches published; not reset by a restart
 	whole   bool           // changes apply to an empty book
 	changes []change       // queued since the last read
 	book    *feeds.Book    // contents after the last batch
-	reader  *reading       // the reader that lacks only the queued changes
+	reader  *bookReader    // the reader that lacks only the queued changes
 
 	// Only the feed accesses the remaining fields.
 	known   bool     // no update was skipped since the last feed state change
@@ -65,12 +65,12 @@ type change struct {
 }
 
 // depth records one level change and reports whether a new version was published.
-func (s *shelf) depth(d feeds.Depth) bool {
+func (s *sharedBook) depth(d feeds.Depth) bool {
 	if !s.known {
 		return false
 	}
 	s.batch = append(s.batch, change{d.Side, d.Price, d.Qty})
-	if !d.Complete && len(s.batch) < mostChanges {
+	if !d.Complete && len(s.batch) < maxChanges {
 		return false
 	}
 	s.mu.Lock()
@@ -78,7 +78,7 @@ func (s *shelf) depth(d feeds.Depth) bool {
 	for _, c := range s.batch {
 		s.book.Set(c.side, c.price, c.qty)
 	}
-	if s.open || !d.Complete || len(s.changes)+len(s.batch) > mostChanges {
+	if s.open || !d.Complete || len(s.changes)+len(s.batch) > maxChanges {
 		s.changes, s.whole, s.reader = s.changes[:0], false, nil // forces a full copy on the next read
 	} else if s.reader != nil {
 		s.changes = append(s.changes, s.batch...)
@@ -96,7 +96,7 @@ func (s *shelf) depth(d feeds.Depth) bool {
 
 // quote records the price range that the feed covers, which is required before the book can be
 // published. It reports whether a new version was published.
-func (s *shelf) quote(q feeds.Quote) bool {
+func (s *sharedBook) quote(q feeds.Quote) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.view.Known = q.Range
@@ -107,18 +107,18 @@ func (s *shelf) quote(q feeds.Quote) bool {
 	return s.publish()
 }
 
-func (s *shelf) publish() bool {
+func (s *sharedBook) publish() bool {
 	if !s.batched || !s.quoted {
 		return false
 	}
 	s.state = feeds.Live
-	s.edition++
+	s.version++
 	return true
 }
 
 // reset clears the book after any feed state change. The book is unreadable until the feed resends
 // it in full.
-func (s *shelf) turn(state feeds.State) {
+func (s *sharedBook) reset(state feeds.State) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if state == feeds.Live {
@@ -132,32 +132,32 @@ func (s *shelf) turn(state feeds.State) {
 }
 
 // skip invalidates the book when an update is dropped because the strategy is not subscribed.
-func (s *shelf) neglect() {
+func (s *sharedBook) skip() {
 	if s.known {
-		s.turn(feeds.Unknown)
+		s.reset(feeds.Unknown)
 		s.known = false
 	}
 }
 
 // bookReader is an incarnation's private copy of a sharedBook.
-type reading struct {
+type bookReader struct {
 	lender  *feeds.Lender
 	spare   []change
 	view    feeds.BookView
-	edition uint64
+	version uint64
 	lent    bool
 	out     feeds.BookView // the view that the current handler holds
 }
 
 // read updates the private copy and returns a view of it. It normally holds the lock only to swap
 // two slices. On the first read, and after the change queue overflows, it copies the whole book.
-func (r *reading) read(s *shelf) (feeds.BookView, error) {
+func (r *bookReader) read(s *sharedBook) (feeds.BookView, error) {
 	s.mu.Lock()
 	if s.state != feeds.Live {
 		defer s.mu.Unlock()
 		return feeds.BookView{}, fmt.Errorf("%w: the book is %s", feeds.ErrNotLive, s.state)
 	}
-	r.view, r.edition = s.view, s.edition
+	r.view, r.version = s.view, s.version
 	book := r.lender.Book()
 	if s.reader != r {
 		book.Copy(s.book)
@@ -177,7 +177,7 @@ func (r *reading) read(s *shelf) (feeds.BookView, error) {
 }
 
 // release invalidates the view that read returned.
-func (r *reading) giveBack(s *shelf) {
+func (r *bookReader) release(s *sharedBook) {
 	r.lent = false
 	if r.lender.Return() {
 		s.mu.Lock()
@@ -193,52 +193,52 @@ func (r *reading) giveBack(s *shelf) {
 func (s *shell) onBook(m Message) error {
 	i := s.instrumentOf(m.place)
 	h, ok := s.user.(BookHandler)
-	r := s.reading(i)
+	r := s.reader(i)
 	if !ok || r == nil || !s.cfg.Interest.Wants(feeds.Depths, i) {
 		return nil
 	}
-	before := r.edition
+	before := r.version
 	v, err := s.bookOf(i)
-	if err != nil || r.edition == before {
-		s.giveBack()
+	if err != nil || r.version == before {
+		s.releaseBooks()
 		return nil //nolint:nilerr // unreadable or already delivered
 	}
-	s.passed(&m, v.Pos)
-	err = s.handle(dataRoot(s.cfg.Incarnation, m.feed, 'B', 0, r.edition, m.place-1), func(c *Context) error { return h.OnBook(c, v) })
+	s.recordPos(&m, v.Pos)
+	err = s.handle(dataRoot(s.cfg.Incarnation, m.feed, 'B', 0, r.version, m.place-1), func(c *Context) error { return h.OnBook(c, v) })
 	if err != nil {
 		return err
 	}
-	return s.press(i)
+	return s.advanceGoals(i)
 }
 
 // reader returns the private copy of the book for i, or nil if no book is kept for i.
-func (s *shell) reading(i market.Instrument) *reading {
-	if s.cfg.Books.shelfOf(i) == nil {
+func (s *shell) reader(i market.Instrument) *bookReader {
+	if s.cfg.Books.shared(i) == nil {
 		return nil
 	}
-	r := s.readings[i]
+	r := s.readers[i]
 	if r == nil {
-		r = &reading{lender: feeds.NewLender(mostLevels)}
-		if s.readings == nil {
-			s.readings = map[market.Instrument]*reading{}
+		r = &bookReader{lender: feeds.NewLender(maxLevels)}
+		if s.readers == nil {
+			s.readers = map[market.Instrument]*bookReader{}
 		}
-		s.readings[i] = r
+		s.readers[i] = r
 	}
 	return r
 }
 
 // bookOf returns a view of the book for i that stays valid and unchanged until the handler returns.
 func (s *shell) bookOf(i market.Instrument) (feeds.BookView, error) {
-	r := s.reading(i)
+	r := s.reader(i)
 	switch {
 	case r == nil:
 		return feeds.BookView{}, fmt.Errorf("%w: the strategy has no OnBook, or is not configured for %q", feeds.ErrNotLive, i)
-	case s.blind(i):
+	case s.hasGap(i):
 		return feeds.BookView{}, fmt.Errorf("%w: %s: %s", feeds.ErrNotLive, i, gapWhy)
 	case r.lent:
 		return r.out, nil
 	}
-	v, err := r.read(s.cfg.Books.shelfOf(i))
+	v, err := r.read(s.cfg.Books.shared(i))
 	if err != nil {
 		return v, err
 	}
@@ -247,9 +247,9 @@ func (s *shell) bookOf(i market.Instrument) (feeds.BookView, error) {
 }
 
 // releaseBooks invalidates the views that the current handler obtained.
-func (s *shell) giveBack() {
+func (s *shell) releaseBooks() {
 	for _, i := range s.lent {
-		s.readings[i].giveBack(s.cfg.Books.shelfOf(i))
+		s.readers[i].release(s.cfg.Books.shared(i))
 	}
 	s.lent = s.lent[:0]
 }

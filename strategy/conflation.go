@@ -56,7 +56,7 @@ func describe(m Message) mailbox.Description {
 	switch m.kind {
 	case gotQuote, gotBook:
 		d.Kind = mailbox.State
-	case gotMark:
+	case gotBarrier:
 		d.Kind, d.Snapshot = mailbox.Barrier, m.live
 	default:
 	}

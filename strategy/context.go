@@ -35,11 +35,11 @@ type Context struct {
 var panics = testing.Testing()
 
 // contextRingSize is the number of handler calls after which a Context is reused.
-const mostContexts = 64
+const contextRingSize = 64
 
 // open returns the Context for the next handler call.
 func (s *shell) open(stopping bool) *Context {
-	c := &s.contexts[s.calls%mostContexts]
+	c := &s.contexts[s.calls%contextRingSize]
 	s.calls++
 	if panics {
 		c = &Context{s: s}
@@ -52,7 +52,7 @@ func (s *shell) open(stopping bool) *Context {
 func (c *Context) close() { c.turn.Store(0) }
 
 // valid reports whether c is being used by the handler it was created for.
-func (c *Context) may() bool {
+func (c *Context) valid() bool {
 	if c.turn.Load() == goroutine.ID() {
 		return true
 	}
@@ -67,7 +67,7 @@ func (c *Context) may() bool {
 
 // Now returns the time at which handling of the current event began.
 func (c *Context) Now() time.Time {
-	if !c.may() {
+	if !c.valid() {
 		return time.Time{}
 	}
 	return c.s.now
@@ -75,7 +75,7 @@ func (c *Context) Now() time.Time {
 
 // Instant is like Now, but returns nanoseconds on the runtime's monotonic clock.
 func (c *Context) Instant() int64 {
-	if !c.may() {
+	if !c.valid() {
 		return 0
 	}
 	return c.s.instant
@@ -104,7 +104,7 @@ var ErrKept = errors.New("the context is used outside its handler")
 // The strategy exits with an error if Subscribe is called outside OnStart, if i is not configured,
 // or if a kind has no handler.
 func (c *Context) Subscribe(i market.Instrument, kinds feeds.Kinds) {
-	if c.may() {
+	if c.valid() {
 		c.s.subscribe(i, kinds)
 	}
 }
@@ -112,14 +112,14 @@ func (c *Context) Subscribe(i market.Instrument, kinds feeds.Kinds) {
 // Quote returns the best bid and offer for i. It returns an error unless the quote is live,
 // two-sided and within the configured maximum age. A halt is not an error: see Quote.Status.
 func (c *Context) Quote(i market.Instrument) (feeds.Quote, error) {
-	if !c.may() {
+	if !c.valid() {
 		return feeds.Quote{}, ErrKept
 	}
 	q, ok := c.s.currentQuote(i)
 	if !ok {
 		return feeds.Quote{}, fmt.Errorf("%w: no feed has quoted %s", feeds.ErrNotLive, i)
 	}
-	if c.s.blind(i) {
+	if c.s.hasGap(i) {
 		return feeds.Quote{}, fmt.Errorf("%w: %s: %s", feeds.ErrNotLive, i, gapWhy)
 	}
 	return q, q.Tradable()
@@ -138,7 +138,7 @@ func (s *shell) currentQuote(i market.Instrument) (feeds.Quote, bool) {
 // invalid afterwards. Book returns an error if the book is not live and complete, or if the
 // strategy does not implement OnBook.
 func (c *Context) Book(i market.Instrument) (feeds.BookView, error) {
-	if !c.may() {
+	if !c.valid() {
 		return feeds.BookView{}, ErrKept
 	}
 	return c.s.bookOf(i)
@@ -147,31 +147,31 @@ func (c *Context) Book(i market.Instrument) (feeds.BookView, error) {
 // Position returns the strategy's position in i, computed from its own executions only. Check
 // Position.Unknown before relying on it.
 func (c *Context) Position(i market.Instrument) Position {
-	if !c.may() {
+	if !c.valid() {
 		return Position{Instrument: i, Unknown: true}
 	}
-	return c.s.book.standing(i)
+	return c.s.blotter.fullPosition(i)
 }
 
 // Working returns the strategy's open orders in i, oldest first, those of unknown state included.
 func (c *Context) Working(i market.Instrument) []Working {
-	if !c.may() {
+	if !c.valid() {
 		return nil
 	}
-	return c.s.book.working(i)
+	return c.s.blotter.working(i)
 }
 
 // Gate returns the risk gate's current trading mode for the strategy as a whole or, if instruments
 // are given, the strictest mode among them. Outside a handler it returns CLOSED.
-func (c *Context) Gate(of ...market.Instrument) Gate {
-	if !c.may() {
+func (c *Context) Gate(instruments ...market.Instrument) Gate {
+	if !c.valid() {
 		return Gate{}
 	}
-	if len(of) == 0 {
+	if len(instruments) == 0 {
 		return c.s.cfg.World.Gate(market.Instrument{})
 	}
-	g := c.s.cfg.World.Gate(of[0])
-	for _, i := range of[1:] {
+	g := c.s.cfg.World.Gate(instruments[0])
+	for _, i := range instruments[1:] {
 		if next := c.s.cfg.World.Gate(i); next.Mode.Severity() > g.Mode.Severity() {
 			g = next
 		}
@@ -195,11 +195,11 @@ func (c *Context) Gate(of ...market.Instrument) Gate {
 // If Target or Rest has an order on the same side, Place needs the option Beside or is refused
 // MIXED. In OnStart it is refused NOT_READY, and in OnStop STOPPING.
 func (c *Context) Place(in risk.Intent, options ...PlaceOption) Decision {
-	if !c.may() {
+	if !c.valid() {
 		return Decision{}
 	}
 	d := c.decision()
-	o := placingOf(options)
+	o := applyPlaceOptions(options)
 	if o.once != "" {
 		if c.s.cfg.Horizon {
 			c.s.refuse(effect{intent: in, decision: d}, ReasonNoMemory)
@@ -207,24 +207,24 @@ func (c *Context) Place(in risk.Intent, options ...PlaceOption) Decision {
 		}
 		d = once(o.once)
 	}
-	c.s.wish(c, effect{intent: in, decision: d, beside: o.beside})
+	c.s.request(c, effect{intent: in, decision: d, beside: o.beside})
 	return d
 }
 
 // PlaceOption configures a call to Place.
-type PlaceOption func(*placing)
+type PlaceOption func(*placeOptions)
 
-type placing struct {
+type placeOptions struct {
 	once   string
 	beside bool
 }
 
 // applyPlaceOptions evaluates options. It does not allocate if there are none.
-func placingOf(options []PlaceOption) placing {
+func applyPlaceOptions(options []PlaceOption) placeOptions {
 	if len(options) == 0 {
-		return placing{}
+		return placeOptions{}
 	}
-	o := new(placing)
+	o := new(placeOptions)
 	for _, set := range options {
 		set(o)
 	}
@@ -234,16 +234,16 @@ func placingOf(options []PlaceOption) placing {
 // Once sets an idempotency key. At most one order is placed per key, even across crashes, for as
 // long as the journal retains it. If the account runs in horizon mode, which does not persist
 // decisions across process restarts, the order is refused with NO_MEMORY.
-func Once(text string) PlaceOption { return func(p *placing) { p.once = text } }
+func Once(key string) PlaceOption { return func(p *placeOptions) { p.once = key } }
 
 // Beside allows a second order on a side where Target or Rest has one.
-func Beside() PlaceOption { return func(p *placing) { p.beside = true } }
+func Beside() PlaceOption { return func(p *placeOptions) { p.beside = true } }
 
 // Cancel requests cancellation of the order identified by d. The request is sent immediately and is
 // not blocked by a full mailbox or a closed risk gate. An order placed earlier in the same handler
 // has not been sent yet; it is withdrawn and reported as refused, with reason "cancelled".
 func (c *Context) Cancel(d Decision) {
-	if c.may() {
+	if c.valid() {
 		c.s.cancel(d)
 	}
 }
@@ -251,7 +251,7 @@ func (c *Context) Cancel(d Decision) {
 // CancelAll immediately requests cancellation of all the strategy's open orders, and withdraws any
 // placed earlier in the same handler.
 func (c *Context) CancelAll() {
-	if c.may() {
+	if c.valid() {
 		c.s.cancelAll()
 	}
 }
@@ -271,10 +271,10 @@ func (c *Context) CancelAll() {
 // that adds risk is never split: the size limits refuse it. Any other refusal ends the target, and
 // so does an order that ends without filling completely.
 func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetOption) {
-	if !c.may() {
+	if !c.valid() {
 		return
 	}
-	o := targetingOf(options)
+	o := applyTargetOptions(options)
 	if o.rests && !o.price.Valid() { // At(0) must not fall back to a marketable order
 		c.s.refuse(effect{intent: risk.Intent{Instrument: i, Qty: qty}, decision: c.decision()}, ReasonBadIntent)
 		return
@@ -283,19 +283,19 @@ func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetO
 }
 
 // TargetOption configures a call to Target.
-type TargetOption func(*targeting)
+type TargetOption func(*targetOptions)
 
-type targeting struct {
+type targetOptions struct {
 	price market.Price
 	rests bool
 }
 
 // applyTargetOptions evaluates options. It does not allocate if there are none.
-func targetingOf(options []TargetOption) targeting {
+func applyTargetOptions(options []TargetOption) targetOptions {
 	if len(options) == 0 {
-		return targeting{}
+		return targetOptions{}
 	}
-	o := new(targeting)
+	o := new(targetOptions)
 	for _, set := range options {
 		set(o)
 	}
@@ -305,7 +305,7 @@ func targetingOf(options []TargetOption) targeting {
 // At makes Target use day limit orders at price instead of marketable IOC orders. The price must be
 // a multiple of the tick size. A zero price is refused with BAD_INTENT.
 func At(price market.Price) TargetOption {
-	return func(t *targeting) { t.price, t.rests = price, true }
+	return func(t *targetOptions) { t.price, t.rests = price, true }
 }
 
 // Rest maintains one day limit order for qty at price on the given side. A qty of 0 cancels it.
@@ -316,7 +316,7 @@ func At(price market.Price) TargetOption {
 // blocked request is reported and expires as described for Target.
 func (c *Context) Rest(i market.Instrument, side market.Side, price market.Price, qty market.Qty) {
 	switch {
-	case !c.may():
+	case !c.valid():
 	case !side.Valid():
 		c.s.refuse(effect{intent: risk.Intent{Instrument: i, Side: side, Qty: qty, Price: price}, decision: c.decision()}, ReasonBadIntent)
 	default:
@@ -326,7 +326,7 @@ func (c *Context) Rest(i market.Instrument, side market.Side, price market.Price
 
 // After schedules one OnTimer call after d. It replaces any pending timer with the same key.
 func (c *Context) After(key string, d time.Duration) {
-	if c.may() {
+	if c.valid() {
 		c.s.after(key, d)
 	}
 }
@@ -335,21 +335,21 @@ func (c *Context) After(key string, d time.Duration) {
 // that fall due while one is undelivered are skipped and counted in Timer.Missed. Every does
 // nothing if d <= 0.
 func (c *Context) Every(key string, d time.Duration) {
-	if c.may() && d > 0 {
+	if c.valid() && d > 0 {
 		c.s.every(key, d)
 	}
 }
 
 // At is like After, but takes an absolute time. A time in the past fires immediately.
 func (c *Context) At(key string, at time.Time) {
-	if c.may() {
+	if c.valid() {
 		c.s.after(key, at.Sub(c.s.now))
 	}
 }
 
 // Stop cancels the timer with the given key.
 func (c *Context) Stop(key string) {
-	if c.may() {
+	if c.valid() {
 		c.s.self.Cancel(timerKey(key))
 	}
 }

@@ -17,8 +17,8 @@ type Def struct {
 
 // Define returns the Def for a constructor. The constructor is called on every start and restart,
 // and must return a pointer to a new struct with default parameters each time.
-func Define[T any](name string, fresh func() T) Def {
-	return Def{name: name, fresh: func() any { return fresh() }}
+func Define[T any](name string, constructor func() T) Def {
+	return Def{name: name, fresh: func() any { return constructor() }}
 }
 
 // Name returns the name that configuration files use to select the strategy.
@@ -156,8 +156,8 @@ func (d Defs) Names() []string {
 
 // Params returns a new instance of the named strategy to decode parameters into, or nil if the name
 // is unknown.
-func (d Defs) Params(use string) any {
-	def, ok := d[use]
+func (d Defs) Params(name string) any {
+	def, ok := d[name]
 	if !ok {
 		return nil
 	}

@@ -90,8 +90,8 @@ func TestWhatIsWrongWithADefIsSaid(t *testing.T) {
 		def  strategy.Def
 		want []string
 	}{
-		"nothing":        {strategy.Def{}, []string{"without a name"}},
-		"no name":        {strategy.Define("", func() *good { return &good{} }), []string{"without a name"}},
+		"nothing":        {strategy.Def{}, []string{"needs a name"}},
+		"no name":        {strategy.Define("", func() *good { return &good{} }), []string{"needs a name"}},
 		"no pointer":     {strategy.Define("x", func() good { return good{} }), []string{`"x"`, "strategy_test.good", "pointer to a struct"}},
 		"nil":            {strategy.Define("x", func() *good { return nil }), []string{"pointer to a struct"}},
 		"nil of no type": {strategy.Define("x", func() any { return nil }), []string{"nil, want a pointer"}},
@@ -103,13 +103,13 @@ func TestWhatIsWrongWithADefIsSaid(t *testing.T) {
 		}), []string{"share the map in part.seen"}},
 		"what no rule reads": {strategy.Define("x", func() *odd { return &odd{} }), []string{
 			"M is a map", "A is a array", "Z is a complex128", "U is a uintptr", "In.Deep is a func", "List is a chan", "Ptr is a interface",
-			"Self is a strategy_test.odd within itself",
+			"Self is a strategy_test.odd that contains itself",
 		}},
 		"two of one name":       {strategy.Define("x", func() *named { return &named{} }), []string{`Fast and Other are both called "fast"`, `Part.X and PX are both called "p.x"`}},
-		"an embedded pointer":   {strategy.Define("x", func() *pointed { return &pointed{&good{}} }), []string{"good is embedded and no struct"}},
+		"an embedded pointer":   {strategy.Define("x", func() *pointed { return &pointed{&good{}} }), []string{"good is an embedded non-struct type"}},
 		"no handler":            {strategy.Define("x", func() *mute { return &mute{} }), []string{"has no handler"}},
 		"another signature":     {strategy.Define("x", func() *wrong { return &wrong{} }), []string{"OnTrade is func(*strategy.Context, feeds.Trade) (int, error)", "want func(*strategy.Context, feeds.Trade) error"}},
-		"half a memory":         {strategy.Define("x", func() *forgetful { return &forgetful{} }), []string{"one of Snapshot and Restore, want both or none"}},
+		"half a memory":         {strategy.Define("x", func() *forgetful { return &forgetful{} }), []string{"both Snapshot and Restore, or neither"}},
 		"another Snapshot":      {strategy.Define("x", func() *muddled { return &muddled{} }), []string{"Snapshot is func() []uint8, want func() ([]uint8, error)"}},
 		"what no file can hold": {strategy.Define("x", func() *unwritable { return &unwritable{} }), []string{"C is a chan", "F is a func", "I is a interface"}},
 	} {
@@ -155,7 +155,7 @@ func TestCollectGivesEachNameOnce(t *testing.T) {
 		t.Error("two incarnations would share a value")
 	}
 	_, err = strategy.Collect(strategy.Define("a", fresh), strategy.Define("a", fresh), strategy.Define("m", func() *mute { return &mute{} }))
-	if err == nil || !strings.Contains(err.Error(), `"a" is there twice`) || !strings.Contains(err.Error(), `"m" has no handler`) {
+	if err == nil || !strings.Contains(err.Error(), `"a" is registered twice`) || !strings.Contains(err.Error(), `"m" has no handler`) {
 		t.Errorf("Collect() error = %v, want both mistakes", err)
 	}
 }

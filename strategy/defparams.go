@@ -68,17 +68,15 @@ func (c *paramCheck) value(t reflect.Type, name, at string) {
 	case reflect.Struct:
 		c.fields(t, name, at)
 	case reflect.Slice:
-		c.element(t, name+"[]", at)
+		c.value(t.Elem(), name+"[]", at)
 	case reflect.Pointer:
-		c.element(t, name, at)
+		c.value(t.Elem(), name, at)
 	case reflect.Array, reflect.Chan, reflect.Func, reflect.Interface, reflect.Map, reflect.Complex64, reflect.Complex128, reflect.Uintptr,
 		reflect.UnsafePointer, reflect.Invalid:
 		c.refuse(at, "a "+t.Kind().String())
 	default:
 	}
 }
-
-func (c *paramCheck) element(t reflect.Type, name, at string) { c.value(t.Elem(), name, at) }
 
 func (c *paramCheck) refuse(at, what string) {
 	c.errs = append(c.errs, fmt.Errorf("strategy %q: parameter %s is %s, which a config file cannot set", c.def, at, what))

@@ -106,19 +106,19 @@ func TestWhatNoMarketMakesRightEndsTheIncarnation(t *testing.T) {
 		start, later func(c *strategy.Context)
 		want         string
 	}{
-		"to subscribe later":                    {nil, func(c *strategy.Context) { c.Subscribe(acme, feeds.Trades) }, "Subscribe(ACME@SIM) outside OnStart"},
+		"to subscribe later":                    {nil, func(c *strategy.Context) { c.Subscribe(acme, feeds.Trades) }, "Subscribe(ACME@SIM) called outside OnStart"},
 		"to subscribe to what is not its own":   {func(c *strategy.Context) { c.Subscribe(dart, feeds.Trades) }, nil, "Subscribe(DART@SIM): the strategy is not configured for it"},
-		"to subscribe to what nobody handles":   {func(c *strategy.Context) { c.Subscribe(acme, feeds.Depths) }, nil, "handlers for 101 alone"},
-		"a metric later":                        {nil, func(c *strategy.Context) { c.Metrics().Counter("n", "") }, `metric "n": made outside OnStart`},
-		"a metric of a bad name":                {func(c *strategy.Context) { c.Metrics().Gauge("Big", "") }, nil, `metric "Big", want`},
-		"a metric of no name":                   {func(c *strategy.Context) { c.Metrics().Gauge("", "") }, nil, `metric "", want`},
+		"to subscribe to what nobody handles":   {func(c *strategy.Context) { c.Subscribe(acme, feeds.Depths) }, nil, "handlers for data kinds 101 only"},
+		"a metric later":                        {nil, func(c *strategy.Context) { c.Metrics().Counter("n", "") }, `metric "n": registered outside OnStart`},
+		"a metric of a bad name":                {func(c *strategy.Context) { c.Metrics().Gauge("Big", "") }, nil, `invalid metric name "Big": want`},
+		"a metric of no name":                   {func(c *strategy.Context) { c.Metrics().Gauge("", "") }, nil, `invalid metric name "": want`},
 		"a metric with an ending of its kind":   {func(c *strategy.Context) { c.Metrics().Counter("n_total", "") }, nil, "ends in _total"},
-		"a metric of two kinds":                 {func(c *strategy.Context) { c.Metrics().Gauge("n", ""); c.Metrics().Counter("n", "") }, nil, "another kind"},
-		"a metric with other bounds":            {func(c *strategy.Context) { c.Metrics().Histogram("h", "", 1); c.Metrics().Histogram("h", "", 2) }, nil, "other bounds"},
-		"bounds that do not ascend":             {func(c *strategy.Context) { c.Metrics().Histogram("h", "", 2, 2) }, nil, "finite ones that ascend"},
-		"one series too many":                   {func(c *strategy.Context) { many(c); c.Metrics().Gauge("g", "") }, nil, "makes 33 series, want at most 32"},
+		"a metric of two kinds":                 {func(c *strategy.Context) { c.Metrics().Gauge("n", ""); c.Metrics().Counter("n", "") }, nil, "registered with a different type"},
+		"a metric with other bounds":            {func(c *strategy.Context) { c.Metrics().Histogram("h", "", 1); c.Metrics().Histogram("h", "", 2) }, nil, "different type or bounds"},
+		"bounds that do not ascend":             {func(c *strategy.Context) { c.Metrics().Histogram("h", "", 2, 2) }, nil, "finite values in ascending order"},
+		"one series too many":                   {func(c *strategy.Context) { many(c); c.Metrics().Gauge("g", "") }, nil, "to 33 series, want at most 32"},
 		"a histogram of too many buckets":       {func(c *strategy.Context) { c.Metrics().Histogram("h", "", make([]float64, 0)...); many(c) }, nil, "want at most 32"},
-		"a kind that another strategy does not": {func(c *strategy.Context) { c.Metrics().Gauge("theirs", "") }, nil, "of another kind in another strategy"},
+		"a kind that another strategy does not": {func(c *strategy.Context) { c.Metrics().Gauge("theirs", "") }, nil, "a different type in another strategy"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, func(r *rig) { r.cfg.Meters = &strategy.Meters{} })

@@ -11,8 +11,8 @@ import (
 const EndFlood actors.Reason = "flood"
 
 const (
-	floodMost = 10_000
-	floodIn   = int64(10 * time.Second)
+	floodLimit  = 10_000
+	floodWindow = int64(10 * time.Second)
 )
 
 // flood records the times of the last floodLimit refusals. The zero value is ready to use.
@@ -24,13 +24,13 @@ type flood struct {
 
 // add records a refusal. Successive values of now must not decrease.
 func (f *flood) add(now int64) {
-	if len(f.at) < floodMost {
+	if len(f.at) < floodLimit {
 		f.at = append(f.at, now)
 		return
 	}
-	f.over = f.over || now-f.at[f.next] < floodIn
+	f.over = f.over || now-f.at[f.next] < floodWindow
 	f.at[f.next] = now
-	f.next = (f.next + 1) % floodMost
+	f.next = (f.next + 1) % floodLimit
 }
 
 // end returns the exit error if the limit was exceeded, and nil otherwise.

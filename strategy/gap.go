@@ -13,17 +13,17 @@ import (
 const gapWhy = "box was full"
 
 // resendDelay lets one resend repair a burst of gaps in several instruments.
-const showAfter = 10 * time.Millisecond
+const resendDelay = 10 * time.Millisecond
 
-type showKey struct{}
+type resendKey struct{}
 
 // recordPos records the latest feed position handled in m's stream.
-func (s *shell) passed(m *Message, at feeds.Pos) {
+func (s *shell) recordPos(m *Message, at feeds.Pos) {
 	n := s.stream(m)
-	if n >= len(s.passes) {
-		s.passes = append(s.passes, make([]feeds.Pos, n+1-len(s.passes))...)
+	if n >= len(s.lastPos) {
+		s.lastPos = append(s.lastPos, make([]feeds.Pos, n+1-len(s.lastPos))...)
 	}
-	s.passes[n] = at
+	s.lastPos[n] = at
 }
 
 // stream returns a dense index for m's stream, which is determined by feed, instrument and whether
@@ -40,39 +40,39 @@ func (s *shell) stream(m *Message) int {
 // position delivered on that stream, or zero if there was none.
 func (s *shell) onGap(m Message) error {
 	s.gapped[m.key()] = true
-	s.askShow(showAfter)
+	s.scheduleResend(resendDelay)
 	h, ok := s.user.(FeedStateHandler)
 	if !ok {
 		return nil
 	}
 	e := feeds.StateChange{Instrument: s.instrumentOf(m.place), State: feeds.Suspect, Why: gapWhy, Mono: s.instant}
-	if n := s.stream(&m); n < len(s.passes) {
-		e.Pos = s.passes[n]
+	if n := s.stream(&m); n < len(s.lastPos) {
+		e.Pos = s.lastPos[n]
 	}
 	name := fmt.Sprint(m.feed, " ", m.place, " ", m.book)
 	return s.handle(momentRoot(s.cfg.Incarnation, ofGap, name, int64(m.seq)), func(c *Context) error { return h.OnFeedState(c, e) })
 }
 
 // onBarrier clears a stream's gap once the feed reports Live.
-func (s *shell) onMark(m Message) {
+func (s *shell) onBarrier(m Message) {
 	if m.live {
 		delete(s.gapped, m.key())
 	}
 }
 
 // scheduleResend schedules a request for the current market state, unless one is already pending.
-func (s *shell) askShow(in time.Duration) {
-	if s.cfg.Show != nil && !s.asking {
-		s.asking = true
-		s.self.After(showKey{}, in, Message{kind: gotShow})
+func (s *shell) scheduleResend(in time.Duration) {
+	if s.cfg.Show != nil && !s.resendPending {
+		s.resendPending = true
+		s.self.After(resendKey{}, in, Message{kind: gotResend})
 	}
 }
 
 // onResend asks the feeds to resend the current market state, and retries later if that fails.
-func (s *shell) onShow() {
-	s.asking = false
+func (s *shell) onResend() {
+	s.resendPending = false
 	if err := s.cfg.Show(); err != nil {
-		s.askShow(attachEvery)
+		s.scheduleResend(attachEvery)
 	}
 }
 
@@ -87,7 +87,7 @@ func (s *shell) instrumentOf(place uint16) market.Instrument {
 
 // hasGap reports whether an unrepaired gap in i's data, or in a channel's state changes, makes the
 // book for i unreadable.
-func (s *shell) blind(i market.Instrument) bool {
+func (s *shell) hasGap(i market.Instrument) bool {
 	for k := range s.gapped {
 		if place := placeOf(k); place == 0 || s.instruments[place-1] == i {
 			return true

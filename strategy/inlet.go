@@ -43,9 +43,9 @@ func Inlet(to actors.Address[Message], feed uint8, contracts []market.Contract, 
 	if !needs.Depths {
 		needs.Books = nil
 	}
-	i := &inlet{to: to, feed: feed, needs: needs, seats: map[market.Instrument]seat{}}
+	i := &inlet{to: to, feed: feed, needs: needs, slots: map[market.Instrument]instrumentSlot{}}
 	for n, c := range contracts {
-		i.seats[c.Instrument] = seat{place: uint16(n + 1), shelf: needs.Books.shelfOf(c.Instrument)} //nolint:gosec // the number of contracts fits in 16 bits
+		i.slots[c.Instrument] = instrumentSlot{place: uint16(n + 1), book: needs.Books.shared(c.Instrument)} //nolint:gosec // the number of contracts fits in 16 bits
 	}
 	return i
 }
@@ -56,15 +56,15 @@ type inlet struct {
 	to    actors.Address[Message]
 	feed  uint8
 	needs Needs
-	seats map[market.Instrument]seat
-	told  uint64
+	slots map[market.Instrument]instrumentSlot
+	seq   uint64
 }
 
 // instrumentSlot holds an instrument's 1-based index among the contracts, and its book, if any.
-type seat struct {
+type instrumentSlot struct {
 	place   uint16
 	outages uint16 // how often the book has stopped being live
-	shelf   *shelf
+	book    *sharedBook
 }
 
 // wants reports whether the strategy is subscribed to this data.
@@ -74,31 +74,31 @@ func (i *inlet) wants(kind feeds.Kinds, of market.Instrument) bool {
 
 // Quote forwards the best bid and offer.
 func (i *inlet) Quote(q feeds.Quote) {
-	at := i.seats[q.Instrument]
-	if at.shelf != nil && at.shelf.quote(q) {
-		i.newest(Message{kind: gotBook, place: at.place, book: true})
+	at := i.slots[q.Instrument]
+	if at.book != nil && at.book.quote(q) {
+		i.sendLatest(Message{kind: gotBook, place: at.place, book: true})
 	}
 	if at.place != 0 && i.needs.Quotes && i.wants(feeds.Quotes, q.Instrument) {
-		i.newest(Message{kind: gotQuote, place: at.place, outages: at.outages, quote: q})
+		i.sendLatest(Message{kind: gotQuote, place: at.place, outages: at.outages, quote: q})
 	}
 }
 
 // Depth updates the book and notifies the strategy when a batch is complete.
 func (i *inlet) Depth(d feeds.Depth) {
-	at := i.seats[d.Instrument]
+	at := i.slots[d.Instrument]
 	switch {
-	case at.shelf == nil:
+	case at.book == nil:
 	case !i.wants(feeds.Depths, d.Instrument):
-		at.shelf.neglect()
-	case at.shelf.depth(d):
-		i.newest(Message{kind: gotBook, place: at.place, book: true})
+		at.book.skip()
+	case at.book.depth(d):
+		i.sendLatest(Message{kind: gotBook, place: at.place, book: true})
 	}
 }
 
 // Trade forwards a trade.
 func (i *inlet) Trade(t feeds.Trade) {
-	if at := i.seats[t.Instrument]; at.place != 0 && i.needs.Trades && i.wants(feeds.Trades, t.Instrument) {
-		_ = i.tell(Message{kind: gotTrade, place: at.place, trade: t})
+	if at := i.slots[t.Instrument]; at.place != 0 && i.needs.Trades && i.wants(feeds.Trades, t.Instrument) {
+		_ = i.send(Message{kind: gotTrade, place: at.place, trade: t})
 	}
 }
 
@@ -109,55 +109,55 @@ func (i *inlet) Trade(t feeds.Trade) {
 // reported after it. Only a barrier ends a gap, and the mailbox rejects it until the gap itself is
 // queued.
 func (i *inlet) State(c feeds.StateChange) {
-	at := i.seats[c.Instrument]
+	at := i.slots[c.Instrument]
 	if c.Instrument.Valid() && at.place == 0 {
 		return
 	}
-	for of, x := range i.seats {
+	for of, x := range i.slots {
 		if c.Instrument.Valid() && of != c.Instrument {
 			continue
 		}
 		if c.State != feeds.Live {
 			x.outages++
-			i.seats[of] = x
+			i.slots[of] = x
 		}
-		if x.shelf != nil {
-			x.shelf.turn(c.State)
+		if x.book != nil {
+			x.book.reset(c.State)
 		}
 	}
 	live := c.State == feeds.Live
-	i.mark(at.place, live)
-	_ = i.tell(Message{kind: gotState, place: at.place, rest: c})
+	i.barrier(at.place, live)
+	_ = i.send(Message{kind: gotState, place: at.place, payload: c})
 	if at.place != 0 {
 		return
 	}
-	for n := range len(i.seats) {
-		i.mark(uint16(n+1), live) //nolint:gosec // the number of contracts fits in 16 bits
+	for n := range len(i.slots) {
+		i.barrier(uint16(n+1), live) //nolint:gosec // the number of contracts fits in 16 bits
 	}
 }
 
 // barrier separates old data from new in an instrument's streams. It discards any queued quote, so
 // that a newer one cannot take its place ahead of the barrier. A full mailbox is harmless: no quote
 // is queued in that case, and the resend after the gap repeats a Live barrier.
-func (i *inlet) mark(place uint16, live bool) {
-	_ = i.tell(Message{kind: gotMark, place: place, live: live})
+func (i *inlet) barrier(place uint16, live bool) {
+	_ = i.send(Message{kind: gotBarrier, place: place, live: live})
 	if i.needs.Books != nil && place != 0 {
-		_ = i.tell(Message{kind: gotMark, place: place, live: live, book: true})
+		_ = i.send(Message{kind: gotBarrier, place: place, live: live, book: true})
 	}
 }
 
 // sendLatest sends a message that supersedes earlier ones. The mailbox records no gap when it
 // rejects such a message, so sendLatest reports the gap explicitly.
-func (i *inlet) newest(m Message) {
-	if errors.Is(i.tell(m), mailbox.ErrFull) {
-		_ = i.tell(Message{kind: gotGap, place: m.place, book: m.book})
+func (i *inlet) sendLatest(m Message) {
+	if errors.Is(i.send(m), mailbox.ErrFull) {
+		_ = i.send(Message{kind: gotGap, place: m.place, book: m.book})
 	}
 }
 
 // send numbers m and enqueues it. It fails if the mailbox is full or the strategy is down; a
 // restarted strategy receives the full market state.
-func (i *inlet) tell(m Message) error {
-	i.told++
-	m.feed, m.seq = i.feed, i.told
+func (i *inlet) send(m Message) error {
+	i.seq++
+	m.feed, m.seq = i.feed, i.seq
 	return i.to.Tell(m)
 }

@@ -11,7 +11,7 @@ import (
 
 // Interest holds a strategy's market data subscriptions. The strategy sets them on each start, and
 // the feed checks them for each message. A nil or zero Interest subscribes to everything.
-type Interest struct{ said atomic.Pointer[interest] }
+type Interest struct{ current atomic.Pointer[interest] }
 
 type interest struct {
 	epoch uint64
@@ -24,16 +24,16 @@ func (i *Interest) Wants(kind feeds.Kinds, of market.Instrument) bool {
 	if i == nil {
 		return true
 	}
-	said := i.said.Load()
+	said := i.current.Load()
 	return said == nil || said.of == nil || said.of[of]&kind != 0
 }
 
 // set replaces the subscriptions, unless a newer incarnation has already set its own.
-func (i *Interest) say(epoch uint64, of map[market.Instrument]feeds.Kinds) {
+func (i *Interest) set(epoch uint64, of map[market.Instrument]feeds.Kinds) {
 	next := &interest{epoch, of}
 	for {
-		before := i.said.Load()
-		if before != nil && before.epoch > epoch || i.said.CompareAndSwap(before, next) {
+		before := i.current.Load()
+		if before != nil && before.epoch > epoch || i.current.CompareAndSwap(before, next) {
 			return
 		}
 	}
@@ -44,11 +44,11 @@ func (s *shell) subscribe(i market.Instrument, kinds feeds.Kinds) {
 	needs := NeedsOf(s.user)
 	switch _, mine := s.contracts[i]; {
 	case !s.starting:
-		s.mistake("Subscribe(%s) called outside OnStart", i)
+		s.fail("Subscribe(%s) called outside OnStart", i)
 	case !mine:
-		s.mistake("Subscribe(%s): the strategy is not configured for it", i)
+		s.fail("Subscribe(%s): the strategy is not configured for it", i)
 	case kinds&^needs.kinds() != 0:
-		s.mistake("Subscribe(%s, %b): the strategy has handlers for data kinds %b only", i, kinds, needs.kinds())
+		s.fail("Subscribe(%s, %b): the strategy has handlers for data kinds %b only", i, kinds, needs.kinds())
 	default:
 		if s.subscribed == nil {
 			s.subscribed = map[market.Instrument]feeds.Kinds{}
@@ -59,13 +59,13 @@ func (s *shell) subscribe(i market.Instrument, kinds feeds.Kinds) {
 
 // fail records a misuse of the API. The current handler is treated as if it had returned this
 // error.
-func (s *shell) mistake(format string, args ...any) {
+func (s *shell) fail(format string, args ...any) {
 	if s.fault == nil {
 		s.fault = fmt.Errorf("strategy %s: "+format, append([]any{s.cfg.Name}, args...)...)
 	}
 }
 
 // applySubscriptions activates the subscriptions made in OnStart.
-func (s *shell) listen() {
-	s.cfg.Interest.say(uint64(s.self.Epoch()), maps.Clone(s.subscribed))
+func (s *shell) applySubscriptions() {
+	s.cfg.Interest.set(uint64(s.self.Epoch()), maps.Clone(s.subscribed))
 }

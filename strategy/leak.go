@@ -22,12 +22,12 @@ func labelsOf(name string, epoch uint64) context.Context {
 }
 
 // setLabels labels the current goroutine until clearLabels is called.
-func (s *shell) mark()   { pprof.SetGoroutineLabels(s.labels) }
-func (s *shell) unmark() { pprof.SetGoroutineLabels(noLabels) }
+func (s *shell) setLabels()   { pprof.SetGoroutineLabels(s.labels) }
+func (s *shell) clearLabels() { pprof.SetGoroutineLabels(noLabels) }
 
 // reportLeaks reports how many goroutines an exiting incarnation leaked. It briefly stops the
 // world.
-func (s *shell) countLeft() {
+func (s *shell) reportLeaks() {
 	f := s.cfg.Events.Goroutines
 	if f == nil {
 		return

@@ -16,16 +16,16 @@ const (
 	gotRestored // the reply to Attach
 	gotTimer
 	gotGate
-	gotWant
-	gotAttach // retry Attach if the state has not arrived
-	gotOwed   // deliver throttled refusals
-	gotMissed // order events up to seq could not be delivered
+	gotGoalTimer
+	gotAttach      // retry Attach if the state has not arrived
+	gotRefusalsDue // deliver throttled refusals
+	gotMissed      // order events up to seq could not be delivered
 	gotSnapshot
-	gotGap   // the mailbox dropped market data
-	gotMark  // separates data before and after a feed state change
-	gotBook  // a new book version is available
-	gotShow  // ask the feeds for the current market state
-	gotAgain // redeliver a quarantined order event
+	gotGap     // the mailbox dropped market data
+	gotBarrier // separates data before and after a feed state change
+	gotBook    // a new book version is available
+	gotResend  // ask the feeds for the current market state
+	gotAgain   // redeliver a quarantined order event
 	gotStatus
 )
 
@@ -42,18 +42,18 @@ type Message struct {
 	trade   feeds.Trade
 	quote   feeds.Quote
 	seq     uint64 // sequence number among order events, or among the inlet's messages
-	rest    any    // infrequent data: an order event, state change or timer
+	payload any    // infrequent data: an order event, state change or timer
 }
 
 // Told returns the message that delivers the strategy's n-th order event. Numbering starts at 1 and
 // continues across strategy restarts. Events already included in the State are ignored. A gap in
 // the numbers makes the strategy exit with ErrMissed.
-func Told(e orders.Event, n uint64) Message { return Message{kind: gotOrder, seq: n, rest: e} }
+func Told(e orders.Event, n uint64) Message { return Message{kind: gotOrder, seq: n, payload: e} }
 
 // Again returns the message that redelivers an order event which was quarantined for crashing the
 // strategy. It does not change positions, and is ignored if the event was already redelivered since
 // the last restart.
-func Again(u Untold) Message { return Message{kind: gotAgain, rest: u} }
+func Again(u Untold) Message { return Message{kind: gotAgain, payload: u} }
 
 // Missed returns the message that reports undelivered order events up to number n. A running
 // strategy that has not seen them exits with ErrMissed. A starting one waits for a State that
@@ -61,10 +61,10 @@ func Again(u Untold) Message { return Message{kind: gotAgain, rest: u} }
 func Missed(n uint64) Message { return Message{kind: gotMissed, seq: n} }
 
 // Restored returns the reply to OrderRouter.Attach.
-func Restored(s State) Message { return Message{kind: gotRestored, rest: s} }
+func Restored(s State) Message { return Message{kind: gotRestored, payload: s} }
 
 // GateChanged returns the message that reports a change in the risk gate's mode.
-func GateChanged(g Gate) Message { return Message{kind: gotGate, rest: g} }
+func GateChanged(g Gate) Message { return Message{kind: gotGate, payload: g} }
 
 // State is the positions and orders that a strategy starts from, according to the journal and the
 // venue.
@@ -95,7 +95,7 @@ func Lane(m Message) mailbox.Lane {
 		return mailbox.Control
 	case gotOrder, gotAgain:
 		return mailbox.Reports
-	case gotTimer, gotWant, gotAttach, gotOwed, gotSnapshot, gotShow:
+	case gotTimer, gotGoalTimer, gotAttach, gotRefusalsDue, gotSnapshot, gotResend:
 		return mailbox.Commands
 	default:
 		return mailbox.Data

@@ -92,10 +92,10 @@ func (m Metrics) Histogram(name, help string, bounds ...float64) *Histogram {
 func (m Metrics) make(want Meter) *meter {
 	s := m.c.s
 	switch {
-	case !m.c.may():
+	case !m.c.valid():
 		return newMeter(want)
 	case !s.starting:
-		s.mistake("metric %q: registered outside OnStart", want.Name)
+		s.fail("metric %q: registered outside OnStart", want.Name)
 		return newMeter(want)
 	case s.cfg.Meters == nil:
 		return newMeter(want)
@@ -103,7 +103,7 @@ func (m Metrics) make(want Meter) *meter {
 	want.Strategy = s.cfg.Name
 	made, err := s.cfg.Meters.make(want)
 	if err != nil {
-		s.mistake("%w", err)
+		s.fail("%w", err)
 		return newMeter(want)
 	}
 	return made

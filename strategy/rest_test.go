@@ -211,7 +211,7 @@ func (*patient) Policy() strategy.Policy                         { return strate
 
 func TestWhoKeepsOrdersHasToHearOfThem(t *testing.T) {
 	err := strategy.Define("patient", func() *patient { return &patient{} }).Check()
-	if err == nil || !strings.Contains(err.Error(), "keeps orders and has no OnOrder") {
+	if err == nil || !strings.Contains(err.Error(), "keeps orders across restarts, so it must implement OnOrder") {
 		t.Errorf("Check() = %v, want it to ask for OnOrder", err)
 	}
 	if p := strategy.PolicyOf(&patient{}); p.KeepFor != strategy.DefaultKeepFor || p.OnStop != strategy.Cancel {

@@ -10,7 +10,7 @@ import (
 // split. Quantities scale proportionally and prices inversely. The rule matches package orders, so
 // the position is the same after a restart. If some of the executions are already merged into the
 // opening position, its quantity is adjusted instead, at unchanged cost.
-func (a *account) restate(order market.ClOrdID, side market.Side, cum, change market.Qty) {
+func (a *holding) restate(order market.ClOrdID, side market.Side, cum, change market.Qty) {
 	was, last := market.Qty(0), -1
 	for i := range a.all {
 		if e := &a.all[i]; e.Order == order {
@@ -22,7 +22,7 @@ func (a *account) restate(order market.ClOrdID, side market.Side, cum, change ma
 	}
 	if was != cum-change {
 		err := a.opening.Restate(change * market.Qty(side.Sign()))
-		a.fold()
+		a.recompute()
 		if err != nil {
 			a.broken = err
 		}
@@ -47,7 +47,7 @@ func (a *account) restate(order market.ClOrdID, side market.Side, cum, change ma
 	}
 	a.all[last].Qty += left * sign // the newest execution absorbs the rounding error
 	a.all = slices.DeleteFunc(a.all, func(e Execution) bool { return e.Order == order && e.Qty == 0 })
-	a.fold()
+	a.recompute()
 }
 
 // inProportion returns v·num/den, rounded half away from zero. It reports false on overflow or if

@@ -4,36 +4,36 @@ import "github.com/failshut/failshut/market"
 
 // restGoal is the pure state machine behind Context.Rest, which documents its rules. It manages one
 // side of one instrument.
-type rest struct {
-	side   market.Side
-	qty    market.Qty // 0 means no order
-	price  market.Price
-	said   int64 // monotonic time of the latest request
-	active bool  // still to be acted on
-	tried  bool  // its order ended unfilled, or was refused
-	held   string
-	ended  int64 // monotonic time at which the order ended
-	touch  touch // top of book at the time of the request
+type restGoal struct {
+	side      market.Side
+	qty       market.Qty // 0 means no order
+	price     market.Price
+	requested int64 // monotonic time of the latest request
+	active    bool  // still to be acted on
+	tried     bool  // its order ended unfilled, or was refused
+	held      string
+	ended     int64 // monotonic time at which the order ended
+	touch     touch // top of book at the time of the request
 }
 
 // set updates the desired order. It ignores a repeat of a request that has just failed, unless the
 // market has moved.
-func (r *rest) say(price market.Price, qty market.Qty, s situation) move {
+func (r *restGoal) set(price market.Price, qty market.Qty, s situation) move {
 	same := r.price == price && r.qty == qty
 	switch {
 	case same && r.active:
-		r.said = s.now
+		r.requested = s.now
 	case same && r.tried && s.now-r.ended < retryAfter && r.touch == s.touch:
 		return move{kind: absorb}
 	default:
-		*r = rest{side: r.side, price: price, qty: qty, said: s.now, active: true, touch: s.touch, held: r.held}
+		*r = restGoal{side: r.side, price: price, qty: qty, requested: s.now, active: true, touch: s.touch, held: r.held}
 	}
 	return r.next(s)
 }
 
 // renew is the fast path of set for an unchanged goal that has a working order.
-func (r *rest) again(now int64, o working) move {
-	r.said = now
+func (r *restGoal) renew(now int64, o working) move {
+	r.requested = now
 	if o.closing || r.qty == o.qty && r.price == o.price {
 		return move{kind: nothing}
 	}
@@ -41,25 +41,25 @@ func (r *rest) again(now int64, o working) move {
 }
 
 // matches reports whether the goal is active with this price and quantity.
-func (r *rest) works(price market.Price, qty market.Qty) bool {
+func (r *restGoal) matches(price market.Price, qty market.Qty) bool {
 	return r.active && r.price == price && r.qty == qty
 }
 
 // next returns the next action toward the desired order.
-func (r *rest) next(s situation) move {
+func (r *restGoal) next(s situation) move {
 	switch {
 	case !r.active:
 		return move{kind: nothing}
 	case s.order.present:
-		return r.again(r.said, s.order)
+		return r.renew(r.requested, s.order)
 	case r.qty == 0:
 		r.active, r.held = false, ""
 		return move{kind: nothing}
-	case s.now-r.said > s.ttl:
+	case s.now-r.requested > s.ttl:
 		r.active = false
 		return move{kind: lapse, reason: r.held}
-	case s.doubt != "":
-		return r.hold(s.doubt)
+	case s.holdReason != "":
+		return r.hold(s.holdReason)
 	case s.taken(r.side):
 		return r.hold(heldMixed)
 	}
@@ -68,7 +68,7 @@ func (r *rest) next(s situation) move {
 }
 
 // hold reports why the goal is blocked, unless the reason is unchanged.
-func (r *rest) hold(reason string) move {
+func (r *restGoal) hold(reason string) move {
 	if r.held == reason {
 		return move{kind: nothing}
 	}
@@ -77,9 +77,9 @@ func (r *rest) hold(reason string) move {
 }
 
 // end handles the end or refusal of the order, which is not replaced automatically.
-func (r *rest) end(filled bool, s situation) move {
+func (r *restGoal) end(filled bool, s situation) move {
 	r.active, r.tried, r.ended = false, !filled, s.now
 	return move{kind: nothing}
 }
 
-func (r *rest) pending() (since int64, active bool) { return r.said, r.active }
+func (r *restGoal) pending() (since int64, active bool) { return r.requested, r.active }

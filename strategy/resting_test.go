@@ -14,7 +14,7 @@ var restSeed = flag.Uint64("rest.seed", 1, "seed of the random walk of Rest")
 type sideOfVenue struct {
 	t     *testing.T
 	r     *rand.Rand
-	w     rest
+	w     restGoal
 	now   int64
 	order working
 	doubt string
@@ -24,7 +24,7 @@ type sideOfVenue struct {
 }
 
 func (v *sideOfVenue) look() situation {
-	return situation{now: v.now, ttl: 1e9, order: v.order, doubt: v.doubt, bought: v.other, touch: touch{bid: market.Price(v.now / 1e9)}}
+	return situation{now: v.now, ttl: 1e9, order: v.order, holdReason: v.doubt, bought: v.other, touch: touch{bid: market.Price(v.now / 1e9)}}
 }
 
 func (v *sideOfVenue) do(m move) {
@@ -38,8 +38,8 @@ func (v *sideOfVenue) do(m move) {
 			v.t.Fatalf("sent in doubt %q, another goal's order there: %t", v.doubt, v.other)
 		case m.qty != v.w.qty || m.price != v.w.price || m.side != market.Buy || m.qty == 0:
 			v.t.Fatalf("sent %+v, want what was said: %+v", m, v.w)
-		case v.now-v.w.said > 1e9:
-			v.t.Fatalf("sent %d ns after it was said, want at most the time to live", v.now-v.w.said)
+		case v.now-v.w.requested > 1e9:
+			v.t.Fatalf("sent %d ns after it was said, want at most the time to live", v.now-v.w.requested)
 		}
 		v.order = working{side: m.side, qty: m.qty, leaves: m.qty, price: m.price, present: true}
 	case cancelIt:
@@ -55,7 +55,7 @@ func (v *sideOfVenue) step() {
 	v.now += v.r.Int64N(3e8)
 	switch k := v.r.IntN(10); {
 	case k < 4:
-		v.do(v.w.say(market.Price(100+v.r.IntN(3)), market.Qty(v.r.IntN(3)), v.look()))
+		v.do(v.w.set(market.Price(100+v.r.IntN(3)), market.Qty(v.r.IntN(3)), v.look()))
 	case k < 6 && v.order.present:
 		v.order.leaves -= min(v.order.leaves, market.Qty(1+v.r.IntN(2)))
 		if v.order.leaves == 0 {
@@ -89,7 +89,7 @@ func TestRestKeepsItsRulesOverRandomWishesFillsAndCancels(t *testing.T) {
 	r := rand.New(rand.NewPCG(*restSeed, 0))
 	sent := 0
 	for range 2000 {
-		v := &sideOfVenue{t: t, r: r, w: rest{side: market.Buy}}
+		v := &sideOfVenue{t: t, r: r, w: restGoal{side: market.Buy}}
 		for range 60 {
 			v.step()
 		}
@@ -110,51 +110,51 @@ func TestRestRules(t *testing.T) {
 		}
 	}
 	t.Run("the same again changes nothing, also when a part is filled", func(t *testing.T) {
-		w := rest{side: market.Buy}
-		want(t, w.say(100, 2, at(0)), send)
+		w := restGoal{side: market.Buy}
+		want(t, w.set(100, 2, at(0)), send)
 		s := at(1)
 		s.order = working1
 		s.order.leaves = 1
-		want(t, w.say(100, 2, s), nothing)
+		want(t, w.set(100, 2, s), nothing)
 	})
 	t.Run("another price waits for the end of the order before it", func(t *testing.T) {
-		w := rest{side: market.Buy}
-		want(t, w.say(100, 2, at(0)), send)
+		w := restGoal{side: market.Buy}
+		want(t, w.set(100, 2, at(0)), send)
 		s := at(1)
 		s.order = working1
-		want(t, w.say(101, 2, s), cancelIt)
+		want(t, w.set(101, 2, s), cancelIt)
 		s.order.closing = true
-		want(t, w.say(102, 2, s), nothing)
+		want(t, w.set(102, 2, s), nothing)
 		if m := w.next(at(2)); m.kind != send || m.price != 102 {
 			t.Fatalf("move %+v after the end, want the last price sent", m)
 		}
 	})
 	t.Run("nothing is taken away in any doubt", func(t *testing.T) {
-		w := rest{side: market.Buy}
-		want(t, w.say(100, 2, at(0)), send)
+		w := restGoal{side: market.Buy}
+		want(t, w.set(100, 2, at(0)), send)
 		s := at(1)
-		s.order, s.doubt = working1, "gate"
-		want(t, w.say(0, 0, s), cancelIt)
+		s.order, s.holdReason = working1, "gate"
+		want(t, w.set(0, 0, s), cancelIt)
 	})
 	t.Run("an order filled whole is followed by another only when it is said again", func(t *testing.T) {
-		w := rest{side: market.Buy}
-		want(t, w.say(100, 2, at(0)), send)
+		w := restGoal{side: market.Buy}
+		want(t, w.set(100, 2, at(0)), send)
 		want(t, w.end(true, at(1)), nothing)
 		want(t, w.next(at(2)), nothing)
-		want(t, w.say(100, 2, at(3)), send)
+		want(t, w.set(100, 2, at(3)), send)
 	})
 	t.Run("a refusal is absorbed until the market moves or 250 ms have passed", func(t *testing.T) {
-		w := rest{side: market.Buy}
-		want(t, w.say(100, 2, at(0)), send)
+		w := restGoal{side: market.Buy}
+		want(t, w.set(100, 2, at(0)), send)
 		want(t, w.end(false, at(1)), nothing)
-		want(t, w.say(100, 2, at(2)), absorb)
-		want(t, w.say(100, 2, at(1+retryAfter)), send)
+		want(t, w.set(100, 2, at(2)), absorb)
+		want(t, w.set(100, 2, at(1+retryAfter)), send)
 	})
 	t.Run("what is held lapses after its time to live", func(t *testing.T) {
-		w := rest{side: market.Buy}
+		w := restGoal{side: market.Buy}
 		s := at(0)
 		s.bought = true
-		if m := w.say(100, 2, s); m.kind != hold || m.reason != heldMixed {
+		if m := w.set(100, 2, s); m.kind != hold || m.reason != heldMixed {
 			t.Fatalf("move %+v, want held behind the other order on the side", m)
 		}
 		want(t, w.next(s), nothing)

@@ -18,7 +18,7 @@ import (
 // OrderRouter sends a strategy's requests to its account's order manager. Calls do not wait;
 // results arrive as order events. An error, from package mailbox or actors, means that the request
 // could not be enqueued.
-type Desk interface {
+type OrderRouter interface {
 	Place(in risk.Intent) error
 	Cancel(strategy string, cause risk.Cause) error
 	CancelAll(strategy string) error
@@ -43,17 +43,17 @@ type Config struct {
 	Contracts   []market.Contract // tradable contracts, in configuration order
 	Incarnation uint32            // journal epoch, which increases with each process start
 	TTL         time.Duration     // default and maximum lifetime of an order request; at most the account's
-	Desk        Desk
+	Desk        OrderRouter
 	World       World
 	Events      Events
-	Params      []Param   // effective parameter values
-	Seed        uint64    // seed for Context.Rand
-	Books       *Books    // shared with Inlet; nil disables books
-	Interest    *Interest // shared with Inlet; nil creates a private one
-	Meters      *Meters   // process-wide registry; nil discards custom metrics
-	Memory      Memory    // nil disables snapshots
-	Ear         Ear       // nil disables acknowledgement of order events
-	Horizon     bool      // decisions are lost on a process restart, so Once is refused
+	Params      []Param    // effective parameter values
+	Seed        uint64     // seed for Context.Rand
+	Books       *Books     // shared with Inlet; nil disables books
+	Interest    *Interest  // shared with Inlet; nil creates a private one
+	Meters      *Meters    // process-wide registry; nil discards custom metrics
+	Memory      Memory     // nil disables snapshots
+	Ear         EventAcker // nil disables acknowledgement of order events
+	Horizon     bool       // decisions are lost on a process restart, so Once is refused
 	// Show asks the feeds to resend the current market state after the strategy's mailbox has
 	// dropped data. It must not block. If it is nil, the gap lasts until the feed next reports
 	// Live.
@@ -100,45 +100,44 @@ type shell struct {
 	why         Why
 	log         *slog.Logger
 	contracts   map[market.Instrument]market.Contract
-	places      map[market.Instrument]uint16 // 0-based contract index
 	instruments []market.Instrument
 
-	self     *actors.Context[Message]
-	contexts [mostContexts]Context // reused in rotation
-	calls    uint64                // number of handler calls
-	now      time.Time
-	instant  int64
-	root     root
-	ordinal  uint16
-	moments  moments
-	effects  []effect
-	spare    []effect // the previous effects buffer, for reuse
-	born     int64    // monotonic start time
-	labels   context.Context
-	started  bool   // the State has arrived
-	starting bool   // in OnStart
-	fault    error  // API misuse by the current handler
-	isReady  bool   // OnStart has returned, so orders are allowed
-	seq      uint64 // number of the last order event applied
-	least    uint64 // minimum acceptable State.Seq
-	book     *blotter
-	aims     map[aimKey]*aim
-	recent   *aim                 // the most recently used goal
-	gapped   map[mailbox.Key]bool // streams with an unrepaired gap
-	asking   bool                 // a resend request is scheduled
-	passes   []feeds.Pos          // last position handled, per stream
-	readings map[market.Instrument]*reading
-	lent     []market.Instrument // books that the current handler has views of
-	refusals map[refusalKey]*refusal
-	flood    flood
-	answers  []OrderEvent // locally generated events waiting for OnOrder
+	self          *actors.Context[Message]
+	contexts      [contextRingSize]Context // reused in rotation
+	calls         uint64                   // number of handler calls
+	now           time.Time
+	instant       int64
+	root          root
+	ordinal       uint16
+	moments       moments
+	effects       []effect
+	spare         []effect // the previous effects buffer, for reuse
+	startedAt     int64    // monotonic start time
+	labels        context.Context
+	started       bool   // the State has arrived
+	starting      bool   // in OnStart
+	fault         error  // API misuse by the current handler
+	isReady       bool   // OnStart has returned, so orders are allowed
+	seq           uint64 // number of the last order event applied
+	minSeq        uint64 // minimum acceptable State.Seq
+	blotter       *blotter
+	goals         map[goalKey]*goalState
+	recent        *goalState           // the most recently used goal
+	gapped        map[mailbox.Key]bool // streams with an unrepaired gap
+	resendPending bool                 // a resend request is scheduled
+	lastPos       []feeds.Pos          // last position handled, per stream
+	readers       map[market.Instrument]*bookReader
+	lent          []market.Instrument // books that the current handler has views of
+	refusals      map[refusalKey]*refusal
+	flood         flood
+	localEvents   []OrderEvent // locally generated events waiting for OnOrder
 
-	asked      []Decision                        // orders submitted for the current event
-	owing      []owing                           // delivered but unacknowledged events, oldest first
-	waiting    []Untold                          // redeliveries that arrived before the State
-	retold     map[uint64]bool                   // numbers of the events already redelivered
-	subscribed map[market.Instrument]feeds.Kinds // nil means everything that has a handler
-	rand       *rand.Rand                        // created on first use
+	asked       []Decision                        // orders submitted for the current event
+	unacked     []pendingAck                      // delivered but unacknowledged events, oldest first
+	waiting     []Untold                          // redeliveries that arrived before the State
+	redelivered map[uint64]bool                   // numbers of the events already redelivered
+	subscribed  map[market.Instrument]feeds.Kinds // nil means everything that has a handler
+	rand        *rand.Rand                        // created on first use
 }
 
 // NewShell returns the actor that runs the strategy value user until it stops or crashes. Why is
@@ -148,18 +147,17 @@ type shell struct {
 func NewShell(cfg Config, user any, why Why, ready func(evidence string) error) actors.Actor[Message] {
 	s := &shell{
 		cfg: cfg, user: user, why: why, ready: ready, contracts: map[market.Instrument]market.Contract{},
-		places: map[market.Instrument]uint16{},
-		aims:   map[aimKey]*aim{}, gapped: map[mailbox.Key]bool{}, refusals: map[refusalKey]*refusal{},
+		goals: map[goalKey]*goalState{}, gapped: map[mailbox.Key]bool{}, refusals: map[refusalKey]*refusal{},
 	}
 	for i := range s.contexts {
 		s.contexts[i].s = s // set only once, because a leaked Context may read it concurrently
 	}
-	s.book = newBlotter(State{}, s.factor)
+	s.blotter = newBlotter(State{}, s.factor)
 	if s.cfg.Interest == nil {
 		s.cfg.Interest = &Interest{}
 	}
-	for n, c := range cfg.Contracts {
-		s.contracts[c.Instrument], s.places[c.Instrument] = c, uint16(n)
+	for _, c := range cfg.Contracts {
+		s.contracts[c.Instrument] = c
 		s.instruments = append(s.instruments, c.Instrument)
 	}
 	return s
@@ -186,7 +184,7 @@ func NeedsOf(user any) Needs {
 // Starting schedules the request for the initial State.
 func (s *shell) Starting(c *actors.Context[Message]) error {
 	s.log, s.self = c.Log(), c
-	s.born, s.labels = s.clock(), labelsOf(s.cfg.Name, uint64(c.Epoch()))
+	s.startedAt, s.labels = s.clock(), labelsOf(s.cfg.Name, uint64(c.Epoch()))
 	c.After(attachKey{}, 0, Message{kind: gotAttach}) // deferred, because the mailbox accepts no events yet
 	return nil
 }
@@ -213,7 +211,7 @@ func (s *shell) Receive(c *actors.Context[Message], m Message) error {
 	if s.started {
 		err = s.dispatch(m)
 	} else {
-		err = s.early(m)
+		err = s.beforeStart(m)
 	}
 	if err != nil {
 		return fmt.Errorf("handle %s at %s: %w", m.kind.subject(), market.StampOf(s.now), err)
@@ -235,26 +233,26 @@ func (s *shell) dispatch(m Message) error {
 		return s.onBook(m)
 	case gotGap:
 		return s.onGap(m)
-	case gotMark:
-		s.onMark(m)
-	case gotShow:
-		s.onShow()
+	case gotBarrier:
+		s.onBarrier(m)
+	case gotResend:
+		s.onResend()
 	case gotOrder:
-		return s.onTold(m)
+		return s.onSequenced(m)
 	case gotAgain:
-		return s.retell([]Untold{m.rest.(Untold)})
+		return s.redeliver([]Untold{m.payload.(Untold)})
 	case gotMissed:
 		if m.seq > s.seq {
 			return fmt.Errorf("%w: sent up to event %d, received up to %d", ErrMissed, m.seq, s.seq)
 		}
 	case gotTimer:
-		return s.onTick(m.rest.(tick))
+		return s.onTick(m.payload.(tick))
 	case gotGate:
-		return s.onGate(m.rest.(Gate))
-	case gotWant:
-		return s.onWant(m.rest.(aimKey))
-	case gotOwed:
-		return s.onOwed(m.rest.(refusalKey))
+		return s.onGate(m.payload.(Gate))
+	case gotGoalTimer:
+		return s.onGoalTimer(m.payload.(goalKey))
+	case gotRefusalsDue:
+		return s.onRefusalsDue(m.payload.(refusalKey))
 	case gotSnapshot:
 		return s.onSnapshot()
 	case gotRestored, gotAttach: // the State has already arrived
@@ -264,32 +262,32 @@ func (s *shell) dispatch(m Message) error {
 
 // beforeStart handles messages that precede the State. It can drop gate changes because begin reads
 // the current mode.
-func (s *shell) early(m Message) error {
+func (s *shell) beforeStart(m Message) error {
 	switch m.kind {
 	case gotAttach:
 		s.attach(s.self)
 	case gotMissed:
-		s.least = m.seq
+		s.minSeq = m.seq
 	case gotAgain:
-		s.waiting = append(s.waiting, m.rest.(Untold))
+		s.waiting = append(s.waiting, m.payload.(Untold))
 	case gotRestored:
-		return s.arrive(m.rest.(State))
+		return s.tryStart(m.payload.(State))
 	case gotGap:
 		s.gapped[m.key()] = true // the feeds resend their state once the strategy is ready
-	case gotMark:
-		s.onMark(m)
-	case gotTrade, gotQuote, gotBook, gotState, gotStatus, gotOrder, gotTimer, gotGate, gotWant, gotOwed, gotSnapshot, gotShow: // too early, or covered by the State
+	case gotBarrier:
+		s.onBarrier(m)
+	case gotTrade, gotQuote, gotBook, gotState, gotStatus, gotOrder, gotTimer, gotGate, gotGoalTimer, gotRefusalsDue, gotSnapshot, gotResend: // too early, or covered by the State
 	}
 	return nil
 }
 
 // tryStart starts the strategy if state is recent enough and the snapshot has loaded. Otherwise the
 // attach timer requests the state again.
-func (s *shell) arrive(state State) error {
-	if state.Seq < s.least {
+func (s *shell) tryStart(state State) error {
+	if state.Seq < s.minSeq {
 		return nil
 	}
-	snapshot, known := s.recall()
+	snapshot, known := s.loadSnapshot()
 	if !known {
 		return nil
 	}
@@ -299,7 +297,7 @@ func (s *shell) arrive(state State) error {
 // begin restores the snapshot, calls OnStart and OnGate, and redelivers unprocessed order events.
 func (s *shell) begin(state State, snapshot []byte) error {
 	s.seq = state.Seq
-	s.book = newBlotter(state, s.factor)
+	s.blotter = newBlotter(state, s.factor)
 	s.started = true
 	if s.why == WhyFirst && !state.empty() {
 		s.why = WhyAdopted
@@ -311,7 +309,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 	if err != nil {
 		return err
 	}
-	start := Start{Epoch: uint64(s.self.Epoch()), Why: s.why, Positions: s.book.positions(), Working: state.Working, Restored: restored}
+	start := Start{Epoch: uint64(s.self.Epoch()), Why: s.why, Positions: s.blotter.positions(), Working: state.Working, Restored: restored}
 	s.starting = true
 	err = s.handle(startRoot(s.cfg.Incarnation, start.Epoch), func(c *Context) error {
 		if h, ok := s.user.(StartHandler); ok {
@@ -323,23 +321,23 @@ func (s *shell) begin(state State, snapshot []byte) error {
 	if err != nil {
 		return err
 	}
-	s.listen()
+	s.applySubscriptions()
 	evidence := "flat"
 	if len(start.Positions) > 0 || len(start.Working) > 0 {
 		evidence = "rehydrated"
 	}
 	if f := s.cfg.Events.Ready; f != nil {
-		f(s.cfg.Name, evidence, time.Duration(s.clock()-s.born))
+		f(s.cfg.Name, evidence, time.Duration(s.clock()-s.startedAt))
 	}
 	if err := s.ready(evidence); err != nil {
 		return err
 	}
 	s.isReady = true
-	s.remindSnapshot()
+	s.scheduleSnapshot()
 	if err := s.onGate(s.cfg.World.Gate(market.Instrument{})); err != nil {
 		return err
 	}
-	return s.retell(append(state.Untold, s.waiting...))
+	return s.redeliver(append(state.Untold, s.waiting...))
 }
 
 // Stopping calls OnStop and takes the final snapshot.
@@ -348,14 +346,14 @@ func (s *shell) Stopping(c *actors.Context[Message], r actors.Reason) error {
 		f(s.cfg.Name, string(r))
 	}
 	s.self, s.now, s.instant = c, c.Now(), c.Instant()
-	defer s.countLeft()
-	if err := s.tellStop(r); err != nil {
+	defer s.reportLeaks()
+	if err := s.deliverStop(r); err != nil {
 		return err
 	}
 	return s.lastSnapshot(r)
 }
 
-func (s *shell) tellStop(r actors.Reason) error {
+func (s *shell) deliverStop(r actors.Reason) error {
 	h, ok := s.user.(StopHandler)
 	if !ok || !s.started {
 		return nil

@@ -19,7 +19,7 @@ type TradingStatusHandler interface {
 // TradingStatus returns the current trading status of i. If the feed is not live the status is
 // unknown, and it returns StatusHalted with an error that wraps feeds.ErrNotLive.
 func (c *Context) TradingStatus(i market.Instrument) (market.TradingStatus, error) {
-	if !c.may() {
+	if !c.valid() {
 		return market.StatusHalted, ErrKept
 	}
 	q, ok := c.s.currentQuote(i)
@@ -31,14 +31,14 @@ func (c *Context) TradingStatus(i market.Instrument) (market.TradingStatus, erro
 
 // Status forwards a change of trading status.
 func (i *inlet) Status(e feeds.StatusChange) {
-	if at := i.seats[e.Instrument]; at.place != 0 && i.needs.Statuses {
-		_ = i.tell(Message{kind: gotStatus, place: at.place, rest: e}) // a full mailbox records a gap
+	if at := i.slots[e.Instrument]; at.place != 0 && i.needs.Statuses {
+		_ = i.send(Message{kind: gotStatus, place: at.place, payload: e}) // a full mailbox records a gap
 	}
 }
 
 func (s *shell) onStatus(m Message) error {
-	e := m.rest.(feeds.StatusChange)
-	s.passed(&m, e.Pos)
+	e := m.payload.(feeds.StatusChange)
+	s.recordPos(&m, e.Pos)
 	h, ok := s.user.(TradingStatusHandler)
 	if !ok {
 		return nil

@@ -9,15 +9,15 @@ import (
 // targetGoal is the pure state machine behind Context.Target, which documents its rules. Given the
 // time, the position and the working order, it returns the next action. It has at most one working
 // order, and waits for a cancelled order to end before sending another.
-type want struct {
-	qty    market.Qty
-	price  market.Price // limit price; 0 means a marketable order
-	said   int64        // monotonic time of the latest request
-	active bool         // still to be acted on
-	tried  bool         // an order for this target has ended or was refused
-	held   string
-	ended  int64 // monotonic time of the last end or refusal
-	touch  touch // top of book at the time of the request
+type targetGoal struct {
+	qty       market.Qty
+	price     market.Price // limit price; 0 means a marketable order
+	requested int64        // monotonic time of the latest request
+	active    bool         // still to be acted on
+	tried     bool         // an order for this target has ended or was refused
+	held      string
+	ended     int64 // monotonic time of the last end or refusal
+	touch     touch // top of book at the time of the request
 
 	left    market.Qty // signed remainder that was reported
 	split   bool       // an exit is under way in several orders
@@ -45,16 +45,16 @@ const retryAfter = int64(250 * time.Millisecond)
 
 // situation holds the inputs to a goal's state machine.
 type situation struct {
-	now      int64
-	ttl      int64
-	position market.Qty // excludes working orders
-	order    working    // the working order of this goal, if any
-	doubt    string     // why no order may be sent (unknown, gate, book or closing), or empty
-	bought   bool       // another goal has a working order to buy
-	sold     bool       // another goal has a working order to sell
-	touch    touch
-	canExit  bool // the book has a usable price on the side that closes the position
-	size     sizing
+	now        int64
+	ttl        int64
+	position   market.Qty // excludes working orders
+	order      working    // the working order of this goal, if any
+	holdReason string     // why no order may be sent (unknown, gate, book or closing), or empty
+	bought     bool       // another goal has a working order to buy
+	sold       bool       // another goal has a working order to sell
+	touch      touch
+	canExit    bool // the book has a usable price on the side that closes the position
+	size       sizing
 }
 
 // taken reports whether another goal has an order on that side.
@@ -98,10 +98,10 @@ type move struct {
 
 // set updates the target. It ignores a repeat of a request that has just failed in the same market,
 // or whose remainder was already reported.
-func (w *want) say(qty market.Qty, price market.Price, s situation) move {
+func (w *targetGoal) set(qty market.Qty, price market.Price, s situation) move {
 	same := w.qty == qty && w.price == price
 	if w.active && same {
-		w.said = s.now
+		w.requested = s.now
 		return w.next(s)
 	}
 	again := w.tried && same && s.now-w.ended < retryAfter && w.touch == s.touch
@@ -109,19 +109,19 @@ func (w *want) say(qty market.Qty, price market.Price, s situation) move {
 	if reported || again && s.position != qty {
 		return move{kind: absorb}
 	}
-	*w = want{qty: qty, price: price, said: s.now, active: true, touch: s.touch}
+	*w = targetGoal{qty: qty, price: price, requested: s.now, active: true, touch: s.touch}
 	return w.next(s)
 }
 
 // matches reports whether the target is active with this quantity and price.
-func (w *want) works(qty market.Qty, price market.Price) bool {
+func (w *targetGoal) matches(qty market.Qty, price market.Price) bool {
 	return w.active && w.qty == qty && w.price == price
 }
 
 // renew is the fast path of set for an unchanged target that has a working order. It skips the
 // quote and gate lookups, because strategies often repeat a target on every tick.
-func (w *want) again(now int64, position market.Qty, o working) move {
-	w.said = now
+func (w *targetGoal) renew(now int64, position market.Qty, o working) move {
+	w.requested = now
 	need, err := w.qty.Sub(position)
 	if err != nil {
 		w.active = false
@@ -132,7 +132,7 @@ func (w *want) again(now int64, position market.Qty, o working) move {
 
 // reached reports whether an unchanged target has already been met, and if so clears its retry
 // state.
-func (w *want) stands(qty market.Qty, price market.Price, position market.Qty) bool {
+func (w *targetGoal) reached(qty market.Qty, price market.Price, position market.Qty) bool {
 	if w.active || w.qty != qty || w.price != price || position != qty {
 		return false
 	}
@@ -141,12 +141,12 @@ func (w *want) stands(qty market.Qty, price market.Price, position market.Qty) b
 }
 
 // next returns the next action toward the target.
-func (w *want) next(s situation) move {
+func (w *targetGoal) next(s situation) move {
 	if !w.active {
 		return move{kind: nothing}
 	}
 	if s.order.present {
-		return w.again(w.said, s.position, s.order)
+		return w.renew(w.requested, s.position, s.order)
 	}
 	need, err := w.qty.Sub(s.position)
 	if err != nil {
@@ -157,7 +157,7 @@ func (w *want) next(s situation) move {
 		w.active = false
 		return move{kind: nothing}
 	}
-	if s.now-w.said > s.ttl {
+	if s.now-w.requested > s.ttl {
 		w.active = false
 		return move{kind: lapse, reason: w.held}
 	}
@@ -168,10 +168,10 @@ func (w *want) next(s situation) move {
 }
 
 // advance sends the next order, unless it is too small or must be held.
-func (w *want) advance(need market.Qty, s situation) move {
+func (w *targetGoal) advance(need market.Qty, s situation) move {
 	m := w.leg(need, s)
-	if exits := m.reduce && s.canExit; s.doubt != "" && (s.doubt != heldBook || !exits && m.qty > 0) {
-		return w.hold(s.doubt)
+	if exits := m.reduce && s.canExit; s.holdReason != "" && (s.holdReason != heldBook || !exits && m.qty > 0) {
+		return w.hold(s.holdReason)
 	}
 	if m.qty == 0 {
 		w.active, w.left = false, need
@@ -190,7 +190,7 @@ func (w *want) advance(need market.Qty, s situation) move {
 
 // review cancels the working order if it is on the wrong side, too large or at the wrong price. An
 // order that is too small is kept, because another follows when it fills.
-func (w *want) review(need market.Qty, o working) move {
+func (w *targetGoal) review(need market.Qty, o working) move {
 	if o.closing {
 		return move{kind: nothing}
 	}
@@ -203,7 +203,7 @@ func (w *want) review(need market.Qty, o working) move {
 
 // leg returns the next order. A reversal closes the position first, because the gate may allow that
 // when it would refuse new risk. A position too small to close by itself is reversed in one order.
-func (w *want) leg(need market.Qty, s situation) move {
+func (w *targetGoal) leg(need market.Qty, s situation) move {
 	m := move{kind: send, side: sideOf(need), qty: s.size.round(magnitude(need)), price: w.price}
 	if closable := s.size.round(magnitude(s.position)); closable > 0 && m.side != sideOf(s.position) {
 		m.qty, m.reduce = min(m.qty, closable), true
@@ -211,7 +211,7 @@ func (w *want) leg(need market.Qty, s situation) move {
 	return m
 }
 
-func (w *want) hold(reason string) move {
+func (w *targetGoal) hold(reason string) move {
 	if w.held == reason {
 		return move{kind: nothing}
 	}
@@ -221,31 +221,31 @@ func (w *want) hold(reason string) move {
 
 // end handles the end or refusal of the working order. The target continues only after a complete
 // fill.
-func (w *want) end(filled bool, s situation) move {
+func (w *targetGoal) end(filled bool, s situation) move {
 	w.tried, w.ended = true, s.now
 	if !filled {
 		w.active = false
 		return move{kind: nothing}
 	}
 	if w.split && s.size.round(magnitude(s.position)) > 0 { // the TTL applies to each order of an exit
-		w.said, w.retries = s.now, 0
+		w.requested, w.retries = s.now, 0
 	}
 	return w.next(s)
 }
 
 // throttled takes a refusal by a rate or duplicate limit, and reports whether to retry after
 // retryAfter. Only a split exit is retried, because the splitting causes the burst.
-func (w *want) throttled(now int64) bool {
+func (w *targetGoal) throttled(now int64) bool {
 	if !w.active || !w.split || w.retries == maxRetries {
 		return false
 	}
 	w.retries++
 	w.resume = now + retryAfter
-	w.said = w.resume
+	w.requested = w.resume
 	return true
 }
 
-func (w *want) pending() (since int64, active bool) { return w.said, w.active }
+func (w *targetGoal) pending() (since int64, active bool) { return w.requested, w.active }
 
 func sideOf(q market.Qty) market.Side {
 	if q < 0 {

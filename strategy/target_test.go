@@ -14,7 +14,7 @@ var targetSeed = flag.Uint64("target.seed", 1, "seed of the random walk of Targe
 
 // mind is what a venue asks for the next step: a want, or a mutant of one.
 type mind interface {
-	say(qty market.Qty, price market.Price, s situation) move
+	set(qty market.Qty, price market.Price, s situation) move
 	next(s situation) move
 	end(filled bool, s situation) move
 }
@@ -36,7 +36,7 @@ type venue struct {
 }
 
 func (v *venue) look() situation {
-	return situation{now: v.now, ttl: int64(1e9), position: v.position, order: v.order, doubt: v.doubt, touch: touch{bid: market.Price(v.now)}}
+	return situation{now: v.now, ttl: int64(1e9), position: v.position, order: v.order, holdReason: v.doubt, touch: touch{bid: market.Price(v.now)}}
 }
 
 func (v *venue) breaks(format string, args ...any) {
@@ -88,7 +88,7 @@ func (v *venue) step() {
 	v.now += v.r.Int64N(3e8)
 	switch k := v.r.IntN(10); {
 	case k < 3:
-		v.say(market.Qty(v.r.IntN(7) - 3))
+		v.set(market.Qty(v.r.IntN(7) - 3))
 	case k < 6 && v.order.present:
 		q := min(v.order.leaves, market.Qty(1+v.r.IntN(3)))
 		v.position += q * market.Qty(v.order.side.Sign())
@@ -107,9 +107,9 @@ func (v *venue) step() {
 	}
 }
 
-func (v *venue) say(qty market.Qty) {
+func (v *venue) set(qty market.Qty) {
 	v.asked, v.saidAt, v.over = qty, v.now, false
-	v.do(v.w.say(qty, 0, v.look()))
+	v.do(v.w.set(qty, 0, v.look()))
 }
 
 func (v *venue) finish(filled bool) {
@@ -138,18 +138,18 @@ func walk(make func() mind) (broken string) {
 }
 
 func TestTargetKeepsItsRulesOverRandomWantsFillsAndCancels(t *testing.T) {
-	if broken := walk(func() mind { return &want{} }); broken != "" {
+	if broken := walk(func() mind { return &targetGoal{} }); broken != "" {
 		t.Errorf("-target.seed=%d: %s", *targetSeed, broken)
 	}
 }
 
 // mutant is a want with a mistake in it.
 type mutant struct {
-	want
-	sees  func(s situation) situation                  // what it takes for the present
-	hears func(qty market.Qty, s situation) market.Qty // what it takes for the want
-	does  func(w *want, m move, s situation) move      // what it makes of a step
-	ends  func(w *want, filled bool, s situation) move // what it does at an end
+	targetGoal
+	sees  func(s situation) situation                        // what it takes for the present
+	hears func(qty market.Qty, s situation) market.Qty       // what it takes for the want
+	does  func(w *targetGoal, m move, s situation) move      // what it makes of a step
+	ends  func(w *targetGoal, filled bool, s situation) move // what it does at an end
 }
 
 func (m *mutant) look(s situation) situation {
@@ -161,27 +161,27 @@ func (m *mutant) look(s situation) situation {
 
 func (m *mutant) act(step move, s situation) move {
 	if m.does != nil {
-		step = m.does(&m.want, step, s)
+		step = m.does(&m.targetGoal, step, s)
 	}
 	return step
 }
 
-func (m *mutant) say(qty market.Qty, price market.Price, s situation) move {
+func (m *mutant) set(qty market.Qty, price market.Price, s situation) move {
 	if m.hears != nil {
 		qty = m.hears(qty, s)
 	}
 	s = m.look(s)
-	return m.act(m.want.say(qty, price, s), s)
+	return m.act(m.targetGoal.set(qty, price, s), s)
 }
 
-func (m *mutant) next(s situation) move { s = m.look(s); return m.act(m.want.next(s), s) }
+func (m *mutant) next(s situation) move { s = m.look(s); return m.act(m.targetGoal.next(s), s) }
 
 func (m *mutant) end(filled bool, s situation) move {
 	s = m.look(s)
 	if m.ends != nil {
-		return m.ends(&m.want, filled, s)
+		return m.ends(&m.targetGoal, filled, s)
 	}
-	return m.act(m.want.end(filled, s), s)
+	return m.act(m.targetGoal.end(filled, s), s)
 }
 
 // TestNoMutantOfTargetKeepsTheRules says which rule finds each: a walk that finds none of them would prove nothing.
@@ -200,7 +200,7 @@ func TestNoMutantOfTargetKeepsTheRules(t *testing.T) {
 			}
 			return s
 		}}, "a second order"},
-		"one-leg flip": {mutant{does: func(w *want, m move, s situation) move {
+		"one-leg flip": {mutant{does: func(w *targetGoal, m move, s situation) move {
 			if m.kind == send {
 				m.qty, m.reduce = magnitude(w.qty-s.position), false
 			}
@@ -212,9 +212,9 @@ func TestNoMutantOfTargetKeepsTheRules(t *testing.T) {
 			}
 			return s
 		}}, "a second order"},
-		"doubt forgotten":        {mutant{sees: func(s situation) situation { s.doubt = ""; return s }}, "sent in doubt"},
+		"doubt forgotten":        {mutant{sees: func(s situation) situation { s.holdReason = ""; return s }}, "sent in doubt"},
 		"a want that never ends": {mutant{sees: func(s situation) situation { s.ttl = 1e18; return s }}, "fired a wish"},
-		"a retry by itself": {mutant{ends: func(w *want, _ bool, s situation) move {
+		"a retry by itself": {mutant{ends: func(w *targetGoal, _ bool, s situation) move {
 			return w.end(true, s)
 		}}, "tried again by itself"},
 	} {
@@ -229,8 +229,8 @@ func TestNoMutantOfTargetKeepsTheRules(t *testing.T) {
 
 func TestTargetReachesTheWantWhenOrdersFill(t *testing.T) {
 	for _, c := range []struct{ from, to market.Qty }{{0, 3}, {3, -2}, {-1, 1}, {5, 0}, {0, -4}} {
-		v := &venue{w: &want{}, r: rand.New(rand.NewPCG(1, 1)), position: c.from}
-		v.say(c.to)
+		v := &venue{w: &targetGoal{}, r: rand.New(rand.NewPCG(1, 1)), position: c.from}
+		v.set(c.to)
 		legs := 0
 		for v.order.present {
 			legs++
@@ -250,19 +250,19 @@ func TestTargetReachesTheWantWhenOrdersFill(t *testing.T) {
 func TestTargetRules(t *testing.T) {
 	at := func(now int64) situation { return situation{now: now, ttl: 1e9, touch: touch{bid: 1, ask: 2}} }
 	t.Run("the same want again changes nothing", func(t *testing.T) {
-		var w want
-		w.say(2, 0, at(0))
+		var w targetGoal
+		w.set(2, 0, at(0))
 		s := at(1)
 		s.order = working{side: market.Buy, leaves: 2, present: true}
-		if m := w.say(2, 0, s); m.kind != nothing {
+		if m := w.set(2, 0, s); m.kind != nothing {
 			t.Fatalf("move %+v, want nothing", m)
 		}
 	})
 	t.Run("a want held past its time to live lapses", func(t *testing.T) {
-		var w want
+		var w targetGoal
 		s := at(0)
-		s.doubt = "gate"
-		if m := w.say(2, 0, s); m.kind != hold || m.reason != "gate" {
+		s.holdReason = "gate"
+		if m := w.set(2, 0, s); m.kind != hold || m.reason != "gate" {
 			t.Fatalf("move %+v, want held by the gate", m)
 		}
 		if m := w.next(s); m.kind != nothing {
@@ -276,30 +276,30 @@ func TestTargetRules(t *testing.T) {
 		}
 	})
 	t.Run("a want that ended unfilled is absorbed until something changes", func(t *testing.T) {
-		var w want
-		w.say(2, 0, at(0))
+		var w targetGoal
+		w.set(2, 0, at(0))
 		w.end(false, at(10))
-		if m := w.say(2, 0, at(20)); m.kind != absorb {
+		if m := w.set(2, 0, at(20)); m.kind != absorb {
 			t.Fatalf("move %+v, want absorbed", m)
 		}
 		moved := at(20)
 		moved.touch.bid++
-		if m := w.say(2, 0, moved); m.kind != send {
+		if m := w.set(2, 0, moved); m.kind != send {
 			t.Fatalf("move %+v at another price, want sent", m)
 		}
-		w = want{}
-		w.say(2, 0, at(0))
+		w = targetGoal{}
+		w.set(2, 0, at(0))
 		w.end(false, at(10))
-		if m := w.say(2, 0, at(10+retryAfter)); m.kind != send {
+		if m := w.set(2, 0, at(10+retryAfter)); m.kind != send {
 			t.Fatalf("move %+v after 250 ms, want sent", m)
 		}
 	})
 	t.Run("a working order that is too large is cancelled and its end awaited", func(t *testing.T) {
-		var w want
-		w.say(5, 0, at(0))
+		var w targetGoal
+		w.set(5, 0, at(0))
 		s := at(1)
 		s.order = working{side: market.Buy, leaves: 5, present: true}
-		if m := w.say(1, 0, s); m.kind != cancelIt {
+		if m := w.set(1, 0, s); m.kind != cancelIt {
 			t.Fatalf("move %+v, want a cancel", m)
 		}
 		s.order.closing = true

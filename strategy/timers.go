@@ -22,7 +22,7 @@ func (s *shell) after(key string, d time.Duration) {
 func (s *shell) every(key string, d time.Duration) { s.set(tick{key, s.clock() + int64(d), d}) }
 
 func (s *shell) set(t tick) {
-	s.self.After(timerKey(t.key), time.Duration(t.due-s.clock()), Message{kind: gotTimer, rest: t})
+	s.self.After(timerKey(t.key), time.Duration(t.due-s.clock()), Message{kind: gotTimer, payload: t})
 }
 
 // onTick calls OnTimer. It schedules the next tick first, so that the handler can cancel it, and

@@ -32,7 +32,7 @@ type Trial struct {
 	// Strategy and Orders, if set, wrap the strategy's actor and its OrderRouter on each start.
 	// Tests use them to inject faults.
 	Strategy func(a actors.Actor[Message]) actors.Actor[Message]
-	Orders   func(d Desk) Desk
+	Orders   func(d OrderRouter) OrderRouter
 
 	// Dies, if set, is polled between messages. The first time it returns true, the run simulates a
 	// process crash: memory is lost, and unsynced journal writes are lost according to Loss. The

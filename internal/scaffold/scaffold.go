@@ -1,5 +1,5 @@
-// Package scaffold writes the module of a user's own strategy: a strategy, its main, and a test that passes. It never writes over
-// anything.
+// Package scaffold generates a Go module for a new strategy, with a main function and passing
+// tests. It never overwrites files.
 package scaffold
 
 import (
@@ -21,31 +21,31 @@ var templates embed.FS
 // Module is the module path of Failshut.
 const Module = "github.com/failshut/failshut"
 
-// Strategy is what is to be written.
+// Strategy describes the module to generate.
 type Strategy struct {
-	Name    string // of the strategy, its module and its folder: see CheckName
-	Replace string // the folder of a checkout of Failshut; empty: the module is fetched as Version
+	Name    string // name of the strategy, module and directory; see CheckName
+	Replace string // path to a local Failshut checkout; if empty, Version is downloaded
 	Version string
-	GoMod   string // of Failshut itself: what it requires the new module requires too
+	GoMod   string // Failshut's own go.mod, whose requirements are copied
 	GoSum   string
 }
 
 var names = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,39}$`)
 
-// CheckName wants a name that a strategy, a module and a folder can have: 1 to 40 lower-case letters, digits, '-' and '_',
-// the first a letter.
+// CheckName checks that name has 1 to 40 lower-case letters, digits, '-' or '_', and starts with a
+// letter.
 func CheckName(name string) error {
 	if !names.MatchString(name) {
-		return fmt.Errorf("NAME is %q, want 1 to 40 lower-case letters, digits, '-' and '_', a letter first", name)
+		return fmt.Errorf("NAME is %q, want 1 to 40 lower-case letters, digits, '-' and '_', starting with a letter", name)
 	}
 	return nil
 }
 
-// ErrTaken says that the folder is there and holds something.
-var ErrTaken = errors.New("the folder is not empty")
+// ErrTaken is returned when the target directory is not empty.
+var ErrTaken = errors.New("directory is not empty")
 
-// Write makes the folder and writes the module's files into it; it returns their names. A folder that holds anything is left
-// as it is.
+// Write creates the module in dir and returns the file names. It returns ErrTaken if dir is not
+// empty.
 func Write(dir string, s Strategy) ([]string, error) {
 	if err := CheckName(s.Name); err != nil {
 		return nil, err
@@ -54,7 +54,7 @@ func Write(dir string, s Strategy) ([]string, error) {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return nil, err
 	case len(entries) > 0:
-		return nil, fmt.Errorf("%w: %s holds %s", ErrTaken, dir, entries[0].Name())
+		return nil, fmt.Errorf("%w: %s contains %s", ErrTaken, dir, entries[0].Name())
 	}
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, err
@@ -103,7 +103,8 @@ func (s Strategy) files() ([]file, error) {
 	return out, nil
 }
 
-// goMod requires Failshut and, marked as indirect, all that it requires: then nothing has to be found out by a network.
+// goMod returns the new go.mod. It lists Failshut's requirements as indirect, so that resolving
+// versions needs no network access.
 func (s Strategy) goMod() []byte {
 	var out bytes.Buffer
 	version := s.Version
@@ -121,7 +122,7 @@ func (s Strategy) goMod() []byte {
 	return out.Bytes()
 }
 
-// goOf is the version of Go in a go.mod.
+// goOf returns the Go version declared in a go.mod file.
 func goOf(mod string) string {
 	for line := range strings.Lines(mod) {
 		if v, ok := strings.CutPrefix(line, "go "); ok {

@@ -34,26 +34,26 @@ func (s *Quoter) Validate() error {
 // OnQuote reprices both quotes, or cancels them if trading is not possible. The centre is shifted
 // against the position by half spread × position / Max.
 func (s *Quoter) OnQuote(c *strategy.Context, q feeds.Quote) error {
-	if dark := q.Tradable() != nil || !q.Status.Continuous() || c.Gate(q.Instrument).Mode != risk.Open; dark || c.Now().Before(*s.due.Of(q.Instrument)) {
-		return s.pull(c, dark, q.Instrument)
+	if blocked := q.Tradable() != nil || !q.Status.Continuous() || c.Gate(q.Instrument).Mode != risk.Open; blocked || c.Now().Before(*s.due.Of(q.Instrument)) {
+		return s.pull(c, blocked, q.Instrument)
 	}
 	*s.due.Of(q.Instrument) = c.Now().Add(s.Refresh)
-	half, wide := c.Contract(q.Instrument).Tick.Mul(s.HalfSpread)
-	lean, bent := half.Bps(int64(c.Position(q.Instrument).Qty/(s.Max/1e4)), false)
-	centre, off := c.Contract(q.Instrument).ToTick(market.Mid(q.Bid.Price, q.Ask.Price)-lean, false)
-	c.Rest(q.Instrument, market.Buy, centre-half, s.room(c, q.Instrument, market.Buy))
-	c.Rest(q.Instrument, market.Sell, centre+half, s.room(c, q.Instrument, market.Sell))
-	return strategy.Want(wide == nil && bent == nil && off == nil, "compute quote prices for %s: spread: %v, skew: %v, centre: %v", q.Instrument, wide, bent, off) // an error discards both orders
+	half, spreadErr := c.Contract(q.Instrument).Tick.Mul(s.HalfSpread)
+	skew, skewErr := half.Bps(int64(c.Position(q.Instrument).Qty/(s.Max/1e4)), false)
+	centre, centreErr := c.Contract(q.Instrument).ToTick(market.Mid(q.Bid.Price, q.Ask.Price)-skew, false)
+	c.Rest(q.Instrument, market.Buy, centre-half, s.size(c, q.Instrument, market.Buy))
+	c.Rest(q.Instrument, market.Sell, centre+half, s.size(c, q.Instrument, market.Sell))
+	return strategy.Want(spreadErr == nil && skewErr == nil && centreErr == nil, "compute quote prices for %s: spread: %v, skew: %v, centre: %v", q.Instrument, spreadErr, skewErr, centreErr) // an error discards both orders
 }
 
 // size returns Qty, or 0 if a fill of Qty on side would exceed the position limit.
-func (s *Quoter) room(c *strategy.Context, i market.Instrument, side market.Side) market.Qty {
+func (s *Quoter) size(c *strategy.Context, i market.Instrument, side market.Side) market.Qty {
 	return max(0, min(s.Qty, (s.Max-c.Position(i).Qty*market.Qty(side.Sign()))/s.Qty*s.Qty))
 }
 
 // OnFill cancels the quotes if another fill on the same side would exceed the position limit.
 func (s *Quoter) OnFill(c *strategy.Context, f strategy.Fill) error {
-	return s.pull(c, s.room(c, f.Instrument, f.Side) == 0, f.Instrument)
+	return s.pull(c, s.size(c, f.Instrument, f.Side) == 0, f.Instrument)
 }
 
 // OnFeedState cancels the affected quotes when the feed is not live.

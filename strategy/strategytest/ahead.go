@@ -4,7 +4,7 @@ import "iter"
 
 // parallelMap applies do to each element, at most n at a time, and yields the results in order. If
 // iteration stops early, it waits for the running calls.
-func ahead[A, B any](n int, list []A, do func(A) B) iter.Seq[B] {
+func parallelMap[A, B any](n int, list []A, do func(A) B) iter.Seq[B] {
 	return func(yield func(B) bool) {
 		results := make([]chan B, 0, len(list))
 		defer func() {

@@ -16,7 +16,7 @@ import (
 var only = flag.String("crash", "", "strategytest: run only this CrashEach crash point, such as 12/effect/1")
 
 // crashPoint places a crash at the strategy's k-th message, counting from 1 across restarts.
-type trap struct {
+type crashPoint struct {
 	k      int
 	point  point
 	effect int // for afterEffect, the 1-based OrderRouter call; for kill, the delay in scheduler steps
@@ -34,7 +34,7 @@ const (
 )
 
 // String formats t for the -crash flag.
-func (t trap) String() string {
+func (t crashPoint) String() string {
 	s := strconv.Itoa(t.k) + "/" + string(t.point)
 	if t.point == afterEffect || t.point == kill {
 		s += "/" + strconv.Itoa(t.effect)
@@ -43,17 +43,17 @@ func (t trap) String() string {
 }
 
 // parseCrashPoint is the inverse of String.
-func parseTrap(s string) (trap, error) {
+func parseCrashPoint(s string) (crashPoint, error) {
 	bad := fmt.Errorf("invalid crash point %q, want K/before, K/after, K/hang, K/effect/N or K/kill/N", s)
 	parts := strings.Split(s, "/")
 	if len(parts) < 2 {
-		return trap{}, bad
+		return crashPoint{}, bad
 	}
 	k, err := strconv.Atoi(parts[0])
-	t := trap{k: k, point: point(parts[1])}
+	t := crashPoint{k: k, point: point(parts[1])}
 	switch {
 	case err != nil || k < 1:
-		return trap{}, bad
+		return crashPoint{}, bad
 	case len(parts) == 2 && (t.point == before || t.point == after || t.point == hang):
 		return t, nil
 	case len(parts) == 3 && (t.point == afterEffect || t.point == kill):
@@ -61,82 +61,84 @@ func parseTrap(s string) (trap, error) {
 			return t, nil
 		}
 	}
-	return trap{}, bad
+	return crashPoint{}, bad
 }
 
 // errCrash is the panic value of an injected crash.
 const errCrash = "strategytest: injected crash"
 
 // injector counts a strategy's messages and OrderRouter calls, and injects one crash.
-type bait struct {
-	trap    trap
+type injector struct {
+	at      crashPoint
 	message int   // 1-based number of the current message
 	effects []int // OrderRouter calls per message
-	sprung  bool
+	fired   bool
 	turns   int  // scheduler steps since the message of a kill
 	missed  bool // the crash point was unreachable, which is not a failure
 	died    bool // the first process has been killed
 }
 
 // fires reports whether this is the crash point. It returns true at most once.
-func (b *bait) springs(at point, effect int) bool {
-	if b.sprung || b.trap != (trap{b.message, at, effect}) {
+func (b *injector) fires(at point, effect int) bool {
+	if b.fired || b.at != (crashPoint{b.message, at, effect}) {
 		return false
 	}
-	b.sprung = true
+	b.fired = true
 	return true
 }
 
 // panicAt panics if this is the crash point.
-func (b *bait) spring(at point, effect int) {
-	if b.springs(at, effect) {
+func (b *injector) panicAt(at point, effect int) {
+	if b.fires(at, effect) {
 		panic(errCrash)
 	}
 }
 
 // dies implements Trial.Dies.
-func (b *bait) dies() bool {
-	if b.trap.point != kill || b.message < b.trap.k {
+func (b *injector) dies() bool {
+	if b.at.point != kill || b.message < b.at.k {
 		return false
 	}
 	b.turns++
-	b.died = b.turns > b.trap.effect
-	b.sprung = b.sprung || b.died
+	b.died = b.turns > b.at.effect
+	b.fired = b.fired || b.died
 	return b.died
 }
 
 // install returns t with the injector's hooks set.
-func (b *bait) on(t strategy.Trial) strategy.Trial {
-	t.Strategy = func(a actors.Actor[strategy.Message]) actors.Actor[strategy.Message] { return &baited{b, a, b.died} }
-	if b.trap.point == kill {
-		t.Dies, t.Loss = b.dies, strategy.Loss(b.trap.k%3) //nolint:gosec // below 3
+func (b *injector) install(t strategy.Trial) strategy.Trial {
+	t.Strategy = func(a actors.Actor[strategy.Message]) actors.Actor[strategy.Message] {
+		return &crashActor{b, a, b.died}
 	}
-	t.Orders = func(d strategy.Desk) strategy.Desk { return baitedDesk{d, b} }
+	if b.at.point == kill {
+		t.Dies, t.Loss = b.dies, strategy.Loss(b.at.k%3) //nolint:gosec // below 3
+	}
+	t.Orders = func(d strategy.OrderRouter) strategy.OrderRouter { return crashRouter{d, b} }
 	return t
 }
 
 // crashActor wraps a strategy's actor to inject crashes.
-type baited struct {
-	bait  *bait
-	actor actors.Actor[strategy.Message]
-	next  bool // started after the process was killed
+type crashActor struct {
+	injector *injector
+	actor    actors.Actor[strategy.Message]
+	next     bool // started after the process was killed
 }
 
 // gone reports whether the actor belongs to the killed process.
-func (a *baited) gone() bool { return a.bait.died && !a.next }
+func (a *crashActor) gone() bool { return a.injector.died && !a.next }
 
-func (a *baited) Receive(c *actors.Context[strategy.Message], m strategy.Message) error {
+func (a *crashActor) Receive(c *actors.Context[strategy.Message], m strategy.Message) error {
 	if a.gone() {
 		return nil
 	}
-	a.bait.message++
-	a.bait.effects = append(a.bait.effects, 0)
-	if a.bait.trap == (trap{a.bait.message, kill, 0}) {
-		a.bait.died = true
+	a.injector.message++
+	a.injector.effects = append(a.injector.effects, 0)
+	if a.injector.at == (crashPoint{a.injector.message, kill, 0}) {
+		a.injector.died = true
 		return nil
 	}
-	a.bait.spring(before, 0)
-	if a.bait.springs(hang, 0) {
+	a.injector.panicAt(before, 0)
+	if a.injector.fires(hang, 0) {
 		if err := c.System().Hang(c.Name(), c.Epoch()); err != nil {
 			return err
 		}
@@ -144,12 +146,12 @@ func (a *baited) Receive(c *actors.Context[strategy.Message], m strategy.Message
 	if err := a.actor.Receive(c, m); err != nil {
 		return err
 	}
-	a.bait.spring(after, 0)
+	a.injector.panicAt(after, 0)
 	return nil
 }
 
 // Starting implements actors.Starter.
-func (a *baited) Starting(c *actors.Context[strategy.Message]) error {
+func (a *crashActor) Starting(c *actors.Context[strategy.Message]) error {
 	if s, ok := a.actor.(actors.Starter[strategy.Message]); ok {
 		return s.Starting(c)
 	}
@@ -157,7 +159,7 @@ func (a *baited) Starting(c *actors.Context[strategy.Message]) error {
 }
 
 // Stopping implements actors.Stopper.
-func (a *baited) Stopping(c *actors.Context[strategy.Message], r actors.Reason) error {
+func (a *crashActor) Stopping(c *actors.Context[strategy.Message], r actors.Reason) error {
 	if s, ok := a.actor.(actors.Stopper[strategy.Message]); ok && !a.gone() {
 		return s.Stopping(c, r)
 	}
@@ -165,29 +167,29 @@ func (a *baited) Stopping(c *actors.Context[strategy.Message], r actors.Reason) 
 }
 
 // crashRouter wraps an OrderRouter to count calls and inject a crash after one of them.
-type baitedDesk struct {
-	strategy.Desk
-	bait *bait
+type crashRouter struct {
+	strategy.OrderRouter
+	injector *injector
 }
 
-func (d baitedDesk) asked(err error) error {
-	if n := len(d.bait.effects); n > 0 && err == nil {
-		d.bait.effects[n-1]++
-		d.bait.spring(afterEffect, d.bait.effects[n-1])
+func (d crashRouter) asked(err error) error {
+	if n := len(d.injector.effects); n > 0 && err == nil {
+		d.injector.effects[n-1]++
+		d.injector.panicAt(afterEffect, d.injector.effects[n-1])
 	}
 	return err
 }
 
-func (d baitedDesk) Place(in risk.Intent) error { return d.asked(d.Desk.Place(in)) }
+func (d crashRouter) Place(in risk.Intent) error { return d.asked(d.OrderRouter.Place(in)) }
 
-func (d baitedDesk) Cancel(name string, cause risk.Cause) error {
-	return d.asked(d.Desk.Cancel(name, cause))
+func (d crashRouter) Cancel(name string, cause risk.Cause) error {
+	return d.asked(d.OrderRouter.Cancel(name, cause))
 }
 
-func (d baitedDesk) CancelAll(name string) error { return d.asked(d.Desk.CancelAll(name)) }
+func (d crashRouter) CancelAll(name string) error { return d.asked(d.OrderRouter.CancelAll(name)) }
 
-func (d baitedDesk) Attach(name string, epoch uint64) error {
-	return d.asked(d.Desk.Attach(name, epoch))
+func (d crashRouter) Attach(name string, epoch uint64) error {
+	return d.asked(d.OrderRouter.Attach(name, epoch))
 }
 
 // Crashes configures CrashEach.
@@ -211,7 +213,7 @@ type Crashes struct {
 func (w *W) CrashEach(c Crashes) {
 	w.t.Helper()
 	if *only != "" {
-		t, err := parseTrap(*only)
+		t, err := parseCrashPoint(*only)
 		if err != nil {
 			w.t.Fatalf("strategytest: %v", err)
 		}
@@ -219,28 +221,28 @@ func (w *W) CrashEach(c Crashes) {
 		return
 	}
 	running := goroutines()
-	clean := &bait{}
-	o := w.try(clean.on(w.trial))
-	if bad := append(w.crashed(o, c), w.idle(o)...); len(bad) > 0 {
+	clean := &injector{}
+	o := w.try(clean.install(w.trial))
+	if bad := append(w.crashViolations(o, c), w.unfiredFaults(o)...); len(bad) > 0 {
 		w.t.Fatalf("strategytest: without a crash: %s", strings.Join(bad, "; "))
 	}
-	var traps []trap
+	var points []crashPoint
 	for k := 1; k <= len(clean.effects); k += max(1, c.Stride) {
-		traps = append(traps, trap{k: k, point: before}, trap{k: k, point: after}, trap{k: k, point: hang})
+		points = append(points, crashPoint{k: k, point: before}, crashPoint{k: k, point: after}, crashPoint{k: k, point: hang})
 		if c.dies(w) {
-			traps = append(traps, trap{k, kill, k % 8})
+			points = append(points, crashPoint{k, kill, k % 8})
 		}
 		for n := range clean.effects[k-1] {
-			traps = append(traps, trap{k, afterEffect, n + 1})
+			points = append(points, crashPoint{k, afterEffect, n + 1})
 		}
 	}
-	if !w.crashes(traps, c) {
+	if !w.crashes(points, c) {
 		return
 	}
-	if n := left(running); n > 0 {
-		w.t.Errorf("strategytest: %d goroutines leaked in %d runs; strategies must not start goroutines", n, len(traps)+1)
+	if n := leaked(running); n > 0 {
+		w.t.Errorf("strategytest: %d goroutines leaked in %d runs; strategies must not start goroutines", n, len(points)+1)
 	}
-	w.t.Logf("strategytest: %d messages, %d crashes, %d orders in the crash-free run", len(clean.effects), len(traps), len(o.Applied))
+	w.t.Logf("strategytest: %d messages, %d crashes, %d orders in the crash-free run", len(clean.effects), len(points), len(o.Applied))
 	if len(o.Applied) == 0 {
 		w.t.Error("strategytest: no order was placed in the crash-free run; use market data that makes the strategy trade")
 	}
@@ -250,7 +252,7 @@ func (w *W) CrashEach(c Crashes) {
 func (c Crashes) dies(w *W) bool { return !c.OneLife && w.trial.Recording == nil }
 
 // leaked returns the growth in the goroutine count, after giving exiting goroutines time to finish.
-func left(before int) int {
+func leaked(before int) int {
 	for range 10_000 {
 		if runtime.NumGoroutine() <= before {
 			return 0
@@ -279,22 +281,22 @@ func goroutines() int {
 }
 
 // crashes runs each crash point and reports whether all passed. It stops at the first failure.
-func (w *W) crashes(traps []trap, c Crashes) bool {
+func (w *W) crashes(points []crashPoint, c Crashes) bool {
 	w.t.Helper()
 	killed := 0
-	for r := range ahead(max(1, c.AtOnce), traps, w.spring) {
-		if r.bait.trap.point == kill {
-			if r.bait.sprung {
+	for r := range parallelMap(max(1, c.AtOnce), points, w.runWithCrash) {
+		if r.injector.at.point == kill {
+			if r.injector.fired {
 				killed++
 			} else {
-				r.bait.missed = true // the message arrives during shutdown
+				r.injector.missed = true // the message arrives during shutdown
 			}
 		}
-		if !w.held(r, c) {
+		if !w.check(r, c) {
 			return false
 		}
 	}
-	if killed == 0 && len(traps) > 0 && c.dies(w) {
+	if killed == 0 && len(points) > 0 && c.dies(w) {
 		w.t.Error("strategytest: the run ended before any process kill could be injected; use more market data")
 		return false
 	}
@@ -302,53 +304,53 @@ func (w *W) crashes(traps []trap, c Crashes) bool {
 }
 
 // crashResult is the result of a run with an injected crash.
-type sprung struct {
-	bait    *bait
-	outcome strategy.Outcome
-	err     error
+type crashResult struct {
+	injector *injector
+	outcome  strategy.Outcome
+	err      error
 }
 
-func (w *W) spring(t trap) sprung {
-	r := sprung{bait: &bait{trap: t}}
-	r.outcome, r.err = w.trials.Try(context.Background(), r.bait.on(w.trial))
+func (w *W) runWithCrash(t crashPoint) crashResult {
+	r := crashResult{injector: &injector{at: t}}
+	r.outcome, r.err = w.trials.Try(context.Background(), r.injector.install(w.trial))
 	return r
 }
 
 // crash runs and checks a single crash point.
-func (w *W) crash(t trap, c Crashes) {
+func (w *W) crash(t crashPoint, c Crashes) {
 	w.t.Helper()
 	w.ran = true
-	w.held(w.spring(t), c)
+	w.check(w.runWithCrash(t), c)
 }
 
 // check reports whether a run passed, and fails the test if it did not.
-func (w *W) held(r sprung, c Crashes) bool {
+func (w *W) check(r crashResult, c Crashes) bool {
 	w.t.Helper()
 	if r.err != nil {
 		w.t.Fatalf("strategytest: %v", r.err)
 	}
-	b, o := r.bait, r.outcome
-	bad := w.crashed(o, c)
+	b, o := r.injector, r.outcome
+	bad := w.crashViolations(o, c)
 	if b.missed {
 		// checked like a run without a crash
-	} else if !b.sprung {
+	} else if !b.fired {
 		bad = append(bad, fmt.Sprintf("the crash point was not reached in %d messages", b.message))
-	} else if b.trap.point == kill && o.Lives != 2 {
+	} else if b.at.point == kill && o.Lives != 2 {
 		bad = append(bad, fmt.Sprintf("the process started %d times in a run with one kill, want 2", o.Lives))
-	} else if b.trap.point != kill && len(o.Ended) == 0 {
+	} else if b.at.point != kill && len(o.Ended) == 0 {
 		bad = append(bad, "the injected crash did not terminate the strategy")
 	}
 	if len(bad) == 0 {
 		return true
 	}
 	w.t.Errorf("strategytest: after a crash at %s: %s\nrepeat: go test -run '^%s$' -args -crash %s   (seed %d)",
-		b.trap, strings.Join(bad, "; "), w.t.Name(), b.trap, w.trial.Seed)
+		b.at, strings.Join(bad, "; "), w.t.Name(), b.at, w.trial.Seed)
 	return false
 }
 
 // crashViolations returns the invariants that a run violated, including Crashes.Most.
-func (w *W) crashed(o strategy.Outcome, c Crashes) []string {
-	bad := w.broken(o)
+func (w *W) crashViolations(o strategy.Outcome, c Crashes) []string {
+	bad := w.violations(o)
 	if most := max(1, c.Most); o.Most > most {
 		bad = append(bad, fmt.Sprintf("%d orders were open on one side, want at most %d", o.Most, most))
 	}

@@ -61,7 +61,7 @@ func (w *W) ExpectOrder(want Order) {
 // received no market data.
 func (w *W) ExpectNoMore() {
 	w.t.Helper()
-	w.audible(w.Outcome())
+	w.requireData(w.Outcome())
 	if applied := w.Outcome().Applied; w.ordered < len(applied) {
 		w.t.Errorf("strategytest: %d unexpected orders, starting with %s", len(applied)-w.ordered, shown(applied[w.ordered]))
 	}
@@ -104,7 +104,7 @@ func (c Condition) of(d strategy.Doubts) bool {
 func (w *W) ExpectNoOrderWhile(conditions ...Condition) {
 	w.t.Helper()
 	o := w.Outcome()
-	w.audible(o)
+	w.requireData(o)
 	if len(conditions) == 0 {
 		w.t.Error("strategytest: ExpectNoOrderWhile needs a condition: GateShut, NotLive or Unknown")
 	}

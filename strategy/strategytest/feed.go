@@ -18,7 +18,7 @@ type Feed interface {
 
 // lineInterval is the time between script lines. It exceeds the paper venue's 1 ms latency, so an
 // order's result arrives before the next line.
-const between = 10 * time.Millisecond
+const lineInterval = 10 * time.Millisecond
 
 // Lines returns a scripted feed. Lines are played 10 ms apart:
 //
@@ -32,18 +32,18 @@ const between = 10 * time.Millisecond
 //
 // SYMBOL must be in the Setup. Prices and quantities are decimals. Quotes are withheld while a book
 // is not live. Blank lines and text after # are ignored.
-func Lines(lines ...string) Feed { return written(lines) }
+func Lines(lines ...string) Feed { return scriptFeed(lines) }
 
-type written []string
+type scriptFeed []string
 
-func (l written) steps(contracts []market.Contract) ([]strategy.Step, error) {
+func (l scriptFeed) steps(contracts []market.Contract) ([]strategy.Step, error) {
 	m := newMarket(contracts)
 	err := l.into(m)
 	return m.steps, err
 }
 
 // into parses the lines and appends their steps to m.
-func (l written) into(m *marketMaker) error {
+func (l scriptFeed) into(m *scriptBuilder) error {
 	for n, line := range l {
 		for part := range strings.Lines(line) {
 			text, _, _ := strings.Cut(part, "#")
@@ -60,7 +60,7 @@ func (l written) into(m *marketMaker) error {
 }
 
 // scriptBuilder generates script steps and tracks each instrument's book.
-type marketMaker struct {
+type scriptBuilder struct {
 	contracts map[string]market.Contract
 	books     map[market.Instrument]*book
 	steps     []strategy.Step
@@ -70,12 +70,12 @@ type marketMaker struct {
 // book is an order book with one level per side.
 type book struct {
 	bid, ask feeds.Level
-	said     bool        // set by a quote rather than inferred from a trade
+	quoted   bool        // set by a quote rather than inferred from a trade
 	state    feeds.State // updates are sent only while Live
 }
 
-func newMarket(contracts []market.Contract) *marketMaker {
-	m := &marketMaker{contracts: map[string]market.Contract{}, books: map[market.Instrument]*book{}}
+func newMarket(contracts []market.Contract) *scriptBuilder {
+	m := &scriptBuilder{contracts: map[string]market.Contract{}, books: map[market.Instrument]*book{}}
 	for _, c := range contracts {
 		m.contracts[string(c.Instrument.Symbol())] = c
 		m.books[c.Instrument] = &book{state: feeds.Live}
@@ -93,7 +93,7 @@ var statuses = map[string]market.TradingStatus{
 	"halt": market.StatusHalted, "auction": market.StatusAuction, "resume": market.StatusTrading,
 }
 
-func (m *marketMaker) line(words []string) error {
+func (m *scriptBuilder) line(words []string) error {
 	want := map[string]int{"quote": 6, "trade": 4, "trip": 1, "wait": 2}
 	_, state := states[words[0]]
 	status, isStatus := statuses[words[0]]
@@ -133,7 +133,7 @@ func (m *marketMaker) line(words []string) error {
 	return m.priced(c, words)
 }
 
-func (m *marketMaker) priced(c market.Contract, words []string) error {
+func (m *scriptBuilder) priced(c market.Contract, words []string) error {
 	var prices [2]market.Price
 	var sizes [2]market.Qty
 	for n := range (len(words) - 2) / 2 {
@@ -148,22 +148,22 @@ func (m *marketMaker) priced(c market.Contract, words []string) error {
 	if words[0] == "trade" {
 		return m.trade(c, prices[0], sizes[0])
 	}
-	m.books[c.Instrument].said = true
+	m.books[c.Instrument].quoted = true
 	m.quote(c.Instrument, feeds.Level{Price: prices[0], Qty: sizes[0]}, feeds.Level{Price: prices[1], Qty: sizes[1]})
 	return nil
 }
 
-func (m *marketMaker) step(s strategy.Step) {
-	s.Wait = m.wait + between
+func (m *scriptBuilder) step(s strategy.Step) {
+	s.Wait = m.wait + lineInterval
 	m.wait = 0
 	m.steps = append(m.steps, s)
 }
 
 // trade adds a trade. If the script has no quote yet, it first moves the book to surround the
 // price.
-func (m *marketMaker) trade(c market.Contract, p market.Price, q market.Qty) error {
+func (m *scriptBuilder) trade(c market.Contract, p market.Price, q market.Qty) error {
 	b := m.books[c.Instrument]
-	if !b.said {
+	if !b.quoted {
 		below, err := p.Sub(c.Tick)
 		if err != nil {
 			return err
@@ -185,14 +185,14 @@ func (m *marketMaker) trade(c market.Contract, p market.Price, q market.Qty) err
 }
 
 // atOnce gives the next step the same time as the previous one, unless a wait is pending.
-func (m *marketMaker) atOnce() {
+func (m *scriptBuilder) atOnce() {
 	if m.wait == 0 {
-		m.wait = -between
+		m.wait = -lineInterval
 	}
 }
 
 // quote emits the removed levels, the new levels and then the top of the book.
-func (m *marketMaker) quote(i market.Instrument, bid, ask feeds.Level) {
+func (m *scriptBuilder) quote(i market.Instrument, bid, ask feeds.Level) {
 	b := m.books[i]
 	if b.state != feeds.Live {
 		b.bid, b.ask = bid, ask
@@ -219,7 +219,7 @@ func (m *marketMaker) quote(i market.Instrument, bid, ask feeds.Level) {
 
 // state emits a feed state change, and resends the book if it becomes Live. The Why text appears in
 // users' golden files and must not change.
-func (m *marketMaker) state(i market.Instrument, s feeds.State) {
+func (m *scriptBuilder) state(i market.Instrument, s feeds.State) {
 	m.step(strategy.Step{Events: []feeds.Event{feeds.StateChange{Instrument: i, State: s, Why: "the script says so"}}})
 	b := m.books[i]
 	b.state = s
@@ -233,14 +233,14 @@ func (m *marketMaker) state(i market.Instrument, s feeds.State) {
 // Random returns a feed of n events generated deterministically from seed: random-walk quotes,
 // trades around them, and occasional short outages. Bid and ask sizes are always equal, so use
 // Lines to test a strategy that trades on book imbalance.
-func Random(seed uint64, n int) Feed { return drawn{seed, n} }
+func Random(seed uint64, n int) Feed { return randomFeed{seed, n} }
 
-type drawn struct {
+type randomFeed struct {
 	seed uint64
 	n    int
 }
 
-func (d drawn) steps(contracts []market.Contract) ([]strategy.Step, error) {
+func (d randomFeed) steps(contracts []market.Contract) ([]strategy.Step, error) {
 	if d.n <= 0 {
 		return nil, fmt.Errorf("Random called with %d events, want at least one", d.n)
 	}
@@ -253,7 +253,7 @@ func (d drawn) steps(contracts []market.Contract) ([]strategy.Step, error) {
 	for range d.n {
 		n := r.IntN(len(contracts))
 		c := contracts[n]
-		m.books[c.Instrument].said = true
+		m.books[c.Instrument].quoted = true
 		if doubt[n] > 0 {
 			if doubt[n]--; doubt[n] == 0 {
 				m.state(c.Instrument, feeds.Live)

@@ -44,7 +44,7 @@ func (w *W) Twice() {
 		return w.try(w.trial)
 	}
 	one, four := run(1), run(4)
-	w.audible(one)
+	w.requireData(one)
 	w.same("at GOMAXPROCS 1", text(one), "at 4", text(four))
 }
 
@@ -72,5 +72,5 @@ func (w *W) same(aName, a, bName, b string) {
 		return "(end of journal)"
 	}
 	before := strings.Join(x[max(0, n-around):n], "\n    ")
-	w.t.Errorf("strategytest: line %d differs, after\n  %s\n%s: %s\n%s: %s", n+1, before, aName, at(x), bName, at(y))
+	w.t.Errorf("strategytest: line %d differs, after\n    %s\n%s: %s\n%s: %s", n+1, before, aName, at(x), bName, at(y))
 }

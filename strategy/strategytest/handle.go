@@ -32,7 +32,7 @@ type Handler struct {
 	sys    *actors.System
 	to     actors.Address[strategy.Message]
 	feed   feeds.Sink
-	market *marketMaker
+	market *scriptBuilder
 	quotes map[market.Instrument]feeds.Quote
 	mode   risk.Mode
 	now    Effects
@@ -70,7 +70,7 @@ func Handle(t testing.TB, s any, symbols ...string) *Handler {
 	needs.Books = books
 	h.feed = strategy.Inlet(h.to, 0, contracts, needs)
 	shell := strategy.NewShell(strategy.Config{
-		Name: "handled", Account: "TEST", Contracts: contracts, TTL: time.Second, Desk: till{h}, World: till{h}, Books: books, Events: strategy.Events{
+		Name: "handled", Account: "TEST", Contracts: contracts, TTL: time.Second, Desk: fakeNode{h}, World: fakeNode{h}, Books: books, Events: strategy.Events{
 			Refused: func(_, reason string, _ int) { h.now.Refused = append(h.now.Refused, reason) },
 			Held:    func(_, reason string) { h.now.Held = append(h.now.Held, reason) },
 		},
@@ -79,7 +79,7 @@ func Handle(t testing.TB, s any, symbols ...string) *Handler {
 	h.must(err)
 	_, err = actors.Spawn(h.sys, spec)
 	h.must(err)
-	h.pass(0)
+	h.advance(0)
 	h.tell(strategy.Restored(strategy.State{}))
 	h.state(feeds.StateChange{State: feeds.Live, Reset: true})
 	return h
@@ -90,24 +90,24 @@ func Handle(t testing.TB, s any, symbols ...string) *Handler {
 func (h *Handler) Tell(lines ...string) Effects {
 	h.t.Helper()
 	before := len(h.market.steps)
-	h.must(written(lines).into(h.market))
+	h.must(scriptFeed(lines).into(h.market))
 	for _, s := range h.market.steps[before:] {
 		if s.Trip {
 			h.t.Fatal("strategytest: Handler.Tell does not support trip; use Handler.Gate")
 		}
 		for _, e := range s.Events {
-			h.say(e)
+			h.publish(e)
 		}
 	}
-	return h.take(0)
+	return h.collect(0)
 }
 
 // Gate sets the risk gate's mode and calls OnGate.
 func (h *Handler) Gate(m risk.Mode) Effects {
 	h.t.Helper()
 	h.mode = m
-	h.tell(strategy.GateChanged(till{h}.Gate(market.Instrument{})))
-	return h.take(0)
+	h.tell(strategy.GateChanged(fakeNode{h}.Gate(market.Instrument{})))
+	return h.collect(0)
 }
 
 // Fill executes qty of a placed order at its limit price. Cum is the quantity filled before this
@@ -121,7 +121,7 @@ func (h *Handler) Fill(in risk.Intent, cum, qty market.Qty) Effects {
 		e.Kind, e.LastQty, e.LastPx, e.Exec = orders.EventClosed, 0, 0, ""
 		h.order(e)
 	}
-	return h.take(0)
+	return h.collect(0)
 }
 
 // Refuse rejects a placed order with the given reason.
@@ -130,7 +130,7 @@ func (h *Handler) Refuse(in risk.Intent, reason risk.Code) Effects {
 	e := h.event(in, orders.EventRefused)
 	e.Order, e.Reason = "", orders.Reason(reason)
 	h.order(e)
-	return h.take(0)
+	return h.collect(0)
 }
 
 // Close ends a placed order with a total filled quantity of cum.
@@ -139,13 +139,13 @@ func (h *Handler) Close(in risk.Intent, cum market.Qty) Effects {
 	e := h.event(in, orders.EventClosed)
 	e.Cum = cum
 	h.order(e)
-	return h.take(0)
+	return h.collect(0)
 }
 
 // Wait advances the clock by d and fires the timers that fall due.
 func (h *Handler) Wait(d time.Duration) Effects {
 	h.t.Helper()
-	return h.take(d)
+	return h.collect(d)
 }
 
 func (h *Handler) event(in risk.Intent, k orders.EventKind) orders.Event {
@@ -165,11 +165,11 @@ func (h *Handler) order(e orders.Event) {
 func (h *Handler) tell(m strategy.Message) {
 	h.t.Helper()
 	h.must(h.to.Tell(m))
-	h.pass(0)
+	h.advance(0)
 }
 
 // publish delivers a market event with the current time and the next sequence number.
-func (h *Handler) say(e feeds.Event) {
+func (h *Handler) publish(e feeds.Event) {
 	h.seq++
 	pos, recv, mono := feeds.Pos{Epoch: 1, Seq: h.seq}, market.StampOf(h.sys.Now()), h.sys.Mono()
 	switch e := e.(type) {
@@ -204,47 +204,47 @@ func (h *Handler) state(e feeds.StateChange) {
 }
 
 // advance moves the clock by d and processes all pending messages.
-func (h *Handler) pass(d time.Duration) {
+func (h *Handler) advance(d time.Duration) {
 	h.t.Helper()
 	h.must(h.sys.Advance(context.Background(), d))
 }
 
 // collect advances by d, then returns and resets the recorded effects. Err is not reset.
-func (h *Handler) take(d time.Duration) Effects {
+func (h *Handler) collect(d time.Duration) Effects {
 	h.t.Helper()
-	h.pass(d)
+	h.advance(d)
 	out := h.now
 	h.now = Effects{Err: out.Err}
 	return out
 }
 
 // fakeNode implements strategy.OrderRouter and strategy.World for a Handler.
-type till struct{ h *Handler }
+type fakeNode struct{ h *Handler }
 
-func (a till) Place(in risk.Intent) error {
+func (a fakeNode) Place(in risk.Intent) error {
 	a.h.now.Placed = append(a.h.now.Placed, in)
 	return nil
 }
 
-func (a till) Cancel(_ string, cause risk.Cause) error {
+func (a fakeNode) Cancel(_ string, cause risk.Cause) error {
 	a.h.now.Cancelled = append(a.h.now.Cancelled, strategy.DecisionOf(cause))
 	return nil
 }
 
-func (a till) CancelAll(string) error {
+func (a fakeNode) CancelAll(string) error {
 	a.h.now.Swept++
 	return nil
 }
 
 // Attach does nothing, because Handle sends the initial State itself.
-func (till) Attach(string, uint64) error { return nil }
+func (fakeNode) Attach(string, uint64) error { return nil }
 
-func (a till) Quote(i market.Instrument) (feeds.Quote, bool) {
+func (a fakeNode) Quote(i market.Instrument) (feeds.Quote, bool) {
 	q, ok := a.h.quotes[i]
 	return q, ok
 }
 
-func (a till) Gate(i market.Instrument) strategy.Gate {
+func (a fakeNode) Gate(i market.Instrument) strategy.Gate {
 	return strategy.Gate{Instrument: i, Mode: a.h.mode}
 }
 

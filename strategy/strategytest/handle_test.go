@@ -98,7 +98,7 @@ func TestHandleSaysWhatWasRefusedAndWhatFailed(t *testing.T) {
 }
 
 func TestHandleFailsOfWhatItCannotTell(t *testing.T) {
-	for line, want := range map[string]string{"trip": "want Gate", "trade ACME 1": "3 words, want 4", "trade BOLT 1 1": `symbol "BOLT" is not one of the test's`} {
+	for line, want := range map[string]string{"trip": "use Handler.Gate", "trade ACME 1": "3 words, want 4", "trade BOLT 1 1": `symbol "BOLT" is not in the test's Setup`} {
 		t.Run(line, func(t *testing.T) {
 			if said := failed(t, func(tb testing.TB) { strategytest.Handle(tb, cross.New()).Tell(line) }); !strings.Contains(said, want) {
 				t.Errorf("it said %q, want it to say %q", said, want)

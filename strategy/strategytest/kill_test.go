@@ -56,8 +56,8 @@ func TestCrashEachFailsOfWhatIsFoundAfterADeathAlone(t *testing.T) {
 	}{
 		"a finding":            {doctored(func(o *strategy.Outcome) { o.Findings = append(o.Findings, "J7: open") }), "J7: open"},
 		"two orders on a side": {doctored(func(o *strategy.Outcome) { o.Most = 2 }), "2 orders were open on one side, want at most 1"},
-		"one life":             {doctored(func(o *strategy.Outcome) { o.Lives = 1 }), "left 1 lives, want two"},
-		"a world without end":  {immortal{failshut.World()}, "no process died"},
+		"one life":             {doctored(func(o *strategy.Outcome) { o.Lives = 1 }), "started 1 times in a run with one kill, want 2"},
+		"a world without end":  {immortal{failshut.World()}, "ended before any process kill"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			said := failed(t, func(tb testing.TB) {

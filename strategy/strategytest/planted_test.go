@@ -77,19 +77,19 @@ func TestEachExpectationFailsAgainstWhatItIsToFind(t *testing.T) {
 		run  func(tb testing.TB)
 		want string
 	}{
-		"no order": {func(tb testing.TB) { of(tb, played{}, plain).ExpectOrder(strategytest.Buy("ACME", "1")) }, "no further order behind 0, want buy 1 ACME"},
+		"no order": {func(tb testing.TB) { of(tb, played{}, plain).ExpectOrder(strategytest.Buy("ACME", "1")) }, "no further order after the first 0, want buy 1 ACME"},
 		"another order": {func(tb testing.TB) {
 			of(tb, played{Applied: []strategy.Ordered{bought}}, plain).ExpectOrder(strategytest.Sell("ACME", "1"))
 		}, "order 1 is buy 1 ACME at 100, want sell 1 ACME"},
 		"another price": {func(tb testing.TB) {
 			of(tb, played{Applied: []strategy.Ordered{bought}}, plain).ExpectOrder(strategytest.Buy("ACME", "1").At("99"))
 		}, "want buy 1 ACME at 99"},
-		"one order more": {func(tb testing.TB) { of(tb, played{Applied: []strategy.Ordered{bought}}, plain).ExpectNoMore() }, "1 orders more"},
+		"one order more": {func(tb testing.TB) { of(tb, played{Applied: []strategy.Ordered{bought}}, plain).ExpectNoMore() }, "1 unexpected orders"},
 		"an order on a doubtful price": {func(tb testing.TB) {
 			of(tb, played{Sent: []strategy.Ordered{doubtful}, Seen: strategy.Doubts{NotLive: true}}, plain).ExpectNoOrderWhile(strategytest.NotLive)
-		}, "left while the book was not live"},
-		"a condition that never was": {func(tb testing.TB) { of(tb, played{}, plain).ExpectNoOrderWhile(strategytest.Unknown) }, "it was never so"},
-		"no condition":               {func(tb testing.TB) { of(tb, played{}, plain).ExpectNoOrderWhile() }, "of nothing"},
+		}, "was sent while the book was not live"},
+		"a condition that never was": {func(tb testing.TB) { of(tb, played{}, plain).ExpectNoOrderWhile(strategytest.Unknown) }, "condition never occurred"},
+		"no condition":               {func(tb testing.TB) { of(tb, played{}, plain).ExpectNoOrderWhile() }, "needs a condition"},
 		"a finding":                  {func(tb testing.TB) { of(tb, played{Findings: []string{"J2: lost"}}, plain).Outcome() }, "J2: lost"},
 		"a broken invariant": {func(tb testing.TB) {
 			w := of(tb, played{}, plain)
@@ -106,18 +106,18 @@ func TestEachExpectationFailsAgainstWhatItIsToFind(t *testing.T) {
 			w.Faults("eat_order nth=1")
 			w.Outcome()
 		}, "eat_order"},
-		"no feed":    {func(tb testing.TB) { strategytest.New(tb, played{}, plain, strategytest.Setup{}).Outcome() }, "nothing was fed"},
+		"no feed":    {func(tb testing.TB) { strategytest.New(tb, played{}, plain, strategytest.Setup{}).Outcome() }, "no market data; call Feed"},
 		"a bad line": {func(tb testing.TB) { of(tb, played{}, plain).Feed(strategytest.Lines("trade ACME")) }, "2 words, want 4"},
 		"an unknown symbol": {func(tb testing.TB) {
 			of(tb, played{}, plain).Feed(strategytest.Lines("trade XXX 1 1"))
-		}, `symbol "XXX" is not one of the test's`},
+		}, `symbol "XXX" is not in the test's Setup`},
 		"bad parameters": {func(tb testing.TB) {
 			w := strategytest.New(tb, failshut.World(), plain, strategytest.Setup{Params: "{fats: 2}"})
 			w.Feed(strategytest.Lines("wait 1s", "trip"))
 			w.Outcome()
 		}, `did you mean "fast"`},
-		"no golden file": {func(tb testing.TB) { of(tb, played{}, plain).Golden(filepath.Join(t.TempDir(), "no")) }, "-update writes it"},
-		"nothing traded": {func(tb testing.TB) { of(tb, played{}, plain).CrashEach(strategytest.Crashes{}) }, "no order was placed without a crash"},
+		"no golden file": {func(tb testing.TB) { of(tb, played{}, plain).Golden(filepath.Join(t.TempDir(), "no")) }, "run with -update"},
+		"nothing traded": {func(tb testing.TB) { of(tb, played{}, plain).CrashEach(strategytest.Crashes{}) }, "no order was placed in the crash-free run"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if said := failed(t, c.run); !strings.Contains(said, c.want) {
@@ -153,7 +153,7 @@ func TestTwiceFindsAStrategyThatDecidesByChance(t *testing.T) {
 	said := failed(t, func(tb testing.TB) {
 		of(tb, failshut.World(), failshut.Strategy("dice", func() *dice { return &dice{} })).Twice()
 	})
-	if !strings.Contains(said, "differs, behind") {
+	if !strings.Contains(said, "differs, after") {
 		t.Errorf("it said %q, want the first line that differs", said)
 	}
 }
@@ -190,7 +190,7 @@ func TestCrashEachFindsGoroutinesThatAreLeft(t *testing.T) {
 		of(tb, failshut.World(), failshut.Strategy("leaky", func() *leaky { return &leaky{until} })).CrashEach(strategytest.Crashes{Stride: 20})
 	})
 	close(until)
-	if !strings.Contains(said, "goroutines are left") {
+	if !strings.Contains(said, "goroutines leaked") {
 		t.Errorf("it said %q, want the goroutines that are left", said)
 	}
 }

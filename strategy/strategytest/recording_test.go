@@ -54,13 +54,13 @@ func TestWhatIsWrongWithARecordingIsSaid(t *testing.T) {
 		feeds []strategytest.Feed
 		want  string
 	}{
-		"no file":            {[]strategytest.Feed{strategytest.Recording("binance-spot")}, "without a file"},
+		"no file":            {[]strategytest.Feed{strategytest.Recording("binance-spot")}, "has no files"},
 		"no such format":     {[]strategytest.Feed{strategytest.Recording("morse", empty)}, `format is "morse", want one of binance-spot, iex-deep10`},
 		"no such file":       {[]strategytest.Feed{strategytest.Recording("binance-spot", empty+"x")}, "no such file"},
 		"nothing in it":      {[]strategytest.Feed{strategytest.Recording("binance-spot", empty)}, "strategytest: "},
-		"a script besides":   {[]strategytest.Feed{strategytest.Recording("binance-spot", empty), strategytest.Lines("trip")}, "the whole feed of its test"},
-		"behind a script":    {[]strategytest.Feed{strategytest.Lines("trip"), strategytest.Recording("binance-spot", empty)}, "the whole feed of its test"},
-		"another recording ": {[]strategytest.Feed{strategytest.Recording("binance-spot", empty), strategytest.Recording("binance-spot", empty)}, "the whole feed of its test"},
+		"a script besides":   {[]strategytest.Feed{strategytest.Recording("binance-spot", empty), strategytest.Lines("trip")}, "cannot be combined with other feeds"},
+		"behind a script":    {[]strategytest.Feed{strategytest.Lines("trip"), strategytest.Recording("binance-spot", empty)}, "cannot be combined with other feeds"},
+		"another recording ": {[]strategytest.Feed{strategytest.Recording("binance-spot", empty), strategytest.Recording("binance-spot", empty)}, "cannot be combined with other feeds"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			said := failed(t, func(tb testing.TB) {

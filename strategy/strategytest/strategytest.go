@@ -45,7 +45,7 @@ func New(t testing.TB, trials strategy.Trials, def strategy.Def, s Setup) *W {
 		t.Fatalf("strategytest: %v", err)
 	}
 	w := &W{t: t, trials: trials, setup: s, trial: strategy.Trial{Def: def, Params: s.Params, Contracts: contracts, Seed: s.Seed}}
-	t.Cleanup(w.unasked)
+	t.Cleanup(w.requireRun)
 	return w
 }
 
@@ -121,7 +121,7 @@ func (w *W) Outcome() strategy.Outcome {
 	w.t.Helper()
 	if w.outcome == nil {
 		o := w.try(w.trial)
-		for _, what := range append(w.broken(o), w.idle(o)...) {
+		for _, what := range append(w.violations(o), w.unfiredFaults(o)...) {
 			w.t.Errorf("strategytest: %s", what)
 		}
 		w.outcome, w.ordered = &o, 0
@@ -144,7 +144,7 @@ func (w *W) try(t strategy.Trial) strategy.Outcome {
 }
 
 // unfiredFaults returns a failure message if any configured fault never fired.
-func (w *W) idle(o strategy.Outcome) []string {
+func (w *W) unfiredFaults(o strategy.Outcome) []string {
 	if len(o.Fired) == len(w.trial.Faults) {
 		return nil
 	}
@@ -152,7 +152,7 @@ func (w *W) idle(o strategy.Outcome) []string {
 }
 
 // violations returns the built-in and custom invariants that a run violated.
-func (w *W) broken(o strategy.Outcome) []string {
+func (w *W) violations(o strategy.Outcome) []string {
 	out := append([]string{}, o.Findings...)
 	for _, holds := range w.invariants {
 		if err := holds(o); err != nil {

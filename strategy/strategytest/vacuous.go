@@ -10,7 +10,7 @@ import (
 // These checks fail tests that would otherwise pass without exercising the strategy.
 
 // requireRun fails a test that never ran the strategy.
-func (w *W) unasked() {
+func (w *W) requireRun() {
 	if !w.ran && !w.t.Failed() && !w.t.Skipped() {
 		w.t.Errorf("strategytest: the test never ran strategy %s; add an assertion", w.trial.Def.Name())
 	}
@@ -18,7 +18,7 @@ func (w *W) unasked() {
 
 // requireData fails the test if the strategy handles quotes or trades but received none. Strategies
 // with OnBook are exempt, because books are too large to be logged in the journal.
-func (w *W) audible(o strategy.Outcome) {
+func (w *W) requireData(o strategy.Outcome) {
 	w.t.Helper()
 	needs := strategy.NeedsOf(w.trial.Def.Fresh())
 	if listens := needs.Quotes || needs.Trades; !listens || needs.Depths || slices.ContainsFunc(o.Journal, isData) {

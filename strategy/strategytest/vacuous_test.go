@@ -52,7 +52,7 @@ func (*picky) OnTrade(c *strategy.Context, t feeds.Trade) error {
 // TestAnExpectationOfNothingFailsWhereNothingCouldHaveHappened plants a market of which the strategy is told nothing: that it placed
 // no order there is no praise.
 func TestAnExpectationOfNothingFailsWhereNothingCouldHaveHappened(t *testing.T) {
-	const want = "was told no market data"
+	const want = "received no market data"
 	for name, run := range map[string]func(tb testing.TB){
 		"no more orders":              func(tb testing.TB) { elsewhere(tb).ExpectNoMore() },
 		"no order on a doubtful book": func(tb testing.TB) { elsewhere(tb).ExpectNoOrderWhile(strategytest.NotLive) },
@@ -124,7 +124,7 @@ func TestATestThatRunsNothingFails(t *testing.T) {
 			w := strategytest.New(e, failshut.World(), plain, strategytest.Setup{Params: averages})
 			w.Feed(strategytest.Random(1, 60))
 			c.run(w)
-			if said := e.end(); (said == "strategytest: a test of cross that ran nothing, want something to be expected of it") != c.fail {
+			if said := e.end(); (said == "strategytest: the test never ran strategy cross; add an assertion") != c.fail {
 				t.Errorf("it said %q, want it to find that nothing ran: %t", said, c.fail)
 			}
 		})
@@ -172,7 +172,7 @@ func TestCrashEachFailsOfWhatIsFoundAfterACrashAlone(t *testing.T) {
 	}{
 		"a finding":              {func(o *strategy.Outcome) { o.Findings = append(o.Findings, "J1: doubled") }, "after a crash at 1/before: J1: doubled"},
 		"two orders on a side":   {func(o *strategy.Outcome) { o.Most = 2 }, "2 orders were open on one side, want at most 1"},
-		"nothing that has ended": {func(o *strategy.Outcome) { o.Ended = nil }, "the crash ended no incarnation"},
+		"nothing that has ended": {func(o *strategy.Outcome) { o.Ended = nil }, "the injected crash did not terminate the strategy"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			said := failed(t, func(tb testing.TB) {

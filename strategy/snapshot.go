@@ -16,7 +16,7 @@ const MaxSnapshot = 1 << 20
 const SnapshotEvery = time.Minute
 
 // snapshotLoadTimeout is how long startup waits for the snapshot to be read from disk.
-const recallWait = int64(5 * time.Second)
+const snapshotLoadTimeout = int64(5 * time.Second)
 
 // SnapshotHandler is implemented, together with RestoreHandler, by strategies that preserve derived
 // state such as moving averages across restarts. Do not save positions or orders; they are
@@ -50,18 +50,18 @@ type Memory interface {
 type snapshotKey struct{}
 
 // usesSnapshots reports whether the strategy implements Restore and has a snapshot store.
-func (s *shell) remembers() bool {
+func (s *shell) usesSnapshots() bool {
 	_, has := s.user.(RestoreHandler)
 	return has && s.cfg.Memory != nil
 }
 
 // loadSnapshot returns the snapshot to start from. Known is false if the caller should retry later.
-func (s *shell) recall() (snapshot []byte, known bool) {
-	if !s.remembers() {
+func (s *shell) loadSnapshot() (snapshot []byte, known bool) {
+	if !s.usesSnapshots() {
 		return nil, true
 	}
 	snapshot, known = s.cfg.Memory.Recall()
-	if !known && s.clock()-s.born >= recallWait {
+	if !known && s.clock()-s.startedAt >= snapshotLoadTimeout {
 		s.log.Warn("snapshot read timed out; starting without a snapshot", "event", "snapshot")
 		return nil, true
 	}
@@ -73,8 +73,8 @@ func (s *shell) restore(snapshot []byte) (bool, error) {
 	if snapshot == nil {
 		return false, nil
 	}
-	s.mark()
-	defer s.unmark()
+	s.setLabels()
+	defer s.clearLabels()
 	if err := s.user.(RestoreHandler).Restore(snapshot); err != nil {
 		s.cfg.Memory.Refuse("refused")
 		return false, fmt.Errorf("restoring a snapshot of %d bytes: %w", len(snapshot), err)
@@ -82,26 +82,26 @@ func (s *shell) restore(snapshot []byte) (bool, error) {
 	return true, nil
 }
 
-func (s *shell) remindSnapshot() {
-	if _, has := s.user.(SnapshotHandler); has && s.remembers() {
+func (s *shell) scheduleSnapshot() {
+	if _, has := s.user.(SnapshotHandler); has && s.usesSnapshots() {
 		s.self.After(snapshotKey{}, SnapshotEvery, Message{kind: gotSnapshot})
 	}
 }
 
 // onSnapshot takes a periodic snapshot.
 func (s *shell) onSnapshot() error {
-	s.remindSnapshot()
-	return s.keep()
+	s.scheduleSnapshot()
+	return s.saveSnapshot()
 }
 
-func (s *shell) keep() error {
+func (s *shell) saveSnapshot() error {
 	h, has := s.user.(SnapshotHandler)
-	if !has || !s.remembers() || !s.isReady {
+	if !has || !s.usesSnapshots() || !s.isReady {
 		return nil
 	}
 	began := s.clock()
-	s.mark()
-	defer s.unmark()
+	s.setLabels()
+	defer s.clearLabels()
 	snapshot, err := h.Snapshot()
 	switch {
 	case err != nil:
@@ -122,9 +122,9 @@ func (s *shell) keep() error {
 
 // lastSnapshot takes a final snapshot on a clean stop. After a crash the state may be inconsistent.
 func (s *shell) lastSnapshot(r actors.Reason) error {
-	if !s.remembers() || r.Abnormal() || !s.started {
+	if !s.usesSnapshots() || r.Abnormal() || !s.started {
 		return nil
 	}
 	defer s.cfg.Memory.Close()
-	return s.keep()
+	return s.saveSnapshot()
 }

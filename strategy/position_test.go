@@ -53,7 +53,7 @@ func TestAPositionIsReckonedAtAverageCost(t *testing.T) {
 		{"nor is a loss", "1", []exec{{"0.1", "0.000000002"}, {"-0.1", "0.000000001"}}, "0", "0", "0"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			a := account{factor: must(market.ParseFactor(c.factor))}
+			a := holding{factor: must(market.ParseFactor(c.factor))}
 			for _, e := range c.does {
 				a.execute(Execution{Qty: qty(e.qty), Price: px(e.price)})
 			}
@@ -122,7 +122,7 @@ func TestAPositionIsTheSumOfTheExecutionsThatStand(t *testing.T) {
 	r := rand.New(rand.NewPCG(*lotSeed, 1))
 	flats := 0
 	for n := range soak.N(200, 2000) {
-		a := account{factor: market.One}
+		a := holding{factor: market.One}
 		var stand []Execution
 		for k := range 1 + r.IntN(20) {
 			switch at := r.IntN(4); {
@@ -147,7 +147,7 @@ func TestAPositionIsTheSumOfTheExecutionsThatStand(t *testing.T) {
 				a.execute(e)
 				stand = append(stand, e)
 			}
-			again, exact := account{factor: market.One}, exactLot{new(big.Rat), new(big.Rat), new(big.Rat)}
+			again, exact := holding{factor: market.One}, exactLot{new(big.Rat), new(big.Rat), new(big.Rat)}
 			cash := new(big.Rat)
 			for _, e := range stand {
 				if e.Qty == 0 {
@@ -196,7 +196,7 @@ func TestASumThatDoesNotFitIsUnknown(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := account{factor: market.One}
+			a := holding{factor: market.One}
 			for n, e := range does {
 				e.Exec = fmt.Sprint(n)
 				a.execute(e)
@@ -207,7 +207,7 @@ func TestASumThatDoesNotFitIsUnknown(t *testing.T) {
 		})
 	}
 	t.Run("until what did not fit is busted", func(t *testing.T) {
-		a := account{factor: market.One}
+		a := holding{factor: market.One}
 		a.execute(Execution{Exec: "E1", Qty: math.MaxInt64, Price: 1})
 		a.execute(Execution{Exec: "E2", Qty: market.Unit, Price: 1})
 		a.change("E1", Execution{Exec: "B1", Qty: -math.MaxInt64, Price: 1})
@@ -216,7 +216,7 @@ func TestASumThatDoesNotFitIsUnknown(t *testing.T) {
 		}
 	})
 	t.Run("in money alone", func(t *testing.T) {
-		a := account{factor: market.Factor(math.MaxInt64)}
+		a := holding{factor: market.Factor(math.MaxInt64)}
 		for range 8 {
 			a.execute(Execution{Qty: 9e18, Price: 2e18})
 			a.execute(Execution{Qty: -9e18, Price: 3e18})

@@ -25,59 +25,59 @@ type goal interface {
 }
 
 // goalState links a goal to its working order.
-type aim struct {
-	of    aimKey
-	goal  goal
-	order Decision
-	past  []Decision // earlier orders, oldest first
-	has   bool       // order is open or about to be sent
-	own   bool       // the goal itself requested the cancel
-	kept  bool       // order was placed before the last restart
-	seen  *Working   // cached blotter entry for order
+type goalState struct {
+	key        goalKey
+	goal       goal
+	order      Decision
+	past       []Decision // earlier orders, oldest first
+	hasOrder   bool       // order is open or about to be sent
+	cancelling bool       // the goal itself requested the cancel
+	adopted    bool       // order was placed before the last restart
+	cached     *Working   // cached blotter entry for order
 }
 
 // goalKey identifies a goal and the timer that expires it if no market data arrives. The side is
 // zero for Target.
-type aimKey struct {
+type goalKey struct {
 	instrument market.Instrument
 	side       market.Side
 }
 
 // goalSides lists the possible goals of an instrument in evaluation order.
-var aimSides = [...]market.Side{0, market.Buy, market.Sell}
+var goalSides = [...]market.Side{0, market.Buy, market.Sell}
 
 // target sets a target position and takes the first step toward it.
 func (s *shell) target(c *Context, i market.Instrument, qty market.Qty, price market.Price) {
-	a := s.aimOf(aimKey{i, 0}, func() goal { return &want{} })
-	w := a.goal.(*want)
+	a := s.goalFor(goalKey{i, 0}, func() goal { return &targetGoal{} })
+	w := a.goal.(*targetGoal)
 	switch {
-	case !a.has && w.stands(qty, price, s.book.position(i)):
-	case a.has && w.works(qty, price):
-		s.carry(c, a, w.again(s.instant, s.book.position(i), s.workingOf(a)))
+	case !a.hasOrder && w.reached(qty, price, s.blotter.position(i)):
+	case a.hasOrder && w.matches(qty, price):
+		s.execute(c, a, w.renew(s.instant, s.blotter.position(i), s.workingOf(a)))
 	default:
-		s.carry(c, a, w.say(qty, price, s.situation(a)))
+		s.execute(c, a, w.set(qty, price, s.situation(a)))
 	}
 }
 
 // rest sets the desired resting order for a side and takes the first step toward it.
 func (s *shell) rest(c *Context, i market.Instrument, side market.Side, price market.Price, qty market.Qty) {
-	a := s.aimOf(aimKey{i, side}, func() goal { return &rest{side: side} })
-	r := a.goal.(*rest)
-	if a.has && r.works(price, qty) {
-		s.carry(c, a, r.again(s.instant, s.workingOf(a)))
+	a := s.goalFor(goalKey{i, side}, func() goal { return &restGoal{side: side} })
+	r := a.goal.(*restGoal)
+	if a.hasOrder && r.matches(price, qty) {
+		s.execute(c, a, r.renew(s.instant, s.workingOf(a)))
 		return
 	}
-	s.carry(c, a, r.say(price, qty, s.situation(a)))
+	s.execute(c, a, r.set(price, qty, s.situation(a)))
 }
 
-func (s *shell) aimOf(key aimKey, first func() goal) *aim {
-	if a := s.recent; a != nil && a.of == key {
+func (s *shell) goalFor(key goalKey, first func() goal) *goalState {
+	if a := s.recent; a != nil && a.key == key {
 		return a
 	}
-	a := s.aims[key]
+	a := s.goals[key]
 	if a == nil {
-		a = &aim{of: key, goal: first()}
-		s.aims[key] = a
+		a = &goalState{key: key, goal: first()}
+		s.goals[key] = a
 		s.adopt(a)
 	}
 	s.recent = a
@@ -86,29 +86,29 @@ func (s *shell) aimOf(key aimKey, first func() goal) *aim {
 
 // adopt assigns an order left working by an earlier incarnation to a new goal, so that the goal
 // does not place a second one. Any further matching orders are cancelled.
-func (s *shell) adopt(a *aim) {
-	for _, d := range slices.Clone(s.book.restored) {
-		w := s.book.live[d]
-		if w == nil || w.Closing || w.Instrument != a.of.instrument || (a.of.side != 0 && w.Side != a.of.side) {
+func (s *shell) adopt(a *goalState) {
+	for _, d := range slices.Clone(s.blotter.restored) {
+		w := s.blotter.live[d]
+		if w == nil || w.Closing || w.Instrument != a.key.instrument || (a.key.side != 0 && w.Side != a.key.side) {
 			continue // the goal waits for a closing order to end
 		}
-		s.book.restored = slices.DeleteFunc(s.book.restored, func(x Decision) bool { return x == d })
-		if a.has {
+		s.blotter.restored = slices.DeleteFunc(s.blotter.restored, func(x Decision) bool { return x == d })
+		if a.hasOrder {
 			s.cancel(d)
 			continue
 		}
 		a.follow(d)
-		a.kept = true
+		a.adopted = true
 	}
 }
 
 // advanceGoals re-evaluates the goals of i, which new data or an ended order may have unblocked.
-func (s *shell) press(i market.Instrument) error {
-	if len(s.aims) == 0 {
+func (s *shell) advanceGoals(i market.Instrument) error {
+	if len(s.goals) == 0 {
 		return nil
 	}
-	for _, side := range aimSides {
-		if err := s.pressOne(s.aims[aimKey{i, side}]); err != nil {
+	for _, side := range goalSides {
+		if err := s.advanceGoal(s.goals[goalKey{i, side}]); err != nil {
 			return err
 		}
 	}
@@ -117,7 +117,7 @@ func (s *shell) press(i market.Instrument) error {
 
 // advanceGoal re-evaluates one goal. It does so even if an order is in flight, because the handler
 // may have changed the goal after requesting that order.
-func (s *shell) pressOne(a *aim) error {
+func (s *shell) advanceGoal(a *goalState) error {
 	if a == nil {
 		return nil
 	}
@@ -129,27 +129,27 @@ func (s *shell) pressOne(a *aim) error {
 
 // onGoalTimer re-evaluates a blocked goal, and rearms the timer if the strategy has renewed the
 // goal in the meantime.
-func (s *shell) onWant(key aimKey) error {
+func (s *shell) onGoalTimer(key goalKey) error {
 	name := key.instrument.String()
 	if key.side.Valid() {
 		name += " " + key.side.String()
 	}
 	s.root, s.ordinal = s.moment(ofWant, name, s.instant), 0
-	a := s.aims[key]
-	if err := s.pressOne(a); err != nil || a == nil {
+	a := s.goals[key]
+	if err := s.advanceGoal(a); err != nil || a == nil {
 		return err
 	}
-	if since, active := a.goal.pending(); active && !a.has {
-		s.self.After(key, time.Duration(since-s.instant)+s.cfg.TTL+1, Message{kind: gotWant, rest: key})
+	if since, active := a.goal.pending(); active && !a.hasOrder {
+		s.self.After(key, time.Duration(since-s.instant)+s.cfg.TTL+1, Message{kind: gotGoalTimer, payload: key})
 	}
 	return nil
 }
 
 // step advances a goal outside a user handler. Its orders take their Decision from the current
 // event.
-func (s *shell) step(a *aim, next func(situation) move) error {
+func (s *shell) step(a *goalState, next func(situation) move) error {
 	if err := s.call(func(c *Context) error {
-		s.carry(c, a, next(s.situation(a)))
+		s.execute(c, a, next(s.situation(a)))
 		return nil
 	}, false); err != nil {
 		return err
@@ -158,19 +158,19 @@ func (s *shell) step(a *aim, next func(situation) move) error {
 }
 
 // goalOrderEnded handles the end of a goal's working order.
-func (s *shell) aimEnded(d Decision, e orders.Event) error {
-	for _, side := range aimSides {
-		a := s.aims[aimKey{e.Instrument, side}]
-		if a == nil || !a.has || a.order != d {
+func (s *shell) goalOrderEnded(d Decision, e orders.Event) error {
+	for _, side := range goalSides {
+		a := s.goals[goalKey{e.Instrument, side}]
+		if a == nil || !a.hasOrder || a.order != d {
 			continue
 		}
-		a.has = false
-		if a.own {
-			a.own = false
+		a.hasOrder = false
+		if a.cancelling {
+			a.cancelling = false
 			return s.step(a, a.goal.next)
 		}
-		if w, ok := a.goal.(*want); ok && isThrottle(e.Reason) && w.throttled(s.instant) {
-			s.self.After(a.of, time.Duration(retryAfter), Message{kind: gotWant, rest: a.of})
+		if w, ok := a.goal.(*targetGoal); ok && isThrottle(e.Reason) && w.throttled(s.instant) {
+			s.self.After(a.key, time.Duration(retryAfter), Message{kind: gotGoalTimer, payload: a.key})
 			return nil
 		}
 		filled := e.Kind == orders.EventClosed && e.Leaves == 0 && e.Cum >= e.Qty && e.Qty > 0
@@ -186,16 +186,16 @@ func isThrottle(reason orders.Reason) bool {
 
 // goalOrderReopened handles an order that was considered ended but is still open at the venue. If
 // the goal has since placed another order, the old one is cancelled.
-func (s *shell) aimReopened(d Decision, i market.Instrument) {
+func (s *shell) goalOrderReopened(d Decision, i market.Instrument) {
 	if d.Zero() {
 		return
 	}
-	for _, side := range aimSides {
-		a := s.aims[aimKey{i, side}]
+	for _, side := range goalSides {
+		a := s.goals[goalKey{i, side}]
 		switch {
 		case a == nil:
 		case a.order == d:
-			a.has, a.own = true, false
+			a.hasOrder, a.cancelling = true, false
 		case slices.Contains(a.past, d):
 			s.cancel(d)
 		}
@@ -204,36 +204,36 @@ func (s *shell) aimReopened(d Decision, i market.Instrument) {
 
 // orderOf returns the goal's order. The cached pointer must be checked because the blotter reuses
 // the entries of ended orders.
-func (s *shell) orderOf(a *aim) *Working {
-	if a.seen == nil || a.seen.Decision != a.order {
-		a.seen = s.book.live[a.order]
+func (s *shell) orderOf(a *goalState) *Working {
+	if a.cached == nil || a.cached.Decision != a.order {
+		a.cached = s.blotter.live[a.order]
 	}
-	return a.seen
+	return a.cached
 }
 
 // workingOf describes the goal's order. An order that is not in the blotter yet is reported as
 // closing, which makes the goal wait.
-func (s *shell) workingOf(a *aim) working {
+func (s *shell) workingOf(a *goalState) working {
 	w := s.orderOf(a)
 	if w == nil {
 		return working{closing: true, present: true}
 	}
-	return working{side: w.Side, qty: w.Qty, leaves: w.Leaves, price: w.Price, kept: a.kept, closing: w.Closing, present: true}
+	return working{side: w.Side, qty: w.Qty, leaves: w.Leaves, price: w.Price, kept: a.adopted, closing: w.Closing, present: true}
 }
 
 // situation collects the inputs for the goal's next step.
-func (s *shell) situation(a *aim) situation {
-	now := situation{now: s.instant, ttl: int64(s.cfg.TTL), position: s.book.position(a.of.instrument)}
-	if a.has {
+func (s *shell) situation(a *goalState) situation {
+	now := situation{now: s.instant, ttl: int64(s.cfg.TTL), position: s.blotter.position(a.key.instrument)}
+	if a.hasOrder {
 		now.order = s.workingOf(a)
 	}
-	q, known := s.cfg.World.Quote(a.of.instrument)
+	q, known := s.cfg.World.Quote(a.key.instrument)
 	now.touch = touch{q.Bid.Price, q.Ask.Price, q.Status}
-	now.bought, now.sold = s.aimedBeside(a, market.Buy), s.aimedBeside(a, market.Sell)
-	now.doubt = s.doubt(a, q, known)
-	if a.of.side == 0 && !a.has {
-		now.size = s.sizingOf(a.of.instrument, now.position)
-		now.canExit = known && !s.blind(a.of.instrument) && pricesExit(q, now.position)
+	now.bought, now.sold = s.otherGoalHasOrder(a, market.Buy), s.otherGoalHasOrder(a, market.Sell)
+	now.holdReason = s.holdReason(a, q, known)
+	if a.key.side == 0 && !a.hasOrder {
+		now.size = s.sizingOf(a.key.instrument, now.position)
+		now.canExit = known && !s.hasGap(a.key.instrument) && pricesExit(q, now.position)
 	}
 	return now
 }
@@ -249,17 +249,17 @@ func pricesExit(q feeds.Quote, position market.Qty) bool {
 }
 
 // holdReason returns the first reason why the goal cannot send an order, or "" if it can.
-func (s *shell) doubt(a *aim, q feeds.Quote, known bool) string {
-	i := a.of.instrument
+func (s *shell) holdReason(a *goalState, q feeds.Quote, known bool) string {
+	i := a.key.instrument
 	mode := s.cfg.World.Gate(i).Mode
 	switch {
-	case s.book.doubtful(i):
+	case s.blotter.uncertain(i):
 		return "unknown"
 	case mode != risk.Open && mode != risk.ReduceOnly:
 		return "gate"
 	case s.closing(a):
 		return "closing"
-	case !known || s.blind(i) || q.Tradable() != nil:
+	case !known || s.hasGap(i) || q.Tradable() != nil:
 		return heldBook
 	}
 	return ""
@@ -268,11 +268,11 @@ func (s *shell) doubt(a *aim, q feeds.Quote, known bool) string {
 // closing reports whether the goal must wait for another order that is being cancelled. Target
 // waits for either side, because a late fill changes the position. Rest waits only for its own
 // side.
-func (s *shell) closing(a *aim) bool {
-	for _, d := range s.book.inLine {
-		w := s.book.live[d]
-		own := a.has && a.order == d
-		if w.Instrument == a.of.instrument && w.Closing && !own && (a.of.side == 0 || a.of.side == w.Side) {
+func (s *shell) closing(a *goalState) bool {
+	for _, d := range s.blotter.byAge {
+		w := s.blotter.live[d]
+		own := a.hasOrder && a.order == d
+		if w.Instrument == a.key.instrument && w.Closing && !own && (a.key.side == 0 || a.key.side == w.Side) {
 			return true
 		}
 	}
@@ -281,9 +281,9 @@ func (s *shell) closing(a *aim) bool {
 
 // otherGoalHasOrder reports whether another goal of the instrument has a working or pending order
 // on side.
-func (s *shell) aimedBeside(a *aim, side market.Side) bool {
-	for _, of := range aimSides {
-		if b := s.aims[aimKey{a.of.instrument, of}]; b != nil && b != a && s.has(b, side) {
+func (s *shell) otherGoalHasOrder(a *goalState, side market.Side) bool {
+	for _, of := range goalSides {
+		if b := s.goals[goalKey{a.key.instrument, of}]; b != nil && b != a && s.has(b, side) {
 			return true
 		}
 	}
@@ -291,38 +291,38 @@ func (s *shell) aimedBeside(a *aim, side market.Side) bool {
 }
 
 // has reports whether the goal has a working or pending order on side.
-func (s *shell) has(a *aim, side market.Side) bool {
-	if !a.has {
+func (s *shell) has(a *goalState, side market.Side) bool {
+	if !a.hasOrder {
 		return false
 	}
-	if w := s.book.live[a.order]; w != nil {
+	if w := s.blotter.live[a.order]; w != nil {
 		return w.Side == side
 	}
-	return slices.ContainsFunc(s.effects, func(e effect) bool { return e.aim == a && e.intent.Side == side })
+	return slices.ContainsFunc(s.effects, func(e effect) bool { return e.goal == a && e.intent.Side == side })
 }
 
 // execute performs the action that a goal has chosen.
-func (s *shell) carry(c *Context, a *aim, m move) {
-	i := a.of.instrument
+func (s *shell) execute(c *Context, a *goalState, m move) {
+	i := a.key.instrument
 	switch m.kind {
 	case send:
 		s.sendLeg(c, a, m)
 	case cancelIt:
-		a.own = true
+		a.cancelling = true
 		s.cancel(a.order)
 	case hold:
-		s.self.After(a.of, s.cfg.TTL+1, Message{kind: gotWant, rest: a.of})
-		s.tell(KindHeld, i, m.reason)
+		s.self.After(a.key, s.cfg.TTL+1, Message{kind: gotGoalTimer, payload: a.key})
+		s.queueEvent(KindHeld, i, m.reason)
 		if f := s.cfg.Events.Held; f != nil {
 			f(s.cfg.Name, m.reason)
 		}
 	case lapse:
-		s.tell(KindLapsed, i, m.reason)
+		s.queueEvent(KindLapsed, i, m.reason)
 		if f := s.cfg.Events.Lapsed; f != nil {
 			f(s.cfg.Name)
 		}
 	case remainder:
-		s.answers = append(s.answers, OrderEvent{
+		s.localEvents = append(s.localEvents, OrderEvent{
 			Kind: KindRemainder, Instrument: i, Side: m.side, Qty: m.qty, Reason: string(risk.CodeLot), Count: 1,
 		})
 		if f := s.cfg.Events.Remainder; f != nil {
@@ -336,37 +336,37 @@ func (s *shell) carry(c *Context, a *aim, m move) {
 	}
 }
 
-func (s *shell) tell(kind string, i market.Instrument, reason string) {
-	s.answers = append(s.answers, OrderEvent{Kind: kind, Instrument: i, Reason: reason, Count: 1})
+func (s *shell) queueEvent(kind string, i market.Instrument, reason string) {
+	s.localEvents = append(s.localEvents, OrderEvent{Kind: kind, Instrument: i, Reason: reason, Count: 1})
 }
 
 // sendLeg requests a goal's order: a day limit order at the goal's price, or a marketable IOC limit
 // order for a Target without a price.
-func (s *shell) sendLeg(c *Context, a *aim, m move) {
+func (s *shell) sendLeg(c *Context, a *goalState, m move) {
 	d := s.root.nth(s.ordinal)
 	s.ordinal++
 	a.follow(d)
-	i := a.of.instrument
+	i := a.key.instrument
 	in := risk.Intent{Instrument: i, Side: m.side, Type: market.Limit, TIF: market.Day, Qty: m.qty, Price: m.price, ReduceOnly: m.reduce}
-	if m.price == 0 && a.of.side == 0 {
+	if m.price == 0 && a.key.side == 0 {
 		q, _ := s.cfg.World.Quote(i)
 		price, err := farTouch(s.contracts[i], q, m.side)
 		if err != nil {
-			s.refuse(effect{intent: in, decision: d, aim: a}, ReasonBadIntent)
+			s.refuse(effect{intent: in, decision: d, goal: a}, ReasonBadIntent)
 			return
 		}
 		in.TIF, in.Price = market.IOC, price
 	}
-	s.wish(c, effect{intent: in, decision: d, aim: a})
+	s.request(c, effect{intent: in, decision: d, goal: a})
 }
 
 // follow makes d the goal's working order.
-func (a *aim) follow(d Decision) {
+func (a *goalState) follow(d Decision) {
 	if !a.order.Zero() {
 		a.past = append(a.past, a.order)
 		a.past = a.past[max(0, len(a.past)-pastOrders):]
 	}
-	a.order, a.has, a.own, a.kept = d, true, false, false
+	a.order, a.hasOrder, a.cancelling, a.adopted = d, true, false, false
 }
 
 // farTouch returns a marketable limit price: farTouchBps past the best opposite price, rounded back

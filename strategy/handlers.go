@@ -22,13 +22,13 @@ func (s *shell) handle(r root, call func(c *Context) error) error {
 func (s *shell) settle() error {
 	s.flush()
 	for range maxEffects {
-		if len(s.answers) == 0 {
+		if len(s.localEvents) == 0 {
 			return s.flood.end()
 		}
-		answers := s.answers
-		s.answers = nil
+		answers := s.localEvents
+		s.localEvents = nil
 		for _, e := range answers {
-			if err := s.tellOrder(e); err != nil {
+			if err := s.deliverOrder(e); err != nil {
 				return err
 			}
 			s.flush()
@@ -39,10 +39,10 @@ func (s *shell) settle() error {
 
 func (s *shell) call(call func(c *Context) error, stopping bool) error {
 	c := s.open(stopping)
-	s.mark()
+	s.setLabels()
 	defer func() {
-		s.unmark()
-		s.giveBack()
+		s.clearLabels()
+		s.releaseBooks()
 		c.close()
 	}()
 	err := call(c)
@@ -58,7 +58,7 @@ func (s *shell) call(call func(c *Context) error, stopping bool) error {
 	return err
 }
 
-func (s *shell) tellOrder(e OrderEvent) error {
+func (s *shell) deliverOrder(e OrderEvent) error {
 	h, ok := s.user.(OrderHandler)
 	if !ok {
 		return nil
@@ -68,7 +68,7 @@ func (s *shell) tellOrder(e OrderEvent) error {
 
 func (s *shell) onTrade(m Message) error {
 	t := m.trade
-	s.passed(&m, t.Pos)
+	s.recordPos(&m, t.Pos)
 	if !s.cfg.Interest.Wants(feeds.Trades, t.Instrument) {
 		return nil
 	}
@@ -80,12 +80,12 @@ func (s *shell) onTrade(m Message) error {
 	if err != nil {
 		return err
 	}
-	return s.press(t.Instrument)
+	return s.advanceGoals(t.Instrument)
 }
 
 func (s *shell) onQuote(m Message) error {
 	q := m.quote
-	s.passed(&m, q.Pos)
+	s.recordPos(&m, q.Pos)
 	if !s.cfg.Interest.Wants(feeds.Quotes, q.Instrument) {
 		return nil
 	}
@@ -97,12 +97,12 @@ func (s *shell) onQuote(m Message) error {
 	if err != nil {
 		return err
 	}
-	return s.press(q.Instrument)
+	return s.advanceGoals(q.Instrument)
 }
 
 func (s *shell) onState(m Message) error {
-	e := m.rest.(feeds.StateChange)
-	s.passed(&m, e.Pos)
+	e := m.payload.(feeds.StateChange)
+	s.recordPos(&m, e.Pos)
 	h, ok := s.user.(FeedStateHandler)
 	if !ok {
 		return nil
@@ -119,7 +119,7 @@ func (s *shell) onGate(g Gate) error {
 }
 
 // onSequenced checks an order event's sequence number and processes it exactly once.
-func (s *shell) onTold(m Message) error {
+func (s *shell) onSequenced(m Message) error {
 	switch {
 	case m.seq <= s.seq:
 		return nil // already included in the initial State
@@ -127,42 +127,42 @@ func (s *shell) onTold(m Message) error {
 		return fmt.Errorf("%w: event %d after %d", ErrMissed, m.seq, s.seq)
 	}
 	s.seq = m.seq
-	return s.hear(m.seq, func() error { return s.onOrder(m.rest.(orders.Event), m.seq) })
+	return s.deliverTracked(m.seq, func() error { return s.onOrder(m.payload.(orders.Event), m.seq) })
 }
 
 // onOrder updates the blotter, then calls the user's handlers, then advances the goals.
 func (s *shell) onOrder(e orders.Event, n uint64) error {
 	d := Decision{cause: e.Cause}
-	fill, ended := s.book.take(e)
+	fill, ended := s.blotter.apply(e)
 	switch f := s.cfg.Events.Repeated; {
 	case e.Kind == orders.EventReopened:
-		s.aimReopened(d, e.Instrument)
+		s.goalOrderReopened(d, e.Instrument)
 	case e.Kind == orders.EventRepeated && f != nil:
 		f(s.cfg.Name)
 	}
-	if err := s.tellEvent(e, n, fill, d); err != nil {
+	if err := s.deliverEvent(e, n, fill, d); err != nil {
 		return err
 	}
 	if !ended {
 		return nil
 	}
-	if err := s.aimEnded(d, e); err != nil {
+	if err := s.goalOrderEnded(d, e); err != nil {
 		return err
 	}
-	return s.press(e.Instrument) // another goal may have been waiting for this order to end
+	return s.advanceGoals(e.Instrument) // another goal may have been waiting for this order to end
 }
 
 // deliverEvent calls OnFill and OnOrder for event n.
-func (s *shell) tellEvent(e orders.Event, n uint64, fill *Fill, d Decision) error {
+func (s *shell) deliverEvent(e orders.Event, n uint64, fill *Fill, d Decision) error {
 	return s.handle(reportRoot(s.cfg.Incarnation, &e, n), func(c *Context) error {
 		if h, ok := s.user.(FillHandler); ok && fill != nil {
-			if err := s.tellFill(c, h, *fill); err != nil {
+			if err := s.deliverFill(c, h, *fill); err != nil {
 				return err
 			}
 		}
 		if e.Kind == orders.EventRefused {
 			s.flood.add(s.instant)
-			s.answer(orderEvent(e, d))
+			s.reportRefusal(orderEvent(e, d))
 			return nil
 		}
 		if h, ok := s.user.(OrderHandler); ok {
@@ -174,11 +174,11 @@ func (s *shell) tellEvent(e orders.Event, n uint64, fill *Fill, d Decision) erro
 
 // deliverFill calls OnFill with its own Context inside the call that c belongs to, so that orders
 // from OnFill and OnOrder are submitted together or not at all.
-func (s *shell) tellFill(c *Context, h FillHandler, f Fill) error {
+func (s *shell) deliverFill(c *Context, h FillHandler, f Fill) error {
 	c.close()
 	own := s.open(c.stop)
 	defer func() {
-		s.giveBack()
+		s.releaseBooks()
 		own.close()
 		c.turn.Store(goroutine.ID())
 	}()

@@ -11,7 +11,7 @@ import (
 // from the node's seed, the strategy name, the journal epoch and the strategy's restart count, so a
 // sequence that caused a crash is not repeated after the restart. Use it only inside a handler.
 func (c *Context) Rand() *rand.Rand {
-	if !c.may() {
+	if !c.valid() {
 		return rand.New(rand.NewPCG(0, 0))
 	}
 	s := c.s

@@ -18,7 +18,7 @@ type Execution struct {
 }
 
 // holding is a strategy's executions in one instrument and the resulting position.
-type account struct {
+type holding struct {
 	factor  market.Factor
 	opening market.Inventory // position before the first execution
 	gained  market.Notional  // earlier realised PnL that opening does not include
@@ -28,7 +28,7 @@ type account struct {
 }
 
 // execute adds an execution.
-func (a *account) execute(e Execution) {
+func (a *holding) execute(e Execution) {
 	a.all = append(a.all, e)
 	if err := a.sum.Take(e.Price, e.Qty); err != nil {
 		a.broken = err
@@ -37,7 +37,7 @@ func (a *account) execute(e Execution) {
 
 // change corrects or busts the execution ref and recomputes the position. If ref is not found, the
 // difference is applied as a new execution.
-func (a *account) change(ref string, by Execution) {
+func (a *holding) change(ref string, by Execution) {
 	for i := range slices.Backward(a.all) {
 		e := &a.all[i]
 		if e.Order != by.Order || e.Exec != ref || ref == "" {
@@ -52,14 +52,14 @@ func (a *account) change(ref string, by Execution) {
 		if qty == 0 {
 			a.all = slices.Delete(a.all, i, i+1)
 		}
-		a.fold()
+		a.recompute()
 		return
 	}
 	a.execute(by)
 }
 
 // recompute rebuilds the position from all executions.
-func (a *account) fold() {
+func (a *holding) recompute() {
 	a.broken = nil
 	a.sum = a.opening
 	for _, e := range a.all {
@@ -70,7 +70,7 @@ func (a *account) fold() {
 }
 
 // position returns the current Position, marked Unknown after an overflow.
-func (a *account) position(i market.Instrument) Position {
+func (a *holding) position(i market.Instrument) Position {
 	p := Position{Instrument: i, Qty: a.sum.Qty(), Unknown: a.broken != nil}
 	avg, err := a.sum.Average()
 	gain, err2 := a.sum.Realised(a.factor)

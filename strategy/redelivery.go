@@ -8,7 +8,7 @@ import (
 
 // EventAcker tracks which order events a strategy has processed, so that the rest can be
 // redelivered after a crash. Its methods are called by the strategy's actor and must not block.
-type Ear interface {
+type EventAcker interface {
 	// Telling is called before event n is delivered, and Heard after its handlers return. A crash
 	// between the two calls is attributed to that event.
 	Telling(n uint64)
@@ -27,16 +27,16 @@ type Untold struct {
 
 // pendingAck is a delivered event and the orders its handlers requested. Until the order manager
 // has responded to all of them, a crash causes redelivery, which Decision makes idempotent.
-type owing struct {
+type pendingAck struct {
 	n     uint64
 	asked []Decision
 }
 
 // maxPendingAcks limits the unacknowledged events. Beyond it, the oldest is acknowledged early.
-const mostOwing = 1024
+const maxPendingAcks = 1024
 
 // deliverTracked delivers event n and reports its progress to the EventAcker.
-func (s *shell) hear(n uint64, tell func() error) error {
+func (s *shell) deliverTracked(n uint64, tell func() error) error {
 	if s.cfg.Ear == nil {
 		return tell()
 	}
@@ -45,44 +45,44 @@ func (s *shell) hear(n uint64, tell func() error) error {
 		return err
 	}
 	s.cfg.Ear.Heard(n)
-	s.owing = append(s.owing, owing{n, slices.Clone(s.asked)})
-	s.settleTold()
+	s.unacked = append(s.unacked, pendingAck{n, slices.Clone(s.asked)})
+	s.ackProcessed()
 	return nil
 }
 
 // ackProcessed acknowledges events whose orders have all received a response. Responses are order
 // events themselves, so it is enough to check after each event.
-func (s *shell) settleTold() {
+func (s *shell) ackProcessed() {
 	done := 0
-	for ; done < len(s.owing); done++ {
-		if len(s.owing)-done <= mostOwing && slices.ContainsFunc(s.owing[done].asked, s.unanswered) {
+	for ; done < len(s.unacked); done++ {
+		if len(s.unacked)-done <= maxPendingAcks && slices.ContainsFunc(s.unacked[done].asked, s.unanswered) {
 			break
 		}
-		s.cfg.Ear.Told(s.owing[done].n)
+		s.cfg.Ear.Told(s.unacked[done].n)
 	}
-	s.owing = slices.Delete(s.owing, 0, done)
+	s.unacked = slices.Delete(s.unacked, 0, done)
 }
 
 func (s *shell) unanswered(d Decision) bool {
-	w := s.book.live[d]
+	w := s.blotter.live[d]
 	return w != nil && w.Order == ""
 }
 
 // redeliver runs the handlers, once per event, for events that an earlier incarnation did not
 // finish. The blotter already includes them.
-func (s *shell) retell(all []Untold) error {
+func (s *shell) redeliver(all []Untold) error {
 	for _, u := range all {
-		if s.retold[u.N] {
+		if s.redelivered[u.N] {
 			continue
 		}
-		if s.retold == nil {
-			s.retold = map[uint64]bool{}
+		if s.redelivered == nil {
+			s.redelivered = map[uint64]bool{}
 		}
-		s.retold[u.N] = true
+		s.redelivered[u.N] = true
 		e := u.Event
 		e.Replay = true
 		d := Decision{cause: e.Cause}
-		if err := s.hear(u.N, func() error { return s.tellEvent(e, u.N, fillOf(e, d), d) }); err != nil {
+		if err := s.deliverTracked(u.N, func() error { return s.deliverEvent(e, u.N, fillOf(e, d), d) }); err != nil {
 			return err
 		}
 	}

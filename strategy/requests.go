@@ -23,7 +23,7 @@ type effect struct {
 	intent   risk.Intent
 	decision Decision
 	beside   bool
-	aim      *aim // the goal that requested it; nil for Place
+	goal     *goalState // the goal that requested it; nil for Place
 }
 
 type refusalKey struct {
@@ -33,14 +33,14 @@ type refusalKey struct {
 
 // refusal accumulates undelivered refusals for one reason and instrument.
 type refusal struct {
-	told int64
-	kept int
-	last OrderEvent
+	reported int64
+	kept     int
+	last     OrderEvent
 }
 
 // request validates an order request and buffers it until the handler returns.
-func (s *shell) wish(c *Context, e effect) {
-	if !c.may() {
+func (s *shell) request(c *Context, e effect) {
+	if !c.valid() {
 		return
 	}
 	switch badField := s.fieldRefusal(&e.intent); {
@@ -54,7 +54,7 @@ func (s *shell) wish(c *Context, e effect) {
 		s.refuse(e, ReasonBadIntent)
 	case badField != "":
 		s.refuse(e, badField)
-	case e.aim == nil && !e.beside && s.aimed(e.intent.Instrument, e.intent.Side):
+	case e.goal == nil && !e.beside && s.goalHasOrder(e.intent.Instrument, e.intent.Side):
 		s.refuse(e, ReasonMixed)
 	default:
 		s.effects = append(s.effects, e)
@@ -62,8 +62,8 @@ func (s *shell) wish(c *Context, e effect) {
 }
 
 // goalHasOrder reports whether Target or Rest has a working or pending order on side.
-func (s *shell) aimed(i market.Instrument, side market.Side) bool {
-	return s.aimedBeside(&aim{of: aimKey{instrument: i}}, side)
+func (s *shell) goalHasOrder(i market.Instrument, side market.Side) bool {
+	return s.otherGoalHasOrder(&goalState{key: goalKey{instrument: i}}, side)
 }
 
 // flush submits the buffered requests in order. Any that the order manager's mailbox rejects are
@@ -74,10 +74,10 @@ func (s *shell) flush() {
 	for _, e := range effects {
 		in := s.complete(e)
 		s.asked = append(s.asked, e.decision)
-		added := s.book.add(Working{Decision: e.decision, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price})
+		added := s.blotter.add(Working{Decision: e.decision, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price})
 		if err := s.cfg.Desk.Place(in); err != nil {
 			if added {
-				s.book.remove(e.decision)
+				s.blotter.remove(e.decision)
 			}
 			s.refuse(e, reasonOf(err))
 		}
@@ -107,11 +107,11 @@ func (s *shell) refuse(e effect, reason string) {
 	if f := s.cfg.Events.Refused; f != nil {
 		f(s.cfg.Name, reason, 1)
 	}
-	if a := e.aim; a != nil && a.order == e.decision {
-		a.has = false
+	if a := e.goal; a != nil && a.order == e.decision {
+		a.hasOrder = false
 		a.goal.end(false, s.situation(a))
 	}
-	s.answer(OrderEvent{
+	s.reportRefusal(OrderEvent{
 		Kind: KindRefused, Decision: e.decision, Instrument: e.intent.Instrument, Side: e.intent.Side,
 		Qty: e.intent.Qty, Price: e.intent.Price, Reason: reason,
 	})
@@ -119,53 +119,53 @@ func (s *shell) refuse(e effect, reason string) {
 
 // reportRefusal queues a refusal for OnOrder, immediately or merged with others at the end of the
 // refusalEvery interval.
-func (s *shell) answer(e OrderEvent) {
+func (s *shell) reportRefusal(e OrderEvent) {
 	if _, listens := s.user.(OrderHandler); !listens {
 		return
 	}
 	key := refusalKey{e.Instrument, e.Reason}
 	r := s.refusals[key]
 	if r == nil {
-		r = &refusal{told: s.instant - refusalEvery}
+		r = &refusal{reported: s.instant - refusalEvery}
 		s.refusals[key] = r
 	}
 	r.kept++
 	r.last = e
-	if wait := r.told + refusalEvery - s.instant; wait > 0 {
+	if wait := r.reported + refusalEvery - s.instant; wait > 0 {
 		if r.kept == 1 {
-			s.self.After(key, time.Duration(wait), Message{kind: gotOwed, rest: key})
+			s.self.After(key, time.Duration(wait), Message{kind: gotRefusalsDue, payload: key})
 		}
 		return
 	}
-	s.due(r)
+	s.queueRefusals(r)
 }
 
 // queueRefusals queues the latest refusal for OnOrder, with the accumulated count.
-func (s *shell) due(r *refusal) {
+func (s *shell) queueRefusals(r *refusal) {
 	e := r.last
 	e.Count = r.kept
-	s.answers = append(s.answers, e)
-	r.told, r.kept = s.instant, 0
+	s.localEvents = append(s.localEvents, e)
+	r.reported, r.kept = s.instant, 0
 }
 
 // onRefusalsDue delivers throttled refusals.
-func (s *shell) onOwed(key refusalKey) error {
+func (s *shell) onRefusalsDue(key refusalKey) error {
 	r := s.refusals[key]
 	if r == nil || r.kept == 0 {
 		return nil
 	}
 	return s.handle(momentRoot(s.cfg.Incarnation, ofRefusals, key.reason+" "+key.instrument.String(), s.instant), func(*Context) error {
-		s.due(r)
+		s.queueRefusals(r)
 		return nil
 	})
 }
 
 // cancel requests cancellation of an order, or withdraws it if it is still buffered.
 func (s *shell) cancel(d Decision) {
-	if s.takeBack(func(e effect) bool { return e.decision == d }) {
+	if s.withdraw(func(e effect) bool { return e.decision == d }) {
 		return
 	}
-	w := s.book.live[d]
+	w := s.blotter.live[d]
 	if w == nil {
 		s.refuse(effect{decision: d}, ReasonNotMine)
 		return
@@ -178,7 +178,7 @@ func (s *shell) cancel(d Decision) {
 }
 
 // withdraw refuses the matching buffered requests and reports whether there were any.
-func (s *shell) takeBack(meant func(effect) bool) bool {
+func (s *shell) withdraw(meant func(effect) bool) bool {
 	var left, back []effect
 	for _, e := range s.effects {
 		if meant(e) {
@@ -197,12 +197,12 @@ func (s *shell) takeBack(meant func(effect) bool) bool {
 // cancelAll cancels all orders with one high-priority message. That message can overtake orders
 // that the order manager has not seen yet, so those are also cancelled individually.
 func (s *shell) cancelAll() {
-	s.takeBack(func(effect) bool { return true })
+	s.withdraw(func(effect) bool { return true })
 	if err := s.cfg.Desk.CancelAll(s.cfg.Name); err != nil {
 		s.log.Error("failed to submit cancel-all request", "err", err)
 	}
-	for _, d := range s.book.inLine {
-		w := s.book.live[d]
+	for _, d := range s.blotter.byAge {
+		w := s.blotter.live[d]
 		w.Closing = true
 		if w.Order != "" {
 			continue
