@@ -6,16 +6,16 @@ import (
 	"slices"
 )
 
-// Catalogue is the set of contracts that a node knows. It never changes once made, so it is safe for any number of
-// goroutines. The zero and the nil Catalogue know nothing.
+// Catalogue is an immutable set of contracts. It is safe for concurrent use. A zero or nil
+// Catalogue is empty.
 type Catalogue struct {
 	sorted       []Contract
 	byInstrument map[Instrument]Contract
 	bySymbol     map[Symbol][]Contract
 }
 
-// NewCatalogue returns a Catalogue of the contracts given, which it copies. It returns every mistake at once: those
-// of each Contract's Validate, and ErrInvalid for an instrument given twice.
+// NewCatalogue returns a Catalogue with a copy of contracts. The error joins all validation errors,
+// including ErrInvalid for a duplicate instrument.
 func NewCatalogue(contracts []Contract) (*Catalogue, error) {
 	var errs []error
 	c := &Catalogue{
@@ -26,8 +26,8 @@ func NewCatalogue(contracts []Contract) (*Catalogue, error) {
 	slices.SortStableFunc(c.sorted, func(a, b Contract) int { return a.Instrument.Compare(b.Instrument) })
 	for _, k := range c.sorted {
 		i := k.Instrument
-		for _, mistake := range k.mistakes() {
-			errs = append(errs, fmt.Errorf("contract %q: %w", i, mistake))
+		for _, err := range k.validationErrors() {
+			errs = append(errs, fmt.Errorf("contract %q: %w", i, err))
 		}
 		if _, twice := c.byInstrument[i]; twice {
 			errs = append(errs, fmt.Errorf("contract %q: %w: given twice, want each instrument once", i, ErrInvalid))
@@ -50,7 +50,7 @@ func (c *Catalogue) Contract(i Instrument) (Contract, bool) {
 	return k, ok
 }
 
-// Find returns the contracts of symbol s on every venue, sorted by venue. The slice is the caller's.
+// Find returns a new slice of the contracts for symbol s on every venue, sorted by venue.
 func (c *Catalogue) Find(s Symbol) []Contract {
 	if c == nil {
 		return nil
@@ -58,7 +58,7 @@ func (c *Catalogue) Find(s Symbol) []Contract {
 	return slices.Clone(c.bySymbol[s])
 }
 
-// All returns every contract, sorted by venue, then by symbol. The slice is the caller's.
+// All returns a new slice of all contracts, sorted by venue and then symbol.
 func (c *Catalogue) All() []Contract {
 	if c == nil {
 		return nil

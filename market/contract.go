@@ -5,22 +5,22 @@ import (
 	"fmt"
 )
 
-// Contract says how an instrument trades: what its prices and quantities must look like, and what they are worth.
-// The zero Contract is invalid, and nothing is on its tick or lot.
+// Contract holds an instrument's trading terms, such as its tick size, lot size and multiplier. The
+// zero Contract is invalid.
 type Contract struct {
 	Instrument Instrument `json:"instrument"`
-	Currency   string     `json:"currency"`   // of prices and money: 1 to 16 upper-case letters and digits
-	Tick       Price      `json:"tick"`       // every price is a multiple of it; above 0
-	Lot        Qty        `json:"lot"`        // every quantity is a multiple of it; above 0
-	MinQty     Qty        `json:"min_qty"`    // the least quantity of one order; above 0
-	MaxQty     Qty        `json:"max_qty"`    // the most quantity of one order; at least MinQty and one Lot
-	Multiplier Factor     `json:"multiplier"` // money per point of price and unit of quantity; above 0
+	Currency   string     `json:"currency"`   // quote currency: 1 to 16 upper-case letters and digits
+	Tick       Price      `json:"tick"`       // price increment; positive
+	Lot        Qty        `json:"lot"`        // quantity increment; positive
+	MinQty     Qty        `json:"min_qty"`    // minimum order quantity; positive
+	MaxQty     Qty        `json:"max_qty"`    // maximum order quantity; at least MinQty and Lot
+	Multiplier Factor     `json:"multiplier"` // value of one price point per unit of quantity; positive
 }
 
-// Validate returns nil, or every mistake in c at once, each wrapping ErrInvalid.
-func (c Contract) Validate() error { return errors.Join(c.mistakes()...) }
+// Validate checks every field and returns all errors joined, each wrapping ErrInvalid.
+func (c Contract) Validate() error { return errors.Join(c.validationErrors()...) }
 
-func (c Contract) mistakes() []error {
+func (c Contract) validationErrors() []error {
 	var errs []error
 	want := func(ok bool, field string, found any, wanted string) {
 		if !ok {
@@ -38,14 +38,15 @@ func (c Contract) mistakes() []error {
 	return errs
 }
 
-// OnTick reports whether p is a price and a multiple of the tick.
+// OnTick reports whether p is a non-zero multiple of the tick size.
 func (c Contract) OnTick(p Price) bool { return c.Tick > 0 && p != 0 && p%c.Tick == 0 }
 
-// OnLot reports whether q is a multiple of the lot; a zero is.
+// OnLot reports whether q is a multiple of the lot size. Zero counts as a multiple.
 func (c Contract) OnLot(q Qty) bool { return c.Lot > 0 && q%c.Lot == 0 }
 
-// ToTick returns the nearest price on the tick that is at least p when up, or at most p otherwise. It may be 0,
-// which is no price. It returns ErrInvalid where c has no tick, or ErrOverflow.
+// ToTick rounds p to a multiple of the tick size, upward if up is true and downward otherwise. The
+// result may be 0, which is not a valid price. It returns ErrInvalid if c has no tick size, or
+// ErrOverflow.
 func (c Contract) ToTick(p Price, up bool) (Price, error) {
 	if c.Tick <= 0 {
 		return 0, fmt.Errorf("%w: tick = %s, want above 0", ErrInvalid, c.Tick)
@@ -61,8 +62,7 @@ func (c Contract) ToTick(p Price, up bool) (Price, error) {
 	}
 }
 
-// ToLot returns the nearest multiple of the lot that is not further from zero than q. It returns 0 where c has no
-// lot.
+// ToLot rounds q toward zero to a multiple of the lot size. It returns 0 if c has no lot size.
 func (c Contract) ToLot(q Qty) Qty {
 	if c.Lot <= 0 {
 		return 0
@@ -70,13 +70,13 @@ func (c Contract) ToLot(q Qty) Qty {
 	return q - q%c.Lot
 }
 
-// Ticks returns how many ticks a and b are apart, a part of a tick counting as one. It returns ErrInvalid where c
-// has no tick.
+// Ticks returns the distance between a and b in ticks, rounded up. It returns ErrInvalid if c has
+// no tick size.
 func (c Contract) Ticks(a, b Price) (uint64, error) {
 	if c.Tick <= 0 {
 		return 0, fmt.Errorf("%w: tick = %s, want above 0", ErrInvalid, c.Tick)
 	}
-	gap := uint64(max(a, b)) - uint64(min(a, b)) // fits where the signed difference would not
+	gap := uint64(max(a, b)) - uint64(min(a, b)) // a signed difference could overflow
 	n := gap / uint64(c.Tick)
 	if gap%uint64(c.Tick) != 0 {
 		n++
@@ -84,7 +84,8 @@ func (c Contract) Ticks(a, b Price) (uint64, error) {
 	return n, nil
 }
 
-// Worth returns what q is worth at p in c.Currency, rounded as by the function Worth, whose errors it returns.
+// Worth returns the notional value of q at price p, in c.Currency. See the function Worth for
+// rounding and errors.
 func (c Contract) Worth(p Price, q Qty, up bool) (Notional, error) {
 	return Worth(p, q, c.Multiplier, up)
 }

@@ -6,9 +6,9 @@ import (
 	"strconv"
 )
 
-// The decimal text of every number here: an optional '-', one or more digits, and optionally a '.' and one or more
-// digits. No '+', no exponent, no blanks, no separators. Output is canonical: no leading zero but the one before
-// the point, no trailing zero after it, no point without digits, no "-0".
+// Decimal syntax is an optional '-', one or more digits, and optionally a '.' followed by one or
+// more digits. A '+', exponents, spaces and separators are rejected. Output is canonical: it has no
+// redundant zeros, no trailing '.' and no "-0".
 
 const one = 1_000_000_000 // the number 1 in units of 1e-9
 
@@ -20,8 +20,7 @@ type decimal struct {
 	neg bool
 }
 
-// scan reads s. Syntax is judged before precision, and precision before range, so that the same text always gives
-// the same error.
+// scan parses s. Syntax errors take precedence over precision errors, and those over range errors.
 func scan[S ~string | ~[]byte](s S) (decimal, error) {
 	var d decimal
 	i := 0
@@ -62,7 +61,7 @@ func scan[S ~string | ~[]byte](s S) (decimal, error) {
 	return d, nil
 }
 
-// digit returns 10·m + c, and reports whether it fits and all before it did.
+// digit returns 10·m + c. It reports false if that overflows or if fits was already false.
 func (m magnitude) digit(c byte, fits bool) (magnitude, bool) {
 	if m.hi == 0 && m.lo < 1<<60 {
 		return magnitude{0, m.lo*10 + uint64(c)}, fits
@@ -73,7 +72,7 @@ func (m magnitude) digit(c byte, fits bool) (magnitude, bool) {
 	return magnitude{hi, lo}, fits && w.w2 == 0 && carry == 0
 }
 
-// parse reads s as a number of 64 bits.
+// parse parses s as a 64-bit fixed-point number.
 func parse[T fixed, S ~string | ~[]byte](s S) (T, error) {
 	d, err := scan(s)
 	if err != nil {
@@ -98,7 +97,7 @@ func (d decimal) String() string {
 	return string(d.append(buf[:0]))
 }
 
-// quoted returns d as a JSON string, of which nothing needs an escape.
+// quoted returns d as a JSON string. A decimal never needs escaping.
 func (d decimal) quoted() []byte {
 	return append(d.append(append(make([]byte, 0, 48), '"')), '"')
 }
@@ -138,8 +137,8 @@ func appendPadded(b []byte, v uint64, width int) []byte {
 	return append(b, digits[:width]...)
 }
 
-// unquoted returns what stands between the quotes of a JSON string. A JSON number is refused, since whoever wrote
-// it may have held it as a float; so is null, since a number left out must not keep an old value.
+// unquoted returns the contents of a JSON string. It rejects numbers, which may have lost precision
+// as floats, and null, which would silently keep the previous value.
 func unquoted(b []byte) ([]byte, error) {
 	if len(b) < 2 || b[0] != '"' || b[len(b)-1] != '"' {
 		return nil, fmt.Errorf("%w: %s, want a decimal in a JSON string", ErrSyntax, clip(string(b)))
@@ -151,7 +150,7 @@ func syntax(s string) error {
 	return fmt.Errorf("%w: %q, want a decimal such as -12.5", ErrSyntax, clip(s))
 }
 
-// clip keeps what a stranger sent from filling a log.
+// clip truncates untrusted input for use in an error message.
 func clip(s string) string {
 	if len(s) <= 64 {
 		return s

@@ -7,9 +7,9 @@ import (
 	"unique"
 )
 
-// Instrument is a symbol as listed on one venue. It is a handle of eight bytes: == compares it, a map takes it as a
-// key, and copying it costs nothing. The zero Instrument is invalid. Order instruments by Compare; the order in
-// which a map yields them differs from run to run.
+// Instrument identifies a symbol on one venue. It is an 8-byte comparable handle, cheap to copy and
+// usable as a map key. The zero Instrument is invalid. Use Compare to sort instruments
+// deterministically.
 type Instrument struct{ handle unique.Handle[listing] }
 
 type listing struct {
@@ -17,20 +17,20 @@ type listing struct {
 	symbol Symbol
 }
 
-// Listed returns the Instrument of symbol s on venue v; the same pair gives the equal Instrument, on any goroutine.
-// It returns ErrInvalid for an invalid venue or symbol. Whether the venue does list it is for a Catalogue to say.
+// Listed returns the Instrument for symbol s on venue v, or ErrInvalid if either is malformed.
+// Equal arguments give equal Instruments. It does not check that the venue lists the symbol; use a
+// Catalogue for that.
 func Listed(v Venue, s Symbol) (Instrument, error) {
 	if !v.Valid() {
-		return Instrument{}, fmt.Errorf("%w: venue %q, want 1 to 64 visible ASCII characters but / * + @", ErrInvalid, clip(string(v)))
+		return Instrument{}, fmt.Errorf("%w: venue %q, want 1 to 64 visible ASCII characters other than / * + @", ErrInvalid, clip(string(v)))
 	}
 	if !s.Valid() {
-		return Instrument{}, fmt.Errorf("%w: symbol %q, want 1 to 32 visible ASCII characters but * @", ErrInvalid, clip(string(s)))
+		return Instrument{}, fmt.Errorf("%w: symbol %q, want 1 to 32 visible ASCII characters other than * @", ErrInvalid, clip(string(s)))
 	}
 	return Instrument{unique.Make(listing{v, s})}, nil
 }
 
-// MustListed is Listed for tests and constants of a program: it panics where Listed returns an error. Never give it
-// input.
+// MustListed is like Listed but panics on error. Use it only with constant arguments and in tests.
 func MustListed(v Venue, s Symbol) Instrument {
 	i, err := Listed(v, s)
 	if err != nil {
@@ -39,8 +39,8 @@ func MustListed(v Venue, s Symbol) Instrument {
 	return i
 }
 
-// ParseInstrument reads the text of String, such as "ACME@SIM". It returns ErrSyntax where there is no '@', and
-// ErrInvalid for an invalid symbol or venue.
+// ParseInstrument parses SYMBOL@VENUE, such as "ACME@SIM". It returns ErrSyntax if the '@' is
+// missing, and ErrInvalid for an invalid symbol or venue.
 func ParseInstrument(s string) (Instrument, error) {
 	symbol, venue, ok := strings.Cut(s, "@")
 	if !ok {
@@ -49,16 +49,17 @@ func ParseInstrument(s string) (Instrument, error) {
 	return Listed(Venue(venue), Symbol(symbol))
 }
 
-// Valid reports whether i came from Listed, as the zero Instrument did not.
+// Valid reports whether i is not the zero Instrument.
 func (i Instrument) Valid() bool { return i != Instrument{} }
 
-// Venue returns the venue, "" of the zero Instrument.
+// Venue returns the venue, or "" for the zero Instrument.
 func (i Instrument) Venue() Venue { return i.listing().venue }
 
-// Symbol returns the symbol, "" of the zero Instrument.
+// Symbol returns the symbol, or "" for the zero Instrument.
 func (i Instrument) Symbol() Symbol { return i.listing().symbol }
 
-// Compare orders instruments by venue, then by symbol, and returns -1, 0 or +1. The zero Instrument comes first.
+// Compare orders instruments by venue, then by symbol, and returns -1, 0 or +1. The zero Instrument
+// comes first.
 func (i Instrument) Compare(o Instrument) int {
 	if i == o {
 		return 0
@@ -67,7 +68,8 @@ func (i Instrument) Compare(o Instrument) int {
 	return cmp.Or(cmp.Compare(a.venue, b.venue), cmp.Compare(a.symbol, b.symbol))
 }
 
-// String returns SYMBOL@VENUE, such as "ACME@SIM", and "" for the zero Instrument, which ParseInstrument refuses.
+// String returns SYMBOL@VENUE, such as "ACME@SIM", and "" for the zero Instrument, which
+// ParseInstrument rejects.
 func (i Instrument) String() string {
 	if !i.Valid() {
 		return ""
@@ -76,11 +78,11 @@ func (i Instrument) String() string {
 	return string(l.symbol) + "@" + string(l.venue)
 }
 
-// AppendText appends the text of String to b, or returns ErrInvalid for the zero Instrument. It allocates only to
-// grow b.
+// AppendText appends the String form to b, or returns ErrInvalid for the zero Instrument. It
+// allocates only to grow b.
 func (i Instrument) AppendText(b []byte) ([]byte, error) {
 	if !i.Valid() {
-		return b, fmt.Errorf("%w: the zero instrument has no text", ErrInvalid)
+		return b, fmt.Errorf("%w: cannot marshal the zero instrument", ErrInvalid)
 	}
 	l := i.listing()
 	b = append(b, l.symbol...)
@@ -88,10 +90,10 @@ func (i Instrument) AppendText(b []byte) ([]byte, error) {
 	return append(b, l.venue...), nil
 }
 
-// MarshalText returns the text of String, or ErrInvalid for the zero Instrument.
+// MarshalText returns the String form, or ErrInvalid for the zero Instrument.
 func (i Instrument) MarshalText() ([]byte, error) { return i.AppendText(nil) }
 
-// UnmarshalText sets i to what ParseInstrument makes of b, and leaves it alone on an error.
+// UnmarshalText parses b with ParseInstrument. On error, i is unchanged.
 func (i *Instrument) UnmarshalText(b []byte) error {
 	parsed, err := ParseInstrument(string(b))
 	if err != nil {
@@ -103,7 +105,7 @@ func (i *Instrument) UnmarshalText(b []byte) error {
 
 func (i Instrument) listing() listing {
 	if !i.Valid() {
-		return listing{} // the zero handle has no value to ask for
+		return listing{} // Value would panic on the zero handle
 	}
 	return i.handle.Value()
 }

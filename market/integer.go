@@ -6,16 +6,16 @@ import (
 	"math/bits"
 )
 
-// fixed is every type that counts 1e-9 units in 64 bits.
+// fixed matches the 64-bit fixed-point types, whose unit is 1e-9.
 type fixed interface{ ~int64 }
 
 // magnitude is the absolute value of a number: hi·2^64 + lo.
 type magnitude struct{ hi, lo uint64 }
 
-// wide is a product on its way to being divided: w2·2^128 + w1·2^64 + w0. Three 64-bit factors always fit.
+// wide is a 192-bit intermediate product: w2·2^128 + w1·2^64 + w0. Three 64-bit factors always fit.
 type wide struct{ w2, w1, w0 uint64 }
 
-// abs splits v into magnitude and sign; the smallest int64 has a magnitude too.
+// abs splits v into magnitude and sign. It is correct for math.MinInt64.
 func abs[T fixed](v T) (m uint64, neg bool) {
 	if v < 0 {
 		return -uint64(v), true
@@ -33,7 +33,7 @@ func signed[T fixed](m magnitude, neg bool) (T, bool) {
 
 func add[T fixed](a, b T) (T, error) {
 	sum := a + b
-	if (a^sum)&(b^sum) < 0 { // both operands have the sign that the sum lacks
+	if (a^sum)&(b^sum) < 0 { // the sum's sign differs from that of both operands
 		return 0, overflow(decimalOf(a).String() + " + " + decimalOf(b).String())
 	}
 	return sum, nil
@@ -54,7 +54,8 @@ func negate[T fixed](a T) (T, error) {
 	return -a, nil
 }
 
-// scale returns a·num/den, rounded away from zero when up and toward zero otherwise; den is not zero.
+// scale returns a·num/den, rounded away from zero when up and toward zero otherwise; den is not
+// zero.
 func scale[T fixed](a T, num int64, den uint64, up bool) (T, error) {
 	m, neg := abs(a)
 	n, other := abs(num)
@@ -96,7 +97,7 @@ func (m magnitude) times(x uint64) wide {
 	return wide{h1 + carry, w1, w0}
 }
 
-// next returns m + 1, for an m below the largest.
+// next returns m + 1, which must not overflow.
 func (m magnitude) next() magnitude {
 	lo, carry := bits.Add64(m.lo, 1, 0)
 	return magnitude{m.hi + carry, lo}
@@ -106,7 +107,7 @@ func (m magnitude) less(o magnitude) bool {
 	return m.hi < o.hi || m.hi == o.hi && m.lo < o.lo
 }
 
-// quo returns w/d toward zero, and what is left; d is not zero.
+// quo returns the quotient and remainder of w/d, for a non-zero d.
 func (w wide) quo(d uint64) (wide, uint64) {
 	q2, r := div(0, w.w2, d)
 	q1, r := div(r, w.w1, d)
@@ -114,7 +115,8 @@ func (w wide) quo(d uint64) (wide, uint64) {
 	return wide{q2, q1, q0}, r
 }
 
-// div is bits.Div64. The upper words of most amounts are below the divisor, and a look is far cheaper than a division.
+// div is bits.Div64 with a fast path for a dividend below the divisor, which is common for upper
+// words.
 func div(hi, lo, d uint64) (quo, rem uint64) {
 	if hi == 0 && lo < d {
 		return 0, lo
@@ -122,11 +124,12 @@ func div(hi, lo, d uint64) (quo, rem uint64) {
 	return bits.Div64(hi, lo, d)
 }
 
-// over returns w/d, rounded up or down as told, and reports whether a Notional might hold it; d is not zero.
+// over returns w/d for a non-zero d, rounded up or down. It reports false if the result is
+// certainly too large for a Notional.
 func (w wide) over(d uint64, up bool) (magnitude, bool) {
 	q, r := w.quo(d)
 	m := magnitude{q.w1, q.w0}
-	if q.w2 != 0 || m.hi > 1<<63 { // what is left has room for one more
+	if q.w2 != 0 || m.hi > 1<<63 { // this bound also leaves room to round up
 		return magnitude{}, false
 	}
 	if up && r != 0 {
@@ -135,5 +138,6 @@ func (w wide) over(d uint64, up bool) (magnitude, bool) {
 	return m, true
 }
 
-// overflow says which sum did not fit. It is apart from the arithmetic so that the good path allocates nothing.
+// overflow builds an ErrOverflow for an expression. It is separate so that the success path does
+// not allocate.
 func overflow(what string) error { return fmt.Errorf("%w: %s", ErrOverflow, what) }

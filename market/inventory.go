@@ -7,29 +7,29 @@ import (
 	"math/bits"
 )
 
-// Inventory is what somebody holds of an instrument and what it has gained so far, at average cost. The zero Inventory
-// is flat and has gained nothing. A price times a quantity is exact: cost and gain are kept in units of 1e-18 of the
-// contract's points, 128 bits of them; the multiplier of the contract comes in when they are read.
+// Inventory tracks a position and its realised PnL using average-cost accounting. The zero value is
+// flat with no PnL. Inventories can be compared with ==.
 //
-// What opens or adds carries its own price. What closes takes its share of the cost, toward zero, and what the share
-// lacks of exactness stays with the rest: so an inventory that is flat has gained exactly what was received less what
-// was paid. Equal inventories are == equal.
+// Cost and PnL are stored in 128 bits, in units of 1e-18 price points, so price × quantity is
+// exact. The contract multiplier is applied when they are read. A partial close releases its share
+// of the cost, rounded toward zero, and the remainder stays with the position. The PnL of a flat
+// inventory is therefore exactly proceeds minus cost.
 type Inventory struct {
 	qty  Qty
-	cost Notional // of qty, with its sign, in units of 1e-18
-	gain Notional // of what was closed, in units of 1e-18
+	cost Notional // signed cost basis, in units of 1e-18
+	gain Notional // realised PnL, in units of 1e-18
 }
 
-// Opened returns the inventory of somebody who starts with qty, signed, at the price avg.
+// Opened returns an Inventory with a signed opening position of qty at average price avg.
 func Opened(avg Price, qty Qty) Inventory { return Inventory{qty: qty, cost: exactly(avg, qty)} }
 
-// Qty returns the quantity, signed: below 0 of a short position.
+// Qty returns the position, which is negative when short.
 func (v Inventory) Qty() Qty { return v.qty }
 
-// inventorySize is how many bytes an inventory takes: five numbers of 8, little endian.
+// inventorySize is the encoded size of an Inventory: five little-endian 64-bit words.
 const inventorySize = 5 * 8
 
-// AppendBinary appends the inventory to b, exactly as it is. The error is always nil.
+// AppendBinary appends a lossless encoding of v to b. The error is always nil.
 func (v Inventory) AppendBinary(b []byte) ([]byte, error) {
 	for _, n := range [...]uint64{uint64(v.qty), uint64(v.cost.hi), v.cost.lo, uint64(v.gain.hi), v.gain.lo} {
 		b = binary.LittleEndian.AppendUint64(b, n)
@@ -37,17 +37,18 @@ func (v Inventory) AppendBinary(b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// UnmarshalBinary reads what AppendBinary wrote. The error is ErrInvalid for another length.
+// UnmarshalBinary decodes the output of AppendBinary. It returns ErrInvalid if the length is wrong.
 func (v *Inventory) UnmarshalBinary(b []byte) error {
 	if len(b) != inventorySize {
-		return fmt.Errorf("%w: an inventory of %d bytes, want %d", ErrInvalid, len(b), inventorySize)
+		return fmt.Errorf("%w: encoded inventory has %d bytes, want %d", ErrInvalid, len(b), inventorySize)
 	}
 	at := func(n int) uint64 { return binary.LittleEndian.Uint64(b[8*n:]) }
 	*v = Inventory{qty: Qty(at(0)), cost: Notional{int64(at(1)), at(2)}, gain: Notional{int64(at(3)), at(4)}}
 	return nil
 }
 
-// Take executes q, above 0 of a buy, at p. On an error, which is ErrOverflow, the inventory is as before.
+// Take applies an execution of q at price p, where q is positive for a buy and negative for a sell.
+// On ErrOverflow, v is unchanged.
 func (v *Inventory) Take(p Price, q Qty) error {
 	next := *v
 	if closes := v.closed(q); closes != 0 {
@@ -66,9 +67,9 @@ func (v *Inventory) Take(p Price, q Qty) error {
 	return nil
 }
 
-// Restate changes the quantity by q for what it cost: nothing was bought or sold, as when a split makes other units of the same
-// holding. Over a quantity of 0 the cost stays as well, for the restatements that follow of what was sold. On an error, which is ErrOverflow, the inventory is as
-// before.
+// Restate adds q to the quantity without changing the cost basis, as for a stock split. The cost is
+// kept even if the quantity becomes 0, because further restatements may follow. On ErrOverflow, v
+// is unchanged.
 func (v *Inventory) Restate(q Qty) error {
 	next, err := v.qty.Add(q)
 	if err == nil {
@@ -77,13 +78,13 @@ func (v *Inventory) Restate(q Qty) error {
 	return err
 }
 
-// closed is the part of q that brings the position nearer to zero.
+// closed returns the part of q that reduces the position.
 func (v *Inventory) closed(q Qty) Qty {
 	switch {
 	case v.qty > 0 && q < 0:
 		return max(q, -v.qty)
 	case v.qty < 0 && q > 0:
-		if -v.qty < 0 { // the least quantity has no opposite: any q is a part of it
+		if -v.qty < 0 { // the minimum Qty cannot be negated, and any q only reduces it
 			return q
 		}
 		return min(q, -v.qty)
@@ -91,13 +92,13 @@ func (v *Inventory) closed(q Qty) Qty {
 	return 0
 }
 
-// close takes q out of the position, at p.
+// close reduces the position by q at price p.
 func (v *Inventory) close(p Price, q Qty) error {
-	released, err := v.cost.Share(q, v.qty, false) // below zero times the cost: q is against qty
+	released, err := v.cost.Share(q, v.qty, false) // has the opposite sign to cost, because q opposes qty
 	if err != nil {
 		return err
 	}
-	got := exactly(p, q) // with the sign of what leaves: sold is below zero
+	got := exactly(p, q) // negative for a sale
 	var errs [3]error
 	var gained Notional
 	gained, errs[0] = released.Sub(got)
@@ -107,8 +108,8 @@ func (v *Inventory) close(p Price, q Qty) error {
 	return errors.Join(errs[:]...)
 }
 
-// Average returns the price at which the open quantity was opened, to the nearest 1e-9, half of that away from zero; 0
-// when flat. It returns ErrOverflow.
+// Average returns the average entry price, rounded half away from zero to 1e-9, or 0 when flat. The
+// only possible error is ErrOverflow.
 func (v Inventory) Average() (Price, error) {
 	if v.qty == 0 {
 		return 0, nil
@@ -116,16 +117,16 @@ func (v Inventory) Average() (Price, error) {
 	return AvgPrice(v.cost, v.qty, points)
 }
 
-// Cost returns what the open quantity was opened for, in money under a multiplier, toward zero at 1e-9: below 0 of a
-// short position. It returns ErrOverflow.
+// Cost returns the cost basis for multiplier m, truncated to 1e-9. It is negative for a short
+// position. The only possible error is ErrOverflow.
 func (v Inventory) Cost(m Factor) (Notional, error) { return money(v.cost, m) }
 
-// Realised returns the gain of what was closed, in money under a multiplier, toward zero at 1e-9. It returns
+// Realised returns the realised PnL for multiplier m, truncated to 1e-9. The only possible error is
 // ErrOverflow.
 func (v Inventory) Realised(m Factor) (Notional, error) { return money(v.gain, m) }
 
-// Unrealised returns what closing the open quantity at p would add to the gain, in money under a multiplier, toward
-// zero at 1e-9. It returns ErrOverflow.
+// Unrealised returns the unrealised PnL at price p for multiplier m, truncated to 1e-9. The only
+// possible error is ErrOverflow.
 func (v Inventory) Unrealised(p Price, m Factor) (Notional, error) {
 	gain, err := exactly(p, v.qty).Sub(v.cost)
 	if err != nil {
@@ -134,7 +135,7 @@ func (v Inventory) Unrealised(p Price, m Factor) (Notional, error) {
 	return money(gain, m)
 }
 
-// points is the factor between units of 1e-18 and of 1e-9, times 1e9.
+// points is 1e9 as a Factor. Dividing by it converts units of 1e-18 to units of 1e-9.
 const points = Factor(one * one)
 
 func money(n Notional, m Factor) (Notional, error) { return n.Share(Qty(m), Qty(points), false) }

@@ -6,9 +6,9 @@ import (
 	"math/bits"
 )
 
-// Notional is money: price × quantity × multiplier, in 1e-9 units of a currency, which the contract names. 128 bits
-// in two's complement, so that a firm's worth of orders adds up without overflow: the range is about ±1.7e29.
-// The zero value is a plain zero. Equal amounts are == equal.
+// Notional is an amount of money, such as price × quantity × multiplier, in units of 1e-9 of the
+// contract's currency. It is a signed 128-bit integer with a range of about ±1.7e29, so firm-wide
+// totals do not overflow. The zero value is 0, and amounts can be compared with ==.
 type Notional struct {
 	hi int64
 	lo uint64
@@ -20,8 +20,8 @@ func MaxNotional() Notional { return Notional{math.MaxInt64, math.MaxUint64} }
 // MinNotional returns the smallest Notional, -170141183460469231731687303715.884105728.
 func MinNotional() Notional { return Notional{hi: math.MinInt64} }
 
-// NotionalOf returns v units of 10^-decimals: NotionalOf(5, 0) is 5. It returns ErrPrecision where a tenth decimal
-// is not 0, and ErrInvalid for decimals outside 0 to 18.
+// NotionalOf returns v × 10^-decimals; NotionalOf(5, 0) is 5. It returns ErrPrecision if that needs
+// more than nine decimal places, and ErrInvalid unless decimals is 0 to 18.
 func NotionalOf(v int64, decimals int) (Notional, error) {
 	if decimals < 0 || decimals > 9 {
 		short, err := shift[Price](v, decimals)
@@ -33,15 +33,16 @@ func NotionalOf(v int64, decimals int) (Notional, error) {
 	return n, nil
 }
 
-// NotionalFromWords returns the Notional of which Words gave hi and lo. Every pair is a Notional.
+// NotionalFromWords is the inverse of Notional.Words. Every pair of words is valid.
 func NotionalFromWords(hi int64, lo uint64) Notional { return Notional{hi, lo} }
 
-// ParseNotional reads a plain decimal: an optional '-', digits, optionally a '.' and digits. It returns ErrSyntax,
-// ErrPrecision for a digit other than 0 past the ninth decimal, or ErrOverflow.
+// ParseNotional parses a decimal such as "-12.5", with no exponent, plus sign or separators. It
+// returns ErrSyntax, ErrOverflow, or ErrPrecision for a non-zero digit after the ninth decimal
+// place.
 func ParseNotional(s string) (Notional, error) { return parseNotional(s) }
 
-// ParseNotionalBytes is ParseNotional for bytes, which it neither keeps nor changes. It allocates nothing unless it
-// fails.
+// ParseNotionalBytes is like ParseNotional for a byte slice. It does not retain or modify b, and
+// allocates only on error.
 func ParseNotionalBytes(b []byte) (Notional, error) { return parseNotional(b) }
 
 func parseNotional[S ~string | ~[]byte](s S) (Notional, error) {
@@ -85,11 +86,11 @@ func (n Notional) decimal() decimal {
 // Words returns the two's complement of n, for encodings and atomics; its value is hi·2^64 + lo.
 func (n Notional) Words() (hi int64, lo uint64) { return n.hi, n.lo }
 
-// Plus returns n + o, and whether it fits. It is Add for whoever has an answer of his own to a sum that does not, and small enough to be inlined.
+// Plus is like Add, but reports overflow with a boolean and can be inlined.
 func (n Notional) Plus(o Notional) (sum Notional, fits bool) {
 	lo, carry := bits.Add64(n.lo, o.lo, 0)
 	hi := n.hi + o.hi + int64(carry)
-	return Notional{hi, lo}, (n.hi^hi)&(o.hi^hi) >= 0 // else both operands have the sign that the sum lacks
+	return Notional{hi, lo}, (n.hi^hi)&(o.hi^hi) >= 0 // on overflow, the sum's sign differs from both operands
 }
 
 // Add returns n + o, or ErrOverflow.
@@ -100,7 +101,7 @@ func (n Notional) Add(o Notional) (Notional, error) {
 	return Notional{}, overflow(n.String() + " + " + o.String())
 }
 
-// Minus returns n - o, and whether it fits, as Plus does.
+// Minus is like Sub, but reports overflow with a boolean and can be inlined.
 func (n Notional) Minus(o Notional) (diff Notional, fits bool) {
 	lo, borrow := bits.Sub64(n.lo, o.lo, 0)
 	hi := n.hi - o.hi - int64(borrow)
@@ -118,7 +119,7 @@ func (n Notional) Sub(o Notional) (Notional, error) {
 // Neg returns -n, or ErrOverflow for the smallest Notional.
 func (n Notional) Neg() (Notional, error) { return Notional{}.Sub(n) }
 
-// Abs returns n without its sign, or ErrOverflow for the smallest Notional.
+// Abs returns the absolute value of n, or ErrOverflow for the smallest Notional.
 func (n Notional) Abs() (Notional, error) {
 	if n.hi < 0 {
 		return n.Neg()
@@ -126,29 +127,29 @@ func (n Notional) Abs() (Notional, error) {
 	return n, nil
 }
 
-// Mul returns n taken k times, or ErrOverflow.
+// Mul returns n × k, or ErrOverflow.
 func (n Notional) Mul(k int64) (Notional, error) { return n.scale(k, 1, false, false) }
 
-// MulBps returns bps basis points of n, that is n·bps/10000, rounded away from zero when up and toward zero
-// otherwise, or ErrOverflow. "n is at most bps of whole" is exactly n.Cmp(whole.MulBps(bps, false)) <= 0 for a
-// whole of at least 0.
+// MulBps returns n × bps / 10000, or ErrOverflow. It rounds away from zero if up is true, and
+// toward zero otherwise. For a non-negative n, comparing x <= the rounded-down result tests exactly
+// whether x is at most bps basis points of n.
 func (n Notional) MulBps(bps int64, up bool) (Notional, error) {
 	return n.scale(bps, 10_000, false, up)
 }
 
-// Share returns the part of n that falls to part of whole, that is n·part/whole, rounded away from zero when up and
-// toward zero otherwise: what a partial fill takes from the charge of its order. It returns ErrInvalid for a whole
-// of 0, or ErrOverflow.
+// Share returns the pro-rata amount n × part / whole, such as a partial fill's share of an order's
+// value. It rounds away from zero if up is true, and toward zero otherwise. It returns ErrInvalid
+// if whole is 0, or ErrOverflow.
 func (n Notional) Share(part, whole Qty, up bool) (Notional, error) {
 	if whole == 0 {
-		return Notional{}, fmt.Errorf("%w: %s of a quantity of 0", ErrInvalid, part)
+		return Notional{}, fmt.Errorf("%w: cannot prorate %s over a total quantity of 0", ErrInvalid, part)
 	}
 	den, neg := abs(whole)
 	return n.scale(int64(part), den, neg, up)
 }
 
-// scale returns n·num/den, where negative says that den is, rounded away from zero when up and toward zero otherwise; den is
-// not zero.
+// scale returns n·num/den for a non-zero den, negated if negative is true. It rounds away from zero
+// if up is true, and toward zero otherwise.
 func (n Notional) scale(num int64, den uint64, negative, up bool) (Notional, error) {
 	m, neg := n.split()
 	k, other := abs(num)
@@ -197,16 +198,16 @@ func (n Notional) Sign() int { return n.Cmp(Notional{}) }
 // IsZero reports whether n is 0.
 func (n Notional) IsZero() bool { return n == Notional{} }
 
-// String returns n as a canonical decimal, which ParseNotional takes back to the same value.
+// String returns n as a canonical decimal, which round-trips through ParseNotional.
 func (n Notional) String() string { return n.decimal().String() }
 
-// AppendText appends the text of String to b. It never fails, and allocates only to grow b.
+// AppendText appends the String form to b. It never fails, and allocates only to grow b.
 func (n Notional) AppendText(b []byte) ([]byte, error) { return n.decimal().append(b), nil }
 
-// MarshalText returns the text of String. It never fails.
+// MarshalText returns the String form. It never fails.
 func (n Notional) MarshalText() ([]byte, error) { return n.AppendText(nil) }
 
-// UnmarshalText sets n to what ParseNotionalBytes makes of b, and leaves it alone on an error.
+// UnmarshalText parses b with ParseNotionalBytes. On error, n is unchanged.
 func (n *Notional) UnmarshalText(b []byte) error {
 	parsed, err := ParseNotionalBytes(b)
 	if err != nil {
@@ -216,10 +217,10 @@ func (n *Notional) UnmarshalText(b []byte) error {
 	return nil
 }
 
-// MarshalJSON returns the text of String in a JSON string. It never fails.
+// MarshalJSON returns the String form as a JSON string. It never fails.
 func (n Notional) MarshalJSON() ([]byte, error) { return n.decimal().quoted(), nil }
 
-// UnmarshalJSON takes a decimal in a JSON string, and refuses numbers and null with ErrSyntax.
+// UnmarshalJSON parses a decimal in a JSON string. It rejects JSON numbers and null with ErrSyntax.
 func (n *Notional) UnmarshalJSON(b []byte) error {
 	b, err := unquoted(b)
 	if err != nil {

@@ -1,6 +1,6 @@
 package market
 
-// OrderType says what makes an order trade. The zero OrderType is invalid.
+// OrderType is the type of an order: limit, market or stop. The zero value is invalid.
 type OrderType uint8
 
 // The order types.
@@ -12,7 +12,7 @@ const (
 
 var orderTypeWords = []string{Limit: "limit", Market: "market", Stop: "stop"}
 
-// ParseOrderType reads "limit", "market" or "stop", or returns ErrSyntax.
+// ParseOrderType parses "limit", "market" or "stop", or returns ErrSyntax.
 func ParseOrderType(s string) (OrderType, error) {
 	return parseWord[OrderType]("order type", orderTypeWords, s)
 }
@@ -26,7 +26,7 @@ func (t OrderType) String() string { return word("order type", orderTypeWords, t
 // MarshalText returns "limit", "market" or "stop", or ErrInvalid.
 func (t OrderType) MarshalText() ([]byte, error) { return marshalWord("order type", orderTypeWords, t) }
 
-// UnmarshalText sets t to what ParseOrderType makes of b, and leaves it alone on an error.
+// UnmarshalText parses b with ParseOrderType. On error, t is unchanged.
 func (t *OrderType) UnmarshalText(b []byte) error {
 	return unmarshalWord("order type", orderTypeWords, t, b)
 }
@@ -44,7 +44,7 @@ const (
 
 var tifWords = []string{Day: "day", GTC: "gtc", IOC: "ioc", FOK: "fok"}
 
-// ParseTIF reads "day", "gtc", "ioc" or "fok", or returns ErrSyntax.
+// ParseTIF parses "day", "gtc", "ioc" or "fok", or returns ErrSyntax.
 func ParseTIF(s string) (TIF, error) { return parseWord[TIF]("time in force", tifWords, s) }
 
 // Valid reports whether t is one of the times in force.
@@ -56,5 +56,5 @@ func (t TIF) String() string { return word("time in force", tifWords, t) }
 // MarshalText returns "day", "gtc", "ioc" or "fok", or ErrInvalid.
 func (t TIF) MarshalText() ([]byte, error) { return marshalWord("time in force", tifWords, t) }
 
-// UnmarshalText sets t to what ParseTIF makes of b, and leaves it alone on an error.
+// UnmarshalText parses b with ParseTIF. On error, t is unchanged.
 func (t *TIF) UnmarshalText(b []byte) error { return unmarshalWord("time in force", tifWords, t, b) }

@@ -2,35 +2,38 @@ package market
 
 import "fmt"
 
-// Price is what one unit of quantity costs, in 1e-9 units of the contract's currency. 0 is no price. It may be
-// negative: as a difference of prices, and because some things trade below zero. Range ±9,223,372,036.854775807.
+// Price is a fixed-point price in units of 1e-9 of the contract's currency, with a range of
+// ±9,223,372,036.854775807. Zero means that there is no price. Negative values are allowed, for
+// price differences and instruments that trade below zero.
 type Price int64
 
-// ParsePrice reads a plain decimal: an optional '-', digits, optionally a '.' and digits. It returns ErrSyntax,
-// ErrPrecision for a digit other than 0 past the ninth decimal, or ErrOverflow.
+// ParsePrice parses a decimal such as "-12.5", with no exponent, plus sign or separators. It
+// returns ErrSyntax, ErrOverflow, or ErrPrecision for a non-zero digit after the ninth decimal
+// place.
 func ParsePrice(s string) (Price, error) { return parse[Price](s) }
 
-// ParsePriceBytes is ParsePrice for bytes, which it neither keeps nor changes. It allocates nothing unless it fails.
+// ParsePriceBytes is like ParsePrice for a byte slice. It does not retain or modify b, and
+// allocates only on error.
 func ParsePriceBytes(b []byte) (Price, error) { return parse[Price](b) }
 
-// PriceOf returns v units of 10^-decimals, the way binary feeds write prices: PriceOf(1012500, 4) is 101.25. It returns
-// ErrOverflow, ErrPrecision where a tenth decimal is not 0, or ErrInvalid for decimals outside 0 to 18.
+// PriceOf returns v × 10^-decimals, as binary feeds encode prices; PriceOf(1012500, 4) is 101.25.
+// It returns ErrOverflow, ErrPrecision if the result needs more than nine decimal places, or
+// ErrInvalid unless decimals is 0 to 18.
 func PriceOf(v int64, decimals int) (Price, error) { return shift[Price](v, decimals) }
 
-// Mid returns the middle of two prices, rounded down, or 0 where either is 0: half of a market has no middle.
+// Mid returns the midpoint of two prices, rounded down. It returns 0 if either price is 0.
 func Mid(a, b Price) Price {
 	if a == 0 || b == 0 {
 		return 0
 	}
-	return a&b + (a^b)>>1 // the sum itself may not fit
+	return a&b + (a^b)>>1 // a + b could overflow
 }
 
-// Collar returns the lowest and the highest price that are at most bps basis points of |ref| away from ref. Both
-// are exact: low <= p <= high holds for just those prices that are inside. It returns ErrInvalid for a ref of 0 or
-// bps below 0, and ErrOverflow where an end does not fit.
+// Collar returns the inclusive range of prices that are within bps basis points of ref. It returns
+// ErrInvalid if ref is 0 or bps is negative, and ErrOverflow if a bound is out of range.
 func Collar(ref Price, bps int64) (low, high Price, err error) {
 	if ref == 0 || bps < 0 {
-		return 0, 0, fmt.Errorf("%w: collar of %d bps around %s, want bps from 0 and a price", ErrInvalid, bps, ref)
+		return 0, 0, fmt.Errorf("%w: collar of %d bps around %s, want non-negative bps and a non-zero price", ErrInvalid, bps, ref)
 	}
 	width, err := ref.Bps(bps, false) // rounded toward ref, so that neither end lies outside
 	if err != nil {
@@ -50,7 +53,7 @@ func Collar(ref Price, bps int64) (low, high Price, err error) {
 	return low, high, nil
 }
 
-// Valid reports whether p is a price at all, which 0 is not.
+// Valid reports whether p is non-zero.
 func (p Price) Valid() bool { return p != 0 }
 
 // Add returns p + o, or ErrOverflow.
@@ -62,7 +65,7 @@ func (p Price) Sub(o Price) (Price, error) { return sub(p, o) }
 // Neg returns -p, or ErrOverflow for the smallest Price.
 func (p Price) Neg() (Price, error) { return negate(p) }
 
-// Abs returns p without its sign, or ErrOverflow for the smallest Price.
+// Abs returns the absolute value of p, or ErrOverflow for the smallest Price.
 func (p Price) Abs() (Price, error) {
 	if p < 0 {
 		return negate(p)
@@ -70,23 +73,23 @@ func (p Price) Abs() (Price, error) {
 	return p, nil
 }
 
-// Mul returns p taken n times, or ErrOverflow.
+// Mul returns p × n, or ErrOverflow.
 func (p Price) Mul(n int64) (Price, error) { return scale(p, n, 1, false) }
 
-// Bps returns bps basis points of p, that is p·bps/10000, rounded away from zero when up and toward zero
-// otherwise, or ErrOverflow.
+// Bps returns p × bps / 10000, or ErrOverflow. It rounds away from zero if up is true, and toward
+// zero otherwise.
 func (p Price) Bps(bps int64, up bool) (Price, error) { return scale(p, bps, 10_000, up) }
 
-// String returns p as a canonical decimal, which ParsePrice takes back to the same value.
+// String returns p as a canonical decimal, which round-trips through ParsePrice.
 func (p Price) String() string { return decimalOf(p).String() }
 
-// AppendText appends the text of String to b. It never fails, and allocates only to grow b.
+// AppendText appends the String form to b. It never fails, and allocates only to grow b.
 func (p Price) AppendText(b []byte) ([]byte, error) { return decimalOf(p).append(b), nil }
 
-// MarshalText returns the text of String. It never fails.
+// MarshalText returns the String form. It never fails.
 func (p Price) MarshalText() ([]byte, error) { return p.AppendText(nil) }
 
-// UnmarshalText sets p to what ParsePriceBytes makes of b, and leaves it alone on an error.
+// UnmarshalText parses b with ParsePriceBytes. On error, p is unchanged.
 func (p *Price) UnmarshalText(b []byte) error {
 	parsed, err := ParsePriceBytes(b)
 	if err != nil {
@@ -96,10 +99,10 @@ func (p *Price) UnmarshalText(b []byte) error {
 	return nil
 }
 
-// MarshalJSON returns the text of String in a JSON string. It never fails.
+// MarshalJSON returns the String form as a JSON string. It never fails.
 func (p Price) MarshalJSON() ([]byte, error) { return decimalOf(p).quoted(), nil }
 
-// UnmarshalJSON takes a decimal in a JSON string, and refuses numbers and null with ErrSyntax.
+// UnmarshalJSON parses a decimal in a JSON string. It rejects JSON numbers and null with ErrSyntax.
 func (p *Price) UnmarshalJSON(b []byte) error {
 	b, err := unquoted(b)
 	if err != nil {

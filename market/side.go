@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Side says which way an order goes. The zero Side is invalid.
+// Side is the direction of an order: Buy or Sell. The zero value is invalid.
 type Side uint8
 
 // The two sides.
@@ -16,13 +16,13 @@ const (
 
 var sideWords = []string{Buy: "buy", Sell: "sell"}
 
-// ParseSide reads "buy" or "sell", or returns ErrSyntax.
+// ParseSide parses "buy" or "sell", or returns ErrSyntax.
 func ParseSide(s string) (Side, error) { return parseWord[Side]("side", sideWords, s) }
 
 // Valid reports whether s is Buy or Sell.
 func (s Side) Valid() bool { return s == Buy || s == Sell }
 
-// Opposite returns the other side; that of an invalid side is invalid.
+// Opposite returns the other side, or the zero Side if s is invalid.
 func (s Side) Opposite() Side {
 	switch s {
 	case Buy:
@@ -34,7 +34,7 @@ func (s Side) Opposite() Side {
 	}
 }
 
-// Sign returns what a fill on this side multiplies a position's change by: +1 for Buy, -1 for Sell, 0 otherwise.
+// Sign returns +1 for Buy, -1 for Sell and 0 for an invalid side.
 func (s Side) Sign() int64 {
 	switch s {
 	case Buy:
@@ -46,16 +46,16 @@ func (s Side) Sign() int64 {
 	}
 }
 
-// String returns "buy" or "sell", and "side(n)" for an invalid side, which ParseSide refuses.
+// String returns "buy" or "sell", and "side(n)" for an invalid side, which ParseSide rejects.
 func (s Side) String() string { return word("side", sideWords, s) }
 
 // MarshalText returns "buy" or "sell", or ErrInvalid.
 func (s Side) MarshalText() ([]byte, error) { return marshalWord("side", sideWords, s) }
 
-// UnmarshalText sets s to what ParseSide makes of b, and leaves it alone on an error.
+// UnmarshalText parses b with ParseSide. On error, s is unchanged.
 func (s *Side) UnmarshalText(b []byte) error { return unmarshalWord("side", sideWords, s, b) }
 
-// word returns the name of v, whose index 0 stands for no value, or kind(v) where it has none.
+// word returns the name of the enum value v, or "kind(v)" if v is zero or out of range.
 func word[T ~uint8](kind string, words []string, v T) string {
 	if v == 0 || int(v) >= len(words) {
 		return fmt.Sprintf("%s(%d)", kind, uint8(v))

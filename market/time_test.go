@@ -80,6 +80,7 @@ func TestTimesAreReadExactlyOrRefused(t *testing.T) {
 		"another offset":        {"2026-01-02T16:34:05+01:30", second, nil},
 		"a tenth decimal of 0":  {"2026-01-02T15:04:05.1234567890Z", second + 123456789, nil},
 		"a tenth decimal":       {"2026-01-02T15:04:05.1234567891Z", 0, market.ErrPrecision},
+		"decimals and offset":   {"1970-01-01T02:00:00.1234567+02:00", 123456700, nil},
 		"the last":              {"2262-04-11T23:47:16.854775807Z", math.MaxInt64, nil},
 		"one past the last":     {"2262-04-11T23:47:16.854775808Z", 0, market.ErrOverflow},
 		"the first":             {"1677-09-21T00:12:43.145224192Z", math.MinInt64, nil},

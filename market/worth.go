@@ -5,9 +5,9 @@ import (
 	"math/bits"
 )
 
-// Worth returns p·q·m, the money that quantity q is worth at price p under multiplier m. The product is exact; what
-// is finer than 1e-9 is rounded away from zero when up and toward zero otherwise, so a charge is taken with up and
-// given back without. The sign is that of p·q. It returns ErrInvalid for a multiplier below or at 0, or ErrOverflow.
+// Worth returns the notional value p × q × m. The exact product is rounded to 1e-9: away from zero
+// if up is true, as when reserving exposure, and toward zero otherwise, as when releasing it. It
+// returns ErrInvalid if m is not positive, or ErrOverflow.
 func Worth(p Price, q Qty, m Factor, up bool) (Notional, error) {
 	if !m.Valid() {
 		return Notional{}, badFactor(m)
@@ -23,21 +23,22 @@ func Worth(p Price, q Qty, m Factor, up bool) (Notional, error) {
 	return n, nil
 }
 
-// AvgPrice returns cost/(qty·m), the price at which qty would be worth cost, rounded to the nearest 1e-9 and half
-// of that away from zero. It returns ErrInvalid for a qty of 0 or a multiplier below or at 0, or ErrOverflow.
+// AvgPrice returns the average price cost / (qty × m), rounded half away from zero to 1e-9. It
+// returns ErrInvalid if qty is 0 or m is not positive, or ErrOverflow.
 func AvgPrice(cost Notional, qty Qty, m Factor) (Price, error) {
 	if !m.Valid() {
 		return 0, badFactor(m)
 	}
 	if qty == 0 {
-		return 0, fmt.Errorf("%w: the average price of a quantity of 0", ErrInvalid)
+		return 0, fmt.Errorf("%w: cannot compute the average price of a quantity of 0", ErrInvalid)
 	}
 	c, negCost := cost.split()
 	size, negSize := abs(qty)
 	w, r := c.times(one * one).quo(size)
 	w, r2 := w.quo(uint64(m))
 
-	// What is left is r2·size + r of a divisor of size·m: both below 2^127, so twice the first fits.
+	// The remainder is r2·size + r and the divisor is size·m. Both are below 2^127, so doubling the
+	// remainder cannot overflow.
 	left := magnitude{0, size}.times(r2)
 	lo, carry := bits.Add64(left.w0, r, 0)
 	twice := magnitude{(left.w1+carry)<<1 | lo>>63, lo << 1}
