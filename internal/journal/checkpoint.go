@@ -8,18 +8,19 @@ import (
 	"slices"
 )
 
-// ErrCheckpoint is the answer to a checkpoint that cannot be: it covers what is not durable, nothing that the last one does
-// not cover, or another was begun since.
-var ErrCheckpoint = errors.New("journal: no such checkpoint")
+// ErrCheckpoint is returned for a checkpoint that is empty, covers records that are not durable,
+// covers nothing new, or has been superseded.
+var ErrCheckpoint = errors.New("journal: invalid checkpoint")
 
-// Checkpoint says where in the log a caller's state stands, so that a restart need not read what is before. It counts when its
-// closing record is durable. The zero Checkpoint is none.
+// Checkpoint locates a snapshot of the caller's state in the log, which lets recovery skip earlier
+// records. It takes effect once its closing record is durable. The zero value means no checkpoint.
 type Checkpoint struct {
-	// Covers is the last record that the state has in it: a restart reads on behind it.
+	// Covers is the last record included in the snapshot. Replay continues after it.
 	Covers LSN
-	// First is the first part of it and Close its closing record. Records of others may stand between them.
+	// First is the first part and Close is the closing record. Other records may lie between them.
 	First, Close LSN
-	// Parts is how many there are, and Size how many bytes of the log parts and closing record take.
+	// Parts is the number of parts. Size is the log space used, in bytes, including the closing
+	// record.
 	Parts int
 	Size  int64
 }
@@ -29,39 +30,41 @@ const (
 	partHead          = 16
 	closeSize         = partHead + 16
 
-	// MaxPart is the most bytes that one part may have: a state is as many parts as it takes.
+	// MaxPart is the maximum size of one checkpoint part, in bytes.
 	MaxPart = MaxBody - partHead
 )
 
-// A part, little endian: u8 1 · three zeros · u32 index, from 0 · u64 covers · the caller's bytes.
-// A closing record: u8 2 · three zeros · u32 number of parts · u64 covers · u64 LSN of the first
-// part · u32 CRC32C of the caller's bytes of all parts · u32 zero.
+// Checkpoint record bodies, little endian:
+//
+//	part:  u8 1 · 3 zero bytes · u32 index from 0 · u64 covers · payload
+//	close: u8 2 · 3 zero bytes · u32 part count · u64 covers · u64 LSN of the first part ·
+//	       u32 CRC32C of all payloads · u32 zero
 const (
 	isPart  = 1
 	isClose = 2
 )
 
-// Part is one record of a checkpoint, as Replay gives it.
+// Part is a decoded checkpoint record.
 type Part struct {
-	// Index counts the parts from 0; of the closing record it is their number.
+	// Index is the 0-based part number. In the closing record it is the number of parts.
 	Index int
-	// Covers is that of the checkpoint.
+	// Covers is the last record included in the checkpoint.
 	Covers LSN
-	// Last says that this is the closing record: it has no bytes.
+	// Last marks the closing record, which has no payload.
 	Last bool
-	// Bytes are the caller's, valid as long as the record's body.
+	// Bytes is the payload. It aliases the record's body.
 	Bytes []byte
 
 	first LSN
 	sum   uint32
 }
 
-// PartOf reads a record of a checkpoint. The error is ErrCorrupt for one that says nothing to this version.
+// PartOf decodes a checkpoint record. It returns ErrCorrupt if the format is not recognized.
 func PartOf(r Record) (Part, error) {
 	b := r.Body
 	if r.Kind != KindCheckpoint || r.Version != checkpointVersion || len(b) < partHead || b[0] != isPart && b[0] != isClose ||
 		b[0] == isClose && len(b) != closeSize {
-		return Part{}, fmt.Errorf("%w: LSN %d is no part of a checkpoint that this version knows", ErrCorrupt, r.LSN)
+		return Part{}, fmt.Errorf("%w: LSN %d is not a checkpoint record in a supported format", ErrCorrupt, r.LSN)
 	}
 	p := Part{Index: int(binary.LittleEndian.Uint32(b[4:])), Covers: LSN(binary.LittleEndian.Uint64(b[8:]))}
 	if b[0] == isPart {
@@ -89,17 +92,17 @@ func (p Part) encode(b []byte) []byte {
 	return binary.LittleEndian.AppendUint32(b, 0)
 }
 
-// gathering follows the records of a log and finds the checkpoints that are whole. A life that ended in the middle of one
-// leaves parts that nothing closes: they count for nothing.
-type gathering struct {
+// checkpointScanner finds complete checkpoints in a sequence of records. It ignores parts that a
+// crash left without a closing record.
+type checkpointScanner struct {
 	c     Checkpoint
 	epoch uint32
 	sum   uint32
 	open  bool
 }
 
-// see takes the next record and returns the checkpoint that it closes, if it does.
-func (g *gathering) see(r Record) (Checkpoint, bool) {
+// scan consumes r and returns the checkpoint that it completes, if any.
+func (g *checkpointScanner) scan(r Record) (Checkpoint, bool) {
 	if r.Kind != KindCheckpoint {
 		return Checkpoint{}, false
 	}
@@ -114,7 +117,7 @@ func (g *gathering) see(r Record) (Checkpoint, bool) {
 		g.c.Close, g.c.Size = r.LSN, g.c.Size+size
 		return g.c, whole
 	case p.Index == 0:
-		*g = gathering{
+		*g = checkpointScanner{
 			c: Checkpoint{Covers: p.Covers, First: r.LSN, Parts: 1, Size: size}, epoch: r.Epoch, sum: crc32.Checksum(p.Bytes, crcTable),
 			open: p.Covers < r.LSN,
 		}
@@ -126,7 +129,7 @@ func (g *gathering) see(r Record) (Checkpoint, bool) {
 	return Checkpoint{}, false
 }
 
-// CheckpointWriter appends the parts of one checkpoint. It is for one goroutine.
+// CheckpointWriter appends the parts of one checkpoint. It is not safe for concurrent use.
 type CheckpointWriter struct {
 	l   *Log
 	c   Checkpoint
@@ -134,22 +137,23 @@ type CheckpointWriter struct {
 	buf []byte
 }
 
-// BeginCheckpoint begins a checkpoint of the state after the record covers, which must be durable and behind what the last
-// checkpoint covers: else it is ErrCheckpoint. Nothing is appended yet. One that was begun before and not closed is given up.
+// BeginCheckpoint starts a checkpoint of the state up to LSN covers, abandoning any unfinished one.
+// It writes nothing itself. It returns ErrCheckpoint unless that LSN is durable and later than the
+// previous checkpoint's.
 func (l *Log) BeginCheckpoint(covers LSN) (*CheckpointWriter, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	good := l.checkpoint()
 	if covers > l.Watermark() || covers <= good.Covers {
-		return nil, fmt.Errorf("%w: it would cover LSN %d, want one above %d and durable, up to %d", ErrCheckpoint, covers, good.Covers, l.Watermark())
+		return nil, fmt.Errorf("%w: covers LSN %d, want above %d (previous checkpoint) and at most %d (last durable record)", ErrCheckpoint, covers, good.Covers, l.Watermark())
 	}
 	l.writer = &CheckpointWriter{l: l, c: Checkpoint{Covers: covers}}
 	return l.writer, nil
 }
 
-// Part appends the next part, of at most MaxPart bytes, which it copies. The errors are those of Append, and ErrCheckpoint when
-// another was begun since; after ErrFull the same part may be tried again. A writer that wants to disturb nobody waits
-// for the watermark after every few.
+// Part appends a copy of b, of at most MaxPart bytes. It returns the errors of Append, or
+// ErrCheckpoint if a newer checkpoint was started. It may be retried after ErrFull. To avoid
+// delaying other records, wait for the watermark after every few parts.
 func (w *CheckpointWriter) Part(b []byte) (LSN, error) {
 	if len(b) > MaxPart {
 		return 0, fmt.Errorf("%w: part of %d bytes, want at most %d", ErrTooLarge, len(b), MaxPart)
@@ -165,10 +169,10 @@ func (w *CheckpointWriter) Part(b []byte) (LSN, error) {
 	return lsn, nil
 }
 
-// Close appends the closing record: once that is durable the checkpoint counts. It needs at least one part.
+// Close appends the closing record. The checkpoint must have at least one part.
 func (w *CheckpointWriter) Close() (LSN, error) {
 	if w.c.Parts == 0 {
-		return 0, fmt.Errorf("%w: it has no part", ErrCheckpoint)
+		return 0, fmt.Errorf("%w: no parts were written", ErrCheckpoint)
 	}
 	return w.append(Part{Last: true, Index: w.c.Parts, Covers: w.c.Covers, first: w.c.First, sum: w.sum})
 }
@@ -178,9 +182,9 @@ func (w *CheckpointWriter) append(p Part) (LSN, error) {
 	w.l.mu.Lock()
 	if w.l.writer != w {
 		w.l.mu.Unlock()
-		return 0, fmt.Errorf("%w: it was closed, or another was begun", ErrCheckpoint)
+		return 0, fmt.Errorf("%w: already closed or superseded", ErrCheckpoint)
 	}
-	lsn, tell, err := w.l.queue(KindCheckpoint, checkpointVersion, w.buf)
+	lsn, wake, err := w.l.queue(KindCheckpoint, checkpointVersion, w.buf)
 	if err == nil {
 		w.c.Size += int64(frameSize(len(w.buf)))
 	}
@@ -189,11 +193,11 @@ func (w *CheckpointWriter) append(p Part) (LSN, error) {
 		w.l.closing, w.l.writer = w.c, nil
 	}
 	w.l.mu.Unlock()
-	w.l.answer(tell, err)
+	w.l.afterQueue(wake, err)
 	return lsn, err
 }
 
-// checkpoint is the last one that is durable. The caller holds mu.
+// checkpoint returns the latest durable checkpoint. The caller holds mu.
 func (l *Log) checkpoint() Checkpoint {
 	if l.closing.Close > 0 && l.Watermark() >= l.closing.Close {
 		l.good, l.closing = l.closing, Checkpoint{}
@@ -201,16 +205,16 @@ func (l *Log) checkpoint() Checkpoint {
 	return l.good
 }
 
-// Checkpoint returns the last one that is whole and durable, the zero one if there is none.
+// Checkpoint returns the latest complete, durable checkpoint, or the zero value.
 func (l *Log) Checkpoint() Checkpoint {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.checkpoint()
 }
 
-// Due returns what a checkpoint would cover now, the end of the last segment that nobody writes any more, and whether it is
-// time for one: when at least one such segment is behind what the last one covers, and the log grew by twice the last one's own
-// size since. A log that is Low takes none: its room is for the words about orders.
+// Due returns the last LSN of the newest full segment and reports whether to checkpoint there. A
+// checkpoint is due once a full segment follows the previous one and the log has grown by twice
+// that checkpoint's size. None is due while disk space is low, to save the space for order records.
 func (l *Log) Due() (covers LSN, due bool) {
 	if l.State() != OK || l.Low() || l.o.Files > 0 {
 		return 0, false
@@ -222,6 +226,6 @@ func (l *Log) Due() (covers LSN, due bool) {
 		return 0, false
 	}
 	from, _ := slices.BinarySearch(l.segments, good.Covers+1)
-	grown := int64(n-1-from)*l.o.Segment - good.Size // its own records are no growth
+	grown := int64(n-1-from)*l.o.Segment - good.Size // excluding the checkpoint itself
 	return l.segments[n-1] - 1, n-1 > from && grown >= 2*good.Size
 }

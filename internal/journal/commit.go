@@ -5,30 +5,30 @@ import (
 	"path"
 )
 
-// Commit makes one batch durable now: what is queued, up to the bounds of the
-// options and the room in the segment, with one write and one fdatasync. It
-// moves the watermark, calls OnDurable and returns the new watermark; with
-// nothing queued it returns at once. An error is the log's last: ErrDead or
-// ErrCorrupt. A caller of its own loop commits once for each OnQueued.
+// Commit makes one batch of queued records durable with a single write and fdatasync. The batch is
+// limited by Options and the space left in the segment. Commit advances the watermark, calls
+// OnDurable and returns the watermark; it returns immediately if nothing is queued. Its errors,
+// ErrDead and ErrCorrupt, are permanent. Callers that do not use Run must call Commit once per
+// OnQueued.
 func (l *Log) Commit() (LSN, error) {
-	mark, tell, err := l.commitOne()
-	if tell {
-		l.notice()
+	mark, wake, err := l.commitOne()
+	if wake {
+		l.notify()
 	}
 	return mark, err
 }
 
-func (l *Log) commitOne() (_ LSN, tell bool, _ error) {
+func (l *Log) commitOne() (_ LSN, wake bool, _ error) {
 	l.commit.Lock()
 	defer l.commit.Unlock()
-	err := l.take()
+	err := l.beginCommit()
 	if err == nil {
 		err = l.batch()
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.committing = false
-	return l.Watermark(), err == nil && l.noticed(), err
+	return l.Watermark(), err == nil && l.needsNotify(), err
 }
 
 // batch writes the next batch, if there is one.
@@ -47,7 +47,7 @@ func (l *Log) batch() error {
 	if err != nil {
 		return l.die(err)
 	}
-	mark := l.settle(n, size)
+	mark := l.markDurable(n, size)
 	if l.o.OnDurable != nil {
 		l.o.OnDurable(mark)
 	}
@@ -57,14 +57,14 @@ func (l *Log) batch() error {
 	return nil
 }
 
-// take begins a commit: when all that was taken is durable, the queue is taken
-// whole and the producers go on in the other buffer.
-func (l *Log) take() error {
+// beginCommit marks a commit as in progress, and swaps the two buffers if the previous one is fully
+// written.
+func (l *Log) beginCommit() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.committing, l.told = true, false
+	l.committing, l.notified = true, false
 	if l.State() != OK {
-		return l.why
+		return l.err
 	}
 	if l.done.records == len(l.taken.sizes) {
 		l.taken.reset()
@@ -73,7 +73,7 @@ func (l *Log) take() error {
 	return nil
 }
 
-// head returns how many records, and bytes, of the taken batch go next.
+// head returns the size of the next batch.
 func (l *Log) head() (records, bytes int) {
 	for _, size := range l.taken.sizes[l.done.records:] {
 		if records == l.o.BatchRecords || bytes+int(size) > l.o.BatchBytes {
@@ -89,8 +89,8 @@ func (l *Log) head() (records, bytes int) {
 
 func (l *Log) fits(bytes int) bool { return l.t.off+int64(bytes) <= l.t.size }
 
-// write appends b to the log and syncs it, in a new segment if the present one
-// has no room. After an error nobody knows what is on the disk.
+// write appends and syncs b, starting a new segment if needed. After an error the contents of the
+// disk are unknown.
 func (l *Log) write(b []byte) error {
 	if l.t.f == nil || !l.fits(len(b)) {
 		if err := l.roll(); err != nil {
@@ -98,20 +98,19 @@ func (l *Log) write(b []byte) error {
 		}
 	}
 	if n, err := l.t.f.WriteAt(b, l.t.off); err != nil {
-		return fmt.Errorf("write %s at %d: %d of %d bytes: %w", segmentName(l.t.next), l.t.off, n, len(b), err)
+		return fmt.Errorf("write LSN %d at offset %d: wrote %d of %d bytes: %w", l.t.next, l.t.off, n, len(b), err)
 	}
 	l.t.off += int64(len(b))
 	if l.o.NoSync {
 		return nil
 	}
 	if err := l.t.f.Sync(); err != nil {
-		return fmt.Errorf("sync up to %d: %w", l.t.off, err)
+		return fmt.Errorf("sync up to offset %d: %w", l.t.off, err)
 	}
 	return nil
 }
 
-// roll begins a segment with the first record that is not yet durable. All
-// before it was synced, or need not be.
+// roll starts a new segment at the first record that is not yet durable.
 func (l *Log) roll() error {
 	first := l.Watermark() + 1
 	h := header{First: first, Epoch: l.epoch, Node: l.o.Node, Group: l.o.Group, Start: l.Checkpoint().Covers + 1}
@@ -120,7 +119,7 @@ func (l *Log) roll() error {
 	}
 	f, err := createSegment(l.fs, l.dir, h, l.o.Segment)
 	if err != nil {
-		return fmt.Errorf("begin segment %d: %w", first, err)
+		return fmt.Errorf("create segment %d: %w", first, err)
 	}
 	if l.o.Files == 0 {
 		l.mu.Lock()
@@ -144,11 +143,11 @@ func (l *Log) roll() error {
 	if err := l.trim(); err != nil {
 		return err
 	}
-	l.keepSpare()
+	l.ensureReserve()
 	return nil
 }
 
-// trim removes the oldest segments of a log that keeps only so many.
+// trim removes the oldest segments beyond Options.Files.
 func (l *Log) trim() error {
 	if l.o.Files == 0 {
 		return nil
@@ -166,8 +165,8 @@ func (l *Log) trim() error {
 	return nil
 }
 
-// settle counts n records of the taken batch as durable and moves the watermark.
-func (l *Log) settle(n, size int) LSN {
+// markDurable advances the watermark by n records.
+func (l *Log) markDurable(n, size int) LSN {
 	l.done.records += n
 	l.done.bytes += size
 	l.mu.Lock()
@@ -178,8 +177,8 @@ func (l *Log) settle(n, size int) LSN {
 	return mark
 }
 
-// die ends the log for good: the page that failed may be gone and the next sync
-// may say that all is well.
+// die fails the log permanently. A retry is unsafe: the kernel may have dropped the failed page,
+// and the next sync could report success.
 func (l *Log) die(err error) error {
 	err = fmt.Errorf("%w: %w", ErrDead, err)
 	l.stop(Dead, err)
@@ -189,16 +188,17 @@ func (l *Log) die(err error) error {
 	return err
 }
 
-// stop leaves State OK for good. What was queued is dropped: it was never promised.
+// stop moves the log to a terminal state and discards the queued records, which were never
+// acknowledged.
 func (l *Log) stop(s State, why error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.state.Store(uint32(s))
-	l.why, l.queued = why, 0
+	l.err, l.queued = why, 0
 	l.pending = batch{}
 }
 
-// watchSpace looks whether free space is below the floor.
+// watchSpace measures free disk space and updates Low.
 func (l *Log) watchSpace() {
 	free, size, err := l.fs.Free(l.dir)
 	if err != nil {
@@ -208,24 +208,23 @@ func (l *Log) watchSpace() {
 	l.diskSize.Store(size)
 	floor := l.o.Floor
 	if l.low.Load() {
-		floor += l.o.Segment // what the log takes next would bring it below again: a gate that flaps is worse than one that is shut
+		floor += l.o.Segment // hysteresis, so that allocating the next segment does not make the risk gate flap
 	}
-	// Space that cannot be asked for counts as none, and so does a reserve that could not be made: doubt shuts.
-	low := free < floor || !l.spare
+	// Fail closed: unknown free space and a missing reserve file both count as low.
+	low := free < floor || !l.hasReserve
 	if l.low.Swap(low) != low && l.o.Events.Low != nil {
 		l.o.Events.Low(low, free)
 	}
 }
 
-// keepSpare makes the reserve if it is gone. No record depends on it, so that
-// it cannot be made does not end the log: Low says so, and the end of the
-// segment and Look try again.
-func (l *Log) keepSpare() {
+// ensureReserve recreates the reserve file if it is missing. Failure is not fatal: Low reports it,
+// and roll and Look retry.
+func (l *Log) ensureReserve() {
 	f, err := l.fs.OpenRead(path.Join(l.dir, reserveName))
 	if err == nil {
 		err = f.Close()
 	} else {
-		err = createSpare(l.fs, l.dir, l.o.Segment)
+		err = createReserve(l.fs, l.dir, l.o.Segment)
 	}
-	l.spare = err == nil
+	l.hasReserve = err == nil
 }

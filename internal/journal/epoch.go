@@ -17,20 +17,21 @@ const (
 	epochNamePrefix = "epoch-"
 	epochMagic      = "FSHUTEPO"
 	epochVersion    = 1
-	epochCopy       = 512 // bytes of a copy
+	epochCopy       = 512 // size of one copy in bytes
 	flagBorn        = 1
-	epochGap        = 4096 // copies lie this far apart: never in one sector or page
+	epochGap        = 4096 // distance between the copies, so that they never share a sector or page
 )
 
-// The epoch file holds two copies, little endian: magic (8) · u32 version · u32
-// CRC32C of all that follows · u32 epoch · u32 flags · u64 end of the reserved
-// block · u16 length of node · u16 length of group · node · group · zeros. The
-// copies are written one after the other with a sync between, so at each
-// instant at least one is whole.
+// epochMark is the content of the epoch file. The file holds two copies, written in turn with a
+// sync between them, so that one is always intact. Each is little endian:
+//
+//	magic (8) · u32 version · u32 CRC32C of the rest · u32 epoch · u32 flags ·
+//	u64 highest reserved sequence number · u16 node length · u16 group length ·
+//	node · group · zero padding
 type epochMark struct {
 	Epoch uint32
-	// Born is set once the first segment is durable. From then on a journal
-	// without segments has lost them; before, it never had any.
+	// Born is set once the first segment is durable. It distinguishes a journal that lost its
+	// segments from one that never had any.
 	Born        bool
 	Reserved    uint64
 	Node, Group string
@@ -72,17 +73,17 @@ func decodeEpochMark(b []byte) (epochMark, bool) {
 	}, true
 }
 
-// epochFile is what was read of the two copies.
+// epochFile is the result of reading both copies.
 type epochFile struct {
 	mark  epochMark
-	found bool // the file is there
+	found bool // the file exists
 	good  [2]bool
 	older int // the copy to write first: the bad one, else the one with the lower epoch
 }
 
 func (e epochFile) valid() bool { return e.good[0] || e.good[1] }
 
-// bad counts the damaged copies of a file that is there.
+// bad returns the number of damaged copies, or 0 if the file does not exist.
 func (e epochFile) bad() int {
 	n := 0
 	for _, good := range e.good {
@@ -98,7 +99,7 @@ func readEpoch(f File) epochFile {
 	var marks [2]epochMark
 	for i := range marks {
 		b := make([]byte, epochCopy)
-		// A copy that cannot be read whole is a bad copy: the zeros fail its checksum.
+		// A failed read leaves the copy invalid, which decoding detects.
 		_, _ = f.ReadAt(b, int64(i)*epochGap)
 		marks[i], e.good[i] = decodeEpochMark(b)
 	}
@@ -107,12 +108,12 @@ func readEpoch(f File) epochFile {
 		newer = 1
 	}
 	e.mark, e.older = marks[newer], 1-newer
-	e.mark.Reserved = max(marks[0].Reserved, marks[1].Reserved) // one copy may be older than the last block; a bad one has none
+	e.mark.Reserved = max(marks[0].Reserved, marks[1].Reserved) // one copy may lack the latest reservation
 	return e
 }
 
-// writeEpoch makes m durable in both copies, the older one first: until it is
-// synced the other one still counts.
+// writeEpoch writes and syncs both copies, the older first, so that the newer survives a torn
+// write.
 func writeEpoch(f File, m epochMark, older int) error {
 	for _, i := range [2]int{older, 1 - older} {
 		if _, err := f.WriteAt(m.encode(), int64(i)*epochGap); err != nil {
@@ -125,11 +126,10 @@ func writeEpoch(f File, m epochMark, older int) error {
 	return nil
 }
 
-// moveEpoch takes the journal to its next epoch and makes that durable, before
-// any segment is read: a damaged log too gets an epoch no earlier life had.
-// Only if both copies are bad does it ask the segments, and a file's name, for
-// the highest they know; if that is none, the journal is wiped and begins at 1.
-func moveEpoch(fsys FS, dir string, o Options) (epochMark, epochFile, error) {
+// advanceEpoch durably increments the epoch. It runs before recovery, so that even a corrupt log
+// gets a unique epoch. If both copies are damaged, it continues from the highest epoch in the
+// segments or the marker file, or starts at 1 if there is none.
+func advanceEpoch(fsys FS, dir string, o Options) (epochMark, epochFile, error) {
 	name := path.Join(dir, epochName)
 	f, err := fsys.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -149,8 +149,7 @@ func moveEpoch(fsys FS, dir string, o Options) (epochMark, epochFile, error) {
 	return m, was, nameEpoch(fsys, dir, m.Epoch)
 }
 
-// firstEpoch makes the file. It gets its name when both copies are durable, so
-// a crash meanwhile leaves none.
+// firstEpoch creates the epoch file atomically.
 func firstEpoch(fsys FS, dir string, o Options) (epochMark, epochFile, error) {
 	m, err := nextEpoch(fsys, dir, o, epochFile{})
 	if err != nil {
@@ -171,9 +170,9 @@ func firstEpoch(fsys FS, dir string, o Options) (epochMark, epochFile, error) {
 	return m, epochFile{}, nameEpoch(fsys, dir, m.Epoch)
 }
 
-// nameEpoch keeps the epoch a third time, in the name of an empty file. It
-// counts only when both copies are bad: a log that cannot be written leaves its
-// epoch in no segment, and yet gave its cancels numbers.
+// nameEpoch also records the epoch in the name of an empty marker file, in case both copies are
+// damaged. The segments are not enough: a run with an unwritable log leaves no record, but still
+// uses its epoch in cancel IDs.
 func nameEpoch(fsys FS, dir string, epoch uint32) error {
 	now := path.Join(dir, fmt.Sprintf("%s%010d", epochNamePrefix, epoch))
 	names, err := fsys.List(dir)
@@ -218,18 +217,17 @@ func nextEpoch(fsys FS, dir string, o Options, was epochFile) (epochMark, error)
 		return epochMark{}, foreign(epochName, was.mark.Node, was.mark.Group, o)
 	}
 	if last == math.MaxUint32 {
-		return epochMark{}, fmt.Errorf("%w: epoch %d is the last one, a new group is needed", ErrForeign, last)
+		return epochMark{}, fmt.Errorf("%w: epoch %d is the maximum; configure a new group", ErrForeign, last)
 	}
 	return epochMark{Epoch: last + 1, Born: was.mark.Born, Reserved: was.mark.Reserved, Node: o.Node, Group: o.Group}, nil
 }
 
 func foreign(file, node, group string, o Options) error {
-	return fmt.Errorf("%w: %s is of node %q, group %q, want node %q, group %q", ErrForeign, file, node, group, o.Node, o.Group)
+	return fmt.Errorf("%w: %s belongs to node %q, group %q, want node %q, group %q", ErrForeign, file, node, group, o.Node, o.Group)
 }
 
-// highestEpoch looks through every segment, damaged ones too, for the highest
-// epoch that a valid header or frame names, and at the one that is kept in a
-// name. 0 if there is none.
+// highestEpoch returns the highest epoch in the marker file or any valid header or frame, even in a
+// damaged segment. It returns 0 if there is none.
 func highestEpoch(fsys FS, dir string) (uint32, error) {
 	firsts, err := listSegments(fsys, dir)
 	if err != nil {
@@ -286,7 +284,7 @@ func highestIn(f File) (uint32, error) {
 	return highest, nil
 }
 
-// rewriteEpoch makes m durable in both copies of a file that has two good ones.
+// rewriteEpoch durably updates an epoch file whose copies are both valid.
 func rewriteEpoch(fsys FS, dir string, m epochMark) error {
 	f, err := fsys.Open(path.Join(dir, epochName))
 	if err != nil {
@@ -295,7 +293,8 @@ func rewriteEpoch(fsys FS, dir string, m epochMark) error {
 	return errors.Join(writeEpoch(f, m, 1), f.Close())
 }
 
-// EpochBody is the body of a KindEpoch record, version 1: who wrote from here on.
+// EpochBody is the body of a version 1 KindEpoch record. It identifies the writer of the records
+// that follow.
 type EpochBody struct {
 	Group, Node, Build string
 }
@@ -309,18 +308,18 @@ func (e EpochBody) encode() []byte {
 	return b
 }
 
-// DecodeEpochBody reads the body of a KindEpoch record. The error is ErrCorrupt.
+// DecodeEpochBody decodes the body of a KindEpoch record, or returns ErrCorrupt.
 func DecodeEpochBody(b []byte) (EpochBody, error) {
 	var out [3]string
 	for i := range out {
 		if len(b) < 2 || len(b)-2 < int(binary.LittleEndian.Uint16(b)) {
-			return EpochBody{}, fmt.Errorf("%w: epoch record is cut short", ErrCorrupt)
+			return EpochBody{}, fmt.Errorf("%w: epoch record is truncated", ErrCorrupt)
 		}
 		n := int(binary.LittleEndian.Uint16(b))
 		out[i], b = string(b[2:2+n]), b[2+n:]
 	}
 	if len(b) != 0 {
-		return EpochBody{}, fmt.Errorf("%w: epoch record has %d bytes too many", ErrCorrupt, len(b))
+		return EpochBody{}, fmt.Errorf("%w: epoch record has %d trailing bytes", ErrCorrupt, len(b))
 	}
 	return EpochBody{Group: out[0], Node: out[1], Build: out[2]}, nil
 }

@@ -9,10 +9,10 @@ import (
 	"syscall"
 )
 
-// Call is a kind of call to a file system, for counting and for faults.
+// Call identifies a file system operation for counting and fault injection.
 type Call uint8
 
-// The calls that FaultFS counts. CallAny counts each of them.
+// The operations that FaultFS counts. CallAny matches all of them.
 const (
 	CallAny Call = iota + 1
 	CallCreate
@@ -30,21 +30,22 @@ const (
 	callCount
 )
 
-// Fault makes one call fail. The zero Fault is not one: At counts from 1.
+// Fault makes one call fail. The zero Fault never fires.
 type Fault struct {
-	// Call and At say which: the At-th call of its kind since the file system was made.
+	// Call and At select the At-th call of that kind since the FaultFS was created, counting from
+	// 1.
 	Call Call
 	At   int
-	// Err is what the call returns; nil is EIO.
+	// Err is the error to return. The default is EIO.
 	Err error
-	// Keep is, for a write, how many of its bytes are written before it fails: a short or torn write.
+	// Keep is the number of bytes that a failing write still writes.
 	Keep int
-	// Halt ends the machine with the call: all later ones are ErrCrashed, until Crash.
+	// Halt simulates a machine failure: all later calls return ErrCrashed until Crash is called.
 	Halt bool
 }
 
-// FaultFS passes calls on to a disk in memory, counts them, and makes those
-// fail that it was told to. It is deterministic. Make it with NewFaultFS.
+// FaultFS wraps a MemFS to count calls and inject failures deterministically. Create one with
+// NewFaultFS.
 type FaultFS struct {
 	mem *MemFS
 
@@ -56,11 +57,11 @@ type FaultFS struct {
 	space  *int64
 }
 
-// NewFaultFS returns a file system without faults over mem.
+// NewFaultFS wraps mem, initially without faults.
 func NewFaultFS(mem *MemFS) *FaultFS { return &FaultFS{mem: mem} }
 
-// RandomFault draws a fault of any kind within the next calls from random; it
-// halts the machine, or returns EIO or ENOSPC.
+// RandomFault returns a fault that fires within the given number of calls and either halts the
+// machine or returns EIO or ENOSPC.
 func (f *FaultFS) RandomFault(random *rand.Rand, within int) Fault {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -81,16 +82,16 @@ func (f *FaultFS) Inject(faults ...Fault) {
 	f.faults = append(f.faults, faults...)
 }
 
-// OnSync sets what is called ahead of every File.Sync, on its goroutine: it may
-// block for as long as a slow disk would. nil takes it away.
+// OnSync sets a hook that runs before every File.Sync. It may block to simulate a slow disk. Nil
+// removes the hook.
 func (f *FaultFS) OnSync(do func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.onSync = do
 }
 
-// AnswerFree makes Free answer with bytes, whatever the disk has: what somebody else's files take is no matter of this disk. A fault
-// of CallFree goes first.
+// AnswerFree overrides the free space that Free reports, to simulate other users of the disk. A
+// CallFree fault takes precedence.
 func (f *FaultFS) AnswerFree(bytes int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -104,15 +105,15 @@ func (f *FaultFS) Calls(c Call) int {
 	return f.counts[c]
 }
 
-// Halted reports whether a fault ended the machine.
+// Halted reports whether a fault with Halt set has fired.
 func (f *FaultFS) Halted() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.halted
 }
 
-// Crash ends the machine and starts it again: faults are gone, locks and handles
-// too, and of what was not synced the disk keeps what loss says.
+// Crash simulates a reboot. It clears faults, locks and open files, and discards unsynced data
+// according to loss.
 func (f *FaultFS) Crash(loss Loss) {
 	f.mem.Crash(loss)
 	f.mu.Lock()
@@ -120,7 +121,7 @@ func (f *FaultFS) Crash(loss Loss) {
 	f.faults, f.halted, f.onSync = nil, false, nil
 }
 
-// Disk returns the disk behind the faults.
+// Disk returns the underlying MemFS.
 func (f *FaultFS) Disk() *MemFS { return f.mem }
 
 // call counts a call and returns its fault, if it has one.
@@ -145,7 +146,7 @@ func (f *FaultFS) call(c Call) (Fault, error) {
 	return Fault{}, nil
 }
 
-// MkdirAll implements FS. It is never faulty.
+// MkdirAll implements FS. Faults do not apply to it.
 func (f *FaultFS) MkdirAll(dir string) error { return f.mem.MkdirAll(dir) }
 
 func (f *FaultFS) file(c Call, open func(string) (File, error), name string) (File, error) {

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// MaxBody is the most bytes a record's body may have: 16 KiB.
+	// MaxBody is the maximum size of a record body, 16 KiB.
 	MaxBody = 16 << 10
 
 	frameHead = 32 // bytes before the body
@@ -17,7 +17,7 @@ const (
 	frameMax  = frameHead + MaxBody
 )
 
-// crcTable is Castagnoli's polynomial, for which the processors we run on have an instruction.
+// crcTable uses the Castagnoli polynomial, which has hardware support.
 var crcTable = crc32.MakeTable(crc32.Castagnoli)
 
 // A frame, little endian:
@@ -29,17 +29,17 @@ var crcTable = crc32.MakeTable(crc32.Castagnoli)
 //
 // A length of zero is the end of the log: preallocated space reads as zeros.
 
-// Why a frame does not count. They are told apart only to be named in errors.
+// Reasons why a frame is invalid. They are used only in error messages.
 var (
 	errFrameEnd     = errors.New("end of the log")
-	errFrameLength  = errors.New("impossible length")
-	errFrameShort   = errors.New("cut short")
-	errFrameSum     = errors.New("checksum differs")
+	errFrameLength  = errors.New("invalid record length")
+	errFrameShort   = errors.New("record is truncated")
+	errFrameSum     = errors.New("checksum mismatch")
 	errFrameZeros   = errors.New("reserved bytes are not zero")
 	errFramePadding = errors.New("padding is not zero")
 )
 
-// frameSize returns the bytes a frame with a body of n bytes takes.
+// frameSize returns the size of a frame with an n-byte body.
 func frameSize(n int) int { return (frameHead + n + frameStep - 1) &^ (frameStep - 1) }
 
 // appendFrame appends the frame of r to dst and returns it. The caller has checked the body's size.
@@ -61,9 +61,8 @@ func appendFrame(dst []byte, r Record) []byte {
 	return dst
 }
 
-// parseFrame reads the frame at the head of b and returns it with its size in b.
-// The body is a slice of b. On error the size is 0, and nothing may be concluded
-// from the record.
+// parseFrame decodes the frame at the start of b and returns the record and the frame's size. The
+// record's body aliases b.
 func parseFrame(b []byte) (Record, int, error) {
 	if len(b) < frameHead {
 		return Record{}, 0, errFrameShort

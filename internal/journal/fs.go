@@ -6,13 +6,13 @@ import (
 	"io"
 )
 
-// FS is all that the journal asks of a file system. OS is the real one, MemFS a
-// disk in memory that can crash, FaultFS one that fails on demand. Names are
-// paths with slashes. Safe for concurrent use.
+// FS is the file system that the journal uses. OS returns the real one; MemFS and FaultFS simulate
+// crashes and failures. Names are slash-separated paths. Implementations must be safe for
+// concurrent use.
 type FS interface {
-	// MkdirAll makes dir and what is missing above it, and makes that durable.
+	// MkdirAll durably creates dir and any missing parents.
 	MkdirAll(dir string) error
-	// Create makes a new empty file; one of that name is replaced.
+	// Create creates an empty file, replacing any existing one.
 	Create(name string) (File, error)
 	// Open opens a file for reading and writing; fs.ErrNotExist if there is none.
 	Open(name string) (File, error)
@@ -20,16 +20,16 @@ type FS interface {
 	OpenRead(name string) (File, error)
 	// List returns the base names in dir, sorted.
 	List(dir string) ([]string, error)
-	// Rename gives a file another name in the same directory, replacing what was there.
+	// Rename renames a file within its directory, replacing any existing target.
 	Rename(from, to string) error
 	// Remove removes a file.
 	Remove(name string) error
 	// SyncDir makes creations, renames and removals in dir durable.
 	SyncDir(dir string) error
-	// Lock takes the exclusive lock of the file name, making it if need be, and
-	// writes text into it. Held by another: a *LockedError. Closing lets it go.
+	// Lock creates the named file if needed, locks it exclusively and writes text to it. It returns
+	// a *LockedError if the lock is already held. Closing the result releases the lock.
 	Lock(name, text string) (io.Closer, error)
-	// Free returns the bytes that can still be written in dir's file system, and how many it holds in all.
+	// Free returns the available and total bytes of the file system that contains dir.
 	Free(dir string) (free, size int64, err error)
 }
 
@@ -40,14 +40,14 @@ type File interface {
 	io.Closer
 	// Size returns the length in bytes.
 	Size() (int64, error)
-	// Allocate makes the file size bytes long, backed by space on the disk and reading as zeros.
+	// Allocate extends the file to size bytes and reserves the disk space. New bytes read as zero.
 	Allocate(size int64) error
 	// Sync makes all that was written durable (fdatasync).
 	Sync() error
 }
 
-// LockedError says who holds a lock. PID is 0 when the file did not say, and
-// is for people only: nothing may be decided by it.
+// LockedError reports that another process holds a lock. PID is informational only, and 0 if
+// unknown.
 type LockedError struct {
 	Path string
 	PID  int
@@ -72,7 +72,7 @@ func lockPID(text string) int {
 	return pid
 }
 
-// closeAll closes what it is given and returns every error.
+// closeAll closes each non-nil argument and joins the errors.
 func closeAll(cs ...io.Closer) error {
 	var errs []error
 	for _, c := range cs {

@@ -1,29 +1,25 @@
-// Package journal is an append-only durable log: framed and checksummed records,
-// one fdatasync for whatever arrived while the last one ran, and a recovery that
-// tells a torn tail (cut) from a damaged middle (never skipped). It carries the
-// durable half of promises P3 and P9: what was acknowledged as durable is read
-// back unchanged and in order, or the log says that it is corrupt.
+// Package journal implements a write-ahead log with checksummed records and group commit. Recovery
+// truncates a torn tail but never skips damage earlier in the log: durable records are read back
+// unchanged and in order, or the log is reported as corrupt.
 //
-// A log that cannot write any more is in state Dead, one that cannot be read is
-// in state Corrupt; both are answers and neither ends the process, because
-// cancels must go on (promise P7). The journal never retries a failed write or
-// sync, never reads a clock, starts no goroutine, and knows nothing of orders.
+// A failed write or sync is never retried and leaves the log Dead. Neither a Dead nor a Corrupt log
+// ends the process, which must remain able to cancel orders. The package reads no clock, starts no
+// goroutines and treats record bodies as opaque.
 package journal
 
 import "errors"
 
-// LSN is the position of a record in the log: 1 for the first record, then one
-// more for each, without a gap, over all epochs and segments. 0 is no position.
+// LSN is a log sequence number. LSNs start at 1 and are consecutive across epochs and segments.
+// Zero means none.
 type LSN uint64
 
-// Kind says what the body of a record is. The journal's own kinds are below 16
-// and the rest belongs to the caller; to the journal they are opaque.
+// Kind is the type of a record. Values below KindFirst are reserved for the journal.
 type Kind uint8
 
 const (
 	// KindEpoch is the first record after each open; see EpochBody.
 	KindEpoch Kind = 1
-	// KindCheckpoint is a part of a caller's state, or the record that closes it; see CheckpointWriter and PartOf.
+	// KindCheckpoint is a checkpoint part or closing record; see CheckpointWriter and PartOf.
 	KindCheckpoint Kind = 2
 	// KindFirst is the first kind that a caller may define.
 	KindFirst Kind = 16
@@ -35,21 +31,22 @@ type Record struct {
 	Epoch   uint32
 	Kind    Kind
 	Version uint8
-	// Wall is the time of the append in nanoseconds since 1970 UTC. It is information only: nothing is decided by it.
+	// Wall is the time of the append in Unix nanoseconds. It is informational only.
 	Wall int64
 	Body []byte
 }
 
-// State is what a log can still do.
+// State is the health of a log.
 type State uint8
 
-// The zero State is none of these, so that a log nobody opened is not taken for a good one.
+// The zero State is invalid, so that an unopened log is not mistaken for a healthy one.
 const (
-	// OK accepts and keeps records.
+	// OK means that the log accepts records.
 	OK State = iota + 1
-	// Dead has failed to write or sync. It stays so until the node is restarted on a mended disk.
+	// Dead means that a write or sync failed. Repair the disk and restart the node.
 	Dead
-	// Corrupt was found damaged before its end when it was opened. It can be neither read whole nor written.
+	// Corrupt means that Open found damage before the end of the log. The log rejects writes and is
+	// only partly readable.
 	Corrupt
 )
 
@@ -67,20 +64,22 @@ func (s State) String() string {
 	}
 }
 
-// The decisions a caller can make.
+// Errors that callers can test for with errors.Is.
 var (
-	// ErrFull is the answer of Append when Options.Queue records wait. Nothing was written.
+	// ErrFull is returned by Append when Options.Queue records are already waiting. The record is
+	// not queued.
 	ErrFull = errors.New("journal: queue is full")
-	// ErrDead is the answer of a log that failed to write or sync, or was closed.
-	ErrDead = errors.New("journal: dead")
-	// ErrTooLarge is the answer of Append to a body of more than MaxBody bytes.
+	// ErrDead is returned after a failed write or sync, and after Close.
+	ErrDead = errors.New("journal: no longer writable")
+	// ErrTooLarge is returned by Append for a body larger than MaxBody.
 	ErrTooLarge = errors.New("journal: body too large")
-	// ErrCorrupt is the answer of a damaged log; a *CorruptError says where.
+	// ErrCorrupt means that the log is damaged. A *CorruptError gives the location.
 	ErrCorrupt = errors.New("journal: corrupt")
-	// ErrLocked is the answer of Open when another process holds the journal; a *LockedError names it.
+	// ErrLocked is returned by Open if another process has the journal open. A *LockedError
+	// identifies the process.
 	ErrLocked = errors.New("journal: locked")
-	// ErrForeign is the answer of Open when the journal belongs to another node or group.
-	ErrForeign = errors.New("journal: belongs to another")
-	// ErrOptions is the answer of Open to options that cannot work.
-	ErrOptions = errors.New("journal: options")
+	// ErrForeign is returned by Open if the journal belongs to another node or group.
+	ErrForeign = errors.New("journal: wrong node or group")
+	// ErrOptions is returned by Open for invalid Options.
+	ErrOptions = errors.New("journal: invalid options")
 )

@@ -11,11 +11,10 @@ import (
 	"sync/atomic"
 )
 
-// ErrKind is the answer of Append to a kind that is the journal's own, or zero.
-var ErrKind = errors.New("journal: kind is not the caller's")
+// ErrKind is returned by Append for a kind below KindFirst.
+var ErrKind = errors.New("journal: reserved record kind")
 
-// Log is an open journal. Append, Next and the questions are safe for any number
-// of goroutines; Commit is for one at a time and a second one waits.
+// Log is an open journal. It is safe for concurrent use; concurrent calls to Commit are serialized.
 type Log struct {
 	fs    FS
 	dir   string
@@ -24,49 +23,49 @@ type Log struct {
 	lock  io.Closer
 
 	requests  atomic.Uint64
-	numbers   atomic.Uint64 // set aside; see Numbers
+	numbers   atomic.Uint64 // highest reserved session sequence number
 	watermark atomic.Uint64
 	state     atomic.Uint32
 	low       atomic.Bool
-	free      atomic.Int64 // at the last look; -1: unknown
+	free      atomic.Int64 // free bytes at the last check, or -1 if unknown
 	diskSize  atomic.Int64
-	wake      chan struct{} // one token: something is queued and no commit is under way
+	wake      chan struct{} // signals Run that a commit is needed
 
-	mu         sync.Mutex // guards what follows
-	last       LSN        // the last one given out
+	mu         sync.Mutex // guards the fields below
+	last       LSN        // last LSN assigned
 	pending    batch
 	queued     int  // records not yet durable, whether pending or taken
 	committing bool // a commit is under way
-	told       bool // OnQueued was called and no commit has begun since
-	why        error
-	start      LSN                // where a restart would begin: what the last segment's header says
-	segments   []LSN              // first LSNs, from the one at which a restart would begin or an older one that is kept
-	good       Checkpoint         // the last one known to be durable
+	notified   bool // OnQueued was called and no commit has begun since
+	err        error
+	start      LSN                // where recovery would start, as recorded in the last segment's header
+	segments   []LSN              // first LSN of each retained segment
+	good       Checkpoint         // latest checkpoint known to be durable
 	closing    Checkpoint         // closed, and not known to be durable
-	writer     *CheckpointWriter  // of the one under way
-	holds      map[*hold]struct{} // of those who read
+	writer     *CheckpointWriter  // checkpoint in progress
+	holds      map[*hold]struct{} // records pinned by active readers
 
-	retiring sync.Mutex // of who removes; taken before commit
+	retiring sync.Mutex // serializes Retire; acquired before commit
 
-	commit sync.Mutex // guards what follows; taken before mu
-	taken  batch      // what commits work on; its head is durable
-	done   batchMark
-	t      tail
-	spare  bool // the reserve is there
-	mark   epochMark
-	closed bool
+	commit     sync.Mutex // guards the fields below; acquired before mu
+	taken      batch      // the buffer being committed
+	done       batchMark
+	t          tail
+	hasReserve bool // the reserve file exists
+	mark       epochMark
+	closed     bool
 }
 
-// batch is a run of frames: their bytes, and the size of each.
+// batch holds consecutive encoded frames and their sizes.
 type batch struct {
 	bytes []byte
 	sizes []int32
 }
 
-// batchMark is how much of the taken batch is durable.
+// batchMark measures the durable prefix of the buffer being committed.
 type batchMark struct{ bytes, records int }
 
-// keepBytes is how much buffer a log keeps between bursts.
+// keepBytes is the largest buffer capacity retained between bursts.
 const keepBytes = 4 << 20
 
 func (b *batch) reset() {
@@ -76,12 +75,12 @@ func (b *batch) reset() {
 	}
 }
 
-// Open takes the lock of the journal in dir, making it if there is none, moves
-// its epoch on, reads every record behind the last checkpoint and cuts a torn tail. A damaged journal is
-// opened too, in State Corrupt: it has an epoch and request numbers, so that
-// cancels have ids, and accepts no record. Open fails with ErrOptions, ErrLocked
-// (exit 6), ErrForeign (exit 3), or when the epoch cannot be made durable, which
-// includes a directory that cannot be written (exit 1). The caller closes it.
+// Open locks the journal in dir, creating it if needed. It increments the epoch, verifies the
+// records since the last checkpoint and truncates a torn tail. The caller must close the log.
+//
+// A damaged journal opens in state Corrupt: it rejects records but still issues request numbers, so
+// that cancels have unique IDs. Open fails with ErrOptions, ErrLocked, ErrForeign, or an I/O error
+// if the new epoch cannot be made durable.
 func Open(fs FS, dir string, o Options) (*Log, Recovery, error) {
 	if err := o.Validate(); err != nil {
 		return nil, Recovery{}, err
@@ -102,7 +101,7 @@ func Open(fs FS, dir string, o Options) (*Log, Recovery, error) {
 }
 
 func open(fs FS, dir string, o Options, lock io.Closer) (*Log, Recovery, error) {
-	mark, was, err := moveEpoch(fs, dir, o)
+	mark, was, err := advanceEpoch(fs, dir, o)
 	if err != nil {
 		return nil, Recovery{}, err
 	}
@@ -110,7 +109,7 @@ func open(fs FS, dir string, o Options, lock io.Closer) (*Log, Recovery, error) 
 	l.free.Store(-1)
 	rec := Recovery{Epoch: mark.Epoch, State: OK, EpochCopiesBad: was.bad(), Wiped: mark.Epoch == 1}
 	t, err := recoverTail(fs, dir, o, mark.Born, &rec)
-	if rec.seen >= mark.Epoch { // The epoch file was put back from an old copy.
+	if rec.seen >= mark.Epoch { // The epoch file was restored from an old backup.
 		mark.Epoch = rec.seen + 1
 		l.epoch, rec.Epoch = mark.Epoch, mark.Epoch
 		if err := rewriteEpoch(fs, dir, mark); err != nil {
@@ -142,8 +141,8 @@ func open(fs FS, dir string, o Options, lock io.Closer) (*Log, Recovery, error) 
 	return l, rec, nil
 }
 
-// begin makes the first record of this epoch durable, before anything can be
-// appended: from here on the segments know every epoch that gave out a number.
+// begin makes the KindEpoch record durable before any append, so that the segments record every
+// epoch that wrote to them.
 func (l *Log) begin(mark epochMark) error {
 	body := EpochBody{Group: l.o.Group, Node: l.o.Node, Build: l.o.Build}.encode()
 	l.append(KindEpoch, 1, body)
@@ -152,7 +151,7 @@ func (l *Log) begin(mark epochMark) error {
 	if err := l.write(l.taken.bytes[:size]); err != nil {
 		return err
 	}
-	l.settle(n, size)
+	l.markDurable(n, size)
 	if !mark.Born {
 		mark.Born = true
 		l.mark = mark
@@ -160,11 +159,11 @@ func (l *Log) begin(mark epochMark) error {
 			return err
 		}
 	}
-	l.keepSpare()
+	l.ensureReserve()
 	return nil
 }
 
-// append frames a record into the queue. The caller holds mu, or is alone.
+// append encodes a record into the queue. The caller holds mu or has exclusive access.
 func (l *Log) append(k Kind, version uint8, body []byte) LSN {
 	var wall int64
 	if l.o.Wall != nil {
@@ -178,10 +177,9 @@ func (l *Log) append(k Kind, version uint8, body []byte) LSN {
 	return l.last
 }
 
-// Append queues a record and returns its LSN, under which it will be durable
-// when Watermark reaches it, or never if the log dies before. It copies body and
-// never waits for the disk. On ErrFull, ErrDead, ErrCorrupt, ErrTooLarge and
-// ErrKind nothing was queued. It allocates nothing once its buffers have grown.
+// Append queues a copy of the record and returns its LSN without waiting for the disk. The record
+// is durable once Watermark reaches that LSN. On ErrFull, ErrDead, ErrCorrupt, ErrTooLarge or
+// ErrKind, nothing is queued. Append does not allocate in the steady state.
 func (l *Log) Append(k Kind, version uint8, body []byte) (LSN, error) {
 	if len(body) > MaxBody {
 		return 0, fmt.Errorf("%w: %d bytes, want at most %d", ErrTooLarge, len(body), MaxBody)
@@ -190,58 +188,58 @@ func (l *Log) Append(k Kind, version uint8, body []byte) (LSN, error) {
 		return 0, fmt.Errorf("%w: %d, want %d or more", ErrKind, k, KindFirst)
 	}
 	l.mu.Lock()
-	lsn, tell, err := l.queue(k, version, body)
+	lsn, wake, err := l.queue(k, version, body)
 	l.mu.Unlock()
-	l.answer(tell, err)
+	l.afterQueue(wake, err)
 	return lsn, err
 }
 
-// queue queues a record, if the log takes one, and reports whether the committer must be told. The caller holds mu, and hands
-// what it got to answer once it does not.
-func (l *Log) queue(k Kind, version uint8, body []byte) (lsn LSN, tell bool, err error) {
+// queue adds a record and reports whether to wake the committer. The caller holds mu, and passes
+// the results to afterQueue after unlocking.
+func (l *Log) queue(k Kind, version uint8, body []byte) (lsn LSN, wake bool, err error) {
 	switch {
 	case l.State() != OK:
-		return 0, false, l.why
+		return 0, false, l.err
 	case l.queued >= l.o.Queue:
 		return 0, false, ErrFull
 	}
 	lsn = l.append(k, version, body)
-	return lsn, l.noticed(), nil
+	return lsn, l.needsNotify(), nil
 }
 
-func (l *Log) answer(tell bool, err error) {
-	if tell {
-		l.notice()
+func (l *Log) afterQueue(wake bool, err error) {
+	if wake {
+		l.notify()
 	}
 	if errors.Is(err, ErrFull) && l.o.Events.Dropped != nil {
 		l.o.Events.Dropped()
 	}
 }
 
-// noticed reports whether the committer must be told now. The caller holds mu.
-func (l *Log) noticed() bool {
-	tell := l.queued > 0 && !l.committing && !l.told
-	l.told = l.told || tell
-	return tell
+// needsNotify reports whether to wake the committer, at most once per commit. The caller holds mu.
+func (l *Log) needsNotify() bool {
+	wake := l.queued > 0 && !l.committing && !l.notified
+	l.notified = l.notified || wake
+	return wake
 }
 
-func (l *Log) notice() {
+func (l *Log) notify() {
 	select {
 	case l.wake <- struct{}{}:
-	default: // The token is there already.
+	default: // A wake-up is already pending.
 	}
 	if l.o.OnQueued != nil {
 		l.o.OnQueued()
 	}
 }
 
-// Run commits until ctx ends, then commits the rest and returns nil. A log that
-// died or is corrupt goes on waiting: dead is a state, not an end.
+// Run commits records until ctx is done, then flushes the queue and returns nil. It keeps running
+// if the log is Dead or Corrupt.
 func (l *Log) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-l.wake:
-			_, _ = l.Commit() // A failure is a state, told through Events.Dead and State.
+			_, _ = l.Commit() // Failures are reported through Events.Dead and State.
 		case <-ctx.Done():
 			for l.Queued() > 0 && l.State() == OK {
 				_, _ = l.Commit()
@@ -251,15 +249,14 @@ func (l *Log) Run(ctx context.Context) error {
 	}
 }
 
-// Next returns the next request number of this epoch: 1, 2, 3 …, never the same
-// twice for one epoch, whatever the state of the log. With the epoch and the
-// group it is a name that no other request has, ever.
+// Next returns the next request number in this epoch, starting at 1. It works in any State.
+// Together with the group and epoch, the number forms a unique request ID.
 func (l *Log) Next() uint64 { return l.requests.Add(1) }
 
-// NextBlock takes the next n request numbers, n of 1 or more, of which first is the first.
+// NextBlock allocates n consecutive request numbers and returns the first. It requires n >= 1.
 func (l *Log) NextBlock(n uint64) (first uint64) { return l.requests.Add(n) - n + 1 }
 
-// Epoch returns the epoch of this open.
+// Epoch returns the current epoch, which increases with every Open.
 func (l *Log) Epoch() uint32 { return l.epoch }
 
 // Group returns the journal's group.
@@ -269,35 +266,33 @@ func (l *Log) Group() string { return l.o.Group }
 // Options.NoSync: written).
 func (l *Log) Watermark() LSN { return LSN(l.watermark.Load()) }
 
-// State returns what the log can still do.
+// State returns the health of the log.
 func (l *Log) State() State { return State(l.state.Load()) }
 
-// Low reports whether free space was below Options.Floor at the last look: that
-// of Open, of each batch (without NoSync), or of Look. Space that could not be asked
-// for, and a reserve that could not be made, count as low. What was low stays so
-// until there is a segment's room above the floor. The log goes on; whoever opens
-// risk must not.
+// Low reports whether free disk space is below Options.Floor, is unknown, or was too little for the
+// reserve file. It is updated by Open, Look and every synced batch, and clears once free space is
+// one segment above the floor. The log still accepts records, but callers must not take on new
+// risk.
 func (l *Log) Low() bool { return l.low.Load() }
 
-// Free returns the free space in bytes at the last look, false if it could not be asked for.
+// Free returns the free disk space in bytes at the last check, and whether that check succeeded.
 func (l *Log) Free() (bytes int64, known bool) {
 	free := l.free.Load()
 	return free, free >= 0
 }
 
-// DiskSize returns how many bytes the file system held in all at the last look, 0 if it could not be asked.
+// DiskSize returns the size of the file system in bytes at the last check, or 0 if unknown.
 func (l *Log) DiskSize() int64 { return l.diskSize.Load() }
 
-// Look looks at the free space now, makes the reserve if it is gone, and
-// returns what Low then is. Others fill a disk too, and a log that is low gets
-// no records by which it would look: the caller looks from time to time. It
-// waits for a commit that is under way.
+// Look rechecks free disk space, recreates a missing reserve file and returns Low. Call it
+// periodically, because an idle log does not notice changes in free space. It waits for any commit
+// in progress.
 func (l *Log) Look() bool {
 	l.commit.Lock()
 	defer l.commit.Unlock()
 	if l.State() == OK {
-		if !l.spare {
-			l.keepSpare()
+		if !l.hasReserve {
+			l.ensureReserve()
 		}
 		l.watchSpace()
 	}
@@ -315,11 +310,11 @@ func (l *Log) Queued() int {
 func (l *Log) Err() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.why
+	return l.err
 }
 
-// Close commits what is queued, closes the files and lets the lock go. The log
-// is dead from then on. A second Close does nothing.
+// Close flushes the queue, closes the files and releases the lock. Later appends fail. Close is
+// idempotent.
 func (l *Log) Close() error {
 	for l.Queued() > 0 && l.State() == OK {
 		_, _ = l.Commit()

@@ -6,15 +6,15 @@ import (
 )
 
 type memFile struct {
-	fs   *MemFS
-	in   *memInode
-	life int
+	fs         *MemFS
+	in         *memInode
+	generation int
 }
 
-// enter takes the lock of the disk, if the handle is of this life.
+// enter locks the file system. It returns ErrCrashed if the file was opened before the last crash.
 func (f *memFile) enter() (leave func(), err error) {
 	f.fs.mu.Lock()
-	if f.life != f.fs.life {
+	if f.generation != f.fs.generation {
 		f.fs.mu.Unlock()
 		return nil, ErrCrashed
 	}

@@ -12,18 +12,18 @@ import (
 	"sync"
 )
 
-// MemFS is a disk in memory that remembers what was made durable, and forgets
-// the rest when it crashes. It is deterministic. Make it with NewMemFS.
+// MemFS is a deterministic in-memory file system that loses unsynced data in a simulated crash.
+// Create one with NewMemFS.
 type MemFS struct {
-	mu     sync.Mutex
-	dirs   map[string]*memDir
-	locks  map[string]string // text of each lock that is held
-	life   int               // how often it crashed: handles of an earlier life are dead
-	space  int64
-	random *rand.Rand
+	mu         sync.Mutex
+	dirs       map[string]*memDir
+	locks      map[string]string // text of each lock that is held
+	generation int               // crash count, used to invalidate older handles
+	space      int64
+	random     *rand.Rand
 }
 
-// ErrCrashed is the answer of a handle from before a crash.
+// ErrCrashed is returned when a file opened before a simulated crash is used.
 var ErrCrashed = errors.New("the machine crashed")
 
 const sector = 512
@@ -33,7 +33,7 @@ type memDir struct {
 	ops           []memDirOp
 }
 
-// memDirOp is one change of a directory: it takes one name away, or gives one, or both.
+// memDirOp is a directory change: a removal, a creation or, with both names set, a rename.
 type memDirOp struct {
 	remove, set string
 	inode       *memInode
@@ -46,11 +46,12 @@ type memInode struct {
 
 type memWrite struct {
 	off  int
-	data []byte // nil: the file was made this long
+	data []byte // nil for an Allocate of size bytes
 	size int
 }
 
-// NewMemFS returns an empty disk of 1 TiB. seed decides what its crashes keep.
+// NewMemFS returns an empty 1 TiB file system. The seed determines which unsynced data survives a
+// crash.
 func NewMemFS(seed uint64) *MemFS {
 	return &MemFS{
 		dirs:   map[string]*memDir{},
@@ -60,14 +61,15 @@ func NewMemFS(seed uint64) *MemFS {
 	}
 }
 
-// SetSpace sets how many bytes all files together may have.
+// SetSpace sets the capacity of the file system in bytes.
 func (m *MemFS) SetSpace(bytes int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.space = bytes
 }
 
-// Flip turns bit (0 to 7) of the byte at off of a file, at rest. It reports whether there is such a byte.
+// Flip simulates corruption by inverting one bit (0 to 7) of the byte at off. It reports whether
+// that byte exists.
 func (m *MemFS) Flip(name string, off int64, bit uint) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -82,7 +84,7 @@ func (m *MemFS) Flip(name string, off int64, bit uint) bool {
 	return true
 }
 
-// Bytes returns a copy of a file's content as the running machine sees it, nil if there is none.
+// Bytes returns a copy of a file's content, including unsynced writes, or nil if it does not exist.
 func (m *MemFS) Bytes(name string) []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -199,7 +201,7 @@ func (m *MemFS) Create(name string) (File, error) {
 	if err := m.change(path.Dir(name), memDirOp{set: path.Base(name), inode: in}); err != nil {
 		return nil, err
 	}
-	return &memFile{fs: m, in: in, life: m.life}, nil
+	return &memFile{fs: m, in: in, generation: m.generation}, nil
 }
 
 // Open implements FS.
@@ -210,7 +212,7 @@ func (m *MemFS) Open(name string) (File, error) {
 	if in == nil {
 		return nil, fmt.Errorf("open %s: %w", name, fs.ErrNotExist)
 	}
-	return &memFile{fs: m, in: in, life: m.life}, nil
+	return &memFile{fs: m, in: in, generation: m.generation}, nil
 }
 
 // OpenRead implements FS.
@@ -268,7 +270,7 @@ func (m *MemFS) Lock(name, text string) (io.Closer, error) {
 		return nil, &LockedError{Path: name, PID: lockPID(held)}
 	}
 	m.locks[name] = text
-	return &memLock{fs: m, name: name, life: m.life}, nil
+	return &memLock{fs: m, name: name, generation: m.generation}, nil
 }
 
 // Free implements FS.
@@ -279,15 +281,15 @@ func (m *MemFS) Free(string) (free, size int64, err error) {
 }
 
 type memLock struct {
-	fs   *MemFS
-	name string
-	life int
+	fs         *MemFS
+	name       string
+	generation int
 }
 
 func (l *memLock) Close() error {
 	l.fs.mu.Lock()
 	defer l.fs.mu.Unlock()
-	if l.life == l.fs.life {
+	if l.generation == l.fs.generation {
 		delete(l.fs.locks, l.name)
 	}
 	return nil

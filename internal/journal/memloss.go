@@ -5,26 +5,26 @@ import (
 	"math/rand/v2"
 )
 
-// Loss says what a crash does to what was not synced.
+// Loss specifies which unsynced changes a simulated crash discards.
 type Loss uint8
 
-// What a crash keeps.
+// The crash modes.
 const (
 	// LoseAll drops every write and directory change since the last sync.
 	LoseAll Loss = iota + 1
-	// LoseTail keeps a random first part of them, in order; the last write kept may be cut anywhere.
+	// LoseTail keeps a random prefix of the changes. The last write kept may be torn.
 	LoseTail
-	// LoseSectors keeps random sectors of 512 bytes of them, in no order, as a disk with a cache may.
+	// LoseSectors keeps a random subset of 512-byte sectors, as a disk with a write cache may.
 	LoseSectors
-	// LoseNothing keeps all: the process ended, the machine did not.
+	// LoseNothing keeps everything, as when only the process dies.
 	LoseNothing
 )
 
-// Crash ends every open handle and every lock, and drops what was not durable as loss says.
+// Crash invalidates all open files and locks, and discards unsynced changes according to loss.
 func (m *MemFS) Crash(loss Loss) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.life++
+	m.generation++
 	clear(m.locks)
 	for _, name := range sortedKeys(m.dirs) {
 		d := m.dirs[name]
@@ -46,7 +46,7 @@ func (m *MemFS) Crash(loss Loss) {
 	}
 }
 
-// crash keeps what loss says of the writes since the last sync.
+// crash applies loss to the file's unsynced writes.
 func (in *memInode) crash(loss Loss, random *rand.Rand) {
 	keep := len(in.writes)
 	part := -1 // bytes of the last write that is kept, -1 all
@@ -74,7 +74,7 @@ func (in *memInode) crash(loss Loss, random *rand.Rand) {
 	in.writes, in.live = nil, append([]byte{}, in.durable...)
 }
 
-// sectors gives a random choice of w's sectors to put.
+// sectors calls put for a random subset of w's sectors.
 func (w memWrite) sectors(random *rand.Rand, put func(memWrite)) {
 	for from := 0; from < len(w.data); {
 		to := min(len(w.data), from+sector-(w.off+from)%sector)

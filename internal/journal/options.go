@@ -12,55 +12,54 @@ const (
 	SegmentMax = 1 << 30
 )
 
-// Options says what a log is and how much of everything it may hold. Zero
-// numbers are replaced by those of DefaultOptions.
+// Options configures a Log. Zero numeric fields take their values from DefaultOptions.
 type Options struct {
-	// Node is the node's name and Group the journal's; both are written into
-	// every segment and must match on the next open. 1 to 64 bytes each.
+	// Node and Group name the owning node and the journal, in 1 to 64 bytes each. They are stored
+	// in every segment and must match on later opens.
 	Node, Group string
-	// Build is the program's version, for people.
+	// Build is the program version. It is informational only.
 	Build string
 	// Segment is the size of a segment in bytes, from SegmentMin to SegmentMax. Default 64 MiB.
 	Segment int64
 	// Floor is the free space in bytes below which Low is true. At least two segments. Default 1 GiB.
 	Floor int64
-	// Queue is how many records may wait for the disk; then Append is ErrFull. Default 16,384.
+	// Queue is how many records may wait for the disk before Append returns ErrFull. Default
+	// 16,384.
 	Queue int
-	// BatchRecords and BatchBytes bound what one fdatasync makes durable. Defaults 4,096 and 1 MiB.
+	// BatchRecords and BatchBytes limit the size of one commit. Defaults 4,096 and 1 MiB.
 	BatchRecords, BatchBytes int
-	// Files is how many segments are kept besides the one being written; older ones are removed. 0 keeps all.
-	// It is for logs that may lose their past (decisions, audit), never for orders.
+	// Files is the number of full segments to keep; 0 keeps all. Use it for logs whose history is
+	// expendable, such as decision and audit logs, and never for orders.
 	Files int
-	// NoSync leaves out fdatasync: the log may lose its tail. Never for orders.
+	// NoSync skips fdatasync, so a crash may lose recent records. Never use it for orders.
 	NoSync bool
-	// Wall gives the time for Record.Wall, ns since 1970 UTC. nil writes 0.
+	// Wall returns the time for Record.Wall in Unix nanoseconds. If it is nil, 0 is recorded.
 	Wall func() int64
-	// OnQueued is called by Append, and by Commit when it leaves some behind,
-	// when records wait and no commit is under way: at most once for each commit
-	// that follows. It must not block and must not call the log.
+	// OnQueued is called when records are waiting and no commit is in progress, at most once per
+	// commit needed. It must not block or call the log.
 	OnQueued func()
 	// OnDurable is called by Commit after the watermark has moved. It must not block.
 	OnDurable func(LSN)
-	// Events are hooks for those who watch. Nil ones are skipped.
+	// Events holds optional monitoring hooks.
 	Events Events
 }
 
-// Events are hooks; each is called on the goroutine that caused it, must not block and must not call the log.
+// Events holds monitoring hooks. They are called synchronously and must not block or call the log.
 type Events struct {
-	// BatchBegin and BatchEnd stand around the write and sync of a batch. A batch that failed has err.
+	// BatchBegin and BatchEnd are called before and after a batch is written and synced.
 	BatchBegin func()
 	BatchEnd   func(records, bytes int, err error)
-	// Dead tells, once, that the log has died and why.
+	// Dead is called once, when the log fails.
 	Dead func(err error)
-	// Low tells that free space passed the floor, downwards (true) or upwards. free is -1 when it could not be asked for.
+	// Low is called when the result of Log.Low changes. Free is -1 if unknown.
 	Low func(low bool, free int64)
-	// Rolled tells that a new segment was begun.
+	// Rolled is called when a new segment is started.
 	Rolled func(first LSN)
-	// Dropped tells of each record that Append refused with ErrFull.
+	// Dropped is called for each record rejected with ErrFull.
 	Dropped func()
 }
 
-// DefaultOptions returns the numbers of the first column of the configuration: 64 MiB segments, 1 GiB floor.
+// DefaultOptions returns the default sizes and limits.
 func DefaultOptions() Options {
 	return Options{Segment: 64 << 20, Floor: 1 << 30, Queue: 16384, BatchRecords: 4096, BatchBytes: 1 << 20}
 }
@@ -82,7 +81,7 @@ func orDefault[N int | int64](n, d N) N {
 	return n
 }
 
-// Validate lists every mistake. Its error is ErrOptions.
+// Validate returns all problems with o, each wrapping ErrOptions.
 func (o Options) Validate() error {
 	o = o.withDefaults()
 	var errs []error

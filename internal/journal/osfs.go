@@ -12,9 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// OS returns the file system of the machine. Directories are made with mode
-// 0700 and files with 0600. Locks are flock(2): they end with the process,
-// whatever way it ends.
+// OS returns the real file system. It creates directories with mode 0700 and files with 0600. Locks
+// use flock(2), so they are released however the process exits.
 func OS() FS { return osFS{} }
 
 type osFS struct{}
@@ -76,7 +75,7 @@ func (osFS) Lock(name, text string) (io.Closer, error) {
 	err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	if errors.Is(err, unix.EWOULDBLOCK) {
 		held := make([]byte, 256)
-		n, _ := f.ReadAt(held, 0) // The text is for people; without it the pid is 0.
+		n, _ := f.ReadAt(held, 0) // Best effort: the PID is informational.
 		return nil, errors.Join(&LockedError{Path: name, PID: lockPID(string(held[:n]))}, f.Close())
 	}
 	if err != nil {
@@ -111,7 +110,7 @@ func (f osFile) Size() (int64, error) {
 
 func (f osFile) Sync() error {
 	for {
-		// A call interrupted before it began is not a failed sync; any other error is final.
+		// EINTR is safe to retry; any other error is final.
 		if err := fdatasync(f.File); !errors.Is(err, unix.EINTR) {
 			return err
 		}

@@ -7,13 +7,13 @@ import (
 	"path"
 )
 
-// Read gives the records in dir from LSN from on, in order. From 0 begins with
-// the oldest one there is; any other must be there, or lie behind the end. A
-// Body is valid only until the next record is asked for. Where the log is
-// damaged or cannot be read, a pair has a *CorruptError and no record. Whoever
-// must know everything ends there; whoever goes on is given what is left behind
-// it. A torn tail ends the sequence quietly. It takes no lock: read a log after
-// Open, or one that nobody writes.
+// Read iterates over the records in dir, starting at LSN from, or at the oldest record if from is
+// 0. Each Body is valid only until the next iteration.
+//
+// Damaged or missing records yield a *CorruptError. The caller may continue, to salvage later
+// records, but these may be stale and must not be used to resume trading. A torn tail ends the
+// sequence without an error. Read takes no lock and may mistake a concurrent write for damage, so
+// use it just after Open or on an idle log.
 func Read(fs FS, dir string, from LSN) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		r := &reader{fs: fs, dir: dir, from: from, yield: yield}
@@ -21,15 +21,15 @@ func Read(fs FS, dir string, from LSN) iter.Seq2[Record, error] {
 	}
 }
 
-// reader is one reading of a log.
+// reader holds the state of one Read.
 type reader struct {
-	fs    FS
-	dir   string
-	from  LSN
-	yield func(Record, error) bool
-	c     chain
-	told  bool // the hole that c ends at was told
-	ended bool // nothing more is wanted
+	fs       FS
+	dir      string
+	from     LSN
+	yield    func(Record, error) bool
+	c        chain
+	reported bool // the gap at c has been reported
+	ended    bool // the caller stopped iterating
 }
 
 func (r *reader) read() {
@@ -45,12 +45,12 @@ func (r *reader) read() {
 		firsts = firsts[1:]
 	}
 	if r.from != 0 && r.from < firsts[0] {
-		r.lost(r.dir, 0, r.from, fmt.Errorf("%w: the oldest record is LSN %d", errMissing, firsts[0]))
+		r.reportGap(r.dir, 0, r.from, fmt.Errorf("%w: the oldest record is LSN %d", errMissing, firsts[0]))
 	}
 	r.c.next = firsts[0]
 	for _, first := range firsts {
-		if first != r.c.next && !r.told {
-			r.lost(path.Join(r.dir, segmentName(first)), 0, r.c.next, errMissing)
+		if first != r.c.next && !r.reported {
+			r.reportGap(path.Join(r.dir, segmentName(first)), 0, r.c.next, errMissing)
 		}
 		if first != r.c.next {
 			r.c = chain{next: first}
@@ -58,39 +58,39 @@ func (r *reader) read() {
 		if r.ended {
 			return
 		}
-		r.told = false
+		r.reported = false
 		r.segment(first)
 	}
 }
 
-// lost tells of a hole.
-func (r *reader) lost(segment string, off int64, next LSN, why error) {
-	r.told = true
+// reportGap yields a *CorruptError.
+func (r *reader) reportGap(segment string, off int64, next LSN, why error) {
+	r.reported = true
 	if !r.ended && !r.yield(Record{}, &CorruptError{Segment: segment, Offset: off, Next: next, Why: why}) {
 		r.ended = true
 	}
 }
 
-// segment gives the records of one segment.
+// segment yields the records of one segment.
 func (r *reader) segment(first LSN) {
 	name := path.Join(r.dir, segmentName(first))
 	f, w, h, err := openSegment(r.fs, r.dir, first, r.fs.OpenRead)
 	if err != nil {
-		r.lost(name, 0, first, err)
+		r.reportGap(name, 0, first, err)
 		return
 	}
 	if r.c.epoch == 0 {
 		r.c.epoch = h.Epoch
 	}
-	r.stretches(name, w)
+	r.records(name, w)
 	if err := f.Close(); err != nil {
-		r.lost(name, 0, r.c.next, err)
+		r.reportGap(name, 0, r.c.next, err)
 	}
 }
 
-// stretches gives what follows on, and what does so again behind each hole. A
-// record of an older life does not: it is passed over as on any other way.
-func (r *reader) stretches(name string, w *window) {
+// records yields each run of consecutive records, resuming after damage. It skips leftovers from
+// older epochs.
+func (r *reader) records(name string, w *window) {
 	for off := int64(headerSize); ; {
 		var why error
 		r.c, off, why = walk(w, off, r.c, r.give)
@@ -98,18 +98,18 @@ func (r *reader) stretches(name string, w *window) {
 			r.ended = true
 			return
 		}
-		later, _, err := behind(w, off, r.c)
+		later, _, err := scanTail(w, off, r.c)
 		switch {
 		case err != nil:
-			r.lost(name, off, r.c.next, errors.Join(why, err))
+			r.reportGap(name, off, r.c.next, errors.Join(why, err))
 			return
 		case later == nil:
-			return // torn, or what is missing shows in the name of the next segment
+			return // a torn tail, or a gap that the next segment's name will reveal
 		}
-		if r.lost(name, off, r.c.next, fmt.Errorf("%w: %w", errLaterValid, why)); r.ended {
+		if r.reportGap(name, off, r.c.next, fmt.Errorf("%w: %w", errLaterValid, why)); r.ended {
 			return
 		}
-		r.told = false
+		r.reported = false
 		r.c, off = chain{next: later.lsn, epoch: later.epoch}, later.off
 	}
 }

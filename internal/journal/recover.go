@@ -7,41 +7,43 @@ import (
 	"strings"
 )
 
-// Recovery is what Open found.
+// Recovery describes the state in which Open found the journal.
 type Recovery struct {
 	// State is OK, Corrupt, or Dead when the first write of this epoch failed.
 	State State
-	// Epoch is the epoch of this open: no earlier open of this journal had it.
+	// Epoch is the new epoch, which this journal has never used before.
 	Epoch uint32
 	// Last is the last record that an earlier epoch left, 0 if none. Records is how many were read.
 	Last    LSN
 	Records uint64
-	// Checkpoint is the last whole one; reading began at the segment that holds what follows it, or what an earlier one covers.
+	// Checkpoint is the latest complete checkpoint.
 	Checkpoint Checkpoint
 	// Torn is how many bytes of an unfinished write were cut off the end.
 	Torn int64
-	// EpochCopiesBad counts damaged copies of the epoch file: 1 is mended silently, 2 took the epoch from segments and a file's name.
+	// EpochCopiesBad is the number of damaged copies in the epoch file. One is repaired from the
+	// other. With two, the epoch was recovered from the segments and the marker file.
 	EpochCopiesBad int
-	// Wiped says that no trace of an earlier epoch was found: a new journal, which wants a group that was never used.
+	// Wiped means that no earlier epoch was found. A new journal needs an unused group name to keep
+	// request IDs unique.
 	Wiped bool
-	// Err is the *CorruptError of State Corrupt, or what failed in State Dead; else nil.
+	// Err is the cause of state Corrupt or Dead, and nil otherwise.
 	Err error
 
-	seen     uint32 // the highest epoch that a good header or record named
-	segments []LSN  // that are there
+	seen     uint32 // highest epoch in a valid header or record
+	segments []LSN  // first LSN of each segment on disk
 	start    LSN    // the first record that was needed
-	parts    gathering
+	parts    checkpointScanner
 }
 
-// CorruptError says where a journal is damaged. It is ErrCorrupt.
+// CorruptError locates damage in a journal. It matches ErrCorrupt.
 type CorruptError struct {
 	// Segment is the path of the file, or of the directory if a whole segment is missing.
 	Segment string
-	// Offset is the byte in it where the good records end.
+	// Offset is the byte offset at which the valid records end.
 	Offset int64
-	// Next is the LSN that was wanted there.
+	// Next is the LSN expected at Offset.
 	Next LSN
-	// Why is what was found instead.
+	// Why is the underlying error.
 	Why error
 }
 
@@ -57,13 +59,13 @@ func (e *CorruptError) Is(target error) bool { return target == ErrCorrupt }
 func (e *CorruptError) Unwrap() error { return e.Why }
 
 var (
-	errLaterValid = errors.New("a damaged record has valid ones behind it")
-	errMissing    = errors.New("a segment is missing")
-	errForeignRec = errors.New("the record does not follow on")
-	errNoState    = errors.New("no whole checkpoint covers what is not kept")
+	errLaterValid    = errors.New("a damaged record is followed by valid ones")
+	errMissing       = errors.New("a segment is missing")
+	errOutOfSequence = errors.New("record is out of sequence")
+	errNoState       = errors.New("no complete checkpoint covers the removed segments")
 )
 
-// window reads a file in large pieces. What bytes returns is valid until the next call.
+// window is a read buffer over a file.
 type window struct {
 	f    File
 	size int64
@@ -81,7 +83,8 @@ func newWindow(f File) (*window, error) {
 	return &window{f: f, size: size}, nil
 }
 
-// bytes returns what lies at off: enough for any frame, or all up to the end of the file.
+// bytes returns enough data at off for any frame, or up to the end of the file. The slice is valid
+// until the next call.
 func (w *window) bytes(off int64) ([]byte, error) {
 	want := min(frameMax+frameStep, w.size-off)
 	if want <= 0 {
@@ -101,21 +104,20 @@ func (w *window) bytes(off int64) ([]byte, error) {
 	return w.buf[off-w.at:], nil
 }
 
-// chain is the place in the log up to which every record follows on from the one before.
+// chain is the end of an unbroken sequence of records.
 type chain struct {
-	next  LSN    // the LSN that must come
-	epoch uint32 // of the last record
+	next  LSN    // expected LSN
+	epoch uint32 // epoch of the last record
 }
 
-// accepts is the rule that keeps records of an older life from reviving: no LSN
-// is skipped or repeated, and an epoch ends only with the first record of a later one.
+// accepts reports whether r continues the sequence: it has the next LSN, and the epoch increases
+// only at a KindEpoch record. This rejects stale records left by an earlier process.
 func (c chain) accepts(r Record) bool {
 	return r.LSN == c.next && (r.Epoch == c.epoch || r.Epoch > c.epoch && r.Kind == KindEpoch)
 }
 
-// walk reads the records of a segment from off on, as long as they follow on,
-// and gives each to visit until that says false. It returns the place and offset
-// where it stopped, and why: nil when visit stopped it.
+// walk calls visit for consecutive records starting at off. It returns where it stopped and why;
+// the error is nil if visit returned false.
 func walk(w *window, off int64, c chain, visit func(Record) bool) (chain, int64, error) {
 	for {
 		b, err := w.bytes(off)
@@ -127,7 +129,7 @@ func walk(w *window, off int64, c chain, visit func(Record) bool) (chain, int64,
 			return c, off, err
 		}
 		if !c.accepts(r) {
-			return c, off, fmt.Errorf("%w: LSN %d of epoch %d after epoch %d", errForeignRec, r.LSN, r.Epoch, c.epoch)
+			return c, off, fmt.Errorf("%w: LSN %d of epoch %d after epoch %d", errOutOfSequence, r.LSN, r.Epoch, c.epoch)
 		}
 		c, off = chain{next: r.LSN + 1, epoch: r.Epoch}, off+int64(size)
 		if !visit(r) {
@@ -136,18 +138,17 @@ func walk(w *window, off int64, c chain, visit func(Record) bool) (chain, int64,
 	}
 }
 
-// place is where a record stands.
+// place is the location of a record.
 type place struct {
 	off   int64
 	lsn   LSN
 	epoch uint32
 }
 
-// behind judges what lies behind the last good record: the first record there
-// that could still belong to the log, nil if none could (else the log is
-// damaged, not torn), and how many bytes there are up to the last one that is
-// not zero.
-func behind(w *window, off int64, c chain) (later *place, dirty int64, err error) {
+// scanTail examines the data after the last valid record. If it finds a later valid record, the log
+// is damaged rather than torn, and it returns that location. Dirty is the length up to the last
+// non-zero data.
+func scanTail(w *window, off int64, c chain) (later *place, dirty int64, err error) {
 	for at := off; at < w.size; {
 		b, err := w.bytes(at)
 		if err != nil {
@@ -177,7 +178,7 @@ func allZero(b []byte) bool {
 	return true
 }
 
-// openSegment opens a segment for reading and checks that its header is its own.
+// openSegment opens a segment and checks that its header matches its name.
 func openSegment(fs FS, dir string, first LSN, read func(string) (File, error)) (File, *window, header, error) {
 	f, err := read(path.Join(dir, segmentName(first)))
 	if err != nil {
@@ -209,13 +210,13 @@ func headerOf(f File, first LSN) (*window, header, error) {
 // tail is where the next record goes.
 type tail struct {
 	chain
-	f    File // nil: there is no segment yet
+	f    File // nil until the first segment exists
 	off  int64
 	size int64
 }
 
-// recoverTail reads every record that a restart needs, cuts a torn tail and
-// returns where the log goes on. A *CorruptError means that it cannot.
+// recoverTail verifies the records needed for a restart, truncates a torn tail and returns the
+// append position. It returns a *CorruptError for a damaged log.
 func recoverTail(fs FS, dir string, o Options, born bool, rec *Recovery) (tail, error) {
 	if err := removeTemps(fs, dir); err != nil {
 		return tail{}, err
@@ -235,7 +236,7 @@ func recoverTail(fs FS, dir string, o Options, born bool, rec *Recovery) (tail, 
 	if err != nil {
 		return tail{}, err
 	}
-	if o.Files > 0 { // Old segments are thrown away: the log begins where the oldest does.
+	if o.Files > 0 { // Old segments are deleted without a checkpoint, so start at the oldest one.
 		start = firsts[0]
 	}
 	for len(firsts) > 1 && firsts[1] <= start {
@@ -253,8 +254,7 @@ func recoverTail(fs FS, dir string, o Options, born bool, rec *Recovery) (tail, 
 	return t, err
 }
 
-// startOf returns the first record that a restart needs, as the last segment says: a checkpoint that covers all before it was
-// durable before that segment was made.
+// startOf returns the first LSN needed for a restart, from the last segment's header.
 func startOf(fs FS, dir string, firsts []LSN) (LSN, error) {
 	last := firsts[len(firsts)-1]
 	f, _, h, err := openSegment(fs, dir, last, fs.OpenRead)
@@ -262,7 +262,7 @@ func startOf(fs FS, dir string, firsts []LSN) (LSN, error) {
 	case err == nil:
 		return max(1, h.Start), f.Close()
 	case firsts[0] == 1:
-		return 1, nil // all is there, up to the damage that is found on the way
+		return 1, nil // no segment was removed, so scan from the start up to the damage
 	}
 	return 0, &CorruptError{Segment: path.Join(dir, segmentName(last)), Next: last, Why: err}
 }
@@ -282,9 +282,8 @@ func recoverFrom(fs FS, dir string, o Options, firsts []LSN, c chain, rec *Recov
 	return tail{}, nil // Not reached: the last segment has a file.
 }
 
-// recoverSegment reads one segment. Of the last one it returns the open file,
-// its torn end cut, zeroed and synced. Any other was synced whole before the one
-// after it was made, so its records must reach up to that one.
+// recoverSegment verifies one segment. For the last segment it zeroes any torn tail and returns the
+// open file. Earlier segments were fully synced, so their records must reach the next segment.
 func recoverSegment(fs FS, dir string, o Options, first LSN, c chain, last bool, rec *Recovery) (tail, error) {
 	name := path.Join(dir, segmentName(first))
 	f, w, h, err := openSegment(fs, dir, first, fs.Open)
@@ -295,7 +294,7 @@ func recoverSegment(fs FS, dir string, o Options, first LSN, c chain, last bool,
 		if h.Node != o.Node || h.Group != o.Group {
 			return tail{}, foreign(name, h.Node, h.Group, o)
 		}
-		// A segment that was made by a later epoch than its last record's begins with that epoch's first one.
+		// The first segment read supplies the initial epoch.
 		if c.epoch == 0 {
 			c.epoch = h.Epoch
 		}
@@ -303,12 +302,12 @@ func recoverSegment(fs FS, dir string, o Options, first LSN, c chain, last bool,
 		c, off, why := walk(w, headerSize, c, func(r Record) bool {
 			rec.seen = max(rec.seen, r.Epoch)
 			rec.Last, rec.Records = r.LSN, rec.Records+1
-			if c, whole := rec.parts.see(r); whole {
+			if c, whole := rec.parts.scan(r); whole {
 				rec.Checkpoint = c
 			}
 			return true
 		})
-		later, dirty, err := behind(w, off, c)
+		later, dirty, err := scanTail(w, off, c)
 		if err != nil {
 			return tail{}, &CorruptError{Segment: name, Offset: off, Next: c.next, Why: err}
 		}
@@ -327,8 +326,7 @@ func recoverSegment(fs FS, dir string, o Options, first LSN, c chain, last bool,
 	return t, nil
 }
 
-// cut makes the n bytes from off on zero, for good: what was half written must
-// not be taken for a record later, whatever is written before it.
+// cut durably zeroes n bytes at off, so that a torn write cannot later be mistaken for a record.
 func cut(f File, off, n int64) error {
 	if n == 0 {
 		return nil
@@ -343,7 +341,7 @@ func cut(f File, off, n int64) error {
 	return f.Sync()
 }
 
-// removeTemps removes what a crash left half made.
+// removeTemps removes temporary files left by a crash.
 func removeTemps(fs FS, dir string) error {
 	names, err := fs.List(dir)
 	if err != nil {

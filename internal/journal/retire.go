@@ -9,14 +9,17 @@ import (
 	"time"
 )
 
-// hold is what one reading of the log still needs: the records from one on.
+// hold pins the records from an LSN onward for an active reader.
 type hold struct{ from LSN }
 
-// Retire removes the segments that no restart and no reader needs, and that are older than keep. A restart begins where the
-// header of the last segment says, so what a checkpoint covers may go once a segment was begun after it. A segment is as old as
-// the beginning of a later one, at least keep before now (ns since 1970 UTC, by the clock of Options.Wall). The directory is synced. It returns how many were removed. A segment
-// that cannot be removed ends the removing and is tried at the next call; a directory that cannot be synced ends the log. A
-// clock that jumps takes the past too early or too late, never what is needed. It waits for no commit but with that sync.
+// Retire deletes the segments that are older than keep and not needed by recovery or an active
+// Replay, and returns how many it deleted. A checkpointed segment becomes eligible once a newer
+// segment's header refers to that checkpoint.
+//
+// A segment's age is measured from the creation of its successor to now, in Unix nanoseconds on the
+// Options.Wall clock. A clock jump changes retention but never deletes needed records. A failed
+// removal is retried by the next call; a failed directory sync makes the log Dead. Only that sync
+// contends with commits.
 func (l *Log) Retire(now int64, keep time.Duration) (int, error) {
 	l.retiring.Lock()
 	defer l.retiring.Unlock()
@@ -45,7 +48,7 @@ func (l *Log) syncRemoved() error {
 	l.commit.Lock()
 	defer l.commit.Unlock()
 	if l.State() != OK {
-		return nil // it died meanwhile, and is left alone
+		return nil // a failed log must not touch the disk
 	}
 	if err := l.fs.SyncDir(l.dir); err != nil {
 		return l.die(fmt.Errorf("sync removals: %w", err))
@@ -67,7 +70,7 @@ func (l *Log) old(now int64, keep time.Duration) ([]LSN, error) {
 	l.mu.Unlock()
 	n := 0
 	for i := 1; i < len(segments) && segments[i] <= needed; i++ {
-		begun, err := begunAt(l.fs, l.dir, segments[i])
+		begun, err := createdAt(l.fs, l.dir, segments[i])
 		if err != nil {
 			return nil, err
 		}
@@ -78,26 +81,28 @@ func (l *Log) old(now int64, keep time.Duration) ([]LSN, error) {
 	return segments[:n], nil
 }
 
-// begunAt returns when a segment was made; 0: its header does not say, or is damaged.
-func begunAt(fs FS, dir string, first LSN) (int64, error) {
+// createdAt returns a segment's creation time, or 0 if its header is damaged or has none.
+func createdAt(fs FS, dir string, first LSN) (int64, error) {
 	f, _, h, err := openSegment(fs, dir, first, fs.OpenRead)
 	if errors.Is(err, errHeader) {
 		return 0, nil
 	}
 	if err != nil {
-		return 0, fmt.Errorf("age of segment %d: %w", first, err)
+		return 0, fmt.Errorf("read creation time of segment %d: %w", first, err)
 	}
 	return h.Wall, f.Close()
 }
 
-// Replay gives what a restart needs: the parts of the last checkpoint and its closing record, out of their order, then every
-// record behind what it covers, as Read. Without a checkpoint it is all there is. While it is read Retire removes nothing of it.
-// Of a corrupt log it gives the last checkpoint that can still be read whole, and what else can be read, past each
-// *CorruptError. Records that are appended meanwhile may show, and look damaged while they are half written: whoever reads
-// beside a writer stops at a record that is known to be durable.
+// Replay iterates over the records needed for a restart: first those of the latest checkpoint, then
+// every record after the LSN it covers. Without a checkpoint it yields the whole log. Retire keeps
+// these records during the iteration.
+//
+// For a corrupt log it uses the latest readable checkpoint and continues past each *CorruptError,
+// as Read does. A concurrent append can look like damage, so stop at the watermark if the log is
+// being written.
 func (l *Log) Replay() iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
-		c, release := l.replayed()
+		c, release := l.pinCheckpoint()
 		defer release()
 		more := true
 		if c.Close > 0 {
@@ -115,7 +120,7 @@ func (l *Log) Replay() iter.Seq2[Record, error] {
 	}
 }
 
-// from is the record at which reading begins: the oldest, when there is no checkpoint.
+// from returns the LSN at which replay starts, or 0 if there is no checkpoint.
 func (c Checkpoint) from() LSN {
 	if c.Close == 0 {
 		return 0
@@ -123,8 +128,9 @@ func (c Checkpoint) from() LSN {
 	return c.Covers + 1
 }
 
-// replayed returns the checkpoint at which a reading begins, and holds what it needs.
-func (l *Log) replayed() (c Checkpoint, release func()) {
+// pinCheckpoint returns the checkpoint to replay from, and protects its records until release is
+// called.
+func (l *Log) pinCheckpoint() (c Checkpoint, release func()) {
 	l.mu.Lock()
 	c = l.checkpoint()
 	h := &hold{from: c.Covers + 1}
@@ -135,14 +141,14 @@ func (l *Log) replayed() (c Checkpoint, release func()) {
 		defer l.mu.Unlock()
 		delete(l.holds, h)
 	}
-	if l.State() == Corrupt { // what it holds was not read to the end
-		var g gathering
+	if l.State() == Corrupt { // recovery stopped early, so search for the checkpoint
+		var g checkpointScanner
 		for r, err := range Read(l.fs, l.dir, 0) {
 			if err != nil {
 				g.open = false
 				continue
 			}
-			if whole, ok := g.see(r); ok {
+			if whole, ok := g.scan(r); ok {
 				c = whole
 			}
 		}

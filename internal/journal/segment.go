@@ -13,7 +13,7 @@ import (
 const (
 	headerSize    = 256
 	headerVersion = 2
-	headerFirst   = 1 // versions from here on are read; that one has neither start nor time
+	headerFirst   = 1 // oldest readable version; it lacks Start and Wall
 	headerMagic   = "FSHUTJNL"
 
 	// nameMax bounds node and group, so that a header has one size.
@@ -25,25 +25,26 @@ const (
 	tempExt     = ".tmp"
 )
 
-// header is the head of a segment: whose it is, and its first LSN. It is made
-// durable before the segment gets its name, so a bad one is damage and never a
-// torn write.
+// header identifies a segment's owner and first LSN. It is synced before the segment is renamed
+// into place, so an invalid header always means damage rather than a torn write.
 type header struct {
 	First       LSN
 	Epoch       uint32
 	Node, Group string
-	// Start is the first record that a restart needed when the segment was made: a checkpoint that covers all before it was
-	// durable. 0 and 1: every record is needed.
+	// Start is the first LSN not covered by a durable checkpoint when the segment was created. Both
+	// 0 and 1 mean the start of the log.
 	Start LSN
-	// Wall is when it was made, ns since 1970 UTC, so that of the last record before it too; 0: not known.
+	// Wall is the creation time in Unix nanoseconds, or 0 if unknown.
 	Wall int64
 }
 
 var errHeader = errors.New("segment header is damaged")
 
-// A header, little endian: magic (8) · u32 version · u32 CRC32C of all that
-// follows · u64 first LSN · u32 epoch · u16 length of node · u16 length of
-// group · node · group · zeros up to 240 · u64 start · i64 wall.
+// encode returns the header in its little-endian stored form:
+//
+//	magic (8) · u32 version · u32 CRC32C of the rest · u64 first LSN · u32 epoch ·
+//	u16 node length · u16 group length · node · group · zeros up to byte 240 ·
+//	u64 start · i64 wall
 func (h header) encode() []byte {
 	b := make([]byte, headerSize)
 	copy(b, headerMagic)
@@ -62,17 +63,17 @@ func (h header) encode() []byte {
 
 func decodeHeader(b []byte) (header, error) {
 	if len(b) < headerSize || string(b[:8]) != headerMagic {
-		return header{}, fmt.Errorf("%w: no magic", errHeader)
+		return header{}, fmt.Errorf("%w: bad magic number", errHeader)
 	}
 	if v := binary.LittleEndian.Uint32(b[8:]); v < headerFirst || v > headerVersion {
 		return header{}, fmt.Errorf("%w: version = %d, want %d to %d", errHeader, v, headerFirst, headerVersion)
 	}
 	if crc32.Checksum(b[16:headerSize], crcTable) != binary.LittleEndian.Uint32(b[12:]) {
-		return header{}, fmt.Errorf("%w: checksum differs", errHeader)
+		return header{}, fmt.Errorf("%w: checksum mismatch", errHeader)
 	}
 	node, group := int(binary.LittleEndian.Uint16(b[28:])), int(binary.LittleEndian.Uint16(b[30:]))
 	if node > nameMax || group > nameMax {
-		return header{}, fmt.Errorf("%w: names of %d and %d bytes, want at most %d", errHeader, node, group, nameMax)
+		return header{}, fmt.Errorf("%w: node and group names have %d and %d bytes, want at most %d", errHeader, node, group, nameMax)
 	}
 	return header{
 		First: LSN(binary.LittleEndian.Uint64(b[16:])),
@@ -103,7 +104,7 @@ func listSegments(fs FS, dir string) ([]LSN, error) {
 		return nil, err
 	}
 	var firsts []LSN
-	for _, n := range names { // Sorted names are sorted numbers: all have 20 digits.
+	for _, n := range names { // Names are zero-padded, so lexical order is numeric order.
 		if first, ok := segmentFirst(n); ok {
 			firsts = append(firsts, first)
 		}
@@ -111,14 +112,13 @@ func listSegments(fs FS, dir string) ([]LSN, error) {
 	return firsts, nil
 }
 
-// createSegment makes a segment durable under its name: prepared under another
-// one (the reserve, if there is one), synced, renamed, directory synced. So a
-// segment that has a name has its whole header and all of its space.
+// createSegment writes the header to the reserve file, syncs it, renames it and syncs the
+// directory. A segment file therefore always has a complete header and all its space.
 func createSegment(fs FS, dir string, h header, size int64) (File, error) {
 	spare := path.Join(dir, reserveName)
 	f, err := fs.Open(spare)
 	if err != nil {
-		if err := createSpare(fs, dir, size); err != nil {
+		if err := createReserve(fs, dir, size); err != nil {
 			return nil, err
 		}
 		if f, err = fs.Open(spare); err != nil {
@@ -147,16 +147,16 @@ func createSegment(fs FS, dir string, h header, size int64) (File, error) {
 	return f, nil
 }
 
-// createSpare preallocates the reserve: the next segment's space, taken while
-// there is some, so that last words have room on a full disk.
-func createSpare(fs FS, dir string, size int64) error {
+// createReserve preallocates the next segment, so that reports for open orders can still be written
+// when the disk fills up.
+func createReserve(fs FS, dir string, size int64) error {
 	temp := path.Join(dir, reserveName+tempExt)
 	f, err := fs.Create(temp)
 	if err != nil {
 		return err
 	}
 	if err := errors.Join(f.Allocate(size), f.Sync(), f.Close()); err != nil {
-		// Half an allocation would hold the space that the log may need.
+		// Remove the partial allocation, since the log may need the space.
 		return errors.Join(fmt.Errorf("allocate %s: %w", temp, err), fs.Remove(temp))
 	}
 	if err := fs.Rename(temp, path.Join(dir, reserveName)); err != nil {
