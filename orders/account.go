@@ -16,27 +16,27 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// AccountConfig is what a node gives an account.
+// AccountConfig configures an Account.
 type AccountConfig struct {
-	// Parts of the desk that each incarnation opens. Gateway, Log and Records are
-	// the account's own and left empty.
+	// Parts holds the order manager's dependencies. Leave Gateway, Log and Records empty: the
+	// Account sets them.
 	Parts Parts
-	// Journal returns the open log and what its Replay gives. It is asked at each start of the owner, so that the log may be
-	// opened by another child of the node.
+	// Journal returns the open journal and its records for replay. It is called each time the order
+	// manager starts, so another supervised child may open the journal.
 	Journal func() (Log, iter.Seq2[journal.Record, error])
-	// Dial makes the link for one incarnation of the owner, not yet logged on. It
-	// is called in the session's turn and must not block.
+	// Dial creates the venue session for one run of the order manager, without logging on. The
+	// session actor calls it, so it must not block.
 	Dial func(Ear) (Line, error)
-	// DropCopy makes the link to the venue's drop copy of the account, as Dial does. Nil: the venue has none.
+	// DropCopy is like Dial for the venue's drop copy session. It is nil if the venue has none.
 	DropCopy func(Ear) (Line, error)
-	// Takeover returns the number of the takeover by which the account came here, as
-	// Parts.Takeover has it. It is asked at each start of the owner; nil: it never did.
+	// Takeover returns the value for Deps.Takeover each time the order manager starts. Nil means
+	// that the account never moves between nodes.
 	Takeover func() uint64
-	// MayLogOn is asked ahead of each logon: no says that another node may have the session by now. Nil: nobody else can.
+	// MayLogOn is called before each logon. It returns false if another node may now own the
+	// session. Nil allows every logon.
 	MayLogOn func() bool
-	// Opened is told when an incarnation of the owner has opened its desk; from
-	// the second on, whoever listened has missed events and must start from
-	// Recall again. It must not block. Nil tells nobody.
+	// Opened, if not nil, is called each time the order manager has started. After a restart,
+	// listeners have missed events and must reload their state with Recall. It must not block.
 	Opened func(epoch uint64)
 	// AskAgain is the backoff between rounds of status requests, and Redial that between logons.
 	AskAgain, Redial Backoff
@@ -46,8 +46,8 @@ type AccountConfig struct {
 	LogonTimeout time.Duration
 }
 
-// Account is one venue account of a node: what its session, its owner and its
-// reconciler share. Its methods are safe for any number of goroutines.
+// Account runs one venue account as supervised actors: the venue session, the order manager and the
+// reconciler. It is safe for concurrent use.
 type Account struct {
 	cfg     AccountConfig
 	owner   atomic.Pointer[actors.Address[Message]]
@@ -58,15 +58,14 @@ type Account struct {
 	copies  copies
 	status  atomic.Pointer[AccountStatus]
 	blotter atomic.Pointer[Blotter]
-	settled atomic.Pointer[settling] // what an owner that only closed has seen to be durable, for the next
-	gate    sync.Mutex               // held by the owner that is in the gate
+	settled atomic.Pointer[settling] // completed journal barrier, passed to the next manager
+	gate    sync.Mutex               // serializes gate calls across manager restarts
 }
 
-// NewAccount makes an account that is to be put under a supervisor. What is
-// missing in cfg is ErrParts.
+// NewAccount returns an Account to be started with Child. It returns ErrParts if cfg is incomplete.
 func NewAccount(cfg AccountConfig) (*Account, error) {
 	if !cfg.Parts.Options.Account.Valid() || cfg.Parts.Gate == nil || cfg.Journal == nil || cfg.Dial == nil {
-		return nil, fmt.Errorf("%w: account %q, want an account, a gate, a journal and a dial", ErrParts, cfg.Parts.Options.Account)
+		return nil, fmt.Errorf("%w: account %q: a valid account name, Gate, Journal and Dial are required", ErrParts, cfg.Parts.Options.Account)
 	}
 	cfg.Parts.DropCopy = cfg.DropCopy != nil
 	a := &Account{cfg: cfg}
@@ -77,19 +76,19 @@ func NewAccount(cfg AccountConfig) (*Account, error) {
 	return a, nil
 }
 
-// Child is the account's supervisor, for a roster to add: session, orders,
-// reconciler, and the drop copy's link where there is one, each started when the one before is, rest_for_one. It is up when
-// the account is reconciled with its venue, for as long as that takes.
+// Child returns the account's rest_for_one supervisor. It starts the session, the order manager,
+// the reconciler and the optional drop copy, in that order. It becomes ready when the account is
+// reconciled with the venue, with no time limit.
 func (a *Account) Child() supervision.Child {
 	again := supervision.Backoff{Base: 100 * time.Millisecond, Cap: 5 * time.Second, Reset: time.Minute}
 	session := supervision.DefaultChild("session", a.StartSession)
 	owner := supervision.DefaultChild("orders", a.StartOwner)
-	owner.StartTimeout = time.Minute // it reads a journal
+	owner.StartTimeout = time.Minute // allows for journal replay
 	reconciler := supervision.DefaultChild("reconciler", a.StartReconciler)
 	reconciler.Class, reconciler.StartTimeout = supervision.OrdersClass, supervision.Infinity
 	session.Backoff, owner.Backoff, reconciler.Backoff = again, again, again
 	children := []supervision.Child{session, owner, reconciler}
-	if a.cfg.DropCopy != nil { // last: nobody's orders wait for a witness
+	if a.cfg.DropCopy != nil { // started last, so that orders never wait for it
 		witness := supervision.DefaultChild("copy", a.StartDropCopy)
 		witness.Backoff = again
 		children = append(children, witness)
@@ -99,32 +98,30 @@ func (a *Account) Child() supervision.Child {
 	})
 }
 
-// Tell hands a message to the present owner. The errors are those of
-// actors.Address; cancels are taken also while the owner is started again.
+// Tell sends m to the order manager and returns the errors of actors.Address. Cancels are accepted
+// even while the manager restarts.
 func (a *Account) Tell(m Message) error {
 	to := a.owner.Load()
 	if to == nil {
-		return fmt.Errorf("%w: orders of %s", actors.ErrUnknown, a.cfg.Parts.Options.Account)
+		return fmt.Errorf("%w: order manager of account %s", actors.ErrUnknown, a.cfg.Parts.Options.Account)
 	}
 	return to.Tell(m)
 }
 
-// Durable tells the owner that the disk has every record up to lsn: what a
-// node's journal calls in OnDurable, for each of its accounts. An owner that
-// cannot take it now looks by itself within 100 ms.
+// Durable notifies the order manager that all records up to lsn are on disk. Call it from the
+// journal's OnDurable hook. If the mailbox is full, the manager catches up within 100 ms.
 func (a *Account) Durable(lsn journal.LSN) { _ = a.Tell(Durable{LSN: lsn}) }
 
-// Status returns how the account stood at its owner's last look.
+// Status returns the status that the order manager last published.
 func (a *Account) Status() AccountStatus { return *a.status.Load() }
 
-// Blotter returns the account's orders and positions at its owner's last tick,
-// or its end. Before the first owner it is of generation 0 and holds nothing.
+// Blotter returns the account's orders and positions as of the order manager's last tick or its
+// shutdown. Before the first start the blotter is empty and has generation 0.
 func (a *Account) Blotter() *Blotter { return a.blotter.Load() }
 
-// StartOwner is the Start function of the child "orders": it opens the desk
-// from the journal and spawns its single writer. It waits until what an
-// earlier incarnation appended is durable, so that this one knows it; where the
-// disk does not answer the desk only closes, until it has.
+// StartOwner is the Start function of the child "orders". It waits for earlier appends to become
+// durable, replays the journal and spawns the order manager's actor. If the disk does not respond,
+// the manager runs in cancel-only mode until it does.
 func (a *Account) StartOwner(ctx context.Context, b *supervision.Birth) error {
 	out, ok := supervision.OutsideOf(ctx)
 	if !ok {
@@ -164,8 +161,8 @@ func (a *Account) StartOwner(ctx context.Context, b *supervision.Birth) error {
 	return nil
 }
 
-// alive shows the watchdog each record that is read: all of them together may
-// take far longer than one message.
+// withHeartbeat signals the watchdog for each record, because a replay can take much longer than
+// the watchdog allows for one message.
 func alive(out actors.Outside, records iter.Seq2[journal.Record, error]) iter.Seq2[journal.Record, error] {
 	if records == nil {
 		return nil
@@ -180,9 +177,8 @@ func alive(out actors.Outside, records iter.Seq2[journal.Record, error]) iter.Se
 	}
 }
 
-// openAnyhow opens a desk that only closes where the journal is not settled,
-// which passes, or not whole: what mends that is an operator's act and a restart
-// of the node. Until then the account's cancels must go on.
+// openOrCancelOnly opens a Manager, and falls back to cancel-only mode if the journal is stalled or
+// damaged. Cancels must keep working until the disk recovers or an operator repairs it.
 func openAnyhow(p Parts, why error, now risk.Reading, log *slog.Logger) (*Desk, error) {
 	if why == nil {
 		var d *Desk
@@ -190,12 +186,11 @@ func openAnyhow(p Parts, why error, now risk.Reading, log *slog.Logger) (*Desk, 
 			return d, why
 		}
 	}
-	log.Error("the account only cancels", "event", "journal_partial", "account", p.Options.Account, "err", why)
+	log.Error("journal unavailable; the account can only cancel orders", "event", "journal_partial", "account", p.Options.Account, "err", why)
 	return OpenToClose(p, now, why)
 }
 
-// publish shows how the desk of an incarnation stands. One that was left
-// behind does not overwrite what its successor has shown.
+// publish stores d's status, unless a newer manager has already published one.
 func (a *Account) publish(epoch uint64, d *Desk) {
 	s := d.Status()
 	s.Generation = epoch
@@ -207,7 +202,7 @@ func (a *Account) publish(epoch uint64, d *Desk) {
 	}
 }
 
-// show is publish for the blotter.
+// publishBlotter stores d's blotter, unless a newer manager has already published one.
 func (a *Account) show(epoch uint64, d *Desk) {
 	b := d.Blotter()
 	b.Generation = epoch

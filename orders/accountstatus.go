@@ -6,45 +6,45 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// AccountStatus is how an account stood at its owner's last look.
+// AccountStatus is a snapshot of an account's session, orders and positions.
 type AccountStatus struct {
 	Account    market.Account
 	Session    string       // down, recovering, reconciling or open
-	ListWhole  bool         // the venue's list of orders was whole since the logon
-	ListShort  bool         // the last list did not come whole: it proves nothing, and is asked for again
-	Listed     int64        // Instant at which the last list that came whole was asked for; 0: none came to this incarnation
-	Heir       bool         // it came from another node, and what it holds is not known yet
+	ListWhole  bool         // a complete mass status reply has arrived since logon
+	ListShort  bool         // the last mass status reply was incomplete and will be requested again
+	Listed     int64        // monotonic request time of the last complete mass status; 0 if none
+	Heir       bool         // taken over from another node, and positions are not yet known
 	Unknown    int          // orders that are UNKNOWN
-	Reserved   int          // of these, ids of a former life that may have been used without a record (horizon mode)
-	Differing  []Difference // what the venue holds and the journal cannot explain
+	Reserved   int          // how many of Unknown are IDs reserved before a crash (see Deps.Block)
+	Differing  []Difference // unresolved reconciliation breaks
 	Live       int          // orders that are not closed
-	Books      []Book       // the same by strategy and instrument
+	Books      []Book       // Live, broken down by strategy and instrument
 	ByStatus   [StatusSent + 1]int
-	Waiting    int // orders that wait for the disk
+	Waiting    int // orders waiting for their journal record to become durable
 	Journal    journal.State
-	Partial    error // why the account can only cancel: until the disk answers (ErrUnsettled), or for good; nil: it may open
+	Partial    error // why the account can only cancel, or nil; ErrUnsettled is temporary
 	At         risk.Reading
 	Positions  []Position
-	Generation uint64 // epoch of the incarnation that wrote this; 0 before the first
+	Generation uint64 // actor epoch of the publishing manager; 0 before the first start
 
 	PositionCheck PositionCheck
 }
 
-// Book is what a strategy has live in one instrument.
+// Book counts the live orders of one strategy in one instrument.
 type Book struct {
-	Strategy   string // empty for orders that only the venue knows
+	Strategy   string // empty for orders that were discovered at the venue
 	Instrument market.Instrument
 	Live       int
 }
 
-// Status returns how the account stands.
+// Status returns a snapshot of the account.
 func (d *Desk) Status() AccountStatus {
 	s := AccountStatus{
 		Account: d.p.Options.Account, Session: d.m.Session(), ListWhole: d.m.listWhole, ListShort: d.listShort, Listed: d.listed, Heir: d.m.heir, Unknown: d.m.Unknown(),
 		Waiting: d.waiting(), Journal: d.p.Log.State(), Partial: d.partial, At: d.now, Positions: d.m.Positions(),
 		Differing: d.m.Differing(), PositionCheck: d.positions.result,
 	}
-	at := map[Book]int{} // in which Live is 0
+	at := map[Book]int{} // index into s.Books; keys have Live == 0
 	for _, o := range d.m.sweep() {
 		if o.phantom {
 			s.Reserved++
@@ -64,8 +64,8 @@ func (d *Desk) Status() AccountStatus {
 	return s
 }
 
-// LiveIn counts the orders within a scope that are not closed, those of unknown
-// state included. One that only the venue knows may be any strategy's.
+// LiveIn counts the open and UNKNOWN orders in scope k. An order without a strategy counts for
+// every strategy.
 func (s AccountStatus) LiveIn(k risk.Scope) (n int) {
 	for _, b := range s.Books {
 		of := risk.Scope{Account: string(s.Account), Strategy: b.Strategy, Instrument: b.Instrument.String()}
@@ -79,7 +79,7 @@ func (s AccountStatus) LiveIn(k risk.Scope) (n int) {
 	return n
 }
 
-// waiting counts the orders that leave when the disk has them. One that was withdrawn meanwhile never will.
+// waiting counts the orders that will be sent once their journal records are durable.
 func (d *Desk) waiting() (n int) {
 	for _, w := range d.pending {
 		if o := d.m.ids[w.id]; o != nil && o.waits() {

@@ -10,26 +10,26 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// tickEvery is how often answer timers and silence are looked at.
+// tickEvery is the interval at which the manager checks its timeouts.
 const tickEvery = 100 * time.Millisecond
 
-// owner is the actor of one venue account: the single writer around a Desk.
-// Each incarnation has a desk of its own, opened from the journal.
+// managerActor is the only caller of an account's Manager. Each restart opens a new Manager from
+// the journal.
 type owner struct {
 	account *Account
 	desk    *Desk
-	witness *actors.Address[linkMessage] // the link of the drop copy that speaks for this incarnation; nil: none does
-	before  *settling                    // what was not settled when the desk was opened: it only closes; nil: all was
+	witness *actors.Address[linkMessage] // attached drop copy session, or nil
+	before  *settling                    // set while a stalled disk forces cancel-only mode
 }
 
-// attach has an owner ask for its session, once it takes messages.
+// attach makes the manager attach to its venue session once its mailbox is open.
 type attach struct{}
 
 func (attach) orderMessage() {}
 
-// ownerBox bounds the mailbox: cancels ahead of what the venue says, that
-// ahead of new orders. No lane makes anybody wait: what finds it full is told
-// so, and a venue link that is told so logs on again.
+// managerMailbox ranks cancels above venue reports, and reports above new orders. A full lane
+// rejects the message instead of blocking; a venue session then logs on again and requests a
+// resend.
 func ownerBox() mailbox.Config {
 	return mailbox.Config{Class: "orders", Lanes: [4]mailbox.LaneConfig{
 		{Cap: 4096, Policy: mailbox.Reject},
@@ -39,8 +39,8 @@ func ownerBox() mailbox.Config {
 	}}
 }
 
-// LaneOf says in which lane of an owner's mailbox a message waits: cancels in
-// Control, what the venue and the journal say in Reports, the rest in Commands.
+// LaneOf returns the mailbox lane of m: Control for cancels, Reports for venue, journal and timer
+// messages, and Commands for the rest.
 func LaneOf(m Message) mailbox.Lane {
 	if r, ok := m.(Recall); ok && r.Ahead {
 		return mailbox.Control
@@ -55,8 +55,7 @@ func LaneOf(m Message) mailbox.Lane {
 	}
 }
 
-// sameCancel is what a cancel asks for: a second one that asks for it while
-// the first waits is that one, so that their lane does not fill by repetition.
+// sameCancel returns the deduplication key of a cancel, so that repeats cannot fill the mailbox.
 func sameCancel(m Message) any {
 	switch m.(type) {
 	case CancelOrder, CancelAll:
@@ -66,16 +65,14 @@ func sameCancel(m Message) any {
 	}
 }
 
-// Starting sets the timers. The session is asked for in the first turn, since
-// what it brings finds a closed mailbox before.
+// Starting sets the timers. Attaching the session is deferred because the mailbox is not open yet.
 func (o *owner) Starting(c *actors.Context[Message]) error {
 	c.Every("tick", tickEvery, Tick{})
 	c.After("attach", 0, attach{})
 	return nil
 }
 
-// Receive applies one message. An incarnation that was left behind applies
-// nothing.
+// Receive applies one message, unless the supervisor has replaced this actor.
 func (o *owner) Receive(c *actors.Context[Message], m Message) error {
 	if err := c.Fence().Check(); errors.Is(err, actors.ErrFenced) {
 		return err
@@ -85,7 +82,7 @@ func (o *owner) Receive(c *actors.Context[Message], m Message) error {
 	}
 	now := readingFor(c, m)
 	if n, _ := o.desk.Short(); n > 0 {
-		now = readingAt(c.System(), c.Fresh()) // any message may let one of them go
+		now = readingAt(c.System(), c.Fresh()) // any message may release a waiting order
 	}
 	if _, ok := m.(Tick); ok {
 		if reset := o.account.copies.reset.Swap(false); o.account.copies.missed.Swap(false) || reset {
@@ -109,19 +106,18 @@ func (o *owner) Receive(c *actors.Context[Message], m Message) error {
 		switch v.In.(type) {
 		case Link, MassEnd, Answer:
 			o.publish(c)
-		default: // the next tick shows it
+		default: // published at the next tick
 		}
-	default: // the next tick shows it
+	default: // published at the next tick
 	}
 	return nil
 }
 
-// outlived ends a desk that was opened while the disk did not answer, or for
-// whose evidence the journal had no room, once that is over: the next
-// incarnation knows everything.
+// restartIfRecovered stops the actor once a stalled or full journal has recovered, so that its
+// replacement starts from complete records.
 func (o *owner) outlived(c *actors.Context[Message]) error {
 	if o.desk.relieved() {
-		return o.again(c, "there is room in the journal")
+		return o.again(c, "the journal accepts records again")
 	}
 	if o.before == nil {
 		return nil
@@ -131,16 +127,15 @@ func (o *owner) outlived(c *actors.Context[Message]) error {
 		return err
 	}
 	o.account.settled.Store(o.before)
-	return o.again(c, "the journal's disk has answered")
+	return o.again(c, "the journal disk is responding again")
 }
 
 func (o *owner) again(c *actors.Context[Message], why string) error {
-	c.Log().Warn("the account is opened again", "event", "journal_settled", "account", o.account.cfg.Parts.Options.Account, "why", why)
+	c.Log().Warn("restarting the order manager", "event", "journal_settled", "account", o.account.cfg.Parts.Options.Account, "why", why)
 	return actors.ErrDone
 }
 
-// Stopping shows how the desk stood last: whoever reads the account afterwards
-// sees everything that was applied.
+// Stopping publishes the final status and blotter.
 func (o *owner) Stopping(c *actors.Context[Message], _ actors.Reason) error {
 	o.desk.Close()
 	o.publish(c)
@@ -148,17 +143,17 @@ func (o *owner) Stopping(c *actors.Context[Message], _ actors.Reason) error {
 	return nil
 }
 
-// attach has the session speak for this incarnation, from the first message
-// that the journal lacks.
+// attach binds the venue session to this actor, starting at the first message that is not in the
+// journal.
 func (o *owner) attach(c *actors.Context[Message]) error {
 	s := speaker{to: c.Self(), fence: c.Fence(), nextIn: maps.Clone(o.desk.nextIn)}
-	if len(s.nextIn) == 0 { // else something was heard on it since
+	if len(s.nextIn) == 0 { // no message has arrived since the takeover
 		s.takeover = o.desk.anew
 	}
 	return o.account.attach(s)
 }
 
-// attachCopy has the link of the drop copy, where there is one or another than before, speak for this incarnation, from the first message on.
+// attachCopy binds a newly started drop copy session to this actor, starting at its first message.
 func (o *owner) attachCopy(c *actors.Context[Message]) {
 	if to := o.account.witness.Load(); to != o.witness && to.Tell(linkMessage{&speaker{to: c.Self(), fence: c.Fence(), takeover: o.desk.anew}}) == nil {
 		o.witness = to
@@ -167,14 +162,14 @@ func (o *owner) attachCopy(c *actors.Context[Message]) {
 
 func (o *owner) publish(c *actors.Context[Message]) { o.account.publish(uint64(c.Epoch()), o.desk) }
 
-// readingFor reads both clocks: afresh for a message at which a permit is
-// given or tested, else as of the beginning of the turn.
+// readingFor returns the time at which to handle m. It reads the clocks again if m may issue or
+// test a permit, and otherwise uses the actor's cached time.
 func readingFor(c *actors.Context[Message], m Message) risk.Reading {
 	now := c.Now()
 	switch m.(type) {
 	case Place, ReplaceOrder, Release, Durable, Capacity, Reconcile, Tick:
 		now = c.Fresh()
-	default: // at most 100 µs old, and nothing is judged by it
+	default: // at most 100 µs old, and no risk check depends on it
 	}
 	return readingAt(c.System(), now)
 }

@@ -15,7 +15,7 @@ type Adjustment struct {
 	Key        string // idempotency key, at most 256 bytes: an account applies each key once
 	Instrument market.Instrument
 
-	Strategy string       // receives the change as a fill; empty selects Parts.Heir
+	Strategy string       // receives the change as a fill; empty selects Deps.Heir
 	Qty      market.Qty   // signed change of the position
 	Price    market.Price // cost per unit
 	Mark     market.Price // price from which loss limits count, for holdings bought earlier; 0 means Price
@@ -175,7 +175,8 @@ func (m *Machine) adjust(v *adjusted) {
 	if v.Mark == 0 {
 		return
 	}
-	// The gate pays Mark, now and after a restart, so that an old gain cannot hide today's loss.
+	// The gate books the trade at Mark, also after a restart, so that an old gain cannot hide
+	// today's loss.
 	m.stockOf(stockKey{v.owner, v.Instrument}).turned(l.Side).cost.add(l.Qty, v.Mark-v.Price)
 	for i := range m.out {
 		if m.out[i].Kind == OutExecute {
@@ -229,7 +230,8 @@ func (m *Machine) afterSplit(a Adjustment) (stocks map[stockKey]stock, total mar
 	return stocks, total, ok
 }
 
-// carriedForward returns a copy of the stock of key with all later executions added.
+// carriedForward returns a copy of the carried-forward position of key with all later executions
+// added.
 func (m *Machine) carriedForward(key stockKey) (s stock, ok bool) {
 	if begun := m.stocks[key]; begun != nil {
 		s = *begun

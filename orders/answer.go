@@ -2,7 +2,7 @@ package orders
 
 import "github.com/failshut/failshut/market"
 
-// cancelReject is R11.
+// cancelReject applies the venue's rejection of a cancel or replace.
 func (m *Machine) cancelReject(r *CancelReject) {
 	o := m.ids[r.ID]
 	q := requestNamed(o, r.ID)
@@ -67,8 +67,8 @@ func (m *Machine) refusedRequest(o *order, q *request) {
 	m.event(k, o).Request = q.id
 }
 
-// notKnown is what a venue's "unknown order" to a request does: an Absent for
-// an order never proven, a doubt for any other.
+// notKnown handles an "unknown order" reject. It counts as an Absent answer for an unacknowledged
+// order, and makes any other order UNKNOWN.
 func (m *Machine) notKnown(o *order) {
 	n := o.first()
 	switch {
@@ -81,7 +81,8 @@ func (m *Machine) notKnown(o *order) {
 	}
 }
 
-// cancelRefused is R16b's first half: whether a refused cancel is sent again.
+// cancelRefused schedules a retry if the cancel failed only because of another request on the
+// order.
 func (m *Machine) cancelRefused(o *order, q *request, reason int) {
 	orig := requestNamed(o, q.orig)
 	if reason == ReasonPendingRequest || orig != nil && orig.kind == kindReplace && orig.ev == rejected {
@@ -91,7 +92,7 @@ func (m *Machine) cancelRefused(o *order, q *request, reason int) {
 	o.closing = false
 }
 
-// reject is R11 for business and session rejects.
+// reject applies a business or session reject to the request id.
 func (m *Machine) reject(id market.ClOrdID) {
 	o := m.ids[id]
 	q := requestNamed(o, id)
@@ -119,7 +120,7 @@ func (m *Machine) reject(id market.ClOrdID) {
 	}
 }
 
-// timeout is R12.
+// timeout marks an unanswered request UNKNOWN and requests the order's status.
 func (m *Machine) timeout(id market.ClOrdID) {
 	o := m.ids[id]
 	q := requestNamed(o, id)
@@ -135,7 +136,7 @@ func (m *Machine) replayEnded() bool {
 	return m.session == sessionReconciling || m.session == sessionOpen
 }
 
-// answer is R13 to R15.
+// answer applies the reply to an order status request.
 func (m *Machine) answer(a *Answer) {
 	o := m.find(Ref{ID: a.id, OrderID: a.oid})
 	if a.kind == found && a.id == a.report.ID && a.oid == a.report.OrderID {
@@ -176,8 +177,9 @@ func (m *Machine) answer(a *Answer) {
 	}
 }
 
-// absent is R13. Asked says that the venue was asked for this very order. That a list lacks it counts once and never ends it: lists leave out
-// what has ended, and only an answer about the order itself has what was executed of it.
+// absent records that the venue does not know o. asked is true for a reply about o itself. Omission
+// from a mass status reply counts only once and never ends an order, because those replies may
+// leave out filled orders.
 func (m *Machine) absent(o *order, asked bool) {
 	if o.ended() && o.doubts == 0 {
 		return
@@ -220,7 +222,7 @@ func (m *Machine) absent(o *order, asked bool) {
 		return
 	}
 	m.flag(FlagClosedByAbsence, o, "")
-	if o.ended() { // as it was; what the venue could have told more of it, it has no more
+	if o.ended() { // keep the existing final status
 		return
 	}
 	m.end(o, wCanceled, ReasonAbsent)
@@ -235,7 +237,7 @@ func (m *Machine) listed(o *order) {
 	}
 }
 
-// found is R15.
+// found updates o from the venue's status report.
 func (m *Machine) found(o *order, r *Report) {
 	o.absents, o.arrived = 0, true
 	m.listed(o)
@@ -285,8 +287,7 @@ func (m *Machine) foundNew(o *order, s Status) {
 	}
 }
 
-// foundRequests reads out of the answer what became of cancels and replaces
-// without one.
+// foundRequests infers the outcome of unanswered cancels and replaces from a status report.
 func (m *Machine) foundRequests(o *order, r *Report) {
 	for i := range o.reqs {
 		q := &o.reqs[i]
@@ -314,8 +315,8 @@ func (m *Machine) foundRequests(o *order, r *Report) {
 	}
 }
 
-// movedTo reports whether an answer shows the terms of a replace, and not those
-// in force: a venue may name the order by the id that it was asked for.
+// movedTo reports whether r shows the terms of replace q rather than the current terms. The ClOrdID
+// is not enough, because a venue may echo the one in the status request.
 func (o *order) movedTo(q *request, r *Report) bool {
 	fits := r.Qty == q.qty && (r.Price == 0 || r.Price == q.px)
 	return fits && (q.qty != o.qty || r.Price != 0 && q.px != o.px)

@@ -10,17 +10,17 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// closedKept is how many orders that are closed a blotter still shows, those that closed last. All others are in the journal.
+// closedKept is the number of recently closed orders that a blotter retains.
 const closedKept = 10_000
 
-// Blotter is what an account has, as its owner last showed it: its orders, and what its strategies hold by them. It never
-// changes, so any number of goroutines may read it, and none of them waits for the owner.
+// Blotter is an immutable snapshot of an account's orders and positions. It is safe for concurrent
+// use.
 type Blotter struct {
 	At         risk.Reading
 	Unknown    int   // orders that are UNKNOWN
-	Partial    error // why the journal behind it is not whole, so that something may be missing; nil: it is
+	Partial    error // non-nil if the journal is incomplete, so rows may be missing
 	Generation uint64
-	Positions  []PositionRow // by strategy, then instrument
+	Positions  []PositionRow // sorted by strategy, then instrument
 
 	pages []*page
 }
@@ -28,14 +28,15 @@ type Blotter struct {
 // OrderRow is one order of a blotter.
 type OrderRow struct {
 	OrderState
-	Requests []PendingRequest // all of them, with their last evidence, in the order in which they were made
-	Paper    bool             // of a paper venue
-	OpenedAt int64            // when it came to be, in nanoseconds since 1970 UTC; 0: not known
-	First    journal.LSN      // record that it came to be with; 0: not known
-	Last     journal.LSN      // no record behind this one speaks of it so far; 0: not known
+	Requests []PendingRequest // every request with its latest state, oldest first
+	Paper    bool             // the order is at a paper-trading venue
+	OpenedAt int64            // creation time in Unix nanoseconds; 0 if unknown
+	First    journal.LSN      // journal record that created the order; 0 if unknown
+	Last     journal.LSN      // no later journal record concerns the order; 0 if unknown
 }
 
-// Named reports whether id is one that the order goes or went by: of one of its requests, or "@" and the venue's.
+// Named reports whether id is one of the order's client order IDs, or "@" followed by its venue
+// order ID.
 func (r *OrderRow) Named(id string) bool {
 	if id == string(heldID(r.ID, r.OrderID)) || r.OrderID != "" && id == "@"+r.OrderID {
 		return true
@@ -43,15 +44,15 @@ func (r *OrderRow) Named(id string) bool {
 	return slices.ContainsFunc(r.Requests, func(q PendingRequest) bool { return string(q.ID) == id })
 }
 
-// PositionRow is what one strategy holds in one instrument by its executions as they stand: what was busted has never been,
-// and what was corrected has always been what it is now.
+// PositionRow is one strategy's position in one instrument. Busts and corrections apply
+// retroactively.
 type PositionRow struct {
-	Strategy   string // empty for orders that only the venue knows
+	Strategy   string // empty for orders that were discovered at the venue
 	Instrument market.Instrument
 	Inventory  market.Inventory
 	Executions int
-	Unknown    int   // orders of unknown state that may yet change it
-	Err        error // a sum does not fit: the inventory says nothing
+	Unknown    int   // UNKNOWN orders that may still change the position
+	Err        error // set if a sum overflowed, which makes Inventory invalid
 }
 
 // pageRows is how many rows are copied when one of them changes.
@@ -59,7 +60,7 @@ const pageRows = 256
 
 type page [pageRows]*OrderRow
 
-// Orders yields the orders from the newest on.
+// Orders yields the orders, newest first.
 func (b *Blotter) Orders() iter.Seq[*OrderRow] {
 	return func(yield func(*OrderRow) bool) {
 		for _, p := range slices.Backward(b.pages) {
@@ -75,7 +76,7 @@ func (b *Blotter) Orders() iter.Seq[*OrderRow] {
 	}
 }
 
-// Order finds an order by any name that it goes or went by.
+// Order finds an order by any ID that OrderRow.Named accepts.
 func (b *Blotter) Order(id string) (*OrderRow, bool) {
 	for r := range b.Orders() {
 		if r.Named(id) {
@@ -85,20 +86,20 @@ func (b *Blotter) Order(id string) (*OrderRow, bool) {
 	return nil, false
 }
 
-// scribe keeps the blotter of one desk: what changed since the last one is all that the next one costs.
+// blotterBuilder builds blotters incrementally, sharing unchanged pages between them.
 type scribe struct {
-	at      stamp // of the last record
+	at      stamp // position and time of the last journal record
 	entries map[*order]*entry
-	changed []*order // since the last blotter
+	changed []*order // orders changed since the last blotter
 	recent  []*entry // changed by the last step
 	closed  []*order // in the order in which they closed
 	stocks  map[stockKey]*PositionRow
-	stale   map[stockKey]bool // those to be reckoned anew
+	stale   map[stockKey]bool // positions to recompute
 	keep    int
 
 	pages  []*page
-	rows   []int  // on each page
-	shared []bool // the page is in a blotter
+	rows   []int  // row count of each page
+	shared []bool // whether each page is published and must be copied on write
 	next   int    // number of the next row
 	last   *Blotter
 }
@@ -108,14 +109,14 @@ type stamp struct {
 	wall int64
 }
 
-// entry is what the scribe knows of an order.
+// entry is the builder's state for one order.
 type entry struct {
 	row     int
 	first   stamp
 	last    journal.LSN
-	execs   int // those that its stock has
+	execs   int // executions already included in the position
 	pending bool
-	queued  bool // in closed
+	queued  bool // listed in blotterBuilder.closed
 }
 
 type stockKey struct {
@@ -131,7 +132,8 @@ func newScribe() *scribe {
 	return &scribe{entries: map[*order]*entry{}, stocks: map[stockKey]*PositionRow{}, stale: map[stockKey]bool{}, keep: closedKept}
 }
 
-// take notes what a step has changed. The record that an order came to be with is the last one before it.
+// take collects the orders that the last step changed. A new order is attributed to the latest
+// journal record.
 func (s *scribe) take(m *Machine) {
 	s.recent = s.recent[:0]
 	for i, o := range m.changed {
@@ -151,7 +153,7 @@ func (s *scribe) take(m *Machine) {
 	s.lose(m)
 }
 
-// lose drops the orders that the machine has let go.
+// dropRetired removes the orders that the machine has retired.
 func (s *scribe) lose(m *Machine) {
 	if len(m.left) == 0 {
 		return
@@ -161,21 +163,22 @@ func (s *scribe) lose(m *Machine) {
 			s.put(e.row, nil)
 			delete(s.entries, o)
 		}
-		s.stale[o.stockKey()] = true // what it did last may not be in the sum yet
+		s.stale[o.stockKey()] = true // its last executions may not be counted yet
 	}
 	gone := func(o *order) bool { return o.leaving }
 	s.changed, s.closed = slices.DeleteFunc(s.changed, gone), slices.DeleteFunc(s.closed, gone)
 	m.left = nil
 }
 
-// behind notes that what the last step did has been written.
+// markWritten extends the history of the orders just changed to the latest journal record.
 func (s *scribe) behind() {
 	for _, e := range s.recent {
 		e.last = s.at.lsn
 	}
 }
 
-// begin takes up whatever order the machine has without a record of its own, and has every sum reckoned anew.
+// begin adds the orders that came from a checkpoint, and marks carried-forward positions for
+// recomputation.
 func (s *scribe) begin(m *Machine) {
 	m.watched = true
 	for _, o := range m.orders {
@@ -196,7 +199,7 @@ func (s *scribe) entry(o *order, at stamp) *entry {
 		e = &entry{row: s.next, first: at}
 		s.next++
 		s.entries[o] = e
-		if o.noted { // shown and dropped before: its executions are in the sums
+		if o.noted { // evicted earlier, so its executions are already counted
 			e.first, o.edited = stamp{}, true
 		}
 		o.noted = true
@@ -204,7 +207,7 @@ func (s *scribe) entry(o *order, at stamp) *entry {
 	return e
 }
 
-// blotter shows everything as it is now.
+// blotter returns a snapshot of the current state.
 func (s *scribe) blotter(d *Desk) *Blotter {
 	s.take(d.m)
 	b := Blotter{At: d.now, Unknown: d.m.Unknown(), Partial: d.partial}
@@ -242,7 +245,7 @@ func (m *Machine) rowOf(o *order, e *entry) *OrderRow {
 	return r
 }
 
-// put shows a row on a page that no blotter has.
+// put sets row n, first copying its page if that has been published.
 func (s *scribe) put(n int, r *OrderRow) {
 	i, at := n/pageRows, n%pageRows
 	for len(s.pages) <= i {
@@ -269,7 +272,7 @@ func (s *scribe) put(n int, r *OrderRow) {
 	}
 }
 
-// drop takes the orders that closed first off the blotter, all but the last so many. One that opened again has another turn.
+// drop evicts the oldest closed orders beyond the limit. Reopened orders stay.
 func (s *scribe) drop() {
 	for len(s.closed) > s.keep {
 		o := s.closed[0]
@@ -283,7 +286,8 @@ func (s *scribe) drop() {
 	}
 }
 
-// reckon brings the sums up to date: by what was executed since, and anew where an earlier execution is another one now.
+// updatePositions adds new executions, and recomputes the positions in which an execution was
+// amended.
 func (s *scribe) reckon(m *Machine) {
 	var fresh []executed
 	for _, o := range s.changed {
@@ -333,7 +337,8 @@ func (p *PositionRow) take(x executed) {
 	}
 }
 
-// executed is one live execution that is in no stock, its quantity signed, and its number among all of the machine's.
+// executed is an execution that has not been carried forward. qty is signed, and nth is its arrival
+// order.
 type executed struct {
 	key stockKey
 	nth uint64
@@ -350,7 +355,7 @@ func (o *order) executedFrom(n int, key stockKey) (out []executed) {
 	return out
 }
 
-// positions lists the sums, and how many orders of unknown state may yet change each of them.
+// positions returns the sorted positions, each with its count of UNKNOWN orders.
 func (s *scribe) positions(m *Machine) []PositionRow {
 	unknown := map[stockKey]int{}
 	for _, o := range m.sweep() {

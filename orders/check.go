@@ -2,7 +2,7 @@ package orders
 
 import "github.com/failshut/failshut/market"
 
-// check is R7: what the report says of the whole order is held against ours.
+// check compares the totals and status in r with our own view of o.
 func (m *Machine) check(o *order, r *Report, c outcome) {
 	if c == stopped {
 		return
@@ -26,7 +26,7 @@ func (m *Machine) check(o *order, r *Report, c outcome) {
 	switch r.Type {
 	case ExecNew, ExecTrade, ExecBust, ExecCorrect, ExecRestated, ExecReplaced:
 		o.adoptState(r.Status)
-	default: // the others say by their type what the order does
+	default: // the other types set the status themselves
 	}
 	m.checkCum(o, r.ID)
 	m.checkTerms(o, r)
@@ -80,13 +80,13 @@ func (m *Machine) checkStatus(o *order, r *Report) {
 	}
 }
 
-// zeroLeaves reports whether a venue that says s may call the rest 0.
+// zeroLeaves reports whether status s allows a LeavesQty of 0 on an order that is not fully filled.
 func zeroLeaves(s Status) bool {
 	return s.reportedEnd() || s == StatusDoneForDay || s == StatusFilled
 }
 
-// sameAvg allows for a venue that rounds: half a unit of the last decimal it
-// shows, but never more than half a hundredth.
+// sameAvg compares average prices. It tolerates rounding by half of the venue's last decimal place,
+// up to 0.005.
 func sameAvg(theirs, ours market.Price) bool {
 	unit := market.Price(1)
 	for unit < 10_000_000 && theirs%(unit*10) == 0 {

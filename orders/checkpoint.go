@@ -10,31 +10,32 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// CrashCheckpoint is the point of a crash between two records of a checkpoint. No desk calls it: whoever writes the records does.
+// CrashCheckpoint is the crash injection point between two checkpoint records. The checkpoint
+// writer uses it; Manager does not.
 const CrashCheckpoint = 15
 
-// Checkpoint is the state of every account that a journal names, folded from its records beside those who own the accounts.
-// Make it with NewCheckpoint, give it what journal.Log.Replay gives, and have Parts written. It is for one goroutine.
+// Checkpoint rebuilds the state of every account from journal records, independently of the running
+// managers. Pass each record to Fold, then write out Parts. It is not safe for concurrent use.
 type Checkpoint struct {
 	options  func(market.Account) Options
 	accounts map[market.Account]*past
-	loading  map[market.Account][]byte // of the checkpoint that is being read
+	loading  map[market.Account][]byte // parts read so far from an earlier checkpoint
 	at       journal.LSN
 }
 
-// NewCheckpoint returns one of an empty journal. options are those under which an account's records are folded, as its owner
-// folds them; nil gives every account the zero ones.
+// NewCheckpoint returns an empty Checkpoint. options must return the Options that each account's
+// Manager uses; nil selects the defaults.
 func NewCheckpoint(options func(market.Account) Options) *Checkpoint {
 	return &Checkpoint{options: options, accounts: map[market.Account]*past{}, loading: map[market.Account][]byte{}}
 }
 
-// At returns the last record that is in the state, 0 for none.
+// At returns the LSN of the last record applied, or 0.
 func (c *Checkpoint) At() journal.LSN { return c.at }
 
-// Accounts returns the accounts that are in the state, in order.
+// Accounts returns the accounts in the checkpoint, sorted.
 func (c *Checkpoint) Accounts() []market.Account { return slices.Sorted(maps.Keys(c.accounts)) }
 
-// Digest returns that of an account's machine, false for an account that has no record.
+// Digest returns the account's Machine.Digest, or false if the account has no records.
 func (c *Checkpoint) Digest(a market.Account) ([32]byte, bool) {
 	p := c.accounts[a]
 	if p == nil {
@@ -43,14 +44,15 @@ func (c *Checkpoint) Digest(a market.Account) ([32]byte, bool) {
 	return p.m.Digest(), true
 }
 
-// Fold takes the next record: the parts of an earlier checkpoint first, then those behind what it covers, without a gap. The
-// error is ErrRecord for one that says nothing to us or does not follow on; nothing may be written of the state after that.
+// Fold applies the next record: first the parts of any earlier checkpoint, then all later records
+// in order. It returns ErrRecord for an unreadable record or a gap, after which the Checkpoint must
+// be discarded.
 func (c *Checkpoint) Fold(r journal.Record) error {
 	switch {
 	case c.at == 0 && r.Kind == journal.KindCheckpoint:
 		return c.load(r)
 	case r.LSN != c.at+1:
-		return fmt.Errorf("%w: LSN %d follows %d", ErrRecord, r.LSN, c.at)
+		return fmt.Errorf("%w: gap in the journal: LSN %d follows %d", ErrRecord, r.LSN, c.at)
 	}
 	if isOrders(r) {
 		account, now, in, err := decode(r)
@@ -100,9 +102,9 @@ func (c *Checkpoint) load(r journal.Record) error {
 	return nil
 }
 
-// Parts gives the state in parts of at most size bytes, at most journal.MaxPart, each of one account. What is given was read
-// back and is the same state; an error, which ends it, says that it was not, and then nothing of it may be kept. A part is
-// valid until the next one is asked for.
+// Parts yields the encoded state in chunks of at most min(size, journal.MaxPart) bytes, each for
+// one account. It verifies each state by decoding it; after an error, discard all chunks. A chunk
+// is valid only until the next iteration.
 func (c *Checkpoint) Parts(size int) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		var buf []byte
@@ -117,12 +119,12 @@ func (c *Checkpoint) Parts(size int) iter.Seq2[[]byte, error] {
 			}
 		}
 		if len(c.accounts) == 0 {
-			yield(partHead(nil, ""), nil) // of nobody: a checkpoint has one part at least
+			yield(partHead(nil, ""), nil) // a checkpoint needs at least one part
 		}
 	}
 }
 
-// cut gives one account's state in parts.
+// cut yields one account's state in parts of at most size bytes.
 func cut(a market.Account, state []byte, size int, yield func([]byte, error) bool) bool {
 	part := partHead(nil, a)
 	head := len(part)
@@ -135,14 +137,15 @@ func cut(a market.Account, state []byte, size int, yield func([]byte, error) boo
 	return true
 }
 
-// partHead is how a part begins: whose it is.
+// partHead appends the header of a part, which is the account name.
 func partHead(b []byte, a market.Account) []byte {
 	c := coder{b: b, write: true}
 	code(&c, &a)
 	return c.b
 }
 
-// partOf reads a record of a checkpoint: the account and the bytes of a part, or, of the closing record, what it covers.
+// partOf decodes a checkpoint record. It returns the account and bytes of a part or, for the final
+// record, the last LSN covered.
 func partOf(r journal.Record) (a market.Account, state []byte, covers journal.LSN, err error) {
 	p, err := journal.PartOf(r)
 	switch {

@@ -21,12 +21,13 @@ const (
 )
 
 var (
-	errState  = errors.New("a state of this version cannot be like that")
-	errSum    = errors.New("its checksum is another")
-	errDigest = errors.New("its digest is another")
+	errState  = errors.New("invalid checkpoint data")
+	errSum    = errors.New("checksum mismatch")
+	errDigest = errors.New("digest mismatch")
 )
 
-// past is what the records of one account fold into: its machine, and the number of the next message of each session.
+// accountState is the result of replaying one account: its machine and each session's next inbound
+// sequence number.
 type past struct {
 	m      *Machine
 	nextIn map[string]uint64
@@ -34,18 +35,18 @@ type past struct {
 
 func newPast(o Options) *past { return &past{m: NewMachine(o), nextIn: map[string]uint64{}} }
 
-// fold applies a record of a life of the journal.
+// fold applies a record that was written in the given journal epoch.
 func (p *past) fold(epoch uint32, now int64, in Input) {
 	p.m.epoch = epoch
 	p.m.Fold(now, in)
 	count(p.nextIn, in)
 }
 
-// isOrders reports whether a record is of this package's making.
+// isOrders reports whether this package wrote r.
 func isOrders(r journal.Record) bool { return r.Kind >= KindIntent && r.Kind <= KindReserve }
 
-// A state is its version, the fields, the digest of the machine, and the SHA-256 of all that. The digest says that what was read
-// is the machine that was written, the sum that not a bit of what no digest has is another.
+// An encoded state consists of the version, the fields, the machine's digest and a SHA-256 of all
+// three. The digest verifies decoding; the checksum also covers fields that the digest omits.
 const sumSize = sha256.Size
 
 // encode appends the whole state to buf, which is empty.
@@ -62,10 +63,10 @@ func (p *past) encode(buf []byte) []byte {
 	return append(b, sum[:]...)
 }
 
-// load makes an empty past that which b is of. The error is ErrRecord, and the past is of no use then.
+// load decodes b into an empty state. If it returns ErrRecord, p must be discarded.
 func (p *past) load(b []byte) error {
 	if len(b) < 1+2*sumSize || b[0] < oldestStateVersion || b[0] > stateVersion {
-		return fmt.Errorf("%w: a state of %d bytes, want version %d to %d", ErrRecord, len(b), oldestStateVersion, stateVersion)
+		return fmt.Errorf("%w: checkpoint state of %d bytes is truncated or not of version %d to %d", ErrRecord, len(b), oldestStateVersion, stateVersion)
 	}
 	b, sum := b[:len(b)-sumSize], b[len(b)-sumSize:]
 	if sha256.Sum256(b) != [sumSize]byte(sum) {
@@ -81,7 +82,7 @@ func (p *past) load(b []byte) error {
 	return nil
 }
 
-// read reads the fields.
+// read decodes the fields of a state of the given version.
 func (p *past) read(version byte, b []byte) error {
 	s := stateCoder{coder: coder{b: b}}
 	s.state(p)
@@ -104,11 +105,12 @@ func (p *past) read(version byte, b []byte) error {
 	return nil
 }
 
-// stateCoder reads or writes a state, with the same code. Orders are named by their place in the order of creation.
+// stateCoder reads or writes an account's state. It refers to orders by their index in creation
+// order.
 type stateCoder struct {
 	coder
-	at     map[*order]int64 // when writing
-	orders []*order         // when reading
+	at     map[*order]int64 // used when writing
+	orders []*order         // used when reading
 }
 
 func (s *stateCoder) state(p *past) {
@@ -289,7 +291,7 @@ func compareExecs(a, b execKey) int {
 	return cmp.Or(cmp.Compare(a.id, b.id), a.sym.Compare(b.sym), cmp.Compare(a.day, b.day))
 }
 
-// ref names an order, -1 for none.
+// ref reads or writes an order's index, with -1 for nil.
 func (s *stateCoder) ref(o **order) {
 	if s.write {
 		n := s.at[*o]
@@ -311,7 +313,7 @@ func (s *stateCoder) fail() {
 	s.b = nil
 }
 
-// whole codes an integer of any size. One that does not fit says that the state is none.
+// narrowInt reads or writes an integer of fewer than 64 bits, and fails on overflow.
 func whole[N ~int8 | ~int32 | ~uint16 | ~uint32](s *stateCoder, v *N) {
 	n := int64(*v)
 	s.int(&n)
@@ -320,7 +322,7 @@ func whole[N ~int8 | ~int32 | ~uint16 | ~uint32](s *stateCoder, v *N) {
 	}
 }
 
-// list codes a slice. A length that the bytes cannot hold allocates nothing.
+// list reads or writes a slice. A corrupt length cannot cause a large allocation.
 func list[T any](s *stateCoder, v *[]T, one func(*T)) {
 	n := s.length(len(*v))
 	if !s.write && n > 0 {
@@ -335,7 +337,7 @@ func list[T any](s *stateCoder, v *[]T, one func(*T)) {
 	}
 }
 
-// table codes a map in the order of its keys.
+// table reads or writes a map in key order.
 func table[K comparable, V any](s *stateCoder, m map[K]V, order func(a, b K) int, key func(*K), value func(*V)) {
 	n := s.length(len(m))
 	if s.write {
@@ -354,7 +356,7 @@ func table[K comparable, V any](s *stateCoder, m map[K]V, order func(a, b K) int
 		m[k] = v
 	}
 	if s.err == nil && len(m) != n {
-		s.fail() // a key stood there twice
+		s.fail() // duplicate key
 	}
 }
 

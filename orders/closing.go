@@ -6,14 +6,11 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// OpenToClose makes the desk of an account whose journal Open refused for why,
-// or whose disk does not answer: cancels, kill and questions go on, since they
-// need no journal (P7), and nothing else does. It knows the orders that can be
-// read, behind gaps too, learns of others from the venue, withdraws all of them,
-// and never opens: its session stays short of open, so that it is never
-// reconciled. What it knows may be wrong, so it tells the gate nothing, which
-// stays shut or keeps what it holds, and writes nothing that a whole replay
-// would believe. Errors are ErrParts and ErrIdentity.
+// OpenToClose returns a cancel-only Manager for an account whose journal is damaged or stalled; why
+// is the cause. It cancels every order that it finds in the readable records or at the venue, and
+// never accepts new ones. Because its state may be wrong, it does not update the risk gate, write
+// to the journal or report the account as reconciled. It returns ErrParts or ErrIdentity for
+// invalid dependencies.
 func OpenToClose(p Parts, now risk.Reading, why error) (*Desk, error) {
 	d, err := newDesk(p, now)
 	if err != nil {
@@ -29,7 +26,7 @@ func OpenToClose(p Parts, now risk.Reading, why error) (*Desk, error) {
 	return d, nil
 }
 
-// deafGate takes nothing in and permits nothing.
+// denyingGate rejects every order and ignores all updates.
 type deafGate struct{}
 
 func (deafGate) Check(risk.Intent, risk.Reading) (risk.Permit, error) {
@@ -44,7 +41,7 @@ func (deafGate) Watch(risk.Reading)                    {}
 func (deafGate) Break(risk.Mode)                       {}
 func (deafGate) TakeOver()                             {}
 
-// readOnly is a log that takes no record.
+// readOnly is a Log that rejects appends.
 type readOnly struct{ Log }
 
 // Append refuses every record.

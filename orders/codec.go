@@ -12,10 +12,10 @@ import (
 
 // Kinds of the records that this package writes.
 const (
-	KindIntent   journal.Kind = 16 + iota // a Create or a Change, durable before it leaves
+	KindIntent   journal.Kind = 16 + iota // a Create or a Change
 	KindArmed                             // an Arm
-	KindEvidence                          // what the venue said, or a cancel that was sent
-	KindVerdict                           // what was decided without a message
+	KindEvidence                          // a venue message, or a cancel that was sent
+	KindVerdict                           // a local decision, such as a timeout or a manual resolution
 	KindLink                              // a Link
 	KindDay                               // a NewDay
 	KindReserve                           // a Reserve, durable before the first of its ids is used
@@ -27,8 +27,8 @@ const (
 	oldestRecordVersion = 1
 )
 
-// ErrRecord is a journal record that is not of this package's making.
-var ErrRecord = errors.New("orders: record not readable")
+// ErrRecord indicates a journal record that cannot be decoded.
+var ErrRecord = errors.New("orders: unreadable journal record")
 
 // tag says which input a record holds. The numbers are on disk and never change.
 type tag byte
@@ -55,7 +55,7 @@ const (
 	tagReserve
 	tagResolve
 	tagAccept
-	tagDay // a NewDay that has its time; tagNewDay is one without
+	tagDay // a NewDay with fields; tagNewDay is the zero NewDay
 	tagTakeOver
 	tagInherit
 	tagMissed
@@ -63,16 +63,15 @@ const (
 	tagMismatches
 )
 
-// coder reads or writes one record body; the same code does both, so that
-// neither can forget a field.
+// coder reads or writes one record body. Sharing the code keeps both directions consistent.
 type coder struct {
 	b     []byte
 	write bool
 	err   error
 }
 
-// encode returns the kind and the body of a journalled input: account, Instant
-// and the input's fields. It appends to buf.
+// encode appends the account, the monotonic time and the input to buf, and returns the record's
+// kind and body.
 func encode(buf []byte, account market.Account, now int64, in Input) (journal.Kind, []byte, error) {
 	c := coder{b: buf, write: true}
 	k, t := kindOf(in)
@@ -169,7 +168,7 @@ func kindOf(in Input) (journal.Kind, tag) {
 	}
 }
 
-// input codes the fields of t. in is nil when reading.
+// input reads or writes the fields of the input with tag t. in is nil when reading.
 func (c *coder) input(t tag, in Input) Input {
 	switch t {
 	case tagCreate:
@@ -266,13 +265,14 @@ func (c *coder) create(v *Create) {
 	c.bool(&v.Held)
 }
 
-// How the side of an order is written that is a short sale, and what is added to it where the decision follows that the order is a part of.
+// Extensions of the stored side byte: the value for a short sale, and a flag that an extra field
+// follows.
 const (
 	soldShort = market.Sell + 1
 	inParts   = market.Side(16)
 )
 
-// side codes a side, with whether it is of a short sale and whether more follows about what the order is a part of.
+// side reads or writes a side, its short-sale marker and the flag for an extra field.
 func (c *coder) side(v *market.Side, short, part *bool) {
 	word := *v
 	if *short && word == market.Sell {
@@ -294,7 +294,7 @@ func (c *coder) order(v *New) {
 	code(c, &v.Account)
 	code(c, &v.Strategy)
 	c.instrument(&v.Instrument)
-	part := v.Short || v.Parent != (risk.Cause{}) // a build that knows neither finds too many bytes, and no buy
+	part := v.Short || v.Parent != (risk.Cause{}) // older builds reject the extra bytes instead of misreading the side
 	c.side(&v.Side, &v.Short, &part)
 	small(c, &v.Type)
 	small(c, &v.TIF)
@@ -412,7 +412,7 @@ func (c *coder) report(v *Report) {
 	code(c, &v.Text)
 	c.bool(&v.Paper)
 	if more {
-		c.bool(&v.Short) // as in an order
+		c.bool(&v.Short) // makes older builds reject the record
 	}
 }
 
@@ -516,9 +516,9 @@ func (c *coder) int(v *int64) {
 }
 
 func (c *coder) uint(v *uint64) {
-	n := int64(*v) //nolint:gosec // as it is written, so it is read
+	n := int64(*v) //nolint:gosec // the conversion round-trips
 	c.int(&n)
-	*v = uint64(n) //nolint:gosec // likewise
+	*v = uint64(n) //nolint:gosec // the conversion round-trips
 }
 
 func (c *coder) byte() byte {

@@ -2,14 +2,15 @@ package orders
 
 import "time"
 
-// Calendar says when the trading days of a venue begin. The zero Calendar has no days: they begin by the message Day alone.
+// Calendar defines when a venue's trading days start. With the zero Calendar, only a Day message
+// starts one.
 type Calendar struct {
-	Zone         *time.Location // nil: no days
-	Hour, Minute int            // of each day's beginning there
-	Civil        bool           // nobody said when the venue's days begin: orders leave with these, and day orders are in no doubt over them
+	Zone         *time.Location // nil disables the calendar
+	Hour, Minute int            // start of the day in Zone
+	Civil        bool           // not the venue's real schedule: use it only to retire old orders
 }
 
-// Begun returns when the day began that a wall time is in; both are nanoseconds since 1970 UTC.
+// Begun returns the start of the trading day that contains wall. Both times are Unix nanoseconds.
 func (c Calendar) Begun(wall int64) int64 {
 	t := time.Unix(0, wall).In(c.Zone)
 	begun := time.Date(t.Year(), t.Month(), t.Day(), c.Hour, c.Minute, 0, 0, c.Zone)
@@ -19,7 +20,8 @@ func (c Calendar) Begun(wall int64) int64 {
 	return begun.UnixNano()
 }
 
-// turnDay begins a day if the last one has passed. One that lies ahead by more than a day was begun by a clock that has been set back.
+// turnDay starts a trading day if the last one has ended, or if the clock was set back by more than
+// a day.
 func (d *Desk) turnDay() {
 	if d.p.Calendar.Zone == nil {
 		return
@@ -29,7 +31,8 @@ func (d *Desk) turnDay() {
 	}
 }
 
-// newDay begins a day. Where the journal takes no record none begins: what a replay does not know of nobody may have forgotten.
+// newDay starts a trading day, but only if that can be journalled: a replay must retire the same
+// orders.
 func (d *Desk) newDay() {
 	v := NewDay{At: d.now.Wall, Keep: d.p.RetainIDs, Civil: d.p.Calendar.Civil}
 	if d.partial != nil || d.unwitnessed() {

@@ -11,15 +11,14 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// ErrJournal says that the journal takes no record: new orders are refused,
-// cancels go on.
-var ErrJournal = errors.New("orders: the journal takes no record")
+// ErrJournal indicates that the journal rejected a record. New orders are refused, but cancels
+// still work.
+var ErrJournal = errors.New("orders: cannot append to the journal")
 
-// ErrParts is a desk that lacks something it cannot work without.
-var ErrParts = errors.New("orders: desk is not complete")
+// ErrParts indicates a missing or invalid field in Deps or AccountConfig.
+var ErrParts = errors.New("orders: invalid order manager configuration")
 
-// Gate is what a desk needs of risk; *risk.Gate is one. Its single caller is
-// the desk.
+// Gate is the pre-trade risk check, implemented by *risk.Gate. The Manager must be its only caller.
 type Gate interface {
 	Check(in risk.Intent, now risk.Reading) (risk.Permit, error)
 	Veto(id market.ClOrdID)
@@ -32,7 +31,7 @@ type Gate interface {
 	TakeOver()
 }
 
-// Log is what a desk needs of a journal; *journal.Log is one.
+// Log is the journal that a Manager writes to, implemented by *journal.Log.
 type Log interface {
 	Append(k journal.Kind, version uint8, body []byte) (journal.LSN, error)
 	Next() uint64
@@ -43,35 +42,34 @@ type Log interface {
 	Watermark() journal.LSN
 }
 
-// Parts is what a desk is made of.
+// Deps holds the dependencies and settings of a Manager.
 type Parts struct {
-	Options  Options // of the machine; NextID is the desk's own
+	Options  Options // state machine options; the Manager sets NextID
 	Gate     Gate
 	Gateway  Gateway
 	Log      Log
-	Records  iter.Seq2[journal.Record, error] // of all accounts, as journal.Log.Replay gives them; read by Open
-	Settled  journal.LSN                      // last record that counts: all of the account is durable up to here; 0: the watermark
-	Listener func(Event)                      // told every event; must not block nor call the desk; may be nil
-	Risk     func(risk.Message)               // posts to the holder; must not block; may be nil
+	Records  iter.Seq2[journal.Record, error] // records of all accounts, for Open to replay
+	Settled  journal.LSN                      // last record to replay, which must be durable; 0 means Log.Watermark
+	Listener func(Event)                      // optional; must not block or call the Manager
+	Risk     func(risk.Message)               // optional; sends to the risk lease holder and must not block
 	Events   Events
-	// Closed returns the scopes of risk that are held CLOSED at a reading: by the
-	// effective mode of the account, or by a latch of a narrower scope. Live orders
-	// in them are withdrawn, those the venue reveals later too. It must not block;
-	// nil holds nothing.
+	// Closed, if not nil, returns the risk scopes that are currently CLOSED. The Manager cancels
+	// all live orders in them, including orders that it discovers later. It must not block.
 	Closed func(now risk.Reading) []risk.Scope
 
-	TTL         time.Duration // greatest age of an order whose intent says nothing; default 1 s
-	AnswerAfter time.Duration // when a request without an answer is UNKNOWN; default 5 s
-	QuietAfter  time.Duration // when a silent working order is asked for; default 30 s
-	RetainIDs   time.Duration // how long an order is known after it closed; default 7 days
-	Calendar    Calendar      // when days begin; orders leave with them
+	TTL         time.Duration // maximum age at sending if the intent sets none; default 1 s
+	AnswerAfter time.Duration // time until an unanswered request is UNKNOWN; default 5 s
+	QuietAfter  time.Duration // silence after which an order's status is requested; default 30 s
+	RetainIDs   time.Duration // how long closed orders are kept; default 7 days
+	Calendar    Calendar      // when trading days start and old orders are retired
 
-	// Block is how many ids are set aside at once, so that orders leave ahead of the disk (horizon mode); at most 65,536. 0: an
-	// order leaves when its intent is durable (journal ahead).
+	// Block enables horizon mode, in which client order IDs are reserved on disk in blocks of this
+	// size (at most 65,536) and orders are sent without waiting for an fsync. With 0, each order
+	// waits until its journal record is durable.
 	Block int
 
-	DropCopy   bool          // the venue has one for this account: Copied messages come
-	BreakAfter time.Duration // how long it may differ from what the account knows before the account is CLOSED; 0: not at all
+	DropCopy   bool          // whether to expect Copied messages from a drop copy
+	BreakAfter time.Duration // how long the drop copy may disagree before the account closes; 0 allows no delay
 
 	// PositionsEvery is the interval at which positions are compared with the venue's, in addition to
 	// each logon. 0 turns the comparison off.
@@ -81,27 +79,28 @@ type Parts struct {
 	// 0 means unlimited.
 	CancelRate, QuestionRate int
 
-	ShortQueue int           // how many orders may wait for capacity that other accounts and nodes hold; 0: none does
-	ShortWait  time.Duration // and for how long
-	SelfTrade  SelfTrade     // who gives way where the account would trade with itself
+	ShortQueue int           // how many orders may wait for risk capacity; 0 disables waiting
+	ShortWait  time.Duration // how long each may wait for capacity
+	SelfTrade  SelfTrade     // self-trade prevention policy
 
-	// CancelOnDisconnect says that the venue is expected to cancel what works when the link goes down. It is no evidence
-	// of anything: every order is in doubt all the same. One that is found working after that is told to Events.Survived.
+	// CancelOnDisconnect states that the venue should cancel working orders on disconnect. They
+	// still become UNKNOWN, and Events.Survived is called for any that turn out to be working.
 	CancelOnDisconnect bool
 
-	// Crash is called at the numbered points at which a process may end between
-	// two effects, so that a test can end it there by panicking. Nil outside of
-	// tests. See DESIGN.md for the points.
+	// Crash is a test hook, called at each crash injection point (CrashChecked and so on). A test
+	// panics in it to simulate a crash.
 	Crash func(point int)
 
-	// Takeover numbers the takeover by which the account came to this node, 0 for one that was never elsewhere. A number that the journal does not know has the account's
-	// orders withdrawn and its positions asked for before anything opens. Heir says which strategy has what it holds in an instrument; nil: none has.
+	// Takeover is the number of the failover that moved the account to this node, or 0. If the
+	// journal does not have that number, the Manager cancels all orders and loads positions from
+	// the venue before trading. Heir, if not nil, returns the strategy that inherits the position
+	// in an instrument.
 	Takeover uint64
 	Heir     func(market.Instrument) string
 }
 
-// Desk is the owner of one venue account without a goroutine: machine,
-// journal, gate and gateway, driven by Handle from one goroutine at a time.
+// Manager is the order manager of one venue account. It connects a Machine to the journal, the risk
+// gate and the gateway. It starts no goroutines and is not safe for concurrent use.
 type Desk struct {
 	p          Parts
 	m          *Machine
@@ -110,40 +109,40 @@ type Desk struct {
 	pending    []pending // appended, not yet durable, in order of LSN
 	held       map[market.ClOrdID]pending
 	timers     []timer                // in order of due time
-	asked      []asked                // silent orders that were asked for, in order of due time
-	cutOff     map[market.ClOrdID]Ref // orders that worked when the link went down, where the venue is expected to cancel them
-	todo       []Input                // follow-ups of the step under way
+	asked      []asked                // status requests for silent orders, oldest first
+	cutOff     map[market.ClOrdID]Ref // orders that the venue should have cancelled on disconnect
+	todo       []Input                // inputs produced by the current step
 	evidence   journal.LSN
-	read       journal.LSN // last record that Open folded, or that its checkpoint covers
-	loading    []byte      // of the account's state, in a checkpoint
+	read       journal.LSN // last record that Open replayed or loaded from a checkpoint
+	loading    []byte      // checkpoint bytes read so far
 	nextIn     map[string]uint64
 	linkedAt   int64
-	early      []wish    // decisions cancelled before they came
+	early      []wish    // keys of orders whose cancel arrived first
 	short      []short   // orders that wait for capacity, oldest first
-	freed      bool      // what an order holds has changed, and may have left room for those
-	owed       []Inbound // evidence that the journal had no room for
-	deaf       bool      // so much was owed that none is journalled any more
+	freed      bool      // a reservation changed, so a waiting order may now fit
+	owed       []Inbound // venue messages waiting for room in the journal
+	deaf       bool      // the backlog overflowed; venue messages are no longer journalled
 	dead       bool
-	handing    risk.Permit // of the order that is being handed over
-	doing      string      // why cancels go out, for CloseStep
-	partial    error       // why this desk can only close; nil: it may open
+	handing    risk.Permit // permit of the order being sent
+	doing      string      // passed to Events.CloseStep
+	partial    error       // cause of cancel-only mode, or nil
 	driven     map[market.ClOrdID]driven
-	unsaid     []unsaid // operators' words that are not durable yet
-	blocks     []ahead  // of ids that are set aside, the one in use first
+	unsaid     []unsaid // replies to operators that wait for a durable record
+	blocks     []ahead  // reserved ID blocks, the current one first
 	rows       *scribe
 	said       standing
-	opened     bool                                 // the session has opened, and risk is not told yet
-	lists      []int64                              // Instants at which lists of all orders were asked for that have not ended, oldest first
-	listShort  bool                                 // the last of them did not come whole
-	listed     int64                                // that of the last one that came whole
-	disputes   disputes                             // with the drop copy
-	copyMode   risk.Mode                            // what those leave open
-	anew       uint64                               // the takeover that was under way when this desk was opened; 0: none was
-	holds      map[market.Instrument]PositionReport // what the venue has said of a question about positions; nil: none is under way
-	holdsAsOf  uint64                               // how many moves were known when it was asked
-	amended    uint64                               // busts and corrections that this desk has heard of
-	inheriting bool                                 // what is told was executed elsewhere, some time ago
-	revealed   bool                                 // something came to light that may have to be withdrawn
+	opened     bool                                 // the session has opened, and risk has not been notified yet
+	lists      []int64                              // monotonic times of outstanding mass status requests, oldest first
+	listShort  bool                                 // the last mass status reply was incomplete
+	listed     int64                                // request time of the last complete mass status
+	disputes   disputes                             // disagreements with the drop copy
+	copyMode   risk.Mode                            // trading mode that the disputes allow
+	anew       uint64                               // takeover in progress when the Manager opened, or 0
+	holds      map[market.Instrument]PositionReport // position reports received during a takeover; nil if not requested
+	holdsAsOf  uint64                               // value of moves when positions were requested
+	amended    uint64                               // number of busts and corrections received
+	inheriting bool                                 // the fills being emitted are not new trading activity
+	revealed   bool                                 // an order may now need to be cancelled
 
 	positions positionChecker
 	cancels   pacer[Cancel]
@@ -163,27 +162,25 @@ type timer struct {
 	id  market.ClOrdID
 }
 
-// Points of Parts.Crash, as numbered in DESIGN.md.
+// Crash injection points, passed to Deps.Crash.
 const (
-	CrashChecked    = 1  // permitted, nothing appended
+	CrashChecked    = 1  // risk check passed, nothing journalled
 	CrashAppended   = 2  // intent appended, not known to be durable
-	CrashHeld       = 3  // held intent durable, not armed
-	CrashArmed      = 4  // armed intent durable, not handed over
-	CrashHanding    = 5  // about to hand over
-	CrashHandedOver = 8  // the gateway has it
+	CrashHeld       = 3  // held order durable, not yet released
+	CrashArmed      = 4  // order ready to send, permit not yet retested
+	CrashHanding    = 5  // about to call the gateway
+	CrashHandedOver = 8  // the gateway accepted the request
 	CrashHeard      = 9  // report received, not appended
-	CrashEvidence   = 10 // evidence appended, not known to be durable
-	CrashStepped    = 11 // machine stepped, nothing posted
-	CrashPosted     = 12 // posted to risk, nobody told
+	CrashEvidence   = 10 // report appended, not known to be durable
+	CrashStepped    = 11 // state updated, gate not yet updated
+	CrashPosted     = 12 // gate updated, listeners not yet notified
 	CrashCancelled  = 13 // cancel sent, nothing appended
-	CrashAnswered   = 14 // an answer of a reconciliation is in
+	CrashAnswered   = 14 // status reply applied during reconciliation
 )
 
-// Open makes the desk of an account and replays its journal: executions,
-// orders and ids are as they were, every request that may have left is
-// UNKNOWN, held ones are proven unsent (R19). The gate is restored before it
-// returns. Errors are ErrParts, ErrIdentity and ErrPartial, which OpenToClose
-// is for.
+// Open replays the account's journal, restores the gate and returns the Manager. Requests that may
+// have been sent become UNKNOWN, and held orders end as unsent. It returns ErrParts, ErrIdentity or
+// ErrPartial; after ErrPartial, use OpenToClose.
 func Open(p Parts, now risk.Reading) (*Desk, error) {
 	d, err := newDesk(p, now)
 	if err != nil {
@@ -200,10 +197,10 @@ func Open(p Parts, now risk.Reading) (*Desk, error) {
 
 func newDesk(p Parts, now risk.Reading) (*Desk, error) {
 	if p.Gate == nil || p.Gateway == nil || p.Log == nil || !p.Options.Account.Valid() {
-		return nil, fmt.Errorf("%w: account %q, want an account, a gate, a gateway and a log", ErrParts, p.Options.Account)
+		return nil, fmt.Errorf("%w: account %q: a valid account name, Gate, Gateway and Log are required", ErrParts, p.Options.Account)
 	}
 	if p.Block < 0 || p.Block > blockMost {
-		return nil, fmt.Errorf("%w: account %q: blocks of %d names, want 0 to %d", ErrParts, p.Options.Account, p.Block, blockMost)
+		return nil, fmt.Errorf("%w: account %q: ID block size is %d, want 0 to %d", ErrParts, p.Options.Account, p.Block, blockMost)
 	}
 	if err := CheckGroup(p.Log.Group()); err != nil {
 		return nil, err
@@ -219,21 +216,21 @@ func newDesk(p Parts, now risk.Reading) (*Desk, error) {
 	return d, nil
 }
 
-// begin ends what an earlier incarnation had under way (R19).
+// begin runs crash recovery for the requests that the previous manager left open.
 func (d *Desk) begin() {
-	_, _ = d.append(Crash{}) // from here on another incarnation writes; a log that takes no record takes none of its own either
+	_, _ = d.append(Crash{}) // marks the restart; a failed journal rejects later records too
 	d.m.epoch = d.p.Log.Epoch()
 	d.step(Crash{})
 	d.rows.begin(d.m)
 	d.takeOver()
 	if d.partial == nil {
-		d.turnDay() // before anything is placed: an order of today is in no doubt over it
+		d.turnDay() // before any order, so that new orders belong to the new day
 		d.inherit()
 		d.setAside()
 	}
 	d.copyMode = risk.Open
 	d.restoreMismatches()
-	d.p.Gate.Break(d.breakMode()) // the copy tells its whole story to each incarnation
+	d.p.Gate.Break(d.breakMode()) // the drop copy is replayed after each restart
 	d.post(risk.Session{Account: d.p.Options.Account})
 }
 
@@ -244,19 +241,19 @@ func orDefault(d, other time.Duration) time.Duration {
 	return d
 }
 
-// NextIn returns the number of the first message of the session that the
-// journal does not know, 1 when it knows none.
+// NextIn returns the session's first inbound sequence number that is not in the journal, starting
+// at 1.
 func (d *Desk) NextIn(session string) uint64 { return max(1, d.nextIn[session]) }
 
-// Blotter returns what the desk has, for whoever asks later and elsewhere. It
-// costs what has changed since the last one.
+// Blotter returns an immutable snapshot of orders and positions. It rebuilds only what has changed
+// since the last call.
 func (d *Desk) Blotter() *Blotter { return d.rows.blotter(d) }
 
-// Machine returns the machine, for reading in the owner's turn.
+// Machine returns the state machine for read-only use on the goroutine that calls Handle.
 func (d *Desk) Machine() *Machine { return d.m }
 
-// Handle applies one message, read at now. It never blocks. A message that
-// makes no sense is answered with an event, never with a panic.
+// Handle applies one message at time now. It never blocks. An invalid message produces an event,
+// not a panic.
 func (d *Desk) Handle(now risk.Reading, m Message) {
 	d.now = now
 	switch v := m.(type) {
@@ -312,13 +309,13 @@ func (d *Desk) Handle(now risk.Reading, m Message) {
 	d.report(tick)
 }
 
-// step runs the machine and what comes of it.
+// step applies in to the machine and carries out its outputs.
 func (d *Desk) step(in Input) {
 	d.todo = append(d.todo, in)
 	d.drain()
 }
 
-// drain runs the follow-ups that are waiting.
+// drain applies the queued inputs until none is left.
 func (d *Desk) drain() {
 	for len(d.todo) > 0 {
 		next := d.todo[0]
@@ -331,8 +328,7 @@ func (d *Desk) drain() {
 	d.todo = d.todo[:0]
 }
 
-// append puts an input into the journal. Where the journal takes no record the
-// effect is in memory only.
+// append writes an input to the journal without waiting for the disk.
 func (d *Desk) append(in Input) (journal.LSN, error) {
 	k, body, err := encode(d.buf[:0], d.p.Options.Account, d.now.Mono, in)
 	d.buf = body
@@ -348,7 +344,7 @@ func (d *Desk) append(in Input) (journal.LSN, error) {
 	return lsn, nil
 }
 
-// journalState tells once that the journal takes nothing any more.
+// journalState calls Events.JournalDead the first time that it finds the journal has failed.
 func (d *Desk) journalState(err error) {
 	if s := d.p.Log.State(); s != journal.OK && !d.dead {
 		d.dead = true
@@ -360,7 +356,7 @@ func (d *Desk) journalState(err error) {
 
 func (d *Desk) nextID() market.ClOrdID {
 	id, _ := MakeID(d.p.Log.Group(), d.p.Log.Epoch(), d.p.Log.Next())
-	return id // "" when the numbers are used up, which every request refuses
+	return id // empty if IDs are exhausted; requests with an empty ID are refused
 }
 
 func (d *Desk) crash(point int) {

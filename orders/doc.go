@@ -1,15 +1,15 @@
-// Package orders takes an intent that the risk gate has permitted to a venue,
-// and what the venue says back to a position, over any crash.
+// Package orders sends risk-checked orders to a venue and tracks their state and the resulting
+// positions across crashes and disconnects. It guarantees that:
+//   - an order is sent at most once, and is UNKNOWN while its outcome is uncertain;
+//   - every execution counts exactly once;
+//   - a cancel needs no journal, risk permit or cluster leader;
+//   - the exposure reported to the risk gate is never less than the worst case;
+//   - replaying the same journal records produces the same state.
 //
-// It keeps P3 (an intent reaches a venue at most once; a lost answer is the
-// state UNKNOWN), P4 (every execution counts once), P7 (a cancel needs no
-// journal, permit or leader), the order side of P1 (the worst case it holds is
-// never too small) and P9 (the same records give the same state).
+// [Machine] is the order state machine, with no goroutines, clock or I/O. [Manager] connects it to
+// a journal, a risk gate and a [Gateway]. [Account] runs a Manager and its venue session as
+// supervised actors.
 //
-// [Machine] is the whole of the rules: a pure step function without goroutine,
-// clock or I/O. [Desk] joins it to a journal, a gate and a gateway, still
-// without a goroutine; the actor around it is a thin shell.
-//
-// The package never decides risk, never reads a clock, never opens a socket
-// and never sends anything twice but a cancel.
+// Quantities and prices are in units of 1e-9. Monotonic times are nanoseconds, as in
+// risk.Reading.Mono.
 package orders

@@ -11,26 +11,27 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// A venue's drop copy is a second session on which it tells what it tells the account's own. Nothing is traded by it: it is a witness. What each order has executed must
-// be the same to both (RTS 6, Art. 17). Where the copy knows of an execution that the account has not heard of, the position is not what it seems: the venue is asked, and
-// nothing may add to the position meanwhile. What the account heard first the copy has a while to tell. What is not the same by then closes the account.
+// A drop copy is a second, read-only session on which the venue repeats its execution reports. Both
+// sessions must agree on each order's executed quantity (RTS 6, Art. 17). If the copy is ahead, the
+// account becomes REDUCE_ONLY and requests the order's status. A disagreement in either direction
+// that lasts for Deps.BreakAfter closes the account.
 
 const (
-	copyRace = tickEvery   // by how much the copy may be ahead of the session: two wires have no order
-	copyAsks = time.Second // between two questions about one order
+	copyRace = tickEvery   // how far the copy may lead the trading session
+	copyAsks = time.Second // interval between status requests for one order
 )
 
-// copies are what the drop copy has said since the owner looked last: of each order the newest word alone, since that has all that was executed. So a whole day that is told again
-// takes no room from what the account's own session says.
+// copies buffers drop copy reports between ticks. It keeps only the latest report of each order,
+// which has the cumulative quantity, so a full resend cannot flood the manager's mailbox.
 type copies struct {
 	mu sync.Mutex
-	of map[string]Report // by the venue's ids
+	of map[string]Report // keyed by venue order ID
 
 	missed atomic.Bool // the copy has lost messages
 	reset  atomic.Bool // its sequence numbers were reset
 }
 
-// hear takes a message of the copy. It never fails and never waits for an owner.
+// receive buffers a drop copy message. It never fails or waits for the manager.
 func (c *copies) hear(in Inbound) error {
 	if m, ok := in.(Missed); m.Reset {
 		c.reset.Store(true)
@@ -44,7 +45,7 @@ func (c *copies) hear(in Inbound) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if old, known := c.of[r.OrderID]; known {
-		r.PossDup = r.PossDup && old.PossDup // there was something new among it
+		r.PossDup = r.PossDup && old.PossDup // a duplicate only if all merged reports were
 	}
 	if c.of == nil {
 		c.of = map[string]Report{}
@@ -53,7 +54,7 @@ func (c *copies) hear(in Inbound) error {
 	return nil
 }
 
-// take returns what was said, in the order of the venue's ids.
+// take removes and returns the buffered reports, sorted by venue order ID.
 func (c *copies) take() (all []Report) {
 	c.mu.Lock()
 	of := c.of
@@ -65,24 +66,27 @@ func (c *copies) take() (all []Report) {
 	return all
 }
 
-// Copied hands in what the drop copy said. The owner gives it to its desk ahead of a tick; it is in no mailbox.
+// Copied carries a drop copy message. Account passes these to the Manager before each tick,
+// bypassing the mailbox.
 type Copied struct{ In Inbound }
 
 func (Copied) orderMessage() {}
 
-// dispute is an order of which the account and the copy know different executions.
+// dispute is an order whose executed quantity differs between the trading session and the drop
+// copy.
 type dispute struct {
 	of     Ref
-	copied market.Qty // executed, as the copy has it
-	unseen bool       // the copy has told what the account does not know; else it has yet to
-	since  int64      // Instant
-	asked  int64      // Instant of the last question about it
+	copied market.Qty // executed quantity according to the copy
+	unseen bool       // true if the copy is ahead, false if it is behind
+	since  int64      // monotonic start time
+	asked  int64      // monotonic time of the last status request
 }
 
-// disputes are the orders in dispute, by the venue's ids.
+// disputes is keyed by venue order ID.
 type disputes map[string]dispute
 
-// compare notes what an order has executed to either. unseen says that the copy spoke, of something new.
+// compare opens, updates or closes an order's dispute. unseen is true for a new report from the
+// copy.
 func (s disputes) compare(of Ref, own, copied market.Qty, unseen bool, now int64) {
 	if own == copied {
 		delete(s, of.OrderID)
@@ -96,15 +100,15 @@ func (s disputes) compare(of Ref, own, copied market.Qty, unseen bool, now int64
 	s[of.OrderID] = d
 }
 
-// news reports whether the copy knows what the account does not, and was not merely the faster of the two.
+// copyAhead reports whether the copy has been ahead for longer than network timing explains.
 func (d dispute) news(now int64) bool { return d.unseen && time.Duration(now-d.since) >= copyRace }
 
-// ripe reports whether the venue is to be asked.
+// requestDue reports whether to request the order's status now.
 func (d dispute) ripe(now int64) bool {
 	return d.news(now) && (d.asked == 0 || time.Duration(now-d.asked) >= copyAsks)
 }
 
-// mode is what the disputes leave open: nothing once one has lasted for too long.
+// mode returns the trading mode that the disputes allow.
 func (s disputes) mode(now int64, most time.Duration) risk.Mode {
 	mode := risk.Open
 	for _, d := range s {
@@ -136,7 +140,8 @@ func (d *Desk) copied(in Inbound) {
 	}
 }
 
-// executedOf returns what an order has executed as the account knows it, nothing of one that it has never heard of. Of one that left long ago nobody can tell.
+// executedOf returns an order's executed quantity, which is 0 for an order we have never seen. It
+// returns false for a retired order.
 func (d *Desk) executedOf(of Ref) (market.Qty, bool) {
 	if o := d.m.copiedOrder(of); o != nil {
 		return o.cum, true
@@ -144,26 +149,28 @@ func (d *Desk) executedOf(of Ref) (market.Qty, bool) {
 	return 0, !d.m.isSpent(of.ID)
 }
 
-// copiedOrder is find for the drop copy: another ClOrdID under a reused OrderID is another order.
+// copiedOrder finds the order of a drop copy report. A different ClOrdID under a reused OrderID is
+// a different order.
 func (m *Machine) copiedOrder(of Ref) *order {
 	return m.named(&Report{ID: of.ID, OrderID: of.OrderID})
 }
 
-// confirm notes an execution that the account has heard of: the copy has yet to tell it where it has not.
+// confirm records an execution from the trading session that the drop copy must confirm.
 func (d *Desk) confirm(e Event) {
 	of := Ref{ID: e.Order, OrderID: e.OrderID}
 	own, known := d.executedOf(of)
-	if !d.p.DropCopy || of.OrderID == "" || !known || d.m.heir { // at a takeover the copy begins anew, and what the venue says is held is the witness
+	if !d.p.DropCopy || of.OrderID == "" || !known || d.m.heir { // a takeover relies on the venue's position report instead
 		return
 	}
-	copied := own - e.LastQty // where nothing was in dispute both had the same
+	copied := own - e.LastQty // without a dispute, both agreed before this execution
 	if q, in := d.disputes[of.OrderID]; in {
 		copied = q.copied
 	}
 	d.disputes.compare(of, own, copied, false, d.now.Mono)
 }
 
-// reviewCopy tells the gate what the disputes leave open, and asks the venue about what only the copy knows.
+// reviewCopy updates the gate's mode from the disputes, and requests the status of orders for which
+// the copy is ahead.
 func (d *Desk) reviewCopy() {
 	list := false
 	for _, key := range slices.Sorted(maps.Keys(d.disputes)) {
@@ -177,7 +184,7 @@ func (d *Desk) reviewCopy() {
 			q.asked = d.now.Mono
 			d.disputes[key] = q
 			if d.m.copiedOrder(q.of) == nil {
-				list = true // it is in none of ours: the venue's own list names it
+				list = true // only a mass status can reveal an order that we do not have
 			} else {
 				d.step(Ask{Of: q.of})
 			}

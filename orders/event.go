@@ -39,7 +39,7 @@ const (
 	EventUnsent
 	EventOpen
 	EventMassCancelAcked
-	EventRepeated // the decision was placed before: Order names the first order
+	EventRepeated // duplicate Cause; Event.Order is the original order
 )
 
 var eventNames = [...]string{
@@ -57,10 +57,10 @@ func (k EventKind) String() string {
 	return eventNames[k]
 }
 
-// Reason is the closed word behind an end or a refusal.
+// Reason is a machine-readable code for why an order ended or a request was refused.
 type Reason string
 
-// Reasons of an end.
+// Reasons why an order ended.
 const (
 	ReasonNone        Reason = "-"
 	ReasonVenue       Reason = "venue"
@@ -73,7 +73,7 @@ const (
 	ReasonOperator    Reason = "operator"
 )
 
-// Reasons of a refusal.
+// Reasons why a request was refused.
 const (
 	ReasonNoOrder     Reason = "no_order"
 	ReasonDuplicate   Reason = "duplicate_id"
@@ -91,18 +91,18 @@ const (
 	ReasonFenced      Reason = "FENCED"
 	ReasonCancelled   Reason = "cancelled"
 	ReasonInvalid     Reason = "invalid"
-	ReasonKnown       Reason = "known" // nothing about the order is in doubt
+	ReasonKnown       Reason = "known" // the order is not UNKNOWN, so it cannot be resolved
 
 	ReasonWorkingOrders Reason = "working_orders" // a split was entered while orders are live
 )
 
-// Event tells the owner of an order what happened to it. Quantities and prices
-// are in 1e-9 units. Qty, Cum, Leaves and Price are the order's after it.
+// Event reports a change to an order. Qty, Cum, Leaves and Price are the values after the change,
+// in units of 1e-9.
 type Event struct {
 	Kind       EventKind
 	Status     Status
-	Order      market.ClOrdID // first id of the order, "" when none came to be
-	Request    market.ClOrdID // the request it speaks of, when it is not the order itself
+	Order      market.ClOrdID // original client order ID; empty if no order was created
+	Request    market.ClOrdID // ID of the cancel, replace or refused request, if any
 	OrderID    string         // the venue's id, when known
 	Cause      risk.Cause
 	Strategy   string
@@ -113,22 +113,21 @@ type Event struct {
 	Leaves     market.Qty
 	Price      market.Price
 	Reason     Reason
-	Exec       string     // of a fill or correction its own id, of a bust the id of what it takes away
-	Ref        string     // of a bust or correction: the fill that it speaks of, by the id under which that was told
-	LastQty    market.Qty // signed change of Cum: above 0 of a fill, below 0 of a bust, either or 0 of a correction
+	Exec       string     // ExecID of the fill or correction; for a bust, of the busted execution
+	Ref        string     // for a bust or correction, Exec of the original fill event
+	LastQty    market.Qty // signed change in Cum; negative for a bust
 	LastPx     market.Price
-	Was        market.Qty   // of a correction, as the gate is told of it: the execution before,
-	WasPx      market.Price // which is Was + LastQty at LastPx now
-	Evidence   uint64       // LSN of the record that it follows from, 0 for none
-	Replay     bool         // told again after a restart
-	Paper      bool         // of a paper venue
+	Was        market.Qty   // quantity before a correction; set only in OutExecute
+	WasPx      market.Price // price before a correction; set only in OutExecute
+	Evidence   uint64       // LSN of the venue message that caused the event, or 0
+	Replay     bool         // produced by journal replay
+	Paper      bool         // from a paper-trading venue
 }
 
-// Flag names something odd that the machine saw and survived. The zero value
-// is invalid.
+// Flag identifies an anomaly that the machine detected and handled. The zero value is invalid.
 type Flag uint8
 
-// Flags. Each stands in the rule of the same words.
+// Anomalies reported through Events.Flag.
 const (
 	FlagDupExec Flag = iota + 1
 	FlagUnknownOrder

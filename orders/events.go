@@ -9,12 +9,12 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Events is how others watch an account. Every hook may be nil, is called in
-// the owner's turn but for Breaker, and must neither block nor call back.
+// Events holds optional hooks for observing an account. All except Breaker run on the Manager's
+// goroutine. They must not block or call the Manager.
 type Events struct {
-	Intent        func(in *risk.Intent)                       // permitted and appended
-	Durable       func(id market.ClOrdID, took time.Duration) // from appended to durable
-	Sent          func(n New, now risk.Reading)               // handed to the gateway
+	Intent        func(in *risk.Intent)                       // an order passed the risk check and was journalled
+	Durable       func(id market.ClOrdID, took time.Duration) // took is the time from append to fsync
+	Sent          func(n New, now risk.Reading)               // an order was passed to the gateway
 	Report        func(in Inbound)
 	Fill          func(e Event)
 	Unknown       func(e Event)
@@ -27,10 +27,11 @@ type Events struct {
 	ReconcileDone func(differences int, took time.Duration)
 	CloseStep     func(id market.ClOrdID, why string) // a cancel went to the gateway
 	JournalDead   func(state journal.State, why error)
-	Survived      func(e Event) // an order that was expected to be cancelled with the link still works
-	Leak          func(e Event) // an order at the venue that no permit covers
+	Survived      func(e Event) // an order is still working despite cancel-on-disconnect
+	Leak          func(e Event) // the venue has an order with no recorded risk check
 
-	// Break is what a difference between the account and the venue's drop copy leaves open, and how many orders differ.
+	// Break is called when drop copy disagreements change the allowed trading mode. differ is the
+	// number of orders affected.
 	Break func(m risk.Mode, differ int)
 
 	// Positions is called when the result of the position check changes.
@@ -40,7 +41,7 @@ type Events struct {
 	// track positions must Recall them.
 	Adjusted func(Adjustment)
 
-	// Breaker is the state of the breaker before questions to the venue. It is
-	// called in the reconciler's turn.
+	// Breaker is called by the reconciler when the circuit breaker for status requests changes
+	// state.
 	Breaker func(from, to resilience.State)
 }

@@ -1,7 +1,6 @@
 package orders
 
-// ExecType says what an execution report reports (FIX 150). The zero value is
-// invalid.
+// ExecType is the type of an execution report (FIX tag 150). The zero value is invalid.
 type ExecType uint8
 
 // Types of execution reports.
@@ -22,15 +21,14 @@ const (
 	ExecTrade
 	ExecCorrect // a trade corrected
 	ExecBust    // a trade cancelled
-	ExecStatus  // the answer to a status question
+	ExecStatus  // reply to a status request
 )
 
 var execTokens = [...]string{
 	"invalid", "NEW", "DFD", "CXL", "RPL", "PC", "STP", "REJ", "SUS", "PN", "CALC", "EXP", "RST", "PR", "T", "TX", "TC", "STS",
 }
 
-// String returns the short token of the type, "T" for a trade; "invalid" for
-// a value that is none.
+// String returns a short token, such as "T" for a trade, or "invalid".
 func (t ExecType) String() string {
 	if int(t) >= len(execTokens) {
 		return execTokens[0]
@@ -38,7 +36,7 @@ func (t ExecType) String() string {
 	return execTokens[t]
 }
 
-// ParseExecType returns the type of a token that String gives.
+// ParseExecType is the inverse of ExecType.String.
 func ParseExecType(s string) (ExecType, bool) {
 	for i, tok := range execTokens[1:] {
 		if tok == s {
@@ -48,14 +46,13 @@ func ParseExecType(s string) (ExecType, bool) {
 	return 0, false
 }
 
-// pending reports whether the report only says that the venue thinks about it.
+// pending reports whether t only acknowledges receipt of a request.
 func (t ExecType) pending() bool {
 	return t == ExecPendingNew || t == ExecPendingCancel || t == ExecPendingReplace
 }
 
-// Status is an order's state in one word. New … PendingReplace are a venue's
-// own (FIX 39); Unknown, Created and Sent are ours alone. It is derived by R6
-// and never stored. The zero value is invalid.
+// Status is an order's status. StatusNew through StatusPendingReplace correspond to FIX tag 39; the
+// others are local. The zero value is invalid.
 type Status uint8
 
 // States of an order.
@@ -73,17 +70,16 @@ const (
 	StatusCalculated
 	StatusExpired
 	StatusPendingReplace
-	StatusUnknown // no evidence of what the venue holds
-	StatusCreated // journalled, not handed over
-	StatusSent    // handed over, no answer yet
+	StatusUnknown // the order's state at the venue is uncertain
+	StatusCreated // journalled, not yet sent
+	StatusSent    // sent, not yet acknowledged
 )
 
 var statusTokens = [...]string{
 	"invalid", "NEW", "PF", "F", "DFD", "CXL", "PC", "STP", "REJ", "SUS", "PN", "CALC", "EXP", "PR", "UNKNOWN", "CREATED", "SENT",
 }
 
-// String returns the short token of the state, "PF" for part filled;
-// "invalid" for a value that is none.
+// String returns a short token, such as "PF" for partially filled, or "invalid".
 func (s Status) String() string {
 	if int(s) >= len(statusTokens) {
 		return statusTokens[0]
@@ -91,7 +87,7 @@ func (s Status) String() string {
 	return statusTokens[s]
 }
 
-// ParseStatus returns the state of a token that String gives.
+// ParseStatus is the inverse of Status.String.
 func ParseStatus(s string) (Status, bool) {
 	for i, tok := range statusTokens[1:] {
 		if tok == s {
@@ -101,12 +97,12 @@ func ParseStatus(s string) (Status, bool) {
 	return 0, false
 }
 
-// reportedEnd reports whether a venue that says s will do nothing more.
+// reportedEnd reports whether s is cancelled, rejected or expired.
 func (s Status) reportedEnd() bool {
 	return s == StatusCanceled || s == StatusRejected || s == StatusExpired
 }
 
-// reportedOpen reports whether a venue that says s may still execute.
+// reportedOpen reports whether an order with venue status s can still execute.
 func (s Status) reportedOpen() bool {
 	return s.reportedVenue() && !s.reportedEnd() && s != StatusFilled && s != StatusDoneForDay
 }

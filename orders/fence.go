@@ -9,9 +9,9 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// fencedParts returns parts through which a desk has no effect once its
-// incarnation has ended: one that hung in a hook and wakes up after it was
-// left must not write into what its successor keeps. All incarnations have one turn for their gate.
+// fencedDeps wraps p so that the Manager has no side effects once its actor has been replaced.
+// Otherwise a hung actor could resume and corrupt its successor's state. All managers of an account
+// share the mutex.
 func fencedParts(p Parts, f actors.Fence, turn *sync.Mutex) Parts {
 	p.Gate, p.Log = fencedGate{gate: p.Gate, fence: f, turn: turn}, fencedLog{p.Log, f}
 	if listener := p.Listener; listener != nil {
@@ -31,8 +31,8 @@ func fencedParts(p Parts, f actors.Fence, turn *sync.Mutex) Parts {
 	return p
 }
 
-// fencedGate embeds nothing, so that a method which a Gate may get is fenced
-// too, or does not compile.
+// fencedGate ignores calls from an actor that has been replaced. It does not embed Gate, so a
+// method added there cannot bypass the fence.
 type fencedGate struct {
 	gate  Gate
 	fence actors.Fence
@@ -41,8 +41,8 @@ type fencedGate struct {
 
 var _ Gate = fencedGate{}
 
-// enter takes the turn unless the incarnation has ended. One that was left inside the gate, because the machine gave it no time, ends its call
-// before the next one begins its first: the gate has one writer.
+// enter locks the gate unless the actor has been replaced. The lock makes a slow predecessor finish
+// its call before the new actor's first one.
 func (g fencedGate) enter() error {
 	g.turn.Lock()
 	err := fenced(g.fence)
@@ -52,7 +52,6 @@ func (g fencedGate) enter() error {
 	return err
 }
 
-// Check gives no permit to an incarnation that has ended.
 func (g fencedGate) Check(in risk.Intent, now risk.Reading) (risk.Permit, error) {
 	if err := g.enter(); err != nil {
 		return risk.Permit{}, err
@@ -61,7 +60,6 @@ func (g fencedGate) Check(in risk.Intent, now risk.Reading) (risk.Permit, error)
 	return g.gate.Check(in, now)
 }
 
-// Veto frees nothing for an incarnation that has ended.
 func (g fencedGate) Veto(id market.ClOrdID) {
 	if g.enter() == nil {
 		defer g.turn.Unlock()
@@ -69,7 +67,6 @@ func (g fencedGate) Veto(id market.ClOrdID) {
 	}
 }
 
-// Hold changes nothing for an incarnation that has ended.
 func (g fencedGate) Hold(h risk.Held) {
 	if g.enter() == nil {
 		defer g.turn.Unlock()
@@ -77,7 +74,6 @@ func (g fencedGate) Hold(h risk.Held) {
 	}
 }
 
-// Execute counts nothing for an incarnation that has ended.
 func (g fencedGate) Execute(e risk.Execution) {
 	if g.enter() == nil {
 		defer g.turn.Unlock()
@@ -85,8 +81,6 @@ func (g fencedGate) Execute(e risk.Execution) {
 	}
 }
 
-// Restore forgets nothing for an incarnation that has ended: what its successor
-// holds is newer, and the permits it was given are in use.
 func (g fencedGate) Restore(positions []risk.Position, held []risk.Held) {
 	if g.enter() == nil {
 		defer g.turn.Unlock()
@@ -94,7 +88,6 @@ func (g fencedGate) Restore(positions []risk.Position, held []risk.Held) {
 	}
 }
 
-// Count notes nothing for an incarnation that has ended.
 func (g fencedGate) Count(d risk.Deed, strategy string, now risk.Reading) {
 	if g.enter() == nil {
 		defer g.turn.Unlock()
@@ -102,7 +95,6 @@ func (g fencedGate) Count(d risk.Deed, strategy string, now risk.Reading) {
 	}
 }
 
-// Watch trips nothing for an incarnation that has ended.
 func (g fencedGate) Watch(now risk.Reading) {
 	if g.enter() == nil {
 		defer g.turn.Unlock()
@@ -110,14 +102,12 @@ func (g fencedGate) Watch(now risk.Reading) {
 	}
 }
 
-// Break shuts and opens nothing for an incarnation that has ended.
 func (g fencedGate) Break(m risk.Mode) {
 	if fenced(g.fence) == nil {
 		g.gate.Break(m)
 	}
 }
 
-// TakeOver changes no day for an incarnation that has ended.
 func (g fencedGate) TakeOver() {
 	if g.enter() == nil {
 		defer g.turn.Unlock()
@@ -125,7 +115,6 @@ func (g fencedGate) TakeOver() {
 	}
 }
 
-// Split is forwarded to a gate that keeps prices, unless the incarnation has ended.
 func (g fencedGate) Split(i market.Instrument, newShares, oldShares int64) {
 	if s, ok := g.gate.(priceKeeper); ok && g.enter() == nil {
 		defer g.turn.Unlock()
@@ -138,7 +127,7 @@ type fencedLog struct {
 	fence actors.Fence
 }
 
-// Append takes no record of an incarnation that has ended.
+// Append fails if the actor has been replaced.
 func (l fencedLog) Append(k journal.Kind, version uint8, body []byte) (journal.LSN, error) {
 	if err := fenced(l.fence); err != nil {
 		return 0, err

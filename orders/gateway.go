@@ -10,20 +10,18 @@ import (
 // in the gateway. Neither that request nor the cancel is sent.
 var ErrWithdrawn = errors.New("orders: request withdrawn before it was sent")
 
-// Gateway is what a desk needs of a venue link. What the venue says comes back
-// as [Inbound] values. No method blocks. An error means that nothing of the
-// message has left and nothing will: the request is proven unsent. A link that
-// cannot know returns nil, and tells its doubt as a [Link] logout. Only the
-// owner of the account calls it.
+// Gateway sends requests to a venue; replies arrive as [Inbound] values. Only the Manager calls it,
+// and its methods must not block. An error guarantees that the request was not and will not be
+// sent. If that is uncertain, a method must return nil and report a [Link] logout.
 type Gateway interface {
-	// Place hands over a new order. It spends the permit, once.
+	// Place sends a new order and spends the permit.
 	Place(risk.Permit, New) error
-	// Replace hands over other terms of an order.
+	// Replace sends a change of quantity or price.
 	Replace(risk.Permit, Replace) error
-	// Cancel hands over a cancel. It needs no permit and goes ahead of orders.
+	// Cancel sends a cancel. It needs no permit and takes priority over queued orders.
 	Cancel(Cancel) error
-	// MassCancel asks for the end of every order in the scope.
+	// MassCancel cancels every order in the scope.
 	MassCancel(Scope) error
-	// Ask asks for the state of one order or of all. It may be repeated.
+	// Ask sends an order status or position request. It is safe to repeat.
 	Ask(Question) error
 }

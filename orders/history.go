@@ -9,21 +9,21 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// HistoryLine is one record of the journal in the life of an order.
+// HistoryLine describes one journal record in an order's history.
 type HistoryLine struct {
 	LSN  journal.LSN
-	Wall int64  // of the append, in nanoseconds since 1970 UTC
+	Wall int64  // time of the append, in Unix nanoseconds
 	Kind string // see History
-	Text string // for a person
+	Text string // human-readable description
 }
 
-// History yields what the journal says of an order, oldest first: of records, which begin at r.First or earlier and are in
-// order, those that name it, and those that put every order in doubt. It reads no further than to r.Last, and for an order that
-// is not closed, or of which that is not known, to the LSN end; end must be durable. An error is one of the records', or
-// wraps ErrRecord; nothing is yielded behind it.
+// History yields the journal records about an order, oldest first, including account-wide events
+// such as disconnects. records must be in order and start at or before r.First. Reading stops at
+// end, which must be durable, or at r.Last for a closed order. An error from records, or ErrRecord,
+// ends the sequence.
 //
-// Kinds: intent, change, armed, sent, unsent, timeout, cancel, cancel_queued, report, answer, cancel_reject, business_reject,
-// session_reject, operator, session, crash, day.
+// The kinds are intent, change, armed, sent, unsent, timeout, cancel, cancel_queued, report,
+// answer, cancel_reject, business_reject, session_reject, operator, session, crash and day.
 func History(r *OrderRow, account market.Account, records iter.Seq2[journal.Record, error], end journal.LSN) iter.Seq2[HistoryLine, error] {
 	if r.Closed && r.Last != 0 {
 		end = min(end, r.Last)
@@ -45,14 +45,14 @@ func History(r *OrderRow, account market.Account, records iter.Seq2[journal.Reco
 				yield(HistoryLine{}, err)
 				return
 			}
-			if ok && !yield(line, nil) || rec.LSN == end { // what is behind is being written
+			if ok && !yield(line, nil) || rec.LSN == end { // later records may be partly written
 				return
 			}
 		}
 	}
 }
 
-// line is a record as a line of the order's life, if it is one.
+// line converts rec to a history line, and reports whether it concerns the order.
 func (r *OrderRow) line(account market.Account, rec journal.Record) (HistoryLine, bool, error) {
 	if rec.Kind < KindIntent || rec.Kind > KindDay || rec.LSN < r.First {
 		return HistoryLine{}, false, nil
@@ -65,13 +65,13 @@ func (r *OrderRow) line(account market.Account, rec journal.Record) (HistoryLine
 	return HistoryLine{LSN: rec.LSN, Wall: rec.Wall, Kind: kind, Text: text}, kind != "", nil
 }
 
-// words says what an input is to the order; an empty kind is nothing.
+// describe formats an input. kind is empty if the input does not concern the order.
 func (r *OrderRow) words(in Input) (kind, text string) {
 	switch v := in.(type) {
 	case Crash:
-		return "crash", "another incarnation of the owner goes on from here: what had no final answer is UNKNOWN"
+		return "crash", "order manager restarted; open requests are now UNKNOWN"
 	case NewDay:
-		return "day", "a trading day begins"
+		return "day", "new trading day"
 	case Missed:
 		return "session", join("messages were missed:", v.Why)
 	case Link:
@@ -102,7 +102,7 @@ func (r *OrderRow) words(in Input) (kind, text string) {
 	return "", ""
 }
 
-// ownWords is words for what our own side did.
+// describeLocal formats inputs that did not come from the venue.
 func (r *OrderRow) ownWords(in Input) (kind, text string) {
 	switch v := in.(type) {
 	case Create:
@@ -127,7 +127,7 @@ func (r *OrderRow) ownWords(in Input) (kind, text string) {
 		}
 	case Timeout:
 		if v.ID != "" && r.isNamedBy(v.ID, "") {
-			return "timeout", join(string(v.ID), "no answer in time: UNKNOWN until the venue is heard")
+			return "timeout", join(string(v.ID), "timed out; UNKNOWN until the venue replies")
 		}
 	case Resolve:
 		if r.isNamedBy(v.Of.ID, v.Of.OrderID) {
@@ -169,7 +169,7 @@ func (v *Create) words() string {
 	return text
 }
 
-// words writes a report as scripts do: type and order's state, quantities, and what was executed.
+// describe formats a report as "type/status qty/cum/leaves", followed by its other fields.
 func (v *Report) words() string {
 	words := []string{fmt.Sprintf("%s/%s %s/%s/%s", v.Type, v.Status, v.Qty, v.Cum, v.Leaves)}
 	if v.LastQty != 0 {

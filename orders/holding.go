@@ -20,9 +20,8 @@ type turnover struct {
 	cost product
 }
 
-// holdings returns the executions of every strategy and instrument: of those
-// that orders have left something to first, the others in the order in which they
-// first appeared.
+// holdings returns the totals for each strategy and instrument: those with a carried-forward
+// position first, then the rest in order of appearance.
 func (m *Machine) holdings() []holding {
 	at := map[stockKey]int{}
 	var out []holding
@@ -51,7 +50,7 @@ func (m *Machine) holdings() []holding {
 	return out
 }
 
-// cash is what the executions brought less what they cost, toward zero at 1e-9.
+// cash returns sale proceeds minus purchase costs, truncated to 1e-9.
 func (h *holding) cash() market.Notional {
 	got := market.NotionalFromWords(h.sold.cost.hi, h.sold.cost.lo)
 	got, err := got.Sub(market.NotionalFromWords(h.bought.cost.hi, h.bought.cost.lo))
@@ -59,7 +58,7 @@ func (h *holding) cash() market.Notional {
 		got, err = got.Share(1, market.Unit, false)
 	}
 	if err != nil {
-		return market.Notional{} // beyond what 128 bits hold, as no account is
+		return market.Notional{} // 128-bit overflow, unreachable in practice
 	}
 	return got
 }
@@ -73,9 +72,8 @@ func (t *turnover) add(o *order) {
 	}
 }
 
-// Restored returns what a gate must hold after a replay: the position of each
-// strategy in each instrument at the average price of its executions on that
-// side, and what every order could still execute.
+// Restored returns the arguments for Gate.Restore: each strategy's positions, at the average price
+// of the executions on that side, and each order's worst-case open quantity.
 func (m *Machine) Restored() ([]risk.Position, []risk.Held) {
 	var positions []risk.Position
 	for _, h := range m.holdings() {

@@ -8,24 +8,24 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Horizon mode: an order leaves as soon as its intent is in the queue of the journal, under a name of a block that is on the
-// disk (see reserve.go). What would be in doubt if it left ahead still waits for the disk: an order that is held, since only
-// its record proves that it was never sent, and a replace, since it has to find its order after a crash. So does any order while
-// no block is durable.
+// In horizon mode an order is sent as soon as its record is queued, under an ID that is already
+// reserved on disk (see reserve.go). Three cases still wait for the disk: a held order, because
+// only its record proves that it was not sent; a replace, because recovery must link it to its
+// order; and any order while no ID block is durable.
 
-// ahead is a block that this desk set aside.
+// idBlock is a block of client order IDs that this Manager reserved.
 type ahead struct {
 	Reserve
 	next, last uint64
-	lsn        journal.LSN // of its record
+	lsn        journal.LSN // position of the Reserve record
 }
 
-// nextAhead takes the next name that is set aside; ok is false if the order has to wait for the disk.
+// nextReservedID returns the next reserved ID. ok is false if the order must wait for the disk.
 func (d *Desk) nextAhead(held bool) (id market.ClOrdID, ok bool) {
 	if d.p.Block == 0 || held {
 		return "", false
 	}
-	for len(d.blocks) > 0 && d.blocks[0].next > d.blocks[0].last { // whatever was used of it has its record by now
+	for len(d.blocks) > 0 && d.blocks[0].next > d.blocks[0].last { // every ID used from this block is journalled
 		d.done(d.blocks[0].Reserve)
 		d.blocks = append(d.blocks[:0], d.blocks[1:]...)
 	}
@@ -39,7 +39,7 @@ func (d *Desk) nextAhead(held bool) (id market.ClOrdID, ok bool) {
 	return id, err == nil
 }
 
-// setAside has the next block on its way to the disk when half of one is left.
+// reserveIDs journals a new block when at most half a block remains.
 func (d *Desk) setAside() {
 	size := uint64(min(d.p.Block, blockMost))
 	left := uint64(0)
@@ -55,19 +55,19 @@ func (d *Desk) setAside() {
 	b.From, errFrom = MakeID(d.p.Log.Group(), d.p.Log.Epoch(), b.next)
 	b.To, errTo = MakeID(d.p.Log.Group(), d.p.Log.Epoch(), b.last)
 	if errFrom != nil || errTo != nil {
-		return // the numbers are used up, which every request refuses
+		return // IDs are exhausted, so all requests will be refused
 	}
 	lsn, err := d.append(b.Reserve)
 	if err != nil {
-		return // a full queue: the next order asks again
+		return // the queue is full; the next order retries
 	}
 	b.lsn = lsn
 	d.blocks = append(d.blocks, b)
 	d.step(b.Reserve)
 }
 
-// done says that no order without a record has a name of the block: all of them are in front of this one. It is not said where
-// the journal takes no record; the names are looked up then.
+// closeBlock records that every ID used from r is journalled. If the append fails, recovery looks
+// the IDs up at the venue.
 func (d *Desk) done(r Reserve) {
 	r.Done = true
 	if _, err := d.append(r); err == nil {
@@ -75,7 +75,8 @@ func (d *Desk) done(r Reserve) {
 	}
 }
 
-// inherit ends the blocks of an owner before this one in the same process: what it appended has been waited for.
+// closeOldBlocks closes the blocks of an earlier manager in this process, whose records are all
+// durable by now.
 func (d *Desk) inherit() {
 	for _, b := range slices.Clone(d.m.blocks) {
 		from, errFrom := MakeID(b.group, b.epoch, b.from)
@@ -86,8 +87,8 @@ func (d *Desk) inherit() {
 	}
 }
 
-// Close gives back the names that are set aside and were not used, so that the next life has none of them to look up. Nothing
-// can be placed ahead of the disk any more. What waits for capacity is refused.
+// Close releases unused reserved IDs, so that the next run need not look them up, and refuses
+// orders that are waiting for capacity. It turns horizon mode off.
 func (d *Desk) Close() {
 	d.dropShort(func(*risk.Intent) bool { return true }, Reason(risk.CodeNoCapacity))
 	for i := range d.blocks {

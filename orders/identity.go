@@ -7,12 +7,10 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// A ClOrdID is 16 characters of Crockford base32: group (2), epoch (5),
-// sequence (9). The group is the journal's, unique in the cluster and new for
-// a wiped journal; the epoch is the journal's durable count of opens; the
-// sequence is the open log's count of requests. Nothing comes from time or
-// chance, so no id comes twice, and an id says which life of which node made
-// it.
+// A ClOrdID is 16 characters of Crockford base32: group (2), epoch (5) and sequence (9). The group
+// identifies the journal; it must be unique in the cluster and change if the journal is wiped. The
+// epoch counts how often the journal was opened, and the sequence counts requests since then. IDs
+// are therefore unique without relying on clocks or randomness.
 const (
 	groupLen    = 2
 	epochLen    = 5
@@ -22,11 +20,10 @@ const (
 
 const crockford = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
 
-// ErrIdentity is a group, epoch or sequence that no id can be made of.
-var ErrIdentity = errors.New("orders: no identity")
+// ErrIdentity indicates a group, epoch or sequence that does not fit in a client order ID.
+var ErrIdentity = errors.New("orders: cannot build a client order ID")
 
-// MakeID returns the id of request seq in the epoch of a group. The error is
-// ErrIdentity when a part does not fit.
+// MakeID builds a client order ID. It returns ErrIdentity if an argument is out of range.
 func MakeID(group string, epoch uint32, seq uint64) (market.ClOrdID, error) {
 	if err := CheckGroup(group); err != nil {
 		return "", err
@@ -44,16 +41,15 @@ func MakeID(group string, epoch uint32, seq uint64) (market.ClOrdID, error) {
 	return market.ClOrdID(b[:]), nil
 }
 
-// CheckGroup returns nil if group may begin an id: two characters of Crockford
-// base32 in upper case.
+// CheckGroup returns ErrIdentity unless group is two upper-case Crockford base32 characters.
 func CheckGroup(group string) error {
 	if len(group) != groupLen || digit(group[0]) < 0 || digit(group[1]) < 0 {
-		return fmt.Errorf("%w: group %q, want %d of %s", ErrIdentity, group, groupLen, crockford)
+		return fmt.Errorf("%w: group %q, want %d characters from %s", ErrIdentity, group, groupLen, crockford)
 	}
 	return nil
 }
 
-// ParseID takes an id of MakeID apart; ok is false for any other id.
+// ParseID is the inverse of MakeID. ok is false for an ID of any other format.
 func ParseID(id market.ClOrdID) (group string, epoch uint32, seq uint64, ok bool) {
 	if len(id) != idLen || CheckGroup(string(id[:groupLen])) != nil {
 		return "", 0, 0, false

@@ -2,17 +2,16 @@ package orders
 
 import "github.com/failshut/failshut/market"
 
-// Inbound is what a venue link hands to the owner of an account: the closed
-// set [Report], [CancelReject], [BusinessReject], [SessionReject], [Answer],
-// [MassEnd], [MassCancelAck], [PositionReport], [PositionsUnavailable], [Missed] and [Link],
-// and, of the link itself, [Unsent]. Values are immutable once handed on.
+// Inbound is a message from a venue session to the Manager: [Report], [CancelReject],
+// [BusinessReject], [SessionReject], [Answer], [MassEnd], [MassCancelAck], [PositionReport],
+// [PositionsUnavailable], [Missed], [Link] or [Unsent]. It must not be modified after delivery.
 type Inbound interface {
 	Input
 	inbound()
 }
 
-// Origin says where and when an inbound message was received. Neither flag is
-// trusted to mean that a message is old or new; R1 and the sequence decide.
+// Origin records where and when a message was received. Duplicates are detected by ExecID and
+// sequence number, not by the two flags alone.
 type Origin struct {
 	Session    string           // session that delivered it
 	Seq        uint64           // the venue's sequence number in the session, 0 when it has none
@@ -39,16 +38,16 @@ const (
 // 1e-9 units and as the venue sent them.
 type Report struct {
 	Origin
-	ID         market.ClOrdID // "" when the venue named none
+	ID         market.ClOrdID // empty if the venue sent none
 	Orig       market.ClOrdID
 	OrderID    string
 	ExecID     string // may repeat on another order or day, see Options.ExecKey
-	ExecRef    string // for TX and TC: the execution they speak of
+	ExecRef    string // ExecID that a correction or bust refers to
 	Type       ExecType
 	Status     Status // as reported: one of New … PendingReplace
 	Instrument market.Instrument
 	Side       market.Side
-	Short      bool       // the venue calls it a short sale
+	Short      bool       // reported as a short sale
 	Qty        market.Qty // total quantity
 	Cum        market.Qty
 	Leaves     market.Qty
@@ -63,20 +62,20 @@ type Report struct {
 	Reason     int // OrdRejReason of a reject
 	Restate    RestateReason
 	Text       string
-	Paper      bool // made by a paper venue
+	Paper      bool // from a paper-trading venue
 }
 
-// OrdRejReason and CxlRejReason values that rules speak of.
+// OrdRejReason and CxlRejReason values that get special handling.
 const (
 	ReasonUnknownOrder   = 1 // CxlRejReason: the venue does not know the order
 	ReasonPendingRequest = 3 // CxlRejReason: a cancel or replace is already pending
 	ReasonDuplicateID    = 6 // OrdRejReason: duplicate ClOrdID
 )
 
-// CancelReject refuses a cancel or a replace (FIX 9).
+// CancelReject is the venue's rejection of a cancel or replace (FIX 35=9).
 type CancelReject struct {
 	Origin
-	ID      market.ClOrdID // of the request refused
+	ID      market.ClOrdID // ID of the rejected request
 	Orig    market.ClOrdID
 	OrderID string // "" or "NONE" when the venue knows no order
 	Status  Status
@@ -84,7 +83,7 @@ type CancelReject struct {
 	Text    string
 }
 
-// BusinessReject refuses a request above the session (FIX j).
+// BusinessReject is an application-level rejection of a request (FIX 35=j).
 type BusinessReject struct {
 	Origin
 	ID     market.ClOrdID
@@ -92,7 +91,7 @@ type BusinessReject struct {
 	Text   string
 }
 
-// SessionReject refuses a message at the session (FIX 3).
+// SessionReject is a session-level rejection of a message (FIX 35=3).
 type SessionReject struct {
 	Origin
 	ID     market.ClOrdID
@@ -100,9 +99,8 @@ type SessionReject struct {
 	Text   string
 }
 
-// Answer is what came of a [Question] about one order. The zero value is "no
-// answer": an error, a timeout, a malformed or partial reply can only be that,
-// and it proves nothing.
+// Answer is the result of an order status request. The zero value means "no answer" and proves
+// nothing; use it for errors, timeouts and incomplete replies.
 type Answer struct {
 	id     market.ClOrdID
 	oid    string
@@ -119,22 +117,20 @@ const (
 	garbled
 )
 
-// Found returns the answer that carries the order's state. Report ID and
-// OrderID say whose it is.
+// Found returns an Answer with the state of the order identified by r.ID and r.OrderID.
 func Found(r Report) Answer { return Answer{id: r.ID, oid: r.OrderID, kind: found, report: r} }
 
-// Absent returns the answer that the venue, asked for id, knows no such order.
+// Absent returns an Answer stating that the venue does not know the order id.
 func Absent(id market.ClOrdID) Answer { return Answer{id: id, kind: absent} }
 
-// NoAnswer returns the answer that says nothing about the order id.
+// NoAnswer returns an Answer for a failed status request about the order id.
 func NoAnswer(id market.ClOrdID) Answer { return Answer{id: id} }
 
-// Garbled returns what is left of a message about the order id that cannot be read. It may have told of anything, an execution of an order that had ended too:
-// the venue has to be asked.
+// Garbled returns an Answer for an unreadable message about the order id. The message may have been
+// a fill, so the order's status is requested even if it had ended.
 func Garbled(id market.ClOrdID) Answer { return Answer{id: id, kind: garbled} }
 
-// About returns the answer as one to the question about the order that id or
-// orderID names, whatever ids its report carries.
+// About returns a copy of a that applies to the given order, regardless of the IDs in its report.
 func (a Answer) About(id market.ClOrdID, orderID string) Answer {
 	a.id, a.oid = id, orderID
 	return a
@@ -143,15 +139,14 @@ func (a Answer) About(id market.ClOrdID, orderID string) Answer {
 // Report returns the state a Found answer carries; ok is false for any other.
 func (a Answer) Report() (r Report, ok bool) { return a.report, a.kind == found }
 
-// ID returns the id that was asked for.
+// ID returns the client order ID that the answer is about.
 func (a Answer) ID() market.ClOrdID { return a.id }
 
 // IsAbsent reports whether the venue said that it knows no such order.
 func (a Answer) IsAbsent() bool { return a.kind == absent }
 
-// MassEnd ends the list of answers to a mass status question. Count is the
-// number of orders the venue announced; any other number received proves
-// nothing. An empty list is Count 0.
+// MassEnd ends a mass status reply. Count is the number of orders that the venue announced, 0 for
+// an empty list. The reply is incomplete if a different number arrived.
 type MassEnd struct {
 	Origin
 	Count int
@@ -166,7 +161,7 @@ type MassCancelAck struct {
 // LinkEvent is what happened to the venue session.
 type LinkEvent uint8
 
-// Events of a link, in the order of a session's life.
+// Session events, in the order in which they occur.
 const (
 	LinkLogon    LinkEvent = iota + 1 // logged on; the venue may still replay
 	LinkReplayed                      // every gap is filled, the replay has ended
@@ -187,7 +182,7 @@ func (e LinkEvent) String() string {
 	}
 }
 
-// Link tells a change of the venue session's state.
+// Link reports a change in the state of the venue session.
 type Link struct {
 	Origin
 	Event LinkEvent

@@ -7,60 +7,57 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Input is what [Machine.Step] takes: the closed set of [Inbound] and the
-// types of this file.
+// Input is an argument of [Machine.Step]: an [Inbound] message or a local command such as [Create].
 type Input interface{ input() }
 
-// Ref names an order by any id of its chain or, when ID is empty, by the
-// venue's id.
+// Ref identifies an order by any of its client order IDs or, failing that, by the venue's order ID.
 type Ref struct {
 	ID      market.ClOrdID
 	OrderID string
 }
 
-// Create brings an order into being. It is journalled before anything leaves;
-// the order goes out at [HandOver]. R20 may refuse it.
+// Create adds an order, which [HandOver] later sends. It must be journalled first. See
+// [Machine.RefusesNew] for when it is refused.
 type Create struct {
 	New
-	Cause risk.Cause    // the decision behind it, zero for none
-	TTL   time.Duration // greatest age at hand-over, 0 for no bound
-	Held  bool          // waits for capacity or rate: needs [Arm] before its hand-over, and can be proven unsent
+	Cause risk.Cause    // idempotency key; zero for none
+	TTL   time.Duration // maximum age when sent; 0 means no limit
+	Held  bool          // needs [Arm] before it can be sent
 }
 
-// Arm marks a held request as one that may be handed over. It is durable
-// before the hand-over.
+// Arm allows a held request to be sent. Its record must be durable before [HandOver].
 type Arm struct{ ID market.ClOrdID }
 
-// HandOver asks for the request's message now. R21 and the session are tested
-// again; what may not leave ends as unsent.
+// HandOver sends a journalled request. If the session is not open or the request has expired, it
+// ends as unsent instead.
 type HandOver struct{ ID market.ClOrdID }
 
-// Change asks for other terms of an order. A zero Qty or Price is taken from
-// the newest open replace, else from the order (R17).
+// Change creates a replace request. A zero Qty or Price keeps the value of the latest pending
+// replace, or else of the order.
 type Change struct {
 	ID    market.ClOrdID
 	Of    Ref
 	Qty   market.Qty
 	Price market.Price
 	Held  bool
-	Cause risk.Cause // the decision behind it, zero for none
-	Due   int64      // Instant after which it is not handed over (R21), 0 for none
+	Cause risk.Cause // idempotency key; zero for none
+	Due   int64      // monotonic deadline for sending; 0 for none
 }
 
-// Withdraw asks for the end of an order (R16). It is not journalled ahead.
+// Withdraw cancels an order. The cancel is sent first and journalled afterwards.
 type Withdraw struct {
 	ID market.ClOrdID
 	Of Ref
 }
 
-// Unsent says that a request is proven not to have left: its gateway refused
-// it, or kept it back later, or it was held when the process ended.
+// Unsent reports that a request was definitely not sent: the gateway refused or dropped it, or it
+// was still held at a crash.
 type Unsent struct {
 	ID     market.ClOrdID
 	Reason Reason
 }
 
-// Timeout says that the answer timer of a request has fired (R12).
+// Timeout reports that the venue did not answer a request in time.
 type Timeout struct{ ID market.ClOrdID }
 
 // Quiet says that an order has been silent for too long.
@@ -72,30 +69,28 @@ type Ask struct{ Of Ref }
 // AskAll asks the venue for the state of all orders.
 type AskAll struct{}
 
-// WithdrawAll asks the venue for the end of all orders of the scope. Cancels of
-// each order go beside it.
+// WithdrawAll sends a mass cancel for the scope. The Manager also cancels each order individually.
 type WithdrawAll struct{ Scope Scope }
 
-// NewDay says that a trading day has begun. It is journalled before it is applied. Orders that were over a day before, and for Keep
-// since, leave with it; with the zero NewDay none does.
+// NewDay starts a trading day, and must be journalled before it is applied. It retires orders that
+// were already closed at a day start at least Keep ago. The zero NewDay retires none.
 type NewDay struct {
 	At   int64 // wall time, in nanoseconds since 1970 UTC
 	Keep time.Duration
-	// Civil is a day that is not the venue's: orders leave with it, and nothing else changes.
+	// Civil marks a calendar day that is not the venue's trading day. It only retires old orders.
 	Civil bool
 }
 
-// Crash says that a process has ended and another one has read its journal
-// (R19).
+// Crash marks a restart. Requests that may have been sent become UNKNOWN.
 type Crash struct{}
 
-// cancelSent folds a cancel that was sent or queued back into the state.
+// cancelSent is the journal record of a cancel that was sent or queued.
 type cancelSent struct {
 	Of     Ref
 	ID     market.ClOrdID
 	Orig   market.ClOrdID
 	Queued bool
-	Again  bool // made by R16b
+	Again  bool // an automatic retry
 }
 
 func (Create) input()      {}

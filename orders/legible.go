@@ -6,17 +6,17 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 )
 
-// What a venue says goes into the journal whole, and a record has a bound. So that no text, however long, keeps the rest from being written, a text is cut, on
-// which nothing depends. A name is never cut, for it would be another's: a report with one that no venue gives is as good as garbled.
+// Size limits that make every venue message fit in a journal record. Free text is truncated. A
+// truncated ID could match another order, so a report with an oversized ID is treated as garbled.
 const (
-	textMost = 1 << 10 // bytes of a text
+	textMost = 1 << 10 // bytes of free text
 	nameMost = 1 << 8  // bytes of an id
 )
 
-// A report has six names at most, a text, an instrument and numbers.
+// Compile-time check that a report, with six IDs, its text and its other fields, fits in a record.
 const _ = uint(journal.MaxBody - (6*nameMost + textMost + 1<<10))
 
-// legible returns what is to be taken for what the venue said: the same, but for what no record would hold.
+// sanitize applies the size limits to a venue message.
 func legible(in Inbound) Inbound {
 	switch v := in.(type) {
 	case Report:
@@ -62,12 +62,12 @@ func legible(in Inbound) Inbound {
 	return in
 }
 
-// named reports whether every name of a report may be one.
+// idsFit reports whether every ID in r is within the size limit.
 func (r *Report) named() bool {
 	return max(len(r.ID), len(r.Orig), len(r.OrderID), len(r.ExecID), len(r.ExecRef)) <= nameMost
 }
 
-// brief is a name that may be one, "" for any other: it names nothing.
+// boundedID returns its argument, or "" if it is too long for an ID.
 func brief[S ~string](name S) S {
 	if len(name) > nameMost {
 		return ""

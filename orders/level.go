@@ -9,19 +9,17 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// CLOSED is a level and not an edge: whoever closes a scope cancels what is
-// known then, but an order may be found, revived or resolved afterwards, and a
-// cancel may be refused. So the desk looks again, at each tick and whenever
-// something came to light, for as long as the scope is held CLOSED.
+// Cancelling the orders of a CLOSED scope is level-triggered. An order can be discovered or
+// reopened after the scope closed, and a cancel can be rejected, so the Manager checks again on
+// every tick and after each such event.
 
-// Bounds of how soon the same order is cancelled again: a refusal that repeats
-// makes neither a busy loop nor an end of trying (P7).
+// Backoff between cancels of the same order. Retries never stop.
 const (
-	cancelAgain     = 100 * time.Millisecond // after the first, doubled each time
+	cancelAgain     = 100 * time.Millisecond // first delay, doubled each time
 	cancelAgainMost = 5 * time.Second
 )
 
-// driven is how often an order was withdrawn here, and when it may be again.
+// cancelRetry is the backoff state for cancelling one order.
 type driven struct {
 	of    Ref
 	tries int
@@ -37,8 +35,8 @@ func (t driven) after(now int64) driven {
 	return t
 }
 
-// drive withdraws every order that is owed a cancel. While the session is down
-// it waits: the logon is followed by a look.
+// enforceCancels cancels every order that needs it. While the session is down it does nothing; it
+// runs again after logon.
 func (d *Desk) drive() {
 	if d.m.session == sessionDown || len(d.m.sweep()) == 0 {
 		return
@@ -56,12 +54,12 @@ func (d *Desk) drive() {
 	}
 }
 
-// shut returns the scopes that are held CLOSED now.
+// closedScopes returns the scopes in which no order may be working.
 func (d *Desk) shut() []risk.Scope {
-	if d.partial != nil { // who cannot say what the account holds works no order for it
+	if d.partial != nil { // positions are unknown in cancel-only mode
 		return []risk.Scope{risk.AccountScope(d.p.Options.Account)}
 	}
-	if d.m.heir { // nobody here has decided what works
+	if d.m.heir { // the working orders belong to the previous node
 		return []risk.Scope{risk.AccountScope(d.p.Options.Account)}
 	}
 	var scopes []risk.Scope
@@ -76,7 +74,7 @@ func (d *Desk) shut() []risk.Scope {
 	return scopes
 }
 
-// forgetDriven drops what was kept of orders that are closed.
+// pruneCancelRetries drops the backoff state of closed orders.
 func (d *Desk) forgetDriven() {
 	maps.DeleteFunc(d.driven, func(_ market.ClOrdID, t driven) bool {
 		o := d.m.find(t.of)
@@ -84,10 +82,9 @@ func (d *Desk) forgetDriven() {
 	})
 }
 
-// owed returns the orders that could still execute, have no cancel under way,
-// and are to have one: all of them within the scopes, and elsewhere those whose
-// cancel is proven never to have left. What R16b settles by itself is not among
-// the latter.
+// needCancel returns the orders that can still execute and need a cancel: those in the given
+// scopes, those recovered from reserved IDs, and those whose last cancel was never sent and is not
+// already being retried.
 func (m *Machine) owed(shut []risk.Scope) []*order {
 	var out []*order
 	for _, o := range m.sweep() {
@@ -112,7 +109,7 @@ func (o *order) within(account market.Account, scopes []risk.Scope) bool {
 	return false
 }
 
-// cancelUnsent reports whether the newest cancel was refused by our own link.
+// cancelUnsent reports whether the gateway refused the latest cancel.
 func (o *order) cancelUnsent() bool {
 	for _, q := range slices.Backward(o.reqs) {
 		if q.kind == kindCancel {

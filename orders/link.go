@@ -13,50 +13,50 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// ErrNoLine says that an account has no venue link now: nothing has left.
-var ErrNoLine = errors.New("orders: no venue link")
+// ErrNoLine indicates that the account has no venue session, so nothing was sent.
+var ErrNoLine = errors.New("orders: no venue session")
 
-// Bounds of a session's schedule.
+// Session timing.
 const (
-	logonWithin = 10 * time.Second       // for the venue's answer to a logon
-	linkEvery   = time.Second            // between two looks, should a notice be lost
-	tellEvery   = 10 * time.Millisecond  // between two tries to tell an owner whose mailbox was full
-	leastDial   = 100 * time.Millisecond // between two logons
+	logonWithin = 10 * time.Second       // minimum logon timeout
+	linkEvery   = time.Second            // poll interval, in case a notification is lost
+	tellEvery   = 10 * time.Millisecond  // retry interval while the manager's mailbox is full
+	leastDial   = 100 * time.Millisecond // minimum delay between logons
 )
 
-// Line is one link to a venue, made by AccountConfig.Dial for one incarnation
-// of the owner. None of its methods blocks.
+// Line is a venue session, created by AccountConfig.Dial for one run of the order manager. Its
+// methods must not block.
 type Line interface {
 	Gateway
-	// Connect logs on, also again. What comes of it is handed on as Links. An
-	// error means that nothing will come.
+	// Connect starts a logon, and may be called again after a disconnect. Unless it returns an
+	// error, the outcome is delivered as Link messages.
 	Connect() error
-	// Disconnect drops the link.
+	// Disconnect closes the connection without a logout.
 	Disconnect(why string) error
-	// Logout ends the session in order.
+	// Logout ends the session gracefully.
 	Logout() error
 }
 
-// Ear is what a line needs of the incarnation that it speaks for.
+// SessionCallbacks connects a venue session to the order manager. The session uses it to deliver
+// reports, get the next expected sequence number and check fencing before a send.
 type Ear struct {
-	// NextIn returns the number of the first message of the session that the
-	// journal lacks, from 1.
+	// NextIn returns the session's first inbound sequence number that is not in the journal,
+	// starting at 1.
 	NextIn func(session string) uint64
-	// Hand takes what the venue says, in order, from any one goroutine at a time,
-	// and does not block. An error means that the owner could not take it: the
-	// line hands on nothing more until the next Connect, which asks for it again.
+	// Hand delivers a venue message without blocking. Call it in message order, from one goroutine
+	// at a time. After an error, deliver nothing until the next Connect, which must request that
+	// message again.
 	Hand func(Inbound) error
-	// Broken is told once that Hand failed.
+	// Broken must be called once when Hand fails.
 	Broken func(error)
-	// Fence is nil unless the incarnation has ended: the last check before
-	// anything leaves.
+	// Fence returns an error if the order manager has been replaced. Call it just before each send.
 	Fence func() error
-	// Takeover is not 0 where another node has had the session: the first logon
-	// for this number has both sides count from 1 again.
+	// Takeover is nonzero if the session was taken over from another node. The first logon for each
+	// value must reset both sequence numbers to 1.
 	Takeover uint64
 }
 
-// speaker is an incarnation of the owner, as its session knows it.
+// attachment identifies the order manager that a session serves.
 type speaker struct {
 	to     actors.Ref[Message]
 	fence  actors.Fence
@@ -65,38 +65,35 @@ type speaker struct {
 	takeover uint64
 }
 
-// linkMessage is what a session takes: an owner to speak for, or, empty, a
-// notice that there is something to look at.
+// linkMessage attaches an order manager to the session or, if empty, triggers a poll.
 type linkMessage struct{ owner *speaker }
 
-// linkState is how the line stands. It is moved by the venue's goroutine and
-// by the session.
+// linkState is the connection state. Both the session actor and the Line's goroutine update it.
 type linkState = int32
 
 const (
 	linkDown linkState = iota
 	linkDialling
 	linkUp
-	linkDeaf // the owner could not take a message, and is yet to be told that the link is down
+	linkDeaf // delivery failed, and the manager has not yet been notified
 )
 
-// link is the actor that keeps an account's venue session up for its owner.
+// link is the actor that keeps a venue session logged on.
 type link struct {
 	account  *Account
 	dials    func(Ear) (Line, error)
-	hand     func(*speaker, Inbound) error // to the owner; an error says that it could not take it
-	shown    *atomic.Pointer[Line]         // where others find the line
+	hand     func(*speaker, Inbound) error // delivers a message to the manager
+	shown    *atomic.Pointer[Line]         // publishes the current Line
 	speaker  *speaker
 	line     Line
-	state    *atomic.Int32 // of the line; a line that was replaced keeps its own
+	state    *atomic.Int32 // each Line has its own, so an old one cannot change it
 	attempt  int
-	due      time.Time // of the next logon
-	deadline time.Time // of the answer to the last
+	due      time.Time // time of the next logon
+	deadline time.Time // timeout of the current logon
 }
 
-// StartSession is the Start function of the child "session". It is ready at
-// once: it logs on when an owner asks for it, and again for as long as there is
-// one, as AccountConfig.Redial says.
+// StartSession is the Start function of the child "session". The child is ready immediately. It
+// logs on when an order manager attaches, and reconnects with the backoff AccountConfig.Redial.
 func (a *Account) StartSession(_ context.Context, b *supervision.Birth) error {
 	l := &link{account: a, dials: a.cfg.Dial, shown: &a.line, hand: func(s *speaker, in Inbound) error { return s.to.Tell(Received{In: in}) }}
 	return a.startLink(b, l, &a.session)
@@ -113,29 +110,30 @@ func (a *Account) startLink(b *supervision.Birth, l *link, at *atomic.Pointer[ac
 	return nil
 }
 
-// StartDropCopy is the Start function of the child "copy": the link to the venue's drop copy, kept up as the session is. It is ready at once, and
-// speaks for an owner from that one's next tick on, to which it tells the whole story again.
+// StartDropCopy is the Start function of the child "copy", which keeps the drop copy session logged
+// on. The child is ready immediately. Each order manager attaches at its next tick and receives the
+// drop copy from the beginning.
 func (a *Account) StartDropCopy(_ context.Context, b *supervision.Birth) error {
 	l := &link{account: a, dials: a.cfg.DropCopy, shown: &a.copier, hand: func(_ *speaker, in Inbound) error { return a.copies.hear(in) }}
 	return a.startLink(b, l, &a.witness)
 }
 
-// attach hands an incarnation of the owner to the session.
+// attach binds an order manager to the session actor.
 func (a *Account) attach(s speaker) error {
 	to := a.session.Load()
 	if to == nil {
-		return fmt.Errorf("%w: account %s has no session", ErrNoLine, a.cfg.Parts.Options.Account)
+		return fmt.Errorf("%w for account %s", ErrNoLine, a.cfg.Parts.Options.Account)
 	}
 	return to.Tell(linkMessage{&s})
 }
 
-// Starting sets the look that needs no notice.
+// Starting sets the poll timer.
 func (l *link) Starting(c *actors.Context[linkMessage]) error {
 	c.Every("look", linkEvery, linkMessage{})
 	return nil
 }
 
-// Receive takes an owner, or looks at the line.
+// Receive attaches a manager, if m has one, and polls the connection.
 func (l *link) Receive(c *actors.Context[linkMessage], m linkMessage) error {
 	if err := c.Fence().Check(); errors.Is(err, actors.ErrFenced) {
 		return err
@@ -149,7 +147,7 @@ func (l *link) Receive(c *actors.Context[linkMessage], m linkMessage) error {
 	return nil
 }
 
-// Stopping logs out in order, or drops the link of one that failed.
+// Stopping logs out, or just disconnects if the actor failed.
 func (l *link) Stopping(_ *actors.Context[linkMessage], r actors.Reason) error {
 	if l.line == nil {
 		return nil
@@ -161,15 +159,15 @@ func (l *link) Stopping(_ *actors.Context[linkMessage], r actors.Reason) error {
 	return nil
 }
 
-// take gives the session to an incarnation: a new line, which begins at what
-// the journal lacks. What was on its way to an earlier one is asked for again.
+// take creates a new Line for a manager. The Line starts at the first message missing from the
+// journal, so messages in flight to the previous manager are resent.
 func (l *link) take(c *actors.Context[linkMessage], s *speaker) error {
 	if l.line != nil {
-		l.drop("the owner was started again")
+		l.drop("the order manager restarted")
 	}
 	state := new(atomic.Int32)
 	self := c.Self()
-	notice := func() { _ = self.Tell(linkMessage{}) } // one that is lost is made good within linkEvery
+	notice := func() { _ = self.Tell(linkMessage{}) } // the poll timer covers a lost notification
 	line, err := l.dials(Ear{
 		NextIn: func(session string) uint64 { return max(1, s.nextIn[session]) },
 		Hand: func(in Inbound) error {
@@ -188,15 +186,14 @@ func (l *link) take(c *actors.Context[linkMessage], s *speaker) error {
 		Fence:  func() error { return fenced(s.fence) }, Takeover: s.takeover,
 	})
 	if err != nil {
-		return fmt.Errorf("orders: dialling for %s: %w", l.account.cfg.Parts.Options.Account, err)
+		return fmt.Errorf("orders: create venue session for %s: %w", l.account.cfg.Parts.Options.Account, err)
 	}
 	l.speaker, l.line, l.state, l.attempt, l.due = s, line, state, 0, time.Time{}
 	l.shown.Store(&line)
 	return nil
 }
 
-// linked moves the state by what the venue said of the link, and reports
-// whether the session has to look.
+// linked updates state for e and reports whether the session actor must poll.
 func linked(state *atomic.Int32, e LinkEvent) bool {
 	switch e {
 	case LinkLogon:
@@ -209,9 +206,8 @@ func linked(state *atomic.Int32, e LinkEvent) bool {
 	return false
 }
 
-// fenced is nil for an incarnation that has not ended, ready or not: before an
-// account is reconciled its questions and cancels leave, and its orders are
-// kept back by the machine.
+// fenced returns an error only if the actor has ended. An actor that is not ready yet passes,
+// because reconciliation needs status requests and cancels.
 func fenced(f actors.Fence) error {
 	if err := f.Check(); errors.Is(err, actors.ErrFenced) {
 		return err
@@ -219,10 +215,10 @@ func fenced(f actors.Fence) error {
 	return nil
 }
 
-// look does what the state of the line asks for.
+// poll advances the connection state machine.
 func (l *link) look(c *actors.Context[linkMessage]) {
 	if l.speaker == nil || fenced(l.speaker.fence) != nil {
-		return // nobody to speak for: the next incarnation asks
+		return // wait for the next manager to attach
 	}
 	now := c.Now()
 	switch l.state.Load() {
@@ -230,7 +226,7 @@ func (l *link) look(c *actors.Context[linkMessage]) {
 		l.deaf(c)
 	case linkDialling:
 		if !now.Before(l.deadline) {
-			l.drop("no answer to the logon")
+			l.drop("logon timed out")
 			l.state.Store(linkDown)
 			l.later(c)
 		}
@@ -238,7 +234,7 @@ func (l *link) look(c *actors.Context[linkMessage]) {
 		switch {
 		case l.due.IsZero():
 			l.dial(c)
-		case !l.deadline.IsZero(): // it was dialled, and went down
+		case !l.deadline.IsZero(): // the last connection failed or ended
 			l.later(c)
 		case !now.Before(l.due):
 			l.dial(c)
@@ -248,9 +244,9 @@ func (l *link) look(c *actors.Context[linkMessage]) {
 	}
 }
 
-// deaf tells the owner that the link is down, until it can take it.
+// reportOverflow disconnects and notifies the manager, retrying until its mailbox has room.
 func (l *link) deaf(c *actors.Context[linkMessage]) {
-	l.drop("the owner could not follow")
+	l.drop("the order manager's mailbox is full")
 	if err := l.hand(l.speaker, Link{Event: LinkLogout, Why: "mailbox full"}); err != nil {
 		c.After("deaf", tellEvery, linkMessage{})
 		return
@@ -267,7 +263,7 @@ func (l *link) dial(c *actors.Context[linkMessage]) {
 	}
 	within := max(logonWithin, l.account.cfg.LogonTimeout+logonWithin/2)
 	l.due, l.deadline = c.Now(), c.Now().Add(within)
-	l.state.Store(linkDialling) // before the answer can come
+	l.state.Store(linkDialling) // set first, because the reply may arrive at once
 	if err := l.line.Connect(); err != nil {
 		c.Log().Warn("logon failed", "err", err)
 		l.state.Store(linkDown)
@@ -277,7 +273,7 @@ func (l *link) dial(c *actors.Context[linkMessage]) {
 	c.After("dial", within, linkMessage{})
 }
 
-// later plans the next logon.
+// scheduleLogon schedules the next logon with backoff.
 func (l *link) later(c *actors.Context[linkMessage]) {
 	b := l.account.cfg.Redial
 	if l.attempt == 0 {
@@ -290,10 +286,9 @@ func (l *link) later(c *actors.Context[linkMessage]) {
 	c.After("dial", wait, linkMessage{})
 }
 
-func (l *link) drop(why string) { _ = l.line.Disconnect(why) } // a link that is down already is dropped
+func (l *link) drop(why string) { _ = l.line.Disconnect(why) } // it may be disconnected already
 
-// wire is the gateway of one incarnation's desk: the present line of the
-// account, unless the incarnation has ended.
+// fencedGateway forwards to the account's current Line, unless the calling actor has been replaced.
 type wire struct {
 	account *Account
 	fence   actors.Fence
@@ -310,25 +305,20 @@ func (w wire) line() (Line, error) {
 	return *l, nil
 }
 
-// Place hands over a new order.
 func (w wire) Place(p risk.Permit, n New) error {
 	return w.with(func(l Line) error { return l.Place(p, n) })
 }
 
-// Replace hands over other terms of an order.
 func (w wire) Replace(p risk.Permit, r Replace) error {
 	return w.with(func(l Line) error { return l.Replace(p, r) })
 }
 
-// Cancel hands over a cancel.
 func (w wire) Cancel(c Cancel) error { return w.with(func(l Line) error { return l.Cancel(c) }) }
 
-// MassCancel asks for the end of all orders of the scope.
 func (w wire) MassCancel(s Scope) error {
 	return w.with(func(l Line) error { return l.MassCancel(s) })
 }
 
-// Ask asks for the state of one order or of all.
 func (w wire) Ask(q Question) error { return w.with(func(l Line) error { return l.Ask(q) }) }
 
 func (w wire) with(f func(Line) error) error {

@@ -7,10 +7,10 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// BlockUnknown says which UNKNOWN orders keep new ones from being placed.
+// BlockUnknown selects which new orders are refused while an order is UNKNOWN.
 type BlockUnknown uint8
 
-// Scopes of R20. The zero value blocks the instrument of an UNKNOWN order.
+// Values of BlockUnknown. The default refuses orders in the same instrument.
 const (
 	BlockInstrument BlockUnknown = iota
 	BlockAccount
@@ -21,28 +21,28 @@ const (
 // that scope on another order is booked all the same, and raises FlagExecIDReused.
 type ExecKey uint8
 
-// Keys of executions. The zero value takes an id as unique in the account.
+// Values of ExecKey. By default an ExecID is unique within the account.
 const (
 	ExecByAccount ExecKey = iota
 	ExecBySymbol
 	ExecBySymbolDay
 )
 
-// Options are what differs between venues and accounts. The zero value is
-// made whole by [NewMachine]: two Absents, two seconds apart.
+// Options describes a venue's behaviour and the account's policies. [NewMachine] fills in the
+// defaults.
 type Options struct {
 	Account        market.Account
-	ReplaceFilled  bool          // a filled order may be replaced upwards
-	CancelAccepted bool          // cancels name the last accepted id, not the last not rejected
+	ReplaceFilled  bool          // a replace may increase the quantity of a filled order
+	CancelAccepted bool          // cancels use the last accepted ClOrdID, ignoring pending replaces
 	AbsentNeeded   int           // Absent answers that end an order, default 2
-	AbsentSpacing  time.Duration // between two that count, default 2 s
-	NoMassStatus   bool          // the venue has no mass status: R18 asks each open order
+	AbsentSpacing  time.Duration // minimum time between counted Absent answers, default 2 s
+	NoMassStatus   bool          // the venue has no mass status: each open order is queried
 	NoMassCancel   bool          // the venue has no mass cancel: only single cancels are sent
 	NoResend       bool          // the venue does not resend missed reports: every logon implies Missed
 	BlockUnknown   BlockUnknown
 	ExecKey        ExecKey
 	SessionOpen    bool                  // starts with an open session; for scripts and tests
-	NextID         func() market.ClOrdID // ids of cancels that R16b makes; nil makes none
+	NextID         func() market.ClOrdID // generates IDs for cancel retries; nil disables retries
 }
 
 // session is the state of the account's venue session.
@@ -63,9 +63,8 @@ type execKey struct {
 	day int32
 }
 
-// Machine is the order machine of one venue account: rules R1–R22 as a pure
-// function of its inputs. It is not safe for concurrent use. Orders stay in it
-// after their end, so that late reports find them, until a new day lets them go.
+// Machine is the deterministic order state machine of one venue account. It keeps closed orders, to
+// match late reports, until a NewDay retires them. It is not safe for concurrent use.
 type Machine struct {
 	opt       Options
 	orders    []*order // in order of creation
@@ -79,10 +78,10 @@ type Machine struct {
 	pos       map[market.Instrument]market.Qty
 	unknown   map[market.Instrument]int
 	unknowns  int
-	foreigns  int    // live orders that only the venue knows
-	strangers uint64 // orders so far that only the venue knew
-	changes   uint64 // of the sets that these two count
-	lists     uint64 // whole lists
+	foreigns  int    // live orders that were discovered at the venue
+	strangers uint64 // last Difference.Number assigned
+	changes   uint64 // counts changes to the sets of UNKNOWN and foreign orders
+	lists     uint64 // complete mass status replies so far
 	session   session
 	listWhole bool
 	listing   bool
@@ -91,23 +90,23 @@ type Machine struct {
 	day       int32
 	dawn      int64 // wall time of the last new day
 	stocks    map[stockKey]*stock
-	spent     map[string]name // the last id that has left, by group
-	epoch     uint32          // of the journal's life whose records are being folded, or written
-	blocks    []block         // of ids that may have been used without a record
-	phantoms  int             // ids of which nothing is known, those proven unused but not forgotten included
-	sought    int             // of these, those not proven unused: they are looked up at the venue
+	spent     map[string]name // highest retired ID of each ID group
+	epoch     uint32          // journal epoch being replayed or written
+	blocks    []block         // reserved IDs that may have been used without a record
+	phantoms  int             // placeholder orders for reserved IDs
+	sought    int             // placeholders still being looked up at the venue
 	now       int64
 	folding   bool
-	partial   bool // made from a part of its records: never opens, and proves nothing unsent by a record that it lacks
+	partial   bool // records are missing: never opens, and never assumes an order was unsent
 	touched   []*order
-	takeover  uint64   // the newest of the account, 0 for none
-	heir      bool     // what the account holds since then is not known yet
-	watched   bool     // somebody takes what changes
-	changed   []*order // by the last step, if watched
-	left      []*order // by the last step, if watched
+	takeover  uint64   // latest takeover number, or 0
+	heir      bool     // positions have not been loaded since the takeover
+	watched   bool     // a blotterBuilder consumes the next two fields
+	changed   []*order // orders changed by the last step
+	left      []*order // orders retired by the last step
 	out       []Output
 
-	adjustments map[string]Adjustment // terms of those applied, by key
+	adjustments map[string]Adjustment // applied adjustments, by key
 	mismatches  mismatchesFound       // not yet cleared by a position report
 	reset       bool                  // Missed came during this logon's replay: the numbers restarted by configuration
 }
@@ -133,10 +132,9 @@ func NewMachine(opt Options) *Machine {
 	return m
 }
 
-// Step applies one input at the Instant now and returns what it asks of the
-// shell. The slice and what it holds are reused by the next step. Input that
-// makes no sense is answered with an event or a flag, never with a panic. A
-// report on a known order allocates nothing but what keeps its execution.
+// Step applies one input at the monotonic time now and returns the actions for the caller to
+// perform. The next call reuses the slice. Invalid input produces an event or a flag, not a panic.
+// A report on a known order allocates only to store its execution.
 func (m *Machine) Step(now int64, in Input) []Output {
 	clear(m.out)
 	m.out, m.now = m.out[:0], now
@@ -171,7 +169,7 @@ func (m *Machine) Step(now int64, in Input) []Output {
 	return m.out
 }
 
-// local applies what our own side asks for or finds.
+// local applies an input that did not come from the venue.
 func (m *Machine) local(in Input) {
 	switch v := in.(type) {
 	case Create:
@@ -221,8 +219,7 @@ func (m *Machine) local(in Input) {
 	}
 }
 
-// Fold applies a journalled input: the state moves as it did then, and nothing
-// is sent, asked or made anew.
+// Fold replays a journalled input. It updates the state without sending or recording anything.
 func (m *Machine) Fold(now int64, in Input) {
 	m.folding = true
 	m.Step(now, in)
@@ -248,8 +245,7 @@ func (m *Machine) touch(o *order) {
 	}
 }
 
-// ask has the order's state asked for at the end of the step, once, if the
-// connection is up.
+// ask schedules one status request for o at the end of the step, if the session is up.
 func (m *Machine) ask(o *order) {
 	o.asking = true
 	m.touch(o)
@@ -264,8 +260,8 @@ func (m *Machine) flag(f Flag, o *order, request market.ClOrdID) {
 	m.out = append(m.out, Output{Kind: OutFlag, Flag: f, Event: m.describe(0, o, request)})
 }
 
-// event appends an event about o and returns it for further words; the
-// pointer is valid until the next output.
+// event emits an event about o. The caller may modify it through the result until the next output
+// is added.
 func (m *Machine) event(k EventKind, o *order) *Event {
 	m.out = append(m.out, Output{Kind: OutEvent, Event: m.describe(k, o, "")})
 	return &m.out[len(m.out)-1].Event

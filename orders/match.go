@@ -40,7 +40,7 @@ func (m *Machine) named(r *Report) *order {
 	if earlier := m.referredTo(r); earlier != nil {
 		return earlier
 	}
-	// The gate cannot hold two live orders under one name; contradicts handles that case.
+	// The gate cannot hold two live orders under one ID; contradicts handles that case.
 	if m.isAnother(o, r) && (o.closed() || heldID(o.ID, o.oid) != heldID(r.ID, r.OrderID)) {
 		return nil
 	}
@@ -117,8 +117,8 @@ func (m *Machine) seenCum(o *order, r *Report) (market.Qty, bool) {
 	return cum, ok
 }
 
-// seen is R1: it reports whether r was already applied to o. A multi-day order can receive one
-// ExecID twice; the second fill is new if it lies wholly above the CumQty of the first.
+// seen reports whether r was already applied to o. A multi-day order can receive one ExecID twice;
+// the second fill is new if it lies wholly above the CumQty of the first.
 func (m *Machine) seen(o *order, r *Report) bool {
 	cum, dup := m.seenCum(o, r)
 	if !dup {

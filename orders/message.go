@@ -8,83 +8,79 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Message is what the owner of an account takes: a closed set of values,
-// immutable once sent.
+// Message is a request or notification for the order manager. It must not be modified after it is
+// sent.
 type Message interface{ orderMessage() }
 
-// Place asks for a new order. ID, account and stamps of the intent that are
-// not the caller's are overwritten. What becomes of it is told as events to
-// the listener; a decision (Cause) that was placed before is answered with
-// EventRepeated and places nothing.
+// Place requests a new order; Deps.Listener receives the outcome. The Manager sets the intent's ID
+// and Account, and defaults TTL and Decided. Intent.Cause is an idempotency key: a repeat produces
+// EventRepeated and no order.
 type Place struct {
 	Intent risk.Intent
-	Held   bool // journalled and charged, but sent only at Release
-	// Alive is asked when the order's turn comes: an error refuses it, because
-	// the one who decided it is no more. Nil asks nobody.
+	Held   bool // journal the order and reserve its exposure, but wait for Release
+	// Alive, if not nil, is called before the risk check. It returns an error to refuse the order
+	// because its strategy has stopped.
 	Alive func() error
 }
 
-// Release lets a held order go.
+// Release sends an order that was placed with Held set.
 type Release struct{ ID market.ClOrdID }
 
-// CancelOrder asks for the end of one order, named by any of its ids or by the
-// decision that placed it. A cancel travels ahead of orders; one that comes
-// before the decision it names refuses that decision when it arrives.
+// CancelOrder cancels one order, identified by any of its IDs or by its idempotency key. Cancels
+// overtake orders in the mailbox; an order whose key was already cancelled is refused when it
+// arrives.
 type CancelOrder struct {
 	ID      market.ClOrdID
-	OrderID string // the venue's id, for orders that only the venue has named
+	OrderID string // the venue's ID, for an order without a client order ID
 
-	// Or the decision that placed it, as its strategy names it.
+	// Strategy and Cause identify the order if both IDs are empty.
 	Strategy string
 	Cause    risk.Cause
 }
 
-// CancelAll asks for the end of every order in the scope: a mass cancel where
-// the venue has it, and a cancel of each order.
+// CancelAll cancels each order in the scope. It also sends a mass cancel if the venue supports that
+// and the scope is not limited to a strategy.
 type CancelAll struct {
 	Scope Scope
 	Why   string
 }
 
-// ReplaceOrder asks for other terms of an order, named by any of its ids, by the
-// venue's, or by the decision that placed it. The gate judges what the worse of
-// both terms adds; the request is journalled, and leaves when it is durable. What
-// becomes of it is told as events: refused, unsent, replaced, replace_rejected,
-// replace_lost. A decision (Cause) that was carried out before is answered with
-// EventRepeated and changes nothing. Several may be under way for one order; each
-// names the one before. Only a limit order has a replace, and none that is held:
-// any other is refused as unsupported.
+// ReplaceOrder changes the quantity or price of a limit order. Held orders and other order types
+// are refused as unsupported. The gate checks the worse of the old and new terms, and the request
+// is sent once its journal record is durable. Several replaces may be pending for one order.
+//
+// The outcome is EventRefused, EventUnsent, EventReplaced, EventReplaceRejected or
+// EventReplaceLost. A repeated Cause produces EventRepeated and changes nothing.
 type ReplaceOrder struct {
 	ID      market.ClOrdID
 	OrderID string
 
-	// Or the decision that placed it, as its strategy names it.
+	// Strategy and Of, the order's idempotency key, identify the order if both IDs are empty.
 	Strategy string
 	Of       risk.Cause
 
-	Qty   market.Qty   // new total, above what has executed; 0: as it is
-	Price market.Price // 0: as it is
+	Qty   market.Qty   // new total, above the executed quantity; 0 leaves it unchanged
+	Price market.Price // 0 leaves it unchanged
 
-	Cause   risk.Cause    // the decision behind this change; zero for none
-	Confirm bool          // the soft order quantity was seen and accepted
-	TTL     time.Duration // greatest age at hand-over; 0: the account's
-	Decided int64         // Instant of the decision; 0: now
-	// Alive is asked when its turn comes: an error refuses it, because the one
-	// who decided it is no more. Nil asks nobody.
+	Cause   risk.Cause    // idempotency key of this replace; zero for none
+	Confirm bool          // overrides the soft limit on order quantity
+	TTL     time.Duration // maximum age when sent; 0 means Deps.TTL
+	Decided int64         // monotonic time of the decision; 0 means now
+	// Alive, if not nil, is called before the risk check. It returns an error to refuse the replace
+	// because its strategy has stopped.
 	Alive func() error
 }
 
-// Received hands in what the venue link said.
+// Received carries a message from the venue session.
 type Received struct{ In Inbound }
 
 // Durable says that every record up to LSN is on disk.
 type Durable struct{ LSN journal.LSN }
 
-// Tick lets answer timers and silence be looked at. It is sent at most every
-// 100 ms and changes nothing by itself.
+// Tick makes the Manager check timeouts and do its periodic work. Account sends one every 100 ms.
 type Tick struct{}
 
-// AskUnknown asks the venue again for every order that is UNKNOWN.
+// AskUnknown requests the status of every UNKNOWN order.
 type AskUnknown struct{}
 
 // Reconcile asks the venue for the list of all orders.
@@ -93,19 +89,18 @@ type Reconcile struct{}
 // Day says that a trading day has begun at the venue.
 type Day struct{}
 
-// Recall asks for what the journal knows of a strategy. Reply is called in the
-// owner's turn and must not block.
+// Recall requests a strategy's orders and positions. Reply runs on the Manager's goroutine and must
+// not block.
 type Recall struct {
 	Strategy string
 	Reply    func(Recalled)
-	// Ahead has it wait among the cancels, so that it sees the orders which a cancel
-	// behind it ends. Orders that are asked for and not handled yet it does not see.
+	// Ahead gives the request the priority of a cancel. The reply then includes orders that a later
+	// cancel ends, but not orders still in the mailbox.
 	Ahead bool
 }
 
-// Recalled is what the journal knows of a strategy: its orders that are not
-// closed, its positions, and what these are the sum of: the stocks, and the
-// executions behind them.
+// Recalled is the reply to Recall: a strategy's open orders and positions. Positions is the sum of
+// the carried-forward Stocks and the later Executions.
 type Recalled struct {
 	Orders     []OrderState
 	Positions  []Position

@@ -9,12 +9,11 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// An order has three parts: quantities (qty, px, execs), a working status, and
-// the requests made about it. Its state in one word is derived from them by
-// R6 and never stored. Beside them stands the set of doubts.
+// order holds an order's quantities, working state, requests and reasons for being UNKNOWN. Its
+// Status is derived from these and never stored.
 type order struct {
 	New                  // as created; Qty and Price stay the original terms
-	cause     risk.Cause // the decision behind it
+	cause     risk.Cause // idempotency key
 	ttl       time.Duration
 	oid       string
 	qty       market.Qty
@@ -24,45 +23,45 @@ type order struct {
 	parked    []correction
 	cum       market.Qty
 	cost      product    // Σ qty·px of the live executions
-	greatest  market.Qty // greatest cum a report has named
+	greatest  market.Qty // highest CumQty reported
 	worst     market.Qty // cum + leaves of the last report that was neither late nor pending
 	reqs      []request
 	why       Reason
 	w         working
 	doubts    doubt
 	foreign   bool
-	phantom   bool // a name that may have been used, and nothing else
-	signed    bool // an operator has signed for what only the venue knew
-	recovered bool // it was a phantom, and the venue knows it: it is to end
+	phantom   bool // placeholder for a reserved ID that may have been used
+	signed    bool // an operator accepted this foreign order
+	recovered bool // a reserved ID that was found at the venue and must be cancelled
 	paper     bool
 	arrived   bool // the venue reported it, or a report of it may be lost: absence does not end it
 	closing   bool
-	again     bool // R16b: a cancel goes out as soon as no replace is open
+	again     bool // retry the cancel once no replace is pending
 	stuck     bool
 	tries     int8 // cancels sent again
 	absents   int8
-	absentAt  int64 // Instant of the last Absent that counted
+	absentAt  int64 // monotonic time of the last Absent answer that counted
 	round     uint32
 	named     uint32 // last mass status round that named it
 	synthetic market.Qty
 
-	difference uint64 // its number, where only the venue knew it; 0: ours
+	difference uint64 // Difference.Number of a foreign order, otherwise 0
 
-	// What the outside was last told, compared by R22 after each input.
+	// Bookkeeping with which settle reports changes after each input.
 	touched, asking         bool
-	noted                   bool  // a scribe has seen it
-	edited                  bool  // an execution that a scribe has taken is another one now
+	noted                   bool  // the blotter builder has seen the order
+	edited                  bool  // an execution changed, so the blotter must recompute the position
 	listed                  bool  // in Machine.live
-	leaving                 bool  // it is over, and its time too
+	leaving                 bool  // being retired
 	over                    int64 // wall time of the first new day that found it closed, 0 for none
-	heard                   int64 // Instant of the last word of the venue about it
+	heard                   int64 // monotonic time of the last venue message about the order
 	toldUnknown, toldClosed bool
 	toldDoubt               bool
 	toldQty                 market.Qty
 	toldPrice               market.Price
 }
 
-// working is what the venue does with the order.
+// working is the order's state at the venue.
 type working uint8
 
 const (
@@ -87,7 +86,7 @@ const (
 	kindReplace
 )
 
-// evidence is how far a request is known to have come.
+// evidence is the known progress of a request.
 type evidence uint8
 
 const (
@@ -97,9 +96,9 @@ const (
 	unknown
 	accepted
 	rejected
-	unsent // proven never to have left
+	unsent // definitely never sent
 	lost   // proven never to have arrived
-	gone   // the venue, asked often enough, knows nothing of it
+	gone   // the venue repeatedly reported it as unknown
 	moot   // the order ended first
 )
 
@@ -116,11 +115,11 @@ type request struct {
 	kind     requestKind
 	ev       evidence
 	held     bool
-	again    bool  // a cancel made by R16b
-	due      int64 // Instant after which a replace is not handed over, 0 for none
+	again    bool  // an automatic cancel retry
+	due      int64 // monotonic deadline for sending a replace; 0 for none
 }
 
-// doubt is a set of reasons why the venue may hold something else than we do.
+// doubt is the set of reasons why an order is UNKNOWN.
 type doubt uint16
 
 const (
@@ -142,13 +141,13 @@ var doubtNames = [...]string{
 
 type execution struct {
 	id        string
-	nth       uint64 // of the machine's executions, in the order in which they were first known
+	nth       uint64 // arrival order among all executions of the account
 	qty       market.Qty
 	px        market.Price
 	day       int32
 	gone      bool
 	synthetic bool
-	stocked   bool // it is in the stock of its strategy and instrument
+	stocked   bool // included in the carried-forward position
 }
 
 type alias struct {

@@ -5,35 +5,34 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// OutputKind says what an [Output] asks of the shell. The zero value is
-// invalid.
+// OutputKind is the action that an [Output] requests. The zero value is invalid.
 type OutputKind uint8
 
 // Kinds of outputs.
 const (
-	OutEvent      OutputKind = iota + 1 // tell Event
-	OutFlag                             // count Flag of Event.Order
+	OutEvent      OutputKind = iota + 1 // deliver Event to listeners
+	OutFlag                             // report Flag for Event.Order
 	OutPlace                            // send New
 	OutReplace                          // send Replace
 	OutCancel                           // send Cancel
 	OutAsk                              // send Question
 	OutMassCancel                       // send a mass cancel of Scope
-	OutHold                             // post Held to the gate
-	OutExecute                          // post an execution fact to the gate: Event.Exec, LastQty (signed), LastPx
-	OutRecord                           // append Record behind
+	OutHold                             // pass Held to the gate
+	OutExecute                          // pass the execution in Event (Exec, signed LastQty, LastPx) to the gate
+	OutRecord                           // append Record to the journal
 )
 
 // posted says whether an output goes to the gate.
 func (k OutputKind) posted() bool { return k == OutHold || k == OutExecute }
 
-// Output is one thing that a step asks of its shell, valid until the next
+// Output is an action that the caller of Machine.Step must perform. It is valid until the next
 // step.
 type Output struct {
 	Kind   OutputKind
 	Flag   Flag
 	Event  Event
-	Held   risk.Held // of an OutHold
-	Unsent bool      // of an OutHold: proven never to have left, the reservation is free
+	Held   risk.Held // set for OutHold
+	Unsent bool      // for OutHold: the order was never sent, so release its reservation
 	Record Input
 	scope  Scope
 	send   send

@@ -10,9 +10,9 @@ import (
 // earlyCancels is how many cancels that overtook their orders are remembered.
 const earlyCancels = 1024
 
-// received takes what the venue said: evidence before effect.
+// received journals a venue message and then applies it.
 func (d *Desk) received(in Inbound) {
-	if u, own := in.(Unsent); own { // no word of the venue's: it is recorded as a finding of ours
+	if u, own := in.(Unsent); own { // comes from the gateway; the machine journals it
 		d.step(u)
 		return
 	}
@@ -44,7 +44,7 @@ func (d *Desk) received(in Inbound) {
 	case asked > 0 && d.m.lists > whole:
 		d.listed, d.listShort = asked, false
 	case asked > 0:
-		d.listShort = true // it was shorter than announced, or another question came in between
+		d.listShort = true // shorter than announced, or overlapped by another request
 	}
 	if _, answer := in.(Answer); answer && reconciling {
 		d.crash(CrashAnswered)
@@ -91,11 +91,12 @@ func (d *Desk) receivedPositions(in Inbound) bool {
 	return true
 }
 
-// listEnds returns when the list was asked for that ends with a message, 0 for any other. A session brings the ends in the order of the questions.
+// listEnds returns the request time of the mass status reply that in ends, or 0. Replies arrive in
+// request order.
 func (d *Desk) listEnds(in Inbound) (asked int64) {
 	switch in.(type) {
 	case Link:
-		d.lists, d.listShort, d.holds = d.lists[:0], false, nil // what was asked on another link is not answered on this one
+		d.lists, d.listShort, d.holds = d.lists[:0], false, nil // requests of an earlier logon get no reply
 	case MassEnd:
 		if len(d.lists) > 0 {
 			asked = d.lists[0]
@@ -112,14 +113,13 @@ func (d *Desk) linked(l Link) {
 	}
 	if l.Event == LinkLogon {
 		d.linkedAt, d.revealed, d.opened = d.now.Mono, true, false
-		clear(d.driven) // another link may take at once what the last one refused
+		clear(d.driven) // retry cancels immediately on the new connection
 		d.post(risk.Session{Account: d.p.Options.Account, Up: true})
 	}
 }
 
-// carryOut does what a step asks for: the gate first, then the venue, then
-// those who listen. Records are appended behind what they speak of, since a
-// cancel waits for no disk.
+// carryOut performs a step's outputs, updating the gate first. Records follow the sends that they
+// describe, so a cancel never waits for the journal.
 func (d *Desk) carryOut(out []Output) {
 	if len(out) == 0 {
 		return
@@ -138,7 +138,6 @@ func (d *Desk) carryOut(out []Output) {
 	}
 }
 
-// one does one output.
 func (d *Desk) one(o Output) {
 	switch o.Kind {
 	case OutHold:
@@ -146,7 +145,7 @@ func (d *Desk) one(o Output) {
 	case OutExecute:
 		d.execute(o.Event)
 	case OutRecord:
-		_, _ = d.append(o.Record) // behind: without it the venue's word is asked for after a restart
+		_, _ = d.append(o.Record) // if this fails, recovery queries the venue
 	case OutPlace:
 		d.sendNew(o.New())
 	case OutReplace:
@@ -156,7 +155,7 @@ func (d *Desk) one(o Output) {
 	case OutAsk:
 		d.paceQuestion(o.Question())
 	case OutMassCancel:
-		_ = d.p.Gateway.MassCancel(o.Scope()) // each order has a cancel of its own beside it
+		_ = d.p.Gateway.MassCancel(o.Scope()) // each order is also cancelled individually
 	case OutEvent:
 		e := o.Event
 		e.Evidence = uint64(d.evidence)
@@ -189,8 +188,7 @@ func (d *Desk) execute(e Event) {
 	d.positionMoved(e.Instrument, e.LastQty*market.Qty(e.Side.Sign()))
 }
 
-// sendCancel hands a cancel over at once. One that the link does not take is
-// sent again at the next logon.
+// sendCancel passes a cancel to the gateway. A refused cancel is retried later.
 func (d *Desk) sendCancel(c Cancel) {
 	if err := d.p.Gateway.Cancel(c); err != nil {
 		if errors.Is(err, ErrWithdrawn) {
@@ -232,7 +230,7 @@ func (d *Desk) flagged(o Output) {
 
 func (d *Desk) tell(e Event) {
 	switch {
-	case e.Replay || d.inheriting || d.m.session != sessionOpen: // what is heard now happened some time ago
+	case e.Replay || d.inheriting || d.m.session != sessionOpen: // past activity does not count towards rate limits
 	case e.Kind == EventFill:
 		d.p.Gate.Count(risk.Traded, e.Strategy, d.now)
 		if e.Cum == e.LastQty {
@@ -247,7 +245,7 @@ func (d *Desk) tell(e Event) {
 	}
 }
 
-// watch calls the hooks of an event, and notes what it asks the desk to look at.
+// watch calls the Events hook for e and schedules any follow-up checks.
 func (d *Desk) watch(e Event) {
 	call := func(f func(Event)) {
 		if f != nil {
@@ -273,11 +271,11 @@ func (d *Desk) watch(e Event) {
 		}
 	case EventOpen:
 		d.revealed, d.opened = true, true
-	default: // the listener hears of the rest
+	default: // other events go only to the listener
 	}
 }
 
-// cancelOrder asks for the end of one order, whatever state anything is in.
+// cancelOrder cancels one order, regardless of the state of the journal or the gate.
 func (d *Desk) cancelOrder(v CancelOrder) {
 	of := Ref{ID: v.ID, OrderID: v.OrderID}
 	if of == (Ref{}) && v.Cause != (risk.Cause{}) {
@@ -295,7 +293,7 @@ func (d *Desk) cancelOrder(v CancelOrder) {
 	d.step(Withdraw{ID: d.nextID(), Of: of})
 }
 
-// tooEarly remembers a cancel that overtook its order, the newest few of them.
+// tooEarly remembers a cancel that arrived before its order, evicting the oldest if necessary.
 func (d *Desk) tooEarly(w wish) {
 	if len(d.early) == earlyCancels {
 		d.early = d.early[1:]
@@ -308,8 +306,8 @@ func (d *Desk) cancelAll(v CancelAll) {
 	live := d.m.Live(v.Scope)
 	d.doing = v.Why
 	v.Scope.Account = d.p.Options.Account
-	// A venue knows no strategies, and would end the orders of all. Of an account
-	// it may know orders that we do not, so it is asked even when we know of none.
+	// A mass cancel cannot be limited to a strategy. For wider scopes, send it even with no live
+	// orders, because the venue may have orders that we do not know.
 	if v.Scope.Strategy == "" {
 		d.step(WithdrawAll{Scope: v.Scope})
 	}
@@ -318,16 +316,15 @@ func (d *Desk) cancelAll(v CancelAll) {
 	}
 }
 
-// tick fires the answer timers that are due, withdraws what is to be closed and
-// asks for silent orders.
+// tick does the periodic work: timeouts, cancel retries, status requests and position checks.
 func (d *Desk) tick() {
 	d.writeOwed()
 	d.turnDay()
 	d.forgetDriven()
 	d.checkPositions()
 	d.flushPaced()
-	d.drive()                      // before anything may leave
-	d.durable(d.p.Log.Watermark()) // in case a notice found the box full
+	d.drive()                      // before any order is sent
+	d.durable(d.p.Log.Watermark()) // in case a Durable message was dropped
 	n := 0
 	for n < len(d.timers) && d.timers[n].due <= d.now.Mono {
 		n++

@@ -9,11 +9,11 @@ import (
 // orders: each has at most one cancel and one status request in it.
 type pacer[T any] struct {
 	limit int     // messages in any one second; 0 means unlimited
-	sent  []int64 // Instants of those sent in the last second, oldest first
+	sent  []int64 // monotonic send times within the last second, oldest first
 	queue []T
 }
 
-// ready reports whether a message may be sent at the Instant now.
+// ready reports whether a message may be sent at the monotonic time now.
 func (p *pacer[T]) ready(now int64) bool {
 	expired, _ := slices.BinarySearch(p.sent, now-int64(time.Second)+1)
 	p.sent = slices.Delete(p.sent, 0, expired)

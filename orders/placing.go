@@ -10,10 +10,10 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// place is the way from an intent to the journal: identity, R20, gate, record.
-// The order leaves when the record is durable, or at once in horizon mode.
+// place assigns an ID to an order, validates it, runs the risk check and journals it. The order is
+// sent when its record is durable, or immediately in horizon mode.
 func (d *Desk) place(v Place) {
-	if c := v.Intent.Cause; c != (risk.Cause{}) { // a decision that waits already is told again by who lives now
+	if c := v.Intent.Cause; c != (risk.Cause{}) { // a repeat replaces the order that is waiting for capacity
 		d.short = slices.DeleteFunc(d.short, func(w short) bool { return w.Intent.Strategy == v.Intent.Strategy && w.Intent.Cause == c })
 	}
 	d.tryPlace(short{v, d.now.Mono})
@@ -78,7 +78,8 @@ func (d *Desk) refusesPlace(v Place, in risk.Intent) Reason {
 	return ""
 }
 
-// appendIntent journals an order. One whose name was set aside leaves at once, any other when the record is durable.
+// appendIntent journals an order. An order with a reserved ID is sent immediately; any other waits
+// until its record is durable.
 func (d *Desk) appendIntent(permit risk.Permit, held, ahead bool) {
 	in := permit.Intent()
 	c := Create{New: newOf(in), Cause: in.Cause, TTL: in.TTL, Held: held}
@@ -113,7 +114,7 @@ func newOf(in risk.Intent) New {
 	}
 }
 
-// refusalOf returns the word of a gate's no.
+// refusalOf converts a gate error to a Reason.
 func refusalOf(err error) Reason {
 	if r, ok := errors.AsType[risk.Refusal](err); ok {
 		return Reason(r.Code)
@@ -136,7 +137,7 @@ func eventOf(k EventKind, o OrderState) Event {
 	}
 }
 
-// release arms a held order; it leaves when the record of that is durable.
+// release journals the release of a held order, which is sent once that record is durable.
 func (d *Desk) release(id market.ClOrdID) {
 	w, ok := d.held[id]
 	if !ok {
@@ -144,18 +145,19 @@ func (d *Desk) release(id market.ClOrdID) {
 	}
 	lsn, err := d.append(Arm{ID: id})
 	if err != nil {
-		return // it stays held, and is proven unsent by the next restart
+		return // the order stays held, and a restart ends it as unsent
 	}
 	delete(d.held, id)
 	d.step(Arm{ID: id})
 	w.lsn, w.since = lsn, d.now.Mono
-	// It waits for its release alone: let go at its intent, it would be proven unsent by a crash after it has left.
+	// Wait for the Arm record, not the earlier Create. Otherwise a crash could lose the Arm, and
+	// recovery would treat a sent order as unsent.
 	d.pending = slices.DeleteFunc(d.pending, func(p pending) bool { return p.id == id })
 	d.pending = append(d.pending, w)
 }
 
-// durable lets every intent leave whose record is on disk, in order, after
-// permit, session and age are tested again.
+// durable sends, in order, the requests whose records are now on disk. It first rechecks the
+// permit, the session and the age of each.
 func (d *Desk) durable(lsn journal.LSN) {
 	n := 0
 	for n < len(d.pending) && d.pending[n].lsn <= lsn {

@@ -24,7 +24,7 @@ const (
 type PositionCheck struct {
 	State      PositionState
 	Why        string             // why positions are unverified
-	At         int64              // of the last complete report, in nanoseconds since 1970 UTC; 0 if none
+	At         int64              // time of the last complete report, in Unix nanoseconds; 0 if none
 	Mismatches []PositionMismatch // sorted by instrument
 }
 
@@ -50,8 +50,8 @@ func (PositionsUnavailable) inbound() {}
 func (PositionsUnavailable) input()   {}
 
 const (
-	recheckAfter    = time.Second       // between position requests while something is unsettled
-	byPositionCheck = "position report" // Resolve.By of an order that a position report settled
+	recheckAfter    = time.Second       // interval between position requests while a difference is open
+	byPositionCheck = "position report" // journalled as Resolve.By and compared on replay; do not change
 )
 
 // mismatchesFound is the journal record of the current mismatches; an empty one clears them.
@@ -66,19 +66,19 @@ const mismatchesPerRecord = 128
 type positionChecker struct {
 	result   PositionCheck
 	request  *positionRequest                 // nil if no reply is expected
-	asked    int64                            // Instant of the last request
+	asked    int64                            // monotonic time of the last request
 	atLogon  bool                             // the first request of this logon has no outcome yet
-	soon     bool                             // the next request does not wait for Parts.PositionsEvery
+	soon     bool                             // the next request does not wait for Deps.PositionsEvery
 	failed   bool                             // the last request got no usable reply
 	suspects map[market.Instrument]market.Qty // venue minus own, at the last comparison
-	vanished []*order                         // those that the last comparison covered
+	vanished []*order                         // orders unknown to the venue at the last comparison
 }
 
 // positionRequest collects the reply to one request.
 type positionRequest struct {
 	rows     map[market.Instrument]PositionReport
 	moved    map[market.Instrument]qtyRange // own positions that changed since the request
-	vanished []*order                       // as of the request, so the reply includes their fills
+	vanished []*order                       // orders unknown to the venue at request time; the reply includes their fills
 	late     bool
 	atLogon  bool
 }
@@ -192,8 +192,8 @@ func (d *Desk) positionReported(r PositionReport) {
 	}
 }
 
-// comparePositions judges a complete reply. A difference is a mismatch at logon, or when it is seen
-// twice in a row: a single one may be a fill in transit.
+// comparePositions evaluates a complete reply. A difference is a mismatch at logon, or when it is
+// seen twice in a row: a single one may be a fill in transit.
 func (d *Desk) comparePositions(q *positionRequest) {
 	c := &d.positions
 	all := maps.Clone(d.m.pos)
@@ -254,7 +254,7 @@ func (d *Desk) journalMismatches(all []PositionMismatch) {
 	}
 }
 
-// restoreMismatches resumes a mismatch that an earlier incarnation found.
+// restoreMismatches restores the mismatches that were found before a restart.
 func (d *Desk) restoreMismatches() {
 	if len(d.m.mismatches) > 0 {
 		d.publishPositions(PositionCheck{State: PositionsMismatch, Mismatches: slices.Clone(d.m.mismatches)})
@@ -280,7 +280,8 @@ func (d *Desk) mismatched(i market.Instrument) bool {
 	return slices.ContainsFunc(d.positions.result.Mismatches, func(p PositionMismatch) bool { return p.Instrument == i })
 }
 
-// settleVanished ends the vanished orders whose outcome follows from two successive reports.
+// settleVanished ends orders that the venue no longer knows, if two successive position reports
+// imply their outcome.
 func (d *Desk) settleVanished(q *positionRequest) {
 	groups := map[market.Instrument][]*order{}
 	for _, o := range q.vanished {

@@ -14,7 +14,7 @@ type product struct {
 	lo uint64
 }
 
-// add adds q·p; a negative q takes away.
+// add adds q·p. A negative q subtracts.
 func (s *product) add(q market.Qty, p market.Price) {
 	hi, lo := bits.Mul64(magnitude(int64(q)), magnitude(int64(p)))
 	var carry uint64
@@ -29,8 +29,8 @@ func (s *product) add(q market.Qty, p market.Price) {
 	s.hi = int64(h)
 }
 
-// div returns the sum divided by q, rounded half away from zero; 0 where q is
-// not positive or the result is no price.
+// div returns the sum divided by q, rounded half away from zero. It returns 0 on overflow or if q
+// is not positive.
 func (s product) div(q market.Qty) market.Price {
 	if q <= 0 {
 		return 0

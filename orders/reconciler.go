@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	askWithin = 2 * time.Second        // in which a venue answers, or is asked again
-	askIdle   = 250 * time.Millisecond // between two looks at what is open
-	askRest   = 30 * time.Second       // after a round that was given up, for instance for want of a token
+	askWithin = 2 * time.Second        // timeout of a status request
+	askIdle   = 250 * time.Millisecond // poll interval
+	askRest   = 30 * time.Second       // pause after giving up, such as when the retry budget is spent
 )
 
 // Backoff is a retry schedule with full jitter: each wait is random up to a bound that doubles.
@@ -30,10 +30,9 @@ func (b Backoff) schedule() resilience.Backoff {
 	}
 }
 
-// draw is a random number as a source of one.
+// fixedRand is a random source that always returns the same number.
 type draw uint64
 
-// Uint64 is the number.
 func (d draw) Uint64() uint64 { return uint64(d) }
 
 // jitter is the wait before an attempt, the first being 0; at least 1 ms.
@@ -42,19 +41,18 @@ func (b Backoff) jitter(attempt int, random uint64) time.Duration {
 	return max(time.Millisecond, at.Sub(0))
 }
 
-// open is what an account has to ask its venue.
+// query is the information that an account still needs from its venue.
 type open uint64
 
-// What may be open. Questions change nothing at the venue, so they may be
-// repeated; orders never are.
+// Queries have no side effects at the venue, so they are safe to retry.
 const (
 	nothing     open = iota
-	theList          // of all orders has not come whole since the logon
-	doubts           // orders are UNKNOWN
-	theHoldings      // of an account that was taken over
+	theList          // a complete mass status reply
+	doubts           // the status of UNKNOWN orders
+	theHoldings      // positions, after a takeover
 )
 
-// openIn returns what is open.
+// nextQuery returns the most urgent query for an account with status s.
 func openIn(s AccountStatus) open {
 	answers := s.Session == sessionNames[sessionReconciling] || s.Session == sessionNames[sessionOpen]
 	switch {
@@ -68,7 +66,7 @@ func openIn(s AccountStatus) open {
 	return nothing
 }
 
-// message asks for it.
+// message returns the Message that sends the query.
 func (o open) message() Message {
 	switch o {
 	case theList:
@@ -82,15 +80,15 @@ func (o open) message() Message {
 	}
 }
 
-// Rounds is when the venue is asked again, as a pure schedule, for whoever runs
-// a desk without actors; the reconciler of a node has a breaker and a budget too.
+// Rounds schedules reconciliation requests for callers that run a Manager without an Account.
+// Unlike the Account's reconciler, it has no circuit breaker or retry budget.
 type Rounds struct {
 	attempt int
-	due     int64 // Instant of the next question, 0 for none
+	due     int64 // monotonic time of the next request, or 0
 }
 
-// Next returns the message to send now, nil for none, and how long to wait
-// until the next look. now is an Instant, random a random number.
+// Next returns the message to handle now, if any, and the delay until the next call. now is
+// monotonic time, and random supplies the jitter.
 func (r *Rounds) Next(now int64, s AccountStatus, random uint64) (Message, time.Duration) {
 	m := openIn(s).message()
 	switch {
@@ -108,56 +106,53 @@ func (r *Rounds) Next(now int64, s AccountStatus, random uint64) (Message, time.
 	return m, time.Duration(r.due - now)
 }
 
-// reconciler asks the venue for what is open until it is known, through the
-// rules of the dependency: a breaker, one budget of retries and full jitter. A
-// round is one call, about however many orders.
+// reconciler repeats status requests until the account's state is known, using a circuit breaker, a
+// retry budget and full jitter. One round counts as one call, however many orders it covers.
 type reconciler struct {
 	account *Account
 	ready   func() error
 	told    bool
 	k       *caller.Caller[round]
 
-	asks    open           // the call under way
-	last    caller.Attempt // of it
+	asks    open           // the query in progress
+	last    caller.Attempt // its latest attempt
 	tries   int
-	unknown int                // when it was asked last
-	rest    resilience.Instant // until then nothing is asked
+	unknown int                // UNKNOWN orders at the latest attempt
+	rest    resilience.Instant // no request is sent before this time
 }
 
-// round is a look at what is open, or a wake of the caller.
+// round is a poll, or a timer event for the caller.Caller.
 type round struct{ wake *caller.Wake }
 
-// chance draws from the system.
+// systemRand is the actor system's random source.
 type chance struct{ sys *actors.System }
 
-// Uint64 draws.
 func (c chance) Uint64() uint64 { return c.sys.Rand() }
 
-// StartReconciler is the Start function of the child "reconciler", of class
-// orders: it has the owner ask again, and is ready, on the evidence reconciled,
-// when the venue's list was whole and nothing is UNKNOWN. That the account is
-// reconciled is told to risk by the owner, which knows the digest.
+// StartReconciler is the Start function of the child "reconciler", which makes the order manager
+// repeat status requests. The child becomes ready once a complete mass status has arrived and no
+// order is UNKNOWN. The manager itself reports that to the risk engine.
 func (a *Account) StartReconciler(_ context.Context, b *supervision.Birth) error {
 	r := &reconciler{account: a, ready: func() error { return b.Ready(supervision.Reconciled) }}
 	_, err := supervision.Spawn(b, r, actors.WithBox(mailbox.One(64, mailbox.Reject)))
 	return err
 }
 
-// venueQuestions are the rules.
+// venueQuestions returns the retry and circuit breaker settings for status requests.
 func venueQuestions(again Backoff) caller.Config {
 	retry, breaker := again.schedule(), resilience.DefaultBreaker()
 	budget, bulkhead := resilience.DefaultBudget(), resilience.DefaultBulkhead()
-	breaker.SlowAfter = askWithin // an answer is seen at a look, and a long list takes its time
+	breaker.SlowAfter = askWithin // replies are only polled, and long lists are slow
 	return caller.Config{
 		Dependency: resilience.Dependency{
-			Name: "venue questions", FailMode: resilience.Closed, Why: "no answer is no proof: what is UNKNOWN stays so, and holds its worst case",
+			Name: "venue questions", FailMode: resilience.Closed, Why: "without a reply, orders stay UNKNOWN and keep their worst-case exposure",
 			Retry: &retry, Breaker: &breaker, Budget: &budget, Bulkhead: &bulkhead,
 		},
 		Limit: resilience.DefaultLimit(), Answer: askWithin,
 	}
 }
 
-// Starting makes the rules: those of an earlier incarnation ended with it.
+// Starting creates a new circuit breaker and retry budget, and starts polling.
 func (r *reconciler) Starting(c *actors.Context[round]) error {
 	var err error
 	r.k, err = caller.New(venueQuestions(r.account.cfg.AskAgain), chance{c.System()}, func(w caller.Wake) round { return round{&w} }, caller.Events{
@@ -167,7 +162,7 @@ func (r *reconciler) Starting(c *actors.Context[round]) error {
 	return err
 }
 
-// Receive looks at what is open.
+// Receive polls the account's status and starts or finishes a query.
 func (r *reconciler) Receive(c *actors.Context[round], m round) error {
 	if m.wake != nil {
 		r.k.Woken(c, *m.wake)
@@ -190,8 +185,7 @@ func (r *reconciler) Receive(c *actors.Context[round], m round) error {
 	return nil
 }
 
-// heard ends the call under way where what it was about is known, or at least
-// more of it, and where there is nobody to ask any more.
+// checkProgress ends the current call if it made progress or the session went down.
 func (r *reconciler) heard(c *actors.Context[round], s AccountStatus, now open) {
 	linked := s.Session == sessionNames[sessionReconciling] || s.Session == sessionNames[sessionOpen]
 	switch {
@@ -204,7 +198,7 @@ func (r *reconciler) heard(c *actors.Context[round], s AccountStatus, now open) 
 	}
 }
 
-// ask begins a call. What the owner has no room for is as good as unanswered.
+// ask starts a call. A request that the manager's mailbox rejects simply times out.
 func (r *reconciler) ask(c *actors.Context[round], o open) error {
 	r.asks, r.tries, r.unknown = o, 0, r.account.Status().Unknown
 	return r.k.Call(c, caller.Call{
@@ -223,7 +217,7 @@ func (r *reconciler) ask(c *actors.Context[round], o open) error {
 	})
 }
 
-// self is the incarnation for which is asked: this one.
+// self identifies this actor as the owner of a call.
 func (r *reconciler) self(c *actors.Context[round]) resilience.Owner {
 	return resilience.Owner{Name: string(c.Name()), Epoch: uint64(c.Epoch())}
 }

@@ -6,9 +6,8 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// replace is the way from other terms of an order to the journal: R17, gate,
-// record. Like a new order it leaves when the record is durable, and never
-// again.
+// replace validates a replace, runs the risk check and journals it. It is sent once, when its
+// record is durable.
 func (d *Desk) replace(v ReplaceOrder) {
 	of := Ref{ID: v.ID, OrderID: v.OrderID}
 	if of == (Ref{}) {
@@ -50,7 +49,7 @@ func (d *Desk) refusesReplace(v ReplaceOrder, o *order, c *Change) Reason {
 	case d.mismatched(o.Instrument):
 		return Reason(risk.CodeBreak)
 	case o.Type != market.Limit, o.isHeld():
-		return ReasonUnsupported // a Replace has no stop price, and nothing of what is held has left
+		return ReasonUnsupported // Replace has no stop price, and a held order is not at the venue
 	case d.p.Log.State() != journal.OK || d.unwitnessed():
 		return ReasonJournal
 	default:
@@ -61,8 +60,8 @@ func (d *Desk) refusesReplace(v ReplaceOrder, o *order, c *Change) Reason {
 // isHeld reports whether the order waits for its release.
 func (o *order) isHeld() bool { return o.waits() && o.first().held }
 
-// amendment is what the gate judges: the new terms whole, and of the order what
-// it needs to tell what they add. It sets the Instant of R21.
+// amendment builds the risk intent for a replace from the new and current terms. It also sets
+// c.Due.
 func (d *Desk) amendment(v ReplaceOrder, o *order, c *Change) risk.Intent {
 	in := risk.Intent{
 		ID: c.ID, Cause: c.Cause, Account: d.p.Options.Account, Strategy: o.Strategy, Instrument: o.Instrument, Side: o.Side,
@@ -89,7 +88,7 @@ func (d *Desk) appendChange(permit risk.Permit, o *order, c Change) {
 	lsn, err := d.append(c)
 	if err != nil {
 		d.p.Gate.Veto(c.ID)
-		d.p.Gate.Hold(o.heldNow()) // without what the new terms had added
+		d.p.Gate.Hold(o.heldNow()) // restore the reservation for the old terms
 		d.refuseChange(o, &c, ReasonJournal)
 		return
 	}
@@ -102,7 +101,7 @@ func (d *Desk) appendChange(permit risk.Permit, o *order, c Change) {
 	d.crash(CrashAppended)
 }
 
-// refuseChange tells a refusal as the machine's own are told.
+// refuseChange emits EventRefused for a replace.
 func (d *Desk) refuseChange(o *order, c *Change, why Reason) {
 	e := d.m.describe(EventRefused, o, c.ID)
 	e.Reason, e.Cause = why, c.Cause

@@ -8,14 +8,12 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 )
 
-// ErrPartial is a journal that cannot be read whole: dead, corrupt, with a
-// record that says nothing to us, or with fewer records than were durable. What
-// it lacks may be fills, so no account opens on it.
-var ErrPartial = errors.New("orders: the journal cannot be read whole")
+// ErrPartial indicates a journal that has failed, is corrupt or lacks durable records. The missing
+// records may be fills, so the account must not trade.
+var ErrPartial = errors.New("orders: the journal cannot be read completely")
 
-// replay folds the journal: the state is a function of its records alone. Those
-// behind the settled one do not count: the disk may not have them yet. The
-// error is ErrPartial and says what was found.
+// replay rebuilds the state from the records up to Deps.Settled; later ones may not be durable. Its
+// errors wrap ErrPartial.
 func (d *Desk) replay() error {
 	settled := d.p.Settled
 	if settled == 0 {
@@ -23,10 +21,10 @@ func (d *Desk) replay() error {
 	}
 	why := d.fold(settled)
 	if why == nil && d.read < settled {
-		why = fmt.Errorf("it ends at LSN %d, want %d", d.read, settled)
+		why = fmt.Errorf("journal ends at LSN %d, want %d", d.read, settled)
 	}
 	if s := d.p.Log.State(); s != journal.OK {
-		why = errors.Join(fmt.Errorf("it is %v", s), why)
+		why = errors.Join(fmt.Errorf("journal is %v", s), why)
 	}
 	if why == nil {
 		return nil
@@ -34,7 +32,7 @@ func (d *Desk) replay() error {
 	return fmt.Errorf("%w: account %s: %w", ErrPartial, d.p.Options.Account, why)
 }
 
-// fold reads the records up to the settled one, in order and without a gap.
+// fold applies the records up to the LSN settled, and fails on a gap.
 func (d *Desk) fold(settled journal.LSN) error {
 	if d.p.Records == nil || settled == 0 {
 		return nil
@@ -47,32 +45,31 @@ func (d *Desk) fold(settled journal.LSN) error {
 			if err := d.load(r); err != nil {
 				return err
 			}
-			if d.read >= settled { // all of the account is in it: what else it covers is of others
+			if d.read >= settled { // any later records in the checkpoint belong to other accounts
 				return nil
 			}
 			continue
 		case r.LSN > settled:
 			return nil
 		case r.LSN != d.read+1:
-			return fmt.Errorf("LSN %d follows %d", r.LSN, d.read)
+			return fmt.Errorf("gap in the journal: LSN %d follows %d", r.LSN, d.read)
 		}
 		if err := d.foldRecord(r); err != nil {
 			return err
 		}
 		if d.read = r.LSN; d.read == settled {
-			return nil // what is behind is being written, and looks damaged to who reads it half-way
+			return nil // later records may be partly written and look corrupt
 		}
 	}
 	return nil
 }
 
-// salvage folds whatever can be read, past what cannot: an order that is not
-// known is not cancelled, and a desk that never opens has nothing to lose by
-// knowing some of them wrongly.
+// salvage applies every readable record and skips the rest. In cancel-only mode, finding as many
+// orders as possible matters more than accuracy.
 func (d *Desk) salvage() {
 	last := d.p.Log.Watermark()
 	if d.p.Log.State() == journal.Corrupt {
-		last = math.MaxUint64 // it knows of no record, and nobody writes one
+		last = math.MaxUint64 // a corrupt journal has no watermark and no writer
 	}
 	if d.p.Records == nil {
 		return
@@ -83,12 +80,12 @@ func (d *Desk) salvage() {
 		}
 		switch {
 		case err == nil && d.read == 0 && r.Kind == journal.KindCheckpoint:
-			_ = d.load(r) // without it there is what can be read behind it
+			_ = d.load(r) // later records are useful even without the checkpoint
 			continue
 		case err != nil || r.LSN <= d.read:
 			continue
 		}
-		_ = d.foldRecord(r) // one that says nothing to us is passed over too
+		_ = d.foldRecord(r) // skip records that cannot be decoded
 		if d.read = r.LSN; d.read == last {
 			return
 		}
@@ -111,8 +108,7 @@ func (d *Desk) foldRecord(r journal.Record) error {
 	return nil
 }
 
-// load takes a part of the checkpoint that a journal begins with: what belongs
-// to this account, and at its end the state.
+// load collects this account's checkpoint parts, and restores the state at the final one.
 func (d *Desk) load(r journal.Record) error {
 	account, b, covers, err := partOf(r)
 	switch {
@@ -125,7 +121,7 @@ func (d *Desk) load(r journal.Record) error {
 		return nil
 	}
 	b, d.loading = d.loading, nil
-	if len(b) > 0 { // else the account has no record up to there
+	if len(b) > 0 { // empty if the checkpoint does not include the account
 		p := newPast(d.m.opt)
 		if err := p.load(b); err != nil {
 			return err
@@ -133,14 +129,14 @@ func (d *Desk) load(r journal.Record) error {
 		p.m.partial = d.m.partial
 		d.m, d.nextIn = p.m, p.nextIn
 		d.m.watched = true
-		d.rows.begin(d.m) // when they came to be is not known any more
+		d.rows.begin(d.m) // checkpoints do not store order creation times
 	}
 	d.read = covers
 	return nil
 }
 
-// count moves the inbound counter of a session, which is derived from the
-// evidence, so that a report that was not journalled is asked for again.
+// count advances a session's inbound sequence number. Deriving it from journal records ensures that
+// a report that was not journalled is requested again.
 func count(nextIn map[string]uint64, in Input) {
 	if _, anew := in.(TakeOver); anew {
 		clear(nextIn)

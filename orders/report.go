@@ -2,13 +2,13 @@ package orders
 
 import "github.com/failshut/failshut/market"
 
-// outcome says how a report went on after R3.
+// outcome is the result of applying a report to an order.
 type outcome uint8
 
 const (
-	fits    outcome = iota // R7 judges it
-	isLate                 // it fits no more
-	stopped                // nothing further is to be read from it
+	fits    outcome = iota // applied; check its totals next
+	isLate                 // superseded by an earlier arrival
+	stopped                // needs no further processing
 )
 
 // report applies an execution report.
@@ -27,7 +27,7 @@ func (m *Machine) report(r *Report) {
 		return
 	}
 	m.touch(o)
-	o.heard, o.absents = m.now, 0 // a venue that speaks of an order has it, whatever it answered before
+	o.heard, o.absents = m.now, 0 // a report overrides earlier Absent answers
 	if o.phantom && !m.recover(o, r) {
 		m.flag(FlagDupClOrdID, nil, r.ID)
 		m.ask(o)
@@ -45,7 +45,8 @@ func (m *Machine) report(r *Report) {
 	m.check(o, r, m.apply(o, r))
 }
 
-// whose is R2; nil when the report is nobody's and makes no order.
+// orderFor returns the order that r is about, creating a foreign order if necessary. It returns nil
+// for a retired order, or a reject of an unknown one.
 func (m *Machine) whose(r *Report) *order {
 	o := m.named(r)
 	switch {
@@ -63,7 +64,7 @@ func (m *Machine) whose(r *Report) *order {
 	}
 }
 
-// adopt makes a foreign order of a report that is nobody's.
+// adopt creates a foreign order from a report that matches no known order.
 func (m *Machine) adopt(r *Report) *order {
 	o := &order{
 		New: New{
@@ -85,7 +86,7 @@ func (m *Machine) adopt(r *Report) *order {
 	return o
 }
 
-// apply is R9, then R3.
+// apply updates o according to the report's ExecType.
 func (m *Machine) apply(o *order, r *Report) outcome {
 	if o.ended() && !m.afterEnd(o, r) {
 		return stopped
@@ -118,7 +119,7 @@ func (m *Machine) apply(o *order, r *Report) outcome {
 	}
 }
 
-// afterEnd is R9; false stops the report.
+// afterEnd handles a report for an order that has ended, and reports whether to apply it.
 func (m *Machine) afterEnd(o *order, r *Report) bool {
 	n := o.first()
 	unproven := n != nil && (n.ev == gone || n.ev == unsent) && r.Type != ExecRejected
@@ -138,7 +139,7 @@ func (m *Machine) afterEnd(o *order, r *Report) bool {
 	}
 }
 
-// revive opens an order again that had ended without evidence of the venue.
+// revive reopens an order whose end the venue never confirmed.
 func (m *Machine) revive(o *order, n *request) {
 	m.flag(FlagRevived, o, "")
 	o.w, o.why = wWorking, ""
@@ -176,7 +177,7 @@ func (m *Machine) newReport(o *order) outcome {
 	return fits
 }
 
-// prove counts the order as accepted, if that was still open.
+// prove marks an unacknowledged order as accepted by the venue.
 func (m *Machine) prove(o *order) {
 	n := o.first()
 	if n == nil || !n.ev.open() {
@@ -223,15 +224,15 @@ func (m *Machine) endReport(o *order, r *Report) outcome {
 	return fits
 }
 
-// end ends the order: the New counts as accepted (rejected with REJ) if it was
-// still open, every other open request is moot.
+// end gives o a final state and closes its open requests.
 func (m *Machine) end(o *order, w working, why Reason) {
 	o.w, o.why, o.again = w, why, false
 	m.endRequests(o, w == wRejected)
 	m.touch(o)
 }
 
-// endRequests leaves no request of an order open that is over.
+// endRequests marks a pending new-order request accepted or rejected, and other pending requests
+// moot.
 func (m *Machine) endRequests(o *order, refused bool) {
 	for i := range o.reqs {
 		q := &o.reqs[i]
@@ -292,8 +293,7 @@ func (m *Machine) replaced(o *order, r *Report) outcome {
 	return fits
 }
 
-// overtaken reports whether a later replace than q is in force: the terms of q
-// have been given up since, whatever order the venue's word came in.
+// overtaken reports whether a replace later than q has already been accepted.
 func (o *order) overtaken(q *request) bool {
 	for i := len(o.reqs) - 1; i >= 0 && &o.reqs[i] != q; i-- {
 		if o.reqs[i].kind == kindReplace && o.reqs[i].ev == accepted {
@@ -303,8 +303,8 @@ func (o *order) overtaken(q *request) bool {
 	return false
 }
 
-// joinChain takes the terms of a replace that is not ours; its id is the
-// order's from now on, for the venue will name no other.
+// joinChain applies a replace that we did not send, and adopts its ClOrdID because the venue will
+// use it from now on.
 func (m *Machine) joinChain(o *order, r *Report) {
 	if r.Price != 0 {
 		o.px = r.Price
@@ -348,7 +348,7 @@ func (m *Machine) state(o *order, t ExecType) outcome {
 	return fits
 }
 
-// adoptState is R8.
+// adoptState takes the working state from a reported status, unless the order has ended.
 func (o *order) adoptState(s Status) {
 	if o.ended() {
 		return
@@ -372,6 +372,6 @@ func (o *order) adoptState(s Status) {
 		if o.w == wSent {
 			o.w = wWorking
 		}
-	default: // an end needs a report of its own
+	default: // a final status needs its own report
 	}
 }

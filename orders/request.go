@@ -5,10 +5,10 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-const closeTries = 3 // cancels that R16b sends again
+const closeTries = 3 // limit on the machine's automatic cancel retries
 
-// RefusesNew returns the reason for which R20 would refuse a new order now,
-// or "".
+// RefusesNew returns why n would be refused now, or "". An order needs valid terms, an unused ID, a
+// reconciled session and no UNKNOWN order within Options.BlockUnknown.
 func (m *Machine) RefusesNew(n *New) Reason {
 	switch {
 	case n.ID == "" || n.Qty <= 0 || !n.Side.Valid():
@@ -17,7 +17,7 @@ func (m *Machine) RefusesNew(n *New) Reason {
 		return ReasonDuplicate
 	case m.session != sessionOpen:
 		return ReasonSession
-	case !m.listWhole, // an operator has spoken, and the venue not yet
+	case !m.listWhole, // a reconciliation is pending
 		m.opt.BlockUnknown == BlockInstrument && m.unknown[n.Instrument] > 0,
 		m.opt.BlockUnknown == BlockAccount && m.unknowns > 0:
 		return ReasonUnknown
@@ -26,7 +26,7 @@ func (m *Machine) RefusesNew(n *New) Reason {
 	}
 }
 
-// create is R20.
+// create adds a new order unless RefusesNew refuses it.
 func (m *Machine) create(c *Create) {
 	if !m.folding {
 		if why := m.RefusesNew(&c.New); why != "" {
@@ -54,9 +54,8 @@ func (m *Machine) arm(id market.ClOrdID) {
 	m.touch(o)
 }
 
-// handOver tests session and age again, then sends (R21). That it left is
-// journalled behind: a crash before that record finds an armed request, which
-// may have left all the same (R19).
+// handOver rechecks the session and the request's age, then sends it. The send is journalled
+// afterwards, so recovery assumes that any request that is not held may have been sent.
 func (m *Machine) handOver(id market.ClOrdID) {
 	o := m.ids[id]
 	q := requestNamed(o, id)
@@ -68,7 +67,7 @@ func (m *Machine) handOver(id market.ClOrdID) {
 		q.ev = sent
 		m.touch(o)
 		return
-	case m.session != sessionOpen, q.kind == kindReplace && o.waits(): // it never overtakes its order
+	case m.session != sessionOpen, q.kind == kindReplace && o.waits(): // a replace must not overtake its order
 		m.unsent(Unsent{ID: id, Reason: ReasonUnsent})
 		return
 	case o.ttl > 0 && q.kind == kindNew && m.now-o.Decided > int64(o.ttl), q.due > 0 && m.now > q.due:
@@ -88,7 +87,7 @@ func (m *Machine) handOver(id market.ClOrdID) {
 	m.record(HandOver{ID: id})
 }
 
-// unsent ends a request that is proven not to have left.
+// unsent ends a request that was definitely not sent.
 func (m *Machine) unsent(u Unsent) {
 	o := m.ids[u.ID]
 	q := requestNamed(o, u.ID)
@@ -109,7 +108,7 @@ func (m *Machine) unsent(u Unsent) {
 	m.event(EventRejected, o).Reason = u.Reason
 }
 
-// withdraw is R16.
+// withdraw drops the order's unsent requests, and sends a cancel if one is still needed.
 func (m *Machine) withdraw(w Withdraw) {
 	o := m.find(w.Of)
 	switch {
@@ -141,8 +140,7 @@ func (m *Machine) withdraw(w Withdraw) {
 	m.cancel(o, w.ID, false)
 }
 
-// cancel makes a cancel and sends it, or queues it for the next logon. What
-// was sent is journalled behind.
+// cancel sends a cancel, or queues it for the next logon, and then journals it.
 func (m *Machine) cancel(o *order, id market.ClOrdID, again bool) {
 	queued := m.session == sessionDown
 	q := request{id: id, orig: m.cancelOrig(o), kind: kindCancel, ev: sent, qty: o.qty, again: again}
@@ -173,8 +171,7 @@ func (m *Machine) sendCancel(o *order, id, orig market.ClOrdID) {
 	m.out = append(m.out, Output{Kind: OutCancel, send: s, Event: Event{Order: o.ID}})
 }
 
-// sendAgain is R16b's second half: a cancel under a new id as soon as no
-// replace is open.
+// sendAgain retries a cancel under a new ID once no replace is pending.
 func (m *Machine) sendAgain(o *order) {
 	if !o.again || m.folding {
 		return
@@ -201,7 +198,7 @@ func (m *Machine) sendAgain(o *order) {
 	m.cancel(o, m.opt.NextID(), true)
 }
 
-// foldCancel brings back a cancel that was sent or queued.
+// foldCancel replays the record of a sent or queued cancel.
 func (m *Machine) foldCancel(c cancelSent) {
 	o := m.find(c.Of)
 	if o == nil {
@@ -224,7 +221,7 @@ func (m *Machine) foldCancel(c cancelSent) {
 	m.ids[c.ID] = o
 }
 
-// change is R17.
+// change adds a replace request unless RefusesChange refuses it.
 func (m *Machine) change(c *Change) {
 	o := m.find(c.Of)
 	switch why := m.RefusesChange(c); {
@@ -252,7 +249,7 @@ func (m *Machine) change(c *Change) {
 	m.touch(o)
 }
 
-// terms returns what a replace that says nothing keeps.
+// terms returns the quantity and price of the latest pending replace, or else of the order.
 func (o *order) terms() (market.Qty, market.Price) {
 	if q := o.openOf(kindReplace); q != nil {
 		return q.qty, q.px
@@ -260,8 +257,7 @@ func (o *order) terms() (market.Qty, market.Price) {
 	return o.qty, o.px
 }
 
-// RefusesChange returns the reason for which R17 would refuse a replace now, or
-// "".
+// RefusesChange returns why the replace c would be refused now, or "".
 func (m *Machine) RefusesChange(c *Change) Reason {
 	o := m.find(c.Of)
 	switch {

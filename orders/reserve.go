@@ -6,13 +6,13 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Where orders leave ahead of the disk (horizon mode), a crash may take the record of an order that is at the venue. What it
-// cannot take is the name: ids are set aside in blocks, each durable before the first of its ids is used. So a next life
-// knows every id that may be out there. Those of which its journal knows nothing are UNKNOWN, used or not, and the venue is
-// asked for each of them before anything opens. How large such an order is nobody knows: the capacity of the life that is over
-// stays charged, whole, until the account is reconciled (risk).
+// In horizon mode a crash can lose the record of an order that reached the venue. IDs are therefore
+// reserved in blocks, each durable before its first use. After a restart, every reserved ID without
+// a record is UNKNOWN and is looked up before trading resumes. The size of such orders is not
+// known, so the risk engine keeps the previous run's whole capacity charged until then.
 
-// Reserve sets the ids from From to To aside for orders. Done ends that: each of them that was used has its intent before this record.
+// Reserve reserves the client order IDs From through To. With Done set it closes the block: every
+// order that used one of the IDs precedes this record in the journal.
 type Reserve struct {
 	From, To market.ClOrdID
 	Done     bool
@@ -20,17 +20,17 @@ type Reserve struct {
 
 func (Reserve) input() {}
 
-// block is a reserve that is not done.
+// block is an open range of reserved IDs.
 type block struct {
 	group    string
 	epoch    uint32
 	from, to uint64 // both included
 }
 
-// blockMost bounds the ids of one block: what a crash leaves to ask for is at most two of them.
+// maxBlock is the largest block size. A crash leaves at most two blocks to look up.
 const blockMost = 1 << 16
 
-// blockOf reads a reserve; ok is false for one that no desk makes.
+// blockOf parses r. ok is false if the range is invalid.
 func blockOf(r Reserve) (b block, ok bool) {
 	group, epoch, from, okFrom := ParseID(r.From)
 	groupTo, epochTo, to, okTo := ParseID(r.To)
@@ -49,8 +49,8 @@ func (m *Machine) reserve(r Reserve) {
 	}
 }
 
-// lost takes up every id of former lives whose order the journal may lack. A life whose own records are still being written
-// has lost none: whoever follows within it has waited for them all.
+// addPlaceholders creates a placeholder for each ID of an earlier epoch that was reserved but has
+// no record. The current epoch loses no records, because a restarted manager waits for them.
 func (m *Machine) lost() {
 	m.blocks = slices.DeleteFunc(m.blocks, func(b block) bool {
 		if b.epoch == m.epoch {
@@ -66,8 +66,8 @@ func (m *Machine) lost() {
 	})
 }
 
-// phantom makes an order of which nothing is known but its name. Nobody hears of it, and it is charged by nobody, until the
-// venue says that it is there.
+// phantom creates an UNKNOWN placeholder order for id. It emits no events and reserves no exposure
+// until the venue confirms that it exists.
 func (m *Machine) phantom(id market.ClOrdID) {
 	o := &order{New: New{ID: id, Account: m.opt.Account}, w: wSent, round: m.round, phantom: true}
 	o.reqs = append(o.reqs, request{id: id, kind: kindNew, ev: unknown})
@@ -78,8 +78,8 @@ func (m *Machine) phantom(id market.ClOrdID) {
 	m.touch(o)
 }
 
-// recover takes what the venue says of a phantom: an order with the venue's terms, of no strategy, which is withdrawn. It reports
-// whether that could be done: a report that names no instrument, or that refuses the id as one it had before, proves nothing.
+// recover turns a placeholder into a foreign order with the terms in r, to be cancelled. It returns
+// false if r lacks an instrument or side, or is a duplicate-ID reject.
 func (m *Machine) recover(o *order, r *Report) bool {
 	dup := r.Type == ExecRejected && (r.Status != StatusRejected || r.Reason == ReasonDuplicateID)
 	if dup || !r.Instrument.Valid() || !r.Side.Valid() {
@@ -114,7 +114,7 @@ func (m *Machine) recover(o *order, r *Report) bool {
 	return true
 }
 
-// seek counts a phantom that is looked up again, or proven unused.
+// seek adjusts the count of placeholders that are being looked up.
 func (m *Machine) seek(again bool) {
 	if again {
 		m.sought++
@@ -123,8 +123,8 @@ func (m *Machine) seek(again bool) {
 	m.sought--
 }
 
-// forget drops the phantoms once the last of them is known not to be: nothing speaks of them any more. The venue's word of one,
-// should it ever come, makes a foreign order as that of any other stranger.
+// forget drops the placeholders once all are known to be unused. A later report for one creates a
+// foreign order.
 func (m *Machine) forget() {
 	if m.phantoms == 0 || m.sought > 0 {
 		return
@@ -139,5 +139,6 @@ func (m *Machine) forget() {
 	m.phantoms = 0
 }
 
-// Reserved returns how many ids of a former life are looked up at the venue. Each of them counts in Unknown.
+// Reserved returns how many IDs reserved before a crash are still being looked up at the venue.
+// Unknown includes them.
 func (m *Machine) Reserved() int { return m.sought }

@@ -6,25 +6,24 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// What no answer of the venue settles a person may: an operator who has looked, by telephone or at the venue's own screen, says what
-// became of an order, and signs for it. The word is evidence like any other and in the journal before it counts; evidence that comes later is
-// believed over it. It opens nothing: until the venue's next list of orders is whole, which would contradict it, the account is as
-// unreconciled as after a logon.
+// An operator can resolve an UNKNOWN order after confirming its state with the venue. The
+// resolution is journalled before it applies, and later venue reports override it. New orders are
+// refused until the next complete mass status, which could contradict it.
 
-// Ending is what an operator says has become of an order. The zero value is invalid.
+// Ending is the outcome that an operator assigns to an UNKNOWN order. The zero value is invalid.
 type Ending uint8
 
-// Endings.
+// Outcomes of a manual resolution.
 const (
-	EndingRejected  Ending = iota + 1 // it never was at the venue, or the venue refused it
-	EndingCancelled                   // it is over, and what is known to have executed is all
-	EndingWorking                     // it works under the terms in force
-	EndingFilled                      // it is over, and Qty of it executed
+	EndingRejected  Ending = iota + 1 // never reached the venue, or was rejected
+	EndingCancelled                   // ended with no fills beyond those already known
+	EndingWorking                     // still working under its current terms
+	EndingFilled                      // ended with Resolve.Qty executed
 )
 
 var endingWords = [...]string{"invalid", "rejected", "cancelled", "working", "filled"}
 
-// String returns the word of an ending, "invalid" for none.
+// String returns the lower-case name of e, or "invalid".
 func (e Ending) String() string {
 	if int(e) >= len(endingWords) {
 		return endingWords[0]
@@ -39,29 +38,29 @@ func ParseEnding(s string) (Ending, error) {
 			return Ending(i + 1), nil
 		}
 	}
-	return 0, fmt.Errorf("ending is %q, want one of %v", s, endingWords[1:])
+	return 0, fmt.Errorf("order outcome is %q, want one of %v", s, endingWords[1:])
 }
 
-// Resolve is an operator's word about an order of unknown state.
+// Resolve is an operator's manual resolution of an UNKNOWN order.
 type Resolve struct {
 	Of    Ref
 	As    Ending
-	Qty   market.Qty   // of EndingFilled: all that executed of it, what is known included
-	Price market.Price // of what was not known of that; 0: the order's
-	By    string       // who signs
-	Why   string       // what it is said by
+	Qty   market.Qty   // for EndingFilled: total executed, including known fills
+	Price market.Price // price of the additional quantity; 0 means the order's price
+	By    string       // operator name; required
+	Why   string       // justification; required
 }
 
-// Accept is an operator's word that a difference is explained.
+// Accept is an operator's acceptance of a reconciliation break.
 type Accept struct {
-	Difference uint64 // its number
+	Difference uint64 // Difference.Number of the break
 	By, Why    string
 }
 
 func (Resolve) input() {}
 func (Accept) input()  {}
 
-// RefusesResolve returns why an operator's word about an order would be refused now, or "".
+// RefusesResolve returns why v would be refused now, or "".
 func (m *Machine) RefusesResolve(v *Resolve) Reason {
 	o := m.find(v.Of)
 	switch {
@@ -70,7 +69,7 @@ func (m *Machine) RefusesResolve(v *Resolve) Reason {
 	case !o.uncertain():
 		return ReasonKnown
 	case v.As < EndingRejected || v.As > EndingFilled, v.By == "" || v.Why == "", v.Price < 0,
-		o.phantom && v.As != EndingRejected, // it has no terms that it could work or be filled by
+		o.phantom && v.As != EndingRejected, // a placeholder has no quantity or price
 		v.As == EndingRejected && o.cum > 0,
 		v.As == EndingFilled && (v.Qty < o.cum || v.Qty-o.cum > o.worstCase() || v.Qty <= 0),
 		v.As != EndingFilled && (v.Qty != 0 || v.Price != 0):
@@ -86,10 +85,11 @@ func (o *order) worstCase() market.Qty {
 	return q
 }
 
-// unlist has the venue's orders asked for anew: a list that was asked for before a word was given cannot contradict it.
+// unlist requires a new mass status, because an earlier request cannot verify what has happened
+// since.
 func (m *Machine) unlist() { m.listing, m.listWhole = false, false }
 
-// resolve ends what is in doubt about an order.
+// resolve applies a manual resolution.
 func (m *Machine) resolve(v *Resolve) {
 	o := m.find(v.Of)
 	if why := m.RefusesResolve(v); why != "" {
@@ -142,7 +142,7 @@ func (m *Machine) operatorEnds(o *order, v *Resolve, w working, k EventKind) {
 	}
 }
 
-// accept signs for a difference: what only the venue knew is known from now on, and keeps the account from nothing.
+// accept marks a reconciliation break as explained, so that it no longer blocks trading.
 func (m *Machine) accept(v *Accept) {
 	o := m.different(v.Difference)
 	if o == nil || v.By == "" || v.Why == "" {
@@ -158,7 +158,7 @@ func (m *Machine) accept(v *Accept) {
 	m.stranger(false)
 }
 
-// different finds the order that a difference is about, while it is one.
+// different returns the order of the open reconciliation break with the given number, or nil.
 func (m *Machine) different(number uint64) *order {
 	if o := m.unexplainedIDs(); o != nil && o.difference == number {
 		return o
@@ -171,12 +171,12 @@ func (m *Machine) different(number uint64) *order {
 	return nil
 }
 
-// different reports whether an order is one that only the venue knows, and that nobody has signed for.
+// different reports whether o is a live foreign order that no operator has accepted.
 func (o *order) different() bool { return o.foreign && !o.signed && !o.closed() }
 
-// Difference is something that the venue holds and the journal cannot explain.
+// Difference is a reconciliation break: an order at the venue that the journal does not explain.
 type Difference struct {
-	Number uint64 // by which it is accepted; never another one's
+	Number uint64 // identifies the break in Accept; never reused
 	Text   string
 }
 

@@ -10,22 +10,21 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// An order that is over is kept for a time, since what comes late still speaks of it. Then it leaves with its ids and its
-// executions: the machine, the checkpoints that are made of it, and the memory of whoever shows it. It does so by the record of a
-// new day, so that every fold of a journal forgets the same orders at the same place.
+// Closed orders are kept for a while to match late reports, and then retired from memory and
+// checkpoints. A NewDay record triggers this, so every replay retires the same orders at the same
+// point.
 //
-// What stays is what nobody may forget. Positions go on from the stock that the executions came to. The last name that has left
-// stands for all before it: they were given in order, so that an old report is known for one without its order (P4), and no name
-// comes to be twice (P3).
+// Their executions are carried forward into the positions. IDs are issued in order, so keeping the
+// highest retired ID is enough to recognize old reports and to prevent reuse.
 
-// stock is what a strategy executed in an instrument up to a point.
+// carried is a strategy's carried-forward position in one instrument.
 type stock struct {
-	inventory    market.Inventory // of the executions that are in it, in the order in which they were known
+	inventory    market.Inventory // built from the executions in arrival order
 	executions   int
-	bought, sold turnover // of the orders that have left
+	bought, sold turnover // totals of the retired orders
 }
 
-// name is the place of an id among those of its group.
+// idRank orders the client order IDs of one group.
 type name struct {
 	epoch uint32
 	seq   uint64
@@ -35,8 +34,8 @@ func (n name) compare(other name) int {
 	return cmp.Or(cmp.Compare(n.epoch, other.epoch), cmp.Compare(n.seq, other.seq))
 }
 
-// retire lets the orders go that were over when a day began at least so long ago. However far apart two days begin, an order is no more than one older with the
-// next: what looks like a week may be a clock that was put right.
+// retire removes the orders that have been closed for at least keep. Each call ages an order by at
+// most one day, because a longer gap may be a clock correction.
 func (m *Machine) retire(last, now int64, keep time.Duration) {
 	going, leap := false, max(0, now-last-int64(longestDay))
 	for _, o := range m.orders {
@@ -61,19 +60,19 @@ func (m *Machine) retire(last, now int64, keep time.Duration) {
 		}
 	}
 	m.orders = slices.DeleteFunc(m.orders, func(o *order) bool { return o.leaving })
-	m.live = slices.DeleteFunc(m.live, func(o *order) bool { return o.leaving }) // which a sweep would only do later
+	m.live = slices.DeleteFunc(m.live, func(o *order) bool { return o.leaving }) // do not wait for the next sweep
 	maps.DeleteFunc(m.ids, func(_ market.ClOrdID, o *order) bool { return o.leaving })
 	maps.DeleteFunc(m.oids, func(_ string, o *order) bool { return o.leaving })
 	maps.DeleteFunc(m.reports, func(k reportKey, _ market.Qty) bool { return k.order.leaving })
 	maps.DeleteFunc(m.causes, func(_ wish, o *order) bool { return o.leaving })
-	maps.DeleteFunc(m.execs, func(_ execKey, o *order) bool { return o == nil || o.leaving }) // nobody's report did nothing, and does it again
+	maps.DeleteFunc(m.execs, func(_ execKey, o *order) bool { return o == nil || o.leaving }) // a report without an order had no effect, so a repeat is harmless
 }
 
-// longestDay is one on which a clock is set back by an hour.
+// longestDay is the length of the day on which daylight saving time ends.
 const longestDay = 25 * time.Hour
 
-// setAside reports whether one of the order's ids is of a block that is open: what a crash leaves of it is looked up, and what is known of must not be taken for
-// unknown then.
+// inOpenBlock reports whether one of o's IDs is in an open reserved block. Retiring o would make
+// crash recovery treat that ID as UNKNOWN.
 func (m *Machine) setAside(o *order) bool {
 	return slices.ContainsFunc(o.reqs, func(q request) bool {
 		group, epoch, seq, _ := ParseID(q.id)
@@ -81,8 +80,8 @@ func (m *Machine) setAside(o *order) bool {
 	})
 }
 
-// settled reports whether all that a late report could say of an order that is over has been counted. The venue itself has said how it ended, or
-// it never left; and each of its names is one of ours, by which the report is known for an old one. Any other order stays.
+// settled reports whether a closed order is safe to retire. The venue must have confirmed its end,
+// unless it was never sent, and all its IDs must be ours so that late reports are recognized.
 func (o *order) settled() bool {
 	if o.foreign && !o.recovered || o.why == ReasonAbsent || o.why == ReasonOperator || len(o.parked) > 0 {
 		return false
@@ -94,7 +93,7 @@ func (o *order) settled() bool {
 	})
 }
 
-// leave notes what is kept of an order that goes.
+// leave records the IDs and turnover of an order that is being retired.
 func (m *Machine) leave(o *order) {
 	for i := range o.reqs {
 		group, epoch, seq, _ := ParseID(o.reqs[i].id)
@@ -112,7 +111,7 @@ func (m *Machine) leave(o *order) {
 	}
 }
 
-// net takes what was bought and sold again out of both sums, at their averages, before they come near to what can be counted.
+// net offsets purchases against sales, at their average prices, before the totals can overflow.
 func (s *stock) net() {
 	const most = math.MaxInt64 / 4
 	if both := min(s.bought.qty, s.sold.qty); max(s.bought.qty, s.sold.qty) > most {
@@ -131,10 +130,11 @@ func (t *turnover) less(qty market.Qty) {
 	t.cost.add(t.qty, avg)
 }
 
-// taken reports whether an id is or was one of an order's.
+// taken reports whether id belongs to a current or retired order.
 func (m *Machine) taken(id market.ClOrdID) bool { return m.ids[id] != nil || m.isSpent(id) }
 
-// isSpent reports whether an id is one of an order that has left. A name of a block that is set aside may yet be used.
+// isSpent reports whether id is in the retired range. IDs in open reserved blocks are excluded,
+// because they may still be used.
 func (m *Machine) isSpent(id market.ClOrdID) bool {
 	if len(m.spent) == 0 || m.partial {
 		return false
@@ -147,7 +147,8 @@ func (m *Machine) isSpent(id market.ClOrdID) bool {
 		})
 }
 
-// outlived is what a report does whose order has left: it was counted long ago. An order that it shows at work again is looked for.
+// reportOnRetired flags a report for a retired order without booking it. If the report shows the
+// order as working, a mass status is requested.
 func (m *Machine) outlived(r *Report) {
 	f := FlagLate
 	if r.Type == ExecCorrect || r.Type == ExecBust {
@@ -159,9 +160,9 @@ func (m *Machine) outlived(r *Report) {
 	}
 }
 
-// returned judges an answer about an order that has left. One that is over is what was known. One that works is taken up, for what may yet
-// execute is believed at once. What it had executed was counted: it is a quantity whose reports are used up by it (R10), and
-// which the stock gives back.
+// answerOnRetired handles a status reply for a retired order. If the order is working, it becomes a
+// foreign order. Its executed quantity was already counted, so that moves from the carried-forward
+// position into a synthetic fill.
 func (m *Machine) returned(r *Report) *order {
 	if !m.replayEnded() || !r.Status.reportedOpen() {
 		if m.listing {
@@ -189,8 +190,9 @@ func (m *Machine) returned(r *Report) *order {
 	return o
 }
 
-// takeStock puts the executions of all that leaves into their stocks, and those of other orders that came before them: what a
-// position cost depends on the order of its executions. Where a sum does not fit nothing leaves.
+// carryForward adds the executions of retiring orders to the carried-forward positions. It includes
+// earlier executions of other orders, because cost depends on execution order. On overflow the
+// affected orders are not retired.
 func (m *Machine) takeStock() {
 	last := map[stockKey]uint64{}
 	for _, o := range m.orders {
@@ -252,13 +254,13 @@ func (s *stock) turned(side market.Side) *turnover {
 	return &s.bought
 }
 
-// give takes an execution out of the stock.
+// remove takes an execution out of the carried-forward position.
 func (s *stock) give(o *order, e *execution) {
-	_ = s.inventory.Take(e.px, -e.qty*market.Qty(o.Side.Sign())) // what does not fit leaves the cost as it is; positions are counted apart
+	_ = s.inventory.Take(e.px, -e.qty*market.Qty(o.Side.Sign())) // overflow affects only the cost; quantities are tracked separately
 	s.executions--
 }
 
-// unstock lets an execution of an order that is still here stand for itself again, since it is about to be another one.
+// uncarry removes an execution from the carried-forward position before it is amended.
 func (m *Machine) unstock(o *order, e *execution) {
 	if e.stocked && !e.gone && e.qty != 0 {
 		m.stocks[o.stockKey()].give(o, e)

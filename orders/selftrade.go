@@ -5,17 +5,19 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// SelfTrade says which of two orders gives way where the account would trade with itself. The gate refuses the newer one in any case, as long as the older one could execute.
+// SelfTrade is the self-trade prevention policy. Under every policy, the gate refuses a new order
+// while it could execute against a resting order of the account.
 type SelfTrade uint8
 
 // The zero value is CancelNew.
 const (
-	CancelNew  SelfTrade = iota // the newer one does not leave
-	CancelOld                   // the older ones are cancelled; the newer one waits for their end as for capacity, and no longer
-	CancelBoth                  // the older ones are cancelled, and the newer one does not leave
+	CancelNew  SelfTrade = iota // refuse the new order
+	CancelOld                   // cancel the resting orders; the new one waits up to Deps.ShortWait
+	CancelBoth                  // cancel the resting orders and refuse the new one
 )
 
-// makeWay cancels the account's live orders that an order with this limit could execute against, whichever strategy they are of.
+// cancelCrossing cancels the live orders, of any strategy, that the new order could execute
+// against.
 func (d *Desk) makeWay(in *risk.Intent, at market.Price) {
 	var met []Ref
 	for _, o := range d.m.sweep() {
@@ -30,7 +32,8 @@ func (d *Desk) makeWay(in *risk.Intent, at market.Price) {
 	}
 }
 
-// meets reports whether an order could execute against one on the other side with a limit; no price goes as far as there is.
+// crosses reports whether an order could execute against an opposite order with the given limit. A
+// zero price crosses everything.
 func meets(s market.Side, at, limit market.Price) bool {
 	if at == 0 || limit == 0 {
 		return true

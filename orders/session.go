@@ -6,7 +6,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// link is R18.
+// link applies a session event. Reconciliation starts when the venue has resent all missed
+// messages.
 func (m *Machine) link(e LinkEvent) {
 	switch e {
 	case LinkLogout:
@@ -26,7 +27,6 @@ func (m *Machine) link(e LinkEvent) {
 	}
 }
 
-// add takes up a new order.
 func (m *Machine) add(o *order) {
 	o.listed, o.heard = true, m.now
 	m.orders = append(m.orders, o)
@@ -46,8 +46,8 @@ func (m *Machine) sweep() []*order {
 	return m.live
 }
 
-// SilentSince returns the orders that work, or have a request without an answer,
-// of which nothing was heard since the Instant.
+// SilentSince returns the working or pending orders that have had no venue message since the given
+// monotonic time.
 func (m *Machine) SilentSince(instant int64) []Ref {
 	var out []Ref
 	for _, o := range m.sweep() {
@@ -58,15 +58,14 @@ func (m *Machine) SilentSince(instant int64) []Ref {
 	return out
 }
 
-// heardSince reports whether the venue said anything of an order after an
-// Instant at which it was asked for.
+// heardSince reports whether a venue message about the order arrived after the status request sent
+// at instant.
 func (m *Machine) heardSince(of Ref, instant int64) bool {
 	o := m.find(of)
 	return o == nil || o.heard != instant
 }
 
-// acknowledged returns the requests of an order that the venue called pending,
-// and answered no further.
+// acknowledged returns the order's requests that the venue has reported only as pending.
 func (m *Machine) acknowledged(of Ref) (out []market.ClOrdID) {
 	if o := m.find(of); o != nil {
 		for i := range o.reqs {
@@ -100,8 +99,8 @@ func (m *Machine) Live(s Scope) []Ref {
 	return out
 }
 
-// logout puts every order that may be at the venue in doubt. Whether the venue
-// cancels on disconnect is an expectation and no evidence.
+// logout makes every order that may be at the venue UNKNOWN. Cancel-on-disconnect is never assumed
+// to have worked.
 func (m *Machine) logout() {
 	if m.session == sessionDown {
 		return
@@ -120,14 +119,13 @@ func (m *Machine) logout() {
 	}
 }
 
-// waits reports whether the order has not been handed over.
+// waits reports whether the order has yet to be sent.
 func (o *order) waits() bool {
 	n := o.first()
 	return n != nil && n.ev == journalled
 }
 
-// sendQueued lets the cancels go that waited for the logon, and one under a
-// new id where a crash took the queued one.
+// sendQueued sends the cancels that were waiting for a logon, and recreates those lost in a crash.
 func (m *Machine) sendQueued() {
 	if m.folding {
 		return
@@ -150,8 +148,7 @@ func (m *Machine) sendQueued() {
 	}
 }
 
-// askAll asks for the state of all orders, by one question where the venue has
-// mass status.
+// askAll requests the status of all orders, with a mass status request if the venue supports it.
 func (m *Machine) askAll() {
 	if !m.replayEnded() {
 		return
@@ -178,8 +175,8 @@ func (m *Machine) startList() {
 	}
 }
 
-// massEnd judges a list of answers. One that is not as long as announced
-// proves nothing.
+// massEnd finishes a mass status reply. A reply whose length differs from count is ignored as
+// incomplete.
 func (m *Machine) massEnd(count int) {
 	if !m.listing {
 		return
@@ -227,8 +224,8 @@ func (m *Machine) withdrawAll(s Scope) {
 	m.out = append(m.out, Output{Kind: OutMassCancel, scope: s})
 }
 
-// newDay begins a trading day. A day order still open without a report of its
-// end is in doubt, and what was over for long enough leaves.
+// newDay starts a trading day. Day orders that are still open become UNKNOWN, and old closed orders
+// are retired.
 func (m *Machine) newDay(v NewDay) {
 	if !v.Civil {
 		m.day++
@@ -244,7 +241,7 @@ func (m *Machine) newDay(v NewDay) {
 	}
 }
 
-// crash is R19: what was held is proven unsent, all else may be anywhere.
+// crash applies a restart: held requests end as unsent, and all other open orders become UNKNOWN.
 func (m *Machine) crash() {
 	m.session, m.listing, m.listWhole = sessionDown, false, false
 	m.lost()

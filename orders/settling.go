@@ -11,26 +11,26 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// ErrUnsettled says that the disk has not answered for what an earlier
-// incarnation appended. The account cancels until it has, and opens then.
-var ErrUnsettled = errors.New("orders: the journal's disk does not answer")
+// ErrUnsettled indicates that records appended before a restart of the order manager are still not
+// durable. The account can only cancel orders until they are.
+var ErrUnsettled = errors.New("orders: the journal disk is not responding")
 
-// Bounds of the wait for the disk at a start of an owner.
+// Timing of the wait for the disk when the order manager starts.
 const (
-	settleEvery  = time.Millisecond // between two looks
-	settleWithin = time.Second      // cancels wait no longer for an owner that knows everything (P7)
+	settleEvery  = time.Millisecond // poll interval
+	settleWithin = time.Second      // timeout, short because cancels are waiting
 )
 
-// settling is the wait for what was appended before: a record that changes
-// nothing stands behind all of that, and is durable when it is.
+// journalBarrier waits for earlier appends by appending a no-op record and waiting until that is
+// durable.
 type settling struct {
 	log     Log
 	account market.Account
-	mark    journal.LSN // of that record; 0 while the queue had no room for it
+	mark    journal.LSN // LSN of the no-op record; 0 until it is appended
 }
 
-// before is what an owner that starts has to wait for. One that only closed has
-// written nothing, so what it saw settled is all there is.
+// barrier returns what a starting manager must wait for. It reuses the completed barrier of a
+// cancel-only predecessor, which wrote nothing after it.
 func (a *Account) before(log Log) *settling {
 	s := &settling{log: log, account: a.cfg.Parts.Options.Account}
 	if seen := a.settled.Swap(nil); seen != nil && seen.log == log {
@@ -39,8 +39,8 @@ func (a *Account) before(log Log) *settling {
 	return s
 }
 
-// look appends the record, once, and reports whether there is anything left to
-// wait for. A log that takes nothing any more has nothing on the way.
+// poll appends the no-op record if necessary, and reports whether the wait is over. A failed
+// journal has nothing to wait for.
 func (s *settling) look(now int64) (over bool, err error) {
 	if s.log.State() != journal.OK {
 		return true, nil
@@ -50,13 +50,12 @@ func (s *settling) look(now int64) (over bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		s.mark, _ = s.log.Append(k, recordVersion, body) // a full queue empties; a dead log shows in its state
+		s.mark, _ = s.log.Append(k, recordVersion, body) // the next poll retries or sees the failure
 	}
 	return s.mark > 0 && s.log.Watermark() >= s.mark, nil
 }
 
-// wait looks until the wait is over, and no longer than settleWithin: then it is
-// ErrUnsettled.
+// wait polls until the barrier is durable. It returns ErrUnsettled after settleWithin.
 func (s *settling) wait(ctx context.Context, out actors.Outside) error {
 	for until := out.Now().Add(settleWithin); ; {
 		over, err := s.look(out.Instant())
@@ -64,7 +63,7 @@ func (s *settling) wait(ctx context.Context, out actors.Outside) error {
 		case err != nil || over:
 			return err
 		case !out.Now().Before(until):
-			return fmt.Errorf("%w: account %s, %v", ErrUnsettled, s.account, settleWithin)
+			return fmt.Errorf("%w: account %s waited %v", ErrUnsettled, s.account, settleWithin)
 		}
 		if err := out.Until(ctx, out.Now().Add(settleEvery)); err != nil {
 			return fmt.Errorf("orders: waiting for the journal of %s: %w", s.account, err)

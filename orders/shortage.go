@@ -9,22 +9,24 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// An order may be within every limit and find no capacity all the same, because other accounts and nodes hold it. The gate has told the holder by then, and capacity is on its
-// way. Such an order waits for it here: for a short time, with few others, in memory alone. Nothing of it is journalled, reserved or promised before the gate says yes, and every
-// cancel finds it.
+// An order within all limits can still lack risk capacity because other accounts or nodes hold it.
+// The gate then requests more, and the order waits briefly in a bounded in-memory queue. It is not
+// journalled and reserves nothing until the gate accepts it. Cancels remove it from the queue.
 
-// short is an order that waits for capacity.
+// deferredOrder is an order that is waiting for risk capacity.
 type short struct {
 	Place
-	since int64 // Instant at which it first found none
+	since int64 // monotonic time of the first attempt
 }
 
-// Capacity says that the account may use more of its limits than before, or that an order has waited for that for long enough.
+// Capacity makes the Manager retry the orders that are waiting for risk capacity. Send it when
+// capacity grows or a wait expires.
 type Capacity struct{}
 
 func (Capacity) orderMessage() {}
 
-// waits keeps an order that the gate refused for what passes by itself, and reports whether it does: for want of capacity, or because of older orders that make way for it.
+// deferOrder queues an order that the gate refused for a temporary reason: no capacity, or a
+// self-trade with orders being cancelled. It reports whether the order was queued.
 func (d *Desk) waits(w short, in risk.Intent, no error) bool {
 	room := len(d.short) < d.p.ShortQueue && d.now.Mono-w.since < int64(d.p.ShortWait)
 	switch {
@@ -32,7 +34,7 @@ func (d *Desk) waits(w short, in risk.Intent, no error) bool {
 	case refusalOf(no) == Reason(risk.CodeSelfTrade) && d.p.SelfTrade != CancelNew:
 		if room || d.p.SelfTrade == CancelBoth {
 			r, _ := errors.AsType[risk.Refusal](no)
-			at, _ := market.ParsePrice(r.Value) // a market order would leave at the collar, and the refusal says where that is
+			at, _ := market.ParsePrice(r.Value) // for a market order, this is the collar price
 			d.makeWay(&in, at)
 		}
 		room = room && d.p.SelfTrade == CancelOld
@@ -42,12 +44,13 @@ func (d *Desk) waits(w short, in risk.Intent, no error) bool {
 	if !room {
 		return false
 	}
-	w.Intent = in // with its stamps: it grows older here
+	w.Intent = in // keeps the decision time, so waiting counts against the TTL
 	d.short = append(d.short, w)
 	return true
 }
 
-// tryShort places what waits, in its order. What is late is refused.
+// retryDeferred retries the waiting orders, oldest first. An order that fails after its wait has
+// expired is refused.
 func (d *Desk) tryShort() {
 	again := d.short
 	d.short = nil
@@ -56,7 +59,7 @@ func (d *Desk) tryShort() {
 	}
 }
 
-// dropShort refuses what waits in a scope: whoever cancels does not want it any more.
+// dropDeferred refuses the waiting orders that match, and reports whether there were any.
 func (d *Desk) dropShort(which func(in *risk.Intent) bool, why Reason) (dropped bool) {
 	d.short = slices.DeleteFunc(d.short, func(w short) bool {
 		if !which(&w.Intent) {
@@ -73,7 +76,8 @@ func (s Scope) holds(strategy string, i market.Instrument) bool {
 	return (s.Strategy == "" || s.Strategy == strategy) && (!s.Instrument.Valid() || s.Instrument == i)
 }
 
-// Short returns how many orders wait for capacity, and in how long the first of them has waited for long enough.
+// Short returns the number of orders waiting for risk capacity, and the time until the oldest wait
+// expires.
 func (d *Desk) Short() (n int, left time.Duration) {
 	if n = len(d.short); n > 0 {
 		left = d.p.ShortWait - time.Duration(d.now.Mono-d.short[0].since)

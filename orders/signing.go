@@ -5,37 +5,38 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// ResolveOrder asks for an operator's word about an order to be taken (see Resolve).
+// ResolveOrder journals and applies a manual resolution of an UNKNOWN order.
 type ResolveOrder struct {
 	Resolve
-	// Reply is called in the owner's turn, once: when the word is durable, or refused. It must not block; nil hears nothing.
+	// Reply, if not nil, is called once on the Manager's goroutine, when the record is durable or
+	// the request is refused. It must not block.
 	Reply func(Signed)
 }
 
-// AcceptDifference asks for a difference to be signed for (see Accept).
+// AcceptDifference journals and applies an operator's acceptance of a reconciliation break.
 type AcceptDifference struct {
 	Accept
-	Reply func(Signed) // as of ResolveOrder
+	Reply func(Signed) // see ResolveOrder.Reply
 }
 
 func (ResolveOrder) orderMessage()     {}
 func (AcceptDifference) orderMessage() {}
 
-// Signed is what became of an operator's word.
+// Signed is the result of ResolveOrder, AcceptDifference or AdjustPosition.
 type Signed struct {
-	Refused Reason // why it was not taken, "" if it was: no_order, known, invalid, journal
+	Refused Reason // why the request was refused; empty on success
 	ID      market.ClOrdID
-	LSN     journal.LSN // of the verdict
+	LSN     journal.LSN // position of the request's journal record
 
 	From, To              Status
 	HeldBefore, HeldAfter market.Qty
 
-	Unknown, Differences int // of the account, after it
+	Unknown, Differences int // counts for the account after the request
 
 	Repeated bool // the adjustment had been applied before; nothing changed
 }
 
-// unsaid is an answer that waits for the disk.
+// pendingReply is a reply that waits for its journal record to become durable.
 type unsaid struct {
 	Signed
 	reply func(Signed)
@@ -61,8 +62,8 @@ func (d *Desk) acceptDifference(v AcceptDifference) {
 	}
 }
 
-// sign journals a word about an order and applies it. Where the journal takes no record it is refused: a verdict that a restart forgets is
-// none.
+// sign journals and applies an operator's request. It refuses the request if the append fails,
+// because a restart would undo it.
 func (d *Desk) sign(o *order, in Input, reply func(Signed)) {
 	held, _ := o.held()
 	s := Signed{ID: o.ID, From: o.status(), HeldBefore: held}
@@ -86,7 +87,8 @@ func (d *Desk) answerSigned(reply func(Signed), s Signed) {
 	}
 }
 
-// saySigned answers for the words that are on the disk, and for those that never will be.
+// flushReplies sends the replies whose records are durable, and refuses the rest if the journal has
+// failed.
 func (d *Desk) saySigned() {
 	for len(d.unsaid) > 0 {
 		u := d.unsaid[0]

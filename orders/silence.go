@@ -1,19 +1,18 @@
 package orders
 
-// A frame that is lost under good heartbeats is noticed by nobody but by who
-// asks. So every order that works is asked for when it has been silent, and one
-// of which the venue says nothing when asked is UNKNOWN.
+// A report can be lost even while heartbeats continue. The Manager therefore requests the status of
+// each working order that has been silent, and marks it UNKNOWN if there is no reply.
 
-// asked is a question about a silent order.
+// asked is an outstanding status request for a silent order.
 type asked struct {
 	of    Ref
 	since int64
 }
 
-// silence asks for silent orders, and doubts those that were asked for in vain.
+// silence requests the status of silent orders, and times out earlier requests.
 func (d *Desk) silence() {
 	if d.m.session != sessionOpen {
-		d.asked = d.asked[:0] // every order is in doubt, or will be
+		d.asked = d.asked[:0] // reconciliation will cover every order
 		return
 	}
 	n := 0
@@ -26,13 +25,13 @@ func (d *Desk) silence() {
 		if !d.questions.ready(d.now.Mono) {
 			return // the answer timer must not run while the request is queued
 		}
-		d.m.Asked(of, d.now.Mono-1) // before anything that is heard from now on
+		d.m.Asked(of, d.now.Mono-1) // one less, so that a reply at the same instant counts
 		d.silent(of)
 	}
 }
 
-// silent asks for an order of which nothing was heard for too long. A request
-// that the venue only called pending has no answer either, and is UNKNOWN.
+// silent requests the status of a silent order. Requests that are still pending at the venue time
+// out.
 func (d *Desk) silent(of Ref) {
 	pending := d.m.acknowledged(of)
 	for _, id := range pending {
@@ -44,18 +43,17 @@ func (d *Desk) silent(of Ref) {
 	}
 }
 
-// unanswered is R14: a question without an answer in time is no answer.
+// unanswered makes an order UNKNOWN if its status request got no reply.
 func (d *Desk) unanswered(q asked) {
 	if d.m.heardSince(q.of, q.since) {
 		return
 	}
 	a := NoAnswer(q.of.ID).About(q.of.ID, q.of.OrderID)
-	_, _ = d.append(a) // a verdict of our own: without it a crash doubts the order as well
+	_, _ = d.append(a) // safe to lose: a crash also makes the order UNKNOWN
 	d.step(a)
 }
 
-// cut notes what works when the link goes down, where the venue is expected to
-// cancel it.
+// cut records the working orders that the venue should cancel on this disconnect.
 func (d *Desk) cut(l Link) {
 	if l.Event != LinkLogout || !d.p.CancelOnDisconnect {
 		return
@@ -67,8 +65,7 @@ func (d *Desk) cut(l Link) {
 	}
 }
 
-// survived tells of an order that works although the venue was expected to
-// cancel it, once it is known again.
+// survived calls Events.Survived if an order is still working despite cancel-on-disconnect.
 func (d *Desk) survived(e Event) {
 	key := heldID(e.Order, e.OrderID)
 	if _, expected := d.cutOff[key]; !expected {

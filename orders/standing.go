@@ -6,28 +6,26 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// standing is what bears on whether an account may be open, counted so that it
-// can be compared with what was said last.
+// reconState summarizes the reconciliation state, to detect changes since the last report to the
+// risk engine.
 type standing struct {
-	lists   uint64 // whole lists of the venue's orders
-	changes uint64 // of the set of UNKNOWN orders, and of what the journal cannot explain
+	lists   uint64 // complete mass status replies
+	changes uint64 // changes to the sets of UNKNOWN and foreign orders
 	clean   bool
 }
 
-// standing returns how the machine stands.
 func (m *Machine) standing() standing {
 	return standing{lists: m.lists, changes: m.changes, clean: m.unknowns == 0 && m.foreigns == 0}
 }
 
-// meet takes up an order that only the venue knows: a difference with a number of its own.
+// addDifference registers a foreign order as a numbered reconciliation break.
 func (m *Machine) meet(o *order) {
 	m.strangers++
 	o.difference = m.strangers
 	m.stranger(true)
 }
 
-// stranger counts a live order that only the venue knows, or that it is none any
-// more.
+// countForeign increments or decrements the number of live foreign orders.
 func (m *Machine) stranger(live bool) {
 	m.changes++
 	if live {
@@ -37,14 +35,13 @@ func (m *Machine) stranger(live bool) {
 	m.foreigns--
 }
 
-// report tells risk how the account stands: at each whole list, when the session
-// opens, and when that changes afterwards. Before a list nothing was compared.
-// What becomes neither clean nor unclean by a change waits for the next tick, so
-// that an account that comes back with many orders does not fill the log.
+// report sends the reconciliation state to the risk engine after each complete mass status, when
+// the session opens, and on later changes. Changes that do not flip the clean flag wait for the
+// next tick, so that recovering many orders does not flood the risk log.
 func (d *Desk) report(tick bool) {
-	if d.m.heir && d.said != (standing{}) { // it was known, and is not any more
+	if d.m.heir && d.said != (standing{}) { // positions have become unknown again
 		d.said = standing{}
-		d.post(risk.Reconciled{Account: d.p.Options.Account, Epoch: d.p.Log.Epoch(), Unknown: d.m.Unknown(), Differences: []string{"what the account holds"}})
+		d.post(risk.Reconciled{Account: d.p.Options.Account, Epoch: d.p.Log.Epoch(), Unknown: d.m.Unknown(), Differences: []string{"positions are unknown after a takeover"}})
 	}
 	if d.partial != nil || d.m.heir || d.positions.atLogon || !d.m.listWhole || !d.m.replayEnded() {
 		return
@@ -62,9 +59,8 @@ func (d *Desk) report(tick bool) {
 	d.opened = false
 }
 
-// reconciled is what the venue's answers and the journal say of each other. An
-// order that only the venue knows is a difference. The digest is of a comparison
-// and goes over all there ever was, so a change between two of them has none.
+// reconciled builds the report for the risk engine. The digest covers every order, so it is
+// computed only after a full comparison.
 func (d *Desk) reconciled(compared bool) risk.Reconciled {
 	r := risk.Reconciled{
 		Account: d.p.Options.Account, Epoch: d.p.Log.Epoch(), Unknown: d.m.Unknown(), Differences: d.m.Differences(),

@@ -5,7 +5,7 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// status is R6: UNKNOWN over all else.
+// status derives the order's status. UNKNOWN takes precedence.
 func (o *order) status() Status {
 	if o.uncertain() {
 		return StatusUnknown
@@ -25,8 +25,8 @@ func (o *order) uncertain() bool {
 	return false
 }
 
-// plain is R6 without UNKNOWN: FIX 5.0SP2's precedence. EXP beside CXL is our
-// choice.
+// plain derives the status by the precedence rules of FIX 5.0 SP2, ignoring uncertainty. We rank
+// Expired next to Canceled.
 func (o *order) plain() Status {
 	switch {
 	case o.has(kindCancel, acked):
@@ -92,8 +92,8 @@ func (o *order) leaves() market.Qty {
 	return max(0, o.qty-o.cum)
 }
 
-// held is R5: what could still execute in the worst case, and the worst price
-// of the same set of terms.
+// held returns the worst-case quantity that could still execute, and the worst price, over the
+// current terms and all pending replaces.
 func (o *order) held() (market.Qty, market.Price) {
 	if o.idle() && !o.uncertain() {
 		return 0, 0
@@ -108,8 +108,8 @@ func (o *order) held() (market.Qty, market.Price) {
 	return max(0, q-o.cum), p
 }
 
-// least is the fewest that the order may be for at the venue, and the price at which it would execute latest, of all the terms that may
-// be in force.
+// least returns the smallest quantity and the least aggressive price over the current terms and all
+// pending replaces.
 func (o *order) least() (market.Qty, market.Price) {
 	q, p := o.qty, o.px
 	for i := range o.reqs {
@@ -125,8 +125,8 @@ func (o *order) least() (market.Qty, market.Price) {
 	return q, p
 }
 
-// worsePrice returns the price at which more could be lost: none at all (a
-// market order) before any, then the higher of a buy, the lower of a sell.
+// worsePrice returns the more aggressive price: 0 (a market order), else the higher for a buy and
+// the lower for a sell.
 func (o *order) worsePrice(a, b market.Price) market.Price {
 	switch {
 	case a == 0 || b == 0:
@@ -138,8 +138,8 @@ func (o *order) worsePrice(a, b market.Price) market.Price {
 	}
 }
 
-// settle is R22 and what else follows each input: cancels that R16b owes,
-// questions, and what the outside has not been told.
+// settle runs after each input. For every changed order it emits cancel retries, events, gate
+// updates and status requests. It opens the session once reconciliation is complete.
 func (m *Machine) settle() {
 	for i := 0; i < len(m.touched); i++ {
 		o := m.touched[i]
@@ -232,7 +232,8 @@ func (o *order) heldNow() risk.Held {
 	return h
 }
 
-// heldID names an order to the gate, also one that has only the venue's id.
+// heldID returns the ID under which the gate tracks an order: its ClOrdID, or else "@" and the
+// venue's ID.
 func heldID(id market.ClOrdID, oid string) market.ClOrdID {
 	if id == "" {
 		return market.ClOrdID("@" + oid)
@@ -249,7 +250,7 @@ func (m *Machine) sendQuestion(o *order) {
 	m.out = append(m.out, Output{Kind: OutAsk, send: s})
 }
 
-// sendOf returns what every message about o repeats.
+// sendOf returns the fields common to all requests about o.
 func (m *Machine) sendOf(o *order) send {
 	s := send{order: o.New, oid: o.oid}
 	s.order.Qty, s.order.Price, s.order.Account = o.qty, o.px, m.opt.Account

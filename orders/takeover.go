@@ -7,37 +7,39 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// An account that another node has traded comes without that one's journal, and what this node's own knows of it is nothing, or of another time. So whoever takes it over first ends all
-// that works for it, and then asks the venue what it holds. What the journal cannot explain of that is taken for executed. Until then risk is not told that the account agrees with its
-// venue, and nothing opens.
+// A node that takes over an account does not have the previous node's journal. It cancels all
+// working orders, requests the positions from the venue, and books any difference from its own
+// journal as fills. Only then does it report the account as reconciled.
 
 // TakeOver says that the account has come from another node.
 type TakeOver struct {
-	Number uint64 // of the takeover, above that of any before
+	Number uint64 // increases with each takeover
 }
 
-// Inherit ends a takeover: the account holds this more than its journal knows.
+// Inherit completes a takeover by booking the difference between the venue's positions and the
+// journal's.
 type Inherit struct{ Lots []Lot }
 
-// Lot is what a strategy has come to hold, or to hold no more, while the account was elsewhere.
+// Lot is a change in a strategy's position that happened while another node had the account.
 type Lot struct {
-	ID         market.ClOrdID // under which it stands among the orders; it never was one
+	ID         market.ClOrdID // ID of the synthetic order that books the lot
 	Strategy   string
 	Instrument market.Instrument
 	Side       market.Side
 	Qty        market.Qty
-	Price      market.Price // the venue's at the takeover: what was won and lost before is not this node's to know
+	Price      market.Price // the venue's price at the takeover; earlier PnL is not known
 }
 
 func (TakeOver) input() {}
 func (Inherit) input()  {}
 
-// PositionReport is what an account holds in one instrument, as the venue says (FIX AP). It comes as one of Total; with a Total of 0 the account holds nothing, and it names none.
+// PositionReport is the venue's position in one instrument (FIX 35=AP). A reply consists of Total
+// reports. A flat account gets one report with Total 0 and no instrument.
 type PositionReport struct {
 	Origin
 	Instrument market.Instrument
-	Qty        market.Qty   // below 0: short
-	Price      market.Price // at which the venue values it
+	Qty        market.Qty   // negative for a short position
+	Price      market.Price // the venue's valuation price
 	Total      int
 	Superseded bool // it answers a request before the latest one
 }
@@ -45,30 +47,31 @@ type PositionReport struct {
 func (PositionReport) inbound() {}
 func (PositionReport) input()   {}
 
-// AskPositions asks the venue what the account holds, once nothing works for it.
+// AskPositions requests the positions during a takeover. It is ignored while any order is live.
 type AskPositions struct{}
 
 func (AskPositions) orderMessage() {}
 
-// takeOver notes that the account has come from elsewhere since its journal was written. The numbers of its session begin anew, also for a desk that only closes: it writes nothing, and the
-// next one takes the account over.
+// takeOver starts a takeover that the journal does not know yet, and resets the inbound sequence
+// numbers. A cancel-only Manager only resets the numbers; its successor does the rest.
 func (d *Desk) takeOver() {
 	if n := d.p.Takeover; n != 0 && n != d.m.takeover {
 		d.anew = n
 		clear(d.nextIn)
 		if d.partial == nil {
-			_, _ = d.append(TakeOver{n}) // ahead of all that follows; a log that takes no record opens nothing
+			_, _ = d.append(TakeOver{n}) // with a failed journal the account stays closed anyway
 			d.step(TakeOver{n})
 		}
 	}
 	if d.m.heir {
 		d.anew = max(d.anew, d.m.takeover)
 	} else if d.m.takeover != 0 {
-		d.p.Gate.TakeOver() // the last process may have ended before it had kept a day of its own
+		d.p.Gate.TakeOver() // the last process may have exited before saving its daily loss baseline
 	}
 }
 
-// flat reports whether nothing can execute for the account, by the venue's own list. Where there is none nobody knows what the node before has left at work.
+// flat reports whether a mass status has shown that no order is live. Without mass status, the
+// previous node's orders cannot be ruled out.
 func (d *Desk) flat() bool {
 	return !d.p.Options.NoMassStatus && d.m.session == sessionOpen && d.m.listWhole && !d.listShort && d.m.unknowns == 0 && len(d.m.sweep()) == 0
 }
@@ -76,17 +79,19 @@ func (d *Desk) flat() bool {
 func (d *Desk) askPositions() {
 	if d.m.heir && d.flat() && d.questions.take(d.now.Mono) &&
 		d.p.Gateway.Ask(Question{Positions: true, Account: d.p.Options.Account}) == nil {
-		if d.holds == nil { // else the answer to an earlier question may yet come
+		if d.holds == nil { // otherwise a reply to an earlier request may still arrive
 			d.holdsAsOf = d.moves()
 		}
 		d.holds = map[market.Instrument]PositionReport{}
 	}
 }
 
-// moves counts what may have changed the holdings.
+// moves counts the executions, busts and corrections so far.
 func (d *Desk) moves() uint64 { return d.m.executed + d.amended }
 
-// reported takes one answer. The last of them ends the takeover, unless something has come to work or was executed meanwhile, or the answers contradict each other: then the venue is asked again.
+// reported collects a position report during a takeover. The last one completes the takeover,
+// unless the reports are inconsistent or there was order activity meanwhile; the reconciler then
+// asks again.
 func (d *Desk) reported(r PositionReport) {
 	if d.holds == nil || r.Total > 0 && (!r.Instrument.Valid() || r.Qty != 0 && r.Price <= 0) {
 		return
@@ -104,7 +109,7 @@ func (d *Desk) reported(r PositionReport) {
 	}
 	end := Inherit{d.lots(holds)}
 	if _, err := d.append(end); err == nil {
-		d.opened = true // only now is there something to compare
+		d.opened = true // the account can now be reported as reconciled
 		d.inheriting = true
 		d.step(end)
 		d.inheriting = false
@@ -114,7 +119,8 @@ func (d *Desk) reported(r PositionReport) {
 	}
 }
 
-// lots is what the venue says less what the journal explains. All of an instrument is the strategy's that trades it now.
+// lots returns the venue's positions minus the journal's. Each instrument's whole position goes to
+// the strategy that Deps.Heir selects.
 func (d *Desk) lots(holds map[market.Instrument]PositionReport) (out []Lot) {
 	more, average := map[stockKey]market.Qty{}, map[stockKey]market.Price{}
 	for _, h := range d.m.holdings() {
@@ -147,17 +153,18 @@ func (d *Desk) lots(holds map[market.Instrument]PositionReport) (out []Lot) {
 	return out
 }
 
-// ofBefore reports whether the first word of an order speaks of what was executed before it. After a takeover that is of the node before, such as a bust, and stands in what was inherited already:
-// what the account holds is asked for anew.
+// impliesEarlierFills reports whether r, the first report seen for an order, refers to earlier
+// executions. After a takeover those belong to the previous node, so positions must be loaded
+// again.
 func (r *Report) ofBefore() bool {
 	return r.amends() || r.Cum > 0 && (r.Type != ExecTrade || r.Cum != r.LastQty)
 }
 
-// amends reports whether an execution is taken back or put right.
+// amends reports whether r is a bust or a correction.
 func (r *Report) amends() bool { return r.Type == ExecBust || r.Type == ExecCorrect }
 
-// beganAnew reports whether the answer to a logon was the first message of its session. After a takeover the node before may have had the session once more, and what the venue told that one is
-// not told again: what the account holds is asked for anew.
+// sequenceRestarted reports whether the logon reply had sequence number 1. After a takeover, the
+// previous node may have used the session in between, so positions must be loaded again.
 func (l Link) beganAnew() bool { return l.Event != LinkLogout && l.Seq == 1 }
 
 // inherit books what was taken over, each lot as an order that the venue has filled.

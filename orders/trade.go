@@ -6,7 +6,7 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// trade is R4 for a fill.
+// trade books a fill.
 func (m *Machine) trade(o *order, r *Report) outcome {
 	m.prove(o)
 	if o.w == wSent {
@@ -47,8 +47,7 @@ func (m *Machine) trade(o *order, r *Report) outcome {
 	return fits
 }
 
-// useSynthetic takes q out of the quantity that R10 made up, and returns how
-// much of q is new.
+// useSynthetic offsets q against the order's synthetic fills, and returns the part that is new.
 func (m *Machine) useSynthetic(o *order, q market.Qty) market.Qty {
 	for i := range o.execs {
 		if o.synthetic == 0 || q == 0 {
@@ -70,15 +69,15 @@ func (m *Machine) useSynthetic(o *order, q market.Qty) market.Qty {
 	return q
 }
 
-// moved books a change of the executed quantity and tells it; what is told it
-// returns. The cost is the caller's.
+// moved books a change in executed quantity, and emits and returns its event. The caller updates
+// the cost.
 func (m *Machine) moved(o *order, net market.Qty, px market.Price, exec string, k EventKind) *Event {
 	o.cum += net
 	if net != 0 {
 		m.pos[o.Instrument] = sumQty(m.pos[o.Instrument], net*market.Qty(o.Side.Sign()))
 	}
 	if net == 0 && k == EventFill {
-		return &Event{} // a report of what was counted before: nobody is told
+		return &Event{} // already counted, so no event is emitted
 	}
 	m.out = append(m.out, Output{Kind: OutExecute, Event: m.describe(k, o, "")})
 	x := &m.out[len(m.out)-1].Event
@@ -91,14 +90,14 @@ func (m *Machine) moved(o *order, net market.Qty, px market.Price, exec string, 
 	return e
 }
 
-// correct is R4 for a bust or a correction.
+// correct applies a bust or correction, or parks it until its execution arrives.
 func (m *Machine) correct(o *order, r *Report) outcome {
 	c := correction{id: r.ExecID, ref: r.ExecRef, qty: r.LastQty, px: r.LastPx, bust: r.Type == ExecBust}
 	i := o.execIndex(r.ExecRef)
 	if i < 0 || r.ExecRef == "" {
 		m.flag(FlagUnknownRef, o, r.ID)
 		o.parked = append(o.parked, c)
-		if o.synthetic > 0 && r.Cum < o.cum { // it may take back what an answer alone has told: the next one says
+		if o.synthetic > 0 && r.Cum < o.cum { // it may refer to a synthetic fill; a status request will show
 			o.greatest = r.Cum
 			m.doubt(o, doubtCumBehind)
 			m.ask(o)
@@ -155,7 +154,7 @@ func (m *Machine) amend(o *order, i int, c correction) {
 	e.qty, e.px = q, px
 	o.aliases = append(o.aliases, alias{id: c.id, idx: i})
 	m.moved(o, q-was, px, c.id, EventCorrected).Ref = e.id
-	posted := &m.out[len(m.out)-2].Event // to the gate, which has to know the price of both
+	posted := &m.out[len(m.out)-2].Event // the gate needs both the old and the new price
 	posted.Was, posted.WasPx = was, wasPx
 }
 
@@ -169,8 +168,8 @@ func (m *Machine) parkedOf(o *order, i int) int {
 	return -1
 }
 
-// parkedFor applies what came before its execution i, which is not counted
-// yet, and reports whether there was anything.
+// parkedFor applies parked busts and corrections to execution i before it is booked, and reports
+// whether there were any.
 func (m *Machine) parkedFor(o *order, i int) bool {
 	found := false
 	for j := m.parkedOf(o, i); j >= 0; j = m.parkedOf(o, i) {
@@ -190,7 +189,7 @@ func (m *Machine) parkedFor(o *order, i int) bool {
 	return found
 }
 
-// synthesise is R10: the quantity that an answer knows and we do not.
+// synthesise books the executed quantity that a status reply shows but no fill has reported.
 func (m *Machine) synthesise(o *order, r *Report) {
 	q := r.Cum - o.cum
 	px := o.px
@@ -200,7 +199,7 @@ func (m *Machine) synthesise(o *order, r *Report) {
 	m.makeUp(o, q, px)
 }
 
-// makeUp books a quantity that is said to have executed, and of which no report has come. Its id is a function of the facts.
+// addSynthetic books a synthetic fill under a deterministic ID.
 func (m *Machine) makeUp(o *order, q market.Qty, px market.Price) {
 	cum := (o.cum + q).String()
 	id := "SYN/" + string(o.ID) + "/" + cum
@@ -215,8 +214,8 @@ func (m *Machine) makeUp(o *order, q market.Qty, px market.Price) {
 	m.moved(o, q, px, id, EventFill)
 }
 
-// unmake takes back of the quantity that R10 made up what both a bust or correction of an unknown execution and an answer do not have.
-// An answer alone may be old, and proves nothing.
+// reduceSynthetic shrinks synthetic fills until the executed quantity is cum. A bust or correction
+// must have reported the same figure, because a status reply alone may be stale.
 func (m *Machine) unmake(o *order, cum market.Qty) bool {
 	over := o.cum - cum
 	if cum < 0 || cum != o.greatest || over > o.synthetic {
@@ -235,8 +234,8 @@ func (m *Machine) unmake(o *order, cum market.Qty) bool {
 	return true
 }
 
-// impliedPrice is the price of the missing q that makes our average the
-// answer's.
+// impliedPrice returns the price for the missing quantity q that makes our average price equal
+// r.Avg.
 func impliedPrice(o *order, r *Report, q market.Qty) market.Price {
 	rest := product{}
 	rest.add(r.Cum, r.Avg)
@@ -251,8 +250,8 @@ func impliedPrice(o *order, r *Report, q market.Qty) market.Price {
 	return r.Avg
 }
 
-// rescale is the corporate half of RST: executions follow the ratio of cum,
-// prices inversely, positions follow.
+// rescale applies a corporate action restatement. It scales execution quantities to the new CumQty
+// and prices inversely, and updates the position.
 func (m *Machine) rescale(o *order, r *Report) {
 	was := o.cum
 	o.greatest = r.Cum
@@ -281,7 +280,7 @@ func (m *Machine) rescale(o *order, r *Report) {
 		last = i
 	}
 	if last >= 0 {
-		o.execs[last].qty += left // roundings go to the newest, so that the sum is the venue's
+		o.execs[last].qty += left // the last execution absorbs rounding, so the sum matches the venue's
 	}
 	o.synthetic = 0
 	for i := range o.execs {

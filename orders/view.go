@@ -16,18 +16,18 @@ import (
 // OrderState is a copy of one order at one moment. Quantities and prices are
 // in 1e-9 units.
 type OrderState struct {
-	New                     // the original terms
-	Cause    risk.Cause     // the decision behind it
-	OrderID  string         // the venue's id
-	Foreign  bool           // the venue named it first
-	Status   Status         // by R6
-	Total    market.Qty     // quantity in force
-	Limit    market.Price   // price in force
-	Cum      market.Qty     // Σ live executions
+	New                 // the original terms
+	Cause    risk.Cause // idempotency key
+	OrderID  string     // the venue's id
+	Foreign  bool       // discovered at the venue, with no journalled request
+	Status   Status
+	Total    market.Qty     // current total quantity
+	Limit    market.Price   // current limit price
+	Cum      market.Qty     // executed quantity, net of busts
 	Leaves   market.Qty     // what is still working
 	Avg      market.Price   // average price of the live executions
-	Held     market.Qty     // worst case that is still open (R5)
-	InForce  market.ClOrdID // id the venue uses
+	Held     market.Qty     // worst-case quantity that could still execute
+	InForce  market.ClOrdID // last client order ID that the venue accepted
 	Next     market.ClOrdID // OrigClOrdID of the next request
 	Pending  []PendingRequest
 	Closing  bool
@@ -41,18 +41,18 @@ type OrderState struct {
 
 // PendingRequest is a request without a final answer.
 type PendingRequest struct {
-	Kind     byte // 'N', 'C' or 'R'
+	Kind     byte // 'N' (new), 'C' (cancel) or 'R' (replace)
 	ID       market.ClOrdID
 	Evidence string // journalled, sent, acked or unknown
 }
 
-// Executed is one live execution.
+// Executed is an execution that has not been busted.
 type Executed struct {
 	ID    string
 	Qty   market.Qty
 	Price market.Price
 	Day   int32
-	// Synthetic: no report of it has come. An answer of the venue, or an operator, said that there is so much more.
+	// Synthetic marks a fill inferred from a status reply or entered by an operator.
 	Synthetic bool
 }
 
@@ -65,7 +65,7 @@ func (m *Machine) Order(r Ref) (OrderState, bool) {
 	return m.copyOf(o), true
 }
 
-// Orders yields every order in the order of creation. An id that may have been used is none (see Reserved).
+// Orders yields every order in creation order. It omits the reserved IDs that Reserved counts.
 func (m *Machine) Orders() iter.Seq[OrderState] {
 	return func(yield func(OrderState) bool) {
 		for _, o := range m.orders {
@@ -76,13 +76,13 @@ func (m *Machine) Orders() iter.Seq[OrderState] {
 	}
 }
 
-// wish is what a decision is known by: causes are names that each strategy gives for itself.
+// idempotencyKey identifies a request. A Cause is unique only within its strategy.
 type wish struct {
 	strategy string
 	cause    risk.Cause
 }
 
-// ByCause returns the order that a decision of the strategy placed before.
+// ByCause returns the order that the strategy placed or replaced with the idempotency key c.
 func (m *Machine) ByCause(strategy string, c risk.Cause) (market.ClOrdID, bool) {
 	o := m.causes[wish{strategy, c}]
 	if o == nil || c == (risk.Cause{}) {
@@ -118,13 +118,14 @@ func (m *Machine) PositionsOf(strategy string) []Position {
 	return out
 }
 
-// Stock is what the executions that are not listed any more came to: what a strategy holds in an instrument goes on from it.
+// Stock is a carried-forward position: the sum of the executions that are no longer listed
+// individually.
 type Stock struct {
 	Instrument market.Instrument
 	Inventory  market.Inventory
 }
 
-// StocksOf returns the stocks of one strategy, by instrument.
+// StocksOf returns a strategy's carried-forward positions, sorted by instrument.
 func (m *Machine) StocksOf(strategy string) []Stock {
 	var out []Stock
 	for key, s := range m.stocks {
@@ -136,19 +137,18 @@ func (m *Machine) StocksOf(strategy string) []Stock {
 	return out
 }
 
-// Execution is one live execution of a strategy, as corrected; what was busted
-// is none. Qty is signed: above 0 of a buy.
+// Execution is a strategy's fill after any corrections. Qty is positive for a buy and negative for
+// a sell.
 type Execution struct {
 	Order      market.ClOrdID
-	Exec       string // the id under which its fill was told
+	Exec       string // Event.Exec of the original fill
 	Instrument market.Instrument
 	Qty        market.Qty
 	Price      market.Price
 }
 
-// ExecutionsOf returns the live executions of one strategy that are in none of
-// its stocks, in the order in which they were first known, whatever order or
-// instrument they are of.
+// ExecutionsOf returns a strategy's executions in arrival order, except those that were busted or
+// are included in StocksOf.
 func (m *Machine) ExecutionsOf(strategy string) []Execution {
 	type numbered struct {
 		Execution
@@ -174,7 +174,7 @@ func (m *Machine) ExecutionsOf(strategy string) []Execution {
 	return out
 }
 
-// Differences names what the venue holds and the journal cannot explain.
+// Differences returns the text of each open reconciliation break.
 func (m *Machine) Differences() []string {
 	var out []string
 	for _, d := range m.Differing() {
@@ -183,8 +183,7 @@ func (m *Machine) Differences() []string {
 	return out
 }
 
-// Asked notes that the venue was asked for an order, so that silence counts
-// from there.
+// Asked records a status request for an order, which restarts its silence timer.
 func (m *Machine) Asked(r Ref, now int64) {
 	if o := m.find(r); o != nil {
 		o.heard = now
@@ -203,7 +202,7 @@ func (m *Machine) Unknown() int { return m.unknowns }
 // Session returns down, recovering, reconciling or open.
 func (m *Machine) Session() string { return sessionNames[m.session] }
 
-// Accepts reports whether the session is open, so that new orders may leave.
+// Accepts reports whether the session is open for new orders.
 func (m *Machine) Accepts() bool { return m.session == sessionOpen }
 
 func (m *Machine) copyOf(o *order) OrderState {
@@ -233,9 +232,8 @@ func (m *Machine) copyOf(o *order) OrderState {
 	return s
 }
 
-// Digest returns a hash of what the journal must bring back: quantities,
-// executions, ids, ends and positions. What a crash takes by R19, the evidence
-// of open requests and the doubts, is not in it.
+// Digest hashes the state that a replay must reproduce: quantities, executions, IDs, final states
+// and positions. It omits what a restart changes, namely request progress and UNKNOWN status.
 func (m *Machine) Digest() [32]byte {
 	h := sha256.New()
 	for _, o := range m.orders {

@@ -5,10 +5,9 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// New is an order on its way to a venue: what a gateway encodes. Quantities
-// and prices are in 1e-9 units.
+// New is a new order for a Gateway to send. Quantities and prices are in units of 1e-9.
 type New struct {
-	ID         market.ClOrdID // the only id it will ever be sent under
+	ID         market.ClOrdID // client order ID
 	Account    market.Account
 	Strategy   string
 	Instrument market.Instrument
@@ -18,13 +17,12 @@ type New struct {
 	Qty        market.Qty
 	Price      market.Price // 0 for a market order
 	StopPrice  market.Price // 0 unless Type is Stop
-	Decided    int64        // Instant of the decision, for age and latency
-	Short      bool         // a short sale, and to be called one
-	Parent     risk.Cause   // the decision that it is a part of, zero for none
+	Decided    int64        // monotonic time of the decision, for age and latency
+	Short      bool         // mark the order as a short sale
+	Parent     risk.Cause   // idempotency key of the parent order; zero for none
 }
 
-// Replace asks for other terms of a working order. Qty is the new total
-// quantity, not the change.
+// Replace changes the terms of a working order. Qty is the new total quantity.
 type Replace struct {
 	ID         market.ClOrdID
 	Orig       market.ClOrdID // last id not rejected
@@ -36,36 +34,36 @@ type Replace struct {
 	TIF        market.TIF
 	Qty        market.Qty
 	Price      market.Price
-	Short      bool // as its order
+	Short      bool // the order is a short sale
 }
 
-// Cancel asks for the end of one order. It needs no permit and no journal.
+// Cancel is a request to cancel one order. It needs no permit or journal record.
 type Cancel struct {
 	ID         market.ClOrdID
-	Orig       market.ClOrdID // "" for an order that only the venue has named
+	Orig       market.ClOrdID // empty if the order has only a venue ID
 	OrderID    string         // the venue's id, "" when not yet known
 	Account    market.Account
 	Instrument market.Instrument
 	Side       market.Side
-	Qty        market.Qty // the order's total quantity, which FIX wants repeated
-	Short      bool       // as its order
+	Qty        market.Qty // the order's total quantity, which FIX requires
+	Short      bool       // the order is a short sale
 }
 
-// Question asks a venue for the state of one order, of all of an account when
-// Mass is set, or for what the account holds when Positions is. It changes nothing at the venue, so it may be repeated.
+// Question requests the status of one order, of all orders if Mass is set, or the account's
+// positions if Positions is set. It is safe to repeat.
 type Question struct {
 	Mass       bool
 	Positions  bool
-	ID         market.ClOrdID // id in force of the order asked for
+	ID         market.ClOrdID // the order's last accepted client order ID
 	OrderID    string
 	Account    market.Account
 	Instrument market.Instrument
 	Side       market.Side
-	Short      bool // as its order
+	Short      bool // the order is a short sale
 }
 
-// Scope names the orders of a mass cancel or a cancel-all. Empty fields mean
-// all; the zero Scope is the whole account of the desk that is asked.
+// Scope selects the orders to cancel. An empty field matches everything, so the zero Scope is the
+// whole account.
 type Scope struct {
 	Account    market.Account
 	Strategy   string

@@ -2,19 +2,17 @@ package orders
 
 import "github.com/failshut/failshut/internal/journal"
 
-// The counter of a session is derived from the evidence in the journal, and the
-// newest record rules. So a report that the journal had no room for must never
-// be behind one that it has: the venue would not be asked for it again, and a
-// fill would be lost over a restart (P4). And no order leaves meanwhile: a crash
-// would forget what it rests on.
+// The next inbound sequence number comes from the newest journalled message. Messages must
+// therefore be journalled in order: a skipped fill would never be requested again after a restart.
+// While messages wait for room in the journal no order is sent, because a crash could lose the fill
+// that prompted it.
 
-// owedMost is how many reports wait for room in the journal. Behind them none
-// is journalled for the rest of this life: the next one asks from the gap on.
+// maxBacklog is how many messages may wait for room in the journal. Beyond that the Manager stops
+// journalling messages, and its successor requests a resend.
 const owedMost = 1024
 
-// witness journals what the venue said, in the order in which it was said, and
-// returns its LSN: 0 while it waits for room, or where the log takes nothing any
-// more.
+// journalInbound journals a venue message in arrival order. It returns the LSN, or 0 if the message
+// was not appended.
 func (d *Desk) witness(in Inbound) journal.LSN {
 	d.writeOwed()
 	if d.deaf {
@@ -35,7 +33,7 @@ func (d *Desk) witness(in Inbound) journal.LSN {
 	return 0
 }
 
-// writeOwed journals what waits for room, oldest first, as far as there is any.
+// flushBacklog journals waiting messages, oldest first, until an append fails.
 func (d *Desk) writeOwed() {
 	for len(d.owed) > 0 {
 		if _, err := d.append(d.owed[0]); err != nil {
@@ -46,19 +44,18 @@ func (d *Desk) writeOwed() {
 	}
 }
 
-// unwitnessed reports whether the venue has said something that is not
-// journalled.
+// hasBacklog reports whether any venue message has not been journalled.
 func (d *Desk) unwitnessed() bool {
 	d.writeOwed()
 	return d.deaf || len(d.owed) > 0
 }
 
-// relieved reports whether a deaf desk has outlived what made it so: the log
-// takes records again, and the next incarnation asks the venue from the gap on.
+// backlogRecovered reports whether the journal accepts records again after the backlog overflowed,
+// so that the Manager should restart.
 func (d *Desk) relieved() bool {
 	if !d.deaf || d.partial != nil {
 		return false
 	}
-	_, err := d.append(Timeout{}) // which changes nothing
+	_, err := d.append(Timeout{}) // a no-op record
 	return err == nil
 }
