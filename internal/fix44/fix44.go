@@ -1,5 +1,5 @@
-// Package fix44 is the alphabet of FIX 4.4 order entry: tags, message types and what it writes for values, by their names there. Both sides of a
-// session use the same tables, so that neither can know a word that the other has forgotten. Frame takes sound messages off a stream.
+// Package fix44 defines the FIX 4.4 tags, message types and field values that the client and the
+// simulated venue share. It also frames and validates messages before quickfixgo parses them.
 package fix44
 
 // Tags.
@@ -15,7 +15,7 @@ const (
 	EndSeqNo              = 16
 	ExecID                = 17
 	ExecRefID             = 19
-	ExecTransType         = 20 // of FIX 4.2
+	ExecTransType         = 20 // FIX 4.2 only
 	HandlInst             = 21
 	LastPx                = 31
 	LastQty               = 32
@@ -110,7 +110,7 @@ const (
 	MsgPositionReport            = "AP"
 )
 
-// Where a field is required and what it asks for is not known: a question about an order of which its name is known, and its answer.
+// Placeholders for the required Symbol and Side when only an order's ID is known.
 const (
 	AnySymbol = "[N/A]"
 	AnySide   = "7" // undisclosed
@@ -131,5 +131,5 @@ const NoPositionsFound = "2"
 // DateLayout is a LocalMktDate.
 const DateLayout = "20060102"
 
-// None stands where a field is required and there is nothing to say: a ClOrdID or OrderID that nobody knows.
+// None is the placeholder for a required ID that is not known.
 const None = "NONE"

@@ -10,20 +10,20 @@ import (
 // MaxMessage bounds a message, in bytes.
 const MaxMessage = 64 << 10
 
-// ErrTooLong is a stream in which no message ends within MaxMessage.
-var ErrTooLong = errors.New("fix: no message ends")
+// ErrTooLong indicates that no message ended within MaxMessage bytes.
+var ErrTooLong = errors.New("fix: no complete message")
 
 const soh = 1
 
-// Frame takes the first message off a stream of bytes: n bytes lie up to its end, and message is it, a part of b, if it is sound. One that is garbled is nil:
-// FIX has it ignored, and the hole in the numbers asks for it again. With n of 0 there is no whole message yet; then the error is ErrTooLong where
-// there will be none.
+// Frame returns the first message in b and the number of bytes to consume. A garbled message is
+// consumed but returned as nil; FIX recovers it through the sequence gap. If n is 0, more input is
+// needed, or err is ErrTooLong.
 //
-// A sound message has its length and its sum, and fields that each have a number, with those of the frame where they belong. Whether a field may be there, and
-// with what value, is the engine's to judge, which answers with a reject. It reads some before it judges, and one that it cannot read may end its process:
-// those are judged here.
+// Frame checks the body length, the checksum, the field syntax and the fields that could crash
+// quickfixgo's parser. It leaves other validation to quickfixgo.
 //
-// A message with data fields is returned as a copy in which those fields hold no SOH.
+// The message aliases b unless it has data fields. In that case it is a copy in which those fields
+// contain no SOH.
 func Frame(b []byte) (message []byte, n int, err error) {
 	start := bytes.Index(b, []byte("8=FIX"))
 	if start < 0 {
@@ -44,12 +44,12 @@ func Frame(b []byte) (message []byte, n int, err error) {
 	case len(b)-start > MaxMessage:
 		return nil, 0, fmt.Errorf("%w within %d bytes", ErrTooLong, MaxMessage)
 	default:
-		return nil, start, nil // what lies ahead of it is nothing
+		return nil, start, nil // skip the bytes before the message
 	}
 }
 
-// trailer finds where a message ends that is garbled: behind the first sum from where its own should be. A length that is too long takes the message behind it
-// along, as engines have it.
+// trailer returns the end of a garbled message: the first CheckSum at or after its declared end. As
+// in other FIX engines, an excessive BodyLength also consumes the next message.
 func trailer(b []byte, end int) (int, bool) {
 	at := end - len("\x0110=000\x01")
 	sum := bytes.Index(b[at:], []byte("\x0110="))
@@ -61,7 +61,7 @@ func trailer(b []byte, end int) (int, bool) {
 	return at + stop + 1, stop >= 0
 }
 
-// next is how much of b to pass over, which begins with a message that has no length: up to one that may have.
+// next returns how many bytes to skip after an invalid header to reach the next possible message.
 func next(b []byte) int {
 	if at := bytes.Index(b[1:], []byte("8=FIX")); at >= 0 {
 		return 1 + at
@@ -69,8 +69,8 @@ func next(b []byte) int {
 	return max(1, len(b)-len("8=FIX"))
 }
 
-// extent finds where the body of a message begins, and where it ends by the length that it says. Body is -1 for a head that is none, 0 while it is not
-// all there.
+// extent returns the offset of the body and the message's declared end. body is -1 for an invalid
+// header and 0 for an incomplete one.
 func extent(b []byte) (body, end int, whole bool) {
 	first := bytes.IndexByte(b, soh)
 	if first < 0 {
@@ -96,7 +96,7 @@ func extent(b []byte) (body, end int, whole bool) {
 	return body, end, len(b) >= end
 }
 
-// sound validates a message of the right extent. It returns what the engine may parse, or nil.
+// validated checks a complete message. It returns the bytes for quickfixgo to parse, or nil.
 func sound(m []byte, body, end int) []byte {
 	at := end - len("10=000\x01")
 	if at < body || m[at-1] != soh || string(m[at:at+3]) != "10=" || m[end-1] != soh {

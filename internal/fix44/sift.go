@@ -5,28 +5,30 @@ import (
 	"io"
 )
 
-// ErrGarbled ends a strict Sift at a message that is none.
+// ErrGarbled is returned for a garbled message when Sift.Strict is set.
 var ErrGarbled = errors.New("fix: garbled message")
 
-// Sift reads a stream of which only the sound messages are given on. It is for one goroutine.
+// Sift is a FIX frame filter: a reader that passes on only well-formed messages. It is not safe for
+// concurrent use.
 type Sift struct {
 	from  io.Reader
 	buf   []byte
-	ready []byte // of a message, not given on yet; in buf
-	after int    // bytes of buf that are done with once it is
+	ready []byte // unread part of the current message
+	after int    // bytes to drop from buf after the current message
 	err   error
 
-	Strict  bool   // a garbled message is the end, and not ignored: of a connection whose first one is none there is nothing to hope
-	Garbled uint64 // messages that were garbled
+	Strict  bool   // fail on a garbled message instead of skipping it
+	Garbled uint64 // number of garbled messages
 
-	Heard     func(message []byte) // is lent each message that is given on, ahead of that; may be nil
+	Heard     func(message []byte) // called before each message is passed on; must not retain it; may be nil
 	Discarded func()               // called for each garbled message; may be nil
 }
 
-// NewSift sifts what from says.
+// NewSift returns a frame filter for the given reader.
 func NewSift(from io.Reader) *Sift { return &Sift{from: from} }
 
-// Read gives on the next bytes of sound messages. Its errors are those of what it reads from, ErrTooLong, and ErrGarbled if it is strict.
+// Read reads bytes of well-formed messages. It returns the underlying reader's errors, ErrTooLong,
+// or ErrGarbled if Strict is set.
 func (s *Sift) Read(b []byte) (int, error) {
 	for len(s.ready) == 0 {
 		if err := s.next(); err != nil {

@@ -2,7 +2,7 @@ package fix44
 
 import "github.com/failshut/failshut/market"
 
-// Table is what FIX writes for values, in both directions.
+// Table maps values to their FIX codes and back.
 type Table[V comparable] struct {
 	word  map[V]string
 	value map[string]V
@@ -16,29 +16,29 @@ func table[V comparable](words map[V]string) Table[V] {
 	return t
 }
 
-// Word returns what FIX writes for v; ok is false where it has no word.
+// Word returns the FIX code for v, if it has one.
 func (t Table[V]) Word(v V) (w string, ok bool) { w, ok = t.word[v]; return w, ok }
 
-// Value returns what a word stands for; ok is false for a word that is none.
+// Value returns the value of the FIX code w, if it is known.
 func (t Table[V]) Value(w string) (v V, ok bool) { v, ok = t.value[w]; return v, ok }
 
-// Values of orders (54, 40, 59).
+// Codes for Side (54), OrdType (40) and TimeInForce (59).
 var (
 	Sides      = table(map[market.Side]string{market.Buy: "1", market.Sell: "2"})
 	OrderTypes = table(map[market.OrderType]string{market.Market: "1", market.Limit: "2", market.Stop: "3"})
 	TIFs       = table(map[market.TIF]string{market.Day: "0", market.GTC: "1", market.IOC: "3", market.FOK: "4"})
 )
 
-// Side words (54) that name a sale more closely.
+// Side (54) codes for short sales.
 const (
 	SellShort       = "5"
 	SellShortExempt = "6"
 )
 
-// IsShort reports whether a word of 54 is a short sale.
+// IsShort reports whether the Side code w is a short sale.
 func IsShort(w string) bool { return w == SellShort || w == SellShortExempt }
 
-// SideOf returns the side that a word of 54 stands for, a short sale being a sell.
+// SideOf parses a Side code. A short sale is market.Sell.
 func SideOf(w string) (market.Side, bool) {
 	if IsShort(w) {
 		return market.Sell, true
@@ -46,7 +46,8 @@ func SideOf(w string) (market.Side, bool) {
 	return Sides.Value(w)
 }
 
-// ExecTypes (150) and OrdStatuses (39), by the tokens of the order scripts and of the ledger.
+// Codes for ExecType (150) and OrdStatus (39), keyed by the String tokens of orders.ExecType and
+// orders.Status.
 var (
 	ExecTypes = table(map[string]string{
 		"NEW": "0", "DFD": "3", "CXL": "4", "RPL": "5", "PC": "6", "STP": "7", "REJ": "8", "SUS": "9", "PN": "A", "CALC": "B", "EXP": "C",

@@ -11,25 +11,26 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// app is what the engine calls, behind a barrier.
+// app implements the quickfixgo callbacks. A panicGuard wraps it.
 type app struct{ e *Engine }
 
 var _ quickfix.Application = (*app)(nil)
 
-// OnCreate is of no interest.
+// OnCreate does nothing.
 func (a *app) OnCreate(quickfix.SessionID) {}
 
-// OnLogon is called for the answer to a logon, and once more where what was missed had to come first.
+// OnLogon is called for the Logon reply, and again after a sequence gap at logon is filled.
 func (a *app) OnLogon(quickfix.SessionID) {
 	a.e.up()
 }
 
-// OnLogout is called when a logon is over, however.
+// OnLogout is called when the session ends for any reason.
 func (a *app) OnLogout(quickfix.SessionID) {
 	a.e.down("")
 }
 
-// ToAdmin sets what a logon says of us, and takes why the engine ends a session.
+// ToAdmin adds credentials and the reset flag to a Logon, and observes outgoing Logouts, Rejects
+// and gap fills.
 func (a *app) ToAdmin(m *quickfix.Message, _ quickfix.SessionID) {
 	a.e.sign(m)
 	switch {
@@ -43,7 +44,7 @@ func (a *app) ToAdmin(m *quickfix.Message, _ quickfix.SessionID) {
 		a.e.resets.Store(takeover)
 		a.e.renumbered.Store(a.e.resetter.attempt(a.e.store.counters()) || a.e.cfg.ResetOnLogon)
 		if takeover || a.e.renumbered.Load() {
-			m.Body.SetBool(fix44.ResetSeqNumFlag, true) // the engine sets its numbers back when it sees this
+			m.Body.SetBool(fix44.ResetSeqNumFlag, true) // quickfixgo resets its counters when it sees this flag
 		}
 	case m.IsMsgTypeOf(fix44.MsgLogout):
 		if text, _ := m.Body.GetString(fix44.Text); text != "" {
@@ -60,20 +61,21 @@ func (a *app) ToAdmin(m *quickfix.Message, _ quickfix.SessionID) {
 	}
 }
 
-// skipped is told that the venue missed what left under some numbers, and is to take it for nothing. Right behind a logon that is what has left since, for the
-// venue asks for all that it has not seen. Cancels and questions leave again, under numbers of their own; an order does not, and is in doubt.
+// skipped handles a gap fill that covers messages sent during this logon. Cancels and status
+// requests are sent again under new sequence numbers. Orders are not, and become UNKNOWN.
 func (e *Engine) skipped(from, to int) {
 	logon := e.logon.Load()
 	for _, m := range e.sent.between(from, to, logon) {
 		select {
 		case e.urgent <- item{message: m, logon: logon}:
 		default:
-			e.dropped.Add(1) // as one that found no room
+			e.dropped.Add(1) // the queue is full
 		}
 	}
 }
 
-// ToApp is the second belt of "nothing is sent again": whatever asks for it, a message that was sent before does not leave, nor an order that is old.
+// ToApp blocks resends and expired orders. It is a second safeguard, in addition to the store that
+// keeps no messages.
 func (a *app) ToApp(m *quickfix.Message, _ quickfix.SessionID) error {
 	if again, _ := m.Header.GetBool(fix44.PossDupFlag); again || a.e.stale(m) {
 		return quickfix.ErrDoNotSend
@@ -94,12 +96,13 @@ func (a *app) ToApp(m *quickfix.Message, _ quickfix.SessionID) error {
 	return nil
 }
 
-// risky tells an order, or other terms of one.
+// risky reports whether m is a new order or a replace.
 func risky(m *quickfix.Message) bool {
 	return m.IsMsgTypeOf(fix44.MsgNewOrderSingle) || m.IsMsgTypeOf(fix44.MsgOrderCancelReplaceRequest)
 }
 
-// stale tells an order, or other terms of one, whose time has passed: as it says itself, so that no copy of it is younger.
+// stale reports whether m is an order or replace older than MaxAge. It uses TransactTime, so
+// copying a message cannot reset its age.
 func (e *Engine) stale(m *quickfix.Message) bool {
 	if !risky(m) {
 		return false
@@ -108,7 +111,7 @@ func (e *Engine) stale(m *quickfix.Message) bool {
 	return err != nil || e.wall().Sub(made) > e.cfg.MaxAge
 }
 
-// FromAdmin takes the number of a logon's answer, and rejects of ours.
+// FromAdmin handles inbound Logon, SequenceReset and Reject messages.
 func (a *app) FromAdmin(m *quickfix.Message, _ quickfix.SessionID) quickfix.MessageRejectError {
 	r := &reader{body: &m.Body.FieldMap}
 	// quickfixgo reads these after the callback and panics on an empty integer.
@@ -138,7 +141,8 @@ func (a *app) FromAdmin(m *quickfix.Message, _ quickfix.SessionID) quickfix.Mess
 	return nil
 }
 
-// FromApp hands a message of the venue to the owner. It is never refused: what cannot be read is asked for.
+// FromApp delivers a venue message to the order manager. It never rejects one: an unreadable
+// message starts a reconciliation.
 func (a *app) FromApp(m *quickfix.Message, _ quickfix.SessionID) quickfix.MessageRejectError {
 	if a.e.cfg.Version == quickfix.BeginStringFIX42 {
 		newer(m)
@@ -160,7 +164,7 @@ func (e *Engine) deliver(m *quickfix.Message) {
 	}
 }
 
-// sign says which node speaks.
+// setSenderSubID identifies this node in m.
 func (e *Engine) sign(m *quickfix.Message) {
 	if e.cfg.Node != "" {
 		m.Header.SetString(fix44.SenderSubID, e.cfg.Node)
@@ -172,11 +176,12 @@ func (e *Engine) origin(m *quickfix.Message) orders.Origin {
 	dup, _ := m.Header.GetBool(fix44.PossDupFlag)
 	resend, _ := m.Header.GetBool(fix44.PossResend)
 	return orders.Origin{
-		Session: e.Session(), Seq: uint64(max(0, seq)), PossDup: dup, PossResend: resend, Recv: market.Timestamp(e.cfg.Now().Wall), //nolint:gosec // not below 0
+		Session: e.Session(), Seq: uint64(max(0, seq)), PossDup: dup, PossResend: resend, Recv: market.Timestamp(e.cfg.Now().Wall), //nolint:gosec // clamped to be non-negative
 	}
 }
 
-// logs has the engine's events on Debug. Messages are not logged: they are evidence, and in the journal.
+// logs writes quickfixgo events at debug level. It omits the messages, whose content is in the
+// journal.
 type logs struct {
 	log      *slog.Logger
 	password string // redacted, because events may quote a received message

@@ -8,11 +8,11 @@ import (
 	"github.com/quickfixgo/quickfix"
 )
 
-// errCallback is a panic within a callback of the engine, which would have ended the process.
+// errCallback wraps a panic in a quickfixgo callback.
 var errCallback = errors.New("fix: a callback panicked")
 
-// barrier stands between the engine and the application that it calls on goroutines of its own: a panic in any of the seven callbacks ends the life of its
-// session, and neither the process nor another session.
+// panicGuard recovers panics in callbacks, which quickfixgo runs on its own goroutines. A panic
+// then stops only that session, not the process.
 type barrier struct {
 	within quickfix.Application
 	fail   func(error)
@@ -50,7 +50,7 @@ func (b barrier) ToAdmin(m *quickfix.Message, id quickfix.SessionID) {
 	b.within.ToAdmin(m, id)
 }
 
-// ToApp implements quickfix.Application. A message at which it panics does not leave.
+// ToApp implements quickfix.Application. If it panics, the message is not sent.
 func (b barrier) ToApp(m *quickfix.Message, id quickfix.SessionID) (err error) {
 	err = quickfix.ErrDoNotSend
 	defer b.guard("ToApp")

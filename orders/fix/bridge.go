@@ -19,36 +19,36 @@ import (
 	"github.com/failshut/failshut/internal/fix44"
 )
 
-// The engine dials by itself and as it pleases, holds on to a connection that nobody reads, and offers no hand to any of that. But it can go
-// by way of a SOCKS proxy. So the proxy is ours, on loopback and with a password that this process alone knows: the engine waits
-// at it until a logon is wanted, what it writes is written to the venue within a time, and the link can be cut at any moment.
+// quickfixgo offers no control over when it dials or how long a write may block, but it can use a
+// SOCKS proxy. We run that proxy on loopback with a random password. It holds the connection until
+// a logon is requested, sets write deadlines and can disconnect at any time.
 
-// bridge carries the bytes of one session between the engine and the venue.
+// bridge is the proxy between quickfixgo and the venue for one session.
 type bridge struct {
 	venue      string // HOST:PORT
 	writeStuck time.Duration
-	now        func() time.Time // the wall clock, for the time that a write may take
+	now        func() time.Time // wall clock for write deadlines
 	dial       func(ctx context.Context, network, addr string) (net.Conn, error)
 	tls        *tls.Config  // nil: plain TCP
 	broke      func(error)  // called with the error of a read from or write to the venue
 	discarded  func()       // called for each garbled message of the venue
-	greeted    func()       // called when the engine has come, without a session
-	before     func()       // called in front of each dial, while the engine has no session
-	failed     func(error)  // told that the venue could not be reached
-	heard      func([]byte) // is lent each message of the venue
-	wrote      func([]byte) // is lent each message to the venue, once the system has taken it
+	greeted    func()       // called when quickfixgo connects to the proxy
+	before     func()       // called before each dial of the venue
+	failed     func(error)  // called when the venue cannot be reached
+	heard      func([]byte) // called with each inbound message; must not retain it
+	wrote      func([]byte) // called with each message written to the socket; must not retain it
 
 	listener net.Listener
 	user     string
 	password string
 
-	want   chan struct{}  // a logon is wanted
-	toNode chan *crossing // for the other direction's turn
+	want   chan struct{}  // signals a logon request
+	toNode chan *crossing // passes a connection to the inbound goroutine
 	mu     sync.Mutex     // guards open
-	open   *crossing      // nil: none
+	open   *crossing      // nil if disconnected
 }
 
-// crossing is one connection of each side.
+// tunnel pairs the connection from quickfixgo with the connection to the venue.
 type crossing struct {
 	engine, venue net.Conn      // TCP sockets, so closing them never blocks
 	stream        net.Conn      // venue, or TLS on top of it
@@ -56,18 +56,18 @@ type crossing struct {
 }
 
 func (c *crossing) close() {
-	_ = c.engine.Close() // both ends hear of it, whatever closing them says
+	_ = c.engine.Close() // close errors are not actionable
 	_ = c.venue.Close()
 }
 
 func newBridge(venue string, writeStuck time.Duration, now func() time.Time) (*bridge, error) {
 	listener, err := net.Listen("tcp", netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), 0).String())
 	if err != nil {
-		return nil, fmt.Errorf("fix: %w", err)
+		return nil, fmt.Errorf("fix: start loopback proxy: %w", err)
 	}
 	var secret [16]byte
 	if _, err := rand.Read(secret[:]); err != nil {
-		return nil, errors.Join(fmt.Errorf("fix: %w", err), listener.Close())
+		return nil, errors.Join(fmt.Errorf("fix: generate loopback proxy password: %w", err), listener.Close())
 	}
 	d := net.Dialer{Timeout: dialWithin}
 	return &bridge{
@@ -81,7 +81,7 @@ const dialWithin = 5 * time.Second
 
 func (b *bridge) port() int { return b.listener.Addr().(*net.TCPAddr).Port } //nolint:forcetypeassert // a TCP listener
 
-// connect has the next logon go out. One that is wanted already is the same.
+// connect requests a logon. Repeated requests are merged.
 func (b *bridge) connect() {
 	select {
 	case b.want <- struct{}{}:
@@ -89,7 +89,7 @@ func (b *bridge) connect() {
 	}
 }
 
-// cut closes the link, if there is one, without a word to the venue, and takes back a logon that is wanted.
+// cut closes any connection without a Logout, and cancels a pending logon request.
 func (b *bridge) cut() {
 	select {
 	case <-b.want:
@@ -103,23 +103,25 @@ func (b *bridge) cut() {
 	}
 }
 
-// reset has the close of a connection throw away what is not sent, so that the venue knows at once.
+// reset makes Close discard unsent data and send a TCP reset.
 func reset(c net.Conn) {
 	if t, ok := c.(*net.TCPConn); ok {
-		_ = t.SetLinger(0) // of a connection that is gone there is nothing to reset
+		_ = t.SetLinger(0) // fails only if the connection is closed
 	}
 }
 
-// kept is how much the system may keep of what the venue does not read, in bytes: orders grow old there, and nobody can call them back.
+// sendBuffer is the socket send buffer size in bytes. It is small because buffered orders age and
+// cannot be withdrawn.
 const kept = 64 << 10
 
 func narrow(c net.Conn) {
 	if t, ok := c.(*net.TCPConn); ok {
-		_ = t.SetWriteBuffer(kept) // of a connection that is gone the first write says so
+		_ = t.SetWriteBuffer(kept) // the first write reports a closed connection
 	}
 }
 
-// outward is the turn that waits for the engine, reaches the venue, and carries what the engine writes. It ends with ctx.
+// outward accepts connections from quickfixgo and forwards their data to the venue until ctx is
+// done.
 func (b *bridge) outward(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, func() { _ = b.listener.Close() })
 	defer stop()
@@ -129,7 +131,7 @@ func (b *bridge) outward(ctx context.Context) error {
 			if ctx.Err() != nil {
 				return nil
 			}
-			return fmt.Errorf("fix: accepting the engine: %w", err)
+			return fmt.Errorf("fix: accept on loopback proxy: %w", err)
 		}
 		if err := b.cross(ctx, engine); err != nil && ctx.Err() == nil {
 			b.failed(err)
@@ -138,10 +140,11 @@ func (b *bridge) outward(ctx context.Context) error {
 	}
 }
 
-// cross serves one connection of the engine. An error says that the venue was not reached.
+// serve handles one connection from quickfixgo. It returns an error if the tunnel could not be set
+// up.
 func (b *bridge) cross(ctx context.Context, engine net.Conn) error {
 	if err := b.greet(engine); err != nil {
-		return nil //nolint:nilerr // a stranger at our door, or an engine that has given up: the venue is not concerned
+		return nil //nolint:nilerr // a failed local handshake is not a venue failure
 	}
 	b.greeted()
 	gone := context.AfterFunc(ctx, func() { _ = engine.Close() })
@@ -154,7 +157,7 @@ func (b *bridge) cross(ctx context.Context, engine net.Conn) error {
 	b.before()
 	venue, err := b.dial(ctx, "tcp", b.venue)
 	if err != nil {
-		return fmt.Errorf("fix: reaching %s: %w", b.venue, err)
+		return fmt.Errorf("fix: connect to %s: %w", b.venue, err)
 	}
 	narrow(venue)
 	c := &crossing{engine: engine, venue: venue, over: make(chan struct{})}
@@ -168,7 +171,7 @@ func (b *bridge) cross(ctx context.Context, engine net.Conn) error {
 	}
 	if _, err := engine.Write([]byte{5, 0, 0, 1, 0, 0, 0, 0, 0, 0}); err != nil {
 		c.close()
-		return fmt.Errorf("fix: the engine left: %w", err)
+		return fmt.Errorf("fix: reply to loopback proxy client: %w", err)
 	}
 	select {
 	case b.toNode <- c:
@@ -203,16 +206,17 @@ func (b *bridge) set(c *crossing) {
 	b.open = c
 }
 
-// carry writes to the venue what the engine writes. A venue that does not read for too long is cut off, so that what it agreed to
-// do with the orders of a lost link is done; and where the engine leaves without a word, what the system still has for the venue is not to arrive much later.
+// forward copies outbound messages to the venue. It resets the connection if a write stalls, which
+// triggers cancel-on-disconnect. It also does so if quickfixgo closes without a Logout, so that
+// buffered orders cannot arrive late.
 func (b *bridge) carry(c *crossing) {
-	leave := false // the last word was a logout
+	leave := false // the last message was a Logout
 	buf := make([]byte, fix44.MaxMessage)
 	messages := fix44.NewSift(c.engine)
 	for {
 		n, err := messages.Read(buf)
 		if n > 0 {
-			_ = c.venue.SetWriteDeadline(b.now().Add(b.writeStuck)) // of a connection that is gone the write says so
+			_ = c.venue.SetWriteDeadline(b.now().Add(b.writeStuck)) // the write reports a closed connection
 			if _, err := c.stream.Write(buf[:n]); err != nil {
 				b.broke(err)
 				reset(c.venue)
@@ -230,8 +234,8 @@ func (b *bridge) carry(c *crossing) {
 	}
 }
 
-// inward is the turn that carries what the venue writes, as far as it is sound: the engine's parser panics at some of what is not, on a goroutine of its own. It
-// ends with ctx.
+// inward forwards well-formed venue messages to quickfixgo until ctx is done. Malformed ones could
+// panic its parser on a goroutine where we cannot recover.
 func (b *bridge) inward(ctx context.Context) error {
 	for {
 		select {
@@ -249,7 +253,7 @@ func (b *bridge) inward(ctx context.Context) error {
 	}
 }
 
-// greet is the SOCKS5 side of the door: user and password (RFC 1929), then a request whose address does not matter.
+// handshake runs the server side of SOCKS5 with password authentication (RFC 1929).
 func (b *bridge) greet(c net.Conn) error {
 	r := bufio.NewReader(c)
 	head := make([]byte, 2)
@@ -276,7 +280,7 @@ func (b *bridge) greet(c net.Conn) error {
 	return request(r)
 }
 
-var errStranger = errors.New("fix: somebody else is at the engine's door")
+var errStranger = errors.New("fix: loopback proxy authentication failed")
 
 func credentials(r *bufio.Reader) (user, password string, err error) {
 	if _, err := r.Discard(1); err != nil {
@@ -299,7 +303,7 @@ func counted(r *bufio.Reader) (string, error) {
 	return string(b), err
 }
 
-// request reads the address that the engine asks for, which is always the venue's.
+// request reads and discards the SOCKS request. The destination is always the venue.
 func request(r *bufio.Reader) error {
 	head := make([]byte, 4)
 	if _, err := io.ReadFull(r, head); err != nil {

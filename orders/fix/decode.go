@@ -13,8 +13,8 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// ErrMalformed is a message of the venue that cannot be read: nothing of it may be believed.
-var ErrMalformed = errors.New("fix: message cannot be read")
+// ErrMalformed indicates a venue message that cannot be decoded.
+var ErrMalformed = errors.New("fix: malformed message")
 
 // decoder translates the messages of one session. It is not safe for concurrent use.
 type decoder struct {
@@ -98,7 +98,7 @@ func (d *decoder) rejected(r *reader, msgType string, o orders.Origin) []orders.
 	}}
 }
 
-// report is an execution report (35=8), or the answer to a question that comes as one.
+// report decodes an ExecutionReport (35=8), which may be a status reply.
 func (d *decoder) report(r *reader, o orders.Origin) []orders.Inbound {
 	list := r.has(fix44.MassStatusReqID)
 	if list && !o.PossDup {
@@ -127,7 +127,7 @@ func (d *decoder) report(r *reader, o orders.Origin) []orders.Inbound {
 	return []orders.Inbound{v}
 }
 
-// state is what every report says of its order.
+// state decodes the fields that all execution reports share.
 func (r *reader) state(venue market.Venue, o orders.Origin) orders.Report {
 	v := orders.Report{
 		Origin: o, ID: r.id(fix44.ClOrdID), Orig: r.id(fix44.OrigClOrdID), OrderID: r.orderID(),

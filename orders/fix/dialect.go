@@ -6,17 +6,17 @@ import (
 	"github.com/failshut/failshut/internal/fix44"
 )
 
-// FIX 4.2 differs in few words of what is spoken here. They are changed at the edge, so that everything else knows 4.4 alone.
+// FIX 4.2 messages are converted here, so the rest of the package handles only FIX 4.4.
 
-// older makes a request one of FIX 4.2, which wants to know how it is to be handled.
+// toFIX42 converts a request to FIX 4.2.
 func older(m *quickfix.Message) {
 	m.Body.Remove(fix44.OrdStatusReqID) // not defined before 4.4
 	if risky(m) {
-		m.Body.SetString(fix44.HandlInst, "1") // by machine, without a broker
+		m.Body.SetString(fix44.HandlInst, "1") // automated execution, no broker intervention
 	}
 }
 
-// newer makes a report of FIX 4.2 one of 4.4: executions have a type of their own there, and what takes one back, corrects it or answers a question has none.
+// fromFIX42 maps the ExecType and ExecTransType of a FIX 4.2 report to a FIX 4.4 ExecType.
 func newer(m *quickfix.Message) {
 	if !m.IsMsgTypeOf(fix44.MsgExecutionReport) {
 		return

@@ -1,8 +1,7 @@
-// Package fix is order entry over FIX 4.4: the initiator of one venue session, on the engine of quickfixgo, behind orders.Gateway.
-// It carries requests out and evidence in, and keeps the part of P3 that is the wire's: what was handed over once is never sent
-// again, by nobody and at no later time, and what cannot be known to have left is in doubt and not failed. Cancels go ahead of
-// orders (P7).
+// Package fix is a FIX 4.4 and 4.2 order entry client, built on quickfixgo. It implements
+// orders.Line.
 //
-// It decides nothing about orders, opens no session by itself, and keeps no message: where the next life goes on is in the
-// journal's evidence. DESIGN.md says what of the engine is used, what is kept from it, and why.
+// An order is never resent, and is reported as unsent only if that is certain. Cancels take
+// priority over orders. The client logs on only when asked to and stores no messages; the inbound
+// sequence number comes from the order journal. DESIGN.md gives the reasons.
 package fix

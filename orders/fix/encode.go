@@ -13,21 +13,21 @@ import (
 
 func stamp(t market.Timestamp) string { return time.Unix(0, int64(t)).UTC().Format(fix44.StampLayout) }
 
-// message begins a message of one type.
+// message returns an empty message of the given type.
 func message(msgType string) *quickfix.Message {
 	m := quickfix.NewMessage()
 	m.Header.SetString(fix44.MsgType, msgType)
 	return m
 }
 
-// unless sets a field that has a value.
+// setOptional sets a field unless v is empty.
 func unless[V ~string](m *quickfix.Message, tag quickfix.Tag, v V) {
 	if v != "" {
 		m.Body.SetString(tag, string(v))
 	}
 }
 
-// about sets which instrument and side a message is about.
+// setInstrument sets Symbol and Side, with placeholders if they are unknown.
 func about(m *quickfix.Message, i market.Instrument, s market.Side, short bool) {
 	symbol, side := fix44.AnySymbol, fix44.AnySide
 	if i.Valid() {
@@ -43,7 +43,8 @@ func about(m *quickfix.Message, i market.Instrument, s market.Side, short bool) 
 	m.Body.SetString(fix44.Side, side)
 }
 
-// terms sets type, time in force, quantity and prices; an error names the value that FIX has no word for.
+// terms sets the order type, time in force, quantity and prices. It returns ErrUnsupported for a
+// value with no FIX code.
 func terms(m *quickfix.Message, t market.OrderType, f market.TIF, q market.Qty, px, stop market.Price) error {
 	ordType, okT := fix44.OrderTypes.Word(t)
 	tif, okF := fix44.TIFs.Word(f)
@@ -62,20 +63,20 @@ func terms(m *quickfix.Message, t market.OrderType, f market.TIF, q market.Qty, 
 	return nil
 }
 
-// encodeNew is a new order (35=D).
+// encodeNew builds a NewOrderSingle (35=D).
 func encodeNew(n *orders.New, now market.Timestamp) (*quickfix.Message, error) {
 	m := message(fix44.MsgNewOrderSingle)
 	m.Body.SetString(fix44.ClOrdID, string(n.ID))
 	unless(m, fix44.Account, n.Account)
 	about(m, n.Instrument, n.Side, n.Short)
 	if n.Short {
-		m.Body.SetString(fix44.LocateReqd, "N") // it was located before the gate let it pass
+		m.Body.SetString(fix44.LocateReqd, "N") // the risk gate has already checked the locate
 	}
 	m.Body.SetString(fix44.TransactTime, stamp(now))
 	return m, terms(m, n.Type, n.TIF, n.Qty, n.Price, n.StopPrice)
 }
 
-// encodeReplace is a replace (35=G).
+// encodeReplace builds an OrderCancelReplaceRequest (35=G).
 func encodeReplace(r *orders.Replace, now market.Timestamp) (*quickfix.Message, error) {
 	m := message(fix44.MsgOrderCancelReplaceRequest)
 	m.Body.SetString(fix44.ClOrdID, string(r.ID))
@@ -87,7 +88,8 @@ func encodeReplace(r *orders.Replace, now market.Timestamp) (*quickfix.Message, 
 	return m, terms(m, r.Type, r.TIF, r.Qty, r.Price, 0)
 }
 
-// encodeCancel is a cancel (35=F). An order that only the venue has named has no OrigClOrdID, which FIX wants all the same.
+// encodeCancel builds an OrderCancelRequest (35=F). FIX requires OrigClOrdID, so an order without
+// one gets NONE.
 func encodeCancel(c *orders.Cancel, now market.Timestamp) *quickfix.Message {
 	m := message(fix44.MsgOrderCancelRequest)
 	m.Body.SetString(fix44.ClOrdID, string(c.ID))
@@ -104,13 +106,13 @@ func encodeCancel(c *orders.Cancel, now market.Timestamp) *quickfix.Message {
 	return m
 }
 
-// encodeMassCancel is a mass cancel (35=q) of an account, or of one instrument of it.
+// encodeMassCancel builds an OrderMassCancelRequest (35=q) for the account or one instrument.
 func encodeMassCancel(s orders.Scope, id string, now market.Timestamp) *quickfix.Message {
 	m := message(fix44.MsgOrderMassCancelRequest)
 	m.Body.SetString(fix44.ClOrdID, id)
 	kind := "7" // all orders
 	if s.Instrument.Valid() {
-		kind = "1" // of a security
+		kind = "1" // orders for one security
 		m.Body.SetString(fix44.Symbol, string(s.Instrument.Symbol()))
 	}
 	m.Body.SetString(fix44.MassCancelRequestType, kind)
@@ -118,7 +120,7 @@ func encodeMassCancel(s orders.Scope, id string, now market.Timestamp) *quickfix
 	return m
 }
 
-// encodeQuestion is a status request (35=H) about one order, a mass status request (35=AF), or one for positions (35=AN).
+// encodeQuestion builds an order status (35=H), mass status (35=AF) or position (35=AN) request.
 func encodeQuestion(q *orders.Question, id string, now market.Timestamp) *quickfix.Message {
 	if q.Positions {
 		return encodePositionRequest(q.Account, id, now)

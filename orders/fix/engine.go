@@ -21,25 +21,25 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// The ways in which a session refuses something. Nothing has left when one of them comes back.
+// Errors returned by a session. Each guarantees that nothing was sent.
 var (
-	ErrConfig      = errors.New("fix: configuration")
-	ErrLinkDown    = errors.New("fix: link is down")
-	ErrFull        = errors.New("fix: too much waits for the wire")
+	ErrConfig      = errors.New("fix: invalid configuration")
+	ErrLinkDown    = errors.New("fix: session is down")
+	ErrFull        = errors.New("fix: send queue is full")
 	ErrUnsupported = errors.New("fix: unsupported")
-	ErrReplay      = errors.New("fix: what was missed is not all told yet") // of an order; cancels and questions leave
-	ErrSequence    = errors.New("fix: the numbers of the session do not agree")
+	ErrReplay      = errors.New("fix: still receiving missed messages") // orders and replaces only
+	ErrSequence    = errors.New("fix: sequence number mismatch")
 )
 
-// Config is one session with a venue.
+// Config configures a FIX session.
 type Config struct {
 	Addr     string       // HOST:PORT of the venue
 	Sender   string       // our CompID
-	Target   string       // the venue's
-	Node     string       // SenderSubID: which node speaks; may be empty
-	Username string       // of the logon; may be empty
-	Password string       // of the logon; may be empty
-	Venue    market.Venue // of the instruments
+	Target   string       // the venue's CompID
+	Node     string       // optional SenderSubID that identifies this node
+	Username string       // optional, sent in the Logon
+	Password string       // optional, sent in the Logon
+	Venue    market.Venue // venue to which received symbols belong
 	Version  string       // FIX.4.4 or FIX.4.2
 
 	// TLS encrypts the connection; nil means plain TCP. An empty ServerName is the host of Addr.
@@ -52,29 +52,29 @@ type Config struct {
 	ResetSchedule func(wall int64) int64
 
 	Heartbeat   time.Duration // whole seconds, at least one
-	LogonWithin time.Duration // for the venue's answer to a Logon, Logout or ResendRequest
-	WriteStuck  time.Duration // a write that takes longer cuts the link
-	MaxAge      time.Duration // an order that has waited for the wire so long does not leave
+	LogonWithin time.Duration // timeout for the reply to a Logon, Logout or ResendRequest
+	WriteStuck  time.Duration // write timeout, after which the connection is closed
+	MaxAge      time.Duration // an order queued for longer is not sent
 
-	// NextOut is the number of the first message that leaves, from 1; after a crash, above all that may have left. The venue asks for
-	// what lies between, and is told that there is nothing.
+	// NextOut is the first outbound sequence number, at least 1. After a crash it must exceed every
+	// number that may have been used; the gap is answered with a gap fill.
 	NextOut uint64
-	// Out is told the number of the next message each time it has moved on, in the engine's turn, so that numbers are set aside ahead of
-	// their use. It must not block; nil tells nobody.
+	// Out, if not nil, is called with the next outbound sequence number whenever it advances, so
+	// that the caller can reserve numbers. It must not block.
 	Out func(next uint64)
 
-	Now func() risk.Reading // both clocks; required
-	Log *slog.Logger        // what the engine does, on Debug; required
+	Now func() risk.Reading // wall and monotonic clocks; required
+	Log *slog.Logger        // required
 }
 
-// DefaultConfig has everything but who and where.
+// DefaultConfig returns the defaults. The caller must set Addr, Sender, Target, Venue, Now and Log.
 func DefaultConfig() Config {
 	return Config{
 		Version: quickfix.BeginStringFIX44, Heartbeat: time.Second, LogonWithin: 5 * time.Second, WriteStuck: 250 * time.Millisecond, MaxAge: time.Second, NextOut: 1,
 	}
 }
 
-// Validate lists every mistake, as ErrConfig.
+// Validate reports every invalid field, each wrapping ErrConfig.
 func (c Config) Validate() error {
 	var errs []error
 	want := func(ok bool, format string, args ...any) {
@@ -87,41 +87,42 @@ func (c Config) Validate() error {
 	want(err == nil && errPort == nil, "addr = %q, want HOST:PORT", c.Addr)
 	want(c.Sender != "" && c.Target != "", "sender = %q, target = %q, want both", c.Sender, c.Target)
 	want(!strings.Contains(c.Username+c.Password, "\x01"), "username or password contains the field delimiter SOH")
-	want(c.Venue.Valid(), "venue = %q, want a venue", c.Venue)
+	want(c.Venue.Valid(), "venue = %q, want a valid venue name", c.Venue)
 	want(c.Version == quickfix.BeginStringFIX44 || c.Version == quickfix.BeginStringFIX42, "version = %q, want FIX.4.4 or FIX.4.2", c.Version)
 	want(c.Heartbeat >= time.Second && c.Heartbeat%time.Second == 0, "heartbeat = %v, want whole seconds, at least 1s", c.Heartbeat)
-	want(c.LogonWithin > 0, "logon within = %v, want more than 0s", c.LogonWithin)
-	want(c.WriteStuck > 0, "write stuck = %v, want more than 0s", c.WriteStuck)
-	want(c.MaxAge > 0, "max age = %v, want more than 0s", c.MaxAge)
-	want(c.NextOut >= 1 && c.NextOut <= math.MaxInt64, "next out = %d, want 1 or more", c.NextOut)
-	want(c.Now != nil && c.Log != nil, "clock or log is missing, want both")
+	want(c.LogonWithin > 0, "LogonWithin = %v, want more than 0s", c.LogonWithin)
+	want(c.WriteStuck > 0, "WriteStuck = %v, want more than 0s", c.WriteStuck)
+	want(c.MaxAge > 0, "MaxAge = %v, want more than 0s", c.MaxAge)
+	want(c.NextOut >= 1 && c.NextOut <= math.MaxInt64, "NextOut = %d, want 1 or more", c.NextOut)
+	want(c.Now != nil && c.Log != nil, "Now and Log are required")
 	return errors.Join(errs...)
 }
 
-// Lanes of what waits for the wire, and their bounds: full is an error, and so a refusal.
+// Capacities of the send queues. A full queue returns ErrFull.
 const (
-	cancelLane = 1024 // cancels and questions, ahead of orders
+	cancelLane = 1024 // cancels and status requests, sent before orders
 	orderLane  = 256
 )
 
-// Engine is one session over all its logons and all incarnations of its owner. Its methods are safe for any number of goroutines.
+// Engine holds the state of one FIX session across logons and restarts of the order manager. It is
+// safe for concurrent use.
 type Engine struct {
 	cfg   Config
 	id    quickfix.SessionID
 	store *store
 
-	line atomic.Pointer[line] // of the present incarnation of the owner
+	line atomic.Pointer[line] // belongs to the current order manager
 	life atomic.Pointer[Life]
 
 	urgent, usual chan item
-	logon         atomic.Uint64          // odd while the session is up; another number for each logon
-	waits         atomic.Int64           // number of the logon's answer, while what was missed is sent again; 0: nothing is awaited
-	said          atomic.Pointer[string] // why the session ends, in the words of whoever ends it
-	halted        atomic.Pointer[string] // why it is not to be opened again
-	takeover      atomic.Uint64          // the newest that a line was dialled for
-	began         atomic.Uint64          // the newest for which the session began anew
-	resets        atomic.Bool            // the logon under way asks for that
-	plain         atomic.Bool            // the last one did, and came to nothing: the next one does not
+	logon         atomic.Uint64          // incremented at each logon and logout; odd while logged on
+	waits         atomic.Int64           // MsgSeqNum of the Logon reply while missed messages are resent, else 0
+	said          atomic.Pointer[string] // why the session is ending
+	halted        atomic.Pointer[string] // why logons are blocked, or nil
+	takeover      atomic.Uint64          // latest takeover number passed to Dial
+	began         atomic.Uint64          // latest takeover for which a logon succeeded
+	resets        atomic.Bool            // the current logon resets the numbers for a takeover
+	plain         atomic.Bool            // the last takeover reset failed, so the next logon omits it
 	renumbered    atomic.Bool            // the logon under way resets the numbers, and not for a takeover
 	acknowledged  atomic.Uint64          // the logon during which the venue last reset the numbers
 	problem       atomic.Pointer[string]
@@ -134,19 +135,19 @@ type Engine struct {
 	masses        atomic.Uint64
 	dropped       atomic.Uint64
 
-	hand sync.Mutex // one Inbound after the other
+	hand sync.Mutex // serializes delivery to the order manager
 }
 
-// item is a message that waits for the wire.
+// item is a queued outbound message.
 type item struct {
 	message *quickfix.Message
-	logon   uint64         // what it was handed over in
-	since   int64          // Instant
-	permit  *risk.Permit   // of what adds risk: spent when it leaves; nil needs none
-	id      market.ClOrdID // of that
+	logon   uint64         // value of Engine.logon when queued
+	since   int64          // monotonic time when queued
+	permit  *risk.Permit   // set for orders and replaces; spent when sent
+	id      market.ClOrdID // set for orders and replaces
 }
 
-// NewEngine makes a session that is down. The error is ErrConfig.
+// NewEngine returns a disconnected session, or ErrConfig.
 func NewEngine(cfg Config) (*Engine, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -162,26 +163,28 @@ func NewEngine(cfg Config) (*Engine, error) {
 
 func (e *Engine) wall() time.Time { return time.Unix(0, e.cfg.Now().Wall) }
 
-// Session is the name of the session in Origins and journals.
+// Session returns the session's name as used in orders.Origin and the journal.
 func (e *Engine) Session() string { return e.cfg.Sender }
 
-// Counters gives the numbers of the next message out and in.
+// Counters returns the next outbound and inbound sequence numbers.
 func (e *Engine) Counters() (out, in uint64) {
 	o, i := e.store.counters()
 	return uint64(o), uint64(i) //nolint:gosec // both start at 1 and grow
 }
 
-// Life is the running part of an Engine: its door for the engine of quickfixgo, and that engine. Its three turns, Outward, Inward and
-// Send, are run by one supervised child, and all of them end with its context. Another Life goes on with the same numbers.
+// Life is a running session: a quickfixgo initiator and its loopback proxy. Run Outward, Inward and
+// Send concurrently under one context. A later Life of the same Engine continues its sequence
+// numbers.
 type Life struct {
 	e         *Engine
 	bridge    *bridge
 	initiator *quickfix.Initiator
-	end       atomic.Pointer[context.CancelCauseFunc] // of Outward
-	failure   atomic.Pointer[error]                   // of a callback, which may come before Outward
+	end       atomic.Pointer[context.CancelCauseFunc] // stops Outward
+	failure   atomic.Pointer[error]                   // first callback panic, which may precede Outward
 }
 
-// fail ends the life, because a callback panicked. What the callback was told may not have reached the owner: the next logon asks for it again.
+// fail stops the session after a callback panic. The message may not have been delivered, so the
+// next logon requests it again.
 func (l *Life) fail(err error) {
 	l.failure.CompareAndSwap(nil, &err)
 	if line := l.e.line.Load(); line != nil {
@@ -193,13 +196,14 @@ func (l *Life) fail(err error) {
 	}
 }
 
-// Begin opens the door on loopback and starts the engine behind it, which waits there until a Line connects. Whoever calls it runs the
-// three turns; Outward stops the engine at its end.
+// Begin starts the loopback proxy and quickfixgo, which waits until a Line connects. The caller
+// must run the Life's three methods; Outward stops quickfixgo when it returns.
 func (e *Engine) Begin() (*Life, error) {
 	return e.begin(parts{app: &app{e}, stores: e.store, persist: "N"})
 }
 
-// parts are what the engine is given. Tests give others, to show what each of them keeps from happening.
+// deps holds the components passed to quickfixgo. Tests replace them to check each safeguard
+// separately.
 type parts struct {
 	app     quickfix.Application
 	stores  quickfix.MessageStoreFactory
@@ -227,8 +231,8 @@ func (e *Engine) begin(p parts) (*Life, error) {
 	return l, nil
 }
 
-// settings are the engine's: no message is kept, so none is ever sent again; no counter is set back; a clock that differs from ours is no
-// reason to lose the link that cancels need.
+// settings configures quickfixgo. Message storage is off, so nothing is resent. Latency checks are
+// off, so clock skew cannot drop a session that cancels need.
 func (e *Engine) settings(b *bridge, persist string) *quickfix.Settings {
 	host, port, _ := net.SplitHostPort(e.cfg.Addr)
 	s := quickfix.NewSessionSettings()
@@ -247,13 +251,13 @@ func (e *Engine) settings(b *bridge, persist string) *quickfix.Settings {
 	}
 	all := quickfix.NewSettings()
 	if _, err := all.AddSession(s); err != nil {
-		panic(fmt.Sprintf("fix: settings of %v: %v", e.id, err)) // two sessions of one name in a table of one
+		panic(fmt.Sprintf("fix: settings of %v: %v", e.id, err)) // unreachable: only a duplicate session fails
 	}
 	return all
 }
 
-// Outward waits for the engine and carries what it writes to the venue. It ends with ctx, or with the panic of a callback, which
-// is its error; the engine is stopped then, and the link is gone.
+// Outward forwards outbound messages to the venue until ctx is done or a callback panics, in which
+// case it returns the panic as an error. It disconnects and stops quickfixgo before returning.
 func (l *Life) Outward(ctx context.Context) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(context.Canceled)
@@ -271,5 +275,5 @@ func (l *Life) Outward(ctx context.Context) error {
 	return err
 }
 
-// Inward carries what the venue writes to the engine. It ends with ctx.
+// Inward forwards venue messages to quickfixgo until ctx is done.
 func (l *Life) Inward(ctx context.Context) error { return l.bridge.inward(ctx) }

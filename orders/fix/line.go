@@ -15,18 +15,18 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// line is the session as one incarnation of the account's owner has it.
+// line binds the session to one run of the order manager.
 type line struct {
 	e      *Engine
 	ear    orders.Ear
-	next   atomic.Uint64 // number of the first message that the owner was not handed
-	broken atomic.Bool   // the owner could not follow: nothing more is handed until the next logon
-	fresh  atomic.Bool   // no logon yet: its numbers are the journal's
+	next   atomic.Uint64 // first sequence number not yet delivered
+	broken atomic.Bool   // delivery failed, and is suspended until the next logon
+	fresh  atomic.Bool   // the next logon must start from next
 }
 
 var _ orders.Line = (*line)(nil)
 
-// Dial gives the session to an incarnation of the account's owner: what an orders.AccountConfig calls. An earlier one hears nothing any more.
+// Dial implements orders.AccountConfig.Dial. Lines returned earlier stop receiving messages.
 func (e *Engine) Dial(ear orders.Ear) (orders.Line, error) {
 	l := &line{e: e, ear: ear}
 	l.next.Store(max(1, ear.NextIn(e.Session())))
@@ -38,7 +38,7 @@ func (e *Engine) Dial(ear orders.Ear) (orders.Line, error) {
 	return l, nil
 }
 
-// Connect has the engine log on. What comes of it is handed on as Links.
+// Connect starts a logon. The outcome is delivered as orders.Link messages.
 func (l *line) Connect() error {
 	if err := l.fenced(); err != nil {
 		return err
@@ -49,19 +49,19 @@ func (l *line) Connect() error {
 	}
 	life := l.e.life.Load()
 	if life == nil {
-		return fmt.Errorf("%w: session %s does not run", ErrLinkDown, l.e.Session())
+		return fmt.Errorf("%w: %s has not been started", ErrLinkDown, l.e.Session())
 	}
 	life.bridge.connect()
 	return nil
 }
 
-// Disconnect drops the link without a word.
+// Disconnect closes the connection without a Logout.
 func (l *line) Disconnect(string) error {
 	l.e.cut()
 	return nil
 }
 
-// Logout says so to the venue, which answers and ends the session.
+// Logout queues a Logout message.
 func (l *line) Logout() error {
 	return l.e.put(l.e.urgent, item{message: message(fix44.MsgLogout)}, "logout")
 }
@@ -99,7 +99,7 @@ func (l *line) Replace(p risk.Permit, r orders.Replace) error {
 	return l.e.queue(item{message: m, permit: &p, since: now.Mono}, r.ID)
 }
 
-// permitted tests a permit, if its request could leave now. It is spent when the request does leave.
+// permitted checks that the session can send an order and that p is valid. It does not spend p.
 func (l *line) permitted(p risk.Permit) (risk.Reading, error) {
 	if l.e.logon.Load()&1 == 0 {
 		return risk.Reading{}, ErrLinkDown
@@ -122,7 +122,7 @@ func (l *line) Cancel(c orders.Cancel) error {
 	return l.urgently(encodeCancel(&c, market.Timestamp(l.e.cfg.Now().Wall)), string(c.ID))
 }
 
-// MassCancel implements orders.Gateway. A strategy is nothing that a venue knows.
+// MassCancel implements orders.Gateway. FIX cannot limit a mass cancel to a strategy.
 func (l *line) MassCancel(s orders.Scope) error {
 	if s.Strategy != "" {
 		return fmt.Errorf("mass cancel of strategy %s: %w", s.Strategy, ErrUnsupported)
@@ -146,7 +146,8 @@ func (l *line) Ask(q orders.Question) error {
 	return l.urgently(encodeQuestion(&q, id, market.Timestamp(l.e.cfg.Now().Wall)), id)
 }
 
-// massID is an id of a request that is no order's: its answer is known by its kind, so it need not outlive anything.
+// massID returns an ID for a mass cancel, status or position request. It need not be unique across
+// restarts.
 func (e *Engine) massID(kind string) string {
 	out, _ := e.store.counters()
 	return kind + strconv.Itoa(out) + "-" + strconv.FormatUint(e.masses.Add(1), 10)
@@ -159,7 +160,7 @@ func (l *line) urgently(m *quickfix.Message, id string) error {
 	return l.e.put(l.e.urgent, item{message: m}, id)
 }
 
-// put hands a message over to the wire. It never waits.
+// put queues a message without blocking.
 func (e *Engine) put(lane chan item, i item, id string) error {
 	i.logon = e.logon.Load()
 	if i.logon&1 == 0 {
@@ -173,7 +174,7 @@ func (e *Engine) put(lane chan item, i item, id string) error {
 	}
 }
 
-// queue hands over what needs a permit, behind everything else.
+// queue adds an order or replace to the low-priority queue.
 func (e *Engine) queue(i item, id market.ClOrdID) error {
 	i.id = id
 	e.queued.add(id)
@@ -184,8 +185,9 @@ func (e *Engine) queue(i item, id market.ClOrdID) error {
 	return err
 }
 
-// Send is the turn that gives the engine what waits for the wire, cancels and questions first. What was handed over in a logon that is over
-// does not leave, nor an order that has waited too long or may not leave any more: the owner hears that an order was kept back.
+// Send passes queued messages to quickfixgo until ctx is done, cancels and status requests first.
+// It drops messages from an earlier logon, and orders that have expired or lost their permit. A
+// dropped order is reported as orders.Unsent.
 func (l *Life) Send(ctx context.Context) error {
 	var next item
 	for l.e.room(ctx, next) {
@@ -201,7 +203,7 @@ func (l *Life) Send(ctx context.Context) error {
 		}
 		if err := l.e.send(next); err != nil {
 			l.e.dropped.Add(1)
-			l.e.cfg.Log.Debug("not sent", "event", "fix", "session", l.e.Session(), "err", err)
+			l.e.cfg.Log.Debug("queued FIX message dropped", "event", "fix", "session", l.e.Session(), "err", err)
 			next = item{}
 		}
 	}
@@ -218,7 +220,7 @@ func (e *Engine) send(i item) error {
 	return quickfix.SendToTarget(i.message, e.id)
 }
 
-// mayLeave spends the permit of what may leave now. An error is proof that it has not left.
+// authorize runs the final checks on i and spends its permit. After an error, i must not be sent.
 func (e *Engine) mayLeave(i item) error {
 	now := e.cfg.Now()
 	if i.permit != nil {
@@ -227,17 +229,17 @@ func (e *Engine) mayLeave(i item) error {
 		case withdrawn:
 			return fmt.Errorf("%s: %w", i.id, orders.ErrWithdrawn)
 		case age > int64(e.cfg.MaxAge):
-			return fmt.Errorf("%w: it waited for %d ns", ErrFull, age)
+			return fmt.Errorf("%w: order expired after waiting %d ns", ErrFull, age)
 		}
 	}
 	if _, resetting := e.resetter.pending(); i.logon != e.logon.Load() || resetting && i.permit != nil {
 		return ErrLinkDown
 	}
-	if i.permit != nil { // a gate may have shut while it waited
+	if i.permit != nil { // the gate may have closed while it was queued
 		return i.permit.Spend(now)
 	}
 	return nil
 }
 
-// Dropped is how many messages were handed over and did not leave.
+// Dropped returns the number of queued messages that were never sent.
 func (e *Engine) Dropped() uint64 { return e.dropped.Load() }

@@ -7,13 +7,13 @@ import (
 	"github.com/failshut/failshut/internal/fix44"
 )
 
-// window is how many messages the engine may have that are not with the venue yet. Its own queue has no bound, lets no cancel ahead and ages no order: what waits
-// has to wait in our lanes.
+// window limits how many unwritten messages quickfixgo may hold. Its queue has no bound, priority
+// or expiry, so messages must wait in ours.
 const window = 8
 
-// pace knows how far what was handed to the engine has got.
+// pace tracks which messages have been written to the socket.
 type pace struct {
-	written atomic.Int64  // number of the last message that the system took for the venue
+	written atomic.Int64  // highest sequence number written
 	moved   chan struct{} // something was written, or a logon has ended
 }
 
@@ -26,7 +26,7 @@ func (p *pace) move() {
 	}
 }
 
-// wrote is told each message that the system has taken. What fills a gap has a number of before.
+// wrote records a written message. Gap fills carry old numbers and do not advance the count.
 func (p *pace) wrote(message []byte) {
 	// A Logon may have reset the numbers.
 	if n := int64(rawSeq(message)); n > p.written.Load() || rawIs(message, fix44.MsgLogon) {
@@ -35,7 +35,8 @@ func (p *pace) wrote(message []byte) {
 	p.move()
 }
 
-// room waits until few messages are on their way behind the last one, or its logon is over. It reports whether ctx goes on.
+// awaitWindow waits until the send window has room or the logon of last has ended. It returns false
+// if ctx is done first.
 func (e *Engine) room(ctx context.Context, last item) bool {
 	if last.message == nil {
 		return true

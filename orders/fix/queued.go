@@ -6,11 +6,11 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// queued knows the orders and replaces that were handed over and have not left. A cancel overtakes them; one that is about a request that still waits would
-// be answered "unknown order", and the request would leave behind it.
+// queued tracks orders and replaces in the send queue. Without it, a cancel could overtake its
+// order and be rejected, and the order would then go live.
 type queued struct {
 	mu  sync.Mutex
-	ids map[market.ClOrdID]bool // whether its cancel was handed over
+	ids map[market.ClOrdID]bool // true if withdrawn
 }
 
 func (q *queued) add(id market.ClOrdID) {
@@ -22,7 +22,7 @@ func (q *queued) add(id market.ClOrdID) {
 	q.ids[id] = false
 }
 
-// withdraw keeps a request that waits from leaving, and reports whether it was waiting.
+// withdraw prevents a queued request from being sent, and reports whether it was queued.
 func (q *queued) withdraw(id market.ClOrdID) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -33,7 +33,7 @@ func (q *queued) withdraw(id market.ClOrdID) bool {
 	return waits
 }
 
-// leave reports whether the request is not to leave, and forgets it.
+// remove deletes id and reports whether it had been withdrawn.
 func (q *queued) leave(id market.ClOrdID) (withdrawn bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

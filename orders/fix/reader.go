@@ -14,8 +14,8 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// reader takes the fields of one message. The first that cannot be read ends it. Numbers are read from the bytes of the field,
-// never by way of a float: money has nine decimals and no more.
+// reader parses the fields of one message and keeps the first error. It parses decimals exactly,
+// without floating point.
 type reader struct {
 	body *quickfix.FieldMap
 	err  error
@@ -61,7 +61,7 @@ func decimal[N ~int64](r *reader, tag quickfix.Tag, b []byte, parse func([]byte)
 	}
 	n, err := parse(padPoint(b))
 	if err != nil {
-		r.fail(tag, b, "a decimal of at most nine digits behind the point")
+		r.fail(tag, b, "a number with at most nine decimal places")
 	}
 	return n
 }
@@ -85,7 +85,7 @@ func (r *reader) price(tag quickfix.Tag) market.Price {
 	return decimal(r, tag, r.bytes(tag), market.ParsePriceBytes)
 }
 
-// mean reads an average price. It is a quotient, which may have more digits than money has: those behind the ninth round it.
+// mean reads an average price, rounded to nine decimal places.
 func (r *reader) mean(tag quickfix.Tag) market.Price {
 	b := r.bytes(tag)
 	end := bytes.IndexByte(b, '.') + 1 + 9
@@ -112,12 +112,12 @@ func (r *reader) whole(tag quickfix.Tag) int {
 	}
 	n, err := strconv.Atoi(string(b))
 	if err != nil {
-		r.fail(tag, b, "a whole number")
+		r.fail(tag, b, "an integer")
 	}
 	return n
 }
 
-// word reads a value that a table has, with what to want of one that it has not.
+// enum reads an enumerated field. want describes the valid values for the error message.
 func word[V any](r *reader, tag quickfix.Tag, value func(string) (V, bool), want string) V {
 	v, ok := value(r.text(tag))
 	if !ok {
@@ -126,7 +126,7 @@ func word[V any](r *reader, tag quickfix.Tag, value func(string) (V, bool), want
 	return v
 }
 
-// id reads a ClOrdID; "NONE" is none.
+// id reads a ClOrdID, mapping NONE to "".
 func (r *reader) id(tag quickfix.Tag) market.ClOrdID {
 	v := r.text(tag)
 	if v == fix44.None {

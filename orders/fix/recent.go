@@ -8,22 +8,22 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// recentMost is how many of the last numbers are remembered: a reject of the session names a number and nothing else.
+// maxRecent is the number of sent messages to remember. A session Reject identifies its message
+// only by sequence number.
 const recentMost = 4096
 
-// recent knows what left under which of the last numbers.
+// recent is a ring buffer of sent messages, indexed by sequence number.
 type recent struct {
 	mu   sync.Mutex
 	last [recentMost]departed
 }
 
-// departed is a message that has left.
 type departed struct {
 	seq      int
 	logon    uint64
-	id       market.ClOrdID    // of the request, or of the order that a question is about
+	id       market.ClOrdID    // ClOrdID of the message
 	msgType  string            // empty for an order
-	harmless *quickfix.Message // a cancel or a question, which may be asked for twice; nil for an order
+	harmless *quickfix.Message // set for cancels and status requests, which are safe to repeat
 }
 
 func newRecent() *recent { return &recent{} }
@@ -37,7 +37,7 @@ func (r *recent) put(d departed) {
 	r.last[d.seq%recentMost] = d
 }
 
-// get returns what left under a number, the zero value where it is not known.
+// get returns the message sent under seq, or the zero value.
 func (r *recent) get(seq int) departed {
 	if seq < 0 {
 		return departed{}
@@ -57,7 +57,8 @@ func (r *recent) forget() {
 	clear(r.last[:])
 }
 
-// between returns the cancels and questions that left in a logon under the numbers from and up to to.
+// between returns the cancels and status requests of the given logon with sequence numbers in
+// [from, to).
 func (r *recent) between(from, to int, logon uint64) (out []*quickfix.Message) {
 	for seq := max(from, to-recentMost); seq < to; seq++ {
 		if d := r.get(seq); d.harmless != nil && d.logon == logon {

@@ -17,16 +17,16 @@ const resetGrace = 10 * time.Minute
 // resetter decides which logons reset the sequence numbers, apart from those of a takeover. Times
 // are wall-clock nanoseconds. It is safe for concurrent use.
 type resetter struct {
-	schedule func(wall int64) int64 // nil: none
+	schedule func(wall int64) int64 // nil if there is no schedule
 
 	mu        sync.Mutex
 	scheduled int64  // latest scheduled time that was acted on
-	cause     string // of the pending reset; empty: none
+	cause     string // cause of the pending reset; empty if none
 	requested int64  // when the pending reset was requested
 	trying    bool   // the latest logon attempt carried the pending reset
 	retreated bool   // the latest logon attempt went back to the old numbers
 	out, in   int    // the old numbers
-	loggedOn  bool   // at least once in this process
+	loggedOn  bool   // a logon has succeeded in this process
 }
 
 func (r *resetter) request(cause string, now int64) {

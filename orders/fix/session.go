@@ -8,8 +8,9 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// dialling is called in front of each dial, when the engine has no session: it has the numbers go on where the owner stands. Within the
-// life of an owner that has followed, the engine's own counter is ahead of it by what was no evidence.
+// dialling sets the sequence numbers before each dial. For a new manager, or after a failed
+// delivery, it rewinds to the first undelivered message. Otherwise it keeps quickfixgo's counter,
+// which includes session messages.
 func (e *Engine) dialling() {
 	l := e.line.Load()
 	if l == nil {
@@ -20,18 +21,18 @@ func (e *Engine) dialling() {
 		in = int(l.next.Load()) //nolint:gosec // it counts messages
 	}
 	if e.plain.Load() {
-		out, in = e.store.highest(), 1 // what the journal knows may be of the numbers before
+		out, in = e.store.highest(), 1 // the journal's numbers may predate a reset
 	}
 	e.store.set(out, in)
 	e.waits.Store(0)
 	e.said.Store(nil)
 }
 
-// anew is told that the engine looks for the venue: it has no session then. It does not always say that a logon has ended, such as one whose answer came as it gave
-// up.
+// reconnecting ends the current logon when quickfixgo starts a new connection. quickfixgo can omit
+// OnLogout, such as when a Logon reply races with its timeout.
 func (e *Engine) anew() {
 	if e.logon.Load()&1 == 1 {
-		e.down("the engine has begun anew")
+		e.down("the FIX engine is reconnecting")
 	}
 }
 
@@ -42,18 +43,18 @@ func (e *Engine) cut() {
 	}
 }
 
-// unreached is told that a dial came to nothing.
+// dialFailed reports a failed connection attempt as a logout.
 func (e *Engine) unreached(err error) {
 	e.report("logon", err.Error())
 	e.tell(orders.Link{Event: orders.LinkLogout, Why: err.Error()})
 }
 
-// up is the first word of a logon that was taken.
+// up handles an accepted logon.
 func (e *Engine) up() {
 	if e.logon.Load()&1 == 1 {
-		return // what was missed has come, and the answer to the logon is read once more
+		return // quickfixgo processes the Logon again after filling a gap
 	}
-	if l := e.line.Load(); l != nil && l.fresh.Load() { // it was dialled for an owner who is no more: its numbers are not those of this one
+	if l := e.line.Load(); l != nil && l.fresh.Load() { // this logon used the sequence numbers of an earlier manager
 		e.cut()
 		return
 	}
@@ -71,7 +72,8 @@ func (e *Engine) up() {
 	}
 }
 
-// anewFor has the next logon begin the session anew, once for each takeover of the account. What was wrong with the numbers of before is over then.
+// resetForTakeover makes the next logon reset the sequence numbers, once per takeover. It also
+// clears an earlier sequence mismatch.
 func (e *Engine) anewFor(takeover uint64) {
 	if takeover > e.takeover.Load() {
 		e.takeover.Store(takeover)
@@ -79,8 +81,8 @@ func (e *Engine) anewFor(takeover uint64) {
 	}
 }
 
-// counted is told the number of the next message of the venue. Once it has passed that of the logon's answer, everything that was missed has
-// been told.
+// counted receives the next inbound sequence number. Once that passes the Logon reply, all missed
+// messages have been delivered.
 func (e *Engine) counted(in int) {
 	waits := e.waits.Load()
 	if waits == 0 || int64(in) <= waits || e.logon.Load()&1 == 0 || !e.waits.CompareAndSwap(waits, 0) {
@@ -92,7 +94,7 @@ func (e *Engine) counted(in int) {
 	})
 }
 
-// down is the end of a logon, taken or not.
+// down handles a logout or a failed logon.
 func (e *Engine) down(why string) {
 	if said := e.said.Swap(nil); said != nil {
 		why = *said
@@ -101,7 +103,7 @@ func (e *Engine) down(why string) {
 		e.logon.Add(1)
 		e.pace.move()
 	} else {
-		e.plain.Store(e.resets.Swap(false)) // a process before this one may have begun the session anew, and the venue lets a node do that once
+		e.plain.Store(e.resets.Swap(false)) // an earlier process may have used the one reset that the venue allows this node
 		e.logonFailed(why)
 	}
 	e.waits.Store(0)
@@ -122,8 +124,8 @@ func (e *Engine) logonFailed(why string) {
 // aboutSequence reports whether the text of a Logout blames sequence numbers. Venues word it freely.
 func aboutSequence(text string) bool { return strings.Contains(strings.ToLower(text), "seq") }
 
-// overhear sees each message of the venue before quickfixgo does, which reports neither a Logout
-// that answers a Logon nor the messages that it holds back after a gap.
+// inspect sees each venue message before quickfixgo does, which reports neither a Logout that
+// answers a Logon nor the messages that it holds back after a gap.
 func (e *Engine) overhear(message []byte) {
 	switch {
 	case rawIs(message, fix44.MsgLogout):
@@ -136,8 +138,8 @@ func (e *Engine) overhear(message []byte) {
 	}
 }
 
-// why records the text of a Logout. A sequence number that is too low means that one side has lost
-// messages, so the session stays closed unless a reset or a takeover explains it.
+// recordLogout records the text of a Logout. A sequence number that is too low means that one side
+// has lost messages, so the session stays closed unless a reset or a takeover explains it.
 func (e *Engine) why(who, text string) {
 	if text == "" {
 		return
@@ -154,8 +156,8 @@ func (e *Engine) why(who, text string) {
 	if !strings.Contains(text, "MsgSeqNum too low") {
 		return
 	}
-	if e.began.Swap(0) > 0 || e.plain.Load() { // another node had the session, which the venue knows: else it refuses to begin anew
-		e.cfg.Log.Warn("the session begins anew", "event", "sequence", "session", e.Session(), "why", text)
+	if e.began.Swap(0) > 0 || e.plain.Load() { // the venue accepts another reset only if another node had the session
+		e.cfg.Log.Warn("resetting FIX sequence numbers after a takeover", "event", "sequence", "session", e.Session(), "why", text)
 		return
 	}
 	if e.halted.CompareAndSwap(nil, &text) {
@@ -163,7 +165,8 @@ func (e *Engine) why(who, text string) {
 	}
 }
 
-// tell hands something on to the owner. One that cannot take it hears no more until the next logon, and the link is cut so that there is one.
+// notify delivers in to the order manager. If that fails it disconnects, and delivers nothing more
+// until the next logon.
 func (e *Engine) tell(in orders.Inbound) {
 	e.hand.Lock()
 	defer e.hand.Unlock()
@@ -172,7 +175,7 @@ func (e *Engine) tell(in orders.Inbound) {
 		return
 	}
 	if link, is := in.(orders.Link); l.fresh.Load() && (!is || link.Event != orders.LinkLogout) {
-		return // of a logon before its time, or behind what a callback has lost
+		return // from an earlier manager's logon, or after a message lost in a panic
 	}
 	if err := l.ear.Hand(in); err != nil {
 		l.broken.Store(true)
@@ -187,7 +190,7 @@ func (e *Engine) tell(in orders.Inbound) {
 	}
 }
 
-// seqOf is the number of the message that something was told by, 0 for what had none.
+// seqOf returns the sequence number of in, or 0.
 func seqOf(in orders.Inbound) uint64 {
 	switch v := in.(type) {
 	case orders.Report:

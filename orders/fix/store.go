@@ -7,12 +7,12 @@ import (
 	"github.com/quickfixgo/quickfix"
 )
 
-// store is the engine's memory of a session: its two counters, and no message. What was sent is never sent again, so there is nothing to
-// keep, and where the next life has to go on is in the evidence of the journal, not here.
+// store is a quickfix.MessageStore that keeps only the two sequence numbers, in memory. Messages
+// are never resent, and the journal supplies the inbound number after a restart.
 type store struct {
 	created time.Time
-	moved   func(in int)      // told each new number of the next message of the venue, in the engine's turn
-	left    func(next uint64) // told each new number of our next message, likewise; may be nil
+	moved   func(in int)      // called when the inbound number changes
+	left    func(next uint64) // called when the outbound number changes; may be nil
 
 	mu      sync.Mutex
 	out, in int
@@ -21,24 +21,24 @@ type store struct {
 
 var _ quickfix.MessageStore = (*store)(nil)
 
-// Create gives the engine this store, whatever its session is called: there is one engine to a session.
+// Create returns s, because each initiator has only one session.
 func (s *store) Create(quickfix.SessionID) (quickfix.MessageStore, error) { return s, nil }
 
-// counters returns the numbers of the next message out and in.
+// counters returns the next outbound and inbound sequence numbers.
 func (s *store) counters() (out, in int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.out, s.in
 }
 
-// highest is the highest number that our next message has had.
+// highest returns the highest outbound sequence number reached.
 func (s *store) highest() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.top
 }
 
-// set has both counters go on at other numbers, for a logon that is yet to come.
+// set overwrites both sequence numbers without calling the hooks.
 func (s *store) set(out, in int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -73,25 +73,25 @@ func (s *store) change(f func()) error {
 func (s *store) CreationTime() time.Time     { return s.created }
 func (s *store) SetCreationTime(t time.Time) { s.created = t }
 
-// SaveMessage keeps nothing.
+// SaveMessage discards the message.
 func (s *store) SaveMessage(int, []byte) error { return nil }
 
-// SaveMessageAndIncrNextSenderMsgSeqNum counts, and keeps nothing.
+// SaveMessageAndIncrNextSenderMsgSeqNum discards the message and increments the outbound number.
 func (s *store) SaveMessageAndIncrNextSenderMsgSeqNum(int, []byte) error {
 	return s.IncrNextSenderMsgSeqNum()
 }
 
-// GetMessages has none: the engine fills the gap, so that no order of another time is executed.
+// GetMessages returns nothing, so quickfixgo sends a gap fill instead of resending old orders.
 func (s *store) GetMessages(int, int) ([][]byte, error) { return nil, nil }
 
-// IterateMessages has none.
+// IterateMessages yields nothing.
 func (s *store) IterateMessages(int, int, func([]byte) error) error { return nil }
 
-// Refresh reads nothing anew.
+// Refresh does nothing.
 func (s *store) Refresh() error { return nil }
 
-// Reset begins again at 1, which the engine does when a logon with ResetSeqNumFlag was agreed on.
+// Reset sets both numbers to 1. quickfixgo calls it for a Logon with ResetSeqNumFlag.
 func (s *store) Reset() error { s.set(1, 1); return nil }
 
-// Close keeps everything, since the engine is closed and opened again.
+// Close keeps the numbers for the next initiator.
 func (s *store) Close() error { return nil }

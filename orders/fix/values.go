@@ -5,7 +5,7 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// The words of FIX for what only the orders room knows.
+// restatements maps the values of ExecRestatementReason (378).
 
 var restatements = map[string]orders.RestateReason{
 	"0": orders.RestateCorporate, "1": orders.RestateRenewal, "2": orders.RestateVerbal, "3": orders.RestateRepricing,

@@ -1,11 +1,12 @@
-// Package fix44test is what the tests of everything that runs the FIX engine share.
+// Package fix44test provides a scripted broker, message validation and leak-check options for FIX
+// tests.
 package fix44test
 
 import "go.uber.org/goleak"
 
-// EngineLeaves are the goroutines that quickfixgo v0.9.11 leaves behind a session that ended: each hands its session one thing
-// more, which nobody takes, and waits there for ever. They are its timers for the answers to a logon and to a logout, at most
-// one for each of the last seconds before an end, and an initiator's question whether it is in session time, at most one for each end.
+// EngineLeaves returns goleak options that ignore the goroutines quickfixgo v0.9.11 leaks when a
+// session ends. Its recent logon and logout timers, and its session-time check, block forever
+// sending to the stopped session.
 func EngineLeaves() []goleak.Option {
 	return []goleak.Option{
 		goleak.IgnoreAnyFunction("github.com/quickfixgo/quickfix.(*stateMachine).Connect.func1"),

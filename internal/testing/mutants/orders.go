@@ -1,21 +1,21 @@
 package main
 
-// ofTheOrders are defects of what is believed of orders, and told to the gate.
+// These mutants corrupt order state, or the exposure reported to the risk gate.
 var ofTheOrders = []mutant{
 	{
-		id: "M1", what: "an order without an answer in time is taken for one that never left, and its capacity is free",
+		id: "M1", what: "a timed-out order is treated as unsent and releases its capacity",
 		file: "orders/outputs.go", judges: byOrders,
 		old: `d.step(Timeout{ID: d.timers[i].id})`,
 		new: `d.step(Unsent{ID: d.timers[i].id, Reason: ReasonUnsent})`,
 	},
 	{
-		id: "M9", what: "a cancel waits while many requests are without an answer",
+		id: "M9", what: "a cancel is not sent while many requests are unanswered",
 		file: "orders/outputs.go", judges: byOrders,
 		old: `if err := d.p.Gateway.Cancel(c); err != nil {`,
 		new: `if len(d.timers) >= 100 { return }; if err := d.p.Gateway.Cancel(c); err != nil {`,
 	},
 	{
-		id: "M11", what: "capacity is free as soon as a cancel is sent",
+		id: "M11", what: "capacity is released as soon as a cancel is sent",
 		file: "orders/status.go", judges: byOrders,
 		old: `	if o.idle() && !o.uncertain() {
 		return 0, 0`,
@@ -29,13 +29,13 @@ var ofTheOrders = []mutant{
 		new: `if !dup && m.execs[m.execKey(r.ExecID, r.Instrument)] != nil { return true }; if !dup {`,
 	},
 	{
-		id: "M28", what: "a trip is CONFIRMED before the venue has said anything since",
+		id: "M28", what: "a kill switch is CONFIRMED without a later mass status from the venue",
 		file: "internal/node/status.go", judges: byNode,
 		old: `if s.Listed <= at.Mono || s.At.Mono <= at.Mono {`,
 		new: `if s.At.Mono <= at.Mono {`,
 	},
 	{
-		id: "X18", what: "an order of unknown state is charged to nobody",
+		id: "X18", what: "an UNKNOWN order reserves no exposure",
 		file: "orders/status.go", judges: byOrders,
 		old: `	if o.idle() && !o.uncertain() {
 		return 0, 0`,
@@ -43,7 +43,7 @@ var ofTheOrders = []mutant{
 		return 0, 0`,
 	},
 	{
-		id: "X19", what: "a link that is lost is taken for the end of all orders, and their capacity is free",
+		id: "X19", what: "a disconnect ends all orders and releases their capacity",
 		file: "orders/session.go", judges: byOrders,
 		old: `m.doubt(o, doubtDisconnect)`,
 		new: `m.end(o, wCanceled, ReasonUnsolicited)`,
@@ -58,25 +58,25 @@ var ofTheOrders = []mutant{
 		d.execute(o.Event)`,
 	},
 	{
-		id: "X21", what: "after a crash an order that may have left is taken for one that has not",
+		id: "X21", what: "after a crash, an order that may have been sent is treated as unsent",
 		file: "orders/session.go", judges: byOrders,
 		old: `case q.held && !m.partial:`,
 		new: `case (q.held || q.ev == journalled) && !m.partial:`,
 	},
 	{
-		id: "X22", what: "an order leaves before its intent is on the disk",
+		id: "X22", what: "an order is sent before its journal record is durable",
 		file: "orders/placing.go", judges: byOrders,
 		old: `d.pending[n].lsn <= lsn`,
 		new: `d.pending[n].lsn > 0`,
 	},
 	{
-		id: "X23", what: "one answer that knows no such order ends it, and its capacity is free",
+		id: "X23", what: "a single unknown-order reply ends an order and releases its capacity",
 		file: "orders/answer.go", judges: byOrders,
 		old: `if int(o.absents) < m.opt.AbsentNeeded || !asked {`,
 		new: `if int(o.absents) < min(1, m.opt.AbsentNeeded) || !asked {`,
 	},
 	{
-		id: "X24", what: "an owner that was replaced still gets permits",
+		id: "X24", what: "a replaced order manager still gets permits",
 		file: "orders/fence.go", judges: byOrders,
 		old: `	if err := g.enter(); err != nil {
 		return risk.Permit{}, err
@@ -86,20 +86,20 @@ var ofTheOrders = []mutant{
 		new: `	return g.gate.Check(in, now)`,
 	},
 	{
-		id: "X25", what: "one decision that is told twice makes two orders",
+		id: "X25", what: "a repeated idempotency key creates a second order",
 		file: "orders/placing.go", judges: byOrders,
 		old: `if id, ok := d.m.ByCause(in.Strategy, in.Cause); ok {`,
 		new: `if id, ok := d.m.ByCause(in.Strategy, in.Cause); false && ok {`,
 	},
 	{
-		id: "X32", what: "an order that waits for capacity leaves behind a cancel of everything",
+		id: "X32", what: "an order waiting for capacity survives a cancel-all",
 		file: "orders/outputs.go", judges: byOrders,
 		old: `	d.dropShort(func(in *risk.Intent) bool { return v.Scope.holds(in.Strategy, in.Instrument) }, ReasonCancelled)
 `,
 		new: ``,
 	},
 	{
-		id: "X33", what: "an order that waits for capacity waits beside its copy, when the same is decided again",
+		id: "X33", what: "a repeated order is queued for capacity twice",
 		file: "orders/placing.go", judges: byOrders,
 		old: `if c := v.Intent.Cause; c != (risk.Cause{}) {`,
 		new: `if c := v.Intent.Cause; false && c != (risk.Cause{}) {`,
