@@ -20,15 +20,15 @@ import (
 type AccountConfig struct {
 	// Parts holds the order manager's dependencies. Leave Gateway, Log and Records empty: the
 	// Account sets them.
-	Parts Parts
+	Parts Deps
 	// Journal returns the open journal and its records for replay. It is called each time the order
 	// manager starts, so another supervised child may open the journal.
 	Journal func() (Log, iter.Seq2[journal.Record, error])
 	// Dial creates the venue session for one run of the order manager, without logging on. The
 	// session actor calls it, so it must not block.
-	Dial func(Ear) (Line, error)
+	Dial func(SessionCallbacks) (Line, error)
 	// DropCopy is like Dial for the venue's drop copy session. It is nil if the venue has none.
-	DropCopy func(Ear) (Line, error)
+	DropCopy func(SessionCallbacks) (Line, error)
 	// Takeover returns the value for Deps.Takeover each time the order manager starts. Nil means
 	// that the account never moves between nodes.
 	Takeover func() uint64
@@ -49,17 +49,17 @@ type AccountConfig struct {
 // Account runs one venue account as supervised actors: the venue session, the order manager and the
 // reconciler. It is safe for concurrent use.
 type Account struct {
-	cfg     AccountConfig
-	owner   atomic.Pointer[actors.Address[Message]]
-	session atomic.Pointer[actors.Address[linkMessage]]
-	line    atomic.Pointer[Line]
-	witness atomic.Pointer[actors.Address[linkMessage]]
-	copier  atomic.Pointer[Line]
-	copies  copies
-	status  atomic.Pointer[AccountStatus]
-	blotter atomic.Pointer[Blotter]
-	settled atomic.Pointer[settling] // completed journal barrier, passed to the next manager
-	gate    sync.Mutex               // serializes gate calls across manager restarts
+	cfg         AccountConfig
+	owner       atomic.Pointer[actors.Address[Message]]
+	session     atomic.Pointer[actors.Address[linkMessage]]
+	line        atomic.Pointer[Line]
+	copySession atomic.Pointer[actors.Address[linkMessage]]
+	copyLine    atomic.Pointer[Line]
+	copies      copies
+	status      atomic.Pointer[AccountStatus]
+	blotter     atomic.Pointer[Blotter]
+	settled     atomic.Pointer[journalBarrier] // completed journal barrier, passed to the next manager
+	gate        sync.Mutex                     // serializes gate calls across manager restarts
 }
 
 // NewAccount returns an Account to be started with Child. It returns ErrParts if cfg is incomplete.
@@ -135,8 +135,8 @@ func (a *Account) StartOwner(ctx context.Context, b *supervision.Birth) error {
 	if parts.Log == nil {
 		return fmt.Errorf("%w: account %q has no journal yet", ErrParts, parts.Options.Account)
 	}
-	parts.Gateway, parts.Records = wire{account: a, fence: b.Fence()}, alive(out, parts.Records)
-	before := a.before(parts.Log)
+	parts.Gateway, parts.Records = fencedGateway{account: a, fence: b.Fence()}, withHeartbeat(out, parts.Records)
+	before := a.barrier(parts.Log)
 	unsettled := before.wait(ctx, out)
 	if unsettled != nil && !errors.Is(unsettled, ErrUnsettled) {
 		return unsettled
@@ -144,13 +144,13 @@ func (a *Account) StartOwner(ctx context.Context, b *supervision.Birth) error {
 	if unsettled == nil {
 		parts.Settled, before = before.mark, nil
 	}
-	d, err := openAnyhow(fencedParts(parts, b.Fence(), &a.gate), unsettled, readingAt(b.System(), out.Now()), b.Log())
+	d, err := openOrCancelOnly(fencedDeps(parts, b.Fence(), &a.gate), unsettled, readingAt(b.System(), out.Now()), b.Log())
 	if err != nil {
 		return err
 	}
 	a.publish(b.Epoch(), d)
-	a.show(b.Epoch(), d)
-	if _, err := supervision.Spawn(b, &owner{account: a, desk: d, before: before}, actors.WithBox(ownerBox()), actors.WithLane(LaneOf), actors.WithKey(sameCancel)); err != nil {
+	a.publishBlotter(b.Epoch(), d)
+	if _, err := supervision.Spawn(b, &managerActor{account: a, manager: d, barrier: before}, actors.WithBox(managerMailbox()), actors.WithLane(LaneOf), actors.WithKey(sameCancel)); err != nil {
 		return err
 	}
 	to := actors.Follow[Message](b.System(), b.Path())
@@ -163,7 +163,7 @@ func (a *Account) StartOwner(ctx context.Context, b *supervision.Birth) error {
 
 // withHeartbeat signals the watchdog for each record, because a replay can take much longer than
 // the watchdog allows for one message.
-func alive(out actors.Outside, records iter.Seq2[journal.Record, error]) iter.Seq2[journal.Record, error] {
+func withHeartbeat(out actors.Outside, records iter.Seq2[journal.Record, error]) iter.Seq2[journal.Record, error] {
 	if records == nil {
 		return nil
 	}
@@ -179,9 +179,9 @@ func alive(out actors.Outside, records iter.Seq2[journal.Record, error]) iter.Se
 
 // openOrCancelOnly opens a Manager, and falls back to cancel-only mode if the journal is stalled or
 // damaged. Cancels must keep working until the disk recovers or an operator repairs it.
-func openAnyhow(p Parts, why error, now risk.Reading, log *slog.Logger) (*Desk, error) {
+func openOrCancelOnly(p Deps, why error, now risk.Reading, log *slog.Logger) (*Manager, error) {
 	if why == nil {
-		var d *Desk
+		var d *Manager
 		if d, why = Open(p, now); !errors.Is(why, ErrPartial) {
 			return d, why
 		}
@@ -191,7 +191,7 @@ func openAnyhow(p Parts, why error, now risk.Reading, log *slog.Logger) (*Desk, 
 }
 
 // publish stores d's status, unless a newer manager has already published one.
-func (a *Account) publish(epoch uint64, d *Desk) {
+func (a *Account) publish(epoch uint64, d *Manager) {
 	s := d.Status()
 	s.Generation = epoch
 	for {
@@ -203,7 +203,7 @@ func (a *Account) publish(epoch uint64, d *Desk) {
 }
 
 // publishBlotter stores d's blotter, unless a newer manager has already published one.
-func (a *Account) show(epoch uint64, d *Desk) {
+func (a *Account) publishBlotter(epoch uint64, d *Manager) {
 	b := d.Blotter()
 	b.Generation = epoch
 	for {

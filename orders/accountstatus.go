@@ -38,9 +38,9 @@ type Book struct {
 }
 
 // Status returns a snapshot of the account.
-func (d *Desk) Status() AccountStatus {
+func (d *Manager) Status() AccountStatus {
 	s := AccountStatus{
-		Account: d.p.Options.Account, Session: d.m.Session(), ListWhole: d.m.listWhole, ListShort: d.listShort, Listed: d.listed, Heir: d.m.heir, Unknown: d.m.Unknown(),
+		Account: d.p.Options.Account, Session: d.m.Session(), ListWhole: d.m.listWhole, ListShort: d.listShort, Listed: d.listed, Heir: d.m.takingOver, Unknown: d.m.Unknown(),
 		Waiting: d.waiting(), Journal: d.p.Log.State(), Partial: d.partial, At: d.now, Positions: d.m.Positions(),
 		Differing: d.m.Differing(), PositionCheck: d.positions.result,
 	}
@@ -80,7 +80,7 @@ func (s AccountStatus) LiveIn(k risk.Scope) (n int) {
 }
 
 // waiting counts the orders that will be sent once their journal records are durable.
-func (d *Desk) waiting() (n int) {
+func (d *Manager) waiting() (n int) {
 	for _, w := range d.pending {
 		if o := d.m.ids[w.id]; o != nil && o.waits() {
 			n++

@@ -15,11 +15,11 @@ const tickEvery = 100 * time.Millisecond
 
 // managerActor is the only caller of an account's Manager. Each restart opens a new Manager from
 // the journal.
-type owner struct {
-	account *Account
-	desk    *Desk
-	witness *actors.Address[linkMessage] // attached drop copy session, or nil
-	before  *settling                    // set while a stalled disk forces cancel-only mode
+type managerActor struct {
+	account     *Account
+	manager     *Manager
+	copySession *actors.Address[linkMessage] // attached drop copy session, or nil
+	barrier     *journalBarrier              // set while a stalled disk forces cancel-only mode
 }
 
 // attach makes the manager attach to its venue session once its mailbox is open.
@@ -30,7 +30,7 @@ func (attach) orderMessage() {}
 // managerMailbox ranks cancels above venue reports, and reports above new orders. A full lane
 // rejects the message instead of blocking; a venue session then logs on again and requests a
 // resend.
-func ownerBox() mailbox.Config {
+func managerMailbox() mailbox.Config {
 	return mailbox.Config{Class: "orders", Lanes: [4]mailbox.LaneConfig{
 		{Cap: 4096, Policy: mailbox.Reject},
 		{Cap: 8192, Policy: mailbox.Reject},
@@ -66,14 +66,14 @@ func sameCancel(m Message) any {
 }
 
 // Starting sets the timers. Attaching the session is deferred because the mailbox is not open yet.
-func (o *owner) Starting(c *actors.Context[Message]) error {
+func (o *managerActor) Starting(c *actors.Context[Message]) error {
 	c.Every("tick", tickEvery, Tick{})
 	c.After("attach", 0, attach{})
 	return nil
 }
 
 // Receive applies one message, unless the supervisor has replaced this actor.
-func (o *owner) Receive(c *actors.Context[Message], m Message) error {
+func (o *managerActor) Receive(c *actors.Context[Message], m Message) error {
 	if err := c.Fence().Check(); errors.Is(err, actors.ErrFenced) {
 		return err
 	}
@@ -81,27 +81,27 @@ func (o *owner) Receive(c *actors.Context[Message], m Message) error {
 		return o.attach(c)
 	}
 	now := readingFor(c, m)
-	if n, _ := o.desk.Short(); n > 0 {
+	if n, _ := o.manager.Short(); n > 0 {
 		now = readingAt(c.System(), c.Fresh()) // any message may release a waiting order
 	}
 	if _, ok := m.(Tick); ok {
 		if reset := o.account.copies.reset.Swap(false); o.account.copies.missed.Swap(false) || reset {
-			o.desk.Handle(now, Copied{In: Missed{Reset: reset}})
+			o.manager.Handle(now, Copied{In: Missed{Reset: reset}})
 		}
 		for _, r := range o.account.copies.take() {
-			o.desk.Handle(now, Copied{In: r})
+			o.manager.Handle(now, Copied{In: r})
 		}
 	}
-	o.desk.Handle(now, m)
-	if n, left := o.desk.Short(); n > 0 {
+	o.manager.Handle(now, m)
+	if n, left := o.manager.Short(); n > 0 {
 		c.After("short", max(left, 0), Capacity{})
 	}
 	switch v := m.(type) {
 	case Tick:
 		o.attachCopy(c)
 		o.publish(c)
-		o.account.show(uint64(c.Epoch()), o.desk)
-		return o.outlived(c)
+		o.account.publishBlotter(uint64(c.Epoch()), o.manager)
+		return o.restartIfRecovered(c)
 	case Received:
 		switch v.In.(type) {
 		case Link, MassEnd, Answer:
@@ -115,52 +115,54 @@ func (o *owner) Receive(c *actors.Context[Message], m Message) error {
 
 // restartIfRecovered stops the actor once a stalled or full journal has recovered, so that its
 // replacement starts from complete records.
-func (o *owner) outlived(c *actors.Context[Message]) error {
-	if o.desk.relieved() {
+func (o *managerActor) restartIfRecovered(c *actors.Context[Message]) error {
+	if o.manager.backlogRecovered() {
 		return o.again(c, "the journal accepts records again")
 	}
-	if o.before == nil {
+	if o.barrier == nil {
 		return nil
 	}
-	over, err := o.before.look(c.System().Instant(c.Now()))
+	over, err := o.barrier.poll(c.System().Instant(c.Now()))
 	if err != nil || !over {
 		return err
 	}
-	o.account.settled.Store(o.before)
+	o.account.settled.Store(o.barrier)
 	return o.again(c, "the journal disk is responding again")
 }
 
-func (o *owner) again(c *actors.Context[Message], why string) error {
+func (o *managerActor) again(c *actors.Context[Message], why string) error {
 	c.Log().Warn("restarting the order manager", "event", "journal_settled", "account", o.account.cfg.Parts.Options.Account, "why", why)
 	return actors.ErrDone
 }
 
 // Stopping publishes the final status and blotter.
-func (o *owner) Stopping(c *actors.Context[Message], _ actors.Reason) error {
-	o.desk.Close()
+func (o *managerActor) Stopping(c *actors.Context[Message], _ actors.Reason) error {
+	o.manager.Close()
 	o.publish(c)
-	o.account.show(uint64(c.Epoch()), o.desk)
+	o.account.publishBlotter(uint64(c.Epoch()), o.manager)
 	return nil
 }
 
 // attach binds the venue session to this actor, starting at the first message that is not in the
 // journal.
-func (o *owner) attach(c *actors.Context[Message]) error {
-	s := speaker{to: c.Self(), fence: c.Fence(), nextIn: maps.Clone(o.desk.nextIn)}
+func (o *managerActor) attach(c *actors.Context[Message]) error {
+	s := attachment{to: c.Self(), fence: c.Fence(), nextIn: maps.Clone(o.manager.nextIn)}
 	if len(s.nextIn) == 0 { // no message has arrived since the takeover
-		s.takeover = o.desk.anew
+		s.takeover = o.manager.takeover
 	}
 	return o.account.attach(s)
 }
 
 // attachCopy binds a newly started drop copy session to this actor, starting at its first message.
-func (o *owner) attachCopy(c *actors.Context[Message]) {
-	if to := o.account.witness.Load(); to != o.witness && to.Tell(linkMessage{&speaker{to: c.Self(), fence: c.Fence(), takeover: o.desk.anew}}) == nil {
-		o.witness = to
+func (o *managerActor) attachCopy(c *actors.Context[Message]) {
+	if to := o.account.copySession.Load(); to != o.copySession && to.Tell(linkMessage{&attachment{to: c.Self(), fence: c.Fence(), takeover: o.manager.takeover}}) == nil {
+		o.copySession = to
 	}
 }
 
-func (o *owner) publish(c *actors.Context[Message]) { o.account.publish(uint64(c.Epoch()), o.desk) }
+func (o *managerActor) publish(c *actors.Context[Message]) {
+	o.account.publish(uint64(c.Epoch()), o.manager)
+}
 
 // readingFor returns the time at which to handle m. It reads the clocks again if m may issue or
 // test a permit, and otherwise uses the actor's cached time.

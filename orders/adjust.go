@@ -64,7 +64,7 @@ func (a Adjustment) terms() Adjustment {
 func (a Adjustment) valid() bool {
 	switch {
 	case a.Key == "" || a.By == "" || a.Why == "" || !a.Instrument.Valid(),
-		max(len(a.Key), len(a.Strategy)) > nameMost, max(len(a.By), len(a.Why)) > textMost:
+		max(len(a.Key), len(a.Strategy)) > maxID, max(len(a.By), len(a.Why)) > maxText:
 		return false
 	case a.isSplit():
 		return min(a.NewShares, a.OldShares) > 0 && a.NewShares != a.OldShares &&
@@ -73,7 +73,7 @@ func (a Adjustment) valid() bool {
 	return a.Qty != 0 && a.Qty != math.MinInt64 && a.Price > 0 && a.Mark >= 0
 }
 
-func (d *Desk) adjustPosition(v AdjustPosition) {
+func (d *Manager) adjustPosition(v AdjustPosition) {
 	before := d.m.pos[v.Instrument]
 	s := Signed{HeldBefore: before, HeldAfter: before, Repeated: v.valid() && d.m.adjustments[v.Key] == v.terms()}
 	record := adjusted{Adjustment: v.Adjustment, id: d.nextID(), owner: v.Strategy}
@@ -83,7 +83,7 @@ func (d *Desk) adjustPosition(v AdjustPosition) {
 	if !s.Repeated {
 		s.Refused = d.m.refusesAdjustment(&record)
 	}
-	if s.Refused == "" && d.unwitnessed() {
+	if s.Refused == "" && d.hasBacklog() {
 		s.Refused = ReasonJournal
 	}
 	if s.Refused == "" { // a retry is journalled too, so its reply waits until the original is durable
@@ -100,16 +100,16 @@ func (d *Desk) adjustPosition(v AdjustPosition) {
 		d.applyAdjustment(record)
 	}
 	s.HeldAfter, s.Unknown, s.Differences = d.m.pos[v.Instrument], d.m.Unknown(), d.m.foreigns
-	d.unsaid = append(d.unsaid, unsaid{s, v.Reply})
+	d.replies = append(d.replies, pendingReply{s, v.Reply})
 }
 
-func (d *Desk) applyAdjustment(v adjusted) {
+func (d *Manager) applyAdjustment(v adjusted) {
 	d.positions.request, d.positions.soon = nil, true
 	d.inheriting = true
 	d.step(v)
 	d.inheriting = false
 	if v.isSplit() {
-		for key := range d.m.stocks {
+		for key := range d.m.carried {
 			d.rows.stale[key] = true
 		}
 		if g, ok := d.p.Gate.(priceKeeper); ok {
@@ -129,7 +129,7 @@ func (m *Machine) refusesAdjustment(v *adjusted) Reason {
 		return ReasonInvalid
 	case used:
 		return ReasonDuplicate
-	case m.heir:
+	case m.takingOver:
 		return ReasonSession
 	case !v.isSplit():
 		if !m.fits(v) {
@@ -177,7 +177,7 @@ func (m *Machine) adjust(v *adjusted) {
 	}
 	// The gate books the trade at Mark, also after a restart, so that an old gain cannot hide
 	// today's loss.
-	m.stockOf(stockKey{v.owner, v.Instrument}).turned(l.Side).cost.add(l.Qty, v.Mark-v.Price)
+	m.carriedOf(positionKey{v.owner, v.Instrument}).turned(l.Side).cost.add(l.Qty, v.Mark-v.Price)
 	for i := range m.out {
 		if m.out[i].Kind == OutExecute {
 			m.out[i].Event.LastPx = v.Mark
@@ -192,7 +192,7 @@ func (m *Machine) split(a Adjustment) {
 		return
 	}
 	for key, s := range stocks {
-		*m.stockOf(key) = s
+		*m.carriedOf(key) = s
 	}
 	m.pos[a.Instrument] = total
 	for _, o := range m.orders {
@@ -204,8 +204,8 @@ func (m *Machine) split(a Adjustment) {
 
 // afterSplit computes each strategy's carried-forward position and their sum. It changes nothing;
 // ok is false on overflow.
-func (m *Machine) afterSplit(a Adjustment) (stocks map[stockKey]stock, total market.Qty, ok bool) {
-	stocks, ok = map[stockKey]stock{}, true
+func (m *Machine) afterSplit(a Adjustment) (stocks map[positionKey]carried, total market.Qty, ok bool) {
+	stocks, ok = map[positionKey]carried{}, true
 	rescaled := func(q market.Qty) market.Qty {
 		n, fit := scale(int64(q), a.NewShares, a.OldShares)
 		ok = ok && fit
@@ -216,7 +216,7 @@ func (m *Machine) afterSplit(a Adjustment) (stocks map[stockKey]stock, total mar
 		if h.instrument != a.Instrument {
 			continue
 		}
-		key, held := stockKey{h.strategy, h.instrument}, h.bought.qty-h.sold.qty
+		key, held := positionKey{h.strategy, h.instrument}, h.bought.qty-h.sold.qty
 		before = sumQty(before, held)
 		after := rescaled(before) - total // rounding the running sum keeps the account's total exact
 		total += after
@@ -232,13 +232,13 @@ func (m *Machine) afterSplit(a Adjustment) (stocks map[stockKey]stock, total mar
 
 // carriedForward returns a copy of the carried-forward position of key with all later executions
 // added.
-func (m *Machine) carriedForward(key stockKey) (s stock, ok bool) {
-	if begun := m.stocks[key]; begun != nil {
+func (m *Machine) carriedForward(key positionKey) (s carried, ok bool) {
+	if begun := m.carried[key]; begun != nil {
 		s = *begun
 	}
 	var all []executed
 	for _, o := range m.orders {
-		if o.stockKey() == key {
+		if o.positionKey() == key {
 			all = append(all, o.executedFrom(0, key)...)
 		}
 	}

@@ -147,9 +147,9 @@ func (m *Machine) answer(a *Answer) {
 		m.missed()
 	case o != nil || a.kind != found:
 	case m.isSpent(a.report.ID):
-		o = m.returned(&a.report)
+		o = m.answerOnRetired(&a.report)
 	default:
-		o = m.whose(&a.report)
+		o = m.orderFor(&a.report)
 	}
 	if o == nil {
 		return
@@ -206,7 +206,7 @@ func (m *Machine) absent(o *order, asked bool) {
 		return
 	}
 	// Many venues deny an order once it is filled. A takeover reads the positions before it opens.
-	if !unproven && !o.accountedFor() && !m.heir {
+	if !unproven && !o.accountedFor() && !m.takingOver {
 		return
 	}
 	o.doubts = 0
@@ -253,7 +253,7 @@ func (m *Machine) found(o *order, r *Report) {
 		m.synthesise(o, r)
 	case r.Cum < o.cum:
 		m.flag(FlagCumBehind, o, r.ID)
-		if !m.unmake(o, r.Cum) {
+		if !m.reduceSynthetic(o, r.Cum) {
 			m.doubt(o, doubtCumBehind)
 		}
 	}

@@ -87,14 +87,14 @@ func (b *Blotter) Order(id string) (*OrderRow, bool) {
 }
 
 // blotterBuilder builds blotters incrementally, sharing unchanged pages between them.
-type scribe struct {
+type blotterBuilder struct {
 	at      stamp // position and time of the last journal record
 	entries map[*order]*entry
 	changed []*order // orders changed since the last blotter
 	recent  []*entry // changed by the last step
 	closed  []*order // in the order in which they closed
-	stocks  map[stockKey]*PositionRow
-	stale   map[stockKey]bool // positions to recompute
+	stocks  map[positionKey]*PositionRow
+	stale   map[positionKey]bool // positions to recompute
 	keep    int
 
 	pages  []*page
@@ -119,22 +119,22 @@ type entry struct {
 	queued  bool // listed in blotterBuilder.closed
 }
 
-type stockKey struct {
+type positionKey struct {
 	strategy   string
 	instrument market.Instrument
 }
 
-func (k stockKey) compare(other stockKey) int {
+func (k positionKey) compare(other positionKey) int {
 	return cmp.Or(cmp.Compare(k.strategy, other.strategy), k.instrument.Compare(other.instrument))
 }
 
-func newScribe() *scribe {
-	return &scribe{entries: map[*order]*entry{}, stocks: map[stockKey]*PositionRow{}, stale: map[stockKey]bool{}, keep: closedKept}
+func newBlotterBuilder() *blotterBuilder {
+	return &blotterBuilder{entries: map[*order]*entry{}, stocks: map[positionKey]*PositionRow{}, stale: map[positionKey]bool{}, keep: closedKept}
 }
 
 // take collects the orders that the last step changed. A new order is attributed to the latest
 // journal record.
-func (s *scribe) take(m *Machine) {
+func (s *blotterBuilder) take(m *Machine) {
 	s.recent = s.recent[:0]
 	for i, o := range m.changed {
 		m.changed[i] = nil
@@ -150,11 +150,11 @@ func (s *scribe) take(m *Machine) {
 		}
 	}
 	m.changed = m.changed[:0]
-	s.lose(m)
+	s.dropRetired(m)
 }
 
 // dropRetired removes the orders that the machine has retired.
-func (s *scribe) lose(m *Machine) {
+func (s *blotterBuilder) dropRetired(m *Machine) {
 	if len(m.left) == 0 {
 		return
 	}
@@ -163,7 +163,7 @@ func (s *scribe) lose(m *Machine) {
 			s.put(e.row, nil)
 			delete(s.entries, o)
 		}
-		s.stale[o.stockKey()] = true // its last executions may not be counted yet
+		s.stale[o.positionKey()] = true // its last executions may not be counted yet
 	}
 	gone := func(o *order) bool { return o.leaving }
 	s.changed, s.closed = slices.DeleteFunc(s.changed, gone), slices.DeleteFunc(s.closed, gone)
@@ -171,7 +171,7 @@ func (s *scribe) lose(m *Machine) {
 }
 
 // markWritten extends the history of the orders just changed to the latest journal record.
-func (s *scribe) behind() {
+func (s *blotterBuilder) markWritten() {
 	for _, e := range s.recent {
 		e.last = s.at.lsn
 	}
@@ -179,7 +179,7 @@ func (s *scribe) behind() {
 
 // begin adds the orders that came from a checkpoint, and marks carried-forward positions for
 // recomputation.
-func (s *scribe) begin(m *Machine) {
+func (s *blotterBuilder) begin(m *Machine) {
 	m.watched = true
 	for _, o := range m.orders {
 		if s.entries[o] == nil && !o.phantom {
@@ -188,12 +188,12 @@ func (s *scribe) begin(m *Machine) {
 			s.changed = append(s.changed, o)
 		}
 	}
-	for key := range m.stocks {
+	for key := range m.carried {
 		s.stale[key] = true
 	}
 }
 
-func (s *scribe) entry(o *order, at stamp) *entry {
+func (s *blotterBuilder) entry(o *order, at stamp) *entry {
 	e := s.entries[o]
 	if e == nil {
 		e = &entry{row: s.next, first: at}
@@ -208,7 +208,7 @@ func (s *scribe) entry(o *order, at stamp) *entry {
 }
 
 // blotter returns a snapshot of the current state.
-func (s *scribe) blotter(d *Desk) *Blotter {
+func (s *blotterBuilder) blotter(d *Manager) *Blotter {
 	s.take(d.m)
 	b := Blotter{At: d.now, Unknown: d.m.Unknown(), Partial: d.partial}
 	if s.last != nil && len(s.changed) == 0 && len(s.stale) == 0 {
@@ -216,7 +216,7 @@ func (s *scribe) blotter(d *Desk) *Blotter {
 		s.last = &b
 		return s.last
 	}
-	s.reckon(d.m)
+	s.updatePositions(d.m)
 	for _, o := range s.changed {
 		e := s.entries[o]
 		e.pending = false
@@ -246,7 +246,7 @@ func (m *Machine) rowOf(o *order, e *entry) *OrderRow {
 }
 
 // put sets row n, first copying its page if that has been published.
-func (s *scribe) put(n int, r *OrderRow) {
+func (s *blotterBuilder) put(n int, r *OrderRow) {
 	i, at := n/pageRows, n%pageRows
 	for len(s.pages) <= i {
 		s.pages, s.rows, s.shared = append(s.pages, nil), append(s.rows, 0), append(s.shared, false)
@@ -273,7 +273,7 @@ func (s *scribe) put(n int, r *OrderRow) {
 }
 
 // drop evicts the oldest closed orders beyond the limit. Reopened orders stay.
-func (s *scribe) drop() {
+func (s *blotterBuilder) drop() {
 	for len(s.closed) > s.keep {
 		o := s.closed[0]
 		s.closed[0] = nil
@@ -288,10 +288,10 @@ func (s *scribe) drop() {
 
 // updatePositions adds new executions, and recomputes the positions in which an execution was
 // amended.
-func (s *scribe) reckon(m *Machine) {
+func (s *blotterBuilder) updatePositions(m *Machine) {
 	var fresh []executed
 	for _, o := range s.changed {
-		e, key := s.entries[o], o.stockKey()
+		e, key := s.entries[o], o.positionKey()
 		if o.edited {
 			o.edited, s.stale[key] = false, true
 		} else {
@@ -303,13 +303,13 @@ func (s *scribe) reckon(m *Machine) {
 		fresh = slices.DeleteFunc(fresh, func(x executed) bool { return s.stale[x.key] })
 		for key := range s.stale {
 			delete(s.stocks, key)
-			if begun := m.stocks[key]; begun != nil {
+			if begun := m.carried[key]; begun != nil {
 				p := s.stock(key)
 				p.Inventory, p.Executions = begun.inventory, begun.executions
 			}
 		}
 		for _, o := range m.orders {
-			if key := o.stockKey(); s.stale[key] {
+			if key := o.positionKey(); s.stale[key] {
 				fresh = append(fresh, o.executedFrom(0, key)...)
 			}
 		}
@@ -321,7 +321,7 @@ func (s *scribe) reckon(m *Machine) {
 	}
 }
 
-func (s *scribe) stock(key stockKey) *PositionRow {
+func (s *blotterBuilder) stock(key positionKey) *PositionRow {
 	p := s.stocks[key]
 	if p == nil {
 		p = &PositionRow{Strategy: key.strategy, Instrument: key.instrument}
@@ -340,13 +340,13 @@ func (p *PositionRow) take(x executed) {
 // executed is an execution that has not been carried forward. qty is signed, and nth is its arrival
 // order.
 type executed struct {
-	key stockKey
+	key positionKey
 	nth uint64
 	qty market.Qty
 	px  market.Price
 }
 
-func (o *order) executedFrom(n int, key stockKey) (out []executed) {
+func (o *order) executedFrom(n int, key positionKey) (out []executed) {
 	for i := range o.execs[n:] {
 		if e := &o.execs[n+i]; !e.gone && e.qty != 0 && !e.stocked {
 			out = append(out, executed{key, e.nth, e.qty * market.Qty(o.Side.Sign()), e.px})
@@ -356,11 +356,11 @@ func (o *order) executedFrom(n int, key stockKey) (out []executed) {
 }
 
 // positions returns the sorted positions, each with its count of UNKNOWN orders.
-func (s *scribe) positions(m *Machine) []PositionRow {
-	unknown := map[stockKey]int{}
+func (s *blotterBuilder) positions(m *Machine) []PositionRow {
+	unknown := map[positionKey]int{}
 	for _, o := range m.sweep() {
 		if o.uncertain() && !o.phantom {
-			key := o.stockKey()
+			key := o.positionKey()
 			unknown[key]++
 			s.stock(key)
 		}

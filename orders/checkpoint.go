@@ -18,7 +18,7 @@ const CrashCheckpoint = 15
 // managers. Pass each record to Fold, then write out Parts. It is not safe for concurrent use.
 type Checkpoint struct {
 	options  func(market.Account) Options
-	accounts map[market.Account]*past
+	accounts map[market.Account]*accountState
 	loading  map[market.Account][]byte // parts read so far from an earlier checkpoint
 	at       journal.LSN
 }
@@ -26,7 +26,7 @@ type Checkpoint struct {
 // NewCheckpoint returns an empty Checkpoint. options must return the Options that each account's
 // Manager uses; nil selects the defaults.
 func NewCheckpoint(options func(market.Account) Options) *Checkpoint {
-	return &Checkpoint{options: options, accounts: map[market.Account]*past{}, loading: map[market.Account][]byte{}}
+	return &Checkpoint{options: options, accounts: map[market.Account]*accountState{}, loading: map[market.Account][]byte{}}
 }
 
 // At returns the LSN of the last record applied, or 0.
@@ -59,16 +59,16 @@ func (c *Checkpoint) Fold(r journal.Record) error {
 		if err != nil {
 			return err
 		}
-		c.past(account).fold(r.Epoch, now, in)
+		c.stateOf(account).fold(r.Epoch, now, in)
 	}
 	c.at = r.LSN
 	return nil
 }
 
-func (c *Checkpoint) past(a market.Account) *past {
+func (c *Checkpoint) stateOf(a market.Account) *accountState {
 	p := c.accounts[a]
 	if p == nil {
-		p = newPast(c.optionsOf(a))
+		p = newAccountState(c.optionsOf(a))
 		c.accounts[a] = p
 	}
 	return p
@@ -94,7 +94,7 @@ func (c *Checkpoint) load(r journal.Record) error {
 		return nil
 	}
 	for a, b := range c.loading {
-		if err := c.past(a).load(b); err != nil {
+		if err := c.stateOf(a).load(b); err != nil {
 			return fmt.Errorf("account %s: %w", a, err)
 		}
 	}
@@ -110,7 +110,7 @@ func (c *Checkpoint) Parts(size int) iter.Seq2[[]byte, error] {
 		var buf []byte
 		for _, a := range c.Accounts() {
 			buf = c.accounts[a].encode(buf[:0])
-			if err := newPast(c.optionsOf(a)).load(buf); err != nil {
+			if err := newAccountState(c.optionsOf(a)).load(buf); err != nil {
 				yield(nil, fmt.Errorf("account %s: %w", a, err))
 				return
 			}

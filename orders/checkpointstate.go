@@ -28,15 +28,17 @@ var (
 
 // accountState is the result of replaying one account: its machine and each session's next inbound
 // sequence number.
-type past struct {
+type accountState struct {
 	m      *Machine
 	nextIn map[string]uint64
 }
 
-func newPast(o Options) *past { return &past{m: NewMachine(o), nextIn: map[string]uint64{}} }
+func newAccountState(o Options) *accountState {
+	return &accountState{m: NewMachine(o), nextIn: map[string]uint64{}}
+}
 
 // fold applies a record that was written in the given journal epoch.
-func (p *past) fold(epoch uint32, now int64, in Input) {
+func (p *accountState) fold(epoch uint32, now int64, in Input) {
 	p.m.epoch = epoch
 	p.m.Fold(now, in)
 	count(p.nextIn, in)
@@ -50,7 +52,7 @@ func isOrders(r journal.Record) bool { return r.Kind >= KindIntent && r.Kind <= 
 const sumSize = sha256.Size
 
 // encode appends the whole state to buf, which is empty.
-func (p *past) encode(buf []byte) []byte {
+func (p *accountState) encode(buf []byte) []byte {
 	s := stateCoder{coder: coder{b: append(buf, stateVersion), write: true}, at: map[*order]int64{nil: -1}}
 	for i, o := range p.m.orders {
 		s.at[o] = int64(i)
@@ -64,7 +66,7 @@ func (p *past) encode(buf []byte) []byte {
 }
 
 // load decodes b into an empty state. If it returns ErrRecord, p must be discarded.
-func (p *past) load(b []byte) error {
+func (p *accountState) load(b []byte) error {
 	if len(b) < 1+2*sumSize || b[0] < oldestStateVersion || b[0] > stateVersion {
 		return fmt.Errorf("%w: checkpoint state of %d bytes is truncated or not of version %d to %d", ErrRecord, len(b), oldestStateVersion, stateVersion)
 	}
@@ -83,7 +85,7 @@ func (p *past) load(b []byte) error {
 }
 
 // read decodes the fields of a state of the given version.
-func (p *past) read(version byte, b []byte) error {
+func (p *accountState) read(version byte, b []byte) error {
 	s := stateCoder{coder: coder{b: b}}
 	s.state(p)
 	if version == oldestStateVersion {
@@ -113,9 +115,9 @@ type stateCoder struct {
 	orders []*order         // used when reading
 }
 
-func (s *stateCoder) state(p *past) {
+func (s *stateCoder) state(p *accountState) {
 	m := p.m
-	for _, n := range []*uint64{&m.strangers, &m.executed, &m.changes, &m.lists} {
+	for _, n := range []*uint64{&m.lastDifference, &m.executed, &m.changes, &m.lists} {
 		s.uint(n)
 	}
 	number64(&s.coder, &m.unknowns)
@@ -123,15 +125,15 @@ func (s *stateCoder) state(p *past) {
 	small(&s.coder, &m.session)
 	s.bool(&m.listWhole)
 	s.bool(&m.listing)
-	whole(s, &m.epoch)
+	narrowInt(s, &m.epoch)
 	list(s, &m.blocks, s.block)
 	number64(&s.coder, &m.phantoms)
 	number64(&s.coder, &m.answers)
-	whole(s, &m.round)
-	whole(s, &m.day)
-	s.int(&m.dawn)
+	narrowInt(s, &m.round)
+	narrowInt(s, &m.day)
+	s.int(&m.dayStart)
 	s.uint(&m.takeover)
-	s.bool(&m.heir)
+	s.bool(&m.takingOver)
 	s.int(&m.now)
 	list(s, &m.orders, func(o **order) {
 		if *o == nil {
@@ -143,12 +145,12 @@ func (s *stateCoder) state(p *past) {
 	list(s, &m.live, s.ref)
 	table(s, m.ids, cmp.Compare, func(k *market.ClOrdID) { code(&s.coder, k) }, s.ref)
 	table(s, m.oids, cmp.Compare, func(k *string) { code(&s.coder, k) }, s.ref)
-	table(s, m.causes, compareWishes, func(k *wish) { code(&s.coder, &k.strategy); s.cause(&k.cause) }, s.ref)
+	table(s, m.causes, compareKeys, func(k *idempotencyKey) { code(&s.coder, &k.strategy); s.cause(&k.cause) }, s.ref)
 	table(s, m.execs, compareExecs, s.execKey, s.ref)
 	table(s, m.pos, market.Instrument.Compare, s.instrument, func(q *market.Qty) { number64(&s.coder, q) })
 	table(s, m.unknown, market.Instrument.Compare, s.instrument, func(n *int) { number64(&s.coder, n) })
-	table(s, m.stocks, stockKey.compare, func(k *stockKey) { code(&s.coder, &k.strategy); s.instrument(&k.instrument) }, s.stock)
-	table(s, m.spent, cmp.Compare, func(k *string) { code(&s.coder, k) }, func(n *name) { whole(s, &n.epoch); s.uint(&n.seq) })
+	table(s, m.carried, positionKey.compare, func(k *positionKey) { code(&s.coder, &k.strategy); s.instrument(&k.instrument) }, s.stock)
+	table(s, m.spent, cmp.Compare, func(k *string) { code(&s.coder, k) }, func(n *idRank) { narrowInt(s, &n.epoch); s.uint(&n.seq) })
 	table(s, p.nextIn, cmp.Compare, func(k *string) { code(&s.coder, k) }, s.uint)
 }
 
@@ -205,25 +207,25 @@ func (s *stateCoder) one(o *order) {
 	list(s, &o.reqs, s.request)
 	code(&s.coder, &o.why)
 	small(&s.coder, &o.w)
-	whole(s, &o.doubts)
+	narrowInt(s, &o.doubts)
 	for _, b := range []*bool{
 		&o.foreign, &o.phantom, &o.signed, &o.recovered, &o.paper, &o.closing, &o.again, &o.stuck, &o.listed, &o.toldUnknown, &o.toldClosed, &o.toldDoubt,
 	} {
 		s.bool(b)
 	}
 	s.uint(&o.difference)
-	whole(s, &o.tries)
-	whole(s, &o.absents)
+	narrowInt(s, &o.tries)
+	narrowInt(s, &o.absents)
 	s.int(&o.absentAt)
-	whole(s, &o.round)
-	whole(s, &o.named)
+	narrowInt(s, &o.round)
+	narrowInt(s, &o.named)
 	s.int(&o.heard)
 	s.int(&o.over)
 }
 
-func (s *stateCoder) stock(v **stock) {
+func (s *stateCoder) stock(v **carried) {
 	if *v == nil {
-		*v = &stock{}
+		*v = &carried{}
 	}
 	sum, _ := (*v).inventory.AppendBinary(nil)
 	written := string(sum)
@@ -244,7 +246,7 @@ func (s *stateCoder) execution(e *execution) {
 	s.uint(&e.nth)
 	number64(&s.coder, &e.qty)
 	number64(&s.coder, &e.px)
-	whole(s, &e.day)
+	narrowInt(s, &e.day)
 	s.bool(&e.gone)
 	s.bool(&e.synthetic)
 	s.bool(&e.stocked)
@@ -272,7 +274,7 @@ func (s *stateCoder) request(q *request) {
 
 func (s *stateCoder) block(b *block) {
 	code(&s.coder, &b.group)
-	whole(s, &b.epoch)
+	narrowInt(s, &b.epoch)
 	s.uint(&b.from)
 	s.uint(&b.to)
 }
@@ -280,10 +282,10 @@ func (s *stateCoder) block(b *block) {
 func (s *stateCoder) execKey(k *execKey) {
 	code(&s.coder, &k.id)
 	s.instrument(&k.sym)
-	whole(s, &k.day)
+	narrowInt(s, &k.day)
 }
 
-func compareWishes(a, b wish) int {
+func compareKeys(a, b idempotencyKey) int {
 	return cmp.Or(cmp.Compare(a.strategy, b.strategy), slices.Compare(a.cause[:], b.cause[:]))
 }
 
@@ -314,7 +316,7 @@ func (s *stateCoder) fail() {
 }
 
 // narrowInt reads or writes an integer of fewer than 64 bits, and fails on overflow.
-func whole[N ~int8 | ~int32 | ~uint16 | ~uint32](s *stateCoder, v *N) {
+func narrowInt[N ~int8 | ~int32 | ~uint16 | ~uint32](s *stateCoder, v *N) {
 	n := int64(*v)
 	s.int(&n)
 	if *v = N(n); int64(*v) != n {

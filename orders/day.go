@@ -22,20 +22,20 @@ func (c Calendar) Begun(wall int64) int64 {
 
 // turnDay starts a trading day if the last one has ended, or if the clock was set back by more than
 // a day.
-func (d *Desk) turnDay() {
+func (d *Manager) turnDay() {
 	if d.p.Calendar.Zone == nil {
 		return
 	}
-	if last := d.m.dawn; last < d.p.Calendar.Begun(d.now.Wall) || last > d.now.Wall+int64(24*time.Hour) {
+	if last := d.m.dayStart; last < d.p.Calendar.Begun(d.now.Wall) || last > d.now.Wall+int64(24*time.Hour) {
 		d.newDay()
 	}
 }
 
 // newDay starts a trading day, but only if that can be journalled: a replay must retire the same
 // orders.
-func (d *Desk) newDay() {
+func (d *Manager) newDay() {
 	v := NewDay{At: d.now.Wall, Keep: d.p.RetainIDs, Civil: d.p.Calendar.Civil}
-	if d.partial != nil || d.unwitnessed() {
+	if d.partial != nil || d.hasBacklog() {
 		return
 	}
 	if _, err := d.append(v); err == nil {

@@ -20,7 +20,7 @@ func keeping(t *testing.T, keep time.Duration) *bench {
 		t.Fatal(err)
 	}
 	b := newBench(t)
-	b.wrap = func(p orders.Parts) orders.Parts {
+	b.wrap = func(p orders.Deps) orders.Deps {
 		p.RetainIDs, p.Calendar = keep, orders.Calendar{Zone: zone, Hour: 17}
 		return p
 	}
@@ -172,7 +172,7 @@ func TestADayBegins(t *testing.T) {
 	for _, civil := range []bool{false, true} {
 		t.Run(map[bool]string{false: "of the venue", true: "of nobody"}[civil], func(t *testing.T) {
 			b := newBench(t)
-			b.wrap = func(p orders.Parts) orders.Parts {
+			b.wrap = func(p orders.Deps) orders.Deps {
 				p.Calendar = orders.Calendar{Zone: time.UTC, Hour: 22, Civil: civil}
 				return p
 			}

@@ -32,7 +32,7 @@ type copies struct {
 }
 
 // receive buffers a drop copy message. It never fails or waits for the manager.
-func (c *copies) hear(in Inbound) error {
+func (c *copies) receive(in Inbound) error {
 	if m, ok := in.(Missed); m.Reset {
 		c.reset.Store(true)
 	} else if ok {
@@ -101,11 +101,11 @@ func (s disputes) compare(of Ref, own, copied market.Qty, unseen bool, now int64
 }
 
 // copyAhead reports whether the copy has been ahead for longer than network timing explains.
-func (d dispute) news(now int64) bool { return d.unseen && time.Duration(now-d.since) >= copyRace }
+func (d dispute) copyAhead(now int64) bool { return d.unseen && time.Duration(now-d.since) >= copyRace }
 
 // requestDue reports whether to request the order's status now.
-func (d dispute) ripe(now int64) bool {
-	return d.news(now) && (d.asked == 0 || time.Duration(now-d.asked) >= copyAsks)
+func (d dispute) requestDue(now int64) bool {
+	return d.copyAhead(now) && (d.asked == 0 || time.Duration(now-d.asked) >= copyAsks)
 }
 
 // mode returns the trading mode that the disputes allow.
@@ -115,7 +115,7 @@ func (s disputes) mode(now int64, most time.Duration) risk.Mode {
 		switch {
 		case time.Duration(now-d.since) >= most:
 			return risk.Closed
-		case d.news(now):
+		case d.copyAhead(now):
 			mode = risk.ReduceOnly
 		}
 	}
@@ -123,7 +123,7 @@ func (s disputes) mode(now int64, most time.Duration) risk.Mode {
 }
 
 // copied compares a report of the drop copy with what the account knows.
-func (d *Desk) copied(in Inbound) {
+func (d *Manager) copied(in Inbound) {
 	if m, ok := in.(Missed); ok {
 		if m.Reset { // fills that await their copy will not get one
 			maps.DeleteFunc(d.disputes, func(_ string, q dispute) bool { return !q.unseen })
@@ -142,7 +142,7 @@ func (d *Desk) copied(in Inbound) {
 
 // executedOf returns an order's executed quantity, which is 0 for an order we have never seen. It
 // returns false for a retired order.
-func (d *Desk) executedOf(of Ref) (market.Qty, bool) {
+func (d *Manager) executedOf(of Ref) (market.Qty, bool) {
 	if o := d.m.copiedOrder(of); o != nil {
 		return o.cum, true
 	}
@@ -156,10 +156,10 @@ func (m *Machine) copiedOrder(of Ref) *order {
 }
 
 // confirm records an execution from the trading session that the drop copy must confirm.
-func (d *Desk) confirm(e Event) {
+func (d *Manager) confirm(e Event) {
 	of := Ref{ID: e.Order, OrderID: e.OrderID}
 	own, known := d.executedOf(of)
-	if !d.p.DropCopy || of.OrderID == "" || !known || d.m.heir { // a takeover relies on the venue's position report instead
+	if !d.p.DropCopy || of.OrderID == "" || !known || d.m.takingOver { // a takeover relies on the venue's position report instead
 		return
 	}
 	copied := own - e.LastQty // without a dispute, both agreed before this execution
@@ -171,7 +171,7 @@ func (d *Desk) confirm(e Event) {
 
 // reviewCopy updates the gate's mode from the disputes, and requests the status of orders for which
 // the copy is ahead.
-func (d *Desk) reviewCopy() {
+func (d *Manager) reviewCopy() {
 	list := false
 	for _, key := range slices.Sorted(maps.Keys(d.disputes)) {
 		q := d.disputes[key]
@@ -180,7 +180,7 @@ func (d *Desk) reviewCopy() {
 			delete(d.disputes, key)
 			continue
 		}
-		if q.ripe(d.now.Mono) {
+		if q.requestDue(d.now.Mono) {
 			q.asked = d.now.Mono
 			d.disputes[key] = q
 			if d.m.copiedOrder(q.of) == nil {

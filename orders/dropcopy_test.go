@@ -12,7 +12,7 @@ import (
 // copyBench is a desk with a drop copy that may differ for a second, and one order of 10 that works.
 func copyBench(t *testing.T) (*bench, orders.New) {
 	b := newBench(t)
-	b.wrap = func(p orders.Parts) orders.Parts {
+	b.wrap = func(p orders.Deps) orders.Deps {
 		p.DropCopy, p.BreakAfter = true, time.Second
 		return p
 	}

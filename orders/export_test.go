@@ -16,18 +16,18 @@ var (
 )
 
 // FencedParts is fencedParts.
-var FencedParts = fencedParts
+var FencedParts = fencedDeps
 
 // StateOf encodes the fields of one account's state, and ReadState makes a checkpoint of them.
 func StateOf(c *Checkpoint, a market.Account) []byte {
-	b := c.past(a).encode(nil)
+	b := c.stateOf(a).encode(nil)
 	return b[1 : len(b)-2*sumSize]
 }
 
 // ReadState is the way back.
 func ReadState(a market.Account, b []byte) (*Checkpoint, error) {
 	c := NewCheckpoint(nil)
-	return c, c.past(a).read(stateVersion, b)
+	return c, c.stateOf(a).read(stateVersion, b)
 }
 
 // Differ names the first field in which two states are not the same, also those that no digest has; empty for none.
@@ -118,11 +118,11 @@ func differ(at string, a, b reflect.Value, seen map[[2]uintptr]bool) string {
 }
 
 // KeepClosed bounds how many orders that are closed the desk's blotter shows.
-func (d *Desk) KeepClosed(n int) { d.rows.keep = n }
+func (d *Manager) KeepClosed(n int) { d.rows.keep = n }
 
 // LoadState reads an account's checkpoint state and encodes it again.
 func LoadState(b []byte) (*Machine, []byte, error) {
-	p := newPast(Options{})
+	p := newAccountState(Options{})
 	if err := p.load(b); err != nil {
 		return nil, nil, err
 	}

@@ -12,8 +12,8 @@ import (
 // fencedDeps wraps p so that the Manager has no side effects once its actor has been replaced.
 // Otherwise a hung actor could resume and corrupt its successor's state. All managers of an account
 // share the mutex.
-func fencedParts(p Parts, f actors.Fence, turn *sync.Mutex) Parts {
-	p.Gate, p.Log = fencedGate{gate: p.Gate, fence: f, turn: turn}, fencedLog{p.Log, f}
+func fencedDeps(p Deps, f actors.Fence, mu *sync.Mutex) Deps {
+	p.Gate, p.Log = fencedGate{gate: p.Gate, fence: f, mu: mu}, fencedLog{p.Log, f}
 	if listener := p.Listener; listener != nil {
 		p.Listener = func(e Event) {
 			if fenced(f) == nil {
@@ -36,7 +36,7 @@ func fencedParts(p Parts, f actors.Fence, turn *sync.Mutex) Parts {
 type fencedGate struct {
 	gate  Gate
 	fence actors.Fence
-	turn  *sync.Mutex
+	mu    *sync.Mutex
 }
 
 var _ Gate = fencedGate{}
@@ -44,10 +44,10 @@ var _ Gate = fencedGate{}
 // enter locks the gate unless the actor has been replaced. The lock makes a slow predecessor finish
 // its call before the new actor's first one.
 func (g fencedGate) enter() error {
-	g.turn.Lock()
+	g.mu.Lock()
 	err := fenced(g.fence)
 	if err != nil {
-		g.turn.Unlock()
+		g.mu.Unlock()
 	}
 	return err
 }
@@ -56,48 +56,48 @@ func (g fencedGate) Check(in risk.Intent, now risk.Reading) (risk.Permit, error)
 	if err := g.enter(); err != nil {
 		return risk.Permit{}, err
 	}
-	defer g.turn.Unlock()
+	defer g.mu.Unlock()
 	return g.gate.Check(in, now)
 }
 
 func (g fencedGate) Veto(id market.ClOrdID) {
 	if g.enter() == nil {
-		defer g.turn.Unlock()
+		defer g.mu.Unlock()
 		g.gate.Veto(id)
 	}
 }
 
 func (g fencedGate) Hold(h risk.Held) {
 	if g.enter() == nil {
-		defer g.turn.Unlock()
+		defer g.mu.Unlock()
 		g.gate.Hold(h)
 	}
 }
 
 func (g fencedGate) Execute(e risk.Execution) {
 	if g.enter() == nil {
-		defer g.turn.Unlock()
+		defer g.mu.Unlock()
 		g.gate.Execute(e)
 	}
 }
 
 func (g fencedGate) Restore(positions []risk.Position, held []risk.Held) {
 	if g.enter() == nil {
-		defer g.turn.Unlock()
+		defer g.mu.Unlock()
 		g.gate.Restore(positions, held)
 	}
 }
 
 func (g fencedGate) Count(d risk.Deed, strategy string, now risk.Reading) {
 	if g.enter() == nil {
-		defer g.turn.Unlock()
+		defer g.mu.Unlock()
 		g.gate.Count(d, strategy, now)
 	}
 }
 
 func (g fencedGate) Watch(now risk.Reading) {
 	if g.enter() == nil {
-		defer g.turn.Unlock()
+		defer g.mu.Unlock()
 		g.gate.Watch(now)
 	}
 }
@@ -110,14 +110,14 @@ func (g fencedGate) Break(m risk.Mode) {
 
 func (g fencedGate) TakeOver() {
 	if g.enter() == nil {
-		defer g.turn.Unlock()
+		defer g.mu.Unlock()
 		g.gate.TakeOver()
 	}
 }
 
 func (g fencedGate) Split(i market.Instrument, newShares, oldShares int64) {
 	if s, ok := g.gate.(priceKeeper); ok && g.enter() == nil {
-		defer g.turn.Unlock()
+		defer g.mu.Unlock()
 		s.Split(i, newShares, oldShares)
 	}
 }

@@ -61,12 +61,12 @@ func (r *OrderRow) line(account market.Account, rec journal.Record) (HistoryLine
 	if err != nil || whose != account {
 		return HistoryLine{}, false, err
 	}
-	kind, text := r.words(in)
+	kind, text := r.describe(in)
 	return HistoryLine{LSN: rec.LSN, Wall: rec.Wall, Kind: kind, Text: text}, kind != "", nil
 }
 
 // describe formats an input. kind is empty if the input does not concern the order.
-func (r *OrderRow) words(in Input) (kind, text string) {
+func (r *OrderRow) describe(in Input) (kind, text string) {
 	switch v := in.(type) {
 	case Crash:
 		return "crash", "order manager restarted; open requests are now UNKNOWN"
@@ -78,11 +78,11 @@ func (r *OrderRow) words(in Input) (kind, text string) {
 		return "session", join(v.Event.String(), v.Why)
 	case Report:
 		if r.isNamedBy(v.ID, v.OrderID) || r.isNamedBy(v.Orig, "") {
-			return "report", v.words()
+			return "report", v.describe()
 		}
 	case Answer:
 		if r.isNamedBy(v.id, v.oid) || v.kind == found && r.isNamedBy(v.report.ID, v.report.OrderID) {
-			return "answer", v.words()
+			return "answer", v.describe()
 		}
 	case CancelReject:
 		if r.isNamedBy(v.ID, "") {
@@ -97,17 +97,17 @@ func (r *OrderRow) words(in Input) (kind, text string) {
 			return "session_reject", join(fmt.Sprintf("%s reason=%d", v.ID, v.Reason), v.Text)
 		}
 	default:
-		return r.ownWords(in)
+		return r.describeLocal(in)
 	}
 	return "", ""
 }
 
 // describeLocal formats inputs that did not come from the venue.
-func (r *OrderRow) ownWords(in Input) (kind, text string) {
+func (r *OrderRow) describeLocal(in Input) (kind, text string) {
 	switch v := in.(type) {
 	case Create:
 		if r.isNamedBy(v.ID, "") {
-			return "intent", v.words()
+			return "intent", v.describe()
 		}
 	case Change:
 		if r.isNamedBy(v.ID, "") {
@@ -157,7 +157,7 @@ func (r *OrderRow) isNamedBy(id market.ClOrdID, oid string) bool {
 	return id != "" && r.Named(string(id)) || oid != "" && r.Named("@"+oid)
 }
 
-func (v *Create) words() string {
+func (v *Create) describe() string {
 	price := "market"
 	if v.Price != 0 {
 		price = v.Price.String()
@@ -170,7 +170,7 @@ func (v *Create) words() string {
 }
 
 // describe formats a report as "type/status qty/cum/leaves", followed by its other fields.
-func (v *Report) words() string {
+func (v *Report) describe() string {
 	words := []string{fmt.Sprintf("%s/%s %s/%s/%s", v.Type, v.Status, v.Qty, v.Cum, v.Leaves)}
 	if v.LastQty != 0 {
 		words = append(words, fmt.Sprintf("last=%s@%s", v.LastQty, v.LastPx))
@@ -194,10 +194,10 @@ func (v *Report) words() string {
 	return join(strings.Join(words, " "), v.Text)
 }
 
-func (v *Answer) words() string {
+func (v *Answer) describe() string {
 	switch v.kind {
 	case found:
-		return "found " + v.report.words()
+		return "found " + v.report.describe()
 	case absent:
 		return "absent"
 	default:

@@ -23,10 +23,10 @@ type turnover struct {
 // holdings returns the totals for each strategy and instrument: those with a carried-forward
 // position first, then the rest in order of appearance.
 func (m *Machine) holdings() []holding {
-	at := map[stockKey]int{}
+	at := map[positionKey]int{}
 	var out []holding
-	for _, k := range slices.SortedFunc(maps.Keys(m.stocks), stockKey.compare) {
-		s := m.stocks[k]
+	for _, k := range slices.SortedFunc(maps.Keys(m.carried), positionKey.compare) {
+		s := m.carried[k]
 		at[k] = len(out)
 		out = append(out, holding{strategy: k.strategy, instrument: k.instrument, bought: s.bought, sold: s.sold})
 	}
@@ -34,7 +34,7 @@ func (m *Machine) holdings() []holding {
 		if o.cum == 0 {
 			continue
 		}
-		k := o.stockKey()
+		k := o.positionKey()
 		n, ok := at[k]
 		if !ok {
 			n = len(out)

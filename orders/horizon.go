@@ -14,22 +14,22 @@ import (
 // order; and any order while no ID block is durable.
 
 // idBlock is a block of client order IDs that this Manager reserved.
-type ahead struct {
+type idBlock struct {
 	Reserve
 	next, last uint64
 	lsn        journal.LSN // position of the Reserve record
 }
 
 // nextReservedID returns the next reserved ID. ok is false if the order must wait for the disk.
-func (d *Desk) nextAhead(held bool) (id market.ClOrdID, ok bool) {
+func (d *Manager) nextReservedID(held bool) (id market.ClOrdID, ok bool) {
 	if d.p.Block == 0 || held {
 		return "", false
 	}
 	for len(d.blocks) > 0 && d.blocks[0].next > d.blocks[0].last { // every ID used from this block is journalled
-		d.done(d.blocks[0].Reserve)
+		d.closeBlock(d.blocks[0].Reserve)
 		d.blocks = append(d.blocks[:0], d.blocks[1:]...)
 	}
-	d.setAside()
+	d.reserveIDs()
 	if len(d.blocks) == 0 || d.blocks[0].lsn > d.p.Log.Watermark() {
 		return "", false
 	}
@@ -40,8 +40,8 @@ func (d *Desk) nextAhead(held bool) (id market.ClOrdID, ok bool) {
 }
 
 // reserveIDs journals a new block when at most half a block remains.
-func (d *Desk) setAside() {
-	size := uint64(min(d.p.Block, blockMost))
+func (d *Manager) reserveIDs() {
+	size := uint64(min(d.p.Block, maxBlock))
 	left := uint64(0)
 	for i := range d.blocks {
 		left += d.blocks[i].last + 1 - d.blocks[i].next
@@ -50,7 +50,7 @@ func (d *Desk) setAside() {
 		return
 	}
 	first := d.p.Log.NextBlock(size)
-	b := ahead{next: first, last: first + size - 1}
+	b := idBlock{next: first, last: first + size - 1}
 	var errFrom, errTo error
 	b.From, errFrom = MakeID(d.p.Log.Group(), d.p.Log.Epoch(), b.next)
 	b.To, errTo = MakeID(d.p.Log.Group(), d.p.Log.Epoch(), b.last)
@@ -68,7 +68,7 @@ func (d *Desk) setAside() {
 
 // closeBlock records that every ID used from r is journalled. If the append fails, recovery looks
 // the IDs up at the venue.
-func (d *Desk) done(r Reserve) {
+func (d *Manager) closeBlock(r Reserve) {
 	r.Done = true
 	if _, err := d.append(r); err == nil {
 		d.step(r)
@@ -77,22 +77,22 @@ func (d *Desk) done(r Reserve) {
 
 // closeOldBlocks closes the blocks of an earlier manager in this process, whose records are all
 // durable by now.
-func (d *Desk) inherit() {
+func (d *Manager) closeOldBlocks() {
 	for _, b := range slices.Clone(d.m.blocks) {
 		from, errFrom := MakeID(b.group, b.epoch, b.from)
 		to, errTo := MakeID(b.group, b.epoch, b.to)
 		if errFrom == nil && errTo == nil {
-			d.done(Reserve{From: from, To: to})
+			d.closeBlock(Reserve{From: from, To: to})
 		}
 	}
 }
 
 // Close releases unused reserved IDs, so that the next run need not look them up, and refuses
 // orders that are waiting for capacity. It turns horizon mode off.
-func (d *Desk) Close() {
-	d.dropShort(func(*risk.Intent) bool { return true }, Reason(risk.CodeNoCapacity))
+func (d *Manager) Close() {
+	d.dropDeferred(func(*risk.Intent) bool { return true }, Reason(risk.CodeNoCapacity))
 	for i := range d.blocks {
-		d.done(d.blocks[i].Reserve)
+		d.closeBlock(d.blocks[i].Reserve)
 	}
 	d.blocks, d.p.Block = nil, 0
 }

@@ -18,7 +18,7 @@ import (
 func aheadOf(t *testing.T, size int) *bench {
 	t.Helper()
 	b := newBench(t)
-	b.wrap = func(p orders.Parts) orders.Parts { p.Block = size; return p }
+	b.wrap = func(p orders.Deps) orders.Deps { p.Block = size; return p }
 	b.commit()
 	b.restart()
 	b.commit()

@@ -48,7 +48,7 @@ type house struct {
 	events  []orders.Event
 	opened  []uint64
 	dialed  int
-	ear     orders.Ear // of the last line
+	ear     orders.SessionCallbacks // of the last line
 	lines   []string
 	whys    []string // of links that went down
 	breaker []string // states of the one before questions
@@ -176,7 +176,7 @@ func (h *house) newAccount() {
 	var err error
 	var last *sim.Gateway
 	h.account, err = orders.NewAccount(orders.AccountConfig{
-		Parts: orders.Parts{
+		Parts: orders.Deps{
 			Options: orders.Options{Account: account}, Gate: &houseGate{h}, AnswerAfter: time.Second, TTL: time.Hour,
 			Events: orders.Events{Breaker: func(_, to resilience.State) {
 				h.mu.Lock()
@@ -205,7 +205,7 @@ func (h *house) newAccount() {
 			}
 			return h.crowd, h.records
 		},
-		Dial: func(ear orders.Ear) (orders.Line, error) {
+		Dial: func(ear orders.SessionCallbacks) (orders.Line, error) {
 			h.mu.Lock()
 			h.dialed++
 			h.ear = ear

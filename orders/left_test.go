@@ -63,7 +63,7 @@ func TestAnOwnerThatWasLeftInsideTheGateIsAloneThere(t *testing.T) {
 	var next sync.WaitGroup
 	g := &slowGate{}
 	of := func(l *actors.Life) orders.Gate {
-		return orders.FencedParts(orders.Parts{Gate: g}, l.Fence(), &turn).Gate
+		return orders.FencedParts(orders.Deps{Gate: g}, l.Fence(), &turn).Gate
 	}
 	g.stay = func() {
 		first.Abandon()
@@ -85,7 +85,7 @@ func fencedBench(t *testing.T) (*bench, *actors.Life) {
 	t.Helper()
 	life := incarnation(t, "orders")
 	b := newBench(t)
-	b.wrap = func(p orders.Parts) orders.Parts { return orders.FencedParts(p, life.Fence(), new(sync.Mutex)) }
+	b.wrap = func(p orders.Deps) orders.Deps { return orders.FencedParts(p, life.Fence(), new(sync.Mutex)) }
 	b.commit()
 	b.restart()
 	b.hear(orders.Link{Event: orders.LinkLogon})

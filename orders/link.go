@@ -39,7 +39,7 @@ type Line interface {
 
 // SessionCallbacks connects a venue session to the order manager. The session uses it to deliver
 // reports, get the next expected sequence number and check fencing before a send.
-type Ear struct {
+type SessionCallbacks struct {
 	// NextIn returns the session's first inbound sequence number that is not in the journal,
 	// starting at 1.
 	NextIn func(session string) uint64
@@ -57,7 +57,7 @@ type Ear struct {
 }
 
 // attachment identifies the order manager that a session serves.
-type speaker struct {
+type attachment struct {
 	to     actors.Ref[Message]
 	fence  actors.Fence
 	nextIn map[string]uint64
@@ -66,7 +66,7 @@ type speaker struct {
 }
 
 // linkMessage attaches an order manager to the session or, if empty, triggers a poll.
-type linkMessage struct{ owner *speaker }
+type linkMessage struct{ owner *attachment }
 
 // linkState is the connection state. Both the session actor and the Line's goroutine update it.
 type linkState = int32
@@ -75,16 +75,16 @@ const (
 	linkDown linkState = iota
 	linkDialling
 	linkUp
-	linkDeaf // delivery failed, and the manager has not yet been notified
+	linkOverflowed // delivery failed, and the manager has not yet been notified
 )
 
 // link is the actor that keeps a venue session logged on.
 type link struct {
 	account  *Account
-	dials    func(Ear) (Line, error)
-	hand     func(*speaker, Inbound) error // delivers a message to the manager
-	shown    *atomic.Pointer[Line]         // publishes the current Line
-	speaker  *speaker
+	dials    func(SessionCallbacks) (Line, error)
+	hand     func(*attachment, Inbound) error // delivers a message to the manager
+	shown    *atomic.Pointer[Line]            // publishes the current Line
+	manager  *attachment
 	line     Line
 	state    *atomic.Int32 // each Line has its own, so an old one cannot change it
 	attempt  int
@@ -95,7 +95,7 @@ type link struct {
 // StartSession is the Start function of the child "session". The child is ready immediately. It
 // logs on when an order manager attaches, and reconnects with the backoff AccountConfig.Redial.
 func (a *Account) StartSession(_ context.Context, b *supervision.Birth) error {
-	l := &link{account: a, dials: a.cfg.Dial, shown: &a.line, hand: func(s *speaker, in Inbound) error { return s.to.Tell(Received{In: in}) }}
+	l := &link{account: a, dials: a.cfg.Dial, shown: &a.line, hand: func(s *attachment, in Inbound) error { return s.to.Tell(Received{In: in}) }}
 	return a.startLink(b, l, &a.session)
 }
 
@@ -114,12 +114,12 @@ func (a *Account) startLink(b *supervision.Birth, l *link, at *atomic.Pointer[ac
 // on. The child is ready immediately. Each order manager attaches at its next tick and receives the
 // drop copy from the beginning.
 func (a *Account) StartDropCopy(_ context.Context, b *supervision.Birth) error {
-	l := &link{account: a, dials: a.cfg.DropCopy, shown: &a.copier, hand: func(_ *speaker, in Inbound) error { return a.copies.hear(in) }}
-	return a.startLink(b, l, &a.witness)
+	l := &link{account: a, dials: a.cfg.DropCopy, shown: &a.copyLine, hand: func(_ *attachment, in Inbound) error { return a.copies.receive(in) }}
+	return a.startLink(b, l, &a.copySession)
 }
 
 // attach binds an order manager to the session actor.
-func (a *Account) attach(s speaker) error {
+func (a *Account) attach(s attachment) error {
 	to := a.session.Load()
 	if to == nil {
 		return fmt.Errorf("%w for account %s", ErrNoLine, a.cfg.Parts.Options.Account)
@@ -143,7 +143,7 @@ func (l *link) Receive(c *actors.Context[linkMessage], m linkMessage) error {
 			return err
 		}
 	}
-	l.look(c)
+	l.poll(c)
 	return nil
 }
 
@@ -161,17 +161,17 @@ func (l *link) Stopping(_ *actors.Context[linkMessage], r actors.Reason) error {
 
 // take creates a new Line for a manager. The Line starts at the first message missing from the
 // journal, so messages in flight to the previous manager are resent.
-func (l *link) take(c *actors.Context[linkMessage], s *speaker) error {
+func (l *link) take(c *actors.Context[linkMessage], s *attachment) error {
 	if l.line != nil {
 		l.drop("the order manager restarted")
 	}
 	state := new(atomic.Int32)
 	self := c.Self()
 	notice := func() { _ = self.Tell(linkMessage{}) } // the poll timer covers a lost notification
-	line, err := l.dials(Ear{
+	line, err := l.dials(SessionCallbacks{
 		NextIn: func(session string) uint64 { return max(1, s.nextIn[session]) },
 		Hand: func(in Inbound) error {
-			if state.Load() == linkDeaf {
+			if state.Load() == linkOverflowed {
 				return ErrNoLine
 			}
 			if err := l.hand(s, in); err != nil {
@@ -182,13 +182,13 @@ func (l *link) take(c *actors.Context[linkMessage], s *speaker) error {
 			}
 			return nil
 		},
-		Broken: func(error) { state.Store(linkDeaf); notice() },
+		Broken: func(error) { state.Store(linkOverflowed); notice() },
 		Fence:  func() error { return fenced(s.fence) }, Takeover: s.takeover,
 	})
 	if err != nil {
 		return fmt.Errorf("orders: create venue session for %s: %w", l.account.cfg.Parts.Options.Account, err)
 	}
-	l.speaker, l.line, l.state, l.attempt, l.due = s, line, state, 0, time.Time{}
+	l.manager, l.line, l.state, l.attempt, l.due = s, line, state, 0, time.Time{}
 	l.shown.Store(&line)
 	return nil
 }
@@ -216,26 +216,26 @@ func fenced(f actors.Fence) error {
 }
 
 // poll advances the connection state machine.
-func (l *link) look(c *actors.Context[linkMessage]) {
-	if l.speaker == nil || fenced(l.speaker.fence) != nil {
+func (l *link) poll(c *actors.Context[linkMessage]) {
+	if l.manager == nil || fenced(l.manager.fence) != nil {
 		return // wait for the next manager to attach
 	}
 	now := c.Now()
 	switch l.state.Load() {
-	case linkDeaf:
-		l.deaf(c)
+	case linkOverflowed:
+		l.reportOverflow(c)
 	case linkDialling:
 		if !now.Before(l.deadline) {
 			l.drop("logon timed out")
 			l.state.Store(linkDown)
-			l.later(c)
+			l.scheduleLogon(c)
 		}
 	case linkDown:
 		switch {
 		case l.due.IsZero():
 			l.dial(c)
 		case !l.deadline.IsZero(): // the last connection failed or ended
-			l.later(c)
+			l.scheduleLogon(c)
 		case !now.Before(l.due):
 			l.dial(c)
 		}
@@ -245,20 +245,20 @@ func (l *link) look(c *actors.Context[linkMessage]) {
 }
 
 // reportOverflow disconnects and notifies the manager, retrying until its mailbox has room.
-func (l *link) deaf(c *actors.Context[linkMessage]) {
+func (l *link) reportOverflow(c *actors.Context[linkMessage]) {
 	l.drop("the order manager's mailbox is full")
-	if err := l.hand(l.speaker, Link{Event: LinkLogout, Why: "mailbox full"}); err != nil {
+	if err := l.hand(l.manager, Link{Event: LinkLogout, Why: "mailbox full"}); err != nil {
 		c.After("deaf", tellEvery, linkMessage{})
 		return
 	}
 	l.state.Store(linkDown)
-	l.later(c)
+	l.scheduleLogon(c)
 }
 
 // dial logs on.
 func (l *link) dial(c *actors.Context[linkMessage]) {
 	if may := l.account.cfg.MayLogOn; may != nil && !may() {
-		l.later(c)
+		l.scheduleLogon(c)
 		return
 	}
 	within := max(logonWithin, l.account.cfg.LogonTimeout+logonWithin/2)
@@ -267,14 +267,14 @@ func (l *link) dial(c *actors.Context[linkMessage]) {
 	if err := l.line.Connect(); err != nil {
 		c.Log().Warn("logon failed", "err", err)
 		l.state.Store(linkDown)
-		l.later(c)
+		l.scheduleLogon(c)
 		return
 	}
 	c.After("dial", within, linkMessage{})
 }
 
 // scheduleLogon schedules the next logon with backoff.
-func (l *link) later(c *actors.Context[linkMessage]) {
+func (l *link) scheduleLogon(c *actors.Context[linkMessage]) {
 	b := l.account.cfg.Redial
 	if l.attempt == 0 {
 		b.Base = max(b.Base, l.account.cfg.RedialSpread)
@@ -289,12 +289,12 @@ func (l *link) later(c *actors.Context[linkMessage]) {
 func (l *link) drop(why string) { _ = l.line.Disconnect(why) } // it may be disconnected already
 
 // fencedGateway forwards to the account's current Line, unless the calling actor has been replaced.
-type wire struct {
+type fencedGateway struct {
 	account *Account
 	fence   actors.Fence
 }
 
-func (w wire) line() (Line, error) {
+func (w fencedGateway) line() (Line, error) {
 	if err := fenced(w.fence); err != nil {
 		return nil, err
 	}
@@ -305,23 +305,25 @@ func (w wire) line() (Line, error) {
 	return *l, nil
 }
 
-func (w wire) Place(p risk.Permit, n New) error {
+func (w fencedGateway) Place(p risk.Permit, n New) error {
 	return w.with(func(l Line) error { return l.Place(p, n) })
 }
 
-func (w wire) Replace(p risk.Permit, r Replace) error {
+func (w fencedGateway) Replace(p risk.Permit, r Replace) error {
 	return w.with(func(l Line) error { return l.Replace(p, r) })
 }
 
-func (w wire) Cancel(c Cancel) error { return w.with(func(l Line) error { return l.Cancel(c) }) }
+func (w fencedGateway) Cancel(c Cancel) error {
+	return w.with(func(l Line) error { return l.Cancel(c) })
+}
 
-func (w wire) MassCancel(s Scope) error {
+func (w fencedGateway) MassCancel(s Scope) error {
 	return w.with(func(l Line) error { return l.MassCancel(s) })
 }
 
-func (w wire) Ask(q Question) error { return w.with(func(l Line) error { return l.Ask(q) }) }
+func (w fencedGateway) Ask(q Question) error { return w.with(func(l Line) error { return l.Ask(q) }) }
 
-func (w wire) with(f func(Line) error) error {
+func (w fencedGateway) with(f func(Line) error) error {
 	l, err := w.line()
 	if err != nil {
 		return err
@@ -329,4 +331,4 @@ func (w wire) with(f func(Line) error) error {
 	return f(l)
 }
 
-var _ Gateway = wire{}
+var _ Gateway = fencedGateway{}

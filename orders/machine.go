@@ -66,45 +66,45 @@ type execKey struct {
 // Machine is the deterministic order state machine of one venue account. It keeps closed orders, to
 // match late reports, until a NewDay retires them. It is not safe for concurrent use.
 type Machine struct {
-	opt       Options
-	orders    []*order // in order of creation
-	live      []*order // those not closed, and some that closed since the last sweep
-	ids       map[market.ClOrdID]*order
-	oids      map[string]*order
-	causes    map[wish]*order
-	execs     map[execKey]*order       // the last order filled under each ExecID
-	reports   map[reportKey]market.Qty // CumQty of each report applied
-	executed  uint64                   // executions so far
-	pos       map[market.Instrument]market.Qty
-	unknown   map[market.Instrument]int
-	unknowns  int
-	foreigns  int    // live orders that were discovered at the venue
-	strangers uint64 // last Difference.Number assigned
-	changes   uint64 // counts changes to the sets of UNKNOWN and foreign orders
-	lists     uint64 // complete mass status replies so far
-	session   session
-	listWhole bool
-	listing   bool
-	answers   int
-	round     uint32
-	day       int32
-	dawn      int64 // wall time of the last new day
-	stocks    map[stockKey]*stock
-	spent     map[string]name // highest retired ID of each ID group
-	epoch     uint32          // journal epoch being replayed or written
-	blocks    []block         // reserved IDs that may have been used without a record
-	phantoms  int             // placeholder orders for reserved IDs
-	sought    int             // placeholders still being looked up at the venue
-	now       int64
-	folding   bool
-	partial   bool // records are missing: never opens, and never assumes an order was unsent
-	touched   []*order
-	takeover  uint64   // latest takeover number, or 0
-	heir      bool     // positions have not been loaded since the takeover
-	watched   bool     // a blotterBuilder consumes the next two fields
-	changed   []*order // orders changed by the last step
-	left      []*order // orders retired by the last step
-	out       []Output
+	opt            Options
+	orders         []*order // in order of creation
+	live           []*order // those not closed, and some that closed since the last sweep
+	ids            map[market.ClOrdID]*order
+	oids           map[string]*order
+	causes         map[idempotencyKey]*order
+	execs          map[execKey]*order       // the last order filled under each ExecID
+	reports        map[reportKey]market.Qty // CumQty of each report applied
+	executed       uint64                   // executions so far
+	pos            map[market.Instrument]market.Qty
+	unknown        map[market.Instrument]int
+	unknowns       int
+	foreigns       int    // live orders that were discovered at the venue
+	lastDifference uint64 // last Difference.Number assigned
+	changes        uint64 // counts changes to the sets of UNKNOWN and foreign orders
+	lists          uint64 // complete mass status replies so far
+	session        session
+	listWhole      bool
+	listing        bool
+	answers        int
+	round          uint32
+	day            int32
+	dayStart       int64 // wall time of the last new day
+	carried        map[positionKey]*carried
+	spent          map[string]idRank // highest retired ID of each ID group
+	epoch          uint32            // journal epoch being replayed or written
+	blocks         []block           // reserved IDs that may have been used without a record
+	phantoms       int               // placeholder orders for reserved IDs
+	sought         int               // placeholders still being looked up at the venue
+	now            int64
+	folding        bool
+	partial        bool // records are missing: never opens, and never assumes an order was unsent
+	touched        []*order
+	takeover       uint64   // latest takeover number, or 0
+	takingOver     bool     // positions have not been loaded since the takeover
+	watched        bool     // a blotterBuilder consumes the next two fields
+	changed        []*order // orders changed by the last step
+	left           []*order // orders retired by the last step
+	out            []Output
 
 	adjustments map[string]Adjustment // applied adjustments, by key
 	mismatches  mismatchesFound       // not yet cleared by a position report
@@ -121,9 +121,9 @@ func NewMachine(opt Options) *Machine {
 		opt.AbsentSpacing = 2 * time.Second
 	}
 	m := &Machine{
-		opt: opt, ids: map[market.ClOrdID]*order{}, oids: map[string]*order{}, causes: map[wish]*order{},
+		opt: opt, ids: map[market.ClOrdID]*order{}, oids: map[string]*order{}, causes: map[idempotencyKey]*order{},
 		execs: map[execKey]*order{}, pos: map[market.Instrument]market.Qty{}, unknown: map[market.Instrument]int{},
-		stocks: map[stockKey]*stock{}, spent: map[string]name{},
+		carried: map[positionKey]*carried{}, spent: map[string]idRank{},
 		reports: map[reportKey]market.Qty{}, adjustments: map[string]Adjustment{},
 	}
 	if opt.SessionOpen {
@@ -159,7 +159,7 @@ func (m *Machine) Step(now int64, in Input) []Output {
 		m.reset = m.session == sessionRecovering
 		m.missed()
 	case Link:
-		m.heir = m.heir || m.takeover != 0 && v.beganAnew() && !m.reset
+		m.takingOver = m.takingOver || m.takeover != 0 && v.sequenceRestarted() && !m.reset
 		m.reset = false
 		m.link(v.Event)
 	default:
@@ -207,7 +207,7 @@ func (m *Machine) local(in Input) {
 	case Accept:
 		m.accept(&v)
 	case TakeOver:
-		m.takeover, m.heir = v.Number, true
+		m.takeover, m.takingOver = v.Number, true
 	case Inherit:
 		m.inherit(&v)
 	case mismatchesFound:

@@ -17,7 +17,7 @@ func (Missed) input()   {}
 func (m *Machine) missed() {
 	m.unlist()
 	if m.sought > 0 {
-		m.strangers++
+		m.lastDifference++
 	}
 	for _, o := range m.sweep() {
 		if o.waits() {
@@ -26,7 +26,7 @@ func (m *Machine) missed() {
 		o.arrived = true // the lost message may have been its fill
 		m.doubt(o, doubtDisconnect)
 		if o.phantom {
-			o.difference = m.strangers
+			o.difference = m.lastDifference
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 const earlyCancels = 1024
 
 // received journals a venue message and then applies it.
-func (d *Desk) received(in Inbound) {
+func (d *Manager) received(in Inbound) {
 	if u, own := in.(Unsent); own { // comes from the gateway; the machine journals it
 		d.step(u)
 		return
@@ -24,9 +24,9 @@ func (d *Desk) received(in Inbound) {
 	if r, ok := in.(Report); ok && r.amends() {
 		d.amended++
 	}
-	in = legible(in)
+	in = sanitize(in)
 	d.prepareFor(in)
-	d.evidence = d.witness(in)
+	d.evidence = d.journalInbound(in)
 	count(d.nextIn, in)
 	d.crash(CrashEvidence)
 	if d.p.Events.Report != nil {
@@ -59,7 +59,7 @@ func (d *Desk) received(in Inbound) {
 }
 
 // prepareFor updates pacing and the position check for a message that is about to be journalled.
-func (d *Desk) prepareFor(in Inbound) {
+func (d *Manager) prepareFor(in Inbound) {
 	switch v := in.(type) {
 	case Link:
 		if v.Event != LinkReplayed {
@@ -74,10 +74,10 @@ func (d *Desk) prepareFor(in Inbound) {
 }
 
 // receivedPositions handles a reply to a position request, and reports whether in is one.
-func (d *Desk) receivedPositions(in Inbound) bool {
+func (d *Manager) receivedPositions(in Inbound) bool {
 	switch v := in.(type) {
 	case PositionReport:
-		if d.m.heir {
+		if d.m.takingOver {
 			d.reported(v)
 		} else {
 			d.positionReported(v)
@@ -93,7 +93,7 @@ func (d *Desk) receivedPositions(in Inbound) bool {
 
 // listEnds returns the request time of the mass status reply that in ends, or 0. Replies arrive in
 // request order.
-func (d *Desk) listEnds(in Inbound) (asked int64) {
+func (d *Manager) listEnds(in Inbound) (asked int64) {
 	switch in.(type) {
 	case Link:
 		d.lists, d.listShort, d.holds = d.lists[:0], false, nil // requests of an earlier logon get no reply
@@ -107,38 +107,38 @@ func (d *Desk) listEnds(in Inbound) (asked int64) {
 	return asked
 }
 
-func (d *Desk) linked(l Link) {
+func (d *Manager) linked(l Link) {
 	if d.p.Events.LinkState != nil {
 		d.p.Events.LinkState(l.Event, l.Why)
 	}
 	if l.Event == LinkLogon {
 		d.linkedAt, d.revealed, d.opened = d.now.Mono, true, false
-		clear(d.driven) // retry cancels immediately on the new connection
+		clear(d.cancelRetries) // retry cancels immediately on the new connection
 		d.post(risk.Session{Account: d.p.Options.Account, Up: true})
 	}
 }
 
 // carryOut performs a step's outputs, updating the gate first. Records follow the sends that they
 // describe, so a cancel never waits for the journal.
-func (d *Desk) carryOut(out []Output) {
+func (d *Manager) carryOut(out []Output) {
 	if len(out) == 0 {
 		return
 	}
 	d.crash(CrashStepped)
 	for i := range out {
 		if out[i].Kind.posted() {
-			d.one(out[i])
+			d.perform(out[i])
 		}
 	}
 	d.crash(CrashPosted)
 	for i := range out {
 		if !out[i].Kind.posted() {
-			d.one(out[i])
+			d.perform(out[i])
 		}
 	}
 }
 
-func (d *Desk) one(o Output) {
+func (d *Manager) perform(o Output) {
 	switch o.Kind {
 	case OutHold:
 		d.hold(o)
@@ -159,13 +159,13 @@ func (d *Desk) one(o Output) {
 	case OutEvent:
 		e := o.Event
 		e.Evidence = uint64(d.evidence)
-		d.tell(e)
+		d.emit(e)
 	case OutFlag:
 		d.flagged(o)
 	}
 }
 
-func (d *Desk) hold(o Output) {
+func (d *Manager) hold(o Output) {
 	d.freed = true
 	if o.Unsent {
 		d.p.Gate.Veto(o.Held.Order)
@@ -174,7 +174,7 @@ func (d *Desk) hold(o Output) {
 	d.p.Gate.Hold(o.Held)
 }
 
-func (d *Desk) execute(e Event) {
+func (d *Manager) execute(e Event) {
 	var parent risk.Cause
 	if o := d.m.find(Ref{ID: e.Order, OrderID: e.OrderID}); o != nil {
 		parent = o.Parent
@@ -189,7 +189,7 @@ func (d *Desk) execute(e Event) {
 }
 
 // sendCancel passes a cancel to the gateway. A refused cancel is retried later.
-func (d *Desk) sendCancel(c Cancel) {
+func (d *Manager) sendCancel(c Cancel) {
 	if err := d.p.Gateway.Cancel(c); err != nil {
 		if errors.Is(err, ErrWithdrawn) {
 			d.todo = append(d.todo, Unsent{ID: c.Orig, Reason: ReasonUnsent})
@@ -202,11 +202,11 @@ func (d *Desk) sendCancel(c Cancel) {
 	d.crash(CrashCancelled)
 	d.timers = append(d.timers, timer{due: d.now.Mono + int64(d.p.AnswerAfter), id: c.ID})
 	if d.p.Events.CloseStep != nil {
-		d.p.Events.CloseStep(c.ID, d.doing)
+		d.p.Events.CloseStep(c.ID, d.cancelReason)
 	}
 }
 
-func (d *Desk) flagged(o Output) {
+func (d *Manager) flagged(o Output) {
 	if d.p.Events.Flag != nil {
 		d.p.Events.Flag(o.Flag, o.Event)
 	}
@@ -228,7 +228,7 @@ func (d *Desk) flagged(o Output) {
 	}
 }
 
-func (d *Desk) tell(e Event) {
+func (d *Manager) emit(e Event) {
 	switch {
 	case e.Replay || d.inheriting || d.m.session != sessionOpen: // past activity does not count towards rate limits
 	case e.Kind == EventFill:
@@ -246,7 +246,7 @@ func (d *Desk) tell(e Event) {
 }
 
 // watch calls the Events hook for e and schedules any follow-up checks.
-func (d *Desk) watch(e Event) {
+func (d *Manager) watch(e Event) {
 	call := func(f func(Event)) {
 		if f != nil {
 			f(e)
@@ -276,35 +276,35 @@ func (d *Desk) watch(e Event) {
 }
 
 // cancelOrder cancels one order, regardless of the state of the journal or the gate.
-func (d *Desk) cancelOrder(v CancelOrder) {
+func (d *Manager) cancelOrder(v CancelOrder) {
 	of := Ref{ID: v.ID, OrderID: v.OrderID}
 	if of == (Ref{}) && v.Cause != (risk.Cause{}) {
 		id, ok := d.m.ByCause(v.Strategy, v.Cause)
-		if !ok && d.dropShort(func(in *risk.Intent) bool { return in.Strategy == v.Strategy && in.Cause == v.Cause }, ReasonCancelled) {
+		if !ok && d.dropDeferred(func(in *risk.Intent) bool { return in.Strategy == v.Strategy && in.Cause == v.Cause }, ReasonCancelled) {
 			return
 		}
 		if !ok {
-			d.tooEarly(wish{v.Strategy, v.Cause})
+			d.tooEarly(idempotencyKey{v.Strategy, v.Cause})
 			return
 		}
 		of.ID = id
 	}
-	d.doing = "asked"
+	d.cancelReason = "asked"
 	d.step(Withdraw{ID: d.nextID(), Of: of})
 }
 
 // tooEarly remembers a cancel that arrived before its order, evicting the oldest if necessary.
-func (d *Desk) tooEarly(w wish) {
+func (d *Manager) tooEarly(w idempotencyKey) {
 	if len(d.early) == earlyCancels {
 		d.early = d.early[1:]
 	}
 	d.early = append(d.early, w)
 }
 
-func (d *Desk) cancelAll(v CancelAll) {
-	d.dropShort(func(in *risk.Intent) bool { return v.Scope.holds(in.Strategy, in.Instrument) }, ReasonCancelled)
+func (d *Manager) cancelAll(v CancelAll) {
+	d.dropDeferred(func(in *risk.Intent) bool { return v.Scope.holds(in.Strategy, in.Instrument) }, ReasonCancelled)
 	live := d.m.Live(v.Scope)
-	d.doing = v.Why
+	d.cancelReason = v.Why
 	v.Scope.Account = d.p.Options.Account
 	// A mass cancel cannot be limited to a strategy. For wider scopes, send it even with no live
 	// orders, because the venue may have orders that we do not know.
@@ -317,13 +317,13 @@ func (d *Desk) cancelAll(v CancelAll) {
 }
 
 // tick does the periodic work: timeouts, cancel retries, status requests and position checks.
-func (d *Desk) tick() {
-	d.writeOwed()
+func (d *Manager) tick() {
+	d.flushBacklog()
 	d.turnDay()
-	d.forgetDriven()
+	d.pruneCancelRetries()
 	d.checkPositions()
 	d.flushPaced()
-	d.drive()                      // before any order is sent
+	d.enforceCancels()             // before any order is sent
 	d.durable(d.p.Log.Watermark()) // in case a Durable message was dropped
 	n := 0
 	for n < len(d.timers) && d.timers[n].due <= d.now.Mono {
@@ -335,11 +335,11 @@ func (d *Desk) tick() {
 	d.timers = append(d.timers[:0], d.timers[n:]...)
 	d.silence()
 	d.reviewCopy()
-	d.tryShort()
+	d.retryDeferred()
 	d.p.Gate.Watch(d.now)
 }
 
-func (d *Desk) recall(v Recall) {
+func (d *Manager) recall(v Recall) {
 	var r Recalled
 	for _, of := range d.m.Live(Scope{Strategy: v.Strategy}) {
 		if o, ok := d.m.Order(of); ok && o.Strategy == v.Strategy {

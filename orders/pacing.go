@@ -44,7 +44,7 @@ func (p *pacer[T]) flush(now int64, wanted func(T) bool, send func(T)) {
 	p.queue = slices.Delete(p.queue, 0, n)
 }
 
-func (d *Desk) paceCancel(c Cancel) {
+func (d *Manager) paceCancel(c Cancel) {
 	if len(d.cancels.queue) == 0 && d.cancels.take(d.now.Mono) {
 		d.sendCancel(c)
 		return
@@ -52,7 +52,7 @@ func (d *Desk) paceCancel(c Cancel) {
 	d.cancels.queue = append(d.cancels.queue, c)
 }
 
-func (d *Desk) paceQuestion(q Question) {
+func (d *Manager) paceQuestion(q Question) {
 	switch p := &d.questions; {
 	case len(p.queue) == 0 && p.take(d.now.Mono):
 		d.sendQuestion(q)
@@ -65,7 +65,7 @@ func (d *Desk) paceQuestion(q Question) {
 }
 
 // sendQuestion sends q. The reconciler repeats a request that the gateway refuses.
-func (d *Desk) sendQuestion(q Question) {
+func (d *Manager) sendQuestion(q Question) {
 	delete(d.queued, q)
 	if d.p.Gateway.Ask(q) == nil && q.Mass {
 		d.lists = append(d.lists, d.now.Mono)
@@ -73,7 +73,7 @@ func (d *Desk) sendQuestion(q Question) {
 }
 
 // flushPaced sends what the rate limits have held back.
-func (d *Desk) flushPaced() {
+func (d *Manager) flushPaced() {
 	d.cancels.flush(d.now.Mono, func(c Cancel) bool {
 		q := requestNamed(d.m.ids[c.ID], c.ID)
 		return q != nil && q.ev.open()
@@ -89,7 +89,7 @@ func (d *Desk) flushPaced() {
 }
 
 // abandonPaced empties the queues when a logon ends. The next logon sends the cancels again.
-func (d *Desk) abandonPaced() {
+func (d *Manager) abandonPaced() {
 	for _, c := range d.cancels.queue {
 		d.todo = append(d.todo, Unsent{ID: c.ID, Reason: ReasonGateway})
 	}

@@ -12,19 +12,19 @@ import (
 
 // place assigns an ID to an order, validates it, runs the risk check and journals it. The order is
 // sent when its record is durable, or immediately in horizon mode.
-func (d *Desk) place(v Place) {
+func (d *Manager) place(v Place) {
 	if c := v.Intent.Cause; c != (risk.Cause{}) { // a repeat replaces the order that is waiting for capacity
-		d.short = slices.DeleteFunc(d.short, func(w short) bool { return w.Intent.Strategy == v.Intent.Strategy && w.Intent.Cause == c })
+		d.deferred = slices.DeleteFunc(d.deferred, func(w deferredOrder) bool { return w.Intent.Strategy == v.Intent.Strategy && w.Intent.Cause == c })
 	}
-	d.tryPlace(short{v, d.now.Mono})
+	d.tryPlace(deferredOrder{v, d.now.Mono})
 }
 
-func (d *Desk) tryPlace(v short) {
+func (d *Manager) tryPlace(v deferredOrder) {
 	in := v.Intent
 	if id, ok := d.m.ByCause(in.Strategy, in.Cause); ok {
 		o, _ := d.m.Order(Ref{ID: id})
 		e := eventOf(EventRepeated, o)
-		d.tell(e)
+		d.emit(e)
 		return
 	}
 	in.ID, in.Account = d.nextID(), d.p.Options.Account
@@ -38,13 +38,13 @@ func (d *Desk) tryPlace(v short) {
 		d.refuse(in, why)
 		return
 	}
-	id, ahead := d.nextAhead(v.Held)
+	id, ahead := d.nextReservedID(v.Held)
 	if ahead {
 		in.ID = id
 	}
 	permit, err := d.p.Gate.Check(in, d.now)
 	if err != nil {
-		if !d.waits(v, in, err) {
+		if !d.deferOrder(v, in, err) {
 			d.refuse(in, refusalOf(err))
 		}
 		return
@@ -54,11 +54,11 @@ func (d *Desk) tryPlace(v short) {
 }
 
 // refusesPlace returns why an intent is refused before the gate is asked, or "".
-func (d *Desk) refusesPlace(v Place, in risk.Intent) Reason {
+func (d *Manager) refusesPlace(v Place, in risk.Intent) Reason {
 	if v.Alive != nil && v.Alive() != nil {
 		return ReasonFenced
 	}
-	if i := slices.Index(d.early, wish{in.Strategy, in.Cause}); i >= 0 {
+	if i := slices.Index(d.early, idempotencyKey{in.Strategy, in.Cause}); i >= 0 {
 		d.early = slices.Delete(d.early, i, i+1)
 		return ReasonCancelled
 	}
@@ -72,7 +72,7 @@ func (d *Desk) refusesPlace(v Place, in risk.Intent) Reason {
 	if d.mismatched(in.Instrument) {
 		return Reason(risk.CodeBreak)
 	}
-	if d.p.Log.State() != journal.OK || d.unwitnessed() {
+	if d.p.Log.State() != journal.OK || d.hasBacklog() {
 		return ReasonJournal
 	}
 	return ""
@@ -80,7 +80,7 @@ func (d *Desk) refusesPlace(v Place, in risk.Intent) Reason {
 
 // appendIntent journals an order. An order with a reserved ID is sent immediately; any other waits
 // until its record is durable.
-func (d *Desk) appendIntent(permit risk.Permit, held, ahead bool) {
+func (d *Manager) appendIntent(permit risk.Permit, held, ahead bool) {
 	in := permit.Intent()
 	c := Create{New: newOf(in), Cause: in.Cause, TTL: in.TTL, Held: held}
 	lsn, err := d.append(c)
@@ -122,8 +122,8 @@ func refusalOf(err error) Reason {
 	return ReasonPermit
 }
 
-func (d *Desk) refuse(in risk.Intent, why Reason) {
-	d.tell(Event{
+func (d *Manager) refuse(in risk.Intent, why Reason) {
+	d.emit(Event{
 		Kind: EventRefused, Request: in.ID, Cause: in.Cause, Strategy: in.Strategy, Instrument: in.Instrument,
 		Side: in.Side, Qty: in.Qty, Price: in.Price, Reason: why,
 	})
@@ -138,7 +138,7 @@ func eventOf(k EventKind, o OrderState) Event {
 }
 
 // release journals the release of a held order, which is sent once that record is durable.
-func (d *Desk) release(id market.ClOrdID) {
+func (d *Manager) release(id market.ClOrdID) {
 	w, ok := d.held[id]
 	if !ok {
 		return
@@ -158,7 +158,7 @@ func (d *Desk) release(id market.ClOrdID) {
 
 // durable sends, in order, the requests whose records are now on disk. It first rechecks the
 // permit, the session and the age of each.
-func (d *Desk) durable(lsn journal.LSN) {
+func (d *Manager) durable(lsn journal.LSN) {
 	n := 0
 	for n < len(d.pending) && d.pending[n].lsn <= lsn {
 		n++
@@ -178,8 +178,8 @@ func (d *Desk) durable(lsn journal.LSN) {
 	d.pending = append(d.pending[:0], d.pending[n:]...)
 }
 
-func (d *Desk) handOver(w pending) {
-	if d.unwitnessed() {
+func (d *Manager) handOver(w pending) {
+	if d.hasBacklog() {
 		d.step(Unsent{ID: w.id, Reason: ReasonJournal})
 		return
 	}
@@ -192,7 +192,7 @@ func (d *Desk) handOver(w pending) {
 	d.handing = risk.Permit{}
 }
 
-func (d *Desk) sendNew(n New) {
+func (d *Manager) sendNew(n New) {
 	d.crash(CrashHanding)
 	if err := d.p.Gateway.Place(d.handing, n); err != nil {
 		d.todo = append(d.todo, Unsent{ID: n.ID, Reason: ReasonGateway})

@@ -86,9 +86,9 @@ type positionRequest struct {
 type qtyRange struct{ low, high market.Qty }
 
 // checkPositions sends a position request when one is due, and times out the previous one.
-func (d *Desk) checkPositions() {
+func (d *Manager) checkPositions() {
 	c := &d.positions
-	if d.p.PositionsEvery <= 0 || d.partial != nil || d.m.heir || !d.m.replayEnded() {
+	if d.p.PositionsEvery <= 0 || d.partial != nil || d.m.takingOver || !d.m.replayEnded() {
 		return
 	}
 	waited := time.Duration(d.now.Mono - c.asked)
@@ -113,7 +113,7 @@ func (d *Desk) checkPositions() {
 	}
 }
 
-func (d *Desk) positionsDue(waited time.Duration) bool {
+func (d *Manager) positionsDue(waited time.Duration) bool {
 	c, every := &d.positions, d.p.PositionsEvery
 	switch {
 	case c.atLogon, waited >= every:
@@ -126,33 +126,33 @@ func (d *Desk) positionsDue(waited time.Duration) bool {
 }
 
 // positionsLinked discards the request of an earlier logon.
-func (d *Desk) positionsLinked() {
+func (d *Manager) positionsLinked() {
 	d.positions.request, d.positions.atLogon = nil, d.p.PositionsEvery > 0
 	d.unverified(unchecked(&d.p).Why)
 }
 
 // unchecked is the result before any comparison.
-func unchecked(p *Parts) PositionCheck {
+func unchecked(p *Deps) PositionCheck {
 	if p.PositionsEvery == 0 {
 		return PositionCheck{State: PositionsUnverified, Why: "the position check is turned off"}
 	}
 	return PositionCheck{State: PositionsUnverified, Why: "not compared since the last logon"}
 }
 
-func (d *Desk) positionsFailed(why string) {
+func (d *Manager) positionsFailed(why string) {
 	d.positions.atLogon, d.positions.failed = false, true
 	d.unverified(why)
 }
 
 // unverified records why there is no comparison. A mismatch stays until a report clears it.
-func (d *Desk) unverified(why string) {
+func (d *Manager) unverified(why string) {
 	if last := d.positions.result; last.State != PositionsMismatch {
 		d.publishPositions(PositionCheck{State: PositionsUnverified, Why: why, At: last.At})
 	}
 }
 
 // positionMoved notes a change of an own position that races with the venue's reply.
-func (d *Desk) positionMoved(i market.Instrument, by market.Qty) {
+func (d *Manager) positionMoved(i market.Instrument, by market.Qty) {
 	q := d.positions.request
 	if q == nil {
 		return
@@ -166,7 +166,7 @@ func (d *Desk) positionMoved(i market.Instrument, by market.Qty) {
 }
 
 // positionReported takes one row of the reply, and compares when the reply is complete.
-func (d *Desk) positionReported(r PositionReport) {
+func (d *Manager) positionReported(r PositionReport) {
 	q := d.positions.request
 	if q == nil || r.Superseded || r.Total > 0 && !r.Instrument.Valid() {
 		return
@@ -194,7 +194,7 @@ func (d *Desk) positionReported(r PositionReport) {
 
 // comparePositions evaluates a complete reply. A difference is a mismatch at logon, or when it is
 // seen twice in a row: a single one may be a fill in transit.
-func (d *Desk) comparePositions(q *positionRequest) {
+func (d *Manager) comparePositions(q *positionRequest) {
 	c := &d.positions
 	all := maps.Clone(d.m.pos)
 	for i := range q.rows {
@@ -228,7 +228,7 @@ func (d *Desk) comparePositions(q *positionRequest) {
 	}
 }
 
-func (d *Desk) publishPositions(next PositionCheck) {
+func (d *Manager) publishPositions(next PositionCheck) {
 	if d.p.PositionsEvery == 0 {
 		return
 	}
@@ -244,7 +244,7 @@ func (d *Desk) publishPositions(next PositionCheck) {
 }
 
 // journalMismatches records a change of the mismatches. The next comparison repeats a failed append.
-func (d *Desk) journalMismatches(all []PositionMismatch) {
+func (d *Manager) journalMismatches(all []PositionMismatch) {
 	v := mismatchesFound(slices.Clone(all[:min(len(all), mismatchesPerRecord)]))
 	if slices.Equal(v, d.m.mismatches) {
 		return
@@ -255,34 +255,34 @@ func (d *Desk) journalMismatches(all []PositionMismatch) {
 }
 
 // restoreMismatches restores the mismatches that were found before a restart.
-func (d *Desk) restoreMismatches() {
+func (d *Manager) restoreMismatches() {
 	if len(d.m.mismatches) > 0 {
 		d.publishPositions(PositionCheck{State: PositionsMismatch, Mismatches: slices.Clone(d.m.mismatches)})
 	}
 }
 
 // breakMode is the stricter mode of the drop copy and the position check.
-func (d *Desk) breakMode() risk.Mode {
+func (d *Manager) breakMode() risk.Mode {
 	if d.copyMode == risk.Open && d.positions.result.State == PositionsMismatch {
 		return risk.ReduceOnly
 	}
 	return d.copyMode
 }
 
-func (d *Desk) applyBreak() {
+func (d *Manager) applyBreak() {
 	d.revealed = true // working orders may have to be cancelled
 	d.p.Gate.Break(d.breakMode())
 }
 
 // mismatched reports whether the position in i is in dispute. No order in i is safe then: one that
 // reduces our figure may increase the venue's.
-func (d *Desk) mismatched(i market.Instrument) bool {
+func (d *Manager) mismatched(i market.Instrument) bool {
 	return slices.ContainsFunc(d.positions.result.Mismatches, func(p PositionMismatch) bool { return p.Instrument == i })
 }
 
 // settleVanished ends orders that the venue no longer knows, if two successive position reports
 // imply their outcome.
-func (d *Desk) settleVanished(q *positionRequest) {
+func (d *Manager) settleVanished(q *positionRequest) {
 	groups := map[market.Instrument][]*order{}
 	for _, o := range q.vanished {
 		if _, moved := q.moved[o.Instrument]; !moved && !o.phantom && d.m.vanished(o) {

@@ -13,7 +13,7 @@ import (
 func checkedBench(t *testing.T, n byte) *bench {
 	t.Helper()
 	b := newBench(t)
-	b.wrap = func(p orders.Parts) orders.Parts { p.PositionsEvery, p.CancelRate = time.Second, 1; return p }
+	b.wrap = func(p orders.Deps) orders.Deps { p.PositionsEvery, p.CancelRate = time.Second, 1; return p }
 	b.restart()
 	for _, in := range []orders.Inbound{
 		orders.Link{Event: orders.LinkLogon}, orders.Link{Event: orders.LinkReplayed}, orders.MassEnd{}, orders.PositionReport{},
@@ -140,7 +140,7 @@ func TestLostMessageStartsReconciliation(t *testing.T) {
 func TestReservedIDsNeedPositionsOrOperatorAfterLostMessages(t *testing.T) {
 	for _, operator := range []bool{false, true} {
 		b := newBench(t)
-		b.wrap = func(p orders.Parts) orders.Parts { p.PositionsEvery, p.Block = time.Second, 4; return p }
+		b.wrap = func(p orders.Deps) orders.Deps { p.PositionsEvery, p.Block = time.Second, 4; return p }
 		b.restart()
 		b.commit()
 		b.restart()
@@ -238,7 +238,7 @@ func TestConfiguredResetIsNoSecondTakeover(t *testing.T) {
 
 func TestDropCopyResetDropsOnlyFillsThatAwaitTheirCopy(t *testing.T) {
 	b, differ := newBench(t), 0
-	b.wrap = func(p orders.Parts) orders.Parts {
+	b.wrap = func(p orders.Deps) orders.Deps {
 		p.DropCopy, p.Events.Break = true, func(_ risk.Mode, n int) { differ = n }
 		return p
 	}

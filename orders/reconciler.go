@@ -31,49 +31,49 @@ func (b Backoff) schedule() resilience.Backoff {
 }
 
 // fixedRand is a random source that always returns the same number.
-type draw uint64
+type fixedRand uint64
 
-func (d draw) Uint64() uint64 { return uint64(d) }
+func (d fixedRand) Uint64() uint64 { return uint64(d) }
 
 // jitter is the wait before an attempt, the first being 0; at least 1 ms.
 func (b Backoff) jitter(attempt int, random uint64) time.Duration {
-	at, _, _ := b.schedule().Next(0, resilience.Never, attempt, 0, draw(random), resilience.Hint{})
+	at, _, _ := b.schedule().Next(0, resilience.Never, attempt, 0, fixedRand(random), resilience.Hint{})
 	return max(time.Millisecond, at.Sub(0))
 }
 
 // query is the information that an account still needs from its venue.
-type open uint64
+type query uint64
 
 // Queries have no side effects at the venue, so they are safe to retry.
 const (
-	nothing     open = iota
-	theList          // a complete mass status reply
-	doubts           // the status of UNKNOWN orders
-	theHoldings      // positions, after a takeover
+	queryNone       query = iota
+	queryMassStatus       // a complete mass status reply
+	queryUnknown          // the status of UNKNOWN orders
+	queryPositions        // positions, after a takeover
 )
 
 // nextQuery returns the most urgent query for an account with status s.
-func openIn(s AccountStatus) open {
+func nextQuery(s AccountStatus) query {
 	answers := s.Session == sessionNames[sessionReconciling] || s.Session == sessionNames[sessionOpen]
 	switch {
 	case answers && (!s.ListWhole || s.ListShort):
-		return theList
+		return queryMassStatus
 	case answers && s.Unknown > 0:
-		return doubts
+		return queryUnknown
 	case answers && s.Heir && s.Live == 0:
-		return theHoldings
+		return queryPositions
 	}
-	return nothing
+	return queryNone
 }
 
 // message returns the Message that sends the query.
-func (o open) message() Message {
+func (o query) message() Message {
 	switch o {
-	case theList:
+	case queryMassStatus:
 		return Reconcile{}
-	case doubts:
+	case queryUnknown:
 		return AskUnknown{}
-	case theHoldings:
+	case queryPositions:
 		return AskPositions{}
 	default:
 		return nil
@@ -90,7 +90,7 @@ type Rounds struct {
 // Next returns the message to handle now, if any, and the delay until the next call. now is
 // monotonic time, and random supplies the jitter.
 func (r *Rounds) Next(now int64, s AccountStatus, random uint64) (Message, time.Duration) {
-	m := openIn(s).message()
+	m := nextQuery(s).message()
 	switch {
 	case m == nil:
 		*r = Rounds{}
@@ -114,7 +114,7 @@ type reconciler struct {
 	told    bool
 	k       *caller.Caller[round]
 
-	asks    open           // the query in progress
+	asks    query          // the query in progress
 	last    caller.Attempt // its latest attempt
 	tries   int
 	unknown int                // UNKNOWN orders at the latest attempt
@@ -125,9 +125,9 @@ type reconciler struct {
 type round struct{ wake *caller.Wake }
 
 // systemRand is the actor system's random source.
-type chance struct{ sys *actors.System }
+type systemRand struct{ sys *actors.System }
 
-func (c chance) Uint64() uint64 { return c.sys.Rand() }
+func (c systemRand) Uint64() uint64 { return c.sys.Rand() }
 
 // StartReconciler is the Start function of the child "reconciler", which makes the order manager
 // repeat status requests. The child becomes ready once a complete mass status has arrived and no
@@ -155,7 +155,7 @@ func venueQuestions(again Backoff) caller.Config {
 // Starting creates a new circuit breaker and retry budget, and starts polling.
 func (r *reconciler) Starting(c *actors.Context[round]) error {
 	var err error
-	r.k, err = caller.New(venueQuestions(r.account.cfg.AskAgain), chance{c.System()}, func(w caller.Wake) round { return round{&w} }, caller.Events{
+	r.k, err = caller.New(venueQuestions(r.account.cfg.AskAgain), systemRand{c.System()}, func(w caller.Wake) round { return round{&w} }, caller.Events{
 		State: r.account.cfg.Parts.Events.Breaker,
 	})
 	c.Every("look", askIdle, round{})
@@ -175,21 +175,21 @@ func (r *reconciler) Receive(c *actors.Context[round], m round) error {
 		}
 		r.told = true
 	}
-	now := openIn(s)
-	if r.asks != nothing {
-		r.heard(c, s, now)
+	now := nextQuery(s)
+	if r.asks != queryNone {
+		r.checkProgress(c, s, now)
 	}
-	if r.asks == nothing && now != nothing && resilience.Instant(c.Instant()) >= r.rest {
+	if r.asks == queryNone && now != queryNone && resilience.Instant(c.Instant()) >= r.rest {
 		return r.ask(c, now)
 	}
 	return nil
 }
 
 // checkProgress ends the current call if it made progress or the session went down.
-func (r *reconciler) heard(c *actors.Context[round], s AccountStatus, now open) {
+func (r *reconciler) checkProgress(c *actors.Context[round], s AccountStatus, now query) {
 	linked := s.Session == sessionNames[sessionReconciling] || s.Session == sessionNames[sessionOpen]
 	switch {
-	case now == r.asks && (now != doubts || s.Unknown >= r.unknown):
+	case now == r.asks && (now != queryUnknown || s.Unknown >= r.unknown):
 		return
 	case linked && r.tries > 0:
 		r.k.Answered(c, r.last, caller.Answer{OK: true})
@@ -199,7 +199,7 @@ func (r *reconciler) heard(c *actors.Context[round], s AccountStatus, now open) 
 }
 
 // ask starts a call. A request that the manager's mailbox rejects simply times out.
-func (r *reconciler) ask(c *actors.Context[round], o open) error {
+func (r *reconciler) ask(c *actors.Context[round], o query) error {
 	r.asks, r.tries, r.unknown = o, 0, r.account.Status().Unknown
 	return r.k.Call(c, caller.Call{
 		Key: uint64(o), Owner: r.self(c), Class: resilience.Question,
@@ -209,7 +209,7 @@ func (r *reconciler) ask(c *actors.Context[round], o open) error {
 			_ = r.account.Tell(o.message())
 		},
 		End: func(e caller.End) {
-			r.asks = nothing
+			r.asks = queryNone
 			if e.Why != "" && e.Why != resilience.WhyGone {
 				r.rest = resilience.Instant(c.Instant()).Add(askRest)
 			}

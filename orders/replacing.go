@@ -8,7 +8,7 @@ import (
 
 // replace validates a replace, runs the risk check and journals it. It is sent once, when its
 // record is durable.
-func (d *Desk) replace(v ReplaceOrder) {
+func (d *Manager) replace(v ReplaceOrder) {
 	of := Ref{ID: v.ID, OrderID: v.OrderID}
 	if of == (Ref{}) {
 		of.ID, _ = d.m.ByCause(v.Strategy, v.Of)
@@ -17,7 +17,7 @@ func (d *Desk) replace(v ReplaceOrder) {
 	o := d.m.find(of)
 	if o != nil {
 		if _, seen := d.m.ByCause(o.Strategy, v.Cause); seen {
-			d.tell(d.m.describe(EventRepeated, o, ""))
+			d.emit(d.m.describe(EventRepeated, o, ""))
 			return
 		}
 	}
@@ -35,7 +35,7 @@ func (d *Desk) replace(v ReplaceOrder) {
 }
 
 // refusesReplace returns why a replace is refused before the gate is asked, or "".
-func (d *Desk) refusesReplace(v ReplaceOrder, o *order, c *Change) Reason {
+func (d *Manager) refusesReplace(v ReplaceOrder, o *order, c *Change) Reason {
 	switch {
 	case v.Alive != nil && v.Alive() != nil:
 		return ReasonFenced
@@ -50,7 +50,7 @@ func (d *Desk) refusesReplace(v ReplaceOrder, o *order, c *Change) Reason {
 		return Reason(risk.CodeBreak)
 	case o.Type != market.Limit, o.isHeld():
 		return ReasonUnsupported // Replace has no stop price, and a held order is not at the venue
-	case d.p.Log.State() != journal.OK || d.unwitnessed():
+	case d.p.Log.State() != journal.OK || d.hasBacklog():
 		return ReasonJournal
 	default:
 		return ""
@@ -62,7 +62,7 @@ func (o *order) isHeld() bool { return o.waits() && o.first().held }
 
 // amendment builds the risk intent for a replace from the new and current terms. It also sets
 // c.Due.
-func (d *Desk) amendment(v ReplaceOrder, o *order, c *Change) risk.Intent {
+func (d *Manager) amendment(v ReplaceOrder, o *order, c *Change) risk.Intent {
 	in := risk.Intent{
 		ID: c.ID, Cause: c.Cause, Account: d.p.Options.Account, Strategy: o.Strategy, Instrument: o.Instrument, Side: o.Side,
 		Type: o.Type, TIF: o.TIF, Qty: c.Qty, Price: c.Price, Confirm: v.Confirm, TTL: v.TTL, Decided: v.Decided,
@@ -84,7 +84,7 @@ func (d *Desk) amendment(v ReplaceOrder, o *order, c *Change) risk.Intent {
 	return in
 }
 
-func (d *Desk) appendChange(permit risk.Permit, o *order, c Change) {
+func (d *Manager) appendChange(permit risk.Permit, o *order, c Change) {
 	lsn, err := d.append(c)
 	if err != nil {
 		d.p.Gate.Veto(c.ID)
@@ -102,13 +102,13 @@ func (d *Desk) appendChange(permit risk.Permit, o *order, c Change) {
 }
 
 // refuseChange emits EventRefused for a replace.
-func (d *Desk) refuseChange(o *order, c *Change, why Reason) {
+func (d *Manager) refuseChange(o *order, c *Change, why Reason) {
 	e := d.m.describe(EventRefused, o, c.ID)
 	e.Reason, e.Cause = why, c.Cause
-	d.tell(e)
+	d.emit(e)
 }
 
-func (d *Desk) sendReplace(r Replace) {
+func (d *Manager) sendReplace(r Replace) {
 	d.crash(CrashHanding)
 	if err := d.p.Gateway.Replace(d.handing, r); err != nil {
 		d.todo = append(d.todo, Unsent{ID: r.ID, Reason: ReasonGateway})

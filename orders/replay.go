@@ -14,7 +14,7 @@ var ErrPartial = errors.New("orders: the journal cannot be read completely")
 
 // replay rebuilds the state from the records up to Deps.Settled; later ones may not be durable. Its
 // errors wrap ErrPartial.
-func (d *Desk) replay() error {
+func (d *Manager) replay() error {
 	settled := d.p.Settled
 	if settled == 0 {
 		settled = d.p.Log.Watermark()
@@ -33,7 +33,7 @@ func (d *Desk) replay() error {
 }
 
 // fold applies the records up to the LSN settled, and fails on a gap.
-func (d *Desk) fold(settled journal.LSN) error {
+func (d *Manager) fold(settled journal.LSN) error {
 	if d.p.Records == nil || settled == 0 {
 		return nil
 	}
@@ -66,7 +66,7 @@ func (d *Desk) fold(settled journal.LSN) error {
 
 // salvage applies every readable record and skips the rest. In cancel-only mode, finding as many
 // orders as possible matters more than accuracy.
-func (d *Desk) salvage() {
+func (d *Manager) salvage() {
 	last := d.p.Log.Watermark()
 	if d.p.Log.State() == journal.Corrupt {
 		last = math.MaxUint64 // a corrupt journal has no watermark and no writer
@@ -92,7 +92,7 @@ func (d *Desk) salvage() {
 	}
 }
 
-func (d *Desk) foldRecord(r journal.Record) error {
+func (d *Manager) foldRecord(r journal.Record) error {
 	if !isOrders(r) {
 		return nil
 	}
@@ -102,14 +102,14 @@ func (d *Desk) foldRecord(r journal.Record) error {
 	}
 	if account == d.p.Options.Account {
 		d.rows.at = stamp{r.LSN, r.Wall}
-		(&past{m: d.m, nextIn: d.nextIn}).fold(r.Epoch, now, in)
+		(&accountState{m: d.m, nextIn: d.nextIn}).fold(r.Epoch, now, in)
 		d.rows.take(d.m)
 	}
 	return nil
 }
 
 // load collects this account's checkpoint parts, and restores the state at the final one.
-func (d *Desk) load(r journal.Record) error {
+func (d *Manager) load(r journal.Record) error {
 	account, b, covers, err := partOf(r)
 	switch {
 	case err != nil:
@@ -122,7 +122,7 @@ func (d *Desk) load(r journal.Record) error {
 	}
 	b, d.loading = d.loading, nil
 	if len(b) > 0 { // empty if the checkpoint does not include the account
-		p := newPast(d.m.opt)
+		p := newAccountState(d.m.opt)
 		if err := p.load(b); err != nil {
 			return err
 		}

@@ -44,16 +44,16 @@ func (g *watched) Veto(id market.ClOrdID)                   { g.told++; g.Gate.V
 // damages are the ways in which less is read than was written, each of a
 // journal whose last record is a fill of 4.
 var damages = map[string]struct {
-	damage func(p *orders.Parts, log *inState)
+	damage func(p *orders.Deps, log *inState)
 	says   string
 }{
-	"dead":    {func(_ *orders.Parts, log *inState) { log.state = journal.Dead }, "dead"},
-	"corrupt": {func(_ *orders.Parts, log *inState) { log.state = journal.Corrupt }, "corrupt"},
-	"died while it was read": {func(p *orders.Parts, log *inState) {
+	"dead":    {func(_ *orders.Deps, log *inState) { log.state = journal.Dead }, "dead"},
+	"corrupt": {func(_ *orders.Deps, log *inState) { log.state = journal.Corrupt }, "corrupt"},
+	"died while it was read": {func(p *orders.Deps, log *inState) {
 		whole := p.Records
 		p.Records = func(yield func(journal.Record, error) bool) { whole(yield); log.state = journal.Dead }
 	}, "dead"},
-	"not readable behind the intents": {func(p *orders.Parts, _ *inState) {
+	"not readable behind the intents": {func(p *orders.Deps, _ *inState) {
 		whole := p.Records
 		p.Records = func(yield func(journal.Record, error) bool) {
 			whole(func(r journal.Record, err error) bool {
@@ -65,20 +65,20 @@ var damages = map[string]struct {
 			})
 		}
 	}, errDisk.Error()},
-	"ended early, without a word": {func(p *orders.Parts, _ *inState) {
+	"ended early, without a word": {func(p *orders.Deps, _ *inState) {
 		whole, last := p.Records, p.Log.Watermark()
 		p.Records = func(yield func(journal.Record, error) bool) {
 			whole(func(r journal.Record, err error) bool { return r.LSN < last && yield(r, err) })
 		}
 	}, "ends at LSN"},
-	"begun late, without a word": {func(p *orders.Parts, _ *inState) {
+	"begun late, without a word": {func(p *orders.Deps, _ *inState) {
 		whole := p.Records
 		p.Records = func(yield func(journal.Record, error) bool) {
 			whole(func(r journal.Record, err error) bool { return r.LSN < 3 || yield(r, err) })
 		}
 	}, "LSN 3 follows 0"},
-	"nothing to read": {func(p *orders.Parts, _ *inState) { p.Records = nil }, "ends at LSN 0"},
-	"a record of a later version": {func(p *orders.Parts, _ *inState) {
+	"nothing to read": {func(p *orders.Deps, _ *inState) { p.Records = nil }, "ends at LSN 0"},
+	"a record of a later version": {func(p *orders.Deps, _ *inState) {
 		whole := p.Records
 		p.Records = func(yield func(journal.Record, error) bool) {
 			whole(func(r journal.Record, err error) bool {
@@ -93,7 +93,7 @@ var damages = map[string]struct {
 
 // damaged ends a process that had an order filled in part, and gives the parts
 // of the next one, whose journal is damaged.
-func damaged(t *testing.T, damage func(*orders.Parts, *inState)) (*bench, orders.Parts, *inState, *watched) {
+func damaged(t *testing.T, damage func(*orders.Deps, *inState)) (*bench, orders.Deps, *inState, *watched) {
 	t.Helper()
 	b := newBench(t)
 	b.place(1)
@@ -130,7 +130,7 @@ func TestNoAccountOpensOnAJournalThatIsNotWhole(t *testing.T) {
 // TestRecordsBehindTheSettledOneDoNotCount reads a fill that the disk may not
 // have yet.
 func TestRecordsBehindTheSettledOneDoNotCount(t *testing.T) {
-	b, p, _, _ := damaged(t, func(*orders.Parts, *inState) {})
+	b, p, _, _ := damaged(t, func(*orders.Deps, *inState) {})
 	for r, err := range p.Records {
 		if err != nil {
 			t.Fatal(err)
@@ -151,10 +151,10 @@ func TestRecordsBehindTheSettledOneDoNotCount(t *testing.T) {
 // TestWhatCanBeReadBehindAGapIsCancelledToo has one record in the middle that is gone, or says nothing to us: a desk that never opens
 // loses nothing by going on.
 func TestWhatCanBeReadBehindAGapIsCancelledToo(t *testing.T) {
-	for name, damage := range map[string]func(b *bench, p *orders.Parts){
+	for name, damage := range map[string]func(b *bench, p *orders.Deps){
 		"gone":               second(func(*journal.Record) bool { return false }),
 		"of a later version": second(func(r *journal.Record) bool { r.Version = 200; return true }),
-		"damaged on the disk": func(b *bench, p *orders.Parts) {
+		"damaged on the disk": func(b *bench, p *orders.Deps) {
 			segment := "journal/" + fmt.Sprintf("%020d.seg", 1)
 			if !b.fs.Flip(segment, int64(bytes.Index(b.fs.Bytes(segment), []byte(b.wire.placed[1].ID))), 0) {
 				b.t.Fatal("no such byte")
@@ -193,8 +193,8 @@ func TestWhatCanBeReadBehindAGapIsCancelledToo(t *testing.T) {
 }
 
 // second changes the record of the second intent, or leaves it out, in a journal that says that it is well.
-func second(change func(*journal.Record) bool) func(*bench, *orders.Parts) {
-	return func(b *bench, p *orders.Parts) {
+func second(change func(*journal.Record) bool) func(*bench, *orders.Deps) {
+	return func(b *bench, p *orders.Deps) {
 		b.openLog()
 		p.Log = b.log
 		whole, intents := p.Records, 0

@@ -18,7 +18,7 @@ func (m *Machine) report(r *Report) {
 		m.answer(&a)
 		return
 	}
-	o := m.whose(r)
+	o := m.orderFor(r)
 	if o == nil || m.seen(o, r) {
 		return
 	}
@@ -47,19 +47,19 @@ func (m *Machine) report(r *Report) {
 
 // orderFor returns the order that r is about, creating a foreign order if necessary. It returns nil
 // for a retired order, or a reject of an unknown one.
-func (m *Machine) whose(r *Report) *order {
+func (m *Machine) orderFor(r *Report) *order {
 	o := m.named(r)
 	switch {
 	case o != nil:
 		return o
 	case m.isSpent(r.ID) || m.isSpent(r.Orig):
-		m.outlived(r)
+		m.reportOnRetired(r)
 		return nil
 	case r.Status == StatusRejected:
 		m.flag(FlagUnknownOrder, nil, r.ID)
 		return nil
 	default:
-		m.heir = m.heir || m.takeover != 0 && r.ofBefore()
+		m.takingOver = m.takingOver || m.takeover != 0 && r.impliesEarlierFills()
 		return m.adopt(r)
 	}
 }
@@ -74,7 +74,7 @@ func (m *Machine) adopt(r *Report) *order {
 		oid: r.OrderID, qty: r.Qty, px: r.Price, w: wWorking, foreign: true, round: m.round, paper: r.Paper,
 	}
 	m.add(o)
-	m.meet(o)
+	m.addDifference(o)
 	if r.ID != "" {
 		m.ids[r.ID] = o
 	}

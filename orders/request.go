@@ -39,7 +39,7 @@ func (m *Machine) create(c *Create) {
 	m.add(o)
 	m.ids[c.ID] = o
 	if c.Cause != (risk.Cause{}) {
-		m.causes[wish{c.Strategy, c.Cause}] = o
+		m.causes[idempotencyKey{c.Strategy, c.Cause}] = o
 	}
 	m.touch(o)
 }
@@ -244,7 +244,7 @@ func (m *Machine) change(c *Change) {
 	o.reqs = append(o.reqs, q)
 	m.ids[c.ID] = o
 	if c.Cause != (risk.Cause{}) {
-		m.causes[wish{o.Strategy, c.Cause}] = o
+		m.causes[idempotencyKey{o.Strategy, c.Cause}] = o
 	}
 	m.touch(o)
 }

@@ -28,13 +28,13 @@ type block struct {
 }
 
 // maxBlock is the largest block size. A crash leaves at most two blocks to look up.
-const blockMost = 1 << 16
+const maxBlock = 1 << 16
 
 // blockOf parses r. ok is false if the range is invalid.
 func blockOf(r Reserve) (b block, ok bool) {
 	group, epoch, from, okFrom := ParseID(r.From)
 	groupTo, epochTo, to, okTo := ParseID(r.To)
-	ok = okFrom && okTo && group == groupTo && epoch == epochTo && from <= to && to-from < blockMost
+	ok = okFrom && okTo && group == groupTo && epoch == epochTo && from <= to && to-from < maxBlock
 	return block{group: group, epoch: epoch, from: from, to: to}, ok
 }
 
@@ -51,7 +51,7 @@ func (m *Machine) reserve(r Reserve) {
 
 // addPlaceholders creates a placeholder for each ID of an earlier epoch that was reserved but has
 // no record. The current epoch loses no records, because a restarted manager waits for them.
-func (m *Machine) lost() {
+func (m *Machine) addPlaceholders() {
 	m.blocks = slices.DeleteFunc(m.blocks, func(b block) bool {
 		if b.epoch == m.epoch {
 			return false
@@ -102,7 +102,7 @@ func (m *Machine) recover(o *order, r *Report) bool {
 		o.listed = true
 		m.live = append(m.live, o)
 	}
-	m.meet(o)
+	m.addDifference(o)
 	if o.toldUnknown {
 		m.unknown[market.Instrument{}]--
 		m.unknown[o.Instrument]++

@@ -119,7 +119,7 @@ func (m *Machine) resolve(v *Resolve) {
 			if px == 0 {
 				px = o.px
 			}
-			m.makeUp(o, missing, px)
+			m.addSynthetic(o, missing, px)
 		}
 		o.qty = max(o.qty, o.cum)
 		if o.cum < o.qty {
@@ -155,7 +155,7 @@ func (m *Machine) accept(v *Accept) {
 		return
 	}
 	o.signed = true
-	m.stranger(false)
+	m.countForeign(false)
 }
 
 // different returns the order of the open reconciliation break with the given number, or nil.

@@ -18,19 +18,19 @@ import (
 // highest retired ID is enough to recognize old reports and to prevent reuse.
 
 // carried is a strategy's carried-forward position in one instrument.
-type stock struct {
+type carried struct {
 	inventory    market.Inventory // built from the executions in arrival order
 	executions   int
 	bought, sold turnover // totals of the retired orders
 }
 
 // idRank orders the client order IDs of one group.
-type name struct {
+type idRank struct {
 	epoch uint32
 	seq   uint64
 }
 
-func (n name) compare(other name) int {
+func (n idRank) compare(other idRank) int {
 	return cmp.Or(cmp.Compare(n.epoch, other.epoch), cmp.Compare(n.seq, other.seq))
 }
 
@@ -47,13 +47,13 @@ func (m *Machine) retire(last, now int64, keep time.Duration) {
 		} else if last > 0 {
 			o.over += leap
 		}
-		o.leaving = now-o.over >= int64(keep) && o.settled() && !m.setAside(o)
+		o.leaving = now-o.over >= int64(keep) && o.settled() && !m.inOpenBlock(o)
 		going = going || o.leaving
 	}
 	if !going {
 		return
 	}
-	m.takeStock()
+	m.carryForward()
 	for _, o := range m.orders {
 		if o.leaving {
 			m.leave(o)
@@ -64,7 +64,7 @@ func (m *Machine) retire(last, now int64, keep time.Duration) {
 	maps.DeleteFunc(m.ids, func(_ market.ClOrdID, o *order) bool { return o.leaving })
 	maps.DeleteFunc(m.oids, func(_ string, o *order) bool { return o.leaving })
 	maps.DeleteFunc(m.reports, func(k reportKey, _ market.Qty) bool { return k.order.leaving })
-	maps.DeleteFunc(m.causes, func(_ wish, o *order) bool { return o.leaving })
+	maps.DeleteFunc(m.causes, func(_ idempotencyKey, o *order) bool { return o.leaving })
 	maps.DeleteFunc(m.execs, func(_ execKey, o *order) bool { return o == nil || o.leaving }) // a report without an order had no effect, so a repeat is harmless
 }
 
@@ -73,7 +73,7 @@ const longestDay = 25 * time.Hour
 
 // inOpenBlock reports whether one of o's IDs is in an open reserved block. Retiring o would make
 // crash recovery treat that ID as UNKNOWN.
-func (m *Machine) setAside(o *order) bool {
+func (m *Machine) inOpenBlock(o *order) bool {
 	return slices.ContainsFunc(o.reqs, func(q request) bool {
 		group, epoch, seq, _ := ParseID(q.id)
 		return slices.ContainsFunc(m.blocks, func(b block) bool { return b.group == group && b.epoch == epoch && b.from <= seq && seq <= b.to })
@@ -97,7 +97,7 @@ func (o *order) settled() bool {
 func (m *Machine) leave(o *order) {
 	for i := range o.reqs {
 		group, epoch, seq, _ := ParseID(o.reqs[i].id)
-		if n := (name{epoch, seq}); n.compare(m.spent[group]) > 0 {
+		if n := (idRank{epoch, seq}); n.compare(m.spent[group]) > 0 {
 			m.spent[group] = n
 		}
 	}
@@ -105,14 +105,14 @@ func (m *Machine) leave(o *order) {
 		m.left = append(m.left, o)
 	}
 	if o.cum != 0 {
-		s := m.stocks[o.stockKey()]
+		s := m.carried[o.positionKey()]
 		s.turned(o.Side).add(o)
 		s.net()
 	}
 }
 
 // net offsets purchases against sales, at their average prices, before the totals can overflow.
-func (s *stock) net() {
+func (s *carried) net() {
 	const most = math.MaxInt64 / 4
 	if both := min(s.bought.qty, s.sold.qty); max(s.bought.qty, s.sold.qty) > most {
 		s.bought.less(both)
@@ -141,7 +141,7 @@ func (m *Machine) isSpent(id market.ClOrdID) bool {
 	}
 	group, epoch, seq, ok := ParseID(id)
 	last, known := m.spent[group]
-	return ok && known && (name{epoch, seq}).compare(last) <= 0 &&
+	return ok && known && (idRank{epoch, seq}).compare(last) <= 0 &&
 		!slices.ContainsFunc(m.blocks, func(b block) bool {
 			return b.group == group && b.epoch == epoch && b.from <= seq && seq <= b.to
 		})
@@ -149,7 +149,7 @@ func (m *Machine) isSpent(id market.ClOrdID) bool {
 
 // reportOnRetired flags a report for a retired order without booking it. If the report shows the
 // order as working, a mass status is requested.
-func (m *Machine) outlived(r *Report) {
+func (m *Machine) reportOnRetired(r *Report) {
 	f := FlagLate
 	if r.Type == ExecCorrect || r.Type == ExecBust {
 		f = FlagUnknownRef
@@ -163,7 +163,7 @@ func (m *Machine) outlived(r *Report) {
 // answerOnRetired handles a status reply for a retired order. If the order is working, it becomes a
 // foreign order. Its executed quantity was already counted, so that moves from the carried-forward
 // position into a synthetic fill.
-func (m *Machine) returned(r *Report) *order {
+func (m *Machine) answerOnRetired(r *Report) *order {
 	if !m.replayEnded() || !r.Status.reportedOpen() {
 		if m.listing {
 			m.answers++
@@ -182,8 +182,8 @@ func (m *Machine) returned(r *Report) *order {
 	o.execs = append(o.execs, execution{id: "OLD/" + string(o.ID), nth: m.executed, qty: r.Cum, px: px, day: m.day, synthetic: true})
 	o.cum, o.synthetic, o.edited = r.Cum, r.Cum, m.watched
 	o.cost.add(r.Cum, px)
-	s := m.stockOf(o.stockKey())
-	s.give(o, &o.execs[0])
+	s := m.carriedOf(o.positionKey())
+	s.remove(o, &o.execs[0])
 	t := s.turned(o.Side)
 	t.qty = sumQty(t.qty, -r.Cum)
 	t.cost.add(-r.Cum, px)
@@ -193,18 +193,18 @@ func (m *Machine) returned(r *Report) *order {
 // carryForward adds the executions of retiring orders to the carried-forward positions. It includes
 // earlier executions of other orders, because cost depends on execution order. On overflow the
 // affected orders are not retired.
-func (m *Machine) takeStock() {
-	last := map[stockKey]uint64{}
+func (m *Machine) carryForward() {
+	last := map[positionKey]uint64{}
 	for _, o := range m.orders {
 		for i := range o.execs {
 			if o.leaving {
-				last[o.stockKey()] = max(last[o.stockKey()], o.execs[i].nth)
+				last[o.positionKey()] = max(last[o.positionKey()], o.execs[i].nth)
 			}
 		}
 	}
 	var all []executed
 	for _, o := range m.orders {
-		key := o.stockKey()
+		key := o.positionKey()
 		for _, x := range o.executedFrom(0, key) {
 			if x.nth <= last[key] {
 				all = append(all, x)
@@ -212,11 +212,11 @@ func (m *Machine) takeStock() {
 		}
 	}
 	slices.SortFunc(all, func(a, b executed) int { return cmp.Compare(a.nth, b.nth) })
-	next, broken := map[stockKey]stock{}, map[stockKey]bool{}
+	next, broken := map[positionKey]carried{}, map[positionKey]bool{}
 	for _, x := range all {
 		s, begun := next[x.key]
 		if !begun {
-			s = *m.stockOf(x.key)
+			s = *m.carriedOf(x.key)
 		}
 		s.executions++
 		broken[x.key] = broken[x.key] || s.inventory.Take(x.px, x.qty) != nil
@@ -224,11 +224,11 @@ func (m *Machine) takeStock() {
 	}
 	for key, s := range next {
 		if !broken[key] {
-			*m.stocks[key] = s
+			*m.carried[key] = s
 		}
 	}
 	for _, o := range m.orders {
-		key := o.stockKey()
+		key := o.positionKey()
 		o.leaving = o.leaving && !broken[key]
 		for i := range o.execs {
 			o.execs[i].stocked = o.execs[i].stocked || !broken[key] && o.execs[i].nth <= last[key]
@@ -236,18 +236,18 @@ func (m *Machine) takeStock() {
 	}
 }
 
-func (m *Machine) stockOf(key stockKey) *stock {
-	s := m.stocks[key]
+func (m *Machine) carriedOf(key positionKey) *carried {
+	s := m.carried[key]
 	if s == nil {
-		s = &stock{}
-		m.stocks[key] = s
+		s = &carried{}
+		m.carried[key] = s
 	}
 	return s
 }
 
-func (o *order) stockKey() stockKey { return stockKey{o.Strategy, o.Instrument} }
+func (o *order) positionKey() positionKey { return positionKey{o.Strategy, o.Instrument} }
 
-func (s *stock) turned(side market.Side) *turnover {
+func (s *carried) turned(side market.Side) *turnover {
 	if side == market.Sell {
 		return &s.sold
 	}
@@ -255,15 +255,15 @@ func (s *stock) turned(side market.Side) *turnover {
 }
 
 // remove takes an execution out of the carried-forward position.
-func (s *stock) give(o *order, e *execution) {
+func (s *carried) remove(o *order, e *execution) {
 	_ = s.inventory.Take(e.px, -e.qty*market.Qty(o.Side.Sign())) // overflow affects only the cost; quantities are tracked separately
 	s.executions--
 }
 
 // uncarry removes an execution from the carried-forward position before it is amended.
-func (m *Machine) unstock(o *order, e *execution) {
+func (m *Machine) uncarry(o *order, e *execution) {
 	if e.stocked && !e.gone && e.qty != 0 {
-		m.stocks[o.stockKey()].give(o, e)
+		m.carried[o.positionKey()].remove(o, e)
 	}
 	e.stocked = false
 }

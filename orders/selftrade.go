@@ -18,15 +18,15 @@ const (
 
 // cancelCrossing cancels the live orders, of any strategy, that the new order could execute
 // against.
-func (d *Desk) makeWay(in *risk.Intent, at market.Price) {
+func (d *Manager) cancelCrossing(in *risk.Intent, at market.Price) {
 	var met []Ref
 	for _, o := range d.m.sweep() {
 		left, limit := o.held()
-		if left > 0 && !o.closing && o.Instrument == in.Instrument && o.Side != in.Side && o.Type != market.Stop && meets(in.Side, at, limit) {
+		if left > 0 && !o.closing && o.Instrument == in.Instrument && o.Side != in.Side && o.Type != market.Stop && crosses(in.Side, at, limit) {
 			met = append(met, Ref{ID: o.ID, OrderID: o.oid})
 		}
 	}
-	d.doing = "self_trade"
+	d.cancelReason = "self_trade"
 	for _, of := range met {
 		d.step(Withdraw{ID: d.nextID(), Of: of})
 	}
@@ -34,7 +34,7 @@ func (d *Desk) makeWay(in *risk.Intent, at market.Price) {
 
 // crosses reports whether an order could execute against an opposite order with the given limit. A
 // zero price crosses everything.
-func meets(s market.Side, at, limit market.Price) bool {
+func crosses(s market.Side, at, limit market.Price) bool {
 	if at == 0 || limit == 0 {
 		return true
 	}

@@ -236,15 +236,15 @@ func (m *Machine) newDay(v NewDay) {
 		}
 	}
 	if v.At > 0 {
-		m.retire(m.dawn, v.At, v.Keep)
-		m.dawn = v.At
+		m.retire(m.dayStart, v.At, v.Keep)
+		m.dayStart = v.At
 	}
 }
 
 // crash applies a restart: held requests end as unsent, and all other open orders become UNKNOWN.
 func (m *Machine) crash() {
 	m.session, m.listing, m.listWhole = sessionDown, false, false
-	m.lost()
+	m.addPlaceholders()
 	for _, o := range m.sweep() {
 		o.absents = 0
 		if o.closed() {

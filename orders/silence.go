@@ -10,7 +10,7 @@ type asked struct {
 }
 
 // silence requests the status of silent orders, and times out earlier requests.
-func (d *Desk) silence() {
+func (d *Manager) silence() {
 	if d.m.session != sessionOpen {
 		d.asked = d.asked[:0] // reconciliation will cover every order
 		return
@@ -32,7 +32,7 @@ func (d *Desk) silence() {
 
 // silent requests the status of a silent order. Requests that are still pending at the venue time
 // out.
-func (d *Desk) silent(of Ref) {
+func (d *Manager) silent(of Ref) {
 	pending := d.m.acknowledged(of)
 	for _, id := range pending {
 		d.step(Timeout{ID: id})
@@ -44,7 +44,7 @@ func (d *Desk) silent(of Ref) {
 }
 
 // unanswered makes an order UNKNOWN if its status request got no reply.
-func (d *Desk) unanswered(q asked) {
+func (d *Manager) unanswered(q asked) {
 	if d.m.heardSince(q.of, q.since) {
 		return
 	}
@@ -54,7 +54,7 @@ func (d *Desk) unanswered(q asked) {
 }
 
 // cut records the working orders that the venue should cancel on this disconnect.
-func (d *Desk) cut(l Link) {
+func (d *Manager) cut(l Link) {
 	if l.Event != LinkLogout || !d.p.CancelOnDisconnect {
 		return
 	}
@@ -66,7 +66,7 @@ func (d *Desk) cut(l Link) {
 }
 
 // survived calls Events.Survived if an order is still working despite cancel-on-disconnect.
-func (d *Desk) survived(e Event) {
+func (d *Manager) survived(e Event) {
 	key := heldID(e.Order, e.OrderID)
 	if _, expected := d.cutOff[key]; !expected {
 		return

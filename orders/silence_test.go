@@ -56,7 +56,7 @@ func TestCancelOnDisconnectIsNoEvidence(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := newBench(t)
 			var survived []orders.Event
-			b.wrap = func(p orders.Parts) orders.Parts {
+			b.wrap = func(p orders.Deps) orders.Deps {
 				p.CancelOnDisconnect = tt.expected
 				p.Events.Survived = func(e orders.Event) { survived = append(survived, e) }
 				return p

@@ -197,7 +197,7 @@ func (m *Machine) tellClosed(o *order) {
 		return
 	}
 	if o.foreign && !o.signed {
-		m.stranger(!is)
+		m.countForeign(!is)
 	}
 	if is {
 		m.event(EventClosed, o).Reason = o.why

@@ -54,17 +54,17 @@ func (AskPositions) orderMessage() {}
 
 // takeOver starts a takeover that the journal does not know yet, and resets the inbound sequence
 // numbers. A cancel-only Manager only resets the numbers; its successor does the rest.
-func (d *Desk) takeOver() {
+func (d *Manager) takeOver() {
 	if n := d.p.Takeover; n != 0 && n != d.m.takeover {
-		d.anew = n
+		d.takeover = n
 		clear(d.nextIn)
 		if d.partial == nil {
 			_, _ = d.append(TakeOver{n}) // with a failed journal the account stays closed anyway
 			d.step(TakeOver{n})
 		}
 	}
-	if d.m.heir {
-		d.anew = max(d.anew, d.m.takeover)
+	if d.m.takingOver {
+		d.takeover = max(d.takeover, d.m.takeover)
 	} else if d.m.takeover != 0 {
 		d.p.Gate.TakeOver() // the last process may have exited before saving its daily loss baseline
 	}
@@ -72,12 +72,12 @@ func (d *Desk) takeOver() {
 
 // flat reports whether a mass status has shown that no order is live. Without mass status, the
 // previous node's orders cannot be ruled out.
-func (d *Desk) flat() bool {
+func (d *Manager) flat() bool {
 	return !d.p.Options.NoMassStatus && d.m.session == sessionOpen && d.m.listWhole && !d.listShort && d.m.unknowns == 0 && len(d.m.sweep()) == 0
 }
 
-func (d *Desk) askPositions() {
-	if d.m.heir && d.flat() && d.questions.take(d.now.Mono) &&
+func (d *Manager) askPositions() {
+	if d.m.takingOver && d.flat() && d.questions.take(d.now.Mono) &&
 		d.p.Gateway.Ask(Question{Positions: true, Account: d.p.Options.Account}) == nil {
 		if d.holds == nil { // otherwise a reply to an earlier request may still arrive
 			d.holdsAsOf = d.moves()
@@ -87,12 +87,12 @@ func (d *Desk) askPositions() {
 }
 
 // moves counts the executions, busts and corrections so far.
-func (d *Desk) moves() uint64 { return d.m.executed + d.amended }
+func (d *Manager) moves() uint64 { return d.m.executed + d.amended }
 
 // reported collects a position report during a takeover. The last one completes the takeover,
 // unless the reports are inconsistent or there was order activity meanwhile; the reconciler then
 // asks again.
-func (d *Desk) reported(r PositionReport) {
+func (d *Manager) reported(r PositionReport) {
 	if d.holds == nil || r.Total > 0 && (!r.Instrument.Valid() || r.Qty != 0 && r.Price <= 0) {
 		return
 	}
@@ -121,23 +121,23 @@ func (d *Desk) reported(r PositionReport) {
 
 // lots returns the venue's positions minus the journal's. Each instrument's whole position goes to
 // the strategy that Deps.Heir selects.
-func (d *Desk) lots(holds map[market.Instrument]PositionReport) (out []Lot) {
-	more, average := map[stockKey]market.Qty{}, map[stockKey]market.Price{}
+func (d *Manager) lots(holds map[market.Instrument]PositionReport) (out []Lot) {
+	more, average := map[positionKey]market.Qty{}, map[positionKey]market.Price{}
 	for _, h := range d.m.holdings() {
-		key, side := stockKey{h.strategy, h.instrument}, h.bought
+		key, side := positionKey{h.strategy, h.instrument}, h.bought
 		if more[key] = h.sold.qty - h.bought.qty; more[key] > 0 {
 			side = h.sold
 		}
 		average[key] = side.cost.div(side.qty)
 	}
 	for i, r := range holds {
-		key := stockKey{instrument: i}
+		key := positionKey{instrument: i}
 		if d.p.Heir != nil {
 			key.strategy = d.p.Heir(i)
 		}
 		more[key] += r.Qty
 	}
-	for _, key := range slices.SortedFunc(maps.Keys(more), stockKey.compare) {
+	for _, key := range slices.SortedFunc(maps.Keys(more), positionKey.compare) {
 		l := Lot{Strategy: key.strategy, Instrument: key.instrument, Side: market.Buy, Qty: more[key], Price: holds[key.instrument].Price}
 		if l.Price == 0 {
 			l.Price = average[key]
@@ -156,7 +156,7 @@ func (d *Desk) lots(holds map[market.Instrument]PositionReport) (out []Lot) {
 // impliesEarlierFills reports whether r, the first report seen for an order, refers to earlier
 // executions. After a takeover those belong to the previous node, so positions must be loaded
 // again.
-func (r *Report) ofBefore() bool {
+func (r *Report) impliesEarlierFills() bool {
 	return r.amends() || r.Cum > 0 && (r.Type != ExecTrade || r.Cum != r.LastQty)
 }
 
@@ -165,11 +165,11 @@ func (r *Report) amends() bool { return r.Type == ExecBust || r.Type == ExecCorr
 
 // sequenceRestarted reports whether the logon reply had sequence number 1. After a takeover, the
 // previous node may have used the session in between, so positions must be loaded again.
-func (l Link) beganAnew() bool { return l.Event != LinkLogout && l.Seq == 1 }
+func (l Link) sequenceRestarted() bool { return l.Event != LinkLogout && l.Seq == 1 }
 
 // inherit books what was taken over, each lot as an order that the venue has filled.
 func (m *Machine) inherit(v *Inherit) {
-	m.heir = false
+	m.takingOver = false
 	for _, l := range v.Lots {
 		m.book(l)
 	}
@@ -187,5 +187,5 @@ func (m *Machine) book(l Lot) {
 	m.add(o)
 	m.ids[l.ID] = o
 	m.touch(o)
-	m.makeUp(o, l.Qty, l.Price)
+	m.addSynthetic(o, l.Qty, l.Price)
 }

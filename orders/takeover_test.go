@@ -12,7 +12,7 @@ import (
 
 // elsewhere starts the process again after another node has had the account.
 func (b *bench) elsewhere(takeover uint64) {
-	b.wrap = func(p orders.Parts) orders.Parts {
+	b.wrap = func(p orders.Deps) orders.Deps {
 		p.Risk = func(m risk.Message) { _ = b.risk.Desk.Tell(m) }
 		p.Takeover, p.Heir = takeover, func(market.Instrument) string { return strategy }
 		return p
@@ -97,7 +97,7 @@ func TestAnAccountIsNotTakenForFlatWhereTheVenueListsNothing(t *testing.T) {
 	b := newBench(t)
 	b.elsewhere(7)
 	others := b.wrap
-	b.wrap = func(p orders.Parts) orders.Parts {
+	b.wrap = func(p orders.Deps) orders.Deps {
 		p = others(p)
 		p.Options.NoMassStatus = true
 		return p
@@ -227,7 +227,7 @@ func TestACopyOwesNothingOfBeforeATakeover(t *testing.T) {
 	b, n := copyBench(t)
 	b.commit()
 	copied := b.wrap
-	b.wrap = func(p orders.Parts) orders.Parts {
+	b.wrap = func(p orders.Deps) orders.Deps {
 		p.Takeover = 7
 		return copied(p)
 	}

@@ -58,7 +58,7 @@ func (m *Machine) useSynthetic(o *order, q market.Qty) market.Qty {
 			continue
 		}
 		o.edited = m.watched
-		m.unstock(o, e)
+		m.uncarry(o, e)
 		use := min(e.qty, q)
 		o.cost.add(-use, e.px)
 		e.qty -= use
@@ -130,7 +130,7 @@ func (m *Machine) correct(o *order, r *Report) outcome {
 func (m *Machine) amend(o *order, i int, c correction) {
 	e := &o.execs[i]
 	o.edited = m.watched
-	m.unstock(o, e)
+	m.uncarry(o, e)
 	was, wasPx := e.qty, e.px
 	if c.bust {
 		e.gone = true
@@ -196,11 +196,11 @@ func (m *Machine) synthesise(o *order, r *Report) {
 	if r.HasAvg && r.Avg != 0 {
 		px = impliedPrice(o, r, q)
 	}
-	m.makeUp(o, q, px)
+	m.addSynthetic(o, q, px)
 }
 
 // addSynthetic books a synthetic fill under a deterministic ID.
-func (m *Machine) makeUp(o *order, q market.Qty, px market.Price) {
+func (m *Machine) addSynthetic(o *order, q market.Qty, px market.Price) {
 	cum := (o.cum + q).String()
 	id := "SYN/" + string(o.ID) + "/" + cum
 	if o.ID == "" {
@@ -216,7 +216,7 @@ func (m *Machine) makeUp(o *order, q market.Qty, px market.Price) {
 
 // reduceSynthetic shrinks synthetic fills until the executed quantity is cum. A bust or correction
 // must have reported the same figure, because a status reply alone may be stale.
-func (m *Machine) unmake(o *order, cum market.Qty) bool {
+func (m *Machine) reduceSynthetic(o *order, cum market.Qty) bool {
 	over := o.cum - cum
 	if cum < 0 || cum != o.greatest || over > o.synthetic {
 		return false
@@ -267,7 +267,7 @@ func (m *Machine) rescale(o *order, r *Report) {
 		if e.gone || e.qty == 0 {
 			continue
 		}
-		m.unstock(o, e)
+		m.uncarry(o, e)
 		q, okQ := scale(int64(e.qty), int64(r.Cum), int64(was))
 		p, okP := scale(int64(e.px), int64(was), int64(r.Cum))
 		if okQ {

@@ -77,14 +77,14 @@ func (m *Machine) Orders() iter.Seq[OrderState] {
 }
 
 // idempotencyKey identifies a request. A Cause is unique only within its strategy.
-type wish struct {
+type idempotencyKey struct {
 	strategy string
 	cause    risk.Cause
 }
 
 // ByCause returns the order that the strategy placed or replaced with the idempotency key c.
 func (m *Machine) ByCause(strategy string, c risk.Cause) (market.ClOrdID, bool) {
-	o := m.causes[wish{strategy, c}]
+	o := m.causes[idempotencyKey{strategy, c}]
 	if o == nil || c == (risk.Cause{}) {
 		return "", false
 	}
@@ -128,7 +128,7 @@ type Stock struct {
 // StocksOf returns a strategy's carried-forward positions, sorted by instrument.
 func (m *Machine) StocksOf(strategy string) []Stock {
 	var out []Stock
-	for key, s := range m.stocks {
+	for key, s := range m.carried {
 		if key.strategy == strategy {
 			out = append(out, Stock{key.instrument, s.inventory})
 		}
@@ -245,10 +245,10 @@ func (m *Machine) Digest() [32]byte {
 		text(h, p.Instrument.String())
 		number(h, int64(p.Qty))
 	}
-	for _, k := range slices.SortedFunc(maps.Keys(m.stocks), stockKey.compare) {
+	for _, k := range slices.SortedFunc(maps.Keys(m.carried), positionKey.compare) {
 		text(h, k.strategy)
 		text(h, k.instrument.String())
-		sum, _ := m.stocks[k].inventory.AppendBinary(nil)
+		sum, _ := m.carried[k].inventory.AppendBinary(nil)
 		h.Write(sum)
 	}
 	return [32]byte(h.Sum(nil))

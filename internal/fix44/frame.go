@@ -31,7 +31,7 @@ func Frame(b []byte) (message []byte, n int, err error) {
 	}
 	body, end, whole := extent(b[start:])
 	if whole {
-		if message = sound(b[start:start+end], body, end); message != nil {
+		if message = validated(b[start:start+end], body, end); message != nil {
 			return message, start + end, nil
 		}
 		end, whole = trailer(b[start:], end)
@@ -97,7 +97,7 @@ func extent(b []byte) (body, end int, whole bool) {
 }
 
 // validated checks a complete message. It returns the bytes for quickfixgo to parse, or nil.
-func sound(m []byte, body, end int) []byte {
+func validated(m []byte, body, end int) []byte {
 	at := end - len("10=000\x01")
 	if at < body || m[at-1] != soh || string(m[at:at+3]) != "10=" || m[end-1] != soh {
 		return nil

@@ -32,15 +32,15 @@ func (a *app) OnLogout(quickfix.SessionID) {
 // ToAdmin adds credentials and the reset flag to a Logon, and observes outgoing Logouts, Rejects
 // and gap fills.
 func (a *app) ToAdmin(m *quickfix.Message, _ quickfix.SessionID) {
-	a.e.sign(m)
+	a.e.setSenderSubID(m)
 	switch {
 	case m.IsMsgTypeOf(fix44.MsgLogon):
-		unless(m, fix44.Username, a.e.cfg.Username)
-		unless(m, fix44.Password, a.e.cfg.Password)
+		setOptional(m, fix44.Username, a.e.cfg.Username)
+		setOptional(m, fix44.Password, a.e.cfg.Password)
 		if m.Body.Has(fix44.ResetSeqNumFlag) {
 			return // sent by acknowledgeReset
 		}
-		takeover := a.e.began.Load() < a.e.takeover.Load() && !a.e.plain.Load()
+		takeover := a.e.began.Load() < a.e.takeover.Load() && !a.e.skipReset.Load()
 		a.e.resets.Store(takeover)
 		a.e.renumbered.Store(a.e.resetter.attempt(a.e.store.counters()) || a.e.cfg.ResetOnLogon)
 		if takeover || a.e.renumbered.Load() {
@@ -48,7 +48,7 @@ func (a *app) ToAdmin(m *quickfix.Message, _ quickfix.SessionID) {
 		}
 	case m.IsMsgTypeOf(fix44.MsgLogout):
 		if text, _ := m.Body.GetString(fix44.Text); text != "" {
-			a.e.why("we", text)
+			a.e.recordLogout("we", text)
 		}
 	case m.IsMsgTypeOf(fix44.MsgReject):
 		r := &reader{body: &m.Body.FieldMap}
@@ -80,13 +80,13 @@ func (a *app) ToApp(m *quickfix.Message, _ quickfix.SessionID) error {
 	if again, _ := m.Header.GetBool(fix44.PossDupFlag); again || a.e.stale(m) {
 		return quickfix.ErrDoNotSend
 	}
-	a.e.sign(m)
+	a.e.setSenderSubID(m)
 	if a.e.cfg.Version == quickfix.BeginStringFIX42 {
-		older(m)
+		toFIX42(m)
 	}
 	if seq, bad := m.Header.GetInt(fix44.MsgSeqNum); bad == nil {
 		id, _ := m.Body.GetString(fix44.ClOrdID)
-		d := departed{seq: seq, logon: a.e.logon.Load(), id: market.ClOrdID(id)}
+		d := sentMessage{seq: seq, logon: a.e.logon.Load(), id: market.ClOrdID(id)}
 		if !risky(m) {
 			d.harmless = m
 			d.msgType, _ = m.MsgType()
@@ -133,7 +133,7 @@ func (a *app) FromAdmin(m *quickfix.Message, _ quickfix.SessionID) quickfix.Mess
 			a.e.renumbered.Store(true)
 		}
 	case m.IsMsgTypeOf(fix44.MsgSequenceReset) && r.text(fix44.GapFillFlag) != "Y":
-		a.e.lost(fmt.Sprintf("the venue skipped to sequence number %d", r.whole(fix44.NewSeqNo)))
+		a.e.lost(fmt.Sprintf("the venue skipped to sequence number %d", r.integer(fix44.NewSeqNo)))
 	case m.IsMsgTypeOf(fix44.MsgReject):
 		m.Body.SetString(fix44.Text, redact(r.text(fix44.Text), a.e.cfg.Password))
 		a.e.deliver(m)
@@ -145,7 +145,7 @@ func (a *app) FromAdmin(m *quickfix.Message, _ quickfix.SessionID) quickfix.Mess
 // message starts a reconciliation.
 func (a *app) FromApp(m *quickfix.Message, _ quickfix.SessionID) quickfix.MessageRejectError {
 	if a.e.cfg.Version == quickfix.BeginStringFIX42 {
-		newer(m)
+		fromFIX42(m)
 	}
 	a.e.deliver(m)
 	return nil
@@ -160,12 +160,12 @@ func (e *Engine) deliver(m *quickfix.Message) {
 			"event", "malformed", "session", e.Session(), "seq", o.Seq, "err", err)
 	}
 	for _, v := range in {
-		e.tell(v)
+		e.notify(v)
 	}
 }
 
 // setSenderSubID identifies this node in m.
-func (e *Engine) sign(m *quickfix.Message) {
+func (e *Engine) setSenderSubID(m *quickfix.Message) {
 	if e.cfg.Node != "" {
 		m.Header.SetString(fix44.SenderSubID, e.cfg.Node)
 	}

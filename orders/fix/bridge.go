@@ -35,27 +35,27 @@ type bridge struct {
 	greeted    func()       // called when quickfixgo connects to the proxy
 	before     func()       // called before each dial of the venue
 	failed     func(error)  // called when the venue cannot be reached
-	heard      func([]byte) // called with each inbound message; must not retain it
+	received   func([]byte) // called with each inbound message; must not retain it
 	wrote      func([]byte) // called with each message written to the socket; must not retain it
 
 	listener net.Listener
 	user     string
 	password string
 
-	want   chan struct{}  // signals a logon request
-	toNode chan *crossing // passes a connection to the inbound goroutine
-	mu     sync.Mutex     // guards open
-	open   *crossing      // nil if disconnected
+	want   chan struct{} // signals a logon request
+	toNode chan *tunnel  // passes a connection to the inbound goroutine
+	mu     sync.Mutex    // guards open
+	open   *tunnel       // nil if disconnected
 }
 
 // tunnel pairs the connection from quickfixgo with the connection to the venue.
-type crossing struct {
+type tunnel struct {
 	engine, venue net.Conn      // TCP sockets, so closing them never blocks
 	stream        net.Conn      // venue, or TLS on top of it
 	over          chan struct{} // closed when both directions have ended
 }
 
-func (c *crossing) close() {
+func (c *tunnel) close() {
 	_ = c.engine.Close() // close errors are not actionable
 	_ = c.venue.Close()
 }
@@ -72,7 +72,7 @@ func newBridge(venue string, writeStuck time.Duration, now func() time.Time) (*b
 	d := net.Dialer{Timeout: dialWithin}
 	return &bridge{
 		venue: venue, writeStuck: writeStuck, now: now, dial: d.DialContext, listener: listener, user: "engine", password: hex.EncodeToString(secret[:]),
-		want: make(chan struct{}, 1), toNode: make(chan *crossing),
+		want: make(chan struct{}, 1), toNode: make(chan *tunnel),
 	}, nil
 }
 
@@ -112,11 +112,11 @@ func reset(c net.Conn) {
 
 // sendBuffer is the socket send buffer size in bytes. It is small because buffered orders age and
 // cannot be withdrawn.
-const kept = 64 << 10
+const sendBuffer = 64 << 10
 
-func narrow(c net.Conn) {
+func limitSendBuffer(c net.Conn) {
 	if t, ok := c.(*net.TCPConn); ok {
-		_ = t.SetWriteBuffer(kept) // the first write reports a closed connection
+		_ = t.SetWriteBuffer(sendBuffer) // the first write reports a closed connection
 	}
 }
 
@@ -133,7 +133,7 @@ func (b *bridge) outward(ctx context.Context) error {
 			}
 			return fmt.Errorf("fix: accept on loopback proxy: %w", err)
 		}
-		if err := b.cross(ctx, engine); err != nil && ctx.Err() == nil {
+		if err := b.serve(ctx, engine); err != nil && ctx.Err() == nil {
 			b.failed(err)
 		}
 		_ = engine.Close()
@@ -142,8 +142,8 @@ func (b *bridge) outward(ctx context.Context) error {
 
 // serve handles one connection from quickfixgo. It returns an error if the tunnel could not be set
 // up.
-func (b *bridge) cross(ctx context.Context, engine net.Conn) error {
-	if err := b.greet(engine); err != nil {
+func (b *bridge) serve(ctx context.Context, engine net.Conn) error {
+	if err := b.handshake(engine); err != nil {
 		return nil //nolint:nilerr // a failed local handshake is not a venue failure
 	}
 	b.greeted()
@@ -159,8 +159,8 @@ func (b *bridge) cross(ctx context.Context, engine net.Conn) error {
 	if err != nil {
 		return fmt.Errorf("fix: connect to %s: %w", b.venue, err)
 	}
-	narrow(venue)
-	c := &crossing{engine: engine, venue: venue, over: make(chan struct{})}
+	limitSendBuffer(venue)
+	c := &tunnel{engine: engine, venue: venue, over: make(chan struct{})}
 	b.set(c)
 	defer b.set(nil)
 	end := context.AfterFunc(ctx, c.close)
@@ -179,7 +179,7 @@ func (b *bridge) cross(ctx context.Context, engine net.Conn) error {
 		c.close()
 		return nil
 	}
-	b.carry(c)
+	b.forward(c)
 	c.close()
 	<-c.over
 	return nil
@@ -200,7 +200,7 @@ func (b *bridge) secure(ctx context.Context, conn net.Conn) (net.Conn, error) {
 	return client, client.HandshakeContext(ctx)
 }
 
-func (b *bridge) set(c *crossing) {
+func (b *bridge) set(c *tunnel) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.open = c
@@ -209,7 +209,7 @@ func (b *bridge) set(c *crossing) {
 // forward copies outbound messages to the venue. It resets the connection if a write stalls, which
 // triggers cancel-on-disconnect. It also does so if quickfixgo closes without a Logout, so that
 // buffered orders cannot arrive late.
-func (b *bridge) carry(c *crossing) {
+func (b *bridge) forward(c *tunnel) {
 	leave := false // the last message was a Logout
 	buf := make([]byte, fix44.MaxMessage)
 	messages := fix44.NewSift(c.engine)
@@ -243,7 +243,7 @@ func (b *bridge) inward(ctx context.Context) error {
 			return nil
 		case c := <-b.toNode:
 			sift := fix44.NewSift(c.stream)
-			sift.Heard, sift.Discarded = b.heard, b.discarded
+			sift.Heard, sift.Discarded = b.received, b.discarded
 			if _, err := io.Copy(c.engine, sift); err != nil && !errors.Is(err, net.ErrClosed) {
 				b.broke(err)
 			}
@@ -254,7 +254,7 @@ func (b *bridge) inward(ctx context.Context) error {
 }
 
 // handshake runs the server side of SOCKS5 with password authentication (RFC 1929).
-func (b *bridge) greet(c net.Conn) error {
+func (b *bridge) handshake(c net.Conn) error {
 	r := bufio.NewReader(c)
 	head := make([]byte, 2)
 	if _, err := io.ReadFull(r, head); err != nil {
@@ -272,7 +272,7 @@ func (b *bridge) greet(c net.Conn) error {
 	}
 	if subtle.ConstantTimeCompare([]byte(user+password), []byte(b.user+b.password)) != 1 {
 		_, err := c.Write([]byte{1, 1})
-		return errors.Join(errStranger, err)
+		return errors.Join(errProxyAuth, err)
 	}
 	if _, err := c.Write([]byte{1, 0}); err != nil {
 		return err
@@ -280,7 +280,7 @@ func (b *bridge) greet(c net.Conn) error {
 	return request(r)
 }
 
-var errStranger = errors.New("fix: loopback proxy authentication failed")
+var errProxyAuth = errors.New("fix: loopback proxy authentication failed")
 
 func credentials(r *bufio.Reader) (user, password string, err error) {
 	if _, err := r.Discard(1); err != nil {

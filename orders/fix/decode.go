@@ -54,7 +54,7 @@ func (d *decoder) decode(m *quickfix.Message, o orders.Origin) ([]orders.Inbound
 	case fix44.MsgOrderCancelReject:
 		out = []orders.Inbound{orders.CancelReject{
 			Origin: o, ID: market.ClOrdID(r.need(fix44.ClOrdID)), Orig: r.id(fix44.OrigClOrdID), OrderID: r.orderID(),
-			Status: r.status(), Reason: r.whole(fix44.CxlRejReason), Text: r.text(fix44.Text),
+			Status: r.status(), Reason: r.integer(fix44.CxlRejReason), Text: r.text(fix44.Text),
 		}}
 	case fix44.MsgOrderMassCancelReport:
 		out = []orders.Inbound{orders.MassCancelAck{Origin: o, Accepted: r.need(fix44.MassCancelResponse) != "0"}}
@@ -80,7 +80,7 @@ func (d *decoder) decode(m *quickfix.Message, o orders.Origin) ([]orders.Inbound
 // rejected decodes a Reject (35=3) or BusinessMessageReject (35=j). A rejected status request says
 // nothing about its order.
 func (d *decoder) rejected(r *reader, msgType string, o orders.Origin) []orders.Inbound {
-	sent := d.sent.get(r.whole(fix44.RefSeqNum))
+	sent := d.sent.get(r.integer(fix44.RefSeqNum))
 	named, kind, text := r.id(fix44.BusinessRejectRefID), cmp.Or(r.text(fix44.RefMsgType), sent.msgType), r.text(fix44.Text)
 	switch {
 	case kind == fix44.MsgRequestForPositions:
@@ -89,12 +89,12 @@ func (d *decoder) rejected(r *reader, msgType string, o orders.Origin) []orders.
 	case kind == fix44.MsgOrderStatusRequest || sent.msgType == fix44.MsgOrderStatusRequest:
 		return []orders.Inbound{orders.NoAnswer(cmp.Or(sent.id, named))}
 	case msgType == fix44.MsgReject:
-		return []orders.Inbound{orders.SessionReject{Origin: o, ID: sent.id, Reason: r.whole(fix44.SessionRejectReason), Text: text}}
+		return []orders.Inbound{orders.SessionReject{Origin: o, ID: sent.id, Reason: r.integer(fix44.SessionRejectReason), Text: text}}
 	case kind == fix44.MsgOrderMassStatusRequest || kind == fix44.MsgOrderMassCancelRequest:
 		return nil // the requester times out
 	}
 	return []orders.Inbound{orders.BusinessReject{
-		Origin: o, ID: cmp.Or(named, sent.id), Reason: r.whole(fix44.BusinessRejectReason), Text: text,
+		Origin: o, ID: cmp.Or(named, sent.id), Reason: r.integer(fix44.BusinessRejectReason), Text: text,
 	}}
 }
 
@@ -104,7 +104,7 @@ func (d *decoder) report(r *reader, o orders.Origin) []orders.Inbound {
 	if list && !o.PossDup {
 		d.listed.count(r.text(fix44.MassStatusReqID))
 	}
-	execType := word(r, fix44.ExecType, execTypeOf, "an ExecType")
+	execType := enum(r, fix44.ExecType, execTypeOf, "an ExecType")
 	switch {
 	case execType != orders.ExecStatus:
 	case o.PossDup:
@@ -131,10 +131,10 @@ func (d *decoder) report(r *reader, o orders.Origin) []orders.Inbound {
 func (r *reader) state(venue market.Venue, o orders.Origin) orders.Report {
 	v := orders.Report{
 		Origin: o, ID: r.id(fix44.ClOrdID), Orig: r.id(fix44.OrigClOrdID), OrderID: r.orderID(),
-		Status: r.status(), Side: word(r, fix44.Side, fix44.SideOf, "1, 2, 5 or 6"),
+		Status: r.status(), Side: enum(r, fix44.Side, fix44.SideOf, "1, 2, 5 or 6"),
 		Short: fix44.IsShort(r.text(fix44.Side)),
 		Qty:   r.qty(fix44.OrderQty), Cum: r.qty(fix44.CumQty), Leaves: r.qty(fix44.LeavesQty), Price: r.price(fix44.Price),
-		Reason: r.whole(fix44.OrdRejReason), Text: r.text(fix44.Text),
+		Reason: r.integer(fix44.OrdRejReason), Text: r.text(fix44.Text),
 	}
 	if len(r.bytes(fix44.AvgPx)) > 0 {
 		v.Avg = r.mean(fix44.AvgPx)
@@ -184,7 +184,7 @@ func (d *decoder) listEntry(r *reader, o orders.Origin) []orders.Inbound {
 	status, total := r.text(fix44.OrdStatus), d.listed.n
 	last := r.text(fix44.LastRptRequested) == "Y"
 	if r.has(fix44.TotNumReports) {
-		total = r.whole(fix44.TotNumReports)
+		total = r.integer(fix44.TotNumReports)
 		last = last || !r.has(fix44.LastRptRequested) && total == d.listed.n
 	}
 	noOrder := status == statusRejected || status == statusUndefined

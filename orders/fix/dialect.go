@@ -9,7 +9,7 @@ import (
 // FIX 4.2 messages are converted here, so the rest of the package handles only FIX 4.4.
 
 // toFIX42 converts a request to FIX 4.2.
-func older(m *quickfix.Message) {
+func toFIX42(m *quickfix.Message) {
 	m.Body.Remove(fix44.OrdStatusReqID) // not defined before 4.4
 	if risky(m) {
 		m.Body.SetString(fix44.HandlInst, "1") // automated execution, no broker intervention
@@ -17,7 +17,7 @@ func older(m *quickfix.Message) {
 }
 
 // fromFIX42 maps the ExecType and ExecTransType of a FIX 4.2 report to a FIX 4.4 ExecType.
-func newer(m *quickfix.Message) {
+func fromFIX42(m *quickfix.Message) {
 	if !m.IsMsgTypeOf(fix44.MsgExecutionReport) {
 		return
 	}

@@ -21,14 +21,14 @@ func message(msgType string) *quickfix.Message {
 }
 
 // setOptional sets a field unless v is empty.
-func unless[V ~string](m *quickfix.Message, tag quickfix.Tag, v V) {
+func setOptional[V ~string](m *quickfix.Message, tag quickfix.Tag, v V) {
 	if v != "" {
 		m.Body.SetString(tag, string(v))
 	}
 }
 
 // setInstrument sets Symbol and Side, with placeholders if they are unknown.
-func about(m *quickfix.Message, i market.Instrument, s market.Side, short bool) {
+func setInstrument(m *quickfix.Message, i market.Instrument, s market.Side, short bool) {
 	symbol, side := fix44.AnySymbol, fix44.AnySide
 	if i.Valid() {
 		symbol = string(i.Symbol())
@@ -67,8 +67,8 @@ func terms(m *quickfix.Message, t market.OrderType, f market.TIF, q market.Qty, 
 func encodeNew(n *orders.New, now market.Timestamp) (*quickfix.Message, error) {
 	m := message(fix44.MsgNewOrderSingle)
 	m.Body.SetString(fix44.ClOrdID, string(n.ID))
-	unless(m, fix44.Account, n.Account)
-	about(m, n.Instrument, n.Side, n.Short)
+	setOptional(m, fix44.Account, n.Account)
+	setInstrument(m, n.Instrument, n.Side, n.Short)
 	if n.Short {
 		m.Body.SetString(fix44.LocateReqd, "N") // the risk gate has already checked the locate
 	}
@@ -81,9 +81,9 @@ func encodeReplace(r *orders.Replace, now market.Timestamp) (*quickfix.Message, 
 	m := message(fix44.MsgOrderCancelReplaceRequest)
 	m.Body.SetString(fix44.ClOrdID, string(r.ID))
 	m.Body.SetString(fix44.OrigClOrdID, string(r.Orig))
-	unless(m, fix44.OrderID, r.OrderID)
-	unless(m, fix44.Account, r.Account)
-	about(m, r.Instrument, r.Side, r.Short)
+	setOptional(m, fix44.OrderID, r.OrderID)
+	setOptional(m, fix44.Account, r.Account)
+	setInstrument(m, r.Instrument, r.Side, r.Short)
 	m.Body.SetString(fix44.TransactTime, stamp(now))
 	return m, terms(m, r.Type, r.TIF, r.Qty, r.Price, 0)
 }
@@ -98,9 +98,9 @@ func encodeCancel(c *orders.Cancel, now market.Timestamp) *quickfix.Message {
 		orig = fix44.None
 	}
 	m.Body.SetString(fix44.OrigClOrdID, orig)
-	unless(m, fix44.OrderID, c.OrderID)
-	unless(m, fix44.Account, c.Account)
-	about(m, c.Instrument, c.Side, c.Short)
+	setOptional(m, fix44.OrderID, c.OrderID)
+	setOptional(m, fix44.Account, c.Account)
+	setInstrument(m, c.Instrument, c.Side, c.Short)
 	m.Body.SetString(fix44.TransactTime, stamp(now))
 	m.Body.SetString(fix44.OrderQty, c.Qty.String())
 	return m
@@ -129,7 +129,7 @@ func encodeQuestion(q *orders.Question, id string, now market.Timestamp) *quickf
 		m := message(fix44.MsgOrderMassStatusRequest)
 		m.Body.SetString(fix44.MassStatusReqID, id)
 		m.Body.SetString(fix44.MassStatusReqType, "7") // all orders
-		unless(m, fix44.Account, q.Account)
+		setOptional(m, fix44.Account, q.Account)
 		return m
 	}
 	m := message(fix44.MsgOrderStatusRequest)
@@ -138,9 +138,9 @@ func encodeQuestion(q *orders.Question, id string, now market.Timestamp) *quickf
 		clOrdID = fix44.None
 	}
 	m.Body.SetString(fix44.ClOrdID, clOrdID)
-	unless(m, fix44.OrderID, q.OrderID)
-	unless(m, fix44.Account, q.Account)
+	setOptional(m, fix44.OrderID, q.OrderID)
+	setOptional(m, fix44.Account, q.Account)
 	m.Body.SetString(fix44.OrdStatusReqID, id)
-	about(m, q.Instrument, q.Side, q.Short)
+	setInstrument(m, q.Instrument, q.Side, q.Short)
 	return m
 }

@@ -94,7 +94,7 @@ func (c Config) Validate() error {
 	want(c.WriteStuck > 0, "WriteStuck = %v, want more than 0s", c.WriteStuck)
 	want(c.MaxAge > 0, "MaxAge = %v, want more than 0s", c.MaxAge)
 	want(c.NextOut >= 1 && c.NextOut <= math.MaxInt64, "NextOut = %d, want 1 or more", c.NextOut)
-	want(c.Now != nil && c.Log != nil, "Now and Log are required")
+	want(c.Now != nil && c.Log != nil, "both Now and Log are required")
 	return errors.Join(errs...)
 }
 
@@ -117,12 +117,12 @@ type Engine struct {
 	urgent, usual chan item
 	logon         atomic.Uint64          // incremented at each logon and logout; odd while logged on
 	waits         atomic.Int64           // MsgSeqNum of the Logon reply while missed messages are resent, else 0
-	said          atomic.Pointer[string] // why the session is ending
+	logoutReason  atomic.Pointer[string] // why the session is ending
 	halted        atomic.Pointer[string] // why logons are blocked, or nil
 	takeover      atomic.Uint64          // latest takeover number passed to Dial
 	began         atomic.Uint64          // latest takeover for which a logon succeeded
 	resets        atomic.Bool            // the current logon resets the numbers for a takeover
-	plain         atomic.Bool            // the last takeover reset failed, so the next logon omits it
+	skipReset     atomic.Bool            // the last takeover reset failed, so the next logon omits it
 	renumbered    atomic.Bool            // the logon under way resets the numbers, and not for a takeover
 	acknowledged  atomic.Uint64          // the logon during which the venue last reset the numbers
 	problem       atomic.Pointer[string]
@@ -135,7 +135,7 @@ type Engine struct {
 	masses        atomic.Uint64
 	dropped       atomic.Uint64
 
-	hand sync.Mutex // serializes delivery to the order manager
+	deliverMu sync.Mutex // serializes delivery to the order manager
 }
 
 // item is a queued outbound message.
@@ -199,28 +199,28 @@ func (l *Life) fail(err error) {
 // Begin starts the loopback proxy and quickfixgo, which waits until a Line connects. The caller
 // must run the Life's three methods; Outward stops quickfixgo when it returns.
 func (e *Engine) Begin() (*Life, error) {
-	return e.begin(parts{app: &app{e}, stores: e.store, persist: "N"})
+	return e.begin(deps{app: &app{e}, stores: e.store, persist: "N"})
 }
 
 // deps holds the components passed to quickfixgo. Tests replace them to check each safeguard
 // separately.
-type parts struct {
+type deps struct {
 	app     quickfix.Application
 	stores  quickfix.MessageStoreFactory
 	persist string // PersistMessages
 }
 
-func (e *Engine) begin(p parts) (*Life, error) {
+func (e *Engine) begin(p deps) (*Life, error) {
 	b, err := newBridge(e.cfg.Addr, e.cfg.WriteStuck, e.wall)
 	if err != nil {
 		return nil, err
 	}
 	l := &Life{e: e, bridge: b}
-	b.greeted, b.before, b.failed, b.heard, b.wrote = e.anew, e.dialling, e.unreached, e.overhear, e.pace.wrote
+	b.greeted, b.before, b.failed, b.received, b.wrote = e.reconnecting, e.dialling, e.dialFailed, e.inspect, e.pace.wrote
 	b.tls = e.cfg.TLS
-	b.broke = func(err error) { e.said.CompareAndSwap(nil, new(err.Error())) }
+	b.broke = func(err error) { e.logoutReason.CompareAndSwap(nil, new(err.Error())) }
 	b.discarded = func() { e.lost("invalid body length, checksum or field syntax") }
-	l.initiator, err = quickfix.NewInitiator(barrier{p.app, l.fail}, p.stores, e.settings(b, p.persist), logs{e.cfg.Log, e.cfg.Password})
+	l.initiator, err = quickfix.NewInitiator(panicGuard{p.app, l.fail}, p.stores, e.settings(b, p.persist), logs{e.cfg.Log, e.cfg.Password})
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("fix: session %v: %w", e.id, err), b.listener.Close())
 	}

@@ -14,7 +14,7 @@ var Callbacks = []string{"OnCreate", "OnLogon", "OnLogout", "ToAdmin", "ToApp", 
 
 // BeginPanicking begins a life in which one callback panics, the first time that it is called.
 func (e *Engine) BeginPanicking(callback string) (*Life, error) {
-	return e.begin(parts{app: &panicking{Application: &app{e: e}, at: callback}, stores: e.store, persist: "N"})
+	return e.begin(deps{app: &panicking{Application: &app{e: e}, at: callback}, stores: e.store, persist: "N"})
 }
 
 // panicking is called by the engine's goroutine and, in ToApp, by the one that sends.
@@ -57,7 +57,7 @@ func (p *panicking) FromApp(m *quickfix.Message, id quickfix.SessionID) quickfix
 // BeginWithout begins a life that lacks belts of "nothing is sent again": with forget off, messages are kept as quickfixgo keeps them; with veto off, everything
 // that the engine wants to send leaves.
 func (e *Engine) BeginWithout(forget, veto bool) (*Life, error) {
-	p := parts{app: &app{e: e}, stores: e.store, persist: "N"}
+	p := deps{app: &app{e: e}, stores: e.store, persist: "N"}
 	if !forget {
 		p.stores, p.persist = &keeping{store: e.store, sent: map[int][]byte{}}, "Y"
 	}

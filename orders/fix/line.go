@@ -17,23 +17,23 @@ import (
 
 // line binds the session to one run of the order manager.
 type line struct {
-	e      *Engine
-	ear    orders.Ear
-	next   atomic.Uint64 // first sequence number not yet delivered
-	broken atomic.Bool   // delivery failed, and is suspended until the next logon
-	fresh  atomic.Bool   // the next logon must start from next
+	e         *Engine
+	callbacks orders.SessionCallbacks
+	next      atomic.Uint64 // first sequence number not yet delivered
+	broken    atomic.Bool   // delivery failed, and is suspended until the next logon
+	fresh     atomic.Bool   // the next logon must start from next
 }
 
 var _ orders.Line = (*line)(nil)
 
 // Dial implements orders.AccountConfig.Dial. Lines returned earlier stop receiving messages.
-func (e *Engine) Dial(ear orders.Ear) (orders.Line, error) {
-	l := &line{e: e, ear: ear}
-	l.next.Store(max(1, ear.NextIn(e.Session())))
+func (e *Engine) Dial(callbacks orders.SessionCallbacks) (orders.Line, error) {
+	l := &line{e: e, callbacks: callbacks}
+	l.next.Store(max(1, callbacks.NextIn(e.Session())))
 	l.fresh.Store(true)
-	e.hand.Lock()
-	defer e.hand.Unlock()
-	e.anewFor(ear.Takeover)
+	e.deliverMu.Lock()
+	defer e.deliverMu.Unlock()
+	e.resetForTakeover(callbacks.Takeover)
 	e.line.Store(l)
 	return l, nil
 }
@@ -67,10 +67,10 @@ func (l *line) Logout() error {
 }
 
 func (l *line) fenced() error {
-	if l.ear.Fence == nil {
+	if l.callbacks.Fence == nil {
 		return nil
 	}
-	return l.ear.Fence()
+	return l.callbacks.Fence()
 }
 
 // Place implements orders.Gateway.
@@ -180,7 +180,7 @@ func (e *Engine) queue(i item, id market.ClOrdID) error {
 	e.queued.add(id)
 	err := e.put(e.usual, i, string(id))
 	if err != nil {
-		e.queued.leave(id)
+		e.queued.remove(id)
 	}
 	return err
 }
@@ -190,7 +190,7 @@ func (e *Engine) queue(i item, id market.ClOrdID) error {
 // dropped order is reported as orders.Unsent.
 func (l *Life) Send(ctx context.Context) error {
 	var next item
-	for l.e.room(ctx, next) {
+	for l.e.awaitWindow(ctx, next) {
 		select {
 		case next = <-l.e.urgent:
 		default:
@@ -211,9 +211,9 @@ func (l *Life) Send(ctx context.Context) error {
 }
 
 func (e *Engine) send(i item) error {
-	if err := e.mayLeave(i); err != nil {
+	if err := e.authorize(i); err != nil {
 		if i.permit != nil && !errors.Is(err, orders.ErrWithdrawn) { // Cancel has reported that
-			e.tell(orders.Unsent{ID: i.id, Reason: orders.ReasonUnsent})
+			e.notify(orders.Unsent{ID: i.id, Reason: orders.ReasonUnsent})
 		}
 		return err
 	}
@@ -221,10 +221,10 @@ func (e *Engine) send(i item) error {
 }
 
 // authorize runs the final checks on i and spends its permit. After an error, i must not be sent.
-func (e *Engine) mayLeave(i item) error {
+func (e *Engine) authorize(i item) error {
 	now := e.cfg.Now()
 	if i.permit != nil {
-		withdrawn := e.queued.leave(i.id)
+		withdrawn := e.queued.remove(i.id)
 		switch age := now.Mono - i.since; {
 		case withdrawn:
 			return fmt.Errorf("%s: %w", i.id, orders.ErrWithdrawn)

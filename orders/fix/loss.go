@@ -11,7 +11,7 @@ import (
 // message may have been a fill.
 func (e *Engine) lost(cause string) {
 	e.cfg.Log.Warn("inbound FIX message lost; reconciling", "event", "malformed", "session", e.Session(), "cause", cause)
-	e.tell(orders.Missed{Origin: orders.Origin{Session: e.Session()}, Why: cause})
+	e.notify(orders.Missed{Origin: orders.Origin{Session: e.Session()}, Why: cause})
 }
 
 // gapTimer measures how long the expected sequence number has not moved while later messages
@@ -42,7 +42,7 @@ func (e *Engine) watchGap(received int) {
 	}
 	e.gap = gapTimer{}
 	why := fmt.Sprintf("sequence gap does not close: no readable message %d within %v", expected, e.cfg.LogonWithin)
-	e.said.Store(&why)
+	e.logoutReason.Store(&why)
 	e.report("sequence", why+"; "+resetRemedy)
 	e.cut()
 }

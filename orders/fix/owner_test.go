@@ -136,7 +136,7 @@ func (o *owner) hold() (goOn func()) {
 func (o *owner) dial() {
 	o.t.Helper()
 	var err error
-	o.line, err = o.engine.Dial(orders.Ear{
+	o.line, err = o.engine.Dial(orders.SessionCallbacks{
 		NextIn: func(string) uint64 { return o.next },
 		Hand: func(in orders.Inbound) error {
 			if o.hand != nil {

@@ -37,7 +37,7 @@ func (p *pace) wrote(message []byte) {
 
 // awaitWindow waits until the send window has room or the logon of last has ended. It returns false
 // if ctx is done first.
-func (e *Engine) room(ctx context.Context, last item) bool {
+func (e *Engine) awaitWindow(ctx context.Context, last item) bool {
 	if last.message == nil {
 		return true
 	}

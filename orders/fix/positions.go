@@ -21,7 +21,7 @@ func encodePositionRequest(account market.Account, id string, now market.Timesta
 	m := message(fix44.MsgRequestForPositions)
 	m.Body.SetString(fix44.PosReqID, id)
 	m.Body.SetString(fix44.PosReqType, "0") // positions
-	unless(m, fix44.Account, account)
+	setOptional(m, fix44.Account, account)
 	m.Body.SetString(fix44.AccountType, "1") // carried on the customer side of the books
 	parties := quickfix.NewRepeatingGroup(fix44.NoPartyIDs, quickfix.GroupTemplate{
 		quickfix.GroupElement(fix44.PartyID), quickfix.GroupElement(fix44.PartyIDSource), quickfix.GroupElement(fix44.PartyRole),
@@ -53,7 +53,7 @@ func (d *decoder) positions(r *reader, m *quickfix.Message, o orders.Origin) []o
 		why := fmt.Sprintf("the venue rejected the position request with result %.8s: %.200q", result, r.text(fix44.Text))
 		return []orders.Inbound{orders.PositionsUnavailable{Origin: o, Why: why}}
 	}
-	total := r.whole(fix44.TotalNumPosReports)
+	total := r.integer(fix44.TotalNumPosReports)
 	if m.IsMsgTypeOf(fix44.MsgRequestForPositionsAck) {
 		d.announced = tally{request, total}
 		if total == 0 && r.has(fix44.TotalNumPosReports) {
@@ -76,7 +76,7 @@ func (d *decoder) positions(r *reader, m *quickfix.Message, o orders.Origin) []o
 // calls TOT the total transaction quantity, so beside FIN it may also be the change since SOD.
 func (r *reader) netPosition(raw []byte) market.Qty {
 	rows, nets := positionRows(raw), map[string]market.Qty{}
-	if r.whole(fix44.NoPositions) != len(rows) {
+	if r.integer(fix44.NoPositions) != len(rows) {
 		r.fail(fix44.NoPositions, r.bytes(fix44.NoPositions), strconv.Itoa(len(rows)))
 	}
 	for _, row := range rows {

@@ -34,7 +34,7 @@ func (q *queued) withdraw(id market.ClOrdID) bool {
 }
 
 // remove deletes id and reports whether it had been withdrawn.
-func (q *queued) leave(id market.ClOrdID) (withdrawn bool) {
+func (q *queued) remove(id market.ClOrdID) (withdrawn bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	withdrawn = q.ids[id]

@@ -105,7 +105,7 @@ func (r *reader) mean(tag quickfix.Tag) market.Price {
 	return p + 1
 }
 
-func (r *reader) whole(tag quickfix.Tag) int {
+func (r *reader) integer(tag quickfix.Tag) int {
 	b := r.bytes(tag)
 	if len(b) == 0 {
 		return 0
@@ -118,7 +118,7 @@ func (r *reader) whole(tag quickfix.Tag) int {
 }
 
 // enum reads an enumerated field. want describes the valid values for the error message.
-func word[V any](r *reader, tag quickfix.Tag, value func(string) (V, bool), want string) V {
+func enum[V any](r *reader, tag quickfix.Tag, value func(string) (V, bool), want string) V {
 	v, ok := value(r.text(tag))
 	if !ok {
 		r.fail(tag, r.bytes(tag), want)
@@ -147,7 +147,7 @@ func (r *reader) orderID() string {
 func (r *reader) status() orders.Status {
 	switch {
 	case string(r.bytes(fix44.OrdStatus)) != "5":
-		return word(r, fix44.OrdStatus, statusOf, "an OrdStatus")
+		return enum(r, fix44.OrdStatus, statusOf, "an OrdStatus")
 	case r.qty(fix44.CumQty) > 0:
 		return orders.StatusPartFilled
 	}

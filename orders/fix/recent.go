@@ -10,15 +10,15 @@ import (
 
 // maxRecent is the number of sent messages to remember. A session Reject identifies its message
 // only by sequence number.
-const recentMost = 4096
+const maxRecent = 4096
 
 // recent is a ring buffer of sent messages, indexed by sequence number.
 type recent struct {
 	mu   sync.Mutex
-	last [recentMost]departed
+	last [maxRecent]sentMessage
 }
 
-type departed struct {
+type sentMessage struct {
 	seq      int
 	logon    uint64
 	id       market.ClOrdID    // ClOrdID of the message
@@ -28,26 +28,26 @@ type departed struct {
 
 func newRecent() *recent { return &recent{} }
 
-func (r *recent) put(d departed) {
+func (r *recent) put(d sentMessage) {
 	if d.seq < 0 {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.last[d.seq%recentMost] = d
+	r.last[d.seq%maxRecent] = d
 }
 
 // get returns the message sent under seq, or the zero value.
-func (r *recent) get(seq int) departed {
+func (r *recent) get(seq int) sentMessage {
 	if seq < 0 {
-		return departed{}
+		return sentMessage{}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if d := r.last[seq%recentMost]; d.seq == seq {
+	if d := r.last[seq%maxRecent]; d.seq == seq {
 		return d
 	}
-	return departed{}
+	return sentMessage{}
 }
 
 // forget drops every entry, because a sequence reset gives the numbers to other messages.
@@ -60,7 +60,7 @@ func (r *recent) forget() {
 // between returns the cancels and status requests of the given logon with sequence numbers in
 // [from, to).
 func (r *recent) between(from, to int, logon uint64) (out []*quickfix.Message) {
-	for seq := max(from, to-recentMost); seq < to; seq++ {
+	for seq := max(from, to-maxRecent); seq < to; seq++ {
 		if d := r.get(seq); d.harmless != nil && d.logon == logon {
 			out = append(out, d.harmless)
 		}

@@ -20,17 +20,17 @@ func (e *Engine) dialling() {
 	if fresh, broken := l.fresh.Swap(false), l.broken.Swap(false); fresh || broken {
 		in = int(l.next.Load()) //nolint:gosec // it counts messages
 	}
-	if e.plain.Load() {
+	if e.skipReset.Load() {
 		out, in = e.store.highest(), 1 // the journal's numbers may predate a reset
 	}
 	e.store.set(out, in)
 	e.waits.Store(0)
-	e.said.Store(nil)
+	e.logoutReason.Store(nil)
 }
 
 // reconnecting ends the current logon when quickfixgo starts a new connection. quickfixgo can omit
 // OnLogout, such as when a Logon reply races with its timeout.
-func (e *Engine) anew() {
+func (e *Engine) reconnecting() {
 	if e.logon.Load()&1 == 1 {
 		e.down("the FIX engine is reconnecting")
 	}
@@ -44,9 +44,9 @@ func (e *Engine) cut() {
 }
 
 // dialFailed reports a failed connection attempt as a logout.
-func (e *Engine) unreached(err error) {
+func (e *Engine) dialFailed(err error) {
 	e.report("logon", err.Error())
-	e.tell(orders.Link{Event: orders.LinkLogout, Why: err.Error()})
+	e.notify(orders.Link{Event: orders.LinkLogout, Why: err.Error()})
 }
 
 // up handles an accepted logon.
@@ -59,22 +59,22 @@ func (e *Engine) up() {
 		return
 	}
 	e.began.Store(e.takeover.Load())
-	e.plain.Store(false)
+	e.skipReset.Store(false)
 	e.settleReset()
 	if l := e.line.Load(); l != nil && e.store.NextTargetMsgSeqNum() == 1 { // either side has reset the numbers
 		l.next.Store(1)
 		e.sent.forget()
 	}
 	e.logon.Add(1)
-	e.tell(orders.Link{Origin: orders.Origin{Session: e.Session()}, Event: orders.LinkLogon})
+	e.notify(orders.Link{Origin: orders.Origin{Session: e.Session()}, Event: orders.LinkLogon})
 	if e.renumbered.Load() {
-		e.tell(orders.Missed{Origin: orders.Origin{Session: e.Session()}, Why: "sequence numbers were reset", Reset: true})
+		e.notify(orders.Missed{Origin: orders.Origin{Session: e.Session()}, Why: "sequence numbers were reset", Reset: true})
 	}
 }
 
 // resetForTakeover makes the next logon reset the sequence numbers, once per takeover. It also
 // clears an earlier sequence mismatch.
-func (e *Engine) anewFor(takeover uint64) {
+func (e *Engine) resetForTakeover(takeover uint64) {
 	if takeover > e.takeover.Load() {
 		e.takeover.Store(takeover)
 		e.halted.Store(nil)
@@ -89,25 +89,25 @@ func (e *Engine) counted(in int) {
 		return
 	}
 	e.problem.Store(nil)
-	e.tell(orders.Link{
+	e.notify(orders.Link{
 		Origin: orders.Origin{Session: e.Session(), Seq: uint64(waits)}, Event: orders.LinkReplayed, //nolint:gosec // above 0
 	})
 }
 
 // down handles a logout or a failed logon.
 func (e *Engine) down(why string) {
-	if said := e.said.Swap(nil); said != nil {
+	if said := e.logoutReason.Swap(nil); said != nil {
 		why = *said
 	}
 	if e.logon.Load()&1 == 1 {
 		e.logon.Add(1)
 		e.pace.move()
 	} else {
-		e.plain.Store(e.resets.Swap(false)) // an earlier process may have used the one reset that the venue allows this node
+		e.skipReset.Store(e.resets.Swap(false)) // an earlier process may have used the one reset that the venue allows this node
 		e.logonFailed(why)
 	}
 	e.waits.Store(0)
-	e.tell(orders.Link{Origin: orders.Origin{Session: e.Session()}, Event: orders.LinkLogout, Why: why})
+	e.notify(orders.Link{Origin: orders.Origin{Session: e.Session()}, Event: orders.LinkLogout, Why: why})
 }
 
 // logonFailed reports a logon that the venue did not accept.
@@ -126,10 +126,10 @@ func aboutSequence(text string) bool { return strings.Contains(strings.ToLower(t
 
 // inspect sees each venue message before quickfixgo does, which reports neither a Logout that
 // answers a Logon nor the messages that it holds back after a gap.
-func (e *Engine) overhear(message []byte) {
+func (e *Engine) inspect(message []byte) {
 	switch {
 	case rawIs(message, fix44.MsgLogout):
-		e.why("venue", string(rawValue(message, "\x0158=")))
+		e.recordLogout("venue", string(rawValue(message, "\x0158=")))
 	case rawIs(message, fix44.MsgLogon):
 		e.gap = gapTimer{}
 	default:
@@ -140,12 +140,12 @@ func (e *Engine) overhear(message []byte) {
 
 // recordLogout records the text of a Logout. A sequence number that is too low means that one side
 // has lost messages, so the session stays closed unless a reset or a takeover explains it.
-func (e *Engine) why(who, text string) {
+func (e *Engine) recordLogout(who, text string) {
 	if text == "" {
 		return
 	}
 	text = who + ": " + redact(text, e.cfg.Password)
-	e.said.Store(&text)
+	e.logoutReason.Store(&text)
 	if _, pending := e.resetter.pending(); pending || e.cfg.ResetOnLogon {
 		return
 	}
@@ -156,7 +156,7 @@ func (e *Engine) why(who, text string) {
 	if !strings.Contains(text, "MsgSeqNum too low") {
 		return
 	}
-	if e.began.Swap(0) > 0 || e.plain.Load() { // the venue accepts another reset only if another node had the session
+	if e.began.Swap(0) > 0 || e.skipReset.Load() { // the venue accepts another reset only if another node had the session
 		e.cfg.Log.Warn("resetting FIX sequence numbers after a takeover", "event", "sequence", "session", e.Session(), "why", text)
 		return
 	}
@@ -167,9 +167,9 @@ func (e *Engine) why(who, text string) {
 
 // notify delivers in to the order manager. If that fails it disconnects, and delivers nothing more
 // until the next logon.
-func (e *Engine) tell(in orders.Inbound) {
-	e.hand.Lock()
-	defer e.hand.Unlock()
+func (e *Engine) notify(in orders.Inbound) {
+	e.deliverMu.Lock()
+	defer e.deliverMu.Unlock()
 	l := e.line.Load()
 	if l == nil || l.broken.Load() {
 		return
@@ -177,11 +177,11 @@ func (e *Engine) tell(in orders.Inbound) {
 	if link, is := in.(orders.Link); l.fresh.Load() && (!is || link.Event != orders.LinkLogout) {
 		return // from an earlier manager's logon, or after a message lost in a panic
 	}
-	if err := l.ear.Hand(in); err != nil {
+	if err := l.callbacks.Hand(in); err != nil {
 		l.broken.Store(true)
 		e.cut()
-		if l.ear.Broken != nil {
-			l.ear.Broken(err)
+		if l.callbacks.Broken != nil {
+			l.callbacks.Broken(err)
 		}
 		return
 	}

@@ -94,7 +94,7 @@ var ofTheOrders = []mutant{
 	{
 		id: "X32", what: "an order waiting for capacity survives a cancel-all",
 		file: "orders/outputs.go", judges: byOrders,
-		old: `	d.dropShort(func(in *risk.Intent) bool { return v.Scope.holds(in.Strategy, in.Instrument) }, ReasonCancelled)
+		old: `	d.dropDeferred(func(in *risk.Intent) bool { return v.Scope.holds(in.Strategy, in.Instrument) }, ReasonCancelled)
 `,
 		new: ``,
 	},

@@ -26,7 +26,7 @@ func (l *crowded) Append(k journal.Kind, v uint8, body []byte) (journal.LSN, err
 // crowd starts the bench again over a log that a test can fill.
 func (b *bench) crowd() *crowded {
 	var log *crowded
-	b.wrap = func(p orders.Parts) orders.Parts {
+	b.wrap = func(p orders.Deps) orders.Deps {
 		log = &crowded{Log: p.Log}
 		p.Log = log
 		return p

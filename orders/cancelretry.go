@@ -15,19 +15,19 @@ import (
 
 // Backoff between cancels of the same order. Retries never stop.
 const (
-	cancelAgain     = 100 * time.Millisecond // first delay, doubled each time
-	cancelAgainMost = 5 * time.Second
+	cancelAgain    = 100 * time.Millisecond // first delay, doubled each time
+	maxCancelDelay = 5 * time.Second
 )
 
 // cancelRetry is the backoff state for cancelling one order.
-type driven struct {
+type cancelRetry struct {
 	of    Ref
 	tries int
 	due   int64
 }
 
-func (t driven) after(now int64) driven {
-	wait := cancelAgainMost
+func (t cancelRetry) after(now int64) cancelRetry {
+	wait := maxCancelDelay
 	if t.tries < 6 {
 		wait = min(wait, cancelAgain<<t.tries)
 	}
@@ -37,29 +37,29 @@ func (t driven) after(now int64) driven {
 
 // enforceCancels cancels every order that needs it. While the session is down it does nothing; it
 // runs again after logon.
-func (d *Desk) drive() {
+func (d *Manager) enforceCancels() {
 	if d.m.session == sessionDown || len(d.m.sweep()) == 0 {
 		return
 	}
-	for _, o := range d.m.owed(d.shut()) {
+	for _, o := range d.m.needCancel(d.closedScopes()) {
 		key := heldID(o.ID, o.oid)
-		t := d.driven[key]
+		t := d.cancelRetries[key]
 		if d.now.Mono < t.due {
 			continue
 		}
 		t.of = Ref{ID: o.ID, OrderID: o.oid}
-		d.driven[key] = t.after(d.now.Mono)
-		d.doing = "closed"
+		d.cancelRetries[key] = t.after(d.now.Mono)
+		d.cancelReason = "closed"
 		d.step(Withdraw{ID: d.nextID(), Of: t.of})
 	}
 }
 
 // closedScopes returns the scopes in which no order may be working.
-func (d *Desk) shut() []risk.Scope {
+func (d *Manager) closedScopes() []risk.Scope {
 	if d.partial != nil { // positions are unknown in cancel-only mode
 		return []risk.Scope{risk.AccountScope(d.p.Options.Account)}
 	}
-	if d.m.heir { // the working orders belong to the previous node
+	if d.m.takingOver { // the working orders belong to the previous node
 		return []risk.Scope{risk.AccountScope(d.p.Options.Account)}
 	}
 	var scopes []risk.Scope
@@ -75,8 +75,8 @@ func (d *Desk) shut() []risk.Scope {
 }
 
 // pruneCancelRetries drops the backoff state of closed orders.
-func (d *Desk) forgetDriven() {
-	maps.DeleteFunc(d.driven, func(_ market.ClOrdID, t driven) bool {
+func (d *Manager) pruneCancelRetries() {
+	maps.DeleteFunc(d.cancelRetries, func(_ market.ClOrdID, t cancelRetry) bool {
 		o := d.m.find(t.of)
 		return o == nil || o.closed()
 	})
@@ -85,7 +85,7 @@ func (d *Desk) forgetDriven() {
 // needCancel returns the orders that can still execute and need a cancel: those in the given
 // scopes, those recovered from reserved IDs, and those whose last cancel was never sent and is not
 // already being retried.
-func (m *Machine) owed(shut []risk.Scope) []*order {
+func (m *Machine) needCancel(closed []risk.Scope) []*order {
 	var out []*order
 	for _, o := range m.sweep() {
 		if q, _ := o.held(); q == 0 || m.vanished(o) {
@@ -93,7 +93,7 @@ func (m *Machine) owed(shut []risk.Scope) []*order {
 		}
 		c := o.openOf(kindCancel)
 		under := c != nil && c.ev != unknown
-		if !under && (o.recovered || o.within(m.opt.Account, shut) || c == nil && o.closing && !o.again && o.cancelUnsent()) {
+		if !under && (o.recovered || o.within(m.opt.Account, closed) || c == nil && o.closing && !o.again && o.cancelUnsent()) {
 			out = append(out, o)
 		}
 	}

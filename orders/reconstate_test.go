@@ -10,11 +10,11 @@ import (
 )
 
 // reporting is a bench that keeps what is said of reconciliations.
-func reporting(t *testing.T, change func(*orders.Parts)) (*bench, func() []risk.Reconciled) {
+func reporting(t *testing.T, change func(*orders.Deps)) (*bench, func() []risk.Reconciled) {
 	t.Helper()
 	var said []risk.Reconciled
 	b := newBench(t)
-	b.wrap = func(p orders.Parts) orders.Parts {
+	b.wrap = func(p orders.Deps) orders.Deps {
 		p.Risk = func(m risk.Message) {
 			if r, ok := m.(risk.Reconciled); ok {
 				said = append(said, r)

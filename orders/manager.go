@@ -43,7 +43,7 @@ type Log interface {
 }
 
 // Deps holds the dependencies and settings of a Manager.
-type Parts struct {
+type Deps struct {
 	Options  Options // state machine options; the Manager sets NextID
 	Gate     Gate
 	Gateway  Gateway
@@ -101,48 +101,48 @@ type Parts struct {
 
 // Manager is the order manager of one venue account. It connects a Machine to the journal, the risk
 // gate and the gateway. It starts no goroutines and is not safe for concurrent use.
-type Desk struct {
-	p          Parts
-	m          *Machine
-	now        risk.Reading
-	buf        []byte
-	pending    []pending // appended, not yet durable, in order of LSN
-	held       map[market.ClOrdID]pending
-	timers     []timer                // in order of due time
-	asked      []asked                // status requests for silent orders, oldest first
-	cutOff     map[market.ClOrdID]Ref // orders that the venue should have cancelled on disconnect
-	todo       []Input                // inputs produced by the current step
-	evidence   journal.LSN
-	read       journal.LSN // last record that Open replayed or loaded from a checkpoint
-	loading    []byte      // checkpoint bytes read so far
-	nextIn     map[string]uint64
-	linkedAt   int64
-	early      []wish    // keys of orders whose cancel arrived first
-	short      []short   // orders that wait for capacity, oldest first
-	freed      bool      // a reservation changed, so a waiting order may now fit
-	owed       []Inbound // venue messages waiting for room in the journal
-	deaf       bool      // the backlog overflowed; venue messages are no longer journalled
-	dead       bool
-	handing    risk.Permit // permit of the order being sent
-	doing      string      // passed to Events.CloseStep
-	partial    error       // cause of cancel-only mode, or nil
-	driven     map[market.ClOrdID]driven
-	unsaid     []unsaid // replies to operators that wait for a durable record
-	blocks     []ahead  // reserved ID blocks, the current one first
-	rows       *scribe
-	said       standing
-	opened     bool                                 // the session has opened, and risk has not been notified yet
-	lists      []int64                              // monotonic times of outstanding mass status requests, oldest first
-	listShort  bool                                 // the last mass status reply was incomplete
-	listed     int64                                // request time of the last complete mass status
-	disputes   disputes                             // disagreements with the drop copy
-	copyMode   risk.Mode                            // trading mode that the disputes allow
-	anew       uint64                               // takeover in progress when the Manager opened, or 0
-	holds      map[market.Instrument]PositionReport // position reports received during a takeover; nil if not requested
-	holdsAsOf  uint64                               // value of moves when positions were requested
-	amended    uint64                               // number of busts and corrections received
-	inheriting bool                                 // the fills being emitted are not new trading activity
-	revealed   bool                                 // an order may now need to be cancelled
+type Manager struct {
+	p             Deps
+	m             *Machine
+	now           risk.Reading
+	buf           []byte
+	pending       []pending // appended, not yet durable, in order of LSN
+	held          map[market.ClOrdID]pending
+	timers        []timer                // in order of due time
+	asked         []asked                // status requests for silent orders, oldest first
+	cutOff        map[market.ClOrdID]Ref // orders that the venue should have cancelled on disconnect
+	todo          []Input                // inputs produced by the current step
+	evidence      journal.LSN
+	read          journal.LSN // last record that Open replayed or loaded from a checkpoint
+	loading       []byte      // checkpoint bytes read so far
+	nextIn        map[string]uint64
+	linkedAt      int64
+	early         []idempotencyKey // keys of orders whose cancel arrived first
+	deferred      []deferredOrder  // orders that wait for capacity, oldest first
+	freed         bool             // a reservation changed, so a waiting order may now fit
+	backlog       []Inbound        // venue messages waiting for room in the journal
+	overflowed    bool             // the backlog overflowed; venue messages are no longer journalled
+	dead          bool
+	handing       risk.Permit // permit of the order being sent
+	cancelReason  string      // passed to Events.CloseStep
+	partial       error       // cause of cancel-only mode, or nil
+	cancelRetries map[market.ClOrdID]cancelRetry
+	replies       []pendingReply // replies to operators that wait for a durable record
+	blocks        []idBlock      // reserved ID blocks, the current one first
+	rows          *blotterBuilder
+	lastReported  reconState
+	opened        bool                                 // the session has opened, and risk has not been notified yet
+	lists         []int64                              // monotonic times of outstanding mass status requests, oldest first
+	listShort     bool                                 // the last mass status reply was incomplete
+	listed        int64                                // request time of the last complete mass status
+	disputes      disputes                             // disagreements with the drop copy
+	copyMode      risk.Mode                            // trading mode that the disputes allow
+	takeover      uint64                               // takeover in progress when the Manager opened, or 0
+	holds         map[market.Instrument]PositionReport // position reports received during a takeover; nil if not requested
+	holdsAsOf     uint64                               // value of moves when positions were requested
+	amended       uint64                               // number of busts and corrections received
+	inheriting    bool                                 // the fills being emitted are not new trading activity
+	revealed      bool                                 // an order may now need to be cancelled
 
 	positions positionChecker
 	cancels   pacer[Cancel]
@@ -181,8 +181,8 @@ const (
 // Open replays the account's journal, restores the gate and returns the Manager. Requests that may
 // have been sent become UNKNOWN, and held orders end as unsent. It returns ErrParts, ErrIdentity or
 // ErrPartial; after ErrPartial, use OpenToClose.
-func Open(p Parts, now risk.Reading) (*Desk, error) {
-	d, err := newDesk(p, now)
+func Open(p Deps, now risk.Reading) (*Manager, error) {
+	d, err := newManager(p, now)
 	if err != nil {
 		return nil, err
 	}
@@ -195,19 +195,19 @@ func Open(p Parts, now risk.Reading) (*Desk, error) {
 	return d, nil
 }
 
-func newDesk(p Parts, now risk.Reading) (*Desk, error) {
+func newManager(p Deps, now risk.Reading) (*Manager, error) {
 	if p.Gate == nil || p.Gateway == nil || p.Log == nil || !p.Options.Account.Valid() {
 		return nil, fmt.Errorf("%w: account %q: a valid account name, Gate, Gateway and Log are required", ErrParts, p.Options.Account)
 	}
-	if p.Block < 0 || p.Block > blockMost {
-		return nil, fmt.Errorf("%w: account %q: ID block size is %d, want 0 to %d", ErrParts, p.Options.Account, p.Block, blockMost)
+	if p.Block < 0 || p.Block > maxBlock {
+		return nil, fmt.Errorf("%w: account %q: ID block size is %d, want 0 to %d", ErrParts, p.Options.Account, p.Block, maxBlock)
 	}
 	if err := CheckGroup(p.Log.Group()); err != nil {
 		return nil, err
 	}
 	p.TTL, p.AnswerAfter = orDefault(p.TTL, time.Second), orDefault(p.AnswerAfter, 5*time.Second)
 	p.QuietAfter, p.RetainIDs = orDefault(p.QuietAfter, 30*time.Second), orDefault(p.RetainIDs, 7*24*time.Hour)
-	d := &Desk{p: p, now: now, held: map[market.ClOrdID]pending{}, nextIn: map[string]uint64{}, driven: map[market.ClOrdID]driven{}, rows: newScribe(), disputes: disputes{}, cutOff: map[market.ClOrdID]Ref{}}
+	d := &Manager{p: p, now: now, held: map[market.ClOrdID]pending{}, nextIn: map[string]uint64{}, cancelRetries: map[market.ClOrdID]cancelRetry{}, rows: newBlotterBuilder(), disputes: disputes{}, cutOff: map[market.ClOrdID]Ref{}}
 	p.Options.SessionOpen, p.Options.NextID = false, d.nextID
 	d.cancels.limit, d.questions.limit, d.queued = max(0, p.CancelRate), max(0, p.QuestionRate), map[Question]bool{}
 	d.positions.result = unchecked(&p)
@@ -217,7 +217,7 @@ func newDesk(p Parts, now risk.Reading) (*Desk, error) {
 }
 
 // begin runs crash recovery for the requests that the previous manager left open.
-func (d *Desk) begin() {
+func (d *Manager) begin() {
 	_, _ = d.append(Crash{}) // marks the restart; a failed journal rejects later records too
 	d.m.epoch = d.p.Log.Epoch()
 	d.step(Crash{})
@@ -225,8 +225,8 @@ func (d *Desk) begin() {
 	d.takeOver()
 	if d.partial == nil {
 		d.turnDay() // before any order, so that new orders belong to the new day
-		d.inherit()
-		d.setAside()
+		d.closeOldBlocks()
+		d.reserveIDs()
 	}
 	d.copyMode = risk.Open
 	d.restoreMismatches()
@@ -243,24 +243,24 @@ func orDefault(d, other time.Duration) time.Duration {
 
 // NextIn returns the session's first inbound sequence number that is not in the journal, starting
 // at 1.
-func (d *Desk) NextIn(session string) uint64 { return max(1, d.nextIn[session]) }
+func (d *Manager) NextIn(session string) uint64 { return max(1, d.nextIn[session]) }
 
 // Blotter returns an immutable snapshot of orders and positions. It rebuilds only what has changed
 // since the last call.
-func (d *Desk) Blotter() *Blotter { return d.rows.blotter(d) }
+func (d *Manager) Blotter() *Blotter { return d.rows.blotter(d) }
 
 // Machine returns the state machine for read-only use on the goroutine that calls Handle.
-func (d *Desk) Machine() *Machine { return d.m }
+func (d *Manager) Machine() *Machine { return d.m }
 
 // Handle applies one message at time now. It never blocks. An invalid message produces an event,
 // not a panic.
-func (d *Desk) Handle(now risk.Reading, m Message) {
+func (d *Manager) Handle(now risk.Reading, m Message) {
 	d.now = now
 	switch v := m.(type) {
 	case Place:
 		d.place(v)
 	case Capacity:
-		d.tryShort()
+		d.retryDeferred()
 	case Release:
 		d.release(v.ID)
 	case CancelOrder:
@@ -272,8 +272,8 @@ func (d *Desk) Handle(now risk.Reading, m Message) {
 	case Received:
 		d.freed = false
 		d.received(v.In)
-		if d.freed && len(d.short) > 0 {
-			d.tryShort()
+		if d.freed && len(d.deferred) > 0 {
+			d.retryDeferred()
 		}
 	case Copied:
 		d.copied(v.In)
@@ -300,36 +300,36 @@ func (d *Desk) Handle(now risk.Reading, m Message) {
 	case AdjustPosition:
 		d.adjustPosition(v)
 	}
-	d.saySigned()
+	d.flushReplies()
 	if d.revealed {
 		d.revealed = false
-		d.drive()
+		d.enforceCancels()
 	}
 	_, tick := m.(Tick)
 	d.report(tick)
 }
 
 // step applies in to the machine and carries out its outputs.
-func (d *Desk) step(in Input) {
+func (d *Manager) step(in Input) {
 	d.todo = append(d.todo, in)
 	d.drain()
 }
 
 // drain applies the queued inputs until none is left.
-func (d *Desk) drain() {
+func (d *Manager) drain() {
 	for len(d.todo) > 0 {
 		next := d.todo[0]
 		d.todo = d.todo[1:]
 		out := d.m.Step(d.now.Mono, next)
 		d.rows.take(d.m)
 		d.carryOut(out)
-		d.rows.behind()
+		d.rows.markWritten()
 	}
 	d.todo = d.todo[:0]
 }
 
 // append writes an input to the journal without waiting for the disk.
-func (d *Desk) append(in Input) (journal.LSN, error) {
+func (d *Manager) append(in Input) (journal.LSN, error) {
 	k, body, err := encode(d.buf[:0], d.p.Options.Account, d.now.Mono, in)
 	d.buf = body
 	if err != nil {
@@ -345,7 +345,7 @@ func (d *Desk) append(in Input) (journal.LSN, error) {
 }
 
 // journalState calls Events.JournalDead the first time that it finds the journal has failed.
-func (d *Desk) journalState(err error) {
+func (d *Manager) journalState(err error) {
 	if s := d.p.Log.State(); s != journal.OK && !d.dead {
 		d.dead = true
 		if d.p.Events.JournalDead != nil {
@@ -354,18 +354,18 @@ func (d *Desk) journalState(err error) {
 	}
 }
 
-func (d *Desk) nextID() market.ClOrdID {
+func (d *Manager) nextID() market.ClOrdID {
 	id, _ := MakeID(d.p.Log.Group(), d.p.Log.Epoch(), d.p.Log.Next())
 	return id // empty if IDs are exhausted; requests with an empty ID are refused
 }
 
-func (d *Desk) crash(point int) {
+func (d *Manager) crash(point int) {
 	if d.p.Crash != nil {
 		d.p.Crash(point)
 	}
 }
 
-func (d *Desk) post(m risk.Message) {
+func (d *Manager) post(m risk.Message) {
 	if d.p.Risk != nil {
 		d.p.Risk(m)
 	}

@@ -9,51 +9,51 @@ import "github.com/failshut/failshut/internal/journal"
 
 // maxBacklog is how many messages may wait for room in the journal. Beyond that the Manager stops
 // journalling messages, and its successor requests a resend.
-const owedMost = 1024
+const maxBacklog = 1024
 
 // journalInbound journals a venue message in arrival order. It returns the LSN, or 0 if the message
 // was not appended.
-func (d *Desk) witness(in Inbound) journal.LSN {
-	d.writeOwed()
-	if d.deaf {
+func (d *Manager) journalInbound(in Inbound) journal.LSN {
+	d.flushBacklog()
+	if d.overflowed {
 		return 0
 	}
-	if len(d.owed) == 0 {
+	if len(d.backlog) == 0 {
 		if lsn, err := d.append(in); err == nil {
 			return lsn
 		}
 	}
 	switch {
 	case d.p.Log.State() != journal.OK:
-	case len(d.owed) == owedMost:
-		d.deaf = true
+	case len(d.backlog) == maxBacklog:
+		d.overflowed = true
 	default:
-		d.owed = append(d.owed, in)
+		d.backlog = append(d.backlog, in)
 	}
 	return 0
 }
 
 // flushBacklog journals waiting messages, oldest first, until an append fails.
-func (d *Desk) writeOwed() {
-	for len(d.owed) > 0 {
-		if _, err := d.append(d.owed[0]); err != nil {
+func (d *Manager) flushBacklog() {
+	for len(d.backlog) > 0 {
+		if _, err := d.append(d.backlog[0]); err != nil {
 			return
 		}
-		d.owed[0] = nil
-		d.owed = d.owed[1:]
+		d.backlog[0] = nil
+		d.backlog = d.backlog[1:]
 	}
 }
 
 // hasBacklog reports whether any venue message has not been journalled.
-func (d *Desk) unwitnessed() bool {
-	d.writeOwed()
-	return d.deaf || len(d.owed) > 0
+func (d *Manager) hasBacklog() bool {
+	d.flushBacklog()
+	return d.overflowed || len(d.backlog) > 0
 }
 
 // backlogRecovered reports whether the journal accepts records again after the backlog overflowed,
 // so that the Manager should restart.
-func (d *Desk) relieved() bool {
-	if !d.deaf || d.partial != nil {
+func (d *Manager) backlogRecovered() bool {
+	if !d.overflowed || d.partial != nil {
 		return false
 	}
 	_, err := d.append(Timeout{}) // a no-op record

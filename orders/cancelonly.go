@@ -11,12 +11,12 @@ import (
 // never accepts new ones. Because its state may be wrong, it does not update the risk gate, write
 // to the journal or report the account as reconciled. It returns ErrParts or ErrIdentity for
 // invalid dependencies.
-func OpenToClose(p Parts, now risk.Reading, why error) (*Desk, error) {
-	d, err := newDesk(p, now)
+func OpenToClose(p Deps, now risk.Reading, why error) (*Manager, error) {
+	d, err := newManager(p, now)
 	if err != nil {
 		return nil, err
 	}
-	d.p.Gate, d.p.Log = deafGate{}, readOnly{p.Log}
+	d.p.Gate, d.p.Log = denyingGate{}, readOnly{p.Log}
 	d.partial, d.dead, d.m.partial, d.p.Block = why, true, true, 0
 	d.salvage()
 	if p.Events.JournalDead != nil {
@@ -27,19 +27,19 @@ func OpenToClose(p Parts, now risk.Reading, why error) (*Desk, error) {
 }
 
 // denyingGate rejects every order and ignores all updates.
-type deafGate struct{}
+type denyingGate struct{}
 
-func (deafGate) Check(risk.Intent, risk.Reading) (risk.Permit, error) {
+func (denyingGate) Check(risk.Intent, risk.Reading) (risk.Permit, error) {
 	return risk.Permit{}, ErrPartial
 }
-func (deafGate) Veto(market.ClOrdID)                   {}
-func (deafGate) Hold(risk.Held)                        {}
-func (deafGate) Execute(risk.Execution)                {}
-func (deafGate) Restore([]risk.Position, []risk.Held)  {}
-func (deafGate) Count(risk.Deed, string, risk.Reading) {}
-func (deafGate) Watch(risk.Reading)                    {}
-func (deafGate) Break(risk.Mode)                       {}
-func (deafGate) TakeOver()                             {}
+func (denyingGate) Veto(market.ClOrdID)                   {}
+func (denyingGate) Hold(risk.Held)                        {}
+func (denyingGate) Execute(risk.Execution)                {}
+func (denyingGate) Restore([]risk.Position, []risk.Held)  {}
+func (denyingGate) Count(risk.Deed, string, risk.Reading) {}
+func (denyingGate) Watch(risk.Reading)                    {}
+func (denyingGate) Break(risk.Mode)                       {}
+func (denyingGate) TakeOver()                             {}
 
 // readOnly is a Log that rejects appends.
 type readOnly struct{ Log }

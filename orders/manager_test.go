@@ -75,8 +75,8 @@ type bench struct {
 	told   *toldGate
 	events []orders.Event
 	crash  func(int)
-	wrap   func(orders.Parts) orders.Parts
-	desk   *orders.Desk
+	wrap   func(orders.Deps) orders.Deps
+	desk   *orders.Manager
 }
 
 func newBench(t testing.TB) *bench {
@@ -127,9 +127,9 @@ func (b *bench) openLog() {
 }
 
 // parts is what the desk of the present process is made of.
-func (b *bench) parts() orders.Parts {
+func (b *bench) parts() orders.Deps {
 	b.told = &toldGate{Gate: b.risk.Desk.Gate(account), held: map[market.ClOrdID]market.Qty{}}
-	parts := orders.Parts{
+	parts := orders.Deps{
 		Options: orders.Options{Account: account}, Gate: b.told, Gateway: b.wire, Log: b.log,
 		Records: b.log.Replay(), Listener: func(e orders.Event) { b.events = append(b.events, e) },
 		Crash: func(p int) {

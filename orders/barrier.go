@@ -23,7 +23,7 @@ const (
 
 // journalBarrier waits for earlier appends by appending a no-op record and waiting until that is
 // durable.
-type settling struct {
+type journalBarrier struct {
 	log     Log
 	account market.Account
 	mark    journal.LSN // LSN of the no-op record; 0 until it is appended
@@ -31,8 +31,8 @@ type settling struct {
 
 // barrier returns what a starting manager must wait for. It reuses the completed barrier of a
 // cancel-only predecessor, which wrote nothing after it.
-func (a *Account) before(log Log) *settling {
-	s := &settling{log: log, account: a.cfg.Parts.Options.Account}
+func (a *Account) barrier(log Log) *journalBarrier {
+	s := &journalBarrier{log: log, account: a.cfg.Parts.Options.Account}
 	if seen := a.settled.Swap(nil); seen != nil && seen.log == log {
 		s.mark = seen.mark
 	}
@@ -41,7 +41,7 @@ func (a *Account) before(log Log) *settling {
 
 // poll appends the no-op record if necessary, and reports whether the wait is over. A failed
 // journal has nothing to wait for.
-func (s *settling) look(now int64) (over bool, err error) {
+func (s *journalBarrier) poll(now int64) (over bool, err error) {
 	if s.log.State() != journal.OK {
 		return true, nil
 	}
@@ -56,9 +56,9 @@ func (s *settling) look(now int64) (over bool, err error) {
 }
 
 // wait polls until the barrier is durable. It returns ErrUnsettled after settleWithin.
-func (s *settling) wait(ctx context.Context, out actors.Outside) error {
+func (s *journalBarrier) wait(ctx context.Context, out actors.Outside) error {
 	for until := out.Now().Add(settleWithin); ; {
-		over, err := s.look(out.Instant())
+		over, err := s.poll(out.Instant())
 		switch {
 		case err != nil || over:
 			return err

@@ -37,12 +37,12 @@ type Signed struct {
 }
 
 // pendingReply is a reply that waits for its journal record to become durable.
-type unsaid struct {
+type pendingReply struct {
 	Signed
 	reply func(Signed)
 }
 
-func (d *Desk) resolveOrder(v ResolveOrder) {
+func (d *Manager) resolveOrder(v ResolveOrder) {
 	if why := d.m.RefusesResolve(&v.Resolve); why != "" {
 		d.answerSigned(v.Reply, Signed{Refused: why, ID: v.Of.ID})
 		return
@@ -50,7 +50,7 @@ func (d *Desk) resolveOrder(v ResolveOrder) {
 	d.sign(d.m.find(v.Of), v.Resolve, v.Reply)
 }
 
-func (d *Desk) acceptDifference(v AcceptDifference) {
+func (d *Manager) acceptDifference(v AcceptDifference) {
 	o := d.m.different(v.Difference)
 	switch {
 	case o == nil:
@@ -64,7 +64,7 @@ func (d *Desk) acceptDifference(v AcceptDifference) {
 
 // sign journals and applies an operator's request. It refuses the request if the append fails,
 // because a restart would undo it.
-func (d *Desk) sign(o *order, in Input, reply func(Signed)) {
+func (d *Manager) sign(o *order, in Input, reply func(Signed)) {
 	held, _ := o.held()
 	s := Signed{ID: o.ID, From: o.status(), HeldBefore: held}
 	lsn, err := d.append(in)
@@ -77,10 +77,10 @@ func (d *Desk) sign(o *order, in Input, reply func(Signed)) {
 	s.LSN, s.To = lsn, o.status()
 	s.HeldAfter, _ = o.held()
 	s.Unknown, s.Differences = d.m.Unknown(), d.m.foreigns
-	d.unsaid = append(d.unsaid, unsaid{s, reply})
+	d.replies = append(d.replies, pendingReply{s, reply})
 }
 
-func (d *Desk) answerSigned(reply func(Signed), s Signed) {
+func (d *Manager) answerSigned(reply func(Signed), s Signed) {
 	s.Unknown, s.Differences = d.m.Unknown(), d.m.foreigns
 	if reply != nil {
 		reply(s)
@@ -89,9 +89,9 @@ func (d *Desk) answerSigned(reply func(Signed), s Signed) {
 
 // flushReplies sends the replies whose records are durable, and refuses the rest if the journal has
 // failed.
-func (d *Desk) saySigned() {
-	for len(d.unsaid) > 0 {
-		u := d.unsaid[0]
+func (d *Manager) flushReplies() {
+	for len(d.replies) > 0 {
+		u := d.replies[0]
 		switch {
 		case u.LSN <= d.p.Log.Watermark():
 		case d.p.Log.State() != journal.OK:
@@ -99,7 +99,7 @@ func (d *Desk) saySigned() {
 		default:
 			return
 		}
-		d.unsaid = d.unsaid[1:]
+		d.replies = d.replies[1:]
 		if u.reply != nil {
 			u.reply(u.Signed)
 		}

@@ -14,7 +14,7 @@ import (
 // journalled and reserves nothing until the gate accepts it. Cancels remove it from the queue.
 
 // deferredOrder is an order that is waiting for risk capacity.
-type short struct {
+type deferredOrder struct {
 	Place
 	since int64 // monotonic time of the first attempt
 }
@@ -27,15 +27,15 @@ func (Capacity) orderMessage() {}
 
 // deferOrder queues an order that the gate refused for a temporary reason: no capacity, or a
 // self-trade with orders being cancelled. It reports whether the order was queued.
-func (d *Desk) waits(w short, in risk.Intent, no error) bool {
-	room := len(d.short) < d.p.ShortQueue && d.now.Mono-w.since < int64(d.p.ShortWait)
+func (d *Manager) deferOrder(w deferredOrder, in risk.Intent, no error) bool {
+	room := len(d.deferred) < d.p.ShortQueue && d.now.Mono-w.since < int64(d.p.ShortWait)
 	switch {
 	case errors.Is(no, risk.ErrNoCapacity):
 	case refusalOf(no) == Reason(risk.CodeSelfTrade) && d.p.SelfTrade != CancelNew:
 		if room || d.p.SelfTrade == CancelBoth {
 			r, _ := errors.AsType[risk.Refusal](no)
 			at, _ := market.ParsePrice(r.Value) // for a market order, this is the collar price
-			d.makeWay(&in, at)
+			d.cancelCrossing(&in, at)
 		}
 		room = room && d.p.SelfTrade == CancelOld
 	default:
@@ -45,23 +45,23 @@ func (d *Desk) waits(w short, in risk.Intent, no error) bool {
 		return false
 	}
 	w.Intent = in // keeps the decision time, so waiting counts against the TTL
-	d.short = append(d.short, w)
+	d.deferred = append(d.deferred, w)
 	return true
 }
 
 // retryDeferred retries the waiting orders, oldest first. An order that fails after its wait has
 // expired is refused.
-func (d *Desk) tryShort() {
-	again := d.short
-	d.short = nil
+func (d *Manager) retryDeferred() {
+	again := d.deferred
+	d.deferred = nil
 	for _, w := range again {
 		d.tryPlace(w)
 	}
 }
 
 // dropDeferred refuses the waiting orders that match, and reports whether there were any.
-func (d *Desk) dropShort(which func(in *risk.Intent) bool, why Reason) (dropped bool) {
-	d.short = slices.DeleteFunc(d.short, func(w short) bool {
+func (d *Manager) dropDeferred(which func(in *risk.Intent) bool, why Reason) (dropped bool) {
+	d.deferred = slices.DeleteFunc(d.deferred, func(w deferredOrder) bool {
 		if !which(&w.Intent) {
 			return false
 		}
@@ -78,9 +78,9 @@ func (s Scope) holds(strategy string, i market.Instrument) bool {
 
 // Short returns the number of orders waiting for risk capacity, and the time until the oldest wait
 // expires.
-func (d *Desk) Short() (n int, left time.Duration) {
-	if n = len(d.short); n > 0 {
-		left = d.p.ShortWait - time.Duration(d.now.Mono-d.short[0].since)
+func (d *Manager) Short() (n int, left time.Duration) {
+	if n = len(d.deferred); n > 0 {
+		left = d.p.ShortWait - time.Duration(d.now.Mono-d.deferred[0].since)
 	}
 	return n, left
 }

@@ -8,25 +8,25 @@ import (
 
 // reconState summarizes the reconciliation state, to detect changes since the last report to the
 // risk engine.
-type standing struct {
+type reconState struct {
 	lists   uint64 // complete mass status replies
 	changes uint64 // changes to the sets of UNKNOWN and foreign orders
 	clean   bool
 }
 
-func (m *Machine) standing() standing {
-	return standing{lists: m.lists, changes: m.changes, clean: m.unknowns == 0 && m.foreigns == 0}
+func (m *Machine) reconState() reconState {
+	return reconState{lists: m.lists, changes: m.changes, clean: m.unknowns == 0 && m.foreigns == 0}
 }
 
 // addDifference registers a foreign order as a numbered reconciliation break.
-func (m *Machine) meet(o *order) {
-	m.strangers++
-	o.difference = m.strangers
-	m.stranger(true)
+func (m *Machine) addDifference(o *order) {
+	m.lastDifference++
+	o.difference = m.lastDifference
+	m.countForeign(true)
 }
 
 // countForeign increments or decrements the number of live foreign orders.
-func (m *Machine) stranger(live bool) {
+func (m *Machine) countForeign(live bool) {
 	m.changes++
 	if live {
 		m.foreigns++
@@ -38,20 +38,20 @@ func (m *Machine) stranger(live bool) {
 // report sends the reconciliation state to the risk engine after each complete mass status, when
 // the session opens, and on later changes. Changes that do not flip the clean flag wait for the
 // next tick, so that recovering many orders does not flood the risk log.
-func (d *Desk) report(tick bool) {
-	if d.m.heir && d.said != (standing{}) { // positions have become unknown again
-		d.said = standing{}
+func (d *Manager) report(tick bool) {
+	if d.m.takingOver && d.lastReported != (reconState{}) { // positions have become unknown again
+		d.lastReported = reconState{}
 		d.post(risk.Reconciled{Account: d.p.Options.Account, Epoch: d.p.Log.Epoch(), Unknown: d.m.Unknown(), Differences: []string{"positions are unknown after a takeover"}})
 	}
-	if d.partial != nil || d.m.heir || d.positions.atLogon || !d.m.listWhole || !d.m.replayEnded() {
+	if d.partial != nil || d.m.takingOver || d.positions.atLogon || !d.m.listWhole || !d.m.replayEnded() {
 		return
 	}
-	now, said := d.m.standing(), d.said
+	now, said := d.m.reconState(), d.lastReported
 	compared := d.opened || now.lists != said.lists
 	if !compared && (now == said || now.clean == said.clean && !tick) {
 		return
 	}
-	d.said = now
+	d.lastReported = now
 	d.post(d.reconciled(compared))
 	if d.opened && d.p.Events.ReconcileDone != nil {
 		d.p.Events.ReconcileDone(d.m.foreigns, time.Duration(d.now.Mono-d.linkedAt))
@@ -61,7 +61,7 @@ func (d *Desk) report(tick bool) {
 
 // reconciled builds the report for the risk engine. The digest covers every order, so it is
 // computed only after a full comparison.
-func (d *Desk) reconciled(compared bool) risk.Reconciled {
+func (d *Manager) reconciled(compared bool) risk.Reconciled {
 	r := risk.Reconciled{
 		Account: d.p.Options.Account, Epoch: d.p.Log.Epoch(), Unknown: d.m.Unknown(), Differences: d.m.Differences(),
 	}

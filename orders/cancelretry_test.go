@@ -15,7 +15,7 @@ func closable(t *testing.T) (*bench, *[]risk.Scope) {
 	t.Helper()
 	scopes := new([]risk.Scope)
 	b := newBench(t)
-	b.wrap = func(p orders.Parts) orders.Parts {
+	b.wrap = func(p orders.Deps) orders.Deps {
 		p.Closed = func(risk.Reading) []risk.Scope { return *scopes }
 		return p
 	}

@@ -26,7 +26,7 @@ func (g *scarce) Check(in risk.Intent, now risk.Reading) (risk.Permit, error) {
 // scarceBench is a desk of which two orders may wait for 50 ms.
 func scarceBench(t *testing.T) (*bench, *scarce) {
 	b, g := newBench(t), &scarce{none: true}
-	b.wrap = func(p orders.Parts) orders.Parts {
+	b.wrap = func(p orders.Deps) orders.Deps {
 		g.Gate, p.Gate = p.Gate, g
 		p.ShortQueue, p.ShortWait = 2, 50*time.Millisecond
 		return p
@@ -142,7 +142,7 @@ func TestWhoGivesWayWhereTheAccountWouldTradeWithItself(t *testing.T) {
 	} {
 		b, g := scarceBench(t)
 		g.none = false
-		b.wrap = func(p orders.Parts) orders.Parts {
+		b.wrap = func(p orders.Deps) orders.Deps {
 			p.ShortQueue, p.ShortWait, p.SelfTrade = 2, 50*time.Millisecond, mode
 			return p
 		}
@@ -190,7 +190,7 @@ func TestWhoGivesWayWhereTheAccountWouldTradeWithItself(t *testing.T) {
 func TestOlderOrdersGiveWayOnlyToOneThatMayLeave(t *testing.T) {
 	b, g := scarceBench(t)
 	g.none = false
-	b.wrap = func(p orders.Parts) orders.Parts {
+	b.wrap = func(p orders.Deps) orders.Deps {
 		p.ShortQueue, p.ShortWait, p.SelfTrade = 2, 50*time.Millisecond, orders.CancelOld
 		return p
 	}
