@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/failshut/failshut/internal/binenc"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/market"
 )
@@ -139,9 +140,9 @@ func cut(a market.Account, state []byte, size int, yield func([]byte, error) boo
 
 // partHead appends the header of a part, which is the account name.
 func partHead(b []byte, a market.Account) []byte {
-	c := coder{b: b, write: true}
+	c := coder{binenc.Codec{Buf: b}}
 	code(&c, &a)
-	return c.b
+	return c.Buf
 }
 
 // partOf decodes a checkpoint record. It returns the account and bytes of a part or, for the final
@@ -154,9 +155,9 @@ func partOf(r journal.Record) (a market.Account, state []byte, covers journal.LS
 	case p.Last:
 		return "", nil, p.Covers, nil
 	}
-	c := coder{b: p.Bytes}
-	if code(&c, &a); c.err != nil {
-		return "", nil, 0, fmt.Errorf("%w: lsn %d: %w", ErrRecord, r.LSN, c.err)
+	c := coder{binenc.Codec{Buf: p.Bytes, Reading: true}}
+	if code(&c, &a); c.Err != nil {
+		return "", nil, 0, fmt.Errorf("%w: lsn %d: %w", ErrRecord, r.LSN, c.Err)
 	}
-	return a, c.b, 0, nil
+	return a, c.Buf, 0, nil
 }

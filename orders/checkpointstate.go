@@ -3,12 +3,12 @@ package orders
 import (
 	"cmp"
 	"crypto/sha256"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
+	"github.com/failshut/failshut/internal/binenc"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/market"
 )
@@ -53,14 +53,14 @@ const sumSize = sha256.Size
 
 // encode appends the whole state to buf, which is empty.
 func (p *accountState) encode(buf []byte) []byte {
-	s := stateCoder{coder: coder{b: append(buf, stateVersion), write: true}, at: map[*order]int64{nil: -1}}
+	s := stateCoder{coder: coder{binenc.Codec{Buf: append(buf, stateVersion)}}, at: map[*order]int64{nil: -1}}
 	for i, o := range p.m.orders {
 		s.at[o] = int64(i)
 	}
 	s.state(p)
 	s.sinceVersion5(p.m)
 	digest := p.m.Digest()
-	b := append(s.b, digest[:]...)
+	b := append(s.Buf, digest[:]...)
 	sum := sha256.Sum256(b)
 	return append(b, sum[:]...)
 }
@@ -86,18 +86,18 @@ func (p *accountState) load(b []byte) error {
 
 // read decodes the fields of a state of the given version.
 func (p *accountState) read(version byte, b []byte) error {
-	s := stateCoder{coder: coder{b: b}}
+	s := stateCoder{coder: coder{binenc.Codec{Buf: b, Reading: true}}}
 	s.state(p)
 	if version == oldestStateVersion {
 		p.m.upgradeVersion4()
 	} else {
 		s.sinceVersion5(p.m)
 	}
-	if s.err == nil && len(s.b) != 0 {
-		s.err = errState
+	if s.Err == nil && len(s.Buf) != 0 {
+		s.Err = errState
 	}
-	if s.err != nil {
-		return fmt.Errorf("%w: state: %w", ErrRecord, s.err)
+	if s.Err != nil {
+		return fmt.Errorf("%w: state: %w", ErrRecord, s.Err)
 	}
 	for _, o := range p.m.orders {
 		if o.phantom && !o.toldClosed {
@@ -295,7 +295,7 @@ func compareExecs(a, b execKey) int {
 
 // ref reads or writes an order's index, with -1 for nil.
 func (s *stateCoder) ref(o **order) {
-	if s.write {
+	if !s.Reading {
 		n := s.at[*o]
 		s.int(&n)
 		return
@@ -310,10 +310,7 @@ func (s *stateCoder) ref(o **order) {
 	}
 }
 
-func (s *stateCoder) fail() {
-	s.err = cmp.Or(s.err, errState)
-	s.b = nil
-}
+func (s *stateCoder) fail() { s.Failf("%w", errState) }
 
 // narrowInt reads or writes an integer of fewer than 64 bits, and fails on overflow.
 func narrowInt[N ~int8 | ~int32 | ~uint16 | ~uint32](s *stateCoder, v *N) {
@@ -326,12 +323,12 @@ func narrowInt[N ~int8 | ~int32 | ~uint16 | ~uint32](s *stateCoder, v *N) {
 
 // list reads or writes a slice. A corrupt length cannot cause a large allocation.
 func list[T any](s *stateCoder, v *[]T, one func(*T)) {
-	n := s.length(len(*v))
-	if !s.write && n > 0 {
+	n := s.Len(len(*v))
+	if s.Reading && n > 0 {
 		*v = make([]T, 0, min(n, 4096))
 	}
-	for i := 0; i < n && s.err == nil; i++ {
-		if !s.write {
+	for i := 0; i < n && s.Err == nil; i++ {
+		if s.Reading {
 			var zero T
 			*v = append(*v, zero)
 		}
@@ -341,8 +338,8 @@ func list[T any](s *stateCoder, v *[]T, one func(*T)) {
 
 // table reads or writes a map in key order.
 func table[K comparable, V any](s *stateCoder, m map[K]V, order func(a, b K) int, key func(*K), value func(*V)) {
-	n := s.length(len(m))
-	if s.write {
+	n := s.Len(len(m))
+	if !s.Reading {
 		for _, k := range slices.SortedFunc(maps.Keys(m), order) {
 			v := m[k]
 			key(&k)
@@ -350,29 +347,14 @@ func table[K comparable, V any](s *stateCoder, m map[K]V, order func(a, b K) int
 		}
 		return
 	}
-	for i := 0; i < n && s.err == nil; i++ {
+	for i := 0; i < n && s.Err == nil; i++ {
 		var k K
 		var v V
 		key(&k)
 		value(&v)
 		m[k] = v
 	}
-	if s.err == nil && len(m) != n {
+	if s.Err == nil && len(m) != n {
 		s.fail() // duplicate key
 	}
-}
-
-// length codes how many follow, each of a byte at least.
-func (s *stateCoder) length(n int) int {
-	if s.write {
-		s.b = binary.AppendUvarint(s.b, uint64(n))
-		return n
-	}
-	v, w := binary.Uvarint(s.b)
-	if w <= 0 || v > uint64(len(s.b)-w) {
-		s.short()
-		return 0
-	}
-	s.b = s.b[w:]
-	return int(v)
 }

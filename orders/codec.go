@@ -1,10 +1,10 @@
 package orders
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 
+	"github.com/failshut/failshut/internal/binenc"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
@@ -64,25 +64,21 @@ const (
 )
 
 // coder reads or writes one record body. Sharing the code keeps both directions consistent.
-type coder struct {
-	b     []byte
-	write bool
-	err   error
-}
+type coder struct{ binenc.Codec }
 
 // encode appends the account, the monotonic time and the input to buf, and returns the record's
 // kind and body.
 func encode(buf []byte, account market.Account, now int64, in Input) (journal.Kind, []byte, error) {
-	c := coder{b: buf, write: true}
+	c := coder{binenc.Codec{Buf: buf}}
 	k, t := kindOf(in)
 	if t == 0 {
 		return 0, buf, fmt.Errorf("%w: %T is not journalled", ErrRecord, in)
 	}
 	code(&c, &account)
 	c.int(&now)
-	c.b = append(c.b, byte(t))
+	c.Buf = append(c.Buf, byte(t))
 	c.input(t, in)
-	return k, c.b, c.err
+	return k, c.Buf, c.Err
 }
 
 // decode reads what encode wrote.
@@ -90,18 +86,19 @@ func decode(r journal.Record) (account market.Account, now int64, in Input, err 
 	if r.Version < oldestRecordVersion || r.Version > recordVersion {
 		return "", 0, nil, fmt.Errorf("%w: lsn %d: version %d, want %d to %d", ErrRecord, r.LSN, r.Version, oldestRecordVersion, recordVersion)
 	}
-	c := coder{b: r.Body}
+	c := coder{binenc.Codec{Buf: r.Body, Reading: true}}
 	code(&c, &account)
 	c.int(&now)
-	t := tag(c.byte())
+	var t tag
+	small(&c, &t)
 	in = c.input(t, nil)
 	switch {
-	case c.err != nil:
-		return "", 0, nil, fmt.Errorf("%w: lsn %d: %w", ErrRecord, r.LSN, c.err)
+	case c.Err != nil:
+		return "", 0, nil, fmt.Errorf("%w: lsn %d: %w", ErrRecord, r.LSN, c.Err)
 	case in == nil:
-		return "", 0, nil, fmt.Errorf("%w: lsn %d: tag %d", ErrRecord, r.LSN, t)
-	case len(c.b) != 0:
-		return "", 0, nil, fmt.Errorf("%w: lsn %d: %d bytes too many", ErrRecord, r.LSN, len(c.b))
+		return "", 0, nil, fmt.Errorf("%w: lsn %d: unknown tag %d", ErrRecord, r.LSN, t)
+	case len(c.Buf) != 0:
+		return "", 0, nil, fmt.Errorf("%w: lsn %d: %d trailing bytes", ErrRecord, r.LSN, len(c.Buf))
 	}
 	return account, now, in, nil
 }
@@ -252,7 +249,7 @@ func (c *coder) other(t tag, in Input) Input {
 func with[T Input](c *coder, in Input, fields func(*T)) Input {
 	v, _ := in.(T)
 	fields(&v)
-	if c.write {
+	if !c.Reading {
 		return in
 	}
 	return v
@@ -360,11 +357,11 @@ func (c *coder) adjustment(v *Adjustment) {
 func (c *coder) inherit(v *Inherit) {
 	n := len(v.Lots)
 	number64(c, &n)
-	if !c.write && (n < 0 || n > len(c.b)) {
-		c.short()
+	if c.Reading && (n < 0 || n > len(c.Buf)) {
+		c.Failf("invalid lot count %d", n)
 		return
 	}
-	if !c.write {
+	if c.Reading {
 		v.Lots = make([]Lot, n)
 	}
 	for i := range v.Lots {
@@ -418,9 +415,7 @@ func (c *coder) report(v *Report) {
 
 func (c *coder) origin(v *Origin) {
 	code(c, &v.Session)
-	seq := int64(v.Seq)
-	c.int(&seq)
-	v.Seq = uint64(seq)
+	c.uint(&v.Seq)
 	c.bool(&v.PossDup)
 	c.bool(&v.PossResend)
 	number64(c, &v.Recv)
@@ -438,61 +433,33 @@ func (c *coder) ref(v *Ref) {
 	code(c, &v.OrderID)
 }
 
-func (c *coder) cause(v *risk.Cause) {
-	if c.write {
-		c.b = append(c.b, v[:]...)
-		return
-	}
-	if len(c.b) < len(v) {
-		c.short()
-		return
-	}
-	copy(v[:], c.b)
-	c.b = c.b[len(v):]
-}
-
 func (c *coder) instrument(v *market.Instrument) {
 	s := v.String()
 	code(c, &s)
-	if c.write || c.err != nil || s == "" {
+	if !c.Reading || c.Err != nil || s == "" {
 		return
 	}
 	i, err := market.ParseInstrument(s)
 	if err != nil {
-		c.err = err
+		c.Err = err
 	}
 	*v = i
 }
 
-func code[S ~string](c *coder, s *S) {
-	if c.write {
-		c.b = binary.AppendUvarint(c.b, uint64(len(*s)))
-		c.b = append(c.b, *s...)
-		return
-	}
-	n, w := binary.Uvarint(c.b)
-	if w <= 0 || n > uint64(len(c.b)-w) {
-		c.short()
-		return
-	}
-	*s = S(c.b[w : w+int(n)])
-	c.b = c.b[w+int(n):]
-}
+func code[S ~string](c *coder, s *S)           { binenc.String(&c.Codec, s) }
+func number64[N ~int64 | ~int](c *coder, v *N) { binenc.Int(&c.Codec, v) }
+func (c *coder) int(v *int64)                  { binenc.Int(&c.Codec, v) }
+func (c *coder) cause(v *risk.Cause)           { c.Fixed(v[:]) }
 
-func number64[N ~int64 | ~int](c *coder, v *N) {
-	n := int64(*v)
-	c.int(&n)
-	*v = N(n)
-}
-
+// small reads or writes one raw byte.
 func small[N ~uint8](c *coder, v *N) {
-	if c.write {
-		c.b = append(c.b, byte(*v))
-		return
+	b := [1]byte{byte(*v)}
+	if c.Fixed(b[:]); c.Reading {
+		*v = N(b[0])
 	}
-	*v = N(c.byte())
 }
 
+// bool differs from binenc's Bool in that it reads any nonzero byte as true.
 func (c *coder) bool(v *bool) {
 	n := byte(0)
 	if *v {
@@ -502,36 +469,8 @@ func (c *coder) bool(v *bool) {
 	*v = n != 0
 }
 
-func (c *coder) int(v *int64) {
-	if c.write {
-		c.b = binary.AppendVarint(c.b, *v)
-		return
-	}
-	n, w := binary.Varint(c.b)
-	if w <= 0 {
-		c.short()
-		return
-	}
-	*v, c.b = n, c.b[w:]
-}
-
 func (c *coder) uint(v *uint64) {
 	n := int64(*v) //nolint:gosec // the conversion round-trips
 	c.int(&n)
 	*v = uint64(n) //nolint:gosec // the conversion round-trips
-}
-
-func (c *coder) byte() byte {
-	if len(c.b) == 0 {
-		c.short()
-		return 0
-	}
-	v := c.b[0]
-	c.b = c.b[1:]
-	return v
-}
-
-func (c *coder) short() {
-	c.err = errors.New("body too short")
-	c.b = nil
 }
