@@ -24,8 +24,10 @@ type decoder struct {
 	announced tally // reports announced for the latest position request
 	echoes    bool  // the venue has returned a PosReqID
 
-	latest atomic.Pointer[string] // PosReqID of the latest request; set by the goroutine that asks
+	latest atomic.Pointer[positionRequest] // set by the goroutine that sends the request
 }
+
+type positionRequest struct{ id, account string }
 
 // tally is a number of reports that answer one request.
 type tally struct {

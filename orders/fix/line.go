@@ -141,7 +141,7 @@ func (l *line) Ask(q orders.Question) error {
 	}
 	id := l.e.massID("S")
 	if q.Positions {
-		l.e.decoder.latest.Store(&id)
+		l.e.decoder.latest.Store(&positionRequest{id, string(q.Account)})
 	}
 	return l.urgently(encodeQuestion(&q, id, market.Timestamp(l.e.cfg.Now().Wall)), id)
 }

@@ -45,7 +45,10 @@ func (d *decoder) positions(r *reader, m *quickfix.Message, o orders.Origin) []o
 	}
 	result, request := r.need(fix44.PosReqResult), r.text(fix44.PosReqID)
 	latest := d.latest.Load()
-	report := orders.PositionReport{Origin: o, Superseded: request != "" && latest != nil && request != *latest}
+	if latest != nil && latest.account != "" && r.has(fix44.Account) && r.text(fix44.Account) != latest.account {
+		r.fail(fix44.Account, r.bytes(fix44.Account), "the requested account "+latest.account)
+	}
+	report := orders.PositionReport{Origin: o, Superseded: request != "" && latest != nil && request != latest.id}
 	switch {
 	case result == fix44.NoPositionsFound:
 		return []orders.Inbound{report}

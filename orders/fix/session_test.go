@@ -272,3 +272,25 @@ func TestReplyToEarlierPositionRequestIsSuperseded(t *testing.T) {
 		}
 	}
 }
+
+func TestPositionsOfAnotherAccountAreUnavailable(t *testing.T) {
+	t.Parallel()
+	v := openVenue(t)
+	o := openOwner(t, v.addr(), nil)
+	o.logOn(v, 1)
+	if err := o.line.Ask(orders.Question{Positions: true, Account: "A1"}); err != nil {
+		t.Fatal(err)
+	}
+	id := v.want("AN")["710"]
+	for _, account := range []string{"A2", "A1"} {
+		for msgType, body := range map[string]string{"AO": "728=2|729=0", "AP": "727=1|728=0|55=ACME|702=1|703=FIN|704=5"} {
+			v.say(msgType, "710="+id, "1="+account, body)
+			in := o.hear()
+			_, accepted := in.(orders.PositionReport)
+			_, unavailable := in.(orders.PositionsUnavailable)
+			if accepted != (account == "A1") || accepted == unavailable {
+				t.Errorf("%s for account %s: got %#v", msgType, account, in)
+			}
+		}
+	}
+}
