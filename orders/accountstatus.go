@@ -42,7 +42,7 @@ func (d *Manager) Status() AccountStatus {
 	s := AccountStatus{
 		Account: d.p.Options.Account, Session: d.m.Session(), ListWhole: d.m.listWhole, ListShort: d.listShort, Listed: d.listed, Heir: d.m.takingOver, Unknown: d.m.Unknown(),
 		Waiting: d.waiting(), Journal: d.p.Log.State(), Partial: d.partial, At: d.now, Positions: d.m.Positions(),
-		Differing: d.m.Differing(), PositionCheck: d.positions.result,
+		Differing: append(d.m.Differing(), d.disputes.differences()...), PositionCheck: d.positions.result,
 	}
 	at := map[Book]int{} // index into s.Books; keys have Live == 0
 	for _, o := range d.m.sweep() {

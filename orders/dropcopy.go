@@ -1,6 +1,7 @@
 package orders
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -80,6 +81,7 @@ type dispute struct {
 	unseen bool       // true if the copy is ahead, false if it is behind
 	since  int64      // monotonic start time
 	asked  int64      // monotonic time of the last status request
+	number uint64     // Difference.Number, set if a sequence reset discarded the confirmation
 }
 
 // disputes is keyed by venue order ID.
@@ -125,8 +127,8 @@ func (s disputes) mode(now int64, most time.Duration) risk.Mode {
 // copied compares a report of the drop copy with what the account knows.
 func (d *Manager) copied(in Inbound) {
 	if m, ok := in.(Missed); ok {
-		if m.Reset { // fills that await their copy will not get one
-			maps.DeleteFunc(d.disputes, func(_ string, q dispute) bool { return !q.unseen })
+		if m.Reset {
+			d.copyReset()
 		}
 		d.positions.soon = true
 	}
@@ -201,5 +203,50 @@ func (d *Manager) reviewCopy() {
 	d.applyBreak()
 	if f := d.p.Events.Break; f != nil {
 		f(mode, len(d.disputes))
+	}
+}
+
+// firstDisputeNumber keeps the numbers of disputes apart from those that the Machine assigns.
+const firstDisputeNumber = 1_000_000_000
+
+// copyReset turns unconfirmed fills into reconciliation breaks, because their copies will never
+// arrive. They stay in dispute until a position report matches or an operator accepts them.
+func (d *Manager) copyReset() {
+	for _, key := range slices.Sorted(maps.Keys(d.disputes)) {
+		if q := d.disputes[key]; !q.unseen && q.number == 0 {
+			// Starting from the LSN avoids reusing a number after a restart.
+			d.lastDispute = max(d.lastDispute+1, firstDisputeNumber+uint64(d.rows.at.lsn))
+			q.number = d.lastDispute
+			d.disputes[key] = q
+		}
+	}
+}
+
+// copyLost reports whether the dispute is only about confirmations lost in a sequence reset.
+func (d dispute) copyLost() bool { return d.number != 0 && !d.unseen }
+
+// differences lists the disputes that an operator may accept, oldest first.
+func (s disputes) differences() (out []Difference) {
+	for _, q := range s {
+		if q.copyLost() {
+			id := string(heldID(q.of.ID, q.of.OrderID))
+			out = append(out, Difference{q.number, "the drop copy was reset before it confirmed the fills of order " + id})
+		}
+	}
+	slices.SortFunc(out, func(a, b Difference) int { return cmp.Compare(a.Number, b.Number) })
+	return out
+}
+
+// confirmByPositions ends the disputes left by a reset in each instrument whose position matches
+// the reply and has not changed since the request.
+func (d *Manager) confirmByPositions(reply *positionRequest) {
+	for key, q := range d.disputes {
+		if o := d.m.copiedOrder(q.of); o != nil && q.copyLost() {
+			if _, moved := reply.moved[o.Instrument]; !moved && reply.rows[o.Instrument].Qty == d.m.pos[o.Instrument] {
+				delete(d.disputes, key)
+			} else {
+				d.positions.soon = true
+			}
+		}
 	}
 }

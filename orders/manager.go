@@ -136,6 +136,7 @@ type Manager struct {
 	listShort     bool                                 // the last mass status reply was incomplete
 	listed        int64                                // request time of the last complete mass status
 	disputes      disputes                             // disagreements with the drop copy
+	lastDispute   uint64                               // last dispute.number assigned
 	copyMode      risk.Mode                            // trading mode that the disputes allow
 	takeover      uint64                               // takeover in progress when the Manager opened, or 0
 	holds         map[market.Instrument]PositionReport // position reports received during a takeover; nil if not requested

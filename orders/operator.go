@@ -51,33 +51,39 @@ func (d *Manager) resolveOrder(v ResolveOrder) {
 }
 
 func (d *Manager) acceptDifference(v AcceptDifference) {
-	o := d.m.different(v.Difference)
+	o, disputed := d.m.different(v.Difference), ""
+	for key, q := range d.disputes {
+		if q.copyLost() && q.number == v.Difference {
+			o, disputed = d.m.copiedOrder(q.of), key
+		}
+	}
 	switch {
 	case o == nil:
 		d.answerSigned(v.Reply, Signed{Refused: ReasonNoOrder})
 	case v.By == "" || v.Why == "":
 		d.answerSigned(v.Reply, Signed{Refused: ReasonInvalid, ID: o.ID})
-	default:
-		d.sign(o, v.Accept, v.Reply)
+	case d.sign(o, v.Accept, v.Reply):
+		delete(d.disputes, disputed)
 	}
 }
 
 // sign journals and applies an operator's request. It refuses the request if the append fails,
 // because a restart would undo it.
-func (d *Manager) sign(o *order, in Input, reply func(Signed)) {
+func (d *Manager) sign(o *order, in Input, reply func(Signed)) (applied bool) {
 	held, _ := o.held()
 	s := Signed{ID: o.ID, From: o.status(), HeldBefore: held}
 	lsn, err := d.append(in)
 	if err != nil {
 		s.Refused = ReasonJournal
 		d.answerSigned(reply, s)
-		return
+		return false
 	}
 	d.step(in)
 	s.LSN, s.To = lsn, o.status()
 	s.HeldAfter, _ = o.held()
 	s.Unknown, s.Differences = d.m.Unknown(), d.m.foreigns
 	d.replies = append(d.replies, pendingReply{s, reply})
+	return true
 }
 
 func (d *Manager) answerSigned(reply func(Signed), s Signed) {

@@ -184,6 +184,7 @@ func (d *Manager) positionReported(r PositionReport) {
 	}
 	d.settleVanished(q)
 	d.comparePositions(q)
+	d.confirmByPositions(q)
 	if o := d.m.unexplainedIDs(); o != nil && slices.Contains(q.vanished, o) && d.positions.result.State == PositionsVerified {
 		v := Accept{Difference: o.difference, By: byPositionCheck, Why: "positions match"}
 		if _, err := d.append(v); err == nil {

@@ -10,10 +10,16 @@ import (
 )
 
 // checkedBench has verified that it is flat, and then sent n orders to buy 10.
-func checkedBench(t *testing.T, n byte) *bench {
+func checkedBench(t *testing.T, n byte, options ...func(*orders.Deps)) *bench {
 	t.Helper()
 	b := newBench(t)
-	b.wrap = func(p orders.Deps) orders.Deps { p.PositionsEvery, p.CancelRate = time.Second, 1; return p }
+	b.wrap = func(p orders.Deps) orders.Deps {
+		p.PositionsEvery, p.CancelRate = time.Second, 1
+		for _, set := range options {
+			set(&p)
+		}
+		return p
+	}
 	b.restart()
 	for _, in := range []orders.Inbound{
 		orders.Link{Event: orders.LinkLogon}, orders.Link{Event: orders.LinkReplayed}, orders.MassEnd{}, orders.PositionReport{},
@@ -236,20 +242,38 @@ func TestConfiguredResetIsNoSecondTakeover(t *testing.T) {
 	}
 }
 
-func TestDropCopyResetDropsOnlyFillsThatAwaitTheirCopy(t *testing.T) {
-	b, differ := newBench(t), 0
-	b.wrap = func(p orders.Deps) orders.Deps {
-		p.DropCopy, p.Events.Break = true, func(_ risk.Mode, n int) { differ = n }
-		return p
-	}
-	b.restart()
-	n := orders.New{ID: "X", Instrument: acme, Side: market.Buy, Qty: market.Unit, Price: 1}
-	b.hear(fill(n, "E1", n.Qty, n.Qty))
-	n.ID = "Y"
-	b.handle(orders.Copied{In: fill(n, "E2", n.Qty, n.Qty)})
-	b.handle(orders.Copied{In: orders.Missed{Reset: true}})
-	if b.tickAfter(time.Second); differ != 1 {
-		t.Errorf("%d orders differ, want only the one that the copy alone reported", differ)
+func TestDropCopyResetKeepsUnconfirmedFillsInDispute(t *testing.T) {
+	for name, settle := range map[string]func(b *bench, number uint64){
+		"position report": func(b *bench, _ uint64) { b.venueHolds(1) },
+		"operator": func(b *bench, number uint64) {
+			b.handle(orders.AcceptDifference{Accept: orders.Accept{Difference: number, By: "ann", Why: "statement"}})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, want := range []risk.Mode{risk.Open, risk.Closed} {
+				b := checkedBench(t, 1, func(p *orders.Deps) { p.DropCopy = true })
+				n := b.wire.placed[0]
+				b.hear(fill(n, "E1", market.Unit, market.Unit))
+				b.venueHolds(1) // without a reset, only the copy can confirm
+				b.handle(orders.Copied{In: orders.Missed{Reset: true}})
+				b.venueHolds(0)
+				b.stands(look, risk.Closed)
+				breaks := b.desk.Status().Differing
+				if len(breaks) != 1 {
+					t.Fatalf("breaks: %v, want one", breaks)
+				}
+				b.handle(orders.AcceptDifference{Accept: orders.Accept{Difference: breaks[0].Number}}) // unsigned
+				b.stands(look, risk.Closed)
+				if want == risk.Closed { // a fill that only the copy reported cannot be settled
+					b.copies(fill(n, "E2", 2*market.Unit, market.Unit))
+					b.handle(orders.Copied{In: orders.Missed{Reset: true}})
+				}
+				settle(b, breaks[0].Number)
+				b.stands(look, want)
+				b.commit()
+				b.restart()
+			}
+		})
 	}
 }
 

@@ -174,7 +174,7 @@ func (m *Machine) different(number uint64) *order {
 // different reports whether o is a live foreign order that no operator has accepted.
 func (o *order) different() bool { return o.foreign && !o.signed && !o.closed() }
 
-// Difference is a reconciliation break: an order at the venue that the journal does not explain.
+// Difference is a reconciliation break, such as a venue order that the journal does not explain.
 type Difference struct {
 	Number uint64 // identifies the break in Accept; never reused
 	Text   string
