@@ -81,7 +81,7 @@ var ofTheOrders = []mutant{
 		old: `	if err := g.enter(); err != nil {
 		return risk.Permit{}, err
 	}
-	defer g.turn.Unlock()
+	defer g.mu.Unlock()
 	return g.gate.Check(in, now)`,
 		new: `	return g.gate.Check(in, now)`,
 	},
