@@ -1,10 +1,14 @@
-// Package actors gives typed addresses, handlers, timers and work outside handlers over a Clock and a
-// Dispatch. A Tell is answered at once by the receiver's own mailbox; a panic, an error, a Goexit or a hang at
-// any message has one defined end, told once. It keeps promise P8 for one actor, and P9 for a whole system of
-// them: on the virtual clock and the deterministic dispatch the same input gives the same order of events.
+// Package actors is a typed actor runtime with bounded mailboxes, timers and request-reply. Tell
+// never blocks and reports whether the receiver's mailbox accepted the message. A panic, error,
+// Goexit or hang ends only the affected actor and is reported as an [Exit]. A failed actor is never
+// resumed; package supervision starts a replacement.
 //
-// It is the only package that reads a clock. It never decides who is started again (package supervision does),
-// never resumes a handler that failed, and shows no type of the engine below it.
+// An incarnation is one run of a named actor, from start to exit, and its [Epoch] is the number of
+// that run. A turn is a batch of messages that an actor handles before it yields its goroutine.
+// Handlers must not block: put blocking work in a function started with [Life.Run].
+//
+// All time comes from a [Clock]. With the virtual clock, the same input always produces the same
+// order of events.
 package actors
 
 import (
@@ -13,101 +17,107 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// Name is the path of an actor in the tree, unique among the living of a System.
+// Name is an actor's path in the supervision tree. It is unique among the running actors of a
+// System.
 type Name string
 
-// Epoch numbers the incarnations of one Name: 1, 2, 3 …, never reused. 0 is none. Where a System has forgotten names, see
-// System.Boxes, those that are new begin behind the greatest epoch of a forgotten one, unless whoever begins them counts
-// himself, as supervisors do.
+// Epoch numbers the incarnations (runs) of one Name, starting at 1. Epochs are never reused, and 0
+// means none. Once a System has evicted old names (see System.Boxes), new names start above the
+// highest evicted epoch, unless the caller assigns epochs itself, as supervisors do.
 type Epoch uint64
 
-// Class labels actors in metrics: a bounded set of words, never the name of one actor.
+// Class groups actors in metrics. Use a small, fixed set of values rather than individual actor
+// names.
 type Class string
 
-// Reason says why a part of an incarnation ended: one of the constants, or the word of an error made by
-// ExitWith.
+// Reason describes why an actor or Run function ended. It is one of the Reason constants or a value
+// passed to ExitWith.
 type Reason string
 
-// The reasons that this package gives.
+// Built-in exit reasons.
 const (
-	ReasonNormal    Reason = "normal"    // it ended by itself: nil from a Run function, ErrDone from a handler
-	ReasonShutdown  Reason = "shutdown"  // it was asked to stop and did
-	ReasonError     Reason = "error"     // it returned an error
-	ReasonCrash     Reason = "crash"     // it panicked
-	ReasonGoexit    Reason = "goexit"    // it called runtime.Goexit, as t.FailNow does
-	ReasonHung      Reason = "hung"      // its watchdog ran out, it was abandoned
-	ReasonKilled    Reason = "killed"    // it was killed
-	ReasonAbandoned Reason = "abandoned" // it was left behind and ended late
+	ReasonNormal    Reason = "normal"    // a Run function returned nil or a handler returned ErrDone
+	ReasonShutdown  Reason = "shutdown"  // stopped on request
+	ReasonError     Reason = "error"     // returned an error
+	ReasonCrash     Reason = "crash"     // panicked
+	ReasonGoexit    Reason = "goexit"    // called runtime.Goexit, as t.FailNow does
+	ReasonHung      Reason = "hung"      // abandoned after a watchdog timeout
+	ReasonKilled    Reason = "killed"    // ended by Kill
+	ReasonAbandoned Reason = "abandoned" // exited after it had been abandoned
 )
 
-// Abnormal says whether a supervisor should see a failure in r.
+// Abnormal reports whether a supervisor should treat r as a failure.
 func (r Reason) Abnormal() bool { return r != ReasonNormal && r != ReasonShutdown }
 
-// Answers of Tell. ErrFull, ErrSuspended, ErrClosed and ErrGapped are those of package mailbox.
+// Errors returned when sending a message. ErrFull, ErrSuspended, ErrClosed, ErrGapped and
+// ErrExpired are the same values as in package mailbox.
 var (
-	// ErrFull says that the lane of the message holds as many as its bound allows.
+	// ErrFull means that the message's mailbox lane is at capacity.
 	ErrFull = mailbox.ErrFull
-	// ErrSuspended says that the receiver is starting, or is to be started again.
+	// ErrSuspended means that the receiver is starting or waiting to be restarted.
 	ErrSuspended = mailbox.ErrSuspended
-	// ErrClosed says that the receiver is stopping.
+	// ErrClosed means that the receiver is stopping.
 	ErrClosed = mailbox.ErrClosed
-	// ErrGapped says that the receiver's mailbox conflates and lost this message, or one before it, of the same key: the
-	// receiver is told of a gap, and the key takes nothing more that counts until a snapshot.
+	// ErrGapped means that a conflating mailbox lost this event or an earlier one with the same
+	// key. The receiver gets a gap message, and events for the key are rejected until a snapshot
+	// arrives.
 	ErrGapped = mailbox.ErrGapped
-	// ErrExpired says that no answer came in time.
+	// ErrExpired means that a message's deadline passed or an ask timed out.
 	ErrExpired = mailbox.ErrExpired
-	// ErrFenced says that the incarnation meant has ended or was abandoned.
+	// ErrFenced means that the incarnation has ended or was abandoned.
 	ErrFenced = errors.New("actors: fenced")
-	// ErrNotReady says that the incarnation is not ready to have an effect outside the process.
+	// ErrNotReady means that the incarnation is still starting and must not cause external side
+	// effects.
 	ErrNotReady = errors.New("actors: not ready")
-	// ErrUnknown says that there is no such actor; the zero Ref answers so too.
+	// ErrUnknown means that the actor does not exist or the Ref is the zero value.
 	ErrUnknown = errors.New("actors: unknown name")
-	// ErrType says that the actor of that name takes messages of another type.
-	ErrType = errors.New("actors: other message type")
+	// ErrType means that the named actor accepts a different message type.
+	ErrType = errors.New("actors: wrong message type")
 )
 
-// Answers of Spawn, Begin, New and of calls made in the wrong place.
+// Errors returned by lifecycle operations and by calls made from the wrong context.
 var (
-	// ErrNameTaken says that an incarnation of the name is alive.
+	// ErrNameTaken means that a running actor already has the name.
 	ErrNameTaken = errors.New("actors: name taken")
-	// ErrEpoch says that the epoch is not above the last one of the name.
-	ErrEpoch = errors.New("actors: epoch used before")
-	// ErrConfig says that a configuration or a Spec is invalid.
+	// ErrEpoch means that the epoch is not greater than the name's previous epoch.
+	ErrEpoch = errors.New("actors: epoch already used")
+	// ErrConfig means that a Config or Spec is invalid.
 	ErrConfig = errors.New("actors: invalid configuration")
-	// ErrStopped says that the system has been stopped.
+	// ErrStopped means that the system has been stopped.
 	ErrStopped = errors.New("actors: system stopped")
-	// ErrInActor says that a blocking call was made without an Outside.
+	// ErrInActor means that an actor made a blocking call that is only allowed through a Run
+	// function's Outside.
 	ErrInActor = errors.New("actors: blocking call inside an actor")
-	// ErrOutOfTurn says that a Context was used outside its handler.
+	// ErrOutOfTurn means that a Context was used outside its handler.
 	ErrOutOfTurn = errors.New("actors: context used outside its handler")
-	// ErrNoMessage says that there is no message in hand that could be put aside.
-	ErrNoMessage = errors.New("actors: no message in hand")
-	// ErrUnstopped says that something did not stop in time and was left behind.
+	// ErrNoMessage means that Stash was called without a current message that can be stashed.
+	ErrNoMessage = errors.New("actors: no current message to stash")
+	// ErrUnstopped means that an actor did not stop in time and was abandoned.
 	ErrUnstopped = errors.New("actors: not stopped in time")
 )
 
-// Answers of Ask and of ReplyTo, see also ErrDown.
+// Errors returned by Ask and ReplyTo.Send. See also ErrDown.
 var (
-	// ErrNoReply says that the message was dealt with and will not be answered.
+	// ErrNoReply means that the request was handled or discarded without a reply.
 	ErrNoReply = errors.New("actors: no reply")
-	// ErrReplied says that the ask has been answered already.
-	ErrReplied = errors.New("actors: replied before")
-	// ErrLate says that nobody waits for the answer any more.
+	// ErrReplied means that a reply has already been sent.
+	ErrReplied = errors.New("actors: already replied")
+	// ErrLate means that the caller is no longer waiting for the reply.
 	ErrLate = errors.New("actors: reply too late")
 )
 
-// ErrDone is what a handler returns to end its incarnation with ReasonNormal.
+// ErrDone is returned by a handler to stop its actor with ReasonNormal.
 var ErrDone = errors.New("actors: done")
 
 type exitError string
 
 func (e exitError) Error() string { return "exit: " + string(e) }
 
-// ExitWith is an error that ends an incarnation with the reason word, which must be one lower-case word of a
-// bounded set.
-func ExitWith(word Reason) error { return exitError(word) }
+// ExitWith returns an error that ends an actor with a custom reason. The reason is used as a metric
+// label, so it must be one lower-case word from a fixed set.
+func ExitWith(reason Reason) error { return exitError(reason) }
 
-// reasonOf is the reason for an end with err.
+// reasonOf maps a handler's error to an exit reason.
 func reasonOf(err error) Reason {
 	var e exitError
 	switch {
@@ -119,28 +129,30 @@ func reasonOf(err error) Reason {
 	return ReasonError
 }
 
-// Exit tells that a part of an incarnation has ended: its actor, or one of its Run functions. There is exactly
-// one for every part.
+// Exit reports that one part of an incarnation, either its actor or a Run function, has ended. Each
+// part produces exactly one Exit, except as described for Late.
 type Exit struct {
 	Name  Name
 	Epoch Epoch
 	Class Class
-	// Part is "" for the actor, the label for a Run function.
+	// Part is the Run function's label, or "" for the actor.
 	Part   string
 	Reason Reason
-	// Err is what was returned, or the panic's value as an error; nil for an orderly end.
+	// Err is the returned error or the panic value. It is nil after a clean exit.
 	Err error
-	// Stack is where the panic or Goexit was, nil otherwise.
+	// Stack is the stack trace of a panic or Goexit, and nil otherwise.
 	Stack []byte
-	// MessageType is the type of the message that was being handled, "" if none was.
+	// MessageType is the type of the message being handled, if any.
 	MessageType string
-	// Fingerprint is that of the message, 0 if there was none, or it cannot be put in quarantine.
+	// Fingerprint identifies the message being handled. It is 0 if there was none or it cannot be
+	// quarantined.
 	Fingerprint uint64
-	// Recent are the last messages of an actor that failed or hung, oldest first, as its flight recorder has them.
+	// Recent lists the last messages of a failed or hung actor, oldest first.
 	Recent []Record
-	// Late says that it had been abandoned before: the end is only recorded, it was decided on long ago. A
-	// hung part has two notices: ReasonHung when it is abandoned, and a late one if it ever returns.
+	// Late is true if the part had already been abandoned, so this Exit needs no action. A hung
+	// part is reported twice: with ReasonHung when it is abandoned, and with Late set if it ever
+	// returns.
 	Late bool
-	// Left is how many parts of the incarnation are still there.
+	// Left is the number of the incarnation's parts that are still running.
 	Left int
 }

@@ -5,28 +5,29 @@ import (
 	"runtime"
 )
 
-// ReplyTo is where the answer to one ask goes. It is a comparable value that a message carries; the zero ReplyTo
-// answers ErrUnknown. Safe for any number of goroutines.
+// ReplyTo is the reply address that a request message carries. It is comparable and safe for
+// concurrent use. Send on the zero value returns ErrUnknown.
 type ReplyTo[R any] struct{ ask *ask[R] }
 
-// ask is one question and the place for its answer.
+// ask is a pending request together with its typed reply.
 type ask[R any] struct {
-	question
+	request
 	value R
 }
 
-// Send answers the ask: nil, ErrReplied when it has been answered, or ErrLate when its asker has got an error or does
-// not wait any more, which Events.LateReply counts. It never blocks.
+// Send delivers the reply without blocking. It returns ErrReplied if a reply was already sent. If
+// the request has failed or the caller has stopped waiting, it calls Events.LateReply and returns
+// ErrLate.
 func (r ReplyTo[R]) Send(v R) error {
 	a := r.ask
 	switch {
 	case a == nil:
 		return ErrUnknown
-	case a.claim(questionReplied):
+	case a.claim(requestReplied):
 		a.value = v
 		a.finish()
 		return nil
-	case a.state.Load() == questionReplied:
+	case a.state.Load() == requestReplied:
 		return ErrReplied
 	}
 	s := a.callee.sys
@@ -34,20 +35,21 @@ func (r ReplyTo[R]) Send(v R) error {
 	return ErrLate
 }
 
-// Keep says that the answer comes later, after the handler has returned. Without it, a handler that returns without
-// having answered is answered for: ErrNoReply.
+// Keep leaves the request open so that Send can be called after the handler returns. Otherwise a
+// request that its handler does not answer fails with ErrNoReply.
 func (r ReplyTo[R]) Keep() {
 	if r.ask != nil {
 		r.ask.kept.Store(true)
 	}
 }
 
-// Ask tells the message that build makes around a ReplyTo, and waits for the answer. It is for goroutines outside
-// actors: with the context of an incarnation it is ErrInActor at once. It fails at once with the errors of Tell, with
-// ErrFull also when 1,024 asks to that actor are open, with ErrDown when the actor fails, ends or is left behind, and
-// with ErrNoReply when its handler returns without an answer. Otherwise it waits until ctx ends, and returns its cause,
-// or, if ctx has no deadline, for Config.AskMax, which is ErrExpired. A deterministic system must be driven by another
-// goroutine meanwhile.
+// Ask sends the message created by build and waits for the reply. It is for goroutines outside
+// actors and returns ErrInActor if ctx belongs to an actor.
+//
+// Besides the errors of Tell, it returns ErrFull if the receiver has 1,024 open requests, ErrDown
+// if the receiver ends or is abandoned, and ErrNoReply if the handler returns without replying. If
+// ctx ends first, Ask returns its cause. If ctx has no deadline, Ask returns ErrExpired after
+// Config.AskMax. A deterministic system must be driven by another goroutine while Ask waits.
 func Ask[R, M any](ctx context.Context, to Recipient[M], build func(ReplyTo[R]) M) (R, error) {
 	var none R
 	if ctx.Value(insideKey{}) != nil {
@@ -60,9 +62,9 @@ func Ask[R, M any](ctx context.Context, to Recipient[M], build func(ReplyTo[R]) 
 	if err != nil {
 		return none, err
 	}
-	answered := make(answerPlace, 1)
-	a := &ask[R]{question: question{callee: &in.cell, asker: answered}}
-	if err := put(in, &a.question, build(ReplyTo[R]{ask: a}), patienceOf(ctx)); err != nil {
+	answered := make(replySignal, 1)
+	a := &ask[R]{request: request{callee: &in.cell, asker: answered}}
+	if err := put(in, &a.request, build(ReplyTo[R]{ask: a}), askDeadline(ctx)); err != nil {
 		return none, err
 	}
 	select {
@@ -76,8 +78,8 @@ func Ask[R, M any](ctx context.Context, to Recipient[M], build func(ReplyTo[R]) 
 	return a.value, a.err
 }
 
-// AskWait is Ask for a Run function: it waits in out, under the deterministic dispatch too, and is ErrFenced once the
-// incarnation is abandoned.
+// AskWait is like Ask but is called from a Run function, and also works under deterministic
+// dispatch. It returns ErrFenced once the caller's incarnation is abandoned.
 func AskWait[R, M any](ctx context.Context, out Outside, to Recipient[M], build func(ReplyTo[R]) M) (R, error) {
 	var none R
 	if out.w == nil {
@@ -91,8 +93,8 @@ func AskWait[R, M any](ctx context.Context, out Outside, to Recipient[M], build 
 	if err != nil {
 		return none, err
 	}
-	a := &ask[R]{question: question{callee: &in.cell, asker: parkedAsker{w: w}, slip: slip{from: w.life}}}
-	if err := put(in, &a.question, build(ReplyTo[R]{ask: a}), patienceOf(ctx)); err != nil {
+	a := &ask[R]{request: request{callee: &in.cell, asker: parkedAsker{w: w}, header: header{from: w.life}}}
+	if err := put(in, &a.request, build(ReplyTo[R]{ask: a}), askDeadline(ctx)); err != nil {
 		return none, err
 	}
 	for !a.done.Load() {
@@ -101,40 +103,40 @@ func AskWait[R, M any](ctx context.Context, out Outside, to Recipient[M], build 
 			return none, parked
 		}
 		if parked != nil {
-			runtime.Gosched() // the answer is being written
+			runtime.Gosched() // the reply is being written
 		}
 	}
 	return a.value, a.err
 }
 
-// answerPlace has room for the one answer.
-type answerPlace chan struct{}
+// replySignal is a channel of capacity 1 that signals the completion of a request.
+type replySignal chan struct{}
 
-func (p answerPlace) settled() { p <- struct{}{} }
+func (p replySignal) settled() { p <- struct{}{} }
 
-// parkedAsker is a Run function that waits.
+// parkedAsker wakes a Run function that is blocked in AskWait.
 type parkedAsker struct{ w *work }
 
 func (p parkedAsker) settled() { p.w.wake() }
 
-// patienceOf is how long an ask under ctx waits: as long as ctx, or AskMax where ctx has no deadline.
-func patienceOf(ctx context.Context) int64 {
+// askDeadline returns -1 (no timer) if ctx has a deadline, and 0 (use AskMax) otherwise.
+func askDeadline(ctx context.Context) int64 {
 	if _, ends := ctx.Deadline(); ends {
 		return -1
 	}
 	return 0
 }
 
-// insideKey finds the incarnation to which a context belongs.
+// insideKey is the context key for the incarnation that owns a context.
 type insideKey struct{}
 
-// inside is the context under which an incarnation lives.
+// inside is the root context of an incarnation.
 type inside struct {
 	context.Context
 	life *Life
 }
 
-// Value answers for insideKey.
+// Value returns the incarnation for insideKey and delegates other keys.
 func (i *inside) Value(key any) any {
 	if _, ok := key.(insideKey); ok {
 		return i.life

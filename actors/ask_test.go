@@ -68,7 +68,7 @@ func opened(t testing.TB, s *actors.System, ref interface{ Open() bool }) {
 // inRun does f in a Run function and waits for it.
 func inRun(t *testing.T, s *actors.System, f func(ctx context.Context, out actors.Outside)) {
 	t.Helper()
-	l, err := s.Begin(actors.Birth{Name: "asker"})
+	l, err := s.Begin(actors.StartOptions{Name: "asker"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -339,7 +339,7 @@ func TestT26AnswersStandInTheOrderOfReportsAndNoneIsHandledBeforeTheActorIsOpen(
 		t.Run(name, func(t *testing.T) {
 			systems(t, actors.Config{}, func(t *testing.T, s *actors.System) {
 				callee := spawnCallee(t, s, "callee")
-				l, err := s.Begin(actors.Birth{Name: "asker"})
+				l, err := s.Begin(actors.StartOptions{Name: "asker"})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -433,7 +433,7 @@ func TestAnAskWhoseMessageIsDroppedFailsAtOnce(t *testing.T) {
 			tellOpen(t, s, ref, call{do: func(*actors.Context[call], actors.ReplyTo[int]) error { held <- true; <-hold; return nil }})
 			<-held
 		}
-		l, err := s.Begin(actors.Birth{Name: "asker"})
+		l, err := s.Begin(actors.StartOptions{Name: "asker"})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -2,11 +2,14 @@ package actors
 
 import "time"
 
-// AskThen is Ask for a handler: it returns at once, and the answer comes to this actor as the message that wrap makes
-// of it, on Reports, in the order of what is told there, exactly once: the reply, or one of the errors of Ask, which is
-// ErrExpired at the deadline; the zero deadline is Config.AskMax from now. wrap is called in this actor's turn just
-// before the message is handled. An error means that nothing was sent and no answer comes: the errors of Tell, ErrFull
-// also when this actor waits for 1,024 answers. Answers that have not come when the incarnation ends never come.
+// AskThen is the non-blocking form of Ask for use in handlers. The result, either the reply or one
+// of Ask's errors, is delivered to this actor exactly once, in order on its Reports lane. wrap
+// converts the result to a message just before it is handled. The request fails with ErrExpired at
+// the deadline; a zero deadline means Config.AskMax from now.
+//
+// If AskThen returns an error, nothing was sent and no result follows. It returns the errors of
+// Tell, and ErrFull if this actor already has 1,024 open requests. Results still pending when the
+// actor ends are discarded.
 func AskThen[R, N, M any](c *Context[M], to Recipient[N], build func(ReplyTo[R]) N, deadline time.Time, wrap func(R, error) M) error {
 	if !c.mayAct() {
 		return ErrOutOfTurn
@@ -17,38 +20,38 @@ func AskThen[R, N, M any](c *Context[M], to Recipient[N], build func(ReplyTo[R])
 		return err
 	}
 	a := &pendingAsk[R, M]{in: in, wrap: wrap}
-	a.callee, a.asker, a.reply.parcel = &callee.cell, a, a
+	a.callee, a.asker, a.reply.system = &callee.cell, a, a
 	a.from, a.trace, a.reply.from, a.reply.trace = in.life, c.Trace(), callee.life, c.Trace()
 	until := int64(0)
 	if !deadline.IsZero() {
 		until = max(in.sys.Instant(deadline), 1)
 	}
-	if err := in.asking.add(&a.question, ofAsker); err != nil {
+	if err := in.asking.add(&a.request, ofAsker); err != nil {
 		return err
 	}
-	err = put(callee, &a.question, build(ReplyTo[R]{ask: &a.ask}), until)
+	err = put(callee, &a.request, build(ReplyTo[R]{ask: &a.ask}), until)
 	if err != nil {
-		in.asking.remove(&a.question, ofAsker)
+		in.asking.remove(&a.request, ofAsker)
 	}
 	return err
 }
 
-// pendingAsk is an ask whose answer comes as a message of type M.
+// pendingAsk is a request whose result is delivered as a message of type M.
 type pendingAsk[R, M any] struct {
 	ask[R]
 	in    *incarnation[M]
 	wrap  func(R, error) M
-	reply slip
+	reply header
 }
 
 func (a *pendingAsk[R, M]) settled() {
-	a.in.asking.remove(&a.question, ofAsker)
+	a.in.asking.remove(&a.request, ofAsker)
 	a.in.post(&a.reply)
 }
 
 func (a *pendingAsk[R, M]) unpack() (M, bool) { return a.wrap(a.value, a.err), true }
 
-// stopAsking gives up all that the cell waits for.
+// stopAsking cancels all of the actor's outgoing requests.
 func (c *cell) stopAsking() {
 	for _, q := range c.asking.refuse(ErrClosed, ofAsker) {
 		q.giveUp()

@@ -142,7 +142,7 @@ func BenchmarkReplayPacket(b *testing.B) {
 		b.Fatal(err)
 	}
 	_ = s.Drive(b.Context(), nil)
-	l, err := s.Begin(actors.Birth{Name: "reader"})
+	l, err := s.Begin(actors.StartOptions{Name: "reader"})
 	if err != nil {
 		b.Fatal(err)
 	}

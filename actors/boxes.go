@@ -7,21 +7,23 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// BoxStats are the counts of all mailboxes that a name has had.
+// BoxStats holds the mailbox counters of one actor name, summed across restarts.
 type BoxStats struct {
 	Name Name
-	// Epoch is the last incarnation, Class its class.
+	// Epoch and Class describe the latest incarnation.
 	Epoch Epoch
 	Class Class
-	// Live says that a mailbox is there now, be it a retired one; Ended how many are closed for good.
+	// Live reports whether the name has a mailbox, including one awaiting a restart. Ended counts
+	// its closed mailboxes.
 	Live  bool
 	Ended int
 	mailbox.Stats
 }
 
-// Boxes lists the names that have had a mailbox, sorted by name, each as one consistent cut over its present
-// mailbox and all that have ended. Of the actors that Spawn gave a life of their own, the last 256 that ended are among
-// them; those before are one line for each class, without a name. After Stop nothing is queued. The list is the caller's.
+// Boxes returns a copy of the mailbox counters for each actor name, sorted by name. Each entry is a
+// consistent snapshot across restarts. Only the 256 most recently ended unsupervised actors are
+// listed by name; older ones are summed into one unnamed entry per class. After Stop, no messages
+// are queued.
 func (s *System) Boxes() []BoxStats {
 	entries, forgotten := s.allEntries()
 	slices.SortFunc(entries, func(a, b *entry) int { return cmp.Compare(a.name, b.name) })

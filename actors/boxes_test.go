@@ -42,7 +42,7 @@ func (h *herd) up(n actors.Name, ended actors.Epoch) {
 		}
 		old.End(true)
 	}
-	l, err := h.sys.Begin(actors.Birth{Name: n, Class: "herd"})
+	l, err := h.sys.Begin(actors.StartOptions{Name: n, Class: "herd"})
 	if err != nil {
 		return
 	}

@@ -182,7 +182,7 @@ func TestWhatWasAbandonedOrSupervisedIsNotForgotten(t *testing.T) {
 		await(t, s, ended)
 	}
 	for _, name := range []string{"hung", "supervised"} {
-		l, err := s.Begin(actors.Birth{Name: actors.Name(name)})
+		l, err := s.Begin(actors.StartOptions{Name: actors.Name(name)})
 		if err != nil || l.Epoch() != 2 {
 			t.Errorf("Begin(%s) = epoch %d, %v, want 2: the name is remembered", name, l.Epoch(), err)
 		}

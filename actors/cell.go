@@ -10,7 +10,7 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// Latches of a mailbox.
+// Lifecycle signals, which bypass the mailbox's queues.
 const (
 	signalStop mailbox.Signal = 1 << iota
 	signalKill
@@ -18,13 +18,13 @@ const (
 	signalLastQueue
 )
 
-// Where a cell or a coroutine stands with the run queue.
+// Scheduling states of a cell or coroutine.
 const (
-	stateUnborn uint32 = iota // the engine has not started it: nothing may push it
+	stateNew uint32 = iota // not started by the engine; must not be queued
 	stateIdle
 	stateReady   // in the run queue
-	stateRunning // has its turn
-	stateLeft    // has its turn, on a worker that was given up and replaced
+	stateRunning // running on a worker
+	stateLeft    // running on a worker that was abandoned and replaced
 	stateDead
 )
 
@@ -38,53 +38,54 @@ const (
 	phaseEnded
 )
 
-// cell is the part of an actor that does not depend on its message type: its place in the run queue, its
-// lifecycle and the guard around its handlers. Whoever has its turn owns the fields that are not atomic.
+// cell holds the state of an actor that is independent of its message type: scheduling, lifecycle
+// and panic recovery. The goroutine running the actor owns the non-atomic fields.
 type cell struct {
 	sys    *System
 	life   *Life
 	body   body
-	loop   *Loop // nil: the system's own dispatch runs it
+	loop   *Loop // nil when run by the system's dispatcher
 	state  atomic.Uint32
-	due    atomic.Int32 // ticks that wait to be delivered
-	over   atomic.Bool  // ended, killed or abandoned: its Ref is fenced
-	barred atomic.Bool  // a Ref has to look closer: over, or lastQueue
-	// lastQueue: what is queued is handled, nothing more is taken.
+	due    atomic.Int32 // ticks, unstashed and system messages awaiting delivery
+	over   atomic.Bool  // ended, killed or abandoned; its Ref returns ErrFenced
+	barred atomic.Bool  // over or lastQueue is set, so sends are rejected
+	// lastQueue is set by StopAfterQueue: queued messages are handled and new ones rejected.
 	lastQueue atomic.Bool
 	began     atomic.Bool // Starting returned nil
-	open      atomic.Bool // the mailbox takes messages, ticks may be delivered
+	open      atomic.Bool // messages are accepted and ticks may be delivered
 
-	// Who tells looks at what is above, the turn writes what is below: they do not share a cache line.
+	// Senders read the fields above and the actor writes those below. Padding prevents false
+	// sharing.
 	_      cacheLine
-	moves  atomic.Uint64 // what it did, but for taking messages from its mailbox
-	behind *cell         // in the queue of a loop
+	moves  atomic.Uint64 // counts steps other than dequeues, for the watchdog
+	behind *cell         // next cell in a loop's run queue
 	folded sync.Once
 	engine engineMailbox
-	asked  askList // put to this actor
-	asking askList // by this actor
+	asked  askList // incoming requests
+	asking askList // outgoing requests
 
 	watchers watchers
 
-	draining    bool // after signalLastQueue
+	draining    bool // signalLastQueue was received
 	phase       phase
-	instant     int64     // of this turn
-	now         time.Time // the same on the real clock, zero until somebody asks
-	took        int       // steps of this turn
+	instant     int64     // monotonic time of this turn
+	now         time.Time // wall-clock time of this turn, read lazily
+	took        int       // steps taken in this turn
 	reason      Reason
 	err         error
 	stack       []byte
 	messageType string
 	recent      []Record
-	fingerprint uint64 // of the message that was in hand when it failed
-	seen        uint64 // progress at the last look of the watchdog, which alone uses it
+	fingerprint uint64 // identifies the message that caused the failure
+	seen        uint64 // progress at the last poll; used only by the watchdog
 	since       int64
 	_           cacheLine
 }
 
-// cacheLine keeps what follows it off the line of what goes before.
+// cacheLine is padding that prevents false sharing.
 type cacheLine [64]byte
 
-// body is the part of an actor that knows its message type.
+// body is the part of an actor that depends on its message type.
 type body interface {
 	starting() error
 	next() bool // handles one message, tick or signal; false when there is none
@@ -99,20 +100,20 @@ type body interface {
 	cancelAll()
 	messageType() string
 	recordEnd(o Outcome)
-	suspectInHand() uint64
+	blameCurrent() uint64
 	records() []Record
-	film() film
+	snapshot() recorderSnapshot
 	taken() uint64
 }
 
-// kick puts the cell into the run queue unless it is there or has its turn.
+// kick schedules the cell unless it is already queued or running.
 func (c *cell) kick() {
 	if c.state.Load() == stateIdle && c.state.CompareAndSwap(stateIdle, stateReady) {
 		c.queueUp()
 	}
 }
 
-// queueUp waits for the next turn. The state is ready.
+// queueUp adds the cell to its run queue. The state must be stateReady.
 func (c *cell) queueUp() {
 	if c.loop != nil {
 		c.loop.push(c)
@@ -121,7 +122,8 @@ func (c *cell) queueUp() {
 	c.sys.dispatch.push(c)
 }
 
-// queueAgain is queueUp after a turn. A worker that goes on will look at the queue itself, so it wakes no other.
+// queueAgain requeues the cell after a turn. A worker that continues will poll the queue itself, so
+// no other worker is woken.
 func (c *cell) queueAgain(goesOn bool) {
 	if c.loop == nil && goesOn {
 		c.sys.dispatch.pushQuietly(c)
@@ -130,8 +132,7 @@ func (c *cell) queueAgain(goesOn bool) {
 	c.queueUp()
 }
 
-// replaceWorker puts another goroutine in the place of the one that runs the cell, because it hangs in an abandoned
-// handler or a Goexit ends it.
+// replaceWorker starts a replacement for the cell's goroutine, which has hung or called Goexit.
 func (c *cell) replaceWorker(hung bool) {
 	if c.loop != nil {
 		c.loop.moveOn(hung)
@@ -145,7 +146,7 @@ func (c *cell) signal(s mailbox.Signal) {
 	c.kick()
 }
 
-// leave tells an abandoned actor to end when it can; a worker that is in its handler is replaced.
+// leave signals an abandoned actor to exit and replaces the worker if one is inside its handler.
 func (c *cell) leave() {
 	c.body.raise(signalLeave)
 	if c.state.CompareAndSwap(stateRunning, stateLeft) {
@@ -154,7 +155,8 @@ func (c *cell) leave() {
 	c.kick()
 }
 
-// admit opens the mailbox when both its Starting has returned and its life is open. The life must be locked.
+// admit opens the mailbox once Starting has returned and Life.Open has been called. The caller must
+// hold life.mu.
 func (c *cell) admit() {
 	if c.life.open && c.began.Load() && !c.life.ended {
 		c.body.resume()
@@ -163,8 +165,8 @@ func (c *cell) admit() {
 	}
 }
 
-// turn runs the cell for a while. A Goexit of a handler ends the goroutine, or the coroutine of Drive, after
-// the cell is back in order.
+// turn handles one batch of messages. If a handler calls Goexit, the failure is recorded before the
+// goroutine, or Drive's coroutine, exits.
 func (c *cell) turn() bool {
 	c.state.Store(stateRunning)
 	switch {
@@ -176,8 +178,8 @@ func (c *cell) turn() bool {
 	}
 	c.read(c.loop.reading())
 	limit := turnMessages
-	if c.loop.crowded() {
-		limit = 1 // what one handler tells another is handled before this one's next message
+	if c.loop.othersReady() {
+		limit = 1 // let downstream actors run before the next message
 	}
 	goOn := c.run(limit)
 	if goOn {
@@ -186,10 +188,11 @@ func (c *cell) turn() bool {
 	return goOn
 }
 
-// read sets the time of the turn.
+// read sets the timestamp of the current turn.
 func (c *cell) read(instant int64) { c.instant, c.now = instant, time.Time{} }
 
-// time is the time of the turn on the real clock. It is read when it is first asked for, since most turns never do.
+// time returns the wall-clock time of the turn. It is read lazily because most turns do not need
+// it.
 func (c *cell) time() time.Time {
 	if c.now.IsZero() {
 		c.now = c.sys.clock.Now()
@@ -198,7 +201,7 @@ func (c *cell) time() time.Time {
 	return c.now
 }
 
-// overdue says whether the turn has had its time.
+// overdue reports whether the turn has used up its time slice.
 func (c *cell) overdue() bool {
 	return c.sys.ordered == nil && c.sys.clock.instant()-c.instant > turnNanos
 }
@@ -217,12 +220,12 @@ func (c *cell) run(limit int) (goOn bool) {
 		case c.sys.ordered != nil:
 			panic(errGoexit)
 		case goOn, c.loop != nil && c.loop.only != nil:
-			c.replaceWorker(false) // this goroutine ends, and nobody may be left waiting
+			c.replaceWorker(false) // Goexit ends this goroutine, so queued actors need another
 		}
 	}()
 	c.took = 1
 	for ; c.step() && c.took < limit; c.took++ {
-		if c.took%turnLook == 0 && c.overdue() || c.loop != nil && c.loop.queue.news() {
+		if c.took%turnCheckEvery == 0 && c.overdue() || c.loop != nil && c.loop.queue.hasPushed() {
 			break
 		}
 	}
@@ -230,9 +233,9 @@ func (c *cell) run(limit int) (goOn bool) {
 	return c.settle()
 }
 
-// settle gives the turn back and says whether the worker may go on. The swap decides, once, between it and leave:
-// a worker that was given up has been replaced and must end, any other is still counted and must not. One that was
-// given up first brings its cell to the end, for the pool may be gone by then.
+// settle ends the turn and reports whether the worker may continue. The atomic swap resolves the
+// race with leave: a replaced worker must exit and any other must not. A replaced worker first
+// finishes shutting down its cell, because the pool may have stopped.
 func (c *cell) settle() bool {
 	if c.phase != phaseEnded && c.sys.ordered == nil && c.state.Load() == stateLeft {
 		c.read(c.sys.clock.instant())
@@ -256,7 +259,7 @@ func (c *cell) settle() bool {
 	}
 }
 
-// step does one thing and says whether there may be more to do.
+// step handles one message or lifecycle transition and reports whether more may follow.
 func (c *cell) step() bool {
 	switch c.phase {
 	case phaseLive:
@@ -276,7 +279,7 @@ func (c *cell) step() bool {
 
 func (c *cell) start() {
 	c.engine.started()
-	if c.obey(c.body.signals()) {
+	if c.applySignals(c.body.signals()) {
 		return
 	}
 	c.moves.Add(1)
@@ -292,17 +295,17 @@ func (c *cell) start() {
 	c.life.mu.Unlock()
 }
 
-// hasTurn says whether it has its turn, so that user code may be running.
+// hasTurn reports whether the actor is running on a worker.
 func (c *cell) hasTurn() bool {
 	s := c.state.Load()
 	return s == stateRunning || s == stateLeft
 }
 
-// progress changes with all that the cell does.
+// progress returns a counter that increases whenever the actor does any work.
 func (c *cell) progress() uint64 { return c.moves.Load() + c.body.taken() }
 
-// obey begins the end that a signal asks for.
-func (c *cell) obey(s mailbox.Signal) bool {
+// applySignals starts the shutdown requested by s, if any, and reports whether it did.
+func (c *cell) applySignals(s mailbox.Signal) bool {
 	switch {
 	case s&signalLeave != 0:
 		c.end(ReasonAbandoned, nil)
@@ -317,7 +320,7 @@ func (c *cell) obey(s mailbox.Signal) bool {
 	return true
 }
 
-// end begins the end of the incarnation. A failure on the way down replaces an orderly reason.
+// end starts shutting down the actor. A failure during shutdown overrides a normal exit reason.
 func (c *cell) end(r Reason, err error) {
 	if errors.Is(err, ErrDone) {
 		err = nil
@@ -333,9 +336,9 @@ func (c *cell) end(r Reason, err error) {
 	}
 }
 
-// fail records what went through the guard: a panic, or a Goexit where p is nil.
+// fail records a recovered panic, or a Goexit if p is nil.
 func (c *cell) fail(p any, stack []byte) {
-	c.fingerprint = c.body.suspectInHand()
+	c.fingerprint = c.body.blameCurrent()
 	c.body.recordEnd(Crashed)
 	c.stack, c.messageType, c.recent = stack, c.body.messageType(), c.body.records()
 	r, err := failure(p)
@@ -353,13 +356,13 @@ func failure(p any) (Reason, error) {
 	}
 }
 
-// windDown shuts the mailbox and calls Stopping. The phase moves first, so that a panic in Stopping does not
-// come back here.
+// windDown closes the mailbox and calls Stopping. The phase advances first so that a panic in
+// Stopping does not call it again.
 func (c *cell) windDown() {
 	c.phase = phaseStopped
 	left := c.body.signals()&signalLeave != 0 || c.reason == ReasonAbandoned
-	if !left { // Abandon has done it
-		c.shut(c.dropReason())
+	if !left { // otherwise Abandon has already closed the mailbox
+		c.closeMailbox(c.dropReason())
 	}
 	c.body.cancelAll()
 	if !c.began.Load() || left || c.reason == ReasonKilled {
@@ -372,14 +375,14 @@ func (c *cell) windDown() {
 	}
 }
 
-// bar fences the Refs of the cell.
+// bar makes the cell's Refs return ErrFenced.
 func (c *cell) bar() {
 	c.over.Store(true)
 	c.barred.Store(true)
 }
 
-// fold hands the mailbox, closed or retired, to the entry of the name, once. Whoever comes second waits for the
-// first: the name must not be free for the next incarnation before its mailbox is there to be inherited.
+// fold passes the closed or retired mailbox to the name's registry entry, once. A second caller
+// blocks until that is done, so the name is never freed before a successor can inherit the mailbox.
 func (c *cell) fold() {
 	c.folded.Do(func() {
 		c.body.fold(c.life.entry)
@@ -387,9 +390,9 @@ func (c *cell) fold() {
 	})
 }
 
-// shut closes the mailbox, or retires it where a supervisor may start the name again: Control is for the next
-// incarnation then.
-func (c *cell) shut(r mailbox.Reason) {
+// closeMailbox closes the mailbox. A supervised actor's mailbox is retired instead, which keeps
+// Control messages for the next incarnation.
+func (c *cell) closeMailbox(r mailbox.Reason) {
 	if c.life.auto || c.sys.isStopping() {
 		c.body.close(r)
 		return

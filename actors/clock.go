@@ -5,31 +5,33 @@ import (
 	"time"
 )
 
-// Clock is where a System takes its time from: Real or Virtual, nothing else.
+// Clock is the time source of a System. Use Real or Virtual to create one.
 type Clock interface {
-	// Now is the present time; the real clock's carries a monotonic reading.
+	// Now returns the current time. With the real clock it includes a monotonic reading.
 	Now() time.Time
-	// origin is the time of Instant 0, instant the nanoseconds since.
+	// origin returns the clock's start time, and instant the nanoseconds elapsed since then.
 	origin() time.Time
 	instant() int64
 }
 
 type realClock struct{ start time.Time }
 
-// Real is the clock of the machine, or of the testing/synctest bubble it is made in. Instants count from now.
+// Real returns the system clock, or the fake clock inside a testing/synctest bubble. Instants are
+// measured from this call.
 func Real() Clock { return realClock{start: time.Now()} }
 
 func (c realClock) Now() time.Time    { return time.Now() }
 func (c realClock) origin() time.Time { return c.start }
 func (c realClock) instant() int64    { return int64(time.Since(c.start)) }
 
-// virtualClock moves only when its System says so.
+// virtualClock advances only when its System is driven.
 type virtualClock struct {
 	start time.Time
 	now   atomic.Int64
 }
 
-// Virtual is a clock that stands at start until System.Drive moves it to the next timer. One System uses it.
+// Virtual returns a simulated clock set to start. System.Drive advances it from timer to timer. It
+// must not be shared between Systems.
 func Virtual(start time.Time) Clock { return &virtualClock{start: start} }
 
 func (c *virtualClock) Now() time.Time    { return c.start.Add(time.Duration(c.now.Load())) }

@@ -10,13 +10,15 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// Context is what a handler may ask for. It belongs to its actor and is valid only inside Starting, Receive
-// and Stopping, on their goroutine. What it is asked for after they have returned is a bug: it panics in a test binary;
-// elsewhere it is counted by Events.OutOfTurn and, where it would change something, not done. Only what never changes,
-// Self, Name, Epoch, Fence, System and Context, may be asked for at any time.
+// Context gives a handler access to its actor. It is valid only during Starting, Receive and
+// Stopping, on the calling goroutine. Later use panics in a test binary; in other builds it has no
+// effect and is reported to Events.OutOfTurn. Use from another goroutine while a handler is running
+// is not detected.
+//
+// Self, Name, Epoch, Fence, System and Context may be called at any time.
 type Context[M any] struct{ in *incarnation[M] }
 
-// mayAct says whether the actor has its turn. A caller on another goroutine while a handler runs is not found out.
+// mayAct reports whether the actor is running. It does not check which goroutine is calling.
 func (c *Context[M]) mayAct() bool {
 	in := c.in
 	if in.hasTurn() {
@@ -29,22 +31,23 @@ func (c *Context[M]) mayAct() bool {
 	return false
 }
 
-// Self is the Ref of this incarnation.
+// Self returns a reference to this incarnation.
 func (c *Context[M]) Self() Ref[M] { return Ref[M]{in: c.in} }
 
-// Name is the name of the actor.
+// Name returns the actor's name.
 func (c *Context[M]) Name() Name { return c.in.life.name }
 
-// Epoch is the ordinal of this incarnation.
+// Epoch returns the number of this incarnation.
 func (c *Context[M]) Epoch() Epoch { return c.in.life.epoch }
 
-// Fence is the fence of this incarnation.
+// Fence returns the Fence to check before causing an external side effect.
 func (c *Context[M]) Fence() Fence { return c.in.life.Fence() }
 
-// System is the system the actor runs in.
+// System returns the system that runs the actor.
 func (c *Context[M]) System() *System { return c.in.sys }
 
-// Now is the time of this turn, the same for all its messages: at most 100 microseconds and the present message old.
+// Now returns the current time, cached for each batch of messages. It lags by about 100
+// microseconds at most, plus the time spent on the current message.
 func (c *Context[M]) Now() time.Time {
 	if v := c.in.sys.virtual; v != nil {
 		return v.Now()
@@ -55,10 +58,10 @@ func (c *Context[M]) Now() time.Time {
 	return c.in.time()
 }
 
-// Fresh reads the clock again, for who decides to the microsecond.
+// Fresh reads the clock, bypassing the cache used by Now.
 func (c *Context[M]) Fresh() time.Time { return c.in.sys.clock.Now() }
 
-// Instant is Now as an Instant of the system.
+// Instant returns Now in nanoseconds on the system's monotonic clock.
 func (c *Context[M]) Instant() int64 {
 	if v := c.in.sys.virtual; v != nil {
 		return v.instant()
@@ -66,7 +69,7 @@ func (c *Context[M]) Instant() int64 {
 	return c.in.instant
 }
 
-// Coalesced says which older States of its key the message in hand replaced in a mailbox that conflates.
+// Coalesced describes the older updates that the current message replaced in a conflating mailbox.
 func (c *Context[M]) Coalesced() mailbox.Coalesced {
 	if !c.mayAct() {
 		return mailbox.Coalesced{}
@@ -74,10 +77,10 @@ func (c *Context[M]) Coalesced() mailbox.Coalesced {
 	return c.in.item[0].Coalesced
 }
 
-// Context ends when the incarnation is asked to stop, or is over.
+// Context returns a context that is cancelled when the actor is asked to stop or ends.
 func (c *Context[M]) Context() context.Context { return c.in.life.ctx }
 
-// Log is a logger that names the actor and its epoch.
+// Log returns a logger with the actor's name and epoch as attributes.
 func (c *Context[M]) Log() *slog.Logger {
 	if c.in.log == nil {
 		c.in.log = c.in.life.logger()
@@ -89,24 +92,24 @@ func (l *Life) logger() *slog.Logger {
 	return l.sys.log.With(slog.String("actor", string(l.name)), slog.Uint64("epoch", uint64(l.epoch)))
 }
 
-// After delivers m to this actor once, when d has passed. key must be comparable; a timer of the same key is
-// replaced. A tick needs no room in the mailbox: it is delivered ahead of what waits in the lane of its message,
-// behind what waits in higher lanes. Once cancelled or replaced it is never delivered. All timers end with the
-// incarnation.
+// After delivers m to this actor once, after d. It replaces any timer with the same key, which must
+// be comparable. Timer messages need no mailbox capacity: they are delivered ahead of their own
+// lane but after higher-priority lanes. A cancelled or replaced timer is never delivered, and all
+// timers stop when the actor ends.
 func (c *Context[M]) After(key any, d time.Duration, m M) {
 	if c.mayAct() {
 		c.in.ticks.set(c.in, key, d, 0, m)
 	}
 }
 
-// Every delivers m every d, first when d has passed; otherwise as After. A tick that falls due while the one
-// before has not been delivered is skipped and counted by Events.TimerMissed. d must be more than 0, else
-// nothing is set.
+// Every is like After but repeats every d. If the previous tick is still undelivered, the new one
+// is skipped and reported to Events.TimerMissed. Every does nothing unless d is positive.
 func (c *Context[M]) Every(key any, d time.Duration, m M) {
 	if d > 0 && c.mayAct() {
 		c.in.ticks.set(c.in, key, d, d, m)
 	}
 }
 
-// Cancel takes back the timer of key, also if it has fallen due, and says whether there was one.
+// Cancel removes the timer with the given key, even if it is already due, and reports whether it
+// existed.
 func (c *Context[M]) Cancel(key any) bool { return c.mayAct() && c.in.ticks.cancel(c.in, key) }

@@ -8,12 +8,12 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// deadLettersKept is how many dead letters a System remembers.
+// deadLettersKept is the number of recent dead letters that a System retains.
 const deadLettersKept = 1024
 
-// Letter tells of a message that was accepted and will not be handled. One that was merged with another, conflated in the
-// counts of its mailbox, is none.
-type Letter struct {
+// DeadLetter describes a message that was accepted but will not be handled. Messages merged by
+// conflation are not dead letters.
+type DeadLetter struct {
 	Name   Name
 	Epoch  Epoch
 	Class  Class
@@ -21,14 +21,15 @@ type Letter struct {
 	Reason mailbox.Reason
 	// Type is the Go type of the message.
 	Type string
-	// From is who sent it, "" where that was not said.
+	// From is the sender's name, or "" if unknown.
 	From Name
-	// At is the Instant at which it was accepted, 0 where it was not stamped, and Age how long ago that was.
+	// At is the monotonic time at which the message was accepted, and Age is how long it waited.
+	// Both are 0 if it had no timestamp.
 	At  int64
 	Age time.Duration
 }
 
-// DeadCount is the key under which dead letters are counted for ever.
+// DeadCount is the key of the map returned by System.DeadCounts.
 type DeadCount struct {
 	Class  Class
 	Reason mailbox.Reason
@@ -36,15 +37,15 @@ type DeadCount struct {
 
 type deadLetters struct {
 	mu     sync.Mutex
-	kept   []Letter
+	kept   []DeadLetter
 	next   int
 	counts map[DeadCount]uint64
 
-	subscribers []Ref[Letter] // copied before it is changed
+	subscribers []Ref[DeadLetter] // copy-on-write
 }
 
-// bury records a message that c will not handle.
-func (s *System) bury(l Letter, c *cell) {
+// recordDeadLetter records and publishes a message that c will not handle.
+func (s *System) recordDeadLetter(l DeadLetter, c *cell) {
 	if l.At != 0 {
 		l.Age = time.Duration(max(0, s.Mono()-l.At))
 	}
@@ -64,21 +65,21 @@ func (s *System) bury(l Letter, c *cell) {
 	d.mu.Unlock()
 	s.hooks.deadLetter(&s.events, l)
 	if subscribers != nil && !subscribed(subscribers, c) {
-		d.tell(subscribers, l)
+		d.publish(subscribers, l)
 	}
 }
 
-// DeadLetters lists the last 1,024 dead letters, oldest first. The list is the caller's.
-func (s *System) DeadLetters() []Letter {
+// DeadLetters returns a copy of the last 1,024 dead letters, oldest first.
+func (s *System) DeadLetters() []DeadLetter {
 	d := &s.dead
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	out := make([]Letter, 0, len(d.kept))
+	out := make([]DeadLetter, 0, len(d.kept))
 	out = append(out, d.kept[d.next:]...)
 	return append(out, d.kept[:d.next]...)
 }
 
-// DeadCounts counts all dead letters since the start. The map is the caller's.
+// DeadCounts returns a copy of the dead-letter totals since the system was created.
 func (s *System) DeadCounts() map[DeadCount]uint64 {
 	s.dead.mu.Lock()
 	defer s.dead.mu.Unlock()

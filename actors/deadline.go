@@ -6,17 +6,17 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// untilOf is the deadline of a message, 0 for none.
-func untilOf[M any](e envelope[M]) int64 {
-	if e.slip == nil {
+// deadlineOf returns the message's deadline, or 0 if it has none.
+func deadlineOf[M any](e envelope[M]) int64 {
+	if e.header == nil {
 		return 0
 	}
-	return e.slip.until
+	return e.header.until
 }
 
-// TellBy is Tell for a message that is not worth handling after a deadline: ErrExpired when that has passed already, and a
-// dead letter, expired, when the actor comes to it too late. Control and Reports never grow too old: there it is Tell, as
-// it is for the zero time. It allocates once.
+// TellBy is like Tell but attaches a deadline, at the cost of one allocation. It returns ErrExpired
+// if the deadline has passed. A message that expires while queued becomes a dead letter. The
+// deadline is ignored if it is zero or the message uses the Control or Reports lane.
 func (r Ref[M]) TellBy(m M, deadline time.Time) error {
 	if r.in == nil {
 		return ErrUnknown
@@ -27,7 +27,7 @@ func (r Ref[M]) TellBy(m M, deadline time.Time) error {
 	return r.in.tell(r.in.dated(m, deadline))
 }
 
-// TellBy is Ref.TellBy to the present incarnation.
+// TellBy calls Ref.TellBy on the current incarnation.
 func (a Address[M]) TellBy(m M, deadline time.Time) error {
 	in, err := a.resolve()
 	if err != nil {
@@ -39,13 +39,13 @@ func (a Address[M]) TellBy(m M, deadline time.Time) error {
 func (in *incarnation[M]) dated(m M, deadline time.Time) envelope[M] {
 	e := envelope[M]{message: m}
 	if !deadline.IsZero() {
-		e.slip = &slip{until: max(in.sys.Instant(deadline), 1)}
+		e.header = &header{until: max(in.sys.Instant(deadline), 1)}
 	}
 	return e
 }
 
-// outdated says whether the deadline of a message that was put aside has passed.
+// outdated reports whether a stashed message has expired.
 func (in *incarnation[M]) outdated(item *mailbox.Item[envelope[M]]) bool {
-	until := untilOf(item.Message)
+	until := deadlineOf(item.Message)
 	return until > 0 && item.Lane > mailbox.Reports && in.sys.Mono() >= until
 }

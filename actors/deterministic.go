@@ -11,15 +11,16 @@ import (
 	"time"
 )
 
-// deterministic is the run queue of the single thread. Its lock is only for those who tell from outside.
+// deterministic is the single-threaded run queue. It has a lock only because other goroutines may
+// send messages.
 type deterministic struct {
 	mu      sync.Mutex
 	queue   ring
-	draw    *rand.Rand // nil: order of arrival
-	draws   int        // choices that may be drawn; less than 0: all
-	drawn   int        // choices that were
-	races   bool       // timers race with what is ready
-	waiting []*work    // parked under a context that is not their life's, in order of parking
+	draw    *rand.Rand // nil means FIFO order
+	draws   int        // limit on random choices; negative means unlimited
+	drawn   int        // random choices made so far
+	races   bool       // timers may fire ahead of runnable actors
+	waiting []*work    // coroutines blocked on a context other than their own, oldest first
 }
 
 func newDeterministic(cfg Config) *deterministic {
@@ -33,7 +34,8 @@ func newDeterministic(cfg Config) *deterministic {
 	return d
 }
 
-// choose draws one of n, the first where there is nothing to choose or all draws were made. The lock must be held.
+// choose returns a random index below n, or 0 if there is no seed or the limit on choices is
+// reached. The lock must be held.
 func (d *deterministic) choose(n int) int {
 	if d.draw == nil || n < 2 || d.drawn == d.draws {
 		return 0
@@ -42,10 +44,12 @@ func (d *deterministic) choose(n int) int {
 	return d.draw.IntN(n)
 }
 
-// timerOvertakes is one in how many times a timer goes before what is ready, where they race.
+// timerOvertakes sets the odds (1 in N) that a timer fires ahead of runnable actors during
+// exploration.
 const timerOvertakes = 8
 
-// overtaken says whether the next timer goes before what is ready, as it does when handlers are slow.
+// overtaken randomly decides whether the next timer fires ahead of runnable actors, which simulates
+// slow handlers.
 func (d *deterministic) overtaken() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -73,8 +77,8 @@ func (d *deterministic) replace() {}
 
 func (d *deterministic) stop(context.Context) error { return nil }
 
-// wakeEnded wakes the coroutines whose context has ended, and says whether there were any. Contexts are looked
-// at only when nothing is ready, so the moment does not depend on other goroutines.
+// wakeEnded wakes coroutines whose context has ended and reports whether there were any. It runs
+// only when nothing is runnable, to keep the order deterministic.
 func (d *deterministic) wakeEnded() bool {
 	woken := false
 	for _, w := range d.waiting {
@@ -95,13 +99,15 @@ func (d *deterministic) forget(w *work) {
 	d.waiting = slices.DeleteFunc(d.waiting, func(o *work) bool { return o == w })
 }
 
-// driveLook is how many steps pass between two looks at the context of Drive.
-const driveLook = 1024
+// driveCheckEvery is the number of steps between checks of Drive's context.
+const driveCheckEvery = 1024
 
-// Drive runs a deterministic system on the calling goroutine, one message at a time. When nothing is ready it
-// moves the virtual clock to the next timer. It returns nil when until, asked before every step, is true (nil
-// is never), or when nothing is ready and no timer is set; else the cause of ctx. One goroutine drives at a
-// time, never a handler.
+// Drive runs a deterministic system one message at a time. When no actor is runnable, it advances
+// the virtual clock to the next timer. It returns nil when no work or timers remain, or when until,
+// which is called before each step and may be nil, returns true. If ctx ends, it returns the cause.
+// Drive must not be called concurrently or from a handler.
+//
+// A timer that keeps re-arming itself with zero delay prevents the clock from advancing.
 func (s *System) Drive(ctx context.Context, until func() bool) error {
 	if s.ordered == nil {
 		return fmt.Errorf("%w: only a deterministic system can be driven", ErrConfig)
@@ -109,8 +115,8 @@ func (s *System) Drive(ctx context.Context, until func() bool) error {
 	return s.drive(ctx, until, math.MaxInt64)
 }
 
-// Advance drives a deterministic system for d of its virtual time: what falls due within it, the end included,
-// has happened with all that follows from it, and the clock stands at its end. As Drive otherwise.
+// Advance is like Drive but runs for d of virtual time. It processes every event up to and
+// including the end of that period and leaves the clock there.
 func (s *System) Advance(ctx context.Context, d time.Duration) error {
 	if s.ordered == nil {
 		return fmt.Errorf("%w: only a deterministic system can be driven", ErrConfig)
@@ -123,8 +129,8 @@ func (s *System) Advance(ctx context.Context, d time.Duration) error {
 	return nil
 }
 
-// drive runs the steps on a coroutine of the calling goroutine, so that a Goexit of a handler ends that
-// coroutine and not the caller.
+// drive runs the steps in a coroutine so that a handler's Goexit does not end the calling
+// goroutine.
 func (s *System) drive(ctx context.Context, until func() bool, end int64) (err error) {
 	for lost := true; lost; {
 		next, _ := iter.Pull(func(func(struct{}) bool) { err = s.steps(ctx, until, end) })
@@ -133,11 +139,11 @@ func (s *System) drive(ctx context.Context, until func() bool, end int64) (err e
 	return err
 }
 
-// goexits runs a coroutine to its end or to its next wait, and says whether a Goexit ended it.
+// goexits resumes a coroutine and reports whether it ended by calling Goexit.
 func goexits(next func() (struct{}, bool)) (lost bool) {
 	defer func() {
 		if p := recover(); p != nil {
-			if p != errGoexit { //nolint:errorlint // identity is meant: it is our own panic value.
+			if p != errGoexit { //nolint:errorlint // our own panic value, compared by identity.
 				panic(p)
 			}
 			lost = true
@@ -147,10 +153,10 @@ func goexits(next func() (struct{}, bool)) (lost bool) {
 	return false
 }
 
-// steps goes on until there is nothing to do up to the instant end.
+// steps runs until no work is due at or before end.
 func (s *System) steps(ctx context.Context, until func() bool, end int64) error {
 	for n := 0; until == nil || !until(); n++ {
-		if n%driveLook == 0 && ctx.Err() != nil {
+		if n%driveCheckEvery == 0 && ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		if s.ordered.races && s.fireEarly(end) {
@@ -177,7 +183,7 @@ func (s *System) fireAt(when int64) {
 	s.timers.fire(when)
 }
 
-// fireEarly fires the next timer although somebody is ready, if the draw says so.
+// fireEarly randomly fires the next timer ahead of runnable actors and reports whether it did.
 func (s *System) fireEarly(end int64) bool {
 	when, ok := s.timers.next()
 	if !ok || when > end || !s.ordered.overtaken() {
@@ -187,7 +193,7 @@ func (s *System) fireEarly(end int64) bool {
 	return true
 }
 
-// Drawn is how many choices of the deterministic dispatch were drawn from the seed so far.
+// Drawn returns the number of random scheduling choices that a deterministic system has made.
 func (s *System) Drawn() int {
 	if s.ordered == nil {
 		return 0

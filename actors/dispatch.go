@@ -2,7 +2,7 @@ package actors
 
 import "context"
 
-// Dispatch says who runs the handlers of a System. The zero Dispatch is invalid.
+// Dispatch selects how a System schedules its actors. The zero value is invalid.
 type Dispatch struct {
 	kind    dispatchKind
 	workers int
@@ -15,33 +15,33 @@ const (
 	deterministicKind
 )
 
-// Shared is a pool of workers over one run queue; 0 means GOMAXPROCS of them. An actor with messages gets a
-// turn of at most 64 messages or 100 microseconds and then goes to the end of the queue.
+// Shared runs actors on a pool of workers with one run queue. A worker count of 0 means GOMAXPROCS.
+// An actor yields its worker after 64 messages or about 100 microseconds.
 func Shared(workers int) Dispatch { return Dispatch{kind: sharedKind, workers: workers} }
 
-// Deterministic is one thread, one message at a time, run by System.Drive; it needs the virtual clock. The
-// next actor is the one that has been ready longest, or, with a Config.Seed other than 0, drawn from the seed.
+// Deterministic runs one message at a time from System.Drive and requires the virtual clock. Actors
+// run in FIFO order, or in a reproducible random order if Config.Seed is nonzero.
 func Deterministic() Dispatch { return Dispatch{kind: deterministicKind} }
 
-// runnable is something that waits in a run queue for its turn.
+// runnable is an entry in a run queue.
 type runnable interface {
-	// turn runs it; false says that the worker was given up and must end.
+	// turn runs the entry. It returns false if the worker has been replaced and must exit.
 	turn() bool
 }
 
 // dispatcher is the run queue behind a System.
 type dispatcher interface {
-	// push puts r at the end of the queue. r is in the queue at most once.
+	// push appends r, which must not already be queued.
 	push(r runnable)
-	// pushQuietly is push by a worker that will look at the queue next, so nobody needs to be woken.
+	// pushQuietly is like push but wakes no worker, because the caller is about to poll the queue.
 	pushQuietly(r runnable)
-	// replace adds a worker for one that hangs in an abandoned handler, or that a Goexit ends.
+	// replace starts a worker in place of one that hung or called Goexit.
 	replace()
 	// stop ends the workers and waits for them.
 	stop(ctx context.Context) error
 }
 
-// ring is a queue that grows by doubling and is kept.
+// ring is a circular queue that doubles when full and never shrinks.
 type ring struct {
 	buf  []runnable
 	head int
@@ -64,7 +64,7 @@ func (q *ring) pop() runnable {
 	return r
 }
 
-// pick takes the i-th from the head; the head takes its place.
+// pick swaps the i-th entry with the head and pops it.
 func (q *ring) pick(i int) runnable {
 	at := (q.head + i) & (len(q.buf) - 1)
 	q.buf[q.head], q.buf[at] = q.buf[at], q.buf[q.head]

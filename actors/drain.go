@@ -1,14 +1,14 @@
 package actors
 
-// StopAfterQueue lets an incarnation handle all messages that it has accepted, then stops it as StopActor does. From
-// now on a Tell is ErrClosed. It needs no room and cannot be refused. What the actor has stashed and not unstashed by
-// then becomes dead letters. ErrFenced when that incarnation is not alive.
+// StopAfterQueue lets an actor drain its mailbox and then stops it like StopActor. It works even if
+// the mailbox is full. Further Tell calls return ErrClosed, and messages left in the stash become
+// dead letters. It returns ErrFenced if the incarnation is not running.
 func (s *System) StopAfterQueue(n Name, epoch Epoch) error {
 	return s.with(n, epoch, (*Life).StopAfterQueue)
 }
 
-// StopAfterQueue is Stop, once the actor has handled all that it has accepted. Its Run functions go on until then. An
-// incarnation without an actor is stopped at once.
+// StopAfterQueue calls Stop once the actor has drained its mailbox, or immediately if there is no
+// actor. Run functions continue until then.
 func (l *Life) StopAfterQueue() {
 	l.mu.Lock()
 	actor := l.actor
@@ -22,8 +22,8 @@ func (l *Life) StopAfterQueue() {
 	actor.signal(signalLastQueue)
 }
 
-// finishQueue stops the life of an actor that was to handle its queue first, when it has. A suspended mailbox holds what
-// has not been looked at yet.
+// finishQueue stops a draining actor once its mailbox is empty. A suspended mailbox may still hold
+// messages, so it must be open.
 func (c *cell) finishQueue() {
 	if c.open.Load() && c.due.Load() == 0 && !c.body.pending() {
 		c.life.Stop()

@@ -9,9 +9,9 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 )
 
-// engine is protoactor: it holds the identity of every incarnation and brings its lifecycle, and sees nothing
-// else. Messages, handlers, failures and restarts never pass through it. One engine serves all Systems of the
-// process, since a new one costs 27 ms and 3 MB and holds no goroutine.
+// engine wraps protoactor, which is used only for actor identity and lifecycle. Messages, failures
+// and restarts bypass it. All Systems share one protoactor system, which is expensive to create and
+// owns no goroutines.
 type engine struct {
 	system *actor.ActorSystem
 	prefix string
@@ -29,8 +29,8 @@ func newEngine() *engine {
 	return &engine{system: engineOnce(), prefix: strconv.FormatUint(engineUsers.Add(1), 36) + "/"}
 }
 
-// spawn registers the incarnation; the engine then posts Started to its mailbox and starts that. The id holds
-// the epoch, so it is new in the process.
+// spawn registers the actor with protoactor, which posts Started and starts the mailbox. The ID
+// includes the epoch, so it is unique in the process.
 func (e *engine) spawn(c *cell) {
 	c.engine.cell = c
 	id := e.prefix + string(c.life.name) + "#" + strconv.FormatUint(uint64(c.life.epoch), 10)
@@ -38,12 +38,12 @@ func (e *engine) spawn(c *cell) {
 		actor.WithMailbox(func() actor.Mailbox { return &c.engine }),
 		actor.WithDispatcher(engineDispatcher{d: c.sys.dispatch}))
 	if _, err := e.system.Root.SpawnNamed(props, id); err != nil {
-		panic("actors: the engine refused a new name: " + err.Error())
+		panic("actors: register actor with protoactor: " + err.Error())
 	}
 }
 
-// engineMailbox is what the engine takes for the mailbox of an actor. System messages are few, unbounded and
-// never blocked; user messages do not come this way.
+// engineMailbox implements protoactor's Mailbox. It carries only a few lifecycle messages, so it is
+// unbounded.
 type engineMailbox struct {
 	cell    *cell
 	invoker actor.MessageInvoker
@@ -52,7 +52,7 @@ type engineMailbox struct {
 	queue []any
 }
 
-// PostUserMessage takes nothing but a PoisonPill, which is a Stop signal.
+// PostUserMessage treats a PoisonPill as a stop signal and ignores other messages.
 func (m *engineMailbox) PostUserMessage(message any) {
 	if _, ok := message.(*actor.PoisonPill); ok {
 		m.cell.signal(signalStop)
@@ -70,7 +70,7 @@ func (m *engineMailbox) PostSystemMessage(message any) {
 	m.mu.Unlock()
 }
 
-// RegisterHandlers gives the invoker that brings lifecycle messages to the engine.
+// RegisterHandlers stores the invoker that delivers lifecycle messages to protoactor.
 func (m *engineMailbox) RegisterHandlers(invoker actor.MessageInvoker, _ actor.Dispatcher) {
 	m.invoker = invoker
 }
@@ -81,10 +81,10 @@ func (m *engineMailbox) Start() {
 	m.cell.kick()
 }
 
-// UserMessageCount is 0: the engine has no user messages.
+// UserMessageCount returns 0 because user messages bypass protoactor.
 func (m *engineMailbox) UserMessageCount() int { return 0 }
 
-// started gives the engine its Started, and whatever else has been posted.
+// started delivers Started and any other queued lifecycle messages.
 func (m *engineMailbox) started() {
 	m.mu.Lock()
 	queue := m.queue
@@ -95,19 +95,19 @@ func (m *engineMailbox) started() {
 	}
 }
 
-// stopped lets the engine forget the incarnation.
+// stopped unregisters the actor from protoactor.
 func (m *engineMailbox) stopped() {
 	m.started()
 	m.invoker.InvokeSystemMessage(&actor.Stop{})
 }
 
-// engineDispatcher runs on the system's own queue what the engine wants run.
+// engineDispatcher runs protoactor's tasks on the System's run queue.
 type engineDispatcher struct{ d dispatcher }
 
 // Schedule queues fn.
 func (e engineDispatcher) Schedule(fn func()) { e.d.push(scheduled(fn)) }
 
-// Throughput is the number of messages of a turn.
+// Throughput returns the maximum number of messages per turn.
 func (e engineDispatcher) Throughput() int { return turnMessages }
 
 type scheduled func()

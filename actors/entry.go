@@ -14,33 +14,33 @@ type anyBox interface {
 	Close(r mailbox.Reason) mailbox.Drained
 }
 
-// entry is what a System knows of a name over all its incarnations. An Address holds it, and asks for the one that the name
-// has now where it was forgotten.
+// entry is the registry record of one actor name across restarts. An Address points to it and looks
+// the name up again if the entry has been evicted.
 type entry struct {
 	sys       *System
 	name      Name
 	target    atomic.Pointer[target]
 	forgotten atomic.Bool
-	noted     bool // it is in the System's memory, under the System's lock
+	noted     bool // listed in endedNames; guarded by System.mu
 
 	mu    sync.Mutex
 	life  *Life
 	last  Epoch
 	class Class
-	boxes []anyBox       // not yet in past: the present actor's, before it one that is being inherited
-	past  *mailbox.Stats // all that were closed for good; nil before the first, for they are large
+	boxes []anyBox       // the current mailbox, preceded by any that is being inherited
+	past  *mailbox.Stats // totals of closed mailboxes; allocated lazily because it is large
 	ended int
-	// zombies are the incarnations that were left behind and have not told their last Exit, which must not be taken for
-	// that of another.
+	// zombies counts abandoned incarnations that have not exited. They prevent eviction, so that a
+	// late Exit is not attributed to a new actor.
 	zombies int
-	// retired is the mailbox of an ended actor whose name is to be started again. An Address leads to it, so
-	// that Control is taken while there is no actor. It is one of boxes.
+	// retired is the mailbox of an actor awaiting restart. It still accepts Control messages
+	// through an Address and is also listed in boxes.
 	retired anyBox
 
-	suspects []suspect // the quarantine's, under its lock
+	suspects []suspect // guarded by the quarantine's lock
 }
 
-// target is where an Address leads to: an incarnation, or why there is none.
+// target is what an Address resolves to: an incarnation or an error.
 type target struct {
 	to  any // *incarnation[M]
 	err error
@@ -52,8 +52,8 @@ func (e *entry) current() *Life {
 	return e.life
 }
 
-// lead makes the name lead to an incarnation, and hands out the retired mailbox that it inherits.
-func (e *entry) lead(box anyBox, to any) anyBox {
+// bind points the name at a new incarnation and returns the retired mailbox for it to inherit.
+func (e *entry) bind(box anyBox, to any) anyBox {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	before := e.retired
@@ -63,7 +63,7 @@ func (e *entry) lead(box anyBox, to any) anyBox {
 	return before
 }
 
-// expect says what becomes of a name that has no incarnation.
+// expect records whether a name that is not running will be restarted.
 func (e *entry) expect(again bool) {
 	e.mu.Lock()
 	if e.life != nil {
@@ -78,18 +78,18 @@ func (e *entry) expect(again bool) {
 	old := e.retired
 	e.retired = nil
 	e.mu.Unlock()
-	e.bury(old, mailbox.Stopped)
+	e.closeRetired(old, mailbox.Stopped)
 }
 
-// bury ends a retired mailbox that nobody inherits.
-func (e *entry) bury(old anyBox, r mailbox.Reason) {
+// closeRetired closes a retired mailbox that has no successor.
+func (e *entry) closeRetired(old anyBox, r mailbox.Reason) {
 	if old != nil {
 		old.Close(r)
 		e.settle(old)
 	}
 }
 
-// giveUp ends a retired mailbox because the system stops.
+// giveUp closes the retired mailbox at system shutdown.
 func (e *entry) giveUp() {
 	e.mu.Lock()
 	old := e.retired
@@ -98,10 +98,10 @@ func (e *entry) giveUp() {
 		e.refuse(false)
 	}
 	e.mu.Unlock()
-	e.bury(old, mailbox.Shutdown)
+	e.closeRetired(old, mailbox.Shutdown)
 }
 
-// refuse leads nowhere from now on. The lock must be held.
+// refuse makes sends to the name fail. The lock must be held.
 func (e *entry) refuse(again bool) {
 	err := ErrUnknown
 	if again {
@@ -110,7 +110,7 @@ func (e *entry) refuse(again bool) {
 	e.target.Store(&target{err: err})
 }
 
-// fold is called when an actor has ended or was abandoned: its mailbox is closed, or retired.
+// fold takes over the closed or retired mailbox of an actor that ended or was abandoned.
 func (e *entry) fold(box anyBox) {
 	if box.Stats().Closed {
 		e.settle(box)
@@ -121,7 +121,7 @@ func (e *entry) fold(box anyBox) {
 	e.retired = box
 }
 
-// settle takes the counts of a box that was closed for good into the past of the name, once.
+// settle adds a closed mailbox's counters to the name's totals, once.
 func (e *entry) settle(box anyBox) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

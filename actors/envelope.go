@@ -6,32 +6,33 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// envelope is a message in a mailbox and what travels beside it, which for most is nothing.
+// envelope is a queued message with an optional header.
 type envelope[M any] struct {
 	message M
-	slip    *slip
+	header  *header
 }
 
-// isWhole says whether it holds its message: a parcel's is made in the turn of its receiver.
-func (e *envelope[M]) isWhole() bool { return e.slip == nil || e.slip.parcel == nil }
+// hasMessage reports whether the message field is set. System messages are built on delivery
+// instead.
+func (e *envelope[M]) hasMessage() bool { return e.header == nil || e.header.system == nil }
 
-// slip travels beside a message.
-type slip struct {
-	from  *Life // who sent it, nil: a goroutine outside, or not said
+// header holds optional message metadata. Messages without any pay only for a nil pointer.
+type header struct {
+	from  *Life // the sender, or nil if unknown or not an actor
 	trace Trace
-	ask   *question // the ask that waits for the message's answer
-	until int64     // the Instant after which it is not worth handling, 0: it always is
-	// parcel, a parcel[M], makes the message in the turn of its receiver; the envelope holds none then.
-	parcel any
+	ask   *request // the request awaiting a reply to this message
+	until int64    // monotonic deadline, or 0 for none
+	// system, if set, is a systemMessage[M] that builds the message on delivery.
+	system any
 }
 
-// parcel is a message of the system to an actor: an answer that it waits for.
-type parcel[M any] interface {
-	// unpack makes the message; false when it is not wanted any more.
+// systemMessage is an AskThen result or a Down notification that the runtime delivers to an actor.
+type systemMessage[M any] interface {
+	// unpack builds the message. It returns false if the actor no longer wants it.
 	unpack() (M, bool)
 }
 
-// laneOf is where a message waits.
+// laneOf returns the mailbox lane for m.
 func (in *incarnation[M]) laneOf(m M) mailbox.Lane {
 	if in.lane == nil {
 		return in.only
@@ -39,9 +40,9 @@ func (in *incarnation[M]) laneOf(m M) mailbox.Lane {
 	return in.lane(m)
 }
 
-// handle is the part of next for a message with a slip.
+// handle delivers a message that has a header.
 func (in *incarnation[M]) handle(e *envelope[M]) error {
-	if p, ok := e.slip.parcel.(parcel[M]); ok {
+	if p, ok := e.header.system.(systemMessage[M]); ok {
 		m, wanted := p.unpack()
 		if !wanted {
 			return nil
@@ -51,18 +52,18 @@ func (in *incarnation[M]) handle(e *envelope[M]) error {
 	was := in.inHand
 	err := in.actor.Receive(&in.ctx, e.message)
 	stashed := was && !in.inHand
-	if q := e.slip.ask; q != nil && !stashed && !q.kept.Load() && !reasonOf(err).Abnormal() {
+	if q := e.header.ask; q != nil && !stashed && !q.kept.Load() && !reasonOf(err).Abnormal() {
 		q.settle(ErrNoReply)
 	}
 	return err
 }
 
-// typeOf names the Go type of the message of an envelope.
+// typeOf returns the name of the message's Go type.
 func typeOf[M any](e envelope[M]) string {
 	t := reflect.TypeFor[M]()
 	switch {
-	case e.slip != nil && e.slip.parcel != nil:
-		t = reflect.TypeOf(e.slip.parcel)
+	case e.header != nil && e.header.system != nil:
+		t = reflect.TypeOf(e.header.system)
 	case t.Kind() == reflect.Interface:
 		t = reflect.TypeOf(e.message)
 	}

@@ -5,32 +5,33 @@ import (
 	"sync/atomic"
 )
 
-// Events are hooks, for metrics and logs. A nil hook is skipped. They are called on the goroutine where the
-// thing happens, must not block and must not wait for the system. A hook that panics is not called again, see
-// System.BrokenHooks; the others are.
+// Events holds optional hooks for metrics and logging. Hooks are called synchronously and must not
+// block. A hook that panics is disabled without affecting the others; see System.BrokenHooks.
 type Events struct {
 	Spawned    func(n Name, e Epoch, c Class)
-	Ended      func(x Exit) // every end, also the failures
-	Crashed    func(x Exit) // a panic or Goexit; x.Stack says where
-	DeadLetter func(l Letter)
-	// Quarantined tells that a message was taken aside before its handler, with the messages before it; Released that
-	// one left the quarantine. Whoever answers for an account shuts its scope when p.Lane is Reports: evidence waits.
+	Ended      func(x Exit) // called for every exit, including failures
+	Crashed    func(x Exit) // called for a panic or Goexit, with x.Stack set
+	DeadLetter func(l DeadLetter)
+	// Quarantined is called when a message enters quarantine, and Released when it leaves. If
+	// p.Lane is Reports, an execution report may be unprocessed, so trading on the affected account
+	// should stop.
 	Quarantined func(p Parked)
 	Released    func(p Parked)
-	// LateReply tells of an answer from an actor of class c for which nobody waited any more.
+	// LateReply is called when an actor replies after the caller has stopped waiting.
 	LateReply func(c Class)
-	// OutOfTurn tells that a Context of an actor of class c was used when its handler had returned.
+	// OutOfTurn is called when a Context is used after its handler has returned.
 	OutOfTurn func(c Class)
-	// TimerMissed tells of ticks of Every that were skipped.
+	// TimerMissed is called when n ticks of a Context.Every timer are skipped.
 	TimerMissed func(c Class, n int)
-	// SpinRefused tells of a loop or an actor that shall spin where no core is spare.
+	// SpinRefused is called when a loop or actor requests Spin but no CPU core is spare.
 	SpinRefused func(n Name)
-	// Abandoned tells that an incarnation was left behind, ZombieEnded that a part of one ended after all.
+	// Abandoned is called when the system stops waiting for an incarnation to exit. ZombieEnded is
+	// called if one of its parts exits later.
 	Abandoned   func(n Name, e Epoch)
 	ZombieEnded func(x Exit)
 }
 
-// hook names a hook.
+// hook is a bit that identifies one field of Events.
 type hook uint32
 
 const (
@@ -48,7 +49,7 @@ const (
 	hookAbandoned
 )
 
-// hooks are those that have panicked.
+// hooks tracks which hooks were disabled after a panic.
 type hooks struct{ off atomic.Uint32 }
 
 func (h *hooks) call(which hook, f func()) {
@@ -63,7 +64,7 @@ func (h *hooks) call(which hook, f func()) {
 	f()
 }
 
-// BrokenHooks is how many hooks of Events have panicked and are not called any more.
+// BrokenHooks returns the number of Events hooks that were disabled after a panic.
 func (s *System) BrokenHooks() int { return bits.OnesCount32(s.hooks.off.Load()) }
 
 func (h *hooks) spawned(ev *Events, n Name, e Epoch, c Class) {
@@ -84,7 +85,7 @@ func (h *hooks) ended(ev *Events, x Exit) {
 	}
 }
 
-func (h *hooks) deadLetter(ev *Events, l Letter) {
+func (h *hooks) deadLetter(ev *Events, l DeadLetter) {
 	if ev.DeadLetter != nil {
 		h.call(hookDeadLetter, func() { ev.DeadLetter(l) })
 	}

@@ -140,7 +140,7 @@ func ExampleNewPipe() {
 	s := driven()
 	p, _ := actors.NewPipe[int](s, 2)
 	fmt.Println(p.Offer(1), p.Offer(2), p.Offer(3))
-	l, _ := s.Begin(actors.Birth{Name: "reader"})
+	l, _ := s.Begin(actors.StartOptions{Name: "reader"})
 	_ = l.Run("read", func(ctx context.Context, out actors.Outside) error {
 		for p.Len() > 0 {
 			v, err := p.Next(ctx, out)
@@ -177,9 +177,9 @@ func ExampleContext_Watch() {
 
 func ExampleSubscribeDeadLetters() {
 	s := driven()
-	clerk, _ := actors.SubscribeDeadLetters(s, actors.Spec[actors.Letter]{
+	clerk, _ := actors.SubscribeDeadLetters(s, actors.Spec[actors.DeadLetter]{
 		Name: "clerk",
-		Actor: actors.Func[actors.Letter](func(_ *actors.Context[actors.Letter], l actors.Letter) error {
+		Actor: actors.Func[actors.DeadLetter](func(_ *actors.Context[actors.DeadLetter], l actors.DeadLetter) error {
 			fmt.Println(l.Name, l.Type, l.Reason)
 			return nil
 		}),

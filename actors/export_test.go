@@ -17,7 +17,7 @@ func Workers(s *System) (counted, parked int) {
 }
 
 // Line is the run queue of a loop, of cells that a test tells apart by their numbers.
-type Line struct{ q line }
+type Line struct{ q loopQueue }
 
 // Push puts the cell of a number at the end.
 func (l *Line) Push(n int) { l.q.push(&cell{took: n}) }

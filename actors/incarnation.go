@@ -9,26 +9,26 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// Actor handles the messages of one mailbox, one at a time. An error or a panic ends its incarnation, ErrDone
-// ends it in order; there is no resume. It may also have Starting, called before its first message, and
-// Stopping, called after its last one with the reason; errors and panics there count the same.
+// Actor handles the messages of one mailbox, one at a time. Returning an error or panicking ends
+// the actor; returning ErrDone ends it normally. An Actor may also implement Starter and Stopper,
+// whose errors and panics are treated the same way.
 type Actor[M any] interface {
 	Receive(c *Context[M], m M) error
 }
 
-// Starter is an Actor that wants a call before its first message. Its mailbox refuses messages until it has
-// returned nil.
+// Starter is implemented by actors that need setup before their first message. The mailbox stays
+// suspended until Starting returns nil.
 type Starter[M any] interface {
 	Starting(c *Context[M]) error
 }
 
-// Stopper is an Actor that wants a call after its last message, also after a failure, but not when it is killed
-// or was abandoned.
+// Stopper is implemented by actors that need cleanup after their last message. Stopping is called
+// after a failure too, but not if the actor was killed or abandoned.
 type Stopper[M any] interface {
 	Stopping(c *Context[M], r Reason) error
 }
 
-// Func is an Actor of one function.
+// Func adapts a function to the Actor interface.
 type Func[M any] func(c *Context[M], m M) error
 
 // Receive calls f.
@@ -36,38 +36,39 @@ func (f Func[M]) Receive(c *Context[M], m M) error { return f(c, m) }
 
 // Spec describes an actor to Spawn.
 type Spec[M any] struct {
-	// Life is the incarnation it belongs to. nil: Spawn begins one from Name, Epoch, Class and Watchdog, whose
-	// fence is ready and whose mailbox is open once Starting has returned, and which ends with the actor.
+	// Life is the incarnation that the actor joins. If it is nil, Spawn creates one from Name,
+	// Epoch, Class and Watchdog that needs no Ready or Open call and ends with the actor.
 	Life     *Life
 	Name     Name
 	Epoch    Epoch
 	Class    Class
 	Watchdog time.Duration
-	// Box bounds the mailbox; its Class and Now are filled in.
+	// Box configures the mailbox. Spawn sets its Now and defaults its Class.
 	Box mailbox.Config
-	// Lane says where a message waits; it must be pure. Needed where Box has more than one lane.
+	// Lane selects a message's mailbox lane. It must be pure and is required if Box has more than
+	// one lane.
 	Lane func(M) mailbox.Lane
-	// Key says which messages of Control ask for the same thing, see mailbox.ByKey: a second one of a key is taken and
-	// dropped while the first waits. A nil key never merges; any other must be comparable. An ask that is merged is
-	// answered ErrNoReply. nil: nothing merges.
+	// Key, if set, deduplicates Control messages: a message is accepted and dropped if one with the
+	// same key is queued (see mailbox.ByKey). Keys must be comparable, and a nil key never matches.
+	// A deduplicated ask fails with ErrNoReply.
 	Key func(M) any
-	// Describe and GapOf are needed where a lane of Box conflates, see mailbox.Describe and mailbox.GapOf: what may be
-	// done with a message, and the message that tells the actor of lost ones.
+	// Describe and GapOf are required if Box has a conflating lane. See mailbox.Describe and
+	// mailbox.GapOf.
 	Describe func(M) mailbox.Description
 	GapOf    func(k mailbox.Key, from, to uint64) M
-	// Recorder is how many messages the flight recorder remembers, a power of two: 64 bytes each. 0 is 64, NoRecorder
-	// is none.
+	// Recorder is the number of recent messages kept in the flight recorder, at 64 bytes each. It
+	// must be a power of two, 0 for the default of 64, or NoRecorder.
 	Recorder int
-	// Brief, if set, says in the recorder what a message is about, and Fingerprint which one it is, there and for the
-	// quarantine, which otherwise hashes how the message prints: say it where that holds pointers. They are called for
-	// every message that the recorder remembers and must be pure. A Fingerprint of 0 says that the message, or one that is the
-	// same to its reader, does not come again: it is never put in quarantine.
+	// Brief summarizes a message for the flight recorder, and Fingerprint identifies it there and
+	// in the quarantine. Both are optional, must be pure and are called for every recorded message.
+	// By default the quarantine hashes the printed message, so set Fingerprint if messages contain
+	// pointers. Return 0 for a message that cannot recur; it is never quarantined.
 	Brief       func(M) [32]byte
 	Fingerprint func(M) uint64
-	// PoisonAfter is that of the actor, see Config; 0 is the System's.
+	// PoisonAfter, if nonzero, overrides Config.PoisonAfter for this actor.
 	PoisonAfter int
 	Actor       Actor[M]
-	// Place is the goroutine that runs it; zero: the pool of workers.
+	// Place selects the goroutine that runs the actor. The default is the worker pool.
 	Place Place
 }
 
@@ -76,8 +77,8 @@ type incarnation[M any] struct {
 	cell
 	box  *mailbox.Box[envelope[M]]
 	lane func(M) mailbox.Lane
-	only mailbox.Lane // the lane of all messages where lane is nil
-	_    cacheLine    // who tells looks at what is above, the turn writes what is below
+	only mailbox.Lane // used for all messages if lane is nil
+	_    cacheLine    // separates fields read by senders from those the actor writes
 
 	actor Actor[M]
 	ctx   Context[M]
@@ -85,21 +86,22 @@ type incarnation[M any] struct {
 	ticks ticks[M]
 	log   *slog.Logger
 
-	reports  bool // the box has that lane
-	beside   beside
-	origin   slip // of what it sends
+	reports  bool // the mailbox has a Reports lane
+	overflow overflowQueue
+	origin   header // shared header for outgoing messages
 	recorder recorder[M]
 	stash    stash[M]
-	inHand   bool // item came from the box and may be stashed
+	inHand   bool // item came from the mailbox and may be stashed
 	watching map[*cell]*watch[M]
-	silence  silence
-	poison   int // incarnations that a message may end
-	// before is the retired mailbox of the incarnation before, until it is inherited.
+	idle     idleTimeout
+	poison   int // failures before a message is quarantined
+	// before holds the previous incarnation's mailbox until it is inherited.
 	before anyBox
 }
 
-// Spawn starts an actor. It returns before Starting has run; until then a Tell is ErrSuspended. ErrNameTaken,
-// ErrEpoch, ErrConfig, ErrStopped, or ErrFenced where the Life is stopping.
+// Spawn starts an actor without waiting for its Starting method. Tell returns ErrSuspended until
+// the actor has started; see Ref.Open. Spawn can fail with ErrNameTaken, ErrEpoch, ErrConfig or
+// ErrStopped, or with ErrFenced if sp.Life is stopping.
 func Spawn[M any](s *System, sp Spec[M]) (Ref[M], error) {
 	if sp.Actor == nil {
 		return Ref[M]{}, fmt.Errorf("%w: %s has no actor", ErrConfig, sp.Name)
@@ -121,13 +123,13 @@ func Spawn[M any](s *System, sp Spec[M]) (Ref[M], error) {
 	l := sp.Life
 	if own {
 		var err error
-		if l, err = s.begin(Birth{Name: sp.Name, Epoch: sp.Epoch, Class: sp.Class, Watchdog: sp.Watchdog}, true); err != nil {
+		if l, err = s.begin(StartOptions{Name: sp.Name, Epoch: sp.Epoch, Class: sp.Class, Watchdog: sp.Watchdog}, true); err != nil {
 			return Ref[M]{}, err
 		}
 		l.Ready()
 	}
 	in.life, in.origin.from = l, l
-	if err := in.settleIn(sp.Place); err != nil {
+	if err := in.install(sp.Place); err != nil {
 		if own {
 			l.finish()
 		}
@@ -156,7 +158,7 @@ func (in *incarnation[M]) makeBox(sp Spec[M]) error {
 	}
 	cfg.EasyWake = sp.Place.loop != nil
 	in.reports = cfg.Lanes[mailbox.Reports-1].Cap > 0
-	opts := []mailbox.Option[envelope[M]]{mailbox.Sink(in.bury), mailbox.SeldomDeadline(untilOf[M])}
+	opts := []mailbox.Option[envelope[M]]{mailbox.Sink(in.deadLetter), mailbox.SeldomDeadline(deadlineOf[M])}
 	if in.recorder.size > 0 {
 		opts = append(opts, mailbox.Tap[envelope[M]](func(int) { in.record(&in.item[0]) }))
 	}
@@ -185,8 +187,8 @@ func (in *incarnation[M]) makeBox(sp Spec[M]) error {
 	return nil
 }
 
-// settleIn gives the incarnation its goroutine and its life.
-func (in *incarnation[M]) settleIn(p Place) error {
+// install assigns the actor to a goroutine and attaches it to its Life.
+func (in *incarnation[M]) install(p Place) error {
 	if err := in.takePlace(p); err != nil {
 		return err
 	}
@@ -200,17 +202,17 @@ func (in *incarnation[M]) settleIn(p Place) error {
 	return nil
 }
 
-// become makes the incarnation the actor of its life, and its name lead to it. The life is locked.
+// become registers in as the actor of l and binds the name to it. The caller must hold l.mu.
 func (in *incarnation[M]) become(l *Life) error {
 	if l.actor != nil {
-		return fmt.Errorf("%w: %s#%d has an actor", ErrNameTaken, l.name, l.epoch)
+		return fmt.Errorf("%w: %s#%d already has an actor", ErrNameTaken, l.name, l.epoch)
 	}
 	l.actor = &in.cell
-	in.before = l.entry.lead(in, in)
+	in.before = l.entry.bind(in, in)
 	return nil
 }
 
-// inherit takes over the Control messages that wait for this incarnation in the mailbox of the one before.
+// inherit takes over the Control messages queued in the previous incarnation's mailbox.
 func (in *incarnation[M]) inherit() {
 	before := in.before
 	in.before = nil
@@ -220,7 +222,7 @@ func (in *incarnation[M]) inherit() {
 	if old, ok := before.(*incarnation[M]); ok {
 		old.box.HandOn(in.box)
 	} else {
-		before.Close(mailbox.Restarted) // another type of actor: nobody can read them
+		before.Close(mailbox.Restarted) // the message type changed, so they cannot be delivered
 	}
 	in.life.entry.settle(before)
 }
@@ -239,13 +241,13 @@ func (in *incarnation[M]) stopping(r Reason) error {
 	return nil
 }
 
-// next is the hot path: one message, the lanes looked at anew.
+// next delivers the highest-priority pending message. This is the hot path.
 func (in *incarnation[M]) next() bool {
-	if s := in.box.Signals(); s != 0 && in.obey(s) {
+	if s := in.box.Signals(); s != 0 && in.applySignals(s) {
 		return true
 	}
 	item := &in.item[0]
-	beside := in.due.Load() != 0 && in.takeBeside(item)
+	beside := in.due.Load() != 0 && in.takeOutOfBand(item)
 	if !beside {
 		if in.box.Take(in.item[:]) == 0 {
 			if in.draining {
@@ -260,8 +262,8 @@ func (in *incarnation[M]) next() bool {
 			in.box.Hold(func() { in.record(item) })
 		}
 	}
-	if in.silence.length > 0 && (!beside || item.Message.slip != nil) {
-		in.hear(item.Message.message)
+	if in.idle.length > 0 && (!beside || item.Message.header != nil) {
+		in.noteActivity(item.Message.message)
 	}
 	if in.sys.quarantine.active.Load() != 0 && in.inHand && in.park(item) {
 		return in.handled(item)
@@ -270,7 +272,7 @@ func (in *incarnation[M]) next() bool {
 		in.describe(item)
 	}
 	var err error
-	if item.Message.slip == nil {
+	if item.Message.header == nil {
 		err = in.actor.Receive(&in.ctx, item.Message.message)
 	} else {
 		err = in.handle(&item.Message)
@@ -284,7 +286,7 @@ func (in *incarnation[M]) next() bool {
 	return in.handled(item)
 }
 
-// handled puts the message out of hand.
+// handled clears the current message.
 func (in *incarnation[M]) handled(item *mailbox.Item[envelope[M]]) bool {
 	*item = mailbox.Item[envelope[M]]{}
 	in.inHand = false
@@ -294,7 +296,7 @@ func (in *incarnation[M]) handled(item *mailbox.Item[envelope[M]]) bool {
 	return true
 }
 
-// failWith begins the end that a handler's error asks for.
+// failWith ends the actor because its handler returned err.
 func (in *incarnation[M]) failWith(err error) {
 	in.cell.messageType = in.messageType()
 	r, o := reasonOf(err), Handled
@@ -306,7 +308,7 @@ func (in *incarnation[M]) failWith(err error) {
 		in.recent = in.records()
 	}
 	if r == ReasonError {
-		in.cell.fingerprint = in.suspectInHand()
+		in.cell.fingerprint = in.blameCurrent()
 	}
 	in.end(r, err)
 }
@@ -324,7 +326,7 @@ func (in *incarnation[M]) retire(r mailbox.Reason) {
 	in.box.Retire(r)
 }
 
-// messageType is the type of the message in hand, "" if there is none.
+// messageType returns the type of the current message, or "" if there is none.
 func (in *incarnation[M]) messageType() string {
 	if in.item[0].Lane == 0 {
 		return ""
@@ -332,19 +334,19 @@ func (in *incarnation[M]) messageType() string {
 	return typeOf(in.item[0].Message)
 }
 
-func (in *incarnation[M]) bury(l mailbox.Letter[envelope[M]]) {
-	if s := l.Message.slip; s != nil && s.ask != nil {
+func (in *incarnation[M]) deadLetter(l mailbox.DeadLetter[envelope[M]]) {
+	if s := l.Message.header; s != nil && s.ask != nil {
 		s.ask.settle(in.dropped(l.Reason))
 	}
 	if l.Reason == mailbox.Conflated {
-		return // what replaced it is handled: nothing is lost, and the lane has counted it
+		return // not a loss: its replacement will be handled
 	}
-	letter := Letter{
+	letter := DeadLetter{
 		Name: in.life.name, Epoch: in.life.epoch, Class: in.life.class,
 		Lane: l.Lane, Reason: l.Reason, Type: typeOf(l.Message), At: l.At,
 	}
-	if s := l.Message.slip; s != nil && s.from != nil {
+	if s := l.Message.header; s != nil && s.from != nil {
 		letter.From = s.from.name
 	}
-	in.sys.bury(letter, &in.cell)
+	in.sys.recordDeadLetter(letter, &in.cell)
 }

@@ -11,8 +11,9 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// Fence answers whether an incarnation may have an effect outside the process. Copies ask the same fence; the
-// zero Fence answers ErrFenced. Safe for any number of goroutines.
+// Fence reports whether an incarnation may cause external side effects, such as sending an order.
+// It keeps a replaced actor from acting alongside its successor. Copies share state and are safe
+// for concurrent use. The zero value always reports ErrFenced.
 type Fence struct{ state *atomic.Uint32 }
 
 const (
@@ -21,7 +22,8 @@ const (
 	fenced
 )
 
-// Check is nil, ErrNotReady or ErrFenced, by one atomic load. Ask at the last moment before the effect.
+// Check returns ErrNotReady before the incarnation is ready, ErrFenced after it has ended, and nil
+// otherwise. It costs one atomic load; call it immediately before the side effect.
 func (f Fence) Check() error {
 	if f.state == nil {
 		return ErrFenced
@@ -36,21 +38,21 @@ func (f Fence) Check() error {
 	}
 }
 
-// Birth describes an incarnation to Begin.
-type Birth struct {
+// StartOptions configures an incarnation for System.Begin.
+type StartOptions struct {
 	Name Name
-	// Epoch must be above the last one of the name, as far as that is remembered; 0 is the next.
+	// Epoch must be greater than the name's last known epoch. Zero selects the next one.
 	Epoch Epoch
 	Class Class
-	// Watchdog, if more than 0, abandons the incarnation with ReasonHung when its actor handles one message
-	// for longer, or a Run function neither beats nor waits in its Outside for longer. It runs on the real clock
-	// only.
+	// Watchdog, if positive, is the hang timeout. The incarnation is abandoned with ReasonHung if
+	// its actor spends longer on one message, or a Run function goes that long without calling Beat
+	// or waiting through its Outside. It applies only with the real clock.
 	Watchdog time.Duration
 }
 
-// Life is one incarnation of a name: its fence, its context, and its parts, which are at most one actor and
-// any number of Run functions. Supervisors begin and end it; a Spawn without one makes its own, which ends
-// with its last part. Safe for any number of goroutines.
+// Life is one incarnation (run) of a named actor. It owns a Fence, a context and a set of parts: at
+// most one actor and any number of Run functions. Supervisors create and end it explicitly;
+// otherwise Spawn creates one that ends with its last part. It is safe for concurrent use.
 type Life struct {
 	sys      *System
 	entry    *entry
@@ -62,15 +64,15 @@ type Life struct {
 	fence    atomic.Uint32
 	ctx      context.Context
 	cancel   context.CancelFunc
-	gone     chan struct{} // closed when the life is over
-	isOver   atomic.Bool   // ended, for those who do not lock
+	gone     chan struct{} // closed when the incarnation ends
+	isOver   atomic.Bool   // copy of ended for lock-free readers
 	watchdog time.Duration
 	watch    timer
 	watched  int64 // the watchdog's own clock, in nanoseconds; guarded by the lock of the timers
 
-	// telling is held from the end of a part until all have been told of it, and taken before mu: parts that end at
-	// once on several goroutines are told in the order of their ends, so nobody hears the last before the first.
-	telling sync.Mutex
+	// exitMu serializes exit notifications so that they arrive in the order in which parts ended.
+	// Acquire it before mu.
+	exitMu sync.Mutex
 
 	mu        sync.Mutex
 	open      bool
@@ -81,14 +83,16 @@ type Life struct {
 	actor     *cell
 	works     []*work
 	left      int
-	begun     int // parts that there ever were
+	begun     int // total parts started
 }
 
-// Begin starts an incarnation without parts: its name is taken, a Tell to it is ErrSuspended, its fence
-// ErrNotReady. It ends with End, Abandon or Kill, or when the System stops. ErrNameTaken, ErrEpoch, ErrStopped.
-func (s *System) Begin(b Birth) (*Life, error) { return s.begin(b, false) }
+// Begin reserves a name and creates an empty incarnation for it. Tell returns ErrSuspended until an
+// actor is spawned and opened, and the fence returns ErrNotReady until Ready. The incarnation lasts
+// until End, Abandon, Kill or system shutdown. Begin can fail with ErrConfig, ErrNameTaken,
+// ErrEpoch or ErrStopped.
+func (s *System) Begin(b StartOptions) (*Life, error) { return s.begin(b, false) }
 
-func (s *System) begin(b Birth, auto bool) (*Life, error) {
+func (s *System) begin(b StartOptions, auto bool) (*Life, error) {
 	if b.Name == "" {
 		return nil, fmt.Errorf("%w: name is empty", ErrConfig)
 	}
@@ -105,13 +109,13 @@ func (s *System) begin(b Birth, auto bool) (*Life, error) {
 	}
 	switch {
 	case b.Epoch > 0:
-	case e.last == 0: // it may have been forgotten
-		b.Epoch = s.memory.epoch + 1
+	case e.last == 0: // the name may have been used and evicted
+		b.Epoch = s.ended.epoch + 1
 	default:
 		b.Epoch = e.last + 1
 	}
 	if b.Epoch <= e.last {
-		return nil, fmt.Errorf("%w: %s#%d, want above %d", ErrEpoch, b.Name, b.Epoch, e.last)
+		return nil, fmt.Errorf("%w: %s#%d, want an epoch above %d", ErrEpoch, b.Name, b.Epoch, e.last)
 	}
 	l := &Life{
 		sys: s, entry: e, name: b.Name, epoch: b.Epoch, class: b.Class, auto: auto, open: auto,
@@ -134,19 +138,19 @@ func (s *System) begin(b Birth, auto bool) (*Life, error) {
 	return l, nil
 }
 
-// Name is the name of the incarnation.
+// Name returns the actor name.
 func (l *Life) Name() Name { return l.name }
 
-// Epoch is the ordinal of the incarnation.
+// Epoch returns the number of this incarnation.
 func (l *Life) Epoch() Epoch { return l.epoch }
 
-// Fence is the fence of the incarnation.
+// Fence returns the Fence to check before causing an external side effect.
 func (l *Life) Fence() Fence { return Fence{state: &l.fence} }
 
-// Context ends when the incarnation is asked to stop, or is over.
+// Context returns a context that is cancelled when the incarnation is asked to stop or ends.
 func (l *Life) Context() context.Context { return l.ctx }
 
-// Open lets the mailbox of the actor take messages, as soon as its Starting has returned.
+// Open lets the actor's mailbox accept messages as soon as Starting has returned.
 func (l *Life) Open() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -156,32 +160,34 @@ func (l *Life) Open() {
 	}
 }
 
-// Ready makes the fence answer nil, unless the incarnation is over.
+// Ready makes Fence.Check succeed, unless the incarnation has already ended.
 func (l *Life) Ready() { l.fence.CompareAndSwap(fenceNotReady, fenceReady) }
 
-// Parts is how many parts have not ended.
+// Parts returns the number of parts (the actor and Run functions) that are still running.
 func (l *Life) Parts() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.left
 }
 
-// Begun is how many parts there have been: whoever has had so many Exits, but for those of ReasonHung, has had all so far.
+// Begun returns the total number of parts started. This is the number of Exits to expect, not
+// counting those with ReasonHung.
 func (l *Life) Begun() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.begun
 }
 
-// Abandoned says whether the incarnation was left behind.
+// Abandoned reports whether the incarnation was abandoned while parts were still running.
 func (l *Life) Abandoned() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.abandoned
 }
 
-// Stop asks all parts to end: the context is cancelled, the actor gets its Stop ahead of data, then its
-// Stopping. Each part tells its Exit; an incarnation without parts stays until End. Stopping twice is once.
+// Stop requests a graceful shutdown. It cancels the context and stops the actor ahead of any queued
+// messages, calling Stopping. Each part reports an Exit; an incarnation without parts remains until
+// End. Stop is idempotent.
 func (l *Life) Stop() {
 	l.mu.Lock()
 	if l.stopping || l.ended {
@@ -200,8 +206,8 @@ func (l *Life) Stop() {
 	}
 }
 
-// Kill fences the incarnation and closes its mailbox at once. No Stopping runs; each part still tells its Exit
-// when it ends.
+// Kill fences the incarnation and closes its mailbox immediately, without calling Stopping. Each
+// part still reports an Exit when it ends.
 func (l *Life) Kill() {
 	l.fence.Store(fenced)
 	l.mu.Lock()
@@ -222,8 +228,8 @@ func (l *Life) Kill() {
 	}
 }
 
-// End makes the incarnation over: fenced, its name free. Parts that are left are abandoned. A Tell to the name
-// is ErrSuspended if it is to be started again, else ErrUnknown.
+// End fences the incarnation, frees its name and abandons any running parts. Set again if the name
+// will be restarted: Tell then returns ErrSuspended instead of ErrUnknown.
 func (l *Life) End(again bool) {
 	l.mu.Lock()
 	left := l.left
@@ -236,15 +242,16 @@ func (l *Life) End(again bool) {
 	l.entry.expect(again)
 }
 
-// Abandon leaves the incarnation behind: it is fenced, its mailbox goes to dead letters, its name is free and
-// expected back. Parts that end later tell an Exit that is Late.
+// Abandon gives up on the incarnation without waiting for it to exit. It is fenced, queued messages
+// become dead letters, and the name is freed for a restart. Parts that end afterwards report an
+// Exit with Late set.
 func (l *Life) Abandon() {
 	l.mu.Lock()
 	if l.ended {
 		l.mu.Unlock()
 		return
 	}
-	l.fence.Store(fenced) // before anybody hears of it
+	l.fence.Store(fenced) // fence before sending any notification
 	l.abandoned = l.left > 0
 	zombie, reason := l.abandoned, ReasonAbandoned
 	if l.hung {
@@ -260,7 +267,7 @@ func (l *Life) Abandon() {
 	}
 	if actor != nil {
 		actor.bar()
-		actor.shut(mailbox.Abandoned)
+		actor.closeMailbox(mailbox.Abandoned)
 		actor.failAsks(reason)
 		actor.stopAsking()
 		actor.fold()
@@ -275,7 +282,7 @@ func (l *Life) Abandon() {
 	}
 }
 
-// finish makes the life over, once.
+// finish marks the incarnation as ended and releases its name. It is idempotent.
 func (l *Life) finish() {
 	l.fence.Store(fenced)
 	l.mu.Lock()
@@ -315,7 +322,7 @@ func (l *Life) finish() {
 	s.mu.Unlock()
 }
 
-// attach adds a part; add is called with the life locked.
+// attach adds a part by calling add with l.mu held.
 func (l *Life) attach(add func() error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -330,10 +337,10 @@ func (l *Life) attach(add func() error) error {
 	return nil
 }
 
-// partEnded removes a part and tells its Exit.
+// partEnded removes a part and reports its Exit.
 func (l *Life) partEnded(x Exit, c *cell, w *work) {
-	l.telling.Lock()
-	defer l.telling.Unlock()
+	l.exitMu.Lock()
+	defer l.exitMu.Unlock()
 	l.mu.Lock()
 	if c != nil && l.actor == c {
 		l.actor = nil
@@ -366,12 +373,13 @@ func (l *Life) partEnded(x Exit, c *cell, w *work) {
 	}
 	l.sys.tellExit(x)
 	if zombie {
-		l.buried()
+		l.zombieExited()
 	}
 }
 
-// buried notes that an incarnation which was left behind has told its last Exit: its name may be forgotten now.
-func (l *Life) buried() {
+// zombieExited records the last Exit of an abandoned incarnation, which allows its name to be
+// evicted.
+func (l *Life) zombieExited() {
 	l.entry.mu.Lock()
 	l.entry.zombies--
 	l.entry.mu.Unlock()
@@ -393,15 +401,15 @@ func (s *System) isStopping() bool {
 	return s.stopping
 }
 
-// Zombie names a part of an abandoned incarnation that has not ended.
+// Zombie describes an abandoned incarnation that is still running.
 type Zombie struct {
 	Name  Name
 	Epoch Epoch
-	// Parts are "" for the actor and the labels of Run functions.
+	// Parts lists the labels of the remaining Run functions, with "" for the actor.
 	Parts []string
 }
 
-// Zombies lists what was abandoned and has not ended, in order of abandonment. The list is the caller's.
+// Zombies returns a new slice of the abandoned incarnations that are still running, oldest first.
 func (s *System) Zombies() []Zombie {
 	s.mu.Lock()
 	lives := slices.Clone(s.zombies)

@@ -171,7 +171,7 @@ func TestNamesThatLeadNowhereAndToOtherTypes(t *testing.T) {
 		if err := l.Fence().Check(); !errors.Is(err, actors.ErrFenced) {
 			t.Fatalf("fence of an old incarnation: %v", err)
 		}
-		if _, err := s.Begin(actors.Birth{Name: "a", Epoch: 1}); !errors.Is(err, actors.ErrEpoch) {
+		if _, err := s.Begin(actors.StartOptions{Name: "a", Epoch: 1}); !errors.Is(err, actors.ErrEpoch) {
 			t.Fatalf("Begin() of an old epoch = %v, want ErrEpoch", err)
 		}
 		l.Ready()
@@ -312,7 +312,7 @@ func TestWhatIsSaidToBeAbandonedIsFencedAndNotBlamedOnAStop(t *testing.T) {
 func TestAPanickingHookStopsNothing(t *testing.T) {
 	cfg := actors.Config{Events: actors.Events{
 		Ended:      func(actors.Exit) { panic("hook") },
-		DeadLetter: func(actors.Letter) { panic("hook") },
+		DeadLetter: func(actors.DeadLetter) { panic("hook") },
 	}}
 	systems(t, cfg, func(t *testing.T, s *actors.System) {
 		ended := exits(s)

@@ -9,33 +9,33 @@ import (
 	"sync/atomic"
 )
 
-// Loop is one goroutine for the actors of a hot chain: a message from one to another is a hop in a queue of the same
-// goroutine and wakes nobody. Each keeps its mailbox, its turn, its epoch and its supervisor: a panic ends only its
-// actor; one that hangs is abandoned by its watchdog, and the others move to a fresh goroutine. While a handler runs
-// the others wait, so a handler that blocks blocks them all. Make one with System.NewLoop; it ends with its System.
+// Loop runs a latency-sensitive group of actors on one goroutine, so messages between them need no
+// wake-up. Each actor keeps its own mailbox and supervisor, and a panic ends only that actor. A
+// blocked handler stalls the whole loop until its watchdog abandons it and the other actors move to
+// a new goroutine. Create a Loop with System.NewLoop; it stops with its System.
 type Loop struct {
 	sys    *System
 	name   string
 	thread bool
 	spins  bool
-	only   *cell // the pinned actor it is made for, and ends with; nil: anybody's
+	only   *cell // the pinned actor that owns the loop, or nil if it is shared
 
-	queue  line
+	queue  loopQueue
 	parked atomic.Bool
-	wake   chan struct{} // one place
+	wake   chan struct{} // capacity 1
 	closed atomic.Bool
 	actors atomic.Int64
 	counts loopCounts
 
-	// The consumer's own; a fresh goroutine inherits them.
+	// The loop's goroutine owns these fields and passes them to its replacement.
 	window spinWindow
-	now    int64 // Instant
+	now    int64 // cached monotonic time
 	stale  int   // messages since now was read
 	turns  uint64
 
 	mu      sync.Mutex
 	started bool
-	live    bool // the goroutine that has the loop has not ended
+	live    bool // the loop's goroutine is running
 	ended   chan struct{}
 }
 
@@ -45,13 +45,14 @@ type loopCounts struct{ turns, parks, looks, hits atomic.Uint64 }
 type LoopConfig struct {
 	// Name labels the loop in LoopStats.
 	Name string
-	// Wait is what the loop does when none of its actors has a message.
+	// Wait selects how the loop waits when it is idle.
 	Wait Wait
-	// Thread wires the goroutine to one thread of the operating system.
+	// Thread locks the goroutine to an OS thread.
 	Thread bool
 }
 
-// NewLoop makes a loop. ErrNoSpareCore where it shall spin and no core is spare, ErrConfig, ErrStopped.
+// NewLoop creates a loop. It returns ErrNoSpareCore if Spin is requested and no CPU core is spare,
+// ErrConfig for an invalid Wait, and ErrStopped after shutdown.
 func (s *System) NewLoop(cfg LoopConfig) (*Loop, error) {
 	l := &Loop{
 		sys: s, name: cfg.Name, thread: cfg.Thread,
@@ -75,10 +76,10 @@ func (s *System) NewLoop(cfg LoopConfig) (*Loop, error) {
 	return l, nil
 }
 
-// Place is the loop as the place of an actor.
+// Place returns the Spec.Place value that runs an actor on this loop.
 func (l *Loop) Place() Place { return Place{loop: l} }
 
-// start begins the goroutine, once.
+// start launches the goroutine if it has not been started.
 func (l *Loop) start() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -89,21 +90,20 @@ func (l *Loop) start() {
 	go l.work()
 }
 
-// push queues a cell and wakes the goroutine if it sleeps. Safe for any number of goroutines.
+// push queues a cell and wakes the loop if necessary. It is safe for concurrent use.
 func (l *Loop) push(c *cell) {
 	l.queue.push(c)
-	l.rouse()
+	l.unpark()
 }
 
-func (l *Loop) rouse() {
+func (l *Loop) unpark() {
 	if l.parked.Load() && l.parked.CompareAndSwap(true, false) {
 		l.wake <- struct{}{}
 	}
 }
 
-// moveOn gives the loop to a fresh goroutine: the one that had it hangs in the handler of an actor that was abandoned,
-// or a Goexit ends it. A pinned actor that hangs leaves nobody behind who would have to move: its goroutine keeps the
-// loop, and is waited for no longer.
+// moveOn moves the loop to a new goroutine after the old one hung or called Goexit. A hung pinned
+// actor has no neighbours to move, so its loop is just marked as ended.
 func (l *Loop) moveOn(hung bool) {
 	if hung && l.only != nil {
 		l.end()
@@ -122,13 +122,13 @@ func (l *Loop) work() {
 			break
 		}
 		if !c.turn() && l.only == nil {
-			return // a fresh goroutine has the loop
+			return // a replacement goroutine now runs the loop
 		}
 	}
 	l.end()
 }
 
-// next waits for a cell; nil when the loop is closed and nothing is left.
+// next waits for a runnable cell. It returns nil when the loop is closed and empty.
 func (l *Loop) next() *cell {
 	for {
 		if c := l.queue.pop(); c != nil {
@@ -137,7 +137,7 @@ func (l *Loop) next() *cell {
 		if l.closed.Load() {
 			return nil
 		}
-		l.stale = turnMessages // after a wait the reading is old
+		l.stale = turnMessages // refresh the cached time after waiting
 		if l.spins && l.spin() {
 			continue
 		}
@@ -146,7 +146,7 @@ func (l *Loop) next() *cell {
 }
 
 func (l *Loop) spin() bool {
-	hit, looked := l.window.wait(l.queue.news)
+	hit, looked := l.window.wait(l.queue.hasPushed)
 	l.counts.looks.Add(uint64(looked))
 	if hit {
 		l.counts.hits.Add(1)
@@ -154,11 +154,11 @@ func (l *Loop) spin() bool {
 	return hit
 }
 
-// park sleeps until there is something to do. No wake is lost: the flag is set first, then the queue looked at again,
-// and whoever takes the flag down sends a token.
+// park sleeps until there is work. To avoid a lost wake-up, it sets the flag before rechecking the
+// queue, and the producer that clears the flag sends on wake.
 func (l *Loop) park() {
 	l.parked.Store(true)
-	if (l.queue.news() || l.closed.Load()) && l.parked.CompareAndSwap(true, false) {
+	if (l.queue.hasPushed() || l.closed.Load()) && l.parked.CompareAndSwap(true, false) {
 		return
 	}
 	l.counts.turns.Store(l.turns)
@@ -166,7 +166,8 @@ func (l *Loop) park() {
 	<-l.wake
 }
 
-// reading is the Instant of the next turn: at most turnMessages messages old, for a clock costs as much as a hop.
+// reading returns the cached monotonic time. It is refreshed every turnMessages messages, because
+// reading the clock costs as much as delivering one.
 func (l *Loop) reading() int64 {
 	if l.stale >= turnMessages {
 		l.now, l.stale = l.sys.clock.instant(), 0
@@ -175,16 +176,16 @@ func (l *Loop) reading() int64 {
 	return l.now
 }
 
-// took counts the messages of a turn that is over.
+// took records a completed turn of n messages.
 func (l *Loop) took(n int) {
 	l.stale += n
 	l.turns++
 }
 
-// crowded says whether others wait for their turn; only the consumer may ask.
-func (l *Loop) crowded() bool { return l.queue.ready != nil || l.queue.news() }
+// othersReady reports whether other actors are runnable. Only the loop's goroutine may call it.
+func (l *Loop) othersReady() bool { return l.queue.ready != nil || l.queue.hasPushed() }
 
-// end records that no goroutine has the loop any more.
+// end marks the loop as stopped and unregisters it.
 func (l *Loop) end() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -196,7 +197,7 @@ func (l *Loop) end() {
 	l.sys.mu.Lock()
 	delete(l.sys.loops, l)
 	l.sys.mu.Unlock()
-	close(l.ended) // last: whoever waited for it finds the loop on no list
+	close(l.ended) // last, so waiters see the loop already unregistered
 }
 
 func (l *Loop) giveCoreBack() {
@@ -209,7 +210,7 @@ func (l *Loop) giveCoreBack() {
 func (l *Loop) stop(ctx context.Context) error {
 	l.closed.Store(true)
 	l.discard()
-	l.rouse()
+	l.unpark()
 	select {
 	case <-l.ended:
 		return nil
@@ -218,7 +219,7 @@ func (l *Loop) stop(ctx context.Context) error {
 	}
 }
 
-// discard ends a loop whose goroutine never began.
+// discard ends the loop if its goroutine was never started.
 func (l *Loop) discard() {
 	l.mu.Lock()
 	began := l.started
@@ -229,19 +230,18 @@ func (l *Loop) discard() {
 	}
 }
 
-// LoopStats are the counts of a Loop, or of the goroutine of a pinned actor, since its start.
+// LoopStats holds the cumulative counters of a Loop or pinned actor.
 type LoopStats struct {
 	Name   string
 	Actors int
-	// Spins says whether it spins before it sleeps.
+	// Spins reports whether the loop busy-polls before sleeping.
 	Spins bool
-	// Turns are the turns given to actors, the last few left out while it works, Parks how often it slept. Looks are those
-	// made while spinning, each of
-	// two or three nanoseconds; Hits are the spins that found a message.
+	// Turns counts message batches and may lag slightly while the loop is busy. Parks counts
+	// sleeps, Looks counts queue polls while spinning, and Hits counts spins that found a message.
 	Turns, Parks, Looks, Hits uint64
 }
 
-// Loops lists the loops and pinned actors, sorted by name. The list is the caller's.
+// Loops returns a copy of the counters of all loops and pinned actors, sorted by name.
 func (s *System) Loops() []LoopStats {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -7,37 +7,38 @@ import (
 	"time"
 )
 
-// Outside is what a Run function has of its system. It is valid until the function returns, on its goroutine;
-// once the incarnation is abandoned, every call that can fail is ErrFenced. The zero Outside answers
-// ErrInActor.
+// Outside is a Run function's handle to the system, as Context is for a handler. It is valid only
+// on the function's goroutine, until it returns. Blocking calls return ErrFenced once the
+// incarnation is abandoned, and ErrInActor on the zero value.
 type Outside struct{ w *work }
 
-// Name is the name of the incarnation.
+// Name returns the name of the incarnation.
 func (o Outside) Name() Name { return o.w.life.name }
 
-// Epoch is its ordinal.
+// Epoch returns the number of the incarnation.
 func (o Outside) Epoch() Epoch { return o.w.life.epoch }
 
-// Now is the present time.
+// Now returns the current time.
 func (o Outside) Now() time.Time { return o.w.sys.clock.Now() }
 
-// Instant is the present Instant of the system.
+// Instant returns the system's monotonic time in nanoseconds.
 func (o Outside) Instant() int64 { return o.w.sys.clock.instant() }
 
-// System is the system it runs in.
+// System returns the system that runs the function.
 func (o Outside) System() *System { return o.w.sys }
 
-// Fence is the fence of the incarnation.
+// Fence returns the Fence to check before causing an external side effect.
 func (o Outside) Fence() Fence { return o.w.life.Fence() }
 
-// Log is a logger that names the incarnation.
+// Log returns a logger with the actor name, epoch and function label as attributes.
 func (o Outside) Log() *slog.Logger { return o.w.life.logger().With(slog.String("part", o.w.label)) }
 
-// Beat tells the watchdog that the function is alive. Waiting in an Outside is alive too.
+// Beat resets the watchdog. It is not needed while the function is waiting through its Outside.
 func (o Outside) Beat() { o.w.beats.Add(1) }
 
-// Until waits until t: nil, the cause of ctx, or ErrFenced. A t that is not in the future is nil at once.
-// Under the deterministic dispatch, end ctx from handlers or by the incarnation's stop only.
+// Until sleeps until t. It returns early with the cause of ctx, or with ErrFenced if the
+// incarnation ends. Under deterministic dispatch, cancel ctx only from a handler or by stopping the
+// incarnation.
 func (o Outside) Until(ctx context.Context, t time.Time) error {
 	if o.w == nil {
 		return ErrInActor
@@ -52,12 +53,12 @@ func (o Outside) Until(ctx context.Context, t time.Time) error {
 	}
 	timers := &w.sys.timers
 	timers.mu.Lock()
-	timers.arm(&w.nap, when)
+	timers.arm(&w.sleep, when)
 	timers.mu.Unlock()
 	for w.sys.Mono() < when {
 		if err := w.park(ctx); err != nil {
 			timers.mu.Lock()
-			timers.disarm(&w.nap)
+			timers.disarm(&w.sleep)
 			timers.mu.Unlock()
 			return err
 		}
@@ -65,22 +66,22 @@ func (o Outside) Until(ctx context.Context, t time.Time) error {
 	return nil
 }
 
-// Answer ends the wait of an OfferWait. It writes with the box locked; Answered takes that lock before it is
-// read.
+// Answer completes an OfferWait. The mailbox lock orders this write before the read that follows
+// Answered.
 func (w *work) Answer(err error) {
 	w.answer = err
 	w.wake()
 }
 
-// expire ends an Until.
+// expire wakes a function that is sleeping in Until.
 func (w *work) expire(*timer, int64) func() {
 	w.wake()
 	return nil
 }
 
-// OfferWait tells m to a Ref or an Address and waits while its Block lane is full, in order of arrival: nil,
-// the errors of Tell, the cause of ctx, or ErrFenced when the incarnation of out is abandoned. On a lane of
-// another policy it is mailbox.ErrPolicy. It is for Run functions only.
+// OfferWait sends m from a Run function, waiting in FIFO order while the lane is full. The lane
+// must have the Block policy, or it returns mailbox.ErrPolicy. It can also return the errors of
+// Tell, the cause of ctx, or ErrFenced if the caller's incarnation is abandoned.
 func OfferWait[M any](ctx context.Context, out Outside, to Recipient[M], m M) error {
 	if out.w == nil {
 		return ErrInActor

@@ -6,24 +6,24 @@ import (
 	"sync"
 )
 
-// Pipe hands values from handlers to one Run function, at most cap of them at a time. Make one with NewPipe.
-// Offer is safe for any number of goroutines.
+// Pipe is a bounded queue from handlers to one Run function. Create it with NewPipe. Offer is safe
+// for concurrent use.
 type Pipe[T any] struct {
 	mu      sync.Mutex
 	buf     []T
 	head, n int
-	reader  *work // waits for a value
+	reader  *work // the Run function blocked in Next
 }
 
-// NewPipe makes a pipe that holds exactly capacity values. ErrConfig if that is less than 1.
+// NewPipe creates a pipe with the given capacity. It returns ErrConfig if capacity is less than 1.
 func NewPipe[T any](_ *System, capacity int) (*Pipe[T], error) {
 	if capacity < 1 {
-		return nil, fmt.Errorf("%w: pipe of %d, want at least 1", ErrConfig, capacity)
+		return nil, fmt.Errorf("%w: pipe capacity = %d, want at least 1", ErrConfig, capacity)
 	}
 	return &Pipe[T]{buf: make([]T, capacity)}, nil
 }
 
-// Offer puts v at the end, or answers ErrFull. It never blocks and allocates nothing.
+// Offer appends v or returns ErrFull. It never blocks or allocates.
 func (p *Pipe[T]) Offer(v T) error {
 	p.mu.Lock()
 	if p.n == len(p.buf) {
@@ -41,16 +41,16 @@ func (p *Pipe[T]) Offer(v T) error {
 	return nil
 }
 
-// Len is how many values wait.
+// Len returns the number of queued values.
 func (p *Pipe[T]) Len() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.n
 }
 
-// Next takes the oldest value and waits for one if there is none: the cause of ctx, or ErrFenced, end the wait.
-// Values that wait are handed out even when ctx has ended, so that a reader can finish its work. Taking one is a
-// Beat, as a message is to an actor: who is slow with each of many does not hang. One Run function at a time reads.
+// Next returns the oldest value, waiting if the pipe is empty. The wait can end with the cause of
+// ctx or ErrFenced. Queued values are returned even after ctx ends, so the reader can drain the
+// pipe. Each value resets the watchdog. Only one Run function may read at a time.
 func (p *Pipe[T]) Next(ctx context.Context, out Outside) (T, error) {
 	var none T
 	if out.w == nil {

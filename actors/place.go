@@ -7,11 +7,11 @@ import (
 	"sync"
 )
 
-// ErrNoSpareCore says that one more spinning goroutine would take a core that others need.
+// ErrNoSpareCore means that there are too few CPU cores for another spinning goroutine.
 var ErrNoSpareCore = errors.New("actors: no spare core")
 
-// Place says on which goroutine an actor of a shared system runs. The zero Place is the pool of workers. Under the
-// deterministic dispatch every place is accepted and means nothing.
+// Place selects the goroutine that runs an actor. The zero value is the worker pool. Deterministic
+// dispatch ignores it.
 type Place struct {
 	loop   *Loop
 	pinned bool
@@ -19,18 +19,19 @@ type Place struct {
 	thread bool
 }
 
-// Pinned is a goroutine of the actor's own, which lives as long as the actor. A Tell to it wakes no worker that must
-// first find it in a queue, and nobody's handler delays it.
+// Pinned gives the actor a dedicated goroutine, so it bypasses the shared run queue and other
+// handlers cannot delay it.
 func Pinned(w Wait) Place { return Place{pinned: true, wait: w} }
 
-// OnThread is the place with its goroutine wired to one thread of the operating system. It changes nothing for the
-// pool, nor for a Loop, which is made with its thread.
+// OnThread locks a Pinned actor's goroutine to an OS thread. It has no effect on other places; for
+// a Loop, use LoopConfig.Thread.
 func (p Place) OnThread() Place {
 	p.thread = p.pinned
 	return p
 }
 
-// takePlace puts the cell on its goroutine, which start begins. A pinned one gets a loop of its own.
+// takePlace assigns the cell to a loop or the pool. A pinned actor gets its own loop, which is
+// started later.
 func (c *cell) takePlace(p Place) error {
 	switch {
 	case c.sys.ordered != nil:
@@ -43,7 +44,7 @@ func (c *cell) takePlace(p Place) error {
 		l.only = c
 		c.loop = l
 	case p.loop != nil && p.loop.sys != c.sys:
-		return fmt.Errorf("%w: %s: its loop is of another system", ErrConfig, c.life.name)
+		return fmt.Errorf("%w: %s: the loop belongs to another system", ErrConfig, c.life.name)
 	default:
 		c.loop = p.loop
 	}
@@ -53,7 +54,7 @@ func (c *cell) takePlace(p Place) error {
 	return nil
 }
 
-// leavePlace counts the cell out. A loop of its own ends with its goroutine, or at once if that never began.
+// leavePlace removes the cell from its loop and discards a dedicated loop that never started.
 func (c *cell) leavePlace() {
 	if c.loop == nil {
 		return
@@ -64,17 +65,17 @@ func (c *cell) leavePlace() {
 	}
 }
 
-// Wait says what a goroutine with nothing to do does. The zero Wait is Auto.
+// Wait selects how an idle goroutine waits for messages. The zero value is Auto.
 type Wait uint8
 
-// The ways to wait.
+// Wait strategies.
 const (
-	Auto Wait = iota // Spin where a core is spare, else Park
-	Park             // sleep until there is a message: no CPU, and a wake of 60 to 170 microseconds on small machines
-	Spin             // look for a message for a bounded time, then Park; ErrNoSpareCore where no core is spare
+	Auto Wait = iota // Spin if a CPU core is spare, otherwise Park
+	Park             // sleep until a message arrives; saves CPU but adds wake-up latency
+	Spin             // busy-poll briefly, then Park; needs a spare core (see ErrNoSpareCore)
 )
 
-// String gives the lower-case name of the way to wait.
+// String returns the lower-case name of the wait strategy.
 func (w Wait) String() string {
 	if w > Spin {
 		return fmt.Sprintf("invalid(%d)", uint8(w))
@@ -82,17 +83,17 @@ func (w Wait) String() string {
 	return [...]string{"auto", "park", "spin"}[w]
 }
 
-// spinners counts the goroutines of the process that may spin: cores are the process's, not a System's.
+// spinners counts spinning goroutines across all Systems, since they share the process's cores.
 var spinners struct {
 	mu sync.Mutex
 	n  int
 }
 
-// spareCores is how many may: one core is for the other end of the hop, one for everything else. GOMAXPROCS above
-// the number of cores makes no core.
+// spareCores returns how many goroutines may spin. One core is reserved for the sender and one for
+// all other work.
 var spareCores = func() int { return min(runtime.GOMAXPROCS(0), runtime.NumCPU()) - 2 }
 
-// claimCore says whether one who waits so may spin. A claim is given back by releaseCore.
+// claimCore reserves a core if w calls for spinning and one is spare. Release it with releaseCore.
 func claimCore(w Wait) (spins bool, err error) {
 	if w > Spin {
 		return false, fmt.Errorf("%w: wait = %s, want auto, park or spin", ErrConfig, w)
@@ -110,7 +111,7 @@ func claimCore(w Wait) (spins bool, err error) {
 	if w == Auto {
 		return false, nil
 	}
-	return false, fmt.Errorf("%w: %d spin and %d may, want Auto or Park", ErrNoSpareCore, spinners.n, spare)
+	return false, fmt.Errorf("%w: %d goroutines are spinning and the limit is %d; use Auto or Park", ErrNoSpareCore, spinners.n, spare)
 }
 
 func releaseCore() {

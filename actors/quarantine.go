@@ -13,15 +13,15 @@ import (
 )
 
 const (
-	poisonAfter   = 2                // failures of one name on one message, if Config does not say
-	poisonWindow  = 10 * time.Minute // within which they count
-	suspectsMax   = 16               // fingerprints that a name is suspected of
-	quarantineMax = 256              // messages that a System keeps aside
-	encodingMax   = 4 << 10          // bytes of a message that its default fingerprint looks at
+	poisonAfter   = 2                // default for Config.PoisonAfter
+	poisonWindow  = 10 * time.Minute // period over which failures are counted
+	suspectsMax   = 16               // fingerprints tracked per actor name
+	quarantineMax = 256              // quarantined messages per System
+	encodingMax   = 4 << 10          // bytes hashed for the default fingerprint
 )
 
-// Parked is a message in quarantine: one that was taken aside before its handler because messages of its fingerprint
-// had ended too many incarnations of the name.
+// Parked describes a quarantined message. It was withheld from its actor because messages with the
+// same fingerprint repeatedly caused that actor to fail.
 type Parked struct {
 	ID          uint64
 	Name        Name
@@ -30,44 +30,44 @@ type Parked struct {
 	Lane        mailbox.Lane
 	Type        string
 	Fingerprint uint64
-	// At is the Instant at which it was taken aside.
+	// At is the monotonic time at which the message was quarantined.
 	At int64
-	// Recent are the messages that its actor handled before, oldest first.
+	// Recent lists the messages that the actor handled before it, oldest first.
 	Recent []Record
 }
 
-// parked is a Parked with what may become of it.
+// parked is a quarantined message with callbacks to redeliver or discard it.
 type parked struct {
 	Parked
 	entry   *entry
 	release func() error
-	bury    func(r mailbox.Reason)
+	discard func(r mailbox.Reason)
 }
 
-// quarantine is the messages of a System that are not handed to their actors. Its lock is the innermost.
+// quarantine holds a System's poison messages. Its lock is last in the lock order.
 type quarantine struct {
-	active atomic.Int64 // fingerprints that are shut
+	active atomic.Int64 // number of blocked fingerprints
 
 	mu   sync.Mutex
 	kept []*parked
 	last uint64
 }
 
-// suspect is a fingerprint on which a name has failed.
+// suspect is the fingerprint of a message that caused an actor to fail.
 type suspect struct {
 	fingerprint uint64
-	failures    []int64 // Instants of the last ones
-	shut        bool
+	failures    []int64 // monotonic times of recent failures
+	blocked     bool
 }
 
-// failed counts a failure of the name on a fingerprint, and shuts it when there were too many.
+// failed records a failure and blocks the fingerprint when the threshold is reached.
 func (q *quarantine) failed(e *entry, fingerprint uint64, after int, now int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	i := slices.IndexFunc(e.suspects, func(s suspect) bool { return s.fingerprint == fingerprint })
 	if i < 0 {
 		if len(e.suspects) == suspectsMax {
-			old := slices.IndexFunc(e.suspects, func(s suspect) bool { return !s.shut })
+			old := slices.IndexFunc(e.suspects, func(s suspect) bool { return !s.blocked })
 			if old < 0 {
 				return
 			}
@@ -79,25 +79,26 @@ func (q *quarantine) failed(e *entry, fingerprint uint64, after int, now int64) 
 	s := &e.suspects[i]
 	s.failures = slices.DeleteFunc(s.failures, func(at int64) bool { return now-at > int64(poisonWindow) })
 	s.failures = append(s.failures, now)
-	if !s.shut && len(s.failures) >= after {
-		s.shut = true
+	if !s.blocked && len(s.failures) >= after {
+		s.blocked = true
 		q.active.Add(1)
 	}
 }
 
-// concerns says whether messages of the name have to be looked at.
-func (q *quarantine) concerns(e *entry) bool {
+// hasBlocked reports whether any fingerprint is blocked for the name.
+func (q *quarantine) hasBlocked(e *entry) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return slices.ContainsFunc(e.suspects, func(s suspect) bool { return s.shut })
+	return slices.ContainsFunc(e.suspects, func(s suspect) bool { return s.blocked })
 }
 
-// keep takes a message aside if its fingerprint is shut. evicted is the one that had to make room: never a report, for
-// evidence leaves the quarantine only by being handled. Where nothing else is kept, the new one is handed out instead.
+// keep quarantines p if its fingerprint is blocked. When full, it evicts the oldest message that is
+// not a report, because reports must never be lost. If all are reports, p is not kept and goes to
+// its actor.
 func (q *quarantine) keep(p *parked) (kept bool, evicted *parked) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if !slices.ContainsFunc(p.entry.suspects, func(s suspect) bool { return s.shut && s.fingerprint == p.Fingerprint }) {
+	if !slices.ContainsFunc(p.entry.suspects, func(s suspect) bool { return s.blocked && s.fingerprint == p.Fingerprint }) {
 		return false, nil
 	}
 	if len(q.kept) == quarantineMax {
@@ -114,7 +115,7 @@ func (q *quarantine) keep(p *parked) (kept bool, evicted *parked) {
 	return true, evicted
 }
 
-// take takes a message out of the quarantine.
+// take removes and returns the message with the given ID, or returns nil.
 func (q *quarantine) take(id uint64) *parked {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -127,28 +128,28 @@ func (q *quarantine) take(id uint64) *parked {
 	return p
 }
 
-// putBack undoes a take, and what an acquit has lifted.
+// putBack reverses take and unblock.
 func (q *quarantine) putBack(p *parked, lifted ...suspect) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, s := range lifted {
 		if i := slices.IndexFunc(p.entry.suspects, func(o suspect) bool { return o.fingerprint == s.fingerprint }); i >= 0 {
 			p.entry.suspects[i].failures = append(s.failures, p.entry.suspects[i].failures...)
-			s.shut = s.shut && !p.entry.suspects[i].shut
-			p.entry.suspects[i].shut = p.entry.suspects[i].shut || s.shut
+			s.blocked = s.blocked && !p.entry.suspects[i].blocked
+			p.entry.suspects[i].blocked = p.entry.suspects[i].blocked || s.blocked
 		} else {
 			p.entry.suspects = append(p.entry.suspects, s)
 		}
-		if s.shut {
+		if s.blocked {
 			q.active.Add(1)
 		}
 	}
 	q.kept = append(q.kept, p)
-	slices.SortFunc(q.kept, func(a, b *parked) int { return int(a.ID) - int(b.ID) }) //nolint:gosec // 256 of them
+	slices.SortFunc(q.kept, func(a, b *parked) int { return int(a.ID) - int(b.ID) }) //nolint:gosec // the difference between two IDs is small
 }
 
-// acquit lets messages of the fingerprint through again, and hands out what it was suspected of.
-func (q *quarantine) acquit(p *parked) (lifted []suspect) {
+// unblock allows p's fingerprint again and returns its failure history.
+func (q *quarantine) unblock(p *parked) (lifted []suspect) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	i := slices.IndexFunc(p.entry.suspects, func(s suspect) bool { return s.fingerprint == p.Fingerprint })
@@ -156,26 +157,26 @@ func (q *quarantine) acquit(p *parked) (lifted []suspect) {
 		return nil
 	}
 	lifted = []suspect{p.entry.suspects[i]}
-	if lifted[0].shut {
+	if lifted[0].blocked {
 		q.active.Add(-1)
 	}
 	p.entry.suspects = slices.Delete(p.entry.suspects, i, i+1)
 	return lifted
 }
 
-// forget drops what a name is suspected of.
+// forget clears the name's failure history.
 func (q *quarantine) forget(e *entry) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, s := range e.suspects {
-		if s.shut {
+		if s.blocked {
 			q.active.Add(-1)
 		}
 	}
 	e.suspects = nil
 }
 
-// Quarantine lists the messages that were taken aside, oldest first. The list is the caller's.
+// Quarantine returns a new slice of the quarantined messages, oldest first.
 func (s *System) Quarantine() []Parked {
 	q := &s.quarantine
 	q.mu.Lock()
@@ -187,39 +188,40 @@ func (s *System) Quarantine() []Parked {
 	return out
 }
 
-// Release tells a message in quarantine to its name again, and lets others like it through: its failures are forgotten.
-// ErrUnknown when there is no such message; with an error of Tell it stays where it is.
+// Release redelivers a quarantined message and clears the failure history of its fingerprint. It
+// returns ErrUnknown for an unknown ID. If sending fails, the message stays in quarantine.
 func (s *System) Release(id uint64) error {
 	p := s.quarantine.take(id)
 	if p == nil {
-		return fmt.Errorf("%w: nothing in quarantine has the id %d", ErrUnknown, id)
+		return fmt.Errorf("%w: no quarantined message has ID %d", ErrUnknown, id)
 	}
-	lifted := s.quarantine.acquit(p) // first: its actor may come to the message before the Tell has returned
+	lifted := s.quarantine.unblock(p) // unblock first: the actor may run before Tell returns
 	if err := p.release(); err != nil {
 		s.quarantine.putBack(p, lifted...)
-		return fmt.Errorf("release of %d: %w", id, err)
+		return fmt.Errorf("release quarantined message %d: %w", id, err)
 	}
 	s.hooks.released(&s.events, p.Parked)
 	return nil
 }
 
-// Discard makes a dead letter of a message in quarantine; others like it still go there. ErrUnknown when there is no
-// such message, ErrPolicy for a report: evidence leaves the quarantine only by being handled.
+// Discard turns a quarantined message into a dead letter. Its fingerprint stays blocked. It returns
+// ErrUnknown for an unknown ID, and mailbox.ErrPolicy for a Reports message, which can only be
+// released.
 func (s *System) Discard(id uint64) error {
 	p := s.quarantine.take(id)
 	switch {
 	case p == nil:
-		return fmt.Errorf("%w: nothing in quarantine has the id %d", ErrUnknown, id)
+		return fmt.Errorf("%w: no quarantined message has ID %d", ErrUnknown, id)
 	case p.Lane == mailbox.Reports:
 		s.quarantine.putBack(p)
-		return fmt.Errorf("%w: %d is a report", mailbox.ErrPolicy, id)
+		return fmt.Errorf("%w: message %d is a report and cannot be discarded", mailbox.ErrPolicy, id)
 	}
-	p.bury(mailbox.Poison)
+	p.discard(mailbox.Poison)
 	s.hooks.released(&s.events, p.Parked)
 	return nil
 }
 
-// dropQuarantine ends the quarantine with its system.
+// dropQuarantine discards all quarantined messages at shutdown.
 func (s *System) dropQuarantine() {
 	q := &s.quarantine
 	q.mu.Lock()
@@ -227,19 +229,19 @@ func (s *System) dropQuarantine() {
 	q.kept = nil
 	q.mu.Unlock()
 	for _, p := range left {
-		p.bury(mailbox.Shutdown)
+		p.discard(mailbox.Shutdown)
 	}
 }
 
-// suspectInHand counts the failure of the incarnation on the message in hand, and returns its fingerprint; 0 where that
-// cannot be avoided by taking the message aside: a cancel, which never waits, a tick, what does not come again, or nothing in hand.
-func (in *incarnation[M]) suspectInHand() (mark uint64) {
+// blameCurrent records a failure against the current message and returns its fingerprint. It
+// returns 0 if there is no message or it cannot be quarantined, as with Control messages and ticks.
+func (in *incarnation[M]) blameCurrent() (mark uint64) {
 	item := &in.item[0]
 	if !in.inHand || item.Lane == mailbox.Control || in.poison < 0 {
 		return 0
 	}
 	in.inHand = false
-	defer func() { _ = recover() }() // the Fingerprint of the Spec may be what is broken
+	defer func() { _ = recover() }() // Spec.Fingerprint may itself be the cause of the panic
 	mark = in.fingerprint(item.Message.message)
 	if mark != 0 {
 		in.sys.quarantine.failed(in.life.entry, mark, in.poison, in.sys.Mono())
@@ -247,13 +249,13 @@ func (in *incarnation[M]) suspectInHand() (mark uint64) {
 	return mark
 }
 
-// park takes the message in item aside if it is poison, and says whether it did.
+// park quarantines item if its fingerprint is blocked and reports whether it did.
 func (in *incarnation[M]) park(item *mailbox.Item[envelope[M]]) bool {
 	e, q := in.life.entry, &in.sys.quarantine
-	if item.Lane == mailbox.Control || !q.concerns(e) {
+	if item.Lane == mailbox.Control || !q.hasBlocked(e) {
 		return false
 	}
-	letter := mailbox.Letter[envelope[M]]{Message: item.Message, Lane: item.Lane, At: item.At}
+	letter := mailbox.DeadLetter[envelope[M]]{Message: item.Message, Lane: item.Lane, At: item.At}
 	m := item.Message.message
 	p := &parked{
 		Parked: Parked{
@@ -262,9 +264,9 @@ func (in *incarnation[M]) park(item *mailbox.Item[envelope[M]]) bool {
 		},
 		entry:   e,
 		release: func() error { return Address[M]{entry: e}.Tell(m) },
-		bury: func(r mailbox.Reason) {
+		discard: func(r mailbox.Reason) {
 			letter.Reason = r
-			in.bury(letter)
+			in.deadLetter(letter)
 		},
 	}
 	kept, evicted := q.keep(p)
@@ -272,20 +274,21 @@ func (in *incarnation[M]) park(item *mailbox.Item[envelope[M]]) bool {
 		return false
 	}
 	in.stash.poison(item.Lane)
-	if s := item.Message.slip; s != nil && s.ask != nil {
+	if s := item.Message.header; s != nil && s.ask != nil {
 		s.ask.settle(in.dropped(mailbox.Poison))
 	}
 	if evicted != nil {
-		evicted.bury(mailbox.Poison)
+		evicted.discard(mailbox.Poison)
 	}
-	in.strike()
+	in.unrecord()
 	told := p.Parked
 	told.Recent = in.records()
 	in.sys.hooks.quarantined(&in.sys.events, told)
 	return true
 }
 
-// fingerprint is what the Spec says of m, or a hash of its type and of how it prints, as far as that is bounded.
+// fingerprint calls Spec.Fingerprint if it is set, and otherwise hashes the type and printed form
+// of m.
 func (in *incarnation[M]) fingerprint(m M) uint64 {
 	if f := in.recorder.fingerprint; f != nil {
 		return f(m)
@@ -295,7 +298,7 @@ func (in *incarnation[M]) fingerprint(m M) uint64 {
 	return h.Sum64()
 }
 
-// bounded writes the first bytes and forgets the rest.
+// bounded is a writer that discards everything past a byte limit.
 type bounded struct {
 	to   io.Writer
 	left int

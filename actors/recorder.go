@@ -10,46 +10,46 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// recorded is how many messages an actor remembers whose Spec does not say.
+// recorded is the default size of the flight recorder, in messages.
 const recorded = 64
 
-// NoRecorder as Spec.Recorder makes an actor that remembers no messages.
+// NoRecorder is the Spec.Recorder value that disables the flight recorder.
 const NoRecorder = -1
 
-// Outcome is what became of a recorded message.
+// Outcome is the result of handling a recorded message.
 type Outcome uint8
 
-// The outcomes.
+// Possible outcomes.
 const (
-	InHand  Outcome = iota // its handler has not returned
-	Handled                // its handler returned nil or ErrDone
-	Failed                 // its handler returned an error
-	Crashed                // its handler panicked or called Goexit
+	InHand  Outcome = iota // the handler is still running
+	Handled                // the handler returned nil or ErrDone
+	Failed                 // the handler returned an error
+	Crashed                // the handler panicked or called Goexit
 )
 
-// String gives the word of the outcome.
+// String returns the name of the outcome. The names are stable because they appear in JSON output.
 func (o Outcome) String() string {
 	return [...]string{"in hand", "handled", "failed", "crashed"}[o&3]
 }
 
-// Record is a message as its actor's flight recorder remembers it.
+// Record describes one message in an actor's flight recorder, a ring buffer of recent messages.
 type Record struct {
-	// At is the Instant of the turn in which it was handled.
+	// At is the monotonic time of the batch in which the message was handled.
 	At   int64
 	Lane mailbox.Lane
 	// Type is the Go type of the message.
 	Type string
-	// Fingerprint and Brief are what the functions of the Spec said, zero without them.
+	// Fingerprint and Brief come from the Spec functions of the same names, if set.
 	Fingerprint uint64
 	Brief       string
-	// Wait is how long a stamped message waited, Service how long its handler took: 0 where that was not measured, which
-	// is so for most, because reading the clock costs more than the record.
+	// Wait is the time spent queued and Service the time spent in the handler. Both are sampled,
+	// because reading the clock is costly, and are 0 for most messages.
 	Wait, Service time.Duration
 	Outcome       Outcome
 }
 
-// flight is a Record as it is written: 64 bytes.
-type flight struct {
+// packedRecord is the 64-byte stored form of a Record.
+type packedRecord struct {
 	at          int64
 	fingerprint uint64
 	wait        uint32 // microseconds
@@ -61,23 +61,23 @@ type flight struct {
 	brief       [32]byte
 }
 
-// recorder is a ring of the last messages. The actor's turn writes it as it takes them, so whoever holds the mailbox reads
-// it whole. It costs no lock, no clock reading of its own, except for one message in 64, and no allocation but that of the
-// ring at the first message.
+// recorder is a ring buffer of recent messages. It is written during Take, so a reader using
+// mailbox.Hold sees a consistent copy even if the actor hangs. It needs no extra lock, times one
+// message in 64 and allocates the ring on first use.
 type recorder[M any] struct {
 	size        int
-	ring        []flight
+	ring        []packedRecord
 	n           uint64
 	at          int64
-	began       int64 // when the handler of a message that is timed was called, else 0
+	began       int64 // start time of a sampled handler call, or 0
 	kinds       []reflect.Type
-	dynamic     bool // M is an interface, so messages have types of their own
-	describes   bool // it has one of the next
+	dynamic     bool // M is an interface, so the type varies by message
+	describes   bool // brief or fingerprint is set
 	brief       func(M) [32]byte
 	fingerprint func(M) uint64
 }
 
-// kindsMax bounds the types that a recorder tells apart.
+// kindsMax limits the distinct message types that a recorder tracks.
 const kindsMax = 1 << 10
 
 func newRecorder[M any](sp Spec[M]) (recorder[M], error) {
@@ -97,11 +97,11 @@ func newRecorder[M any](sp Spec[M]) (recorder[M], error) {
 	return r, nil
 }
 
-// record writes down a message that was taken. The mailbox is held.
+// record appends a dequeued message. The mailbox's consumer lock must be held.
 func (in *incarnation[M]) record(item *mailbox.Item[envelope[M]]) {
 	r := &in.recorder
 	if r.ring == nil {
-		r.ring = make([]flight, r.size)
+		r.ring = make([]packedRecord, r.size)
 	}
 	if v := in.sys.virtual; v != nil {
 		r.at = v.now.Load()
@@ -116,7 +116,7 @@ func (in *incarnation[M]) record(item *mailbox.Item[envelope[M]]) {
 	if item.At != 0 {
 		f.wait = micros(r.at - item.At)
 	}
-	if r.dynamic && item.Message.isWhole() {
+	if r.dynamic && item.Message.hasMessage() {
 		f.kind = r.kindOf(item.Message.message)
 	}
 	if r.n%64 == 63 {
@@ -125,9 +125,9 @@ func (in *incarnation[M]) record(item *mailbox.Item[envelope[M]]) {
 	r.n++
 }
 
-// describe writes down what the Spec says of the message in hand.
+// describe adds the current message's summary and fingerprint to its record.
 func (in *incarnation[M]) describe(item *mailbox.Item[envelope[M]]) {
-	if !item.Message.isWhole() {
+	if !item.Message.hasMessage() {
 		return
 	}
 	r := &in.recorder
@@ -145,10 +145,10 @@ func (in *incarnation[M]) describe(item *mailbox.Item[envelope[M]]) {
 	})
 }
 
-// last is the newest record; there must be one.
-func (r *recorder[M]) last() *flight { return &r.ring[(r.n-1)&uint64(len(r.ring)-1)] }
+// last returns the newest record, which must exist.
+func (r *recorder[M]) last() *packedRecord { return &r.ring[(r.n-1)&uint64(len(r.ring)-1)] }
 
-// recordEnd completes the record of the message in hand, if there is one.
+// recordEnd stores the outcome of the current message, if there is one.
 func (in *incarnation[M]) recordEnd(o Outcome) {
 	r := &in.recorder
 	if r.n == 0 || in.item[0].Lane == 0 {
@@ -165,8 +165,8 @@ func (in *incarnation[M]) recordEnd(o Outcome) {
 	})
 }
 
-// strike takes the last record back: its message was not handled.
-func (in *incarnation[M]) strike() {
+// unrecord removes the last record because its message was not handled.
+func (in *incarnation[M]) unrecord() {
 	r := &in.recorder
 	if r.size == 0 {
 		return
@@ -175,10 +175,10 @@ func (in *incarnation[M]) strike() {
 	in.box.Hold(func() { r.n-- })
 }
 
-func micros(nanos int64) uint32 { return uint32(min(max(nanos, 0)/1000, 1<<32-1)) } //nolint:gosec // bounded just here
+func micros(nanos int64) uint32 { return uint32(min(max(nanos, 0)/1000, 1<<32-1)) } //nolint:gosec // clamped to range
 
-// kindOf is the place of the type of m among the kinds, the most recent first to be looked at; 0, the interface itself,
-// where there are too many.
+// kindOf returns the index of m's type in kinds, adding it if needed. It returns 0, the interface
+// type, if the table is full.
 func (r *recorder[M]) kindOf(m M) uint16 {
 	t := reflect.TypeOf(m)
 	for i := len(r.kinds) - 1; i > 0; i-- {
@@ -193,24 +193,24 @@ func (r *recorder[M]) kindOf(m M) uint16 {
 	return uint16(len(r.kinds) - 1) //nolint:gosec // at most kindsMax
 }
 
-// film is a copy of a recorder.
-type film struct {
-	ring  []flight
+// recorderSnapshot is a copy of a recorder's contents.
+type recorderSnapshot struct {
+	ring  []packedRecord
 	n     uint64
 	kinds []reflect.Type
 }
 
-func (in *incarnation[M]) film() (f film) {
+func (in *incarnation[M]) snapshot() (f recorderSnapshot) {
 	r := &in.recorder
-	in.box.Hold(func() { f = film{ring: slices.Clone(r.ring), n: r.n, kinds: r.kinds} })
+	in.box.Hold(func() { f = recorderSnapshot{ring: slices.Clone(r.ring), n: r.n, kinds: r.kinds} })
 	return f
 }
 
-// records are those of the recorder, for the actor's own turn.
-func (in *incarnation[M]) records() []Record { return in.film().records(false) }
+// records returns the recorded messages. Only the actor itself calls it.
+func (in *incarnation[M]) records() []Record { return in.snapshot().records(false) }
 
-// records lists what the film shows, oldest first. inHand says that the last message is in the hands of its actor.
-func (f film) records(inHand bool) []Record {
+// records returns the messages, oldest first. Set inHand if the last one is still being handled.
+func (f recorderSnapshot) records(inHand bool) []Record {
 	if f.n == 0 {
 		return nil
 	}
@@ -236,13 +236,13 @@ type Recording struct {
 	Name    Name
 	Epoch   Epoch
 	Records []Record // oldest first
-	// Busy says that the actor had its turn when the copy was made: the last record may be of the message in its hands, and
-	// its Outcome is InHand then.
+	// Busy is true if the actor was running when the copy was made. The last record's Outcome is
+	// then InHand.
 	Busy bool
 }
 
-// Recording copies the flight recorder of the present incarnation of a name, at once, whether it is idle, at work or
-// hangs. ErrFenced when the name has no actor.
+// Recording returns a copy of an actor's flight recorder without waiting, even if the actor is
+// hung. It returns ErrFenced if the name has no running actor.
 func (s *System) Recording(n Name) (Recording, error) {
 	l := s.living(n, 0)
 	if l == nil {
@@ -255,7 +255,7 @@ func (s *System) Recording(n Name) (Recording, error) {
 		return Recording{}, fmt.Errorf("%w: %s has no actor", ErrFenced, n)
 	}
 	busy := c.hasTurn()
-	film := c.body.film()
+	snapshot := c.body.snapshot()
 	busy = busy && c.hasTurn()
-	return Recording{Name: n, Epoch: l.epoch, Records: film.records(busy), Busy: busy}, nil
+	return Recording{Name: n, Epoch: l.epoch, Records: snapshot.records(busy), Busy: busy}, nil
 }

@@ -7,13 +7,18 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// Ref is the address of one incarnation. It is a comparable value; the zero Ref answers ErrUnknown. An old Ref
-// never reaches a new incarnation.
+// Ref is a comparable reference to one incarnation of an actor. It does not follow restarts; use an
+// Address for that. Sending to the zero Ref returns ErrUnknown.
 type Ref[M any] struct{ in *incarnation[M] }
 
-// Tell offers m to the actor's mailbox and says what came of it: nil, ErrFull, ErrSuspended while it starts,
-// ErrClosed while it stops, ErrFenced once it has ended or was abandoned, ErrUnknown for the zero Ref, ErrGapped where
-// its mailbox conflates and told the actor of a loss instead. It never blocks and allocates nothing. Safe for any number of goroutines, also from the actor's own handler.
+// Tell queues m in the actor's mailbox. It never blocks or allocates and is safe for concurrent
+// use, including from the actor's own handler. It returns:
+//   - ErrFull if the lane is at capacity
+//   - ErrSuspended while the actor is starting
+//   - ErrClosed while it is stopping
+//   - ErrFenced once it has ended or was abandoned
+//   - ErrGapped if a conflating mailbox recorded m as lost
+//   - ErrUnknown for the zero Ref
 func (r Ref[M]) Tell(m M) error {
 	if r.in == nil {
 		return ErrUnknown
@@ -24,8 +29,8 @@ func (r Ref[M]) Tell(m M) error {
 	return r.in.tell(envelope[M]{message: m})
 }
 
-// TellAll tells the messages in their order until one is refused, and says how many were accepted: each of those is
-// handled once, and the error is that of the next one, nil where there is none.
+// TellAll sends the messages in order, stopping at the first error. It returns the number accepted
+// and that error.
 func (r Ref[M]) TellAll(ms ...M) (accepted int, err error) {
 	for i, m := range ms {
 		if err := r.Tell(m); err != nil {
@@ -35,12 +40,12 @@ func (r Ref[M]) TellAll(ms ...M) (accepted int, err error) {
 	return len(ms), nil
 }
 
-// OfferWait is OfferWait to this incarnation.
+// OfferWait calls the package-level OfferWait with r as the recipient.
 func (r Ref[M]) OfferWait(ctx context.Context, out Outside, m M) error {
 	return OfferWait(ctx, out, r, m)
 }
 
-// Name is the name of the actor, "" for the zero Ref.
+// Name returns the actor's name, or "" for the zero Ref.
 func (r Ref[M]) Name() Name {
 	if r.in == nil {
 		return ""
@@ -48,7 +53,7 @@ func (r Ref[M]) Name() Name {
 	return r.in.life.name
 }
 
-// Epoch is the ordinal of the incarnation, 0 for the zero Ref.
+// Epoch returns the number of the incarnation, or 0 for the zero Ref.
 func (r Ref[M]) Epoch() Epoch {
 	if r.in == nil {
 		return 0
@@ -56,8 +61,8 @@ func (r Ref[M]) Epoch() Epoch {
 	return r.in.life.epoch
 }
 
-// Open says whether the mailbox has been opened: Starting has returned and the Life is open. It stays true
-// after the end.
+// Open reports whether the actor has finished starting and opened its mailbox. It remains true
+// after the actor ends.
 func (r Ref[M]) Open() bool { return r.in != nil && r.in.open.Load() }
 
 func (r Ref[M]) resolve() (*incarnation[M], error) {
@@ -70,7 +75,7 @@ func (r Ref[M]) resolve() (*incarnation[M], error) {
 	return r.in, nil
 }
 
-// barrier says why a Ref does not lead into the mailbox any more.
+// barrier returns the error for a send to an ended or draining actor.
 func (c *cell) barrier() error {
 	if c.over.Load() {
 		return ErrFenced
@@ -85,10 +90,11 @@ func (in *incarnation[M]) tell(e envelope[M]) error {
 	return nil
 }
 
-// offer puts e into the mailbox and wakes the actor, also where e is lost in a gap: that is what waits then.
+// offer queues e and wakes the actor. It also wakes it on ErrGapped, because a gap message is then
+// pending.
 func (in *incarnation[M]) offer(l mailbox.Lane, e envelope[M]) error {
 	var err error
-	if untilOf(e) == 0 {
+	if deadlineOf(e) == 0 {
 		err = in.box.OfferIn(l, e)
 	} else {
 		err = in.box.OfferBy(l, e)
@@ -99,7 +105,7 @@ func (in *incarnation[M]) offer(l mailbox.Lane, e envelope[M]) error {
 	return err
 }
 
-// refusal tells a box closed for good from one whose actor is stopping.
+// refusal converts ErrClosed to ErrFenced once the actor has ended.
 func (in *incarnation[M]) refusal(err error) error {
 	if errors.Is(err, ErrClosed) && in.over.Load() {
 		return ErrFenced
@@ -107,16 +113,17 @@ func (in *incarnation[M]) refusal(err error) error {
 	return err
 }
 
-// Address is the address of a name: each Tell goes to its present incarnation. It is a comparable value; the
-// zero Address answers ErrUnknown.
+// Address refers to an actor by name and follows it across restarts. It is comparable. Sending to
+// the zero Address returns ErrUnknown.
 type Address[M any] struct{ entry *entry }
 
-// Follow gives the address of a name, whether or not such an actor exists yet.
+// Follow returns the Address of a name. The actor need not exist yet.
 func Follow[M any](s *System, n Name) Address[M] { return Address[M]{entry: s.entry(n)} }
 
-// Tell is Ref.Tell to the present incarnation, found by one atomic load. ErrUnknown when there is none,
-// ErrSuspended when it is starting or to be started again, ErrType when it takes messages of another type.
-// Control is taken also for a supervised name that is being started again: the next incarnation gets it.
+// Tell calls Ref.Tell on the current incarnation. It returns ErrUnknown if there is none,
+// ErrSuspended during a start or restart, and ErrType if the actor accepts a different message
+// type. Control messages are accepted during a supervised restart and delivered to the next
+// incarnation.
 func (a Address[M]) Tell(m M) error { return a.tell(envelope[M]{message: m}) }
 
 func (a Address[M]) tell(e envelope[M]) error {
@@ -135,12 +142,12 @@ func (a Address[M]) tell(e envelope[M]) error {
 	return err
 }
 
-// OfferWait is OfferWait to the present incarnation.
+// OfferWait calls the package-level OfferWait with a as the recipient.
 func (a Address[M]) OfferWait(ctx context.Context, out Outside, m M) error {
 	return OfferWait(ctx, out, a, m)
 }
 
-// Name is the name followed.
+// Name returns the actor name, or "" for the zero Address.
 func (a Address[M]) Name() Name {
 	if a.entry == nil {
 		return ""
@@ -148,7 +155,7 @@ func (a Address[M]) Name() Name {
 	return a.entry.name
 }
 
-// Ref is the present incarnation; the errors are those of Tell.
+// Ref returns a reference to the current incarnation. It fails with the same errors as Tell.
 func (a Address[M]) Ref() (Ref[M], error) {
 	in, err := a.resolve()
 	return Ref[M]{in: in}, err
@@ -173,13 +180,13 @@ func (a Address[M]) resolve() (*incarnation[M], error) {
 	if !ok {
 		return nil, ErrType
 	}
-	if in.lastQueue.Load() && !in.over.Load() { // one that is over may have left its mailbox to the next incarnation
+	if in.lastQueue.Load() && !in.over.Load() { // an ended actor's mailbox may still accept Control
 		return nil, ErrClosed
 	}
 	return in, nil
 }
 
-// Recipient is what can be told a message of type M: a Ref or an Address.
+// Recipient is a Ref or Address that accepts messages of type M.
 type Recipient[M any] interface {
 	Tell(m M) error
 	Name() Name

@@ -15,7 +15,7 @@ func TestAReleasedMessageIsNotTakenAsideAgain(t *testing.T) {
 	var releasing bool
 	s, err := actors.New(actors.Config{Clock: actors.Real(), Dispatch: actors.Shared(2), Events: actors.Events{
 		Quarantined: func(actors.Parked) { what <- "aside" },
-		DeadLetter: func(l actors.Letter) {
+		DeadLetter: func(l actors.DeadLetter) {
 			if releasing && l.Reason == mailbox.Overflow { // the Tell has put its message in the place of the filler
 				close(hold)
 				what <- "then " + <-what

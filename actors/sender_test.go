@@ -19,7 +19,7 @@ func TestADeadLetterNamesItsSenderItsLaneItsTypeAndItsAge(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer stop(t, s)
-	l, err := s.Begin(actors.Birth{Name: "a", Class: "callee"})
+	l, err := s.Begin(actors.StartOptions{Name: "a", Class: "callee"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +45,7 @@ func TestADeadLetterNamesItsSenderItsLaneItsTypeAndItsAge(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.End(false)
-	want := actors.Letter{
+	want := actors.DeadLetter{
 		Name: "a", Epoch: 1, Class: "callee", Lane: mailbox.Commands, Reason: mailbox.Stopped,
 		Type: "actors_test.parcel", From: "watcher", At: 1,
 	}
@@ -115,14 +115,14 @@ func TestADeadLetterSubscriberThatBlocksOrPanicsDelaysNoTell(t *testing.T) {
 			}
 			defer stop(t, s)
 			var told atomic.Int64
-			good, err := actors.SubscribeDeadLetters(s, actors.Spec[actors.Letter]{
-				Name: "good", Actor: actors.Func[actors.Letter](func(*actors.Context[actors.Letter], actors.Letter) error { told.Add(1); return nil }),
+			good, err := actors.SubscribeDeadLetters(s, actors.Spec[actors.DeadLetter]{
+				Name: "good", Actor: actors.Func[actors.DeadLetter](func(*actors.Context[actors.DeadLetter], actors.DeadLetter) error { told.Add(1); return nil }),
 			})
 			if err != nil {
 				t.Fatal(err)
 			}
-			bad, err := actors.SubscribeDeadLetters(s, actors.Spec[actors.Letter]{
-				Name: "bad", Actor: actors.Func[actors.Letter](func(*actors.Context[actors.Letter], actors.Letter) error {
+			bad, err := actors.SubscribeDeadLetters(s, actors.Spec[actors.DeadLetter]{
+				Name: "bad", Actor: actors.Func[actors.DeadLetter](func(*actors.Context[actors.DeadLetter], actors.DeadLetter) error {
 					if name == "panics" {
 						panic("broken")
 					}
@@ -162,9 +162,9 @@ func TestASubscriberNeedsABoxThatDropsTheOldest(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer stop(t, s)
-	_, err = actors.SubscribeDeadLetters(s, actors.Spec[actors.Letter]{
+	_, err = actors.SubscribeDeadLetters(s, actors.Spec[actors.DeadLetter]{
 		Name: "a", Box: mailbox.One(5, mailbox.Reject),
-		Actor: actors.Func[actors.Letter](func(*actors.Context[actors.Letter], actors.Letter) error { return nil }),
+		Actor: actors.Func[actors.DeadLetter](func(*actors.Context[actors.DeadLetter], actors.DeadLetter) error { return nil }),
 	})
 	if !errors.Is(err, actors.ErrConfig) {
 		t.Errorf("SubscribeDeadLetters() with a box that rejects = %v, want ErrConfig", err)

@@ -7,16 +7,16 @@ import (
 	"time"
 )
 
-// A turn ends after so many messages, or this long, whichever is first.
+// A turn ends at the message limit or the time limit, whichever comes first.
 const (
 	turnMessages = 64
 	turnNanos    = 100_000
-	// turnLook is how many messages pass between two looks at the clock inside a turn.
-	turnLook = 16
+	// turnCheckEvery is the number of messages between clock checks within a turn.
+	turnCheckEvery = 16
 )
 
-// shared is the pool of workers over one run queue. Idle workers park; at most one of them is being woken at
-// a time and wakes the next itself, so a burst costs no more wakes than it needs.
+// shared is a worker pool with one run queue. Idle workers are woken one at a time, each waking the
+// next if work remains, which avoids needless wake-ups during a burst.
 type shared struct {
 	mu      sync.Mutex
 	queue   ring
@@ -25,20 +25,21 @@ type shared struct {
 	started bool
 	closed  bool
 	want    int
-	live    int // workers that have not ended and do not hang in an abandoned handler
+	live    int // running workers, excluding those stuck in abandoned handlers
 	ended   chan struct{}
 
-	// A look at a queue that does not move. alert asks for one; it may be called with the timers locked.
+	// These fields detect a stalled queue. alert requests a check and may be called with timers.mu
+	// held.
 	alert    func()
 	alerted  bool
 	looking  bool
 	lookAt   int64
-	turns    uint64 // given out so far
-	lastLook uint64 // turns at the last look
+	turns    uint64 // total turns dispatched
+	lastLook uint64 // value of turns at the last check
 }
 
-// A queue that has not moved for stallNanos gets another worker, up to stallWorkers more than wanted: handlers
-// must not block, and when they do, cancels and supervisors must not wait behind them.
+// A queue that makes no progress for stallNanos gets an extra worker, up to stallWorkers of them.
+// This keeps blocked handlers from delaying cancels and supervisors.
 const (
 	stallNanos   = 10_000_000
 	stallWorkers = 256
@@ -83,7 +84,7 @@ func (d *shared) pushQuietly(r runnable) {
 	}
 }
 
-// mustAlert says whether somebody has to be asked to look at the queue. The lock must be held.
+// mustAlert reports whether the caller should request a stall check. The lock must be held.
 func (d *shared) mustAlert() bool {
 	if d.waking || d.alerted || d.closed {
 		return false
@@ -92,9 +93,9 @@ func (d *shared) mustAlert() bool {
 	return true
 }
 
-// look adds a worker if the queue has not moved since the last look, and says when to look again; false when
-// nothing waits.
-func (d *shared) look(now int64) (again time.Duration, busy bool) {
+// checkStall adds a worker if the queue has made no progress since the last check. It returns the
+// delay until the next check, or false if the queue is empty.
+func (d *shared) checkStall(now int64) (again time.Duration, busy bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.queue.n == 0 || d.closed {
@@ -111,8 +112,8 @@ func (d *shared) look(now int64) (again time.Duration, busy bool) {
 	return stallNanos, true
 }
 
-// idle takes a parked worker that should be woken, nil if there is none or one is on its way already. The
-// lock must be held.
+// idle returns a parked worker to wake, or nil if there is none or one is already waking. The lock
+// must be held.
 func (d *shared) idle() *worker {
 	if d.waking || len(d.parked) == 0 || d.queue.n == 0 {
 		return nil
@@ -125,7 +126,7 @@ func (d *shared) idle() *worker {
 	return w
 }
 
-// start begins a worker. The lock must be held.
+// start launches a worker. The lock must be held.
 func (d *shared) start() {
 	d.live++
 	go d.work(&worker{wake: make(chan struct{}, 1)})
@@ -156,7 +157,7 @@ func (d *shared) work(w *worker) {
 	}
 }
 
-// next waits for something to run; nil ends the worker.
+// next waits for work. It returns nil when the worker should exit.
 func (d *shared) next(w *worker) runnable {
 	d.mu.Lock()
 	for d.queue.n == 0 {
@@ -174,7 +175,8 @@ func (d *shared) next(w *worker) runnable {
 	r := d.queue.pop()
 	d.turns++
 	more := d.idle()
-	// What came while this worker was being woken has asked nobody to look: all others may hang.
+	// Work queued while this worker was waking did not request a stall check, and the other workers
+	// may all be hung.
 	alert := more == nil && d.queue.n > 0 && d.mustAlert()
 	d.mu.Unlock()
 	if more != nil {

@@ -1,26 +1,29 @@
 package actors
 
-// spinMost bounds one wait in looks of two or three nanoseconds: about 20 microseconds, so that a stream of 100,000
-// messages a second finds its consumer awake.
+// spinMost is the maximum number of polls per wait, about 20 microseconds. That keeps a consumer
+// awake at 100,000 messages per second. Polls are counted because reading the clock would cost more
+// than polling.
 const spinMost = 8192
 
-// spinLeast is the shortest window worth a try.
+// spinLeast is the smallest useful number of polls.
 const spinLeast = 64
 
-// spinRetry is how many waits a window of nothing lets pass before it is tried in full again.
+// spinRetry is the number of waits after which spinning is tried again once the window has shrunk
+// to zero.
 const spinRetry = 64
 
-// spinWindow is how long to look for a message before sleeping. It follows the gaps between messages: a spin that is
-// shorter than the gap only burns CPU, so misses halve it down to nothing, and a hit widens it to four times what was
-// needed. It belongs to the goroutine that waits.
+// spinWindow adapts how long a goroutine polls before it sleeps. A miss halves the window,
+// eventually to zero, so an idle actor uses no CPU. A hit widens it to four times the polls needed.
+// Only the waiting goroutine accesses it.
 type spinWindow struct {
-	looks int // of the next wait
-	slept int // waits since the window came to nothing
+	looks int // polls allowed in the next wait
+	slept int // waits since the window shrank to zero
 }
 
 func newSpinWindow() spinWindow { return spinWindow{looks: spinMost} }
 
-// wait looks until ready is true or the window has passed, and says which, and how many looks it took.
+// wait polls until ready returns true or the window is used up. It returns the outcome and the
+// number of polls.
 func (w *spinWindow) wait(ready func() bool) (hit bool, looked int) {
 	for n := range w.looks {
 		if ready() {

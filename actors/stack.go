@@ -9,11 +9,11 @@ import (
 // stackMax bounds the stack in an Exit, in bytes.
 const stackMax = 64 << 10
 
-// stacks are buffers that any stack fits into. debug.Stack begins with a small one and walks the stack again for each doubling,
-// which is most of what a panic costs.
+// stacks pools full-size buffers. debug.Stack starts small and walks the stack again at each
+// doubling, which would dominate the cost of a panic.
 var stacks = sync.Pool{New: func() any { return new([stackMax]byte) }}
 
-// stack is the text of the calling goroutine's stack, up to stackMax.
+// stack returns the calling goroutine's stack trace, truncated to stackMax.
 func stack() []byte {
 	buf := stacks.Get().(*[stackMax]byte)
 	defer stacks.Put(buf)

@@ -50,7 +50,7 @@ func TestAQueueBehindAWakeIsLookedAtWhenTheWokenHandlerHangs(t *testing.T) {
 	}
 	now := int64(0)
 	for range 2 { // nothing moves between two looks
-		if _, busy := d.look(now); !busy {
+		if _, busy := d.checkStall(now); !busy {
 			t.Fatal("nothing waits, want the second message to")
 		}
 		now += stallNanos

@@ -6,20 +6,20 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// stash holds messages that their actor has put aside, first in, first out. In the counts of its mailbox they are
-// queued, not handled.
+// stash is a FIFO queue of messages that an actor has deferred. Mailbox statistics count them as
+// queued.
 type stash[M any] struct {
 	mu       sync.Mutex
 	first    *stashed[M]
 	last     *stashed[M]
 	n        int
-	released int // of them, from the first on, are to be delivered
+	released int // number of leading messages that were unstashed
 	closed   bool
 	queued   [mailbox.Data]int
 	dropped  [mailbox.Data]int
 	reason   mailbox.Reason
-	poisoned [mailbox.Data]int // taken from the box and put in quarantine
-	expired  [mailbox.Data]int // grew too old while they were put aside
+	poisoned [mailbox.Data]int // dequeued and then quarantined
+	expired  [mailbox.Data]int // expired while stashed
 }
 
 type stashed[M any] struct {
@@ -27,10 +27,13 @@ type stashed[M any] struct {
 	next *stashed[M]
 }
 
-// Stash puts the message in hand aside, with its sender, its age and the ask it carries, for a later Unstash; at most
-// n are put aside at a time, else it is ErrFull and the message is handled as usual. Until then it counts as queued; at
-// the end of the incarnation it becomes a dead letter with the rest. ErrNoMessage outside Receive, for a tick, for an
-// answer or Down, and the second time for one message. ErrPolicy for Control: a cancel never waits.
+// Stash defers the current message until Unstash, preserving its sender, age and pending reply.
+// Stashed messages count as queued and become dead letters if the actor ends.
+//
+// Stash returns ErrFull if n messages are already stashed, and mailbox.ErrPolicy for a Control
+// message, which must not be delayed. It returns ErrNoMessage outside Receive, for a timer message,
+// reply or Down, or if the message is already stashed. After an error the message counts as
+// handled.
 func (c *Context[M]) Stash(n int) error {
 	in := c.in
 	item := &in.item[0]
@@ -64,8 +67,8 @@ func (c *Context[M]) Stash(n int) error {
 	return nil
 }
 
-// Unstash delivers all messages that are put aside now, the oldest first: before what waits in the lane of the oldest,
-// behind higher lanes. It says how many there are.
+// Unstash redelivers all stashed messages, oldest first, and returns their number. They are
+// delivered ahead of their own lane but after higher-priority lanes.
 func (c *Context[M]) Unstash() int {
 	if !c.mayAct() {
 		return 0
@@ -79,7 +82,7 @@ func (c *Context[M]) Unstash() int {
 	return st.n
 }
 
-// next is the lane of the first message to be delivered, 0 where there is none.
+// next returns the lane of the first unstashed message, or 0 if there is none.
 func (st *stash[M]) next() mailbox.Lane {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -102,21 +105,21 @@ func (st *stash[M]) take(item *mailbox.Item[envelope[M]]) {
 	*item = s.item
 }
 
-// poison counts a message that was taken from the box and put in quarantine.
+// poison counts a message that was dequeued and then quarantined.
 func (st *stash[M]) poison(l mailbox.Lane) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	st.poisoned[l-1]++
 }
 
-// expire counts a message that was taken from the stash too late.
+// expire counts a message that expired while stashed.
 func (st *stash[M]) expire(l mailbox.Lane) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	st.expired[l-1]++
 }
 
-// drop ends the stash and hands out what is in it.
+// drop closes the stash and returns its contents.
 func (st *stash[M]) drop(r mailbox.Reason) *stashed[M] {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -128,14 +131,15 @@ func (st *stash[M]) drop(r mailbox.Reason) *stashed[M] {
 	return left
 }
 
-// dropStash makes dead letters of what is put aside.
+// dropStash turns stashed messages into dead letters.
 func (in *incarnation[M]) dropStash(r mailbox.Reason) {
 	for s := in.stash.drop(r); s != nil; s = s.next {
-		in.bury(mailbox.Letter[envelope[M]]{Message: s.item.Message, Lane: s.item.Lane, Reason: r, At: s.item.At})
+		in.deadLetter(mailbox.DeadLetter[envelope[M]]{Message: s.item.Message, Lane: s.item.Lane, Reason: r, At: s.item.At})
 	}
 }
 
-// Stats counts the mailbox with its stash, in one cut: what is put aside has been taken from the box, but not handled.
+// Stats returns a consistent snapshot of the mailbox counters, with stashed messages counted as
+// queued.
 func (in *incarnation[M]) Stats() mailbox.Stats {
 	st := &in.stash
 	st.mu.Lock()
@@ -152,7 +156,7 @@ func (in *incarnation[M]) Stats() mailbox.Stats {
 	return s
 }
 
-// Close ends the mailbox and the stash.
+// Close closes the mailbox and the stash.
 func (in *incarnation[M]) Close(r mailbox.Reason) mailbox.Drained {
 	in.dropStash(r)
 	return in.box.Close(r)

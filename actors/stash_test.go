@@ -64,7 +64,7 @@ func spawnShelf(t *testing.T, s *actors.System) (actors.Ref[parcel], chan string
 func TestT14AStashIsFirstInFirstOutBoundedAndKeepsWhoAsked(t *testing.T) {
 	systems(t, actors.Config{}, func(t *testing.T, s *actors.System) {
 		ref, got := spawnShelf(t, s)
-		l, err := s.Begin(actors.Birth{Name: "asker"})
+		l, err := s.Begin(actors.StartOptions{Name: "asker"})
 		if err != nil {
 			t.Fatal(err)
 		}

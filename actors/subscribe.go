@@ -7,17 +7,17 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// SubscribeDeadLetters spawns an actor that is told every dead letter of the system from now on, until it ends: in its
-// own turn, so that it delays nobody. Its mailbox is one Data lane that drops the oldest, of 1,024 letters where the
-// Spec does not say otherwise. What it drops itself is counted, and told to no subscriber. The errors are those of
-// Spawn.
-func SubscribeDeadLetters(s *System, sp Spec[Letter]) (Ref[Letter], error) {
+// SubscribeDeadLetters spawns an actor that receives the system's dead letters asynchronously, so
+// it never delays a sender. Its mailbox must be a single Data lane with the DropOldest policy; the
+// default capacity is 1,024. A subscriber's own dead letters are counted but not published. It
+// returns the same errors as Spawn.
+func SubscribeDeadLetters(s *System, sp Spec[DeadLetter]) (Ref[DeadLetter], error) {
 	if sp.Box.Lanes == (mailbox.Config{}).Lanes {
 		sp.Box = mailbox.One(deadLettersKept, mailbox.DropOldest)
 	}
 	for i, l := range sp.Box.Lanes {
 		if l.Cap > 0 && (mailbox.Lane(i+1) != mailbox.Data || l.Policy != mailbox.DropOldest) {
-			return Ref[Letter]{}, fmt.Errorf("%w: %s: lane %s: policy = %s, want one lane, data, that drops the oldest",
+			return Ref[DeadLetter]{}, fmt.Errorf("%w: %s: lane %s: policy = %s, want a single data lane with policy drop_oldest",
 				ErrConfig, sp.Name, mailbox.Lane(i+1), l.Policy)
 		}
 	}
@@ -32,24 +32,24 @@ func SubscribeDeadLetters(s *System, sp Spec[Letter]) (Ref[Letter], error) {
 	return ref, nil
 }
 
-// tell hands a letter to the subscribers, and forgets those that are over.
-func (d *deadLetters) tell(subscribers []Ref[Letter], l Letter) {
+// publish sends l to the subscribers and removes those that have ended.
+func (d *deadLetters) publish(subscribers []Ref[DeadLetter], l DeadLetter) {
 	gone := 0
 	for _, ref := range subscribers {
 		if ref.in.over.Load() {
 			gone++
 			continue
 		}
-		_ = ref.Tell(l) // one that is starting or stopping misses it
+		_ = ref.Tell(l) // a subscriber that is starting or stopping misses it
 	}
 	if gone > 0 {
 		d.mu.Lock()
-		d.subscribers = slices.DeleteFunc(slices.Clone(d.subscribers), func(r Ref[Letter]) bool { return r.in.over.Load() })
+		d.subscribers = slices.DeleteFunc(slices.Clone(d.subscribers), func(r Ref[DeadLetter]) bool { return r.in.over.Load() })
 		d.mu.Unlock()
 	}
 }
 
-// subscribed says whether the letter is one of a subscriber's own.
-func subscribed(subscribers []Ref[Letter], c *cell) bool {
-	return slices.ContainsFunc(subscribers, func(r Ref[Letter]) bool { return &r.in.cell == c })
+// subscribed reports whether c is one of the subscribers.
+func subscribed(subscribers []Ref[DeadLetter], c *cell) bool {
+	return slices.ContainsFunc(subscribers, func(r Ref[DeadLetter]) bool { return &r.in.cell == c })
 }

@@ -23,34 +23,36 @@ type Config struct {
 	Name string
 	// Clock is Real() or Virtual(start).
 	Clock Clock
-	// Dispatch is Shared(n) or Deterministic(). The virtual clock makes every dispatch deterministic; the
-	// deterministic dispatch refuses the real clock.
+	// Dispatch is Shared(n) or Deterministic(). The virtual clock always uses deterministic
+	// dispatch, which cannot be combined with the real clock.
 	Dispatch Dispatch
-	// Seed draws the order of the deterministic dispatch, 0 is order of arrival, and feeds Rand.
+	// Seed seeds Rand and the scheduling order of deterministic dispatch. With 0, actors run in
+	// FIFO order.
 	Seed uint64
-	// AskMax is how long an ask without a deadline waits for its answer; 0 is 5 seconds.
+	// AskMax is the timeout for requests without a deadline. The default is 5 seconds.
 	AskMax time.Duration
-	// PoisonAfter is how many incarnations of one name a message may end within 10 minutes, as a crash, a Goexit or an
-	// error, before the next one of its fingerprint is put in quarantine; 0 is 2, less than 0 is no quarantine.
+	// PoisonAfter is how many times a message may make an actor fail within 10 minutes before
+	// further messages with its fingerprint are quarantined. The default is 2, and a negative value
+	// disables quarantine.
 	PoisonAfter int
-	// Explore widens what a Seed may do, for tests that look for an order of events that breaks something; nil: nothing.
+	// Explore, if set, enables additional schedule randomization for tests.
 	Explore *Exploration
-	// Log is where changes of state are told; nil discards.
+	// Log receives state changes. If it is nil, logs are discarded.
 	Log *slog.Logger
-	// Events are the hooks of the system, Boxes those of every mailbox in it that has none of its own.
+	// Events holds the system's hooks. Boxes holds the default hooks for mailboxes that set none.
 	Events Events
 	Boxes  mailbox.Events
 }
 
-// Exploration is how a deterministic system is driven through unlikely orders: with a Seed, a timer may also fire while
-// actors are ready, as it does where handlers are slow.
+// Exploration lets a seeded deterministic system fire timers ahead of runnable actors, as happens
+// when handlers are slow. It is for tests, not replays.
 type Exploration struct {
-	// Draws is how many choices are drawn from the Seed; after them order of arrival rules. Less than 0: all are. A failure
-	// that needs few draws is easier to read.
+	// Draws limits the number of random choices, after which scheduling is FIFO. A negative value
+	// means unlimited. Failures with fewer choices are easier to debug.
 	Draws int
 }
 
-// Validate lists every mistake of the configuration.
+// Validate returns an error listing every invalid setting, or nil.
 func (c Config) Validate() error {
 	var errs []error
 	if c.Clock == nil {
@@ -60,7 +62,7 @@ func (c Config) Validate() error {
 		errs = append(errs, errors.New("dispatch is missing, want Shared(n) or Deterministic()"))
 	}
 	if _, virtual := c.Clock.(*virtualClock); c.Dispatch.kind == deterministicKind && c.Clock != nil && !virtual {
-		errs = append(errs, errors.New("dispatch is deterministic and the clock real, want Virtual(start)"))
+		errs = append(errs, errors.New("deterministic dispatch cannot use the real clock, want Virtual(start)"))
 	}
 	if c.Dispatch.workers < 0 {
 		errs = append(errs, fmt.Errorf("workers = %d, want 0 or more", c.Dispatch.workers))
@@ -74,20 +76,20 @@ func (c Config) Validate() error {
 	return fmt.Errorf("%w: %w", ErrConfig, errors.Join(errs...))
 }
 
-// askMax is the AskMax of a Config that has none.
+// askMax is the default for Config.AskMax.
 const askMax = 5 * time.Second
 
-// System is a set of actors under one clock and one dispatch. Safe for any number of goroutines, except for
-// Drive.
+// System runs a set of actors with one clock and one dispatcher. It is safe for concurrent use,
+// except for Drive and Advance.
 type System struct {
 	name        string
 	clock       Clock
 	virtual     *virtualClock // nil under the real clock
 	dispatch    dispatcher
 	ordered     *deterministic // nil under the shared dispatch
-	pool        *shared        // nil under the deterministic one
+	pool        *shared        // nil under deterministic dispatch
 	timers      timers
-	patience    patience
+	askTimeouts askTimeouts
 	quarantine  quarantine
 	poisonAfter int
 	log         *slog.Logger
@@ -103,13 +105,13 @@ type System struct {
 
 	mu       sync.Mutex
 	entries  map[Name]*entry
-	memory   memory
+	ended    endedNames
 	lives    map[*Life]struct{}
-	loops    map[*Loop]struct{} // that have not ended
+	loops    map[*Loop]struct{} // loops that have not ended
 	zombies  []*Life
 	serial   uint64
 	stopping bool
-	drained  chan struct{} // closed when stopping and no life is left
+	drained  chan struct{} // closed once shutdown has ended every incarnation
 
 	timerOnce sync.Once
 	timerWake chan struct{}
@@ -118,7 +120,7 @@ type System struct {
 	stopOnce  sync.Once
 }
 
-// New makes a System. It starts nothing: workers and the timer begin with the first actor.
+// New creates a System. Worker and timer goroutines start when they are first needed.
 func New(cfg Config) (*System, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -136,9 +138,9 @@ func New(cfg Config) (*System, error) {
 		loops:   make(map[*Loop]struct{}),
 		drained: make(chan struct{}),
 	}
-	s.patience.sys, s.patience.max = s, int64(cmp.Or(cfg.AskMax, askMax))
+	s.askTimeouts.sys, s.askTimeouts.max = s, int64(cmp.Or(cfg.AskMax, askMax))
 	s.poisonAfter = cmp.Or(cfg.PoisonAfter, poisonAfter)
-	s.patience.pos, s.patience.owns = -1, &s.patience
+	s.askTimeouts.pos, s.askTimeouts.owns = -1, &s.askTimeouts
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
@@ -157,7 +159,7 @@ func New(cfg Config) (*System, error) {
 	return s, nil
 }
 
-// timerMoved makes the timer goroutine look again. It takes no lock.
+// timerMoved wakes the timer goroutine, starting it if necessary. It takes no lock.
 func (s *System) timerMoved() {
 	s.timerOnce.Do(func() {
 		go func() {
@@ -171,40 +173,40 @@ func (s *System) timerMoved() {
 	}
 }
 
-// Name is the name given in Config.
+// Name returns Config.Name.
 func (s *System) Name() string { return s.name }
 
-// Now is the present time of the system's clock.
+// Now returns the current time on the system's clock.
 func (s *System) Now() time.Time { return s.clock.Now() }
 
-// Instant is t in nanoseconds of the system's monotonic clock: since Real was called, or since the start of
-// the virtual clock.
+// Instant converts t to monotonic time: nanoseconds since Real was called or since the virtual
+// clock's start.
 func (s *System) Instant(t time.Time) int64 { return int64(t.Sub(s.clock.origin())) }
 
-// Mono is the present Instant, cheaper than Instant(Now()).
+// Mono returns the current monotonic time in nanoseconds. It is cheaper than Instant(Now()).
 func (s *System) Mono() int64 { return s.clock.instant() }
 
-// TimeOf is the time of an Instant.
+// TimeOf converts monotonic time to a time.Time. It is the inverse of Instant.
 func (s *System) TimeOf(instant int64) time.Time {
 	return s.clock.origin().Add(time.Duration(instant))
 }
 
-// Deterministic says whether the system must be driven.
+// Deterministic reports whether the system must be run with Drive or Advance.
 func (s *System) Deterministic() bool { return s.ordered != nil }
 
-// Rand draws from the source seeded with Config.Seed. Under the deterministic dispatch the draws are the same
-// in every run.
+// Rand returns a pseudo-random number seeded by Config.Seed. The sequence is reproducible under
+// deterministic dispatch.
 func (s *System) Rand() uint64 {
 	s.randMu.Lock()
 	defer s.randMu.Unlock()
 	return s.rand.Uint64()
 }
 
-// Log is the logger of the system, never nil.
+// Log returns the system's logger, which is never nil.
 func (s *System) Log() *slog.Logger { return s.log }
 
-// OnExit sets the guardian: f is told every Exit, on the goroutine where the part ended and after its mailbox
-// was closed. f must not block. A second call replaces the first.
+// OnExit registers f to receive every Exit, replacing any earlier callback. It is called on the
+// exiting goroutine after the mailbox has closed, and must not block.
 func (s *System) OnExit(f func(Exit)) { s.onExit.Store(&f) }
 
 func (s *System) tellExit(e Exit) {
@@ -214,7 +216,7 @@ func (s *System) tellExit(e Exit) {
 	}
 }
 
-// entry gives or makes the entry of a name.
+// entry returns the registry entry for n, creating it if needed.
 func (s *System) entry(n Name) *entry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -231,7 +233,7 @@ func (s *System) entryLocked(n Name) *entry {
 	return e
 }
 
-// living finds an incarnation that has not ended; epoch 0 means the present one.
+// living returns a running incarnation, or nil. Epoch 0 matches the current one.
 func (s *System) living(n Name, epoch Epoch) *Life {
 	s.mu.Lock()
 	e := s.entries[n]
@@ -246,23 +248,24 @@ func (s *System) living(n Name, epoch Epoch) *Life {
 	return l
 }
 
-// StopActor asks an incarnation to stop: its context is cancelled, its actor is told ahead of all data, its
-// Stopping runs. ErrFenced when that incarnation is not alive.
+// StopActor gracefully stops an incarnation; see Life.Stop. It returns ErrFenced if the incarnation
+// is not running.
 func (s *System) StopActor(n Name, epoch Epoch) error { return s.with(n, epoch, (*Life).Stop) }
 
-// Abandon leaves an incarnation behind: it is fenced, its mailbox goes to dead letters, its name is free. What
-// is left of it is named by Zombies until it ends. ErrFenced when that incarnation is not alive.
+// Abandon gives up on an incarnation; see Life.Abandon. Zombies lists it until it exits. It returns
+// ErrFenced if the incarnation is not running.
 func (s *System) Abandon(n Name, epoch Epoch) error { return s.with(n, epoch, (*Life).Abandon) }
 
-// Hang does what the watchdog does to an incarnation that hangs: it is left behind as by Abandon, and its Exit, with ReasonHung,
-// is told at once. It is for the deterministic dispatch, on which nothing can hang and no watchdog runs: an actor that calls it in
-// its own turn goes on as one that comes back late, fenced. ErrFenced when that incarnation is not alive.
+// Hang simulates a watchdog timeout: it abandons the incarnation and reports an Exit with
+// ReasonHung. It is for deterministic systems, which have no watchdog. A handler that calls it on
+// itself continues, fenced, like one that recovers from a hang. It returns ErrFenced if the
+// incarnation is not running.
 func (s *System) Hang(n Name, epoch Epoch) error {
 	return s.with(n, epoch, func(l *Life) { l.hang("") })
 }
 
-// Kill ends an incarnation without its Stopping: fenced and closed at once, its exit follows when the handler
-// it may be in returns. ErrFenced when that incarnation is not alive.
+// Kill ends an incarnation without calling Stopping; see Life.Kill. It returns ErrFenced if the
+// incarnation is not running.
 func (s *System) Kill(n Name, epoch Epoch) error { return s.with(n, epoch, (*Life).Kill) }
 
 func (s *System) with(n Name, epoch Epoch, do func(*Life)) error {
@@ -274,13 +277,13 @@ func (s *System) with(n Name, epoch Epoch, do func(*Life)) error {
 	return nil
 }
 
-// Expect says what a Tell to a name without an incarnation gets: ErrSuspended if it will be started again,
-// else ErrUnknown. Without it, a name that ended abnormally is expected back.
+// Expect declares whether a name that is not running will be restarted. If so, Tell returns
+// ErrSuspended instead of ErrUnknown. By default, a restart is expected after an abnormal exit.
 func (s *System) Expect(n Name, again bool) { s.entry(n).expect(again) }
 
-// Stop stops everything that runs in the system, latest first, waits for it until ctx ends, then abandons what
-// is left and names it in an error that matches ErrUnstopped. Under the deterministic dispatch it drives the
-// system itself. Stopping again is harmless. It must not be called from a handler.
+// Stop stops all actors, newest first, and waits for them until ctx ends. It abandons any that
+// remain and lists them in an error wrapping ErrUnstopped. Stop drives a deterministic system
+// itself. It is idempotent and must not be called from a handler.
 func (s *System) Stop(ctx context.Context) error {
 	s.mu.Lock()
 	s.stopping = true
@@ -292,7 +295,7 @@ func (s *System) Stop(ctx context.Context) error {
 		s.stopOnce.Do(func() { close(s.drained) })
 	}
 	s.mu.Unlock()
-	all = slices.DeleteFunc(all, (*Life).Abandoned) // left behind before, and on their way off the list
+	all = slices.DeleteFunc(all, (*Life).Abandoned) // already abandoned, so not waited for
 	slices.SortFunc(all, func(a, b *Life) int { return cmp.Compare(b.serial, a.serial) })
 	for _, l := range all {
 		l.Stop()
@@ -313,7 +316,7 @@ func (s *System) Stop(ctx context.Context) error {
 	return nil
 }
 
-// await waits for the lives to end and abandons those that do not.
+// await waits for the incarnations to end, abandons those that do not, and returns their names.
 func (s *System) await(ctx context.Context, all []*Life) []string {
 	if s.ordered != nil {
 		_ = s.Drive(ctx, func() bool { return s.count() == 0 })
@@ -331,7 +334,7 @@ func (s *System) await(ctx context.Context, all []*Life) []string {
 		}
 	}
 	if s.ordered != nil {
-		// What was left behind may now find out that it is fenced and end.
+		// Let abandoned parts observe ErrFenced and exit.
 		_ = s.Drive(ctx, nil)
 	}
 	return left
@@ -342,7 +345,8 @@ func (s *System) halt(ctx context.Context) error {
 	if s.ordered != nil {
 		return nil
 	}
-	// Zombies that only wait end by themselves now; those in a handler do not count as workers any more.
+	// This wait is bounded: idle abandoned actors exit now, and hung ones no longer count as
+	// workers.
 	if err := s.dispatch.stop(context.WithoutCancel(ctx)); err != nil {
 		return err
 	}
@@ -363,7 +367,7 @@ func (s *System) halt(ctx context.Context) error {
 	return nil
 }
 
-// allEntries lists the names, and in the same cut what the forgotten ones have counted.
+// allEntries returns a consistent snapshot of the registry and the totals of evicted names.
 func (s *System) allEntries() ([]*entry, []BoxStats) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

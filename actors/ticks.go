@@ -6,7 +6,7 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// tick is one timer of an actor. Its timer part and the flags belong to the lock of the system's timers.
+// tick is one of an actor's timers. The embedded timer and the flags are guarded by timers.mu.
 type tick[M any] struct {
 	timer
 	in     *incarnation[M]
@@ -15,16 +15,16 @@ type tick[M any] struct {
 	m      M
 	lane   mailbox.Lane
 	isDue  bool
-	next   *tick[M] // in the list of due ticks
+	next   *tick[M] // next in the list of due ticks
 }
 
-// ticks are the timers of one actor. The map belongs to the actor's turn, the list of due ticks to the lock of
-// the system's timers.
+// ticks holds an actor's timers. Only the actor accesses the map; timers.mu guards the list of due
+// ticks.
 type ticks[M any] struct {
 	byKey       map[any]*tick[M]
 	spare       *tick[M]
 	first, last *tick[M]
-	silence     *tick[M] // the receive timeout, nil: none
+	idle        *tick[M] // the receive timeout, if any
 }
 
 func (ts *ticks[M]) set(in *incarnation[M], key any, d time.Duration, period time.Duration, m M) {
@@ -68,14 +68,14 @@ func (ts *ticks[M]) cancel(in *incarnation[M], key any) bool {
 	return true
 }
 
-// retire keeps a tick that nothing refers to for the next key.
+// retire saves an unused tick for reuse.
 func (ts *ticks[M]) retire(t *tick[M]) {
 	var none M
 	t.m, t.key = none, nil
 	ts.spare = t
 }
 
-// expire puts the tick on the list of those that are due. The timers are locked.
+// expire adds the tick to the due list. The caller holds timers.mu.
 func (t *tick[M]) expire(_ *timer, now int64) func() {
 	in, ts := t.in, &t.in.ticks
 	missed := 0
@@ -107,7 +107,7 @@ func (t *tick[M]) expire(_ *timer, now int64) func() {
 	return func() { in.sys.hooks.missed(&in.sys.events, in.life.class, missed) }
 }
 
-// unlink takes t off the list of due ticks, if it is there. The timers are locked.
+// unlink removes t from the due list, if present. The caller holds timers.mu.
 func (ts *ticks[M]) unlink(in *incarnation[M], t *tick[M]) {
 	if !t.isDue {
 		return
@@ -128,16 +128,17 @@ func (ts *ticks[M]) unlink(in *incarnation[M], t *tick[M]) {
 	in.due.Add(-1)
 }
 
-// take moves the due tick of the highest lane into item, unless that is lower than the lane ahead; 0 is none.
+// take moves the highest-priority due tick into item, unless the lane ahead (0 for none) has higher
+// priority.
 func (ts *ticks[M]) take(in *incarnation[M], item *mailbox.Item[envelope[M]], ahead mailbox.Lane) bool {
 	timers := &in.sys.timers
 	now := int64(0)
-	if in.silence.length > 0 {
+	if in.idle.length > 0 {
 		now = in.sys.Mono()
 	}
 	timers.mu.Lock()
-	if t := ts.silence; t != nil && t.isDue {
-		ts.stillSilent(in, now)
+	if t := ts.idle; t != nil && t.isDue {
+		ts.recheckIdle(in, now)
 	}
 	best := ts.first
 	for t := ts.first; t != nil; t = t.next {
@@ -152,9 +153,9 @@ func (ts *ticks[M]) take(in *incarnation[M], item *mailbox.Item[envelope[M]], ah
 	ts.unlink(in, best)
 	item.Message, item.Lane, item.At = envelope[M]{message: best.m}, best.lane, 0
 	once := best.period == 0
-	if best == ts.silence {
-		once, in.silence.heard = false, now
-		timers.arm(&best.timer, now+in.silence.length)
+	if best == ts.idle {
+		once, in.idle.lastActive = false, now
+		timers.arm(&best.timer, now+in.idle.length)
 	}
 	timers.mu.Unlock()
 	if once {
@@ -164,9 +165,9 @@ func (ts *ticks[M]) take(in *incarnation[M], item *mailbox.Item[envelope[M]], ah
 	return true
 }
 
-// cancelAll ends all timers of the incarnation, and drops the parcels that stand beside its box.
+// cancelAll cancels the actor's timers and watches and drops its overflow messages.
 func (in *incarnation[M]) cancelAll() {
-	in.dropParcels()
+	in.dropOverflow()
 	in.stopWatching()
 	ts := &in.ticks
 	timers := &in.sys.timers
@@ -176,5 +177,5 @@ func (in *incarnation[M]) cancelAll() {
 		ts.unlink(in, t)
 	}
 	timers.mu.Unlock()
-	ts.byKey, ts.spare, ts.silence = nil, nil, nil
+	ts.byKey, ts.spare, ts.idle = nil, nil, nil
 }

@@ -5,31 +5,30 @@ import (
 	"time"
 )
 
-// timer is an entry of the system's one heap. All its fields belong to the lock of timers.
+// timer is an entry in the system's timer heap. It is guarded by timers.mu.
 type timer struct {
-	when int64 // Instant
+	when int64 // monotonic deadline
 	seq  uint64
-	pos  int // place in the heap, -1 outside it
+	pos  int // heap index, or -1 if not armed
 	owns expirer
 }
 
-// expirer is what a timer wakes. expire is called with the lock of timers held; what it returns is called
-// after the lock is gone.
+// expirer handles a fired timer. expire runs with timers.mu held, and the function it returns, if
+// any, runs after the lock is released.
 type expirer interface {
 	expire(t *timer, now int64) func()
 }
 
-// timers is a heap by (when, order of arming): timers due at one instant fire in the order in which they were
-// armed.
+// timers is a min-heap of deadlines. Timers with equal deadlines fire in the order they were armed.
 type timers struct {
 	mu   sync.Mutex
 	heap []*timer
 	seq  uint64
-	// moved is told that the earliest timer is another one now; nil where nobody waits for it.
+	// moved, if set, is called when a newly armed timer becomes the earliest.
 	moved func()
 }
 
-// arm sets t, again if it was set. The lock must be held.
+// arm schedules or reschedules t. The lock must be held.
 func (ts *timers) arm(t *timer, when int64) {
 	ts.disarm(t)
 	ts.seq++
@@ -57,7 +56,7 @@ func (ts *timers) disarm(t *timer) {
 	}
 }
 
-// next is the instant of the earliest timer.
+// next returns the earliest deadline, if any.
 func (ts *timers) next() (int64, bool) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
@@ -67,7 +66,7 @@ func (ts *timers) next() (int64, bool) {
 	return ts.heap[0].when, true
 }
 
-// fire fires the earliest timer if it is due and says whether there was one.
+// fire fires the earliest timer if it is due and reports whether it did.
 func (ts *timers) fire(now int64) bool {
 	ts.mu.Lock()
 	if len(ts.heap) == 0 || ts.heap[0].when > now {
@@ -117,7 +116,7 @@ func (ts *timers) down(i int) {
 	}
 }
 
-// runTimers fires what is due on the real clock, and looks after the run queue, until stop is closed.
+// runTimers fires real-clock timers and checks the run queue for stalls until stop is closed.
 func runTimers(ts *timers, d *shared, clock Clock, wake, stop <-chan struct{}) {
 	t := time.NewTimer(time.Hour)
 	defer t.Stop()
@@ -129,7 +128,7 @@ func runTimers(ts *timers, d *shared, clock Clock, wake, stop <-chan struct{}) {
 		if when, ok := ts.next(); ok {
 			wait = time.Duration(when - clock.instant())
 		}
-		if again, busy := d.look(clock.instant()); busy {
+		if again, busy := d.checkStall(clock.instant()); busy {
 			wait = min(wait, again)
 		}
 		t.Reset(wait)

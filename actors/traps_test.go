@@ -209,7 +209,7 @@ func TestT18ATakenNameIsRefused(t *testing.T) {
 		if len(second.log) != 0 {
 			t.Fatal("the second actor was started")
 		}
-		if _, err := s.Begin(actors.Birth{Name: "a"}); !errors.Is(err, actors.ErrNameTaken) {
+		if _, err := s.Begin(actors.StartOptions{Name: "a"}); !errors.Is(err, actors.ErrNameTaken) {
 			t.Fatalf("Begin() = %v, want ErrNameTaken", err)
 		}
 	})
@@ -348,7 +348,7 @@ func TestT23StopLeavesNothingRunningAndTwiceIsHarmless(t *testing.T) {
 		}
 		stop(t, s)
 		stop(t, s)
-		if _, err := s.Begin(actors.Birth{Name: "late"}); !errors.Is(err, actors.ErrStopped) {
+		if _, err := s.Begin(actors.StartOptions{Name: "late"}); !errors.Is(err, actors.ErrStopped) {
 			t.Fatalf("Begin() after Stop = %v, want ErrStopped", err)
 		}
 	})

@@ -2,8 +2,8 @@ package actors
 
 import "sync"
 
-// Down tells a watcher that an incarnation is over: it has ended, was killed or was left behind. A restart is a Down of
-// the incarnation before.
+// Down notifies a watcher that an incarnation ended, was killed or was abandoned. A restart
+// produces a Down for the old incarnation.
 type Down struct {
 	Name   Name
 	Epoch  Epoch
@@ -11,7 +11,7 @@ type Down struct {
 	Reason Reason
 }
 
-// Watched is what can be watched: a Ref of any message type.
+// Watched is a Ref of any message type, as accepted by Context.Watch.
 type Watched interface{ watched() *cell }
 
 func (r Ref[M]) watched() *cell {
@@ -21,9 +21,10 @@ func (r Ref[M]) watched() *cell {
 	return &r.in.cell
 }
 
-// Watch tells this actor once that the incarnation of ref is over, by the message that wrap makes, on Reports and never
-// refused for want of room; at once if it is over already. Watching it again before that changes nothing. wrap is
-// called in this actor's turn, just before the message is handled. ErrUnknown for the zero Ref.
+// Watch delivers one Down to this actor when ref ends, or immediately if it already has. The
+// notification uses the Reports lane and is delivered even if the lane is full. wrap converts it to
+// a message just before it is handled. Watching the same ref again has no effect. Watch returns
+// ErrUnknown for the zero Ref.
 func (c *Context[M]) Watch(ref Watched, wrap func(Down) M) error {
 	target := ref.watched()
 	if target == nil {
@@ -37,7 +38,7 @@ func (c *Context[M]) Watch(ref Watched, wrap func(Down) M) error {
 		return nil
 	}
 	w := &watch[M]{in: in, target: target, wrap: wrap}
-	w.link.owns, w.notice.parcel, w.notice.from = w, w, target.life
+	w.link.owns, w.notice.system, w.notice.from = w, w, target.life
 	if in.watching == nil {
 		in.watching = make(map[*cell]*watch[M])
 	}
@@ -46,7 +47,7 @@ func (c *Context[M]) Watch(ref Watched, wrap func(Down) M) error {
 	return nil
 }
 
-// Unwatch ends a watch and says whether there was one. No Down of it comes after this, not even one that waits already.
+// Unwatch cancels a watch, including any Down already queued, and reports whether it existed.
 func (c *Context[M]) Unwatch(ref Watched) bool {
 	if !c.mayAct() {
 		return false
@@ -59,14 +60,15 @@ func (c *Context[M]) Unwatch(ref Watched) bool {
 	return true
 }
 
-// watch is one actor's watch over one incarnation. All but its link belongs to the watcher's turn.
+// watch is a subscription to another actor's exit. Only the watching actor accesses it, except for
+// link.
 type watch[M any] struct {
 	in     *incarnation[M]
 	target *cell
 	wrap   func(Down) M
 	off    bool
 	link   watchLink
-	notice slip
+	notice header
 }
 
 func (w *watch[M]) unpack() (M, bool) {
@@ -93,15 +95,15 @@ func (in *incarnation[M]) stopWatching() {
 	}
 }
 
-// watchers are those who wait for the end of a cell, in the order in which they came.
+// watchers lists the subscribers to an actor's exit in subscription order.
 type watchers struct {
 	mu    sync.Mutex
 	first *watchLink
 	last  *watchLink
-	down  *Down // it is over
+	down  *Down // set once the actor has ended
 }
 
-// watchLink is a place in that list.
+// watchLink is a node in a watchers list.
 type watchLink struct {
 	prev, next *watchLink
 	in         bool
@@ -146,7 +148,7 @@ func (ws *watchers) remove(l *watchLink) {
 	l.prev, l.next, l.in = nil, nil, false
 }
 
-// tellDown tells the watchers that the cell is over, once.
+// tellDown notifies the watchers, once, that the actor has ended.
 func (c *cell) tellDown(r Reason) {
 	ws := &c.watchers
 	ws.mu.Lock()

@@ -1,6 +1,6 @@
 package actors
 
-// expire is the watchdog's look at the parts of the incarnation. The timers are locked.
+// expire runs one watchdog poll. The caller holds timers.mu.
 //
 // The watchdog's clock advances one interval per poll, however late the poll is. Time in which the
 // process did not run (SIGSTOP, a paused VM, CPU starvation) therefore does not count as a hang.
@@ -16,8 +16,8 @@ func (l *Life) expire(_ *timer, now int64) func() {
 	}
 }
 
-// hanging finds a part that has not moved for the time of the watchdog. It counts progress and beats instead of
-// reading the clock at every message, so it is late by at most a quarter of that time.
+// hanging finds a part that has made no progress for the watchdog timeout. It compares counters
+// instead of timing each message, so detection can be late by a quarter of the timeout.
 func (l *Life) hanging(now int64) (part string, hung bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -31,7 +31,7 @@ func (l *Life) hanging(now int64) (part string, hung bool) {
 		}
 	}
 	for _, w := range l.works {
-		parked, b := w.parked.Load(), w.beats.Load() // in this order: who is not parked any more has beaten
+		parked, b := w.parked.Load(), w.beats.Load() // order matters: park beats before clearing parked
 		if b != w.seen || parked || w.since == 0 {
 			w.seen, w.since = b, now
 		}
@@ -42,10 +42,10 @@ func (l *Life) hanging(now int64) (part string, hung bool) {
 	return "", false
 }
 
-// hang abandons the incarnation and tells why.
+// hang abandons the incarnation and reports an Exit with ReasonHung.
 func (l *Life) hang(part string) {
-	l.telling.Lock() // the late ends of what is abandoned are told after this one
-	defer l.telling.Unlock()
+	l.exitMu.Lock() // late exits must be reported after this one
+	defer l.exitMu.Unlock()
 	l.mu.Lock()
 	if l.ended || l.hung {
 		l.mu.Unlock()
@@ -56,7 +56,7 @@ func (l *Life) hang(part string) {
 	l.mu.Unlock()
 	var recent []Record
 	if part == "" && actor != nil {
-		recent = actor.body.film().records(true)
+		recent = actor.body.snapshot().records(true)
 	}
 	l.Abandon()
 	l.sys.tellExit(Exit{

@@ -82,7 +82,7 @@ func TestAHangingHandlerIsAbandonedAndItsWorkerReplaced(t *testing.T) {
 func TestARunFunctionThatDoesNotBeatIsHung(t *testing.T) {
 	inBubble(t, 1, func(t *testing.T, s *actors.System, pass func(time.Duration)) {
 		ended := exits(s)
-		l, err := s.Begin(actors.Birth{Name: "w", Watchdog: time.Second})
+		l, err := s.Begin(actors.StartOptions{Name: "w", Watchdog: time.Second})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -124,7 +124,7 @@ func TestARunFunctionThatDoesNotBeatIsHung(t *testing.T) {
 func TestAReaderThatTakesOneValueAfterTheOtherIsAlive(t *testing.T) {
 	inBubble(t, 1, func(t *testing.T, s *actors.System, pass func(time.Duration)) {
 		ended := exits(s)
-		l, err := s.Begin(actors.Birth{Name: "w", Watchdog: time.Second})
+		l, err := s.Begin(actors.StartOptions{Name: "w", Watchdog: time.Second})
 		if err != nil {
 			t.Fatal(err)
 		}

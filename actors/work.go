@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 )
 
-// errGoexit carries a Goexit out of a coroutine, whose driver it must not end.
+// errGoexit is the panic value that stops a coroutine's Goexit from ending its caller too.
 var errGoexit = errors.New("goexit in a coroutine")
 
 // work is one Run function: a goroutine under the shared dispatch, a coroutine under the deterministic one.
@@ -17,9 +17,9 @@ type work struct {
 	label string
 	fn    func(ctx context.Context, out Outside) error
 
-	permit chan struct{} // shared: one place
+	permit chan struct{} // wake-up signal under shared dispatch; capacity 1
 
-	// Deterministic: where it stands with the run queue, whether it may go on, and how to switch to and from it.
+	// These fields schedule the coroutine under deterministic dispatch.
 	state     atomic.Uint32
 	permitted atomic.Bool
 	resume    func() (struct{}, bool)
@@ -28,23 +28,25 @@ type work struct {
 
 	beats  atomic.Uint64
 	parked atomic.Bool
-	seen   uint64 // beats at the last look of the watchdog, which alone uses it
+	seen   uint64 // beats at the last poll; used only by the watchdog
 	since  int64
 
-	nap    timer // for Until
-	answer error // of an offer that waited
+	sleep  timer // used by Until
+	answer error // result of a blocked OfferWait
 	exit   Exit
-	origin slip // of what it sends
+	origin header // shared header for outgoing messages
 }
 
-// Run starts f as a part of the incarnation: work that blocks. ctx ends when the incarnation is asked to stop.
-// nil is ReasonNormal, any return after its stop ReasonShutdown; an error, a panic and a Goexit are what they
-// are in a handler. f starts no goroutine of its own and waits only through out or ctx. Under the
-// deterministic dispatch it is a coroutine, which runs alone until it waits in out or returns. label names it
-// in its Exit. ErrFenced when the incarnation is stopping or over.
+// Run starts f, which may block, as a part of the incarnation. label identifies it in its Exit. Its
+// ctx is cancelled when the incarnation is asked to stop, and any return after that counts as
+// ReasonShutdown. Before that, nil means ReasonNormal, and failures are treated as in a handler.
+//
+// f must not start goroutines and must wait only through out or ctx. Under deterministic dispatch
+// it is a coroutine, and nothing else runs until it waits through out or returns. Run returns
+// ErrFenced if the incarnation is stopping or has ended.
 func (l *Life) Run(label string, f func(ctx context.Context, out Outside) error) error {
-	w := &work{sys: l.sys, life: l, label: label, fn: f, origin: slip{from: l}}
-	w.nap.pos, w.nap.owns = -1, w
+	w := &work{sys: l.sys, life: l, label: label, fn: f, origin: header{from: l}}
+	w.sleep.pos, w.sleep.owns = -1, w
 	if l.sys.ordered == nil {
 		w.permit = make(chan struct{}, 1)
 	}
@@ -73,7 +75,7 @@ func (w *work) alone() {
 	w.run()
 }
 
-// run is the guard around the function.
+// run calls the function and records its result, panic or Goexit.
 func (w *work) run() {
 	finished := false
 	defer func() {
@@ -97,7 +99,7 @@ func (w *work) run() {
 
 func (w *work) ended() {
 	w.sys.timers.mu.Lock()
-	w.sys.timers.disarm(&w.nap)
+	w.sys.timers.disarm(&w.sleep)
 	w.sys.timers.mu.Unlock()
 	w.exit.Part = w.label
 	w.life.partEnded(w.exit, nil, w)
@@ -130,7 +132,7 @@ func (w *work) kick() {
 	}
 }
 
-// wake lets a parked work look again. A wake before it parks is not lost.
+// wake unblocks park. A wake-up sent before park is called is not lost.
 func (w *work) wake() {
 	if w.permit == nil {
 		w.permitted.Store(true)
@@ -143,11 +145,12 @@ func (w *work) wake() {
 	}
 }
 
-// park waits for a wake: nil, the cause of ctx, or ErrFenced once the incarnation is over.
+// park blocks until wake is called. It returns the cause of ctx, or ErrFenced, if the context or
+// incarnation ends.
 func (w *work) park(ctx context.Context) error {
 	w.parked.Store(true)
 	defer w.parked.Store(false)
-	defer w.beats.Add(1) // the watchdog counts from the end of the wait, and not from its last look at it
+	defer w.beats.Add(1) // restart the watchdog timeout at the end of the wait
 	if w.permit != nil {
 		select {
 		case <-w.permit:
@@ -170,7 +173,7 @@ func (w *work) park(ctx context.Context) error {
 	return w.mayWait(ctx)
 }
 
-// mayWait says why a call of an Outside must end, nil if it need not.
+// mayWait returns an error if the incarnation or ctx has ended.
 func (w *work) mayWait(ctx context.Context) error {
 	if w.life.isOver.Load() {
 		return ErrFenced

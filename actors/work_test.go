@@ -14,7 +14,7 @@ import (
 
 func begin(t *testing.T, s *actors.System, n actors.Name) *actors.Life {
 	t.Helper()
-	l, err := s.Begin(actors.Birth{Name: n})
+	l, err := s.Begin(actors.StartOptions{Name: n})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -48,8 +48,8 @@ func taken(b *mailbox.Box[dated]) []int {
 
 func TestWhatHasGrownTooOldIsDroppedAndTheNextIsLookedAt(t *testing.T) {
 	c := &clock{now: 1000}
-	var letters []mailbox.Letter[dated]
-	b := ageing(t, c, mailbox.Reject, mailbox.Sink(func(l mailbox.Letter[dated]) { letters = append(letters, l) }))
+	var letters []mailbox.DeadLetter[dated]
+	b := ageing(t, c, mailbox.Reject, mailbox.Sink(func(l mailbox.DeadLetter[dated]) { letters = append(letters, l) }))
 	offer := func(m dated) {
 		t.Helper()
 		if err := b.Offer(m); err != nil {

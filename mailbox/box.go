@@ -7,82 +7,84 @@ import (
 	"sync/atomic"
 )
 
-// Box is a bounded queue with up to four lanes. Any number of goroutines may offer, raise, close and ask for
-// statistics; one consumer takes. Make one with New.
+// Box is a bounded mailbox with up to four priority lanes. Create one with New. Only one goroutine
+// may call Take at a time; the other methods are safe for concurrent use.
 type Box[M any] struct {
 	class     string
 	byLane    func(M) Lane
-	only      Lane // the lane of all messages where byLane is nil
-	sink      func(Letter[M])
-	due       func(M) int64 // deadline of a message, 0 for none; nil: none has one
-	seldomDue bool          // it is asked once OfferBy was called
+	only      Lane // used for all messages if byLane is nil
+	sink      func(DeadLetter[M])
+	due       func(M) int64 // returns a message's deadline or 0; may be nil
+	seldomDue bool          // skip deadline checks until the first OfferBy
 	now       func() int64
 	hooks     hooks
-	lanes     [laneCount]*lane[M] // nil: the lane does not exist
+	lanes     [laneCount]*lane[M] // nil for a lane that is not configured
 
-	describe func(M) Description // for a conflating lane, as is the next
+	describe func(M) Description // describe and gapOf are for a conflating lane
 	gapOf    func(Key, uint64, uint64) M
-	merges   merger[M] // for Control; nil: nothing merges
+	merges   merger[M] // deduplicates Control messages; may be nil
 	tap      func(int)
 	easyWake bool
 
-	// Who offers, who takes, and what both look at write on cache lines of their own.
+	// Shared, producer and consumer fields are on separate cache lines to prevent false sharing.
 	_       cacheLine
 	signals atomic.Uint32
-	state   atomic.Uint32 // where messages wait, see take.go
+	state   atomic.Uint32 // bitmap of non-empty lanes; see take.go
 
 	_         cacheLine
 	mu        sync.Mutex
-	suspended bool // written with the consumer's side held too
+	suspended bool // writers also hold the consumer lock
 	closed    bool
-	astray    uint64 // refused because they named no lane of this box
+	astray    uint64 // offers to a lane that is not configured
 
-	_    cacheLine
-	side atomic.Uint32 // who has the consumer's side: late, and the ready queues
-	late []Letter[M]   // what the consumer found too old in this Take
+	_            cacheLine
+	consumerLock atomic.Uint32   // the consumer lock, which guards late and the ready queues
+	late         []DeadLetter[M] // messages found expired by the current Take
 }
 
-// cacheLine keeps what follows it off the line of what goes before.
+// cacheLine is padding that prevents false sharing.
 type cacheLine [64]byte
 
-// lane has two queues. Messages arrive in one, under the lock of the box, and the consumer takes over all that have
-// arrived when its own is empty, so that the two meet once in a batch and not at each message.
+// lane is double-buffered. Producers append to arrived under the mailbox lock, and the consumer
+// moves all of it to ready when ready is empty. They therefore contend once per batch rather than
+// per message.
 type lane[M any] struct {
 	bound  int
-	ttl    int64 // nanoseconds, 0 for ever
+	ttl    int64 // nanoseconds; 0 means no limit
 	policy Policy
-	ages   bool         // messages of this lane can grow too old
-	dated  atomic.Bool  // and since one has come that has a deadline of its own
-	direct bool         // there is only the first queue: others than the consumer take from it, or it is small
-	keyed  *keyed[M]    // the queue of a conflating lane, which is direct and has no other
-	merges merger[M]    // of Control, which is direct then
-	waits  atomic.Int32 // how many wait for room: the consumer looks at it without the lock
+	ages   bool         // a TTL or Deadline is configured
+	dated  atomic.Bool  // OfferBy has been called
+	direct bool         // single-buffered, because it is small or producers inspect or evict messages
+	keyed  *keyed[M]    // the only queue of a conflating lane
+	merges merger[M]    // Control only; implies direct
+	waits  atomic.Int32 // number of blocked senders, read without the lock
 
-	_       cacheLine // who offers writes what follows
-	brim    brim
-	arrived queue[M]
-	waiting waiters[M]
-	lost    uint64    // sum of counts.Dropped
-	seen    uint64    // taken, as last read
-	counts  LaneStats // Handled is in taken
+	_         cacheLine // producers write the following fields
+	fullCache fullCache
+	arrived   queue[M]
+	waiting   waiters[M]
+	lost      uint64    // sum of counts.Dropped
+	seen      uint64    // cached value of taken
+	counts    LaneStats // excludes Handled, which is kept in taken
 
-	_     cacheLine // the consumer writes what follows
+	_     cacheLine // the consumer writes the following field
 	ready queue[M]
-	_     cacheLine // who is refused reads what follows
+	_     cacheLine // rejected producers read the following field
 	taken atomic.Uint64
 	_     cacheLine
 }
 
-// depth is how many wait, or more: it is counted from what was last seen of taken.
-func (l *lane[M]) depth() int { return int(l.counts.Accepted - l.lost - l.seen) } //nolint:gosec // at most the bound
+// depth returns an upper bound on the queue length, using the cached value of taken.
+func (l *lane[M]) depth() int { return int(l.counts.Accepted - l.lost - l.seen) } //nolint:gosec // at most the capacity
 
-// queued is how many wait.
+// queued returns the exact queue length.
 func (l *lane[M]) queued() int {
 	l.seen = l.taken.Load()
 	return l.depth()
 }
 
-// full says whether there is no room. Whoever waits for room goes first.
+// full reports whether a new message must be rejected. A lane with blocked senders counts as full,
+// so they go first.
 func (l *lane[M]) full() bool {
 	return l.waiting.first != nil || l.depth() >= l.bound && l.queued() >= l.bound
 }
@@ -93,7 +95,8 @@ func (l *lane[M]) drop(r Reason, n int) {
 	l.lost += uint64(n)
 }
 
-// New makes a box. The error lists every mistake of the configuration, see Config.Validate.
+// New creates a mailbox. An invalid configuration returns an error that wraps ErrConfig and lists
+// the problems.
 func New[M any](cfg Config, opts ...Option[M]) (*Box[M], error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -135,43 +138,42 @@ func New[M any](cfg Config, opts ...Option[M]) (*Box[M], error) {
 	return b, nil
 }
 
-// validate lists the options that are missing.
+// validate checks that the options match the configuration.
 func (b *Box[M]) validate(lanes int) error {
 	var errs []error
 	if b.due != nil && b.now == nil {
-		errs = append(errs, errors.New("deadlines and no Now, want a clock"))
+		errs = append(errs, errors.New("the Deadline option requires Config.Now"))
 	}
 	if lanes > 1 && b.byLane == nil {
-		errs = append(errs, errors.New("several lanes and no ByLane, want a function that says which"))
+		errs = append(errs, errors.New("multiple lanes require the ByLane option"))
 	}
 	if b.merges != nil && b.lane(Control) == nil {
-		errs = append(errs, fmt.Errorf("ByKey and no lane %s, want one whose messages can merge", Control))
+		errs = append(errs, fmt.Errorf("the ByKey option requires a %s lane", Control))
 	}
 	if l := b.lane(Data); l != nil && l.keyed != nil {
 		if b.describe == nil {
-			errs = append(errs, fmt.Errorf("lane %s: policy = %s and no Describe, want a function that describes a message", Data, Conflate))
+			errs = append(errs, fmt.Errorf("lane %s: policy %s requires the Describe option", Data, Conflate))
 		}
 		if b.gapOf == nil {
-			errs = append(errs, fmt.Errorf("lane %s: policy = %s and no GapOf, want a function that makes the message of a gap", Data, Conflate))
+			errs = append(errs, fmt.Errorf("lane %s: policy %s requires the GapOf option", Data, Conflate))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// Offer puts m at the tail of its lane, or says why it cannot: ErrFull, ErrSuspended, ErrClosed, ErrExpired, or
-// ErrPolicy where the box has no such lane. A full DropOldest lane takes m and gives up its oldest message, a full DropNewest
-// lane refuses m and makes it a dead letter, a conflating lane does with it what its Description says and may answer
-// ErrGapped. It never blocks, and allocates nothing once the lane has grown. Safe
-// for any number of goroutines.
+// Offer appends m to its lane without blocking. It can return ErrFull, ErrSuspended, ErrClosed or
+// ErrExpired, or ErrPolicy if the lane is not configured. The lane's Policy decides what happens
+// when it is full, and a conflating lane can also return ErrGapped. Offer is safe for concurrent
+// use and does not allocate once the lane has grown.
 func (b *Box[M]) Offer(m M) error { return b.OfferIn(b.laneOf(m), m) }
 
-// OfferIn is Offer for a caller that knows the lane: ByLane is not asked.
+// OfferIn is like Offer but uses the given lane instead of calling the ByLane function.
 func (b *Box[M]) OfferIn(name Lane, m M) error {
 	l := b.lane(name)
 	switch {
 	case l == nil:
-	case l.brimming():
-		l.brim.refused.Add(1)
+	case l.knownFull():
+		l.fullCache.refused.Add(1)
 		b.hooks.refused(b.class, name, Full)
 		return ErrFull
 	case l.keyed != nil:
@@ -180,7 +182,7 @@ func (b *Box[M]) OfferIn(name Lane, m M) error {
 		return b.offerRequest(l, m)
 	}
 	b.mu.Lock()
-	r := b.judge(name, l, &m)
+	r := b.rejectReason(name, l, &m)
 	switch {
 	case r == 0:
 		b.accept(name, l, &m)
@@ -191,17 +193,17 @@ func (b *Box[M]) OfferIn(name Lane, m M) error {
 		b.accept(name, l, &m)
 		b.mu.Unlock()
 		b.hooks.dropped(b.class, name, Overflow, 1)
-		b.buryOne(Letter[M]{Message: oldest.Message, Lane: name, Reason: Overflow, At: oldest.At})
+		b.sinkOne(DeadLetter[M]{Message: oldest.Message, Lane: name, Reason: Overflow, At: oldest.At})
 		return nil
 	}
 	b.refuse(l, r)
 	if r == Full {
-		l.noteBrim()
+		l.cacheFull()
 	}
 	b.mu.Unlock()
 	b.hooks.refused(b.class, name, r)
 	if r == Full && l.policy == DropNewest {
-		b.buryOne(Letter[M]{Message: m, Lane: name, Reason: Full})
+		b.sinkOne(DeadLetter[M]{Message: m, Lane: name, Reason: Full})
 	}
 	return errOf(r)
 }
@@ -227,7 +229,7 @@ func (b *Box[M]) lane(name Lane) *lane[M] {
 	return b.lanes[name-1]
 }
 
-// check says why the lane cannot take one more, 0 when it can.
+// check returns why the lane cannot accept another message, or 0.
 func (b *Box[M]) check(name Lane, l *lane[M]) Reason {
 	switch {
 	case b.closed:
@@ -254,10 +256,11 @@ func (b *Box[M]) accept(name Lane, l *lane[M], m *M) {
 	}
 }
 
-// stamp is when a message is accepted, 0 for most: one in 64 is stamped, and the one that wakes an idle consumer, unless
-// that is easy, for reading a clock costs as much as the whole queue. On a lane with a TTL each one is: its age is its end.
+// stamp returns the timestamp for a new message, or 0 if it is not sampled. Reading the clock costs
+// as much as queueing, so only one message in 64 is stamped, plus any that wakes an idle consumer
+// (unless easyWake is set). A lane with a TTL stamps every message.
 func (b *Box[M]) stamp(l *lane[M]) int64 {
-	if b.now != nil && (l.ttl > 0 || l.counts.Accepted%chunkSlots == 0 || !b.easyWake && b.state.Load()&somewhere == 0) {
+	if b.now != nil && (l.ttl > 0 || l.counts.Accepted%chunkSlots == 0 || !b.easyWake && b.state.Load()&anyQueued == 0) {
 		return max(b.now(), 1)
 	}
 	return 0
@@ -290,11 +293,11 @@ func errOf(r Reason) error {
 	}
 }
 
-// Raise sets latches. It needs no room and cannot be refused, also on a suspended or closed box; raising a
-// latch that is set changes nothing.
+// Raise sets signal bits. It always succeeds, even on a full, suspended or closed mailbox. Setting
+// a bit twice has no further effect.
 func (b *Box[M]) Raise(s Signal) { b.signals.Or(uint32(s)) }
 
-// Signals takes the latches raised since the last call; each raised latch is returned once.
+// Signals returns and clears the bits set by Raise.
 func (b *Box[M]) Signals() Signal {
 	if b.signals.Load() == 0 {
 		return 0

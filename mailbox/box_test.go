@@ -97,7 +97,7 @@ func TestConfigurationsThatAreRefused(t *testing.T) {
 		"keys have all":        {narrow, []string{"data: cap = 7, want more than max keys = 7"}},
 		"places without names": {wide, []string{"data: cap = 2147483648, want at most 2147483647"}},
 		"conflating evidence":  {of(mailbox.Reports, mailbox.Conflate), []string{"reports: policy = conflate, want one of [reject block]"}},
-		"ttl without a clock":  {ttl, []string{"ttl = 1s and no Now"}},
+		"ttl without a clock":  {ttl, []string{"ttl = 1s requires Config.Now"}},
 		"ttl on reports":       {never, []string{"reports: ttl = 1s, want none"}},
 		"keys":                 {keys, []string{"max keys = 7 and no lane conflates, want 0"}},
 		"waiting for commands": {waitingCommands, []string{"commands: policy = block"}},
@@ -227,7 +227,7 @@ func TestASuspendedBoxTakesOnlyControlAndHandsOutNothing(t *testing.T) {
 
 // The engine discards the queue of a stopped actor without a word.
 func TestT06CloseAccountsForEveryQueuedMessage(t *testing.T) {
-	var letters []mailbox.Letter[msg]
+	var letters []mailbox.DeadLetter[msg]
 	var dropped int
 	cfg := lanes(0, 0, 500, 500)
 	cfg.Events.Dropped = func(_ string, _ mailbox.Lane, r mailbox.Reason, n int) {
@@ -235,7 +235,7 @@ func TestT06CloseAccountsForEveryQueuedMessage(t *testing.T) {
 			dropped += n
 		}
 	}
-	b := newBox(t, cfg, mailbox.Sink(func(l mailbox.Letter[msg]) { letters = append(letters, l) }))
+	b := newBox(t, cfg, mailbox.Sink(func(l mailbox.DeadLetter[msg]) { letters = append(letters, l) }))
 	for i := range 1000 {
 		l := mailbox.Data
 		if i%2 == 0 {

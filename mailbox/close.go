@@ -1,10 +1,10 @@
 package mailbox
 
-// Suspend refuses everything but Control and hands out nothing until Resume. What is queued stays, those who
-// wait for room get ErrSuspended.
+// Suspend pauses the mailbox until Resume: Take returns nothing and only Control messages are
+// accepted. Queued messages are kept, and blocked senders get ErrSuspended.
 func (b *Box[M]) Suspend() {
-	b.enter()
-	defer b.leave()
+	b.lockConsumer()
+	defer b.unlockConsumer()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.suspend()
@@ -14,7 +14,7 @@ func (b *Box[M]) Suspend() {
 func (b *Box[M]) suspend() {
 	for _, l := range b.lanes {
 		if l != nil {
-			l.brim.forget()
+			l.fullCache.forget()
 		}
 	}
 	b.suspended = true
@@ -23,18 +23,18 @@ func (b *Box[M]) suspend() {
 
 // Resume ends a suspension.
 func (b *Box[M]) Resume() {
-	b.enter()
-	defer b.leave()
+	b.lockConsumer()
+	defer b.unlockConsumer()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.suspended = false
 	b.state.And(^uint32(suspension))
 }
 
-// Drained says how many messages a Close turned into dead letters, indexed by Lane-1.
+// Drained counts the messages dropped by Close or Retire, indexed by Lane-1.
 type Drained [laneCount]int
 
-// Total is the sum over the lanes.
+// Total returns the sum over all lanes.
 func (d Drained) Total() int {
 	n := 0
 	for _, k := range d {
@@ -43,27 +43,27 @@ func (d Drained) Total() int {
 	return n
 }
 
-// Close ends the box: every Offer has a yes before it or ErrClosed after it. All that is queued is dropped
-// with the reason and goes to the sink in lane order, and those who wait get ErrClosed. Closing again does
-// nothing. The memory of the lanes is given back.
+// Close permanently closes the mailbox and frees its queues. Queued messages are dropped with
+// reason r and passed to the Sink in lane order. Blocked senders and later offers get ErrClosed.
+// Close is idempotent.
 func (b *Box[M]) Close(r Reason) Drained {
 	left, d := b.clear(r, Control, func() { b.closed = true })
-	b.buryAll(left, d, r)
+	b.sinkAll(left, d, r)
 	return d
 }
 
-// Retire suspends the box for an owner that has ended and is to come back: all but Control is dropped with the
-// reason, those who wait get ErrSuspended, and Control goes on being taken. HandOn or Close must follow; Resume
-// must not.
+// Retire suspends the mailbox while its consumer is restarted. Control messages are kept and still
+// accepted, other messages are dropped with reason r, and blocked senders get ErrSuspended. Follow
+// it with HandOn or Close, never Resume.
 func (b *Box[M]) Retire(r Reason) Drained {
 	left, d := b.clear(r, Reports, b.suspend)
-	b.buryAll(left, d, r)
+	b.sinkAll(left, d, r)
 	return d
 }
 
-// HandOn closes the box and offers its Control messages to the box of the next incarnation, which may be
-// suspended. What that refuses is dropped as Restarted, as is all that waits in other lanes. The counts of the
-// two boxes together still balance: a message handed on is dropped as HandedOn here and accepted anew there.
+// HandOn closes the mailbox and moves its Control messages to a successor, which may be suspended.
+// Each moved message counts as dropped (HandedOn) here and as accepted there. Messages that the
+// successor rejects, and those in other lanes, are dropped as Restarted.
 func (b *Box[M]) HandOn(to *Box[M]) {
 	left, d := b.clear(Restarted, Control, func() { b.closed = true })
 	control := &left[Control-1]
@@ -75,10 +75,10 @@ func (b *Box[M]) HandOn(to *Box[M]) {
 			moved++
 			continue
 		}
-		b.buryOne(Letter[M]{Message: item.Message, Lane: Control, Reason: Restarted, At: item.At})
+		b.sinkOne(DeadLetter[M]{Message: item.Message, Lane: Control, Reason: Restarted, At: item.At})
 	}
 	if moved > 0 {
-		b.mu.Lock() // the sum stays
+		b.mu.Lock() // reclassify the drops; the total is unchanged
 		dropped := &b.lanes[Control-1].counts.Dropped
 		dropped[Restarted] -= uint64(moved)
 		dropped[HandedOn] += uint64(moved)
@@ -86,14 +86,14 @@ func (b *Box[M]) HandOn(to *Box[M]) {
 		d[Control-1] -= moved
 		b.hooks.dropped(b.class, Control, HandedOn, moved)
 	}
-	b.buryAll(left, d, Restarted)
+	b.sinkAll(left, d, Restarted)
 }
 
-// clear takes out what is queued in the lanes from first on and counts it as dropped, in the same instant in
-// which change changes the state of the box. A closed box stays as it is.
+// clear atomically calls change and empties the lanes from first onwards, counting their messages
+// as dropped. It does nothing if the mailbox is closed.
 func (b *Box[M]) clear(r Reason, first Lane, change func()) (left [laneCount]backlog[M], d Drained) {
-	b.enter()
-	defer b.leave()
+	b.lockConsumer()
+	defer b.unlockConsumer()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.closed {
@@ -118,9 +118,9 @@ func (b *Box[M]) clear(r Reason, first Lane, change func()) (left [laneCount]bac
 	return left, d
 }
 
-// detach takes out all that is queued.
+// detach removes and returns all queued messages.
 func (l *lane[M]) detach() backlog[M] {
-	l.brim.forget()
+	l.fullCache.forget()
 	if l.merges != nil {
 		l.merges.clear()
 	}
@@ -130,7 +130,7 @@ func (l *lane[M]) detach() backlog[M] {
 	return backlog[M]{first: l.ready.detach(), then: l.arrived.detach()}
 }
 
-// backlog is what was queued in a lane, oldest first.
+// backlog holds the messages removed from a lane, oldest first.
 type backlog[M any] struct{ first, then queue[M] }
 
 func (l *backlog[M]) n() int { return l.first.n + l.then.n }
@@ -143,7 +143,7 @@ func (l *backlog[M]) pop(item *Item[M]) {
 	l.then.pop(item)
 }
 
-func (b *Box[M]) buryAll(left [laneCount]backlog[M], d Drained, r Reason) {
+func (b *Box[M]) sinkAll(left [laneCount]backlog[M], d Drained, r Reason) {
 	for i := range left {
 		if d[i] > 0 {
 			b.hooks.dropped(b.class, Lane(i+1), r, d[i])
@@ -151,12 +151,12 @@ func (b *Box[M]) buryAll(left [laneCount]backlog[M], d Drained, r Reason) {
 		var item Item[M]
 		for left[i].n() > 0 {
 			left[i].pop(&item)
-			b.buryOne(Letter[M]{Message: item.Message, Lane: Lane(i + 1), Reason: r, At: item.At})
+			b.sinkOne(DeadLetter[M]{Message: item.Message, Lane: Lane(i + 1), Reason: r, At: item.At})
 		}
 	}
 }
 
-func (b *Box[M]) buryOne(l Letter[M]) {
+func (b *Box[M]) sinkOne(l DeadLetter[M]) {
 	if b.sink != nil {
 		b.sink(l)
 	}

@@ -7,48 +7,48 @@ import (
 	"time"
 )
 
-// LaneConfig bounds one lane.
+// LaneConfig configures one lane.
 type LaneConfig struct {
-	// Cap is the exact number of messages the lane holds. 0: the lane does not exist.
+	// Cap is the exact capacity in messages. Zero disables the lane.
 	Cap int
-	// Policy must be stated where Cap is more than 0.
+	// Policy decides what happens when the lane is full. It is required if Cap is positive.
 	Policy Policy
-	// TTL is how long a message may wait before it is dropped as expired when the consumer comes to it; 0: for ever.
-	// Commands and Data alone may have one, and it needs Now.
+	// TTL is how long a message may stay queued before Take drops it as expired. Zero means no
+	// limit. It requires Config.Now and is allowed only on Commands and Data.
 	TTL time.Duration
-	// Prealloc takes the memory of the whole bound when the box is made, for boxes that must never grow
-	// while they work.
+	// Prealloc allocates the full capacity up front instead of growing on demand.
 	Prealloc bool
 }
 
-// Config describes a box. The zero Config is invalid: it has no lane.
+// Config configures a mailbox. At least one lane must have a capacity.
 type Config struct {
-	// Class labels the box in events and metrics; a bounded set of words, never a name of one actor.
+	// Class labels the mailbox in events and metrics. Use a small, fixed set of values.
 	Class string
 	// Lanes are indexed by Lane-1: Control, Reports, Commands, Data.
 	Lanes [laneCount]LaneConfig
-	// MaxKeys is how many keys a conflating lane may see. Each has a place for one Barrier, which is part of the lane's
-	// bound, so Cap must be more. 0 where no lane conflates.
+	// MaxKeys limits the distinct keys in a conflating lane and must be 0 if there is none. Each
+	// key reserves one slot for a Barrier, so the lane's Cap must be greater.
 	MaxKeys int
-	// Now gives a monotonic reading in nanoseconds for the ages of messages. nil: no ages. It is called
-	// with the box locked and must not call the box.
+	// Now returns monotonic nanoseconds. If it is nil, message ages are not tracked. It runs with
+	// the mailbox locked and must not call the mailbox.
 	Now func() int64
-	// EasyWake says that to wake the consumer costs no more than a reading of Now, so the message that finds it idle is not
-	// stamped for that. It is so where who offers and who takes share a goroutine.
+	// EasyWake skips the extra timestamp that measures wake-up latency when a message reaches an
+	// empty mailbox. Set it if the sender and consumer share a goroutine.
 	EasyWake bool
-	// Events are told what happens to the box.
+	// Events holds optional hooks for metrics and logging.
 	Events Events
 }
 
-// One is the configuration of a box with a single lane, Data.
+// One returns a configuration with a single Data lane.
 func One(capacity int, p Policy) Config {
 	var c Config
 	c.Lanes[Data-1] = LaneConfig{Cap: capacity, Policy: p}
 	return c
 }
 
-// DefaultConfig is a box of four lanes for an actor of the given class: Control 1088 (1024 open orders and
-// 64), Reports 4096, where readers outside actors may wait, Commands 1024, Data 8192.
+// DefaultConfig returns four lanes with these capacities: Control 1088 (cancels for 1024 open
+// orders, plus 64), Reports 4096, Commands 1024 and Data 8192. Reports uses Block and the others
+// use Reject.
 func DefaultConfig(class string) Config {
 	c := Config{Class: class}
 	c.Lanes[Control-1] = LaneConfig{Cap: 1088, Policy: Reject}
@@ -58,15 +58,14 @@ func DefaultConfig(class string) Config {
 	return c
 }
 
-// Validate lists every mistake of the configuration, each with what was found and what was wanted; nil when
-// there is none. Every error matches ErrConfig.
+// Validate returns an error that wraps ErrConfig and lists every invalid setting, or nil.
 func (c Config) Validate() error {
 	var errs []error
 	lanes := 0
 	for i, lc := range c.Lanes {
 		errs = append(errs, lc.validate(Lane(i+1))...)
 		if lc.TTL > 0 && c.Now == nil {
-			errs = append(errs, fmt.Errorf("lane %s: ttl = %s and no Now, want a clock", Lane(i+1), lc.TTL))
+			errs = append(errs, fmt.Errorf("lane %s: ttl = %s requires Config.Now", Lane(i+1), lc.TTL))
 		}
 		if lc.Cap > 0 {
 			lanes++
@@ -82,7 +81,7 @@ func (c Config) Validate() error {
 	return fmt.Errorf("%w: %w", ErrConfig, errors.Join(errs...))
 }
 
-// validateKeys looks at the one lane that may conflate.
+// validateKeys checks MaxKeys against Data, the only lane that can conflate.
 func (c Config) validateKeys() []error {
 	data := c.Lanes[Data-1]
 	switch {
@@ -94,8 +93,8 @@ func (c Config) validateKeys() []error {
 		return []error{fmt.Errorf("max keys = %d, want at least 1 with policy %s", c.MaxKeys, Conflate)}
 	case data.Cap <= c.MaxKeys:
 		return []error{fmt.Errorf("lane %s: cap = %d, want more than max keys = %d", Data, data.Cap, c.MaxKeys)}
-	case data.Cap > maxPlaces:
-		return []error{fmt.Errorf("lane %s: cap = %d, want at most %d with policy %s", Data, data.Cap, maxPlaces, Conflate)}
+	case data.Cap > maxNodes:
+		return []error{fmt.Errorf("lane %s: cap = %d, want at most %d with policy %s", Data, data.Cap, maxNodes, Conflate)}
 	}
 	return nil
 }
@@ -117,8 +116,8 @@ func (lc LaneConfig) validate(l Lane) []error {
 	return errs
 }
 
-// policiesOf lists what a lane may do when it is full. A cancel is never lost and nobody waits to send one; evidence
-// is never lost; of commands the older is the sender's who was told yes.
+// policiesOf returns the policies allowed for a lane. Cancels must not be dropped or block their
+// sender, reports must not be dropped, and an accepted command must not be evicted.
 func policiesOf(l Lane) []Policy {
 	switch l {
 	case Control:
@@ -132,14 +131,14 @@ func policiesOf(l Lane) []Policy {
 	}
 }
 
-// Option sets what depends on the type of the messages.
+// Option configures mailbox behaviour that depends on the message type.
 type Option[M any] func(*Box[M])
 
-// ByLane says in which lane a message waits. A box with more than one lane needs it; f is called once per
-// offer, before the box is locked, and must be pure. Without it all messages go to the only lane there is.
+// ByLane sets the function that selects a message's lane. It is required if there is more than one
+// lane. f must be pure and is called once per offer, before locking.
 func ByLane[M any](f func(M) Lane) Option[M] { return func(b *Box[M]) { b.byLane = f } }
 
-// Sink receives the messages that will not be handled: those that were accepted, and those that a full DropNewest
-// lane did not accept. It is called on the goroutine of Close, Offer or Take, outside the box's lock, must not block, and
-// owns the letter. Letters of several offers may come in another order than their messages left the lane.
-func Sink[M any](f func(Letter[M])) Option[M] { return func(b *Box[M]) { b.sink = f } }
+// Sink sets the receiver of dead letters: accepted messages that were dropped, and messages
+// rejected by a full DropNewest lane. f is called from Close, Offer or Take without the lock held.
+// It must not block and may keep its argument. Concurrent offers may call it out of order.
+func Sink[M any](f func(DeadLetter[M])) Option[M] { return func(b *Box[M]) { b.sink = f } }

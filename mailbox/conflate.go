@@ -1,49 +1,52 @@
 package mailbox
 
-// Key says of what a message of a conflating lane speaks: one stream of one instrument.
+// Key identifies a stream in a conflating lane, such as the quotes for one instrument.
 type Key uint64
 
-// Kind says what a conflating lane may do with a message. The zero Kind is Event, so that nothing is conflated because
-// somebody forgot to say what it is.
+// Kind determines whether a conflating lane may replace a message. The zero value is Event, so
+// nothing is replaced by accident.
 type Kind uint8
 
-// The kinds of messages. A message of any other kind is refused ErrPolicy.
+// Message kinds. Offering any other value returns ErrPolicy.
 const (
-	Event   Kind = iota // a trade, a delta of a book: each one counts, and a loss is told as a Gap
-	State               // a quote, a whole top of book: only the newest of its key counts
-	Barrier             // a snapshot, an end of an epoch, a doubt: parts what was before it from what comes after
+	Event   Kind = iota // an incremental update, such as a trade; a loss is reported as a gap
+	State               // a complete value, such as a quote; only the newest per key is kept
+	Barrier             // a stream boundary, such as a snapshot; discards the key's queued State
 )
 
-// Description is what a conflating lane must know of a message.
+// Description holds the message properties that a conflating lane uses.
 type Description struct {
-	// Key is the stream of the message. A key that was seen once keeps its place among Config.MaxKeys.
+	// Key identifies the stream. Each distinct key counts permanently towards Config.MaxKeys.
 	Key Key
-	// Seq is the place of the message in its stream.
+	// Seq is the message's sequence number within its stream.
 	Seq uint64
-	// Kind is what may be done with it.
+	// Kind determines whether the message may be replaced.
 	Kind Kind
-	// Rank is how strong a Barrier is. It takes the place of a queued one of its key that is not stronger and behind which
-	// no Event waits.
+	// Rank is a Barrier's precedence. A Barrier replaces a queued one with the same key and an
+	// equal or lower rank, unless an Event is queued between them.
 	Rank uint8
-	// Snapshot says of a Barrier that it makes whole again what a Gap tore. It is replaced by another Snapshot alone.
+	// Snapshot marks a Barrier that restores the stream after a gap. Only another snapshot can
+	// replace it.
 	Snapshot bool
 }
 
-// Coalesced says how many older States a State stands for, so that the consumer can tell merged from lost.
+// Coalesced describes the older States that a delivered State replaced, so the consumer can
+// distinguish conflation from loss.
 type Coalesced struct {
-	// FirstSeq is the Seq of the first of them; it says nothing where N is 0.
+	// FirstSeq is the sequence number of the oldest replaced State. It is valid only if N > 0.
 	FirstSeq uint64
-	// N is how many there were, 0 for a State that replaced none and for all other messages.
+	// N is the number of States replaced.
 	N int
 }
 
-// Describe says what a conflating lane must know of a message. It needs one. F is called once per offer to such a lane,
-// before the box is locked, and must be pure.
+// Describe sets the function that classifies messages, which a conflating lane requires. f must be
+// pure and is called once per offer to that lane, before locking.
 func Describe[M any](f func(M) Description) Option[M] { return func(b *Box[M]) { b.describe = f } }
 
-// GapOf makes the message that stands for the lost Events of a key, whose Seq lay between from and to, both included.
-// A conflating lane needs it. F is called when the gap is handed out, with the box locked, must be pure, quick, and must
-// not call the box. A panic of it is one of Take, and the gap is lost; Close hands out the zero M then.
+// GapOf sets the function that builds a gap message, which a conflating lane requires. The message
+// tells the consumer that the key's Events in the inclusive range [from, to] were lost. f runs at
+// delivery with the mailbox locked, so it must be fast and pure and must not call the mailbox. If
+// it panics, Take panics and the gap is lost; Close substitutes the zero M.
 func GapOf[M any](f func(k Key, from, to uint64) M) Option[M] { return func(b *Box[M]) { b.gapOf = f } }
 
 // offerKeyed is Offer for a conflating lane.
@@ -67,11 +70,12 @@ func (b *Box[M]) offerKeyed(name Lane, l *lane[M], m *M) error {
 	if r != 0 {
 		b.hooks.refused(b.class, name, r)
 	}
-	b.tell(name, l, d.Key, &out)
+	b.report(name, l, d.Key, &out)
 	return errOf(r)
 }
 
-// checkKeyed says why the lane cannot look at m. A State alone may be too old: a loss of anything else is a Gap.
+// checkKeyed returns why m must be rejected, or 0. Only States can expire, because losing an Event
+// requires a gap message.
 func (b *Box[M]) checkKeyed(l *lane[M], m *M, d Description) Reason {
 	switch {
 	case b.closed:
@@ -97,22 +101,23 @@ func (b *Box[M]) takeKeyed(i int, l *lane[M], item *Item[M], now *int64) bool {
 	if !old {
 		l.taken.Add(1)
 	}
-	b.made(i, l, item, old)
+	b.afterTake(i, l, item, old)
 	return !old
 }
 
-// outcome is what an offer did besides its answer, told when the box is no longer locked. All it dropped has one reason.
+// outcome collects an offer's side effects so they can be reported after unlocking. All of its
+// drops have the same reason.
 type outcome[M any] struct {
-	gapped    bool // the key was whole before
-	exhausted bool // this is the first key for which there is no place
+	gapped    bool // this offer opened a gap
+	exhausted bool // this is the first key over MaxKeys
 	from, to  uint64
 	dropped   int
-	first     Letter[M] // most offers drop no other
-	others    []Letter[M]
+	first     DeadLetter[M] // stored inline because most offers drop at most one
+	others    []DeadLetter[M]
 }
 
-// drop adds a dead letter. Spare is memory for those beyond the first.
-func (o *outcome[M]) drop(letter Letter[M], spare *[]Letter[M]) {
+// drop adds a dead letter, reusing the spare buffer for all but the first.
+func (o *outcome[M]) drop(letter DeadLetter[M], spare *[]DeadLetter[M]) {
 	o.dropped++
 	if o.dropped == 1 {
 		o.first = letter
@@ -124,8 +129,8 @@ func (o *outcome[M]) drop(letter Letter[M], spare *[]Letter[M]) {
 	o.others = append(o.others, letter)
 }
 
-// tell calls the hooks and the sink for what an offer did.
-func (b *Box[M]) tell(name Lane, l *lane[M], k Key, o *outcome[M]) {
+// report passes an offer's side effects to the hooks and the sink.
+func (b *Box[M]) report(name Lane, l *lane[M], k Key, o *outcome[M]) {
 	if o.exhausted {
 		b.hooks.keysExhausted(b.class)
 	}
@@ -136,12 +141,12 @@ func (b *Box[M]) tell(name Lane, l *lane[M], k Key, o *outcome[M]) {
 		return
 	}
 	b.hooks.dropped(b.class, name, o.first.Reason, o.dropped)
-	b.buryOne(o.first)
+	b.sinkOne(o.first)
 	if o.others == nil {
 		return
 	}
 	for _, letter := range o.others {
-		b.buryOne(letter)
+		b.sinkOne(letter)
 	}
 	clear(o.others)
 	b.mu.Lock()

@@ -244,7 +244,7 @@ func FuzzConflatingLaneAgainstModel(f *testing.F) {
 	f.Fuzz(func(t *testing.T, room, keys uint8, script []byte) {
 		m := &keyedModel{room: int(room) + 1, keys: int(keys)%8 + 1, gapped: make(map[mailbox.Key]bool)}
 		var letters []keyedLetter
-		b := newConflating(t, conflating(m.room, m.keys), mailbox.Sink(func(l mailbox.Letter[tick]) {
+		b := newConflating(t, conflating(m.room, m.keys), mailbox.Sink(func(l mailbox.DeadLetter[tick]) {
 			letters = append(letters, keyedLetter{l.Message, l.Reason})
 		}))
 		for i := 0; i+2 < len(script); i += 3 {

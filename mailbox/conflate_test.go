@@ -203,7 +203,7 @@ func TestStoriesOfAConflatingLane(t *testing.T) {
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			var letters []string
-			box := newConflating(t, conflating(tt.room, 2), mailbox.Sink(func(l mailbox.Letter[tick]) {
+			box := newConflating(t, conflating(tt.room, 2), mailbox.Sink(func(l mailbox.DeadLetter[tick]) {
 				letters = append(letters, l.Message.String()+" "+l.Reason.String())
 			}))
 			for i, m := range tt.offers {
@@ -238,7 +238,7 @@ func TestAConflatingLaneNeedsToBeToldWhatItsMessagesAre(t *testing.T) {
 	if !errors.Is(err, mailbox.ErrConfig) {
 		t.Fatalf("New() error = %v, want ErrConfig", err)
 	}
-	for _, want := range []string{"policy = conflate and no Describe", "policy = conflate and no GapOf"} {
+	for _, want := range []string{"policy conflate requires the Describe", "policy conflate requires the GapOf"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("New() error = %q, want it to say %q", err, want)
 		}
@@ -312,7 +312,7 @@ func TestStatesAloneGrowTooOldInAConflatingLane(t *testing.T) {
 	cfg.Now = func() int64 { return now }
 	cfg.Lanes[mailbox.Data-1].TTL = 100
 	var letters []string
-	b := newConflating(t, cfg, mailbox.Deadline(func(m tick) int64 { return int64(m.n) }), mailbox.Sink(func(l mailbox.Letter[tick]) {
+	b := newConflating(t, cfg, mailbox.Deadline(func(m tick) int64 { return int64(m.n) }), mailbox.Sink(func(l mailbox.DeadLetter[tick]) {
 		letters = append(letters, fmt.Sprint(l.Message, " ", l.Reason))
 	}))
 	late := quoted(0, 1)
@@ -364,7 +364,7 @@ func TestABusyKeyDoesNotLookYoung(t *testing.T) {
 
 func TestCloseBuriesWhatAConflatingLaneHeld(t *testing.T) {
 	var letters []string
-	b := newConflating(t, conflating(2, 2), mailbox.Sink(func(l mailbox.Letter[tick]) {
+	b := newConflating(t, conflating(2, 2), mailbox.Sink(func(l mailbox.DeadLetter[tick]) {
 		letters = append(letters, fmt.Sprint(l.Message, " ", l.Reason))
 	}))
 	for _, m := range []tick{barrier(0, 1, 0), quoted(0, 2), trade(1, 1), trade(0, 3), trade(1, 2)} {
@@ -385,7 +385,7 @@ func TestCloseBuriesWhatAConflatingLaneHeld(t *testing.T) {
 
 func TestConflatingAllocatesNothing(t *testing.T) {
 	const keys = 10
-	b := newConflating(t, conflating(100, keys), mailbox.Sink(func(mailbox.Letter[tick]) {}))
+	b := newConflating(t, conflating(100, keys), mailbox.Sink(func(mailbox.DeadLetter[tick]) {}))
 	buf := make([]mailbox.Item[tick], 200)
 	seq := uint64(0)
 	turn := func() {
@@ -442,7 +442,7 @@ func checkConflation(t *testing.T, seed uint64) {
 	keys := 1 + r.IntN(5)
 	streams := make([]stream, keys)
 	letters, accepted := 0, 0
-	b := newConflating(t, conflating(1+r.IntN(12), keys), mailbox.Sink(func(l mailbox.Letter[tick]) {
+	b := newConflating(t, conflating(1+r.IntN(12), keys), mailbox.Sink(func(l mailbox.DeadLetter[tick]) {
 		letters++
 		if l.Message.Kind == mailbox.Barrier && l.Reason == mailbox.Conflated {
 			streams[l.Message.Key].sent[l.Message.n].replaced = true

@@ -2,20 +2,22 @@ package mailbox
 
 import "sync/atomic"
 
-// Events are hooks, for metrics and logs. A nil hook is skipped. They are called on the goroutine where the
-// thing happens, outside the box's lock, and must not block. A hook that panics is switched off for good.
+// Events holds optional hooks for metrics and logging. They are called synchronously without the
+// mailbox lock and must not block. If one panics, all of the mailbox's hooks are permanently
+// disabled.
 type Events struct {
-	// Refused tells of one message that was not accepted.
+	// Refused is called when a message is rejected.
 	Refused func(class string, l Lane, r Reason)
-	// Dropped tells of n accepted messages of one lane that will not be handled.
+	// Dropped is called when n accepted messages in one lane are dropped.
 	Dropped func(class string, l Lane, r Reason, n int)
-	// Gapped tells that a key of a conflating lane lost the Events from from to to, and will lose all until a Snapshot.
+	// Gapped is called when a conflating lane loses a key's Events in the range [from, to]. Further
+	// Events for the key are rejected until a snapshot.
 	Gapped func(class string, k Key, from, to uint64)
-	// KeysExhausted tells, once, that a conflating lane turned away a key because it has as many as it may.
+	// KeysExhausted is called the first time a key is rejected because of MaxKeys.
 	KeysExhausted func(class string)
 }
 
-// hooks guards the hooks of one box.
+// hooks wraps Events with panic recovery.
 type hooks struct {
 	Events
 	off atomic.Bool

@@ -128,7 +128,7 @@ func ExampleDeadline() {
 	cfg.Now = func() int64 { return now }
 	box, _ := mailbox.New(cfg,
 		mailbox.Deadline(func(o order) int64 { return o.until }),
-		mailbox.Sink(func(l mailbox.Letter[order]) { fmt.Println("order", l.Message.id, l.Reason) }))
+		mailbox.Sink(func(l mailbox.DeadLetter[order]) { fmt.Println("order", l.Message.id, l.Reason) }))
 	_ = box.Offer(order{1, 100})
 	_ = box.Offer(order{2, 300})
 	now = 200
@@ -146,7 +146,7 @@ func ExampleDeadline() {
 // Nothing that was accepted vanishes: what a closed box still held goes to its sink.
 func ExampleSink() {
 	box, _ := mailbox.New(mailbox.One(8, mailbox.Reject),
-		mailbox.Sink(func(l mailbox.Letter[string]) { fmt.Println(l.Lane, l.Message, l.Reason) }))
+		mailbox.Sink(func(l mailbox.DeadLetter[string]) { fmt.Println(l.Lane, l.Message, l.Reason) }))
 	_ = box.Offer("quote")
 	fmt.Println(box.Close(mailbox.Stopped).Total(), "left")
 	fmt.Println(box.Offer("another"))

@@ -1,10 +1,10 @@
-// Package mailbox is a bounded queue that answers: whoever offers a message learns at once whether it was
-// taken, and a full box is an answer like any other. A box has up to four lanes, each with its own bound and
-// policy, served in strict order, and it counts every message it was ever offered.
+// Package mailbox provides a bounded, multi-producer, single-consumer queue with explicit
+// backpressure. Offer never blocks and reports whether the message was accepted. A mailbox has up
+// to four lanes, each with its own capacity and overflow policy. They are served in strict priority
+// order, so a cancel never waits behind market data.
 //
-// It keeps promise P6 (bounded and counted: accepted = handled + dropped by reason + queued, at every
-// instant), the queue's part of P5 (nothing is lost silently) and of P7 (Control never waits behind data).
-// It knows nothing of actors, starts no goroutine, and reads no clock but the one it is given.
+// No message is lost silently: accepted = handled + dropped + queued holds at all times. The
+// package does not depend on actors, starts no goroutines and uses only the clock it is given.
 package mailbox
 
 import (
@@ -12,15 +12,15 @@ import (
 	"strconv"
 )
 
-// Lane is a queue of its own inside a box. Lanes never borrow room from each other, and a lower number is
-// always served first. Lane(0) is invalid.
+// Lane identifies one of a mailbox's priority queues. Lower numbers are always served first, and
+// lanes do not share capacity. The zero value is invalid.
 type Lane uint8
 
 // The lanes, in the order in which they are served.
 const (
-	Control  Lane = iota + 1 // cancel of one order, stop of a timer: ahead of everything
-	Reports                  // venue evidence and replies
-	Commands                 // intents and calls
+	Control  Lane = iota + 1 // urgent requests, such as order cancels
+	Reports                  // execution reports and replies
+	Commands                 // new orders and other requests
 	Data                     // market data
 )
 
@@ -28,10 +28,10 @@ const laneCount = 4
 
 var laneNames = [laneCount + 1]string{"invalid", "control", "reports", "commands", "data"}
 
-// Valid says whether l is one of the four lanes.
+// Valid reports whether l is one of the four lanes.
 func (l Lane) Valid() bool { return l >= Control && l <= Data }
 
-// String gives the lower-case name of the lane, "invalid(N)" for anything else.
+// String returns the lower-case name of the lane, or "invalid(N)".
 func (l Lane) String() string {
 	if !l.Valid() {
 		return "invalid(" + strconv.Itoa(int(l)) + ")"
@@ -39,23 +39,23 @@ func (l Lane) String() string {
 	return laneNames[l]
 }
 
-// Policy is what a lane does with a message for which it has no room. Policy(0) is invalid: a bound without
-// a stated policy is a mistake.
+// Policy decides what a full lane does with a new message. The zero value is invalid, so a policy
+// must be chosen explicitly.
 type Policy uint8
 
-// The policies. Control and Reports lose nothing for want of room:
-// Control takes Reject alone, Reports Reject or Block, Commands Reject or DropNewest, Data any.
+// Overflow policies. Control allows only Reject. Reports also allows Block, Commands also allows
+// DropNewest, and Data allows all of them.
 const (
 	Reject     Policy = iota + 1 // the sender gets ErrFull
-	DropNewest                   // as Reject, and the message, which was never accepted, is a dead letter: full
-	DropOldest                   // the oldest message of the lane makes room and is a dead letter: overflow
-	Conflate                     // a newer State takes the place of the queued one of its key, see Description
-	Block                        // as Reject for Offer; OfferWait waits for room
+	DropNewest                   // like Reject, and the new message also goes to the dead-letter sink
+	DropOldest                   // the oldest message goes to the dead-letter sink to make room
+	Conflate                     // a newer State replaces the queued one with the same key; see Description
+	Block                        // Offer returns ErrFull, and OfferWait waits for room
 )
 
 var policyNames = [...]string{"invalid", "reject", "drop_newest", "drop_oldest", "conflate", "block"}
 
-// String gives the lower-case name of the policy, "invalid(N)" for anything else.
+// String returns the lower-case name of the policy, or "invalid(N)".
 func (p Policy) String() string {
 	if p < Reject || p > Block {
 		return "invalid(" + strconv.Itoa(int(p)) + ")"
@@ -63,29 +63,29 @@ func (p Policy) String() string {
 	return policyNames[p]
 }
 
-// Reason says why a message was refused or dropped. The set is closed; Reason(0) is invalid.
+// Reason describes why a message was rejected or dropped. The zero value is invalid.
 type Reason uint8
 
-// Reasons of refusal come first, reasons of a drop after them.
+// Rejection reasons are listed first, followed by drop reasons.
 const (
 	Full      Reason = iota + 1 // no room in the lane
-	Suspended                   // the box takes nothing but Control now
-	Closed                      // the box takes nothing any more
+	Suspended                   // the mailbox is suspended and accepts only Control
+	Closed                      // the mailbox is closed
 	Policing                    // the lane does not exist, or its policy does not allow the call
-	Cancelled                   // OfferWait ended with its context
-	Gapped                      // an Event of the key found no room, this one or one before it
-	Keys                        // the lane has no place for another key
+	Cancelled                   // the context of an OfferWait ended
+	Gapped                      // this Event, or an earlier one with its key, did not fit
+	Keys                        // the lane has reached MaxKeys
 
 	Stopped    // dropped: the owner stopped
-	Restarted  // dropped: the owner failed, its next incarnation starts empty
-	Abandoned  // dropped: the owner hung and was left behind
-	Expired    // dropped: too old; refused: too old already when it was offered
+	Restarted  // dropped: the owner failed and will be restarted
+	Abandoned  // dropped: the owner hung and was abandoned
+	Expired    // dropped or rejected: its deadline or TTL passed
 	Overflow   // dropped: made room for a newer one
-	Conflated  // dropped: replaced by a newer State or Barrier, or made void by a Barrier
-	Stale      // dropped: a newer State of its key waited already
-	Poison     // dropped: it crashed its owner before
+	Conflated  // dropped: superseded by a State or Barrier, or a duplicate Control message
+	Stale      // dropped: a newer State with its key was already queued
+	Poison     // dropped: quarantined for repeatedly crashing its owner
 	Shutdown   // dropped: the whole system stopped
-	HandedOn   // not lost: it is counted anew in the box of the owner's next incarnation
+	HandedOn   // moved to the restarted owner's mailbox and counted again there
 	reasonsEnd // one past the last reason
 )
 
@@ -94,7 +94,7 @@ var reasonNames = [reasonsEnd]string{
 	"stopped", "restarted", "abandoned", "expired", "overflow", "conflated", "stale", "poison", "shutdown", "handed_on",
 }
 
-// String gives the lower-case name of the reason, as metrics and reports show it.
+// String returns the lower-case name used in metrics and reports.
 func (r Reason) String() string {
 	if r == 0 || r >= reasonsEnd {
 		return "invalid(" + strconv.Itoa(int(r)) + ")"
@@ -102,49 +102,49 @@ func (r Reason) String() string {
 	return reasonNames[r]
 }
 
-// Answers of Offer and OfferWait. They are returned bare, so that a refusal costs no allocation.
+// Errors returned by Offer and OfferWait. They are not wrapped, so a rejection does not allocate.
 var (
-	// ErrFull says that the lane holds as many messages as its bound allows, or as many keys.
+	// ErrFull means that the lane has reached its capacity or key limit.
 	ErrFull = errors.New("mailbox: full")
-	// ErrClosed says that the box was closed and will never take a message again.
+	// ErrClosed means that the mailbox is permanently closed.
 	ErrClosed = errors.New("mailbox: closed")
-	// ErrSuspended says that the box takes only Control for now.
+	// ErrSuspended means that the mailbox currently accepts only Control messages.
 	ErrSuspended = errors.New("mailbox: suspended")
-	// ErrExpired says that the message's deadline has passed already.
+	// ErrExpired means that the message's deadline has passed.
 	ErrExpired = errors.New("mailbox: expired")
-	// ErrGapped says that an Event of the message's key found no room, this one or one before it: the consumer gets
-	// a Gap, and no Event of the key is taken until a Snapshot. The Gap may be all that waits, so this answer is a
-	// reason to wake the consumer as nil is.
+	// ErrGapped means that this Event, or an earlier one with the same key, did not fit. The
+	// consumer gets a gap message, and the key's Events are rejected until a snapshot. Wake the
+	// consumer on this error too, because the gap may be the only message queued.
 	ErrGapped = errors.New("mailbox: gapped")
-	// ErrPolicy says that the message names a lane this box does not have, or that the lane's policy does
-	// not allow the call or the kind of the message.
+	// ErrPolicy means that the lane is not configured, or its policy does not allow the operation
+	// or message kind.
 	ErrPolicy = errors.New("mailbox: not allowed by policy")
 )
 
-// ErrConfig is what every error of New matches.
+// ErrConfig is wrapped by every error from New.
 var ErrConfig = errors.New("mailbox: invalid configuration")
 
-// Signal is a set of latches, one bit each. Their meaning is the owner's.
+// Signal is a set of out-of-band flags whose meaning the mailbox's owner defines.
 type Signal uint32
 
-// Item is a message as the consumer gets it.
+// Item is a message returned by Take, with its metadata.
 type Item[M any] struct {
-	// Message is what was offered.
+	// Message is the value that was offered.
 	Message M
-	// Lane is where it waited.
+	// Lane is the lane in which it was queued.
 	Lane Lane
-	// At is the reading of Config.Now when it was accepted, 0 for a message that was not stamped.
+	// At is the Config.Now time at which it was accepted, or 0 if it was not sampled.
 	At int64
-	// Coalesced says which older States this one replaced in a conflating lane.
+	// Coalesced describes the older States that it replaced in a conflating lane.
 	Coalesced Coalesced
 }
 
-// Letter is a message that will not be handled, with the reason: of a refusal for one that a DropNewest lane did not
-// accept, else of a drop.
-type Letter[M any] struct {
+// DeadLetter is a message that was dropped, or rejected by a DropNewest lane, together with the
+// reason.
+type DeadLetter[M any] struct {
 	Message M
 	Lane    Lane
 	Reason  Reason
-	// At is the reading of Config.Now when it was accepted, 0 for a message that was not stamped.
+	// At is the Config.Now time at which it was accepted, or 0 if it was not sampled.
 	At int64
 }

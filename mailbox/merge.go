@@ -1,17 +1,19 @@
 package mailbox
 
-// ByKey says which messages of Control ask for the same thing, so that the lane cannot fill by repetition: while one of a
-// key waits, a second is accepted and dropped as conflated at once, also where the lane is full. The first keeps its
-// place and is what will be handled; once it was taken, the next of its key waits anew. What f gives false for is never
-// merged. F is called several times for each message of Control, also with the box locked, must be pure, quick, and must
-// not call the box. K may be an interface: a key that cannot be compared panics in Offer. It needs a lane Control.
+// ByKey deduplicates Control messages, so that repeated requests cannot fill the lane. While a
+// message is queued, another with the same key is accepted and immediately dropped as Conflated,
+// even if the lane is full. Messages for which f returns false are never deduplicated. The mailbox
+// must have a Control lane.
+//
+// f is called several times per message, sometimes with the mailbox locked, so it must be fast and
+// pure and must not call the mailbox. If K is an interface, a non-comparable key makes Offer panic.
 func ByKey[M any, K comparable](f func(M) (K, bool)) Option[M] {
 	return func(b *Box[M]) { b.merges = &requests[M, K]{key: f, waiting: make(map[K]struct{})} }
 }
 
-// merger knows which requests wait in Control. All but mergeable is called with the box locked.
+// merger tracks the keys queued in Control. All methods except mergeable require the mailbox lock.
 type merger[M any] interface {
-	// mergeable says whether another message can be the same request as m.
+	// mergeable reports whether m has a deduplication key.
 	mergeable(m M) bool
 	waits(m M) bool
 	add(m M)
@@ -24,8 +26,8 @@ type requests[M any, K comparable] struct {
 	waiting map[K]struct{}
 }
 
-// mergeable compares the key with itself. That panics for one that cannot be compared, while nobody holds the lock, and
-// finds those that equal nothing, which the set would keep for ever.
+// mergeable compares the key with itself. A non-comparable key therefore panics before the lock is
+// taken, and keys such as NaN, which could never be deleted from the map, are excluded.
 func (q *requests[M, K]) mergeable(m M) bool {
 	k, ok := q.key(m)
 	again := k
@@ -51,15 +53,15 @@ func (q *requests[M, K]) remove(m M) {
 
 func (q *requests[M, K]) clear() { clear(q.waiting) }
 
-// offerRequest is Offer for a message of Control that merges with another of its key.
+// offerRequest implements Offer for a Control message with a deduplication key.
 func (b *Box[M]) offerRequest(l *lane[M], m M) error {
 	b.mu.Lock()
-	if l.merges.waits(m) { // so the box is not closed
+	if l.merges.waits(m) { // implies that the mailbox is not closed
 		l.counts.Accepted++
 		l.drop(Conflated, 1)
 		b.mu.Unlock()
 		b.hooks.dropped(b.class, Control, Conflated, 1)
-		b.buryOne(Letter[M]{Message: m, Lane: Control, Reason: Conflated})
+		b.sinkOne(DeadLetter[M]{Message: m, Lane: Control, Reason: Conflated})
 		return nil
 	}
 	r := b.check(Control, l)

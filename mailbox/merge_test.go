@@ -49,8 +49,8 @@ func takeRequests(b *mailbox.Box[request]) (out []int) {
 }
 
 func TestASecondCancelOfAnOrderMergesWithTheOneThatWaits(t *testing.T) {
-	var letters []mailbox.Letter[request]
-	b := newMerging(t, 3, mailbox.Sink(func(l mailbox.Letter[request]) { letters = append(letters, l) }))
+	var letters []mailbox.DeadLetter[request]
+	b := newMerging(t, 3, mailbox.Sink(func(l mailbox.DeadLetter[request]) { letters = append(letters, l) }))
 	offerAll(t, b, request{"a", 1}, request{"b", 2}, request{"a", 3}, request{"", 4})
 	offerAll(t, b, request{"b", 5}) // the lane is full, but b waits already
 	if err := b.Offer(request{"c", 6}); !errors.Is(err, mailbox.ErrFull) {
@@ -62,7 +62,7 @@ func TestASecondCancelOfAnOrderMergesWithTheOneThatWaits(t *testing.T) {
 	if got, want := takeRequests(b), []int{1, 2, 4}; !slices.Equal(got, want) {
 		t.Fatalf("taken %v, want %v: the first of an order keeps its place", got, want)
 	}
-	want := []mailbox.Letter[request]{
+	want := []mailbox.DeadLetter[request]{
 		{Message: request{"a", 3}, Lane: mailbox.Control, Reason: mailbox.Conflated},
 		{Message: request{"b", 5}, Lane: mailbox.Control, Reason: mailbox.Conflated},
 	}

@@ -99,7 +99,7 @@ func FuzzBoxAgainstModel(f *testing.F) {
 			cfg.Lanes[i] = mailbox.LaneConfig{Cap: m.bounds[i], Policy: m.policies[i]}
 		}
 		var letters []letter
-		b := newBox(t, cfg, mailbox.Sink(func(l mailbox.Letter[msg]) {
+		b := newBox(t, cfg, mailbox.Sink(func(l mailbox.DeadLetter[msg]) {
 			letters = append(letters, letter{l.Message.n, l.Lane, l.Reason})
 		}))
 		for i := 0; i+1 < len(script); i += 2 {
@@ -264,7 +264,7 @@ func gapOfMsg(mailbox.Key, uint64, uint64) msg { return msg{lane: mailbox.Data, 
 func conserve(t *testing.T, cfg mailbox.Config, seed uint64) {
 	t.Helper()
 	var letters, unaccepted atomic.Int64
-	b := newBox(t, cfg, mailbox.Sink(func(l mailbox.Letter[msg]) {
+	b := newBox(t, cfg, mailbox.Sink(func(l mailbox.DeadLetter[msg]) {
 		if l.Reason == mailbox.Full {
 			unaccepted.Add(1)
 			return

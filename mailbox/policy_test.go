@@ -15,7 +15,7 @@ type told struct {
 }
 
 // overflowing offers 1 to 5 to a box of two places and gives what it told and what it kept.
-func overflowing(t *testing.T, p mailbox.Policy) (letters []mailbox.Letter[msg], hooks []told, kept []msg, errs []error) {
+func overflowing(t *testing.T, p mailbox.Policy) (letters []mailbox.DeadLetter[msg], hooks []told, kept []msg, errs []error) {
 	t.Helper()
 	cfg := of(mailbox.Data, p)
 	cfg.Now = func() int64 { return 7 }
@@ -23,7 +23,7 @@ func overflowing(t *testing.T, p mailbox.Policy) (letters []mailbox.Letter[msg],
 		Refused: func(_ string, _ mailbox.Lane, r mailbox.Reason) { hooks = append(hooks, told{1, r, true}) },
 		Dropped: func(_ string, _ mailbox.Lane, r mailbox.Reason, n int) { hooks = append(hooks, told{n, r, false}) },
 	}
-	b := newBox(t, cfg, mailbox.Sink(func(l mailbox.Letter[msg]) { letters = append(letters, l) }))
+	b := newBox(t, cfg, mailbox.Sink(func(l mailbox.DeadLetter[msg]) { letters = append(letters, l) }))
 	for n := 1; n <= 5; n++ {
 		errs = append(errs, b.Offer(msg{mailbox.Data, n}))
 		checkBalance(t, b)

@@ -1,7 +1,8 @@
 package mailbox
 
-// Progress counts what a lane has accepted and what of it has been handled, in one cut: who saw accepted = n comes after
-// whatever is handled while handled < n. It leaves the high-water mark alone. Zero where the lane does not exist.
+// Progress returns a consistent snapshot of a lane's accepted and handled counts, or zeros if the
+// lane is not configured. Callers can use it to order external work relative to the lane. Unlike
+// Stats, it does not reset the high-water mark.
 func (b *Box[M]) Progress(name Lane) (accepted, handled uint64) {
 	l := b.lane(name)
 	if l == nil {

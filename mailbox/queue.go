@@ -1,6 +1,6 @@
 package mailbox
 
-// chunkSlots is how many messages a lane's memory grows by.
+// chunkSlots is the number of slots that a lane allocates at a time.
 const chunkSlots = 64
 
 type slot[M any] struct {
@@ -13,17 +13,17 @@ type chunk[M any] struct {
 	slots []slot[M]
 }
 
-// queue is first in, first out over a list of chunks. Drained chunks are kept and used again, so that memory
-// follows the greatest depth seen and steady work allocates nothing. It does not know its bound.
+// queue is an unbounded FIFO built from linked chunks. Drained chunks are reused, so memory tracks
+// the peak depth and the steady state does not allocate.
 type queue[M any] struct {
 	head, tail *chunk[M] // messages run from head[first] to tail[last)
 	free       *chunk[M]
 	first      int
 	last       int
 	n          int
-	size       int  // slots of a chunk
-	chunks     int  // chunks made, in use or free
-	flagged    bool // of a consumer's queue: its bit is set in the state of the box
+	size       int  // slots per chunk
+	chunks     int  // chunks allocated, including free ones
+	flagged    bool // this ready queue's bit is set in Box.state
 }
 
 func (q *queue[M]) push(m *M, at int64) {
@@ -36,8 +36,8 @@ func (q *queue[M]) push(m *M, at int64) {
 	q.n++
 }
 
-// pop takes the oldest message into item; the queue must not be empty. The slot is cleared, so that a message
-// is not kept alive by a place where it once waited.
+// pop moves the oldest message into item and clears its slot for the garbage collector. The queue
+// must not be empty.
 func (q *queue[M]) pop(item *Item[M]) {
 	s := &q.head.slots[q.first]
 	item.Message, item.At, item.Coalesced = s.message, s.at, Coalesced{}
@@ -46,7 +46,7 @@ func (q *queue[M]) pop(item *Item[M]) {
 	q.n--
 	switch {
 	case q.n == 0:
-		// The same chunk from its beginning: a shallow queue stays in one piece of warm memory.
+		// Rewind the chunk so that a shallow queue stays in the CPU cache.
 		q.first, q.last = 0, 0
 	case q.first == q.size:
 		done := q.head
@@ -71,14 +71,15 @@ func (q *queue[M]) grow() {
 	q.tail, q.last = c, 0
 }
 
-// takeOver makes q, which is empty, hold all that from holds, and leaves it q's chunk in return.
+// takeOver moves all of from's messages to the empty q, and gives from q's chunk in exchange.
 func (q *queue[M]) takeOver(from *queue[M]) {
 	spare := q.head
 	q.head, q.tail, q.first, q.last, q.n = from.head, from.tail, from.first, from.last, from.n
 	from.head, from.tail, from.first, from.last, from.n = spare, spare, 0, 0, 0
 }
 
-// reuse takes the chunks that from has drained; of one that is empty and was deep, the last one too.
+// reuse moves from's drained chunks, if any, to q's free list, including its last chunk if from is
+// empty.
 func (q *queue[M]) reuse(from *queue[M]) {
 	if from.free == nil {
 		return
@@ -95,7 +96,7 @@ func (q *queue[M]) reuse(from *queue[M]) {
 	from.free = nil
 }
 
-// prealloc takes the memory for n messages at once.
+// prealloc allocates storage for n messages.
 func (q *queue[M]) prealloc(n int) {
 	for have := q.chunks * q.size; have < n; have += q.size {
 		q.free = &chunk[M]{next: q.free, slots: make([]slot[M], q.size)}
@@ -103,15 +104,15 @@ func (q *queue[M]) prealloc(n int) {
 	}
 }
 
-// detach hands out all messages as a queue of their own and leaves q empty, without memory.
+// detach returns the queue's contents and leaves q empty, with no storage.
 func (q *queue[M]) detach() queue[M] {
 	old := *q
 	*q = queue[M]{size: q.size, flagged: false}
 	return old
 }
 
-// oldestStamp finds the first stamped message, 0 if there is none. One in chunkSlots is stamped, so the look
-// is short.
+// oldestStamp returns the oldest timestamp, or 0. The scan is short because one message in
+// chunkSlots has one.
 func (q *queue[M]) oldestStamp() int64 {
 	c, i := q.head, q.first
 	for range min(q.n, 2*chunkSlots) {

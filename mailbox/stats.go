@@ -8,7 +8,7 @@ import (
 // Counts holds one number per Reason.
 type Counts [reasonsEnd]uint64
 
-// Of is the count of one reason.
+// Of returns the count for r.
 func (c Counts) Of(r Reason) uint64 {
 	if r >= reasonsEnd {
 		return 0
@@ -16,7 +16,7 @@ func (c Counts) Of(r Reason) uint64 {
 	return c[r]
 }
 
-// Total is the sum over all reasons.
+// Total returns the sum over all reasons.
 func (c Counts) Total() uint64 {
 	var n uint64
 	for _, k := range c {
@@ -25,7 +25,7 @@ func (c Counts) Total() uint64 {
 	return n
 }
 
-// All yields the reasons that have been counted, in the order of their declaration.
+// All yields the reasons with nonzero counts, in declaration order.
 func (c Counts) All() iter.Seq2[Reason, uint64] {
 	return func(yield func(Reason, uint64) bool) {
 		for r, k := range c {
@@ -36,17 +36,19 @@ func (c Counts) All() iter.Seq2[Reason, uint64] {
 	}
 }
 
-// LaneStats counts one lane since the box was made. Accepted = Handled + Dropped.Total() + Queued, and
-// Offered = Accepted + Refused.Total().
+// LaneStats holds a lane's cumulative counters, which always satisfy:
+//
+//	Accepted = Handled + Dropped.Total() + Queued
+//	Offered = Accepted + Refused.Total()
 type LaneStats struct {
-	// Cap is the bound, 0 where the lane does not exist.
+	// Cap is the capacity, or 0 if the lane is not configured.
 	Cap int
-	// Offered counts the offers that have their answer.
+	// Offered counts completed offers, excluding those still blocked.
 	Offered uint64
-	// Accepted counts the offers that were answered with nil, and the Gaps.
+	// Accepted counts successful offers and generated gap messages.
 	Accepted uint64
-	// Gaps counts the messages that a conflating lane made itself, to stand for lost Events. They are among Offered and
-	// Accepted, though nobody sent them.
+	// Gaps counts the gap messages that a conflating lane generated. They are included in Offered
+	// and Accepted.
 	Gaps uint64
 	// Handled counts the messages that the consumer took.
 	Handled uint64
@@ -54,24 +56,23 @@ type LaneStats struct {
 	Refused Counts
 	// Dropped counts the accepted messages that will not be handled, by reason.
 	Dropped Counts
-	// Queued is how many messages wait for the consumer.
+	// Queued is the current queue length.
 	Queued int
-	// Waiting is how many offers wait for room.
+	// Waiting is the number of blocked senders.
 	Waiting int
-	// HighWater is the greatest Queued since the last Stats.
+	// HighWater is the peak queue length since the last call to Stats.
 	HighWater int
-	// OldestAge is how long the oldest stamped message has waited, 0 where there is none or no clock. One
-	// message in 64 is stamped.
+	// OldestAge is the age of the oldest queued message with a timestamp, or 0 if there is none.
+	// One message in 64 is timestamped.
 	OldestAge time.Duration
 }
 
-// Balanced says whether both equations of LaneStats hold.
+// Balanced reports whether both equations documented on LaneStats hold.
 func (s LaneStats) Balanced() bool {
 	return s.Accepted == s.Handled+s.Dropped.Total()+uint64(s.Queued) && s.Offered == s.Accepted+s.Refused.Total()
 }
 
-// Add sums two sets of counts, for a name over its incarnations. Bounds and high-water marks are the greater
-// of both.
+// Add returns the sum of s and o. For Cap, HighWater and OldestAge it takes the maximum.
 func (s LaneStats) Add(o LaneStats) LaneStats {
 	s.Cap = max(s.Cap, o.Cap)
 	s.Offered += o.Offered
@@ -89,14 +90,14 @@ func (s LaneStats) Add(o LaneStats) LaneStats {
 	return s
 }
 
-// Stats is one consistent cut through a box: no message is between two of its numbers.
+// Stats is a consistent snapshot of a mailbox's counters.
 type Stats struct {
 	Class string
 	// Lanes are indexed by Lane-1; those that do not exist are zero.
 	Lanes [laneCount]LaneStats
-	// Astray counts the offers that named a lane this box does not have.
+	// Astray counts offers to lanes that are not configured.
 	Astray uint64
-	// Suspended and Closed tell the state of the box.
+	// Suspended and Closed report the state of the mailbox.
 	Suspended, Closed bool
 }
 
@@ -109,10 +110,10 @@ func (s Stats) Total() LaneStats {
 	return t
 }
 
-// Stats counts everything at one instant. Each call starts the high-water marks anew.
+// Stats returns a consistent snapshot of the counters and resets the high-water marks.
 func (b *Box[M]) Stats() Stats {
-	b.enter()
-	defer b.leave()
+	b.lockConsumer()
+	defer b.unlockConsumer()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := Stats{Class: b.class, Astray: b.astray, Suspended: b.suspended, Closed: b.closed}
@@ -121,7 +122,7 @@ func (b *Box[M]) Stats() Stats {
 			continue
 		}
 		c := l.counts
-		c.Refused[Full] += l.brim.refused.Load()
+		c.Refused[Full] += l.fullCache.refused.Load()
 		c.Cap, c.Queued, c.Waiting = l.bound, l.queued(), int(l.waits.Load())
 		c.Handled = l.seen
 		c.Offered = c.Accepted + c.Refused.Total()
@@ -134,7 +135,7 @@ func (b *Box[M]) Stats() Stats {
 	return s
 }
 
-// oldestStamp is when the oldest stamped message of the lane was accepted, 0 if there is none.
+// oldestStamp returns the oldest timestamp in the lane, or 0.
 func (l *lane[M]) oldestStamp() int64 {
 	if l.keyed != nil {
 		return l.keyed.oldestStamp()

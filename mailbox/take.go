@@ -5,23 +5,25 @@ import (
 	"runtime"
 )
 
-// directBelow is the bound under which a lane has one queue: two would double the memory of a small box.
+// directBelow is the capacity below which a lane is single-buffered, to save memory.
 const directBelow = chunkSlots
 
-// The state of a box in one word, so that the consumer looks at all lanes with one load before each message: bit i says
-// that something has arrived in lane i, bit i+readyShift that something is left in the consumer's queue of lane i. Bits
-// of arrival change with the box locked, bits of the consumer's queues with its side held, suspension with both.
+// Box.state lets the consumer check all lanes with one load. Bit i means that lane i's arrived
+// queue has messages, and changes under the mailbox lock. Bit i+readyShift means the same for its
+// ready queue, and changes under the consumer lock. Changing the suspension bit requires both
+// locks.
 const (
 	readyShift = laneCount
 	everyLane  = 1<<laneCount - 1
-	somewhere  = everyLane | everyLane<<readyShift
+	anyQueued  = everyLane | everyLane<<readyShift
 	suspension = 1 << (2 * laneCount)
 )
 
 func arrivedBit(i int) uint32 { return 1 << i }
 func readyBit(i int) uint32   { return 1 << (i + readyShift) }
 
-// laneIn is the place of the highest lane that holds a message, false if none does or the box is suspended.
+// laneIn returns the index of the highest-priority non-empty lane, or false if the mailbox is empty
+// or suspended.
 func laneIn(state uint32) (i int, ok bool) {
 	lanes := (state | state>>readyShift) & everyLane
 	if lanes == 0 || state&suspension != 0 {
@@ -30,37 +32,37 @@ func laneIn(state uint32) (i int, ok bool) {
 	return bits.TrailingZeros32(lanes), true
 }
 
-// Who has the consumer's side of a box.
+// States of the consumer lock.
 const (
 	sideFree uint32 = iota
 	sideConsumer
 	sideOther
 )
 
-// enter takes the consumer's side for somebody else than the consumer, who has it for less than a microsecond at a time.
-// The side comes before the lock.
-func (b *Box[M]) enter() {
-	for !b.side.CompareAndSwap(sideFree, sideOther) {
+// lockConsumer acquires the consumer lock for callers other than Take. It spins because the lock is
+// held only briefly. Acquire it before mu.
+func (b *Box[M]) lockConsumer() {
+	for !b.consumerLock.CompareAndSwap(sideFree, sideOther) {
 		runtime.Gosched()
 	}
 }
 
-func (b *Box[M]) leave() { b.side.Store(sideFree) }
+func (b *Box[M]) unlockConsumer() { b.consumerLock.Store(sideFree) }
 
-// consume takes the consumer's side for the consumer.
+// consume acquires the consumer lock for Take.
 func (b *Box[M]) consume() {
-	for !b.side.CompareAndSwap(sideFree, sideConsumer) {
-		if b.side.Load() == sideConsumer {
-			panic("mailbox: two consumers take from one box at the same time")
+	for !b.consumerLock.CompareAndSwap(sideFree, sideConsumer) {
+		if b.consumerLock.Load() == sideConsumer {
+			panic("mailbox: concurrent calls to Take; a mailbox allows only one consumer")
 		}
 		runtime.Gosched()
 	}
 }
 
-// Take moves up to len(buf) messages into buf, highest lane first, and returns how many. It returns 0 on an
-// empty, suspended or closed box and never waits. What it returns counts as handled; a consumer that wants the
-// lanes looked at before every message takes one at a time. What has grown too old is dropped on the way, and 0 may
-// be all that is left. There is one consumer: a second call at the same time is a bug and panics.
+// Take moves up to len(buf) messages into buf in priority order and returns their number. It never
+// waits, and returns 0 if the mailbox is empty, suspended or closed. Expired messages are dropped.
+// Returned messages count as handled, so take one at a time if urgent messages must interrupt a
+// batch or handling may stop partway. Concurrent calls panic.
 func (b *Box[M]) Take(buf []Item[M]) int {
 	b.consume()
 	n := 0
@@ -81,9 +83,9 @@ func (b *Box[M]) Take(buf []Item[M]) int {
 	if l := b.lanes[Data-1]; l != nil && l.keyed != nil {
 		broken, l.keyed.broken = l.keyed.broken, nil
 	}
-	b.leave()
+	b.unlockConsumer()
 	if len(b.late) > 0 {
-		b.buryLate()
+		b.sinkExpired()
 	}
 	if broken != nil {
 		panic(broken)
@@ -91,8 +93,8 @@ func (b *Box[M]) Take(buf []Item[M]) int {
 	return n
 }
 
-// takeOne takes the next message of a lane into item, or drops it for its age, and says which. The clock is read into
-// now once a Take, and only for a message that can grow too old.
+// takeOne moves lane i's next message into item. It returns false if the message had expired and
+// was dropped.
 func (b *Box[M]) takeOne(i int, item *Item[M], now *int64) bool {
 	l := b.lanes[i]
 	if l.direct {
@@ -114,13 +116,13 @@ func (b *Box[M]) takeOne(i int, item *Item[M], now *int64) bool {
 	if old || l.ready.free != nil || l.waits.Load() > 0 {
 		b.mu.Lock()
 		l.arrived.reuse(&l.ready)
-		b.made(i, l, item, old)
+		b.afterTake(i, l, item, old)
 		b.mu.Unlock()
 	}
 	return !old
 }
 
-// takeOver gives the consumer all that has arrived.
+// takeOver moves the lane's arrived messages to the consumer's ready queue.
 func (b *Box[M]) takeOver(i int, l *lane[M]) {
 	b.mu.Lock()
 	l.ready.takeOver(&l.arrived)
@@ -132,7 +134,7 @@ func (b *Box[M]) takeOver(i int, l *lane[M]) {
 	}
 }
 
-// takeDirect is takeOne for a lane of one queue.
+// takeDirect implements takeOne for a single-buffered lane.
 func (b *Box[M]) takeDirect(i int, l *lane[M], item *Item[M], now *int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -151,16 +153,16 @@ func (b *Box[M]) takeDirect(i int, l *lane[M], item *Item[M], now *int64) bool {
 	if !old {
 		l.taken.Add(1)
 	}
-	b.made(i, l, item, old)
+	b.afterTake(i, l, item, old)
 	return !old
 }
 
-// made counts a message that was taken out and is too old, and gives the place that became free to whoever waits for it.
-// The box must be locked.
-func (b *Box[M]) made(i int, l *lane[M], item *Item[M], old bool) {
+// afterTake drops item if it has expired and gives the freed slot to a blocked sender. The lock
+// must be held.
+func (b *Box[M]) afterTake(i int, l *lane[M], item *Item[M], old bool) {
 	if old {
 		l.drop(Expired, 1)
-		b.late = append(b.late, Letter[M]{Message: item.Message, Lane: item.Lane, Reason: Expired, At: item.At})
+		b.late = append(b.late, DeadLetter[M]{Message: item.Message, Lane: item.Lane, Reason: Expired, At: item.At})
 		*item = Item[M]{}
 	}
 	if l.waiting.first != nil {
@@ -168,7 +170,7 @@ func (b *Box[M]) made(i int, l *lane[M], item *Item[M], old bool) {
 	}
 }
 
-// Pending says whether Take would return a message, or a signal is raised.
+// Pending reports whether a message is available to Take or a signal is raised.
 func (b *Box[M]) Pending() bool {
 	if b.signals.Load() != 0 {
 		return true
@@ -177,7 +179,7 @@ func (b *Box[M]) Pending() bool {
 	return ok
 }
 
-// Next is the lane from which Take would take now, 0 when it would take nothing.
+// Next returns the lane that Take would read from, or 0 if there is none.
 func (b *Box[M]) Next() Lane {
 	i, ok := laneIn(b.state.Load())
 	if !ok {

@@ -1,19 +1,21 @@
 package mailbox
 
-// Tap calls f in each Take that has messages, with their number, when they are in the buffer that it was given and before
-// it returns: on the consumer's goroutine and never while Hold calls anything. So the consumer, whose the buffer is, can
-// write down what it takes, and others can read that. F must be quick, must not panic, and must not call the box.
+// Tap makes Take call f with the number of messages it has put in the buffer, if any, before
+// returning. f never runs concurrently with Hold, so it can record messages for other goroutines to
+// read under Hold. f must be fast and must not panic or call the mailbox.
 func Tap[M any](f func(taken int)) Option[M] { return func(b *Box[M]) { b.tap = f } }
 
-// Hold calls f while nothing is taken and no Tap is called; a consumer that has a message in hand is not waited for. F
-// must be quick, for the consumer may wait, must not panic, and must not call the box but for Offer.
+// Hold calls f while Take and Tap callbacks are locked out. It does not wait for the consumer to
+// finish handling a message. f must be fast, must not panic and may call no mailbox method except
+// Offer.
 func (b *Box[M]) Hold(f func()) {
-	b.enter()
+	b.lockConsumer()
 	f()
-	b.leave()
+	b.unlockConsumer()
 }
 
-// Taken counts what the consumer took, of all lanes. It is cheaper than Stats and cuts through nothing.
+// Taken returns the total number of messages taken. It is cheaper than Stats but not atomic across
+// lanes.
 func (b *Box[M]) Taken() uint64 {
 	n := uint64(0)
 	for _, l := range b.lanes {

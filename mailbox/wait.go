@@ -5,20 +5,21 @@ import (
 	"sync/atomic"
 )
 
-// Waiter is told the answer of an offer that waited.
+// Waiter receives the result of an offer that had to wait for room.
 type Waiter interface {
-	// Answer is called exactly once, with the box locked: it may only hand the answer on, and must not call the
-	// box.
+	// Answer is called once, with the mailbox locked. It must only pass the result on and must not
+	// call the mailbox.
 	Answer(err error)
 }
 
-// channelWaiter has one place.
+// channelWaiter is a Waiter backed by a channel of capacity 1.
 type channelWaiter chan error
 
-// Answer hands the answer to OfferWait.
+// Answer passes the result to OfferWait.
 func (c channelWaiter) Answer(err error) { c <- err }
 
-// Waiting is an offer that has no place yet. It belongs to the box that made it.
+// Waiting is a handle to an offer that is waiting for room. It is valid only with the mailbox that
+// returned it.
 type Waiting[M any] struct {
 	message    M
 	waiter     Waiter
@@ -27,10 +28,10 @@ type Waiting[M any] struct {
 	queued     bool // still in the waiter list
 }
 
-// waiters is a list in order of arrival.
+// waiters is a FIFO list of blocked offers.
 type waiters[M any] struct {
 	first, last *Waiting[M]
-	n           *atomic.Int32 // lane.waits
+	n           *atomic.Int32 // points to lane.waits
 }
 
 func (ws *waiters[M]) add(w *Waiting[M]) {
@@ -59,9 +60,9 @@ func (ws *waiters[M]) remove(w *Waiting[M]) {
 	ws.n.Add(-1)
 }
 
-// OfferWait is Offer, but where a Block lane is full it waits for room, in order of arrival. It ends with nil,
-// ErrSuspended, ErrClosed, ErrExpired, or the cause of ctx, and returns ErrPolicy at once on lanes of another policy. While it waits
-// the message has no place in the queue. Never call it from the consumer.
+// OfferWait is like Offer but waits, in FIFO order, while the lane is full. It returns ErrPolicy
+// unless the lane's policy is Block. It can also return ErrSuspended, ErrClosed, ErrExpired or the
+// cause of ctx. The consumer must not call it, because that can deadlock.
 func (b *Box[M]) OfferWait(ctx context.Context, m M) error {
 	answer := make(channelWaiter, 1)
 	w, err := b.OfferLater(m, answer)
@@ -79,18 +80,17 @@ func (b *Box[M]) OfferWait(ctx context.Context, m M) error {
 	return <-answer
 }
 
-// OfferLater is the part of OfferWait that does not wait, for callers that park in their own way. A nil
-// Waiting means that the error is the answer. Otherwise the waiter gets the answer, unless Withdraw comes
-// first.
+// OfferLater is the asynchronous form of OfferWait. If it returns a nil Waiting, the error is the
+// final result. Otherwise waiter receives the result, unless the offer is withdrawn first.
 func (b *Box[M]) OfferLater(m M, waiter Waiter) (*Waiting[M], error) {
 	return b.OfferLaterIn(b.laneOf(m), m, waiter)
 }
 
-// OfferLaterIn is OfferLater for a caller that knows the lane: ByLane is not asked.
+// OfferLaterIn is like OfferLater but uses the given lane instead of calling the ByLane function.
 func (b *Box[M]) OfferLaterIn(name Lane, m M, waiter Waiter) (*Waiting[M], error) {
 	l := b.lane(name)
 	b.mu.Lock()
-	r := b.judge(name, l, &m)
+	r := b.rejectReason(name, l, &m)
 	if l != nil && l.policy != Block {
 		r = Policing
 	}
@@ -102,7 +102,7 @@ func (b *Box[M]) OfferLaterIn(name Lane, m M, waiter Waiter) (*Waiting[M], error
 	if r == Full {
 		w := &Waiting[M]{message: m, waiter: waiter, lane: l}
 		l.waiting.add(w)
-		b.admitWaiters(name, l) // the consumer may have made room before it could see that somebody waits
+		b.admitWaiters(name, l) // the consumer may have freed a slot before seeing this waiter
 		b.mu.Unlock()
 		return w, nil
 	}
@@ -112,7 +112,7 @@ func (b *Box[M]) OfferLaterIn(name Lane, m M, waiter Waiter) (*Waiting[M], error
 	return nil, errOf(r)
 }
 
-// Withdraw takes a waiting offer back and says whether it could: false means that its answer has been given.
+// Withdraw cancels a waiting offer. It returns false if the offer has already completed.
 func (b *Box[M]) Withdraw(w *Waiting[M]) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -124,16 +124,16 @@ func (b *Box[M]) Withdraw(w *Waiting[M]) bool {
 	return true
 }
 
-// Answered says whether a waiting offer has got its answer or was withdrawn.
+// Answered reports whether a waiting offer has completed or been withdrawn.
 func (b *Box[M]) Answered(w *Waiting[M]) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return !w.queued
 }
 
-// admitWaiters gives the places that have become free to those who waited longest. While anybody waits a lane is full for
-// all others, so nobody can slip in before them. The consumer counts what it took before it looks for waiters, and a
-// waiter is in the list before room is looked for again: one of the two sees the other.
+// admitWaiters gives free slots to blocked senders, oldest first. No wake-up is lost: the consumer
+// updates taken before checking for waiters, and a waiter joins the list before rechecking for
+// room.
 func (b *Box[M]) admitWaiters(name Lane, l *lane[M]) {
 	for w := l.waiting.first; w != nil && l.queued() < l.bound; w = l.waiting.first {
 		l.waiting.remove(w)

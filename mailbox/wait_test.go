@@ -12,7 +12,7 @@ import (
 
 func TestControlIsHandedOnAndTheRestIsDropped(t *testing.T) {
 	letters := map[mailbox.Reason]int{}
-	sink := mailbox.Sink(func(l mailbox.Letter[msg]) { letters[l.Reason]++ })
+	sink := mailbox.Sink(func(l mailbox.DeadLetter[msg]) { letters[l.Reason]++ })
 	old, next := newBox(t, lanes(9, 9, 9, 9), sink), newBox(t, lanes(3, 9, 9, 9), sink)
 	next.Suspend()
 	for i := range 16 {

@@ -8,30 +8,30 @@ import (
 	"time"
 )
 
-// Jitter is how the wait before a retry is drawn from its bound.
+// Jitter selects how a retry delay is randomized.
 type Jitter uint8
 
-// The jitters. All but Full are there to be compared with it.
+// Jitter modes. Full is recommended; the others exist for comparison.
 const (
-	Full         Jitter = iota + 1 // from 0 to the bound, both included
-	Equal                          // from half the bound to the bound
-	Decorrelated                   // from the base to three times the wait before, at most the cap
-	NoJitter                       // the bound
+	Full         Jitter = iota + 1 // between 0 and the exponential delay, inclusive
+	Equal                          // between half of the exponential delay and all of it
+	Decorrelated                   // between Base and three times the previous delay, at most Cap
+	NoJitter                       // exactly the exponential delay
 )
 
-// First is when the first attempt is made.
+// First selects when the first attempt is made.
 type First uint8
 
-// When the first attempt is made.
+// Timing options for the first attempt.
 const (
-	Spread First = iota + 1 // within Backoff.Over: for what many do at once after a common event
-	Now                     // at once: for what one caller asks
+	Spread First = iota + 1 // at a random time within Backoff.Over, for many clients reconnecting together
+	Now                     // immediately
 )
 
-// Why says why there is no further attempt, or none now.
+// Why is the reason an attempt was delayed or not made.
 type Why string
 
-// The reasons.
+// Reasons for delaying or giving up on a call.
 const (
 	WhyAttempts  Why = "attempts"
 	WhyDeadline  Why = "deadline"
@@ -42,21 +42,21 @@ const (
 	WhyPermanent Why = "permanent"
 	WhyAmbiguous Why = "ambiguous"
 	WhyClosing   Why = "closing"
-	WhyGone      Why = "gone" // who asked is no more
+	WhyGone      Why = "gone" // the calling actor has ended
 )
 
-// Failure is the class of an error, which the adapter of a dependency knows.
+// Failure classifies an error to decide whether it can be retried.
 type Failure uint8
 
-// The classes. The zero Failure is taken for Ambiguous: who does not know what happened must not do it again.
+// Failure classes. The zero value is Ambiguous, so an unclassified error is never retried.
 const (
-	Ambiguous Failure = iota // it may have happened: never tried again here
-	Transient                // it did not happen, and may work later
-	Throttled                // the server asks to come later
-	Permanent                // it will not work
+	Ambiguous Failure = iota // the request may have taken effect, so it is not retried
+	Transient                // the request had no effect and may succeed later
+	Throttled                // the server asked the client to retry later
+	Permanent                // a retry cannot succeed
 )
 
-// Again says whether a failure of this class may be tried again, else why not.
+// Again reports whether the failure can be retried and, if not, why.
 func (f Failure) Again() (bool, Why) {
 	switch f {
 	case Transient, Throttled:
@@ -68,25 +68,26 @@ func (f Failure) Again() (bool, Why) {
 	}
 }
 
-// Backoff says when to try again, as a moment and never as a wait. It is a value without state. The bound of the n-th retry is
-// Base doubled n-1 times, at most Cap. The zero Backoff makes no attempt.
+// Backoff is a stateless exponential retry schedule. Before jitter, the delay for retry n is Base
+// doubled n-1 times, up to Cap. The zero value allows no attempts.
 type Backoff struct {
 	Base, Cap time.Duration
 	Jitter    Jitter
-	// Attempts is how many there are with the first, 0 for any number.
+	// Attempts limits the number of attempts, including the first. Zero means unlimited.
 	Attempts int
 	First    First
-	// Over is within what time the first attempt is made if First is Spread: N/C where N clients come back to a server
-	// that takes C a second, at least Base; 0 is Base.
+	// Over is the window for the first attempt if First is Spread. For N clients and a server that
+	// accepts C per second, use N/C seconds. The default and minimum is Base.
 	Over time.Duration
 }
 
-// DefaultBackoff is for questions to a venue: full jitter from one second to 30, the first attempt at once.
+// DefaultBackoff returns a schedule for venue queries: an immediate first attempt, then full jitter
+// with a 1 s base and a 30 s cap.
 func DefaultBackoff() Backoff {
 	return Backoff{Base: time.Second, Cap: 30 * time.Second, Jitter: Full, First: Now}
 }
 
-// Validate lists every mistake.
+// Validate returns an error listing every invalid setting, or nil.
 func (p Backoff) Validate() error {
 	var errs []error
 	if p.Base <= 0 || p.Cap < p.Base {
@@ -102,7 +103,7 @@ func (p Backoff) Validate() error {
 		errs = append(errs, fmt.Errorf("first = %d, want spread or now", p.First))
 	}
 	if p.Over < 0 || p.Over != 0 && (p.First != Spread || p.Over < p.Base) {
-		errs = append(errs, fmt.Errorf("over = %v, want 0, or with a spread first attempt at least base = %v", p.Over, p.Base))
+		errs = append(errs, fmt.Errorf("over = %v, want 0, or at least base = %v with first = spread", p.Over, p.Base))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("backoff: %w", err)
@@ -110,15 +111,16 @@ func (p Backoff) Validate() error {
 	return nil
 }
 
-// Next is the moment of an attempt: 0 is the first, n the n-th retry. prev is the wait before the last one, for Decorrelated. A
-// hint of the server wins over the draw when it asks for longer. An attempt that would begin after the deadline, which is Never for none, is not made:
-// ok is false at once, and why says so. r is asked once, twice with a hint that is spread.
+// Next returns when to make an attempt, where attempt 0 is the first and n is the n-th retry. prev
+// is the previous delay, used by Decorrelated. A server hint can lengthen the delay but not shorten
+// it. If no attempts remain or the attempt would start after deadline (Never for none), ok is false
+// and why gives the reason. Next draws from r at most twice.
 func (p Backoff) Next(now, deadline Instant, attempt int, prev time.Duration, r Source, hint Hint) (at Instant, ok bool, why Why) {
 	if p.Base <= 0 || attempt < 0 || p.Attempts > 0 && attempt >= p.Attempts {
 		return 0, false, WhyAttempts
 	}
 	wait := p.wait(attempt, prev, r)
-	if after, said := hint.said(); said {
+	if after, said := hint.delay(); said {
 		wait = max(wait, after+upTo(r, hint.spread()))
 	}
 	if at = now.Add(wait); at > deadline || at == Never {
@@ -147,7 +149,7 @@ func (p Backoff) wait(attempt int, prev time.Duration, r Source) time.Duration {
 	}
 }
 
-// doubled is d doubled n times, at most most; it never wraps.
+// doubled returns d doubled n times, capped at most, without overflowing.
 func doubled(d time.Duration, n int, most time.Duration) time.Duration {
 	if n >= bits.LeadingZeros64(uint64(d)) {
 		return most

@@ -6,28 +6,30 @@ import (
 	"time"
 )
 
-// BreakerConfig says when a breaker opens and closes. Rates are percent, 1 to 100.
+// BreakerConfig configures a circuit breaker. Rates are percentages from 1 to 100.
 type BreakerConfig struct {
-	// FailureRate opens when so many of the calls in the window failed, SlowRate when so many took SlowAfter or longer;
-	// neither with fewer than MinCalls in the window. Consecutive failures in a row open at once.
+	// The breaker opens if the window holds at least MinCalls calls and either FailureRate percent
+	// failed or SlowRate percent took SlowAfter or longer. It also opens after Consecutive failures
+	// in a row.
 	FailureRate, SlowRate int
 	SlowAfter             time.Duration
 	MinCalls              int
 	Consecutive           int
-	// The window: the last Calls calls, or those of the last Buckets × BucketSpan. One of the two.
+	// The sliding window covers either the last Calls calls or the last Buckets × BucketSpan of
+	// time. Configure exactly one of the two.
 	Calls      int
 	Buckets    int
 	BucketSpan time.Duration
-	// OpenFor is how long it stays open the first time; each failed round of probes doubles it, up to OpenMax. The real
-	// time is drawn from the upper half.
+	// OpenFor is how long the breaker initially stays open. Each failed round of probes doubles it,
+	// up to OpenMax. Jitter shortens the actual time by up to half.
 	OpenFor, OpenMax time.Duration
-	// Probes may be out at once when it is half open; ProbesOK successes close it; a probe without a result for
-	// ProbeDeadline has failed.
+	// A half-open breaker allows Probes concurrent calls and closes after ProbesOK successes. A
+	// probe with no result within ProbeDeadline counts as failed.
 	Probes, ProbesOK int
 	ProbeDeadline    time.Duration
 }
 
-// DefaultBreaker is for questions to a venue.
+// DefaultBreaker returns settings suitable for venue queries.
 func DefaultBreaker() BreakerConfig {
 	return BreakerConfig{
 		FailureRate: 50, SlowRate: 80, SlowAfter: time.Second, MinCalls: 20, Consecutive: 5, Calls: 100,
@@ -35,10 +37,10 @@ func DefaultBreaker() BreakerConfig {
 	}
 }
 
-// windowMax bounds a window, in calls or buckets.
+// windowMax is the maximum window size, in calls or buckets.
 const windowMax = 10_000
 
-// Validate lists every mistake.
+// Validate returns an error listing every invalid setting, or nil.
 func (c BreakerConfig) Validate() error {
 	var errs []error
 	want := func(ok bool, format string, args ...any) {
@@ -52,10 +54,10 @@ func (c BreakerConfig) Validate() error {
 	want(c.MinCalls >= 1, "min calls = %d, want at least 1", c.MinCalls)
 	want(c.Consecutive >= 1, "consecutive = %d, want at least 1", c.Consecutive)
 	byCount, byTime := c.Calls != 0, c.Buckets != 0 || c.BucketSpan != 0
-	want(byCount != byTime, "window of %d calls and of %d buckets of %v, want one of them", c.Calls, c.Buckets, c.BucketSpan)
+	want(byCount != byTime, "window has calls = %d and %d buckets of %v, want either calls or buckets", c.Calls, c.Buckets, c.BucketSpan)
 	want(!byCount || 1 <= c.Calls && c.Calls <= windowMax, "window of %d calls, want 1 to %d", c.Calls, windowMax)
 	want(!byTime || 1 <= c.Buckets && c.Buckets <= windowMax, "%d buckets, want 1 to %d", c.Buckets, windowMax)
-	want(!byTime || c.BucketSpan > 0, "buckets of %v, want more than 0", c.BucketSpan)
+	want(!byTime || c.BucketSpan > 0, "bucket span = %v, want more than 0", c.BucketSpan)
 	want(!byCount || c.MinCalls <= c.Calls, "min calls = %d, want at most the window's %d", c.MinCalls, c.Calls)
 	want(c.OpenFor > 0 && c.OpenFor <= c.OpenMax, "open for = %v, want more than 0 and at most open max = %v", c.OpenFor, c.OpenMax)
 	want(c.Probes >= 1 && c.Probes <= 64, "probes = %d, want 1 to 64", c.Probes)
@@ -67,20 +69,20 @@ func (c BreakerConfig) Validate() error {
 	return nil
 }
 
-// State is where a breaker stands.
+// State is the state of a circuit breaker.
 type State uint8
 
-// The states of a breaker. The zero State is that of the zero Breaker, which refuses.
+// Circuit breaker states. An uninitialized Breaker has state 0 and rejects all calls.
 const (
 	BreakerClosed State = iota + 1
 	BreakerOpen
 	BreakerHalfOpen
-	BreakerForcedOpen   // refuses until it is released
-	BreakerForcedClosed // lets everything through and measures nothing
-	BreakerMetricsOnly  // lets everything through and measures
+	BreakerForcedOpen   // rejects all calls until the override is removed
+	BreakerForcedClosed // allows all calls and records no outcomes
+	BreakerMetricsOnly  // allows all calls and records their outcomes
 )
 
-// String is the word of the state, as metrics have it.
+// String returns the state's name as used in metrics.
 func (s State) String() string {
 	if words := [...]string{"none", "closed", "open", "half_open", "forced_open", "forced_closed", "metrics_only"}; int(s) < len(words) {
 		return words[s]
@@ -88,10 +90,10 @@ func (s State) String() string {
 	return fmt.Sprintf("State(%d)", s)
 }
 
-// Forced is what an operator may set over the measurements.
+// Forced is an operator override of a breaker's state.
 type Forced uint8
 
-// What an operator may set. None gives the breaker back to its measurements.
+// Operator overrides. None restores automatic operation.
 const (
 	None Forced = iota
 	ForcedOpen
@@ -99,25 +101,25 @@ const (
 	MetricsOnly
 )
 
-// Pass is whether a call may go.
+// Pass is a breaker's decision on a call.
 type Pass uint8
 
-// The passes. The zero Pass is a refusal.
+// Breaker decisions. The zero value rejects the call.
 const (
 	Refused Pass = iota
 	Go
-	Probe // go, and its result decides
+	Probe // allowed as a trial call while half open
 )
 
-// Verdict answers Ask.
+// Verdict is the result of Breaker.Ask.
 type Verdict struct {
 	Pass Pass
-	// Until is when to ask again, of a refusal: Never when only an operator can change it.
+	// Until is when a rejected call may be tried again. It is Never if the breaker is forced open.
 	Until Instant
 }
 
-// Ticket is the right to one call. It says in which generation it was given, so that a result of another one decides
-// nothing. The zero Ticket is none.
+// Ticket represents one call allowed by Breaker.Ask. Pass it to Done with the outcome, which is
+// ignored if the breaker has changed state in the meantime. The zero value is invalid.
 type Ticket struct {
 	of         *Breaker
 	generation uint64
@@ -126,51 +128,52 @@ type Ticket struct {
 	probe      bool
 }
 
-// Outcome is how a call came back.
+// Outcome is the result of a call.
 type Outcome uint8
 
-// The outcomes. The zero Outcome is taken for Failed: who does not know has no success to tell.
+// Call outcomes. The zero value is Failed, so success must be reported explicitly.
 const (
 	Failed    Outcome = iota
-	OK                // answered; slow or not is reckoned from the ticket
-	Ignored           // it says nothing about the dependency, for instance a question that was wrong
-	Abandoned         // whoever had the ticket ended: of a probe a failure, else nothing
+	OK                // succeeded; the duration is measured from the ticket
+	Ignored           // unrelated to the dependency's health, such as an invalid request
+	Abandoned         // the caller ended; a failure for a probe, otherwise ignored
 )
 
-// BreakerEvents are hooks; a nil one is skipped. They must not block.
+// BreakerEvents holds optional hooks, which must not block.
 type BreakerEvents struct {
 	State func(from, to State, now Instant)
-	Late  func() // a result of an older generation, ignored
-	Stray func() // a result told twice, or of no ticket of this breaker, ignored
+	Late  func() // a result from before the last state change was ignored
+	Stray func() // a duplicate or unknown ticket was ignored
 }
 
-// outstanding is how many calls a breaker remembers as not come back. An older one that comes back is a stray.
+// outstanding is the number of recent tickets tracked. Older tickets are treated as unknown, so
+// lost ones do not leak memory.
 const outstanding = 16_384
 
-// Breaker stops asking a dependency that does not answer. Every Ask that is not refused gives a Ticket, which Done takes back
-// with the outcome. Whoever stops an actor with a ticket tells Abandoned; should even that be lost, a probe has its deadline.
-// So it is never half open and refusing for longer than ProbeDeadline, nor open for longer than OpenMax or a hint.
+// Breaker is a circuit breaker. Call Ask before each request and pass the Ticket to Done with the
+// outcome, or with Abandoned if the caller ends first. A lost ticket cannot leave it stuck: probes
+// expire after ProbeDeadline, and it stays open no longer than OpenMax or a server hint.
 //
-// It belongs before questions and logins. It never stands before a cancel, a kill or a logout. The zero Breaker refuses. A
-// Breaker is for one goroutine at a time.
+// Use it for queries and logins, never for cancels, kill switches or logouts. The zero value
+// rejects all calls. It is not safe for concurrent use.
 type Breaker struct {
 	cfg    BreakerConfig
-	chance Source
+	rng    Source
 	events BreakerEvents
-	watch
+	monotonic
 
-	state      State // measured
-	forced     Forced
-	generation uint64
-	serial     uint64
-	out        [outstanding / 64]uint64 // a bit for each call that has not come back
-	window     window
-	row        int // failures in a row
+	state       State // ignoring any override
+	forced      Forced
+	generation  uint64
+	serial      uint64
+	out         [outstanding / 64]uint64 // one bit per outstanding ticket
+	window      window
+	consecutive int // failures in a row
 
-	until  Instant // of Open
-	rounds int     // of probes that failed since it was closed
-	probes []probe // out now, in order of their tickets
-	good   int     // probes that came back well in this half-open time
+	until  Instant // end of the open period
+	rounds int     // failed probe rounds since the breaker was last closed
+	probes []probe // in flight, oldest first
+	good   int     // successful probes in this half-open period
 }
 
 type probe struct {
@@ -178,27 +181,28 @@ type probe struct {
 	due    Instant
 }
 
-// NewBreaker is closed. The error lists the mistakes of the configuration; r must not be nil.
+// NewBreaker returns a closed breaker. It returns an error if c is invalid or r is nil.
 func NewBreaker(c BreakerConfig, r Source, ev BreakerEvents) (*Breaker, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
 	if r == nil {
-		return nil, errors.New("breaker: no source of chance")
+		return nil, errors.New("breaker: random source is nil")
 	}
 	return &Breaker{
-		cfg: c, chance: r, events: ev, state: BreakerClosed, generation: 1,
+		cfg: c, rng: r, events: ev, state: BreakerClosed, generation: 1,
 		window: newWindow(c.Calls, c.Buckets, c.BucketSpan), probes: make([]probe, 0, c.Probes),
 	}, nil
 }
 
-// Ask asks for one call.
+// Ask requests permission for one call. Unless the call is refused, pass the Ticket to Done
+// afterwards.
 func (b *Breaker) Ask(now Instant) (Ticket, Verdict) {
 	if b.state == 0 {
 		return Ticket{}, Verdict{Until: Never}
 	}
 	now = b.see(now)
-	b.pass(now)
+	b.advance(now)
 	switch b.forced {
 	case ForcedOpen:
 		return Ticket{}, Verdict{Until: Never}
@@ -221,19 +225,20 @@ func (b *Breaker) Ask(now Instant) (Ticket, Verdict) {
 	}
 }
 
-// Done takes a ticket back. A second Done of one ticket, and one of no ticket of this breaker, is counted and changes nothing.
+// Done records a call's outcome. A duplicate or unknown ticket is reported to BreakerEvents.Stray
+// and ignored.
 func (b *Breaker) Done(now Instant, t Ticket, o Outcome) {
 	if b.state == 0 {
 		return
 	}
 	now = b.see(now)
-	b.pass(now)
-	if t.of != b || !b.comeBack(t.serial) {
-		tell(b.events.Stray)
+	b.advance(now)
+	if t.of != b || !b.redeem(t.serial) {
+		callHook(b.events.Stray)
 		return
 	}
 	if t.generation != b.generation {
-		tell(b.events.Late)
+		callHook(b.events.Late)
 		return
 	}
 	if t.probe {
@@ -243,14 +248,14 @@ func (b *Breaker) Done(now Instant, t Ticket, o Outcome) {
 	b.measured(now, t, o)
 }
 
-// Look sees what time alone has changed, and returns the state and when time alone changes it next, Never when it does
-// not: an actor arms a timer for it, so that a change is told also when nobody asks.
+// Look applies any timeouts and returns the state and the time of the next timeout, or Never. Call
+// it again at that time to get state events even when there is no traffic.
 func (b *Breaker) Look(now Instant) (State, Instant) {
 	if b.state == 0 {
 		return 0, Never
 	}
 	now = b.see(now)
-	b.pass(now)
+	b.advance(now)
 	s, next := b.shown(), Never
 	switch {
 	case s == BreakerOpen:
@@ -261,27 +266,29 @@ func (b *Breaker) Look(now Instant) (State, Instant) {
 	return s, next
 }
 
-// Learn takes a hint of the server: an open breaker stays open until then. A hint lengthens, never shortens, and opens none.
+// Learn applies a server's retry hint to an open breaker. A hint can extend the open period, but
+// never shortens it or opens the breaker.
 func (b *Breaker) Learn(now Instant, h Hint) {
-	after, said := h.said()
+	after, said := h.delay()
 	if !said || b.state != BreakerOpen {
 		return
 	}
 	now = b.see(now)
-	b.pass(now)
+	b.advance(now)
 	if b.state == BreakerOpen {
-		b.until = max(b.until, now.Add(after+upTo(b.chance, h.spread())))
+		b.until = max(b.until, now.Add(after+upTo(b.rng, h.spread())))
 	}
 }
 
-// Force sets what an operator wants, or with None gives the breaker back. It then stands where the measurements say: where
-// it stood, or, after MetricsOnly, open or closed by what was measured meanwhile.
+// Force sets an operator override, or removes it with None. On removal the breaker returns to its
+// previous state, except after MetricsOnly, when the recorded outcomes decide whether it is open or
+// closed.
 func (b *Breaker) Force(now Instant, f Forced) {
 	if b.state == 0 || f > MetricsOnly || f == b.forced {
 		return
 	}
 	now = b.see(now)
-	b.pass(now)
+	b.advance(now)
 	from, was := b.shown(), b.forced
 	b.forced = f
 	b.generation++
@@ -290,12 +297,12 @@ func (b *Breaker) Force(now Instant, f Forced) {
 		b.state, b.rounds = BreakerClosed, 0
 	}
 	b.changed(from, now)
-	if f == None && b.state == BreakerClosed && b.bad(now) {
+	if f == None && b.state == BreakerClosed && b.shouldOpen(now) {
 		b.trip(now)
 	}
 }
 
-// shown is the state that others see.
+// shown returns the state with any override applied.
 func (b *Breaker) shown() State {
 	switch b.forced {
 	case ForcedOpen:
@@ -309,8 +316,8 @@ func (b *Breaker) shown() State {
 	}
 }
 
-// pass does what time alone does: an open time that is over, a probe that is overdue.
-func (b *Breaker) pass(now Instant) {
+// advance ends an elapsed open period and fails an overdue probe.
+func (b *Breaker) advance(now Instant) {
 	if b.forced != None {
 		return
 	}
@@ -330,21 +337,21 @@ func (b *Breaker) measured(now Instant, t Ticket, o Outcome) {
 	if now.Sub(t.at) >= b.cfg.SlowAfter {
 		one.slow = 1
 	}
-	b.row++
+	b.consecutive++
 	if o == OK {
-		b.row = 0
+		b.consecutive = 0
 	} else {
 		one.failed = 1
 	}
 	b.window.add(now, one)
-	if b.forced == None && b.bad(now) {
+	if b.forced == None && b.shouldOpen(now) {
 		b.trip(now)
 	}
 }
 
-// bad says whether the measurements open the breaker.
-func (b *Breaker) bad(now Instant) bool {
-	if b.row >= b.cfg.Consecutive {
+// shouldOpen reports whether the recorded outcomes have reached a threshold.
+func (b *Breaker) shouldOpen(now Instant) bool {
+	if b.consecutive >= b.cfg.Consecutive {
 		return true
 	}
 	s := b.window.sum(now)
@@ -359,7 +366,7 @@ func (b *Breaker) probed(now Instant, t Ticket, o Outcome) {
 		}
 	}
 	switch {
-	case o == Ignored: // its place is free again, and nothing is known
+	case o == Ignored: // only frees the probe slot
 	case o != OK || now.Sub(t.at) >= b.cfg.SlowAfter:
 		b.failedRound(now)
 	default:
@@ -375,21 +382,21 @@ func (b *Breaker) failedRound(now Instant) {
 	b.trip(now)
 }
 
-// trip opens, for a time drawn from the upper half of what this round allows: so clients that failed together do not come back
-// together.
+// trip opens the breaker for 50 to 100% of the current open period. The jitter desynchronizes
+// clients, and the lower limit gives the server time to recover.
 func (b *Breaker) trip(now Instant) {
 	b.become(now, BreakerOpen)
 	most := doubled(b.cfg.OpenFor, b.rounds, b.cfg.OpenMax)
-	b.until = now.Add(most - upTo(b.chance, most/2))
+	b.until = now.Add(most - upTo(b.rng, most/2))
 }
 
-// become changes the state under a new generation, with an empty window.
+// become changes the state, invalidates outstanding tickets and clears the window.
 func (b *Breaker) become(now Instant, s State) {
 	from := b.shown()
 	b.state = s
 	b.generation++
 	b.window.empty()
-	b.row, b.good, b.until = 0, 0, 0
+	b.consecutive, b.good, b.until = 0, 0, 0
 	b.probes = b.probes[:0]
 	b.changed(from, now)
 }
@@ -407,10 +414,10 @@ func (b *Breaker) ticket(now Instant, probe bool) Ticket {
 	return Ticket{of: b, generation: b.generation, serial: b.serial, at: now, probe: probe}
 }
 
-// comeBack strikes a call off the list; false when it is not on it.
-func (b *Breaker) comeBack(serial uint64) bool {
+// redeem marks a ticket as returned. It returns false if the ticket was not outstanding.
+func (b *Breaker) redeem(serial uint64) bool {
 	if serial+outstanding <= b.serial {
-		return false // its place on the list belongs to a later one
+		return false // a later ticket has reused its bit
 	}
 	n := serial % outstanding
 	bit := uint64(1) << (n % 64)
@@ -419,7 +426,7 @@ func (b *Breaker) comeBack(serial uint64) bool {
 	return was
 }
 
-func tell(hook func()) {
+func callHook(hook func()) {
 	if hook != nil {
 		hook()
 	}

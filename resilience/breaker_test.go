@@ -352,7 +352,7 @@ func TestBreakerConfigListsEveryMistake(t *testing.T) {
 	err := resilience.BreakerConfig{FailureRate: 101, SlowRate: -1, Probes: 65, Calls: 10_001, Buckets: 1}.Validate()
 	for _, want := range []string{
 		"failure rate = 101 %, want 1 to 100", "slow rate = -1 %", "slow after = 0s", "min calls = 0", "consecutive = 0",
-		"window of 10001 calls and of 1 buckets", "want 1 to 10000", "buckets of 0s", "open for = 0s", "probes = 65", "probes ok = 0", "probe deadline = 0s",
+		"window has calls = 10001 and 1 buckets", "want 1 to 10000", "bucket span = 0s", "open for = 0s", "probes = 65", "probes ok = 0", "probe deadline = 0s",
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Validate() = %v, want %q in it", err, want)

@@ -6,16 +6,16 @@ import (
 	"time"
 )
 
-// BudgetConfig says how many retries a dependency is worth. Shares are in thousandths of a retry.
+// BudgetConfig configures a retry budget. Amounts are in thousandths of a retry.
 type BudgetConfig struct {
-	// Deposit is what each first attempt earns, Reserve what every window has beside that.
+	// Deposit is earned by each first attempt. Reserve is a fixed extra allowance per window.
 	Deposit, Reserve int
-	// What was earned and spent counts for Buckets × BucketSpan.
+	// Deposits and withdrawals expire after Buckets × BucketSpan.
 	Buckets    int
 	BucketSpan time.Duration
 }
 
-// DefaultBudget allows a retry for every five first attempts, and three in ten seconds beside.
+// DefaultBudget allows one retry per five first attempts, plus three retries per ten seconds.
 func DefaultBudget() BudgetConfig {
 	return BudgetConfig{Deposit: 200, Reserve: 3000, Buckets: 10, BucketSpan: time.Second}
 }
@@ -23,7 +23,7 @@ func DefaultBudget() BudgetConfig {
 // retryCosts is the price of a retry in thousandths.
 const retryCosts = 1000
 
-// Validate lists every mistake.
+// Validate returns an error listing every invalid setting, or nil.
 func (c BudgetConfig) Validate() error {
 	var errs []error
 	if c.Deposit < 0 || c.Deposit > 10*retryCosts {
@@ -33,7 +33,7 @@ func (c BudgetConfig) Validate() error {
 		errs = append(errs, fmt.Errorf("reserve = %d, want 0 to %d thousandths", c.Reserve, 1000*retryCosts))
 	}
 	if c.Buckets < 1 || c.Buckets > windowMax || c.BucketSpan <= 0 {
-		errs = append(errs, fmt.Errorf("%d buckets of %v, want 1 to %d of more than 0", c.Buckets, c.BucketSpan, windowMax))
+		errs = append(errs, fmt.Errorf("%d buckets of %v, want 1 to %d buckets with a positive span", c.Buckets, c.BucketSpan, windowMax))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("budget: %w", err)
@@ -41,20 +41,20 @@ func (c BudgetConfig) Validate() error {
 	return nil
 }
 
-// Budget bounds the retries of all callers of one dependency to a share of their first attempts. One owner has it, and the
-// callers go through that owner: a withdrawal is one step, so no number of them at once overdraws it. Cancels, kills and
-// heartbeats neither earn nor spend. The zero Budget refuses.
+// Budget limits the retries to a dependency to a fraction of first attempts. It counts retries made
+// rather than retries in flight, so it also works when calls fail instantly.
 //
-// It counts what was spent, not what is in flight: where calls fail at once nothing is in flight, and such a budget bounds nothing.
+// It is not safe for concurrent use: route all callers through one owner. Do not apply it to
+// cancels, kill switches or heartbeats. The zero value allows no retries.
 type Budget struct {
-	watch
+	monotonic
 	cfg     BudgetConfig
-	buckets []int64 // earned less spent
+	buckets []int64 // deposits minus withdrawals
 	ring    ring
 	total   int64
 }
 
-// NewBudget has its reserve. The error lists the mistakes of the configuration.
+// NewBudget returns a budget whose balance is c.Reserve, or an error if c is invalid.
 func NewBudget(c BudgetConfig) (*Budget, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func (g *Budget) Deposit(now Instant) {
 	}
 }
 
-// Withdraw pays for a retry, or for a hedge; false when there is too little.
+// Withdraw pays for one retry or hedged request. It returns false if the balance is too low.
 func (g *Budget) Withdraw(now Instant) bool {
 	if g.Tokens(now) < retryCosts {
 		return false
@@ -78,15 +78,15 @@ func (g *Budget) Withdraw(now Instant) bool {
 	return true
 }
 
-// Refund gives back what a retry paid that was not made after all.
+// Refund reverses a Withdraw for a retry that was not made.
 func (g *Budget) Refund(now Instant) {
 	if g.buckets != nil {
 		g.book(now, retryCosts)
 	}
 }
 
-// Tokens is the balance in thousandths of a retry. It may be negative: what was earned has left the window and what it paid for has
-// not.
+// Tokens returns the balance in thousandths of a retry. It can be negative, because deposits expire
+// before the withdrawals they funded.
 func (g *Budget) Tokens(now Instant) int64 {
 	if g.buckets == nil {
 		return 0

@@ -6,19 +6,19 @@ import (
 	"slices"
 )
 
-// ErrFull says that all permits of a bulkhead are out and, of Wait, that its list is full too.
+// ErrFull means that a bulkhead has no free permit or, from Wait, no room in its wait queue.
 var ErrFull = errors.New("resilience: bulkhead is full")
 
-// BulkheadConfig bounds what is in flight to one dependency.
+// BulkheadConfig configures a concurrency limit.
 type BulkheadConfig struct {
-	Permits int // at once
-	Waiting int // that may wait for one, 0 for none, at most 64
+	Permits int // maximum concurrent calls, 1 to 4096
+	Waiting int // capacity of the wait queue, 0 to 64
 }
 
-// DefaultBulkhead is for questions to a venue link.
+// DefaultBulkhead allows four concurrent calls and no waiting.
 func DefaultBulkhead() BulkheadConfig { return BulkheadConfig{Permits: 4} }
 
-// Validate lists every mistake.
+// Validate returns an error listing every invalid setting, or nil.
 func (c BulkheadConfig) Validate() error {
 	var errs []error
 	if c.Permits < 1 || c.Permits > 4096 {
@@ -33,44 +33,44 @@ func (c BulkheadConfig) Validate() error {
 	return nil
 }
 
-// Owner is an incarnation of an actor.
+// Owner identifies the holder of a permit: one run (Epoch) of a named actor.
 type Owner struct {
 	Name  string
 	Epoch uint64
 }
 
-// Permit is one call in flight. The zero Permit is none.
+// Permit represents one call in flight. The zero value is invalid.
 type Permit struct {
 	slot   int
 	serial uint64
 }
 
-// Waiter waits for a permit until its deadline.
+// Waiter is a queued request for a permit. It expires after Until.
 type Waiter struct {
 	Owner Owner
 	Until Instant
-	Key   uint64 // the caller's own
+	Key   uint64 // caller-defined identifier
 }
 
 type slot struct {
-	serial uint64 // 0 is free
+	serial uint64 // 0 if the slot is free
 	owner  Owner
 }
 
-// Bulkhead bounds what is in flight to one dependency, so that one that hangs takes no more with it. A permit belongs to the
-// incarnation that asked: its end gives all of its permits back in one step, and what it releases later is ignored, so in use and
-// free are the capacity after any crash. The zero Bulkhead refuses.
+// Bulkhead limits concurrent calls to a dependency, so that a hung dependency cannot exhaust
+// resources. ReleaseAll reclaims a crashed owner's permits and later releases of them are ignored,
+// so capacity never leaks. The zero value rejects all calls.
 type Bulkhead struct {
-	watch
+	monotonic
 	cfg     BulkheadConfig
 	slots   []slot
 	free    []int
 	serial  uint64
-	waiting []Waiter // by deadline
+	waiting []Waiter // sorted by deadline
 	strays  uint64
 }
 
-// NewBulkhead has all its permits. The error lists the mistakes of the configuration.
+// NewBulkhead returns a bulkhead with all permits free, or an error if c is invalid.
 func NewBulkhead(c BulkheadConfig) (*Bulkhead, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
@@ -82,7 +82,7 @@ func NewBulkhead(c BulkheadConfig) (*Bulkhead, error) {
 	return k, nil
 }
 
-// Acquire takes a permit, or says ErrFull: also while somebody waits who came before.
+// Acquire takes a permit. It returns ErrFull if none is free or other callers are waiting.
 func (k *Bulkhead) Acquire(now Instant, o Owner) (Permit, error) {
 	k.expire(k.see(now))
 	if len(k.free) == 0 || len(k.waiting) > 0 {
@@ -91,14 +91,15 @@ func (k *Bulkhead) Acquire(now Instant, o Owner) (Permit, error) {
 	return k.give(o), nil
 }
 
-// Wait puts w on the list of those who wait, by their deadlines; ErrFull when that is full, or there is none.
+// Wait adds w to the wait queue without blocking. It returns ErrFull if the queue is full or
+// disabled, or w has expired.
 func (k *Bulkhead) Wait(now Instant, w Waiter) error {
 	k.expire(k.see(now))
 	if len(k.waiting) >= k.cfg.Waiting || k.last > w.Until {
 		return ErrFull
 	}
 	at, _ := slices.BinarySearchFunc(k.waiting, w.Until, func(o Waiter, until Instant) int {
-		if o.Until <= until { // behind those with the same deadline
+		if o.Until <= until { // FIFO among equal deadlines
 			return -1
 		}
 		return 1
@@ -107,8 +108,8 @@ func (k *Bulkhead) Wait(now Instant, w Waiter) error {
 	return nil
 }
 
-// Next gives a free permit to who waits with the earliest deadline, if both are there. Ask after Release, ReleaseAll and Wait,
-// until it says no. One whose deadline has passed gets none.
+// Next gives a free permit to the unexpired waiter with the earliest deadline. After Release,
+// ReleaseAll or Wait, call it until it returns false.
 func (k *Bulkhead) Next(now Instant) (Permit, Waiter, bool) {
 	k.expire(k.see(now))
 	if len(k.free) == 0 || len(k.waiting) == 0 {
@@ -119,7 +120,7 @@ func (k *Bulkhead) Next(now Instant) (Permit, Waiter, bool) {
 	return k.give(w.Owner), w, true
 }
 
-// Release gives a permit back. One that was given back before, by whomever, is counted as a stray and changes nothing.
+// Release returns a permit. A duplicate or invalid release is counted and ignored.
 func (k *Bulkhead) Release(p Permit) {
 	if p.serial == 0 || p.slot >= len(k.slots) || k.slots[p.slot].serial != p.serial {
 		k.strays++
@@ -129,8 +130,8 @@ func (k *Bulkhead) Release(p Permit) {
 	k.free = append(k.free, p.slot)
 }
 
-// ReleaseAll gives back all permits of an incarnation that has ended or was left, takes it off the list of those who wait, and
-// returns how many permits that were.
+// ReleaseAll frees all of o's permits, removes o from the wait queue and returns the number freed.
+// Call it when the owner ends.
 func (k *Bulkhead) ReleaseAll(o Owner) int {
 	n := 0
 	for i := range k.slots {
@@ -144,7 +145,7 @@ func (k *Bulkhead) ReleaseAll(o Owner) int {
 	return n
 }
 
-// Counts is how many permits are out, how many wait, and how many releases were strays.
+// Counts returns the number of permits in use, queued waiters and ignored releases.
 func (k *Bulkhead) Counts() (out, waiting int, strays uint64) {
 	return len(k.slots) - len(k.free), len(k.waiting), k.strays
 }
@@ -158,7 +159,7 @@ func (k *Bulkhead) give(o Owner) Permit {
 	return Permit{slot: at, serial: k.serial}
 }
 
-// expire takes those off the list whose deadline has passed.
+// expire removes waiters whose deadline has passed.
 func (k *Bulkhead) expire(now Instant) {
 	n := 0
 	for n < len(k.waiting) && k.waiting[n].Until < now {

@@ -2,11 +2,11 @@ package resilience
 
 import "time"
 
-// LinkAllowance is what a message is taken to need over the link between two nodes.
+// LinkAllowance is the assumed transit time of a message between two nodes.
 const LinkAllowance = time.Millisecond
 
-// Deadline is when something is worth nothing any more, on the clock of this node; Never, and the zero Deadline, is without
-// end. Cancels, kills, reports and facts of risk have none: their messages have no place for one.
+// Deadline is the latest useful start time for a request, on the local monotonic clock. Zero and
+// Never both mean no deadline. Cancels, kill switches, reports and risk updates never have one.
 type Deadline Instant
 
 func (d Deadline) instant() Instant {
@@ -16,10 +16,10 @@ func (d Deadline) instant() Instant {
 	return Instant(d)
 }
 
-// Past says whether it is too late to begin at now.
+// Past reports whether the deadline has passed.
 func (d Deadline) Past(now Instant) bool { return now > d.instant() }
 
-// Sooner is the earlier of two: a hop may shorten what it was given and never lengthen it.
+// Sooner returns the earlier of d and o. Use it to propagate a deadline without extending it.
 func (d Deadline) Sooner(o Deadline) Deadline {
 	if o.instant() < d.instant() {
 		return o
@@ -27,8 +27,9 @@ func (d Deadline) Sooner(o Deadline) Deadline {
 	return d
 }
 
-// Left is what travels to another node, whose clock is another: the time that remains, less allowance for the link. ok is false when
-// nothing remains; a deadline without end stays without end, which is 0.
+// Left converts the deadline to a duration for sending to a node with a different clock. It
+// subtracts allowance for transit, and ok is false if no time remains. With no deadline it returns
+// 0 and true.
 func (d Deadline) Left(now Instant, allowance time.Duration) (left time.Duration, ok bool) {
 	if d.instant() == Never {
 		return 0, true
@@ -37,13 +38,14 @@ func (d Deadline) Left(now Instant, allowance time.Duration) (left time.Duration
 	return max(left, 0), left > 0
 }
 
-// Arrived is the deadline here of what came with left to go; 0 is without end, and a negative time is past at once.
+// Arrived converts a duration from Deadline.Left to a local deadline. Zero means no deadline, and a
+// negative duration has already expired.
 func Arrived(now Instant, left time.Duration) Deadline {
 	switch {
 	case left == 0:
 		return Deadline(Never)
 	case left < 0:
-		return Deadline(max(now-1, 1)) // 0 would be without end
+		return Deadline(max(now-1, 1)) // 0 would mean no deadline
 	}
 	return Deadline(now.Add(left))
 }

@@ -5,16 +5,17 @@ import (
 	"fmt"
 )
 
-// FailMode is what a dependency that does not answer means for trading. The zero value is invalid: it has to be chosen.
+// FailMode states whether trading continues when a dependency is unavailable. The zero value is
+// invalid, so it must be chosen explicitly.
 type FailMode uint8
 
 // The fail modes.
 const (
-	Closed FailMode = iota + 1 // nothing goes on that needed the answer
-	Open                       // trading does not wait for it
+	Closed FailMode = iota + 1 // fail closed: operations that need the dependency stop
+	Open                       // fail open: trading continues without it
 )
 
-// String is the word of the mode.
+// String returns "closed" or "open" for a valid mode.
 func (m FailMode) String() string {
 	switch m {
 	case Closed:
@@ -26,19 +27,19 @@ func (m FailMode) String() string {
 	}
 }
 
-// Dependency declares something outside the process that may fail: what is tried again, and what its silence means.
+// Dependency declares an external service, its fail mode and the policies for calling it.
 type Dependency struct {
 	Name     string
 	FailMode FailMode
-	Why      string // why this mode is the right one, for who reads the list
-	// Rules for asking. Nil is none of that kind: no retry, no breaker, and so on.
+	Why      string // human-readable justification for FailMode; required
+	// These policies are optional. Nil disables a policy.
 	Retry    *Backoff
 	Breaker  *BreakerConfig
 	Budget   *BudgetConfig
 	Bulkhead *BulkheadConfig
 }
 
-// Validate lists every mistake.
+// Validate returns an error listing every invalid setting, or nil.
 func (d Dependency) Validate() error {
 	var errs []error
 	if d.Name == "" {
@@ -48,7 +49,7 @@ func (d Dependency) Validate() error {
 		errs = append(errs, fmt.Errorf("fail mode = %s, want closed or open", d.FailMode))
 	}
 	if d.Why == "" {
-		errs = append(errs, errors.New("why is empty, want the reason of the fail mode"))
+		errs = append(errs, errors.New("why is empty, want a justification for the fail mode"))
 	}
 	if d.Retry != nil {
 		errs = append(errs, d.Retry.Validate())

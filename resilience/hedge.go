@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// Read is a question that may be asked twice, since asking changes nothing. Only the types of this file are one, and none of
-// them can carry an order: that an order is never hedged is a matter of types.
+// Read is a request without side effects, which is safe to send twice. Only this package's types
+// implement it, so an order cannot be hedged by mistake.
 type Read interface{ read() }
 
 // SnapshotRead asks for a snapshot of a channel.
 type SnapshotRead struct{ Channel string }
 
-// GapRead asks for messages From to To of a channel, both included.
+// GapRead requests a channel's messages in the inclusive range [From, To].
 type GapRead struct {
 	Channel  string
 	From, To uint64
@@ -21,7 +21,8 @@ type GapRead struct {
 // ReferenceRead asks for reference data by its key.
 type ReferenceRead struct{ Key string }
 
-// StatusRead asks for the status of an order by its ids, or of all of an account when both are empty.
+// StatusRead requests the status of one order, or of all the account's orders if both IDs are
+// empty.
 type StatusRead struct{ Account, ClOrdID, OrderID string }
 
 func (SnapshotRead) read()  {}
@@ -30,31 +31,32 @@ func (ReferenceRead) read() {}
 func (StatusRead) read()    {}
 
 const (
-	hedgeLast  = 1000                 // answers that count
-	hedgeFloor = 5 * time.Millisecond // no extra before this
-	hedgeFirst = 20                   // answers before the first reckoning of the p95
-	hedgeEvery = 50                   // answers between two reckonings
+	hedgeLast  = 1000                 // latency samples kept
+	hedgeFloor = 5 * time.Millisecond // minimum delay before hedging
+	hedgeFirst = 20                   // samples needed for the first p95
+	hedgeEvery = 50                   // samples between p95 updates
 )
 
-// Hedge asks a slow read a second time, after the 95th percentile of the last 1,000 answers and not before 5 ms, at most once a
-// read, for a token of the budget of its dependency. The zero Hedge makes no extra until it has seen 20 answers. For one
-// goroutine at a time.
+// Hedge implements hedged requests: it allows one duplicate of a read that takes longer than both 5
+// ms and the 95th percentile of the last 1,000 responses. Each duplicate costs one retry from the
+// Budget. The zero value is ready to use and starts hedging after 20 responses. It is not safe for
+// concurrent use.
 type Hedge struct {
 	took [hedgeLast]time.Duration
-	n    int // answers seen
+	n    int // responses seen
 	p95  time.Duration
 	work []time.Duration
 }
 
-// Hedged is one read under way.
+// Hedged tracks one read in flight.
 type Hedged struct {
 	Read  Read
-	At    Instant // when the extra may go, Never when none will
+	At    Instant // when the duplicate may be sent, or Never
 	extra bool
 	over  bool
 }
 
-// Begin is told that a read was asked at now.
+// Begin starts tracking a read that was sent at now.
 func (h *Hedge) Begin(now Instant, r Read) Hedged {
 	at := Never
 	if h.p95 > 0 {
@@ -63,7 +65,8 @@ func (h *Hedge) Begin(now Instant, r Read) Hedged {
 	return Hedged{Read: r, At: at}
 }
 
-// Extra says whether to ask again now: once, not before its time, not after an answer, and when g has a token.
+// Extra reports whether to send the duplicate now and, if so, charges g for it. It returns true at
+// most once per read, and only if r.At has been reached without a response.
 func (h *Hedge) Extra(now Instant, r *Hedged, g *Budget) bool {
 	if r.over || r.extra || now < r.At || r.At == Never || !g.Withdraw(now) {
 		return false
@@ -72,8 +75,9 @@ func (h *Hedge) Extra(now Instant, r *Hedged, g *Budget) bool {
 	return true
 }
 
-// Answered takes the first answer, after took. It returns whether another asking is still out, which the caller cancels, and
-// whether this answer counts: for breaker and window both askings are one, so the second answer does not.
+// Answered records a response and its latency. loser is true if the other request is still in
+// flight and should be cancelled. counts is true only for the first response, so that a breaker
+// sees the pair as one call.
 func (h *Hedge) Answered(r *Hedged, took time.Duration) (loser, counts bool) {
 	if r.over {
 		return false, false

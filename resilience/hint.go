@@ -9,34 +9,35 @@ import (
 	"time"
 )
 
-// HintMax is the longest time that a server's hint is believed.
+// HintMax caps the delay that a server can request.
 const HintMax = 10 * time.Minute
 
-// ErrHint says that a text is no time to wait.
-var ErrHint = errors.New("resilience: no hint")
+// ErrHint means that a Retry-After value could not be parsed.
+var ErrHint = errors.New("resilience: invalid Retry-After value")
 
-// Hint is what a server said of when to come again. The zero Hint says nothing, and so does a negative one.
+// Hint is a retry delay requested by a server. It is ignored unless After is positive.
 type Hint struct {
-	// After is how long to stay away, of which HintMax is believed.
+	// After is the minimum delay, capped at HintMax.
 	After time.Duration
-	// Spread is over what time those who heard the same may come, N/C for N clients of a server that takes C a
-	// second. The hint then means some moment in [After, After + Spread].
+	// Spread randomizes the delay within [After, After+Spread]. For N clients and a server that
+	// accepts C per second, use N/C seconds.
 	Spread time.Duration
 }
 
-// said is how long the hint asks to stay away; false when it says nothing.
-func (h Hint) said() (time.Duration, bool) {
+// delay returns the capped delay, or false if the hint is empty.
+func (h Hint) delay() (time.Duration, bool) {
 	if h.After <= 0 {
 		return 0, false
 	}
 	return min(h.After, HintMax), true
 }
 
-// spread is over what time the hint may be kept.
+// spread returns Spread clamped to [0, HintMax].
 func (h Hint) spread() time.Duration { return min(max(h.Spread, 0), HintMax) }
 
-// ParseRetryAfter reads the value of HTTP's header Retry-After, seconds or a date (RFC 9110, 10.2.3); wall is the time of day,
-// for the date. A time past or of zero is the zero Hint. ErrHint names what was found instead.
+// ParseRetryAfter parses an HTTP Retry-After header, either seconds or a date (RFC 9110, 10.2.3). A
+// date is measured from wall, the current time. Zero seconds or a past date gives the zero Hint.
+// Errors wrap ErrHint.
 func ParseRetryAfter(text string, wall time.Time) (Hint, error) {
 	text = strings.TrimSpace(text)
 	if at, err := time.Parse(time.RFC1123, text); err == nil {

@@ -1,10 +1,9 @@
-// Package resilience holds the rules for talking to something that may be slow, dead, or back with everybody at once: a
-// breaker, a retry schedule, a retry budget, deadlines, a bulkhead, hedges of reads, and rate limits. It keeps P6 and P7: all
-// of it is bounded and counted, and nothing in it can hold up a cancel.
+// Package resilience provides non-blocking policies for calling unreliable dependencies: a circuit
+// breaker, backoff, retry budgets, deadlines, a bulkhead, hedged reads and rate limits.
 //
-// Everything is a value that changes by a call. Time comes in as an argument and chance as a Source; nothing here waits,
-// sleeps, locks or starts anything, so none of it is for several goroutines at once: an actor owns each. No rule resends an
-// order, hedges one, or turns no answer into yes.
+// Each policy decides whether and when to make a call; the caller makes it. Time and randomness are
+// passed in, and nothing sleeps, locks or starts a goroutine. The types are not safe for concurrent
+// use. No policy delays a cancel, resends an order or treats a missing response as success.
 package resilience
 
 import (
@@ -13,14 +12,14 @@ import (
 	"time"
 )
 
-// Instant is a reading of a monotonic clock in nanoseconds: what the turn of the actor around shows. One below the last
-// that a rule has seen counts as that one.
+// Instant is a monotonic clock reading in nanoseconds. If time goes backwards, policies keep using
+// the latest Instant they have seen.
 type Instant int64
 
-// Never is an instant that does not come.
+// Never is an Instant infinitely far in the future.
 const Never Instant = math.MaxInt64
 
-// Add is the instant d later. It neither wraps nor goes below 0; what does not fit is Never.
+// Add returns i+d, clamped to the range from 0 to Never.
 func (i Instant) Add(d time.Duration) Instant {
 	s := i + Instant(d)
 	switch {
@@ -32,22 +31,22 @@ func (i Instant) Add(d time.Duration) Instant {
 	return s
 }
 
-// Sub is how long i is after j, negative when it is before.
+// Sub returns the duration i-j.
 func (i Instant) Sub(j Instant) time.Duration { return time.Duration(i - j) }
 
-// watch is the last instant that a rule has seen.
-type watch struct{ last Instant }
+// monotonic remembers the latest Instant seen.
+type monotonic struct{ last Instant }
 
-// see gives now, or the last instant if now is before it: a clock that steps back stands still.
-func (w *watch) see(now Instant) Instant {
+// see returns the latest Instant seen, including now, so time never goes backwards.
+func (w *monotonic) see(now Instant) Instant {
 	w.last = max(w.last, now)
 	return w.last
 }
 
-// Source is chance: 64 independent bits a call. *rand.Rand of math/rand/v2 is one.
+// Source supplies uniformly random 64-bit values. The generators in math/rand/v2 implement it.
 type Source interface{ Uint64() uint64 }
 
-// upTo draws from 0 to most, both included. Every length of time fits, so there is no bias worth a second draw.
+// upTo returns a random duration in [0, most]. The bias is too small to justify rejection sampling.
 func upTo(r Source, most time.Duration) time.Duration {
 	if most <= 0 {
 		return 0

@@ -7,34 +7,34 @@ import (
 	"time"
 )
 
-// LimitConfig is what a venue allows.
+// LimitConfig describes a venue's rate limit.
 type LimitConfig struct {
-	// Rate messages within Per, of which Burst may come at once.
+	// The limit is Rate messages every Per, in bursts of up to Burst.
 	Rate  int
 	Per   time.Duration
 	Burst int
-	// Share is how much of it, in percent, orders and questions together may use: the rest is kept for cancels.
+	// Share is the percentage available to orders and queries. The rest is reserved for cancels.
 	Share int
-	// Clean is how long no hint must come before the full rate is used again.
+	// Clean is how long after the last throttling hint expires the full rate is restored.
 	Clean time.Duration
 }
 
-// DefaultLimit is for a venue that says nothing of its limits: 50 a second.
+// DefaultLimit returns a limit of 50 messages per second, for venues that publish none.
 func DefaultLimit() LimitConfig {
 	return LimitConfig{Rate: 50, Per: time.Second, Burst: 10, Share: 80, Clean: 10 * time.Second}
 }
 
-// Validate lists every mistake.
+// Validate returns an error listing every invalid setting, or nil.
 func (c LimitConfig) Validate() error {
 	var errs []error
 	if c.Rate < 1 || c.Per < time.Duration(max(c.Rate, 1)) || c.Per > 24*time.Hour {
-		errs = append(errs, fmt.Errorf("rate = %d in %v, want at least 1, at most one a nanosecond, in at most a day", c.Rate, c.Per))
+		errs = append(errs, fmt.Errorf("rate = %d in %v, want a rate from 1 per period to 1 per nanosecond and a period of at most 24h", c.Rate, c.Per))
 	}
 	if c.Burst < 1 || c.Burst > max(c.Rate, 1) {
 		errs = append(errs, fmt.Errorf("burst = %d, want 1 to the rate = %d", c.Burst, c.Rate))
 	}
 	if c.Share < 1 || c.Share > 100 || c.Burst >= 1 && c.Burst*c.Share < 100 {
-		errs = append(errs, fmt.Errorf("share = %d %%, want 1 to 100, and at least one of the burst = %d", c.Share, c.Burst))
+		errs = append(errs, fmt.Errorf("share = %d %%, want 1 to 100 and enough for one message out of burst = %d", c.Share, c.Burst))
 	}
 	if c.Clean <= 0 {
 		errs = append(errs, fmt.Errorf("clean = %v, want more than 0", c.Clean))
@@ -45,48 +45,50 @@ func (c LimitConfig) Validate() error {
 	return nil
 }
 
-// Class is what a message to a venue is, for its limits. The zero Class is refused.
+// Class is the type of an outgoing message, for rate limiting. The zero value is rejected.
 type Class uint8
 
-// The classes.
+// Message classes. A Question is a query, such as an order status request.
 const (
 	Order Class = iota + 1
 	Question
 	Cancel
 )
 
-// slowest is how far hints lower the rate: to a 1 << slowest-th.
+// slowest is the maximum number of times that hints can halve the rate.
 const slowest = 4
 
-// Limit keeps a venue's limit for all that is sent to it. Orders and questions that are over it, or over their share of it, are
-// told when to come again; a cancel is never told no: over the limit it counts as an overrun, and orders wait the longer for it.
-// The venue may say no, we do not. The zero Limit refuses orders and questions. It is the generic cell rate algorithm (ITU-T I.371) in whole
-// nanoseconds, rounded to the slow side.
+// Limit is a rate limiter for all messages to one venue. Orders and queries over the limit are
+// given a retry time. Cancels are always allowed: those over the limit count as overruns and delay
+// later orders. The zero value allows only cancels.
+//
+// It uses the generic cell rate algorithm (GCRA, ITU-T I.371), with intervals rounded up to whole
+// nanoseconds.
 type Limit struct {
-	watch
+	monotonic
 	cfg      LimitConfig
-	all      cell    // everything
-	rest     cell    // orders and questions, at their share
-	closed   Instant // by hints: nothing but cancels before
-	hinted   Instant // the last hint
-	slowed   uint    // how often the rate was halved
+	all      gcra    // all messages
+	rest     gcra    // orders and queries, limited to their share
+	closed   Instant // only cancels are allowed before this time
+	hinted   Instant // when the last hint expires
+	slowed   uint    // number of times the rate was halved
 	overruns uint64
 }
 
-// cell is one virtual schedule: when the next message would be due if all came evenly.
-type cell struct {
-	each  time.Duration // between two
-	slack time.Duration // how much a message may be early
+// gcra tracks when the next message would be due if messages were evenly spaced.
+type gcra struct {
+	each  time.Duration // interval between messages
+	slack time.Duration // burst tolerance
 	due   Instant
 }
 
-func newCell(rate int, per time.Duration, burst int) cell {
+func newGCRA(rate int, per time.Duration, burst int) gcra {
 	each := (per + time.Duration(rate) - 1) / time.Duration(rate)
-	return cell{each: each, slack: each * time.Duration(burst-1)}
+	return gcra{each: each, slack: each * time.Duration(burst-1)}
 }
 
-// cost is what n messages take of the schedule.
-func (c *cell) cost(n int, slowed uint) time.Duration {
+// cost returns the time that n messages consume.
+func (c *gcra) cost(n int, slowed uint) time.Duration {
 	each := c.each << slowed
 	if time.Duration(n) > math.MaxInt64/each {
 		return math.MaxInt64
@@ -94,31 +96,31 @@ func (c *cell) cost(n int, slowed uint) time.Duration {
 	return each * time.Duration(n)
 }
 
-// opens is when n messages fit.
-func (c *cell) opens(now Instant, n int, slowed uint) Instant {
+// opens returns the earliest time at which n messages are allowed.
+func (c *gcra) opens(now Instant, n int, slowed uint) Instant {
 	first := c.cost(n-1, slowed)
 	if first > c.slack<<slowed {
-		return Never // more at once than ever fit
+		return Never // n exceeds the burst size
 	}
 	return max(now, c.due.Add(first-c.slack<<slowed))
 }
 
-func (c *cell) take(now Instant, n int, slowed uint) {
+func (c *gcra) take(now Instant, n int, slowed uint) {
 	c.due = max(now, c.due).Add(c.cost(n, slowed))
-	c.due = min(c.due, now.Add(HintMax)) // cancels over the limit keep orders waiting, but not for ever
+	c.due = min(c.due, now.Add(HintMax)) // cap how long excess cancels can delay orders
 }
 
-// NewLimit lets a burst through at once. The error lists the mistakes of the configuration.
+// NewLimit returns a limiter with its full burst available, or an error if c is invalid.
 func NewLimit(c LimitConfig) (*Limit, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
 	rate := max(1, c.Rate*c.Share/100)
-	return &Limit{cfg: c, all: newCell(c.Rate, c.Per, c.Burst), rest: newCell(rate, c.Per, max(1, c.Burst*c.Share/100))}, nil
+	return &Limit{cfg: c, all: newGCRA(c.Rate, c.Per, c.Burst), rest: newGCRA(rate, c.Per, max(1, c.Burst*c.Share/100))}, nil
 }
 
-// Take asks for n messages of a class at once. When it says no, nothing was taken and retryAt says when they would fit: Never when
-// they do not, being more than the burst. A Cancel is always ok.
+// Take reserves capacity for n messages of class c. If ok is false, nothing was reserved and
+// retryAt is when they will fit, or Never if n exceeds the burst size. A Cancel always succeeds.
 func (l *Limit) Take(now Instant, n int, c Class) (ok bool, retryAt Instant) {
 	now = l.see(now)
 	if c == Cancel {
@@ -148,7 +150,7 @@ func (l *Limit) cancels(now Instant, n int) {
 	l.all.take(now, n, l.slowed)
 }
 
-// Refund gives back what n messages of a class took that were not sent.
+// Refund returns the capacity reserved for n messages that were not sent.
 func (l *Limit) Refund(n int, c Class) {
 	if l.cfg.Rate == 0 || n < 1 {
 		return
@@ -159,10 +161,10 @@ func (l *Limit) Refund(n int, c Class) {
 	}
 }
 
-// Learn takes a hint of the venue: nothing but cancels goes before it, of several before the latest, and the rate is halved until no
-// hint has come for Clean. r draws within the hint's spread.
+// Learn applies a throttling hint from the venue. Only cancels are allowed until all hints have
+// expired, and the rate is halved until Clean has passed after that. r supplies the hint's jitter.
 func (l *Limit) Learn(now Instant, h Hint, r Source) {
-	after, said := h.said()
+	after, said := h.delay()
 	if !said || l.cfg.Rate == 0 {
 		return
 	}
@@ -173,12 +175,12 @@ func (l *Limit) Learn(now Instant, h Hint, r Source) {
 	l.slowed = min(l.slowed+1, slowest)
 }
 
-// recover gives the full rate back.
+// recover restores the full rate once Clean has elapsed.
 func (l *Limit) recover(now Instant) {
 	if l.slowed > 0 && now.Sub(l.hinted) >= l.cfg.Clean {
 		l.slowed = 0
 	}
 }
 
-// Overruns is how many cancels were sent over the limit.
+// Overruns returns the number of cancels that exceeded the limit.
 func (l *Limit) Overruns() uint64 { return l.overruns }

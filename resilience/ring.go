@@ -2,23 +2,23 @@ package resilience
 
 import "time"
 
-// ring says which of a number of buckets, each a span of time long, is that of now.
+// ring tracks the current bucket of a time-based sliding window.
 type ring struct {
 	span Instant
 	at   int     // the newest bucket
-	ends Instant // the end of its time
+	ends Instant // when the newest bucket ends
 }
 
 func newRing(span time.Duration) ring { return ring{span: Instant(span), ends: Instant(span)} }
 
-// turn moves on to the bucket of now, and says how many of the n buckets have to be emptied on the way, one a step: after a
-// long rest each of them once, however long that was.
+// turn advances to now and returns the number of expired buckets, at most n. The caller must step
+// to and clear each one.
 func (r *ring) turn(now Instant, n int) int {
 	if now < r.ends {
 		return 0
 	}
 	passed := (now-r.ends)/r.span + 1
-	if r.ends += passed * r.span; r.ends < 0 { // the last bucket that time has
+	if r.ends += passed * r.span; r.ends < 0 { // overflow
 		r.ends = Never
 	}
 	return int(min(passed, Instant(n)))

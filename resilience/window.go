@@ -2,7 +2,7 @@ package resilience
 
 import "time"
 
-// tally is how many calls came back, and how.
+// tally counts completed calls by outcome.
 type tally struct{ calls, failed, slow int }
 
 func (t *tally) add(o tally, sign int) {
@@ -11,14 +11,14 @@ func (t *tally) add(o tally, sign int) {
 	t.slow += sign * o.slow
 }
 
-// window counts the last calls, or those of the last buckets of time.
+// window is a count-based or time-based sliding window of call outcomes.
 type window struct {
 	total tally
 
-	last []tally // by count: a ring of single calls
+	last []tally // count-based: one entry per call
 	next int
 
-	buckets []tally // by time
+	buckets []tally // time-based: one entry per interval
 	ring    ring
 }
 
@@ -29,7 +29,7 @@ func newWindow(calls, buckets int, span time.Duration) window {
 	return window{buckets: make([]tally, buckets), ring: newRing(span)}
 }
 
-// add counts one call that came back at now.
+// add records a call that completed at now.
 func (w *window) add(now Instant, one tally) {
 	w.roll(now)
 	w.total.add(one, 1)
@@ -44,13 +44,13 @@ func (w *window) add(now Instant, one tally) {
 	}
 }
 
-// sum is the count at now.
+// sum returns the window's totals at now.
 func (w *window) sum(now Instant) tally {
 	w.roll(now)
 	return w.total
 }
 
-// roll empties the buckets whose time is over.
+// roll clears expired buckets.
 func (w *window) roll(now Instant) {
 	if w.buckets == nil || now < w.ring.ends {
 		return
@@ -62,7 +62,7 @@ func (w *window) roll(now Instant) {
 	}
 }
 
-// empty forgets all calls.
+// empty clears the window.
 func (w *window) empty() {
 	w.total, w.next = tally{}, 0
 	clear(w.last)

@@ -15,28 +15,28 @@ import (
 // EffectKind is a kind of Effect. The zero EffectKind is invalid.
 type EffectKind uint8
 
-// The kinds.
+// Effect kinds.
 const (
-	Told    EffectKind = iota + 1 // it told or asked a stub something
-	Spawned                       // it started an actor
-	Ended                         // it ended, or an actor that it started did
+	Told    EffectKind = iota + 1 // a message was sent to a stub
+	Spawned                       // an actor was started
+	Ended                         // the tested actor, or one it started, ended
 )
 
-// Effect is something that an actor did.
+// Effect is an observed action of the actor under test.
 type Effect struct {
 	Kind EffectKind
-	// At is the virtual time at which it did.
+	// At is the virtual time of the action.
 	At time.Time
-	// Name is the stub that was told, the actor that was started, or the one that ended.
+	// Name identifies the receiving stub, or the actor that started or ended.
 	Name actors.Name
-	// Message is what was told.
+	// Message is the message sent, for a Told effect.
 	Message any
-	// Reason is why it ended, Err what it returned or panicked with.
+	// Reason and Err describe the exit, for an Ended effect.
 	Reason actors.Reason
 	Err    error
 }
 
-// String is "tell NAME MESSAGE", "spawn NAME" or "end NAME REASON".
+// String returns "tell NAME MESSAGE", "spawn NAME" or "end NAME REASON".
 func (e Effect) String() string {
 	switch e.Kind {
 	case Told:
@@ -49,8 +49,8 @@ func (e Effect) String() string {
 	return "nothing"
 }
 
-// Behaviour is one actor and what it does, on a deterministic system of its own: no goroutine, and no time passes but by
-// Advance. Timers show when they fire.
+// Behaviour runs one actor on a private deterministic system and records its effects. Time passes,
+// and timers fire, only through Advance.
 type Behaviour[M any] struct {
 	stage *stage
 	ref   actors.Ref[M]
@@ -63,10 +63,11 @@ type stage struct {
 	effects []Effect
 }
 
-// Stage is where the stubs of a Behaviour are made before the actor is, since the actor needs their Refs.
+// Stage is the test environment for a Behaviour. Create stubs on it first, so that their Refs can
+// be passed to the actor under test.
 type Stage struct{ *stage }
 
-// NewStage makes an empty stage, whose system is stopped when the test ends, as that of NewSystem.
+// NewStage creates an empty test environment. Its system is stopped and checked as with NewSystem.
 func NewStage(t testing.TB) Stage {
 	t.Helper()
 	st := &stage{stubs: map[actors.Name]bool{}}
@@ -84,7 +85,7 @@ func NewStage(t testing.TB) Stage {
 	return Stage{st}
 }
 
-// System is the system of the stage.
+// System returns the underlying actor system.
 func (s Stage) System() *actors.System { return s.sys }
 
 func (st *stage) add(e Effect) {
@@ -95,13 +96,14 @@ func (st *stage) add(e Effect) {
 	st.effects = append(st.effects, e)
 }
 
-// Stub makes an actor on the stage that does nothing. What it is told, or asked, is an Effect in the order of telling.
+// Stub starts an actor that ignores its messages. Each message sent to it is recorded as an Effect,
+// in send order.
 func Stub[N any](t testing.TB, s Stage, name actors.Name) actors.Ref[N] {
 	t.Helper()
 	s.stubs[name] = true
 	ref, err := actors.Spawn(s.sys, actors.Spec[N]{
 		Name: name, Class: "stub", Box: mailbox.One(8192, mailbox.Reject),
-		// The lane is asked for when a message is told, on whoever's turn it is: stubs that handle them see each its own.
+		// Lane is called at send time, so recording here preserves the order across stubs.
 		Lane: func(m N) mailbox.Lane {
 			s.add(Effect{Kind: Told, Name: name, Message: m})
 			return mailbox.Data
@@ -117,15 +119,15 @@ func Stub[N any](t testing.TB, s Stage, name actors.Name) actors.Ref[N] {
 	return ref
 }
 
-// Behave starts the actor that sp describes on the stage; without a Name it is called "actor", without a Box it has one lane
-// of 1,024. What its Starting did is the first thing that Effects gives.
+// Behave starts the actor under test. Its name defaults to "actor" and its mailbox to one lane of
+// 1,024 messages. Effects of its Starting method are recorded first.
 func Behave[M any](t testing.TB, s Stage, sp actors.Spec[M]) *Behaviour[M] {
 	t.Helper()
 	sp.Name = cmp.Or(sp.Name, "actor")
 	if sp.Box.Lanes == (mailbox.Config{}).Lanes {
 		sp.Box = mailbox.One(1024, mailbox.Reject)
 	}
-	s.stubs[sp.Name] = true // it is no effect that it starts
+	s.stubs[sp.Name] = true // do not record its own start as an effect
 	ref, err := actors.Spawn(s.sys, sp)
 	delete(s.stubs, sp.Name)
 	if err != nil {
@@ -136,34 +138,34 @@ func Behave[M any](t testing.TB, s Stage, sp actors.Spec[M]) *Behaviour[M] {
 	return b
 }
 
-// Ref is the actor.
+// Ref returns a reference to the actor under test.
 func (b *Behaviour[M]) Ref() actors.Ref[M] { return b.ref }
 
-// Tell tells the actor m and gives what was done until nothing more happens at this instant, by it and whatever it started,
-// in order. The test fails if m is refused.
+// Tell sends m, runs the system until it is idle without advancing time, and returns the effects in
+// order. It fails the test if m is rejected.
 func (b *Behaviour[M]) Tell(t testing.TB, m M) []Effect {
 	t.Helper()
 	if err := b.ref.Tell(m); err != nil {
-		t.Fatalf("%s: Tell(%+v) = %v, want nil; it ended: %s", b.ref.Name(), m, err, b.ended())
+		t.Fatalf("%s: Tell(%+v) = %v, want nil; actor exit: %s", b.ref.Name(), m, err, b.ended())
 	}
 	return b.Advance(t, 0)
 }
 
-// Advance lets d of the virtual time pass and gives what was done in it.
+// Advance runs the system for d of virtual time and returns the effects.
 func (b *Behaviour[M]) Advance(t testing.TB, d time.Duration) []Effect {
 	t.Helper()
 	Settle(t, b.stage.sys, d)
 	return b.Effects()
 }
 
-// Effects gives what was done since the last look, in order. The list is the caller's.
+// Effects returns the recorded effects in order and clears them.
 func (b *Behaviour[M]) Effects() []Effect {
 	out := b.stage.effects
 	b.stage.effects = nil
 	return out
 }
 
-// ended says how the actor ended, where that has not been looked at yet.
+// ended describes the actor's exit, if that effect is still unread.
 func (b *Behaviour[M]) ended() string {
 	i := slices.IndexFunc(b.stage.effects, func(e Effect) bool { return e.Kind == Ended && e.Name == b.ref.Name() })
 	if i < 0 {
@@ -172,7 +174,7 @@ func (b *Behaviour[M]) ended() string {
 	return b.stage.effects[i].String()
 }
 
-// Want fails the test unless got are the effects described, each as Effect.String writes it.
+// Want fails the test unless got, formatted with Effect.String, equals want.
 func Want(t testing.TB, got []Effect, want ...string) {
 	t.Helper()
 	lines := make([]string, len(got))

@@ -13,24 +13,23 @@ import (
 	"github.com/failshut/failshut/actors"
 )
 
-// The flags that repeat a schedule of Explore which failed.
+// These flags reproduce a failure found by Explore.
 var (
-	onlySeed  = flag.Uint64("explore.seed", 0, "the one schedule that Explore runs, as a failure printed it; 0: as many as the test asks for")
-	onlyDraws = flag.Int("explore.draws", -1, "how many choices of -explore.seed are drawn; less than 0: all")
+	onlySeed  = flag.Uint64("explore.seed", 0, "run only the Explore schedule with this seed, as printed by a failure (0 runs all)")
+	onlyDraws = flag.Int("explore.draws", -1, "limit the random choices made for -explore.seed (negative means unlimited)")
 )
 
-// Explore runs a scenario under n orders of events, all different and all of them possible, and fails t with the first
-// that breaks it. Each run has a fresh System on the virtual clock whose deterministic dispatch draws, at every step, which
-// of the ready actors is next and whether the next timer goes before them all. The draws follow from seed, so a test that
-// wants new orders each time passes a new one.
+// Explore runs a scenario under n random schedules derived from seed and fails t on the first
+// failure. Each run uses a new deterministic System that randomizes which actor runs next and
+// whether a timer fires first.
 //
-// A schedule that fails is made simpler: it is run again with fewer draws, after which order of arrival rules, and the
-// fewest that still fail are told, with the flags that repeat just that run. The same flags give the same run, event by
-// event.
+// Explore shrinks a failing schedule to fewer random choices and prints the flags that reproduce it
+// exactly.
 //
-// The scenario spawns its actors, drives the system, and fails its own testing.TB, which is not t: only Cleanup, Context,
-// Helper, Log, Logf, Name, TempDir and what fails a test may be called of it. When it returns the system is stopped and
-// all mailboxes must balance. It runs on a goroutine of its own and must keep nothing from one run to the next.
+// The scenario spawns its actors, drives the system and reports failures to the testing.TB it is
+// given. That TB supports only Cleanup, Context, Helper, Log, Logf, Name, TempDir and the failure
+// methods. Afterwards the system is stopped and its mailbox counters are checked. The scenario runs
+// on its own goroutine and must not keep state between runs.
 func Explore(t testing.TB, seed uint64, n int, scenario func(t testing.TB, s *actors.System)) {
 	t.Helper()
 	if *onlySeed != 0 {
@@ -46,30 +45,30 @@ func Explore(t testing.TB, seed uint64, n int, scenario func(t testing.TB, s *ac
 			continue
 		}
 		failed = simplest(t, failed, scenario)
-		t.Fatalf("order %d of %d breaks it\n%v", i+1, n, failed)
+		t.Fatalf("schedule %d of %d failed\n%v", i+1, n, failed)
 	}
 }
 
-// schedule names an order of events.
+// schedule identifies a reproducible order of events.
 type schedule struct {
 	seed  uint64
 	draws int
 }
 
-// failure is a schedule that broke the scenario, and what the scenario said.
+// failure is a failing schedule with the scenario's output.
 type failure struct {
 	schedule
-	said  []string
-	drawn int
+	output []string
+	drawn  int
 }
 
-// Error gives the flags that repeat the failure.
+// Error returns the flags that reproduce the failure, followed by its output.
 func (f *failure) Error() string {
-	return fmt.Sprintf("repeat with -explore.seed=%d -explore.draws=%d\n%s", f.seed, f.draws, strings.Join(f.said, "\n"))
+	return fmt.Sprintf("repeat with -explore.seed=%d -explore.draws=%d\n%s", f.seed, f.draws, strings.Join(f.output, "\n"))
 }
 
-// simplest looks for the fewest draws of the same seed that fail, halving the step each time it is too large. That more
-// draws fail does not say that fewer do, so what it finds is a failure, and need not be the least there is.
+// simplest shrinks a failure by retrying its seed with fewer random choices. The result always
+// fails but may not be minimal.
 func simplest(t testing.TB, f *failure, scenario func(testing.TB, *actors.System)) *failure {
 	f.draws = f.drawn
 	for step := f.draws; step > 0; {
@@ -95,9 +94,9 @@ func attempt(t testing.TB, of schedule, scenario func(testing.TB, *actors.System
 	if err != nil {
 		t.Fatal(err)
 	}
-	try := &trial{TB: t, ctx: t.Context()}
+	try := &runTB{TB: t, ctx: t.Context()}
 	done := make(chan struct{})
-	go func() { // FailNow ends a goroutine
+	go func() { // FailNow exits the calling goroutine
 		defer close(done)
 		defer try.cleanUp()
 		defer func() {
@@ -108,7 +107,7 @@ func attempt(t testing.TB, of schedule, scenario func(testing.TB, *actors.System
 		scenario(try, s)
 	}()
 	<-done
-	drawn := s.Drawn() // what the stop draws is not the scenario's
+	drawn := s.Drawn() // exclude choices made during shutdown
 	ctx, cancel := context.WithTimeout(context.Background(), stopMax)
 	defer cancel()
 	if err := s.Stop(ctx); err != nil {
@@ -118,33 +117,33 @@ func attempt(t testing.TB, of schedule, scenario func(testing.TB, *actors.System
 	if !try.Failed() {
 		return nil
 	}
-	return &failure{of, try.said, drawn}
+	return &failure{of, try.output, drawn}
 }
 
-// trial is the testing.TB of one run: it keeps what it is told instead of telling it to the test.
-type trial struct {
+// runTB is the testing.TB for one run. It captures output and failures instead of reporting them.
+type runTB struct {
 	testing.TB
 	ctx context.Context
 
 	mu       sync.Mutex
-	said     []string
+	output   []string
 	failed   bool
 	cleanups []func()
 }
 
-func (t *trial) Helper() {}
+func (t *runTB) Helper() {}
 
-// Context is that of the test.
-func (t *trial) Context() context.Context { return t.ctx }
+// Context returns the parent test's context.
+func (t *runTB) Context() context.Context { return t.ctx }
 
-// Cleanup calls f when the scenario has returned, the last one first.
-func (t *trial) Cleanup(f func()) {
+// Cleanup registers f to run after the scenario, in reverse order of registration.
+func (t *runTB) Cleanup(f func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.cleanups = append(t.cleanups, f)
 }
 
-func (t *trial) cleanUp() {
+func (t *runTB) cleanUp() {
 	for {
 		t.mu.Lock()
 		n := len(t.cleanups)
@@ -159,48 +158,48 @@ func (t *trial) cleanUp() {
 	}
 }
 
-func (t *trial) say(text string) {
+func (t *runTB) say(text string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.said = append(t.said, text)
+	t.output = append(t.output, text)
 }
 
-func (t *trial) Fail() {
+func (t *runTB) Fail() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.failed = true
 }
 
-func (t *trial) Failed() bool {
+func (t *runTB) Failed() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.failed
 }
 
-func (t *trial) FailNow() {
+func (t *runTB) FailNow() {
 	t.Fail()
 	runtime.Goexit()
 }
 
-func (t *trial) Log(args ...any)                 { t.say(fmt.Sprint(args...)) }
-func (t *trial) Logf(format string, args ...any) { t.say(fmt.Sprintf(format, args...)) }
+func (t *runTB) Log(args ...any)                 { t.say(fmt.Sprint(args...)) }
+func (t *runTB) Logf(format string, args ...any) { t.say(fmt.Sprintf(format, args...)) }
 
-func (t *trial) Error(args ...any) {
+func (t *runTB) Error(args ...any) {
 	t.Log(args...)
 	t.Fail()
 }
 
-func (t *trial) Errorf(format string, args ...any) {
+func (t *runTB) Errorf(format string, args ...any) {
 	t.Logf(format, args...)
 	t.Fail()
 }
 
-func (t *trial) Fatal(args ...any) {
+func (t *runTB) Fatal(args ...any) {
 	t.Log(args...)
 	t.FailNow()
 }
 
-func (t *trial) Fatalf(format string, args ...any) {
+func (t *runTB) Fatalf(format string, args ...any) {
 	t.Logf(format, args...)
 	t.FailNow()
 }

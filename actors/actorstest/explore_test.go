@@ -207,7 +207,7 @@ func TestExploreTellsOfPanicsOfSystemsThatDoNotStopAndOfNothingElse(t *testing.T
 	said := fails(t, func(tb testing.TB) {
 		actorstest.Explore(tb, 1, 5, func(testing.TB, *actors.System) { panic(errors.New("boom")) })
 	})
-	if !strings.Contains(said, "order 1 of 5") || !strings.Contains(said, "boom") || !strings.Contains(said, "-explore.draws=0") {
+	if !strings.Contains(said, "schedule 1 of 5") || !strings.Contains(said, "boom") || !strings.Contains(said, "-explore.draws=0") {
 		t.Errorf("said %q, want the first order, the panic, and that no draw is needed", said)
 	}
 }

@@ -12,17 +12,17 @@ import (
 	"github.com/failshut/failshut/actors"
 )
 
-// ErrFault is what a handler returns that FailAt lets fail.
-var ErrFault = errors.New("actorstest: a fault that the test wanted")
+// ErrFault is the handler error injected by FailAt.
+var ErrFault = errors.New("actorstest: injected fault")
 
-// Fault is something that goes wrong with a message.
+// Fault is a failure or delay to inject when an actor receives a message.
 type Fault struct {
-	at   uint64 // the message, from 1; 0 is each
+	at   uint64 // 1-based message number, or 0 for every message
 	what string
 	do   func(f *Faults, system *actors.System) error
 }
 
-// String says what goes wrong, and when.
+// String describes the fault and when it triggers.
 func (f Fault) String() string {
 	if f.at == 0 {
 		return f.what + " at any message"
@@ -30,12 +30,12 @@ func (f Fault) String() string {
 	return fmt.Sprintf("%s at message %d", f.what, f.at)
 }
 
-// PanicAt panics with the k-th message, from 1, before the actor sees it.
+// PanicAt panics on the k-th message, counting from 1, before the actor receives it.
 func PanicAt(k uint64) Fault {
 	return Fault{k, "panic", func(*Faults, *actors.System) error { panic(fmt.Sprintf("actorstest: panic at message %d", k)) }}
 }
 
-// GoexitAt ends the goroutine of the k-th message, as t.FailNow does in a handler.
+// GoexitAt calls runtime.Goexit on the k-th message, as t.FailNow would in a handler.
 func GoexitAt(k uint64) Fault {
 	return Fault{k, "goexit", func(*Faults, *actors.System) error { runtime.Goexit(); return nil }}
 }
@@ -45,23 +45,24 @@ func FailAt(k uint64) Fault {
 	return Fault{k, "error", func(*Faults, *actors.System) error { return ErrFault }}
 }
 
-// HangAt hangs with the k-th message until the test ends. A deterministic system would hang with it, so there it panics.
+// HangAt blocks on the k-th message until the test ends. It panics on a deterministic system, which
+// would deadlock.
 func HangAt(k uint64) Fault {
 	return Fault{k, "hang", func(f *Faults, s *actors.System) error {
 		if s.Deterministic() {
-			panic("actorstest: HangAt in a deterministic system, want one of NewShared")
+			panic("actorstest: HangAt cannot run in a deterministic system; use NewShared")
 		}
 		<-f.over
 		return nil
 	}}
 }
 
-// Slow takes d for each message, of the clock of the testing/synctest bubble or the real one. On a deterministic system time
-// stands still while a handler runs, so there it panics.
+// Slow delays every message by d of real or testing/synctest time. It panics on a deterministic
+// system, where time does not advance during a handler.
 func Slow(d time.Duration) Fault {
 	return Fault{0, "slow", func(f *Faults, s *actors.System) error {
 		if s.Deterministic() {
-			panic("actorstest: Slow in a deterministic system, want one of NewShared")
+			panic("actorstest: Slow cannot run in a deterministic system; use NewShared")
 		}
 		wait := time.NewTimer(d)
 		defer wait.Stop()
@@ -73,17 +74,17 @@ func Slow(d time.Duration) Fault {
 	}}
 }
 
-// Faults are what goes wrong with the messages of an actor, counted over all the incarnations that Faulty makes of it: an
-// actor that crashed at message 3 goes on with message 4 when it is started again.
+// Faults is a fault-injection plan for one actor. Messages are counted across restarts: after a
+// crash on message 3, the next message is number 4.
 type Faults struct {
 	faults []Fault
-	came   []atomic.Bool // by fault
+	came   []atomic.Bool // whether each fault has triggered
 	seen   atomic.Uint64
 	over   chan struct{}
 }
 
-// NewFaults makes a plan. The test fails at its end for each fault that did not happen, because its message did not come or
-// another fault of that message ended it: a fault that never was shows nothing. Make it after the system.
+// NewFaults creates a fault-injection plan. The test fails at cleanup if any fault never triggered.
+// Call it after creating the system, so that hangs are released before the system stops.
 func NewFaults(t testing.TB, faults ...Fault) *Faults {
 	t.Helper()
 	f := &Faults{faults: slices.Clone(faults), came: make([]atomic.Bool, len(faults)), over: make(chan struct{})}
@@ -98,10 +99,10 @@ func NewFaults(t testing.TB, faults ...Fault) *Faults {
 	return f
 }
 
-// Seen is how many messages have come.
+// Seen returns the number of messages received.
 func (f *Faults) Seen() uint64 { return f.seen.Load() }
 
-// hit does what goes wrong with the next message.
+// hit counts a message and injects the faults planned for it.
 func (f *Faults) hit(s *actors.System) error {
 	k := f.seen.Add(1)
 	for i, fault := range f.faults {
@@ -116,7 +117,8 @@ func (f *Faults) hit(s *actors.System) error {
 	return nil
 }
 
-// Faulty is a, with faults. Give each incarnation a fresh a and the same f.
+// Faulty wraps a so that it suffers the faults in f. On each restart, pass a new actor and the same
+// f.
 func Faulty[M any](f *Faults, a actors.Actor[M]) actors.Actor[M] { return faulty[M]{f, a} }
 
 type faulty[M any] struct {
@@ -131,7 +133,7 @@ func (a faulty[M]) Receive(c *actors.Context[M], m M) error {
 	return a.actor.Receive(c, m)
 }
 
-// Starting is that of the actor.
+// Starting delegates to the wrapped actor.
 func (a faulty[M]) Starting(c *actors.Context[M]) error {
 	if s, ok := a.actor.(actors.Starter[M]); ok {
 		return s.Starting(c)
@@ -139,7 +141,7 @@ func (a faulty[M]) Starting(c *actors.Context[M]) error {
 	return nil
 }
 
-// Stopping is that of the actor.
+// Stopping delegates to the wrapped actor.
 func (a faulty[M]) Stopping(c *actors.Context[M], r actors.Reason) error {
 	if s, ok := a.actor.(actors.Stopper[M]); ok {
 		return s.Stopping(c, r)

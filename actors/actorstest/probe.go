@@ -13,29 +13,29 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// Probe is an actor that records. Safe for any number of goroutines.
+// Probe is an actor that records its messages for assertions. It is safe for concurrent use.
 type Probe[M any] struct {
 	sys *actors.System
 	ref actors.Ref[M]
 	mu  sync.Mutex
 	got []M
-	at  int // the first message that nobody has looked at
+	at  int // index of the first unread message
 	new chan struct{}
 
-	keep func(M) // what must be done with a message so that it can be answered later
+	keep func(M) // keeps a request open for a later Reply
 }
 
-// ProbeOption changes a Probe.
+// ProbeOption configures a Probe.
 type ProbeOption[M any] func(*Probe[M])
 
-// Asked says where a message carries the ReplyTo of an ask, so that the ask stays open until the test answers it with
-// Reply. Without it, a probe that is asked has given no answer: ErrNoReply.
+// Asked makes a probe keep requests open until the test calls Reply. where extracts a message's
+// ReplyTo. Without this option, requests fail with ErrNoReply.
 func Asked[M, R any](where func(M) actors.ReplyTo[R]) ProbeOption[M] {
 	return func(p *Probe[M]) { p.keep = func(m M) { where(m).Keep() } }
 }
 
-// NewProbe starts a probe in s. Its mailbox holds 8,192 messages in one lane. On a deterministic system it is ready
-// at once.
+// NewProbe starts a probe and waits until it accepts messages. Its mailbox has one lane of 8,192
+// messages.
 func NewProbe[M any](t testing.TB, s *actors.System, name actors.Name, opts ...ProbeOption[M]) *Probe[M] {
 	t.Helper()
 	p := &Probe[M]{sys: s, new: make(chan struct{}, 1)}
@@ -57,7 +57,7 @@ func NewProbe[M any](t testing.TB, s *actors.System, name actors.Name, opts ...P
 	}
 	<-up
 	for !ref.Open() {
-		runtime.Gosched() // between the end of Starting and the opening of the mailbox
+		runtime.Gosched() // the mailbox opens just after Starting returns
 	}
 	return p
 }
@@ -67,7 +67,7 @@ type recorder[M any] struct {
 	up chan struct{}
 }
 
-// Starting tells that the probe is about to take messages.
+// Starting signals that the probe is about to accept messages.
 func (r recorder[M]) Starting(*actors.Context[M]) error {
 	close(r.up)
 	return nil
@@ -88,17 +88,17 @@ func (r recorder[M]) Receive(_ *actors.Context[M], m M) error {
 	return nil
 }
 
-// Ref is where to send what the probe shall record.
+// Ref returns the reference for sending messages to the probe.
 func (p *Probe[M]) Ref() actors.Ref[M] { return p.ref }
 
-// Got lists everything recorded so far. The list is the caller's.
+// Got returns a copy of all messages recorded so far.
 func (p *Probe[M]) Got() []M {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return append([]M(nil), p.got...)
 }
 
-// Expect wants the next message to equal m, as reflect.DeepEqual sees it, waiting for it as Next does.
+// Expect calls Next and fails the test unless the result equals m according to reflect.DeepEqual.
 func (p *Probe[M]) Expect(t testing.TB, m M) {
 	t.Helper()
 	if got := p.Next(t); !reflect.DeepEqual(got, m) {
@@ -106,8 +106,7 @@ func (p *Probe[M]) Expect(t testing.TB, m M) {
 	}
 }
 
-// ExpectNone wants no message for d: of the virtual clock, or of that of the testing/synctest bubble. Under the real clock
-// it waits that long.
+// ExpectNone waits for d on the system's clock and fails the test if there is an unread message.
 func (p *Probe[M]) ExpectNone(t testing.TB, d time.Duration) {
 	t.Helper()
 	if p.sys.Deterministic() {
@@ -118,8 +117,7 @@ func (p *Probe[M]) ExpectNone(t testing.TB, d time.Duration) {
 	p.None(t)
 }
 
-// Fish is the next message that match says yes to; those before it are looked at and left. It waits as Next does for each
-// of them.
+// Fish calls Next until a message satisfies match and returns that message.
 func (p *Probe[M]) Fish(t testing.TB, match func(M) bool) M {
 	t.Helper()
 	for {
@@ -129,19 +127,20 @@ func (p *Probe[M]) Fish(t testing.TB, match func(M) bool) M {
 	}
 }
 
-// Reply answers the next message that p is told, an ask of which where says where its ReplyTo is, and gives the message.
-// p must have been made with Asked.
+// Reply sends answer to the probe's next request and returns that request. where extracts its
+// ReplyTo. The probe must have been created with Asked.
 func Reply[R, M any](t testing.TB, p *Probe[M], where func(M) actors.ReplyTo[R], answer R) M {
 	t.Helper()
 	m := p.Next(t)
 	if err := where(m).Send(answer); err != nil {
-		t.Fatalf("probe %s: the answer to %+v is refused: %v; history:%s", p.ref.Name(), m, err, p.history())
+		t.Fatalf("probe %s: reply to %+v failed: %v; history:%s", p.ref.Name(), m, err, p.history())
 	}
 	return m
 }
 
-// Next is the first message that has not been looked at, waiting for it: the virtual time it takes on a
-// deterministic system, up to 10 s otherwise. It fails the test, with the probe's history, when none comes.
+// Next returns the next unread message. It drives a deterministic system until one arrives, and
+// otherwise waits up to 10 seconds. If none arrives, it fails the test and prints the probe's
+// history.
 func (p *Probe[M]) Next(t testing.TB) M {
 	t.Helper()
 	if m, ok := p.look(); ok {
@@ -161,7 +160,7 @@ func (p *Probe[M]) Next(t testing.TB) M {
 	return m
 }
 
-// None fails the test if there is a message that has not been looked at.
+// None fails the test if there is an unread message.
 func (p *Probe[M]) None(t testing.TB) {
 	t.Helper()
 	if m, ok := p.look(); ok {
@@ -169,7 +168,7 @@ func (p *Probe[M]) None(t testing.TB) {
 	}
 }
 
-// wait ends with the first message that nobody has looked at, or when d has passed.
+// wait blocks until there is an unread message or d has passed.
 func (p *Probe[M]) wait(d time.Duration) {
 	end := time.NewTimer(d)
 	defer end.Stop()
@@ -199,7 +198,7 @@ func (p *Probe[M]) look() (M, bool) {
 	return p.got[p.at-1], true
 }
 
-// history lists what was recorded, one message a line, and marks where the test has got to.
+// history formats the recorded messages, one per line, and marks the last one read.
 func (p *Probe[M]) history() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -1,6 +1,6 @@
-// Package actorstest helps to test actors: Behave shows what one actor does with a message, a Probe stands where another
-// would and records what it is told, Faults make an actor fail where a test wants it to, and Explore looks for an order of
-// events that breaks a scenario. It is for tests and never waits in real time under the virtual clock.
+// Package actorstest provides utilities for testing actors. [Behave] records the effects of one
+// actor, [Probe] records the messages sent to it, [Faults] injects failures, and [Explore] searches
+// for a schedule that breaks a scenario. With the virtual clock, none of them waits in real time.
 package actorstest
 
 import (
@@ -18,8 +18,9 @@ var Start = time.Date(2026, 1, 5, 14, 30, 0, 0, time.UTC)
 // stopMax is how long a test system may take to stop.
 const stopMax = 10 * time.Second
 
-// NewSystem makes a deterministic system on the virtual clock, which is stopped when the test ends. seed 0 is order
-// of arrival. The test fails if it does not stop or a mailbox does not balance.
+// NewSystem creates a deterministic system that is stopped when the test ends. A seed of 0 selects
+// FIFO scheduling. The test fails if the system does not stop or its mailbox counters do not add
+// up.
 func NewSystem(t testing.TB, seed uint64) *actors.System {
 	t.Helper()
 	return newSystem(t, actors.Config{
@@ -27,8 +28,8 @@ func NewSystem(t testing.TB, seed uint64) *actors.System {
 	})
 }
 
-// NewShared makes a system of two workers on the real clock, which is that of the testing/synctest bubble
-// where there is one, and stops it when the test ends, as NewSystem does.
+// NewShared is like NewSystem but uses two workers and the real clock, or the fake clock inside a
+// testing/synctest bubble.
 func NewShared(t testing.TB) *actors.System {
 	t.Helper()
 	return newSystem(t, actors.Config{Name: t.Name(), Clock: actors.Real(), Dispatch: actors.Shared(2)})
@@ -51,7 +52,7 @@ func newSystem(t testing.TB, cfg actors.Config) *actors.System {
 	return s
 }
 
-// Balanced fails the test if a mailbox of s has lost count of a message.
+// Balanced fails the test unless the counters of every mailbox in s account for all its messages.
 func Balanced(t testing.TB, s *actors.System) {
 	t.Helper()
 	for _, b := range s.Boxes() {
@@ -64,8 +65,7 @@ func Balanced(t testing.TB, s *actors.System) {
 	}
 }
 
-// Settle drives a deterministic system for d of its virtual time: everything that happens within it has
-// happened, and the clock stands at the end of it.
+// Settle advances a deterministic system by d of virtual time and fails the test on error.
 func Settle(t testing.TB, s *actors.System, d time.Duration) {
 	t.Helper()
 	if err := s.Advance(t.Context(), d); err != nil {

@@ -5,27 +5,27 @@ import (
 	"github.com/failshut/failshut/resilience"
 )
 
-// call is a Call under way. It is used again for another when it has ended, under another generation.
+// call is the state of a Call in progress. It is reused after the Call ends.
 type call struct {
 	Call
-	generation uint64 // of its timers: each thing that happens to it begins one
-	first      uint64 // serial of its first asking
-	n          int    // of the attempt that is out or waits
+	generation uint64 // incremented on each transition to invalidate old timers
+	first      uint64 // serial number of the first request
+	n          int    // number of the current or scheduled attempt
 	asks       int
-	out        []asking // at most an asking and its hedge
+	out        []request // at most one request and its hedge
 	hedged     resilience.Hedged
-	waited     bool // has a place among those who wait for a permit
+	waited     bool // queued for a bulkhead permit
 }
 
-// asking is one attempt that is out.
-type asking struct {
+// request is an attempt in flight.
+type request struct {
 	Attempt
 	at     resilience.Instant
 	ticket resilience.Ticket
 	permit resilience.Permit
 }
 
-// answerTimer and hedgeTimer are keys of timers; the call itself is that of its next attempt.
+// answerTimer and hedgeTimer are timer keys. The retry timer uses the call itself as its key.
 type (
 	answerTimer struct{ *call }
 	hedgeTimer  struct{ *call }
@@ -38,7 +38,7 @@ func (x *call) until() resilience.Instant {
 	return resilience.Instant(x.Deadline)
 }
 
-func (x *call) asking(serial uint64) int {
+func (x *call) indexOf(serial uint64) int {
 	for i := range x.out {
 		if x.out[i].serial == serial {
 			return i
@@ -52,25 +52,26 @@ func (k *Caller[M]) fresh(in Call) *call {
 	if n := len(k.spare); n > 0 {
 		x, k.spare = k.spare[n-1], k.spare[:n-1]
 	} else {
-		x = &call{out: make([]asking, 0, 2)}
+		x = &call{out: make([]request, 0, 2)}
 	}
 	x.Call, x.first, x.n, x.asks, x.hedged, x.waited = in, k.serial+1, 0, 0, resilience.Hedged{}, false
 	x.generation++
 	return x
 }
 
-// attempt asks if every rule allows it. What was taken is given back, in reverse, when a later one does not.
+// attempt sends a request if the deadline, breaker, rate limit, bulkhead and retry budget allow it,
+// in that order. If one refuses, earlier reservations are released.
 func (k *Caller[M]) attempt(c *actors.Context[M], x *call) {
-	k.seated(c, x, resilience.Permit{})
+	k.attemptWith(c, x, resilience.Permit{})
 }
 
-// seated is attempt for who may have got a permit by waiting.
-func (k *Caller[M]) seated(c *actors.Context[M], x *call, p resilience.Permit) {
+// attemptWith implements attempt. p is a permit obtained by waiting, or the zero value.
+func (k *Caller[M]) attemptWith(c *actors.Context[M], x *call, p resilience.Permit) {
 	now := resilience.Instant(c.Instant())
 	had := p != resilience.Permit{}
 	back := func() {
 		if had {
-			k.seats.Release(p)
+			k.bulkhead.Release(p)
 		}
 	}
 	if x.Deadline.Past(now) {
@@ -92,7 +93,7 @@ func (k *Caller[M]) seated(c *actors.Context[M], x *call, p resilience.Permit) {
 	}
 	if !had {
 		var err error
-		if p, err = k.seats.Acquire(now, x.Owner); err != nil {
+		if p, err = k.bulkhead.Acquire(now, x.Owner); err != nil {
 			k.limit.Refund(1, x.Class)
 			k.breaker.Done(now, t, resilience.Ignored)
 			k.queue(c, x, now)
@@ -100,7 +101,7 @@ func (k *Caller[M]) seated(c *actors.Context[M], x *call, p resilience.Permit) {
 		}
 	}
 	if x.n > 0 && !k.budget.Withdraw(now) {
-		k.seats.Release(p)
+		k.bulkhead.Release(p)
 		k.limit.Refund(1, x.Class)
 		k.breaker.Done(now, t, resilience.Ignored)
 		k.end(c, x, resilience.WhyBudget)
@@ -114,17 +115,18 @@ func (k *Caller[M]) seated(c *actors.Context[M], x *call, p resilience.Permit) {
 	k.ask(c, x, now, t, p)
 }
 
-// spreadOver puts those who waited for one moment apart, by what the first wait is.
+// spreadOver adds up to Retry.Base of jitter, so that calls waiting for the same time do not start
+// together.
 func (k *Caller[M]) spreadOver(until resilience.Instant) resilience.Instant {
 	if until == resilience.Never {
 		return until
 	}
 	at, _, _ := resilience.Backoff{Base: k.cfg.Retry.Base, Cap: k.cfg.Retry.Base, Jitter: resilience.Full}.
-		Next(until, resilience.Never, 1, 0, k.chance, resilience.Hint{})
+		Next(until, resilience.Never, 1, 0, k.rng, resilience.Hint{})
 	return at
 }
 
-// wait has the same attempt made later, if there is a later before its deadline.
+// wait reschedules the attempt, or ends the call if that would miss its deadline.
 func (k *Caller[M]) wait(c *actors.Context[M], x *call, at resilience.Instant, why resilience.Why) {
 	switch {
 	case at == resilience.Never:
@@ -136,9 +138,9 @@ func (k *Caller[M]) wait(c *actors.Context[M], x *call, at resilience.Instant, w
 	}
 }
 
-// queue waits for a permit, if the bulkhead has a place to wait in.
+// queue adds the call to the bulkhead's wait queue, or ends it if the queue is full.
 func (k *Caller[M]) queue(c *actors.Context[M], x *call, now resilience.Instant) {
-	if err := k.seats.Wait(now, resilience.Waiter{Owner: x.Owner, Until: x.until(), Key: x.Key}); err != nil {
+	if err := k.bulkhead.Wait(now, resilience.Waiter{Owner: x.Owner, Until: x.until(), Key: x.Key}); err != nil {
 		k.end(c, x, resilience.WhyBulkhead)
 		return
 	}
@@ -148,22 +150,22 @@ func (k *Caller[M]) queue(c *actors.Context[M], x *call, now resilience.Instant)
 	}
 }
 
-// serve gives free permits to those who wait for one.
+// serve gives free permits to waiting calls.
 func (k *Caller[M]) serve(c *actors.Context[M]) {
 	for !k.closed {
-		p, w, ok := k.seats.Next(resilience.Instant(c.Instant()))
+		p, w, ok := k.bulkhead.Next(resilience.Instant(c.Instant()))
 		if !ok {
 			return
 		}
 		x := k.calls[w.Key]
 		if x == nil || !x.waited || x.Owner != w.Owner {
-			k.seats.Release(p)
+			k.bulkhead.Release(p)
 			continue
 		}
 		x.waited = false
 		x.generation++
 		c.Cancel(x)
-		k.seated(c, x, p)
+		k.attemptWith(c, x, p)
 	}
 }
 
@@ -175,12 +177,12 @@ func (k *Caller[M]) later(c *actors.Context[M], x *call, at resilience.Instant, 
 	c.After(x, at.Sub(resilience.Instant(c.Instant())), k.wrap(Wake{kind: wakeAttempt, call: x, generation: x.generation}))
 }
 
-// ask sends the attempt out.
+// ask sends a request and arms its timers.
 func (k *Caller[M]) ask(c *actors.Context[M], x *call, now resilience.Instant, t resilience.Ticket, p resilience.Permit) {
 	x.generation++
 	k.serial++
 	x.asks++
-	a := asking{Attempt{x.Key, x.n, len(x.out) > 0, k.serial}, now, t, p}
+	a := request{Attempt{x.Key, x.n, len(x.out) > 0, k.serial}, now, t, p}
 	x.out = append(x.out, a)
 	generation := x.generation
 	if !a.Hedge {
@@ -192,23 +194,24 @@ func (k *Caller[M]) ask(c *actors.Context[M], x *call, now resilience.Instant, t
 			}
 		}
 	} else {
-		x.generation-- // the timer for the answer is that of both
+		x.generation-- // the original request's timeout also covers the hedge
 	}
 	x.Try(a.Attempt)
 }
 
-// again asks a slow read a second time, where a permit, the limit and a token allow it. Breaker and window take both askings for one.
-func (k *Caller[M]) again(c *actors.Context[M], x *call) {
+// sendHedge duplicates a slow read if the rate limit, bulkhead and budget allow it. The breaker
+// counts the pair as one call.
+func (k *Caller[M]) sendHedge(c *actors.Context[M], x *call) {
 	now := resilience.Instant(c.Instant())
 	ok, _ := k.limit.Take(now, 1, x.Class)
 	if !ok {
 		return
 	}
-	p, err := k.seats.Acquire(now, x.Owner)
+	p, err := k.bulkhead.Acquire(now, x.Owner)
 	if err != nil || !k.hedge.Extra(now, &x.hedged, k.budget) {
 		k.limit.Refund(1, x.Class)
 		if err == nil {
-			k.seats.Release(p)
+			k.bulkhead.Release(p)
 		}
 		return
 	}
@@ -224,27 +227,27 @@ func (k *Caller[M]) succeeded(c *actors.Context[M], x *call, i int, now resilien
 		if len(x.out) > 1 && k.events.Hedged != nil {
 			k.events.Hedged(a.Hedge)
 		}
-		for j := range x.out { // both askings are one for the breaker, whichever has the ticket
+		for j := range x.out { // either request may hold the pair's breaker ticket
 			if x.out[j].ticket != (resilience.Ticket{}) {
 				k.breaker.Done(now, x.out[j].ticket, resilience.OK)
 				x.out[j].ticket = resilience.Ticket{}
 			}
 		}
-		k.seats.Release(a.permit)
+		k.bulkhead.Release(a.permit)
 		x.out = append(x.out[:i], x.out[i+1:]...)
 	}
 	k.end(c, x, "")
 }
 
-// failed takes the failure of an asking that is out. While another is out, the call is not over.
+// failed handles a failed request. The call continues if its hedge is still in flight.
 func (k *Caller[M]) failed(c *actors.Context[M], x *call, i int, w Answer) {
 	now := resilience.Instant(c.Instant())
 	a := x.out[i]
 	x.out = append(x.out[:i], x.out[i+1:]...)
-	k.seats.Release(a.permit)
+	k.bulkhead.Release(a.permit)
 	outcome := resilience.Failed
 	if w.Failure == resilience.Permanent {
-		outcome = resilience.Ignored // it has answered: the question was wrong
+		outcome = resilience.Ignored // the dependency is healthy but the request was invalid
 	}
 	if len(x.out) > 0 && outcome == resilience.Failed {
 		if a.ticket != (resilience.Ticket{}) {
@@ -264,7 +267,7 @@ func (k *Caller[M]) failed(c *actors.Context[M], x *call, i int, w Answer) {
 	k.serve(c)
 }
 
-// unanswered takes all askings of a call for failed.
+// unanswered fails the call's requests after a timeout and schedules a retry.
 func (k *Caller[M]) unanswered(c *actors.Context[M], x *call) {
 	k.giveBack(c, x, resilience.Failed)
 	k.retry(c, x, resilience.Hint{})
@@ -276,7 +279,7 @@ func (k *Caller[M]) retry(c *actors.Context[M], x *call, h resilience.Hint) {
 	c.Cancel(answerTimer{x})
 	c.Cancel(hedgeTimer{x})
 	x.n++
-	at, ok, why := k.cfg.Retry.Next(now, x.until(), x.n, 0, k.chance, h)
+	at, ok, why := k.cfg.Retry.Next(now, x.until(), x.n, 0, k.rng, h)
 	if !ok {
 		k.end(c, x, why)
 		return
@@ -284,11 +287,11 @@ func (k *Caller[M]) retry(c *actors.Context[M], x *call, h resilience.Hint) {
 	k.later(c, x, at, "")
 }
 
-// giveBack drops what is out.
+// giveBack drops the in-flight requests and returns their permits and tickets.
 func (k *Caller[M]) giveBack(c *actors.Context[M], x *call, o resilience.Outcome) {
 	now := resilience.Instant(c.Instant())
 	for _, a := range x.out {
-		k.seats.Release(a.permit)
+		k.bulkhead.Release(a.permit)
 		if a.ticket != (resilience.Ticket{}) {
 			k.breaker.Done(now, a.ticket, o)
 		}
@@ -299,11 +302,11 @@ func (k *Caller[M]) giveBack(c *actors.Context[M], x *call, o resilience.Outcome
 	x.out = x.out[:0]
 }
 
-// end tells the call's end, once, and leaves nothing of it.
+// end releases the call's resources and invokes its End callback.
 func (k *Caller[M]) end(c *actors.Context[M], x *call, why resilience.Why) {
 	outcome := resilience.Abandoned
 	if why == "" {
-		outcome = resilience.Ignored // of what is left: the other asking has told
+		outcome = resilience.Ignored // the winning request has already reported success
 	}
 	k.giveBack(c, x, outcome)
 	c.Cancel(x)

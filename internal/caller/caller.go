@@ -1,10 +1,10 @@
-// Package caller carries out the rules of package resilience for one dependency inside the actor that owns the connection to
-// it: breaker, rate limit, bulkhead, retry budget and backoff. It keeps P7: a retry is a message that the actor sends itself,
-// so nothing sleeps, and a cancel is the next thing that is handled however many retries wait. It never asks an order
-// twice; what it is for are questions.
+// Package caller applies a circuit breaker, rate limit, bulkhead, retry budget and backoff to calls
+// to one dependency. It runs inside the actor that owns the connection. Retries are timer messages,
+// so they never block the actor or delay a cancel. It is for queries and must not be used to resend
+// orders.
 //
-// Whoever stands above gives it an attempt as a function that tells somebody and returns, and tells it what came back. Other
-// actors ask through the owner, by message, and so share one budget.
+// The owner supplies a non-blocking send function and reports each response. Other actors send
+// their requests through the owner, so all share one retry budget.
 package caller
 
 import (
@@ -18,22 +18,22 @@ import (
 	"github.com/failshut/failshut/resilience"
 )
 
-// ErrKey says that a call of this key is under way.
-var ErrKey = errors.New("caller: key is under way")
+// ErrKey means that a call with the same key is in progress.
+var ErrKey = errors.New("caller: a call with this key is already in progress")
 
-// Config is one dependency. Retry is required.
+// Config configures calls to one dependency. Retry, Breaker, Budget and Bulkhead are all required.
 type Config struct {
 	resilience.Dependency
 	Limit resilience.LimitConfig
-	// Answer is when an asking without an answer has failed. More than 0.
+	// Answer is the response timeout for each attempt. It must be positive.
 	Answer time.Duration
 }
 
-// Validate lists every mistake.
+// Validate returns an error listing every invalid setting, or nil.
 func (c Config) Validate() error {
 	var errs []error
 	if c.Retry == nil || c.Breaker == nil || c.Budget == nil || c.Bulkhead == nil {
-		errs = append(errs, errors.New("want retry, breaker, budget and bulkhead"))
+		errs = append(errs, errors.New("retry, breaker, budget and bulkhead are all required"))
 	}
 	if c.Answer <= 0 {
 		errs = append(errs, fmt.Errorf("answer = %v, want more than 0", c.Answer))
@@ -42,52 +42,52 @@ func (c Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Events are hooks; a nil one is skipped. They must not block.
+// Events holds optional hooks, which must not block.
 type Events struct {
 	State   func(from, to resilience.State)
-	Retry   func(why resilience.Why, at resilience.Instant) // an attempt waits; why is "" after a failure, else what it waits for
-	Refused func(why resilience.Why)                        // a call ended without an answer
-	Tokens  func(thousandths int64)                         // of the budget, after a retry was paid
-	Late    func()                                          // an answer that nobody waits for
+	Retry   func(why resilience.Why, at resilience.Instant) // an attempt was delayed; why is "" for ordinary backoff
+	Refused func(why resilience.Why)                        // a call ended without success
+	Tokens  func(thousandths int64)                         // the budget's balance after a retry
+	Late    func()                                          // a response arrived after its call ended
 	Overrun func()                                          // a cancel over the limit was sent
-	Hedged  func(won bool)                                  // a read was asked twice; whether the second asking answered first
+	Hedged  func(won bool)                                  // a hedged read succeeded; won is true if the duplicate was first
 }
 
-// Attempt is one asking. Whoever brings its answer brings it back.
+// Attempt identifies one request. Pass it to Answered with the response.
 type Attempt struct {
 	Key    uint64
 	N      int  // 0 is the first, n the n-th retry
-	Hedge  bool // the second asking of a read
+	Hedge  bool // this is the duplicate of a slow read
 	serial uint64
 }
 
-// Call is what shall be asked.
+// Call describes an operation to attempt and retry.
 type Call struct {
-	Key      uint64           // the owner's own, of one call at a time
-	Owner    resilience.Owner // the incarnation for which it is asked; its end ends the call
+	Key      uint64           // caller-defined; unique among calls in progress
+	Owner    resilience.Owner // the requesting actor; the call ends when it does
 	Deadline resilience.Deadline
 	Class    resilience.Class
-	Read     resilience.Read // one that is slow is asked twice; nil never
-	Try      func(Attempt)   // tells somebody and returns
-	Drop     func(Attempt)   // this asking needs no answer any more; may be nil
+	Read     resilience.Read // if set, slow requests are hedged
+	Try      func(Attempt)   // sends the request without blocking
+	Drop     func(Attempt)   // called when a request is abandoned; may be nil
 	End      func(End)       // called once; may be nil
 }
 
-// End is what became of a call.
+// End is the final result of a call.
 type End struct {
 	Key  uint64
-	Asks int            // how often it was asked
-	Why  resilience.Why // "" when it was answered
+	Asks int            // number of requests sent
+	Why  resilience.Why // "" on success
 }
 
-// Answer is what came back of an attempt.
+// Answer is the response to an attempt.
 type Answer struct {
 	OK      bool
 	Failure resilience.Failure // when not OK
 	Hint    resilience.Hint
 }
 
-// Wake is what the actor's timers bring. The actor hands it to Woken.
+// Wake is an internal timer or exit notification that the actor must pass to Woken.
 type Wake struct {
 	call       *call
 	generation uint64
@@ -105,54 +105,56 @@ const (
 	wakeDown
 )
 
-// Caller is the rules of one dependency. It belongs to one actor of messages M and is called in its turns only; a restarted actor
-// makes its own. Everything that was under way ends with it: see Close.
+// Caller manages the calls to one dependency. It belongs to one actor with message type M and may
+// be used only in that actor's handlers. Call Close when the actor stops, and create a new Caller
+// after a restart.
 type Caller[M any] struct {
-	cfg     Config
-	wrap    func(Wake) M
-	events  Events
-	chance  resilience.Source
-	breaker *resilience.Breaker
-	limit   *resilience.Limit
-	seats   *resilience.Bulkhead
-	budget  *resilience.Budget
-	hedge   resilience.Hedge
-	calls   map[uint64]*call
-	spare   []*call
-	serial  uint64
-	wakeAt  resilience.Instant // of the breaker's timer, 0 none
-	closed  bool
+	cfg      Config
+	wrap     func(Wake) M
+	events   Events
+	rng      resilience.Source
+	breaker  *resilience.Breaker
+	limit    *resilience.Limit
+	bulkhead *resilience.Bulkhead
+	budget   *resilience.Budget
+	hedge    resilience.Hedge
+	calls    map[uint64]*call
+	spare    []*call
+	serial   uint64
+	wakeAt   resilience.Instant // when the breaker's timer fires, or 0 if not armed
+	closed   bool
 }
 
-// New makes the rules. wrap makes a message of the actor of a Wake. The error lists the mistakes of the configuration.
+// New creates a Caller, or returns an error if cfg is invalid. wrap converts a Wake to the actor's
+// message type.
 func New[M any](cfg Config, r resilience.Source, wrap func(Wake) M, ev Events) (*Caller[M], error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	k := &Caller[M]{cfg: cfg, wrap: wrap, events: ev, chance: r, calls: map[uint64]*call{}}
+	k := &Caller[M]{cfg: cfg, wrap: wrap, events: ev, rng: r, calls: map[uint64]*call{}}
 	var err error
-	k.breaker, err = resilience.NewBreaker(*cfg.Breaker, r, resilience.BreakerEvents{State: k.stated, Late: ev.Late})
+	k.breaker, err = resilience.NewBreaker(*cfg.Breaker, r, resilience.BreakerEvents{State: k.stateChanged, Late: ev.Late})
 	if err != nil {
 		return nil, err
 	}
 	if k.limit, err = resilience.NewLimit(cfg.Limit); err != nil {
 		return nil, err
 	}
-	if k.seats, err = resilience.NewBulkhead(*cfg.Bulkhead); err != nil {
+	if k.bulkhead, err = resilience.NewBulkhead(*cfg.Bulkhead); err != nil {
 		return nil, err
 	}
 	k.budget, err = resilience.NewBudget(*cfg.Budget)
 	return k, err
 }
 
-func (k *Caller[M]) stated(from, to resilience.State, _ resilience.Instant) {
+func (k *Caller[M]) stateChanged(from, to resilience.State, _ resilience.Instant) {
 	if k.events.State != nil {
 		k.events.State(from, to)
 	}
 }
 
-// Call asks, now or when the rules allow it. End is called for it once, possibly before Call returns. ErrKey when a call of its
-// key is under way, which is the only error: all else is an End.
+// Call starts a call as soon as the policies allow. The result goes to in.End once, possibly before
+// Call returns. The only error returned is ErrKey.
 func (k *Caller[M]) Call(c *actors.Context[M], in Call) error {
 	if k.calls[in.Key] != nil {
 		return fmt.Errorf("%w: %d", ErrKey, in.Key)
@@ -160,7 +162,7 @@ func (k *Caller[M]) Call(c *actors.Context[M], in Call) error {
 	x := k.fresh(in)
 	k.calls[in.Key] = x
 	now := resilience.Instant(c.Instant())
-	switch at, ok, why := k.cfg.Retry.Next(now, x.until(), 0, 0, k.chance, resilience.Hint{}); {
+	switch at, ok, why := k.cfg.Retry.Next(now, x.until(), 0, 0, k.rng, resilience.Hint{}); {
 	case k.closed:
 		k.end(c, x, resilience.WhyClosing)
 	case !ok:
@@ -173,8 +175,9 @@ func (k *Caller[M]) Call(c *actors.Context[M], in Call) error {
 	return nil
 }
 
-// Answered takes what came back of an attempt. What comes of a call that has ended is late. A success ends its call whichever
-// attempt it answers, also while a retry waits; a failure of an earlier attempt was counted already.
+// Answered handles the response to an attempt. Success of any attempt ends the call, even if a
+// retry is scheduled. Failures of earlier attempts have already been counted, and responses to
+// ended calls go to Events.Late.
 func (k *Caller[M]) Answered(c *actors.Context[M], a Attempt, w Answer) {
 	now := resilience.Instant(c.Instant())
 	x := k.calls[a.Key]
@@ -185,20 +188,20 @@ func (k *Caller[M]) Answered(c *actors.Context[M], a Attempt, w Answer) {
 		return
 	}
 	if !w.OK && w.Hint != (resilience.Hint{}) {
-		k.limit.Learn(now, w.Hint, k.chance)
+		k.limit.Learn(now, w.Hint, k.rng)
 		k.breaker.Learn(now, w.Hint)
 	}
-	i := x.asking(a.serial)
+	i := x.indexOf(a.serial)
 	switch {
 	case w.OK:
 		k.succeeded(c, x, i, now)
 	case i >= 0:
 		k.failed(c, x, i, w)
 	}
-	k.look(c)
+	k.armBreakerTimer(c)
 }
 
-// Woken takes a Wake of the actor's own.
+// Woken handles a Wake that the actor received.
 func (k *Caller[M]) Woken(c *actors.Context[M], w Wake) {
 	switch {
 	case w.kind == wakeDown:
@@ -207,35 +210,36 @@ func (k *Caller[M]) Woken(c *actors.Context[M], w Wake) {
 	case w.kind == wakeBreaker:
 		k.wakeAt = 0
 	case w.call == nil || w.call.generation != w.generation:
-		return // of a call that has ended, or has gone on
+		return // stale timer
 	case w.kind == wakeAttempt:
 		k.attempt(c, w.call)
 	case w.kind == wakeAnswer:
 		k.unanswered(c, w.call)
 	case w.kind == wakeHedge:
-		k.again(c, w.call)
+		k.sendHedge(c, w.call)
 	}
-	k.look(c)
+	k.armBreakerTimer(c)
 }
 
-// Watch has the end of an incarnation end what is asked for it.
+// Watch arranges for the calls owned by ref to end when that actor ends.
 func (k *Caller[M]) Watch(c *actors.Context[M], ref actors.Watched) error {
 	return c.Watch(ref, func(d actors.Down) M { return k.wrap(Wake{kind: wakeDown, down: d}) })
 }
 
-// Gone ends what is asked for an incarnation that is no more: its permits are free in this step, and a probe of it has failed.
+// Gone ends the calls of an owner that has exited. Its permits are freed and its breaker probes
+// count as failed.
 func (k *Caller[M]) Gone(c *actors.Context[M], o resilience.Owner) {
 	for _, key := range slices.Sorted(maps.Keys(k.calls)) {
-		if x := k.calls[key]; x != nil && x.Owner == o { // one that ends may have ended another
+		if x := k.calls[key]; x != nil && x.Owner == o { // ending one call may have ended another
 			k.end(c, x, resilience.WhyGone)
 		}
 	}
-	k.seats.ReleaseAll(o)
+	k.bulkhead.ReleaseAll(o)
 	k.serve(c)
-	k.look(c)
+	k.armBreakerTimer(c)
 }
 
-// Close ends every call, and each that comes later.
+// Close ends all current and future calls with WhyClosing.
 func (k *Caller[M]) Close(c *actors.Context[M]) {
 	k.closed = true
 	for _, key := range slices.Sorted(maps.Keys(k.calls)) {
@@ -244,7 +248,8 @@ func (k *Caller[M]) Close(c *actors.Context[M]) {
 	c.Cancel(k)
 }
 
-// Cancelled counts n cancels that are sent. They are never held: those over the limit are counted as overruns, and questions wait for them.
+// Cancelled charges n cancels to the rate limit. Cancels are never delayed; those over the limit
+// count as overruns and delay later queries.
 func (k *Caller[M]) Cancelled(c *actors.Context[M], n int) {
 	before := k.limit.Overruns()
 	k.limit.Take(resilience.Instant(c.Instant()), n, resilience.Cancel)
@@ -253,23 +258,24 @@ func (k *Caller[M]) Cancelled(c *actors.Context[M], n int) {
 	}
 }
 
-// Force sets what an operator wants of the breaker.
+// Force sets an operator override on the breaker.
 func (k *Caller[M]) Force(c *actors.Context[M], f resilience.Forced) {
 	k.breaker.Force(resilience.Instant(c.Instant()), f)
-	k.look(c)
+	k.armBreakerTimer(c)
 }
 
-// State is the breaker's.
+// State returns the breaker's state.
 func (k *Caller[M]) State(c *actors.Context[M]) resilience.State {
 	s, _ := k.breaker.Look(resilience.Instant(c.Instant()))
 	return s
 }
 
-// Waiting is how many calls are under way.
+// Waiting returns the number of calls in progress.
 func (k *Caller[M]) Waiting() int { return len(k.calls) }
 
-// look arms a timer for what time alone changes of the breaker, so that it is told also when nobody asks.
-func (k *Caller[M]) look(c *actors.Context[M]) {
+// armBreakerTimer schedules the breaker's next timeout, so that state changes are reported even
+// without traffic.
+func (k *Caller[M]) armBreakerTimer(c *actors.Context[M]) {
 	now := resilience.Instant(c.Instant())
 	_, next := k.breaker.Look(now)
 	switch {

@@ -522,12 +522,12 @@ func TestAKeyIsOfOneCallAtATime(t *testing.T) {
 	h := open(t, nil)
 	h.call(caller.Call{Key: 1})
 	h.call(caller.Call{Key: 1})
-	h.want("caller: key is under way: 1")
+	h.want("caller: a call with this key is already in progress: 1")
 }
 
 func TestConfigListsEveryMistake(t *testing.T) {
 	err := caller.Config{}.Validate()
-	for _, want := range []string{"want retry, breaker, budget and bulkhead", "answer = 0s", "without a name", "fail mode", "limit: "} {
+	for _, want := range []string{"retry, breaker, budget and bulkhead are all required", "answer = 0s", "without a name", "fail mode", "limit: "} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Validate() = %v, want %q in it", err, want)
 		}

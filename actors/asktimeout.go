@@ -1,21 +1,21 @@
 package actors
 
-// patience ends asks that got no answer in time. Those with a deadline of their own have a place in the heap of timers.
-// All others wait equally long, so they stand in one list and share one timer, which is left armed when the list
-// empties: an answered ask then neither moves the heap nor wakes the timer goroutine. Under the virtual clock it is
-// disarmed, for a timer that nobody needs would move that clock. All of it belongs to the lock of timers.
-type patience struct {
+// askTimeouts expires unanswered requests. A request with an explicit deadline gets its own timer.
+// The others share one timeout, so they use a FIFO list and one timer. That timer stays armed when
+// the list empties, to avoid waking the timer goroutine for each request, except on the virtual
+// clock, which it would advance. All fields are guarded by timers.mu.
+type askTimeouts struct {
 	timer
 	sys   *System
 	max   int64
-	first *question
-	last  *question
+	first *request
+	last  *request
 	armed bool
 }
 
-// wait bounds the wait of q: until the Instant deadline, 0 for AskMax from now, less than 0 for as long as its asker
-// likes.
-func (p *patience) wait(q *question, deadline int64) {
+// wait sets the monotonic deadline of q. Zero means AskMax from now, and a negative value means no
+// timeout.
+func (p *askTimeouts) wait(q *request, deadline int64) {
 	if deadline < 0 {
 		return
 	}
@@ -43,8 +43,8 @@ func (p *patience) wait(q *question, deadline int64) {
 	}
 }
 
-// release ends the wait of q.
-func (p *patience) release(q *question) {
+// release cancels the timeout of q.
+func (p *askTimeouts) release(q *request) {
 	timers := &p.sys.timers
 	timers.mu.Lock()
 	defer timers.mu.Unlock()
@@ -62,7 +62,7 @@ func (p *patience) release(q *question) {
 	}
 }
 
-func (p *patience) unlink(q *question) {
+func (p *askTimeouts) unlink(q *request) {
 	if q.prev == nil {
 		p.first = q.next
 	} else {
@@ -76,9 +76,9 @@ func (p *patience) unlink(q *question) {
 	q.prev, q.next, q.counts = nil, nil, false
 }
 
-// expire ends the asks that have waited long enough. The timers are locked.
-func (p *patience) expire(_ *timer, now int64) func() {
-	var late []*question
+// expire fails the requests that have timed out. The caller holds timers.mu.
+func (p *askTimeouts) expire(_ *timer, now int64) func() {
+	var late []*request
 	for q := p.first; q != nil && q.wait.when <= now; q = p.first {
 		p.unlink(q)
 		late = append(late, q)
@@ -96,7 +96,7 @@ func (p *patience) expire(_ *timer, now int64) func() {
 	}
 }
 
-// expire ends an ask that has its own deadline. The timers are locked.
-func (q *question) expire(*timer, int64) func() {
+// expire fails a request at its explicit deadline. The caller holds timers.mu.
+func (q *request) expire(*timer, int64) func() {
 	return func() { q.settle(ErrExpired) }
 }

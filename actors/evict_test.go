@@ -58,12 +58,12 @@ func TestASupervisorsNewNameBeginsAtItsOwnFirstEpoch(t *testing.T) {
 			await(t, s, ended)
 		}
 		passOn(t, s, "name")
-		l, err := s.Begin(actors.Birth{Name: "accounts/a1", Epoch: 1})
+		l, err := s.Begin(actors.StartOptions{Name: "accounts/a1", Epoch: 1})
 		if err != nil {
 			t.Fatalf("Begin() of a new name with epoch 1 = %v, want nil", err)
 		}
 		l.End(false)
-		if _, err := s.Begin(actors.Birth{Name: "accounts/a1", Epoch: 1}); !errors.Is(err, actors.ErrEpoch) {
+		if _, err := s.Begin(actors.StartOptions{Name: "accounts/a1", Epoch: 1}); !errors.Is(err, actors.ErrEpoch) {
 			t.Errorf("Begin() with the same epoch = %v, want ErrEpoch", err)
 		}
 	})
