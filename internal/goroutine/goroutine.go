@@ -1,8 +1,12 @@
-// Package goroutine tells goroutines apart. It serves the rule that what a handler is given belongs to the goroutine that
-// runs it (P8): a check of that has to cost next to nothing, or nobody can afford it at each call. It says nothing else of
-// a goroutine, and keeps none alive.
+// Package goroutine identifies the calling goroutine, so that a strategy's Context can reject calls
+// from outside its handler. That check prevents data races on order state, so it runs in production
+// builds too and must be cheap.
+//
+// On amd64 and arm64, assembly reads the runtime's goroutine pointer, which is only compared and
+// never dereferenced. Other platforms, and builds with the purego tag, parse a stack trace instead,
+// which is much slower.
 package goroutine
 
-// ID is a number that no two goroutines have at the same time, never 0. One that has ended may leave its number to
-// another, so it is compared only while the goroutine that it is of is known to run. It allocates nothing.
+// ID returns a nonzero number that is unique among running goroutines. It may be reused after a
+// goroutine exits.
 func ID() uintptr { return id() }

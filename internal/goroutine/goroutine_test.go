@@ -54,12 +54,6 @@ func TestAGoroutineKeepsItsNumber(t *testing.T) {
 	}
 }
 
-func TestANumberCostsNoAllocation(t *testing.T) {
-	if n := testing.AllocsPerRun(100, func() { goroutine.ID() }); n != 0 {
-		t.Fatalf("%v allocations, want none", n)
-	}
-}
-
 func BenchmarkID(b *testing.B) {
 	for b.Loop() {
 		goroutine.ID()

@@ -1,6 +1,6 @@
-//go:build amd64 || arm64
+//go:build (amd64 || arm64) && !purego
 
 package goroutine
 
-// id is the address of what the runtime keeps of the running goroutine.
+// id returns the address of the runtime's descriptor for the current goroutine.
 func id() uintptr

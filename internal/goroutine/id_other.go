@@ -1,4 +1,4 @@
-//go:build !amd64 && !arm64
+//go:build (!amd64 && !arm64) || purego
 
 package goroutine
 
@@ -8,13 +8,13 @@ import (
 	"strconv"
 )
 
-// id reads the number that the runtime prints, which takes about a microsecond.
+// id parses the goroutine number from the header of a stack trace.
 func id() uintptr {
 	var buf [64]byte
 	text := bytes.TrimPrefix(buf[:runtime.Stack(buf[:], false)], []byte("goroutine "))
 	n, err := strconv.ParseUint(string(bytes.Fields(text)[0]), 10, 64)
 	if err != nil {
-		panic("goroutine: the runtime prints no number: " + err.Error())
+		panic("goroutine: parse ID from stack trace: " + err.Error())
 	}
 	return uintptr(n)
 }
