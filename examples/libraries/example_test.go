@@ -1,0 +1,115 @@
+package libraries_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/mailbox"
+	"github.com/failshut/failshut/resilience"
+	"github.com/failshut/failshut/supervision"
+)
+
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func newSystem() *actors.System {
+	sys, err := actors.New(actors.Config{
+		Clock:    actors.Virtual(time.Unix(0, 0)),
+		Dispatch: actors.Deterministic(),
+	})
+	check(err)
+	return sys
+}
+
+func Example_mailbox() {
+	box, err := mailbox.New[string](mailbox.One(2, mailbox.Reject))
+	check(err)
+	fmt.Println(box.Offer("a"), box.Offer("b"), box.Offer("c"))
+
+	var items [8]mailbox.Item[string]
+	n := box.Take(items[:])
+	fmt.Println(n, items[0].Message)
+	// Output:
+	// <nil> <nil> mailbox: full
+	// 2 a
+}
+
+type counter struct{ total int }
+
+func (a *counter) Receive(c *actors.Context[int], n int) error {
+	if n < 0 {
+		panic("negative amount")
+	}
+	a.total += n
+	fmt.Println("run", c.Epoch(), "total", a.total)
+	return nil
+}
+
+func Example_actors() {
+	ctx, sys := context.Background(), newSystem()
+	ref, err := actors.Spawn(sys, actors.Spec[int]{
+		Name:  "counter",
+		Box:   mailbox.One(64, mailbox.Reject),
+		Actor: &counter{},
+	})
+	check(err)
+	check(sys.Drive(ctx, ref.Open)) // run until started
+
+	check(ref.Tell(5))
+	check(sys.Drive(ctx, nil)) // run until idle
+	check(sys.Stop(ctx))
+	// Output: run 1 total 5
+}
+
+func Example_supervision() {
+	ctx, sys := context.Background(), newSystem()
+	child := supervision.DefaultChild("counter", func(_ context.Context, sc *supervision.StartContext) error {
+		_, err := supervision.Spawn[int](sc, &counter{})
+		return err
+	})
+	tree, err := supervision.Start(ctx, sys, supervision.DefaultSpec("app", child), supervision.Options{})
+	check(err)
+
+	addr := actors.Follow[int](sys, "counter")
+	for _, n := range []int{5, -1, 2} {
+		check(addr.Tell(n))
+		check(sys.Advance(ctx, time.Second))
+	}
+
+	tree.Shutdown()
+	check(sys.Drive(ctx, nil))
+	<-tree.Done()
+	check(sys.Stop(ctx))
+	// Output:
+	// run 1 total 5
+	// run 2 total 2
+}
+
+func Example_resilience() {
+	rng := rand.NewPCG(1, 2)
+	breaker, err := resilience.NewBreaker(resilience.DefaultBreaker(), rng, resilience.BreakerEvents{})
+	check(err)
+
+	var now resilience.Instant
+	for failures := 0; ; failures++ {
+		ticket, verdict := breaker.Ask(now)
+		if verdict.Pass == resilience.Refused {
+			fmt.Println("open after", failures, "failures")
+			now = verdict.Until
+			break
+		}
+		// Make the call here, then report its outcome.
+		breaker.Done(now, ticket, resilience.Failed)
+	}
+	state, _ := breaker.Look(now)
+	fmt.Println(state)
+	// Output:
+	// open after 5 failures
+	// half_open
+}
