@@ -8,25 +8,25 @@ import (
 	"time"
 )
 
-// Chart is small multiples over one axis of time: what reached a server in each bucket, one row for each way to behave.
+// Chart plots server load over time, with one row per retry policy.
 type Chart struct {
 	Title, Caption string
-	Bucket         time.Duration // of the counts
-	Outage         time.Duration // from the beginning, shown grey
-	Span           time.Duration // of the axis
-	Capacity       int           // of the server in a bucket, a line
+	Bucket         time.Duration // interval covered by each count
+	Outage         time.Duration // length of the initial outage, shaded grey
+	Span           time.Duration // length of the time axis
+	Capacity       int           // server capacity per bucket, drawn as a dashed line
 	Rows           []ChartRow
 }
 
-// ChartRow is one way to behave.
+// ChartRow holds the data for one retry policy.
 type ChartRow struct {
 	Name    string
-	Counts  []int // what reached the server, by bucket
-	Refused []int // those of them that it had no room for
+	Counts  []int // requests per bucket
+	Refused []int // requests per bucket rejected because of overload
 	Notes   []string
 }
 
-// The measures of a chart, in pixels.
+// Chart dimensions, in pixels.
 const (
 	chartLeft   = 150
 	chartWidth  = 640
@@ -36,7 +36,7 @@ const (
 	chartGap    = 22
 )
 
-// SVG draws it. Heights are square roots of counts, so that what is a twentieth of the peak can still be seen.
+// SVG renders the chart. It uses a square-root scale to keep small counts visible.
 func (c Chart) SVG() string {
 	high := c.Capacity
 	for _, row := range c.Rows {
@@ -74,7 +74,7 @@ func (c Chart) row(b *strings.Builder, row ChartRow, top, high int) {
 	}
 }
 
-// column is what one pixel or more of the axis shows: the highest of its buckets, so that no peak is smoothed away.
+// column is one bar. It shows the maximum of its buckets, so peaks are preserved.
 type column struct {
 	x float64
 	n int
@@ -87,7 +87,7 @@ func (c Chart) columns(counts []int) []column {
 		if n == 0 || at >= c.Span {
 			continue
 		}
-		x := math.Floor(c.x(at)*2) / 2 // half a pixel
+		x := math.Floor(c.x(at)*2) / 2 // round down to half a pixel
 		if k := len(out); k > 0 && out[k-1].x == x {
 			out[k-1].n = max(out[k-1].n, n)
 			continue

@@ -1,5 +1,5 @@
-// Package examples holds what the demonstrations share: a chart that they write as SVG and a table that they print. It
-// keeps P9: the same figures give the same bytes, so a page in docs can be held against the code that wrote it.
+// Package examples renders tables and SVG charts for the example programs. Its output is
+// deterministic, so tests can check that generated pages are up to date.
 package examples
 
 import (
@@ -8,13 +8,13 @@ import (
 	"unicode/utf8"
 )
 
-// Table is figures in rows. The first column is text, the others are numbers and stand at the right.
+// Table is a table whose first column is left-aligned and whose other columns are right-aligned.
 type Table struct {
 	Head []string
 	Rows [][]string
 }
 
-// Text is the table for a terminal.
+// Text formats the table for a terminal.
 func (t Table) Text() string {
 	wide := make([]int, len(t.Head))
 	for _, row := range append([][]string{t.Head}, t.Rows...) {
@@ -37,7 +37,7 @@ func (t Table) Text() string {
 	return b.String()
 }
 
-// Markdown is the table for a page.
+// Markdown formats the table as Markdown.
 func (t Table) Markdown() string {
 	var b strings.Builder
 	line := func(cells []string) { fmt.Fprintf(&b, "| %s |\n", strings.Join(cells, " | ")) }

@@ -8,45 +8,41 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/examples/internal/demo"
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/resilience"
 )
 
-// scene is what happens to a herd.
+// scene holds the parameters of one simulation.
 type scene struct {
 	clients  int
-	capacity int // logins a second
-	queue    int // logins that may wait
+	capacity int // logins per second
+	queue    int // capacity of the login queue
 	outage   time.Duration
-	timeout  time.Duration // of a login
+	timeout  time.Duration // per login attempt
 	policy   policy
 	seed     uint64
 }
 
-// run plays a scene to the last login, on a virtual clock.
+// run simulates the scene on a virtual clock until every client has logged in.
 func (s scene) run() (*score, error) {
-	sys, err := actors.New(actors.Config{Clock: actors.Virtual(time.Unix(0, 0)), Dispatch: actors.Deterministic(), Seed: s.seed})
+	var broken error
+	sys, err := demo.NewSystem(s.seed, &broken)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = sys.Stop(context.Background()) }() // what it would say, the exits below have said
-	var broken error
-	sys.OnExit(func(x actors.Exit) {
-		if x.Reason.Abnormal() && broken == nil {
-			broken = fmt.Errorf("%s ended: %s: %w", x.Name, x.Reason, x.Err)
-		}
-	})
+	defer func() { _ = sys.Stop(context.Background()) }() // actor failures are reported through broken
 	out := &score{outage: resilience.Instant(s.outage)}
 	g := &gateway{up: resilience.Instant(s.outage), each: time.Second / time.Duration(s.capacity), room: s.queue, score: out}
-	door, err := actors.Spawn(sys, actors.Spec[arrival]{
+	server, err := actors.Spawn(sys, actors.Spec[arrival]{
 		Name: "gateway", Box: mailbox.One(2*s.clients, mailbox.Reject), Recorder: actors.NoRecorder, Actor: g,
 	})
 	if err != nil {
 		return nil, err
 	}
 	for i := range s.clients {
-		c := &client{door: door, policy: s.policy, timeout: s.timeout, chance: rand.New(rand.NewPCG(s.seed, uint64(i))), score: out}
-		_, err := actors.Spawn(sys, actors.Spec[news]{
+		c := &client{server: server, policy: s.policy, timeout: s.timeout, rng: rand.New(rand.NewPCG(s.seed, uint64(i))), score: out}
+		_, err := actors.Spawn(sys, actors.Spec[clientMsg]{
 			Name: actors.Name(fmt.Sprintf("client%d", i)), Box: mailbox.One(8, mailbox.Reject), Recorder: actors.NoRecorder, Actor: c,
 		})
 		if err != nil {
@@ -63,14 +59,14 @@ func (s scene) run() (*score, error) {
 	return out, err
 }
 
-// arrival is what reaches the gateway: a login, or its own timer when one is served.
+// arrival is a gateway message: a login request, or the timer that completes one.
 type arrival struct {
-	from actors.Ref[news]
+	from actors.Ref[clientMsg]
 	try  int
 	done bool
 }
 
-// gateway refuses everybody until it is up, and then serves one login after the other from a bounded queue.
+// gateway rejects all logins during the outage, then serves them in order from a bounded queue.
 type gateway struct {
 	up    resilience.Instant
 	each  time.Duration
@@ -86,16 +82,16 @@ func (g *gateway) Receive(c *actors.Context[arrival], a arrival) error {
 		if len(g.queue) > 0 {
 			c.After(g, g.each, arrival{done: true})
 		}
-		return first.from.Tell(news{kind: welcome, try: first.try})
+		return first.from.Tell(clientMsg{kind: loggedIn, try: first.try})
 	}
 	now := resilience.Instant(c.Instant())
 	g.score.arrived(now)
 	if now < g.up {
-		return a.from.Tell(news{kind: refused, try: a.try})
+		return a.from.Tell(clientMsg{kind: refused, try: a.try})
 	}
 	if len(g.queue) > g.room {
 		g.score.refuse(now)
-		return a.from.Tell(news{kind: refused, try: a.try})
+		return a.from.Tell(clientMsg{kind: refused, try: a.try})
 	}
 	g.queue = append(g.queue, a)
 	if len(g.queue) == 1 {
@@ -104,8 +100,8 @@ func (g *gateway) Receive(c *actors.Context[arrival], a arrival) error {
 	return nil
 }
 
-// news is what reaches a client.
-type news struct {
+// clientMsg is a timer or gateway response delivered to a client.
+type clientMsg struct {
 	kind kind
 	try  int
 }
@@ -113,38 +109,38 @@ type news struct {
 type kind uint8
 
 const (
-	retry   kind = iota + 1 // its own timer: now
-	late                    // its own timer: no answer
-	refused                 // the gateway is down, or has no room
-	welcome                 // logged in
+	retry    kind = iota + 1 // the backoff has elapsed
+	late                     // the login timed out
+	refused                  // the gateway is down or overloaded
+	loggedIn                 // logged in
 )
 
-// client has lost its session and wants another. That loss is its failure number 1.
+// client reconnects after losing its session, which counts as its first failure.
 type client struct {
-	door     actors.Ref[arrival]
+	server   actors.Ref[arrival]
 	policy   policy
 	timeout  time.Duration
-	chance   *rand.Rand
+	rng      *rand.Rand
 	score    *score
 	failures int
 	try      int
 	prev     time.Duration // the wait before the last attempt
 }
 
-// Starting is the moment at which all lose their sessions.
-func (k *client) Starting(c *actors.Context[news]) error { return k.again(c) }
+// Starting simulates the loss of the session.
+func (k *client) Starting(c *actors.Context[clientMsg]) error { return k.again(c) }
 
-func (k *client) Receive(c *actors.Context[news], n news) error {
+func (k *client) Receive(c *actors.Context[clientMsg], n clientMsg) error {
 	switch {
 	case n.try != k.try:
-		return nil // of an attempt that was given up
+		return nil // belongs to an earlier attempt
 	case n.kind == retry:
-		c.After(late, k.timeout, news{late, k.try})
-		return k.door.Tell(arrival{from: c.Self(), try: k.try})
-	case n.kind == welcome:
+		c.After(late, k.timeout, clientMsg{late, k.try})
+		return k.server.Tell(arrival{from: c.Self(), try: k.try})
+	case n.kind == loggedIn:
 		c.Cancel(late)
 		k.try++
-		k.score.welcomed(resilience.Instant(c.Instant()))
+		k.score.loggedIn(resilience.Instant(c.Instant()))
 		return nil
 	default:
 		c.Cancel(late)
@@ -152,32 +148,30 @@ func (k *client) Receive(c *actors.Context[news], n news) error {
 	}
 }
 
-// again arms the next attempt as a message; nobody sleeps.
-func (k *client) again(c *actors.Context[news]) error {
+// again schedules the next login attempt.
+func (k *client) again(c *actors.Context[clientMsg]) error {
 	k.failures++
 	k.try++
 	now := resilience.Instant(c.Instant())
-	at, err := k.policy.next(now, k.failures, k.prev, k.chance)
+	at, err := k.policy.next(now, k.failures, k.prev, k.rng)
 	if err != nil {
 		return err
 	}
 	k.prev = at.Sub(now)
-	c.After(retry, k.prev, news{retry, k.try})
+	c.After(retry, k.prev, clientMsg{retry, k.try})
 	return nil
 }
 
-// bucket is the grain of a chart.
-const bucket = 100 * time.Millisecond
-
-// score is what is counted of a scene. All actors of the deterministic dispatch run on one goroutine, so it needs no lock.
+// score holds the results of one simulation. Deterministic dispatch runs one actor at a time, so it
+// needs no lock.
 type score struct {
 	outage    resilience.Instant
 	attempts  int
-	after     int   // of them, since the gateway is back
-	refused   int   // of those, for want of room
-	byBucket  []int // attempts
+	after     int   // attempts after recovery
+	refused   int   // attempts rejected because the queue was full
+	byBucket  []int // attempts per bucket
 	refusedBy []int
-	done      []time.Duration // logins, since the gateway is back
+	done      []time.Duration // time from recovery to each login
 }
 
 func (s *score) arrived(now resilience.Instant) {
@@ -185,30 +179,21 @@ func (s *score) arrived(now resilience.Instant) {
 	if now >= s.outage {
 		s.after++
 	}
-	s.byBucket = count(s.byBucket, now)
+	s.byBucket = demo.Count(s.byBucket, now)
 }
 
 func (s *score) refuse(now resilience.Instant) {
 	s.refused++
-	s.refusedBy = count(s.refusedBy, now)
+	s.refusedBy = demo.Count(s.refusedBy, now)
 }
 
-func (s *score) welcomed(now resilience.Instant) { s.done = append(s.done, now.Sub(s.outage)) }
+func (s *score) loggedIn(now resilience.Instant) { s.done = append(s.done, now.Sub(s.outage)) }
 
-func count(by []int, now resilience.Instant) []int {
-	i := int(now / resilience.Instant(bucket))
-	for len(by) <= i {
-		by = append(by, 0)
-	}
-	by[i]++
-	return by
-}
-
-// peak is the most attempts in any second since the gateway is back, to a bucket.
+// peak returns the most attempts in any whole second after recovery.
 func (s *score) peak() int {
-	const second = int(time.Second / bucket)
+	const second = int(time.Second / demo.Bucket)
 	most := 0
-	for i := int(s.outage / resilience.Instant(bucket)); i < len(s.byBucket); i += second {
+	for i := int(s.outage / resilience.Instant(demo.Bucket)); i < len(s.byBucket); i += second {
 		sum := 0
 		for _, n := range s.byBucket[i:min(i+second, len(s.byBucket))] {
 			sum += n
@@ -218,7 +203,7 @@ func (s *score) peak() int {
 	return most
 }
 
-// percentile is the time by which that share of the clients, in percent, was logged in.
+// percentile returns the time by which p percent of the clients had logged in.
 func (s *score) percentile(p int) time.Duration {
 	done := slices.Sorted(slices.Values(s.done))
 	return done[(len(done)*p+99)/100-1]

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/failshut/failshut/examples/internal/demo"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -36,13 +38,13 @@ func TestThePageIsWhatTheCodeWrites(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, want := range map[string]string{"herd.svg": r.chart.SVG(), "herd.md": r.page(s)} {
-		got, err := os.ReadFile("../../docs/" + name)
+	for name, want := range map[string]string{"herd.svg": r.chart.SVG(), "README.md": r.page(s)} {
+		got, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if string(got) != want {
-			t.Errorf("docs/%s is not what the code writes today, want it written again by make charts", name)
+			t.Errorf("%s is out of date; run make charts", name)
 		}
 	}
 	if n := len(r.chart.SVG()); n > 100_000 {
@@ -143,7 +145,7 @@ func TestFlagsThatMakeNoSense(t *testing.T) {
 		{"--seeds", "0"},
 		{"--output", "xml"},
 	} {
-		if err := run(args, &out); !errors.Is(err, errUsage) {
+		if err := run(args, &out); !errors.Is(err, demo.ErrUsage) {
 			t.Errorf("run(%v) = %v, want a mistake of usage", args, err)
 		}
 	}
@@ -159,7 +161,7 @@ func TestACheckThatFailsSaysSo(t *testing.T) {
 	var out bytes.Buffer
 	// A cap far below N/C: half a second of mean wait for what takes five seconds.
 	err := run([]string{"--seeds", "1", "--n", "100", "--capacity", "20", "--queue", "5", "--cap", "1s", "--outage", "2s", "--check"}, &out)
-	if !errors.Is(err, errCheck) {
+	if !errors.Is(err, demo.ErrCheck) {
 		t.Fatalf("run() = %v, want a check that failed", err)
 	}
 }

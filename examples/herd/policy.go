@@ -7,21 +7,21 @@ import (
 	"github.com/failshut/failshut/resilience"
 )
 
-// errOver says that a schedule has no further attempt, which none of these has.
-var errOver = errors.New("the schedule has ended")
+// errOver means that a policy ran out of attempts, which should not happen here.
+var errOver = errors.New("no retry attempts left")
 
-// policy says when a client tries again. All of it is resilience.Backoff but for the jitter of others.
+// policy decides when a client retries.
 type policy struct {
 	name    string
 	backoff resilience.Backoff
-	// around draws the wait from ± so many percent of what backoff says, which is how gRPC does it (its
-	// connection-backoff.md): after the cap, so that waits pass it.
+	// around adds ± this percentage of jitter after the cap is applied, as gRPC's connection
+	// backoff does.
 	around int
-	// first, if set, is for the first attempt; the next ones are those of backoff.
+	// first, if set, replaces backoff for the first attempt.
 	first *resilience.Backoff
 }
 
-// next is when to try after so many failures.
+// next returns when to retry after the given number of failures.
 func (p policy) next(now resilience.Instant, failures int, prev time.Duration, r resilience.Source) (resilience.Instant, error) {
 	schedule, attempt := p.backoff, failures
 	if p.first != nil && failures == 1 {
@@ -38,7 +38,7 @@ func (p policy) next(now resilience.Instant, failures int, prev time.Duration, r
 	return now.Add(wait*time.Duration(100-p.around) + time.Duration(r.Uint64()%uint64(2*wait*time.Duration(p.around)+1))), nil
 }
 
-// policies are the ways to come back after a long outage.
+// policies returns the backoff policies to compare.
 func policies(base, most time.Duration) []policy {
 	with := func(name string, j resilience.Jitter) policy {
 		return policy{name: name, backoff: resilience.Backoff{Base: base, Cap: most, Jitter: j, First: resilience.Now}}
@@ -52,7 +52,7 @@ func policies(base, most time.Duration) []policy {
 	}
 }
 
-// spreads are ways to make the first attempt when the gateway is back already; after it all have full jitter.
+// spreads returns full-jitter policies that spread the first attempt over each given window.
 func spreads(base, most time.Duration, over ...time.Duration) []policy {
 	out := make([]policy, 0, len(over))
 	for _, s := range over {

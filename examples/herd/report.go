@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/examples"
+	"github.com/failshut/failshut/examples/internal/demo"
 )
 
 // figures are the means of several runs of one policy.
@@ -20,7 +21,7 @@ type figures struct {
 	P99      float64 `json:"p99_seconds"`
 }
 
-// report is everything that is shown.
+// report holds the results of all simulations.
 type report struct {
 	Herd   []figures `json:"herd"`
 	First  []figures `json:"first_attempt"`
@@ -30,7 +31,7 @@ type report struct {
 	chart examples.Chart
 }
 
-// play runs every scene.
+// play runs all simulations.
 func (s settings) play() (*report, error) {
 	r := &report{Seeds: s.seeds, chart: s.chart()}
 	var err error
@@ -38,7 +39,7 @@ func (s settings) play() (*report, error) {
 		r.chart.Rows = append(r.chart.Rows, examples.ChartRow{Name: p.name, Counts: one.byBucket, Refused: one.refusedBy, Notes: []string{
 			fmt.Sprintf("%d refused", f.Refused), fmt.Sprintf("p99 %.1f s", f.P99),
 		}})
-		last := time.Duration(len(one.byBucket)) * bucket
+		last := time.Duration(len(one.byBucket)) * demo.Bucket
 		r.chart.Span = max(r.chart.Span, (last + 5*time.Second).Truncate(5*time.Second))
 	})
 	if err != nil {
@@ -46,8 +47,8 @@ func (s settings) play() (*report, error) {
 	}
 	back := s.scene
 	back.outage = 0
-	fair := s.fair()
-	r.First, err = s.means(back, s.seeds, spreads(s.base, s.cap, 0, max(s.base, fair/5), max(s.base, fair), max(s.base, 2*fair)), nil)
+	drainTime := s.drainTime()
+	r.First, err = s.means(back, s.seeds, spreads(s.base, s.cap, 0, max(s.base, drainTime/5), max(s.base, drainTime), max(s.base, 2*drainTime)), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -66,21 +67,22 @@ func (s settings) play() (*report, error) {
 	return r, nil
 }
 
-// fair is N/C, the time that the gateway needs for all of the herd.
-func (s settings) fair() time.Duration {
+// drainTime returns the time that the gateway needs to log in every client.
+func (s settings) drainTime() time.Duration {
 	return time.Duration(s.scene.clients) * time.Second / time.Duration(s.scene.capacity)
 }
 
 func (s settings) chart() examples.Chart {
 	return examples.Chart{
-		Title: fmt.Sprintf("%d clients come back to a gateway that serves %d a second", s.scene.clients, s.scene.capacity),
-		Caption: fmt.Sprintf("login attempts in %v, heights are square roots; grey: gateway away; red: refused for want of room; dashed: capacity; seed %d",
-			bucket, s.scene.seed),
-		Bucket: bucket, Outage: s.scene.outage, Capacity: int(time.Duration(s.scene.capacity) * bucket / time.Second),
+		Title: fmt.Sprintf("%d clients reconnect to a gateway that serves %d logins per second", s.scene.clients, s.scene.capacity),
+		Caption: fmt.Sprintf("login attempts per %v, square-root scale; grey: outage; red: rejected, queue full; dashed: capacity; seed %d",
+			demo.Bucket, s.scene.seed),
+		Bucket: demo.Bucket, Outage: s.scene.outage, Capacity: int(time.Duration(s.scene.capacity) * demo.Bucket / time.Second),
 	}
 }
 
-// means plays a scene with each policy; first, if set, sees its first run with the means of all.
+// means averages several runs of each policy. If first is set, it receives each policy's first run
+// and averages.
 func (s settings) means(in scene, seeds int, policies []policy, first func(policy, *score, figures)) ([]figures, error) {
 	out := make([]figures, 0, len(policies))
 	for _, p := range policies {
@@ -135,22 +137,21 @@ func table(of string, rows []figures) examples.Table {
 	return t
 }
 
-// The words beside the tables.
+// intro describes the main table.
 func (s settings) intro() string {
-	return fmt.Sprintf("%d clients lose their sessions at once. The gateway is away for %v, refuses everybody until then, and after it serves "+
-		"%d logins a second, with room for %d that wait. Waits begin at %v and end at %v. Means of %d seeds; p50 and p99 are the time "+
-		"from its return until that share of the herd is logged in, and the peak is that of a whole second since then.",
+	return fmt.Sprintf("%d clients disconnect together. After a %v outage, the gateway serves %d logins per second and queues up to %d. "+
+		"Backoff grows from %v to %v. Results average %d runs; p50 and p99 measure the time from recovery to login.",
 		s.scene.clients, s.scene.outage, s.scene.capacity, s.scene.queue, s.base, s.cap, s.seeds)
 }
 
 func (s settings) firstWords() string {
-	return fmt.Sprintf("The gateway is back before the herd notices, so the first attempt decides. It is made within the spread, and what is "+
-		"refused comes again with full jitter. A spread of N/C = %v is what the gateway can take.", s.fair())
+	return fmt.Sprintf("If the gateway recovers immediately, spread the first attempt over at least clients/capacity (%v here) to avoid overload.",
+		s.drainTime())
 }
 
 func (s settings) limitWords() string {
-	return fmt.Sprintf("Jitter alone does not save a gateway from any herd: the mean wait at the cap, half of it with full jitter, must be at least "+
-		"N/C, which is %v here. Better is a hint of the server, spread over N/C. Seeds here: %d.", 5*s.fair(), max(1, s.seeds/5))
+	return fmt.Sprintf("Jitter is not enough if the cap is too low. The mean delay, half the cap, must reach clients/capacity (%v here). "+
+		"A server retry hint spread over that period is better still. Results average %d runs.", 5*s.drainTime(), max(1, s.seeds/5))
 }
 
 func (r *report) text(s settings) string {
@@ -160,28 +161,27 @@ func (r *report) text(s settings) string {
 	}, "\n")
 }
 
-// page is docs/herd.md.
+// page renders README.md.
 func (r *report) page(s settings) string {
-	return "# A herd comes back\n\n" +
-		"Written by `make charts`: `go run ./examples/herd` prints the same tables, with any other figures too (`--help`). The schedules are " +
-		"`resilience.Backoff`, the herd and its gateway are actors on the virtual clock, and a test holds this page against what the code " +
-		"writes.\n\n" + s.intro() + "\n\n" + table("policy", r.Herd).Markdown() +
+	return "# Thundering herd\n\n" +
+		"`go run ./examples/herd` compares `resilience.Backoff` policies on a virtual clock. `make charts` generates this page.\n\n" +
+		s.intro() + "\n\n" + table("policy", r.Herd).Markdown() +
 		"\n![attempts of each policy over time](herd.svg)\n\n" +
 		"## The first attempt\n\n" + s.firstWords() + "\n\n" + table("first attempt", r.First).Markdown() +
 		"\n## Limits\n\n" + s.limitWords() + "\n\n" + table("full jitter", r.Limits).Markdown()
 }
 
-// check holds full jitter to what it promises.
+// check verifies that full jitter avoids overload and reconnects clients in time.
 func (r *report) check(s settings) error {
 	for _, f := range r.Herd {
 		if f.Policy != "full" {
 			continue
 		}
-		most := 1.2 * max(s.cap, s.fair()).Seconds()
+		most := 1.2 * max(s.cap, s.drainTime()).Seconds()
 		if f.Refused > 0 || f.P99 > most {
-			return fmt.Errorf("%w: %d refused, p99 %.1f s, want 0 and at most %.1f s", errCheck, f.Refused, f.P99, most)
+			return fmt.Errorf("%w: full jitter: %d refused, p99 %.1f s, want 0 and at most %.1f s", demo.ErrCheck, f.Refused, f.P99, most)
 		}
 		return nil
 	}
-	return fmt.Errorf("%w: it was not played", errCheck)
+	return fmt.Errorf("%w: no result for full jitter", demo.ErrCheck)
 }

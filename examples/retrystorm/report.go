@@ -8,21 +8,22 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/examples"
+	"github.com/failshut/failshut/examples/internal/demo"
 )
 
-// figures are those of one way to bound retries.
+// figures holds the results for one retry policy.
 type figures struct {
 	Way   string    `json:"way"`
-	Load  []float64 `json:"load_by_failure_time"` // in the order of failing
+	Load  []float64 `json:"load_by_failure_time"` // indexed like failing
 	Burst int       `json:"burst"`
 	First float64   `json:"first_answer_seconds"`
-	Rates []float64 `json:"load_by_rate"` // in the order of rates
+	Rates []float64 `json:"load_by_rate"` // indexed like report.Rates
 }
 
-// failing is how long the dependency takes to fail, in the columns of the first table.
+// failing lists the failure latencies to simulate.
 var failing = []time.Duration{0, 100 * time.Millisecond, 500 * time.Millisecond}
 
-// rates are how many requests a second there are, in those of the second; the first is that of the flags.
+// rates returns the request rates to simulate, starting with --rate.
 func (s settings) rates() []int {
 	out := []int{s.storm.rate}
 	for _, n := range []int{100, 10, 1} {
@@ -33,7 +34,7 @@ func (s settings) rates() []int {
 	return out
 }
 
-// report is everything that is shown.
+// report holds the results of all simulations.
 type report struct {
 	Ways  []figures `json:"ways"`
 	Rates []int     `json:"rates"`
@@ -41,19 +42,19 @@ type report struct {
 	chart examples.Chart
 }
 
-// play runs every storm.
+// play runs all simulations.
 func (s settings) play() (*report, error) {
 	r := &report{Rates: s.rates(), chart: examples.Chart{
-		Title: fmt.Sprintf("%d requests a second to a dependency that is dead", s.storm.rate),
-		Caption: fmt.Sprintf("attempts in %v, heights are square roots; grey: dead, fails at once; dashed: what is asked when all is well; seed %d",
-			bucket, s.storm.seed),
-		Bucket: bucket, Outage: s.storm.outage, Span: s.storm.outage + s.storm.after,
-		Capacity: max(1, int(time.Duration(s.storm.rate)*bucket/time.Second)),
+		Title: fmt.Sprintf("%d requests per second to a failed dependency", s.storm.rate),
+		Caption: fmt.Sprintf("attempts per %v, square-root scale; grey: outage with instant failures; dashed: normal load; seed %d",
+			demo.Bucket, s.storm.seed),
+		Bucket: demo.Bucket, Outage: s.storm.outage, Span: s.storm.outage + s.storm.after,
+		Capacity: max(1, int(time.Duration(s.storm.rate)*demo.Bucket/time.Second)),
 	}}
-	for _, w := range ways() {
+	for _, w := range policies() {
 		f := figures{Way: w.name}
 		in := s.storm
-		in.way = w
+		in.policy = w
 		for _, in.took = range failing {
 			got, err := in.run()
 			if err != nil {
@@ -64,7 +65,7 @@ func (s settings) play() (*report, error) {
 				f.Burst, f.First = got.burst(), got.first.Sub(got.back).Seconds()
 				f.Rates = append(f.Rates, got.load())
 				r.chart.Rows = append(r.chart.Rows, examples.ChartRow{Name: w.name, Counts: got.byBucket, Notes: []string{
-					fmt.Sprintf("load %.2fx", got.load()), fmt.Sprintf("then %d in %v", got.burst(), bucket),
+					fmt.Sprintf("load %.2fx", got.load()), fmt.Sprintf("peak %d per %v", got.burst(), demo.Bucket),
 				}})
 			}
 		}
@@ -72,7 +73,7 @@ func (s settings) play() (*report, error) {
 		for _, in.rate = range r.Rates[1:] {
 			got, err := in.run()
 			if err != nil {
-				return nil, fmt.Errorf("%s, %d a second: %w", w.name, in.rate, err)
+				return nil, fmt.Errorf("%s, %d requests per second: %w", w.name, in.rate, err)
 			}
 			f.Rates = append(f.Rates, got.load())
 		}
@@ -84,15 +85,15 @@ func (s settings) play() (*report, error) {
 func times(x float64) string { return strconv.FormatFloat(x, 'f', 2, 64) + "x" }
 
 func (r *report) loads() examples.Table {
-	t := examples.Table{Head: []string{"retries bounded by"}}
+	t := examples.Table{Head: []string{"retry policy"}}
 	for _, took := range failing {
 		name := "after " + took.String()
 		if took == 0 {
-			name = "fails at once"
+			name = "fails instantly"
 		}
 		t.Head = append(t.Head, name)
 	}
-	t.Head = append(t.Head, "then at most in "+bucket.String(), "first answer s")
+	t.Head = append(t.Head, "recovery peak per "+demo.Bucket.String(), "first success (s)")
 	for _, f := range r.Ways {
 		row := []string{f.Way}
 		for _, x := range f.Load {
@@ -104,7 +105,7 @@ func (r *report) loads() examples.Table {
 }
 
 func (r *report) byRate() examples.Table {
-	t := examples.Table{Head: []string{"retries bounded by"}}
+	t := examples.Table{Head: []string{"retry policy"}}
 	for _, n := range r.Rates {
 		t.Head = append(t.Head, fmt.Sprintf("%d/s", n))
 	}
@@ -119,17 +120,16 @@ func (r *report) byRate() examples.Table {
 }
 
 func (s settings) intro() string {
-	return fmt.Sprintf("A dependency is dead for %v, and asked %d times a second. A request that fails is tried again up to %d times, with full jitter "+
-		"from %v to %v. The load is what reaches the dependency while it is dead, for each request, by how long it takes to fail. Then it is well, and the last columns "+
-		"are, of the case that fails at once, the most that reaches it in %v and when it first answers.",
-		s.storm.outage, s.storm.rate, s.storm.backoff.Attempts-1, s.storm.backoff.Base, s.storm.backoff.Cap, bucket)
+	return fmt.Sprintf("A dependency is down for %v under %d requests per second. Each is retried up to %d times, with full jitter from %v to %v. "+
+		"The table shows attempts per request during the outage, by failure latency. For instant failures, it also shows "+
+		"the peak attempts per %v after recovery and the time to the first success.",
+		s.storm.outage, s.storm.rate, s.storm.backoff.Attempts-1, s.storm.backoff.Base, s.storm.backoff.Cap, demo.Bucket)
 }
 
 const (
-	rateWords = "With few requests a reserve is most of the budget. These are the loads of a dependency that fails at once, by requests a second."
-	endWords  = "A budget of what is in flight bounds nothing when calls fail at once, for then nothing is in flight. A breaker takes the load " +
-		"away altogether, and has two prices: what was asked waits, and comes down at once when it closes, which is what the rate " +
-		"limit is for; and it may be some time before it asks again."
+	rateWords = "At low request rates, a budget's fixed reserve dominates. These results are for instant failures."
+	endWords  = "Limiting in-flight retries does not help when calls fail instantly. A circuit breaker removes almost all load, " +
+		"but delays recovery and releases a burst when it closes. A rate limit smooths that burst."
 )
 
 func (r *report) text(s settings) string {
@@ -138,17 +138,17 @@ func (r *report) text(s settings) string {
 	}, "\n")
 }
 
-// page is docs/retrystorm.md.
+// page renders README.md.
 func (r *report) page(s settings) string {
-	return "# A storm of retries\n\n" +
-		"Written by `make charts`: `go run ./examples/retrystorm` prints the same tables, with any other figures too (`--help`). Rows but those of Envoy and gRPC " +
-		"are `caller.Caller`, an actor on the virtual clock with the real breaker, budget, limit and backoff (Finagle's budget differs from ours in " +
-		"its figures alone); the budgets of Envoy and gRPC are small models of theirs beside the same backoff. A test holds this page against what the code " +
-		"writes.\n\n" + s.intro() + "\n\n" + r.loads().Markdown() +
-		"\n![attempts over time](retrystorm.svg)\n\n" + endWords + "\n\n## Few requests\n\n" + rateWords + "\n\n" + r.byRate().Markdown()
+	return "# Retry storm\n\n" +
+		"`go run ./examples/retrystorm` compares package `resilience` (\"ours\") with simple models of the Envoy, Finagle and gRPC " +
+		"retry budgets on a virtual clock. `make charts` generates this page.\n\n" +
+		s.intro() + "\n\n" + r.loads().Markdown() +
+		"\n![attempts over time](retrystorm.svg)\n\n" + endWords + "\n\n## Low traffic\n\n" + rateWords + "\n\n" + r.byRate().Markdown()
 }
 
-// check holds our budget to what it promises: from ten requests a second on, 1.25 attempts for each.
+// check verifies that the default budget allows at most 1.25 attempts per request at 10 or more
+// requests per second.
 func (r *report) check() error {
 	for _, f := range r.Ways {
 		if f.Way != "ours" {
@@ -161,9 +161,9 @@ func (r *report) check() error {
 			}
 		}
 		if most := slices.Max(loads); most > 1.25 {
-			return fmt.Errorf("%w: load %s, want at most 1.25x", errCheck, times(most))
+			return fmt.Errorf("%w: load %s, want at most 1.25x", demo.ErrCheck, times(most))
 		}
 		return nil
 	}
-	return fmt.Errorf("%w: it was not played", errCheck)
+	return fmt.Errorf("%w: no result for the default budget", demo.ErrCheck)
 }

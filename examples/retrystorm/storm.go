@@ -2,55 +2,51 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"time"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/examples/internal/demo"
 	"github.com/failshut/failshut/internal/caller"
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/resilience"
 )
 
-// storm is what happens to a dependency: it is dead from the beginning to the end of the outage, and then well again.
+// storm holds the parameters of one simulation, in which a dependency starts down and then
+// recovers.
 type storm struct {
-	rate    int // requests a second
+	rate    int // requests per second
 	outage  time.Duration
-	after   time.Duration // how long it is watched when it is well again
-	took    time.Duration // after which it answers, and fails
+	after   time.Duration // time simulated after recovery
+	took    time.Duration // response latency, including for failures
 	backoff resilience.Backoff
-	way     way
+	policy  policy
 	seed    uint64
 }
 
-// run plays a storm on a virtual clock.
+// run simulates the outage on a virtual clock.
 func (s storm) run() (*score, error) {
-	sys, err := actors.New(actors.Config{Clock: actors.Virtual(time.Unix(0, 0)), Dispatch: actors.Deterministic(), Seed: s.seed})
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = sys.Stop(context.Background()) }() // what it would say, the exits below have said
 	var broken error
-	sys.OnExit(func(x actors.Exit) {
-		if x.Reason.Abnormal() && broken == nil {
-			broken = fmt.Errorf("%s ended: %s: %w", x.Name, x.Reason, x.Err)
-		}
-	})
+	sys, err := demo.NewSystem(s.seed, &broken)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = sys.Stop(context.Background()) }() // actor failures are reported through broken
 	out := &score{back: resilience.Instant(s.outage)}
-	const room = 1 << 16 // more than is ever under way
-	dep, err := actors.Spawn(sys, actors.Spec[question]{
+	const room = 1 << 16 // large enough never to fill
+	dep, err := actors.Spawn(sys, actors.Spec[request]{
 		Name: "dependency", Box: mailbox.One(room, mailbox.Reject), Recorder: actors.NoRecorder,
-		Actor: &dependency{well: out.back, took: s.took, score: out},
+		Actor: &dependency{recovery: out.back, took: s.took, score: out},
 	})
 	if err != nil {
 		return nil, err
 	}
-	chance := rand.New(rand.NewPCG(s.seed, 0))
-	var asks actors.Actor[word] = &desk{storm: s, chance: chance, dep: dep, score: out}
-	if s.way.peer != nil {
-		asks = &peer{storm: s, chance: chance, dep: dep, score: out, budget: s.way.peer()}
+	rng := rand.New(rand.NewPCG(s.seed, 0))
+	var asks actors.Actor[clientMsg] = &client{storm: s, rng: rng, dep: dep, score: out}
+	if s.policy.peer != nil {
+		asks = &peer{storm: s, rng: rng, dep: dep, score: out, budget: s.policy.peer()}
 	}
-	_, err = actors.Spawn(sys, actors.Spec[word]{Name: "desk", Box: mailbox.One(room, mailbox.Reject), Recorder: actors.NoRecorder, Actor: asks})
+	_, err = actors.Spawn(sys, actors.Spec[clientMsg]{Name: "desk", Box: mailbox.One(room, mailbox.Reject), Recorder: actors.NoRecorder, Actor: asks})
 	if err != nil {
 		return nil, err
 	}
@@ -60,23 +56,23 @@ func (s storm) run() (*score, error) {
 	return out, broken
 }
 
-// question is what reaches the dependency, or its own timer when it answers one.
-type question struct {
-	from    actors.Ref[word]
+// request is a message to the dependency: a new attempt, or the timer that completes one.
+type request struct {
+	from    actors.Ref[clientMsg]
 	attempt caller.Attempt
-	call    *call // of a peer
+	call    *call // set only by peer
 	answer  bool
 }
 
-// dependency answers everything after the same time: no while it is dead, yes when it is well.
+// dependency responds after a fixed latency and fails every request during the outage.
 type dependency struct {
-	well  resilience.Instant
-	took  time.Duration
-	score *score
-	n     uint64
+	recovery resilience.Instant
+	took     time.Duration
+	score    *score
+	n        uint64
 }
 
-func (d *dependency) Receive(c *actors.Context[question], q question) error {
+func (d *dependency) Receive(c *actors.Context[request], q request) error {
 	now := resilience.Instant(c.Instant())
 	if !q.answer {
 		d.score.arrived(now)
@@ -87,59 +83,59 @@ func (d *dependency) Receive(c *actors.Context[question], q question) error {
 			return nil
 		}
 	}
-	if now >= d.well {
+	if now >= d.recovery {
 		d.score.answered(now)
 	}
-	return q.from.Tell(word{reply: true, ok: now >= d.well, attempt: q.attempt, call: q.call})
+	return q.from.Tell(clientMsg{reply: true, ok: now >= d.recovery, attempt: q.attempt, call: q.call})
 }
 
-// word is what reaches who asks.
-type word struct {
+// clientMsg is a timer or response delivered to a client.
+type clientMsg struct {
 	tick    bool // a request begins
 	wake    *caller.Wake
-	retry   bool // a peer's timer
+	retry   bool // a peer's backoff has elapsed
 	reply   bool
 	ok      bool
 	attempt caller.Attempt
 	call    *call
 }
 
-// desk asks through caller.Caller, which is what an actor of a node does.
-type desk struct {
-	storm  storm
-	chance resilience.Source
-	dep    actors.Ref[question]
-	score  *score
-	k      *caller.Caller[word]
-	key    uint64
-	err    error
+// client sends requests through caller.Caller, as a trading node does.
+type client struct {
+	storm storm
+	rng   resilience.Source
+	dep   actors.Ref[request]
+	score *score
+	k     *caller.Caller[clientMsg]
+	key   uint64
+	err   error
 }
 
-// patience is how long a request is worth an answer.
-const patience = 5 * time.Second
+// requestTimeout limits a request, including its retries.
+const requestTimeout = 5 * time.Second
 
-func (d *desk) Starting(c *actors.Context[word]) error {
+func (d *client) Starting(c *actors.Context[clientMsg]) error {
 	breaker, bulkhead := resilience.DefaultBreaker(), resilience.BulkheadConfig{Permits: 4096}
 	var err error
 	d.k, err = caller.New(caller.Config{
 		Dependency: resilience.Dependency{
-			Name: "dependency", FailMode: resilience.Closed, Why: "it is asked for a proof",
-			Retry: &d.storm.backoff, Breaker: &breaker, Budget: &d.storm.way.budget, Bulkhead: &bulkhead,
+			Name: "dependency", FailMode: resilience.Closed, Why: "requests cannot proceed without a response",
+			Retry: &d.storm.backoff, Breaker: &breaker, Budget: &d.storm.policy.budget, Bulkhead: &bulkhead,
 		},
 		Limit:  d.storm.limit(),
 		Answer: d.storm.took + time.Second,
-	}, d.chance, func(w caller.Wake) word { return word{wake: &w} }, caller.Events{})
+	}, d.rng, func(w caller.Wake) clientMsg { return clientMsg{wake: &w} }, caller.Events{})
 	if err != nil {
 		return err
 	}
-	if !d.storm.way.breaker {
+	if !d.storm.policy.breaker {
 		d.k.Force(c, resilience.ForcedClosed)
 	}
-	c.Every(d, time.Second/time.Duration(d.storm.rate), word{tick: true})
+	c.Every(d, time.Second/time.Duration(d.storm.rate), clientMsg{tick: true})
 	return nil
 }
 
-func (d *desk) Receive(c *actors.Context[word], w word) error {
+func (d *client) Receive(c *actors.Context[clientMsg], w clientMsg) error {
 	switch {
 	case w.wake != nil:
 		d.k.Woken(c, *w.wake)
@@ -151,9 +147,9 @@ func (d *desk) Receive(c *actors.Context[word], w word) error {
 		d.key++
 		err := d.k.Call(c, caller.Call{
 			Key: d.key, Owner: resilience.Owner{Name: string(c.Name()), Epoch: uint64(c.Epoch())}, Class: resilience.Question,
-			Deadline: resilience.Deadline(now.Add(patience)),
+			Deadline: resilience.Deadline(now.Add(requestTimeout)),
 			Try: func(a caller.Attempt) {
-				if err := d.dep.Tell(question{from: c.Self(), attempt: a}); err != nil && d.err == nil {
+				if err := d.dep.Tell(request{from: c.Self(), attempt: a}); err != nil && d.err == nil {
 					d.err = err
 				}
 			},
@@ -165,25 +161,24 @@ func (d *desk) Receive(c *actors.Context[word], w word) error {
 	return d.err
 }
 
-// limit is twice what is asked when all is well; without one, more than is ever asked.
+// limit returns twice the normal request rate, or an unreachable rate if the policy has no rate
+// limit.
 func (s storm) limit() resilience.LimitConfig {
 	l := resilience.LimitConfig{Rate: 10 * s.rate, Per: time.Second, Burst: 10 * s.rate, Share: 100, Clean: time.Second}
-	if s.way.limit {
+	if s.policy.limit {
 		l.Rate, l.Burst = 2*s.rate, max(1, s.rate/50)
 	}
 	return l
 }
 
-// bucket is the grain of a chart.
-const bucket = 100 * time.Millisecond
-
-// score is what is counted of a storm. All actors of the deterministic dispatch run on one goroutine, so it needs no lock.
+// score holds the results of one simulation. Deterministic dispatch runs one actor at a time, so it
+// needs no lock.
 type score struct {
 	back     resilience.Instant
-	requests int // while it was dead
-	attempts int // that reached it while it was dead
+	requests int // started during the outage
+	attempts int // received during the outage
 	byBucket []int
-	first    resilience.Instant // answer
+	first    resilience.Instant // time of the first success
 }
 
 func (s *score) answered(now resilience.Instant) {
@@ -202,20 +197,16 @@ func (s *score) arrived(now resilience.Instant) {
 	if now < s.back {
 		s.attempts++
 	}
-	i := int(now / resilience.Instant(bucket))
-	for len(s.byBucket) <= i {
-		s.byBucket = append(s.byBucket, 0)
-	}
-	s.byBucket[i]++
+	s.byBucket = demo.Count(s.byBucket, now)
 }
 
-// load is what reached the dependency for each request while it was dead.
+// load returns the attempts per request during the outage.
 func (s *score) load() float64 { return float64(s.attempts) / float64(s.requests) }
 
-// burst is the most that reached it in a bucket since it is well.
+// burst returns the most attempts in any bucket after recovery.
 func (s *score) burst() int {
 	most := 0
-	for _, n := range s.byBucket[min(len(s.byBucket), int(s.back/resilience.Instant(bucket))):] {
+	for _, n := range s.byBucket[min(len(s.byBucket), int(s.back/resilience.Instant(demo.Bucket))):] {
 		most = max(most, n)
 	}
 	return most

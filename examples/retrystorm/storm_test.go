@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/failshut/failshut/examples/internal/demo"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -36,13 +38,13 @@ func TestThePageIsWhatTheCodeWrites(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, want := range map[string]string{"retrystorm.svg": r.chart.SVG(), "retrystorm.md": r.page(s)} {
-		got, err := os.ReadFile("../../docs/" + name)
+	for name, want := range map[string]string{"retrystorm.svg": r.chart.SVG(), "README.md": r.page(s)} {
+		got, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if string(got) != want {
-			t.Errorf("docs/%s is not what the code writes today, want it written again by make charts", name)
+			t.Errorf("%s is out of date; run make charts", name)
 		}
 	}
 	if n := len(r.chart.SVG()); n > 100_000 {
@@ -106,7 +108,7 @@ func TestOneRunIsAsTheOther(t *testing.T) {
 		}
 	}
 	var got report
-	if err := json.Unmarshal(one.Bytes(), &got); err != nil || len(got.Ways) != len(ways()) || len(got.Rates) != 3 {
+	if err := json.Unmarshal(one.Bytes(), &got); err != nil || len(got.Ways) != len(policies()) || len(got.Rates) != 3 {
 		t.Fatalf("%s: %v", one.Bytes(), err)
 	}
 	if !bytes.Equal(one.Bytes(), other.Bytes()) {
@@ -116,7 +118,7 @@ func TestOneRunIsAsTheOther(t *testing.T) {
 
 func TestACheckThatFailsSaysSo(t *testing.T) {
 	r := report{Ways: []figures{{Way: "ours", Load: []float64{1.2, 1.26}, Rates: []float64{1.2, 1.5}}}, Rates: []int{10, 1}}
-	if err := r.check(); !errors.Is(err, errCheck) {
+	if err := r.check(); !errors.Is(err, demo.ErrCheck) {
 		t.Fatalf("check() = %v, want a check that failed", err)
 	}
 	r.Ways[0].Load[1] = 1.25
@@ -136,7 +138,7 @@ func TestFlagsThatMakeNoSense(t *testing.T) {
 		{"--cap", "1ms"},
 		{"--output", "xml"},
 	} {
-		if err := run(args, &out); !errors.Is(err, errUsage) {
+		if err := run(args, &out); !errors.Is(err, demo.ErrUsage) {
 			t.Errorf("run(%v) = %v, want a mistake of usage", args, err)
 		}
 	}

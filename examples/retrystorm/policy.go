@@ -7,23 +7,23 @@ import (
 	"github.com/failshut/failshut/resilience"
 )
 
-// way is how retries are bounded.
-type way struct {
+// policy is a method of limiting retries.
+type policy struct {
 	name    string
-	budget  resilience.BudgetConfig // of caller.Caller
+	budget  resilience.BudgetConfig // used by caller.Caller
 	breaker bool
-	limit   bool          // of the rate
-	peer    func() tokens // instead of them: the budget of others, without a breaker
+	limit   bool          // enables the rate limit
+	peer    func() tokens // if set, use this model instead of caller.Caller
 }
 
-// ways are the budgets that are compared.
-func ways() []way {
+// policies returns the retry policies to compare.
+func policies() []policy {
 	none := resilience.BudgetConfig{Deposit: 10_000, Reserve: 1_000_000, Buckets: 10, BucketSpan: time.Second} // ten retries for each request
 	ours := resilience.DefaultBudget()
-	// Finagle's RetryBudget: a fifth of the requests and ten retries a second, over ten seconds.
+	// Finagle's RetryBudget allows 20% of requests plus ten retries per second, over ten seconds.
 	finagle := ours
 	finagle.Reserve = 10 * 1000 * int(time.Duration(ours.Buckets)*ours.BucketSpan/time.Second)
-	return []way{
+	return []policy{
 		{name: "no budget", budget: none},
 		{name: "in flight (Envoy)", peer: func() tokens { return &inFlight{} }},
 		{name: "Finagle", budget: finagle},
@@ -34,15 +34,15 @@ func ways() []way {
 	}
 }
 
-// tokens is a budget of others, as far as it differs in kind.
+// tokens models another library's retry budget.
 type tokens interface {
 	began(retry bool)
 	ended(retry, ok bool)
 	allows() bool
 }
 
-// inFlight allows retries while those that are out are less than a fifth of all that is out, or three: Envoy's
-// retry_budget with its defaults.
+// inFlight models Envoy's default retry_budget: concurrent retries are limited to 20% of active
+// requests, with a minimum of three.
 type inFlight struct{ all, retries int }
 
 func (b *inFlight) began(retry bool) {
@@ -61,8 +61,8 @@ func (b *inFlight) ended(retry, _ bool) {
 
 func (b *inFlight) allows() bool { return b.retries < max(3, b.all/5) }
 
-// throttle is the retry throttling of gRPC (proposal A6) with the figures of its example: ten tokens, of which a failure takes one
-// and a success brings a tenth; no retry with half of them or less.
+// throttle models gRPC retry throttling with the example values of proposal A6. There are ten
+// tokens; a failure costs one and a success earns 0.1. Retries need more than five.
 type throttle struct{ tokens int } // in tenths
 
 const throttleMax = 100
@@ -79,24 +79,24 @@ func (b *throttle) ended(_, ok bool) {
 
 func (b *throttle) allows() bool { return b.tokens > throttleMax/2 }
 
-// call is a request of a peer.
+// call tracks one of a peer's requests.
 type call struct{ retries int }
 
-// peer asks with the same schedule as desk and the budget of others.
+// peer is a client that uses the same backoff with another library's retry budget.
 type peer struct {
 	storm  storm
-	chance resilience.Source
-	dep    actors.Ref[question]
+	rng    resilience.Source
+	dep    actors.Ref[request]
 	score  *score
 	budget tokens
 }
 
-func (p *peer) Starting(c *actors.Context[word]) error {
-	c.Every(p, time.Second/time.Duration(p.storm.rate), word{tick: true})
+func (p *peer) Starting(c *actors.Context[clientMsg]) error {
+	c.Every(p, time.Second/time.Duration(p.storm.rate), clientMsg{tick: true})
 	return nil
 }
 
-func (p *peer) Receive(c *actors.Context[word], w word) error {
+func (p *peer) Receive(c *actors.Context[clientMsg], w clientMsg) error {
 	now := resilience.Instant(c.Instant())
 	switch {
 	case w.tick:
@@ -110,15 +110,15 @@ func (p *peer) Receive(c *actors.Context[word], w word) error {
 			return nil
 		}
 		w.call.retries++
-		at, ok, _ := p.storm.backoff.Next(now, resilience.Never, w.call.retries, 0, p.chance, resilience.Hint{})
+		at, ok, _ := p.storm.backoff.Next(now, resilience.Never, w.call.retries, 0, p.rng, resilience.Hint{})
 		if ok {
-			c.After(w.call, at.Sub(now), word{retry: true, call: w.call})
+			c.After(w.call, at.Sub(now), clientMsg{retry: true, call: w.call})
 		}
 	}
 	return nil
 }
 
-func (p *peer) ask(c *actors.Context[word], k *call) error {
+func (p *peer) ask(c *actors.Context[clientMsg], k *call) error {
 	p.budget.began(k.retries > 0)
-	return p.dep.Tell(question{from: c.Self(), call: k})
+	return p.dep.Tell(request{from: c.Self(), call: k})
 }
