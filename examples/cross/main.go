@@ -1,4 +1,4 @@
-// Command cross is a user's whole binary: the strategy cross, and every command of failshut around it.
+// Command cross is the failshut command line with the moving-average crossover strategy built in.
 package main
 
 import (

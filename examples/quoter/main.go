@@ -1,4 +1,4 @@
-// Command quoter is a user's whole binary: the strategy quoter, and every command of failshut around it.
+// Command quoter is the failshut command line with the example market-making strategy built in.
 package main
 
 import (
