@@ -33,7 +33,7 @@ func TestDecoderStrictness(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			d := &decoder{b: b}
+			d := newDecoder(b)
 			tt.read(d)
 			if err := d.end(); !errors.Is(err, want) {
 				t.Errorf("%s: decoding %q: error = %v, want %v", name, input, err, want)

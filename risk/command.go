@@ -249,10 +249,10 @@ func encodeCommand(h header, c body) ([]byte, error) {
 	e.string(h.key)
 	e.int(h.at)
 	c.encode(e)
-	if len(e.b) > maxCommand {
-		return nil, fmt.Errorf("%w: command %s of %d bytes, want at most %d", ErrInvalid, c.kind(), len(e.b), maxCommand)
+	if len(e.Buf) > maxCommand {
+		return nil, fmt.Errorf("%w: command %s of %d bytes, want at most %d", ErrInvalid, c.kind(), len(e.Buf), maxCommand)
 	}
-	return e.b, nil
+	return e.Buf, nil
 }
 
 // decodeCommand reverses encodeCommand. It returns errUnknownCommand for an unsupported kind or
@@ -261,7 +261,7 @@ func decodeCommand(b []byte) (header, body, error) {
 	if len(b) > maxCommand {
 		return header{}, nil, fmt.Errorf("%w: command of %d bytes is too large", ErrInvalid, len(b))
 	}
-	d := &decoder{b: b}
+	d := newDecoder(b)
 	v := d.uint()
 	if v == 0 || v > CommandVersion {
 		return header{}, nil, fmt.Errorf("%w: version %d, want at most %d", errUnknownCommand, v, CommandVersion)

@@ -19,7 +19,7 @@ func (c seed) encode(e *encoder) {
 }
 
 func (c *seed) decode(d *decoder) {
-	for range d.length() {
+	for range d.list() {
 		c.limits = append(c.limits, d.limit())
 	}
 	c.hash = d.string()
@@ -51,11 +51,8 @@ func (e *encoder) moves(list []move) {
 }
 
 func (d *decoder) moves() (list []move) {
-	for range d.length() {
+	for range d.list() {
 		list = append(list, move{account: d.string(), scope: d.scope(), measure: Measure(d.small()), amount: d.amount()})
-		if d.err != nil {
-			return nil
-		}
 	}
 	return list
 }
@@ -111,14 +108,11 @@ func (c reconcile) encode(e *encoder) {
 
 func (c *reconcile) decode(d *decoder) {
 	c.account, c.inc, c.fenceIndex, c.reference = d.string(), d.uint(), d.uint(), d.string()
-	for range d.length() {
+	for range d.list() {
 		c.facts = append(c.facts, fact{
 			d.string(), d.string(), market.Qty(d.int()), market.Qty(d.int()), market.Qty(d.int()),
 			d.amount(), d.amount(), d.amount(), d.amount(),
 		})
-		if d.err != nil {
-			return
-		}
 	}
 	c.unknown, c.differences, c.signedBy = d.uint(), d.strings(), d.string()
 }

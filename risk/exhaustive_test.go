@@ -16,7 +16,8 @@ var statesFlag = flag.Int("states", soak.N(15_000, 100_000), "states of which th
 
 // key is the state without what only counts how it was reached, as a hash.
 func (w *smallWorld) key() [16]byte {
-	e := &encoder{b: make([]byte, 0, 256)}
+	e := &encoder{}
+	e.Buf = make([]byte, 0, 256)
 	e.uint(w.term)
 	e.uint(uint64(w.starts))
 	e.uint(w.ledger.opened)
@@ -66,9 +67,9 @@ func (w *smallWorld) key() [16]byte {
 				e.int(int64(v))
 			}
 		}
-		e.b = append(e.b, 0xff)
+		e.Buf = append(e.Buf, 0xff)
 	}
-	sum := sha256.Sum256(e.b)
+	sum := sha256.Sum256(e.Buf)
 	return [16]byte(sum[:16])
 }
 

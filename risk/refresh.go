@@ -37,7 +37,7 @@ func LimitsHash(limits []Limit) string {
 	for _, l := range sorted {
 		e.limit(l)
 	}
-	sum := sha256.Sum256(e.b)
+	sum := sha256.Sum256(e.Buf)
 	return hex.EncodeToString(sum[:])
 }
 

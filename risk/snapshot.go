@@ -49,10 +49,10 @@ func (i *image) write(w io.Writer) error {
 	}
 	e := &encoder{}
 	for _, p := range &i.scopes.parts {
-		e.b = e.b[:0]
+		e.Buf = e.Buf[:0]
 		p.encode(e)
-		p.cacheDigest(sha256.Sum256(e.b))
-		if _, err := w.Write(e.b); err != nil {
+		p.cacheDigest(sha256.Sum256(e.Buf))
+		if _, err := w.Write(e.Buf); err != nil {
 			return err
 		}
 	}
@@ -68,7 +68,7 @@ func (p *shard) digest() [sha256.Size]byte {
 	}
 	e := &encoder{}
 	p.encode(e)
-	return p.cacheDigest(sha256.Sum256(e.b))
+	return p.cacheDigest(sha256.Sum256(e.Buf))
 }
 
 func (p *shard) cacheDigest(sum [sha256.Size]byte) [sha256.Size]byte {
@@ -112,7 +112,7 @@ func (l *ledger) encodeHead() []byte {
 		e.uint(w.index)
 	}
 	e.uint(l.digested)
-	return e.b
+	return e.Buf
 }
 
 func (p *shard) encode(e *encoder) {
@@ -209,8 +209,8 @@ func readSnapshot(r io.Reader) (*ledger, error) {
 
 // decodeLedger reads a state without its digest, or returns ErrSnapshot.
 func decodeLedger(b []byte) (*ledger, error) {
-	d := &decoder{b: b}
-	if version := d.uint(); d.err == nil && version != snapshotVersion {
+	d := newDecoder(b)
+	if version := d.uint(); d.Err == nil && version != snapshotVersion {
 		return nil, fmt.Errorf("%w: version %d, want %d", ErrSnapshot, version, snapshotVersion)
 	}
 	l := newLedger()
@@ -255,10 +255,10 @@ func (l *ledger) decodeLimits(d *decoder) {
 		entry := limitEntry{
 			key: row{x.Scope, x.Measure}, value: x.Value, by: d.string(), reason: d.string(), at: d.int(), revision: d.uint(), expires: d.int(), before: d.amount(), had: d.bool(),
 		}
-		if d.err == nil && x.Validate() != nil {
-			d.fail("bad limit")
+		if d.Err == nil && x.Validate() != nil {
+			d.Failf("bad limit")
 		}
-		if d.err != nil {
+		if d.Err != nil {
 			return
 		}
 		if entry.expires != 0 && (l.nextExpiry == 0 || entry.expires < l.nextExpiry) {
@@ -272,21 +272,21 @@ func (l *ledger) decodeLimits(d *decoder) {
 func (l *ledger) decodeCells(d *decoder) {
 	for range d.list() {
 		key := row{d.scope(), Measure(d.small())}
-		if d.err == nil && (key.scope.validate(false) != nil || !key.measure.capacity()) {
-			d.fail("bad cell")
+		if d.Err == nil && (key.scope.validate(false) != nil || !key.measure.capacity()) {
+			d.Failf("bad cell")
 		}
-		if d.err != nil {
+		if d.Err != nil {
 			return
 		}
 		c, isNew := l.scopes.write(key)
 		if !isNew {
-			d.fail("duplicate cell")
+			d.Failf("duplicate cell")
 		}
 		c.over = d.bool()
 		for range d.list() {
 			account := d.string()
 			if n := len(c.claims); n > 0 && c.claims[n-1].account >= account {
-				d.fail("claims out of order")
+				d.Failf("claims out of order")
 			}
 			c.claims = append(c.claims, claim{account, d.amount(), d.amount(), d.amount()})
 		}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/failshut/failshut/internal/atomicfile"
 )
 
 // DirTrips is a TripStore backed by an existing directory. Files have mode 0600 and are replaced
@@ -36,26 +38,11 @@ func (d DirTrips) Names() ([]string, error) {
 func (d DirTrips) Read(name string) ([]byte, error) { return os.ReadFile(filepath.Join(d.dir, name)) }
 
 // Write replaces a file atomically and syncs it to disk.
-func (d DirTrips) Write(name string, body []byte) (err error) {
-	f, err := os.CreateTemp(d.dir, ".trip-*")
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(body)
-	if err == nil {
-		err = f.Sync()
-	}
-	if closed := f.Close(); err == nil {
-		err = closed
-	}
-	if err == nil {
-		err = os.Rename(f.Name(), filepath.Join(d.dir, name))
-	}
-	if err != nil {
-		_ = os.Remove(f.Name()) // it is tried again and again while the disk is full
+func (d DirTrips) Write(name string, body []byte) error {
+	if err := atomicfile.Write(filepath.Join(d.dir, name), body); err != nil {
 		return fmt.Errorf("write trip file %s: %w", name, err)
 	}
-	return d.sync()
+	return nil
 }
 
 // Remove deletes a file and syncs the directory. A missing file is not an error.
@@ -63,19 +50,7 @@ func (d DirTrips) Remove(name string) error {
 	if err := os.Remove(filepath.Join(d.dir, name)); err != nil && !os.IsNotExist(err) {
 		return err
 	}
-	return d.sync()
-}
-
-func (d DirTrips) sync() error {
-	f, err := os.Open(d.dir)
-	if err != nil {
-		return err
-	}
-	err = f.Sync()
-	if closed := f.Close(); err == nil {
-		err = closed
-	}
-	return err
+	return atomicfile.SyncDir(d.dir)
 }
 
 // MemTrips keeps trips in memory, for replay and tests. The zero value is ready. Safe for concurrent use.
