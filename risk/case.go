@@ -7,7 +7,7 @@ import (
 )
 
 // caseRules is the version of the rules that the gate applies. See Case.Rules.
-const caseRules = 1
+const caseRules = 2
 
 // Case records all inputs of a refused check, so that package plain can repeat the check and get
 // the same result. The gate builds one only after a refusal. Inputs that the check did not reach
@@ -23,7 +23,8 @@ type Case struct {
 	Revision uint64           `json:"revision"`
 
 	// Rules is the version of the rules that were applied. In version 0, an order that only reduces
-	// a position needs the same prices as any other.
+	// a position needs the same prices as any other. Before version 2, such an order cannot
+	// cross a spread that is wider than the collar.
 	Rules int `json:"rules,omitempty"`
 
 	Order  CaseOrder  `json:"order"`

@@ -133,6 +133,10 @@ func (w *wild) quote() {
 			mid, move = pick[market.Price](w.r, 1, 1000, math.MaxInt64/2, math.MaxInt64-2), 0
 		}
 		q := risk.Price{Bid: mid + move - 1, Ask: mid + move + 1, Last: mid + move, State: risk.PriceLive, Mono: w.Now.Mono}
+		if w.r.IntN(8) == 0 { // a spread wider than the collar
+			q.Bid -= pick(w.r, 0, mid/4)
+			q.Ask += pick(w.r, 0, mid/4)
+		}
 		switch w.r.IntN(60) {
 		case 0:
 			q.State = risk.PriceSuspect

@@ -36,3 +36,32 @@ func (p *Price) exitReference(r Reference, s market.Side) market.Price {
 	}
 	return p.reference(ReferenceMid)
 }
+
+// acrossSpread moves an exit's reference price toward the quote that it trades against, if that
+// quote is outside the collar around ref. Otherwise it returns ref.
+//
+// The quote may be a stub, far from any real price, and strategies copy it into their limit prices.
+// The reference therefore moves only if the last trade supports it, or for a confirmed priced order.
+func (r *rule) acrossSpread(q *Price, in *Intent, ref market.Price) market.Price {
+	against, to := q.Ask, min(in.Price, q.Ask)
+	if in.Side == market.Sell {
+		against, to = q.Bid, max(in.Price, q.Bid)
+	}
+	if in.Type == market.Market {
+		to = against
+	}
+	if against <= 0 || r.reaches(in.Side, ref, to) {
+		return ref
+	}
+	if in.Confirm && in.Type != market.Market || q.Last > 0 && r.reaches(in.Side, q.Last, to) {
+		return to
+	}
+	return ref
+}
+
+// reaches reports whether the collar around ref allows an order on side s to be as aggressive as
+// price. It returns false if the collar overflows.
+func (r *rule) reaches(s market.Side, ref, price market.Price) bool {
+	low, high, ok := r.collar(ref)
+	return ok && (s == market.Buy && price <= high || s == market.Sell && price >= low)
+}

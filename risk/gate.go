@@ -237,17 +237,17 @@ func (g *Gate) checkFields(l *leaf, in *Intent) error {
 
 // reference returns the price that an order is collared against. An order that adds risk also needs
 // a value for every position of the account.
-func (g *Gate) reference(l *leaf, s market.Side, exit bool, now int64) (market.Price, error) {
+func (g *Gate) reference(l *leaf, r *rule, in *Intent, exit bool, now int64) (market.Price, error) {
 	quote := &g.inputs.quote
 	ref := quote.reference(g.engine.reference)
 	if exit {
-		ref = quote.exitReference(g.engine.reference, s)
+		ref = quote.exitReference(g.engine.reference, in.Side)
 	}
 	if !g.inputs.known || !quote.current(now, g.engine.maxAge) || ref == 0 {
 		return 0, Refusal{Code: CodeStalePrice, Scope: l.scopes[5], Value: quote.State.String()}
 	}
 	if exit {
-		return ref, nil
+		return r.acrossSpread(quote, in, ref), nil
 	}
 	return ref, g.requireValued()
 }
@@ -257,7 +257,7 @@ func (g *Gate) reference(l *leaf, s market.Side, exit bool, now int64) (market.P
 // which may fill higher.
 func (g *Gate) price(l *leaf, r *rule, in *Intent, now Reading) (market.Price, error) {
 	exit := g.isExit(l, in)
-	ref, err := g.reference(l, in.Side, exit, now.Mono)
+	ref, err := g.reference(l, r, in, exit, now.Mono)
 	if err != nil {
 		return 0, err
 	}

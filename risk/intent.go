@@ -26,7 +26,7 @@ type Intent struct {
 	PostOnly    bool             // must not take liquidity
 	ReduceOnly  bool             // refuse the order unless it can only reduce the position
 	Short       bool             // short sale; the gate sets it on new sells that could leave the account short
-	Confirm     bool             // allows a quantity above soft_order_qty
+	Confirm     bool             // allows exceeding soft_order_qty, and a priced exit across a wide spread
 	TTL         time.Duration    // maximum age of the decision when the order is sent; 0 uses the account's default
 	Parent      Cause            // the parent of a child order; zero if none
 	Whole       market.Qty       // maximum total quantity of all children of Parent; required with Parent

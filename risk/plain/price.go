@@ -71,7 +71,7 @@ func (j *evaluation) collar() risk.Refusal {
 	case size.SoftQty != nil && j.order.Qty > *size.SoftQty && !j.order.Confirm:
 		return j.in(5, risk.CodeSoftQty)
 	}
-	lowest, top := j.around(j.reference())
+	lowest, top := j.around(j.acrossSpread(j.reference()))
 	if !top.fits64() {
 		return j.in(5, risk.CodeOverflow)
 	}
@@ -98,6 +98,30 @@ func (j *evaluation) collar() risk.Refusal {
 		j.charge = higher(j.price, top)
 	}
 	return risk.Refusal{}
+}
+
+// acrossSpread lets an exit reach a quote that is outside the collar around ref. A priced order is
+// collared around its own price, but no further than the quote; a market order around the quote.
+// The last trade must support that price, unless the order is priced and confirmed.
+func (j *evaluation) acrossSpread(ref number) number {
+	quote, last, nearer := of(j.Quote.Bid), of(j.Quote.Last), higher
+	if j.buys() {
+		quote, nearer = of(j.Quote.Ask), lower
+	}
+	beyond := func(center, price number) bool {
+		lowest, highest := j.around(center)
+		return !highest.fits64() || j.buys() && price.above(highest) || !j.buys() && lowest.above(price)
+	}
+	to, confirmed := quote, false
+	if !j.is(market.Market) {
+		to, confirmed = nearer(j.price, quote), j.order.Confirm
+	}
+	switch {
+	case j.Rules < 2, !j.exits(), !quote.above(zero), !beyond(ref, to):
+	case confirmed, last.above(zero) && !beyond(last, to):
+		return to
+	}
+	return ref
 }
 
 // around returns the collar around ref, using the tighter of the basis point and tick limits.
