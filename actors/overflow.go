@@ -106,7 +106,9 @@ func (in *incarnation[M]) takeOutOfBand(item *mailbox.Item[envelope[M]]) bool {
 	switch {
 	case in.ticks.take(in, item, lane):
 	case fromStash:
-		in.stash.take(item)
+		if !in.stash.take(item) {
+			return false
+		}
 		in.due.Add(-1)
 		if in.outdated(item) {
 			in.stash.expire(item.Lane)

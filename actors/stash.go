@@ -92,10 +92,15 @@ func (st *stash[M]) next() mailbox.Lane {
 	return st.first.item.Lane
 }
 
-func (st *stash[M]) take(item *mailbox.Item[envelope[M]]) {
+// take moves the first unstashed message into item. It returns false if another goroutine has closed
+// the stash since the call to next.
+func (st *stash[M]) take(item *mailbox.Item[envelope[M]]) bool {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	s := st.first
+	if s == nil {
+		return false
+	}
 	if st.first = s.next; st.first == nil {
 		st.last = nil
 	}
@@ -103,6 +108,7 @@ func (st *stash[M]) take(item *mailbox.Item[envelope[M]]) {
 	st.released--
 	st.queued[s.item.Lane-1]--
 	*item = s.item
+	return true
 }
 
 // poison counts a message that was dequeued and then quarantined.
