@@ -363,7 +363,7 @@ func TestReaderEndsWithItsContextAndClosesItsSocket(t *testing.T) {
 	for !to.Open() {
 		runtime.Gosched() // what comes before it is open is refused, and nobody sends it again
 	}
-	life, err := sys.Begin(actors.Birth{Name: "reader"})
+	life, err := sys.Begin(actors.StartOptions{Name: "reader"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ func Own(sys *actors.System, s *Service, name actors.Name, ready func()) (*actor
 	if err != nil {
 		return nil, actors.Ref[Message]{}, nil, err
 	}
-	life, err := sys.Begin(actors.Birth{Name: name})
+	life, err := sys.Begin(actors.StartOptions{Name: name})
 	if err != nil {
 		return nil, actors.Ref[Message]{}, nil, err
 	}

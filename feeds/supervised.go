@@ -59,7 +59,7 @@ func Address(sys *actors.System, path actors.Name) actors.Address[Message] {
 
 // startLine starts the reader of one line. It is ready when its socket is open.
 func (s *Service) startLine(line int) supervision.StartFunc {
-	return func(_ context.Context, b *supervision.Birth) error {
+	return func(_ context.Context, b *supervision.StartContext) error {
 		to := actors.Follow[Message](b.System(), sibling(b.Path(), channelName))
 		b.Run(func(ctx context.Context, out actors.Outside) error {
 			return s.read(ctx, out, line, to, func() { _ = b.Ready("") })
@@ -70,7 +70,7 @@ func (s *Service) startLine(line int) supervision.StartFunc {
 
 // startChannel starts the channel actor and, if configured, the retransmission and snapshot
 // workers.
-func (s *Service) startChannel(_ context.Context, b *supervision.Birth) error {
+func (s *Service) startChannel(_ context.Context, b *supervision.StartContext) error {
 	a := &channelActor{service: s, fence: b.Fence(), ready: func() { _ = b.Ready(supervision.Synced) }}
 	if s.cfg.Request.IsValid() {
 		queue, err := actors.NewPipe[Output](b.System(), requestQueueSize)

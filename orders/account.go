@@ -122,7 +122,7 @@ func (a *Account) Blotter() *Blotter { return a.blotter.Load() }
 // StartOwner is the Start function of the child "orders". It waits for earlier appends to become
 // durable, replays the journal and spawns the order manager's actor. If the disk does not respond,
 // the manager runs in cancel-only mode until it does.
-func (a *Account) StartOwner(ctx context.Context, b *supervision.Birth) error {
+func (a *Account) StartOwner(ctx context.Context, b *supervision.StartContext) error {
 	out, ok := supervision.OutsideOf(ctx)
 	if !ok {
 		return actors.ErrInActor

@@ -121,7 +121,7 @@ func newHouse(t *testing.T, sys *actors.System, away bool) *house {
 		},
 	}))))
 	h.tree, err = supervision.Start(t.Context(), sys, supervision.DefaultSpec("root",
-		supervision.DefaultChild("exchange", func(_ context.Context, b *supervision.Birth) error {
+		supervision.DefaultChild("exchange", func(_ context.Context, b *supervision.StartContext) error {
 			_, err := supervision.Spawn(b, exchange, actors.WithBox(sim.ExchangeBox()))
 			return err
 		}),
@@ -246,7 +246,7 @@ func (h *house) records(yield func(journal.Record, error) bool) {
 }
 
 // startJournal opens the log and commits whenever something is appended.
-func (h *house) startJournal(_ context.Context, b *supervision.Birth) error {
+func (h *house) startJournal(_ context.Context, b *supervision.StartContext) error {
 	wake, err := actors.NewPipe[struct{}](b.System(), 1)
 	if err != nil {
 		return err

@@ -106,7 +106,7 @@ func incarnation(t *testing.T, name actors.Name) *actors.Life {
 			t.Error(err)
 		}
 	})
-	life, err := sys.Begin(actors.Birth{Name: name})
+	life, err := sys.Begin(actors.StartOptions{Name: name})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -94,12 +94,12 @@ type link struct {
 
 // StartSession is the Start function of the child "session". The child is ready immediately. It
 // logs on when an order manager attaches, and reconnects with the backoff AccountConfig.Redial.
-func (a *Account) StartSession(_ context.Context, b *supervision.Birth) error {
+func (a *Account) StartSession(_ context.Context, b *supervision.StartContext) error {
 	l := &link{account: a, dials: a.cfg.Dial, shown: &a.line, hand: func(s *attachment, in Inbound) error { return s.to.Tell(Received{In: in}) }}
 	return a.startLink(b, l, &a.session)
 }
 
-func (a *Account) startLink(b *supervision.Birth, l *link, at *atomic.Pointer[actors.Address[linkMessage]]) error {
+func (a *Account) startLink(b *supervision.StartContext, l *link, at *atomic.Pointer[actors.Address[linkMessage]]) error {
 	l.state = new(atomic.Int32)
 	l.shown.Store(nil)
 	if _, err := supervision.Spawn(b, l, actors.WithBox(mailbox.One(64, mailbox.Reject))); err != nil {
@@ -113,7 +113,7 @@ func (a *Account) startLink(b *supervision.Birth, l *link, at *atomic.Pointer[ac
 // StartDropCopy is the Start function of the child "copy", which keeps the drop copy session logged
 // on. The child is ready immediately. Each order manager attaches at its next tick and receives the
 // drop copy from the beginning.
-func (a *Account) StartDropCopy(_ context.Context, b *supervision.Birth) error {
+func (a *Account) StartDropCopy(_ context.Context, b *supervision.StartContext) error {
 	l := &link{account: a, dials: a.cfg.DropCopy, shown: &a.copyLine, hand: func(_ *attachment, in Inbound) error { return a.copies.receive(in) }}
 	return a.startLink(b, l, &a.copySession)
 }

@@ -285,7 +285,7 @@ func TestIncarnationLeftInItsReplayRestoresNothing(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	life, err := sys.Begin(actors.Birth{Name: "orders"})
+	life, err := sys.Begin(actors.StartOptions{Name: "orders"})
 	if err != nil {
 		t.Fatal(err)
 	}

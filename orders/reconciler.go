@@ -132,7 +132,7 @@ func (c systemRand) Uint64() uint64 { return c.sys.Rand() }
 // StartReconciler is the Start function of the child "reconciler", which makes the order manager
 // repeat status requests. The child becomes ready once a complete mass status has arrived and no
 // order is UNKNOWN. The manager itself reports that to the risk engine.
-func (a *Account) StartReconciler(_ context.Context, b *supervision.Birth) error {
+func (a *Account) StartReconciler(_ context.Context, b *supervision.StartContext) error {
 	r := &reconciler{account: a, ready: func() error { return b.Ready(supervision.Reconciled) }}
 	_, err := supervision.Spawn(b, r, actors.WithBox(mailbox.One(64, mailbox.Reject)))
 	return err

@@ -30,7 +30,7 @@ type HolderOptions struct {
 // child reports ready as soon as the replica is restored, without waiting for a leader or for the
 // gates to open.
 func StartHolder(e *Engine, o HolderOptions) supervision.StartFunc {
-	return func(_ context.Context, b *supervision.Birth) error {
+	return func(_ context.Context, b *supervision.StartContext) error {
 		if o.Log == nil {
 			return fmt.Errorf("%w: HolderOptions.Log is nil", ErrInvalid)
 		}

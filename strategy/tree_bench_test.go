@@ -85,7 +85,7 @@ func newFamily(b *testing.B, backoff supervision.Backoff, watchdog time.Duration
 		c := &clerk{family: f, name: name, to: actors.Follow[strategy.Message](sys, actors.Name(name))}
 		c.feed = strategy.Inlet(c.to, 0, contracts, strategy.NeedsOf(user()))
 		f.parents[name] = c
-		child := supervision.DefaultChild(name, func(_ context.Context, birth *supervision.Birth) error {
+		child := supervision.DefaultChild(name, func(_ context.Context, birth *supervision.StartContext) error {
 			shell := strategy.NewShell(strategy.Config{
 				Name: name, Account: "A1", Contracts: contracts, Incarnation: 1, TTL: time.Second, Desk: c, World: c,
 			}, user(), strategy.WhyFirst, func(evidence string) error {

@@ -11,7 +11,7 @@ import (
 // emergencyShutdown stops a tree whose tree actor has failed. It runs all shutdown phases under one
 // combined timeout, fences every child and finishes with CodeTripped.
 func (t *Tree) emergencyShutdown() {
-	l, err := t.sys.Begin(actors.Birth{Name: t.life.Name() + "!"})
+	l, err := t.sys.Begin(actors.StartOptions{Name: t.life.Name() + "!"})
 	if err != nil { // The actor system is stopping and will stop or fence the children itself.
 		t.detach(Result{Code: CodeTripped, Reason: Crashed})
 		return

@@ -31,7 +31,7 @@ func (k *treeActor) start(a Action, now time.Time) {
 		k.enqueue(Started{a.Path, a.Epoch})
 		return
 	}
-	life, err := k.tree.sys.Begin(actors.Birth{Name: actors.Name(a.Path), Epoch: actors.Epoch(a.Epoch), Class: k.class(a.Path), Watchdog: a.Child.Watchdog})
+	life, err := k.tree.sys.Begin(actors.StartOptions{Name: actors.Name(a.Path), Epoch: actors.Epoch(a.Epoch), Class: k.class(a.Path), Watchdog: a.Child.Watchdog})
 	if err == nil {
 		b := &StartContext{tree: k.tree, child: a.Child, life: life, class: k.class(a.Path), parent: a.Path[:max(strings.LastIndexByte(a.Path, '/'), 0)]}
 		k.serial++

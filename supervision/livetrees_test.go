@@ -314,7 +314,7 @@ func TestALivingTreeThatDiffersIsFound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	life, err := sys.Begin(actors.Birth{Name: "old"})
+	life, err := sys.Begin(actors.StartOptions{Name: "old"})
 	if err != nil {
 		t.Fatal(err)
 	}

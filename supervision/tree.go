@@ -107,7 +107,7 @@ func newTree(sys *actors.System, spec Spec, o Options, names Names) *Tree {
 // open starts the tree actor. Once OnExit is set, exits of unrelated actors may arrive
 // concurrently.
 func (t *Tree) open() (err error) {
-	if t.life, err = t.sys.Begin(actors.Birth{Name: actors.Name("/" + t.spec.Name)}); err != nil {
+	if t.life, err = t.sys.Begin(actors.StartOptions{Name: actors.Name("/" + t.spec.Name)}); err != nil {
 		return err
 	}
 	if err = t.newWriter(); err != nil {

@@ -29,7 +29,7 @@ func (t *Tree) newWriter() error {
 	if err != nil {
 		return err
 	}
-	life, err := t.sys.Begin(actors.Birth{Name: t.life.Name() + "+journal"})
+	life, err := t.sys.Begin(actors.StartOptions{Name: t.life.Name() + "+journal"})
 	if err != nil {
 		return err
 	}

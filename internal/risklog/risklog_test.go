@@ -85,7 +85,7 @@ func dear(in *risk.Intent) { in.Price = 200e9 }
 // write runs the log until all that waits is written.
 func (d *desk) write() {
 	d.t.Helper()
-	life, err := d.sys.Begin(actors.Birth{Name: "decisions"})
+	life, err := d.sys.Begin(actors.StartOptions{Name: "decisions"})
 	if err != nil {
 		d.t.Fatal(err)
 	}

@@ -179,7 +179,7 @@ func TestAScrapeReadsThePublishedTree(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	runs := func(_ context.Context, b *supervision.Birth) error {
+	runs := func(_ context.Context, b *supervision.StartContext) error {
 		b.Run(func(ctx context.Context, out actors.Outside) error { return out.Until(ctx, began.Add(time.Hour)) })
 		return nil
 	}

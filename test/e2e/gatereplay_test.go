@@ -26,7 +26,7 @@ func refusedBy(t *testing.T, codes ...risk.Code) string {
 	for _, code := range codes {
 		log.Refused(risk.Refusal{Code: code, Scope: risk.AccountScope("A1")}, func() risk.Case { return risk.Case{Account: "A1"} })
 	}
-	life, err := sys.Begin(actors.Birth{Name: "decisions"})
+	life, err := sys.Begin(actors.StartOptions{Name: "decisions"})
 	if err != nil {
 		t.Fatal(err)
 	}

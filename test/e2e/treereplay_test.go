@@ -18,7 +18,7 @@ func decided(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	idle := supervision.DefaultChild("idle", func(_ context.Context, b *supervision.Birth) error {
+	idle := supervision.DefaultChild("idle", func(_ context.Context, b *supervision.StartContext) error {
 		b.Run(func(ctx context.Context, _ actors.Outside) error {
 			<-ctx.Done()
 			return nil

@@ -134,7 +134,7 @@ func TestAnOwnerThatCannotFollowHearsItAgain(t *testing.T) {
 	n := openNode(t, x, nil)
 	var mu sync.Mutex
 	full, broken := false, 0
-	line, err := n.engine.Dial(orders.Ear{
+	line, err := n.engine.Dial(orders.SessionCallbacks{
 		NextIn: func(string) uint64 { return 1 },
 		Hand: func(in orders.Inbound) error {
 			mu.Lock()

@@ -202,7 +202,7 @@ func (n *node) begin() {
 func (n *node) dial() {
 	n.t.Helper()
 	var err error
-	n.line, err = n.engine.Dial(orders.Ear{
+	n.line, err = n.engine.Dial(orders.SessionCallbacks{
 		NextIn: func(string) uint64 { return n.next },
 		Hand:   func(in orders.Inbound) error { n.heard <- in; return nil }, Takeover: n.takeover,
 	})

@@ -28,7 +28,7 @@ type node struct {
 	log    *journal.Log
 	risk   *risktest.Node
 	quotes risktest.Quotes
-	desk   *orders.Desk
+	desk   *orders.Manager
 	g      *sim.Gateway
 	queue  []orders.Inbound
 	events []orders.Event
@@ -92,7 +92,7 @@ func (n *node) begin(out uint64) {
 	n.must(err)
 	n.queue = nil
 	link := &late{}
-	n.desk, err = orders.Open(orders.Parts{
+	n.desk, err = orders.Open(orders.Deps{
 		Options: orders.Options{Account: "A1"}, Gate: n.risk.Desk.Gate("A1"), Gateway: link, Log: n.log,
 		Records: journal.Read(n.fs, "journal", 0), Listener: n.hear, AnswerAfter: 500 * time.Millisecond, QuietAfter: time.Second,
 		Risk: func(m risk.Message) { n.risk.Tell(m) }, PositionsEvery: n.positionsEvery,

@@ -10,7 +10,7 @@ import (
 // manager starts. Leave NextIn, Fence, Hand and Broken unset in cfg; the order manager supplies
 // them. Outgoing sequence numbers continue from one gateway to the next, and cfg.Reset applies only
 // to the first logon. The function is safe for concurrent use.
-func Dial(cfg GatewayConfig) func(orders.Ear) (orders.Line, error) {
+func Dial(cfg GatewayConfig) func(orders.SessionCallbacks) (orders.Line, error) {
 	d := &dialer{cfg: cfg}
 	return d.dial
 }
@@ -24,7 +24,7 @@ type dialer struct {
 	taken uint64 // latest takeover that triggered a sequence reset
 }
 
-func (d *dialer) dial(callbacks orders.Ear) (orders.Line, error) {
+func (d *dialer) dial(callbacks orders.SessionCallbacks) (orders.Line, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	cfg := d.cfg

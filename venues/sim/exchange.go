@@ -68,7 +68,7 @@ func ExchangeBox() mailbox.Config { return exchangeBox }
 // a crash, but must not stop and restart a healthy exchange: stopping ends the trading day, and the
 // next start fails with ErrShut.
 func (x *Exchange) Child(name string) supervision.Child {
-	return supervision.DefaultChild(name, func(_ context.Context, b *supervision.Birth) error {
+	return supervision.DefaultChild(name, func(_ context.Context, b *supervision.StartContext) error {
 		_, err := supervision.Spawn[ExchangeMessage](b, x, actors.WithBox(exchangeBox))
 		return err
 	})

@@ -255,7 +255,7 @@ func (a *air) openExchange(c airConfig) []supervision.Child {
 	}
 	if c.actor {
 		exchange := sim.NewExchange(e, out)
-		child := supervision.DefaultChild("bourse", func(_ context.Context, b *supervision.Birth) error {
+		child := supervision.DefaultChild("bourse", func(_ context.Context, b *supervision.StartContext) error {
 			_, err := supervision.Spawn[sim.ExchangeMessage](b, exchange, actors.WithBox(sim.ExchangeBox()))
 			return err
 		})

@@ -116,7 +116,7 @@ func (f *Feed) snapshot() (*glimpse.Snapshot, error) {
 const snapshotWorkers = 4
 
 // startSnapshots starts the snapshot server. It is ready when its socket is open.
-func (f *Feed) startSnapshots(ctx context.Context, b *supervision.Birth) error {
+func (f *Feed) startSnapshots(ctx context.Context, b *supervision.StartContext) error {
 	var lc net.ListenConfig
 	l, err := lc.Listen(ctx, "tcp", f.cfg.Snapshots.Listen)
 	if err != nil {

@@ -29,7 +29,7 @@ func (f *Feed) Spec() supervision.Spec {
 	return spec
 }
 
-func (f *Feed) startSender(_ context.Context, b *supervision.Birth) error {
+func (f *Feed) startSender(_ context.Context, b *supervision.StartContext) error {
 	packets, err := actors.NewPipe[[]byte](b.System(), feedPackets)
 	if err != nil {
 		return err
@@ -44,7 +44,7 @@ func (f *Feed) startSender(_ context.Context, b *supervision.Birth) error {
 }
 
 // startServer starts the retransmission server. It is ready when its socket is open.
-func (f *Feed) startServer(_ context.Context, b *supervision.Birth) error {
+func (f *Feed) startServer(_ context.Context, b *supervision.StartContext) error {
 	b.Run(func(ctx context.Context, out actors.Outside) error {
 		conn, err := f.openServer()
 		if err != nil {

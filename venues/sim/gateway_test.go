@@ -262,8 +262,8 @@ func TestLinesOfOneDialGoOnWithTheirNumbers(t *testing.T) {
 		Port: e.venue, Session: "A1", Node: "n1", Venue: "SIM", NextOut: 4, Now: func() risk.Reading { return risk.Reading{Wall: 1, Mono: 1} },
 	})
 	var fence error
-	ear := func(next uint64) orders.Ear {
-		return orders.Ear{
+	ear := func(next uint64) orders.SessionCallbacks {
+		return orders.SessionCallbacks{
 			NextIn: func(string) uint64 { return next }, Fence: func() error { return fence },
 			Hand: func(in orders.Inbound) error { e.heard = append(e.heard, in); return nil }, Broken: func(error) {},
 		}

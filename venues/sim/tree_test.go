@@ -55,7 +55,7 @@ func settle(t *testing.T, cfg actors.Config) *housed {
 	h.must(err)
 	exchange := sim.NewExchange(e, sim.Outlets{Ledger: sim.NewLedger(h.file, false)})
 	h.account, err = orders.NewAccount(orders.AccountConfig{
-		Parts: orders.Parts{
+		Parts: orders.Deps{
 			Options: orders.Options{Account: "A1"}, Gate: livingGate{h.risk.Desk.Gate("A1"), h}, Listener: h.hear, AnswerAfter: 500 * time.Millisecond,
 			TTL: within, // a busy machine may take its time between a decision and the exchange
 		},
@@ -119,7 +119,7 @@ func (g livingGate) Check(in risk.Intent, _ risk.Reading) (risk.Permit, error) {
 	return g.Gate.Check(in, g.h.risk.Now)
 }
 
-func (h *housed) startJournal(_ context.Context, b *supervision.Birth) error {
+func (h *housed) startJournal(_ context.Context, b *supervision.StartContext) error {
 	wake, err := actors.NewPipe[struct{}](b.System(), 1)
 	if err != nil {
 		return err
