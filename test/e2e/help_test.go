@@ -184,22 +184,27 @@ func TestAnswersOfTheToolsBeginWithTheirSchema(t *testing.T) {
 	}
 }
 
-// runbookCommand is a command in a runbook: in a block of its own, or within a line.
-var runbookCommand = regexp.MustCompile("(?m)(?:^|`)(failshut [^`\n]+)")
+// runbookCommand matches a command in a code block, which may be indented, or in inline code.
+var runbookCommand = regexp.MustCompile("(?m)(?:^ *|`)(?:bin/)?(failshut [^`\n]+)")
 
-// TestRunbooksAreTyped reads each command of the runbooks as the program does: at night nobody looks flags up.
+// TestRunbooksAreTyped checks that every command in the runbooks and guides parses.
 func TestRunbooksAreTyped(t *testing.T) {
 	pages, err := filepath.Glob("docs/operations/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+	guides, err := filepath.Glob("docs/guides/*.md")
+	if err != nil || len(guides) == 0 {
+		t.Fatalf("found %d guides: %v", len(guides), err)
+	}
+	pages = append(pages, guides...)
 	found := 0
 	for _, page := range pages {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, m := range runbookCommand.FindAllStringSubmatch(string(text), -1) {
+		for _, m := range runbookCommand.FindAllStringSubmatch(strings.ReplaceAll(string(text), "\\\n", " "), -1) {
 			found++
 			args, err := words(m[1])
 			if err != nil {
