@@ -53,13 +53,13 @@ func (r *aliasResolver) alias(n *ast.AliasNode) ast.Node {
 	name := n.Value.GetToken().Value
 	target, ok := r.anchors[name]
 	if !ok {
-		r.d.add(placeOf(n), "", fmt.Sprintf("alias *%s refers to no earlier anchor", name),
+		r.d.add(positionOf(n), "", fmt.Sprintf("alias *%s refers to no earlier anchor", name),
 			fmt.Sprintf("if it is text, write %q", "*"+name))
 		return n
 	}
 	r.size += target.size
 	if r.aliased += target.size; r.aliased > maxAliasBytes {
-		r.d.add(placeOf(n), "", fmt.Sprintf("aliases expand to more than %d bytes", maxAliasBytes), "")
+		r.d.add(positionOf(n), "", fmt.Sprintf("aliases expand to more than %d bytes", maxAliasBytes), "")
 	}
 	return target.node
 }
@@ -85,7 +85,7 @@ func (r *aliasResolver) mapping(m *ast.MappingNode) ast.Node {
 		}
 	}
 	m.Values = own
-	if len(sources) > 0 && len(r.d.mistakes) == 0 {
+	if len(sources) > 0 && len(r.d.errs) == 0 {
 		r.merge(m, sources)
 	}
 	return m
@@ -98,7 +98,7 @@ func (r *aliasResolver) merge(m *ast.MappingNode, sources []ast.Node) {
 	for i, source := range sources {
 		from := mappingOf(source)
 		if from == nil {
-			r.d.wrong(source, "<<", "a mapping or a list of mappings", "")
+			r.d.invalidValue(source, "<<", "a mapping or a list of mappings", "")
 			return
 		}
 		for _, pair := range from.Values {

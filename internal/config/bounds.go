@@ -12,7 +12,7 @@ import (
 // The YAML parser takes quadratic time or memory in the nesting depth, the keys of one mapping, the
 // length of key paths and the number of empty values. These bounds are checked before it runs.
 const (
-	maxBrackets  = 32   // brackets within brackets
+	maxBrackets  = 32   // nesting depth of brackets
 	maxLineMarks = 64   // dashes, question marks, colons, anchors and tags in a line, outside brackets
 	maxIndent    = 256  // columns before the first token of a line
 	maxLineBytes = 4096 // bytes of a line
@@ -23,15 +23,15 @@ const (
 	maxTokens    = 400_000
 )
 
-// tokenize returns the tokens of text, or the place and cause of the first bound that it exceeds.
-func tokenize(text string) (tokens token.Tokens, at place, why string) {
+// tokenize returns the tokens of text, or the position and description of the first limit exceeded.
+func tokenize(text string) (tokens token.Tokens, at position, why string) {
 	var s scanner.Scanner
 	s.Init(text)
 	shape := shapeCounter{last: &token.Token{Position: &token.Position{}}}
 	for {
 		more, err := s.Scan()
 		if errors.Is(err, io.EOF) {
-			return tokens, place{}, ""
+			return tokens, position{}, ""
 		}
 		for _, t := range more {
 			if t.Type == token.CommentType {
@@ -40,11 +40,11 @@ func tokenize(text string) (tokens token.Tokens, at place, why string) {
 			tokens.Add(t)
 			shape.count(t)
 			if why := shape.exceeded(); why != "" {
-				return nil, tokenPlace(t), why
+				return nil, tokenPosition(t), why
 			}
 		}
 		if err != nil {
-			return tokens, place{}, "" // the parser reports the invalid token
+			return tokens, position{}, "" // the parser reports the invalid token
 		}
 	}
 }
@@ -103,7 +103,7 @@ func (s *shapeCounter) count(t *token.Token) {
 	case token.AnchorType, token.AliasType:
 		s.mark()
 	case token.TagType:
-		s.empty++ // nor does a tag
+		s.empty++ // a tag needs no value
 		s.mark()
 	case token.DocumentHeaderType, token.DocumentEndType, token.DirectiveType:
 		s.documents++
@@ -162,8 +162,8 @@ func (s *shapeCounter) exceeded() string {
 		found, most int
 		what        string
 	}{
-		{len(s.brackets), maxBrackets, "%d brackets within each other"},
-		{s.marks, maxLineMarks, "%d of - ? : & * ! in one line"},
+		{len(s.brackets), maxBrackets, "%d nested brackets"},
+		{s.marks, maxLineMarks, "%d of the YAML indicators - ? : & * ! in one line"},
 		{s.indent, maxIndent, "a line indented by %d columns"},
 		{s.top().keys, maxKeys, "%d keys in one mapping"},
 		{s.top().pathBytes, maxPathBytes, "a key path of %d bytes"},

@@ -12,13 +12,13 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// mistake records a broken rule at the place of path's value.
-func (d *decoder) mistake(path, format string, args ...any) {
+// errorf records an error at the position of the value of path.
+func (d *decoder) errorf(path, format string, args ...any) {
 	d.add(d.at(path), path, fmt.Sprintf(format, args...), "")
 }
 
-// refer checks that a name used at path is one of those declared, and offers the nearest one.
-func (d *decoder) refer(path, what, name string, known []string) {
+// checkRef records an error, with a spelling suggestion, if the name used at path is not in known.
+func (d *decoder) checkRef(path, what, name string, known []string) {
 	if name == "" || d.gaveUp() || slices.Contains(known, name) {
 		return
 	}
@@ -29,7 +29,7 @@ func (d *decoder) refer(path, what, name string, known []string) {
 	d.add(d.at(path), path, fmt.Sprintf("unknown %s %q", what, name), suggestion)
 }
 
-// distinct reports every later item of a list that says the same as an earlier one.
+// distinct records an error for each list item that has the same name as an earlier item.
 func distinct[T any](d *decoder, list []T, path, key string, name func(T) string) {
 	first := map[string]int{}
 	for i, x := range list {
@@ -38,7 +38,7 @@ func distinct[T any](d *decoder, list []T, path, key string, name func(T) string
 			continue
 		}
 		if j, dup := first[n]; dup {
-			d.mistake(fmt.Sprintf("%s[%d]%s", path, i, key), "%s[%d]%s is %q, which is %s[%d]%s too", path, i, key, n, path, j, key)
+			d.errorf(fmt.Sprintf("%s[%d]%s", path, i, key), "%s[%d]%s is %q, a duplicate of %s[%d]%s", path, i, key, n, path, j, key)
 			continue
 		}
 		first[n] = i
@@ -53,7 +53,7 @@ func namesOf[T any](list []T, name func(T) string) []string {
 	return out
 }
 
-// declared are the names a node file defines, for the references in it.
+// declared holds the names that a node file defines, against which references are checked.
 type declared struct {
 	nodes, venues, accounts, feeds, symbols, strategies []string
 }
@@ -78,14 +78,14 @@ func (d *decoder) checkNode(f *File, strategies Strategies) {
 	d.checkVenues(n, known)
 	d.checkRisk(n, known)
 	// Limits are checked for each entitled pair, which is too slow to do for a large file with errors.
-	if len(d.mistakes) == 0 || entitledPairs(n) <= 1000 {
+	if len(d.errs) == 0 || entitledPairs(n) <= 1000 {
 		d.checkLimits(f)
 	}
 	d.checkStrategies(n, known, strategies)
 	d.checkWatchdog(n.Watchdog)
 	if n.Risk.FirstOpen == "auto" {
 		const key = "risk.first_open"
-		d.warn(d.at(key), key, key+" is auto: the first start of a cluster opens without an operator", "")
+		d.warn(d.at(key), key, key+" is auto: a new cluster starts trading without operator approval", "")
 	}
 }
 
@@ -97,22 +97,22 @@ func entitledPairs(n *Node) (pairs int) {
 	return pairs
 }
 
-// address checks host:port; without TLS nothing but loopback may be spoken to.
-func (d *decoder) address(path, addr string, loopbackOnly bool) {
+// checkAddress validates an IP:PORT address. Callers set loopbackOnly for connections without TLS.
+func (d *decoder) checkAddress(path, addr string, loopbackOnly bool) {
 	if addr == "" {
 		return
 	}
 	ap, err := netip.ParseAddrPort(addr)
 	if err != nil {
-		d.mistake(path, "%s is %q, want ADDRESS:PORT with a numeric address", path, addr)
+		d.errorf(path, "%s is %q, want ADDRESS:PORT with a numeric address", path, addr)
 		return
 	}
 	if loopbackOnly && !ap.Addr().IsLoopback() {
-		d.mistake(path, "%s is %q, want a loopback address while tls is none", path, addr)
+		d.errorf(path, "%s is %q, want a loopback address while tls is none", path, addr)
 	}
 }
 
-func (d *decoder) certificates(path string, t TLS) {
+func (d *decoder) checkTLS(path string, t TLS) {
 	switch {
 	case t.Mode == "none" && t != (TLS{Mode: "none"}):
 		d.warn(d.at(path), path, path+" names certificate files, but mode is none: connections are not encrypted", "")
@@ -124,49 +124,49 @@ func (d *decoder) certificates(path string, t TLS) {
 	}
 	for _, want := range []struct{ key, value string }{{"cert", t.Cert}, {"key", t.Key}, {"ca", t.CA}} {
 		if want.value == "" && (want.key != "ca" || t.Mode == "mutual") {
-			d.mistake(path, "key %q is missing in %s, want a file for mode %s", want.key, path, t.Mode)
+			d.errorf(path, "key %q is missing in %s, want a file for mode %s", want.key, path, t.Mode)
 		}
 	}
 }
 
-// exampleTokens are the digests of the tokens that the example file prints in clear.
+// exampleTokens are the SHA-256 digests of the tokens published in the example files.
 var exampleTokens = []string{
 	"936093b5b26c03d725dc87d98a15ab7fd87053222ebe2b2349aca52d537d90f7",
 	"14e1e8bdc2f1aff6828ff46b193a3c84575cc5993ec48587ed3fae120bdf6a96",
 }
 
 func (d *decoder) checkAdmin(a Admin) {
-	d.address("admin.listen", a.Listen, a.TLS.Mode == "none")
-	d.certificates("admin.tls", a.TLS)
+	d.checkAddress("admin.listen", a.Listen, a.TLS.Mode == "none")
+	d.checkTLS("admin.tls", a.TLS)
 	distinct(d, a.Tokens, "admin.tokens", ".name", func(t Token) string { return t.Name })
 	ap, err := netip.ParseAddrPort(a.Listen)
 	public := err == nil && !ap.Addr().IsLoopback()
 	for i, t := range a.Tokens {
 		path := fmt.Sprintf("admin.tokens[%d].sha256", i)
 		if raw, err := hex.DecodeString(t.SHA256); t.SHA256 != "" && (err != nil || len(raw) != 32) {
-			d.mistake(path, "%s is %q, want 64 hexadecimal digits", path, t.SHA256)
+			d.errorf(path, "%s is %q, want 64 hexadecimal digits", path, t.SHA256)
 		}
 		if public && slices.Contains(exampleTokens, strings.ToLower(t.SHA256)) {
-			d.mistake(path, "%s is an example token, want one of your own on a listener that is not loopback", path)
+			d.errorf(path, "%s is an example token, which is public; replace it or listen on a loopback address", path)
 		}
 	}
 	for i, u := range a.UIDs {
 		if u.UID != "self" && strings.Trim(u.UID, "0123456789") != "" {
 			path := fmt.Sprintf("admin.uids[%d].uid", i)
-			d.mistake(path, "%s is %q, want self or a number", path, u.UID)
+			d.errorf(path, "%s is %q, want self or a number", path, u.UID)
 		}
 	}
 }
 
-// crockford is the alphabet of ClOrdIDs, whose first two characters the group is.
+// crockford is the base32 alphabet of ClOrdIDs. Each ClOrdID starts with journal.group.
 const crockford = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
 
 func (d *decoder) checkJournal(j Journal) {
 	if j.Group != "" && (len(j.Group) != 2 || strings.Trim(j.Group, crockford) != "") {
-		d.mistake("journal.group", "journal.group is %q, want two characters of %s", j.Group, crockford)
+		d.errorf("journal.group", "journal.group is %q, want two characters of %s", j.Group, crockford)
 	}
 	if j.Floor < 2*j.Segment {
-		d.mistake("journal.floor", "journal.floor is %v, want at least two segments of %v", j.Floor, j.Segment)
+		d.errorf("journal.floor", "journal.floor is %v, want at least two segments of %v", j.Floor, j.Segment)
 	}
 }
 
@@ -174,10 +174,10 @@ func (d *decoder) checkInstruments(n *Node, known declared) {
 	distinct(d, n.Instruments, "instruments", ".symbol", func(l Listing) string { return string(l.Symbol) })
 	for i, l := range n.Instruments {
 		path := fmt.Sprintf("instruments[%d]", i)
-		d.refer(path+".venue", "venue", string(l.Venue), known.venues)
-		d.lots(path, l.Lot, l.MinQty, l.MaxQty)
+		d.checkRef(path+".venue", "venue", string(l.Venue), known.venues)
+		d.checkLots(path, l.Lot, l.MinQty, l.MaxQty)
 	}
-	reported := slices.ContainsFunc(d.mistakes, func(m Mistake) bool { return strings.HasPrefix(m.Key, "instruments") })
+	reported := slices.ContainsFunc(d.errs, func(m ValidationError) bool { return strings.HasPrefix(m.Key, "instruments") })
 	if contracts, err := n.Contracts(); err == nil && !reported {
 		for i, c := range contracts {
 			d.reject(fmt.Sprintf("instruments[%d]", i), c.Validate())
@@ -185,15 +185,15 @@ func (d *decoder) checkInstruments(n *Node, known declared) {
 	}
 }
 
-func (d *decoder) lots(path string, lot, low, high market.Qty) {
+func (d *decoder) checkLots(path string, lot, low, high market.Qty) {
 	if low > high {
-		d.mistake(path+".min_qty", "%s.min_qty is %v, want at most max_qty = %v", path, low, high)
+		d.errorf(path+".min_qty", "%s.min_qty is %v, want at most max_qty = %v", path, low, high)
 	}
 	if lot > 0 && low%lot != 0 {
-		d.mistake(path+".min_qty", "%s.min_qty is %v, want a multiple of lot = %v", path, low, lot)
+		d.errorf(path+".min_qty", "%s.min_qty is %v, want a multiple of lot = %v", path, low, lot)
 	}
 	if lot > 0 && high%lot != 0 {
-		d.mistake(path+".max_qty", "%s.max_qty is %v, want a multiple of lot = %v", path, high, lot)
+		d.errorf(path+".max_qty", "%s.max_qty is %v, want a multiple of lot = %v", path, high, lot)
 	}
 }
 
@@ -201,19 +201,19 @@ func (d *decoder) checkStrategies(n *Node, known declared, strategies Strategies
 	distinct(d, n.Strategies, "strategies", ".name", func(s Strategy) string { return s.Name })
 	for i, s := range n.Strategies {
 		path := fmt.Sprintf("strategies[%d]", i)
-		d.refer(path+".account", "account", string(s.Account), known.accounts)
+		d.checkRef(path+".account", "account", string(s.Account), known.accounts)
 		for j, name := range s.Feeds {
-			d.refer(fmt.Sprintf("%s.feeds[%d]", path, j), "feed", name, known.feeds)
+			d.checkRef(fmt.Sprintf("%s.feeds[%d]", path, j), "feed", name, known.feeds)
 		}
 		for j, symbol := range s.Instruments {
-			d.refer(fmt.Sprintf("%s.instruments[%d]", path, j), "instrument", string(symbol), known.symbols)
+			d.checkRef(fmt.Sprintf("%s.instruments[%d]", path, j), "instrument", string(symbol), known.symbols)
 		}
 		if strategies == nil {
 			continue
 		}
 		names := strategies.Names()
 		sort.Strings(names)
-		d.refer(path+".use", "strategy", s.Use, names)
+		d.checkRef(path+".use", "strategy", s.Use, names)
 		if into := strategies.Params(s.Use); into != nil {
 			d.params(s.Params, into, path+".params")
 		}
@@ -222,18 +222,18 @@ func (d *decoder) checkStrategies(n *Node, known declared, strategies Strategies
 
 func (d *decoder) checkWatchdog(w Watchdog) {
 	if w.Disk.Shut > w.Disk.NoGrants {
-		d.mistake("watchdog.disk.shut", "watchdog.disk.shut is %v, want at most no_grants = %v", w.Disk.Shut, w.Disk.NoGrants)
+		d.errorf("watchdog.disk.shut", "watchdog.disk.shut is %v, want at most no_grants = %v", w.Disk.Shut, w.Disk.NoGrants)
 	}
 	if w.Disk.Ballast >= w.Disk.Shut {
-		d.mistake("watchdog.disk.ballast", "watchdog.disk.ballast is %v, want less than shut = %v", w.Disk.Ballast, w.Disk.Shut)
+		d.errorf("watchdog.disk.ballast", "watchdog.disk.ballast is %v, want less than shut = %v", w.Disk.Ballast, w.Disk.Shut)
 	}
 	if w.Disk.Slow >= w.Disk.Dead {
-		d.mistake("watchdog.disk.slow", "watchdog.disk.slow is %v, want less than dead = %v", w.Disk.Slow, w.Disk.Dead)
+		d.errorf("watchdog.disk.slow", "watchdog.disk.slow is %v, want less than dead = %v", w.Disk.Slow, w.Disk.Dead)
 	}
 }
 
-// dayStart reads a time of day as hours and minutes.
-func dayStart(s string) error {
+// validateTimeOfDay returns an error unless s has the form HH:MM.
+func validateTimeOfDay(s string) error {
 	_, err := time.Parse("15:04", s)
 	return err
 }

@@ -11,31 +11,31 @@ import (
 func (d *decoder) checkRisk(n *Node, known declared) {
 	r := n.Risk
 	if r.Permission.Renew*2 >= r.Permission.TTL {
-		d.mistake("risk.permission.renew", "risk.permission.renew is %v, want less than half of ttl = %v", r.Permission.Renew, r.Permission.TTL)
+		d.errorf("risk.permission.renew", "risk.permission.renew is %v, want less than half of ttl = %v", r.Permission.Renew, r.Permission.TTL)
 	}
 	if r.Escrow.AskMinBps > r.Escrow.AskMaxBps {
-		d.mistake("risk.escrow.ask_min_bps", "risk.escrow.ask_min_bps is %d, want at most ask_max_bps = %d", r.Escrow.AskMinBps, r.Escrow.AskMaxBps)
+		d.errorf("risk.escrow.ask_min_bps", "risk.escrow.ask_min_bps is %d, want at most ask_max_bps = %d", r.Escrow.AskMinBps, r.Escrow.AskMaxBps)
 	}
 	d.checkEntitlements(r.Controls, n, known)
 	for i, s := range r.Controls.Restricted {
-		d.refer(fmt.Sprintf("risk.controls.restricted[%d]", i), "instrument", string(s), known.symbols)
+		d.checkRef(fmt.Sprintf("risk.controls.restricted[%d]", i), "instrument", string(s), known.symbols)
 	}
 	for i, l := range r.Controls.ShortSale.Locates {
 		path := fmt.Sprintf("risk.controls.short_sale.locates[%d]", i)
-		d.refer(path+".account", "account", string(l.Account), known.accounts)
-		d.refer(path+".symbol", "instrument", string(l.Symbol), known.symbols)
+		d.checkRef(path+".account", "account", string(l.Account), known.accounts)
+		d.checkRef(path+".symbol", "instrument", string(l.Symbol), known.symbols)
 	}
-	if s := r.Controls.Loss.DayStarts; s != "" && dayStart(s) != nil {
-		d.mistake("risk.controls.loss.day_starts", "risk.controls.loss.day_starts is %q, want a time of day such as 00:00", s)
+	if s := r.Controls.Loss.DayStarts; s != "" && validateTimeOfDay(s) != nil {
+		d.errorf("risk.controls.loss.day_starts", "risk.controls.loss.day_starts is %q, want a time of day such as 00:00", s)
 	}
 	if z := r.Controls.Loss.Zone; z != "" {
 		if _, err := time.LoadLocation(z); err != nil {
-			d.mistake("risk.controls.loss.zone", "risk.controls.loss.zone is %q, want a time zone such as UTC", z)
+			d.errorf("risk.controls.loss.zone", "risk.controls.loss.zone is %q, want a time zone such as UTC", z)
 		}
 	}
 	for i, name := range r.Controls.Observe {
 		path := fmt.Sprintf("risk.controls.observe[%d]", i)
-		d.mistake(path, "%s is %q, want nothing: every control of this version is enforced or refuses", path, name)
+		d.errorf(path, "%s is %q, want an empty list: controls cannot run in observe-only mode", path, name)
 	}
 	d.checkCurrencies(n)
 	d.checkRateScopes(r.Controls.RateScopes)
@@ -62,24 +62,23 @@ func (d *decoder) checkEntitlements(c Controls, n *Node, known declared) {
 	distinct(d, c.Entitlements, "risk.controls.entitlements", ".account", func(e Entitlement) string { return string(e.Account) })
 	for i, e := range c.Entitlements {
 		path := fmt.Sprintf("risk.controls.entitlements[%d]", i)
-		d.refer(path+".account", "account", string(e.Account), known.accounts)
+		d.checkRef(path+".account", "account", string(e.Account), known.accounts)
 		for j, s := range e.Strategies {
-			d.refer(fmt.Sprintf("%s.strategies[%d]", path, j), "strategy", s, known.strategies)
+			d.checkRef(fmt.Sprintf("%s.strategies[%d]", path, j), "strategy", s, known.strategies)
 		}
 		for j, t := range e.Traders {
-			d.refer(fmt.Sprintf("%s.traders[%d]", path, j), "token", t, traders)
+			d.checkRef(fmt.Sprintf("%s.traders[%d]", path, j), "token", t, traders)
 		}
 		for j, v := range e.Venues {
-			d.refer(fmt.Sprintf("%s.venues[%d]", path, j), "venue", string(v), known.venues)
+			d.checkRef(fmt.Sprintf("%s.venues[%d]", path, j), "venue", string(v), known.venues)
 		}
 		for j, s := range e.Instruments {
-			d.refer(fmt.Sprintf("%s.instruments[%d]", path, j), "instrument", string(s), known.symbols)
+			d.checkRef(fmt.Sprintf("%s.instruments[%d]", path, j), "instrument", string(s), known.symbols)
 		}
 	}
 }
 
-// checkScopes judges the shape of each row's scope and the names in it: account/strategy/instrument, where * is the sum
-// over all and + is each one separately.
+// checkScopes validates the syntax of each row's scope and the names in it.
 func (d *decoder) checkScopes(rows []LimitRow, known declared) {
 	distinct(d, rows, "risk.limits", ".scope", func(r LimitRow) string { return r.Scope })
 	for i, row := range rows {
@@ -90,9 +89,9 @@ func (d *decoder) checkScopes(rows []LimitRow, known declared) {
 		scope, err := risk.ParseScope(row.Scope, true)
 		switch {
 		case scope.Account == risk.All && scope.Strategy != risk.All:
-			d.mistake(path, "%s is %q, want an account (or +) before a strategy", path, row.Scope)
+			d.errorf(path, "%s is %q, want an account (or +) before a strategy", path, row.Scope)
 		case err != nil:
-			d.mistake(path, "%s is %q, want account/strategy/instrument", path, row.Scope)
+			d.errorf(path, "%s is %q, want account/strategy/instrument", path, row.Scope)
 			continue
 		}
 		parts := [...]string{scope.Account, scope.Strategy, scope.Instrument}
@@ -101,7 +100,7 @@ func (d *decoder) checkScopes(rows []LimitRow, known declared) {
 			names []string
 		}{{"account", known.accounts}, {"strategy", known.strategies}, {"instrument", known.symbols}} {
 			if parts[k] != "*" && parts[k] != "+" {
-				d.refer(path, kind.what, parts[k], kind.names)
+				d.checkRef(path, kind.what, parts[k], kind.names)
 			}
 		}
 	}

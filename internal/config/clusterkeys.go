@@ -5,32 +5,49 @@ import (
 	"time"
 )
 
-// Cluster is the raft group this node founds or joins.
+// Cluster configures the Raft cluster that the node belongs to.
 type Cluster struct {
-	Name   string `yaml:"name"`
+	// Cluster name, the same on every node.
+	Name string `yaml:"name"`
+	// IP:PORT for Raft and all other traffic between nodes.
 	Listen string `yaml:"listen"`
-	TLS    TLS    `yaml:"tls"`
-	Peers  []Peer `yaml:"peers"`
-	Raft   Raft   `yaml:"raft" opt:""`
+	// TLS between nodes. Use mode `mutual`, or `none` if all addresses are loopback.
+	TLS TLS `yaml:"tls"`
+	// Initial members, with 1, 3 or 5 voters. Change a running cluster with `failshut cluster`.
+	Peers []Peer `yaml:"peers"`
+
+	Raft Raft `yaml:"raft" opt:""`
 }
 
-// Peer is a founding member of the cluster.
+// Peer is an initial member of the cluster.
 type Peer struct {
-	ID   string `yaml:"id"`
+	// The member's `node.id`.
+	ID string `yaml:"id"`
+	// IP:PORT at which other nodes reach the member.
 	Addr string `yaml:"addr"`
+	// Whether the member votes in elections and counts toward the quorum.
 	Role string `yaml:"role" one:"voter|nonvoter"`
 }
 
-// Raft holds the clocks and sizes of the replicated log.
+// Raft sets Raft timeouts and log compaction.
 type Raft struct {
-	Heartbeat        time.Duration `yaml:"heartbeat" opt:"" above:"0s"`
-	Election         time.Duration `yaml:"election" opt:"" above:"0s"`
-	Lease            time.Duration `yaml:"lease" opt:"" above:"0s"`
-	Commit           time.Duration `yaml:"commit" opt:"" above:"0s"`
+	// How long a follower waits without contact from the leader before starting an election.
+	Heartbeat time.Duration `yaml:"heartbeat" opt:"" above:"0s"`
+	// How long a candidate waits before starting another election. It must be at least `heartbeat`.
+	Election time.Duration `yaml:"election" opt:"" above:"0s"`
+	// How long a leader may lack contact with a quorum before stepping down. It must not exceed
+	// `heartbeat`.
+	Lease time.Duration `yaml:"lease" opt:"" above:"0s"`
+	// How long an idle leader waits before sending its commit index to followers.
+	Commit time.Duration `yaml:"commit" opt:"" above:"0s"`
+	// Interval between checks of whether a snapshot is due.
 	SnapshotInterval time.Duration `yaml:"snapshot_interval" opt:"" above:"0s"`
-	SnapshotEntries  int           `yaml:"snapshot_entries" opt:"" min:"1"`
-	Trailing         int           `yaml:"trailing" opt:"" min:"1"`
-	SnapshotsKept    int           `yaml:"snapshots_kept" opt:"" min:"1" max:"16"`
+	// Number of new log entries after which a snapshot is due.
+	SnapshotEntries int `yaml:"snapshot_entries" opt:"" min:"1"`
+	// Log entries kept after a snapshot, so that slow followers can catch up.
+	Trailing int `yaml:"trailing" opt:"" min:"1"`
+	// Number of snapshots kept on disk.
+	SnapshotsKept int `yaml:"snapshots_kept" opt:"" min:"1" max:"16"`
 }
 
 func defaultRaft() Raft {
@@ -44,23 +61,23 @@ func (d *decoder) checkCluster(n *Node, known declared) {
 	c := n.Cluster
 	distinct(d, c.Peers, "cluster.peers", ".id", func(p Peer) string { return p.ID })
 	distinct(d, c.Peers, "cluster.peers", ".addr", func(p Peer) string { return p.Addr })
-	d.refer("node.id", "node", n.Node.ID, known.nodes)
+	d.checkRef("node.id", "node", n.Node.ID, known.nodes)
 	voters := 0
 	for i, p := range c.Peers {
-		d.address(fmt.Sprintf("cluster.peers[%d].addr", i), p.Addr, c.TLS.Mode == "none")
+		d.checkAddress(fmt.Sprintf("cluster.peers[%d].addr", i), p.Addr, c.TLS.Mode == "none")
 		if p.Role == "voter" {
 			voters++
 		}
 	}
 	if len(c.Peers) > 0 && voters != 1 && voters != 3 && voters != 5 {
-		d.mistake("cluster.peers", "cluster.peers has %d voters, want 1, 3 or 5", voters)
+		d.errorf("cluster.peers", "cluster.peers has %d voters, want 1, 3 or 5", voters)
 	}
-	d.address("cluster.listen", c.Listen, c.TLS.Mode == "none")
-	d.certificates("cluster.tls", c.TLS)
+	d.checkAddress("cluster.listen", c.Listen, c.TLS.Mode == "none")
+	d.checkTLS("cluster.tls", c.TLS)
 	if c.Raft.Lease > c.Raft.Heartbeat {
-		d.mistake("cluster.raft.lease", "cluster.raft.lease is %v, want at most heartbeat = %v", c.Raft.Lease, c.Raft.Heartbeat)
+		d.errorf("cluster.raft.lease", "cluster.raft.lease is %v, want at most heartbeat = %v", c.Raft.Lease, c.Raft.Heartbeat)
 	}
 	if c.Raft.Election < c.Raft.Heartbeat {
-		d.mistake("cluster.raft.election", "cluster.raft.election is %v, want at least heartbeat = %v", c.Raft.Election, c.Raft.Heartbeat)
+		d.errorf("cluster.raft.election", "cluster.raft.election is %v, want at least heartbeat = %v", c.Raft.Election, c.Raft.Heartbeat)
 	}
 }

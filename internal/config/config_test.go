@@ -113,7 +113,7 @@ var mistakes = []struct {
 	{"a fraction for a whole number", "snapshots_kept: 3", "snapshots_kept: 3.5", "3.5", "want a whole number", ""},
 	{"a number above its most", "snapshots_kept: 3", "snapshots_kept: 17", "17", "want at most 16", ""},
 	{"a number beyond 64 bits", "snapshots_kept: 3", "snapshots_kept: 99999999999999999999", "99999999999999999999", "cluster.raft.snapshots_kept", ""},
-	{"a list for a mapping", "raft:                                   # all default\n    heartbeat: 200ms", "raft: []\n  raf:\n    heartbeat: 200ms", "[", "cluster.raft is a list, want a mapping", ""},
+	{"a list for a mapping", "raft:                                   # all values are the defaults\n    heartbeat: 200ms", "raft: []\n  raf:\n    heartbeat: 200ms", "[", "cluster.raft is a list, want a mapping", ""},
 	{"a mapping for a list", "restricted: []", "restricted: {}", "{", "want a list", ""},
 	{"a node that is no peer", "  id: n1 ", "  id: n7 ", "n7", `unknown node "n7"`, ""},
 	{"an address without a port", "  listen: 127.0.0.1:7101", `  listen: "127.0.0.1"`, `"127.0.0.1"`, "want ADDRESS:PORT", ""},
@@ -135,14 +135,14 @@ var mistakes = []struct {
 	{"an account that nobody is entitled to", "account: A3, addr", "account: A7, addr", "A7", "no entry in risk.controls.entitlements", ""},
 	{"an entitled strategy that is none", "strategies: [cross1]", "strategies: [cross9]", "cross9", `unknown strategy "cross9"`, ""},
 	{"a renewal as slow as the permission", "renew: 100ms", "renew: 300ms", "300ms", "want less than half of ttl = 500ms", ""},
-	{"a home that stands by for itself", "home: n1, standby: [n2]", "home: n1, standby: [n1]", "n1]", "want another node than home", ""},
+	{"a home that stands by for itself", "home: n1, standby: [n2]", "home: n1, standby: [n1]", "n1]", "want a node other than home", ""},
 	{"a scope of two parts", `scope: "+/+/*"`, `scope: "+/+"`, `"+/+"`, "want account/strategy/instrument", ""},
 	{"a scope of no account", `scope: "A1/cross1/ACME"`, `scope: "A4/cross1/ACME"`, `"A4/cross1/ACME"`, `unknown account "A4"`, ""},
-	{"a scope twice", `scope: "+/+/*"`, `scope: "+/*/*"`, `"+/*/*"`, "is risk.limits[1].scope too", ""},
+	{"a scope twice", `scope: "+/+/*"`, `scope: "+/*/*"`, `"+/*/*"`, "a duplicate of risk.limits[1].scope", ""},
 	{"a measure that is none", "max_gross:", "max_grosss:", "max_grosss", `unknown key "max_grosss"`, `did you mean "max_gross"?`},
 	{"a negative count", `max_open_orders: "50"`, `max_open_orders: "-1"`, `"-1"`, "want a whole number of at least 0", ""},
-	{"a negative limit", `max_gross: "80000"`, `max_gross: "-80000"`, `"-80000"`, "max_gross", ""},
-	{"a control that is only observed", "observe: []", "observe: [collar]", "collar", "want nothing", ""},
+	{"a negative limit", `max_gross: "80000"`, `max_gross: "-80000"`, `"-80000"`, `max_gross is "-80000", want at least 0`, ""},
+	{"a control that is only observed", "observe: []", "observe: [collar]", "collar", "want an empty list", ""},
 	{"a time zone that is none", "zone: UTC", "zone: UTX", "UTX", "want a time zone", ""},
 	{"a day that starts nowhere", `day_starts: "00:00"`, `day_starts: "25:00"`, `"25:00"`, "want a time of day", ""},
 	{"shut above no_grants", "shut: 32MiB", "shut: 128MiB", "128MiB", "want at most no_grants", ""},
@@ -279,7 +279,7 @@ func TestEachRequiredMeasureTakenOut(t *testing.T) {
 		t.Run(measure, func(t *testing.T) {
 			out := regexp.MustCompile("(?m)^      "+measure+":.*\n").ReplaceAllString(example(t, "node.example.yaml"), "")
 			f := config.Read("x.yaml", []byte(out), nil)
-			if !strings.Contains(f.Mistakes.Text("x.yaml"), measure+" is set in no row") || len(f.Missing) == 0 {
+			if !strings.Contains(f.Mistakes.Text("x.yaml"), measure+" is not set for scope") || len(f.Missing) == 0 {
 				t.Fatalf("mistakes %q, want %s missed", f.Mistakes.Text("x.yaml"), measure)
 			}
 		})
@@ -371,8 +371,8 @@ func FuzzRead(f *testing.F) {
 func TestNoTextIsDeeperThanAFileNeeds(t *testing.T) {
 	many := func(s string, n int) string { return strings.Repeat(s, n) }
 	for name, tt := range map[string]struct{ text, want string }{
-		"sequences":            {many("[\n", 100_000), "33:1: found 33 brackets"},
-		"mappings":             {many("{a: ", 1000), "1:129: found 33 brackets"},
+		"sequences":            {many("[\n", 100_000), "33:1: found 33 nested brackets"},
+		"mappings":             {many("{a: ", 1000), "1:129: found 33 nested brackets"},
 		"entries":              {many("- ", 2000), "1:129: found 65 of"},
 		"keys":                 {many("? ", 2000), "1:129: found 65 of"},
 		"values":               {many("a: ", 1000), "1:194: found 65 of"},

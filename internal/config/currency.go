@@ -8,16 +8,21 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Currency is the currency of all money limits, with the conversion rates into it.
+// Currency sets the currency of all money limits. It is required if instruments use several
+// currencies.
 type Currency struct {
-	Base  string         `yaml:"base" upper:""`
+	// Currency in which money limits are expressed.
+	Base string `yaml:"base" upper:""`
+	// Fixed conversion rates, one for each other currency in `instruments`.
 	Rates []CurrencyRate `yaml:"rates" opt:""`
 }
 
-// CurrencyRate is the value of one unit of a currency in the base currency.
+// CurrencyRate is a conversion rate into the base currency.
 type CurrencyRate struct {
-	Currency string        `yaml:"currency" upper:""`
-	Rate     market.Factor `yaml:"rate" above:"0"`
+	// Currency to convert from.
+	Currency string `yaml:"currency" upper:""`
+	// Value of one unit in the base currency.
+	Rate market.Factor `yaml:"rate" above:"0"`
 }
 
 // Currencies returns the conversion table of the file. Without risk.controls.currency, the base
@@ -37,13 +42,13 @@ func (d *decoder) checkCurrencies(n *Node) {
 	const key = "risk.controls.currency"
 	c, table := n.Risk.Controls.Currency, n.Currencies()
 	if c.Base == "" && len(c.Rates) > 0 {
-		d.mistake(key, "%s has rates but no base", key)
+		d.errorf(key, "%s has rates but no base", key)
 	}
 	distinct(d, c.Rates, key+".rates", ".currency", func(r CurrencyRate) string { return r.Currency })
 	for i, r := range c.Rates {
 		if r.Currency == c.Base && r.Rate != 0 && r.Rate != market.One {
 			path := fmt.Sprintf("%s.rates[%d].rate", key, i)
-			d.mistake(path, "%s is %s, want 1: %s is the base currency", path, r.Rate, c.Base)
+			d.errorf(path, "%s is %s, want 1: %s is the base currency", path, r.Rate, c.Base)
 		}
 	}
 	for i, l := range n.Instruments {
@@ -53,10 +58,10 @@ func (d *decoder) checkCurrencies(n *Node) {
 		}
 		if _, err := table.Convert(market.Contract{Currency: l.Currency, Multiplier: l.Multiplier}); err != nil {
 			path := fmt.Sprintf("instruments[%d].currency", i)
-			d.mistake(path, "%s: %v; set base and rates in %s", path, err, key)
+			d.errorf(path, "%s: %v; set base and rates in %s", path, err, key)
 		}
 	}
 	if c.Base != "" && (len(c.Base) > 16 || strings.Trim(c.Base, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789") != "") {
-		d.mistake(key+".base", "%s.base is %q, want 1 to 16 upper-case letters and digits", key, c.Base)
+		d.errorf(key+".base", "%s.base is %q, want 1 to 16 upper-case letters and digits", key, c.Base)
 	}
 }

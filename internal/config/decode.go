@@ -13,49 +13,55 @@ import (
 	"github.com/goccy/go-yaml/token"
 )
 
-// MaxBytes bounds a configuration file: a larger one is somebody's mistake, not a configuration.
+// MaxBytes is the maximum size of a configuration file.
 const MaxBytes = 1 << 20
 
-// decoder reads one document into a struct and goes on after every mistake, so that one run names them all.
+// decoder decodes one YAML document into a struct. It continues after an error, so that one run
+// reports all errors. These struct tags control it:
 //
-// Fields are told apart by struct tags: `yaml` names the key (else the field's name in lower case), `opt` marks a key
-// that may be absent (the value already in the struct stays), `one` lists the words allowed ("a|b"), `min`, `above` and
-// `max` bound numbers and durations, `lower` converts text to lower case, `upper` converts
-// lower-case text to upper case, and `alias` gives a word a second spelling ("warning=warn").
+//   - yaml: the key; the default is the field name in lower case
+//   - opt: the key may be omitted, in which case the field keeps its current value
+//   - one: the allowed values, as "a|b"
+//   - min, above, max: bounds of a number, size or duration
+//   - empty: the empty string is allowed
+//   - lower: convert the text to lower case
+//   - upper: convert all-lower-case text to upper case
+//   - alias: a second spelling of a value, as "warning=warn"
 type decoder struct {
-	lines    []string
-	kind     Kind
-	items    int // list items decoded so far
-	mistakes Mistakes
-	warnings Mistakes
-	schema   schema
-	places   map[string]place
-	over     bool // what is read goes over defaults: every key may be absent
-	bare     bool // what is read is no file: a mapping that has no top key
+	lines     []string
+	kind      Kind
+	items     int // list items decoded so far
+	errs      Mistakes
+	warnings  Mistakes
+	schema    schema
+	positions map[string]position
+	inParams  bool // decoding strategy parameters, where every key is optional
+	bare      bool // the input needs no top-level "node" or "venue" key
 }
 
-type place struct{ line, column, width int }
+type position struct{ line, column, width int }
 
-// fromNode is what a type implements that reads its own shape.
-type fromNode interface {
+// nodeDecoder is implemented by types that decode themselves from a YAML node.
+type nodeDecoder interface {
 	decodeNode(d *decoder, n ast.Node, path string)
 }
 
-// document parses src to its root mapping. A syntax error ends the search at its line: what stands behind it means nothing.
+// document parses src and returns its root mapping, or records an error and returns nil. Parsing
+// stops at the first syntax error.
 func (d *decoder) document(src []byte) *ast.MappingNode {
 	if len(src) > MaxBytes {
-		d.add(place{1, 1, 1}, "", fmt.Sprintf("the file is too long, want at most %d bytes", MaxBytes), "")
+		d.add(position{1, 1, 1}, "", fmt.Sprintf("the file is too long, want at most %d bytes", MaxBytes), "")
 		return nil
 	}
 	text := Text(src)
 	d.lines = strings.Split(text, "\n")
 	for i, line := range d.lines {
 		if len(line) > maxLineBytes {
-			d.add(place{i + 1, maxLineBytes + 1, 1}, "", fmt.Sprintf("found a line of %d bytes, want at most %d", len(line), maxLineBytes), "")
+			d.add(position{i + 1, maxLineBytes + 1, 1}, "", fmt.Sprintf("found a line of %d bytes, want at most %d", len(line), maxLineBytes), "")
 			return nil
 		}
 		if !utf8.ValidString(line) || strings.ContainsRune(line, 0) {
-			d.add(place{i + 1, 1, 1}, "", "the file is not UTF-8", "save it as UTF-8")
+			d.add(position{i + 1, 1, 1}, "", "the file is not UTF-8", "save it as UTF-8")
 			return nil
 		}
 		d.lines[i] = plainSpaces(line)
@@ -78,25 +84,25 @@ func (d *decoder) document(src []byte) *ast.MappingNode {
 	}
 	switch {
 	case len(docs) == 0:
-		d.add(place{1, 1, 1}, "", d.orBare(`the file is empty, want the top key "node" or "venue"`, "nothing stands there, want a mapping such as {key: value}"), "")
+		d.add(position{1, 1, 1}, "", d.orBare(`the file is empty, want a top-level key "node" or "venue"`, "the input is empty, want a mapping such as {key: value}"), "")
 		return nil
 	case len(docs) > 1:
-		d.add(placeOf(docs[1]), "", fmt.Sprintf("found %d documents, want one", len(docs)), "")
+		d.add(positionOf(docs[1]), "", fmt.Sprintf("found %d documents, want one", len(docs)), "")
 		return nil
 	}
 	aliases := aliasResolver{d: d, anchors: map[string]anchored{}}
 	root := mappingOf(aliases.resolve(docs[0]))
-	if len(d.mistakes) > 0 {
+	if len(d.errs) > 0 {
 		return nil
 	}
 	if root == nil {
-		want := d.orBare(`a mapping with the top key "node" or "venue"`, "a mapping such as {key: value}")
-		d.add(placeOf(docs[0]), "", fmt.Sprintf("found %s, want %s", kindOf(docs[0]), want), "")
+		want := d.orBare(`a mapping with the top-level key "node" or "venue"`, "a mapping such as {key: value}")
+		d.add(positionOf(docs[0]), "", fmt.Sprintf("found %s, want %s", kindOf(docs[0]), want), "")
 	}
 	return root
 }
 
-// orBare chooses between what is said of a file and of a mapping by itself.
+// orBare selects the error text for a node or venue file, or for a bare mapping.
 func (d *decoder) orBare(file, bare string) string {
 	if d.bare {
 		return bare
@@ -105,12 +111,12 @@ func (d *decoder) orBare(file, bare string) string {
 }
 
 func (d *decoder) syntax(err error) {
-	at := place{1, 1, 1}
+	at := position{1, 1, 1}
 	message := err.Error()
 	if se, ok := errors.AsType[*yaml.SyntaxError](err); ok {
 		message = se.Message
 		if se.Token != nil && se.Token.Position != nil {
-			at = place{se.Token.Position.Line, se.Token.Position.Column, max(1, utf8.RuneCountInString(se.Token.Value))}
+			at = position{se.Token.Position.Line, se.Token.Position.Column, max(1, utf8.RuneCountInString(se.Token.Value))}
 		}
 	}
 	d.add(at, "", "syntax: "+firstLine(message), "")
@@ -122,54 +128,54 @@ func firstLine(s string) string {
 }
 
 const (
-	maxMistakes = 1000   // errors after which the rest of a file is not checked
-	maxMessage  = 1000   // bytes of one error message
-	maxItems    = 25_000 // items of all lists together: references are checked in quadratic time
+	maxErrors  = 1000   // errors after which the rest of a file is not checked
+	maxMessage = 1000   // bytes of one error message
+	maxItems   = 25_000 // items of all lists together: references are checked in quadratic time
 )
 
-func (d *decoder) gaveUp() bool { return len(d.mistakes) >= maxMistakes || d.items > maxItems }
+func (d *decoder) gaveUp() bool { return len(d.errs) >= maxErrors || d.items > maxItems }
 
-func (d *decoder) add(at place, key, message, suggestion string) {
-	if half := maxMessage / 2; len(message) > maxMessage { // a long value; the ends name the key and the fix
+func (d *decoder) add(at position, key, message, suggestion string) {
+	if half := maxMessage / 2; len(message) > maxMessage { // keep both ends, which name the key and the fix
 		message = strings.ToValidUTF8(message[:half]+" ... "+message[len(message)-half:], "")
 	}
 	if !d.gaveUp() {
-		d.mistakes = append(d.mistakes, Mistake{at.line, at.column, key, message, suggestion, excerpt(d.lines, at)})
+		d.errs = append(d.errs, ValidationError{at.line, at.column, key, message, suggestion, excerpt(d.lines, at)})
 	}
 }
 
-func (d *decoder) warn(at place, key, message, suggestion string) {
-	d.warnings = append(d.warnings, Mistake{at.line, at.column, key, message, suggestion, excerpt(d.lines, at)})
+func (d *decoder) warn(at position, key, message, suggestion string) {
+	d.warnings = append(d.warnings, ValidationError{at.line, at.column, key, message, suggestion, excerpt(d.lines, at)})
 }
 
-// at says where the value of a path stands, or its nearest ancestor that does.
-func (d *decoder) at(path string) place {
+// at returns the position of the value of path, or of its nearest ancestor present in the file.
+func (d *decoder) at(path string) position {
 	for path != "" {
-		if p, ok := d.places[path]; ok {
+		if p, ok := d.positions[path]; ok {
 			return p
 		}
 		path = parentOf(path)
 	}
-	return place{1, 1, 1}
+	return position{1, 1, 1}
 }
 
-// value decodes one node into v, whose field carries tag.
+// value decodes n into v according to the struct tag of v's field.
 func (d *decoder) value(n ast.Node, v reflect.Value, tag reflect.StructTag, path string) {
-	if _, seen := d.places[path]; !seen {
-		d.places[path] = placeOf(n)
+	if _, seen := d.positions[path]; !seen {
+		d.positions[path] = positionOf(n)
 	}
 	if _, tagged := n.(*ast.TagNode); tagged {
-		d.add(placeOf(n), path, "tags are not allowed", "")
+		d.add(positionOf(n), path, "YAML tags are not allowed", "")
 		return
 	}
 	if v.CanAddr() {
-		if own, ok := reflect.TypeAssert[fromNode](v.Addr()); ok {
+		if own, ok := reflect.TypeAssert[nodeDecoder](v.Addr()); ok {
 			own.decodeNode(d, n, path)
 			return
 		}
 	}
 	if n == nil || n.Type() == ast.NullType {
-		d.add(placeOf(n), path, fmt.Sprintf("%s is empty, want a value", path), "")
+		d.add(positionOf(n), path, fmt.Sprintf("%s is empty, want a value", path), "")
 		return
 	}
 	if d.scalar(n, v, tag, path) {
@@ -179,7 +185,7 @@ func (d *decoder) value(n ast.Node, v reflect.Value, tag reflect.StructTag, path
 	case reflect.Struct:
 		m := mappingOf(n)
 		if m == nil {
-			d.add(placeOf(n), path, fmt.Sprintf("%s is %s, want a mapping", path, kindOf(n)), "")
+			d.add(positionOf(n), path, fmt.Sprintf("%s is %s, want a mapping", path, kindOf(n)), "")
 			return
 		}
 		d.fields(m, v, path)
@@ -191,19 +197,19 @@ func (d *decoder) value(n ast.Node, v reflect.Value, tag reflect.StructTag, path
 		}
 		d.value(n, v.Elem(), tag, path)
 	default:
-		panic(fmt.Sprintf("config: field %s has the type %s, which no rule reads", path, v.Type()))
+		panic(fmt.Sprintf("config: field %s has unsupported type %s", path, v.Type()))
 	}
 }
 
 func (d *decoder) list(n ast.Node, v reflect.Value, tag reflect.StructTag, path string) {
 	seq, ok := n.(*ast.SequenceNode)
 	if !ok {
-		d.add(placeOf(n), path, fmt.Sprintf("%s is %s, want a list", path, kindOf(n)), "")
+		d.add(positionOf(n), path, fmt.Sprintf("%s is %s, want a list", path, kindOf(n)), "")
 		return
 	}
 	items := d.items + len(seq.Values)
 	if items > maxItems {
-		d.add(placeOf(n), path, fmt.Sprintf("found %d list items in the file, want at most %d", items, maxItems), "")
+		d.add(positionOf(n), path, fmt.Sprintf("found %d list items in the file, want at most %d", items, maxItems), "")
 	}
 	d.items = items
 	out := reflect.MakeSlice(v.Type(), 0, 0)
@@ -221,7 +227,8 @@ func (d *decoder) list(n ast.Node, v reflect.Value, tag reflect.StructTag, path 
 	v.Set(out)
 }
 
-// fields decodes a mapping into a struct: unknown, repeated and missing keys are mistakes like any other.
+// fields decodes a mapping into a struct and records an error for each unknown, repeated or missing
+// key.
 func (d *decoder) fields(m *ast.MappingNode, v reflect.Value, path string) {
 	d.pairs(m, v, path, fieldsOf(v.Type()))
 }
@@ -231,7 +238,7 @@ func (d *decoder) pairs(m *ast.MappingNode, v reflect.Value, path string, want f
 	for _, pair := range m.Values {
 		key, at := keyOf(pair)
 		f, known := want.find(key)
-		if d.over {
+		if d.inParams {
 			f, known = want.findParam(key)
 		}
 		if !known {
@@ -245,34 +252,34 @@ func (d *decoder) pairs(m *ast.MappingNode, v reflect.Value, path string, want f
 		}
 		seen[key] = true
 		d.warnIfInactive(join(path, key), at)
-		d.places[join(path, key)+"#key"] = at
+		d.positions[join(path, key)+"#key"] = at
 		d.value(pair.Value, v.FieldByIndex(f.index), f.tag, join(path, key))
 	}
 	for _, f := range want {
-		if !seen[f.key] && !f.optional && !d.over && !isInactive(d.kind, join(path, f.key)) {
-			d.add(d.placeOfMapping(m, path), join(path, f.key), fmt.Sprintf("key %q is missing in %s", f.key, orTop(path)), "")
+		if !seen[f.key] && !f.optional && !d.inParams && !isInactive(d.kind, join(path, f.key)) {
+			d.add(d.mappingPosition(m, path), join(path, f.key), fmt.Sprintf("key %q is missing in %s", f.key, orTop(path)), "")
 		}
 	}
 }
 
-// placeOfMapping is where a reader would look for a key that is not there: the mapping's own place.
-func (d *decoder) placeOfMapping(m *ast.MappingNode, path string) place {
+// mappingPosition returns the position at which to report a key that is missing from m.
+func (d *decoder) mappingPosition(m *ast.MappingNode, path string) position {
 	if path == "" {
-		return place{1, 1, 1}
+		return position{1, 1, 1}
 	}
-	if p, ok := d.places[path+"#key"]; ok {
+	if p, ok := d.positions[path+"#key"]; ok {
 		return p
 	}
-	return placeOf(m)
+	return positionOf(m)
 }
 
-func (d *decoder) unknown(key string, at place, path string, want fieldList) {
+func (d *decoder) unknown(key string, at position, path string, want fieldList) {
 	suggestion := ""
 	if key != "" && strings.Trim(key, "0123456789.") == "" {
 		suggestion = "a comma ends a value here, so write numbers as 1000.5"
 	} else if near := nearest(strings.ToLower(key), want.keys()); near != "" {
 		suggestion = fmt.Sprintf("did you mean %q?", near)
-	} else if homes := d.schema.homes(key); len(homes) > 0 {
+	} else if homes := d.schema.sections(key); len(homes) > 0 {
 		suggestion = fmt.Sprintf("belongs under %s", homes[0])
 	}
 	d.add(at, join(path, key), fmt.Sprintf("unknown key %q in %s", key, orTop(path)), suggestion)
@@ -280,7 +287,7 @@ func (d *decoder) unknown(key string, at place, path string, want fieldList) {
 
 func orTop(path string) string {
 	if path == "" {
-		return "the top of the file"
+		return "the top level of the file"
 	}
 	return path
 }
@@ -292,7 +299,7 @@ func join(path, key string) string {
 	return path + "." + key
 }
 
-// mappingOf gives the pairs of a mapping node, or nil for anything else.
+// mappingOf returns n as a mapping, or nil if it is not one.
 func mappingOf(n ast.Node) *ast.MappingNode {
 	switch m := n.(type) {
 	case *ast.MappingNode:
@@ -303,16 +310,17 @@ func mappingOf(n ast.Node) *ast.MappingNode {
 	return nil
 }
 
-func keyOf(pair *ast.MappingValueNode) (string, place) {
+func keyOf(pair *ast.MappingValueNode) (string, position) {
 	t := pair.Key.GetToken()
-	return t.Value, place{t.Position.Line, t.Position.Column, max(1, utf8.RuneCountInString(t.Value))}
+	return t.Value, position{t.Position.Line, t.Position.Column, max(1, utf8.RuneCountInString(t.Value))}
 }
 
-// placeOf finds the first token of a node: a mapping's own token is its colon, so its first key stands for it.
-func placeOf(n ast.Node) place {
+// positionOf returns the position at which n starts. For a block mapping it uses the first key,
+// because the parser's token for the mapping is the colon.
+func positionOf(n ast.Node) position {
 	switch x := n.(type) {
 	case nil:
-		return place{1, 1, 1}
+		return position{1, 1, 1}
 	case *ast.MappingNode:
 		if !x.IsFlowStyle && len(x.Values) > 0 {
 			_, p := keyOf(x.Values[0])
@@ -323,21 +331,21 @@ func placeOf(n ast.Node) place {
 		return p
 	case *ast.SequenceNode:
 		if !x.IsFlowStyle && len(x.Values) > 0 {
-			return placeOf(x.Values[0])
+			return positionOf(x.Values[0])
 		}
 	}
-	return tokenPlace(n.GetToken())
+	return tokenPosition(n.GetToken())
 }
 
-func tokenPlace(t *token.Token) place {
+func tokenPosition(t *token.Token) position {
 	if t == nil || t.Position == nil {
-		return place{1, 1, 1}
+		return position{1, 1, 1}
 	}
 	width := utf8.RuneCountInString(t.Value)
 	if t.Type == token.DoubleQuoteType || t.Type == token.SingleQuoteType {
 		width += 2
 	}
-	return place{t.Position.Line, t.Position.Column, max(1, width)}
+	return position{t.Position.Line, t.Position.Column, max(1, width)}
 }
 
 func kindOf(n ast.Node) string {

@@ -2,8 +2,7 @@ package config
 
 import "time"
 
-// DefaultNode holds the value of every key that may be absent. What a node must say is zero here, and so a mistake
-// when it is not said.
+// DefaultNode returns a Node with the defaults of optional keys. Required keys are left zero.
 func DefaultNode() Node {
 	return Node{
 		Node:        Self{Dispatch: "shared"},

@@ -48,7 +48,7 @@ func (c *Exchange) Sim(seed uint64) (sim.Config, error) {
 	return cfg, cfg.Validate()
 }
 
-// refusals is what a venue file leaves out of what its exchange takes.
+// refusals returns the order types and requests that o does not enable, which the exchange rejects.
 func refusals(o ExchangeOrders) sim.Refusals {
 	no := sim.Refusals{PostOnly: !slices.Contains(o.TIFs, "post_only"), MassStatus: !o.MassStatus, MassCancel: !o.MassCancel}
 	for _, t := range []market.OrderType{market.Limit, market.Market, market.Stop} {

@@ -2,13 +2,14 @@ package config
 
 import "reflect"
 
-// ReadFaults reads a file that has the key `faults` of a venue file and nothing else, for the exchange x: its sessions and symbols are those that
-// a fault may name. Mistakes are sorted by place; what was read may be used when there is none.
+// ReadFaults reads a file that contains only the faults section of a venue file. The faults may
+// refer to the sessions and symbols of x. Errors are sorted by position, and the faults are valid
+// only if there are none.
 func ReadFaults(src []byte, x *Exchange) ([]Fault, Mistakes) {
 	var file struct {
 		Faults []Fault `yaml:"faults"`
 	}
-	d := &decoder{places: map[string]place{}, bare: true}
+	d := &decoder{positions: map[string]position{}, bare: true}
 	if root := d.document(src); root != nil {
 		d.schema = schemaOf(reflect.TypeOf(file))
 		d.fields(root, reflect.ValueOf(&file).Elem(), "")
@@ -17,6 +18,6 @@ func ReadFaults(src []byte, x *Exchange) ([]Fault, Mistakes) {
 			namesOf(x.Instruments, func(q Quoted) string { return string(q.Symbol) }),
 		)
 	}
-	d.mistakes.sort()
-	return file.Faults, d.mistakes
+	d.errs.sort()
+	return file.Faults, d.errs
 }

@@ -58,13 +58,13 @@ func TestFaultsOfAVenueFileAreThoseOfTheExchange(t *testing.T) {
 
 func TestAFaultThatTheExchangeCannotMakeIsRefusedAtItsPlace(t *testing.T) {
 	for name, tt := range map[string]struct{ fault, at, want string }{
-		"a kind that needs a wire": {`{id: x, kind: slow_reader, when: {nth: 1}}`, "slow_reader", `faults[1].kind is "slow_reader", which needs a wire`},
+		"a kind that needs a wire": {`{id: x, kind: slow_reader, when: {nth: 1}}`, "slow_reader", `faults[1].kind is "slow_reader", a byte-level fault that the exchange does not support`},
 		"a kind that is none":      {`{id: x, kind: drop_befor, when: {nth: 1}}`, "drop_befor", `unknown fault kind "drop_befor"`},
 		"a message that is none":   {`{id: x, kind: drop_after, on: {msg: Z}, when: {nth: 1}}`, "Z}", `faults[1].on.msg = "Z", want D F G`},
 		"a reply that is not read": {`{id: x, kind: drop_before, on: {msg: "8"}, when: {nth: 1}}`, `"8"`, "want D F G H AF q for drop_before"},
 		"a delay for nothing":      {`{id: x, kind: dup_exec, when: {nth: 1}, with: {delay: 1s}}`, "1s", "faults[1].with.delay = 1s, want none for dup_exec"},
 		"a quantity for nothing":   {`{id: x, kind: dup_exec, when: {nth: 1}, with: {qty: "1"}}`, `"1"`, "faults[1].with.qty = 1, want none for dup_exec"},
-		"a byte without a wire":    {`{id: x, kind: disconnect_at_byte, when: {nth: 1}, with: {byte: 17}}`, "17}", "faults[1].with.byte = 17, want none: it needs a wire"},
+		"a byte without a wire":    {`{id: x, kind: disconnect_at_byte, when: {nth: 1}, with: {byte: 17}}`, "17}", "faults[1].with.byte = 17, want none: " + sim.ErrNeedsWire.Error()},
 		"a while without an end":   {`{id: x, kind: drop_after, when: {while: true}}`, "{while", "faults[1].when.for = 0s, want above 0"},
 		"a byte before the first":  {`{id: x, kind: disconnect_at_byte, when: {nth: 1}, with: {byte: 0}}`, "0}", "faults[1].with.byte"},
 		"twice at once":            {`{id: x, kind: dup_exec, when: {nth: 1, every: 2}}`, "{nth", "want exactly one of nth, every, p and while, or at alone"},

@@ -60,31 +60,31 @@ func (f scriptFault) fault() faultproxy.Fault {
 	}
 }
 
-// ReadFaultScript reads the script of a fault proxy whose links have these names. The error lists every mistake with its place, behind
-// the name of the file.
+// ReadFaultScript reads a fault proxy script, which may refer to the given link names. The error
+// lists every problem with the file name and position.
 func ReadFaultScript(name string, src []byte, links []string) ([]faultproxy.Fault, error) {
-	d := &decoder{places: map[string]place{}, bare: true, schema: schemaOf(reflect.TypeFor[faultScript]())}
+	d := &decoder{positions: map[string]position{}, bare: true, schema: schemaOf(reflect.TypeFor[faultScript]())}
 	var script faultScript
 	var out []faultproxy.Fault
 	if root := d.document(src); root != nil {
 		d.fields(root, reflect.ValueOf(&script).Elem(), "")
 		out = d.scriptFaults(script.Faults, links)
 	}
-	if len(d.mistakes) > 0 {
-		d.mistakes.sort()
-		return nil, errors.New(d.mistakes.Text(name))
+	if len(d.errs) > 0 {
+		d.errs.sort()
+		return nil, errors.New(d.errs.Text(name))
 	}
 	return out, nil
 }
 
-// scriptFaults are the faults as the proxy takes them. What it has against one stands at the key that it names; one that could not be
-// read is not judged by what is left of it.
+// scriptFaults converts faults to the proxy's type and records each validation error at the key it
+// names. Faults that failed to decode are not validated, to avoid follow-on errors.
 func (d *decoder) scriptFaults(faults []scriptFault, links []string) []faultproxy.Fault {
 	if len(faults) > faultproxy.MostFaults {
-		d.mistake("faults", "found %d faults, want at most %d", len(faults), faultproxy.MostFaults)
+		d.errorf("faults", "found %d faults, want at most %d", len(faults), faultproxy.MostFaults)
 	}
 	unread := map[string]bool{}
-	for _, m := range d.mistakes {
+	for _, m := range d.errs {
 		path, _, _ := strings.Cut(m.Key, ".")
 		unread[path] = true
 	}
@@ -97,9 +97,9 @@ func (d *decoder) scriptFaults(faults []scriptFault, links []string) []faultprox
 		if unread[path] {
 			continue
 		}
-		d.refer(path+".on.link", "link", f.On.Link, links)
+		d.checkRef(path+".on.link", "link", f.On.Link, links)
 		if !slices.Contains(kinds, f.Kind) {
-			d.refer(path+".kind", "fault kind", f.Kind, kinds)
+			d.checkRef(path+".kind", "fault kind", f.Kind, kinds)
 			continue
 		}
 		err := out[i].Validate()
@@ -109,7 +109,7 @@ func (d *decoder) scriptFaults(faults []scriptFault, links []string) []faultprox
 		for line := range strings.Lines(err.Error()) {
 			line = strings.TrimSpace(line)
 			key, _, _ := strings.Cut(line, " ")
-			d.mistake(path+"."+key, "%s.%s", path, line)
+			d.errorf(path+"."+key, "%s.%s", path, line)
 		}
 	}
 	return out

@@ -42,12 +42,12 @@ func TestMistakesOfAScriptHaveTheirPlace(t *testing.T) {
 		`{id: f, kind: dorp, when: {nth: 1}}`:                               `2:19: unknown fault kind "dorp"; did you mean "drop"?`,
 		`{id: f, kind: drop, wen: {nth: 1}}`:                                `2:25: unknown key "wen" in faults[0]; did you mean "when"?`,
 		`{id: f, kind: drop, when: {p: "1.5"}}`:                             `2:35: faults[0].when.p is`,
-		`{id: f, kind: drop, when: {nth: 1, every: 2}}`:                     `2:31: faults[0].when names 2 of nth, every and p, want exactly one`,
-		`{id: f, kind: drop, when: {nth: 1}, with: {delay: 1s}}`:            `2:55: faults[0].with.delay = 1s, want none for drop`,
+		`{id: f, kind: drop, when: {nth: 1, every: 2}}`:                     `2:31: faults[0].when sets 2 of nth, every and p, want exactly one`,
+		`{id: f, kind: drop, when: {nth: 1}, with: {delay: 1s}}`:            `2:55: faults[0].with.delay = 1s, but drop does not use this parameter`,
 		`{id: f, kind: drop, when: {nth: 0}}`:                               `2:37: faults[0].when.nth is 0, want at least 1`,
 		`{id: f, kind: drop, on: {link: udp3}, when: {nth: 1}}`:             `2:36: unknown link "udp3"`,
 		`{id: f, kind: drop, on: {direction: up}, when: {nth: 1}}`:          `2:41: faults[0].on.direction is "up", want forward, back`,
-		`{id: f, kind: rate_limit, when: {nth: 1}}`:                         `faults[0].with.rate is missing, want it for rate_limit`,
+		`{id: f, kind: rate_limit, when: {nth: 1}}`:                         `faults[0].with.rate is missing; rate_limit requires it`,
 		`{id: f, kind: reorder, when: {nth: 1}, with: {depth: 1000000000}}`: `2:58: faults[0].with.depth = 1000000000, want above 0 and at most`,
 	} {
 		_, err := config.ReadFaultScript("s.yaml", []byte("faults:\n  - "+fault+"\n"), proxyLinks)
@@ -56,9 +56,9 @@ func TestMistakesOfAScriptHaveTheirPlace(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"":           "1:1: nothing stands there",
+		"":           "1:1: the input is empty",
 		"node: {}\n": `unknown key "node"`,
-		"faults: [{id: f, kind: drop, when: {nth: 1}}, {id: f, kind: drop, when: {nth: 1}}]\n": "faults[1].id is \"f\", which is faults[0].id too",
+		"faults: [{id: f, kind: drop, when: {nth: 1}}, {id: f, kind: drop, when: {nth: 1}}]\n": "faults[1].id is \"f\", a duplicate of faults[0].id",
 	} {
 		if _, err := config.ReadFaultScript("s.yaml", []byte(text), proxyLinks); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", text, err, want)

@@ -10,81 +10,113 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Feed is one venue's stream.
+// Feed configures a venue's market data feed.
 type Feed struct {
-	Name       string         `yaml:"name"`
-	Venue      market.Venue   `yaml:"venue"`
-	Format     string         `yaml:"format" one:"moldudp64-itch50"`
-	Lines      []Line         `yaml:"lines"`
-	Request    string         `yaml:"request"`
-	Snapshot   string         `yaml:"snapshot" opt:""`
-	Heartbeat  time.Duration  `yaml:"heartbeat" above:"0s"`
-	Staleness  Staleness      `yaml:"staleness" opt:""`
-	Hold       Hold           `yaml:"hold" opt:""`
-	Recovery   Recovery       `yaml:"recovery" opt:""`
-	Snapshots  PerSecondBurst `yaml:"snapshots" opt:""`
-	Quarantine Quarantine     `yaml:"quarantine" opt:""`
-	Record     Record         `yaml:"record" opt:""`
+	// Unique feed name.
+	Name string `yaml:"name"`
+	// Name of the venue whose instruments the feed carries.
+	Venue market.Venue `yaml:"venue"`
+	// Wire protocol of the feed.
+	Format string `yaml:"format" one:"moldudp64-itch50"`
+	// Redundant A/B lines that carry the same messages. At least one is required.
+	Lines []Line `yaml:"lines"`
+	// IP:PORT of the MoldUDP64 retransmission server.
+	Request string `yaml:"request"`
+	// IP:PORT of the SoupBinTCP snapshot server, if there is one.
+	Snapshot string `yaml:"snapshot" opt:""`
+	// Interval at which the venue sends heartbeats on an idle feed.
+	Heartbeat time.Duration `yaml:"heartbeat" above:"0s"`
 
+	Staleness Staleness `yaml:"staleness" opt:""`
+	Hold      Hold      `yaml:"hold" opt:""`
+	Recovery  Recovery  `yaml:"recovery" opt:""`
+	// Rate limit for snapshot requests.
+	Snapshots PerSecondBurst `yaml:"snapshots" opt:""`
+
+	Quarantine    Quarantine    `yaml:"quarantine" opt:""`
+	Record        Record        `yaml:"record" opt:""`
 	SnapshotLogin SnapshotLogin `yaml:"snapshot_login" opt:""`
 }
 
-// SnapshotLogin holds the credentials for a feed's snapshot server.
+// SnapshotLogin holds the credentials for the feed's snapshot server.
 type SnapshotLogin struct {
-	User     string `yaml:"user" opt:""`
+	// User name, up to 6 characters.
+	User string `yaml:"user" opt:""`
+	// Password, up to 10 characters.
 	Password Secret `yaml:"password" opt:""`
 }
 
-// Line is one multicast group of a feed.
+// Line is one UDP stream of a feed.
 type Line struct {
-	Name      string `yaml:"name"`
-	Group     string `yaml:"group"`
+	// Name of the line, such as `a` or `b`.
+	Name string `yaml:"name"`
+	// IP:PORT of the multicast group, or a unicast address.
+	Group string `yaml:"group"`
+	// Network interface for multicast, such as `eth0`.
 	Interface string `yaml:"interface"`
 }
 
-// Staleness counts the heartbeats whose silence makes a feed stale.
+// Staleness sets when a silent feed is considered stale.
 type Staleness struct {
+	// Number of missed heartbeats after which the order books are marked stale.
 	Heartbeats int `yaml:"heartbeats" min:"1" max:"1000"`
 }
 
-// Hold bounds how long an early datagram waits for the one before it.
+// Hold limits the wait for another line to fill a sequence gap before retransmission is requested.
 type Hold struct {
-	Datagrams int           `yaml:"datagrams" min:"1" max:"65536"`
-	For       time.Duration `yaml:"for" above:"0s"`
+	// Maximum number of out-of-order datagrams to buffer.
+	Datagrams int `yaml:"datagrams" min:"1" max:"65536"`
+	// Maximum time to wait for the missing messages.
+	For time.Duration `yaml:"for" above:"0s"`
 }
 
-// Recovery bounds retransmission.
+// Recovery configures the retransmission of missed messages.
 type Recovery struct {
-	Requests  int           `yaml:"requests" min:"1"`
-	Retry     time.Duration `yaml:"retry" above:"0s"`
-	Tries     int           `yaml:"tries" min:"1"`
-	GiveUp    time.Duration `yaml:"give_up" above:"0s"`
-	Ring      int           `yaml:"ring" min:"1"`
-	RingBytes Size          `yaml:"ring_bytes" min:"64KiB"`
+	// Maximum number of retransmission requests in flight.
+	Requests int `yaml:"requests" min:"1"`
+	// Maximum delay before a request is repeated.
+	Retry time.Duration `yaml:"retry" above:"0s"`
+	// Maximum number of times a request is repeated.
+	Tries int `yaml:"tries" min:"1"`
+	// Time without progress after which the order books are rebuilt.
+	GiveUp time.Duration `yaml:"give_up" above:"0s"`
+	// Capacity of the recovery buffer. A gap of more messages than this is filled from a snapshot.
+	Ring int `yaml:"ring" min:"1"`
+	// Maximum size of the recovery buffer.
+	RingBytes Size `yaml:"ring_bytes" min:"64KiB"`
 }
 
-// PerSecondBurst is a token bucket.
+// PerSecondBurst is a token bucket rate limit.
 type PerSecondBurst struct {
+	// Sustained requests per second.
 	PerSecond int `yaml:"per_second" min:"1"`
-	Burst     int `yaml:"burst" min:"1"`
+	// Maximum requests in a burst.
+	Burst int `yaml:"burst" min:"1"`
 }
 
-// Quarantine says how many recoveries in a time are too many, and when one is tried again.
+// Quarantine suspends a feed that needs recovery too often.
 type Quarantine struct {
-	Recoveries int           `yaml:"recoveries" min:"1"`
-	Within     time.Duration `yaml:"within" above:"0s"`
+	// Number of recoveries in the window that quarantines the feed.
+	Recoveries int `yaml:"recoveries" min:"1"`
+	// Window in which recoveries are counted.
+	Within time.Duration `yaml:"within" above:"0s"`
+	// Delay before a quarantined feed is retried.
 	RetryAfter time.Duration `yaml:"retry_after" above:"0s"`
-	Retries    int           `yaml:"retries" min:"0"`
+	// Maximum number of automatic retries.
+	Retries int `yaml:"retries" min:"0"`
 }
 
-// Record says where a feed is recorded; an empty directory is nowhere.
+// Record configures feed recording.
 type Record struct {
-	Dir       string        `yaml:"dir" empty:"ok"`
-	RollSize  Size          `yaml:"roll_size" opt:"" min:"1MiB"`
+	// Directory for recordings.
+	Dir string `yaml:"dir" empty:"ok"`
+	// Maximum size of a recording file.
+	RollSize Size `yaml:"roll_size" opt:"" min:"1MiB"`
+	// Maximum time span of a recording file.
 	RollEvery time.Duration `yaml:"roll_every" opt:"" above:"0s"`
 }
 
-// defaults are what a feed in the list starts from.
+// defaults initializes a list item before the decoder fills it.
 func (f *Feed) defaults() {
 	*f = Feed{
 		Staleness:  Staleness{Heartbeats: 3},
@@ -101,18 +133,18 @@ func (d *decoder) checkFeeds(n *Node, known declared) {
 	d.warnOfUnreadFeeds(n)
 	for i, f := range n.Feeds {
 		path := fmt.Sprintf("feeds[%d]", i)
-		d.refer(path+".venue", "venue", string(f.Venue), known.venues)
-		d.address(path+".request", f.Request, false)
-		d.address(path+".snapshot", f.Snapshot, false)
+		d.checkRef(path+".venue", "venue", string(f.Venue), known.venues)
+		d.checkAddress(path+".request", f.Request, false)
+		d.checkAddress(path+".snapshot", f.Snapshot, false)
 		if f.Snapshot == "" && f.SnapshotLogin != (SnapshotLogin{}) {
-			d.mistake(path+".snapshot_login", "%s.snapshot_login is set, but snapshot names no server", path)
+			d.errorf(path+".snapshot_login", "%s.snapshot_login is set, but snapshot names no server", path)
 		}
 		if len(f.Lines) == 0 {
-			d.mistake(path+".lines", "%s.lines is empty, want at least one line", path)
+			d.errorf(path+".lines", "%s.lines is empty, want at least one line", path)
 		}
 		distinct(d, f.Lines, path+".lines", ".name", func(l Line) string { return l.Name })
 		for j, l := range f.Lines {
-			d.address(fmt.Sprintf("%s.lines[%d].group", path, j), l.Group, false)
+			d.checkAddress(fmt.Sprintf("%s.lines[%d].group", path, j), l.Group, false)
 		}
 	}
 }

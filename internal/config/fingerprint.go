@@ -57,7 +57,7 @@ func (f *File) Fingerprint(known Strategies) (map[string]string, error) {
 	return out, nil
 }
 
-// strategyText encodes a strategy with the parameters in force. The order of its lists matters.
+// strategyText encodes a strategy with its effective parameters. The order of its lists matters.
 func (f *File) strategyText(s Strategy, known Strategies) (string, error) {
 	text := canonical(reflect.ValueOf(s), false)
 	params := known.Params(s.Use)
@@ -116,7 +116,8 @@ func canonical(v reflect.Value, sortLists bool) string {
 	return "(" + strings.Join(parts, ",") + ")"
 }
 
-// canonicalFields encodes the keys of a struct, or its text if it has none, as a Notional.
+// canonicalFields encodes the keys of a struct. A struct without keys, such as market.Notional, is
+// encoded by its String method.
 func canonicalFields(v reflect.Value, sortLists bool) (parts []string) {
 	fields := fieldsOf(v.Type())
 	if s, ok := reflect.TypeAssert[fmt.Stringer](v); ok && len(fields) == 0 {

@@ -52,7 +52,7 @@ func isInactive(kind Kind, path string) bool {
 
 func parentOf(path string) string { return path[:max(0, strings.LastIndexAny(path, ".["))] }
 
-func (d *decoder) warnIfInactive(path string, at place) {
+func (d *decoder) warnIfInactive(path string, at position) {
 	if why := inactiveKeys[d.kind][listIndex.ReplaceAllString(path, "[]")]; why != "" {
 		d.warn(at, path, path+" has no effect: "+why, "remove the key")
 	}

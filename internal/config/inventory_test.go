@@ -19,7 +19,7 @@ func leafKeys(t reflect.Type, path string) []string {
 		}
 	}
 	switch reflect.New(t).Interface().(type) {
-	case fromNode, encoding.TextUnmarshaler:
+	case nodeDecoder, encoding.TextUnmarshaler:
 		return []string{path}
 	}
 	if t.Kind() != reflect.Struct {
@@ -139,7 +139,7 @@ func TestNoProtectiveKeyIsInactive(t *testing.T) {
 }
 
 func TestInactiveKeysExistAndAreDocumented(t *testing.T) {
-	const page = "../../docs/configuration.md"
+	const page = "../../docs/reference/config.md"
 	manual := readAll(t, page)[page]
 	for kind, sections := range inactiveKeys {
 		for section := range sections {

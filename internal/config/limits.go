@@ -8,8 +8,8 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Seed gives the limits of the file as the ledger is seeded with them. The error lists every measure that stands in a
-// scope where it means nothing.
+// Seed returns the initial limits for the replicated risk ledger. The error lists every limit that
+// is invalid in its scope.
 func (n *Node) Seed() ([]risk.Limit, error) {
 	var out []risk.Limit
 	var errs []error
@@ -26,7 +26,7 @@ func (n *Node) Seed() ([]risk.Limit, error) {
 	return out, errors.Join(errs...)
 }
 
-// limitError is a limit that means nothing, with the path of its key.
+// limitError reports an invalid limit and the path of its key.
 type limitError struct {
 	path string
 	err  error
@@ -35,7 +35,7 @@ type limitError struct {
 func (e *limitError) Error() string { return e.path + ": " + e.err.Error() }
 func (e *limitError) Unwrap() error { return e.err }
 
-// Contracts gives the instruments of the file with their contracts.
+// Contracts returns the contract of each configured instrument.
 func (n *Node) Contracts() ([]market.Contract, error) {
 	var out []market.Contract
 	var errs []error
@@ -52,8 +52,8 @@ func (n *Node) Contracts() ([]market.Contract, error) {
 	return out, errors.Join(errs...)
 }
 
-// Entitlements gives who may trade what, with instruments resolved at the venues entitled. A symbol that a venue does
-// not list is skipped: the reference check has named it.
+// Entitlements returns the entitlements with their venues and symbols resolved to instruments. It
+// skips symbols that a venue does not list; Read reports unknown symbols.
 func (n *Node) Entitlements() []risk.Entitlement {
 	var out []risk.Entitlement
 	for _, e := range n.Risk.Controls.Entitlements {
@@ -82,18 +82,18 @@ func entitled(e Entitlement, l Listing) bool {
 	return venue && symbol
 }
 
-// checkLimits judges each measure in its scope, and then whether every scope that an entitlement reaches has all the
-// measures without which the gate answers NO_LIMIT.
+// checkLimits validates each limit in its scope, then checks that every entitled order would have
+// all required limits. The gate rejects an order that lacks one with NO_LIMIT.
 func (d *decoder) checkLimits(f *File) {
 	limits, err := f.Node.Seed()
 	for _, e := range joined(err) {
 		if at, ok := errors.AsType[*limitError](e); ok {
-			d.mistake(at.path, "%v", at.err)
+			d.errorf(at.path, "%v", at.err)
 		}
 	}
 	f.Missing = risk.MissingLimits(limits, f.Node.Entitlements())
 	for _, m := range f.Missing {
-		d.mistake("risk.limits", "%s is set in no row that reaches %s, want a limit: an order there is refused with NO_LIMIT", m.Measure, m.Scope)
+		d.errorf("risk.limits", "%s is not set for scope %s; add it to risk.limits, or orders in that scope are rejected with NO_LIMIT", m.Measure, m.Scope)
 	}
 }
 

@@ -42,7 +42,7 @@ func (d *decoder) readLimits(f *File, m *ast.MappingNode) {
 			d.reject(fmt.Sprintf("risk.limits[%d].scope", i), err)
 		}
 	}
-	if len(d.mistakes) == 0 {
+	if len(d.errs) == 0 {
 		d.checkLimits(f)
 	}
 }

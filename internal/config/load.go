@@ -8,7 +8,7 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Kind tells files apart by their top key.
+// Kind is the type of a configuration file, determined by its top-level key.
 type Kind string
 
 // The kinds of configuration file.
@@ -18,7 +18,8 @@ const (
 	KindLimits Kind = "limits" // only Node.Risk.Limits is set
 )
 
-// File is one file as read. Node or Venue is set by Kind, and may be used only when Mistakes is empty.
+// File is the result of Read. Kind determines whether Node or Exchange is set. They are valid only
+// if Mistakes, the list of validation errors, is empty.
 type File struct {
 	Name     string
 	Kind     Kind
@@ -26,12 +27,12 @@ type File struct {
 	Exchange *Exchange
 	Mistakes Mistakes
 	Warnings Mistakes
-	Missing  []risk.Missing // measures that an entitled order would be refused for
+	Missing  []risk.Missing // required limits that the file does not set
 
 	source *decoder // positions of the keys, for Reject
 }
 
-// Err is nil for a file without mistakes, else all of them behind the file's name.
+// Err returns all validation errors, each prefixed with the file name, or nil if there are none.
 func (f *File) Err() error {
 	if len(f.Mistakes) == 0 {
 		return nil
@@ -39,20 +40,23 @@ func (f *File) Err() error {
 	return fmt.Errorf("%s", f.Mistakes.Text(f.Name))
 }
 
-// Strategies is what the file's strategies are checked against: the strategies this binary holds.
+// Strategies describes the strategies compiled into the binary, so that Read can validate their
+// names and parameters.
 type Strategies interface {
-	// Names lists what `use` may say.
+	// Names returns the valid values of the key "use".
 	Names() []string
-	// Params gives a fresh pointer to the strategy's parameters with their defaults, or nil for an unknown name.
+	// Params returns a pointer to a new copy of the strategy's default parameters, or nil for an
+	// unknown name.
 	Params(use string) any
 }
 
-// Read decodes and checks one file's text. It never fails: what is wrong stands in Mistakes, sorted by place.
+// Read decodes and validates src. It always returns a File, with any errors in File.Mistakes,
+// sorted by position. If strategies is nil, strategy types and parameters are not checked.
 func Read(name string, src []byte, strategies Strategies) *File {
 	f := &File{Name: name}
-	d := &decoder{places: map[string]place{}}
+	d := &decoder{positions: map[string]position{}}
 	f.read(d, src, strategies)
-	f.source, f.Mistakes, f.Warnings = d, d.mistakes, append(f.Warnings, d.warnings...)
+	f.source, f.Mistakes, f.Warnings = d, d.errs, append(f.Warnings, d.warnings...)
 	f.Mistakes.sort()
 	f.Warnings.sort()
 	return f
@@ -92,18 +96,18 @@ func (f *File) read(d *decoder, src []byte, strategies Strategies) {
 		d.expandPaths(f)
 		d.checkExchange(f.Exchange)
 	default:
-		d.add(place{1, 1, 1}, "", `the file has neither "node" nor "venue" at its top, want one of them, or "limits" alone`, "")
+		d.add(position{1, 1, 1}, "", `the file has neither "node" nor "venue" as a top-level key; want one of them, or "limits" alone`, "")
 	}
 }
 
-// params reads a kept part strictly over the value that into points to, and then asks its Validate, if it has one.
-// Fields are named by their yaml tag, else by their name in lower case; each may be absent.
+// params decodes r over the defaults that into points to, then calls into's Validate method if it
+// has one. Every key is optional.
 func (d *decoder) params(r Raw, into any, path string) {
 	v := reflect.ValueOf(into).Elem()
 	if m := mappingOf(r.node); m != nil {
-		d.over = true
+		d.inParams = true
 		d.fields(m, v, path)
-		d.over = false
+		d.inParams = false
 	}
 	if checker, ok := into.(interface{ Validate() error }); ok {
 		if err := checker.Validate(); err != nil {
@@ -114,42 +118,42 @@ func (d *decoder) params(r Raw, into any, path string) {
 	}
 }
 
-// Params decodes a strategy's parameters over the value that into points to, as Read did when it checked them. It
-// returns the mistakes, which are none where Read found none.
+// Params decodes a strategy's parameters over the defaults that into points to. It does not fail
+// for parameters that Read has validated.
 func (f *File) Params(r Raw, into any) error {
 	if !r.Set() {
 		return nil
 	}
-	d := &decoder{places: map[string]place{}}
+	d := &decoder{positions: map[string]position{}}
 	d.params(r, into, r.path)
-	if len(d.mistakes) > 0 {
-		return d.mistakes
+	if len(d.errs) > 0 {
+		return d.errs
 	}
 	return nil
 }
 
-// ReadParams decodes a strategy's parameters that stand alone, such as `{fast: 2, slow: 4}`, over the value that into points to, by
-// the rules of a file. It returns every mistake; an empty text leaves the defaults, which are checked too.
+// ReadParams decodes strategy parameters such as `{fast: 2, slow: 4}` over the defaults that into
+// points to, and returns all errors. Empty text keeps the defaults, which are still validated.
 func ReadParams(text string, into any) error {
 	d, r := rawParams(text)
-	if len(d.mistakes) == 0 {
+	if len(d.errs) == 0 {
 		d.params(r, into, r.path)
 	}
-	if len(d.mistakes) > 0 {
-		d.mistakes.sort()
-		return d.mistakes
+	if len(d.errs) > 0 {
+		d.errs.sort()
+		return d.errs
 	}
 	return nil
 }
 
-// RawParams is what ReadParams reads: none where it is no mapping.
+// RawParams parses text without decoding it. The result is unset if text is not a mapping.
 func RawParams(text string) Raw {
 	_, r := rawParams(text)
 	return r
 }
 
 func rawParams(text string) (*decoder, Raw) {
-	d := &decoder{places: map[string]place{}, bare: true}
+	d := &decoder{positions: map[string]position{}, bare: true}
 	r := Raw{path: "params"}
 	if strings.TrimSpace(text) != "" {
 		if root := d.document([]byte(text)); root != nil {

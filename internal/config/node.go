@@ -6,156 +6,235 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Node is one node's configuration. Field by field it is the node file; the tags say what a key may hold, and keys
-// marked optional keep the value that the defaults give them.
+// Node is the contents of a node file. The struct tags are described at decoder.
 type Node struct {
-	Node        Self        `yaml:"node"`
-	Cluster     Cluster     `yaml:"cluster"`
-	Admin       Admin       `yaml:"admin"`
-	Journal     Journal     `yaml:"journal"`
-	Orders      Orders      `yaml:"orders"`
-	Feeds       []Feed      `yaml:"feeds"`
-	Instruments []Listing   `yaml:"instruments"`
-	Risk        Risk        `yaml:"risk"`
-	Venues      []Venue     `yaml:"venues"`
-	Strategies  []Strategy  `yaml:"strategies"`
+	Node    Self    `yaml:"node"`
+	Cluster Cluster `yaml:"cluster"`
+	Admin   Admin   `yaml:"admin"`
+	Journal Journal `yaml:"journal"`
+	Orders  Orders  `yaml:"orders"`
+	// Market data feeds. Only the first is read; others cause a warning.
+	Feeds []Feed `yaml:"feeds"`
+	// Tradable instruments and their contract specifications.
+	Instruments []Listing `yaml:"instruments"`
+
+	Risk Risk `yaml:"risk"`
+	// Trading venues. A node supports exactly one.
+	Venues []Venue `yaml:"venues"`
+	// Strategy instances. Each runs on the node that owns its account.
+	Strategies []Strategy `yaml:"strategies"`
+
 	Telemetry   Telemetry   `yaml:"telemetry" opt:""`
 	Supervision Supervision `yaml:"supervision" opt:""`
 	Watchdog    Watchdog    `yaml:"watchdog" opt:""`
 }
 
-// Self names the node and where it keeps its state.
+// Self sets the node's identity, data directory and logging.
 type Self struct {
-	ID       string `yaml:"id"`
-	Data     string `yaml:"data"`
+	// This node's ID, which must appear in `cluster.peers`.
+	ID string `yaml:"id"`
+	// Directory for the journal, the Raft log and other state.
+	Data string `yaml:"data"`
+	// Actor scheduling mode.
 	Dispatch string `yaml:"dispatch" opt:"" one:"shared|loop|pinned"`
-	Spin     bool   `yaml:"spin" opt:""`
-	Seed     int64  `yaml:"seed" opt:"" min:"0"`
-	Log      Log    `yaml:"log" opt:""`
+	// Whether idle actors busy-wait.
+	Spin bool `yaml:"spin" opt:""`
+	// Seed for jitter and strategies' random numbers. With 0, one is chosen at startup.
+	Seed int64 `yaml:"seed" opt:"" min:"0"`
+
+	Log Log `yaml:"log" opt:""`
 }
 
-// Log says what is logged and how. Empty fields mean warn and text.
+// Log configures logging.
 type Log struct {
-	Level  string `yaml:"level" opt:"" one:"debug|info|warn|error" alias:"warning=warn"`
+	// Minimum log level, `warn` if omitted. `--verbose` and `--quiet` override it.
+	Level string `yaml:"level" opt:"" one:"debug|info|warn|error" alias:"warning=warn"`
+	// Log format, `text` if omitted. Progress lines such as `gate: OPEN` stay plain text.
 	Format string `yaml:"format" opt:"" one:"json|text"`
 }
 
-// TLS names the certificate files of a listener; mode none is for loopback alone.
+// TLS sets the encryption mode and certificate files of a connection.
 type TLS struct {
+	// With `server`, the client verifies the server's certificate. With `mutual`, both sides
+	// verify.
 	Mode string `yaml:"mode" one:"none|server|mutual"`
+	// PEM file with this node's certificate, followed by any intermediates.
 	Cert string `yaml:"cert" opt:""`
-	Key  string `yaml:"key" opt:""`
-	CA   string `yaml:"ca" opt:""`
+	// PEM file with the certificate's private key.
+	Key string `yaml:"key" opt:""`
+	// PEM file with the certificate authorities trusted to sign the other side's certificate.
+	CA string `yaml:"ca" opt:""`
 }
 
-// Admin is who may look, close and open, and where they knock.
+// Admin configures the admin API's listeners and access control.
 type Admin struct {
-	Socket    Socket  `yaml:"socket"`
-	Listen    string  `yaml:"listen"`
-	TLS       TLS     `yaml:"tls"`
-	Anonymous string  `yaml:"anonymous" one:"none|viewer"`
-	UIDs      []UID   `yaml:"uids"`
-	Tokens    []Token `yaml:"tokens"`
-	Pprof     bool    `yaml:"pprof" opt:""`
+	Socket Socket `yaml:"socket"`
+	// IP:PORT of the TCP listener. Any address other than loopback requires TLS.
+	Listen string `yaml:"listen"`
+	// TLS 1.3 for the TCP listener. In mode `mutual`, even health probes need a client certificate.
+	// Roles still come from tokens.
+	TLS TLS `yaml:"tls"`
+	// Role of loopback clients that send no token.
+	Anonymous string `yaml:"anonymous" one:"none|viewer"`
+	// Local users who may use the Unix socket.
+	UIDs []UID `yaml:"uids"`
+	// API tokens. The example tokens are rejected unless `listen` is a loopback address.
+	Tokens []Token `yaml:"tokens"`
+	// Serves `/debug/pprof` to the `admin` role.
+	Pprof bool `yaml:"pprof" opt:""`
 }
 
-// Socket is the unix socket of the control API; Path is relative to the node's data directory.
+// Socket configures the admin API's Unix socket.
 type Socket struct {
+	// Socket path, relative to `node.data`.
 	Path string `yaml:"path"`
+	// File permissions of the socket.
 	Mode string `yaml:"mode" one:"0600|0660"`
 }
 
-// UID gives roles to a user of this machine; "self" is the user this process runs as.
+// UID grants roles to a local user who connects through the Unix socket.
 type UID struct {
-	UID    string   `yaml:"uid" lower:""`
-	Roles  []string `yaml:"roles" one:"viewer|trader|risk|admin"`
-	Person string   `yaml:"person" opt:""` // who that is where two persons are needed: the name of a token of the same one, or another; "" is nobody
+	// Numeric user ID, or `self` for the user running the node.
+	UID string `yaml:"uid" lower:""`
+	// Roles granted to the user.
+	Roles []string `yaml:"roles" one:"viewer|trader|risk|admin"`
+	// The user's identity for four-eyes approval. If the user also has a token, use its name. If
+	// omitted, the user cannot be one of the two approvers.
+	Person string `yaml:"person" opt:""`
 }
 
-// Token gives roles to whoever shows the token with this SHA-256.
+// Token grants roles to clients that present an API token.
 type Token struct {
-	Name   string   `yaml:"name"`
-	Roles  []string `yaml:"roles" one:"viewer|trader|risk|admin"`
-	SHA256 string   `yaml:"sha256"`
+	// Name of the token's holder, used in entitlements and four-eyes approval.
+	Name string `yaml:"name"`
+	// Roles granted to the token's holder.
+	Roles []string `yaml:"roles" one:"viewer|trader|risk|admin"`
+	// SHA-256 of the token, as 64 hexadecimal digits.
+	SHA256 string `yaml:"sha256"`
 }
 
-// Journal is the durable log of intents and evidence.
+// Journal configures the write-ahead log of orders and venue reports.
 type Journal struct {
-	Group   string        `yaml:"group"`
-	Segment Size          `yaml:"segment" opt:"" min:"64KiB" max:"1GiB"`
-	Floor   Size          `yaml:"floor" opt:"" min:"0B"`
-	Keep    time.Duration `yaml:"keep" opt:"" above:"0s"`
-	Queue   int           `yaml:"queue" opt:"" min:"1"`
-	Batch   Batch         `yaml:"batch" opt:""`
+	// Two Crockford base32 characters that start every client order ID. Use a different value on
+	// each node, and a new one after deleting a journal.
+	Group string `yaml:"group"`
+	// Size of each journal file.
+	Segment Size `yaml:"segment" opt:"" min:"64KiB" max:"1GiB"`
+	// Free disk space below which the gate closes. It must be at least two segments.
+	Floor Size `yaml:"floor" opt:"" min:"0B"`
+	// How long segments that a checkpoint has superseded are kept for audit.
+	Keep time.Duration `yaml:"keep" opt:"" above:"0s"`
+	// Maximum number of records waiting to be written.
+	Queue int `yaml:"queue" opt:"" min:"1"`
+
+	Batch Batch `yaml:"batch" opt:""`
 }
 
-// Batch bounds what one fdatasync covers.
+// Batch limits how much is written per disk sync.
 type Batch struct {
-	Records int  `yaml:"records" opt:"" min:"1"`
-	Bytes   Size `yaml:"bytes" opt:"" min:"64KiB"`
+	// Maximum records per sync.
+	Records int `yaml:"records" opt:"" min:"1"`
+	// Maximum bytes per sync.
+	Bytes Size `yaml:"bytes" opt:"" min:"64KiB"`
 }
 
-// Listing is an instrument and its contract.
+// Listing is a tradable instrument and its contract specification.
 type Listing struct {
-	Symbol     market.Symbol `yaml:"symbol"`
-	Venue      market.Venue  `yaml:"venue"`
-	Currency   string        `yaml:"currency" upper:""`
-	Tick       market.Price  `yaml:"tick" above:"0"`
-	Lot        market.Qty    `yaml:"lot" above:"0"`
+	// Unique ticker symbol.
+	Symbol market.Symbol `yaml:"symbol"`
+	// Name of the venue that lists the instrument.
+	Venue market.Venue `yaml:"venue"`
+	// Currency of the instrument's prices.
+	Currency string `yaml:"currency" upper:""`
+	// Minimum price increment.
+	Tick market.Price `yaml:"tick" above:"0"`
+	// Minimum quantity increment.
+	Lot market.Qty `yaml:"lot" above:"0"`
+	// Contract multiplier: notional value is price × quantity × multiplier.
 	Multiplier market.Factor `yaml:"multiplier" above:"0"`
-	MinQty     market.Qty    `yaml:"min_qty" above:"0"`
-	MaxQty     market.Qty    `yaml:"max_qty" above:"0"`
+	// Smallest order quantity, a multiple of `lot`.
+	MinQty market.Qty `yaml:"min_qty" above:"0"`
+	// Largest order quantity, a multiple of `lot`.
+	MaxQty market.Qty `yaml:"max_qty" above:"0"`
 }
 
-// Strategy is one strategy under one account. Params are decoded over the strategy's own defaults.
+// Strategy is a strategy instance that trades one account.
 type Strategy struct {
-	Name        string          `yaml:"name"`
-	Use         string          `yaml:"use"`
-	Account     market.Account  `yaml:"account"`
-	Feeds       []string        `yaml:"feeds"`
+	// Unique instance name, used in entitlements and limit scopes.
+	Name string `yaml:"name"`
+	// Name of a strategy compiled into the binary.
+	Use string `yaml:"use"`
+	// Account that the strategy trades.
+	Account market.Account `yaml:"account"`
+	// Feed names. The strategy always reads the node's first feed.
+	Feeds []string `yaml:"feeds"`
+	// Symbols that the strategy subscribes to.
 	Instruments []market.Symbol `yaml:"instruments"`
-	Params      Raw             `yaml:"params" opt:""`
+	// Values that override the strategy's default parameters.
+	Params Raw `yaml:"params" opt:""`
 }
 
-// Telemetry says what is exported.
+// Telemetry configures the export of monitoring data.
 type Telemetry struct {
-	Metrics Metrics       `yaml:"metrics" opt:""`
-	Traces  Traces        `yaml:"traces"`
+	Metrics Metrics `yaml:"metrics" opt:""`
+	Traces  Traces  `yaml:"traces"`
+	// Sampling interval of Go runtime metrics.
 	Runtime time.Duration `yaml:"runtime" opt:"" above:"0s"`
 }
 
-// Metrics switches /metrics.
+// Metrics configures Prometheus metrics.
 type Metrics struct {
-	Enabled   bool `yaml:"enabled"`
+	// Serves `/metrics` on the admin API. If false, the route returns 404.
+	Enabled bool `yaml:"enabled"`
+	// Whether metrics link to traces.
 	Exemplars bool `yaml:"exemplars"`
 }
 
-// Traces says where spans go.
+// Traces configures trace export.
 type Traces struct {
-	Exporter  string        `yaml:"exporter" one:"none|otlp"`
-	Endpoint  string        `yaml:"endpoint" empty:"ok"`
-	SampleBps int           `yaml:"sample_bps" min:"0" max:"10000"`
-	Slow      time.Duration `yaml:"slow" above:"0s"`
+	// Trace export protocol.
+	Exporter string `yaml:"exporter" one:"none|otlp"`
+	// Address of the trace collector.
+	Endpoint string `yaml:"endpoint" empty:"ok"`
+	// Share of traces to sample.
+	SampleBps int `yaml:"sample_bps" min:"0" max:"10000"`
+	// Duration above which a trace counts as slow.
+	Slow time.Duration `yaml:"slow" above:"0s"`
 }
 
-// Watchdog bounds what disk and clocks may do before the gate shuts.
+// Watchdog sets the disk and clock conditions that stop trading.
 type Watchdog struct {
 	Disk  DiskWatch  `yaml:"disk" opt:""`
 	Clock ClockWatch `yaml:"clock" opt:""`
 }
 
-// DiskWatch is about the disk under log and journal.
+// DiskWatch sets latency and free space thresholds for the disk that holds the journal and Raft
+// log.
 type DiskWatch struct {
-	Slow            time.Duration `yaml:"slow" opt:"" above:"0s"`
-	Dead            time.Duration `yaml:"dead" opt:"" above:"0s"`
-	NoGrants        Size          `yaml:"no_grants" opt:"" min:"0B"`
-	NoGrantsBps     int           `yaml:"no_grants_bps" opt:"" min:"0" max:"10000"`
-	NoGrantsBpsFrom Size          `yaml:"no_grants_bps_from" opt:"" min:"0B"`
-	Shut            Size          `yaml:"shut" opt:"" min:"0B"`
-	Ballast         Size          `yaml:"ballast" opt:"" min:"0B"`
+	// A write pending this long restricts the node to cancels. For a Raft write, the node gives up
+	// leadership. It must be less than `dead`.
+	Slow time.Duration `yaml:"slow" opt:"" above:"0s"`
+	// A write pending this long closes the gate. For a Raft write, the node exits unless it is the
+	// only voter.
+	Dead time.Duration `yaml:"dead" opt:"" above:"0s"`
+	// Free space below which the node stops requesting risk capacity and tries to hand over
+	// leadership.
+	NoGrants Size `yaml:"no_grants" opt:"" min:"0B"`
+	// Like `no_grants`, as a share of the file system's size. The higher threshold applies.
+	NoGrantsBps int `yaml:"no_grants_bps" opt:"" min:"0" max:"10000"`
+	// Smallest file system to which `no_grants_bps` applies.
+	NoGrantsBpsFrom Size `yaml:"no_grants_bps_from" opt:"" min:"0B"`
+	// Free space below which the gate closes and open orders are cancelled. It must not exceed
+	// `no_grants`.
+	Shut Size `yaml:"shut" opt:"" min:"0B"`
+	// Size of a reserve file that is deleted to record a kill switch trip on a full disk. It must
+	// be less than `shut`.
+	Ballast Size `yaml:"ballast" opt:"" min:"0B"`
 }
 
-// ClockWatch is the disagreement of the clocks that shuts.
+// ClockWatch configures the detection of clock jumps.
 type ClockWatch struct {
+	// If the system's clocks jump apart by more than this, the node may only cancel until its
+	// next lease renewal.
 	Step time.Duration `yaml:"step" opt:"" above:"0s"`
 }

@@ -2,28 +2,43 @@ package config
 
 import "time"
 
-// Orders are the order manager settings of every account.
+// Orders configures the order manager of every account.
 type Orders struct {
-	Mode          string        `yaml:"mode" one:"journal|horizon"`
-	Block         int           `yaml:"block" opt:"" min:"1" max:"65536"`
-	TTL           time.Duration `yaml:"ttl" opt:"" above:"0s"`
-	AnswerAfter   time.Duration `yaml:"answer_after" opt:"" above:"0s"`
-	QuietAfter    time.Duration `yaml:"quiet_after" opt:"" above:"0s"`
-	AbsentNeeded  int           `yaml:"absent_needed" opt:"" min:"1"`
+	// With `journal`, each order is synced to disk before it is sent. With `horizon`, order IDs are
+	// reserved in advance and orders do not wait for the disk; this requires the dialect's
+	// `mass_status` and `resend`.
+	Mode string `yaml:"mode" one:"journal|horizon"`
+	// Number of order IDs reserved at a time in `horizon` mode.
+	Block int `yaml:"block" opt:"" min:"1" max:"65536"`
+	// An order still unsent after this long is dropped, unless it sets its own deadline.
+	TTL time.Duration `yaml:"ttl" opt:"" above:"0s"`
+	// An order becomes UNKNOWN if the venue does not answer a request within this time.
+	AnswerAfter time.Duration `yaml:"answer_after" opt:"" above:"0s"`
+	// An open order's status is requested after this long without a report.
+	QuietAfter time.Duration `yaml:"quiet_after" opt:"" above:"0s"`
+	// Number of "unknown order" replies needed to conclude that the venue does not have an order.
+	AbsentNeeded int `yaml:"absent_needed" opt:"" min:"1"`
+	// Minimum time between replies that count toward `absent_needed`.
 	AbsentSpacing time.Duration `yaml:"absent_spacing" opt:"" above:"0s"`
-	AskAgain      BaseCap       `yaml:"ask_again" opt:""`
-	BlockUnknown  string        `yaml:"block_unknown" opt:"" one:"instrument|account|none"`
-	WriteStuck    time.Duration `yaml:"write_stuck" opt:"" above:"0s"`
-	RetainIDs     time.Duration `yaml:"retain_ids" opt:"" above:"0s"`
-
-	// PositionCheck is the interval at which positions are compared with the venue's; 0 turns that off.
+	// Backoff between repeated order status requests.
+	AskAgain BaseCap `yaml:"ask_again" opt:""`
+	// Scope in which an UNKNOWN order blocks new orders.
+	BlockUnknown string `yaml:"block_unknown" opt:"" one:"instrument|account|none"`
+	// Write timeout after which the FIX connection is closed.
+	WriteStuck time.Duration `yaml:"write_stuck" opt:"" above:"0s"`
+	// How long finished orders are remembered, to recognize duplicates and late reports.
+	RetainIDs time.Duration `yaml:"retain_ids" opt:"" above:"0s"`
+	// Interval at which positions are compared with the venue's. They are also compared at each
+	// logon. `0s` disables both checks.
 	PositionCheck time.Duration `yaml:"position_check" opt:"" min:"0s"`
 }
 
-// BaseCap is a schedule with full jitter between nothing and a bound that doubles from Base to Cap.
+// BaseCap is an exponential backoff with full jitter.
 type BaseCap struct {
+	// Upper bound of the first random delay. The bound doubles with each attempt.
 	Base time.Duration `yaml:"base" above:"0s"`
-	Cap  time.Duration `yaml:"cap" above:"0s"`
+	// Maximum delay.
+	Cap time.Duration `yaml:"cap" above:"0s"`
 }
 
 func defaultOrders() Orders {

@@ -9,20 +9,20 @@ import (
 	"github.com/goccy/go-yaml/ast"
 )
 
-// Param is one parameter in force: its name as a file names it, PARENT.NAME within another, and its value as a file writes it, but
-// without quotes.
+// Param is the effective value of a strategy parameter. Name is its YAML key, or PARENT.NAME if
+// nested. Text is the value in YAML syntax, without quotes.
 type Param struct {
 	Name, Text string
-	Set        bool // the text that was read names it; else it is a default
+	Set        bool // false if the value is the default
 }
 
-// ParamsInForce lists the parameters of the value that into points to, in the order of its fields. R is the text that was read over
-// its defaults.
+// ParamsInForce lists the effective parameters in field order. The argument into points to the
+// decoded parameters, and r is the YAML they were decoded from.
 func ParamsInForce(r Raw, into any) []Param {
-	return inForce(nil, reflect.ValueOf(into).Elem(), r.node, "")
+	return appendParams(nil, reflect.ValueOf(into).Elem(), r.node, "")
 }
 
-func inForce(out []Param, v reflect.Value, n ast.Node, path string) []Param {
+func appendParams(out []Param, v reflect.Value, n ast.Node, path string) []Param {
 	fields, given := fieldsOf(v.Type()), map[string]ast.Node{}
 	if m := mappingOf(n); m != nil {
 		for _, pair := range m.Values {
@@ -36,7 +36,7 @@ func inForce(out []Param, v reflect.Value, n ast.Node, path string) []Param {
 		node, set := given[f.key]
 		value, name := v.FieldByIndex(f.index), join(path, f.key)
 		if value.Kind() == reflect.Struct && !isScalar(value) {
-			out = inForce(out, value, node, name)
+			out = appendParams(out, value, node, name)
 			continue
 		}
 		out = append(out, Param{Name: name, Text: textOf(value), Set: set})
@@ -49,7 +49,7 @@ func isScalar(v reflect.Value) bool {
 	return ok
 }
 
-// textOf writes a value as a file has it.
+// textOf formats v as it would be written in a configuration file.
 func textOf(v reflect.Value) string {
 	if s, ok := reflect.TypeAssert[fmt.Stringer](v); ok {
 		return s.String()
@@ -71,4 +71,21 @@ func textOf(v reflect.Value) string {
 	default:
 		return fmt.Sprint(v.Interface())
 	}
+}
+
+// Raw holds a YAML mapping that is decoded later, once its Go type is known.
+type Raw struct {
+	node ast.Node
+	path string
+}
+
+// Set reports whether the key was present.
+func (r Raw) Set() bool { return r.node != nil }
+
+func (r *Raw) decodeNode(d *decoder, n ast.Node, path string) {
+	if mappingOf(n) == nil {
+		d.add(positionOf(n), path, fmt.Sprintf("%s is %s, want a mapping", path, kindOf(n)), "")
+		return
+	}
+	r.node, r.path = n, path
 }

@@ -46,8 +46,8 @@ func (d *decoder) expandSecret(key, dir string, s *Secret) {
 	}
 }
 
-// expandPath expands *name, which is relative to dir. A path that exists as written is kept: earlier
-// releases created directories named ~, and a node must not lose sight of the journal in one.
+// expandPath expands *name, which is relative to dir. A path that exists as written is kept:
+// earlier releases created directories named ~, and a node must still find a journal stored in one.
 func (d *decoder) expandPath(key, dir string, name *string) {
 	if !strings.HasPrefix(*name, "~") && !strings.Contains(*name, "$") {
 		return
@@ -62,7 +62,7 @@ func (d *decoder) expandPath(key, dir string, name *string) {
 	}
 	if rest, ok := strings.CutPrefix(*name, "~"); ok {
 		if rest != "" && rest[0] != '/' {
-			d.mistake(key, "%s starts with ~USER, which is not expanded; write the full path", key)
+			d.errorf(key, "%s starts with ~USER, which is not expanded; write the full path", key)
 			return
 		}
 		*name = "${HOME}" + rest
@@ -70,7 +70,7 @@ func (d *decoder) expandPath(key, dir string, name *string) {
 	*name = os.Expand(*name, func(variable string) string {
 		value := os.Getenv(variable)
 		if value == "" {
-			d.mistake(key, "%s uses the environment variable %s, which is not set", key, variable)
+			d.errorf(key, "%s uses the environment variable %s, which is not set", key, variable)
 		}
 		return value
 	})

@@ -10,7 +10,7 @@ import (
 // keys under section; "" is the whole file. It reports whether err is non-nil. f must come from Read.
 func (f *File) Reject(section string, err error) bool {
 	f.source.reject(section, err)
-	f.Mistakes = f.source.mistakes
+	f.Mistakes = f.source.errs
 	f.Mistakes.sort()
 	return err != nil
 }
@@ -25,8 +25,8 @@ func (d *decoder) reject(section string, err error) {
 		if !strings.Contains(message, key) {
 			message = key + ": " + message
 		}
-		if !slices.ContainsFunc(d.mistakes, func(m Mistake) bool { return m.Message == message }) {
-			d.mistake(key, "%s", message)
+		if !slices.ContainsFunc(d.errs, func(m ValidationError) bool { return m.Message == message }) {
+			d.errorf(key, "%s", message)
 		}
 	}
 }
@@ -41,15 +41,15 @@ func (d *decoder) keyNamedIn(message, section string) string {
 		return section
 	}
 	direct := join(section, match[1])
-	if _, ok := d.places[direct]; ok {
+	if _, ok := d.positions[direct]; ok {
 		return direct
 	}
-	if len(d.mistakes) >= shown {
+	if len(d.errs) >= maxPrinted {
 		return section
 	}
 	var found []string
 	suffix := "." + match[1]
-	for path := range d.places {
+	for path := range d.positions {
 		if strings.HasPrefix(path, section) && (path == match[1] || strings.HasSuffix(path, suffix)) {
 			found = append(found, path)
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// scalar decodes v when its type is a single word or number, and says whether it was.
+// scalar decodes n into v if v has a scalar type, and reports whether it has.
 func (d *decoder) scalar(n ast.Node, v reflect.Value, tag reflect.StructTag, path string) bool {
 	switch v.Interface().(type) {
 	case time.Duration:
@@ -43,7 +43,7 @@ func anyOf[T any](x T, err error) (any, error) { return x, err }
 
 func (d *decoder) basic(n ast.Node, v reflect.Value, tag reflect.StructTag, path string) bool {
 	if word, ok := reflect.TypeAssert[encoding.TextUnmarshaler](v.Addr()); ok && v.Kind() != reflect.String {
-		d.word(n, word, path)
+		d.unmarshalText(n, word, path)
 		return true
 	}
 	switch v.Kind() {
@@ -54,7 +54,7 @@ func (d *decoder) basic(n ast.Node, v reflect.Value, tag reflect.StructTag, path
 	case reflect.Int, reflect.Int64, reflect.Int32, reflect.Int16, reflect.Int8:
 		d.integer(n, v, tag, path)
 	case reflect.Uint, reflect.Uint64, reflect.Uint32, reflect.Uint16, reflect.Uint8:
-		d.natural(n, v, tag, path)
+		d.unsigned(n, v, tag, path)
 	case reflect.Float64, reflect.Float32:
 		d.float(n, v, tag, path)
 	default:
@@ -63,13 +63,13 @@ func (d *decoder) basic(n ast.Node, v reflect.Value, tag reflect.StructTag, path
 	return true
 }
 
-func (d *decoder) wrong(n ast.Node, path, want, suggestion string) {
-	d.add(placeOf(n), path, fmt.Sprintf("%s is %s, want %s", path, kindOf(n), want), suggestion)
+func (d *decoder) invalidValue(n ast.Node, path, want, suggestion string) {
+	d.add(positionOf(n), path, fmt.Sprintf("%s is %s, want %s", path, kindOf(n), want), suggestion)
 }
 
-// wordOf returns the text of a scalar as written. The type that YAML infers for it is ignored, so a
+// scalarText returns the text of a scalar as written. The type that YAML infers for it is ignored, so a
 // number never passes through a float and quotes make no difference.
-func wordOf(n ast.Node) (string, bool) {
+func scalarText(n ast.Node) (string, bool) {
 	switch x := n.(type) {
 	case *ast.StringNode:
 		return x.Value, true
@@ -80,13 +80,13 @@ func wordOf(n ast.Node) (string, bool) {
 }
 
 func (d *decoder) boolean(n ast.Node, v reflect.Value, path string) {
-	switch s, _ := wordOf(n); strings.ToLower(s) {
+	switch s, _ := scalarText(n); strings.ToLower(s) {
 	case "true", "yes", "on":
 		v.SetBool(true)
 	case "false", "no", "off":
 		v.SetBool(false)
 	default:
-		d.wrong(n, path, "true or false", "")
+		d.invalidValue(n, path, "true or false", "")
 	}
 }
 
@@ -106,9 +106,9 @@ func normalize(s string, tag reflect.StructTag) string {
 }
 
 func (d *decoder) text(n ast.Node, v reflect.Value, tag reflect.StructTag, path string) {
-	s, ok := wordOf(n)
+	s, ok := scalarText(n)
 	if !ok {
-		d.wrong(n, path, "text", "")
+		d.invalidValue(n, path, "text", "")
 		return
 	}
 	s = normalize(s, tag)
@@ -120,95 +120,95 @@ func (d *decoder) text(n ast.Node, v reflect.Value, tag reflect.StructTag, path 
 			if near := nearest(s, allowed); near != "" {
 				suggestion = fmt.Sprintf("did you mean %q?", near)
 			}
-			d.add(placeOf(n), path, fmt.Sprintf("%s is %q, want %s", path, s, strings.Join(allowed, ", ")), suggestion)
+			d.add(positionOf(n), path, fmt.Sprintf("%s is %q, want %s", path, s, strings.Join(allowed, ", ")), suggestion)
 			return
 		}
 		s = allowed[i]
 	}
 	if s == "" && tag.Get("empty") == "" {
-		d.add(placeOf(n), path, fmt.Sprintf("%s is empty, want a value", path), "")
+		d.add(positionOf(n), path, fmt.Sprintf("%s is empty, want a value", path), "")
 		return
 	}
 	v.SetString(s)
 	if named, ok := reflect.TypeAssert[interface{ Valid() bool }](v); ok && s != "" && !named.Valid() {
-		d.add(placeOf(n), path, fmt.Sprintf("%s is %q, which is no %s", path, s, strings.ToLower(v.Type().Name())), "")
+		d.add(positionOf(n), path, fmt.Sprintf("%s is %q, which is not a valid %s", path, s, strings.ToLower(v.Type().Name())), "")
 	}
 }
 
 func (d *decoder) integer(n ast.Node, v reflect.Value, tag reflect.StructTag, path string) {
-	s, _ := wordOf(n)
+	s, _ := scalarText(n)
 	x, err := strconv.ParseInt(plainNumber(s), 10, 64)
 	if err != nil || v.OverflowInt(x) {
-		d.wrong(n, path, "a whole number that fits", "")
+		d.invalidValue(n, path, "a whole number within range", "")
 		return
 	}
-	if why := outside(tag, float64(x), func(s string) (float64, error) { return strconv.ParseFloat(s, 64) }); why != "" {
-		d.wrong(n, path, why, "")
+	if why := violatedBound(tag, float64(x), func(s string) (float64, error) { return strconv.ParseFloat(s, 64) }); why != "" {
+		d.invalidValue(n, path, why, "")
 		return
 	}
 	v.SetInt(x)
 }
 
-// natural is integer for a type that has nothing below zero.
-func (d *decoder) natural(n ast.Node, v reflect.Value, tag reflect.StructTag, path string) {
-	s, _ := wordOf(n)
+// unsigned decodes an unsigned integer.
+func (d *decoder) unsigned(n ast.Node, v reflect.Value, tag reflect.StructTag, path string) {
+	s, _ := scalarText(n)
 	x, err := strconv.ParseUint(plainNumber(s), 10, 64)
 	if err != nil || v.OverflowUint(x) {
-		d.wrong(n, path, "a whole number of at least 0 that fits", "")
+		d.invalidValue(n, path, "a whole number of at least 0 and within range", "")
 		return
 	}
-	if why := outside(tag, float64(x), func(s string) (float64, error) { return strconv.ParseFloat(s, 64) }); why != "" {
-		d.wrong(n, path, why, "")
+	if why := violatedBound(tag, float64(x), func(s string) (float64, error) { return strconv.ParseFloat(s, 64) }); why != "" {
+		d.invalidValue(n, path, why, "")
 		return
 	}
 	v.SetUint(x)
 }
 
-// word reads what its type reads from a text.
-func (d *decoder) word(n ast.Node, into encoding.TextUnmarshaler, path string) {
-	s, ok := wordOf(n)
+// unmarshalText decodes a type that implements encoding.TextUnmarshaler.
+func (d *decoder) unmarshalText(n ast.Node, into encoding.TextUnmarshaler, path string) {
+	s, ok := scalarText(n)
 	if !ok {
-		d.wrong(n, path, "text", "")
+		d.invalidValue(n, path, "text", "")
 		return
 	}
 	err := into.UnmarshalText([]byte(s))
-	if v := reflect.ValueOf(into).Elem(); err != nil && (v.CanInt() || v.CanUint()) { // an enum
+	if v := reflect.ValueOf(into).Elem(); err != nil && (v.CanInt() || v.CanUint()) { // enums accept any letter case
 		if into.UnmarshalText([]byte(strings.ToLower(s))) == nil || into.UnmarshalText([]byte(strings.ToUpper(s))) == nil {
 			return
 		}
 	}
 	if err != nil {
-		d.add(placeOf(n), path, fmt.Sprintf("%s is %q: %v", path, s, err), "")
+		d.add(positionOf(n), path, fmt.Sprintf("%s is %q: %v", path, s, err), "")
 	}
 }
 
-// float reads a parameter of a strategy: no infinity, no NaN and no negative zero ever gets in.
+// float decodes a floating-point strategy parameter. It rejects infinity, NaN and negative zero.
 func (d *decoder) float(n ast.Node, v reflect.Value, tag reflect.StructTag, path string) {
-	raw, _ := wordOf(n)
+	raw, _ := scalarText(n)
 	x, err := strconv.ParseFloat(raw, v.Type().Bits())
 	mantissa, _, _ := strings.Cut(strings.ToLower(raw), "e")
-	nothing := x == 0 && (strings.HasPrefix(raw, "-") || strings.ContainsAny(mantissa, "123456789")) // a zero below zero, or one that was not one
-	if err != nil || nothing || math.IsNaN(x) || math.IsInf(x, 0) {
-		d.wrong(n, path, "a finite number", "")
+	badZero := x == 0 && (strings.HasPrefix(raw, "-") || strings.ContainsAny(mantissa, "123456789")) // negative zero or underflow
+	if err != nil || badZero || math.IsNaN(x) || math.IsInf(x, 0) {
+		d.invalidValue(n, path, "a finite number", "")
 		return
 	}
-	if why := outside(tag, x, func(s string) (float64, error) { return strconv.ParseFloat(s, 64) }); why != "" {
-		d.wrong(n, path, why, "")
+	if why := violatedBound(tag, x, func(s string) (float64, error) { return strconv.ParseFloat(s, 64) }); why != "" {
+		d.invalidValue(n, path, why, "")
 		return
 	}
 	v.SetFloat(x)
 }
 
-// parsed reads a word that is neither text nor a number of its own, such as a duration.
+// parsed decodes a value with a unit, such as a duration or size.
 func (d *decoder) parsed(n ast.Node, v reflect.Value, tag reflect.StructTag, path, want string, parse func(string) (any, error)) {
-	s, ok := wordOf(n)
+	s, ok := scalarText(n)
 	if !ok {
-		d.wrong(n, path, want, "")
+		d.invalidValue(n, path, want, "")
 		return
 	}
 	x, err := parse(s)
 	if err != nil {
-		d.add(placeOf(n), path, fmt.Sprintf("%s: %v", path, err), "")
+		d.add(positionOf(n), path, fmt.Sprintf("%s: %v", path, err), "")
 		return
 	}
 	d.bounded(n, v, tag, path, reflect.ValueOf(x), func(s string) (float64, error) {
@@ -222,20 +222,26 @@ func (d *decoder) parsed(n ast.Node, v reflect.Value, tag reflect.StructTag, pat
 
 // decimal reads money or a quantity from its text, quoted or not.
 func (d *decoder) decimal(n ast.Node, v reflect.Value, tag reflect.StructTag, path string, parse func(string) (any, error)) {
-	s, ok := wordOf(n)
+	s, ok := scalarText(n)
 	if !ok {
-		d.wrong(n, path, "a decimal number", "")
+		d.invalidValue(n, path, "a decimal number", "")
 		return
 	}
 	x, err := parse(plainNumber(s))
 	if err != nil {
-		d.add(placeOf(n), path, fmt.Sprintf("%s is %q: %v", path, s, err), "")
+		d.add(positionOf(n), path, fmt.Sprintf("%s is %q: %v", path, s, err), "")
 		return
 	}
 	xv := reflect.ValueOf(x)
 	if notional, ok := x.(market.Notional); ok {
-		if tag.Get("above") == "0" && notional.Sign() <= 0 || tag.Get("min") == "0" && notional.Sign() < 0 {
-			d.add(placeOf(n), path, fmt.Sprintf("%s is %q, want more than 0", path, s), "")
+		want := ""
+		if tag.Get("above") == "0" && notional.Sign() <= 0 {
+			want = "more than 0"
+		} else if tag.Get("min") == "0" && notional.Sign() < 0 {
+			want = "at least 0"
+		}
+		if want != "" {
+			d.add(positionOf(n), path, fmt.Sprintf("%s is %q, want %s", path, s, want), "")
 			return
 		}
 		v.Set(xv)
@@ -251,15 +257,15 @@ func (d *decoder) decimal(n ast.Node, v reflect.Value, tag reflect.StructTag, pa
 }
 
 func (d *decoder) bounded(n ast.Node, v reflect.Value, tag reflect.StructTag, path string, x reflect.Value, parse func(string) (float64, error)) {
-	if why := outside(tag, float64(x.Int()), parse); why != "" {
-		d.add(placeOf(n), path, fmt.Sprintf("%s is %s, want %s", path, kindOf(n), why), "")
+	if why := violatedBound(tag, float64(x.Int()), parse); why != "" {
+		d.add(positionOf(n), path, fmt.Sprintf("%s is %s, want %s", path, kindOf(n), why), "")
 		return
 	}
 	v.Set(x)
 }
 
-// outside says which bound of the tag x breaks, in the tag's own words.
-func outside(tag reflect.StructTag, x float64, parse func(string) (float64, error)) string {
+// violatedBound describes the bound in tag that x violates, or returns "" if x is within bounds.
+func violatedBound(tag reflect.StructTag, x float64, parse func(string) (float64, error)) string {
 	for _, bound := range []struct {
 		key   string
 		text  string

@@ -15,7 +15,7 @@ type field struct {
 
 type fieldList []field
 
-// fieldsOf lists the keys a struct takes, in the order of its fields. An embedded struct's keys are the struct's own.
+// fieldsOf lists the YAML keys of a struct in field order, including those of embedded structs.
 func fieldsOf(t reflect.Type) fieldList {
 	var out fieldList
 	for i := range t.NumField() {
@@ -79,7 +79,7 @@ func (l fieldList) keys() []string {
 	return out
 }
 
-// schema knows every key of a kind of file and the mappings that take it.
+// schema maps each key name to the sections that accept it, for suggestions about misplaced keys.
 type schema map[string][]string
 
 func schemaOf(t reflect.Type) schema {
@@ -95,7 +95,7 @@ func (s schema) walk(t reflect.Type, path string, on map[reflect.Type]bool) {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
 		t = t.Elem()
 	}
-	if t.Kind() != reflect.Struct || on[t] || t.PkgPath() != reflect.TypeFor[Mistake]().PkgPath() {
+	if t.Kind() != reflect.Struct || on[t] || t.PkgPath() != reflect.TypeFor[ValidationError]().PkgPath() {
 		return
 	}
 	on[t] = true
@@ -108,9 +108,9 @@ func (s schema) walk(t reflect.Type, path string, on map[reflect.Type]bool) {
 	}
 }
 
-func (s schema) homes(key string) []string { return s[key] }
+func (s schema) sections(key string) []string { return s[key] }
 
-// nearest gives the one candidate within two edits of word, or nothing when there is none or more than one as near.
+// nearest returns the closest candidate within two edits of word, or "" if there is none or a tie.
 func nearest(word string, candidates []string) string {
 	if len(word) > 64 || len(candidates) > 256 {
 		return "" // a suggestion is not worth quadratic time

@@ -1,17 +1,24 @@
 package config
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/goccy/go-yaml/ast"
 )
 
-// Secret is a reference to a secret, never the secret: file:PATH or env:NAME. It prints as [redacted] in every format.
+// Secret is a reference to a secret, in the form file:PATH or env:NAME. It does not hold the
+// secret's value, and prints as [redacted] in every format.
 type Secret struct{ ref string }
 
-// String hides even the reference, so that no format verb can leak one.
+// String returns "[redacted]".
 func (Secret) String() string { return "[redacted]" }
 
 // GoString hides the reference from %#v.
@@ -23,32 +30,55 @@ func (Secret) LogValue() slog.Value { return slog.StringValue("[redacted]") }
 // MarshalText hides the reference from JSON and every other encoder.
 func (Secret) MarshalText() ([]byte, error) { return []byte("[redacted]"), nil }
 
-// Set says whether a secret is configured at all.
+// Set reports whether a secret is configured.
 func (s Secret) Set() bool { return s.ref != "" }
 
 func (s *Secret) decodeNode(d *decoder, n ast.Node, path string) {
-	ref, ok := wordOf(n)
+	ref, ok := scalarText(n)
 	kind, name, cut := strings.Cut(ref, ":")
 	if !ok || !cut || name == "" || (kind != "file" && kind != "env") {
-		d.add(placeOf(n), path, fmt.Sprintf("%s is no reference, want file:PATH or env:NAME", path), "")
+		d.add(positionOf(n), path, fmt.Sprintf("%s is not a secret reference, want file:PATH or env:NAME", path), "")
 		return
 	}
 	s.ref = ref
 }
 
-// Raw keeps a part of the file undecoded until the one who knows its shape asks.
-type Raw struct {
-	node ast.Node
-	path string
+const maxSecret = 4096 // bytes
+
+// Read returns the secret, or "" if none is configured. A file is relative to folder; its byte order
+// mark and final line ending are not part of the secret. Errors never quote the secret.
+func (s Secret) Read(folder string) (value string, err error) {
+	switch kind, name, _ := strings.Cut(s.ref, ":"); kind {
+	case "":
+		return "", nil
+	case "env":
+		value = os.Getenv(name)
+	default:
+		if !filepath.IsAbs(name) {
+			name = filepath.Join(folder, name)
+		}
+		if value, err = readSecretFile(name); err != nil {
+			return "", err
+		}
+	}
+	if len(value) > maxSecret {
+		return "", fmt.Errorf("%s is longer than %d bytes", s.ref, maxSecret)
+	}
+	value = strings.TrimRight(Text([]byte(value)), " \t\n")
+	if value == "" || !utf8.ValidString(value) || strings.ContainsFunc(value, unicode.IsControl) {
+		return "", fmt.Errorf("%s is unset, empty or not one line of UTF-8 text", s.ref)
+	}
+	return value, nil
 }
 
-// Set says whether the key was there at all.
-func (r Raw) Set() bool { return r.node != nil }
-
-func (r *Raw) decodeNode(d *decoder, n ast.Node, path string) {
-	if mappingOf(n) == nil {
-		d.add(placeOf(n), path, fmt.Sprintf("%s is %s, want a mapping", path, kindOf(n)), "")
-		return
+func readSecretFile(name string) (string, error) {
+	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() { // opening a FIFO blocks
+		return "", fmt.Errorf("%s is not a regular file", name)
 	}
-	r.node, r.path = n, path
+	f, err := os.Open(name)
+	if err != nil {
+		return "", err
+	}
+	b, err := io.ReadAll(io.LimitReader(f, maxSecret+1))
+	return string(b), errors.Join(err, f.Close())
 }

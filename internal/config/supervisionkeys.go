@@ -2,79 +2,117 @@ package config
 
 import "time"
 
-// Supervision is how often what may fail, and how long an end may take.
+// Supervision sets restart limits and timeouts for the node's actors.
 type Supervision struct {
-	Budget    Budget       `yaml:"budget" opt:""`
-	Root      Intensity    `yaml:"root" opt:""`
-	Groups    Groups       `yaml:"groups" opt:""`
-	Watchdogs Timeouts     `yaml:"watchdogs" opt:""`
-	Shutdown  Timeouts     `yaml:"shutdown" opt:""`
-	Phases    StopPhases   `yaml:"phases" opt:""`
-	Journal   DecisionKeys `yaml:"journal" opt:""`
-	Recorder  int          `yaml:"recorder" opt:"" min:"0" max:"65536"`
+	Budget Budget `yaml:"budget" opt:""`
+	// Restart limit of the root supervisor.
+	Root Intensity `yaml:"root" opt:""`
+
+	Groups Groups `yaml:"groups" opt:""`
+	// How long each kind of actor may spend on one message before it is treated as hung.
+	Watchdogs Timeouts `yaml:"watchdogs" opt:""`
+	// How long each kind of actor may take to stop.
+	Shutdown Timeouts `yaml:"shutdown" opt:""`
+
+	Phases  StopPhases   `yaml:"phases" opt:""`
+	Journal DecisionKeys `yaml:"journal" opt:""`
+	// Number of recent messages recorded per actor for crash reports, rounded up to a power of
+	// two. 0 disables recording.
+	Recorder int `yaml:"recorder" opt:"" min:"0" max:"65536"`
 }
 
-// Budget bounds the restarts of the whole tree.
+// Budget limits restarts across the whole supervision tree.
 type Budget struct {
-	Restarts int           `yaml:"restarts" min:"1"`
-	Within   time.Duration `yaml:"within" above:"0s"`
+	// Maximum restarts in the window.
+	Restarts int `yaml:"restarts" min:"1"`
+	// Window in which restarts are counted.
+	Within time.Duration `yaml:"within" above:"0s"`
 }
 
-// Intensity is how many restarts within a period a supervisor grants before it gives up.
+// Intensity limits how often a supervisor restarts its children.
 type Intensity struct {
-	Intensity int           `yaml:"intensity" min:"0"`
-	Period    time.Duration `yaml:"period" above:"0s"`
+	// Maximum restarts in `period` before the supervisor gives up.
+	Intensity int `yaml:"intensity" min:"0"`
+	// Window in which restarts are counted.
+	Period time.Duration `yaml:"period" above:"0s"`
 }
 
-// Group is a supervisor of the tree and the backoff of its children.
+// Group holds a supervisor's restart limit and the backoff of its children.
 type Group struct {
-	Intensity int           `yaml:"intensity" min:"0"`
-	Period    time.Duration `yaml:"period" above:"0s"`
-	Backoff   Backoff       `yaml:"backoff"`
+	// Maximum restarts in `period` before the supervisor gives up.
+	Intensity int `yaml:"intensity" min:"0"`
+	// Window in which restarts are counted.
+	Period time.Duration `yaml:"period" above:"0s"`
+
+	Backoff Backoff `yaml:"backoff"`
 }
 
-// Backoff is full jitter from Base to Cap, from its beginning again after Reset of health.
+// Backoff sets the delay before a restart.
 type Backoff struct {
-	Base  time.Duration `yaml:"base" above:"0s"`
-	Cap   time.Duration `yaml:"cap" above:"0s"`
+	// Upper bound of the first random delay. The bound doubles with each restart.
+	Base time.Duration `yaml:"base" above:"0s"`
+	// Maximum delay.
+	Cap time.Duration `yaml:"cap" above:"0s"`
+	// Time without a failure after which the bound returns to `base`.
 	Reset time.Duration `yaml:"reset" above:"0s"`
 }
 
-// Groups are the supervisors below the root.
+// Groups configures the supervisors below the root.
 type Groups struct {
-	Venues     Intensity `yaml:"venues" opt:""`
-	Account    Group     `yaml:"account" opt:""`
-	Feeds      Intensity `yaml:"feeds" opt:""`
-	Channel    Group     `yaml:"channel" opt:""`
+	// Supervisor of all accounts.
+	Venues Intensity `yaml:"venues" opt:""`
+	// Supervisor of one account's session, order manager and reconciler.
+	Account Group `yaml:"account" opt:""`
+	// Supervisor of all feeds.
+	Feeds Intensity `yaml:"feeds" opt:""`
+	// Supervisor of one feed.
+	Channel Group `yaml:"channel" opt:""`
+	// Supervisor of all strategies.
 	Strategies Intensity `yaml:"strategies" opt:""`
-	Strategy   Group     `yaml:"strategy" opt:""`
-	Risk       Group     `yaml:"risk" opt:""`
+	// Supervisor of one strategy.
+	Strategy Group `yaml:"strategy" opt:""`
+	// Supervisor of the risk actors.
+	Risk Group `yaml:"risk" opt:""`
 }
 
-// Timeouts hold a duration for each kind of child.
+// Timeouts holds a timeout for each kind of actor.
 type Timeouts struct {
-	Control    time.Duration `yaml:"control" opt:"" above:"0s"`
-	Journal    time.Duration `yaml:"journal" opt:"" above:"0s"`
-	Cluster    time.Duration `yaml:"cluster" opt:"" above:"0s"`
-	Risk       time.Duration `yaml:"risk" opt:"" above:"0s"`
-	Session    time.Duration `yaml:"session" opt:"" above:"0s"`
-	Orders     time.Duration `yaml:"orders" opt:"" above:"0s"`
+	// Timeout for the admin API and other management actors.
+	Control time.Duration `yaml:"control" opt:"" above:"0s"`
+	// Timeout for the journal.
+	Journal time.Duration `yaml:"journal" opt:"" above:"0s"`
+	// Timeout for the Raft member.
+	Cluster time.Duration `yaml:"cluster" opt:"" above:"0s"`
+	// Timeout for the risk actors.
+	Risk time.Duration `yaml:"risk" opt:"" above:"0s"`
+	// Timeout for each venue session.
+	Session time.Duration `yaml:"session" opt:"" above:"0s"`
+	// Timeout for each order manager.
+	Orders time.Duration `yaml:"orders" opt:"" above:"0s"`
+	// Timeout for each order reconciler.
 	Reconciler time.Duration `yaml:"reconciler" opt:"" above:"0s"`
-	Feed       time.Duration `yaml:"feed" opt:"" above:"0s"`
-	Strategy   time.Duration `yaml:"strategy" opt:"" above:"0s"`
+	// Timeout for each feed actor.
+	Feed time.Duration `yaml:"feed" opt:"" above:"0s"`
+	// Timeout for each strategy.
+	Strategy time.Duration `yaml:"strategy" opt:"" above:"0s"`
 }
 
-// StopPhases bound the phases of a coordinated stop.
+// StopPhases sets the timeouts of the steps of a graceful shutdown.
 type StopPhases struct {
-	Trip      time.Duration `yaml:"trip" above:"0s"`
+	// Timeout for closing the gate.
+	Trip time.Duration `yaml:"trip" above:"0s"`
+	// Timeout for sending cancels.
 	CancelAll time.Duration `yaml:"cancel_all" opt:"" above:"0s"`
-	Confirm   time.Duration `yaml:"confirm" above:"0s"`
+	// Timeout for the venue to confirm that open orders are cancelled.
+	Confirm time.Duration `yaml:"confirm" above:"0s"`
 }
 
-// DecisionKeys bound the journal of supervisors' decisions.
+// DecisionKeys limits the log of supervisor decisions that `failshut tree replay` reads.
 type DecisionKeys struct {
-	Size  Size `yaml:"size" min:"64KiB"`
-	Files int  `yaml:"files" min:"1"`
+	// Maximum size of each log file.
+	Size Size `yaml:"size" min:"64KiB"`
+	// Number of log files kept.
+	Files int `yaml:"files" min:"1"`
 }
 
 func defaultSupervision() Supervision {

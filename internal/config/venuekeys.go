@@ -12,15 +12,23 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Venue is a place to trade and the accounts there.
+// Venue configures a trading venue and its accounts.
 type Venue struct {
-	Name     market.Venue `yaml:"name"`
-	Kind     string       `yaml:"kind" one:"fix|sim|paper"`
-	Live     bool         `yaml:"live"`
-	Dialect  Dialect      `yaml:"dialect"`
-	Accounts []Account    `yaml:"accounts"`
-	Session  Session      `yaml:"session"`
-	Rate     Rate         `yaml:"rate"`
+	// Venue name, used by instruments, feeds and entitlements.
+	Name market.Venue `yaml:"name"`
+	// `fix` connects over FIX, and `sim` uses the in-process exchange of `run --venue`. `run` and
+	// `config check` reject `paper`. `replay` simulates fills whatever the kind.
+	Kind string `yaml:"kind" one:"fix|sim|paper"`
+	// Declares that the venue is real. Its only effect is a warning if `kind` is simulated; false
+	// does not prevent trading.
+	Live bool `yaml:"live"`
+
+	Dialect Dialect `yaml:"dialect"`
+	// Accounts at the venue, each with its own session.
+	Accounts []Account `yaml:"accounts"`
+
+	Session Session `yaml:"session"`
+	Rate    Rate    `yaml:"rate"`
 }
 
 // HasFIXSession reports whether node may open a FIX session to the venue, as the home or a standby
@@ -31,55 +39,87 @@ func (v Venue) HasFIXSession(node string) bool {
 	})
 }
 
-// Dialect says what a venue's order entry can do.
+// Dialect describes the FIX features that the venue supports.
 type Dialect struct {
-	Version       string `yaml:"version" one:"FIX.4.2|FIX.4.4"`
-	MassStatus    bool   `yaml:"mass_status"`
-	MassCancel    bool   `yaml:"mass_cancel"`
-	Resend        bool   `yaml:"resend"`
-	CancelOrig    string `yaml:"cancel_orig" one:"latest|accepted"`
-	ReplaceFilled bool   `yaml:"replace_filled"`
-	ExecKey       string `yaml:"exec_key" one:"account|symbol|symbol_day"`
-	IDLength      int    `yaml:"id_length" min:"13" max:"64"`
+	// FIX version. With FIX.4.2, `mass_status` and `mass_cancel` must be false.
+	Version string `yaml:"version" one:"FIX.4.2|FIX.4.4"`
+	// Whether the venue supports OrderMassStatusRequest. Accounts with a standby require it.
+	MassStatus bool `yaml:"mass_status"`
+	// Whether the venue supports OrderMassCancelRequest. If false, orders are cancelled one by one.
+	MassCancel bool `yaml:"mass_cancel"`
+	// Whether the venue resends reports missed during a disconnect.
+	Resend bool `yaml:"resend"`
+	// Which ClOrdID a cancel refers to while a replace is pending.
+	CancelOrig string `yaml:"cancel_orig" one:"latest|accepted"`
+	// Whether a filled order can be replaced.
+	ReplaceFilled bool `yaml:"replace_filled"`
+	// Scope in which the venue's ExecIDs are unique. Reuse within it is logged and starts a
+	// position check.
+	ExecKey string `yaml:"exec_key" one:"account|symbol|symbol_day"`
+	// Maximum ClOrdID length that the venue accepts.
+	IDLength int `yaml:"id_length" min:"13" max:"64"`
 }
 
-// Account is one venue account, its session, and the nodes that may own it.
+// Account is a venue account, its session, and the nodes that may own it.
 type Account struct {
+	// Unique account name.
 	Account market.Account `yaml:"account"`
-	Addr    string         `yaml:"addr"`
-	Sender  string         `yaml:"sender"`
-	Target  string         `yaml:"target"`
-	Home    string         `yaml:"home"`
-	Standby []string       `yaml:"standby" opt:""`
-
-	// DropCopy is our CompID of the session on which the venue copies what it tells the account's. Empty: it has none.
+	// HOST:PORT of the venue's FIX acceptor.
+	Addr string `yaml:"addr"`
+	// The node's CompID (SenderCompID).
+	Sender string `yaml:"sender"`
+	// The venue's CompID (TargetCompID).
+	Target string `yaml:"target"`
+	// ID of the node that normally trades the account.
+	Home string `yaml:"home"`
+	// IDs of the nodes that may take the account over if its owner fails.
+	Standby []string `yaml:"standby" opt:""`
+	// SenderCompID of a second session on which the venue copies the account's executions.
 	DropCopy string `yaml:"drop_copy" opt:""`
 }
 
-// Session is how a venue session is kept.
+// Session configures the session of every account at the venue. The password and TLS files are read
+// only with `kind: fix`, by an account's home and standby nodes.
 type Session struct {
-	Heartbeat          time.Duration `yaml:"heartbeat" above:"0s"`
-	LogonTimeout       time.Duration `yaml:"logon_timeout" above:"0s"`
-	Connect            Connect       `yaml:"connect"`
-	CancelOnDisconnect bool          `yaml:"cancel_on_disconnect"`
-	Username           string        `yaml:"username" opt:""`
-	Password           Secret        `yaml:"password" opt:""`
-	TLS                SessionTLS    `yaml:"tls" opt:""`
-	Reset              SequenceReset `yaml:"reset" opt:""`
+	// FIX heartbeat interval, in whole seconds.
+	Heartbeat time.Duration `yaml:"heartbeat" above:"0s"`
+	// Timeout for the venue's reply to a Logon.
+	LogonTimeout time.Duration `yaml:"logon_timeout" above:"0s"`
+
+	Connect Connect `yaml:"connect"`
+	// Whether the venue is expected to cancel open orders on disconnect. The node still verifies
+	// each order's state.
+	CancelOnDisconnect bool `yaml:"cancel_on_disconnect"`
+	// Username (553) sent in the Logon.
+	Username string `yaml:"username" opt:""`
+	// Password (554) sent in the Logon.
+	Password Secret `yaml:"password" opt:""`
+
+	TLS   SessionTLS    `yaml:"tls" opt:""`
+	Reset SequenceReset `yaml:"reset" opt:""`
 }
 
-// Connect is the schedule of connecting, with the first attempt spread too.
+// Connect sets the backoff between connection attempts.
 type Connect struct {
-	Base   time.Duration `yaml:"base" above:"0s"`
-	Cap    time.Duration `yaml:"cap" above:"0s"`
+	// Upper bound of the first random retry delay. The bound doubles with each attempt.
+	Base time.Duration `yaml:"base" above:"0s"`
+	// Maximum delay. It must be at least `base`.
+	Cap time.Duration `yaml:"cap" above:"0s"`
+	// Replaces `base`, if larger, for the first attempt after a disconnect, so that sessions do
+	// not all reconnect at once.
 	Spread time.Duration `yaml:"spread" min:"0s"`
 }
 
-// Rate is what the venue allows a second; ReserveBps of it is kept for cancels.
+// Rate limits the messages sent to the venue.
 type Rate struct {
-	Orders     int `yaml:"orders" min:"1"`
-	Cancels    int `yaml:"cancels" min:"1"`
-	Questions  int `yaml:"questions" min:"1"`
+	// Maximum orders per second over all of a node's accounts, if `risk.controls.rate_scopes`
+	// includes `venue`.
+	Orders int `yaml:"orders" min:"1"`
+	// Maximum cancel requests per second.
+	Cancels int `yaml:"cancels" min:"1"`
+	// Maximum order status requests per second.
+	Questions int `yaml:"questions" min:"1"`
+	// Share of the `orders` rate that is reserved for cancels.
 	ReserveBps int `yaml:"reserve_bps" min:"0" max:"10000"`
 }
 
@@ -92,22 +132,22 @@ func (d *decoder) checkVenues(n *Node, known declared) {
 		d.warnIfSimulated(path+".live", v)
 		d.checkSession(path+".session", v, n.Orders)
 		if v.Session.Connect.Base > v.Session.Connect.Cap {
-			d.mistake(path+".session.connect.base", "%s.session.connect.base is %v, want at most cap = %v", path, v.Session.Connect.Base, v.Session.Connect.Cap)
+			d.errorf(path+".session.connect.base", "%s.session.connect.base is %v, want at most cap = %v", path, v.Session.Connect.Base, v.Session.Connect.Cap)
 		}
 		if n.Orders.Mode == "horizon" && (!v.Dialect.MassStatus || !v.Dialect.Resend) {
-			d.mistake(path+".dialect", "orders.mode is horizon, want mass_status and resend true in %s.dialect", path)
+			d.errorf(path+".dialect", "orders.mode is horizon, want mass_status and resend true in %s.dialect", path)
 		}
 		if v.Dialect.Version == "FIX.4.2" && (v.Dialect.MassStatus || v.Dialect.MassCancel) {
-			d.mistake(path+".dialect", "%s.dialect.version is FIX.4.2, which has neither mass status nor mass cancel, want both false", path)
+			d.errorf(path+".dialect", "%s.dialect.version is FIX.4.2, which has neither mass status nor mass cancel, want both false", path)
 		}
 		if !v.Dialect.MassStatus && slices.ContainsFunc(v.Accounts, func(a Account) bool { return len(a.Standby) > 0 }) {
-			d.mistake(path+".dialect", "an account has a standby, which knows no order of the node before, want mass_status true in %s.dialect", path)
+			d.errorf(path+".dialect", "an account has a standby, which must query open orders after failover; want mass_status true in %s.dialect", path)
 		}
 		for j, a := range v.Accounts {
 			at := fmt.Sprintf("%s.accounts[%d]", path, j)
 			d.checkAccount(at, a, known, seen)
 			if !slices.Contains(entitled, string(a.Account)) {
-				d.mistake(at+".account", "%s.account is %q, which has no entry in risk.controls.entitlements: want one, even of nobody", at, a.Account)
+				d.errorf(at+".account", "%s.account is %q, which has no entry in risk.controls.entitlements; add one, even if its lists are empty", at, a.Account)
 			}
 		}
 	}
@@ -115,21 +155,21 @@ func (d *decoder) checkVenues(n *Node, known declared) {
 
 func (d *decoder) checkAccount(path string, a Account, known declared, seen map[market.Account]string) {
 	if first, dup := seen[a.Account]; dup {
-		d.mistake(path+".account", "%s.account is %q, which is %s too", path, a.Account, first)
+		d.errorf(path+".account", "%s.account is %q, a duplicate of %s", path, a.Account, first)
 	}
 	seen[a.Account] = path + ".account"
 	if a.Addr != "" && !isHostPort(a.Addr) {
-		d.mistake(path+".addr", "%s.addr is %q, want HOST:PORT with a host name or an IP address", path, a.Addr)
+		d.errorf(path+".addr", "%s.addr is %q, want HOST:PORT with a host name or an IP address", path, a.Addr)
 	}
 	if a.DropCopy != "" && a.DropCopy == a.Sender {
-		d.mistake(path+".drop_copy", "%s.drop_copy is %q, want another name than sender", path, a.DropCopy)
+		d.errorf(path+".drop_copy", "%s.drop_copy is %q, want a CompID different from sender", path, a.DropCopy)
 	}
-	d.refer(path+".home", "node", a.Home, known.nodes)
+	d.checkRef(path+".home", "node", a.Home, known.nodes)
 	for k, s := range a.Standby {
 		at := fmt.Sprintf("%s.standby[%d]", path, k)
-		d.refer(at, "node", s, known.nodes)
+		d.checkRef(at, "node", s, known.nodes)
 		if s == a.Home {
-			d.mistake(at, "%s is %q, want another node than home", at, s)
+			d.errorf(at, "%s is %q, want a node other than home", at, s)
 		}
 	}
 }

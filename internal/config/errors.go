@@ -1,6 +1,10 @@
-// Package config reads and validates node, venue, limits and fault files. It accepts any spelling that
-// has one meaning. Unknown, repeated, misplaced and missing keys are errors, and one run reports them
-// all with their positions. A missing setting never gets a default that allows trading.
+// Package config reads and validates node, venue, limits and fault files. It accepts any
+// unambiguous spelling of a value. Unknown, repeated, misplaced and missing keys are errors, and
+// one run reports them all with their positions. A missing setting never gets a default that allows
+// trading.
+//
+// TestConfigReference generates docs/reference/config.md from the field comments of Node, Exchange
+// and the types they contain, so those comments refer to keys by their YAML names.
 package config
 
 import (
@@ -10,8 +14,9 @@ import (
 	"unicode"
 )
 
-// Mistake is one thing wrong in a configuration file. Line and Column count from 1, in runes.
-type Mistake struct {
+// ValidationError is an error or warning at a position in a configuration file. Line and Column
+// start at 1, and Column counts runes.
+type ValidationError struct {
 	Line       int    `json:"line"`
 	Column     int    `json:"column"`
 	Key        string `json:"key"`
@@ -20,22 +25,22 @@ type Mistake struct {
 	Excerpt    string `json:"excerpt"`
 }
 
-// Mistakes are all that one reading found, in the order of the file.
-type Mistakes []Mistake
+// Mistakes is a list of validation errors in file order.
+type Mistakes []ValidationError
 
-// shown bounds what a terminal gets; the count of the rest follows.
-const shown = 100
+// maxPrinted is the number of errors that Text prints in full.
+const maxPrinted = 100
 
-// Error prints at most 100 mistakes with their lines, then how many more there are.
+// Error formats the first 100 errors with their source lines, followed by a count of the rest.
 func (m Mistakes) Error() string { return m.Text("") }
 
-// Text prints the mistakes as Error does, each behind the file's name.
+// Text is like Error but prefixes each error with the file name.
 func (m Mistakes) Text(file string) string {
 	var b strings.Builder
 	for i, x := range m {
-		if i == shown {
-			fmt.Fprintf(&b, "and %d more\n", len(m)-shown)
-			if len(m) >= maxMistakes {
+		if i == maxPrinted {
+			fmt.Fprintf(&b, "and %d more\n", len(m)-maxPrinted)
+			if len(m) >= maxErrors {
 				b.WriteString("too many errors: the rest of the file was not checked\n")
 			}
 			break
@@ -62,8 +67,8 @@ func (m Mistakes) sort() {
 	})
 }
 
-// excerpt shows the line with a caret under the place, as compilers do.
-func excerpt(lines []string, at place) string {
+// excerpt returns the source line with carets under the given position.
+func excerpt(lines []string, at position) string {
 	if at.line < 1 || at.line > len(lines) || len(lines[at.line-1]) > maxLineBytes {
 		return ""
 	}
