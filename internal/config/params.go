@@ -51,14 +51,14 @@ func isScalar(v reflect.Value) bool {
 
 // textOf formats v as it would be written in a configuration file.
 func textOf(v reflect.Value) string {
+	if v.Kind() == reflect.Pointer && v.IsNil() {
+		return ""
+	}
 	if s, ok := reflect.TypeAssert[fmt.Stringer](v); ok {
 		return s.String()
 	}
 	switch v.Kind() {
 	case reflect.Pointer:
-		if v.IsNil() {
-			return ""
-		}
 		return textOf(v.Elem())
 	case reflect.Slice:
 		items := make([]string, v.Len())

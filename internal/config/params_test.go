@@ -48,3 +48,11 @@ func TestParametersInForceSayWhetherTheTextNamesThem(t *testing.T) {
 		t.Errorf("of no text %v, want %v", got, want)
 	}
 }
+
+func TestUnsetPointerParameterIsListedAsEmpty(t *testing.T) {
+	var v struct{ Stop *market.Price }
+	want := []config.Param{{Name: "stop"}}
+	if got := config.ParamsInForce(config.Raw{}, &v); !slices.Equal(got, want) {
+		t.Errorf("ParamsInForce() = %v, want %v", got, want)
+	}
+}
