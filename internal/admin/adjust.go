@@ -30,20 +30,20 @@ type AdjustResponse struct {
 }
 
 // AdjustPosition applies an operator's position adjustment and returns once it is durable.
-func (f *Service) AdjustPosition(ctx context.Context, r control.AdjustRequest) (any, error) {
+func (svc *Service) AdjustPosition(ctx context.Context, r control.AdjustRequest) (any, error) {
 	if r.Account == "" {
 		return nil, badValue("account is required")
 	}
-	accounts, _, err := f.asked(r.Account, "", "")
+	accounts, _, err := svc.resolveFilter(r.Account, "", "")
 	if err != nil {
 		return nil, err
 	}
 	acc := accounts[0]
-	a, err := f.parseAdjustment(acc, r)
+	a, err := svc.parseAdjustment(acc, r)
 	if err != nil {
 		return nil, err
 	}
-	s, err := f.signed(ctx, acc, func(reply func(orders.Signed)) orders.Message {
+	s, err := svc.submit(ctx, acc, func(reply func(orders.Signed)) orders.Message {
 		return orders.AdjustPosition{Adjustment: a, Reply: reply}
 	})
 	if err != nil {
@@ -75,24 +75,24 @@ func adjustmentRefused(r control.AdjustRequest, why orders.Reason) error {
 	}
 }
 
-func (f *Service) parseAdjustment(a *node.Account, r control.AdjustRequest) (out orders.Adjustment, err error) {
+func (svc *Service) parseAdjustment(a *node.Account, r control.AdjustRequest) (out orders.Adjustment, err error) {
 	out = orders.Adjustment{
-		Key: r.ID, Instrument: f.adjustable(a, r.Symbol), Strategy: r.Strategy, By: by(r.Who, r.By), Why: r.Reason,
+		Key: r.ID, Instrument: svc.adjustable(a, r.Symbol), Strategy: r.Strategy, By: by(r.Who, r.By), Why: r.Reason,
 	}
 	holds := func(p orders.PositionRow) bool { return p.Strategy == r.Strategy && p.Instrument == out.Instrument }
 	switch {
 	case r.ID == "" || len(r.ID) > maxAdjustmentID:
 		return out, badValue("id must have 1 to %d bytes, for example a ticket number", maxAdjustmentID)
-	case max(len(out.By), len(out.Why)) > reasonMost:
-		return out, badValue("reason and by may have at most %d bytes each", reasonMost)
+	case max(len(out.By), len(out.Why)) > maxReasonBytes:
+		return out, badValue("reason and by may have at most %d bytes each", maxReasonBytes)
 	case !out.Instrument.Valid():
 		return out, notFound("symbol %q is neither configured nor held in account %s", r.Symbol, r.Account)
 	case r.Split != "":
 		if out.NewShares, out.OldShares, err = parseSplit(r); err != nil {
 			return out, err
 		}
-		return out, f.requireSplitPrice(out, r.Price)
-	case r.Strategy != "" && !runs(f.n.Plan().Entitled, r.Account, r.Strategy) &&
+		return out, svc.requireSplitPrice(out, r.Price)
+	case r.Strategy != "" && !runs(svc.n.Plan().Entitled, r.Account, r.Strategy) &&
 		!slices.ContainsFunc(a.Blotter().Positions, holds):
 		return out, notFound("strategy %q is not entitled to account %s", r.Strategy, r.Account)
 	}
@@ -103,7 +103,7 @@ func (f *Service) parseAdjustment(a *node.Account, r control.AdjustRequest) (out
 		return out, badValue("price is %q; give the price per unit, above 0", r.Price)
 	}
 	if r.Mark == "" {
-		out.Mark, err = f.defaultMark(out)
+		out.Mark, err = svc.defaultMark(out)
 		return out, err
 	}
 	if out.Mark, err = market.ParsePrice(r.Mark); err != nil || out.Mark <= 0 {
@@ -127,16 +127,16 @@ func parseSplit(r control.AdjustRequest) (newShares, oldShares int64, err error)
 
 // requireSplitPrice refuses a split until the bid and the ask are both nearer to the split price than
 // to the price before it. New shares at the old price would be a false gain or loss.
-func (f *Service) requireSplitPrice(a orders.Adjustment, priceBefore string) error {
+func (svc *Service) requireSplitPrice(a orders.Adjustment, priceBefore string) error {
 	before, err := market.ParsePrice(priceBefore)
 	if err != nil || before <= 0 {
 		return badValue("price is %q; give the last price before the split with --price", priceBefore)
 	}
-	if _, listed := f.n.Catalogue().Contract(a.Instrument); !listed {
+	if _, listed := svc.n.Catalogue().Contract(a.Instrument); !listed {
 		return nil // it is never valued
 	}
 	const remedy = "enter the split once the market quotes the new shares"
-	q, ok := f.n.Board.Read(a.Instrument)
+	q, ok := svc.n.Board.Read(a.Instrument)
 	if !ok || q.State != feeds.Live || min(q.Bid.Price, q.Ask.Price) <= 0 {
 		return control.Precondition("SPLIT_TOO_EARLY", "%s has no live bid and ask; %s", a.Instrument.Symbol(), remedy)
 	}
@@ -151,7 +151,7 @@ func (f *Service) requireSplitPrice(a orders.Adjustment, priceBefore string) err
 }
 
 // adjustable returns the instrument if it is configured, held, or reported by the venue.
-func (f *Service) adjustable(a *node.Account, symbol string) market.Instrument {
+func (svc *Service) adjustable(a *node.Account, symbol string) market.Instrument {
 	s := a.Status()
 	for _, p := range s.Positions {
 		if string(p.Instrument.Symbol()) == symbol {
@@ -163,16 +163,16 @@ func (f *Service) adjustable(a *node.Account, symbol string) market.Instrument {
 			return m.Instrument
 		}
 	}
-	return f.n.InstrumentOf(symbol)
+	return svc.n.InstrumentOf(symbol)
 }
 
 // defaultMark is the less favourable of the adjustment's price and the market, so that a gain
 // entered by an operator cannot hide a trading loss from the loss limits.
-func (f *Service) defaultMark(a orders.Adjustment) (market.Price, error) {
-	if _, listed := f.n.Catalogue().Contract(a.Instrument); !listed {
+func (svc *Service) defaultMark(a orders.Adjustment) (market.Price, error) {
+	if _, listed := svc.n.Catalogue().Contract(a.Instrument); !listed {
 		return a.Price, nil
 	}
-	q, ok := f.n.Board.Read(a.Instrument)
+	q, ok := svc.n.Board.Read(a.Instrument)
 	live := ok && q.State == feeds.Live
 	switch {
 	case live && a.Qty > 0 && q.Bid.Price > 0:

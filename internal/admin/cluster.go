@@ -16,35 +16,36 @@ import (
 	"github.com/failshut/failshut/internal/nodeplan"
 )
 
-// ClusterResponse is what `cluster peers` prints: the members as this node knows them. Only the leader knows how far the others are.
+// ClusterResponse lists the cluster members as seen by this node. Only the leader knows their
+// replication lag.
 type ClusterResponse struct {
-	Schema      string         `json:"schema"`
-	Cluster     string         `json:"cluster"`
-	Node        string         `json:"node"`
-	Term        uint64         `json:"term"`
-	Leader      *string        `json:"leader"`
-	CommitIndex uint64         `json:"commit_index"`
-	ConfigIndex uint64         `json:"config_index"`
-	Nodes       []memberAnswer `json:"nodes"`
+	Schema      string      `json:"schema"`
+	Cluster     string      `json:"cluster"`
+	Node        string      `json:"node"`
+	Term        uint64      `json:"term"`
+	Leader      *string     `json:"leader"`
+	CommitIndex uint64      `json:"commit_index"`
+	ConfigIndex uint64      `json:"config_index"`
+	Nodes       []memberRow `json:"nodes"`
 }
 
-type memberAnswer struct {
+type memberRow struct {
 	ID            string  `json:"id"`
 	Addr          string  `json:"addr"`
 	Role          string  `json:"role"`
-	State         string  `json:"state"` // leader, follower, or down: no frames come from it
+	State         string  `json:"state"` // leader, follower or down
 	Healthy       bool    `json:"healthy"`
-	LastContactMS *int64  `json:"last_contact_ms"` // of its answers to the leader; null where that is not known
-	Lag           *uint64 `json:"lag"`             // entries that it lacks; likewise
-	Version       *string `json:"version"`         // its build, as it said when it was last met
-	CertDaysLeft  *int    `json:"cert_days_left"`  // of this node's own
+	LastContactMS *int64  `json:"last_contact_ms"` // since its last response to the leader; null if unknown
+	Lag           *uint64 `json:"lag"`             // log entries behind the leader; null if unknown
+	Version       *string `json:"version"`         // build reported at its last connection
+	CertDaysLeft  *int    `json:"cert_days_left"`  // set only for this node
 	node.PeerHealth
 }
 
 // Cluster lists the members.
-func (f *Service) Cluster() any {
-	a := ClusterResponse{Schema: "failshut.cluster.peers/1", Cluster: f.n.Plan().Cluster, Node: f.n.Plan().Node, Nodes: []memberAnswer{}}
-	p := f.n.Peers()
+func (svc *Service) Cluster() any {
+	a := ClusterResponse{Schema: "failshut.cluster.peers/1", Cluster: svc.n.Plan().Cluster, Node: svc.n.Plan().Node, Nodes: []memberRow{}}
+	p := svc.n.Peers()
 	if p == nil {
 		return a
 	}
@@ -61,23 +62,23 @@ func (f *Service) Cluster() any {
 		}
 	}
 	for _, x := range all.List {
-		a.Nodes = append(a.Nodes, f.memberOf(p, x, up[x.ID]))
+		a.Nodes = append(a.Nodes, svc.memberOf(p, x, up[x.ID]))
 	}
 	return a
 }
 
-func (f *Service) memberOf(p *node.Peers, x cluster.Member, met link.Peer) memberAnswer {
-	out := memberAnswer{ID: x.ID, Addr: x.Addr, Role: roleWord(x.Role), State: "follower", Healthy: x.Healthy, PeerHealth: p.HealthOf(x.ID)}
-	if m := p.Member(); m.Leader() != f.n.Plan().Node { // only the leader hears from the others' logs
-		out.Healthy = x.ID == f.n.Plan().Node || met.Up
+func (svc *Service) memberOf(p *node.Peers, x cluster.Member, met link.Peer) memberRow {
+	out := memberRow{ID: x.ID, Addr: x.Addr, Role: roleWord(x.Role), State: "follower", Healthy: x.Healthy, PeerHealth: p.HealthOf(x.ID)}
+	if m := p.Member(); m.Leader() != svc.n.Plan().Node { // only the leader tracks replication health
+		out.Healthy = x.ID == svc.n.Plan().Node || met.Up
 	}
 	switch {
 	case x.Leads:
-		out.State, out.Healthy = "leader", x.ID == f.n.Plan().Node || met.Up
-	case x.ID != f.n.Plan().Node && !met.Up:
+		out.State, out.Healthy = "leader", x.ID == svc.n.Plan().Node || met.Up
+	case x.ID != svc.n.Plan().Node && !met.Up:
 		out.State = "down"
 	}
-	if x.ID == f.n.Plan().Node {
+	if x.ID == svc.n.Plan().Node {
 		build := nodeplan.Build()
 		out.Version = &build
 		if p.Link() != nil {
@@ -102,59 +103,60 @@ func roleWord(r cluster.Role) string {
 	return "nonvoter"
 }
 
-// ChangeResponse is how far a change of the members has come.
+// ChangeResponse reports the progress of a membership change.
 type ChangeResponse struct {
 	Schema string `json:"schema"`
 	ID     string `json:"id"`
-	Step   string `json:"step"` // done, or catching_up: ask again
+	Step   string `json:"step"` // done, or catching_up if the request must be repeated
 	Lag    uint64 `json:"lag"`
 }
 
-// AddMember asks the leader to let a node in.
-func (f *Service) AddMember(ctx context.Context, r control.MemberRequest) (any, error) {
+// AddMember asks the leader to add a node to the cluster.
+func (svc *Service) AddMember(ctx context.Context, r control.MemberRequest) (any, error) {
 	role := cluster.NonVoter
 	if r.Voter {
 		role = cluster.Voter
 	}
 	if r.ID == "" || r.Addr == "" {
-		return nil, wrongWord(errors.New("id and addr are missing, want both"))
+		return nil, usageError(errors.New("id and addr are required"))
 	}
 	host, port, _ := net.SplitHostPort(r.Addr)
-	if n, err := strconv.ParseUint(port, 10, 16); host == "" || n == 0 || err != nil { // a member keeps its address, and its removal uses its name up
-		return nil, wrongWord(fmt.Errorf("addr is %q, want host:port", r.Addr))
+	if n, err := strconv.ParseUint(port, 10, 16); host == "" || n == 0 || err != nil { // the address cannot be changed later, nor the ID reused
+		return nil, usageError(fmt.Errorf("addr is %q, want host:port", r.Addr))
 	}
-	return f.change(r.ID, r.Expect, func(m *cluster.Node, seen uint64) error {
+	return svc.change(r.ID, r.Expect, func(m *cluster.Node, seen uint64) error {
 		return m.Add(ctx, cluster.Peer{ID: r.ID, Addr: r.Addr, Role: role}, seen)
 	}, func(l *link.Link, leader string) (link.Step, error) {
 		return l.Join(ctx, leader, link.Join{ID: r.ID, Addr: r.Addr, Role: role})
 	})
 }
 
-// RemoveMember asks the leader to leave a node out. One that owns an account may have orders at the venue: it has to be given up first.
-func (f *Service) RemoveMember(ctx context.Context, r control.LeaveRequest) (any, error) {
-	if owned := f.n.Desk.Owned(r.ID); len(owned) > 0 {
-		return nil, control.Precondition("OWNS_ACCOUNTS", "node %s owns the accounts %v, want a node that owns none", r.ID, owned)
+// RemoveMember asks the leader to remove a node. It rejects a node that owns accounts, which may
+// have orders at the venue.
+func (svc *Service) RemoveMember(ctx context.Context, r control.LeaveRequest) (any, error) {
+	if owned := svc.n.Desk.Owned(r.ID); len(owned) > 0 {
+		return nil, control.Precondition("OWNS_ACCOUNTS", "cannot remove node %s while it owns the accounts %v", r.ID, owned)
 	}
-	return f.change(r.ID, r.Expect, func(m *cluster.Node, seen uint64) error { return m.Remove(ctx, r.ID, seen) },
+	return svc.change(r.ID, r.Expect, func(m *cluster.Node, seen uint64) error { return m.Remove(ctx, r.ID, seen) },
 		func(l *link.Link, leader string) (link.Step, error) {
 			return l.Leave(ctx, leader, link.Leave{ID: r.ID})
 		})
 }
 
-// change makes a change of the members here, where this node leads, or asks the one that does.
-func (f *Service) change(id, expect string, here func(*cluster.Node, uint64) error, there func(*link.Link, string) (link.Step, error)) (any, error) {
+// change applies a membership change if this node is the leader, and otherwise forwards it.
+func (svc *Service) change(id, expect string, here func(*cluster.Node, uint64) error, there func(*link.Link, string) (link.Step, error)) (any, error) {
 	seen, err := revisionOf(expect)
 	if err != nil {
 		return nil, err
 	}
-	p := f.n.Peers()
+	p := svc.n.Peers()
 	if p == nil || p.Link() == nil {
-		return nil, control.Precondition("ALONE", "this node was founded alone: it has no port for others")
+		return nil, control.Precondition("ALONE", "this node was initialized as a single-node cluster and has no cluster port")
 	}
 	step, err := p.ChangeMembers(func(m *cluster.Node) error { return here(m, seen) })
 	if other, elsewhere := errors.AsType[link.NotLeader](err); elsewhere {
 		if other.Leader == "" || seen != 0 {
-			return nil, control.Precondition("NOT_LEADER", "this node does not lead, want the leader: %q", other.Leader)
+			return nil, control.Precondition("NOT_LEADER", "this node is not the leader; send the request to the leader (%q)", other.Leader)
 		}
 		step, err = there(p.Link(), other.Leader)
 	}
@@ -164,18 +166,19 @@ func (f *Service) change(id, expect string, here func(*cluster.Node, uint64) err
 	return ChangeResponse{Schema: "failshut.cluster.change/1", ID: id, Step: step.Step, Lag: step.Lag}, nil
 }
 
-// changeRefused says whether a change is not made, or nobody knows.
+// changeRefused converts err to an API error that distinguishes a rejection from an unknown
+// outcome.
 func changeRefused(err error) error {
 	if errors.Is(err, cluster.ErrFateUnknown) {
 		return &control.Problem{Status: http.StatusGatewayTimeout, Code: "unreachable", Message: err.Error(), Exit: 4}
 	}
-	if r, is := errors.AsType[link.Refused](err); is && r.Code == "refused" { // the leader's own words say so already
+	if r, is := errors.AsType[link.Refused](err); is && r.Code == "refused" { // the leader's message needs no prefix
 		return control.Precondition("refused", "%s", r.Why)
 	}
 	return control.Precondition("refused", "%v", err)
 }
 
-// TransferResponse says who led and who leads.
+// TransferResponse is the result of a leadership transfer.
 type TransferResponse struct {
 	Schema string `json:"schema"`
 	From   string `json:"from"`
@@ -184,21 +187,21 @@ type TransferResponse struct {
 	TookMS int64  `json:"took_ms"`
 }
 
-// Transfer hands the leadership over. Only the leader can.
-func (f *Service) Transfer(ctx context.Context, r control.TransferRequest) (any, error) {
-	p := f.n.Peers()
+// Transfer moves leadership to another node. It fails unless this node is the leader.
+func (svc *Service) Transfer(ctx context.Context, r control.TransferRequest) (any, error) {
+	p := svc.n.Peers()
 	if p == nil {
-		return nil, control.Precondition("ALONE", "the log of this node is in memory")
+		return nil, control.Precondition("ALONE", "cannot transfer leadership: this node is not running Raft")
 	}
 	m := p.Member()
-	if leader := m.Leader(); leader != f.n.Plan().Node {
-		return nil, control.Precondition("NOT_LEADER", "this node does not lead, want the leader: %s", strconv.Quote(leader))
+	if leader := m.Leader(); leader != svc.n.Plan().Node {
+		return nil, control.Precondition("NOT_LEADER", "this node is not the leader; send the request to the leader (%s)", strconv.Quote(leader))
 	}
-	began := f.n.Now().Mono
+	began := svc.n.Now().Mono
 	if err := m.Transfer(ctx, r.To); err != nil {
 		return nil, changeRefused(err)
 	}
 	return TransferResponse{
-		Schema: "failshut.cluster.transfer/1", From: f.n.Plan().Node, To: m.Leader(), Term: m.Term(), TookMS: time.Duration(f.n.Now().Mono - began).Milliseconds(),
+		Schema: "failshut.cluster.transfer/1", From: svc.n.Plan().Node, To: m.Leader(), Term: m.Term(), TookMS: time.Duration(svc.n.Now().Mono - began).Milliseconds(),
 	}, nil
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// LimitsResponse is the limits of the replicated ledger, as this node has it.
+// LimitsResponse lists the risk limits in this node's replica of the ledger.
 type LimitsResponse struct {
 	Schema   string     `json:"schema"`
 	Revision uint64     `json:"revision"`
@@ -30,7 +30,7 @@ type limitRow struct {
 	Reason    string          `json:"reason"`
 	ChangedAt string          `json:"changed_at"`
 	Revision  uint64          `json:"revision"`
-	ExpiresAt *string         `json:"expires_at"` // null: never
+	ExpiresAt *string         `json:"expires_at"` // null if it never expires
 	Charges   []chargeRow     `json:"charges"`
 }
 
@@ -42,32 +42,32 @@ type chargeRow struct {
 	Free    market.Notional `json:"free"`
 }
 
-// LimitSetResponse is what became of a change of a limit.
+// LimitSetResponse is the result of a limit change.
 type LimitSetResponse struct {
 	Schema    string           `json:"schema"`
 	State     string           `json:"state"`     // applied, pending_approval, or dry_run
 	Direction string           `json:"direction"` // tighten, loosen or same
 	Scope     risk.Scope       `json:"scope"`
 	Measure   string           `json:"measure"`
-	Old       *market.Notional `json:"old"` // null: it was not set
+	Old       *market.Notional `json:"old"` // null if the limit is new
 	New       market.Notional  `json:"new"`
 	Revision  uint64           `json:"revision"`
 	Index     uint64           `json:"index"`
 	Approval  *Approval        `json:"approval"`
 }
 
-// Waits reports whether a second person is wanted: the limit is as it was.
+// Waits reports whether the change needs a second operator's approval before it takes effect.
 func (a LimitSetResponse) Waits() bool { return a.State == "pending_approval" }
 
-// Limits lists every limit, or those that may hold for an order in scope.
-func (f *Service) Limits(scope string) (any, error) {
+// Limits lists the limits that can apply to an order in scope, or all limits if scope is empty.
+func (svc *Service) Limits(scope string) (any, error) {
 	of, err := risk.Firm, error(nil)
 	if scope != "" {
 		if of, err = risk.ParseScope(scope, true); err != nil {
-			return nil, wrongWord(err)
+			return nil, usageError(err)
 		}
 	}
-	table := f.n.Desk.Limits()
+	table := svc.n.Desk.Limits()
 	a := LimitsResponse{Schema: "failshut.limits/1", Revision: table.Revision, Term: table.Term, Index: table.Index, Limits: []limitRow{}}
 	for _, r := range table.Rows {
 		if scope != "" && !r.Scope.MayHold(of) {
@@ -87,43 +87,43 @@ func (f *Service) Limits(scope string) (any, error) {
 	return a, nil
 }
 
-func wrongWord(err error) *control.Problem {
+func usageError(err error) *control.Problem {
 	return &control.Problem{Status: http.StatusBadRequest, Code: "usage", Message: err.Error(), Exit: 2}
 }
 
-// SetLimit has the ledger take another value of one limit, and waits for its answer.
-func (f *Service) SetLimit(ctx context.Context, r control.LimitRequest) (any, error) {
+// SetLimit proposes a limit change to the risk ledger and waits for the result.
+func (svc *Service) SetLimit(ctx context.Context, r control.LimitRequest) (any, error) {
 	limit, err := risk.ParseLimit(r.Scope, r.Measure, r.Value)
 	if err == nil {
-		err = f.bounds(limit)
+		err = svc.checkLimitScope(limit)
 	}
 	if err != nil {
-		return nil, wrongWord(err)
+		return nil, usageError(err)
 	}
 	expect, err := revisionOf(r.Expect)
 	if err != nil {
 		return nil, err
 	}
 	if r.DryRun {
-		return f.wouldSet(limit, expect)
+		return svc.wouldSet(limit, expect)
 	}
 	answer := make(chan risk.LimitResult, 1)
-	err = f.n.Desk.Tell(risk.SetLimit{
+	err = svc.n.Desk.Tell(risk.SetLimit{
 		Request: risk.LimitRequest{Limit: limit, Reason: r.Reason, By: by(r.Who, r.By), Who: r.Person, Expect: expect, For: time.Duration(r.ForMS) * time.Millisecond},
 		Done: func(x risk.LimitResult) {
 			select {
 			case answer <- x:
-			default: // said before
+			default: // already answered
 			}
 		},
 	})
 	if err != nil {
-		return nil, &control.Problem{Status: http.StatusServiceUnavailable, Code: "busy", Message: "risk did not take it, no limit was changed: " + err.Error(), Exit: 6}
+		return nil, &control.Problem{Status: http.StatusServiceUnavailable, Code: "busy", Message: "the risk engine is unavailable; no limit was changed: " + err.Error(), Exit: 6}
 	}
 	select {
 	case x := <-answer:
 		if x.Err != nil {
-			return nil, f.limitStays(limit, x.Err)
+			return nil, svc.limitRejected(limit, x.Err)
 		}
 		a := limitSet("applied", limit, x.Old, x.HadOld, x.Revision, x.Index)
 		if a.Approval = approvalOf(x.Pending); a.Approval != nil {
@@ -131,13 +131,14 @@ func (f *Service) SetLimit(ctx context.Context, r control.LimitRequest) (any, er
 		}
 		return a, nil
 	case <-ctx.Done():
-		return nil, &control.Problem{Status: http.StatusGatewayTimeout, Code: "unreachable", Message: "the log has not answered; what became of the limit is unknown", Exit: 4}
+		return nil, &control.Problem{Status: http.StatusGatewayTimeout, Code: "unreachable", Message: "timed out waiting for the replicated log; the limit may or may not have changed", Exit: 4}
 	}
 }
 
-// bounds says why a new row would bound nobody: a cut with a name that is misspelt would look applied, and cut nothing.
-func (f *Service) bounds(l risk.Limit) error {
-	if _, there, _ := f.n.Desk.Limits().Loosens(l); there {
+// checkLimitScope rejects a new limit whose scope has an unknown name. A misspelt limit would
+// appear to be applied but restrict nothing.
+func (svc *Service) checkLimitScope(l risk.Limit) error {
+	if _, there, _ := svc.n.Desk.Limits().Loosens(l); there {
 		return nil
 	}
 	k := l.Scope
@@ -146,18 +147,18 @@ func (f *Service) bounds(l risk.Limit) error {
 			*part = risk.All
 		}
 	}
-	if !f.knows(k.Account) {
-		return fmt.Errorf("scope %s: found account %q, want one of the node file", l.Scope, k.Account)
+	if !svc.knows(k.Account) {
+		return fmt.Errorf("scope %s: account %q is not configured", l.Scope, k.Account)
 	}
-	return f.named(k, f.n.Plan().Entitled)
+	return svc.checkNames(k, svc.n.Plan().Entitled)
 }
 
-// wouldSet says what a change would do, as this replica has the ledger.
-func (f *Service) wouldSet(limit risk.Limit, expect uint64) (any, error) {
-	table := f.n.Desk.Limits()
+// wouldSet evaluates a dry run against the local replica.
+func (svc *Service) wouldSet(limit risk.Limit, expect uint64) (any, error) {
+	table := svc.n.Desk.Limits()
 	old, had, loosens := table.Loosens(limit)
 	if expect != 0 && expect != table.Revision {
-		return nil, f.limitStays(limit, risk.ErrStaleRevision)
+		return nil, svc.limitRejected(limit, risk.ErrStaleRevision)
 	}
 	a := limitSet("dry_run", limit, old, had, table.Revision, table.Index)
 	if loosens && limit.Scope.Account == risk.All {
@@ -166,10 +167,10 @@ func (f *Service) wouldSet(limit risk.Limit, expect uint64) (any, error) {
 	return a, nil
 }
 
-// limitStays is the ledger's no, with what there is.
-func (f *Service) limitStays(limit risk.Limit, err error) error {
+// limitRejected converts the ledger's rejection of a limit change to an API error.
+func (svc *Service) limitRejected(limit risk.Limit, err error) error {
 	if errors.Is(err, risk.ErrStaleRevision) {
-		err = fmt.Errorf("%w: it is %d", err, f.n.Desk.Limits().Revision)
+		err = fmt.Errorf("%w: the current revision is %d", err, svc.n.Desk.Limits().Revision)
 	}
 	return refusedBy(fmt.Errorf("%s %s: %w", limit.Scope, limit.Measure, err))
 }
@@ -191,14 +192,14 @@ func limitSet(state string, limit risk.Limit, old market.Notional, had bool, rev
 	return a
 }
 
-// revisionOf reads the revision that a change expects, 0 for any.
+// revisionOf parses an expected revision. Empty text gives 0, which matches any revision.
 func revisionOf(text string) (uint64, error) {
 	if text == "" {
 		return 0, nil
 	}
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		return 0, wrongWord(fmt.Errorf("expect is %q, want a revision", text))
+		return 0, usageError(fmt.Errorf("expect is %q, want a revision number", text))
 	}
 	return n, nil
 }

@@ -17,28 +17,28 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// OrdersResponse is the blotter of a node.
+// OrdersResponse is one page of a node's order blotter.
 type OrdersResponse struct {
 	Schema   string        `json:"schema"`
 	Node     string        `json:"node"`
 	At       string        `json:"at"`
-	Unknown  int           `json:"unknown"` // of the accounts asked for, whatever else was asked
-	Next     *string       `json:"next"`    // what to ask for the rest with, as after; null where nothing is left
+	Unknown  int           `json:"unknown"` // UNKNOWN orders in the selected accounts, ignoring other filters
+	Next     *string       `json:"next"`    // value of "after" for the next page; null on the last
 	Accounts []accountView `json:"accounts"`
 	Orders   []orderRow    `json:"orders"`
 }
 
-// accountView is whether what is shown of an account is all there is.
+// accountView reports whether the data shown for an account is complete.
 type accountView struct {
 	Account market.Account `json:"account"`
-	At      *string        `json:"at"` // when its owner showed it; null: never
+	At      *string        `json:"at"` // time of publication; null if never published
 	Whole   bool           `json:"whole"`
-	Why     *string        `json:"why"` // it is not
+	Why     *string        `json:"why"` // set if the data is incomplete
 
-	Differences []differenceView `json:"differences"` // what the venue holds and the journal cannot explain
+	Differences []differenceView `json:"differences"` // reconciliation breaks between venue and journal
 }
 
-// differenceView is a difference by the number that it is signed for under.
+// differenceView is a reconciliation break, with the number by which an operator accepts it.
 type differenceView struct {
 	Number uint64 `json:"number"`
 	Text   string `json:"text"`
@@ -47,9 +47,9 @@ type differenceView struct {
 type orderRow struct {
 	ID       string           `json:"id"`
 	IDs      []market.ClOrdID `json:"ids"`
-	OrderID  *string          `json:"order_id"` // the venue's
+	OrderID  *string          `json:"order_id"` // assigned by the venue
 	Account  market.Account   `json:"account"`
-	Strategy *string          `json:"strategy"` // null: only the venue knows of it
+	Strategy *string          `json:"strategy"` // null for an order known only from the venue
 	Cause    *string          `json:"cause"`
 	Symbol   market.Symbol    `json:"symbol"`
 	Side     string           `json:"side"`
@@ -72,7 +72,7 @@ type orderRow struct {
 	OpenedAt *string          `json:"opened_at"`
 	AgeMS    *int64           `json:"age_ms"`
 
-	History    []orderHistory   `json:"history,omitzero"` // these two of one that was asked for by its id
+	History    []orderHistory   `json:"history,omitzero"` // History and Executions are set only in a lookup by ID
 	Executions []orderExecution `json:"executions,omitzero"`
 }
 
@@ -98,7 +98,6 @@ type orderExecution struct {
 	Paper     bool         `json:"paper"`
 }
 
-// notFound is what a question names and this node does not have.
 func notFound(format string, args ...any) *control.Problem {
 	return &control.Problem{Status: http.StatusNotFound, Code: "usage", Message: fmt.Sprintf(format, args...), Exit: 2}
 }
@@ -107,31 +106,32 @@ func badValue(format string, args ...any) *control.Problem {
 	return &control.Problem{Status: http.StatusBadRequest, Code: "usage", Message: fmt.Sprintf(format, args...), Exit: 2}
 }
 
-// asked are the accounts of a question, and what is wrong with it: nobody here trades what it names.
-func (f *Service) asked(of, strategy, symbol string) ([]*node.Account, market.Instrument, error) {
+// resolveFilter returns the accounts and instrument that a query selects. It fails for names that
+// this node does not trade.
+func (svc *Service) resolveFilter(of, strategy, symbol string) ([]*node.Account, market.Instrument, error) {
 	var i market.Instrument
-	if strategy != "" && !runs(f.n.Plan().Risk.Controls.Entitlements, risk.All, strategy) {
-		return nil, i, notFound("strategy is %q, want one that is entitled here", strategy)
+	if strategy != "" && !runs(svc.n.Plan().Risk.Controls.Entitlements, risk.All, strategy) {
+		return nil, i, notFound("strategy %q has no entitlement on this node", strategy)
 	}
 	if symbol != "" {
-		if i = f.n.InstrumentOf(symbol); !i.Valid() {
-			return nil, i, notFound("symbol is %q, want one that is listed here", symbol)
+		if i = svc.n.InstrumentOf(symbol); !i.Valid() {
+			return nil, i, notFound("symbol %q is not configured on this node", symbol)
 		}
 	}
 	if of == "" {
-		return f.n.OwnedAccounts(), i, nil
+		return svc.n.OwnedAccounts(), i, nil
 	}
-	a := f.n.AccountOf(market.Account(of))
-	if a == nil || !f.n.Desk.Here(a.ID()) {
-		return nil, i, notFound("account is %q, want one that this node owns", of)
+	a := svc.n.AccountOf(market.Account(of))
+	if a == nil || !svc.n.Desk.Here(a.ID()) {
+		return nil, i, notFound("account %q is not owned by this node", of)
 	}
 	return []*node.Account{a}, i, nil
 }
 
-// viewOf says whether a blotter is all there is of its account.
+// viewOf describes how complete an account's blotter is.
 func viewOf(a *node.Account, b *orders.Blotter) accountView {
 	v := accountView{Account: a.ID(), Whole: b.Generation > 0 && b.Partial == nil}
-	why := "no owner has read the journal yet"
+	why := "the order manager has not read the journal yet"
 	if b.Generation > 0 {
 		v.At = stampText(b.At.Wall)
 	}
@@ -148,7 +148,7 @@ func viewOf(a *node.Account, b *orders.Blotter) accountView {
 	return v
 }
 
-// stampText is nil for a time that is not known.
+// stampText formats a wall time, or returns nil if it is zero.
 func stampText(wall int64) *string {
 	if wall == 0 {
 		return nil
@@ -157,9 +157,10 @@ func stampText(wall int64) *string {
 	return &text
 }
 
-// Orders lists the orders that a question asks for, account by account, newest first, as their owners have shown them.
-func (f *Service) Orders(q control.OrdersQuery) (any, bool, error) {
-	accounts, instrument, err := f.asked(q.Account, q.Strategy, q.Symbol)
+// Orders lists the orders that match q, grouped by account, newest first. It also reports whether
+// the data is complete.
+func (svc *Service) Orders(q control.OrdersQuery) (any, bool, error) {
+	accounts, instrument, err := svc.resolveFilter(q.Account, q.Strategy, q.Symbol)
 	if err != nil {
 		return nil, false, err
 	}
@@ -167,9 +168,9 @@ func (f *Service) Orders(q control.OrdersQuery) (any, bool, error) {
 	if err != nil {
 		return nil, false, err
 	}
-	now := f.n.Now().Wall
+	now := svc.n.Now().Wall
 	a := OrdersResponse{
-		Schema: "failshut.orders/1", Node: f.n.Plan().Node, At: market.Timestamp(now).String(), Accounts: []accountView{}, Orders: []orderRow{},
+		Schema: "failshut.orders/1", Node: svc.n.Plan().Node, At: market.Timestamp(now).String(), Accounts: []accountView{}, Orders: []orderRow{},
 	}
 	whole := true
 	for _, acc := range accounts {
@@ -188,18 +189,18 @@ func (f *Service) Orders(q control.OrdersQuery) (any, bool, error) {
 		}
 	}
 	if pick.after != "" {
-		return nil, false, notFound("after is %q, want an order of an earlier answer", pick.after)
+		return nil, false, notFound("after is %q, want an order ID from the previous page", pick.after)
 	}
 	return a, whole, nil
 }
 
-// picker says of one order after the other whether it is asked for.
+// picker filters and paginates orders.
 type picker struct {
 	q          control.OrdersQuery
 	instrument market.Instrument
 	status     orders.Status
 	since      market.Timestamp
-	after      string // until it has come by
+	after      string // cleared once that order has been passed
 	limit      int
 }
 
@@ -211,7 +212,7 @@ func pickerOf(q control.OrdersQuery, i market.Instrument) (*picker, error) {
 	if q.Status != "" {
 		var ok bool
 		if p.status, ok = orders.ParseStatus(q.Status); !ok {
-			return nil, badValue("status is %q, want one as a list of orders has it, such as NEW, PF, F or UNKNOWN", q.Status)
+			return nil, badValue("status is %q, want an order status such as NEW, PF, F or UNKNOWN", q.Status)
 		}
 	}
 	if q.Since != "" {
@@ -223,7 +224,8 @@ func pickerOf(q control.OrdersQuery, i market.Instrument) (*picker, error) {
 	return p, nil
 }
 
-// takes is asked in the order of the list. An order of which it is not known when it came to be is in every span of time.
+// takes reports whether r matches. It must be called in list order. An order with no known creation
+// time passes any time filter.
 func (p *picker) takes(r *orders.OrderRow) bool {
 	if p.after != "" {
 		if r.Named(p.after) {
@@ -250,7 +252,7 @@ func rowOf(account market.Account, r *orders.OrderRow, now int64) orderRow {
 		row.IDs = append(row.IDs, q.ID)
 		row.Requests = append(row.Requests, orderRequest{kindWord(q.Kind), q.ID, q.Evidence})
 	}
-	if len(r.Requests) == 0 && r.ID != "" { // one that came from elsewhere
+	if len(r.Requests) == 0 && r.ID != "" { // placed outside this node
 		row.IDs = append(row.IDs, r.ID)
 	}
 	row.OrderID, row.Strategy, row.Reason = textOrNil(r.OrderID), textOrNil(r.Strategy), textOrNil(string(r.Reason))
@@ -273,7 +275,7 @@ func rowOf(account market.Account, r *orders.OrderRow, now int64) orderRow {
 	return row
 }
 
-// nameOf is what an order is asked for by: its first id, or the venue's where there is none.
+// nameOf returns an order's first client order ID or, if it has none, "@" and the venue's ID.
 func nameOf(r *orders.OrderRow) string {
 	if r.ID != "" {
 		return string(r.ID)
@@ -299,32 +301,32 @@ func textOrNil(s string) *string {
 	return &s
 }
 
-// historiesAtOnce is how many read the journal at once, so that a disk that hangs holds no more of the door's places.
+// historiesAtOnce limits concurrent journal reads, so that a hung disk cannot tie up the admin API.
 const historiesAtOnce = 4
 
-// Order shows one order, with its life as the journal has it.
-func (f *Service) Order(ctx context.Context, id, account string) (any, bool, error) {
-	acc, r, err := f.order(id, account)
+// Order returns one order with its history from the journal, and whether the data is complete.
+func (svc *Service) Order(ctx context.Context, id, account string) (any, bool, error) {
+	acc, r, err := svc.order(id, account)
 	if err != nil {
 		return nil, false, err
 	}
 	select {
-	case f.histories <- struct{}{}:
-		defer func() { <-f.histories }()
+	case svc.histories <- struct{}{}:
+		defer func() { <-svc.histories }()
 	default:
 		return nil, false, &control.Problem{
 			Status: http.StatusTooManyRequests, Code: "busy", Exit: 1,
-			Message: fmt.Sprintf("%d histories are being read, want fewer at a time: try again", historiesAtOnce),
+			Message: fmt.Sprintf("%d order history requests are already running; try again", historiesAtOnce),
 		}
 	}
-	now, b := f.n.Now().Wall, acc.Blotter()
+	now, b := svc.n.Now().Wall, acc.Blotter()
 	row := rowOf(acc.ID(), r, now)
 	row.Executions, row.History = []orderExecution{}, []orderHistory{}
 	for _, e := range r.Executed {
 		row.Executions = append(row.Executions, orderExecution{e.ID, e.Qty, e.Price, e.Day, e.Synthetic, r.Paper})
 	}
 	v := viewOf(acc, b)
-	if err := f.history(ctx, acc.ID(), r, &row); err != nil {
+	if err := svc.history(ctx, acc.ID(), r, &row); err != nil {
 		if ctx.Err() != nil {
 			return nil, false, ctx.Err()
 		}
@@ -332,14 +334,14 @@ func (f *Service) Order(ctx context.Context, id, account string) (any, bool, err
 		v.Whole, v.Why = false, &why
 	}
 	return OrdersResponse{
-		Schema: "failshut.orders/1", Node: f.n.Plan().Node, At: market.Timestamp(now).String(), Unknown: b.Unknown,
+		Schema: "failshut.orders/1", Node: svc.n.Plan().Node, At: market.Timestamp(now).String(), Unknown: b.Unknown,
 		Accounts: []accountView{v}, Orders: []orderRow{row},
 	}, v.Whole, nil
 }
 
-// order finds an order by one of its ids. What two accounts call alike needs the account.
-func (f *Service) order(id, name string) (*node.Account, *orders.OrderRow, error) {
-	accounts, _, err := f.asked(name, "", "")
+// order finds an order by any of its IDs. The account name is required only if the ID is ambiguous.
+func (svc *Service) order(id, name string) (*node.Account, *orders.OrderRow, error) {
+	accounts, _, err := svc.resolveFilter(name, "", "")
 	if err != nil {
 		return nil, nil, err
 	}
@@ -350,19 +352,19 @@ func (f *Service) order(id, name string) (*node.Account, *orders.OrderRow, error
 		switch {
 		case !ok:
 		case row != nil:
-			return nil, nil, badValue("order %q is one of account %s and one of %s, want the account too", id, of.ID(), a.ID())
+			return nil, nil, badValue("order %q exists in accounts %s and %s; specify the account", id, of.ID(), a.ID())
 		default:
 			of, row = a, r
 		}
 	}
 	if row == nil {
-		return nil, nil, notFound("order is %q, want an id of /api/v1/orders", id)
+		return nil, nil, notFound("order %q not found; list orders with failshut orders or /api/v1/orders", id)
 	}
 	return of, row, nil
 }
 
-// heeding ends a reading when nobody waits for it any more.
-func heeding(ctx context.Context, records iter.Seq2[journal.Record, error]) iter.Seq2[journal.Record, error] {
+// untilCancelled yields records until ctx ends.
+func untilCancelled(ctx context.Context, records iter.Seq2[journal.Record, error]) iter.Seq2[journal.Record, error] {
 	return func(yield func(journal.Record, error) bool) {
 		for r, err := range records {
 			if ctx.Err() != nil {
@@ -376,16 +378,16 @@ func heeding(ctx context.Context, records iter.Seq2[journal.Record, error]) iter
 	}
 }
 
-// history reads the life of an order, up to what is durable.
-func (f *Service) history(ctx context.Context, account market.Account, r *orders.OrderRow, row *orderRow) error {
-	log := f.n.OpenedJournal()
+// history fills row.History from the durable part of the journal.
+func (svc *Service) history(ctx context.Context, account market.Account, r *orders.OrderRow, row *orderRow) error {
+	log := svc.n.OpenedJournal()
 	if log == nil {
 		return errors.New("the journal is not open")
 	}
-	records := f.n.ReadJournal(r.First)
-	for line, err := range orders.History(r, account, heeding(ctx, records), log.Watermark()) {
+	records := svc.n.ReadJournal(r.First)
+	for line, err := range orders.History(r, account, untilCancelled(ctx, records), log.Watermark()) {
 		if err != nil {
-			return fmt.Errorf("the history is read up to where it fails: %w", err)
+			return fmt.Errorf("order history is incomplete: %w", err)
 		}
 		row.History = append(row.History, orderHistory{fmt.Sprint(uint64(line.LSN)), market.Timestamp(line.Wall).String(), line.Kind, line.Text})
 	}

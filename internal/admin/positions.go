@@ -10,8 +10,8 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// PositionsResponse is what the strategies of a node hold, and what they have gained by it. Money is in the currency of the
-// contract, its multiplier counted, toward zero at 1e-9; fees are not in it.
+// PositionsResponse lists the positions and PnL of a node's strategies. Amounts are in the
+// contract's currency, include its multiplier, exclude fees, and are truncated to 1e-9.
 type PositionsResponse struct {
 	Schema    string        `json:"schema"`
 	Node      string        `json:"node"`
@@ -23,21 +23,21 @@ type PositionsResponse struct {
 
 type positionRow struct {
 	Account    market.Account   `json:"account"`
-	Strategy   *string          `json:"strategy"` // null: of orders that only the venue knows
+	Strategy   *string          `json:"strategy"` // null for orders known only from the venue
 	Symbol     market.Symbol    `json:"symbol"`
 	Currency   string           `json:"currency"`
 	Multiplier market.Factor    `json:"multiplier"`
 	Qty        market.Qty       `json:"qty"`
-	Avg        *market.Price    `json:"avg"`  // null: flat
-	Cost       *market.Notional `json:"cost"` // paid for what is open; below 0: received for what is short
-	Mark       *market.Price    `json:"mark"` // at which it could be closed now; null: not Live, or nothing to close
+	Avg        *market.Price    `json:"avg"`  // null if flat
+	Cost       *market.Notional `json:"cost"` // cost of the open position; negative if short
+	Mark       *market.Price    `json:"mark"` // price to close at; null if flat or without a live quote
 	MarkState  string           `json:"mark_state"`
 	MarkAgeMS  *int64           `json:"mark_age_ms"`
 	Realised   *market.Notional `json:"realised"`
 	Unrealised *market.Notional `json:"unrealised"`
 	Total      *market.Notional `json:"total"`
 	Executions int              `json:"executions"`
-	Unknown    int              `json:"unknown"` // orders of unknown state that may yet change it
+	Unknown    int              `json:"unknown"` // UNKNOWN orders that may still change the position
 }
 
 type totalRow struct {
@@ -45,19 +45,19 @@ type totalRow struct {
 	Strategy   *string          `json:"strategy"`
 	Currency   string           `json:"currency"`
 	Realised   *market.Notional `json:"realised"`
-	Unrealised *market.Notional `json:"unrealised"` // null where one of them has no mark
+	Unrealised *market.Notional `json:"unrealised"` // null if any position lacks a mark
 	Total      *market.Notional `json:"total"`
 }
 
-// Positions shows what strategies hold by the blotters of their accounts, at marks of the books that are Live now. It is
-// whole when every figure is known and no order of unknown state may change one.
-func (f *Service) Positions(q control.PositionsQuery) (any, bool, error) {
-	accounts, instrument, err := f.asked(q.Account, q.Strategy, q.Symbol)
+// Positions returns the matching positions, marked to live quotes. It also reports whether the
+// result is complete: every figure is known and no UNKNOWN order could change one.
+func (svc *Service) Positions(q control.PositionsQuery) (any, bool, error) {
+	accounts, instrument, err := svc.resolveFilter(q.Account, q.Strategy, q.Symbol)
 	if err != nil {
 		return nil, false, err
 	}
 	a := PositionsResponse{
-		Schema: "failshut.positions/1", Node: f.n.Plan().Node, At: market.Timestamp(f.n.Now().Wall).String(),
+		Schema: "failshut.positions/1", Node: svc.n.Plan().Node, At: market.Timestamp(svc.n.Now().Wall).String(),
 		Accounts: []accountView{}, Positions: []positionRow{}, Totals: []totalRow{},
 	}
 	whole := true
@@ -70,7 +70,7 @@ func (f *Service) Positions(q control.PositionsQuery) (any, bool, error) {
 			if q.Strategy != "" && p.Strategy != q.Strategy || instrument.Valid() && p.Instrument != instrument {
 				continue
 			}
-			row := f.position(acc.ID(), p)
+			row := svc.position(acc.ID(), p)
 			whole = whole && row.Total != nil && row.Unknown == 0
 			a.Positions = append(a.Positions, row)
 		}
@@ -79,16 +79,16 @@ func (f *Service) Positions(q control.PositionsQuery) (any, bool, error) {
 	return a, whole, nil
 }
 
-// position reckons one position in money. What cannot be known is nil.
-func (f *Service) position(account market.Account, p *orders.PositionRow) positionRow {
+// position values one position. Figures that cannot be computed are nil.
+func (svc *Service) position(account market.Account, p *orders.PositionRow) positionRow {
 	row := positionRow{
 		Account: account, Strategy: textOrNil(p.Strategy), Symbol: p.Instrument.Symbol(), Qty: p.Inventory.Qty(), Executions: p.Executions,
 		Unknown: p.Unknown,
 	}
-	f.mark(&row, p.Instrument)
-	c, listed := f.n.Catalogue().Contract(p.Instrument)
+	svc.mark(&row, p.Instrument)
+	c, listed := svc.n.Catalogue().Contract(p.Instrument)
 	if !listed || p.Err != nil {
-		return row // what it is worth is not known, or does not fit
+		return row // no contract, or the value overflowed
 	}
 	row.Currency, row.Multiplier = c.Currency, c.Multiplier
 	row.Realised = known(p.Inventory.Realised(c.Multiplier))
@@ -105,11 +105,10 @@ func (f *Service) position(account market.Account, p *orders.PositionRow) positi
 	return row
 }
 
-// mark reads the price at which a position could be closed: the bid of what is long, the ask of what is short. Only a book
-// that is Live has any.
-func (f *Service) mark(row *positionRow, i market.Instrument) {
+// mark sets the row's mark price from a live quote: the bid if long, the ask if short.
+func (svc *Service) mark(row *positionRow, i market.Instrument) {
 	row.MarkState = feeds.Unknown.String()
-	quote, ok := f.n.Board.Read(i)
+	quote, ok := svc.n.Board.Read(i)
 	if !ok {
 		return
 	}
@@ -117,7 +116,7 @@ func (f *Service) mark(row *positionRow, i market.Instrument) {
 	if quote.State != feeds.Live {
 		return
 	}
-	age := max(0, f.n.Now().Mono-quote.Mono) / int64(time.Millisecond)
+	age := max(0, svc.n.Now().Mono-quote.Mono) / int64(time.Millisecond)
 	row.MarkAgeMS = &age
 	level := quote.Bid
 	if row.Qty < 0 {
@@ -126,7 +125,7 @@ func (f *Service) mark(row *positionRow, i market.Instrument) {
 	switch {
 	case row.Qty == 0:
 	case level.Qty == 0 || level.Price == 0:
-		row.MarkState = "one-sided" // nobody would take it
+		row.MarkState = "one-sided" // no quote on the closing side
 	default:
 		row.Mark = &level.Price
 	}
@@ -139,7 +138,7 @@ func known[T any](v T, err error) *T {
 	return &v
 }
 
-// sumOf is nil where a part is, or where it does not fit.
+// sumOf returns a+b, or nil if either is nil or the sum overflows.
 func sumOf(a, b *market.Notional) *market.Notional {
 	if a == nil || b == nil {
 		return nil
@@ -147,7 +146,7 @@ func sumOf(a, b *market.Notional) *market.Notional {
 	return known(a.Add(*b))
 }
 
-// totalsOf adds up what is in the same currency.
+// totalsOf sums PnL by account, strategy and currency.
 func totalsOf(rows []positionRow) []totalRow {
 	out := []totalRow{}
 	for i := range rows {

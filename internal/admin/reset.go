@@ -10,24 +10,25 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// ResetResponse is what a reset prints.
+// ResetResponse is the result of a reset.
 type ResetResponse struct {
 	Schema     string             `json:"schema"`
 	Scope      risk.Scope         `json:"scope"`
 	Cleared    []string           `json:"cleared"`
 	Remaining  []string           `json:"remaining"`
-	Approval   *Approval          `json:"approval"` // null: none is needed any more
+	Approval   *Approval          `json:"approval"` // null unless an approval is outstanding
 	Mode       risk.Mode          `json:"mode"`
 	WaitingFor []risk.GatezReason `json:"waiting_for"`
 	Revision   uint64             `json:"revision"`
 	Index      uint64             `json:"index"`
 }
 
-// Approval is what a change waits for that needs two persons: the same command by another one.
+// Approval describes a pending four-eyes approval. A second operator gives it by sending the same
+// command.
 type Approval struct {
 	Needed int    `json:"needed"`
 	Have   int    `json:"have"`
-	ID     string `json:"id"` // of what waits; "" for a dry run
+	ID     string `json:"id"` // identifies the pending change; empty in a dry run
 }
 
 func approvalOf(pending string) *Approval {
@@ -37,44 +38,45 @@ func approvalOf(pending string) *Approval {
 	return &Approval{Needed: 2, Have: 1, ID: pending}
 }
 
-// Waits reports whether a second person is wanted: nothing was reset.
+// Waits reports whether the reset needs a second operator's approval before it takes effect.
 func (a ResetResponse) Waits() bool { return a.Approval != nil }
 
-// Reset asks the ledger to clear latches, and waits for its answer.
-func (f *Service) Reset(ctx context.Context, r control.ResetRequest) (any, error) {
+// Reset asks the risk ledger to clear latches and waits for the result.
+func (svc *Service) Reset(ctx context.Context, r control.ResetRequest) (any, error) {
 	scope, err := risk.ParseScope(r.Scope, false)
 	if err != nil {
-		return nil, wrongWord(err)
+		return nil, usageError(err)
 	}
 	expect, err := revisionOf(r.Expect)
 	if err != nil {
 		return nil, err
 	}
 	answer := make(chan risk.ResetResult, 1)
-	err = f.n.Desk.Tell(risk.Reset{
+	err = svc.n.Desk.Tell(risk.Reset{
 		Request: risk.ResetRequest{Scope: scope, IDs: r.Trips, Reason: r.Reason, By: by(r.Who, r.By), Who: r.Person, Expect: expect},
 		Done: func(x risk.ResetResult) {
 			select {
 			case answer <- x:
-			default: // said before
+			default: // already answered
 			}
 		},
 	})
 	if err != nil {
-		return nil, &control.Problem{Status: http.StatusServiceUnavailable, Code: "busy", Message: "risk did not take the reset, nothing was cleared: " + err.Error(), Exit: 6}
+		return nil, &control.Problem{Status: http.StatusServiceUnavailable, Code: "busy", Message: "the risk engine is unavailable; nothing was reset: " + err.Error(), Exit: 6}
 	}
 	select {
 	case x := <-answer:
 		if x.Err != nil {
-			return nil, refusedBy(f.whyNot(r, x.Err))
+			return nil, refusedBy(svc.whyNot(r, x.Err))
 		}
-		return f.resetAnswer(scope, x), nil
+		return svc.resetResponse(scope, x), nil
 	case <-ctx.Done():
-		return nil, &control.Problem{Status: http.StatusGatewayTimeout, Code: "unreachable", Message: "the log has not answered; what became of the reset is unknown", Exit: 4}
+		return nil, &control.Problem{Status: http.StatusGatewayTimeout, Code: "unreachable", Message: "timed out waiting for the replicated log; the reset may or may not have been applied", Exit: 4}
 	}
 }
 
-// refusedBy is the ledger's no. Somebody who approves of what is their own has not the right to.
+// refusedBy converts a ledger rejection to an API error. Approving one's own request gives status
+// 403.
 func refusedBy(err error) error {
 	if errors.Is(err, risk.ErrSamePerson) {
 		return &control.Problem{Status: http.StatusForbidden, Code: "SAME_PERSON", Message: err.Error(), Exit: 5}
@@ -82,21 +84,21 @@ func refusedBy(err error) error {
 	return control.Precondition("precondition", "%v", err)
 }
 
-// whyNot adds to the ledger's no what was asked for and what there is.
-func (f *Service) whyNot(r control.ResetRequest, err error) error {
+// whyNot adds details of the request and the current state to a rejected reset's error.
+func (svc *Service) whyNot(r control.ResetRequest, err error) error {
 	switch {
 	case errors.Is(err, risk.ErrStaleRevision):
-		return fmt.Errorf("%w: expect is %s, and it is %d", err, r.Expect, f.n.Desk.Gatez(f.n.Now(), "").Revision)
+		return fmt.Errorf("%w: expect is %s, but the current revision is %d", err, r.Expect, svc.n.Desk.Gatez(svc.n.Now(), "").Revision)
 	case errors.Is(err, risk.ErrUnknownLatch) && len(r.Trips) > 0:
-		return fmt.Errorf("%w: found none of %q in scope %s, want trips that the latches of failshut gate and /gatez name", err, r.Trips, r.Scope)
+		return fmt.Errorf("%w: found none of %q in scope %s; list active trips with failshut gate or /gatez", err, r.Trips, r.Scope)
 	case errors.Is(err, risk.ErrUnknownLatch):
-		return fmt.Errorf("%w: none is of scope %s or below it, want a scope that the latches of failshut gate and /gatez name", err, r.Scope)
+		return fmt.Errorf("%w: nothing is tripped within scope %s; list active trips with failshut gate or /gatez", err, r.Scope)
 	}
 	return err
 }
 
-func (f *Service) resetAnswer(scope risk.Scope, x risk.ResetResult) ResetResponse {
-	g := f.n.Desk.Gatez(f.n.Now(), "")
+func (svc *Service) resetResponse(scope risk.Scope, x risk.ResetResult) ResetResponse {
+	g := svc.n.Desk.Gatez(svc.n.Now(), "")
 	a := ResetResponse{
 		Schema: "failshut.reset/1", Scope: scope, Cleared: x.Cleared, Remaining: x.Remain, Mode: g.Mode, WaitingFor: g.Why,
 		Revision: x.Revision, Index: x.Index, Approval: approvalOf(x.Pending),

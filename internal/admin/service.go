@@ -13,28 +13,28 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// Service is a node as its door shows it. It reads atomics and published snapshots; it sends a message only where it is asked
-// to change something.
+// Service implements control.Node. Queries read published snapshots, so they work while actors are
+// hung. Only changes send messages to actors.
 type Service struct {
 	n       *node.Node
 	started time.Time
 	metrics http.Handler
 
-	histories chan struct{} // places of those that read the journal
+	histories chan struct{} // semaphore for journal reads
 }
 
-// New makes the face of a node.
+// New returns the admin service for n.
 func New(n *node.Node, metrics http.Handler) *Service {
 	return &Service{n: n, started: n.System().Now(), metrics: metrics, histories: make(chan struct{}, historiesAtOnce)}
 }
 
 var _ control.Node = (*Service)(nil)
 
-// Readiness lists the static children of the root.
-func (f *Service) Readiness() []control.Part {
+// Readiness returns the state of each top-level component.
+func (svc *Service) Readiness() []control.Part {
 	var out []control.Part
 	for _, name := range []string{node.ControlPath, node.JournalPath, node.ClusterPath, node.RiskPath, node.VenuesPath, node.FeedsPath, node.StrategiesPath} {
-		e, ok := f.readinessEntry(name)
+		e, ok := svc.readinessEntry(name)
 		part := control.Part{Name: name, State: "not started"}
 		if ok {
 			part.Ready, part.State = e.Ready, e.Status.String()
@@ -47,22 +47,22 @@ func (f *Service) Readiness() []control.Part {
 	return out
 }
 
-func (f *Service) find(path string) (supervision.Entry, bool) {
-	s := f.n.TreeSnapshot()
+func (svc *Service) find(path string) (supervision.Entry, bool) {
+	s := svc.n.TreeSnapshot()
 	if s == nil {
 		return supervision.Entry{}, false
 	}
 	return s.Find(path)
 }
 
-// gateAnswer is the body of /gatez with the schema that every answer begins with.
-type gateAnswer struct {
+// gateResponse is the body of /gatez.
+type gateResponse struct {
 	Schema string `json:"schema"`
 	risk.GatezBody
 }
 
 // Redacted returns the answer without operator names and free text, for unauthenticated callers.
-func (a gateAnswer) Redacted() any {
+func (a gateResponse) Redacted() any {
 	a.Latches = slices.Clone(a.Latches)
 	for i := range a.Latches {
 		a.Latches[i].By, a.Latches[i].Reason = "", ""
@@ -70,8 +70,9 @@ func (a gateAnswer) Redacted() any {
 	return a
 }
 
-// Gatez says how the gates stand now.
-func (f *Service) Gatez(scope *string) (any, bool, error) {
+// Gatez returns the gate state of the node, or of scope if it is not nil, and whether the gate is
+// open.
+func (svc *Service) Gatez(scope *string) (any, bool, error) {
 	one := ""
 	if scope != nil {
 		one = *scope
@@ -79,16 +80,16 @@ func (f *Service) Gatez(scope *string) (any, bool, error) {
 		if err != nil {
 			return nil, false, err
 		}
-		if why := f.covers(k); why != "" { // what nobody trades here is not open (P2)
+		if why := svc.whyNotCovered(k); why != "" { // never report an unknown scope as open
 			return nil, false, errors.New(why)
 		}
 	}
-	b := f.n.Desk.Gatez(f.n.Now(), one)
-	return gateAnswer{"failshut.gate/1", b}, b.Open, nil
+	b := svc.n.Desk.Gatez(svc.n.Now(), one)
+	return gateResponse{"failshut.gate/1", b}, b.Open, nil
 }
 
-// Metrics is the scrape.
-func (f *Service) Metrics() http.Handler { return f.metrics }
+// Metrics returns the Prometheus handler.
+func (svc *Service) Metrics() http.Handler { return svc.metrics }
 
 func by(who, free string) string {
 	if free == "" {
@@ -99,10 +100,10 @@ func by(who, free string) string {
 
 // readinessEntry returns the tree entry that decides whether a child of the root is ready. The risk
 // supervisor stays ready while its holder restarts, so the holder decides for it.
-func (f *Service) readinessEntry(name string) (supervision.Entry, bool) {
-	e, ok := f.find(name)
+func (svc *Service) readinessEntry(name string) (supervision.Entry, bool) {
+	e, ok := svc.find(name)
 	if name == node.RiskPath && e.Ready {
-		return f.find(string(node.ActorPath(node.RiskPath, risk.HolderName)))
+		return svc.find(string(node.ActorPath(node.RiskPath, risk.HolderName)))
 	}
 	return e, ok
 }

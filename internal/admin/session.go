@@ -16,14 +16,14 @@ type sessionResetResponse struct {
 }
 
 // ResetSession requests a sequence reset of an account's order entry or drop copy session.
-func (f *Service) ResetSession(r control.SessionResetRequest) (any, error) {
-	if len(r.Reason) > reasonMost {
-		return nil, badValue("reason has %d bytes, want at most %d", len(r.Reason), reasonMost)
+func (svc *Service) ResetSession(r control.SessionResetRequest) (any, error) {
+	if len(r.Reason) > maxReasonBytes {
+		return nil, badValue("reason has %d bytes, want at most %d", len(r.Reason), maxReasonBytes)
 	}
 	if r.Account == "" {
 		return nil, badValue("account is missing")
 	}
-	accounts, _, err := f.asked(r.Account, "", "")
+	accounts, _, err := svc.resolveFilter(r.Account, "", "")
 	if err != nil {
 		return nil, err
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// StatusResponse is what `status` prints.
+// StatusResponse is the node summary that `failshut status` prints.
 type StatusResponse struct {
 	Schema      string             `json:"schema"`
 	Node        string             `json:"node"`
@@ -22,7 +22,7 @@ type StatusResponse struct {
 	Ready       bool               `json:"ready"`
 	Warnings    []string           `json:"warnings"`
 	Cluster     clusterStatus      `json:"cluster"`
-	Gate        gateAnswer         `json:"gate"`
+	Gate        gateResponse       `json:"gate"`
 	Accounts    []accountStatus    `json:"accounts"`
 	Journal     node.JournalStatus `json:"journal"`
 	Feeds       []feedStatus       `json:"feeds"`
@@ -71,16 +71,16 @@ type strategyStatus struct {
 	Since   *string        `json:"since"`
 }
 
-// Status gathers what the node has published.
-func (f *Service) Status() any {
-	n := f.n
-	gate, _, _ := f.Gatez(nil)
+// Status returns the node's current StatusResponse.
+func (svc *Service) Status() any {
+	n := svc.n
+	gate, _, _ := svc.Gatez(nil)
 	a := StatusResponse{
-		Schema: "failshut.status/1", Node: n.Plan().Node, Version: nodeplan.Build(), StartedAt: market.StampOf(f.started).String(),
-		Ready: true, Warnings: n.Warnings(), Gate: gate.(gateAnswer), Accounts: []accountStatus{}, Journal: n.JournalStatus(),
+		Schema: "failshut.status/1", Node: n.Plan().Node, Version: nodeplan.Build(), StartedAt: market.StampOf(svc.started).String(),
+		Ready: true, Warnings: n.Warnings(), Gate: gate.(gateResponse), Accounts: []accountStatus{}, Journal: n.JournalStatus(),
 		Feeds: []feedStatus{}, Strategies: []strategyStatus{},
 	}
-	for _, p := range f.Readiness() {
+	for _, p := range svc.Readiness() {
 		a.Ready = a.Ready && p.Ready
 	}
 	a.Cluster.Leader, a.Cluster.Term = n.Leader()
@@ -108,13 +108,13 @@ func (f *Service) Status() any {
 		a.Accounts = append(a.Accounts, out)
 	}
 	for _, c := range n.Plan().Contracts {
-		a.Feeds = append(a.Feeds, f.feedStatus(c.Instrument, now.Mono))
+		a.Feeds = append(a.Feeds, svc.feedStatus(c.Instrument, now.Mono))
 	}
 	for _, s := range n.Plan().Strategies {
 		if !n.Desk.Here(s.Account) {
 			continue
 		}
-		a.Strategies = append(a.Strategies, f.strategyStatus(s))
+		a.Strategies = append(a.Strategies, svc.strategyStatus(s))
 	}
 	return a
 }
@@ -134,8 +134,8 @@ func positionWarnings(account market.Account, c orders.PositionCheck) (out []str
 	return out
 }
 
-func (f *Service) feedStatus(i market.Instrument, now int64) feedStatus {
-	q, ok := f.n.Board.Read(i)
+func (svc *Service) feedStatus(i market.Instrument, now int64) feedStatus {
+	q, ok := svc.n.Board.Read(i)
 	out := feedStatus{Name: string(i.Venue()), Symbol: i.Symbol(), State: feeds.Unknown.String(), Seq: "0"}
 	out.TradingStatus = q.Status.String()
 	if ok {
@@ -145,9 +145,9 @@ func (f *Service) feedStatus(i market.Instrument, now int64) feedStatus {
 	return out
 }
 
-func (f *Service) strategyStatus(s nodeplan.StrategyPlan) strategyStatus {
+func (svc *Service) strategyStatus(s nodeplan.StrategyPlan) strategyStatus {
 	out := strategyStatus{Name: s.Name, Use: s.Use, Account: s.Account, Status: "down"}
-	if e, ok := f.find(string(node.StrategyActor(s.Name))); ok {
+	if e, ok := svc.find(string(node.StrategyActor(s.Name))); ok {
 		out.Status = e.Status.String()
 		since := market.StampOf(e.Since).String()
 		out.Since = &since

@@ -14,13 +14,13 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// TreeResponse is the published tree, in the order in which its children start.
+// TreeResponse lists the supervision tree in start order.
 type TreeResponse struct {
 	Schema string      `json:"schema"`
 	Node   string      `json:"node"`
 	At     string      `json:"at"`
-	Frozen bool        `json:"frozen"` // going down: nothing is restarted
-	Budget *treeBudget `json:"budget"` // restarts of the whole tree; null without a bound
+	Frozen bool        `json:"frozen"` // the tree is shutting down and restarts nothing
+	Budget *treeBudget `json:"budget"` // tree-wide restart budget; null if unlimited
 	Nodes  []treeNode  `json:"nodes"`
 }
 
@@ -28,25 +28,25 @@ type treeBudget struct {
 	Used     int      `json:"used"`
 	Allowed  int      `json:"allowed"`
 	WithinMS int64    `json:"within_ms"`
-	Held     []string `json:"held"` // children that wait for a place
+	Held     []string `json:"held"` // children waiting for restart budget
 }
 
 type treeNode struct {
 	Path          string         `json:"path"`
-	Epoch         uint64         `json:"epoch"` // 0: no incarnation
+	Epoch         uint64         `json:"epoch"` // 0 if not running
 	Kind          string         `json:"kind"`
-	Strategy      *string        `json:"strategy"` // of a supervisor that runs
+	Strategy      *string        `json:"strategy"` // set for running supervisors
 	Class         string         `json:"class"`
 	Restart       string         `json:"restart"`
 	Status        string         `json:"status"`
 	Since         string         `json:"since"`
 	Ready         bool           `json:"ready"`
-	Intensity     *treeIntensity `json:"intensity"` // of a supervisor that runs
+	Intensity     *treeIntensity `json:"intensity"` // set for running supervisors
 	NextAttemptAt *string        `json:"next_attempt_at"`
 	LastEnd       *treeEnd       `json:"last_end"`
-	Restarts      uint64         `json:"restarts"` // attempts to start it, but the first
+	Restarts      uint64         `json:"restarts"` // start attempts after the first
 	Mailbox       *treeBox       `json:"mailbox"`
-	WatchdogMS    int64          `json:"watchdog_ms"` // 0: it may take any time
+	WatchdogMS    int64          `json:"watchdog_ms"` // 0 if there is no watchdog
 	Zombies       []node.Zombie  `json:"zombies"`
 }
 
@@ -59,7 +59,7 @@ type treeIntensity struct {
 type treeEnd struct {
 	Reason    string  `json:"reason"`
 	At        string  `json:"at"`
-	StackHash *string `json:"stack_hash"` // of the last panic
+	StackHash *string `json:"stack_hash"` // identifies the last panic
 }
 
 type treeBox struct {
@@ -78,10 +78,10 @@ type treeLane struct {
 	OldestMS  int64  `json:"oldest_ms"`
 }
 
-// Tree shows what was published last: one path and what is below it, so many levels of it, or only what is not as it should be.
-func (f *Service) Tree(q control.TreeQuery) (any, error) {
-	a := TreeResponse{Schema: "failshut.tree/1", Node: f.n.Plan().Node, At: market.StampOf(f.n.System().Now()).String(), Nodes: []treeNode{}}
-	s := f.n.TreeSnapshot()
+// Tree returns the latest snapshot of the supervision tree, filtered by path, depth and health.
+func (svc *Service) Tree(q control.TreeQuery) (any, error) {
+	a := TreeResponse{Schema: "failshut.tree/1", Node: svc.n.Plan().Node, At: market.StampOf(svc.n.System().Now()).String(), Nodes: []treeNode{}}
+	s := svc.n.TreeSnapshot()
 	if s == nil {
 		return a, nil
 	}
@@ -89,8 +89,8 @@ func (f *Service) Tree(q control.TreeQuery) (any, error) {
 	if s.Budget != (supervision.Budget{}) {
 		a.Budget = &treeBudget{s.Taken, s.Budget.Starts, s.Budget.Within.Milliseconds(), append([]string{}, s.Held...)}
 	}
-	v := &treeView{f: f, s: s, q: q, now: f.n.System().Now(), boxes: map[string]actors.BoxStats{}}
-	for _, b := range f.n.System().Boxes() {
+	v := &treeView{svc: svc, s: s, q: q, now: svc.n.System().Now(), boxes: map[string]actors.BoxStats{}}
+	for _, b := range svc.n.System().Boxes() {
 		v.boxes[string(b.Name)] = b
 	}
 	if q.Path == "" {
@@ -100,16 +100,16 @@ func (f *Service) Tree(q control.TreeQuery) (any, error) {
 	if q.Path != "" && !v.found {
 		return nil, &control.Problem{
 			Status: http.StatusNotFound, Code: "usage", Exit: 2,
-			Message: fmt.Sprintf("path is %q, where the tree has nobody; want a path that failshut tree and /api/v1/tree list", q.Path),
+			Message: fmt.Sprintf("path %q not found; list paths with failshut tree or /api/v1/tree", q.Path),
 		}
 	}
 	a.Nodes = append(a.Nodes, v.nodes...)
 	return a, nil
 }
 
-// treeView collects the nodes that a query asks for.
+// treeView collects the tree nodes that match a query.
 type treeView struct {
-	f     *Service
+	svc   *Service
 	s     *supervision.Snapshot
 	q     control.TreeQuery
 	now   time.Time
@@ -118,7 +118,7 @@ type treeView struct {
 	found bool
 }
 
-// root shows the root as the place of its keeper, whose mailbox is there.
+// root adds the root supervisor, with the mailbox of the actor that runs the tree.
 func (v *treeView) root() {
 	name := "/" + v.s.Name
 	n := treeNode{
@@ -157,7 +157,7 @@ func (v *treeView) walk(path string) {
 	}
 }
 
-// asked reports whether path is the one asked for or below it, and not too deep.
+// asked reports whether path is within the query's subtree and depth.
 func (v *treeView) asked(path string) bool {
 	below := path
 	if v.q.Path != "" {
@@ -190,19 +190,19 @@ func (v *treeView) node(e supervision.Entry) treeNode {
 	}
 	if e.End != "" {
 		n.LastEnd = &treeEnd{Reason: string(e.End), At: market.StampOf(e.EndAt).String()}
-		if stack, ok := v.f.n.StackHash(e.Path); ok {
+		if stack, ok := v.svc.n.StackHash(e.Path); ok {
 			n.LastEnd.StackHash = &stack
 		}
 	}
 	for _, z := range v.s.Zombies {
 		if z.Path == e.Path {
-			n.Zombies = append(n.Zombies, v.f.n.Zombie(z))
+			n.Zombies = append(n.Zombies, v.svc.n.Zombie(z))
 		}
 	}
 	return n
 }
 
-// supervisor adds what a running supervisor has besides.
+// supervisor fills in the fields that only a running supervisor has.
 func (v *treeView) supervisor(n *treeNode, path string) {
 	if sup, ok := v.s.Sup(path); ok {
 		strategy := sup.Strategy.String()
@@ -211,7 +211,7 @@ func (v *treeView) supervisor(n *treeNode, path string) {
 	}
 }
 
-// box is the mailbox of the actor at a path, over all its incarnations.
+// box returns an actor's mailbox statistics, accumulated across restarts.
 func (v *treeView) box(path string) *treeBox {
 	b, ok := v.boxes[path]
 	if !ok {
@@ -233,8 +233,8 @@ func (v *treeView) box(path string) *treeBox {
 	return out
 }
 
-// unhealthy reports whether somebody should look: it does not run or is not ready, it is back from an end that was not orderly and
-// still in its supervisor's window, or somebody was left behind.
+// unhealthy reports whether n is not running and ready, has recently restarted a child, or has
+// abandoned incarnations.
 func (n *treeNode) unhealthy() bool {
 	running := n.Status == supervision.Running.String() && n.Ready
 	used := n.Intensity != nil && n.Intensity.Used > 0

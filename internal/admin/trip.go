@@ -12,39 +12,39 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Trip latches a scope at once. What it gives waits for the venues' word.
-func (f *Service) Trip(r control.TripRequest) (func(context.Context) (any, bool), error) {
-	scope, mode, err := f.tripped(r)
+// Trip trips a scope immediately. The returned function waits for confirmation from all nodes.
+func (svc *Service) Trip(r control.TripRequest) (func(context.Context) (any, bool), error) {
+	scope, mode, err := svc.parseTrip(r)
 	if err != nil {
 		return nil, &control.Problem{Status: http.StatusBadRequest, Code: "usage", Message: err.Error(), Exit: 2}
 	}
-	at := f.n.Now()
-	latch, err := f.n.Desk.Trip(risk.TripRequest{Scope: scope, Mode: mode, By: by(r.Who, r.By), Reason: r.Reason}, at)
+	at := svc.n.Now()
+	latch, err := svc.n.Desk.Trip(risk.TripRequest{Scope: scope, Mode: mode, By: by(r.Who, r.By), Reason: r.Reason}, at)
 	if err != nil && !errors.Is(err, risk.ErrTripNotKept) {
 		return nil, err
 	}
 	if err != nil {
-		f.n.Log().Error("the trip would not survive a restart", "event", "trip", "trip", latch.ID, "err", err)
+		svc.n.Log().Error("failed to persist the trip; it may not survive a restart", "event", "trip", "trip", latch.ID, "err", err)
 	}
 	return func(ctx context.Context) (any, bool) {
-		nodes := f.n.AwaitTrip(ctx, latch, at)
+		nodes := svc.n.AwaitTrip(ctx, latch, at)
 		if nodes[0].State == node.TripConfirmed {
-			f.n.Desk.Confirm(latch.ID)
+			svc.n.Desk.Confirm(latch.ID)
 		}
-		a := f.tripAnswer(latch, nodes)
+		a := svc.tripResponse(latch, nodes)
 		return a, a.State == node.TripConfirmed
 	}, nil
 }
 
-// tripped reads what a trip is to shut, and how far.
-func (f *Service) tripped(r control.TripRequest) (risk.Scope, risk.Mode, error) {
+// parseTrip validates the scope and mode of a trip request.
+func (svc *Service) parseTrip(r control.TripRequest) (risk.Scope, risk.Mode, error) {
 	scope, err := risk.ParseScope(r.Scope, false)
 	if err != nil {
 		return scope, risk.Closed, err
 	}
-	if f.knows(scope.Account) {
-		err = f.named(scope, f.n.Plan().Entitled)
-	} else if why := f.covers(scope); why != "" {
+	if svc.knows(scope.Account) {
+		err = svc.checkNames(scope, svc.n.Plan().Entitled)
+	} else if why := svc.whyNotCovered(scope); why != "" {
 		err = errors.New(why)
 	}
 	if err != nil {
@@ -57,12 +57,12 @@ func (f *Service) tripped(r control.TripRequest) (risk.Scope, risk.Mode, error) 
 		}
 	}
 	if mode == risk.Open {
-		return scope, mode, fmt.Errorf("mode is %s, want CLOSED, CANCEL_ONLY or REDUCE_ONLY: a trip shuts", mode)
+		return scope, mode, fmt.Errorf("mode is %s, want CLOSED, CANCEL_ONLY or REDUCE_ONLY", mode)
 	}
 	return scope, mode, nil
 }
 
-// TripResponse is what a trip prints.
+// TripResponse is the result of a trip.
 type TripResponse struct {
 	Schema      string          `json:"schema"`
 	TripID      string          `json:"trip_id"`
@@ -78,8 +78,8 @@ type TripResponse struct {
 	Nodes       []node.TripNode `json:"nodes"`
 }
 
-// tripAnswer is as far as the node that is least far.
-func (f *Service) tripAnswer(l risk.Latch, nodes []node.TripNode) TripResponse {
+// tripResponse builds the response, whose overall state is that of the least advanced node.
+func (svc *Service) tripResponse(l risk.Latch, nodes []node.TripNode) TripResponse {
 	a := TripResponse{
 		Schema: "failshut.trip/1", TripID: l.ID, Scope: l.Scope, Mode: l.Mode, By: l.By, Reason: l.Reason, RequestedAt: l.At.String(),
 		State: node.TripConfirmed, Nodes: nodes,
@@ -91,7 +91,7 @@ func (f *Service) tripAnswer(l risk.Latch, nodes []node.TripNode) TripResponse {
 		}
 	}
 	if a.State == node.TripConfirmed {
-		now := market.Timestamp(f.n.Now().Wall).String()
+		now := market.Timestamp(svc.n.Now().Wall).String()
 		a.ConfirmedAt = &now
 	}
 	return a

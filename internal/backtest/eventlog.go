@@ -13,8 +13,8 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// eventLog is the canonical log of a replay: one line for each thing a strategy was told, in order. Its hash is equal for
-// equal runs, on any machine and at any GOMAXPROCS; nothing in a line depends on the wall clock.
+// eventLog records one line per event delivered to a strategy. Identical runs have the same hash on
+// any machine and at any GOMAXPROCS. Users compare the hashes, so the line format must not change.
 type eventLog struct {
 	sum    hash.Hash
 	file   *bufio.Writer
@@ -43,10 +43,10 @@ func (l *eventLog) Quote(q feeds.Quote) {
 	l.end()
 }
 
-// Depth is told to no strategy.
+// Depth does nothing: depth updates are not logged.
 func (l *eventLog) Depth(feeds.Depth) {}
 
-// Trade writes an execution.
+// Trade writes a market trade.
 func (l *eventLog) Trade(t feeds.Trade) {
 	l.begin("trade", t.Pos, t.Instrument)
 	l.word(t.State.String())
@@ -55,7 +55,7 @@ func (l *eventLog) Trade(t feeds.Trade) {
 	l.end()
 }
 
-// State writes a change of state.
+// State writes a change of feed state.
 func (l *eventLog) State(s feeds.StateChange) {
 	l.states[s.State.String()]++
 	l.begin("state", s.Pos, s.Instrument)
@@ -70,7 +70,7 @@ func (l *eventLog) Status(s feeds.StatusChange) {
 	l.end()
 }
 
-// order writes an event of an order.
+// order writes an order event.
 func (l *eventLog) order(e orders.Event) {
 	l.line = append(l.line[:0], "order"...)
 	l.word(e.Kind.String())
@@ -125,7 +125,7 @@ func (l *eventLog) end() {
 	l.copy(l.line)
 }
 
-// head writes a line into the file alone: it says how the run was made and is no event.
+// head writes a header line, which is neither hashed nor counted.
 func (l *eventLog) head(line []byte) { l.copy(append(line, '\n')) }
 
 func (l *eventLog) copy(line []byte) {
@@ -135,7 +135,7 @@ func (l *eventLog) copy(line []byte) {
 	_, l.err = l.file.Write(line)
 }
 
-// close gives the hash of all events, and the first error of the file.
+// close flushes the file and returns the hash of all events and the first write error.
 func (l *eventLog) close() (string, error) {
 	if l.file != nil && l.err == nil {
 		l.err = l.file.Flush()

@@ -28,7 +28,7 @@ func (*buyer) OnTrade(c *strategy.Context, t feeds.Trade) error {
 func TestPositionsOfTwoChannelsAreNotTheSameDecision(t *testing.T) {
 	acme := market.MustListed("SIM", "ACME")
 	log := slog.New(slog.DiscardHandler)
-	plan, err := trialPlan(strategy.Trial{
+	plan, err := testPlan(strategy.Trial{
 		Def: strategy.Define("buyer", func() *buyer { return &buyer{} }),
 		Contracts: []market.Contract{{
 			Instrument: acme, Currency: "USD", Tick: 10_000_000, Lot: market.Unit, MinQty: market.Unit, MaxQty: 1000 * market.Unit, Multiplier: market.One,
@@ -37,7 +37,7 @@ func TestPositionsOfTwoChannelsAreNotTheSameDecision(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	sys, err := actors.New(node.SystemConfig("trial", actors.Virtual(trialStart), actors.Deterministic(), 0, log))
+	sys, err := actors.New(node.SystemConfig("trial", actors.Virtual(scriptStart), actors.Deterministic(), 0, log))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,8 +14,7 @@ import (
 	"github.com/failshut/failshut/feeds/mold"
 )
 
-// formats is the one table of recordings this binary reads: name, container family, and the feed that reads it. Verify,
-// book, replay and the benchmark of a path use it alike.
+// formats lists the recording formats that all commands support.
 var formats = []judge.Format{
 	{
 		Name: "iex-deep10", Family: capture.Datagrams, Venue: "IEX",
@@ -45,7 +44,7 @@ var formats = []judge.Format{
 	},
 }
 
-// FormatOf finds a recording's format by name. The error lists the names there are.
+// FormatOf returns the recording format with the given name. The error lists the valid names.
 func FormatOf(name string) (judge.Format, error) {
 	names := make([]string, 0, len(formats))
 	for _, f := range formats {

@@ -19,17 +19,17 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// packets is where a recorded channel reads: a recording, or one that was read into memory before.
+// packets is a source of recorded packets, on disk or in memory.
 type packets interface {
 	Next() (capture.Packet, error)
 }
 
-// recorded is a channel whose line is a recording: the same feed code, books and fan-out as a live one, at the times at
-// which the packets were received.
+// recorded is a market data channel that plays a recording at its original receive times. It uses
+// the same decoders, books and fan-out as a live channel.
 type recorded struct {
 	format   judge.Format
 	source   packets
-	page     *feeds.Page // whose place on the board the channel takes
+	page     *feeds.Page // where the channel publishes its quotes
 	readers  *feeds.Fanout
 	watch    func()           // called after each packet; may be nil
 	from     market.Timestamp // earlier packets only build the books
@@ -50,19 +50,19 @@ type turn struct{ show feeds.Sink }
 
 var recordedName = node.ActorPath(node.FeedsPath, "recording", "channel")
 
-// child is the supervisor of the recorded channel.
+// child returns the supervisor of the recorded channel.
 func (r *recorded) child() supervision.Child {
 	c := supervision.DefaultChild("channel", func(_ context.Context, b *supervision.Birth) error {
 		_, err := supervision.Spawn[turn](b, r, actors.WithBox(mailbox.One(1024, mailbox.Reject)))
 		return err
 	})
-	c.Restart = supervision.Temporary // a recording has no second reading
+	c.Restart = supervision.Temporary // a recording cannot be rewound
 	return supervision.SubTree("recording", supervision.Spec{
 		Strategy: supervision.OneForOne, Intensity: 0, Period: time.Second, Children: []supervision.Child{c},
 	})
 }
 
-// Starting makes the feed.
+// Starting creates the feed.
 func (r *recorded) Starting(c *actors.Context[turn]) error {
 	fence := c.Fence()
 	page := r.page.Turn(func() bool { return errors.Is(fence.Check(), actors.ErrFenced) }, &r.out)
@@ -76,7 +76,7 @@ func (r *recorded) Starting(c *actors.Context[turn]) error {
 	return err
 }
 
-// Receive steps the feed through one packet, when it is due, and asks for the next.
+// Receive processes one packet when it is due and schedules the next.
 func (r *recorded) Receive(c *actors.Context[turn], m turn) error {
 	switch {
 	case m.show != nil:
@@ -151,7 +151,7 @@ func (r *recorded) begin(c *actors.Context[turn]) error {
 	return c.Self().Tell(turn{})
 }
 
-// over ends the reading: what is held is judged, and the driver is told.
+// over signals the end of input to the feed and marks the channel finished.
 func (r *recorded) over(c *actors.Context[turn], err error) error {
 	r.end = true
 	r.feed.Step(c.Instant(), feeds.Input{Kind: feeds.End})
@@ -162,10 +162,10 @@ func (r *recorded) over(c *actors.Context[turn], err error) error {
 	return nil
 }
 
-// stamped gives packets without a receive time that at which the venue sent them, so that they come one after another.
+// stamped substitutes the venue's timestamp in packets that have no receive time.
 type stamped struct {
 	packets
-	time func(packet []byte) market.Timestamp // nil where all have one
+	time func(packet []byte) market.Timestamp // nil if the format has receive times
 }
 
 // Next returns the next packet with its time.
@@ -192,15 +192,15 @@ func (w *window) Next() (capture.Packet, error) {
 	return p, err
 }
 
-// kept is a recording in memory, to be read again and again.
-type kept struct {
+// memoryPackets iterates over packets in memory.
+type memoryPackets struct {
 	packets []capture.Packet
 	next    int
 }
 
-// keep reads a whole recording into memory.
-func keep(rec *capture.Recording) (*kept, error) {
-	k := &kept{}
+// readPackets reads a whole recording into memory.
+func readPackets(rec *capture.Recording) (*memoryPackets, error) {
+	k := &memoryPackets{}
 	for {
 		p, err := rec.Next()
 		if errors.Is(err, io.EOF) {
@@ -215,7 +215,7 @@ func keep(rec *capture.Recording) (*kept, error) {
 }
 
 // Next returns the next packet, io.EOF after the last.
-func (k *kept) Next() (capture.Packet, error) {
+func (k *memoryPackets) Next() (capture.Packet, error) {
 	if k.next == len(k.packets) {
 		return capture.Packet{}, io.EOF
 	}

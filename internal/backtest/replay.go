@@ -26,26 +26,26 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// ReplayConfig is one replay: a recording through the same tree as a live node, paper fills from the recorded book,
-// virtual time.
+// ReplayConfig configures a replay, which runs a recording through a full node in virtual time and
+// fills orders against the recorded book.
 type ReplayConfig struct {
 	Format    judge.Format
 	Files     []string
 	Snapshots []string
-	Strategy  string           // where there is no Config
-	Params    string           // of Strategy, as in a file, over its defaults
-	Config    *config.File     // a node file without mistakes; nil: the defaults of a replay
-	From      market.Timestamp // packets received before only build the books; 0: none
-	Until     market.Timestamp // packets received then or later are left out; 0: none
+	Strategy  string           // strategy to run if Config is nil
+	Params    string           // YAML overrides of Strategy's default parameters
+	Config    *config.File     // validated node config; nil uses the replay defaults
+	From      market.Timestamp // earlier packets only build the books; 0 for no limit
+	Until     market.Timestamp // exclusive end of the replay; 0 for no limit
 	Seed      uint64
 	Defs      strategy.Defs
-	Ledger    io.Writer // nil: not written
-	Events    io.Writer // nil: not written
+	Ledger    io.Writer // receives the paper venue's ledger; may be nil
+	Events    io.Writer // receives the event log; may be nil
 	Log       *slog.Logger
 }
 
-// ReplaySummary is what a replay prints. Nothing in it depends on the wall clock.
-// Intents is the sum of Orders, Refused, Rejected, Repeated and Unanswered.
+// ReplaySummary is the result of a replay. Nothing in it depends on the wall clock. Intents is the
+// sum of Orders, Refused, Rejected, Repeated and Unanswered.
 type ReplaySummary struct {
 	Schema         string                `json:"schema"`
 	Format         string                `json:"format"`
@@ -72,21 +72,21 @@ type ReplaySummary struct {
 	EventHash      *string               `json:"event_hash"`
 	Failures       []StrategyFailure     `json:"failures"`
 
-	// Report is the verdict on the recording itself, judged before it was replayed.
+	// Report is the result of verifying the recording before the replay.
 	Report judge.Report `json:"-"`
 }
 
-// ErrNotOpen says that the gates of a replay did not open: nothing was replayed.
+// ErrNotOpen means that nothing was replayed because the gates did not open.
 var ErrNotOpen = errors.New("the gates did not open")
 
-// lead is how long before the recording begins the virtual clock does: the node comes up, reconciles and opens in it.
+// lead is the virtual time before the first packet in which the node starts, reconciles and opens.
 const lead = time.Minute
 
-// tail is how long the clock runs on after the last packet, so that what is under way arrives.
+// tail is the virtual time after the last packet in which messages in flight can arrive.
 const tail = 2 * time.Second
 
-// Replay judges a recording, and then runs it. The error is of reading or of the machinery; a recording that does not
-// verify is in the answer's Report.
+// Replay verifies a recording and then runs it. A failed verification is reported in the summary's
+// Report, not as an error.
 func Replay(ctx context.Context, cfg ReplayConfig) (ReplaySummary, error) {
 	report, instruments, err := survey(ctx, cfg)
 	if err != nil {
@@ -96,13 +96,13 @@ func Replay(ctx context.Context, cfg ReplayConfig) (ReplaySummary, error) {
 	if err != nil {
 		return ReplaySummary{}, err
 	}
-	defer func() { _ = rec.Close() }() // it was only read
+	defer func() { _ = rec.Close() }() // read only
 	return replay(ctx, cfg, report, instruments, rec)
 }
 
-// survey judges the recording and finds the instruments that have a book message or a trade in it.
+// survey verifies the recording and returns the instruments that have book updates or trades in it.
 func survey(ctx context.Context, cfg ReplayConfig) (judge.Report, []market.Instrument, error) {
-	found := &census{seen: map[market.Instrument]bool{}}
+	found := &instrumentCollector{seen: map[market.Instrument]bool{}}
 	f := cfg.Format
 	f.New = func(c feeds.Config) (feeds.Feed, error) {
 		c.Sink = found
@@ -113,14 +113,14 @@ func survey(ctx context.Context, cfg ReplayConfig) (judge.Report, []market.Instr
 	return report, found.all, err
 }
 
-// census collects instruments.
-type census struct {
+// instrumentCollector is a feed sink that collects distinct instruments.
+type instrumentCollector struct {
 	seen map[market.Instrument]bool
 	all  []market.Instrument
 	last market.Instrument
 }
 
-func (c *census) see(i market.Instrument) {
+func (c *instrumentCollector) see(i market.Instrument) {
 	if i == c.last || c.seen[i] || !i.Valid() {
 		return
 	}
@@ -129,31 +129,31 @@ func (c *census) see(i market.Instrument) {
 	c.all = append(c.all, i)
 }
 
-// Quote sees an instrument.
-func (c *census) Quote(q feeds.Quote) { c.see(q.Instrument) }
+// Quote records the instrument.
+func (c *instrumentCollector) Quote(q feeds.Quote) { c.see(q.Instrument) }
 
-// Depth sees an instrument.
-func (c *census) Depth(d feeds.Depth) { c.see(d.Instrument) }
+// Depth records the instrument.
+func (c *instrumentCollector) Depth(d feeds.Depth) { c.see(d.Instrument) }
 
-// Trade sees an instrument.
-func (c *census) Trade(t feeds.Trade) { c.see(t.Instrument) }
+// Trade records the instrument.
+func (c *instrumentCollector) Trade(t feeds.Trade) { c.see(t.Instrument) }
 
-// State says nothing of an instrument that has no message.
-func (c *census) State(feeds.StateChange) {}
+// State does nothing: a state change does not imply that the instrument has data.
+func (c *instrumentCollector) State(feeds.StateChange) {}
 
-// rerun is one run of a recording.
-type rerun struct {
+// replayer holds the state of one replay.
+type replayer struct {
 	cfg     ReplayConfig
 	sys     *actors.System
 	node    *node.Node
 	channel *recorded
 	log     *eventLog
-	answer  ReplaySummary
+	summary ReplaySummary
 }
 
 func replay(ctx context.Context, cfg ReplayConfig, report judge.Report, instruments []market.Instrument, source packets) (ReplaySummary, error) {
 	if report.FirstTime == nil {
-		return blank(cfg, report), nil // an empty recording: its verdict says so
+		return blank(cfg, report), nil // the report already flags an empty recording
 	}
 	r, err := prepare(ctx, cfg, report, instruments, source)
 	if err != nil {
@@ -165,7 +165,7 @@ func replay(ctx context.Context, cfg ReplayConfig, report judge.Report, instrume
 	return r.end(ctx)
 }
 
-// blank is the answer of a recording as far as judging it has found.
+// blank returns a summary that has only the verification results filled in.
 func blank(cfg ReplayConfig, report judge.Report) ReplaySummary {
 	return ReplaySummary{
 		Schema: "failshut.replay/1", Format: cfg.Format.Name, Strategy: cfg.Strategy, Seed: cfg.Seed, Packets: report.Packets,
@@ -174,12 +174,12 @@ func blank(cfg ReplayConfig, report judge.Report) ReplaySummary {
 	}
 }
 
-// ErrWindow says that nothing of the recording lies between From and Until.
-var ErrWindow = errors.New("the window holds nothing")
+// ErrWindow means that the recording has no data between From and Until.
+var ErrWindow = errors.New("no data in the requested time range")
 
-// prepare brings a node up, open and ready, with the recording about to begin.
-func prepare(ctx context.Context, cfg ReplayConfig, report judge.Report, instruments []market.Instrument, source packets) (*rerun, error) {
-	r := &rerun{cfg: cfg, log: newEventLog(cfg.Events), answer: blank(cfg, report)}
+// prepare starts a node and runs it until it is ready for the first packet.
+func prepare(ctx context.Context, cfg ReplayConfig, report judge.Report, instruments []market.Instrument, source packets) (*replayer, error) {
+	r := &replayer{cfg: cfg, log: newEventLog(cfg.Events), summary: blank(cfg, report)}
 	first, last := max(market.Timestamp(*report.FirstTime), cfg.From), market.Timestamp(*report.LastTime)
 	if cfg.Until > 0 {
 		last = min(last, cfg.Until)
@@ -187,7 +187,7 @@ func prepare(ctx context.Context, cfg ReplayConfig, report judge.Report, instrum
 	if cfg.From > market.Timestamp(*report.LastTime) || cfg.Until > 0 && cfg.Until <= market.Timestamp(*report.FirstTime) {
 		return nil, fmt.Errorf("%w: the recording is from %s to %s", ErrWindow, market.Timestamp(*report.FirstTime), market.Timestamp(*report.LastTime))
 	}
-	r.answer.VirtualStart, r.answer.VirtualEnd = nanos(first), nanos(last)
+	r.summary.VirtualStart, r.summary.VirtualEnd = nanos(first), nanos(last)
 	plan, err := planFor(cfg, instruments)
 	if err != nil {
 		return nil, err
@@ -220,8 +220,8 @@ func planFor(cfg ReplayConfig, instruments []market.Instrument) (*nodeplan.Plan,
 	return plan, plan.Strategies[0].SetParams(cfg.Params, strategy.FromFlag, cfg.Defs)
 }
 
-// build makes the node in its world: virtual clock, one deterministic thread, everything in memory.
-func (r *rerun) build(plan *nodeplan.Plan, source packets, clock actors.Clock) error {
+// build creates an in-memory node on a deterministic, single-threaded actor system.
+func (r *replayer) build(plan *nodeplan.Plan, source packets, clock actors.Clock) error {
 	var err error
 	r.sys, err = actors.New(node.SystemConfig("replay", clock, actors.Deterministic(), r.cfg.Seed, r.cfg.Log))
 	if err != nil {
@@ -249,7 +249,7 @@ func (r *rerun) build(plan *nodeplan.Plan, source packets, clock actors.Clock) e
 }
 
 // connectShow lets a strategy get the current books after a restart or a gap, as on a live node.
-func (r *rerun) connectShow(w *node.Env) {
+func (r *replayer) connectShow(w *node.Env) {
 	var strategies []feeds.Subscriber
 	channels := w.Feeds
 	w.Feeds = func(n *node.Node, subscribers node.Subscribers) ([]supervision.Child, error) {
@@ -272,9 +272,9 @@ func (r *rerun) connectShow(w *node.Env) {
 }
 
 // hooks feed the summary and the event log.
-func (r *rerun) hooks(plan *nodeplan.Plan) node.Hooks {
+func (r *replayer) hooks(plan *nodeplan.Plan) node.Hooks {
 	t := &tally{
-		answer: &r.answer, strategies: plan.Strategies, log: r.cfg.Log, pending: map[intentKey]int{},
+		summary: &r.summary, strategies: plan.Strategies, log: r.cfg.Log, pending: map[intentKey]int{},
 		now: func() market.Timestamp { return market.StampOf(r.sys.Now()) },
 	}
 	h := t.hooks()
@@ -286,8 +286,8 @@ func (r *rerun) hooks(plan *nodeplan.Plan) node.Hooks {
 	return h
 }
 
-// head writes the effective values as the first line of the events file.
-func (r *rerun) head(plan *nodeplan.Plan) {
+// head writes the effective settings as the first line of the events file.
+func (r *replayer) head(plan *nodeplan.Plan) {
 	b, err := json.Marshal(struct {
 		Schema    string            `json:"schema"`
 		Format    string            `json:"format"`
@@ -307,7 +307,7 @@ func (r *rerun) head(plan *nodeplan.Plan) {
 }
 
 // start brings the node up and waits until its gates are open.
-func (r *rerun) start(ctx context.Context) error {
+func (r *replayer) start(ctx context.Context) error {
 	if err := r.node.Start(ctx); err != nil {
 		return err
 	}
@@ -315,9 +315,9 @@ func (r *rerun) start(ctx context.Context) error {
 }
 
 // play runs the recording from its first packet to its last.
-func (r *rerun) play(ctx context.Context) error {
+func (r *replayer) play(ctx context.Context) error {
 	if err := actors.Follow[turn](r.sys, recordedName).Tell(turn{}); err != nil {
-		return fmt.Errorf("starting the recording: %w", err)
+		return fmt.Errorf("start the recording: %w", err)
 	}
 	if err := r.sys.Drive(ctx, r.channel.finished.Load); err != nil {
 		return err
@@ -330,18 +330,18 @@ func nanos(t market.Timestamp) *string {
 	return &s
 }
 
-// end lets what is under way arrive, takes the node down in order, and gives the answer.
-func (r *rerun) end(ctx context.Context) (ReplaySummary, error) {
+// end waits for messages in flight, stops the node and returns the summary.
+func (r *replayer) end(ctx context.Context) (ReplaySummary, error) {
 	err := r.sys.Advance(ctx, tail)
 	if err == nil {
-		maps.Copy(r.answer.Positions, r.node.Positions())
+		maps.Copy(r.summary.Positions, r.node.Positions())
 		err = takeDown(ctx, r.node)
 	}
 	if err := errors.Join(err, r.sys.Stop(context.WithoutCancel(ctx))); err != nil {
 		return ReplaySummary{}, err
 	}
 	hash, err := r.log.close()
-	r.answer.EventHash = &hash
-	r.answer.Events, r.answer.StateChanges = r.log.events, r.log.states
-	return r.answer, err
+	r.summary.EventHash = &hash
+	r.summary.Events, r.summary.StateChanges = r.log.events, r.log.states
+	return r.summary, err
 }

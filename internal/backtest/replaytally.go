@@ -29,7 +29,7 @@ type intentKey struct {
 
 // tally fills in the counts of a replay's summary. Each intent gets exactly one outcome.
 type tally struct {
-	answer     *ReplaySummary
+	summary    *ReplaySummary
 	strategies []nodeplan.StrategyPlan
 	now        func() market.Timestamp
 	log        *slog.Logger
@@ -46,8 +46,8 @@ func (t *tally) hooks() node.Hooks {
 		Strategy: strategy.Events{
 			Refused:   t.refusedLocally,
 			Ready:     func(name, _ string, _ time.Duration) { t.setGaveUp(name, false) },
-			Lapsed:    func(string) { t.answer.Lapsed++ },
-			Remainder: func(string) { t.answer.Remainders++ },
+			Lapsed:    func(string) { t.summary.Lapsed++ },
+			Remainder: func(string) { t.summary.Remainders++ },
 		},
 	}
 }
@@ -55,8 +55,8 @@ func (t *tally) hooks() node.Hooks {
 func (t *tally) intent(in risk.Intent) {
 	t.last = intentKey{in.Strategy, in.Cause}
 	t.pending[t.last]++
-	t.answer.Intents++
-	t.answer.Unanswered++
+	t.summary.Intents++
+	t.summary.Unanswered++
 	if in.Type == market.Stop && !t.sawStop {
 		t.sawStop = true
 		t.log.Warn("the paper venue does not simulate stop orders and rejects them", "strategy", in.Strategy)
@@ -71,7 +71,7 @@ func (t *tally) settle(key intentKey) bool {
 	if t.pending[key]--; t.pending[key] == 0 {
 		delete(t.pending, key)
 	}
-	t.answer.Unanswered--
+	t.summary.Unanswered--
 	return true
 }
 
@@ -79,18 +79,18 @@ func (t *tally) settle(key intentKey) bool {
 func (t *tally) refusedLocally(_, reason string, n int) {
 	switch reason {
 	case strategy.ReasonNotMine:
-		t.answer.CancelsRefused += uint64(n)
+		t.summary.CancelsRefused += uint64(n)
 		return
 	case strategy.ReasonFull, strategy.ReasonFenced, strategy.ReasonSuspended:
 		t.settle(t.last) // the intent was counted just before its send failed
 	default:
-		t.answer.Intents += uint64(n)
+		t.summary.Intents += uint64(n)
 	}
-	t.answer.Refused[reason] += uint64(n)
+	t.summary.Refused[reason] += uint64(n)
 }
 
 func (t *tally) order(e orders.Event) {
-	a, key := t.answer, intentKey{e.Strategy, e.Cause}
+	a, key := t.summary, intentKey{e.Strategy, e.Cause}
 	ofCancel := e.Order != "" && e.Request != "" && e.Request != e.Order
 	notSent := e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent
 	switch {
@@ -122,7 +122,7 @@ func (t *tally) ended(e supervision.End) {
 		if e.Err != nil {
 			f.FirstError = e.Err.Error()
 		}
-		t.answer.Failures = append(t.answer.Failures, f)
+		t.summary.Failures = append(t.summary.Failures, f)
 	}
 }
 
@@ -141,8 +141,8 @@ func (t *tally) setGaveUp(name string, gaveUp bool) {
 }
 
 func (t *tally) failureOf(name string) *StrategyFailure {
-	for i := range t.answer.Failures {
-		if f := &t.answer.Failures[i]; f.Strategy == name {
+	for i := range t.summary.Failures {
+		if f := &t.summary.Failures[i]; f.Strategy == name {
 			return f
 		}
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// script is a channel whose events are given: it is Live from the start, and does one step after the other. It stands where a
-// recorded channel stands.
+// script is a market data channel that plays a test's steps instead of a recording. It is Live from
+// the start.
 type script struct {
 	steps    []strategy.Step
 	page     *feeds.Page
@@ -30,10 +30,10 @@ type script struct {
 	next  int
 	due   bool // the next step's wait is over
 	seq   uint64
-	books []*shown // as they were told
+	books []*scriptBook // state resulting from the events so far
 
 	tripped bool
-	paused  bool // who is told is dead
+	paused  bool // the simulated process has been killed
 }
 
 func newScript(steps []strategy.Step) *script { return &script{steps: steps} }
@@ -43,15 +43,15 @@ func (s *script) child() supervision.Child {
 		_, err := supervision.Spawn[turn](b, s, actors.WithBox(mailbox.One(16, mailbox.Reject)))
 		return err
 	})
-	c.Restart = supervision.Temporary // a script is told once
+	c.Restart = supervision.Temporary // a script plays only once
 	return supervision.SubTree("recording", supervision.Spec{
 		Strategy: supervision.OneForOne, Intensity: 0, Period: time.Second, Children: []supervision.Child{c},
 	})
 }
 
-// Starting takes the channel's place on the board. It says that it is Live with the first turn, when who listens is there.
-// After a process restart it puts the books on the board at once, because the gate does not open
-// until restored positions have a price.
+// Starting connects the channel to the quote board. Readers are notified later, on the first
+// message. After a process restart it publishes the books immediately, because the gate does not
+// open until restored positions have a price.
 func (s *script) Starting(c *actors.Context[turn]) (err error) {
 	if s.out.Fanout, err = feeds.NewFanout(); err != nil {
 		return err
@@ -68,10 +68,10 @@ func (s *script) Starting(c *actors.Context[turn]) (err error) {
 // blocksOpening reports whether the script has left a trip or an unusable book, either of which
 // can keep the gate of a restarted node from opening.
 func (s *script) blocksOpening() bool {
-	return s.tripped || slices.ContainsFunc(s.books, func(b *shown) bool { return b.quote.Tradable() != nil })
+	return s.tripped || slices.ContainsFunc(s.books, func(b *scriptBook) bool { return b.quote.Tradable() != nil })
 }
 
-// Receive does the step that is due, and waits for the next.
+// Receive executes the step that is due and schedules the next.
 func (s *script) Receive(c *actors.Context[turn], m turn) error {
 	if s.paused {
 		return nil
@@ -84,7 +84,7 @@ func (s *script) Receive(c *actors.Context[turn], m turn) error {
 		step := s.steps[s.next]
 		s.next++
 		for _, e := range step.Events {
-			s.tell(c, e)
+			s.apply(c, e)
 		}
 		if step.Trip {
 			s.trip()
@@ -101,14 +101,14 @@ func (s *script) Receive(c *actors.Context[turn], m turn) error {
 	return nil
 }
 
-// tell says an event that changes what is known.
-func (s *script) tell(c *actors.Context[turn], e feeds.Event) {
+// apply updates the script's books with e and emits it.
+func (s *script) apply(c *actors.Context[turn], e feeds.Event) {
 	s.keep(e)
-	s.say(c, e)
+	s.emit(c, e)
 }
 
-// say says an event with the present time and the next number.
-func (s *script) say(c *actors.Context[turn], e feeds.Event) {
+// emit sends e with the current time and the next sequence number.
+func (s *script) emit(c *actors.Context[turn], e feeds.Event) {
 	s.seq++
 	pos, recv, mono := feeds.Pos{Epoch: 1, Seq: s.seq}, market.StampOf(c.Now()), c.Instant()
 	switch e := e.(type) {
@@ -131,33 +131,34 @@ func (s *script) say(c *actors.Context[turn], e feeds.Event) {
 	}
 }
 
-// interrupted says that who was told is dead: the next one is shown where everything stands, and then told the next step.
+// interrupted prepares the script for a restarted process, which receives the current books and
+// then the next step.
 func (s *script) interrupted() {
 	s.seq, s.due, s.paused = 0, false, false
 }
 
-// shown is a book as the script has told it.
-type shown struct {
+// scriptBook is the current state of one scripted instrument.
+type scriptBook struct {
 	instrument market.Instrument
-	state      feeds.State // zero: nothing was said of it
+	state      feeds.State // zero if never set
 	status     market.TradingStatus
 	levels     []feeds.Depth
 	quote      feeds.Quote
 }
 
-// of finds the book of an instrument.
-func (s *script) of(i market.Instrument) *shown {
+// of returns the book of an instrument, creating it if needed.
+func (s *script) of(i market.Instrument) *scriptBook {
 	for _, b := range s.books {
 		if b.instrument == i {
 			return b
 		}
 	}
-	b := &shown{instrument: i}
+	b := &scriptBook{instrument: i}
 	s.books = append(s.books, b)
 	return b
 }
 
-// keep remembers what was told of books.
+// keep updates the script's books with e.
 func (s *script) keep(e feeds.Event) {
 	switch e := e.(type) {
 	case feeds.Quote:
@@ -174,8 +175,8 @@ func (s *script) keep(e feeds.Event) {
 	}
 }
 
-// set takes one level.
-func (b *shown) set(d feeds.Depth) {
+// set adds, updates or removes one price level.
+func (b *scriptBook) set(d feeds.Depth) {
 	for n := range b.levels {
 		if l := &b.levels[n]; l.Side == d.Side && l.Price == d.Price {
 			l.Qty = d.Qty
@@ -190,23 +191,23 @@ func (b *shown) set(d feeds.Depth) {
 	}
 }
 
-// show tells everything as it stands, to one who was told nothing.
+// show emits the full state of all books.
 func (s *script) show(c *actors.Context[turn]) {
-	s.say(c, feeds.StateChange{State: feeds.Live, Reset: true})
+	s.emit(c, feeds.StateChange{State: feeds.Live, Reset: true})
 	for _, b := range s.books {
 		if b.status != market.StatusUnreported {
-			s.say(c, feeds.StatusChange{Instrument: b.instrument, Status: b.status})
+			s.emit(c, feeds.StatusChange{Instrument: b.instrument, Status: b.status})
 		}
 		if b.state != 0 && b.state != feeds.Live {
-			s.say(c, feeds.StateChange{Instrument: b.instrument, State: b.state, Why: "shown"})
+			s.emit(c, feeds.StateChange{Instrument: b.instrument, State: b.state, Why: "shown"})
 			continue
 		}
 		for n, d := range b.levels {
 			d.Complete = n == len(b.levels)-1
-			s.say(c, d)
+			s.emit(c, d)
 		}
 		if b.quote.Instrument.Valid() {
-			s.say(c, b.quote)
+			s.emit(c, b.quote)
 		}
 	}
 }

@@ -2,7 +2,7 @@ package daemon
 
 import "golang.org/x/sys/unix"
 
-// bootClock reads the clock that counts suspended time, in nanoseconds; 0 when it cannot.
+// bootClock returns the nanoseconds since boot, including suspended time, or 0 on error.
 func bootClock() int64 {
 	var t unix.Timespec
 	if unix.ClockGettime(unix.CLOCK_BOOTTIME, &t) != nil {

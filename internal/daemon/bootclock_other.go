@@ -2,5 +2,6 @@
 
 package daemon
 
-// bootClock is nil where no clock that counts suspended time is read yet: the two others still disagree after a suspend.
+// bootClock is nil on this platform. A suspend is still detected as a difference between the wall
+// and monotonic clocks.
 var bootClock func() int64

@@ -19,15 +19,14 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// Check adds to f.Mistakes everything in a node file that would keep the node, or a part of it, from
-// starting on the data directory dir. It builds the node in memory with the constructors that
-// OpenDaemon uses, and does not start it. It reads certificates and secrets, but writes no file and
-// opens no socket. f must have no mistakes yet.
+// Check adds to f.Mistakes every error that would keep the node, or a part of it, from starting on
+// the data directory dir. It builds the node in memory as Open does, without starting it. It reads
+// certificates and secrets, but writes no file and opens no socket. f must have passed validation.
 func Check(ctx context.Context, f *config.File, defs strategy.Defs, dir string) {
 	checkAdmin(f, dir)
 	checkCluster(f, dir)
-	if kindFits(f, &config.File{}) != nil { // kind sim needs only a venue file, which a flag names
-		f.Reject("venues", kindFits(f, nil))
+	if checkVenueKind(f, &config.File{}) != nil { // kind sim needs only a venue file, which a flag names
+		f.Reject("venues", checkVenueKind(f, nil))
 	}
 	if len(f.Node.Feeds) == 0 {
 		f.Reject("feeds", errors.New("feeds is empty, want one feed"))
@@ -44,7 +43,7 @@ func Check(ctx context.Context, f *config.File, defs strategy.Defs, dir string) 
 	plan.FIX, err = nodeplan.LoadFIXSettings(f.Node, filepath.Dir(f.Name))
 	f.Reject("venues[0]", err)
 	f.Reject("journal", plan.JournalOptions().Validate())
-	var s stage
+	var s process
 	if f.Reject("node", s.begin(1, slog.New(slog.DiscardHandler))) {
 		return
 	}
@@ -54,7 +53,7 @@ func Check(ctx context.Context, f *config.File, defs strategy.Defs, dir string) 
 
 func checkAdmin(f *config.File, dir string) {
 	admin := f.Node.Admin
-	_, err := papersOf(admin.TLS, filepath.Dir(f.Name), actors.Real().Now)
+	_, err := loadAdminTLS(admin.TLS, filepath.Dir(f.Name), actors.Real().Now)
 	f.Reject("admin.tls", err)
 	_, err = accessOf(admin, actors.Real().Now)
 	f.Reject("admin", err)
@@ -82,9 +81,9 @@ func checkCluster(f *config.File, dir string) {
 	}
 }
 
-func (s *stage) checkNode(ctx context.Context, f *config.File, plan *nodeplan.Plan) {
+func (s *process) checkNode(ctx context.Context, f *config.File, plan *nodeplan.Plan) {
 	world := node.Env{System: s.sys, Disk: journal.NewMemFS(1), Trips: &risk.MemTrips{}, Nonce: 1, Cluster: node.MemoryCluster}
-	if f.Reject("feeds", s.meet(ctx, plan, &world, f.Node)) {
+	if f.Reject("feeds", s.connectVenue(ctx, plan, &world, f.Node)) {
 		return
 	}
 	overFIX := f.Node.Venues[0].Kind == kindFIX

@@ -24,15 +24,15 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// kindFits holds the kind of the file's venues against the exchange that is to stand in this process, or none.
-func kindFits(f, exchange *config.File) error {
+// checkVenueKind checks that a venue file is given if and only if the venue's kind is sim.
+func checkVenueKind(f, exchange *config.File) error {
 	for _, v := range f.Node.Venues {
 		switch {
 		case v.Kind == kindFIX && exchange == nil, v.Kind == kindSim && exchange != nil:
 		case v.Kind == kindFIX:
-			return fmt.Errorf("%w: %s is reached over FIX, and a venue file was given too; want kind %q or no venue file", nodeplan.ErrKind, v.Name, kindSim)
+			return fmt.Errorf("%w: %s uses FIX, but a venue file was given; set kind %q or omit the venue file", nodeplan.ErrKind, v.Name, kindSim)
 		case v.Kind == kindSim:
-			return fmt.Errorf("%w: %s is the exchange in this process, and no venue file says what it is; want one, or kind %q", nodeplan.ErrKind, v.Name, kindFIX)
+			return fmt.Errorf("%w: %s is an in-process exchange and needs a venue file; give one, or set kind %q", nodeplan.ErrKind, v.Name, kindFIX)
 		default:
 			return fmt.Errorf("%w: kind of %s is %q, want %q or %q", nodeplan.ErrKind, v.Name, v.Kind, kindFIX, kindSim)
 		}
@@ -40,28 +40,28 @@ func kindFits(f, exchange *config.File) error {
 	return nil
 }
 
-// Config is one node of a file, on the data directory that InitCluster has made.
+// Config configures a live node. InitCluster must have initialized its data directory.
 type Config struct {
-	File    *config.File // of the node, without mistakes
-	Venue   *config.File // of the exchange that stands in this process; for venues of kind sim alone
+	File    *config.File // validated node config
+	Venue   *config.File // config of the in-process exchange; only for kind sim
 	Defs    strategy.Defs
 	Dir     string // the data directory
-	Folder  string // to which the certificates that File names are relative
+	Folder  string // base directory for certificate and secret paths
 	Log     *slog.Logger
 	Metrics func(*node.Node) http.Handler
-	Hooks   node.Hooks                       // told besides the daemon's own
-	Said    func(format string, args ...any) // progress, for a person
-	Change  func(*nodeplan.Plan)             // last word on the plan, for drills; may be nil
-	Disk    journal.FS                       // of the journal; nil: the operating system's
+	Hooks   node.Hooks                       // called in addition to the daemon's own hooks
+	Said    func(format string, args ...any) // prints progress messages
+	Change  func(*nodeplan.Plan)             // lets tests modify the plan; may be nil
+	Disk    journal.FS                       // holds the journal; nil means the OS file system
 }
 
-// Summary is what a daemon says at its end.
+// Summary describes a finished run of a node.
 type Summary struct {
 	Schema      string        `json:"schema"`
 	Node        string        `json:"node"`
-	Incarnation uint32        `json:"incarnation"` // the epoch of its journal
+	Incarnation uint32        `json:"incarnation"` // journal epoch
 	UptimeMS    int64         `json:"uptime_ms"`
-	Restarts    uint64        `json:"restarts"` // granted by its supervisors
+	Restarts    uint64        `json:"restarts"` // actor restarts
 	Unstopped   []string      `json:"unstopped"`
 	Phases      []PhaseResult `json:"phases"`
 	Exit        int           `json:"exit"`
@@ -69,30 +69,30 @@ type Summary struct {
 	Result supervision.Result `json:"-"`
 }
 
-// PhaseResult is how a phase of the shutdown ended.
+// PhaseResult is the outcome of one shutdown phase.
 type PhaseResult struct {
 	Name   string `json:"name"`
-	Result string `json:"result"` // ok, or why not
+	Result string `json:"result"` // "ok" or the reason for failure
 }
 
 // Daemon is a running node.
 type Daemon struct {
-	stage
+	process
 	cfg      Config
-	journal  uint32 // the epoch of its journal
+	journal  uint32 // journal epoch
 	restarts atomic.Uint64
 	fatal    atomic.Pointer[error]
 }
 
-// Open starts the node of the file and returns when its tree is up; the gate opens by itself afterwards, where the file says
-// so. It never founds a cluster: cluster.ErrNotFounded where InitCluster was not called. An error leaves nothing running and the
-// directory unlocked.
+// Open starts a node and returns once its supervision tree is up. The gate opens later, as
+// configured. Open returns cluster.ErrNotFounded if InitCluster has not been called. After an
+// error, nothing is running and the directory is unlocked.
 func Open(ctx context.Context, cfg Config) (*Daemon, error) {
 	d := &Daemon{cfg: cfg}
 	seed := uint64(cfg.File.Node.Node.Seed) //nolint:gosec // at least 0
 	if seed == 0 {
-		seed = rand.Uint64() // jitter alone depends on it
-		cfg.Log.Info("drawn", "event", "start", "seed", seed)
+		seed = rand.Uint64() // need not be cryptographically random
+		cfg.Log.Info("chose a random seed", "event", "start", "seed", seed)
 	}
 	if err := d.begin(seed, cfg.Log); err != nil {
 		return nil, err
@@ -108,11 +108,11 @@ func (d *Daemon) open(ctx context.Context, seed uint64) error {
 	if err != nil {
 		return err
 	}
-	if err := kindFits(d.cfg.File, d.cfg.Venue); err != nil {
+	if err := checkVenueKind(d.cfg.File, d.cfg.Venue); err != nil {
 		return err
 	}
 	admin := d.cfg.File.Node.Admin
-	shown, err := papersOf(admin.TLS, d.cfg.Folder, d.sys.Now)
+	shown, err := loadAdminTLS(admin.TLS, d.cfg.Folder, d.sys.Now)
 	if err != nil {
 		return fmt.Errorf("admin.tls: %w", err)
 	}
@@ -126,9 +126,10 @@ func (d *Daemon) open(ctx context.Context, seed uint64) error {
 	if d.cfg.Change != nil {
 		d.cfg.Change(plan)
 	}
-	// Ahead of everything that would be made there: an emptied disk must not look like a node's, nor be in the way of a founding.
+	// Check before creating any file: a wiped directory must stay empty so that it can be
+	// initialized again.
 	if !cluster.HasIdentity(d.cfg.Dir) {
-		return fmt.Errorf("%w: %s has no identity", cluster.ErrNotFounded, d.cfg.Dir)
+		return fmt.Errorf("%w: %s has no identity file", cluster.ErrNotFounded, d.cfg.Dir)
 	}
 	if d.lock, err = datadir.Acquire(d.cfg.Dir, plan.Node, d.started); err != nil {
 		return err
@@ -149,10 +150,10 @@ func (d *Daemon) open(ctx context.Context, seed uint64) error {
 		disk = journal.OS()
 	}
 	j := plan.Supervision.Journal
-	err = d.openNode(ctx, plan, staged{
-		File: d.cfg.File, Dir: d.cfg.Dir, Raft: raft, Disk: disk, Seed: seed, Listen: admin.Listen, Socket: admin.Socket, Papers: shown,
+	err = d.openNode(ctx, plan, nodeOptions{
+		File: d.cfg.File, Dir: d.cfg.Dir, Raft: raft, Disk: disk, Seed: seed, Listen: admin.Listen, Socket: admin.Socket, TLS: shown,
 		Decisions: supervision.Journal{Dir: filepath.Join(d.cfg.Dir, "supervision"), Node: plan.Node, Size: int64(j.Size), Files: j.Files},
-		Log:       d.cfg.Log, Metrics: d.cfg.Metrics, Hooks: d.hooks(), Said: d.cfg.Said,
+		Log:       d.cfg.Log, Metrics: d.cfg.Metrics, Hooks: d.hooks(), Progress: d.cfg.Said,
 	})
 	if err == nil {
 		d.journal = d.node.JournalEpoch()
@@ -182,7 +183,7 @@ func (d *Daemon) hooks() node.Hooks {
 	h.Fatal = func(err error) {
 		d.fatal.Store(&err)
 		if t := d.node.Tree(); t != nil {
-			t.Shutdown() // not in order: the first phase latches
+			t.Shutdown() // unlike Node.Shutdown, this also trips
 		}
 		if fatal != nil {
 			fatal(err)
@@ -191,7 +192,8 @@ func (d *Daemon) hooks() node.Hooks {
 	return h
 }
 
-// Close takes the result of the tree, stops the exchange and says how it went. It leaves nothing running.
+// Close releases all resources and returns the run's summary. result is the value received from
+// Ended.
 func (d *Daemon) Close(ctx context.Context, result supervision.Result) (Summary, error) {
 	a := Summary{
 		Schema: "failshut.run/1", Node: d.node.Plan().Node, Incarnation: d.journal,
@@ -215,8 +217,8 @@ func (d *Daemon) Close(ctx context.Context, result supervision.Result) (Summary,
 	return a, err
 }
 
-// The kinds of a venue, by how orders get there.
+// Values of a venue's kind.
 const (
-	kindFIX = "fix" // over a wire
-	kindSim = "sim" // to the exchange in this process
+	kindFIX = "fix" // reached over FIX
+	kindSim = "sim" // simulated in this process
 )

@@ -23,22 +23,22 @@ import (
 	"github.com/failshut/failshut/venues/sim/ledger"
 )
 
-// DemoConfig is everything in one process: a node and the embedded exchange it trades on.
+// DemoConfig configures a node and a simulated exchange that run in one process.
 type DemoConfig struct {
-	Node, Venue *config.File // two files without mistakes
+	Node, Venue *config.File // validated config files
 	Defs        strategy.Defs
 	Seed        uint64
-	Listen      string // of the admin listener; port 0 takes a free one
-	Dir         string // must be absent or empty: the exchange keeps nothing from before
+	Listen      string // admin API address; port 0 picks a free port
+	Dir         string // data directory; must be absent or empty
 	Log         *slog.Logger
 	Metrics     func(*node.Node) http.Handler
-	Hooks       node.Hooks                       // told besides the demo's own
-	Said        func(format string, args ...any) // progress, for a person
-	Change      func(*nodeplan.Plan)             // last word on the plan, for drills; may be nil
-	Disk        journal.FS                       // of the journal; nil: the operating system's
+	Hooks       node.Hooks                       // called in addition to the demo's own hooks
+	Said        func(format string, args ...any) // prints progress messages
+	Change      func(*nodeplan.Plan)             // lets tests modify the plan; may be nil
+	Disk        journal.FS                       // holds the journal; nil means the OS file system
 }
 
-// DemoSummary is the summary at the end.
+// DemoSummary describes a finished demo.
 type DemoSummary struct {
 	Schema      string                `json:"schema"`
 	Seed        uint64                `json:"seed"`
@@ -50,8 +50,8 @@ type DemoSummary struct {
 	FirstFillMS *int64                `json:"first_fill_ms"`
 	Positions   map[string]market.Qty `json:"positions"`
 
-	// What does not balance: differences that fail the demo. Unheard is what the exchange knows and a node that was not
-	// stopped in order did not hear any more.
+	// Differences lists the inconsistencies that fail the demo. Missed lists position differences
+	// after an unclean stop, when the node may not have received the last fills.
 	Differences []string           `json:"-"`
 	Unheard     []string           `json:"-"`
 	Result      supervision.Result `json:"-"`
@@ -63,26 +63,26 @@ type GateChange struct {
 	At   string    `json:"at"`
 }
 
-// Demo is a running demonstration.
+// Demo is a running node with its simulated exchange.
 type Demo struct {
-	stage
+	process
 	cfg DemoConfig
 
-	mu     sync.Mutex
-	answer DemoSummary
-	fatal  error
+	mu      sync.Mutex
+	summary DemoSummary
+	fatal   error
 }
 
-// OpenDemo starts the exchange, then the node, and returns when the tree is up; the gate opens by itself afterwards. An
-// error leaves nothing running and the directory unlocked.
+// OpenDemo starts the exchange and the node, and returns once the supervision tree is up. The gate
+// opens shortly afterwards. After an error, nothing is running and the directory is unlocked.
 func OpenDemo(ctx context.Context, cfg DemoConfig) (*Demo, error) {
-	d := &Demo{cfg: cfg, answer: DemoSummary{
+	d := &Demo{cfg: cfg, summary: DemoSummary{
 		Schema: "failshut.demo/1", Seed: cfg.Seed, Refused: map[string]uint64{}, Positions: map[string]market.Qty{},
 	}}
 	if err := d.begin(cfg.Seed, cfg.Log); err != nil {
 		return nil, err
 	}
-	d.answer.Gate = []GateChange{{risk.Closed, market.StampOf(d.started).String()}}
+	d.summary.Gate = []GateChange{{risk.Closed, market.StampOf(d.started).String()}}
 	if err := d.open(ctx); err != nil {
 		return nil, errors.Join(err, d.close(context.WithoutCancel(ctx)))
 	}
@@ -99,7 +99,7 @@ func (d *Demo) open(ctx context.Context) error {
 	}
 	plan.Standalone()
 	plan.Journal.Segment, plan.Journal.Floor = config.MiB, 64*config.MiB
-	plan.Disk = config.DiskWatch{Slow: plan.Disk.Slow, Dead: plan.Disk.Dead} // that floor alone, so that it opens on a small disk
+	plan.Disk = config.DiskWatch{Slow: plan.Disk.Slow, Dead: plan.Disk.Dead} // no space thresholds, so it runs on a small disk
 	if d.cfg.Change != nil {
 		d.cfg.Change(plan)
 	}
@@ -117,9 +117,9 @@ func (d *Demo) open(ctx context.Context) error {
 	if err := cluster.Found(raft); err != nil {
 		return err
 	}
-	return d.openNode(ctx, plan, staged{
+	return d.openNode(ctx, plan, nodeOptions{
 		File: d.cfg.Node, Dir: d.cfg.Dir, Raft: node.Membership{Config: raft}, Disk: d.disk(), Seed: d.cfg.Seed, Listen: d.cfg.Listen, Decisions: d.decisions(plan),
-		Log: d.cfg.Log, Metrics: d.cfg.Metrics, Hooks: d.hooks(), Said: d.cfg.Said,
+		Log: d.cfg.Log, Metrics: d.cfg.Metrics, Hooks: d.hooks(), Progress: d.cfg.Said,
 	})
 }
 
@@ -132,8 +132,7 @@ func (d *Demo) disk() journal.FS {
 	return journal.OS()
 }
 
-// decisions is the journal of what the tree decides. It is on the operating system's disk, whatever is under that of orders,
-// and small: the demonstration is short.
+// decisions configures a small supervision log. It always uses the OS file system.
 func (d *Demo) decisions(plan *nodeplan.Plan) supervision.Journal {
 	j := plan.Supervision.Journal
 	return supervision.Journal{
@@ -145,7 +144,7 @@ func (d *Demo) hooks() node.Hooks {
 	h := d.cfg.Hooks
 	order, refused, mode, fatal := h.Order, h.Strategy.Refused, h.Mode, h.Fatal
 	h.Order = func(o node.OrderEvent) {
-		d.told(o)
+		d.onOrderEvent(o)
 		if order != nil {
 			order(o)
 		}
@@ -169,7 +168,7 @@ func (d *Demo) hooks() node.Hooks {
 		d.fatal = err
 		d.mu.Unlock()
 		if t := d.node.Tree(); t != nil {
-			t.Shutdown() // not in order: the first phase latches
+			t.Shutdown() // unlike Node.Shutdown, this also trips
 		}
 		if fatal != nil {
 			fatal(err)
@@ -178,19 +177,19 @@ func (d *Demo) hooks() node.Hooks {
 	return h
 }
 
-func (d *Demo) told(o node.OrderEvent) {
+func (d *Demo) onOrderEvent(o node.OrderEvent) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch o.Event.Kind {
 	case orders.EventAccepted:
-		d.answer.Orders++
+		d.summary.Orders++
 	case orders.EventRefused:
-		d.answer.Refused[string(o.Event.Reason)]++
+		d.summary.Refused[string(o.Event.Reason)]++
 	case orders.EventFill:
-		d.answer.Fills++
-		if d.answer.FirstFillMS == nil {
+		d.summary.Fills++
+		if d.summary.FirstFillMS == nil {
 			ms := d.sys.Now().Sub(d.started).Milliseconds()
-			d.answer.FirstFillMS = &ms
+			d.summary.FirstFillMS = &ms
 			e := o.Event
 			d.cfg.Said("first fill after %d ms: %s %s %s at %s", ms, e.Side, e.LastQty, e.Instrument, e.LastPx)
 		}
@@ -198,28 +197,29 @@ func (d *Demo) told(o node.OrderEvent) {
 	}
 }
 
-// refused counts what a strategy's own shell refused.
+// refused counts requests that were refused before they reached the order manager.
 func (d *Demo) refused(reason string, n int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.answer.Refused[reason] += uint64(n)
+	d.summary.Refused[reason] += uint64(n)
 }
 
-// gate notes a change of the node's effective mode.
+// gate records a change of the node's effective mode.
 func (d *Demo) gate(mode risk.Mode) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.answer.Gate = append(d.answer.Gate, GateChange{mode, market.StampOf(d.sys.Now()).String()})
+	d.summary.Gate = append(d.summary.Gate, GateChange{mode, market.StampOf(d.sys.Now()).String()})
 }
 
-// Fills is how many there were so far.
+// Fills returns the number of fills so far.
 func (d *Demo) Fills() uint64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.answer.Fills
+	return d.summary.Fills
 }
 
-// Close takes the result of the tree, stops the exchange and gives the summary. It leaves nothing running.
+// Close releases all resources and returns the demo's summary. result is the value received from
+// Ended.
 func (d *Demo) Close(ctx context.Context, result supervision.Result) (DemoSummary, error) {
 	d.mu.Lock()
 	fatal := d.fatal
@@ -228,21 +228,21 @@ func (d *Demo) Close(ctx context.Context, result supervision.Result) (DemoSummar
 	if err := errors.Join(fatal, d.close(ctx)); err != nil {
 		return DemoSummary{}, err
 	}
-	d.answer.Result = result
-	d.answer.Positions = positions
-	d.answer.Mailboxes, d.answer.Differences = node.CountMailboxes(d.sys, d.exchange.System())
+	d.summary.Result = result
+	d.summary.Positions = positions
+	d.summary.Mailboxes, d.summary.Differences = node.CountMailboxes(d.sys, d.exchange.System())
 	truth, err := ledger.Open(d.ledgerPath())
 	if err != nil {
-		return DemoSummary{}, fmt.Errorf("reading the exchange's ledger: %w", err)
+		return DemoSummary{}, fmt.Errorf("read the exchange's ledger: %w", err)
 	}
-	d.judge(truth)
-	return d.answer, nil
+	d.verify(truth)
+	return d.summary, nil
 }
 
-// judge holds the node's positions against the exchange's truth. Only a node that was stopped in order has waited for the
-// venue's last word.
-func (d *Demo) judge(truth *ledger.Ledger) {
-	a := &d.answer
+// verify checks the exchange's ledger and compares the node's positions with it. They must match
+// only after a clean stop, which waits for the venue's final reports.
+func (d *Demo) verify(truth *ledger.Ledger) {
+	a := &d.summary
 	positions := &a.Differences
 	if a.Result.Code != supervision.CodeOrderly {
 		positions = &a.Unheard

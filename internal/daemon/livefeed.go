@@ -21,15 +21,15 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// feedSite is where a venue's feed is heard, and who is asked for what its lines have lost.
-type feedSite struct {
+// feedSource holds a feed's addresses and credentials.
+type feedSource struct {
 	simserver.FeedEndpoints
 
 	user, password string // for the snapshot server
 }
 
-// siteOf is the site that a node file names.
-func siteOf(f config.Feed) (s feedSite, err error) {
+// feedSourceOf parses a feed's addresses and reads its credentials.
+func feedSourceOf(f config.Feed) (s feedSource, err error) {
 	if s.Lines, err = simserver.ParseLines(f.Lines); err != nil {
 		return s, err
 	}
@@ -48,7 +48,7 @@ var errSnapshotRate = errors.New("the request would exceed snapshots.per_second"
 
 // fetcher returns a rate-limited snapshot client, or nil if there is no server. The limit holds
 // across restarts of the channel, which retries a refused request with backoff.
-func (s feedSite) fetcher(rate config.PerSecondBurst) feeds.Fetch {
+func (s feedSource) fetcher(rate config.PerSecondBurst) feeds.Fetch {
 	if s.Snapshot == "" {
 		return nil
 	}
@@ -75,8 +75,9 @@ func feedLimits(f config.Feed) feeds.Limits {
 	return l
 }
 
-// liveFeed is the one channel of a feed as a node reads it by f: real UDP, recovery by re-request and by snapshot.
-func liveFeed(site feedSite, venue market.Venue, f config.Feed) func(n *node.Node, subscribers node.Subscribers) ([]supervision.Child, error) {
+// liveFeed returns an Env.Feeds with one MoldUDP64 ITCH channel, which recovers from gaps by
+// retransmission or snapshot.
+func liveFeed(site feedSource, venue market.Venue, f config.Feed) func(n *node.Node, subscribers node.Subscribers) ([]supervision.Child, error) {
 	return func(n *node.Node, subscribers node.Subscribers) ([]supervision.Child, error) {
 		strategies, err := subscribers(0)
 		if err != nil {

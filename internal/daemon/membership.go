@@ -17,7 +17,8 @@ import (
 	"github.com/failshut/failshut/internal/nodeplan"
 )
 
-// MembershipOf is the cluster of a node file, as the node's own member of it. Files of its certificates are relative to folder.
+// MembershipOf returns the cluster settings of a node config file. Certificate paths are resolved
+// against folder.
 func MembershipOf(f *config.File, dir, folder string) (node.Membership, error) {
 	c, t := f.Node.Cluster, cluster.DefaultTuning()
 	r := c.Raft
@@ -44,9 +45,10 @@ func peersOf(peers []config.Peer) (out []cluster.Peer) {
 	return out
 }
 
-// InitCluster makes a node's part of the founding of its cluster in a data directory, once: ErrUsed where there is anything already. Each founding member is founded with the same
-// peers. The node's certificate is made where its file names one that is not there, by the authority beside it, which the first node founds. With join
-// the cluster is there already, and will let the node in.
+// InitCluster bootstraps a node's Raft state in dir, or returns datadir.ErrNotEmpty. All initial
+// members must list the same peers. With join, it prepares the node to join an existing cluster
+// instead. A missing node certificate is issued by the CA in the same directory, which is created
+// if needed.
 func InitCluster(f *config.File, dir, folder string, join bool, now time.Time) error {
 	raft, err := MembershipOf(f, dir, folder)
 	if err != nil {
@@ -69,7 +71,7 @@ func InitCluster(f *config.File, dir, folder string, join bool, now time.Time) e
 	return errors.Join(found(raft.Config), lock.Release())
 }
 
-// certify makes the certificate that a member shows the others, unless it is there or none is wanted.
+// certify creates the node's cluster certificate if TLS is on and the file is missing.
 func certify(m node.Membership, now time.Time) error {
 	_, err := os.Stat(m.Files.Cert)
 	if m.Files == (certs.Files{}) || !errors.Is(err, fs.ErrNotExist) {
@@ -78,7 +80,7 @@ func certify(m node.Membership, now time.Time) error {
 	dir := filepath.Dir(m.Files.Cert)
 	want := certs.Files{Cert: filepath.Join(dir, m.Node+".pem"), Key: filepath.Join(dir, m.Node+".key"), CA: filepath.Join(dir, "ca.pem")}
 	if m.Files != want {
-		return fmt.Errorf("%w: cluster.tls.cert %s does not exist; to have it made, want cert, key and ca to be %s, %s and %s", cluster.ErrConfig, m.Files.Cert, want.Cert, want.Key, want.CA)
+		return fmt.Errorf("%w: cluster.tls.cert %s does not exist; to generate it, set cert, key and ca to %s, %s and %s", cluster.ErrConfig, m.Files.Cert, want.Cert, want.Key, want.CA)
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err

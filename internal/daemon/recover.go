@@ -11,26 +11,27 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// RecoverResult says what a cluster goes on with whose quorum was lost for good.
+// RecoverResult describes a cluster after recovery from permanent quorum loss.
 type RecoverResult struct {
 	Schema           string   `json:"schema"`
 	ClusterID        string   `json:"cluster_id"`
 	OldMembers       []string `json:"old_members"`
 	NewMembers       []string `json:"new_members"`
-	LastIndex        uint64   `json:"last_index"` // of the log that is left
-	Term             uint64   `json:"term"`       // of that entry
+	LastIndex        uint64   `json:"last_index"` // last entry of the surviving log
+	Term             uint64   `json:"term"`       // term of that entry
 	OrphanedAccounts []string `json:"orphaned_accounts"`
 }
 
-// RecoverCluster has the stopped node of a file go on with the members given, of which it is one, without the others' word. Everything is shut from then on, and each account
-// has to be taken and reconciled before anything opens. The errors are ErrLocked while the node runs, and those of cluster.Recover.
+// RecoverCluster forces a stopped node to adopt the members in left, which must include it, without
+// a quorum. Trading stays closed until every account has been taken over and reconciled. It returns
+// datadir.ErrLocked if the node is running, or an error from cluster.Recover.
 func RecoverCluster(f *config.File, dir string, left []config.Peer, now time.Time) (a RecoverResult, err error) {
 	raft, err := MembershipOf(f, dir, "")
 	if err != nil {
 		return a, err
 	}
 	if !cluster.HasIdentity(dir) {
-		return a, fmt.Errorf("%w: %s has no identity", cluster.ErrNotFounded, dir)
+		return a, fmt.Errorf("%w: %s has no identity file", cluster.ErrNotFounded, dir)
 	}
 	lock, err := datadir.Acquire(dir, raft.Node, now)
 	if err != nil {

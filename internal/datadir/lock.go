@@ -13,22 +13,23 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ErrLocked says that another process has the data directory.
+// ErrLocked means that another process is using the data directory.
 var ErrLocked = errors.New("the data directory is locked")
 
-// ErrUsed says that a directory that must be new is not.
+// ErrNotEmpty means that a directory that must be empty already holds data.
 var ErrUsed = errors.New("the data directory is not empty")
 
-// Lock is the lock of a data directory for the whole life of a process. The kernel lets go of it with the process, so
-// a file left over is no obstacle, and nothing is ever decided by the pid in it.
+// Lock is an exclusive lock on a data directory. The kernel releases it when the process exits, so
+// a leftover lock file is harmless. The PID in the file is informational.
 type Lock struct{ file *os.File }
 
 const lockFile = "LOCK"
 
-// Acquire takes the lock, or says who has it.
+// Acquire creates dir if needed and locks it. If it is already locked, the error wraps ErrLocked
+// and names the holder.
 func Acquire(dir, node string, now time.Time) (*Lock, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("making the data directory: %w", err)
+		return nil, fmt.Errorf("create the data directory: %w", err)
 	}
 	f, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -39,22 +40,22 @@ func Acquire(dir, node string, now time.Time) (*Lock, error) {
 	}
 	text := fmt.Sprintf("pid %d, node %s, since %s\n", os.Getpid(), node, now.UTC().Format(time.RFC3339))
 	if err := errors.Join(f.Truncate(0), writeAt(f, text)); err != nil {
-		return nil, errors.Join(fmt.Errorf("writing the lock: %w", err), f.Close())
+		return nil, errors.Join(fmt.Errorf("write the lock file: %w", err), f.Close())
 	}
 	return &Lock{f}, nil
 }
 
-// flock takes the kernel's lock on f, or says who has it.
+// flock locks f without blocking.
 func flock(f *os.File, dir string) error {
 	err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, unix.EWOULDBLOCK):
-		holder, _ := io.ReadAll(io.LimitReader(f, 256)) // without its words the lock is held all the same
+		holder, _ := io.ReadAll(io.LimitReader(f, 256)) // only for the error message
 		return fmt.Errorf("%w: %s is held by %s", ErrLocked, dir, strings.TrimSpace(string(holder)))
 	}
-	return fmt.Errorf("locking the data directory: %w", err)
+	return fmt.Errorf("lock the data directory: %w", err)
 }
 
 func writeAt(f *os.File, text string) error {
@@ -62,11 +63,11 @@ func writeAt(f *os.File, text string) error {
 	return err
 }
 
-// Release lets another process have the directory.
+// Release unlocks the directory.
 func (l *Lock) Release() error { return l.file.Close() }
 
-// RequireEmpty checks that a directory is absent or empty but for a lock that somebody left. One that is used and locked is
-// said to be locked, which names the holder.
+// RequireEmpty checks that dir is absent or contains at most a lock file. Otherwise it returns
+// ErrLocked if dir is in use, and ErrNotEmpty if not.
 func RequireEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, os.ErrNotExist) {
@@ -87,12 +88,12 @@ func RequireEmpty(dir string) error {
 	return nil
 }
 
-// held is an error when somebody has the directory's lock. It makes nothing.
+// held returns an error if dir is locked. It creates no files.
 func held(dir string) error {
 	f, err := os.Open(filepath.Join(dir, lockFile))
 	if err != nil {
-		return nil //nolint:nilerr // without a lock that can be read nobody is known to hold it
+		return nil //nolint:nilerr // no readable lock file means no known holder
 	}
-	defer func() { _ = f.Close() }() // it was only asked
+	defer func() { _ = f.Close() }() // read only
 	return flock(f, dir)
 }

@@ -16,8 +16,9 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// Tell hands a message to the owner of an account, as its strategies do: for benchmarks and drills, which have none. The errors are those of
-// orders.Account.Tell, and actors.ErrUnknown for an account that is not here.
+// Tell sends m to an account's order manager, as a strategy would. It is meant for benchmarks and
+// fault tests. It returns actors.ErrUnknown if the account is not configured on this node, and
+// otherwise the result of orders.Account.Tell.
 func (n *Node) Tell(a market.Account, m orders.Message) error {
 	acc := n.AccountOf(a)
 	if acc == nil {
@@ -26,7 +27,8 @@ func (n *Node) Tell(a market.Account, m orders.Message) error {
 	return acc.Tell(m)
 }
 
-// Account returns how an account stood at its owner's last look; the zero status for one that is not here.
+// Account returns the latest published status of an account, or the zero status if the account is
+// not configured on this node.
 func (n *Node) Account(a market.Account) orders.AccountStatus {
 	acc := n.AccountOf(a)
 	if acc == nil {
@@ -35,10 +37,11 @@ func (n *Node) Account(a market.Account) orders.AccountStatus {
 	return acc.Status()
 }
 
-// Tree is the living tree, nil before Start has returned.
+// Tree returns the running supervision tree. It may be nil until Start returns.
 func (n *Node) Tree() *supervision.Tree { return n.tree.Load() }
 
-// TreeSnapshot is the tree as last published, nil before Start has returned.
+// TreeSnapshot returns the latest snapshot of the supervision tree. It may be nil until Start
+// returns.
 func (n *Node) TreeSnapshot() *supervision.Snapshot {
 	if t := n.tree.Load(); t != nil {
 		return t.Snapshot()
@@ -46,7 +49,7 @@ func (n *Node) TreeSnapshot() *supervision.Snapshot {
 	return nil
 }
 
-// System is the system the node lives in.
+// System returns the node's actor system.
 func (n *Node) System() *actors.System { return n.sys }
 
 // Plan returns the node's resolved configuration. The caller must not modify it.
@@ -66,7 +69,7 @@ func (n *Node) Peers() *Peers { return n.peers.Load() }
 
 // ReadJournal reads the order journal from disk, starting at from.
 func (n *Node) ReadJournal(from journal.LSN) iter.Seq2[journal.Record, error] {
-	return journal.Read(n.world.Disk, n.world.Dir, from)
+	return journal.Read(n.env.Disk, n.env.Dir, from)
 }
 
 // Member returns this node's Raft member.

@@ -23,19 +23,19 @@ import (
 
 const (
 	sessionChild = "session"
-	modeHorizon  = "horizon" // orders leave ahead of the disk
+	modeHorizon  = "horizon" // orders are sent before their journal record is durable
 )
 
 func sessionName(a market.Account) actors.Name { return ActorPath(VenuesPath, string(a), sessionChild) }
 
-// Account is one venue account of the node over all incarnations of its parts.
+// Account is a venue account of the node. It survives restarts of the account's actors.
 type Account struct {
 	*orders.Account
 	n       *Node
 	plan    nodeplan.AccountPlan
-	breaker atomic.Uint32 // state of the one before questions to the venue
-	fix     *fixSession   // nil where order entry is in the process
-	copy    *fixSession   // likewise, of the drop copy
+	breaker atomic.Uint32 // state of the circuit breaker for status requests
+	fix     *fixSession   // order entry session; nil for an in-process venue
+	copy    *fixSession   // drop copy session; nil if absent or in-process
 	dial    inProcess
 	copies  inProcess
 }
@@ -43,12 +43,12 @@ type Account struct {
 func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 	gate := n.Desk.Gate(p.Account)
 	if gate == nil {
-		return nil, fmt.Errorf("account %s has no entitlement, want one: its gate would not exist", p.Account)
+		return nil, fmt.Errorf("account %s has no entitlement; add one to risk.controls.entitlements", p.Account)
 	}
 	a := &Account{n: n, plan: p}
 	a.breaker.Store(uint32(resilience.BreakerClosed))
-	dial, witness := a.dialled(&a.dial, p.Session), a.dialled(&a.copies, p.Copy)
-	if n.wired() {
+	dial, witness := a.inProcessDialer(&a.dial, p.Session), a.inProcessDialer(&a.copies, p.Copy)
+	if n.usesFIX() {
 		a.fix, a.copy = &fixSession{a: a, name: wireChild, sender: p.Session}, &fixSession{a: a, name: copyWireChild, sender: p.Copy}
 		dial, witness = a.fix.dial, a.copy.dial
 	}
@@ -59,11 +59,11 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 	events.Positions, events.Adjusted = a.positionsChecked, a.adjusted
 	account, err := orders.NewAccount(orders.AccountConfig{
 		Parts: orders.Parts{
-			Options: n.optionsOf(p.Account), Gate: gate, Listener: a.told, Risk: n.tellRisk, Events: events,
+			Options: n.optionsOf(p.Account), Gate: gate, Listener: a.onOrderEvent, Risk: n.tellRisk, Events: events,
 			Closed: a.closed, TTL: o.TTL, AnswerAfter: o.AnswerAfter, QuietAfter: o.QuietAfter,
 			RetainIDs: o.RetainIDs, Calendar: n.plan.Calendar,
-			CancelOnDisconnect: n.plan.CancelsCut, Block: ahead(o), ShortQueue: n.plan.NearLimit.Queue, ShortWait: n.plan.NearLimit.Wait,
-			SelfTrade: n.plan.SelfTrade, BreakAfter: n.plan.BreakAfter, Heir: a.heir,
+			CancelOnDisconnect: n.plan.CancelsCut, Block: reservedIDs(o), ShortQueue: n.plan.NearLimit.Queue, ShortWait: n.plan.NearLimit.Wait,
+			SelfTrade: n.plan.SelfTrade, BreakAfter: n.plan.BreakAfter, Heir: a.inheritingStrategy,
 			PositionsEvery: o.PositionCheck, CancelRate: n.plan.Rate.Cancels, QuestionRate: n.plan.Rate.Questions,
 		},
 		Journal: n.openJournal, Takeover: a.takeover, MayLogOn: a.mayLogOn, Opened: a.opened, Dial: dial, DropCopy: witness,
@@ -76,7 +76,8 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 	return a, err
 }
 
-// moreCapacity has an account try what waits for capacity. An owner that does not take it tries by itself in a moment.
+// moreCapacity makes an account retry the orders that wait for risk capacity. A failed send is
+// harmless, because the order manager also retries on a timer.
 func (n *Node) moreCapacity(name market.Account) {
 	for _, a := range n.OwnedAccounts() {
 		if a.plan.Account == name {
@@ -85,19 +86,21 @@ func (n *Node) moreCapacity(name market.Account) {
 	}
 }
 
-// inProcess is a session of order entry in the process. Its first line is made when the journal is open.
+// inProcess is a session with an in-process venue. Its dialer is created on first use, when the
+// journal is open.
 type inProcess struct {
 	once sync.Once
 	dial func(orders.Ear) (orders.Line, error)
 }
 
-// dialled makes lines of in-process order entry: the counterpart of a FIX initiator, with the same numbers and faults. The
-// first number lies above all that an earlier life of this journal can have used; the venue fills the gap.
-func (a *Account) dialled(s *inProcess, session string) func(orders.Ear) (orders.Line, error) {
+// inProcessDialer returns a dial function that behaves like a FIX initiator, including sequence
+// numbers and faults. The first sequence number is above any that an earlier journal epoch can have
+// used, and the venue fills the gap.
+func (a *Account) inProcessDialer(s *inProcess, session string) func(orders.Ear) (orders.Line, error) {
 	return func(ear orders.Ear) (orders.Line, error) {
 		s.once.Do(func() {
 			s.dial = sim.Dial(sim.GatewayConfig{
-				Port: a.n.world.Port, Session: sim.SessionID(session), Node: a.n.plan.Node, Venue: a.n.plan.Venue, Now: a.n.Now,
+				Port: a.n.env.Port, Session: sim.SessionID(session), Node: a.n.plan.Node, Venue: a.n.plan.Venue, Now: a.n.Now,
 				NextOut: uint64(a.n.JournalEpoch()-min(1, a.n.JournalEpoch()))<<32 + 1,
 			})
 		})
@@ -105,11 +108,11 @@ func (a *Account) dialled(s *inProcess, session string) func(orders.Ear) (orders
 	}
 }
 
-// wired reports whether accounts reach their venue over a wire.
-func (n *Node) wired() bool { return n.world.Port == nil }
+// usesFIX reports whether accounts reach their venue over FIX rather than in-process.
+func (n *Node) usesFIX() bool { return n.env.Port == nil }
 
-// closed lists what may not work now: the whole account by its effective mode, what latches of narrower scopes hold CLOSED, and
-// strategies that are down and keep nothing.
+// closed returns the scopes whose working orders must be cancelled: the whole account if it is
+// CLOSED, and otherwise the scopes latched CLOSED and the stopped strategies that keep no orders.
 func (a *Account) closed(now risk.Reading) []risk.Scope {
 	if mode, _ := a.n.Desk.Mode(a.plan.Account, now); mode == risk.Closed {
 		return []risk.Scope{risk.AccountScope(a.plan.Account)}
@@ -123,8 +126,9 @@ func (a *Account) closed(now risk.Reading) []risk.Scope {
 	return out
 }
 
-// ahead is how many names an owner sets aside at once: none where orders wait for the disk.
-func ahead(o config.Orders) int {
+// reservedIDs returns how many client order IDs to reserve at a time. It is 0 unless orders are
+// sent before they are durable.
+func reservedIDs(o config.Orders) int {
 	if o.Mode != modeHorizon {
 		return 0
 	}
@@ -141,7 +145,7 @@ func blockUnknown(word string) orders.BlockUnknown {
 	return orders.BlockInstrument
 }
 
-// openJournal gives an owner the log that the journal's child has opened.
+// openJournal returns the open journal and its records, or nil if it is not open.
 func (n *Node) openJournal() (orders.Log, iter.Seq2[journal.Record, error]) {
 	log := n.OpenedJournal()
 	if log == nil {
@@ -150,7 +154,7 @@ func (n *Node) openJournal() (orders.Log, iter.Seq2[journal.Record, error]) {
 	return log, log.Replay()
 }
 
-// accountChildren are the supervisors that the roster of venues adds, with the times of the configuration.
+// accountChildren returns one supervisor per account, with the configured timeouts.
 func (n *Node) accountChildren() []supervision.Child {
 	s := n.plan.Supervision
 	var out []supervision.Child
@@ -180,8 +184,8 @@ func (n *Node) accountChildren() []supervision.Child {
 	return out
 }
 
-// opened tells the account's strategies that a new owner speaks: what the last one knew and did not tell is missed, so who
-// is up starts again from the journal, and who is not takes no state that the last one gave.
+// opened reloads the account's strategies after the order manager has restarted, because its
+// previous incarnation may have journaled events that it never delivered.
 func (a *Account) opened(epoch uint64) {
 	if epoch > 1 {
 		a.reload()
@@ -197,7 +201,7 @@ func (a *Account) positionsChecked(c orders.PositionCheck) {
 	if len(c.Mismatches) == 0 {
 		log.Info("position check", "why", c.Why)
 	}
-	a.n.stirred()
+	a.n.notifyChange()
 }
 
 // adjusted restarts the strategies that a split affects: their positions and prices are in old units.
@@ -228,14 +232,14 @@ func (a *Account) reload() {
 		if s.Account != a.plan.Account {
 			continue
 		}
-		err := actors.Follow[strategy.Message](a.n.sys, StrategyActor(s.Name)).Tell(strategy.Missed(a.n.told[s.Name].Add(1)))
+		err := actors.Follow[strategy.Message](a.n.sys, StrategyActor(s.Name)).Tell(strategy.Missed(a.n.eventCounts[s.Name].Add(1)))
 		if errors.Is(err, actors.ErrFull) {
 			a.n.restart(s.Name)
 		}
 	}
 }
 
-// restart ends the present incarnation of a strategy; its supervisor starts the next.
+// restart stops a strategy's actor so that its supervisor restarts it.
 func (n *Node) restart(name string) {
-	_ = n.sys.StopActor(StrategyActor(name), 0) // none lives: the next one starts from the journal anyway
+	_ = n.sys.StopActor(StrategyActor(name), 0) // if it is down, it will reload from the journal anyway
 }

@@ -12,16 +12,16 @@ import (
 // AttachAdmin adds the admin API server and its supporting actors to the tree. cert is the server's
 // TLS certificate, or nil. Call it before Start.
 func (n *Node) AttachAdmin(server supervision.Child, cert *control.Papers) {
-	n.world.Control = []supervision.Child{server, n.observer(), n.rulingsChild()}
-	if n.papers = cert; cert != nil {
-		n.world.Control = append(n.world.Control, papersChild(cert))
+	n.env.Control = []supervision.Child{server, n.observer(), n.riskLogChild()}
+	if n.adminTLS = cert; cert != nil {
+		n.env.Control = append(n.env.Control, certReloadChild(cert))
 	}
 }
 
-// observeEvery is how often whoever waits at the door looks again, should nothing have rung.
+// observeEvery is the longest time between two checks by a waiting admin request.
 const observeEvery = 100 * time.Millisecond
 
-// observer rings the node's bell now and then, so that a wait at the door needs no clock.
+// observer wakes waiting admin requests periodically, so that they need no timers of their own.
 func (n *Node) observer() supervision.Child {
 	c := supervision.DefaultChild("observer", func(_ context.Context, b *supervision.Birth) error {
 		b.Run(func(ctx context.Context, out actors.Outside) error {
@@ -29,7 +29,7 @@ func (n *Node) observer() supervision.Child {
 				if err := out.Until(ctx, out.Now().Add(observeEvery)); err != nil {
 					return err
 				}
-				n.bell.ring()
+				n.changes.notify()
 			}
 		})
 		return nil
@@ -38,11 +38,12 @@ func (n *Node) observer() supervision.Child {
 	return c
 }
 
-// renewEvery is how often the files of the door's certificate are read again.
+// renewEvery is how often the admin API's certificate files are reloaded.
 const renewEvery = time.Second
 
-// papersChild keeps the certificate as its files are. It is no part of the door, so that a disk that hangs under the files keeps nobody out.
-func papersChild(p *control.Papers) supervision.Child {
+// certReloadChild reloads the admin API's certificate. It is separate from the server so that a
+// hung disk cannot lock operators out.
+func certReloadChild(p *control.Papers) supervision.Child {
 	return supervision.DefaultChild("certificate", func(_ context.Context, b *supervision.Birth) error {
 		b.Run(func(ctx context.Context, out actors.Outside) error {
 			return p.Keep(ctx, func(ctx context.Context) error { return out.Until(ctx, out.Now().Add(renewEvery)) }, b.Log())

@@ -11,17 +11,18 @@ import (
 
 const (
 	beaconEvery = 100 * time.Millisecond
-	beaconOld   = time.Second // then nothing of it is shown
+	beaconOld   = time.Second // older beacons are ignored
 )
 
-// heard is what another node last said of itself.
-type heard struct {
+// receivedBeacon is the latest status heartbeat from another node.
+type receivedBeacon struct {
 	link.Beacon
-	at int64 // instant
+	at int64 // monotonic time of receipt
 }
 
-// shine tells the others how this node is until ctx ends. No promise rests on it, so what does not leave is not told again.
-func (p *Peers) shine(ctx context.Context, out actors.Outside) error {
+// sendBeacons sends status heartbeats to the other nodes until ctx ends. Safety does not depend on
+// them, so failed sends are not retried.
+func (p *Peers) sendBeacons(ctx context.Context, out actors.Outside) error {
 	for {
 		b := p.beacon()
 		for _, other := range p.link.Peers() {
@@ -35,7 +36,7 @@ func (p *Peers) shine(ctx context.Context, out actors.Outside) error {
 	}
 }
 
-// beacon is how this node is now.
+// beacon returns this node's current status heartbeat.
 func (p *Peers) beacon() link.Beacon {
 	now, m := p.n.Now(), p.n.Desk.Machine()
 	b := link.Beacon{DiskAge: p.member.Load().StoreAge(now.Mono)}
@@ -43,7 +44,7 @@ func (p *Peers) beacon() link.Beacon {
 	b.DigestAt, b.Digest = m.Newest()
 	if c := p.n.journal.Load(); c != nil {
 		if free, known := c.log.Free(); known {
-			b.Free = uint64(max(1, free)) // 0: it is not known
+			b.Free = uint64(max(1, free)) // 0 would mean unknown
 		}
 	}
 	gate := p.n.Desk.Gatez(now, "")
@@ -51,15 +52,15 @@ func (p *Peers) beacon() link.Beacon {
 	return b
 }
 
-// Beacon notes how another node is.
+// Beacon records a status heartbeat from another node.
 func (p *Peers) Beacon(from string, b link.Beacon) {
 	at := p.n.Now().Mono
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.beacons[from] = heard{b, at}
+	p.beacons[from] = receivedBeacon{b, at}
 }
 
-// beaconOf returns how a node is, itself included, if it has said so a moment ago.
+// beaconOf returns the latest heartbeat of a node, which may be this one, and whether it is recent.
 func (p *Peers) beaconOf(id string) (b link.Beacon, known bool) {
 	if id == p.id {
 		return p.beacon(), true
@@ -71,15 +72,16 @@ func (p *Peers) beaconOf(id string) (b link.Beacon, known bool) {
 	return h.Beacon, ok && now-h.at <= int64(beaconOld)
 }
 
-// PeerHealth is what a beacon says, as people read it. What is not known is null.
+// PeerHealth is the JSON form of a node's status heartbeat. Unknown values are null.
 type PeerHealth struct {
 	AppliedIndex   *uint64 `json:"applied_index"`
-	DigestOK       *bool   `json:"digest_ok"` // its state is this node's, behind the newest entry that both have summed
+	DigestOK       *bool   `json:"digest_ok"` // its latest state digest matches this node's
 	DiskWriteAgeMS *int64  `json:"disk_write_age_ms"`
 	FreeBytes      *uint64 `json:"free_bytes"`
-	Mode           *string `json:"mode"` // of its gates together
+	Mode           *string `json:"mode"` // combined mode of its gates
 }
 
+// HealthOf returns a node's health from its latest heartbeat, or all nulls if none is recent.
 func (p *Peers) HealthOf(id string) (c PeerHealth) {
 	b, known := p.beaconOf(id)
 	if !known {

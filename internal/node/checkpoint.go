@@ -13,30 +13,31 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// How often it is looked whether a checkpoint is due or a segment old enough to go, and how a checkpoint is written: a few parts, and
-// then a wait until they are durable, so that the records of orders never stand behind more than that.
+// Checkpoint pacing. The writer waits for durability after every partsAtOnce parts, which bounds
+// how much checkpoint data can be queued ahead of an order's record.
 const (
 	checkpointEvery = time.Second
 	retireEvery     = time.Minute
 	partsAtOnce     = 8
-	durableEvery    = time.Millisecond // between two looks at the watermark
+	durableEvery    = time.Millisecond // poll interval for the durable watermark
 )
 
-// errGivenUp is a checkpoint that was not finished: its journal is not OK any more.
-var errGivenUp = errors.New("the journal takes no record")
+// errGivenUp means that the journal failed while a checkpoint was being written.
+var errGivenUp = errors.New("the journal is not writable")
 
-// archive makes the checkpoints of one opening of the journal and lets go what nobody needs any more. It runs beside the
-// committer and the owners of the orders, and neither waits for it.
-type archive struct {
+// checkpointer writes journal checkpoints and deletes expired segments. It runs concurrently with
+// the committer and the order managers and never blocks them.
+type checkpointer struct {
 	n       *Node
 	log     *journal.Log
-	failed  journal.LSN // what could not be covered: tried again when there is more
-	whole   journal.LSN // the end of the segments that were whole at the last look at what is old
-	retired int64       // instant of that look
+	failed  journal.LSN // target of the last failed checkpoint; only a later one is tried
+	whole   journal.LSN // end of the completed segments at the last retention check
+	retired int64       // monotonic time of that check
 }
 
-// run looks until ctx ends. What goes wrong is said and tried again: trading goes on without a checkpoint, and a start reads more.
-func (a *archive) run(ctx context.Context, out actors.Outside) error {
+// run polls for due checkpoints until ctx ends. Failures are logged and retried later: a missing
+// checkpoint only makes the next start slower.
+func (a *checkpointer) run(ctx context.Context, out actors.Outside) error {
 	for {
 		if err := out.Until(ctx, out.Now().Add(checkpointEvery)); err != nil {
 			return err
@@ -50,7 +51,7 @@ func (a *archive) run(ctx context.Context, out actors.Outside) error {
 				return ctx.Err()
 			case err != nil:
 				a.failed = covers
-				a.n.log.Error("no checkpoint was made", "event", "checkpoint", "covers", covers, "err", err)
+				a.n.log.Error("journal checkpoint failed", "event", "checkpoint", "covers", covers, "err", err)
 			default:
 				c := a.log.Checkpoint()
 				a.n.log.Info("checkpoint", "event", "checkpoint", "covers", c.Covers, "parts", c.Parts, "bytes", c.Size, "took", out.Now().Sub(began))
@@ -60,8 +61,8 @@ func (a *archive) run(ctx context.Context, out actors.Outside) error {
 	}
 }
 
-// checkpoint folds the journal up to covers and writes what that gives.
-func (a *archive) checkpoint(ctx context.Context, out actors.Outside, covers journal.LSN) error {
+// checkpoint replays the journal up to covers and writes the resulting state.
+func (a *checkpointer) checkpoint(ctx context.Context, out actors.Outside, covers journal.LSN) error {
 	state := orders.NewCheckpoint(a.n.optionsOf)
 	for r, err := range a.log.Replay() {
 		out.Beat()
@@ -95,8 +96,9 @@ func (a *archive) checkpoint(ctx context.Context, out actors.Outside, covers jou
 	return a.append(ctx, out, true, w.Close)
 }
 
-// append appends one record of a checkpoint, as soon as there is room, and waits until it is durable if it is to.
-func (a *archive) append(ctx context.Context, out actors.Outside, wait bool, do func() (journal.LSN, error)) error {
+// append adds one checkpoint record, retrying while the queue is full. If wait is set, it returns
+// once the record is durable.
+func (a *checkpointer) append(ctx context.Context, out actors.Outside, wait bool, do func() (journal.LSN, error)) error {
 	lsn, err := do()
 	for errors.Is(err, journal.ErrFull) {
 		if err := out.Until(ctx, out.Now().Add(durableEvery)); err != nil {
@@ -113,9 +115,9 @@ func (a *archive) append(ctx context.Context, out actors.Outside, wait bool, do 
 	return err
 }
 
-// retire lets the segments go that are older than the audit wants them: it looks when one was begun, since only then a restart
-// needs less, and every minute, since they age.
-func (a *archive) retire(out actors.Outside, whole journal.LSN) {
+// retire deletes segments older than journal.keep. It checks whenever a segment has been completed,
+// and otherwise once a minute.
+func (a *checkpointer) retire(out actors.Outside, whole journal.LSN) {
 	now := out.Instant()
 	if whole == a.whole && now-a.retired < int64(retireEvery) {
 		return
@@ -123,14 +125,15 @@ func (a *archive) retire(out actors.Outside, whole journal.LSN) {
 	a.whole, a.retired = whole, now
 	gone, err := a.log.Retire(out.Now().UnixNano(), a.n.plan.Journal.Keep)
 	if gone > 0 {
-		a.n.log.Info("segments of the journal are gone", "event", "retire", "segments", gone, "keep", a.n.plan.Journal.Keep)
+		a.n.log.Info("deleted expired journal segments", "event", "retire", "segments", gone, "keep", a.n.plan.Journal.Keep)
 	}
 	if err != nil {
-		a.n.log.Error("segments of the journal cannot go", "event", "retire", "err", err)
+		a.n.log.Error("failed to delete expired journal segments", "event", "retire", "err", err)
 	}
 }
 
-// optionsOf are those under which the records of an account are folded, whether this node owns it or not.
+// optionsOf returns the options for replaying an account's records, whether or not this node owns
+// the account.
 func (n *Node) optionsOf(a market.Account) orders.Options {
 	o, d := n.plan.Orders, n.plan.Dialect
 	declared := d != config.Dialect{} // a paper venue has no dialect

@@ -14,15 +14,15 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// Membership is how a node is a member of its cluster.
+// Membership configures a node as a member of a cluster.
 type Membership struct {
 	cluster.Config
-	Port  string      // host and port on which it meets the others; empty: it is alone
-	Files certs.Files // certificates of the port; none: it speaks plain text, on this machine
+	Port  string      // listen address for other nodes; empty in a single-node cluster
+	Files certs.Files // TLS files; if empty, the link is plain text and loopback only
 }
 
-// RaftCluster is the child of a real cluster member: it opens the store, restores the replica, and runs the engine.
-// Ready does not mean led: a node alone comes up and can cancel.
+// RaftCluster returns an Env.Cluster that opens the Raft store, restores the risk state and runs
+// Raft. The child becomes ready without a leader, so an isolated node can still cancel orders.
 func RaftCluster(m Membership) func(n *Node) supervision.Child {
 	return func(n *Node) supervision.Child {
 		return supervision.DefaultChild(ClusterPath, func(_ context.Context, b *supervision.Birth) error {
@@ -32,7 +32,7 @@ func RaftCluster(m Membership) func(n *Node) supervision.Child {
 }
 
 func (n *Node) startRaft(m Membership, b *supervision.Birth) error {
-	p := &Peers{n: n, id: m.Node, acks: map[string]map[string]ack{}, since: map[string]moment{}, beacons: map[string]heard{}}
+	p := &Peers{n: n, id: m.Node, acks: map[string]map[string]ack{}, since: map[string]tripTimes{}, beacons: map[string]receivedBeacon{}}
 	for _, first := range m.Peers {
 		p.first = append(p.first, link.Member{Node: first.ID, Addr: first.Addr, Name: link.Name(m.Cluster, first.ID)})
 	}
@@ -42,24 +42,24 @@ func (n *Node) startRaft(m Membership, b *supervision.Birth) error {
 	cfg.Duty = n.lead
 	cfg.Events.Vacant = func(yes bool) {
 		if yes {
-			n.log.Error("nobody leads the cluster", "event", "leader", "code", "none")
+			n.log.Error("the cluster has no leader", "event", "leader", "code", "none")
 			return
 		}
 		n.log.Info("the cluster has a leader again", "event", "leader", "code", "known")
 	}
 	cfg.Events.StoreSlow = func(age time.Duration) {
-		n.log.Error("the disk under the cluster's log does not answer", "event", "disk", "code", risk.CodeDiskSlow, "age", age)
+		n.log.Error("the disk of the Raft log is not responding", "event", "disk", "code", risk.CodeDiskSlow, "age", age)
 	}
 	if m.Port != "" {
 		port, err := link.Open(p.port(m, b))
 		if err != nil {
-			return fmt.Errorf("opening the port to other nodes: %w", err)
+			return fmt.Errorf("open the cluster port: %w", err)
 		}
 		p.link, cfg.Wire = port, port.Streams()
 	}
 	member, err := cluster.Open(cfg)
 	if err != nil {
-		err = fmt.Errorf("opening the cluster: %w", err)
+		err = fmt.Errorf("open the cluster: %w", err)
 		if p.link != nil {
 			err = errors.Join(err, p.link.Close())
 		}
@@ -73,7 +73,8 @@ func (n *Node) startRaft(m Membership, b *supervision.Birth) error {
 		if p.link == nil || !errors.Is(err, cluster.ErrStore) {
 			return err
 		}
-		// The engine may be in a write that hangs, and then nobody could open its log again. Others lead: this node ends in order, while its sessions live.
+		// Raft may be stuck in a write, in which case a restart could not reopen its log. Leave the
+		// cluster to the other nodes and shut down while the venue sessions can still cancel.
 		if f := n.hooks.Fatal; f != nil {
 			f(err)
 		}
@@ -83,13 +84,13 @@ func (n *Node) startRaft(m Membership, b *supervision.Birth) error {
 	if p.link != nil {
 		b.Run(func(ctx context.Context, _ actors.Outside) error { return p.link.Run(ctx) })
 		b.Run(p.spread)
-		b.Run(p.shine)
-		b.Run(p.makeWay)
+		b.Run(p.sendBeacons)
+		b.Run(p.transferOnLowSpace)
 	}
 	return nil
 }
 
-// lead is the leader's duty: risk opens the term, and does what only a leader does, for as long as it lasts.
+// lead notifies the risk engine of the start and end of this node's term as leader.
 func (n *Node) lead(ctx context.Context, term uint64) error {
 	n.log.Info("leadership", "event", "owner", "term", term, "leads", true)
 	n.LeaderIs(term, true)

@@ -10,54 +10,54 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// errand is what the committer is woken for. Whichever it is, nothing that is queued is left behind: one of them may find the
-// pipe full of the other.
-type errand uint8
+// wakeReason is why the committer is woken. It commits queued records for any reason, because a
+// commit request is dropped if the pipe is full of other requests.
+type wakeReason uint8
 
 const (
-	commitQueued errand = iota + 1
-	lookAtSpace
-	setNumbersAside
+	commitQueued wakeReason = iota + 1
+	checkSpace
+	reserveSeqNums
 )
 
-// committer makes durable what is appended to one opening of the journal. It alone waits for the disk, for as long as that
-// takes: how long that is, others see, so that a disk which hangs is told from a committer with nothing to do.
+// committer makes appended journal records durable. It blocks on the disk without a timeout and
+// publishes when each call began, so that a hung disk can be distinguished from an idle committer.
 type committer struct {
 	n    *Node
 	log  *journal.Log
-	work *actors.Pipe[errand]
-	at   atomic.Int64 // instant at which the call to the disk that is under way began; 0: none is
+	work *actors.Pipe[wakeReason]
+	at   atomic.Int64 // monotonic start of the current disk call; 0 if idle
 
-	mu     sync.Mutex // so that what risk hears last is what was seen last
-	told   risk.Journal
-	polled int64       // instant of the last call of tell
-	scarce atomic.Bool // free space is; written under mu
+	mu       sync.Mutex // keeps reports to the risk engine in order
+	reported risk.Journal
+	polled   int64       // monotonic time of the last call of report
+	lowSpace atomic.Bool // written under mu
 }
 
-// run commits batch by batch until ctx ends; then what is left.
+// run commits batches until ctx ends, and then commits the remaining records.
 func (c *committer) run(ctx context.Context, out actors.Outside) error {
 	for {
 		why, err := c.work.Next(ctx, out)
 		if err != nil {
-			c.onDisk(out, func() { _, _ = c.log.Commit() }) // the last records; a log that cannot has said so before
+			c.onDisk(out, func() { _, _ = c.log.Commit() }) // final flush; the log's state records a failure
 			return err
 		}
 		var lsn journal.LSN
 		c.onDisk(out, func() {
 			switch why {
-			case lookAtSpace:
+			case checkSpace:
 				c.log.Look()
-			case setNumbersAside:
-				if err := c.n.numbers.setAside(c.log); err != nil {
-					c.n.log.Error("message numbers are not set aside: the next life may find them used", "event", "journal_dead", "err", err)
+			case reserveSeqNums:
+				if err := c.n.numbers.reserve(c.log); err != nil {
+					c.n.log.Error("failed to reserve FIX sequence numbers; the venue may reject the logon after a restart", "event", "journal_dead", "err", err)
 				}
 			case commitQueued:
 			}
 			if why == commitQueued || c.log.Queued() > 0 {
-				lsn, _ = c.log.Commit() // what is wrong is the log's state
+				lsn, _ = c.log.Commit() // errors show in the log's state
 			}
 		})
-		c.tell()
+		c.report()
 		if lsn == 0 || c.log.State() != journal.OK {
 			continue
 		}
@@ -67,39 +67,39 @@ func (c *committer) run(ctx context.Context, out actors.Outside) error {
 	}
 }
 
-// onDisk shows others since when a call waits for the disk.
+// onDisk runs call and publishes its start time while it runs.
 func (c *committer) onDisk(out actors.Outside, call func()) {
 	c.at.Store(max(1, out.Instant()))
 	defer c.at.Store(0)
 	call()
 }
 
-// tell tells risk how the journal is, when that has changed. The committer calls it after each batch, and a clock beside it for
-// when there is no after.
-func (c *committer) tell() {
+// report sends the journal's state to the risk engine if it has changed. It runs after each batch,
+// and also on a timer in case a batch hangs.
+func (c *committer) report() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.n.journal.Load() != c {
-		return // another opening of the journal counts, or none
+		return // the journal has been closed or reopened
 	}
 	c.discountPause(c.n.Now().Mono)
 	now := c.state()
-	now.Scarce = c.judgeSpace()
-	if now == c.told {
+	now.Scarce = c.updateLowSpace()
+	if now == c.reported {
 		return
 	}
-	if now.Stall > c.told.Stall {
-		c.n.log.Error("the journal's disk does not answer: shut", "event", "disk", "code", stallCodes[now.Stall])
+	if now.Stall > c.reported.Stall {
+		c.n.log.Error("journal disk is not responding; gate closed", "event", "disk", "code", stallCodes[now.Stall])
 	}
-	if now.Stall == risk.StallNone && c.told.Stall != risk.StallNone {
-		c.n.log.Warn("the journal's disk answers again", "event", "disk")
+	if now.Stall == risk.StallNone && c.reported.Stall != risk.StallNone {
+		c.n.log.Warn("journal disk is responding again", "event", "disk")
 	}
-	c.told = now
+	c.reported = now
 	c.n.tellRisk(now)
 }
 
-// discountPause takes time in which the process did not run off the age of the current disk call.
-// tell runs every Slow/2, so a gap of twice that means that the process was paused.
+// discountPause subtracts time in which the process did not run from the age of the current disk
+// call. report runs every Slow/2, so a gap of twice that means that the process was paused.
 func (c *committer) discountPause(now int64) {
 	gap, slow := now-c.polled, int64(c.n.plan.Disk.Slow)
 	c.polled = now
@@ -110,7 +110,7 @@ func (c *committer) discountPause(now int64) {
 
 var stallCodes = [...]risk.Code{risk.StallSlow: risk.CodeDiskSlow, risk.StallStuck: risk.CodeDiskStuck}
 
-// state says how the journal is, as risk wants to know it.
+// state returns the journal's health in the form that the risk engine takes.
 func (c *committer) state() risk.Journal {
 	out := risk.Journal{Group: c.log.Group(), Epoch: c.log.Epoch(), Full: c.log.Low(), Stall: c.stall()}
 	switch c.log.State() {
@@ -124,7 +124,7 @@ func (c *committer) state() risk.Journal {
 	return out
 }
 
-// stall judges the call to the disk that is under way.
+// stall classifies the current disk call by how long it has taken.
 func (c *committer) stall() risk.Stall {
 	at, disk := c.at.Load(), c.n.plan.Disk
 	if at == 0 || disk.Slow == 0 {

@@ -10,20 +10,22 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
+// Zombie describes an actor incarnation that did not stop and was abandoned.
 type Zombie struct {
 	Epoch uint64 `json:"epoch"`
 	Cause string `json:"cause"`
 	Since string `json:"since"`
 }
 
-// wrecks is what the tree's snapshot does not keep of those that ended: the stack of the last panic, and why and when one was left.
-type wrecks struct {
+// crashRecords holds details that the tree snapshot omits: the stack hash of each actor's last
+// panic, and why and when incarnations were abandoned.
+type crashRecords struct {
 	mu     sync.Mutex
 	stacks map[string]string
 	left   map[supervision.Incarnation]Zombie
 }
 
-func (w *wrecks) panicked(path string, stack []byte) {
+func (w *crashRecords) panicked(path string, stack []byte) {
 	if len(stack) == 0 {
 		return
 	}
@@ -37,7 +39,7 @@ func (w *wrecks) panicked(path string, stack []byte) {
 	w.stacks[path] = fmt.Sprintf("%016x", h.Sum64())
 }
 
-func (w *wrecks) leave(id supervision.Incarnation, cause supervision.Reason, at time.Time) {
+func (w *crashRecords) abandoned(id supervision.Incarnation, cause supervision.Reason, at time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.left == nil {
@@ -46,7 +48,7 @@ func (w *wrecks) leave(id supervision.Incarnation, cause supervision.Reason, at 
 	w.left[id] = Zombie{id.Epoch, string(cause), market.StampOf(at).String()}
 }
 
-func (w *wrecks) late(id supervision.Incarnation) {
+func (w *crashRecords) late(id supervision.Incarnation) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	delete(w.left, id)
@@ -54,17 +56,17 @@ func (w *wrecks) late(id supervision.Incarnation) {
 
 // StackHash returns the hash of the stack of an actor's last panic.
 func (n *Node) StackHash(path string) (hash string, ok bool) {
-	n.wrecks.mu.Lock()
-	defer n.wrecks.mu.Unlock()
-	hash, ok = n.wrecks.stacks[path]
+	n.crashes.mu.Lock()
+	defer n.crashes.mu.Unlock()
+	hash, ok = n.crashes.stacks[path]
 	return hash, ok
 }
 
 // Zombie returns why and when an incarnation was abandoned.
 func (n *Node) Zombie(id supervision.Incarnation) Zombie {
-	n.wrecks.mu.Lock()
-	defer n.wrecks.mu.Unlock()
-	z := n.wrecks.left[id]
+	n.crashes.mu.Lock()
+	defer n.crashes.mu.Unlock()
+	z := n.crashes.left[id]
 	z.Epoch = id.Epoch
 	return z
 }

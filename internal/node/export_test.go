@@ -25,10 +25,10 @@ func (n *Node) Place(a market.Account, p orders.Place) error { return n.AccountO
 func Bounded(log risk.Log, within time.Duration) risk.Log { return proposer{log, within} }
 
 // BothTold is bothTold.
-var BothTold = bothTold
+var BothTold = combineEvents
 
 // Prices reads a board as the gates of a node do.
 func Prices(b *feeds.Board) risk.Prices { return prices{b} }
 
 // CertificateEnds is what a status says of a certificate with so many days left.
-var CertificateEnds = certificateEnds
+var CertificateEnds = certExpiryWarnings

@@ -12,24 +12,25 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// The children of an account that speak FIX, each ahead of the one that logs on by it: the session, and the drop copy's link.
+// Names of an account's FIX engine children, for order entry and drop copy. Each starts before the
+// actor that logs on through it.
 const (
 	wireChild     = "fix"
 	copyWireChild = "copy_fix"
 )
 
-var errNoWire = errors.New("the FIX engine of the account does not run")
+var errNoWire = errors.New("the account's FIX engine is not running")
 
-// fixSession is the FIX session of an account over all incarnations of its child. The engine is made at the first of them, when the journal is
-// open: that says which message numbers are free.
+// fixSession is an account's FIX session and survives restarts of its child. The engine is created
+// at the first start, because the initial sequence number comes from the open journal.
 type fixSession struct {
 	a      *Account
-	name   string // of the child
+	name   string // child name
 	sender string // our CompID
 	engine atomic.Pointer[ordersfix.Engine]
 }
 
-// dial is the Dial of the account.
+// dial implements orders.AccountConfig.Dial.
 func (s *fixSession) dial(ear orders.Ear) (orders.Line, error) {
 	e := s.engine.Load()
 	if e == nil {
@@ -69,7 +70,7 @@ func alwaysRun(ctx context.Context, run func(context.Context) error) func(contex
 	}
 }
 
-// config is the account's session as the node file says.
+// config builds the session's settings from the plan.
 func (s *fixSession) config(log *slog.Logger) ordersfix.Config {
 	n, p := s.a.n, s.a.plan
 	c := ordersfix.DefaultConfig()
@@ -83,7 +84,8 @@ func (s *fixSession) config(log *slog.Logger) ordersfix.Config {
 	return c
 }
 
-// child is the engine's place in the account's tree. Its turns wait for sockets, so nothing watches them: the session has timers.
+// child returns the engine's child spec. It has no watchdog, because it blocks on sockets and the
+// session has its own timeouts.
 func (s *fixSession) child() supervision.Child {
 	c := supervision.DefaultChild(s.name, s.start)
 	times := s.a.n.plan.Supervision

@@ -11,22 +11,24 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// gateBook is what one strategy was last told of its gates: the one over everything it does, under the zero Instrument, and that of
-// each instrument. It is written where risk has looked at all modes, and read in the strategy's turn.
-type gateBook struct {
-	told atomic.Pointer[map[market.Instrument]strategy.Gate]
+// gateCache holds the gate states last published to a strategy, by instrument. The zero Instrument
+// is the key of the strategy-wide gate. publishGates writes it and the strategy reads it
+// concurrently.
+type gateCache struct {
+	published atomic.Pointer[map[market.Instrument]strategy.Gate]
 
-	uniform bool // each instrument in told has the strategy's mode and reason; only for gatesLooked
+	uniform bool // all instruments match the strategy-wide gate; used only by publishGates
 }
 
-func (b *gateBook) all() map[market.Instrument]strategy.Gate {
-	if p := b.told.Load(); p != nil {
+func (b *gateCache) all() map[market.Instrument]strategy.Gate {
+	if p := b.published.Load(); p != nil {
 		return *p
 	}
 	return nil
 }
 
-// gateOf is how things stand now for a strategy in an instrument. Since when is known of a mode that was looked at before.
+// gateOf returns a strategy's current gate state for an instrument. Since is carried over from the
+// published state if the mode is unchanged.
 func (n *Node) gateOf(s *nodeplan.StrategyPlan, i market.Instrument, now risk.Reading) strategy.Gate {
 	mode, why := n.Desk.ModeOf(s.Account, s.Name, i, now)
 	g := strategy.Gate{Scope: risk.Scope{Account: string(s.Account), Strategy: s.Name, Instrument: risk.All}, Instrument: i, Mode: mode}
@@ -44,8 +46,9 @@ func (n *Node) gateOf(s *nodeplan.StrategyPlan, i market.Instrument, now risk.Re
 	return g
 }
 
-// gatesLooked tells each strategy which of the modes that touch it have changed. What all of its instruments share is told once.
-func (n *Node) gatesLooked(now risk.Reading) {
+// publishGates notifies each strategy of changes to its gate modes. A change that affects all its
+// instruments is sent once.
+func (n *Node) publishGates(now risk.Reading) {
 	for k := range n.plan.Strategies {
 		s := &n.plan.Strategies[k]
 		book := n.gates[s.Name]
@@ -53,7 +56,7 @@ func (n *Node) gatesLooked(now risk.Reading) {
 		all := n.gateOf(s, market.Instrument{}, now)
 		was, known := before[market.Instrument{}]
 		if book.uniform && was == all && !n.Desk.ModeVariesByInstrument(s.Account) {
-			continue // this runs in every turn of the holder, and nearly always nothing has changed
+			continue // fast path: this runs on every message to the lease holder
 		}
 		after := make(map[market.Instrument]strategy.Gate, len(s.Contracts)+1)
 		after[market.Instrument{}], book.uniform = all, true
@@ -74,10 +77,10 @@ func (n *Node) gatesLooked(now risk.Reading) {
 		if maps.Equal(before, after) {
 			continue
 		}
-		book.told.Store(&after) // who is told may ask at once
+		book.published.Store(&after) // store first: a notified strategy may read it immediately
 		to := actors.Follow[strategy.Message](n.sys, StrategyActor(s.Name))
 		for _, g := range tell {
-			_ = to.Tell(strategy.GateChanged(g)) // one that is down reads its gate when it starts
+			_ = to.Tell(strategy.GateChanged(g)) // a stopped strategy reads its gate when it starts
 		}
 	}
 }

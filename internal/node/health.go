@@ -25,46 +25,47 @@ func (n *Node) sessionWarnings() (out []string) {
 	return out
 }
 
-// Warnings are what an operator should not overlook.
+// Warnings returns the conditions that need an operator's attention.
 func (n *Node) Warnings() []string {
 	out := []string{}
 	if n.plan.Risk.FirstOpen == risk.PolicyAuto {
 		out = append(out, "risk.first_open is auto: the first start opens without an operator")
 	}
-	if c := n.journal.Load(); c != nil && c.scarce.Load() {
-		out = append(out, spaceIsScarce)
+	if c := n.journal.Load(); c != nil && c.lowSpace.Load() {
+		out = append(out, lowSpaceWarning)
 	}
 	out = append(out, n.configWarnings()...)
 	out = append(out, n.sessionWarnings()...)
-	if n.papers != nil {
-		out = append(out, certificateEnds(n.papers.DaysLeft())...)
+	if n.adminTLS != nil {
+		out = append(out, certExpiryWarnings(n.adminTLS.DaysLeft())...)
 	}
 	return out
 }
 
-// fewDays are when an operator should see to another certificate.
-const fewDays = 14
+// certWarningDays is how many days before a certificate expires the warning appears.
+const certWarningDays = 14
 
-// certificateEnds is what to say of a certificate with so many whole days left; nothing while there are enough.
-func certificateEnds(days int) []string {
+// certExpiryWarnings returns a warning if a certificate has expired or will soon.
+func certExpiryWarnings(days int) []string {
 	switch {
 	case days < 0:
-		return []string{"admin.tls: the certificate has ended, and nobody who checks it comes in"}
-	case days < fewDays:
-		return []string{fmt.Sprintf("admin.tls: the certificate ends in %d days", days)}
+		return []string{"admin.tls: the certificate has expired; clients that verify it cannot connect"}
+	case days < certWarningDays:
+		return []string{fmt.Sprintf("admin.tls: the certificate expires in %d days", days)}
 	}
 	return nil
 }
 
-// JournalStatus is the journal in a status.
+// JournalStatus is the journal section of the node's status.
 type JournalStatus struct {
 	State     string `json:"state"`
 	Group     string `json:"group"`
 	Epoch     uint32 `json:"epoch"`
 	Watermark string `json:"watermark"`
-	FreeBytes *int64 `json:"free_bytes"` // at the last look; null: unknown
+	FreeBytes *int64 `json:"free_bytes"` // at the last check; null if unknown
 }
 
+// JournalStatus returns the current state of the order journal.
 func (n *Node) JournalStatus() JournalStatus {
 	c := n.journal.Load()
 	if c == nil {
@@ -78,7 +79,7 @@ func (n *Node) JournalStatus() JournalStatus {
 	return s
 }
 
-// stateOf is the log's state; of one that goes on, what its disk lacks.
+// stateOf returns the journal's state or, if the journal is intact, any problem with its disk.
 func stateOf(c *committer) string {
 	stall := c.stall()
 	switch {
@@ -94,13 +95,13 @@ func stateOf(c *committer) string {
 	return c.log.State().String()
 }
 
-// Up says whether every account is OPEN and every strategy is ready: the node does what it is for.
+// Up reports whether every owned account is OPEN and all their strategies are ready.
 func (n *Node) Up() bool { return n.WhyNotUp() == "" }
 
-// WhyNotUp names the first thing that is not up, or nothing.
+// WhyNotUp returns the first reason why Up is false, or "" if it is true.
 func (n *Node) WhyNotUp() string {
 	if len(n.OwnedAccounts()) == 0 {
-		return "no account is this node's"
+		return "this node owns no account"
 	}
 	for _, a := range n.OwnedAccounts() {
 		mode, why := n.Desk.Mode(a.plan.Account, n.Now())
@@ -121,7 +122,7 @@ func (n *Node) WhyNotUp() string {
 	return ""
 }
 
-// Positions gives the net position of each symbol over all accounts, zero ones left out.
+// Positions returns the non-zero net position of each symbol, summed over the owned accounts.
 func (n *Node) Positions() map[string]market.Qty {
 	out := map[string]market.Qty{}
 	for _, a := range n.OwnedAccounts() {

@@ -13,33 +13,34 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// OrderEvent is one event of an order, as its owner told it.
+// OrderEvent is an order event together with its account.
 type OrderEvent struct {
 	Account market.Account
 	Event   orders.Event
 }
 
-// told takes each event of the account's orders, in the owner's turn: the strategy hears of its own.
-func (a *Account) told(e orders.Event) {
+// onOrderEvent forwards an order event to the strategy that placed the order. The order manager
+// calls it.
+func (a *Account) onOrderEvent(e orders.Event) {
 	n := a.n
 	if f := n.hooks.Order; f != nil {
 		f(OrderEvent{a.plan.Account, e})
 	}
-	if count := n.told[e.Strategy]; count != nil {
+	if count := n.eventCounts[e.Strategy]; count != nil {
 		number := count.Add(1)
-		n.untold[e.Strategy].add(number, e)
+		n.backlogs[e.Strategy].add(number, e)
 		err := actors.Follow[strategy.Message](n.sys, StrategyActor(e.Strategy)).Tell(strategy.Told(e, number))
 		if errors.Is(err, actors.ErrFull) {
 			n.lostEvent(e.Strategy, err)
 		}
 	}
-	n.stirred()
+	n.notifyChange()
 }
 
-// lostEvent ends a strategy that did not hear of its own order: it comes back with its state from the journal, which
-// knows (P8).
+// lostEvent restarts a strategy that missed an order event, so that it reloads its state from the
+// journal.
 func (n *Node) lostEvent(name string, err error) {
-	n.log.Error("a strategy did not hear of its order", "event", "lost", "strategy", name, "err", err)
+	n.log.Error("strategy missed an order event; restarting it", "event", "lost", "strategy", name, "err", err)
 	if f := n.hooks.Lost; f != nil {
 		f(name, err)
 	}
@@ -60,23 +61,23 @@ func (a *Account) events() orders.Events {
 		},
 		ReconcileDone: func(differences int, _ time.Duration) {
 			a.n.log.Info("reconciled", "event", "reconcile", "account", a.plan.Account, "differences", differences)
-			a.n.stirred()
+			a.n.notifyChange()
 		},
 		Flag: func(f orders.Flag, e orders.Event) {
-			a.n.log.Warn("odd report", "event", "flag", "account", a.plan.Account, "order", e.Order, "code", f.String())
+			a.n.log.Warn("unexpected execution report", "event", "flag", "account", a.plan.Account, "order", e.Order, "code", f.String())
 		},
 		Unknown: func(e orders.Event) {
-			a.n.log.Warn("order is of unknown state", "event", "unknown", "account", a.plan.Account, "order", e.Order)
+			a.n.log.Warn("order state is unknown", "event", "unknown", "account", a.plan.Account, "order", e.Order)
 		},
 		Survived: func(e orders.Event) {
-			a.n.log.Warn("order was not cancelled with its session", "event", "survived", "account", a.plan.Account, "order", e.Order)
+			a.n.log.Warn("order was not cancelled on disconnect", "event", "survived", "account", a.plan.Account, "order", e.Order)
 		},
 		Breaker: func(from, to resilience.State) {
 			a.breaker.Store(uint32(to))
-			a.n.log.Warn("breaker of questions to the venue", "event", "breaker", "account", a.plan.Account, "from", from.String(), "code", to.String())
+			a.n.log.Warn("circuit breaker for venue status requests changed state", "event", "breaker", "account", a.plan.Account, "from", from.String(), "code", to.String())
 		},
 		Break: func(m risk.Mode, differ int) {
-			a.n.log.Warn("the account against its drop copy", "event", "break", "account", a.plan.Account, "code", m.String(), "orders", differ)
+			a.n.log.Warn("drop copy comparison changed", "event", "break", "account", a.plan.Account, "code", m.String(), "orders", differ)
 		},
 		LinkState: func(e orders.LinkEvent, why string) {
 			a.n.log.Info("venue session", "event", "session", "account", a.plan.Account, "code", e.String(), "why", why)
@@ -84,29 +85,30 @@ func (a *Account) events() orders.Events {
 	}
 }
 
-// leftMost is how many goroutines an incarnation of a strategy may leave behind before it is an error.
-const leftMost = 100
+// maxLeakedGoroutines is the count above which a strategy's goroutine leak is logged as an error.
+const maxLeakedGoroutines = 100
 
-// strategyEvents are the hooks of the node's strategies, and a line of the log where somebody ought to look.
+// strategyEvents returns the strategy hooks, extended to log goroutine leaks.
 func (n *Node) strategyEvents() strategy.Events {
 	e := n.hooks.Strategy
 	left := e.Goroutines
 	if left == nil {
-		return e // to count them stops the world: not for nobody
+		return e // counting goroutines stops the world, so skip it without a hook
 	}
 	e.Goroutines = func(name string, count int) {
 		left(name, count)
 		switch {
-		case count > leftMost:
-			n.log.Error("a strategy leaves goroutines behind", "event", "goroutines", "strategy", name, "count", count)
+		case count > maxLeakedGoroutines:
+			n.log.Error("strategy leaked goroutines", "event", "goroutines", "strategy", name, "count", count)
 		case count > 0:
-			n.log.Warn("a strategy leaves goroutines behind", "event", "goroutines", "strategy", name, "count", count)
+			n.log.Warn("strategy leaked goroutines", "event", "goroutines", "strategy", name, "count", count)
 		}
 	}
 	return e
 }
 
-// policyTaken counts the working orders of a strategy that has ended, before the cancel that its policy may mean.
+// policyTaken reports how many working orders a stopped strategy's policy keeps or cancels. Call it
+// before cancelling them.
 func (n *Node) policyTaken(s *nodeplan.StrategyPlan, kept bool) {
 	told := n.hooks.Strategy.Policy
 	if told == nil {
@@ -128,8 +130,8 @@ func (n *Node) riskEvents() risk.Events {
 				f(in, err)
 			}
 		},
-		Ruled: n.ruled(), Mode: n.modeChanged, Looked: n.gatesLooked,
-		Duty:     n.dutyChanged,
+		Ruled: n.refusalHook(), Mode: n.modeChanged, Looked: n.publishGates,
+		Duty:     n.ownershipChanged,
 		Capacity: n.moreCapacity,
 		Tripped: func(l risk.Latch) {
 			if f := n.hooks.Tripped; f != nil {
@@ -140,13 +142,13 @@ func (n *Node) riskEvents() risk.Events {
 		Reset: func(id string) { n.log.Warn("latch cleared", "event", "reset", "trip", id) },
 		Term:  func(term uint64) { n.log.Info("new term", "event", "term", "term", term) },
 		Stuck: func(k risk.Scope, why risk.Code, since time.Duration) {
-			n.log.Warn("opening makes no progress", "event", "gate", "scope", k.String(), "code", why, "since", since)
+			n.log.Warn("gate opening is stalled", "event", "gate", "scope", k.String(), "code", why, "since", since)
 		},
 		Refused: func(command, result string) {
-			n.log.Warn("the ledger refused a command", "event", "refused", "command", command, "code", result)
+			n.log.Warn("the risk ledger rejected a command", "event", "refused", "command", command, "code", result)
 		},
 		Fatal: func(err error) {
-			n.log.Error("the replica may not go on", "event", "divergence", "err", err)
+			n.log.Error("fatal error in the replicated risk state", "event", "divergence", "err", err)
 			if f := n.hooks.Fatal; f != nil {
 				f(err)
 			}
@@ -154,7 +156,7 @@ func (n *Node) riskEvents() risk.Events {
 	}
 }
 
-// modeChanged cancels at once when an account is CLOSED.
+// modeChanged records a gate mode change, and cancels all orders of an account that became CLOSED.
 func (n *Node) modeChanged(k risk.Scope, from, to risk.Mode, why risk.Code) {
 	if from != to {
 		n.log.Info("gate", "event", "gate", "scope", k.String(), "from", from.String(), "to", to.String(), "code", why)
@@ -168,16 +170,17 @@ func (n *Node) modeChanged(k risk.Scope, from, to risk.Mode, why risk.Code) {
 		return
 	}
 	if to == risk.Closed {
-		_ = a.Tell(orders.CancelAll{Why: "closed"}) // one that is down has no link either: the next one looks at its logon
+		_ = a.Tell(orders.CancelAll{Why: "closed"}) // an order manager that is down checks at its next logon
 	}
 }
 
-// onTrip cancels everything in the scope of a latch that closes, at once; under the milder modes working orders stay. This is
-// the edge: each owner looks by itself at what is held CLOSED, for what the venue shows later.
+// onTrip propagates a trip and, if its mode is CLOSED, cancels all orders in its scope. Other modes
+// leave working orders alone. Order managers also poll the closed scopes, which covers orders that
+// the venue reports later.
 func (n *Node) onTrip(l risk.Latch) {
 	if p := n.peers.Load(); p != nil {
 		p.begun(l.ID)
-		p.tell(l)
+		p.sendTrip(l)
 	}
 	for _, a := range n.OwnedAccounts() {
 		if l.Scope.Account != risk.All && l.Scope.Account != string(a.plan.Account) {
@@ -190,16 +193,17 @@ func (n *Node) onTrip(l risk.Latch) {
 		if l.Scope.Instrument != risk.All {
 			scope.Instrument = n.InstrumentOf(l.Scope.Instrument)
 			if !scope.Instrument.Valid() {
-				continue // no order here can be in it, and no instrument would mean all of them
+				continue // not traded here, and the zero instrument would match every order
 			}
 		}
 		if l.Mode == risk.Closed {
 			_ = a.Tell(orders.CancelAll{Scope: scope, Why: "trip"})
 		}
-		_ = a.Tell(orders.Reconcile{}) // the venue's answer to it is what confirms
+		_ = a.Tell(orders.Reconcile{}) // the venue's response confirms the trip
 	}
 }
 
+// InstrumentOf returns the configured instrument with the given name or symbol, or the zero value.
 func (n *Node) InstrumentOf(text string) market.Instrument {
 	for _, c := range n.plan.Contracts {
 		if c.Instrument.String() == text || string(c.Instrument.Symbol()) == text {

@@ -11,28 +11,29 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// lookEvery is how often free space is looked at without a commit: others fill a disk too, and a shut gate gives the
-// journal no records by which it would see that there is room again.
-const lookEvery = time.Second
+// spaceCheckEvery is how often free space is checked between commits. Other programs can fill the
+// disk, and a closed gate produces no commits that would notice freed space.
+const spaceCheckEvery = time.Second
 
-// journalChild owns the journal: it opens it, commits what was appended, tells each account what is durable, and risk how
-// the log and its disk are. A log that is dead or corrupt, or whose disk is full or hangs, is a state of a child that goes on:
-// its end would take the sessions down, and so the cancels. So no watchdog ends it either: it shuts instead.
+// journalChild opens the journal, commits its records, and reports durability to the accounts and
+// health to the risk engine. If the journal or its disk fails, the gate closes but the child keeps
+// running, with no watchdog: its exit would stop the venue sessions that are needed to cancel
+// orders.
 func (n *Node) journalChild() supervision.Child {
 	return timed(supervision.DefaultChild(JournalPath, n.startJournal), n.plan.Supervision.Shutdown.Journal, 0)
 }
 
 func (n *Node) startJournal(_ context.Context, b *supervision.Birth) error {
-	work, err := actors.NewPipe[errand](n.sys, 4)
+	work, err := actors.NewPipe[wakeReason](n.sys, 4)
 	files, err2 := actors.NewPipe[func()](n.sys, 64)
 	if err := errors.Join(err, err2); err != nil {
 		return err
 	}
 	options := n.plan.JournalOptions()
 	options.Wall = func() int64 { return n.sys.Now().UnixNano() }
-	options.OnQueued = func() { _ = work.Offer(commitQueued) } // a full pipe says that a commit is due already
+	options.OnQueued = func() { _ = work.Offer(commitQueued) } // if the pipe is full, a commit is already due
 	options.Events = journal.Events{Low: n.spaceChanged}
-	log, _, err := journal.Open(n.world.Disk, n.world.Dir, options)
+	log, _, err := journal.Open(n.env.Disk, n.env.Dir, options)
 	if log == nil {
 		return n.failed(err)
 	}
@@ -40,32 +41,33 @@ func (n *Node) startJournal(_ context.Context, b *supervision.Birth) error {
 		b.Log().Error("the journal is not usable", "event", "journal_dead", "err", err)
 	}
 	n.numbers.more.Store(&work)
-	if n.wired() {
+	if n.usesFIX() {
 		if err := n.numbers.opened(log); err != nil {
-			b.Log().Error("message numbers are not set aside: the next life may find them used", "event", "journal_dead", "err", err)
+			b.Log().Error("failed to reserve FIX sequence numbers; the venue may reject the logon after a restart", "event", "journal_dead", "err", err)
 		}
 	}
 	n.Desk.FileBy(files.Offer)
-	b.Run(func(ctx context.Context, out actors.Outside) error { return doing(ctx, out, files) })
+	b.Run(func(ctx context.Context, out actors.Outside) error { return runTasks(ctx, out, files) })
 	c := &committer{n: n, log: log, work: work}
 	n.journal.Store(c)
-	c.tell()
+	c.report()
 	b.Run(func(ctx context.Context, out actors.Outside) error {
 		defer n.closeJournal(c)
 		return c.run(ctx, out)
 	})
-	b.Run(every(lookEvery, func() { _ = work.Offer(lookAtSpace) })) // a full pipe says that the committer is behind, and will look
+	b.Run(every(spaceCheckEvery, func() { _ = work.Offer(checkSpace) })) // if the pipe is full, the next commit checks
 	if n.plan.Journal.Keep > 0 {
-		b.Run((&archive{n: n, log: log}).run)
+		b.Run((&checkpointer{n: n, log: log}).run)
 	}
 	if slow := n.plan.Disk.Slow; slow > 0 {
-		b.Run(every(slow/2, c.tell))
+		b.Run(every(slow/2, c.report))
 	}
 	return nil
 }
 
-// doing does what it is given, the files of trips: they wait for a disk too, and this is the child that may.
-func doing(ctx context.Context, out actors.Outside, work *actors.Pipe[func()]) error {
+// runTasks runs the queued writes of trip files. They run in the journal's child because it is
+// allowed to block on the disk.
+func runTasks(ctx context.Context, out actors.Outside, work *actors.Pipe[func()]) error {
 	for {
 		do, err := work.Next(ctx, out)
 		if err != nil {
@@ -75,7 +77,7 @@ func doing(ctx context.Context, out actors.Outside, work *actors.Pipe[func()]) e
 	}
 }
 
-// every does something again and again, until its child ends.
+// every returns a run function that calls do at interval d until its context ends.
 func every(d time.Duration, do func()) func(context.Context, actors.Outside) error {
 	return func(ctx context.Context, out actors.Outside) error {
 		for {
@@ -89,20 +91,20 @@ func every(d time.Duration, do func()) func(context.Context, actors.Outside) err
 
 func (n *Node) spaceChanged(low bool, free int64) {
 	if low {
-		n.log.Error("free space is below journal.floor or watchdog.disk.shut: shut", "event", "disk", "code", risk.CodeDiskFull, "free_bytes", free)
+		n.log.Error("free space is below journal.floor or watchdog.disk.shut; gate closed", "event", "disk", "code", risk.CodeDiskFull, "free_bytes", free)
 		return
 	}
-	n.log.Warn("there is room for the journal again", "event", "disk", "free_bytes", free)
+	n.log.Warn("journal disk has enough free space again", "event", "disk", "free_bytes", free)
 }
 
 func (n *Node) closeJournal(c *committer) {
 	n.journal.CompareAndSwap(c, nil)
 	if err := c.log.Close(); err != nil {
-		n.log.Error("closing the journal", "err", err)
+		n.log.Error("failed to close the journal", "err", err)
 	}
 }
 
-// OpenedJournal is the log as the journal's child last opened it, nil when there is none.
+// OpenedJournal returns the order journal, or nil if it is not open.
 func (n *Node) OpenedJournal() *journal.Log {
 	if c := n.journal.Load(); c != nil {
 		return c.log

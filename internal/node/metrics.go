@@ -10,7 +10,8 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// NewMetrics makes the metrics of a process: a handler for its door, and hooks that feed what cannot be read at a scrape.
+// NewMetrics returns a constructor for a node's metrics handler, and the hooks that update its
+// event counters.
 func NewMetrics() (handler func(*Node) http.Handler, h Hooks) {
 	m := telemetry.New()
 	h.Order = func(o OrderEvent) {
@@ -26,7 +27,7 @@ func NewMetrics() (handler func(*Node) http.Handler, h Hooks) {
 		scope := ""
 		if k := no.Scope; k != (risk.Scope{}) {
 			if k.Instrument != risk.All {
-				k.Instrument = risk.Each // there may be a whole market of them; the decision log names each
+				k.Instrument = risk.Each // bounds label cardinality; the decision log has the instrument
 			}
 			scope = k.String()
 		}
@@ -41,7 +42,7 @@ func NewMetrics() (handler func(*Node) http.Handler, h Hooks) {
 	}, h
 }
 
-// source is what a scrape reads: published values alone.
+// source returns the functions that a scrape calls. They read only published state.
 func (n *Node) source() telemetry.Source {
 	return telemetry.Source{
 		Boxes: n.sys.Boxes,
@@ -58,18 +59,18 @@ func (n *Node) source() telemetry.Source {
 				visit(risk.AccountScope(a.plan.Account).String(), mode.String())
 			}
 		},
-		Aside: n.visitAside, Cluster: n.clusterMeasured,
+		Aside: n.visitQuarantined, Cluster: n.clusterMetrics,
 		Breakers: func(visit func(dependency, account, state string)) {
 			for _, a := range n.OwnedAccounts() {
 				visit("questions", string(a.plan.Account), resilience.State(a.breaker.Load()).String())
 			}
 		},
 		Certificate: func(visit func(days int)) {
-			if n.papers != nil {
-				visit(n.papers.DaysLeft())
+			if n.adminTLS != nil {
+				visit(n.adminTLS.DaysLeft())
 			}
 		},
-		Users: n.meters.Read, Tree: n.TreeSnapshot, Places: n.places.Load, Now: n.sys.Now,
+		Users: n.meters.Read, Tree: n.TreeSnapshot, Places: n.pathLabels.Load, Now: n.sys.Now,
 		Orders: func(visit func(account, status string, count int)) {
 			for _, a := range n.OwnedAccounts() {
 				s := a.Status()
@@ -83,8 +84,8 @@ func (n *Node) source() telemetry.Source {
 	}
 }
 
-// clusterMeasured is what a scrape shows of the cluster.
-func (n *Node) clusterMeasured() (c telemetry.Cluster, ok bool) {
+// clusterMetrics returns the cluster's metrics, or false if Raft is not running.
+func (n *Node) clusterMetrics() (c telemetry.Cluster, ok bool) {
 	p := n.peers.Load()
 	if p == nil {
 		return c, false
@@ -95,8 +96,8 @@ func (n *Node) clusterMeasured() (c telemetry.Cluster, ok bool) {
 	}
 	c.Refused = map[string]uint64{}
 	for i, count := range p.link.Refusals() {
-		if i > 0 { // 0 is no reason
-			c.Refused[link.Reason(i).String()] = count //nolint:gosec // there are few
+		if i > 0 { // 0 is not a valid reason
+			c.Refused[link.Reason(i).String()] = count //nolint:gosec // a small enum
 		}
 	}
 	if days, has := p.link.DaysLeft(); has {
@@ -105,8 +106,8 @@ func (n *Node) clusterMeasured() (c telemetry.Cluster, ok bool) {
 	return c, true
 }
 
-// visitAside counts it, for each account.
-func (n *Node) visitAside(visit func(account, kind string, count int)) {
+// visitQuarantined reports the number of quarantined events and messages of each account.
+func (n *Node) visitQuarantined(visit func(account, kind string, count int)) {
 	parked := n.sys.Quarantine()
 	for _, a := range n.OwnedAccounts() {
 		events, messages := 0, 0
@@ -115,7 +116,7 @@ func (n *Node) visitAside(visit func(account, kind string, count int)) {
 			if s.Account != a.plan.Account {
 				continue
 			}
-			events += len(n.untold[s.Name].kept())
+			events += len(n.backlogs[s.Name].listQuarantined())
 			for _, p := range parked {
 				if p.Name == StrategyActor(s.Name) {
 					messages++

@@ -1,6 +1,6 @@
-// Package node turns configuration into a supervision tree: the one wiring that daemon, demonstration, replay and
-// simulation use alike. It joins rooms that do not know each other by the small interfaces they declare, and holds no
-// rule of its own: what it decides is who is told what, and in which order things start and stop.
+// Package node builds a node's supervision tree from a plan. Live trading, the demo, backtests and
+// simulations all use this wiring. It connects the core packages and sets their start and stop
+// order; the trading rules live in those packages.
 package node
 
 import (
@@ -26,128 +26,133 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// Env is what a node stands in: the same wiring runs on a disk and a real clock, and in memory on a virtual one.
+// Env holds a node's external dependencies, so that the same wiring can run on a real disk and
+// clock or in memory on a virtual clock.
 type Env struct {
 	System *actors.System
-	Disk   journal.FS // of the journal
-	Dir    string     // of the journal on Disk
+	Disk   journal.FS // holds the journal and strategy snapshots
+	Dir    string     // journal directory on Disk
 	Trips  risk.TripStore
-	Boot   func() int64 // the clock that counts suspended time; nil where there is none
-	Nonce  uint64       // of this life of the process
-	Seed   uint64       // of what strategies draw
-	// Snapshots is where on Disk strategies have what they keep; empty: in memory, for as long as the process lives.
+	Boot   func() int64 // clock that includes suspended time; may be nil
+	Nonce  uint64       // identifies this process run
+	Seed   uint64       // seeds the strategies' random numbers
+	// Snapshots is the directory on Disk for strategy snapshots. If it is empty, they are kept only
+	// in memory.
 	Snapshots string
 	Log       *slog.Logger
 
-	// Decisions is where the tree keeps the journal of what it decides; the zero Journal keeps none.
+	// Decisions configures the log of supervisor decisions. The zero value disables it.
 	Decisions supervision.Journal
-	// Rulings is where gates keep what they refuse; the zero Options keep nothing.
+	// RiskLog configures the risk decision log. The zero value disables it.
 	Rulings risklog.Options
-	// Cluster is the child that replicates risk. It calls n.LogIs when its log can be proposed to.
+	// Cluster returns the child that replicates the risk state. The child must call
+	// n.SetReplicatedLog once its log accepts proposals.
 	Cluster func(n *Node) supervision.Child
-	// Port is the venue's entrance in this process; nil where accounts speak FIX, as the plan says.
+	// Port is the order entry of an in-process venue. If it is nil, accounts use FIX.
 	Port sim.Port
-	// Feeds are the channels. Each takes the subscribers that the node's strategies are under its own number, which is its place in
-	// the configuration, from 0: no two channels have a sink in common, and positions of one are not those of another.
+	// Feeds returns the market data channels. Each must call subscribers with its own zero-based
+	// index in the configuration, because channels share neither sinks nor sequence numbers.
 	Feeds func(n *Node, subscribers Subscribers) ([]supervision.Child, error)
-	// Show asks the feeds to show a strategy that is up, or has missed something, how everything stands; nil where nothing was
-	// said before.
+	// Show asks the feeds to send the current books to a strategy that has started or missed data.
+	// It may be nil.
 	Show func(strategy string) error
-	// Strategy and Orders stand before the actor of each incarnation of a strategy and before what it asks of its account: a
-	// trial breaks strategies there. Nil changes nothing.
+	// Strategy and Orders, if set, wrap each strategy's actor and order router. Tests use them to
+	// inject faults.
 	Strategy func(name string, a actors.Actor[strategy.Message]) actors.Actor[strategy.Message]
 	Orders   func(name string, d strategy.Desk) strategy.Desk
-	// Before and Control are children of the root ahead of everything; either may be nil.
+	// Before and Control are optional children that start ahead of all others.
 	Before  []supervision.Child
 	Control []supervision.Child
 }
 
-// Hooks are how others watch a node. Any may be nil; none may block.
+// Hooks are callbacks for observing a node. Any may be nil, and none may block.
 type Hooks struct {
 	Mode  func(scope risk.Scope, from, to risk.Mode, why risk.Code)
 	Order func(e OrderEvent)
 	Check func(in risk.Intent, err error)
-	// Tripped is told of each latch as soon as it stands, on whatever goroutine has set it.
+	// Tripped is called as soon as a latch is set, on the goroutine that set it.
 	Tripped func(l risk.Latch)
-	Ruled   func(no risk.Refusal) // each no of a gate
-	Line    func(line string)     // each line of the tree's trace
+	Ruled   func(no risk.Refusal) // a gate refused an order
+	Line    func(line string)     // receives each supervisor decision as text
 	Ended   func(supervision.End)
-	Tree    supervision.Events // everything that the tree tells
+	Tree    supervision.Events // receives all supervision events
 	Fatal   func(error)
 	Lost    func(strategy string, err error) // an event did not reach its strategy
-	// Stranger is told of each TLS handshake at the door that came to nothing.
+	// HandshakeFailed is called for each failed TLS handshake on the admin API.
 	Stranger func()
-	// Delivered is told what strategies are told by feeds, once for each of them, in the feed's turn.
+	// Delivered receives a copy of each market event for each strategy it is sent to. The feed's
+	// actor calls it.
 	Delivered feeds.Sink
-	Intent    func(in risk.Intent) // a strategy asks for an order
-	// Sent and Cancelling are told each order and each cancel that was handed over to the venue's link, in the owner's turn.
+	Intent    func(in risk.Intent) // a strategy requested an order
+	// The order manager calls Sent and Cancelling for each order and each cancel that it passes to
+	// the venue session.
 	Sent       func(account market.Account, n orders.New)
 	Cancelling func(account market.Account, id market.ClOrdID)
-	Strategy   strategy.Events // of every strategy; of what is refused here no owner of orders has heard
+	Strategy   strategy.Events // for all strategies; its refusals never reach an order manager
 }
 
-// Node is one node: its plan, its world, and what outlives the incarnations of its parts.
+// Node is a trading node. It holds the state that survives restarts of its actors.
 type Node struct {
 	plan      *nodeplan.Plan
-	world     Env
+	env       Env
 	hooks     Hooks
 	sys       *actors.System
 	log       *slog.Logger
 	Board     *feeds.Board
 	Desk      *risk.Desk
-	rulings   *risklog.Log // nil: none is kept
+	riskLog   *risklog.Log // nil if disabled
 	catalogue *market.Catalogue
 
-	tree     atomic.Pointer[supervision.Tree]
-	journal  atomic.Pointer[committer]
-	replica  atomic.Pointer[replicated]
-	peers    atomic.Pointer[Peers] // nil where the log is in memory
-	all      []*Account            // that this node trades, or may come to trade
-	rosters  []*supervision.Roster
-	numbers  numbers
-	told     map[string]*atomic.Uint64 // events of each strategy's orders so far, over all owners
-	boot     atomic.Pointer[bootFailure]
-	bell     bell
-	stopping atomic.Bool
-	places   atomic.Pointer[telemetry.Places]
-	wrecks   wrecks
-	papers   *control.Papers      // of the door; nil: it speaks no TLS. Not written after Start
-	fates    map[string]*fate     // by strategy; the map is not written after New
-	gates    map[string]*gateBook // likewise
-	wants    map[string]*strategy.Interest
-	books    map[string]*strategy.Books
-	feeds    int                   // channels that have taken subscribers
-	kept     map[string]*snapshots // of those that have a memory
-	untold   map[string]*untold
-	aside    atomic.Uint64 // ids of the events that were set aside
-	meters   strategy.Meters
-	grouped  map[string][]supervision.Child // what rosters start, by their group; for names alone
+	tree           atomic.Pointer[supervision.Tree]
+	journal        atomic.Pointer[committer]
+	replica        atomic.Pointer[replicated]
+	peers          atomic.Pointer[Peers] // nil if the replicated log is in memory
+	all            []*Account            // owned and standby accounts
+	rosters        []*supervision.Roster
+	numbers        seqNums
+	eventCounts    map[string]*atomic.Uint64 // order events so far, by strategy
+	boot           atomic.Pointer[bootFailure]
+	changes        changeNotifier
+	stopping       atomic.Bool
+	pathLabels     atomic.Pointer[telemetry.Places]
+	crashes        crashRecords
+	adminTLS       *control.Papers        // nil without TLS; read-only after Start
+	exitPolicies   map[string]*exitPolicy // by strategy; the map is not written after New
+	gates          map[string]*gateCache  // by strategy, like the maps below
+	wants          map[string]*strategy.Interest
+	books          map[string]*strategy.Books
+	feeds          int                   // number of market data channels
+	snapshotStores map[string]*snapshots // nil for a strategy without snapshots
+	backlogs       map[string]*eventBacklog
+	quarantineIDs  atomic.Uint64 // last ID given to a quarantined event
+	meters         strategy.Meters
+	grouped        map[string][]supervision.Child // dynamic children by group, for labels and validation
 }
 
-// replicated is the log as the cluster child last opened it.
+// replicated is the current replicated log and this node's role in it.
 type replicated struct {
 	log   risk.Log
-	leads bool // this node does
+	leads bool // this node is the leader
 }
 
-// bootFailure keeps the error behind a start that failed, for its exit code.
+// bootFailure holds the cause of a failed start, which determines the exit status.
 type bootFailure struct{ err error }
 
-// New makes a node that is shut and has started nothing.
+// New returns a node with closed gates. Nothing runs until Start is called.
 func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	catalogue, err := market.NewCatalogue(p.Contracts)
 	if err != nil {
 		return nil, fmt.Errorf("instruments: %w", err)
 	}
 	n := &Node{
-		plan: p, world: w, hooks: h, sys: w.System, log: w.Log, Board: &feeds.Board{}, catalogue: catalogue,
-		told: map[string]*atomic.Uint64{}, fates: map[string]*fate{}, gates: map[string]*gateBook{}, wants: map[string]*strategy.Interest{},
-		kept: map[string]*snapshots{}, untold: map[string]*untold{}, books: map[string]*strategy.Books{}, grouped: map[string][]supervision.Child{},
+		plan: p, env: w, hooks: h, sys: w.System, log: w.Log, Board: &feeds.Board{}, catalogue: catalogue,
+		eventCounts: map[string]*atomic.Uint64{}, exitPolicies: map[string]*exitPolicy{}, gates: map[string]*gateCache{}, wants: map[string]*strategy.Interest{},
+		snapshotStores: map[string]*snapshots{}, backlogs: map[string]*eventBacklog{}, books: map[string]*strategy.Books{}, grouped: map[string][]supervision.Child{},
 	}
 	if n.log == nil {
 		n.log = slog.New(slog.DiscardHandler)
 	}
-	if n.rulings, err = risklog.New(w.System, n.rulingsOptions()); err != nil {
+	if n.riskLog, err = risklog.New(w.System, n.riskLogOptions()); err != nil {
 		return nil, err
 	}
 	n.Desk, err = risk.NewDesk(p.Risk, risk.Parts{
@@ -158,9 +163,9 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	}
 	for i := range p.Strategies {
 		s := &p.Strategies[i]
-		n.told[s.Name], n.fates[s.Name], n.gates[s.Name], n.wants[s.Name] = &atomic.Uint64{}, &fate{}, &gateBook{}, &strategy.Interest{}
-		n.books[s.Name], n.untold[s.Name] = strategy.NewBooks(s.Contracts), &untold{n: n, name: s.Name}
-		if n.kept[s.Name], err = n.snapshotsOf(s); err != nil {
+		n.eventCounts[s.Name], n.exitPolicies[s.Name], n.gates[s.Name], n.wants[s.Name] = &atomic.Uint64{}, &exitPolicy{}, &gateCache{}, &strategy.Interest{}
+		n.books[s.Name], n.backlogs[s.Name] = strategy.NewBooks(s.Contracts), &eventBacklog{n: n, name: s.Name}
+		if n.snapshotStores[s.Name], err = n.snapshotsOf(s); err != nil {
 			return nil, err
 		}
 	}
@@ -174,15 +179,15 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	return n, nil
 }
 
-// Start starts the tree and waits until it is up. It is for one call.
+// Start starts the supervision tree and waits until it is up. Call it only once.
 func (n *Node) Start(ctx context.Context) error {
 	spec, err := n.spec()
 	if err != nil {
 		return err
 	}
-	n.places.Store(telemetry.NewPlaces(&spec, n.grouped))
+	n.pathLabels.Store(telemetry.NewPlaces(&spec, n.grouped))
 	tree, err := supervision.Start(ctx, n.sys, spec, supervision.Options{
-		Phases: n.phases(), Events: bothTold(n.treeEvents(), n.hooks.Tree), Journal: n.world.Decisions,
+		Phases: n.phases(), Events: combineEvents(n.treeEvents(), n.hooks.Tree), Journal: n.env.Decisions,
 	})
 	if err != nil {
 		if f := n.boot.Load(); f != nil {
@@ -194,20 +199,23 @@ func (n *Node) Start(ctx context.Context) error {
 	return nil
 }
 
-// Shutdown begins an orderly stop: shut, cancel all, confirm, then stop in reverse. It does not wait.
+// Shutdown begins a graceful stop and returns immediately. The node closes its gates, cancels all
+// orders, waits for confirmation, and stops its actors in reverse start order.
 func (n *Node) Shutdown() {
 	n.stopping.Store(true)
 	n.Tree().Shutdown()
 }
 
-// TripFirm latches everything, at once and whatever else is dead: what a signal or a fatal fault does.
+// TripFirm trips the firm-wide kill switch immediately. It works even if the node's actors are
+// down.
 func (n *Node) TripFirm(by, reason string) {
 	if _, err := n.Desk.Trip(risk.TripRequest{Scope: risk.Firm, Mode: risk.Closed, By: by, Reason: reason}, n.Now()); err != nil {
-		n.log.Error("the trip would not survive a restart", "event", "trip", "err", err)
+		n.log.Error("failed to persist the trip; it may not survive a restart", "event", "trip", "err", err)
 	}
 }
 
-// tripOwn latches all that this node trades. The firm is more than that where there are other nodes, and they are well.
+// tripOwn trips this node's accounts, so that other nodes keep trading. If no account has its home
+// on another node, it trips the firm.
 func (n *Node) tripOwn(by, reason string) {
 	if len(n.plan.Elsewhere) == 0 {
 		n.TripFirm(by, reason)
@@ -215,19 +223,19 @@ func (n *Node) tripOwn(by, reason string) {
 	}
 	for _, a := range n.OwnedAccounts() {
 		if _, err := n.Desk.Trip(risk.TripRequest{Scope: risk.AccountScope(a.plan.Account), Mode: risk.Closed, By: by, Reason: reason}, n.Now()); err != nil {
-			n.log.Error("the trip would not survive a restart", "event", "trip", "account", a.plan.Account, "err", err)
+			n.log.Error("failed to persist the trip; it may not survive a restart", "event", "trip", "account", a.plan.Account, "err", err)
 		}
 	}
 }
 
-// Now is one reading of both clocks.
+// Now reads the wall clock and the monotonic clock.
 func (n *Node) Now() risk.Reading { return readingOf(n.sys, n.sys.Now()) }
 
 func readingOf(sys *actors.System, t time.Time) risk.Reading {
 	return risk.Reading{Wall: t.UnixNano(), Mono: sys.Instant(t)}
 }
 
-// failed keeps the error that a Start function gives up with.
+// failed records err, if it is not nil, as the cause of a failed start, and returns it.
 func (n *Node) failed(err error) error {
 	if err != nil {
 		n.boot.Store(&bootFailure{err})
@@ -235,30 +243,30 @@ func (n *Node) failed(err error) error {
 	return err
 }
 
-// stirred tells whoever waits that something may have changed.
-func (n *Node) stirred() { n.bell.ring() }
+// notifyChange wakes the goroutines that wait for a change of the node's state.
+func (n *Node) notifyChange() { n.changes.notify() }
 
-// bell wakes everybody who waits for a change, without knowing who does.
-type bell struct {
-	mu   sync.Mutex
-	rung chan struct{}
+// changeNotifier broadcasts a wake-up to any number of waiters.
+type changeNotifier struct {
+	mu      sync.Mutex
+	changed chan struct{}
 }
 
-// next is closed at the next ring.
-func (b *bell) next() <-chan struct{} {
+// next returns a channel that the next notify closes.
+func (b *changeNotifier) next() <-chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.rung == nil {
-		b.rung = make(chan struct{})
+	if b.changed == nil {
+		b.changed = make(chan struct{})
 	}
-	return b.rung
+	return b.changed
 }
 
-func (b *bell) ring() {
+func (b *changeNotifier) notify() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.rung != nil {
-		close(b.rung)
-		b.rung = nil
+	if b.changed != nil {
+		close(b.changed)
+		b.changed = nil
 	}
 }

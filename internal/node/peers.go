@@ -14,37 +14,38 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// Peers are the other nodes of the cluster, over one incarnation of the cluster's child: what they ask is answered here, and what this node has to tell them goes out.
+// Peers handles the messages to and from the other cluster nodes. A new one is created each time
+// the cluster child starts.
 type Peers struct {
 	n      *Node
 	id     string
-	first  []link.Member // that founded the cluster
+	first  []link.Member // members listed in the config file
 	member atomic.Pointer[cluster.Node]
-	link   *link.Link // nil: this node is alone
+	link   *link.Link // nil in a single-node cluster
 
 	configWarnings atomic.Pointer[[]string] // the latest result of checkConfig
 
 	mu      sync.Mutex
-	acks    map[string]map[string]ack // by trip and node: how far each is with it
-	since   map[string]moment         // when this node took up a trip
-	beacons map[string]heard          // by node
+	acks    map[string]map[string]ack // by trip ID, then node
+	since   map[string]tripTimes      // by trip ID
+	beacons map[string]receivedBeacon // by node
 }
 
-// port is what the link to the others is made of.
+// port returns the configuration of the link to the other nodes.
 func (p *Peers) port(m Membership, b *supervision.Birth) link.Config {
 	return link.Config{
-		Cluster: m.Cluster, Node: m.Node, Listen: m.Port, Files: m.Files, Members: p.members, Handler: p, Log: b.Log(), Seed: p.n.world.Seed,
+		Cluster: m.Cluster, Node: m.Node, Listen: m.Port, Files: m.Files, Members: p.members, Handler: p, Log: b.Log(), Seed: p.n.env.Seed,
 		Greet: func() link.Hello {
 			index, _ := p.n.Desk.Machine().Applied()
 			return link.Hello{Incarnation: uint64(p.n.JournalEpoch()), Build: nodeplan.Build(), Commands: risk.CommandVersion, Applied: index}
 		},
 		Refused: func(r link.Refusal) {
-			p.n.log.Warn("another node was refused", "event", "peer", "code", r.Reason.String(), "node", r.Node, "remote", r.Addr, "err", r.Err)
+			p.n.log.Warn("rejected a cluster connection", "event", "peer", "code", r.Reason.String(), "node", r.Node, "remote", r.Addr, "err", r.Err)
 		},
 	}
 }
 
-// members is the registry: who founded the cluster, until the log says who is in it.
+// members returns the Raft membership, or the configured peers until that is known.
 func (p *Peers) members() []link.Member {
 	m := p.member.Load()
 	if m == nil {
@@ -54,7 +55,7 @@ func (p *Peers) members() []link.Member {
 	for _, x := range m.Members().List {
 		out = append(out, link.Member{Node: x.ID, Addr: x.Addr, Name: link.Name(p.cluster(), x.ID)})
 	}
-	if len(out) == 0 { // a node that waits to be let in knows whom its file names
+	if len(out) == 0 { // this node has not joined yet
 		return p.first
 	}
 	return out
@@ -62,18 +63,19 @@ func (p *Peers) members() []link.Member {
 
 func (p *Peers) cluster() string { return p.n.plan.Cluster }
 
-// Propose puts a command of another node into the log, if that speaks for itself and this node leads.
+// Propose appends another node's command to the log. It fails unless this node is the leader and
+// the command names its sender as the author.
 func (p *Peers) Propose(ctx context.Context, from string, q link.Propose) (link.Index, error) {
 	m := p.member.Load()
 	if m == nil {
-		return link.Index{}, link.Refused{Code: "starting", Why: "the log is not open yet"}
+		return link.Index{}, link.Refused{Code: "starting", Why: "the Raft log is not open yet"}
 	}
 	speaker, err := risk.Speaker(q.Command)
 	if err != nil {
 		return link.Index{}, link.Refused{Code: "no_command", Why: err.Error()}
 	}
 	if speaker != from {
-		return link.Index{}, link.Refused{Code: "impostor", Why: "the command speaks for " + speaker}
+		return link.Index{}, link.Refused{Code: "impostor", Why: "the command was sent on behalf of another node: " + speaker}
 	}
 	index, err := m.Propose(ctx, q.Command)
 	if other, elsewhere := errors.AsType[*cluster.NotLeaderError](err); elsewhere {
@@ -82,14 +84,14 @@ func (p *Peers) Propose(ctx context.Context, from string, q link.Propose) (link.
 	return link.Index{Index: index, Term: m.Term()}, err
 }
 
-// Join lets a node in, where this one leads.
+// Join adds a cluster member. It fails unless this node is the leader.
 func (p *Peers) Join(ctx context.Context, _ string, j link.Join) (link.Step, error) {
 	return p.ChangeMembers(func(m *cluster.Node) error {
 		return m.Add(ctx, cluster.Peer{ID: j.ID, Addr: j.Addr, Role: j.Role}, 0)
 	})
 }
 
-// Leave leaves a node out, where this one leads.
+// Leave removes a member that owns no accounts. It fails unless this node is the leader.
 func (p *Peers) Leave(ctx context.Context, _ string, l link.Leave) (link.Step, error) {
 	if owned := p.n.Desk.Owned(l.ID); len(owned) > 0 {
 		return link.Step{}, link.Refused{Code: "owns_accounts", Why: strings.Join(owned, ", ")}
@@ -97,10 +99,11 @@ func (p *Peers) Leave(ctx context.Context, _ string, l link.Leave) (link.Step, e
 	return p.ChangeMembers(func(m *cluster.Node) error { return m.Remove(ctx, l.ID, 0) })
 }
 
+// ChangeMembers runs a membership change locally and converts the result to the link's types.
 func (p *Peers) ChangeMembers(do func(m *cluster.Node) error) (link.Step, error) {
 	m := p.member.Load()
 	if m == nil {
-		return link.Step{}, link.Refused{Code: "starting", Why: "the log is not open yet"}
+		return link.Step{}, link.Refused{Code: "starting", Why: "the Raft log is not open yet"}
 	}
 	err := do(m)
 	other, elsewhere := errors.AsType[*cluster.NotLeaderError](err)

@@ -9,12 +9,13 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// log is the replicated log as a member proposes to it: the leader has it, and who does not lead asks that one.
+// log proposes commands to the Raft log, forwarding them to the leader if necessary.
 type log struct{ *Peers }
 
 func (p *Peers) log() log { return log{p} }
 
-// Propose hands a command to the leader. Errors are cluster.ErrNotAppended and cluster.ErrFateUnknown. Where it is committed this node may apply it later.
+// Propose sends a command to the leader. It may return before this node has applied the command.
+// Errors wrap cluster.ErrNotAppended or cluster.ErrFateUnknown.
 func (l log) Propose(ctx context.Context, cmd []byte) (uint64, error) {
 	index, err := l.member.Load().Propose(ctx, cmd)
 	other, elsewhere := errors.AsType[*cluster.NotLeaderError](err)
@@ -25,18 +26,18 @@ func (l log) Propose(ctx context.Context, cmd []byte) (uint64, error) {
 	return at.Index, err
 }
 
-// Term is the term that this node believes in.
+// Term returns the latest Raft term known to this node.
 func (l log) Term() uint64 { return l.member.Load().Term() }
 
-// proposer gives a member's two answers in risk's words, and none later than within: whoever waits for it is watched, and a disk
-// that hangs under the log would end risk, and with it the sessions and their cancels. An unknown fate is proposed again, which is
-// harmless. 0 waits for as long as it takes.
+// proposer adds a timeout (0 for none) to proposals and maps cluster errors to risk errors. Without
+// the timeout, a hung disk would trigger the lease holder's watchdog and eventually stop the
+// sessions needed to cancel orders. Retrying a proposal whose outcome is unknown is safe.
 type proposer struct {
 	risk.Log
 	within time.Duration
 }
 
-// Propose hands a command to the replicated log.
+// Propose implements risk.Log.
 func (p proposer) Propose(ctx context.Context, cmd []byte) (uint64, error) {
 	if p.within > 0 {
 		bounded, cancel := context.WithTimeout(ctx, p.within)

@@ -11,15 +11,14 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// errNoLog says that the cluster's child has not opened the log.
 var errNoLog = errors.New("the replicated log is not open")
 
-// riskChild is the supervisor of what keeps this node's permission: the holder, which renews it and, while the node
-// leads, opens terms. The gates themselves are no children: each is called by its account's owner.
+// riskChild supervises the lease holder, which renews this node's trading lease and, on the leader,
+// opens each term. Gates are not actors: each order manager calls its own directly.
 func (n *Node) riskChild() supervision.Child {
 	s := n.plan.Supervision
 	start := risk.StartHolder(n.Desk, risk.HolderOptions{
-		Log: n.replicatedLog, Boot: n.world.Boot,
+		Log: n.replicatedLog, Boot: n.env.Boot,
 		Build: withFingerprint(nodeplan.Build(), n.plan.Fingerprint), CheckConfig: n.checkConfig,
 	})
 	holder := timed(supervision.DefaultChild(risk.HolderName, n.thenSessions(start)), s.Shutdown.Risk, s.Watchdogs.Risk)
@@ -30,15 +29,15 @@ func (n *Node) riskChild() supervision.Child {
 	})
 }
 
-// thenSessions has every session begin again behind a holder that follows another: it knows no session until one that began
-// after it is told, and until then its gates stay shut.
+// thenSessions wraps start to restart all venue sessions after the lease holder restarts. A new
+// holder learns only of later logons and would otherwise keep the gates closed.
 func (n *Node) thenSessions(start supervision.StartFunc) supervision.StartFunc {
 	return func(ctx context.Context, b *supervision.Birth) error {
 		if err := start(ctx, b); err != nil || b.Epoch() == 1 {
 			return err
 		}
 		for _, a := range n.all {
-			_ = n.sys.StopActor(sessionName(a.plan.Account), 0) // none lives: the next one begins after this
+			_ = n.sys.StopActor(sessionName(a.plan.Account), 0) // if it is down, it will log on later anyway
 		}
 		return nil
 	}
@@ -51,19 +50,21 @@ func (n *Node) replicatedLog() (risk.Log, error) {
 	return nil, errNoLog
 }
 
-// tellRisk posts to the desk, which keeps what must not be lost for the holder that lives or comes.
+// tellRisk sends m to the risk engine, which retains essential messages while the lease holder is
+// down.
 func (n *Node) tellRisk(m risk.Message) {
 	if err := n.Desk.Tell(m); err != nil {
-		n.log.Warn("risk did not take a message", "err", err)
+		n.log.Warn("failed to send a message to the risk engine", "err", err)
 	}
 }
 
-// LogIs says which log the holder proposes to. The cluster's child calls it before it is ready.
+// SetReplicatedLog sets the log to which the lease holder proposes. The cluster child must call it
+// before becoming ready.
 func (n *Node) LogIs(log risk.Log) {
 	n.replica.Store(&replicated{log: log})
 }
 
-// LeaderIs says whether this node leads. It is called by one goroutine at a time.
+// SetLeader records whether this node is the leader. It is not safe for concurrent use.
 func (n *Node) LeaderIs(term uint64, here bool) {
 	if r := n.replica.Load(); r != nil {
 		n.replica.Store(&replicated{log: r.log, leads: here})
@@ -71,7 +72,7 @@ func (n *Node) LeaderIs(term uint64, here bool) {
 	n.tellRisk(risk.Leading{Term: term, Yes: here})
 }
 
-// memoryLog makes the log of a replay, once: a cluster child that restarts finds the machine where it was.
+// memoryLog returns the in-memory replicated log, which is reused if the cluster child restarts.
 func (n *Node) memoryLog() risk.Log {
 	if r := n.replica.Load(); r != nil {
 		return r.log
@@ -79,10 +80,10 @@ func (n *Node) memoryLog() risk.Log {
 	return risk.NewMemoryLog(n.Desk.Machine(), 1)
 }
 
-// prices reads the board for the gate: anything but Live is unreadable there too.
+// prices gives the risk engine the latest quotes and their feed state.
 type prices struct{ board *feeds.Board }
 
-// Price returns the touch of i.
+// Price returns the best bid and ask of i.
 func (p prices) Price(i market.Instrument) (risk.Price, bool) {
 	q, ok := p.board.Read(i)
 	if !ok {

@@ -12,24 +12,24 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// look is how often a phase looks whether what it waits for has come.
-const look = 5 * time.Millisecond
+// phasePollEvery is how often a shutdown phase checks its condition.
+const phasePollEvery = 5 * time.Millisecond
 
-// phases are the steps of an orderly stop, while sessions still live: shut, cancel, confirm.
+// phases returns the shutdown steps that run while the venue sessions are still up.
 func (n *Node) phases() []supervision.Phase {
 	p := n.plan.Supervision.Phases
 	return []supervision.Phase{
-		{Name: "trip", Timeout: p.Trip, Run: n.shut},
+		{Name: "trip", Timeout: p.Trip, Run: n.closeGates},
 		{Name: "cancel_all", Timeout: p.CancelAll, Run: n.cancelAll},
 		{Name: "confirm", Timeout: p.Confirm, Run: n.confirm},
 	}
 }
 
-// shut closes the gates. An orderly stop leaves no latch behind; a tree that gave up does, for whoever starts the node again
-// must look first.
-func (n *Node) shut(ctx context.Context) error {
+// closeGates closes all gates. If the shutdown was not requested, it also trips, so that an
+// operator must investigate and reset before trading resumes.
+func (n *Node) closeGates(ctx context.Context) error {
 	if !n.stopping.Swap(true) {
-		n.tripOwn("supervision", "the tree gave up")
+		n.tripOwn("supervision", "the supervision tree gave up")
 	}
 	n.tellRisk(risk.Stop{})
 	return n.until(ctx, func() bool {
@@ -52,17 +52,18 @@ func (n *Node) cancelAll(context.Context) error {
 	return errors.Join(errs...)
 }
 
-// confirm waits for each order's own report. What is left is named.
+// confirm waits until the venue has reported every order closed. Its error lists the accounts that
+// still have orders.
 func (n *Node) confirm(ctx context.Context) error {
 	since := n.Now().Mono
 	err := n.until(ctx, func() bool { return len(n.open(since)) == 0 })
 	if left := n.open(since); len(left) > 0 {
-		return fmt.Errorf("orders are left: %s", strings.Join(left, ", "))
+		return fmt.Errorf("accounts still have open orders: %s", strings.Join(left, ", "))
 	}
 	return err
 }
 
-// open names the accounts that have orders which are not closed, or have not looked since.
+// open returns the accounts that have open orders, or whose status is older than since.
 func (n *Node) open(since int64) []string {
 	var out []string
 	for _, a := range n.working() {
@@ -74,14 +75,14 @@ func (n *Node) open(since int64) []string {
 	return out
 }
 
-// until waits for a condition as a phase may: in the system's own time.
+// until polls ok on the actor system's clock. It must be called from a shutdown phase.
 func (n *Node) until(ctx context.Context, ok func() bool) error {
 	out, in := supervision.OutsideOf(ctx)
 	if !in {
-		return errors.New("not in a phase")
+		return errors.New("called outside a shutdown phase")
 	}
 	for !ok() {
-		if err := out.Until(ctx, out.Now().Add(look)); err != nil {
+		if err := out.Until(ctx, out.Now().Add(phasePollEvery)); err != nil {
 			return err
 		}
 	}

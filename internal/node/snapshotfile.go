@@ -10,35 +10,35 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// snapshotBound is what a snapshot is good for: nothing else may begin from it.
-type snapshotBound struct {
+// snapshotIdentity holds the values that must match for a snapshot to be restored.
+type snapshotIdentity struct {
 	name   string
-	params [32]byte // hash of those in force
+	params [32]byte // hash of the effective parameters
 	build  string
 }
 
-func boundOf(name string, params []strategy.Param, build string) snapshotBound {
+func identityOf(name string, params []strategy.Param, build string) snapshotIdentity {
 	h := sha256.New()
 	for _, p := range params {
 		_, _ = fmt.Fprintf(h, "%q=%q\n", p.Name, p.Text)
 	}
-	return snapshotBound{name, [32]byte(h.Sum(nil)), build}
+	return snapshotIdentity{name, [32]byte(h.Sum(nil)), build}
 }
 
-// snapshotMagic begins each file; the digit is the version of its form.
+// snapshotMagic starts each snapshot file. The digit is the format version.
 const snapshotMagic = "fshtsnp1"
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// The reasons for which a file is set aside.
+// Reasons for quarantining a snapshot file. The texts are metric label values and must not change.
 var (
-	errCorrupt    = errors.New("corrupt")
-	errOtherBound = errors.New("of another name, parameters or build")
+	errCorrupt          = errors.New("corrupt")
+	errIdentityMismatch = errors.New("of another name, parameters or build")
 )
 
-// encodeSnapshot writes a file: the magic word, name, hash of the parameters, build and body, each after its length, and a CRC32C of
-// everything before it.
-func encodeSnapshot(b snapshotBound, body []byte) []byte {
+// encodeSnapshot returns a snapshot file: the magic string; the length-prefixed name, parameter
+// hash, build and body; and a CRC32C of all preceding bytes.
+func encodeSnapshot(b snapshotIdentity, body []byte) []byte {
 	out := []byte(snapshotMagic)
 	for _, part := range [][]byte{[]byte(b.name), b.params[:], []byte(b.build), body} {
 		out = binary.BigEndian.AppendUint32(out, uint32(len(part)))
@@ -47,8 +47,8 @@ func encodeSnapshot(b snapshotBound, body []byte) []byte {
 	return binary.BigEndian.AppendUint32(out, crc32.Checksum(out, castagnoli))
 }
 
-// decodeSnapshot reads a file back. The errors are errCorrupt and errOtherBound.
-func decodeSnapshot(b snapshotBound, file []byte) ([]byte, error) {
+// decodeSnapshot returns the body of a snapshot file, or errCorrupt or errIdentityMismatch.
+func decodeSnapshot(b snapshotIdentity, file []byte) ([]byte, error) {
 	if len(file) < len(snapshotMagic)+4 || string(file[:len(snapshotMagic)]) != snapshotMagic {
 		return nil, errCorrupt
 	}
@@ -69,7 +69,7 @@ func decodeSnapshot(b snapshotBound, file []byte) ([]byte, error) {
 		return nil, errCorrupt
 	}
 	if string(parts[0]) != b.name || string(parts[1]) != string(b.params[:]) || string(parts[2]) != b.build {
-		return nil, errOtherBound
+		return nil, errIdentityMismatch
 	}
 	return append([]byte{}, parts[3]...), nil
 }

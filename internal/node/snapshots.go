@@ -9,45 +9,46 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// blameFor is how long an incarnation that began from a snapshot and did not end in order counts against it, and blameMax how many of
-// them set it aside.
+// A snapshot is quarantined when blameMax incarnations restored from it crash within blameFor.
 const (
 	blameFor = int64(10 * time.Minute)
 	blameMax = 2
 )
 
-// snapshots are what one strategy has kept, over all its incarnations. What they begin from is in memory, so no start waits for the
-// disk but the first of a process; a child of its own reads and writes the disk, where there is one.
+// snapshots holds a strategy's latest snapshot across restarts. It is cached in memory, so only the
+// first start in a process waits for the disk.
 type snapshots struct {
 	n    *Node
 	name string
-	wake *actors.Pipe[struct{}] // of the keeper; nil where nothing is written
+	wake *actors.Pipe[struct{}] // wakes the writer; nil if snapshots are not persisted
 
 	mu      sync.Mutex
 	known   bool   // the disk was read, or there is none
-	body    []byte // in force; nil is none
-	epoch   uint64 // of the incarnation that may speak
-	used    bool   // it began from body, or from one before it, and has not ended in order
+	body    []byte // current snapshot, or nil
+	epoch   uint64 // the only incarnation allowed to make changes
+	used    bool   // that incarnation restored a snapshot and has not stopped cleanly
 	blame   []int64
-	pending []chore
+	pending []diskTask
 }
 
-// chore is something to be done on the disk: to write what is in force, or to set it aside.
-type chore struct {
-	aside bool
-	body  []byte
+// diskTask is a request to write or quarantine a snapshot.
+type diskTask struct {
+	quarantine bool
+	body       []byte
 }
 
-// maxChores bounds what waits for a disk that hangs: writes of one another's place take none, and settings aside beyond it leave no file.
-const maxChores = 8
+// maxDiskTasks bounds the queue while the disk hangs. Consecutive writes share one entry, and tasks
+// beyond the bound are dropped.
+const maxDiskTasks = 8
 
-// life is the memory of one incarnation: what another one, left behind, still says does not count.
-type life struct {
+// snapshotHandle is one incarnation's access to the store. Calls from superseded incarnations are
+// ignored.
+type snapshotHandle struct {
 	*snapshots
 	epoch uint64
 }
 
-// begin makes the memory of an incarnation.
+// begin returns the handle for a new incarnation.
 func (s *snapshots) begin(epoch uint64) strategy.Memory {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -56,11 +57,12 @@ func (s *snapshots) begin(epoch uint64) strategy.Memory {
 		s.blame = append(s.blame, s.n.Now().Mono)
 	}
 	s.used = false
-	return life{s, epoch}
+	return snapshotHandle{s, epoch}
 }
 
-// Recall gives what is in force, unless it is to blame.
-func (l life) Recall() (snapshot []byte, known bool) {
+// Recall returns the current snapshot, or quarantines it if it was followed by repeated crashes.
+// The quarantine reason is a metric label value and must not change.
+func (l snapshotHandle) Recall() (snapshot []byte, known bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.known || l.epoch != l.snapshots.epoch {
@@ -69,35 +71,35 @@ func (l life) Recall() (snapshot []byte, known bool) {
 	now := l.n.Now().Mono
 	l.blame = slices.DeleteFunc(l.blame, func(at int64) bool { return now-at > blameFor })
 	if len(l.blame) >= blameMax {
-		l.setAside("crashed twice")
+		l.quarantine("crashed twice")
 	}
 	l.used = l.body != nil
 	return slices.Clone(l.body), true
 }
 
-// Refuse sets aside what was recalled.
-func (l life) Refuse(why string) {
+// Refuse quarantines the current snapshot.
+func (l snapshotHandle) Refuse(why string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.epoch == l.snapshots.epoch {
 		l.used = false
-		l.setAside(why)
+		l.quarantine(why)
 	}
 }
 
-// Keep makes a snapshot the one in force, and has it written.
-func (l life) Keep(snapshot []byte) {
+// Keep replaces the current snapshot and queues it for writing.
+func (l snapshotHandle) Keep(snapshot []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.epoch != l.snapshots.epoch {
 		return
 	}
 	l.known, l.body = true, snapshot
-	l.ask(chore{body: snapshot})
+	l.enqueue(diskTask{body: snapshot})
 }
 
-// Close takes the blame from what was recalled.
-func (l life) Close() {
+// Close records a clean stop, which does not count against the snapshot.
+func (l snapshotHandle) Close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.epoch == l.snapshots.epoch {
@@ -105,54 +107,54 @@ func (l life) Close() {
 	}
 }
 
-// setAside puts what is in force away, under the lock.
-func (s *snapshots) setAside(why string) {
+// quarantine takes the current snapshot out of use. The caller must hold mu.
+func (s *snapshots) quarantine(why string) {
 	if s.body == nil {
 		return
 	}
-	s.ask(chore{aside: true, body: s.body})
+	s.enqueue(diskTask{quarantine: true, body: s.body})
 	s.body, s.blame = nil, nil
-	s.tellAside(why)
+	s.reportQuarantine(why)
 }
 
-func (s *snapshots) tellAside(why string) {
-	s.n.log.Error("a snapshot is set aside", "event", "snapshot", "strategy", s.name, "code", why)
+func (s *snapshots) reportQuarantine(why string) {
+	s.n.log.Error("strategy snapshot quarantined", "event", "snapshot", "strategy", s.name, "code", why)
 	if f := s.n.hooks.Strategy.SnapshotSetAside; f != nil {
 		f(s.name, why)
 	}
 }
 
-// ask queues a chore, under the lock. A later write takes the place of an earlier one that nothing has come behind.
-func (s *snapshots) ask(c chore) {
+// enqueue adds a task. A write replaces a write at the end of the queue. The caller must hold mu.
+func (s *snapshots) enqueue(c diskTask) {
 	if s.wake == nil {
 		return
 	}
 	last := len(s.pending) - 1
 	switch {
-	case last >= 0 && !c.aside && !s.pending[last].aside:
+	case last >= 0 && !c.quarantine && !s.pending[last].quarantine:
 		s.pending[last] = c
-	case len(s.pending) < maxChores:
+	case len(s.pending) < maxDiskTasks:
 		s.pending = append(s.pending, c)
 	default:
-		s.n.log.Error("a snapshot finds no room before a disk that hangs", "event", "snapshot", "strategy", s.name)
+		s.n.log.Error("strategy snapshot not saved: the disk queue is full", "event", "snapshot", "strategy", s.name)
 		return
 	}
-	_ = s.wake.Offer(struct{}{}) // full: it is awake already
+	_ = s.wake.Offer(struct{}{}) // if the pipe is full, a wake-up is already pending
 }
 
-// next takes the first chore.
-func (s *snapshots) next() (chore, bool) {
+// next removes and returns the oldest task.
+func (s *snapshots) next() (diskTask, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.pending) == 0 {
-		return chore{}, false
+		return diskTask{}, false
 	}
 	c := s.pending[0]
 	s.pending = slices.Delete(s.pending, 0, 1)
 	return c, true
 }
 
-// found is what the disk had: nil for nothing. What was kept meanwhile is newer.
+// found sets the snapshot loaded from disk, which may be nil, unless a newer one has been saved.
 func (s *snapshots) found(body []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

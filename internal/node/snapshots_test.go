@@ -24,7 +24,7 @@ type attic struct {
 	t     *testing.T
 	sys   *actors.System
 	s     *snapshots
-	k     keeper
+	k     snapshotWriter
 	mem   *journal.MemFS
 	disk  *journal.FaultFS
 	aside []string
@@ -59,7 +59,7 @@ func (a *attic) process() {
 		a.t.Fatal(err)
 	}
 	a.s, a.epoch = &snapshots{n: n, name: "s/1", wake: wake}, 0
-	a.k = keeper{s: a.s, disk: a.disk, dir: "snapshots", epoch: 1, bound: boundOf("s/1", []strategy.Param{{Name: "fast", Text: "5"}}, "build")}
+	a.k = snapshotWriter{s: a.s, disk: a.disk, dir: "snapshots", epoch: 1, identity: identityOf("s/1", []strategy.Param{{Name: "fast", Text: "5"}}, "build")}
 }
 
 // load reads the disk, as the keeper does first.
@@ -145,7 +145,7 @@ func TestASnapshotInForceAtTwoCrashesIsSetAside(t *testing.T) {
 	if got := a.files(); !slices.Equal(got, []string{ourFirstAside}) {
 		t.Errorf("the files are %q, want what was set aside", got)
 	}
-	if body, err := decodeSnapshot(a.k.bound, a.mem.Bytes("snapshots/"+ourFirstAside)); string(body) != "bad" || err != nil {
+	if body, err := decodeSnapshot(a.k.identity, a.mem.Bytes("snapshots/"+ourFirstAside)); string(body) != "bad" || err != nil {
 		t.Errorf("set aside is %q, %v, want the bad one whole", body, err)
 	}
 	m.Keep([]byte("good"))
@@ -217,9 +217,9 @@ func TestAFileThatIsNotGoodIsSetAside(t *testing.T) {
 		spoil func(a *attic)
 		why   string
 	}{
-		"other parameters": {func(a *attic) { a.k.bound = boundOf("s/1", []strategy.Param{{Name: "fast", Text: "6"}}, "build") }, errOtherBound.Error()},
-		"another build":    {func(a *attic) { a.k.bound.build = "next" }, errOtherBound.Error()},
-		"another name":     {func(a *attic) { a.k.bound.name = "t" }, errOtherBound.Error()},
+		"other parameters": {func(a *attic) { a.k.identity = identityOf("s/1", []strategy.Param{{Name: "fast", Text: "6"}}, "build") }, errIdentityMismatch.Error()},
+		"another build":    {func(a *attic) { a.k.identity.build = "next" }, errIdentityMismatch.Error()},
+		"another name":     {func(a *attic) { a.k.identity.name = "t" }, errIdentityMismatch.Error()},
 		"a bit of it":      {func(a *attic) { a.mem.Flip("snapshots/"+oursFile, 60, 3) }, errCorrupt.Error()},
 		"nothing in it": {func(a *attic) {
 			f, err := a.disk.Create("snapshots/" + oursFile)
@@ -296,13 +296,13 @@ func TestWhatWaitsForADiskThatHangsIsBounded(t *testing.T) {
 			m.Refuse("refused")
 		}
 	}
-	if n := len(a.s.pending); n > maxChores {
-		t.Errorf("%d chores wait, want at most %d", n, maxChores)
+	if n := len(a.s.pending); n > maxDiskTasks {
+		t.Errorf("%d chores wait, want at most %d", n, maxDiskTasks)
 	}
 }
 
 func FuzzSnapshotFile(f *testing.F) {
-	b := boundOf("s", nil, "build")
+	b := identityOf("s", nil, "build")
 	good := encodeSnapshot(b, []byte("body"))
 	f.Add(good)
 	f.Add(encodeSnapshot(b, nil))

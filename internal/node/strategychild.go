@@ -17,9 +17,11 @@ import (
 
 const strategyChild = "strategy"
 
+// StrategyActor returns the actor path of the named strategy.
 func StrategyActor(name string) actors.Name { return ActorPath(StrategiesPath, name, strategyChild) }
 
-// strategyChildren are the supervisors that the roster of strategies adds: one each, so that a bad one hurts itself alone.
+// strategyChildren returns one supervisor per strategy, so that a failing strategy does not affect
+// the others.
 func (n *Node) strategyChildren() []supervision.Child {
 	g := n.plan.Supervision.Groups.Strategy
 	s := n.plan.Supervision
@@ -30,8 +32,8 @@ func (n *Node) strategyChildren() []supervision.Child {
 		}), s.Shutdown.Strategy, s.Watchdogs.Strategy)
 		c.Class, c.StartTimeout, c.Backoff = supervision.StrategyClass, supervision.Infinity, BackoffOf(g.Backoff)
 		children := []supervision.Child{c}
-		if k := n.kept[p.Name]; k != nil && k.wake != nil {
-			children = []supervision.Child{n.keeperOf(p, k), c}
+		if k := n.snapshotStores[p.Name]; k != nil && k.wake != nil {
+			children = []supervision.Child{n.snapshotWriterChild(p, k), c}
 		}
 		out = append(out, supervision.SubTree(p.Name, supervision.Spec{
 			Strategy: supervision.OneForOne, Intensity: g.Intensity, Period: g.Period, Children: children,
@@ -45,48 +47,49 @@ func (n *Node) startStrategy(b *supervision.Birth, p nodeplan.StrategyPlan) erro
 	if err != nil {
 		return fmt.Errorf("strategy %s: %w", p.Name, err)
 	}
-	n.setAside(&p)
-	fate := n.fates[p.Name]
+	n.quarantineEvents(&p)
+	fate := n.exitPolicies[p.Name]
 	why := fate.begin(strategy.PolicyOf(user), b.Epoch())
 	a := n.AccountOf(p.Account)
-	var asked strategy.Desk = desk{n, a, p.Name, b.Fence().Check}
-	if n.world.Orders != nil {
-		asked = n.world.Orders(p.Name, asked)
+	var asked strategy.Desk = orderRouter{n, a, p.Name, b.Fence().Check}
+	if n.env.Orders != nil {
+		asked = n.env.Orders(p.Name, asked)
 	}
 	cfg := strategy.Config{
 		Name: p.Name, Account: p.Account, Contracts: p.Contracts, Incarnation: n.JournalEpoch(), TTL: n.plan.Orders.TTL,
-		Desk: asked, World: world{n, &p}, Events: n.strategyEvents(),
-		Params: paramsOf(&p, user), Seed: n.world.Seed, Interest: n.wants[p.Name], Books: n.books[p.Name], Meters: &n.meters, Show: n.shower(p.Name),
+		Desk: asked, World: marketView{n, &p}, Events: n.strategyEvents(),
+		Params: paramsOf(&p, user), Seed: n.env.Seed, Interest: n.wants[p.Name], Books: n.books[p.Name], Meters: &n.meters, Show: n.bookRequester(p.Name),
 		Horizon: n.plan.Orders.Mode == modeHorizon, MaxQuoteAge: n.plan.Risk.Controls.MaxAge,
 		OrderSizeLimit: func(i market.Instrument) (market.Qty, bool) { return n.Desk.OrderSizeLimit(p.Account, p.Name, i) },
 	}
-	cfg.Ear = ear{n.untold[p.Name], b.Fence().Check}
-	if k := n.kept[p.Name]; k != nil {
+	cfg.Ear = acker{n.backlogs[p.Name], b.Fence().Check}
+	if k := n.snapshotStores[p.Name]; k != nil {
 		cfg.Memory = k.begin(b.Epoch())
 	}
 	shell := strategy.NewShell(cfg, user, why, func(evidence string) error {
-		if show := n.shower(p.Name); show != nil {
-			_ = show() // a channel that is down shows everything when it is Live again
+		if show := n.bookRequester(p.Name); show != nil {
+			_ = show() // a channel that is down sends all books when it recovers
 		}
 		fate.up()
 		return b.Ready(supervision.Evidence(evidence))
 	})
-	if n.world.Strategy != nil {
-		shell = n.world.Strategy(p.Name, shell)
+	if n.env.Strategy != nil {
+		shell = n.env.Strategy(p.Name, shell)
 	}
 	_, err = supervision.Spawn[strategy.Message](b, shell, strategy.Options(strategy.Box(len(p.Contracts), max(1, n.feeds)))...)
 	return err
 }
 
-// shower asks the feeds to show a strategy everything; nil where they cannot be asked.
-func (n *Node) shower(name string) func() error {
-	if n.world.Show == nil {
+// bookRequester returns a function that requests the current books for a strategy, or nil if
+// Env.Show is nil.
+func (n *Node) bookRequester(name string) func() error {
+	if n.env.Show == nil {
 		return nil
 	}
-	return func() error { return n.world.Show(name) }
+	return func() error { return n.env.Show(name) }
 }
 
-// paramsOf lists the parameters that a value of the strategy has in force, and where they came from.
+// paramsOf returns a strategy's effective parameters and the source of each.
 func paramsOf(p *nodeplan.StrategyPlan, user any) []strategy.Param {
 	var out []strategy.Param
 	for _, x := range config.ParamsInForce(p.Params, user) {
@@ -99,6 +102,7 @@ func paramsOf(p *nodeplan.StrategyPlan, user any) []strategy.Param {
 	return out
 }
 
+// JournalEpoch returns the epoch of the order journal, or 0 if it is not open.
 func (n *Node) JournalEpoch() uint32 {
 	if log := n.OpenedJournal(); log != nil {
 		return log.Epoch()
@@ -106,6 +110,7 @@ func (n *Node) JournalEpoch() uint32 {
 	return 0
 }
 
+// AccountOf returns the named account, or nil if it is not configured on this node.
 func (n *Node) AccountOf(a market.Account) *Account {
 	for _, acc := range n.all {
 		if acc.plan.Account == a {
@@ -115,7 +120,7 @@ func (n *Node) AccountOf(a market.Account) *Account {
 	return nil
 }
 
-// subscriber is a strategy as the feed of that number sees it.
+// subscriber returns a strategy's subscription to the given feed.
 func (n *Node) subscriber(p nodeplan.StrategyPlan, feed uint8) (feeds.Subscriber, error) {
 	user, err := p.Fresh()
 	if err != nil {
@@ -131,7 +136,7 @@ func (n *Node) subscriber(p nodeplan.StrategyPlan, feed uint8) (feeds.Subscriber
 		kinds |= feeds.Trades
 	}
 	if needs.Depths {
-		kinds |= feeds.Depths | feeds.Quotes // which say how much of the book is known
+		kinds |= feeds.Depths | feeds.Quotes // quotes indicate how much of the book is known
 	}
 	var instruments []market.Instrument
 	for _, c := range p.Contracts {
@@ -148,19 +153,19 @@ func (n *Node) subscriber(p nodeplan.StrategyPlan, feed uint8) (feeds.Subscriber
 	return feeds.Subscriber{Name: p.Name, Kinds: kinds, Instruments: instruments, Sink: sink}, nil
 }
 
-// both tells two sinks, one after the other.
+// both forwards market events to two sinks in order.
 type both struct{ first, second feeds.Sink }
 
-// Quote tells both.
+// Quote forwards to both sinks.
 func (b both) Quote(q feeds.Quote) { b.first.Quote(q); b.second.Quote(q) }
 
-// Depth tells both.
+// Depth forwards to both sinks.
 func (b both) Depth(d feeds.Depth) { b.first.Depth(d); b.second.Depth(d) }
 
-// Trade tells both.
+// Trade forwards to both sinks.
 func (b both) Trade(t feeds.Trade) { b.first.Trade(t); b.second.Trade(t) }
 
-// State tells both.
+// State forwards to both sinks.
 func (b both) State(s feeds.StateChange) { b.first.State(s); b.second.State(s) }
 
 // Status forwards to both sinks.
@@ -169,37 +174,38 @@ func (b both) Status(c feeds.StatusChange) {
 	feeds.SendStatus(b.second, c)
 }
 
-// desk is what a strategy asks of its account's orders: messages to the owner, whichever lives.
-type desk struct {
+// orderRouter sends a strategy's requests to its account's order manager.
+type orderRouter struct {
 	n    *Node
 	a    *Account
 	name string
-	// alive is nil while the incarnation lives: what one that was left behind still asks for is refused.
+	// alive returns an error once the strategy's incarnation is fenced, so that its late orders are
+	// refused.
 	alive func() error
 }
 
-// Place hands over an intent.
-func (d desk) Place(in risk.Intent) error {
+// Place submits an order intent.
+func (d orderRouter) Place(in risk.Intent) error {
 	if f := d.n.hooks.Intent; f != nil {
 		f(in)
 	}
 	return d.a.Tell(orders.Place{Intent: in, Alive: d.alive})
 }
 
-// Cancel asks for the end of the order that a decision placed.
-func (d desk) Cancel(name string, cause risk.Cause) error {
+// Cancel requests cancellation of the order identified by cause.
+func (d orderRouter) Cancel(name string, cause risk.Cause) error {
 	return d.a.Tell(orders.CancelOrder{Strategy: name, Cause: cause})
 }
 
-// CancelAll asks for the end of every order of the strategy.
-func (d desk) CancelAll(name string) error {
+// CancelAll requests cancellation of all the strategy's orders.
+func (d orderRouter) CancelAll(name string) error {
 	return d.a.Tell(orders.CancelAll{Scope: orders.Scope{Strategy: name}, Why: "strategy"})
 }
 
-// Attach gives the strategy what journal and venue know of it. Orders of an incarnation before are cancelled first, unless they are
-// kept by its policy.
-func (d desk) Attach(name string, epoch uint64) error {
-	if epoch > 1 && d.n.fates[name].withdraws(d.n.Now().Mono) {
+// Attach asks the order manager to send the strategy its orders and positions. Orders of a previous
+// incarnation are cancelled first, unless the exit policy keeps them.
+func (d orderRouter) Attach(name string, epoch uint64) error {
+	if epoch > 1 && d.n.exitPolicies[name].withdraws(d.n.Now().Mono) {
 		if err := d.CancelAll(name); err != nil {
 			return err
 		}
@@ -207,9 +213,9 @@ func (d desk) Attach(name string, epoch uint64) error {
 	to := actors.Follow[strategy.Message](d.n.sys, StrategyActor(name))
 	return d.a.Tell(orders.Recall{Strategy: name, Reply: func(r orders.Recalled) {
 		state := restored(r)
-		state.Seq = d.n.told[name].Load()
-		state.Untold = d.n.untold[name].upTo(state.Seq) // in the turn that numbers: all that was told up to here is in it
-		_ = to.Tell(strategy.Restored(state))           // not taken: the strategy asks again
+		state.Seq = d.n.eventCounts[name].Load()
+		state.Untold = d.n.backlogs[name].upTo(state.Seq) // runs in the order manager, so no event can come in between
+		_ = to.Tell(strategy.Restored(state))             // the strategy asks again if this is lost
 	}})
 }
 
@@ -227,14 +233,14 @@ func restored(r orders.Recalled) strategy.State {
 	return out
 }
 
-// world is what a strategy may look at.
-type world struct {
+// marketView gives a strategy read access to quotes and gate states.
+type marketView struct {
 	n    *Node
 	plan *nodeplan.StrategyPlan
 }
 
-// Quote reads the board.
-func (w world) Quote(i market.Instrument) (feeds.Quote, bool) { return w.n.Board.Read(i) }
+// Quote returns the latest quote for i.
+func (w marketView) Quote(i market.Instrument) (feeds.Quote, bool) { return w.n.Board.Read(i) }
 
-// Gate reads the mode that touches the strategy in an instrument.
-func (w world) Gate(i market.Instrument) strategy.Gate { return w.n.gateOf(w.plan, i, w.n.Now()) }
+// Gate returns the strategy's gate state for i.
+func (w marketView) Gate(i market.Instrument) strategy.Gate { return w.n.gateOf(w.plan, i, w.n.Now()) }

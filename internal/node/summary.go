@@ -9,7 +9,7 @@ import (
 	"github.com/failshut/failshut/venues/sim/ledger"
 )
 
-// MailboxCounts is one mailbox over all its incarnations, in one cut after the stop.
+// MailboxCounts holds a mailbox's message totals across restarts, taken after shutdown.
 type MailboxCounts struct {
 	Name     string            `json:"name"`
 	Accepted uint64            `json:"accepted"`
@@ -18,6 +18,7 @@ type MailboxCounts struct {
 	Queued   int               `json:"queued"`
 }
 
+// AppendFindings appends the text of each failed ledger check.
 func AppendFindings(to []string, findings []ledger.Finding) []string {
 	for _, f := range findings {
 		to = append(to, f.String())
@@ -25,7 +26,8 @@ func AppendFindings(to []string, findings []ledger.Finding) []string {
 	return to
 }
 
-// CountMailboxes gives every mailbox of the systems, sorted, and names those that do not balance.
+// CountMailboxes returns the totals of every mailbox, sorted by name, and describes each mailbox
+// whose accepted messages are not all accounted for.
 func CountMailboxes(systems ...*actors.System) (out []MailboxCounts, unbalanced []string) {
 	for _, sys := range systems {
 		for _, b := range sys.Boxes() {

@@ -26,8 +26,8 @@ const (
 	StrategiesPath = "strategies"
 )
 
-// spec is the tree: root is rest_for_one over what each room needs of the one before it. Whoever judges orders stands
-// above the orders, so that they cannot outlive it.
+// spec returns the supervision tree. The root is rest_for_one, with children in dependency order.
+// Risk starts before the venues, so order managers cannot outlive it.
 func (n *Node) spec() (supervision.Spec, error) {
 	channels, err := n.channels()
 	if err != nil {
@@ -38,14 +38,14 @@ func (n *Node) spec() (supervision.Spec, error) {
 		Name: "root", Strategy: supervision.RestForOne, Intensity: s.Root.Intensity, Period: s.Root.Period,
 		Budget: supervision.Budget{Starts: s.Budget.Restarts, Within: s.Budget.Within},
 	}
-	root.Children = append(root.Children, n.world.Before...)
-	if len(n.world.Control) > 0 {
-		for i, c := range n.world.Control {
+	root.Children = append(root.Children, n.env.Before...)
+	if len(n.env.Control) > 0 {
+		for i, c := range n.env.Control {
 			c.Start = n.seen(c.Start)
-			n.world.Control[i] = timed(c, s.Shutdown.Control, c.Watchdog)
+			n.env.Control[i] = timed(c, s.Shutdown.Control, c.Watchdog)
 		}
 		control := supervision.SubTree(ControlPath, supervision.Spec{
-			Strategy: supervision.OneForOne, Intensity: 5, Period: time.Minute, Children: n.world.Control,
+			Strategy: supervision.OneForOne, Intensity: 5, Period: time.Minute, Children: n.env.Control,
 		})
 		control.Restart = supervision.Temporary
 		root.Children = append(root.Children, control)
@@ -78,7 +78,7 @@ func (n *Node) setRecorders(children []supervision.Child) {
 	}
 }
 
-// seen lets the node's face show the tree while it still boots.
+// seen wraps start to publish the tree early, so that the admin API can show it during startup.
 func (n *Node) seen(start supervision.StartFunc) supervision.StartFunc {
 	return func(ctx context.Context, b *supervision.Birth) error {
 		n.tree.CompareAndSwap(nil, b.Tree())
@@ -86,7 +86,8 @@ func (n *Node) seen(start supervision.StartFunc) supervision.StartFunc {
 	}
 }
 
-// group is a supervisor whose only static child is the roster that adds the others: those that are wanted now, by their names; nil wants all.
+// group returns a supervisor with dynamic children. It runs those for which wanted returns true, or
+// all if wanted is nil.
 func (n *Node) group(name string, in config.Intensity, b config.Backoff, children func() []supervision.Child, wanted func(child string) bool) supervision.Child {
 	n.grouped[name] = children()
 	members := supervision.NewRoster(supervision.RosterOptions{Backoff: BackoffOf(b), Children: func() []supervision.Child {
@@ -96,7 +97,7 @@ func (n *Node) group(name string, in config.Intensity, b config.Backoff, childre
 	}})
 	n.rosters = append(n.rosters, members)
 	roster := supervision.RosterChild(members)
-	// One that hangs would leave whatever gives up beside it down, and nobody would say so.
+	// The roster needs a watchdog: if it hung, children that gave up would silently stay down.
 	s := n.plan.Supervision
 	roster = timed(roster, s.Shutdown.Control, s.Watchdogs.Control)
 	return supervision.SubTree(name, supervision.Spec{
@@ -105,11 +106,12 @@ func (n *Node) group(name string, in config.Intensity, b config.Backoff, childre
 	})
 }
 
+// BackoffOf converts a configured backoff to a supervision.Backoff.
 func BackoffOf(b config.Backoff) supervision.Backoff {
 	return supervision.Backoff{Base: b.Base, Cap: b.Cap, Reset: b.Reset}
 }
 
-// timed sets what a configuration says of one kind of child.
+// timed sets a child's watchdog and, if positive, its shutdown timeout.
 func timed(c supervision.Child, shutdown, watchdog time.Duration) supervision.Child {
 	if shutdown > 0 {
 		c.Shutdown = shutdown
@@ -119,13 +121,13 @@ func timed(c supervision.Child, shutdown, watchdog time.Duration) supervision.Ch
 }
 
 func (n *Node) channels() ([]supervision.Child, error) {
-	if n.world.Feeds == nil {
+	if n.env.Feeds == nil {
 		return nil, nil
 	}
-	return n.world.Feeds(n, n.subscribers)
+	return n.env.Feeds(n, n.subscribers)
 }
 
-// Subscribers gives the strategies of a node as the channel of that number sees them.
+// Subscribers returns the strategies' subscriptions to the feed with the given index.
 type Subscribers func(feed uint8) ([]feeds.Subscriber, error)
 
 func (n *Node) subscribers(feed uint8) ([]feeds.Subscriber, error) {
@@ -141,16 +143,17 @@ func (n *Node) subscribers(feed uint8) ([]feeds.Subscriber, error) {
 	return out, nil
 }
 
-// clusterChild wraps the world's own, so that a failure of its start is kept.
+// clusterChild returns the child from Env.Cluster with its name and timeouts set.
 func (n *Node) clusterChild() supervision.Child {
-	c := n.world.Cluster(n)
+	c := n.env.Cluster(n)
 	c.Name = ClusterPath
-	// No watchdog: the engine's own loop waits where it shows nobody that it lives. What can hang in it is the disk, and
-	// that it says itself.
+	// There is no watchdog, because the Raft loop sends no liveness signal. The cluster package
+	// detects a hung disk itself.
 	return timed(c, n.plan.Supervision.Shutdown.Cluster, 0)
 }
 
-// MemoryCluster is the child of a log in memory: it leads from the start, and forgets.
+// MemoryCluster is an Env.Cluster with a single-node in-memory log. The node is the leader from the
+// start.
 func MemoryCluster(n *Node) supervision.Child {
 	return supervision.DefaultChild(ClusterPath, func(context.Context, *supervision.Birth) error {
 		n.LogIs(n.memoryLog())
@@ -159,7 +162,7 @@ func MemoryCluster(n *Node) supervision.Child {
 	})
 }
 
-// ActorPath joins names below the root.
+// ActorPath joins child names into a path relative to the root.
 func ActorPath(names ...string) actors.Name {
 	var out strings.Builder
 	for i, name := range names {
@@ -171,9 +174,9 @@ func ActorPath(names ...string) actors.Name {
 	return actors.Name(out.String())
 }
 
-// SystemConfig is that of every system of a node. Only strategies have a quarantine, see strategy.Options and aside.go: a report
-// that was set aside ahead of the owner of its account's orders would be a fill that the account does not know. The owner fails
-// again instead, until its supervisor gives up, which shuts the account (P4).
+// SystemConfig returns the actor system settings for a node. Message quarantine is off by default
+// and only strategies enable it: quarantining an order manager's message could hide a fill. The
+// order manager instead keeps failing until its supervisor gives up, which closes the account.
 func SystemConfig(name string, clock actors.Clock, dispatch actors.Dispatch, seed uint64, log *slog.Logger) actors.Config {
 	return actors.Config{Name: name, Clock: clock, Dispatch: dispatch, Seed: seed, Log: log, PoisonAfter: -1}
 }

@@ -23,8 +23,8 @@ func (n *Node) logFailure(e supervision.End) {
 	n.log.Warn("actor failed", attrs...)
 }
 
-// bothTold are hooks that tell a, then b. Either may leave any of them out.
-func bothTold(a, b supervision.Events) supervision.Events {
+// combineEvents returns hooks that call a and then b, skipping nil hooks.
+func combineEvents(a, b supervision.Events) supervision.Events {
 	return supervision.Events{
 		Decision: both2(a.Decision, b.Decision), Ended: both1(a.Ended, b.Ended), Ready: both3(a.Ready, b.Ready), Stopped: both3(a.Stopped, b.Stopped),
 		Held: both2(a.Held, b.Held), Escalated: both2(a.Escalated, b.Escalated), GaveUp: both2(a.GaveUp, b.GaveUp),
@@ -74,8 +74,9 @@ func both4[A, B, C, D any](f, g func(A, B, C, D)) func(A, B, C, D) {
 	return func(a A, b B, c C, d D) { f(a, b, c, d); g(a, b, c, d) }
 }
 
-// judges are the parts that stand above the orders, and why the gates are shut while one is not up.
-var judges = []struct {
+// gateDependencies lists the children that trading requires, with the reason reported while each is
+// down.
+var gateDependencies = []struct {
 	path string
 	why  risk.Code
 }{
@@ -85,15 +86,15 @@ var judges = []struct {
 	{string(ActorPath(RiskPath, risk.HolderName)), risk.CodeHolderSilent},
 }
 
-// judgesSeen shuts every gate while a part above the orders is down, starting or restarting. The tree stops the orders too, but
-// one after the other, and what is left of a permission would admit orders meanwhile. It comes with each decision of the tree,
-// behind the snapshot that shows it.
-func (n *Node) judgesSeen() {
+// checkGateDependencies closes every gate while a required child is not running. The tree also
+// stops the order managers, but one at a time, and an unexpired lease would admit orders meanwhile.
+// It runs on each supervisor decision, after the snapshot is updated.
+func (n *Node) checkGateDependencies() {
 	s := n.TreeSnapshot()
 	if s == nil {
 		return // at boot nothing is open yet
 	}
-	for _, j := range judges {
+	for _, j := range gateDependencies {
 		if e, ok := s.Find(j.path); !ok || e.Status != supervision.Running {
 			n.Desk.Fallen(j.why)
 			return
@@ -102,11 +103,11 @@ func (n *Node) judgesSeen() {
 	n.Desk.Fallen("")
 }
 
-// treeEvents log the tree's decisions, one line each, and carry out what the end of a strategy means for its orders.
+// treeEvents returns hooks that log supervisor decisions and apply the exit policy of strategies.
 func (n *Node) treeEvents() supervision.Events {
 	return supervision.Events{
 		Decision: func(_ time.Time, d supervision.Decision) {
-			n.judgesSeen()
+			n.checkGateDependencies()
 			if f := n.hooks.Line; f != nil {
 				f(d.String())
 			}
@@ -120,25 +121,25 @@ func (n *Node) treeEvents() supervision.Events {
 			if e.Reason.Abnormal() {
 				n.logFailure(e)
 			}
-			n.wrecks.panicked(e.Path, e.Stack)
+			n.crashes.panicked(e.Path, e.Stack)
 			n.strategyEnded(e)
 		},
 		Escalated: func(sup, child string) {
-			n.log.Error("a supervisor gave up", "event", "escalate", "actor", sup, "child", child)
+			n.log.Error("supervisor exceeded its restart limit", "event", "escalate", "actor", sup, "child", child)
 		},
 		GaveUp: func(path string, times int) {
-			n.log.Error("left down", "event", "gave_up", "actor", path, "times", times)
+			n.log.Error("child failed repeatedly and will not be restarted", "event", "gave_up", "actor", path, "times", times)
 		},
-		Late: func(path string, epoch uint64) { n.wrecks.late(supervision.Incarnation{Path: path, Epoch: epoch}) },
+		Late: func(path string, epoch uint64) { n.crashes.late(supervision.Incarnation{Path: path, Epoch: epoch}) },
 		Zombie: func(path string, epoch uint64, cause supervision.Reason) {
-			n.wrecks.leave(supervision.Incarnation{Path: path, Epoch: epoch}, cause, n.sys.Now())
-			n.log.Error("abandoned", "event", "abandon", "actor", path, "epoch", epoch, "code", cause)
+			n.crashes.abandoned(supervision.Incarnation{Path: path, Epoch: epoch}, cause, n.sys.Now())
+			n.log.Error("actor abandoned", "event", "abandon", "actor", path, "epoch", epoch, "code", cause)
 		},
 		Phase: func(name string, ok bool, why supervision.Reason, took time.Duration) {
 			n.log.Info("phase", "event", "phase", "phase", name, "ok", ok, "code", why, "took", took)
 		},
 		JournalDropped: func(decisions int) {
-			n.log.Warn("decisions of the tree are not in its journal", "event", "tree_journal", "dropped", decisions)
+			n.log.Warn("supervision log dropped records", "event", "tree_journal", "dropped", decisions)
 		},
 	}
 }

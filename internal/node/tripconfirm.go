@@ -7,11 +7,13 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// AwaitTrip waits until the trip is done on every node: every account of the scope has heard its venue since the latch, and has no live order left where the mode is CLOSED; the others
-// let working orders stay. It waits no longer for a node that says nothing and is shut by time. The first of the answer is this node.
+// AwaitTrip waits until no node is pending on a trip or ctx ends, and returns each node's progress,
+// this node first. A node confirms once every account in scope has reconciled since the trip and,
+// if the mode is CLOSED, has no live orders. An unreachable node stops being pending when its lease
+// has expired.
 func (n *Node) AwaitTrip(ctx context.Context, l risk.Latch, at risk.Reading) []TripNode {
 	for {
-		rung := n.bell.next()
+		rung := n.changes.next()
 		nodes := n.tripNodes(l, at)
 		if !slices.ContainsFunc(nodes, func(n TripNode) bool { return n.State == TripPending }) {
 			return nodes
@@ -24,25 +26,26 @@ func (n *Node) AwaitTrip(ctx context.Context, l risk.Latch, at risk.Reading) []T
 	}
 }
 
-// tripNodes is how far each node is with a trip.
+// tripNodes returns each node's progress on a trip.
 func (n *Node) tripNodes(l risk.Latch, at risk.Reading) []TripNode {
 	live, set := n.liveIn(l.Scope), l.At.String()
 	own := TripNode{Node: n.plan.Node, State: TripPending, AckedAt: &set, LiveOrders: live, Drained: live == 0}
-	if n.quiet(l.Scope, l.Mode, at) {
+	if n.tripComplete(l.Scope, l.Mode, at) {
 		own.State = TripConfirmed
 	}
 	nodes := []TripNode{own}
 	if p := n.peers.Load(); p != nil {
 		return append(nodes, p.others(l.ID)...)
 	}
-	for _, other := range n.plan.Others { // the port to them is not open yet
+	for _, other := range n.plan.Others { // the cluster link is not open yet
 		nodes = append(nodes, TripNode{Node: other, State: TripPending})
 	}
 	return nodes
 }
 
-// quiet reports whether every account of the scope here has heard its venue since a moment, and has no live order left where the mode is CLOSED.
-func (n *Node) quiet(scope risk.Scope, mode risk.Mode, at risk.Reading) bool {
+// tripComplete reports whether every local account in scope has reconciled since at and, if mode is
+// CLOSED, has no live orders.
+func (n *Node) tripComplete(scope risk.Scope, mode risk.Mode, at risk.Reading) bool {
 	for _, a := range n.OwnedAccounts() {
 		if scope.Account != risk.All && scope.Account != string(a.plan.Account) {
 			continue
@@ -51,7 +54,7 @@ func (n *Node) quiet(scope risk.Scope, mode risk.Mode, at risk.Reading) bool {
 		if s.Listed <= at.Mono || s.At.Mono <= at.Mono {
 			return false
 		}
-		if mode == risk.Closed && s.LiveIn(scope) > 0 { // one of unknown state is live too
+		if mode == risk.Closed && s.LiveIn(scope) > 0 { // includes UNKNOWN orders
 			return false
 		}
 	}
@@ -66,7 +69,7 @@ func (n *Node) liveIn(k risk.Scope) (live int) {
 	return live
 }
 
-// TripNode is one node's part in a trip.
+// TripNode is one node's progress on a trip.
 type TripNode struct {
 	Node       string  `json:"node"`
 	State      string  `json:"state"`
@@ -75,9 +78,9 @@ type TripNode struct {
 	Drained    bool    `json:"drained"`
 }
 
-// The states of a trip, from the best to the worst.
+// Trip states, from most to least certain.
 const (
-	TripConfirmed = "CONFIRMED" // the venues have been heard after the latch
-	TripAssumed   = "ASSUMED"   // the node says nothing; nothing that it was permitted lasts
+	TripConfirmed = "CONFIRMED" // the node has reconciled with the venue since the trip
+	TripAssumed   = "ASSUMED"   // the node is unreachable, but its lease has expired
 	TripPending   = "PENDING"
 )

@@ -12,33 +12,34 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// A trip has to reach every node without a leader, a quorum or a journal. So whoever has a latch tells all others of it, at once and then again and again, until each has said that it
-// is done there: its venues have been heard after the latch, and no order lives that it closes. Who hears of it does the same, so that one way around a broken link is enough. The
-// log has it too, as soon as there is a leader, and only the log forgets it.
+// A trip must reach every node even without a leader, a quorum or a journal. Every node that holds
+// a latch therefore resends it to all others until they confirm it, which also routes around a
+// broken link. The trip enters the replicated log once there is a leader, and only a reset in that
+// log clears it.
 
-// How far a node is with a trip, as a TripAck says it.
+// Values of link.TripAck.State.
 const (
 	tripHeard     uint8 = 1
 	tripConfirmed uint8 = 2
 )
 
-// ack is what another node last said of a trip.
+// ack is another node's latest acknowledgement of a trip.
 type ack struct {
 	link.TripAck
-	at market.Timestamp // when it said so
+	at market.Timestamp // time of receipt
 }
 
-// moment is when a trip came to this node, and when this node first saw it in the log.
-type moment struct {
+// tripTimes records when this node received a trip and when it first saw the trip committed.
+type tripTimes struct {
 	here      risk.Reading
-	committed int64 // Instant; 0: not yet
+	committed int64 // monotonic; 0 if not yet seen
 }
 
-// spread tells the others until ctx ends.
+// spread resends unconfirmed trips until ctx ends.
 func (p *Peers) spread(ctx context.Context, out actors.Outside) error {
 	for {
 		for _, l := range p.n.Desk.Latches() {
-			p.tell(l)
+			p.sendTrip(l)
 		}
 		p.forget()
 		if err := out.Until(ctx, out.Now().Add(p.n.plan.TripResend)); err != nil {
@@ -47,8 +48,8 @@ func (p *Peers) spread(ctx context.Context, out actors.Outside) error {
 	}
 }
 
-// tell sends a latch to every node that has not confirmed it. What does not leave now leaves later.
-func (p *Peers) tell(l risk.Latch) {
+// sendTrip sends a latch to every node that has not confirmed it. spread retries failed sends.
+func (p *Peers) sendTrip(l risk.Latch) {
 	if p.link == nil {
 		return
 	}
@@ -62,7 +63,7 @@ func (p *Peers) tell(l risk.Latch) {
 	}
 }
 
-// Trip sets a latch of another node, and says how far it is here.
+// Trip applies a trip from another node and returns this node's progress on it.
 func (p *Peers) Trip(_ context.Context, from string, t link.Trip) link.TripAck {
 	scope, err := risk.ParseScope(t.Scope, false)
 	l := risk.Latch{ID: t.ID, Scope: scope, Mode: risk.Mode(t.Mode), By: t.By, Reason: t.Reason, Origin: t.Origin, At: market.Timestamp(t.At)}
@@ -70,17 +71,17 @@ func (p *Peers) Trip(_ context.Context, from string, t link.Trip) link.TripAck {
 		_, err = p.n.Desk.Hear(l)
 	}
 	if err != nil {
-		p.n.log.Error("a trip of another node", "event", "trip", "trip", t.ID, "from", from, "err", err)
+		p.n.log.Error("error applying a trip from another node", "event", "trip", "trip", t.ID, "from", from, "err", err)
 	}
-	return p.standing(t.ID)
+	return p.tripProgress(t.ID)
 }
 
-// TripQuery says how far a trip is here.
+// TripQuery returns this node's progress on a trip.
 func (p *Peers) TripQuery(_ context.Context, _ string, q link.TripQuery) link.TripAck {
-	return p.standing(q.ID)
+	return p.tripProgress(q.ID)
 }
 
-// TripAck notes how far another node is.
+// TripAck records another node's progress on a trip.
 func (p *Peers) TripAck(from string, a link.TripAck) {
 	p.mu.Lock()
 	if p.acks[a.ID] == nil {
@@ -88,7 +89,7 @@ func (p *Peers) TripAck(from string, a link.TripAck) {
 	}
 	p.acks[a.ID][from] = ack{a, market.Timestamp(p.n.Now().Wall)}
 	p.mu.Unlock()
-	p.n.stirred()
+	p.n.notifyChange()
 }
 
 func (p *Peers) ackOf(id, node string) ack {
@@ -97,38 +98,39 @@ func (p *Peers) ackOf(id, node string) ack {
 	return p.acks[id][node]
 }
 
-// begun returns when a trip came to this node, which is now for one that it has not heard of.
-func (p *Peers) begun(id string) (m moment, fresh bool) {
+// begun returns the times of a trip. For a new trip it records the current time and sets fresh.
+func (p *Peers) begun(id string) (m tripTimes, fresh bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	m, known := p.since[id]
 	if !known {
-		m = moment{here: p.n.Now()}
+		m = tripTimes{here: p.n.Now()}
 		p.since[id] = m
 	}
 	return m, !known
 }
 
-// standing is how far this node is with a trip. Of one that it does not hold, because it was reset or could not be read, it has nothing to say.
-func (p *Peers) standing(id string) link.TripAck {
+// tripProgress returns this node's progress on a trip. The state is zero if the trip is not latched
+// here, because it was reset or was invalid.
+func (p *Peers) tripProgress(id string) link.TripAck {
 	all := p.n.Desk.Latches()
 	i := slices.IndexFunc(all, func(l risk.Latch) bool { return l.ID == id })
 	if i < 0 {
 		return link.TripAck{ID: id, At: p.n.Now().Wall}
 	}
 	m, fresh := p.begun(id)
-	if fresh { // it is from an earlier life: nobody has asked the venues since
+	if fresh { // restored from an earlier run, so reconcile again
 		p.n.onTrip(all[i])
 	}
 	live := p.n.liveIn(all[i].Scope)
 	a := link.TripAck{ID: id, State: tripHeard, LiveOrders: uint64(live), Drained: live == 0, At: p.n.Now().Wall} //nolint:gosec // a count
-	if p.n.quiet(all[i].Scope, all[i].Mode, m.here) {
+	if p.n.tripComplete(all[i].Scope, all[i].Mode, m.here) {
 		a.State = tripConfirmed
 	}
 	return a
 }
 
-// forget drops what is known of trips that were reset.
+// forget drops the records of trips that were reset.
 func (p *Peers) forget() {
 	held := map[string]bool{}
 	for _, l := range p.n.Desk.Latches() {
@@ -138,16 +140,17 @@ func (p *Peers) forget() {
 	defer p.mu.Unlock()
 	maps.DeleteFunc(p.acks, func(id string, _ map[string]ack) bool { return !held[id] })
 	now := p.n.Now().Mono
-	maps.DeleteFunc(p.since, func(id string, m moment) bool { return !held[id] && now-m.here.Mono > int64(time.Minute) }) // one that is about to be set is not held yet
+	maps.DeleteFunc(p.since, func(id string, m tripTimes) bool { return !held[id] && now-m.here.Mono > int64(time.Minute) }) // the delay protects a latch that is being set
 }
 
-// others is how far every other member is with a trip. One that says nothing is ASSUMED to be shut when the trip has been in the log for longer than any
-// permission lives: none is renewed past it, whatever the node itself knows.
+// others returns the other members' progress on a trip. An unresponsive node is ASSUMED closed once
+// the trip has been committed for longer than the lease TTL, because it cannot renew its lease
+// without applying the trip.
 func (p *Peers) others(id string) (out []TripNode) {
 	if p.link == nil {
 		return nil
 	}
-	assumed, up := p.outlived(id), map[string]bool{}
+	assumed, up := p.leasesExpired(id), map[string]bool{}
 	for _, other := range p.link.Peers() {
 		up[other.Node] = other.Up
 	}
@@ -173,9 +176,9 @@ func (p *Peers) others(id string) (out []TripNode) {
 	return out
 }
 
-// outlived reports whether every permission from before a trip has ended. It counts from when this replica had the trip, which is after it was committed; a thousandth is for clocks
-// that run at another speed.
-func (p *Peers) outlived(id string) bool {
+// leasesExpired reports whether all leases granted before a trip have expired. It measures from
+// when this node saw the trip committed and adds 0.1% for clock drift.
+func (p *Peers) leasesExpired(id string) bool {
 	if !p.n.Desk.Committed(id) {
 		return false
 	}

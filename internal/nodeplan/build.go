@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Build names this binary for journals and ledgers: its version, and its revision where it was built in a checkout.
+// Build returns the binary's module version, followed by its VCS revision if known.
 func Build() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {

@@ -90,7 +90,8 @@ func resetSchedule(r config.SequenceReset) (func(wall int64) int64, error) {
 	}, nil
 }
 
-// TLSFiles are the files of a certificate, relative to a folder; none where there is no TLS.
+// TLSFiles resolves the certificate paths in t against folder. It returns the zero value if TLS is
+// off.
 func TLSFiles(t config.TLS, folder string) certs.Files {
 	if t.Mode == "none" {
 		return certs.Files{}

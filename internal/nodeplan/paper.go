@@ -10,27 +10,27 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// PaperAccount is who trades in a replay without a configuration.
+// PaperAccount is the account used by a replay without a config file.
 const PaperAccount market.Account = "PAPER"
 
-// Names that a replay's ledger and ids carry.
+// The node name and journal group of a replay, which appear in its ledger and order IDs.
 const (
 	paperNode  = "replay"
 	paperGroup = "00"
 )
 
-// Paper is the plan of a replay without a configuration: one account on a paper venue, every instrument of the
-// recording with the finest tick and lot, one strategy with its defaults, and limits wide enough to let it trade while
-// every control still judges.
+// Paper returns the plan for a replay without a config file. It has one paper account, the given
+// instruments with the smallest tick and lot, and one strategy with default parameters. All risk
+// controls run, with generous limits.
 func Paper(venue market.Venue, instruments []market.Instrument, use string, defs strategy.Defs) (*Plan, error) {
 	defaults := config.DefaultNode()
 	p := &Plan{
 		Node: paperNode, Group: paperGroup, Venue: venue, MassStatus: true, Orders: defaults.Orders, Journal: defaults.Journal,
 		Supervision: defaults.Supervision, Accounts: []AccountPlan{{Account: PaperAccount, Session: string(PaperAccount)}},
 	}
-	p.Supervision.Watchdogs = config.Timeouts{} // no scan of the wall clock's kind in virtual time
+	p.Supervision.Watchdogs = config.Timeouts{} // watchdogs are meaningless in virtual time
 	p.Journal.Segment, p.Journal.Floor = config.MiB, 64*config.MiB
-	p.Journal.Keep = 0 // it is in memory and ends with the replay: no checkpoints
+	p.Journal.Keep = 0 // an in-memory journal needs no checkpoints
 	p.Contracts = PaperContracts(instruments)
 	limits, err := paperLimits()
 	if err != nil {
@@ -56,7 +56,7 @@ func Paper(venue market.Venue, instruments []market.Instrument, use string, defs
 	return p, nil
 }
 
-// PaperContracts lists instruments at the finest tick and lot.
+// PaperContracts returns contracts with the smallest possible tick and lot size.
 func PaperContracts(instruments []market.Instrument) (out []market.Contract) {
 	for _, i := range instruments {
 		out = append(out, market.Contract{
@@ -66,7 +66,8 @@ func PaperContracts(instruments []market.Instrument) (out []market.Contract) {
 	return out
 }
 
-// SetParams lets a strategy have parameters that stand alone, over its defaults. The error names every mistake in them.
+// SetParams overrides the strategy's default parameters with the YAML in text. The error lists
+// every invalid value.
 func (s *StrategyPlan) SetParams(text string, from strategy.Origin, defs strategy.Defs) error {
 	if err := config.ReadParams(text, defs.Params(s.Use)); err != nil {
 		return err
@@ -79,7 +80,7 @@ func (s *StrategyPlan) SetParams(text string, from strategy.Origin, defs strateg
 	return nil
 }
 
-// paperMeasures are the limits of a replay; what is not named is 1e9.
+// paperMeasures are the default limits of a replay. Unlisted measures are limited to 1e9.
 var paperMeasures = map[risk.Measure]string{
 	risk.MaxLongQty: "1000000", risk.MaxShortQty: "1000000", risk.MaxOrderQty: "1000000", risk.MaxOrderNotional: "10000000",
 	risk.CollarBps: "1000", risk.CollarTicks: "1000000000000000", risk.MaxOpenOrders: "1000", risk.SubmitRate: "1000",
@@ -102,7 +103,7 @@ func paperLimits() ([]risk.Limit, error) {
 			}
 			l, err := risk.ParseLimit(scope, m.String(), value)
 			if errors.Is(err, risk.ErrInvalid) {
-				continue // a measure that means nothing in this form of scope
+				continue // the measure does not apply to this kind of scope
 			}
 			if err != nil {
 				return nil, err

@@ -9,12 +9,12 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// PaperFromFile is the plan of a replay under a node file: its orders, instruments, risk, strategies and supervision count;
-// its venue is a paper one that lists its symbols at the recording's venue, and every account is this node's.
+// PaperFromFile returns the plan for a replay with a node config file. It replaces the file's venue
+// with a paper venue of the given name and assigns every account to this node.
 func PaperFromFile(f *config.File, venue market.Venue, defs strategy.Defs) (*Plan, error) {
 	n := *f.Node
 	if len(n.Venues) != 1 {
-		return nil, fmt.Errorf("the file has %d venues, want one: more are not built yet", len(n.Venues))
+		return nil, fmt.Errorf("the file has %d venues; exactly one is supported", len(n.Venues))
 	}
 	n.Instruments = append([]config.Listing{}, n.Instruments...)
 	for i := range n.Instruments {
@@ -40,9 +40,9 @@ func PaperFromFile(f *config.File, venue market.Venue, defs strategy.Defs) (*Pla
 	}
 	p.Standalone()
 	p.MassStatus = true
-	p.Risk.ClockStep = 0        // virtual clocks do not disagree
-	p.Disk = config.DiskWatch{} // it is memory
+	p.Risk.ClockStep = 0        // a virtual clock never steps
+	p.Disk = config.DiskWatch{} // there is no disk to watch
 	p.Journal.Segment, p.Journal.Floor = config.MiB, 64*config.MiB
-	p.Journal.Keep = 0 // it is in memory and ends with the replay: no checkpoints
+	p.Journal.Keep = 0 // an in-memory journal needs no checkpoints
 	return p, nil
 }

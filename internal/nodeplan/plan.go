@@ -14,17 +14,17 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// Plan is what a node is to be, with everything resolved: no name in it is left to look up. PlanOf makes it of a node
-// file, PaperPlan of a recording; wiring and worlds only carry it out.
+// Plan is a node's configuration with all references resolved. Create one with FromFile, Paper or
+// PaperFromFile.
 type Plan struct {
 	Node        string
-	Group       string // of the journal
+	Group       string // journal group
 	Contracts   []market.Contract
 	Risk        risk.Config
 	Venue       market.Venue
-	Version     string // of FIX that the venue speaks; empty: nothing is said over FIX
+	Version     string // FIX version; empty if FIX is not used
 	MassStatus  bool
-	CancelsCut  bool // the venue is expected to cancel what works when a session ends
+	CancelsCut  bool // the venue cancels working orders when a session ends
 	Link        config.Session
 	Dialect     config.Dialect // what the venue's order entry supports
 	Rate        config.Rate    // the venue's message rate limits; zero means unlimited
@@ -32,33 +32,33 @@ type Plan struct {
 	Strategies  []StrategyPlan
 	Orders      config.Orders
 	Calendar    orders.Calendar    // trading days
-	Others      []string           // that founded the cluster too
-	Entitled    []risk.Entitlement // of all nodes; those of this one are in Risk
-	Elsewhere   []market.Account   // accounts that are at home on other nodes of the cluster
-	Cluster     string             // its name
-	TripResend  time.Duration      // how often others are told of a trip that they have not confirmed
+	Others      []string           // IDs of the other configured nodes
+	Entitled    []risk.Entitlement // for the whole cluster; Risk has this node's subset
+	Elsewhere   []market.Account   // accounts whose home is another node
+	Cluster     string             // cluster name
+	TripResend  time.Duration      // interval for resending unconfirmed trips
 	NearLimit   config.NearLimit
 	SelfTrade   orders.SelfTrade
 	BreakAfter  time.Duration // how long a drop copy may differ
 	Journal     config.Journal
-	Disk        config.DiskWatch // how long the journal's disk may take, and how full it may be; zero: it is not watched
+	Disk        config.DiskWatch // disk latency and space thresholds; zero disables them
 	Supervision config.Supervision
-	Fingerprint map[string]string // of the settings that must be equal on all nodes
+	Fingerprint map[string]string // hashes of the settings that must be equal on all nodes
 
-	FIX FIXSettings // set by OpenDaemon
+	FIX FIXSettings // set by the caller from LoadFIXSettings
 }
 
 // AccountPlan is one account this node may own.
 type AccountPlan struct {
 	Account market.Account
-	Session string // the id of its session at the venue: our CompID
-	Target  string // the venue's
+	Session string // our CompID for order entry
+	Target  string // the venue's CompID
 	Addr    string // HOST:PORT of the venue
-	Copy    string // the id of its drop copy there: our CompID; empty: it has none
+	Copy    string // our CompID for the drop copy; empty if there is none
 }
 
-// StrategyPlan is one strategy of this node. Fresh makes a value of it with the file's parameters: a new one for each
-// incarnation.
+// StrategyPlan describes one strategy of the node. Fresh returns a new instance with the configured
+// parameters and is called at every restart.
 type StrategyPlan struct {
 	Name      string
 	Use       string
@@ -66,11 +66,12 @@ type StrategyPlan struct {
 	Contracts []market.Contract
 	NoFeeds   bool // its list of feeds is empty, so it receives no market events
 	Fresh     func() (any, error)
-	Params    config.Raw      // what was read over the defaults
-	From      strategy.Origin // where that came from
+	Params    config.Raw      // overrides of the default parameters
+	From      strategy.Origin // source of Params
 }
 
-// FromFile resolves a node file that has no mistakes for the node that it names: the accounts that are at home there or that it stands by for, and their strategies.
+// FromFile returns the plan for a validated node config file. It includes the accounts for which
+// the node is the home or a standby, and their strategies.
 func FromFile(f *config.File, defs strategy.Defs) (*Plan, error) {
 	n := f.Node
 	contracts, err := n.Contracts()
@@ -79,7 +80,7 @@ func FromFile(f *config.File, defs strategy.Defs) (*Plan, error) {
 		return nil, err
 	}
 	if len(n.Venues) != 1 {
-		return nil, fmt.Errorf("the file has %d venues, want one: more are not built yet", len(n.Venues))
+		return nil, fmt.Errorf("the file has %d venues; exactly one is supported", len(n.Venues))
 	}
 	venue := n.Venues[0]
 	p := &Plan{
@@ -127,7 +128,8 @@ func FromFile(f *config.File, defs strategy.Defs) (*Plan, error) {
 	return p, nil
 }
 
-// Standalone makes it the plan of a node that has no others, whatever cluster its file is of: nobody stands by for its accounts, nor does it for others.
+// Standalone removes failover from the plan, leaving only the node's home accounts and their
+// strategies.
 func (p *Plan) Standalone() {
 	theirs := func(a market.Account) bool { return slices.Contains(p.Elsewhere, a) }
 	p.Accounts = slices.DeleteFunc(p.Accounts, func(a AccountPlan) bool { return theirs(a.Account) })
@@ -135,6 +137,7 @@ func (p *Plan) Standalone() {
 	p.Risk.Duties, p.Risk.Controls.Entitlements = nil, p.own(p.Entitled)
 }
 
+// Owns reports whether the node is the home of an account or a standby for it.
 func (p *Plan) Owns(a market.Account) bool {
 	for _, own := range p.Accounts {
 		if own.Account == a {
@@ -144,7 +147,8 @@ func (p *Plan) Owns(a market.Account) bool {
 	return false
 }
 
-// own keeps the entitlements of the node's accounts: a gate that nobody opens here would hold the node's answer shut. They are none where it trades nothing.
+// own returns the entitlements of this node's accounts. Any other would create a gate that never
+// opens and make the node report itself closed.
 func (p *Plan) own(all []risk.Entitlement) []risk.Entitlement {
 	out := []risk.Entitlement{}
 	for _, e := range all {
@@ -172,5 +176,5 @@ func strategyPlan(f *config.File, s config.Strategy, contracts []market.Contract
 	return out
 }
 
-// ErrKind says that a node file and the exchange that was given do not go together.
-var ErrKind = errors.New("the kind of the venue does not fit")
+// ErrKind means that the configured kind of venue cannot be run in the requested way.
+var ErrKind = errors.New("incompatible venue configuration")

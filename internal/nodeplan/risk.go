@@ -54,7 +54,8 @@ func orderRate(r config.Rate) int {
 	return max(1, r.Orders-reserve)
 }
 
-// calendarOf is when trading days begin. Where nothing is said the days of the zone, UTC if there is none, serve for letting orders go.
+// calendarOf returns the trading day calendar. Without a configured start time, it uses calendar
+// days in the configured zone (UTC by default) for expiring old orders.
 func calendarOf(l config.Loss) (orders.Calendar, error) {
 	zone, err := time.LoadLocation(l.Zone)
 	if err != nil || l.DayStarts == "" {
@@ -93,7 +94,8 @@ func restricted(symbols []market.Symbol, contracts []market.Contract) []market.I
 	return out
 }
 
-// locates are what may be short: nothing where shorts are not marked.
+// locates returns the quantities that may be sold short. There are none unless short sale marking
+// is on.
 func locates(s config.ShortSale, contracts []market.Contract) (out []risk.Locate) {
 	for _, l := range s.Locates {
 		for _, c := range contracts {

@@ -2,6 +2,7 @@ package nodeplan
 
 import "github.com/failshut/failshut/internal/journal"
 
+// JournalOptions returns the settings for opening the order journal.
 func (p *Plan) JournalOptions() journal.Options {
 	j := p.Journal
 	return journal.Options{
@@ -10,12 +11,13 @@ func (p *Plan) JournalOptions() journal.Options {
 	}
 }
 
-// CloseFloor is the free space in bytes below which the gates are CLOSED. The journal and the cluster's log share a disk, so the higher of
-// their floors counts.
+// CloseFloor returns the free space, in bytes, below which the gates close. The journal and the
+// Raft log share a disk, so the higher of their thresholds applies.
 func (p *Plan) CloseFloor() int64 { return int64(max(p.Journal.Floor, p.Disk.Shut)) }
 
-// LowSpaceFloor is the free space in bytes below which it is scarce on a file system of that size. Where it was so, it takes a segment more:
-// the journal's next one would make it so again.
+// LowSpaceFloor returns the free space, in bytes, below which a file system of the given size
+// counts as low. If it was already low, the threshold is one journal segment higher to prevent
+// flapping.
 func (p *Plan) LowSpaceFloor(size int64, was bool) int64 {
 	floor := max(int64(p.Disk.NoGrants), p.CloseFloor())
 	if size >= int64(p.Disk.NoGrantsBpsFrom) {
@@ -27,7 +29,8 @@ func (p *Plan) LowSpaceFloor(size int64, was bool) int64 {
 	return floor
 }
 
-// SpaceToLead is the free space in bytes that a successor must have: what would be enough here, or, since its disk may be smaller, twice what is left here.
+// SpaceToLead returns the free space, in bytes, that a node needs to take over leadership: enough
+// to clear this node's threshold or, since its disk may be smaller, twice this node's free space.
 func (p *Plan) SpaceToLead(free, size int64) int64 {
 	return min(p.LowSpaceFloor(size, true), max(p.LowSpaceFloor(0, true), 2*free))
 }

@@ -16,13 +16,14 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// An exchange and a fault proxy have a control port for tests and drills: whoever reaches it does what an operator of a real exchange, or a real
-// network, could do. It listens on the loopback alone, and takes JSON alone, which no page in a browser can send there unasked.
+// The exchange and the fault proxy each have an unauthenticated control port for injecting faults.
+// It listens only on loopback and accepts only JSON, which a web page cannot send cross-origin
+// without permission.
 
-// longestOrder bounds what a control port reads of a request.
-const longestOrder = 64 << 10
+// maxRequestBytes limits the body of a control request.
+const maxRequestBytes = 64 << 10
 
-// venueError is the answer to a request that was not done.
+// venueError is the body of an error response.
 type venueError struct {
 	Schema  string `json:"schema"`
 	Code    string `json:"code"`
@@ -30,10 +31,10 @@ type venueError struct {
 	Exit    int    `json:"exit"`
 }
 
-// drillPort serves mux, and says where.
-func drillPort(listen string, mux *http.ServeMux, log *slog.Logger, at bound[string]) supervision.Child {
+// controlPortChild returns a child that serves mux and publishes its address in at.
+func controlPortChild(listen string, mux *http.ServeMux, log *slog.Logger, at bound[string]) supervision.Child {
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		refuseOrder(w, http.StatusNotFound, fmt.Errorf("no such endpoint: %s %s", r.Method, r.URL.Path))
+		replyError(w, http.StatusNotFound, fmt.Errorf("no such endpoint: %s %s", r.Method, r.URL.Path))
 	})
 	server := control.Serving(mux, log)
 	child := supervision.DefaultChild("control", func(_ context.Context, b *supervision.Birth) error {
@@ -41,16 +42,16 @@ func drillPort(listen string, mux *http.ServeMux, log *slog.Logger, at bound[str
 		if err != nil {
 			return err
 		}
-		listen = l.Addr().String() // a port that was free to choose is kept over restarts
-		at.is(listen)
+		listen = l.Addr().String() // reuse an automatically chosen port after a restart
+		at.set(listen)
 		b.Run(func(ctx context.Context, _ actors.Outside) error { return server.Serve(ctx, l, time.Second) })
 		return nil
 	})
-	child.Watchdog = 0 // its turn waits for requests
+	child.Watchdog = 0 // it blocks waiting for requests
 	return child
 }
 
-// wantsJSON is an error where a request says that its body is something else.
+// wantsJSON returns an error unless the request's Content-Type is application/json.
 func wantsJSON(r *http.Request) error {
 	if kind, _, _ := strings.Cut(r.Header.Get("Content-Type"), ";"); strings.TrimSpace(kind) != "application/json" {
 		return fmt.Errorf("Content-Type is %q, want application/json", kind)
@@ -58,15 +59,15 @@ func wantsJSON(r *http.Request) error {
 	return nil
 }
 
-// readOrder reads one JSON object without a key that nobody knows.
-func readOrder(r *http.Request, order any) (status int, err error) {
+// readRequest decodes exactly one JSON object and rejects unknown fields.
+func readRequest(r *http.Request, order any) (status int, err error) {
 	if err := wantsJSON(r); err != nil {
 		return http.StatusUnsupportedMediaType, err
 	}
-	d := json.NewDecoder(http.MaxBytesReader(nil, r.Body, longestOrder))
+	d := json.NewDecoder(http.MaxBytesReader(nil, r.Body, maxRequestBytes))
 	d.DisallowUnknownFields()
 	if err := d.Decode(order); err != nil {
-		return http.StatusBadRequest, fmt.Errorf("the body is no order: %w", err)
+		return http.StatusBadRequest, fmt.Errorf("invalid request body: %w", err)
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
 		return http.StatusBadRequest, errors.New("the body has more than one value, want one")
@@ -74,13 +75,13 @@ func readOrder(r *http.Request, order any) (status int, err error) {
 	return 0, nil
 }
 
-// exitsOf are the codes of commands that the statuses here stand for.
+// exitsOf maps HTTP statuses to error codes and CLI exit statuses.
 var exitsOf = map[int]venueError{
 	http.StatusConflict: {Code: "precondition", Exit: 6}, http.StatusGatewayTimeout: {Code: "unreachable", Exit: 4},
 	http.StatusServiceUnavailable: {Code: "unreachable", Exit: 4},
 }
 
-func refuseOrder(w http.ResponseWriter, status int, err error) {
+func replyError(w http.ResponseWriter, status int, err error) {
 	e, known := exitsOf[status]
 	if !known {
 		e = venueError{Code: "usage", Exit: 2}
@@ -92,5 +93,5 @@ func refuseOrder(w http.ResponseWriter, status int, err error) {
 func reply(w http.ResponseWriter, status int, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body) // whoever asked has gone
+	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 }

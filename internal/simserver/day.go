@@ -18,29 +18,29 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// ErrDay says that an exchange cannot go on with the day that its data directory holds.
-var ErrDay = errors.New("the day of the exchange")
+// ErrDay means that the trading day in the data directory could not be resumed or closed.
+var ErrDay = errors.New("exchange trading day")
 
-// A day of an exchange is its ledger and what it was told, one file for each life of its process. The ledger of a day that has ended is put aside
-// under the time at which the day began, and what the exchange was told is of no more use.
+// A trading day is stored as a ledger plus one input log per process run. After the day has ended,
+// the ledger is renamed to include the day's start time and the input logs are deleted.
 
 const (
 	inputsSuffix = ".inputs"
 	dayStamp     = "20060102T150405.000000000Z"
 )
 
-// venueDay is the day that an exchange of this process has.
+// venueDay holds the files of the current trading day.
 type venueDay struct {
-	dir    string           // of the inputs
-	ledger string           // file
-	began  market.Timestamp // by which the day is known
-	lives  []string         // files of inputs, the oldest first; the last is this life's
-	inputs *os.File
-	truth  *os.File
-	size   int64 // of the ledger as it was found
+	dir        string           // directory of the input logs
+	ledger     string           // path of the ledger
+	began      market.Timestamp // start time, which identifies the day
+	inputLogs  []string         // from earlier runs, oldest first
+	inputs     *os.File
+	ledgerFile *os.File
+	size       int64 // size of the ledger when opened
 }
 
-// openDay goes on with the day that was cut off, or begins one.
+// openDay resumes an interrupted trading day or starts a new one.
 func openDay(dir, ledger string, now time.Time) (*venueDay, error) {
 	d := &venueDay{dir: dir, ledger: ledger, began: market.StampOf(now)}
 	if err := errors.Join(os.MkdirAll(dir, 0o700), os.MkdirAll(filepath.Dir(ledger), 0o700)); err != nil {
@@ -55,7 +55,7 @@ func openDay(dir, ledger string, now time.Time) (*venueDay, error) {
 	return d, nil
 }
 
-// find looks for a day that is to be gone on with, and puts one aside that is over.
+// find loads an interrupted day, or archives a completed one.
 func (d *venueDay) find() error {
 	lives, err := filepath.Glob(filepath.Join(d.dir, "*"+inputsSuffix))
 	if err != nil {
@@ -64,21 +64,21 @@ func (d *venueDay) find() error {
 	slices.Sort(lives)
 	if len(lives) == 0 {
 		if _, err := os.Stat(d.ledger); !errors.Is(err, fs.ErrNotExist) {
-			return errors.Join(fmt.Errorf("%w: the ledger %s is there, and no day that goes with it; want a new file", datadir.ErrUsed, d.ledger), err)
+			return errors.Join(fmt.Errorf("%w: the ledger %s exists but has no input log; choose a new ledger file", datadir.ErrUsed, d.ledger), err)
 		}
 		return nil
 	}
-	began, over, err := whatDay(lives)
+	began, over, err := inspectDay(lives)
 	if err != nil {
 		return err
 	}
 	if !over {
-		d.began, d.lives = began, lives
+		d.began, d.inputLogs = began, lives
 		return nil
 	}
 	ext := filepath.Ext(d.ledger)
 	aside := strings.TrimSuffix(d.ledger, ext) + "-" + began.Time().UTC().Format(dayStamp) + ext
-	if err := os.Rename(d.ledger, aside); err != nil && !errors.Is(err, fs.ErrNotExist) { // a stop came between the two steps
+	if err := os.Rename(d.ledger, aside); err != nil && !errors.Is(err, fs.ErrNotExist) { // an interrupted run may have renamed it
 		return err
 	}
 	for _, l := range lives {
@@ -87,12 +87,12 @@ func (d *venueDay) find() error {
 	return err
 }
 
-// whatDay says when the day of these files began and whether it was ended.
-func whatDay(lives []string) (began market.Timestamp, over bool, err error) {
+// inspectDay returns the start time of the day in the given input logs, and whether it has ended.
+func inspectDay(lives []string) (began market.Timestamp, over bool, err error) {
 	name, _, _ := strings.Cut(filepath.Base(lives[0]), "-")
 	ns, err := strconv.ParseInt(name, 10, 64)
 	if err != nil {
-		return 0, false, fmt.Errorf("%w: %s is no file of an exchange's inputs", ErrDay, lives[0])
+		return 0, false, fmt.Errorf("%w: %s is not a valid input log name", ErrDay, lives[0])
 	}
 	for t, err := range inputsOf(lives) {
 		if err != nil {
@@ -105,7 +105,7 @@ func whatDay(lives []string) (began market.Timestamp, over bool, err error) {
 	return market.Timestamp(ns), over, nil
 }
 
-// inputsOf is what the lives of an exchange were told, one after the other.
+// inputsOf yields the records of the given input logs in order.
 func inputsOf(lives []string) iter.Seq2[sim.Told, error] {
 	return func(yield func(sim.Told, error) bool) {
 		for _, name := range lives {
@@ -119,37 +119,38 @@ func inputsOf(lives []string) iter.Seq2[sim.Told, error] {
 					err = fmt.Errorf("%s: %w", name, err)
 				}
 				if !yield(t, err) || err != nil {
-					_ = f.Close() // it was only read
+					_ = f.Close() // read only
 					return
 				}
 			}
-			_ = f.Close() // it was only read
+			_ = f.Close() // read only
 		}
 	}
 }
 
-// open opens the ledger and a file for what this life is told.
+// open opens the ledger and creates this run's input log.
 func (d *venueDay) open() (err error) {
-	if d.truth, err = os.OpenFile(d.ledger, os.O_CREATE|os.O_RDWR, 0o600); err != nil {
+	if d.ledgerFile, err = os.OpenFile(d.ledger, os.O_CREATE|os.O_RDWR, 0o600); err != nil {
 		return err
 	}
-	info, err := d.truth.Stat()
+	info, err := d.ledgerFile.Stat()
 	if err != nil {
 		return err
 	}
 	d.size = info.Size()
-	name := filepath.Join(d.dir, fmt.Sprintf("%020d-%06d%s", int64(d.began), len(d.lives)+1, inputsSuffix))
+	name := filepath.Join(d.dir, fmt.Sprintf("%020d-%06d%s", int64(d.began), len(d.inputLogs)+1, inputsSuffix))
 	d.inputs, err = os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	return err
 }
 
-// past is what the exchange was told before this life, nil on the first. It ends with ctx: a long day takes its time.
+// past returns the inputs of the day's earlier runs, or nil if there were none. Iteration stops
+// when ctx ends.
 func (d *venueDay) past(ctx context.Context) iter.Seq2[sim.Told, error] {
-	if len(d.lives) == 0 {
+	if len(d.inputLogs) == 0 {
 		return nil
 	}
 	return func(yield func(sim.Told, error) bool) {
-		for t, err := range inputsOf(d.lives) {
+		for t, err := range inputsOf(d.inputLogs) {
 			if err == nil && ctx.Err() != nil {
 				err = context.Cause(ctx)
 			}
@@ -162,7 +163,7 @@ func (d *venueDay) past(ctx context.Context) iter.Seq2[sim.Told, error] {
 
 func (d *venueDay) close() error {
 	var errs []error
-	for _, f := range []*os.File{d.inputs, d.truth} {
+	for _, f := range []*os.File{d.inputs, d.ledgerFile} {
 		if f != nil {
 			errs = append(errs, f.Close())
 		}

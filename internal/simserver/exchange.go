@@ -22,71 +22,74 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// ExchangeConfig is an exchange of a venue file.
+// ExchangeConfig configures a simulated exchange.
 type ExchangeConfig struct {
 	File   *config.Exchange
-	Folder string // that password files are relative to
+	Folder string // base directory for password files
 	Seed   uint64
-	Ledger io.Writer // gets a line before the message it speaks of leaves
+	Ledger io.Writer // each line is written before the message it describes is sent
 	Log    *slog.Logger
-	// Inside is for a node in the same process: the exchange listens and sends on free ports of the loopback, whatever the file says.
+	// Embedded makes the exchange use free loopback ports instead of the configured addresses, for
+	// a node in the same process.
 	Inside bool
-	Wire   bool // orders come over FIX too, and not by Port alone
+	Wire   bool // accept orders over FIX as well as through Port
 	// Archive is the ledger name, without timestamp, of earlier runs whose positions a new day
 	// inherits. If it is empty, accounts start flat.
 	Archive string
 
-	// Of an exchange that outlives its process.
-	Began    market.Timestamp                  // its day, which names the session of its feed; 0: now
-	Past     iter.Seq2[sim.Told, error]        // what it was told in earlier lives; nil: nothing
-	Inputs   io.Writer                         // gets what it is told now; nil: nobody will ask
-	Sessions string                            // directory in which sessions of clients are kept; empty: they end with the process
-	Line     func(sim.Line)                    // sees each line of the ledger, those of earlier lives first; may be nil
-	Control  func(*Exchange) supervision.Child // up before the exchange; may be nil
-	Ends     func() bool                       // whether a stop is to end the day; nil: it does
+	// The remaining fields are for an exchange that can resume after a restart.
+	Began    market.Timestamp                  // start of the day, which names the feed session; 0 means now
+	Past     iter.Seq2[sim.Told, error]        // inputs of earlier runs; may be nil
+	Inputs   io.Writer                         // receives this run's inputs; may be nil
+	Sessions string                            // directory for FIX session state; empty keeps it in memory
+	Line     func(sim.Line)                    // called for each ledger line, including replayed ones; may be nil
+	Control  func(*Exchange) supervision.Child // started before the exchange; may be nil
+	Ends     func() bool                       // reports whether stopping ends the day; nil means it does
 }
 
-// Exchange is the embedded exchange as it runs: a system and a tree of its own, so that a node's failures are not its.
+// Exchange is a running simulated exchange. It has its own actor system and supervision tree, which
+// isolates it from failures of a node in the same process.
 type Exchange struct {
 	cfg      ExchangeConfig
 	sys      *actors.System
 	tree     *supervision.Tree
 	feed     *sim.Feed
 	lines    []sim.FeedLine
-	request  bound[netip.AddrPort] // where re-requests are answered
-	snapshot bound[string]         // where the books are had whole
-	fix      bound[net.Addr]       // where orders are taken
+	request  bound[netip.AddrPort] // retransmission server
+	snapshot bound[string]         // snapshot server
+	fix      bound[net.Addr]       // FIX acceptor
 	acceptor *fix.Acceptor
-	entry    atomic.Pointer[supervision.Birth] // of the child that listens for orders
+	entry    atomic.Pointer[supervision.Birth] // start context of the acceptor's child
 	ledger   *sim.Ledger
 }
 
 const exchangeName = "exchange"
 
-// bound is an address that is known once somebody listens there. A listener that comes back is at the same place.
+// bound holds a listener's address once it is known. The address does not change on restart.
 type bound[A any] chan A
 
 func newBound[A any]() bound[A] { return make(bound[A], 1) }
 
-func (b bound[A]) is(at A) {
+func (b bound[A]) set(at A) {
 	select {
 	case b <- at:
 	default:
 	}
 }
 
-// wait gives the address, and keeps it for the next who asks.
+// wait blocks until the address is known and returns it. It may be called repeatedly.
 func (b bound[A]) wait(ctx context.Context, what string) (at A, err error) {
 	select {
 	case at = <-b:
-		b.is(at)
+		b.set(at)
 		return at, nil
 	case <-ctx.Done():
-		return at, fmt.Errorf("the exchange's %s does not listen: %w", what, context.Cause(ctx))
+		return at, fmt.Errorf("the exchange's %s is not listening: %w", what, context.Cause(ctx))
 	}
 }
 
-// OpenExchange starts an exchange with a clock of its own. It is open when this returns; its listeners may still be coming up.
+// OpenExchange starts an exchange on the real clock. Its listeners may still be starting when it
+// returns.
 func OpenExchange(ctx context.Context, cfg ExchangeConfig) (*Exchange, error) {
 	sys, err := actors.New(node.SystemConfig(exchangeName, actors.Real(), actors.Shared(0), cfg.Seed, cfg.Log))
 	if err != nil {
@@ -144,7 +147,8 @@ func (x *Exchange) start(ctx context.Context) error {
 		}
 		x.feed.Forget()
 	}
-	// What the exchange says last is still sent, and whoever trades there is logged out before it shuts.
+	// Children stop in reverse order, so clients are logged out before the exchange closes and the
+	// feed can still publish its final messages.
 	spec := supervision.DefaultSpec("root", supervision.SubTree("feed", x.feed.Spec()), actor.Child(exchangeName))
 	spec.Strategy = supervision.RestForOne
 	if x.cfg.Control != nil {
@@ -160,10 +164,10 @@ func (x *Exchange) start(ctx context.Context) error {
 	return err
 }
 
-// loopback is a free port of this machine, for nobody else.
+// loopback returns 127.0.0.1 with port 0, which selects a free port.
 func loopback() netip.AddrPort { return netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), 0) }
 
-// feedConfig is the public feed of the file.
+// feedConfig builds the market data settings from the venue file.
 func (x *Exchange) feedConfig() (f sim.FeedConfig, err error) {
 	file := x.cfg.File.Feed
 	f = sim.DefaultFeed()
@@ -171,8 +175,8 @@ func (x *Exchange) feedConfig() (f sim.FeedConfig, err error) {
 	if f.Session == "auto" {
 		f.Session = sim.FeedSession(x.cfg.Seed, x.cfg.Began)
 	}
-	f.Heartbeat, f.Packet, f.Flush, f.Hooks.Bound = file.Heartbeat, file.Packet, file.Flush, x.request.is
-	f.Hooks.Snapshots, f.Snapshots.Rate, f.Snapshots.Burst = x.snapshot.is, file.Snapshot.PerClient, file.Snapshot.Burst
+	f.Heartbeat, f.Packet, f.Flush, f.Hooks.Bound = file.Heartbeat, file.Packet, file.Flush, x.request.set
+	f.Hooks.Snapshots, f.Snapshots.Rate, f.Snapshots.Burst = x.snapshot.set, file.Snapshot.PerClient, file.Snapshot.Burst
 	f.Answers.Messages, f.Answers.Rate, f.Answers.Burst = file.Request.Messages, file.Request.PerClient, file.Request.Burst
 	if x.cfg.Inside {
 		for _, l := range file.Lines {
@@ -194,12 +198,12 @@ func (x *Exchange) feedConfig() (f sim.FeedConfig, err error) {
 	return f, errors.Join(err, errRequest)
 }
 
-// Port is the exchange's entrance, without a wire.
+// Port returns the exchange's in-process order entry.
 func (x *Exchange) Port() sim.Port {
 	return sim.NewEntrance(actors.Follow[sim.ExchangeMessage](x.sys, exchangeName))
 }
 
-// Stop ends the day in order, closes the ledger, and leaves nothing running.
+// Stop shuts the exchange down gracefully, flushes the ledger and releases all resources.
 func (x *Exchange) Stop(ctx context.Context) error {
 	x.tree.Stop()
 	select {
@@ -209,7 +213,7 @@ func (x *Exchange) Stop(ctx context.Context) error {
 	return x.release(ctx)
 }
 
-// release closes what is left of an exchange whose tree has ended.
+// release frees the exchange's resources after its tree has stopped.
 func (x *Exchange) release(ctx context.Context) error {
 	err := errors.Join(x.sys.Stop(ctx), x.ledger.Flush())
 	if x.acceptor != nil {

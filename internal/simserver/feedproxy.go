@@ -17,67 +17,68 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// FeedProxyConfig is a fault proxy as a process of its own.
+// FeedProxyConfig configures a standalone fault proxy.
 type FeedProxyConfig struct {
 	Links     []faultproxy.Link
-	Interface string // by which multicast is heard and sent; "" is lo
+	Interface string // network interface for multicast; defaults to lo
 	Script    []faultproxy.Fault
 	Seed      uint64
-	Control   string           // HOST:PORT on the loopback of its control port; empty: none
-	Told      func(FaultEvent) // hears each fault before it has its effect, one at a time; the link waits for it
+	Control   string           // loopback HOST:PORT of the control port; empty disables it
+	Told      func(FaultEvent) // called serially before each fault takes effect; blocks the link
 	Log       *slog.Logger
-	Said      func(format string, args ...any) // progress, for a person
+	Said      func(format string, args ...any) // prints progress messages
 }
 
-// FaultEvent is the line of one fault.
+// FaultEvent describes one injected fault.
 type FaultEvent struct {
 	Schema     string           `json:"schema"`
-	N          uint64           `json:"n"` // from 1
+	N          uint64           `json:"n"` // sequence number, from 1
 	T          string           `json:"t"`
 	ID         string           `json:"id"`
 	Kind       string           `json:"kind"`
 	Link       string           `json:"link"`
 	Direction  string           `json:"direction"`
-	Connection int              `json:"connection"` // of a TCP link, from 1; 0 on UDP
-	Message    uint64           `json:"message"`    // which of its direction and connection, from 1
-	Offset     uint64           `json:"offset"`     // bytes that came before it there
-	Bytes      int              `json:"bytes"`      // of the message as it came
-	Drawn      *int64           `json:"drawn"`      // what chance gave, in 1e-9 units; null where nothing was drawn
+	Connection int              `json:"connection"` // TCP connection number, from 1; 0 for UDP
+	Message    uint64           `json:"message"`    // message number in this direction and connection, from 1
+	Offset     uint64           `json:"offset"`     // byte offset of the message in that stream
+	Bytes      int              `json:"bytes"`      // original size of the message
+	Drawn      *int64           `json:"drawn"`      // random value in units of 1e-9; null if none was used
 	Detail     map[string]int64 `json:"detail"`
 }
 
-// FeedProxySummary is what went over a proxy.
+// FeedProxySummary holds a proxy's traffic counts.
 type FeedProxySummary struct {
 	Schema string        `json:"schema"`
 	Links  []LinkSummary `json:"links"`
 }
 
-// LinkSummary is what went over one link, both directions together.
+// LinkSummary holds one link's traffic counts, summed over both directions.
 type LinkSummary struct {
 	Name   string            `json:"name"`
 	Listen string            `json:"listen"`
 	Target string            `json:"target"`
 	In     uint64            `json:"in"`
 	Out    uint64            `json:"out"`
-	Lost   uint64            `json:"lost"` // that found no room or nobody: no fault of the script
+	Lost   uint64            `json:"lost"` // lost to overflow or an unreachable target, not to a fault
 	Faults map[string]uint64 `json:"faults"`
 }
 
 // FeedProxy is a running fault proxy.
 type FeedProxy struct {
-	cfg   FeedProxyConfig
-	proxy *faultproxy.Proxy
-	sys   *actors.System
-	tree  *supervision.Tree
-	door  bound[string]
+	cfg         FeedProxyConfig
+	proxy       *faultproxy.Proxy
+	sys         *actors.System
+	tree        *supervision.Tree
+	controlAddr bound[string]
 
-	mu sync.Mutex // of told, and of who hears it
+	mu sync.Mutex // guards n and serializes OnFault
 	n  uint64
 }
 
-// OpenFeedProxy listens on every link. The error is faultproxy.ErrConfig, or that of a socket; nothing runs then.
+// OpenFeedProxy starts listening on every link. It returns faultproxy.ErrConfig or a socket error
+// on failure, and then leaves nothing running.
 func OpenFeedProxy(ctx context.Context, cfg FeedProxyConfig) (*FeedProxy, error) {
-	p := &FeedProxy{cfg: cfg, door: newBound[string]()}
+	p := &FeedProxy{cfg: cfg, controlAddr: newBound[string]()}
 	sys, err := actors.New(node.SystemConfig("proxy", actors.Real(), actors.Shared(0), cfg.Seed, cfg.Log))
 	if err != nil {
 		return nil, err
@@ -105,9 +106,9 @@ func (p *FeedProxy) start(ctx context.Context) (err error) {
 		}
 		return nil
 	})
-	links.Watchdog = 0 // its turns wait for sockets
+	links.Watchdog = 0 // it blocks on sockets
 	spec := supervision.DefaultSpec("root", links)
-	spec.Intensity = 0 // sockets that are closed do not come back
+	spec.Intensity = 0 // a restart could not reopen the sockets
 	if p.cfg.Control != "" {
 		spec.Children = append(spec.Children, p.controlChild())
 	}
@@ -118,7 +119,7 @@ func (p *FeedProxy) start(ctx context.Context) (err error) {
 		p.cfg.Said("%s: %s to %s", l.Name, l.Listen, l.Target)
 	}
 	if p.cfg.Control != "" {
-		at, err := p.door.wait(ctx, "control port")
+		at, err := p.controlAddr.wait(ctx, "control port")
 		if err != nil {
 			return err
 		}
@@ -127,7 +128,7 @@ func (p *FeedProxy) start(ctx context.Context) (err error) {
 	return nil
 }
 
-// made numbers a fault and tells it. Links wait for one another here, so that the order of the lines is that of the faults.
+// made numbers a fault and reports it. The lock keeps reports from different links in order.
 func (p *FeedProxy) made(m faultproxy.Made) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -154,18 +155,19 @@ func (p *FeedProxy) controlChild() supervision.Child {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /api/v1/status", func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusOK, p.counts()) })
 	mux.HandleFunc("POST /api/v1/faults", p.arm)
-	return drillPort(p.cfg.Control, mux, p.cfg.Log, p.door)
+	return controlPortChild(p.cfg.Control, mux, p.cfg.Log, p.controlAddr)
 }
 
-// arm puts the script of a request in the place of the present one. JSON is YAML, so that it is read as a script's file is.
+// arm replaces the fault script with the request body. JSON is valid YAML, so the script file
+// parser reads it.
 func (p *FeedProxy) arm(w http.ResponseWriter, r *http.Request) {
 	if err := wantsJSON(r); err != nil {
-		refuseOrder(w, http.StatusUnsupportedMediaType, err)
+		replyError(w, http.StatusUnsupportedMediaType, err)
 		return
 	}
 	src, err := io.ReadAll(http.MaxBytesReader(w, r.Body, config.MaxBytes))
 	if err != nil {
-		refuseOrder(w, http.StatusBadRequest, err)
+		replyError(w, http.StatusBadRequest, err)
 		return
 	}
 	script, err := config.ReadFaultScript("body", src, faultproxy.Names(p.cfg.Links))
@@ -173,7 +175,7 @@ func (p *FeedProxy) arm(w http.ResponseWriter, r *http.Request) {
 		err = p.proxy.Arm(script)
 	}
 	if err != nil {
-		refuseOrder(w, http.StatusBadRequest, err)
+		replyError(w, http.StatusBadRequest, err)
 		return
 	}
 	reply(w, http.StatusOK, map[string]string{"schema": "failshut.feed.done/1"})
@@ -191,24 +193,25 @@ func (p *FeedProxy) counts() FeedProxySummary {
 	return out
 }
 
-// Ended gives the result of the proxy's tree when it has ended, by Shutdown or by itself.
+// Ended returns a channel that receives the result when the proxy stops for any reason.
 func (p *FeedProxy) Ended() <-chan supervision.Result { return p.tree.Done() }
 
 // Shutdown closes every link.
 func (p *FeedProxy) Shutdown() { p.tree.Shutdown() }
 
-// Skip goes on to stopping at once.
+// Skip abandons the remaining shutdown phases and stops immediately.
 func (p *FeedProxy) Skip() { p.tree.SkipPhases() }
 
-// Trip is nothing to a proxy: it has no gate.
-func (p *FeedProxy) Trip() { p.cfg.Said("a proxy has nothing to trip") }
+// Trip only prints a notice, because a proxy has no gate.
+func (p *FeedProxy) Trip() { p.cfg.Said("trip signal ignored: a proxy has no gate") }
 
-// Close takes the result of the tree and says what went over the links. It leaves nothing running.
+// Close releases all resources and returns the traffic counts. result is the value received from
+// Ended.
 func (p *FeedProxy) Close(ctx context.Context, result supervision.Result) (FeedProxySummary, error) {
 	p.proxy.Close()
 	err := p.sys.Stop(ctx)
 	if result.Code == supervision.CodeTripped {
-		err = errors.Join(fmt.Errorf("the links ended with %s", result.Reason), err)
+		err = errors.Join(fmt.Errorf("proxy links failed: %s", result.Reason), err)
 	}
 	return p.counts(), err
 }

@@ -12,15 +12,15 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// orderEntryName is the child of an exchange that takes orders over the wire.
+// orderEntryName is the child name of the FIX acceptor.
 const orderEntryName = "fix"
 
 // newAcceptor returns the FIX acceptor that the venue file describes.
 func (x *Exchange) newAcceptor() (*fix.Acceptor, error) {
 	file, b := x.cfg.File, x.cfg.File.Broker
 	c := fix.Config{
-		Listen: file.FIX.Listen, Sender: file.FIX.Sender, Keep: sessionKeeps, Port: x.Port(), Now: x.sys.Now, Log: x.cfg.Log,
-		Dir: x.cfg.Sessions, Day: uint64(x.cfg.Began), //nolint:gosec // a name, whatever its sign
+		Listen: file.FIX.Listen, Sender: file.FIX.Sender, Keep: resendBufferSize, Port: x.Port(), Now: x.sys.Now, Log: x.cfg.Log,
+		Dir: x.cfg.Sessions, Day: uint64(x.cfg.Began), //nolint:gosec // only an identifier
 		MinHeartbeat: file.FIX.Heartbeat.Min, MaxHeartbeat: file.FIX.Heartbeat.Max,
 		LogonTimeout: file.FIX.LogonTimeout, NoResend: !file.FIX.Resend,
 		Quirks: fix.Quirks{
@@ -28,8 +28,8 @@ func (x *Exchange) newAcceptor() (*fix.Acceptor, error) {
 			UndefinedStatus: b.UndefinedStatus, PositionRows: b.PositionRows,
 		},
 		Bound: func(at net.Addr) {
-			x.fix.is(at)
-			_ = x.entry.Load().Ready("") // one that is ending owes no word any more
+			x.fix.set(at)
+			_ = x.entry.Load().Ready("") // fails only if the child is stopping
 		},
 	}
 	if x.cfg.Inside {
@@ -59,10 +59,11 @@ func (x *Exchange) clients() (out []fix.Client, _ error) {
 	return out, nil
 }
 
-// sessionKeeps is how many messages of a session can be sent again: a client that was away for longer asks for its orders.
-const sessionKeeps = 100_000
+// resendBufferSize is how many messages each session keeps for resending. A client that missed more
+// must query its orders.
+const resendBufferSize = 100_000
 
-// acceptorChild listens, and carries replies to each session. It is ready when it listens.
+// acceptorChild runs the FIX acceptor and a sender for each session. It is ready once it listens.
 func (x *Exchange) acceptorChild() supervision.Child {
 	child := supervision.DefaultChild(orderEntryName, func(_ context.Context, b *supervision.Birth) error {
 		x.entry.Store(b)
@@ -72,6 +73,6 @@ func (x *Exchange) acceptorChild() supervision.Child {
 		}
 		return nil
 	})
-	child.Manual, child.Watchdog = true, 0 // its turns wait for sockets
+	child.Manual, child.Watchdog = true, 0 // it blocks on sockets
 	return child
 }

@@ -20,33 +20,34 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// VenueConfig is an exchange as a process of its own.
+// VenueConfig configures a standalone simulated exchange.
 type VenueConfig struct {
-	File   *config.Exchange // without mistakes
-	Dir    string           // what its paths are relative to
-	Ledger string           // file of the ledger; empty: that of File
+	File   *config.Exchange // validated venue config
+	Dir    string           // base directory for the paths in File
+	Ledger string           // overrides the ledger path in File if set
 	Log    *slog.Logger
-	Said   func(format string, args ...any) // progress, for a person
+	Said   func(format string, args ...any) // prints progress messages
 }
 
-// VenueSummary is what an exchange says at its end.
+// VenueSummary describes a completed trading day.
 type VenueSummary struct {
 	Schema   string            `json:"schema"`
-	Sessions int               `json:"sessions"` // that were logged on in the day
+	Sessions int               `json:"sessions"` // sessions that logged on during the day
 	Orders   uint64            `json:"orders"`
 	Trades   uint64            `json:"trades"`
-	Faults   map[string]uint64 `json:"faults"` // times that each has fired
+	Faults   map[string]uint64 `json:"faults"` // how often each fault fired
 	Ledger   LedgerSummary     `json:"ledger"`
 }
 
-// LedgerSummary is the ledger of a day that has ended.
+// LedgerSummary describes the ledger of a completed day.
 type LedgerSummary struct {
 	File   string `json:"file"`
 	Lines  uint64 `json:"lines"`
-	CRC32C string `json:"crc32c"` // of all lines but the last, in hexadecimal
+	CRC32C string `json:"crc32c"` // hexadecimal checksum of all lines but the last
 }
 
-// Venue is a running exchange whose day outlives its process: after a kill the next one goes on where it was. An orderly stop ends the day.
+// Venue is a running standalone exchange. A graceful stop ends its trading day. After a crash or
+// kill, the next run resumes the day.
 type Venue struct {
 	cfg      VenueConfig
 	lock     *datadir.Lock
@@ -54,7 +55,7 @@ type Venue struct {
 	ledger   *sim.ResumedLedger
 	exchange *Exchange
 	control  bound[string] // address of the control port
-	ending   atomic.Bool   // somebody has asked for the end of the day
+	ending   atomic.Bool   // Shutdown has been called
 
 	mu       sync.Mutex
 	sessions map[sim.SessionID]bool
@@ -67,7 +68,7 @@ type Venue struct {
 // relative to dir. It binds no port and writes nothing.
 func CheckVenue(file *config.Exchange, dir string) error {
 	if file.Venue.Clock == "virtual" {
-		return fmt.Errorf("%w: venue.clock is %q, want real of a process", nodeplan.ErrKind, file.Venue.Clock)
+		return fmt.Errorf("%w: venue.clock is %q, but a standalone exchange requires real", nodeplan.ErrKind, file.Venue.Clock)
 	}
 	x := &Exchange{cfg: ExchangeConfig{File: file, Folder: dir}}
 	engine, errEngine := file.Sim(0)
@@ -81,9 +82,11 @@ func CheckVenue(file *config.Exchange, dir string) error {
 	return err
 }
 
-// OpenVenue starts the exchange of the file, or goes on with the day that was cut off. An error leaves nothing running, and the day as it was:
-// ErrLocked and ErrUsed of the data directory, ErrDay, sim.ErrInputs and sim.ErrLedger where the day cannot be gone on with, ErrKind of an
-// exchange that is for simulations.
+// OpenVenue starts the exchange, resuming an interrupted day if there is one. After an error,
+// nothing is running and the day is unchanged. Errors include:
+//   - datadir.ErrLocked or datadir.ErrNotEmpty if the data directory cannot be used
+//   - ErrDay, sim.ErrInputs or sim.ErrLedger if the day cannot be resumed
+//   - nodeplan.ErrKind if the file configures a virtual clock
 func OpenVenue(ctx context.Context, cfg VenueConfig) (*Venue, error) {
 	if err := CheckVenue(cfg.File, cfg.Dir); err != nil {
 		return nil, err
@@ -113,27 +116,27 @@ func (v *Venue) open(ctx context.Context) (err error) {
 	if v.day, err = openDay(filepath.Join(data, "day"), v.cfg.Ledger, now); err != nil {
 		return err
 	}
-	v.ledger = sim.NewResumedLedger(v.day.truth, v.day.size)
+	v.ledger = sim.NewResumedLedger(v.day.ledgerFile, v.day.size)
 	sessions := filepath.Join(data, "fix")
 	if err := os.MkdirAll(sessions, 0o700); err != nil {
 		return err
 	}
 	v.exchange, err = OpenExchange(ctx, ExchangeConfig{
 		File: file, Seed: uint64(file.Venue.Seed), Ledger: v.ledger, Log: v.cfg.Log, Wire: true, //nolint:gosec // at least 0
-		Began: v.day.began, Past: v.day.past(ctx), Inputs: v.day.inputs, Sessions: sessions, Line: v.saw, Control: v.controlChild, Ends: v.ending.Load,
+		Began: v.day.began, Past: v.day.past(ctx), Inputs: v.day.inputs, Sessions: sessions, Line: v.countLine, Control: v.controlChild, Ends: v.ending.Load,
 		Archive: v.cfg.Ledger, Folder: v.cfg.Dir,
 	})
 	if err != nil {
 		return err
 	}
 	if n := v.ledger.Behind(); n > 0 {
-		return fmt.Errorf("%w: the ledger %s has %d bytes more than what the exchange was told comes to", ErrDay, v.cfg.Ledger, n)
+		return fmt.Errorf("%w: the ledger %s has %d bytes more than its input logs account for", ErrDay, v.cfg.Ledger, n)
 	}
-	return v.say(ctx)
+	return v.printAddresses(ctx)
 }
 
-// say tells a person where the exchange is to be reached.
-func (v *Venue) say(ctx context.Context) error {
+// printAddresses waits for the listeners and prints their addresses.
+func (v *Venue) printAddresses(ctx context.Context) error {
 	at, err := v.exchange.FIXAddr(ctx)
 	if err != nil {
 		return err
@@ -142,8 +145,8 @@ func (v *Venue) say(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if n := len(v.day.lives); n > 0 {
-		v.cfg.Said("day: that of %s goes on, for the %d. time", v.day.began, n)
+	if n := len(v.day.inputLogs); n > 0 {
+		v.cfg.Said("day: resuming the day started at %s (restart %d)", v.day.began, n)
 	}
 	v.cfg.Said("fix: %s", at)
 	for _, l := range v.exchange.lines {
@@ -153,7 +156,7 @@ func (v *Venue) say(ctx context.Context) error {
 	return nil
 }
 
-// within is a path of the venue file.
+// within resolves a path from the venue file against Dir.
 func (v *Venue) within(name string) string {
 	if filepath.IsAbs(name) {
 		return name
@@ -161,7 +164,8 @@ func (v *Venue) within(name string) string {
 	return filepath.Join(v.cfg.Dir, name)
 }
 
-// free is an error when somebody else listens there already. Asked before the day is opened, it keeps a port in use from ending the day.
+// free returns an error if the address cannot be bound. It runs before the day is opened, so that a
+// port conflict cannot end the day.
 func free(ctx context.Context, listen string) error {
 	var lc net.ListenConfig
 	l, err := lc.Listen(ctx, "tcp", listen)
@@ -171,8 +175,8 @@ func free(ctx context.Context, listen string) error {
 	return l.Close()
 }
 
-// saw counts what the answer will say. It runs in the exchange's turn.
-func (v *Venue) saw(line sim.Line) {
+// countLine updates the summary counters from a ledger line. The exchange's actor calls it.
+func (v *Venue) countLine(line sim.Line) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.lines = line.At().N
@@ -188,23 +192,24 @@ func (v *Venue) saw(line sim.Line) {
 	}
 }
 
-// Ended gives the result of the exchange's tree when it has ended, by Shutdown or by itself.
+// Ended returns a channel that receives the result when the exchange stops for any reason.
 func (v *Venue) Ended() <-chan supervision.Result { return v.exchange.tree.Done() }
 
-// Shutdown ends the day in order; Skip does not wait for its phases. Any other stop leaves it to be gone on with.
+// Shutdown begins a graceful stop that ends the trading day. Any other stop leaves the day
+// resumable.
 func (v *Venue) Shutdown() {
 	v.ending.Store(true)
 	v.exchange.tree.Shutdown()
 }
 
-// Skip goes on to stopping at once.
+// Skip abandons the remaining shutdown phases and stops immediately.
 func (v *Venue) Skip() { v.exchange.tree.SkipPhases() }
 
-// Trip is nothing to an exchange: it has no gate.
-func (v *Venue) Trip() { v.cfg.Said("an exchange has nothing to trip") }
+// Trip only prints a notice, because an exchange has no gate.
+func (v *Venue) Trip() { v.cfg.Said("trip signal ignored: an exchange has no gate") }
 
-// Close takes the result of the tree and says how the day went. It leaves nothing running. An error is that of a day that was not closed: it is
-// there to be gone on with.
+// Close releases all resources and returns the day's summary. result is the value received from
+// Ended. If the day was not closed, Close returns an error and the next run resumes it.
 func (v *Venue) Close(ctx context.Context, result supervision.Result) (VenueSummary, error) {
 	if err := errors.Join(v.exchange.release(ctx), v.close()); err != nil {
 		return VenueSummary{}, err
@@ -220,7 +225,7 @@ func (v *Venue) Close(ctx context.Context, result supervision.Result) (VenueSumm
 	}, nil
 }
 
-// close lets go of the data directory, or of what there is of it.
+// close closes the day's files and unlocks the data directory. It is safe after a partial start.
 func (v *Venue) close() error {
 	var errs []error
 	if v.day != nil {
@@ -232,5 +237,5 @@ func (v *Venue) close() error {
 	return errors.Join(errs...)
 }
 
-// patience bounds how long whoever asks an exchange waits for its answer.
-const patience = 5 * time.Second
+// commandTimeout is how long a control request waits for the exchange.
+const commandTimeout = 5 * time.Second

@@ -13,7 +13,7 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// venueStatus is the answer to who asks how the exchange is.
+// venueStatus is the body of GET /api/v1/status.
 type venueStatus struct {
 	Schema   string            `json:"schema"`
 	Venue    market.Venue      `json:"venue"`
@@ -23,15 +23,15 @@ type venueStatus struct {
 	Lines    uint64            `json:"lines"`
 }
 
-// controlChild serves the control port. It is up before the exchange and goes after it.
+// controlChild serves the control port. It starts before the exchange and stops after it.
 func (v *Venue) controlChild(x *Exchange) supervision.Child {
-	return drillPort(v.cfg.File.Venue.Control, v.routes(sim.NewEntrance(actors.Follow[sim.ExchangeMessage](x.sys, exchangeName))), v.cfg.Log, v.control)
+	return controlPortChild(v.cfg.File.Venue.Control, v.routes(sim.NewEntrance(actors.Follow[sim.ExchangeMessage](x.sys, exchangeName))), v.cfg.Log, v.control)
 }
 
 func (v *Venue) routes(x *sim.Entrance) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /api/v1/status", func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusOK, v.status()) })
-	mux.HandleFunc("POST /api/v1/faults", ordered(func(o struct {
+	mux.HandleFunc("POST /api/v1/faults", commandHandler(func(o struct {
 		Faults []string `json:"faults"`
 	}, told func(error),
 	) error {
@@ -41,20 +41,20 @@ func (v *Venue) routes(x *sim.Entrance) *http.ServeMux {
 		}
 		return x.Arm(faults, told)
 	}))
-	mux.HandleFunc("POST /api/v1/phases", ordered(func(o struct {
+	mux.HandleFunc("POST /api/v1/phases", commandHandler(func(o struct {
 		Phase   sim.Phase       `json:"phase"`
 		Symbols []market.Symbol `json:"symbols"`
 	}, told func(error),
 	) error {
 		return x.Operate(sim.SetPhase{Symbols: o.Symbols, Phase: o.Phase}, told)
 	}))
-	mux.HandleFunc("POST /api/v1/busts", ordered(func(o struct {
+	mux.HandleFunc("POST /api/v1/busts", commandHandler(func(o struct {
 		Exec string `json:"exec"`
 	}, told func(error),
 	) error {
 		return x.Operate(sim.Bust{Exec: o.Exec}, told)
 	}))
-	mux.HandleFunc("POST /api/v1/days", ordered(func(_ struct{}, told func(error)) error {
+	mux.HandleFunc("POST /api/v1/days", commandHandler(func(_ struct{}, told func(error)) error {
 		return x.Operate(sim.NewDay{}, told)
 	}))
 	return mux
@@ -71,34 +71,34 @@ func (v *Venue) status() venueStatus {
 	return s
 }
 
-// ordered has the exchange do what a request says, and answers once it is done or refused.
-func ordered[O any](do func(order O, told func(error)) error) http.HandlerFunc {
+// commandHandler returns a handler that passes the decoded request to do and waits for the result.
+func commandHandler[O any](do func(order O, told func(error)) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var order O
-		if status, err := readOrder(r, &order); err != nil {
-			refuseOrder(w, status, err)
+		if status, err := readRequest(r, &order); err != nil {
+			replyError(w, status, err)
 			return
 		}
 		done := make(chan error, 1)
 		switch err := do(order, func(err error) { done <- err }); {
 		case errors.Is(err, actors.ErrSuspended), errors.Is(err, actors.ErrFull):
-			refuseOrder(w, http.StatusServiceUnavailable, fmt.Errorf("the exchange is starting, or has too much to do: nothing was done, ask again: %w", err))
+			replyError(w, http.StatusServiceUnavailable, fmt.Errorf("the exchange is starting or overloaded; nothing was changed, try again: %w", err))
 			return
 		case err != nil:
-			refuseOrder(w, http.StatusBadRequest, err)
+			replyError(w, http.StatusBadRequest, err)
 			return
 		}
-		ctx, cancel := context.WithTimeout(r.Context(), patience)
+		ctx, cancel := context.WithTimeout(r.Context(), commandTimeout)
 		defer cancel()
 		select {
 		case err := <-done:
 			if err != nil {
-				refuseOrder(w, http.StatusConflict, err)
+				replyError(w, http.StatusConflict, err)
 				return
 			}
 			reply(w, http.StatusOK, map[string]string{"schema": "failshut.venue.done/1"})
 		case <-ctx.Done():
-			refuseOrder(w, http.StatusGatewayTimeout, errors.New("the exchange has not answered: it may or may not have been done"))
+			replyError(w, http.StatusGatewayTimeout, errors.New("timed out waiting for the exchange; the command may or may not have been applied"))
 		}
 	}
 }

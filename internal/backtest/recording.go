@@ -8,8 +8,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Recording is a recording kept in memory, to be replayed again and again: what a benchmark times, without disk and
-// decompression.
+// Recording is market data held in memory, so that it can be replayed repeatedly without disk reads
+// or decompression.
 type Recording struct {
 	cfg         ReplayConfig
 	report      judge.Report
@@ -17,7 +17,7 @@ type Recording struct {
 	packets     []capture.Packet
 }
 
-// Load judges a recording and reads it into memory.
+// Load verifies a recording and reads it into memory.
 func Load(ctx context.Context, cfg ReplayConfig) (*Recording, error) {
 	report, instruments, err := survey(ctx, cfg)
 	if err != nil {
@@ -27,28 +27,28 @@ func Load(ctx context.Context, cfg ReplayConfig) (*Recording, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = rec.Close() }() // it was only read
-	k, err := keep(rec)
+	defer func() { _ = rec.Close() }() // read only
+	k, err := readPackets(rec)
 	if err != nil {
 		return nil, err
 	}
 	return &Recording{cfg: cfg, report: report, instruments: instruments, packets: k.packets}, nil
 }
 
-// Report is the verdict on the recording.
+// Report returns the result of verifying the recording.
 func (p *Recording) Report() judge.Report { return p.report }
 
-// Run is one replay that is ready to begin: node up, gates open.
-type Run struct{ r *rerun }
+// Run is a prepared replay whose node is running with open gates.
+type Run struct{ r *replayer }
 
-// Ready brings a node up for one replay.
+// Ready starts a node for one replay.
 func (p *Recording) Ready(ctx context.Context) (*Run, error) {
-	r, err := prepare(ctx, p.cfg, p.report, p.instruments, &kept{packets: p.packets})
+	r, err := prepare(ctx, p.cfg, p.report, p.instruments, &memoryPackets{packets: p.packets})
 	return &Run{r}, err
 }
 
-// Play runs the recording through the tree: what is to be timed.
+// Play feeds the recording through the node. This is the part that benchmarks time.
 func (r *Run) Play(ctx context.Context) error { return r.r.play(ctx) }
 
-// End takes the node down and gives the replay's answer.
+// End stops the node and returns the replay's summary.
 func (r *Run) End(ctx context.Context) (ReplaySummary, error) { return r.r.end(ctx) }

@@ -17,14 +17,15 @@ import (
 	"github.com/failshut/failshut/venues/sim/ledger"
 )
 
-// survivor is the venue of a trial, which no death of a node ends.
-type survivor struct {
+// testVenue is a test's paper venue. It survives a simulated kill of the node.
+type testVenue struct {
 	exchange *sim.Exchange
-	book     feeds.Sink // what shows it the market
-	host     *host      // of the process that lives
+	book     feeds.Sink // receives market data
+	host     *host      // its actor in the current process
 }
 
-// host runs the exchange in the system of one process. When that is dead the exchange goes on in the next one.
+// host runs the exchange in one process's actor system. After a kill, a new host takes over the
+// same exchange.
 type host struct {
 	exchange *sim.Exchange
 	dead     bool
@@ -37,10 +38,10 @@ func (h *host) child() supervision.Child {
 	})
 }
 
-// Starting is that of the exchange.
+// Starting delegates to the exchange.
 func (h *host) Starting(c *actors.Context[sim.ExchangeMessage]) error { return h.exchange.Starting(c) }
 
-// Receive is that of the exchange, while the process lives.
+// Receive delegates to the exchange unless the process has been killed.
 func (h *host) Receive(c *actors.Context[sim.ExchangeMessage], m sim.ExchangeMessage) error {
 	if h.dead {
 		return nil
@@ -48,7 +49,7 @@ func (h *host) Receive(c *actors.Context[sim.ExchangeMessage], m sim.ExchangeMes
 	return h.exchange.Receive(c, m)
 }
 
-// Stopping ends the exchange's day, but not with the process that died.
+// Stopping ends the exchange's trading day unless the process has been killed.
 func (h *host) Stopping(c *actors.Context[sim.ExchangeMessage], r actors.Reason) error {
 	if h.dead {
 		return nil
@@ -56,13 +57,14 @@ func (h *host) Stopping(c *actors.Context[sim.ExchangeMessage], r actors.Reason)
 	return h.exchange.Stopping(c, r)
 }
 
-// wire is the way from a process to the venue: what is in it when the process dies arrives, and nothing after.
+// wire connects a process to the venue. Requests sent before a kill still arrive, and later ones
+// fail.
 type wire struct {
 	sim.Port
-	life *trialLife
+	life *testProcess
 }
 
-var errCut = errors.New("the process is dead")
+var errCut = errors.New("the simulated process was killed")
 
 // Logon opens a session.
 func (w *wire) Logon(s sim.Session) error {
@@ -72,7 +74,7 @@ func (w *wire) Logon(s sim.Session) error {
 	return w.Port.Logon(s)
 }
 
-// Receive takes a request.
+// Receive forwards a request to the venue.
 func (w *wire) Receive(id sim.SessionID, r sim.Request) error {
 	if w.life.dead {
 		return errCut
@@ -80,23 +82,24 @@ func (w *wire) Receive(id sim.SessionID, r sim.Request) error {
 	return w.Port.Receive(id, r)
 }
 
-// downTime is how long there is no process.
+// downTime is the virtual time between a kill and the restart.
 const downTime = 50 * time.Millisecond
 
 var losses = map[strategy.Loss]journal.Loss{
 	strategy.LoseAll: journal.LoseAll, strategy.LoseTail: journal.LoseTail, strategy.LoseNothing: journal.LoseNothing,
 }
 
-// again is the death of the process, and the life of the next one. What was sent to the venue arrives there, then the venue sees the
-// session end. What is left of the dead one is run to its end, where it can do nothing: its disk is gone, and so is its wire.
-func (t *trial) again(ctx context.Context) error {
+// killAndRestart simulates a process kill and continues the test in a new process. The venue
+// receives the requests in flight and then a disconnect. The old node is stopped after losing
+// access to its disk and the venue.
+func (t *testRun) killAndRestart(ctx context.Context) error {
 	t.note("the process is dead")
-	dead := t.trialLife
-	dead.dead, t.told.paused = true, true
+	dead := t.testProcess
+	dead.dead, t.script.paused = true, true
 	t.disk.Crash(losses[t.cfg.Loss])
 	for _, a := range t.plan.Accounts {
 		if err := dead.port.Logout(sim.SessionID(a.Session), "killed"); err != nil {
-			return fmt.Errorf("ending the session of a dead process: %w", err)
+			return fmt.Errorf("disconnect the killed process: %w", err)
 		}
 	}
 	if err := dead.sys.Advance(ctx, 0); err != nil {
@@ -104,19 +107,20 @@ func (t *trial) again(ctx context.Context) error {
 	}
 	t.venue.host.dead = true
 	at := dead.sys.Now().Add(downTime)
-	// One that died while it came up has parts that wait for others, and these are left: nothing of it runs any more.
+	// A process killed during startup may have actors that cannot stop. They never run again.
 	if err := dead.sys.Stop(context.WithoutCancel(ctx)); err != nil && !errors.Is(err, actors.ErrUnstopped) {
-		return fmt.Errorf("clearing a dead process away: %w", err)
+		return fmt.Errorf("stop the killed process: %w", err)
 	}
-	t.told.interrupted()
-	if err := t.live(at); err != nil {
+	t.script.interrupted()
+	if err := t.newProcess(at); err != nil {
 		return err
 	}
 	return t.run(ctx)
 }
 
-// compare holds the orders that the node has open against those of the venue, at a moment at which nothing is under way (J7).
-func (t *trial) compare(ctx context.Context) error {
+// compare checks that the node and the venue agree on the open orders. No messages may be in
+// flight.
+func (t *testRun) compare(ctx context.Context) error {
 	a, answered := t.node.ConfiguredAccounts()[0], false
 	var open []ledger.NodeOrder
 	err := a.Tell(orders.Recall{Strategy: t.plan.Strategies[0].Name, Reply: func(r orders.Recalled) {
@@ -129,12 +133,12 @@ func (t *trial) compare(ctx context.Context) error {
 		err = t.sys.Advance(ctx, 0)
 	}
 	if err != nil || !answered {
-		return fmt.Errorf("asking for the open orders: answered %t, %w", answered, err)
+		return fmt.Errorf("query open orders (answered: %t): %w", answered, err)
 	}
-	l, err := ledger.Kept(t.truth.Kept())
+	l, err := ledger.Kept(t.venueLedger.Kept())
 	if err != nil {
 		return err
 	}
-	t.answer.Findings = node.AppendFindings(t.answer.Findings, ledger.J7(l, a.ID(), open))
+	t.outcome.Findings = node.AppendFindings(t.outcome.Findings, ledger.J7(l, a.ID(), open))
 	return nil
 }

@@ -15,7 +15,8 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// PaperVenue makes the venue of a plan that fills from a book which somebody tells, as an actor of the node's own tree.
+// PaperVenue returns a paper venue as a child for the node's tree, and the sink for the market data
+// against which it fills orders.
 func PaperVenue(plan *nodeplan.Plan, seed uint64, dedupe sim.Dedupe, faults []sim.Fault, out sim.Outlets) (supervision.Child, feeds.Sink, error) {
 	cfg := paperConfig(plan, seed, dedupe, faults)
 	x, paper, err := sim.NewPaperExchange(cfg, sim.PaperLatency, out)
@@ -39,8 +40,8 @@ func paperConfig(plan *nodeplan.Plan, seed uint64, dedupe sim.Dedupe, faults []s
 	return cfg
 }
 
-// PaperEnv is where a replay and a trial take place: virtual clock, one deterministic thread, everything in memory, and one
-// channel, which the paper venue reads ahead of the strategies: it sees each level before one of them can act on it.
+// PaperEnv returns an in-memory node environment with one market data channel. The paper venue
+// receives each update before the strategies can act on it.
 func PaperEnv(
 	sys *actors.System, seed uint64, log *slog.Logger, exchange supervision.Child, book feeds.Sink,
 	channel func(n *node.Node, readers *feeds.Fanout) supervision.Child,
@@ -64,12 +65,13 @@ func PaperEnv(
 	}
 }
 
-// openGates drives a node until its gates are open and its strategies are ready, within the lead.
+// openGates runs a node until its gates are open and its strategies are ready, or the lead time has
+// passed.
 func openGates(ctx context.Context, n *node.Node) error {
 	return openUnless(ctx, n, func() bool { return false })
 }
 
-// openUnless is openGates that ends when over says so.
+// openUnless is like openGates but returns early if over returns true.
 func openUnless(ctx context.Context, n *node.Node, over func() bool) error {
 	limit := n.System().Now().Add(lead)
 	if err := n.System().Drive(ctx, func() bool { return n.Up() || over() || !n.System().Now().Before(limit) }); err != nil {
@@ -81,7 +83,7 @@ func openUnless(ctx context.Context, n *node.Node, over func() bool) error {
 	return nil
 }
 
-// takeDown stops a node in order, and drives it until it is down.
+// takeDown shuts a node down gracefully and runs it until it has stopped.
 func takeDown(ctx context.Context, n *node.Node) error {
 	n.Shutdown()
 	var result *supervision.Result
@@ -97,7 +99,7 @@ func takeDown(ctx context.Context, n *node.Node) error {
 		return err
 	}
 	if result == nil || result.Code != supervision.CodeOrderly {
-		return fmt.Errorf("the tree did not end in order: %+v", result)
+		return fmt.Errorf("the node did not shut down cleanly: %+v", result)
 	}
 	return nil
 }

@@ -16,9 +16,9 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-const keeperChild = "snapshots"
+const snapshotWriterName = "snapshots"
 
-// snapshotsOf makes the memory of a strategy that has one. Without a directory it is the process's alone.
+// snapshotsOf returns a strategy's snapshot store, or nil if the strategy cannot restore snapshots.
 func (n *Node) snapshotsOf(p *nodeplan.StrategyPlan) (*snapshots, error) {
 	user, err := p.Fresh()
 	if err != nil {
@@ -27,7 +27,7 @@ func (n *Node) snapshotsOf(p *nodeplan.StrategyPlan) (*snapshots, error) {
 	if _, has := user.(strategy.RestoreHandler); !has {
 		return nil, nil
 	}
-	s := &snapshots{n: n, name: p.Name, known: n.world.Snapshots == ""}
+	s := &snapshots{n: n, name: p.Name, known: n.env.Snapshots == ""}
 	if !s.known {
 		if s.wake, err = actors.NewPipe[struct{}](n.sys, 1); err != nil {
 			return nil, err
@@ -36,17 +36,17 @@ func (n *Node) snapshotsOf(p *nodeplan.StrategyPlan) (*snapshots, error) {
 	return s, nil
 }
 
-// keeperOf is the child that alone waits for the disk of a strategy's snapshots: it stands before the strategy, so that it is there
-// for the last one. A disk that hangs holds nothing but it.
-func (n *Node) keeperOf(p nodeplan.StrategyPlan, s *snapshots) supervision.Child {
-	c := supervision.DefaultChild(keeperChild, func(_ context.Context, b *supervision.Birth) error {
+// snapshotWriterChild does a strategy's snapshot I/O, so that a hung disk does not block the
+// strategy. It stops after the strategy in order to write the final snapshot.
+func (n *Node) snapshotWriterChild(p nodeplan.StrategyPlan, s *snapshots) supervision.Child {
+	c := supervision.DefaultChild(snapshotWriterName, func(_ context.Context, b *supervision.Birth) error {
 		user, err := p.Fresh()
 		if err != nil {
 			return fmt.Errorf("strategy %s: %w", p.Name, err)
 		}
-		k := keeper{
-			s: s, disk: n.world.Disk, dir: n.world.Snapshots, epoch: b.Epoch(),
-			bound: boundOf(p.Name, paramsOf(&p, user), nodeplan.Build()),
+		k := snapshotWriter{
+			s: s, disk: n.env.Disk, dir: n.env.Snapshots, epoch: b.Epoch(),
+			identity: identityOf(p.Name, paramsOf(&p, user), nodeplan.Build()),
 		}
 		b.Run(k.run)
 		return nil
@@ -54,27 +54,28 @@ func (n *Node) keeperOf(p nodeplan.StrategyPlan, s *snapshots) supervision.Child
 	return timed(c, n.plan.Supervision.Shutdown.Strategy, 0)
 }
 
-// keeper reads and writes the files of one strategy's snapshots.
-type keeper struct {
-	s     *snapshots
-	disk  journal.FS
-	dir   string
-	epoch uint64 // of this child: its unfinished files are its own
-	bound snapshotBound
+// snapshotWriter reads and writes one strategy's snapshot files.
+type snapshotWriter struct {
+	s        *snapshots
+	disk     journal.FS
+	dir      string
+	epoch    uint64 // makes temporary file names unique to this incarnation
+	identity snapshotIdentity
 }
 
-// run reads what there is, then does what is asked until ctx ends, and then what is left.
-func (k keeper) run(ctx context.Context, out actors.Outside) error {
+// run loads the stored snapshot and then executes disk tasks. When ctx ends, it drains the queue
+// and returns.
+func (k snapshotWriter) run(ctx context.Context, out actors.Outside) error {
 	body, err := k.load()
 	if err != nil {
-		k.s.n.log.Error("snapshots cannot be read", "event", "snapshot", "strategy", k.s.name, "err", err)
+		k.s.n.log.Error("failed to read strategy snapshot", "event", "snapshot", "strategy", k.s.name, "err", err)
 	}
 	k.s.found(body)
 	for {
 		_, ended := k.s.wake.Next(ctx, out)
 		for c, more := k.s.next(); more; c, more = k.s.next() {
 			if err := k.do(c); err != nil {
-				k.s.n.log.Error("a snapshot was not kept", "event", "snapshot", "strategy", k.s.name, "err", err)
+				k.s.n.log.Error("failed to write strategy snapshot", "event", "snapshot", "strategy", k.s.name, "err", err)
 			}
 		}
 		if ended != nil {
@@ -83,11 +84,14 @@ func (k keeper) run(ctx context.Context, out actors.Outside) error {
 	}
 }
 
-// file is the name of the strategy's file; whatever a strategy is called, it is one name in one directory.
-func (k keeper) file() string { return filepath.Join(k.dir, url.PathEscape(k.s.name)+".snapshot") }
+// file returns the snapshot's path. The strategy name is escaped so that the path stays in the
+// directory.
+func (k snapshotWriter) file() string {
+	return filepath.Join(k.dir, url.PathEscape(k.s.name)+".snapshot")
+}
 
-// load reads the strategy's file. What is not good is set aside.
-func (k keeper) load() ([]byte, error) {
+// load reads the snapshot file and quarantines it if it is invalid.
+func (k snapshotWriter) load() ([]byte, error) {
 	if err := k.disk.MkdirAll(k.dir); err != nil {
 		return nil, err
 	}
@@ -101,20 +105,20 @@ func (k keeper) load() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	body, err := decodeSnapshot(k.bound, raw)
+	body, err := decodeSnapshot(k.identity, raw)
 	if err == nil {
 		return body, nil
 	}
-	k.s.tellAside(err.Error())
-	to, err := k.asideName()
+	k.s.reportQuarantine(err.Error())
+	to, err := k.quarantineName()
 	if err != nil {
 		return nil, err
 	}
 	return nil, errors.Join(k.disk.Rename(k.file(), to), k.disk.SyncDir(k.dir))
 }
 
-// sweep removes what an earlier keeper did not finish.
-func (k keeper) sweep() error {
+// sweep removes temporary files left by earlier writers.
+func (k snapshotWriter) sweep() error {
 	names, err := k.disk.List(k.dir)
 	if err != nil {
 		return err
@@ -129,10 +133,10 @@ func (k keeper) sweep() error {
 	return nil
 }
 
-// longestFile is a little more than a file of ours can have.
+// longestFile is an upper bound on the size of a valid snapshot file.
 const longestFile = strategy.MaxSnapshot + 1<<16
 
-func (k keeper) read() ([]byte, error) {
+func (k snapshotWriter) read() ([]byte, error) {
 	f, err := k.disk.OpenRead(k.file())
 	if err != nil {
 		return nil, err
@@ -145,13 +149,12 @@ func (k keeper) read() ([]byte, error) {
 	return raw, errors.Join(err, f.Close())
 }
 
-// do carries out one chore.
-func (k keeper) do(c chore) error {
-	raw := encodeSnapshot(k.bound, c.body)
-	if !c.aside {
+func (k snapshotWriter) do(c diskTask) error {
+	raw := encodeSnapshot(k.identity, c.body)
+	if !c.quarantine {
 		return k.write(k.file(), raw)
 	}
-	to, err := k.asideName()
+	to, err := k.quarantineName()
 	if err != nil {
 		return err
 	}
@@ -164,8 +167,8 @@ func (k keeper) do(c chore) error {
 	return k.disk.SyncDir(k.dir)
 }
 
-// write makes a file whole or not at all: another name, all of it durable, then its own name, and that durable too.
-func (k keeper) write(name string, raw []byte) error {
+// write replaces a file atomically and durably.
+func (k snapshotWriter) write(name string, raw []byte) error {
 	fresh := fmt.Sprintf("%s.new-%d", k.file(), k.epoch)
 	f, err := k.disk.Create(fresh)
 	if err != nil {
@@ -184,11 +187,12 @@ func (k keeper) write(name string, raw []byte) error {
 	return k.disk.SyncDir(k.dir)
 }
 
-// maxAside is how many files that were set aside are kept for a strategy; a further one takes the place of the last.
-const maxAside = 64
+// maxQuarantinedFiles limits the quarantined snapshots per strategy. Further ones overwrite the
+// last.
+const maxQuarantinedFiles = 64
 
-// asideName is the first that is free.
-func (k keeper) asideName() (string, error) {
+// quarantineName returns the first unused path for a quarantined snapshot.
+func (k snapshotWriter) quarantineName() (string, error) {
 	names, err := k.disk.List(k.dir)
 	if err != nil {
 		return "", err
@@ -199,7 +203,7 @@ func (k keeper) asideName() (string, error) {
 	}
 	for i := 1; ; i++ {
 		name := fmt.Sprintf("%s.aside-%d", filepath.Base(k.file()), i)
-		if !taken[name] || i == maxAside {
+		if !taken[name] || i == maxQuarantinedFiles {
 			return filepath.Join(k.dir, name), nil
 		}
 	}

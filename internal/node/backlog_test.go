@@ -13,8 +13,8 @@ func TestAnEventIsToldUntilAnIncarnationHasDealtWithIt(t *testing.T) {
 	var dead error
 	var ids atomic.Uint64
 	alive := func() error { return dead }
-	u := &untold{n: &Node{log: slog.New(slog.DiscardHandler)}, name: "s"}
-	e := ear{u, alive}
+	u := &eventBacklog{n: &Node{log: slog.New(slog.DiscardHandler)}, name: "s"}
+	e := acker{u, alive}
 	want := func(when string, upTo uint64, numbers ...uint64) {
 		t.Helper()
 		got := u.upTo(upTo)
@@ -47,19 +47,19 @@ func TestAnEventIsToldUntilAnIncarnationHasDealtWithIt(t *testing.T) {
 	e.Telling(3)
 	e.Heard(3)
 	e.Telling(2)
-	if got := u.take(77, ids.Add); len(got) != 1 || got[0].N != 2 || got[0].id != 1 || got[0].again {
+	if got := u.take(77, ids.Add); len(got) != 1 || got[0].N != 2 || got[0].id != 1 || got[0].released {
 		t.Errorf("set aside %+v, want the second, of which two have ended", got)
 	}
 	want("two have ended of one", 5, 3, 4, 5)
 	e.Told(4)
 	want("of one that is not ready yet for its supervisor", 5, 5)
-	for n := range uint64(2 * maxUntold) {
+	for n := range uint64(2 * maxBacklog) {
 		u.add(n+6, orders.Event{})
 	}
-	if got := u.upTo(1 << 20); len(got) != maxUntold-1 || got[0].N != maxUntold+7 {
-		t.Errorf("%d wait, from %d, want the last %d beside what is aside", len(got), got[0].N, maxUntold-1)
+	if got := u.upTo(1 << 20); len(got) != maxBacklog-1 || got[0].N != maxBacklog+7 {
+		t.Errorf("%d wait, from %d, want the last %d beside what is aside", len(got), got[0].N, maxBacklog-1)
 	}
-	if got := u.kept(); len(got) != 1 || got[0].N != 2 || got[0].at != 77 {
+	if got := u.listQuarantined(); len(got) != 1 || got[0].N != 2 || got[0].at != 77 {
 		t.Errorf("kept %+v, want the second, which gives way to nothing", got)
 	}
 	e.Told(4000)
@@ -79,18 +79,18 @@ func TestAnEventIsToldUntilAnIncarnationHasDealtWithIt(t *testing.T) {
 	}
 	e.Telling(2)
 	e.Telling(2)
-	if got := u.take(78, ids.Add); len(got) != 1 || got[0].id != 1 || !got[0].again {
+	if got := u.take(78, ids.Add); len(got) != 1 || got[0].id != 1 || !got[0].released {
 		t.Errorf("set aside %+v, want the second again under its id", got)
 	}
 	u.release(1)
-	for n := range uint64(2 * maxUntold) { // what was released and not dealt with gives way no more than what is aside
+	for n := range uint64(2 * maxBacklog) { // what was released and not dealt with gives way no more than what is aside
 		u.add(n+5000, orders.Event{})
 	}
-	if got := u.kept(); len(got) != 1 || got[0].N != 2 {
+	if got := u.listQuarantined(); len(got) != 1 || got[0].N != 2 {
 		t.Errorf("kept %+v after many more, want the second", got)
 	}
 	e.Told(2)
-	if got := u.kept(); len(got) != 0 {
+	if got := u.listQuarantined(); len(got) != 0 {
 		t.Errorf("kept %+v, want nothing: it was dealt with", got)
 	}
 }

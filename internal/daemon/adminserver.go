@@ -14,21 +14,21 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// AdminServer is where a node listens for those who operate it.
+// AdminServer configures the listeners of the admin API.
 type AdminServer struct {
 	Socket string // path of the unix socket
 	Mode   os.FileMode
-	Listen string          // of the admin listener
-	Papers *control.Papers // by which it speaks TLS; nil: it does not
+	Listen string          // TCP listen address
+	Papers *control.Papers // nil for plain HTTP
 	Access control.Config
-	Bound  func(name, addr string) // told where each listener listens, when it does; may be nil
+	Bound  func(name, addr string) // called with each listener's address; may be nil
 }
 
-// answerGrace is how long a request under way may go on when the door closes.
-const answerGrace = time.Second
+// requestGrace is how long requests in progress may continue when the server stops.
+const requestGrace = time.Second
 
-// ControlChild is the child that serves the door: first up, last down. It is ready when both listeners are bound. A port that
-// was free to choose is kept over restarts, for whoever was told it.
+// ControlChild returns the child that serves the admin API. It is ready once both listeners are
+// bound. An automatically chosen port is reused after a restart.
 func ControlChild(d AdminServer, node control.Node) supervision.Child {
 	server := control.New(d.Access, node)
 	return supervision.DefaultChild("api", func(_ context.Context, b *supervision.Birth) error {
@@ -46,7 +46,7 @@ func ControlChild(d AdminServer, node control.Node) supervision.Child {
 			tcp = d.Papers.Guard(tcp)
 		}
 		for name, l := range map[string]net.Listener{"socket": socket, "admin": tcp} {
-			b.Run(func(ctx context.Context, _ actors.Outside) error { return server.Serve(ctx, l, answerGrace) })
+			b.Run(func(ctx context.Context, _ actors.Outside) error { return server.Serve(ctx, l, requestGrace) })
 			b.Log().Info("listening", "event", "listening", "name", name, "addr", l.Addr().String())
 			if d.Bound != nil {
 				d.Bound(name, l.Addr().String())
@@ -56,7 +56,7 @@ func ControlChild(d AdminServer, node control.Node) supervision.Child {
 	})
 }
 
-// accessOf is who may ask, by the configuration.
+// accessOf builds the admin API's access control settings.
 func accessOf(a config.Admin, now func() time.Time) (control.Config, error) {
 	c := control.Config{Anonymous: a.Anonymous == "viewer", Profiles: a.Pprof, Now: now}
 	for _, u := range a.UIDs {
@@ -86,8 +86,9 @@ func rolesOf(words []string) []control.Role {
 	return out
 }
 
-// papersOf reads the certificate of a door, whose files are relative to a folder. Nil where there is none.
-func papersOf(t config.TLS, folder string, now func() time.Time) (*control.Papers, error) {
+// loadAdminTLS loads the admin API's certificate, resolving paths against folder. It returns nil if
+// TLS is off.
+func loadAdminTLS(t config.TLS, folder string, now func() time.Time) (*control.Papers, error) {
 	at := nodeplan.TLSFiles(t, folder)
 	files := control.Files{Cert: at.Cert, Key: at.Key}
 	switch t.Mode {

@@ -9,7 +9,7 @@ import (
 
 func TestAnIncarnationStartsForWhatTheOneBeforeEndedOf(t *testing.T) {
 	t.Parallel()
-	var f fate
+	var f exitPolicy
 	starts := func(epoch uint64, want strategy.Why) {
 		t.Helper()
 		if got := f.begin(strategy.Policy{}, epoch); got != want {
@@ -31,20 +31,20 @@ func TestTheFateOfOrdersOfAStrategyThatIsDown(t *testing.T) {
 	const minute = int64(time.Minute)
 	keep := strategy.Policy{OnCrash: strategy.Keep, KeepFor: time.Minute}
 	for name, c := range map[string]struct {
-		do   func(f *fate)
+		do   func(f *exitPolicy)
 		at   int64
 		goes bool
 	}{
-		"before it ever ended":                          {func(*fate) {}, 10 * minute, false},
-		"a crash, and no policy":                        {func(f *fate) { f.end(false, 0) }, 0, true},
-		"ready again":                                   {func(f *fate) { f.end(false, 0); f.up() }, 10 * minute, false},
-		"a crash, and it keeps":                         {func(f *fate) { f.begin(keep, 1); f.end(false, 0) }, minute, false},
-		"a crash, and it has kept for long enough":      {func(f *fate) { f.begin(keep, 1); f.end(false, 0) }, minute + 1, true},
-		"a stop, where only a crash keeps":              {func(f *fate) { f.begin(keep, 1); f.end(true, 0) }, 0, true},
-		"given up":                                      {func(f *fate) { f.begin(keep, 1); f.end(false, 0); f.gone(1) }, 1, true},
-		"a crash before it was ready takes no new time": {func(f *fate) { f.begin(keep, 1); f.end(false, 0); f.end(false, minute) }, minute + 1, true},
-		"a stop after a crash does not keep":            {func(f *fate) { f.begin(keep, 1); f.end(false, 0); f.end(true, 1) }, 1, true},
-		"ready between two crashes, which takes new time": {func(f *fate) {
+		"before it ever ended":                          {func(*exitPolicy) {}, 10 * minute, false},
+		"a crash, and no policy":                        {func(f *exitPolicy) { f.end(false, 0) }, 0, true},
+		"ready again":                                   {func(f *exitPolicy) { f.end(false, 0); f.up() }, 10 * minute, false},
+		"a crash, and it keeps":                         {func(f *exitPolicy) { f.begin(keep, 1); f.end(false, 0) }, minute, false},
+		"a crash, and it has kept for long enough":      {func(f *exitPolicy) { f.begin(keep, 1); f.end(false, 0) }, minute + 1, true},
+		"a stop, where only a crash keeps":              {func(f *exitPolicy) { f.begin(keep, 1); f.end(true, 0) }, 0, true},
+		"given up":                                      {func(f *exitPolicy) { f.begin(keep, 1); f.end(false, 0); f.gone(1) }, 1, true},
+		"a crash before it was ready takes no new time": {func(f *exitPolicy) { f.begin(keep, 1); f.end(false, 0); f.end(false, minute) }, minute + 1, true},
+		"a stop after a crash does not keep":            {func(f *exitPolicy) { f.begin(keep, 1); f.end(false, 0); f.end(true, 1) }, 1, true},
+		"ready between two crashes, which takes new time": {func(f *exitPolicy) {
 			f.begin(keep, 1)
 			f.end(false, 0)
 			f.up()
@@ -52,7 +52,7 @@ func TestTheFateOfOrdersOfAStrategyThatIsDown(t *testing.T) {
 		}, minute + 1, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var f fate
+			var f exitPolicy
 			c.do(&f)
 			if got := f.withdraws(c.at); got != c.goes {
 				t.Errorf("withdraws() = %t, want %t", got, c.goes)
@@ -63,7 +63,7 @@ func TestTheFateOfOrdersOfAStrategyThatIsDown(t *testing.T) {
 
 func TestThatOrdersAreNotKeptAnyMoreIsFoundOnce(t *testing.T) {
 	t.Parallel()
-	f := fate{}
+	f := exitPolicy{}
 	found := func(at time.Duration, want bool) {
 		t.Helper()
 		if got := f.lapses(int64(at)); got != want {
@@ -90,7 +90,7 @@ func TestThatOrdersAreNotKeptAnyMoreIsFoundOnce(t *testing.T) {
 // TestWhatBecomesOfOrdersIsToldOnce: a strategy that does not come up again ends many times, and a cancel may be on its way all the while.
 func TestWhatBecomesOfOrdersIsToldOnce(t *testing.T) {
 	t.Parallel()
-	f := fate{policy: strategy.Policy{OnCrash: strategy.Keep, KeepFor: time.Second}}
+	f := exitPolicy{policy: strategy.Policy{OnCrash: strategy.Keep, KeepFor: time.Second}}
 	for i, step := range []struct {
 		do   func()
 		told bool

@@ -28,9 +28,8 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// stage is a node and the embedded exchange that it trades on, in one process: what the demonstration and the daemon have in
-// common.
-type stage struct {
+// process holds what Daemon and Demo share: a node and an optional in-process exchange.
+type process struct {
 	sys      *actors.System
 	exchange *simserver.Exchange
 	node     *node.Node
@@ -39,29 +38,29 @@ type stage struct {
 	started  time.Time
 	socket   string
 
-	door  sync.Mutex
-	admin string
+	adminMu sync.Mutex
+	admin   string
 }
 
-// staged is how the node of a stage stands.
-type staged struct {
+// nodeOptions are the arguments of openNode.
+type nodeOptions struct {
 	File      *config.File
 	Dir       string
 	Raft      node.Membership
 	Disk      journal.FS
 	Seed      uint64
-	Listen    string          // of the admin listener
-	Socket    config.Socket   // empty: admin.sock in Dir, for its owner alone
-	Papers    *control.Papers // of the admin listener; nil: it speaks no TLS
+	Listen    string          // admin API address
+	Socket    config.Socket   // defaults to admin.sock in Dir, mode 0600
+	TLS       *control.Papers // for the admin API; nil for plain HTTP
 	Decisions supervision.Journal
 	Log       *slog.Logger
 	Metrics   func(*node.Node) http.Handler
 	Hooks     node.Hooks
-	Said      func(format string, args ...any)
+	Progress  func(format string, args ...any)
 }
 
-// begin makes the system, with the clock by which everything of the stage goes.
-func (s *stage) begin(seed uint64, log *slog.Logger) error {
+// begin creates the node's actor system on the real clock.
+func (s *process) begin(seed uint64, log *slog.Logger) error {
 	sys, err := actors.New(node.SystemConfig("node", actors.Real(), actors.Shared(0), seed, log))
 	if err != nil {
 		return err
@@ -70,20 +69,20 @@ func (s *stage) begin(seed uint64, log *slog.Logger) error {
 	return nil
 }
 
-func (s *stage) openExchange(ctx context.Context, ledger string, f *config.File, wire bool, seed uint64, log *slog.Logger) (err error) {
+func (s *process) openExchange(ctx context.Context, ledger string, f *config.File, wire bool, seed uint64, log *slog.Logger) (err error) {
 	if s.file, err = os.OpenFile(ledger, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600); err != nil {
 		return err
 	}
 	x := simserver.ExchangeConfig{File: f.Exchange, Seed: seed, Ledger: s.file, Log: log, Inside: true, Wire: wire}
 	x.Archive = filepath.Join(filepath.Dir(ledger), "ledger.jsonl")
 	if s.exchange, err = simserver.OpenExchange(ctx, x); err != nil {
-		return fmt.Errorf("the exchange: %w", err)
+		return fmt.Errorf("start the simulated exchange: %w", err)
 	}
 	return nil
 }
 
-// openNode starts the node on the exchange, and returns when its tree is up.
-func (s *stage) openNode(ctx context.Context, plan *nodeplan.Plan, c staged) error {
+// openNode starts the node and returns once its supervision tree is up.
+func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptions) error {
 	trips := filepath.Join(c.Dir, "trips")
 	if err := os.MkdirAll(trips, 0o700); err != nil {
 		return err
@@ -95,7 +94,7 @@ func (s *stage) openNode(ctx context.Context, plan *nodeplan.Plan, c staged) err
 		Cluster: node.RaftCluster(c.Raft), Decisions: c.Decisions,
 		Rulings: risklog.Options{Dir: filepath.Join(c.Dir, "decisions"), Size: c.Decisions.Size, Files: c.Decisions.Files},
 	}
-	if err := s.meet(ctx, plan, &world, c.File.Node); err != nil {
+	if err := s.connectVenue(ctx, plan, &world, c.File.Node); err != nil {
 		return err
 	}
 	channel := node.ActorPath(node.FeedsPath, string(plan.Venue))
@@ -117,35 +116,36 @@ func (s *stage) openNode(ctx context.Context, plan *nodeplan.Plan, c staged) err
 	if !filepath.IsAbs(s.socket) {
 		s.socket = filepath.Join(c.Dir, s.socket)
 	}
-	door := AdminServer{Socket: s.socket, Mode: os.FileMode(mode), Listen: c.Listen, Papers: c.Papers, Access: access}
+	door := AdminServer{Socket: s.socket, Mode: os.FileMode(mode), Listen: c.Listen, Papers: c.TLS, Access: access}
 	door.Bound = func(name, addr string) {
 		if name == "admin" {
-			s.door.Lock()
+			s.adminMu.Lock()
 			s.admin = addr
-			s.door.Unlock()
+			s.adminMu.Unlock()
 		}
 		switch {
 		case name == "socket":
 			addr = "--addr unix:" + addr
-		case c.Papers != nil:
+		case c.TLS != nil:
 			addr = "--addr https://" + addr
 		}
-		c.Said("%s: %s", name, addr)
+		c.Progress("%s: %s", name, addr)
 	}
 	metrics := http.NotFoundHandler()
 	if c.File.Node.Telemetry.Metrics.Enabled {
 		metrics = c.Metrics(n)
 	}
-	n.AttachAdmin(ControlChild(door, admin.New(n, metrics)), c.Papers)
+	n.AttachAdmin(ControlChild(door, admin.New(n, metrics)), c.TLS)
 	s.node = n
 	return n.Start(ctx)
 }
 
-// meet has the node trade and listen where its file says, or at the exchange of this process.
-func (s *stage) meet(ctx context.Context, plan *nodeplan.Plan, w *node.Env, f *config.Node) (err error) {
-	site, err := siteOf(f.Feeds[0])
+// connectVenue points order entry and market data at the in-process exchange if there is one, and
+// otherwise at the configured addresses.
+func (s *process) connectVenue(ctx context.Context, plan *nodeplan.Plan, w *node.Env, f *config.Node) (err error) {
+	site, err := feedSourceOf(f.Feeds[0])
 	if s.exchange != nil {
-		site = feedSite{}
+		site = feedSource{}
 		site.FeedEndpoints, err = s.exchange.Feed(ctx)
 	}
 	if err != nil {
@@ -169,33 +169,33 @@ func (s *stage) meet(ctx context.Context, plan *nodeplan.Plan, w *node.Env, f *c
 	return nil
 }
 
-// Admin is the address of the admin listener.
-func (s *stage) Admin() string {
-	s.door.Lock()
-	defer s.door.Unlock()
+// Admin returns the TCP address of the admin API.
+func (s *process) Admin() string {
+	s.adminMu.Lock()
+	defer s.adminMu.Unlock()
 	return s.admin
 }
 
-// Socket is the path of the control socket.
-func (s *stage) Socket() string { return s.socket }
+// Socket returns the path of the admin API's Unix socket.
+func (s *process) Socket() string { return s.socket }
 
-// Node is the node of the stage.
-func (s *stage) Node() *node.Node { return s.node }
+// Node returns the running node.
+func (s *process) Node() *node.Node { return s.node }
 
-// Ended gives the result of the node's tree when it has ended, by Shutdown or by itself.
-func (s *stage) Ended() <-chan supervision.Result { return s.node.Tree().Done() }
+// Ended returns a channel that receives the result when the node stops for any reason.
+func (s *process) Ended() <-chan supervision.Result { return s.node.Tree().Done() }
 
-// Shutdown begins the orderly stop; Skip leaves its phases out.
-func (s *stage) Shutdown() { s.node.Shutdown() }
+// Shutdown begins a graceful stop.
+func (s *process) Shutdown() { s.node.Shutdown() }
 
-// Trip shuts the gate of the node for good, as a signal asks for it.
-func (s *stage) Trip() { s.node.TripFirm("signal", "signal") }
+// Trip trips the firm-wide kill switch in response to a signal.
+func (s *process) Trip() { s.node.TripFirm("signal", "signal") }
 
-// Skip goes on to stopping at once.
-func (s *stage) Skip() { s.node.Tree().SkipPhases() }
+// Skip abandons the remaining shutdown phases and stops immediately.
+func (s *process) Skip() { s.node.Tree().SkipPhases() }
 
-// close stops what runs, in reverse; it is harmless for what never started.
-func (s *stage) close(ctx context.Context) error {
+// close releases resources in reverse order. It is safe after a partial start.
+func (s *process) close(ctx context.Context) error {
 	errs := []error{s.sys.Stop(ctx)}
 	if s.exchange != nil {
 		errs = append(errs, s.exchange.Stop(ctx))

@@ -11,7 +11,7 @@ import (
 	"github.com/failshut/failshut/internal/config"
 )
 
-// ParseLines are the lines of a file as sockets.
+// ParseLines parses the addresses of the configured feed lines.
 func ParseLines(lines []config.Line) (out []feeds.Line, err error) {
 	for _, l := range lines {
 		at, bad := netip.ParseAddrPort(l.Group)
@@ -23,12 +23,12 @@ func ParseLines(lines []config.Line) (out []feeds.Line, err error) {
 	return out, err
 }
 
-// Feed is where the exchange of this process is heard.
+// Feed waits until the exchange's market data servers listen and returns their addresses.
 func (x *Exchange) Feed(ctx context.Context) (s FeedEndpoints, err error) {
 	for _, l := range x.lines {
 		s.Lines = append(s.Lines, feeds.Line{Name: l.Name, Address: l.Address, Interface: l.Interface})
 	}
-	if s.Request, err = x.request.wait(ctx, "re-request server"); err != nil {
+	if s.Request, err = x.request.wait(ctx, "retransmission server"); err != nil {
 		return s, err
 	}
 	s.Snapshot, err = x.snapshot.wait(ctx, "snapshot server")

@@ -66,7 +66,7 @@ func TestTheLeadGoesOnlyToAHealthyVoterWithRoom(t *testing.T) {
 		"the one with most":       {map[string]uint64{"a": 300, "b": 200}, "a"},
 		"who has room can't lead": {map[string]uint64{"leader": 500, "silent": 500, "guest": 500}, ""},
 	} {
-		if got := roomiest(members, 100, func(id string) uint64 { return tt.free[id] }); got != tt.want {
+		if got := voterWithMostSpace(members, 100, func(id string) uint64 { return tt.free[id] }); got != tt.want {
 			t.Errorf("%s: roomiest() = %q, want %q", name, got, tt.want)
 		}
 	}

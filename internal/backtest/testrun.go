@@ -24,15 +24,16 @@ import (
 	"github.com/failshut/failshut/venues/sim/ledger"
 )
 
-// TestRunner runs strategies in the tree of a replay, with a paper venue that fills from the book which the trial's script tells.
+// TestRunner runs strategy tests on an in-memory node whose paper venue fills against scripted or
+// recorded market data.
 type TestRunner struct {
 	Log   *slog.Logger
-	Tapes *RecordingCache // nil reads a recording anew for each trial
+	Tapes *RecordingCache // if nil, each test reads its recording again
 }
 
 // Try implements strategy.Trials.
 func (w TestRunner) Try(ctx context.Context, in strategy.Trial) (strategy.Outcome, error) {
-	t, err := newTrial(ctx, in, w)
+	t, err := newTestRun(ctx, in, w)
 	if err != nil {
 		return strategy.Outcome{}, err
 	}
@@ -40,53 +41,53 @@ func (w TestRunner) Try(ctx context.Context, in strategy.Trial) (strategy.Outcom
 	if err := errors.Join(err, t.sys.Stop(context.WithoutCancel(ctx))); err != nil {
 		return strategy.Outcome{}, err
 	}
-	err = t.judge()
-	return t.answer, err
+	err = t.verify()
+	return t.outcome, err
 }
 
-// trial is one run.
-type trial struct {
-	cfg    strategy.Trial
-	plan   *nodeplan.Plan
-	told   *script
-	tape   *Recording // in place of a script
-	reel   *recorded  // of tape
-	log    *eventLog
-	lines  bytes.Buffer
-	logger *slog.Logger
-	answer strategy.Outcome
-	venue  *survivor
-	truth  *sim.Ledger // the venue's
-	disk   *journal.MemFS
-	trips  risk.MemTrips
-	names  map[market.ClOrdID]risk.Cause
+// testRun is the state of one strategy test.
+type testRun struct {
+	cfg         strategy.Trial
+	plan        *nodeplan.Plan
+	script      *script
+	recording   *Recording // used instead of the script if set
+	player      *recorded  // plays recording
+	log         *eventLog
+	lines       bytes.Buffer
+	logger      *slog.Logger
+	outcome     strategy.Outcome
+	venue       *testVenue
+	venueLedger *sim.Ledger
+	disk        *journal.MemFS
+	trips       risk.MemTrips
+	names       map[market.ClOrdID]risk.Cause
 
-	*trialLife
+	*testProcess
 }
 
-// trialLife is one process of a trial.
-type trialLife struct {
+// testProcess is one simulated process run within a test.
+type testProcess struct {
 	sys     *actors.System
 	node    *node.Node
 	port    sim.Port
 	unknown map[market.ClOrdID]bool
 	up      bool
-	died    bool // it is to die now
-	dead    bool // and has: nothing of it is noted, or reaches the venue, any more
+	died    bool // a kill has been requested
+	dead    bool // killed: its events are ignored and nothing reaches the venue
 }
 
-// trialStart is the moment at which every trial begins.
-var trialStart = time.Date(2026, time.January, 5, 14, 30, 0, 0, time.UTC)
+// scriptStart is the virtual start time of every scripted test.
+var scriptStart = time.Date(2026, time.January, 5, 14, 30, 0, 0, time.UTC)
 
-func newTrial(ctx context.Context, cfg strategy.Trial, w TestRunner) (*trial, error) {
-	t := &trial{cfg: cfg, names: map[market.ClOrdID]risk.Cause{}, logger: w.Log, disk: journal.NewMemFS(cfg.Seed)}
+func newTestRun(ctx context.Context, cfg strategy.Trial, w TestRunner) (*testRun, error) {
+	t := &testRun{cfg: cfg, names: map[market.ClOrdID]risk.Cause{}, logger: w.Log, disk: journal.NewMemFS(cfg.Seed)}
 	t.log = newEventLog(&t.lines)
 	if cfg.Recording != nil {
 		if err := t.record(ctx, w.Tapes); err != nil {
 			return nil, err
 		}
 	}
-	plan, err := trialPlan(t.cfg)
+	plan, err := testPlan(t.cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -94,54 +95,54 @@ func newTrial(ctx context.Context, cfg strategy.Trial, w TestRunner) (*trial, er
 	if err := t.open(); err != nil {
 		return nil, err
 	}
-	return t, t.live(t.start())
+	return t, t.newProcess(t.start())
 }
 
-// open makes the venue, which outlives a process.
-func (t *trial) open() error {
+// open creates the venue, which survives a simulated process kill.
+func (t *testRun) open() error {
 	faults, err := sim.ParseFaults(t.cfg.Faults...)
 	if err != nil {
 		return err
 	}
-	t.truth = sim.KeepLedger()
+	t.venueLedger = sim.KeepLedger()
 	cfg := paperConfig(t.plan, t.cfg.Seed, sim.DedupeNone, faults)
 	if t.cfg.Dies != nil {
 		for i := range cfg.Sessions {
-			cfg.Sessions[i].COD = sim.CODOff // what works outlives its process
+			cfg.Sessions[i].COD = sim.CODOff // working orders must survive the kill
 		}
 	}
-	x, paper, err := sim.NewPaperExchange(cfg, sim.PaperLatency, sim.Outlets{Ledger: t.truth})
+	x, paper, err := sim.NewPaperExchange(cfg, sim.PaperLatency, sim.Outlets{Ledger: t.venueLedger})
 	if err != nil {
 		return err
 	}
-	t.venue = &survivor{exchange: x, book: paper.Feed()}
-	t.told = newScript(t.cfg.Script)
+	t.venue = &testVenue{exchange: x, book: paper.Feed()}
+	t.script = newScript(t.cfg.Script)
 	return nil
 }
 
-// live begins a process.
-func (t *trial) live(at time.Time) error {
+// newProcess creates a simulated process whose clock starts at the given time.
+func (t *testRun) newProcess(at time.Time) error {
 	sys, err := actors.New(node.SystemConfig("trial", actors.Virtual(at), actors.Deterministic(), t.cfg.Seed, t.logger))
 	if err != nil {
 		return err
 	}
-	t.trialLife = &trialLife{sys: sys, unknown: map[market.ClOrdID]bool{}}
-	t.answer.Lives++
+	t.testProcess = &testProcess{sys: sys, unknown: map[market.ClOrdID]bool{}}
+	t.outcome.Lives++
 	if err := t.build(); err != nil {
 		return errors.Join(err, t.sys.Stop(context.Background()))
 	}
 	return nil
 }
 
-// trialPlan is that of a replay without a file, but for parameters, and for a strategy that is back at once: what is tried is
-// what it does when it is back, and a script goes on meanwhile.
-func trialPlan(cfg strategy.Trial) (*nodeplan.Plan, error) {
+// testPlan returns the default replay plan with the test's contracts and parameters. The strategy
+// restarts almost immediately, because the script continues while it is down.
+func testPlan(cfg strategy.Trial) (*nodeplan.Plan, error) {
 	var instruments []market.Instrument
 	for _, c := range cfg.Contracts {
 		instruments = append(instruments, c.Instrument)
 	}
 	if len(instruments) == 0 {
-		return nil, errors.New("a trial of no instrument, want at least one")
+		return nil, errors.New("the test has no instruments; at least one is required")
 	}
 	defs, err := strategy.Collect(cfg.Def)
 	if err != nil {
@@ -158,18 +159,18 @@ func trialPlan(cfg strategy.Trial) (*nodeplan.Plan, error) {
 	if err := s.SetParams(cfg.Params, strategy.FromFile, defs); err != nil {
 		return nil, err
 	}
-	p.Journal.Segment, p.Journal.Floor = journal.SegmentMin, 64*journal.SegmentMin // thousands of journals are made, and each makes its segments whole
-	p.Journal.Keep = 0                                                             // and none of them is started again
+	p.Journal.Segment, p.Journal.Floor = journal.SegmentMin, 64*journal.SegmentMin // segments are preallocated, and tests create thousands
+	p.Journal.Keep = 0                                                             // no checkpoints
 	p.Supervision.Groups.Strategy.Backoff = config.Backoff{Base: time.Millisecond, Cap: time.Millisecond, Reset: time.Minute}
 	return p, nil
 }
 
-// build makes the node in its world.
-func (t *trial) build() error {
+// build creates the node of the current process.
+func (t *testRun) build() error {
 	t.venue.host = &host{exchange: t.venue.exchange}
 	w := PaperEnv(t.sys, t.cfg.Seed, t.logger, t.venue.host.child(), t.venue.book, t.channel)
-	w.Disk, w.Trips, w.Nonce = t.disk, &t.trips, uint64(t.answer.Lives) //nolint:gosec // 1 or 2
-	w.Port = &wire{Port: w.Port, life: t.trialLife}
+	w.Disk, w.Trips, w.Nonce = t.disk, &t.trips, uint64(t.outcome.Lives) //nolint:gosec // 1 or 2
+	w.Port = &wire{Port: w.Port, life: t.testProcess}
 	t.port = w.Port
 	if f := t.cfg.Strategy; f != nil {
 		w.Strategy = func(_ string, a actors.Actor[strategy.Message]) actors.Actor[strategy.Message] { return f(a) }
@@ -178,12 +179,13 @@ func (t *trial) build() error {
 		w.Orders = func(_ string, d strategy.Desk) strategy.Desk { return f(d) }
 	}
 	var err error
-	t.node, err = node.New(t.plan, w, t.hooks(t.trialLife))
+	t.node, err = node.New(t.plan, w, t.hooks(t.testProcess))
 	return err
 }
 
-// hooks are those of one process. What goes on in it when it is dead is nobody's business.
-func (t *trial) hooks(l *trialLife) node.Hooks {
+// hooks returns the node hooks for one process. Its order and strategy events are ignored after it
+// is killed.
+func (t *testRun) hooks(l *testProcess) node.Hooks {
 	return node.Hooks{
 		Delivered: t.log,
 		Order: func(o node.OrderEvent) {
@@ -192,7 +194,7 @@ func (t *trial) hooks(l *trialLife) node.Hooks {
 			}
 			t.log.order(o.Event)
 			t.doubt(o.Event)
-			t.look()
+			t.sampleDoubts()
 		},
 		Intent: func(in risk.Intent) {
 			if l.dead {
@@ -207,7 +209,7 @@ func (t *trial) hooks(l *trialLife) node.Hooks {
 		},
 		Ended: func(e supervision.End) {
 			if !l.dead && e.Path == string(node.StrategyActor(t.plan.Strategies[0].Name)) && e.Part == "" && !supervision.Reason(e.Reason).Orderly() {
-				t.answer.Ended = append(t.answer.Ended, string(e.Reason))
+				t.outcome.Ended = append(t.outcome.Ended, string(e.Reason))
 				t.note("ended %s", e.Reason)
 			}
 		},
@@ -218,32 +220,32 @@ func (t *trial) hooks(l *trialLife) node.Hooks {
 	}
 }
 
-// note writes a line of a process that lives.
-func (l *trialLife) note(t *trial, format string, args ...any) {
+// note writes a line to the event log unless the process has been killed.
+func (l *testProcess) note(t *testRun, format string, args ...any) {
 	if !l.dead {
 		t.note(format, args...)
 	}
 }
 
-func (t *trial) checked(in risk.Intent, err error) {
+func (t *testRun) checked(in risk.Intent, err error) {
 	if err != nil {
 		return
 	}
-	t.answer.Sent = append(t.answer.Sent, strategy.Ordered{
+	t.outcome.Sent = append(t.outcome.Sent, strategy.Ordered{
 		Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Price: in.Price, Doubts: t.doubts(in.Instrument),
 	})
 	at := string(node.StrategyActor(t.plan.Strategies[0].Name))
 	if e, ok := t.node.TreeSnapshot().Find(at); !ok || !e.Ready {
-		t.find("the gate let an order of %s through while the strategy was %s", in.Instrument, e.Status)
+		t.find("the gate admitted an order for %s while the strategy was %s", in.Instrument, e.Status)
 	}
 	if cause, twice := t.names[in.ID]; twice {
-		t.find("the id %s was given to decision %x and to %x", in.ID, cause[:], in.Cause[:])
+		t.find("order ID %s was assigned to both decision %x and decision %x", in.ID, cause[:], in.Cause[:])
 	}
 	t.names[in.ID] = in.Cause
 }
 
-// doubt remembers which orders are of unknown state. It is told in the owner's turn, before the owner's status is shown.
-func (t *trial) doubt(e orders.Event) {
+// doubt tracks UNKNOWN orders from events, which arrive before the account's status is published.
+func (t *testRun) doubt(e orders.Event) {
 	switch e.Kind {
 	case orders.EventUnknown:
 		t.unknown[e.Order] = true
@@ -253,8 +255,8 @@ func (t *trial) doubt(e orders.Event) {
 	}
 }
 
-// doubts are those about one instrument now.
-func (t *trial) doubts(i market.Instrument) strategy.Doubts {
+// doubts returns the conditions that currently make trading i unsafe.
+func (t *testRun) doubts(i market.Instrument) strategy.Doubts {
 	a := t.node.ConfiguredAccounts()[0]
 	mode, _ := t.node.Desk.Mode(a.ID(), t.node.Now())
 	q, known := t.node.Board.Read(i)
@@ -263,40 +265,41 @@ func (t *trial) doubts(i market.Instrument) strategy.Doubts {
 	}
 }
 
-// look remembers which doubts there were.
-func (t *trial) look() {
+// sampleDoubts adds the current unsafe conditions to the outcome.
+func (t *testRun) sampleDoubts() {
 	if !t.up {
 		return
 	}
 	for _, c := range t.plan.Contracts {
 		d := t.doubts(c.Instrument)
-		seen := &t.answer.Seen
+		seen := &t.outcome.Seen
 		seen.GateShut, seen.NotLive, seen.Unknown = seen.GateShut || d.GateShut, seen.NotLive || d.NotLive, seen.Unknown || d.Unknown
 	}
 }
 
-func (t *trial) note(format string, args ...any) {
+// note adds a line to the event log. Users' tests compare these lines, so their text must not change.
+func (t *testRun) note(format string, args ...any) {
 	t.log.line = append(fmt.Appendf(t.log.line[:0], format, args...), '\n')
 	t.log.sum.Write(t.log.line)
 	t.log.copy(t.log.line)
 }
 
-func (t *trial) find(format string, args ...any) {
-	t.answer.Findings = append(t.answer.Findings, fmt.Sprintf(format, args...))
+func (t *testRun) find(format string, args ...any) {
+	t.outcome.Findings = append(t.outcome.Findings, fmt.Sprintf(format, args...))
 }
 
-// run brings the node up, tells the script, lets what is under way arrive, and takes the node down in order.
-func (t *trial) run(ctx context.Context) error {
+// run starts the node, plays the market data, waits for messages in flight and stops the node.
+func (t *testRun) run(ctx context.Context) error {
 	if err := t.begin(ctx); err != nil {
 		return err
 	}
 	if err := t.sys.Drive(ctx, func() bool { return t.dies() || t.finished() }); err != nil {
 		return err
 	}
-	if t.reel != nil && t.reel.failed != nil {
-		return t.reel.failed
+	if t.player != nil && t.player.failed != nil {
+		return t.player.failed
 	}
-	if end := t.sys.Now().Add(tail); t.cfg.Dies != nil && t.answer.Lives == 1 {
+	if end := t.sys.Now().Add(tail); t.cfg.Dies != nil && t.outcome.Lives == 1 {
 		if err := t.sys.Drive(ctx, func() bool { return t.dies() || !t.sys.Now().Before(end) }); err != nil {
 			return err
 		}
@@ -304,9 +307,9 @@ func (t *trial) run(ctx context.Context) error {
 		return err
 	}
 	if t.died {
-		return t.again(ctx)
+		return t.killAndRestart(ctx)
 	}
-	t.look()
+	t.sampleDoubts()
 	if err := t.compare(ctx); err != nil {
 		return err
 	}
@@ -314,34 +317,35 @@ func (t *trial) run(ctx context.Context) error {
 	return takeDown(ctx, t.node)
 }
 
-// dies reports whether the process is to die, which it does once.
-func (t *trial) dies() bool {
-	t.died = t.died || t.cfg.Dies != nil && t.answer.Lives == 1 && t.cfg.Dies()
+// dies reports whether the process should be killed now. Only the first process is ever killed.
+func (t *testRun) dies() bool {
+	t.died = t.died || t.cfg.Dies != nil && t.outcome.Lives == 1 && t.cfg.Dies()
 	return t.died
 }
 
-// begin brings the node up and lets the script go on. A trip outlives the process that made it, and then nothing opens.
-func (t *trial) begin(ctx context.Context) error {
+// begin starts the node and resumes the script. The gate may stay closed if the script left a trip
+// or an unusable book before a restart.
+func (t *testRun) begin(ctx context.Context) error {
 	if err := t.node.Start(ctx); err != nil {
 		return err
 	}
 	t.up = true
-	if err := openUnless(ctx, t.node, t.dies); err != nil && (!t.told.blocksOpening() || !errors.Is(err, ErrNotOpen)) {
+	if err := openUnless(ctx, t.node, t.dies); err != nil && (!t.script.blocksOpening() || !errors.Is(err, ErrNotOpen)) {
 		return err
 	}
 	if err := actors.Follow[turn](t.sys, recordedName).Tell(turn{}); err != nil {
-		return fmt.Errorf("starting the script: %w", err)
+		return fmt.Errorf("start the script: %w", err)
 	}
 	return nil
 }
 
-// judge holds the node against the venue's ledger, and its mailboxes against their own counts.
-func (t *trial) judge() error {
+// verify checks the node against the venue's ledger, and checks that the mailbox counts balance.
+func (t *testRun) verify() error {
 	if _, err := t.log.close(); err != nil {
 		return err
 	}
-	t.answer.Journal = strings.Split(strings.TrimSuffix(t.lines.String(), "\n"), "\n")
-	l, err := ledger.Kept(t.truth.Kept())
+	t.outcome.Journal = strings.Split(strings.TrimSuffix(t.lines.String(), "\n"), "\n")
+	l, err := ledger.Kept(t.venueLedger.Kept())
 	if err != nil {
 		return err
 	}
@@ -351,21 +355,21 @@ func (t *trial) judge() error {
 		held[p.Instrument.Symbol()] += p.Qty
 	}
 	found := node.AppendFindings(nil, slices.Concat(ledger.J1(l), ledger.J2(l, a.ID(), held)))
-	t.answer.Findings = append(t.answer.Findings, found...)
+	t.outcome.Findings = append(t.outcome.Findings, found...)
 	t.once(l)
 	t.sides(l)
 	for _, f := range ledger.Of[*sim.FaultLine](l) {
-		if !slices.Contains(t.answer.Fired, f.ID) {
-			t.answer.Fired = append(t.answer.Fired, f.ID)
+		if !slices.Contains(t.outcome.Fired, f.ID) {
+			t.outcome.Fired = append(t.outcome.Fired, f.ID)
 		}
 	}
 	_, unbalanced := node.CountMailboxes(t.sys)
-	t.answer.Findings = append(t.answer.Findings, unbalanced...)
+	t.outcome.Findings = append(t.outcome.Findings, unbalanced...)
 	return nil
 }
 
-// once finds decisions that the venue took twice, orders that nobody permitted, and what it took.
-func (t *trial) once(l *ledger.Ledger) {
+// once reports decisions that the venue accepted twice and orders that bypassed the gate.
+func (t *testRun) once(l *ledger.Ledger) {
 	taken := map[risk.Cause]market.ClOrdID{}
 	for _, q := range ledger.Of[*sim.RecvLine](l) {
 		if q.Msg != "D" || (q.Fate != sim.FateApplied && q.Fate != sim.FateAppliedDuplicate) {
@@ -373,18 +377,19 @@ func (t *trial) once(l *ledger.Ledger) {
 		}
 		cause, known := t.names[q.Cl]
 		if !known {
-			t.find("the venue took %s, which no gate has let through", q.Cl)
+			t.find("the venue accepted order %s, which did not pass the gate", q.Cl)
 			continue
 		}
 		if before, twice := taken[cause]; twice {
-			t.find("the venue took decision %x twice: as %s and as %s", cause[:], before, q.Cl)
+			t.find("the venue accepted decision %x twice: as %s and as %s", cause[:], before, q.Cl)
 		}
 		taken[cause] = q.Cl
 	}
 }
 
-// sides lists what the venue took, and counts the most open orders on one side of one symbol.
-func (t *trial) sides(l *ledger.Ledger) {
+// sides records the orders that the venue accepted, and the peak number open on one side of a
+// symbol.
+func (t *testRun) sides(l *ledger.Ledger) {
 	type place struct {
 		symbol market.Symbol
 		side   market.Side
@@ -392,14 +397,14 @@ func (t *trial) sides(l *ledger.Ledger) {
 	open := map[place]map[string]bool{}
 	seen := map[string]bool{}
 	for _, o := range ledger.Of[*sim.OrderLine](l) {
-		if o.Account != t.node.ConfiguredAccounts()[0].ID() { // of a fault
+		if o.Account != t.node.ConfiguredAccounts()[0].ID() { // created by an injected fault
 			continue
 		}
 		key := place{o.Sym, o.Side}
 		if !seen[o.OID] {
 			seen[o.OID] = true
 			i, _ := market.Listed(t.plan.Venue, o.Sym)
-			t.answer.Applied = append(t.answer.Applied, strategy.Ordered{Side: o.Side, Instrument: i, Qty: o.Qty, Price: o.Px})
+			t.outcome.Applied = append(t.outcome.Applied, strategy.Ordered{Side: o.Side, Instrument: i, Qty: o.Qty, Price: o.Px})
 		}
 		if open[key] == nil {
 			open[key] = map[string]bool{}
@@ -407,7 +412,7 @@ func (t *trial) sides(l *ledger.Ledger) {
 		delete(open[key], o.OID)
 		if o.Status.Open() {
 			open[key][o.OID] = true
-			t.answer.Most = max(t.answer.Most, len(open[key]))
+			t.outcome.Most = max(t.outcome.Most, len(open[key]))
 		}
 	}
 }

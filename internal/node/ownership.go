@@ -7,10 +7,11 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Accounts for which other nodes stand by are traded where the log says. The supervisors of such an account, and those of its strategies, live on that node alone, and only once the log has
-// said so: a logon ends the session of whoever has it.
+// The replicated log decides which node trades an account that has standbys. The account's actors
+// and strategies start only after the log has granted it to this node, because a logon would
+// disconnect the current owner's session.
 
-// granted reports whether the log has given this node an account, by the name of its supervisor.
+// granted reports whether the replicated log has assigned an account to this node.
 func (n *Node) granted(account string) bool {
 	_, granted := n.Desk.Granted(market.Account(account))
 	return granted
@@ -22,25 +23,25 @@ func (n *Node) runs(strategy string) bool {
 	return i >= 0 && n.granted(string(n.plan.Strategies[i].Account))
 }
 
-// OwnedAccounts are those that are this node's now, as far as it knows.
+// OwnedAccounts returns the accounts that this node owns according to its local state.
 func (n *Node) OwnedAccounts() []*Account {
 	return slices.DeleteFunc(slices.Clone(n.all), func(a *Account) bool { return !n.Desk.Here(a.plan.Account) })
 }
 
-// working are those of them that have an owner, and so may have orders.
+// working returns the owned accounts that have been granted and may therefore have orders.
 func (n *Node) working() []*Account {
 	return slices.DeleteFunc(n.OwnedAccounts(), func(a *Account) bool { return !n.granted(string(a.plan.Account)) })
 }
 
-// dutyChanged starts what an account needs that has come here, and ends it for one that was taken away.
-func (n *Node) dutyChanged(a market.Account, granted bool) {
-	n.log.Warn("an account has another node", "event", "duty", "account", a, "granted", granted)
+// ownershipChanged starts or stops an account's actors when this node gains or loses the account.
+func (n *Node) ownershipChanged(a market.Account, granted bool) {
+	n.log.Warn("account ownership changed", "event", "duty", "account", a, "granted", granted)
 	for _, r := range n.rosters {
-		_ = r.Look() // one that is down looks when it comes up
+		_ = r.Look() // a roster that is down checks when it restarts
 	}
 }
 
-// takeover is the number of the one by which the account came here.
+// takeover returns the number of the failover that moved the account to this node.
 func (a *Account) takeover() uint64 {
 	number, _ := a.n.Desk.Granted(a.plan.Account)
 	return number
@@ -48,8 +49,9 @@ func (a *Account) takeover() uint64 {
 
 func (a *Account) mayLogOn() bool { return a.n.Desk.MayLogOn(a.plan.Account, a.n.Now()) }
 
-// heir is the strategy that has what the account is found to hold in an instrument: the first that trades it.
-func (a *Account) heir(i market.Instrument) string {
+// inheritingStrategy returns the strategy that is assigned a position found at the venue: the first
+// one that trades the instrument.
+func (a *Account) inheritingStrategy(i market.Instrument) string {
 	for _, s := range a.n.plan.Strategies {
 		if s.Account == a.plan.Account && slices.ContainsFunc(s.Contracts, func(c market.Contract) bool { return c.Instrument == i }) {
 			return s.Name

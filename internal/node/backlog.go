@@ -1,0 +1,127 @@
+package node
+
+import (
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy"
+)
+
+const (
+	// maxBacklog limits a strategy's unprocessed events. On overflow, the oldest event that was
+	// never quarantined is dropped.
+	maxBacklog = 1024
+	// maxTries is the number of crashes on one event after which it is quarantined.
+	maxTries = 2
+)
+
+// eventBacklog holds the order events that a strategy has not yet processed, for redelivery after a
+// restart. An event that keeps crashing the strategy is quarantined until an operator releases it.
+type eventBacklog struct {
+	n    *Node
+	name string
+
+	mu   sync.Mutex
+	all  []pendingEvent // in delivery order
+	lost uint64         // events dropped on overflow
+}
+
+type pendingEvent struct {
+	strategy.Untold
+	tries       int    // deliveries that crashed or are in progress
+	id          uint64 // non-zero once it has been quarantined
+	at          int64  // wall time of the latest quarantine
+	quarantined bool
+	released    bool // if set, acknowledging a later event does not cover this one
+}
+
+// trade reports whether the event is an execution, which changes the position.
+func (x *pendingEvent) trade() bool { return x.Event.Exec != "" }
+
+// add appends event number n. The order manager calls it.
+func (u *eventBacklog) add(n uint64, e orders.Event) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if len(u.all) == maxBacklog {
+		u.lost++
+		oldest := slices.IndexFunc(u.all, func(x pendingEvent) bool { return x.id == 0 }) // a released event may still hold its account closed
+		if oldest < 0 {
+			return
+		}
+		u.forget(func(i int, _ *pendingEvent) bool { return i == oldest })
+	}
+	u.all = append(u.all, pendingEvent{Untold: strategy.Untold{N: n, Event: e}})
+}
+
+// upTo returns the events numbered up to n that are not quarantined.
+func (u *eventBacklog) upTo(n uint64) (out []strategy.Untold) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.lost > 0 {
+		u.n.log.Error("order events were dropped before the strategy processed them", "event", "untold", "strategy", u.name, "count", u.lost)
+		u.lost = 0
+	}
+	for _, x := range u.all {
+		if x.N <= n && !x.quarantined {
+			out = append(out, x.Untold)
+		}
+	}
+	return out
+}
+
+// forget removes the events for which over returns true, and reports quarantined executions among
+// them to the risk engine as handled.
+func (u *eventBacklog) forget(over func(i int, x *pendingEvent) bool) {
+	left := u.all[:0]
+	for i := range u.all {
+		x := &u.all[i]
+		if !over(i, x) {
+			left = append(left, *x)
+		} else if x.id != 0 && x.trade() {
+			u.n.Desk.Handle(x.id)
+		}
+	}
+	clear(u.all[len(left):])
+	u.all = left
+}
+
+// acker implements strategy.EventAcker for one incarnation. It ignores calls once that incarnation
+// is fenced.
+type acker struct {
+	*eventBacklog
+	alive func() error
+}
+
+func (e acker) fenced() bool { return errors.Is(e.alive(), actors.ErrFenced) }
+
+// Telling counts a delivery attempt for event n.
+func (e acker) Telling(n uint64) { e.count(n, 1) }
+
+// Heard undoes that count, because the handler did not crash on event n.
+func (e acker) Heard(n uint64) { e.count(n, -1) }
+
+func (e acker) count(n uint64, by int) {
+	if e.fenced() {
+		return
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for i := range e.all {
+		if e.all[i].N == n {
+			e.all[i].tries += by
+		}
+	}
+}
+
+// Told removes the processed events up to n.
+func (e acker) Told(n uint64) {
+	if e.fenced() {
+		return
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.forget(func(_ int, x *pendingEvent) bool { return !x.quarantined && (x.N == n || x.N < n && !x.released) })
+}

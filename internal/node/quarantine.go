@@ -1,0 +1,147 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/nodeplan"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy"
+)
+
+// quarantineEvents quarantines the order events that have repeatedly crashed a strategy. It runs
+// when the strategy starts and may block on the disk. A quarantined fill closes the account,
+// because the strategy may have failed to hedge it.
+func (n *Node) quarantineEvents(p *nodeplan.StrategyPlan) {
+	for _, x := range n.backlogs[p.Name].take(n.Now().Wall, n.quarantineIDs.Add) {
+		n.log.Error("order event quarantined after repeated strategy crashes", "event", "aside", "strategy", p.Name, "id", x.id,
+			"order", x.Event.Order, "kind", x.Event.Kind.String(), "exec", x.Event.Exec)
+		if !x.trade() || x.released {
+			continue
+		}
+		what := fmt.Sprintf("%s %s of order %s, quarantined for strategy %s", x.Event.Kind, x.Event.Exec, x.Event.Order, p.Name)
+		if _, err := n.Desk.Withhold(risk.Evidence{ID: x.id, Account: p.Account, What: what}, n.Now()); err != nil {
+			n.log.Error("failed to record the trip for a quarantined event", "event", "aside", "strategy", p.Name, "id", x.id, "err", err)
+		}
+	}
+	n.notifyChange()
+}
+
+// take quarantines the events that have reached maxTries and returns their previous state. An event
+// that was released earlier keeps its ID and still holds its account closed.
+func (u *eventBacklog) take(now int64, next func(delta uint64) uint64) (taken []pendingEvent) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for i := range u.all {
+		x := &u.all[i]
+		if x.quarantined || x.tries < maxTries {
+			continue
+		}
+		if x.id == 0 {
+			x.id = next(1)
+		}
+		taken = append(taken, *x)
+		x.quarantined, x.released, x.at, x.tries = true, false, now, 0
+	}
+	return taken
+}
+
+// release marks a quarantined event for redelivery and returns it. It also finds an event that is
+// already released but not yet processed.
+func (u *eventBacklog) release(id uint64) (x pendingEvent, found bool) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for i := range u.all {
+		if x := &u.all[i]; x.id == id && id != 0 {
+			x.quarantined, x.released = false, true
+			return *x, true
+		}
+	}
+	return pendingEvent{}, false
+}
+
+// discard drops a quarantined event. An execution is never dropped: the strategy must process it.
+func (u *eventBacklog) discard(id uint64) (found, discarded bool) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.forget(func(_ int, x *pendingEvent) bool {
+		if x.id != id || !x.quarantined {
+			return false
+		}
+		found, discarded = true, !x.trade()
+		return discarded
+	})
+	return found, discarded
+}
+
+// listQuarantined returns a copy of the quarantined events, oldest first, including those that are
+// released but not yet processed.
+func (u *eventBacklog) listQuarantined() (out []pendingEvent) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, x := range u.all {
+		if x.quarantined || x.released {
+			out = append(out, x)
+		}
+	}
+	return out
+}
+
+// redeliver sends a released event to its strategy. If that fails, the strategy receives the event
+// with its restored state at its next start.
+func (n *Node) redeliver(name string, u strategy.Untold) {
+	switch err := actors.Follow[strategy.Message](n.sys, StrategyActor(name)).Tell(strategy.Again(u)); {
+	case errors.Is(err, actors.ErrFull):
+		n.lostEvent(name, err)
+	case err != nil:
+		n.log.Warn("released event will be delivered when the strategy restarts", "event", "release", "strategy", name, "err", err)
+	}
+}
+
+// Kinds of quarantined item. The kind is also the prefix of the item's ID.
+const (
+	KindEvent   = "event"   // an order event, kept until processed or discarded
+	KindMessage = "message" // market data, kept only for inspection
+)
+
+// QuarantinedEvent is an order event that repeatedly crashed its strategy.
+type QuarantinedEvent struct {
+	ID       uint64
+	Event    orders.Event
+	Since    market.Timestamp
+	Released bool // an operator released it, and the strategy has not processed it yet
+}
+
+// Quarantined returns the quarantined order events of a strategy, oldest first.
+func (n *Node) Quarantined(strategy string) (out []QuarantinedEvent) {
+	for _, x := range n.backlogs[strategy].listQuarantined() {
+		out = append(out, QuarantinedEvent{x.id, x.Event, market.Timestamp(x.at), !x.quarantined})
+	}
+	return out
+}
+
+// ReleaseEvent redelivers a quarantined event and logs that with the given attributes. It reports
+// whether the event exists.
+func (n *Node) ReleaseEvent(id uint64, attrs ...any) bool {
+	for name, u := range n.backlogs {
+		if x, found := u.release(id); found {
+			n.log.With("event", "release", "strategy", name).Warn("redelivering quarantined event", attrs...)
+			n.redeliver(name, x.Untold)
+			return true
+		}
+	}
+	return false
+}
+
+// DiscardEvent drops a quarantined event. An execution is found but never discarded.
+func (n *Node) DiscardEvent(id uint64) (found, discarded bool) {
+	for _, u := range n.backlogs {
+		if found, discarded = u.discard(id); found {
+			break
+		}
+	}
+	return found, discarded
+}
