@@ -52,7 +52,7 @@ var recordedName = node.ActorPath(node.FeedsPath, "recording", "channel")
 
 // child returns the supervisor of the recorded channel.
 func (r *recorded) child() supervision.Child {
-	c := supervision.DefaultChild("channel", func(_ context.Context, b *supervision.Birth) error {
+	c := supervision.DefaultChild("channel", func(_ context.Context, b *supervision.StartContext) error {
 		_, err := supervision.Spawn[turn](b, r, actors.WithBox(mailbox.One(1024, mailbox.Reject)))
 		return err
 	})

@@ -39,7 +39,7 @@ type script struct {
 func newScript(steps []strategy.Step) *script { return &script{steps: steps} }
 
 func (s *script) child() supervision.Child {
-	c := supervision.DefaultChild("channel", func(_ context.Context, b *supervision.Birth) error {
+	c := supervision.DefaultChild("channel", func(_ context.Context, b *supervision.StartContext) error {
 		_, err := supervision.Spawn[turn](b, s, actors.WithBox(mailbox.One(16, mailbox.Reject)))
 		return err
 	})

@@ -176,7 +176,7 @@ func (t *testRun) build() error {
 		w.Strategy = func(_ string, a actors.Actor[strategy.Message]) actors.Actor[strategy.Message] { return f(a) }
 	}
 	if f := t.cfg.Orders; f != nil {
-		w.Orders = func(_ string, d strategy.Desk) strategy.Desk { return f(d) }
+		w.Orders = func(_ string, d strategy.OrderRouter) strategy.OrderRouter { return f(d) }
 	}
 	var err error
 	t.node, err = node.New(t.plan, w, t.hooks(t.testProcess))

@@ -32,7 +32,7 @@ type host struct {
 }
 
 func (h *host) child() supervision.Child {
-	return supervision.DefaultChild(exchangeName, func(_ context.Context, b *supervision.Birth) error {
+	return supervision.DefaultChild(exchangeName, func(_ context.Context, b *supervision.StartContext) error {
 		_, err := supervision.Spawn[sim.ExchangeMessage](b, h, actors.WithBox(sim.ExchangeBox()))
 		return err
 	})

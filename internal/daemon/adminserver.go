@@ -31,7 +31,7 @@ const requestGrace = time.Second
 // bound. An automatically chosen port is reused after a restart.
 func ControlChild(d AdminServer, node control.Node) supervision.Child {
 	server := control.New(d.Access, node)
-	return supervision.DefaultChild("api", func(_ context.Context, b *supervision.Birth) error {
+	return supervision.DefaultChild("api", func(_ context.Context, b *supervision.StartContext) error {
 		socket, err := control.ListenUnix(d.Socket, d.Mode)
 		if err != nil {
 			return err

@@ -82,15 +82,15 @@ func checkCluster(f *config.File, dir string) {
 }
 
 func (s *process) checkNode(ctx context.Context, f *config.File, plan *nodeplan.Plan) {
-	world := node.Env{System: s.sys, Disk: journal.NewMemFS(1), Trips: &risk.MemTrips{}, Nonce: 1, Cluster: node.MemoryCluster}
-	if f.Reject("feeds", s.connectVenue(ctx, plan, &world, f.Node)) {
+	env := node.Env{System: s.sys, Disk: journal.NewMemFS(1), Trips: &risk.MemTrips{}, Nonce: 1, Cluster: node.MemoryCluster}
+	if f.Reject("feeds", s.connectVenue(ctx, plan, &env, f.Node)) {
 		return
 	}
 	overFIX := f.Node.Venues[0].Kind == kindFIX
 	if !overFIX {
-		world.Feeds = nil // the embedded exchange replaces the feed's addresses
+		env.Feeds = nil // the embedded exchange replaces the feed's addresses
 	}
-	n, err := node.New(plan, world, node.Hooks{})
+	n, err := node.New(plan, env, node.Hooks{})
 	if f.Reject("", err) {
 		return
 	}

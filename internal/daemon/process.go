@@ -87,24 +87,24 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	if err := os.MkdirAll(trips, 0o700); err != nil {
 		return err
 	}
-	world := node.Env{
+	env := node.Env{
 		System: s.sys, Disk: c.Disk, Dir: filepath.Join(c.Dir, "journal"),
 		Trips: datadir.WithBallast(risk.NewDirTrips(trips), journal.OS(), filepath.Join(c.Dir, "ballast"), int64(plan.Disk.Ballast), c.Log),
 		Nonce: uint64(s.started.UnixNano()), Seed: c.Seed, Snapshots: filepath.Join(c.Dir, "snapshots"), Boot: bootClock, Log: c.Log,
 		Cluster: node.RaftCluster(c.Raft), Decisions: c.Decisions,
 		Rulings: risklog.Options{Dir: filepath.Join(c.Dir, "decisions"), Size: c.Decisions.Size, Files: c.Decisions.Files},
 	}
-	if err := s.connectVenue(ctx, plan, &world, c.File.Node); err != nil {
+	if err := s.connectVenue(ctx, plan, &env, c.File.Node); err != nil {
 		return err
 	}
 	channel := node.ActorPath(node.FeedsPath, string(plan.Venue))
-	world.Show = func(name string) error { return feeds.Address(s.sys, channel).Tell(feeds.Show(name)) }
+	env.Show = func(name string) error { return feeds.Address(s.sys, channel).Tell(feeds.Show(name)) }
 	access, err := accessOf(c.File.Node.Admin, s.sys.Now)
 	if err != nil {
 		return err
 	}
 	access.Log, access.Stranger = c.Log, c.Hooks.Stranger
-	n, err := node.New(plan, world, c.Hooks)
+	n, err := node.New(plan, env, c.Hooks)
 	if err != nil {
 		return err
 	}
@@ -116,8 +116,8 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	if !filepath.IsAbs(s.socket) {
 		s.socket = filepath.Join(c.Dir, s.socket)
 	}
-	door := AdminServer{Socket: s.socket, Mode: os.FileMode(mode), Listen: c.Listen, Papers: c.TLS, Access: access}
-	door.Bound = func(name, addr string) {
+	server := AdminServer{Socket: s.socket, Mode: os.FileMode(mode), Listen: c.Listen, Papers: c.TLS, Access: access}
+	server.Bound = func(name, addr string) {
 		if name == "admin" {
 			s.adminMu.Lock()
 			s.admin = addr
@@ -135,7 +135,7 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	if c.File.Node.Telemetry.Metrics.Enabled {
 		metrics = c.Metrics(n)
 	}
-	n.AttachAdmin(ControlChild(door, admin.New(n, metrics)), c.TLS)
+	n.AttachAdmin(ControlChild(server, admin.New(n, metrics)), c.TLS)
 	s.node = n
 	return n.Start(ctx)
 }

@@ -58,7 +58,7 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 	o, events := n.plan.Orders, a.events()
 	events.Positions, events.Adjusted = a.positionsChecked, a.adjusted
 	account, err := orders.NewAccount(orders.AccountConfig{
-		Parts: orders.Parts{
+		Parts: orders.Deps{
 			Options: n.optionsOf(p.Account), Gate: gate, Listener: a.onOrderEvent, Risk: n.tellRisk, Events: events,
 			Closed: a.closed, TTL: o.TTL, AnswerAfter: o.AnswerAfter, QuietAfter: o.QuietAfter,
 			RetainIDs: o.RetainIDs, Calendar: n.plan.Calendar,
@@ -90,21 +90,21 @@ func (n *Node) moreCapacity(name market.Account) {
 // journal is open.
 type inProcess struct {
 	once sync.Once
-	dial func(orders.Ear) (orders.Line, error)
+	dial func(orders.SessionCallbacks) (orders.Line, error)
 }
 
 // inProcessDialer returns a dial function that behaves like a FIX initiator, including sequence
 // numbers and faults. The first sequence number is above any that an earlier journal epoch can have
 // used, and the venue fills the gap.
-func (a *Account) inProcessDialer(s *inProcess, session string) func(orders.Ear) (orders.Line, error) {
-	return func(ear orders.Ear) (orders.Line, error) {
+func (a *Account) inProcessDialer(s *inProcess, session string) func(orders.SessionCallbacks) (orders.Line, error) {
+	return func(callbacks orders.SessionCallbacks) (orders.Line, error) {
 		s.once.Do(func() {
 			s.dial = sim.Dial(sim.GatewayConfig{
 				Port: a.n.env.Port, Session: sim.SessionID(session), Node: a.n.plan.Node, Venue: a.n.plan.Venue, Now: a.n.Now,
 				NextOut: uint64(a.n.JournalEpoch()-min(1, a.n.JournalEpoch()))<<32 + 1,
 			})
 		})
-		return s.dial(ear)
+		return s.dial(callbacks)
 	}
 }
 

@@ -23,7 +23,7 @@ const observeEvery = 100 * time.Millisecond
 
 // observer wakes waiting admin requests periodically, so that they need no timers of their own.
 func (n *Node) observer() supervision.Child {
-	c := supervision.DefaultChild("observer", func(_ context.Context, b *supervision.Birth) error {
+	c := supervision.DefaultChild("observer", func(_ context.Context, b *supervision.StartContext) error {
 		b.Run(func(ctx context.Context, out actors.Outside) error {
 			for {
 				if err := out.Until(ctx, out.Now().Add(observeEvery)); err != nil {
@@ -44,7 +44,7 @@ const renewEvery = time.Second
 // certReloadChild reloads the admin API's certificate. It is separate from the server so that a
 // hung disk cannot lock operators out.
 func certReloadChild(p *control.Papers) supervision.Child {
-	return supervision.DefaultChild("certificate", func(_ context.Context, b *supervision.Birth) error {
+	return supervision.DefaultChild("certificate", func(_ context.Context, b *supervision.StartContext) error {
 		b.Run(func(ctx context.Context, out actors.Outside) error {
 			return p.Keep(ctx, func(ctx context.Context) error { return out.Until(ctx, out.Now().Add(renewEvery)) }, b.Log())
 		})

@@ -25,13 +25,13 @@ type Membership struct {
 // Raft. The child becomes ready without a leader, so an isolated node can still cancel orders.
 func RaftCluster(m Membership) func(n *Node) supervision.Child {
 	return func(n *Node) supervision.Child {
-		return supervision.DefaultChild(ClusterPath, func(_ context.Context, b *supervision.Birth) error {
+		return supervision.DefaultChild(ClusterPath, func(_ context.Context, b *supervision.StartContext) error {
 			return n.failed(n.startRaft(m, b))
 		})
 	}
 }
 
-func (n *Node) startRaft(m Membership, b *supervision.Birth) error {
+func (n *Node) startRaft(m Membership, b *supervision.StartContext) error {
 	p := &Peers{n: n, id: m.Node, acks: map[string]map[string]ack{}, since: map[string]tripTimes{}, beacons: map[string]receivedBeacon{}}
 	for _, first := range m.Peers {
 		p.first = append(p.first, link.Member{Node: first.ID, Addr: first.Addr, Name: link.Name(m.Cluster, first.ID)})

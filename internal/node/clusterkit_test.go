@@ -110,7 +110,7 @@ func virtualMember(t *testing.T, cluster func(*node.Node) supervision.Child, set
 
 // idleChild calls started and then waits to be stopped.
 func idleChild(started func()) supervision.Child {
-	return supervision.DefaultChild("idle", func(_ context.Context, b *supervision.Birth) error {
+	return supervision.DefaultChild("idle", func(_ context.Context, b *supervision.StartContext) error {
 		started()
 		b.Run(func(ctx context.Context, _ actors.Outside) error { <-ctx.Done(); return nil })
 		return nil

@@ -31,15 +31,15 @@ type fixSession struct {
 }
 
 // dial implements orders.AccountConfig.Dial.
-func (s *fixSession) dial(ear orders.Ear) (orders.Line, error) {
+func (s *fixSession) dial(callbacks orders.SessionCallbacks) (orders.Line, error) {
 	e := s.engine.Load()
 	if e == nil {
 		return nil, errNoWire
 	}
-	return e.Dial(ear)
+	return e.Dial(callbacks)
 }
 
-func (s *fixSession) start(ctx context.Context, b *supervision.Birth) error {
+func (s *fixSession) start(ctx context.Context, b *supervision.StartContext) error {
 	if s.engine.Load() == nil {
 		e, err := ordersfix.NewEngine(s.config(b.Log()))
 		if err != nil {

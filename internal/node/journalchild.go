@@ -23,7 +23,7 @@ func (n *Node) journalChild() supervision.Child {
 	return timed(supervision.DefaultChild(JournalPath, n.startJournal), n.plan.Supervision.Shutdown.Journal, 0)
 }
 
-func (n *Node) startJournal(_ context.Context, b *supervision.Birth) error {
+func (n *Node) startJournal(_ context.Context, b *supervision.StartContext) error {
 	work, err := actors.NewPipe[wakeReason](n.sys, 4)
 	files, err2 := actors.NewPipe[func()](n.sys, 64)
 	if err := errors.Join(err, err2); err != nil {

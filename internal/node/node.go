@@ -59,7 +59,7 @@ type Env struct {
 	// Strategy and Orders, if set, wrap each strategy's actor and order router. Tests use them to
 	// inject faults.
 	Strategy func(name string, a actors.Actor[strategy.Message]) actors.Actor[strategy.Message]
-	Orders   func(name string, d strategy.Desk) strategy.Desk
+	Orders   func(name string, d strategy.OrderRouter) strategy.OrderRouter
 	// Before and Control are optional children that start ahead of all others.
 	Before  []supervision.Child
 	Control []supervision.Child
@@ -99,7 +99,7 @@ type Node struct {
 	sys       *actors.System
 	log       *slog.Logger
 	Board     *feeds.Board
-	Desk      *risk.Desk
+	Desk      *risk.Engine
 	riskLog   *risklog.Log // nil if disabled
 	catalogue *market.Catalogue
 
@@ -155,7 +155,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	if n.riskLog, err = risklog.New(w.System, n.riskLogOptions()); err != nil {
 		return nil, err
 	}
-	n.Desk, err = risk.NewDesk(p.Risk, risk.Parts{
+	n.Desk, err = risk.NewEngine(p.Risk, risk.Deps{
 		Nonce: w.Nonce, Catalogue: catalogue, Prices: prices{n.Board}, Trips: w.Trips, OnTrip: n.onTrip, Events: n.riskEvents(),
 	})
 	if err != nil {

@@ -32,7 +32,7 @@ type Peers struct {
 }
 
 // port returns the configuration of the link to the other nodes.
-func (p *Peers) port(m Membership, b *supervision.Birth) link.Config {
+func (p *Peers) port(m Membership, b *supervision.StartContext) link.Config {
 	return link.Config{
 		Cluster: m.Cluster, Node: m.Node, Listen: m.Port, Files: m.Files, Members: p.members, Handler: p, Log: b.Log(), Seed: p.n.env.Seed,
 		Greet: func() link.Hello {

@@ -79,7 +79,7 @@ func TestNodeDoesNotOpenOnHoldingsUntilAdjusted(t *testing.T) {
 	r.adjust(orders.Adjustment{Key: "opening", Qty: 20 * market.Unit, Price: 200 * rigDollar, Mark: r.mid})
 	r.run(3)
 	r.want("OPEN verified [{ACME@SIM 20}] unknown=0") // the old loss of 2,000 is not today's
-	if r.logged("odd report") {
+	if r.logged("unexpected execution report") {
 		t.Error("the adjustment was logged as an odd report")
 	}
 	if r.seen.Qty != 20*market.Unit || r.seen.Avg != 200*rigDollar {

@@ -145,7 +145,7 @@ func TestAFillThatEndsTwoIncarnationsShutsItsAccountUntilOneHasDealtWithIt(t *te
 
 	reset := control.ResetRequest{Scope: "A1/*/*", Reason: "test"}
 	w.wants(http.StatusConflict, "waits to be handled", "/api/v1/resets", reset)
-	w.wants(http.StatusConflict, "is evidence", "/api/v1/poison/event-1/discard", control.PoisonRequest{Reason: "test"})
+	w.wants(http.StatusConflict, "cannot be discarded", "/api/v1/poison/event-1/discard", control.PoisonRequest{Reason: "test"})
 	w.wants(http.StatusConflict, "NO_REASON", "/api/v1/poison/event-1/release", control.PoisonRequest{})
 
 	// Released into a strategy that is no better, it ends two more and is aside again, under the same id.
@@ -165,7 +165,7 @@ func TestAFillThatEndsTwoIncarnationsShutsItsAccountUntilOneHasDealtWithIt(t *te
 	}
 	w.wants(http.StatusOK, "cleared", "/api/v1/resets", reset)
 	w.until("the account's opening", func() bool { _, g := asked(t, w.Admin()); return g.Open })
-	w.wants(http.StatusNotFound, "nothing is set aside", "/api/v1/poison/event-1/release", control.PoisonRequest{Reason: "test"})
+	w.wants(http.StatusNotFound, "not found", "/api/v1/poison/event-1/release", control.PoisonRequest{Reason: "test"})
 }
 
 // TestAnEventThatChangesNoPositionIsOnlySetAside: no sibling on the account pays for it.

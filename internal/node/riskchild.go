@@ -32,7 +32,7 @@ func (n *Node) riskChild() supervision.Child {
 // thenSessions wraps start to restart all venue sessions after the lease holder restarts. A new
 // holder learns only of later logons and would otherwise keep the gates closed.
 func (n *Node) thenSessions(start supervision.StartFunc) supervision.StartFunc {
-	return func(ctx context.Context, b *supervision.Birth) error {
+	return func(ctx context.Context, b *supervision.StartContext) error {
 		if err := start(ctx, b); err != nil || b.Epoch() == 1 {
 			return err
 		}

@@ -24,7 +24,7 @@ func (n *Node) riskLogOptions() risklog.Options {
 // riskLogChild writes the risk decision log. It starts before the gates and stops after them.
 // Trading does not depend on it.
 func (n *Node) riskLogChild() supervision.Child {
-	return supervision.DefaultChild("rulings", func(_ context.Context, b *supervision.Birth) error {
+	return supervision.DefaultChild("rulings", func(_ context.Context, b *supervision.StartContext) error {
 		b.Run(n.riskLog.Run)
 		return nil
 	})

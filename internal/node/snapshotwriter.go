@@ -39,7 +39,7 @@ func (n *Node) snapshotsOf(p *nodeplan.StrategyPlan) (*snapshots, error) {
 // snapshotWriterChild does a strategy's snapshot I/O, so that a hung disk does not block the
 // strategy. It stops after the strategy in order to write the final snapshot.
 func (n *Node) snapshotWriterChild(p nodeplan.StrategyPlan, s *snapshots) supervision.Child {
-	c := supervision.DefaultChild(snapshotWriterName, func(_ context.Context, b *supervision.Birth) error {
+	c := supervision.DefaultChild(snapshotWriterName, func(_ context.Context, b *supervision.StartContext) error {
 		user, err := p.Fresh()
 		if err != nil {
 			return fmt.Errorf("strategy %s: %w", p.Name, err)

@@ -27,7 +27,7 @@ func (n *Node) strategyChildren() []supervision.Child {
 	s := n.plan.Supervision
 	var out []supervision.Child
 	for _, p := range n.plan.Strategies {
-		c := timed(supervision.DefaultChild(strategyChild, func(_ context.Context, b *supervision.Birth) error {
+		c := timed(supervision.DefaultChild(strategyChild, func(_ context.Context, b *supervision.StartContext) error {
 			return n.startStrategy(b, p)
 		}), s.Shutdown.Strategy, s.Watchdogs.Strategy)
 		c.Class, c.StartTimeout, c.Backoff = supervision.StrategyClass, supervision.Infinity, BackoffOf(g.Backoff)
@@ -42,7 +42,7 @@ func (n *Node) strategyChildren() []supervision.Child {
 	return out
 }
 
-func (n *Node) startStrategy(b *supervision.Birth, p nodeplan.StrategyPlan) error {
+func (n *Node) startStrategy(b *supervision.StartContext, p nodeplan.StrategyPlan) error {
 	user, err := p.Fresh()
 	if err != nil {
 		return fmt.Errorf("strategy %s: %w", p.Name, err)
@@ -51,7 +51,7 @@ func (n *Node) startStrategy(b *supervision.Birth, p nodeplan.StrategyPlan) erro
 	fate := n.exitPolicies[p.Name]
 	why := fate.begin(strategy.PolicyOf(user), b.Epoch())
 	a := n.AccountOf(p.Account)
-	var asked strategy.Desk = orderRouter{n, a, p.Name, b.Fence().Check}
+	var asked strategy.OrderRouter = orderRouter{n, a, p.Name, b.Fence().Check}
 	if n.env.Orders != nil {
 		asked = n.env.Orders(p.Name, asked)
 	}

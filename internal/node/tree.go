@@ -80,7 +80,7 @@ func (n *Node) setRecorders(children []supervision.Child) {
 
 // seen wraps start to publish the tree early, so that the admin API can show it during startup.
 func (n *Node) seen(start supervision.StartFunc) supervision.StartFunc {
-	return func(ctx context.Context, b *supervision.Birth) error {
+	return func(ctx context.Context, b *supervision.StartContext) error {
 		n.tree.CompareAndSwap(nil, b.Tree())
 		return n.failed(start(ctx, b))
 	}
@@ -155,7 +155,7 @@ func (n *Node) clusterChild() supervision.Child {
 // MemoryCluster is an Env.Cluster with a single-node in-memory log. The node is the leader from the
 // start.
 func MemoryCluster(n *Node) supervision.Child {
-	return supervision.DefaultChild(ClusterPath, func(context.Context, *supervision.Birth) error {
+	return supervision.DefaultChild(ClusterPath, func(context.Context, *supervision.StartContext) error {
 		n.LogIs(n.memoryLog())
 		n.LeaderIs(1, true)
 		return nil

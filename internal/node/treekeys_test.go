@@ -211,7 +211,7 @@ func TestNotReadyWithoutHolder(t *testing.T) {
 
 func TestFailedActorIsLoggedWithErrorAndStack(t *testing.T) {
 	for fault, want := range map[supervision.Fault][]string{
-		supervision.Fail:   {`code=error err="supervision: fault injected by a drill"`},
+		supervision.Fail:   {`code=error err="supervision: injected fault"`},
 		supervision.NilMap: {`err="panic: assignment to entry in nil map"`, "supervision/fault.go:"},
 	} {
 		supervised(t, holderPath, "recorder=64", func(t *testing.T, m *member) {

@@ -202,7 +202,7 @@ func TestVenueFileIsRejectedBeforeStart(t *testing.T) {
 		"participants: 2 => participants: 10001":          "flow.participants",
 		"packet: 1400 => packet: 64":                      "feed.packet",
 		"account: A1 => account: flow1":                   `account = "flow1"`,
-		"both => off, drop_copy: true":                    "drop copy of account",
+		"both => off, drop_copy: true":                    "drop copy account",
 		"seed: 7 => seed: 7, clock: virtual":              "venue.clock",
 		"ACME => NINECHARS":                               "NINECHARS",
 		"0.01 => 0.00001":                                 "tick of ACME",

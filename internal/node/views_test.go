@@ -209,7 +209,7 @@ func TestAnAccountThatWasNeverOpenedIsNotShownAsEmpty(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, body := range []any{listed, held} {
-		if raw, _ := json.Marshal(body); whole || known || !strings.Contains(string(raw), "no owner has read the journal yet") {
+		if raw, _ := json.Marshal(body); whole || known || !strings.Contains(string(raw), "the order manager has not read the journal yet") {
 			t.Errorf("a node that has not started: %s, whole %v and %v, want it said that nothing is known", raw, whole, known)
 		}
 	}

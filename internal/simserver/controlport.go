@@ -37,7 +37,7 @@ func controlPortChild(listen string, mux *http.ServeMux, log *slog.Logger, at bo
 		replyError(w, http.StatusNotFound, fmt.Errorf("no such endpoint: %s %s", r.Method, r.URL.Path))
 	})
 	server := control.Serving(mux, log)
-	child := supervision.DefaultChild("control", func(_ context.Context, b *supervision.Birth) error {
+	child := supervision.DefaultChild("control", func(_ context.Context, b *supervision.StartContext) error {
 		l, err := control.ListenTCP(listen)
 		if err != nil {
 			return err

@@ -59,7 +59,7 @@ type Exchange struct {
 	snapshot bound[string]         // snapshot server
 	fix      bound[net.Addr]       // FIX acceptor
 	acceptor *fix.Acceptor
-	entry    atomic.Pointer[supervision.Birth] // start context of the acceptor's child
+	entry    atomic.Pointer[supervision.StartContext] // start context of the acceptor's child
 	ledger   *sim.Ledger
 }
 

@@ -100,7 +100,7 @@ func (p *FeedProxy) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	links := supervision.DefaultChild("links", func(_ context.Context, b *supervision.Birth) error {
+	links := supervision.DefaultChild("links", func(_ context.Context, b *supervision.StartContext) error {
 		for _, turn := range p.proxy.Turns() {
 			b.Run(func(ctx context.Context, _ actors.Outside) error { return turn(ctx) })
 		}

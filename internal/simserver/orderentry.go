@@ -65,7 +65,7 @@ const resendBufferSize = 100_000
 
 // acceptorChild runs the FIX acceptor and a sender for each session. It is ready once it listens.
 func (x *Exchange) acceptorChild() supervision.Child {
-	child := supervision.DefaultChild(orderEntryName, func(_ context.Context, b *supervision.Birth) error {
+	child := supervision.DefaultChild(orderEntryName, func(_ context.Context, b *supervision.StartContext) error {
 		x.entry.Store(b)
 		b.Run(func(ctx context.Context, _ actors.Outside) error { return x.acceptor.Run(ctx) })
 		for _, c := range x.acceptor.Clients() {

@@ -141,7 +141,7 @@ func (v *Venue) printAddresses(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	door, err := v.control.wait(ctx, "control port")
+	controlAddr, err := v.control.wait(ctx, "control port")
 	if err != nil {
 		return err
 	}
@@ -152,7 +152,7 @@ func (v *Venue) printAddresses(ctx context.Context) error {
 	for _, l := range v.exchange.lines {
 		v.cfg.Said("feed %s: %s", l.Name, l.Address)
 	}
-	v.cfg.Said("control: http://%s", door)
+	v.cfg.Said("control: http://%s", controlAddr)
 	return nil
 }
 
