@@ -256,7 +256,7 @@ func TestCertificatesAreRenewedWithoutARestart(t *testing.T) {
 	for line := range said {
 		text = append(text, line)
 	}
-	for i, want := range []string{"failed to find any PEM data", "holds from 2020-01-01 ", "was renewed", "no such file"} {
+	for i, want := range []string{"failed to find any PEM data", "is valid only from 2020-01-01 ", "was renewed", "no such file"} {
 		if len(text) != 4 || !strings.Contains(text[i], want) {
 			t.Fatalf("the log says %q, want one line for each change: %q at %d", text, want, i)
 		}

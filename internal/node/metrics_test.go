@@ -139,7 +139,7 @@ func TestEveryMetricIsDocumented(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.until("the restart", func() bool { return strings.Contains(strings.Join(h.since(0), "\n"), "restart venues/A1 ") })
-	doc, err := os.ReadFile(filepath.Join("..", "..", "docs", "api.md"))
+	doc, err := os.ReadFile(filepath.Join("..", "..", "docs", "reference", "metrics.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -163,7 +163,7 @@ func TestEveryMetricIsDocumented(t *testing.T) {
 	_, body := get(t, h.Admin(), "/metrics")
 	for _, m := range regexp.MustCompile(`(?m)^# TYPE (failshut_\w+)`).FindAllStringSubmatch(string(body), -1) {
 		if !documented[m[1]] && !strings.HasPrefix(m[1], "failshut_user_") {
-			t.Errorf("%s is not in docs/api.md", m[1])
+			t.Errorf("%s is not in docs/reference/metrics.md", m[1])
 		}
 	}
 	for _, m := range []string{"failshut_restarts_total", "failshut_children", "failshut_tree_journal_dead"} {

@@ -147,7 +147,7 @@ func TestVenueEngineKeys(t *testing.T) {
 		{"instruments[].symbol", "", "ACME => APEX", "unknown symbol ACME"},
 		{"instruments[].currency", "", "USD => EUR", "Currency:EUR"},
 		{"instruments[].tick", "", "0.01 => 0.05", "price 90.01, want"},
-		{"instruments[].lot", "", `lot: "1" => lot: "2"`, "want 2 to 1000 by 2"},
+		{"instruments[].lot", "", `lot: "1" => lot: "2"`, "want 2 to 1000 in multiples of 2"},
 		{"instruments[].multiplier", "", `plier: "1" => plier: "10"`, `"worst_notional":"3030"`},
 		{"instruments[].min_qty", "", `qty: "2" => qty: "4"`, "want 4 to 1000"},
 		{"instruments[].max_qty", "", `"1000" => "2"`, "want 2 to 2"},

@@ -116,13 +116,13 @@ func TestARunIsRefusedByName(t *testing.T) {
 	founded(fix)
 	for _, e := range []ends{
 		{"no file", []string{"run"}, 2, "--config is missing"},
-		{"no venue", []string{"run", "--config", good}, 3, "no venue file says what it is"},
+		{"no venue", []string{"run", "--config", good}, 3, "needs a venue file"},
 		{"a file that is not there", []string{"run", "--config", good + "x", "--venue", venueFile}, 1, "no such file"},
 		{"a venue as a node", []string{"run", "--config", venueFile, "--venue", venueFile}, 3, "is a venue file, want a node file"},
 		{"a node as a venue", []string{"run", "--config", good, "--venue", good}, 3, "is a node file, want a venue file"},
 		{"a mistake", []string{"run", "--config", bad, "--venue", venueFile}, 3, "max_agee"},
 		{"a mistake of a founder", []string{"cluster", "init", "--config", bad}, 3, "max_agee"},
-		{"a venue over a wire", []string{"run", "--config", fix, "--venue", venueFile}, 3, "a venue file was given too"},
+		{"a venue over a wire", []string{"run", "--config", fix, "--venue", venueFile}, 3, "but a venue file was given"},
 		{"no file of a founder", []string{"cluster", "init"}, 2, "--config is missing"},
 		{"a word too many", []string{"run", "more"}, 2, "more"},
 	} {

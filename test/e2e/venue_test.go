@@ -142,13 +142,13 @@ func TestADayOfAnExchangeEndsWithAnOrderlyStopAlone(t *testing.T) {
 	}
 	s.end(t)
 	s = openSquare(t, dir)
-	if !strings.Contains(s.seen.String(), "goes on") {
+	if !strings.Contains(s.seen.String(), "resuming the day") {
 		t.Errorf("after a kill it says %s, want that the day goes on", s.seen.String())
 	}
 	s.closed(t)
 	ledgers(1)
 	s = openSquare(t, dir)
-	if strings.Contains(s.seen.String(), "goes on") {
+	if strings.Contains(s.seen.String(), "resuming the day") {
 		t.Errorf("after an orderly stop it says %s, want a new day", s.seen.String())
 	}
 	if status, answer := s.order(t, "POST", "/api/v1/phases", `{"phase": "halt"}`); status != 200 { // what was done is in the ledger
