@@ -5,13 +5,12 @@
 package telemetry
 
 import (
-	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/mailbox"
@@ -48,6 +47,9 @@ type Metrics struct {
 
 	strategies       *strategies
 	failedHandshakes prometheus.Counter
+
+	mu      sync.Mutex
+	vectors map[string]prometheus.Collector // by name
 }
 
 var (
@@ -74,6 +76,7 @@ func New() *Metrics {
 	m := &Metrics{
 		registry:     prometheus.NewRegistry(),
 		tree:         newTree(),
+		vectors:      map[string]prometheus.Collector{},
 		refused:      prometheus.NewCounterVec(prometheus.CounterOpts{Name: "failshut_refused_total", Help: "Orders refused, by reason."}, []string{"reason"}),
 		gateRefusals: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "failshut_gate_refusals_total", Help: "Rejections by the risk gate. An order that waits for capacity may count more than once."}, []string{"code", "scope"}),
 		fills:        prometheus.NewCounter(prometheus.CounterOpts{Name: "failshut_fills_total", Help: "Executions, excluding duplicates."}),
@@ -90,11 +93,6 @@ func New() *Metrics {
 
 // Read sets the source for later scrapes.
 func (m *Metrics) Read(s Source) { m.source.Store(&s) }
-
-// Handler returns the handler for /metrics.
-func (m *Metrics) Handler() http.Handler {
-	return promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{})
-}
 
 // Refused counts an order that was refused.
 func (m *Metrics) Refused(reason string) { m.refused.WithLabelValues(reason).Inc() }
