@@ -1,0 +1,94 @@
+package slo
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/failshut/failshut/internal/telemetry/series"
+)
+
+// objective requires a share of all events, or of all seconds, to be good.
+type objective struct {
+	name    string
+	percent float64
+
+	// source is a histogram whose observations up to threshold are good. Without a threshold it
+	// selects the good series of a counter, or the bad ones if inverted is set.
+	source    selector
+	threshold time.Duration
+	buckets   []float64
+	inverted  bool
+}
+
+var defaultObjectives = []objective{
+	{name: "gate-availability", percent: 99.9, source: metric("gate_seconds_total").where("mode", "OPEN")},
+	{name: "feed-freshness", percent: 99.9, source: metric("feed_seconds_total").where("state", "fresh")},
+	{name: "ack-outcome", percent: 99.9, source: metric("order_outcome_total").where("outcome", "timeout"), inverted: true},
+	// An order may wait for a journal sync in progress and then for its own.
+	latency("tick-to-order", 99, metric("tick_to_order_seconds"), 25*time.Millisecond, series.FastBuckets),
+	latency("risk-decision", 99.9, metric("gate_check_seconds"), 100*time.Microsecond, series.FastBuckets),
+	latency("journal-sync", 99, metric("journal_sync_seconds"), 10*time.Millisecond, series.FastBuckets),
+	latency("ack-latency", 99, metric("order_ack_seconds"), 50*time.Millisecond, series.FastBuckets),
+	latency("gap-recovery", 99, metric("feed_gap_seconds"), 500*time.Millisecond, series.SlowBuckets),
+	latency("unknown-orders", 99.9, metric("order_unknown_seconds"), 5*time.Second, series.SlowBuckets),
+	latency("failover", 99, metric("term_open_seconds"), 2*time.Second, series.SlowBuckets),
+	latency("kill-switch", 99, metric("kill_seconds").where("stage", "drained"), time.Second, series.SlowBuckets),
+}
+
+func latency(name string, percent float64, histogram selector, threshold time.Duration, buckets []float64) objective {
+	return objective{name: name, percent: percent, source: histogram, threshold: threshold, buckets: buckets}
+}
+
+// target returns the required share of good events, rounded so that 99.9% prints as 0.999.
+func (o objective) target() float64 { return math.Round(o.percent*1e10) / 1e12 }
+
+// burnRate returns the error ratio of c as a multiple of the allowed ratio, or NaN without events.
+func (o objective) burnRate(c counts) float64 { return c.bad / c.total / (1 - o.target()) }
+
+// events selects the counters of all events.
+func (o objective) events() selector {
+	if o.threshold > 0 {
+		return o.source.suffixed("_count")
+	}
+	return selector{name: o.source.name}
+}
+
+// read returns the counter values in snap, and false if they are missing.
+func (o objective) read(snap series.Snapshot) (counts, bool) {
+	c := counts{total: o.events().sum(snap)}
+	switch {
+	case o.threshold > 0:
+		good, _ := snap.Within(o.source.name, o.threshold.Seconds(), o.source.labels()...)
+		c.bad = c.total - good
+	case o.inverted:
+		c.bad = o.source.sum(snap)
+	default:
+		// Subtracting the good seconds from the total would leave rounding errors.
+		for _, s := range o.events().in(snap) {
+			if s.Labels[o.source.label] != o.source.value {
+				c.bad += s.Value
+			}
+		}
+	}
+	return c, len(o.events().in(snap)) > 0
+}
+
+// promQL returns expressions for each node's bad events and all events per second.
+func (o objective) promQL(job string) (bad, total string) {
+	rate := func(s selector, matchers ...string) string {
+		return fmt.Sprintf("sum by (job, instance) (rate(%s[1m]))", s.promQL(job, matchers...))
+	}
+	total = rate(o.events())
+	switch {
+	case o.threshold > 0:
+		le := fmt.Sprintf(`le="%g"`, o.threshold.Seconds())
+		if o.threshold%time.Second == 0 { // Prometheus 3 stores "1" as "1.0"
+			le = fmt.Sprintf(`le=~"%g([.]0)?"`, o.threshold.Seconds())
+		}
+		return fmt.Sprintf("(\n  %s\n  - %s\n)", total, rate(o.source.suffixed("_bucket"), le)), total
+	case o.inverted:
+		return rate(o.source), total
+	}
+	return rate(o.events(), fmt.Sprintf("%s!=%q", o.source.label, o.source.value)), total
+}
