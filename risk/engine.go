@@ -48,7 +48,8 @@ type Engine struct {
 	quarantine quarantine
 	status     atomic.Pointer[Status]
 	confirmed  atomic.Pointer[map[string]bool]
-	history    statusHistory // survives holder restarts; guarded by the machine's lock
+	limitsCopy atomic.Pointer[limitTable] // see recentLimits
+	history    statusHistory              // survives holder restarts; guarded by the machine's lock
 }
 
 // Deps holds the dependencies of an Engine. OnTrip and Events are optional.

@@ -40,6 +40,8 @@ type pnlState struct {
 	unvalued atomic.Pointer[leaf]    // a position that cannot be valued, or nil
 	kept     atomic.Pointer[dayMark] // the last value written to disk
 
+	published publishedDay // for DailyPnL and Usage
+
 	untraded    atomic.Bool  // restored without trades and without a stored day
 	baselineDue atomic.Int64 // when the holder may next write the first day
 
@@ -118,6 +120,7 @@ func (g *Gate) Watch(now Reading) {
 		g.engine.tripBy(CodeDailyLoss, AccountScope(g.account), ReduceOnly, "today's loss cannot be determined", now)
 	}
 	if r.unchecked = !known; r.unchecked {
+		r.published.store(dayFigures{})
 		return
 	}
 	r.day.rebase(worth, g.engine.valuation)
@@ -128,6 +131,7 @@ func (g *Gate) Watch(now Reading) {
 	}
 	g.saveDay(now.Mono)
 	g.publishLoss(worth)
+	r.published.store(r.day.figures(worth))
 	g.checkLoss(CodeDrawdown, r.day.Peak, worth, v.drawdown, now)
 	g.checkLoss(CodeDailyLoss, r.day.From, worth, v.dailyLoss, now)
 }
