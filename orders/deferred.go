@@ -65,7 +65,7 @@ func (d *Manager) dropDeferred(which func(in *risk.Intent) bool, why Reason) (dr
 		if !which(&w.Intent) {
 			return false
 		}
-		d.refuse(w.Intent, why)
+		d.decide(&w.Intent, d.timingOf(&w), why)
 		dropped = true
 		return true
 	})

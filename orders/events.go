@@ -30,6 +30,10 @@ type Events struct {
 	Survived      func(e Event) // an order is still working despite cancel-on-disconnect
 	Leak          func(e Event) // the venue has an order with no recorded risk check
 
+	// Decided is called once for each new order, before it is journalled. refusal is empty if the
+	// order passed the risk check.
+	Decided func(in risk.Intent, t Timing, refusal Reason)
+
 	// Break is called when drop copy disagreements change the allowed trading mode. differ is the
 	// number of orders affected.
 	Break func(m risk.Mode, differ int)

@@ -21,6 +21,8 @@ type Place struct {
 	// Alive, if not nil, is called before the risk check. It returns an error to refuse the order
 	// because its strategy has stopped.
 	Alive func() error
+	// Submitted is the optional monotonic time of sending, which is passed to Events.Decided.
+	Submitted int64
 }
 
 // Release sends an order that was placed with Held set.

@@ -34,21 +34,25 @@ func (d *Manager) tryPlace(v deferredOrder) {
 	if in.Decided == 0 {
 		in.Decided = d.now.Mono
 	}
+	t := d.timingOf(&v)
 	if why := d.refusesPlace(v.Place, in); why != "" {
-		d.refuse(in, why)
+		d.decide(&in, t, why)
 		return
 	}
 	id, ahead := d.nextReservedID(v.Held)
 	if ahead {
 		in.ID = id
 	}
+	t.CheckStart = d.mono()
 	permit, err := d.p.Gate.Check(in, d.now)
+	t.CheckEnd, t.Checked = d.mono(), true
 	if err != nil {
 		if !d.deferOrder(v, in, err) {
-			d.refuse(in, refusalOf(err))
+			d.decide(&in, t, refusalOf(err))
 		}
 		return
 	}
+	d.decide(&in, t, "")
 	d.crash(CrashChecked)
 	d.appendIntent(permit, v.Held, ahead)
 }

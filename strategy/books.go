@@ -203,6 +203,7 @@ func (s *shell) onBook(m Message) error {
 		s.releaseBooks()
 		return nil //nolint:nilerr // unreadable or already delivered
 	}
+	s.read = v.Mono
 	s.recordPos(&m, v.Pos)
 	err = s.handle(dataRoot(s.cfg.Incarnation, m.feed, 'B', 0, r.version, m.place-1), func(c *Context) error { return h.OnBook(c, v) })
 	if err != nil {

@@ -68,6 +68,7 @@ func (s *shell) deliverOrder(e OrderEvent) error {
 
 func (s *shell) onTrade(m Message) error {
 	t := m.trade
+	s.read = t.Mono
 	s.recordPos(&m, t.Pos)
 	if !s.cfg.Interest.Wants(feeds.Trades, t.Instrument) {
 		return nil
@@ -85,6 +86,7 @@ func (s *shell) onTrade(m Message) error {
 
 func (s *shell) onQuote(m Message) error {
 	q := m.quote
+	s.read = q.Mono
 	s.recordPos(&m, q.Pos)
 	if !s.cfg.Interest.Wants(feeds.Quotes, q.Instrument) {
 		return nil

@@ -94,11 +94,20 @@ func (s *shell) complete(e effect) risk.Intent {
 	in := e.intent
 	in.Cause, in.Account, in.Strategy = e.decision.cause, s.cfg.Account, s.cfg.Name
 	in.Decided = min(cmp.Or(in.Decided, s.instant), s.instant) // a later time would extend the TTL
-	in.Read, in.DecidedWall = cmp.Or(in.Read, s.instant), cmp.Or(in.DecidedWall, market.StampOf(s.now))
+	in.Read, in.DecidedWall = cmp.Or(in.Read, s.triggeredAt()), cmp.Or(in.DecidedWall, market.StampOf(s.now))
 	if in.TTL <= 0 || in.TTL > s.cfg.TTL {
 		in.TTL = s.cfg.TTL
 	}
 	return in
+}
+
+// triggeredAt returns when the current event entered the process. Books that the feed resends to a
+// starting strategy count from that start.
+func (s *shell) triggeredAt() int64 {
+	if s.read == 0 {
+		return s.instant
+	}
+	return max(s.read, s.readyAt)
 }
 
 // refuse rejects a request locally.

@@ -107,12 +107,14 @@ type shell struct {
 	calls         uint64                   // number of handler calls
 	now           time.Time
 	instant       int64
+	read          int64 // when the feed read the market data being handled; 0 for other events
 	root          root
 	ordinal       uint16
 	moments       moments
 	effects       []effect
 	spare         []effect // the previous effects buffer, for reuse
 	startedAt     int64    // monotonic start time
+	readyAt       int64    // monotonic time of OnStart
 	labels        context.Context
 	started       bool   // the State has arrived
 	starting      bool   // in OnStart
@@ -206,7 +208,7 @@ func (s *shell) attach(c *actors.Context[Message]) {
 // Receive runs the handlers for m. An error terminates the incarnation and discards the failed
 // handler's orders.
 func (s *shell) Receive(c *actors.Context[Message], m Message) error {
-	s.self, s.now, s.instant = c, c.Now(), c.Instant()
+	s.self, s.now, s.instant, s.read = c, c.Now(), c.Instant(), 0
 	var err error
 	if s.started {
 		err = s.dispatch(m)
@@ -332,7 +334,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 	if err := s.ready(evidence); err != nil {
 		return err
 	}
-	s.isReady = true
+	s.isReady, s.readyAt = true, s.instant
 	s.scheduleSnapshot()
 	if err := s.onGate(s.cfg.World.Gate(market.Instrument{})); err != nil {
 		return err

@@ -1,0 +1,35 @@
+package orders
+
+import "github.com/failshut/failshut/risk"
+
+// Timing holds the monotonic times, in nanoseconds, of a new order's way to the risk check.
+type Timing struct {
+	Submitted  int64 // from Place.Submitted
+	Dequeued   int64 // the Manager took the order from its mailbox
+	Attempted  int64 // later than Dequeued if the order waited for risk capacity
+	CheckStart int64
+	CheckEnd   int64
+	Checked    bool // false if the order was refused before the risk check
+}
+
+// mono returns the current time, or the time of the current message if there is no Deps.Mono.
+func (d *Manager) mono() int64 {
+	if d.p.Mono == nil {
+		return d.now.Mono
+	}
+	return d.p.Mono()
+}
+
+func (d *Manager) timingOf(v *deferredOrder) Timing {
+	return Timing{Submitted: v.Submitted, Dequeued: v.since, Attempted: d.now.Mono}
+}
+
+// decide reports the decision on a new order, and refuses the order unless refusal is empty.
+func (d *Manager) decide(in *risk.Intent, t Timing, refusal Reason) {
+	if f := d.p.Events.Decided; f != nil {
+		f(*in, t, refusal)
+	}
+	if refusal != "" {
+		d.refuse(*in, refusal)
+	}
+}
