@@ -48,4 +48,9 @@ type Events struct {
 	// Breaker is called by the reconciler when the circuit breaker for status requests changes
 	// state.
 	Breaker func(from, to resilience.State)
+
+	// The reconciler calls Retried for each retry of a status request, with the remaining retry
+	// budget in thousandths, and Late for each response that arrives too late to count.
+	Retried func(budget int64)
+	Late    func()
 }

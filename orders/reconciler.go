@@ -156,7 +156,8 @@ func venueQuestions(again Backoff) caller.Config {
 func (r *reconciler) Starting(c *actors.Context[round]) error {
 	var err error
 	r.k, err = caller.New(venueQuestions(r.account.cfg.AskAgain), systemRand{c.System()}, func(w caller.Wake) round { return round{&w} }, caller.Events{
-		State: r.account.cfg.Parts.Events.Breaker,
+		State: r.account.cfg.Parts.Events.Breaker, Tokens: r.account.cfg.Parts.Events.Retried,
+		Late: r.account.cfg.Parts.Events.Late,
 	})
 	c.Every("look", askIdle, round{})
 	return err
