@@ -29,7 +29,8 @@ var defaultAlerts = []rule{
 		summary: "An error budget would last less than 30 days", runbook: "error-budget.md",
 	},
 	{
-		name: "FailshutNodeDown", severity: page, hold: outageHold,
+		// Prometheus itself needs up to ten seconds from its start to the first scrape.
+		name: "FailshutNodeDown", severity: page, hold: 15 * time.Second,
 		when:    nodeDown{},
 		summary: "A node cannot be scraped", runbook: "node-down.md",
 	},
@@ -123,16 +124,14 @@ var defaultAlerts = []rule{
 		when:    increase{of: metric("strategy_events_lost_total"), within: 15 * time.Minute},
 		summary: "A strategy did not receive some order events", runbook: "component-failure.md",
 	},
-	// These two compare the counter itself, because an increase misses an event before the first
-	// scrape. They fire until the node restarts.
 	{
 		name: "FailshutRiskLeak", severity: page,
-		when:    gauge{of: metric("risk_leak_total")},
+		when:    increase{of: metric("risk_leak_total"), within: 15 * time.Minute},
 		summary: "The venue reported exposure that the risk gate had not reserved", runbook: "broken-guarantee.md",
 	},
 	{
 		name: "FailshutSilentGap", severity: page,
-		when:    gauge{of: metric("feed_silent_gap_total")},
+		when:    increase{of: metric("feed_silent_gap_total"), within: 15 * time.Minute},
 		summary: "An order book was wrong without a sequence gap", runbook: "broken-guarantee.md",
 	},
 }

@@ -75,7 +75,8 @@ func divide(dividends, divisors series.Snapshot) (out series.Snapshot) {
 	return out
 }
 
-// increase is active while a counter without labels has recently grown by more than above.
+// increase is active while the sum of a counter has recently grown by more than above. A counter
+// that has just appeared counts in full, so that events before the first scrape are not missed.
 type increase struct {
 	of     selector
 	within time.Duration
@@ -84,7 +85,9 @@ type increase struct {
 
 func (c increase) promQL(p *Policy) string {
 	// Prometheus extrapolates, so three events can appear as 3.1.
-	return fmt.Sprintf("round(increase(%s[%s])) > %g", c.of.promQL(p.job), promDuration(c.within), c.above)
+	return fmt.Sprintf("round(sum by (job, instance) (increase(%s[%s]))) > %g\n"+
+		"or sum by (job, instance) (%[1]s unless last_over_time(%[1]s[1h] offset %[2]s)) > %[3]g",
+		c.of.promQL(p.job), promDuration(c.within), c.above)
 }
 
 func (c increase) active(t *Tracker, _ series.Snapshot) []labels {

@@ -59,6 +59,9 @@ func (o objective) read(snap series.Snapshot) (counts, bool) {
 	c := counts{total: o.events().sum(snap)}
 	switch {
 	case o.threshold > 0:
+		if len(o.source.suffixed("_bucket").in(snap)) == 0 {
+			return c, false
+		}
 		good, _ := snap.Within(o.source.name, o.threshold.Seconds(), o.source.labels()...)
 		c.bad = c.total - good
 	case o.inverted:

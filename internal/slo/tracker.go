@@ -34,12 +34,15 @@ func NewTracker(p *Policy) *Tracker {
 }
 
 // Observe records a scrape, or a failed scrape if snap is nil. Scrapes must be given in order. Events
-// before the first one are not counted.
+// before the first one do not count towards objectives.
 func (t *Tracker) Observe(at time.Time, snap series.Snapshot) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.first.IsZero() {
 		t.first = at
+		for _, h := range t.counters {
+			h.add(at, counts{}, false)
+		}
 	}
 	if at.After(t.now) {
 		t.now = at
