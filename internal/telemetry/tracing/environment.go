@@ -1,0 +1,188 @@
+package tracing
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/url"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// environment holds the OTEL_* variables that have not been read yet.
+type environment struct {
+	unread map[string]string
+	log    *slog.Logger
+}
+
+func newEnvironment(environ []string, log *slog.Logger) environment {
+	e := environment{map[string]string{}, log}
+	for _, v := range environ {
+		if name, value, _ := strings.Cut(v, "="); strings.HasPrefix(name, "OTEL_") && strings.TrimSpace(value) != "" {
+			e.unread[name] = strings.TrimSpace(value)
+		}
+	}
+	return e
+}
+
+func (e environment) take(name string) string {
+	defer delete(e.unread, name)
+	return e.unread[name]
+}
+
+// otlp takes an exporter setting. The variable for traces overrides the one for all signals.
+func (e environment) otlp(suffix string) (name, value string) {
+	general, traces := "OTEL_EXPORTER_OTLP_"+suffix, "OTEL_EXPORTER_OTLP_TRACES_"+suffix
+	value = e.take(general)
+	if v := e.take(traces); v != "" {
+		return traces, v
+	}
+	return general, value
+}
+
+func (e environment) warn(name, why string) {
+	e.log.Warn("environment variable has no effect", "name", name, "why", why)
+}
+
+// sampleRatio returns the share of ordinary orders to keep. Orders have no parent span, so the
+// parent-based samplers equal their root samplers.
+func (e environment) sampleRatio(configured float64) float64 {
+	switch strings.TrimPrefix(strings.ToLower(e.take("OTEL_TRACES_SAMPLER")), "parentbased_") {
+	case "":
+	case "always_on":
+		return 1
+	case "always_off":
+		return 0
+	case "traceidratio":
+		ratio, err := strconv.ParseFloat(cmp.Or(e.take("OTEL_TRACES_SAMPLER_ARG"), "1"), 64)
+		if err == nil && ratio >= 0 && ratio <= 1 {
+			return ratio
+		}
+		e.warn("OTEL_TRACES_SAMPLER_ARG", "want a number from 0 to 1")
+	default:
+		e.warn("OTEL_TRACES_SAMPLER", "want always_on, always_off or traceidratio, with or without parentbased_")
+	}
+	return configured
+}
+
+// collector applies the environment to the configured exporter and endpoint.
+func (e environment) collector(exporter, endpoint string) (*url.URL, error) {
+	switch strings.ToLower(e.take("OTEL_SDK_DISABLED")) {
+	case "true":
+		return nil, nil
+	case "", "false":
+	default:
+		e.warn("OTEL_SDK_DISABLED", "want true or false")
+	}
+	name, address := e.otlp("ENDPOINT")
+	switch chosen := strings.ToLower(e.take("OTEL_TRACES_EXPORTER")); {
+	case chosen == "otlp":
+	case chosen == "none":
+		return nil, nil
+	case chosen != "":
+		return nil, fmt.Errorf("OTEL_TRACES_EXPORTER is %q, want otlp or none", chosen)
+	case exporter == "none" && address != "":
+		e.warn(name, "telemetry.traces.exporter is none; set OTEL_TRACES_EXPORTER=otlp to override it")
+		return nil, nil
+	case exporter == "none", exporter == "" && address == "" && endpoint == "":
+		return nil, nil
+	}
+	if address == "" {
+		name, address = endpointKey, cmp.Or(endpoint, "http://localhost:4318")
+	}
+	return tracesURL(name, address)
+}
+
+const endpointKey = "telemetry.traces.endpoint"
+
+// tracesURL does not quote the address in its error, because a URL can hold a password. Left to
+// itself, the exporter would replace an invalid address with its default.
+func tracesURL(name, address string) (*url.URL, error) {
+	if name == endpointKey && !strings.Contains(address, "://") {
+		address = "http://" + address
+	}
+	u, err := url.Parse(address)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.RawQuery != "" {
+		return nil, fmt.Errorf("%s is not an HTTP URL without user and query, such as http://collector:4318", name)
+	}
+	u.Path = cmp.Or(u.Path, "/")
+	if name == "OTEL_EXPORTER_OTLP_ENDPOINT" || name == endpointKey && !strings.HasSuffix(u.Path, "/v1/traces") {
+		u = u.JoinPath("v1/traces")
+	}
+	return u, nil
+}
+
+const (
+	otlpPrefix = `EXPORTER_OTLP_(TRACES_)?`
+	header     = `\s*[\w.-]+\s*=([^,%]|%[[:xdigit:]]{2})*`
+)
+
+// sdkVariables holds patterns for the names and values of the variables that the SDK reads. It
+// would silently replace most invalid values with defaults, and log invalid headers in full.
+var sdkVariables = []struct{ name, value, want string }{
+	{otlpPrefix + `PROTOCOL`, `http/protobuf|http/json`, "http/protobuf or http/json (usually on port 4318)"},
+	{otlpPrefix + `COMPRESSION`, `gzip|none`, "gzip or none"},
+	{otlpPrefix + `HEADERS`, header + `(,` + header + `)*`, "a list of NAME=VALUE with percent-encoded values"},
+	{otlpPrefix + `TIMEOUT|BSP_(SCHEDULE_DELAY|EXPORT_TIMEOUT)`, `[1-9]\d{0,8}`, "a positive number of milliseconds"},
+	{`BSP_MAX_(QUEUE|EXPORT_BATCH)_SIZE`, `[1-9]\d{0,5}`, "an integer from 1 to 999999"},
+	{`(SPAN_)?ATTRIBUTE_(COUNT|VALUE_LENGTH)_LIMIT`, `\d{1,9}`, "an integer of at least 0"},
+	{otlpPrefix + `(CERTIFICATE|CLIENT_CERTIFICATE|CLIENT_KEY)|SERVICE_NAME|RESOURCE_ATTRIBUTES`, `.*`, "one line"},
+}
+
+func matches(pattern, s string) bool { return regexp.MustCompile(`^(` + pattern + `)$`).MatchString(s) }
+
+// checkSDK takes and validates the variables that the SDK reads.
+func (e environment) checkSDK() error {
+	var errs []error
+	for _, prefix := range []string{"OTEL_EXPORTER_OTLP_CLIENT_", "OTEL_EXPORTER_OTLP_TRACES_CLIENT_"} {
+		if (e.unread[prefix+"CERTIFICATE"] == "") != (e.unread[prefix+"KEY"] == "") {
+			errs = append(errs, fmt.Errorf("%sCERTIFICATE and %[1]sKEY must be set together", prefix))
+		}
+	}
+	if e.unread["OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"] != "" {
+		e.take("OTEL_EXPORTER_OTLP_PROTOCOL") // overridden, so it may be grpc
+	}
+	for _, name := range slices.Sorted(maps.Keys(e.unread)) {
+		for _, v := range sdkVariables {
+			if matches(`OTEL_(`+v.name+`)`, name) && !matches(v.value, e.take(name)) {
+				errs = append(errs, fmt.Errorf("%s has an unsupported value, want %s", name, v.want))
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// warnUnread logs the remaining variables, except those that ask for what happens anyway.
+func (e environment) warnUnread(why string) {
+	for _, name := range slices.Sorted(maps.Keys(e.unread)) {
+		switch value := e.unread[name]; {
+		case name == "OTEL_PROPAGATORS" && value == "tracecontext", strings.HasSuffix(name, "_EXPORTER") && value == "none":
+		case name == "OTEL_TRACES_SAMPLER_ARG":
+			e.warn(name, "OTEL_TRACES_SAMPLER is not traceidratio")
+		default:
+			e.warn(name, why)
+		}
+	}
+}
+
+// destination returns the collector's URL, or nil if traces are not exported. It logs every
+// variable that is invalid or has no effect.
+func (e environment) destination(exporter, endpoint string) *url.URL {
+	u, err := e.collector(exporter, endpoint)
+	if u != nil {
+		err = e.checkSDK()
+	}
+	if err != nil {
+		e.log.Error("traces are not exported", "err", err)
+	}
+	if err != nil || u == nil {
+		e.warnUnread("traces are not exported")
+		return nil
+	}
+	e.warnUnread("not supported")
+	return u
+}

@@ -1,0 +1,241 @@
+package tracing
+
+import (
+	"cmp"
+	"encoding/binary"
+	"time"
+
+	"github.com/failshut/failshut/internal/telemetry"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
+
+const (
+	// orderWindow is how long the export of a working order waits for the order to end.
+	orderWindow = 5 * time.Second
+	// slowAck is the shortest wait for the venue that counts as slow: the default latency objective.
+	slowAck = 50 * time.Millisecond
+	// refusalsPerSecond limits each account's traces of refusals, which a strategy can cause on
+	// every tick.
+	refusalsPerSecond = 20
+)
+
+// orderState holds the attributes and progress of an order's trace.
+type orderState struct {
+	id          market.ClOrdID
+	account     market.Account
+	strategy    string
+	instrument  market.Instrument
+	side        market.Side
+	qty         market.Qty
+	price       market.Price
+	sent        int64
+	awaitingAck bool
+}
+
+// accountTracer observes the order manager of one account.
+type accountTracer struct {
+	*Tracer
+	account  market.Account
+	latency  telemetry.OrderLatency
+	second   int64 // the second that refusals counts
+	refusals int
+}
+
+// InstrumentOrders returns d with hooks added that trace orders and observe their latency. It
+// returns d unchanged if t is nil.
+func (t *Tracer) InstrumentOrders(d orders.Deps) orders.Deps {
+	if t == nil {
+		return d
+	}
+	a := &accountTracer{Tracer: t, account: d.Options.Account, latency: t.cfg.Metrics.OrderLatency(string(d.Options.Account))}
+	e := &d.Events
+	d.Mono, e.Decided = t.cfg.Clock.Mono, a.decided
+	d.Listener = chain(a.event, d.Listener)
+	e.Durable, e.Sent = chain2(a.durable, e.Durable), chain2(a.sent, e.Sent)
+	e.LinkState, e.ReconcileDone = chain2(a.linked, e.LinkState), chain2(a.reconciled, e.ReconcileDone)
+	return d
+}
+
+func chain[A any](first, next func(A)) func(A) {
+	if next == nil {
+		return first
+	}
+	return func(a A) { first(a); next(a) }
+}
+
+func chain2[A, B any](first, next func(A, B)) func(A, B) {
+	if next == nil {
+		return first
+	}
+	return func(a A, b B) { first(a, b); next(a, b) }
+}
+
+// decided begins an order's trace.
+func (a *accountTracer) decided(in risk.Intent, at orders.Timing, refusal orders.Reason) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	var r *record
+	if refusal == "" || a.admitRefusal(at.Attempted) {
+		r = a.begin(&in, at)
+		switch {
+		case refusal != "":
+			a.store.keepOrder(r, "rejected")
+		case float64(binary.BigEndian.Uint32(r.id[12:])) < a.ratio*(1<<32):
+			a.store.keepOrder(r, "sampled")
+		}
+		a.changed(r)
+	}
+	if at.Checked {
+		a.observe(a.latency.GateCheck, time.Duration(at.CheckEnd-at.CheckStart), r)
+	}
+}
+
+func (a *accountTracer) admitRefusal(now int64) bool {
+	if second := now / int64(time.Second); second != a.second {
+		a.second, a.refusals = second, 0
+	}
+	if a.refusals++; a.refusals > refusalsPerSecond {
+		a.dropped(1)
+		return false
+	}
+	return true
+}
+
+// begin records the steps up to the risk check.
+func (a *accountTracer) begin(in *risk.Intent, at orders.Timing) *record {
+	submitted := cmp.Or(at.Submitted, at.Dequeued)
+	r := a.store.beginOrder(orderState{
+		id: in.ID, account: a.account, strategy: in.Strategy, instrument: in.Instrument, side: in.Side, qty: in.Qty, price: in.Price,
+	}, min(cmp.Or(in.Read, in.Decided), submitted))
+	if in.Read != 0 && in.Read != in.Decided { // market data triggered the order
+		r.advance("feed.receive", in.Decided)
+	}
+	if at.Submitted != 0 {
+		r.advance("strategy.handle", submitted)
+	}
+	r.advance("orders.queue", at.Dequeued)
+	if at.Attempted > at.Dequeued {
+		r.advance("risk.wait", at.Attempted)
+	}
+	if at.Checked {
+		r.add(step{name: "risk.check", start: at.CheckStart, end: at.CheckEnd})
+	}
+	return r
+}
+
+// observe records d, with an exemplar if r is kept.
+func (a *accountTracer) observe(in telemetry.Timer, d time.Duration, r *record) {
+	if r != nil && r.kept != "" && a.cfg.Exemplars {
+		in.ObserveTraced(d, r.id.String())
+		return
+	}
+	in.Observe(d)
+}
+
+func (a *accountTracer) find(id market.ClOrdID) *record { return a.store.byID[localID(string(id))] }
+
+func (a *accountTracer) durable(id market.ClOrdID, _ time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if r := a.find(id); r != nil {
+		r.advance("journal.sync", a.Mono())
+		a.changed(r)
+	}
+}
+
+func (a *accountTracer) sent(n orders.New, _ risk.Reading) {
+	now := a.Mono()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	r := a.find(n.ID)
+	if r == nil { // evicted while it waited for the disk
+		r = a.store.beginOrder(orderState{
+			id: n.ID, account: a.account, strategy: n.Strategy, instrument: n.Instrument, side: n.Side, qty: n.Qty, price: n.Price,
+		}, n.Decided)
+	}
+	r.advance("order.send", now)
+	r.order.sent, r.order.awaitingAck = now, true
+	took := time.Duration(now - r.start)
+	if took > a.cfg.Slow {
+		a.store.keepOrder(r, "slow")
+	}
+	a.observe(a.latency.TickToOrder, took, r)
+	a.changed(r)
+}
+
+// eventSpans names the spans of the order events that are traced.
+var eventSpans = map[orders.EventKind]string{
+	orders.EventFill: "venue.fill", orders.EventBusted: "venue.bust", orders.EventCorrected: "venue.correct",
+	orders.EventCancelled: "order.cancelled", orders.EventExpired: "order.expired", orders.EventRejected: "order.rejected",
+	orders.EventRefused: "order.refused", orders.EventUnsent: "order.unsent",
+	orders.EventUnknown: "order.unknown", orders.EventResolved: "order.resolved",
+}
+
+func (a *accountTracer) event(e orders.Event) {
+	id := cmp.Or(e.Order, e.Request)
+	if e.Replay || id == "" || e.Kind == orders.EventRefused && e.Order != "" { // the last is a refused cancel
+		return
+	}
+	now, why := a.Mono(), keepReason(e.Kind)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	r := a.find(id)
+	if r == nil && why != "" && e.Order != "" { // evicted, or placed before this process started
+		r = a.store.beginOrder(orderState{
+			id: id, account: a.account, strategy: e.Strategy, instrument: e.Instrument, side: e.Side, qty: e.Qty, price: e.Price,
+		}, now)
+	}
+	if r == nil {
+		return
+	}
+	if why != "" {
+		r.failure = cmp.Or(r.failure, e.Kind.String())
+		a.store.keepOrder(r, why)
+	}
+	if r.order.awaitingAck && acknowledges(&e) {
+		a.acknowledged(r, now)
+	}
+	if name := eventSpans[e.Kind]; name != "" {
+		r.add(step{name: name, start: now, end: now, reason: string(e.Reason), qty: e.LastQty, price: e.LastPx})
+	}
+	if e.Kind == orders.EventClosed || e.Kind == orders.EventRefused {
+		r.exportAt = now
+	}
+	a.changed(r)
+}
+
+func (a *accountTracer) acknowledged(r *record, now int64) {
+	r.order.awaitingAck = false
+	r.add(step{name: "venue.ack", start: r.order.sent, end: now})
+	took := time.Duration(now - r.order.sent)
+	if took > max(slowAck, a.cfg.Slow) {
+		a.store.keepOrder(r, "slow")
+	}
+	a.observe(a.latency.Ack, took, r)
+}
+
+// keepReason returns why an event makes its order's trace worth keeping, or "".
+func keepReason(k orders.EventKind) string {
+	switch k {
+	case orders.EventRejected, orders.EventRefused, orders.EventUnsent:
+		return "rejected"
+	case orders.EventUnknown:
+		return "unknown"
+	default:
+		return ""
+	}
+}
+
+// acknowledges reports whether e shows that the venue has processed the order.
+func acknowledges(e *orders.Event) bool {
+	switch e.Kind {
+	case orders.EventAccepted, orders.EventFill, orders.EventCancelled, orders.EventExpired:
+		return true
+	case orders.EventRejected:
+		return e.Reason == orders.ReasonVenue || e.Reason == orders.ReasonBusiness
+	default:
+		return false
+	}
+}
