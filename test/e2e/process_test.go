@@ -48,7 +48,12 @@ type process struct {
 
 func start(t *testing.T, kind string, args ...string) *process {
 	t.Helper()
-	p := &process{Cmd: child(t, kind, args...), ended: make(chan struct{})}
+	return startCommand(t, child(t, kind, args...))
+}
+
+func startCommand(t *testing.T, cmd *exec.Cmd) *process {
+	t.Helper()
+	p := &process{Cmd: cmd, ended: make(chan struct{})}
 	p.out.more, p.seen.more = make(chan struct{}), make(chan struct{})
 	p.Stdout, p.Stderr = &p.out, &p.seen
 	if err := p.Start(); err != nil {
