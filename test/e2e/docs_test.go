@@ -130,6 +130,9 @@ func TestMarkdownLinksResolve(t *testing.T) {
 	checked := 0
 	for _, page := range repositoryFiles(t, ".md") {
 		prose := codeSpan.ReplaceAllString(codeBlock.ReplaceAllString(readText(t, page), ""), "code")
+		if page == "internal/config/testdata/reference-intro.md" {
+			page = "docs/reference/config.md" // its links are relative to the page generated from it
+		}
 		for _, m := range linkTarget.FindAllStringSubmatch(prose, -1) {
 			if !strings.Contains(m[1], ":") {
 				checkLink(t, page, filepath.Dir(page), m[1])
@@ -146,7 +149,11 @@ func TestDocsPathsInSourceResolve(t *testing.T) {
 	checked := 0
 	for _, name := range append(repositoryFiles(t, ".go", ".tmpl", ".txt", ".yaml", ".yml"), "Makefile", "docs/reference/cli.md") {
 		for _, m := range docsPath.FindAllStringSubmatch(readText(t, name), -1) {
-			if !strings.HasPrefix(m[1], "bin/") { // build output
+			switch {
+			case strings.HasPrefix(m[1], "bin/"): // build output
+			case strings.HasPrefix(m[1], "testdata/"):
+				checkLink(t, name, filepath.Dir(name), m[1])
+			default:
 				checkLink(t, name, ".", m[1])
 				checked++
 			}
