@@ -1,6 +1,6 @@
-// Package bench is the latency harness: what `failshut bench` runs and prints. It measures counts and ratios that hold on
-// a small machine, says on which machine, and quotes nothing that it did not measure (P6 of the measurements themselves:
-// what is void is printed as void). It is, with actors and cmd, allowed to read a clock.
+// Package bench implements the benchmarks behind `failshut bench`: mailboxes, risk checks, the
+// journal, Raft, the order path and replay. Each returns an [Answer], which holds the results and
+// describes the machine they were measured on.
 package bench
 
 import (
@@ -10,13 +10,14 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
+
+	"github.com/failshut/failshut/internal/meter"
 )
 
-// Schema names the answer of every benchmark.
+// Schema identifies the JSON format of an [Answer].
 const Schema = "failshut.bench/1"
 
-// Answer is what a benchmark prints. A figure that was not measured is null.
+// Answer is the result of a benchmark. Figures that were not measured are nil.
 type Answer struct {
 	Schema     string      `json:"schema"`
 	Bench      string      `json:"bench"`
@@ -26,7 +27,7 @@ type Answer struct {
 	Floor      *Floor      `json:"floor"`
 	Runs       []Row       `json:"runs"`
 	Median     Row         `json:"median"`
-	Medians    []Row       `json:"medians,omitempty"` // one for each system and case; Median is the first
+	Medians    []Row       `json:"medians,omitempty"` // the median run of each system and case
 	Targets    []Target    `json:"targets,omitempty"`
 	Notes      []string    `json:"notes"`
 	Thresholds []Threshold `json:"thresholds"`
@@ -35,7 +36,7 @@ type Answer struct {
 	distributions []distribution
 }
 
-// Machine is where the figures were measured.
+// Machine describes the host that ran the benchmark.
 type Machine struct {
 	CPU        string `json:"cpu"`
 	Cores      int    `json:"cores"`
@@ -44,14 +45,16 @@ type Machine struct {
 	Kernel     string `json:"kernel"`
 }
 
-// Floor is the machine's own stalls, in nanoseconds: percentiles under it say nothing.
+// Floor is the machine's noise floor: the scheduling delay, in nanoseconds, of a thread that only
+// reads the clock. Latency percentiles below the floor are not reported.
 type Floor struct {
 	P50 int64 `json:"p50"`
 	P99 int64 `json:"p99"`
 	Max int64 `json:"max"`
 }
 
-// Row is one run. Rates are messages a second; latencies are nanoseconds, null where the mode has none.
+// Row is the result of one run. Rates are operations per second. Latencies are in nanoseconds, and
+// are nil if they were not measured.
 type Row struct {
 	System string `json:"system,omitempty"`
 	Case   string `json:"case,omitempty"`
@@ -74,26 +77,27 @@ type Row struct {
 	*Journaled
 }
 
-// Mailboxed are the figures of a row that mailboxes alone have. What the mode does not measure is null.
+// Mailboxed holds the results that are specific to mailbox benchmarks. A pointer field is nil if
+// the selected mode does not measure it.
 type Mailboxed struct {
-	NsPerOp  *float64 `json:"ns_per_op"` // at full speed; of an offer in the modes conflate and suspended
+	NsPerOp  *float64 `json:"ns_per_op"` // per handled message; per offer in the conflate and suspended modes
 	Refused  uint64   `json:"refused"`
 	Dropped  uint64   `json:"dropped"`
 	Handled  uint64   `json:"handled"`
-	Goodput  *float64 `json:"goodput"`       // handled, as a share of what the handler alone could do
-	AgeBound *int64   `json:"age_bound"`     // ns: 1.2 times what a full mailbox takes
-	Memory   *int64   `json:"memory_growth"` // bytes the resident size grew at most
-	IdleP99  *int64   `json:"idle_p99"`      // ns: of the same messages while nothing else was sent
-	Starved  *int     `json:"starved"`       // senders not heard of by half time
+	Goodput  *float64 `json:"goodput"`       // handled rate as a fraction of the handler's maximum rate
+	AgeBound *int64   `json:"age_bound"`     // 1.2 times the time to drain a full mailbox, in ns
+	Memory   *int64   `json:"memory_growth"` // peak growth of resident memory, in bytes
+	IdleP99  *int64   `json:"idle_p99"`      // p99 cancel latency without other traffic, in ns
+	Starved  *int     `json:"starved"`       // senders with no message handled in the first half of the run
 	Behind   *int     `json:"behind"`        // instruments whose last quote was never handled
-	// VsChannel is the row's first figure, ns_per_op or else p50, over that of the channel in the same case.
+	// VsChannel is NsPerOp (or P50, if NsPerOp is nil) divided by the same figure for a Go channel.
 	VsChannel *float64 `json:"vs_channel"`
-	// Void names percentiles that lie under the machine's own stalls, and so were not shown.
+	// Void lists the percentiles that were omitted because they are below the machine's noise
+	// floor.
 	Void []string `json:"void,omitempty"`
 	Note string   `json:"note,omitempty"`
 }
 
-// machine reads what the operating system says of itself.
 func machine() Machine {
 	m := Machine{CPU: "unknown", Cores: runtime.NumCPU(), GOMAXPROCS: runtime.GOMAXPROCS(0), Go: runtime.Version(), Kernel: "unknown"}
 	if f, err := os.Open("/proc/cpuinfo"); err == nil {
@@ -103,7 +107,7 @@ func machine() Machine {
 				break
 			}
 		}
-		_ = f.Close() // it was only read
+		_ = f.Close() // read-only file
 	}
 	if b, err := os.ReadFile("/proc/sys/kernel/osrelease"); err == nil {
 		m.Kernel = strings.TrimSpace(string(b))
@@ -111,42 +115,19 @@ func machine() Machine {
 	return m
 }
 
-// meter measures one run: wall and processor time, allocations, collections.
-type meter struct {
-	start  time.Time
-	cpu    time.Duration
-	before runtime.MemStats
-}
-
-func startMeter() *meter {
-	m := &meter{}
-	runtime.ReadMemStats(&m.before)
-	m.cpu, m.start = cpuTime(), time.Now()
-	return m
-}
-
-// row gives the run's figures over n messages.
-func (m *meter) row(n uint64) Row {
-	wall, cpu := time.Since(m.start), cpuTime()-m.cpu
-	var after runtime.MemStats
-	runtime.ReadMemStats(&after)
+// stopRow stops m and returns the rate and per-operation cost of n operations.
+func stopRow(m *meter.Meter, n uint64) Row {
+	c := m.Stop()
 	return Row{
-		Achieved:    int64(float64(n) / wall.Seconds()),
-		AllocsPerOp: float64(after.Mallocs-m.before.Mallocs) / float64(n),
-		BytesPerOp:  float64(after.TotalAlloc-m.before.TotalAlloc) / float64(n),
-		CPUms:       cpu.Milliseconds(), GC: after.NumGC - m.before.NumGC,
+		Achieved:    int64(float64(n) / c.Wall.Seconds()),
+		AllocsPerOp: float64(c.Allocs) / float64(n),
+		BytesPerOp:  float64(c.Bytes) / float64(n),
+		CPUms:       c.CPU.Milliseconds(),
+		GC:          c.GC,
 	}
 }
 
-func cpuTime() time.Duration {
-	var u syscall.Rusage
-	if syscall.Getrusage(syscall.RUSAGE_SELF, &u) != nil {
-		return 0
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
-}
-
-// peakMemory is the greatest resident size of this process so far, in bytes.
+// peakMemory returns the peak resident size of this process, in bytes.
 func peakMemory() int64 {
 	var u syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &u) != nil {
@@ -155,7 +136,7 @@ func peakMemory() int64 {
 	return u.Maxrss << 10
 }
 
-// medianOf gives the run whose rate is the median.
+// medianOf returns the run with the median rate.
 func medianOf(rows []Row) Row {
 	sorted := slices.Clone(rows)
 	slices.SortFunc(sorted, func(a, b Row) int { return int(a.Achieved - b.Achieved) })

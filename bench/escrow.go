@@ -15,28 +15,29 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// What several nodes that share one limit are to reach.
+// Targets and parameters of the shared-limit simulation.
 const (
-	escrowFast    = 99.0 // percent of the orders that pass at once
-	escrowParked  = 10.0 // percent that wait for capacity at most
-	escrowEntries = 25.0 // of the log a second with two nodes, 20 of which are their renewals
+	escrowFast    = 99.0 // minimum percentage of orders accepted immediately
+	escrowParked  = 10.0 // maximum percentage of orders that wait for capacity
+	escrowEntries = 25.0 // log entries per second with two nodes, including 20 lease renewals
 	escrowRate    = 100_000
-	escrowWait    = 50 * time.Millisecond // after which an order that waits is refused
-	escrowCommit  = 2 * time.Millisecond  // from a proposal to every replica
+	escrowWait    = 50 * time.Millisecond // an order that waits longer is refused
+	escrowCommit  = 2 * time.Millisecond  // delay until a proposal reaches every replica
 )
 
-// escrowLimit is what all nodes together may have live of one instrument, each way.
+// escrowLimit is the quantity that all nodes together may have open on each side.
 const escrowLimit = 100_000 * market.Unit
 
-// Escrow has several nodes share a limit that is almost used up, and counts how their orders fare: real gates, holders and ledgers on a virtual clock and a log that takes two
-// milliseconds, so the figures depend on the seed alone.
+// Escrow simulates two and then three nodes that share a nearly exhausted limit, and counts the
+// orders that must wait for capacity. It runs real risk engines for span of virtual time, with a
+// commit delay of 2 ms, so the results do not depend on the machine.
 func Escrow(ctx context.Context, defs strategy.Defs, span time.Duration, seed uint64) (Answer, error) {
 	a := Answer{Schema: Schema, Bench: "gate", Mode: "escrow, 80 % of the shared limit in use", Seed: seed, Machine: machine(), Notes: []string{
-		fmt.Sprintf("%d orders a second of virtual time, of 1 to 20 lots each; what a node needs of the limit swings by a third", escrowRate),
-		"an order that finds no capacity waits for it, 50 ms at most; latencies are those of the orders that waited",
+		fmt.Sprintf("%d orders of 1 to 20 lots per second of virtual time; each node's demand varies by a third", escrowRate),
+		"an order waits up to 50 ms for capacity; latencies cover only the orders that waited",
 	}}
 	for _, nodes := range []int{2, 3} {
-		s, err := openShared(ctx, defs, nodes, seed)
+		s, err := newEscrowSim(ctx, defs, nodes, seed)
 		if err != nil {
 			return Answer{}, err
 		}
@@ -45,21 +46,21 @@ func Escrow(ctx context.Context, defs strategy.Defs, span time.Duration, seed ui
 		}
 		name := fmt.Sprintf("%d nodes", nodes)
 		row := Row{System: name, Achieved: escrowRate}
-		row.times(s.waits)
+		row.setLatencies(s.waits)
 		a.Runs = append(a.Runs, row)
 		a.Targets = append(a.Targets,
-			atLeast(name+": pass at once, %", new(s.percent(s.fast)), escrowFast), atMost(name+": wait for capacity, %", new(s.percent(s.parked)), escrowParked),
-			atMost(name+": entries of the log a second beyond renewals", new(float64(s.entries)/span.Seconds()-10*float64(nodes)), escrowEntries-20),
+			atLeast(name+": orders accepted immediately (%)", new(s.percent(s.fast)), escrowFast), atMost(name+": orders that waited for capacity (%)", new(s.percent(s.parked)), escrowParked),
+			atMost(name+": log entries per second, excluding lease renewals", new(float64(s.entries)/span.Seconds()-10*float64(nodes)), escrowEntries-20),
 		)
 	}
 	a.Medians = a.Runs
 	return a, nil
 }
 
-// shared are nodes on one log.
-type shared struct {
+// escrowSim is a set of simulated nodes that share one replicated log.
+type escrowSim struct {
 	rng   *rand.Rand
-	nodes []*sharer
+	nodes []*escrowNode
 	log   []committed
 	now   int64
 	ids   int
@@ -73,16 +74,16 @@ type committed struct {
 	cmd []byte
 }
 
-// sharer is one node: its risk, and the orders that it has at the venue.
-type sharer struct {
-	world   *shared
+// escrowNode is one simulated node with its risk engine and open orders.
+type escrowNode struct {
+	sim     *escrowSim
 	account market.Account
-	desk    *risk.Desk
+	engine  *risk.Engine
 	holder  *risk.Holder
 	queue   []risk.Message
 	applied int
 	renew   int64
-	look    int64 // instant at which the holder wants a step by itself
+	wakeAt  int64 // when the lease holder next needs to run; 0 if it does not
 	phase   float64
 	live    [2][]risk.Intent // oldest first, buys and sells
 	open    [2]market.Qty
@@ -97,12 +98,12 @@ type waiter struct {
 var escrowInstrument = market.MustListed("SIM", "ACME")
 
 // Price implements risk.Prices.
-func (s *shared) Price(i market.Instrument) (risk.Price, bool) {
+func (s *escrowSim) Price(i market.Instrument) (risk.Price, bool) {
 	return risk.Price{Bid: gateMid - 1e7, Ask: gateMid + 1e7, Last: gateMid, State: risk.PriceLive, Mono: s.now}, i == escrowInstrument
 }
 
-func openShared(ctx context.Context, defs strategy.Defs, nodes int, seed uint64) (*shared, error) {
-	s := &shared{rng: rand.New(rand.NewPCG(seed, uint64(nodes))), now: int64(time.Hour), waits: load.NewLatencies()} //nolint:gosec // a load, not a secret
+func newEscrowSim(ctx context.Context, defs strategy.Defs, nodes int, seed uint64) (*escrowSim, error) {
+	s := &escrowSim{rng: rand.New(rand.NewPCG(seed, uint64(nodes))), now: int64(time.Hour), waits: load.NewLatencies()} //nolint:gosec // not used for security
 	for i := range nodes {
 		n, err := s.open(defs, i, float64(i)/float64(nodes))
 		if err != nil {
@@ -110,21 +111,21 @@ func openShared(ctx context.Context, defs strategy.Defs, nodes int, seed uint64)
 		}
 		s.nodes = append(s.nodes, n)
 	}
-	for end := s.now + int64(deskWait); s.now < end && ctx.Err() == nil; s.now += int64(time.Millisecond) {
-		s.turn()
-		if !slices.ContainsFunc(s.nodes, func(n *sharer) bool { return !n.desk.Gatez(n.reading(), "").Open }) {
+	for end := s.now + int64(waitTimeout); s.now < end && ctx.Err() == nil; s.now += int64(time.Millisecond) {
+		s.step()
+		if !slices.ContainsFunc(s.nodes, func(n *escrowNode) bool { return !n.engine.Gatez(n.reading(), "").Open }) {
 			return s, nil
 		}
 	}
-	return nil, fmt.Errorf("%w: a gate did not open: %+v", errRig, s.nodes[0].desk.Gatez(s.nodes[0].reading(), "").Why)
+	return nil, fmt.Errorf("%w: a gate did not open: %+v", errRig, s.nodes[0].engine.Gatez(s.nodes[0].reading(), "").Why)
 }
 
-func (s *shared) open(defs strategy.Defs, at int, phase float64) (*sharer, error) {
+func (s *escrowSim) open(defs strategy.Defs, at int, phase float64) (*escrowNode, error) {
 	plan, err := nodeplan.Paper("SIM", []market.Instrument{escrowInstrument}, "cross", defs)
 	if err != nil {
 		return nil, err
 	}
-	n := &sharer{world: s, account: market.Account(fmt.Sprintf("A%d", at+1)), phase: phase}
+	n := &escrowNode{sim: s, account: market.Account(fmt.Sprintf("A%d", at+1)), phase: phase}
 	c := plan.Risk
 	c.Node, c.MaxOrders, c.Permission = fmt.Sprintf("n%d", at+1), 1<<15, risk.DefaultConfig().Permission
 	c.Controls.MaxAge, c.Controls.DuplicateWindow = time.Hour, time.Nanosecond
@@ -138,19 +139,19 @@ func (s *shared) open(defs strategy.Defs, at int, phase float64) (*sharer, error
 			l.Value = market.NotionalFromWords(0, uint64(escrowLimit))
 		case l.Measure == risk.CollarBps, l.Measure == risk.CollarTicks, l.Measure == risk.MaxConcentrationBps:
 		default:
-			l.Value = mostMoney
+			l.Value = highLimit
 		}
 	}
 	catalogue, err := market.NewCatalogue(plan.Contracts)
 	if err != nil {
 		return nil, err
 	}
-	if n.desk, err = risk.NewDesk(c, risk.Parts{Nonce: 1, Catalogue: catalogue, Prices: s, Trips: &risk.MemTrips{}}); err != nil {
+	if n.engine, err = risk.NewEngine(c, risk.Deps{Nonce: 1, Catalogue: catalogue, Prices: s, Trips: &risk.MemTrips{}}); err != nil {
 		return nil, err
 	}
-	n.desk.Gate(n.account).Restore(nil, nil)
-	n.holder = risk.NewHolder(n.desk, n, "bench")
-	n.desk.Post(func(m risk.Message) error {
+	n.engine.Gate(n.account).Restore(nil, nil)
+	n.holder = risk.NewHolder(n.engine, n, "bench")
+	n.engine.Post(func(m risk.Message) error {
 		n.queue = append(n.queue, m)
 		return nil
 	})
@@ -160,31 +161,31 @@ func (s *shared) open(defs strategy.Defs, at int, phase float64) (*sharer, error
 }
 
 // Term implements risk.Log.
-func (*sharer) Term() uint64 { return 1 }
+func (*escrowNode) Term() uint64 { return 1 }
 
-// Propose implements risk.Log: it is committed, and reaches the replicas a moment later.
-func (n *sharer) Propose(_ context.Context, cmd []byte) (uint64, error) {
-	s := n.world
+// Propose implements risk.Log. The command reaches the replicas after escrowCommit.
+func (n *escrowNode) Propose(_ context.Context, cmd []byte) (uint64, error) {
+	s := n.sim
 	s.log = append(s.log, committed{s.now + int64(escrowCommit), slices.Clone(cmd)})
 	s.entries++
 	return uint64(len(s.log)), nil
 }
 
-func (n *sharer) reading() risk.Reading {
-	return risk.Reading{Wall: n.world.now, Mono: n.world.now}
+func (n *escrowNode) reading() risk.Reading {
+	return risk.Reading{Wall: n.sim.now, Mono: n.sim.now}
 }
 
-// turn lets every node do what there is to do now.
-func (s *shared) turn() {
+// step applies the log entries that are due and runs each node's lease holder.
+func (s *escrowSim) step() {
 	for _, n := range s.nodes {
 		was := n.applied
 		for ; n.applied < len(s.log) && s.log[n.applied].at <= s.now; n.applied++ {
-			n.desk.Machine().Apply(uint64(n.applied)+1, 1, s.log[n.applied].cmd)
+			n.engine.Machine().Apply(uint64(n.applied)+1, 1, s.log[n.applied].cmd)
 		}
 		if s.now >= n.renew {
 			n.renew = s.now + int64(risk.DefaultConfig().Permission.Renew)
 			n.queue = append(n.queue, risk.Renew{})
-		} else if n.look != 0 && s.now >= n.look {
+		} else if n.wakeAt != 0 && s.now >= n.wakeAt {
 			n.queue = append(n.queue, risk.Wake{})
 		}
 		for len(n.queue) > 0 {
@@ -193,34 +194,34 @@ func (s *shared) turn() {
 			for _, p := range slices.Clone(n.holder.Step(n.reading(), m)) {
 				n.queue = append(n.queue, p.Done(n.Propose(context.Background(), p.Command)))
 			}
-			if n.look = 0; n.holder.Wait() > 0 {
-				n.look = s.now + int64(n.holder.Wait())
+			if n.wakeAt = 0; n.holder.Wait() > 0 {
+				n.wakeAt = s.now + int64(n.holder.Wait())
 			}
 		}
 		if n.applied != was {
-			n.again()
+			n.retryWaiting()
 		}
 	}
 }
 
-// again tries what waits, in its order.
-func (n *sharer) again() {
-	s := n.world
+// retryWaiting checks the waiting orders again, oldest first.
+func (n *escrowNode) retryWaiting() {
+	s := n.sim
 	n.waiting = slices.DeleteFunc(n.waiting, func(w waiter) bool {
 		if s.now-w.since > int64(escrowWait) {
 			s.late++
 			return true
 		}
-		if _, err := n.desk.Gate(n.account).Check(w.in, n.reading()); err != nil {
+		if _, err := n.engine.Gate(n.account).Check(w.in, n.reading()); err != nil {
 			return false
 		}
 		s.waits.Record(s.now - w.since)
-		n.rests(w.in)
+		n.addOpen(w.in)
 		return true
 	})
 }
 
-func (n *sharer) rests(in risk.Intent) {
+func (n *escrowNode) addOpen(in risk.Intent) {
 	side := sideAt(in.Side)
 	n.live[side] = append(n.live[side], in)
 	n.open[side] += in.Qty
@@ -233,24 +234,25 @@ func sideAt(s market.Side) int {
 	return 0
 }
 
-// wants is how much a node wants to have live of each side: its part of 80 % of the limit, which swings by a third in ten seconds.
-func (n *sharer) wants() market.Qty {
-	s := n.world
+// demand returns the quantity the node aims to have open on each side. It is an equal share of 80%
+// of the limit, and varies by a third over a ten-second cycle.
+func (n *escrowNode) demand() market.Qty {
+	s := n.sim
 	t := float64(s.now)/float64(10*time.Second) + n.phase
 	t -= float64(int64(t))
-	swing := 1 + (4*max(t, 1-t)-3)/3 // a triangle between 2/3 and 4/3, whose sum over the nodes is steady
+	swing := 1 + (4*max(t, 1-t)-3)/3 // triangle wave between 2/3 and 4/3
 	return market.Qty(0.8 * swing * float64(escrowLimit) / float64(len(s.nodes)))
 }
 
-// trade has the nodes place orders one after the other, each for one that ends.
-func (s *shared) trade(ctx context.Context, span time.Duration) error {
+// trade places orders on each node in turn for span of virtual time.
+func (s *escrowSim) trade(ctx context.Context, span time.Duration) error {
 	const gap = int64(time.Second / escrowRate)
 	s.entries = 0
 	for end, i := s.now+int64(span), 0; s.now < end; s.now, i = s.now+gap, i+1 {
 		if i%100 == 0 && ctx.Err() != nil {
 			return ctx.Err()
 		}
-		s.turn()
+		s.step()
 		if err := s.nodes[i%len(s.nodes)].order(); err != nil {
 			return err
 		}
@@ -258,8 +260,8 @@ func (s *shared) trade(ctx context.Context, span time.Duration) error {
 	return nil
 }
 
-func (n *sharer) order() error {
-	s, g := n.world, n.desk.Gate(n.account)
+func (n *escrowNode) order() error {
+	s, g := n.sim, n.engine.Gate(n.account)
 	s.ids++
 	in := risk.Intent{
 		ID: market.ClOrdID(fmt.Sprintf("10%010d", s.ids)), Account: n.account, Strategy: "cross", Instrument: escrowInstrument, Side: market.Buy, Type: market.Limit,
@@ -269,7 +271,7 @@ func (n *sharer) order() error {
 		in.Side, in.Price = market.Sell, gateMid+1e9
 	}
 	side := sideAt(in.Side)
-	for n.open[side]+in.Qty > n.wants() && len(n.live[side]) > 0 {
+	for n.open[side]+in.Qty > n.demand() && len(n.live[side]) > 0 {
 		over := n.live[side][0]
 		n.live[side] = n.live[side][1:]
 		n.open[side] -= over.Qty
@@ -280,7 +282,7 @@ func (n *sharer) order() error {
 	switch {
 	case err == nil:
 		s.fast++
-		n.rests(in)
+		n.addOpen(in)
 	case errors.Is(err, risk.ErrNoCapacity):
 		s.parked++
 		n.waiting = append(n.waiting, waiter{in, s.now})
@@ -290,4 +292,4 @@ func (n *sharer) order() error {
 	return nil
 }
 
-func (s *shared) percent(n int) float64 { return 100 * float64(n) / float64(max(1, s.orders)) }
+func (s *escrowSim) percent(n int) float64 { return 100 * float64(n) / float64(max(1, s.orders)) }

@@ -4,7 +4,7 @@ import "github.com/failshut/failshut/bench/load"
 
 // What tests may see of the rules.
 var (
-	JudgeRows = judgeRows
+	JudgeRows = checkRows
 	Middle    = middle
 	Compare   = compare
 )
@@ -12,7 +12,7 @@ var (
 // Quote gives a row its percentiles over a floor.
 func Quote(l, floor *load.Latencies) Row {
 	r := Row{Mailboxed: &Mailboxed{}}
-	r.quote(l, floor)
+	r.setAboveFloor(l, floor)
 	return r
 }
 

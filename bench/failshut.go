@@ -15,25 +15,25 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// Where says on which goroutine an actor of Failshut runs.
+// Where selects the goroutine that runs a benchmarked actor.
 type Where uint8
 
-// The places.
+// Actor placements.
 const (
-	Pool         Where = iota // the shared workers
-	Pinned                    // a goroutine of its own, which sleeps when idle
-	PinnedSpin                // a goroutine of its own, which looks for messages; it needs a spare core
-	OneGoroutine              // both actors of a pair on one loop
+	Pool         Where = iota // the shared worker pool
+	Pinned                    // a dedicated goroutine that sleeps when idle
+	PinnedSpin                // a dedicated goroutine that busy-polls; needs a spare core
+	OneGoroutine              // both actors of a pair share one goroutine
 )
 
-// Failshut is an actor of this project, with its mailbox.
+// Failshut is the [load.Driver] for Failshut's own actors and mailboxes.
 type Failshut struct {
 	Where Where
-	// Conflates has it merge quotes of one key.
+	// Conflates makes a new message replace a queued message with the same key.
 	Conflates bool
 }
 
-// Name is "failshut", with its place where that is not the pool.
+// Name returns "failshut", followed by any non-default options, as in "failshut pinned".
 func (f Failshut) Name() string {
 	name := [...]string{"failshut", "failshut pinned", "failshut spinning", "failshut loop"}[f.Where]
 	if f.Conflates {
@@ -42,7 +42,7 @@ func (f Failshut) Name() string {
 	return name
 }
 
-// Version is the version of the module, "(devel)" in a checkout.
+// Version returns the version of the main module, or "(devel)" if it is unknown.
 func (Failshut) Version() string {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		return info.Main.Version
@@ -50,7 +50,7 @@ func (Failshut) Version() string {
 	return "(devel)"
 }
 
-// Traits say that it is bounded and has lanes.
+// Traits reports a bounded mailbox with priority lanes.
 func (f Failshut) Traits() load.Traits {
 	return load.Traits{Bounded: true, Lanes: true, Conflates: f.Conflates, Spins: f.Where == PinnedSpin}
 }
@@ -66,8 +66,8 @@ func laneOf(m load.Message) mailbox.Lane {
 	return mailbox.Data
 }
 
-// spec is an actor with the mailbox that actors have by default, with the capacity of the run; senders outside actors may
-// wait for room in it, or it conflates.
+// spec describes an actor with the default mailbox, except that the data lane has the run's
+// capacity and either blocks senders or conflates.
 func (f Failshut) spec(n actors.Name, p actors.Place, s load.Setup) actors.Spec[load.Message] {
 	box := mailbox.DefaultConfig("bench")
 	box.Lanes[mailbox.Data-1] = mailbox.LaneConfig{Cap: s.Capacity, Policy: mailbox.Block}
@@ -84,7 +84,7 @@ func (f Failshut) spec(n actors.Name, p actors.Place, s load.Setup) actors.Spec[
 		sp.Describe = func(m load.Message) mailbox.Description {
 			return mailbox.Description{Key: mailbox.Key(m.Key), Seq: m.Seq, Kind: mailbox.State}
 		}
-		sp.GapOf = func(mailbox.Key, uint64, uint64) load.Message { return load.Message{} } // of States none is lost
+		sp.GapOf = func(mailbox.Key, uint64, uint64) load.Message { return load.Message{} } // unused: state messages leave no gaps
 	}
 	sp.Box = box
 	return sp
@@ -107,7 +107,6 @@ func (f Failshut) place(s *actors.System) (actors.Place, error) {
 	}
 }
 
-// spawn starts an actor.
 func spawn(s *actors.System, sp actors.Spec[load.Message]) (actors.Ref[load.Message], error) {
 	ref, err := actors.Spawn(s, sp)
 	if errors.Is(err, actors.ErrNoSpareCore) {
@@ -116,8 +115,8 @@ func spawn(s *actors.System, sp actors.Spec[load.Message]) (actors.Ref[load.Mess
 	return ref, err
 }
 
-// opened waits until an actor takes messages.
-func opened(ctx context.Context, ref actors.Ref[load.Message]) error {
+// waitOpen waits until the actor accepts messages.
+func waitOpen(ctx context.Context, ref actors.Ref[load.Message]) error {
 	for !ref.Open() {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -128,9 +127,9 @@ func opened(ctx context.Context, ref actors.Ref[load.Message]) error {
 }
 
 type failshut struct {
-	sys   *actors.System
-	to    actors.Ref[load.Message]
-	lives atomic.Uint64
+	sys          *actors.System
+	to           actors.Ref[load.Message]
+	senderGroups atomic.Uint64
 }
 
 // Open starts a system with one actor.
@@ -139,13 +138,14 @@ func (f Failshut) Open(ctx context.Context, s load.Setup) (load.Receiver, error)
 	if err != nil {
 		return nil, err
 	}
-	if err := opened(ctx, r.to); err != nil {
+	if err := waitOpen(ctx, r.to); err != nil {
 		return nil, errors.Join(err, r.Close())
 	}
 	return r, nil
 }
 
-// OpenSuspended starts a system with one actor whose life is not open yet, as that of one whose supervisor waits for it.
+// OpenSuspended starts an actor that refuses messages, as it would during a restart, until the
+// returned function is called.
 func (f Failshut) OpenSuspended(ctx context.Context, s load.Setup) (load.Receiver, func() error, error) {
 	var life *actors.Life
 	r, err := f.receiver(s, func(sys *actors.System) (l *actors.Life, err error) {
@@ -158,11 +158,11 @@ func (f Failshut) OpenSuspended(ctx context.Context, s load.Setup) (load.Receive
 	return r, func() error {
 		life.Ready()
 		life.Open()
-		return opened(ctx, r.to)
+		return waitOpen(ctx, r.to)
 	}, nil
 }
 
-// receiver starts a system with one actor; begin makes the life that it belongs to, nil: one of its own.
+// receiver starts a system with one actor. If begin is not nil, it creates the actor's incarnation.
 func (f Failshut) receiver(s load.Setup, begin func(*actors.System) (*actors.Life, error)) (*failshut, error) {
 	sys, err := f.system()
 	if err != nil {
@@ -184,7 +184,7 @@ func (f Failshut) receiver(s load.Setup, begin func(*actors.System) (*actors.Lif
 }
 
 func (r *failshut) Senders(n int, f func(int, load.Sender)) error {
-	name := actors.Name("senders" + strconv.FormatUint(r.lives.Add(1), 10))
+	name := actors.Name("senders" + strconv.FormatUint(r.senderGroups.Add(1), 10))
 	l, err := r.sys.Begin(actors.Birth{Name: name})
 	if err != nil {
 		return err
@@ -215,13 +215,13 @@ func (r *failshut) Dropped() uint64 {
 	return n
 }
 
-// stopMax bounds the stop of a system; what is queued is given up.
-const stopMax = 5 * time.Second
+// stopTimeout limits how long an actor system may take to stop. Queued messages are discarded.
+const stopTimeout = 5 * time.Second
 
 func (r *failshut) Close() error { return stopSystem(r.sys) }
 
 func stopSystem(s *actors.System) error {
-	ctx, cancel := context.WithTimeout(context.Background(), stopMax)
+	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
 	if err := s.Stop(ctx); err != nil {
 		return err
@@ -266,7 +266,7 @@ func (f Failshut) Pair(ctx context.Context, turn func(load.Message) bool) (load.
 		return func(m load.Message) {
 			if turn(m) {
 				m.Seq++
-				_ = to.Tell(m) // the only message there is: it cannot be refused
+				_ = to.Tell(m) // cannot be refused: only one message is in flight
 			}
 		}
 	}
@@ -278,7 +278,7 @@ func (f Failshut) Pair(ctx context.Context, turn func(load.Message) bool) (load.
 	}
 	for _, ref := range []actors.Ref[load.Message]{p.first, second} {
 		if err == nil {
-			err = opened(ctx, ref)
+			err = waitOpen(ctx, ref)
 		}
 	}
 	if err != nil {

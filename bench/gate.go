@@ -8,34 +8,35 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/bench/load"
+	"github.com/failshut/failshut/internal/meter"
 	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 )
 
-// ErrGate says that a benchmark of the gate was asked for something that there is not.
+// ErrGate is wrapped by the error returned for an invalid [GateConfig].
 var ErrGate = errors.New("bench gate")
 
-// GateConfig is a benchmark of the gate: one order after the other is checked in six scopes by every control, and ends by a fact of the venue.
+// GateConfig configures [Gate].
 type GateConfig struct {
 	Defs       strategy.Defs
-	Duration   time.Duration // of each run, at most 20 s
+	Duration   time.Duration // length of each run, at most 20 s
 	Runs       int
 	Thresholds []string
-	Progress   func(run, of int, what string) // told before each run; nil: nobody
+	Progress   func(run, of int, what string) // optional; called before each run
 }
 
-// longestGate keeps a run within one permission.
-const longestGate = 20 * time.Second
+// maxGateDuration keeps a run within one trading lease, which the benchmark does not renew.
+const maxGateDuration = 20 * time.Second
 
-// Validate lists every mistake.
+// Validate returns an error that lists every invalid field.
 func (c GateConfig) Validate() error {
 	var errs []error
-	if c.Duration <= 0 || c.Duration > longestGate || c.Runs < 1 {
-		errs = append(errs, fmt.Errorf("duration = %s and runs = %d, want more than 0, and at most %s each", c.Duration, c.Runs, longestGate))
+	if c.Duration <= 0 || c.Duration > maxGateDuration || c.Runs < 1 {
+		errs = append(errs, fmt.Errorf("duration = %s and runs = %d, want both above 0 and a duration of at most %s", c.Duration, c.Runs, maxGateDuration))
 	}
-	if _, err := judge(c.Thresholds, deskFigures(Row{})); err != nil {
+	if _, err := checkThresholds(c.Thresholds, orderFigures(Row{})); err != nil {
 		errs = append(errs, err)
 	}
 	if len(errs) == 0 {
@@ -44,21 +45,22 @@ func (c GateConfig) Validate() error {
 	return fmt.Errorf("%w: %w", ErrGate, errors.Join(errs...))
 }
 
-// What the targets ask for.
+// Performance targets.
 const (
 	gateMedian = 400 // ns
 	gateTail   = 2000
 	gateRate   = 2_000_000
 )
 
-// Gate measures checks. A check's time has both readings of the clock in it; its order's end has not.
+// Gate measures pre-trade risk checks on one goroutine, with every control enabled in all six limit
+// scopes. The latency includes two clock readings but not the release of the order's exposure.
 func Gate(ctx context.Context, cfg GateConfig) (Answer, error) {
 	if err := cfg.Validate(); err != nil {
 		return Answer{}, err
 	}
 	a := Answer{Schema: Schema, Bench: "gate", Mode: "six scopes, every control", Machine: machine(), Notes: []string{
-		"a limit order of one account, buy and sell in turns, clock included; it ends by a report of the venue, which is not timed",
-		"rates are of the checks alone, on one core; duplicates are compared over a millisecond, so that as many fit, and one in a thousand says the same",
+		"alternating buy and sell limit orders for one account; latency includes reading the clock, but not closing the order",
+		"the rate counts only time spent in checks, on one core; orders repeat every 1,000 and the duplicate window is 1 ms",
 	}}
 	for i := range cfg.Runs {
 		if cfg.Progress != nil {
@@ -72,18 +74,18 @@ func Gate(ctx context.Context, cfg GateConfig) (Answer, error) {
 	}
 	a.Median = medianOf(a.Runs)
 	a.Medians = []Row{a.Median}
-	figures := deskFigures(a.Median)
+	figures := orderFigures(a.Median)
 	a.Targets = []Target{
-		atMost("check p50, ns", new(figures["p50"]), gateMedian), atMost("check p99, ns", new(figures["p99"]), gateTail),
-		atMost("allocations a check", new(figures["allocs_per_op"]), 0), atLeast("checks a second on a core", new(figures["achieved"]), gateRate),
+		atMost("check latency p50 (ns)", new(figures["p50"]), gateMedian), atMost("check latency p99 (ns)", new(figures["p99"]), gateTail),
+		atMost("allocations per check", new(figures["allocs_per_op"]), 0), atLeast("checks per second on one core", new(figures["achieved"]), gateRate),
 	}
 	var err error
-	a.Thresholds, err = judge(cfg.Thresholds, figures)
+	a.Thresholds, err = checkThresholds(cfg.Thresholds, figures)
 	return a, err
 }
 
 func (c GateConfig) run(ctx context.Context) (Row, error) {
-	g, err := openGated(c.Defs)
+	g, err := openGateRig(c.Defs)
 	if err != nil {
 		return Row{}, err
 	}
@@ -104,14 +106,14 @@ func (c GateConfig) run(ctx context.Context) (Row, error) {
 		spent += d
 		return err
 	}
-	for range 2 * len(ids) { // tables reach their size
+	for range 2 * len(ids) { // warm up until the gate's tables stop growing
 		if err := pass(); err != nil {
 			return Row{}, err
 		}
 	}
 	took, spent, n = load.NewLatencies(), 0, 0
-	m := startMeter()
-	for end := m.start.Add(c.Duration); ctx.Err() == nil; {
+	m := meter.Start()
+	for end := m.Began.Add(c.Duration); ctx.Err() == nil; {
 		for range 1000 {
 			if err := pass(); err != nil {
 				return Row{}, err
@@ -121,14 +123,14 @@ func (c GateConfig) run(ctx context.Context) (Row, error) {
 			break
 		}
 	}
-	row := m.row(max(1, n))
+	row := stopRow(m, max(1, n))
 	row.System, row.Achieved = "gate", int64(float64(n)/max(spent.Seconds(), 1e-9))
-	row.times(took)
+	row.setLatencies(took)
 	return row, ctx.Err()
 }
 
-// gated is the risk of one node whose gate is open, and a book that is always live.
-type gated struct {
+// gateRig is a risk engine with an open gate and a constant, live price.
+type gateRig struct {
 	gate     *risk.Gate
 	traded   market.Instrument
 	strategy string
@@ -139,8 +141,8 @@ type gated struct {
 	queue  []risk.Message
 }
 
-// turn lets the holder do what there is to do.
-func (g *gated) turn() {
+// step delivers the queued messages to the lease holder.
+func (g *gateRig) step() {
 	now := g.reading(time.Now())
 	for len(g.queue) > 0 {
 		m := g.queue[0]
@@ -151,22 +153,23 @@ func (g *gated) turn() {
 	}
 }
 
-// gateMid is the middle of the book.
+// gateMid is the mid price.
 const gateMid = 100 * market.Price(market.Unit)
 
-// gatePrices is how many orders are all different: within the collar, and few enough that duplicates are found.
+// gatePrices is the number of distinct order prices. It is small enough to stay inside the collar
+// and to exercise the duplicate check.
 const gatePrices = 1000
 
-// Price is the book of gated: no gate is measured by how a board is read.
-func (g *gated) Price(i market.Instrument) (risk.Price, bool) {
+// Price returns a constant quote, so that the measurement excludes reading market data.
+func (g *gateRig) Price(i market.Instrument) (risk.Price, bool) {
 	return risk.Price{Bid: gateMid - 1e7, Ask: gateMid + 1e7, Last: gateMid, State: risk.PriceLive, Mono: 1}, i == g.traded
 }
 
-func (g *gated) reading(now time.Time) risk.Reading {
+func (g *gateRig) reading(now time.Time) risk.Reading {
 	return risk.Reading{Wall: now.UnixNano(), Mono: int64(now.Sub(g.start)) + 1}
 }
 
-func (g *gated) order(n uint64, id market.ClOrdID) risk.Intent {
+func (g *gateRig) order(n uint64, id market.ClOrdID) risk.Intent {
 	in := risk.Intent{
 		ID: id, Account: nodeplan.PaperAccount, Strategy: g.strategy, Instrument: g.traded, Side: market.Buy, Type: market.Limit, TIF: market.Day,
 		Qty: market.Unit, Price: gateMid - market.Price(n%gatePrices)*1e7,
@@ -177,8 +180,8 @@ func (g *gated) order(n uint64, id market.ClOrdID) risk.Intent {
 	return in
 }
 
-func openGated(defs strategy.Defs) (*gated, error) {
-	g := &gated{traded: market.MustListed("SIM", "ACME"), strategy: "cross", start: time.Now()}
+func openGateRig(defs strategy.Defs) (*gateRig, error) {
+	g := &gateRig{traded: market.MustListed("SIM", "ACME"), strategy: "cross", start: time.Now()}
 	plan, err := nodeplan.Paper("SIM", []market.Instrument{g.traded}, g.strategy, defs)
 	if err != nil {
 		return nil, err
@@ -187,41 +190,41 @@ func openGated(defs strategy.Defs) (*gated, error) {
 	c.Controls.MaxAge, c.Controls.DuplicateWindow = time.Hour, time.Millisecond
 	for i := range c.Limits {
 		if l := &c.Limits[i]; l.Measure == risk.SubmitRate || l.Measure == risk.SubmitBurst || l.Measure == risk.MaxOrderToTrade {
-			l.Value = mostMoney
+			l.Value = highLimit
 		}
 	}
 	catalogue, err := market.NewCatalogue(plan.Contracts)
 	if err != nil {
 		return nil, err
 	}
-	desk, err := risk.NewDesk(c, risk.Parts{Nonce: 1, Catalogue: catalogue, Prices: g, Trips: &risk.MemTrips{}})
+	engine, err := risk.NewEngine(c, risk.Deps{Nonce: 1, Catalogue: catalogue, Prices: g, Trips: &risk.MemTrips{}})
 	if err != nil {
 		return nil, err
 	}
-	g.gate = desk.Gate(nodeplan.PaperAccount)
+	g.gate = engine.Gate(nodeplan.PaperAccount)
 	g.gate.Restore(nil, nil)
-	g.log = risk.NewMemoryLog(desk.Machine(), 1)
-	g.holder = risk.NewHolder(desk, g.log, "bench")
+	g.log = risk.NewMemoryLog(engine.Machine(), 1)
+	g.holder = risk.NewHolder(engine, g.log, "bench")
 	g.queue = []risk.Message{
 		risk.Leading{Term: 1, Yes: true},
 		risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 1},
 		risk.Session{Account: nodeplan.PaperAccount, Up: true},
 		risk.Reconciled{Account: nodeplan.PaperAccount, Epoch: 1},
 	}
-	desk.Post(func(m risk.Message) error {
+	engine.Post(func(m risk.Message) error {
 		g.queue = append(g.queue, m)
 		return nil
 	})
-	for end := g.start.Add(deskWait); time.Now().Before(end); g.queue = append(g.queue, risk.Renew{}) {
-		g.turn()
-		if !desk.Gatez(g.reading(time.Now()), "").Open {
+	for end := g.start.Add(waitTimeout); time.Now().Before(end); g.queue = append(g.queue, risk.Renew{}) {
+		g.step()
+		if !engine.Gatez(g.reading(time.Now()), "").Open {
 			continue
 		}
 		_, err := g.gate.Check(g.order(0, "00BENCH"), g.reading(time.Now()))
 		g.gate.Veto("00BENCH")
-		if !errors.Is(err, risk.ErrNoCapacity) { // the holder asks for capacity at its next turn
+		if !errors.Is(err, risk.ErrNoCapacity) { // otherwise the next step requests capacity
 			return g, err
 		}
 	}
-	return nil, fmt.Errorf("%w: the gate did not open: %+v", errRig, desk.Gatez(g.reading(time.Now()), "").Why)
+	return nil, fmt.Errorf("%w: the gate did not open: %+v", errRig, engine.Gatez(g.reading(time.Now()), "").Why)
 }

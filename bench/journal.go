@@ -12,24 +12,25 @@ import (
 
 	"github.com/failshut/failshut/bench/load"
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/meter"
 )
 
-// ErrJournal says that a benchmark of the journal was asked for something that there is not.
+// ErrJournal is wrapped by the error returned for an invalid [JournalConfig].
 var ErrJournal = errors.New("bench journal")
 
-// JournalConfig is a benchmark of the journal on a real disk.
+// JournalConfig configures [Journal].
 type JournalConfig struct {
-	Dir        string // on the disk to be measured; a folder in it is made and removed
-	Producers  int    // each waits until its record is durable, and appends the next
-	Bytes      int    // of a record's body
+	Dir        string // parent of the temporary directory, on the disk to measure
+	Producers  int    // number of concurrent writers
+	Bytes      int    // size of each record's body
 	Duration   time.Duration
 	Runs       int
 	Thresholds []string
-	// Progress is told before each run; nil: nobody.
+	// Progress, if not nil, is called before each run.
 	Progress func(run, of int, what string)
 }
 
-// Validate lists every mistake.
+// Validate returns an error that lists every invalid field.
 func (c JournalConfig) Validate() error {
 	var errs []error
 	if c.Producers < 1 || c.Producers > 4096 {
@@ -41,7 +42,7 @@ func (c JournalConfig) Validate() error {
 	if c.Duration <= 0 || c.Runs < 1 {
 		errs = append(errs, fmt.Errorf("duration = %s and runs = %d, want more than 0", c.Duration, c.Runs))
 	}
-	if _, err := judge(c.Thresholds, journalFigures(Row{Journaled: &Journaled{}})); err != nil {
+	if _, err := checkThresholds(c.Thresholds, journalFigures(Row{Journaled: &Journaled{}})); err != nil {
 		errs = append(errs, err)
 	}
 	if len(errs) == 0 {
@@ -50,30 +51,31 @@ func (c JournalConfig) Validate() error {
 	return fmt.Errorf("%w: %w", ErrJournal, errors.Join(errs...))
 }
 
-// Journaled are the figures of a row that the journal alone has.
+// Journaled holds the results that are specific to the journal benchmark.
 type Journaled struct {
 	Records  uint64 `json:"records"`
 	Batches  uint64 `json:"batches"`
-	Segments uint64 `json:"segments"` // that were begun
-	Syncs    uint64 `json:"syncs"`    // fdatasync calls but for those of a segment's beginning, two each
+	Segments uint64 `json:"segments"` // segment files started
+	Syncs    uint64 `json:"syncs"`    // fdatasync calls, excluding the two that start each segment
 }
 
-// What the target asks for.
+// journalRate is the target number of durable records per second.
 const journalRate = 30_000
 
-// Journal appends from many producers, each of which waits until its record is durable, and beside it, in the same runs, writes and
-// syncs a file of its own one record at a time: what the disk does without us.
+// Journal measures journal throughput and latency on a real disk. Each producer waits until its
+// record is durable before it appends the next. Each run also measures a plain write and fdatasync
+// as a baseline.
 func Journal(ctx context.Context, cfg JournalConfig) (Answer, error) {
 	if err := cfg.Validate(); err != nil {
 		return Answer{}, err
 	}
 	dir, err := os.MkdirTemp(cfg.Dir, "failshut-bench-journal-")
 	if err != nil {
-		return Answer{}, fmt.Errorf("folder for the journal: %w", err)
+		return Answer{}, fmt.Errorf("create journal directory: %w", err)
 	}
 	a := Answer{Schema: Schema, Bench: "journal", Mode: fmt.Sprintf("%d producers of %d bytes", cfg.Producers, cfg.Bytes), Machine: machine(), Notes: []string{
-		"each producer waits until its record is durable; p50 to max are from its append to that",
-		"bare: one frame of the same size written and fdatasynced, again and again, by one writer",
+		"latency runs from an append until the record is durable; each producer has one record in flight",
+		"bare fdatasync: baseline of one writer that repeatedly writes and syncs a record of the same size",
 	}}
 	err = cfg.runs(ctx, dir, &a)
 	if err := errors.Join(err, os.RemoveAll(dir)); err != nil {
@@ -82,11 +84,11 @@ func Journal(ctx context.Context, cfg JournalConfig) (Answer, error) {
 	bare, ours := medianSystem(a.Runs, bareSync), medianSystem(a.Runs, ourJournal)
 	a.Medians, a.Median = []Row{bare, ours}, ours
 	a.Targets = journalTargets(bare, ours)
-	a.Thresholds, err = judge(cfg.Thresholds, journalFigures(ours))
+	a.Thresholds, err = checkThresholds(cfg.Thresholds, journalFigures(ours))
 	return a, err
 }
 
-// The systems of this benchmark.
+// Values of Row.System. They appear in JSON and must not change.
 const (
 	bareSync   = "bare fdatasync"
 	ourJournal = "journal"
@@ -128,13 +130,13 @@ func journalTargets(bare, ours Row) []Target {
 		times = new(rate / float64(bare.Achieved))
 	}
 	return []Target{
-		atLeast("durable records a second", &rate, journalRate),
-		atMost("fdatasync calls a batch", perBatch, 1),
-		atLeast("durable records a second, times a bare fdatasync's", times, 1),
+		atLeast("durable records per second", &rate, journalRate),
+		atMost("fdatasync calls per batch", perBatch, 1),
+		atLeast("throughput relative to bare fdatasync", times, 1),
 	}
 }
 
-// journalFigures are what a threshold may name.
+// journalFigures returns the figures that a threshold can refer to.
 func journalFigures(r Row) map[string]float64 {
 	out := map[string]float64{
 		"achieved": float64(r.Achieved), "allocs_per_op": r.AllocsPerOp, "records_per_sync": 0, "syncs_per_batch": 0, "p50": 0, "p99": 0,
@@ -153,18 +155,18 @@ func journalFigures(r Row) map[string]float64 {
 	return out
 }
 
-// bare writes and syncs one frame after the other.
+// bare measures the baseline: it writes and syncs one frame at a time to a plain file.
 func (c JournalConfig) bare(ctx context.Context, name string) (Row, error) {
 	const size = 64 << 20
 	f, err := journal.OS().Create(name)
 	if err != nil {
 		return Row{}, err
 	}
-	frame := make([]byte, (c.Bytes+39)&^7) // a frame's head is 32 bytes, and it ends at a multiple of 8
+	frame := make([]byte, (c.Bytes+39)&^7) // 32-byte header, padded to a multiple of 8
 	took := load.NewLatencies()
 	err = f.Allocate(size)
-	m, n := startMeter(), uint64(0)
-	for end := m.start.Add(c.Duration); err == nil && ctx.Err() == nil; n++ {
+	m, n := meter.Start(), uint64(0)
+	for end := m.Began.Add(c.Duration); err == nil && ctx.Err() == nil; n++ {
 		begin := time.Now()
 		if !begin.Before(end) {
 			break
@@ -174,52 +176,52 @@ func (c JournalConfig) bare(ctx context.Context, name string) (Row, error) {
 		}
 		took.Record(time.Since(begin).Nanoseconds())
 	}
-	row := m.row(max(1, n))
+	row := stopRow(m, max(1, n))
 	row.System, row.Journaled = bareSync, &Journaled{Records: n, Batches: n, Syncs: n}
-	row.times(took)
+	row.setLatencies(took)
 	return row, errors.Join(err, f.Close(), ctx.Err())
 }
 
-func (r *Row) times(l *load.Latencies) {
+func (r *Row) setLatencies(l *load.Latencies) {
 	p, ok := l.Percentiles()
 	if ok {
 		r.P50, r.P90, r.P99, r.P999, r.P9999, r.Max = &p.P50, &p.P90, &p.P99, &p.P999, &p.P9999, &p.Max
 	}
 }
 
-// counting counts what is synced.
-type counting struct {
+// countingFS counts the Sync calls on its files.
+type countingFS struct {
 	journal.FS
 	syncs atomic.Uint64
 }
 
 type countingFile struct {
 	journal.File
-	fs *counting
+	fs *countingFS
 }
 
-// Create counts the syncs of a new file.
-func (c *counting) Create(name string) (journal.File, error) { return c.counted(c.FS.Create(name)) }
+// Create implements journal.FS.
+func (c *countingFS) Create(name string) (journal.File, error) { return c.counted(c.FS.Create(name)) }
 
-// Open counts the syncs of a file that is there.
-func (c *counting) Open(name string) (journal.File, error) { return c.counted(c.FS.Open(name)) }
+// Open implements journal.FS.
+func (c *countingFS) Open(name string) (journal.File, error) { return c.counted(c.FS.Open(name)) }
 
-func (c *counting) counted(f journal.File, err error) (journal.File, error) {
+func (c *countingFS) counted(f journal.File, err error) (journal.File, error) {
 	if err != nil {
 		return nil, err
 	}
 	return countingFile{f, c}, nil
 }
 
-// Sync counts itself.
+// Sync counts the call and syncs the file.
 func (f countingFile) Sync() error {
 	f.fs.syncs.Add(1)
 	return f.File.Sync()
 }
 
-// journal has the producers append, each waiting for its record.
+// journal performs one run on a new journal in dir.
 func (c JournalConfig) journal(ctx context.Context, dir string) (Row, error) {
-	fs := &counting{FS: journal.OS()}
+	fs := &countingFS{FS: journal.OS()}
 	var seen Journaled
 	durable := sync.NewCond(&sync.Mutex{})
 	l, _, err := journal.Open(fs, dir, journal.Options{
@@ -243,18 +245,18 @@ func (c JournalConfig) journal(ctx context.Context, dir string) (Row, error) {
 	running, cancel := context.WithCancel(ctx)
 	ended := make(chan error, 1)
 	go func() { ended <- l.Run(running) }()
-	m := startMeter()
-	took, err := c.produce(running, l, durable, m.start.Add(c.Duration))
-	row := m.row(max(1, uint64(took.Count())))
+	m := meter.Start()
+	took, err := c.produce(running, l, durable, m.Began.Add(c.Duration))
+	row := stopRow(m, max(1, uint64(took.Count())))
 	cancel()
 	err = errors.Join(err, <-ended, ctx.Err())
 	seen.Syncs = fs.syncs.Load() - before - 2*seen.Segments
 	row.System, row.Journaled = ourJournal, &seen
-	row.times(took)
+	row.setLatencies(took)
 	return row, errors.Join(err, l.Close())
 }
 
-// produce returns how long each record took to be durable.
+// produce runs the producers until end and returns how long each record took to become durable.
 func (c JournalConfig) produce(ctx context.Context, l *journal.Log, durable *sync.Cond, end time.Time) (*load.Latencies, error) {
 	var all sync.WaitGroup
 	each, errs := make([]*load.Latencies, c.Producers), make([]error, c.Producers)

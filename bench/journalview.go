@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// JournalView is an answer about the journal as a person reads it.
+// JournalView is a journal result formatted for display.
 type JournalView struct {
 	Bench   string           `json:"bench"`
 	Machine string           `json:"machine"`
@@ -15,7 +15,7 @@ type JournalView struct {
 	Notes   []ViewNote       `json:"notes"`
 }
 
-// JournalViewRow is a median.
+// JournalViewRow is the formatted median run of one system.
 type JournalViewRow struct {
 	System  string `json:"system"`
 	Rate    string `json:"records/s"`
@@ -26,7 +26,7 @@ type JournalViewRow struct {
 	Allocs  string `json:"allocs/op"`
 }
 
-// JournalView draws the answer for a terminal.
+// JournalView formats a journal result for display.
 func (a Answer) JournalView() JournalView {
 	v := a.View()
 	out := JournalView{
@@ -35,7 +35,7 @@ func (a Answer) JournalView() JournalView {
 	}
 	for _, r := range a.Medians {
 		out.Rows = append(out.Rows, JournalViewRow{
-			System: r.System, Rate: strconv.FormatInt(r.Achieved, 10), PerSync: number(new(journalFigures(r)["records_per_sync"])),
+			System: r.System, Rate: number(figure(&r.Achieved)), PerSync: number(new(journalFigures(r)["records_per_sync"])),
 			P50: nanos(r.P50), P99: nanos(r.P99), Max: nanos(r.Max), Allocs: strconv.FormatFloat(r.AllocsPerOp, 'f', 2, 64),
 		})
 	}

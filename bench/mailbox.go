@@ -12,30 +12,30 @@ import (
 	"github.com/failshut/failshut/bench/load"
 )
 
-// ErrMailbox says that a benchmark of mailboxes was asked for something that there is not.
+// ErrMailbox is wrapped by the error returned for an invalid [MailboxConfig].
 var ErrMailbox = errors.New("bench mailbox")
 
-// MailboxConfig is a benchmark of mailboxes.
+// MailboxConfig configures [Mailbox].
 type MailboxConfig struct {
 	// Mode is one of MailboxModes.
 	Mode string
-	// Rate is that of the mode steady in messages a second; 0: 10, 50 and 80 percent of what the slowest system was
-	// measured to handle.
+	// Rate is the number of messages per second in steady mode. If it is zero, the benchmark runs
+	// at 10%, 50% and 80% of the slowest system's measured capacity.
 	Rate     float64
-	Duration time.Duration // of each run
-	Warmup   time.Duration // before each run
+	Duration time.Duration // length of each run
+	Warmup   time.Duration // unmeasured time before each run
 	Runs     int
-	Seed     uint64 // of the order of runs, and of random schedules
-	// Thresholds bound figures: "[SYSTEM:][CASE:]FIGURE<=NUMBER". Without a system it is that of "failshut". Every row
-	// that is meant must hold.
+	Seed     uint64 // seeds the order of runs and random send schedules
+	// Thresholds are bounds of the form "[SYSTEM:][CASE:]FIGURE<=NUMBER" (or >=). SYSTEM defaults
+	// to "failshut". Every matching row must meet the bound.
 	Thresholds []string
-	// Base is an earlier answer to compare with; nil: none.
+	// Base is an optional earlier result to compare with.
 	Base *Answer
-	// Progress is told before each run; never while one is measured. nil: nobody.
+	// Progress, if not nil, is called before each run and never during a measurement.
 	Progress func(run, of int, what string)
 }
 
-// Validate lists every mistake.
+// Validate returns an error that lists every invalid field.
 func (c MailboxConfig) Validate() error {
 	var errs []error
 	if _, err := mailboxModeOf(c.Mode); err != nil {
@@ -45,10 +45,10 @@ func (c MailboxConfig) Validate() error {
 	case c.Rate < 0:
 		errs = append(errs, fmt.Errorf("rate = %v, want 0 or more", c.Rate))
 	case c.Rate > 0 && c.Mode != "steady":
-		errs = append(errs, fmt.Errorf("rate = %v, want none: the mode %s has its own, and steady alone takes one", c.Rate, c.Mode))
+		errs = append(errs, fmt.Errorf("rate = %v cannot be used with mode %s; it applies only to mode steady", c.Rate, c.Mode))
 	}
 	if c.Duration <= 0 || c.Warmup < 0 {
-		errs = append(errs, fmt.Errorf("duration = %s and warmup = %s, want more than 0 and at least 0", c.Duration, c.Warmup))
+		errs = append(errs, fmt.Errorf("duration = %s and warmup = %s, want a duration above 0 and a warmup of at least 0", c.Duration, c.Warmup))
 	}
 	if c.Runs < 1 {
 		errs = append(errs, fmt.Errorf("runs = %d, want at least 1", c.Runs))
@@ -64,10 +64,11 @@ func (c MailboxConfig) Validate() error {
 	return fmt.Errorf("%w: %w", ErrMailbox, errors.Join(errs...))
 }
 
-// floorTime is how long the machine's own stalls are measured, unless a run is shorter.
+// floorTime is the maximum time spent measuring the noise floor.
 const floorTime = time.Second
 
-// Mailbox runs every system through every case of the mode, Runs times, each time in another order, and gives medians.
+// Mailbox compares Failshut's mailboxes with Go channels under the workload cfg.Mode. It runs each
+// case cfg.Runs times, shuffling the order of the systems, and reports the median runs.
 func Mailbox(ctx context.Context, cfg MailboxConfig) (Answer, error) {
 	if err := cfg.Validate(); err != nil {
 		return Answer{}, err
@@ -90,7 +91,7 @@ func Mailbox(ctx context.Context, cfg MailboxConfig) (Answer, error) {
 	a.Runs, a.Medians, a.distributions = s.rows, s.medians(), s.distributions
 	a.Median = a.Medians[0]
 	a.Targets = mode.targets(a.Medians)
-	if a.Thresholds, err = judgeRows(cfg.Thresholds, a.Medians); err != nil {
+	if a.Thresholds, err = checkRows(cfg.Thresholds, a.Medians); err != nil {
 		return Answer{}, err
 	}
 	if cfg.Base != nil {
@@ -104,13 +105,13 @@ func floorOf(l *load.Latencies) *Floor {
 	return &Floor{P50: p.P50, P99: p.P99, Max: p.Max}
 }
 
-// mailboxCase is one load of a mode.
+// mailboxCase is one parameter set of a workload, such as a number of senders.
 type mailboxCase struct {
 	name string
 	plan load.Plan
 }
 
-// series are the runs of a benchmark.
+// series collects the runs of a mailbox benchmark.
 type series struct {
 	mode  mailboxMode
 	cfg   MailboxConfig
@@ -121,10 +122,10 @@ type series struct {
 	distributions []distribution
 }
 
-// distribution is what all runs of a system and case recorded together.
+// distribution holds the merged latencies of all runs of one system and case.
 type distribution struct {
-	system, kase string
-	latencies    *load.Latencies
+	system, caseName string
+	latencies        *load.Latencies
 }
 
 func (s *series) run(ctx context.Context) error {
@@ -178,16 +179,16 @@ func (s *series) fill(row *Row, o load.Outcome) {
 	row.CPUms, row.GC = o.CPU.Milliseconds(), o.GC
 	row.Refused, row.Dropped, row.Handled = o.Refused, o.Dropped, o.Handled
 	if o.Handled == 0 {
-		row.Note = "nothing was handled in this time"
+		row.Note = "no messages were handled during the run"
 	}
 	s.mode.fill(row, o)
 	if o.Latencies != nil {
-		row.quote(o.Latencies, s.floor)
+		row.setAboveFloor(o.Latencies, s.floor)
 	}
 }
 
-// quote gives the row its percentiles, and voids those under the floor.
-func (r *Row) quote(l, floor *load.Latencies) {
+// setAboveFloor sets the row's percentiles. Those below the noise floor are listed in Void instead.
+func (r *Row) setAboveFloor(l, floor *load.Latencies) {
 	for _, q := range []struct {
 		name    string
 		percent float64
@@ -214,7 +215,7 @@ func (s *series) keep(row Row, l *load.Latencies) {
 		return
 	}
 	for _, d := range s.distributions {
-		if d.system == row.System && d.kase == row.Case {
+		if d.system == row.System && d.caseName == row.Case {
 			d.latencies.Merge(l)
 			return
 		}
@@ -222,7 +223,7 @@ func (s *series) keep(row Row, l *load.Latencies) {
 	s.distributions = append(s.distributions, distribution{row.System, row.Case, l})
 }
 
-// medians gives the run in the middle for each system and case, by its first figure.
+// medians returns the median run of each system and case, ranked by primary figure.
 func (s *series) medians() []Row {
 	var out []Row
 	for _, c := range s.cases {
@@ -237,7 +238,7 @@ func (s *series) medians() []Row {
 			m := middle(of)
 			own := *m.Mailboxed
 			m.Mailboxed = &own
-			figure, ok := m.first()
+			figure, ok := m.primary()
 			if ok && d.Name() == (load.Channel{}).Name() {
 				channel = &figure
 			}
@@ -250,12 +251,12 @@ func (s *series) medians() []Row {
 	return out
 }
 
-// middle is the row in the middle. Rows without a figure come last.
+// middle returns the median row. Rows without a primary figure rank as slowest.
 func middle(rows []Row) Row {
 	sorted := slices.Clone(rows)
 	slices.SortStableFunc(sorted, func(a, b Row) int {
-		x, hasX := a.first()
-		y, hasY := b.first()
+		x, hasX := a.primary()
+		y, hasY := b.primary()
 		switch {
 		case !hasX && !hasY:
 			return 0
@@ -271,8 +272,8 @@ func middle(rows []Row) Row {
 	return sorted[(len(sorted)-1)/2]
 }
 
-// first is the figure by which rows of a mode are compared.
-func (r Row) first() (float64, bool) {
+// primary returns the figure used to rank rows: NsPerOp if it was measured, otherwise P50.
+func (r Row) primary() (float64, bool) {
 	switch {
 	case r.NsPerOp != nil:
 		return *r.NsPerOp, true
@@ -282,31 +283,30 @@ func (r Row) first() (float64, bool) {
 	return 0, false
 }
 
-// compare tells the first figure of each row beside that of an earlier answer.
+// compare returns notes that compare each row's primary figure with the baseline.
 func compare(base, now Answer) []string {
 	var out []string
 	if base.Machine != now.Machine {
-		out = append(out, "compared with an answer of another machine: "+base.Machine.CPU+", "+base.Machine.Go)
+		out = append(out, "the baseline was measured on another machine: "+base.Machine.CPU+", "+base.Machine.Go)
 	}
 	for _, r := range now.Medians {
 		at := slices.IndexFunc(base.Medians, func(b Row) bool { return b.System == r.System && b.Case == r.Case })
 		name := r.System + ", " + r.Case
 		if at < 0 {
-			out = append(out, name+": not in the base")
+			out = append(out, name+": not in the baseline")
 			continue
 		}
-		was, had := base.Medians[at].first()
-		is, has := r.first()
+		was, had := base.Medians[at].primary()
+		is, has := r.primary()
 		if !had || !has || was == 0 {
 			out = append(out, name+": nothing to compare")
 			continue
 		}
-		out = append(out, fmt.Sprintf("%s: %.0f ns, was %.0f ns, %.2f times", name, is, was, is/was))
+		out = append(out, fmt.Sprintf("%s: %.0f ns, was %.0f ns (%.2f times the baseline)", name, is, was, is/was))
 	}
 	return out
 }
 
-// mailboxModeNames lists the modes in the order of the documentation.
 func mailboxModeNames() []string {
 	out := make([]string, 0, len(mailboxModes))
 	for _, m := range mailboxModes {
@@ -315,7 +315,7 @@ func mailboxModeNames() []string {
 	return out
 }
 
-// MailboxModes lists the modes.
+// MailboxModes returns the valid values of [MailboxConfig.Mode], separated by commas.
 func MailboxModes() string { return strings.Join(mailboxModeNames(), ", ") }
 
 func mailboxModeOf(name string) (mailboxMode, error) {

@@ -17,12 +17,12 @@ import (
 	"github.com/failshut/failshut/internal/testing/soak"
 )
 
-func row(system, kase string, p50 int64) bench.Row {
-	return bench.Row{System: system, Case: kase, P50: &p50, P99: new(2 * p50), Mailboxed: &bench.Mailboxed{Handled: 1}}
+func row(system, caseName string, p50 int64) bench.Row {
+	return bench.Row{System: system, Case: caseName, P50: &p50, P99: new(2 * p50), Mailboxed: &bench.Mailboxed{Handled: 1}}
 }
 
-func voidRow(system, kase string) bench.Row {
-	return bench.Row{System: system, Case: kase, Mailboxed: &bench.Mailboxed{Handled: 1, Void: []string{"p50", "p99"}}}
+func voidRow(system, caseName string) bench.Row {
+	return bench.Row{System: system, Case: caseName, Mailboxed: &bench.Mailboxed{Handled: 1, Void: []string{"p50", "p99"}}}
 }
 
 func TestAPercentileUnderTheFloorIsVoid(t *testing.T) {
@@ -97,7 +97,7 @@ func TestTheMiddleRowAndItsComparison(t *testing.T) {
 	base := bench.Answer{Medians: []bench.Row{row("a", "x", 100), voidRow("a", "y")}}
 	now := bench.Answer{Medians: []bench.Row{row("a", "x", 150), row("a", "y", 1), row("b", "x", 1)}}
 	notes := bench.Compare(base, now)
-	for i, want := range []string{"1.50 times", "nothing to compare", "not in the base"} {
+	for i, want := range []string{"1.50 times", "nothing to compare", "not in the baseline"} {
 		if i >= len(notes) || !strings.Contains(notes[i], want) {
 			t.Errorf("notes = %q, want %q at %d", notes, want, i)
 		}

@@ -9,35 +9,35 @@ import (
 	"github.com/failshut/failshut/bench/load"
 )
 
-// mailboxMode is one kind of load.
+// mailboxMode defines one workload.
 type mailboxMode struct {
 	name    string
-	closed  bool // each message waits for the one before
+	closed  bool // closed loop: each message is sent after the previous one is handled
 	notes   []string
-	systems []load.Driver // the channel first: the others are measured by it
+	systems []load.Driver // the channel comes first, because it is the baseline
 	cases   func(ctx context.Context, cfg MailboxConfig) ([]mailboxCase, error)
 	run     func(ctx context.Context, d load.Driver, p load.Plan) (load.Outcome, error)
 	fill    func(r *Row, o load.Outcome)
 	targets func(medians []Row) []Target
 }
 
-// What the loads have in common.
+// Workload parameters.
 const (
-	dataRoom    = 8192 // the lane Data by default
-	cancelRoom  = 65_536
-	burstSize   = 10_000
-	quotedKeys  = 1000
-	wakeRate    = 1000.0
-	slowHandler = 2 * time.Microsecond
-	fastHandler = time.Microsecond
+	dataCapacity   = 8192 // default capacity of the data lane
+	cancelCapacity = 65_536
+	burstSize      = 10_000
+	quotedKeys     = 1000
+	wakeRate       = 1000.0
+	slowHandler    = 2 * time.Microsecond
+	fastHandler    = time.Microsecond
 )
 
 var (
 	parked    = []load.Driver{load.Channel{}, Failshut{}, Failshut{Where: Pinned}}
 	withSpin  = append(slices.Clip(parked), Failshut{Where: PinnedSpin})
 	withLoop  = append(slices.Clip(parked), Failshut{Where: OneGoroutine})
-	fullSpeed = "senders wait for room in the way of the system; ns_per_op is time over messages handled"
-	openLoop  = "open loop: each latency counts from the time at which the message was to be sent, constant gaps"
+	fullSpeed = "senders block while the queue is full; ns/op is elapsed time divided by messages handled"
+	openLoop  = "open loop at a constant rate: latency is measured from each message's scheduled send time"
 )
 
 var mailboxModes = []mailboxMode{
@@ -46,48 +46,48 @@ var mailboxModes = []mailboxMode{
 		"pingpong", true,
 		[]string{"latencies are whole round trips, two messages each"},
 		withLoop,
-		oneCase("pair", load.Plan{}), load.PingPong, noMore, pingPongTargets,
+		oneCase("pair", load.Plan{}), load.PingPong, noExtraFigures, pingPongTargets,
 	},
-	{"steady", false, []string{openLoop}, withSpin, steadyCases, load.Steady, noMore, steadyTargets},
+	{"steady", false, []string{openLoop}, withSpin, steadyCases, load.Steady, noExtraFigures, steadyTargets},
 	{
 		"wake", false,
 		[]string{openLoop, "one message each millisecond: the receiver sleeps between them"},
 		withSpin,
-		oneCase("1000/s", load.Plan{Rate: wakeRate, Pace: load.Constant, Capacity: dataRoom}), load.Steady, noMore, wakeTargets,
+		oneCase("1000/s", load.Plan{Rate: wakeRate, Pace: load.Constant, Capacity: dataCapacity}), load.Steady, noExtraFigures, wakeTargets,
 	},
 	{"fanin", false, []string{fullSpeed}, parked, atFullSpeed(1, 4, 16, 64, 1000), load.Throughput, fanInRow, fanInTargets},
 	{
 		"overload", false,
-		[]string{"one sender at full speed, 2 µs of work a message; latencies are the ages of what was handled"},
+		[]string{"one sender at full speed, 2 µs of work per message; latency is the age of a message when handled"},
 		parked,
-		oneCase("2 µs", load.Plan{Capacity: dataRoom, Work: slowHandler}), load.Overload, overloadRow, overloadTargets,
+		oneCase("2 µs", load.Plan{Capacity: dataCapacity, Work: slowHandler}), load.Overload, overloadRow, overloadTargets,
 	},
 	{
 		"cancel", false,
-		[]string{"100 cancels a second beside a full data lane that is pushed at 200 %; idle_p99 is without data"},
+		[]string{"100 cancels per second while data arrives at twice the handler's capacity; idle p99 is measured without data"},
 		parked,
-		oneCase("full", load.Plan{Capacity: cancelRoom, Work: fastHandler}), load.CancelLane, cancelRow, cancelTargets,
+		oneCase("full", load.Plan{Capacity: cancelCapacity, Work: fastHandler}), load.CancelLane, cancelRow, cancelTargets,
 	},
 	{
 		"conflate", false,
 		[]string{
-			"one sender at full speed, quotes of 1,000 instruments in turn, 2 µs of work each; ns_per_op is that of an offer",
-			"latencies are the ages of the quotes handled; behind counts instruments whose last quote never came",
+			"one sender cycles through quotes for 1,000 instruments at full speed, 2 µs of work each; ns/op is per quote sent",
+			"latency is the age of a quote when handled; \"behind\" counts instruments whose last quote was lost",
 		},
 		[]load.Driver{load.Channel{}, Failshut{}, Failshut{Conflates: true}},
-		oneCase("1000 keys", load.Plan{Keys: quotedKeys, Capacity: dataRoom, Work: slowHandler}), load.Conflate, conflateRow, conflateTargets,
+		oneCase("1000 keys", load.Plan{Keys: quotedKeys, Capacity: dataCapacity, Work: slowHandler}), load.Conflate, conflateRow, conflateTargets,
 	},
 	{
 		"suspended", false,
-		[]string{"one sender at full speed to a receiver that is being started; ns_per_op is that of a refusal; p50 from the end of that to a message handled"},
+		[]string{"the receiver is still starting; ns/op is per refused message, and p50 is the time from resuming to the first message handled"},
 		parked,
-		oneCase("starting", load.Plan{Capacity: dataRoom}), load.Suspended, offeredRow, suspendedTargets,
+		oneCase("starting", load.Plan{Capacity: dataCapacity}), load.Suspended, offeredRow, suspendedTargets,
 	},
 	{
 		"burst", false,
-		[]string{openLoop, "10,000 messages fall due together, ten times a second"},
+		[]string{openLoop, "bursts of 10,000 messages, ten times per second"},
 		parked,
-		oneCase("10000", load.Plan{Rate: 10 * burstSize, Pace: load.Constant, Capacity: 2 * burstSize, Burst: burstSize}), load.Steady, noMore, noTargets,
+		oneCase("10000", load.Plan{Rate: 10 * burstSize, Pace: load.Constant, Capacity: 2 * burstSize, Burst: burstSize}), load.Steady, noExtraFigures, noTargets,
 	},
 }
 
@@ -110,23 +110,24 @@ func atFullSpeed(senders ...int) func(context.Context, MailboxConfig) ([]mailbox
 			if n == 1 {
 				name = "1 sender"
 			}
-			out = append(out, mailboxCase{name, cfg.plan(load.Plan{Senders: n, Capacity: dataRoom})})
+			out = append(out, mailboxCase{name, cfg.plan(load.Plan{Senders: n, Capacity: dataCapacity})})
 		}
 		return out, nil
 	}
 }
 
-// steadyCases are the rate asked for, or shares of what the slowest system can do: above that nothing can be compared.
+// steadyCases returns one case at cfg.Rate or, by default, three at fractions of the slowest
+// system's capacity. Latencies are not comparable once a system is overloaded.
 func steadyCases(ctx context.Context, cfg MailboxConfig) ([]mailboxCase, error) {
 	plan := func(rate float64) load.Plan {
-		return cfg.plan(load.Plan{Rate: rate, Pace: load.Constant, Capacity: dataRoom})
+		return cfg.plan(load.Plan{Rate: rate, Pace: load.Constant, Capacity: dataCapacity})
 	}
 	if cfg.Rate > 0 {
 		return []mailboxCase{{fmt.Sprintf("%.0f/s", cfg.Rate), plan(cfg.Rate)}}, nil
 	}
 	slowest := 0.0
 	for _, d := range parked {
-		o, err := load.Throughput(ctx, d, load.Plan{Senders: 1, Capacity: dataRoom, Warmup: cfg.Warmup / 2, Duration: cfg.Duration / 2})
+		o, err := load.Throughput(ctx, d, load.Plan{Senders: 1, Capacity: dataCapacity, Warmup: cfg.Warmup / 2, Duration: cfg.Duration / 2})
 		if err != nil {
 			return nil, fmt.Errorf("measure the capacity of %s: %w", d.Name(), err)
 		}
@@ -135,7 +136,7 @@ func steadyCases(ctx context.Context, cfg MailboxConfig) ([]mailboxCase, error) 
 		}
 	}
 	if slowest <= 0 {
-		return nil, fmt.Errorf("%w: no capacity measured in %s, want a longer duration", ErrMailbox, cfg.Duration)
+		return nil, fmt.Errorf("%w: a system handled no messages with duration %s; use a longer duration", ErrMailbox, cfg.Duration)
 	}
 	var out []mailboxCase
 	for _, share := range []int{10, 50, 80} {
@@ -145,16 +146,16 @@ func steadyCases(ctx context.Context, cfg MailboxConfig) ([]mailboxCase, error) 
 	return out, nil
 }
 
-func noMore(*Row, load.Outcome) {}
+func noExtraFigures(*Row, load.Outcome) {}
 
 func fullSpeedRow(r *Row, o load.Outcome) { r.NsPerOp = new(o.NsPerOp()) }
 
-// offeredRow gives the time of an offer, which is not that of a message handled.
+// offeredRow reports costs per offered message instead of per handled message.
 func offeredRow(r *Row, o load.Outcome) {
 	r.NsPerOp = new(1e9 / o.OfferedRate)
 	r.AllocsPerOp = float64(o.Allocs) / float64(o.Offered)
 	r.BytesPerOp = float64(o.Bytes) / float64(o.Offered)
-	r.Overloaded = false // it is meant to be
+	r.Overloaded = false // overload is intended in these modes
 }
 
 func conflateRow(r *Row, o load.Outcome) {

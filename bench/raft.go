@@ -11,32 +11,34 @@ import (
 
 	"github.com/failshut/failshut/bench/load"
 	"github.com/failshut/failshut/cluster"
+	"github.com/failshut/failshut/internal/meter"
 )
 
-// ErrRaft says that a benchmark of the replicated log was asked for something that there is not, or came to nothing.
+// ErrRaft is wrapped by the errors returned for an invalid [RaftConfig] and for a benchmark cluster
+// that does not recover in time.
 var ErrRaft = errors.New("bench raft")
 
-// RaftConfig is a benchmark of a cluster of three on a real disk.
+// RaftConfig configures [Raft].
 type RaftConfig struct {
-	Dir        string // on the disk to be measured; a folder in it is made and removed
-	Callers    int    // that propose at the same time, each the next command when its last is committed
+	Dir        string // parent of the temporary directory, on the disk to measure
+	Callers    int    // number of concurrent proposers, each with one command in flight
 	Duration   time.Duration
-	Failovers  int // of the project's own times; a quarter as many of the engine's default ones
+	Failovers  int // with Failshut's timeouts; a quarter as many run with hashicorp/raft's defaults
 	Thresholds []string
-	// Progress is told before each step; nil: nobody.
+	// Progress, if not nil, is called before each step.
 	Progress func(run, of int, what string)
 }
 
-// Validate lists every mistake.
+// Validate returns an error that lists every invalid field.
 func (c RaftConfig) Validate() error {
 	var errs []error
 	if c.Callers < 2 || c.Callers > 1024 {
 		errs = append(errs, fmt.Errorf("callers = %d, want 2 to 1024", c.Callers))
 	}
 	if c.Duration <= 0 || c.Failovers < 4 {
-		errs = append(errs, fmt.Errorf("duration = %s and failovers = %d, want more than 0 and at least 4", c.Duration, c.Failovers))
+		errs = append(errs, fmt.Errorf("duration = %s and failovers = %d, want a duration above 0 and at least 4 failovers", c.Duration, c.Failovers))
 	}
-	if _, err := judge(c.Thresholds, raftFigures(nil)); err != nil {
+	if _, err := checkThresholds(c.Thresholds, raftFigures(nil)); err != nil {
 		errs = append(errs, err)
 	}
 	if len(errs) == 0 {
@@ -45,7 +47,7 @@ func (c RaftConfig) Validate() error {
 	return fmt.Errorf("%w: %w", ErrRaft, errors.Join(errs...))
 }
 
-// The systems of this benchmark.
+// Values of Row.System. They appear in JSON and must not change.
 const (
 	oneCaller    = "commit, one caller"
 	manyCallers  = "commit, many callers"
@@ -53,29 +55,30 @@ const (
 	slowFailover = "failover, the engine's default times"
 )
 
-// What the targets ask for.
+// Performance targets.
 const (
-	commitSyncs   = 4   // p50 of a commit, in fdatasyncs
-	callersGain   = 6   // commits a second of many callers, times those of one
+	commitSyncs   = 4   // median commit latency, as a multiple of one fdatasync
+	callersGain   = 6   // throughput of many callers, as a multiple of one caller's
 	failoverP50   = 5e8 // ns
 	failoverWorst = 9e8
 )
 
 const commandSize = 256
 
-// Raft measures how long a command takes until a cluster of three has committed it, and how long the cluster is without a leader when that one is gone: from the cut of its wires until
-// the next one serves its term. Beside it, in the same run, a bare fdatasync and the same cluster with the default times of its engine.
+// Raft measures commit latency and leader failover time in a three-node cluster that runs in this
+// process. Failover is timed from disconnecting the leader until the new leader commits an entry.
+// The baselines are a plain fdatasync and a failover with hashicorp/raft's default timeouts.
 func Raft(ctx context.Context, cfg RaftConfig) (Answer, error) {
 	if err := cfg.Validate(); err != nil {
 		return Answer{}, err
 	}
 	dir, err := os.MkdirTemp(cfg.Dir, "failshut-bench-raft-")
 	if err != nil {
-		return Answer{}, fmt.Errorf("folder for the cluster: %w", err)
+		return Answer{}, fmt.Errorf("create cluster directory: %w", err)
 	}
 	a := Answer{Schema: Schema, Bench: "raft", Mode: fmt.Sprintf("three members in one process, %d callers of %d bytes", cfg.Callers, commandSize), Machine: machine(), Notes: []string{
-		"commit: from the proposal until it is committed and applied at the leader; each member syncs its own log on the one disk",
-		"failover: from the cut of the leader's wires until an entry of the next leader's own is committed",
+		"commit: from a proposal until the leader applies it; all members sync their logs to the same disk",
+		"failover: from disconnecting the leader until the new leader commits an entry; the last row uses hashicorp/raft's default timeouts",
 	}}
 	err = cfg.rows(ctx, dir, &a)
 	if err := errors.Join(err, os.RemoveAll(dir)); err != nil {
@@ -85,16 +88,16 @@ func Raft(ctx context.Context, cfg RaftConfig) (Answer, error) {
 	bare, one, many, failover := a.Runs[0], a.Runs[1], a.Runs[2], a.Runs[3]
 	a.Median = one
 	a.Targets = []Target{
-		atMost("commit p50, times that of a bare fdatasync", ratio(one.P50, bare.P50), commitSyncs),
-		atLeast("commits a second of many callers, times those of one", ratio(&many.Achieved, &one.Achieved), callersGain),
-		atMost("failover p50, ns", figure(failover.P50), failoverP50),
-		atMost("failover p99, ns", figure(failover.P99), failoverWorst),
+		atMost("commit p50, relative to bare fdatasync", ratio(one.P50, bare.P50), commitSyncs),
+		atLeast("throughput of many callers, relative to one", ratio(&many.Achieved, &one.Achieved), callersGain),
+		atMost("failover p50 (ns)", figure(failover.P50), failoverP50),
+		atMost("failover p99 (ns)", figure(failover.P99), failoverWorst),
 	}
-	a.Thresholds, err = judge(cfg.Thresholds, raftFigures(a.Runs))
+	a.Thresholds, err = checkThresholds(cfg.Thresholds, raftFigures(a.Runs))
 	return a, err
 }
 
-// raftFigures are what a threshold may name.
+// raftFigures returns the figures that a threshold can refer to.
 func raftFigures(rows []Row) map[string]float64 {
 	out := map[string]float64{"commit_p50": 0, "commit_p99": 0, "commits": 0, "failover_p50": 0, "failover_p99": 0}
 	for _, r := range rows {
@@ -111,7 +114,7 @@ func raftFigures(rows []Row) map[string]float64 {
 	return out
 }
 
-// rows are the systems, in the order of their names above, behind the bare disk.
+// rows appends five rows to a.Runs: bareSync, oneCaller, manyCallers, ourFailover and slowFailover.
 func (c RaftConfig) rows(ctx context.Context, dir string, a *Answer) error {
 	say := func(step int, what string) {
 		if c.Progress != nil {
@@ -168,13 +171,13 @@ func (c RaftConfig) rows(ctx context.Context, dir string, a *Answer) error {
 	return errors.Join(err, r.close())
 }
 
-// commits has so many callers propose to the leader.
+// commits measures proposals to the leader from the given number of concurrent callers.
 func (c RaftConfig) commits(ctx context.Context, leader *cluster.Node, callers int) (Row, error) {
 	took := make([]*load.Latencies, callers)
 	errs := make([]error, callers)
 	var all sync.WaitGroup
-	m := startMeter()
-	end := m.start.Add(c.Duration)
+	m := meter.Start()
+	end := m.Began.Add(c.Duration)
 	for i := range callers {
 		took[i] = load.NewLatencies()
 		all.Go(func() {
@@ -193,14 +196,14 @@ func (c RaftConfig) commits(ctx context.Context, leader *cluster.Node, callers i
 	for _, other := range took[1:] {
 		sum.Merge(other)
 	}
-	row := m.row(uint64(max(1, sum.Count()))) //nolint:gosec // above 0
-	row.times(sum)
+	row := stopRow(m, uint64(max(1, sum.Count()))) //nolint:gosec // above 0
+	row.setLatencies(sum)
 	return row, errors.Join(append(errs, ctx.Err())...)
 }
 
 func failovers(ctx context.Context, r *raftRig, leader, times int) (Row, error) {
 	took := load.NewLatencies()
-	m := startMeter()
+	m := meter.Start()
 	for range times {
 		next, d, err := r.failover(ctx, leader)
 		if err != nil {
@@ -209,7 +212,7 @@ func failovers(ctx context.Context, r *raftRig, leader, times int) (Row, error) 
 		took.Record(d.Nanoseconds())
 		leader = next
 	}
-	row := m.row(uint64(max(1, times))) //nolint:gosec // above 0
-	row.times(took)
+	row := stopRow(m, uint64(max(1, times))) //nolint:gosec // above 0
+	row.setLatencies(took)
 	return row, nil
 }

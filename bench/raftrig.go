@@ -13,42 +13,44 @@ import (
 	"github.com/failshut/failshut/cluster"
 )
 
-// tally counts the commands that are committed.
-type tally uint64
+// counter is a state machine that counts committed commands.
+type counter uint64
 
-// Apply counts one.
-func (t *tally) Apply(uint64, uint64, []byte) []byte { *t++; return nil }
+// Apply increments the count.
+func (t *counter) Apply(uint64, uint64, []byte) []byte { *t++; return nil }
 
-// Freeze keeps the count as it is.
-func (t *tally) Freeze() func(io.Writer) error {
+// Freeze returns a function that writes a snapshot of the current count.
+func (t *counter) Freeze() func(io.Writer) error {
 	now := binary.LittleEndian.AppendUint64(nil, uint64(*t))
 	return func(w io.Writer) error { _, err := w.Write(now); return err }
 }
 
-// Restore reads a count.
-func (t *tally) Restore(r io.Reader) error { return binary.Read(r, binary.LittleEndian, (*uint64)(t)) }
+// Restore reads the count from a snapshot.
+func (t *counter) Restore(r io.Reader) error {
+	return binary.Read(r, binary.LittleEndian, (*uint64)(t))
+}
 
-// raftRig is a cluster of three members in this process, each with a disk and a wire of its own.
+// raftRig is an in-process cluster of three members, each with its own directory and transport.
 type raftRig struct {
-	members []*raftMember
-	leads   chan leads
-	end     context.CancelFunc
+	members   []*raftMember
+	elections chan election
+	end       context.CancelFunc
 }
 
 type raftMember struct {
 	*cluster.Node
-	wire *wire
-	over chan error
+	transport *transport
+	done      chan error
 }
 
-// leads says that a member serves a term: an entry of its own is committed.
-type leads struct {
+// election records when a new leader committed the first entry of its term.
+type election struct {
 	member int
 	at     time.Time
 }
 
 func openRaft(ctx context.Context, dir string, t cluster.Tuning) (r *raftRig, err error) {
-	r = &raftRig{leads: make(chan leads, 64)}
+	r = &raftRig{elections: make(chan election, 64)}
 	ctx, r.end = context.WithCancel(ctx)
 	defer func() {
 		if err != nil {
@@ -56,24 +58,24 @@ func openRaft(ctx context.Context, dir string, t cluster.Tuning) (r *raftRig, er
 		}
 	}()
 	var peers []cluster.Peer
-	wires := make([]*wire, 3)
+	wires := make([]*transport, 3)
 	for i := range wires {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			return nil, err
 		}
-		wires[i] = &wire{Listener: l}
+		wires[i] = &transport{Listener: l}
 		peers = append(peers, cluster.Peer{ID: fmt.Sprintf("n%d", i+1), Addr: l.Addr().String(), Role: cluster.Voter})
 	}
 	began := time.Now()
 	for i, w := range wires {
 		cfg := cluster.Config{
-			Dir: filepath.Join(dir, peers[i].ID), Cluster: "bench", Node: peers[i].ID, Peers: peers, Wire: w, Machine: new(tally), Tuning: t,
+			Dir: filepath.Join(dir, peers[i].ID), Cluster: "bench", Node: peers[i].ID, Peers: peers, Wire: w, Machine: new(counter), Tuning: t,
 			Instant: func() int64 { return int64(time.Since(began)) + 1 },
 			Duty: func(ctx context.Context, _ uint64) error {
 				select {
-				case r.leads <- leads{i, time.Now()}:
-				default: // nobody has asked for long
+				case r.elections <- election{i, time.Now()}:
+				default: // drop the event if the buffer is full
 				}
 				<-ctx.Done()
 				return nil
@@ -88,7 +90,7 @@ func openRaft(ctx context.Context, dir string, t cluster.Tuning) (r *raftRig, er
 		}
 		m := &raftMember{n, w, make(chan error, 1)}
 		r.members = append(r.members, m)
-		go func() { m.over <- m.Run(ctx) }()
+		go func() { m.done <- m.Run(ctx) }()
 	}
 	return r, nil
 }
@@ -97,57 +99,58 @@ func (r *raftRig) close() error {
 	r.end()
 	var errs []error
 	for _, m := range r.members {
-		errs = append(errs, <-m.over)
+		errs = append(errs, <-m.done)
 	}
 	return errors.Join(errs...)
 }
 
-// electWithin is how long a cluster may be without a leader.
-const electWithin = 30 * time.Second
+// electionTimeout limits how long the benchmark waits for the cluster to recover.
+const electionTimeout = 30 * time.Second
 
-// next waits for a leader that is another than one, -1 for any.
-func (r *raftRig) next(ctx context.Context, than int) (leads, error) {
-	limit := time.NewTimer(electWithin)
+// next waits until a member other than exclude becomes leader. Pass -1 to accept any member.
+func (r *raftRig) next(ctx context.Context, exclude int) (election, error) {
+	limit := time.NewTimer(electionTimeout)
 	defer limit.Stop()
 	for {
 		select {
-		case l := <-r.leads:
-			if l.member != than {
+		case l := <-r.elections:
+			if l.member != exclude {
 				return l, nil
 			}
 		case <-ctx.Done():
-			return leads{}, ctx.Err()
+			return election{}, ctx.Err()
 		case <-limit.C:
-			return leads{}, fmt.Errorf("%w: nobody led for %v", ErrRaft, electWithin)
+			return election{}, fmt.Errorf("%w: no leader was elected within %v", ErrRaft, electionTimeout)
 		}
 	}
 }
 
-// failover cuts the leader off, and returns the next one and how long it took until that one served its term. All three are together again at the end.
+// failover disconnects the leader and times the election of a new one. It then reconnects the old
+// leader, waits for it to catch up and returns the current leader.
 func (r *raftRig) failover(ctx context.Context, leader int) (next int, took time.Duration, err error) {
 	began := time.Now()
-	r.members[leader].wire.cut(true)
+	r.members[leader].transport.setDown(true)
 	l, err := r.next(ctx, leader)
-	r.members[leader].wire.cut(false)
+	r.members[leader].transport.setDown(false)
 	if err != nil {
 		return 0, 0, err
 	}
-	for end := time.Now().Add(electWithin); !r.whole(l.member); {
+	for end := time.Now().Add(electionTimeout); !r.caughtUp(l.member); {
 		if time.Now().After(end) {
-			return 0, 0, fmt.Errorf("%w: a member that was cut off is not back after %v", ErrRaft, electWithin)
+			return 0, 0, fmt.Errorf("%w: the disconnected member did not rejoin within %v", ErrRaft, electionTimeout)
 		}
 		if err := pause(ctx, 20*time.Millisecond); err != nil {
 			return 0, 0, err
 		}
-		for len(r.leads) > 0 { // the one that comes back may unsettle the others
-			l.member = (<-r.leads).member
+		for len(r.elections) > 0 { // the returning member may force another election
+			l.member = (<-r.elections).member
 		}
 	}
 	return l.member, l.at.Sub(began), nil
 }
 
-// whole reports whether a member leads, and has heard from both others that they have its log.
-func (r *raftRig) whole(leader int) bool {
+// caughtUp reports whether the member is the leader and both followers are healthy and up to date.
+func (r *raftRig) caughtUp(leader int) bool {
 	for _, m := range r.members[leader].Members().List {
 		if !m.Leads && (!m.Healthy || m.Lag > 0) {
 			return false

@@ -1,11 +1,8 @@
 package bench
 
-import (
-	"fmt"
-	"strconv"
-)
+import "fmt"
 
-// RaftView is an answer about the replicated log as a person reads it.
+// RaftView is a Raft result formatted for display.
 type RaftView struct {
 	Bench   string        `json:"bench"`
 	Machine string        `json:"machine"`
@@ -15,7 +12,7 @@ type RaftView struct {
 	Notes   []ViewNote    `json:"notes"`
 }
 
-// RaftViewRow is one system.
+// RaftViewRow is one formatted measurement.
 type RaftViewRow struct {
 	System string `json:"system"`
 	Rate   string `json:"a second"`
@@ -24,12 +21,12 @@ type RaftViewRow struct {
 	Max    string `json:"max"`
 }
 
-// RaftView draws the answer for a terminal.
+// RaftView formats a Raft result for display.
 func (a Answer) RaftView() RaftView {
 	v := a.View()
 	out := RaftView{Bench: fmt.Sprintf("raft, %s", a.Mode), Machine: v.Machine, Rows: []RaftViewRow{}, Targets: v.Targets, Bounds: v.Bounds, Notes: v.Notes}
 	for _, r := range a.Medians {
-		out.Rows = append(out.Rows, RaftViewRow{System: r.System, Rate: strconv.FormatInt(r.Achieved, 10), P50: nanos(r.P50), P99: nanos(r.P99), Max: nanos(r.Max)})
+		out.Rows = append(out.Rows, RaftViewRow{System: r.System, Rate: number(figure(&r.Achieved)), P50: nanos(r.P50), P99: nanos(r.P99), Max: nanos(r.Max)})
 	}
 	return out
 }

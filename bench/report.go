@@ -11,12 +11,12 @@ import (
 	"strings"
 )
 
-// WriteHgrm writes the distribution of each system and case, all runs together, in microseconds, each under a comment line
-// that names it. HdrHistogram's plotter reads each part.
+// WriteHgrm writes the latency distribution of each system and case in HdrHistogram's text format,
+// in microseconds. Each section merges all runs and starts with a comment line that names it.
 func (a Answer) WriteHgrm(w io.Writer) error {
 	var errs []error
 	for _, d := range a.distributions {
-		_, err := fmt.Fprintf(w, "#[%s, %s]\n", d.system, d.kase)
+		_, err := fmt.Fprintf(w, "#[%s, %s]\n", d.system, d.caseName)
 		errs = append(errs, err, d.latencies.WriteHgrm(w))
 	}
 	return errors.Join(errs...)
@@ -27,7 +27,7 @@ var reportHTML string
 
 var reportTemplate = template.Must(template.New("report").Parse(reportHTML))
 
-// WriteHTML writes a report that stands alone: the table, the targets, the curve of percentiles, bars of the first figure.
+// WriteHTML writes a self-contained HTML report of a mailbox benchmark, with tables and charts.
 func (a Answer) WriteHTML(w io.Writer) error {
 	r := report{View: a.View(), Curves: a.curves(), Plot: a.plot(), Bars: a.bars()}
 	r.BarsHeight = 26*len(r.Bars) + 6
@@ -41,36 +41,36 @@ type report struct {
 	View
 	Curves     []curve
 	Plot       plot
-	Bars       []barOf
+	Bars       []bar
 	BarsHeight int
 	Colours    []int
 }
 
-// The plot's area in its own units.
+// Chart dimensions, in SVG units.
 const (
 	plotLeft, plotRight = 70.0, 880.0
 	plotTop, plotBottom = 20.0, 340.0
 	plotNines           = 5.0 // the axis ends at 99.999 %
-	barMost             = 500.0
+	barMaxWidth         = 500.0
 )
 
-// curve is the distribution of one system and case as a line of the plot: its colour is the system's, its dashes the case's.
+// curve is one latency distribution in the plot. Colour identifies the system and Dashes the case.
 type curve struct {
 	Name, Points   string
 	Colour, Dashes int
 	LegendY        float64
 }
 
-// tick is a mark of an axis.
+// tick is an axis label.
 type tick struct {
 	At   float64
 	Text string
 }
 
-// plot holds the axes: nines to the right, powers of ten upwards.
+// plot holds the logarithmic axes: percentile on X and latency on Y.
 type plot struct {
 	X, Y []tick
-	// FloorY is where the machine's own p99 stall lies; 0: not in the plot.
+	// FloorY is the position of the p99 noise floor, or 0 if it is outside the plot.
 	FloorY float64
 	low    float64 // powers of ten
 	high   float64
@@ -112,7 +112,7 @@ func (p plot) y(ns int64) float64 {
 	return plotBottom - share*(plotBottom-plotTop)
 }
 
-// x puts a percentile on an axis on which each nine is as wide as the one before.
+// x returns the position of a percentile on an axis where 90, 99 and 99.9 are evenly spaced.
 func (p plot) x(percentile float64) float64 {
 	nines := min(-math.Log10(max(1-percentile/100, 1e-12)), plotNines)
 	return plotLeft + nines/plotNines*(plotRight-plotLeft)
@@ -122,8 +122,8 @@ func (a Answer) curves() []curve {
 	p := a.plot()
 	var out []curve
 	var systems, cases []string
-	for _, m := range a.Medians { // in the order of the table, not that in which they ran
-		at := slices.IndexFunc(a.distributions, func(d distribution) bool { return d.system == m.System && d.kase == m.Case })
+	for _, m := range a.Medians { // use table order, not run order
+		at := slices.IndexFunc(a.distributions, func(d distribution) bool { return d.system == m.System && d.caseName == m.Case })
 		if at < 0 || a.distributions[at].latencies.Count() == 0 {
 			continue
 		}
@@ -140,7 +140,7 @@ func (a Answer) curves() []curve {
 	return out
 }
 
-// ordinal is the place of a word among those seen, which it joins.
+// ordinal returns the index of word in seen, appending it if necessary.
 func ordinal(seen *[]string, word string) int {
 	at := slices.Index(*seen, word)
 	if at < 0 {
@@ -150,39 +150,39 @@ func ordinal(seen *[]string, word string) int {
 	return at
 }
 
-// What the style sheet has.
+// The number of line styles that report.html defines.
 const (
 	curveColours = 8
 	curveDashes  = 5
 )
 
-// barOf is the first figure of a row as a bar, or what became of the messages of an overloaded one.
-type barOf struct {
+// bar shows a row's primary figure or, in overload mode, its handled, refused and dropped messages.
+type bar struct {
 	Name, Text string
 	Y, Width   float64
-	// Refused and Dropped are the shares of a bar of the mode overload.
+	// Refused and Dropped are the widths of those segments in overload mode.
 	Refused, Dropped float64
 }
 
-func (a Answer) bars() []barOf {
+func (a Answer) bars() []bar {
 	most := 0.0
 	for _, r := range a.Medians {
-		if f, ok := r.first(); ok {
+		if f, ok := r.primary(); ok {
 			most = max(most, f)
 		}
 	}
-	var out []barOf
+	var out []bar
 	for _, r := range a.Medians {
-		b := barOf{Name: r.System + ", " + r.Case, Y: float64(26 * len(out)), Text: r.remarks()}
-		switch f, ok := r.first(); {
+		b := bar{Name: r.System + ", " + r.Case, Y: float64(26 * len(out)), Text: r.remarks()}
+		switch f, ok := r.primary(); {
 		case r.Goodput != nil && r.Refused+r.Dropped+r.Handled > 0:
 			all := float64(r.Refused + r.Dropped + r.Handled)
-			b.Width = barMost * float64(r.Handled) / all
-			b.Refused, b.Dropped = barMost*float64(r.Refused)/all, barMost*float64(r.Dropped)/all
+			b.Width = barMaxWidth * float64(r.Handled) / all
+			b.Refused, b.Dropped = barMaxWidth*float64(r.Refused)/all, barMaxWidth*float64(r.Dropped)/all
 			b.Text = fmt.Sprintf("handled %d, refused %d, dropped %d; goodput %.0f %%", r.Handled, r.Refused, r.Dropped, 100**r.Goodput)
 		case ok && most > 0:
 			ns := int64(f)
-			b.Width, b.Text = barMost*f/most, nanos(&ns)
+			b.Width, b.Text = barMaxWidth*f/most, nanos(&ns)
 			if r.VsChannel != nil {
 				b.Text += fmt.Sprintf(" (%.2f × the channel)", *r.VsChannel)
 			}
@@ -193,16 +193,16 @@ func (a Answer) bars() []barOf {
 }
 
 // RefusedX is where the refused part of the bar begins.
-func (b barOf) RefusedX() float64 { return barLeft + b.Width }
+func (b bar) RefusedX() float64 { return barLeft + b.Width }
 
 // DroppedX is where the dropped part begins.
-func (b barOf) DroppedX() float64 { return b.RefusedX() + b.Refused }
+func (b bar) DroppedX() float64 { return b.RefusedX() + b.Refused }
 
-// TextX is where its words begin.
-func (b barOf) TextX() float64 { return b.DroppedX() + b.Dropped + 8 }
+// TextX is where the label begins.
+func (b bar) TextX() float64 { return b.DroppedX() + b.Dropped + 8 }
 
-// TextY is their base line.
-func (b barOf) TextY() float64 { return b.Y + 15 }
+// TextY is the baseline of the label.
+func (b bar) TextY() float64 { return b.Y + 15 }
 
 // barLeft leaves room for the names.
 const barLeft = 260.0

@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// rowBound is a threshold on a figure of some rows.
+// rowBound is a threshold that applies to selected rows.
 type rowBound struct {
 	bound
-	system, kase string // "" is every case; the system is always named
+	system, caseName string // system is always set; an empty case matches every case
 }
 
-// parseRowBound reads "[SYSTEM:][CASE:]FIGURE<=NUMBER". One name before the figure is a system if there is such a system,
-// else a case of the system "failshut".
+// parseRowBound parses "[SYSTEM:][CASE:]FIGURE<=NUMBER". A single prefix is a system if one has
+// that name, and otherwise a case of the system "failshut".
 func parseRowBound(text string) (rowBound, error) {
 	b, err := parseBound(text)
 	if err != nil {
@@ -28,15 +28,15 @@ func parseRowBound(text string) (rowBound, error) {
 		if slices.Contains(systemNames(), parts[0]) {
 			out.system = parts[0]
 		} else {
-			out.kase = parts[0]
+			out.caseName = parts[0]
 		}
 	case 3:
-		out.system, out.kase = parts[0], parts[1]
+		out.system, out.caseName = parts[0], parts[1]
 	default:
 		return rowBound{}, fmt.Errorf("%w: %q, want [SYSTEM:][CASE:]FIGURE", ErrThreshold, text)
 	}
 	if _, ok := (Row{Mailboxed: &Mailboxed{}}).figure(out.name); !ok {
-		return rowBound{}, fmt.Errorf("%w: %q names no figure, want one of %s", ErrThreshold, text, strings.Join(rowFigures, " "))
+		return rowBound{}, fmt.Errorf("%w: unknown figure in %q, want one of %s", ErrThreshold, text, strings.Join(rowFigures, " "))
 	}
 	return out, nil
 }
@@ -58,14 +58,9 @@ var rowFigures = []string{
 	"cpu_ms", "goodput", "memory_growth", "starved", "behind",
 }
 
-// figure gives a figure of the row by its name in JSON; nil where it is void or was not measured. false: no such figure.
+// figure looks up a figure by its JSON name and reports whether the name is valid. The value is nil
+// if it was not measured or is below the noise floor.
 func (r Row) figure(name string) (*float64, bool) {
-	whole := func(v *int64) *float64 {
-		if v == nil {
-			return nil
-		}
-		return new(float64(*v))
-	}
 	measured := func(v float64) *float64 {
 		if r.Handled == 0 {
 			return nil
@@ -74,19 +69,19 @@ func (r Row) figure(name string) (*float64, bool) {
 	}
 	switch name {
 	case "p50":
-		return whole(r.P50), true
+		return figure(r.P50), true
 	case "p90":
-		return whole(r.P90), true
+		return figure(r.P90), true
 	case "p99":
-		return whole(r.P99), true
+		return figure(r.P99), true
 	case "p999":
-		return whole(r.P999), true
+		return figure(r.P999), true
 	case "p9999":
-		return whole(r.P9999), true
+		return figure(r.P9999), true
 	case "max":
-		return whole(r.Max), true
+		return figure(r.Max), true
 	case "idle_p99":
-		return whole(r.IdleP99), true
+		return figure(r.IdleP99), true
 	case "ns_per_op":
 		return r.NsPerOp, true
 	case "vs_channel":
@@ -102,7 +97,7 @@ func (r Row) figure(name string) (*float64, bool) {
 	case "goodput":
 		return r.Goodput, true
 	case "memory_growth":
-		return whole(r.Memory), true
+		return figure(r.Memory), true
 	case "starved":
 		if r.Starved == nil {
 			return nil, true
@@ -117,29 +112,29 @@ func (r Row) figure(name string) (*float64, bool) {
 	return nil, false
 }
 
-// judgeRows holds each threshold against the worst of the rows it means. Void rows are left out; where all are void nothing
-// was shown, and the threshold is not met.
-func judgeRows(texts []string, medians []Row) ([]Threshold, error) {
+// checkRows checks each threshold against the worst matching row. Rows that lack the figure are
+// skipped, and the threshold fails if all of them lack it.
+func checkRows(texts []string, medians []Row) ([]Threshold, error) {
 	out := []Threshold{}
 	for _, text := range texts {
 		b, err := parseRowBound(text)
 		if err != nil {
 			return nil, err
 		}
-		t, found := b.judge(medians)
+		t, found := b.check(medians)
 		if !found {
-			return nil, fmt.Errorf("%w: %q, and no row has the system %q and the case %q", ErrThreshold, text, b.system, b.kase)
+			return nil, fmt.Errorf("%w: %q matches no row with system %q and case %q", ErrThreshold, text, b.system, b.caseName)
 		}
 		out = append(out, t)
 	}
 	return out, nil
 }
 
-func (b rowBound) judge(medians []Row) (t Threshold, found bool) {
+func (b rowBound) check(medians []Row) (t Threshold, found bool) {
 	t.Text = b.text
 	shown := false
 	for _, r := range medians {
-		if r.System != b.system || b.kase != "" && r.Case != b.kase {
+		if r.System != b.system || b.caseName != "" && r.Case != b.caseName {
 			continue
 		}
 		found = true

@@ -7,8 +7,9 @@ import (
 	"github.com/failshut/failshut/bench/load"
 )
 
-// Target is a figure that this project wants to reach, and what was got. Met is null where the figure is void or was not
-// measured: then nothing was shown.
+// Target compares a measurement with one of the project's performance goals. Got and Met are nil if
+// the figure was not measured or is below the noise floor. A missed target does not fail the
+// benchmark; use a [Threshold] for that.
 type Target struct {
 	Text   string   `json:"text"`
 	Got    *float64 `json:"got"`
@@ -16,7 +17,6 @@ type Target struct {
 	Met    *bool    `json:"met"`
 }
 
-// atMost makes a target of an upper bound.
 func atMost(text string, got *float64, wanted float64) Target {
 	return target(text, got, wanted, func(g float64) bool { return g <= wanted })
 }
@@ -33,17 +33,17 @@ func target(text string, got *float64, wanted float64, met func(float64) bool) T
 	return t
 }
 
-// rowOf finds the median of a system in a case.
-func rowOf(medians []Row, d load.Driver, kase string) (Row, bool) {
+// rowOf finds the row for a system and case. An empty case matches any.
+func rowOf(medians []Row, d load.Driver, caseName string) (Row, bool) {
 	for _, r := range medians {
-		if r.System == d.Name() && (kase == "" || r.Case == kase) {
+		if r.System == d.Name() && (caseName == "" || r.Case == caseName) {
 			return r, true
 		}
 	}
 	return Row{Mailboxed: &Mailboxed{}}, false
 }
 
-// ratio divides two figures, nil if one is missing.
+// ratio returns a/b, or nil if either is missing or b is zero.
 func ratio(a, b *int64) *float64 {
 	if a == nil || b == nil || *b == 0 {
 		return nil
@@ -51,12 +51,12 @@ func ratio(a, b *int64) *float64 {
 	return new(float64(*a) / float64(*b))
 }
 
-// fastest is the row of the pool or of the pinned actor, whichever is the quicker: whoever wants speed chooses the place, and
-// all figures of a case are of that one.
-func fastest(medians []Row, kase string) Row {
+// fastest returns the faster of the pooled and pinned rows. All targets of a case use that one row,
+// so that they describe a configuration that a user can choose.
+func fastest(medians []Row, caseName string) Row {
 	out := Row{Mailboxed: &Mailboxed{}}
 	for _, d := range []load.Driver{Failshut{}, Failshut{Where: Pinned}} {
-		r, ok := rowOf(medians, d, kase)
+		r, ok := rowOf(medians, d, caseName)
 		if ok && r.VsChannel != nil && (out.VsChannel == nil || *r.VsChannel < *out.VsChannel) {
 			out = r
 		}
@@ -74,8 +74,8 @@ func throughputTargets(m []Row) []Target {
 		}
 	}
 	return []Target{
-		atMost("tell, 1 sender, times the channel", fastest(m, "1 sender").VsChannel, 0.8),
-		atMost("tell, 4 senders, times the channel", fastest(m, "4 senders").VsChannel, 0.8),
+		atMost("time per message, 1 sender, relative to a channel", fastest(m, "1 sender").VsChannel, 0.8),
+		atMost("time per message, 4 senders, relative to a channel", fastest(m, "4 senders").VsChannel, 0.8),
 		atMost("allocations per message", new(math.Round(allocs*10)/10), 0),
 	}
 }
@@ -89,9 +89,9 @@ func pingPongTargets(m []Row) []Target {
 		hop = new(float64(*loop.P50) / 2)
 	}
 	return []Target{
-		atMost("round trip p50, times a channel pair", quick.VsChannel, 1.5),
-		atMost("round trip p99, times a channel pair", ratio(quick.P99, channel.P99), 1.8),
-		atMost("hop on one loop, ns, with half a reading of the clock", hop, 60),
+		atMost("round trip p50, relative to channels", quick.VsChannel, 1.5),
+		atMost("round trip p99, relative to channels", ratio(quick.P99, channel.P99), 1.8),
+		atMost("half a round trip on one goroutine (ns)", hop, 60),
 	}
 }
 
@@ -103,14 +103,14 @@ func steadyTargets(m []Row) []Target {
 			if r.P50 != nil && !r.Overloaded {
 				p50 = new(float64(*r.P50))
 			}
-			out = append(out, atMost("one way p50 of a spinning actor, ns, "+r.Case, p50, 500))
+			out = append(out, atMost("one-way p50 of a spinning actor (ns), "+r.Case, p50, 500))
 		}
 	}
 	return out
 }
 
 func wakeTargets(m []Row) []Target {
-	return []Target{atMost("wake of a sleeping actor p50, times a channel receiver", fastest(m, "").VsChannel, 1.1)}
+	return []Target{atMost("wake-up p50, relative to a channel", fastest(m, "").VsChannel, 1.1)}
 }
 
 func fanInTargets(m []Row) []Target {
@@ -121,12 +121,12 @@ func fanInTargets(m []Row) []Target {
 		}
 	}
 	return []Target{
-		atMost("tell, 16 senders, times the channel", fastest(m, "16 senders").VsChannel, 0.8),
-		atMost("senders not heard of by half time", new(float64(starved)), 0),
+		atMost("time per message, 16 senders, relative to a channel", fastest(m, "16 senders").VsChannel, 0.8),
+		atMost("senders starved for the first half of the run", new(float64(starved)), 0),
 	}
 }
 
-// The growth of memory and the share of its capacity that a mailbox under overload may cost.
+// Targets under overload: maximum memory growth in bytes, and minimum goodput.
 const (
 	overloadMemory  = 5 << 20
 	overloadGoodput = 0.95
@@ -139,9 +139,9 @@ func overloadTargets(m []Row) []Target {
 		memory = new(float64(*r.Memory))
 	}
 	return []Target{
-		atMost("resident memory growth, bytes", memory, overloadMemory),
-		atLeast("handled, share of the capacity of the handler", r.Goodput, overloadGoodput),
-		atMost("oldest message handled, times 1.2 × capacity × service", ratio(r.Max, r.AgeBound), 1),
+		atMost("resident memory growth (bytes)", memory, overloadMemory),
+		atLeast("throughput relative to the handler's capacity", r.Goodput, overloadGoodput),
+		atMost("maximum message age, relative to 1.2 × the time to drain the queue", ratio(r.Max, r.AgeBound), 1),
 	}
 }
 
@@ -151,7 +151,7 @@ func cancelTargets(m []Row) []Target {
 	if r.P99 != nil && r.IdleP99 != nil {
 		twice = new(float64(*r.P99) / float64(2**r.IdleP99+int64(fastHandler)))
 	}
-	return []Target{atMost(fmt.Sprintf("cancel p99, times (2 × its idle p99 + one handler of %s)", fastHandler), twice, 1)}
+	return []Target{atMost(fmt.Sprintf("cancel p99, relative to 2 × idle p99 + %s of handler time", fastHandler), twice, 1)}
 }
 
 func conflateTargets(m []Row) []Target {
@@ -161,7 +161,7 @@ func conflateTargets(m []Row) []Target {
 		behind = new(float64(*r.Behind))
 	}
 	return []Target{
-		atMost("instruments whose last quote never came", behind, 0),
+		atMost("instruments whose last quote was lost", behind, 0),
 		atMost("allocations per offer", r.allocs(), 0),
 	}
 }
@@ -171,7 +171,7 @@ func suspendedTargets(m []Row) []Target {
 	return []Target{atMost("allocations per refusal", r.allocs(), 0)}
 }
 
-// allocs are the allocations to one decimal, nil where nothing was measured.
+// allocs returns the allocations per operation to one decimal place, or nil if not measured.
 func (r Row) allocs() *float64 {
 	if r.NsPerOp == nil {
 		return nil

@@ -7,24 +7,24 @@ import (
 	"strings"
 )
 
-// ErrThreshold says that a bound cannot be held against the benchmark: it is no bound, or names no figure of it.
+// ErrThreshold means that a threshold is malformed or refers to an unknown figure or row.
 var ErrThreshold = errors.New("threshold")
 
-// Threshold is a bound on a figure, and whether it was met.
+// Threshold is the result of checking a user-supplied bound, such as "p99<=2us".
 type Threshold struct {
 	Text  string  `json:"text"`
 	Value float64 `json:"value"`
 	Pass  bool    `json:"pass"`
 }
 
-// bound is a threshold that was read: a figure's name, a relation, a number.
+// bound is a parsed threshold.
 type bound struct {
 	text, name string
 	atLeast    bool
 	value      float64
 }
 
-// parseBound reads NAME<=NUMBER or NAME>=NUMBER, where NUMBER may end in us or ms for a time.
+// parseBound parses NAME<=NUMBER or NAME>=NUMBER. NUMBER may have the suffix ns, us or ms.
 func parseBound(s string) (bound, error) {
 	for _, rel := range []string{"<=", ">="} {
 		name, number, ok := strings.Cut(s, rel)
@@ -46,8 +46,8 @@ func parseBound(s string) (bound, error) {
 	return bound{}, fmt.Errorf("%w: %q, want NAME<=NUMBER or NAME>=NUMBER", ErrThreshold, s)
 }
 
-// judge holds each bound against the figures. A name that is no figure of the benchmark is an error.
-func judge(texts []string, figures map[string]float64) ([]Threshold, error) {
+// checkThresholds checks each bound against figures. An unknown figure name is an error.
+func checkThresholds(texts []string, figures map[string]float64) ([]Threshold, error) {
 	out := []Threshold{}
 	for _, text := range texts {
 		b, err := parseBound(text)
@@ -56,7 +56,7 @@ func judge(texts []string, figures map[string]float64) ([]Threshold, error) {
 		}
 		v, ok := figures[b.name]
 		if !ok {
-			return nil, fmt.Errorf("%w: %q, and this benchmark has no figure %q", ErrThreshold, text, b.name)
+			return nil, fmt.Errorf("%w: %q refers to unknown figure %q", ErrThreshold, text, b.name)
 		}
 		out = append(out, Threshold{text, v, b.atLeast && v >= b.value || !b.atLeast && v <= b.value})
 	}

@@ -2,13 +2,12 @@ package bench
 
 import (
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
 	"time"
 )
 
-// View is an answer about mailboxes as a person reads it.
+// View is a mailbox result formatted for display.
 type View struct {
 	Bench   string       `json:"bench"`
 	Machine string       `json:"machine"`
@@ -19,7 +18,7 @@ type View struct {
 	Notes   []ViewNote   `json:"notes"`
 }
 
-// ViewRow is a median. An empty cell was not measured.
+// ViewRow is the formatted median run of one system and case. Unmeasured figures are empty.
 type ViewRow struct {
 	System    string `json:"system"`
 	Case      string `json:"case"`
@@ -35,7 +34,7 @@ type ViewRow struct {
 	Note      string `json:"note"`
 }
 
-// ViewTarget is a figure beside what is wanted of it.
+// ViewTarget is a formatted [Target] or [Threshold].
 type ViewTarget struct {
 	Text   string `json:"figure"`
 	Got    string `json:"got"`
@@ -43,12 +42,12 @@ type ViewTarget struct {
 	Met    string `json:"met"`
 }
 
-// ViewNote is a line about the method.
+// ViewNote is a note on how the figures were measured.
 type ViewNote struct {
 	Text string `json:"note"`
 }
 
-// View draws the answer for a terminal.
+// View formats a mailbox result for display.
 func (a Answer) View() View {
 	v := View{
 		Bench: fmt.Sprintf("mailbox, %s; %s, seed %d", a.Mode, a.runsEach(), a.Seed),
@@ -57,17 +56,17 @@ func (a Answer) View() View {
 		Rows: []ViewRow{}, Targets: []ViewTarget{}, Bounds: []ViewTarget{}, Notes: []ViewNote{},
 	}
 	if a.Floor != nil {
-		v.Floor = fmt.Sprintf("p50 %s, p99 %s, max %s: the machine's own stalls; percentiles under them are void",
+		v.Floor = fmt.Sprintf("p50 %s, p99 %s, max %s (scheduling noise; percentiles below it are shown as void)",
 			nanos(&a.Floor.P50), nanos(&a.Floor.P99), nanos(&a.Floor.Max))
 	}
 	for _, r := range a.Medians {
 		if r.Mailboxed == nil {
-			continue // of another benchmark
+			continue // not a mailbox row
 		}
 		v.Rows = append(v.Rows, r.view())
 	}
 	for _, t := range a.Targets {
-		v.Targets = append(v.Targets, ViewTarget{t.Text, number(t.Got), number(&t.Wanted), verdict(t.Met)})
+		v.Targets = append(v.Targets, t.view())
 	}
 	for _, t := range a.Thresholds {
 		v.Bounds = append(v.Bounds, ViewTarget{t.Text, number(&t.Value), "", verdict(&t.Pass)})
@@ -94,7 +93,7 @@ func (r Row) view() ViewRow {
 		P999: r.percentile("p999", r.P999), Max: r.percentile("max", r.Max), Note: r.remarks(),
 	}
 	if r.Handled > 0 {
-		v.Rate, v.Allocs = strconv.FormatInt(r.Achieved, 10), strconv.FormatFloat(r.AllocsPerOp, 'f', 2, 64)
+		v.Rate, v.Allocs = number(figure(&r.Achieved)), strconv.FormatFloat(r.AllocsPerOp, 'f', 2, 64)
 	}
 	return v
 }
@@ -141,32 +140,33 @@ func (r Row) remarks() string {
 	return strings.Join(out, "; ")
 }
 
-// nanos writes nanoseconds with three digits, "" for none.
+// nanos formats nanoseconds with three significant digits. It returns "" for nil.
 func nanos(v *int64) string {
 	if v == nil {
 		return ""
 	}
-	d := time.Duration(*v)
-	switch {
-	case d < time.Microsecond:
-		return d.String()
-	case d < time.Millisecond:
-		return fmt.Sprintf("%.3gµs", float64(d)/1e3)
-	case d < time.Second:
-		return fmt.Sprintf("%.3gms", float64(d)/1e6)
-	default:
-		return fmt.Sprintf("%.3gs", d.Seconds())
-	}
+	return time.Duration(rounded(float64(*v))).String()
 }
 
+// number formats a value with three significant digits and no exponent. It returns "" for nil.
 func number(v *float64) string {
 	if v == nil {
 		return ""
 	}
-	if math.Abs(*v) >= 1e4 { // no digits of an exponent where there is a number to read
-		return strconv.FormatFloat(*v, 'f', 0, 64)
+	return strconv.FormatFloat(rounded(*v), 'f', -1, 64)
+}
+
+func rounded(v float64) float64 {
+	v, _ = strconv.ParseFloat(strconv.FormatFloat(v, 'e', 2, 64), 64) // a formatted float always parses
+	return v
+}
+
+// view formats t. A target whose text gives the unit "(ns)" is shown as a duration.
+func (t Target) view() ViewTarget {
+	if before, after, ok := strings.Cut(t.Text, " (ns)"); ok && t.Got != nil {
+		return ViewTarget{before + after, nanos(new(int64(*t.Got))), nanos(new(int64(t.Wanted))), verdict(t.Met)}
 	}
-	return strconv.FormatFloat(*v, 'g', 4, 64)
+	return ViewTarget{t.Text, number(t.Got), number(&t.Wanted), verdict(t.Met)}
 }
 
 func verdict(met *bool) string {

@@ -25,22 +25,33 @@ func each(name string, in func(breaker) cell, sony func() breaker) trap {
 	return trap{name, of(newOurs), of(newFailsafe), of(sony)}
 }
 
+// traps lists the scenarios. The libraries are set up as follows:
+//   - Every breaker opens for about a second after five consecutive failures, and closes after one
+//     successful probe. failsafe-go gets a random delay; gobreaker has no such option.
+//   - Scenarios that acquire and report separately use TryAcquirePermit and TwoStepCircuitBreaker.
+//     gobreaker's one-step API cannot lose a result or report it twice.
+//   - Package resilience has no locks or timers, so the tests supply what an actor would: serialized
+//     calls, a timer, and Abandoned or ReleaseAll when a caller dies (except for the lost result).
+//   - The retry load is 1,000 requests per second for 10 s, with four retries, backoff from 100 ms
+//     and each library's default budget.
+//   - Full jitter in failsafe-go is WithBackoff with WithJitterFactor(1). gobreaker has no retries,
+//     budget or bulkhead.
 var traps = []trap{
-	each("a half-open probe panics; a day later", panicked, newSony),
-	each("nobody tells how a probe ended; a day later", lost, newTwoStep),
-	each("a success from before the outage comes while the probe runs", late, newSony),
-	each("one failure is told twice", twice, newTwoStep),
-	each("a thousand ask at the half-open moment", thunder, newTwoStep),
-	each("an hour without a call: is it told that it may be asked again?", quiet, newSony),
-	each("200 calls of 10 s, none an error", slow, newSony),
-	each("an operator keeps it open for a day", held, newSony),
+	each("probe panics", panicked, newSony),
+	each("probe result lost", lost, newTwoStep),
+	each("stale success arrives during probe", late, newSony),
+	each("failure reported twice", twice, newTwoStep),
+	each("1,000 callers while half-open", thunder, newTwoStep),
+	each("half-open notification while idle", quiet, newSony),
+	each("slow successful calls", slow, newSony),
+	each("operator forces it open", held, newSony),
 	{
-		"a thousand clients trip together", func() cell { return together(newOurs) }, func() cell { return together(newFailsafe) },
+		"1,000 clients trip together", func() cell { return together(newOurs) }, func() cell { return together(newFailsafe) },
 		func() cell { return together(newTwoStep) },
 	},
-	{"the owner of a bulkhead's only permit panics", ourPermit, failsafePermit, nil},
-	{"load on a dead dependency, at most 1.25x", func() cell { return loaded(ourLoad) }, func() cell { return loaded(failsafeLoad) }, nil},
-	{"full jitter below its cap, 100,000 waits", ourJitter, failsafeJitter, nil},
+	{"bulkhead permit holder panics", ourPermit, failsafePermit, nil},
+	{"retry load at most 1.25x", func() cell { return loaded(ourLoad) }, func() cell { return loaded(failsafeLoad) }, nil},
+	{"full jitter respects its cap", ourJitter, failsafeJitter, nil},
 }
 
 // play runs one cell in fake time.
@@ -51,19 +62,19 @@ func play(t *testing.T, in func() cell) string {
 	var got cell
 	synctest.Test(t, func(*testing.T) { got = in() })
 	if got == holds {
-		return "holds"
+		return "passes"
 	}
-	return "breaks: " + got.how
+	return "fails: " + got.how
 }
 
 // TestConformance wants every cell of ours to hold, and the table of all to be the one in README.md.
 func TestConformance(t *testing.T) {
 	var b strings.Builder
-	fmt.Fprintf(&b, "| trap | resilience | failsafe-go %s | gobreaker %s |\n|---|---|---|---|\n",
+	fmt.Fprintf(&b, "| scenario | resilience | failsafe-go %s | gobreaker %s |\n|---|---|---|---|\n",
 		version(t, "github.com/failsafe-go/failsafe-go"), version(t, "github.com/sony/gobreaker/v2"))
 	for _, row := range traps {
 		mine := play(t, row.ours)
-		if mine != "holds" {
+		if mine != "passes" {
 			t.Errorf("%s: ours %s", row.name, mine)
 		}
 		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", row.name, mine, play(t, row.failsafe), play(t, row.sony))

@@ -1,4 +1,4 @@
-// Package breakers holds traps for circuit breakers and what stands beside them, and puts package resilience and two other
-// libraries into each: go test runs them in fake time, and holds what came out against the table in README.md, so that a
-// row of another library cannot grow old unseen. It is a module of its own: who uses Failshut downloads none of them.
+// Package breakers tests package resilience, failsafe-go and gobreaker against the same failure
+// scenarios in virtual time, and checks the results against the table in README.md. It is a
+// separate module so that Failshut does not depend on those libraries.
 package breakers

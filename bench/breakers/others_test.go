@@ -30,7 +30,7 @@ func ourPermit() cell {
 		}
 	}()
 	if _, err := k.Acquire(1, resilience.Owner{Name: "asker", Epoch: 2}); err != nil {
-		return breaks("the permit is lost: %v", err)
+		return breaks("%v", err)
 	}
 	return holds
 }
@@ -42,7 +42,7 @@ func failsafePermit() cell {
 		_ = failsafe.With[any](k).Run(func() error { panic("a bug in the caller") }) // it does not return
 	}()
 	if err := failsafe.With[any](k).Run(func() error { return nil }); err != nil {
-		return breaks("the permit is lost: %v", err)
+		return breaks("%v", err)
 	}
 	return holds
 }
@@ -73,7 +73,7 @@ func storm(took time.Duration, ask func(attempt func() error)) float64 {
 func loaded(fresh func() func(func() error)) cell {
 	atOnce, later := storm(0, fresh()), storm(100*time.Millisecond, fresh())
 	if atOnce > 1.25 || later > 1.25 {
-		return breaks("%.2fx when calls fail at once, %.1fx when after 100 ms", atOnce, later)
+		return breaks("%.2fx (%.1fx with slow failures)", atOnce, later)
 	}
 	return holds
 }

@@ -37,7 +37,7 @@ func recovers(b breaker) cell {
 		}
 		pass(40 * time.Second)
 	}
-	return breaks("%s for ever", b.state())
+	return breaks("%s forever", b.state())
 }
 
 // panicked is a probe that panics.
@@ -76,7 +76,7 @@ func late(b breaker) cell {
 	s := b.state()
 	end(errDown)
 	if s != "half-open" {
-		return breaks("%s while the probe still runs", s)
+		return breaks("%s early", s)
 	}
 	return holds
 }
@@ -92,7 +92,7 @@ func twice(b breaker) cell {
 		end(errDown)
 	}
 	if s := b.state(); s != "closed" {
-		return breaks("%s: three failures count as six", s)
+		return breaks("%s early", s)
 	}
 	return holds
 }
@@ -122,7 +122,7 @@ func quiet(b breaker) cell {
 	pass(time.Hour)
 	synctest.Wait()
 	if !slices.Contains(b.told(), "half-open") {
-		return breaks("told at the next call only")
+		return breaks("delayed")
 	}
 	return holds
 }
@@ -138,17 +138,17 @@ func slow(b breaker) cell {
 			return holds
 		}
 	}
-	return breaks("%s after 200 calls of 10 s", b.state())
+	return breaks("stays %s", b.state())
 }
 
 // held is an operator who wants it open, and a day.
 func held(b breaker) cell {
 	if !b.hold() {
-		return breaks("cannot be opened from outside")
+		return breaks("unsupported")
 	}
 	pass(24 * time.Hour)
 	if err := b.run(func() error { return nil }); !errors.Is(err, errRefused) {
-		return breaks("lets calls through after its delay")
+		return breaks("expires")
 	}
 	return holds
 }

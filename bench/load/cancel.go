@@ -5,17 +5,18 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
+
+	"github.com/failshut/failshut/internal/meter"
 )
 
-// cancelsPerSecond is how often a cancel is sent.
 const cancelsPerSecond = 100
 
-// CancelLane measures how long cancels take, first to an idle receiver, then to one whose data lane is full and pushed on
-// at twice what it can handle: one sender does both, so that the two do not fight for a core. Reads Capacity, Work,
-// Duration.
+// CancelLane measures the latency of priority messages, first with an idle receiver and then with a
+// full data lane fed at twice the handler's capacity. One goroutine sends both kinds, so that two
+// senders do not compete for a core. It uses the Plan fields Capacity, Work and Duration.
 func CancelLane(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	if !d.Traits().Lanes {
-		return Outcome{}, fmt.Errorf("%w: it has one queue", ErrNotPossible)
+		return Outcome{}, fmt.Errorf("%w: it has no priority lane", ErrNotPossible)
 	}
 	o := Outcome{Latencies: NewLatencies(), Idle: NewLatencies()}
 	c := clock{time.Now()}
@@ -35,16 +36,16 @@ func CancelLane(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, err
 	}
-	met := startMeter()
+	met := meter.Start()
 	err = r.Senders(1, func(_ int, s Sender) {
 		o.push(ctx, c, s, p, false)
-		for range p.Capacity { // fill it
+		for range p.Capacity { // fill the data lane
 			o.offer(s, Message{Due: c.now()})
 		}
 		loaded.Store(1)
 		o.push(ctx, c, s, p, true)
 	})
-	o.Cost = met.stop()
+	o.Cost = Cost(met.Stop())
 	o.Handled, o.Dropped = handled.Load(), r.Dropped()
 	if closed := r.Close(); err == nil {
 		err = closed
@@ -56,8 +57,8 @@ func CancelLane(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	return o, err
 }
 
-// push sends cancels at their times for the duration of the plan, and between them, where data is true, messages at twice
-// the rate of the handler.
+// push sends scheduled cancels for p.Duration. If data is true, it also sends data messages at
+// twice the handler's capacity.
 func (o *Outcome) push(ctx context.Context, c clock, s Sender, p Plan, data bool) {
 	const every = int64(time.Second / cancelsPerSecond)
 	between := max(int64(p.Work)/2, 1)

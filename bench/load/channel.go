@@ -6,28 +6,28 @@ import (
 	"sync"
 )
 
-// Channel is a buffered Go channel, the measure of all others.
+// Channel is the [Driver] for a buffered Go channel, the baseline for other systems.
 type Channel struct{}
 
-// Name is "channel".
+// Name returns "channel".
 func (Channel) Name() string { return "channel" }
 
-// Version is that of Go.
+// Version returns the Go version.
 func (Channel) Version() string { return runtime.Version() }
 
-// Traits say that it is bounded, and has lanes: a second channel that is looked at first.
+// Traits reports a bounded queue with priority lanes. Cancels use a second channel, polled first.
 func (Channel) Traits() Traits { return Traits{Bounded: true, Lanes: true} }
 
 type channel struct {
 	data, cancel chan Message
-	stop         chan struct{} // nil: the end of data is the end
+	stop         chan struct{} // nil if closing data stops the receiver
 	ended        sync.WaitGroup
 }
 
-// cancelsKept is the room of the second channel, as of the lane Control by default.
-const cancelsKept = 1088
+// cancelCapacity matches the default capacity of a mailbox's control lane.
+const cancelCapacity = 1088
 
-// Open starts a goroutine that receives.
+// Open starts the receiving goroutine.
 func (Channel) Open(_ context.Context, s Setup) (Receiver, error) {
 	c := &channel{data: make(chan Message, s.Capacity)}
 	if !s.Lanes {
@@ -38,12 +38,12 @@ func (Channel) Open(_ context.Context, s Setup) (Receiver, error) {
 		})
 		return c, nil
 	}
-	c.cancel, c.stop = make(chan Message, cancelsKept), make(chan struct{})
+	c.cancel, c.stop = make(chan Message, cancelCapacity), make(chan struct{})
 	c.ended.Go(func() { c.receiveInOrder(s.Handle) })
 	return c, nil
 }
 
-// receiveInOrder looks at cancels before each message of data.
+// receiveInOrder polls for cancels before each data message.
 func (c *channel) receiveInOrder(handle func(Message)) {
 	for {
 		select {

@@ -5,14 +5,16 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
+
+	"github.com/failshut/failshut/internal/meter"
 )
 
-// drainMax is how long what is queued may take when nobody sends any more.
-const drainMax = 10 * time.Second
+// drainTimeout limits the wait for queued messages after sending stops.
+const drainTimeout = 10 * time.Second
 
-// Conflate lets a sender offer quotes of Plan.Keys instruments in turn, at full speed, to a handler that needs Plan.Work for
-// each, and shows how old they get, and of how many instruments the last quote never came. Latencies are the ages of what was
-// handled. Reads Keys, Capacity, Work, Duration.
+// Conflate sends quotes for Plan.Keys instruments at full speed to a slow handler. It records the
+// age of each handled quote and counts the instruments whose last quote was lost. It uses the Plan
+// fields Keys, Capacity, Work and Duration.
 func Conflate(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	if p.Keys < 1 || p.Keys > 1<<16 {
 		return Outcome{}, fmt.Errorf("keys = %d, want 1 to %d", p.Keys, 1<<16)
@@ -20,7 +22,7 @@ func Conflate(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	o := Outcome{Latencies: NewLatencies()}
 	c := clock{time.Now()}
 	var handled atomic.Uint64
-	seen, sent := make([]uint64, p.Keys), make([]uint64, p.Keys) // the last Seq of each
+	seen, sent := make([]uint64, p.Keys), make([]uint64, p.Keys) // last Seq per key
 	r, err := d.Open(ctx, Setup{Capacity: p.Capacity, Keys: p.Keys, Handle: func(m Message) {
 		work(p.Work)
 		o.Latencies.Record(c.now() - m.Due)
@@ -30,7 +32,7 @@ func Conflate(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, err
 	}
-	met := startMeter()
+	met := meter.Start()
 	err = r.Senders(1, func(_ int, s Sender) {
 		for end := c.now() + int64(p.Duration); ctx.Err() == nil; {
 			at := c.now()
@@ -45,9 +47,9 @@ func Conflate(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 			}
 		}
 	})
-	o.Cost, o.Handled = met.stop(), handled.Load()
+	o.Cost, o.Handled = Cost(met.Stop()), handled.Load()
 	o.OfferedRate, o.AchievedRate = float64(o.Offered)/o.Wall.Seconds(), float64(o.Handled)/o.Wall.Seconds()
-	for end := time.Now().Add(drainMax); err == nil && handled.Load()+r.Dropped()+o.Refused < o.Offered; wait(ctx, time.Millisecond) {
+	for end := time.Now().Add(drainTimeout); err == nil && handled.Load()+r.Dropped()+o.Refused < o.Offered; wait(ctx, time.Millisecond) {
 		if time.Now().After(end) || ctx.Err() != nil {
 			err = fmt.Errorf("%w: offered %d, refused %d, dropped %d, handled %d", ErrUnbalanced, o.Offered, o.Refused, r.Dropped(), handled.Load())
 		}
@@ -59,7 +61,7 @@ func Conflate(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause
 	}
-	for k := range sent { // the receiver has ended
+	for k := range sent { // safe to read: the receiver has stopped
 		if seen[k] != sent[k] {
 			o.Behind++
 		}

@@ -1,8 +1,8 @@
-// Package load puts one load on any system of mailboxes, so that figures of different systems can stand in one table: the
-// same schedule, the same handler, the same histogram, and only the sending and receiving between them. Load is open where
-// latency is measured: it counts from the time at which a message was to be sent, so a sender that was held up hides no
-// wait. It keeps P6 for measurements: what was refused, dropped and handled adds up to what was offered, or the run is an
-// error. It is for benchmarks; it reads the clock and starts goroutines.
+// Package load generates benchmark workloads for message queues. Any system that implements
+// [Driver] runs with the same schedule, handler and histogram, so the results are comparable.
+//
+// Scheduled workloads are open loop: latency is measured from a message's scheduled send time, so a
+// stalled sender cannot hide delays (coordinated omission).
 package load
 
 import (
@@ -10,93 +10,96 @@ import (
 	"errors"
 )
 
-// Message is what every system carries: 32 bytes, by value where the system can.
+// Message is the 32-byte benchmark payload. Drivers pass it by value where they can.
 type Message struct {
-	Due    int64  // when it was to be sent, nanoseconds of the run
-	Seq    uint64 // from 1 for each sender
+	Due    int64  // scheduled send time, in nanoseconds since the run started
+	Seq    uint64 // starts at 1 for each sender
 	Sender uint32
 	Lane   Lane
-	Key    uint16 // instrument of a message that may be conflated
+	Key    uint16 // conflation key, such as an instrument
 	_      [7]byte
 }
 
-// Lane says which messages go first, where a system can tell them apart. Lane(0) is Data.
+// Lane is a message's priority class. The zero value is Data.
 type Lane uint8
 
-// The lanes that a load uses.
+// Priority classes.
 const (
-	Data   Lane = iota // may wait
-	Cancel             // must not wait behind data
+	Data   Lane = iota // normal priority
+	Cancel             // delivered ahead of queued data
 )
 
-// Traits are what a system has to offer.
+// Traits describes the features of a system under test.
 type Traits struct {
-	// Bounded systems refuse or hold up what they have no room for; others grow.
+	// Bounded means that a full queue refuses messages or blocks the sender instead of growing.
 	Bounded bool
-	// Lanes says that a Cancel passes Data.
+	// Lanes means that Cancel messages overtake Data messages.
 	Lanes bool
-	// Conflates says that a newer message of a key takes the place of the queued one.
+	// Conflates means that a new message replaces a queued message with the same key.
 	Conflates bool
-	// Spins says that the receiver looks for messages instead of sleeping, which needs a core of its own.
+	// Spins means that the receiver busy-polls, and so needs a core of its own.
 	Spins bool
 }
 
 // Setup describes the receiver of a run.
 type Setup struct {
-	// Capacity is how many Data messages may wait, where the system has a bound.
+	// Capacity is the maximum number of queued Data messages in a bounded system.
 	Capacity int
-	// Lanes says that messages of the lane Cancel will come.
+	// Lanes is true if the workload sends Cancel messages.
 	Lanes bool
-	// Keys is how many instruments Message.Key tells apart, 0 where that says nothing. A receiver that conflates needs it.
+	// Keys is the number of distinct Message.Key values, or 0 if keys are unused. A conflating
+	// receiver requires it.
 	Keys int
-	// Handle takes every message, one at a time, on a goroutine of the system. It never blocks.
+	// Handle must be called for each delivered message, one at a time. It never blocks.
 	Handle func(Message)
 }
 
-// Driver makes receivers of one system. Open and Pair may be called again once the one before is closed.
+// Driver adapts a system under test. Open and Pair may be called again after the previous result is
+// closed.
 type Driver interface {
-	// Name is how tables call the system, Version what was measured.
+	// Name and Version identify the system in results.
 	Name() string
 	Version() string
 	Traits() Traits
 	// Open starts one receiver.
 	Open(ctx context.Context, s Setup) (Receiver, error)
-	// Pair starts two receivers that play one message to each other until turn, called by each of them, is false.
+	// Pair starts two receivers that pass one message back and forth, incrementing its Seq. Each
+	// calls turn on receipt, and the exchange stops when turn returns false.
 	Pair(ctx context.Context, turn func(Message) bool) (Pair, error)
 }
 
-// Receiver is a running receiver.
+// Receiver is a running message consumer.
 type Receiver interface {
-	// Senders runs f on n goroutines of their own, each with its own Sender, and returns when all have.
+	// Senders runs f on n goroutines, each with its own Sender, and waits for them to return.
 	Senders(n int, f func(i int, s Sender)) error
-	// Dropped is how many messages were accepted and given up for others since the start; 0 where the system does not
-	// say.
+	// Dropped returns the number of messages accepted and later discarded, or 0 if that is unknown.
 	Dropped() uint64
-	// Close stops it, at once.
+	// Close stops the receiver. It need not handle queued messages first.
 	Close() error
 }
 
 // Sender sends to one receiver from one goroutine.
 type Sender interface {
-	// Offer sends m without waiting; false: it was refused.
+	// Offer sends m without blocking and reports whether it was accepted.
 	Offer(m Message) bool
-	// Send sends m and waits for room in the way of the system; unbounded systems never wait.
+	// Send sends m, blocking while the queue is full.
 	Send(m Message) error
 }
 
-// Pair is two receivers that play a message to each other.
+// Pair is two receivers that pass a message back and forth.
 type Pair interface {
-	// Kick gives the first one the message.
+	// Kick sends the initial message to the first receiver.
 	Kick(m Message) error
 	Close() error
 }
 
-// Answers of a run.
+// Errors returned by workloads and drivers.
 var (
-	// ErrNotPossible says that the system cannot do what the mode asks for.
+	// ErrNotPossible means that the system lacks a feature that the workload needs.
 	ErrNotPossible = errors.New("not possible with this system")
-	// ErrNoSpareCore says that a receiver that spins has no core for it.
+	// ErrNoSpareCore means that no core is available for a busy-polling receiver.
 	ErrNoSpareCore = errors.New("no spare core")
-	// ErrUnbalanced says that messages are missing from the books: a defect of the system, or of its driver.
-	ErrUnbalanced = errors.New("messages do not add up")
+	// ErrUnbalanced means that some messages were neither handled, refused nor dropped. It
+	// indicates a bug in the system or its driver.
+	ErrUnbalanced = errors.New("message counts do not add up")
 )

@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// floorTick is the period at which a thread that only reads the clock is asked how late it is.
+// floorTick is the sampling interval of the open-loop noise floor.
 const floorTick = int64(time.Microsecond)
 
-// Floor measures the stalls of the machine itself: one thread a core reads the clock for d and does nothing else. For an
-// open load each microsecond is counted with how late it was seen; for a closed one, whose messages wait for each other and
-// so are never sent in a stall, each reading is counted with the time since the one before. No system can be quicker than
-// that at the same percentile, so a figure under it says nothing about the system.
+// Floor measures the machine's scheduling noise by reading the clock in a loop on every core for d.
+// For open-loop workloads it records how late each microsecond tick is observed. If closed is true
+// it records the gaps between readings instead, because a closed-loop workload sends nothing during
+// a stall. A latency below the floor at the same percentile is not meaningful.
 func Floor(d time.Duration, closed bool) *Latencies {
 	all := NewLatencies()
 	var mu sync.Mutex

@@ -7,43 +7,43 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// The range of a latency in nanoseconds, and its digits.
+// The histogram's range in nanoseconds, and its number of significant digits.
 const (
-	least  = 1
-	most   = int64(10e9)
-	digits = 3
+	minLatency = 1
+	maxLatency = int64(10e9)
+	digits     = 3
 )
 
-// Latencies is a histogram of nanoseconds from 1 to 10 s with three digits; what is longer counts as 10 s. It is for one
-// goroutine; recording allocates nothing.
+// Latencies is a histogram of durations from 1 ns to 10 s, with three significant digits. Values
+// outside that range are clamped. It is not safe for concurrent use.
 type Latencies struct{ h *hdrhistogram.Histogram }
 
-// NewLatencies makes an empty histogram.
-func NewLatencies() *Latencies { return &Latencies{hdrhistogram.New(least, most, digits)} }
+// NewLatencies returns an empty histogram.
+func NewLatencies() *Latencies { return &Latencies{hdrhistogram.New(minLatency, maxLatency, digits)} }
 
-// Record counts one latency.
+// Record adds a latency in nanoseconds. It does not allocate.
 func (l *Latencies) Record(ns int64) {
-	_ = l.h.RecordValue(min(max(ns, least), most)) // it cannot fail inside the range
+	_ = l.h.RecordValue(min(max(ns, minLatency), maxLatency)) // it cannot fail inside the range
 }
 
-// Merge adds the counts of another.
+// Merge adds the samples of o to l.
 func (l *Latencies) Merge(o *Latencies) { l.h.Merge(o.h) }
 
-// Count is how many were recorded.
+// Count returns the number of samples.
 func (l *Latencies) Count() int64 { return l.h.TotalCount() }
 
-// At is the latency of a percentile from 0 to 100.
+// At returns the latency, in nanoseconds, at a percentile between 0 and 100.
 func (l *Latencies) At(percentile float64) int64 { return l.h.ValueAtQuantile(percentile) }
 
-// Max is the longest.
+// Max returns the highest latency, in nanoseconds.
 func (l *Latencies) Max() int64 { return l.h.Max() }
 
-// Percentiles are the figures of a latency that are quoted, in nanoseconds.
+// Percentiles summarizes a latency distribution, in nanoseconds.
 type Percentiles struct {
 	P50, P90, P99, P999, P9999, Max int64
 }
 
-// Percentiles gives the quoted figures; false if nothing was recorded.
+// Percentiles returns a summary of the histogram, or false if it is empty.
 func (l *Latencies) Percentiles() (Percentiles, bool) {
 	if l.Count() == 0 {
 		return Percentiles{}, false
@@ -51,13 +51,13 @@ func (l *Latencies) Percentiles() (Percentiles, bool) {
 	return Percentiles{l.At(50), l.At(90), l.At(99), l.At(99.9), l.At(99.99), l.Max()}, true
 }
 
-// Point is one step of the curve of percentiles.
+// Point is the latency at one percentile.
 type Point struct {
 	Percentile float64 // 0 to 100
 	Ns         int64
 }
 
-// Curve is the whole distribution, with more steps the nearer it comes to 100.
+// Curve returns the cumulative distribution, with points closer together towards the tail.
 func (l *Latencies) Curve() []Point {
 	var out []Point
 	for _, b := range l.h.CumulativeDistributionWithTicks(5) {
@@ -66,7 +66,7 @@ func (l *Latencies) Curve() []Point {
 	return out
 }
 
-// WriteHgrm writes the distribution in microseconds in the form that HdrHistogram's own plotter reads.
+// WriteHgrm writes the distribution in HdrHistogram's text format, in microseconds.
 func (l *Latencies) WriteHgrm(w io.Writer) error {
 	if _, err := l.h.PercentilesPrint(w, 5, 1000); err != nil {
 		return fmt.Errorf("write the histogram: %w", err)

@@ -2,48 +2,48 @@ package load
 
 import "time"
 
-// Plan says how one case of a mode is run. Each mode says which fields it reads.
+// Plan holds the parameters of a run. Each workload function documents the fields it uses.
 type Plan struct {
 	Senders  int
 	Capacity int
-	Keys     int     // instruments
-	Rate     float64 // messages a second
+	Keys     int     // number of distinct conflation keys
+	Rate     float64 // messages per second
 	Pace     Pace
-	Burst    int           // messages that fall due together; 0 is 1
-	Work     time.Duration // what the handler does for each message
-	Warmup   time.Duration // what is sent in this time is not measured
-	Duration time.Duration // measured, after the warm-up
+	Burst    int           // messages sent at each scheduled time; 0 means 1
+	Work     time.Duration // time the handler spends on each message
+	Warmup   time.Duration // initial period that is not measured
+	Duration time.Duration // measured period, after the warm-up
 	Seed     uint64
 }
 
-// Outcome is what one run showed. A field that the mode does not measure is zero, Latencies nil.
+// Outcome is the result of one run. Fields that the workload does not measure are zero.
 type Outcome struct {
 	Cost
-	// Offered messages were refused, or dropped after they were accepted, or handled, or are still queued.
+	// Every offered message is refused, dropped after being accepted, handled or still queued.
 	Offered, Refused, Dropped, Handled uint64
-	// OfferedRate is that of the schedule, or of senders at full speed; AchievedRate that of the handler. Messages a
-	// second.
+	// OfferedRate and AchievedRate are the messages sent and handled per second.
 	OfferedRate, AchievedRate float64
 	Latencies                 *Latencies
-	// Idle are the latencies of the same messages while nothing else was sent (mode cancel).
+	// Idle holds the cancel latencies without data traffic. CancelLane sets it.
 	Idle *Latencies
-	// Goodput is what was handled as a share of what the handler alone could do (mode overload).
+	// Goodput is the handled rate as a fraction of the handler's maximum rate. Overload sets it.
 	Goodput float64
-	// AgeBound is 1.2 times what a full mailbox takes to be handled, in nanoseconds (mode overload).
+	// AgeBound is 1.2 times the time to drain a full queue, in nanoseconds. Overload sets it.
 	AgeBound int64
-	// MemoryGrowth is how much the resident size grew at most, in bytes (mode overload).
+	// MemoryGrowth is the peak growth of resident memory, in bytes. Overload sets it.
 	MemoryGrowth int64
-	// Starved senders had none of theirs handled when half of the time had passed (mode fanin).
+	// Starved counts senders with no message handled in the first half of the run. Throughput sets
+	// it.
 	Starved int
-	// Behind is of how many instruments the last quote was never handled (mode conflate).
+	// Behind counts the instruments whose last quote was never handled. Conflate sets it.
 	Behind int
 }
 
-// Overloaded says that less than 99 in 100 of what was offered was handled in time: latencies of such a run compare with
-// nothing.
+// Overloaded reports whether the handled rate was below 99% of the offered rate. The latencies of
+// an overloaded run are not comparable with those of other runs.
 func (o Outcome) Overloaded() bool { return o.OfferedRate > 0 && o.AchievedRate < 0.99*o.OfferedRate }
 
-// NsPerOp is the time of one message at full speed, in nanoseconds.
+// NsPerOp returns the elapsed nanoseconds per handled message.
 func (o Outcome) NsPerOp() float64 {
 	if o.AchievedRate == 0 {
 		return 0
@@ -51,7 +51,6 @@ func (o Outcome) NsPerOp() float64 {
 	return 1e9 / o.AchievedRate
 }
 
-// perOp is n for each of the messages handled.
 func (o Outcome) perOp(n uint64) float64 {
 	if o.Handled == 0 {
 		return 0
@@ -59,8 +58,8 @@ func (o Outcome) perOp(n uint64) float64 {
 	return float64(n) / float64(o.Handled)
 }
 
-// AllocsPerOp is the allocations of the whole process for each message handled.
+// AllocsPerOp returns the allocations of the whole process per handled message.
 func (o Outcome) AllocsPerOp() float64 { return o.perOp(o.Allocs) }
 
-// BytesPerOp is the bytes allocated for each message handled.
+// BytesPerOp returns the bytes allocated per handled message.
 func (o Outcome) BytesPerOp() float64 { return o.perOp(o.Bytes) }

@@ -5,13 +5,15 @@ import (
 	"runtime"
 	"sync/atomic"
 	"time"
+
+	"github.com/failshut/failshut/internal/meter"
 )
 
-// memoryLook is how often the resident size is looked at.
-const memoryLook = 20 * time.Millisecond
+// memoryPoll is the interval between samples of the resident size.
+const memoryPoll = 20 * time.Millisecond
 
-// Overload lets a sender offer at full speed to a handler that needs Plan.Work for each message, and shows what becomes of
-// what it cannot handle. Latencies are the ages of what was handled. Reads Senders, Capacity, Work, Duration.
+// Overload sends at full speed to a handler that cannot keep up. It measures goodput, memory growth
+// and the age of handled messages. It uses the Plan fields Senders, Capacity, Work and Duration.
 func Overload(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	o := Outcome{Latencies: NewLatencies()}
 	c := clock{time.Now()}
@@ -33,7 +35,7 @@ func Overload(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	size := resident()
 	var stop atomic.Bool
 	sent := make(chan error, 1)
-	met := startMeter()
+	met := meter.Start()
 	go func() {
 		sent <- r.Senders(max(p.Senders, 1), func(i int, s Sender) {
 			m, no := Message{Sender: uint32(i)}, uint64(0)
@@ -49,11 +51,11 @@ func Overload(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 		})
 	}()
 	for end := time.Now().Add(p.Duration); time.Now().Before(end) && ctx.Err() == nil; {
-		wait(ctx, memoryLook)
+		wait(ctx, memoryPoll)
 		o.MemoryGrowth = max(o.MemoryGrowth, resident()-size)
 	}
 	done := handled.Load()
-	o.Cost = met.stop()
+	o.Cost = Cost(met.Stop())
 	stop.Store(true)
 	err = <-sent
 	o.Offered, o.Refused, o.Dropped = offered.Load(), refused.Load(), r.Dropped()
@@ -70,8 +72,7 @@ func Overload(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	return o, err
 }
 
-// serviceTime is what a call of the handler takes by itself: the capacity of a receiver that costs nothing is one message
-// in that time.
+// serviceTime returns the median duration of a direct call to handle, without any queue.
 func serviceTime(handle func()) time.Duration {
 	const rounds, calls = 101, 50
 	l := NewLatencies()

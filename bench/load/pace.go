@@ -5,16 +5,17 @@ import (
 	"time"
 )
 
-// sleepAbove is the wait that is slept through but for its last part: a sleep may end a millisecond late.
+// sleepAbove is the longest wait that is spent entirely spinning. A sleep can end a millisecond
+// late.
 const sleepAbove = 3 * time.Millisecond
 
-// clock counts the nanoseconds of a run.
+// clock measures nanoseconds since the start of a run.
 type clock struct{ start time.Time }
 
 func (c clock) now() int64 { return int64(time.Since(c.start)) }
 
-// until waits for a time of the run. It looks at the clock for the last milliseconds, because a sender that is late by a
-// wake-up of its own would measure itself.
+// until waits until due. It spins for the last milliseconds, so that the sender's own wake-up delay
+// is not counted as latency.
 func (c clock) until(due int64) {
 	for {
 		left := due - c.now()

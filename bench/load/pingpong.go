@@ -4,9 +4,12 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"github.com/failshut/failshut/internal/meter"
 )
 
-// PingPong lets two receivers play one message to each other and records each round trip. Reads Warmup and Duration.
+// PingPong passes one message back and forth between two receivers and records each round-trip
+// time. It uses the Plan fields Warmup and Duration.
 func PingPong(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	o := Outcome{Latencies: NewLatencies()}
 	c := clock{time.Now()}
@@ -14,7 +17,7 @@ func PingPong(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	last := int64(0)
 	var stop atomic.Bool
 	done := make(chan struct{})
-	// The receivers take turns, so what one writes the other may read: the message carries the order.
+	// No lock is needed: passing the message orders the two receivers' memory accesses.
 	pair, err := d.Pair(ctx, func(m Message) bool {
 		if m.Seq%2 == 0 {
 			return true
@@ -33,7 +36,7 @@ func PingPong(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, err
 	}
-	met := startMeter()
+	met := meter.Start()
 	if err := pair.Kick(Message{Seq: 1}); err != nil {
 		_ = pair.Close()
 		return Outcome{}, err
@@ -44,7 +47,7 @@ func PingPong(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 		stop.Store(true)
 		<-done
 	}
-	o.Cost = met.stop()
+	o.Cost = Cost(met.Stop())
 	o.Handled = uint64(o.Latencies.Count()) * 2
 	o.AchievedRate = float64(o.Handled) / p.Duration.Seconds()
 	if err := pair.Close(); err != nil {

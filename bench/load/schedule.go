@@ -6,28 +6,27 @@ import (
 	"math/rand/v2"
 )
 
-// Pace is how the times between messages are spread.
+// Pace is the distribution of the intervals between messages.
 type Pace string
 
-// The paces.
+// Supported distributions.
 const (
-	Constant Pace = "constant" // one each period
-	Poisson  Pace = "poisson"  // as independent senders would: exponential gaps of the same mean
+	Constant Pace = "constant" // equal intervals
+	Poisson  Pace = "poisson"  // exponentially distributed intervals
 )
 
-// Schedule gives the times at which messages are to be sent, in nanoseconds from the start. It depends on the rate and the
-// seed alone, never on how the receiver does, which is what makes the load open. It allocates nothing and is for one
-// goroutine.
+// Schedule generates send times that do not depend on the receiver's progress. It is not safe for
+// concurrent use.
 type Schedule struct {
 	period float64
 	at     float64
 	draw   *rand.Rand
 }
 
-// NewSchedule makes a schedule of rate messages a second, more than 0.
+// NewSchedule returns a schedule of rate messages per second. The rate must be positive and finite.
 func NewSchedule(p Pace, rate float64, seed uint64) (*Schedule, error) {
 	if rate <= 0 || math.IsNaN(rate) || math.IsInf(rate, 0) {
-		return nil, fmt.Errorf("rate = %v, want more than 0 messages a second", rate)
+		return nil, fmt.Errorf("rate = %v, want more than 0 messages per second", rate)
 	}
 	s := &Schedule{period: 1e9 / rate}
 	switch p {
@@ -40,7 +39,7 @@ func NewSchedule(p Pace, rate float64, seed uint64) (*Schedule, error) {
 	return s, nil
 }
 
-// Next is the time of the next message.
+// Next returns the next send time, in nanoseconds since the start. It does not allocate.
 func (s *Schedule) Next() int64 {
 	gap := s.period
 	if s.draw != nil {

@@ -4,10 +4,13 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"github.com/failshut/failshut/internal/meter"
 )
 
-// Steady sends at Plan.Rate from one sender that never waits for the receiver, and records how long after its time each
-// message was handled. Reads Rate, Pace, Burst, Capacity, Work, Warmup, Duration, Seed.
+// Steady sends at a fixed rate without blocking, and records the delay from each message's
+// scheduled time until it is handled. It uses the Plan fields Rate, Pace, Burst, Capacity, Work,
+// Warmup, Duration and Seed.
 func Steady(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	schedule, err := NewSchedule(p.Pace, p.Rate/float64(max(p.Burst, 1)), p.Seed)
 	if err != nil {
@@ -27,13 +30,13 @@ func Steady(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, err
 	}
-	met := startMeter()
+	met := meter.Start()
 	c.start = time.Now()
 	err = r.Senders(1, func(_ int, s Sender) {
 		o.Offered, o.Refused = send(ctx, c, s, schedule, p)
 	})
 	settle(&handled, o.Offered-o.Refused)
-	o.Cost = met.stop()
+	o.Cost = Cost(met.Stop())
 	o.Handled, o.Dropped = handled.Load(), r.Dropped()
 	if closed := r.Close(); err == nil {
 		err = closed
@@ -42,16 +45,16 @@ func Steady(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 		err = ctx.Err()
 	}
 	o.AchievedRate = float64(o.Latencies.Count()) / p.Duration.Seconds()
-	if p.Pace == Poisson && !o.late() {
-		o.OfferedRate = o.AchievedRate // a random schedule has its own count
+	if p.Pace == Poisson && !o.lostMessages() {
+		o.OfferedRate = o.AchievedRate // a random schedule only approximates p.Rate
 	}
 	return o, err
 }
 
-// late says that messages were lost.
-func (o Outcome) late() bool { return o.Handled < o.Offered }
+// lostMessages reports whether any offered message was not handled.
+func (o Outcome) lostMessages() bool { return o.Handled < o.Offered }
 
-// send offers what falls due until the plan ends.
+// send offers messages on schedule until the run ends.
 func send(ctx context.Context, c clock, s Sender, schedule *Schedule, p Plan) (offered, refused uint64) {
 	end := int64(p.Warmup + p.Duration)
 	m := Message{}

@@ -5,20 +5,22 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/failshut/failshut/internal/meter"
 )
 
-// Suspender is a Driver whose receivers can be there and take nothing, as one that is being started again.
+// Suspender is a Driver whose receivers can temporarily refuse messages, as during a restart.
 type Suspender interface {
 	Driver
-	// OpenSuspended is Open of a receiver that refuses everything until resume is called.
+	// OpenSuspended is like Open, but the receiver refuses all messages until resume is called.
 	OpenSuspended(ctx context.Context, s Setup) (r Receiver, resume func() error, err error)
 }
 
-// errTookIt says that a receiver that should take nothing did.
-var errTookIt = errors.New("a suspended receiver took a message")
+var errNotSuspended = errors.New("a suspended receiver accepted a message")
 
-// Suspended lets a sender offer at full speed to a receiver that takes nothing, for it is being started: what a refusal
-// costs. Then the receiver is resumed; the one latency is from there until a message is handled. Reads Capacity, Duration.
+// Suspended measures the cost of sending to a receiver that refuses every message. It then resumes
+// the receiver and records one latency, the time until a message is handled. It uses the Plan
+// fields Capacity and Duration, and returns ErrNotPossible unless d is a [Suspender].
 func Suspended(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	s, ok := d.(Suspender)
 	if !ok {
@@ -31,7 +33,7 @@ func Suspended(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, err
 	}
-	met := startMeter()
+	met := meter.Start()
 	err = r.Senders(1, func(_ int, s Sender) {
 		for end := c.now() + int64(p.Duration); c.now() < end && ctx.Err() == nil; {
 			for range publishEach {
@@ -42,10 +44,10 @@ func Suspended(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 			}
 		}
 	})
-	o.Cost = met.stop()
+	o.Cost = Cost(met.Stop())
 	o.OfferedRate = float64(o.Offered) / o.Wall.Seconds()
 	if err == nil && o.Refused != o.Offered {
-		err = errTookIt
+		err = errNotSuspended
 	}
 	if err == nil {
 		at := c.now()
@@ -63,7 +65,7 @@ func Suspended(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 			o.Latencies.Record(age)
 			o.Handled = 1
 		case <-ctx.Done():
-		case <-time.After(drainMax):
+		case <-time.After(drainTimeout):
 			err = fmt.Errorf("%w: the message after the suspension was not handled", ErrUnbalanced)
 		}
 	}

@@ -5,13 +5,15 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
+
+	"github.com/failshut/failshut/internal/meter"
 )
 
-// publishEach is how many messages pass between two looks at what is shared with another goroutine.
+// publishEach is the number of messages between accesses to state shared with other goroutines.
 const publishEach = 64
 
-// Throughput lets Plan.Senders send as fast as the receiver takes it, waiting for room in the way of the system, and counts
-// what is handled in Plan.Duration after Plan.Warmup. Reads Senders, Capacity, Warmup, Duration.
+// Throughput measures the maximum rate of handled messages, with senders that block while the queue
+// is full. It uses the Plan fields Senders, Capacity, Warmup and Duration.
 func Throughput(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	if p.Senders < 1 {
 		return Outcome{}, fmt.Errorf("senders = %d, want at least 1", p.Senders)
@@ -27,7 +29,7 @@ func Throughput(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 		if n%publishEach == 0 {
 			handled.Store(n)
 			if starved < 0 && n%(publishEach*64) == 0 && c.now() > half {
-				starved = unheard(counts)
+				starved = countStarved(counts)
 			}
 		}
 	}})
@@ -49,9 +51,9 @@ func Throughput(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	}()
 	wait(ctx, p.Warmup)
 	before := handled.Load()
-	met := startMeter()
+	met := meter.Start()
 	wait(ctx, p.Duration)
-	cost, after := met.stop(), handled.Load()
+	cost, after := Cost(met.Stop()), handled.Load()
 	stop.Store(true)
 	failed := <-sent
 	if err := r.Close(); err != nil {
@@ -65,8 +67,8 @@ func Throughput(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	return o, ctx.Err()
 }
 
-// unheard is how many senders have not been heard of.
-func unheard(counts []uint64) int {
+// countStarved returns the number of senders with no handled message.
+func countStarved(counts []uint64) int {
 	n := 0
 	for _, c := range counts {
 		if c == 0 {

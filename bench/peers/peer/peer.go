@@ -1,5 +1,6 @@
-// Package peer puts the loads of bench/load on other actor libraries. Each is a program of its own, since two of them
-// register the same protobuf file; a program runs one case and prints its figures as one line of JSON.
+// Package peer runs the workloads of bench/load on other actor libraries. Each library has its own
+// program, because two of them register the same protobuf file. A program runs one case and prints
+// the result as a line of JSON.
 package peer
 
 import (
@@ -19,14 +20,14 @@ import (
 	"github.com/failshut/failshut/bench/load"
 )
 
-// Figures are what one run of one case showed. Latencies are nanoseconds; 0 where the mode has none.
+// Figures is the result of one run. Latencies are in nanoseconds, and 0 if not measured.
 type Figures struct {
 	System   string  `json:"system"`
 	Version  string  `json:"version"`
 	Bounded  bool    `json:"bounded"`
 	Mode     string  `json:"mode"`
 	Senders  int     `json:"senders"`
-	Rate     int     `json:"rate"` // messages a second, of the mode steady
+	Rate     int     `json:"rate"` // messages per second in steady mode
 	NsPerOp  float64 `json:"ns_per_op"`
 	P50      int64   `json:"p50"`
 	P99      int64   `json:"p99"`
@@ -35,14 +36,15 @@ type Figures struct {
 	Goodput  float64 `json:"goodput"`
 	Memory   int64   `json:"memory_growth"`
 	AgeBound int64   `json:"age_bound"`
-	// Overloaded says that less than 99 in 100 of what was offered was handled in time: its latencies compare with nothing.
+	// Overloaded means that under 99% of the offered rate was handled, so latencies are not
+	// comparable.
 	Overloaded bool `json:"overloaded,omitempty"`
-	// Note says why there are no figures, Failed that there should be some.
+	// Note explains missing figures. Failed distinguishes a failed run from a skipped one.
 	Note   string `json:"note,omitempty"`
 	Failed bool   `json:"failed,omitempty"`
 }
 
-// Case is one load.
+// Case is a workload and its parameters.
 type Case struct {
 	Mode     string
 	Senders  int
@@ -52,17 +54,18 @@ type Case struct {
 	Seed     uint64
 }
 
-// The loads of `failshut bench mailbox`, see its modes.
+// These parameters match those of `failshut bench mailbox`.
 const (
-	room        = 8192
+	capacity    = 8192
 	wakeRate    = 1000
 	slowHandler = 2 * time.Microsecond
 )
 
-// Run runs a case on a system. What the system cannot do on this machine is a note, no error.
+// Run runs one case. If the system needs a spare core and there is none, Run sets Note instead of
+// returning an error.
 func Run(ctx context.Context, d load.Driver, c Case) (Figures, error) {
 	f := Figures{System: d.Name(), Version: d.Version(), Bounded: d.Traits().Bounded, Mode: c.Mode, Senders: c.Senders, Rate: c.Rate}
-	plan := load.Plan{Senders: c.Senders, Capacity: room, Duration: c.Duration, Warmup: c.Warmup, Seed: c.Seed}
+	plan := load.Plan{Senders: c.Senders, Capacity: capacity, Duration: c.Duration, Warmup: c.Warmup, Seed: c.Seed}
 	var run func(context.Context, load.Driver, load.Plan) (load.Outcome, error)
 	switch c.Mode {
 	case "throughput":
@@ -73,7 +76,7 @@ func Run(ctx context.Context, d load.Driver, c Case) (Figures, error) {
 		run, plan.Rate, plan.Pace = load.Steady, wakeRate, load.Constant
 	case "steady":
 		if c.Rate < 1 {
-			return f, fmt.Errorf("rate = %d, want at least 1 message a second", c.Rate)
+			return f, fmt.Errorf("rate = %d, want at least 1 message per second", c.Rate)
 		}
 		run, plan.Rate, plan.Pace = load.Steady, float64(c.Rate), load.Constant
 	case "overload":
@@ -99,7 +102,7 @@ func Run(ctx context.Context, d load.Driver, c Case) (Figures, error) {
 	return f, nil
 }
 
-// Main is the program of one library: it runs the case that its flags describe on the system that they name.
+// Main runs the system and case selected by the command-line flags and prints the result.
 func Main(drivers ...load.Driver) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -111,14 +114,14 @@ func Main(drivers ...load.Driver) {
 
 func mainWith(ctx context.Context, args []string, out io.Writer, drivers []load.Driver) error {
 	flags := flag.NewFlagSet("peer", flag.ContinueOnError)
-	system := flags.String("system", "", "which of the systems of this program")
+	system := flags.String("system", "", "name of the system to measure")
 	var c Case
 	flags.StringVar(&c.Mode, "mode", "throughput", "throughput, pingpong, steady, wake or overload")
-	flags.IntVar(&c.Senders, "senders", 1, "senders of the mode throughput")
-	flags.IntVar(&c.Rate, "rate", 0, "messages a second of the mode steady")
-	flags.DurationVar(&c.Duration, "duration", time.Second, "measured")
-	flags.DurationVar(&c.Warmup, "warmup", time.Second/5, "before it")
-	flags.Uint64Var(&c.Seed, "seed", 0, "of random schedules")
+	flags.IntVar(&c.Senders, "senders", 1, "number of senders in throughput mode")
+	flags.IntVar(&c.Rate, "rate", 0, "messages per second in steady mode")
+	flags.DurationVar(&c.Duration, "duration", time.Second, "length of the run")
+	flags.DurationVar(&c.Warmup, "warmup", time.Second/5, "warm-up time before measuring")
+	flags.Uint64Var(&c.Seed, "seed", 0, "seed for random send schedules")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -132,17 +135,17 @@ func mainWith(ctx context.Context, args []string, out io.Writer, drivers []load.
 		}
 		return json.NewEncoder(out).Encode(f)
 	}
-	return fmt.Errorf("system = %q is not of this program", *system)
+	return fmt.Errorf("unknown system %q", *system)
 }
 
 // Engine is a running actor library.
 type Engine interface {
-	// Spawn starts an actor; send says whether the message was taken, where the library says so.
+	// Spawn starts an actor. send returns false if the library reports that it refused the message.
 	Spawn(handle func(load.Message)) (send func(load.Message) bool, err error)
 	Stop()
 }
 
-// Library makes a load.Driver of an actor library.
+// Library adapts an actor library to load.Driver.
 type Library struct {
 	Called string
 	Of     string // version
@@ -150,13 +153,13 @@ type Library struct {
 	Start  func(ctx context.Context, capacity int) (Engine, error)
 }
 
-// Name is how tables call it.
+// Name implements load.Driver.
 func (l Library) Name() string { return l.Called }
 
-// Version is what was measured.
+// Version implements load.Driver.
 func (l Library) Version() string { return l.Of }
 
-// Traits say what it has.
+// Traits implements load.Driver.
 func (l Library) Traits() load.Traits { return l.Has }
 
 type receiver struct {
@@ -187,7 +190,7 @@ func (r *receiver) Senders(n int, f func(int, load.Sender)) error {
 	return nil
 }
 
-// Dropped is 0: none of the libraries says.
+// Dropped returns 0, because none of the libraries reports drops.
 func (r *receiver) Dropped() uint64 { return 0 }
 
 func (r *receiver) Close() error {
@@ -197,7 +200,7 @@ func (r *receiver) Close() error {
 
 func (r *receiver) Offer(m load.Message) bool { return r.send(m) }
 
-// Send has no way to wait but to try again.
+// Send retries until the message is accepted.
 func (r *receiver) Send(m load.Message) error {
 	for !r.send(m) {
 		runtime.Gosched()
@@ -210,9 +213,9 @@ type pair struct {
 	first  func(load.Message) bool
 }
 
-// Pair starts two actors that play.
+// Pair starts two actors that pass a message back and forth.
 func (l Library) Pair(ctx context.Context, turn func(load.Message) bool) (load.Pair, error) {
-	e, err := l.Start(ctx, room)
+	e, err := l.Start(ctx, capacity)
 	if err != nil {
 		return nil, err
 	}

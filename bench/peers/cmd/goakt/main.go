@@ -1,5 +1,4 @@
-// Command goakt measures github.com/tochemey/goakt with its bounded mailbox, in which a sender that finds no room tries
-// again until there is some.
+// Command goakt measures github.com/tochemey/goakt with its bounded mailbox.
 package main
 
 import (
@@ -39,7 +38,8 @@ type receiver struct{ handle func(load.Message) }
 func (*receiver) PreStart(context.Context) error { return nil }
 func (*receiver) PostStop(context.Context) error { return nil }
 
-// Its messages are protobuf messages: a well-known one carries what the loads look at.
+// Receive unpacks the benchmark message from a Timestamp, because GoAkt accepts only protobuf
+// messages.
 func (r *receiver) Receive(c *actor.ReceiveContext) {
 	if m, ok := c.Message().(*timestamppb.Timestamp); ok {
 		r.handle(load.Message{Due: m.GetSeconds(), Seq: uint64(uint32(m.GetNanos()) >> 8), Sender: uint32(m.GetNanos()) & 0xff})
@@ -57,5 +57,6 @@ func (e *engine) Spawn(handle func(load.Message)) (func(load.Message) bool, erro
 	}, nil
 }
 
-// Stop leaves it running, for the process ends: stopped with messages queued, its bounded mailbox panics.
+// Stop does nothing: in v3.2.0, BoundedMailbox.Dequeue panics if the system stops with messages
+// queued. The process is about to exit anyway.
 func (e *engine) Stop() {}

@@ -37,13 +37,13 @@ func (e *engine) Spawn(handle func(load.Message)) (func(load.Message) bool, erro
 	pid := e.engine.Spawn(func() actor.Receiver { return receiver{handle} }, "bench", actor.WithInboxSize(e.capacity))
 	e.pids = append(e.pids, pid)
 	return func(m load.Message) bool {
-		e.engine.Send(pid, &m) // it grows, and does not say whether it was taken
+		e.engine.Send(pid, &m) // the inbox is unbounded
 		return true
 	}, nil
 }
 
 func (e *engine) Stop() {
 	for _, pid := range e.pids {
-		e.engine.Stop(pid) // behind what is queued: nobody waits for it, the process ends
+		e.engine.Stop(pid) // asynchronous; the process exits without waiting
 	}
 }

@@ -1,4 +1,5 @@
-// Command protoactor measures protoactor-go with its own mailboxes.
+// Command protoactor measures protoactor-go with its unbounded and bounded mailboxes.
+// BoundedDropping is omitted because it can loop forever after a drop.
 package main
 
 import (
@@ -41,13 +42,13 @@ func (e *engine) Spawn(handle func(load.Message)) (func(load.Message) bool, erro
 	}, e.mailbox))
 	e.pids = append(e.pids, pid)
 	return func(m load.Message) bool {
-		e.system.Root.Send(pid, &m) // it does not say whether it was taken
+		e.system.Root.Send(pid, &m) // the library does not report refusals
 		return true
 	}, nil
 }
 
 func (e *engine) Stop() {
 	for _, pid := range e.pids {
-		e.system.Root.Stop(pid) // ahead of what is queued
+		e.system.Root.Stop(pid) // overtakes queued messages
 	}
 }

@@ -1,5 +1,5 @@
-// Command table runs the programs of all systems, each case in a process of its own, one after the other in an order that
-// the seed shuffles, and prints medians, ratios in the same runs, and the targets of this project.
+// Command table runs every workload on every system, each in its own process and in shuffled order.
+// It prints the medians, their ratios and the project's performance targets.
 package main
 
 import (
@@ -48,8 +48,8 @@ var loads = []load{
 	{mode: "overload", senders: 1},
 }
 
-// has says whether the system differs under the load from what else runs: a loop does where actors play to each other,
-// and an actor that spins where one waits.
+// has reports whether the workload is relevant to the system. A shared loop matters only for
+// ping-pong, and spinning only when the receiver waits for messages.
 func (s system) has(l load) bool {
 	switch s.name {
 	case loop:
@@ -71,12 +71,12 @@ type config struct {
 
 func main() {
 	var c config
-	flag.StringVar(&c.programs, "programs", "", "folder of the programs")
-	flag.IntVar(&c.runs, "runs", 3, "of each case and system")
-	flag.DurationVar(&c.duration, "duration", time.Second, "of each run")
-	flag.DurationVar(&c.warmup, "warmup", time.Second/5, "before each run")
-	flag.Uint64Var(&c.seed, "seed", 1, "order of the runs")
-	flag.StringVar(&c.json, "json", "", "file for all runs")
+	flag.StringVar(&c.programs, "programs", "", "directory that holds the benchmark programs")
+	flag.IntVar(&c.runs, "runs", 3, "number of runs per case and system")
+	flag.DurationVar(&c.duration, "duration", time.Second, "length of each run")
+	flag.DurationVar(&c.warmup, "warmup", time.Second/5, "warm-up time before each run")
+	flag.Uint64Var(&c.seed, "seed", 1, "seed for the order of runs")
+	flag.StringVar(&c.json, "json", "", "write all runs to this JSON file")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, c)
@@ -89,7 +89,7 @@ func main() {
 
 func run(ctx context.Context, c config) error {
 	if c.runs < 1 || c.duration <= 0 {
-		return fmt.Errorf("runs = %d and duration = %s, want at least 1 and more than 0", c.runs, c.duration)
+		return fmt.Errorf("runs = %d and duration = %s, want both above 0", c.runs, c.duration)
 	}
 	var all []peer.Figures
 	draw := rand.New(rand.NewPCG(c.seed, 0x7065657273))
@@ -110,7 +110,7 @@ func run(ctx context.Context, c config) error {
 	if c.json != "" {
 		b, err := json.MarshalIndent(all, "", " ")
 		if err == nil {
-			err = os.WriteFile(c.json, b, 0o644) //nolint:gosec // a report
+			err = os.WriteFile(c.json, b, 0o644) //nolint:gosec // the report is not secret
 		}
 		if err != nil {
 			return err
@@ -122,7 +122,7 @@ func run(ctx context.Context, c config) error {
 	return failures(all)
 }
 
-// failures names every run that gave no figures though it should: a comparison with a library that failed is none.
+// failures returns an error that lists the failed runs. Any failure invalidates the comparison.
 func failures(all []peer.Figures) error {
 	var errs []error
 	for _, f := range all {
@@ -133,14 +133,14 @@ func failures(all []peer.Figures) error {
 	return errors.Join(errs...)
 }
 
-// patience is how long a program may take beyond what it measures: a library that hangs is a result too.
-const patience = 20 * time.Second
+// gracePeriod is how long a program may overrun before it is killed.
+const gracePeriod = 20 * time.Second
 
-// measure runs one case in a process. A process that fails or does not end is a note, and ended by its own id.
+// measure runs one case in a child process. It records a failure or timeout in Failed and Note.
 func measure(ctx context.Context, c config, s system, l load) peer.Figures {
-	ctx, cancel := context.WithTimeout(ctx, c.warmup+c.duration+patience)
+	ctx, cancel := context.WithTimeout(ctx, c.warmup+c.duration+gracePeriod)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, filepath.Join(c.programs, s.program), "-system", s.name, "-mode", l.mode, //nolint:gosec // ours
+	cmd := exec.CommandContext(ctx, filepath.Join(c.programs, s.program), "-system", s.name, "-mode", l.mode, //nolint:gosec // runs this module's own programs
 		"-senders", strconv.Itoa(l.senders), "-rate", strconv.Itoa(l.rate), "-duration", c.duration.String(), "-warmup", c.warmup.String(), "-seed", strconv.FormatUint(c.seed, 10))
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
@@ -148,13 +148,13 @@ func measure(ctx context.Context, c config, s system, l load) peer.Figures {
 	f := peer.Figures{System: s.name, Mode: l.mode, Senders: l.senders, Rate: l.rate}
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		f.Failed, f.Note = true, "did not end in time"
+		f.Failed, f.Note = true, "timed out"
 	case err != nil:
 		first, _, _ := strings.Cut(strings.TrimSpace(stderr.String()), "\n")
 		f.Failed, f.Note = true, cmp.Or(first, err.Error())
 	default:
 		if err := json.Unmarshal(stdout.Bytes(), &f); err != nil {
-			f.Failed, f.Note = true, "no figures: "+err.Error()
+			f.Failed, f.Note = true, "invalid output: "+err.Error()
 		}
 	}
 	return f

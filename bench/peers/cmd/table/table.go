@@ -11,7 +11,7 @@ import (
 	"github.com/failshut/failshut/bench/peers/peer"
 )
 
-// The systems by which the others are measured, and the places of this project's actors.
+// Names of the baseline systems and of Failshut's actor placements.
 const (
 	channel    = "channel"
 	protoactor = "protoactor"
@@ -21,7 +21,7 @@ const (
 	loop       = "failshut loop"
 )
 
-// load names a load.
+// load identifies a workload.
 type load struct {
 	mode    string
 	senders int
@@ -33,16 +33,16 @@ func loadOf(f peer.Figures) load { return load{f.Mode, f.Senders, f.Rate} }
 func (l load) String() string {
 	switch l.mode {
 	case "throughput":
-		return fmt.Sprintf("tell, %d sender(s), ns a message", l.senders)
+		return fmt.Sprintf("time per message, %d sender(s)", l.senders)
 	case "steady":
-		return fmt.Sprintf("one way at %d a second", l.rate)
+		return fmt.Sprintf("one-way latency at %d messages per second", l.rate)
 	}
 	return map[string]string{
-		"pingpong": "ping-pong, round trip", "wake": "wake of a sleeping receiver", "overload": "overload, age of what was handled",
+		"pingpong": "ping-pong, round trip", "wake": "wake-up of a sleeping receiver", "overload": "overload, age of handled messages",
 	}[l.mode]
 }
 
-// first is the figure by which runs are ordered and systems compared: nanoseconds.
+// first returns the figure used to rank runs and compare systems, in nanoseconds.
 func first(f peer.Figures) float64 {
 	if f.NsPerOp > 0 {
 		return f.NsPerOp
@@ -50,8 +50,8 @@ func first(f peer.Figures) float64 {
 	return float64(f.P50)
 }
 
-// median is the run in the middle of a system under a load, of an even number the lower of the two there; runs without
-// figures count as the slowest. false: no run.
+// median returns the (lower) median run of a system and workload, or false if there is no run. Runs
+// without figures rank as slowest.
 func median(all []peer.Figures, name string, l load) (peer.Figures, bool) {
 	var of []peer.Figures
 	for _, f := range all {
@@ -75,7 +75,7 @@ func median(all []peer.Figures, name string, l load) (peer.Figures, bool) {
 	return of[(len(of)-1)/2], true
 }
 
-// over divides two figures; 0 where one is missing.
+// over returns a/b, or 0 if b is 0.
 func over(a, b float64) float64 {
 	if b == 0 {
 		return 0
@@ -100,7 +100,7 @@ func print(w io.Writer, all []peer.Figures) error {
 		}
 		fmt.Fprintln(&t)
 	}
-	fmt.Fprintln(&t, "TARGET\tGOT\tWANTED\tMET")
+	fmt.Fprintln(&t, "TARGET\tMEASURED\tGOAL\tMET")
 	for _, x := range targets(all) {
 		fmt.Fprintf(&t, "%s\t%s\t%s %g\t%s\n", x.text, x.figure(), x.relation, x.wanted, x.met())
 	}

@@ -15,7 +15,7 @@ func runs(system, mode string, p50s ...int64) []peer.Figures {
 	for _, v := range p50s {
 		f := peer.Figures{System: system, Mode: mode, Senders: 1, P50: v, P99: 2 * v}
 		if v == 0 {
-			f.Failed, f.Note = true, "did not end in time"
+			f.Failed, f.Note = true, "timed out"
 		}
 		out = append(out, f)
 	}
@@ -43,12 +43,12 @@ func TestTargetsAreRatiosAndVoidWithoutFigures(t *testing.T) {
 		met[x.text] = x.met()
 	}
 	for text, want := range map[string]string{
-		"ping-pong p50 (failshut pinned), times channel":        "yes", // the quicker of both places: 1.4
-		"ping-pong p99 (failshut pinned), times channel":        "yes",
-		"ping-pong p50 (failshut pinned), times protoactor":     "void",
-		"tell, 1 sender, times channel":                         "void",
-		"overload, goodput":                                     "void",
-		"hop on one loop, ns, with half a reading of the clock": "void",
+		"ping-pong p50 (failshut pinned), relative to channel":    "yes", // the quicker of both places: 1.4
+		"ping-pong p99 (failshut pinned), relative to channel":    "yes",
+		"ping-pong p50 (failshut pinned), relative to protoactor": "void",
+		"time per message, 1 sender, relative to channel":         "void",
+		"overload, goodput":                       "void",
+		"half a round trip on one goroutine (ns)": "void",
 	} {
 		if met[text] != want {
 			t.Errorf("%s: %q, want %q", text, met[text], want)
@@ -56,7 +56,7 @@ func TestTargetsAreRatiosAndVoidWithoutFigures(t *testing.T) {
 	}
 	all[1].P50, all[2].P50 = 200, 151
 	for _, x := range targets(all) {
-		if x.text == "ping-pong p50 (failshut pinned), times channel" && x.met() != "no" {
+		if x.text == "ping-pong p50 (failshut pinned), relative to channel" && x.met() != "no" {
 			t.Errorf("%+v: want it missed", x)
 		}
 	}
@@ -67,7 +67,7 @@ func TestTheTableNamesEverySystemThatRan(t *testing.T) {
 	if err := print(&out, append(runs(channel, "pingpong", 100), runs("goakt", "pingpong", 0)...)); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"ping-pong, round trip", "channel", "100ns", "goakt", "did not end in time", "WANTED"} {
+	for _, want := range []string{"ping-pong, round trip", "channel", "100ns", "goakt", "timed out", "GOAL"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the table lacks %q:\n%s", want, out.String())
 		}
@@ -104,7 +104,7 @@ func TestARowWithoutASpareCoreSaysSo(t *testing.T) {
 func TestARunThatFailedIsAnErrorAndShowsNoTarget(t *testing.T) {
 	all := []peer.Figures{
 		{System: failshut, Mode: "overload", Senders: 1, Failed: true, Note: "exit status 2"},
-		{System: "goakt", Mode: "overload", Senders: 1, Failed: true, Note: "did not end in time"},
+		{System: "goakt", Mode: "overload", Senders: 1, Failed: true, Note: "timed out"},
 	}
 	err := failures(all)
 	if err == nil || !strings.Contains(err.Error(), "failshut") || !strings.Contains(err.Error(), "goakt") {
@@ -120,7 +120,7 @@ func TestARunThatFailedIsAnErrorAndShowsNoTarget(t *testing.T) {
 func TestAFigureOfNothingIsShownWhereThatIsWhatWasMeasured(t *testing.T) {
 	all := []peer.Figures{{System: failshut, Mode: "throughput", Senders: 1, NsPerOp: 100}}
 	for _, x := range targets(all) {
-		if strings.HasPrefix(x.text, "allocations a message, 1 ") && (x.figure() != "0" || x.met() != "yes") {
+		if strings.HasPrefix(x.text, "allocations per message, 1 ") && (x.figure() != "0" || x.met() != "yes") {
 			t.Errorf("%+v = %s, %s, want 0 and yes", x, x.figure(), x.met())
 		}
 	}
@@ -134,7 +134,7 @@ func TestOneFailedRunOfSeveralLeavesItsTargetsNotShown(t *testing.T) {
 		}
 		all = append(all, runs(broken, "pingpong", 0)...)
 		for _, x := range targets(all) {
-			want := "not shown: a run of " + broken + " failed: did not end in time"
+			want := "not shown: a run of " + broken + " failed: timed out"
 			if strings.HasPrefix(x.text, "ping-pong p50") && strings.HasSuffix(x.text, channel) && (x.figure() != want || x.met() != "void") {
 				t.Errorf("%s = %s, %s, want %s and void", x.text, x.figure(), x.met(), want)
 			}
@@ -152,8 +152,8 @@ func TestAllocationsAreOfTheRunsThatWereMade(t *testing.T) {
 		met[x.text] = x.met()
 	}
 	for text, want := range map[string]string{
-		"allocations a message, 1 sender(s), to one decimal": "yes",
-		"allocations a message, 4 sender(s), to one decimal": "void",
+		"allocations per message, 1 sender(s), to one decimal": "yes",
+		"allocations per message, 4 sender(s), to one decimal": "void",
 	} {
 		if met[text] != want {
 			t.Errorf("%s: %q, want %q", text, met[text], want)

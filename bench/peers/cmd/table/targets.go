@@ -9,15 +9,15 @@ import (
 	"github.com/failshut/failshut/bench/peers/peer"
 )
 
-// target is a bound on a figure of this project, most of them ratios in the same runs.
+// target is a performance goal, usually a ratio to another system.
 type target struct {
 	text     string
 	got      float64
 	relation string
 	wanted   float64
 	shown    bool
-	why      string // void
-	failed   string // the run for which it is not shown
+	why      string // why there is no figure
+	failed   string // describes the failed run, if any
 }
 
 func (t target) figure() string {
@@ -42,7 +42,7 @@ func (t target) met() string {
 	return "no"
 }
 
-// pick is the run by which a target judges, and why it must not: failed is empty where every run went through.
+// pick is the run that a target is checked against. failed is empty if all runs succeeded.
 type pick struct {
 	peer.Figures
 	failed string
@@ -54,8 +54,8 @@ type list struct {
 	out []target
 }
 
-// pick is the median of whichever of the systems is the quickest under the load. All figures of a load are of that one. A
-// failed run of any of them is told, since what it would have shown might have been the worst, or the choice another.
+// pick returns the median run of the fastest named system. It also reports any failed run among
+// them, which could have changed the choice.
 func (s *list) pick(l load, names ...string) pick {
 	out := pick{Figures: peer.Figures{Mode: l.mode, Senders: l.senders, Rate: l.rate}, failed: failed(s.all, l, names...)}
 	for _, name := range names {
@@ -70,10 +70,10 @@ func (s *list) pick(l load, names ...string) pick {
 	return out
 }
 
-// fastest is of the two places that an actor can have everywhere: whoever wants speed chooses the quicker.
+// fastest picks the faster of the pooled and pinned actors.
 func (s *list) fastest(l load) pick { return s.pick(l, failshut, pinned) }
 
-// failed names the first failed run of the systems under a load; empty: none failed.
+// failed describes the first failed run of the named systems, or returns "" if there is none.
 func failed(all []peer.Figures, l load, names ...string) string {
 	for _, f := range all {
 		if f.Failed && loadOf(f) == l && slices.Contains(names, f.System) {
@@ -91,7 +91,7 @@ func (s *list) against(text string, f pick, of string, figure func(peer.Figures)
 	if f.System != "" && f.System != failshut {
 		text += " (" + f.System + ")"
 	}
-	t := target{text: text + ", times " + of, got: over(figure(f.Figures), figure(base.Figures)), relation: "≤", wanted: wanted}
+	t := target{text: text + ", relative to " + of, got: over(figure(f.Figures), figure(base.Figures)), relation: "≤", wanted: wanted}
 	t.failed = cmp.Or(f.failed, base.failed)
 	t.shown = t.failed == "" && t.got > 0 && !f.Overloaded && !base.Overloaded
 	if !t.shown {
@@ -103,7 +103,7 @@ func (s *list) against(text string, f pick, of string, figure func(peer.Figures)
 	s.out = append(s.out, t)
 }
 
-// bound judges a figure by itself. It may be 0 where the load was run, which the first figure shows.
+// bound adds a target with an absolute bound. A value of 0 is valid if the workload ran.
 func (s *list) bound(text string, f pick, got float64, relation string, wanted float64) {
 	shown := f.failed == "" && f.Note == "" && first(f.Figures) > 0
 	s.out = append(s.out, target{text: text, got: got, relation: relation, wanted: wanted, shown: shown, why: f.Note, failed: f.failed})
@@ -112,17 +112,17 @@ func (s *list) bound(text string, f pick, got float64, relation string, wanted f
 func targets(all []peer.Figures) []target {
 	s := list{all: all}
 	one, four := load{mode: "throughput", senders: 1}, load{mode: "throughput", senders: 4}
-	s.against("tell, 1 sender", s.fastest(one), channel, first, 0.8)
-	s.against("tell, 1 sender", s.fastest(one), protoactor, first, 0.5)
-	s.against("tell, 4 senders", s.fastest(four), channel, first, 0.8)
-	s.against("tell, 4 senders", s.fastest(four), protoactor, first, 0.35)
+	s.against("time per message, 1 sender", s.fastest(one), channel, first, 0.8)
+	s.against("time per message, 1 sender", s.fastest(one), protoactor, first, 0.5)
+	s.against("time per message, 4 senders", s.fastest(four), channel, first, 0.8)
+	s.against("time per message, 4 senders", s.fastest(four), protoactor, first, 0.35)
 	pair := s.fastest(load{mode: "pingpong", senders: 1})
 	s.against("ping-pong p50", pair, channel, first, 1.5)
 	s.against("ping-pong p99", pair, channel, p99, 1.8)
 	s.against("ping-pong p50", pair, protoactor, first, 0.12)
 	s.against("ping-pong p99", pair, protoactor, p99, 0.04)
 	hop := s.pick(load{mode: "pingpong", senders: 1}, loop)
-	s.bound("hop on one loop, ns, with half a reading of the clock", hop, first(hop.Figures)/2, "≤", 60)
+	s.bound("half a round trip on one goroutine (ns)", hop, first(hop.Figures)/2, "≤", 60)
 	for _, rate := range []int{100_000, 500_000} {
 		f := s.pick(load{mode: "steady", senders: 1, rate: rate}, spinning)
 		s.against(fmt.Sprintf("one way p50 at %d/s", rate), f, protoactor, first, 0.01)
@@ -131,10 +131,10 @@ func targets(all []peer.Figures) []target {
 	o := s.pick(load{mode: "overload", senders: 1}, failshut)
 	s.bound("overload, resident memory growth, MB", o, float64(o.Memory)/(1<<20), "≤", 5)
 	s.bound("overload, goodput", o, o.Goodput, "≥", 0.95)
-	s.bound("overload, oldest handled, times 1.2 × capacity × service", o, over(float64(o.Max), float64(o.AgeBound)), "≤", 1)
+	s.bound("overload, maximum message age relative to 1.2 × the time to drain the queue", o, over(float64(o.Max), float64(o.AgeBound)), "≤", 1)
 	for _, l := range []load{one, four} {
 		f := s.fastest(l)
-		s.bound(fmt.Sprintf("allocations a message, %d sender(s), to one decimal", l.senders), f, math.Round(f.Allocs*10)/10, "≤", 0)
+		s.bound(fmt.Sprintf("allocations per message, %d sender(s), to one decimal", l.senders), f, math.Round(f.Allocs*10)/10, "≤", 0)
 	}
 	return s.out
 }

@@ -8,9 +8,10 @@ import (
 	"strings"
 
 	"github.com/failshut/failshut/internal/backtest"
+	"github.com/failshut/failshut/internal/meter"
 )
 
-// Replayed are the figures of a replay that was run again and again.
+// Replayed holds the results of the replay benchmark. Rates come from the median run.
 type Replayed struct {
 	MessagesPerS int64  `json:"messages_per_s"`
 	PacketsPerS  int64  `json:"packets_per_s"`
@@ -20,21 +21,25 @@ type Replayed struct {
 	Fills        uint64 `json:"fills"`
 }
 
-// PathConfig is a benchmark of the whole path over a recording.
+// ReplayConfig selects the recording and the strategy for [Path].
+type ReplayConfig = backtest.ReplayConfig
+
+// PathConfig configures [Path]. Loops is the number of replays and must be at least 1.
 type PathConfig struct {
-	Replay     backtest.ReplayConfig
+	Replay     ReplayConfig
 	Loops      int
 	Thresholds []string
 }
 
-// ErrRecording says that nothing is to be learned from a recording: it does not verify, or no message of it is known.
-var ErrRecording = errors.New("the recording does not serve")
+// ErrRecording means that a recording failed verification or contains no message of a known type.
+var ErrRecording = errors.New("unusable recording")
 
-// Path replays a recording from memory, loop after loop, on one thread: packet, sequence, book, strategy, gate, journal
-// and paper venue. Start and decompression are not timed. Every loop must end with the same event hash.
+// Path measures replay throughput through the decoder, order book, strategy, risk checks, journal
+// and paper venue. It replays from memory, so startup and decompression are not timed, and sets
+// GOMAXPROCS to 1 while it runs. It fails unless every replay produces the same event hash.
 func Path(ctx context.Context, cfg PathConfig) (Answer, error) {
-	if _, err := judge(cfg.Thresholds, figures(Replayed{}, Row{})); err != nil {
-		return Answer{}, err // a mistake of the caller's shows before the work, not after it
+	if _, err := checkThresholds(cfg.Thresholds, figures(Replayed{}, Row{})); err != nil {
+		return Answer{}, err // reject invalid thresholds before the slow part
 	}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	path, err := backtest.Load(ctx, cfg.Replay)
@@ -53,7 +58,7 @@ func Path(ctx context.Context, cfg PathConfig) (Answer, error) {
 	}
 	a := Answer{
 		Schema: Schema, Bench: "path", Mode: "replay", Seed: cfg.Replay.Seed, Machine: machine(), Runs: []Row{},
-		Notes: []string{"one core; start and decompression excluded; achieved is messages a second"},
+		Notes: []string{"measured on one core, excluding startup and decompression; rates are messages per second"},
 	}
 	r := Replayed{}
 	for i := range cfg.Loops {
@@ -61,9 +66,9 @@ func Path(ctx context.Context, cfg PathConfig) (Answer, error) {
 		if err != nil {
 			return Answer{}, err
 		}
-		hash := *answer.EventHash // of a replay that came to its end
+		hash := *answer.EventHash // always set after a complete replay
 		if i > 0 && hash != r.EventHash {
-			return Answer{}, fmt.Errorf("loop %d has the event hash %s, the first %s", i+1, hash, r.EventHash)
+			return Answer{}, fmt.Errorf("replay is not deterministic: loop %d has event hash %s, but the first had %s", i+1, hash, r.EventHash)
 		}
 		r.EventHash, r.Orders, r.Fills = hash, answer.Orders, answer.Fills
 		a.Runs = append(a.Runs, row)
@@ -73,11 +78,11 @@ func Path(ctx context.Context, cfg PathConfig) (Answer, error) {
 	r.PacketsPerS = int64(float64(a.Median.Achieved) * float64(report.Packets) / float64(report.Messages))
 	r.RSSBytes = peakMemory()
 	a.Replay = &r
-	a.Thresholds, err = judge(cfg.Thresholds, figures(r, a.Median))
+	a.Thresholds, err = checkThresholds(cfg.Thresholds, figures(r, a.Median))
 	return a, err
 }
 
-// figures are what a threshold may name.
+// figures returns the figures that a threshold can refer to.
 func figures(r Replayed, median Row) map[string]float64 {
 	return map[string]float64{
 		"messages_per_s": float64(r.MessagesPerS), "packets_per_s": float64(r.PacketsPerS), "rss_bytes": float64(r.RSSBytes),
@@ -90,10 +95,10 @@ func loop(ctx context.Context, path *backtest.Recording, messages uint64) (Row, 
 	if err != nil {
 		return Row{}, backtest.ReplaySummary{}, err
 	}
-	runtime.GC() // what starting left behind is not the path's
-	m := startMeter()
+	runtime.GC() // keep startup garbage out of the measurement
+	m := meter.Start()
 	err = run.Play(ctx)
-	row := m.row(messages)
+	row := stopRow(m, messages)
 	answer, ended := run.End(ctx)
 	if err == nil {
 		err = ended

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/journal"
@@ -23,46 +24,49 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// ErrDesk says that a benchmark of the way of an order was asked for something that there is not.
+// ErrDesk is wrapped by the error returned for an invalid [DeskConfig].
 var ErrDesk = errors.New("bench path")
 
-// DeskConfig is a benchmark of the way of orders through a whole node on a real disk, with the embedded exchange in the same process.
+// ConfigFile is a parsed node or exchange configuration file.
+type ConfigFile = config.File
+
+// DeskConfig configures the order path benchmarks [DeskPath], [DeskCancel] and [DeskRestart]. They
+// run a complete node on a real disk, with the simulated exchange in the same process.
 type DeskConfig struct {
-	Files      func() (node, venue *config.File, err error) // two files without mistakes, read anew for each run
+	Files      func() (node, venue *ConfigFile, err error) // returns fresh, valid configs; called for each run
 	Defs       strategy.Defs
-	Dir        string // on the disk to be measured; a folder in it is made and removed
-	Mode       string // "journal" or "horizon"
-	Rate       int    // decisions a second
+	Dir        string // parent of the temporary directory, on the disk to measure
+	Mode       string // durability mode: "journal" or "horizon"
+	Rate       int    // orders per second
 	Duration   time.Duration
 	Runs       int
-	Orders     int // that work when all are cancelled, or the account is restarted
+	Orders     int // number of open orders for DeskCancel and DeskRestart
 	Thresholds []string
-	Progress   func(run, of int, what string) // told before each run; nil: nobody
+	Progress   func(run, of int, what string) // optional; called before each run
 }
 
-// Bounds of a benchmark.
 const (
-	mostRate   = 50_000
-	mostOrders = 10_000
-	deskWait   = 10 * time.Second // for a node to open, or for orders to work
+	maxRate     = 50_000
+	maxOrders   = 10_000
+	waitTimeout = 10 * time.Second // for the gate to open or orders to be acknowledged
 )
 
-// Validate lists every mistake.
+// Validate returns an error that lists every invalid field.
 func (c DeskConfig) Validate() error {
 	var errs []error
 	if c.Mode != "journal" && c.Mode != "horizon" {
 		errs = append(errs, fmt.Errorf("mode = %q, want journal or horizon", c.Mode))
 	}
-	if c.Rate < 1 || c.Rate > mostRate {
-		errs = append(errs, fmt.Errorf("rate = %d, want 1 to %d decisions a second", c.Rate, mostRate))
+	if c.Rate < 1 || c.Rate > maxRate {
+		errs = append(errs, fmt.Errorf("rate = %d, want 1 to %d orders per second", c.Rate, maxRate))
 	}
 	if c.Duration <= 0 || c.Runs < 1 {
 		errs = append(errs, fmt.Errorf("duration = %s and runs = %d, want more than 0", c.Duration, c.Runs))
 	}
-	if c.Orders < 1 || c.Orders > mostOrders {
-		errs = append(errs, fmt.Errorf("orders = %d, want 1 to %d", c.Orders, mostOrders))
+	if c.Orders < 1 || c.Orders > maxOrders {
+		errs = append(errs, fmt.Errorf("orders = %d, want 1 to %d", c.Orders, maxOrders))
 	}
-	if _, err := judge(c.Thresholds, deskFigures(Row{})); err != nil {
+	if _, err := checkThresholds(c.Thresholds, orderFigures(Row{})); err != nil {
 		errs = append(errs, err)
 	}
 	if len(errs) == 0 {
@@ -71,8 +75,8 @@ func (c DeskConfig) Validate() error {
 	return fmt.Errorf("%w: %w", ErrDesk, errors.Join(errs...))
 }
 
-// deskFigures are what a threshold may name.
-func deskFigures(r Row) map[string]float64 {
+// orderFigures returns the figures that a threshold can refer to.
+func orderFigures(r Row) map[string]float64 {
 	out := map[string]float64{"achieved": float64(r.Achieved), "allocs_per_op": r.AllocsPerOp, "p50": 0, "p99": 0, "max": 0}
 	for name, v := range map[string]*int64{"p50": r.P50, "p99": r.P99, "max": r.Max} {
 		if v != nil {
@@ -82,45 +86,45 @@ func deskFigures(r Row) map[string]float64 {
 	return out
 }
 
-// deskAccount and deskStrategy decide; nobody runs under that name, so nothing else does.
+// The benchmark sends orders under these names. No strategy runs, so there are no other orders.
 const (
-	deskAccount  = market.Account("A1")
-	deskStrategy = "cross1"
+	benchAccount  = market.Account("A1")
+	benchStrategy = "cross1"
 )
 
-var deskInstrument = market.MustListed("SIM", "ACME")
+var benchInstrument = market.MustListed("SIM", "ACME")
 
-// rig is a node that trades on an exchange, and what its owner of orders hands over.
+// rig is a node connected to a simulated exchange, with hooks that observe its orders.
 type rig struct {
 	demo *daemon.Demo
-	disk *brittle
+	disk *breakableFS
 	dir  string
 
-	sent atomic.Pointer[func(orders.New)]     // told each order that is handed over, in the owner's turn; nil: nobody
-	gone atomic.Pointer[func(market.ClOrdID)] // each cancel
+	sent       atomic.Pointer[func(orders.New)]     // optional; called by the order manager for each order sent
+	cancelSent atomic.Pointer[func(market.ClOrdID)] // optional; called for each cancel sent
 
 	refused  atomic.Pointer[orders.Event] // the last refusal
 	refusals atomic.Int64
-	over     atomic.Int64              // orders that ended
-	latched  atomic.Pointer[time.Time] // when the last latch stood
+	closed   atomic.Int64              // number of closed orders
+	latched  atomic.Pointer[time.Time] // when the last kill switch took effect
 }
 
-// openRig starts a node without strategies whose limits let a benchmark through.
+// openRig starts a node with no strategies and very high limits, and waits until it can trade.
 func (c DeskConfig) openRig(ctx context.Context) (*rig, error) {
 	nodeFile, venueFile, err := c.Files()
 	if err != nil {
 		return nil, err
 	}
-	widen(nodeFile)
+	raiseLimits(nodeFile)
 	nodeFile.Node.Strategies = nil
 	for i := range venueFile.Exchange.Sessions {
 		venueFile.Exchange.Sessions[i].CancelOnDisconnect = "off"
 	}
 	flow := &venueFile.Exchange.Flow
-	flow.DriftBpsPerMinute, flow.TradeShareBps, venueFile.Exchange.Faults = 0, 0, nil // orders far away are to trade with nobody
-	r := &rig{disk: &brittle{FS: journal.OS()}}
+	flow.DriftBpsPerMinute, flow.TradeShareBps, venueFile.Exchange.Faults = 0, 0, nil // so that the benchmark's orders never fill
+	r := &rig{disk: &breakableFS{FS: journal.OS()}}
 	if r.dir, err = os.MkdirTemp(c.Dir, "failshut-bench-path-"); err != nil {
-		return nil, fmt.Errorf("folder for the node: %w", err)
+		return nil, fmt.Errorf("create node directory: %w", err)
 	}
 	r.demo, err = daemon.OpenDemo(ctx, daemon.DemoConfig{
 		Node: nodeFile, Venue: venueFile, Defs: c.Defs, Seed: 1, Listen: "127.0.0.1:0", Dir: filepath.Join(r.dir, "data"),
@@ -133,67 +137,67 @@ func (c DeskConfig) openRig(ctx context.Context) (*rig, error) {
 		},
 		Hooks: node.Hooks{
 			Tripped: func(risk.Latch) { r.latched.Store(new(time.Now())) },
-			Sent:    func(_ market.Account, n orders.New) { heard(&r.sent, n) },
+			Sent:    func(_ market.Account, n orders.New) { callHook(&r.sent, n) },
 			Order: func(o node.OrderEvent) {
 				switch o.Event.Kind {
 				case orders.EventRefused:
 					r.refused.Store(&o.Event)
 					r.refusals.Add(1)
 				case orders.EventClosed:
-					r.over.Add(1)
-				default: // the account's status shows the rest
+					r.closed.Add(1)
+				default: // other events are read from the account status
 				}
 			},
-			Cancelling: func(_ market.Account, id market.ClOrdID) { heard(&r.gone, id) },
+			Cancelling: func(_ market.Account, id market.ClOrdID) { callHook(&r.cancelSent, id) },
 		},
 	})
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(r.dir))
 	}
-	if err := r.until(ctx, "the gate opens", r.open); err != nil {
+	if err := r.until(ctx, "an open gate and a live price", r.open); err != nil {
 		return nil, errors.Join(err, r.close(ctx))
 	}
 	return r, nil
 }
 
-// brittle is the disk of a journal, until it breaks.
-type brittle struct {
+// breakableFS is a journal file system whose syncs fail once broken is set.
+type breakableFS struct {
 	journal.FS
 	broken atomic.Bool
 }
 
-type brittleFile struct {
+type breakableFile struct {
 	journal.File
-	disk *brittle
+	disk *breakableFS
 }
 
-var errRig = errors.New("the benchmark's node")
+var errRig = errors.New("benchmark node failed")
 
-var errBroken = errors.New("the benchmark has broken the disk")
+var errBroken = errors.New("disk failure injected by the benchmark")
 
-// Create makes a file that breaks with the disk.
-func (b *brittle) Create(name string) (journal.File, error) { return b.on(b.FS.Create(name)) }
+// Create implements journal.FS.
+func (b *breakableFS) Create(name string) (journal.File, error) { return b.wrap(b.FS.Create(name)) }
 
-// Open opens one.
-func (b *brittle) Open(name string) (journal.File, error) { return b.on(b.FS.Open(name)) }
+// Open implements journal.FS.
+func (b *breakableFS) Open(name string) (journal.File, error) { return b.wrap(b.FS.Open(name)) }
 
-func (b *brittle) on(f journal.File, err error) (journal.File, error) {
+func (b *breakableFS) wrap(f journal.File, err error) (journal.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return brittleFile{f, b}, nil
+	return breakableFile{f, b}, nil
 }
 
 // Sync fails once the disk is broken.
-func (f brittleFile) Sync() error {
+func (f breakableFile) Sync() error {
 	if f.disk.broken.Load() {
 		return errBroken
 	}
 	return f.File.Sync()
 }
 
-// widen sets every limit of the file so high that none stops a benchmark.
-func widen(f *config.File) {
+// raiseLimits raises every risk limit in f so that none rejects the benchmark's orders.
+func raiseLimits(f *config.File) {
 	special := map[string]config.Count{"CollarBps": 5_000, "CollarTicks": 1_000_000, "MaxConcentrationBps": 10_000, "MaxUnknownOrders": 0}
 	for i := range f.Node.Risk.Limits {
 		v := reflect.ValueOf(&f.Node.Risk.Limits[i]).Elem()
@@ -211,44 +215,45 @@ func widen(f *config.File) {
 			case *market.Qty:
 				*p = 1_000_000 * market.Unit
 			case *market.Notional:
-				*p = mostMoney
+				*p = highLimit
 			}
 		}
 	}
 }
 
-// mostMoney is more than any benchmark moves.
-var mostMoney = func() market.Notional {
+// highLimit is a notional limit that no benchmark reaches.
+var highLimit = func() market.Notional {
 	n, err := market.ParseNotional("100000000")
 	if err != nil {
-		panic(err) // a literal
+		panic(err) // the literal is valid
 	}
 	return n
 }()
 
-// heard calls whoever listens.
-func heard[V any](who *atomic.Pointer[func(V)], v V) {
-	if f := who.Load(); f != nil {
+// callHook calls the hook if it is set.
+func callHook[V any](hook *atomic.Pointer[func(V)], v V) {
+	if f := hook.Load(); f != nil {
 		(*f)(v)
 	}
 }
 
 func (r *rig) open() bool {
 	n := r.demo.Node()
-	return n.Account(deskAccount).Session == "open" && n.Desk.Gatez(n.Now(), "").Open
+	quote, _ := n.Board.Read(benchInstrument) // the gate can open before the feed has synchronized
+	return quote.State == feeds.Live && n.Account(benchAccount).Session == "open" && n.Desk.Gatez(n.Now(), "").Open
 }
 
-// until looks every millisecond.
+// until polls a condition every millisecond until it holds or waitTimeout expires.
 func (r *rig) until(ctx context.Context, what string, is func() bool) error {
-	for end := time.Now().Add(deskWait); !is(); {
+	for end := time.Now().Add(waitTimeout); !is(); {
 		if time.Now().After(end) {
 			n := r.demo.Node()
 			why := orders.Reason("none")
 			if e := r.refused.Load(); e != nil {
 				why = e.Reason
 			}
-			return fmt.Errorf("%w: never: %s; the account stands at %+v, the gate is shut for %+v, the last refusal was for %s",
-				errRig, what, n.Account(deskAccount), n.Desk.Gatez(n.Now(), "").Why, why)
+			return fmt.Errorf("%w: timed out waiting for %s (account status %+v, gate blocked by %+v, last refusal %s)",
+				errRig, what, n.Account(benchAccount), n.Desk.Gatez(n.Now(), "").Why, why)
 		}
 		select {
 		case <-ctx.Done():
@@ -259,17 +264,17 @@ func (r *rig) until(ctx context.Context, what string, is func() bool) error {
 	return nil
 }
 
-// place decides on an order.
+// place submits a limit order to buy. nth must be unique within the run.
 func (r *rig) place(nth int, qty market.Qty, px market.Price, tif market.TIF) error {
 	now := r.demo.Node().Now()
 	in := risk.Intent{
-		Cause: risk.Cause{byte(nth), byte(nth >> 8), byte(nth >> 16), 1}, Strategy: deskStrategy, Instrument: deskInstrument, Side: market.Buy,
+		Cause: risk.Cause{byte(nth), byte(nth >> 8), byte(nth >> 16), 1}, Strategy: benchStrategy, Instrument: benchInstrument, Side: market.Buy,
 		Type: market.Limit, TIF: tif, Qty: qty, Price: px, Decided: now.Mono, DecidedWall: market.Timestamp(now.Wall),
 	}
-	return r.demo.Node().Tell(deskAccount, orders.Place{Intent: in})
+	return r.demo.Node().Tell(benchAccount, orders.Place{Intent: in})
 }
 
-// close takes the node down without its phases, and removes the folder.
+// close stops the node without a graceful shutdown and removes its directory.
 func (r *rig) close(ctx context.Context) error {
 	r.demo.Shutdown()
 	r.demo.Skip()

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// DeskView is an answer about the way of orders as a person reads it.
+// DeskView is an order path or gate result formatted for display.
 type DeskView struct {
 	Bench   string        `json:"bench"`
 	Machine string        `json:"machine"`
@@ -15,7 +15,7 @@ type DeskView struct {
 	Notes   []ViewNote    `json:"notes"`
 }
 
-// DeskViewRow is a median.
+// DeskViewRow is the formatted median run of one system.
 type DeskViewRow struct {
 	System string `json:"system"`
 	Rate   string `json:"ops/s"`
@@ -26,7 +26,7 @@ type DeskViewRow struct {
 	Allocs string `json:"allocs/op"`
 }
 
-// DeskView draws the answer for a terminal.
+// DeskView formats an order path or gate result for display.
 func (a Answer) DeskView() DeskView {
 	v := a.View()
 	out := DeskView{
@@ -34,7 +34,7 @@ func (a Answer) DeskView() DeskView {
 	}
 	for _, r := range a.Medians {
 		out.Rows = append(out.Rows, DeskViewRow{
-			System: r.System, Rate: strconv.FormatInt(r.Achieved, 10), P50: nanos(r.P50), P90: nanos(r.P90), P99: nanos(r.P99), Max: nanos(r.Max),
+			System: r.System, Rate: number(figure(&r.Achieved)), P50: nanos(r.P50), P90: nanos(r.P90), P99: nanos(r.P99), Max: nanos(r.Max),
 			Allocs: strconv.FormatFloat(r.AllocsPerOp, 'f', 0, 64),
 		})
 	}
