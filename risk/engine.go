@@ -19,6 +19,7 @@ type Engine struct {
 	catalogue      *market.Catalogue // in the base currency
 	valuation      uint64            // fingerprint of its multipliers
 	prices         Prices
+	clock          func() Reading
 	files          tripFiles
 	onTrip         func(Latch)
 	events         Events
@@ -64,6 +65,9 @@ type Deps struct {
 	// block.
 	OnTrip func(Latch)
 	Events Events
+	// Now, if set, reads the clock. Set it if Prices is updated concurrently with checks. Without it,
+	// a price that arrives after the caller of Gate.Check read the clock is refused as future-dated.
+	Now func() Reading
 }
 
 // Events holds optional hooks for observing the engine. Hooks run synchronously, sometimes under a
@@ -101,7 +105,7 @@ func NewEngine(cfg Config, p Deps) (*Engine, error) {
 		return nil, err
 	}
 	e := &Engine{
-		cfg: cfg, nonce: p.Nonce, catalogue: catalogue, prices: p.Prices, files: tripFiles{store: p.Trips}, onTrip: p.OnTrip, events: p.Events,
+		cfg: cfg, nonce: p.Nonce, catalogue: catalogue, prices: p.Prices, clock: p.Now, files: tripFiles{store: p.Trips}, onTrip: p.OnTrip, events: p.Events,
 		reference: cfg.Controls.Reference, maxAge: int64(cfg.Controls.MaxAge), marketAtCollar: cfg.Controls.MarketAtCollar,
 		restricted: map[market.Instrument]bool{}, gates: map[market.Account]*Gate{},
 		phases: phaseTypesOf(&cfg.Controls), venueRate: newVenueRate(cfg.Controls.VenueRate), valuation: valuationOf(catalogue),

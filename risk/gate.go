@@ -239,6 +239,9 @@ func (g *Gate) checkFields(l *leaf, in *Intent) error {
 // a value for every position of the account.
 func (g *Gate) reference(l *leaf, r *rule, in *Intent, exit bool, now int64) (market.Price, error) {
 	quote := &g.inputs.quote
+	if clock := g.engine.clock; quote.Mono > now && clock != nil && quote.Mono <= clock().Mono {
+		quote.Mono = now // the price arrived during this check
+	}
 	ref := quote.reference(g.engine.reference)
 	if exit {
 		ref = quote.exitReference(g.engine.reference, in.Side)

@@ -387,3 +387,18 @@ func TestOrderSizeLimitIsTheTightestLimit(t *testing.T) {
 		}
 	}
 }
+
+// The feed can publish a price between the caller's clock reading and the check.
+func TestGateAcceptsPriceThatArrivesDuringCheck(t *testing.T) {
+	w := opened(t, nil)
+	began := w.now
+	w.now.Mono += 1000
+	quote(func(p *risk.Price) { p.Mono = w.now.Mono })(w)
+	if _, err := w.desk.Gate("A1").Check(w.order(nil), began); err != nil {
+		t.Errorf("fresh price: Check() error = %v, want a permit", err)
+	}
+	quote(func(p *risk.Price) { p.Mono++ })(w)
+	if _, err := w.desk.Gate("A1").Check(w.order(nil), began); !errors.Is(err, risk.ErrStalePrice) {
+		t.Errorf("future-dated price: Check() error = %v, want ErrStalePrice", err)
+	}
+}

@@ -156,6 +156,7 @@ func (w *world) process(c risk.Config, snapshot func(*risk.Engine), nonce uint64
 	w.t.Helper()
 	d, err := risk.NewEngine(c, risk.Deps{
 		Nonce: nonce, Catalogue: exampleCatalogue(), Prices: w.quotes, Trips: w.trips,
+		Now:    func() risk.Reading { return w.now },
 		OnTrip: func(l risk.Latch) { w.cancels = append(w.cancels, l) },
 	})
 	if err != nil {
