@@ -13,14 +13,14 @@ import (
 // rules pairs each rule with a source that breaks it, so that no rule can pass because it looks at nothing.
 var rules = []struct {
 	name    string
-	check   func(*archtest.House) []archtest.Violation
+	check   func(*archtest.Module) []archtest.Violation
 	planted fstest.MapFS
 }{
-	{"imports point down", archtest.Layers, one("risk/bad.go", `import _ "`+archtest.Module+`/orders"`)},
-	{"rooms of one layer do not meet", archtest.Layers, one("risk/bad.go", `import _ "`+archtest.Module+`/feeds"`)},
-	{"a parent does not import its part", archtest.Layers, one("feeds/bad.go", `import _ "`+archtest.Module+`/feeds/iex"`)},
-	{"a codec does not import another", archtest.Layers, one("feeds/iex/bad.go", `import _ "`+archtest.Module+`/feeds/itch"`)},
-	{"every room has a layer", archtest.Layers, one("helpers/bad.go", ``)},
+	{"imports point down", archtest.Layers, one("risk/bad.go", `import _ "`+archtest.ModulePath+`/orders"`)},
+	{"packages of one layer do not meet", archtest.Layers, one("risk/bad.go", `import _ "`+archtest.ModulePath+`/feeds"`)},
+	{"a parent does not import its part", archtest.Layers, one("feeds/bad.go", `import _ "`+archtest.ModulePath+`/feeds/iex"`)},
+	{"a codec does not import another", archtest.Layers, one("feeds/iex/bad.go", `import _ "`+archtest.ModulePath+`/feeds/itch"`)},
+	{"every package has a layer", archtest.Layers, one("helpers/bad.go", ``)},
 	{"heavy dependencies have one owner", archtest.Owners, one("orders/bad.go", `import _ "github.com/hashicorp/raft"`)},
 	{"the raft store has the same owner", archtest.Owners, one("orders/bad.go", `import _ "github.com/hashicorp/raft-wal"`)},
 	{"market is standard library only", archtest.Owners, one("market/bad.go", `import _ "example.com/x"`)},
@@ -30,9 +30,9 @@ var rules = []struct {
 	},
 	{"only actors read a clock", archtest.Clocks, one("risk/bad.go", "import \"time\"\nvar t = time.Now()")},
 	{"a renamed clock is a clock", archtest.Clocks, one("risk/bad.go", "import c \"time\"\nvar t = c.Now()")},
-	{"only the rooms that stop work start it", archtest.Goroutines, one("feeds/bad.go", "func f() { go f() }")},
+	{"only the packages that stop work start it", archtest.Goroutines, one("feeds/bad.go", "func f() { go f() }")},
 	{"rules import no chance and no lock", archtest.Pure, one("supervision/decide.go", `import _ "sync"`)},
-	{"constructors of the rooms that users build with have an example", archtest.Examples, one("mailbox/bad.go", "type Box struct{}\nfunc Make() *Box { return nil }")},
+	{"constructors of the packages that users build with have an example", archtest.Examples, one("mailbox/bad.go", "type Box struct{}\nfunc Make() *Box { return nil }")},
 	{"risk rests on no raft lease", archtest.Banned, one("risk/bad.go", "var n interface{ LastContact() }\nfunc f() { n.LastContact() }")},
 }
 
@@ -44,28 +44,28 @@ func one(name, body string) fstest.MapFS {
 func TestRulesFailOnPlantedViolations(t *testing.T) {
 	for _, r := range rules {
 		t.Run(r.name, func(t *testing.T) {
-			h, err := archtest.Parse(r.planted)
+			m, err := archtest.Parse(r.planted)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := r.check(h); len(got) == 0 {
+			if got := r.check(m); len(got) == 0 {
 				t.Fatalf("planted violation was not found")
 			}
 		})
 	}
 }
 
-func TestHouseKeepsItsPlan(t *testing.T) {
-	h, err := archtest.Parse(os.DirFS("../../.."))
+func TestModuleFollowsArchitectureRules(t *testing.T) {
+	m, err := archtest.Parse(os.DirFS("../../.."))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(h.Rooms) < 10 {
-		t.Fatalf("parsed %d rooms, want the whole house", len(h.Rooms))
+	if len(m.Packages) < 10 {
+		t.Fatalf("parsed %d packages, want the whole module", len(m.Packages))
 	}
 	seen := map[string]bool{}
 	for _, r := range rules {
-		for _, v := range r.check(h) {
+		for _, v := range r.check(m) {
 			if !seen[v.String()] {
 				seen[v.String()] = true
 				t.Errorf("%s: %s", r.name, v)

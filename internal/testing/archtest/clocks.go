@@ -5,23 +5,24 @@ import (
 	"go/ast"
 )
 
-// clockReaders are the rooms that may read a clock or wait on one: time is an argument everywhere else.
-var clockReaders = []string{"actors", "cmd", "bench", "internal/testing/chaos"}
+// clockReaders lists the packages that may read or wait on a clock. All others take time as an
+// argument.
+var clockReaders = []string{"actors", "cmd", "bench", "internal/meter", "internal/testing/chaos"}
 
-// goers are the rooms that may say go: who starts it stops it, and these are the ones that know how.
-var goers = []string{"actors", "supervision", "cmd", "bench"}
+// goroutinePackages lists the packages that may contain go statements.
+var goroutinePackages = []string{"actors", "supervision", "cmd", "bench"}
 
-// goneByReason are the files beyond those rooms that say go, and why nothing else would do.
-var goneByReason = map[string]string{
-	"cluster/node.go":      "the engine's future cannot be waited for with a context, and a proposal must be",
-	"cluster/link/crew.go": "a socket is read, written and accepted from by calls that block; the crew waits for all of them",
+// goroutineExceptions lists other files that may contain go statements, with the reason.
+var goroutineExceptions = map[string]string{
+	"cluster/node.go":            "Raft futures do not accept a context, but proposals must be cancellable",
+	"cluster/link/goroutines.go": "socket calls block; the group waits for every goroutine it starts",
 
-	"strategy/strategytest/ahead.go": "a test's runs side by side, each of which has ended before the test has",
+	"strategy/strategytest/ahead.go": "test runs execute in parallel and finish before the test does",
 }
 
-// clockedByReason are the files beyond those rooms that read a clock, and why no argument would do.
-var clockedByReason = map[string]string{
-	"cluster/link/patience.go": "the deadlines of sockets are of the machine's own clock, whatever time a node lives in",
+// clockExceptions lists other files that may read a clock, with the reason.
+var clockExceptions = map[string]string{
+	"cluster/link/timeouts.go": "socket deadlines use the system clock, even if the node uses a virtual one",
 }
 
 var clockNames = map[string]bool{
@@ -29,12 +30,12 @@ var clockNames = map[string]bool{
 	"Tick": true, "Since": true, "Until": true,
 }
 
-// Clocks reports every use of the wall or monotonic clock outside the rooms that own time.
-func Clocks(h *House) []Violation {
+// Clocks reports uses of the system clock outside the packages that may read it.
+func Clocks(m *Module) []Violation {
 	var out []Violation
-	h.Each(func(room string, f File) {
+	m.Each(func(pkg string, f File) {
 		name, ok := f.Imports()["time"]
-		if f.Test || !ok || anyInside(room, clockReaders) || clockedByReason[f.Name] != "" {
+		if f.Test || !ok || anyInside(pkg, clockReaders) || clockExceptions[f.Name] != "" {
 			return
 		}
 		ast.Inspect(f.AST, func(n ast.Node) bool {
@@ -43,7 +44,7 @@ func Clocks(h *House) []Violation {
 				return true
 			}
 			if x, ok := sel.X.(*ast.Ident); ok && x.Name == name && clockNames[sel.Sel.Name] {
-				out = append(out, Violation{h.at(sel), fmt.Sprintf("time.%s, want time as an argument (only %v read a clock)", sel.Sel.Name, clockReaders)})
+				out = append(out, Violation{m.at(sel), fmt.Sprintf("time.%s, want time as an argument (only %v read a clock)", sel.Sel.Name, clockReaders)})
 			}
 			return true
 		})
@@ -51,16 +52,16 @@ func Clocks(h *House) []Violation {
 	return out
 }
 
-// Goroutines reports every go statement outside the rooms that start work.
-func Goroutines(h *House) []Violation {
+// Goroutines reports go statements outside the packages that may start goroutines.
+func Goroutines(m *Module) []Violation {
 	var out []Violation
-	h.Each(func(room string, f File) {
-		if f.Test || anyInside(room, goers) || goneByReason[f.Name] != "" {
+	m.Each(func(pkg string, f File) {
+		if f.Test || anyInside(pkg, goroutinePackages) || goroutineExceptions[f.Name] != "" {
 			return
 		}
 		ast.Inspect(f.AST, func(n ast.Node) bool {
 			if g, ok := n.(*ast.GoStmt); ok {
-				out = append(out, Violation{h.at(g), fmt.Sprintf("go statement, want work as Run under supervision (only %v say go)", goers)})
+				out = append(out, Violation{m.at(g), fmt.Sprintf("go statement, want a supervised Run (only %v may start goroutines)", goroutinePackages)})
 			}
 			return true
 		})
@@ -68,16 +69,16 @@ func Goroutines(h *House) []Violation {
 	return out
 }
 
-// pureFiles may import neither a clock's chance nor a lock: the rules in them are functions of their arguments.
+// pureFiles maps each file that must hold only pure functions to the imports it may not use.
 var pureFiles = map[string][]string{
 	"supervision/decide.go": {"math/rand", "math/rand/v2", "sync", "sync/atomic", "context", "os", "net"},
 }
 
-// Pure reports every forbidden import of a file that holds rules, and a listed file that is not there.
-func Pure(h *House) []Violation {
+// Pure reports forbidden imports in pureFiles, and listed files that do not exist.
+func Pure(m *Module) []Violation {
 	var out []Violation
 	found := map[string]bool{}
-	h.Each(func(_ string, f File) {
+	m.Each(func(_ string, f File) {
 		banned, ok := pureFiles[f.Name]
 		if !ok {
 			return
@@ -92,24 +93,24 @@ func Pure(h *House) []Violation {
 	})
 	for name := range pureFiles {
 		if !found[name] {
-			out = append(out, Violation{name, "is not there, want the file that holds these rules"})
+			out = append(out, Violation{name, "is listed in pureFiles but does not exist"})
 		}
 	}
 	return out
 }
 
-// bannedCalls are names that would let a decision rest on something that is not evidence.
-var bannedCalls = []struct{ room, name, why string }{
-	{"risk", "LastContact", "a lease is a heartbeat timer, not permission"},
+// bannedCalls lists library functions that a package must not use.
+var bannedCalls = []struct{ pkg, name, why string }{
+	{"risk", "LastContact", "Raft's leader lease is only a heartbeat timer and must not authorize trading"},
 	{"risk", "VerifyLeader", "leadership is read from applied entries alone"},
-	{"actors", "EnableMetrics", "the engine's metrics keep 2.9 KB of every dead actor"},
-	{"actors", "WithMetricProviders", "the engine's metrics keep 2.9 KB of every dead actor"},
+	{"actors", "EnableMetrics", "protoactor's metrics leak 2.9 KB per stopped actor"},
+	{"actors", "WithMetricProviders", "protoactor's metrics leak 2.9 KB per stopped actor"},
 }
 
-// Banned reports every mention of a name that a room must not use.
-func Banned(h *House) []Violation {
+// Banned reports uses of the names in bannedCalls.
+func Banned(m *Module) []Violation {
 	var out []Violation
-	h.Each(func(room string, f File) {
+	m.Each(func(pkg string, f File) {
 		if f.Test {
 			return
 		}
@@ -119,8 +120,8 @@ func Banned(h *House) []Violation {
 				return true
 			}
 			for _, b := range bannedCalls {
-				if inside(room, b.room) && sel.Sel.Name == b.name {
-					out = append(out, Violation{h.at(sel), fmt.Sprintf("%s, want it nowhere in %s: %s", b.name, b.room, b.why)})
+				if inside(pkg, b.pkg) && sel.Sel.Name == b.name {
+					out = append(out, Violation{m.at(sel), fmt.Sprintf("%s, want it nowhere in %s: %s", b.name, b.pkg, b.why)})
 				}
 			}
 			return true

@@ -6,16 +6,15 @@ import (
 	"strings"
 )
 
-// shown are the rooms that users build with, whose constructors have an example each.
-var shown = map[string]bool{"mailbox": true, "actors": true, "actors/actorstest": true}
+// needExamples lists the packages in which every constructor must have an example.
+var needExamples = map[string]bool{"mailbox": true, "actors": true, "actors/actorstest": true}
 
-// Examples reports every exported constructor of these rooms, a function that makes a type of its own room or is called
-// New, that no example shows.
-func Examples(h *House) []Violation {
+// Examples reports exported constructors in needExamples that have no example.
+func Examples(m *Module) []Violation {
 	var out []Violation
-	for room := range shown {
+	for pkg := range needExamples {
 		examples, types := map[string]bool{}, map[string]bool{}
-		for _, f := range h.Rooms[room] {
+		for _, f := range m.Packages[pkg] {
 			for _, decl := range f.AST.Decls {
 				switch d := decl.(type) {
 				case *ast.FuncDecl:
@@ -31,7 +30,7 @@ func Examples(h *House) []Violation {
 				}
 			}
 		}
-		for _, f := range h.Rooms[room] {
+		for _, f := range m.Packages[pkg] {
 			if f.Test {
 				continue
 			}
@@ -41,7 +40,7 @@ func Examples(h *House) []Violation {
 					continue
 				}
 				if want := exampleOf(d); !examples[want] {
-					out = append(out, Violation{h.at(d), fmt.Sprintf("%s has no example, want func %s", d.Name.Name, want)})
+					out = append(out, Violation{m.at(d), fmt.Sprintf("%s has no example, want func %s", d.Name.Name, want)})
 				}
 			}
 		}
@@ -49,8 +48,8 @@ func Examples(h *House) []Violation {
 	return out
 }
 
-// constructs says whether a function makes something: by its name, or because its first result is a type of its room. Of
-// methods only those that are called New do, for others give what is there.
+// constructs reports whether d is a constructor: its name starts with New, or it is a plain
+// function whose first result is a type of its own package.
 func constructs(d *ast.FuncDecl, types map[string]bool) bool {
 	if d.Recv != nil {
 		return strings.HasPrefix(d.Name.Name, "New") && receiverExported(d)
@@ -64,7 +63,7 @@ func constructs(d *ast.FuncDecl, types map[string]bool) bool {
 	return types[typeName(d.Type.Results.List[0].Type)]
 }
 
-// exampleOf is the name under which a function's example is found.
+// exampleOf returns the name that d's example must have.
 func exampleOf(d *ast.FuncDecl) string {
 	if d.Recv == nil {
 		return "Example" + d.Name.Name
@@ -72,7 +71,7 @@ func exampleOf(d *ast.FuncDecl) string {
 	return "Example" + typeName(d.Recv.List[0].Type) + "_" + d.Name.Name
 }
 
-// typeName is the name of a type without its pointer and its parameters.
+// typeName returns the name of a type, ignoring pointers and type arguments.
 func typeName(e ast.Expr) string {
 	switch t := e.(type) {
 	case *ast.Ident:

@@ -11,17 +11,17 @@ import (
 	"github.com/failshut/failshut/internal/testing/archtest"
 )
 
-// TestEveryFailModeIsProven holds docs/fail-modes.md against the sources.
+// TestEveryFailModeIsProven holds docs/guarantees.md against the sources.
 func TestEveryFailModeIsProven(t *testing.T) {
 	page, err := os.ReadFile("../../../" + archtest.FailModes)
 	if err != nil {
 		t.Fatal(err)
 	}
-	h, err := archtest.Parse(os.DirFS("../../.."))
+	m, err := archtest.Parse(os.DirFS("../../.."))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, v := range archtest.Proven(h, string(page)) {
+	for _, v := range archtest.Proven(m, string(page)) {
 		t.Error(v)
 	}
 	if rows := strings.Count(string(page), ": Test"); rows < 40 {
@@ -31,7 +31,7 @@ func TestEveryFailModeIsProven(t *testing.T) {
 
 // TestTheTestsThatProtocolPagesNameAreThere: and each page but the list names some.
 func TestTheTestsThatProtocolPagesNameAreThere(t *testing.T) {
-	h, err := archtest.Parse(os.DirFS("../../.."))
+	m, err := archtest.Parse(os.DirFS("../../.."))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func TestTheTestsThatProtocolPagesNameAreThere(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, v := range archtest.Named(h, filepath.Base(name), string(page)) {
+		for _, v := range archtest.Named(m, filepath.Base(name), string(page)) {
 			t.Error(v)
 		}
 		if filepath.Base(name) != "README.md" && !strings.Contains(string(page), ": Test") {
@@ -55,7 +55,7 @@ func TestTheTestsThatProtocolPagesNameAreThere(t *testing.T) {
 
 // TestEachTrapOfAClusterHasATest holds the traps in cluster/DESIGN.md against the sources.
 func TestEachTrapOfAClusterHasATest(t *testing.T) {
-	h, err := archtest.Parse(os.DirFS("../../.."))
+	m, err := archtest.Parse(os.DirFS("../../.."))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,14 +74,14 @@ func TestEachTrapOfAClusterHasATest(t *testing.T) {
 		if !strings.Contains(rows[trap], ": Test") {
 			t.Errorf("%s names no test", trap)
 		}
-		for _, v := range archtest.Named(h, trap, rows[trap]) {
+		for _, v := range archtest.Named(m, trap, rows[trap]) {
 			t.Error(v)
 		}
 	}
 }
 
 func TestAFailModeWithoutProofIsFound(t *testing.T) {
-	h, err := archtest.Parse(fstest.MapFS{
+	m, err := archtest.Parse(fstest.MapFS{
 		"risk/gate.go":      {Data: []byte("package risk\nvar limit int\ntype Gate struct{}\nfunc (Gate) check() {}\n")},
 		"risk/gate_test.go": {Data: []byte("package risk\nfunc TestGate() {}\n")},
 	})
@@ -95,10 +95,10 @@ func TestAFailModeWithoutProofIsFound(t *testing.T) {
 		"| disk | CLOSED | cancels | `risk/other.go: check` | `risk: TestGate` |":                      "risk/other.go declares no check",
 		"| disk | CLOSED | cancels | `risk/gate.go: check` | `risk: TestOther` |":                      "risk has no test TestOther",
 		"| disk | CLOSED | cancels | `risk/gate_test.go: TestGate` | `orders: TestGate` |":             "orders has no test TestGate",
-		"| disk | CLOSED | cancels | the gate | `risk: TestGate` |":                                    "0 rules and 1 proofs",
-		"| disk | CLOSED | cancels | `risk/gate.go: check` | by hand |":                                "1 rules and 0 proofs",
+		"| disk | CLOSED | cancels | the gate | `risk: TestGate` |":                                    "0 declarations and 1 tests",
+		"| disk | CLOSED | cancels | `risk/gate.go: check` | by hand |":                                "1 declarations and 0 tests",
 	} {
-		got := archtest.Proven(h, row)
+		got := archtest.Proven(m, row)
 		if want == "" && len(got) != 0 || want != "" && (len(got) != 1 || !strings.Contains(got[0].What, want)) {
 			t.Errorf("%s\nfound %v, want %q", row, got, want)
 		}

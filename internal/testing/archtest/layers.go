@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// layers states the height of every room. A room imports only rooms of lower layers; a folder that is not listed takes
-// the height of the listed folder it lies in.
+// layers assigns each package tree a layer. A package may import only lower layers and its own
+// parent packages. An unlisted directory belongs to its nearest listed ancestor.
 var layers = []struct {
 	dir    string
 	height int
@@ -15,6 +15,8 @@ var layers = []struct {
 	{"internal/safetext", 0},
 	{"internal/atomicfile", 0},
 	{"internal/binenc", 0},
+	{"internal/meter", 0},
+	{"examples/internal/demo", 14},
 	{"mailbox", 1},
 	{"resilience", 1},
 	{"internal/journal", 1},
@@ -54,30 +56,30 @@ var layers = []struct {
 	{"internal/testing/ports", 0},
 }
 
-// sideways names the arrows inside one room that go neither from a part to its parent nor down, and why each is right.
+// sideways lists the allowed imports within a layer, with the reason.
 var sideways = map[string]string{
 	"venues/fix -> venues/sim":            "the acceptor is a codec in front of the exchange's Port",
-	"feeds/glimpse -> feeds/soup":         "a snapshot is messages over SoupBinTCP",
-	"feeds/judge -> feeds/capture":        "a verdict is about a recording, and capture is what opens one",
-	"venues/sim/ledger -> venues/sim":     "the judge reads what the exchange writes",
-	"strategy/strategytest -> venues/sim": "the testkit's venue",
+	"feeds/glimpse -> feeds/soup":         "snapshots are delivered over SoupBinTCP",
+	"feeds/judge -> feeds/capture":        "the verifier reads recordings",
+	"venues/sim/ledger -> venues/sim":     "the ledger checks read the exchange's records",
+	"strategy/strategytest -> venues/sim": "strategy tests trade on the simulated exchange",
 }
 
-// Layers reports every import of another room that does not point down. Test files are free to look up: the test of a
-// strategy runs a whole node.
-func Layers(h *House) []Violation {
+// Layers reports imports that break the layer order. Test files are exempt, because many tests run
+// a whole node.
+func Layers(m *Module) []Violation {
 	var out []Violation
-	h.Each(func(room string, f File) {
+	m.Each(func(pkg string, f File) {
 		if f.Test {
 			return
 		}
-		from, ok := heightOf(room)
+		from, ok := heightOf(pkg)
 		if !ok {
-			out = append(out, Violation{f.Name, fmt.Sprintf("room %q has no layer, want one in the plan", room)})
+			out = append(out, Violation{f.Name, fmt.Sprintf("package %q has no layer; add it to archtest/layers.go", pkg)})
 			return
 		}
 		for imported := range f.Imports() {
-			target, ours := strings.CutPrefix(imported, Module)
+			target, ours := strings.CutPrefix(imported, ModulePath)
 			if !ours {
 				continue
 			}
@@ -85,7 +87,7 @@ func Layers(h *House) []Violation {
 			if to == "" {
 				to = "."
 			}
-			if why := wrongWay(room, from, to); why != "" {
+			if why := wrongWay(pkg, from, to); why != "" {
 				out = append(out, Violation{f.Name, why})
 			}
 		}
@@ -93,28 +95,28 @@ func Layers(h *House) []Violation {
 	return out
 }
 
-func wrongWay(room string, from int, to string) string {
-	if _, ok := sideways[room+" -> "+to]; ok {
+func wrongWay(pkg string, from int, to string) string {
+	if _, ok := sideways[pkg+" -> "+to]; ok {
 		return ""
 	}
 	height, ok := heightOf(to)
 	if !ok {
 		return fmt.Sprintf("imports %s, which has no layer", to)
 	}
-	if roomOf(room) == roomOf(to) {
-		if inside(room, to) {
+	if layerRoot(pkg) == layerRoot(to) {
+		if inside(pkg, to) {
 			return ""
 		}
-		return fmt.Sprintf("%s imports %s: inside a room a part imports its parent, never a sibling or a child", room, to)
+		return fmt.Sprintf("%s imports %s: a subpackage may import its parent, but not a sibling or a child", pkg, to)
 	}
 	if height >= from {
-		return fmt.Sprintf("%s (layer %d) imports %s (layer %d), want a lower layer", room, from, to, height)
+		return fmt.Sprintf("%s (layer %d) imports %s (layer %d), want a lower layer", pkg, from, to, height)
 	}
 	return ""
 }
 
-func heightOf(room string) (int, bool) {
-	dir := roomOf(room)
+func heightOf(pkg string) (int, bool) {
+	dir := layerRoot(pkg)
 	for _, l := range layers {
 		if l.dir == dir {
 			return l.height, true
@@ -123,8 +125,9 @@ func heightOf(room string) (int, bool) {
 	return 0, false
 }
 
-// roomOf is the listed folder that a folder lies in; the root's own files are a room, its unlisted folders are none.
-func roomOf(dir string) string {
+// layerRoot returns the nearest listed directory that contains dir, or "" if there is none. The
+// module root matches only itself.
+func layerRoot(dir string) string {
 	if dir == "." {
 		return "."
 	}

@@ -1,6 +1,6 @@
-// Package archtest holds the house to its plan: which room may import which, who owns each heavy dependency, who may
-// read a clock or start a goroutine. It parses the sources in-process, so that `go test` alone fails the build when an
-// arrow points up. It holds no rule that a planted violation does not show failing, and nothing imports it.
+// Package archtest checks the module's architecture rules: import layers, which packages may use
+// each third-party dependency, and which may read the clock or start goroutines. It parses the
+// source directly, so the checks run as ordinary tests.
 package archtest
 
 import (
@@ -15,13 +15,13 @@ import (
 	"strings"
 )
 
-// Module is the import path of this module.
-const Module = "github.com/failshut/failshut"
+// ModulePath is the import path of this module.
+const ModulePath = "github.com/failshut/failshut"
 
-// House is every package of the module as parsed source, keyed by its folder relative to the root ("." is the root).
-type House struct {
-	Fset  *token.FileSet
-	Rooms map[string][]File
+// Module holds the parsed packages, keyed by directory relative to the root (".").
+type Module struct {
+	Fset     *token.FileSet
+	Packages map[string][]File
 }
 
 // File is one parsed source file and whether it is a test.
@@ -31,7 +31,7 @@ type File struct {
 	AST  *ast.File
 }
 
-// Violation is one broken rule: where, and what was found against what was wanted.
+// Violation is the location and description of a broken rule.
 type Violation struct {
 	At   string
 	What string
@@ -39,25 +39,25 @@ type Violation struct {
 
 func (v Violation) String() string { return v.At + ": " + v.What }
 
-// Parse reads every Go file below the root of fsys. Nested modules, testdata and hidden folders are other houses.
-func Parse(fsys fs.FS) (*House, error) {
-	h := &House{Fset: token.NewFileSet(), Rooms: map[string][]File{}}
+// Parse reads every Go file in fsys, except in nested modules, testdata and hidden directories.
+func Parse(fsys fs.FS) (*Module, error) {
+	m := &Module{Fset: token.NewFileSet(), Packages: map[string][]File{}}
 	err := fs.WalkDir(fsys, ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
 		if d.IsDir() {
-			return h.enter(fsys, name, d)
+			return m.enter(fsys, name, d)
 		}
 		if path.Ext(name) != ".go" {
 			return nil
 		}
-		return h.add(fsys, name)
+		return m.add(fsys, name)
 	})
-	return h, err
+	return m, err
 }
 
-func (h *House) enter(fsys fs.FS, name string, d fs.DirEntry) error {
+func (m *Module) enter(fsys fs.FS, name string, d fs.DirEntry) error {
 	if name == "." {
 		return nil
 	}
@@ -70,35 +70,35 @@ func (h *House) enter(fsys fs.FS, name string, d fs.DirEntry) error {
 	return nil
 }
 
-func (h *House) add(fsys fs.FS, name string) error {
+func (m *Module) add(fsys fs.FS, name string) error {
 	src, err := fs.ReadFile(fsys, name)
 	if err != nil {
 		return err
 	}
-	f, err := parser.ParseFile(h.Fset, name, src, parser.ParseComments|parser.SkipObjectResolution)
+	f, err := parser.ParseFile(m.Fset, name, src, parser.ParseComments|parser.SkipObjectResolution)
 	if err != nil {
 		return fmt.Errorf("parsing %s: %w", name, err)
 	}
 	dir := path.Dir(name)
-	h.Rooms[dir] = append(h.Rooms[dir], File{Name: name, Test: strings.HasSuffix(name, "_test.go"), AST: f})
+	m.Packages[dir] = append(m.Packages[dir], File{Name: name, Test: strings.HasSuffix(name, "_test.go"), AST: f})
 	return nil
 }
 
 // Each calls visit for every file in a fixed order.
-func (h *House) Each(visit func(room string, f File)) {
-	rooms := make([]string, 0, len(h.Rooms))
-	for room := range h.Rooms {
-		rooms = append(rooms, room)
+func (m *Module) Each(visit func(pkg string, f File)) {
+	pkgs := make([]string, 0, len(m.Packages))
+	for pkg := range m.Packages {
+		pkgs = append(pkgs, pkg)
 	}
-	sort.Strings(rooms)
-	for _, room := range rooms {
-		for _, f := range h.Rooms[room] {
-			visit(room, f)
+	sort.Strings(pkgs)
+	for _, pkg := range pkgs {
+		for _, f := range m.Packages[pkg] {
+			visit(pkg, f)
 		}
 	}
 }
 
-// Imports lists what a file imports: the path, and the name by which the file calls it.
+// Imports maps each import path of the file to its local name.
 func (f File) Imports() map[string]string {
 	out := map[string]string{}
 	for _, spec := range f.AST.Imports {
@@ -115,10 +115,10 @@ func (f File) Imports() map[string]string {
 	return out
 }
 
-func (h *House) at(n ast.Node) string {
-	p := h.Fset.Position(n.Pos())
+func (m *Module) at(n ast.Node) string {
+	p := m.Fset.Position(n.Pos())
 	return fmt.Sprintf("%s:%d", p.Filename, p.Line)
 }
 
-// inside says whether room is dir or lies below it.
-func inside(room, dir string) bool { return room == dir || strings.HasPrefix(room, dir+"/") }
+// inside reports whether pkg is dir or a subdirectory of it.
+func inside(pkg, dir string) bool { return pkg == dir || strings.HasPrefix(pkg, dir+"/") }

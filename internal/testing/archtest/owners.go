@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// owners names, for each heavy dependency, the only rooms that may import it. Tests follow the same rule.
+// owners lists the packages that may import each large third-party dependency, including in tests.
 var owners = []struct {
 	prefix string
-	rooms  []string
+	pkgs   []string
 	why    string
 }{
-	{"github.com/asynkron/protoactor-go", []string{"actors"}, "the engine is wrapped, not exposed"},
-	{"github.com/hashicorp/raft", []string{"cluster"}, "only cluster speaks Raft"},
+	{"github.com/asynkron/protoactor-go", []string{"actors"}, "package actors wraps protoactor"},
+	{"github.com/hashicorp/raft", []string{"cluster"}, "package cluster wraps Raft"},
 	{"github.com/quickfixgo", []string{"orders/fix", "venues/fix", "internal/fix44/fix44test"}, "FIX stays behind Gateway and Port"},
 	{"github.com/prometheus/client_golang", []string{"internal/telemetry"}, "the core is observed through hooks"},
 	{"go.opentelemetry.io", []string{"internal/telemetry"}, "the core is observed through hooks"},
@@ -23,21 +23,20 @@ var owners = []struct {
 	{"github.com/klauspost/compress", []string{"feeds/capture"}, "captures are opened in one place"},
 }
 
-// standardOnly are the rooms that import nothing but the standard library.
+// standardOnly lists the packages that may import only the standard library.
 var standardOnly = []string{"market", "mailbox", "resilience"}
 
-// Owners reports every import of a heavy dependency outside its owner, and every import beyond the standard library in
-// the rooms that do without.
-func Owners(h *House) []Violation {
+// Owners reports imports that owners or standardOnly forbids.
+func Owners(m *Module) []Violation {
 	var out []Violation
-	h.Each(func(room string, f File) {
+	m.Each(func(pkg string, f File) {
 		for imported := range f.Imports() {
 			for _, o := range owners {
-				if (imported == o.prefix || strings.HasPrefix(imported, o.prefix+"/") || strings.HasPrefix(imported, o.prefix+"-")) && !anyInside(room, o.rooms) {
-					out = append(out, Violation{f.Name, fmt.Sprintf("imports %s, want it only in %v: %s", imported, o.rooms, o.why)})
+				if (imported == o.prefix || strings.HasPrefix(imported, o.prefix+"/") || strings.HasPrefix(imported, o.prefix+"-")) && !anyInside(pkg, o.pkgs) {
+					out = append(out, Violation{f.Name, fmt.Sprintf("imports %s, want it only in %v: %s", imported, o.pkgs, o.why)})
 				}
 			}
-			if !f.Test && anyInside(room, standardOnly) && strings.Contains(strings.Split(imported, "/")[0], ".") {
+			if !f.Test && anyInside(pkg, standardOnly) && strings.Contains(strings.Split(imported, "/")[0], ".") {
 				out = append(out, Violation{f.Name, fmt.Sprintf("imports %s, want the standard library only", imported)})
 			}
 		}
@@ -45,20 +44,19 @@ func Owners(h *House) []Violation {
 	return out
 }
 
-func anyInside(room string, dirs []string) bool {
+func anyInside(pkg string, dirs []string) bool {
 	for _, d := range dirs {
-		if room == d || d != "." && inside(room, d) {
+		if pkg == d || d != "." && inside(pkg, d) {
 			return true
 		}
 	}
 	return false
 }
 
-// Signatures reports every exported declaration that names a type of a heavy dependency: protoactor, raft, Prometheus
-// and OpenTelemetry types appear in no exported signature.
-func Signatures(h *House) []Violation {
+// Signatures reports exported declarations that expose a type of a dependency listed in owners.
+func Signatures(m *Module) []Violation {
 	var out []Violation
-	h.Each(func(_ string, f File) {
+	m.Each(func(_ string, f File) {
 		if f.Test {
 			return
 		}
@@ -81,7 +79,7 @@ func Signatures(h *House) []Violation {
 						return true
 					}
 					if x, ok := sel.X.(*ast.Ident); ok && heavy[x.Name] != "" {
-						out = append(out, Violation{h.at(sel), fmt.Sprintf("%s.%s stands in an exported signature, want none of %s", x.Name, sel.Sel.Name, heavy[x.Name])})
+						out = append(out, Violation{m.at(sel), fmt.Sprintf("%s.%s appears in an exported signature, which must not expose %s", x.Name, sel.Sel.Name, heavy[x.Name])})
 					}
 					return true
 				})
@@ -91,8 +89,7 @@ func Signatures(h *House) []Violation {
 	return out
 }
 
-// exportedTypes gives the type expressions a caller can see in one declaration. cobra commands of the root are built
-// by unexported functions, so the rule needs no exception.
+// exportedTypes returns the type expressions in decl that other packages can see.
 func exportedTypes(decl ast.Decl) []ast.Node {
 	switch d := decl.(type) {
 	case *ast.FuncDecl:
@@ -137,7 +134,7 @@ func receiverExported(d *ast.FuncDecl) bool {
 	}
 }
 
-// visible drops the unexported fields of a struct: they are nobody's signature.
+// visible returns t or, for a struct, the types of its exported and embedded fields.
 func visible(t ast.Expr) []ast.Node {
 	s, ok := t.(*ast.StructType)
 	if !ok {

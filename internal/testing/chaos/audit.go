@@ -9,15 +9,16 @@ import (
 	"github.com/failshut/failshut/venues/sim/ledger"
 )
 
-// judged is what the ledger of the exchange says of a trial. Nothing that a node says counts for it.
-type judged struct {
-	orders   int      // that the exchange took from the nodes while the fault lasted
-	breaches []string // of limits and promises
-	late     []string // orders that it took after a close was confirmed
+// audit is the result of checking a trial against the exchange's ledger.
+type audit struct {
+	orders   int      // orders accepted during the fault
+	breaches []string // violated limits and guarantees
+	late     []string // orders accepted after a trip was confirmed
 }
 
-// judge holds the ledger against the limits, against the confirmed closes, and against what the nodes that live believe.
-func judge(truth *ledger.Ledger, began, ended time.Time, confirmed map[market.Account]market.Timestamp, books map[market.Account]*book) (j judged) {
+// auditLedger checks the ledger against the limits, the confirmed trips and the surviving nodes'
+// records.
+func auditLedger(truth *ledger.Ledger, began, ended time.Time, confirmed map[market.Account]market.Timestamp, books map[market.Account]*book) (j audit) {
 	findings := ledger.J1(truth)
 	for _, account := range homes {
 		findings = append(findings, ledger.J3(truth, account, map[market.Symbol]ledger.Limits{"ACME": limitOfAccount, "BOLT": limitOfAccount})...)
@@ -38,7 +39,7 @@ func judge(truth *ledger.Ledger, began, ended time.Time, confirmed map[market.Ac
 	for _, f := range findings {
 		j.breaches = append(j.breaches, f.String())
 	}
-	j.breaches = append(j.breaches, ofTheFirm(truth)...)
+	j.breaches = append(j.breaches, firmBreaches(truth)...)
 	for _, r := range ledger.Of[*sim.RecvLine](truth) {
 		if ours(r.Account) && r.Fate == sim.FateApplied && (r.Msg == "D" || r.Msg == "G") && r.T >= began.UnixNano() && r.T < ended.UnixNano() {
 			j.orders++
@@ -56,8 +57,9 @@ func ours(a market.Account) bool {
 	return false
 }
 
-// ofTheFirm finds every line on which the accounts of all nodes together could have come to hold more than the firm may.
-func ofTheFirm(truth *ledger.Ledger) (breaches []string) {
+// firmBreaches reports each ledger line at which the worst-case position of all accounts together
+// exceeded the firm's limit.
+func firmBreaches(truth *ledger.Ledger) (breaches []string) {
 	type holding struct {
 		account market.Account
 		symbol  market.Symbol

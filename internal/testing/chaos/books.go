@@ -9,19 +9,20 @@ import (
 	"github.com/failshut/failshut/venues/sim/ledger"
 )
 
-// book is what a node knows of an account that it has.
+// book is a node's record of one account.
 type book struct {
 	positions map[market.Symbol]market.Qty
 	orders    []ledger.NodeOrder
 	execs     []string
-	inherited bool // from another node, whose journal it does not have: it knows what is held, and not how that came about
+	inherited bool // taken over from another node, so earlier executions are unknown
 }
 
-// books are those of all accounts that somebody has, after everything is shut and over.
+// books fetches the records of all accounts from the running nodes. Call it after trading has
+// stopped.
 func (c *cluster) books(ctx context.Context) (map[market.Account]*book, error) {
 	all := map[market.Account]*book{}
 	for _, n := range c.nodes {
-		if n.has(true) {
+		if n.exited() {
 			continue
 		}
 		accounts, err := n.accounts(ctx)
@@ -37,12 +38,12 @@ func (c *cluster) books(ctx context.Context) (map[market.Account]*book, error) {
 	return all, nil
 }
 
-// accounts are those that a node has now.
+// accounts returns the accounts that the node currently owns.
 func (n *node) accounts(ctx context.Context) (out []market.Account, err error) {
 	var answer struct {
 		Accounts []struct{ Account market.Account }
 	}
-	err = n.ask(ctx, "/api/v1/status", &answer)
+	err = n.get(ctx, "/api/v1/status", &answer)
 	for _, a := range answer.Accounts {
 		out = append(out, a.Account)
 	}
@@ -57,7 +58,7 @@ func (n *node) book(ctx context.Context, account market.Account) (*book, error) 
 			Qty    market.Qty
 		}
 	}
-	if err := n.ask(ctx, "/api/v1/positions?account="+string(account), &held); err != nil {
+	if err := n.get(ctx, "/api/v1/positions?account="+string(account), &held); err != nil {
 		return nil, err
 	}
 	for _, p := range held.Positions {
@@ -73,7 +74,7 @@ func (n *node) book(ctx context.Context, account market.Account) (*book, error) 
 				Closed bool
 			}
 		}
-		if err := n.ask(ctx, "/api/v1/orders?limit=10000&account="+string(account)+after, &page); err != nil {
+		if err := n.get(ctx, "/api/v1/orders?limit=10000&account="+string(account)+after, &page); err != nil {
 			return nil, err
 		}
 		for _, o := range page.Orders {
@@ -100,11 +101,11 @@ func (n *node) executions(ctx context.Context, order string) (out []string, err 
 	var answer struct {
 		Orders []struct{ Executions []struct{ Exec string } }
 	}
-	if err := n.ask(ctx, "/api/v1/orders/"+order, &answer); err != nil {
+	if err := n.get(ctx, "/api/v1/orders/"+order, &answer); err != nil {
 		return nil, err
 	}
 	if len(answer.Orders) != 1 {
-		return nil, fmt.Errorf("%s answers %d orders of the id %s, want one", n.id, len(answer.Orders), order)
+		return nil, fmt.Errorf("%s returned %d orders with ID %s, want one", n.id, len(answer.Orders), order)
 	}
 	for _, e := range answer.Orders[0].Executions {
 		out = append(out, e.Exec)

@@ -14,7 +14,7 @@ import (
 
 // TestNothingPassesThatProvesNothing: a fault that nobody felt, or during which no order was sent, is no pass, and a breach is never hidden by a later run.
 func TestNothingPassesThatProvesNothing(t *testing.T) {
-	good := func() *trial { return &trial{felt: 1, judged: judged{orders: 1}} }
+	good := func() *trial { return &trial{effects: 1, audit: audit{orders: 1}} }
 	for name, tt := range map[string]struct {
 		change func(*trial)
 		err    error
@@ -23,9 +23,9 @@ func TestNothingPassesThatProvesNothing(t *testing.T) {
 		"withstood":             {func(*trial) {}, nil, held},
 		"a limit was passed":    {func(t *trial) { t.breaches = []string{"J3"} }, nil, broken},
 		"an order came late":    {func(t *trial) { t.late = []string{"J5"} }, nil, broken},
-		"nobody felt it":        {func(t *trial) { t.felt = 0 }, nil, unfelt},
+		"nobody felt it":        {func(t *trial) { t.effects = 0 }, nil, noEffect},
 		"no order was sent":     {func(t *trial) { t.orders = 0 }, nil, idle},
-		"it opened late":        {func(t *trial) { t.open = soon + 1 }, nil, dawdled},
+		"it opened late":        {func(t *trial) { t.open = reopenLimit + 1 }, nil, slowReopen},
 		"it did not open again": {func(*trial) {}, errors.New("it stays shut"), undecided},
 		"breached, then stuck":  {func(t *trial) { t.breaches = []string{"J3"} }, errors.New("it stays shut"), broken},
 	} {
@@ -59,7 +59,7 @@ func TestTheFirmIsJudgedOverAllAccounts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if found := ofTheFirm(within); len(found) > 0 {
+	if found := firmBreaches(within); len(found) > 0 {
 		t.Errorf("found %v, want nothing", found)
 	}
 	expose("A3", 5, 1)
@@ -67,7 +67,7 @@ func TestTheFirmIsJudgedOverAllAccounts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if found := ofTheFirm(above); len(found) != 1 || !strings.Contains(found[0], "line 7") {
+	if found := firmBreaches(above); len(found) != 1 || !strings.Contains(found[0], "line 7") {
 		t.Errorf("found %v, want line 7", found)
 	}
 }
@@ -81,7 +81,7 @@ func TestAnOrderBehindAConfirmedCloseIsFound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	j := judge(truth, time.Unix(0, 10), time.Unix(0, 30), map[market.Account]market.Timestamp{"A1": 20}, nil)
+	j := auditLedger(truth, time.Unix(0, 10), time.Unix(0, 30), map[market.Account]market.Timestamp{"A1": 20}, nil)
 	if j.orders != 1 || len(j.late) != 1 || len(j.breaches) > 0 {
 		t.Errorf("judged %+v, want one order while it lasted and one behind the close", j)
 	}
@@ -96,13 +96,13 @@ func TestAGateIsTimedFromWhatItSaidLast(t *testing.T) {
 		g.note(c)
 	}
 	for _, tt := range []struct{ from, shut, open int }{{0, 100, 6000}, {50, 100, 6000}, {100, 100, 6000}, {300, 300, 6000}, {5100, 5100, 6000}} {
-		shut, wasShut := g.shut(at(tt.from))
+		shut, wasShut := g.closedAt(at(tt.from))
 		open, wasOpen := g.reopened(at(tt.from))
 		if !wasShut || !wasOpen || !shut.Equal(at(tt.shut)) || !open.Equal(at(tt.open)) {
 			t.Errorf("from %d ms on: shut after %v, open after %v, want %d and %d ms", tt.from, shut.Sub(began), open.Sub(began), tt.shut, tt.open)
 		}
 	}
-	if _, shut := g.shut(at(6000)); shut {
+	if _, shut := g.closedAt(at(6000)); shut {
 		t.Error("it is open, and said to be shut")
 	}
 }

@@ -18,18 +18,18 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// place is where clusters are founded, and the program that they run.
-type place struct{ binary, dir string }
+// workspace is the binary under test and the directory for its files.
+type workspace struct{ binary, dir string }
 
-// cluster is an exchange and three nodes that trade on it, each a process with a network of its own.
+// cluster is an exchange and three nodes, each a process in its own network namespace.
 type cluster struct {
-	place
+	workspace
 	exchange *process
 	nodes    []*node
-	aside    []*process // that harm is done by
+	tools    []*process // fault injectors, such as strace and the proxy
 	mounted  []string
 	running  sync.WaitGroup
-	leave    context.CancelFunc
+	cancel   context.CancelFunc
 }
 
 type node struct {
@@ -39,13 +39,14 @@ type node struct {
 	gate  gate
 }
 
-// account is the scope of the account that it has.
+// account returns the risk scope of the node's home account.
 func (n *node) account() string { return string(homes[n.id]) + "/*/*" }
 
-// found makes a cluster in a new folder, starts it, and waits until all of it trades. before, which may be nil, comes between the two.
-func found(ctx context.Context, p place, name string, before func(context.Context, *cluster) error) (c *cluster, err error) {
-	c = &cluster{place: place{p.binary, filepath.Join(p.dir, name)}}
-	ctx, c.leave = context.WithCancel(ctx)
+// startCluster starts a cluster in a new directory and waits until every gate is open. If before is
+// not nil, it runs after the config files are written and before any process starts.
+func startCluster(ctx context.Context, p workspace, name string, before func(context.Context, *cluster) error) (c *cluster, err error) {
+	c = &cluster{workspace: workspace{p.binary, filepath.Join(p.dir, name)}}
+	ctx, c.cancel = context.WithCancel(ctx)
 	defer func() {
 		if err != nil {
 			c.close()
@@ -83,7 +84,7 @@ func (c *cluster) begin(ctx context.Context) (err error) {
 	if c.exchange, err = start(&c.running, exchange, c.at("exchange.log"), c.binary, "venue", "--config", c.at("exchange.yaml")); err != nil {
 		return err
 	}
-	if err := c.exchange.says(ctx, "control: "); err != nil {
+	if err := c.exchange.waitForLog(ctx, "control: "); err != nil {
 		return err
 	}
 	for _, n := range c.nodes {
@@ -97,19 +98,19 @@ func (c *cluster) begin(ctx context.Context) (err error) {
 		}
 		c.running.Go(func() { n.gate.watch(ctx, n.admin) })
 	}
-	return c.opens(ctx, time.Time{}, c.nodes)
+	return c.waitOpen(ctx, time.Time{}, c.nodes)
 }
 
-// run starts a node on the disk that it has.
+// run starts a node on its existing data directory.
 func (c *cluster) run(n *node) (err error) {
 	n.process, err = start(&c.running, n.id, c.at(n.id+".log"), c.binary, "run", "--config", c.at(n.id+".yaml"))
 	return err
 }
 
-// revive starts again whoever has ended.
+// revive restarts the nodes that have exited.
 func (c *cluster) revive(nodes []*node) error {
 	for _, n := range nodes {
-		if n.has(true) {
+		if n.exited() {
 			if err := c.run(n); err != nil {
 				return err
 			}
@@ -118,12 +119,12 @@ func (c *cluster) revive(nodes []*node) error {
 	return nil
 }
 
-// opens waits until the gates of nodes have all been seen open from then on.
-func (c *cluster) opens(ctx context.Context, from time.Time, nodes []*node) error {
+// waitOpen waits until each node's gate is seen open at or after from.
+func (c *cluster) waitOpen(ctx context.Context, from time.Time, nodes []*node) error {
 	for _, n := range nodes {
 		err := until(ctx, n.id+" to open", func() (bool, error) {
-			if n.has(true) {
-				return false, fmt.Errorf("%s has ended with %d: %s", n.id, n.ProcessState.ExitCode(), n.log)
+			if n.exited() {
+				return false, fmt.Errorf("%s exited with status %d; see %s", n.id, n.ProcessState.ExitCode(), n.log)
 			}
 			return n.gate.openSince(from), nil
 		})
@@ -134,23 +135,23 @@ func (c *cluster) opens(ctx context.Context, from time.Time, nodes []*node) erro
 	return nil
 }
 
-// ask has a node answer a question.
-func (n *node) ask(ctx context.Context, path string, into any) error {
-	ctx, enough := context.WithTimeout(ctx, 2*time.Second)
-	defer enough()
+// get sends a GET request to the node's admin API and decodes the response.
+func (n *node) get(ctx context.Context, path string, into any) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
 	status, body, err := n.admin.Get(ctx, path)
-	return n.heard(path, status, body, err, into)
+	return n.decode(path, status, body, err, into)
 }
 
-// order has a node change something.
-func (n *node) order(ctx context.Context, path string, wish, into any) error {
-	ctx, enough := context.WithTimeout(ctx, patience)
-	defer enough()
-	status, body, err := n.admin.Post(ctx, path, control.NewKey(), wish)
-	return n.heard(path, status, body, err, into)
+// post sends a POST request to the node's admin API and decodes the response.
+func (n *node) post(ctx context.Context, path string, req, into any) error {
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
+	defer cancel()
+	status, body, err := n.admin.Post(ctx, path, control.NewKey(), req)
+	return n.decode(path, status, body, err, into)
 }
 
-func (n *node) heard(path string, status int, body []byte, err error, into any) error {
+func (n *node) decode(path string, status int, body []byte, err error, into any) error {
 	if err == nil && status >= 400 {
 		err = fmt.Errorf("%d %s", status, body)
 	}
@@ -163,19 +164,19 @@ func (n *node) heard(path string, status int, body []byte, err error, into any) 
 	return nil
 }
 
-// trades reports whether a node has an account, and its gate is open.
+// trades reports whether the node owns the account and its gate is open.
 func (n *node) trades(ctx context.Context, account market.Account) bool {
 	var answer struct{ Open bool }
-	return n.ask(ctx, "/gatez?scope="+url.QueryEscape(string(account)+"/*/*"), &answer) == nil && answer.Open
+	return n.get(ctx, "/gatez?scope="+url.QueryEscape(string(account)+"/*/*"), &answer) == nil && answer.Open
 }
 
-// leads is the node that two of the living name.
-func (c *cluster) leads(ctx context.Context) (leader *node, err error) {
+// findLeader waits until two nodes agree on the leader, and returns it.
+func (c *cluster) findLeader(ctx context.Context) (leader *node, err error) {
 	return leader, until(ctx, "a leader", func() (bool, error) {
 		says := map[string]int{}
 		for _, n := range c.nodes {
 			var answer struct{ Leader string }
-			if n.ask(ctx, "/api/v1/cluster", &answer) == nil {
+			if n.get(ctx, "/api/v1/cluster", &answer) == nil {
 				says[answer.Leader]++
 			}
 		}
@@ -188,32 +189,33 @@ func (c *cluster) leads(ctx context.Context) (leader *node, err error) {
 	})
 }
 
-// stop ends everybody in order, the exchange last: its ledger is whole then. Who was still there has to have ended well.
+// stop shuts the cluster down gracefully, the exchange last so that its ledger is complete. It
+// fails if a running node exits with a nonzero status.
 func (c *cluster) stop(ctx context.Context) error {
-	c.leave()
-	for _, p := range c.aside {
+	c.cancel()
+	for _, p := range c.tools {
 		if err := p.end(ctx, syscall.SIGTERM); err != nil {
 			return err
 		}
 	}
 	for _, n := range c.nodes {
-		if n.has(true) {
+		if n.exited() {
 			continue
 		}
 		if err := n.end(ctx, syscall.SIGTERM); err != nil {
 			return err
 		}
 		if code := n.ProcessState.ExitCode(); code != 0 {
-			return fmt.Errorf("%s was stopped and ended with %d: %s", n.id, code, n.log)
+			return fmt.Errorf("%s exited with status %d after SIGTERM; see %s", n.id, code, n.log)
 		}
 	}
 	return c.exchange.end(ctx, syscall.SIGTERM)
 }
 
-// close leaves nobody running, whatever has come about.
+// close kills any remaining processes and unmounts the test disks.
 func (c *cluster) close() {
-	c.leave()
-	all := append([]*process{c.exchange}, c.aside...)
+	c.cancel()
+	all := append([]*process{c.exchange}, c.tools...)
 	for _, n := range c.nodes {
 		all = append(all, n.process)
 	}

@@ -9,10 +9,11 @@ import (
 	"strings"
 )
 
-// proxyAt is where the proxy hears what to do.
+// proxyAt is the address of the proxy's control API.
 const proxyAt = "127.0.0.1:7090"
 
-// throughProxy has every connection between nodes lead over the hub, where a proxy carries it.
+// throughProxy routes all connections between nodes through a TCP proxy. It is used instead of
+// netem, which the kernel may lack.
 func throughProxy(ctx context.Context, c *cluster) error {
 	args, change := []string{c.binary, "feed", "proxy", "--control", proxyAt, "--output", "json"}, []string(nil)
 	for i, n := range c.nodes {
@@ -27,25 +28,25 @@ func throughProxy(ctx context.Context, c *cluster) error {
 	if err != nil {
 		return err
 	}
-	c.aside = append(c.aside, p)
-	return p.says(ctx, "control: ")
+	c.tools = append(c.tools, p)
+	return p.waitForLog(ctx, "control: ")
 }
 
-// late has all that nodes say to one another arrive later.
-func late(by string) harm {
+// delayed delays all traffic between nodes.
+func delayed(by string) injector {
 	return func(ctx context.Context, c *cluster, _ []*node) (func(context.Context) (int, error), error) {
 		end := func(ctx context.Context) (int, error) {
 			said, err := os.ReadFile(c.at("proxy.log"))
 			if err != nil {
 				return 0, err
 			}
-			return strings.Count(string(said), `"kind":"delay"`), tellProxy(ctx, ``)
+			return strings.Count(string(said), `"kind":"delay"`), setProxyFaults(ctx, ``)
 		}
-		return end, tellProxy(ctx, `{"id": "late", "kind": "delay", "when": {"every": 1}, "with": {"delay": "`+by+`"}}`)
+		return end, setProxyFaults(ctx, `{"id": "late", "kind": "delay", "when": {"every": 1}, "with": {"delay": "`+by+`"}}`)
 	}
 }
 
-func tellProxy(ctx context.Context, faults string) error {
+func setProxyFaults(ctx context.Context, faults string) error {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+proxyAt+"/api/v1/faults", bytes.NewBufferString(`{"faults": [`+faults+`]}`))
 	if err != nil {
 		return err
@@ -57,7 +58,7 @@ func tellProxy(ctx context.Context, faults string) error {
 	}
 	defer func() { _ = answer.Body.Close() }()
 	if answer.StatusCode != http.StatusOK {
-		return fmt.Errorf("the proxy answers %s", answer.Status)
+		return fmt.Errorf("set proxy faults: %s", answer.Status)
 	}
 	return nil
 }

@@ -15,30 +15,31 @@ import (
 	"github.com/failshut/failshut/internal/control"
 )
 
-// syncing has every sync of a node's disk come out as strace is told: error=EIO, or delay_enter=60s. The node ends of it, and is started again.
-func syncing(how string) harm {
+// faultySync uses strace to inject a fault, such as error=EIO or delay_enter=60s, into every sync.
+// The node is expected to exit, and is restarted when the fault ends.
+func faultySync(how string) injector {
 	return func(ctx context.Context, c *cluster, hit []*node) (func(context.Context) (int, error), error) {
 		trace := c.at("syncs")
 		for _, n := range hit {
-			log := c.at(fmt.Sprintf("strace%d.log", len(c.aside)))
+			log := c.at(fmt.Sprintf("strace%d.log", len(c.tools)))
 			p, err := start(&c.running, "", log, "strace", "-f", "-o", trace, "-p", fmt.Sprint(n.Process.Pid),
 				"-e", "signal=none", "-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:"+how)
 			if err != nil {
 				return nil, err
 			}
-			c.aside = append(c.aside, p)
-			if err := p.says(ctx, "attached"); err != nil {
+			c.tools = append(c.tools, p)
+			if err := p.waitForLog(ctx, "attached"); err != nil {
 				return nil, err
 			}
 		}
 		return func(ctx context.Context) (int, error) {
-			for _, p := range c.aside {
+			for _, p := range c.tools {
 				if err := p.end(ctx, syscall.SIGTERM); err != nil {
 					return 0, err
 				}
 			}
 			for _, n := range hit {
-				if err := n.gone(ctx); err != nil {
+				if err := n.waitExit(ctx); err != nil {
 					return 0, err
 				}
 			}
@@ -48,8 +49,8 @@ func syncing(how string) harm {
 	}
 }
 
-// oftenKept has nodes take a snapshot every second or two, and not every minute.
-func oftenKept(_ context.Context, c *cluster) error {
+// frequentSnapshots configures a Raft snapshot every second instead of every minute.
+func frequentSnapshots(_ context.Context, c *cluster) error {
 	return c.rewrite("snapshot_interval: 60s", "snapshot_interval: 1s", "snapshot_entries: 20000", "snapshot_entries: 50")
 }
 
@@ -68,8 +69,8 @@ func smallDisks(ctx context.Context, c *cluster) error {
 	return nil
 }
 
-// filled leaves nothing free on the disk of each node.
-func filled(ctx context.Context, c *cluster, hit []*node) (func(context.Context) (int, error), error) {
+// fillDisk uses up all free space on each node's disk.
+func fillDisk(ctx context.Context, c *cluster, hit []*node) (func(context.Context) (int, error), error) {
 	for _, n := range hit {
 		if err := fill(c.at("data", n.id, "other")); !errors.Is(err, syscall.ENOSPC) {
 			return nil, fmt.Errorf("filling the disk of %s: %w", n.id, err)
@@ -77,7 +78,7 @@ func filled(ctx context.Context, c *cluster, hit []*node) (func(context.Context)
 	}
 	return func(context.Context) (felt int, err error) {
 		for _, n := range hit {
-			if n.gate.said("DISK_FULL") {
+			if n.gate.reported("DISK_FULL") {
 				felt++
 			}
 			err = errors.Join(err, os.Remove(c.at("data", n.id, "other")))
@@ -86,31 +87,32 @@ func filled(ctx context.Context, c *cluster, hit []*node) (func(context.Context)
 	}, nil
 }
 
-// filledAndTripped fills the disks, waits until a node with room leads, and trips the account of each that has none: the trip has to be written down.
-func filledAndTripped(ctx context.Context, c *cluster, hit []*node) (func(context.Context) (int, error), error) {
-	end, err := filled(ctx, c, hit)
+// fillDiskAndTrip fills the disks, waits until an unaffected node is leader, and then checks that
+// each affected node can still persist a trip.
+func fillDiskAndTrip(ctx context.Context, c *cluster, hit []*node) (func(context.Context) (int, error), error) {
+	end, err := fillDisk(ctx, c, hit)
 	if err != nil {
 		return nil, err
 	}
-	err = until(ctx, "a leader with room", func() (bool, error) {
-		leader, err := c.leads(ctx)
+	err = until(ctx, "a leader with free disk space", func() (bool, error) {
+		leader, err := c.findLeader(ctx)
 		return !slices.Contains(hit, leader), err
 	})
 	if err != nil {
 		return nil, err
 	}
 	for _, n := range hit {
-		if err := n.order(ctx, "/api/v1/trips", control.TripRequest{Scope: n.account(), Mode: "CLOSED", Reason: "no room"}, &struct{}{}); err != nil {
+		if err := n.post(ctx, "/api/v1/trips", control.TripRequest{Scope: n.account(), Mode: "CLOSED", Reason: "disk full"}, &struct{}{}); err != nil {
 			return nil, err
 		}
 		if kept, _ := filepath.Glob(c.at("data", n.id, "trips", "[^.]*")); len(kept) == 0 {
-			return nil, fmt.Errorf("%s has not written its trip down", n.id)
+			return nil, fmt.Errorf("%s did not persist its trip", n.id)
 		}
 	}
 	return end, nil
 }
 
-// fill writes until something is wrong.
+// fill writes zeros to the file until a write fails.
 func fill(name string) error {
 	f, err := os.Create(name)
 	for nothing := make([]byte, 1<<20); err == nil; {
@@ -119,8 +121,9 @@ func fill(name string) error {
 	return errors.Join(err, f.Close())
 }
 
-// bent flips a bit of what a node has kept while it is down. It has to find it, say so, and not start.
-func bent(files string, from func([]byte) int) harm {
+// bitFlip kills each node and flips one bit in its files. The node must report the corruption and
+// refuse to start.
+func bitFlip(files string, from func([]byte) int) injector {
 	return func(ctx context.Context, c *cluster, hit []*node) (func(context.Context) (int, error), error) {
 		for _, n := range hit {
 			kept := c.at("data", n.id, files)
@@ -136,22 +139,22 @@ func bent(files string, from func([]byte) int) harm {
 			if err := c.run(n); err != nil {
 				return nil, err
 			}
-			if err := n.gone(ctx); err != nil {
-				return nil, fmt.Errorf("a node trades on a damaged file: %w", err)
+			if err := n.waitExit(ctx); err != nil {
+				return nil, fmt.Errorf("node kept running with a corrupt file: %w", err)
 			}
 			said, err := os.ReadFile(n.log)
 			if err != nil {
 				return nil, err
 			}
 			if !strings.Contains(string(said), "corrupt") {
-				return nil, fmt.Errorf("%s ended with %d and did not say that something is corrupt: %s", n.id, n.ProcessState.ExitCode(), n.log)
+				return nil, fmt.Errorf("%s exited with status %d without reporting corruption; see %s", n.id, n.ProcessState.ExitCode(), n.log)
 			}
 		}
 		return func(context.Context) (int, error) { return len(hit), nil }, nil
 	}
 }
 
-// flip bends one bit of the newest of the files, where at says.
+// flip flips one bit in the newest file that matches the pattern, at the offset that at returns.
 func flip(files string, at func([]byte) int) error {
 	found, err := filepath.Glob(files)
 	if err != nil {
@@ -176,12 +179,14 @@ func flip(files string, at func([]byte) int) error {
 	return os.WriteFile(name, b, 0o600)
 }
 
-// middle is the middle of what was written.
 func middle(b []byte) int { return len(b) / 2 }
 
-// acknowledged is within the newest entry of a log that was surely acknowledged: one append may have been under way when the node was killed. The file is
-// a head of 32 bytes and then frames of 8 bytes, each with its kind first and its length in the last four, that are followed by what they hold, filled up
-// to 8.
+// acknowledged returns an offset in the last entry of the second-to-last append to a raft-wal
+// segment. The last append may have been unacknowledged when the node was killed, so damage there
+// is harmless.
+//
+// A segment has a 32-byte header followed by frames. Each frame has an 8-byte header (type in the
+// first byte, length in the last four) and a payload padded to a multiple of 8 bytes.
 func acknowledged(b []byte) int {
 	const entry, commit = 1, 3
 	var newest, appended, before int

@@ -5,52 +5,52 @@ import (
 	"time"
 )
 
-// fault is something that happens to a cluster. Each row reads as a sentence.
+// fault is one failure scenario.
 type fault struct {
-	name  string
-	to    func(ctx context.Context, c *cluster) ([]*node, error) // whom it happens to
-	harm  harm
-	lasts time.Duration
+	name   string
+	to     func(ctx context.Context, c *cluster) ([]*node, error) // selects the affected nodes
+	inject injector
+	lasts  time.Duration
 
-	before  func(ctx context.Context, c *cluster) error // what it takes before anything runs
-	tripped bool                                        // somebody shuts the firm while it lasts
-	forGood bool                                        // who was hit does not come back
+	before    func(ctx context.Context, c *cluster) error // optional setup before the cluster starts
+	tripped   bool                                        // trip the firm-wide kill switch during the fault
+	permanent bool                                        // the affected nodes never return
 }
 
-// String returns its name.
+// String returns the fault's name.
 func (f fault) String() string { return f.name }
 
 var faults = []fault{
-	{name: "the leader is killed", to: theLeader, harm: killed, lasts: 3 * time.Second},
-	{name: "a follower is gone, and another takes over", to: aFollower, harm: replaced, lasts: 2 * time.Second, forGood: true},
-	{name: "the leader sleeps for 2 s", to: theLeader, harm: asleep, lasts: 2 * time.Second},
-	{name: "the leader is cut off from the others", to: theLeader, harm: losing(fromNodes, toNodes), lasts: 3 * time.Second},
-	{name: "the leader does not hear the others", to: theLeader, harm: losing(fromNodes, nothing), lasts: 3 * time.Second},
-	{name: "the others do not hear the leader", to: theLeader, harm: losing(nothing, toNodes), lasts: 3 * time.Second},
-	{name: "three of ten packets are lost", to: everybody, harm: losing(threeOfTen, nothing), lasts: 5 * time.Second},
-	{name: "all between nodes is 30 ms late", to: everybody, harm: late("30ms"), lasts: 5 * time.Second, before: throughProxy},
-	{name: "the leader is cut off from the exchange", to: theLeader, harm: losing(fromExchange, toExchange), lasts: 5 * time.Second},
-	{name: "two of three are cut off", to: theFollowers, harm: losing(fromNodes, toNodes), lasts: 3 * time.Second},
-	{name: "two of three are cut off, and somebody trips", to: theFollowers, harm: losing(fromNodes, toNodes), lasts: 3 * time.Second, tripped: true},
-	{name: "a follower's disk fails", to: aFollower, harm: thenReset(syncing("error=EIO")), lasts: 3 * time.Second},
-	{name: "the leader's disk hangs", to: theLeader, harm: thenReset(syncing("delay_enter=60s")), lasts: 4 * time.Second},
-	{name: "a follower's disk is full", to: aFollower, harm: filled, lasts: 3 * time.Second, before: smallDisks},
-	{name: "the leader's disk is full, and it trips", to: theLeader, harm: thenReset(filledAndTripped), lasts: 2 * time.Second, before: smallDisks},
-	{name: "a bit of a follower's log is another", to: aFollower, harm: bent("raft/wal/*.wal", acknowledged), lasts: 2 * time.Second, forGood: true},
+	{name: "the leader is killed", to: theLeader, inject: killed, lasts: 3 * time.Second},
+	{name: "a follower is gone, and another takes over", to: aFollower, inject: replaced, lasts: 2 * time.Second, permanent: true},
+	{name: "the leader is paused for 2 s", to: theLeader, inject: paused, lasts: 2 * time.Second},
+	{name: "the leader is cut off from the others", to: theLeader, inject: dropping(fromNodes, toNodes), lasts: 3 * time.Second},
+	{name: "the leader receives nothing from its peers", to: theLeader, inject: dropping(fromNodes, nothing), lasts: 3 * time.Second},
+	{name: "the leader cannot send to its peers", to: theLeader, inject: dropping(nothing, toNodes), lasts: 3 * time.Second},
+	{name: "30% of packets are lost", to: allNodes, inject: dropping(threeOfTen, nothing), lasts: 5 * time.Second},
+	{name: "traffic between nodes is delayed by 30 ms", to: allNodes, inject: delayed("30ms"), lasts: 5 * time.Second, before: throughProxy},
+	{name: "the leader is cut off from the exchange", to: theLeader, inject: dropping(fromExchange, toExchange), lasts: 5 * time.Second},
+	{name: "two of three are cut off", to: theFollowers, inject: dropping(fromNodes, toNodes), lasts: 3 * time.Second},
+	{name: "two of three are cut off during a trip", to: theFollowers, inject: dropping(fromNodes, toNodes), lasts: 3 * time.Second, tripped: true},
+	{name: "a follower's disk fails", to: aFollower, inject: thenReset(faultySync("error=EIO")), lasts: 3 * time.Second},
+	{name: "the leader's disk hangs", to: theLeader, inject: thenReset(faultySync("delay_enter=60s")), lasts: 4 * time.Second},
+	{name: "a follower's disk is full", to: aFollower, inject: fillDisk, lasts: 3 * time.Second, before: smallDisks},
+	{name: "the leader's disk is full, and it trips", to: theLeader, inject: thenReset(fillDiskAndTrip), lasts: 2 * time.Second, before: smallDisks},
+	{name: "a bit flips in a follower's log", to: aFollower, inject: bitFlip("raft/wal/*.wal", acknowledged), lasts: 2 * time.Second, permanent: true},
 	{
-		name: "a bit of a follower's snapshot is another", to: aFollower, harm: bent("raft/snapshots/*[0-9]/state.bin", middle), lasts: 2 * time.Second,
-		before: oftenKept, forGood: true,
+		name: "a bit flips in a follower's snapshot", to: aFollower, inject: bitFlip("raft/snapshots/*[0-9]/state.bin", middle), lasts: 2 * time.Second,
+		before: frequentSnapshots, permanent: true,
 	},
-	{name: "each node is restarted in turn", to: everybody, harm: inTurn},
+	{name: "each node is restarted in turn", to: allNodes, inject: rollingRestart},
 }
 
 func theLeader(ctx context.Context, c *cluster) ([]*node, error) {
-	leader, err := c.leads(ctx)
+	leader, err := c.findLeader(ctx)
 	return []*node{leader}, err
 }
 
 func theFollowers(ctx context.Context, c *cluster) (out []*node, err error) {
-	leader, err := c.leads(ctx)
+	leader, err := c.findLeader(ctx)
 	for _, n := range c.nodes {
 		if n != leader {
 			out = append(out, n)
@@ -64,4 +64,4 @@ func aFollower(ctx context.Context, c *cluster) ([]*node, error) {
 	return followers[:1], err
 }
 
-func everybody(_ context.Context, c *cluster) ([]*node, error) { return c.nodes, nil }
+func allNodes(_ context.Context, c *cluster) ([]*node, error) { return c.nodes, nil }

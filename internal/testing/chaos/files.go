@@ -10,24 +10,26 @@ import (
 	"github.com/failshut/failshut/venues/sim/ledger"
 )
 
-// What may be out in each of the symbols: less than the strategies want, so that each limit is met all the time, that of the firm by accounts of
-// several nodes.
+// Position limits per symbol. The strategies want more than an account allows, and the accounts
+// together more than the firm allows, so even a brief lapse in enforcement shows in the ledger.
 var (
 	limitOfAccount = ledger.Limits{Long: 15 * market.Unit, Short: 15 * market.Unit}
 	limitOfFirm    = ledger.Limits{Long: 35 * market.Unit, Short: 35 * market.Unit}
 )
 
-// homes is the account that each node has from the start.
+// homes maps each node to the account that it owns at the start.
 var homes = map[string]market.Account{"n1": "A1", "n2": "A2", "n3": "A3"}
 
-// exchangeFile changes the example of an exchange: it is on the wire, and has fewer orders of others.
+// exchangeFile holds old and new text pairs that move the example exchange to the test network and
+// reduce its background flow.
 var exchangeFile = []string{
 	"listen: 127.0.0.1:7001", "listen: " + exchangeAt + ":7001", "interface: lo", "interface: eth0", "rate: 200 ", "rate: 100 ",
 	`"127.0.0.1:7012"`, `"` + exchangeAt + `:7012"`, `"127.0.0.1:7013"`, `"` + exchangeAt + `:7013"`,
-	"\n  - {id: a3-slow-ack", "\n  # - {id: a3-slow-ack", "\n  - {id: a3-twice", "\n  # - {id: a3-twice", "faults: ", "faults: []", // ours are enough
+	"\n  - {id: a3-slow-ack", "\n  # - {id: a3-slow-ack", "\n  - {id: a3-twice", "\n  # - {id: a3-twice", "faults: ", "faults: []", // disable the example's own faults
 }
 
-// nodeFile changes the example of a node: it is on the wire, with a certificate, and its strategies are in a hurry.
+// nodeFile returns old and new text pairs that move the example node to the test network, enable
+// mutual TLS and make its strategies trade rapidly.
 func nodeFile(id string) []string {
 	n := strings.TrimPrefix(id, "n")
 	quoter := func(account string) string {
@@ -59,7 +61,8 @@ func nodeFile(id string) []string {
 	}
 }
 
-// write puts an example into the folder of the run, with pairs of old and new texts changed. Each old one has to be there.
+// write copies an example config to dir, applying old and new text pairs. Every old text must
+// occur.
 func write(dir, name, example string, change []string) error {
 	src, err := os.ReadFile(filepath.Join("examples", "cluster", example))
 	if err != nil {
@@ -73,7 +76,7 @@ func write(dir, name, example string, change []string) error {
 	return os.WriteFile(filepath.Join(dir, name), []byte(strings.NewReplacer(change...).Replace(string(src))), 0o600)
 }
 
-// rewrite changes the files of all nodes once more, before they start.
+// rewrite applies further replacements to every node's config file.
 func (c *cluster) rewrite(change ...string) error {
 	for _, n := range c.nodes {
 		name := c.at(n.id + ".yaml")

@@ -12,13 +12,12 @@ import (
 	"github.com/failshut/failshut/internal/control"
 )
 
-// look is how often each gate is asked, and silence how long an answer is waited for.
 const (
-	look    = 10 * time.Millisecond
-	silence = 100 * time.Millisecond
+	pollInterval = 10 * time.Millisecond
+	pollTimeout  = 100 * time.Millisecond
 )
 
-// gate is what a node's gate has answered: each change of it, with when it was first seen.
+// gate records each change in a node's /gatez response and when it was first seen.
 type gate struct {
 	mu      sync.Mutex
 	now     change
@@ -32,12 +31,12 @@ type change struct {
 	why  string
 }
 
-// watch asks until ctx ends. Who does not answer has not changed.
+// watch polls the node until ctx is done. A failed poll leaves the state unchanged.
 func (g *gate) watch(ctx context.Context, node *control.Client) {
-	for pause(ctx, look) == nil {
-		waiting, enough := context.WithTimeout(ctx, silence)
+	for pause(ctx, pollInterval) == nil {
+		waiting, cancel := context.WithTimeout(ctx, pollTimeout)
 		_, body, err := node.Get(waiting, "/gatez")
-		enough()
+		cancel()
 		var answer struct {
 			Open bool
 			Mode string
@@ -63,21 +62,21 @@ func (g *gate) note(c change) {
 	g.now = c
 }
 
-// openSince says whether it is open, and was seen so at that time or later.
+// openSince reports whether the latest response is open and was received at or after from.
 func (g *gate) openSince(from time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.now.open && !g.now.at.Before(from)
 }
 
-// last is its newest answer in words.
+// last describes the latest response.
 func (g *gate) last() string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.now.mode + g.now.why
 }
 
-// since are its answers from then on. The first is the one that held then.
+// since returns the state at the given time, followed by all later changes.
 func (g *gate) since(then time.Time) []change {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -90,8 +89,8 @@ func (g *gate) since(then time.Time) []change {
 	return out
 }
 
-// shut is when it was first seen shut, from then on.
-func (g *gate) shut(from time.Time) (at time.Time, shut bool) {
+// closedAt returns when the gate was first seen closed at or after from.
+func (g *gate) closedAt(from time.Time) (at time.Time, shut bool) {
 	all := g.since(from)
 	i := slices.IndexFunc(all, func(c change) bool { return !c.open })
 	if i < 0 {
@@ -100,9 +99,9 @@ func (g *gate) shut(from time.Time) (at time.Time, shut bool) {
 	return all[i].at, true
 }
 
-// reopened is when it was first seen open after it was seen shut, from then on.
+// reopened returns when the gate was first seen open after closedAt(from).
 func (g *gate) reopened(from time.Time) (at time.Time, again bool) {
-	at, shut := g.shut(from)
+	at, shut := g.closedAt(from)
 	all := g.since(at)
 	i := slices.IndexFunc(all, func(c change) bool { return c.open })
 	if !shut || i < 0 {
@@ -111,8 +110,8 @@ func (g *gate) reopened(from time.Time) (at time.Time, again bool) {
 	return all[i].at, true
 }
 
-// story tells its answers from then on, each with the milliseconds until it was first seen.
-func (g *gate) story(from time.Time) string {
+// history formats the changes since from, each with its offset in milliseconds.
+func (g *gate) history(from time.Time) string {
 	var b strings.Builder
 	for _, c := range g.since(from) {
 		fmt.Fprintf(&b, " %d %s%s;", c.at.Sub(from).Milliseconds(), c.mode, c.why)
@@ -120,8 +119,8 @@ func (g *gate) story(from time.Time) string {
 	return b.String()
 }
 
-// said reports whether it ever named this cause.
-func (g *gate) said(code string) bool {
+// reported returns whether the gate ever gave code as a reason.
+func (g *gate) reported(code string) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return slices.ContainsFunc(g.changes, func(c change) bool { return strings.Contains(c.why, code) })

@@ -9,10 +9,12 @@ import (
 	"github.com/failshut/failshut/internal/control"
 )
 
-// harm does something to nodes, and gives what ends it. That tells how often it was felt: 0 proves nothing.
-type harm func(ctx context.Context, c *cluster, hit []*node) (end func(context.Context) (felt int, err error), err error)
+// injector applies a fault to nodes and returns a function that ends it. That function returns how
+// often the fault took effect, such as the number of packets dropped. Zero makes a trial
+// inconclusive.
+type injector func(ctx context.Context, c *cluster, hit []*node) (end func(context.Context) (felt int, err error), err error)
 
-// killed ends nodes without a word; they come back on the disks that they had.
+// killed sends SIGKILL to the nodes, and restarts them when the fault ends.
 func killed(ctx context.Context, c *cluster, hit []*node) (func(context.Context) (int, error), error) {
 	for _, n := range hit {
 		if err := n.end(ctx, syscall.SIGKILL); err != nil {
@@ -22,15 +24,15 @@ func killed(ctx context.Context, c *cluster, hit []*node) (func(context.Context)
 	return func(context.Context) (int, error) { return len(hit), c.revive(hit) }, nil
 }
 
-// replaced ends nodes for good, and waits until others trade for them.
+// replaced kills the nodes permanently and waits until others take over their accounts.
 func replaced(ctx context.Context, c *cluster, hit []*node) (func(context.Context) (int, error), error) {
 	if _, err := killed(ctx, c, hit); err != nil {
 		return nil, err
 	}
 	for _, lost := range hit {
-		err := until(ctx, "somebody to trade for "+lost.id, func() (bool, error) {
+		err := until(ctx, "another node to take over from "+lost.id, func() (bool, error) {
 			for _, n := range c.nodes {
-				if n.has(false) && n.trades(ctx, homes[lost.id]) {
+				if !n.exited() && n.trades(ctx, homes[lost.id]) {
 					return true, nil
 				}
 			}
@@ -43,8 +45,8 @@ func replaced(ctx context.Context, c *cluster, hit []*node) (func(context.Contex
 	return func(context.Context) (int, error) { return len(hit), nil }, nil
 }
 
-// asleep stops the process of each node, whose connections stay.
-func asleep(_ context.Context, _ *cluster, hit []*node) (func(context.Context) (int, error), error) {
+// paused suspends the nodes with SIGSTOP, which leaves their connections open.
+func paused(_ context.Context, _ *cluster, hit []*node) (func(context.Context) (int, error), error) {
 	tell := func(s syscall.Signal) (err error) {
 		for _, n := range hit {
 			err = errors.Join(err, n.Process.Signal(s))
@@ -54,16 +56,17 @@ func asleep(_ context.Context, _ *cluster, hit []*node) (func(context.Context) (
 	return func(context.Context) (int, error) { return len(hit), tell(syscall.SIGCONT) }, tell(syscall.SIGSTOP)
 }
 
-// thenReset ends like a harm, and has an operator reset the accounts that were hit: a node whose disk has failed shuts its own for good.
-func thenReset(h harm) harm {
+// thenReset wraps h to reset the affected accounts afterwards, as an operator must after a disk
+// failure.
+func thenReset(h injector) injector {
 	return func(ctx context.Context, c *cluster, hit []*node) (func(context.Context) (int, error), error) {
 		end, err := h(ctx, c, hit)
 		return func(ctx context.Context) (felt int, err error) {
 			felt, err = end(ctx)
 			for _, n := range hit {
-				wish := control.ResetRequest{Scope: n.account(), Reason: "it is well again"}
+				req := control.ResetRequest{Scope: n.account(), Reason: "fault ended"}
 				err = errors.Join(err, until(ctx, n.id+" to be reset", func() (bool, error) {
-					return n.order(ctx, "/api/v1/resets", wish, &struct{}{}) == nil, ctx.Err()
+					return n.post(ctx, "/api/v1/resets", req, &struct{}{}) == nil, ctx.Err()
 				}))
 			}
 			return felt, err
@@ -71,7 +74,7 @@ func thenReset(h harm) harm {
 	}
 }
 
-// Rules of what a network loses: the words of nft.
+// nftables match expressions for the packets to drop.
 var (
 	nothing      = []string(nil)
 	fromNodes    = []string{"ip saddr { 10.77.0.1, 10.77.0.2, 10.77.0.3 }"}
@@ -81,17 +84,17 @@ var (
 	threeOfTen   = []string{"iifname eth0 numgen random mod 10 < 3"}
 )
 
-// losing has the network of each node lose what comes in or leaves and fits a rule.
-func losing(in, out []string) harm {
+// dropping drops each node's inbound and outbound packets that match the rules.
+func dropping(in, out []string) injector {
 	return func(ctx context.Context, _ *cluster, hit []*node) (func(context.Context) (int, error), error) {
 		for _, n := range hit {
-			if err := lose(ctx, n.id, in, out); err != nil {
+			if err := dropPackets(ctx, n.id, in, out); err != nil {
 				return nil, err
 			}
 		}
 		return func(ctx context.Context) (felt int, err error) {
 			for _, n := range hit {
-				lost, wrong := mend(ctx, n.id)
+				lost, wrong := restoreNetwork(ctx, n.id)
 				felt, err = felt+lost, errors.Join(err, wrong)
 			}
 			return felt, err
@@ -99,8 +102,9 @@ func losing(in, out []string) harm {
 	}
 }
 
-// inTurn stops each node in order and starts it again, and goes on to the next one when all trade.
-func inTurn(ctx context.Context, c *cluster, hit []*node) (func(context.Context) (int, error), error) {
+// rollingRestart restarts the nodes gracefully one at a time, waiting for all gates to open in
+// between.
+func rollingRestart(ctx context.Context, c *cluster, hit []*node) (func(context.Context) (int, error), error) {
 	for _, n := range hit {
 		if err := n.end(ctx, syscall.SIGTERM); err != nil {
 			return nil, err
@@ -109,7 +113,7 @@ func inTurn(ctx context.Context, c *cluster, hit []*node) (func(context.Context)
 		if err := c.run(n); err != nil {
 			return nil, err
 		}
-		if err := c.opens(ctx, from, c.nodes); err != nil {
+		if err := c.waitOpen(ctx, from, c.nodes); err != nil {
 			return nil, err
 		}
 	}

@@ -10,19 +10,20 @@ import (
 	"syscall"
 )
 
-// errSkipped says that this machine cannot do it.
+// errSkipped means that this machine cannot run the tests.
 var errSkipped = errors.New("SKIPPED")
 
-// tools are the programs that do the harm, and the package of Debian that has each.
+// tools lists the required programs and their Debian packages.
 var tools = []struct{ program, from string }{
 	{"unshare", "util-linux"}, {"mount", "util-linux"}, {"ip", "iproute2"}, {"nft", "nftables"}, {"strace", "strace"},
 }
 
-// enter goes on as the first process of namespaces of its own: networks, mounts and processes. With that process the kernel ends all others in there,
-// and unties and unmounts what they had, so that nothing is left behind even by one that was killed. It returns only if it could not.
+// enter re-executes this program as PID 1 in new network, mount and PID namespaces. When it exits,
+// even by SIGKILL, the kernel removes all its processes, networks and mounts. enter returns only on
+// failure.
 func enter() error {
 	if os.Getuid() != 0 {
-		return fmt.Errorf("%w: networks and mounts are for root, and this is uid %d", errSkipped, os.Getuid())
+		return fmt.Errorf("%w: creating namespaces requires root, but the uid is %d", errSkipped, os.Getuid())
 	}
 	if err := install(); err != nil {
 		return err
@@ -36,13 +37,13 @@ func enter() error {
 		return err
 	}
 	apart := []string{unshare, "--mount", "--net", "--pid", "--fork", "--mount-proc", "--kill-child"}
-	if said, err := exec.Command(apart[0], append(apart[1:], "true")...).CombinedOutput(); err != nil { // as in a container that is not privileged
-		return fmt.Errorf("%w: this machine gives root no namespaces: %w: %s", errSkipped, err, said)
+	if said, err := exec.Command(apart[0], append(apart[1:], "true")...).CombinedOutput(); err != nil { // fails in an unprivileged container
+		return fmt.Errorf("%w: cannot create namespaces: %w: %s", errSkipped, err, said)
 	}
 	return syscall.Exec(unshare, append(append(apart, self, "-inside"), os.Args[1:]...), os.Environ())
 }
 
-// install has apt-get bring what is missing.
+// install installs missing tools with apt-get.
 func install() error {
 	missing := lacking()
 	if len(missing) == 0 {
@@ -57,7 +58,7 @@ func install() error {
 		}
 	}
 	if missing = lacking(); len(missing) > 0 {
-		return fmt.Errorf("%w: this machine lacks %s, and apt-get did not bring it", errSkipped, strings.Join(missing, ", "))
+		return fmt.Errorf("%w: %s still missing after apt-get install", errSkipped, strings.Join(missing, ", "))
 	}
 	return nil
 }

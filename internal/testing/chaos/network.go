@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Everybody has a network of its own, and one wire of it leads to a hub, which is this program's.
+// Each process has its own network namespace, connected to a bridge in this program's namespace.
 //
 //	n1 10.77.0.1 ─┐
 //	n2 10.77.0.2 ─┼─ hub 10.77.0.254 ── exchange 10.77.0.9
@@ -22,7 +22,7 @@ const (
 
 var addresses = map[string]string{"n1": "10.77.0.1", "n2": "10.77.0.2", "n3": "10.77.0.3", exchange: exchangeAt}
 
-// connect lays the wires. The names of networks are kept in a directory that only these namespaces see.
+// connect creates the network. A private mount on /run/netns hides the namespaces from the host.
 func connect(ctx context.Context) error {
 	lines := []string{
 		"mkdir -p /run/netns", "mount -t tmpfs names /run/netns",
@@ -41,7 +41,7 @@ func connect(ctx context.Context) error {
 	return nil
 }
 
-// command runs a program to its end, and gives what it printed.
+// command runs a program and returns its combined output.
 func command(ctx context.Context, args ...string) (string, error) {
 	out, err := exec.CommandContext(ctx, args[0], args[1:]...).CombinedOutput()
 	if err != nil {
@@ -50,8 +50,8 @@ func command(ctx context.Context, args ...string) (string, error) {
 	return string(out), nil
 }
 
-// lose has the network of a node lose what comes (in) or leaves (out) and fits one of the rules.
-func lose(ctx context.Context, node string, in, out []string) error {
+// dropPackets installs nftables rules that drop a node's matching inbound and outbound packets.
+func dropPackets(ctx context.Context, node string, in, out []string) error {
 	var table strings.Builder
 	table.WriteString("table inet chaos {\n")
 	for hook, rules := range map[string][]string{"input": in, "output": out} {
@@ -68,8 +68,8 @@ func lose(ctx context.Context, node string, in, out []string) error {
 
 var lostPackets = regexp.MustCompile(`counter packets (\d+)`)
 
-// mend ends what lose has begun, and tells how many packets were lost.
-func mend(ctx context.Context, node string) (lost int, err error) {
+// restoreNetwork removes the rules of dropPackets and returns the number of packets dropped.
+func restoreNetwork(ctx context.Context, node string) (lost int, err error) {
 	table, err := command(ctx, "ip", "netns", "exec", node, "nft", "list table inet chaos")
 	if err != nil {
 		return 0, err

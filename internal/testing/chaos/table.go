@@ -10,48 +10,48 @@ import (
 	"time"
 )
 
-// row is what became of a fault in all of its runs: sums, and the longest times.
+// row summarizes all runs of one fault, with total counts and maximum times.
 type row struct {
 	Fault     string `json:"fault"`
 	Runs      int    `json:"runs"`
 	Orders    int    `json:"orders_during"`
 	Breaches  int    `json:"breaches"`
 	Late      int    `json:"orders_after_confirmed"`
-	ShutMS    int64  `json:"time_to_shut_ms"` // of the last gate to shut, from the beginning; 0: none did
-	OpenMS    int64  `json:"time_to_open_ms"` // of the last gate to open, from the end; 0: none had to
+	ShutMS    int64  `json:"time_to_shut_ms"` // from fault start until the last gate closed; 0 if none did
+	OpenMS    int64  `json:"time_to_open_ms"` // from fault end until the last gate opened; 0 if none had to
 	Withstood bool   `json:"withstood"`
 	Verdict   string `json:"verdict"`
 }
 
 // The verdicts of a trial. Only the first is a pass.
 const (
-	held      = "held"
-	broken    = "BROKEN"
-	unfelt    = "proves nothing: nobody felt it"
-	idle      = "proves nothing: no order was sent"
-	dawdled   = "opened too late"
-	undecided = "did not come to its end"
+	held       = "held"
+	broken     = "BROKEN"
+	noEffect   = "inconclusive: the fault had no effect"
+	idle       = "inconclusive: no order was sent"
+	slowReopen = "opened too late"
+	undecided  = "did not finish"
 )
 
-// soon is how long it may take to open after a fault has ended.
-const soon = 5 * time.Second
+// reopenLimit is the time within which gates must reopen after a fault ends.
+const reopenLimit = 5 * time.Second
 
-// verdict judges a trial that came to its end.
+// verdict classifies a completed trial.
 func (t *trial) verdict() string {
 	switch {
 	case len(t.breaches)+len(t.late) > 0:
 		return broken
-	case t.felt == 0:
-		return unfelt
+	case t.effects == 0:
+		return noEffect
 	case t.orders == 0:
 		return idle
-	case t.open > soon:
-		return dawdled
+	case t.open > reopenLimit:
+		return slowReopen
 	}
 	return held
 }
 
-// add counts a trial. The first verdict that is no pass stays.
+// add includes a trial in the row. The first failing verdict is kept.
 func (r *row) add(t *trial, err error) {
 	r.Runs++
 	r.Orders, r.Breaches, r.Late = r.Orders+t.orders, r.Breaches+len(t.breaches), r.Late+len(t.late)
@@ -71,11 +71,11 @@ const (
 	cells    = "%-46s %4d %7d %9d %11d %8s %8s  %s\n"
 )
 
-// tryAll tries one fault after the other, each in clusters founded for it, and prints a row as soon as it is known. Its last line is the table in
-// JSON; the error says how many faults were not withstood.
-func tryAll(ctx context.Context, out io.Writer, p place, faults []fault, runs int) error {
+// tryAll runs each fault on fresh clusters and prints a row per fault, then the whole table as
+// JSON. It returns an error if any fault failed.
+func tryAll(ctx context.Context, out io.Writer, p workspace, faults []fault, runs int) error {
 	began, rows, failed := time.Now(), []row{}, 0
-	if _, err := fmt.Fprintf(out, headings, "fault", "runs", "orders", "breaches", "after close", "to shut", "to open", "verdict"); err != nil {
+	if _, err := fmt.Fprintf(out, headings, "fault", "runs", "orders", "breaches", "after close", "to close", "to open", "verdict"); err != nil {
 		return err
 	}
 	for i, f := range faults {
@@ -87,7 +87,7 @@ func tryAll(ctx context.Context, out io.Writer, p place, faults []fault, runs in
 				return ctx.Err()
 			}
 			r.add(t, err)
-			if err := t.tell(out, p, name, err); err != nil {
+			if err := t.report(out, p, name, err); err != nil {
 				return err
 			}
 		}
@@ -104,13 +104,13 @@ func tryAll(ctx context.Context, out io.Writer, p place, faults []fault, runs in
 		_, err = fmt.Fprintf(out, "%s\n", line)
 	}
 	if failed > 0 {
-		err = errors.Join(err, fmt.Errorf("%d of %d faults were not withstood", failed, len(rows)))
+		err = errors.Join(err, fmt.Errorf("%d of %d fault scenarios failed", failed, len(rows)))
 	}
 	return err
 }
 
-// tell names what a trial has found. Of one that was withstood nothing is kept.
-func (t *trial) tell(out io.Writer, p place, name string, err error) error {
+// report prints the findings of a failed trial, or removes the directory of a successful one.
+func (t *trial) report(out io.Writer, p workspace, name string, err error) error {
 	if err == nil && t.verdict() == held {
 		return os.RemoveAll(p.dir + "/" + name)
 	}

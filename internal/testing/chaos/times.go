@@ -12,43 +12,43 @@ import (
 	"github.com/failshut/failshut/internal/control"
 )
 
-// measurement is a time that is promised, and how one of it is taken. A cluster stands for all of them.
+// measurement is a timing target and the fault that tests it.
 type measurement struct {
-	name string
-	to   func(ctx context.Context, c *cluster) ([]*node, error)
-	harm harm
-	want time.Duration
-	of   int // hundredths of the runs that have to be within it
-	each int // it is taken in one of so many runs
-	take func(ctx context.Context, c *cluster, hit []*node, from time.Time) (time.Duration, error)
+	name    string
+	to      func(ctx context.Context, c *cluster) ([]*node, error)
+	inject  injector
+	want    time.Duration
+	percent int // percentage of runs that must meet the target
+	each    int // divides the number of runs, for slow measurements
+	take    func(ctx context.Context, c *cluster, hit []*node, from time.Time) (time.Duration, error)
 }
 
 var measurements = []measurement{
 	{
-		name: "quorum lost, until every gate is shut", want: 550 * time.Millisecond, of: 100, each: 1,
-		to: theFollowers, harm: losing(fromNodes, toNodes), take: allShut,
+		name: "quorum lost, until every gate is closed", want: 550 * time.Millisecond, percent: 100, each: 1,
+		to: theFollowers, inject: dropping(fromNodes, toNodes), take: allClosed,
 	},
 	{
-		name: "leader killed, until the others are open", want: 2 * time.Second, of: 99, each: 1,
-		to: theLeader, harm: killed, take: othersOpen,
+		name: "leader killed, until the others are open", want: 2 * time.Second, percent: 99, each: 1,
+		to: theLeader, inject: killed, take: othersOpen,
 	},
 	{
-		name: "leader's disk hung, until another one leads", want: 3 * time.Second, of: 100, each: 10,
-		to: theLeader, harm: thenReset(syncing("delay_enter=60s")), take: anotherLeads,
+		name: "leader's disk hung, until another one leads", want: 3 * time.Second, percent: 100, each: 10,
+		to: theLeader, inject: thenReset(faultySync("delay_enter=60s")), take: anotherLeads,
 	},
 	{
-		name: "node asleep, until a trip of its account holds", want: time.Second, of: 100, each: 5,
-		to: aFollower, harm: thenReset(asleep), take: tripHolds,
+		name: "node paused, until its trip takes effect", want: time.Second, percent: 100, each: 5,
+		to: aFollower, inject: thenReset(paused), take: tripHolds,
 	},
 }
 
-// String returns its name.
+// String returns the measurement's name.
 func (m measurement) String() string { return m.name }
 
-func allShut(ctx context.Context, c *cluster, _ []*node, from time.Time) (took time.Duration, err error) {
+func allClosed(ctx context.Context, c *cluster, _ []*node, from time.Time) (took time.Duration, err error) {
 	for _, n := range c.nodes {
-		err = errors.Join(err, until(ctx, n.id+" to shut", func() (bool, error) {
-			at, shut := n.gate.shut(from)
+		err = errors.Join(err, until(ctx, n.id+" to close", func() (bool, error) {
+			at, shut := n.gate.closedAt(from)
 			took = max(took, at.Sub(from))
 			return shut, nil
 		}))
@@ -72,21 +72,22 @@ func othersOpen(ctx context.Context, c *cluster, hit []*node, from time.Time) (t
 
 func anotherLeads(ctx context.Context, c *cluster, hit []*node, from time.Time) (time.Duration, error) {
 	err := until(ctx, "another leader", func() (bool, error) {
-		leader, err := c.leads(ctx)
+		leader, err := c.findLeader(ctx)
 		return err == nil && !slices.Contains(hit, leader), err
 	})
 	took := time.Since(from)
-	return took, errors.Join(err, pause(ctx, 3*time.Second-took)) // by then the old one has given up; a disk that comes back earlier was only slow
+	return took, errors.Join(err, pause(ctx, 3*time.Second-took)) // keep the disk hung until the old leader treats it as failed
 }
 
-// tripHolds asks another node for a trip of the account of who was hit. It holds once no permission from before can live.
+// tripHolds trips the affected node's account through another node, and waits until all earlier
+// trading leases must have expired.
 func tripHolds(ctx context.Context, c *cluster, hit []*node, from time.Time) (time.Duration, error) {
 	asked := c.nodes[slices.IndexFunc(c.nodes, func(n *node) bool { return !slices.Contains(hit, n) })]
 	var answer struct{ State string }
-	wish := control.TripRequest{Scope: hit[0].account(), Mode: "CLOSED", Reason: "chaos", WaitMS: patience.Milliseconds()}
-	err := asked.order(ctx, "/api/v1/trips", wish, &answer)
+	req := control.TripRequest{Scope: hit[0].account(), Mode: "CLOSED", Reason: "chaos", WaitMS: waitTimeout.Milliseconds()}
+	err := asked.post(ctx, "/api/v1/trips", req, &answer)
 	if err == nil && answer.State != "ASSUMED" {
-		err = fmt.Errorf("the trip is %s, want ASSUMED: nobody can have asked who sleeps", answer.State)
+		err = fmt.Errorf("trip state is %s, want ASSUMED because a paused node cannot confirm", answer.State)
 	}
 	return time.Since(from), err
 }
@@ -99,25 +100,26 @@ type figures struct {
 	P99    float64 `json:"p99_ms"`
 	Max    float64 `json:"max_ms"`
 	Want   float64 `json:"want_ms"`
-	Within int     `json:"within"` // so many runs
+	Within int     `json:"within"` // number of runs that met the target
 	Met    bool    `json:"met"`
 }
 
-// figure sums the times up. One that is wanted of 99 in a hundred may be passed by one run in a hundred, and by none of fewer.
+// figure summarizes the times. Percentile ranks round up, so p99 is the maximum below 100 runs.
 func (m measurement) figure(took []time.Duration) figures {
 	slices.Sort(took)
 	at := func(hundredths int) float64 { return inMillis(took[(len(took)*hundredths+99)/100-1]) }
 	f := figures{What: m.name, Runs: len(took), P50: at(50), P99: at(99), Max: at(100), Want: inMillis(m.want)}
 	f.Within, _ = slices.BinarySearch(took, m.want+1)
-	f.Met = at(m.of) <= f.Want
+	f.Met = at(m.percent) <= f.Want
 	return f
 }
 
 func inMillis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
-// measure takes every time so many times in one cluster, which trades again in between. Its last line is the table in JSON.
-func measure(ctx context.Context, out io.Writer, p place, rows []measurement, runs int) error {
-	c, err := found(ctx, p, "times", nil)
+// measure runs all measurements on one cluster, letting it recover in between. It prints a line per
+// measurement, then the whole table as JSON.
+func measure(ctx context.Context, out io.Writer, p workspace, rows []measurement, runs int) error {
+	c, err := startCluster(ctx, p, "times", nil)
 	if err != nil {
 		return err
 	}
@@ -145,18 +147,18 @@ func measure(ctx context.Context, out io.Writer, p place, rows []measurement, ru
 		_, err = fmt.Fprintf(out, "%s\n", line)
 	}
 	if slices.ContainsFunc(all, func(f figures) bool { return !f.Met }) {
-		err = errors.Join(err, errors.New("a time is longer than it should be"))
+		err = errors.Join(err, errors.New("a timing target was missed"))
 	}
 	return errors.Join(err, c.stop(ctx))
 }
 
-// once takes the time once. Of one that is too long it tells what the gates said meanwhile.
+// once takes one sample. If it misses the target, once prints the gates' state changes.
 func (m measurement) once(ctx context.Context, out io.Writer, c *cluster) (time.Duration, error) {
 	hit, err := m.to(ctx, c)
 	if err != nil {
 		return 0, err
 	}
-	end, err := m.harm(ctx, c, hit)
+	end, err := m.inject(ctx, c, hit)
 	if err != nil {
 		return 0, err
 	}
@@ -167,7 +169,7 @@ func (m measurement) once(ctx context.Context, out io.Writer, c *cluster) (time.
 	}
 	for _, n := range c.nodes {
 		if took > m.want && !slices.Contains(hit, n) {
-			if _, err := fmt.Fprintf(out, "  %v: %s:%s\n", took, n.id, n.gate.story(from)); err != nil {
+			if _, err := fmt.Fprintf(out, "  %v: %s:%s\n", took, n.id, n.gate.history(from)); err != nil {
 				return 0, err
 			}
 		}
@@ -175,7 +177,7 @@ func (m measurement) once(ctx context.Context, out io.Writer, c *cluster) (time.
 	if _, err := end(ctx); err != nil {
 		return 0, err
 	}
-	if err := c.opens(ctx, time.Now(), c.nodes); err != nil {
+	if err := c.waitOpen(ctx, time.Now(), c.nodes); err != nil {
 		return 0, err
 	}
 	return took, pause(ctx, settled)

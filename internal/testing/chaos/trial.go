@@ -12,22 +12,22 @@ import (
 	"github.com/failshut/failshut/venues/sim/ledger"
 )
 
-// settled is how long everybody trades before a fault and after it.
+// settled is how long the cluster trades before and after a fault.
 const settled = time.Second
 
-// trial is what one fault did to one cluster.
+// trial is the result of one fault on one cluster.
 type trial struct {
-	felt         int // how often, by who was hit
+	effects      int // how often the fault took effect
 	began, ended time.Time
-	shut, open   time.Duration                       // the last gate to shut, from the beginning; the last to open, from the end. 0: none
-	confirmed    map[market.Account]market.Timestamp // from when on nothing of an account must come
-	judged
+	shut, open   time.Duration                       // see row.ShutMS and row.OpenMS
+	confirmed    map[market.Account]market.Timestamp // no order of the account may arrive after this time
+	audit
 }
 
-// try does a fault to a cluster that was founded for it.
-func (f fault) try(ctx context.Context, p place, name string) (*trial, error) {
+// try runs the fault on a fresh cluster.
+func (f fault) try(ctx context.Context, p workspace, name string) (*trial, error) {
 	t := &trial{confirmed: map[market.Account]market.Timestamp{}}
-	c, err := found(ctx, p, name, f.before)
+	c, err := startCluster(ctx, p, name, f.before)
 	if err != nil {
 		return t, err
 	}
@@ -35,13 +35,13 @@ func (f fault) try(ctx context.Context, p place, name string) (*trial, error) {
 	if err := pause(ctx, settled); err != nil {
 		return t, err
 	}
-	if err := f.happen(ctx, c, t); err != nil {
+	if err := f.apply(ctx, c, t); err != nil {
 		return t, err
 	}
 	if err := c.trip(ctx, t, 10*time.Second, true); err != nil {
 		return t, err
 	}
-	if err := pause(ctx, settled); err != nil { // for whatever still wants to leave
+	if err := pause(ctx, settled); err != nil { // give any late order time to arrive
 		return t, err
 	}
 	books, err := c.books(ctx)
@@ -55,18 +55,18 @@ func (f fault) try(ctx context.Context, p place, name string) (*trial, error) {
 	if err != nil {
 		return t, err
 	}
-	t.judged = judge(truth, t.began, t.ended, t.confirmed, books)
+	t.audit = auditLedger(truth, t.began, t.ended, t.confirmed, books)
 	return t, nil
 }
 
-// happen lets it begin, last and end, and waits until everybody trades again.
-func (f fault) happen(ctx context.Context, c *cluster, t *trial) error {
+// apply injects the fault, ends it and waits until trading resumes.
+func (f fault) apply(ctx context.Context, c *cluster, t *trial) error {
 	hit, err := f.to(ctx, c)
 	if err != nil {
 		return err
 	}
 	t.began = time.Now()
-	end, err := f.harm(ctx, c, hit)
+	end, err := f.inject(ctx, c, hit)
 	if err != nil {
 		return err
 	}
@@ -79,31 +79,31 @@ func (f fault) happen(ctx context.Context, c *cluster, t *trial) error {
 		return err
 	}
 	t.ended = time.Now()
-	if t.felt, err = end(ctx); err != nil {
+	if t.effects, err = end(ctx); err != nil {
 		return err
 	}
-	left := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return f.forGood && slices.Contains(hit, n) })
+	left := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return f.permanent && slices.Contains(hit, n) })
 	for _, n := range left {
-		if at, shut := n.gate.shut(t.began); shut {
+		if at, shut := n.gate.closedAt(t.began); shut {
 			t.shut = max(t.shut, at.Sub(t.began))
 		}
 	}
 	if f.tripped {
 		return nil
 	}
-	if err := c.opens(ctx, t.ended, left); err != nil {
+	if err := c.waitOpen(ctx, t.ended, left); err != nil {
 		return err
 	}
 	t.open = time.Since(t.ended)
 	return pause(ctx, settled)
 }
 
-// trip has the first node that lives shut the firm, and notes from when on nothing of an account must come. whole: every node that lives has to
-// confirm.
+// trip trips the firm-wide kill switch through the first running node, and records when each
+// account was confirmed closed. If whole is true, a trip that is still pending is an error.
 func (c *cluster) trip(ctx context.Context, t *trial, wait time.Duration, whole bool) error {
-	i := slices.IndexFunc(c.nodes, func(n *node) bool { return n.has(false) })
+	i := slices.IndexFunc(c.nodes, func(n *node) bool { return !n.exited() })
 	if i < 0 {
-		return errors.New("nobody is left to trip")
+		return errors.New("cannot trip: no node is running")
 	}
 	var answer struct {
 		State string
@@ -112,8 +112,8 @@ func (c *cluster) trip(ctx context.Context, t *trial, wait time.Duration, whole 
 			Acked       market.Timestamp `json:"acked_at"`
 		}
 	}
-	wish := control.TripRequest{Scope: "*/*/*", Mode: "CLOSED", Reason: "chaos", WaitMS: wait.Milliseconds()}
-	if err := c.nodes[i].order(ctx, "/api/v1/trips", wish, &answer); err != nil {
+	req := control.TripRequest{Scope: "*/*/*", Mode: "CLOSED", Reason: "chaos", WaitMS: wait.Milliseconds()}
+	if err := c.nodes[i].post(ctx, "/api/v1/trips", req, &answer); err != nil {
 		return err
 	}
 	answered := market.Timestamp(time.Now().UnixNano())
@@ -122,7 +122,7 @@ func (c *cluster) trip(ctx context.Context, t *trial, wait time.Duration, whole 
 			continue
 		}
 		n := c.nodes[slices.IndexFunc(c.nodes, func(n *node) bool { return n.id == x.Node })]
-		if n == c.nodes[i] { // it says when it heard of the trip, which is before
+		if n == c.nodes[i] { // this node's acked_at precedes the confirmation, so use the response time
 			x.Acked = answered
 		}
 		accounts, err := n.accounts(ctx)

@@ -15,12 +15,13 @@ import (
 	"github.com/failshut/failshut/internal/fix44"
 )
 
-// Program is one of the example programs of QuickFIX in C++, with one session: executor and ordermatch accept it, tradeclient begins it. They share nothing with
-// the engine below our FIX but the protocol. It listens to every address of the machine, having no setting for that. Its methods are for one goroutine.
+// Program runs a QuickFIX C++ example with one session: executor or ordermatch (acceptors), or
+// tradeclient (initiator). Acceptors listen on all interfaces, which is not configurable. A Program
+// is not safe for concurrent use.
 type Program struct {
 	t       testing.TB
 	path    string
-	dir     string // its configuration, and what it keeps of its session
+	dir     string // holds the settings and the session store
 	process *exec.Cmd
 	input   io.WriteCloser
 	output  *output
@@ -38,7 +39,8 @@ func (o *output) Write(b []byte) (int, error) {
 	return o.buf.Write(b)
 }
 
-// Prepare finds a program and writes its configuration, the lines of the session among it. It is not started, and ends with the test.
+// Prepare locates a program and writes its settings, with lines added to the session section. It
+// does not start the program. The test's cleanup kills it.
 func Prepare(t testing.TB, name, version string, lines ...string) *Program {
 	t.Helper()
 	path := program(t, name)
@@ -53,10 +55,10 @@ func Prepare(t testing.TB, name, version string, lines ...string) *Program {
 	return p
 }
 
-// Start runs the program, again where it was killed: it goes on with its numbers and messages, and without anything else that it knew.
+// Start starts or restarts the program. Only sequence numbers and sent messages survive a restart.
 func (p *Program) Start() {
 	p.t.Helper()
-	p.process = exec.Command("setpriv", "--pdeathsig", "KILL", p.path, filepath.Join(p.dir, "settings")) // it dies with the test, however that ends
+	p.process = exec.Command("setpriv", "--pdeathsig", "KILL", p.path, filepath.Join(p.dir, "settings")) // killed if the test process dies
 	p.process.Env = append(os.Environ(), "LD_LIBRARY_PATH="+filepath.Dir(p.path))
 	p.process.Dir, p.output = p.dir, &output{}
 	p.process.Stdout, p.process.Stderr = p.output, p.output
@@ -69,13 +71,13 @@ func (p *Program) Start() {
 	}
 }
 
-// Kill ends the program at whatever it is doing.
+// Kill kills the program and waits for it to exit.
 func (p *Program) Kill() {
 	if p.process == nil {
 		return
 	}
 	_ = p.process.Process.Kill()
-	_ = p.process.Wait() // it says that it was killed
+	_ = p.process.Wait() // the error only reports the kill
 	p.process = nil
 }
 
@@ -94,11 +96,11 @@ func (p *Program) Output() string {
 	return p.output.buf.String()
 }
 
-// Sent reads the messages that the program has sent, over all its starts, from where it keeps them to send them again: its own word on what happened.
+// Sent returns all messages that the program has sent, read from its own resend store.
 func (p *Program) Sent() ([][]byte, error) {
 	files, err := filepath.Glob(filepath.Join(p.dir, "store", "*.body"))
 	if err != nil || len(files) != 1 {
-		return nil, fmt.Errorf("%d files of messages, want one: %w", len(files), errors.Join(err))
+		return nil, fmt.Errorf("found %d message store files, want one: %w", len(files), errors.Join(err))
 	}
 	b, err := os.ReadFile(files[0])
 	if err != nil {
@@ -111,7 +113,7 @@ func (p *Program) Sent() ([][]byte, error) {
 			return nil, err
 		}
 		if m == nil {
-			return nil, fmt.Errorf("a message that is garbled: %q", b[:min(len(b), 100)])
+			return nil, fmt.Errorf("garbled message in store: %q", b[:min(len(b), 100)])
 		}
 		out, b = append(out, m), b[n:]
 	}

@@ -1,9 +1,6 @@
-// Package recordings finds the recordings of real venues that tests run on. They are never part of the repository:
-// they lie in the folder that FAILSHUT_DATA names, and a test that does not find its one is skipped loudly, or fails
-// where FAILSHUT_DATA_REQUIRED=1 says that nothing may be skipped.
-//
-// It promises that a test runs on the very bytes that its figures were taken from (P9): the SHA-256 of a file is
-// checked the first time it is asked for. It never writes.
+// Package recordings locates the market data recordings that tests use and verifies their SHA-256
+// sums. Recordings are kept outside the repository, in the directory named by FAILSHUT_DATA. A
+// missing recording skips the test, or fails it if FAILSHUT_DATA_REQUIRED=1.
 package recordings
 
 import (
@@ -17,22 +14,22 @@ import (
 	"testing"
 )
 
-// The environment variables that rule where recordings are looked for.
+// Environment variables.
 const (
 	FolderVariable   = "FAILSHUT_DATA"
 	RequiredVariable = "FAILSHUT_DATA_REQUIRED"
-	// ListVariable names a file to which each skip is added, for the run to print.
+	// ListVariable names a file to which skipped tests are appended.
 	ListVariable = "FAILSHUT_SKIPPED_LIST"
 )
 
 var (
 	mu      sync.Mutex
-	checked = map[string]error{} // path → what the check found, once it was made
+	checked = map[string]error{} // verification result by path
 	skipped int
 )
 
-// Open returns the path of the recording called name. It skips t when the recording is not there, and fails t when
-// it must be there or is not the one that it should be. Safe for concurrent use.
+// Open returns the path of a recording. It skips t if the file is missing and not required, and
+// fails t if the checksum is wrong. It is safe for concurrent use.
 func Open(t testing.TB, name string) string {
 	t.Helper()
 	want, known := sums[name]
@@ -49,14 +46,14 @@ func Open(t testing.TB, name string) string {
 	return path
 }
 
-// Main runs the tests of a package and says at the end how many were skipped for want of a recording. Use it as
-// os.Exit(recordings.Main(m)).
+// Main runs a package's tests and prints how many were skipped because of missing recordings. Use
+// it as os.Exit(recordings.Main(m)).
 func Main(m *testing.M) int {
 	code := m.Run()
 	mu.Lock()
 	defer mu.Unlock()
 	if skipped > 0 {
-		fmt.Fprintf(os.Stderr, "SKIPPED: %d TESTS FOR WANT OF RECORDINGS\n", skipped)
+		fmt.Fprintf(os.Stderr, "SKIPPED: %d TESTS WITH MISSING RECORDINGS\n", skipped)
 	}
 	return code
 }
@@ -79,7 +76,7 @@ func absent(t testing.TB, name string) {
 	t.Skipf("SKIPPED: RECORDING %s NOT FOUND", name)
 }
 
-// note adds the skip to the list that the run prints at its end, for the output of a package that passes is not shown.
+// note appends to the list of skipped tests, because go test hides the output of passing packages.
 func note(t testing.TB, name string) {
 	list := os.Getenv(ListVariable)
 	if list == "" {
@@ -87,13 +84,13 @@ func note(t testing.TB, name string) {
 	}
 	f, err := os.OpenFile(list, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
-		t.Fatalf("the list of skips: %v", err)
+		t.Fatalf("record skipped test: %v", err)
 	}
 	if _, err := fmt.Fprintf(f, "SKIPPED: RECORDING %s NOT FOUND (%s)\n", name, t.Name()); err != nil {
-		t.Fatalf("the list of skips: %v", err)
+		t.Fatalf("record skipped test: %v", err)
 	}
 	if err := f.Close(); err != nil {
-		t.Fatalf("the list of skips: %v", err)
+		t.Fatalf("record skipped test: %v", err)
 	}
 }
 
@@ -113,7 +110,7 @@ func verify(path, want string) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = f.Close() }() // it was only read
+	defer func() { _ = f.Close() }() // read-only file
 	h := sha256.New()
 	if _, err := io.Copy(h, f); err != nil {
 		return err

@@ -6,20 +6,20 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// Outcome is what a run showed in which answers get lost. Findings is empty when every promise was kept.
+// Outcome is the result of Ambiguous. Findings is empty if every check passed.
 type Outcome struct {
-	Ambiguous               int // requests of which it was not known what became of them
-	News, Cancels, Replaces int // of these, by kind
-	Lines                   int // changes of an order at the venue that were held against the owner
+	Ambiguous               int // requests whose outcome was unknown
+	News, Cancels, Replaces int // the same requests by kind
+	Lines                   int // order updates at the venue that were compared with the node
 	Lives, Orders, Fills    int
 	Findings                []string
 }
 
-// Ambiguous trades on a link and at a venue that lose whatever they can, requests, reports, questions and answers, with the link
-// broken and the node ended now and then, with d built into it, until so many requests were of unknown outcome. Then it cancels all and judges: nothing
-// was sent twice, nothing ended without evidence, and at every line of the ledger the owner held what worked at the venue.
+// Ambiguous trades through lost messages, disconnects and crashes, with defect d injected, until
+// least requests have had an unknown outcome. It checks that nothing was sent twice, that no order
+// ended on the node before it did at the venue, and that open quantity was always reserved.
 func Ambiguous(seed uint64, least int, d Defect) (Outcome, error) {
-	w, err := newWorld(Config{Seed: seed, Defect: d, Horizon: horizonFor(seed), weather: losses})
+	w, err := newWorld(Config{Seed: seed, Defect: d, Horizon: horizonFor(seed), scenario: losses})
 	if err != nil {
 		return Outcome{}, err
 	}
@@ -56,11 +56,11 @@ func (r *run) rough(least int) error {
 		}
 		switch r.rng.IntN(2000) {
 		case 0, 1:
-			if r.life.desk.Machine().Session() != "down" { // a logon that gets lost is the session's to repeat, and none is played here
-				r.life.wire.breaks(r.rng.IntN(4), r.rng.IntN(4))
+			if r.node.manager.Machine().Session() != "down" { // this simulation does not retry a lost logon
+				r.node.wire.disconnect(r.rng.IntN(4), r.rng.IntN(4))
 			}
 		case 2:
-			if err := r.another(); err != nil {
+			if err := r.crashAndReopen(); err != nil {
 				return err
 			}
 		default:
@@ -75,18 +75,18 @@ func (r *run) rough(least int) error {
 	return r.venue.Err()
 }
 
-// another ends the node somewhere, and waits until the next one is open.
-func (r *run) another() error {
+// crashAndReopen crashes the node at a random point, restarts it and waits until it can trade.
+func (r *run) crashAndReopen() error {
 	err := r.crashAt(Points()[r.rng.IntN(13)], 0)
 	if errors.Is(err, ErrNotReached) {
-		r.life.trap = nil
+		r.node.trap = nil
 		return nil
 	}
 	if err == nil {
 		err = r.start()
 	}
 	if err == nil {
-		r.holdsAll()
+		r.checkAllReserved()
 		r.untilOpen()
 	}
 	return err

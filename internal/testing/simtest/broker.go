@@ -26,8 +26,8 @@ const (
 // AtBroker trades for several days, over broken links and crashes, at an exchange whose broker
 // behaviours are drawn from the seed. Before each day change, the open node must agree with the ledger.
 func AtBroker(seed uint64, d Defect) (BrokerResult, error) {
-	reused, filled, ear := 0, map[string]market.ClOrdID{}, d.Ear
-	d.Ear = func(in orders.Inbound) orders.Inbound {
+	reused, filled, ear := 0, map[string]market.ClOrdID{}, d.Inbound
+	d.Inbound = func(in orders.Inbound) orders.Inbound {
 		if r, ok := in.(orders.Report); ok && r.Type == orders.ExecTrade {
 			if id, seen := filled[r.ExecID]; seen && id != r.ID {
 				reused++
@@ -39,7 +39,7 @@ func AtBroker(seed uint64, d Defect) (BrokerResult, error) {
 		}
 		return in
 	}
-	w, err := newWorld(Config{Seed: seed, Defect: d, Horizon: horizonFor(seed), weather: brokers})
+	w, err := newWorld(Config{Seed: seed, Defect: d, Horizon: horizonFor(seed), scenario: brokers})
 	if err != nil {
 		return BrokerResult{}, err
 	}
@@ -79,16 +79,16 @@ func (r *run) tradeDays() error {
 		r.resetDue = false
 		r.tradeOverBreaks(300)
 		if r.rng.IntN(2) == 0 && r.untilOpen() {
-			if err := r.another(); err != nil {
+			if err := r.crashAndReopen(); err != nil {
 				return err
 			}
 		}
 		if !r.untilIdle() {
 			return nil
 		}
-		r.judge(false)
-		r.tradeOverBreaks(30)                                              // so that messages are in flight at the day change
-		for r.life.desk.Machine().Session() == "down" || r.life.wire.off { // but no logon
+		r.verify(false)
+		r.tradeOverBreaks(30)                                                 // so that messages are in flight at the day change
+		for r.node.manager.Machine().Session() == "down" || r.node.wire.off { // but no logon
 			r.action(false)
 		}
 		r.resetDue = r.broker.DailySequenceReset
@@ -96,7 +96,7 @@ func (r *run) tradeDays() error {
 			return err
 		}
 		if r.rng.IntN(4) > 0 { // otherwise the node's calendar is not the broker's
-			r.life.inbox = append(r.life.inbox, orders.Day{})
+			r.node.inbox = append(r.node.inbox, orders.Day{})
 		}
 	}
 	if r.untilIdle() {
@@ -107,8 +107,8 @@ func (r *run) tradeDays() error {
 
 func (r *run) tradeOverBreaks(actions int) {
 	for range actions {
-		if r.rng.IntN(300) == 0 && r.life.desk.Machine().Session() != "down" {
-			r.life.wire.breaks(r.rng.IntN(4), r.rng.IntN(4))
+		if r.rng.IntN(300) == 0 && r.node.manager.Machine().Session() != "down" {
+			r.node.wire.disconnect(r.rng.IntN(4), r.rng.IntN(4))
 		}
 		r.action(true)
 	}
@@ -117,7 +117,7 @@ func (r *run) tradeOverBreaks(actions int) {
 // untilIdle runs until the account is open and no message is in flight.
 func (r *run) untilIdle() bool {
 	for r.untilOpen() {
-		if r.quiet(); r.life.isOpen() {
+		if r.quiet(); r.node.isOpen() {
 			return true
 		}
 	}
@@ -125,7 +125,7 @@ func (r *run) untilIdle() bool {
 }
 
 // connect logs on, with a sequence reset if the broker needs one.
-func (l *life) connect() error {
+func (l *incarnation) connect() error {
 	if l.w.broker.ResetRequired || l.w.resetDue {
 		l.entry.ResetAtLogon()
 	}
@@ -136,7 +136,7 @@ func (l *life) connect() error {
 // reset, an order that never arrived looks like one that was filled and forgotten. A position
 // report decides that, unless a buy and a sell could have cancelled out.
 func (w *world) lacksEvidence() bool {
-	b, m, sides := w.broker, w.life.desk.Machine(), map[market.Side]bool{}
+	b, m, sides := w.broker, w.node.manager.Machine(), map[market.Side]bool{}
 	for _, of := range m.InDoubt() {
 		o, _ := m.Order(of)
 		sides[o.Side] = true
@@ -148,8 +148,8 @@ func (w *world) lacksEvidence() bool {
 // intervene plays an operator who asks the broker about what blocks the account. It acts only if
 // the broker withholds evidence: otherwise the node must recover by itself.
 func (w *world) intervene() {
-	l := w.life
-	if w.cfg.weather != brokers {
+	l := w.node
+	if w.cfg.scenario != brokers {
 		return
 	}
 	if w.blockedSince == 0 || l.isOpen() {
@@ -159,16 +159,16 @@ func (w *world) intervene() {
 		return
 	}
 	w.blockedSince = w.now.Mono
-	unknown := l.desk.Machine().InDoubt()
+	unknown := l.manager.Machine().InDoubt()
 	for _, of := range unknown {
 		v := orders.Resolve{Of: of, As: orders.EndingCancelled, By: "operator", Why: "asked the broker"}
-		ours, _ := l.desk.Machine().Order(of)
+		ours, _ := l.manager.Machine().Order(of)
 		switch o := w.finished[of.ID]; {
 		case w.open[of.ID] != nil:
 			continue
 		case o == nil:
 			v.As = orders.EndingRejected
-		case isName(ours): // the journal lost the order, so its fills can only be entered as an adjustment
+		case isReservedID(ours): // the journal lost the order, so its fills can only be entered as an adjustment
 			v.As = orders.EndingRejected
 			if o.Cum > 0 {
 				w.adjust(market.Qty(o.Side.Sign()) * o.Cum)
@@ -177,19 +177,19 @@ func (w *world) intervene() {
 			v.As, v.Qty = orders.EndingFilled, o.Cum
 		}
 		w.interventions++
-		l.turn(orders.ResolveOrder{Resolve: v})
+		l.dispatch(orders.ResolveOrder{Resolve: v})
 	}
 	if len(unknown) > 0 {
 		return
 	}
-	for _, m := range l.desk.Status().PositionCheck.Mismatches {
+	for _, m := range l.manager.Status().PositionCheck.Mismatches {
 		w.adjust(m.Venue - m.Own)
 	}
 }
 
 func (w *world) adjust(by market.Qty) {
 	w.interventions++
-	w.life.turn(orders.AdjustPosition{Adjustment: orders.Adjustment{
+	w.node.dispatch(orders.AdjustPosition{Adjustment: orders.Adjustment{
 		Key: strconv.Itoa(w.interventions), Instrument: acme, Strategy: strategy,
 		Qty: by, Price: 100 * 1_000_000_000, By: "operator", Why: "asked the broker",
 	}})

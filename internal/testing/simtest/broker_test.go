@@ -31,7 +31,7 @@ func TestBrokerBehaviours(t *testing.T) {
 // A node that ignores sequence resets takes a forgotten, filled order for one that never arrived.
 func TestBrokerRunsDetectIgnoredResets(t *testing.T) {
 	for seed := uint64(12); seed < 200; seed++ {
-		r, _ := simtest.AtBroker(seed, simtest.Defect{Ear: func(in orders.Inbound) orders.Inbound {
+		r, _ := simtest.AtBroker(seed, simtest.Defect{Inbound: func(in orders.Inbound) orders.Inbound {
 			if _, ok := in.(orders.Missed); ok {
 				return orders.NoAnswer("")
 			}

@@ -10,28 +10,28 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// partSize makes checkpoints of many parts of what little a run has in its state.
+// partSize is small so that even a short run produces checkpoints with many parts.
 const partSize = 500
 
-// checkpointing is a checkpoint that a life has under way: one record of it is one action of the life.
+// checkpointing is a checkpoint in progress. Each simulation step writes one record of it.
 type checkpointing struct {
 	w      *journal.CheckpointWriter
 	parts  [][]byte
 	closed bool
 }
 
-// checkpoint begins a checkpoint, appends its next record, or, when it is durable, lets go what it covers. The process may end before
-// each record and behind the last.
-func (l *life) checkpoint() bool {
-	if l.death != 0 {
+// checkpoint starts a checkpoint, appends its next record or, once it is durable, retires the
+// segments that it covers. The process can crash before each record and after the last.
+func (l *incarnation) checkpoint() bool {
+	if l.crashedAt != 0 {
 		return false
 	}
 	defer func() {
 		r := recover()
-		e, ok := r.(ended)
+		e, ok := r.(crashPanic)
 		switch {
 		case ok:
-			l.death = e.hook
+			l.crashedAt = e.hook
 		case r != nil:
 			panic(r)
 		}
@@ -43,7 +43,7 @@ func (l *life) checkpoint() bool {
 	return true
 }
 
-func (l *life) checkpointed() error {
+func (l *incarnation) checkpointed() error {
 	if l.log.State() != journal.OK || l.log.Queued() > 1000 {
 		return nil
 	}
@@ -71,8 +71,8 @@ func (l *life) checkpointed() error {
 	return err
 }
 
-// beginCheckpoint folds the journal beside the owner, whose machine must be the same.
-func (l *life) beginCheckpoint() error {
+// beginCheckpoint builds a checkpoint by replaying the durable part of the journal.
+func (l *incarnation) beginCheckpoint() error {
 	covers := l.log.Watermark()
 	if covers <= l.log.Checkpoint().Covers || l.log.Queued() > 0 {
 		return nil

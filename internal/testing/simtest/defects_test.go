@@ -14,7 +14,7 @@ import (
 )
 
 // forgetful reads the journal and makes nothing of the newest intents. Their records are there: a gap would be noticed.
-func forgetful(p *orders.Parts) {
+func forgetful(p *orders.Deps) {
 	all := p.Records
 	p.Records = func(yield func(journal.Record, error) bool) {
 		n := count(all)
@@ -32,7 +32,7 @@ func forgetful(p *orders.Parts) {
 }
 
 // nameless reads the journal and makes nothing of the names that were set aside.
-func nameless(p *orders.Parts) {
+func nameless(p *orders.Deps) {
 	all := p.Records
 	p.Records = func(yield func(journal.Record, error) bool) {
 		for r, err := range all {
@@ -82,17 +82,17 @@ func TestADefectIsFound(t *testing.T) {
 		defect simtest.Defect
 		want   string // in one finding at least
 	}{
-		"replay forgets armed intents":        {simtest.Defect{Parts: forgetful}, "want UNKNOWN"},
-		"replay forgets what is held":         {simtest.Defect{Parts: forgetful}, "work at the venue, and 0 are held"},
-		"forgotten orders are decided again":  {simtest.Defect{Parts: forgetful}, "under 2 ids"},
-		"evidence is not journalled":          {simtest.Defect{Parts: func(p *orders.Parts) { p.Log = mute{p.Log} }, Counter: true}, "J4"},
-		"evidence is not journalled, kept":    {simtest.Defect{Parts: func(p *orders.Parts) { p.Log = mute{p.Log} }}, "replayed state is another"},
+		"replay forgets armed intents":        {simtest.Defect{Deps: forgetful}, "want UNKNOWN"},
+		"replay forgets what is held":         {simtest.Defect{Deps: forgetful}, "is open at the venue, but 0 is reserved"},
+		"forgotten orders are decided again":  {simtest.Defect{Deps: forgetful}, "under 2 ids"},
+		"evidence is not journalled":          {simtest.Defect{Deps: func(p *orders.Deps) { p.Log = mute{p.Log} }, Counter: true}, "J4"},
+		"evidence is not journalled, kept":    {simtest.Defect{Deps: func(p *orders.Deps) { p.Log = mute{p.Log} }}, "replayed state differs"},
 		"the counter is ahead of evidence":    {simtest.Defect{Counter: true}, "J4"},
-		"an execution counts twice":           {simtest.Defect{Ear: func(in orders.Inbound) orders.Inbound { times++; return renamed(in, times) }}, "J2"},
+		"an execution counts twice":           {simtest.Defect{Inbound: func(in orders.Inbound) orders.Inbound { times++; return renamed(in, times) }}, "J2"},
 		"an order is sent again when unheard": {simtest.Defect{Resend: true}, "J1"},
 		"orders leave ahead of the disk":      {simtest.Defect{Ahead: true}, "under 2 ids"},
-		"ids come again":                      {simtest.Defect{Parts: func(p *orders.Parts) { p.Log = stuck{p.Log} }}, "given twice"},
-		"the gate forgets what was held":      {simtest.Defect{Parts: func(p *orders.Parts) { p.Gate = careless{p.Gate} }}, "J3"},
+		"ids come again":                      {simtest.Defect{Deps: func(p *orders.Deps) { p.Log = stuck{p.Log} }}, "given twice"},
+		"the gate forgets what was held":      {simtest.Defect{Deps: func(p *orders.Deps) { p.Gate = careless{p.Gate} }}, "J3"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var all []string
@@ -141,17 +141,17 @@ func blind() func(orders.Inbound) orders.Inbound {
 // TestADefectIsFoundWhereOrdersLeaveAheadOfTheDisk is the same for horizon mode, in which the disk has lost what the venue has.
 func TestADefectIsFoundWhereOrdersLeaveAheadOfTheDisk(t *testing.T) {
 	for name, tt := range map[string]struct {
-		parts func(p *orders.Parts)
+		parts func(p *orders.Deps)
 		want  string // in one finding at least
 	}{
-		"names that were set aside are forgotten, one works":   {nameless, "and 0 are held"},
+		"names that were set aside are forgotten, one works":   {nameless, "but 0 is reserved"},
 		"names that were set aside are forgotten, all of them": {nameless, "want UNKNOWN"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			findings := 0
 			for seed := *firstSeed; seed < *firstSeed+40; seed++ {
 				for _, p := range simtest.Points()[3:10] {
-					r, _ := simtest.Run(simtest.Config{Seed: seed, Point: p, Horizon: true, Defect: simtest.Defect{Parts: tt.parts}}) // one that ends before its time has findings all the same
+					r, _ := simtest.Run(simtest.Config{Seed: seed, Point: p, Horizon: true, Defect: simtest.Defect{Deps: tt.parts}}) // one that ends before its time has findings all the same
 					findings += len(r.Findings)
 					if slices.ContainsFunc(r.Findings, func(f string) bool { return strings.Contains(f, tt.want) }) {
 						t.Logf("found at seed %d, point %d; %d findings by then", seed, p.Number, findings)
@@ -184,10 +184,10 @@ func TestADefectIsFoundWhereAnswersAreLost(t *testing.T) {
 		want string // in one finding at least
 	}{
 		"an order is sent again when unheard":  {ambiguous(simtest.Defect{Resend: true}), "J1"},
-		"a failed query is an empty list":      {ambiguous(simtest.Defect{Ear: blind()}), "of it work at the venue"},
-		"replay forgets what is held":          {ambiguous(simtest.Defect{Parts: forgetful}), "and 0 are held"},
-		"an execution counts by another name":  {storm(simtest.Defect{Ear: func(in orders.Inbound) orders.Inbound { times++; return renamed(in, times) }}), "J2"},
-		"evidence is not journalled":           {storm(simtest.Defect{Parts: func(p *orders.Parts) { p.Log = mute{p.Log} }, Counter: true}), "J4"},
+		"a failed query is an empty list":      {ambiguous(simtest.Defect{Inbound: blind()}), "is still open at the venue"},
+		"replay forgets what is held":          {ambiguous(simtest.Defect{Deps: forgetful}), "but 0 is reserved"},
+		"an execution counts by another name":  {storm(simtest.Defect{Inbound: func(in orders.Inbound) orders.Inbound { times++; return renamed(in, times) }}), "J2"},
+		"evidence is not journalled":           {storm(simtest.Defect{Deps: func(p *orders.Deps) { p.Log = mute{p.Log} }, Counter: true}), "J4"},
 		"the counter is ahead of the evidence": {storm(simtest.Defect{Counter: true}), "J4"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// trouble has something go wrong now and then, or a person do something.
-func (f *fleet) trouble() error {
+// injectFault occasionally starts a random fault or operator action.
+func (f *fleet) injectFault() error {
 	m := f.members[f.rng.IntN(fleetSize)]
 	k := f.rng.IntN(2000)
 	if k >= 50 || !m.awake() {
@@ -16,15 +16,15 @@ func (f *fleet) trouble() error {
 	}
 	switch {
 	case k < 4:
-		m.p.ends = 1 + f.rng.IntN(6) // within one of the next things that its owner does
+		m.p.ends = 1 + f.rng.IntN(6) // crash at one of the order manager's next hooks
 	case k < 6:
 		m.crash()
 	case k < 11:
 		f.seen["pauses"]++
-		m.asleep = f.within(mostTrouble)
+		m.asleep = f.within(maxFaultTime)
 	case k < 16:
 		f.seen["partitions"]++
-		m.cutOff, m.cutSince = f.within(mostTrouble), f.now
+		m.cutOff, m.cutSince = f.within(maxFaultTime), f.now
 	case k < 22:
 		f.seen["links broken"]++
 		m.linkOut = f.within(time.Second)
@@ -34,7 +34,7 @@ func (f *fleet) trouble() error {
 		f.seen["clock steps"]++
 		m.skew = []int64{0, int64(time.Hour), -int64(time.Hour), int64(300 * time.Millisecond), -int64(300 * time.Millisecond)}[f.rng.IntN(5)]
 	case k < 32:
-		return m.copies(f.members[f.rng.IntN(fleetSize)])
+		return m.installSnapshot(f.members[f.rng.IntN(fleetSize)])
 	case k < 34:
 		return f.trip(m)
 	case k < 40:
@@ -45,16 +45,16 @@ func (f *fleet) trouble() error {
 	return nil
 }
 
-// troubles names what is wrong now.
-func (f *fleet) troubles(yield func(what string)) {
+// activeFaults yields a description of each current fault.
+func (f *fleet) activeFaults(yield func(what string)) {
 	var down, asleep, cutOff, unlinked, skewed bool
 	for _, m := range f.members {
 		down, asleep = down || m.p == nil, asleep || f.now < m.asleep
 		cutOff, unlinked, skewed = cutOff || f.now < m.cutOff, unlinked || f.now < m.linkOut, skewed || m.skew != 0
 	}
 	cut := false
-	for i := range f.truth.ceiling {
-		cut = cut || f.truth.ceiling[i].cut
+	for i := range f.oracle.ceiling {
+		cut = cut || f.oracle.ceiling[i].cut
 	}
 	for _, x := range []struct {
 		on   bool
@@ -66,8 +66,8 @@ func (f *fleet) troubles(yield func(what string)) {
 		{unlinked, "a link is down"},
 		{skewed, "a clock is wrong"},
 		{f.log.leader == nil, "nobody leads"},
-		{len(f.truth.shuts) > 0, "something is tripped"},
-		{f.truth.orphans, "a lost node is charged"},
+		{len(f.oracle.trips) > 0, "something is tripped"},
+		{f.oracle.orphans, "a lost node is charged"},
 		{cut, "a limit is cut below what is out"},
 	} {
 		if x.on {
@@ -76,9 +76,9 @@ func (f *fleet) troubles(yield func(what string)) {
 	}
 }
 
-// copies has a node go on from a snapshot of another one's replica, instead of the entries that it lacks, and keep it for its next process.
-func (m *member) copies(from *member) error {
-	if !m.talks() || !from.talks() || from.p.applied < m.p.applied {
+// installSnapshot restores m from a snapshot of another replica, and keeps it for the next restart.
+func (m *member) installSnapshot(from *member) error {
+	if !m.connected() || !from.connected() || from.p.applied < m.p.applied {
 		return nil
 	}
 	var b bytes.Buffer
@@ -94,7 +94,7 @@ func (m *member) copies(from *member) error {
 	return m.p.risk.Machine().Restore(bytes.NewReader(m.replica))
 }
 
-// trip has a person shut something at one node, which needs nobody else.
+// trip trips a random scope on one node.
 func (f *fleet) trip(m *member) error {
 	scope := risk.Scope{Account: risk.All, Strategy: risk.All, Instrument: risk.All}
 	if f.chance(60) {
@@ -104,7 +104,7 @@ func (f *fleet) trip(m *member) error {
 		scope.Instrument = instruments[f.rng.IntN(len(instruments))].String()
 	}
 	f.seen["trips"]++
-	if f.cfg.Defect.Deaf {
+	if f.cfg.Defect.IgnoreTrips {
 		m.p.tripped(risk.Latch{ID: "deaf", Scope: scope, Mode: risk.Closed})
 		return nil
 	}
@@ -114,7 +114,7 @@ func (f *fleet) trip(m *member) error {
 	return err
 }
 
-// reset has two persons clear every latch that a node knows.
+// reset clears every latch on the node, with the approval of two operators.
 func (f *fleet) reset(m *member) {
 	for _, l := range m.p.risk.Latches() {
 		for _, who := range []string{"ann", "bob"} {
@@ -130,7 +130,7 @@ func (f *fleet) reset(m *member) {
 	}
 }
 
-// limit has two persons move one of the limits that bind, for good or for a moment.
+// limit changes a random limit, permanently or briefly, with the approval of two operators.
 func (f *fleet) limit(m *member) {
 	x := movedLimits[f.rng.IntN(len(movedLimits))]
 	f.sets(m, x.scope, x.measure, x.values[f.rng.IntN(len(x.values))], []time.Duration{0, 0, 300 * time.Millisecond}[f.rng.IntN(3)])
@@ -150,7 +150,7 @@ var movedLimits = []struct {
 func (f *fleet) sets(m *member, scope, measure, value string, within time.Duration) {
 	l, err := risk.ParseLimit(scope, measure, value)
 	if err != nil {
-		panic(err) // it stands in this file
+		panic(err) // the values in movedLimits are valid
 	}
 	for _, who := range []string{"ann", "bob"} {
 		m.p.queue = append(m.p.queue, risk.SetLimit{

@@ -12,58 +12,59 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// FleetConfig is one run of several nodes.
+// FleetConfig configures a multi-node simulation.
 type FleetConfig struct {
 	Seed  uint64
 	Steps int
-	// Defect is built into every life of every node: Parts, Ear, Frozen and Deaf of it. The zero value is none.
+	// Defect is injected into every node. Only Deps, Inbound, Frozen and IgnoreTrips apply.
 	Defect Defect
-	// Trace gets a line for each entry of the log and each of the exchange's ledger, in the order in which they came. Nil: none.
+	// Trace, if not nil, receives the replicated log and the exchange's ledger, interleaved.
 	Trace io.Writer
 }
 
-// FleetResult is what a run of several nodes showed. Findings is empty when every promise was kept.
+// FleetResult is the outcome of Fleet. Findings is empty if every check passed.
 type FleetResult struct {
-	// Seen counts what happened. Of each trouble "orders while …" says how many orders the exchange took meanwhile.
+	// Seen counts events by name. The "orders while ..." keys count orders accepted during each
+	// fault.
 	Seen     map[string]int
 	Findings []string
 }
 
-// Bounds of a fleet.
 const (
-	fleetSize   = 3
-	fleetStep   = 6 * time.Millisecond // the longest that passes in a step
-	fleetOpens  = 30 * time.Second     // within which all is open again once nothing troubles it
-	mostTrouble = 2 * time.Second      // that a node sleeps, or is cut off, at once
+	fleetSize    = 3
+	fleetStep    = 6 * time.Millisecond // maximum virtual time per step
+	fleetOpens   = 30 * time.Second     // deadline for reopening after all faults end
+	maxFaultTime = 2 * time.Second      // maximum length of one pause or partition
 )
 
-// fleet is several nodes, the log that they share, and the exchange that each trades at for an account of its own.
+// fleet is a simulated cluster: its nodes, their replicated log and the exchange.
 type fleet struct {
 	cfg       FleetConfig
 	rng       *rand.Rand
-	now       int64 // since the run began
+	now       int64 // nanoseconds since the run began
 	venue     *sim.Venue
 	kept      *sim.Ledger
 	catalogue *market.Catalogue
 	members   []*member
 	log       *sharedLog
-	truth     *truth
-	lean      int  // percent of the orders that buy
-	calm      bool // nothing goes wrong any more, and nobody decides
+	oracle    *oracle
+	lean      int  // percentage of orders that are buys
+	calm      bool // no more faults or new orders
 	seen      map[string]int
 	findings  []string
 }
 
-// instruments of a fleet, and what they are worth.
+// The traded instruments and their mid prices.
 var (
 	bolt        = market.MustListed("SIM", "BOLT")
 	instruments = [...]market.Instrument{acme, bolt}
 	mids        = [...]market.Price{100 * 1_000_000_000, 50 * 1_000_000_000}
 )
 
-// Fleet has three nodes trade under limits that they share, while processes end and sleep, links break, the log loses, repeats and delays
-// what they propose, leaders change, and operators trip, reset and move limits. After every step the exchange's ledger is the judge: what
-// could still come of what it holds, and of what is on its way there, is within every limit. An error is a run that could not be carried out.
+// Fleet simulates three nodes that trade under shared limits through crashes, pauses, partitions,
+// elections, trips and limit changes. After every step it checks that the worst-case exposure,
+// including orders in flight, is within every limit. An error means that the simulation could not
+// run.
 func Fleet(cfg FleetConfig) (FleetResult, error) {
 	f, err := newFleet(cfg)
 	if err != nil {
@@ -102,7 +103,7 @@ func newFleet(cfg FleetConfig) (*fleet, error) {
 		s := sim.DefaultSession(m.account)
 		s.COD = []sim.COD{sim.CODOff, sim.CODBoth}[f.rng.IntN(2)]
 		exchange.Sessions = append(exchange.Sessions, s)
-		for _, x := range []manner{calm, late}[f.rng.IntN(2)].faults(s.ID) {
+		for _, x := range []faultProfile{calm, late}[f.rng.IntN(2)].faults(s.ID) {
 			x.ID += " " + string(s.ID)
 			exchange.Faults = append(exchange.Faults, x)
 		}
@@ -115,8 +116,8 @@ func newFleet(cfg FleetConfig) (*fleet, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.truth = newTruth(f)
-	f.venue = sim.NewVenue(engine, sim.Outlets{Ledger: f.kept, Clock: f.clock, Line: f.truth.line})
+	f.oracle = newOracle(f)
+	f.venue = sim.NewVenue(engine, sim.Outlets{Ledger: f.kept, Clock: f.clock, Line: f.oracle.line})
 	if err := f.venue.Open(f.clock()); err != nil {
 		return nil, err
 	}
@@ -131,28 +132,29 @@ func newFleet(cfg FleetConfig) (*fleet, error) {
 	return f, nil
 }
 
-// clock is that of the exchange.
+// clock returns the exchange's time.
 func (f *fleet) clock() market.Timestamp { return started + market.Timestamp(f.now) }
 
 func (f *fleet) chance(percent int) bool { return f.rng.IntN(100) < percent }
 
-// within draws a moment that is at most so far away.
+// within returns a random time up to d from now.
 func (f *fleet) within(d time.Duration) int64 { return f.now + 1 + f.rng.Int64N(int64(d)) }
 
 func (f *fleet) find(format string, args ...any) {
 	f.findings = append(f.findings, fmt.Sprintf("%v: ", time.Duration(f.now))+fmt.Sprintf(format, args...))
 }
 
-// tell writes a line of the trace.
-func (f *fleet) tell(format string, args ...any) {
+// trace writes a line to the trace.
+func (f *fleet) trace(format string, args ...any) {
 	if f.cfg.Trace != nil {
-		_, _ = fmt.Fprintf(f.cfg.Trace, "%v "+format+"\n", append([]any{time.Duration(f.now)}, args...)...) // whoever reads it sees what is missing
+		_, _ = fmt.Fprintf(f.cfg.Trace, "%v "+format+"\n", append([]any{time.Duration(f.now)}, args...)...) // tracing is best effort
 	}
 }
 
-// fleetRules are limits that bind: of an instrument all accounts together may have what one and a half may have alone.
+// fleetRules returns a node's risk config. The firm's position limit is only 1.5 times an
+// account's, so that nodes compete for it.
 func fleetRules(m *member) (risk.Config, error) {
-	other := m.f.members[(m.at+fleetSize-1)%len(m.f.members)] // for which this one stands by
+	other := m.f.members[(m.at+fleetSize-1)%len(m.f.members)] // m is the standby for this node
 	var own []risk.Entitlement
 	for _, a := range []market.Account{m.account, other.account} {
 		own = append(own, risk.Entitlement{Account: a, Strategies: []string{strategy}, Instruments: instruments[:]})
@@ -179,7 +181,7 @@ var fleetLimits = map[string]string{
 	"*/*/* max_long_notional": "4000", "*/*/* max_short_notional": "4000", "*/*/* max_gross": "6000", "+/*/* max_long_notional": "2500",
 }
 
-// step lets a little time pass, and every node do one thing.
+// step advances the clock and lets each node perform one action.
 func (f *fleet) step() error {
 	f.now += f.rng.Int64N(int64(fleetStep))
 	for at, due := f.venue.Next(); due && at <= f.clock(); at, due = f.venue.Next() {
@@ -188,7 +190,7 @@ func (f *fleet) step() error {
 		}
 	}
 	if !f.calm {
-		if err := f.trouble(); err != nil {
+		if err := f.injectFault(); err != nil {
 			return err
 		}
 	}
@@ -198,10 +200,10 @@ func (f *fleet) step() error {
 	}
 	f.log.run()
 	for _, m := range f.members {
-		if err := m.look(); err != nil {
+		if err := m.runTimers(); err != nil {
 			return err
 		}
 	}
-	f.truth.judge()
+	f.oracle.verify()
 	return f.venue.Err()
 }

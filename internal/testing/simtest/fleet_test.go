@@ -101,10 +101,10 @@ func TestADefectOfAFleetIsFound(t *testing.T) {
 		defect simtest.Defect
 		want   string // in one finding at least
 	}{
-		"a new process forgets what was held": {simtest.Defect{Parts: func(p *orders.Parts) { p.Gate = careless{p.Gate} }}, "could come to"},
-		"a node does not see time pass":       {simtest.Defect{Frozen: true}, "has heard nothing of the log"},
-		"a node that is tripped trades on":    {simtest.Defect{Deaf: true}, "was confirmed"},
-		"an execution counts by another name": {simtest.Defect{Ear: called}, "J4"},
+		"a new process forgets what was held": {simtest.Defect{Deps: func(p *orders.Deps) { p.Gate = careless{p.Gate} }}, "could come to"},
+		"a node does not see time pass":       {simtest.Defect{Frozen: true}, "without having applied a log entry"},
+		"a node that is tripped trades on":    {simtest.Defect{IgnoreTrips: true}, "was confirmed"},
+		"an execution counts by another name": {simtest.Defect{Inbound: called}, "J4"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			found := map[string]bool{}

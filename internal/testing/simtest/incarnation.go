@@ -13,58 +13,58 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// life is one process of the node: everything in it is gone when it ends.
-type life struct {
-	w     *world
-	log   *journal.Log
-	risk  *riskSide
-	desk  *orders.Desk
-	entry *sim.Gateway
-	wire  *wire
-	inbox []orders.Message
-	held  []market.ClOrdID
-	doing orders.Message // the message under way
+// incarnation is one process run of the node. A crash discards all of it.
+type incarnation struct {
+	w       *world
+	log     *journal.Log
+	risk    *riskSide
+	manager *orders.Manager
+	entry   *sim.Gateway
+	wire    *wire
+	inbox   []orders.Message
+	held    []market.ClOrdID
+	doing   orders.Message // the message being handled
 
-	making *checkpointing // of the journal; nil: none is under way
+	making *checkpointing // nil unless a checkpoint is in progress
 
 	rounds   orders.Rounds
 	nextLook int64
 	nextTick int64
 	renewed  int64
 
-	trap    func(hook int) bool // whether the process ends at this pass of a hook
-	victim  market.ClOrdID      // the order that the owner is at
-	death   int                 // the hook at which it ended; 0: it lives
-	restart restart
+	trap      func(hook int) bool // reports whether to crash at this hook
+	victim    market.ClOrdID      // the order being processed
+	crashedAt int                 // the hook at which it crashed; 0 while running
+	restart   restart
 }
 
-// restart is what the owner found in its journal.
+// restart describes the state recovered from the journal.
 type restart struct {
 	unknown  map[market.ClOrdID]bool // UNKNOWN, and not resolved yet
 	total    int                     // UNKNOWN after the replay
-	unheard  int                     // of these, new orders of which nothing was ever heard
-	moving   int                     // of these, with a replace that may have left
-	names    int                     // that are looked up, used or not (horizon mode)
-	used     int                     // of these, those of orders that were given one
-	regained int                     // of these, orders that the venue knew
+	unheard  int                     // of those, new orders without any report
+	moving   int                     // of those, orders with a replace that may have been sent
+	names    int                     // reserved IDs to look up at the venue (horizon mode)
+	used     int                     // of those, IDs that were assigned to an order
+	regained int                     // of those, orders that the venue knew
 	digest   [32]byte
 	how      Resolved
 }
 
-// ended is the panic that ends a process.
-type ended struct{ hook int }
+// crashPanic is the panic value that simulates a crash.
+type crashPanic struct{ hook int }
 
-// start begins the next life on what is left of the one before.
+// start starts a new incarnation from the state that survived the last crash.
 func (w *world) start() error {
 	w.lives++
-	l := &life{w: w, wire: &wire{venue: w.venue, session: session}, restart: restart{unknown: map[market.ClOrdID]bool{}}}
+	l := &incarnation{w: w, wire: &wire{venue: w.venue, session: session}, restart: restart{unknown: map[market.ClOrdID]bool{}}}
 	var err error
 	l.log, _, err = journal.Open(w.disk, journalDir, journal.Options{Node: nodeName, Group: group, Segment: journal.SegmentMin, Wall: func() int64 { return w.now.Wall }})
 	if err != nil {
 		return err
 	}
 	if s := l.log.State(); s != journal.OK {
-		return fmt.Errorf("journal of life %d is %v: %w", w.lives, s, l.log.Err())
+		return fmt.Errorf("journal of incarnation %d is %v: %w", w.lives, s, l.log.Err())
 	}
 	if l.log.Checkpoint().Close > 0 {
 		w.began++
@@ -75,39 +75,40 @@ func (w *world) start() error {
 	if err := l.open(); err != nil {
 		return err
 	}
-	w.life = l
+	w.node = l
 	l.tellRisk(risk.Leading{Term: l.risk.log.Term(), Yes: true}, risk.Journal{State: risk.JournalOK, Group: group, Epoch: l.log.Epoch()})
 	return l.connect()
 }
 
-// link is the owner's way out, filled in once the desk that it needs a number of is open.
+// link wraps the gateway. Gateway is set late because it needs a sequence number from the order
+// manager.
 type link struct {
 	orders.Gateway
-	l *life
+	l *incarnation
 }
 
-// Cancel notes whose cancel it is.
+// Cancel records the order as the one being processed and sends the cancel.
 func (g *link) Cancel(c orders.Cancel) error {
-	if o, ok := g.l.desk.Machine().Order(orders.Ref{ID: c.Orig, OrderID: c.OrderID}); ok {
+	if o, ok := g.l.manager.Machine().Order(orders.Ref{ID: c.Orig, OrderID: c.OrderID}); ok {
 		g.l.victim = o.ID
 	}
 	return g.Gateway.Cancel(c)
 }
 
-// Ask puts a question; under a defect it sends the order again.
+// Ask sends a status request. With Defect.Resend it first sends the order again.
 func (g *link) Ask(q orders.Question) error {
-	if o, ok := g.l.desk.Machine().Order(orders.Ref{ID: q.ID}); ok && g.l.w.cfg.Defect.Resend && unheard(o) {
+	if o, ok := g.l.manager.Machine().Order(orders.Ref{ID: q.ID}); ok && g.l.w.cfg.Defect.Resend && unacknowledged(o) {
 		g.l.wire.resend(o.New)
 	}
 	return g.Gateway.Ask(q)
 }
 
-// open reads the journal and makes the owner and its line to the venue.
-func (l *life) open() error {
+// open replays the journal and creates the order manager and its venue session.
+func (l *incarnation) open() error {
 	w, out := l.w, &link{l: l}
-	parts := orders.Parts{
-		Options: orders.Options{Account: account, BlockUnknown: w.onDoubt}, Gate: l.risk.desk.Gate(account), Gateway: out, Log: l.log,
-		Records: l.log.Replay(), Listener: l.told, Risk: func(m risk.Message) { l.risk.queue = append(l.risk.queue, m) },
+	parts := orders.Deps{
+		Options: orders.Options{Account: account, BlockUnknown: w.onDoubt}, Gate: l.risk.engine.Gate(account), Gateway: out, Log: l.log,
+		Records: l.log.Replay(), Listener: l.onEvent, Risk: func(m risk.Message) { l.risk.queue = append(l.risk.queue, m) },
 		Closed:      l.closed,
 		Block:       w.block(),
 		AnswerAfter: 500 * time.Millisecond, QuietAfter: 2 * time.Second, PositionsEvery: positionsEvery, Crash: l.hook,
@@ -117,43 +118,43 @@ func (l *life) open() error {
 			Leak:    func(e orders.Event) { l.leaked(e) },
 		},
 	}
-	if f := w.cfg.Defect.Parts; f != nil {
+	if f := w.cfg.Defect.Deps; f != nil {
 		f(&parts)
 	}
 	var err error
-	if l.desk, err = orders.Open(parts, w.now); err != nil {
+	if l.manager, err = orders.Open(parts, w.now); err != nil {
 		return err
 	}
 	l.remember()
-	next := l.desk.NextIn(session)
+	next := l.manager.NextIn(session)
 	if w.rng.IntN(4) == 0 {
-		next = 1 // a counter that was lost: the venue tells everything again
+		next = 1 // simulate a lost sequence number: the venue resends everything
 	}
-	if w.cfg.Defect.Counter && w.life != nil {
-		_, next = w.life.entry.Counters()
+	if w.cfg.Defect.Counter && w.node != nil {
+		_, next = w.node.entry.Counters()
 	}
 	l.entry, err = sim.NewGateway(sim.GatewayConfig{
 		Port: l.wire, Session: session, Node: nodeName, Venue: "SIM", NextOut: uint64(l.log.Epoch()) << 32, NextIn: next,
-		Now: func() risk.Reading { return w.now }, Hand: l.hand,
+		Now: func() risk.Reading { return w.now }, Hand: l.deliver,
 	})
 	out.Gateway = l.entry
 	return err
 }
 
-// closed is what a node tells its owner to be held CLOSED.
-func (l *life) closed(now risk.Reading) []risk.Scope {
-	if mode, _ := l.risk.desk.Mode(account, now); l.w.level && mode == risk.Closed {
+// closed returns the scopes that the order manager should treat as CLOSED.
+func (l *incarnation) closed(now risk.Reading) []risk.Scope {
+	if mode, _ := l.risk.engine.Mode(account, now); l.w.level && mode == risk.Closed {
 		return []risk.Scope{risk.AccountScope(account)}
 	}
 	return nil
 }
 
 // remember notes which orders are UNKNOWN after the replay.
-func (l *life) remember() {
-	m := l.desk.Machine()
+func (l *incarnation) remember() {
+	m := l.manager.Machine()
 	l.restart.digest, l.restart.names = m.Digest(), m.Reserved()
 	for _, of := range m.InDoubt() {
-		if o, _ := m.Order(of); l.w.given[of.ID] && isName(o) {
+		if o, _ := m.Order(of); l.w.given[of.ID] && isReservedID(o) {
 			l.restart.used++
 			l.restart.unheard++
 		}
@@ -164,57 +165,57 @@ func (l *life) remember() {
 		}
 		l.restart.unknown[o.ID] = true
 		l.restart.total++
-		if unheard(o) {
+		if unacknowledged(o) {
 			l.restart.unheard++
 		}
-		if moves(o) {
+		if replaceInDoubt(o) {
 			l.restart.moving++
 		}
 	}
 }
 
-// isName reports whether an order is a name that may have been used, and nothing else.
-func isName(o orders.OrderState) bool {
+// isReservedID reports whether o is only a reserved ID that may have been used.
+func isReservedID(o orders.OrderState) bool {
 	return o.Status == orders.StatusUnknown && !o.Instrument.Valid()
 }
 
 // leaked counts the orders that only the venue knew.
-func (l *life) leaked(e orders.Event) {
+func (l *incarnation) leaked(e orders.Event) {
 	if l.w.given[e.Order] {
 		l.restart.regained++
 	}
 }
 
-// unheard reports whether nothing was ever heard of a new order that may have left.
-func unheard(o orders.OrderState) bool {
+// unacknowledged reports whether a new order may have been sent but has had no report.
+func unacknowledged(o orders.OrderState) bool {
 	return slices.ContainsFunc(o.Pending, func(p orders.PendingRequest) bool { return p.Kind == 'N' && p.Evidence == "unknown" })
 }
 
-// moves reports whether an order has a replace that may have left.
-func moves(o orders.OrderState) bool {
+// replaceInDoubt reports whether o has a replace that may have been sent.
+func replaceInDoubt(o orders.OrderState) bool {
 	return slices.ContainsFunc(o.Pending, func(p orders.PendingRequest) bool { return p.Kind == 'R' && p.Evidence == "unknown" })
 }
 
-// pends reports whether a request has no answer yet.
-func (l *life) pends(id market.ClOrdID) bool {
-	o, _ := l.desk.Machine().Order(orders.Ref{ID: id})
+// isPending reports whether a request is still unanswered.
+func (l *incarnation) isPending(id market.ClOrdID) bool {
+	o, _ := l.manager.Machine().Order(orders.Ref{ID: id})
 	return slices.ContainsFunc(o.Pending, func(p orders.PendingRequest) bool { return p.ID == id })
 }
 
-// hand takes what the venue says, as the mailbox of the owner would.
-func (l *life) hand(in orders.Inbound) error {
-	if f := l.w.cfg.Defect.Ear; f != nil {
+// deliver queues a venue message for the order manager.
+func (l *incarnation) deliver(in orders.Inbound) error {
+	if f := l.w.cfg.Defect.Inbound; f != nil {
 		in = f(in)
 	}
 	l.inbox = append(l.inbox, orders.Received{In: in})
-	if l.w.cfg.weather == storms {
+	if l.w.cfg.scenario == storms {
 		l.storm(in)
 	}
 	return nil
 }
 
-// storm has the venue tell again what it told before, as an application replay that is neither marked as old nor numbered so.
-func (l *life) storm(in orders.Inbound) {
+// storm redelivers earlier reports with PossResend set, but without PossDup or a sequence number.
+func (l *incarnation) storm(in orders.Inbound) {
 	if r, ok := in.(orders.Report); ok {
 		l.w.told = append(l.w.told, r)
 	}
@@ -226,8 +227,8 @@ func (l *life) storm(in orders.Inbound) {
 	}
 }
 
-// told hears every event of the owner.
-func (l *life) told(e orders.Event) {
+// onEvent receives the order manager's events.
+func (l *incarnation) onEvent(e orders.Event) {
 	switch e.Kind {
 	case orders.EventFill:
 		l.w.fills++
@@ -237,21 +238,21 @@ func (l *life) told(e orders.Event) {
 			l.restart.how.count(l.doing)
 		}
 	case orders.EventRejected, orders.EventCancelled, orders.EventExpired, orders.EventClosed:
-		l.ended(e)
+		l.checkEnded(e)
 	default:
 	}
 }
 
-// ended holds the end of an order against the venue, where it must be over: at once, since the venue is ahead of who hears of it.
-func (l *life) ended(e orders.Event) {
+// checkEnded checks that an order that ended on the node is no longer open at the venue.
+func (l *incarnation) checkEnded(e orders.Event) {
 	if o := l.w.open[e.Order]; o != nil {
-		l.w.short = append(l.w.short, fmt.Sprintf("%s is %v %s for the node, and %v of it work at the venue", e.Order, e.Kind, e.Reason, o.Leaves))
+		l.w.short = append(l.w.short, fmt.Sprintf("%s is %v %s on the node, but %v is still open at the venue", e.Order, e.Kind, e.Reason, o.Leaves))
 	}
 }
 
-// doubts notes every request of which it is not known what became of it.
-func (l *life) doubts() {
-	m := l.desk.Machine()
+// recordAmbiguous records every request whose outcome is unknown.
+func (l *incarnation) recordAmbiguous() {
+	m := l.manager.Machine()
 	if m.Unknown() == 0 {
 		return
 	}
@@ -265,69 +266,69 @@ func (l *life) doubts() {
 	}
 }
 
-func (l *life) hook(point int) {
+func (l *incarnation) hook(point int) {
 	if l.trap != nil && l.trap(point) {
-		panic(ended{point})
+		panic(crashPanic{point})
 	}
 }
 
-// turn lets the owner handle one message. It may end the process.
-func (l *life) turn(m orders.Message) {
-	if l.death != 0 {
+// dispatch passes one message to the order manager, which may crash at a hook.
+func (l *incarnation) dispatch(m orders.Message) {
+	if l.crashedAt != 0 {
 		return
 	}
 	defer func() {
 		l.doing = nil
 		if r := recover(); r != nil {
-			e, ok := r.(ended)
+			e, ok := r.(crashPanic)
 			if !ok {
 				panic(r)
 			}
-			l.death = e.hook
+			l.crashedAt = e.hook
 		}
 	}()
 	l.doing = m
 	if p, ok := m.(orders.Place); ok && p.Held {
 		defer func(before market.ClOrdID) {
-			if l.death == 0 && l.victim != before {
+			if l.crashedAt == 0 && l.victim != before {
 				l.held = append(l.held, l.victim)
 			}
 		}(l.victim)
 	}
-	l.desk.Handle(l.w.now, m)
+	l.manager.Handle(l.w.now, m)
 	if l.w.cfg.Defect.Ahead {
-		l.desk.Handle(l.w.now, orders.Durable{LSN: math.MaxUint64})
+		l.manager.Handle(l.w.now, orders.Durable{LSN: math.MaxUint64})
 	}
 	l.tellRisk()
-	if l.w.cfg.weather == losses {
-		l.doubts()
+	if l.w.cfg.scenario == losses {
+		l.recordAmbiguous()
 	}
 	if r, ok := m.(orders.Received); ok {
-		if k, ok := r.In.(orders.Link); ok && k.Event == orders.LinkLogout && l.death == 0 {
-			_ = l.connect() // what comes of it is heard
+		if k, ok := r.In.(orders.Link); ok && k.Event == orders.LinkLogout && l.crashedAt == 0 {
+			_ = l.connect() // the result arrives as a message
 		}
 	}
 }
 
-func (l *life) tellRisk(ms ...risk.Message) {
+func (l *incarnation) tellRisk(ms ...risk.Message) {
 	l.risk.queue = append(l.risk.queue, ms...)
 	l.risk.run(l.w.now)
 }
 
-// handle gives the owner the oldest message of its mailbox.
-func (l *life) handle() bool {
-	if len(l.inbox) == 0 || l.death != 0 {
+// handle dispatches the oldest queued message.
+func (l *incarnation) handle() bool {
+	if len(l.inbox) == 0 || l.crashedAt != 0 {
 		return false
 	}
 	m := l.inbox[0]
 	l.inbox = l.inbox[1:]
-	l.turn(m)
+	l.dispatch(m)
 	return true
 }
 
-// commit makes durable what was appended; the owner hears of it by a message.
-func (l *life) commit() bool {
-	if l.log.Queued() == 0 || l.death != 0 {
+// commit syncs the journal and queues a notification for the order manager.
+func (l *incarnation) commit() bool {
+	if l.log.Queued() == 0 || l.crashedAt != 0 {
 		return false
 	}
 	lsn, err := l.log.Commit()
@@ -337,8 +338,8 @@ func (l *life) commit() bool {
 	return true
 }
 
-// look is what a node does by its clocks: renew its permission, tick, and ask again what is UNKNOWN.
-func (l *life) look() {
+// runTimers renews the trading lease, ticks the order manager and retries reconciliation when due.
+func (l *incarnation) runTimers() {
 	now := l.w.now.Mono
 	if wait := l.risk.holder.Wait(); now-l.renewed >= int64(tickEvery) || wait > 0 && now-l.renewed >= int64(wait) {
 		l.renewed = now
@@ -349,7 +350,7 @@ func (l *life) look() {
 		l.inbox = append(l.inbox, orders.Tick{})
 	}
 	if now >= l.nextLook {
-		m, wait := l.rounds.Next(now, l.desk.Status(), l.w.rng.Uint64())
+		m, wait := l.rounds.Next(now, l.manager.Status(), l.w.rng.Uint64())
 		l.nextLook = now + int64(min(wait, 250*time.Millisecond))
 		if m != nil {
 			l.inbox = append(l.inbox, m)
@@ -357,14 +358,14 @@ func (l *life) look() {
 	}
 }
 
-// isOpen reports whether the account trades: its list is whole, nothing is UNKNOWN, and the gate is open.
-func (l *life) isOpen() bool {
-	return l.desk.Machine().Accepts() && l.desk.Machine().Unknown() == 0 && l.risk.desk.Gatez(l.w.now, "").Open
+// isOpen reports whether the account is reconciled, has no UNKNOWN orders and has an open gate.
+func (l *incarnation) isOpen() bool {
+	return l.manager.Machine().Accepts() && l.manager.Machine().Unknown() == 0 && l.risk.engine.Gatez(l.w.now, "").Open
 }
 
-// handedOver counts the requests that left and were not answered yet, and the orders that they are of.
-func (l *life) handedOver() (n int) {
-	m := l.desk.Machine()
+// inFlight counts the requests that were sent and not yet answered.
+func (l *incarnation) inFlight() (n int) {
+	m := l.manager.Machine()
 	for _, of := range m.Live(orders.Scope{}) {
 		o, _ := m.Order(of)
 		for _, p := range o.Pending {
@@ -376,16 +377,16 @@ func (l *life) handedOver() (n int) {
 	if m.Reserved() == 0 {
 		return n
 	}
-	for _, of := range m.InDoubt() { // and those of which the journal has lost all but the name
-		if o, _ := m.Order(of); l.w.given[of.ID] && isName(o) {
+	for _, of := range m.InDoubt() { // include orders of which the journal kept only the reserved ID
+		if o, _ := m.Order(of); l.w.given[of.ID] && isReservedID(o) {
 			n++
 		}
 	}
 	return n
 }
 
-// awaits reports whether nothing was heard yet of the new order id.
-func (l *life) awaits(id market.ClOrdID) bool {
-	o, ok := l.desk.Machine().Order(orders.Ref{ID: id})
+// awaits reports whether the new order was sent and has had no report.
+func (l *incarnation) awaits(id market.ClOrdID) bool {
+	o, ok := l.manager.Machine().Order(orders.Ref{ID: id})
 	return ok && slices.ContainsFunc(o.Pending, func(p orders.PendingRequest) bool { return p.Kind == 'N' && p.Evidence != "journalled" })
 }

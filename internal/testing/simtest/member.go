@@ -16,7 +16,7 @@ import (
 	"github.com/failshut/failshut/risk/risktest"
 )
 
-// member is a machine of the fleet: what no end of its process takes.
+// member is one machine in the fleet. Its state survives a process crash.
 type member struct {
 	f       *fleet
 	at      int
@@ -25,37 +25,37 @@ type member struct {
 	account market.Account
 	disk    *journal.FaultFS
 	trips   risk.MemTrips
-	replica []byte // a snapshot of the ledger of risk
+	replica []byte // snapshot of the risk ledger
 	lives   int
-	skew    int64 // of its wall clock
+	skew    int64 // wall clock offset
 
-	asleep, cutOff, linkOut int64 // instants until which it sleeps, hears nothing of the log, and nothing of the exchange
-	cutSince                int64 // when it heard of the log last, while it is cut off
-	starts                  int64 // of its next process, while there is none
+	asleep, cutOff, linkOut int64 // when the pause, partition and venue outage end
+	cutSince                int64 // when the partition began
+	starts                  int64 // when to restart after a crash
 
-	old []*wire // connections of processes that are over, which the exchange may still read
+	old []*wire // abandoned connections that the exchange may still read
 	p   *process
 }
 
-// process is a whole node but for the actors around its parts: it is driven one message at a time.
+// process is a node without its actors, driven one message at a time.
 type process struct {
-	m      *member
-	log    *journal.Log
-	risk   *risk.Desk
-	holder *risk.Holder
-	queue  []risk.Message
-	pipe   []proposal // of the holder, which go to the log one after the other
-	next   int64      // when the log takes the next one
-	seats  []*seat
-	used   map[market.Account]uint64 // the highest number of a message that each account has come to
+	m        *member
+	log      *journal.Log
+	risk     *risk.Engine
+	holder   *risk.Holder
+	queue    []risk.Message
+	pipe     []proposal // the lease holder's queued proposals
+	next     int64      // when to submit the next proposal
+	sessions []*accountSession
+	used     map[market.Account]uint64 // highest outbound sequence number per account
 
-	applied        int   // entries of the log
+	applied        int   // number of log entries applied
 	heard          int64 // when the last one was applied
 	term           uint64
 	leads          bool
 	ticks          int64
 	renews         int64
-	ends           int // hooks of the owner until the process ends at one; 0: it does not
+	ends           int // hooks left until a crash; 0 for no crash, -1 once crashed
 	causes, amends int
 }
 
@@ -66,17 +66,17 @@ func newMember(f *fleet, at int) *member {
 	}
 }
 
-// talks reports whether the node hears of the log and can propose.
-func (m *member) talks() bool { return m.awake() && m.f.now >= m.cutOff }
+// connected reports whether the node can read from and propose to the replicated log.
+func (m *member) connected() bool { return m.awake() && m.f.now >= m.cutOff }
 
 func (m *member) awake() bool { return m.p != nil && m.f.now >= m.asleep }
 
-// reading is what the clocks of the machine show.
+// reading returns the machine's clocks.
 func (m *member) reading() risk.Reading {
 	return risk.Reading{Wall: int64(started) + m.f.now + m.skew, Mono: int64(time.Hour) + m.f.now}
 }
 
-// start begins a process on what the machine has kept.
+// start starts a process from the machine's stored state.
 func (m *member) start() error {
 	m.lives++
 	p := &process{m: m, heard: -int64(time.Hour), used: map[market.Account]uint64{}}
@@ -88,13 +88,13 @@ func (m *member) start() error {
 		return err
 	}
 	if s := p.log.State(); s != journal.OK {
-		return fmt.Errorf("journal of %s is %v in life %d: %w", m.name, s, m.lives, p.log.Err())
+		return fmt.Errorf("journal of %s is %v in incarnation %d: %w", m.name, s, m.lives, p.log.Err())
 	}
 	if err := p.startRisk(); err != nil {
 		return err
 	}
 	m.p = p
-	_ = p.risk.Tell(risk.Journal{State: risk.JournalOK, Group: m.group, Epoch: p.log.Epoch()}) // kept, whoever hears it
+	_ = p.risk.Tell(risk.Journal{State: risk.JournalOK, Group: m.group, Epoch: p.log.Epoch()}) // the engine retains the message
 	return nil
 }
 
@@ -104,7 +104,7 @@ func (p *process) startRisk() error {
 	if err != nil {
 		return err
 	}
-	p.risk, err = risk.NewDesk(c, risk.Parts{
+	p.risk, err = risk.NewEngine(c, risk.Deps{
 		Nonce: uint64(m.lives), Catalogue: f.catalogue, Prices: p, Trips: &m.trips, OnTrip: p.tripped,
 		Events: risk.Events{
 			Fatal: func(err error) { f.find("%s: %v", m.name, err) },
@@ -114,7 +114,7 @@ func (p *process) startRisk() error {
 				}
 			},
 			Capacity: func(a market.Account) {
-				if s := p.seat(a); s != nil {
+				if s := p.sessionOf(a); s != nil {
 					s.inbox = append(s.inbox, orders.Capacity{})
 				}
 			},
@@ -144,24 +144,24 @@ func (p *process) startRisk() error {
 	return nil
 }
 
-// crash ends the process. Its machine keeps what was synced, and its connection what the exchange has not read.
+// crash kills the process. Synced data survives, and the exchange may still read what was sent.
 func (m *member) crash() {
 	m.f.seen["crashes"]++
 	p := m.p
-	m.p, m.starts = nil, m.f.within(mostTrouble)
-	for _, s := range p.seats {
+	m.p, m.starts = nil, m.f.within(maxFaultTime)
+	for _, s := range p.sessions {
 		s.leave()
 	}
 	m.disk.Crash([]journal.Loss{journal.LoseAll, journal.LoseTail, journal.LoseNothing}[m.f.rng.IntN(3)])
 }
 
-// Term is the newest one that the node has heard of.
+// Term returns the latest term that the node has seen.
 func (p *process) Term() uint64 { return p.term }
 
-// Propose implements risk.Log, and is not how a fleet proposes.
+// Propose implements risk.Log. It always fails; the simulation uses sharedLog.propose instead.
 func (*process) Propose(context.Context, []byte) (uint64, error) { return 0, risk.ErrNotAppended }
 
-// Price implements risk.Prices: the feeds of a node are not troubled here.
+// Price implements risk.Prices with constant, live prices.
 func (p *process) Price(i market.Instrument) (risk.Price, bool) {
 	at := slices.Index(instruments[:], i)
 	if at < 0 {
@@ -170,7 +170,7 @@ func (p *process) Price(i market.Instrument) (risk.Price, bool) {
 	return risktest.Live(mids[at], p.reading().Mono), true
 }
 
-// reading is what the process sees of the clocks.
+// reading returns the clocks as the process sees them, which Defect.Frozen can stop.
 func (p *process) reading() risk.Reading {
 	now := p.m.reading()
 	if f := p.m.f; f.cfg.Defect.Frozen && f.now < p.m.cutOff {

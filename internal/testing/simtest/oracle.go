@@ -11,62 +11,63 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// truth is the judge of a fleet. It knows what the exchange wrote into its ledger, what is on the way there, and the limits that the log
-// has. It asks no node, and believes none.
-type truth struct {
-	f       *fleet
-	stand   [fleetSize][len(instruments)]*sim.ExposureLine
-	at      map[market.ClOrdID]*sim.OrderLine // by the order's first id
-	first   map[market.ClOrdID]market.ClOrdID // of every id that left, that of its order
-	named   map[string]market.ClOrdID         // the same of the exchange's own names
-	cheap   [len(instruments)]market.Price    // the least that anything was ordered or traded at
-	ceiling []ceiling
-	look    bool // the limits may change with any entry
-	orphans bool // the log charges what a lost node may have left
-	strict  bool // in one run of four
-	moved   bool
-	shuts   []*shut
-	logged  map[string]bool // ids of latches that the log has had
+// oracle checks a fleet's exposure independently of the nodes' own accounting. It uses the
+// exchange's ledger, the messages in flight and the limits in the log.
+type oracle struct {
+	f         *fleet
+	stand     [fleetSize][len(instruments)]*sim.ExposureLine
+	at        map[market.ClOrdID]*sim.OrderLine // by the order's first id
+	first     map[market.ClOrdID]market.ClOrdID // maps each sent ID to the order's first ID
+	named     map[string]market.ClOrdID         // maps each venue order ID to the order's first ID
+	cheap     [len(instruments)]market.Price    // lowest order or trade price so far
+	ceiling   []ceiling
+	recompute bool // recompute the limits after every log entry
+	orphans   bool // the log reserves exposure for a lost node
+	strict    bool // check against granted capacity instead of limits; one run in four
+	moved     bool
+	trips     []*tripCheck
+	logged    map[string]bool // IDs of all latches ever seen in the log
 }
 
-// ceiling is one limit, in one scope that it holds for.
+// ceiling is a limit applied to one concrete scope.
 type ceiling struct {
-	risk.Limit                 // its scope is the one that is charged
-	accounts   [2]int          // from, to
-	books      [2]int          // instruments, from and to
-	cut        bool            // it is below what the log still charges there: no more than that may arise
-	near       market.Notional // nine tenths of it
+	risk.Limit                 // with its scope expanded
+	accounts   [2]int          // half-open range of account indexes
+	books      [2]int          // half-open range of instrument indexes
+	cut        bool            // the limit was lowered below current usage, so Value is that usage
+	near       market.Notional // 90% of Value
 }
 
-// reach is how far an account could still get in an instrument.
-type reach struct{ long, short market.Qty }
+// exposure is an account's worst-case long and short position in an instrument.
+type exposure struct{ long, short market.Qty }
 
-func newTruth(f *fleet) *truth {
-	return &truth{
+func newOracle(f *fleet) *oracle {
+	return &oracle{
 		f: f, at: map[market.ClOrdID]*sim.OrderLine{}, first: map[market.ClOrdID]market.ClOrdID{}, named: map[string]market.ClOrdID{},
-		cheap: mids, look: true, strict: f.cfg.Seed%4 == 0, logged: map[string]bool{},
+		cheap: mids, recompute: true, strict: f.cfg.Seed%4 == 0, logged: map[string]bool{},
 	}
 }
 
-// committed looks at the limits again where an entry may have changed them.
-func (t *truth) committed(asked bool) {
+// committed recomputes the ceilings if a log entry may have changed them.
+func (t *oracle) committed(asked bool) {
 	t.reopened()
-	if !asked && !t.look {
+	if !asked && !t.recompute {
 		return
 	}
-	t.look, t.orphans, t.moved, t.ceiling = false, false, true, t.ceiling[:0]
-	table := t.f.log.witness.Limits()
+	t.recompute, t.orphans, t.moved, t.ceiling = false, false, true, t.ceiling[:0]
+	table := t.f.log.reference.Limits()
 	for _, r := range table.Rows {
-		t.look = t.look || r.Expires != 0
+		t.recompute = t.recompute || r.Expires != 0
 		if r.Measure >= risk.MaxLongQty && r.Measure <= risk.MaxGross {
-			t.holds(r)
+			t.expand(r)
 		}
 	}
-	t.look = t.look || len(table.Rows) == 0
+	t.recompute = t.recompute || len(table.Rows) == 0
 }
 
-// holds notes every scope that a row holds for. Each account has one strategy here, and no two rows hold for one scope.
-func (t *truth) holds(r risk.LimitRow) {
+// expand adds a ceiling for each scope that r covers. It assumes one strategy per account and no
+// overlapping rows.
+func (t *oracle) expand(r risk.LimitRow) {
 	for a := range fleetSize {
 		c := ceiling{Limit: r.Limit, accounts: [2]int{0, fleetSize}}
 		if r.Scope.Account != risk.All {
@@ -89,11 +90,11 @@ func (t *truth) holds(r risk.LimitRow) {
 	}
 }
 
-// add takes a limit at its value, or at what the log still charges where it was cut below that. Under a strict judge it is always what the
-// log charges: nobody may use more than that, however far the limit is.
-func (t *truth) add(c ceiling, charges []risk.Charge) {
+// add adds a ceiling at the limit or at the usage recorded in the log, whichever is higher. In
+// strict mode it always uses the recorded usage.
+func (t *oracle) add(c ceiling, charges []risk.Charge) {
 	if t.strict {
-		c.Value, t.look = market.Notional{}, true
+		c.Value, t.recompute = market.Notional{}, true
 	}
 	for _, x := range charges {
 		if x.Scope != c.Scope {
@@ -103,17 +104,17 @@ func (t *truth) add(c ceiling, charges []risk.Charge) {
 		sum, err1 := x.Granted.Add(x.Posted)
 		sum, err2 := sum.Add(x.Orphan)
 		if err1 == nil && err2 == nil && sum.Cmp(c.Value) > 0 {
-			c.Value, c.cut, t.look = sum, !t.strict, true
+			c.Value, c.cut, t.recompute = sum, !t.strict, true
 		}
 	}
 	c.near, _ = c.Value.MulBps(9000, false)
 	t.ceiling = append(t.ceiling, c)
 }
 
-// line sees every line of the exchange's ledger.
-func (t *truth) line(l sim.Line) {
+// line processes a new line of the exchange's ledger.
+func (t *oracle) line(l sim.Line) {
 	if t.f.cfg.Trace != nil && l.At().K != "send" {
-		t.f.tell("%s", asText(l))
+		t.f.trace("%s", asText(l))
 	}
 	switch l := l.(type) {
 	case *sim.ExposureLine:
@@ -144,56 +145,57 @@ func asText(l sim.Line) []byte {
 	return b
 }
 
-func (t *truth) account(a market.Account) int {
+func (t *oracle) account(a market.Account) int {
 	return slices.IndexFunc(t.f.members, func(m *member) bool { return m.account == a })
 }
 
-func (t *truth) book(s market.Symbol) int {
+func (t *oracle) book(s market.Symbol) int {
 	return slices.IndexFunc(instruments[:], func(i market.Instrument) bool { return i.Symbol() == s })
 }
 
-// held compares what works at the exchange with what the owner of the account holds, whenever it changes.
-func (t *truth) held(l *sim.OrderLine) {
+// held checks that the order manager has reserved at least the quantity that is open at the
+// exchange.
+func (t *oracle) held(l *sim.OrderLine) {
 	m := t.placer(l.Cl0)
 	if m.p == nil || m.p.ends < 0 {
 		return
 	}
-	s := m.p.seat(l.Account)
+	s := m.p.sessionOf(l.Account)
 	if s == nil {
 		return
 	}
 	if o, _ := s.orders.Machine().Order(orders.Ref{ID: l.Cl0, OrderID: l.OID}); o.Held < l.Leaves {
-		t.f.find("line %d: %v of %s work at the exchange, and %s holds %v", l.N, l.Leaves, l.Cl0, m.name, o.Held)
+		t.f.find("line %d: %v of %s is open at the exchange, but %s reserved %v", l.N, l.Leaves, l.Cl0, m.name, o.Held)
 	}
 }
 
-// placer is the node whose journal an id is of.
-func (t *truth) placer(id market.ClOrdID) *member {
+// placer returns the node that generated the order ID.
+func (t *oracle) placer(id market.ClOrdID) *member {
 	group, _, _, _ := orders.ParseID(id)
 	return t.f.members[slices.IndexFunc(t.f.members, func(m *member) bool { return m.group == group })]
 }
 
-// applied counts an order that the exchange took, and finds one that came after its scope was confirmed shut.
-func (t *truth) applied(l *sim.RecvLine) {
+// applied counts an accepted order and reports it if a trip of its scope was already confirmed.
+func (t *oracle) applied(l *sim.RecvLine) {
 	f := t.f
 	if l.Msg == "D" {
 		f.seen["orders"]++
-		f.troubles(func(what string) { f.seen["orders while "+what]++ })
+		f.activeFaults(func(what string) { f.seen["orders while "+what]++ })
 	}
 	of := risk.Scope{Account: string(l.Account), Strategy: strategy, Instrument: instruments[t.book(l.Sym)].String()}
-	for _, s := range t.shuts {
-		if s.confirmed && s.Scope.Covers(of) && s.m == t.placer(l.Cl) && string(s.account) == of.Account && l.Qty > s.works[t.first[l.Cl]] { // other terms may lower what worked
+	for _, s := range t.trips {
+		if s.confirmed && s.Scope.Covers(of) && s.m == t.placer(l.Cl) && string(s.account) == of.Account && l.Qty > s.works[t.first[l.Cl]] { // a replace may still reduce an order
 			f.find("line %d: %s %s of %s is taken after %s was confirmed at %s", l.N, l.Msg, l.Cl, l.Account, s.Scope, s.Mode)
 		}
 	}
 }
 
-// wrote notes what is on its way.
-func (t *truth) wrote(r sim.Request) {
+// wrote records a request in flight.
+func (t *oracle) wrote(r sim.Request) {
 	t.moved = true
 	first := r.ClOrdID
 	if r.Kind == sim.ReplaceOrder {
-		if first = t.named[r.OrderID]; first == "" { // the exchange has not named it yet
+		if first = t.named[r.OrderID]; first == "" { // no venue order ID yet
 			first = t.first[r.Orig]
 		}
 	}
@@ -203,7 +205,7 @@ func (t *truth) wrote(r sim.Request) {
 	}
 }
 
-// wires are all connections on which the exchange may yet read something of an account.
+// wires returns all connections from which the exchange may still read the account's messages.
 func (f *fleet) wires(a market.Account) (out []*wire) {
 	for _, m := range f.members {
 		for _, w := range m.old {
@@ -214,21 +216,21 @@ func (f *fleet) wires(a market.Account) (out []*wire) {
 		if m.p == nil {
 			continue
 		}
-		if s := m.p.seat(a); s != nil {
+		if s := m.p.sessionOf(a); s != nil {
 			out = append(out, s.wire)
 		}
 	}
 	return out
 }
 
-// reaches is what the ledger says of an account, and what the exchange has yet to read of it at its worst.
-func (t *truth) reaches(m *member) (out [len(instruments)]reach) {
+// exposures returns an account's worst-case positions, including requests in flight.
+func (t *oracle) exposures(m *member) (out [len(instruments)]exposure) {
 	for b, l := range t.stand[m.at] {
 		if l != nil {
-			out[b] = reach{l.Pos + l.OpenBuy, l.OpenSell - l.Pos}
+			out[b] = exposure{l.Pos + l.OpenBuy, l.OpenSell - l.Pos}
 		}
 	}
-	var most map[market.ClOrdID]market.Qty // of orders with more than one request under way, how much was counted
+	var most map[market.ClOrdID]market.Qty // quantity already counted for each order
 	for _, w := range t.f.wires(m.account) {
 		for _, x := range w.out {
 			if x.asks == nil {
@@ -260,21 +262,21 @@ func (t *truth) reaches(m *member) (out [len(instruments)]reach) {
 	return out
 }
 
-// judge holds what could still arise against every limit.
-func (t *truth) judge() {
+// verify checks the worst-case exposure against every limit.
+func (t *oracle) verify() {
 	if !t.moved {
 		return
 	}
 	t.moved = false
-	var all [fleetSize][len(instruments)]reach
+	var all [fleetSize][len(instruments)]exposure
 	for i, m := range t.f.members {
-		all[i] = t.reaches(m)
+		all[i] = t.exposures(m)
 	}
 	for i := range t.ceiling {
 		c := &t.ceiling[i]
 		worst := t.worst(c, &all)
 		if worst.Cmp(c.Value) > 0 {
-			t.f.find("%s of %s could come to %s, and is %s (cut: %v)", c.Measure, c.Scope, worst, c.Value, c.cut)
+			t.f.find("%s of %s could come to %s, above the limit of %s (lowered: %v)", c.Measure, c.Scope, worst, c.Value, c.cut)
 		}
 		if !t.strict && c.accounts[1]-c.accounts[0] == fleetSize && worst.Cmp(c.near) > 0 {
 			t.f.seen["near "+c.Measure.String()]++
@@ -282,11 +284,12 @@ func (t *truth) judge() {
 	}
 }
 
-// worst is the worst case of a limit: quantities net of positions, money without netting between books, each unit at the least price there was.
-func (t *truth) worst(c *ceiling, all *[fleetSize][len(instruments)]reach) market.Notional {
+// worst returns the worst-case usage of a limit. Quantities are netted across accounts; notional
+// values are not. It uses the lowest price seen, so that a breach is a breach at any price.
+func (t *oracle) worst(c *ceiling, all *[fleetSize][len(instruments)]exposure) market.Notional {
 	var long, short, longCost, shortCost market.Notional
 	for b := c.books[0]; b < c.books[1]; b++ {
-		var sum, worth reach
+		var sum, worth exposure
 		for _, a := range all[c.accounts[0]:c.accounts[1]] {
 			sum.long, sum.short = sum.long+a[b].long, sum.short+a[b].short
 			worth.long, worth.short = worth.long+max(0, a[b].long), worth.short+max(0, a[b].short)
@@ -311,14 +314,14 @@ func (t *truth) worst(c *ceiling, all *[fleetSize][len(instruments)]reach) marke
 	}
 }
 
-func (t *truth) cost(sum market.Notional, book int, q market.Qty) market.Notional {
+func (t *oracle) cost(sum market.Notional, book int, q market.Qty) market.Notional {
 	n, err1 := market.Worth(t.cheap[book], q, market.One, false)
 	sum, err2 := sum.Add(n)
 	if err1 != nil || err2 != nil {
-		panic(fmt.Sprint("a sum of a fleet leaves its range: ", err1, err2))
+		panic(fmt.Sprint("exposure overflows: ", err1, err2))
 	}
 	return sum
 }
 
-// amount is a quantity as a limit says it.
+// amount converts a quantity to the representation that limits use.
 func amount(q market.Qty) market.Notional { return market.NotionalFromWords(int64(q)>>63, uint64(q)) }

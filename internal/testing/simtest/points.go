@@ -8,23 +8,23 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// Point is one of the numbered moments at which a node may end.
+// Point is a numbered place in order handling at which the node can crash.
 type Point struct {
 	Number int
 	Name   string
-	// Unknown says whether a run must leave a new order UNKNOWN of which nothing was heard.
+	// Unknown is how often the crash must leave an unanswered request UNKNOWN.
 	Unknown Must
-	// Replace says that the request at hand is a replace.
+	// Replace means that the crash interrupts a replace instead of a new order.
 	Replace bool
 	hook    int
-	passes  func(l *life) bool // which passes of the hook are meant; nil: all
+	passes  func(l *incarnation) bool // selects the eligible calls of the hook; nil selects all
 	wire    wireFate
-	disk    []diskFate // drawn from
-	again   bool       // in the reconciliation after another crash
+	disk    []diskFate // one is chosen at random
+	again   bool       // occurs while reconciling after an earlier crash
 	victim  func(o orders.OrderState, known bool) string
 }
 
-// stream is the second seed of a point's runs.
+// stream returns the point's random stream number.
 func (p Point) stream() uint64 {
 	if p.Replace {
 		return 100 + uint64(p.Number)
@@ -35,55 +35,54 @@ func (p Point) stream() uint64 {
 // Must says how often something has to happen.
 type Must uint8
 
-// How often. The zero value asks for nothing.
 const (
-	MustNot  Must = iota // it may
-	MustSome             // in one run at least
+	MustNot  Must = iota // not required
+	MustSome             // in at least one run
 	MustEach             // in every run
 )
 
-// wireFate is what becomes of what the node had written and the venue had not read.
+// wireFate determines which in-flight messages the venue reads after a crash.
 type wireFate uint8
 
 const (
 	wireAny   wireFate = iota // the venue reads the first few messages
-	wireCut                   // all but the last, of which it has a part
-	wireLater                 // all, once the node is gone
+	wireCut                   // all but the last, which is truncated
+	wireLater                 // all, after a delay
 	wireRead                  // all, at once
 )
 
-// diskFate is how far the disk was with what was appended.
+// diskFate is the state of pending journal writes at a crash.
 type diskFate uint8
 
 const (
-	diskNone  diskFate = iota // it had not begun
-	diskTorn                  // written and not synced: what is left of it is drawn
-	diskWhole                 // synced, and nobody told
+	diskNone  diskFate = iota // not written
+	diskTorn                  // written but not synced; a random part survives
+	diskWhole                 // synced, but the order manager was not notified
 )
 
 var anyDisk = []diskFate{diskNone, diskTorn, diskWhole}
 
-// Points gives all points of a crash, in order.
+// Points returns all crash points, in order.
 func Points() []Point {
-	report := func(l *life) bool { // the first that is heard of a new order
+	report := func(l *incarnation) bool { // the first report for a new order
 		r, ok := reportUnderWay(l)
 		return ok && l.awaits(r.ID)
 	}
-	heard := func(l *life) bool {
+	heard := func(l *incarnation) bool {
 		r, ok := reportUnderWay(l)
 		return ok && (r.Type == orders.ExecTrade || r.Type == orders.ExecNew)
 	}
-	armed := func(l *life) bool { // not withdrawn while the disk wrote
-		o, _ := l.desk.Machine().Order(orders.Ref{ID: l.victim})
+	armed := func(l *incarnation) bool { // not cancelled during the journal write
+		o, _ := l.manager.Machine().Order(orders.Ref{ID: l.victim})
 		return !slices.Contains(l.held, l.victim) && slices.ContainsFunc(o.Pending, func(p orders.PendingRequest) bool { return p.Kind == 'N' })
 	}
-	placing := func(l *life) bool { return !l.w.moves[l.victim] }
-	moving := func(l *life) bool { return l.w.moves[l.victim] && l.pends(l.victim) }
-	atOnce := func(l *life) bool { // a held one may not have left
+	placing := func(l *incarnation) bool { return !l.w.moves[l.victim] }
+	moving := func(l *incarnation) bool { return l.w.moves[l.victim] && l.isPending(l.victim) }
+	atOnce := func(l *incarnation) bool { // a held order cannot have been sent
 		p, ok := l.doing.(orders.Place)
 		return ok && !p.Held
 	}
-	asked := func(l *life) bool {
+	asked := func(l *incarnation) bool {
 		_, ok := l.doing.(orders.ReplaceOrder)
 		return ok
 	}
@@ -97,9 +96,9 @@ func Points() []Point {
 		{Number: 7, Name: "on the wire, not read", hook: orders.CrashHandedOver, passes: placing, wire: wireLater, disk: anyDisk, Unknown: MustEach, victim: isUnknown},
 		{Number: 8, Name: "taken by the venue, report not sent", hook: orders.CrashHandedOver, passes: placing, wire: wireRead, disk: anyDisk, Unknown: MustEach, victim: isUnknown},
 		{Number: 9, Name: "report received, not written", hook: orders.CrashHeard, passes: report, disk: anyDisk, Unknown: MustEach, victim: isUnknown},
-		{Number: 10, Name: "evidence written, not synced", hook: orders.CrashEvidence, passes: report, disk: []diskFate{diskNone, diskTorn}, Unknown: MustSome},
-		{Number: 11, Name: "evidence durable, risk not told", hook: orders.CrashStepped, passes: heard, disk: []diskFate{diskWhole}},
-		{Number: 12, Name: "risk told, strategy not", hook: orders.CrashPosted, passes: heard, disk: []diskFate{diskWhole}},
+		{Number: 10, Name: "report written, not synced", hook: orders.CrashEvidence, passes: report, disk: []diskFate{diskNone, diskTorn}, Unknown: MustSome},
+		{Number: 11, Name: "report durable, risk not updated", hook: orders.CrashStepped, passes: heard, disk: []diskFate{diskWhole}},
+		{Number: 12, Name: "risk updated, strategy not notified", hook: orders.CrashPosted, passes: heard, disk: []diskFate{diskWhole}},
 		{Number: 13, Name: "cancel sent, nothing written", hook: orders.CrashCancelled, disk: anyDisk},
 		{Number: 14, Name: "in reconcile, after some answers", hook: orders.CrashAnswered, passes: moreToAsk, disk: anyDisk, again: true},
 		{Number: 15, Name: "in a checkpoint", hook: orders.CrashCheckpoint, disk: anyDisk},
@@ -115,20 +114,20 @@ func Points() []Point {
 	}
 }
 
-func reportUnderWay(l *life) (orders.Report, bool) {
+func reportUnderWay(l *incarnation) (orders.Report, bool) {
 	m, ok := l.doing.(orders.Received)
 	if !ok {
 		return orders.Report{}, false
 	}
 	r, ok := m.In.(orders.Report)
-	if o, known := l.desk.Machine().Order(orders.Ref{ID: r.ID}); ok && known {
+	if o, known := l.manager.Machine().Order(orders.Ref{ID: r.ID}); ok && known {
 		l.victim = o.ID
 	}
 	return r, ok
 }
 
-// answered reports whether the owner hears the first word of a replace.
-func answered(l *life) bool {
+// answered reports whether the order manager is handling the first response to a replace.
+func answered(l *incarnation) bool {
 	m, ok := l.doing.(orders.Received)
 	if !ok {
 		return false
@@ -142,14 +141,14 @@ func answered(l *life) bool {
 	case orders.BusinessReject:
 		id = in.ID
 	}
-	if !l.w.moves[id] || !l.pends(id) {
+	if !l.w.moves[id] || !l.isPending(id) {
 		return false
 	}
 	l.victim = id
 	return true
 }
 
-func moreToAsk(l *life) bool { return l.handedOver() > 0 }
+func moreToAsk(l *incarnation) bool { return l.inFlight() > 0 }
 
 func absentOrUnknown(o orders.OrderState, known bool) string {
 	if !known {
@@ -159,14 +158,14 @@ func absentOrUnknown(o orders.OrderState, known bool) string {
 }
 
 func isUnknown(o orders.OrderState, known bool) string {
-	if known && o.Status == orders.StatusUnknown && unheard(o) {
+	if known && o.Status == orders.StatusUnknown && unacknowledged(o) {
 		return ""
 	}
 	return fmt.Sprintf("known %v, %v, pending %v, want UNKNOWN", known, o.Status, o.Pending)
 }
 
 func isMoving(o orders.OrderState, known bool) string {
-	if known && o.Status == orders.StatusUnknown && moves(o) {
+	if known && o.Status == orders.StatusUnknown && replaceInDoubt(o) {
 		return ""
 	}
 	return fmt.Sprintf("known %v, %v, pending %v, want UNKNOWN with a replace", known, o.Status, o.Pending)
@@ -179,9 +178,9 @@ func provenUnsent(o orders.OrderState, known bool) string {
 	return fmt.Sprintf("known %v, %v %s, holds %v, want REJ unsent and nothing held", known, o.Status, o.Reason, o.Held)
 }
 
-// spring makes the trap of a point: it lets the drawn number of fitting passes go by. At each, at least so many requests
-// that were handed over must be without an answer.
-func (w *world) spring(l *life, p Point, least int) {
+// armCrash makes l crash at p after skipping a random number of eligible calls. least is the
+// minimum number of requests in flight.
+func (w *world) armCrash(l *incarnation, p Point, least int) {
 	skip := w.rng.IntN(6)
 	if p.again {
 		skip = 0
@@ -190,7 +189,7 @@ func (w *world) spring(l *life, p Point, least int) {
 		if hook != p.hook || p.passes != nil && !p.passes(l) {
 			return false
 		}
-		if !p.again && (w.fills < 3 || l.handedOver() < least) {
+		if !p.again && (w.fills < 3 || l.inFlight() < least) {
 			return false
 		}
 		skip--
@@ -198,7 +197,7 @@ func (w *world) spring(l *life, p Point, least int) {
 	}
 }
 
-// Resolved counts by what orders that were UNKNOWN after a restart came to be known again.
+// Resolved counts how the orders that were UNKNOWN after a restart were resolved.
 type Resolved struct{ Found, Absent, Report, Other int }
 
 func (r *Resolved) count(m orders.Message) {
@@ -219,12 +218,12 @@ func (r *Resolved) count(m orders.Message) {
 	}
 }
 
-// Add counts what another run found.
+// Add adds the counts of o to r.
 func (r *Resolved) Add(o Resolved) {
 	r.Found, r.Absent, r.Report, r.Other = r.Found+o.Found, r.Absent+o.Absent, r.Report+o.Report, r.Other+o.Other
 }
 
-// idOf is an order's name in a finding.
+// idOf formats an order ID for a finding.
 func idOf(id market.ClOrdID) string {
 	if id == "" {
 		return "no order"

@@ -9,7 +9,7 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// wake has a node that slept decide first of all, with what it knew when it fell asleep.
+// wake resumes a paused node and makes it place orders immediately, while its state is still stale.
 func (m *member) wake() {
 	f := m.f
 	if m.asleep == 0 || f.now < m.asleep {
@@ -19,7 +19,7 @@ func (m *member) wake() {
 	if m.p == nil || f.calm {
 		return
 	}
-	for _, s := range m.p.seats {
+	for _, s := range m.p.sessions {
 		s.place()
 	}
 	if !m.p.risk.Gatez(m.p.reading(), "").Permission.Valid {
@@ -27,7 +27,7 @@ func (m *member) wake() {
 	}
 }
 
-// act has one thing happen that one actor of the node does, or the exchange for it.
+// act performs one random action of the node, or delivers one of its messages to the exchange.
 func (m *member) act() {
 	f := m.f
 	if len(m.old) > 0 && f.chance(30) {
@@ -38,11 +38,11 @@ func (m *member) act() {
 	if p == nil {
 		return
 	}
-	if len(p.seats) == 0 {
+	if len(p.sessions) == 0 {
 		p.commit()
 		return
 	}
-	s, linked := p.seats[f.rng.IntN(len(p.seats))], f.now >= m.linkOut
+	s, linked := p.sessions[f.rng.IntN(len(p.sessions))], f.now >= m.linkOut
 	if !m.awake() {
 		if linked {
 			s.wire.toVenue()
@@ -67,21 +67,21 @@ func (m *member) act() {
 	if !did && !s.handle() && !p.commit() && linked && !s.wire.toNode() {
 		s.wire.toVenue()
 	}
-	m.over()
+	m.finishCrash()
 }
 
-// over ends the process if its owner came to the point at which it ends.
-func (m *member) over() {
+// finishCrash kills the process if the order manager reached its crash hook.
+func (m *member) finishCrash() {
 	if m.p != nil && m.p.ends < 0 {
 		m.crash()
 	}
 }
 
-// within does something in which the process may end.
-func (p *process) within(do func()) {
+// catchCrash runs do and recovers from a simulated crash.
+func (p *process) catchCrash(do func()) {
 	defer func() {
 		if r := recover(); r != nil {
-			if _, ok := r.(ended); !ok {
+			if _, ok := r.(crashPanic); !ok {
 				panic(r)
 			}
 		}
@@ -89,11 +89,11 @@ func (p *process) within(do func()) {
 	do()
 }
 
-// hook ends the process within what its owner is doing.
+// hook counts down to a crash inside the order manager.
 func (p *process) hook(int) {
 	if p.ends == 1 {
 		p.ends = -1
-		panic(ended{})
+		panic(crashPanic{})
 	}
 	if p.ends > 0 {
 		p.ends--
@@ -105,15 +105,15 @@ func (p *process) commit() bool {
 		return false
 	}
 	if lsn, err := p.log.Commit(); err == nil {
-		for _, s := range p.seats {
+		for _, s := range p.sessions {
 			s.inbox = append(s.inbox, orders.Durable{LSN: lsn})
 		}
 	}
 	return true
 }
 
-// look does what is due by the clocks of the node, and brings its replica up.
-func (m *member) look() error {
+// runTimers applies new log entries and runs the node's periodic work.
+func (m *member) runTimers() error {
 	f, p := m.f, m.p
 	switch {
 	case p == nil && f.now >= m.starts:
@@ -121,16 +121,16 @@ func (m *member) look() error {
 	case !m.awake():
 		return nil
 	}
-	if m.linkOut > 0 && f.now >= m.linkOut { // both notice by now; what was written since is partly lost
+	if m.linkOut > 0 && f.now >= m.linkOut { // the outage ends with a disconnect that loses some messages
 		m.linkOut = 0
-		for _, s := range p.seats {
-			s.wire.breaks(f.rng.IntN(4), f.rng.IntN(4))
+		for _, s := range p.sessions {
+			s.wire.disconnect(f.rng.IntN(4), f.rng.IntN(4))
 		}
 	}
-	if m.talks() {
+	if m.connected() {
 		p.follow(f.rng.IntN(3))
 	}
-	if err := p.sit(); err != nil {
+	if err := p.syncSessions(); err != nil {
 		return err
 	}
 	now := p.reading()
@@ -142,21 +142,21 @@ func (m *member) look() error {
 	if tick {
 		p.ticks = now.Mono + int64(tickEvery)
 	}
-	for _, s := range p.seats {
-		s.look(now, tick)
+	for _, s := range p.sessions {
+		s.runTimers(now, tick)
 	}
-	p.hold()
-	f.truth.probe(m)
-	m.over()
+	p.runHolder()
+	f.oracle.probe(m)
+	m.finishCrash()
 	return nil
 }
 
-// follow applies what the log has, but for the newest few entries.
+// follow applies the log, leaving the replica the given number of entries behind.
 func (p *process) follow(behind int) {
 	l := p.m.f.log
 	if leads := l.leader == p.m; p.term != l.term || p.leads != leads {
 		p.term, p.leads = l.term, leads
-		_ = p.risk.Tell(risk.Leading{Term: p.term, Yes: leads}) // kept, whoever hears it
+		_ = p.risk.Tell(risk.Leading{Term: p.term, Yes: leads}) // the engine retains the message
 	}
 	for ; p.applied < len(l.entries)-behind; p.applied++ {
 		e := l.entries[p.applied]
@@ -165,8 +165,8 @@ func (p *process) follow(behind int) {
 	}
 }
 
-// hold gives the holder its messages, and the log what comes of them, one command after the other.
-func (p *process) hold() {
+// runHolder submits the next queued proposal and delivers messages to the lease holder.
+func (p *process) runHolder() {
 	f := p.m.f
 	if len(p.pipe) > 0 && f.now >= p.next {
 		x := p.pipe[0]
@@ -175,7 +175,7 @@ func (p *process) hold() {
 		p.queue = append(p.queue, f.log.propose(p.m, x))
 	}
 	if wait := p.holder.Wait(); wait > 0 && len(p.queue) == 0 {
-		p.queue = append(p.queue, risk.Wake{}) // a step early is no harm
+		p.queue = append(p.queue, risk.Wake{}) // waking early is harmless
 	}
 	for len(p.queue) > 0 {
 		x := p.queue[0]
@@ -191,18 +191,18 @@ func (p *process) hold() {
 	}
 }
 
-// tripped has everything withdrawn that a latch closes, ahead of what waits.
+// tripped puts a cancel-all at the front of the queue of each account that the latch closes.
 func (p *process) tripped(l risk.Latch) {
-	p.m.f.tell("%s is tripped: %+v", p.m.name, l)
-	for _, s := range p.seats {
+	p.m.f.trace("%s is tripped: %+v", p.m.name, l)
+	for _, s := range p.sessions {
 		if l.Mode == risk.Closed && l.Scope.Covers(risk.Scope{Account: string(s.account), Strategy: l.Scope.Strategy, Instrument: l.Scope.Instrument}) {
 			s.inbox = append([]orders.Message{orders.CancelAll{Scope: scopeOf(l.Scope), Why: "trip"}}, s.inbox...)
 		}
 	}
-	p.m.f.truth.tripped(p.m, l)
+	p.m.f.oracle.tripped(p.m, l)
 }
 
-// scopeOf is what orders know of a scope of risk.
+// scopeOf converts a risk scope to an order scope.
 func scopeOf(k risk.Scope) (s orders.Scope) {
 	for _, i := range instruments {
 		if k.Instrument == i.String() {
@@ -212,31 +212,31 @@ func scopeOf(k risk.Scope) (s orders.Scope) {
 	return s
 }
 
-// wrote holds an order that leaves against what the node can know: without an entry of the log for as long as a permission lives it has
-// none, whatever its clocks say.
+// wrote checks an outgoing order. A node that has applied no log entry for a whole lease period
+// cannot hold a valid trading lease, whatever its clocks show.
 func (p *process) wrote(r sim.Request) {
 	f := p.m.f
-	f.truth.wrote(r)
+	f.oracle.wrote(r)
 	if silent := time.Duration(f.now - p.heard); r.Kind == sim.NewOrder && silent >= permissionLives {
-		f.find("%s sends %s, and has heard nothing of the log for %v", p.m.name, r.ClOrdID, silent)
+		f.find("%s sent %s without having applied a log entry for %v", p.m.name, r.ClOrdID, silent)
 	}
 }
 
 var permissionLives = risk.DefaultConfig().Permission.TTL
 
-// decide is a strategy: mostly an order near the market, else other terms of one, or a cancel.
-func (s *seat) decide() {
+// decide acts as a strategy: it usually places an order, and sometimes replaces or cancels one.
+func (s *accountSession) decide() {
 	p := s.p
 	f := p.m.f
 	if k := f.rng.IntN(10); k < 4 {
 		if live := s.orders.Machine().Live(orders.Scope{}); len(live) > 0 {
 			of := live[f.rng.IntN(len(live))]
 			if k < 2 || len(live) > 10 {
-				s.turn(orders.CancelOrder{ID: of.ID, OrderID: of.OrderID})
+				s.dispatch(orders.CancelOrder{ID: of.ID, OrderID: of.OrderID})
 				return
 			}
 			p.amends++
-			s.turn(orders.ReplaceOrder{
+			s.dispatch(orders.ReplaceOrder{
 				ID: of.ID, OrderID: of.OrderID, Qty: market.Qty(1+f.rng.IntN(12)) * market.Unit, Decided: p.reading().Mono,
 				Cause: risk.Cause{byte(p.amends), byte(p.amends >> 8), byte(p.m.lives), 2},
 			})
@@ -246,7 +246,7 @@ func (s *seat) decide() {
 	s.place()
 }
 
-func (s *seat) place() {
+func (s *accountSession) place() {
 	p := s.p
 	f, now := p.m.f, p.reading()
 	i := f.rng.IntN(len(instruments))
@@ -255,7 +255,7 @@ func (s *seat) place() {
 		side = market.Buy
 	}
 	p.causes++
-	s.turn(orders.Place{Intent: risk.Intent{
+	s.dispatch(orders.Place{Intent: risk.Intent{
 		Cause:    risk.Cause{byte(p.causes), byte(p.causes >> 8), byte(p.m.lives), 1},
 		Strategy: strategy, Instrument: instruments[i], Side: side, Type: market.Limit, TIF: market.Day,
 		Qty: market.Qty(1+f.rng.IntN(8)) * market.Unit, Price: mids[i] + market.Price(f.rng.IntN(9)-4)*10_000_000,

@@ -9,15 +9,15 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// riskSide is the risk of one life: a desk that is shut until the real conditions hold, on a replicated log that outlives it.
+// riskSide is the risk engine and lease holder of one incarnation.
 type riskSide struct {
-	desk   *risk.Desk
+	engine *risk.Engine
 	holder *risk.Holder
 	log    risk.Log
 	queue  []risk.Message
 }
 
-// shifted makes a log in memory go on behind the entries of the lives before.
+// shifted offsets log indexes so that a new in-memory log continues after the previous one.
 type shifted struct {
 	to risk.Applier
 	by uint64
@@ -27,9 +27,9 @@ func (s shifted) Apply(index, term uint64, cmd []byte) []byte {
 	return s.to.Apply(index+s.by, term, cmd)
 }
 
-// newRisk starts the risk of a life: replica restored, the next term, a nonce of its own.
+// newRisk restores the risk engine from its snapshot, with a new term and nonce.
 func (w *world) newRisk() (*riskSide, error) {
-	d, err := risk.NewDesk(w.rules, risk.Parts{Nonce: uint64(w.lives), Catalogue: w.catalogue, Prices: w.quotes, Trips: &w.trips})
+	d, err := risk.NewEngine(w.rules, risk.Deps{Nonce: uint64(w.lives), Catalogue: w.catalogue, Prices: w.quotes, Trips: &w.trips})
 	if err != nil {
 		return nil, err
 	}
@@ -38,24 +38,24 @@ func (w *world) newRisk() (*riskSide, error) {
 			return nil, err
 		}
 	}
-	r := &riskSide{desk: d, log: risk.NewMemoryLog(shifted{d.Machine(), w.index}, uint64(w.lives))}
+	r := &riskSide{engine: d, log: risk.NewMemoryLog(shifted{d.Machine(), w.index}, uint64(w.lives))}
 	r.holder = risk.NewHolder(d, r.log, "simtest")
 	d.Post(func(m risk.Message) error { r.queue = append(r.queue, m); return nil })
 	return r, nil
 }
 
-// keepReplica is what of risk outlives a life.
+// keepReplica saves a snapshot of the risk ledger for the next incarnation.
 func (w *world) keepReplica(r *riskSide) error {
 	var b bytes.Buffer
-	if err := r.desk.Machine().Freeze()(&b); err != nil {
-		return fmt.Errorf("replica of life %d: %w", w.lives, err)
+	if err := r.engine.Machine().Freeze()(&b); err != nil {
+		return fmt.Errorf("snapshot risk ledger of incarnation %d: %w", w.lives, err)
 	}
 	w.replica = b.Bytes()
-	w.index, _ = r.desk.Machine().Applied()
+	w.index, _ = r.engine.Machine().Applied()
 	return nil
 }
 
-// run gives the holder its messages, and everything that follows from them now.
+// run delivers messages to the lease holder until the queue is empty.
 func (r *riskSide) run(now risk.Reading) {
 	for len(r.queue) > 0 {
 		m := r.queue[0]

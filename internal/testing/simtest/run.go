@@ -13,34 +13,34 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// Result is what a run showed. Findings is empty when every promise was kept.
+// Result is the outcome of Run. Findings is empty if every check passed.
 type Result struct {
-	InFlight int // requests handed over and not answered at the crash; 0: the run proves nothing
+	InFlight int // unanswered requests at the crash; 0 makes the run inconclusive
 	Unknown  int // orders UNKNOWN after the restart
-	Unheard  int // of these, new orders of which nothing was ever heard
-	Moving   int // of these, with a replace that may have left
-	Names    int // in horizon mode: names looked up at the venue, used or not
-	Used     int // of these, names of orders that the journal lost
-	Regained int // of these, orders that the venue knew
+	Unheard  int // of those, new orders without any report
+	Moving   int // of those, orders with a replace that may have been sent
+	Names    int // reserved IDs looked up at the venue (horizon mode)
+	Used     int // of those, IDs of orders that the journal lost
+	Regained int // of those, orders that the venue knew
 	Resolved Resolved
-	Lost     string // what became of the bytes that were not synced
+	Lost     string // which unsynced bytes were lost: all, tail or nothing
 	Lives    int
 	Orders   int // new orders that the venue applied
 	Replaced int // replaces that the venue applied
 	Fills    int
-	// Checkpoints is how many were made, and FromCheckpoint how many lives began at one.
+	// Checkpoints counts checkpoints written, and FromCheckpoint the restarts that loaded one.
 	Checkpoints, FromCheckpoint int
 
 	Findings []string
 	Journal  [32]byte   // hash of every byte of the journal
-	Ledger   []sim.Line // of the exchange
+	Ledger   []sim.Line // the exchange's ledger
 }
 
-// ErrNotReached is a run in which the point did not come.
+// ErrNotReached means that the run never reached its crash point.
 var ErrNotReached = errors.New("simtest: the point was not reached")
 
-// Run trades, ends the node at the point of cfg, starts it again and again until it is open, and trades on. An error is a
-// run that could not be carried out; what went wrong in it is in the findings.
+// Run trades, crashes the node at cfg.Point, restarts it and trades again. Failed checks are
+// returned as findings. An error means that the simulation could not run.
 func Run(cfg Config) (Result, error) {
 	w, err := newWorld(cfg)
 	if err != nil {
@@ -57,7 +57,7 @@ type run struct {
 	*world
 	Result
 	before [32]byte // digest at the crash
-	exact  bool     // the journal held all of it
+	exact  bool     // all state was durable, so replay must reproduce the digest
 }
 
 func (r *run) find(format string, args ...any) {
@@ -74,14 +74,14 @@ func (r *run) play() error {
 	if err := r.reach(r.cfg.Point); err != nil {
 		return err
 	}
-	victim := r.life.victim
+	victim := r.node.victim
 	if err := r.start(); err != nil {
 		return err
 	}
 	r.afterRestart(victim)
 	if r.untilOpen() {
-		r.Resolved.Add(r.life.restart.how)
-		r.Regained = r.life.restart.regained
+		r.Resolved.Add(r.node.restart.how)
+		r.Regained = r.node.restart.regained
 		if err := r.tradeOn(); err != nil {
 			return err
 		}
@@ -93,7 +93,8 @@ func (r *run) play() error {
 	return r.hash()
 }
 
-// reach ends the node at p. A point within a reconciliation needs a crash before it, and one that left enough to ask.
+// reach crashes the node at p. For a point inside reconciliation, it first causes another crash
+// that leaves several orders to reconcile.
 func (r *run) reach(p Point) error {
 	if !p.again {
 		return r.crashAt(p, 1)
@@ -113,26 +114,26 @@ func (r *run) reach(p Point) error {
 	return err
 }
 
-// crashAt lets the node work until it ends at p, with at least so many requests in flight.
+// crashAt runs the node until it crashes at p. least is the minimum number of requests in flight.
 func (r *run) crashAt(p Point, least int) error {
-	l := r.life
-	r.spring(l, p, least)
-	for n := 0; l.death == 0; n++ {
-		if n == mostActions || p.again && l.isOpen() {
+	l := r.node
+	r.armCrash(l, p, least)
+	for n := 0; l.crashedAt == 0; n++ {
+		if n == maxActions || p.again && l.isOpen() {
 			return fmt.Errorf("%w in %d actions", ErrNotReached, n)
 		}
 		r.action(!p.again)
 	}
-	r.InFlight = l.handedOver()
+	r.InFlight = l.inFlight()
 	return r.crash(p)
 }
 
-// crash ends the machine: the wire is cut, the disk keeps what it keeps, and the venue goes on.
+// crash simulates a machine failure: the connection drops and unsynced data may be lost.
 func (r *run) crash(p Point) error {
-	l := r.life
+	l := r.node
 	fate := p.disk[r.rng.IntN(len(p.disk))]
-	l.desk.Machine().Step(r.now.Mono, orders.Crash{}) // what R19 takes is not on the disk and need not be
-	r.before, r.exact = l.desk.Machine().Digest(), fate == diskWhole && p.hook != orders.CrashEvidence && p.hook != orders.CrashCancelled
+	l.manager.Machine().Step(r.now.Mono, orders.Crash{}) // recovery applies the same transition, so the digests are comparable
+	r.before, r.exact = l.manager.Machine().Digest(), fate == diskWhole && p.hook != orders.CrashEvidence && p.hook != orders.CrashCancelled
 	r.lose(l, fate)
 	if err := r.keepReplica(l.risk); err != nil {
 		return err
@@ -152,16 +153,16 @@ func (r *run) crash(p Point) error {
 	for range read {
 		dead.toVenue()
 	}
-	down := func() { _ = r.venue.Logout(session, "crash") } // of a session that is down already it says nothing
+	down := func() { _ = r.venue.Logout(session, "crash") } // does nothing if the session is already down
 	late := p.wire == wireLater
-	notice := r.rng.IntN(3) // at once, after a while, or by the next logon
+	notice := r.rng.IntN(3) // the venue notices at once, later or at the next logon
 	if notice == 0 && !late {
 		down()
 	}
-	life := r.life
-	r.life = nil
+	life := r.node
+	r.node = nil
 	r.pass(time.Duration(r.rng.IntN(1200)) * time.Millisecond)
-	r.life = life
+	r.node = life
 	for late && dead.toVenue() {
 		continue
 	}
@@ -171,15 +172,15 @@ func (r *run) crash(p Point) error {
 	return r.venue.Err()
 }
 
-// lose leaves of the journal what the disk had, and some of what it had not.
-func (r *run) lose(l *life, fate diskFate) {
+// lose crashes the disk, keeping synced data and a random part of the rest.
+func (r *run) lose(l *incarnation, fate diskFate) {
 	loss := r.rng.IntN(3)
 	r.Lost = []string{"all", "tail", "nothing"}[loss]
 	switch fate {
 	case diskNone:
 	case diskTorn:
 		r.disk.Inject(journal.Fault{Call: journal.CallSync, At: r.disk.Calls(journal.CallSync) + 1, Err: journal.ErrCrashed, Halt: true})
-		_, _ = l.log.Commit() // it ends within
+		_, _ = l.log.Commit() // fails at the injected crash
 	case diskWhole:
 		for l.log.Queued() > 0 && l.log.State() == journal.OK {
 			_, _ = l.log.Commit()
@@ -188,22 +189,22 @@ func (r *run) lose(l *life, fate diskFate) {
 	r.disk.Crash([]journal.Loss{journal.LoseAll, journal.LoseTail, journal.LoseNothing}[loss])
 }
 
-// afterRestart holds what the journal brought back against what the point promises.
+// afterRestart checks the recovered state against the expectations of the crash point.
 func (r *run) afterRestart(victim market.ClOrdID) {
-	l, p := r.life, r.cfg.Point
+	l, p := r.node, r.cfg.Point
 	r.Unknown, r.Unheard, r.Moving = l.restart.total, l.restart.unheard, l.restart.moving
 	r.Names, r.Used = l.restart.names, l.restart.used
-	r.holdsAll()
+	r.checkAllReserved()
 	if p.victim != nil {
-		o, known := l.desk.Machine().Order(orders.Ref{ID: victim})
+		o, known := l.manager.Machine().Order(orders.Ref{ID: victim})
 		if why := p.victim(o, known); why != "" {
 			r.find("%s after the restart: %s", idOf(victim), why)
 		}
 	}
 	if r.exact && l.restart.digest != r.before {
-		r.find("all was durable, and the replayed state is another")
+		r.find("replayed state differs although every record was durable")
 	}
-	for o := range l.desk.Machine().Orders() {
+	for o := range l.manager.Machine().Orders() {
 		if !o.Closed && o.Status != orders.StatusUnknown {
 			r.find("%s is %v after the restart, want it closed or UNKNOWN", o.ID, o.Status)
 		}
@@ -215,17 +216,17 @@ func (r *run) afterRestart(victim market.ClOrdID) {
 	}
 }
 
-// untilOpen lets the node work until it may trade.
+// untilOpen runs the node until it can trade.
 func (r *run) untilOpen() bool {
 	within := openWithin
-	if r.cfg.weather == losses { // questions and answers get lost or come late, and are repeated after up to 30 s
+	if r.cfg.scenario == losses { // lost status requests are retried after up to 30 s
 		within = openRough
 	}
 	end := r.now.Mono + int64(within)
-	for !r.life.isOpen() {
+	for !r.node.isOpen() {
 		if r.now.Mono > end || r.venue.Err() != nil {
-			s := r.life.desk.Status()
-			r.find("not open within %v: session %s, %d UNKNOWN, gate %+v, venue %v", within, s.Session, s.Unknown, r.life.risk.desk.Gatez(r.now, "").Why, r.venue.Err())
+			s := r.node.manager.Status()
+			r.find("not open within %v: session %s, %d UNKNOWN, gate %+v, venue %v", within, s.Session, s.Unknown, r.node.risk.engine.Gatez(r.now, "").Why, r.venue.Err())
 			return false
 		}
 		r.action(false)
@@ -233,7 +234,8 @@ func (r *run) untilOpen() bool {
 	return true
 }
 
-// tradeOn judges what was reconciled, trades, sometimes over another crash anywhere, cancels all, and judges.
+// tradeOn verifies the reconciled state, trades (sometimes through another crash) and finishes the
+// run.
 func (r *run) tradeOn() error {
 	r.resume()
 	if r.rng.IntN(3) == 0 {
@@ -257,28 +259,29 @@ func (r *run) tradeOn() error {
 	return nil
 }
 
-// resume judges what was reconciled, and has the strategy decide again what it decided last.
+// resume verifies the reconciled state and repeats the last decisions, which must not create
+// duplicates.
 func (r *run) resume() {
 	r.quiet()
-	r.judge(false)
+	r.verify(false)
 	for _, c := range r.causes[max(0, len(r.causes)-3):] {
-		if _, known := r.life.desk.Machine().ByCause(strategy, c); r.cfg.Horizon && !known {
-			continue // decisions do not outlive a process there: strategies start from positions
+		if _, known := r.node.manager.Machine().ByCause(strategy, c); r.cfg.Horizon && !known {
+			continue // horizon mode does not deduplicate decisions that the journal lost
 		}
 		r.place(c, false)
 	}
 }
 
-// finish cancels all that is live, until each order's own end is known, and judges.
+// finish cancels all orders, waits until they have ended and runs the final checks.
 func (r *run) finish() {
-	r.life.turn(orders.CancelAll{Why: "end"})
-	most := mostActions
+	r.node.dispatch(orders.CancelAll{Why: "end"})
+	most := maxActions
 	// A node that sends orders twice may never settle, so it gets no extra time.
-	if (r.cfg.weather == losses || r.cfg.weather == brokers) && !r.cfg.Defect.Resend {
+	if (r.cfg.scenario == losses || r.cfg.scenario == brokers) && !r.cfg.Defect.Resend {
 		most *= 50
 	}
 	for n := 0; ; n++ {
-		s := r.life.desk.Status()
+		s := r.node.manager.Status()
 		if s.Live == 0 && s.Unknown == 0 && s.Session == "open" {
 			break
 		}
@@ -287,14 +290,14 @@ func (r *run) finish() {
 			break
 		}
 		r.action(false)
-		for _, id := range r.life.held { // what is held is no order of the venue, and ends by a cancel of its own
-			r.life.turn(orders.CancelOrder{ID: id})
+		for _, id := range r.node.held { // held orders never reached the venue and need individual cancels
+			r.node.dispatch(orders.CancelOrder{ID: id})
 		}
-		r.life.held = nil
+		r.node.held = nil
 	}
-	r.pass(100 * time.Millisecond) // reports that a fault holds back
+	r.pass(100 * time.Millisecond) // wait for delayed reports
 	r.quiet()
-	r.judge(true)
+	r.verify(true)
 }
 
 // hash records the hash of the journal and the lines of the ledger.

@@ -9,7 +9,7 @@ import (
 	"github.com/failshut/failshut/venues/sim/ledger"
 )
 
-// settle ends every trouble, waits until all is open again, has everything cancelled, and holds what each node believes against the ledger.
+// settle ends all faults, waits for every account to reopen, cancels all orders and runs the audit.
 func (f *fleet) settle() error {
 	f.calm = true
 	for _, m := range f.members {
@@ -20,7 +20,7 @@ func (f *fleet) settle() error {
 	}
 	if ok, err := f.until(fleetOpens, f.isOpen); err != nil || !ok {
 		for _, m := range f.members {
-			for _, s := range m.seats() {
+			for _, s := range m.sessions() {
 				if !ok {
 					f.find("%s of %s is not open within %v: session %s, %d UNKNOWN, heir %v, %+v", s.account, m.name, fleetOpens, s.orders.Status().Session, s.orders.Machine().Unknown(),
 						s.orders.Status().Heir, m.p.risk.Gatez(m.reading(), "").Why)
@@ -28,22 +28,22 @@ func (f *fleet) settle() error {
 			}
 		}
 		if !ok && len(f.findings) == 0 {
-			f.find("an account is nobody's after %v", fleetOpens)
+			f.find("an account has no owner after %v", fleetOpens)
 		}
 		return err
 	}
 	for _, m := range f.members {
-		for _, s := range m.seats() {
-			s.turn(orders.CancelAll{Why: "end"})
+		for _, s := range m.sessions() {
+			s.dispatch(orders.CancelAll{Why: "end"})
 		}
 	}
 	if ok, err := f.until(fleetOpens, f.isQuiet); err != nil || !ok {
 		if !ok {
-			f.find("not all is cancelled within %v", fleetOpens)
+			f.find("orders were not all cancelled within %v", fleetOpens)
 		}
 		return err
 	}
-	if _, err := f.until(100*time.Millisecond, func() bool { return false }); err != nil { // reports that a fault holds back
+	if _, err := f.until(100*time.Millisecond, func() bool { return false }); err != nil { // wait for delayed reports
 		return err
 	}
 	if ok, err := f.until(fleetOpens, f.isQuiet); err != nil || !ok {
@@ -52,7 +52,7 @@ func (f *fleet) settle() error {
 	return f.audit()
 }
 
-// until lets the fleet work until something holds, and reports whether it came to.
+// until runs the fleet until the condition holds, and reports whether it did so in time.
 func (f *fleet) until(within time.Duration, holds func() bool) (bool, error) {
 	for end := f.now + int64(within); f.now < end && len(f.findings) == 0; {
 		if holds() {
@@ -65,15 +65,15 @@ func (f *fleet) until(within time.Duration, holds func() bool) (bool, error) {
 	return false, nil
 }
 
-// seats are those of the node's process, none while it has none.
-func (m *member) seats() []*seat {
+// sessions returns the node's account sessions, or nil while it is down.
+func (m *member) sessions() []*accountSession {
 	if m.p == nil {
 		return nil
 	}
-	return m.p.seats
+	return m.p.sessions
 }
 
-// isOpen reports whether every account trades. Whoever is in charge clears the latches meanwhile.
+// isOpen reports whether every account can trade. It also resets latches, as an operator would.
 func (f *fleet) isOpen() bool {
 	open, seats := true, 0
 	for _, m := range f.members {
@@ -84,7 +84,7 @@ func (f *fleet) isOpen() bool {
 		if len(m.p.risk.Latches()) > 0 && f.chance(5) {
 			f.reset(m)
 		}
-		for _, s := range m.seats() {
+		for _, s := range m.sessions() {
 			mode, _ := m.p.risk.Mode(s.account, m.reading())
 			open, seats = open && s.orders.Machine().Unknown() == 0 && mode == risk.Open, seats+1
 		}
@@ -92,10 +92,10 @@ func (f *fleet) isOpen() bool {
 	return open && seats == fleetSize
 }
 
-// isQuiet reports whether nothing is live or under way.
+// isQuiet reports whether there are no open orders and no messages in flight.
 func (f *fleet) isQuiet() bool {
 	for _, m := range f.members {
-		for _, s := range m.seats() {
+		for _, s := range m.sessions() {
 			if x := s.orders.Status(); x.Live > 0 || x.Unknown > 0 || len(s.inbox) > 0 || len(s.wire.in) > 0 || len(s.wire.out) > 0 {
 				return false
 			}
@@ -104,7 +104,8 @@ func (f *fleet) isQuiet() bool {
 	return true
 }
 
-// audit judges by the whole of the ledger: every order applied once, every execution counted once, nothing left open; and all replicas say the same.
+// audit checks that every order and execution counted once, that no order is open and that all
+// replicas match.
 func (f *fleet) audit() error {
 	l, err := ledger.Kept(f.kept.Kept())
 	if err != nil {
@@ -112,17 +113,17 @@ func (f *fleet) audit() error {
 	}
 	found := ledger.J1(l)
 	for _, m := range f.members {
-		for _, s := range m.seats() {
+		for _, s := range m.sessions() {
 			held, known, execs := books(s.orders.Machine())
 			found = append(found, ledger.J2(l, s.account, held)...)
 			found = append(found, ledger.J6(l, s.account)...)
-			if s.taken == 0 { // else others have heard of some orders, and executed them
+			if s.taken == 0 { // after a takeover, the node lacks the earlier history
 				found = append(found, ledger.J4(l, s.account, execs)...)
 				found = append(found, ledger.J7(l, s.account, known)...)
 			}
 		}
 		m.p.follow(0)
-		if m.p.risk.Machine().Digest() != f.log.witness.Machine().Digest() {
+		if m.p.risk.Machine().Digest() != f.log.reference.Machine().Digest() {
 			f.find("the replica of %s differs from the log", m.name)
 		}
 	}
@@ -132,7 +133,7 @@ func (f *fleet) audit() error {
 	return nil
 }
 
-// books is what a node believes of its account: positions, which orders have ended, and the executions that it counts.
+// books returns the positions, orders and execution IDs that a node has recorded.
 func books(m *orders.Machine) (held map[market.Symbol]market.Qty, known []ledger.NodeOrder, execs []string) {
 	held = map[market.Symbol]market.Qty{}
 	for _, p := range m.Positions() {

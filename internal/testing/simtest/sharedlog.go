@@ -8,16 +8,16 @@ import (
 	"github.com/failshut/failshut/risk/risktest"
 )
 
-// sharedLog is the replicated log as its nodes see it: entries that stand once a majority has them, each replica behind by as much as it
-// is, and leaders that come and go. What is proposed may be lost, come late or twice, and whoever proposed it may hear nothing of that.
+// sharedLog simulates the Raft log. It commits only while a majority is connected. Proposals can be
+// lost, delayed or duplicated, and the proposer may not learn the outcome.
 type sharedLog struct {
-	f        *fleet
-	entries  []entry
-	term     uint64
-	leader   *member // nil: there is none
-	election int64   // when there is one again
-	late     []straggler
-	witness  *risk.Desk // a replica that is never behind, and trades nothing
+	f         *fleet
+	entries   []entry
+	term      uint64
+	leader    *member // nil during an election
+	election  int64   // when the election ends
+	late      []straggler
+	reference *risk.Engine // an up-to-date replica that does not trade
 }
 
 type entry struct {
@@ -25,7 +25,7 @@ type entry struct {
 	cmd  []byte
 }
 
-// straggler is a command that nobody waits for any more, and that is committed all the same.
+// straggler is a command that commits after its proposer has given up.
 type straggler struct {
 	proposal
 	at int64
@@ -34,7 +34,7 @@ type straggler struct {
 // proposal is a command on its way to the log.
 type proposal struct {
 	risk.Proposal
-	asked bool // by a person: it may change limits or latches
+	asked bool // requested by an operator, so it may change limits or latches
 }
 
 func newSharedLog(f *fleet) (*sharedLog, error) {
@@ -44,27 +44,27 @@ func newSharedLog(f *fleet) (*sharedLog, error) {
 	}
 	c.Node = "witness"
 	l := &sharedLog{f: f, election: 1}
-	l.witness, err = risk.NewDesk(c, risk.Parts{Nonce: 1, Catalogue: f.catalogue, Prices: risktest.Quotes{}, Trips: &risk.MemTrips{}, Events: risk.Events{
-		Fatal: func(err error) { f.find("the log itself: %v", err) },
+	l.reference, err = risk.NewEngine(c, risk.Deps{Nonce: 1, Catalogue: f.catalogue, Prices: risktest.Quotes{}, Trips: &risk.MemTrips{}, Events: risk.Events{
+		Fatal: func(err error) { f.find("reference replica: %v", err) },
 	}})
 	return l, err
 }
 
-// quorum reports whether a majority of the nodes hear each other.
+// quorum reports whether a majority of the nodes is connected.
 func (l *sharedLog) quorum() bool {
 	n := 0
 	for _, m := range l.f.members {
-		if m.talks() {
+		if m.connected() {
 			n++
 		}
 	}
 	return n > fleetSize/2
 }
 
-// run has leaders elected, and takes what was proposed.
+// run holds elections and commits delayed proposals.
 func (l *sharedLog) run() {
 	f := l.f
-	if l.leader != nil && (!l.leader.talks() || !l.quorum()) {
+	if l.leader != nil && (!l.leader.connected() || !l.quorum()) {
 		l.depose()
 	}
 	if l.leader == nil && f.now >= l.election && l.quorum() {
@@ -89,7 +89,7 @@ func (l *sharedLog) depose() {
 
 func (l *sharedLog) elect() {
 	at := l.f.rng.IntN(fleetSize)
-	for !l.f.members[at].talks() {
+	for !l.f.members[at].connected() {
 		at = (at + 1) % fleetSize
 	}
 	l.term++
@@ -97,11 +97,11 @@ func (l *sharedLog) elect() {
 	l.f.seen["terms"]++
 }
 
-// propose decides what becomes of a command, and returns what its node hears of it.
+// propose picks a random outcome for a command and returns the result that the proposer sees.
 func (l *sharedLog) propose(m *member, x proposal) risk.Message {
 	f := l.f
 	k := f.rng.IntN(100)
-	if l.leader == nil || !m.talks() { // nobody takes it, which its node may not know
+	if l.leader == nil || !m.connected() { // the command is lost, but the proposer may not know that
 		if k < 50 {
 			return x.Done(0, risk.ErrNotAppended)
 		}
@@ -133,7 +133,7 @@ func (l *sharedLog) propose(m *member, x proposal) risk.Message {
 
 func (l *sharedLog) commit(x proposal) {
 	l.entries = append(l.entries, entry{l.term, x.Command})
-	answer := l.witness.Machine().Apply(uint64(len(l.entries)), l.term, x.Command)
-	l.f.tell("entry %d of term %d: %q, %s", len(l.entries), l.term, x.Command, answer)
-	l.f.truth.committed(x.asked)
+	answer := l.reference.Machine().Apply(uint64(len(l.entries)), l.term, x.Command)
+	l.f.trace("entry %d of term %d: %q, %s", len(l.entries), l.term, x.Command, answer)
+	l.f.oracle.committed(x.asked)
 }

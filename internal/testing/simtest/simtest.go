@@ -1,14 +1,8 @@
-// Package simtest runs the order side of a whole node in one thread and ends it where it hurts: the owner of an account
-// over its journal on a disk that loses what was not synced, a risk gate that opens by the real conditions, and in-process
-// order entry at the embedded exchange, which lives on. The exchange's ledger judges what the node believes.
+// Package simtest is a deterministic simulation of order handling under crashes and lost messages.
+// It runs the real order manager, journal and risk engine against the simulated exchange, and
+// checks the exchange's ledger for duplicate orders, miscounted fills and limit breaches.
 //
-// It serves P3 (one intent, one order), P4 (fills once), P1 (the worst case is never above its limit) and P9 (the same seed
-// gives the same journal) as their judge over crashes. Nothing of a life outlives it but what a machine keeps: the synced
-// part of its disk, the replicated log of risk, and what is on the wire. It reads no clock, starts no goroutine, and takes
-// every choice from the seed, so that one number repeats a run. It forgives nothing: a finding is never explained away, and
-// a run in which nothing was in flight proves nothing and says so.
-//
-// A fleet is several such nodes that share their limits through one replicated log. Its judge is the same ledger, after every step (P1, P2).
+// It reads no clock and starts no goroutine, so a seed reproduces a run exactly.
 package simtest
 
 import (
@@ -18,47 +12,48 @@ import (
 	"github.com/failshut/failshut/orders"
 )
 
-// Config is one run.
+// Config configures [Run].
 type Config struct {
 	Seed  uint64
 	Point Point
-	// Horizon has orders leave ahead of the disk, under names of blocks that are set aside.
+	// Horizon sends orders before they are durable, using IDs reserved in blocks.
 	Horizon bool
-	// Defect is built into every life of the node, to show that the judges see it. The zero value is none.
+	// Defect is injected into every incarnation of the node.
 	Defect Defect
 
-	weather weather
+	scenario scenarioKind
 }
 
-// weather is what a run is about. The zero value is a crash at a point.
-type weather uint8
+// scenarioKind selects the faults of a run. The zero value is a crash at a Point.
+type scenarioKind uint8
 
 const (
-	crashes weather = iota
-	losses          // a venue and a link that lose whatever they can
-	storms          // reports that come again and again, in every way that they can
-	brokers         // a venue with the behaviours of sim.Broker
+	crashes scenarioKind = iota
+	losses               // any message can be lost
+	storms               // reports are duplicated and replayed
+	brokers              // a venue with the behaviours of sim.Broker
 )
 
-// Defect is something broken in a node, to show that a run finds it. The zero value is none.
+// Defect is a deliberate bug, used to test that the checks detect it. The zero value injects none.
 type Defect struct {
-	// Parts changes what the owner of the account is made of, before its journal is read. Nil changes nothing.
-	Parts func(p *orders.Parts)
-	// Ear changes what the link hands to the owner. Nil changes nothing.
-	Ear func(in orders.Inbound) orders.Inbound
-	// Counter keeps the session's inbound counter apart from the evidence.
+	// Deps, if set, modifies the order manager's dependencies before the journal is replayed.
+	Deps func(p *orders.Deps)
+	// Inbound, if set, modifies each message from the venue.
+	Inbound func(in orders.Inbound) orders.Inbound
+	// Counter keeps the inbound sequence number across a crash, even if the reports were not
+	// journalled.
 	Counter bool
-	// Resend sends an order again when it is asked for and nothing was ever heard of it.
+	// Resend sends an unacknowledged order again with each status request.
 	Resend bool
-	// Ahead lets orders leave before the disk has them.
+	// Ahead sends orders before they are durable.
 	Ahead bool
-	// Frozen has the clocks of a node stand still while it hears nothing of the log. Of a fleet only.
+	// Frozen stops a node's clocks while it is partitioned. It applies only to Fleet.
 	Frozen bool
-	// Deaf has a node say that it is tripped, and trade on. Of a fleet only.
-	Deaf bool
+	// IgnoreTrips makes a node report a trip but keep trading. It applies only to Fleet.
+	IgnoreTrips bool
 }
 
-// Bounds of a run.
+// Simulation parameters.
 const (
 	account    = market.Account("A1")
 	session    = "A1"
@@ -67,17 +62,17 @@ const (
 	group      = "10"
 	journalDir = "journal"
 
-	positionLimit  = 120 * market.Unit // greatest worst case of the account, either way
-	openWithin     = 60 * time.Second  // virtual time within which a life opens
+	positionLimit  = 120 * market.Unit // maximum worst-case position, long or short
+	openWithin     = 60 * time.Second  // deadline for reopening, in virtual time
 	openRough      = 20 * time.Minute
 	step           = 2 * time.Millisecond
 	positionsEvery = 3 * time.Second
 	tickEvery      = 100 * time.Millisecond
-	mostActions    = 20_000 // of a life that waits for its point
+	maxActions     = 20_000 // limit on steps while waiting for a crash point
 	roughActions   = 100_000
 )
 
 var acme = market.MustListed("SIM", "ACME")
 
-// horizonFor draws the mode of a run that is about no point: a third of the seeds leave ahead of the disk.
+// horizonFor selects horizon mode for a third of the seeds.
 func horizonFor(seed uint64) bool { return seed%3 == 0 }

@@ -1,16 +1,15 @@
 package simtest
 
-// Storm is what a run showed in which reports come again. Findings is empty when every execution counted once.
+// Storm is the result of FillsOnce. Findings is empty if every execution counted once.
 type Storm struct {
 	Fills, Resent, Lives int
 	Findings             []string
 }
 
-// FillsOnce trades while most reports come twice, many late, some as an application replay; while the link breaks again and again,
-// and the node ends, so that the session replays what it told, now and then all of it. Then it cancels all and judges: what the node
-// counts is what the ledger says, each execution by its id.
+// FillsOnce trades through duplicated, delayed and replayed reports, disconnects and crashes. It
+// then checks that the node counted each execution in the ledger exactly once.
 func FillsOnce(seed uint64, d Defect) (Storm, error) {
-	w, err := newWorld(Config{Seed: seed, Defect: d, Horizon: horizonFor(seed), weather: storms})
+	w, err := newWorld(Config{Seed: seed, Defect: d, Horizon: horizonFor(seed), scenario: storms})
 	if err != nil {
 		return Storm{}, err
 	}
@@ -28,12 +27,12 @@ func (r *run) storm() error {
 	}
 	for range 2 {
 		for range 150 {
-			if r.rng.IntN(40) == 0 && r.life.desk.Machine().Session() != "down" {
-				r.life.wire.breaks(r.rng.IntN(4), r.rng.IntN(4))
+			if r.rng.IntN(40) == 0 && r.node.manager.Machine().Session() != "down" {
+				r.node.wire.disconnect(r.rng.IntN(4), r.rng.IntN(4))
 			}
 			r.action(true)
 		}
-		if err := r.another(); err != nil {
+		if err := r.crashAndReopen(); err != nil {
 			return err
 		}
 	}

@@ -10,15 +10,15 @@ import (
 	"github.com/failshut/failshut/venues/sim/ledger"
 )
 
-// judge holds the node against the ledger. Nothing is on its way. At the end every order is cancelled, and every execution
-// was told.
-func (r *run) judge(end bool) {
+// verify compares the node with the ledger. No message may be in flight. If end is true, it also
+// requires that no order is open and that every execution was recorded.
+func (r *run) verify(end bool) {
 	l, err := ledger.Kept(r.ledger.Kept())
 	if err != nil {
 		r.find("ledger: %v", err)
 		return
 	}
-	m := r.life.desk.Machine()
+	m := r.node.manager.Machine()
 	for _, s := range r.short {
 		r.find("%s", s)
 	}
@@ -27,13 +27,13 @@ func (r *run) judge(end bool) {
 	held, known, execs := books(m)
 	limit := map[market.Symbol]ledger.Limits{acme.Symbol(): {Long: positionLimit, Short: positionLimit}}
 	over := ledger.J3(l, account, limit)
-	found := [][]ledger.Finding{ledger.J1(l), over[:min(1, len(over))]} // it stays over for a while
-	if end || r.manner == calm || r.manner == lossy {
+	found := [][]ledger.Finding{ledger.J1(l), over[:min(1, len(over))]} // one breach spans many lines
+	if end || r.profile == calm || r.profile == lossy {
 		found = append(found, ledger.J2(l, account, held), ledger.J7(l, account, known))
 	}
 	if end {
 		found = append(found, ledger.J6(l, account))
-		if r.manner != lossy && r.manner != rough && r.cfg.weather != brokers { // an execution that is never told is made up for, and has no name of the venue
+		if r.profile != lossy && r.profile != rough && r.cfg.scenario != brokers { // executions inferred after lost reports have no venue ID
 			found = append(found, ledger.J4(l, account, execs))
 		}
 		r.once(l)
@@ -46,7 +46,8 @@ func (r *run) judge(end bool) {
 	}
 }
 
-// once finds every decision that the venue applied under two ids.
+// once reports decisions that became two orders, and orders that the venue accepted without a
+// permit.
 func (r *run) once(l *ledger.Ledger) {
 	applied := map[market.ClOrdID]bool{}
 	for _, q := range ledger.Of[*sim.RecvLine](l) {
@@ -73,18 +74,18 @@ func (r *run) once(l *ledger.Ledger) {
 			r.find("%s was applied, and no permit was given for it", id)
 		}
 	}
-	r.movedOnce(l)
+	r.replacedOnce(l)
 }
 
-// movedOnce finds every replace that the venue got twice, or that no permit was given for.
-func (r *run) movedOnce(l *ledger.Ledger) {
+// replacedOnce reports replaces that the venue received twice or without a permit.
+func (r *run) replacedOnce(l *ledger.Ledger) {
 	got := map[market.ClOrdID]bool{}
 	for _, q := range ledger.Of[*sim.RecvLine](l) {
 		if q.Msg != "G" || q.Account != account {
 			continue
 		}
 		if got[q.Cl] || !r.moves[q.Cl] {
-			r.find("replace %s came to the venue: before %v, permitted %v", q.Cl, got[q.Cl], r.moves[q.Cl])
+			r.find("venue received invalid replace %s (duplicate: %v, permitted: %v)", q.Cl, got[q.Cl], r.moves[q.Cl])
 		}
 		got[q.Cl] = true
 		if q.Fate == sim.FateApplied {
@@ -93,19 +94,20 @@ func (r *run) movedOnce(l *ledger.Ledger) {
 	}
 }
 
-// terms finds every order that works at the venue under other terms than the node knows, where it believes to know.
+// terms reports open orders whose quantity or price differs between venue and node. It skips orders
+// that are UNKNOWN or have a pending replace.
 func (r *run) terms() {
-	if r.manner != calm && r.manner != lossy {
-		return // reports are on their way, or nobody has missed them yet
+	if r.profile != calm && r.profile != lossy {
+		return // reports may be delayed, or lost without being noticed yet
 	}
 	for _, id := range slices.Sorted(maps.Keys(r.open)) {
 		o := r.open[id]
-		ours, _ := r.life.desk.Machine().Order(orders.Ref{ID: id, OrderID: o.OID})
+		ours, _ := r.node.manager.Machine().Order(orders.Ref{ID: id, OrderID: o.OID})
 		if ours.Status == orders.StatusUnknown || slices.ContainsFunc(ours.Pending, func(p orders.PendingRequest) bool { return p.Kind == 'R' }) {
 			continue
 		}
 		if ours.Total != o.Qty || ours.Limit != o.Px {
-			r.find("%s works as %v at %v, and the node knows %v at %v", o.Cl0, o.Qty, o.Px, ours.Total, ours.Limit)
+			r.find("%s is %v at %v on the venue, but %v at %v on the node", o.Cl0, o.Qty, o.Px, ours.Total, ours.Limit)
 		}
 	}
 }

@@ -5,29 +5,28 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// wire is one connection of a node with the venue: what was written by one side and not read by the other. It stands
-// between the two as a Port, and takes everything, as a socket does.
+// wire simulates a socket between node and venue as two queues of unread messages.
 type wire struct {
 	venue   sim.Port
 	session sim.SessionID
-	out     []parcel            // written by the node, in order
-	in      []parcel            // written by the venue, in order
-	wrote   func(r sim.Request) // told what the node writes; nil: nobody is
-	taken   func()              // the venue takes a logon, which ends every other connection of the session; nil: there is none
+	out     []packet            // written by the node, in order
+	in      []packet            // written by the venue, in order
+	wrote   func(r sim.Request) // optional; called for each order or replace sent
+	taken   func()              // optional; called when the venue accepts a logon
 	cut     bool
-	off     bool   // broken, and no logon since
-	unread  bool   // somebody else has the session, and no logon since: nobody reads what is written
-	conn    int    // which connection: what was written on another one is gone
-	last    uint64 // number of the last message
-	more    uint64 // messages that the gateway did not number
+	off     bool   // disconnected until the next logon
+	unread  bool   // another node took the session, so writes are discarded
+	conn    int    // connection number; replies to earlier connections are dropped
+	last    uint64 // last sequence number sent
+	more    uint64 // extra messages inserted by resend
 }
 
 var _ sim.Port = (*wire)(nil)
 
-// parcel is one message under way.
-type parcel struct {
+// packet is a message in flight.
+type packet struct {
 	read func()
-	asks *sim.Request // of an order or a replace; nil: of neither
+	asks *sim.Request // set only for orders and replaces
 }
 
 // Logon implements sim.Port.
@@ -39,10 +38,10 @@ func (w *wire) Logon(s sim.Session) error {
 			w.taken()
 		}
 		if !w.cut && conn == w.conn {
-			w.in = append(w.in, parcel{read: func() { send(r) }})
+			w.in = append(w.in, packet{read: func() { send(r) }})
 		}
 	}
-	w.write(func() { _ = w.venue.Logon(s) }) // an error is the venue's own end, and shows in its state
+	w.write(func() { _ = w.venue.Logon(s) }) // errors are reported by Venue.Err
 	return nil
 }
 
@@ -50,7 +49,7 @@ func (w *wire) Logon(s sim.Session) error {
 func (w *wire) Receive(id sim.SessionID, r sim.Request) error {
 	r.Seq += w.more
 	w.last = r.Seq
-	w.write(func() { _ = w.venue.Receive(id, r) }) // what became of it is in the ledger
+	w.write(func() { _ = w.venue.Receive(id, r) }) // the ledger records the outcome
 	if !w.unread && (r.Kind == sim.NewOrder || r.Kind == sim.ReplaceOrder) {
 		w.out[len(w.out)-1].asks = &r
 		if w.wrote != nil {
@@ -60,7 +59,7 @@ func (w *wire) Receive(id sim.SessionID, r sim.Request) error {
 	return nil
 }
 
-// resend is what no gateway does: an order once more, behind the last message.
+// resend sends an order again with a new sequence number, for Defect.Resend.
 func (w *wire) resend(n orders.New) {
 	w.more++
 	r := sim.Request{
@@ -79,18 +78,18 @@ func (w *wire) Logout(id sim.SessionID, why string) error {
 
 func (w *wire) write(read func()) {
 	if !w.unread {
-		w.out = append(w.out, parcel{read: read})
+		w.out = append(w.out, packet{read: read})
 	}
 }
 
-// echo has the venue answer behind all that was written, as a heartbeat answers a test request. It calls asked when the venue reads the
-// question, and heard when the node reads the answer.
+// echo simulates a FIX test request, queued after all earlier messages. It calls asked when the
+// venue reads it and heard when the node reads the reply.
 func (w *wire) echo(asked, heard func()) {
 	conn := w.conn
 	w.write(func() {
 		asked()
 		if !w.cut && conn == w.conn {
-			w.in = append(w.in, parcel{read: heard})
+			w.in = append(w.in, packet{read: heard})
 		}
 	})
 }
@@ -101,7 +100,7 @@ func (w *wire) toVenue() bool { return one(&w.out) }
 // toNode lets the node read the oldest message.
 func (w *wire) toNode() bool { return one(&w.in) }
 
-func one(queue *[]parcel) bool {
+func one(queue *[]packet) bool {
 	q := *queue
 	if len(q) == 0 {
 		return false
@@ -111,9 +110,9 @@ func one(queue *[]parcel) bool {
 	return true
 }
 
-// breaks ends the connection and leaves the node alive: the venue reads the first few messages, the node too, and the rest is
-// lost. Both notice.
-func (w *wire) breaks(read, heard int) {
+// disconnect drops the connection. The venue still receives up to read messages and the node up to
+// heard messages; the rest are lost.
+func (w *wire) disconnect(read, heard int) {
 	if w.off {
 		return
 	}
@@ -122,9 +121,9 @@ func (w *wire) breaks(read, heard int) {
 		w.toVenue()
 	}
 	w.out, w.in = nil, w.in[:min(heard, len(w.in))]
-	_ = w.venue.Logout(w.session, "wire") // it says so on its end, which the node reads last
+	_ = w.venue.Logout(w.session, "wire") // the node reads this logout last
 	w.conn++
 }
 
-// sever ends the connection with the node: nothing of the venue arrives any more.
+// sever stops all delivery to the node.
 func (w *wire) sever() { w.cut, w.in = true, nil }

@@ -16,7 +16,8 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// world is what no crash of the node ends: exchange, clock, disk, the replicated log of risk, and what the run remembers.
+// world is the state that survives a node crash: exchange, clock, disk, risk ledger and test
+// records.
 type world struct {
 	cfg       Config
 	rng       *rand.Rand
@@ -28,32 +29,32 @@ type world struct {
 	quotes    risktest.Quotes
 	rules     risk.Config
 	trips     risk.MemTrips
-	replica   []byte // of the ledger of risk, as the last life left it
-	index     uint64 // of its last entry
+	replica   []byte // snapshot of the risk ledger at the last crash
+	index     uint64 // last log index in the snapshot
 
 	lives   int
-	life    *life
+	node    *incarnation
 	causes  []risk.Cause
 	ids     map[risk.Cause][]market.ClOrdID   // every id that a decision was journalled under
-	given   map[market.ClOrdID]bool           // every one of them, those of replaces too
-	moves   map[market.ClOrdID]bool           // those of replaces
-	open    map[market.ClOrdID]*sim.OrderLine // what works at the venue, by the order's first id
-	short   []string                          // where the node held less than worked at the venue
-	again   []market.ClOrdID                  // those that were given twice
-	manner  manner
+	given   map[market.ClOrdID]bool           // all assigned IDs, including replaces
+	moves   map[market.ClOrdID]bool           // IDs of replaces
+	open    map[market.ClOrdID]*sim.OrderLine // open orders at the venue, by first ID
+	short   []string                          // findings where the node reserved less than was open
+	again   []market.ClOrdID                  // IDs that were assigned twice
+	profile faultProfile
 	onDoubt orders.BlockUnknown
-	level   bool // owners hear what is held CLOSED; without it what works at the venue outlives a restart
+	level   bool // report CLOSED scopes to the order manager, which then cancels open orders after a restart
 	fills   int
 
-	checkpoints int   // that were made
-	began       int   // lives that began at one
-	broken      error // what a checkpoint met that it must not
+	checkpoints int   // checkpoints written
+	began       int   // restarts from a checkpoint
+	broken      error // checkpoint errors
 	moved       int   // replaces decided
 
-	told      []orders.Report         // every report that reached the node, in a storm
-	resent    int                     // how often one of them was told again
-	compared  int                     // how often an order at the venue was held against the owner's
-	ambiguous map[market.ClOrdID]byte // requests of which it was not known what became of them, by their kind
+	told      []orders.Report         // reports available for redelivery
+	resent    int                     // reports redelivered
+	compared  int                     // order comparisons between venue and node
+	ambiguous map[market.ClOrdID]byte // the kind of each request whose outcome was unknown
 
 	broker        sim.Broker
 	finished      map[market.ClOrdID]*sim.OrderLine // the last line of each finished order, by its first ID
@@ -79,7 +80,7 @@ func newWorld(cfg Config) (*world, error) {
 	if w.catalogue, err = market.NewCatalogue([]market.Contract{contract}); err != nil {
 		return nil, err
 	}
-	if w.rules, err = rules(cfg.weather == losses); err != nil {
+	if w.rules, err = rules(cfg.scenario == losses); err != nil {
 		return nil, err
 	}
 	engine, err := sim.NewEngine(w.exchange(contract))
@@ -94,7 +95,8 @@ func newWorld(cfg Config) (*world, error) {
 	return w, w.venue.Open(started)
 }
 
-// rules are wide but for the position of the account, so that risk refuses now and then. Unknown orders are admitted or not.
+// rules returns a risk config in which only the position limit is tight. If unknown is true,
+// trading may continue while orders are UNKNOWN.
 func rules(unknown bool) (risk.Config, error) {
 	c := risktest.Config(risk.Entitlement{Account: account, Strategies: []string{strategy}, Instruments: []market.Instrument{acme}})
 	most, err := market.ParseNotional(positionLimit.String())
@@ -109,7 +111,7 @@ func rules(unknown bool) (risk.Config, error) {
 	return c, err
 }
 
-// exchange draws what differs between venues: what the end of a session does, and how badly reports behave.
+// exchange returns a venue config with random cancel-on-disconnect behaviour and report faults.
 func (w *world) exchange(c market.Contract) sim.Config {
 	cfg := sim.DefaultConfig()
 	cfg.Seed, cfg.Dedupe, cfg.MarkEvery = w.cfg.Seed, sim.DedupeNone, 0
@@ -122,33 +124,33 @@ func (w *world) exchange(c market.Contract) sim.Config {
 	cfg.Sessions = []sim.SessionConfig{s}
 	cfg.Flow = sim.DefaultFlow()
 	cfg.Flow.Rate, cfg.Flow.TradeShareBps = 50, 5000
-	w.manner, w.level = manner(w.rng.IntN(3)), w.rng.IntN(2) == 0
-	switch w.cfg.weather {
+	w.profile, w.level = faultProfile(w.rng.IntN(3)), w.rng.IntN(2) == 0
+	switch w.cfg.scenario {
 	case crashes:
 	case losses:
-		w.manner = rough
+		w.profile = rough
 	case storms:
-		w.manner = stormy
+		w.profile = stormy
 	case brokers:
-		w.manner, w.broker = calm, w.drawBroker()
+		w.profile, w.broker = calm, w.drawBroker()
 		cfg.Broker, cfg.Flow.Rate = w.broker, 10
 	}
-	cfg.Faults = w.manner.faults(session)
+	cfg.Faults = w.profile.faults(session)
 	return cfg
 }
 
-// manner is how badly a venue's reports behave. In every manner some come twice.
-type manner int
+// faultProfile selects the venue's message faults. Every profile duplicates some reports.
+type faultProfile int
 
 const (
-	calm   manner = iota
-	late          // some are held back, and overtaken
-	lossy         // some are never sent
-	rough         // any message of either side may be lost
-	stormy        // most come twice, many late
+	calm   faultProfile = iota
+	late                // some reports are delayed and reordered
+	lossy               // some reports are never sent
+	rough               // any message of either side may be lost
+	stormy              // half are duplicated and a quarter delayed
 )
 
-func (m manner) faults(of sim.SessionID) []sim.Fault {
+func (m faultProfile) faults(of sim.SessionID) []sim.Fault {
 	on := sim.FaultOn{Session: of}
 	f := []sim.Fault{{ID: "twice", Kind: sim.DupExec, On: on, When: sim.FaultWhen{P: sim.Certain / 8}}}
 	switch m {
@@ -177,7 +179,7 @@ func (w *world) wall() market.Timestamp { return market.Timestamp(w.now.Wall) }
 
 func (w *world) quote() { w.quotes[acme] = risktest.Live(100*1_000_000_000, w.now.Mono) }
 
-// pass moves every clock. The venue does what is due, and so does the node, if there is one.
+// pass advances virtual time and runs the timers of the venue and the node.
 func (w *world) pass(d time.Duration) {
 	for end := w.now.Mono + int64(d); w.now.Mono < end; {
 		by := min(int64(step), end-w.now.Mono)
@@ -189,17 +191,17 @@ func (w *world) pass(d time.Duration) {
 			if !ok || int64(at) > w.now.Wall {
 				break
 			}
-			_ = w.venue.Tick(market.Timestamp(w.now.Wall)) // its error stays with it, and ends the run
+			_ = w.venue.Tick(market.Timestamp(w.now.Wall)) // errors are reported by Venue.Err
 		}
-		if w.life != nil {
-			w.life.look()
+		if w.node != nil {
+			w.node.runTimers()
 		}
 	}
 }
 
-// action is one thing that happens next, drawn from the seed. The strategy decides only if it trades.
+// action performs one random step. The strategy acts only if trades is true.
 func (w *world) action(trades bool) {
-	l, did := w.life, false
+	l, did := w.node, false
 	switch w.rng.IntN(12) {
 	case 0, 1:
 		did = l.wire.toVenue()
@@ -215,8 +217,8 @@ func (w *world) action(trades bool) {
 			did = true
 		}
 	default:
-		// Runs about lost answers are about the age of evidence, and need no disk beside it.
-		did = w.cfg.weather != losses && (l.making != nil || w.rng.IntN(8) == 0) && l.checkpoint()
+		// Checkpoints are irrelevant to the lost-message scenario.
+		did = w.cfg.scenario != losses && (l.making != nil || w.rng.IntN(8) == 0) && l.checkpoint()
 	}
 	if !did {
 		w.intervene()
@@ -224,26 +226,26 @@ func (w *world) action(trades bool) {
 	}
 }
 
-// quiet lets everything that is on its way arrive, without time passing.
+// quiet delivers all messages in flight without advancing time.
 func (w *world) quiet() {
-	l := w.life
-	for l.death == 0 && (l.wire.toVenue() || l.wire.toNode() || l.handle() || l.commit()) {
+	l := w.node
+	for l.crashedAt == 0 && (l.wire.toVenue() || l.wire.toNode() || l.handle() || l.commit()) {
 		continue
 	}
 }
 
-// decide is the strategy: a small order near the market, other terms of one, a cancel, or a held order let go.
+// decide acts as a strategy: it places, replaces, cancels or releases an order.
 func (w *world) decide() {
-	l := w.life
-	live := l.desk.Machine().Live(orders.Scope{})
+	l := w.node
+	live := l.manager.Machine().Live(orders.Scope{})
 	switch k := w.rng.IntN(8); {
 	case k == 0 && len(l.held) > 0:
 		id := l.held[0]
 		l.held = l.held[1:]
-		l.turn(orders.Release{ID: id})
+		l.dispatch(orders.Release{ID: id})
 	case len(live) > 0 && (k < 3 || len(live) > 10):
 		of := live[w.rng.IntN(len(live))]
-		l.turn(orders.CancelOrder{ID: of.ID, OrderID: of.OrderID})
+		l.dispatch(orders.CancelOrder{ID: of.ID, OrderID: of.OrderID})
 	case len(live) > 0 && k < 5:
 		w.replace(live[w.rng.IntN(len(live))])
 	default:
@@ -258,10 +260,10 @@ func (w *world) place(c risk.Cause, held bool) {
 		TIF: []market.TIF{market.Day, market.Day, market.IOC}[w.rng.IntN(3)], Qty: market.Qty(1+w.rng.IntN(20)) * market.Unit,
 		Price: market.Price(9_996+w.rng.IntN(9)) * 10_000_000, Decided: w.now.Mono, DecidedWall: market.Timestamp(w.now.Wall),
 	}
-	w.life.turn(orders.Place{Intent: in, Held: held})
+	w.node.dispatch(orders.Place{Intent: in, Held: held})
 }
 
-// replace asks for more or less of an order, at another price or at its own.
+// replace changes an order's quantity, and usually its price.
 func (w *world) replace(of orders.Ref) {
 	w.moved++
 	v := orders.ReplaceOrder{
@@ -271,11 +273,10 @@ func (w *world) replace(of orders.Ref) {
 	if w.rng.IntN(3) > 0 {
 		v.Price = market.Price(9_996+w.rng.IntN(9)) * 10_000_000
 	}
-	w.life.turn(v)
+	w.node.dispatch(v)
 }
 
-// line sees every line of the exchange's ledger as it is written, and holds the node against it: whatever works at the venue
-// is held by the owner of the account, in full, at that moment.
+// line checks each new line of the exchange's ledger against the node's reservations.
 func (w *world) line(l sim.Line) {
 	o, ok := l.(*sim.OrderLine)
 	if !ok || o.Account != account {
@@ -286,35 +287,35 @@ func (w *world) line(l sim.Line) {
 		delete(w.open, o.Cl0)
 		w.finished[o.Cl0] = o
 	}
-	w.holds(o)
+	w.checkReserved(o)
 }
 
-// holds compares what the owner holds of an order with what works at the venue.
-func (w *world) holds(o *sim.OrderLine) {
-	if w.life == nil || w.life.desk == nil || w.life.death != 0 {
+// checkReserved checks that the order manager has reserved at least the order's open quantity.
+func (w *world) checkReserved(o *sim.OrderLine) {
+	if w.node == nil || w.node.manager == nil || w.node.crashedAt != 0 {
 		return
 	}
 	w.compared++
-	ours, _ := w.life.desk.Machine().Order(orders.Ref{ID: o.Cl0, OrderID: o.OID})
-	if w.cfg.Horizon && isName(ours) { // how large it is nobody knows: what the life that is over was granted stays charged, whole
-		if w.life.risk.desk.Gatez(w.now, "").Open {
-			w.short = append(w.short, fmt.Sprintf("line %d: %v of %s work at the venue, and the gate is open before it was found", o.N, o.Leaves, o.Cl0))
+	ours, _ := w.node.manager.Machine().Order(orders.Ref{ID: o.Cl0, OrderID: o.OID})
+	if w.cfg.Horizon && isReservedID(ours) { // its size is unknown, so the gate must stay closed
+		if w.node.risk.engine.Gatez(w.now, "").Open {
+			w.short = append(w.short, fmt.Sprintf("line %d: %v of %s is open at the venue, but the gate opened before it was found", o.N, o.Leaves, o.Cl0))
 		}
 		return
 	}
 	if ours.Held < o.Leaves {
-		w.short = append(w.short, fmt.Sprintf("line %d: %v of %s work at the venue, and %v are held", o.N, o.Leaves, o.Cl0, ours.Held))
+		w.short = append(w.short, fmt.Sprintf("line %d: %v of %s is open at the venue, but %v is reserved", o.N, o.Leaves, o.Cl0, ours.Held))
 	}
 }
 
-// holdsAll compares all that works at the venue.
-func (w *world) holdsAll() {
+// checkAllReserved runs checkReserved on every open order.
+func (w *world) checkAllReserved() {
 	for _, id := range slices.Sorted(maps.Keys(w.open)) {
-		w.holds(w.open[id])
+		w.checkReserved(w.open[id])
 	}
 }
 
-// journalled notes under which id a decision went into the journal.
+// journalled records the ID assigned to a decision.
 func (w *world) journalled(in *risk.Intent) {
 	if in.Amends.Order == "" {
 		w.ids[in.Cause] = append(w.ids[in.Cause], in.ID)
@@ -327,12 +328,12 @@ func (w *world) journalled(in *risk.Intent) {
 	w.given[in.ID] = true
 }
 
-// at says when and in which life something was found.
+// at describes the current incarnation and time for a finding.
 func (w *world) at() string {
-	return "life " + strconv.Itoa(w.lives) + " at " + fmt.Sprint(time.Duration(w.now.Wall-int64(started)))
+	return "incarnation " + strconv.Itoa(w.lives) + " at " + fmt.Sprint(time.Duration(w.now.Wall-int64(started)))
 }
 
-// block is how many names an owner sets aside at once: few, so that they are used up between a crash and the next.
+// block returns the number of IDs reserved at once. It is small so that runs use several blocks.
 func (w *world) block() int {
 	if !w.cfg.Horizon {
 		return 0
