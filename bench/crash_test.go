@@ -45,7 +45,7 @@ func crashToReady(b *testing.B, how string) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	child := supervision.DefaultChild("c", func(_ context.Context, b *supervision.Birth) error {
+	child := supervision.DefaultChild("c", func(_ context.Context, b *supervision.StartContext) error {
 		_, err := supervision.Spawn(b, starter{make(chan time.Time, 1)}, actors.WithBox(mailbox.One(16, mailbox.Reject)))
 		return err
 	})

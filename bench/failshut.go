@@ -149,7 +149,7 @@ func (f Failshut) Open(ctx context.Context, s load.Setup) (load.Receiver, error)
 func (f Failshut) OpenSuspended(ctx context.Context, s load.Setup) (load.Receiver, func() error, error) {
 	var life *actors.Life
 	r, err := f.receiver(s, func(sys *actors.System) (l *actors.Life, err error) {
-		life, err = sys.Begin(actors.Birth{Name: "receiver", Class: "bench"})
+		life, err = sys.Begin(actors.StartOptions{Name: "receiver", Class: "bench"})
 		return life, err
 	})
 	if err != nil {
@@ -185,7 +185,7 @@ func (f Failshut) receiver(s load.Setup, begin func(*actors.System) (*actors.Lif
 
 func (r *failshut) Senders(n int, f func(int, load.Sender)) error {
 	name := actors.Name("senders" + strconv.FormatUint(r.senderGroups.Add(1), 10))
-	l, err := r.sys.Begin(actors.Birth{Name: name})
+	l, err := r.sys.Begin(actors.StartOptions{Name: name})
 	if err != nil {
 		return err
 	}

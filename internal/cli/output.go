@@ -213,6 +213,7 @@ var labels = map[string]string{
 	"permission": "lease", "rss_bytes": "peak memory", "seed_hash": "initial limits hash",
 	"seed_hash_differs": "initial limits differ", "shut_at": "closed at", "unknown": "unknown orders",
 	"unstopped": "failed to stop", "use": "type", "whole": "complete", "why": "reasons", "zombies": "failed to stop",
+	"a second": "ops/s", "floor": "noise floor", "wanted": "target",
 }
 
 // label returns the heading for a JSON field. It drops a unit suffix because the value shows the unit.

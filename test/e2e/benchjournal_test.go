@@ -30,7 +30,7 @@ func TestBenchJournal(t *testing.T) {
 		t.Errorf("%+v: want one fdatasync a batch, and how long a record took", *j)
 	}
 	r = run(short("--threshold", "achieved<=0")...)
-	for _, want := range []string{"bare fdatasync", "RECORDS/S", "WANTED", "durable records a second"} {
+	for _, want := range []string{"bare fdatasync", "RECORDS/S", "TARGET", "durable records per second"} {
 		if !strings.Contains(r.stdout, want) {
 			t.Errorf("the table lacks %q:\n%s", want, r.stdout)
 		}

@@ -48,7 +48,7 @@ func TestBenchPathOfOrders(t *testing.T) {
 		})
 	}
 	r := run(path("--restart", "--threshold", "p99<=1")...)
-	if r.code != int(failshut.ExitVerification) || !strings.Contains(r.stdout, "WANTED") {
+	if r.code != int(failshut.ExitVerification) || !strings.Contains(r.stdout, "TARGET") {
 		t.Errorf("%v: want exit %d and a table with what is wanted", r, failshut.ExitVerification)
 	}
 	for _, wrong := range [][]string{
