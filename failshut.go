@@ -53,4 +53,4 @@ func Run(args []string, stdout, stderr io.Writer, defs ...strategy.Def) int {
 
 // World returns the test runner for package strategytest. It runs a strategy in a real node on a
 // virtual clock, and fills its orders against the order book that the test supplies.
-func World() strategy.Trials { return backtest.TestRunner{Tapes: &backtest.RecordingCache{}} }
+func World() strategy.Trials { return backtest.TestRunner{Cache: &backtest.RecordingCache{}} }

@@ -169,7 +169,7 @@ func pause(ctx context.Context, d time.Duration) error {
 func (c DeskConfig) inject(ctx context.Context, r *rig, failure failureCase) (stop func()) {
 	n := r.demo.Node()
 	if failure.quorum {
-		n.LogIs(rejectingLog{term: 1})
+		n.SetReplicatedLog(rejectingLog{term: 1})
 	}
 	if failure.disk {
 		r.disk.broken.Store(true)

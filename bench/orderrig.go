@@ -129,9 +129,9 @@ func (c DeskConfig) openRig(ctx context.Context) (*rig, error) {
 	r.demo, err = daemon.OpenDemo(ctx, daemon.DemoConfig{
 		Node: nodeFile, Venue: venueFile, Defs: c.Defs, Seed: 1, Listen: "127.0.0.1:0", Dir: filepath.Join(r.dir, "data"),
 		Log: slog.New(slog.DiscardHandler), Metrics: func(*node.Node) http.Handler { return http.NotFoundHandler() },
-		Said: func(string, ...any) {}, Disk: r.disk,
+		Progress: func(string, ...any) {}, Disk: r.disk,
 		Change: func(p *nodeplan.Plan) {
-			p.Orders.Mode, p.Orders.TTL, p.CancelsCut = c.Mode, time.Minute, false
+			p.Orders.Mode, p.Orders.TTL, p.CancelOnDisconnect = c.Mode, time.Minute, false
 			p.Rate, p.Risk.Controls.VenueRate = config.Rate{}, 0 // unlimited
 			p.Journal.Segment, p.Supervision.Watchdogs, p.Disk = 64*config.MiB, config.Timeouts{}, config.DiskWatch{}
 		},
@@ -240,7 +240,7 @@ func callHook[V any](hook *atomic.Pointer[func(V)], v V) {
 func (r *rig) open() bool {
 	n := r.demo.Node()
 	quote, _ := n.Board.Read(benchInstrument) // the gate can open before the feed has synchronized
-	return quote.State == feeds.Live && n.Account(benchAccount).Session == "open" && n.Desk.Gatez(n.Now(), "").Open
+	return quote.State == feeds.Live && n.Account(benchAccount).Session == "open" && n.Risk.Gatez(n.Now(), "").Open
 }
 
 // until polls a condition every millisecond until it holds or waitTimeout expires.
@@ -253,7 +253,7 @@ func (r *rig) until(ctx context.Context, what string, is func() bool) error {
 				why = e.Reason
 			}
 			return fmt.Errorf("%w: timed out waiting for %s (account status %+v, gate blocked by %+v, last refusal %s)",
-				errRig, what, n.Account(benchAccount), n.Desk.Gatez(n.Now(), "").Why, why)
+				errRig, what, n.Account(benchAccount), n.Risk.Gatez(n.Now(), "").Why, why)
 		}
 		select {
 		case <-ctx.Done():

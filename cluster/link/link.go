@@ -142,7 +142,7 @@ func loopback(addr string) bool {
 type Link struct {
 	cfg        Config
 	log        *slog.Logger
-	certs      *certs.Papers // nil without TLS
+	certs      *certs.Bundle // nil without TLS
 	listener   net.Listener
 	ctx        context.Context // cancelled when the link closes or fails
 	end        context.CancelFunc

@@ -134,7 +134,7 @@ func (svc *Service) AddMember(ctx context.Context, r control.MemberRequest) (any
 // RemoveMember asks the leader to remove a node. It rejects a node that owns accounts, which may
 // have orders at the venue.
 func (svc *Service) RemoveMember(ctx context.Context, r control.LeaveRequest) (any, error) {
-	if owned := svc.n.Desk.Owned(r.ID); len(owned) > 0 {
+	if owned := svc.n.Risk.Owned(r.ID); len(owned) > 0 {
 		return nil, control.Precondition("OWNS_ACCOUNTS", "cannot remove node %s while it owns the accounts %v", r.ID, owned)
 	}
 	return svc.change(r.ID, r.Expect, func(m *cluster.Node, seen uint64) error { return m.Remove(ctx, r.ID, seen) },

@@ -67,7 +67,7 @@ func (svc *Service) Limits(scope string) (any, error) {
 			return nil, usageError(err)
 		}
 	}
-	table := svc.n.Desk.Limits()
+	table := svc.n.Risk.Limits()
 	a := LimitsResponse{Schema: "failshut.limits/1", Revision: table.Revision, Term: table.Term, Index: table.Index, Limits: []limitRow{}}
 	for _, r := range table.Rows {
 		if scope != "" && !r.Scope.MayHold(of) {
@@ -108,7 +108,7 @@ func (svc *Service) SetLimit(ctx context.Context, r control.LimitRequest) (any, 
 		return svc.wouldSet(limit, expect)
 	}
 	answer := make(chan risk.LimitResult, 1)
-	err = svc.n.Desk.Tell(risk.SetLimit{
+	err = svc.n.Risk.Tell(risk.SetLimit{
 		Request: risk.LimitRequest{Limit: limit, Reason: r.Reason, By: by(r.Who, r.By), Who: r.Person, Expect: expect, For: time.Duration(r.ForMS) * time.Millisecond},
 		Done: func(x risk.LimitResult) {
 			select {
@@ -138,7 +138,7 @@ func (svc *Service) SetLimit(ctx context.Context, r control.LimitRequest) (any, 
 // checkLimitScope rejects a new limit whose scope has an unknown name. A misspelt limit would
 // appear to be applied but restrict nothing.
 func (svc *Service) checkLimitScope(l risk.Limit) error {
-	if _, there, _ := svc.n.Desk.Limits().Loosens(l); there {
+	if _, there, _ := svc.n.Risk.Limits().Loosens(l); there {
 		return nil
 	}
 	k := l.Scope
@@ -155,7 +155,7 @@ func (svc *Service) checkLimitScope(l risk.Limit) error {
 
 // wouldSet evaluates a dry run against the local replica.
 func (svc *Service) wouldSet(limit risk.Limit, expect uint64) (any, error) {
-	table := svc.n.Desk.Limits()
+	table := svc.n.Risk.Limits()
 	old, had, loosens := table.Loosens(limit)
 	if expect != 0 && expect != table.Revision {
 		return nil, svc.limitRejected(limit, risk.ErrStaleRevision)
@@ -170,7 +170,7 @@ func (svc *Service) wouldSet(limit risk.Limit, expect uint64) (any, error) {
 // limitRejected converts the ledger's rejection of a limit change to an API error.
 func (svc *Service) limitRejected(limit risk.Limit, err error) error {
 	if errors.Is(err, risk.ErrStaleRevision) {
-		err = fmt.Errorf("%w: the current revision is %d", err, svc.n.Desk.Limits().Revision)
+		err = fmt.Errorf("%w: the current revision is %d", err, svc.n.Risk.Limits().Revision)
 	}
 	return refusedBy(fmt.Errorf("%s %s: %w", limit.Scope, limit.Measure, err))
 }

@@ -122,7 +122,7 @@ func (svc *Service) resolveFilter(of, strategy, symbol string) ([]*node.Account,
 		return svc.n.OwnedAccounts(), i, nil
 	}
 	a := svc.n.AccountOf(market.Account(of))
-	if a == nil || !svc.n.Desk.Here(a.ID()) {
+	if a == nil || !svc.n.Risk.Here(a.ID()) {
 		return nil, i, notFound("account %q is not owned by this node", of)
 	}
 	return []*node.Account{a}, i, nil

@@ -64,7 +64,7 @@ func (svc *Service) Poison() any {
 }
 
 // PoisonResult is the result of releasing or discarding a quarantined item.
-type PoisonEnded struct {
+type PoisonResult struct {
 	Schema string `json:"schema"`
 	ID     string `json:"id"`
 	State  string `json:"state"`
@@ -84,7 +84,7 @@ func (svc *Service) Release(r control.PoisonRequest) (any, error) {
 		return nil, control.Precondition("precondition", "%s is outdated market data and cannot be released; discard it", r.ID)
 	}
 	if svc.n.ReleaseEvent(id, "id", r.ID, "by", by(r.Who, r.By), "reason", r.Reason) {
-		return PoisonEnded{"failshut.poison.ended/1", r.ID, "released"}, nil
+		return PoisonResult{"failshut.poison.ended/1", r.ID, "released"}, nil
 	}
 	return nil, noPoison(r.ID)
 }
@@ -99,7 +99,7 @@ func (svc *Service) Discard(r control.PoisonRequest) (any, error) {
 		return nil, err
 	}
 	svc.n.Log().Warn("quarantined item discarded", "event", "discard", "id", r.ID, "by", by(r.Who, r.By), "reason", r.Reason)
-	return PoisonEnded{"failshut.poison.ended/1", r.ID, "discarded"}, nil
+	return PoisonResult{"failshut.poison.ended/1", r.ID, "discarded"}, nil
 }
 
 func (svc *Service) discard(kind string, id uint64, text string) error {

@@ -52,7 +52,7 @@ func (svc *Service) Reset(ctx context.Context, r control.ResetRequest) (any, err
 		return nil, err
 	}
 	answer := make(chan risk.ResetResult, 1)
-	err = svc.n.Desk.Tell(risk.Reset{
+	err = svc.n.Risk.Tell(risk.Reset{
 		Request: risk.ResetRequest{Scope: scope, IDs: r.Trips, Reason: r.Reason, By: by(r.Who, r.By), Who: r.Person, Expect: expect},
 		Done: func(x risk.ResetResult) {
 			select {
@@ -88,7 +88,7 @@ func refusedBy(err error) error {
 func (svc *Service) whyNot(r control.ResetRequest, err error) error {
 	switch {
 	case errors.Is(err, risk.ErrStaleRevision):
-		return fmt.Errorf("%w: expect is %s, but the current revision is %d", err, r.Expect, svc.n.Desk.Gatez(svc.n.Now(), "").Revision)
+		return fmt.Errorf("%w: expect is %s, but the current revision is %d", err, r.Expect, svc.n.Risk.Gatez(svc.n.Now(), "").Revision)
 	case errors.Is(err, risk.ErrUnknownLatch) && len(r.Trips) > 0:
 		return fmt.Errorf("%w: found none of %q in scope %s; list active trips with failshut gate or /gatez", err, r.Trips, r.Scope)
 	case errors.Is(err, risk.ErrUnknownLatch):
@@ -98,7 +98,7 @@ func (svc *Service) whyNot(r control.ResetRequest, err error) error {
 }
 
 func (svc *Service) resetResponse(scope risk.Scope, x risk.ResetResult) ResetResponse {
-	g := svc.n.Desk.Gatez(svc.n.Now(), "")
+	g := svc.n.Risk.Gatez(svc.n.Now(), "")
 	a := ResetResponse{
 		Schema: "failshut.reset/1", Scope: scope, Cleared: x.Cleared, Remaining: x.Remain, Mode: g.Mode, WaitingFor: g.Why,
 		Revision: x.Revision, Index: x.Index, Approval: approvalOf(x.Pending),

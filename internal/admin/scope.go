@@ -17,7 +17,7 @@ func (svc *Service) knows(account string) bool {
 // whyNotCovered explains why this node trades nothing in a scope, or returns "" if it does trade
 // there. A trip of such a scope would appear confirmed without closing anything.
 func (svc *Service) whyNotCovered(k risk.Scope) string {
-	if k.Account != risk.All && !svc.n.Desk.Here(market.Account(k.Account)) {
+	if k.Account != risk.All && !svc.n.Risk.Here(market.Account(k.Account)) {
 		return fmt.Sprintf("scope %s: this node owns no account %q", k, k.Account)
 	}
 	if err := svc.checkNames(k, svc.n.Plan().Risk.Controls.Entitlements); err != nil {

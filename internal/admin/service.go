@@ -31,11 +31,11 @@ func New(n *node.Node, metrics http.Handler) *Service {
 var _ control.Node = (*Service)(nil)
 
 // Readiness returns the state of each top-level component.
-func (svc *Service) Readiness() []control.Part {
-	var out []control.Part
+func (svc *Service) Readiness() []control.Component {
+	var out []control.Component
 	for _, name := range []string{node.ControlPath, node.JournalPath, node.ClusterPath, node.RiskPath, node.VenuesPath, node.FeedsPath, node.StrategiesPath} {
 		e, ok := svc.readinessEntry(name)
-		part := control.Part{Name: name, State: "not started"}
+		part := control.Component{Name: name, State: "not started"}
 		if ok {
 			part.Ready, part.State = e.Ready, e.Status.String()
 			if e.Ready {
@@ -84,7 +84,7 @@ func (svc *Service) Gatez(scope *string) (any, bool, error) {
 			return nil, false, errors.New(why)
 		}
 	}
-	b := svc.n.Desk.Gatez(svc.n.Now(), one)
+	b := svc.n.Risk.Gatez(svc.n.Now(), one)
 	return gateResponse{"failshut.gate/1", b}, b.Open, nil
 }
 

@@ -84,13 +84,13 @@ func (svc *Service) Status() any {
 		a.Ready = a.Ready && p.Ready
 	}
 	a.Cluster.Leader, a.Cluster.Term = n.Leader()
-	if s := n.Desk.Status(); s != nil {
+	if s := n.Risk.Status(); s != nil {
 		a.Incarnation, a.Cluster.AppliedIndex, a.SeedDiffers = s.Incarnation, s.Index, s.SeedDiffers
 	}
 	now := n.Now()
 	for _, acc := range n.OwnedAccounts() {
 		s := acc.Status()
-		mode, _ := n.Desk.Mode(acc.ID(), now)
+		mode, _ := n.Risk.Mode(acc.ID(), now)
 		out := accountStatus{
 			Account: acc.ID(), Owner: n.Plan().Node, Venue: n.Plan().Venue, Session: s.Session, Mode: mode.String(),
 			LiveOrders: s.Live, UnknownOrders: s.Unknown, Positions: []positionStatus{},
@@ -111,7 +111,7 @@ func (svc *Service) Status() any {
 		a.Feeds = append(a.Feeds, svc.feedStatus(c.Instrument, now.Mono))
 	}
 	for _, s := range n.Plan().Strategies {
-		if !n.Desk.Here(s.Account) {
+		if !n.Risk.Here(s.Account) {
 			continue
 		}
 		a.Strategies = append(a.Strategies, svc.strategyStatus(s))

@@ -19,7 +19,7 @@ func (svc *Service) Trip(r control.TripRequest) (func(context.Context) (any, boo
 		return nil, &control.Problem{Status: http.StatusBadRequest, Code: "usage", Message: err.Error(), Exit: 2}
 	}
 	at := svc.n.Now()
-	latch, err := svc.n.Desk.Trip(risk.TripRequest{Scope: scope, Mode: mode, By: by(r.Who, r.By), Reason: r.Reason}, at)
+	latch, err := svc.n.Risk.Trip(risk.TripRequest{Scope: scope, Mode: mode, By: by(r.Who, r.By), Reason: r.Reason}, at)
 	if err != nil && !errors.Is(err, risk.ErrTripNotKept) {
 		return nil, err
 	}
@@ -29,7 +29,7 @@ func (svc *Service) Trip(r control.TripRequest) (func(context.Context) (any, boo
 	return func(ctx context.Context) (any, bool) {
 		nodes := svc.n.AwaitTrip(ctx, latch, at)
 		if nodes[0].State == node.TripConfirmed {
-			svc.n.Desk.Confirm(latch.ID)
+			svc.n.Risk.Confirm(latch.ID)
 		}
 		a := svc.tripResponse(latch, nodes)
 		return a, a.State == node.TripConfirmed

@@ -28,7 +28,7 @@ import (
 // recorded market data.
 type TestRunner struct {
 	Log   *slog.Logger
-	Tapes *RecordingCache // if nil, each test reads its recording again
+	Cache *RecordingCache // if nil, each test reads its recording again
 }
 
 // Try implements strategy.Trials.
@@ -83,7 +83,7 @@ func newTestRun(ctx context.Context, cfg strategy.Trial, w TestRunner) (*testRun
 	t := &testRun{cfg: cfg, names: map[market.ClOrdID]risk.Cause{}, logger: w.Log, disk: journal.NewMemFS(cfg.Seed)}
 	t.log = newEventLog(&t.lines)
 	if cfg.Recording != nil {
-		if err := t.record(ctx, w.Tapes); err != nil {
+		if err := t.record(ctx, w.Cache); err != nil {
 			return nil, err
 		}
 	}
@@ -258,7 +258,7 @@ func (t *testRun) doubt(e orders.Event) {
 // doubts returns the conditions that currently make trading i unsafe.
 func (t *testRun) doubts(i market.Instrument) strategy.Doubts {
 	a := t.node.ConfiguredAccounts()[0]
-	mode, _ := t.node.Desk.Mode(a.ID(), t.node.Now())
+	mode, _ := t.node.Risk.Mode(a.ID(), t.node.Now())
 	q, known := t.node.Board.Read(i)
 	return strategy.Doubts{
 		GateShut: mode != risk.Open && mode != risk.ReduceOnly, NotLive: !known || q.Tradable() != nil, Unknown: len(t.unknown) > 0,

@@ -22,9 +22,9 @@ type Set struct {
 	Authorities *x509.CertPool  // nil if no CA file is configured
 }
 
-// Papers is a reloadable TLS certificate with its key and trusted CAs. Only Open and Renew read the
+// Bundle is a reloadable TLS certificate with its key and trusted CAs. Only Open and Renew read the
 // files. It is safe for concurrent use.
-type Papers struct {
+type Bundle struct {
 	files   Files
 	now     func() time.Time
 	current atomic.Pointer[Set]
@@ -32,8 +32,8 @@ type Papers struct {
 
 // Open loads the files. It accepts an expired certificate, because a node without its admin API
 // could not be told to stop trading.
-func Open(files Files, now func() time.Time) (*Papers, error) {
-	p := &Papers{files: files, now: now}
+func Open(files Files, now func() time.Time) (*Bundle, error) {
+	p := &Bundle{files: files, now: now}
 	first, err := files.read()
 	if err != nil {
 		return nil, err
@@ -43,14 +43,14 @@ func Open(files Files, now func() time.Time) (*Papers, error) {
 }
 
 // Shown returns the certificates currently in use.
-func (p *Papers) Shown() *Set { return p.current.Load() }
+func (p *Bundle) Shown() *Set { return p.current.Load() }
 
 // Now returns the time used for validity checks.
-func (p *Papers) Now() time.Time { return p.now() }
+func (p *Bundle) Now() time.Time { return p.now() }
 
 // Renew reloads the files and reports whether they changed. On error, the previous certificates
 // stay in use.
-func (p *Papers) Renew() (changed bool, err error) {
+func (p *Bundle) Renew() (changed bool, err error) {
 	next, err := p.files.read()
 	if err != nil {
 		return false, err
@@ -68,7 +68,7 @@ func (p *Papers) Renew() (changed bool, err error) {
 }
 
 // validNow reports whether c is within its validity period.
-func (p *Papers) validNow(c *x509.Certificate) bool {
+func (p *Bundle) validNow(c *x509.Certificate) bool {
 	now := p.now()
 	return !now.Before(c.NotBefore) && !now.After(c.NotAfter)
 }
@@ -76,7 +76,7 @@ func (p *Papers) validNow(c *x509.Certificate) bool {
 // Keep calls Renew each time wait returns, until wait fails, and logs each change. It logs an error
 // only on its second consecutive occurrence, because the files are briefly inconsistent while they
 // are replaced.
-func (p *Papers) Keep(ctx context.Context, wait func(context.Context) error, log *slog.Logger) error {
+func (p *Bundle) Keep(ctx context.Context, wait func(context.Context) error, log *slog.Logger) error {
 	last, said := "", false
 	for {
 		if err := wait(ctx); err != nil {
@@ -100,7 +100,7 @@ func (p *Papers) Keep(ctx context.Context, wait func(context.Context) error, log
 
 // DaysLeft returns the number of whole days until the certificate expires, negative if it has
 // expired.
-func (p *Papers) DaysLeft() int {
+func (p *Bundle) DaysLeft() int {
 	left := p.current.Load().Own.Leaf.NotAfter.Sub(p.now())
 	return int(math.Floor(left.Hours() / 24))
 }

@@ -58,7 +58,7 @@ func (f *clientFlags) dial() (*control.Client, error) {
 		token = strings.TrimSpace(config.Text(b))
 	}
 	client, err := control.DialTLS(addr, token, f.files)
-	if errors.Is(err, control.ErrPapers) {
+	if errors.Is(err, control.ErrCertFiles) {
 		return nil, withExit(ExitFailure, err)
 	}
 	return client, withExit(ExitUsage, err)

@@ -127,7 +127,7 @@ func (c *cli) clusterInit(name, data string, join bool) error {
 	}
 	dir := dataDir(data, name, f)
 	switch err := daemon.InitCluster(f, dir, filepath.Dir(name), join, c.now()); {
-	case errors.Is(err, cluster.ErrFounded), errors.Is(err, datadir.ErrUsed), errors.Is(err, datadir.ErrLocked):
+	case errors.Is(err, cluster.ErrFounded), errors.Is(err, datadir.ErrNotEmpty), errors.Is(err, datadir.ErrLocked):
 		return withExit(ExitPrecondition, err)
 	case errors.Is(err, cluster.ErrIdentity), errors.Is(err, cluster.ErrConfig):
 		return withExit(ExitConfig, err)

@@ -126,7 +126,7 @@ func (c *cli) demo(ctx context.Context, f demoFlags) error {
 	metrics, hooks := node.NewMetrics()
 	d, err := daemon.OpenDemo(ctx, daemon.DemoConfig{
 		Node: nodeFile, Venue: venueFile, Defs: c.defs, Seed: f.seed, Listen: f.listen, Dir: dir, Log: c.log(),
-		Metrics: metrics, Hooks: hooks, Said: c.progressf,
+		Metrics: metrics, Hooks: hooks, Progress: c.progressf,
 	})
 	if err != nil && stoppedBy(ctx, err) {
 		c.progressf("interrupted during startup: %v", err)
@@ -162,7 +162,7 @@ func demoError(a daemon.DemoSummary, ran time.Duration) error {
 	case len(a.Differences) > 0:
 		return exitAfterOutput(ExitVerification, "final consistency check failed: "+strings.Join(a.Differences, "; "))
 	case a.Result.Code != supervision.CodeOrderly:
-		return exitAfterOutput(a.Result.Code, describeShutdown(a.Result, a.Unheard))
+		return exitAfterOutput(a.Result.Code, describeShutdown(a.Result, a.Missed))
 	case a.Fills == 0 && ran >= 10*time.Second:
 		return exitAfterOutput(ExitFailure, "no order was filled during the demo")
 	}

@@ -77,7 +77,7 @@ func (c *cli) feedProxy(ctx context.Context, f proxyFlags) error {
 	signals := notifySignals()
 	defer signals.stop()
 	p, err := simserver.OpenFeedProxy(ctx, simserver.FeedProxyConfig{
-		Links: links, Interface: f.iface, Script: script, Seed: f.seed, Control: f.control, Told: c.printFault, Log: c.log(), Said: c.progressf,
+		Links: links, Interface: f.iface, Script: script, Seed: f.seed, Control: f.control, OnFault: c.printFault, Log: c.log(), Progress: c.progressf,
 	})
 	switch {
 	case err != nil && stoppedBy(ctx, err):

@@ -93,7 +93,7 @@ func describeShutdown(r supervision.Result, unreconciled []string) string {
 func startupError(err error) error {
 	var locked *journal.LockedError
 	switch {
-	case errors.Is(err, datadir.ErrLocked), errors.Is(err, datadir.ErrUsed), errors.As(err, &locked):
+	case errors.Is(err, datadir.ErrLocked), errors.Is(err, datadir.ErrNotEmpty), errors.As(err, &locked):
 		return withExit(ExitPrecondition, err)
 	}
 	return withExit(ExitFailure, err)

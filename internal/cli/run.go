@@ -87,7 +87,7 @@ func (c *cli) runNode(ctx context.Context, f runFlags) error {
 	metrics, hooks := node.NewMetrics()
 	d, err := daemon.Open(ctx, daemon.Config{
 		File: file, Venue: venue, Defs: c.defs, Dir: dir, Folder: filepath.Dir(f.file),
-		Log: c.logAs(file.Node.Node.Log), Metrics: metrics, Hooks: hooks, Said: c.progressf,
+		Log: c.logAs(file.Node.Node.Log), Metrics: metrics, Hooks: hooks, Progress: c.progressf,
 	})
 	switch {
 	case err != nil && stoppedBy(ctx, err):
@@ -95,7 +95,7 @@ func (c *cli) runNode(ctx context.Context, f runFlags) error {
 		return nil // startup was rolled back before any trading
 	case errors.Is(err, cluster.ErrNotFounded):
 		return withExit(ExitPrecondition, fmt.Errorf("%w; for a new node, run `failshut cluster init --config %s` first", err, f.file))
-	case errors.Is(err, cluster.ErrIdentity), errors.Is(err, cluster.ErrConfig), errors.Is(err, nodeplan.ErrKind), errors.Is(err, control.ErrPapers):
+	case errors.Is(err, cluster.ErrIdentity), errors.Is(err, cluster.ErrConfig), errors.Is(err, nodeplan.ErrKind), errors.Is(err, control.ErrCertFiles):
 		return withExit(ExitConfig, err)
 	case err != nil:
 		return startupError(err)

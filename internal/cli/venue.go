@@ -73,7 +73,7 @@ func (c *cli) runVenue(ctx context.Context, f venueFlags, file *config.Exchange)
 	defer signals.stop()
 	defer ignoreReloadSignals()()
 	v, err := simserver.OpenVenue(ctx, simserver.VenueConfig{
-		File: file, Dir: filepath.Dir(f.file), Ledger: f.ledger, Log: c.logAs(file.Venue.Log), Said: c.progressf,
+		File: file, Dir: filepath.Dir(f.file), Ledger: f.ledger, Log: c.logAs(file.Venue.Log), Progress: c.progressf,
 	})
 	switch {
 	case err != nil && stoppedBy(ctx, err):

@@ -25,7 +25,7 @@ import (
 // Trip activates the kill switch and returns without waiting for the venues. The returned confirm
 // function waits for their confirmation, or returns the current state when its context ends.
 type Node interface {
-	Readiness() []Part
+	Readiness() []Component
 	Gatez(scope *string) (body any, open bool, err error) // a nil scope means the whole node
 	Status() any
 	Tree(q TreeQuery) (any, error)
@@ -52,7 +52,7 @@ type Node interface {
 }
 
 // Component is the readiness of one top-level component, as shown by /readyz.
-type Part struct {
+type Component struct {
 	Name  string
 	Ready bool
 	State string // description for verbose output

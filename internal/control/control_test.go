@@ -33,8 +33,8 @@ type node struct {
 	entered chan struct{} // when set, told by each reset that waits and each slow trip that does
 }
 
-func (n *node) Readiness() []control.Part {
-	return []control.Part{{Name: "control", Ready: true, State: "ok"}, {Name: "risk", Ready: n.open, State: "starting 2.1s"}}
+func (n *node) Readiness() []control.Component {
+	return []control.Component{{Name: "control", Ready: true, State: "ok"}, {Name: "risk", Ready: n.open, State: "starting 2.1s"}}
 }
 
 func (n *node) Gatez(scope *string) (any, bool, error) {

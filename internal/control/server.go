@@ -56,7 +56,7 @@ func New(cfg Config, node Node) *Server {
 	return s
 }
 
-// NewWithHandler returns a Server for an arbitrary handler, with the admin API's timeouts and shutdown
+// Serving returns a Server for an arbitrary handler, with the admin API's timeouts and shutdown
 // behaviour.
 func Serving(h http.Handler, log *slog.Logger) *Server {
 	return &Server{cfg: Config{Log: log}, handler: h}

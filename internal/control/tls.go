@@ -12,30 +12,30 @@ import (
 type Files = certs.Files
 
 // ErrCertFiles reports invalid TLS certificate files.
-var ErrPapers = certs.ErrPapers
+var ErrCertFiles = certs.ErrPapers
 
 // ServerTLS holds the TLS certificates of a listener.
-type Papers struct{ *certs.Papers }
+type ServerTLS struct{ *certs.Bundle }
 
 // LoadServerTLS loads a listener's certificates. If files.CA is set, clients must present a
 // certificate signed by it.
-func OpenPapers(files Files, now func() time.Time) (*Papers, error) {
+func LoadServerTLS(files Files, now func() time.Time) (*ServerTLS, error) {
 	p, err := certs.Open(files, now)
 	if err != nil {
 		return nil, err
 	}
-	return &Papers{p}, nil
+	return &ServerTLS{p}, nil
 }
 
 // NewListener wraps l in TLS. Each handshake uses the most recently loaded certificates.
-func (p *Papers) Guard(l net.Listener) net.Listener {
+func (p *ServerTLS) NewListener(l net.Listener) net.Listener {
 	c := baseTLSConfig()
 	c.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return p.config(), nil }
 	return tls.NewListener(l, c)
 }
 
 // config returns a TLS configuration with the current certificates.
-func (p *Papers) config() *tls.Config {
+func (p *ServerTLS) config() *tls.Config {
 	shown, c := p.Shown(), baseTLSConfig()
 	c.Time, c.Certificates = p.Now, []tls.Certificate{shown.Own}
 	if shown.Authorities != nil {

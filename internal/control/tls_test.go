@@ -25,7 +25,7 @@ func long() time.Time { return time.Now().AddDate(1, 0, 0) }
 func past() time.Time { return time.Now().AddDate(0, 0, -1) }
 
 // guarded serves a node over TLS on loopback for the length of the test. Each handshake that comes to nothing is told.
-func guarded(t *testing.T, files control.Files, cfg control.Config) (addr string, papers *control.Papers, strangers <-chan struct{}) {
+func guarded(t *testing.T, files control.Files, cfg control.Config) (addr string, papers *control.ServerTLS, strangers <-chan struct{}) {
 	t.Helper()
 	l, err := control.ListenTCP("127.0.0.1:0")
 	if err != nil {
@@ -35,9 +35,9 @@ func guarded(t *testing.T, files control.Files, cfg control.Config) (addr string
 }
 
 // guardedAt is guarded on a listener of the test's.
-func guardedAt(t *testing.T, l net.Listener, files control.Files, cfg control.Config) (addr string, papers *control.Papers, strangers <-chan struct{}) {
+func guardedAt(t *testing.T, l net.Listener, files control.Files, cfg control.Config) (addr string, papers *control.ServerTLS, strangers <-chan struct{}) {
 	t.Helper()
-	papers, err := control.OpenPapers(files, time.Now)
+	papers, err := control.LoadServerTLS(files, time.Now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +45,7 @@ func guardedAt(t *testing.T, l net.Listener, files control.Files, cfg control.Co
 	cfg.Stranger = func() { told <- struct{}{} }
 	ctx, cancel := context.WithCancel(t.Context())
 	served := make(chan error, 1)
-	go func() { served <- control.New(cfg, &node{}).Serve(ctx, papers.Guard(l), time.Second) }()
+	go func() { served <- control.New(cfg, &node{}).Serve(ctx, papers.NewListener(l), time.Second) }()
 	t.Cleanup(func() {
 		cancel()
 		if err := <-served; err != nil {

@@ -18,8 +18,8 @@ import (
 type AdminServer struct {
 	Socket string // path of the unix socket
 	Mode   os.FileMode
-	Listen string          // TCP listen address
-	Papers *control.Papers // nil for plain HTTP
+	Listen string             // TCP listen address
+	TLS    *control.ServerTLS // nil for plain HTTP
 	Access control.Config
 	Bound  func(name, addr string) // called with each listener's address; may be nil
 }
@@ -42,8 +42,8 @@ func ControlChild(d AdminServer, node control.Node) supervision.Child {
 			return err
 		}
 		d.Listen = tcp.Addr().String()
-		if d.Papers != nil {
-			tcp = d.Papers.Guard(tcp)
+		if d.TLS != nil {
+			tcp = d.TLS.NewListener(tcp)
 		}
 		for name, l := range map[string]net.Listener{"socket": socket, "admin": tcp} {
 			b.Run(func(ctx context.Context, _ actors.Outside) error { return server.Serve(ctx, l, requestGrace) })
@@ -88,7 +88,7 @@ func rolesOf(words []string) []control.Role {
 
 // loadAdminTLS loads the admin API's certificate, resolving paths against folder. It returns nil if
 // TLS is off.
-func loadAdminTLS(t config.TLS, folder string, now func() time.Time) (*control.Papers, error) {
+func loadAdminTLS(t config.TLS, folder string, now func() time.Time) (*control.ServerTLS, error) {
 	at := nodeplan.TLSFiles(t, folder)
 	files := control.Files{Cert: at.Cert, Key: at.Key}
 	switch t.Mode {
@@ -98,5 +98,5 @@ func loadAdminTLS(t config.TLS, folder string, now func() time.Time) (*control.P
 	default:
 		return nil, nil
 	}
-	return control.OpenPapers(files, now)
+	return control.LoadServerTLS(files, now)
 }

@@ -42,17 +42,17 @@ func checkVenueKind(f, exchange *config.File) error {
 
 // Config configures a live node. InitCluster must have initialized its data directory.
 type Config struct {
-	File    *config.File // validated node config
-	Venue   *config.File // config of the in-process exchange; only for kind sim
-	Defs    strategy.Defs
-	Dir     string // the data directory
-	Folder  string // base directory for certificate and secret paths
-	Log     *slog.Logger
-	Metrics func(*node.Node) http.Handler
-	Hooks   node.Hooks                       // called in addition to the daemon's own hooks
-	Said    func(format string, args ...any) // prints progress messages
-	Change  func(*nodeplan.Plan)             // lets tests modify the plan; may be nil
-	Disk    journal.FS                       // holds the journal; nil means the OS file system
+	File     *config.File // validated node config
+	Venue    *config.File // config of the in-process exchange; only for kind sim
+	Defs     strategy.Defs
+	Dir      string // the data directory
+	Folder   string // base directory for certificate and secret paths
+	Log      *slog.Logger
+	Metrics  func(*node.Node) http.Handler
+	Hooks    node.Hooks                       // called in addition to the daemon's own hooks
+	Progress func(format string, args ...any) // prints progress messages
+	Change   func(*nodeplan.Plan)             // lets tests modify the plan; may be nil
+	Disk     journal.FS                       // holds the journal; nil means the OS file system
 }
 
 // Summary describes a finished run of a node.
@@ -153,7 +153,7 @@ func (d *Daemon) open(ctx context.Context, seed uint64) error {
 	err = d.openNode(ctx, plan, nodeOptions{
 		File: d.cfg.File, Dir: d.cfg.Dir, Raft: raft, Disk: disk, Seed: seed, Listen: admin.Listen, Socket: admin.Socket, TLS: shown,
 		Decisions: supervision.Journal{Dir: filepath.Join(d.cfg.Dir, "supervision"), Node: plan.Node, Size: int64(j.Size), Files: j.Files},
-		Log:       d.cfg.Log, Metrics: d.cfg.Metrics, Hooks: d.hooks(), Progress: d.cfg.Said,
+		Log:       d.cfg.Log, Metrics: d.cfg.Metrics, Hooks: d.hooks(), Progress: d.cfg.Progress,
 	})
 	if err == nil {
 		d.journal = d.node.JournalEpoch()
@@ -166,7 +166,7 @@ func (d *Daemon) hooks() node.Hooks {
 	decided, fatal, mode := h.Tree.Decision, h.Fatal, h.Mode
 	h.Mode = func(k risk.Scope, from, to risk.Mode, why risk.Code) {
 		if k == risk.Firm && from != to {
-			d.cfg.Said("gate: %s", to)
+			d.cfg.Progress("gate: %s", to)
 		}
 		if mode != nil {
 			mode(k, from, to, why)

@@ -33,7 +33,7 @@ type DemoConfig struct {
 	Log         *slog.Logger
 	Metrics     func(*node.Node) http.Handler
 	Hooks       node.Hooks                       // called in addition to the demo's own hooks
-	Said        func(format string, args ...any) // prints progress messages
+	Progress    func(format string, args ...any) // prints progress messages
 	Change      func(*nodeplan.Plan)             // lets tests modify the plan; may be nil
 	Disk        journal.FS                       // holds the journal; nil means the OS file system
 }
@@ -53,7 +53,7 @@ type DemoSummary struct {
 	// Differences lists the inconsistencies that fail the demo. Missed lists position differences
 	// after an unclean stop, when the node may not have received the last fills.
 	Differences []string           `json:"-"`
-	Unheard     []string           `json:"-"`
+	Missed      []string           `json:"-"`
 	Result      supervision.Result `json:"-"`
 }
 
@@ -119,7 +119,7 @@ func (d *Demo) open(ctx context.Context) error {
 	}
 	return d.openNode(ctx, plan, nodeOptions{
 		File: d.cfg.Node, Dir: d.cfg.Dir, Raft: node.Membership{Config: raft}, Disk: d.disk(), Seed: d.cfg.Seed, Listen: d.cfg.Listen, Decisions: d.decisions(plan),
-		Log: d.cfg.Log, Metrics: d.cfg.Metrics, Hooks: d.hooks(), Progress: d.cfg.Said,
+		Log: d.cfg.Log, Metrics: d.cfg.Metrics, Hooks: d.hooks(), Progress: d.cfg.Progress,
 	})
 }
 
@@ -191,7 +191,7 @@ func (d *Demo) onOrderEvent(o node.OrderEvent) {
 			ms := d.sys.Now().Sub(d.started).Milliseconds()
 			d.summary.FirstFillMS = &ms
 			e := o.Event
-			d.cfg.Said("first fill after %d ms: %s %s %s at %s", ms, e.Side, e.LastQty, e.Instrument, e.LastPx)
+			d.cfg.Progress("first fill after %d ms: %s %s %s at %s", ms, e.Side, e.LastQty, e.Instrument, e.LastPx)
 		}
 	default:
 	}
@@ -245,7 +245,7 @@ func (d *Demo) verify(truth *ledger.Ledger) {
 	a := &d.summary
 	positions := &a.Differences
 	if a.Result.Code != supervision.CodeOrderly {
-		positions = &a.Unheard
+		positions = &a.Missed
 	}
 	a.Differences = node.AppendFindings(a.Differences, ledger.J1(truth))
 	for _, acc := range d.node.ConfiguredAccounts() {

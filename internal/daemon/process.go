@@ -49,9 +49,9 @@ type nodeOptions struct {
 	Raft      node.Membership
 	Disk      journal.FS
 	Seed      uint64
-	Listen    string          // admin API address
-	Socket    config.Socket   // defaults to admin.sock in Dir, mode 0600
-	TLS       *control.Papers // for the admin API; nil for plain HTTP
+	Listen    string             // admin API address
+	Socket    config.Socket      // defaults to admin.sock in Dir, mode 0600
+	TLS       *control.ServerTLS // for the admin API; nil for plain HTTP
 	Decisions supervision.Journal
 	Log       *slog.Logger
 	Metrics   func(*node.Node) http.Handler
@@ -73,7 +73,7 @@ func (s *process) openExchange(ctx context.Context, ledger string, f *config.Fil
 	if s.file, err = os.OpenFile(ledger, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600); err != nil {
 		return err
 	}
-	x := simserver.ExchangeConfig{File: f.Exchange, Seed: seed, Ledger: s.file, Log: log, Inside: true, Wire: wire}
+	x := simserver.ExchangeConfig{File: f.Exchange, Seed: seed, Ledger: s.file, Log: log, Embedded: true, ServeFIX: wire}
 	x.Archive = filepath.Join(filepath.Dir(ledger), "ledger.jsonl")
 	if s.exchange, err = simserver.OpenExchange(ctx, x); err != nil {
 		return fmt.Errorf("start the simulated exchange: %w", err)
@@ -92,7 +92,7 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 		Trips: datadir.WithBallast(risk.NewDirTrips(trips), journal.OS(), filepath.Join(c.Dir, "ballast"), int64(plan.Disk.Ballast), c.Log),
 		Nonce: uint64(s.started.UnixNano()), Seed: c.Seed, Snapshots: filepath.Join(c.Dir, "snapshots"), Boot: bootClock, Log: c.Log,
 		Cluster: node.RaftCluster(c.Raft), Decisions: c.Decisions,
-		Rulings: risklog.Options{Dir: filepath.Join(c.Dir, "decisions"), Size: c.Decisions.Size, Files: c.Decisions.Files},
+		RiskLog: risklog.Options{Dir: filepath.Join(c.Dir, "decisions"), Size: c.Decisions.Size, Files: c.Decisions.Files},
 	}
 	if err := s.connectVenue(ctx, plan, &env, c.File.Node); err != nil {
 		return err
@@ -103,7 +103,7 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	if err != nil {
 		return err
 	}
-	access.Log, access.Stranger = c.Log, c.Hooks.Stranger
+	access.Log, access.Stranger = c.Log, c.Hooks.HandshakeFailed
 	n, err := node.New(plan, env, c.Hooks)
 	if err != nil {
 		return err
@@ -116,7 +116,7 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	if !filepath.IsAbs(s.socket) {
 		s.socket = filepath.Join(c.Dir, s.socket)
 	}
-	server := AdminServer{Socket: s.socket, Mode: os.FileMode(mode), Listen: c.Listen, Papers: c.TLS, Access: access}
+	server := AdminServer{Socket: s.socket, Mode: os.FileMode(mode), Listen: c.Listen, TLS: c.TLS, Access: access}
 	server.Bound = func(name, addr string) {
 		if name == "admin" {
 			s.adminMu.Lock()

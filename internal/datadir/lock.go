@@ -17,7 +17,7 @@ import (
 var ErrLocked = errors.New("the data directory is locked")
 
 // ErrNotEmpty means that a directory that must be empty already holds data.
-var ErrUsed = errors.New("the data directory is not empty")
+var ErrNotEmpty = errors.New("the data directory is not empty")
 
 // Lock is an exclusive lock on a data directory. The kernel releases it when the process exits, so
 // a leftover lock file is harmless. The PID in the file is informational.
@@ -83,7 +83,7 @@ func RequireEmpty(dir string) error {
 		if err := held(dir); err != nil {
 			return err
 		}
-		return fmt.Errorf("%w: %s holds %s", ErrUsed, dir, e.Name())
+		return fmt.Errorf("%w: %s holds %s", ErrNotEmpty, dir, e.Name())
 	}
 	return nil
 }

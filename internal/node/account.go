@@ -41,7 +41,7 @@ type Account struct {
 }
 
 func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
-	gate := n.Desk.Gate(p.Account)
+	gate := n.Risk.Gate(p.Account)
 	if gate == nil {
 		return nil, fmt.Errorf("account %s has no entitlement; add one to risk.controls.entitlements", p.Account)
 	}
@@ -62,7 +62,7 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 			Options: n.optionsOf(p.Account), Gate: gate, Listener: a.onOrderEvent, Risk: n.tellRisk, Events: events,
 			Closed: a.closed, TTL: o.TTL, AnswerAfter: o.AnswerAfter, QuietAfter: o.QuietAfter,
 			RetainIDs: o.RetainIDs, Calendar: n.plan.Calendar,
-			CancelOnDisconnect: n.plan.CancelsCut, Block: reservedIDs(o), ShortQueue: n.plan.NearLimit.Queue, ShortWait: n.plan.NearLimit.Wait,
+			CancelOnDisconnect: n.plan.CancelOnDisconnect, Block: reservedIDs(o), ShortQueue: n.plan.NearLimit.Queue, ShortWait: n.plan.NearLimit.Wait,
 			SelfTrade: n.plan.SelfTrade, BreakAfter: n.plan.BreakAfter, Heir: a.inheritingStrategy,
 			PositionsEvery: o.PositionCheck, CancelRate: n.plan.Rate.Cancels, QuestionRate: n.plan.Rate.Questions,
 		},
@@ -114,11 +114,11 @@ func (n *Node) usesFIX() bool { return n.env.Port == nil }
 // closed returns the scopes whose working orders must be cancelled: the whole account if it is
 // CLOSED, and otherwise the scopes latched CLOSED and the stopped strategies that keep no orders.
 func (a *Account) closed(now risk.Reading) []risk.Scope {
-	if mode, _ := a.n.Desk.Mode(a.plan.Account, now); mode == risk.Closed {
+	if mode, _ := a.n.Risk.Mode(a.plan.Account, now); mode == risk.Closed {
 		return []risk.Scope{risk.AccountScope(a.plan.Account)}
 	}
 	out := a.n.withdrawn(a.plan.Account, now)
-	for _, l := range a.n.Desk.Latches() {
+	for _, l := range a.n.Risk.Latches() {
 		if l.Mode == risk.Closed {
 			out = append(out, l.Scope)
 		}

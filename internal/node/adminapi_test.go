@@ -30,7 +30,7 @@ func get(t *testing.T, addr, path string) (int, []byte) {
 	return answer.StatusCode, body
 }
 
-func (h *house) answers(path string, want int) {
+func (h *testNode) answers(path string, want int) {
 	h.t.Helper()
 	if status, body := get(h.t, h.Admin(), path); status != want {
 		h.t.Errorf("%s answers %d, want %d: %s", path, status, want, body)
@@ -72,7 +72,7 @@ func TestTheGateIsGreenOnlyBetweenReconciliationAndTrip(t *testing.T) {
 	var admin string
 	early := make(chan gatez, 1)
 	h := open(t, shipped(), func(c *daemon.DemoConfig) {
-		c.Said = func(format string, args ...any) {
+		c.Progress = func(format string, args ...any) {
 			if line := fmt.Sprintf(format, args...); strings.HasPrefix(line, "admin: ") {
 				admin = strings.TrimPrefix(line, "admin: ")
 			}

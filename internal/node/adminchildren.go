@@ -11,7 +11,7 @@ import (
 
 // AttachAdmin adds the admin API server and its supporting actors to the tree. cert is the server's
 // TLS certificate, or nil. Call it before Start.
-func (n *Node) AttachAdmin(server supervision.Child, cert *control.Papers) {
+func (n *Node) AttachAdmin(server supervision.Child, cert *control.ServerTLS) {
 	n.env.Control = []supervision.Child{server, n.observer(), n.riskLogChild()}
 	if n.adminTLS = cert; cert != nil {
 		n.env.Control = append(n.env.Control, certReloadChild(cert))
@@ -43,7 +43,7 @@ const renewEvery = time.Second
 
 // certReloadChild reloads the admin API's certificate. It is separate from the server so that a
 // hung disk cannot lock operators out.
-func certReloadChild(p *control.Papers) supervision.Child {
+func certReloadChild(p *control.ServerTLS) supervision.Child {
 	return supervision.DefaultChild("certificate", func(_ context.Context, b *supervision.StartContext) error {
 		b.Run(func(ctx context.Context, out actors.Outside) error {
 			return p.Keep(ctx, func(ctx context.Context) error { return out.Until(ctx, out.Now().Add(renewEvery)) }, b.Log())

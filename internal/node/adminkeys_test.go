@@ -61,7 +61,7 @@ func startKeyedDaemon(t *testing.T, set ...string) keyedDaemon {
 	metrics, hooks := node.NewMetrics()
 	d.Daemon, err = daemon.Open(t.Context(), daemon.Config{
 		File: file, Venue: example(t, "venue.example.yaml"), Defs: defs, Dir: d.dir, Log: slog.New(slog.DiscardHandler),
-		Metrics: metrics, Hooks: hooks, Said: func(string, ...any) {},
+		Metrics: metrics, Hooks: hooks, Progress: func(string, ...any) {},
 		Change: func(p *nodeplan.Plan) {
 			quick(p)
 			p.Disk = file.Node.Watchdog.Disk

@@ -81,7 +81,7 @@ func (u *eventBacklog) forget(over func(i int, x *pendingEvent) bool) {
 		if !over(i, x) {
 			left = append(left, *x)
 		} else if x.id != 0 && x.trade() {
-			u.n.Desk.Handle(x.id)
+			u.n.Risk.Handle(x.id)
 		}
 	}
 	clear(u.all[len(left):])

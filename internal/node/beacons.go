@@ -38,7 +38,7 @@ func (p *Peers) sendBeacons(ctx context.Context, out actors.Outside) error {
 
 // beacon returns this node's current status heartbeat.
 func (p *Peers) beacon() link.Beacon {
-	now, m := p.n.Now(), p.n.Desk.Machine()
+	now, m := p.n.Now(), p.n.Risk.Machine()
 	b := link.Beacon{DiskAge: p.member.Load().StoreAge(now.Mono)}
 	b.Applied, _ = m.Applied()
 	b.DigestAt, b.Digest = m.Newest()
@@ -47,7 +47,7 @@ func (p *Peers) beacon() link.Beacon {
 			b.Free = uint64(max(1, free)) // 0 would mean unknown
 		}
 	}
-	gate := p.n.Desk.Gatez(now, "")
+	gate := p.n.Risk.Gatez(now, "")
 	b.Mode, b.PermissionLeft = uint8(gate.Mode), time.Duration(gate.Permission.LeftMS)*time.Millisecond
 	return b
 }
@@ -89,7 +89,7 @@ func (p *Peers) HealthOf(id string) (c PeerHealth) {
 	}
 	age, mode := b.DiskAge.Milliseconds(), risk.Mode(b.Mode).String()
 	c = PeerHealth{AppliedIndex: &b.Applied, DiskWriteAgeMS: &age, Mode: &mode}
-	if same, both := p.n.Desk.Machine().Agrees(b.DigestAt, b.Digest); both {
+	if same, both := p.n.Risk.Machine().Agrees(b.DigestAt, b.Digest); both {
 		c.DigestOK = &same
 	}
 	if b.Free > 0 {

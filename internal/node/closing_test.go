@@ -37,7 +37,7 @@ func working() int {
 
 // siege is a house whose account has so many orders at the exchange, on a disk in memory that can be broken.
 type siege struct {
-	*house
+	*testNode
 	disk          *journal.FaultFS
 	sent, refused atomic.Int64 // orders
 	over          atomic.Int64 // orders that ended
@@ -102,7 +102,7 @@ func besieged(t *testing.T) *siege {
 		}
 		return live >= working() && h.Node().Stands("A1").ByStatus[orders.StatusNew] == live // what waits for the disk has not left
 	})
-	s.house = h
+	s.testNode = h
 	return s
 }
 
@@ -147,10 +147,10 @@ func TestClosingNeedsNeitherJournalNorLogNorAFreeMailbox(t *testing.T) {
 		"its fdatasync fails":        {fails(journal.CallSync, syscall.EIO), true},
 		"it is mounted read-only":    {fails(journal.CallWrite, syscall.EROFS), true},
 		"its disk is full":           {fails(journal.CallWrite, syscall.ENOSPC), true},
-		"the log takes no proposal":  {func(h *siege) { h.Node().LogIs(deafLog{}) }, false},
+		"the log takes no proposal":  {func(h *siege) { h.Node().SetReplicatedLog(deafLog{}) }, false},
 		"the lane of orders is full": {flooded, false},
 		"all of that at the same time": {func(h *siege) {
-			h.Node().LogIs(deafLog{})
+			h.Node().SetReplicatedLog(deafLog{})
 			fails(journal.CallSync, syscall.EIO)(h)
 			flooded(h)
 		}, true},
@@ -163,7 +163,7 @@ func TestClosingNeedsNeitherJournalNorLogNorAFreeMailbox(t *testing.T) {
 				tt.breaks(h)
 				switch by {
 				case "trip":
-					if _, err := h.Node().Desk.Trip(risk.TripRequest{Scope: risk.Firm, Mode: risk.Closed, By: "test", Reason: name}, h.Node().Now()); err != nil {
+					if _, err := h.Node().Risk.Trip(risk.TripRequest{Scope: risk.Firm, Mode: risk.Closed, By: "test", Reason: name}, h.Node().Now()); err != nil {
 						t.Fatal(err)
 					}
 				default:

@@ -37,7 +37,7 @@ func (n *Node) startRaft(m Membership, b *supervision.StartContext) error {
 		p.first = append(p.first, link.Member{Node: first.ID, Addr: first.Addr, Name: link.Name(m.Cluster, first.ID)})
 	}
 	cfg := m.Config
-	cfg.Machine, cfg.Log = n.Desk.Machine(), b.Log()
+	cfg.Machine, cfg.Log = n.Risk.Machine(), b.Log()
 	cfg.Instant = func() int64 { return n.Now().Mono }
 	cfg.Duty = n.lead
 	cfg.Events.Vacant = func(yes bool) {
@@ -67,7 +67,7 @@ func (n *Node) startRaft(m Membership, b *supervision.StartContext) error {
 	}
 	p.member.Store(member)
 	n.peers.Store(p)
-	n.LogIs(proposer{p.log(), n.plan.Supervision.Watchdogs.Risk / 2})
+	n.SetReplicatedLog(proposer{p.log(), n.plan.Supervision.Watchdogs.Risk / 2})
 	b.Run(func(ctx context.Context, _ actors.Outside) error {
 		err := member.Run(ctx)
 		if p.link == nil || !errors.Is(err, cluster.ErrStore) {
@@ -93,10 +93,10 @@ func (n *Node) startRaft(m Membership, b *supervision.StartContext) error {
 // lead notifies the risk engine of the start and end of this node's term as leader.
 func (n *Node) lead(ctx context.Context, term uint64) error {
 	n.log.Info("leadership", "event", "owner", "term", term, "leads", true)
-	n.LeaderIs(term, true)
+	n.SetLeader(term, true)
 	<-ctx.Done()
 	n.log.Info("leadership", "event", "owner", "term", term, "leads", false)
-	n.LeaderIs(term, false)
+	n.SetLeader(term, false)
 	return nil
 }
 

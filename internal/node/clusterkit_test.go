@@ -139,7 +139,7 @@ func reopenMember(t *testing.T, folder string, set ...string) (*member, error) {
 	venue.Exchange.Flow.Rate = 10
 	d, err := daemon.Open(t.Context(), daemon.Config{
 		File: f, Venue: venue, Defs: defs, Dir: folder + "/d", Folder: folder, Log: m.logger(), Hooks: m.hooks(),
-		Metrics: func(*node.Node) http.Handler { return http.NotFoundHandler() }, Said: func(string, ...any) {},
+		Metrics: func(*node.Node) http.Handler { return http.NotFoundHandler() }, Progress: func(string, ...any) {},
 	})
 	if err != nil {
 		return nil, err
@@ -225,7 +225,7 @@ func (m *member) untilLogged(text string) time.Duration {
 func (m *member) untilGate(mode risk.Mode, why risk.Code) time.Duration {
 	m.t.Helper()
 	return m.until(fmt.Sprint(mode, " ", why), func() bool {
-		g := m.Desk.Gatez(m.Now(), "")
+		g := m.Risk.Gatez(m.Now(), "")
 		return g.Mode == mode && (why == "" || slices.ContainsFunc(g.Why, func(r risk.GatezReason) bool { return r.Code == why }))
 	})
 }
@@ -259,7 +259,7 @@ func (m *member) status() admin.StatusResponse {
 }
 
 func (m *member) ownsA1() bool {
-	_, granted := m.Desk.Granted("A1")
+	_, granted := m.Risk.Granted("A1")
 	return granted
 }
 

@@ -32,11 +32,11 @@ func (r *memoryRaft) join(n *node.Node) supervision.Child {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		for i, cmd := range r.entries {
-			n.Desk.Machine().Apply(uint64(i+1), 1, cmd)
+			n.Risk.Machine().Apply(uint64(i+1), 1, cmd)
 		}
 		r.nodes = append(r.nodes, n)
-		n.LogIs(r)
-		n.LeaderIs(1, len(r.nodes) == 1)
+		n.SetReplicatedLog(r)
+		n.SetLeader(1, len(r.nodes) == 1)
 	}))
 }
 
@@ -48,7 +48,7 @@ func (r *memoryRaft) Propose(_ context.Context, cmd []byte) (uint64, error) {
 	}
 	r.entries = append(r.entries, cmd)
 	for _, n := range r.nodes {
-		n.Desk.Machine().Apply(uint64(len(r.entries)), r.Term(), cmd)
+		n.Risk.Machine().Apply(uint64(len(r.entries)), r.Term(), cmd)
 	}
 	return uint64(len(r.entries)), nil
 }
@@ -60,7 +60,7 @@ func TestPermissionKeys(t *testing.T) {
 		var raft memoryRaft
 		m := virtualMember(t, raft.join, "risk.permission={ttl: 3s, renew: 1s, cancel_after: 8s}")
 		m.untilGate(risk.Open, "")
-		left := func() int64 { return m.Desk.Gatez(m.Now(), "").Permission.LeftMS }
+		left := func() int64 { return m.Risk.Gatez(m.Now(), "").Permission.LeftMS }
 		m.until("a lease that is about to be renewed", func() bool { return left() < 2100 })
 		m.until("the renewal", func() bool { return left() > 2900 })
 		raft.noQuorum.Store(true)

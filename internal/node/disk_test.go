@@ -21,7 +21,7 @@ const plenty = 1 << 40
 
 // hanging runs the demonstration with one order that rests, and then has the disk under its journal hang until release is called.
 // The times of the disk are short, and the journal's own watchdog is set, which must not end it.
-func hanging(t *testing.T) (h *house, release func()) {
+func hanging(t *testing.T) (h *testNode, release func()) {
 	t.Helper()
 	disk := journal.NewFaultFS(journal.NewMemFS(1))
 	disk.AnswerFree(plenty)
@@ -82,7 +82,7 @@ func TestAnOrderlyStopOverADiskThatHangsLeavesNoOrder(t *testing.T) {
 }
 
 // onDisk runs the demonstration with its journal on a disk whose free space the test answers for.
-func onDisk(t *testing.T, free int64) (*house, *journal.FaultFS) {
+func onDisk(t *testing.T, free int64) (*testNode, *journal.FaultFS) {
 	t.Helper()
 	disk := journal.NewFaultFS(journal.NewMemFS(1))
 	disk.AnswerFree(free)
@@ -90,7 +90,7 @@ func onDisk(t *testing.T, free int64) (*house, *journal.FaultFS) {
 }
 
 // journalShown is the journal in what `status` prints, and the first reason why the gate is shut.
-func (h *house) journalShown() (state string, free int64, why string) {
+func (h *testNode) journalShown() (state string, free int64, why string) {
 	h.t.Helper()
 	client, err := control.Dial("unix:"+h.Socket(), "")
 	if err != nil {
@@ -119,7 +119,7 @@ func (h *house) journalShown() (state string, free int64, why string) {
 	return a.Journal.State, free, why
 }
 
-func (h *house) untilShown(state string, free int64, why string) {
+func (h *testNode) untilShown(state string, free int64, why string) {
 	h.t.Helper()
 	h.until("a journal that is "+state+" with the gate shut for "+why, func() bool {
 		s, f, w := h.journalShown()

@@ -82,7 +82,7 @@ func livingActors(t *testing.T) []string {
 
 // patient is one actor of a house that trades, and the faults it is to take, one after the other.
 type patient struct {
-	*house
+	*testNode
 	who    string
 	faults []supervision.Fault
 	dir    string
@@ -93,7 +93,7 @@ type patient struct {
 
 func newPatient(t *testing.T, who string, faults []supervision.Fault, changes ...func(*daemon.DemoConfig)) *patient {
 	p := &patient{who: who, faults: faults, execs: map[string]bool{}}
-	p.house = open(t, shipped(), func(c *daemon.DemoConfig) {
+	p.testNode = open(t, shipped(), func(c *daemon.DemoConfig) {
 		p.dir = c.Dir
 		ring := c.Hooks.Order
 		c.Hooks.Order = func(o node.OrderEvent) {

@@ -76,7 +76,7 @@ func newBrokerNode(t *testing.T, b *fix44test.Broker, edits ...string) *brokerNo
 	venue := example(t, "venue.example.yaml").Exchange
 	venue.Flow.Rate = 20
 	x, err := simserver.OpenExchange(t.Context(), simserver.ExchangeConfig{
-		File: venue, Seed: 1, Ledger: io.Discard, Log: slog.New(slog.DiscardHandler), Inside: true,
+		File: venue, Seed: 1, Ledger: io.Discard, Log: slog.New(slog.DiscardHandler), Embedded: true,
 	})
 	n.must(err)
 	t.Cleanup(func() { n.must(x.Stop(context.WithoutCancel(t.Context()))) })
@@ -89,7 +89,7 @@ func newBrokerNode(t *testing.T, b *fix44test.Broker, edits ...string) *brokerNo
 	n.must(err)
 	t.Cleanup(func() { n.must(log.Close()) })
 	n.cfg = daemon.Config{
-		File: file, Defs: defs, Dir: filepath.Join(folder, "d"), Folder: folder, Said: func(string, ...any) {},
+		File: file, Defs: defs, Dir: filepath.Join(folder, "d"), Folder: folder, Progress: func(string, ...any) {},
 		Log:     slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 		Metrics: func(*node.Node) http.Handler { return http.NotFoundHandler() },
 		Change:  quick,

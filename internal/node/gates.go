@@ -30,7 +30,7 @@ func (b *gateCache) all() map[market.Instrument]strategy.Gate {
 // gateOf returns a strategy's current gate state for an instrument. Since is carried over from the
 // published state if the mode is unchanged.
 func (n *Node) gateOf(s *nodeplan.StrategyPlan, i market.Instrument, now risk.Reading) strategy.Gate {
-	mode, why := n.Desk.ModeOf(s.Account, s.Name, i, now)
+	mode, why := n.Risk.ModeOf(s.Account, s.Name, i, now)
 	g := strategy.Gate{Scope: risk.Scope{Account: string(s.Account), Strategy: s.Name, Instrument: risk.All}, Instrument: i, Mode: mode}
 	if i.Valid() {
 		g.Scope.Instrument = i.String()
@@ -55,7 +55,7 @@ func (n *Node) publishGates(now risk.Reading) {
 		before := book.all()
 		all := n.gateOf(s, market.Instrument{}, now)
 		was, known := before[market.Instrument{}]
-		if book.uniform && was == all && !n.Desk.ModeVariesByInstrument(s.Account) {
+		if book.uniform && was == all && !n.Risk.ModeVariesByInstrument(s.Account) {
 			continue // fast path: this runs on every message to the lease holder
 		}
 		after := make(map[market.Instrument]strategy.Gate, len(s.Contracts)+1)

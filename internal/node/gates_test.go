@@ -61,7 +61,7 @@ func (n *notes) since(mark int) []strategy.Gate {
 	return slices.Clone(n.gates[mark:])
 }
 
-func listening(t *testing.T) (*house, *notes) {
+func listening(t *testing.T) (*testNode, *notes) {
 	t.Helper()
 	n := &notes{latest: map[market.Instrument]risk.Mode{}}
 	h := open(t, strategy.Define("cross", func() *listener { return &listener{notes: n} }), func(c *daemon.DemoConfig) {
@@ -78,7 +78,7 @@ func listening(t *testing.T) (*house, *notes) {
 }
 
 // reset clears a trip at the door.
-func (h *house) reset(scope, id string) {
+func (h *testNode) reset(scope, id string) {
 	h.t.Helper()
 	client, err := control.Dial("unix:"+h.Socket(), "")
 	if err != nil {

@@ -104,14 +104,14 @@ func (n *Node) WhyNotUp() string {
 		return "this node owns no account"
 	}
 	for _, a := range n.OwnedAccounts() {
-		mode, why := n.Desk.Mode(a.plan.Account, n.Now())
+		mode, why := n.Risk.Mode(a.plan.Account, n.Now())
 		if mode != risk.Open {
 			return fmt.Sprintf("account %s is %s: %v", a.plan.Account, mode, why)
 		}
 	}
 	snapshot := n.TreeSnapshot()
 	for _, s := range n.plan.Strategies {
-		if !n.Desk.Here(s.Account) {
+		if !n.Risk.Here(s.Account) {
 			continue
 		}
 		at := string(StrategyActor(s.Name))

@@ -46,7 +46,7 @@ func (n *Node) startJournal(_ context.Context, b *supervision.StartContext) erro
 			b.Log().Error("failed to reserve FIX sequence numbers; the venue may reject the logon after a restart", "event", "journal_dead", "err", err)
 		}
 	}
-	n.Desk.FileBy(files.Offer)
+	n.Risk.FileBy(files.Offer)
 	b.Run(func(ctx context.Context, out actors.Outside) error { return runTasks(ctx, out, files) })
 	c := &committer{n: n, log: log, work: work}
 	n.journal.Store(c)

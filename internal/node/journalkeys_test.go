@@ -74,7 +74,7 @@ func (*idleNode) advance(d time.Duration) {
 }
 
 func (n *idleNode) mode() any {
-	mode, _ := n.Desk.Mode("A1", n.Now())
+	mode, _ := n.Risk.Mode("A1", n.Now())
 	return mode
 }
 

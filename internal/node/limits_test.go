@@ -23,7 +23,7 @@ type limitsView struct {
 	}
 }
 
-func (h *house) limits(scope string) (v limitsView) {
+func (h *testNode) limits(scope string) (v limitsView) {
 	h.t.Helper()
 	status, body := get(h.t, h.Admin(), "/api/v1/limits?scope="+scope)
 	if err := json.Unmarshal(body, &v); status != http.StatusOK || err != nil {
@@ -33,14 +33,14 @@ func (h *house) limits(scope string) (v limitsView) {
 }
 
 // setLimit asks for another value, and wants an answer that holds some words.
-func (h *house) setLimit(r control.LimitRequest, words ...string) {
+func (h *testNode) setLimit(r control.LimitRequest, words ...string) {
 	h.t.Helper()
 	r.Reason = "a test"
 	h.asks("unix:"+h.Socket(), "", "/api/v1/limits", r, words...)
 }
 
 // asks posts a request as whoever has the token, and wants an answer that holds some words.
-func (h *house) asks(addr, token, path string, r any, words ...string) {
+func (h *testNode) asks(addr, token, path string, r any, words ...string) {
 	h.t.Helper()
 	client, err := control.Dial(addr, token)
 	if err != nil {

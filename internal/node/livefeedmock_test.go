@@ -98,7 +98,7 @@ func (m *mockFeed) startNode(text []byte) {
 	ctx := context.WithoutCancel(m.t.Context())
 	d, err := daemon.Open(ctx, daemon.Config{
 		File: file, Defs: defs, Dir: dir, Folder: folder, Log: slog.New(slog.NewTextHandler(m, nil)), Change: quick,
-		Metrics: func(*node.Node) http.Handler { return http.NotFoundHandler() }, Said: func(string, ...any) {},
+		Metrics: func(*node.Node) http.Handler { return http.NotFoundHandler() }, Progress: func(string, ...any) {},
 	})
 	m.check(err)
 	m.node = d.Node()

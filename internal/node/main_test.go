@@ -44,8 +44,8 @@ func TestMain(m *testing.M) {
 // patience bounds every wait of these tests. It is met only where something is wrong.
 const patience = time.Minute
 
-// house is a demonstration under test, with what it has said so far.
-type house struct {
+// testNode is a demonstration under test, with what it has said so far.
+type testNode struct {
 	t *testing.T
 	*daemon.Demo
 	ended bool
@@ -56,9 +56,9 @@ type house struct {
 }
 
 // open starts a demonstration with the strategy named cross being def; change may alter its plan.
-func open(t *testing.T, def strategy.Def, change func(*daemon.DemoConfig)) *house {
+func open(t *testing.T, def strategy.Def, change func(*daemon.DemoConfig)) *testNode {
 	t.Helper()
-	h := &house{t: t, rung: make(chan struct{})}
+	h := &testNode{t: t, rung: make(chan struct{})}
 	cfg := h.config(def)
 	if change != nil {
 		change(&cfg)
@@ -74,7 +74,7 @@ func open(t *testing.T, def strategy.Def, change func(*daemon.DemoConfig)) *hous
 	return h
 }
 
-func (h *house) config(def strategy.Def) daemon.DemoConfig {
+func (h *testNode) config(def strategy.Def) daemon.DemoConfig {
 	h.t.Helper()
 	defs, err := strategy.Collect(def)
 	if err != nil {
@@ -92,8 +92,8 @@ func (h *house) config(def strategy.Def) daemon.DemoConfig {
 	cfg := daemon.DemoConfig{
 		Node: file, Venue: example(h.t, "venue.example.yaml"), Defs: defs, Seed: 1, Listen: "127.0.0.1:0",
 		Dir: filepath.Join(h.t.TempDir(), "data"), Log: slog.New(slog.DiscardHandler),
-		Metrics: func(*node.Node) http.Handler { return http.NotFoundHandler() },
-		Said:    func(string, ...any) {},
+		Metrics:  func(*node.Node) http.Handler { return http.NotFoundHandler() },
+		Progress: func(string, ...any) {},
 		Hooks: node.Hooks{
 			Line:  h.said,
 			Order: func(node.OrderEvent) { h.ring() },
@@ -130,14 +130,14 @@ func example(t *testing.T, name string) *config.File {
 func shipped() strategy.Def { return strategy.Define("cross", cross.New) }
 
 // said keeps a line of the tree's trace.
-func (h *house) said(line string) {
+func (h *testNode) said(line string) {
 	h.mu.Lock()
 	h.lines = append(h.lines, line)
 	h.mu.Unlock()
 	h.ring()
 }
 
-func (h *house) ring() {
+func (h *testNode) ring() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	close(h.rung)
@@ -145,20 +145,20 @@ func (h *house) ring() {
 }
 
 // mark is how many lines there are, and since gives those behind a mark.
-func (h *house) mark() int {
+func (h *testNode) mark() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return len(h.lines)
 }
 
-func (h *house) since(mark int) []string {
+func (h *testNode) since(mark int) []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return append([]string{}, h.lines[mark:]...)
 }
 
 // until waits for a condition, looked at whenever something was told and now and then.
-func (h *house) until(what string, ok func() bool) {
+func (h *testNode) until(what string, ok func() bool) {
 	h.t.Helper()
 	limit := time.NewTimer(patience)
 	defer limit.Stop()
@@ -181,7 +181,7 @@ func (h *house) until(what string, ok func() bool) {
 }
 
 // settled reports whether everything in the tree runs: a gate may open, and orders fill, while a part is still on its way.
-func (h *house) settled() bool {
+func (h *testNode) settled() bool {
 	for _, sup := range h.Node().Tree().Snapshot().Sups {
 		for e := range sup.Children() {
 			if e.Status != supervision.Running {
@@ -193,7 +193,7 @@ func (h *house) settled() bool {
 }
 
 // trades waits until the node is up, everything in its tree runs, and it has some more fills.
-func (h *house) trades() {
+func (h *testNode) trades() {
 	h.t.Helper()
 	h.until("the gate's opening", func() bool { return h.Node().Up() && h.settled() })
 	before := h.Fills()
@@ -201,7 +201,7 @@ func (h *house) trades() {
 }
 
 // end takes the demonstration down, once, and gives its summary.
-func (h *house) end() daemon.DemoSummary {
+func (h *testNode) end() daemon.DemoSummary {
 	h.t.Helper()
 	if h.ended {
 		return daemon.DemoSummary{}

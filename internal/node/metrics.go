@@ -23,7 +23,7 @@ func NewMetrics() (handler func(*Node) http.Handler, h Hooks) {
 		default:
 		}
 	}
-	h.Ruled = func(no risk.Refusal) {
+	h.GateRefused = func(no risk.Refusal) {
 		scope := ""
 		if k := no.Scope; k != (risk.Scope{}) {
 			if k.Instrument != risk.All {
@@ -31,11 +31,11 @@ func NewMetrics() (handler func(*Node) http.Handler, h Hooks) {
 			}
 			scope = k.String()
 		}
-		m.Ruled(string(no.Code), scope)
+		m.GateRefused(string(no.Code), scope)
 	}
 	h.Strategy = m.Strategies()
 	h.Tree = m.Tree()
-	h.Stranger = m.Stranger
+	h.HandshakeFailed = m.HandshakeFailed
 	return func(n *Node) http.Handler {
 		m.Read(n.source())
 		return m.Handler()
@@ -55,11 +55,11 @@ func (n *Node) source() telemetry.Source {
 		},
 		Gate: func(visit func(scope, mode string)) {
 			for _, a := range n.OwnedAccounts() {
-				mode, _ := n.Desk.Mode(a.plan.Account, n.Now())
+				mode, _ := n.Risk.Mode(a.plan.Account, n.Now())
 				visit(risk.AccountScope(a.plan.Account).String(), mode.String())
 			}
 		},
-		Aside: n.visitQuarantined, Cluster: n.clusterMetrics,
+		Quarantined: n.visitQuarantined, Cluster: n.clusterMetrics,
 		Breakers: func(visit func(dependency, account, state string)) {
 			for _, a := range n.OwnedAccounts() {
 				visit("questions", string(a.plan.Account), resilience.State(a.breaker.Load()).String())
@@ -70,7 +70,7 @@ func (n *Node) source() telemetry.Source {
 				visit(n.adminTLS.DaysLeft())
 			}
 		},
-		Users: n.meters.Read, Tree: n.TreeSnapshot, Places: n.pathLabels.Load, Now: n.sys.Now,
+		Users: n.meters.Read, Tree: n.TreeSnapshot, Labels: n.pathLabels.Load, Now: n.sys.Now,
 		Orders: func(visit func(account, status string, count int)) {
 			for _, a := range n.OwnedAccounts() {
 				s := a.Status()
@@ -90,7 +90,7 @@ func (n *Node) clusterMetrics() (c telemetry.Cluster, ok bool) {
 	if p == nil {
 		return c, false
 	}
-	c.Led = !p.member.Load().Vacant()
+	c.HasLeader = !p.member.Load().Vacant()
 	if p.link == nil {
 		return c, true
 	}

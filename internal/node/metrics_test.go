@@ -15,7 +15,7 @@ import (
 )
 
 // measuredHouse is a demonstration whose door serves its metrics.
-func measuredHouse(t *testing.T, change func(*daemon.DemoConfig)) *house {
+func measuredHouse(t *testing.T, change func(*daemon.DemoConfig)) *testNode {
 	t.Helper()
 	return open(t, shipped(), func(c *daemon.DemoConfig) {
 		metrics, hooks := node.NewMetrics()
@@ -27,7 +27,7 @@ func measuredHouse(t *testing.T, change func(*daemon.DemoConfig)) *house {
 }
 
 // scrape is the answer of /metrics, by name and labels.
-func (h *house) scrape() map[string]float64 {
+func (h *testNode) scrape() map[string]float64 {
 	h.t.Helper()
 	status, body := get(h.t, h.Admin(), "/metrics")
 	if status != 200 {
@@ -46,7 +46,7 @@ func (h *house) scrape() map[string]float64 {
 	return out
 }
 
-func (h *house) shows(want map[string]float64) {
+func (h *testNode) shows(want map[string]float64) {
 	h.t.Helper()
 	got := h.scrape()
 	for name, n := range want {

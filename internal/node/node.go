@@ -44,7 +44,7 @@ type Env struct {
 	// Decisions configures the log of supervisor decisions. The zero value disables it.
 	Decisions supervision.Journal
 	// RiskLog configures the risk decision log. The zero value disables it.
-	Rulings risklog.Options
+	RiskLog risklog.Options
 	// Cluster returns the child that replicates the risk state. The child must call
 	// n.SetReplicatedLog once its log accepts proposals.
 	Cluster func(n *Node) supervision.Child
@@ -71,15 +71,15 @@ type Hooks struct {
 	Order func(e OrderEvent)
 	Check func(in risk.Intent, err error)
 	// Tripped is called as soon as a latch is set, on the goroutine that set it.
-	Tripped func(l risk.Latch)
-	Ruled   func(no risk.Refusal) // a gate refused an order
-	Line    func(line string)     // receives each supervisor decision as text
-	Ended   func(supervision.End)
-	Tree    supervision.Events // receives all supervision events
-	Fatal   func(error)
-	Lost    func(strategy string, err error) // an event did not reach its strategy
+	Tripped     func(l risk.Latch)
+	GateRefused func(no risk.Refusal) // a gate refused an order
+	Line        func(line string)     // receives each supervisor decision as text
+	Ended       func(supervision.End)
+	Tree        supervision.Events // receives all supervision events
+	Fatal       func(error)
+	Lost        func(strategy string, err error) // an event did not reach its strategy
 	// HandshakeFailed is called for each failed TLS handshake on the admin API.
-	Stranger func()
+	HandshakeFailed func()
 	// Delivered receives a copy of each market event for each strategy it is sent to. The feed's
 	// actor calls it.
 	Delivered feeds.Sink
@@ -99,7 +99,7 @@ type Node struct {
 	sys       *actors.System
 	log       *slog.Logger
 	Board     *feeds.Board
-	Desk      *risk.Engine
+	Risk      *risk.Engine
 	riskLog   *risklog.Log // nil if disabled
 	catalogue *market.Catalogue
 
@@ -114,9 +114,9 @@ type Node struct {
 	boot           atomic.Pointer[bootFailure]
 	changes        changeNotifier
 	stopping       atomic.Bool
-	pathLabels     atomic.Pointer[telemetry.Places]
+	pathLabels     atomic.Pointer[telemetry.PathLabels]
 	crashes        crashRecords
-	adminTLS       *control.Papers        // nil without TLS; read-only after Start
+	adminTLS       *control.ServerTLS     // nil without TLS; read-only after Start
 	exitPolicies   map[string]*exitPolicy // by strategy; the map is not written after New
 	gates          map[string]*gateCache  // by strategy, like the maps below
 	wants          map[string]*strategy.Interest
@@ -155,7 +155,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	if n.riskLog, err = risklog.New(w.System, n.riskLogOptions()); err != nil {
 		return nil, err
 	}
-	n.Desk, err = risk.NewEngine(p.Risk, risk.Deps{
+	n.Risk, err = risk.NewEngine(p.Risk, risk.Deps{
 		Nonce: w.Nonce, Catalogue: catalogue, Prices: prices{n.Board}, Trips: w.Trips, OnTrip: n.onTrip, Events: n.riskEvents(),
 	})
 	if err != nil {
@@ -185,7 +185,7 @@ func (n *Node) Start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.pathLabels.Store(telemetry.NewPlaces(&spec, n.grouped))
+	n.pathLabels.Store(telemetry.NewPathLabels(&spec, n.grouped))
 	tree, err := supervision.Start(ctx, n.sys, spec, supervision.Options{
 		Phases: n.phases(), Events: combineEvents(n.treeEvents(), n.hooks.Tree), Journal: n.env.Decisions,
 	})
@@ -209,7 +209,7 @@ func (n *Node) Shutdown() {
 // TripFirm trips the firm-wide kill switch immediately. It works even if the node's actors are
 // down.
 func (n *Node) TripFirm(by, reason string) {
-	if _, err := n.Desk.Trip(risk.TripRequest{Scope: risk.Firm, Mode: risk.Closed, By: by, Reason: reason}, n.Now()); err != nil {
+	if _, err := n.Risk.Trip(risk.TripRequest{Scope: risk.Firm, Mode: risk.Closed, By: by, Reason: reason}, n.Now()); err != nil {
 		n.log.Error("failed to persist the trip; it may not survive a restart", "event", "trip", "err", err)
 	}
 }
@@ -222,7 +222,7 @@ func (n *Node) tripOwn(by, reason string) {
 		return
 	}
 	for _, a := range n.OwnedAccounts() {
-		if _, err := n.Desk.Trip(risk.TripRequest{Scope: risk.AccountScope(a.plan.Account), Mode: risk.Closed, By: by, Reason: reason}, n.Now()); err != nil {
+		if _, err := n.Risk.Trip(risk.TripRequest{Scope: risk.AccountScope(a.plan.Account), Mode: risk.Closed, By: by, Reason: reason}, n.Now()); err != nil {
 			n.log.Error("failed to persist the trip; it may not survive a restart", "event", "trip", "account", a.plan.Account, "err", err)
 		}
 	}

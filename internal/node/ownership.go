@@ -13,7 +13,7 @@ import (
 
 // granted reports whether the replicated log has assigned an account to this node.
 func (n *Node) granted(account string) bool {
-	_, granted := n.Desk.Granted(market.Account(account))
+	_, granted := n.Risk.Granted(market.Account(account))
 	return granted
 }
 
@@ -25,7 +25,7 @@ func (n *Node) runs(strategy string) bool {
 
 // OwnedAccounts returns the accounts that this node owns according to its local state.
 func (n *Node) OwnedAccounts() []*Account {
-	return slices.DeleteFunc(slices.Clone(n.all), func(a *Account) bool { return !n.Desk.Here(a.plan.Account) })
+	return slices.DeleteFunc(slices.Clone(n.all), func(a *Account) bool { return !n.Risk.Here(a.plan.Account) })
 }
 
 // working returns the owned accounts that have been granted and may therefore have orders.
@@ -43,11 +43,11 @@ func (n *Node) ownershipChanged(a market.Account, granted bool) {
 
 // takeover returns the number of the failover that moved the account to this node.
 func (a *Account) takeover() uint64 {
-	number, _ := a.n.Desk.Granted(a.plan.Account)
+	number, _ := a.n.Risk.Granted(a.plan.Account)
 	return number
 }
 
-func (a *Account) mayLogOn() bool { return a.n.Desk.MayLogOn(a.plan.Account, a.n.Now()) }
+func (a *Account) mayLogOn() bool { return a.n.Risk.MayLogOn(a.plan.Account, a.n.Now()) }
 
 // inheritingStrategy returns the strategy that is assigned a position found at the venue: the first
 // one that trades the instrument.

@@ -36,7 +36,7 @@ func (p *Peers) port(m Membership, b *supervision.StartContext) link.Config {
 	return link.Config{
 		Cluster: m.Cluster, Node: m.Node, Listen: m.Port, Files: m.Files, Members: p.members, Handler: p, Log: b.Log(), Seed: p.n.env.Seed,
 		Greet: func() link.Hello {
-			index, _ := p.n.Desk.Machine().Applied()
+			index, _ := p.n.Risk.Machine().Applied()
 			return link.Hello{Incarnation: uint64(p.n.JournalEpoch()), Build: nodeplan.Build(), Commands: risk.CommandVersion, Applied: index}
 		},
 		Refused: func(r link.Refusal) {
@@ -93,7 +93,7 @@ func (p *Peers) Join(ctx context.Context, _ string, j link.Join) (link.Step, err
 
 // Leave removes a member that owns no accounts. It fails unless this node is the leader.
 func (p *Peers) Leave(ctx context.Context, _ string, l link.Leave) (link.Step, error) {
-	if owned := p.n.Desk.Owned(l.ID); len(owned) > 0 {
+	if owned := p.n.Risk.Owned(l.ID); len(owned) > 0 {
 		return link.Step{}, link.Refused{Code: "owns_accounts", Why: strings.Join(owned, ", ")}
 	}
 	return p.ChangeMembers(func(m *cluster.Node) error { return m.Remove(ctx, l.ID, 0) })

@@ -76,7 +76,7 @@ type poison struct {
 
 // clinic is a house with an allergic strategy, and a way to its door.
 type clinic struct {
-	*house
+	*testNode
 	client *control.Client
 	sick   *malady
 }
@@ -84,7 +84,7 @@ type clinic struct {
 func admit(t *testing.T, shy bool) *clinic {
 	t.Helper()
 	w := &clinic{sick: &malady{shy: shy}}
-	w.house = open(t, strategy.Define("cross", func() *allergic { return &allergic{m: w.sick} }), nil)
+	w.testNode = open(t, strategy.Define("cross", func() *allergic { return &allergic{m: w.sick} }), nil)
 	var err error
 	if w.client, err = control.Dial("unix:"+w.Socket(), ""); err != nil {
 		t.Fatal(err)

@@ -79,7 +79,7 @@ func TestARefusalIsToldAndCounted(t *testing.T) {
 	})
 	h.until("the gate's opening", h.Node().Up)
 	n := h.Node()
-	if _, err := n.Desk.Trip(risk.TripRequest{Scope: risk.AccountScope("A1"), Mode: risk.Closed, By: "test", Reason: "test"}, n.Now()); err != nil {
+	if _, err := n.Risk.Trip(risk.TripRequest{Scope: risk.AccountScope("A1"), Mode: risk.Closed, By: "test", Reason: "test"}, n.Now()); err != nil {
 		t.Fatal(err)
 	}
 	got.dared.Store(true)

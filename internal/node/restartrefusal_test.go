@@ -122,7 +122,7 @@ func newWard(t *testing.T, seed uint64) *ward {
 	t.Helper()
 	w := &ward{t: t, waiting: map[uint64]bool{}, tried: map[stand]int{}, reasons: map[string]int{}}
 	cfg := node.SystemConfig("ward", actors.Virtual(wardBegan), actors.Deterministic(), seed, nil)
-	cfg.Events.DeadLetter = func(l actors.Letter) {
+	cfg.Events.DeadLetter = func(l actors.DeadLetter) {
 		if l.Type == "orders.Place" {
 			w.letters++
 			w.reasons["dead letter: "+l.Reason.String()]++

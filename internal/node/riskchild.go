@@ -17,7 +17,7 @@ var errNoLog = errors.New("the replicated log is not open")
 // opens each term. Gates are not actors: each order manager calls its own directly.
 func (n *Node) riskChild() supervision.Child {
 	s := n.plan.Supervision
-	start := risk.StartHolder(n.Desk, risk.HolderOptions{
+	start := risk.StartHolder(n.Risk, risk.HolderOptions{
 		Log: n.replicatedLog, Boot: n.env.Boot,
 		Build: withFingerprint(nodeplan.Build(), n.plan.Fingerprint), CheckConfig: n.checkConfig,
 	})
@@ -53,19 +53,19 @@ func (n *Node) replicatedLog() (risk.Log, error) {
 // tellRisk sends m to the risk engine, which retains essential messages while the lease holder is
 // down.
 func (n *Node) tellRisk(m risk.Message) {
-	if err := n.Desk.Tell(m); err != nil {
+	if err := n.Risk.Tell(m); err != nil {
 		n.log.Warn("failed to send a message to the risk engine", "err", err)
 	}
 }
 
 // SetReplicatedLog sets the log to which the lease holder proposes. The cluster child must call it
 // before becoming ready.
-func (n *Node) LogIs(log risk.Log) {
+func (n *Node) SetReplicatedLog(log risk.Log) {
 	n.replica.Store(&replicated{log: log})
 }
 
 // SetLeader records whether this node is the leader. It is not safe for concurrent use.
-func (n *Node) LeaderIs(term uint64, here bool) {
+func (n *Node) SetLeader(term uint64, here bool) {
 	if r := n.replica.Load(); r != nil {
 		n.replica.Store(&replicated{log: r.log, leads: here})
 	}
@@ -77,7 +77,7 @@ func (n *Node) memoryLog() risk.Log {
 	if r := n.replica.Load(); r != nil {
 		return r.log
 	}
-	return risk.NewMemoryLog(n.Desk.Machine(), 1)
+	return risk.NewMemoryLog(n.Risk.Machine(), 1)
 }
 
 // prices gives the risk engine the latest quotes and their feed state.

@@ -10,7 +10,7 @@ import (
 )
 
 func (n *Node) riskLogOptions() risklog.Options {
-	o := n.env.Rulings
+	o := n.env.RiskLog
 	o.Node = n.plan.Node
 	o.Dead = func(err error) {
 		n.log.Error("risk decision log failed; refusals are no longer recorded", "event", "rulings", "err", err)
@@ -33,7 +33,7 @@ func (n *Node) riskLogChild() supervision.Child {
 // refusalHook returns the callback for risk.Events.Ruled, or nil if refusals are neither logged nor
 // observed.
 func (n *Node) refusalHook() func(risk.Refusal, func() risk.Case) {
-	told := n.hooks.Ruled
+	told := n.hooks.GateRefused
 	if told == nil && n.riskLog == nil {
 		return nil
 	}

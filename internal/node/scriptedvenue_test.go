@@ -241,7 +241,7 @@ func (r *venueRig) buy(s market.Symbol, shares ...market.Qty) {
 func (r *venueRig) status() orders.AccountStatus { return r.node.Stands("A1") }
 
 func (r *venueRig) mode() risk.Mode {
-	mode, _ := r.node.Desk.Mode("A1", r.node.Now())
+	mode, _ := r.node.Risk.Mode("A1", r.node.Now())
 	return mode
 }
 

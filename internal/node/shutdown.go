@@ -34,7 +34,7 @@ func (n *Node) closeGates(ctx context.Context) error {
 	n.tellRisk(risk.Stop{})
 	return n.until(ctx, func() bool {
 		for _, a := range n.working() {
-			if mode, _ := n.Desk.Mode(a.plan.Account, n.Now()); mode != risk.Closed {
+			if mode, _ := n.Risk.Mode(a.plan.Account, n.Now()); mode != risk.Closed {
 				return false
 			}
 		}

@@ -19,8 +19,8 @@ import (
 
 var snapshotSeed = flag.Uint64("snapshot.seed", 1, "seed of the random faults of a disk under snapshots")
 
-// attic is a node that has nothing but a virtual clock, and one strategy's snapshots.
-type attic struct {
+// snapshotFixture is a node that has nothing but a virtual clock, and one strategy's snapshots.
+type snapshotFixture struct {
 	t     *testing.T
 	sys   *actors.System
 	s     *snapshots
@@ -31,7 +31,7 @@ type attic struct {
 	epoch uint64
 }
 
-func newAttic(t *testing.T) *attic {
+func newAttic(t *testing.T) *snapshotFixture {
 	t.Helper()
 	sys, err := actors.New(SystemConfig("attic", actors.Virtual(time.Date(2026, time.January, 5, 14, 30, 0, 0, time.UTC)), actors.Deterministic(), 0, slog.New(slog.DiscardHandler)))
 	if err != nil {
@@ -42,14 +42,14 @@ func newAttic(t *testing.T) *attic {
 			t.Error(err)
 		}
 	})
-	a := &attic{t: t, sys: sys, mem: journal.NewMemFS(1)}
+	a := &snapshotFixture{t: t, sys: sys, mem: journal.NewMemFS(1)}
 	a.disk = journal.NewFaultFS(a.mem)
 	a.process()
 	return a
 }
 
 // process is another life of the process over the same disk.
-func (a *attic) process() {
+func (a *snapshotFixture) process() {
 	a.t.Helper()
 	n := &Node{sys: a.sys, log: slog.New(slog.DiscardHandler), hooks: Hooks{Strategy: strategy.Events{
 		SnapshotSetAside: func(name, why string) { a.aside = append(a.aside, name+": "+why) },
@@ -63,14 +63,14 @@ func (a *attic) process() {
 }
 
 // load reads the disk, as the keeper does first.
-func (a *attic) load() error {
+func (a *snapshotFixture) load() error {
 	body, err := a.k.load()
 	a.s.found(body)
 	return err
 }
 
 // work does what the keeper has been asked for.
-func (a *attic) work() error {
+func (a *snapshotFixture) work() error {
 	var errs []error
 	for c, more := a.s.next(); more; c, more = a.s.next() {
 		errs = append(errs, a.k.do(c))
@@ -79,7 +79,7 @@ func (a *attic) work() error {
 }
 
 // start is the next incarnation, which wants to begin from the snapshot of that text.
-func (a *attic) start(want string) strategy.Memory {
+func (a *snapshotFixture) start(want string) strategy.Memory {
 	a.t.Helper()
 	a.epoch++
 	m := a.s.begin(a.epoch)
@@ -89,14 +89,14 @@ func (a *attic) start(want string) strategy.Memory {
 	return m
 }
 
-func (a *attic) pass(d time.Duration) {
+func (a *snapshotFixture) pass(d time.Duration) {
 	a.t.Helper()
 	if err := a.sys.Advance(a.t.Context(), d); err != nil {
 		a.t.Fatal(err)
 	}
 }
 
-func (a *attic) files() []string {
+func (a *snapshotFixture) files() []string {
 	a.t.Helper()
 	names, err := a.mem.List("snapshots")
 	if err != nil {
@@ -105,7 +105,7 @@ func (a *attic) files() []string {
 	return names
 }
 
-func (a *attic) must(err error) {
+func (a *snapshotFixture) must(err error) {
 	a.t.Helper()
 	if err != nil {
 		a.t.Fatal(err)
@@ -159,10 +159,10 @@ func TestASnapshotInForceAtTwoCrashesIsSetAside(t *testing.T) {
 }
 
 func TestWhatDoesNotCountAgainstASnapshot(t *testing.T) {
-	for name, between := range map[string]func(a *attic, m strategy.Memory){
-		"an end in order":        func(_ *attic, m strategy.Memory) { m.Close() },
-		"a crash long ago":       func(a *attic, _ strategy.Memory) { a.pass(10*time.Minute + 1) },
-		"an end in order, later": func(a *attic, m strategy.Memory) { m.Keep([]byte("kept")); m.Close() },
+	for name, between := range map[string]func(a *snapshotFixture, m strategy.Memory){
+		"an end in order":        func(_ *snapshotFixture, m strategy.Memory) { m.Close() },
+		"a crash long ago":       func(a *snapshotFixture, _ strategy.Memory) { a.pass(10*time.Minute + 1) },
+		"an end in order, later": func(a *snapshotFixture, m strategy.Memory) { m.Keep([]byte("kept")); m.Close() },
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := newAttic(t)
@@ -214,14 +214,16 @@ func TestOneThatWasLeftBehindKeepsNothing(t *testing.T) {
 
 func TestAFileThatIsNotGoodIsSetAside(t *testing.T) {
 	for name, c := range map[string]struct {
-		spoil func(a *attic)
+		spoil func(a *snapshotFixture)
 		why   string
 	}{
-		"other parameters": {func(a *attic) { a.k.identity = identityOf("s/1", []strategy.Param{{Name: "fast", Text: "6"}}, "build") }, errIdentityMismatch.Error()},
-		"another build":    {func(a *attic) { a.k.identity.build = "next" }, errIdentityMismatch.Error()},
-		"another name":     {func(a *attic) { a.k.identity.name = "t" }, errIdentityMismatch.Error()},
-		"a bit of it":      {func(a *attic) { a.mem.Flip("snapshots/"+oursFile, 60, 3) }, errCorrupt.Error()},
-		"nothing in it": {func(a *attic) {
+		"other parameters": {func(a *snapshotFixture) {
+			a.k.identity = identityOf("s/1", []strategy.Param{{Name: "fast", Text: "6"}}, "build")
+		}, errIdentityMismatch.Error()},
+		"another build": {func(a *snapshotFixture) { a.k.identity.build = "next" }, errIdentityMismatch.Error()},
+		"another name":  {func(a *snapshotFixture) { a.k.identity.name = "t" }, errIdentityMismatch.Error()},
+		"a bit of it":   {func(a *snapshotFixture) { a.mem.Flip("snapshots/"+oursFile, 60, 3) }, errCorrupt.Error()},
+		"nothing in it": {func(a *snapshotFixture) {
 			f, err := a.disk.Create("snapshots/" + oursFile)
 			a.must(err)
 			a.must(f.Close())

@@ -60,7 +60,7 @@ func (n *Node) startStrategy(b *supervision.StartContext, p nodeplan.StrategyPla
 		Desk: asked, World: marketView{n, &p}, Events: n.strategyEvents(),
 		Params: paramsOf(&p, user), Seed: n.env.Seed, Interest: n.wants[p.Name], Books: n.books[p.Name], Meters: &n.meters, Show: n.bookRequester(p.Name),
 		Horizon: n.plan.Orders.Mode == modeHorizon, MaxQuoteAge: n.plan.Risk.Controls.MaxAge,
-		OrderSizeLimit: func(i market.Instrument) (market.Qty, bool) { return n.Desk.OrderSizeLimit(p.Account, p.Name, i) },
+		OrderSizeLimit: func(i market.Instrument) (market.Qty, bool) { return n.Risk.OrderSizeLimit(p.Account, p.Name, i) },
 	}
 	cfg.Ear = acker{n.backlogs[p.Name], b.Fence().Check}
 	if k := n.snapshotStores[p.Name]; k != nil {

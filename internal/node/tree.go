@@ -156,8 +156,8 @@ func (n *Node) clusterChild() supervision.Child {
 // start.
 func MemoryCluster(n *Node) supervision.Child {
 	return supervision.DefaultChild(ClusterPath, func(context.Context, *supervision.StartContext) error {
-		n.LogIs(n.memoryLog())
-		n.LeaderIs(1, true)
+		n.SetReplicatedLog(n.memoryLog())
+		n.SetLeader(1, true)
 		return nil
 	})
 }

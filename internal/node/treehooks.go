@@ -96,11 +96,11 @@ func (n *Node) checkGateDependencies() {
 	}
 	for _, j := range gateDependencies {
 		if e, ok := s.Find(j.path); !ok || e.Status != supervision.Running {
-			n.Desk.Fallen(j.why)
+			n.Risk.Fallen(j.why)
 			return
 		}
 	}
-	n.Desk.Fallen("")
+	n.Risk.Fallen("")
 }
 
 // treeEvents returns hooks that log supervisor decisions and apply the exit policy of strategies.

@@ -36,7 +36,7 @@ func (s *resting) OnTrade(c *strategy.Context, t feeds.Trade) error {
 }
 
 // trip asks the door for a trip, and gives its answer.
-func (h *house) trip(scope string, mode risk.Mode) (out admin.TripResponse) {
+func (h *testNode) trip(scope string, mode risk.Mode) (out admin.TripResponse) {
 	h.t.Helper()
 	client, err := control.Dial("unix:"+h.Socket(), "")
 	if err != nil {
@@ -107,7 +107,7 @@ func TestATripIsConfirmedWhileAnotherInstrumentsOrdersWork(t *testing.T) {
 }
 
 // rests reports whether the account has one order, and the venue has taken it: one that is only live may still be kept back.
-func (h *house) rests() bool {
+func (h *testNode) rests() bool {
 	s := h.Node().Stands("A1")
 	return s.Live == 1 && s.ByStatus[orders.StatusNew] == 1
 }

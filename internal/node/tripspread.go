@@ -38,7 +38,7 @@ type tripTimes struct {
 // spread resends unconfirmed trips until ctx ends.
 func (p *Peers) spread(ctx context.Context, out actors.Outside) error {
 	for {
-		for _, l := range p.n.Desk.Latches() {
+		for _, l := range p.n.Risk.Latches() {
 			p.sendTrip(l)
 		}
 		p.forget()
@@ -68,7 +68,7 @@ func (p *Peers) Trip(_ context.Context, from string, t link.Trip) link.TripAck {
 	scope, err := risk.ParseScope(t.Scope, false)
 	l := risk.Latch{ID: t.ID, Scope: scope, Mode: risk.Mode(t.Mode), By: t.By, Reason: t.Reason, Origin: t.Origin, At: market.Timestamp(t.At)}
 	if err == nil {
-		_, err = p.n.Desk.Hear(l)
+		_, err = p.n.Risk.Hear(l)
 	}
 	if err != nil {
 		p.n.log.Error("error applying a trip from another node", "event", "trip", "trip", t.ID, "from", from, "err", err)
@@ -113,7 +113,7 @@ func (p *Peers) begun(id string) (m tripTimes, fresh bool) {
 // tripProgress returns this node's progress on a trip. The state is zero if the trip is not latched
 // here, because it was reset or was invalid.
 func (p *Peers) tripProgress(id string) link.TripAck {
-	all := p.n.Desk.Latches()
+	all := p.n.Risk.Latches()
 	i := slices.IndexFunc(all, func(l risk.Latch) bool { return l.ID == id })
 	if i < 0 {
 		return link.TripAck{ID: id, At: p.n.Now().Wall}
@@ -133,7 +133,7 @@ func (p *Peers) tripProgress(id string) link.TripAck {
 // forget drops the records of trips that were reset.
 func (p *Peers) forget() {
 	held := map[string]bool{}
-	for _, l := range p.n.Desk.Latches() {
+	for _, l := range p.n.Risk.Latches() {
 		held[l.ID] = true
 	}
 	p.mu.Lock()
@@ -179,7 +179,7 @@ func (p *Peers) others(id string) (out []TripNode) {
 // leasesExpired reports whether all leases granted before a trip have expired. It measures from
 // when this node saw the trip committed and adds 0.1% for clock drift.
 func (p *Peers) leasesExpired(id string) bool {
-	if !p.n.Desk.Committed(id) {
+	if !p.n.Risk.Committed(id) {
 		return false
 	}
 	m, _ := p.begun(id)

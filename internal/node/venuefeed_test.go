@@ -165,7 +165,7 @@ func TestVenueLedgerSync(t *testing.T) {
 		var ledger syncedLedger
 		x, err := simserver.OpenExchange(t.Context(), simserver.ExchangeConfig{
 			File:   readVenue(t, editVenue(t, fmt.Sprint("sync: false => sync: ", want))),
-			Ledger: &ledger, Inside: true, Log: slog.New(slog.DiscardHandler),
+			Ledger: &ledger, Embedded: true, Log: slog.New(slog.DiscardHandler),
 		})
 		if err == nil {
 			err = x.Stop(t.Context())

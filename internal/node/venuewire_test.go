@@ -62,7 +62,7 @@ func (v *liveVenue) start(edits ...string) error {
 	}
 	x, err := simserver.OpenVenue(v.t.Context(), simserver.VenueConfig{
 		File: readVenue(v.t, text), Dir: v.dir, Log: slog.New(slog.DiscardHandler),
-		Said: func(format string, args ...any) { fmt.Fprintf(&v.said, format+"\n", args...) },
+		Progress: func(format string, args ...any) { fmt.Fprintf(&v.said, format+"\n", args...) },
 	})
 	if err != nil {
 		return err

@@ -58,7 +58,7 @@ type ordersView struct {
 	}
 }
 
-func (h *house) orders(query string, want int) (a ordersView) {
+func (h *testNode) orders(query string, want int) (a ordersView) {
 	h.t.Helper()
 	status, body := get(h.t, h.Admin(), "/api/v1/orders"+query)
 	if err := json.Unmarshal(body, &a); err != nil || status != want {

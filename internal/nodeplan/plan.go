@@ -17,33 +17,33 @@ import (
 // Plan is a node's configuration with all references resolved. Create one with FromFile, Paper or
 // PaperFromFile.
 type Plan struct {
-	Node        string
-	Group       string // journal group
-	Contracts   []market.Contract
-	Risk        risk.Config
-	Venue       market.Venue
-	Version     string // FIX version; empty if FIX is not used
-	MassStatus  bool
-	CancelsCut  bool // the venue cancels working orders when a session ends
-	Link        config.Session
-	Dialect     config.Dialect // what the venue's order entry supports
-	Rate        config.Rate    // the venue's message rate limits; zero means unlimited
-	Accounts    []AccountPlan
-	Strategies  []StrategyPlan
-	Orders      config.Orders
-	Calendar    orders.Calendar    // trading days
-	Others      []string           // IDs of the other configured nodes
-	Entitled    []risk.Entitlement // for the whole cluster; Risk has this node's subset
-	Elsewhere   []market.Account   // accounts whose home is another node
-	Cluster     string             // cluster name
-	TripResend  time.Duration      // interval for resending unconfirmed trips
-	NearLimit   config.NearLimit
-	SelfTrade   orders.SelfTrade
-	BreakAfter  time.Duration // how long a drop copy may differ
-	Journal     config.Journal
-	Disk        config.DiskWatch // disk latency and space thresholds; zero disables them
-	Supervision config.Supervision
-	Fingerprint map[string]string // hashes of the settings that must be equal on all nodes
+	Node               string
+	Group              string // journal group
+	Contracts          []market.Contract
+	Risk               risk.Config
+	Venue              market.Venue
+	Version            string // FIX version; empty if FIX is not used
+	MassStatus         bool
+	CancelOnDisconnect bool // the venue cancels working orders when a session ends
+	Link               config.Session
+	Dialect            config.Dialect // what the venue's order entry supports
+	Rate               config.Rate    // the venue's message rate limits; zero means unlimited
+	Accounts           []AccountPlan
+	Strategies         []StrategyPlan
+	Orders             config.Orders
+	Calendar           orders.Calendar    // trading days
+	Others             []string           // IDs of the other configured nodes
+	Entitled           []risk.Entitlement // for the whole cluster; Risk has this node's subset
+	Elsewhere          []market.Account   // accounts whose home is another node
+	Cluster            string             // cluster name
+	TripResend         time.Duration      // interval for resending unconfirmed trips
+	NearLimit          config.NearLimit
+	SelfTrade          orders.SelfTrade
+	BreakAfter         time.Duration // how long a drop copy may differ
+	Journal            config.Journal
+	Disk               config.DiskWatch // disk latency and space thresholds; zero disables them
+	Supervision        config.Supervision
+	Fingerprint        map[string]string // hashes of the settings that must be equal on all nodes
 
 	FIX FIXSettings // set by the caller from LoadFIXSettings
 }
@@ -87,7 +87,7 @@ func FromFile(f *config.File, defs strategy.Defs) (*Plan, error) {
 		Node: n.Node.ID, Group: n.Journal.Group, Contracts: contracts, Venue: venue.Name, Version: venue.Dialect.Version, MassStatus: venue.Dialect.MassStatus,
 		Orders: n.Orders, Journal: n.Journal, Disk: n.Watchdog.Disk, Supervision: n.Supervision,
 	}
-	p.CancelsCut, p.Link = venue.Session.CancelOnDisconnect, venue.Session
+	p.CancelOnDisconnect, p.Link = venue.Session.CancelOnDisconnect, venue.Session
 	p.Dialect, p.Rate = venue.Dialect, venue.Rate
 	p.Cluster, p.TripResend = n.Cluster.Name, n.Risk.Trip.Resend
 	p.NearLimit, p.BreakAfter = n.Risk.NearLimit, n.Risk.Controls.Break.CloseAfter

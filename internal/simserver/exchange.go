@@ -31,8 +31,8 @@ type ExchangeConfig struct {
 	Log    *slog.Logger
 	// Embedded makes the exchange use free loopback ports instead of the configured addresses, for
 	// a node in the same process.
-	Inside bool
-	Wire   bool // accept orders over FIX as well as through Port
+	Embedded bool
+	ServeFIX bool // accept orders over FIX as well as through Port
 	// Archive is the ledger name, without timestamp, of earlier runs whose positions a new day
 	// inherits. If it is empty, accounts start flat.
 	Archive string
@@ -154,7 +154,7 @@ func (x *Exchange) start(ctx context.Context) error {
 	if x.cfg.Control != nil {
 		spec.Children = slices.Insert(spec.Children, 0, x.cfg.Control(x))
 	}
-	if x.cfg.Wire {
+	if x.cfg.ServeFIX {
 		if x.acceptor, err = x.newAcceptor(); err != nil {
 			return err
 		}
@@ -178,7 +178,7 @@ func (x *Exchange) feedConfig() (f sim.FeedConfig, err error) {
 	f.Heartbeat, f.Packet, f.Flush, f.Hooks.Bound = file.Heartbeat, file.Packet, file.Flush, x.request.set
 	f.Hooks.Snapshots, f.Snapshots.Rate, f.Snapshots.Burst = x.snapshot.set, file.Snapshot.PerClient, file.Snapshot.Burst
 	f.Answers.Messages, f.Answers.Rate, f.Answers.Burst = file.Request.Messages, file.Request.PerClient, file.Request.Burst
-	if x.cfg.Inside {
+	if x.cfg.Embedded {
 		for _, l := range file.Lines {
 			x.lines = append(x.lines, sim.FeedLine{Name: l.Name, Address: privateLineAddress()})
 		}

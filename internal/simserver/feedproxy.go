@@ -24,9 +24,9 @@ type FeedProxyConfig struct {
 	Script    []faultproxy.Fault
 	Seed      uint64
 	Control   string           // loopback HOST:PORT of the control port; empty disables it
-	Told      func(FaultEvent) // called serially before each fault takes effect; blocks the link
+	OnFault   func(FaultEvent) // called serially before each fault takes effect; blocks the link
 	Log       *slog.Logger
-	Said      func(format string, args ...any) // prints progress messages
+	Progress  func(format string, args ...any) // prints progress messages
 }
 
 // FaultEvent describes one injected fault.
@@ -116,14 +116,14 @@ func (p *FeedProxy) start(ctx context.Context) (err error) {
 		return err
 	}
 	for _, l := range p.proxy.Counts() {
-		p.cfg.Said("%s: %s to %s", l.Name, l.Listen, l.Target)
+		p.cfg.Progress("%s: %s to %s", l.Name, l.Listen, l.Target)
 	}
 	if p.cfg.Control != "" {
 		at, err := p.controlAddr.wait(ctx, "control port")
 		if err != nil {
 			return err
 		}
-		p.cfg.Said("control: http://%s", at)
+		p.cfg.Progress("control: http://%s", at)
 	}
 	return nil
 }
@@ -143,7 +143,7 @@ func (p *FeedProxy) made(m faultproxy.Made) {
 	for _, d := range m.Detail {
 		told.Detail[d.Name] = d.Value
 	}
-	p.cfg.Told(told)
+	p.cfg.OnFault(told)
 }
 
 func (p *FeedProxy) failed(link string, err error) {
@@ -203,7 +203,7 @@ func (p *FeedProxy) Shutdown() { p.tree.Shutdown() }
 func (p *FeedProxy) Skip() { p.tree.SkipPhases() }
 
 // Trip only prints a notice, because a proxy has no gate.
-func (p *FeedProxy) Trip() { p.cfg.Said("trip signal ignored: a proxy has no gate") }
+func (p *FeedProxy) Trip() { p.cfg.Progress("trip signal ignored: a proxy has no gate") }
 
 // Close releases all resources and returns the traffic counts. result is the value received from
 // Ended.

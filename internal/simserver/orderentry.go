@@ -32,7 +32,7 @@ func (x *Exchange) newAcceptor() (*fix.Acceptor, error) {
 			_ = x.entry.Load().Ready("") // fails only if the child is stopping
 		},
 	}
-	if x.cfg.Inside {
+	if x.cfg.Embedded {
 		c.Listen = loopback().String()
 	}
 	var err error

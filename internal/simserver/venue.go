@@ -22,11 +22,11 @@ import (
 
 // VenueConfig configures a standalone simulated exchange.
 type VenueConfig struct {
-	File   *config.Exchange // validated venue config
-	Dir    string           // base directory for the paths in File
-	Ledger string           // overrides the ledger path in File if set
-	Log    *slog.Logger
-	Said   func(format string, args ...any) // prints progress messages
+	File     *config.Exchange // validated venue config
+	Dir      string           // base directory for the paths in File
+	Ledger   string           // overrides the ledger path in File if set
+	Log      *slog.Logger
+	Progress func(format string, args ...any) // prints progress messages
 }
 
 // VenueSummary describes a completed trading day.
@@ -122,7 +122,7 @@ func (v *Venue) open(ctx context.Context) (err error) {
 		return err
 	}
 	v.exchange, err = OpenExchange(ctx, ExchangeConfig{
-		File: file, Seed: uint64(file.Venue.Seed), Ledger: v.ledger, Log: v.cfg.Log, Wire: true, //nolint:gosec // at least 0
+		File: file, Seed: uint64(file.Venue.Seed), Ledger: v.ledger, Log: v.cfg.Log, ServeFIX: true, //nolint:gosec // at least 0
 		Began: v.day.began, Past: v.day.past(ctx), Inputs: v.day.inputs, Sessions: sessions, Line: v.countLine, Control: v.controlChild, Ends: v.ending.Load,
 		Archive: v.cfg.Ledger, Folder: v.cfg.Dir,
 	})
@@ -146,13 +146,13 @@ func (v *Venue) printAddresses(ctx context.Context) error {
 		return err
 	}
 	if n := len(v.day.inputLogs); n > 0 {
-		v.cfg.Said("day: resuming the day started at %s (restart %d)", v.day.began, n)
+		v.cfg.Progress("day: resuming the day started at %s (restart %d)", v.day.began, n)
 	}
-	v.cfg.Said("fix: %s", at)
+	v.cfg.Progress("fix: %s", at)
 	for _, l := range v.exchange.lines {
-		v.cfg.Said("feed %s: %s", l.Name, l.Address)
+		v.cfg.Progress("feed %s: %s", l.Name, l.Address)
 	}
-	v.cfg.Said("control: http://%s", controlAddr)
+	v.cfg.Progress("control: http://%s", controlAddr)
 	return nil
 }
 
@@ -206,7 +206,7 @@ func (v *Venue) Shutdown() {
 func (v *Venue) Skip() { v.exchange.tree.SkipPhases() }
 
 // Trip only prints a notice, because an exchange has no gate.
-func (v *Venue) Trip() { v.cfg.Said("trip signal ignored: an exchange has no gate") }
+func (v *Venue) Trip() { v.cfg.Progress("trip signal ignored: an exchange has no gate") }
 
 // Close releases all resources and returns the day's summary. result is the value received from
 // Ended. If the day was not closed, Close returns an error and the next run resumes it.

@@ -4,9 +4,9 @@ import "github.com/prometheus/client_golang/prometheus"
 
 // Cluster is a node's view of its Raft cluster.
 type Cluster struct {
-	Led     bool              // a leader is known, or was until very recently
-	Refused map[string]uint64 // rejected peer connections by reason; nil without a cluster port
-	Days    *int              // days until the cluster certificate expires; nil without TLS
+	HasLeader bool              // a leader is known, or was until very recently
+	Refused   map[string]uint64 // rejected peer connections by reason; nil without a cluster port
+	Days      *int              // days until the cluster certificate expires; nil without TLS
 }
 
 var (
@@ -36,7 +36,7 @@ func (m clusterCollector) Collect(ch chan<- prometheus.Metric) {
 		return
 	}
 	led := 0.0
-	if c.Led {
+	if c.HasLeader {
 		led = 1
 	}
 	ch <- prometheus.MustNewConstMetric(clusterLed, prometheus.GaugeValue, led)

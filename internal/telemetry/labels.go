@@ -9,7 +9,7 @@ import (
 // PathLabels maps supervision tree paths to a bounded set of label values. A static child is labelled
 // with its path, and instances of a simple_one_for_one supervisor with their template's path. The
 // name of any other dynamic child becomes "*", as in venues/*/orders.
-type Places struct{ root *labelNode }
+type PathLabels struct{ root *labelNode }
 
 type labelNode struct {
 	label string
@@ -19,8 +19,8 @@ type labelNode struct {
 
 // NewPathLabels builds the labels for spec. rosters lists the dynamic children by the path of their
 // supervisor.
-func NewPlaces(spec *supervision.Spec, rosters map[string][]supervision.Child) *Places {
-	p := &Places{newLabelNode("")}
+func NewPathLabels(spec *supervision.Spec, rosters map[string][]supervision.Child) *PathLabels {
+	p := &PathLabels{newLabelNode("")}
 	p.root.label = spec.Name
 	p.root.add("", spec)
 	for path, children := range rosters {
@@ -68,9 +68,9 @@ func (p *labelNode) add(path string, sub *supervision.Spec) {
 }
 
 // Of returns the label for path without allocating. Both "" and the root's name denote the root.
-func (p *Places) Of(path string) string { return p.at(path).label }
+func (p *PathLabels) Of(path string) string { return p.at(path).label }
 
-func (p *Places) at(path string) *labelNode {
+func (p *PathLabels) at(path string) *labelNode {
 	at := p.root
 	if path == "" || path == at.label {
 		return at

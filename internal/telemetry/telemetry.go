@@ -22,17 +22,17 @@ import (
 // Source supplies the values read at each scrape. Its functions may be nil and must not wait for an
 // actor.
 type Source struct {
-	Boxes    func() []actors.BoxStats
-	Feeds    func(visit func(feed, state string))                // each book or channel with its state
-	Gate     func(visit func(scope, mode string))                // each scope with its effective mode
-	Orders   func(visit func(account, status string, n int))     // open orders by status
-	Aside    func(visit func(account, kind string, n int))       // quarantined messages
-	Breakers func(visit func(dependency, account, state string)) // circuit breaker states
-	Users    func() []strategy.Meter                             // metrics defined by strategies
-	Tree     func() *supervision.Snapshot                        // returns nil before the tree starts; requires Now
-	Places   func() *Places                                      // returns nil before the tree starts
-	Now      func() time.Time                                    // the supervision tree's clock
-	Cluster  func() (Cluster, bool)                              // returns false if the node runs without Raft
+	Boxes       func() []actors.BoxStats
+	Feeds       func(visit func(feed, state string))                // each book or channel with its state
+	Gate        func(visit func(scope, mode string))                // each scope with its effective mode
+	Orders      func(visit func(account, status string, n int))     // open orders by status
+	Quarantined func(visit func(account, kind string, n int))       // quarantined messages
+	Breakers    func(visit func(dependency, account, state string)) // circuit breaker states
+	Users       func() []strategy.Meter                             // metrics defined by strategies
+	Tree        func() *supervision.Snapshot                        // returns nil before the tree starts; requires Now
+	Labels      func() *PathLabels                                  // returns nil before the tree starts
+	Now         func() time.Time                                    // the supervision tree's clock
+	Cluster     func() (Cluster, bool)                              // returns false if the node runs without Raft
 
 	Certificate func(visit func(days int)) // days until the admin certificate expires, if any
 }
@@ -100,13 +100,13 @@ func (m *Metrics) Handler() http.Handler {
 func (m *Metrics) Refused(reason string) { m.refused.WithLabelValues(reason).Inc() }
 
 // GateRefused counts a rejection by the risk gate.
-func (m *Metrics) Ruled(code, scope string) { m.gateRefusals.WithLabelValues(code, scope).Inc() }
+func (m *Metrics) GateRefused(code, scope string) { m.gateRefusals.WithLabelValues(code, scope).Inc() }
 
 // Filled counts an execution.
 func (m *Metrics) Filled() { m.fills.Inc() }
 
 // HandshakeFailed counts a failed TLS handshake.
-func (m *Metrics) Stranger() { m.failedHandshakes.Inc() }
+func (m *Metrics) HandshakeFailed() { m.failedHandshakes.Inc() }
 
 // collector reads the source at each scrape. It is a separate type to keep Prometheus out of this
 // package's API.
@@ -150,8 +150,8 @@ func (m collector) Collect(ch chan<- prometheus.Metric) {
 	if s.Orders != nil {
 		s.Orders(several(ordersOpen))
 	}
-	if s.Aside != nil {
-		s.Aside(several(quarantined))
+	if s.Quarantined != nil {
+		s.Quarantined(several(quarantined))
 	}
 	if s.Certificate != nil {
 		s.Certificate(func(days int) { ch <- prometheus.MustNewConstMetric(certificate, prometheus.GaugeValue, float64(days)) })

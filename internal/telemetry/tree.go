@@ -219,8 +219,8 @@ func (m treeCollector) Collect(ch chan<- prometheus.Metric) {
 
 // label returns the label for a path, or "other" before the tree is known.
 func (m *Metrics) label(path string) string {
-	if s := m.source.Load(); s != nil && s.Places != nil {
-		if p := s.Places(); p != nil {
+	if s := m.source.Load(); s != nil && s.Labels != nil {
+		if p := s.Labels(); p != nil {
 			return p.Of(path)
 		}
 	}

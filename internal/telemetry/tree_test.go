@@ -26,7 +26,7 @@ func aTree() (*supervision.Spec, map[string][]supervision.Child) {
 
 func TestPlacesAreAsManyAsTheSpecsHave(t *testing.T) {
 	spec, rosters := aTree()
-	p := telemetry.NewPlaces(spec, rosters)
+	p := telemetry.NewPathLabels(spec, rosters)
 	for path, want := range map[string]string{
 		"": "root", "root": "root", "risk": "risk", "venues": "venues", "venues/roster": "venues/roster",
 		"venues/A1": "venues/*", "venues/A2/orders": "venues/*/orders", "venues/A9/session": "venues/*/session",
@@ -65,10 +65,10 @@ type measuredTree struct {
 func measured() *measuredTree {
 	m := &measuredTree{Metrics: telemetry.New(), now: began}
 	m.hooks = m.Tree()
-	p := telemetry.NewPlaces(aTree())
+	p := telemetry.NewPathLabels(aTree())
 	m.Read(telemetry.Source{
 		Tree:   func() *supervision.Snapshot { return m.snap },
-		Places: func() *telemetry.Places { return p },
+		Labels: func() *telemetry.PathLabels { return p },
 		Now:    func() time.Time { return m.now },
 	})
 	return m
