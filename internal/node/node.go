@@ -157,6 +157,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	}
 	n.Risk, err = risk.NewEngine(p.Risk, risk.Deps{
 		Nonce: w.Nonce, Catalogue: catalogue, Prices: prices{n.Board}, Trips: w.Trips, OnTrip: n.onTrip, Events: n.riskEvents(),
+		Now: n.Now,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("risk: %w", err)
