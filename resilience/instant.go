@@ -1,9 +1,13 @@
-// Package resilience provides non-blocking policies for calling unreliable dependencies: a circuit
-// breaker, backoff, retry budgets, deadlines, a bulkhead, hedged reads and rate limits.
+// Package resilience provides policies for calling unreliable dependencies: a circuit breaker,
+// backoff, retry budgets, deadlines, a bulkhead, hedged reads and rate limits.
 //
-// Each policy decides whether and when to make a call; the caller makes it. Time and randomness are
-// passed in, and nothing sleeps, locks or starts a goroutine. The types are not safe for concurrent
-// use. No policy delays a cancel, resends an order or treats a missing response as success.
+// In ordinary code, create a [Guard] for each dependency and call [Do], [DoIdempotent] or
+// [HedgedRead]. These block and are safe for concurrent use.
+//
+// Actors and simulations use the policies directly. Each decides whether and when to make a call;
+// the caller makes it. Time and randomness are passed in, and no policy sleeps, locks or starts a
+// goroutine, so they are not safe for concurrent use. No policy delays a cancel, resends an order or
+// treats a missing response as success.
 package resilience
 
 import (
