@@ -44,7 +44,7 @@ func (r ReplyTo[R]) Keep() {
 }
 
 // Ask sends the message created by build and waits for the reply. It is for goroutines outside
-// actors and returns ErrInActor if ctx belongs to an actor.
+// actors and returns ErrInActor if ctx belongs to an actor. Use WithTrace to attach a trace.
 //
 // Besides the errors of Tell, it returns ErrFull if the receiver has 1,024 open requests, ErrDown
 // if the receiver ends or is abandoned, and ErrNoReply if the handler returns without replying. If
@@ -63,7 +63,7 @@ func Ask[R, M any](ctx context.Context, to Recipient[M], build func(ReplyTo[R]) 
 		return none, err
 	}
 	answered := make(replySignal, 1)
-	a := &ask[R]{request: request{callee: &in.cell, asker: answered}}
+	a := &ask[R]{request: request{callee: &in.cell, asker: answered, header: header{trace: traceOf(ctx)}}}
 	if err := put(in, &a.request, build(ReplyTo[R]{ask: a}), askDeadline(ctx)); err != nil {
 		return none, err
 	}
@@ -94,6 +94,7 @@ func AskWait[R, M any](ctx context.Context, out Outside, to Recipient[M], build 
 		return none, err
 	}
 	a := &ask[R]{request: request{callee: &in.cell, asker: parkedAsker{w: w}, header: header{from: w.life}}}
+	a.trace = traceOf(ctx)
 	if err := put(in, &a.request, build(ReplyTo[R]{ask: a}), askDeadline(ctx)); err != nil {
 		return none, err
 	}

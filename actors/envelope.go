@@ -24,6 +24,7 @@ type header struct {
 	until int64    // monotonic deadline, or 0 for none
 	// system, if set, is a systemMessage[M] that builds the message on delivery.
 	system any
+	pooled bool // from tracedHeaders
 }
 
 // systemMessage is an AskThen result or a Down notification that the runtime delivers to an actor.
@@ -54,6 +55,9 @@ func (in *incarnation[M]) handle(e *envelope[M]) error {
 	stashed := was && !in.inHand
 	if q := e.header.ask; q != nil && !stashed && !q.kept.Load() && !reasonOf(err).Abnormal() {
 		q.settle(ErrNoReply)
+	}
+	if err == nil && !stashed {
+		e.recycle()
 	}
 	return err
 }

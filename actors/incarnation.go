@@ -92,11 +92,13 @@ type incarnation[M any] struct {
 	recorder recorder[M]
 	stash    stash[M]
 	inHand   bool // item came from the mailbox and may be stashed
+	traceSet bool // the running handler has called SetTrace
 	watching map[*cell]*watch[M]
 	idle     idleTimeout
 	poison   int // failures before a message is quarantined
 	// before holds the previous incarnation's mailbox until it is inherited.
 	before anyBox
+	trace  Trace // valid if traceSet
 }
 
 // Spawn starts an actor without waiting for its Starting method. Tell returns ErrSuspended until
@@ -229,6 +231,7 @@ func (in *incarnation[M]) inherit() {
 
 func (in *incarnation[M]) starting() error {
 	if a, ok := in.actor.(Starter[M]); ok {
+		defer func() { in.traceSet = false }()
 		return a.Starting(&in.ctx)
 	}
 	return nil
@@ -289,7 +292,7 @@ func (in *incarnation[M]) next() bool {
 // handled clears the current message.
 func (in *incarnation[M]) handled(item *mailbox.Item[envelope[M]]) bool {
 	*item = mailbox.Item[envelope[M]]{}
-	in.inHand = false
+	in.inHand, in.traceSet = false, false
 	if in.draining {
 		in.finishQueue()
 	}

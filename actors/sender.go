@@ -1,22 +1,12 @@
 package actors
 
-// Trace holds a message's W3C Trace Context trace ID and parent span. The zero value means that the
-// message was not sampled.
-type Trace struct {
-	ID   [16]byte
-	Span uint64
-}
-
-// Sampled reports whether t has a trace ID.
-func (t Trace) Sampled() bool { return t.ID != [16]byte{} }
-
 // Sender identifies the origin of a message to its receiver and in dead letters. It is a handler's
 // *Context, a Run function's Outside, or the result of Traced.
 type Sender interface{ sending() *header }
 
 // Traced returns a Sender whose messages carry the trace t. Pass a nil from outside actors. The
-// trace propagates to messages that the receiving handler sends with TellFrom. Traced allocates, so
-// use it only for a sample of messages.
+// trace propagates to messages that the receiving handler sends with TellFrom. Traced allocates;
+// TellTraced and Context.SetTrace avoid that.
 func Traced(from Sender, t Trace) Sender {
 	s := &header{trace: t}
 	if from != nil {
@@ -30,20 +20,12 @@ func (s *header) sending() *header { return s }
 
 func (c *Context[M]) sending() *header {
 	if t := c.Trace(); t.Sampled() {
-		return &header{from: c.in.life, trace: t}
+		return tracedHeader(c.in.life, t)
 	}
 	return &c.in.origin
 }
 
 func (o Outside) sending() *header { return &o.w.origin }
-
-// Trace returns the current message's trace, or the zero value if it has none.
-func (c *Context[M]) Trace() Trace {
-	if s := c.in.item[0].Message.header; s != nil {
-		return s.trace
-	}
-	return Trace{}
-}
 
 // Sender returns the name and epoch of the current message's sender, or "" and 0 if unknown. For a
 // reply this is the actor that was asked, and for a Down it is the actor that ended.
@@ -54,8 +36,7 @@ func (c *Context[M]) Sender() (Name, Epoch) {
 	return "", 0
 }
 
-// TellFrom is like Tell but identifies the sender. It allocates only if the sender is handling a
-// traced message.
+// TellFrom is like Tell but identifies the sender and passes on its trace, as TellTraced does.
 func (r Ref[M]) TellFrom(from Sender, m M) error {
 	if r.in == nil {
 		return ErrUnknown

@@ -113,3 +113,35 @@ func Example_resilience() {
 	// open after 5 failures
 	// half_open
 }
+
+func Example_trace() {
+	ctx, sys := context.Background(), newSystem()
+	ref, err := actors.Spawn(sys, actors.Spec[string]{
+		Name: "printer",
+		Box:  mailbox.One(64, mailbox.Reject),
+		Actor: actors.Func[string](func(c *actors.Context[string], m string) error {
+			fmt.Println(m, c.Trace().Traceparent())
+			return nil
+		}),
+	})
+	check(err)
+	check(sys.Drive(ctx, ref.Open))
+
+	trace, err := actors.ParseTraceparent("00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01")
+	check(err)
+	check(ref.TellTraced(trace, "hello"))
+	check(sys.Drive(ctx, nil))
+	check(sys.Stop(ctx))
+	// Output: hello 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01
+}
+
+func Example_guard() {
+	guard, err := resilience.NewGuard(resilience.DefaultGuard())
+	check(err)
+
+	receipt, err := resilience.Do(context.Background(), guard, func(ctx context.Context) (string, error) {
+		return "paid", nil // call the service here, and pass it ctx
+	})
+	fmt.Println(receipt, err)
+	// Output: paid <nil>
+}
