@@ -246,6 +246,14 @@ func (l *Link) DaysLeft() (days int, ok bool) {
 	return l.certs.DaysLeft(), true
 }
 
+// Expires returns when the node's certificate expires, or the zero time without TLS.
+func (l *Link) Expires() time.Time {
+	if l.certs == nil {
+		return time.Time{}
+	}
+	return l.certs.Expires()
+}
+
 // renew reloads the certificates once a second. It has its own goroutine, so a hung disk blocks
 // nothing else.
 func (l *Link) renew() {
