@@ -15,6 +15,12 @@ func (f *File) Reject(section string, err error) bool {
 	return err != nil
 }
 
+// CheckParams is like Params, but adds the errors to f. path is the key of the parameters.
+func (f *File) CheckParams(path string, r Raw, into any) {
+	f.source.params(r, into, path)
+	f.Reject(path, nil)
+}
+
 func (d *decoder) reject(section string, err error) {
 	if err == nil {
 		return

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/datadir"
@@ -53,6 +54,9 @@ type Config struct {
 	Progress func(format string, args ...any) // prints progress messages
 	Change   func(*nodeplan.Plan)             // lets tests modify the plan; may be nil
 	Disk     journal.FS                       // holds the journal; nil means the OS file system
+
+	// WrapStrategy, if set, wraps each strategy's actor. Drills use it to inject faults.
+	WrapStrategy func(name string, a actors.Actor[strategy.Message]) actors.Actor[strategy.Message]
 }
 
 // Summary describes a finished run of a node.
@@ -89,6 +93,7 @@ type Daemon struct {
 // error, nothing is running and the directory is unlocked.
 func Open(ctx context.Context, cfg Config) (*Daemon, error) {
 	d := &Daemon{cfg: cfg}
+	d.wrapStrategy = cfg.WrapStrategy
 	seed := uint64(cfg.File.Node.Node.Seed) //nolint:gosec // at least 0
 	if seed == 0 {
 		seed = rand.Uint64() // need not be cryptographically random

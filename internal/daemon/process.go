@@ -25,6 +25,7 @@ import (
 	"github.com/failshut/failshut/internal/risklog"
 	"github.com/failshut/failshut/internal/simserver"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/supervision"
 )
 
@@ -37,6 +38,8 @@ type process struct {
 	file     *os.File // the exchange's ledger
 	started  time.Time
 	socket   string
+
+	wrapStrategy func(string, actors.Actor[strategy.Message]) actors.Actor[strategy.Message] // may be nil
 
 	adminMu sync.Mutex
 	admin   string
@@ -91,7 +94,7 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 		System: s.sys, Disk: c.Disk, Dir: filepath.Join(c.Dir, "journal"),
 		Trips: datadir.WithBallast(risk.NewDirTrips(trips), journal.OS(), filepath.Join(c.Dir, "ballast"), int64(plan.Disk.Ballast), c.Log),
 		Nonce: uint64(s.started.UnixNano()), Seed: c.Seed, Snapshots: filepath.Join(c.Dir, "snapshots"), Boot: bootClock, Log: c.Log,
-		Cluster: node.RaftCluster(c.Raft), Decisions: c.Decisions,
+		Cluster: node.RaftCluster(c.Raft), Strategy: s.wrapStrategy, Decisions: c.Decisions,
 		RiskLog: risklog.Options{Dir: filepath.Join(c.Dir, "decisions"), Size: c.Decisions.Size, Files: c.Decisions.Files},
 	}
 	if err := s.connectVenue(ctx, plan, &env, c.File.Node); err != nil {
