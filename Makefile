@@ -140,6 +140,17 @@ bench-feeds: ## Run the market data benchmarks on one core
 docs: ## Regenerate the command, config and metrics references in docs/reference
 	$(GO) test -count=1 -run Reference ./internal/cli ./internal/config ./internal/telemetry -update
 
+web/node_modules/.package-lock.json: web/package.json web/package-lock.json
+	cd web && npm ci
+
+.PHONY: web
+web: web/node_modules/.package-lock.json ## Rebuild the chart bundle in internal/report/assets; needs Node.js
+	cd web && npm run -s build
+
+.PHONY: web-check
+web-check: web/node_modules/.package-lock.json ## Type-check and lint web/, and check that the bundle is current
+	cd web && npm run -s check
+
 .PHONY: charts
 charts: ## Regenerate the READMEs and charts of examples/herd and examples/retrystorm
 	$(GO) run ./examples/herd --check --svg examples/herd/herd.svg --output page >examples/herd/README.md

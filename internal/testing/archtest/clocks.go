@@ -14,6 +14,8 @@ var goroutinePackages = []string{"actors", "supervision", "cmd", "bench"}
 
 // goroutineExceptions lists other files that may contain go statements, with the reason.
 var goroutineExceptions = map[string]string{
+	"resilience/hedgedread.go": "the duplicate read runs concurrently, and HedgedRead waits for it",
+
 	"cluster/node.go":            "Raft futures do not accept a context, but proposals must be cancellable",
 	"cluster/link/goroutines.go": "socket calls block; the group waits for every goroutine it starts",
 
@@ -22,6 +24,8 @@ var goroutineExceptions = map[string]string{
 
 // clockExceptions lists other files that may read a clock, with the reason.
 var clockExceptions = map[string]string{
+	"resilience/guard.go": "Guard is the blocking API for code outside actors",
+
 	"cluster/link/timeouts.go": "socket deadlines use the system clock, even if the node uses a virtual one",
 }
 
