@@ -2,12 +2,13 @@ package node
 
 import (
 	"net/http"
+	"time"
 
 	"github.com/failshut/failshut/cluster/link"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/internal/telemetry"
+	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
-	"github.com/failshut/failshut/resilience"
-	"github.com/failshut/failshut/risk"
 )
 
 // NewMetrics returns a constructor for a node's metrics handler, and the hooks that update its
@@ -23,16 +24,8 @@ func NewMetrics() (handler func(*Node) http.Handler, h Hooks) {
 		default:
 		}
 	}
-	h.GateRefused = func(no risk.Refusal) {
-		scope := ""
-		if k := no.Scope; k != (risk.Scope{}) {
-			if k.Instrument != risk.All {
-				k.Instrument = risk.Each // bounds label cardinality; the decision log has the instrument
-			}
-			scope = k.String()
-		}
-		m.GateRefused(string(no.Code), scope)
-	}
+	h.GateRefused = m.GateRefused
+	h.Lost = func(string, error) { m.EventLost() }
 	h.Strategy = m.Strategies()
 	h.Tree = m.Tree()
 	h.HandshakeFailed = m.HandshakeFailed
@@ -42,45 +35,42 @@ func NewMetrics() (handler func(*Node) http.Handler, h Hooks) {
 	}, h
 }
 
+// newMonitor registers the node's trading metrics with m. It returns nil if m is nil.
+func (n *Node) newMonitor(m *telemetry.Metrics) *telemetry.Monitor {
+	if m == nil {
+		return nil
+	}
+	p := n.plan
+	of := telemetry.Node{
+		Build: nodeplan.Build(), Venue: p.Venue, MaxAge: p.Risk.Controls.MaxAge, Board: n.Board,
+		Now: n.Now, Journal: n.OpenedJournal, Stopping: n.stopping.Load, Confirmed: n.tripComplete,
+		Risk:       func() telemetry.RiskState { return n.Risk },
+		Status:     func(a market.Account) orders.AccountStatus { return n.AccountOf(a).Status() },
+		Strategies: map[string]market.Account{},
+	}
+	for _, c := range p.Contracts {
+		of.Instruments = append(of.Instruments, c.Instrument)
+	}
+	for _, a := range p.Accounts {
+		of.Accounts = append(of.Accounts, a.Account)
+	}
+	for _, s := range p.Strategies {
+		of.Strategies[s.Name] = s.Account
+	}
+	return m.Monitor(of)
+}
+
 // source returns the functions that a scrape calls. They read only published state.
 func (n *Node) source() telemetry.Source {
 	return telemetry.Source{
-		Boxes: n.sys.Boxes,
-		Feeds: func(visit func(feed, state string)) {
-			for _, c := range n.plan.Contracts {
-				if q, ok := n.Board.Read(c.Instrument); ok {
-					visit(c.Instrument.String(), q.State.String())
-				}
-			}
-		},
-		Gate: func(visit func(scope, mode string)) {
-			for _, a := range n.OwnedAccounts() {
-				mode, _ := n.Risk.Mode(a.plan.Account, n.Now())
-				visit(risk.AccountScope(a.plan.Account).String(), mode.String())
-			}
-		},
+		Boxes:       n.sys.Boxes,
 		Quarantined: n.visitQuarantined, Cluster: n.clusterMetrics,
-		Breakers: func(visit func(dependency, account, state string)) {
-			for _, a := range n.OwnedAccounts() {
-				visit("questions", string(a.plan.Account), resilience.State(a.breaker.Load()).String())
-			}
-		},
-		Certificate: func(visit func(days int)) {
+		Certificate: func(visit func(days int, expires time.Time)) {
 			if n.adminTLS != nil {
-				visit(n.adminTLS.DaysLeft())
+				visit(n.adminTLS.DaysLeft(), n.adminTLS.Expires())
 			}
 		},
 		Users: n.meters.Read, Tree: n.TreeSnapshot, Labels: n.pathLabels.Load, Now: n.sys.Now,
-		Orders: func(visit func(account, status string, count int)) {
-			for _, a := range n.OwnedAccounts() {
-				s := a.Status()
-				for status, count := range s.ByStatus {
-					if count > 0 {
-						visit(string(a.plan.Account), orders.Status(status).String(), count)
-					}
-				}
-			}
-		},
 	}
 }
 
@@ -90,7 +80,13 @@ func (n *Node) clusterMetrics() (c telemetry.Cluster, ok bool) {
 	if p == nil {
 		return c, false
 	}
-	c.HasLeader = !p.member.Load().Vacant()
+	member := p.member.Load()
+	view := member.Members()
+	c.HasLeader, c.Leader, c.Applied = !member.Vacant(), member.Leader() == p.id, member.Applied()
+	c.Lag = view.Commit - min(view.Commit, c.Applied)
+	for _, m := range view.List {
+		c.Lag = max(c.Lag, m.Lag)
+	}
 	if p.link == nil {
 		return c, true
 	}

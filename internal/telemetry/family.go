@@ -2,7 +2,7 @@ package telemetry
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// family defines a metric. A counter or histogram joins a registry when it is first resolved.
+// family defines a counter or histogram, which joins a registry when it is first resolved.
 type family struct {
 	name, help string
 	labels     []string

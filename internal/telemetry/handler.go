@@ -26,7 +26,7 @@ func (m *Metrics) Snapshot() (series.Snapshot, error) {
 func (m *Metrics) Handler() http.Handler {
 	classic := promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		format := expfmt.NegotiateIncludingOpenMetrics(r.Header)
+		format := expfmt.NegotiateAccept(r.Header, expfmt.DefaultOpenMetricsAcceptedFormats()...)
 		if format.FormatType() != expfmt.TypeOpenMetrics {
 			classic.ServeHTTP(w, r)
 			return

@@ -14,6 +14,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/mailbox"
+	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/supervision"
 )
@@ -22,18 +23,14 @@ import (
 // actor.
 type Source struct {
 	Boxes       func() []actors.BoxStats
-	Feeds       func(visit func(feed, state string))                // each book or channel with its state
-	Gate        func(visit func(scope, mode string))                // each scope with its effective mode
-	Orders      func(visit func(account, status string, n int))     // open orders by status
-	Quarantined func(visit func(account, kind string, n int))       // quarantined messages
-	Breakers    func(visit func(dependency, account, state string)) // circuit breaker states
-	Users       func() []strategy.Meter                             // metrics defined by strategies
-	Tree        func() *supervision.Snapshot                        // returns nil before the tree starts; requires Now
-	Labels      func() *PathLabels                                  // returns nil before the tree starts
-	Now         func() time.Time                                    // the supervision tree's clock
-	Cluster     func() (Cluster, bool)                              // returns false if the node runs without Raft
+	Quarantined func(visit func(account, kind string, n int)) // quarantined messages
+	Users       func() []strategy.Meter                       // metrics defined by strategies
+	Tree        func() *supervision.Snapshot                  // returns nil before the tree starts; requires Now
+	Labels      func() *PathLabels                            // returns nil before the tree starts
+	Now         func() time.Time                              // the supervision tree's clock
+	Cluster     func() (Cluster, bool)                        // returns false if the node runs without Raft
 
-	Certificate func(visit func(days int)) // days until the admin certificate expires, if any
+	Certificate func(visit func(days int, expires time.Time)) // the admin certificate, if any
 }
 
 // Metrics holds the registry of one process.
@@ -47,6 +44,7 @@ type Metrics struct {
 
 	strategies       *strategies
 	failedHandshakes prometheus.Counter
+	lostEvents       prometheus.Counter
 
 	mu      sync.Mutex
 	vectors map[string]prometheus.Collector // by name
@@ -59,12 +57,11 @@ var (
 	boxHandled  = desc("mailbox_handled_total", "Messages handled.", "class", "lane")
 	boxDropped  = desc("mailbox_dropped_total", "Accepted messages that were not handled, by reason.", "class", "lane", "reason")
 	boxRefused  = desc("mailbox_refused_total", "Messages that a mailbox rejected, by reason.", "class", "lane", "reason")
-	feedState   = desc("feed_state", "1 for the current state of an order book.", "instrument", "state")
-	gateMode    = desc("gate_mode", "1 for the effective mode of the risk gate in a scope.", "scope", "mode")
-	breakers    = desc("breaker_state", "1 for the current state of a circuit breaker.", "dependency", "account", "state")
 	quarantined = desc("set_aside", "Order events and market data messages quarantined after repeatedly crashing a strategy.", "account", "kind")
 	certificate = desc("certificate_days_left", "Whole days until the admin TLS certificate expires; negative once expired. Absent without TLS.")
-	ordersOpen  = desc("orders", "Open orders, by status.", "account", "status")
+
+	certificateExpiry = desc("certificate_expiry_timestamp_seconds",
+		"Unix time at which the admin or cluster TLS certificate expires. Absent without TLS.", "listener")
 )
 
 func desc(name, help string, labels ...string) *prometheus.Desc {
@@ -85,9 +82,11 @@ func New() *Metrics {
 			Name: "failshut_handshakes_refused_total", Help: "Failed TLS handshakes on the admin listener.",
 		}),
 	}
+	m.lostEvents = m.counter(counter("strategy_events_lost_total",
+		"Order events that did not fit in a strategy's mailbox. The strategy restarts from the journal."))
 	m.strategies = newStrategies(m.registry)
 	m.registry.MustRegister(m.tree.collectors()...)
-	m.registry.MustRegister(m.refused, m.gateRefusals, m.fills, m.failedHandshakes, collector{m}, treeCollector{m}, clusterCollector{m}, userCollector{m}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	m.registry.MustRegister(m.refused, m.gateRefusals, m.fills, m.failedHandshakes, collector{m}, treeCollector{m}, userCollector{m}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m
 }
 
@@ -98,7 +97,12 @@ func (m *Metrics) Read(s Source) { m.source.Store(&s) }
 func (m *Metrics) Refused(reason string) { m.refused.WithLabelValues(reason).Inc() }
 
 // GateRefused counts a rejection by the risk gate.
-func (m *Metrics) GateRefused(code, scope string) { m.gateRefusals.WithLabelValues(code, scope).Inc() }
+func (m *Metrics) GateRefused(no risk.Refusal) {
+	m.gateRefusals.WithLabelValues(string(no.Code), scopeLabel(no.Scope)).Inc()
+}
+
+// EventLost counts an order event that did not fit in its strategy's mailbox.
+func (m *Metrics) EventLost() { m.lostEvents.Inc() }
 
 // Filled counts an execution.
 func (m *Metrics) Filled() { m.fills.Inc() }
@@ -112,7 +116,10 @@ type collector struct{ *Metrics }
 
 // Describe implements prometheus.Collector.
 func (m collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{boxDepth, boxCapacity, boxAccepted, boxHandled, boxDropped, boxRefused, feedState, gateMode, ordersOpen, quarantined, breakers, certificate} {
+	for _, d := range []*prometheus.Desc{
+		boxDepth, boxCapacity, boxAccepted, boxHandled, boxDropped, boxRefused, quarantined, certificate, certificateExpiry,
+		clusterLed, clusterRefused, clusterDays, raftLeader, raftApplied, raftLag,
+	} {
 		ch <- d
 	}
 }
@@ -126,33 +133,20 @@ func (m collector) Collect(ch chan<- prometheus.Metric) {
 	if s.Boxes != nil {
 		collectBoxes(ch, s.Boxes())
 	}
-	one := func(d *prometheus.Desc) func(string, string) {
-		return func(a, b string) { ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, 1, a, b) }
-	}
-	if s.Feeds != nil {
-		s.Feeds(one(feedState))
-	}
-	if s.Breakers != nil {
-		s.Breakers(func(dependency, account, state string) {
-			ch <- prometheus.MustNewConstMetric(breakers, prometheus.GaugeValue, 1, dependency, account, state)
-		})
-	}
-	if s.Gate != nil {
-		s.Gate(one(gateMode))
-	}
-	several := func(d *prometheus.Desc) func(string, string, int) {
-		return func(a, b string, n int) {
-			ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(n), a, b)
-		}
-	}
-	if s.Orders != nil {
-		s.Orders(several(ordersOpen))
-	}
+	out := gauges(ch)
 	if s.Quarantined != nil {
-		s.Quarantined(several(quarantined))
+		s.Quarantined(func(account, kind string, n int) { out.set(quarantined, float64(n), account, kind) })
 	}
 	if s.Certificate != nil {
-		s.Certificate(func(days int) { ch <- prometheus.MustNewConstMetric(certificate, prometheus.GaugeValue, float64(days)) })
+		s.Certificate(func(days int, expires time.Time) {
+			out.set(certificate, float64(days))
+			out.set(certificateExpiry, float64(expires.Unix()), "admin")
+		})
+	}
+	if s.Cluster != nil {
+		if c, ok := s.Cluster(); ok {
+			c.collect(out)
+		}
 	}
 }
 

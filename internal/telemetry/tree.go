@@ -14,7 +14,7 @@ import (
 type tree struct {
 	restarts, abandoned, escalations, gaveUp *prometheus.CounterVec
 	recovery, start, stop                    *prometheus.HistogramVec
-	dropped                                  prometheus.Counter
+	dropped, allRestarts, intensitySpent     prometheus.Counter
 	dead                                     prometheus.Gauge
 	down                                     [2]map[string]outage // current and previous generation, by path
 }
@@ -51,6 +51,12 @@ func newTree() *tree {
 		dropped: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "failshut_tree_journal_dropped_total", Help: "Supervisor decisions that were not journalled because the queue was full.",
 		}),
+		allRestarts: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "failshut_child_restarts_total", Help: "Restarts of all supervised children. Starts at 0, for alerts.",
+		}),
+		intensitySpent: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "failshut_intensity_spent_total", Help: "Times a supervisor exceeded its restart limit.",
+		}),
 		dead: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "failshut_tree_journal_dead", Help: "1 if supervisor decisions can no longer be journalled. Supervision continues.",
 		}),
@@ -59,7 +65,10 @@ func newTree() *tree {
 }
 
 func (t *tree) collectors() []prometheus.Collector {
-	return []prometheus.Collector{t.restarts, t.abandoned, t.escalations, t.gaveUp, t.recovery, t.start, t.stop, t.dropped, t.dead}
+	return []prometheus.Collector{
+		t.restarts, t.abandoned, t.escalations, t.gaveUp, t.recovery, t.start, t.stop, t.dropped, t.dead,
+		t.allRestarts, t.intensitySpent,
+	}
 }
 
 // Tree returns hooks that update the supervision metrics. Use them for only one tree.
@@ -103,8 +112,12 @@ func (m *Metrics) decided(at time.Time, d supervision.Decision) {
 			why = f.why
 		}
 		t.restarts.WithLabelValues(m.label(d.Sup), m.label(d.Path), why).Inc()
+		t.allRestarts.Inc()
 	case supervision.LineEscalate:
 		t.escalations.WithLabelValues(m.label(d.Sup)).Inc()
+		if d.Reason == supervision.Intensity {
+			t.intensitySpent.Inc()
+		}
 	default: // other decisions have no metric
 	}
 }

@@ -1,0 +1,135 @@
+package telemetry
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
+
+// RiskState is the part of risk.Engine that a Monitor reads.
+type RiskState interface {
+	Status() *risk.Status
+	Here(a market.Account) bool
+	Mode(a market.Account, now risk.Reading) (risk.Mode, []risk.Reason)
+	ModeOf(a market.Account, strategy string, i market.Instrument, now risk.Reading) (risk.Mode, []risk.Reason)
+	Latches() []risk.Latch
+	DailyPnL(a market.Account) (market.Notional, bool)
+	Usage(a market.Account) []risk.LimitUse
+}
+
+// Node describes the node that a Monitor observes. Its functions must not wait for an actor. Only
+// Now is called before the node starts.
+type Node struct {
+	Build       string // version, optionally followed by a space and the VCS revision
+	Venue       market.Venue
+	Instruments []market.Instrument
+	Accounts    []market.Account          // including standby accounts
+	Strategies  map[string]market.Account // by name
+	MaxAge      time.Duration             // age above which a price is stale
+	Board       *feeds.Board
+
+	Now       func() risk.Reading
+	Risk      func() RiskState
+	Status    func(market.Account) orders.AccountStatus
+	Journal   func() *journal.Log // returns nil while the journal is closed
+	Stopping  func() bool
+	Confirmed func(k risk.Scope, m risk.Mode, trippedAt risk.Reading) bool // the venue has confirmed a trip
+}
+
+// Monitor derives the trading SLIs of one node from its hooks and published state. A nil Monitor
+// records nothing and returns hooks unchanged.
+type Monitor struct {
+	metrics     *Metrics
+	node        Node
+	started     risk.Reading
+	venueClosed atomic.Bool
+
+	accounts map[market.Account]*accountMonitor // read-only
+	gates    *gateMonitor
+	feed     *feedMonitor
+	kills    *killMonitor
+}
+
+// startupGrace is how long a new process may take to open its gates and load its books before that
+// time counts as unavailable.
+const startupGrace = 30 * time.Second
+
+// Monitor registers the trading metrics of n. Call it at most once.
+func (m *Metrics) Monitor(n Node) *Monitor {
+	mon := &Monitor{metrics: m, node: n, started: n.Now(), accounts: map[market.Account]*accountMonitor{}}
+	for _, a := range n.Accounts {
+		mon.accounts[a] = newAccountMonitor(mon, string(a))
+	}
+	mon.gates, mon.feed, mon.kills = newGateMonitor(mon), newFeedMonitor(mon), newKillMonitor(mon)
+	m.timer(journalSync)
+	m.timer(journalRecords)
+	m.registry.MustRegister(stateCollector{mon})
+	return mon
+}
+
+// Sample advances the time-based metrics. The interval between calls is their resolution for
+// changes that no hook reports, such as an expired lease or an ageing price.
+func (m *Monitor) Sample() {
+	if m == nil {
+		return
+	}
+	m.feed.sample()
+	m.gates.sample()
+	m.kills.sample()
+	for name, a := range m.accounts {
+		status := m.node.Status(name)
+		a.sample(status.Unknown, status.At.Mono)
+	}
+}
+
+// inService reports whether the node is expected to trade now.
+func (m *Monitor) inService() bool { return !m.venueClosed.Load() && !m.node.Stopping() }
+
+func (m *Monitor) starting(now int64) bool { return now-m.started.Mono < int64(startupGrace) }
+
+// RiskEvents returns next, extended to update the gate and kill switch metrics.
+func (m *Monitor) RiskEvents(next risk.Events) risk.Events {
+	if m == nil {
+		return next
+	}
+	e := next
+	e.Mode = func(k risk.Scope, from, to risk.Mode, why risk.Code) {
+		m.gates.changed(market.Account(k.Account))
+		if next.Mode != nil {
+			next.Mode(k, from, to, why)
+		}
+	}
+	e.Term = chain(func(uint64) { m.gates.terms.Add(1) }, next.Term)
+	e.Tripped = chain(m.kills.tripped, next.Tripped)
+	return e
+}
+
+// chain returns a hook that calls first and then next, which may be nil.
+func chain[A any](first, next func(A)) func(A) {
+	if next == nil {
+		return first
+	}
+	return func(a A) {
+		first(a)
+		next(a)
+	}
+}
+
+// chain2 is chain for hooks with two arguments.
+func chain2[A, B any](first, next func(A, B)) func(A, B) {
+	if next == nil {
+		return first
+	}
+	return func(a A, b B) {
+		first(a, b)
+		next(a, b)
+	}
+}
+
+// seconds returns the time between two monotonic readings, or 0 if to is earlier.
+func seconds(from, to int64) float64 { return time.Duration(max(0, to-from)).Seconds() }
