@@ -99,7 +99,7 @@ func (p *Bundle) Keep(ctx context.Context, wait func(context.Context) error, log
 }
 
 // Expires returns when the current certificate expires.
-func (p *Papers) Expires() time.Time { return p.current.Load().Own.Leaf.NotAfter }
+func (p *Bundle) Expires() time.Time { return p.current.Load().Own.Leaf.NotAfter }
 
 // DaysLeft returns the number of whole days until the certificate expires, negative if it has
 // expired.
