@@ -97,7 +97,7 @@ func (n *Node) clusterMetrics() (c telemetry.Cluster, ok bool) {
 		}
 	}
 	if days, has := p.link.DaysLeft(); has {
-		c.Days = &days
+		c.Days, c.Expires = &days, p.link.Expires()
 	}
 	return c, true
 }
