@@ -16,6 +16,7 @@ import (
 	"github.com/failshut/failshut/feeds/capture"
 	"github.com/failshut/failshut/feeds/judge"
 	"github.com/failshut/failshut/internal/backtest"
+	"github.com/failshut/failshut/internal/control"
 	"github.com/failshut/failshut/market"
 )
 
@@ -61,9 +62,27 @@ func (f *recordingFlags) recordingFormat() (judge.Format, error) {
 }
 
 func (c *cli) feedCommand() *cobra.Command {
-	parent := &cobra.Command{Use: "feed", Short: "Inspect market data recordings and inject network faults", Args: cobra.NoArgs, RunE: help}
-	parent.AddCommand(c.feedVerifyCommand(), c.feedBookCommand(), c.feedProxyCommand())
+	parent := &cobra.Command{Use: "feed", Short: "Inspect market data recordings, inject network faults and retry a live feed", Args: cobra.NoArgs, RunE: help}
+	parent.AddCommand(c.feedVerifyCommand(), c.feedBookCommand(), c.feedProxyCommand(), c.feedRetryCommand())
 	return parent
+}
+
+func (c *cli) feedRetryCommand() *cobra.Command {
+	var f mutationFlags
+	cmd := &cobra.Command{
+		Use:     "retry --reason TEXT",
+		Short:   "Resume a node's quarantined market data feed",
+		Example: "  failshut feed retry --reason 'switch replaced'",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := f.requireReason(); err != nil {
+				return err
+			}
+			return c.post(cmd.Context(), f, "/api/v1/feeds/retry", control.FeedRetrySchema, control.FeedRetryRequest{Reason: f.reason, By: f.by})
+		},
+	}
+	f.register(cmd)
+	return cmd
 }
 
 func (c *cli) feedVerifyCommand() *cobra.Command {

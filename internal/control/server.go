@@ -173,6 +173,7 @@ func (s *Server) routes() http.Handler {
 	mux.HandleFunc("POST /api/v1/poison/{id}/discard", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.poison(s.node.Discard))))
 	s.clusterRoutes(mux)
 	s.sessionRoutes(mux)
+	s.feedRoutes(mux)
 	if s.cfg.Profiles {
 		s.profiles(mux)
 	}

@@ -99,6 +99,7 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	}
 	channel := node.ActorPath(node.FeedsPath, string(plan.Venue))
 	env.Show = func(name string) error { return feeds.Address(s.sys, channel).Tell(feeds.Show(name)) }
+	env.RetryFeed = func() error { return feeds.Address(s.sys, channel).Tell(feeds.Lift()) }
 	access, err := accessOf(c.File.Node.Admin, s.sys.Now)
 	if err != nil {
 		return err

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"iter"
 	"log/slog"
@@ -54,6 +55,14 @@ func (n *Node) System() *actors.System { return n.sys }
 
 // Plan returns the node's resolved configuration. The caller must not modify it.
 func (n *Node) Plan() *nodeplan.Plan { return n.plan }
+
+// RetryFeed asks the live feed to end its quarantine, without waiting for the result.
+func (n *Node) RetryFeed() error {
+	if n.env.RetryFeed == nil {
+		return errors.New("this node has no live feed")
+	}
+	return n.env.RetryFeed()
+}
 
 // Log returns the node's logger.
 func (n *Node) Log() *slog.Logger { return n.log }

@@ -39,10 +39,11 @@ const (
 // mockFeed is a node whose feed line, request server and snapshot server belong to the test.
 // Retransmission requests are recorded and never answered.
 type mockFeed struct {
-	t    *testing.T
-	node *node.Node
-	udp  net.PacketConn
-	line *net.UDPAddr
+	t      *testing.T
+	node   *node.Node
+	udp    net.PacketConn
+	line   *net.UDPAddr
+	socket string
 
 	snapshotNext  atomic.Uint64
 	wantHeartbeat atomic.Bool // the snapshot server waits for one before it answers
@@ -51,9 +52,9 @@ type mockFeed struct {
 	trace strings.Builder // the node's log and what the servers received
 }
 
-// startMockFeed starts a node with overrides of feeds[0].
+// startMockFeed starts a node with overrides of feeds[0] and, optionally, of other keys.
 // No feed timer expires unless an override shortens it.
-func startMockFeed(t *testing.T, overrides string) *mockFeed {
+func startMockFeed(t *testing.T, overrides string, nodeOverrides ...string) *mockFeed {
 	t.Helper()
 	m := &mockFeed{t: t, line: &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: ports.Reserve(t)}}
 	tcp, err := net.Listen("tcp", "127.0.0.1:0")
@@ -81,7 +82,7 @@ func startMockFeed(t *testing.T, overrides string) *mockFeed {
 	for o := range strings.FieldsSeq(overrides) {
 		set = append(set, "feeds[0]."+o)
 	}
-	m.startNode(scenario.NodeFile(t, set...))
+	m.startNode(scenario.NodeFile(t, append(set, nodeOverrides...)...))
 	return m
 }
 
@@ -101,7 +102,7 @@ func (m *mockFeed) startNode(text []byte) {
 		Metrics: func(*node.Node) http.Handler { return http.NotFoundHandler() }, Progress: func(string, ...any) {},
 	})
 	m.check(err)
-	m.node = d.Node()
+	m.node, m.socket = d.Node(), d.Socket()
 	m.t.Cleanup(func() {
 		d.Shutdown()
 		d.Skip()

@@ -56,6 +56,8 @@ type Env struct {
 	// Show asks the feeds to send the current books to a strategy that has started or missed data.
 	// It may be nil.
 	Show func(strategy string) error
+	// RetryFeed asks the live feed to end its quarantine. It is nil in backtests.
+	RetryFeed func() error
 	// Strategy and Orders, if set, wrap each strategy's actor and order router. Tests use them to
 	// inject faults.
 	Strategy func(name string, a actors.Actor[strategy.Message]) actors.Actor[strategy.Message]
