@@ -84,7 +84,10 @@ func liveFeed(site feedSource, venue market.Venue, f config.Feed) func(n *node.N
 			return nil, err
 		}
 		service, err := feeds.NewService(feeds.ServiceConfig{
-			Feed: feeds.Config{Venue: venue, Name: string(venue), Limits: feedLimits(f), Seed: n.System().Rand()},
+			Feed: feeds.Config{
+				Venue: venue, Name: string(venue), Limits: feedLimits(f), Seed: n.System().Rand(),
+				Events: n.Monitor.FeedEvents(),
+			},
 			New: func(c feeds.Config) (feeds.Feed, error) {
 				return feeds.NewChannel(c, mold.Transport{Heartbeat: f.Heartbeat}, itch.NewCodec(0))
 			},

@@ -6,7 +6,6 @@ import (
 	"iter"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/config"
@@ -14,7 +13,6 @@ import (
 	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
-	"github.com/failshut/failshut/resilience"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/supervision"
@@ -31,13 +29,12 @@ func sessionName(a market.Account) actors.Name { return ActorPath(VenuesPath, st
 // Account is a venue account of the node. It survives restarts of the account's actors.
 type Account struct {
 	*orders.Account
-	n       *Node
-	plan    nodeplan.AccountPlan
-	breaker atomic.Uint32 // state of the circuit breaker for status requests
-	fix     *fixSession   // order entry session; nil for an in-process venue
-	copy    *fixSession   // drop copy session; nil if absent or in-process
-	dial    inProcess
-	copies  inProcess
+	n      *Node
+	plan   nodeplan.AccountPlan
+	fix    *fixSession // order entry session; nil for an in-process venue
+	copy   *fixSession // drop copy session; nil if absent or in-process
+	dial   inProcess
+	copies inProcess
 }
 
 func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
@@ -46,7 +43,6 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 		return nil, fmt.Errorf("account %s has no entitlement; add one to risk.controls.entitlements", p.Account)
 	}
 	a := &Account{n: n, plan: p}
-	a.breaker.Store(uint32(resilience.BreakerClosed))
 	dial, witness := a.inProcessDialer(&a.dial, p.Session), a.inProcessDialer(&a.copies, p.Copy)
 	if n.usesFIX() {
 		a.fix, a.copy = &fixSession{a: a, name: wireChild, sender: p.Session}, &fixSession{a: a, name: copyWireChild, sender: p.Copy}
@@ -55,7 +51,7 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 	if p.Copy == "" {
 		a.copy, witness = nil, nil
 	}
-	o, events := n.plan.Orders, a.events()
+	o, events := n.plan.Orders, n.Monitor.OrderEvents(p.Account, a.events())
 	events.Positions, events.Adjusted = a.positionsChecked, a.adjusted
 	account, err := orders.NewAccount(orders.AccountConfig{
 		Parts: orders.Deps{

@@ -21,7 +21,8 @@ func (n *Node) AttachAdmin(server supervision.Child, cert *control.ServerTLS) {
 // observeEvery is the longest time between two checks by a waiting admin request.
 const observeEvery = 100 * time.Millisecond
 
-// observer wakes waiting admin requests periodically, so that they need no timers of their own.
+// observer wakes waiting admin requests periodically, so that they need no timers of their own. It
+// also samples the time-based metrics.
 func (n *Node) observer() supervision.Child {
 	c := supervision.DefaultChild("observer", func(_ context.Context, b *supervision.StartContext) error {
 		b.Run(func(ctx context.Context, out actors.Outside) error {
@@ -30,6 +31,7 @@ func (n *Node) observer() supervision.Child {
 					return err
 				}
 				n.changes.notify()
+				n.Monitor.Sample()
 			}
 		})
 		return nil

@@ -23,6 +23,7 @@ type OrderEvent struct {
 // calls it.
 func (a *Account) onOrderEvent(e orders.Event) {
 	n := a.n
+	n.Monitor.OrderEvent(a.plan.Account, &e)
 	if f := n.hooks.Order; f != nil {
 		f(OrderEvent{a.plan.Account, e})
 	}
@@ -73,7 +74,6 @@ func (a *Account) events() orders.Events {
 			a.n.log.Warn("order was not cancelled on disconnect", "event", "survived", "account", a.plan.Account, "order", e.Order)
 		},
 		Breaker: func(from, to resilience.State) {
-			a.breaker.Store(uint32(to))
 			a.n.log.Warn("circuit breaker for venue status requests changed state", "event", "breaker", "account", a.plan.Account, "from", from.String(), "code", to.String())
 		},
 		Break: func(m risk.Mode, differ int) {

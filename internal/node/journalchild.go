@@ -32,7 +32,8 @@ func (n *Node) startJournal(_ context.Context, b *supervision.StartContext) erro
 	options := n.plan.JournalOptions()
 	options.Wall = func() int64 { return n.sys.Now().UnixNano() }
 	options.OnQueued = func() { _ = work.Offer(commitQueued) } // if the pipe is full, a commit is already due
-	options.Events = journal.Events{Low: n.spaceChanged}
+	options.Events = n.Monitor.JournalEvents()
+	options.Events.Low = n.spaceChanged
 	log, _, err := journal.Open(n.env.Disk, n.env.Dir, options)
 	if log == nil {
 		return n.failed(err)

@@ -15,6 +15,7 @@ import (
 // event counters.
 func NewMetrics() (handler func(*Node) http.Handler, h Hooks) {
 	m := telemetry.New()
+	h.Metrics = m
 	h.Order = func(o OrderEvent) {
 		switch o.Event.Kind {
 		case orders.EventFill:
@@ -34,6 +35,9 @@ func NewMetrics() (handler func(*Node) http.Handler, h Hooks) {
 		return m.Handler()
 	}, h
 }
+
+// Metrics returns the node's metrics, or nil if it has none.
+func (n *Node) Metrics() *telemetry.Metrics { return n.hooks.Metrics }
 
 // newMonitor registers the node's trading metrics with m. It returns nil if m is nil.
 func (n *Node) newMonitor(m *telemetry.Metrics) *telemetry.Monitor {

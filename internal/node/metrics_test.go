@@ -19,7 +19,7 @@ func measuredHouse(t *testing.T, change func(*daemon.DemoConfig)) *testNode {
 	t.Helper()
 	return open(t, shipped(), func(c *daemon.DemoConfig) {
 		metrics, hooks := node.NewMetrics()
-		c.Metrics, c.Hooks.Tree = metrics, hooks.Tree
+		c.Metrics, c.Hooks.Tree, c.Hooks.Metrics = metrics, hooks.Tree, hooks.Metrics
 		if change != nil {
 			change(c)
 		}
@@ -94,7 +94,7 @@ func TestAScrapeShowsWhatTheTreeDoes(t *testing.T) {
 		`failshut_children{child="venues/*/orders",state="running"}`:                            1,
 	})
 	for name := range h.scrape() {
-		if strings.Contains(name, "A1/") && !strings.HasPrefix(name, "failshut_mailbox") && !strings.HasPrefix(name, "failshut_gate") {
+		if strings.Contains(name, "A1/") && !strings.HasPrefix(name, "failshut_mailbox") && !strings.Contains(name, "scope=") {
 			t.Errorf("%s names an account's child", name)
 		}
 	}
@@ -143,27 +143,10 @@ func TestEveryMetricIsDocumented(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	documented := map[string]bool{}
-	for line := range strings.Lines(string(doc)) {
-		cells := strings.Split(line, "|")
-		if len(cells) < 3 || !strings.Contains(cells[1], "`failshut_") {
-			continue
-		}
-		base := ""
-		for _, name := range regexp.MustCompile("`([a-z_]+)`").FindAllStringSubmatch(cells[1], -1) {
-			if base == "" {
-				base = name[1][:strings.LastIndexByte(strings.TrimSuffix(name[1], "_total"), '_')]
-			}
-			if strings.HasPrefix(name[1], "_") {
-				name[1] = base + name[1]
-			}
-			documented[name[1]] = true
-		}
-	}
 	_, body := get(t, h.Admin(), "/metrics")
-	for _, m := range regexp.MustCompile(`(?m)^# TYPE (failshut_\w+)`).FindAllStringSubmatch(string(body), -1) {
-		if !documented[m[1]] && !strings.HasPrefix(m[1], "failshut_user_") {
-			t.Errorf("%s is not in docs/reference/metrics.md", m[1])
+	for _, m := range regexp.MustCompile(`(?m)^# TYPE (failshut_\w+) (\w+)`).FindAllStringSubmatch(string(body), -1) {
+		if !strings.Contains(string(doc), "| `"+m[1]+"` | "+m[2]+" |") && !strings.HasPrefix(m[1], "failshut_user_") {
+			t.Errorf("%s %s is not in docs/reference/metrics.md", m[2], m[1])
 		}
 	}
 	for _, m := range []string{"failshut_restarts_total", "failshut_children", "failshut_tree_journal_dead"} {

@@ -91,6 +91,8 @@ type Hooks struct {
 	Sent       func(account market.Account, n orders.New)
 	Cancelling func(account market.Account, id market.ClOrdID)
 	Strategy   strategy.Events // for all strategies; its refusals never reach an order manager
+	// Metrics receives the trading metrics. It can serve only one node.
+	Metrics *telemetry.Metrics
 }
 
 // Node is a trading node. It holds the state that survives restarts of its actors.
@@ -102,7 +104,8 @@ type Node struct {
 	log       *slog.Logger
 	Board     *feeds.Board
 	Risk      *risk.Engine
-	riskLog   *risklog.Log // nil if disabled
+	Monitor   *telemetry.Monitor // nil without Hooks.Metrics
+	riskLog   *risklog.Log       // nil if disabled
 	catalogue *market.Catalogue
 
 	tree           atomic.Pointer[supervision.Tree]
@@ -157,9 +160,10 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	if n.riskLog, err = risklog.New(w.System, n.riskLogOptions()); err != nil {
 		return nil, err
 	}
+	n.Monitor = n.newMonitor(h.Metrics)
 	n.Risk, err = risk.NewEngine(p.Risk, risk.Deps{
-		Nonce: w.Nonce, Catalogue: catalogue, Prices: prices{n.Board}, Trips: w.Trips, OnTrip: n.onTrip, Events: n.riskEvents(),
-		Now: n.Now,
+		Nonce: w.Nonce, Catalogue: catalogue, Prices: prices{n.Board}, Trips: w.Trips, OnTrip: n.onTrip,
+		Events: n.Monitor.RiskEvents(n.riskEvents()), Now: n.Now,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("risk: %w", err)
