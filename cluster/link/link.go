@@ -15,6 +15,7 @@ import (
 	"net"
 	"regexp"
 	"sync"
+	"time"
 
 	"github.com/failshut/failshut/internal/certs"
 	"github.com/failshut/failshut/mailbox"
