@@ -19,6 +19,7 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/nodeplan"
+	"github.com/failshut/failshut/internal/telemetry"
 	"github.com/failshut/failshut/internal/testing/ports"
 	"github.com/failshut/failshut/internal/testing/scenario"
 	"github.com/failshut/failshut/risk"
@@ -166,11 +167,12 @@ func (m *member) stopWith(closeAll func(context.Context, supervision.Result) err
 
 func (m *member) hooks() node.Hooks {
 	tripped := func(risk.Latch) { <-time.After(time.Duration(m.tripDelay.Load())) }
-	return node.Hooks{Tripped: tripped, Tree: supervision.Events{Decision: func(_ time.Time, d supervision.Decision) {
+	tree := supervision.Events{Decision: func(_ time.Time, d supervision.Decision) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.decisions = append(m.decisions, d)
-	}}}
+	}}
+	return node.Hooks{Tripped: tripped, Tree: tree, Metrics: telemetry.New()}
 }
 
 func (m *member) bootClock() int64 {

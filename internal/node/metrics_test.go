@@ -14,8 +14,8 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// measuredHouse is a demonstration whose door serves its metrics.
-func measuredHouse(t *testing.T, change func(*daemon.DemoConfig)) *testNode {
+// measuredNode starts a demo that serves its metrics.
+func measuredNode(t *testing.T, change func(*daemon.DemoConfig)) *testNode {
 	t.Helper()
 	return open(t, shipped(), func(c *daemon.DemoConfig) {
 		metrics, hooks := node.NewMetrics()
@@ -59,7 +59,7 @@ func (h *testNode) shows(want map[string]float64) {
 // What the tree does is seen from outside: who was restarted and why, what is left of intensity and budget, how everybody stands.
 func TestAScrapeShowsWhatTheTreeDoes(t *testing.T) {
 	t.Parallel()
-	h := measuredHouse(t, nil)
+	h := measuredNode(t, nil)
 	h.trades()
 	const owner = "venues/A1/orders"
 	budget := h.scrape()["failshut_restart_budget_left"]
@@ -104,7 +104,7 @@ func TestAScrapeShowsWhatTheTreeDoes(t *testing.T) {
 func TestADeadJournalOfDecisionsIsShownAndChangesNothing(t *testing.T) {
 	t.Parallel()
 	died := make(chan error, 2)
-	h := measuredHouse(t, func(c *daemon.DemoConfig) {
+	h := measuredNode(t, func(c *daemon.DemoConfig) {
 		change, tree := c.Change, c.Hooks.Tree
 		c.Change = func(p *nodeplan.Plan) {
 			change(p)
@@ -133,7 +133,7 @@ func TestADeadJournalOfDecisionsIsShownAndChangesNothing(t *testing.T) {
 // Every metric that a node shows is in the documentation.
 func TestEveryMetricIsDocumented(t *testing.T) {
 	t.Parallel()
-	h := measuredHouse(t, nil)
+	h := measuredNode(t, nil)
 	h.trades()
 	if err := h.Node().Tree().Inject("venues/A1/orders", supervision.Panic); err != nil {
 		t.Fatal(err)

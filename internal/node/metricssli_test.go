@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"testing"
+	"testing/synctest"
 
 	"github.com/failshut/failshut/feeds/itch"
 	"github.com/failshut/failshut/internal/config"
@@ -85,6 +86,46 @@ func TestMetricsShowTradingOutageTripAndLeak(t *testing.T) {
 		b.Enter(&fix44test.Order{ClOrdID: "manual", OrderID: "77", Symbol: "ACME", Side: "1", Price: "100", Qty: 1})
 	})
 	n.awaitMetric(1, "risk_leak_total")
+}
+
+func TestMetricsShowElectionAndTakeover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var raft memoryRaft
+		var nodes []*member
+		for _, set := range threeVoters(virtualAddrs...) {
+			nodes = append(nodes, virtualMember(t, raft.join, append(set,
+				"venues[0].accounts[0].home=n2", "venues[0].accounts[0].standby=[n3]")...))
+		}
+		value := func(m *member, name string) float64 {
+			synctest.Wait()
+			m.Monitor.Sample() // these nodes have no admin actors to do it
+			s, err := m.Metrics().Snapshot()
+			mustSucceed(t, err)
+			return s.Sum("failshut_" + name)
+		}
+		want := func(m *member, name string, want float64) {
+			t.Helper()
+			if got := value(m, name); got != want {
+				t.Errorf("%s = %v, want %v", name, got, want)
+			}
+		}
+		home, standby := nodes[1], nodes[2]
+		home.untilGate(risk.Open, "")
+		want(home, "term_open_seconds_count", 0)
+
+		raft.elections.Add(1)
+		home.until("the new term", func() bool { return home.Risk.Status().Term == 2 })
+		home.untilGate(risk.Open, "")
+		want(home, "term_open_seconds_count", 1)
+		want(home, "gate_closures_total", 1)
+		want(standby, "account_owned", 0)
+		want(standby, "gate_seconds_total", 0)
+
+		home.stop()
+		standby.untilGate(risk.Open, "")
+		want(standby, "account_owned", 1)
+		want(standby, "term_open_seconds_count", 1)
+	})
 }
 
 func TestMetricsShowGapClosedVenueAndSilentGap(t *testing.T) {

@@ -14,7 +14,8 @@ import (
 var (
 	trips       = counter("trips_total", "Kill switch trips since the process started.")
 	killSeconds = histogram("kill_seconds",
-		"Time from a CLOSED trip until its scope has no live orders (drained), and until the venue confirms that (confirmed).",
+		"Time from a CLOSED trip until its scope has no live orders (drained), "+
+			"and until the venue confirms that (confirmed).",
 		series.SlowBuckets, "stage")
 )
 
