@@ -1,0 +1,173 @@
+package monitoring
+
+import (
+	"maps"
+	"math"
+	"testing"
+	"time"
+
+	"github.com/failshut/failshut/internal/slo"
+)
+
+// values maps a series, without the failshut_ prefix, to a gauge's value or a counter's growth per
+// scrape.
+type values map[string]float64
+
+var absent = math.NaN()
+
+const scrapeEvery = 15 * time.Second
+
+// healthy has its gauges at their thresholds, to check that no alert fires early.
+var healthy = values{
+	`up`: 1, `venue_open{venue="SIM"}`: 1, `account_owned{account="A1"}`: 1,
+	gateOpen: 1, sessionOpen: 1, feedLive: 1, `gate_mode{mode="CLOSED"}`: 0,
+	`session_state{state="down"}`: 0, `feed_state{state="stale"}`: 0,
+	`latches`: 0, `order_unknown_oldest_seconds`: 5, `reconcile_differences`: 0, `cluster_led`: 1, `journal_dead`: 0,
+	`disk_free_bytes`: 15, `disk_size_bytes`: 100, `certificate_days_left`: 14, `cluster_certificate_days_left`: 14,
+	`zombies`: 0, `set_aside`: 0, `mailbox_queued`: 80, `mailbox_capacity`: 100,
+	`child_restarts_total`: 0, `intensity_spent_total`: 0, `strategy_events_lost_total`: 0,
+	`risk_leak_total`: 0, `feed_silent_gap_total`: 0,
+
+	`gate_seconds_total{mode="OPEN"}`: 15, `gate_seconds_total{mode="CLOSED"}`: 0,
+	`feed_seconds_total{state="fresh"}`: 15, `feed_seconds_total{state="stale"}`: 0,
+	`order_outcome_total{outcome="ack"}`: 50, `order_outcome_total{outcome="reject"}`: 50,
+	`order_outcome_total{outcome="timeout"}`: 0,
+	acks:                                     100, fastAcks: 100,
+	`tick_to_order_seconds_count`: 100, `tick_to_order_seconds_bucket{le="0.025"}`: 100,
+	`gate_check_seconds_count`: 100, `gate_check_seconds_bucket{le="0.0001"}`: 100,
+	`journal_sync_seconds_count`: 100, `journal_sync_seconds_bucket{le="0.01"}`: 100,
+	`feed_gap_seconds_count`: 0, `feed_gap_seconds_bucket{le="0.5"}`: 0,
+	`order_unknown_seconds_count`: 1, `order_unknown_seconds_bucket{le="5"}`: 1,
+	`term_open_seconds_count`: 1, `term_open_seconds_bucket{le="2.0"}`: 1, // as Prometheus 3 stores it
+	`kill_seconds_count{stage="drained"}`: 1, `kill_seconds_bucket{stage="drained",le="1"}`: 1,
+}
+
+const (
+	gateOpen    = `gate_mode{mode="OPEN"}`
+	sessionOpen = `session_state{state="open"}`
+	feedLive    = `feed_state{state="live"}`
+	venueOpen   = `venue_open{venue="SIM"}`
+	acks        = `order_ack_seconds_count`
+	fastAcks    = `order_ack_seconds_bucket{le="0.05"}`
+
+	burnFast      = "FailshutBudgetBurnFast"
+	metricMissing = "FailshutMetricMissing"
+)
+
+// phase is a period in which some series differ from healthy.
+type phase struct {
+	length time.Duration
+	set    values
+}
+
+// scenario gives a node's metrics over time, and the only alert that fires at the end, if any.
+type scenario struct {
+	name      string
+	want      string
+	phases    []phase
+	ackBudget float64 // expected budget left for ack-latency; not checked if 0
+}
+
+var alertCases = map[string]struct {
+	series        string
+	firing        float64
+	after         time.Duration
+	firesIfClosed bool
+	ifMissing     string
+}{
+	burnFast:                             {fastAcks, 85, 3 * time.Minute, false, metricMissing},
+	"FailshutBudgetBurnSlow":             {fastAcks, 98, 16 * time.Minute, false, metricMissing},
+	"FailshutNodeDown":                   {`up`, 0, scrapeEvery, true, "FailshutNodeDown"},
+	metricMissing:                        {`disk_size_bytes`, absent, 3 * time.Minute, true, metricMissing},
+	"FailshutGateClosed":                 {gateOpen, 0, scrapeEvery, false, metricMissing},
+	"FailshutTripped":                    {`latches`, 1, scrapeEvery, false, metricMissing},
+	"FailshutSessionDown":                {sessionOpen, 0, scrapeEvery, false, metricMissing},
+	"FailshutFeedStale":                  {feedLive, 0, scrapeEvery, false, metricMissing},
+	"FailshutUnknownOrder":               {`order_unknown_oldest_seconds`, 6, scrapeEvery, true, metricMissing},
+	"FailshutReconciliationBreak":        {`reconcile_differences`, 1, scrapeEvery, true, metricMissing},
+	"FailshutQuorumLost":                 {`cluster_led`, 0, scrapeEvery, true, metricMissing},
+	"FailshutJournalDead":                {`journal_dead`, 1, scrapeEvery, true, metricMissing},
+	"FailshutDiskFilling":                {`disk_free_bytes`, 14, 5 * time.Minute, true, metricMissing},
+	"FailshutCertificateExpiring":        {`certificate_days_left`, 13, scrapeEvery, true, ""},
+	"FailshutClusterCertificateExpiring": {`cluster_certificate_days_left`, -1, scrapeEvery, true, ""},
+	"FailshutRestartLoop":                {`child_restarts_total`, 1, time.Minute, true, metricMissing},
+	"FailshutRestartLimit":               {`intensity_spent_total`, 1, scrapeEvery, true, metricMissing},
+	"FailshutZombie":                     {`zombies`, 1, time.Minute, true, ""},
+	"FailshutQuarantine":                 {`set_aside`, 1, scrapeEvery, true, metricMissing},
+	"FailshutMailboxFull":                {`mailbox_queued`, 81, scrapeEvery, true, metricMissing},
+	"FailshutOrderEventsLost":            {`strategy_events_lost_total`, 1, scrapeEvery, true, metricMissing},
+	"FailshutRiskLeak":                   {`risk_leak_total`, 1, scrapeEvery, true, metricMissing},
+	"FailshutSilentGap":                  {`feed_silent_gap_total`, 1, scrapeEvery, true, metricMissing},
+}
+
+// scenarios returns four cases for every alert, and the edge cases.
+func scenarios(t *testing.T) (all []scenario) {
+	add := func(name, want string, phases ...phase) {
+		all = append(all, scenario{name: name, want: want, phases: phases})
+	}
+	const m = time.Minute
+	for _, alert := range slo.AlertNames() {
+		c, ok := alertCases[alert]
+		if !ok {
+			t.Fatalf("%s has no test case", alert)
+		}
+		add(alert+" firing", alert, phase{c.after, values{c.series: c.firing}})
+		add(alert+" quiet", "", phase{c.after, nil})
+		add(alert+" series missing", c.ifMissing, phase{3 * m, values{c.series: absent}})
+		ifClosed := ""
+		if c.firesIfClosed {
+			ifClosed = alert
+		}
+		add(alert+" venue closed", ifClosed, phase{c.after, values{c.series: c.firing, venueOpen: 0}})
+	}
+	for _, bad := range []string{
+		`gate_seconds_total{mode="CLOSED"}`, `feed_seconds_total{state="stale"}`, `order_outcome_total{outcome="timeout"}`,
+		`tick_to_order_seconds_count`, `gate_check_seconds_count`, `journal_sync_seconds_count`, `feed_gap_seconds_count`,
+		`order_unknown_seconds_count`, `term_open_seconds_count`, `kill_seconds_count{stage="drained"}`,
+	} {
+		add("errors in "+bad, burnFast, phase{3 * m, values{bad: 200}})
+	}
+	add("brief closure", "", phase{m, nil}, phase{scrapeEvery, values{gateOpen: 0}})
+	add("unknown venue state", "FailshutGateClosed", phase{m, values{gateOpen: 0, venueOpen: absent}})
+	add("standby", "", phase{3 * m, values{`account_owned{account="A1"}`: 0, gateOpen: absent, sessionOpen: absent}})
+	add("three restarts", "", phase{6 * m, nil}, phase{3 * scrapeEvery, values{`child_restarts_total`: 1}})
+	leak := values{`risk_leak_total`: 1}
+	add("leak before the first scrape", "FailshutRiskLeak", phase{0, leak}, phase{m, nil})
+	add("single leak", "FailshutRiskLeak", phase{16 * m, nil}, phase{scrapeEvery, leak})
+	add("old leak", "", phase{0, leak}, phase{16 * m, nil})
+	add("few slow orders", "", phase{m, values{acks: 1, fastAcks: 0}}, phase{3 * m, values{acks: 0, fastAcks: 0}})
+	add("burn rate 5", "", phase{5 * m, values{fastAcks: 95}})
+	add("burn rate 7", burnFast, phase{5 * m, values{fastAcks: 93}})
+	busy := phase{m, values{acks: 1e6, fastAcks: 1e6}} // dilutes every window longer than an hour
+	add("burn rate 14 for an hour", "", busy, phase{64 * m, values{fastAcks: 86}})
+	add("burn rate 15 for an hour", burnFast, busy, phase{64 * m, values{fastAcks: 85}})
+	add("page ends with the short window", "FailshutBudgetBurnSlow", phase{10 * m, values{fastAcks: 0}}, phase{32 * m, nil})
+	return append(all, scenario{name: "closed time spends no budget", ackBudget: 0.75, phases: []phase{
+		{5 * m, values{venueOpen: 0, fastAcks: 0}},
+		{m, values{venueOpen: 0, acks: 0, fastAcks: 0}},
+		{5 * m, values{acks: 400, fastAcks: 399}},
+	}})
+}
+
+// scrapes returns the value of every series at time 0 and at each scrape after it.
+func (s scenario) scrapes() (out []values) {
+	totals := values{}
+	var end time.Duration
+	for _, p := range s.phases {
+		for end += p.length; time.Duration(len(out))*scrapeEvery <= end; {
+			v := maps.Clone(healthy)
+			maps.Copy(v, p.set)
+			for key := range v {
+				if counterName.MatchString(key) {
+					totals[key] += v[key]
+					v[key] = totals[key]
+				}
+				if key != "up" && v["up"] != 1 {
+					v[key] = absent
+				}
+			}
+			out = append(out, v)
+		}
+	}
+	return out
+}

@@ -1,0 +1,83 @@
+package monitoring
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+)
+
+type alert struct {
+	Labels, Annotations map[string]string
+}
+
+// alertmanager runs the shipped routing and records its notifications.
+type alertmanager struct {
+	addr string
+	mu   sync.Mutex
+	sent []string // such as "/page firing FailshutTripped"
+}
+
+func startAlertmanager(t *testing.T) *alertmanager {
+	am := &alertmanager{}
+	webhook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		var body struct {
+			Status string
+			Alerts []alert
+		}
+		if err := json.NewDecoder(r.Body).Decode(&body); err != nil {
+			t.Errorf("decode notification: %v", err)
+		}
+		am.mu.Lock()
+		defer am.mu.Unlock()
+		for _, a := range body.Alerts {
+			am.sent = append(am.sent, r.URL.Path+" "+body.Status+" "+a.Labels["alertname"])
+			if a.Annotations["runbook_url"] == "" {
+				t.Errorf("alert %v has no runbook", a.Labels)
+			}
+		}
+	}))
+	t.Cleanup(webhook.Close)
+	am.addr = serve(t, "prometheus-alertmanager", "--cluster.listen-address=", "--storage.path="+t.TempDir(),
+		"--config.file="+edited(t, "alertmanager.yml", "http://127.0.0.1:5001", webhook.URL))
+	return am
+}
+
+func (am *alertmanager) notifications() []string {
+	am.mu.Lock()
+	defer am.mu.Unlock()
+	return slices.Clone(am.sent)
+}
+
+func TestRoutes(t *testing.T) {
+	for label, receiver := range map[string]string{"severity=page": "page", "severity=ticket": "ticket", "job=x": "page"} {
+		run(t, "", program(t, "amtool"), "config", "routes", "test",
+			"--config.file="+shipped(t, "alertmanager.yml"), "--verify.receivers="+receiver, label)
+	}
+}
+
+func TestInhibition(t *testing.T) {
+	amtool, am := program(t, "amtool"), startAlertmanager(t)
+	for _, labels := range []string{
+		"FailshutBudgetBurnFast severity=page instance=n1 slo=failover",
+		"FailshutQuorumLost severity=page instance=n1",
+		"FailshutBudgetBurnSlow severity=ticket instance=n1 slo=failover want=inhibited",
+		"FailshutBudgetBurnSlow severity=ticket instance=n2 slo=failover",
+		"FailshutBudgetBurnSlow severity=ticket instance=n1 slo=ack-latency",
+		"FailshutGateClosed severity=page instance=n1 want=inhibited",
+		"FailshutGateClosed severity=page instance=n2",
+		"FailshutDiskFilling severity=ticket instance=n1",
+	} {
+		run(t, "", amtool, strings.Fields("--alertmanager.url=http://"+am.addr+" alert add --annotation=runbook_url=x "+labels)...)
+	}
+	body, err := get(am.addr + "/api/v2/alerts?inhibited=false")
+	check(t, err)
+	var active []alert
+	check(t, json.Unmarshal(body, &active))
+	if len(active) != 6 || slices.ContainsFunc(active, func(a alert) bool { return a.Labels["want"] != "" }) {
+		t.Errorf("active alerts = %v, want all but the two inhibited ones", active)
+	}
+}
