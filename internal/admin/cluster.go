@@ -109,6 +109,7 @@ type ChangeResponse struct {
 	ID     string `json:"id"`
 	Step   string `json:"step"` // done, or catching_up if the request must be repeated
 	Lag    uint64 `json:"lag"`
+	changed
 }
 
 // AddMember asks the leader to add a node to the cluster.
@@ -124,7 +125,7 @@ func (svc *Service) AddMember(ctx context.Context, r control.MemberRequest) (any
 	if n, err := strconv.ParseUint(port, 10, 16); host == "" || n == 0 || err != nil { // the address cannot be changed later, nor the ID reused
 		return nil, usageError(fmt.Errorf("addr is %q, want host:port", r.Addr))
 	}
-	return svc.change(r.ID, r.Expect, func(m *cluster.Node, seen uint64) error {
+	return svc.change(r.ID, roleWord(role), r.Expect, func(m *cluster.Node, seen uint64) error {
 		return m.Add(ctx, cluster.Peer{ID: r.ID, Addr: r.Addr, Role: role}, seen)
 	}, func(l *link.Link, leader string) (link.Step, error) {
 		return l.Join(ctx, leader, link.Join{ID: r.ID, Addr: r.Addr, Role: role})
@@ -137,14 +138,14 @@ func (svc *Service) RemoveMember(ctx context.Context, r control.LeaveRequest) (a
 	if owned := svc.n.Risk.Owned(r.ID); len(owned) > 0 {
 		return nil, control.Precondition("OWNS_ACCOUNTS", "cannot remove node %s while it owns the accounts %v", r.ID, owned)
 	}
-	return svc.change(r.ID, r.Expect, func(m *cluster.Node, seen uint64) error { return m.Remove(ctx, r.ID, seen) },
+	return svc.change(r.ID, noRole, r.Expect, func(m *cluster.Node, seen uint64) error { return m.Remove(ctx, r.ID, seen) },
 		func(l *link.Link, leader string) (link.Step, error) {
 			return l.Leave(ctx, leader, link.Leave{ID: r.ID})
 		})
 }
 
 // change applies a membership change if this node is the leader, and otherwise forwards it.
-func (svc *Service) change(id, expect string, here func(*cluster.Node, uint64) error, there func(*link.Link, string) (link.Step, error)) (any, error) {
+func (svc *Service) change(id, role, expect string, here func(*cluster.Node, uint64) error, there func(*link.Link, string) (link.Step, error)) (any, error) {
 	seen, err := revisionOf(expect)
 	if err != nil {
 		return nil, err
@@ -153,6 +154,7 @@ func (svc *Service) change(id, expect string, here func(*cluster.Node, uint64) e
 	if p == nil || p.Link() == nil {
 		return nil, control.Precondition("ALONE", "this node was initialized as a single-node cluster and has no cluster port")
 	}
+	before := memberRole(p.Member(), id)
 	step, err := p.ChangeMembers(func(m *cluster.Node) error { return here(m, seen) })
 	if other, elsewhere := errors.AsType[link.NotLeader](err); elsewhere {
 		if other.Leader == "" || seen != 0 {
@@ -163,7 +165,13 @@ func (svc *Service) change(id, expect string, here func(*cluster.Node, uint64) e
 	if err != nil {
 		return nil, changeRefused(err)
 	}
-	return ChangeResponse{Schema: "failshut.cluster.change/1", ID: id, Step: step.Step, Lag: step.Lag}, nil
+	if step.Step != "done" { // a member does not vote until it has caught up
+		role = roleWord(cluster.NonVoter)
+	}
+	return ChangeResponse{
+		Schema: "failshut.cluster.change/1", ID: id, Step: step.Step, Lag: step.Lag,
+		changed: changed{values{"role": before}, values{"role": role}},
+	}, nil
 }
 
 // changeRefused converts err to an API error that distinguishes a rejection from an unknown

@@ -21,6 +21,7 @@ type ResetResponse struct {
 	WaitingFor []risk.GatezReason `json:"waiting_for"`
 	Revision   uint64             `json:"revision"`
 	Index      uint64             `json:"index"`
+	changed
 }
 
 // Approval describes a pending four-eyes approval. A second operator gives it by sending the same
@@ -101,7 +102,7 @@ func (svc *Service) resetResponse(scope risk.Scope, x risk.ResetResult) ResetRes
 	g := svc.n.Risk.Gatez(svc.n.Now(), "")
 	a := ResetResponse{
 		Schema: "failshut.reset/1", Scope: scope, Cleared: x.Cleared, Remaining: x.Remain, Mode: g.Mode, WaitingFor: g.Why,
-		Revision: x.Revision, Index: x.Index, Approval: approvalOf(x.Pending),
+		Revision: x.Revision, Index: x.Index, Approval: approvalOf(x.Pending), changed: svc.tripsChanged(x.Cleared, nil),
 	}
 	if a.Cleared == nil {
 		a.Cleared = []string{}

@@ -13,6 +13,7 @@ type sessionResetResponse struct {
 	Account     market.Account `json:"account"`
 	Session     string         `json:"session"`
 	RequestedBy string         `json:"requested_by"`
+	changed
 }
 
 // ResetSession requests a sequence reset of an account's order entry or drop copy session.
@@ -36,8 +37,10 @@ func (svc *Service) ResetSession(r control.SessionResetRequest) (any, error) {
 		return nil, control.Precondition("NO_SESSION", "account %s has no FIX %s session on this node", r.Account, kind)
 	}
 	who := by(r.Who, r.By)
+	out, in := engine.Counters()
 	engine.ResetSequence(fmt.Sprintf("operator %s: %s", who, r.Reason))
 	return sessionResetResponse{
 		Schema: control.SessionResetSchema, Account: a.ID(), Session: engine.Session(), RequestedBy: who,
+		changed: changed{values{"seq_out": out, "seq_in": in}, values{"reset": "at next logon"}},
 	}, nil
 }

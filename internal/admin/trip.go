@@ -26,12 +26,14 @@ func (svc *Service) Trip(r control.TripRequest) (func(context.Context) (any, boo
 	if err != nil {
 		svc.n.Log().Error("failed to persist the trip; it may not survive a restart", "event", "trip", "trip", latch.ID, "err", err)
 	}
+	change := svc.tripsChanged(nil, []string{latch.ID})
 	return func(ctx context.Context) (any, bool) {
 		nodes := svc.n.AwaitTrip(ctx, latch, at)
 		if nodes[0].State == node.TripConfirmed {
 			svc.n.Risk.Confirm(latch.ID)
 		}
 		a := svc.tripResponse(latch, nodes)
+		a.changed = change
 		return a, a.State == node.TripConfirmed
 	}, nil
 }
@@ -76,6 +78,7 @@ type TripResponse struct {
 	LiveOrders  int             `json:"live_orders"`
 	Logged      *struct{}       `json:"logged"`
 	Nodes       []node.TripNode `json:"nodes"`
+	changed
 }
 
 // tripResponse builds the response, whose overall state is that of the least advanced node.

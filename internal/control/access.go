@@ -27,7 +27,7 @@ func (s *Server) authenticate(r *http.Request) (identity, *Problem) {
 		return s.cfg.byUID(p.uid), nil
 	}
 	if s.cfg.Anonymous && p.loopback && isLoopbackHost(r.Host) {
-		return identity{"anonymous", "", []Role{Viewer}}, nil
+		return identity{anonymous, "", []Role{Viewer}}, nil
 	}
 	return identity{}, forbidden(http.StatusUnauthorized, "a bearer token is required")
 }

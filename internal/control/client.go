@@ -10,6 +10,8 @@ import (
 	"io"
 	mathrand "math/rand/v2"
 	"net/http"
+	"os"
+	"regexp"
 	"time"
 
 	"github.com/failshut/failshut/resilience"
@@ -80,6 +82,9 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
+// traceparent matches values that are safe in a header. A malformed variable must not block a trip.
+var traceparent = regexp.MustCompile(`^[0-9a-f-]{55}$`)
+
 // once makes a single attempt.
 func (c *Client) once(ctx context.Context, method, path, key string, body []byte) (int, []byte, error) {
 	r, err := http.NewRequestWithContext(ctx, method, c.base+path, bytes.NewReader(body))
@@ -92,6 +97,9 @@ func (c *Client) once(ctx context.Context, method, path, key string, body []byte
 	if key != "" {
 		r.Header.Set("Idempotency-Key", key)
 		r.Header.Set("Content-Type", "application/json")
+		if parent := os.Getenv("TRACEPARENT"); traceparent.MatchString(parent) {
+			r.Header.Set("traceparent", parent)
+		}
 	}
 	answer, err := c.http.Do(r)
 	if err != nil {

@@ -17,6 +17,8 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"github.com/failshut/failshut/internal/audit"
 )
 
 // Node is the backend of the admin API. Results are encoded as JSON. Methods that take no context
@@ -38,6 +40,7 @@ type Node interface {
 	Reset(ctx context.Context, r ResetRequest) (any, error)
 	Limits(scope string) (any, error) // an empty scope lists all
 	SetLimit(ctx context.Context, r LimitRequest) (any, error)
+	Tightens(r LimitRequest) bool                                 // whether r lowers an existing limit
 	Resolve(ctx context.Context, r ResolveRequest) (any, error)   // returns once the change is durable
 	Accept(ctx context.Context, r DifferenceRequest) (any, error) // returns once the change is durable
 	AdjustPosition(ctx context.Context, r AdjustRequest) (any, error)
@@ -194,7 +197,12 @@ type Config struct {
 	Profiles  bool // serves /debug/pprof to the Admin role
 	Now       func() time.Time
 	Log       *slog.Logger
-	Stranger  func() // called for each failed TLS handshake; may be nil
+	Stranger  func()     // called for each failed TLS handshake; may be nil
+	Audit     *audit.Log // records every POST request; may be nil
+
+	// Command begins the span of a POST request, and Trace looks up a trace. Both may be nil.
+	Command func(route, traceparent string) (traceID string, end func(who string, status int))
+	Trace   func(id string) (body any, found bool)
 }
 
 // identity is an authenticated caller.
@@ -202,6 +210,14 @@ type identity struct {
 	name   string
 	person string // name used for four-eyes approval
 	roles  []Role
+}
+
+// anonymous is the name of a loopback client without a token.
+const anonymous = "anonymous"
+
+// configured reports whether the caller has a token or user ID that the config grants a role.
+func (i identity) configured() bool {
+	return len(i.roles) > 0 && (i.name != anonymous || i.person != "")
 }
 
 func (i identity) may(role Role) bool {

@@ -115,6 +115,8 @@ func (n *node) SetLimit(_ context.Context, r control.LimitRequest) (any, error) 
 	return map[string]any{"schema": "failshut.limits.set/1", "asked": fmt.Sprintf("%+v", r)}, nil
 }
 
+func (n *node) Tightens(r control.LimitRequest) bool { return r.Value == "lower" }
+
 func (n *node) Resolve(_ context.Context, r control.ResolveRequest) (any, error) {
 	return map[string]any{"schema": "failshut.orders.resolve/1", "asked": fmt.Sprintf("%+v", r)}, nil
 }

@@ -2,8 +2,6 @@ package control
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"io"
@@ -43,29 +41,35 @@ type executor func(ctx context.Context, key string, m mutation, do change) (int,
 func (s *Server) handlePost(may func(identity) bool, do change, by executor) slotHandler {
 	return func(w http.ResponseWriter, r *http.Request, p *slot) {
 		id, problem := s.mutator(r, may)
-		if problem != nil {
-			s.refuse(w, r, id, nil, problem)
+		ctx, cancel := mutationContext(r)
+		defer cancel()
+		a := s.beginAction(r, id)
+		// A refused request is read only for the audit log, and must not hold a trip slot meanwhile.
+		if problem != nil && (!id.configured() || !p.move(s.all)) {
+			a.fail(ctx, w, problem)
 			return
 		}
 		body, err := io.ReadAll(io.LimitReader(r.Body, maxBody+1))
-		if err != nil || len(body) > maxBody {
-			s.refuse(w, r, id, nil, usage("the body is unreadable or longer than %d bytes", maxBody))
+		a.setBody(body)
+		if problem == nil && (err != nil || len(body) > maxBody) {
+			problem = usage("the body is unreadable or longer than %d bytes", maxBody)
+		}
+		if problem != nil {
+			a.fail(ctx, w, problem)
 			return
 		}
 		key := r.Header.Get("Idempotency-Key")
 		if key == "" || len(key) > maxKey {
-			s.refuse(w, r, id, body, usage("the header Idempotency-Key is missing or longer than %d bytes", maxKey))
+			a.fail(ctx, w, usage("the header Idempotency-Key is missing or longer than %d bytes", maxKey))
 			return
 		}
-		ctx, cancel := mutationContext(r)
-		defer cancel()
 		full := strings.Join([]string{id.name, r.Method, r.URL.Path, key}, "\x00")
-		status, answer, problem := by(ctx, full, mutation{id, body, p, r.PathValue("id")}, do)
+		status, answer, problem := by(ctx, full, mutation{id, body, p, r.PathValue("id")}, a.recording(do))
 		if problem != nil {
-			s.refuse(w, r, id, body, problem)
+			a.fail(ctx, w, problem)
 			return
 		}
-		s.audit(r, id, body, status, "")
+		a.succeed(ctx, status)
 		s.write(w, status, json.RawMessage(answer))
 	}
 }
@@ -114,22 +118,6 @@ func (s *Server) execute(ctx context.Context, _ string, m mutation, do change) (
 		return 0, nil, &Problem{http.StatusInternalServerError, "failure", err.Error(), 1}
 	}
 	return status, encoded, nil
-}
-
-func (s *Server) refuse(w http.ResponseWriter, r *http.Request, id identity, body []byte, p *Problem) {
-	s.audit(r, id, body, p.Status, p.Code)
-	s.fail(w, p)
-}
-
-// audit logs a mutation request, whether or not it succeeded.
-func (s *Server) audit(r *http.Request, id identity, body []byte, status int, code string) {
-	var free struct {
-		By string `json:"by"`
-	}
-	_ = json.Unmarshal(body, &free) // an invalid body leaves By empty
-	sum := sha256.Sum256(body)
-	s.cfg.Log.Warn("control", "event", "audit", "who", id.name, "roles", id.roles, "by", free.By[:min(len(free.By), maxKey)],
-		"remote", r.RemoteAddr, "path", r.URL.Path, "body_sha256", hex.EncodeToString(sum[:]), "status", status, "code", code)
 }
 
 func decodeStrict(body []byte, into any) error {

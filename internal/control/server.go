@@ -28,6 +28,7 @@ const (
 	tripSlots    = 16
 	healthSlots  = 16
 	confirmSlots = 64
+	auditSlots   = 2
 )
 
 // Server serves the admin API. Call Serve once for each listener.
@@ -40,6 +41,8 @@ type Server struct {
 	health    chan struct{} // slots for /livez and /gatez
 	urgent    chan struct{} // slots for trips, until they take effect
 	waiting   chan struct{} // slots for trips that await confirmation
+
+	auditReads chan struct{} // slots for reads of the audit log
 }
 
 // New returns a Server for node. cfg.Now must be set.
@@ -48,6 +51,7 @@ func New(cfg Config, node Node) *Server {
 		cfg: cfg, node: node, responses: newIdempotencyCache(),
 		all: make(chan struct{}, requestSlots), health: make(chan struct{}, healthSlots),
 		urgent: make(chan struct{}, tripSlots), waiting: make(chan struct{}, confirmSlots),
+		auditReads: make(chan struct{}, auditSlots),
 	}
 	if s.cfg.Log == nil {
 		s.cfg.Log = slog.New(slog.DiscardHandler)
@@ -171,6 +175,10 @@ func (s *Server) routes() http.Handler {
 	}))))
 	mux.HandleFunc("POST /api/v1/poison/{id}/release", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.poison(s.node.Release))))
 	mux.HandleFunc("POST /api/v1/poison/{id}/discard", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.poison(s.node.Discard))))
+	mux.HandleFunc("GET /api/v1/traces/{id}", s.query(s.trace))
+	if s.cfg.Audit != nil {
+		mux.HandleFunc("GET /api/v1/audit", s.query(s.readAudit))
+	}
 	s.clusterRoutes(mux)
 	s.sessionRoutes(mux)
 	s.feedRoutes(mux)

@@ -46,7 +46,13 @@ func (s *Server) limit(pool chan struct{}, next slotHandler) http.HandlerFunc {
 			next(w, r, p)
 		default:
 			w.Header().Set("Retry-After", "1")
-			s.fail(w, &Problem{http.StatusTooManyRequests, "busy", "too many concurrent requests", 1})
+			busy := &Problem{http.StatusTooManyRequests, "busy", "too many concurrent requests", 1}
+			if r.Method != http.MethodPost {
+				s.fail(w, busy)
+				return
+			}
+			id, _ := s.authenticate(r)
+			s.beginAction(r, id).fail(r.Context(), w, busy)
 		}
 	}
 }

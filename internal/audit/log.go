@@ -1,0 +1,210 @@
+package audit
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"sync"
+	"time"
+)
+
+const (
+	maxQueued           = 1024
+	unidentifiedPerHour = 60
+	retryEvery          = time.Second
+	diskTimeout         = 5 * time.Second
+)
+
+var errDropped = errors.New("the write queue is full or closed")
+
+// Log appends records in order, on its own goroutine. Records that cannot be written stay queued
+// and are retried. It is safe for concurrent use.
+type Log struct {
+	dataDir, node string
+	log           *slog.Logger
+	write         func(dir string, line []byte) error
+	wake          chan struct{}
+	done          chan struct{} // closed when the writer exits
+
+	mu           sync.Mutex
+	queue        [][]byte
+	waiters      []chan error // receive the result of the next flush
+	closed       bool
+	omitted      int
+	hour         time.Time
+	unidentified int // records of unidentified callers in that hour
+}
+
+// Open starts the writer without touching the disk. The caller must hold the lock of dataDir and
+// call Close.
+func Open(dataDir, node string, log *slog.Logger) *Log {
+	l := &Log{
+		dataDir: dataDir, node: node, log: log, write: appendLine,
+		wake: make(chan struct{}, 1), done: make(chan struct{}),
+	}
+	go l.run()
+	return l
+}
+
+// Append queues r and never waits for the disk. If the queue is full, r is only counted.
+func (l *Log) Append(r Record) { _ = l.enqueue(r) }
+
+// AppendUnidentified is like Append but has an hourly quota, so that callers without credentials
+// cannot fill the queue or displace the history.
+func (l *Log) AppendUnidentified(r Record) {
+	l.mu.Lock()
+	if hour := r.At.Truncate(time.Hour); !hour.Equal(l.hour) {
+		l.hour, l.unidentified = hour, 0
+	}
+	l.unidentified++
+	over := l.unidentified > unidentifiedPerHour
+	if over {
+		l.omitted++
+	}
+	l.mu.Unlock()
+	if !over {
+		l.Append(r)
+	}
+}
+
+// Commit appends r and waits until it is durable. After an error, r may still be written later.
+func (l *Log) Commit(ctx context.Context, r Record) error {
+	err := l.enqueue(r)
+	if err == nil {
+		err = l.sync(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("write the audit log: %w", err)
+	}
+	return nil
+}
+
+// Read is like the function Read, but first gives queued records time to be written.
+func (l *Log) Read(ctx context.Context, q Query) (Page, error) {
+	failed := l.sync(ctx)
+	page, err := Read(l.dataDir, q)
+	if failed != nil {
+		page.WriteError = failed.Error()
+	}
+	return page, err
+}
+
+// Close makes a last attempt to write the queue. It abandons the writer if the disk hangs.
+func (l *Log) Close(ctx context.Context) {
+	l.mu.Lock()
+	l.closed = true
+	l.mu.Unlock()
+	l.notify()
+	ctx, cancel := context.WithTimeout(ctx, diskTimeout)
+	defer cancel()
+	select {
+	case <-l.done:
+	case <-ctx.Done():
+	}
+	l.mu.Lock()
+	lost := len(l.queue) + l.omitted
+	l.mu.Unlock()
+	if lost > 0 {
+		l.log.Error("audit records were not stored", "event", "audit_log", "count", lost)
+	}
+}
+
+func (l *Log) enqueue(r Record) error {
+	defer l.notify()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r.Version, r.Node, r.At, r.Omitted = recordVersion, l.node, r.At.UTC(), l.omitted
+	line, err := json.Marshal(r.clipped())
+	if l.closed || len(l.queue) == maxQueued {
+		err = errDropped
+	}
+	if err != nil {
+		l.omitted++
+		return err
+	}
+	l.queue, l.omitted = append(l.queue, append(line, '\n')), 0
+	return nil
+}
+
+func (l *Log) notify() {
+	select {
+	case l.wake <- struct{}{}:
+	default:
+	}
+}
+
+// sync waits until every record queued so far is durable, or a write fails.
+func (l *Log) sync(ctx context.Context) error {
+	result := make(chan error, 1)
+	l.mu.Lock()
+	if l.closed || len(l.waiters) == maxQueued {
+		result <- errDropped
+	} else {
+		l.waiters = append(l.waiters, result)
+	}
+	l.mu.Unlock()
+	l.notify()
+	ctx, cancel := context.WithTimeout(ctx, diskTimeout)
+	defer cancel()
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return fmt.Errorf("wait for the disk: %w", ctx.Err())
+	}
+}
+
+func (l *Log) run() {
+	defer close(l.done)
+	for failing := false; ; {
+		l.await(failing)
+		l.mu.Lock()
+		lines, waiters, closed := l.queue, l.waiters, l.closed
+		l.waiters = nil
+		l.mu.Unlock()
+		err := l.flush(lines)
+		switch {
+		case err != nil && !failing:
+			l.log.Error("audit log is not writable; refusing actions that can add risk", "event", "audit_log", "err", err)
+		case err == nil && failing:
+			l.log.Warn("audit log is writable again", "event", "audit_log")
+		}
+		failing = err != nil
+		for _, w := range waiters {
+			w <- err
+		}
+		if closed {
+			return
+		}
+	}
+}
+
+// await blocks until there is new work or, if retry is set, until the next attempt is due.
+func (l *Log) await(retry bool) {
+	var due <-chan struct{}
+	if retry {
+		ctx, cancel := context.WithTimeout(context.Background(), retryEvery)
+		defer cancel()
+		due = ctx.Done()
+	}
+	select {
+	case <-l.wake:
+	case <-due:
+	}
+}
+
+// flush writes lines, which are the head of the queue, and dequeues each one that is durable.
+func (l *Log) flush(lines [][]byte) error {
+	for _, line := range lines {
+		if err := l.write(filepath.Join(l.dataDir, dirName), line); err != nil {
+			return err
+		}
+		l.mu.Lock()
+		l.queue = l.queue[1:]
+		l.mu.Unlock()
+	}
+	return nil
+}

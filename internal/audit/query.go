@@ -1,0 +1,101 @@
+package audit
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	defaultLimit = 50
+	maxLimit     = 1000
+)
+
+// The actions.
+const (
+	Trip           = "trip"
+	Reset          = "reset"
+	SetLimit       = "limits.set"
+	ResolveOrder   = "orders.resolve"
+	AcceptBreak    = "differences.accept"
+	AdjustPosition = "positions.adjust"
+	ResetSession   = "session.reset"
+	ReleasePoison  = "poison.release"
+	DiscardPoison  = "poison.discard"
+	Dump           = "tree.dump"
+	AddMember      = "cluster.add"
+	RemoveMember   = "cluster.remove"
+	TransferLeader = "cluster.transfer"
+	RecoverCluster = "cluster.recover"
+)
+
+var actions = []string{
+	Trip, Reset, SetLimit, ResolveOrder, AcceptBreak, AdjustPosition, ResetSession, ReleasePoison, DiscardPoison,
+	Dump, AddMember, RemoveMember, TransferLeader, RecoverCluster,
+}
+
+// Query selects actions. The zero value selects the newest ones.
+type Query struct {
+	action, who string
+	since       time.Time
+	limit       int
+	file, line  int // if file is set, only records before this position match
+}
+
+// ParseQuery parses the parameters action, who, since, limit and after. A duration in since counts
+// back from now.
+func ParseQuery(params url.Values, now time.Time) (q Query, err error) {
+	for name := range params {
+		switch value := params.Get(name); name {
+		case "action":
+			if q.action = value; !slices.Contains(actions, value) {
+				return q, fmt.Errorf("action is %q, want one of %s", value, strings.Join(actions, ", "))
+			}
+		case "who":
+			q.who = value
+		case "since":
+			if q.since, err = parseSince(value, now); err != nil {
+				return q, err
+			}
+		case "limit":
+			if q.limit, err = strconv.Atoi(value); err != nil || q.limit < 1 || q.limit > maxLimit {
+				return q, fmt.Errorf("limit is %q, want 1 to %d", value, maxLimit)
+			}
+		case "after":
+			_, err = fmt.Sscanf(value, "%d:%d", &q.file, &q.line)
+			if err != nil || min(q.file, q.line) < 1 || cursor(q.file, q.line) != value {
+				return q, fmt.Errorf("after is %q, want the value of next from the previous page", value)
+			}
+		default:
+			return q, fmt.Errorf("unknown query parameter %q, want action, who, since, limit or after", name)
+		}
+	}
+	return q, nil
+}
+
+func parseSince(text string, now time.Time) (time.Time, error) {
+	if d, err := time.ParseDuration(text); err == nil && d > 0 {
+		return now.Add(-d), nil
+	}
+	for _, layout := range []string{time.RFC3339, time.DateOnly} {
+		if t, err := time.Parse(layout, text); err == nil {
+			return t, nil
+		}
+	}
+	return time.Time{}, fmt.Errorf("since is %q, want a form such as 24h, 2025-03-14 or 2025-03-14T09:30:00Z", text)
+}
+
+func cursor(file, line int) string { return fmt.Sprintf("%d:%d", file, line) }
+
+// covers reports whether a position belongs to this page or a later one.
+func (q Query) covers(file, line int) bool {
+	return q.file == 0 || file < q.file || file == q.file && line < q.line
+}
+
+func (q Query) matches(r Record) bool {
+	return (q.action == "" || q.action == r.Action) && (q.who == "" || q.who == r.Who || q.who == r.Person) &&
+		!r.At.Before(q.since)
+}
