@@ -182,6 +182,12 @@ func (s *Server) routes() http.Handler {
 	s.clusterRoutes(mux)
 	s.sessionRoutes(mux)
 	s.feedRoutes(mux)
+	if s.cfg.SLO != nil {
+		mux.HandleFunc("GET /api/v1/slo", s.query(func(*http.Request) (any, bool, error) {
+			body, err := s.cfg.SLO()
+			return body, true, err
+		}))
+	}
 	if s.cfg.Profiles {
 		s.profiles(mux)
 	}
