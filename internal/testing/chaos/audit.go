@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/failshut/failshut/internal/harness"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/venues/sim"
 	"github.com/failshut/failshut/venues/sim/ledger"
@@ -18,16 +19,12 @@ type audit struct {
 
 // auditLedger checks the ledger against the limits, the confirmed trips and the surviving nodes'
 // records.
-func auditLedger(truth *ledger.Ledger, began, ended time.Time, confirmed map[market.Account]market.Timestamp, books map[market.Account]*book) (j audit) {
+func auditLedger(truth *ledger.Ledger, began, ended time.Time, confirmed map[market.Account]market.Timestamp, books map[market.Account]*harness.Book) (j audit) {
 	findings := ledger.J1(truth)
 	for _, account := range homes {
 		findings = append(findings, ledger.J3(truth, account, map[market.Symbol]ledger.Limits{"ACME": limitOfAccount, "BOLT": limitOfAccount})...)
 		if b := books[account]; b != nil {
-			findings = append(findings, ledger.J2(truth, account, b.positions)...)
-			findings = append(findings, ledger.J7(truth, account, b.orders)...)
-			if !b.inherited {
-				findings = append(findings, ledger.J4(truth, account, b.execs)...)
-			}
+			findings = append(findings, b.Compare(truth, account)...)
 		}
 		if at, is := confirmed[account]; is {
 			findings = append(findings, ledger.J6(truth, account)...)

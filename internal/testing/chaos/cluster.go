@@ -2,19 +2,19 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"sync"
 	"syscall"
 	"time"
 
-	"github.com/failshut/failshut/internal/control"
+	"github.com/failshut/failshut/internal/harness"
 	"github.com/failshut/failshut/market"
 )
 
@@ -24,23 +24,22 @@ type workspace struct{ binary, dir string }
 // cluster is an exchange and three nodes, each a process in its own network namespace.
 type cluster struct {
 	workspace
-	exchange *process
+	exchange *harness.Process
 	nodes    []*node
-	tools    []*process // fault injectors, such as strace and the proxy
+	tools    []*harness.Process // fault injectors, such as strace and the proxy
 	mounted  []string
 	running  sync.WaitGroup
 	cancel   context.CancelFunc
 }
 
 type node struct {
-	*process
-	id    string
-	admin *control.Client
-	gate  gate
+	*harness.Process
+	*harness.Admin
+	gate gate
 }
 
 // account returns the risk scope of the node's home account.
-func (n *node) account() string { return string(homes[n.id]) + "/*/*" }
+func (n *node) account() string { return string(homes[n.ID]) + "/*/*" }
 
 // startCluster starts a cluster in a new directory and waits until every gate is open. If before is
 // not nil, it runs after the config files are written and before any process starts.
@@ -62,11 +61,11 @@ func startCluster(ctx context.Context, p workspace, name string, before func(con
 		if err := write(c.dir, id+".yaml", "node.example.yaml", nodeFile(id)); err != nil {
 			return c, err
 		}
-		admin, err := control.Dial("unix:"+c.at("data", id, "admin.sock"), "")
+		admin, err := harness.Dial(id, c.at("data", id, "admin.sock"))
 		if err != nil {
 			return c, err
 		}
-		c.nodes = append(c.nodes, &node{id: id, admin: admin})
+		c.nodes = append(c.nodes, &node{Admin: admin})
 	}
 	if before != nil {
 		if err := before(ctx, c); err != nil {
@@ -84,11 +83,11 @@ func (c *cluster) begin(ctx context.Context) (err error) {
 	if c.exchange, err = start(&c.running, exchange, c.at("exchange.log"), c.binary, "venue", "--config", c.at("exchange.yaml")); err != nil {
 		return err
 	}
-	if err := c.exchange.waitForLog(ctx, "control: "); err != nil {
+	if err := c.exchange.WaitForLog(ctx, "control: "); err != nil {
 		return err
 	}
 	for _, n := range c.nodes {
-		if _, err := command(ctx, c.binary, "cluster", "init", "--config", c.at(n.id+".yaml")); err != nil {
+		if _, err := command(ctx, c.binary, "cluster", "init", "--config", c.at(n.ID+".yaml")); err != nil {
 			return err
 		}
 	}
@@ -96,21 +95,21 @@ func (c *cluster) begin(ctx context.Context) (err error) {
 		if err := c.run(n); err != nil {
 			return err
 		}
-		c.running.Go(func() { n.gate.watch(ctx, n.admin) })
+		c.running.Go(func() { n.gate.watch(ctx, n.Client) })
 	}
 	return c.waitOpen(ctx, time.Time{}, c.nodes)
 }
 
 // run starts a node on its existing data directory.
 func (c *cluster) run(n *node) (err error) {
-	n.process, err = start(&c.running, n.id, c.at(n.id+".log"), c.binary, "run", "--config", c.at(n.id+".yaml"))
+	n.Process, err = start(&c.running, n.ID, c.at(n.ID+".log"), c.binary, "run", "--config", c.at(n.ID+".yaml"))
 	return err
 }
 
 // revive restarts the nodes that have exited.
 func (c *cluster) revive(nodes []*node) error {
 	for _, n := range nodes {
-		if n.exited() {
+		if n.Exited() {
 			if err := c.run(n); err != nil {
 				return err
 			}
@@ -122,9 +121,9 @@ func (c *cluster) revive(nodes []*node) error {
 // waitOpen waits until each node's gate is seen open at or after from.
 func (c *cluster) waitOpen(ctx context.Context, from time.Time, nodes []*node) error {
 	for _, n := range nodes {
-		err := until(ctx, n.id+" to open", func() (bool, error) {
-			if n.exited() {
-				return false, fmt.Errorf("%s exited with status %d; see %s", n.id, n.ProcessState.ExitCode(), n.log)
+		err := harness.Until(ctx, n.ID+" to open", func() (bool, error) {
+			if n.Exited() {
+				return false, fmt.Errorf("%s exited with status %d; see %s", n.ID, n.ProcessState.ExitCode(), n.Log)
 			}
 			return n.gate.openSince(from), nil
 		})
@@ -135,53 +134,51 @@ func (c *cluster) waitOpen(ctx context.Context, from time.Time, nodes []*node) e
 	return nil
 }
 
-// get sends a GET request to the node's admin API and decodes the response.
-func (n *node) get(ctx context.Context, path string, into any) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	status, body, err := n.admin.Get(ctx, path)
-	return n.decode(path, status, body, err, into)
+// start runs a program in the network namespace of host, or in this one if host is empty.
+func start(waiting *sync.WaitGroup, host, log string, args ...string) (*harness.Process, error) {
+	if host != "" {
+		args = append([]string{"ip", "netns", "exec", host}, args...)
+	}
+	return harness.Start(waiting, exec.Command(args[0], args[1:]...), log)
 }
 
-// post sends a POST request to the node's admin API and decodes the response.
-func (n *node) post(ctx context.Context, path string, req, into any) error {
-	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
-	defer cancel()
-	status, body, err := n.admin.Post(ctx, path, control.NewKey(), req)
-	return n.decode(path, status, body, err, into)
-}
-
-func (n *node) decode(path string, status int, body []byte, err error, into any) error {
-	if err == nil && status >= 400 {
-		err = fmt.Errorf("%d %s", status, body)
+// books fetches the records of all accounts from the running nodes. Call it after trading has
+// stopped.
+func (c *cluster) books(ctx context.Context) (map[market.Account]*harness.Book, error) {
+	all := map[market.Account]*harness.Book{}
+	for _, n := range c.nodes {
+		if n.Exited() {
+			continue
+		}
+		owned := map[market.Account]*harness.Book{}
+		if err := n.ReadBooks(ctx, owned); err != nil {
+			return nil, err
+		}
+		for account, b := range owned {
+			all[account], b.Partial = b, account != homes[n.ID]
+		}
 	}
-	if err == nil {
-		err = json.Unmarshal(body, into)
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %s: %w", n.id, path, err)
-	}
-	return nil
+	return all, nil
 }
 
 // trades reports whether the node owns the account and its gate is open.
 func (n *node) trades(ctx context.Context, account market.Account) bool {
 	var answer struct{ Open bool }
-	return n.get(ctx, "/gatez?scope="+url.QueryEscape(string(account)+"/*/*"), &answer) == nil && answer.Open
+	return n.Get(ctx, "/gatez?scope="+url.QueryEscape(string(account)+"/*/*"), &answer) == nil && answer.Open
 }
 
 // findLeader waits until two nodes agree on the leader, and returns it.
 func (c *cluster) findLeader(ctx context.Context) (leader *node, err error) {
-	return leader, until(ctx, "a leader", func() (bool, error) {
+	return leader, harness.Until(ctx, "a leader", func() (bool, error) {
 		says := map[string]int{}
 		for _, n := range c.nodes {
 			var answer struct{ Leader string }
-			if n.get(ctx, "/api/v1/cluster", &answer) == nil {
+			if n.Get(ctx, "/api/v1/cluster", &answer) == nil {
 				says[answer.Leader]++
 			}
 		}
 		for _, n := range c.nodes {
-			if says[n.id] >= 2 {
+			if says[n.ID] >= 2 {
 				leader = n
 			}
 		}
@@ -194,30 +191,30 @@ func (c *cluster) findLeader(ctx context.Context) (leader *node, err error) {
 func (c *cluster) stop(ctx context.Context) error {
 	c.cancel()
 	for _, p := range c.tools {
-		if err := p.end(ctx, syscall.SIGTERM); err != nil {
+		if err := p.End(ctx, syscall.SIGTERM); err != nil {
 			return err
 		}
 	}
 	for _, n := range c.nodes {
-		if n.exited() {
+		if n.Exited() {
 			continue
 		}
-		if err := n.end(ctx, syscall.SIGTERM); err != nil {
+		if err := n.End(ctx, syscall.SIGTERM); err != nil {
 			return err
 		}
 		if code := n.ProcessState.ExitCode(); code != 0 {
-			return fmt.Errorf("%s exited with status %d after SIGTERM; see %s", n.id, code, n.log)
+			return fmt.Errorf("%s exited with status %d after SIGTERM; see %s", n.ID, code, n.Log)
 		}
 	}
-	return c.exchange.end(ctx, syscall.SIGTERM)
+	return c.exchange.End(ctx, syscall.SIGTERM)
 }
 
 // close kills any remaining processes and unmounts the test disks.
 func (c *cluster) close() {
 	c.cancel()
-	all := append([]*process{c.exchange}, c.tools...)
+	all := append([]*harness.Process{c.exchange}, c.tools...)
 	for _, n := range c.nodes {
-		all = append(all, n.process)
+		all = append(all, n.Process)
 	}
 	for _, p := range all {
 		if p != nil {

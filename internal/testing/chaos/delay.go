@@ -17,7 +17,7 @@ const proxyAt = "127.0.0.1:7090"
 func throughProxy(ctx context.Context, c *cluster) error {
 	args, change := []string{c.binary, "feed", "proxy", "--control", proxyAt, "--output", "json"}, []string(nil)
 	for i, n := range c.nodes {
-		there, here := addresses[n.id]+":7101", fmt.Sprintf("%s:%d", hubAt, 7101+i)
+		there, here := addresses[n.ID]+":7101", fmt.Sprintf("%s:%d", hubAt, 7101+i)
 		args = append(args, "--tcp", here+"="+there)
 		change = append(change, `addr: "`+there, `addr: "`+here)
 	}
@@ -29,7 +29,7 @@ func throughProxy(ctx context.Context, c *cluster) error {
 		return err
 	}
 	c.tools = append(c.tools, p)
-	return p.waitForLog(ctx, "control: ")
+	return p.WaitForLog(ctx, "control: ")
 }
 
 // delayed delays all traffic between nodes.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/control"
+	"github.com/failshut/failshut/internal/harness"
 )
 
 // faultySync uses strace to inject a fault, such as error=EIO or delay_enter=60s, into every sync.
@@ -22,24 +23,24 @@ func faultySync(how string) injector {
 		trace := c.at("syncs")
 		for _, n := range hit {
 			log := c.at(fmt.Sprintf("strace%d.log", len(c.tools)))
-			p, err := start(&c.running, "", log, "strace", "-f", "-o", trace, "-p", fmt.Sprint(n.Process.Pid),
+			p, err := start(&c.running, "", log, "strace", "-f", "-o", trace, "-p", fmt.Sprint(n.Cmd.Process.Pid),
 				"-e", "signal=none", "-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:"+how)
 			if err != nil {
 				return nil, err
 			}
 			c.tools = append(c.tools, p)
-			if err := p.waitForLog(ctx, "attached"); err != nil {
+			if err := p.WaitForLog(ctx, "attached"); err != nil {
 				return nil, err
 			}
 		}
 		return func(ctx context.Context) (int, error) {
 			for _, p := range c.tools {
-				if err := p.end(ctx, syscall.SIGTERM); err != nil {
+				if err := p.End(ctx, syscall.SIGTERM); err != nil {
 					return 0, err
 				}
 			}
 			for _, n := range hit {
-				if err := n.waitExit(ctx); err != nil {
+				if err := n.WaitExit(ctx); err != nil {
 					return 0, err
 				}
 			}
@@ -57,11 +58,11 @@ func frequentSnapshots(_ context.Context, c *cluster) error {
 // smallDisks gives each node a disk that can be filled.
 func smallDisks(ctx context.Context, c *cluster) error {
 	for _, n := range c.nodes {
-		data := c.at("data", n.id)
+		data := c.at("data", n.ID)
 		if err := os.MkdirAll(data, 0o700); err != nil {
 			return err
 		}
-		if _, err := command(ctx, "mount", "-t", "tmpfs", "-o", "size=400m,mode=0700", n.id, data); err != nil {
+		if _, err := command(ctx, "mount", "-t", "tmpfs", "-o", "size=400m,mode=0700", n.ID, data); err != nil {
 			return err
 		}
 		c.mounted = append(c.mounted, data)
@@ -72,8 +73,8 @@ func smallDisks(ctx context.Context, c *cluster) error {
 // fillDisk uses up all free space on each node's disk.
 func fillDisk(ctx context.Context, c *cluster, hit []*node) (func(context.Context) (int, error), error) {
 	for _, n := range hit {
-		if err := fill(c.at("data", n.id, "other")); !errors.Is(err, syscall.ENOSPC) {
-			return nil, fmt.Errorf("filling the disk of %s: %w", n.id, err)
+		if err := fill(c.at("data", n.ID, "other")); !errors.Is(err, syscall.ENOSPC) {
+			return nil, fmt.Errorf("filling the disk of %s: %w", n.ID, err)
 		}
 	}
 	return func(context.Context) (felt int, err error) {
@@ -81,7 +82,7 @@ func fillDisk(ctx context.Context, c *cluster, hit []*node) (func(context.Contex
 			if n.gate.reported("DISK_FULL") {
 				felt++
 			}
-			err = errors.Join(err, os.Remove(c.at("data", n.id, "other")))
+			err = errors.Join(err, os.Remove(c.at("data", n.ID, "other")))
 		}
 		return felt, errors.Join(err, c.revive(hit))
 	}, nil
@@ -94,7 +95,7 @@ func fillDiskAndTrip(ctx context.Context, c *cluster, hit []*node) (func(context
 	if err != nil {
 		return nil, err
 	}
-	err = until(ctx, "a leader with free disk space", func() (bool, error) {
+	err = harness.Until(ctx, "a leader with free disk space", func() (bool, error) {
 		leader, err := c.findLeader(ctx)
 		return !slices.Contains(hit, leader), err
 	})
@@ -102,11 +103,11 @@ func fillDiskAndTrip(ctx context.Context, c *cluster, hit []*node) (func(context
 		return nil, err
 	}
 	for _, n := range hit {
-		if err := n.post(ctx, "/api/v1/trips", control.TripRequest{Scope: n.account(), Mode: "CLOSED", Reason: "disk full"}, &struct{}{}); err != nil {
+		if err := n.Post(ctx, "/api/v1/trips", control.TripRequest{Scope: n.account(), Mode: "CLOSED", Reason: "disk full"}, &struct{}{}); err != nil {
 			return nil, err
 		}
-		if kept, _ := filepath.Glob(c.at("data", n.id, "trips", "[^.]*")); len(kept) == 0 {
-			return nil, fmt.Errorf("%s did not persist its trip", n.id)
+		if kept, _ := filepath.Glob(c.at("data", n.ID, "trips", "[^.]*")); len(kept) == 0 {
+			return nil, fmt.Errorf("%s did not persist its trip", n.ID)
 		}
 	}
 	return end, nil
@@ -126,11 +127,11 @@ func fill(name string) error {
 func bitFlip(files string, from func([]byte) int) injector {
 	return func(ctx context.Context, c *cluster, hit []*node) (func(context.Context) (int, error), error) {
 		for _, n := range hit {
-			kept := c.at("data", n.id, files)
-			if err := until(ctx, kept, func() (bool, error) { found, err := filepath.Glob(kept); return len(found) > 0, err }); err != nil {
+			kept := c.at("data", n.ID, files)
+			if err := harness.Until(ctx, kept, func() (bool, error) { found, err := filepath.Glob(kept); return len(found) > 0, err }); err != nil {
 				return nil, err
 			}
-			if err := n.end(ctx, syscall.SIGKILL); err != nil {
+			if err := n.End(ctx, syscall.SIGKILL); err != nil {
 				return nil, err
 			}
 			if err := flip(kept, from); err != nil {
@@ -139,15 +140,15 @@ func bitFlip(files string, from func([]byte) int) injector {
 			if err := c.run(n); err != nil {
 				return nil, err
 			}
-			if err := n.waitExit(ctx); err != nil {
+			if err := n.WaitExit(ctx); err != nil {
 				return nil, fmt.Errorf("node kept running with a corrupt file: %w", err)
 			}
-			said, err := os.ReadFile(n.log)
+			said, err := os.ReadFile(n.Log)
 			if err != nil {
 				return nil, err
 			}
 			if !strings.Contains(string(said), "corrupt") {
-				return nil, fmt.Errorf("%s exited with status %d without reporting corruption; see %s", n.id, n.ProcessState.ExitCode(), n.log)
+				return nil, fmt.Errorf("%s exited with status %d without reporting corruption; see %s", n.ID, n.ProcessState.ExitCode(), n.Log)
 			}
 		}
 		return func(context.Context) (int, error) { return len(hit), nil }, nil

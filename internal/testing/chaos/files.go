@@ -79,7 +79,7 @@ func write(dir, name, example string, change []string) error {
 // rewrite applies further replacements to every node's config file.
 func (c *cluster) rewrite(change ...string) error {
 	for _, n := range c.nodes {
-		name := c.at(n.id + ".yaml")
+		name := c.at(n.ID + ".yaml")
 		text, err := os.ReadFile(name)
 		if err != nil {
 			return err

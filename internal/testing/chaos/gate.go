@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/control"
+	"github.com/failshut/failshut/internal/harness"
 )
 
 const (
@@ -33,7 +34,7 @@ type change struct {
 
 // watch polls the node until ctx is done. A failed poll leaves the state unchanged.
 func (g *gate) watch(ctx context.Context, node *control.Client) {
-	for pause(ctx, pollInterval) == nil {
+	for harness.Pause(ctx, pollInterval) == nil {
 		waiting, cancel := context.WithTimeout(ctx, pollTimeout)
 		_, body, err := node.Get(waiting, "/gatez")
 		cancel()

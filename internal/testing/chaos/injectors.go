@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/control"
+	"github.com/failshut/failshut/internal/harness"
 )
 
 // injector applies a fault to nodes and returns a function that ends it. That function returns how
@@ -17,7 +18,7 @@ type injector func(ctx context.Context, c *cluster, hit []*node) (end func(conte
 // killed sends SIGKILL to the nodes, and restarts them when the fault ends.
 func killed(ctx context.Context, c *cluster, hit []*node) (func(context.Context) (int, error), error) {
 	for _, n := range hit {
-		if err := n.end(ctx, syscall.SIGKILL); err != nil {
+		if err := n.End(ctx, syscall.SIGKILL); err != nil {
 			return nil, err
 		}
 	}
@@ -30,9 +31,9 @@ func replaced(ctx context.Context, c *cluster, hit []*node) (func(context.Contex
 		return nil, err
 	}
 	for _, lost := range hit {
-		err := until(ctx, "another node to take over from "+lost.id, func() (bool, error) {
+		err := harness.Until(ctx, "another node to take over from "+lost.ID, func() (bool, error) {
 			for _, n := range c.nodes {
-				if !n.exited() && n.trades(ctx, homes[lost.id]) {
+				if !n.Exited() && n.trades(ctx, homes[lost.ID]) {
 					return true, nil
 				}
 			}
@@ -49,7 +50,7 @@ func replaced(ctx context.Context, c *cluster, hit []*node) (func(context.Contex
 func paused(_ context.Context, _ *cluster, hit []*node) (func(context.Context) (int, error), error) {
 	tell := func(s syscall.Signal) (err error) {
 		for _, n := range hit {
-			err = errors.Join(err, n.Process.Signal(s))
+			err = errors.Join(err, n.Cmd.Process.Signal(s))
 		}
 		return err
 	}
@@ -65,8 +66,8 @@ func thenReset(h injector) injector {
 			felt, err = end(ctx)
 			for _, n := range hit {
 				req := control.ResetRequest{Scope: n.account(), Reason: "fault ended"}
-				err = errors.Join(err, until(ctx, n.id+" to be reset", func() (bool, error) {
-					return n.post(ctx, "/api/v1/resets", req, &struct{}{}) == nil, ctx.Err()
+				err = errors.Join(err, harness.Until(ctx, n.ID+" to be reset", func() (bool, error) {
+					return n.Post(ctx, "/api/v1/resets", req, &struct{}{}) == nil, ctx.Err()
 				}))
 			}
 			return felt, err
@@ -88,13 +89,13 @@ var (
 func dropping(in, out []string) injector {
 	return func(ctx context.Context, _ *cluster, hit []*node) (func(context.Context) (int, error), error) {
 		for _, n := range hit {
-			if err := dropPackets(ctx, n.id, in, out); err != nil {
+			if err := dropPackets(ctx, n.ID, in, out); err != nil {
 				return nil, err
 			}
 		}
 		return func(ctx context.Context) (felt int, err error) {
 			for _, n := range hit {
-				lost, wrong := restoreNetwork(ctx, n.id)
+				lost, wrong := restoreNetwork(ctx, n.ID)
 				felt, err = felt+lost, errors.Join(err, wrong)
 			}
 			return felt, err
@@ -106,7 +107,7 @@ func dropping(in, out []string) injector {
 // between.
 func rollingRestart(ctx context.Context, c *cluster, hit []*node) (func(context.Context) (int, error), error) {
 	for _, n := range hit {
-		if err := n.end(ctx, syscall.SIGTERM); err != nil {
+		if err := n.End(ctx, syscall.SIGTERM); err != nil {
 			return nil, err
 		}
 		from := time.Now()

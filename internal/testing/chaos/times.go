@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/control"
+	"github.com/failshut/failshut/internal/harness"
 )
 
 // measurement is a timing target and the fault that tests it.
@@ -47,7 +48,7 @@ func (m measurement) String() string { return m.name }
 
 func allClosed(ctx context.Context, c *cluster, _ []*node, from time.Time) (took time.Duration, err error) {
 	for _, n := range c.nodes {
-		err = errors.Join(err, until(ctx, n.id+" to close", func() (bool, error) {
+		err = errors.Join(err, harness.Until(ctx, n.ID+" to close", func() (bool, error) {
 			at, shut := n.gate.closedAt(from)
 			took = max(took, at.Sub(from))
 			return shut, nil
@@ -61,7 +62,7 @@ func othersOpen(ctx context.Context, c *cluster, hit []*node, from time.Time) (t
 		if slices.Contains(hit, n) {
 			continue
 		}
-		err = errors.Join(err, until(ctx, n.id+" to open", func() (bool, error) {
+		err = errors.Join(err, harness.Until(ctx, n.ID+" to open", func() (bool, error) {
 			at, again := n.gate.reopened(from)
 			took = max(took, at.Sub(from))
 			return again, nil
@@ -71,12 +72,12 @@ func othersOpen(ctx context.Context, c *cluster, hit []*node, from time.Time) (t
 }
 
 func anotherLeads(ctx context.Context, c *cluster, hit []*node, from time.Time) (time.Duration, error) {
-	err := until(ctx, "another leader", func() (bool, error) {
+	err := harness.Until(ctx, "another leader", func() (bool, error) {
 		leader, err := c.findLeader(ctx)
 		return err == nil && !slices.Contains(hit, leader), err
 	})
 	took := time.Since(from)
-	return took, errors.Join(err, pause(ctx, 3*time.Second-took)) // keep the disk hung until the old leader treats it as failed
+	return took, errors.Join(err, harness.Pause(ctx, 3*time.Second-took)) // keep the disk hung until the old leader treats it as failed
 }
 
 // tripHolds trips the affected node's account through another node, and waits until all earlier
@@ -84,8 +85,8 @@ func anotherLeads(ctx context.Context, c *cluster, hit []*node, from time.Time) 
 func tripHolds(ctx context.Context, c *cluster, hit []*node, from time.Time) (time.Duration, error) {
 	asked := c.nodes[slices.IndexFunc(c.nodes, func(n *node) bool { return !slices.Contains(hit, n) })]
 	var answer struct{ State string }
-	req := control.TripRequest{Scope: hit[0].account(), Mode: "CLOSED", Reason: "chaos", WaitMS: waitTimeout.Milliseconds()}
-	err := asked.post(ctx, "/api/v1/trips", req, &answer)
+	req := control.TripRequest{Scope: hit[0].account(), Mode: "CLOSED", Reason: "chaos", WaitMS: harness.WaitTimeout.Milliseconds()}
+	err := asked.Post(ctx, "/api/v1/trips", req, &answer)
 	if err == nil && answer.State != "ASSUMED" {
 		err = fmt.Errorf("trip state is %s, want ASSUMED because a paused node cannot confirm", answer.State)
 	}
@@ -169,7 +170,7 @@ func (m measurement) once(ctx context.Context, out io.Writer, c *cluster) (time.
 	}
 	for _, n := range c.nodes {
 		if took > m.want && !slices.Contains(hit, n) {
-			if _, err := fmt.Fprintf(out, "  %v: %s:%s\n", took, n.id, n.gate.history(from)); err != nil {
+			if _, err := fmt.Fprintf(out, "  %v: %s:%s\n", took, n.ID, n.gate.history(from)); err != nil {
 				return 0, err
 			}
 		}
@@ -180,5 +181,5 @@ func (m measurement) once(ctx context.Context, out io.Writer, c *cluster) (time.
 	if err := c.waitOpen(ctx, time.Now(), c.nodes); err != nil {
 		return 0, err
 	}
-	return took, pause(ctx, settled)
+	return took, harness.Pause(ctx, settled)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/control"
+	"github.com/failshut/failshut/internal/harness"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/venues/sim/ledger"
 )
@@ -32,7 +33,7 @@ func (f fault) try(ctx context.Context, p workspace, name string) (*trial, error
 		return t, err
 	}
 	defer c.close()
-	if err := pause(ctx, settled); err != nil {
+	if err := harness.Pause(ctx, settled); err != nil {
 		return t, err
 	}
 	if err := f.apply(ctx, c, t); err != nil {
@@ -41,7 +42,7 @@ func (f fault) try(ctx context.Context, p workspace, name string) (*trial, error
 	if err := c.trip(ctx, t, 10*time.Second, true); err != nil {
 		return t, err
 	}
-	if err := pause(ctx, settled); err != nil { // give any late order time to arrive
+	if err := harness.Pause(ctx, settled); err != nil { // give any late order time to arrive
 		return t, err
 	}
 	books, err := c.books(ctx)
@@ -75,7 +76,7 @@ func (f fault) apply(ctx context.Context, c *cluster, t *trial) error {
 			return err
 		}
 	}
-	if err := pause(ctx, f.lasts); err != nil {
+	if err := harness.Pause(ctx, f.lasts); err != nil {
 		return err
 	}
 	t.ended = time.Now()
@@ -95,13 +96,13 @@ func (f fault) apply(ctx context.Context, c *cluster, t *trial) error {
 		return err
 	}
 	t.open = time.Since(t.ended)
-	return pause(ctx, settled)
+	return harness.Pause(ctx, settled)
 }
 
 // trip trips the firm-wide kill switch through the first running node, and records when each
 // account was confirmed closed. If whole is true, a trip that is still pending is an error.
 func (c *cluster) trip(ctx context.Context, t *trial, wait time.Duration, whole bool) error {
-	i := slices.IndexFunc(c.nodes, func(n *node) bool { return !n.exited() })
+	i := slices.IndexFunc(c.nodes, func(n *node) bool { return !n.Exited() })
 	if i < 0 {
 		return errors.New("cannot trip: no node is running")
 	}
@@ -113,7 +114,7 @@ func (c *cluster) trip(ctx context.Context, t *trial, wait time.Duration, whole 
 		}
 	}
 	req := control.TripRequest{Scope: "*/*/*", Mode: "CLOSED", Reason: "chaos", WaitMS: wait.Milliseconds()}
-	if err := c.nodes[i].post(ctx, "/api/v1/trips", req, &answer); err != nil {
+	if err := c.nodes[i].Post(ctx, "/api/v1/trips", req, &answer); err != nil {
 		return err
 	}
 	answered := market.Timestamp(time.Now().UnixNano())
@@ -121,11 +122,11 @@ func (c *cluster) trip(ctx context.Context, t *trial, wait time.Duration, whole 
 		if x.State != "CONFIRMED" {
 			continue
 		}
-		n := c.nodes[slices.IndexFunc(c.nodes, func(n *node) bool { return n.id == x.Node })]
+		n := c.nodes[slices.IndexFunc(c.nodes, func(n *node) bool { return n.ID == x.Node })]
 		if n == c.nodes[i] { // this node's acked_at precedes the confirmation, so use the response time
 			x.Acked = answered
 		}
-		accounts, err := n.accounts(ctx)
+		accounts, err := n.Accounts(ctx)
 		if err != nil {
 			return err
 		}
