@@ -203,6 +203,23 @@ func (x *Exchange) Port() sim.Port {
 	return sim.NewEntrance(actors.Follow[sim.ExchangeMessage](x.sys, exchangeName))
 }
 
+// Arm replaces the exchange's fault plan and waits until it is in effect.
+func (x *Exchange) Arm(ctx context.Context, faults []sim.Fault) error {
+	done := make(chan error, 1)
+	entrance := sim.NewEntrance(actors.Follow[sim.ExchangeMessage](x.sys, exchangeName))
+	if err := entrance.Arm(faults, func(err error) { done <- err }); err != nil {
+		return fmt.Errorf("set the fault plan: %w", err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	defer cancel()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return fmt.Errorf("set the fault plan: %w", ctx.Err())
+	}
+}
+
 // Stop shuts the exchange down gracefully, flushes the ledger and releases all resources.
 func (x *Exchange) Stop(ctx context.Context) error {
 	x.tree.Stop()

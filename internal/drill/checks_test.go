@@ -1,0 +1,93 @@
+package drill
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/failshut/failshut/internal/harness"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/venues/sim"
+	"github.com/failshut/failshut/venues/sim/ledger"
+)
+
+func ms(n int64) time.Time { return time.UnixMilli(1e12 + n) }
+
+// outage returns a history that meets each expectation exactly. The fault lasts from 1s to 3s, and
+// the gate is closed from 1.2s to 3.5s.
+func outage(t *testing.T) *history {
+	d := load(t, `{name: x, faults: [{at: 500ms, for: 2s, inject: refuse-connections}], expect: {
+  detected_within: 200ms, gate_closed_within: 200ms, orders_stop_within: 100ms, recovered_within: 600ms,
+  max_order_gap: 2400ms, max_retries: 0, strategies_resume: true, reactions: [session-down], alerts: []}}`)
+	h := &history{Drill: d, steady: ms(500), injections: []*injection{{fault: d.Faults[0], from: ms(1000), to: ms(3000), firings: 1}}}
+	h.received = requests{{ms(0), "A1", strategyOrder}}
+	for at := int64(0); at <= 5000; at += 100 {
+		s := sample{began: ms(at), at: ms(at), modes: map[market.Account]risk.Mode{"A1": risk.Open}}
+		if at >= 1200 && at < 3500 {
+			s.problem, s.reactions, s.modes["A1"] = "down", []reaction{gateClosed, sessionDown}, risk.CancelOnly
+		} else if at < 5000 {
+			h.received = append(h.received, request{ms(at), "A1", canaryOrder})
+		}
+		h.samples = append(h.samples, s)
+	}
+	h.received = append(h.received, request{ms(4950), "A1", strategyOrder})
+	return h
+}
+
+func failed(c checks) string {
+	var names []string
+	for _, check := range c {
+		if !check.Passed {
+			names = append(names, check.Name)
+		}
+	}
+	return list(names)
+}
+
+func TestEachCheckCanFail(t *testing.T) {
+	for want, change := range map[string]func(*history){
+		"none":                           func(*history) {},
+		checkTraded:                      func(h *history) { h.received = h.received[1:] },
+		"times fired":                    func(h *history) { h.injections[0].firings = 0 },
+		"time to detect":                 func(h *history) { h.Expect.DetectedWithin-- },
+		"time to close the gate":         func(h *history) { h.Expect.GateClosedWithin-- },
+		"time to stop orders":            func(h *history) { h.Expect.OrdersStopWithin-- },
+		"time to recover":                func(h *history) { h.Expect.RecoveredWithin-- },
+		"longest gap between orders":     func(h *history) { h.Expect.MaxOrderGap-- },
+		"status requests and logons":     func(h *history) { h.received = append(h.received, request{ms(2000), "A1", retry}) },
+		"strategy orders after recovery": func(h *history) { h.received = h.received[:len(h.received)-1] },
+		"reactions":                      func(h *history) { h.Expect.Reactions = []reaction{feedGap} },
+		"alerts":                         func(h *history) { h.alerts = []string{"FailshutSessionDown"} },
+		"orders while a gate was closed": func(h *history) { h.received = append(h.received, request{ms(3200), "A1", canaryOrder}) },
+	} {
+		h := outage(t)
+		change(h)
+		if got := strings.TrimPrefix(failed(h.check()), "refuse-connections at 500ms: "); got != want {
+			t.Errorf("failed checks: %s; want %s", got, want)
+		}
+	}
+}
+
+func TestHealthBeforeDetectionIsNotRecovery(t *testing.T) {
+	if got := formatDelay(outage(t).recovered(&injection{fault: fault{Inject: "rule"}, from: ms(500), to: ms(600)})); got != "3s" {
+		t.Errorf("recovered after %s, want 3s", got)
+	}
+}
+
+func TestLedgerViolationsFail(t *testing.T) {
+	d := load(t, "{name: x, faults: [], max_position: 5}")
+	order := func() sim.Line { return &sim.RecvLine{Account: "A1", Msg: "D", Cl: "C1", Fate: sim.FateApplied} }
+	fill := &sim.TradeLine{Sym: "ACME", Qty: market.Unit, Buy: &sim.Party{Account: "A1", Exec: "E1"}}
+	for want, lines := range map[string][]sim.Line{
+		"none":                    {order(), &sim.ExposureLine{Account: "A1", Sym: "ACME", Pos: 5 * market.Unit}},
+		"duplicate orders":        {order(), order()},
+		"position limit breaches": {&sim.ExposureLine{Account: "A1", Sym: "ACME", Pos: 6 * market.Unit}},
+		"lost fills":              {fill},
+		"orders left open":        {&sim.OrderLine{OID: "O1", Account: "A1", Leaves: market.Unit}},
+	} {
+		if got := failed(d.checkLedger(&ledger.Ledger{Lines: lines}, map[market.Account]*harness.Book{"A1": {}})); !strings.Contains(got, want) {
+			t.Errorf("failed checks: %s; want %s", got, want)
+		}
+	}
+}

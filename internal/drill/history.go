@@ -1,0 +1,164 @@
+package drill
+
+import (
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/market"
+)
+
+// history is what happened during a drill. Its methods derive the measurements and read no clock.
+type history struct {
+	*Drill
+	steady     time.Time // end of the warmup; zero if it did not end
+	samples    []sample  // from the first healthy one
+	received   requests
+	injections []*injection
+	alerts     []string // that fired at any time
+}
+
+func (h *history) start() time.Time { return h.samples[0].began }
+func (h *history) last() *sample    { return &h.samples[len(h.samples)-1] }
+
+// since returns the samples that began at or after t.
+func (h *history) since(t time.Time) []sample {
+	i, _ := slices.BinarySearchFunc(h.samples, t, func(s sample, t time.Time) int { return s.began.Compare(t) })
+	return h.samples[i:]
+}
+
+// reacted returns the first of the wanted reactions to f and its delay, or nil. Reactions after the
+// start of a later fault belong to that one.
+func (h *history) reacted(f *injection, wanted ...reaction) (reaction, *time.Duration) {
+	end := h.last().at
+	for _, next := range h.injections {
+		if next.from.After(f.to) && next.from.Before(end) {
+			end = next.from
+		}
+	}
+	for _, s := range h.since(f.from) {
+		for _, r := range s.reactions {
+			if s.began.Before(end) && slices.Contains(wanted, r) {
+				return r, new(s.at.Sub(f.from))
+			}
+		}
+	}
+	return "", nil
+}
+
+func (h *history) detected(f *injection) (reaction, *time.Duration) {
+	return h.reacted(f, kinds[f.Inject].detect...)
+}
+
+// recovered returns the time from the end of f until every account had placed an order in an
+// unbroken period of health, or nil. Health before the fault was detected does not count.
+func (h *history) recovered(f *injection) *time.Duration {
+	from := f.to
+	if _, delay := h.detected(f); delay != nil && f.from.Add(*delay).After(from) {
+		from = f.from.Add(*delay)
+	}
+	var healthy time.Time
+	for _, s := range h.since(from) {
+		switch {
+		case s.problem != "":
+			healthy = time.Time{}
+		case healthy.IsZero():
+			healthy = s.began
+		case h.allTraded(healthy, s.at):
+			return new(s.at.Sub(f.to))
+		}
+	}
+	return nil
+}
+
+func (h *history) allTraded(from, to time.Time) bool {
+	orders := h.received.orders(from, to)
+	return !slices.ContainsFunc(h.accounts(), func(a market.Account) bool { return len(orders.of(a)) == 0 })
+}
+
+// stable reports whether the system was healthy for the last d, and every account traded in it.
+func (h *history) stable(d time.Duration) bool {
+	from := h.last().began.Add(-d)
+	return !from.Before(h.start()) && h.allTraded(from, h.last().at) &&
+		!slices.ContainsFunc(h.since(from), func(s sample) bool { return s.problem != "" })
+}
+
+// faultsEnded returns when the last fault ended, and false if one has not.
+func (h *history) faultsEnded() (time.Time, bool) {
+	end := h.steady
+	for _, f := range h.injections {
+		if f.to.IsZero() {
+			return time.Time{}, false
+		}
+		if f.to.After(end) {
+			end = f.to
+		}
+	}
+	return end, true
+}
+
+// resumedOrders counts the orders of the user's strategies since the recovery from all faults.
+func (h *history) resumedOrders() int {
+	from := h.steady
+	for _, f := range h.injections {
+		delay := h.recovered(f)
+		if delay == nil {
+			return 0
+		}
+		if at := f.to.Add(*delay); at.After(from) {
+			from = at
+		}
+	}
+	return len(h.received.between(from, h.last().at, strategyOrder))
+}
+
+// ordersStopped returns how long orders continued during f.
+func (h *history) ordersStopped(f *injection) *time.Duration {
+	var last time.Duration
+	for _, r := range h.received.orders(f.from, f.to) {
+		last = max(last, r.at.Sub(f.from))
+	}
+	return &last
+}
+
+// longestOrderGap returns the longest time after the warmup in which an account placed no order.
+func (h *history) longestOrderGap() (gap time.Duration) {
+	orders := h.received.orders(h.steady, h.last().at)
+	for _, account := range h.accounts() {
+		previous := h.steady
+		for _, r := range append(orders.of(account), request{at: h.last().at}) {
+			gap, previous = max(gap, r.at.Sub(previous)), r.at
+		}
+	}
+	return gap
+}
+
+// inFlight is how long an order that passed the gate may take to leave the node; it equals the
+// default of orders.write_stuck. A gate might also open unseen between samples this far apart.
+const inFlight = 250 * time.Millisecond
+
+// ordersWhileClosed counts the account's orders that were sent while its gate allowed none, and
+// returns the length of the periods examined.
+func (h *history) ordersWhileClosed(account market.Account) (count int, examined time.Duration) {
+	var from, to time.Time
+	finish := func() {
+		if to.After(from) {
+			count, examined = count+len(h.received.orders(from, to).of(account)), examined+to.Sub(from)
+		}
+		from, to = time.Time{}, time.Time{}
+	}
+	for _, s := range h.samples {
+		mode, known := s.modes[account]
+		closed := known && blocksOrders(mode)
+		if !closed || s.at.Sub(to) > inFlight {
+			finish()
+		}
+		if closed {
+			if from.IsZero() {
+				from = s.at.Add(inFlight)
+			}
+			to = s.began
+		}
+	}
+	finish()
+	return count, examined
+}
