@@ -1,0 +1,177 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/drill"
+	"github.com/failshut/failshut/internal/drill/result"
+	"github.com/failshut/failshut/internal/report"
+)
+
+type drillFlags struct {
+	source                      drill.Source
+	report, postmortem, targets string
+	keep                        bool
+}
+
+func (c *cli) drillCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "drill", Short: "Test your strategies under faults on a simulated exchange", RunE: help}
+	cmd.AddCommand(c.drillRunCommand(), &cobra.Command{
+		Use: "list", Short: "List the built-in drills", Example: "  failshut drill list", Args: cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			all, err := drill.List()
+			if err != nil {
+				return err
+			}
+			return printResult(c.stdout, c.output, struct {
+				Schema string          `json:"schema"`
+				Drills []drill.Summary `json:"drills"`
+			}{"failshut.drill.list/1", all})
+		},
+	}, &cobra.Command{
+		Use: "show NAME", Short: "Print the file of a built-in drill", Args: cobra.ExactArgs(1),
+		Example: "  failshut drill show venue-outage > mine.yaml",
+		RunE: func(_ *cobra.Command, args []string) error {
+			text, ok := drill.Builtin(args[0])
+			if !ok {
+				return usagef("%q is not a built-in drill; see `failshut drill list`", args[0])
+			}
+			_, err := c.stdout.Write(text)
+			return err
+		},
+	}, &cobra.Command{
+		Use: "node", Short: "Run one node of a drill", Hidden: true, Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return drill.ServeNode(cmd.Context(), os.Stdin, c.logAs(config.Log{Level: "info"}), c.defs)
+		},
+	})
+	return cmd
+}
+
+func (c *cli) drillRunCommand() *cobra.Command {
+	var f drillFlags
+	cmd := &cobra.Command{
+		Use:     "run NAME|FILE",
+		Short:   "Run a drill and check its expectations",
+		Example: "  failshut drill run venue-outage --report outage.html",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			f.source.Name = args[0]
+			return c.runDrill(cmd.Context(), f)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&f.source.Strategy, "strategy", "", "run only this strategy (default: those in the drill file, or else all)")
+	flags.StringVar(&f.source.Params, "params", "", "parameters of --strategy as YAML, such as '{fast: 5, slow: 20}'")
+	flags.StringVar(&f.report, "report", "", "write an HTML report to this file")
+	flags.StringVar(&f.postmortem, "postmortem", "", "write a postmortem draft in Markdown to this file")
+	flags.StringVar(&f.targets, "targets", "", "write the nodes' addresses to this file for Prometheus file_sd_configs")
+	flags.BoolVar(&f.keep, "keep", false, "keep the temporary directory with the logs, journals and ledger")
+	return cmd
+}
+
+func (c *cli) loadDrill(src drill.Source) (_ *drill.Drill, err error) {
+	var builtin bool
+	if src.Text, builtin = drill.Builtin(src.Name); !builtin {
+		src.Text, err = readLimited(src.Name, config.MaxBytes)
+	}
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, usagef("%q is neither a file nor a built-in drill; see `failshut drill list`", src.Name)
+	case err != nil:
+		return nil, fmt.Errorf("read drill file: %w", err)
+	}
+	d, err := drill.Load(src, c.defs)
+	if errors.Is(err, drill.ErrOverride) {
+		return nil, withExit(ExitUsage, err)
+	}
+	return d, withExit(ExitConfig, err)
+}
+
+// checkOutputs rejects output paths that would fail only after the drill, or overwrite its other files.
+func (f drillFlags) checkOutputs() error {
+	input, _ := os.Stat(f.source.Name) // nil for a built-in drill
+	used := map[string]bool{}
+	for _, name := range []string{f.report, f.postmortem, f.targets} {
+		if name == "" {
+			continue
+		}
+		dir, errDir := os.Stat(filepath.Dir(name))
+		switch existing, err := os.Stat(name); {
+		case errDir != nil || !dir.IsDir():
+			return usagef("cannot write %s: %s is not a directory", name, filepath.Dir(name))
+		case err == nil && !existing.Mode().IsRegular():
+			return usagef("cannot write %s: it is not a regular file", name)
+		case used[filepath.Clean(name)] || os.SameFile(existing, input):
+			return usagef("cannot write %s: it is also the drill file or another output", name)
+		}
+		used[filepath.Clean(name)] = true
+	}
+	return nil
+}
+
+func (c *cli) runDrill(ctx context.Context, f drillFlags) error {
+	d, err := c.loadDrill(f.source)
+	if err != nil {
+		return err
+	}
+	if err := f.checkOutputs(); err != nil {
+		return err
+	}
+	program, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("locate this program: %w", err)
+	}
+	dir, err := os.MkdirTemp("", "failshut-drill-")
+	if err != nil {
+		return fmt.Errorf("create data directory: %w", err)
+	}
+	if f.keep {
+		c.progressf("data: %s", dir)
+	} else {
+		defer func() { _ = os.RemoveAll(dir) }()
+	}
+	r, err := d.Run(ctx, drill.Options{Command: []string{program, "drill", "node"}, Dir: dir, Targets: f.targets, Progress: c.progressf})
+	if err != nil {
+		return err
+	}
+	printed := c.printDrill(r)
+	if err := errors.Join(saveDrill(f.report, report.Drill, r), saveDrill(f.postmortem, report.Postmortem, r)); err != nil {
+		return exitAfterOutput(ExitFailure, err.Error())
+	}
+	if !r.Passed {
+		return exitAfterOutput(ExitVerification, fmt.Sprintf("drill %q failed", r.Name))
+	}
+	return printed
+}
+
+func (c *cli) printDrill(r *result.Result) error {
+	if c.output != "json" {
+		return drill.Print(c.stdout, r)
+	}
+	return printResult(c.stdout, c.output, struct {
+		Schema string `json:"schema"`
+		*result.Result
+	}{"failshut.drill/1", r})
+}
+
+func saveDrill(name string, render func(io.Writer, *result.Result) error, r *result.Result) error {
+	if name == "" {
+		return nil
+	}
+	var page bytes.Buffer
+	if err := render(&page, r); err != nil {
+		return err
+	}
+	return os.WriteFile(name, page.Bytes(), 0o666)
+}
