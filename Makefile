@@ -128,6 +128,11 @@ interop: ## Test FIX against QuickFIX C++, downloaded from Debian (SOAK=10m)
 	$(GO) test -count=1 -timeout 1800s -v ./venues/fix -run 'TestAcceptance|TestInterop' && \
 	$(GO) test -count=1 -timeout 3600s -v ./orders/fix -run TestInterop -args -soak $(or $(SOAK),10m)
 
+.PHONY: monitoring-test
+monitoring-test: build ## Test deploy/ with Debian's Prometheus and Alertmanager; installs two templates in /usr/share if missing
+	test/monitoring/fetch bin/monitoring
+	FAILSHUT_MONITORING=$(abspath bin/monitoring) $(TEST) -timeout 900s -v ./test/monitoring
+
 .PHONY: bench
 bench: ## Run all Go benchmarks (BENCHTIME=1s)
 	$(GO) test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) ./...
@@ -137,8 +142,8 @@ bench-feeds: ## Run the market data benchmarks on one core
 	$(GO) test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) -cpu 1 ./feeds/...
 
 .PHONY: docs
-docs: ## Regenerate the command, config and metrics references in docs/reference
-	$(GO) test -count=1 -run Reference ./internal/cli ./internal/config ./internal/telemetry -update
+docs: ## Regenerate the command, config and metrics references, and the Prometheus rules
+	$(GO) test -count=1 -run Reference ./internal/cli ./internal/config ./internal/telemetry ./internal/slo -update
 
 web/node_modules/.package-lock.json: web/package.json web/package-lock.json
 	cd web && npm ci

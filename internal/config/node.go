@@ -178,6 +178,8 @@ type Strategy struct {
 type Telemetry struct {
 	Metrics Metrics `yaml:"metrics" opt:""`
 	Traces  Traces  `yaml:"traces"`
+	// File that overrides the built-in service level objectives and alerts, relative to this file.
+	SLO string `yaml:"slo" opt:""`
 	// Sampling interval of Go runtime metrics.
 	Runtime time.Duration `yaml:"runtime" opt:"" above:"0s"`
 }

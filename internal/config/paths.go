@@ -20,6 +20,7 @@ func (d *decoder) expandPaths(f *File) {
 	}
 	n := f.Node
 	d.expandPath("node.data", dir, &n.Node.Data)
+	d.expandPath("telemetry.slo", dir, &n.Telemetry.SLO)
 	d.expandPath("admin.socket.path", dir, &n.Admin.Socket.Path)
 	for key, t := range map[string]*TLS{"admin.tls": &n.Admin.TLS, "cluster.tls": &n.Cluster.TLS} {
 		d.expandPath(key+".cert", dir, &t.Cert)

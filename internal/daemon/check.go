@@ -25,6 +25,7 @@ import (
 func Check(ctx context.Context, f *config.File, defs strategy.Defs, dir string) {
 	checkAdmin(f, dir)
 	checkCluster(f, dir)
+	checkSLO(f)
 	if checkVenueKind(f, &config.File{}) != nil { // kind sim needs only a venue file, which a flag names
 		f.Reject("venues", checkVenueKind(f, nil))
 	}

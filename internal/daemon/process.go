@@ -135,11 +135,15 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 		}
 		c.Progress("%s: %s", name, addr)
 	}
-	metrics := http.NotFoundHandler()
-	if c.File.Node.Telemetry.Metrics.Enabled {
-		metrics = c.Metrics(n)
+	metrics := c.Metrics(n) // SLOs need the metrics even if they are not served
+	if !c.File.Node.Telemetry.Metrics.Enabled {
+		metrics = http.NotFoundHandler()
 	}
-	n.AttachAdmin(ControlChild(server, admin.New(n, metrics)), c.TLS)
+	monitors, err := monitorSLO(n, c.File, &server.Access)
+	if err != nil {
+		return err
+	}
+	n.AttachAdmin(ControlChild(server, admin.New(n, metrics)), c.TLS, monitors...)
 	s.node = n
 	return n.Start(ctx)
 }

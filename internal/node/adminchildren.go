@@ -11,8 +11,9 @@ import (
 
 // AttachAdmin adds the admin API server and its supporting actors to the tree. cert is the server's
 // TLS certificate, or nil. Call it before Start.
-func (n *Node) AttachAdmin(server supervision.Child, cert *control.ServerTLS) {
+func (n *Node) AttachAdmin(server supervision.Child, cert *control.ServerTLS, more ...supervision.Child) {
 	n.env.Control = []supervision.Child{server, n.observer(), n.riskLogChild()}
+	n.env.Control = append(n.env.Control, more...)
 	if n.adminTLS = cert; cert != nil {
 		n.env.Control = append(n.env.Control, certReloadChild(cert))
 	}

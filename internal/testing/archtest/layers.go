@@ -39,6 +39,7 @@ var layers = []struct {
 	{"internal/control", 7},
 	{"internal/datadir", 7},
 	{"internal/nodeplan", 8},
+	{"internal/slo", 8},
 	{"internal/node", 9},
 	{"internal/admin", 10},
 	{"internal/simserver", 10},
