@@ -30,7 +30,7 @@ func duration(d time.Duration) string {
 	case d >= time.Hour:
 		return decimal(d.Hours(), 1) + " h"
 	case d >= time.Second:
-		return decimal(d.Seconds(), 2) + " s"
+		return decimal(d.Seconds(), 3) + " s"
 	}
 	return decimal(1000*d.Seconds(), 0) + " ms"
 }
