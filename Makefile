@@ -111,6 +111,10 @@ mutants: ## Check that the tests catch injected bugs; writes bin/mutants.md (ONL
 kills: ## Kill node and exchange processes, then check for lost or duplicate orders (KILLS=50)
 	$(GO) test -count=1 -timeout 3600s -v ./test/e2e -run 'TestANodeThatIsKilled|TestAnExchangeThatIsKilled' -args -kill-seed $(or $(SEED),0) -kills $(or $(KILLS),50)
 
+.PHONY: drills
+drills: build ## Run the built-in drills and one that must fail; writes bin/drills (ONLY=ack-lost)
+	test/drills/run $(BIN) bin/drills $(ONLY)
+
 .PHONY: chaos
 chaos: build ## Inject faults into a three-node cluster; needs root on Linux (RUNS=1, ONLY=disk,killed)
 	$(GO) build -o bin/chaos ./internal/testing/chaos

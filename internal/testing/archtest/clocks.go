@@ -7,7 +7,7 @@ import (
 
 // clockReaders lists the packages that may read or wait on a clock. All others take time as an
 // argument.
-var clockReaders = []string{"actors", "cmd", "bench", "internal/meter", "internal/testing/chaos"}
+var clockReaders = []string{"actors", "cmd", "bench", "internal/meter", "internal/testing/chaos", "internal/harness", "internal/drill"}
 
 // goroutinePackages lists the packages that may contain go statements.
 var goroutinePackages = []string{"actors", "supervision", "cmd", "bench"}
@@ -19,6 +19,7 @@ var goroutineExceptions = map[string]string{
 	"cluster/node.go":            "Raft futures do not accept a context, but proposals must be cancellable",
 	"cluster/link/goroutines.go": "socket calls block; the group waits for every goroutine it starts",
 
+	"internal/drill/child.go":        "a drill's node must exit when its input closes, even if it is stuck",
 	"strategy/strategytest/ahead.go": "test runs execute in parallel and finish before the test does",
 }
 

@@ -17,6 +17,8 @@ var layers = []struct {
 	{"internal/binenc", 0},
 	{"internal/meter", 0},
 	{"examples/internal/demo", 14},
+	{"internal/freeport", 0},
+	{"internal/drill/result", 0},
 	{"mailbox", 1},
 	{"resilience", 1},
 	{"internal/journal", 1},
@@ -40,11 +42,13 @@ var layers = []struct {
 	{"internal/datadir", 7},
 	{"internal/nodeplan", 8},
 	{"internal/slo", 8},
+	{"internal/harness", 8},
 	{"internal/node", 9},
 	{"internal/admin", 10},
 	{"internal/simserver", 10},
 	{"internal/backtest", 10},
 	{"internal/daemon", 11},
+	{"internal/drill", 12},
 	{"bench", 12},
 	{"internal/scaffold", 12},
 	{"internal/cli", 13},
@@ -54,7 +58,7 @@ var layers = []struct {
 	{"examples", 15},
 	{"internal/testing", 15},
 	{"internal/testing/soak", 0},
-	{"internal/testing/ports", 0},
+	{"internal/testing/ports", 1},
 }
 
 // sideways lists the allowed imports within a layer, with the reason.
