@@ -137,6 +137,10 @@ monitoring-test: build ## Test deploy/ with Debian's Prometheus and Alertmanager
 	test/monitoring/fetch bin/monitoring
 	FAILSHUT_MONITORING=$(abspath bin/monitoring) $(TEST) -timeout 900s -v ./test/monitoring
 
+.PHONY: otlp-test
+otlp-test: build ## Send a demo's traces to the OpenTelemetry Collector's OTLP receiver
+	cd test/otlp && $(GO) test -count=1 -v ./...
+
 .PHONY: bench
 bench: ## Run all Go benchmarks (BENCHTIME=1s)
 	$(GO) test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) ./...

@@ -19,6 +19,8 @@ type Replayed struct {
 	EventHash    string `json:"event_hash"`
 	Orders       uint64 `json:"orders"`
 	Fills        uint64 `json:"fills"`
+
+	Overhead *Overhead `json:"overhead,omitempty"` // set with PathConfig.Telemetry
 }
 
 // ReplayConfig selects the recording and the strategy for [Path].
@@ -29,6 +31,7 @@ type PathConfig struct {
 	Replay     ReplayConfig
 	Loops      int
 	Thresholds []string
+	Telemetry  bool // also measure the Overhead, in Loops pairs of replays
 }
 
 // ErrRecording means that a recording failed verification or contains no message of a known type.
@@ -38,7 +41,11 @@ var ErrRecording = errors.New("unusable recording")
 // and paper venue. It replays from memory, so startup and decompression are not timed, and sets
 // GOMAXPROCS to 1 while it runs. It fails unless every replay produces the same event hash.
 func Path(ctx context.Context, cfg PathConfig) (Answer, error) {
-	if _, err := checkThresholds(cfg.Thresholds, figures(Replayed{}, Row{})); err != nil {
+	var r Replayed
+	if cfg.Telemetry {
+		r.Overhead = &Overhead{}
+	}
+	if _, err := checkThresholds(cfg.Thresholds, figures(r, Row{})); err != nil {
 		return Answer{}, err // reject invalid thresholds before the slow part
 	}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
@@ -60,7 +67,6 @@ func Path(ctx context.Context, cfg PathConfig) (Answer, error) {
 		Schema: Schema, Bench: "path", Mode: "replay", Seed: cfg.Replay.Seed, Machine: machine(), Runs: []Row{},
 		Notes: []string{"measured on one core, excluding startup and decompression; rates are messages per second"},
 	}
-	r := Replayed{}
 	for i := range cfg.Loops {
 		row, answer, err := loop(ctx, path, report.Messages)
 		if err != nil {
@@ -77,6 +83,12 @@ func Path(ctx context.Context, cfg PathConfig) (Answer, error) {
 	r.MessagesPerS = a.Median.Achieved
 	r.PacketsPerS = int64(float64(a.Median.Achieved) * float64(report.Packets) / float64(report.Messages))
 	r.RSSBytes = peakMemory()
+	if cfg.Telemetry {
+		a.Notes = append(a.Notes, "the overhead excludes scrapes and periodic sampling, which do not grow with the message rate")
+		if r.Overhead, err = measureOverhead(ctx, path, cfg.Loops, r.EventHash); err != nil {
+			return Answer{}, err
+		}
+	}
 	a.Replay = &r
 	a.Thresholds, err = checkThresholds(cfg.Thresholds, figures(r, a.Median))
 	return a, err
@@ -84,10 +96,14 @@ func Path(ctx context.Context, cfg PathConfig) (Answer, error) {
 
 // figures returns the figures that a threshold can refer to.
 func figures(r Replayed, median Row) map[string]float64 {
-	return map[string]float64{
+	out := map[string]float64{
 		"messages_per_s": float64(r.MessagesPerS), "packets_per_s": float64(r.PacketsPerS), "rss_bytes": float64(r.RSSBytes),
 		"allocs_per_op": median.AllocsPerOp, "fills": float64(r.Fills),
 	}
+	if r.Overhead != nil {
+		out["overhead_percent"] = r.Overhead.Percent
+	}
+	return out
 }
 
 func loop(ctx context.Context, path *backtest.Recording, messages uint64) (Row, backtest.ReplaySummary, error) {

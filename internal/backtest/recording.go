@@ -3,8 +3,10 @@ package backtest
 import (
 	"context"
 
+	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds/capture"
 	"github.com/failshut/failshut/feeds/judge"
+	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/market"
 )
 
@@ -37,6 +39,13 @@ func Load(ctx context.Context, cfg ReplayConfig) (*Recording, error) {
 
 // Report returns the result of verifying the recording.
 func (p *Recording) Report() judge.Report { return p.report }
+
+// WithHooks returns a copy of p whose replays pass the node's hooks through change.
+func (p *Recording) WithHooks(change func(*actors.System, node.Hooks) node.Hooks) *Recording {
+	c := *p
+	c.cfg.changeHooks = change
+	return &c
+}
 
 // Run is a prepared replay whose node is running with open gates.
 type Run struct{ r *replayer }

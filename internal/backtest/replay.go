@@ -42,6 +42,8 @@ type ReplayConfig struct {
 	Ledger    io.Writer // receives the paper venue's ledger; may be nil
 	Events    io.Writer // receives the event log; may be nil
 	Log       *slog.Logger
+
+	changeHooks func(*actors.System, node.Hooks) node.Hooks // may be nil
 }
 
 // ReplaySummary is the result of a replay. Nothing in it depends on the wall clock. Intents is the
@@ -282,6 +284,9 @@ func (r *replayer) hooks(plan *nodeplan.Plan) node.Hooks {
 	h.Order = func(o node.OrderEvent) {
 		r.log.order(o.Event)
 		t.order(o.Event)
+	}
+	if r.cfg.changeHooks != nil {
+		return r.cfg.changeHooks(r.sys, h)
 	}
 	return h
 }

@@ -23,7 +23,7 @@ type orderPathFlags struct {
 var orderPathOnlyFlags = []string{"mode", "cancel", "restart", "rate", "duration", "runs", "orders", "dir"}
 
 // replayOnlyFlags require --replay.
-var replayOnlyFlags = []string{"format", "snapshot", "strategy", "seed", "loops"}
+var replayOnlyFlags = []string{"format", "snapshot", "strategy", "seed", "loops", "telemetry"}
 
 func (f *orderPathFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
@@ -75,6 +75,7 @@ type pathFlags struct {
 	strategy   string
 	seed       uint64
 	loops      int
+	telemetry  bool
 	thresholds []string
 }
 
@@ -114,6 +115,7 @@ func (c *cli) benchPathCommand() *cobra.Command {
 	cmd.Flags().StringVar(&f.strategy, "strategy", "cross", "name of the strategy to run with --replay")
 	cmd.Flags().Uint64Var(&f.seed, "seed", 0, "random seed for actor scheduling; 0 uses arrival order")
 	cmd.Flags().IntVar(&f.loops, "loops", 20, "number of times to replay the recording")
+	cmd.Flags().BoolVar(&f.telemetry, "telemetry", false, "also measure the cost of metrics and tracing with --replay")
 	thresholdVar(cmd.Flags(), &f.thresholds, "messages_per_s>=1000000")
 	return cmd
 }
@@ -136,7 +138,7 @@ func (c *cli) benchReplay(ctx context.Context, f pathFlags, more []string) error
 	if err := requireRereadable(recording); err != nil {
 		return err
 	}
-	result, err := bench.Path(ctx, bench.PathConfig{Replay: recording, Loops: f.loops, Thresholds: f.thresholds})
+	result, err := bench.Path(ctx, bench.PathConfig{Replay: recording, Loops: f.loops, Telemetry: f.telemetry, Thresholds: f.thresholds})
 	if err != nil {
 		return recordingError(err)
 	}

@@ -157,7 +157,7 @@ func (c *cli) commands() []*cobra.Command {
 	return []*cobra.Command{
 		c.demoCommand(), c.runCommand(), c.venueCommand(), c.clusterCommand(), c.replayCommand(), c.feedCommand(), c.benchCommand(), c.drillCommand(),
 		c.statusCommand(), c.gateCommand(), c.tripCommand(), c.resetCommand(), c.limitsCommand(), c.treeCommand(),
-		c.ordersCommand(), c.positionsCommand(), c.sessionCommand(), c.sloCommand(),
+		c.ordersCommand(), c.traceCommand(), c.positionsCommand(), c.sessionCommand(), c.sloCommand(),
 		c.configCommand(), c.newCommand(), c.versionCommand(),
 	}
 }

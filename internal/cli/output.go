@@ -16,8 +16,15 @@ import (
 	"github.com/failshut/failshut/internal/safetext"
 )
 
+// preformatted is a table view that is printed as it is.
+type preformatted string
+
 // printResult prints v as one JSON object, or as a table derived from that object.
 func printResult(w io.Writer, format string, v any) error {
+	if text, ok := v.(preformatted); ok {
+		_, err := io.WriteString(w, string(text))
+		return err
+	}
 	b, err := json.Marshal(v)
 	if err != nil {
 		return fmt.Errorf("encode output: %w", err)

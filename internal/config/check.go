@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"sort"
 	"strings"
@@ -83,9 +84,19 @@ func (d *decoder) checkNode(f *File, strategies Strategies) {
 	}
 	d.checkStrategies(n, known, strategies)
 	d.checkWatchdog(n.Watchdog)
+	d.checkTraces(n.Telemetry.Traces)
 	if n.Risk.FirstOpen == "auto" {
 		const key = "risk.first_open"
 		d.warn(d.at(key), key, key+" is auto: a new cluster starts trading without operator approval", "")
+	}
+}
+
+var collectorURL = regexp.MustCompile(`^(https?://)?([\w.-]+|\[[[:xdigit:]:.]+\])(:\d+)?(/[^\s?]*)?$`)
+
+func (d *decoder) checkTraces(t Traces) {
+	const key = "telemetry.traces.endpoint"
+	if t.Endpoint != "" && t.Exporter != "none" && !collectorURL.MatchString(t.Endpoint) {
+		d.warn(d.at(key), key, key+" is not an HTTP URL without user and query, so traces are not exported", "use the form http://collector:4318")
 	}
 }
 

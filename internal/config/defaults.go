@@ -10,7 +10,7 @@ func DefaultNode() Node {
 		Journal:     defaultJournal(),
 		Orders:      defaultOrders(),
 		Risk:        defaultRisk(),
-		Telemetry:   Telemetry{Metrics: Metrics{Enabled: true}},
+		Telemetry:   DefaultTelemetry(),
 		Supervision: defaultSupervision(),
 		Watchdog: Watchdog{
 			Disk: DiskWatch{
@@ -27,4 +27,9 @@ func defaultJournal() Journal {
 		Segment: 64 * MiB, Floor: GiB, Keep: 168 * time.Hour, Queue: 16384,
 		Batch: Batch{Records: 4096, Bytes: MiB},
 	}
+}
+
+// DefaultTelemetry returns the settings of a node file without a telemetry section.
+func DefaultTelemetry() Telemetry {
+	return Telemetry{Metrics: Metrics{Enabled: true, Exemplars: true}, Traces: Traces{SampleBps: 100, Slow: 10 * time.Millisecond}}
 }

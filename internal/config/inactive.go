@@ -10,12 +10,10 @@ import (
 // validated. A key that protects against loss or unauthorized access must never be listed.
 var inactiveKeys = map[Kind]map[string]string{
 	KindNode: {
-		"node.dispatch":               "actors always run on the shared worker pool",
-		"node.spin":                   "actors always run on the shared worker pool",
-		"telemetry.traces":            "traces are not exported",
-		"telemetry.metrics.exemplars": "traces are not exported",
-		"telemetry.runtime":           "metrics are read at each scrape",
-		"feeds[].record":              "a live feed is not recorded",
+		"node.dispatch":     "actors always run on the shared worker pool",
+		"node.spin":         "actors always run on the shared worker pool",
+		"telemetry.runtime": "metrics are read at each scrape",
+		"feeds[].record":    "a live feed is not recorded",
 
 		"risk.escrow.batch":        "capacity requests are sent with each lease renewal",
 		"risk.escrow.ask_for":      "ask_min_bps and ask_max_bps set the size of a request",

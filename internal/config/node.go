@@ -177,7 +177,7 @@ type Strategy struct {
 // Telemetry configures the export of monitoring data.
 type Telemetry struct {
 	Metrics Metrics `yaml:"metrics" opt:""`
-	Traces  Traces  `yaml:"traces"`
+	Traces  Traces  `yaml:"traces" opt:""`
 	// File that overrides the built-in service level objectives and alerts, relative to this file.
 	SLO string `yaml:"slo" opt:""`
 	// Sampling interval of Go runtime metrics.
@@ -188,20 +188,20 @@ type Telemetry struct {
 type Metrics struct {
 	// Serves `/metrics` on the admin API. If false, the route returns 404.
 	Enabled bool `yaml:"enabled"`
-	// Whether metrics link to traces.
-	Exemplars bool `yaml:"exemplars"`
+	// Whether the order latency histograms carry the IDs of kept traces.
+	Exemplars bool `yaml:"exemplars" opt:""`
 }
 
-// Traces configures trace export.
+// Traces configures trace sampling and export. `OTEL_*` environment variables override it.
 type Traces struct {
-	// Trace export protocol.
-	Exporter string `yaml:"exporter" one:"none|otlp"`
-	// Address of the trace collector.
-	Endpoint string `yaml:"endpoint" empty:"ok"`
-	// Share of traces to sample.
-	SampleBps int `yaml:"sample_bps" min:"0" max:"10000"`
-	// Duration above which a trace counts as slow.
-	Slow time.Duration `yaml:"slow" above:"0s"`
+	// Trace export protocol. If omitted, traces are exported when an endpoint is set.
+	Exporter string `yaml:"exporter" opt:"" one:"none|otlp"`
+	// URL of an OTLP/HTTP receiver. With exporter otlp, empty means `http://localhost:4318`.
+	Endpoint string `yaml:"endpoint" opt:"" empty:"ok"`
+	// Share of ordinary orders whose traces are kept, in addition to slow, rejected and UNKNOWN ones.
+	SampleBps int `yaml:"sample_bps" opt:"" min:"0" max:"10000"`
+	// Tick-to-order time above which an order counts as slow.
+	Slow time.Duration `yaml:"slow" opt:"" above:"0s"`
 }
 
 // Watchdog sets the disk and clock conditions that stop trading.

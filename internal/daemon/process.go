@@ -24,6 +24,7 @@ import (
 	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/internal/risklog"
 	"github.com/failshut/failshut/internal/simserver"
+	"github.com/failshut/failshut/internal/telemetry/tracing"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/supervision"
@@ -34,6 +35,7 @@ type process struct {
 	sys      *actors.System
 	exchange *simserver.Exchange
 	node     *node.Node
+	tracer   *tracing.Tracer
 	lock     *datadir.Lock
 	file     *os.File // the exchange's ledger
 	started  time.Time
@@ -108,6 +110,11 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 		return err
 	}
 	access.Log, access.Stranger = c.Log, c.Hooks.HandshakeFailed
+	s.tracer = node.NewTracer(c.File.Node.Telemetry, tracing.Config{
+		Cluster: c.Raft.Cluster, Node: plan.Node, Clock: s.sys, Metrics: c.Hooks.Metrics, Log: c.Log, Environ: os.Environ(),
+	})
+	c.Hooks.Tracer, access.Command = s.tracer, s.tracer.Command
+	access.Trace = func(id string) (any, bool) { return s.tracer.Lookup(id) }
 	n, err := node.New(plan, env, c.Hooks)
 	if err != nil {
 		return err
@@ -204,6 +211,7 @@ func (s *process) Skip() { s.node.Tree().SkipPhases() }
 
 // close releases resources in reverse order. It is safe after a partial start.
 func (s *process) close(ctx context.Context) error {
+	defer s.tracer.Close() // last, so that a dead collector does not keep the directory locked
 	errs := []error{s.sys.Stop(ctx)}
 	if s.exchange != nil {
 		errs = append(errs, s.exchange.Stop(ctx))

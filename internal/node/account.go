@@ -54,14 +54,14 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 	o, events := n.plan.Orders, n.Monitor.OrderEvents(p.Account, a.events())
 	events.Positions, events.Adjusted = a.positionsChecked, a.adjusted
 	account, err := orders.NewAccount(orders.AccountConfig{
-		Parts: orders.Deps{
+		Parts: n.hooks.Tracer.InstrumentOrders(orders.Deps{
 			Options: n.optionsOf(p.Account), Gate: gate, Listener: a.onOrderEvent, Risk: n.tellRisk, Events: events,
 			Closed: a.closed, TTL: o.TTL, AnswerAfter: o.AnswerAfter, QuietAfter: o.QuietAfter,
 			RetainIDs: o.RetainIDs, Calendar: n.plan.Calendar,
 			CancelOnDisconnect: n.plan.CancelOnDisconnect, Block: reservedIDs(o), ShortQueue: n.plan.NearLimit.Queue, ShortWait: n.plan.NearLimit.Wait,
 			SelfTrade: n.plan.SelfTrade, BreakAfter: n.plan.BreakAfter, Heir: a.inheritingStrategy,
 			PositionsEvery: o.PositionCheck, CancelRate: n.plan.Rate.Cancels, QuestionRate: n.plan.Rate.Questions,
-		},
+		}),
 		Journal: n.openJournal, Takeover: a.takeover, MayLogOn: a.mayLogOn, Opened: a.opened, Dial: dial, DropCopy: witness,
 		AskAgain: orders.Backoff{Base: o.AskAgain.Base, Cap: o.AskAgain.Cap},
 		Redial:   orders.Backoff{Base: n.plan.Link.Connect.Base, Cap: n.plan.Link.Connect.Cap},

@@ -18,6 +18,7 @@ import (
 	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/internal/risklog"
 	"github.com/failshut/failshut/internal/telemetry"
+	"github.com/failshut/failshut/internal/telemetry/tracing"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -93,6 +94,8 @@ type Hooks struct {
 	Strategy   strategy.Events // for all strategies; its refusals never reach an order manager
 	// Metrics receives the trading metrics. It can serve only one node.
 	Metrics *telemetry.Metrics
+	// Tracer records traces and observes order latency.
+	Tracer *tracing.Tracer
 }
 
 // Node is a trading node. It holds the state that survives restarts of its actors.
@@ -163,7 +166,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	n.Monitor = n.newMonitor(h.Metrics)
 	n.Risk, err = risk.NewEngine(p.Risk, risk.Deps{
 		Nonce: w.Nonce, Catalogue: catalogue, Prices: prices{n.Board}, Trips: w.Trips, OnTrip: n.onTrip,
-		Events: n.Monitor.RiskEvents(n.riskEvents()), Now: n.Now,
+		Events: n.traceFailovers(n.Monitor.RiskEvents(n.riskEvents())), Now: n.Now,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("risk: %w", err)

@@ -189,7 +189,7 @@ func (d orderRouter) Place(in risk.Intent) error {
 	if f := d.n.hooks.Intent; f != nil {
 		f(in)
 	}
-	return d.a.Tell(orders.Place{Intent: in, Alive: d.alive})
+	return d.a.Tell(orders.Place{Intent: in, Alive: d.alive, Submitted: d.n.hooks.Tracer.Mono()})
 }
 
 // Cancel requests cancellation of the order identified by cause.

@@ -19,15 +19,17 @@ var goroutineExceptions = map[string]string{
 	"cluster/node.go":            "Raft futures do not accept a context, but proposals must be cancellable",
 	"cluster/link/goroutines.go": "socket calls block; the group waits for every goroutine it starts",
 
-	"internal/drill/child.go":        "a drill's node must exit when its input closes, even if it is stuck",
-	"strategy/strategytest/ahead.go": "test runs execute in parallel and finish before the test does",
+	"internal/drill/child.go":              "a drill's node must exit when its input closes, even if it is stuck",
+	"internal/telemetry/tracing/export.go": "trace export outlives the supervision tree and must never restart it",
+	"strategy/strategytest/ahead.go":       "test runs execute in parallel and finish before the test does",
 }
 
 // clockExceptions lists other files that may read a clock, with the reason.
 var clockExceptions = map[string]string{
 	"resilience/guard.go": "Guard is the blocking API for code outside actors",
 
-	"cluster/link/timeouts.go": "socket deadlines use the system clock, even if the node uses a virtual one",
+	"internal/telemetry/tracing/export.go": "export timeouts use the system clock, like the SDK's own",
+	"cluster/link/timeouts.go":             "socket deadlines use the system clock, even if the node uses a virtual one",
 }
 
 var clockNames = map[string]bool{
