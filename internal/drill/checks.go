@@ -37,7 +37,7 @@ func (h *history) check() (c checks) {
 	e := h.Expect
 	c.atLeastOne(checkTraded, len(h.received.between(time.Time{}, h.steady, strategyOrder)))
 	for _, f := range h.injections {
-		prefix := fmt.Sprintf("%s at %v: ", f.Inject, f.At)
+		prefix := fmt.Sprintf("fault %s (%s): ", f.id, f.Inject)
 		_, detected := h.detected(f)
 		_, closed := h.reacted(f, gateClosed)
 		c.atLeastOne(prefix+"times fired", f.firings)
@@ -48,8 +48,8 @@ func (h *history) check() (c checks) {
 	}
 	c.within("longest gap between orders", e.MaxOrderGap, new(h.longestOrderGap()))
 	if e.MaxRetries != nil {
-		n := len(h.received.between(h.steady, h.last().at, retry))
-		c.add("status requests and logons", fmt.Sprintf("at most %d", *e.MaxRetries), strconv.Itoa(n), n <= *e.MaxRetries)
+		n := h.mostRetries()
+		c.add("most retries of one request", fmt.Sprintf("at most %d", *e.MaxRetries), strconv.Itoa(n), n <= *e.MaxRetries)
 	}
 	if e.StrategiesResume {
 		c.atLeastOne("strategy orders after recovery", h.resumedOrders())
@@ -93,7 +93,11 @@ func (h *history) checkClosedGates(c *checks) {
 		n, d := h.ordersWhileClosed(account)
 		orders, closed = orders+n, closed+d
 	}
-	c.add("orders while a gate was closed", "0", fmt.Sprintf("%d in %s", orders, formatDelay(&closed)), orders == 0)
+	got := fmt.Sprintf("%d in %s", orders, formatDelay(&closed))
+	if closed == 0 {
+		got = "no closure observed long enough to check"
+	}
+	c.add("orders while a gate was closed", "0", got, orders == 0)
 }
 
 // checkWarmup explains why the warmup did not end.

@@ -20,18 +20,18 @@ func outage(t *testing.T) *history {
 	d := load(t, `{name: x, faults: [{at: 500ms, for: 2s, inject: refuse-connections}], expect: {
   detected_within: 200ms, gate_closed_within: 200ms, orders_stop_within: 100ms, recovered_within: 600ms,
   max_order_gap: 2400ms, max_retries: 0, strategies_resume: true, reactions: [session-down], alerts: []}}`)
-	h := &history{Drill: d, steady: ms(500), injections: []*injection{{fault: d.Faults[0], from: ms(1000), to: ms(3000), firings: 1}}}
-	h.received = requests{{ms(0), "A1", strategyOrder}}
+	h := &history{Drill: d, steady: ms(500), injections: []*injection{{fault: d.Faults[0], id: "1", from: ms(1000), to: ms(3000), firings: 1}}}
+	h.received = requests{{ms(0), "A1", strategyOrder, ""}}
 	for at := int64(0); at <= 5000; at += 100 {
 		s := sample{began: ms(at), at: ms(at), modes: map[market.Account]risk.Mode{"A1": risk.Open}}
 		if at >= 1200 && at < 3500 {
 			s.problem, s.reactions, s.modes["A1"] = "down", []reaction{gateClosed, sessionDown}, risk.CancelOnly
 		} else if at < 5000 {
-			h.received = append(h.received, request{ms(at), "A1", canaryOrder})
+			h.received = append(h.received, request{ms(at), "A1", canaryOrder, ""})
 		}
 		h.samples = append(h.samples, s)
 	}
-	h.received = append(h.received, request{ms(4950), "A1", strategyOrder})
+	h.received = append(h.received, request{ms(4950), "A1", strategyOrder, ""})
 	return h
 }
 
@@ -55,15 +55,15 @@ func TestEachCheckCanFail(t *testing.T) {
 		"time to stop orders":            func(h *history) { h.Expect.OrdersStopWithin-- },
 		"time to recover":                func(h *history) { h.Expect.RecoveredWithin-- },
 		"longest gap between orders":     func(h *history) { h.Expect.MaxOrderGap-- },
-		"status requests and logons":     func(h *history) { h.received = append(h.received, request{ms(2000), "A1", retry}) },
+		"most retries of one request":    func(h *history) { h.received = append(h.received, request{ms(2000), "A1", retry, ""}) },
 		"strategy orders after recovery": func(h *history) { h.received = h.received[:len(h.received)-1] },
 		"reactions":                      func(h *history) { h.Expect.Reactions = []reaction{feedGap} },
 		"alerts":                         func(h *history) { h.alerts = []string{"FailshutSessionDown"} },
-		"orders while a gate was closed": func(h *history) { h.received = append(h.received, request{ms(3200), "A1", canaryOrder}) },
+		"orders while a gate was closed": func(h *history) { h.received = append(h.received, request{ms(3200), "A1", canaryOrder, ""}) },
 	} {
 		h := outage(t)
 		change(h)
-		if got := strings.TrimPrefix(failed(h.check()), "refuse-connections at 500ms: "); got != want {
+		if got := strings.TrimPrefix(failed(h.check()), "fault 1 (refuse-connections): "); got != want {
 			t.Errorf("failed checks: %s; want %s", got, want)
 		}
 	}

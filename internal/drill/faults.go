@@ -67,7 +67,7 @@ var kinds = map[string]kind{
 		rules: []string{"status_noanswer msg=H every=1", "status_noanswer msg=AF every=1"},
 	},
 	"rule":      {targets: []string{"venue"}, keys: []string{"for", "rule"}, detect: allReactions},
-	injectSlow:  {targets: []string{"strategy"}, keys: []string{"for", "delay"}, detect: []reaction{dataConflated, strategyRestarted}},
+	injectSlow:  {targets: []string{"strategy"}, keys: []string{"for", "delay"}, detect: []reaction{strategyLagging, strategyRestarted}},
 	injectPanic: {targets: []string{"strategy"}, detect: []reaction{strategyRestarted}},
 	injectKill: {
 		targets: []string{"leader", "follower", "majority"}, keys: []string{"for"},
@@ -141,9 +141,11 @@ func (d *Drill) validateRule(f fault) error {
 
 // conflicts reports whether both faults act on the node processes at the same time.
 func (f fault) conflicts(other fault) bool {
-	onProcess := []string{injectSlow, injectPanic, injectKill}
-	return slices.Contains(onProcess, f.Inject) && slices.Contains(onProcess, other.Inject) &&
-		f.At <= other.At+other.For && other.At <= f.At+f.For
+	return f.onProcess() && other.onProcess() && f.At <= other.At+other.For && other.At <= f.At+f.For
+}
+
+func (f fault) onProcess() bool {
+	return f.Inject == injectSlow || f.Inject == injectPanic || f.Inject == injectKill
 }
 
 // plan returns the entries of the exchange's fault plan for f. Their IDs start with id and a slash.

@@ -132,6 +132,18 @@ func (h *history) longestOrderGap() (gap time.Duration) {
 	return gap
 }
 
+// mostRetries returns the most status requests for one order, or logons of one account, after the
+// warmup. Unlike their total, this does not depend on how much the strategies trade.
+func (h *history) mostRetries() (most int) {
+	counts := map[request]int{}
+	for _, r := range h.received.between(h.steady, h.last().at, retry) {
+		r.at = time.Time{}
+		counts[r]++
+		most = max(most, counts[r])
+	}
+	return most
+}
+
 // inFlight is how long an order that passed the gate may take to leave the node; it equals the
 // default of orders.write_stuck. A gate might also open unseen between samples this far apart.
 const inFlight = 250 * time.Millisecond

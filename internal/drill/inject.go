@@ -3,6 +3,7 @@ package drill
 import (
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,6 +18,7 @@ type injection struct {
 	fault
 	id       string
 	from, to time.Time
+	planned  bool // timed by the exchange
 	victims  []*nodeProcess
 	firings  int
 }
@@ -33,21 +35,29 @@ func (r *runner) schedule(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		plan, r.injections = append(plan, entries...), append(r.injections, &injection{fault: f, id: id})
+		plan = append(plan, entries...)
+		r.injections = append(r.injections, &injection{fault: f, id: id, planned: len(entries) > 0})
 	}
 	return r.bed.exchange.Arm(ctx, plan)
 }
 
 // advance ends and starts the faults that are due.
-func (r *runner) advance() error {
+func (r *runner) advance(ctx context.Context) error {
 	var errs []error
 	for _, f := range r.injections {
-		if f.active() && time.Since(r.steady) >= f.At+f.For {
+		began := f.from
+		if f.planned {
+			began = r.steady.Add(f.At)
+		}
+		if f.active() && time.Since(began) >= f.For {
 			errs = append(errs, r.remove(f))
 		}
 	}
 	for _, f := range r.injections {
-		if f.from.IsZero() && time.Since(r.steady) >= f.At {
+		// A late runner may reach a fault before it has ended a conflicting one.
+		blocked := slices.ContainsFunc(r.injections, func(o *injection) bool { return o.active() && o.onProcess() && f.onProcess() })
+		if f.from.IsZero() && time.Since(r.steady) >= f.At && !blocked {
+			r.monitor.scrape(ctx, r.bed.nodes, r.last()) // so that no earlier event counts as a detection
 			errs = append(errs, r.inject(f))
 		}
 	}

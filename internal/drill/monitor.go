@@ -12,7 +12,10 @@ import (
 	"github.com/failshut/failshut/internal/telemetry/series"
 )
 
-const scrapeInterval = 250 * time.Millisecond
+const (
+	scrapeInterval = 250 * time.Millisecond
+	lagScrapes     = 8 // lag is measured over this many intervals, to ignore bursts
+)
 
 // monitor scrapes the nodes' metrics. It evaluates the default alerts and SLOs, and finds the
 // reactions that are too brief for the status polls.
@@ -24,9 +27,9 @@ type monitor struct {
 }
 
 type scrapeTarget struct {
-	tracker  *slo.Tracker
-	previous series.Snapshot
-	firing   []string
+	tracker *slo.Tracker
+	recent  []series.Snapshot // at most lagScrapes, oldest first
+	firing  []string
 }
 
 func newMonitor(nodes int, event func(time.Time, result.EventKind, string, string)) monitor {
@@ -37,12 +40,8 @@ func newMonitor(nodes int, event func(time.Time, result.EventKind, string, strin
 	return m
 }
 
-// scrape adds reactions to s if a scrape is due.
+// scrape adds the reactions since the previous scrape to s.
 func (m *monitor) scrape(ctx context.Context, nodes []*nodeProcess, s *sample) {
-	if s.at.Sub(m.scraped) < scrapeInterval {
-		return
-	}
-	m.scraped = s.at
 	for i, n := range nodes {
 		t, current := &m.targets[i], readMetrics(ctx, n)
 		t.tracker.Observe(time.Now(), current)
@@ -50,11 +49,16 @@ func (m *monitor) scrape(ctx context.Context, nodes []*nodeProcess, s *sample) {
 		if current == nil {
 			continue
 		}
-		if t.previous != nil {
-			s.compare(t.previous, current)
+		if len(t.recent) > 0 {
+			s.compare(t.recent[len(t.recent)-1], current)
 		}
-		t.previous = current
+		if t.recent = append(t.recent, current); len(t.recent) > lagScrapes {
+			s.react(strategyLagging, lagging(t.recent[0], current))
+			t.recent = t.recent[1:]
+		}
 	}
+	s.at = time.Now()
+	m.scraped = s.at
 }
 
 // readMetrics returns nil if the scrape fails, which the alerts treat as a node that is down.
@@ -81,15 +85,27 @@ func (s *sample) compare(before, after series.Snapshot) {
 	s.react(orderUnknown, increase("failshut_order_outcome_total", "outcome", "timeout") > 0)
 	s.react(breakerOpen, after.Sum("failshut_breaker_state", "state", "open") > 0)
 	s.react(strategyRestarted, strategyRestarts(after) > strategyRestarts(before))
-	// A healthy strategy also skips a few quotes, but handles most messages.
-	data := []string{"class", "strategy", "lane", "data"}
-	handled := increase("failshut_mailbox_handled_total", data...)
-	s.react(dataConflated, handled >= 0 && increase("failshut_mailbox_dropped_total", data...) > 2*handled+2)
 }
 
-func strategyRestarts(metrics series.Snapshot) (n float64) {
-	for _, s := range metrics.Select("failshut_restarts_total") {
-		if strings.HasSuffix(s.Labels["child"], "/strategy") {
+// lagging reports whether the strategies handled less than half of their market data between two
+// scrapes. The rest was conflated, dropped or is still queued.
+func lagging(before, after series.Snapshot) bool {
+	increase := func(name string) float64 {
+		return sumStrategies(after.Select(name, "lane", "data"), "class") -
+			sumStrategies(before.Select(name, "lane", "data"), "class")
+	}
+	accepted := increase("failshut_mailbox_accepted_total")
+	return accepted >= 10 && increase("failshut_mailbox_handled_total") < accepted/2
+}
+
+func strategyRestarts(metrics series.Snapshot) float64 {
+	return sumStrategies(metrics.Select("failshut_restarts_total"), "child")
+}
+
+// sumStrategies adds the samples in which label is the actor path of a strategy.
+func sumStrategies(metrics series.Snapshot, label string) (n float64) {
+	for _, s := range metrics {
+		if strings.HasSuffix(s.Labels[label], "/strategy") {
 			n += s.Value
 		}
 	}

@@ -22,7 +22,7 @@ const (
 	feedGap           reaction = "feed-gap"
 	orderUnknown      reaction = "order-unknown"
 	breakerOpen       reaction = "breaker-open"
-	dataConflated     reaction = "data-conflated"
+	strategyLagging   reaction = "strategy-lagging"
 	strategyRestarted reaction = "strategy-restarted"
 	leaderLost        reaction = "leader-lost"
 	leaderChanged     reaction = "leader-changed"
@@ -30,7 +30,7 @@ const (
 )
 
 var allReactions = []reaction{
-	gateClosed, sessionDown, feedStale, feedGap, orderUnknown, breakerOpen, dataConflated, strategyRestarted,
+	gateClosed, sessionDown, feedStale, feedGap, orderUnknown, breakerOpen, strategyLagging, strategyRestarted,
 	leaderLost, leaderChanged, accountMoved,
 }
 

@@ -93,7 +93,7 @@ func (r *runner) execute(ctx context.Context) (checks, error) {
 	}
 	r.event(r.steady, result.EventState, "drill", "steady state reached")
 	for !r.finished() {
-		if err := errors.Join(r.advance(), r.poll(ctx)); err != nil {
+		if err := errors.Join(r.advance(ctx), r.poll(ctx)); err != nil {
 			return nil, err
 		}
 	}
@@ -108,10 +108,11 @@ func (r *runner) poll(ctx context.Context) error {
 		return err
 	}
 	s := r.observer.sample(ctx, r.bed.nodes)
-	if r.healthy {
-		r.monitor.scrape(ctx, r.bed.nodes, &s)
-	} else { // startup is not part of the history
+	switch {
+	case !r.healthy: // startup is not part of the history
 		r.samples, r.healthy = nil, s.problem == ""
+	case s.at.Sub(r.monitor.scraped) >= scrapeInterval:
+		r.monitor.scrape(ctx, r.bed.nodes, &s)
 	}
 	r.samples, r.received, r.alerts = append(r.samples, s), r.bed.traffic.requests(), r.monitor.fired
 	return r.crash()

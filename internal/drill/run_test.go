@@ -46,7 +46,7 @@ expect: {reactions: [strategy-restarted], alerts: [FailshutJournalDead]}
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := failed(r.Checks), "rule at 0s: times fired, alerts"; got != want || r.Passed {
+	if got, want := failed(r.Checks), "fault 2 (rule): times fired, alerts"; got != want || r.Passed {
 		t.Errorf("passed is %v and failed checks are %q, want %q\n%+v", r.Passed, got, want, r.Checks)
 	}
 	if r.Faults[0].Detect == nil || len(r.Budgets) == 0 {

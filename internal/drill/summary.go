@@ -72,9 +72,9 @@ func (h *history) series() (all []result.Series) {
 		return func(s sample) int { return len(h.received.between(s.at.Add(-time.Second), s.at, kind)) }
 	}
 	add("Open gates", "", func(s sample) int { return s.gatesOpen })
-	add("Canary orders", "per second", rate(canaryOrder))
-	add("Strategy orders", "per second", rate(strategyOrder))
-	add("Status requests and logons", "per second", rate(retry))
+	add("Canary orders", "in the preceding second", rate(canaryOrder))
+	add("Strategy orders", "in the preceding second", rate(strategyOrder))
+	add("Status requests and logons", "in the preceding second", rate(retry))
 	add("UNKNOWN orders", "", func(s sample) int { return s.unknownOrders })
 	add("Live feeds", "", func(s sample) int { return s.feedsLive })
 	add("Running strategies", "", func(s sample) int { return s.strategiesUp })

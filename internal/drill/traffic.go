@@ -15,6 +15,7 @@ type request struct {
 	at      time.Time // when the node sent it
 	account market.Account
 	kind    requestKind
+	subject string // equal for the retries of one operation
 }
 
 type requestKind int
@@ -64,7 +65,7 @@ func (t *traffic) record(line sim.Line) {
 		t.fired(l.ID)
 	case *sim.LinkLine:
 		if l.Event == "logon" || l.Event == "refused" {
-			t.add(request{at, market.Account(l.Session), retry})
+			t.add(request{at, market.Account(l.Session), retry, "logon"})
 		}
 	case *sim.RecvLine:
 		if l.Sent != 0 {
@@ -72,11 +73,13 @@ func (t *traffic) record(line sim.Line) {
 		}
 		switch order := l.Fate == sim.FateApplied && (l.Msg == "D" || l.Msg == "G"); {
 		case order && l.Sym == canarySymbol:
-			t.add(request{at, l.Account, canaryOrder})
+			t.add(request{at, l.Account, canaryOrder, ""})
 		case order:
-			t.add(request{at, l.Account, strategyOrder})
-		case l.Msg == "H" || l.Msg == "AF":
-			t.add(request{at, l.Account, retry})
+			t.add(request{at, l.Account, strategyOrder, ""})
+		case l.Msg == "H":
+			t.add(request{at, l.Account, retry, string(l.Cl)})
+		case l.Msg == "AF":
+			t.add(request{at, l.Account, retry, "mass status"})
 		}
 	}
 }
