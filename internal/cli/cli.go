@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -18,7 +19,9 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/logging"
 	"github.com/failshut/failshut/internal/safetext"
+	"github.com/failshut/failshut/internal/telemetry/tracing"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -53,6 +56,10 @@ type cli struct {
 	timeout time.Duration
 
 	asksJSON bool // taken from the raw arguments, so it is set even if flag parsing fails
+
+	server   bool          // the command runs a server, whose config file sets the format of stderr
+	jsonLog  *logging.JSON // replaces stderr if that format is JSON
+	traceIDs logging.TraceIDs
 }
 
 func (c *cli) run(args []string) int {
@@ -99,6 +106,10 @@ func (c *cli) fail(err error, interrupted bool) int {
 	if !e.quiet && c.asksJSON {
 		b, _ := json.Marshal(e.json())
 		_, _ = fmt.Fprintf(c.stdout, "%s\n", b)
+	}
+	if c.jsonLog != nil {
+		c.jsonLog.Exit(e.code, err)
+		return e.code
 	}
 	_, _ = fmt.Fprintf(c.stderr, "failshut: %s\n", safetext.Lines(err.Error()))
 	return e.code
@@ -148,7 +159,11 @@ func allCommands(cmd *cobra.Command) []*cobra.Command {
 
 // progressf prints a progress line on stderr unless --quiet is set.
 func (c *cli) progressf(format string, args ...any) {
-	if !c.quiet {
+	switch {
+	case c.quiet:
+	case c.jsonLog != nil:
+		c.jsonLog.Progressf(format, args...)
+	default:
 		_, _ = fmt.Fprintf(c.stderr, format+"\n", args...)
 	}
 }
@@ -157,7 +172,7 @@ func (c *cli) commands() []*cobra.Command {
 	return []*cobra.Command{
 		c.demoCommand(), c.runCommand(), c.venueCommand(), c.clusterCommand(), c.replayCommand(), c.feedCommand(), c.benchCommand(), c.drillCommand(),
 		c.statusCommand(), c.gateCommand(), c.tripCommand(), c.resetCommand(), c.limitsCommand(), c.treeCommand(),
-		c.ordersCommand(), c.traceCommand(), c.positionsCommand(), c.sessionCommand(), c.sloCommand(),
+		c.ordersCommand(), c.traceCommand(), c.positionsCommand(), c.sessionCommand(), c.sloCommand(), c.auditCommand(),
 		c.configCommand(), c.newCommand(), c.versionCommand(),
 	}
 }
@@ -182,9 +197,21 @@ func (c *cli) logAs(l config.Log) *slog.Logger {
 	}
 	options := &slog.HandlerOptions{Level: level}
 	if l.Format == "json" {
-		return slog.New(slog.NewJSONHandler(c.stderr, options))
+		return cmp.Or(c.jsonLog, logging.NewJSON(c.stderr)).Logger(level, c.traceIDs)
 	}
 	return slog.New(slog.NewTextHandler(c.stderr, options))
+}
+
+// adoptLogFormat switches all later output on stderr to JSON if f asks for it. f may be invalid.
+func (c *cli) adoptLogFormat(f *config.File) {
+	switch {
+	case f.Node != nil && f.Node.Node.Log.Format == "json":
+		c.jsonLog = logging.NewJSON(c.stderr)
+		c.traceIDs.Order = tracing.OrderTraceID
+		c.traceIDs.Term = func(term uint64) string { return tracing.FailoverTraceID(f.Node.Cluster.Name, term) }
+	case f.Exchange != nil && f.Exchange.Venue.Log.Format == "json":
+		c.jsonLog = logging.NewJSON(c.stderr)
+	}
 }
 
 // now returns the time of the clock that the actor systems use.

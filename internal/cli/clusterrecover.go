@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -17,7 +18,7 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-type recoverFlags struct{ file, data, peers, confirm string }
+type recoverFlags struct{ file, data, peers, confirm, by, reason string }
 
 func (c *cli) clusterRecoverCommand() *cobra.Command {
 	var f recoverFlags
@@ -32,6 +33,8 @@ func (c *cli) clusterRecoverCommand() *cobra.Command {
 	cmd.Flags().StringVar(&f.data, "data", "", "data directory (default: node.data in the config file)")
 	cmd.Flags().StringVar(&f.peers, "peers", "", "YAML file that lists the surviving members (required)")
 	cmd.Flags().StringVar(&f.confirm, "confirm", "", "cluster name, to skip the confirmation prompt")
+	cmd.Flags().StringVar(&f.reason, "reason", "", "reason for the recovery, for the audit log")
+	cmd.Flags().StringVar(&f.by, "by", "", "operator name for the audit log; not authenticated")
 	return cmd
 }
 
@@ -57,7 +60,7 @@ func (c *cli) clusterRecover(f recoverFlags) error {
 	if err := c.confirm(f.confirm, file.Node.Cluster.Name, os.Stdin); err != nil {
 		return err
 	}
-	a, err := daemon.RecoverCluster(file, dataDir(f.data, f.file, file), left, c.now())
+	a, err := daemon.RecoverCluster(context.Background(), file, dataDir(f.data, f.file, file), left, f.by, f.reason, c.now())
 	switch {
 	case errors.Is(err, cluster.ErrNotFounded), errors.Is(err, datadir.ErrLocked), errors.Is(err, risk.ErrFrozen):
 		return withExit(ExitPrecondition, err)

@@ -209,7 +209,7 @@ const (
 )
 
 // mapFields are the JSON objects whose keys are data, such as symbols. Those keys are not reworded.
-var mapFields = []string{"by_type", "dropped", "faults", "modules", "positions", "refused", "schemas", "state_changes", "states"}
+var mapFields = []string{"by_type", "dropped", "faults", "formats", "modules", "positions", "refused", "schemas", "state_changes", "states"}
 
 // labels holds the headings of the JSON fields whose names do not explain themselves.
 var labels = map[string]string{

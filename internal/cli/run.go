@@ -55,6 +55,9 @@ func (c *cli) loadConfig(flag, name string, kind config.Kind) (*config.File, err
 	if err != nil {
 		return nil, err
 	}
+	if c.server && flag == "config" {
+		c.adoptLogFormat(f)
+	}
 	if len(f.Mistakes) > 0 {
 		return nil, withExit(ExitConfig, errors.New(f.Mistakes.Text(name)))
 	}
@@ -66,9 +69,13 @@ func (c *cli) loadConfig(flag, name string, kind config.Kind) (*config.File, err
 }
 
 func (c *cli) runNode(ctx context.Context, f runFlags) error {
+	c.server = true
 	file, err := c.loadConfig("config", f.file, config.KindNode)
 	if err != nil {
 		return err
+	}
+	if c.jsonLog != nil {
+		defer c.jsonLog.CaptureDefault()()
 	}
 	dir := dataDir(f.data, f.file, file)
 	daemon.Check(ctx, file, c.defs, dir)

@@ -45,6 +45,7 @@ func (c *cli) venueCommand() *cobra.Command {
 
 // exchangeConfig loads the venue config file and applies the flag overrides.
 func (c *cli) exchangeConfig(f venueFlags, seeded bool) (*config.Exchange, error) {
+	c.server = true
 	file, err := c.loadConfig("config", f.file, config.KindVenue)
 	if err != nil {
 		return nil, err

@@ -49,7 +49,7 @@ type Self struct {
 type Log struct {
 	// Minimum log level, `warn` if omitted. `--verbose` and `--quiet` override it.
 	Level string `yaml:"level" opt:"" one:"debug|info|warn|error" alias:"warning=warn"`
-	// Log format, `text` if omitted. Progress lines such as `gate: OPEN` stay plain text.
+	// Log format, `text` if omitted. `json` also covers progress lines and the exit error.
 	Format string `yaml:"format" opt:"" one:"json|text"`
 }
 

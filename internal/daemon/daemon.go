@@ -18,6 +18,7 @@ import (
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/datadir"
 	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/logging"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/risk"
@@ -171,7 +172,7 @@ func (d *Daemon) hooks() node.Hooks {
 	decided, fatal, mode := h.Tree.Decision, h.Fatal, h.Mode
 	h.Mode = func(k risk.Scope, from, to risk.Mode, why risk.Code) {
 		if k == risk.Firm && from != to {
-			d.cfg.Progress("gate: %s", to)
+			d.printGate(to, why)
 		}
 		if mode != nil {
 			mode(k, from, to, why)
@@ -195,6 +196,15 @@ func (d *Daemon) hooks() node.Hooks {
 		}
 	}
 	return h
+}
+
+func (d *Daemon) printGate(mode risk.Mode, why risk.Code) {
+	at := d.sys.Now().UTC().Format("2006-01-02T15:04:05.000Z")
+	if why == "" {
+		d.cfg.Progress("gate: %s at %s", mode, at)
+	} else {
+		d.cfg.Progress("gate: %s (%s) at %s", mode, logging.Cause(why), at)
+	}
 }
 
 // Close releases all resources and returns the run's summary. result is the value received from

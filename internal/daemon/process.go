@@ -16,6 +16,7 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/admin"
+	"github.com/failshut/failshut/internal/audit"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/control"
 	"github.com/failshut/failshut/internal/datadir"
@@ -36,6 +37,8 @@ type process struct {
 	exchange *simserver.Exchange
 	node     *node.Node
 	tracer   *tracing.Tracer
+	service  *admin.Service
+	audit    *audit.Log
 	lock     *datadir.Lock
 	file     *os.File // the exchange's ledger
 	started  time.Time
@@ -150,7 +153,9 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	if err != nil {
 		return err
 	}
-	n.AttachAdmin(ControlChild(server, admin.New(n, metrics)), c.TLS, monitors...)
+	s.service, s.audit = admin.New(n, metrics), audit.Open(c.Dir, plan.Node, n.Log())
+	server.Access.Audit = s.audit
+	n.AttachAdmin(ControlChild(server, s.service), c.TLS, monitors...)
 	s.node = n
 	return n.Start(ctx)
 }
@@ -204,7 +209,7 @@ func (s *process) Ended() <-chan supervision.Result { return s.node.Tree().Done(
 func (s *process) Shutdown() { s.node.Shutdown() }
 
 // Trip trips the firm-wide kill switch in response to a signal.
-func (s *process) Trip() { s.node.TripFirm("signal", "signal") }
+func (s *process) Trip() { s.service.TripBySignal(s.audit) }
 
 // Skip abandons the remaining shutdown phases and stops immediately.
 func (s *process) Skip() { s.node.Tree().SkipPhases() }
@@ -218,6 +223,9 @@ func (s *process) close(ctx context.Context) error {
 	}
 	if s.file != nil {
 		errs = append(errs, s.file.Close())
+	}
+	if s.audit != nil {
+		s.audit.Close(ctx)
 	}
 	if s.lock != nil {
 		errs = append(errs, s.lock.Release())

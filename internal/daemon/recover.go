@@ -1,11 +1,13 @@
 package daemon
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/failshut/failshut/cluster"
+	"github.com/failshut/failshut/internal/audit"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/datadir"
 	"github.com/failshut/failshut/risk"
@@ -25,7 +27,9 @@ type RecoverResult struct {
 // RecoverCluster forces a stopped node to adopt the members in left, which must include it, without
 // a quorum. Trading stays closed until every account has been taken over and reconciled. It returns
 // datadir.ErrLocked if the node is running, or an error from cluster.Recover.
-func RecoverCluster(f *config.File, dir string, left []config.Peer, now time.Time) (a RecoverResult, err error) {
+func RecoverCluster(
+	ctx context.Context, f *config.File, dir string, left []config.Peer, by, reason string, now time.Time,
+) (a RecoverResult, err error) {
 	raft, err := MembershipOf(f, dir, "")
 	if err != nil {
 		return a, err
@@ -46,16 +50,21 @@ func RecoverCluster(f *config.File, dir string, left []config.Peer, now time.Tim
 	}
 	replica := risk.NewRecovery()
 	raft.Machine, raft.Peers = replica, peersOf(left)
-	found, err := cluster.Recover(raft.Config, func() (err error) {
-		a.OrphanedAccounts, err = replica.Distrust(known)
-		return err
-	})
-	if err != nil {
-		return a, err
+	a.Schema, a.ClusterID, a.NewMembers = "failshut.cluster.recover/1", raft.Cluster, idsOf(raft.Peers)
+	record := audit.Record{
+		At: now, Action: audit.RecoverCluster, By: by, Reason: reason,
+		Request: audit.Value(map[string]any{"members": a.NewMembers}),
 	}
-	a.Schema, a.ClusterID, a.LastIndex, a.Term = "failshut.cluster.recover/1", raft.Cluster, found.Index, found.Term
-	a.OldMembers, a.NewMembers = idsOf(found.Old), idsOf(raft.Peers)
-	return a, nil
+	err = audit.Offline(ctx, dir, raft.Node, record, func() (before, after any, err error) {
+		found, err := cluster.Recover(raft.Config, func() (err error) {
+			a.OrphanedAccounts, err = replica.Distrust(known)
+			return err
+		})
+		a.OldMembers, a.LastIndex, a.Term = idsOf(found.Old), found.Index, found.Term
+		return map[string]any{"members": a.OldMembers},
+			map[string]any{"members": a.NewMembers, "orphaned_accounts": a.OrphanedAccounts}, err
+	})
+	return a, err
 }
 
 func idsOf(peers []cluster.Peer) []string {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/logging"
 	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
@@ -124,6 +125,7 @@ func (n *Node) policyTaken(s *nodeplan.StrategyPlan, kept bool) {
 }
 
 func (n *Node) riskEvents() risk.Events {
+	trips := &logging.Trips{Log: n.log, Started: n.sys.Now()}
 	return risk.Events{
 		Checked: func(in risk.Intent, err error) {
 			if f := n.hooks.Check; f != nil {
@@ -137,9 +139,9 @@ func (n *Node) riskEvents() risk.Events {
 			if f := n.hooks.Tripped; f != nil {
 				f(l)
 			}
-			n.log.Warn("tripped", "event", "trip", "scope", l.Scope.String(), "code", l.Mode.String(), "trip", l.ID, "reason", l.Reason)
+			trips.Tripped(l)
 		},
-		Reset: func(id string) { n.log.Warn("latch cleared", "event", "reset", "trip", id) },
+		Reset: trips.Cleared,
 		Term:  func(term uint64) { n.log.Info("new term", "event", "term", "term", term) },
 		Stuck: func(k risk.Scope, why risk.Code, since time.Duration) {
 			n.log.Warn("gate opening is stalled", "event", "gate", "scope", k.String(), "code", why, "since", since)

@@ -1,0 +1,68 @@
+package cli
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failshut/failshut/cluster"
+	"github.com/failshut/failshut/internal/audit"
+)
+
+func (c *cli) auditCommand() *cobra.Command {
+	var f clientFlags
+	var data, action, who, since, after string
+	var limit int
+	cmd := &cobra.Command{
+		Use:     "audit [flags]",
+		Short:   "Show the operator actions that a node has received",
+		Example: "  failshut audit --action limits.set --since 24h\n  failshut audit --data ./data/n1 --output json",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			params := queryOf(map[string]string{
+				"action": action, "who": who, "since": since, "after": after, "limit": strconv.Itoa(limit),
+			})
+			switch q, err := audit.ParseQuery(params, c.now()); {
+			case err != nil:
+				return usagef("--%v", err)
+			case data != "" && f.addr != "":
+				return usagef("--data and --addr cannot be combined")
+			case data != "":
+				return c.readAudit(data, q)
+			}
+			return c.get(cmd.Context(), f, withQuery("/api/v1/audit", params), response{schema: audit.Schema, view: auditView})
+		},
+	}
+	f.register(cmd)
+	flags := cmd.Flags()
+	flags.StringVar(&data, "data", "", "read this data directory instead of contacting a node")
+	flags.StringVar(&action, "action", "", "show only this action, such as trip, reset or limits.set")
+	flags.StringVar(&who, "who", "", "show only this token name, person or uid:N")
+	flags.StringVar(&since, "since", "", "start of the period: a duration such as 24h, a UTC date or an RFC 3339 time")
+	flags.StringVar(&after, "after", "", "continue with the value of next from the previous page")
+	flags.IntVar(&limit, "limit", 50, "maximum number of actions, 1 to 1000")
+	return cmd
+}
+
+func auditView(body []byte) (any, bool) {
+	var page audit.Page
+	err := json.Unmarshal(body, &page)
+	return page.Table(), err == nil
+}
+
+func (c *cli) readAudit(dir string, q audit.Query) error {
+	if _, err := os.Stat(filepath.Join(dir, "audit")); err != nil && !cluster.HasIdentity(dir) {
+		return usagef("--data is %q, want a node's data directory: %v", dir, err)
+	}
+	page, err := audit.Read(dir, q)
+	switch {
+	case err != nil:
+		return withExit(ExitFailure, err)
+	case c.output == "json":
+		return printResult(c.stdout, c.output, page)
+	}
+	return printResult(c.stdout, c.output, page.Table())
+}
