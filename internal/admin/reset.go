@@ -82,7 +82,11 @@ func refusedBy(err error) error {
 	if errors.Is(err, risk.ErrSamePerson) {
 		return &control.Problem{Status: http.StatusForbidden, Code: "SAME_PERSON", Message: err.Error(), Exit: 5}
 	}
-	return control.Precondition("precondition", "%v", err)
+	problem := control.Precondition("precondition", "%v", err)
+	if errors.Is(err, risk.ErrFateUnknown) {
+		return errors.Join(problem, control.ErrOutcomeUnknown)
+	}
+	return problem
 }
 
 // whyNot adds details of the request and the current state to a rejected reset's error.

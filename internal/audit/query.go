@@ -25,6 +25,7 @@ const (
 	ResetSession   = "session.reset"
 	ReleasePoison  = "poison.release"
 	DiscardPoison  = "poison.discard"
+	RetryFeed      = "feed.retry"
 	Dump           = "tree.dump"
 	AddMember      = "cluster.add"
 	RemoveMember   = "cluster.remove"
@@ -34,7 +35,7 @@ const (
 
 var actions = []string{
 	Trip, Reset, SetLimit, ResolveOrder, AcceptBreak, AdjustPosition, ResetSession, ReleasePoison, DiscardPoison,
-	Dump, AddMember, RemoveMember, TransferLeader, RecoverCluster,
+	RetryFeed, Dump, AddMember, RemoveMember, TransferLeader, RecoverCluster,
 }
 
 // Query selects actions. The zero value selects the newest ones.

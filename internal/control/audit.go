@@ -8,6 +8,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"time"
 
@@ -28,11 +29,16 @@ var actionNames = map[string]string{
 	"POST /api/v1/sessions/reset":              audit.ResetSession,
 	"POST /api/v1/poison/{id}/release":         audit.ReleasePoison,
 	"POST /api/v1/poison/{id}/discard":         audit.DiscardPoison,
+	"POST /api/v1/feeds/retry":                 audit.RetryFeed,
 	"POST /api/v1/tree/dump":                   audit.Dump,
 	"POST /api/v1/cluster/members":             audit.AddMember,
 	"POST /api/v1/cluster/members/{id}/remove": audit.RemoveMember,
 	"POST /api/v1/cluster/transfer":            audit.TransferLeader,
 }
+
+// ErrOutcomeUnknown is joined to a Problem whose status does not show that the change may have been
+// applied.
+var ErrOutcomeUnknown = errors.New("outcome unknown")
 
 // Audited is a response that reports the values which its request changed.
 type Audited interface {
@@ -47,6 +53,7 @@ type action struct {
 	body      []byte
 	record    audit.Record
 	committed bool // the Started record is durable
+	uncertain bool // the change failed with ErrOutcomeUnknown
 	endSpan   func(who string, status int)
 }
 
@@ -123,6 +130,7 @@ func (a *action) recording(do change) change {
 			return 0, nil, err
 		}
 		status, answer, err := do(ctx, m)
+		a.uncertain = errors.Is(err, ErrOutcomeUnknown)
 		if audited, ok := answer.(Audited); ok && err == nil {
 			before, after := audited.Change()
 			a.record.Before, a.record.After = audit.Value(before), audit.Value(after)
@@ -147,7 +155,7 @@ func (a *action) succeed(ctx context.Context, status int) {
 // fail records p and sends it as the response.
 func (a *action) fail(ctx context.Context, w http.ResponseWriter, p *Problem) {
 	outcome := audit.Refused
-	if p.Status == http.StatusGatewayTimeout || p.Status == http.StatusInternalServerError {
+	if a.uncertain || p.Status == http.StatusGatewayTimeout || p.Status == http.StatusInternalServerError {
 		outcome = audit.Unknown
 	}
 	a.record.Code, a.record.Cause = p.Code, p.Message
