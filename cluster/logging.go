@@ -2,12 +2,15 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 )
 
 // raftLogger adapts log for the Raft library. It lowers most log levels, because the application
@@ -24,6 +27,12 @@ func raftLogger(log *slog.Logger) hclog.Logger {
 // logged at debug level; Node.Members reports unreachable peers.
 var unreachablePrefixes = []string{"failed to heartbeat", "failed to appendEntries", "failed to make requestVote"}
 
+// closedLocally reports whether a log argument is the error of a connection that this node closed.
+func closedLocally(arg any) bool {
+	err, _ := arg.(error)
+	return errors.Is(err, net.ErrClosed) || errors.Is(err, raft.ErrTransportShutdown)
+}
+
 type slogSink struct{ log *slog.Logger }
 
 // Accept implements hclog.SinkAdapter.
@@ -34,7 +43,8 @@ func (s slogSink) Accept(name string, level hclog.Level, msg string, args ...any
 		to = slog.LevelInfo
 	case hclog.Error:
 		to = slog.LevelError
-		if slices.ContainsFunc(unreachablePrefixes, func(about string) bool { return strings.HasPrefix(msg, about) }) {
+		if slices.ContainsFunc(unreachablePrefixes, func(about string) bool { return strings.HasPrefix(msg, about) }) ||
+			slices.ContainsFunc(args, closedLocally) {
 			to = slog.LevelDebug
 		}
 	case hclog.NoLevel, hclog.Trace, hclog.Debug, hclog.Info, hclog.Off:

@@ -35,7 +35,11 @@ func (n *Node) working() []*Account {
 
 // ownershipChanged starts or stops an account's actors when this node gains or loses the account.
 func (n *Node) ownershipChanged(a market.Account, granted bool) {
-	n.log.Warn("account ownership changed", "event", "duty", "account", a, "granted", granted)
+	message := "this node no longer owns the account"
+	if granted {
+		message = "this node now owns the account"
+	}
+	n.log.Warn(message, "event", "duty", "account", a, "granted", granted)
 	for _, r := range n.rosters {
 		_ = r.Look() // a roster that is down checks when it restarts
 	}

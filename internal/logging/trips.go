@@ -1,0 +1,40 @@
+package logging
+
+import (
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+)
+
+// Trips logs kill switch trips. A starting node replays earlier trips, including ones that were
+// reset, and those must not look like new incidents. It is safe for concurrent use.
+type Trips struct {
+	Log     *slog.Logger
+	Started time.Time // when the node started
+
+	current sync.Map // IDs of the active trips made since then
+}
+
+// Tripped logs that a latch was set.
+func (t *Trips) Tripped(l risk.Latch) {
+	log := t.Log.With("event", "trip", "scope", l.Scope.String(), "code", l.Mode.String(), "trip", l.ID,
+		"reason", l.Reason, "by", l.By)
+	if l.At < market.StampOf(t.Started) {
+		log.Info("earlier trip replayed", "replayed", true, "tripped_at", l.At.String())
+		return
+	}
+	t.current.Store(l.ID, nil)
+	log.Warn("tripped")
+}
+
+// Cleared logs that a latch was reset.
+func (t *Trips) Cleared(id string) {
+	if _, current := t.current.LoadAndDelete(id); current {
+		t.Log.Warn("latch cleared", "event", "reset", "trip", id)
+	} else {
+		t.Log.Info("earlier trip cleared", "event", "reset", "trip", id)
+	}
+}
