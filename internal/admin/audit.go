@@ -48,7 +48,7 @@ func (a TransferResponse) Change() (before, after any) {
 
 // Change implements control.Audited.
 func (a PoisonResult) Change() (before, after any) {
-	return values{"state": "aside"}, values{"state": a.State}
+	return values{"state": "quarantined"}, values{"state": a.State}
 }
 
 // Tightens reports whether r lowers an existing limit of the local replica.

@@ -26,7 +26,7 @@ func check(t *testing.T, err error) {
 	}
 }
 
-func record(id string) Record { return Record{ID: id, At: noon, Action: Trip, Outcome: Applied} }
+func record(id string) Record { return Record{ID: id, At: noon, Action: Reset, Outcome: Applied} }
 
 // stored returns a line of format version 1.
 func stored(id string, outcome Outcome) string {
@@ -142,11 +142,15 @@ func TestHungDiskFailsCommitButNotAppend(t *testing.T) {
 		for range maxQueued + 2 {
 			l.Append(record("b"))
 		}
+		l.Append(Record{ID: "c", Action: Trip, Outcome: Applied})
+		if synctest.Wait(); l.Writable() {
+			t.Error("a hung log is writable")
+		}
 		close(hung)
 		synctest.Wait()
-		check(t, l.Commit(t.Context(), record("c")))
+		check(t, l.Commit(t.Context(), record("d")))
 		if last := (*written)[maxQueued]; last.ID != "c" || last.Omitted != 3 {
-			t.Errorf("last record is %+v, want c after 3 omitted", last)
+			t.Errorf("last record is %+v, want the trip after 3 omitted", last)
 		}
 	})
 }
@@ -163,26 +167,29 @@ func TestFailedWriteIsRetried(t *testing.T) {
 			return nil
 		})
 		defer l.Close(t.Context())
-		if err := l.Commit(t.Context(), record("a")); !errors.Is(err, syscall.ENOSPC) {
+		if err := l.Commit(t.Context(), record("a")); !errors.Is(err, syscall.ENOSPC) || l.Writable() {
 			t.Errorf("Commit returned %v", err)
 		}
 		synctest.Wait()
 		repaired.Store(true)
 		<-retried // synctest fails the test if this never happens
+		if synctest.Wait(); !l.Writable() {
+			t.Error("a repaired log is not writable")
+		}
 	})
 }
 
-func TestUnidentifiedCallersHaveHourlyQuota(t *testing.T) {
+func TestLimitedCallersHaveHourlyQuota(t *testing.T) {
 	l, written := fakeDisk(func() error { return nil })
 	r := record("a")
 	r.Target = strings.Repeat("é", 5000)
-	for range unidentifiedPerHour + 5 {
-		l.AppendUnidentified(r)
+	for range hourlyQuota + 5 {
+		l.AppendLimited("", r)
 	}
 	r.At = r.At.Add(time.Hour)
-	l.AppendUnidentified(r)
+	l.AppendLimited("", r)
 	l.Close(t.Context())
-	if last := (*written)[unidentifiedPerHour]; last.Omitted != 5 || len(last.Target) > 2*maxName {
+	if last := (*written)[hourlyQuota]; last.Omitted != 5 || len(last.Target) > 2*maxName {
 		t.Errorf("last record is %+v, want 5 omitted and a truncated target", last)
 	}
 }

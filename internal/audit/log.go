@@ -12,10 +12,11 @@ import (
 )
 
 const (
-	maxQueued           = 1024
-	unidentifiedPerHour = 60
-	retryEvery          = time.Second
-	diskTimeout         = 5 * time.Second
+	maxQueued   = 1024
+	tripReserve = 256 // further places that only trips may use
+	hourlyQuota = 60
+	retryEvery  = time.Second
+	diskTimeout = 5 * time.Second
 )
 
 var errDropped = errors.New("the write queue is full or closed")
@@ -29,13 +30,15 @@ type Log struct {
 	wake          chan struct{}
 	done          chan struct{} // closed when the writer exits
 
-	mu           sync.Mutex
-	queue        [][]byte
-	waiters      []chan error // receive the result of the next flush
-	closed       bool
-	omitted      int
-	hour         time.Time
-	unidentified int // records of unidentified callers in that hour
+	mu      sync.Mutex
+	queue   [][]byte
+	waiters []chan error    // receive the result of the next flush
+	failed  bool            // the last write failed
+	overdue <-chan struct{} // closed once the current write exceeds diskTimeout; nil between writes
+	closed  bool
+	omitted int
+	hour    time.Time
+	used    map[string]int // quota used in that hour, by caller
 }
 
 // Open starts the writer without touching the disk. The caller must hold the lock of dataDir and
@@ -52,15 +55,18 @@ func Open(dataDir, node string, log *slog.Logger) *Log {
 // Append queues r and never waits for the disk. If the queue is full, r is only counted.
 func (l *Log) Append(r Record) { _ = l.enqueue(r) }
 
-// AppendUnidentified is like Append but has an hourly quota, so that callers without credentials
-// cannot fill the queue or displace the history.
-func (l *Log) AppendUnidentified(r Record) {
-	l.mu.Lock()
-	if hour := r.At.Truncate(time.Hour); !hour.Equal(l.hour) {
-		l.hour, l.unidentified = hour, 0
+// AppendLimited is like Append but has an hourly quota per caller, so that requests which never ran
+// cannot fill the queue or displace the history. The set of callers must be bounded.
+func (l *Log) AppendLimited(caller string, r Record) {
+	if len(r.Request) > maxText {
+		r.Request = Value(clip(string(r.Request), maxText/2))
 	}
-	l.unidentified++
-	over := l.unidentified > unidentifiedPerHour
+	l.mu.Lock()
+	if hour := r.At.Truncate(time.Hour); l.used == nil || !hour.Equal(l.hour) {
+		l.hour, l.used = hour, map[string]int{}
+	}
+	l.used[caller]++
+	over := l.used[caller] > hourlyQuota
 	if over {
 		l.omitted++
 	}
@@ -92,6 +98,18 @@ func (l *Log) Read(ctx context.Context, q Query) (Page, error) {
 	return page, err
 }
 
+// Writable reports false if the last write failed or the current one hangs.
+func (l *Log) Writable() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	select {
+	case <-l.overdue:
+		return false
+	default:
+		return !l.failed
+	}
+}
+
 // Close makes a last attempt to write the queue. It abandons the writer if the disk hangs.
 func (l *Log) Close(ctx context.Context) {
 	l.mu.Lock()
@@ -118,7 +136,11 @@ func (l *Log) enqueue(r Record) error {
 	defer l.mu.Unlock()
 	r.Version, r.Node, r.At, r.Omitted = recordVersion, l.node, r.At.UTC(), l.omitted
 	line, err := json.Marshal(r.clipped())
-	if l.closed || len(l.queue) == maxQueued {
+	limit := maxQueued
+	if r.Action == Trip && r.Outcome != Refused && r.Outcome != Repeated {
+		limit += tripReserve
+	}
+	if l.closed || len(l.queue) >= limit {
 		err = errDropped
 	}
 	if err != nil {
@@ -199,12 +221,24 @@ func (l *Log) await(retry bool) {
 // flush writes lines, which are the head of the queue, and dequeues each one that is durable.
 func (l *Log) flush(lines [][]byte) error {
 	for _, line := range lines {
-		if err := l.write(filepath.Join(l.dataDir, dirName), line); err != nil {
+		if err := l.writeHead(line); err != nil {
 			return err
 		}
-		l.mu.Lock()
-		l.queue = l.queue[1:]
-		l.mu.Unlock()
 	}
 	return nil
+}
+
+func (l *Log) writeHead(line []byte) error {
+	ctx, cancel := context.WithTimeout(context.Background(), diskTimeout)
+	defer cancel()
+	l.mu.Lock()
+	l.overdue = ctx.Done()
+	l.mu.Unlock()
+	err := l.write(filepath.Join(l.dataDir, dirName), line)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.overdue, l.failed = nil, err != nil; err == nil {
+		l.queue = l.queue[1:]
+	}
+	return err
 }

@@ -108,7 +108,7 @@ func (r Record) Print(log *slog.Logger, extra ...any) {
 	add("after", r.After, len(r.After))
 	add("cause", r.Cause, len(r.Cause))
 	add("trace_id", r.TraceID, len(r.TraceID))
-	log.Warn("operator action", append(attrs, extra...)...)
+	log.Warn("admin request", append(attrs, extra...)...)
 }
 
 func decode(line []byte) (r Record, err error) {

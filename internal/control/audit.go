@@ -164,6 +164,7 @@ func (a *action) fail(ctx context.Context, w http.ResponseWriter, p *Problem) {
 }
 
 func (a *action) finish(ctx context.Context, outcome audit.Outcome, status int) {
+	ran := a.record.Outcome == audit.Started
 	a.record.Outcome, a.record.Status = outcome, status
 	switch log := a.s.cfg.Audit; {
 	case log == nil:
@@ -171,10 +172,12 @@ func (a *action) finish(ctx context.Context, outcome audit.Outcome, status int) 
 		ctx, cancel := context.WithTimeout(ctx, outcomeWait)
 		defer cancel()
 		_ = log.Commit(ctx, a.record) // the action cannot be undone, and the log retries
-	case a.id.configured():
+	case ran:
 		log.Append(a.record)
+	case a.id.configured():
+		log.AppendLimited(a.id.name, a.record)
 	default:
-		log.AppendUnidentified(a.record)
+		log.AppendLimited("", a.record)
 	}
 	sum := sha256.Sum256(a.body)
 	a.record.Print(a.s.cfg.Log, "path", a.path, "body_sha256", hex.EncodeToString(sum[:]))

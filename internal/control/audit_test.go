@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/failshut/failshut/internal/audit"
 	"github.com/failshut/failshut/internal/control"
@@ -25,6 +26,7 @@ func (fullNode) RetryFeed(control.FeedRetryRequest) (any, error)       { return 
 
 func auditedServer(t *testing.T, dataDir string) (addr string, log *audit.Log) {
 	cfg := config()
+	cfg.Now = func() time.Time { return time.Unix(1e9, 0) }
 	cfg.Audit = audit.Open(dataDir, "n1", slog.New(slog.DiscardHandler))
 	cfg.Command = func(_, parent string) (string, func(string, int)) { return parent, func(string, int) {} }
 	server := httptest.NewServer(control.New(cfg, fullNode{&node{}}).Handler())
@@ -78,6 +80,21 @@ func TestEveryRouteIsAuditedAndOnlySafeOnesRunWithoutTheLog(t *testing.T) {
 		if _, err := audit.ParseQuery(url.Values{"action": {r.Action}}, r.At); err != nil || r.Reason != "why" {
 			t.Errorf("%+v: %v", r, err)
 		}
+	}
+}
+
+func TestRefusedRequestsHaveQuotaPerIdentity(t *testing.T) {
+	addr, log := auditedServer(t, t.TempDir())
+	for range 63 {
+		post(t, addr, "vera-token", "/api/v1/resets", "k", nil)
+	}
+	post(t, addr, "ann-token", "/api/v1/resets", "k", nil)
+	page, err := log.Read(t.Context(), audit.Query{})
+	for tries := 0; page.WriteError != "" && tries < 20; tries++ { // a busy disk needs longer
+		page, err = log.Read(t.Context(), audit.Query{})
+	}
+	if err != nil || page.Records[0].Who != "ann" || page.Omitted != 3 {
+		t.Errorf("got %+v, %v, want ann's request after 3 omitted", page, err)
 	}
 }
 
