@@ -155,6 +155,9 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	}
 	s.service, s.audit = admin.New(n, metrics), audit.Open(c.Dir, plan.Node, n.Log())
 	server.Access.Audit = s.audit
+	if m := n.Metrics(); m != nil {
+		m.WatchAudit(s.audit.Writable)
+	}
 	n.AttachAdmin(ControlChild(server, s.service), c.TLS, monitors...)
 	s.node = n
 	return n.Start(ctx)

@@ -93,6 +93,19 @@ func New() *Metrics {
 // Read sets the source for later scrapes.
 func (m *Metrics) Read(s Source) { m.source.Store(&s) }
 
+// WatchAudit exports the state of the audit log. Call it at most once.
+func (m *Metrics) WatchAudit(writable func() bool) {
+	opts := prometheus.GaugeOpts{
+		Name: "failshut_audit_writable", Help: "0 while audit log writes fail or hang, which blocks actions that can add risk.",
+	}
+	m.registry.MustRegister(prometheus.NewGaugeFunc(opts, func() float64 {
+		if writable() {
+			return 1
+		}
+		return 0
+	}))
+}
+
 // Refused counts an order that was refused.
 func (m *Metrics) Refused(reason string) { m.refused.WithLabelValues(reason).Inc() }
 

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/internal/audit"
+	"github.com/failshut/failshut/internal/control"
 	"github.com/failshut/failshut/risk"
 )
 
@@ -38,6 +39,17 @@ func requireJSONLines(t *testing.T, log string) {
 		if err := json.Unmarshal([]byte(line), &fields); err != nil || fields.Time == "" || fields.Level == "" {
 			t.Errorf("not a JSON log line: %s", line)
 		}
+	}
+}
+
+func requireMetric(t *testing.T, dataDir, sample string) {
+	t.Helper()
+	client, err := control.Dial("unix:"+filepath.Join(dataDir, "admin.sock"), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, body, err := client.Get(t.Context(), "/metrics"); !strings.Contains(string(body), "\n"+sample+"\n") {
+		t.Errorf("the metrics lack %q: %v", sample, err)
 	}
 }
 
@@ -79,9 +91,11 @@ func TestAuditLogAndJSONLog(t *testing.T) {
 	operate(0, "trip --scope A1/*/* --reason runaway --wait 1m --timeout 2m")
 	operate(0, setLimit+"60000 --reason lowest")
 	operate(6, "reset --scope A1/*/* --reason early")
+	requireMetric(t, data, "failshut_audit_writable 0")
 	check(os.Symlink(dir+".away", dir+".link"))
 	check(os.Rename(dir+".link", dir)) // atomic, because the node is retrying
 	operate(0, "reset --scope A1/*/* --reason fixed")
+	requireMetric(t, data, "failshut_audit_writable 1")
 
 	check(p.Process.Signal(syscall.SIGUSR1))
 	p.until(t, `"who":"signal"`)
