@@ -3,6 +3,7 @@ package bench
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -50,7 +51,7 @@ func measureOverhead(ctx context.Context, path *backtest.Recording, pairs int, h
 			return nil, err
 		}
 		out.OrdersTraced = uint64(metrics.Sum("failshut_gate_check_seconds_count"))
-		costs = append(costs, 100*(1-float64(rows[1].Achieved)/float64(max(1, rows[0].Achieved))))
+		costs = append(costs, math.Round(1e4*(1-float64(rows[1].Achieved)/float64(max(1, rows[0].Achieved))))/100)
 		traced = append(traced, rows[1])
 	}
 	slices.Sort(costs)
