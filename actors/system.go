@@ -287,10 +287,7 @@ func (s *System) Expect(n Name, again bool) { s.entry(n).expect(again) }
 func (s *System) Stop(ctx context.Context) error {
 	s.mu.Lock()
 	s.stopping = true
-	all := make([]*Life, 0, len(s.lives))
-	for l := range s.lives {
-		all = append(all, l)
-	}
+	all := slices.Collect(maps.Keys(s.lives))
 	if len(all) == 0 {
 		s.stopOnce.Do(func() { close(s.drained) })
 	}

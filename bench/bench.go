@@ -5,6 +5,8 @@ package bench
 
 import (
 	"bufio"
+	"errors"
+	"fmt"
 	"os"
 	"runtime"
 	"slices"
@@ -141,4 +143,12 @@ func medianOf(rows []Row) Row {
 	sorted := slices.Clone(rows)
 	slices.SortFunc(sorted, func(a, b Row) int { return int(a.Achieved - b.Achieved) })
 	return sorted[len(sorted)/2]
+}
+
+// configError wraps the non-nil errors of errs in sentinel. It returns nil if there are none.
+func configError(sentinel error, errs []error) error {
+	if err := errors.Join(errs...); err != nil {
+		return fmt.Errorf("%w: %w", sentinel, err)
+	}
+	return nil
 }

@@ -36,13 +36,8 @@ func (c GateConfig) Validate() error {
 	if c.Duration <= 0 || c.Duration > maxGateDuration || c.Runs < 1 {
 		errs = append(errs, fmt.Errorf("duration = %s and runs = %d, want both above 0 and a duration of at most %s", c.Duration, c.Runs, maxGateDuration))
 	}
-	if _, err := checkThresholds(c.Thresholds, orderFigures(Row{})); err != nil {
-		errs = append(errs, err)
-	}
-	if len(errs) == 0 {
-		return nil
-	}
-	return fmt.Errorf("%w: %w", ErrGate, errors.Join(errs...))
+	_, err := checkThresholds(c.Thresholds, orderFigures(Row{}))
+	return configError(ErrGate, append(errs, err))
 }
 
 // Performance targets.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -42,13 +43,8 @@ func (c JournalConfig) Validate() error {
 	if c.Duration <= 0 || c.Runs < 1 {
 		errs = append(errs, fmt.Errorf("duration = %s and runs = %d, want more than 0", c.Duration, c.Runs))
 	}
-	if _, err := checkThresholds(c.Thresholds, journalFigures(Row{Journaled: &Journaled{}})); err != nil {
-		errs = append(errs, err)
-	}
-	if len(errs) == 0 {
-		return nil
-	}
-	return fmt.Errorf("%w: %w", ErrJournal, errors.Join(errs...))
+	_, err := checkThresholds(c.Thresholds, journalFigures(Row{Journaled: &Journaled{}}))
+	return configError(ErrJournal, append(errs, err))
 }
 
 // Journaled holds the results that are specific to the journal benchmark.
@@ -111,13 +107,7 @@ func (c JournalConfig) runs(ctx context.Context, dir string, a *Answer) error {
 }
 
 func medianSystem(rows []Row, system string) Row {
-	var of []Row
-	for _, r := range rows {
-		if r.System == system {
-			of = append(of, r)
-		}
-	}
-	return medianOf(of)
+	return medianOf(slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return r.System != system }))
 }
 
 func journalTargets(bare, ours Row) []Target {
@@ -138,19 +128,14 @@ func journalTargets(bare, ours Row) []Target {
 
 // journalFigures returns the figures that a threshold can refer to.
 func journalFigures(r Row) map[string]float64 {
-	out := map[string]float64{
-		"achieved": float64(r.Achieved), "allocs_per_op": r.AllocsPerOp, "records_per_sync": 0, "syncs_per_batch": 0, "p50": 0, "p99": 0,
-	}
+	out := orderFigures(r)
+	delete(out, "max")
+	out["records_per_sync"], out["syncs_per_batch"] = 0, 0
 	if r.Syncs > 0 {
 		out["records_per_sync"] = float64(r.Records) / float64(r.Syncs)
 	}
 	if r.Batches > 0 {
 		out["syncs_per_batch"] = float64(r.Syncs) / float64(r.Batches)
-	}
-	for name, v := range map[string]*int64{"p50": r.P50, "p99": r.P99} {
-		if v != nil {
-			out[name] = float64(*v)
-		}
 	}
 	return out
 }

@@ -58,10 +58,7 @@ func (c MailboxConfig) Validate() error {
 			errs = append(errs, err)
 		}
 	}
-	if len(errs) == 0 {
-		return nil
-	}
-	return fmt.Errorf("%w: %w", ErrMailbox, errors.Join(errs...))
+	return configError(ErrMailbox, errs)
 }
 
 // floorTime is the maximum time spent measuring the noise floor.
@@ -229,12 +226,7 @@ func (s *series) medians() []Row {
 	for _, c := range s.cases {
 		var channel *float64
 		for _, d := range s.mode.systems {
-			var of []Row
-			for _, r := range s.rows {
-				if r.System == d.Name() && r.Case == c.name {
-					of = append(of, r)
-				}
-			}
+			of := slices.DeleteFunc(slices.Clone(s.rows), func(r Row) bool { return r.System != d.Name() || r.Case != c.name })
 			m := middle(of)
 			own := *m.Mailboxed
 			m.Mailboxed = &own

@@ -66,13 +66,8 @@ func (c DeskConfig) Validate() error {
 	if c.Orders < 1 || c.Orders > maxOrders {
 		errs = append(errs, fmt.Errorf("orders = %d, want 1 to %d", c.Orders, maxOrders))
 	}
-	if _, err := checkThresholds(c.Thresholds, orderFigures(Row{})); err != nil {
-		errs = append(errs, err)
-	}
-	if len(errs) == 0 {
-		return nil
-	}
-	return fmt.Errorf("%w: %w", ErrDesk, errors.Join(errs...))
+	_, err := checkThresholds(c.Thresholds, orderFigures(Row{}))
+	return configError(ErrDesk, append(errs, err))
 }
 
 // orderFigures returns the figures that a threshold can refer to.

@@ -38,13 +38,8 @@ func (c RaftConfig) Validate() error {
 	if c.Duration <= 0 || c.Failovers < 4 {
 		errs = append(errs, fmt.Errorf("duration = %s and failovers = %d, want a duration above 0 and at least 4 failovers", c.Duration, c.Failovers))
 	}
-	if _, err := checkThresholds(c.Thresholds, raftFigures(nil)); err != nil {
-		errs = append(errs, err)
-	}
-	if len(errs) == 0 {
-		return nil
-	}
-	return fmt.Errorf("%w: %w", ErrRaft, errors.Join(errs...))
+	_, err := checkThresholds(c.Thresholds, raftFigures(nil))
+	return configError(ErrRaft, append(errs, err))
 }
 
 // Values of Row.System. They appear in JSON and must not change.

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/failshut/failshut/cluster"
@@ -151,10 +152,7 @@ func (r *raftRig) failover(ctx context.Context, leader int) (next int, took time
 
 // caughtUp reports whether the member is the leader and both followers are healthy and up to date.
 func (r *raftRig) caughtUp(leader int) bool {
-	for _, m := range r.members[leader].Members().List {
-		if !m.Leads && (!m.Healthy || m.Lag > 0) {
-			return false
-		}
-	}
-	return r.members[leader].Leader() == fmt.Sprintf("n%d", leader+1)
+	behind := func(m cluster.Member) bool { return !m.Leads && (!m.Healthy || m.Lag > 0) }
+	l := r.members[leader]
+	return !slices.ContainsFunc(l.Members().List, behind) && l.Leader() == fmt.Sprintf("n%d", leader+1)
 }

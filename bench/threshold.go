@@ -3,6 +3,7 @@ package bench
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -65,10 +66,5 @@ func checkThresholds(texts []string, figures map[string]float64) ([]Threshold, e
 
 // Failed reports whether a threshold was not met.
 func (a Answer) Failed() bool {
-	for _, t := range a.Thresholds {
-		if !t.Pass {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(a.Thresholds, func(t Threshold) bool { return !t.Pass })
 }

@@ -67,18 +67,11 @@ func (codec) Decode(b []byte, l *raft.Log) error {
 		Index:      binary.LittleEndian.Uint64(b[4:]),
 		Term:       binary.LittleEndian.Uint64(b[12:]),
 		Type:       raft.LogType(b[20]),
-		Data:       clone(b[codecHead : codecHead+data]),
-		Extensions: clone(b[codecHead+data:]),
+		Data:       append([]byte(nil), b[codecHead:codecHead+data]...),
+		Extensions: append([]byte(nil), b[codecHead+data:]...),
 	}
 	if at := int64(binary.LittleEndian.Uint64(b[21:])); at != 0 {
 		l.AppendedAt = time.Unix(0, at)
 	}
 	return nil
-}
-
-func clone(b []byte) []byte {
-	if len(b) == 0 {
-		return nil
-	}
-	return append([]byte(nil), b...)
 }

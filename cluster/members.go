@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -250,9 +251,7 @@ func (m Members) checkTransfer(from, to string) error {
 			return nil
 		}
 	}
-	if to == "" {
-		to = "any other"
-	}
+	to = cmp.Or(to, "any other")
 	return fmt.Errorf("%w: there is no healthy voter %q", ErrRefused, to)
 }
 

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -81,12 +82,7 @@ func (n *Node) checkDisk() {
 
 // soleVoter reports whether no other member is a voter.
 func (n *Node) soleVoter() bool {
-	for _, m := range n.Members().List {
-		if m.Role == Voter && m.ID != n.cfg.Node {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(n.Members().List, func(m Member) bool { return m.Role == Voter && m.ID != n.cfg.Node })
 }
 
 // timer is a context with a timeout, together with its cancel function.

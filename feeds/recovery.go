@@ -1,6 +1,7 @@
 package feeds
 
 import (
+	"slices"
 	"time"
 )
 
@@ -102,12 +103,7 @@ func (c *Channel) escalate(now int64) bool {
 
 // flaps records a recovery and reports whether Limits.Recoveries was reached within RecoverySpan.
 func (r *recovery) flaps(now int64) bool {
-	kept := r.begun[:0]
-	for _, at := range r.begun {
-		if now-at < int64(r.limits.RecoverySpan) {
-			kept = append(kept, at)
-		}
-	}
+	kept := slices.DeleteFunc(r.begun, func(at int64) bool { return now-at >= int64(r.limits.RecoverySpan) })
 	r.begun = append(kept, now)
 	return len(r.begun) >= r.limits.Recoveries
 }

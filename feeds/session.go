@@ -1,5 +1,7 @@
 package feeds
 
+import "slices"
+
 const (
 	confirmations = 3  // consecutive packets that confirm a new session or a sequence reset
 	maxLines      = 16 // any further lines share the last entry
@@ -97,12 +99,7 @@ func (c *Channel) otherSession(now int64, in Input, h *Header) {
 }
 
 func (c *Channel) isPrevious(s Session) bool {
-	for i := range c.numPrevious {
-		if c.previous[i] == s {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(c.previous[:c.numPrevious], s)
 }
 
 // adopt switches to the candidate session and processes its buffered packets.

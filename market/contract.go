@@ -3,6 +3,7 @@ package market
 import (
 	"errors"
 	"fmt"
+	"strings"
 )
 
 // Contract holds an instrument's trading terms, such as its tick size, lot size and multiplier. The
@@ -91,13 +92,6 @@ func (c Contract) Worth(p Price, q Qty, up bool) (Notional, error) {
 }
 
 func validCurrency(s string) bool {
-	if s == "" || len(s) > 16 {
-		return false
-	}
-	for i := range len(s) {
-		if (s[i] < 'A' || s[i] > 'Z') && (s[i] < '0' || s[i] > '9') {
-			return false
-		}
-	}
-	return true
+	invalid := func(r rune) bool { return (r < 'A' || r > 'Z') && (r < '0' || r > '9') }
+	return s != "" && len(s) <= 16 && !strings.ContainsFunc(s, invalid)
 }

@@ -137,13 +137,23 @@ func appendPadded(b []byte, v uint64, width int) []byte {
 	return append(b, digits[:width]...)
 }
 
-// unquoted returns the contents of a JSON string. It rejects numbers, which may have lost precision
-// as floats, and null, which would silently keep the previous value.
-func unquoted(b []byte) ([]byte, error) {
+// unmarshalQuoted passes the contents of the JSON string b to unmarshalText. It rejects JSON
+// numbers, which may have lost precision as floats, and null, which would keep the previous value.
+func unmarshalQuoted(b []byte, unmarshalText func([]byte) error) error {
 	if len(b) < 2 || b[0] != '"' || b[len(b)-1] != '"' {
-		return nil, fmt.Errorf("%w: %s, want a decimal in a JSON string", ErrSyntax, clip(string(b)))
+		return fmt.Errorf("%w: %s, want a decimal in a JSON string", ErrSyntax, clip(string(b)))
 	}
-	return b[1 : len(b)-1], nil
+	return unmarshalText(b[1 : len(b)-1])
+}
+
+// parseInto stores the parsed text in v. It leaves v unchanged on error.
+func parseInto[T, S any](v *T, text S, parse func(S) (T, error)) error {
+	parsed, err := parse(text)
+	if err != nil {
+		return err
+	}
+	*v = parsed
+	return nil
 }
 
 func syntax(s string) error {

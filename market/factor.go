@@ -30,12 +30,7 @@ func (f Factor) MarshalText() ([]byte, error) { return f.AppendText(nil) }
 
 // UnmarshalText parses b with ParseFactorBytes. On error, f is unchanged.
 func (f *Factor) UnmarshalText(b []byte) error {
-	parsed, err := ParseFactorBytes(b)
-	if err != nil {
-		return err
-	}
-	*f = parsed
-	return nil
+	return parseInto(f, b, ParseFactorBytes)
 }
 
 // MarshalJSON returns the String form as a JSON string. It never fails.
@@ -43,9 +38,5 @@ func (f Factor) MarshalJSON() ([]byte, error) { return decimalOf(f).quoted(), ni
 
 // UnmarshalJSON parses a decimal in a JSON string. It rejects JSON numbers and null with ErrSyntax.
 func (f *Factor) UnmarshalJSON(b []byte) error {
-	b, err := unquoted(b)
-	if err != nil {
-		return err
-	}
-	return f.UnmarshalText(b)
+	return unmarshalQuoted(b, f.UnmarshalText)
 }

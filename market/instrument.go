@@ -95,12 +95,7 @@ func (i Instrument) MarshalText() ([]byte, error) { return i.AppendText(nil) }
 
 // UnmarshalText parses b with ParseInstrument. On error, i is unchanged.
 func (i *Instrument) UnmarshalText(b []byte) error {
-	parsed, err := ParseInstrument(string(b))
-	if err != nil {
-		return err
-	}
-	*i = parsed
-	return nil
+	return parseInto(i, string(b), ParseInstrument)
 }
 
 func (i Instrument) listing() listing {

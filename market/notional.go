@@ -209,12 +209,7 @@ func (n Notional) MarshalText() ([]byte, error) { return n.AppendText(nil) }
 
 // UnmarshalText parses b with ParseNotionalBytes. On error, n is unchanged.
 func (n *Notional) UnmarshalText(b []byte) error {
-	parsed, err := ParseNotionalBytes(b)
-	if err != nil {
-		return err
-	}
-	*n = parsed
-	return nil
+	return parseInto(n, b, ParseNotionalBytes)
 }
 
 // MarshalJSON returns the String form as a JSON string. It never fails.
@@ -222,9 +217,5 @@ func (n Notional) MarshalJSON() ([]byte, error) { return n.decimal().quoted(), n
 
 // UnmarshalJSON parses a decimal in a JSON string. It rejects JSON numbers and null with ErrSyntax.
 func (n *Notional) UnmarshalJSON(b []byte) error {
-	b, err := unquoted(b)
-	if err != nil {
-		return err
-	}
-	return n.UnmarshalText(b)
+	return unmarshalQuoted(b, n.UnmarshalText)
 }

@@ -91,12 +91,7 @@ func (p Price) MarshalText() ([]byte, error) { return p.AppendText(nil) }
 
 // UnmarshalText parses b with ParsePriceBytes. On error, p is unchanged.
 func (p *Price) UnmarshalText(b []byte) error {
-	parsed, err := ParsePriceBytes(b)
-	if err != nil {
-		return err
-	}
-	*p = parsed
-	return nil
+	return parseInto(p, b, ParsePriceBytes)
 }
 
 // MarshalJSON returns the String form as a JSON string. It never fails.
@@ -104,9 +99,5 @@ func (p Price) MarshalJSON() ([]byte, error) { return decimalOf(p).quoted(), nil
 
 // UnmarshalJSON parses a decimal in a JSON string. It rejects JSON numbers and null with ErrSyntax.
 func (p *Price) UnmarshalJSON(b []byte) error {
-	b, err := unquoted(b)
-	if err != nil {
-		return err
-	}
-	return p.UnmarshalText(b)
+	return unmarshalQuoted(b, p.UnmarshalText)
 }

@@ -63,12 +63,7 @@ func (q Qty) MarshalText() ([]byte, error) { return q.AppendText(nil) }
 
 // UnmarshalText parses b with ParseQtyBytes. On error, q is unchanged.
 func (q *Qty) UnmarshalText(b []byte) error {
-	parsed, err := ParseQtyBytes(b)
-	if err != nil {
-		return err
-	}
-	*q = parsed
-	return nil
+	return parseInto(q, b, ParseQtyBytes)
 }
 
 // MarshalJSON returns the String form as a JSON string. It never fails.
@@ -76,9 +71,5 @@ func (q Qty) MarshalJSON() ([]byte, error) { return decimalOf(q).quoted(), nil }
 
 // UnmarshalJSON parses a decimal in a JSON string. It rejects JSON numbers and null with ErrSyntax.
 func (q *Qty) UnmarshalJSON(b []byte) error {
-	b, err := unquoted(b)
-	if err != nil {
-		return err
-	}
-	return q.UnmarshalText(b)
+	return unmarshalQuoted(b, q.UnmarshalText)
 }

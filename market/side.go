@@ -2,6 +2,7 @@ package market
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -71,10 +72,8 @@ func marshalWord[T ~uint8](kind string, words []string, v T) ([]byte, error) {
 }
 
 func parseWord[T ~uint8](kind string, words []string, s string) (T, error) {
-	for i, w := range words {
-		if i > 0 && w == s {
-			return T(i), nil
-		}
+	if i := slices.Index(words[1:], s); i >= 0 {
+		return T(i + 1), nil
 	}
 	return 0, fmt.Errorf("%w: %s %q, want %s", ErrSyntax, kind, clip(s), strings.Join(words[1:], ", "))
 }

@@ -86,10 +86,5 @@ func (t Timestamp) MarshalText() ([]byte, error) { return t.AppendText(nil) }
 
 // UnmarshalText parses b with ParseTimestamp. On error, t is unchanged.
 func (t *Timestamp) UnmarshalText(b []byte) error {
-	parsed, err := ParseTimestamp(string(b))
-	if err != nil {
-		return err
-	}
-	*t = parsed
-	return nil
+	return parseInto(t, string(b), ParseTimestamp)
 }

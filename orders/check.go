@@ -93,8 +93,5 @@ func sameAvg(theirs, ours market.Price) bool {
 		unit *= 10
 	}
 	d := theirs - ours
-	if d < 0 {
-		d = -d
-	}
-	return d <= unit/2
+	return max(d, -d) <= unit/2
 }

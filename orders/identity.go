@@ -3,6 +3,7 @@ package orders
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/failshut/failshut/market"
 )
@@ -81,10 +82,5 @@ func unbase32(s market.ClOrdID) (v uint64, ok bool) {
 }
 
 func digit(c byte) int {
-	for i := range len(crockford) {
-		if crockford[i] == c {
-			return i
-		}
-	}
-	return -1
+	return strings.IndexByte(crockford, c)
 }

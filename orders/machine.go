@@ -1,6 +1,7 @@
 package orders
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -117,9 +118,7 @@ func NewMachine(opt Options) *Machine {
 		opt.AbsentNeeded = 2
 	}
 	opt.AbsentNeeded = min(opt.AbsentNeeded, math.MaxInt8)
-	if opt.AbsentSpacing == 0 {
-		opt.AbsentSpacing = 2 * time.Second
-	}
+	opt.AbsentSpacing = cmp.Or(opt.AbsentSpacing, 2*time.Second)
 	m := &Machine{
 		opt: opt, ids: map[market.ClOrdID]*order{}, oids: map[string]*order{}, causes: map[idempotencyKey]*order{},
 		execs: map[execKey]*order{}, pos: map[market.Instrument]market.Qty{}, unknown: map[market.Instrument]int{},

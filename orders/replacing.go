@@ -1,6 +1,8 @@
 package orders
 
 import (
+	"cmp"
+
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
@@ -68,16 +70,10 @@ func (d *Manager) amendment(v ReplaceOrder, o *order, c *Change) risk.Intent {
 		Type: o.Type, TIF: o.TIF, Qty: c.Qty, Price: c.Price, Confirm: v.Confirm, TTL: v.TTL, Decided: v.Decided,
 	}
 	qty, px := o.terms()
-	if in.Qty == 0 {
-		in.Qty = qty
-	}
-	if in.Price == 0 {
-		in.Price = px
-	}
+	in.Qty = cmp.Or(in.Qty, qty)
+	in.Price = cmp.Or(in.Price, px)
 	in.TTL = orDefault(in.TTL, d.p.TTL)
-	if in.Decided == 0 {
-		in.Decided = d.now.Mono
-	}
+	in.Decided = cmp.Or(in.Decided, d.now.Mono)
 	c.Due = in.Decided + int64(in.TTL)
 	least, last := o.least()
 	in.Amends = risk.Amends{Order: heldID(o.ID, o.oid), Done: o.cum, Least: least, Price: last}

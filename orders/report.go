@@ -1,6 +1,10 @@
 package orders
 
-import "github.com/failshut/failshut/market"
+import (
+	"cmp"
+
+	"github.com/failshut/failshut/market"
+)
 
 // outcome is the result of applying a report to an order.
 type outcome uint8
@@ -306,9 +310,7 @@ func (o *order) overtaken(q *request) bool {
 // joinChain applies a replace that we did not send, and adopts its ClOrdID because the venue will
 // use it from now on.
 func (m *Machine) joinChain(o *order, r *Report) {
-	if r.Price != 0 {
-		o.px = r.Price
-	}
+	o.px = cmp.Or(r.Price, o.px)
 	if r.ID != "" && m.ids[r.ID] == nil {
 		o.reqs = append(o.reqs, request{id: r.ID, orig: r.Orig, kind: kindReplace, ev: accepted, qty: r.Qty, px: o.px})
 		m.ids[r.ID] = o
@@ -322,9 +324,7 @@ func (m *Machine) restated(o *order, r *Report) outcome {
 		m.rescale(o, r)
 	}
 	o.qty = r.Qty
-	if r.Price != 0 {
-		o.px = r.Price
-	}
+	o.px = cmp.Or(r.Price, o.px)
 	m.event(EventRestated, o).LastQty = o.cum - was
 	return fits
 }

@@ -1,6 +1,8 @@
 package orders
 
 import (
+	"cmp"
+
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
@@ -235,12 +237,8 @@ func (m *Machine) change(c *Change) {
 		id: c.ID, orig: o.next(), kind: kindReplace, ev: journalled, qty: c.Qty, px: c.Price, held: c.Held, due: c.Due,
 	}
 	qty, px := o.terms()
-	if q.qty == 0 {
-		q.qty = qty
-	}
-	if q.px == 0 {
-		q.px = px
-	}
+	q.qty = cmp.Or(q.qty, qty)
+	q.px = cmp.Or(q.px, px)
 	o.reqs = append(o.reqs, q)
 	m.ids[c.ID] = o
 	if c.Cause != (risk.Cause{}) {
@@ -277,9 +275,7 @@ func (m *Machine) RefusesChange(c *Change) Reason {
 		return ReasonFilled
 	}
 	qty, _ := o.terms()
-	if c.Qty != 0 {
-		qty = c.Qty
-	}
+	qty = cmp.Or(c.Qty, qty)
 	if qty <= o.cum {
 		return ReasonBelowCum
 	}

@@ -1,6 +1,7 @@
 package orders
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/failshut/failshut/market"
@@ -116,9 +117,7 @@ func (m *Machine) resolve(v *Resolve) {
 		m.prove(o)
 		if missing := v.Qty - o.cum; missing > 0 {
 			px := v.Price
-			if px == 0 {
-				px = o.px
-			}
+			px = cmp.Or(px, o.px)
 			m.addSynthetic(o, missing, px)
 		}
 		o.qty = max(o.qty, o.cum)

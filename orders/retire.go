@@ -175,9 +175,7 @@ func (m *Machine) answerOnRetired(r *Report) *order {
 		return o
 	}
 	px := r.Avg
-	if px == 0 {
-		px = r.Price
-	}
+	px = cmp.Or(px, r.Price)
 	m.executed++
 	o.execs = append(o.execs, execution{id: "OLD/" + string(o.ID), nth: m.executed, qty: r.Cum, px: px, day: m.day, synthetic: true})
 	o.cum, o.synthetic, o.edited = r.Cum, r.Cum, m.watched

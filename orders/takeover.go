@@ -1,6 +1,7 @@
 package orders
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -139,9 +140,7 @@ func (d *Manager) lots(holds map[market.Instrument]PositionReport) (out []Lot) {
 	}
 	for _, key := range slices.SortedFunc(maps.Keys(more), positionKey.compare) {
 		l := Lot{Strategy: key.strategy, Instrument: key.instrument, Side: market.Buy, Qty: more[key], Price: holds[key.instrument].Price}
-		if l.Price == 0 {
-			l.Price = average[key]
-		}
+		l.Price = cmp.Or(l.Price, average[key])
 		if l.Qty < 0 {
 			l.Side, l.Qty = market.Sell, -l.Qty
 		}

@@ -1,6 +1,7 @@
 package orders
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/failshut/failshut/market"
@@ -139,9 +140,7 @@ func (m *Machine) amend(o *order, i int, c correction) {
 		return
 	}
 	px := c.px
-	if px == 0 {
-		px = wasPx
-	}
+	px = cmp.Or(px, wasPx)
 	q := max(0, c.qty)
 	if q > math.MaxInt64-max(0, o.cum-was) {
 		m.flag(FlagOverfill, o, "")

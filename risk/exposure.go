@@ -1,6 +1,10 @@
 package risk
 
-import "github.com/failshut/failshut/market"
+import (
+	"cmp"
+
+	"github.com/failshut/failshut/market"
+)
 
 // flow totals the live orders on one side of a book.
 type flow struct {
@@ -184,12 +188,7 @@ func (e *exposure) gross(more market.Notional) (sum market.Notional, fits bool) 
 
 // first returns the first non-nil error.
 func first(errs ...error) error {
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return cmp.Or(errs...)
 }
 
 // amount converts a quantity to Notional, which the ledger uses for all measures. Both count 1e-9

@@ -253,9 +253,7 @@ func (l *ledger) check(t *touched) error {
 // everything lists the whole state, for a full check.
 func (l *ledger) everything() *touched {
 	t := &touched{accounts: sortedAccounts(l.accounts), phases: sortedScopes(l.phases)}
-	for c := range l.scopes.cells() {
-		t.cells = append(t.cells, c)
-	}
+	t.cells = slices.Collect(l.scopes.cells())
 	return t
 }
 

@@ -1,6 +1,7 @@
 package risk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/bits"
@@ -318,10 +319,7 @@ func MissingLimits(limits []Limit, entitlements []Entitlement) []Missing {
 		}
 	}
 	slices.SortFunc(out, func(a, b Missing) int {
-		if c := a.Scope.compare(b.Scope); c != 0 {
-			return c
-		}
-		return int(a.Measure) - int(b.Measure)
+		return cmp.Or(a.Scope.compare(b.Scope), cmp.Compare(a.Measure, b.Measure))
 	})
 	return out
 }

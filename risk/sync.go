@@ -75,12 +75,7 @@ func (h *Holder) repeat(command []byte, interval int64) {
 
 // runsShort reports whether any gate is low on capacity.
 func (h *Holder) runsShort() bool {
-	for _, name := range h.engine.accounts {
-		if h.engine.gates[name].short.Load() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(h.engine.accounts, func(name market.Account) bool { return h.engine.gates[name].short.Load() })
 }
 
 // moves collects the position updates, capacity requests and returns of all reconciled accounts.

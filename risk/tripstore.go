@@ -3,6 +3,7 @@ package risk
 import (
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -64,12 +65,7 @@ type MemTrips struct {
 func (m *MemTrips) Names() ([]string, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var names []string
-	for name := range m.files {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names, nil
+	return slices.Sorted(maps.Keys(m.files)), nil
 }
 
 // Read returns a copy of one file, or fs.ErrNotExist.

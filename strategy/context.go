@@ -199,7 +199,7 @@ func (c *Context) Place(in risk.Intent, options ...PlaceOption) Decision {
 		return Decision{}
 	}
 	d := c.decision()
-	o := applyPlaceOptions(options)
+	o := applyOptions(options)
 	if o.once != "" {
 		if c.s.cfg.Horizon {
 			c.s.refuse(effect{intent: in, decision: d}, ReasonNoMemory)
@@ -219,12 +219,12 @@ type placeOptions struct {
 	beside bool
 }
 
-// applyPlaceOptions evaluates options. It does not allocate if there are none.
-func applyPlaceOptions(options []PlaceOption) placeOptions {
+// applyOptions evaluates options. It does not allocate if there are none.
+func applyOptions[T any, O ~func(*T)](options []O) (none T) {
 	if len(options) == 0 {
-		return placeOptions{}
+		return none
 	}
-	o := new(placeOptions)
+	o := new(T)
 	for _, set := range options {
 		set(o)
 	}
@@ -274,7 +274,7 @@ func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetO
 	if !c.valid() {
 		return
 	}
-	o := applyTargetOptions(options)
+	o := applyOptions(options)
 	if o.rests && !o.price.Valid() { // At(0) must not fall back to a marketable order
 		c.s.refuse(effect{intent: risk.Intent{Instrument: i, Qty: qty}, decision: c.decision()}, ReasonBadIntent)
 		return
@@ -288,18 +288,6 @@ type TargetOption func(*targetOptions)
 type targetOptions struct {
 	price market.Price
 	rests bool
-}
-
-// applyTargetOptions evaluates options. It does not allocate if there are none.
-func applyTargetOptions(options []TargetOption) targetOptions {
-	if len(options) == 0 {
-		return targetOptions{}
-	}
-	o := new(targetOptions)
-	for _, set := range options {
-		set(o)
-	}
-	return *o
 }
 
 // At makes Target use day limit orders at price instead of marketable IOC orders. The price must be

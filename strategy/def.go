@@ -121,10 +121,7 @@ func signature(t reflect.Type) string {
 	for i := 1; i < t.NumIn(); i++ {
 		in = append(in, t.In(i))
 	}
-	out := make([]reflect.Type, 0, t.NumOut())
-	for out0 := range t.Outs() {
-		out = append(out, out0)
-	}
+	out := slices.Collect(t.Outs())
 	return reflect.FuncOf(in, out, t.IsVariadic()).String()
 }
 

@@ -1,6 +1,7 @@
 package strategy
 
 import (
+	"cmp"
 	"encoding"
 	"fmt"
 	"reflect"
@@ -47,9 +48,7 @@ func (c *paramCheck) fields(t reflect.Type, name, field string) {
 
 func (c *paramCheck) field(f reflect.StructField, name, at string) {
 	key, _, _ := strings.Cut(f.Tag.Get("yaml"), ",")
-	if key == "" {
-		key = strings.ToLower(f.Name)
-	}
+	key = cmp.Or(key, strings.ToLower(f.Name))
 	if key != "-" {
 		key = join(name, key)
 		if other, taken := c.names[key]; taken {

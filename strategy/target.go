@@ -257,8 +257,5 @@ func sideOf(q market.Qty) market.Side {
 // magnitude returns the absolute value of q. Position limits keep q away from the minimum int64,
 // which would overflow.
 func magnitude(q market.Qty) market.Qty {
-	if q < 0 {
-		return -q
-	}
-	return q
+	return max(q, -q)
 }

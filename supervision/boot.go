@@ -1,5 +1,7 @@
 package supervision
 
+import "cmp"
+
 // boot begins starting the children in order, each after the previous one is ready.
 func (s *State) boot() {
 	if s.lifecycle != notStarted {
@@ -73,9 +75,7 @@ func (s *State) onReady(e *entry, ev Evidence) {
 		return
 	}
 	if !e.child.Class.Accepts(ev) {
-		if ev == "" {
-			ev = "none"
-		}
+		ev = cmp.Or(ev, "none")
 		s.emit(Decision{Kind: LineRefuse, Path: e.path, Epoch: e.epoch, Reason: Reason(ev)})
 		return
 	}

@@ -29,12 +29,7 @@ func (s *State) busy() bool {
 	if s.op.step == stopping || s.op.step == starting {
 		return true
 	}
-	for _, e := range s.children {
-		if e.startCall != nil || len(e.stopCalls) > 0 {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.children, func(e *entry) bool { return e.startCall != nil || len(e.stopCalls) > 0 })
 }
 
 // bypassesQueue reports whether c terminates a child that is starting or waiting to start. Such a

@@ -1,6 +1,7 @@
 package supervision
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -178,14 +179,8 @@ func childWithDefaults(c Child) Child {
 		sub := withDefaults(*c.Sub)
 		c.Sub, stop, start = &sub, Infinity, Infinity
 	}
-	if c.Shutdown == 0 {
-		c.Shutdown = stop
-	}
-	if c.StartTimeout == 0 {
-		c.StartTimeout = start
-	}
-	if c.Class == 0 {
-		c.Class = Plain
-	}
+	c.Shutdown = cmp.Or(c.Shutdown, stop)
+	c.StartTimeout = cmp.Or(c.StartTimeout, start)
+	c.Class = cmp.Or(c.Class, Plain)
 	return c
 }

@@ -1,6 +1,10 @@
 package supervision
 
-import "time"
+import (
+	"cmp"
+	"slices"
+	"time"
+)
 
 // State is the state machine of one supervisor: its children, recent restarts, current operation
 // and queued calls. It changes only in Decide and uses no clock, lock or goroutine. It is not safe
@@ -137,9 +141,7 @@ func (s *State) onHung(e *entry) {
 	if e.child.Shutdown == Brutal && (e.status == Stopping || e.ending != "") {
 		cause = causeKill
 	}
-	if e.ending != "" {
-		reason = e.ending
-	}
+	reason = cmp.Or(e.ending, reason)
 	s.do(Action{Do: DoAbandon, Path: e.path, Epoch: e.epoch, Reason: cause})
 	s.afterExit(e, reason)
 }
@@ -210,12 +212,7 @@ func (s *State) significant() bool {
 	case AnySignificant:
 		return true
 	case AllSignificant:
-		for _, e := range s.children {
-			if e.child.Significant && e.status.active() {
-				return false
-			}
-		}
-		return true
+		return !slices.ContainsFunc(s.children, func(e *entry) bool { return e.child.Significant && e.status.active() })
 	case NeverShutdown, autoShutdownEnd:
 	}
 	return false

@@ -1,6 +1,7 @@
 package supervision
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
@@ -40,12 +41,8 @@ func NewRoster(o RosterOptions) *Roster {
 	if o.Backoff == (Backoff{}) {
 		o.Backoff = Backoff{Base: time.Second, Cap: 30 * time.Second, Reset: time.Minute}
 	}
-	if o.GiveUps == 0 {
-		o.GiveUps = 3
-	}
-	if o.Within == 0 {
-		o.Within = 10 * time.Minute
-	}
+	o.GiveUps = cmp.Or(o.GiveUps, 3)
+	o.Within = cmp.Or(o.Within, 10*time.Minute)
 	return &Roster{o: o}
 }
 

@@ -1,6 +1,7 @@
 package supervision
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -189,10 +190,7 @@ func (s *State) simple() bool { return s.spec.Strategy == SimpleOneForOne }
 
 // name returns the supervisor's path for trace lines, or its name if it is the root.
 func (s *State) name() string {
-	if s.path == "" {
-		return s.spec.Name
-	}
-	return s.path
+	return cmp.Or(s.path, s.spec.Name)
 }
 
 func (s *State) do(a Action)     { s.out = append(s.out, a) }

@@ -1,6 +1,7 @@
 package supervision
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -140,9 +141,7 @@ func (t *Tree) draw() float64 { return float64(t.sys.Rand()>>11) / (1 << 53) }
 func phasesWithDefaults(phases []Phase) []Phase {
 	out := make([]Phase, len(phases))
 	for i, p := range phases {
-		if p.Timeout == 0 {
-			p.Timeout = 5 * time.Second
-		}
+		p.Timeout = cmp.Or(p.Timeout, 5*time.Second)
 		out[i] = p
 	}
 	return out

@@ -261,12 +261,7 @@ func (t *treeState) report(path string, epoch uint64, in Input) {
 }
 
 func (t *treeState) zombie(path string, epoch uint64) int {
-	for i, z := range t.zombies {
-		if z.Path == path && z.Epoch == epoch {
-			return i
-		}
-	}
-	return -1
+	return slices.IndexFunc(t.zombies, func(z Incarnation) bool { return z.Path == path && z.Epoch == epoch })
 }
 
 // abandon abandons a child and its descendants, deepest first and in reverse start order. An
@@ -347,8 +342,5 @@ func (t *treeState) active(path string) bool {
 
 // name returns path for use in trace lines, or the root's name if path is empty.
 func (t *treeState) name(path string) string {
-	if path == "" {
-		return t.spec.Name
-	}
-	return path
+	return cmp.Or(path, t.spec.Name)
 }

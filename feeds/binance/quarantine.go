@@ -1,16 +1,15 @@
 package binance
 
-import "github.com/failshut/failshut/feeds"
+import (
+	"slices"
+
+	"github.com/failshut/failshut/feeds"
+)
 
 // flaps records a rebuild of the book and reports whether l.Recoveries was reached within
 // l.RecoverySpan.
 func (y *symbol) flaps(now int64, l feeds.Limits) bool {
-	kept := y.rebuilds[:0]
-	for _, at := range y.rebuilds {
-		if now-at < int64(l.RecoverySpan) {
-			kept = append(kept, at)
-		}
-	}
+	kept := slices.DeleteFunc(y.rebuilds, func(at int64) bool { return now-at >= int64(l.RecoverySpan) })
 	y.rebuilds = append(kept, now)
 	return len(y.rebuilds) >= l.Recoveries
 }

@@ -3,6 +3,7 @@ package faultproxy
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 )
 
 // maxMessage is the largest message size. A TCP stream with a longer message is treated as raw
@@ -40,12 +41,7 @@ const (
 )
 
 func printable(b []byte) bool {
-	for _, c := range b {
-		if c < ' ' || c > '~' {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(b, func(c byte) bool { return c < ' ' || c > '~' })
 }
 
 // field is the location and encoding of a field in a message.

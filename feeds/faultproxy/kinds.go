@@ -1,6 +1,7 @@
 package faultproxy
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -83,18 +84,10 @@ func listed() string {
 func (f Fault) withDefaults() Fault {
 	p := rules[f.Kind].defaults
 	f.With.Run = max(1, f.With.Run)
-	if f.With.Copies == 0 {
-		f.With.Copies = p.Copies
-	}
-	if f.With.Depth == 0 {
-		f.With.Depth = p.Depth
-	}
-	if f.With.Keep == 0 {
-		f.With.Keep = p.Keep
-	}
-	if f.With.Delay == 0 {
-		f.With.Delay = p.Delay
-	}
+	f.With.Copies = cmp.Or(f.With.Copies, p.Copies)
+	f.With.Depth = cmp.Or(f.With.Depth, p.Depth)
+	f.With.Keep = cmp.Or(f.With.Keep, p.Keep)
+	f.With.Delay = cmp.Or(f.With.Delay, p.Delay)
 	return f
 }
 

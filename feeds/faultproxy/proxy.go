@@ -1,6 +1,7 @@
 package faultproxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,9 +86,7 @@ func Open(ctx context.Context, cfg Config) (*Proxy, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	if cfg.Interface == "" {
-		cfg.Interface = "lo"
-	}
+	cfg.Interface = cmp.Or(cfg.Interface, "lo")
 	p := &Proxy{cfg: cfg}
 	p.script.Store(&cfg.Script)
 	for i, name := range Names(cfg.Links) {

@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -131,9 +132,7 @@ func report(f Format, feed feeds.Feed, rec *capture.Recording) Report {
 		OracleOK: c.OracleOK, OracleBad: c.OracleBad, OracleSkipped: c.OracleSkipped,
 		TimeBase: f.TimeBase, Silences: c.Silences, Refused: c.Refused, Saturated: c.Saturated,
 	}
-	if r.TimeBase == "" {
-		r.TimeBase = "unix"
-	}
+	r.TimeBase = cmp.Or(r.TimeBase, "unix")
 	if c.GapUnsized {
 		r.GapMessages = nil
 	}

@@ -2,6 +2,7 @@ package backtest
 
 import (
 	"bufio"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"hash"
@@ -95,9 +96,7 @@ func (l *eventLog) begin(kind string, pos feeds.Pos, i market.Instrument) {
 }
 
 func (l *eventLog) word(s string) {
-	if s == "" {
-		s = "-"
-	}
+	s = cmp.Or(s, "-")
 	l.line = append(append(l.line, ' '), s...)
 }
 

@@ -50,10 +50,12 @@ type turn struct{ show feeds.Sink }
 
 var recordedName = node.ActorPath(node.FeedsPath, "recording", "channel")
 
-// child returns the supervisor of the recorded channel.
-func (r *recorded) child() supervision.Child {
+func (r *recorded) child() supervision.Child { return channelSupervisor(r, 1024) }
+
+// channelSupervisor returns the supervisor of a, which plays a recording or a script.
+func channelSupervisor(a actors.Actor[turn], capacity int) supervision.Child {
 	c := supervision.DefaultChild("channel", func(_ context.Context, b *supervision.StartContext) error {
-		_, err := supervision.Spawn[turn](b, r, actors.WithBox(mailbox.One(1024, mailbox.Reject)))
+		_, err := supervision.Spawn[turn](b, a, actors.WithBox(mailbox.One(capacity, mailbox.Reject)))
 		return err
 	})
 	c.Restart = supervision.Temporary // a recording cannot be rewound

@@ -1,15 +1,12 @@
 package backtest
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
-	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/supervision"
@@ -39,14 +36,7 @@ type script struct {
 func newScript(steps []strategy.Step) *script { return &script{steps: steps} }
 
 func (s *script) child() supervision.Child {
-	c := supervision.DefaultChild("channel", func(_ context.Context, b *supervision.StartContext) error {
-		_, err := supervision.Spawn[turn](b, s, actors.WithBox(mailbox.One(16, mailbox.Reject)))
-		return err
-	})
-	c.Restart = supervision.Temporary // a script plays only once
-	return supervision.SubTree("recording", supervision.Spec{
-		Strategy: supervision.OneForOne, Intensity: 0, Period: time.Second, Children: []supervision.Child{c},
-	})
+	return channelSupervisor(s, 16)
 }
 
 // Starting connects the channel to the quote board. Readers are notified later, on the first

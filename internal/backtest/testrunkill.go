@@ -132,8 +132,11 @@ func (t *testRun) compare(ctx context.Context) error {
 	if err == nil {
 		err = t.sys.Advance(ctx, 0)
 	}
-	if err != nil || !answered {
-		return fmt.Errorf("query open orders (answered: %t): %w", answered, err)
+	if err != nil {
+		return fmt.Errorf("query open orders: %w", err)
+	}
+	if !answered {
+		return errors.New("query open orders: the order manager did not answer")
 	}
 	l, err := ledger.Kept(t.venueLedger.Kept())
 	if err != nil {

@@ -52,7 +52,7 @@ func OpenAuthority(dir, name string, now time.Time) (*Authority, error) {
 	}
 	key, ok := pair.PrivateKey.(crypto.Signer)
 	if !ok || !pair.Leaf.IsCA || pair.Leaf.Subject.CommonName != name {
-		return nil, fmt.Errorf("%w: %s has common name %q, want a CA certificate named %q", ErrPapers, files.Cert, pair.Leaf.Subject.CommonName, name)
+		return nil, fmt.Errorf("%w: %s has common name %q, want a CA certificate named %q", ErrInvalid, files.Cert, pair.Leaf.Subject.CommonName, name)
 	}
 	return &Authority{pair.Leaf, key, files.Cert}, nil
 }
@@ -69,7 +69,7 @@ func createCA(files Files, name string, now time.Time) error {
 // to dir. It replaces existing files, so it also renews. file must be a base name other than "ca".
 func (a *Authority) Issue(dir, file string, name *url.URL, now time.Time) (Files, error) {
 	if file == "ca" || file != filepath.Base(file) {
-		return Files{}, fmt.Errorf("%w: cannot write %s.pem: the name must not be \"ca\" or contain a directory", ErrPapers, file)
+		return Files{}, fmt.Errorf("%w: cannot write %s.pem: the name must not be \"ca\" or contain a directory", ErrInvalid, file)
 	}
 	files := Files{Cert: filepath.Join(dir, file+".pem"), Key: filepath.Join(dir, file+".key"), CA: a.file}
 	until := now.AddDate(memberYears, 0, 0)

@@ -60,7 +60,7 @@ func (p *Bundle) Renew() (changed bool, err error) {
 		return false, nil
 	}
 	if leaf := next.Own.Leaf; !p.validNow(leaf) && p.validNow(old.Own.Leaf) {
-		return false, fmt.Errorf("%w: the certificate in %s is valid only from %s to %s", ErrPapers, p.files.Cert,
+		return false, fmt.Errorf("%w: the certificate in %s is valid only from %s to %s", ErrInvalid, p.files.Cert,
 			leaf.NotBefore.UTC().Format(time.DateTime), leaf.NotAfter.UTC().Format(time.DateTime))
 	}
 	p.current.Store(next)

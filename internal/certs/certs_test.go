@@ -52,8 +52,8 @@ func TestPapersThatAreNoneAreRefusedByName(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := certs.Open(c.files, time.Now)
-			if !errors.Is(err, certs.ErrPapers) {
-				t.Fatalf("error = %v, want %v", err, certs.ErrPapers)
+			if !errors.Is(err, certs.ErrInvalid) {
+				t.Fatalf("error = %v, want %v", err, certs.ErrInvalid)
 			}
 			for _, want := range c.want {
 				if !strings.Contains(err.Error(), want) {

@@ -17,8 +17,8 @@ type Files struct {
 	CA   string // CA certificates used to verify the peer
 }
 
-// ErrPapers means that a certificate, key or CA file is missing or invalid.
-var ErrPapers = errors.New("invalid TLS certificate files")
+// ErrInvalid means that a certificate, key or CA file is missing or invalid.
+var ErrInvalid = errors.New("invalid TLS certificate files")
 
 // maxFileSize is the size limit of a PEM file, in bytes.
 const maxFileSize = 1 << 20
@@ -32,7 +32,7 @@ func (f Files) read() (*Set, error) {
 	return &Set{own, authorities}, err
 }
 
-// CertificateOf loads a certificate and its key. Errors wrap ErrPapers.
+// CertificateOf loads a certificate and its key. Errors wrap ErrInvalid.
 func CertificateOf(files Files) (tls.Certificate, error) {
 	cert, err := readFile(files.Cert, 0)
 	if err != nil {
@@ -44,16 +44,16 @@ func CertificateOf(files Files) (tls.Certificate, error) {
 	}
 	pair, err := tls.X509KeyPair(cert, key)
 	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("%w: %s with the key %s: %w", ErrPapers, files.Cert, files.Key, err)
+		return tls.Certificate{}, fmt.Errorf("%w: %s with the key %s: %w", ErrInvalid, files.Cert, files.Key, err)
 	}
 	if begun := bytes.Count(cert, []byte("-----BEGIN CERTIFICATE")); begun != len(pair.Certificate) { // X509KeyPair skips truncated blocks.
-		return tls.Certificate{}, fmt.Errorf("%w: %s has %d certificates, of which %d are complete; want the whole chain", ErrPapers, files.Cert, begun, len(pair.Certificate))
+		return tls.Certificate{}, fmt.Errorf("%w: %s has %d certificates, of which %d are complete; want the whole chain", ErrInvalid, files.Cert, begun, len(pair.Certificate))
 	}
 	return pair, nil
 }
 
 // AuthoritiesOf loads all CA certificates in a file. A truncated certificate is an error, because
-// skipping it would lock out the peers that it signed. Errors wrap ErrPapers.
+// skipping it would lock out the peers that it signed. Errors wrap ErrInvalid.
 func AuthoritiesOf(name string) (*x509.CertPool, error) {
 	read, err := readFile(name, 0)
 	if err != nil {
@@ -63,13 +63,13 @@ func AuthoritiesOf(name string) (*x509.CertPool, error) {
 	for block, rest := pem.Decode(read); block != nil; block, rest = pem.Decode(rest) {
 		cert, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
-			return nil, fmt.Errorf("%w: %s contains a %q block that is not a certificate: %w", ErrPapers, name, block.Type, err)
+			return nil, fmt.Errorf("%w: %s contains a %q block that is not a certificate: %w", ErrInvalid, name, block.Type, err)
 		}
 		pool.AddCert(cert)
 		found++
 	}
 	if begun := bytes.Count(read, []byte("-----BEGIN")); found == 0 || found != begun {
-		return nil, fmt.Errorf("%w: %s has %d certificates, of which %d are complete; want CA certificates in PEM format", ErrPapers, name, begun, found)
+		return nil, fmt.Errorf("%w: %s has %d certificates, of which %d are complete; want CA certificates in PEM format", ErrInvalid, name, begun, found)
 	}
 	return pool, nil
 }
@@ -79,15 +79,15 @@ func readFile(name string, forbidden os.FileMode) ([]byte, error) {
 	info, err := os.Stat(name)
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("%w: %w", ErrPapers, err)
+		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 	case !info.Mode().IsRegular() || info.Size() > maxFileSize:
-		return nil, fmt.Errorf("%w: %s has mode %s and %d bytes, want a regular file of at most %d bytes", ErrPapers, name, info.Mode(), info.Size(), maxFileSize)
+		return nil, fmt.Errorf("%w: %s has mode %s and %d bytes, want a regular file of at most %d bytes", ErrInvalid, name, info.Mode(), info.Size(), maxFileSize)
 	case info.Mode().Perm()&forbidden != 0:
-		return nil, fmt.Errorf("%w: private key %s has mode %04o, want 0600 or stricter", ErrPapers, name, info.Mode().Perm())
+		return nil, fmt.Errorf("%w: private key %s has mode %04o, want 0600 or stricter", ErrInvalid, name, info.Mode().Perm())
 	}
 	read, err := os.ReadFile(name)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrPapers, err)
+		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	return read, nil
 }

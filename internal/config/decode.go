@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -286,10 +287,7 @@ func (d *decoder) unknown(key string, at position, path string, want fieldList) 
 }
 
 func orTop(path string) string {
-	if path == "" {
-		return "the top level of the file"
-	}
-	return path
+	return cmp.Or(path, "the top level of the file")
 }
 
 func join(path, key string) string {

@@ -8,8 +8,9 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
-	"sort"
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -59,11 +60,8 @@ func (m Mistakes) Text(file string) string {
 }
 
 func (m Mistakes) sort() {
-	sort.SliceStable(m, func(i, j int) bool {
-		if m[i].Line != m[j].Line {
-			return m[i].Line < m[j].Line
-		}
-		return m[i].Column < m[j].Column
+	slices.SortStableFunc(m, func(a, b ValidationError) int {
+		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	})
 }
 

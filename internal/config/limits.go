@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
@@ -72,14 +73,7 @@ func (n *Node) Entitlements() []risk.Entitlement {
 }
 
 func entitled(e Entitlement, l Listing) bool {
-	venue, symbol := false, false
-	for _, v := range e.Venues {
-		venue = venue || v == l.Venue
-	}
-	for _, s := range e.Instruments {
-		symbol = symbol || s == l.Symbol
-	}
-	return venue && symbol
+	return slices.Contains(e.Venues, l.Venue) && slices.Contains(e.Instruments, l.Symbol)
 }
 
 // checkLimits validates each limit in its scope, then checks that every entitled order would have

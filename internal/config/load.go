@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"strings"
@@ -70,9 +71,7 @@ func (f *File) read(d *decoder, src []byte, strategies Strategies) {
 	for _, pair := range root.Values {
 		switch key, _ := keyOf(pair); key {
 		case "node", "venue":
-			if f.Kind == "" {
-				f.Kind = Kind(key)
-			}
+			f.Kind = cmp.Or(f.Kind, Kind(key))
 		}
 	}
 	if m := limitsOnly(root); m != nil {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"reflect"
 	"sort"
 	"strings"
@@ -34,9 +35,7 @@ func fieldsOf(t reflect.Type) fieldList {
 		if key == "-" {
 			continue
 		}
-		if key == "" {
-			key = strings.ToLower(f.Name)
-		}
+		key = cmp.Or(key, strings.ToLower(f.Name))
 		_, optional := f.Tag.Lookup("opt")
 		out = append(out, field{key, []int{i}, f.Tag, optional})
 	}

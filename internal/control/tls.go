@@ -12,7 +12,7 @@ import (
 type Files = certs.Files
 
 // ErrCertFiles reports invalid TLS certificate files.
-var ErrCertFiles = certs.ErrPapers
+var ErrCertFiles = certs.ErrInvalid
 
 // ServerTLS holds the TLS certificates of a listener.
 type ServerTLS struct{ *certs.Bundle }

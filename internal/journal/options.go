@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 )
@@ -66,19 +67,12 @@ func DefaultOptions() Options {
 
 func (o Options) withDefaults() Options {
 	d := DefaultOptions()
-	o.Segment = orDefault(o.Segment, d.Segment)
-	o.Floor = max(orDefault(o.Floor, d.Floor), 2*o.Segment)
-	o.Queue = orDefault(o.Queue, d.Queue)
-	o.BatchRecords = orDefault(o.BatchRecords, d.BatchRecords)
-	o.BatchBytes = orDefault(o.BatchBytes, d.BatchBytes)
+	o.Segment = cmp.Or(o.Segment, d.Segment)
+	o.Floor = max(cmp.Or(o.Floor, d.Floor), 2*o.Segment)
+	o.Queue = cmp.Or(o.Queue, d.Queue)
+	o.BatchRecords = cmp.Or(o.BatchRecords, d.BatchRecords)
+	o.BatchBytes = cmp.Or(o.BatchBytes, d.BatchBytes)
 	return o
-}
-
-func orDefault[N int | int64](n, d N) N {
-	if n == 0 {
-		return d
-	}
-	return n
 }
 
 // Validate returns all problems with o, each wrapping ErrOptions.

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -79,9 +80,7 @@ func (r *reader) segment(first LSN) {
 		r.reportGap(name, 0, first, err)
 		return
 	}
-	if r.c.epoch == 0 {
-		r.c.epoch = h.Epoch
-	}
+	r.c.epoch = cmp.Or(r.c.epoch, h.Epoch)
 	r.records(name, w)
 	if err := f.Close(); err != nil {
 		r.reportGap(name, 0, r.c.next, err)

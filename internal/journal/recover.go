@@ -1,9 +1,11 @@
 package journal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -170,12 +172,7 @@ func scanTail(w *window, off int64, c chain) (later *place, dirty int64, err err
 }
 
 func allZero(b []byte) bool {
-	for _, c := range b {
-		if c != 0 {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(b, func(c byte) bool { return c != 0 })
 }
 
 // openSegment opens a segment and checks that its header matches its name.
@@ -295,9 +292,7 @@ func recoverSegment(fs FS, dir string, o Options, first LSN, c chain, last bool,
 			return tail{}, foreign(name, h.Node, h.Group, o)
 		}
 		// The first segment read supplies the initial epoch.
-		if c.epoch == 0 {
-			c.epoch = h.Epoch
-		}
+		c.epoch = cmp.Or(c.epoch, h.Epoch)
 		rec.seen = max(rec.seen, h.Epoch)
 		c, off, why := walk(w, headerSize, c, func(r Record) bool {
 			rec.seen = max(rec.seen, r.Epoch)

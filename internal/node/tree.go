@@ -164,14 +164,7 @@ func MemoryCluster(n *Node) supervision.Child {
 
 // ActorPath joins child names into a path relative to the root.
 func ActorPath(names ...string) actors.Name {
-	var out strings.Builder
-	for i, name := range names {
-		if i > 0 {
-			out.WriteString("/")
-		}
-		out.WriteString(name)
-	}
-	return actors.Name(out.String())
+	return actors.Name(strings.Join(names, "/"))
 }
 
 // SystemConfig returns the actor system settings for a node. Message quarantine is off by default

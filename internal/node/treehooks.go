@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"hash/fnv"
+	"reflect"
 	"sync"
 	"time"
 
@@ -30,52 +31,28 @@ func (n *Node) logFailure(e supervision.End) {
 // combineEvents returns hooks that call a and then b, skipping nil hooks.
 func combineEvents(a, b supervision.Events) supervision.Events {
 	return supervision.Events{
-		Decision: both2(a.Decision, b.Decision), Ended: both1(a.Ended, b.Ended), Ready: both3(a.Ready, b.Ready), Stopped: both3(a.Stopped, b.Stopped),
-		Held: both2(a.Held, b.Held), Escalated: both2(a.Escalated, b.Escalated), GaveUp: both2(a.GaveUp, b.GaveUp),
-		Zombie: both3(a.Zombie, b.Zombie), Late: both2(a.Late, b.Late), Phase: both4(a.Phase, b.Phase),
-		Unstopped: both1(a.Unstopped, b.Unstopped), JournalDropped: both1(a.JournalDropped, b.JournalDropped),
-		JournalDead: both1(a.JournalDead, b.JournalDead),
+		Decision: chain(a.Decision, b.Decision), Ended: chain(a.Ended, b.Ended), Ready: chain(a.Ready, b.Ready), Stopped: chain(a.Stopped, b.Stopped),
+		Held: chain(a.Held, b.Held), Escalated: chain(a.Escalated, b.Escalated), GaveUp: chain(a.GaveUp, b.GaveUp),
+		Zombie: chain(a.Zombie, b.Zombie), Late: chain(a.Late, b.Late), Phase: chain(a.Phase, b.Phase),
+		Unstopped: chain(a.Unstopped, b.Unstopped), JournalDropped: chain(a.JournalDropped, b.JournalDropped),
+		JournalDead: chain(a.JournalDead, b.JournalDead),
 	}
 }
 
-func both1[A any](f, g func(A)) func(A) {
-	if f == nil {
+// chain returns a hook that calls f and then g, either of which may be nil. F must be a function
+// type. Supervision events are rare, so the cost of reflection does not matter.
+func chain[F any](f, g F) F {
+	first, second := reflect.ValueOf(f), reflect.ValueOf(g)
+	if first.IsNil() {
 		return g
 	}
-	if g == nil {
+	if second.IsNil() {
 		return f
 	}
-	return func(a A) { f(a); g(a) }
-}
-
-func both2[A, B any](f, g func(A, B)) func(A, B) {
-	if f == nil {
-		return g
-	}
-	if g == nil {
-		return f
-	}
-	return func(a A, b B) { f(a, b); g(a, b) }
-}
-
-func both3[A, B, C any](f, g func(A, B, C)) func(A, B, C) {
-	if f == nil {
-		return g
-	}
-	if g == nil {
-		return f
-	}
-	return func(a A, b B, c C) { f(a, b, c); g(a, b, c) }
-}
-
-func both4[A, B, C, D any](f, g func(A, B, C, D)) func(A, B, C, D) {
-	if f == nil {
-		return g
-	}
-	if g == nil {
-		return f
-	}
-	return func(a A, b B, c C, d D) { f(a, b, c, d); g(a, b, c, d) }
+	return reflect.MakeFunc(first.Type(), func(args []reflect.Value) []reflect.Value {
+		first.Call(args)
+		return second.Call(args)
+	}).Interface().(F)
 }
 
 // gateDependencies lists the children that trading requires, with the reason reported while each is

@@ -1,6 +1,7 @@
 package nodeplan
 
 import (
+	"cmp"
 	"runtime/debug"
 	"strings"
 )
@@ -18,8 +19,5 @@ func Build() string {
 			out.WriteString(" " + s.Value)
 		}
 	}
-	if out.String() == "" {
-		return "(devel)"
-	}
-	return out.String()
+	return cmp.Or(out.String(), "(devel)")
 }

@@ -139,24 +139,14 @@ func (p *Plan) Standalone() {
 
 // Owns reports whether the node is the home of an account or a standby for it.
 func (p *Plan) Owns(a market.Account) bool {
-	for _, own := range p.Accounts {
-		if own.Account == a {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.Accounts, func(own AccountPlan) bool { return own.Account == a })
 }
 
 // own returns the entitlements of this node's accounts. Any other would create a gate that never
 // opens and make the node report itself closed.
 func (p *Plan) own(all []risk.Entitlement) []risk.Entitlement {
-	out := []risk.Entitlement{}
-	for _, e := range all {
-		if p.Owns(e.Account) {
-			out = append(out, e)
-		}
-	}
-	return out
+	out := append([]risk.Entitlement{}, all...)
+	return slices.DeleteFunc(out, func(e risk.Entitlement) bool { return !p.Owns(e.Account) })
 }
 
 func strategyPlan(f *config.File, s config.Strategy, contracts []market.Contract, defs strategy.Defs) StrategyPlan {

@@ -1,6 +1,7 @@
 package simserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -110,9 +111,7 @@ func (v *Venue) open(ctx context.Context) (err error) {
 	if err := free(ctx, file.FIX.Listen); err != nil {
 		return err
 	}
-	if v.cfg.Ledger == "" {
-		v.cfg.Ledger = v.within(file.Ledger.File)
-	}
+	v.cfg.Ledger = cmp.Or(v.cfg.Ledger, v.within(file.Ledger.File))
 	if v.day, err = openDay(filepath.Join(data, "day"), v.cfg.Ledger, now); err != nil {
 		return err
 	}

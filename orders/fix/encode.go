@@ -1,6 +1,7 @@
 package fix
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -94,9 +95,7 @@ func encodeCancel(c *orders.Cancel, now market.Timestamp) *quickfix.Message {
 	m := message(fix44.MsgOrderCancelRequest)
 	m.Body.SetString(fix44.ClOrdID, string(c.ID))
 	orig := string(c.Orig)
-	if orig == "" {
-		orig = fix44.None
-	}
+	orig = cmp.Or(orig, fix44.None)
 	m.Body.SetString(fix44.OrigClOrdID, orig)
 	setOptional(m, fix44.OrderID, c.OrderID)
 	setOptional(m, fix44.Account, c.Account)
@@ -134,9 +133,7 @@ func encodeQuestion(q *orders.Question, id string, now market.Timestamp) *quickf
 	}
 	m := message(fix44.MsgOrderStatusRequest)
 	clOrdID := string(q.ID)
-	if clOrdID == "" {
-		clOrdID = fix44.None
-	}
+	clOrdID = cmp.Or(clOrdID, fix44.None)
 	m.Body.SetString(fix44.ClOrdID, clOrdID)
 	setOptional(m, fix44.OrderID, q.OrderID)
 	setOptional(m, fix44.Account, q.Account)

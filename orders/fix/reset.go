@@ -1,6 +1,7 @@
 package fix
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
@@ -105,9 +106,7 @@ func (e *Engine) ResetSequence(cause string) {
 }
 
 func (e *Engine) requestReset(cause string) {
-	if cause == "" {
-		cause = "unspecified"
-	}
+	cause = cmp.Or(cause, "unspecified")
 	e.cfg.Log.Info("FIX sequence reset requested", "event", "sequence", "session", e.Session(), "cause", cause)
 	e.resetter.request(cause, e.cfg.Now().Wall)
 	e.halted.Store(nil)

@@ -3,6 +3,7 @@
 package risktest
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -86,9 +87,7 @@ func WideLimits() []risk.Limit {
 	for _, scope := range []string{"*/*/*", "+/*/*", "+/+/*", "+/+/+", "+/*/+", "*/*/+"} {
 		for _, m := range risk.Measures() {
 			value := wide[m]
-			if value == "" {
-				value = "1000000000"
-			}
+			value = cmp.Or(value, "1000000000")
 			l, err := risk.ParseLimit(scope, m.String(), value)
 			if err == nil && m != risk.SoftOrderQty {
 				out = append(out, l)

@@ -1,6 +1,7 @@
 package strategytest
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -186,9 +187,7 @@ func (m *scriptBuilder) trade(c market.Contract, p market.Price, q market.Qty) e
 
 // atOnce gives the next step the same time as the previous one, unless a wait is pending.
 func (m *scriptBuilder) atOnce() {
-	if m.wait == 0 {
-		m.wait = -lineInterval
-	}
+	m.wait = cmp.Or(m.wait, -lineInterval)
 }
 
 // quote emits the removed levels, the new levels and then the top of the book.

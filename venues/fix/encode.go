@@ -1,6 +1,7 @@
 package fix
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 
@@ -89,10 +90,7 @@ func setOptional[V ~string](m *quickfix.Message, tag quickfix.Tag, v V) {
 }
 
 func orNone[V ~string](v V) string {
-	if v == "" {
-		return fix44.None
-	}
-	return string(v)
+	return cmp.Or(string(v), fix44.None)
 }
 
 func status(s sim.OrdStatus) string {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -69,12 +70,8 @@ func (e *Engine) correct(in Correct) error {
 	}
 	c := e.symbols[x.order.sym].c
 	qty, px := in.Qty, in.Price
-	if qty == 0 {
-		qty = x.qty
-	}
-	if px == 0 {
-		px = x.px
-	}
+	qty = cmp.Or(qty, x.qty)
+	px = cmp.Or(px, x.px)
 	if qty < 0 || px < 0 || !c.OnLot(qty) || !c.OnTick(px) || (qty == x.qty && px == x.px) {
 		return fmt.Errorf("%w: correction to %v at %v must differ from %v at %v and fit lot size %v and tick size %v", ErrOperation, qty, px, x.qty, x.px, c.Lot, c.Tick)
 	}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -135,12 +136,8 @@ func (e *Engine) restate(in Restate) error {
 	}
 	c := e.symbols[o.sym].c
 	qty, px := in.Qty, in.Price
-	if qty == 0 {
-		qty = o.qty
-	}
-	if px == 0 {
-		px = o.px
-	}
+	qty = cmp.Or(qty, o.qty)
+	px = cmp.Or(px, o.px)
 	switch {
 	case qty < o.cum || !c.OnLot(qty):
 		return fmt.Errorf("%w: quantity %v, want at least the executed %v and a multiple of %v", ErrOperation, qty, o.cum, c.Lot)

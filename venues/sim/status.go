@@ -1,6 +1,9 @@
 package sim
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // OrdStatus is the order status in a report (FIX tag 39). The zero value is invalid.
 type OrdStatus uint8
@@ -89,11 +92,9 @@ func marshalToken[E ~uint8](words []string, e E, name string) ([]byte, error) {
 }
 
 func unmarshalToken[E ~uint8](words []string, e *E, b []byte, name string) error {
-	for i, w := range words {
-		if w != "" && w == string(b) {
-			*e = E(i)
-			return nil
-		}
+	if i := slices.Index(words, string(b)); i >= 0 && len(b) > 0 {
+		*e = E(i)
+		return nil
 	}
 	return fmt.Errorf("%s %q: want one of %v", name, b, words[1:])
 }

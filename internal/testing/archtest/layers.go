@@ -1,6 +1,7 @@
 package archtest
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -84,9 +85,7 @@ func Layers(m *Module) []Violation {
 				continue
 			}
 			to := strings.TrimPrefix(target, "/")
-			if to == "" {
-				to = "."
-			}
+			to = cmp.Or(to, ".")
 			if why := wrongWay(pkg, from, to); why != "" {
 				out = append(out, Violation{f.Name, why})
 			}

@@ -9,8 +9,9 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
+	"maps"
 	"path"
-	"sort"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -86,12 +87,7 @@ func (m *Module) add(fsys fs.FS, name string) error {
 
 // Each calls visit for every file in a fixed order.
 func (m *Module) Each(visit func(pkg string, f File)) {
-	pkgs := make([]string, 0, len(m.Packages))
-	for pkg := range m.Packages {
-		pkgs = append(pkgs, pkg)
-	}
-	sort.Strings(pkgs)
-	for _, pkg := range pkgs {
+	for _, pkg := range slices.Sorted(maps.Keys(m.Packages)) {
 		for _, f := range m.Packages[pkg] {
 			visit(pkg, f)
 		}

@@ -3,6 +3,7 @@ package archtest
 import (
 	"fmt"
 	"go/ast"
+	"slices"
 	"strings"
 )
 
@@ -45,12 +46,7 @@ func Owners(m *Module) []Violation {
 }
 
 func anyInside(pkg string, dirs []string) bool {
-	for _, d := range dirs {
-		if pkg == d || d != "." && inside(pkg, d) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(dirs, func(d string) bool { return pkg == d || d != "." && inside(pkg, d) })
 }
 
 // Signatures reports exported declarations that expose a type of a dependency listed in owners.

@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -225,8 +226,5 @@ func (r *Resolved) Add(o Resolved) {
 
 // idOf formats an order ID for a finding.
 func idOf(id market.ClOrdID) string {
-	if id == "" {
-		return "no order"
-	}
-	return string(id)
+	return cmp.Or(string(id), "no order")
 }
