@@ -34,8 +34,9 @@ const (
 	ExitInterrupted  = cli.ExitInterrupted  // 130: interrupted by a signal
 )
 
-// Strategy defines a named strategy for [Main] or [Run]. The function fresh is called each time the
-// strategy starts or restarts, and must return a new value that holds the default parameters.
+// Strategy defines a named strategy for [Main] or [Run]. The second argument is the strategy's
+// constructor. It is called each time the strategy starts or restarts, and must return a new value
+// that holds the default parameters.
 func Strategy[T any](name string, fresh func() T) strategy.Def { return strategy.Define(name, fresh) }
 
 // Main runs the command in os.Args and exits with its status. Config files and flags can refer to

@@ -21,7 +21,7 @@ import (
 // System.
 type Name string
 
-// Epoch numbers the incarnations (runs) of one Name, starting at 1. Epochs are never reused, and 0
+// Epoch numbers the successive runs of a named actor, starting at 1. Epochs are never reused, and 0
 // means none. Once a System has evicted old names (see System.Boxes), new names start above the
 // highest evicted epoch, unless the caller assigns epochs itself, as supervisors do.
 type Epoch uint64
@@ -65,7 +65,7 @@ var (
 	// ErrExpired means that a message's deadline passed or an ask timed out.
 	ErrExpired = mailbox.ErrExpired
 	// ErrFenced means that the incarnation has ended or was abandoned.
-	ErrFenced = errors.New("actors: fenced")
+	ErrFenced = errors.New("actors: actor has ended or was replaced")
 	// ErrNotReady means that the incarnation is still starting and must not cause external side
 	// effects.
 	ErrNotReady = errors.New("actors: not ready")
@@ -129,8 +129,8 @@ func reasonOf(err error) Reason {
 	return ReasonError
 }
 
-// Exit reports that one part of an incarnation, either its actor or a Run function, has ended. Each
-// part produces exactly one Exit, except as described for Late.
+// Exit is the notification that an actor, or a worker function started by [Life.Run], has ended.
+// Each produces exactly one Exit, except as described for the Late field.
 type Exit struct {
 	Name  Name
 	Epoch Epoch

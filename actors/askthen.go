@@ -3,9 +3,9 @@ package actors
 import "time"
 
 // AskThen is the non-blocking form of Ask for use in handlers. The result, either the reply or one
-// of Ask's errors, is delivered to this actor exactly once, in order on its Reports lane. wrap
-// converts the result to a message just before it is handled. The request fails with ErrExpired at
-// the deadline; a zero deadline means Config.AskMax from now.
+// of Ask's errors, is delivered to this actor exactly once, in order in the [mailbox.Reports] queue
+// of its mailbox. The wrap function converts the result to a message just before it is handled. The
+// request fails with ErrExpired at the deadline; a zero deadline means Config.AskMax from now.
 //
 // If AskThen returns an error, nothing was sent and no result follows. It returns the errors of
 // Tell, and ErrFull if this actor already has 1,024 open requests. Results still pending when the

@@ -31,16 +31,18 @@ func (c *Context[M]) mayAct() bool {
 	return false
 }
 
-// Self returns a reference to this incarnation.
+// Self returns a reference for sending messages to this actor. It stops working when the actor ends
+// or restarts.
 func (c *Context[M]) Self() Ref[M] { return Ref[M]{in: c.in} }
 
 // Name returns the actor's name.
 func (c *Context[M]) Name() Name { return c.in.life.name }
 
-// Epoch returns the number of this incarnation.
+// Epoch returns the number of the actor's current run, which increases with each restart.
 func (c *Context[M]) Epoch() Epoch { return c.in.life.epoch }
 
-// Fence returns the Fence to check before causing an external side effect.
+// Fence returns a guard whose Check method fails until this actor is ready, and again once it has
+// ended or been replaced. Check it before any external side effect, such as sending an order.
 func (c *Context[M]) Fence() Fence { return c.in.life.Fence() }
 
 // System returns the system that runs the actor.
@@ -61,7 +63,7 @@ func (c *Context[M]) Now() time.Time {
 // Fresh reads the clock, bypassing the cache used by Now.
 func (c *Context[M]) Fresh() time.Time { return c.in.sys.clock.Now() }
 
-// Instant returns Now in nanoseconds on the system's monotonic clock.
+// Instant returns the time of [Context.Now] in nanoseconds on the system's monotonic clock.
 func (c *Context[M]) Instant() int64 {
 	if v := c.in.sys.virtual; v != nil {
 		return v.instant()
@@ -80,7 +82,7 @@ func (c *Context[M]) Coalesced() mailbox.Coalesced {
 // Context returns a context that is cancelled when the actor is asked to stop or ends.
 func (c *Context[M]) Context() context.Context { return c.in.life.ctx }
 
-// Log returns a logger with the actor's name and epoch as attributes.
+// Log returns a logger with the actor's name and run number ([Epoch]) as attributes.
 func (c *Context[M]) Log() *slog.Logger {
 	if c.in.log == nil {
 		c.in.log = c.in.life.logger()
@@ -93,9 +95,9 @@ func (l *Life) logger() *slog.Logger {
 }
 
 // After delivers m to this actor once, after d. It replaces any timer with the same key, which must
-// be comparable. Timer messages need no mailbox capacity: they are delivered ahead of their own
-// lane but after higher-priority lanes. A cancelled or replaced timer is never delivered, and all
-// timers stop when the actor ends.
+// be comparable. Timer messages need no mailbox capacity: they are delivered ahead of queued
+// messages of the same priority but after those of higher priority. A cancelled or replaced timer
+// is never delivered, and all timers stop when the actor ends.
 func (c *Context[M]) After(key any, d time.Duration, m M) {
 	if c.mayAct() {
 		c.in.ticks.set(c.in, key, d, 0, m)

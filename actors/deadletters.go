@@ -29,7 +29,8 @@ type DeadLetter struct {
 	Age time.Duration
 }
 
-// DeadCount is the key of the map returned by System.DeadCounts.
+// DeadCount is the key by which [System.DeadCounts] groups its totals of dead letters, the messages
+// that were accepted but never handled.
 type DeadCount struct {
 	Class  Class
 	Reason mailbox.Reason

@@ -27,7 +27,8 @@ func (r Ref[M]) TellBy(m M, deadline time.Time) error {
 	return r.in.tell(r.in.dated(m, deadline))
 }
 
-// TellBy calls Ref.TellBy on the current incarnation.
+// TellBy sends m with a deadline to the actor that currently runs under this name. See
+// [Ref.TellBy].
 func (a Address[M]) TellBy(m M, deadline time.Time) error {
 	in, err := a.resolve()
 	if err != nil {

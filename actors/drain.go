@@ -2,13 +2,13 @@ package actors
 
 // StopAfterQueue lets an actor drain its mailbox and then stops it like StopActor. It works even if
 // the mailbox is full. Further Tell calls return ErrClosed, and messages left in the stash become
-// dead letters. It returns ErrFenced if the incarnation is not running.
+// dead letters. It returns ErrFenced if the incarnation (one run of an actor) is not running.
 func (s *System) StopAfterQueue(n Name, epoch Epoch) error {
 	return s.with(n, epoch, (*Life).StopAfterQueue)
 }
 
-// StopAfterQueue calls Stop once the actor has drained its mailbox, or immediately if there is no
-// actor. Run functions continue until then.
+// StopAfterQueue calls [Life.Stop] once the actor has drained its mailbox, or immediately if there
+// is no actor. Worker functions started by [Life.Run] continue until then.
 func (l *Life) StopAfterQueue() {
 	l.mu.Lock()
 	actor := l.actor

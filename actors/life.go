@@ -11,7 +11,7 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// Fence reports whether an incarnation may cause external side effects, such as sending an order.
+// Fence is a guard that an actor checks before an external side effect, such as sending an order.
 // It keeps a replaced actor from acting alongside its successor. Copies share state and are safe
 // for concurrent use. The zero value always reports ErrFenced.
 type Fence struct{ state *atomic.Uint32 }
@@ -22,8 +22,8 @@ const (
 	fenced
 )
 
-// Check returns ErrNotReady before the incarnation is ready, ErrFenced after it has ended, and nil
-// otherwise. It costs one atomic load; call it immediately before the side effect.
+// Check returns ErrNotReady before the guarded actor is ready, ErrFenced after it has ended, and
+// nil otherwise. It costs one atomic load; call it immediately before the side effect.
 func (f Fence) Check() error {
 	if f.state == nil {
 		return ErrFenced
@@ -38,7 +38,7 @@ func (f Fence) Check() error {
 	}
 }
 
-// StartOptions configures an incarnation for System.Begin.
+// StartOptions configures an incarnation (one run of an actor) for System.Begin.
 type StartOptions struct {
 	Name Name
 	// Epoch must be greater than the name's last known epoch. Zero selects the next one.
@@ -50,9 +50,10 @@ type StartOptions struct {
 	Watchdog time.Duration
 }
 
-// Life is one incarnation (run) of a named actor. It owns a Fence, a context and a set of parts: at
-// most one actor and any number of Run functions. Supervisors create and end it explicitly;
-// otherwise Spawn creates one that ends with its last part. It is safe for concurrent use.
+// Life is one incarnation (run) of a named actor. It owns a [Fence] that guards its side effects, a
+// context and a set of parts: at most one actor and any number of worker functions started by
+// [Life.Run]. Supervisors create and end it explicitly; otherwise Spawn creates one that ends with
+// its last part. It is safe for concurrent use.
 type Life struct {
 	sys      *System
 	entry    *entry
@@ -86,10 +87,10 @@ type Life struct {
 	begun     int // total parts started
 }
 
-// Begin reserves a name and creates an empty incarnation for it. Tell returns ErrSuspended until an
-// actor is spawned and opened, and the fence returns ErrNotReady until Ready. The incarnation lasts
-// until End, Abandon, Kill or system shutdown. Begin can fail with ErrConfig, ErrNameTaken,
-// ErrEpoch or ErrStopped.
+// Begin reserves a name and creates a [Life] for it: one run of an actor, with nothing started yet.
+// Tell returns ErrSuspended until an actor is spawned and opened, and [Fence.Check] returns
+// ErrNotReady until [Life.Ready] is called. The run lasts until End, Abandon, Kill or system
+// shutdown. Begin can fail with ErrConfig, ErrNameTaken, ErrEpoch or ErrStopped.
 func (s *System) Begin(b StartOptions) (*Life, error) { return s.begin(b, false) }
 
 func (s *System) begin(b StartOptions, auto bool) (*Life, error) {
@@ -141,16 +142,19 @@ func (s *System) begin(b StartOptions, auto bool) (*Life, error) {
 // Name returns the actor name.
 func (l *Life) Name() Name { return l.name }
 
-// Epoch returns the number of this incarnation.
+// Epoch returns the number of this run of the actor, which increases with each restart.
 func (l *Life) Epoch() Epoch { return l.epoch }
 
-// Fence returns the Fence to check before causing an external side effect.
+// Fence returns a guard whose Check method succeeds only between [Life.Ready] and the end of this
+// run of the actor. Check it before any external side effect, such as sending an order.
 func (l *Life) Fence() Fence { return Fence{state: &l.fence} }
 
-// Context returns a context that is cancelled when the incarnation is asked to stop or ends.
+// Context returns a context that is cancelled when the incarnation (one run of an actor) is asked
+// to stop or ends.
 func (l *Life) Context() context.Context { return l.ctx }
 
-// Open lets the actor's mailbox accept messages as soon as Starting has returned.
+// Open lets the actor's mailbox accept messages as soon as the actor's Starting method has
+// returned.
 func (l *Life) Open() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -160,25 +164,29 @@ func (l *Life) Open() {
 	}
 }
 
-// Ready makes Fence.Check succeed, unless the incarnation has already ended.
+// Ready allows the actor to cause external side effects, by making [Fence.Check] succeed. It has no
+// effect if this run of the actor has already ended.
 func (l *Life) Ready() { l.fence.CompareAndSwap(fenceNotReady, fenceReady) }
 
-// Parts returns the number of parts (the actor and Run functions) that are still running.
+// Parts returns how many of l's tasks are still running, counting the actor and each worker
+// function started by [Life.Run].
 func (l *Life) Parts() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.left
 }
 
-// Begun returns the total number of parts started. This is the number of Exits to expect, not
-// counting those with ReasonHung.
+// Begun returns how many tasks l has ever started, counting the actor and each worker function
+// started by [Life.Run]. This is the number of [Exit] notifications to expect, not counting those
+// with ReasonHung.
 func (l *Life) Begun() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.begun
 }
 
-// Abandoned reports whether the incarnation was abandoned while parts were still running.
+// Abandoned reports whether the system gave up waiting for this run of the actor while its handler
+// or worker functions were still running. See [Life.Abandon].
 func (l *Life) Abandoned() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -186,8 +194,8 @@ func (l *Life) Abandoned() bool {
 }
 
 // Stop requests a graceful shutdown. It cancels the context and stops the actor ahead of any queued
-// messages, calling Stopping. Each part reports an Exit; an incarnation without parts remains until
-// End. Stop is idempotent.
+// messages, calling its Stopping method. The actor and each worker function report an [Exit]; a
+// Life that has neither remains until [Life.End]. Stop is idempotent.
 func (l *Life) Stop() {
 	l.mu.Lock()
 	if l.stopping || l.ended {
@@ -206,8 +214,9 @@ func (l *Life) Stop() {
 	}
 }
 
-// Kill fences the incarnation and closes its mailbox immediately, without calling Stopping. Each
-// part still reports an Exit when it ends.
+// Kill immediately closes the actor's mailbox and makes [Fence.Check] fail, which blocks its side
+// effects. The actor's Stopping method is not called. The actor and each worker function still
+// report an [Exit] when they end.
 func (l *Life) Kill() {
 	l.fence.Store(fenced)
 	l.mu.Lock()
@@ -228,8 +237,9 @@ func (l *Life) Kill() {
 	}
 }
 
-// End fences the incarnation, frees its name and abandons any running parts. Set again if the name
-// will be restarted: Tell then returns ErrSuspended instead of ErrUnknown.
+// End finishes this run of the actor: it makes [Fence.Check] fail, frees the name and stops waiting
+// for any code that is still running. Pass true if the actor will be restarted, so that senders get
+// [ErrSuspended] instead of [ErrUnknown].
 func (l *Life) End(again bool) {
 	l.mu.Lock()
 	left := l.left
@@ -242,9 +252,9 @@ func (l *Life) End(again bool) {
 	l.entry.expect(again)
 }
 
-// Abandon gives up on the incarnation without waiting for it to exit. It is fenced, queued messages
-// become dead letters, and the name is freed for a restart. Parts that end afterwards report an
-// Exit with Late set.
+// Abandon gives up on this run of the actor without waiting for it to exit. [Fence.Check] fails
+// from then on, queued messages become dead letters, and the name is freed for a restart. If the
+// actor or a worker function ends later, its [Exit] has the Late field set.
 func (l *Life) Abandon() {
 	l.mu.Lock()
 	if l.ended {
@@ -401,7 +411,8 @@ func (s *System) isStopping() bool {
 	return s.stopping
 }
 
-// Zombie describes an abandoned incarnation that is still running.
+// Zombie describes an actor that the system has given up on, for example after a hang, but whose
+// code is still running.
 type Zombie struct {
 	Name  Name
 	Epoch Epoch
@@ -409,7 +420,8 @@ type Zombie struct {
 	Parts []string
 }
 
-// Zombies returns a new slice of the abandoned incarnations that are still running, oldest first.
+// Zombies returns a new slice of the actors that the system has given up on but whose code is still
+// running, oldest first.
 func (s *System) Zombies() []Zombie {
 	s.mu.Lock()
 	lives := slices.Clone(s.zombies)

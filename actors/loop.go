@@ -41,7 +41,7 @@ type Loop struct {
 
 type loopCounts struct{ turns, parks, looks, hits atomic.Uint64 }
 
-// LoopConfig describes a loop.
+// LoopConfig configures a [Loop], a goroutine dedicated to a group of latency-sensitive actors.
 type LoopConfig struct {
 	// Name labels the loop in LoopStats.
 	Name string
@@ -51,8 +51,9 @@ type LoopConfig struct {
 	Thread bool
 }
 
-// NewLoop creates a loop. It returns ErrNoSpareCore if Spin is requested and no CPU core is spare,
-// ErrConfig for an invalid Wait, and ErrStopped after shutdown.
+// NewLoop creates a [Loop], a goroutine dedicated to a group of actors. It returns ErrNoSpareCore
+// if busy-waiting ([Spin]) is requested and no CPU core is spare, ErrConfig for an invalid wait
+// strategy, and ErrStopped after shutdown.
 func (s *System) NewLoop(cfg LoopConfig) (*Loop, error) {
 	l := &Loop{
 		sys: s, name: cfg.Name, thread: cfg.Thread,

@@ -21,26 +21,32 @@ func WithBox(c mailbox.Config) Option { return Option{name: "WithBox", box: &c} 
 // WithPlace selects the goroutine that runs the actor.
 func WithPlace(p Place) Option { return Option{name: "WithPlace", place: &p} }
 
-// WithRecorder sets the size of the flight recorder. See Spec.Recorder.
+// WithRecorder sets how many recent messages the actor's flight recorder keeps for debugging. See
+// Spec.Recorder.
 func WithRecorder(n int) Option { return Option{name: "WithRecorder", recorder: &n} }
 
-// WithLane sets the function that selects a message's lane. M must be the actor's message type.
+// WithLane sets the function that selects the mailbox priority queue for each message. M must be
+// the actor's message type.
 func WithLane[M any](f func(M) mailbox.Lane) Option {
 	return Option{name: "WithLane", set: func(sp *Spec[M]) { sp.Lane = f }}
 }
 
-// WithKey sets the key that deduplicates Control messages. M must be the actor's message type.
+// WithKey sets the function whose result identifies duplicate messages in the top-priority
+// [mailbox.Control] queue. M must be the actor's message type.
 func WithKey[M any](f func(M) any) Option {
 	return Option{name: "WithKey", set: func(sp *Spec[M]) { sp.Key = f }}
 }
 
-// WithConflation sets Spec.Describe and Spec.GapOf for a conflating lane. M must be the actor's
-// message type.
+// WithConflation sets the functions that a mailbox needs to replace queued updates with newer ones:
+// describe classifies each message, and gapOf builds the message that reports lost updates. See
+// [Spec.Describe] and [Spec.GapOf]. M must be the actor's message type.
 func WithConflation[M any](describe func(M) mailbox.Description, gapOf func(k mailbox.Key, from, to uint64) M) Option {
 	return Option{name: "WithConflation", set: func(sp *Spec[M]) { sp.Describe, sp.GapOf = describe, gapOf }}
 }
 
-// WithQuarantine sets Spec.PoisonAfter and Spec.Fingerprint. M must be the actor's message type.
+// WithQuarantine withholds messages that repeatedly crash the actor. The first argument is the
+// failure threshold ([Spec.PoisonAfter]), and fingerprint returns a hash that identifies equivalent
+// messages. M must be the actor's message type.
 func WithQuarantine[M any](after int, fingerprint func(M) uint64) Option {
 	return Option{name: "WithQuarantine", set: func(sp *Spec[M]) { sp.PoisonAfter, sp.Fingerprint = after, fingerprint }}
 }

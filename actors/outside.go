@@ -7,15 +7,17 @@ import (
 	"time"
 )
 
-// Outside is a Run function's handle to the system, as Context is for a handler. It is valid only
-// on the function's goroutine, until it returns. Blocking calls return ErrFenced once the
-// incarnation is abandoned, and ErrInActor on the zero value.
+// Outside is the handle through which a worker function started by [Life.Run] reads the clock,
+// waits and sends messages. It is valid only on the function's goroutine, until it returns.
+// Blocking calls return ErrFenced once the system has given up on the worker, and ErrInActor on the
+// zero value.
 type Outside struct{ w *work }
 
-// Name returns the name of the incarnation.
+// Name returns the name of the actor that this worker function belongs to.
 func (o Outside) Name() Name { return o.w.life.name }
 
-// Epoch returns the number of the incarnation.
+// Epoch returns the run number of the actor that this worker function belongs to. It increases with
+// each restart.
 func (o Outside) Epoch() Epoch { return o.w.life.epoch }
 
 // Now returns the current time.
@@ -24,21 +26,25 @@ func (o Outside) Now() time.Time { return o.w.sys.clock.Now() }
 // Instant returns the system's monotonic time in nanoseconds.
 func (o Outside) Instant() int64 { return o.w.sys.clock.instant() }
 
-// System returns the system that runs the function.
+// System returns the system that runs this worker function.
 func (o Outside) System() *System { return o.w.sys }
 
-// Fence returns the Fence to check before causing an external side effect.
+// Fence returns a guard whose Check method fails until this worker's actor is ready, and again once
+// it has ended or been replaced. Check it before any external side effect, such as sending an
+// order.
 func (o Outside) Fence() Fence { return o.w.life.Fence() }
 
-// Log returns a logger with the actor name, epoch and function label as attributes.
+// Log returns a logger with the actor name, its run number and the worker function's label as
+// attributes.
 func (o Outside) Log() *slog.Logger { return o.w.life.logger().With(slog.String("part", o.w.label)) }
 
-// Beat resets the watchdog. It is not needed while the function is waiting through its Outside.
+// Beat sends a heartbeat to the watchdog, so that this worker function is not treated as hung. It
+// is not needed while the function is blocked in a call that uses o, such as [Outside.Until].
 func (o Outside) Beat() { o.w.beats.Add(1) }
 
 // Until sleeps until t. It returns early with the cause of ctx, or with ErrFenced if the
-// incarnation ends. Under deterministic dispatch, cancel ctx only from a handler or by stopping the
-// incarnation.
+// incarnation (one run of an actor) ends. Under deterministic dispatch, cancel ctx only from a
+// handler or by stopping the incarnation.
 func (o Outside) Until(ctx context.Context, t time.Time) error {
 	if o.w == nil {
 		return ErrInActor
@@ -79,9 +85,10 @@ func (w *work) expire(*timer, int64) func() {
 	return nil
 }
 
-// OfferWait sends m from a Run function, waiting in FIFO order while the lane is full. The lane
-// must have the Block policy, or it returns mailbox.ErrPolicy. It can also return the errors of
-// Tell, the cause of ctx, or ErrFenced if the caller's incarnation is abandoned.
+// OfferWait sends m from a worker function started by [Life.Run], waiting in FIFO order while the
+// recipient's mailbox queue is full. That queue must have the Block policy, or it returns
+// mailbox.ErrPolicy. It can also return the errors of Tell, the cause of ctx, or ErrFenced if the
+// system has given up on the caller.
 func OfferWait[M any](ctx context.Context, out Outside, to Recipient[M], m M) error {
 	if out.w == nil {
 		return ErrInActor

@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// Pipe is a bounded queue from handlers to one Run function. Create it with NewPipe. Offer is safe
-// for concurrent use.
+// Pipe is a bounded queue that carries values from message handlers to one worker function started
+// by [Life.Run]. Create it with NewPipe. Offer is safe for concurrent use.
 type Pipe[T any] struct {
 	mu      sync.Mutex
 	buf     []T
@@ -50,7 +50,7 @@ func (p *Pipe[T]) Len() int {
 
 // Next returns the oldest value, waiting if the pipe is empty. The wait can end with the cause of
 // ctx or ErrFenced. Queued values are returned even after ctx ends, so the reader can drain the
-// pipe. Each value resets the watchdog. Only one Run function may read at a time.
+// pipe. Each value resets the watchdog. Only one worker function may read at a time.
 func (p *Pipe[T]) Next(ctx context.Context, out Outside) (T, error) {
 	var none T
 	if out.w == nil {

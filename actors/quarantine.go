@@ -176,7 +176,8 @@ func (q *quarantine) forget(e *entry) {
 	e.suspects = nil
 }
 
-// Quarantine returns a new slice of the quarantined messages, oldest first.
+// Quarantine returns a new slice of the messages withheld for repeatedly crashing their actors,
+// oldest first.
 func (s *System) Quarantine() []Parked {
 	q := &s.quarantine
 	q.mu.Lock()
@@ -188,8 +189,9 @@ func (s *System) Quarantine() []Parked {
 	return out
 }
 
-// Release redelivers a quarantined message and clears the failure history of its fingerprint. It
-// returns ErrUnknown for an unknown ID. If sending fails, the message stays in quarantine.
+// Release redelivers a message that was quarantined for repeatedly crashing its actor, and clears
+// the failure history of equivalent messages. It returns ErrUnknown for an unknown ID. If sending
+// fails, the message stays in quarantine.
 func (s *System) Release(id uint64) error {
 	p := s.quarantine.take(id)
 	if p == nil {
@@ -204,9 +206,9 @@ func (s *System) Release(id uint64) error {
 	return nil
 }
 
-// Discard turns a quarantined message into a dead letter. Its fingerprint stays blocked. It returns
-// ErrUnknown for an unknown ID, and mailbox.ErrPolicy for a Reports message, which can only be
-// released.
+// Discard turns a quarantined message into a dead letter. Equivalent messages, those with the same
+// fingerprint, stay blocked. It returns ErrUnknown for an unknown ID, and mailbox.ErrPolicy for a
+// message from the lossless [mailbox.Reports] queue, which can only be released.
 func (s *System) Discard(id uint64) error {
 	p := s.quarantine.take(id)
 	switch {

@@ -13,13 +13,14 @@ import (
 // recorded is the default size of the flight recorder, in messages.
 const recorded = 64
 
-// NoRecorder is the Spec.Recorder value that disables the flight recorder.
+// NoRecorder is the Spec.Recorder value that disables an actor's flight recorder, its buffer of
+// recent messages.
 const NoRecorder = -1
 
 // Outcome is the result of handling a recorded message.
 type Outcome uint8
 
-// Possible outcomes.
+// The possible results of handling a recorded message.
 const (
 	InHand  Outcome = iota // the handler is still running
 	Handled                // the handler returned nil or ErrDone
@@ -231,7 +232,8 @@ func (f recorderSnapshot) records(inHand bool) []Record {
 	return out
 }
 
-// Recording is a copy of a flight recorder.
+// Recording is a copy of an actor's flight recorder, the buffer of recent messages kept for
+// debugging.
 type Recording struct {
 	Name    Name
 	Epoch   Epoch

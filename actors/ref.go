@@ -7,13 +7,13 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// Ref is a comparable reference to one incarnation of an actor. It does not follow restarts; use an
-// Address for that. Sending to the zero Ref returns ErrUnknown.
+// Ref is a comparable reference to one run of an actor. It does not follow restarts; use an Address
+// for that. Sending to the zero Ref returns ErrUnknown.
 type Ref[M any] struct{ in *incarnation[M] }
 
 // Tell queues m in the actor's mailbox. It never blocks or allocates and is safe for concurrent
 // use, including from the actor's own handler. It returns:
-//   - ErrFull if the lane is at capacity
+//   - ErrFull if the mailbox queue for m is at capacity
 //   - ErrSuspended while the actor is starting
 //   - ErrClosed while it is stopping
 //   - ErrFenced once it has ended or was abandoned
@@ -40,7 +40,8 @@ func (r Ref[M]) TellAll(ms ...M) (accepted int, err error) {
 	return len(ms), nil
 }
 
-// OfferWait calls the package-level OfferWait with r as the recipient.
+// OfferWait sends m to the actor from a worker function, waiting while the mailbox is full. See the
+// function [OfferWait] for the requirements and errors.
 func (r Ref[M]) OfferWait(ctx context.Context, out Outside, m M) error {
 	return OfferWait(ctx, out, r, m)
 }
@@ -53,7 +54,7 @@ func (r Ref[M]) Name() Name {
 	return r.in.life.name
 }
 
-// Epoch returns the number of the incarnation, or 0 for the zero Ref.
+// Epoch returns the actor's run number, which increases with each restart, or 0 for the zero Ref.
 func (r Ref[M]) Epoch() Epoch {
 	if r.in == nil {
 		return 0
@@ -120,10 +121,10 @@ type Address[M any] struct{ entry *entry }
 // Follow returns the Address of a name. The actor need not exist yet.
 func Follow[M any](s *System, n Name) Address[M] { return Address[M]{entry: s.entry(n)} }
 
-// Tell calls Ref.Tell on the current incarnation. It returns ErrUnknown if there is none,
-// ErrSuspended during a start or restart, and ErrType if the actor accepts a different message
-// type. Control messages are accepted during a supervised restart and delivered to the next
-// incarnation.
+// Tell sends m, without blocking, to the actor that currently runs under this name; see [Ref.Tell].
+// It returns ErrUnknown if there is none, ErrSuspended during a start or restart, and ErrType if
+// the actor accepts a different message type. Top-priority ([mailbox.Control]) messages are
+// accepted during a supervised restart and delivered to the restarted actor.
 func (a Address[M]) Tell(m M) error { return a.tell(envelope[M]{message: m}) }
 
 func (a Address[M]) tell(e envelope[M]) error {
@@ -142,7 +143,8 @@ func (a Address[M]) tell(e envelope[M]) error {
 	return err
 }
 
-// OfferWait calls the package-level OfferWait with a as the recipient.
+// OfferWait sends m to the actor from a worker function, waiting while the mailbox is full. See the
+// function [OfferWait] for the requirements and errors.
 func (a Address[M]) OfferWait(ctx context.Context, out Outside, m M) error {
 	return OfferWait(ctx, out, a, m)
 }
@@ -155,7 +157,8 @@ func (a Address[M]) Name() Name {
 	return a.entry.name
 }
 
-// Ref returns a reference to the current incarnation. It fails with the same errors as Tell.
+// Ref returns a reference to the actor that currently runs under this name. It fails with the same
+// errors as Tell.
 func (a Address[M]) Ref() (Ref[M], error) {
 	in, err := a.resolve()
 	return Ref[M]{in: in}, err

@@ -11,12 +11,12 @@ type Trace struct {
 func (t Trace) Sampled() bool { return t.ID != [16]byte{} }
 
 // Sender identifies the origin of a message to its receiver and in dead letters. It is a handler's
-// *Context, a Run function's Outside, or the result of Traced.
+// *Context, a worker function's [Outside], or the result of Traced.
 type Sender interface{ sending() *header }
 
-// Traced returns a Sender whose messages carry the trace t. Pass a nil from outside actors. The
-// trace propagates to messages that the receiving handler sends with TellFrom. Traced allocates, so
-// use it only for a sample of messages.
+// Traced returns a Sender whose messages carry the trace t. The first argument is the original
+// sender, or nil if the caller is not an actor. The trace propagates to messages that the receiving
+// handler sends with TellFrom. Traced allocates, so use it only for a sample of messages.
 func Traced(from Sender, t Trace) Sender {
 	s := &header{trace: t}
 	if from != nil {
@@ -45,8 +45,9 @@ func (c *Context[M]) Trace() Trace {
 	return Trace{}
 }
 
-// Sender returns the name and epoch of the current message's sender, or "" and 0 if unknown. For a
-// reply this is the actor that was asked, and for a Down it is the actor that ended.
+// Sender returns the name and run number of the current message's sender, or "" and 0 if unknown.
+// For a reply this is the actor that was asked, and for a [Down] notification it is the actor that
+// ended.
 func (c *Context[M]) Sender() (Name, Epoch) {
 	if s := c.in.item[0].Message.header; s != nil && s.from != nil {
 		return s.from.name, s.from.epoch

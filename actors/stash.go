@@ -30,10 +30,10 @@ type stashed[M any] struct {
 // Stash defers the current message until Unstash, preserving its sender, age and pending reply.
 // Stashed messages count as queued and become dead letters if the actor ends.
 //
-// Stash returns ErrFull if n messages are already stashed, and mailbox.ErrPolicy for a Control
-// message, which must not be delayed. It returns ErrNoMessage outside Receive, for a timer message,
-// reply or Down, or if the message is already stashed. After an error the message counts as
-// handled.
+// Stash returns ErrFull if n messages are already stashed, and mailbox.ErrPolicy for a top-priority
+// ([mailbox.Control]) message, which must not be delayed. It returns ErrNoMessage outside Receive,
+// for a timer message, reply or [Down] notification, or if the message is already stashed. After an
+// error the message counts as handled.
 func (c *Context[M]) Stash(n int) error {
 	in := c.in
 	item := &in.item[0]
@@ -68,7 +68,7 @@ func (c *Context[M]) Stash(n int) error {
 }
 
 // Unstash redelivers all stashed messages, oldest first, and returns their number. They are
-// delivered ahead of their own lane but after higher-priority lanes.
+// delivered ahead of queued messages of the same priority but after those of higher priority.
 func (c *Context[M]) Unstash() int {
 	if !c.mayAct() {
 		return 0

@@ -173,7 +173,7 @@ func (s *System) timerMoved() {
 	}
 }
 
-// Name returns Config.Name.
+// Name returns the system's name, as set in [Config].
 func (s *System) Name() string { return s.name }
 
 // Now returns the current time on the system's clock.
@@ -248,24 +248,25 @@ func (s *System) living(n Name, epoch Epoch) *Life {
 	return l
 }
 
-// StopActor gracefully stops an incarnation; see Life.Stop. It returns ErrFenced if the incarnation
-// is not running.
+// StopActor gracefully stops the actor with the given name and run number; see [Life.Stop]. It
+// returns [ErrFenced] if that run is not active.
 func (s *System) StopActor(n Name, epoch Epoch) error { return s.with(n, epoch, (*Life).Stop) }
 
-// Abandon gives up on an incarnation; see Life.Abandon. Zombies lists it until it exits. It returns
-// ErrFenced if the incarnation is not running.
+// Abandon gives up on the actor with the given name and run number without waiting for it to exit;
+// see [Life.Abandon]. [System.Zombies] lists it until it exits. Abandon returns [ErrFenced] if that
+// run is not active.
 func (s *System) Abandon(n Name, epoch Epoch) error { return s.with(n, epoch, (*Life).Abandon) }
 
-// Hang simulates a watchdog timeout: it abandons the incarnation and reports an Exit with
-// ReasonHung. It is for deterministic systems, which have no watchdog. A handler that calls it on
-// itself continues, fenced, like one that recovers from a hang. It returns ErrFenced if the
-// incarnation is not running.
+// Hang simulates a watchdog timeout: it gives up on the given run of the actor and reports an Exit
+// with ReasonHung. It is for deterministic systems, which have no watchdog. A handler that calls it
+// on itself continues with [Fence.Check] failing, like one that recovers from a hang. It returns
+// ErrFenced if that run is not active.
 func (s *System) Hang(n Name, epoch Epoch) error {
 	return s.with(n, epoch, func(l *Life) { l.hang("") })
 }
 
-// Kill ends an incarnation without calling Stopping; see Life.Kill. It returns ErrFenced if the
-// incarnation is not running.
+// Kill ends the actor with the given name and run number without calling its Stopping method; see
+// [Life.Kill]. It returns [ErrFenced] if that run is not active.
 func (s *System) Kill(n Name, epoch Epoch) error { return s.with(n, epoch, (*Life).Kill) }
 
 func (s *System) with(n Name, epoch Epoch, do func(*Life)) error {
@@ -277,7 +278,7 @@ func (s *System) with(n Name, epoch Epoch, do func(*Life)) error {
 	return nil
 }
 
-// Expect declares whether a name that is not running will be restarted. If so, Tell returns
+// Expect declares whether the stopped actor named n will be restarted. If so, Tell returns
 // ErrSuspended instead of ErrUnknown. By default, a restart is expected after an abnormal exit.
 func (s *System) Expect(n Name, again bool) { s.entry(n).expect(again) }
 

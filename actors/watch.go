@@ -2,8 +2,8 @@ package actors
 
 import "sync"
 
-// Down notifies a watcher that an incarnation ended, was killed or was abandoned. A restart
-// produces a Down for the old incarnation.
+// Down is the notification that an actor monitored with [Context.Watch] has ended, was killed or
+// was abandoned. A restart also produces one, for the run that ended.
 type Down struct {
 	Name   Name
 	Epoch  Epoch
@@ -21,10 +21,10 @@ func (r Ref[M]) watched() *cell {
 	return &r.in.cell
 }
 
-// Watch delivers one Down to this actor when ref ends, or immediately if it already has. The
-// notification uses the Reports lane and is delivered even if the lane is full. wrap converts it to
-// a message just before it is handled. Watching the same ref again has no effect. Watch returns
-// ErrUnknown for the zero Ref.
+// Watch delivers one [Down] notification to this actor when ref ends, or immediately if it already
+// has. The notification uses the [mailbox.Reports] queue and is delivered even if that queue is
+// full. The wrap function converts it to a message just before it is handled. Watching the same ref
+// again has no effect. Watch returns ErrUnknown for the zero Ref.
 func (c *Context[M]) Watch(ref Watched, wrap func(Down) M) error {
 	target := ref.watched()
 	if target == nil {
@@ -47,7 +47,8 @@ func (c *Context[M]) Watch(ref Watched, wrap func(Down) M) error {
 	return nil
 }
 
-// Unwatch cancels a watch, including any Down already queued, and reports whether it existed.
+// Unwatch cancels a [Context.Watch] of ref, including any [Down] notification already queued, and
+// reports whether the watch existed.
 func (c *Context[M]) Unwatch(ref Watched) bool {
 	if !c.mayAct() {
 		return false

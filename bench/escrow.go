@@ -28,9 +28,10 @@ const (
 // escrowLimit is the quantity that all nodes together may have open on each side.
 const escrowLimit = 100_000 * market.Unit
 
-// Escrow simulates two and then three nodes that share a nearly exhausted limit, and counts the
-// orders that must wait for capacity. It runs real risk engines for span of virtual time, with a
-// commit delay of 2 ms, so the results do not depend on the machine.
+// Escrow simulates two and then three nodes that share a nearly exhausted risk limit, and counts
+// the orders that must wait for their node to be granted more of it. It runs real risk engines for
+// the given span of virtual time, with a commit delay of 2 ms, so the results do not depend on the
+// machine.
 func Escrow(ctx context.Context, defs strategy.Defs, span time.Duration, seed uint64) (Answer, error) {
 	a := Answer{Schema: Schema, Bench: "gate", Mode: "escrow, 80 % of the shared limit in use", Seed: seed, Machine: machine(), Notes: []string{
 		fmt.Sprintf("%d orders of 1 to 20 lots per second of virtual time; each node's demand varies by a third", escrowRate),

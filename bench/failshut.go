@@ -249,7 +249,7 @@ type failshutPair struct {
 	first actors.Ref[load.Message]
 }
 
-// Pair starts a system with two actors.
+// Pair starts a system with two actors that pass a message back and forth, to measure round trips.
 func (f Failshut) Pair(ctx context.Context, turn func(load.Message) bool) (load.Pair, error) {
 	sys, err := f.system()
 	if err != nil {

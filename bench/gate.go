@@ -18,7 +18,7 @@ import (
 // ErrGate is wrapped by the error returned for an invalid [GateConfig].
 var ErrGate = errors.New("bench gate")
 
-// GateConfig configures [Gate].
+// GateConfig configures [Gate], the benchmark of pre-trade risk checks.
 type GateConfig struct {
 	Defs       strategy.Defs
 	Duration   time.Duration // length of each run, at most 20 s
@@ -47,8 +47,9 @@ const (
 	gateRate   = 2_000_000
 )
 
-// Gate measures pre-trade risk checks on one goroutine, with every control enabled in all six limit
-// scopes. The latency includes two clock readings but not the release of the order's exposure.
+// Gate measures pre-trade risk checks on one goroutine, with every control enabled at all six
+// levels, from firm-wide down to one strategy in one instrument. The latency includes two clock
+// readings but not the release of the order's exposure.
 func Gate(ctx context.Context, cfg GateConfig) (Answer, error) {
 	if err := cfg.Validate(); err != nil {
 		return Answer{}, err

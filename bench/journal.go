@@ -19,7 +19,7 @@ import (
 // ErrJournal is wrapped by the error returned for an invalid [JournalConfig].
 var ErrJournal = errors.New("bench journal")
 
-// JournalConfig configures [Journal].
+// JournalConfig configures [Journal], the benchmark of durable journal writes.
 type JournalConfig struct {
 	Dir        string // parent of the temporary directory, on the disk to measure
 	Producers  int    // number of concurrent writers

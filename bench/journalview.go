@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// JournalView is a journal result formatted for display.
+// JournalView is a journal benchmark result formatted for display.
 type JournalView struct {
 	Bench   string           `json:"bench"`
 	Machine string           `json:"machine"`
@@ -15,7 +15,8 @@ type JournalView struct {
 	Notes   []ViewNote       `json:"notes"`
 }
 
-// JournalViewRow is the formatted median run of one system.
+// JournalViewRow is one row of a [JournalView]: the median run of one benchmarked system, formatted
+// for display.
 type JournalViewRow struct {
 	System  string `json:"system"`
 	Rate    string `json:"records/s"`
@@ -26,7 +27,7 @@ type JournalViewRow struct {
 	Allocs  string `json:"allocs/op"`
 }
 
-// JournalView formats a journal result for display.
+// JournalView formats a journal benchmark result for display.
 func (a Answer) JournalView() JournalView {
 	v := a.View()
 	out := JournalView{

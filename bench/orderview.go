@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// DeskView is an order path or gate result formatted for display.
+// DeskView is the result of an order latency or risk check benchmark formatted for display.
 type DeskView struct {
 	Bench   string        `json:"bench"`
 	Machine string        `json:"machine"`
@@ -15,7 +15,8 @@ type DeskView struct {
 	Notes   []ViewNote    `json:"notes"`
 }
 
-// DeskViewRow is the formatted median run of one system.
+// DeskViewRow is one row of a [DeskView]: the median run of one benchmarked system, formatted for
+// display.
 type DeskViewRow struct {
 	System string `json:"system"`
 	Rate   string `json:"ops/s"`
@@ -26,7 +27,7 @@ type DeskViewRow struct {
 	Allocs string `json:"allocs/op"`
 }
 
-// DeskView formats an order path or gate result for display.
+// DeskView formats the result of an order latency or risk check benchmark for display.
 func (a Answer) DeskView() DeskView {
 	v := a.View()
 	out := DeskView{

@@ -2,7 +2,7 @@ package bench
 
 import "fmt"
 
-// RaftView is a Raft result formatted for display.
+// RaftView is a Raft benchmark result formatted for display.
 type RaftView struct {
 	Bench   string        `json:"bench"`
 	Machine string        `json:"machine"`
@@ -12,7 +12,7 @@ type RaftView struct {
 	Notes   []ViewNote    `json:"notes"`
 }
 
-// RaftViewRow is one formatted measurement.
+// RaftViewRow is one measurement of the Raft benchmark, formatted for display.
 type RaftViewRow struct {
 	System string `json:"system"`
 	Rate   string `json:"a second"`
@@ -21,7 +21,7 @@ type RaftViewRow struct {
 	Max    string `json:"max"`
 }
 
-// RaftView formats a Raft result for display.
+// RaftView formats a Raft benchmark result for display.
 func (a Answer) RaftView() RaftView {
 	v := a.View()
 	out := RaftView{Bench: fmt.Sprintf("raft, %s", a.Mode), Machine: v.Machine, Rows: []RaftViewRow{}, Targets: v.Targets, Bounds: v.Bounds, Notes: v.Notes}

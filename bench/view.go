@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// View is a mailbox result formatted for display.
+// View is a mailbox benchmark result formatted for display.
 type View struct {
 	Bench   string       `json:"bench"`
 	Machine string       `json:"machine"`
@@ -47,7 +47,7 @@ type ViewNote struct {
 	Text string `json:"note"`
 }
 
-// View formats a mailbox result for display.
+// View formats a mailbox benchmark result for display.
 func (a Answer) View() View {
 	v := View{
 		Bench: fmt.Sprintf("mailbox, %s; %s, seed %d", a.Mode, a.runsEach(), a.Seed),

@@ -182,7 +182,7 @@ type Config struct {
 	link  func() transport                  // replaces the network in tests
 }
 
-// Leadership reports that this node gained or lost leadership for Term.
+// Leadership is the notification that this node gained or lost leadership in a Raft term.
 type Leadership struct {
 	Leading bool
 	Term    uint64

@@ -38,5 +38,5 @@ func (n *Node) checkLeader() {
 }
 
 // Vacant reports whether this node has had no known leader for three election timeouts. It is
-// always false before Run and without Config.Instant.
+// always false before [Node.Run] is called, or if no clock is set in [Config.Instant].
 func (n *Node) Vacant() bool { return n.vacant.Load() }

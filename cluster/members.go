@@ -13,7 +13,7 @@ import (
 var (
 	// ErrRefused means that a membership change or leadership transfer is invalid or unsafe. The
 	// error text gives the reason.
-	ErrRefused = errors.New("cluster: refused")
+	ErrRefused = errors.New("cluster: request refused")
 	// ErrBehind means that a new member is replicating but is not yet ready to vote. Call Add again
 	// later.
 	ErrBehind = errors.New("cluster: not caught up yet")
@@ -144,8 +144,8 @@ func (m Members) quorum(id string, votes bool) error {
 // If p.Role is Voter, Add returns ErrBehind; repeat the call until it returns nil, which requires p
 // to have kept up with the log for 10 s.
 //
-// If seen is not 0, it must equal the current Members.Index. Add also returns ErrRefused and the
-// errors of Propose.
+// The seen argument guards against concurrent changes: unless it is 0, it must equal the current
+// [Members.Index]. Add also returns ErrRefused and the errors of Propose.
 func (n *Node) Add(ctx context.Context, p Peer, seen uint64) error {
 	m, err := n.current(ctx, seen)
 	if err == nil {
@@ -176,7 +176,8 @@ func (n *Node) Add(ctx context.Context, p Peer, seen uint64) error {
 }
 
 // Remove removes a member permanently; its ID cannot be reused. Removing a former member succeeds.
-// See Add for seen and for the errors.
+// The seen argument guards against concurrent membership changes; it and the errors are as in
+// [Node.Add].
 func (n *Node) Remove(ctx context.Context, id string, seen uint64) error {
 	m, err := n.current(ctx, seen)
 	if err != nil {
@@ -208,9 +209,9 @@ func (n *Node) change(ctx context.Context, do func() raft.IndexFuture) error {
 	return n.await(ctx, func() error { return do().Error() })
 }
 
-// Transfer transfers leadership to the given voter, or to the most up-to-date one if to is "".
-// Proposals fail with ErrNotAppended in the meantime. It waits up to three election timeouts for a
-// new leader, and returns ErrRefused if this node has not stepped down by then.
+// Transfer transfers leadership to the given voter, or to the most up-to-date one if the ID is
+// empty. Proposals fail with ErrNotAppended in the meantime. It waits up to three election timeouts
+// for a new leader, and returns ErrRefused if this node has not stepped down by then.
 func (n *Node) Transfer(ctx context.Context, to string) error {
 	term := n.leadership.current.Load()
 	if term == nil {

@@ -268,10 +268,10 @@ func (n *Node) fatal(err error) {
 	})
 }
 
-// Run reports leadership changes, runs Config.Duty and monitors the disk until ctx is cancelled or
-// the node fails, and then closes the node. It returns nil after cancellation, and otherwise
-// ErrStore, ErrCorrupt, ErrMachine or ErrDuty. If a disk write hangs, Run returns without waiting
-// for it and the process must exit.
+// Run reports leadership changes, runs the leader-only task [Config.Duty] and monitors the disk
+// until ctx is cancelled or the node fails, and then closes the node. It returns nil after
+// cancellation, and otherwise ErrStore, ErrCorrupt, ErrMachine or ErrDuty. If a disk write hangs,
+// Run returns without waiting for it and the process must exit.
 func (n *Node) Run(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()

@@ -11,8 +11,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Message is a message for a feed's channel actor: a received datagram, a timer tick, or the result
-// of [Show] or [Lift]. The zero Message is ignored.
+// Message is a message for the actor that runs a feed: a received datagram, a timer tick, or the
+// result of [Show] or [Lift]. The zero Message is ignored.
 type Message struct {
 	kind   InputKind
 	show   string // subscriber to send the current state to
@@ -23,11 +23,13 @@ type Message struct {
 }
 
 // Show returns a message that makes the feed send its current states and books to the named
-// subscriber. A subscriber that starts after the feed went Live sends it once it can receive.
+// subscriber. A subscriber that starts after the feed is already live should send this message as
+// soon as it is ready for events.
 func Show(name string) Message { return Message{show: name} }
 
-// Lift returns a message that ends the quarantine of the channel and its books, on behalf of an
-// operator. The books are rebuilt before they become Live again.
+// Lift returns a message with which an operator resumes a feed, and any of its order books, that
+// errors have put in state [Quarantined]. The books are rebuilt before their prices are published
+// again.
 func Lift() Message { return Message{kind: Retry} }
 
 // channelBox configures the channel actor's mailbox. A single queue keeps messages in order. A

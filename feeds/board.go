@@ -11,9 +11,9 @@ import (
 // are safe from any goroutine, take no lock and do not allocate. The zero Board is ready to use.
 type Board struct{ entries sync.Map } // market.Instrument → *boardEntry
 
-// Page is the Sink through which one run of a feed writes to a Board. It can forward events to
-// another Sink, and hides the prices of a book that is no longer Live before it forwards that
-// change. Only one goroutine may write to a Page.
+// Page is the [Sink] through which a feed stores its latest quotes in a [Board], until the feed
+// restarts. It can forward events to another Sink, and hides the prices of a book that is no longer
+// Live before it forwards that change. Only one goroutine may write to a Page.
 type Page struct {
 	board  *Board
 	feed   *feedPages
@@ -50,9 +50,10 @@ type slot struct {
 
 const quoteWords = 11
 
-// Page returns the first Page of a new feed, in state Unknown. It forwards events to next, which
-// may be nil. An instrument belongs to the feed that first reports it, so configure each instrument
-// on one feed only.
+// Page registers a new feed and returns the [Sink] through which it stores quotes in b. The feed
+// starts in state [Unknown]. The Page also forwards events to the sink next, which may be nil. An
+// instrument belongs to the feed that first reports it, so configure each instrument on one feed
+// only.
 func (b *Board) Page(next Sink) *Page {
 	p := &Page{board: b, feed: &feedPages{}, next: orDiscard(next), slots: map[market.Instrument]*slot{}}
 	p.feed.page.Store(p)
@@ -62,8 +63,8 @@ func (b *Board) Page(next Sink) *Page {
 // Turn replaces p with an empty Page in state Down, for use after the feed restarts. Later writes
 // to p are not visible on the Board.
 //
-// Once stopped returns true, no quote on the new Page is Live. It is called by every Read, from any
-// goroutine, and must not block. It may be nil.
+// Once the stopped callback returns true, no quote on the new Page is Live. The callback is called
+// by every [Board.Read], from any goroutine, and must not block. It may be nil.
 func (p *Page) Turn(stopped func() bool, next Sink) *Page {
 	n := &Page{board: p.board, feed: p.feed, over: stopped, next: orDiscard(next), slots: map[market.Instrument]*slot{}}
 	n.state.Store(uint32(Down))
@@ -147,7 +148,8 @@ func (s *slot) quote(i market.Instrument) (q Quote, shown uint64) {
 	return q, s.shown.Load()
 }
 
-// Quote stores q and passes it on. A zero Status or Last keeps the previous value.
+// Quote stores q in the [Board] and forwards it to the Page's downstream [Sink], if any. If
+// q.Status or q.Last is zero, the previously stored value is kept.
 func (p *Page) Quote(q Quote) {
 	s := p.slot(q.Instrument)
 	s.version.Add(1)
@@ -169,10 +171,12 @@ func (p *Page) Quote(q Quote) {
 	p.next.Quote(q)
 }
 
-// Depth passes d on.
+// Depth forwards the price level update d to the Page's downstream [Sink], if any. The [Board] does
+// not store depth.
 func (p *Page) Depth(d Depth) { p.next.Depth(d) }
 
-// Trade stores the price of t as Quote.Last, then passes t on.
+// Trade stores the price of t in the [Board] as the instrument's last trade price, then forwards t
+// to the Page's downstream [Sink], if any.
 func (p *Page) Trade(t Trade) {
 	if t.State == Live || p.slots[t.Instrument] != nil { // otherwise the first Quote sets it
 		p.slot(t.Instrument).last.Store(int64(t.Price))
@@ -180,13 +184,15 @@ func (p *Page) Trade(t Trade) {
 	p.next.Trade(t)
 }
 
-// Status stores the new trading status, then passes c on.
+// Status stores the instrument's new trading status in the [Board], then forwards c to the Page's
+// downstream [Sink], if any.
 func (p *Page) Status(c StatusChange) {
 	p.slot(c.Instrument).status.Store(uint32(c.Status))
 	SendStatus(p.next, c)
 }
 
-// State hides the prices of books that are no longer Live, then passes c on.
+// State hides from readers of the [Board] the prices of books that are no longer [Live], then
+// forwards c to the Page's downstream [Sink], if any.
 func (p *Page) State(c StateChange) {
 	if c.Instrument.Valid() {
 		s := p.slot(c.Instrument)

@@ -36,21 +36,22 @@ func (s *BookState) Ladder() Ladder { return s.ladder }
 // Deprecated: Use [BookSet.States] to count such books, or [BookState.Ladder] to inspect one.
 func (s *BookState) Booked() bool { return s.booked }
 
-// Own returns the state of the book alone. [BookSet.StateOf] combines it with the channel's state.
+// Own returns the synchronization state of this book alone. [BookSet.StateOf] combines it with the
+// state of the feed as a whole.
 func (s *BookState) Own() State { return s.own }
 
 // Book records that a book message was received, so that [BookSet.States] counts this book.
 func (s *BookState) Book() { s.booked = true }
 
-// Applied describes a message that was applied to a book and left it Live. Seat is that book. Index
-// is the number of the message in the feed, counting from 0.
+// Applied describes a message that was applied to a book and left it Live. The Seat field is that
+// book, and Index is the number of the message in the feed, counting from 0.
 type Applied struct {
 	Seat  *BookState
 	Index uint64
 	Event market.Timestamp
 }
 
-// BookSet holds the books of one Feed, their states and the feed's counters. A codec reports each
+// BookSet holds the books of one Feed, their states and the feed's counters. A [Codec] reports each
 // change to it, and it publishes the changes of Live books to the Sink. It is not safe for
 // concurrent use.
 type BookSet struct {
@@ -78,8 +79,9 @@ type BookSet struct {
 	out   []Output
 }
 
-// NewBookSet returns an empty BookSet whose channel is in the given state. Set exact if the feed
-// sequences each book separately, so that only a book's own state decides whether messages apply.
+// NewBookSet returns an empty set of order books for a feed that starts in the given state. Pass
+// true for exact if the feed sequences each book separately, so that only a book's own state
+// decides whether messages apply to it.
 func NewBookSet(cfg Config, state State, exact bool) BookSet {
 	sink := cfg.Sink
 	if sink == nil {
@@ -89,8 +91,8 @@ func NewBookSet(cfg Config, state State, exact bool) BookSet {
 	return BookSet{cfg: cfg, sink: sink, prover: prover, state: state, exact: exact}
 }
 
-// Seat adds the book l of instrument i, in the given state. It returns ErrTooMany if that would
-// exceed Limits.Symbols.
+// Seat adds an order book for instrument i to the set, with price levels l and the given initial
+// state. It returns ErrTooMany if that would exceed Limits.Symbols.
 func (d *BookSet) Seat(i market.Instrument, l Ladder, state State) (*BookState, error) {
 	if len(d.all) >= d.cfg.Limits.Symbols {
 		return nil, ErrTooMany
@@ -103,10 +105,11 @@ func (d *BookSet) Seat(i market.Instrument, l Ladder, state State) (*BookState, 
 // Seats returns the books in the order in which they were added. Do not modify the slice.
 func (d *BookSet) Seats() []*BookState { return d.all }
 
-// State returns the state of the channel.
+// State returns the synchronization state of the feed as a whole, as opposed to that of one book.
 func (d *BookSet) State() State { return d.state }
 
-// StateOf returns the worse of the channel's state and that of s.
+// StateOf returns the effective state of the book s: its own state or that of the whole feed,
+// whichever is less healthy.
 func (d *BookSet) StateOf(s *BookState) State { return d.state.Worse(s.own) }
 
 // States returns the number of books in each state, and the worst of those states. It ignores
@@ -127,15 +130,15 @@ func (d *BookSet) States() (by map[State]int, worst State) {
 	return by, worst
 }
 
-// Seen records the time of a valid packet in Counts, using event if recv is 0. A Channel does this
-// itself.
+// Seen records the time of a valid packet in the feed's [Counts]. It uses the receive time recv or,
+// if that is 0, the venue's timestamp. A Channel does this itself.
 func (d *BookSet) Seen(recv, event market.Timestamp) { d.Counts.seen(recv, event, 0) }
 
 // Stamp sets the wall-clock and monotonic receive times of the current packet.
 func (d *BookSet) Stamp(recv market.Timestamp, mono int64) { d.recv, d.mono = recv, mono }
 
-// At sets the position, index and venue timestamp of the current message. A Channel sets the
-// position and index itself.
+// At sets the sequence position, index and venue timestamp of the current message. A Channel sets
+// the position and index itself.
 func (d *BookSet) At(pos Pos, index uint64, event market.Timestamp) {
 	d.pos, d.index, d.event = pos, index, event
 }
@@ -143,17 +146,18 @@ func (d *BookSet) At(pos Pos, index uint64, event market.Timestamp) {
 // Time sets the venue timestamp of the current message.
 func (d *BookSet) Time(event market.Timestamp) { d.event = event }
 
-// Pos returns the position of the current message.
+// Pos returns the sequence position of the feed message being processed.
 func (d *BookSet) Pos() Pos { return d.pos }
 
-// Limits returns the feed's limits.
+// Limits returns the feed's buffer sizes, timeouts and retry limits.
 func (d *BookSet) Limits() Limits { return d.cfg.Limits }
 
 // Venue returns the venue of the feed.
 func (d *BookSet) Venue() market.Venue { return d.cfg.Venue }
 
-// Exact reports whether no message has been skipped since the epoch began. A codec checks it before
-// it changes state shared between books, such as an order table. For one book, use Applies.
+// Exact reports whether no message has been skipped since the feed's session began or its sequence
+// was last reset. A [Codec] checks it before it changes state shared between books, such as an
+// order table. For one book, use [BookSet.Applies].
 func (d *BookSet) Exact() bool { return d.exact }
 
 // Applies reports whether the book s is in sequence, so that the current message may be applied to
@@ -167,8 +171,9 @@ func (d *BookSet) Applies(s *BookState) bool {
 	return false
 }
 
-// Renews is like Applies for a message that replaces the whole book. It returns true unless the
-// book or the channel is Quarantined. The codec should then replace the book and set it Live.
+// Renews reports whether a message that replaces the whole book s may be applied, which is possible
+// even after a sequence gap. It returns true unless the book or the channel is Quarantined. The
+// codec should then replace the book and set it Live.
 func (d *BookSet) Renews(s *BookState) bool {
 	s.booked = true
 	if d.state != Quarantined && s.own != Quarantined {
@@ -205,7 +210,8 @@ func (d *BookSet) Trade(s *BookState, price market.Price, qty market.Qty, aggres
 	d.TradeWithID(s, price, qty, aggressor, 0)
 }
 
-// TradeWithID is Trade for feeds whose trades have no position of their own.
+// TradeWithID is like [BookSet.Trade] but includes the venue's trade ID, for feeds whose trades
+// have no sequence number of their own.
 func (d *BookSet) TradeWithID(s *BookState, price market.Price, qty market.Qty, aggressor market.Side, id uint64) {
 	s.last = price
 	if d.replaying {
@@ -218,7 +224,8 @@ func (d *BookSet) TradeWithID(s *BookState, price market.Price, qty market.Qty, 
 	})
 }
 
-// Applied reports to Config.Applied that the current message was applied to s.
+// Applied notifies the [Config.Applied] callback that the current message was applied to the book
+// s.
 func (d *BookSet) Applied(s *BookState) {
 	if d.cfg.Applied != nil && !d.replaying {
 		d.cfg.Applied(Applied{s, d.index, d.event})
@@ -243,7 +250,8 @@ func (d *BookSet) Judge(s *BookState) (crossed bool) {
 	return true
 }
 
-// Publish sends a Quote if s is Live and its best bid or ask has changed since the last one.
+// Publish sends a [Quote] to the feed's [Sink] if the book s is Live and its best bid or ask has
+// changed since the last one.
 func (d *BookSet) Publish(s *BookState) {
 	if !d.live(s) {
 		return
@@ -260,8 +268,8 @@ func (d *BookSet) Publish(s *BookState) {
 	})
 }
 
-// Prove notifies the Sink that s, if Live, is up to date, even if no price changed. Codecs used
-// with a Channel need not call it, because each in-sequence packet confirms all books.
+// Prove notifies the Sink that the book s, if Live, is up to date, even if no price changed. Codecs
+// used with a Channel need not call it, because each in-sequence packet confirms all books.
 func (d *BookSet) Prove(s *BookState) {
 	if !d.live(s) {
 		return
@@ -272,8 +280,8 @@ func (d *BookSet) Prove(s *BookState) {
 	}
 }
 
-// ProveAll is like Prove for all books. It is for feeds that have a single sequence but do not use
-// a Channel.
+// ProveAll notifies the [Sink] that all live books are up to date, even if no price changed. It is
+// for feeds that have a single sequence but do not use a Channel.
 func (d *BookSet) ProveAll() {
 	if d.state != Live {
 		return
@@ -284,7 +292,7 @@ func (d *BookSet) ProveAll() {
 	}
 }
 
-// Touch marks s to be published by the next Flush.
+// Touch marks the book s as changed, so that the next [BookSet.Flush] publishes its quote.
 func (d *BookSet) Touch(s *BookState) {
 	if !s.dirty {
 		s.dirty = true
@@ -327,7 +335,8 @@ func (d *BookSet) contradict(s *BookState, kind string) {
 	d.Ask(Output{Kind: NeedSnapshot, Instrument: s.instrument})
 }
 
-// Refuse quarantines s because a value cannot be represented exactly or exceeds a limit.
+// Refuse takes the book s out of service, in state [Quarantined], because a value cannot be
+// represented exactly or exceeds a limit.
 func (d *BookSet) Refuse(s *BookState, kind string) {
 	d.Counts.Refused++
 	if f := d.cfg.Events.Refused; f != nil {
@@ -336,15 +345,16 @@ func (d *BookSet) Refuse(s *BookState, kind string) {
 	d.Turn(s, Quarantined, kind)
 }
 
-// Ask queues the request o for Step to return. It does nothing if Config.Offline is set.
+// Ask queues o, a retransmission or snapshot request, to be returned to the caller of [Feed.Step].
+// It does nothing if Config.Offline is set.
 func (d *BookSet) Ask(o Output) {
 	if !d.cfg.Offline {
 		d.out = append(d.out, o)
 	}
 }
 
-// TakeOutputs returns and clears the queued requests. The slice is valid until the next message is
-// applied.
+// TakeOutputs returns and clears the retransmission and snapshot requests queued by [BookSet.Ask].
+// The slice is valid until the next message is applied.
 func (d *BookSet) TakeOutputs() []Output {
 	out := d.out
 	d.out = d.out[:0]
@@ -355,7 +365,8 @@ func (d *BookSet) TakeOutputs() []Output {
 // reached.
 func (d *BookSet) Unlisted() { d.Counts.Refused++ }
 
-// RefuseSymbol is like Unlisted, and also passes cause to Events.Refused with a zero instrument.
+// RefuseSymbol counts a symbol for which no book can be created, as [BookSet.Unlisted] does. It
+// also passes cause to the [Events.Refused] hook, with a zero instrument.
 func (d *BookSet) RefuseSymbol(cause error) {
 	d.Unlisted()
 	if f := d.cfg.Events.Refused; f != nil {

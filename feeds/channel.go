@@ -75,7 +75,8 @@ func NewChannel(cfg Config, transport Transport, codec Codec) (*Channel, error) 
 // Desk returns the feed's books, their states and its counters.
 func (c *Channel) Desk() *BookSet { return &c.books }
 
-// Detects returns BySequence.
+// Detects returns [BySequence], because a Channel detects lost messages from gaps in sequence
+// numbers.
 func (c *Channel) Detects() Detection { return BySequence }
 
 // Next returns the current session and the next expected sequence number. The Session is zero
@@ -93,7 +94,8 @@ func (c *Channel) ByType() map[string]uint64 {
 	return by
 }
 
-// Step processes one Input at monotonic time now. The result is valid until the next Step.
+// Step processes one packet or other [Input] at monotonic time now, and returns any retransmission
+// or snapshot requests to send. The result is valid until the next call.
 func (c *Channel) Step(now int64, in Input) []Output {
 	switch in.Kind {
 	case Packet, Resent, Garbled:
@@ -368,7 +370,8 @@ func (c *Channel) silenceTimeout() int64 {
 	return int64(c.cfg.Limits.Silence) * int64(c.traits.Heartbeat)
 }
 
-// Deadline returns the monotonic time at which the next Tick is due, or 0 if none is.
+// Deadline returns the monotonic time at which [Channel.Step] next needs a [Tick] input to check
+// its timeouts, or 0 if none is pending.
 func (c *Channel) Deadline() int64 {
 	at := int64(0)
 	if c.books.state == Live && c.traits.Heartbeat > 0 {

@@ -127,7 +127,8 @@ func (f *Fanout) Trade(t Trade) {
 	}
 }
 
-// State passes c to the subscribers of its instrument, or to all if it applies to the channel.
+// State forwards the state change c to the subscribers of its instrument, or to all subscribers if
+// it applies to the whole feed.
 func (f *Fanout) State(c StateChange) {
 	to := f.subscriptions
 	if c.Instrument.Valid() {
@@ -141,7 +142,8 @@ func (f *Fanout) State(c StateChange) {
 	}
 }
 
-// Status passes c to the subscribers of its instrument that are StatusSinks.
+// Status forwards the trading status change c to those subscribers of its instrument that implement
+// [StatusSink].
 func (f *Fanout) Status(c StatusChange) {
 	for _, s := range f.route(c.Instrument).states {
 		if f.enter(s) {
@@ -151,7 +153,8 @@ func (f *Fanout) Status(c StatusChange) {
 	}
 }
 
-// Proven notifies the subscribers that implement Prover.
+// Proven notifies the subscribers that implement [Prover] that all live books were up to date at
+// monotonic time mono.
 func (f *Fanout) Proven(mono int64) {
 	for _, s := range f.provers {
 		if f.enter(s) {
@@ -161,7 +164,8 @@ func (f *Fanout) Proven(mono int64) {
 	}
 }
 
-// ProvenBook notifies the subscribers that implement Prover.
+// ProvenBook notifies the subscribers that implement [Prover] that the book of i was up to date at
+// monotonic time mono.
 func (f *Fanout) ProvenBook(i market.Instrument, mono int64) {
 	for _, s := range f.provers {
 		if f.enter(s) {

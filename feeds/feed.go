@@ -43,7 +43,8 @@ const (
 	NeedSnapshot
 )
 
-// Output is a request that the caller of Step should send on the feed's behalf.
+// Output is a retransmission or snapshot request that the caller of [Feed.Step] should send on the
+// feed's behalf.
 type Output struct {
 	Kind       OutputKind
 	Session    Session

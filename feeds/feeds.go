@@ -139,12 +139,12 @@ type Depth struct {
 	Mono        int64
 }
 
-// StateChange reports the new State of a book or, if Instrument is zero, of the channel. It
+// StateChange reports the new State of a book or, if Instrument is zero, of the whole feed. It
 // precedes all events produced in that state. A book's effective state is the worse of its own and
-// the channel's. Reset means that every book was emptied, as at the start of an epoch.
+// the feed's. The Reset field means that every book was emptied, as at the start of a session.
 //
-// Why is a short reason. Strategies hash it into the IDs of their decisions, so the reasons that a
-// recording can produce must not be reworded.
+// The Why field holds a short reason. Strategies hash it into the IDs of their decisions, so the
+// reasons that a recording can produce must not be reworded.
 type StateChange struct {
 	Pos
 	Instrument market.Instrument
@@ -172,14 +172,14 @@ type Sink interface {
 // Discard is the Sink that drops everything.
 type Discard struct{}
 
-// Quote drops q.
+// Quote implements [Sink] by ignoring the quote.
 func (Discard) Quote(Quote) {}
 
-// Depth drops d.
+// Depth implements [Sink] by ignoring the price level update.
 func (Discard) Depth(Depth) {}
 
-// Trade drops t.
+// Trade implements [Sink] by ignoring the trade.
 func (Discard) Trade(Trade) {}
 
-// State drops s.
+// State implements [Sink] by ignoring the state change.
 func (Discard) State(StateChange) {}

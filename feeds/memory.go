@@ -5,10 +5,10 @@ import (
 	"sync"
 )
 
-// Memory records a channel's progress in recent sessions and survives restarts. A restarted channel
-// replays its session from the beginning. Memory lets it skip trades already published, keep its
-// epoch number, and delay going Live until it has reached its previous position. It stores no
-// books.
+// Memory records a [Channel]'s progress in recent sessions and survives restarts. A restarted
+// channel replays its session from the beginning. Memory lets it skip trades already published,
+// keep its session counter ([Pos.Epoch]), and delay going Live until it has reached its previous
+// position. It stores no books.
 //
 // A nil Memory records nothing. Memory is safe for concurrent use.
 type Memory struct {

@@ -11,12 +11,14 @@ import (
 // fails. It replaces all books, and normal sequencing resumes after it.
 
 // AppendSnapshot appends to b the header for the Data of a Snapshot input. The snapshot describes
-// the books of session just before message next. Add its messages with AppendSnapshotMessage.
+// the books of the given session just before the message whose sequence number is next. Add its
+// messages with AppendSnapshotMessage.
 func AppendSnapshot(b []byte, session Session, next uint64) []byte {
 	return binary.BigEndian.AppendUint64(append(b, session[:]...), next)
 }
 
-// AppendSnapshotMessage adds one message, of at most 65,535 bytes.
+// AppendSnapshotMessage appends one feed message, of at most 65,535 bytes, to a snapshot begun with
+// [AppendSnapshot].
 func AppendSnapshotMessage(b, msg []byte) []byte {
 	return append(binary.BigEndian.AppendUint16(b, uint16(len(msg))), msg...) //nolint:gosec // the caller limits the length
 }

@@ -5,7 +5,7 @@ import "github.com/failshut/failshut/market"
 // StatusChange reports the trading status of one instrument. It holds until the next StatusChange
 // of that instrument, across any StateChange. A change during a gap is sent when the book is Live
 // again, before its levels and its quote. The same status may be repeated after a feed restart or
-// a Show.
+// in response to [Show].
 type StatusChange struct {
 	Pos
 	Instrument  market.Instrument

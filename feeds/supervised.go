@@ -28,8 +28,9 @@ func DefaultWatch() Watch {
 	}
 }
 
-// Spec returns a rest-for-one supervisor with one child per line, followed by the channel actor. A
-// failed line therefore restarts the channel, which recovers the session from sequence 1.
+// Spec returns a rest-for-one supervisor with one child per UDP feed line, followed by the actor
+// that runs the [Channel]. A failed line therefore restarts the channel, which recovers the session
+// from sequence 1.
 //
 // The channel reports ready, with supervision.Synced, when it first becomes Live. It has no start
 // timeout, because a restart does not help while the exchange is silent.
@@ -52,7 +53,8 @@ func (w Watch) child(name string, start supervision.StartFunc) supervision.Child
 	return c
 }
 
-// Address returns the address of the channel actor of the feed whose supervisor is at path.
+// Address returns the address for sending a [Message] to a running feed. The path identifies the
+// feed's supervisor, created from [Service.Spec].
 func Address(sys *actors.System, path actors.Name) actors.Address[Message] {
 	return actors.Follow[Message](sys, path+"/"+channelName)
 }

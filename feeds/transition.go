@@ -19,8 +19,8 @@ func (d *BookSet) Turn(s *BookState, to State, why string) {
 	}
 }
 
-// TurnAll sets the state of the channel and notifies the Sink. If the channel becomes Live, TurnAll
-// also publishes every Live book in full.
+// TurnAll sets the synchronization state of the whole feed and notifies the Sink. If the feed
+// becomes Live, TurnAll also publishes every Live book in full.
 func (d *BookSet) TurnAll(to State, why string) {
 	from := d.state
 	if from == to {
@@ -50,8 +50,9 @@ func (d *BookSet) suspectAll(why string) {
 	}
 }
 
-// Begin starts an epoch in the given state, for feeds that do not use a Channel. Set exact if the
-// feed is being read from the epoch's first message. The books must be empty.
+// Begin starts a new session or sequence numbering in the given state, for feeds that do not use a
+// [Channel]. Pass true for exact if the feed is being read from the first message of that sequence.
+// The books must be empty.
 func (d *BookSet) Begin(state State, exact bool, why string) {
 	d.exact = exact
 	d.newEpoch(state, why)

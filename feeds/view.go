@@ -77,14 +77,15 @@ func NewLender(levels int) *Lender { return &Lender{book: NewBook(levels)} }
 // Book returns the underlying book. Modify it only while no view is valid.
 func (l *Lender) Book() *Book { return l.book }
 
-// Lend returns v attached to the book, and expires all earlier views.
+// Lend returns a copy of v that reads from the Lender's order book, and invalidates all views
+// returned earlier.
 func (l *Lender) Lend(v BookView) BookView {
 	v.lender, v.loan = l, l.loan.Add(1)
 	return v
 }
 
-// Return expires all views. In race detector builds it also overwrites the book and returns true;
-// the caller must then refill the book.
+// Return invalidates every [BookView] issued by [Lender.Lend]. In race detector builds it also
+// overwrites the book and returns true; the caller must then refill the book.
 func (l *Lender) Return() (spoiled bool) {
 	l.loan.Add(1)
 	return poisonBook(l.book)

@@ -3,22 +3,25 @@ package mailbox
 // mayAge reports whether messages in a lane may expire. Cancels and reports never do.
 func mayAge(l Lane) bool { return l == Commands || l == Data }
 
-// Deadline gives messages in the Commands and Data lanes an expiry time. f returns it on the clock
-// of Config.Now, which is required; 0 or less means none. An expired message is rejected with
-// ErrExpired by Offer or dropped by Take. f runs with the mailbox locked, so it must be fast and
-// pure and must not call the mailbox.
+// Deadline returns an option that lets messages in the [Commands] and [Data] priority lanes expire.
+// The function f returns a message's expiry time on the clock of Config.Now, which is required; 0
+// or less means none. An expired message is rejected with ErrExpired by Offer or dropped by Take. f
+// runs with the mailbox locked, so it must be fast and pure and must not call the mailbox.
 func Deadline[M any](f func(M) int64) Option[M] {
 	return func(b *Box[M]) { b.due, b.seldomDue = f, false }
 }
 
-// SeldomDeadline is a cheaper Deadline for mailboxes in which few messages have one. Those messages
-// must be sent with OfferBy. Until the first is sent, no deadlines are checked.
+// SeldomDeadline is a cheaper alternative to the [Deadline] option for mailboxes in which few
+// messages expire. As there, f returns a message's expiry time on the clock of Config.Now, or 0 for
+// none. Messages that have one must be sent with [Box.OfferBy]; until the first is sent, the
+// mailbox skips deadline checks.
 func SeldomDeadline[M any](f func(M) int64) Option[M] {
 	return func(b *Box[M]) { b.due, b.seldomDue = f, true }
 }
 
-// OfferBy is like OfferIn for a message with a deadline. It requires the Deadline or SeldomDeadline
-// option. Deadlines are ignored in the Control and Reports lanes.
+// OfferBy queues m, a message that can expire, in the given priority lane without blocking. The
+// expiry time comes from the function passed to the [Deadline] or [SeldomDeadline] option, one of
+// which is required. Deadlines are ignored in the Control and Reports lanes.
 func (b *Box[M]) OfferBy(name Lane, m M) error {
 	if l := b.lane(name); l != nil && mayAge(name) && b.due != nil && !l.mayExpire() {
 		b.mu.Lock()

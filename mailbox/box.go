@@ -161,13 +161,13 @@ func (b *Box[M]) validate(lanes int) error {
 	return errors.Join(errs...)
 }
 
-// Offer appends m to its lane without blocking. It can return ErrFull, ErrSuspended, ErrClosed or
-// ErrExpired, or ErrPolicy if the lane is not configured. The lane's Policy decides what happens
-// when it is full, and a conflating lane can also return ErrGapped. Offer is safe for concurrent
-// use and does not allocate once the lane has grown.
+// Offer appends m to its priority lane without blocking. It can return ErrFull, ErrSuspended,
+// ErrClosed or ErrExpired, or ErrPolicy if the lane is not configured. The lane's Policy decides
+// what happens when it is full, and a conflating lane can also return ErrGapped. Offer is safe for
+// concurrent use and does not allocate once the lane has grown.
 func (b *Box[M]) Offer(m M) error { return b.OfferIn(b.laneOf(m), m) }
 
-// OfferIn is like Offer but uses the given lane instead of calling the ByLane function.
+// OfferIn is like Offer but uses the given priority lane instead of calling the ByLane function.
 func (b *Box[M]) OfferIn(name Lane, m M) error {
 	l := b.lane(name)
 	switch {
@@ -293,8 +293,8 @@ func errOf(r Reason) error {
 	}
 }
 
-// Raise sets signal bits. It always succeeds, even on a full, suspended or closed mailbox. Setting
-// a bit twice has no further effect.
+// Raise sets out-of-band flags that the consumer reads with [Box.Signals]. It always succeeds, even
+// on a full, suspended or closed mailbox. Setting a bit twice has no further effect.
 func (b *Box[M]) Raise(s Signal) { b.signals.Or(uint32(s)) }
 
 // Signals returns and clears the bits set by Raise.

@@ -31,7 +31,8 @@ func (b *Box[M]) Resume() {
 	b.state.And(^uint32(suspension))
 }
 
-// Drained counts the messages dropped by Close or Retire, indexed by Lane-1.
+// Drained counts the messages that [Box.Close] or [Box.Retire] dropped from each priority lane. The
+// count for [Lane] l is at index l-1.
 type Drained [laneCount]int
 
 // Total returns the sum over all lanes.
@@ -44,26 +45,27 @@ func (d Drained) Total() int {
 }
 
 // Close permanently closes the mailbox and frees its queues. Queued messages are dropped with
-// reason r and passed to the Sink in lane order. Blocked senders and later offers get ErrClosed.
-// Close is idempotent.
+// reason r and passed to the [Sink] callback in priority order. Blocked senders and later offers
+// get ErrClosed. Close is idempotent.
 func (b *Box[M]) Close(r Reason) Drained {
 	left, d := b.clear(r, Control, func() { b.closed = true })
 	b.sinkAll(left, d, r)
 	return d
 }
 
-// Retire suspends the mailbox while its consumer is restarted. Control messages are kept and still
-// accepted, other messages are dropped with reason r, and blocked senders get ErrSuspended. Follow
-// it with HandOn or Close, never Resume.
+// Retire suspends the mailbox while its consumer is restarted. Messages in the top-priority
+// [Control] lane are kept and still accepted, other messages are dropped with reason r, and blocked
+// senders get ErrSuspended. Follow it with [Box.HandOn] or [Box.Close], never Resume.
 func (b *Box[M]) Retire(r Reason) Drained {
 	left, d := b.clear(r, Reports, b.suspend)
 	b.sinkAll(left, d, r)
 	return d
 }
 
-// HandOn closes the mailbox and moves its Control messages to a successor, which may be suspended.
-// Each moved message counts as dropped (HandedOn) here and as accepted there. Messages that the
-// successor rejects, and those in other lanes, are dropped as Restarted.
+// HandOn closes the mailbox and moves the messages in its top-priority [Control] lane to the given
+// successor mailbox, which may be suspended. Each moved message counts as dropped (HandedOn) here
+// and as accepted there. Messages that the successor rejects, and those in other lanes, are dropped
+// with reason [Restarted].
 func (b *Box[M]) HandOn(to *Box[M]) {
 	left, d := b.clear(Restarted, Control, func() { b.closed = true })
 	control := &left[Control-1]

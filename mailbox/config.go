@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// LaneConfig configures one lane.
+// LaneConfig configures one priority lane.
 type LaneConfig struct {
 	// Cap is the exact capacity in messages. Zero disables the lane.
 	Cap int
@@ -20,7 +20,7 @@ type LaneConfig struct {
 	Prealloc bool
 }
 
-// Config configures a mailbox. At least one lane must have a capacity.
+// Config configures a mailbox. At least one priority lane must have a capacity.
 type Config struct {
 	// Class labels the mailbox in events and metrics. Use a small, fixed set of values.
 	Class string
@@ -39,16 +39,17 @@ type Config struct {
 	Events Events
 }
 
-// One returns a configuration with a single Data lane.
+// One returns the configuration of a mailbox without priorities: a single queue, the [Data] lane,
+// with the given capacity and overflow policy.
 func One(capacity int, p Policy) Config {
 	var c Config
 	c.Lanes[Data-1] = LaneConfig{Cap: capacity, Policy: p}
 	return c
 }
 
-// DefaultConfig returns four lanes with these capacities: Control 1088 (cancels for 1024 open
-// orders, plus 64), Reports 4096, Commands 1024 and Data 8192. Reports uses Block and the others
-// use Reject.
+// DefaultConfig returns a mailbox configuration of four priority lanes with these capacities:
+// Control 1088 (cancels for 1024 open orders, plus 64), Reports 4096, Commands 1024 and Data 8192.
+// The overflow policy is [Block] for Reports and [Reject] for the others.
 func DefaultConfig(class string) Config {
 	c := Config{Class: class}
 	c.Lanes[Control-1] = LaneConfig{Cap: 1088, Policy: Reject}
@@ -135,7 +136,7 @@ func policiesOf(l Lane) []Policy {
 type Option[M any] func(*Box[M])
 
 // ByLane sets the function that selects a message's lane. It is required if there is more than one
-// lane. f must be pure and is called once per offer, before locking.
+// priority lane. f must be pure and is called once per offer, before locking.
 func ByLane[M any](f func(M) Lane) Option[M] { return func(b *Box[M]) { b.byLane = f } }
 
 // Sink sets the receiver of dead letters: accepted messages that were dropped, and messages

@@ -1,10 +1,11 @@
 package mailbox
 
-// Key identifies a stream in a conflating lane, such as the quotes for one instrument.
+// Key identifies a stream in a conflating lane, such as the quotes for one instrument. A conflating
+// lane is a queue in which a newer message can replace an older one with the same key.
 type Key uint64
 
-// Kind determines whether a conflating lane may replace a message. The zero value is Event, so
-// nothing is replaced by accident.
+// Kind determines whether a queued message may be conflated, that is, replaced by a newer one with
+// the same [Key]. The zero value is Event, so nothing is replaced by accident.
 type Kind uint8
 
 // Message kinds. Offering any other value returns ErrPolicy.
@@ -14,7 +15,8 @@ const (
 	Barrier             // a stream boundary, such as a snapshot; discards the key's queued State
 )
 
-// Description holds the message properties that a conflating lane uses.
+// Description holds the properties of a message, such as its [Key] and [Kind], that determine
+// whether a newer message may replace it in the queue.
 type Description struct {
 	// Key identifies the stream. Each distinct key counts permanently towards Config.MaxKeys.
 	Key Key
@@ -30,8 +32,8 @@ type Description struct {
 	Snapshot bool
 }
 
-// Coalesced describes the older States that a delivered State replaced, so the consumer can
-// distinguish conflation from loss.
+// Coalesced describes the older queued updates that a delivered message replaced, so the consumer
+// can distinguish conflation from loss.
 type Coalesced struct {
 	// FirstSeq is the sequence number of the oldest replaced State. It is valid only if N > 0.
 	FirstSeq uint64
@@ -39,8 +41,9 @@ type Coalesced struct {
 	N int
 }
 
-// Describe sets the function that classifies messages, which a conflating lane requires. f must be
-// pure and is called once per offer to that lane, before locking.
+// Describe sets the function that returns each message's [Description]. It is required if a
+// priority lane conflates, that is, replaces queued updates with newer ones. f must be pure and is
+// called once per offer to that lane, before locking.
 func Describe[M any](f func(M) Description) Option[M] { return func(b *Box[M]) { b.describe = f } }
 
 // GapOf sets the function that builds a gap message, which a conflating lane requires. The message

@@ -31,7 +31,7 @@ var laneNames = [laneCount + 1]string{"invalid", "control", "reports", "commands
 // Valid reports whether l is one of the four lanes.
 func (l Lane) Valid() bool { return l >= Control && l <= Data }
 
-// String returns the lower-case name of the lane, or "invalid(N)".
+// String returns the lower-case name of the priority lane, or "invalid(N)".
 func (l Lane) String() string {
 	if !l.Valid() {
 		return "invalid(" + strconv.Itoa(int(l)) + ")"
@@ -43,8 +43,8 @@ func (l Lane) String() string {
 // must be chosen explicitly.
 type Policy uint8
 
-// Overflow policies. Control allows only Reject. Reports also allows Block, Commands also allows
-// DropNewest, and Data allows all of them.
+// Overflow policies. The Control lane allows only Reject. The Reports lane also allows Block, the
+// Commands lane also allows DropNewest, and the Data lane allows all of them.
 const (
 	Reject     Policy = iota + 1 // the sender gets ErrFull
 	DropNewest                   // like Reject, and the new message also goes to the dead-letter sink
@@ -66,7 +66,7 @@ func (p Policy) String() string {
 // Reason describes why a message was rejected or dropped. The zero value is invalid.
 type Reason uint8
 
-// Rejection reasons are listed first, followed by drop reasons.
+// The reasons for rejecting a new message, followed by those for dropping a queued one.
 const (
 	Full      Reason = iota + 1 // no room in the lane
 	Suspended                   // the mailbox is suspended and accepts only Control
@@ -115,7 +115,7 @@ var (
 	// ErrGapped means that this Event, or an earlier one with the same key, did not fit. The
 	// consumer gets a gap message, and the key's Events are rejected until a snapshot. Wake the
 	// consumer on this error too, because the gap may be the only message queued.
-	ErrGapped = errors.New("mailbox: gapped")
+	ErrGapped = errors.New("mailbox: message dropped and recorded as a gap")
 	// ErrPolicy means that the lane is not configured, or its policy does not allow the operation
 	// or message kind.
 	ErrPolicy = errors.New("mailbox: not allowed by policy")

@@ -67,7 +67,8 @@ type LaneStats struct {
 	OldestAge time.Duration
 }
 
-// Balanced reports whether both equations documented on LaneStats hold.
+// Balanced reports whether the counters account for every message: each one offered was accepted or
+// refused, and each one accepted was handled, dropped or is still queued.
 func (s LaneStats) Balanced() bool {
 	return s.Accepted == s.Handled+s.Dropped.Total()+uint64(s.Queued) && s.Offered == s.Accepted+s.Refused.Total()
 }
@@ -101,7 +102,7 @@ type Stats struct {
 	Suspended, Closed bool
 }
 
-// Total sums the lanes.
+// Total returns the counters summed over all of the mailbox's priority lanes.
 func (s Stats) Total() LaneStats {
 	var t LaneStats
 	for _, l := range s.Lanes {

@@ -179,7 +179,7 @@ func (b *Box[M]) Pending() bool {
 	return ok
 }
 
-// Next returns the lane that Take would read from, or 0 if there is none.
+// Next returns the priority lane that Take would read from, or 0 if there is none.
 func (b *Box[M]) Next() Lane {
 	i, ok := laneIn(b.state.Load())
 	if !ok {

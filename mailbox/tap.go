@@ -1,13 +1,14 @@
 package mailbox
 
-// Tap makes Take call f with the number of messages it has put in the buffer, if any, before
-// returning. f never runs concurrently with Hold, so it can record messages for other goroutines to
-// read under Hold. f must be fast and must not panic or call the mailbox.
+// Tap returns an option for observing deliveries: whenever [Box.Take] has dequeued messages, it
+// calls f with their number before returning. f never runs concurrently with [Box.Hold], so it can
+// record messages for other goroutines to read under Hold. f must be fast and must not panic or
+// call the mailbox.
 func Tap[M any](f func(taken int)) Option[M] { return func(b *Box[M]) { b.tap = f } }
 
-// Hold calls f while Take and Tap callbacks are locked out. It does not wait for the consumer to
-// finish handling a message. f must be fast, must not panic and may call no mailbox method except
-// Offer.
+// Hold calls f while neither [Box.Take] nor the [Tap] callback can run, so f can safely read what
+// that callback has recorded. It does not wait for the consumer to finish handling a message. f
+// must be fast, must not panic and may call no mailbox method except Offer.
 func (b *Box[M]) Hold(f func()) {
 	b.lockConsumer()
 	f()

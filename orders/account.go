@@ -76,9 +76,9 @@ func NewAccount(cfg AccountConfig) (*Account, error) {
 	return a, nil
 }
 
-// Child returns the account's rest_for_one supervisor. It starts the session, the order manager,
-// the reconciler and the optional drop copy, in that order. It becomes ready when the account is
-// reconciled with the venue, with no time limit.
+// Child returns the account's rest_for_one supervisor, to be added to a supervision tree. It starts
+// the session, the order manager, the reconciler and the optional drop copy, in that order. It
+// becomes ready when the account is reconciled with the venue, with no time limit.
 func (a *Account) Child() supervision.Child {
 	again := supervision.Backoff{Base: 100 * time.Millisecond, Cap: 5 * time.Second, Reset: time.Minute}
 	session := supervision.DefaultChild("session", a.StartSession)
@@ -119,7 +119,8 @@ func (a *Account) Status() AccountStatus { return *a.status.Load() }
 // shutdown. Before the first start the blotter is empty and has generation 0.
 func (a *Account) Blotter() *Blotter { return a.blotter.Load() }
 
-// StartOwner is the Start function of the child "orders". It waits for earlier appends to become
+// StartOwner starts the account's order manager. It is the [supervision.StartFunc] that
+// [Account.Child] uses for the child named "orders". It waits for earlier journal writes to become
 // durable, replays the journal and spawns the order manager's actor. If the disk does not respond,
 // the manager runs in cancel-only mode until it does.
 func (a *Account) StartOwner(ctx context.Context, b *supervision.StartContext) error {

@@ -64,8 +64,8 @@ func (d *Manager) Status() AccountStatus {
 	return s
 }
 
-// LiveIn counts the open and UNKNOWN orders in scope k. An order without a strategy counts for
-// every strategy.
+// LiveIn counts the orders that match k and are open or in an unknown state. An order without a
+// strategy counts for every strategy.
 func (s AccountStatus) LiveIn(k risk.Scope) (n int) {
 	for _, b := range s.Books {
 		of := risk.Scope{Account: string(s.Account), Strategy: b.Strategy, Instrument: b.Instrument.String()}

@@ -39,8 +39,8 @@ func managerMailbox() mailbox.Config {
 	}}
 }
 
-// LaneOf returns the mailbox lane of m: Control for cancels, Reports for venue, journal and timer
-// messages, and Commands for the rest.
+// LaneOf returns the priority queue that m uses in the order manager's mailbox: Control for
+// cancels, Reports for venue, journal and timer messages, and Commands for the rest.
 func LaneOf(m Message) mailbox.Lane {
 	if r, ok := m.(Recall); ok && r.Ahead {
 		return mailbox.Control

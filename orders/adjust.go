@@ -27,7 +27,8 @@ type Adjustment struct {
 	By, Why string // operator and reason, each required and at most 1,024 bytes
 }
 
-// AdjustPosition journals and applies an Adjustment.
+// AdjustPosition is a [Message] that asks the order manager to journal and apply an [Adjustment], a
+// position change made without an order.
 type AdjustPosition struct {
 	Adjustment
 	// Reply is called once, when the record is durable or the adjustment is refused, and must not

@@ -11,12 +11,13 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// CrashCheckpoint is the crash injection point between two checkpoint records. The checkpoint
-// writer uses it; Manager does not.
+// CrashCheckpoint identifies the point between writing two journal checkpoint records, at which
+// tests can inject a crash. The checkpoint writer uses it; [Manager] does not.
 const CrashCheckpoint = 15
 
 // Checkpoint rebuilds the state of every account from journal records, independently of the running
-// managers. Pass each record to Fold, then write out Parts. It is not safe for concurrent use.
+// managers. Pass each record to [Checkpoint.Fold], then write out the chunks from
+// [Checkpoint.Parts]. It is not safe for concurrent use.
 type Checkpoint struct {
 	options  func(market.Account) Options
 	accounts map[market.Account]*accountState
@@ -24,19 +25,20 @@ type Checkpoint struct {
 	at       journal.LSN
 }
 
-// NewCheckpoint returns an empty Checkpoint. options must return the Options that each account's
-// Manager uses; nil selects the defaults.
+// NewCheckpoint returns an empty Checkpoint. The options function must return the Options that each
+// account's Manager uses; nil selects the defaults.
 func NewCheckpoint(options func(market.Account) Options) *Checkpoint {
 	return &Checkpoint{options: options, accounts: map[market.Account]*accountState{}, loading: map[market.Account][]byte{}}
 }
 
-// At returns the LSN of the last record applied, or 0.
+// At returns the log sequence number of the last record applied, or 0.
 func (c *Checkpoint) At() journal.LSN { return c.at }
 
 // Accounts returns the accounts in the checkpoint, sorted.
 func (c *Checkpoint) Accounts() []market.Account { return slices.Sorted(maps.Keys(c.accounts)) }
 
-// Digest returns the account's Machine.Digest, or false if the account has no records.
+// Digest returns a hash of the account's order state (see [Machine.Digest]), or false if the
+// account has no records.
 func (c *Checkpoint) Digest(a market.Account) ([32]byte, bool) {
 	p := c.accounts[a]
 	if p == nil {
@@ -45,9 +47,9 @@ func (c *Checkpoint) Digest(a market.Account) ([32]byte, bool) {
 	return p.m.Digest(), true
 }
 
-// Fold applies the next record: first the parts of any earlier checkpoint, then all later records
-// in order. It returns ErrRecord for an unreadable record or a gap, after which the Checkpoint must
-// be discarded.
+// Fold applies the next journal record to the checkpoint's state. Pass the records of any earlier
+// checkpoint first, then all later records in order. It returns ErrRecord for an unreadable record
+// or a gap, after which the Checkpoint must be discarded.
 func (c *Checkpoint) Fold(r journal.Record) error {
 	switch {
 	case c.at == 0 && r.Kind == journal.KindCheckpoint:

@@ -10,7 +10,8 @@ type Calendar struct {
 	Civil        bool           // not the venue's real schedule: use it only to retire old orders
 }
 
-// Begun returns the start of the trading day that contains wall. Both times are Unix nanoseconds.
+// Begun returns the start of the trading day that contains the given wall-clock time. Both times
+// are Unix nanoseconds.
 func (c Calendar) Begun(wall int64) int64 {
 	t := time.Unix(0, wall).In(c.Zone)
 	begun := time.Date(t.Year(), t.Month(), t.Day(), c.Hour, c.Minute, 0, 0, c.Zone)

@@ -19,8 +19,8 @@ type deferredOrder struct {
 	since int64 // monotonic time of the first attempt
 }
 
-// Capacity makes the Manager retry the orders that are waiting for risk capacity. Send it when
-// capacity grows or a wait expires.
+// Capacity is a [Message] that makes the order manager retry the orders that are waiting for the
+// cluster to grant a larger share of a risk limit. Send it when the share grows or a wait expires.
 type Capacity struct{}
 
 func (Capacity) orderMessage() {}
@@ -76,8 +76,8 @@ func (s Scope) holds(strategy string, i market.Instrument) bool {
 	return (s.Strategy == "" || s.Strategy == strategy) && (!s.Instrument.Valid() || s.Instrument == i)
 }
 
-// Short returns the number of orders waiting for risk capacity, and the time until the oldest wait
-// expires.
+// Short returns the number of orders waiting for the cluster to grant a larger share of a risk
+// limit, and the time until the oldest wait expires.
 func (d *Manager) Short() (n int, left time.Duration) {
 	if n = len(d.deferred); n > 0 {
 		left = d.p.ShortWait - time.Duration(d.now.Mono-d.deferred[0].since)

@@ -67,8 +67,8 @@ func (c *copies) take() (all []Report) {
 	return all
 }
 
-// Copied carries a drop copy message. Account passes these to the Manager before each tick,
-// bypassing the mailbox.
+// Copied wraps a message from the venue's drop copy session. [Account] passes these directly to the
+// [Manager] before each periodic [Tick], bypassing the mailbox.
 type Copied struct{ In Inbound }
 
 func (Copied) orderMessage() {}

@@ -124,7 +124,8 @@ type Event struct {
 	Paper      bool         // from a paper-trading venue
 }
 
-// Flag identifies an anomaly that the machine detected and handled. The zero value is invalid.
+// Flag identifies an anomaly that the order state machine detected and handled. The zero value is
+// invalid.
 type Flag uint8
 
 // Anomalies reported through Events.Flag.

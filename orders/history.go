@@ -18,12 +18,13 @@ type HistoryLine struct {
 }
 
 // History yields the journal records about an order, oldest first, including account-wide events
-// such as disconnects. records must be in order and start at or before r.First. Reading stops at
-// end, which must be durable, or at r.Last for a closed order. An error from records, or ErrRecord,
-// ends the sequence.
+// such as disconnects. The input records must be in order and start at or before r.First. Reading
+// stops at the log position given by end, which must be durable, or at r.Last for a closed order.
+// An error from records, or ErrRecord, ends the sequence.
 //
-// The kinds are intent, change, armed, sent, unsent, timeout, cancel, cancel_queued, report,
-// answer, cancel_reject, business_reject, session_reject, operator, session, crash and day.
+// The kinds of [HistoryLine] are intent, change, armed, sent, unsent, timeout, cancel,
+// cancel_queued, report, answer, cancel_reject, business_reject, session_reject, operator, session,
+// crash and day.
 func History(r *OrderRow, account market.Account, records iter.Seq2[journal.Record, error], end journal.LSN) iter.Seq2[HistoryLine, error] {
 	if r.Closed && r.Last != 0 {
 		end = min(end, r.Last)

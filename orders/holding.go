@@ -72,8 +72,9 @@ func (t *turnover) add(o *order) {
 	}
 }
 
-// Restored returns the arguments for Gate.Restore: each strategy's positions, at the average price
-// of the executions on that side, and each order's worst-case open quantity.
+// Restored returns the state with which [risk.Gate.Restore] initializes the risk checks after a
+// restart: each strategy's positions, at the average price of the executions on that side, and each
+// order's worst-case open quantity.
 func (m *Machine) Restored() ([]risk.Position, []risk.Held) {
 	var positions []risk.Position
 	for _, h := range m.holdings() {

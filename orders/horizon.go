@@ -87,8 +87,10 @@ func (d *Manager) closeOldBlocks() {
 	}
 }
 
-// Close releases unused reserved IDs, so that the next run need not look them up, and refuses
-// orders that are waiting for capacity. It turns horizon mode off.
+// Close prepares the Manager for shutdown. It releases client order IDs that were reserved but not
+// used, so that the next run need not look them up at the venue, and refuses orders that are
+// waiting for a share of a risk limit. It also turns off horizon mode, in which orders with
+// reserved IDs are sent before their journal records are on disk.
 func (d *Manager) Close() {
 	d.dropDeferred(func(*risk.Intent) bool { return true }, Reason(risk.CodeNoCapacity))
 	for i := range d.blocks {

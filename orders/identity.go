@@ -21,10 +21,13 @@ const (
 
 const crockford = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
 
-// ErrIdentity indicates a group, epoch or sequence that does not fit in a client order ID.
+// ErrIdentity means that an argument of [MakeID] is invalid or too large to encode in a client
+// order ID.
 var ErrIdentity = errors.New("orders: cannot build a client order ID")
 
-// MakeID builds a client order ID. It returns ErrIdentity if an argument is out of range.
+// MakeID builds a client order ID from the journal's two-character group code, the journal's epoch
+// (a number that increases with each restart) and a sequence number. It returns ErrIdentity if an
+// argument is out of range.
 func MakeID(group string, epoch uint32, seq uint64) (market.ClOrdID, error) {
 	if err := CheckGroup(group); err != nil {
 		return "", err
@@ -42,7 +45,8 @@ func MakeID(group string, epoch uint32, seq uint64) (market.ClOrdID, error) {
 	return market.ClOrdID(b[:]), nil
 }
 
-// CheckGroup returns ErrIdentity unless group is two upper-case Crockford base32 characters.
+// CheckGroup validates the group code used in client order IDs. It returns [ErrIdentity] unless the
+// code is two upper-case Crockford base32 characters.
 func CheckGroup(group string) error {
 	if len(group) != groupLen || digit(group[0]) < 0 || digit(group[1]) < 0 {
 		return fmt.Errorf("%w: group %q, want %d characters from %s", ErrIdentity, group, groupLen, crockford)
@@ -50,7 +54,8 @@ func CheckGroup(group string) error {
 	return nil
 }
 
-// ParseID is the inverse of MakeID. ok is false for an ID of any other format.
+// ParseID splits a client order ID into the values that [MakeID] built it from. ok is false for an
+// ID of any other format.
 func ParseID(id market.ClOrdID) (group string, epoch uint32, seq uint64, ok bool) {
 	if len(id) != idLen || CheckGroup(string(id[:groupLen])) != nil {
 		return "", 0, 0, false

@@ -11,7 +11,7 @@ type Inbound interface {
 }
 
 // Origin records where and when a message was received. Duplicates are detected by ExecID and
-// sequence number, not by the two flags alone.
+// sequence number, not by the venue's resend flags alone.
 type Origin struct {
 	Session    string           // session that delivered it
 	Seq        uint64           // the venue's sequence number in the session, 0 when it has none
@@ -136,7 +136,8 @@ func (a Answer) About(id market.ClOrdID, orderID string) Answer {
 	return a
 }
 
-// Report returns the state a Found answer carries; ok is false for any other.
+// Report returns the order state that the venue reported. ok is false unless the answer was created
+// by [Found].
 func (a Answer) Report() (r Report, ok bool) { return a.report, a.kind == found }
 
 // ID returns the client order ID that the answer is about.
@@ -152,7 +153,8 @@ type MassEnd struct {
 	Count int
 }
 
-// MassCancelAck answers a mass cancel (FIX r). It changes no order.
+// MassCancelAck is the venue's response to a mass cancel request (FIX 35=r). It does not change the
+// state of any order.
 type MassCancelAck struct {
 	Origin
 	Accepted bool

@@ -16,8 +16,8 @@ type Ref struct {
 	OrderID string
 }
 
-// Create adds an order, which [HandOver] later sends. It must be journalled first. See
-// [Machine.RefusesNew] for when it is refused.
+// Create is the [Machine] input that adds a new order, which a later [HandOver] input sends. It
+// must be journalled first. See [Machine.RefusesNew] for when it is refused.
 type Create struct {
 	New
 	Cause risk.Cause    // idempotency key; zero for none
@@ -25,15 +25,16 @@ type Create struct {
 	Held  bool          // needs [Arm] before it can be sent
 }
 
-// Arm allows a held request to be sent. Its record must be durable before [HandOver].
+// Arm is the [Machine] input that allows a request created with its Held field set to be sent. Its
+// journal record must be on disk before the [HandOver] input sends the request.
 type Arm struct{ ID market.ClOrdID }
 
-// HandOver sends a journalled request. If the session is not open or the request has expired, it
-// ends as unsent instead.
+// HandOver is the [Machine] input that sends an already journalled request to the venue. If the
+// session is not open or the request has expired, it ends as unsent instead.
 type HandOver struct{ ID market.ClOrdID }
 
-// Change creates a replace request. A zero Qty or Price keeps the value of the latest pending
-// replace, or else of the order.
+// Change is the [Machine] input that creates a cancel/replace request. A zero Qty or Price keeps
+// the value of the latest pending replace, or else of the order.
 type Change struct {
 	ID    market.ClOrdID
 	Of    Ref
@@ -44,36 +45,40 @@ type Change struct {
 	Due   int64      // monotonic deadline for sending; 0 for none
 }
 
-// Withdraw cancels an order. The cancel is sent first and journalled afterwards.
+// Withdraw is the [Machine] input that cancels an order. The cancel is sent first and journalled
+// afterwards.
 type Withdraw struct {
 	ID market.ClOrdID
 	Of Ref
 }
 
-// Unsent reports that a request was definitely not sent: the gateway refused or dropped it, or it
-// was still held at a crash.
+// Unsent is a notification that a request was definitely not sent: the gateway refused or dropped
+// it, or it was still waiting for a [Release] when the process crashed.
 type Unsent struct {
 	ID     market.ClOrdID
 	Reason Reason
 }
 
-// Timeout reports that the venue did not answer a request in time.
+// Timeout is the [Machine] input that signals that the venue did not answer a request in time.
 type Timeout struct{ ID market.ClOrdID }
 
-// Quiet says that an order has been silent for too long.
+// Quiet is the [Machine] input that signals that the venue has sent nothing about an order for too
+// long. The machine responds by requesting the order's status.
 type Quiet struct{ Of Ref }
 
-// Ask asks the venue for the state of one order.
+// Ask is the [Machine] input that requests the status of one order from the venue.
 type Ask struct{ Of Ref }
 
-// AskAll asks the venue for the state of all orders.
+// AskAll is the [Machine] input that requests the status of all orders from the venue.
 type AskAll struct{}
 
-// WithdrawAll sends a mass cancel for the scope. The Manager also cancels each order individually.
+// WithdrawAll is the [Machine] input that sends a mass cancel for the orders that match its Scope
+// field. The Manager also cancels each order individually.
 type WithdrawAll struct{ Scope Scope }
 
-// NewDay starts a trading day, and must be journalled before it is applied. It retires orders that
-// were already closed at a day start at least Keep ago. The zero NewDay retires none.
+// NewDay is the [Machine] input that starts a trading day. It must be journalled before it is
+// applied. It also removes old orders from memory: those already closed at the start of a day that
+// began at least the Keep duration ago. The zero NewDay removes none.
 type NewDay struct {
 	At   int64 // wall time, in nanoseconds since 1970 UTC
 	Keep time.Duration
@@ -81,7 +86,8 @@ type NewDay struct {
 	Civil bool
 }
 
-// Crash marks a restart. Requests that may have been sent become UNKNOWN.
+// Crash is the [Machine] input that marks a restart of the order manager. Requests that may have
+// been sent become UNKNOWN.
 type Crash struct{}
 
 // cancelSent is the journal record of a cancel that was sent or queued.

@@ -38,7 +38,8 @@ type Line interface {
 }
 
 // SessionCallbacks connects a venue session to the order manager. The session uses it to deliver
-// reports, get the next expected sequence number and check fencing before a send.
+// reports, get the next expected sequence number and check before each send that the order manager
+// has not been stopped or replaced.
 type SessionCallbacks struct {
 	// NextIn returns the session's first inbound sequence number that is not in the journal,
 	// starting at 1.
@@ -92,8 +93,10 @@ type link struct {
 	deadline time.Time // timeout of the current logon
 }
 
-// StartSession is the Start function of the child "session". The child is ready immediately. It
-// logs on when an order manager attaches, and reconnects with the backoff AccountConfig.Redial.
+// StartSession starts the actor that keeps the account's venue session logged on. It is the
+// [supervision.StartFunc] that [Account.Child] uses for the child named "session". The child is
+// ready immediately. It logs on when an order manager attaches, and reconnects with the backoff
+// AccountConfig.Redial.
 func (a *Account) StartSession(_ context.Context, b *supervision.StartContext) error {
 	l := &link{account: a, dials: a.cfg.Dial, shown: &a.line, hand: func(s *attachment, in Inbound) error { return s.to.Tell(Received{In: in}) }}
 	return a.startLink(b, l, &a.session)
@@ -110,9 +113,10 @@ func (a *Account) startLink(b *supervision.StartContext, l *link, at *atomic.Poi
 	return nil
 }
 
-// StartDropCopy is the Start function of the child "copy", which keeps the drop copy session logged
-// on. The child is ready immediately. Each order manager attaches at its next tick and receives the
-// drop copy from the beginning.
+// StartDropCopy starts the actor that keeps the drop copy session logged on. It is the
+// [supervision.StartFunc] that [Account.Child] uses for the child named "copy". The child is ready
+// immediately. Each order manager attaches at its next tick and receives the drop copy from the
+// beginning.
 func (a *Account) StartDropCopy(_ context.Context, b *supervision.StartContext) error {
 	l := &link{account: a, dials: a.cfg.DropCopy, shown: &a.copyLine, hand: func(_ *attachment, in Inbound) error { return a.copies.receive(in) }}
 	return a.startLink(b, l, &a.copySession)

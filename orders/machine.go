@@ -8,7 +8,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// BlockUnknown selects which new orders are refused while an order is UNKNOWN.
+// BlockUnknown selects which new orders are refused while the state of an earlier order at the
+// venue is unknown.
 type BlockUnknown uint8
 
 // Values of BlockUnknown. The default refuses orders in the same instrument.
@@ -18,8 +19,9 @@ const (
 	BlockNone
 )
 
-// ExecKey says what makes an execution id unique at the venue. A fill that repeats an id within
-// that scope on another order is booked all the same, and raises FlagExecIDReused.
+// ExecKey selects the range, such as the whole account, within which the venue's execution IDs are
+// unique. A fill that reuses an ID from another order in that range is still booked, and raises
+// [FlagExecIDReused].
 type ExecKey uint8
 
 // Values of ExecKey. By default an ExecID is unique within the account.
@@ -112,7 +114,8 @@ type Machine struct {
 	reset       bool                  // Missed came during this logon's replay: the numbers restarted by configuration
 }
 
-// NewMachine returns a machine without orders whose session is down.
+// NewMachine returns an order state machine that has no orders and treats the venue session as
+// disconnected.
 func NewMachine(opt Options) *Machine {
 	if opt.AbsentNeeded <= 0 {
 		opt.AbsentNeeded = 2

@@ -179,9 +179,10 @@ const (
 	CrashAnswered   = 14 // status reply applied during reconciliation
 )
 
-// Open replays the account's journal, restores the gate and returns the Manager. Requests that may
-// have been sent become UNKNOWN, and held orders end as unsent. It returns ErrParts, ErrIdentity or
-// ErrPartial; after ErrPartial, use OpenToClose.
+// Open replays the account's journal, loads its positions and orders into the risk gate and returns
+// the Manager. Requests that may have been sent become UNKNOWN, and orders still waiting for a
+// [Release] end as unsent. It returns ErrParts, ErrIdentity or ErrPartial; after ErrPartial, use
+// [OpenToClose] to get a cancel-only Manager.
 func Open(p Deps, now risk.Reading) (*Manager, error) {
 	d, err := newManager(p, now)
 	if err != nil {

@@ -12,9 +12,9 @@ import (
 // sent.
 type Message interface{ orderMessage() }
 
-// Place requests a new order; Deps.Listener receives the outcome. The Manager sets the intent's ID
-// and Account, and defaults TTL and Decided. Intent.Cause is an idempotency key: a repeat produces
-// EventRepeated and no order.
+// Place is a [Message] that requests a new order; Deps.Listener receives the outcome. The Manager
+// sets the intent's ID and Account, and fills in its TTL and Decided fields if they are zero.
+// Intent.Cause is an idempotency key: a repeat produces EventRepeated and no order.
 type Place struct {
 	Intent risk.Intent
 	Held   bool // journal the order and reserve its exposure, but wait for Release
@@ -23,7 +23,8 @@ type Place struct {
 	Alive func() error
 }
 
-// Release sends an order that was placed with Held set.
+// Release is a [Message] that sends an order which was journalled but kept back because
+// [Place.Held] was set.
 type Release struct{ ID market.ClOrdID }
 
 // CancelOrder cancels one order, identified by any of its IDs or by its idempotency key. Cancels
@@ -38,19 +39,21 @@ type CancelOrder struct {
 	Cause    risk.Cause
 }
 
-// CancelAll cancels each order in the scope. It also sends a mass cancel if the venue supports that
-// and the scope is not limited to a strategy.
+// CancelAll is a [Message] that cancels each order matching its [Scope]. It also sends a mass
+// cancel if the venue supports that and the scope is not limited to a strategy.
 type CancelAll struct {
 	Scope Scope
 	Why   string
 }
 
-// ReplaceOrder changes the quantity or price of a limit order. Held orders and other order types
-// are refused as unsupported. The gate checks the worse of the old and new terms, and the request
-// is sent once its journal record is durable. Several replaces may be pending for one order.
+// ReplaceOrder changes the quantity or price of a limit order. Orders waiting for a [Release] and
+// other order types are refused as unsupported. The risk gate checks the worse of the old and new
+// terms, and the request is sent once its journal record is durable. Several replaces may be
+// pending for one order.
 //
 // The outcome is EventRefused, EventUnsent, EventReplaced, EventReplaceRejected or
-// EventReplaceLost. A repeated Cause produces EventRepeated and changes nothing.
+// EventReplaceLost. A repeated idempotency key (the Cause field) produces EventRepeated and changes
+// nothing.
 type ReplaceOrder struct {
 	ID      market.ClOrdID
 	OrderID string
@@ -74,23 +77,26 @@ type ReplaceOrder struct {
 // Received carries a message from the venue session.
 type Received struct{ In Inbound }
 
-// Durable says that every record up to LSN is on disk.
+// Durable is a [Message] that notifies the order manager that every journal record up to the log
+// sequence number LSN is on disk.
 type Durable struct{ LSN journal.LSN }
 
 // Tick makes the Manager check timeouts and do its periodic work. Account sends one every 100 ms.
 type Tick struct{}
 
-// AskUnknown requests the status of every UNKNOWN order.
+// AskUnknown is a [Message] that makes the order manager query the venue about every order whose
+// state is unknown.
 type AskUnknown struct{}
 
-// Reconcile asks the venue for the list of all orders.
+// Reconcile is a [Message] that makes the order manager request the list of all orders from the
+// venue, to compare it with its own.
 type Reconcile struct{}
 
-// Day says that a trading day has begun at the venue.
+// Day is a [Message] that notifies the order manager that a new trading day has begun at the venue.
 type Day struct{}
 
-// Recall requests a strategy's orders and positions. Reply runs on the Manager's goroutine and must
-// not block.
+// Recall is a [Message] that requests a strategy's orders and positions. The Reply callback runs on
+// the Manager's goroutine and must not block.
 type Recall struct {
 	Strategy string
 	Reply    func(Recalled)
@@ -99,8 +105,8 @@ type Recall struct {
 	Ahead bool
 }
 
-// Recalled is the reply to Recall: a strategy's open orders and positions. Positions is the sum of
-// the carried-forward Stocks and the later Executions.
+// Recalled is the reply to Recall: a strategy's open orders and positions. The Positions field is
+// the sum of the carried-forward positions (Stocks) and the fills since then (Executions).
 type Recalled struct {
 	Orders     []OrderState
 	Positions  []Position

@@ -22,7 +22,8 @@ type AcceptDifference struct {
 func (ResolveOrder) orderMessage()     {}
 func (AcceptDifference) orderMessage() {}
 
-// Signed is the result of ResolveOrder, AcceptDifference or AdjustPosition.
+// Signed is the result of an operator's manual correction: a [ResolveOrder], [AcceptDifference] or
+// [AdjustPosition] message.
 type Signed struct {
 	Refused Reason // why the request was refused; empty on success
 	ID      market.ClOrdID

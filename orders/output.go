@@ -46,10 +46,10 @@ type send struct {
 	mass  bool
 }
 
-// New returns the message of an OutPlace.
+// New returns the order to send to the venue when the output's kind is [OutPlace].
 func (o Output) New() New { return o.send.order }
 
-// Replace returns the message of an OutReplace.
+// Replace returns the cancel/replace request to send when the output's kind is [OutReplace].
 func (o Output) Replace() Replace {
 	n := &o.send.order
 	return Replace{
@@ -58,7 +58,7 @@ func (o Output) Replace() Replace {
 	}
 }
 
-// Cancel returns the message of an OutCancel.
+// Cancel returns the cancel request to send when the output's kind is [OutCancel].
 func (o Output) Cancel() Cancel {
 	n := &o.send.order
 	return Cancel{
@@ -67,7 +67,7 @@ func (o Output) Cancel() Cancel {
 	}
 }
 
-// Question returns the message of an OutAsk.
+// Question returns the status or position request to send when the output's kind is [OutAsk].
 func (o Output) Question() Question {
 	n := &o.send.order
 	return Question{
@@ -76,5 +76,5 @@ func (o Output) Question() Question {
 	}
 }
 
-// Scope returns the scope of an OutMassCancel.
+// Scope returns the selection of orders to cancel when the output's kind is [OutMassCancel].
 func (o Output) Scope() Scope { return o.scope }

@@ -34,7 +34,7 @@ type PositionMismatch struct {
 	Own, Venue market.Qty
 }
 
-// String returns the instrument and both figures.
+// String returns the instrument and its position according to the journal and to the venue.
 func (p PositionMismatch) String() string {
 	return fmt.Sprintf("%s: node %s, venue %s", p.Instrument, p.Own, p.Venue)
 }

@@ -87,8 +87,8 @@ type Rounds struct {
 	due     int64 // monotonic time of the next request, or 0
 }
 
-// Next returns the message to handle now, if any, and the delay until the next call. now is
-// monotonic time, and random supplies the jitter.
+// Next returns the reconciliation request to pass to [Manager.Handle], if any, and the delay until
+// the next call. now is monotonic time, and random supplies the jitter.
 func (r *Rounds) Next(now int64, s AccountStatus, random uint64) (Message, time.Duration) {
 	m := nextQuery(s).message()
 	switch {
@@ -129,9 +129,10 @@ type systemRand struct{ sys *actors.System }
 
 func (c systemRand) Uint64() uint64 { return c.sys.Rand() }
 
-// StartReconciler is the Start function of the child "reconciler", which makes the order manager
-// repeat status requests. The child becomes ready once a complete mass status has arrived and no
-// order is UNKNOWN. The manager itself reports that to the risk engine.
+// StartReconciler starts the actor that makes the order manager repeat status requests to the
+// venue. It is the [supervision.StartFunc] that [Account.Child] uses for the child named
+// "reconciler". The child becomes ready once a complete mass status has arrived and no order is
+// UNKNOWN. The manager itself reports that to the risk engine.
 func (a *Account) StartReconciler(_ context.Context, b *supervision.StartContext) error {
 	r := &reconciler{account: a, ready: func() error { return b.Ready(supervision.Reconciled) }}
 	_, err := supervision.Spawn(b, r, actors.WithBox(mailbox.One(64, mailbox.Reject)))

@@ -9,8 +9,9 @@ import (
 
 const closeTries = 3 // limit on the machine's automatic cancel retries
 
-// RefusesNew returns why n would be refused now, or "". An order needs valid terms, an unused ID, a
-// reconciled session and no UNKNOWN order within Options.BlockUnknown.
+// RefusesNew returns the reason that the new order n would be refused now, or "" if it would be
+// accepted. An order needs valid terms, an unused ID and a reconciled session, and must not be
+// blocked by an order in an unknown state (see [BlockUnknown]).
 func (m *Machine) RefusesNew(n *New) Reason {
 	switch {
 	case n.ID == "" || n.Qty <= 0 || !n.Side.Valid():
@@ -255,7 +256,8 @@ func (o *order) terms() (market.Qty, market.Price) {
 	return o.qty, o.px
 }
 
-// RefusesChange returns why the replace c would be refused now, or "".
+// RefusesChange returns the reason that the cancel/replace request c would be refused now, or "" if
+// it would be accepted.
 func (m *Machine) RefusesChange(c *Change) Reason {
 	o := m.find(c.Of)
 	switch {

@@ -11,8 +11,10 @@ import (
 // a record is UNKNOWN and is looked up before trading resumes. The size of such orders is not
 // known, so the risk engine keeps the previous run's whole capacity charged until then.
 
-// Reserve reserves the client order IDs From through To. With Done set it closes the block: every
-// order that used one of the IDs precedes this record in the journal.
+// Reserve is a journal record that reserves a block of client order IDs, so that they can be looked
+// up at the venue after a crash. The From and To fields are its inclusive bounds. A record with
+// Done set closes the block: every order that used one of the IDs precedes that record in the
+// journal.
 type Reserve struct {
 	From, To market.ClOrdID
 	Done     bool
@@ -139,6 +141,6 @@ func (m *Machine) forget() {
 	m.phantoms = 0
 }
 
-// Reserved returns how many IDs reserved before a crash are still being looked up at the venue.
-// Unknown includes them.
+// Reserved returns how many client order IDs reserved before a crash are still being looked up at
+// the venue. The count from [Machine.Unknown] includes them.
 func (m *Machine) Reserved() int { return m.sought }

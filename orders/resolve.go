@@ -32,7 +32,7 @@ func (e Ending) String() string {
 	return endingWords[e]
 }
 
-// ParseEnding reads what String writes.
+// ParseEnding parses the name of an order outcome, as returned by [Ending.String].
 func ParseEnding(s string) (Ending, error) {
 	for i, w := range endingWords[1:] {
 		if w == s {
@@ -61,7 +61,8 @@ type Accept struct {
 func (Resolve) input() {}
 func (Accept) input()  {}
 
-// RefusesResolve returns why v would be refused now, or "".
+// RefusesResolve returns the reason that the operator's manual order resolution v would be refused
+// now, or "" if it would be accepted.
 func (m *Machine) RefusesResolve(v *Resolve) Reason {
 	o := m.find(v.Of)
 	switch {
@@ -179,7 +180,7 @@ type Difference struct {
 	Text   string
 }
 
-// Differing lists the differences, oldest first.
+// Differing returns the open reconciliation breaks between the journal and the venue, oldest first.
 func (m *Machine) Differing() []Difference {
 	var out []Difference
 	if o := m.unexplainedIDs(); o != nil {

@@ -9,7 +9,7 @@ import (
 // while it could execute against a resting order of the account.
 type SelfTrade uint8
 
-// The zero value is CancelNew.
+// The self-trade prevention policies. The zero value is CancelNew.
 const (
 	CancelNew  SelfTrade = iota // refuse the new order
 	CancelOld                   // cancel the resting orders; the new one waits up to Deps.ShortWait

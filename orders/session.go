@@ -77,7 +77,7 @@ func (m *Machine) acknowledged(of Ref) (out []market.ClOrdID) {
 	return out
 }
 
-// InDoubt returns the orders that are UNKNOWN.
+// InDoubt returns the orders whose state at the venue is unknown.
 func (m *Machine) InDoubt() []Ref {
 	var out []Ref
 	for _, o := range m.sweep() {
@@ -88,7 +88,7 @@ func (m *Machine) InDoubt() []Ref {
 	return out
 }
 
-// Live returns the orders of the scope that are not closed.
+// Live returns the orders that match s and are not closed.
 func (m *Machine) Live(s Scope) []Ref {
 	var out []Ref
 	for _, o := range m.sweep() {

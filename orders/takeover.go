@@ -12,13 +12,14 @@ import (
 // working orders, requests the positions from the venue, and books any difference from its own
 // journal as fills. Only then does it report the account as reconciled.
 
-// TakeOver says that the account has come from another node.
+// TakeOver is the [Machine] input that records that this node has taken over the account from
+// another node in a failover.
 type TakeOver struct {
 	Number uint64 // increases with each takeover
 }
 
-// Inherit completes a takeover by booking the difference between the venue's positions and the
-// journal's.
+// Inherit is the [Machine] input that completes an account's failover from another node by booking
+// the difference between the venue's positions and the journal's.
 type Inherit struct{ Lots []Lot }
 
 // Lot is a change in a strategy's position that happened while another node had the account.
@@ -48,7 +49,8 @@ type PositionReport struct {
 func (PositionReport) inbound() {}
 func (PositionReport) input()   {}
 
-// AskPositions requests the positions during a takeover. It is ignored while any order is live.
+// AskPositions requests the account's positions from the venue during a failover from another node.
+// It is ignored while any order is live.
 type AskPositions struct{}
 
 func (AskPositions) orderMessage() {}

@@ -39,7 +39,7 @@ type OrderState struct {
 	Executed []Executed
 }
 
-// PendingRequest is a request without a final answer.
+// PendingRequest describes an order request that the venue has not yet accepted or rejected.
 type PendingRequest struct {
 	Kind     byte // 'N' (new), 'C' (cancel) or 'R' (replace)
 	ID       market.ClOrdID
@@ -65,7 +65,8 @@ func (m *Machine) Order(r Ref) (OrderState, bool) {
 	return m.copyOf(o), true
 }
 
-// Orders yields every order in creation order. It omits the reserved IDs that Reserved counts.
+// Orders yields every order in creation order. It omits placeholders for client order IDs reserved
+// before a crash; see [Machine.Reserved].
 func (m *Machine) Orders() iter.Seq[OrderState] {
 	return func(yield func(OrderState) bool) {
 		for _, o := range m.orders {
@@ -148,7 +149,7 @@ type Execution struct {
 }
 
 // ExecutionsOf returns a strategy's executions in arrival order, except those that were busted or
-// are included in StocksOf.
+// are included in the carried-forward positions of [Machine.StocksOf].
 func (m *Machine) ExecutionsOf(strategy string) []Execution {
 	type numbered struct {
 		Execution
@@ -183,7 +184,8 @@ func (m *Machine) Differences() []string {
 	return out
 }
 
-// Asked records a status request for an order, which restarts its silence timer.
+// Asked records that the order's status was requested at monotonic time now, which restarts the
+// period of silence that [Machine.SilentSince] measures.
 func (m *Machine) Asked(r Ref, now int64) {
 	if o := m.find(r); o != nil {
 		o.heard = now
@@ -196,10 +198,10 @@ type Position struct {
 	Qty        market.Qty
 }
 
-// Unknown returns how many orders are UNKNOWN.
+// Unknown returns the number of orders whose state at the venue is unknown.
 func (m *Machine) Unknown() int { return m.unknowns }
 
-// Session returns down, recovering, reconciling or open.
+// Session returns the state of the venue session: "down", "recovering", "reconciling" or "open".
 func (m *Machine) Session() string { return sessionNames[m.session] }
 
 // Accepts reports whether the session is open for new orders.

@@ -37,7 +37,8 @@ type Replace struct {
 	Short      bool // the order is a short sale
 }
 
-// Cancel is a request to cancel one order. It needs no permit or journal record.
+// Cancel is a request to cancel one order. It can be sent without a risk check and before it is
+// journalled.
 type Cancel struct {
 	ID         market.ClOrdID
 	Orig       market.ClOrdID // empty if the order has only a venue ID

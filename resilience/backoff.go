@@ -28,7 +28,7 @@ const (
 	Now                     // immediately
 )
 
-// Why is the reason an attempt was delayed or not made.
+// Why is a reason code that explains why a call attempt was delayed or not made.
 type Why string
 
 // Reasons for delaying or giving up on a call.
@@ -56,7 +56,7 @@ const (
 	Permanent                // a retry cannot succeed
 )
 
-// Again reports whether the failure can be retried and, if not, why.
+// Again reports whether the failure can be retried and, if not, returns the reason.
 func (f Failure) Again() (bool, Why) {
 	switch f {
 	case Transient, Throttled:

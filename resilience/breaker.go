@@ -111,7 +111,8 @@ const (
 	Probe // allowed as a trial call while half open
 )
 
-// Verdict is the result of Breaker.Ask.
+// Verdict is the result of [Breaker.Ask]: the circuit breaker's decision on whether a call may
+// proceed.
 type Verdict struct {
 	Pass Pass
 	// Until is when a rejected call may be tried again. It is Never if the breaker is forced open.

@@ -62,7 +62,7 @@ func NewBudget(c BudgetConfig) (*Budget, error) {
 	return &Budget{cfg: c, buckets: make([]int64, c.Buckets), ring: newRing(c.BucketSpan)}, nil
 }
 
-// Deposit counts a first attempt.
+// Deposit records a first attempt at a call, which earns credit for later retries.
 func (g *Budget) Deposit(now Instant) {
 	if g.buckets != nil {
 		g.book(now, int64(g.cfg.Deposit))

@@ -38,8 +38,8 @@ func (d Deadline) Left(now Instant, allowance time.Duration) (left time.Duration
 	return max(left, 0), left > 0
 }
 
-// Arrived converts a duration from Deadline.Left to a local deadline. Zero means no deadline, and a
-// negative duration has already expired.
+// Arrived converts a duration received from another node, which computed it with [Deadline.Left],
+// to a local deadline. Zero means no deadline, and a negative duration has already expired.
 func Arrived(now Instant, left time.Duration) Deadline {
 	switch {
 	case left == 0:

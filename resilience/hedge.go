@@ -48,7 +48,7 @@ type Hedge struct {
 	work []time.Duration
 }
 
-// Hedged tracks one read in flight.
+// Hedged tracks one read request in flight, which a [Hedge] may duplicate if it is slow.
 type Hedged struct {
 	Read  Read
 	At    Instant // when the duplicate may be sent, or Never
@@ -56,7 +56,8 @@ type Hedged struct {
 	over  bool
 }
 
-// Begin starts tracking a read that was sent at now.
+// Begin starts tracking a read request sent at time now, so that [Hedge.Extra] can decide when to
+// send a duplicate.
 func (h *Hedge) Begin(now Instant, r Read) Hedged {
 	at := Never
 	if h.p95 > 0 {
@@ -65,8 +66,9 @@ func (h *Hedge) Begin(now Instant, r Read) Hedged {
 	return Hedged{Read: r, At: at}
 }
 
-// Extra reports whether to send the duplicate now and, if so, charges g for it. It returns true at
-// most once per read, and only if r.At has been reached without a response.
+// Extra reports whether to send a duplicate of the slow read r now and, if so, charges the retry
+// budget g for it. It returns true at most once per read, and only if r.At has been reached without
+// a response.
 func (h *Hedge) Extra(now Instant, r *Hedged, g *Budget) bool {
 	if r.over || r.extra || now < r.At || r.At == Never || !g.Withdraw(now) {
 		return false
@@ -75,9 +77,9 @@ func (h *Hedge) Extra(now Instant, r *Hedged, g *Budget) bool {
 	return true
 }
 
-// Answered records a response and its latency. loser is true if the other request is still in
-// flight and should be cancelled. counts is true only for the first response, so that a breaker
-// sees the pair as one call.
+// Answered records a response to the possibly duplicated read r, and its latency. The first result
+// is true if the other request is still in flight and should be cancelled. The second is true only
+// for the first response, so that a breaker sees the pair as one call.
 func (h *Hedge) Answered(r *Hedged, took time.Duration) (loser, counts bool) {
 	if r.over {
 		return false, false

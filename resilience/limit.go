@@ -162,7 +162,8 @@ func (l *Limit) Refund(n int, c Class) {
 }
 
 // Learn applies a throttling hint from the venue. Only cancels are allowed until all hints have
-// expired, and the rate is halved until Clean has passed after that. r supplies the hint's jitter.
+// expired, and the rate is halved for a further period of [LimitConfig.Clean]. r supplies the
+// hint's jitter.
 func (l *Limit) Learn(now Instant, h Hint, r Source) {
 	after, said := h.delay()
 	if !said || l.cfg.Rate == 0 {

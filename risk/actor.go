@@ -12,8 +12,9 @@ import (
 // later.
 const proposalsBound = 256
 
-// Actor runs a Holder in an actor system. Log.Propose may block, so the actor queues commands and
-// Actor.Propose submits them outside the message handler.
+// Actor runs a [Holder], which renews the node's time-limited right to trade, in an actor system.
+// Log.Propose may block, so the actor queues commands and Actor.Propose submits them outside the
+// message handler.
 type Actor struct {
 	holder *Holder
 	pipe   *actors.Pipe[Proposal]
@@ -22,9 +23,9 @@ type Actor struct {
 	first  []Message
 }
 
-// NewActor returns an actor for h. boot, which may be nil, returns the nanoseconds since system
-// boot including suspended time; it is called at each lease renewal. The messages in first are
-// processed at startup, before any from the mailbox.
+// NewActor returns an actor that runs h. The boot function, which may be nil, returns the
+// nanoseconds since system boot including suspended time; it is called at each lease renewal. Any
+// messages passed as the final arguments are processed at startup, before any from the mailbox.
 func NewActor(sys *actors.System, h *Holder, boot func() int64, first ...Message) (*Actor, error) {
 	pipe, err := actors.NewPipe[Proposal](sys, proposalsBound)
 	if err != nil {
@@ -51,7 +52,8 @@ func (a *Actor) Starting(c *actors.Context[Message]) error {
 	return nil
 }
 
-// Receive passes m to the holder and queues the resulting commands for the log.
+// Receive passes m to the [Holder] and queues the resulting commands for submission to the
+// replicated log.
 func (a *Actor) Receive(c *actors.Context[Message], m Message) error {
 	now := ReadingOf(c.System(), c.Now())
 	if _, ok := m.(Renew); ok {
@@ -86,14 +88,15 @@ func (a *Actor) tick(sys *actors.System) (t Tick) {
 	return t
 }
 
-// Stopping closes all gates, whatever the reason for stopping.
+// Stopping closes the risk gate of every account, blocking new orders, whatever the reason that the
+// actor is stopping.
 func (a *Actor) Stopping(c *actors.Context[Message], _ actors.Reason) error {
 	a.holder.Close(ReadingOf(c.System(), c.Now()))
 	return nil
 }
 
-// Propose submits queued commands to the log one at a time and sends each outcome to self. It
-// returns nil when ctx is cancelled.
+// Propose submits queued commands to the replicated log one at a time and sends each outcome back
+// to the actor, whose address is given by self. It returns nil when ctx is cancelled.
 func (a *Actor) Propose(ctx context.Context, out actors.Outside, self actors.Recipient[Message]) error {
 	for {
 		p, err := a.pipe.Next(ctx, out)

@@ -404,13 +404,14 @@ func (r code) err() error {
 	}
 }
 
-// Errors returned for an operator's reset or limit change. ErrTwoPersons and ErrSamePerson concern
-// four-eyes approval, which is required to loosen or reset anything firm-wide.
+// Errors returned for an operator's kill switch reset or limit change. ErrTwoPersons and
+// ErrSamePerson concern four-eyes approval, which is required to loosen or reset anything
+// firm-wide.
 var (
 	ErrTwoPersons    = errors.New("firm-wide changes need two operators, but the caller has no operator identity")
 	ErrSamePerson    = errors.New("this operator made the request; a different operator must approve it")
 	ErrStaleRevision = errors.New("the expected revision is out of date")
-	ErrUnknownLatch  = errors.New("no such latch")
+	ErrUnknownLatch  = errors.New("no active trip")
 	ErrFrozen        = errors.New("risk ledger replica is frozen after a fatal error")
 	ErrPrecondition  = errors.New("precondition failed")
 )

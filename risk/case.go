@@ -9,9 +9,10 @@ import (
 // caseRules is the version of the rules that the gate applies. See Case.Rules.
 const caseRules = 2
 
-// Case records all inputs of a refused check, so that package plain can repeat the check and get
-// the same result. The gate builds one only after a refusal. Inputs that the check did not reach
-// are read immediately afterwards.
+// Case records all inputs of a pre-trade check that refused an order, so that the reference
+// implementation in package risk/plain can repeat the check and get the same result. The gate
+// builds one only after a refusal. Inputs that the check did not reach are read immediately
+// afterwards.
 //
 // In JSON, prices, quantities and money are decimal strings and durations are nanoseconds.
 type Case struct {
@@ -51,8 +52,8 @@ type Case struct {
 	Own        CaseOwn        `json:"own"`
 }
 
-// CaseOrder is the requested order. Enumerations are strings so that invalid values can be
-// recorded.
+// CaseOrder is the requested order in a [Case], the audit record of a refused order. Enumerations
+// are strings so that invalid values can be recorded.
 type CaseOrder struct {
 	ID         market.ClOrdID `json:"id"`
 	Cause      string         `json:"cause,omitempty"` // hexadecimal, like Parent
@@ -77,7 +78,8 @@ type CaseOrder struct {
 	Was        market.Price   `json:"was"`              // see Amends.Price
 }
 
-// CaseLive describes the live order that a replace request refers to.
+// CaseLive describes the live order that a replace request refers to. It is part of a [Case], the
+// audit record of a refused order.
 type CaseLive struct {
 	Same     bool            `json:"same"` // strategy, instrument and side match the request
 	Leaves   market.Qty      `json:"leaves"`
@@ -88,14 +90,16 @@ type CaseLive struct {
 	Parent   string          `json:"parent,omitempty"`
 }
 
-// CaseMode is one trading restriction and its cause.
+// CaseMode is one trading restriction and its cause. It is part of a [Case], the audit record of a
+// refused order.
 type CaseMode struct {
 	Mode  Mode  `json:"mode"`
 	Code  Code  `json:"code"`
 	Scope Scope `json:"scope"`
 }
 
-// CasePermission is the node's trading lease at the time of the check.
+// CasePermission records the state of the node's trading lease (its time-limited right to trade)
+// when an order was refused. It is part of a [Case].
 type CasePermission struct {
 	Incarnation uint64 `json:"incarnation"`
 	Term        uint64 `json:"term"`
@@ -103,13 +107,15 @@ type CasePermission struct {
 	UntilMono   int64  `json:"until_mono_ns"`
 }
 
-// CaseMissing is a limit that is not set.
+// CaseMissing is a limit that is not set. It is part of a [Case], the audit record of a refused
+// order.
 type CaseMissing struct {
 	Scope   Scope  `json:"scope"`
 	Measure string `json:"measure"`
 }
 
-// CasePace holds the rate limiter state for the request's kind, either new order or replace.
+// CasePace holds the rate limiter state for the request's kind, either new order or replace. It is
+// part of a [Case], the audit record of a refused order.
 type CasePace struct {
 	Account  CaseRate        `json:"account"`
 	Strategy *CaseRate       `json:"strategy,omitempty"` // nil if the strategy has no rate limit
@@ -120,15 +126,16 @@ type CasePace struct {
 	VenueFull bool `json:"venue_full,omitempty"` // the venue's rate is used up
 }
 
-// CaseRate is the state of one rate limiter. Early is how far the message is ahead of an evenly
-// spaced schedule.
+// CaseRate is the state of one rate limiter. The Early field is how far the message is ahead of an
+// evenly spaced schedule.
 type CaseRate struct {
 	Every time.Duration `json:"every_ns"` // interval between messages; 0 allows none
 	Early time.Duration `json:"early_ns"`
 	May   time.Duration `json:"may_ns"` // largest Early that the burst size allows
 }
 
-// CaseQuote is the market data used by the check.
+// CaseQuote is the market data used by the check. It is part of a [Case], the audit record of a
+// refused order.
 type CaseQuote struct {
 	Known     bool          `json:"known"`
 	State     string        `json:"state"`
@@ -144,7 +151,8 @@ type CaseQuote struct {
 	Status string `json:"status,omitempty"` // the trading status that selected Case.Types
 }
 
-// CaseCollar describes the price collar, the allowed range around the reference price.
+// CaseCollar describes the price collar, the allowed range around the reference price. It is part
+// of a [Case], the audit record of a refused order.
 type CaseCollar struct {
 	Bps      int64         `json:"bps"`
 	Distance market.Price  `json:"distance"` // the collar in ticks, as a price
@@ -154,28 +162,32 @@ type CaseCollar struct {
 	Market   bool          `json:"market"`   // market orders are converted to limit orders at the collar
 }
 
-// CaseParts describes the other child orders of the same parent order.
+// CaseParts describes the other child orders of the same parent order. It is part of a [Case], the
+// audit record of a refused order.
 type CaseParts struct {
 	Done market.Qty   `json:"done"`
 	Live []market.Qty `json:"live"` // open quantity of each live child
 	Full bool         `json:"full"` // the gate cannot track another parent
 }
 
-// CaseDuplicates holds the number of recent identical orders and the limit on it.
+// CaseDuplicates holds the number of recent identical orders and the limit on it. It is part of a
+// [Case], the audit record of a refused order.
 type CaseDuplicates struct {
 	Same int64 `json:"same"`
 	Most int64 `json:"most"`
 	Full bool  `json:"full"` // the duplicate detector's buffer is full
 }
 
-// CaseSize holds the size limits for a single order.
+// CaseSize holds the size limits for a single order. It is part of a [Case], the audit record of a
+// refused order.
 type CaseSize struct {
 	MaxQty      market.Qty      `json:"max_qty"`
 	SoftQty     *market.Qty     `json:"soft_qty,omitempty"` // nil if not set
 	MaxNotional market.Notional `json:"max_notional"`
 }
 
-// CaseBook holds a strategy's position and live orders in one instrument.
+// CaseBook holds a strategy's position and live orders in one instrument. It is part of a [Case],
+// the audit record of a refused order.
 type CaseBook struct {
 	Position  market.Qty      `json:"position"`
 	LongCost  market.Notional `json:"long_cost"` // notional charged for a long position
@@ -184,15 +196,17 @@ type CaseBook struct {
 	Sells     CaseFlow        `json:"sells"`
 }
 
-// CaseFlow totals the open quantity and notional of the live orders on one side.
+// CaseFlow totals the open quantity and notional of the live orders on one side. It is part of a
+// [Case], the audit record of a refused order.
 type CaseFlow struct {
 	Qty    market.Qty      `json:"qty"`
 	Cost   market.Notional `json:"cost"`
 	Lowest market.Price    `json:"lowest"` // lower bound on the orders' valuation prices; 0 if there are none
 }
 
-// CaseScope holds a scope's worst-case exposure before the order, and its limits. The limits of
-// single-instrument scopes are quantities; the others are notional.
+// CaseScope holds the limits of one [Scope], such as an account or a strategy, and its worst-case
+// exposure before the refused order. The limits of single-instrument scopes are quantities; the
+// others are notional.
 type CaseScope struct {
 	Scope    Scope           `json:"scope"`
 	LongQty  market.Qty      `json:"long_qty"`
@@ -203,14 +217,16 @@ type CaseScope struct {
 	Granted  CaseBounds      `json:"granted"` // the part of Limit granted to this account
 }
 
-// CaseBounds holds upper bounds on exposure. Gross bounds long plus short notional.
+// CaseBounds holds upper bounds on exposure. The Gross field limits long plus short notional. It is
+// part of a [Case], the audit record of a refused order.
 type CaseBounds struct {
 	Long  market.Notional `json:"long"`
 	Short market.Notional `json:"short"`
 	Gross market.Notional `json:"gross"`
 }
 
-// CaseAccount holds account-wide usage and limits.
+// CaseAccount holds account-wide usage and limits. It is part of a [Case], the audit record of a
+// refused order.
 type CaseAccount struct {
 	Open              int64           `json:"open"`
 	MaxOpen           int64           `json:"max_open"`

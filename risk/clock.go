@@ -15,7 +15,8 @@ type clockWatch struct {
 	jumped bool
 }
 
-// Tick is a Renew message with clock readings, which the holder uses to detect clock jumps.
+// Tick is the timer message that makes the [Holder] renew the node's trading lease. Unlike [Renew],
+// it carries clock readings, which are used to detect clock jumps.
 type Tick struct{ Clocks }
 
 func (Tick) riskMessage() {}

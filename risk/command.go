@@ -7,8 +7,9 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// CommandVersion is the highest command version that this package reads. Each command is written in
-// the lowest version that can represent it, so that older builds can read it if possible.
+// CommandVersion is the newest encoding version of replicated log commands that this package can
+// read. Each command is written in the lowest version that can represent it, so that older builds
+// can read it if possible.
 const CommandVersion = 4
 
 // baseCommandVersion is the command version that all compatible builds can read.

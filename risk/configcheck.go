@@ -5,13 +5,16 @@ import "slices"
 // CodeConfigDiffers means that the node's configuration differs from the cluster's.
 const CodeConfigDiffers Code = "CONFIG_DIFFERS"
 
-// ConfigCheck compares the configurations of a cluster's nodes. builds maps each node to the
-// HolderOptions.Build of its latest start, as recorded in the replicated log. differing lists, by
-// node, the keys that differ from the cluster's. Such a node stays closed and takes over no
-// account; while decided is false, that applies to all. A leader that differs in "risk.reopen" or
-// "risk.first_open" leaves that opening to an operator.
+// ConfigCheck is a function that finds the nodes whose configuration differs from the cluster's.
+// Its argument maps each node to the HolderOptions.Build value that the node recorded in the
+// replicated log at its latest start.
 //
-// It runs in the holder's turn and must not block.
+// The first result lists the mismatched config keys by node. A listed node cannot trade or take
+// over an account. While the second result is false, the comparison is undecided and no node can.
+// If the leader differs in "risk.reopen" or "risk.first_open", the opening of trading which that
+// key controls needs an operator's approval.
+//
+// The [Holder] calls the function while handling a message, so it must not block.
 type ConfigCheck func(builds map[string]string) (differing map[string][]string, decided bool)
 
 // configState caches the latest result of a ConfigCheck.

@@ -1,8 +1,9 @@
 package risk
 
-// Fallen reports that a component the gates depend on, such as the journal, cluster or lease
-// holder, is down. Every gate is CLOSED immediately with reason why, until Fallen is called with
-// "". It is meant for an observer of the supervision tree and is safe for concurrent use.
+// Fallen notifies the engine that a component needed for trading, such as the journal, the cluster
+// or the [Holder], is down. New orders are immediately refused on every account, with the given
+// code as the reason, until Fallen is called with an empty code. It is meant for an observer of the
+// supervision tree and is safe for concurrent use.
 func (e *Engine) Fallen(why Code) {
 	if why == "" {
 		e.fallen.Store(nil)

@@ -66,8 +66,8 @@ func (m *Machine) Newest() (index uint64, sum [sha256.Size]byte) {
 	return m.sums.whole[0].index, m.sums.whole[0].sum
 }
 
-// Agrees compares another replica's state hash with the local one. known is false if there is no
-// local hash for index.
+// Agrees reports whether sum, another replica's state hash at the given log index, equals the local
+// hash. The second result is false if there is no local hash for that index.
 func (m *Machine) Agrees(index uint64, sum [sha256.Size]byte) (same, known bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

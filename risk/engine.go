@@ -10,9 +10,10 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Engine holds the risk state of one process: a Gate per account, the kill switch latches, the
-// trading lease and the ledger replica. Create it once, before anything that trades; it outlives
-// actor restarts. Its methods are safe for concurrent use.
+// Engine holds the risk state of one process: a [Gate] of pre-trade checks for each account, the
+// active kill switches, the node's time-limited right to trade and its copy of the cluster's
+// replicated risk state. Create it once, before anything that trades; it outlives actor restarts.
+// Its methods are safe for concurrent use.
 type Engine struct {
 	cfg            Config
 	nonce          uint64
@@ -87,8 +88,9 @@ type Events struct {
 	Fatal    func(err error)                              // the replica is frozen; the process should trip and exit with status 70
 }
 
-// NewEngine returns an engine with all gates CLOSED. It restores the latches in p.Trips; an
-// unreadable file latches the whole firm. Validation errors are joined and wrap ErrInvalid.
+// NewEngine returns a risk engine that initially refuses new orders on all accounts. It restores
+// the active kill switches saved in p.Trips; an unreadable file activates the firm-wide kill
+// switch. Validation errors are joined and wrap ErrInvalid.
 func NewEngine(cfg Config, p Deps) (*Engine, error) {
 	errs := []error{cfg.Validate()}
 	if p.Catalogue == nil || p.Prices == nil || p.Trips == nil {
@@ -144,9 +146,9 @@ func (e *Engine) newGate(a market.Account) *Gate {
 	return g
 }
 
-// Gate returns the gate of an account, or nil if the account has no entitlement. Only the account's
-// order manager may use it.
+// Gate returns the pre-trade risk checker of account a, or nil if no [Entitlement] is configured
+// for the account. Only the account's order manager may use it.
 func (e *Engine) Gate(a market.Account) *Gate { return e.gates[a] }
 
-// Accounts returns a new, sorted slice of the accounts that have a gate.
+// Accounts returns a new, sorted slice of the accounts whose orders this engine checks.
 func (e *Engine) Accounts() []market.Account { return slices.Clone(e.accounts) }

@@ -22,18 +22,20 @@ type ownership struct {
 	since   Reading // when it was granted
 }
 
-// Here reports whether this node believes that it owns the account. It is safe for concurrent use.
+// Here reports whether this node believes that it is the cluster member currently assigned to trade
+// account a. It is safe for concurrent use.
 func (e *Engine) Here(a market.Account) bool {
 	g := e.gates[a]
 	return g != nil && g.ownership.Load().here
 }
 
-// Granted reports whether the log has assigned the account to this process, or no other node can
-// trade it. Logging on without a grant would disconnect the real owner. A grant lasts until the log
-// reassigns the account, so orders can still be cancelled without a quorum.
+// Granted reports whether the cluster's replicated log has assigned the account to this process, or
+// no other node can trade it. Logging on to the venue without a grant would disconnect the real
+// owner. A grant lasts until the log reassigns the account, so orders can still be cancelled
+// without a quorum.
 //
-// taken identifies the latest takeover, or is 0. If it changes, another node may have traded the
-// account in between. Granted is safe for concurrent use.
+// The first result identifies the account's latest failover, or is 0. If it changes, another node
+// may have traded the account in between. Granted is safe for concurrent use.
 func (e *Engine) Granted(a market.Account) (taken uint64, granted bool) {
 	g := e.gates[a]
 	if g == nil {
@@ -44,8 +46,8 @@ func (e *Engine) Granted(a market.Account) (taken uint64, granted bool) {
 }
 
 // MayLogOn reports whether this node may start a venue session for the account. A logon ends any
-// other node's session, so an account with standbys needs a lease recent enough to rule out a
-// takeover. It is safe for concurrent use.
+// other node's session, so if the account has standby nodes, this node must have heard from the
+// cluster recently enough to rule out a failover. It is safe for concurrent use.
 func (e *Engine) MayLogOn(a market.Account, now Reading) bool {
 	if _, granted := e.Granted(a); !granted {
 		return false

@@ -45,8 +45,8 @@ type Gate struct {
 	orders
 }
 
-// Check runs the pre-trade controls on in, reserves its exposure and returns a permit to send it. A
-// replace is charged for the worse of its old and new terms.
+// Check runs the pre-trade controls on the requested order, reserves its exposure and returns a
+// permit to send it. A replace reserves exposure for the worse of its old and new terms.
 //
 // If a control fails, nothing is reserved and the error is a Refusal that matches ErrShut,
 // ErrNoPermission, ErrNotEntitled, ErrInvalid, ErrInstrument, ErrStalePrice, ErrOverLimit,

@@ -6,7 +6,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// GatezBody is the JSON response of the /gatez endpoint.
+// GatezBody is the JSON response of the /gatez endpoint, which shows whether trading is allowed
+// and, if not, why.
 type GatezBody struct {
 	Open        bool            `json:"open"`
 	Mode        Mode            `json:"mode"`
@@ -24,28 +25,30 @@ type GatezBody struct {
 	Latches     []GatezLatch    `json:"latches"`
 }
 
-// GatezReason is one reason why trading is restricted. Since is in RFC 3339 UTC, or null if
-// unknown.
+// GatezReason is one reason why trading is restricted. The Since field is in RFC 3339 UTC, or null
+// if unknown.
 type GatezReason struct {
 	Code  Code    `json:"code"`
 	Scope Scope   `json:"scope"`
 	Since *string `json:"since"`
 }
 
-// GatezPermission is the state of the node's trading lease at the time of the request.
+// GatezPermission is the part of the /gatez HTTP response that describes the node's trading lease,
+// its time-limited right to trade.
 type GatezPermission struct {
 	Valid  bool   `json:"valid"`
 	Term   uint64 `json:"term"`
 	LeftMS int64  `json:"left_ms"`
 }
 
-// GatezScope is one scope and its effective mode.
+// GatezScope is the part of the /gatez HTTP response that gives the effective trading mode of one
+// [Scope], such as an account or a strategy.
 type GatezScope struct {
 	Scope Scope `json:"scope"`
 	Mode  Mode  `json:"mode"`
 }
 
-// GatezLatch describes an active kill switch latch.
+// GatezLatch describes an active kill switch in the /gatez HTTP response.
 type GatezLatch struct {
 	TripID string  `json:"trip_id"`
 	Scope  Scope   `json:"scope"`
@@ -56,9 +59,11 @@ type GatezLatch struct {
 	State  string  `json:"state"`
 }
 
-// Gatez returns the gate status for a scope, or for all of this node's accounts if scope is empty.
-// Open is true only if all are OPEN and the lease is valid at now. An invalid scope or unknown
-// account is CLOSED. Gatez takes no locks, so it works even when the rest of the node is stuck.
+// Gatez builds the response of the /gatez HTTP endpoint: whether trading is allowed in the given
+// scope (account/strategy/instrument), or on all of this node's accounts if scope is empty. The
+// Open field is true only if all are OPEN and the trading lease is valid at now. An invalid scope
+// or unknown account is CLOSED. Gatez takes no locks, so it works even when the rest of the node is
+// stuck.
 func (e *Engine) Gatez(now Reading, scope string) GatezBody {
 	s := e.status.Load()
 	if s == nil {

@@ -2,8 +2,9 @@ package risk
 
 import "github.com/failshut/failshut/market"
 
-// Veto releases the reservation of an order that was never sent, and invalidates its permit. The
-// caller must have recorded the veto in the journal. Unknown IDs are ignored.
+// Veto releases the exposure reserved for an order that was never sent, and invalidates the
+// [Permit] to send it. The caller must have recorded the veto in the journal. Unknown IDs are
+// ignored.
 func (g *Gate) Veto(id market.ClOrdID) {
 	n, ok := g.slotOf(id)
 	if !ok {
@@ -17,7 +18,8 @@ func (g *Gate) Veto(id market.ClOrdID) {
 }
 
 // Hold sets the quantity that an order could still execute. Call it after every change to an order.
-// An order that did not pass through Check is charged unconditionally.
+// An order that did not pass through [Gate.Check] still counts against the limits, even if it
+// exceeds them.
 //
 // A quantity of 0 releases the reservation, so pass it only if the venue has ended the order or it
 // was provably never sent. Hold is idempotent and may come before or after Execute for the same
@@ -209,8 +211,8 @@ func (g *Gate) moved(l *leaf, e Execution) (market.Price, market.Notional, bool)
 }
 
 // Restore atomically replaces the gate's positions and live orders with those recovered from the
-// journal, and invalidates all earlier permits. The order manager must call it first on every
-// start, even with nothing to restore. The account cannot open before the first call.
+// journal, and invalidates every [Permit] issued earlier. The order manager must call it first on
+// every start, even with nothing to restore. The account cannot trade before the first call.
 func (g *Gate) Restore(positions []Position, held []Held) {
 	g.turn.Add(1)
 	g.forget()

@@ -9,9 +9,10 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Holder maintains a node's trading lease. It registers the node in the ledger, renews the lease,
-// requests capacity, reports positions, and fences and reconciles accounts. On the leader it also
-// opens trading in each term.
+// Holder maintains a node's trading lease, the time-limited right to trade that the cluster grants.
+// It registers the node in the replicated risk ledger, renews the lease, requests shares of
+// firm-wide limits, reports positions, and records when an account's previous node is disconnected
+// and its orders are reconciled. On the leader it also reopens trading after each election.
 //
 // Step takes a message and the time, and returns commands to propose. Commands may safely be lost,
 // delayed or duplicated: the holder retries until its replica shows them. A Holder is not safe for
@@ -57,9 +58,10 @@ type Holder struct {
 	config         configState
 }
 
-// NewHolder returns a lease holder for an engine and disables any previous one. All gates close and
-// venue sessions must be reported again. The pending renewal, journal state and leadership carry
-// over. build is recorded in the log.
+// NewHolder returns a [Holder], which renews the node's right to trade, for e and disables any
+// previous one. New orders are blocked, and each account's [Session] message must be sent again.
+// The pending renewal, journal state and leadership carry over. The build string is recorded in the
+// replicated log.
 func NewHolder(e *Engine, log Log, build string) *Holder {
 	h := &Holder{
 		engine: e, log: log, build: build, busy: map[string]bool{}, failed: map[string]int64{}, sessions: map[market.Account]*session{},
@@ -76,8 +78,8 @@ func NewHolder(e *Engine, log Log, build string) *Holder {
 	return h
 }
 
-// Step processes one message and returns the commands to propose, in order. The slice is valid
-// until the next call.
+// Step processes one message and returns the commands to submit to the replicated log, in order.
+// The slice is valid until the next call.
 func (h *Holder) Step(now Reading, m Message) []Proposal {
 	h.engine.woken.Store(false)
 	h.now, h.out, h.due = now, h.out[:0], 0
@@ -112,8 +114,8 @@ func (h *Holder) Step(now Reading, m Message) []Proposal {
 	return h.out
 }
 
-// Close stops the holder. Pending requests fail with ErrFateUnknown, and all gates stay CLOSED
-// until a new holder opens them.
+// Close stops the holder. Pending requests fail with ErrFateUnknown, and all accounts refuse new
+// orders until a new Holder reopens trading.
 func (h *Holder) Close(now Reading) {
 	mach := h.engine.machine
 	mach.mu.Lock()
@@ -129,7 +131,8 @@ func (h *Holder) Close(now Reading) {
 	}
 }
 
-// Wait returns the delay until Step should next be called, or 0 if the next renewal is soon enough.
+// Wait returns the delay until Step should next be called, or 0 if no call is needed before the
+// next periodic lease renewal.
 func (h *Holder) Wait() time.Duration {
 	if h.due == 0 {
 		return 0

@@ -37,7 +37,7 @@ type Intent struct {
 }
 
 // Amends identifies the live order that an Intent replaces. The intent's Qty is the new total
-// quantity, including Done.
+// quantity, including the quantity already filled (the Done field).
 type Amends struct {
 	Order market.ClOrdID // the ID used in Held.Order; empty for a new order
 	Done  market.Qty     // quantity already executed; must be below the intent's Qty
@@ -64,7 +64,8 @@ type Position struct {
 	Cash market.Notional
 }
 
-// Held describes what an order could still execute. Its values are totals, not changes.
+// Held describes the open quantity of an order, for which [Gate.Hold] reserves exposure. Its values
+// are totals, not changes.
 type Held struct {
 	Order      market.ClOrdID
 	Strategy   string

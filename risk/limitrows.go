@@ -16,9 +16,10 @@ type LimitRow struct {
 	Charges    []Charge         // usage in each scope that the row applies to; exposure limits only
 }
 
-// Charge is the usage of a limit in one scope. Granted is reserved for accounts, Posted is used by
-// positions, and Orphan is held for previous owners until reconciliation. Free is the remainder and
-// is never negative.
+// Charge breaks down the usage of one risk limit. The Granted field is the amount reserved for
+// accounts, Posted is the amount used by positions, and Orphan is the amount still reserved for
+// nodes that previously traded an account, until it is reconciled. Free is the remainder and is
+// never negative.
 type Charge struct {
 	Scope                         Scope
 	Granted, Posted, Orphan, Free market.Notional
@@ -80,8 +81,8 @@ func (r row) compare(o row) int {
 	return int(r.measure) - int(o.measure)
 }
 
-// Loosens reports whether l would raise an existing row or add a new one, and returns the existing
-// value if there is one.
+// Loosens compares the proposed limit l with the table. It returns the current value, whether the
+// table has that limit at all, and whether l would raise the limit or add a new one.
 func (t LimitTable) Loosens(l Limit) (old market.Notional, had, loosens bool) {
 	for _, r := range t.Rows {
 		if r.Scope == l.Scope && r.Measure == l.Measure {

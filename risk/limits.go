@@ -14,8 +14,8 @@ import (
 // Measure identifies what a limit constrains. The zero Measure is invalid.
 type Measure uint8
 
-// The measures. All values, including counts and basis points, are decimals of type
-// market.Notional.
+// The quantities that a risk limit can constrain. All values, including counts and basis points,
+// are decimals of type market.Notional.
 const (
 	MaxLongQty Measure = iota + 1
 	MaxShortQty
@@ -119,8 +119,9 @@ func Measures() []Measure {
 // accounts.
 func (m Measure) capacity() bool { return m >= MaxLongQty && m <= MaxGross }
 
-// Limit sets the value of one measure in a scope. A + in Scope applies it to each account, strategy
-// or instrument separately.
+// Limit is one risk limit: the value of a [Measure], such as gross exposure, for a [Scope], such as
+// an account. The wildcard "+" in the scope applies the limit to each account, strategy or
+// instrument separately.
 type Limit struct {
 	Scope   Scope
 	Measure Measure
@@ -302,8 +303,9 @@ func (c *limitCache) tightest(scopes [6]Scope, m Measure) (market.Notional, bool
 	return least, found
 }
 
-// MissingLimits lists the unset limits for which an entitled order would be refused with NO_LIMIT.
-// The result is sorted by scope and has no duplicates.
+// MissingLimits lists the required limits that are not set for the accounts, strategies and
+// instruments in entitlements. Orders that need one are refused with NO_LIMIT. The result is sorted
+// by scope and has no duplicates.
 func MissingLimits(limits []Limit, entitlements []Entitlement) []Missing {
 	t := newLimitCache(tableOf(limits))
 	seen := map[Missing]bool{}

@@ -96,9 +96,10 @@ func (g *Gate) holds(l *leaf) {
 	}
 }
 
-// Watch revalues the account and latches it REDUCE_ONLY or CLOSED if it exceeds a daily loss or
-// drawdown limit. The order manager calls it periodically. A latch that is reset is set again while
-// the loss remains above the limit.
+// Watch marks the account to market and, if it exceeds a daily loss or drawdown limit, activates
+// its kill switch in mode REDUCE_ONLY or CLOSED. The order manager calls it periodically. If an
+// operator resets the kill switch while the loss is still above the limit, Watch activates it
+// again.
 func (g *Gate) Watch(now Reading) {
 	v := g.view.Load()
 	r := &g.pnl
@@ -223,8 +224,8 @@ func (g *Gate) writeDay(day dayMark, positions dayPositions) {
 
 const dayPrefix = "day-"
 
-// IsTripFile reports whether a file in a TripStore holds a trip. The other files hold daily PnL and
-// are rewritten regularly.
+// IsTripFile reports whether a file in a TripStore records an active kill switch. The other files
+// hold daily PnL and are rewritten regularly.
 func IsTripFile(name string) bool { return !strings.HasPrefix(name, dayPrefix) }
 
 func dayName(a market.Account) string { return dayPrefix + string(a) + tripSuffix }

@@ -89,10 +89,10 @@ func (g *Gate) dayIsElsewhere() bool {
 	return taken != 0 && taken != g.pnl.day.Taken
 }
 
-// TakeOver continues the daily loss calculation from the last report of the account's previous
-// owner. The order manager calls it once positions are known after a failover, and at every later
-// start; repeated calls do nothing. If the account has traded but no loss was reported, it is
-// latched REDUCE_ONLY.
+// TakeOver continues the daily loss calculation from the last report of the node that previously
+// traded the account. The order manager calls it once positions are known after a failover, and at
+// every later start; repeated calls do nothing. If the account has traded but no loss was reported,
+// its kill switch is activated in mode REDUCE_ONLY.
 func (g *Gate) TakeOver() {
 	if !g.dayIsElsewhere() {
 		return

@@ -11,8 +11,9 @@ import (
 // Apply, Freeze and Restore must be called from one goroutine. The other methods are safe for
 // concurrent use, and order checks never take the machine's lock.
 //
-// Urgent effects happen directly in Apply: a new term ends the lease, a limit change invalidates
-// permits, a trip sets its latch, and this node's renewal extends the lease.
+// Urgent effects happen directly in Apply: a new Raft term ends the trading lease, a limit change
+// invalidates approvals of unsent orders, a kill switch takes effect, and this node's renewal
+// extends the lease.
 type Machine struct {
 	mu     sync.RWMutex
 	ledger *ledger
@@ -44,12 +45,13 @@ type sentSync struct {
 	returns  []move // returned capacity, already removed from the gates
 }
 
-// Machine returns the engine's ledger replica.
+// Machine returns this node's copy of the risk state machine that the cluster replicates through
+// Raft.
 func (e *Engine) Machine() *Machine { return e.machine }
 
 // Apply applies a committed entry and returns its result code as text. It does not panic on invalid
-// input. An unsupported command or invariant violation freezes the replica, closes every gate and
-// calls Events.Fatal.
+// input. An unsupported command or invariant violation stops the replica from applying further
+// entries, blocks new orders on every account and calls Events.Fatal.
 func (m *Machine) Apply(index, term uint64, cmd []byte) []byte {
 	m.mu.Lock()
 	before := m.ledger.frozen
@@ -136,7 +138,7 @@ func (m *Machine) image() *image {
 }
 
 // Restore replaces the state with a snapshot, or returns ErrSnapshot and changes nothing. It ends
-// the lease, so trading resumes only after a new renewal is applied.
+// the trading lease, so trading resumes only after a new renewal is applied.
 func (m *Machine) Restore(r io.Reader) error {
 	l, err := readSnapshot(r)
 	if err != nil {
@@ -163,7 +165,8 @@ func (m *Machine) Restore(r io.Reader) error {
 // same hash.
 func (m *Machine) Digest() [32]byte { return m.image().digest() }
 
-// Applied returns the index of the last applied entry and the latest term that a leader has opened.
+// Applied returns the index of the last applied entry and the latest Raft term for which a leader
+// has committed the command that opens trading.
 func (m *Machine) Applied() (index, opened uint64) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

@@ -2,10 +2,12 @@ package risk
 
 import "github.com/failshut/failshut/market"
 
-// Message is a message for the lease holder. Only types in this package implement it.
+// Message is a message for the [Holder], which renews the node's right to trade. Send one with
+// [Engine.Tell]. Only types in this package implement it.
 type Message interface{ riskMessage() }
 
-// JournalState is the health of the order journal. Any state other than JournalOK closes the gates.
+// JournalState is the health of the order journal. Any state other than JournalOK blocks new orders
+// on all accounts.
 type JournalState uint8
 
 // The states of the journal.
@@ -19,19 +21,19 @@ const (
 // Stall classifies how long the current journal commit has been waiting for the disk.
 type Stall uint8
 
-// Stall levels.
+// The severity levels of a delayed journal write.
 const (
 	StallNone  Stall = iota
 	StallSlow        // new orders are refused; live orders remain
 	StallStuck       // the gates close and live orders are cancelled
 )
 
-// Journal reports the state of the order journal. Group and Epoch identify the journal; JournalOK
-// is ignored without them.
+// Journal is a [Message] that carries the state of the order journal. The Group and Epoch fields
+// identify the journal; JournalOK is ignored without them.
 //
-// Full means that free disk space is below the minimum. The gates close, which cancels live orders
-// and so limits further writes, but the node keeps reporting positions. Neither Full nor Stall sets
-// a latch: trading resumes when the condition ends.
+// The Full field means that free disk space is below the minimum. Trading then stops, which cancels
+// live orders and so limits further writes, but the node keeps reporting positions. Neither Full
+// nor Stall activates a kill switch: trading resumes when the condition ends.
 type Journal struct {
 	State  JournalState
 	Full   bool
@@ -41,16 +43,18 @@ type Journal struct {
 	Epoch  uint32
 }
 
-// Session reports that an account's venue session is up or down. An accepted logon is taken as
-// proof that previous owners are disconnected.
+// Session is a [Message] that notifies the risk engine that an account's venue session is up or
+// down. An accepted logon is taken as proof that nodes that previously traded the account are
+// disconnected.
 type Session struct {
 	Account market.Account
 	Up      bool
 }
 
-// Reconciled reports the result of comparing the journal with the venue after a logon. The account
-// can open if there are no orders in an unknown state and no differences. After that, a difference
-// stops new orders for the account, while an unknown order affects only its instrument.
+// Reconciled is a [Message] that carries the result of comparing the journal with the venue after a
+// logon. The account can start trading if there are no orders in an unknown state and no
+// differences. After that, a difference stops new orders for the account, while an unknown order
+// affects only its instrument.
 type Reconciled struct {
 	Account     market.Account
 	Epoch       uint32 // epoch of the journal that was compared
@@ -59,37 +63,42 @@ type Reconciled struct {
 	Differences []string
 }
 
-// Tripped prompts the holder to replicate a latch that was set locally. Engine.Trip sends it.
+// Tripped is a message that makes the [Holder] replicate a locally activated kill switch to the
+// cluster. Engine.Trip sends it.
 type Tripped struct{ ID string }
 
-// Reset asks the holder to clear latches. The holder calls Done once with the outcome, and Done
-// must not block. If the holder is killed or replaced, Done may never be called, so wait with a
-// timeout.
+// Reset is a message that asks the [Holder] to clear active kill switches. The holder calls the
+// Done callback once with the outcome, and Done must not block. If the holder is killed or
+// replaced, Done may never be called, so wait with a timeout.
 type Reset struct {
 	Request ResetRequest
 	Done    func(ResetResult)
 }
 
-// SetLimit asks the holder to change a limit. Done behaves as in Reset.
+// SetLimit is a message that asks the [Holder] to change a risk limit. Its Done callback receives
+// the outcome, under the same rules as in [Reset].
 type SetLimit struct {
 	Request LimitRequest
 	Done    func(LimitResult)
 }
 
-// Wake prompts the holder to re-evaluate its state, for example after a log entry is applied.
+// Wake is a message that prompts the [Holder] to re-evaluate its state, for example after a log
+// entry is applied.
 type Wake struct{}
 
-// Renew is the holder's lease renewal timer message.
+// Renew is the timer message that makes the [Holder] renew the trading lease, the node's
+// time-limited right to trade.
 type Renew struct{}
 
-// Leading reports whether this node is the cluster leader.
+// Leading is a [Message] that notifies the risk engine that this node has gained or lost cluster
+// leadership.
 type Leading struct {
 	Term uint64
 	Yes  bool
 }
 
-// Stop closes all gates for a graceful shutdown. It sets no latch, but the gates stay closed until
-// the process exits.
+// Stop is a [Message] that blocks new orders on all accounts for a graceful shutdown. The block
+// lasts until the process exits. Unlike a kill switch, it needs no reset after a restart.
 type Stop struct{}
 
 func (Journal) riskMessage()    {}

@@ -31,11 +31,12 @@ type accountNotices struct {
 	report  notice[Reconciled]
 }
 
-// Tell sends a message to the lease holder without blocking. It is safe for concurrent use.
+// Tell sends a message to the [Holder], which renews the node's right to trade, without blocking.
+// It is safe for concurrent use.
 //
-// Journal, Leading, Session, Reconciled and Stop never fail: the engine stores the latest of each
-// until the holder reads it. Stop closes every gate before Tell returns. Session and Reconciled
-// must be sent again after the holder restarts.
+// [Journal], [Leading], [Session], [Reconciled] and [Stop] messages never fail: the engine stores
+// the latest of each until the holder reads it. Stop closes every gate before Tell returns. Session
+// and Reconciled must be sent again after the holder restarts.
 //
 // Other messages go to the holder's mailbox. If that fails, Tell returns the error and the
 // message's Done is not called.
@@ -129,9 +130,9 @@ func (h *Holder) readNotices(l *ledger) {
 	}
 }
 
-// Post sets the function that delivers messages to the holder's mailbox. f must not block, and Tell
-// returns its error. Dropping a Wake or Tripped is harmless, because the holder also polls at each
-// renewal.
+// Post sets the function that delivers messages to the [Holder]'s mailbox. f must not block, and
+// Tell returns its error. Dropping a [Wake] or [Tripped] message is harmless, because the holder
+// also polls at each renewal.
 func (e *Engine) Post(f func(Message) error) { e.poster.Store(&f) }
 
 func (e *Engine) post(m Message) error {

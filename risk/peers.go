@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// Hear sets and stores a latch received directly from another node, and reports whether it is new.
-// A latch that the log has already reset is ignored. On ErrInvalid nothing is set; on
-// ErrTripNotKept the latch is active but not stored.
+// Hear activates and saves a kill switch that another node sent directly, and reports whether it is
+// new. It ignores one that the replicated log shows as already reset. After [ErrInvalid] nothing is
+// activated; after [ErrTripNotKept] the kill switch is active but not saved to disk.
 func (e *Engine) Hear(l Latch) (fresh bool, err error) {
 	if err := l.Scope.validate(false); err != nil {
 		return false, err
@@ -33,16 +33,17 @@ func (e *Engine) Hear(l Latch) (fresh bool, err error) {
 	return true, err
 }
 
-// Committed reports whether a latch is in the local replica of the ledger. If so, every node will
-// apply it before its next lease renewal takes effect.
+// Committed reports whether the kill switch activation with the given ID is in this node's copy of
+// the replicated risk state. If so, every node will apply it before its next lease renewal takes
+// effect.
 func (e *Engine) Committed(id string) bool {
 	known, _ := e.machine.trip(id)
 	return known
 }
 
 // Speaker returns the node that an encoded command claims to come from. The leader compares it with
-// the authenticated peer before proposing a forwarded command. It fails if cmd is malformed, or
-// registers or renews for a different node.
+// the authenticated peer before proposing a forwarded command. It fails if cmd is malformed, or if
+// it is a registration or lease renewal on behalf of a different node.
 func Speaker(cmd []byte) (string, error) {
 	h, c, err := decodeCommand(cmd)
 	if err != nil {
@@ -62,8 +63,8 @@ func Speaker(cmd []byte) (string, error) {
 	return named, nil
 }
 
-// Owned returns the accounts that a node owns according to the local replica. An evicted node keeps
-// an account until a standby takes it over.
+// Owned returns the accounts that the given node is assigned to trade, according to the local copy
+// of the replicated risk state. An evicted node keeps an account until a standby takes it over.
 func (e *Engine) Owned(node string) (accounts []string) {
 	m := e.machine
 	m.mu.RLock()

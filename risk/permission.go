@@ -1,8 +1,9 @@
 package risk
 
-// Permission is a node's trading lease. Gates accept orders only until either clock reaches Until.
-// A lease is created when the local replica applies the node's renewal, runs from when that renewal
-// was sent, and is immutable.
+// Permission is a node's trading lease: a time-limited right to trade, which stops a node that has
+// lost contact with the cluster. Orders are refused once the wall clock or the monotonic clock
+// reaches the Until field. A lease is created when the node applies its own renewal from the
+// replicated log, runs from when that renewal was sent, and is immutable.
 type Permission struct {
 	Incarnation uint64
 	Term        uint64

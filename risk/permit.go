@@ -7,8 +7,8 @@ import (
 )
 
 // Permit authorizes sending one order. Only Gate.Check creates a valid one, and it can be spent
-// once, even if copied. It becomes invalid when the lease it was issued under expires, the Raft
-// term or any limit changes, or the mode no longer allows the order.
+// once, even if copied. It becomes invalid when the trading lease it was issued under expires, the
+// Raft term or any limit changes, or the mode no longer allows the order.
 type Permit struct {
 	gate    *Gate
 	intent  Intent
@@ -27,18 +27,19 @@ type Permit struct {
 }
 
 // Intent returns the order to send. It may differ from the request: a market order becomes a limit
-// order at the collar.
+// order at the edge of the price collar.
 func (p Permit) Intent() Intent { return p.intent }
 
 // Charge returns the notional reserved for the order: quantity × valuation price × multiplier,
 // rounded up. For a replace it returns the increase, which is never negative.
 func (p Permit) Charge() market.Notional { return p.charge }
 
-// Test returns nil if the permit is still valid. Call it immediately before sending. It is safe for
-// concurrent use. The errors are:
+// Test returns nil if p still authorizes sending its order. Call it immediately before sending. It
+// is safe for concurrent use. The errors are:
 //   - ErrNoPermit for the zero Permit
 //   - ErrPermitUsed if it was spent or withdrawn
-//   - ErrPermitExpired if its deadline passed or the term, incarnation or limits changed
+//   - ErrPermitExpired if its deadline passed or the Raft term, the node's registration or the
+//     limits changed
 //   - a Refusal with CodePhase if the trading status no longer allows the order type
 //   - a Refusal matching ErrShut if the mode no longer allows the order
 //

@@ -9,14 +9,14 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Proposal is a command to submit to the log. Afterwards, the caller must pass the message from
-// Done to the holder.
+// Proposal is a command that [Holder.Step] needs submitted to the replicated log. After submitting
+// it, the caller must pass the result of [Proposal.Done] back to Holder.Step.
 type Proposal struct {
 	Command []byte
 	key     string
 }
 
-// Done wraps the results of Log.Propose in a message for the holder.
+// Done wraps the results of Log.Propose in a message for the [Holder].
 func (p Proposal) Done(index uint64, err error) Message { return proposed{p.key, index, err} }
 
 type proposed struct {

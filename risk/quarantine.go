@@ -9,8 +9,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// ErrEvidence means that a reset was refused because an execution report of the account is
-// quarantined, so its position may be missing a fill.
+// ErrEvidence means that a kill switch reset was refused because an execution report of the account
+// is quarantined (set aside unprocessed), so its position may be missing a fill.
 var ErrEvidence = errors.New("a quarantined report waits to be handled")
 
 // quarantine holds the execution reports that this process has yet to handle.
@@ -51,9 +51,10 @@ type Evidence struct {
 	Trip    string // ID of the latch set by Withhold; empty until Withhold returns
 }
 
-// Withhold closes an account because one of its reports is quarantined. Until Handle is called with
-// the same ID, the gate stays CLOSED even if another node resets the latch, and local resets are
-// refused. The latch is stored on disk, so the account also stays closed after a restart.
+// Withhold activates an account's kill switch because one of its execution reports was quarantined
+// (set aside unprocessed). Until [Engine.Handle] is called with the same ID, the account stays
+// CLOSED even if another node resets the kill switch, and local resets are refused. The kill switch
+// is stored on disk, so the account also stays closed after a restart.
 //
 // An unknown account or duplicate ID returns ErrInvalid and changes nothing. Other errors come from
 // Trip, and the account is closed regardless. Withhold is safe for concurrent use.
@@ -73,8 +74,9 @@ func (e *Engine) Withhold(report Evidence, now Reading) (Latch, error) {
 	return l, err
 }
 
-// Handle marks a quarantined report as handled and reports whether id was known. The latch remains,
-// and can be reset once all of the account's reports are handled. It is safe for concurrent use.
+// Handle marks an execution report that was passed to [Engine.Withhold] as processed, and reports
+// whether id was known. The account's kill switch stays active, and can be reset once all of the
+// account's reports are handled. It is safe for concurrent use.
 func (e *Engine) Handle(id uint64) bool {
 	e.quarantine.mu.Lock()
 	defer e.quarantine.mu.Unlock()
@@ -87,7 +89,8 @@ func (e *Engine) Handle(id uint64) bool {
 	return true
 }
 
-// Withheld returns a copy of the list of quarantined reports, oldest first.
+// Withheld returns a copy of the list of unprocessed execution reports recorded by
+// [Engine.Withhold], oldest first.
 func (e *Engine) Withheld() []Evidence {
 	e.quarantine.mu.Lock()
 	defer e.quarantine.mu.Unlock()

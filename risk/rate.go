@@ -105,7 +105,8 @@ func (r *windowCounter) roll(now int64) {
 	}
 }
 
-// Deed is a kind of order activity counted by Gate.Count.
+// Deed is a kind of order activity, such as a fill or a rejection, that [Gate.Count] records to
+// detect runaway strategies.
 type Deed uint8
 
 // Kinds of order activity.
@@ -152,8 +153,8 @@ func (g *Gate) sent(v *view, r *rule, l *leaf, replace bool, now int64) {
 }
 
 // Count records order activity for the order-to-trade and repetition controls. If a strategy has
-// too many executed or rejected orders within Controls.RepeatWindow, it is latched CANCEL_ONLY
-// until an operator resets it.
+// too many executed or rejected orders within Controls.RepeatWindow, its kill switch restricts it
+// to CANCEL_ONLY until an operator resets it.
 func (g *Gate) Count(d Deed, strategy string, now Reading) {
 	switch d {
 	case Traded:

@@ -14,12 +14,13 @@ import (
 // Recovery adds it to every account's orphans.
 const lostHolder = 0
 
-// Recovery is an offline ledger replica for rebuilding a cluster that has permanently lost its
-// quorum. Replay the surviving log into it, then call Distrust. Create it with NewRecovery. It is
-// not safe for concurrent use.
+// Recovery is an offline copy of the replicated risk state, used for rebuilding a cluster that has
+// permanently lost its quorum. Replay the surviving log into it, then call [Recovery.Distrust].
+// Create it with NewRecovery. It is not safe for concurrent use.
 type Recovery struct{ ledger *ledger }
 
-// NewRecovery returns an empty replica.
+// NewRecovery returns an empty [Recovery], ready to replay the surviving log of a cluster that has
+// lost its quorum.
 func NewRecovery() *Recovery { return &Recovery{newLedger()} }
 
 // Apply applies one log entry, like Machine.Apply.
@@ -40,13 +41,14 @@ func (r *Recovery) Restore(from io.Reader) error {
 	return err
 }
 
-// Distrust closes every scope, removes all account owners and sets a firm-wide latch that two
-// operators must reset. Lost entries may have granted capacity to any account, so nothing opens
-// until every account in the ledger or in accounts is fenced and reconciled. It returns those
-// accounts, or ErrFrozen.
+// Distrust makes the recovered state safe despite missing log entries: it stops all trading,
+// unassigns every account from its node and activates a firm-wide kill switch that two operators
+// must reset. Lost entries may have granted a share of a limit to any account, so nothing opens
+// until every account in the replicated risk ledger or in the argument is disconnected from its
+// previous node and reconciled. It returns those accounts, or ErrFrozen.
 //
-// Each surviving node can run it independently and reach the same state. The latch's reason text is
-// part of that state and must not change.
+// Each surviving node can run it independently and reach the same state. The kill switch's reason
+// text is part of that state and must not change.
 func (r *Recovery) Distrust(accounts []string) ([]string, error) {
 	l := r.ledger
 	if l.frozen != "" {

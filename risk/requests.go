@@ -9,9 +9,10 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// ResetRequest selects latches to clear. Empty IDs selects all latches whose scope is exactly
-// Scope; if there are none, the request approves opening a scope that is waiting for an operator. A
-// nonzero Expect must equal the ledger's revision.
+// ResetRequest selects the active kill switches to clear. If the IDs field is empty, it selects all
+// those whose scope equals the Scope field; if there are none, the request instead approves opening
+// a scope that is waiting for an operator. If Expect is nonzero, the request fails unless it equals
+// the current revision of the replicated risk state.
 type ResetRequest struct {
 	Scope  Scope
 	IDs    []string
@@ -22,9 +23,9 @@ type ResetRequest struct {
 	Key    string // idempotency key
 }
 
-// ResetResult is the outcome of a reset. Err is nil or matches ErrTwoPersons, ErrSamePerson,
-// ErrStaleRevision, ErrUnknownLatch, ErrInvalid, ErrEvidence, ErrPrecondition, ErrFrozen,
-// ErrNotAppended or ErrFateUnknown.
+// ResetResult is the outcome of a request to clear kill switches. Err is nil or matches
+// ErrTwoPersons, ErrSamePerson, ErrStaleRevision, ErrUnknownLatch, ErrInvalid, ErrEvidence,
+// ErrPrecondition, ErrFrozen, ErrNotAppended or ErrFateUnknown.
 type ResetResult struct {
 	Cleared  []string
 	Remain   []string
@@ -34,7 +35,8 @@ type ResetResult struct {
 	Err      error
 }
 
-// LimitRequest asks to change one limit. A nonzero Expect must equal the ledger's revision.
+// LimitRequest is a request to change one risk limit. If the Expect field is nonzero, the request
+// fails unless it equals the current revision of the replicated risk state.
 type LimitRequest struct {
 	Limit  Limit
 	Reason string

@@ -14,8 +14,9 @@ const All = "*"
 // separately.
 const Each = "+"
 
-// Scope selects what a limit, mode or latch applies to, written account/strategy/instrument. The
-// instrument is SYMBOL@VENUE, or SYMBOL to match any venue. The zero Scope is invalid.
+// Scope selects what a limit, trading mode or kill switch applies to, written
+// account/strategy/instrument. The instrument is SYMBOL@VENUE, or SYMBOL to match any venue. The
+// zero Scope is invalid.
 type Scope struct {
 	Account    string
 	Strategy   string
@@ -28,8 +29,8 @@ var Firm = Scope{All, All, All}
 // AccountScope returns the scope that covers one account.
 func AccountScope(a market.Account) Scope { return Scope{string(a), All, All} }
 
-// ParseScope parses account/strategy/instrument, where each part is a name or *. If row is true,
-// the scope belongs to a limit and may also use +.
+// ParseScope parses account/strategy/instrument, where each part is a name or *. Set the row
+// argument when parsing the scope of a limit, which may also use the wildcard + (see [Each]).
 func ParseScope(s string, row bool) (Scope, error) {
 	parts := strings.SplitN(s, "/", 3) // only the instrument may contain a slash
 	if len(parts) != 3 {
@@ -45,7 +46,8 @@ func (k Scope) String() string { return k.Account + "/" + k.Strategy + "/" + k.I
 // MarshalText returns the same text as String.
 func (k Scope) MarshalText() ([]byte, error) { return []byte(k.String()), nil }
 
-// UnmarshalText parses a scope, allowing +.
+// UnmarshalText parses account/strategy/instrument, accepting the wildcards * ([All]) and +
+// ([Each]).
 func (k *Scope) UnmarshalText(b []byte) error {
 	read, err := ParseScope(string(b), true)
 	if err == nil {
@@ -80,7 +82,7 @@ func (k Scope) charged() bool { return k.Account != All || k.Strategy == All }
 // group reports whether the scope sums over instruments and so is limited in notional, not in quantity.
 func (k Scope) group() bool { return k.Instrument == All }
 
-// Covers reports whether k includes all of o, so that tripping k also restricts o.
+// Covers reports whether k includes all of o, so that a kill switch on k also restricts o.
 func (k Scope) Covers(o Scope) bool {
 	return covers(k.Account, o.Account) && covers(k.Strategy, o.Strategy) &&
 		(covers(k.Instrument, o.Instrument) || symbolOf(o.Instrument) == k.Instrument)

@@ -70,9 +70,10 @@ func (g *Gate) raisePeak(worth market.Notional) {
 	r.day.Peak, r.positions.Peak, r.spare = worth, next, r.positions.Peak
 }
 
-// Split prepares the gate for a Restore in which every oldShares of i have become newShares. The
-// market must already quote the new shares. Split corrects the loss day, and discards the marks and
-// the collar window: a position in i has no value until its book is live.
+// Split adjusts the gate for a newShares-for-oldShares stock split of i. Call it before passing the
+// adjusted positions to [Gate.Restore], once the market quotes post-split prices. It corrects the
+// daily PnL figures and discards the saved mark prices and price collar history, so a position in i
+// cannot be valued until its order book is live.
 func (g *Gate) Split(i market.Instrument, newShares, oldShares int64) {
 	at, r := g.lines[i], &g.pnl
 	if at == nil {

@@ -9,10 +9,12 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// HolderName is the lease holder's child name in the risk supervisor.
+// HolderName is the name under which the [Holder], the actor that renews the node's right to trade,
+// appears in the supervisor returned by [Spec].
 const HolderName = "holder"
 
-// HolderOptions configures the supervised lease holder.
+// HolderOptions configures how [StartHolder] and [Spec] run the [Holder], which renews the node's
+// right to trade.
 type HolderOptions struct {
 	// Log returns the replicated log, after its snapshot has been restored into the engine's
 	// Machine. It is called on every start of the holder, and an error fails that start.
@@ -26,9 +28,10 @@ type HolderOptions struct {
 	CheckConfig ConfigCheck
 }
 
-// StartHolder returns the start function for a lease holder of class supervision.RiskClass. The
-// child reports ready as soon as the replica is restored, without waiting for a leader or for the
-// gates to open.
+// StartHolder returns the function with which a supervisor starts the [Holder], the actor that
+// renews the node's right to trade. Use it in a child of class [supervision.RiskClass]. The child
+// reports ready as soon as the replicated risk state is restored, without waiting for a leader or
+// for trading to open.
 func StartHolder(e *Engine, o HolderOptions) supervision.StartFunc {
 	return func(_ context.Context, b *supervision.StartContext) error {
 		if o.Log == nil {
@@ -54,8 +57,8 @@ func StartHolder(e *Engine, o HolderOptions) supervision.StartFunc {
 	}
 }
 
-// Spec returns a rest_for_one supervisor with the lease holder as its only child. The caller may
-// change the default restart intensity, backoff and timeouts.
+// Spec returns a rest_for_one supervisor whose only child runs the [Holder], which renews the
+// node's right to trade. The caller may change the default restart intensity, backoff and timeouts.
 func Spec(e *Engine, o HolderOptions) supervision.Spec {
 	holder := supervision.DefaultChild(HolderName, StartHolder(e, o))
 	holder.Class = supervision.RiskClass
@@ -64,8 +67,8 @@ func Spec(e *Engine, o HolderOptions) supervision.Spec {
 	return s
 }
 
-// LaneOf returns the mailbox lane for a message. State changes and lease renewals have the highest
-// priority, followed by results, operator requests and wake-ups.
+// LaneOf returns the priority queue that m uses in the mailbox of the [Holder]. State changes and
+// lease renewals have the highest priority, followed by results, operator requests and wake-ups.
 func LaneOf(m Message) mailbox.Lane {
 	switch m.(type) {
 	case Stop, Tripped, Journal, Session, Leading, Renew, Tick:
@@ -80,8 +83,8 @@ func LaneOf(m Message) mailbox.Lane {
 	return mailbox.Data
 }
 
-// HolderBox returns the holder's mailbox configuration. When full, the lane for results blocks and
-// the others reject.
+// HolderBox returns the mailbox configuration for the actor that runs a [Holder]. A sender of
+// results waits when their queue is full; other messages are rejected when theirs is.
 func HolderBox() mailbox.Config {
 	return mailbox.Config{Class: "risk", Lanes: [4]mailbox.LaneConfig{
 		{Cap: 1024, Policy: mailbox.Reject},

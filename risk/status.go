@@ -7,8 +7,9 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Status is an immutable snapshot of the node's risk state after the holder's last step. Latches
-// and the lease can change between steps; use Engine.Gatez for their current state.
+// Status is an immutable snapshot of the node's risk state as of the last call of [Holder.Step].
+// Kill switches and the trading lease can change between calls; use Engine.Gatez for their current
+// state.
 type Status struct {
 	Node        string
 	Incarnation uint64 // 0 until the node is registered in the ledger
@@ -52,13 +53,13 @@ type statusHistory struct {
 	until  Reading // expiry of the last lease seen
 }
 
-// Status returns the latest status, or nil before the holder's first step. It is safe for
-// concurrent use.
+// Status returns the latest snapshot of the node's risk state, or nil before the first call of
+// [Holder.Step]. It is safe for concurrent use.
 func (e *Engine) Status() *Status { return e.status.Load() }
 
-// Confirm permanently records that a trip has taken effect at the venue. Call it once the order
-// manager has seen the latch and the venue has either answered a later request or ended the
-// session.
+// Confirm permanently records that the kill switch activation with the given ID has taken effect at
+// the venue. Call it once the order manager has seen the kill switch and the venue has either
+// answered a later request or ended the session.
 func (e *Engine) Confirm(tripID string) {
 	for {
 		old := e.confirmed.Load()
@@ -72,14 +73,15 @@ func (e *Engine) Confirm(tripID string) {
 	}
 }
 
-// Confirmed reports whether Confirm was called for a trip.
+// Confirmed reports whether the kill switch activation with the given ID is known to have taken
+// effect at the venue; see [Engine.Confirm].
 func (e *Engine) Confirmed(tripID string) bool {
 	p := e.confirmed.Load()
 	return p != nil && (*p)[tripID]
 }
 
-// Mode returns an account's effective mode and all reasons for it, strictest first. An account
-// without a gate is CLOSED. It is lock-free and safe for concurrent use.
+// Mode returns an account's effective trading mode and all reasons for it, strictest first. An
+// unknown account is CLOSED. It is lock-free and safe for concurrent use.
 func (e *Engine) Mode(a market.Account, now Reading) (Mode, []Reason) {
 	g := e.gates[a]
 	if g == nil {
@@ -106,9 +108,10 @@ func (e *Engine) Mode(a market.Account, now Reading) (Mode, []Reason) {
 	return all.mode(), all.why
 }
 
-// ModeOf is like Mode for one strategy in one instrument, and includes narrower latches and
-// exceeded limits. With the zero Instrument it returns the mode that applies to the strategy as a
-// whole. It is lock-free and safe for concurrent use.
+// ModeOf returns the trading mode of one strategy in one instrument, and the reasons for it. Unlike
+// [Engine.Mode], it includes kill switches and exceeded limits that affect only part of the
+// account. With the zero Instrument it returns the mode that applies to the strategy as a whole. It
+// is lock-free and safe for concurrent use.
 func (e *Engine) ModeOf(a market.Account, strategy string, i market.Instrument, now Reading) (Mode, []Reason) {
 	mode, why := e.Mode(a, now)
 	all := causes{mode.Severity(), why}
@@ -125,8 +128,9 @@ func (e *Engine) ModeOf(a market.Account, strategy string, i market.Instrument, 
 	return all.mode(), all.why
 }
 
-// ModeVariesByInstrument reports whether ModeOf may depend on its instrument for an account. While it
-// is false, one call with the zero Instrument covers a strategy. It is safe for concurrent use.
+// ModeVariesByInstrument reports whether the result of [Engine.ModeOf] for account a may differ
+// between instruments. While it is false, one call with the zero Instrument covers a strategy. It
+// is safe for concurrent use.
 func (e *Engine) ModeVariesByInstrument(a market.Account) bool {
 	ofInstrument := func(l Latch) bool { return l.Scope.Instrument != All }
 	return len(e.breached(a)) > 0 || slices.ContainsFunc(e.Latches(), ofInstrument)
@@ -163,8 +167,9 @@ func (c *causes) named(r Reason) bool { return slices.Contains(c.why, r) }
 
 func (c *causes) mode() Mode { return Open - Mode(c.severity) }
 
-// Positions returns an account's nonzero positions, without Price and Cash. It returns nil if the
-// account is unknown or its gate is too busy to read consistently. It is safe for concurrent use.
+// Positions returns an account's nonzero positions, leaving their Price and Cash fields unset. It
+// returns nil if the account is unknown or its positions are changing too quickly to read
+// consistently. It is safe for concurrent use.
 func (e *Engine) Positions(a market.Account) []Position {
 	g := e.gates[a]
 	if g == nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Latch is an activated kill switch. It restricts a scope to a mode, across restarts, until a Reset
-// is committed.
+// Latch is an activated kill switch. It restricts trading in a [Scope], such as one account, and
+// stays active across restarts until the cluster commits a [Reset].
 type Latch struct {
 	ID     string
 	Scope  Scope
@@ -24,7 +24,8 @@ type Latch struct {
 	At     market.Timestamp
 }
 
-// TripRequest asks for a latch. Mode may be CLOSED, CANCEL_ONLY or REDUCE_ONLY; the zero Mode is CLOSED.
+// TripRequest is a request to activate a kill switch with [Engine.Trip]. Mode may be CLOSED,
+// CANCEL_ONLY or REDUCE_ONLY; the zero Mode is CLOSED.
 type TripRequest struct {
 	Scope  Scope
 	Mode   Mode
@@ -32,12 +33,12 @@ type TripRequest struct {
 	Reason string
 }
 
-// ErrTripNotKept means that a latch is active but its file could not be written, so it may not
-// survive a restart.
+// ErrTripNotKept means that a kill switch is active but its file could not be written, so it may
+// not survive a restart.
 var ErrTripNotKept = errors.New("trip is active but could not be saved to disk")
 
-// TripStore stores one file per latch, and each account's daily PnL. Write must be atomic and
-// durable. All methods must be safe for concurrent use.
+// TripStore stores one file per active kill switch, and each account's daily PnL. Write must be
+// atomic and durable. All methods must be safe for concurrent use.
 type TripStore interface {
 	Names() ([]string, error)
 	Read(name string) ([]byte, error)
@@ -48,9 +49,9 @@ type TripStore interface {
 // Trip activates the kill switch for a scope. It is safe for concurrent use and works without the
 // journal, the cluster or any actor.
 //
-// It sets the latch, which immediately affects all checks and permits, then calls Deps.OnTrip,
-// writes the trip file and asks the holder to replicate it. If the write fails, it returns the
-// active latch and ErrTripNotKept.
+// The restriction applies immediately, even to orders that are approved but unsent. Trip then calls
+// Deps.OnTrip, saves the kill switch to disk and asks the [Holder] to replicate it. If the write
+// fails, it returns the active [Latch] and ErrTripNotKept.
 func (e *Engine) Trip(r TripRequest, now Reading) (Latch, error) {
 	if err := r.Scope.validate(false); err != nil {
 		return Latch{}, err
@@ -95,7 +96,7 @@ func (e *Engine) tripID() string {
 	return "t-" + e.cfg.Node + "-" + strconv.FormatUint(e.nonce, 36) + "-" + strconv.FormatUint(e.trips.Add(1), 36)
 }
 
-// Latches returns a copy of the active latches, sorted by ID. It is safe for concurrent use.
+// Latches returns a copy of the active kill switches, sorted by ID. It is safe for concurrent use.
 func (e *Engine) Latches() []Latch {
 	if p := e.latches.Load(); p != nil {
 		return slices.Clone(*p)

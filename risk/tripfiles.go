@@ -19,9 +19,9 @@ type tripFiles struct {
 	busy map[string]bool // ids of files that are being written or removed
 }
 
-// FileBy sets the executor for background writes and removals in the TripStore. f must queue work
-// without waiting, or return an error, in which case the work is retried later. Without an executor
-// the work runs synchronously.
+// FileBy makes the engine pass its background file operations on the [TripStore], which holds kill
+// switches and daily PnL, to the executor f. f must queue work without waiting, or return an error,
+// in which case the work is retried later. Without an executor the work runs synchronously.
 func (e *Engine) FileBy(f func(work func()) error) { e.files.executor.Store(&f) }
 
 // found records a file left by a previous process.

@@ -13,11 +13,11 @@ import (
 	"github.com/failshut/failshut/internal/atomicfile"
 )
 
-// DirTrips is a TripStore backed by an existing directory. Files have mode 0600 and are replaced
-// atomically.
+// DirTrips is a TripStore that saves active kill switches and daily PnL in an existing directory.
+// Files have mode 0600 and are replaced atomically.
 type DirTrips struct{ dir string }
 
-// NewDirTrips returns a store that uses dir.
+// NewDirTrips returns a [TripStore] that saves active kill switches and daily PnL as files in dir.
 func NewDirTrips(dir string) DirTrips { return DirTrips{dir} }
 
 // Names lists the directory, skipping temporary files, whose names start with a dot.
@@ -54,7 +54,8 @@ func (d DirTrips) Remove(name string) error {
 	return atomicfile.SyncDir(d.dir)
 }
 
-// MemTrips keeps trips in memory, for replay and tests. The zero value is ready. Safe for concurrent use.
+// MemTrips is a [TripStore] that keeps kill switch and daily PnL files in memory, for replays and
+// tests. The zero value is ready to use. It is safe for concurrent use.
 type MemTrips struct {
 	mu    sync.Mutex
 	files map[string][]byte

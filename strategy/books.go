@@ -16,8 +16,8 @@ const maxLevels = 10_000
 const maxChanges = 4096
 
 // Books holds the order books for one strategy that implements OnBook. The feed updates them
-// through Inlet and the strategy reads its own copy, so a slow handler never blocks the feed. Books
-// survives strategy restarts. A nil *Books contains no books.
+// through the sink returned by [Inlet], and the strategy reads its own copy, so a slow handler
+// never blocks the feed. Books survives strategy restarts. A nil *Books contains no books.
 type Books struct {
 	of map[market.Instrument]*sharedBook
 }

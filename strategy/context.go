@@ -81,7 +81,8 @@ func (c *Context) Instant() int64 {
 	return c.s.instant
 }
 
-// Log returns a logger tagged with the strategy's name and epoch.
+// Log returns a logger tagged with the strategy's name and epoch, a number that increases with each
+// restart.
 func (c *Context) Log() *slog.Logger { return c.s.log }
 
 // Instruments returns the strategy's instruments in configuration order.
@@ -179,21 +180,24 @@ func (c *Context) Gate(instruments ...market.Instrument) Gate {
 	return g
 }
 
-// Place requests an order and returns its decision. Instrument, Side, Type, TIF and Qty are required
-// (BAD_INTENT). Price, StopPrice, ReduceOnly, Confirm, Parent with Whole, and TTL are honoured; the
-// account's TTL applies if it is shorter. Decided, Read and DecidedWall default to now. The gate
-// marks a sale as short from the account's position, whether or not Short is set.
+// Place requests an order and returns a [Decision] that identifies it in later events and cancels.
+// The order is refused with BAD_INTENT unless its Instrument, Side, Type, TIF and Qty fields are
+// set. Price, StopPrice, ReduceOnly, Confirm, Parent with Whole, and TTL are honoured; the
+// account's TTL applies if it is shorter. The timestamps Decided, Read and DecidedWall default to
+// now. The gate marks a sale as short from the account's position, whether or not Short is set.
 //
 // Other fields are refused with a reason that names them:
 //
 //   - UNSUPPORTED:Amends, UNSUPPORTED:PostOnly, and UNSUPPORTED:StopWithoutPrice for a stop order
 //     without a limit price.
-//   - RESERVED:ID and RESERVED:Cause, which the runtime sets.
-//     Account and Strategy must be empty or the strategy's own.
-//   - BAD_INTENT:Whole without a Parent, BAD_INTENT:Short on a buy, and BAD_INTENT:TTL if it is negative.
+//   - RESERVED:ID and RESERVED:Cause, which the runtime sets. Account and Strategy must be empty or
+//     the strategy's own.
+//   - BAD_INTENT:Whole without a Parent, BAD_INTENT:Short on a buy, and BAD_INTENT:TTL if it is
+//     negative.
 //
-// If Target or Rest has an order on the same side, Place needs the option Beside or is refused
-// MIXED. In OnStart it is refused NOT_READY, and in OnStop STOPPING.
+// If [Context.Target] or [Context.Rest] has an order on the same side, Place needs the [Beside]
+// option or is refused with MIXED. In OnStart it is refused with NOT_READY, and in OnStop with
+// STOPPING.
 func (c *Context) Place(in risk.Intent, options ...PlaceOption) Decision {
 	if !c.valid() {
 		return Decision{}
@@ -232,11 +236,12 @@ func applyOptions[T any, O ~func(*T)](options []O) (none T) {
 }
 
 // Once sets an idempotency key. At most one order is placed per key, even across crashes, for as
-// long as the journal retains it. If the account runs in horizon mode, which does not persist
-// decisions across process restarts, the order is refused with NO_MEMORY.
+// long as the journal retains it. If the account runs in horizon mode, which sends orders before
+// they are journalled and so can lose keys in a crash, the order is refused with NO_MEMORY.
 func Once(key string) PlaceOption { return func(p *placeOptions) { p.once = key } }
 
-// Beside allows a second order on a side where Target or Rest has one.
+// Beside lets [Context.Place] send an order even though [Context.Target] or [Context.Rest] already
+// manages one on the same side of the instrument.
 func Beside() PlaceOption { return func(p *placeOptions) { p.beside = true } }
 
 // Cancel requests cancellation of the order identified by d. The request is sent immediately and is
@@ -257,13 +262,14 @@ func (c *Context) CancelAll() {
 }
 
 // Target trades toward a signed position of qty in i. By default it sends an IOC limit order for
-// the difference, priced 5 basis points past the best opposite price; see At for resting orders.
+// the difference, priced 5 basis points past the best opposite price; see [At] for resting orders.
 // Repeating a target places no extra order. A reversal closes the position before opening the new
 // one.
 //
-// A target can be blocked by an UNKNOWN order, the risk gate, an unusable book or a Rest order on
-// the same side. This is reported once as KindHeld. Unless it is repeated, the target then expires
-// after the account's intent TTL, so a stale target does not trade when the block clears.
+// A target can be blocked by an UNKNOWN order, the risk gate, an unusable book or an order from
+// [Context.Rest] on the same side. This is reported once as KindHeld. Unless it is repeated, the
+// target then expires after the account's intent TTL, so a stale target does not trade when the
+// block clears.
 //
 // Orders are rounded down to the lot, and what is left is reported once as KindRemainder. An exit
 // needs a price only on the side it trades against. It is split by the order size limits, one order

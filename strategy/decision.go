@@ -18,7 +18,8 @@ import (
 // request.
 type Decision struct{ cause risk.Cause }
 
-// DecisionOf converts a risk.Cause back to a Decision.
+// DecisionOf converts an order's idempotency key from its journal form back to a [Decision]. It is
+// the inverse of [Decision.Cause].
 func DecisionOf(cause risk.Cause) Decision { return Decision{cause: cause} }
 
 // Cause returns the key in the form that the order manager and journal use.

@@ -32,8 +32,8 @@ func (n Needs) kinds() feeds.Kinds {
 }
 
 // Inlet returns the feeds.Sink that delivers one feed's data to a strategy, ignoring instruments
-// that are not in contracts. The strategy must be spawned with Box and Options, and contracts must
-// match its Config. Only the feed's actor may call the sink.
+// that are not in contracts. The strategy must be spawned with the results of [Box] and [Options],
+// and contracts must match its Config. Only the feed's actor may call the sink.
 //
 // A new quote replaces a queued quote for the same instrument, but never overtakes an earlier trade
 // or state change that concerns it. Trades and state changes are delivered in order. If the mailbox

@@ -29,9 +29,9 @@ const (
 	gotStatus
 )
 
-// Message is the message type of a strategy's actor. It is constructed by Inlet, Options, Told,
-// Again, Missed, Restored and GateChanged. Quotes and trades are stored inline to avoid an
-// allocation per tick. The zero Message is ignored.
+// Message is the message type of a strategy's actor. It is constructed by the functions [Inlet],
+// [Options], [Told], [Again], [Missed], [Restored] and [GateChanged]. Quotes and trades are stored
+// inline to avoid an allocation per tick. The zero Message is ignored.
 type Message struct {
 	kind    messageKind
 	feed    uint8
@@ -46,8 +46,8 @@ type Message struct {
 }
 
 // Told returns the message that delivers the strategy's n-th order event. Numbering starts at 1 and
-// continues across strategy restarts. Events already included in the State are ignored. A gap in
-// the numbers makes the strategy exit with ErrMissed.
+// continues across strategy restarts. Events already included in the strategy's starting [State]
+// are ignored. A gap in the numbers makes the strategy exit with ErrMissed.
 func Told(e orders.Event, n uint64) Message { return Message{kind: gotOrder, seq: n, payload: e} }
 
 // Again returns the message that redelivers an order event which was quarantined for crashing the
@@ -56,11 +56,12 @@ func Told(e orders.Event, n uint64) Message { return Message{kind: gotOrder, seq
 func Again(u Untold) Message { return Message{kind: gotAgain, payload: u} }
 
 // Missed returns the message that reports undelivered order events up to number n. A running
-// strategy that has not seen them exits with ErrMissed. A starting one waits for a State that
-// includes them.
+// strategy that has not seen them exits with ErrMissed. A strategy that is still starting waits for
+// a recovered [State] that includes them.
 func Missed(n uint64) Message { return Message{kind: gotMissed, seq: n} }
 
-// Restored returns the reply to OrderRouter.Attach.
+// Restored returns the message that delivers recovered positions and orders to a starting strategy,
+// in reply to [OrderRouter.Attach].
 func Restored(s State) Message { return Message{kind: gotRestored, payload: s} }
 
 // GateChanged returns the message that reports a change in the risk gate's mode.

@@ -8,8 +8,9 @@ import (
 )
 
 // Rand returns a random number generator whose output is reproducible in a replay. It is seeded
-// from the node's seed, the strategy name, the journal epoch and the strategy's restart count, so a
-// sequence that caused a crash is not repeated after the restart. Use it only inside a handler.
+// from the node's seed, the strategy name, the journal's run number and the strategy's restart
+// count, so a sequence that caused a crash is not repeated after the restart. Use it only inside a
+// handler.
 func (c *Context) Rand() *rand.Rand {
 	if !c.valid() {
 		return rand.New(rand.NewPCG(0, 0))

@@ -19,7 +19,8 @@ type EventAcker interface {
 }
 
 // Untold is an order event that the strategy has not processed yet, with its sequence number N. Its
-// effect on orders and positions is already included in the State.
+// effect on orders and positions is already included in the [State] that the strategy restarts
+// from.
 type Untold struct {
 	N     uint64
 	Event orders.Event

@@ -140,10 +140,12 @@ type shell struct {
 	rand        *rand.Rand                        // created on first use
 }
 
-// NewShell returns the actor that runs the strategy value user until it stops or crashes. Why is
-// the reason for this start; WhyFirst becomes WhyAdopted if the recovered State is not empty. Ready
-// is called once, after OnStart returns, with "rehydrated" if there are positions or open orders
-// and "flat" otherwise.
+// NewShell returns an actor that runs one strategy instance until it stops or crashes. The user
+// argument is that instance, a pointer to the struct that implements the event handlers.
+//
+// The why argument is passed to OnStart as the reason for the start, except that [WhyFirst] becomes
+// [WhyAdopted] if earlier state was recovered. The ready callback is called once, after OnStart
+// returns, with "rehydrated" if there are positions or open orders and "flat" otherwise.
 func NewShell(cfg Config, user any, why Why, ready func(evidence string) error) actors.Actor[Message] {
 	s := &shell{
 		cfg: cfg, user: user, why: why, ready: ready, contracts: map[market.Instrument]market.Contract{},
@@ -171,7 +173,7 @@ func (s *shell) factor(i market.Instrument) market.Factor {
 	return market.One
 }
 
-// NeedsOf reports which market data handlers the strategy value implements.
+// NeedsOf returns the kinds of market data for which the given strategy instance has handlers.
 func NeedsOf(user any) Needs {
 	_, quotes := user.(QuoteHandler)
 	_, trades := user.(TradeHandler)

@@ -10,8 +10,9 @@ import (
 // TradingStatusHandler receives halts, pauses, auctions, closes and resumptions, in order with the
 // instrument's quotes and trades. The current status may be repeated after a gap or a restart.
 //
-// The gate refuses orders that the status does not allow, with reason PHASE. That ends a Target or
-// a Rest, so nothing is sent on resumption until the strategy asks again. Working orders stay open.
+// The risk gate refuses orders that the status does not allow, with reason PHASE. Such a refusal
+// ends a [Context.Target] or [Context.Rest] request, so nothing is sent on resumption until the
+// strategy asks again. Working orders stay open.
 type TradingStatusHandler interface {
 	OnTradingStatus(c *Context, e feeds.StatusChange) error
 }

@@ -162,7 +162,8 @@ type Gate struct {
 	Since      time.Time         // when that mode was first seen
 }
 
-// Stop is the argument to OnStop. Why is the exit reason.
+// Stop is the argument to a strategy's OnStop handler. Its Why field holds the reason that the
+// strategy is stopping.
 type Stop struct{ Why string }
 
 // StartHandler is called first on every start and restart. OnStart may cancel orders and set
@@ -190,8 +191,8 @@ type TradeHandler interface {
 }
 
 // FeedStateHandler receives changes in a feed's health, always before the data they affect. Data
-// dropped by the strategy's own full mailbox is reported as state Suspect with Why "box was full"
-// and the last position delivered on that stream, if any.
+// dropped by the strategy's own full mailbox is reported as state Suspect with the reason "box was
+// full" and the last sequence position delivered on that stream, if any.
 type FeedStateHandler interface {
 	OnFeedState(c *Context, e feeds.StateChange) error
 }
@@ -248,7 +249,8 @@ const (
 // keeps orders must also implement OnOrder, to receive events for orders placed before a restart.
 type PolicyHandler interface{ Policy() Policy }
 
-// PolicyOf returns the strategy value's Policy, or the zero Policy if it defines none.
+// PolicyOf returns the given strategy instance's [Policy] for working orders on exit, or the zero
+// Policy, which cancels them, if it defines none.
 func PolicyOf(user any) Policy {
 	h, ok := user.(PolicyHandler)
 	if !ok {

@@ -89,7 +89,8 @@ type Ordered struct {
 	Doubts     Doubts
 }
 
-// Doubts lists conditions under which a strategy should not send orders.
+// Doubts records which unsafe conditions, such as an unreliable order book, held at a point in a
+// test run. A strategy should not send orders under any of them.
 type Doubts struct {
 	GateShut bool // the account's mode is neither OPEN nor REDUCE_ONLY
 	NotLive  bool // the book cannot be traded on

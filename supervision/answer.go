@@ -15,8 +15,8 @@ var (
 	ErrStartFailed    = errors.New("supervision: start failed")                                               // the error text has the path and the reason
 	ErrInterrupted    = errors.New("supervision: interrupted")                                                // a group restart or TerminateChild cancelled the start
 	ErrNotFound       = errors.New("supervision: not found")                                                  // no such child
-	ErrRunning        = errors.New("supervision: running")                                                    // the child must be stopped first
-	ErrRestarting     = errors.New("supervision: restarting")                                                 // the child is waiting to be restarted
+	ErrRunning        = errors.New("supervision: child is still running")                                     // the child must be stopped first
+	ErrRestarting     = errors.New("supervision: child is waiting to restart")                                // the child is waiting to be restarted
 	ErrSimple         = errors.New("supervision: operation not supported by a simple_one_for_one supervisor") // from RestartChild and DeleteChild
 	ErrBusy           = errors.New("supervision: too many pending calls")                                     // the limit is 1,024
 	ErrFault          = errors.New("supervision: cannot inject fault")                                        // the fault does not apply to the child

@@ -67,9 +67,10 @@ const (
 	starting        // starting the group's children one at a time, in order
 )
 
-// NewState returns the state of a supervisor with the given path ("" for the root) and epoch. All
-// supervisors of a tree share one ledger. If budget is true, each restart emits DoClaim and waits
-// for Granted. The spec is not modified.
+// NewState returns the state machine for one run of a supervisor, identified by its path ("" for
+// the root) and run number (epoch). All supervisors of a tree must share one [Ledger]. If the
+// budget argument is true, each restart first requests a slot in the tree's restart [Budget] with a
+// [DoClaim] action, and waits for a [Granted] input. The spec is not modified.
 func NewState(spec *Spec, path string, epoch uint64, ledger *Ledger, budget bool) *State {
 	s := &State{spec: spec, path: path, epoch: epoch, ledger: ledger, budget: budget, index: map[string]*entry{}}
 	if spec.Strategy == SimpleOneForOne {
@@ -82,8 +83,8 @@ func NewState(spec *Spec, path string, epoch uint64, ledger *Ledger, budget bool
 }
 
 // Decide applies one input and returns the actions to perform, in order. It never panics. Stale
-// inputs, such as those for an earlier epoch or a cancelled timer, are ignored. The returned slice
-// is valid until the next call.
+// inputs, such as those for an earlier run of a child or a cancelled timer, are ignored. The
+// returned slice is valid until the next call.
 func (s *State) Decide(in Input, at At) []Action {
 	s.at, s.out, s.view = at, s.out[:0], nil
 	switch in := in.(type) {

@@ -2,7 +2,7 @@ package supervision
 
 import "time"
 
-// At holds the nondeterministic arguments of a decision: the current time and a random number,
+// At holds the nondeterministic arguments of [State.Decide]: the current time and a random number,
 // uniform in [0,1).
 type At struct {
 	Now  time.Time
@@ -10,8 +10,8 @@ type At struct {
 }
 
 // Input is an event for State.Decide. Only this package implements it. In inputs about a child,
-// Path is relative to the root and Epoch identifies the incarnation. An input with a stale epoch is
-// ignored.
+// Path is relative to the root and Epoch identifies one run of that child. An input about an
+// earlier run is ignored.
 type Input interface{ input() }
 
 type (
@@ -136,7 +136,8 @@ const (
 	phaseTimer                       // timeout of a shutdown phase
 )
 
-// Timer identifies a timer started by DoArm. Values are never reused.
+// Timer identifies a timer that a supervisor requested with a [DoArm] action. Values are never
+// reused.
 type Timer struct {
 	Sup   string // path of the supervisor that armed it
 	Epoch uint64 // epoch of that supervisor

@@ -9,10 +9,10 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 )
 
-// Journal configures the decision journal, which records each input with its time, its random
-// number and a hash of the resulting actions, for ReplayJournal. It is written asynchronously and
-// without fsync. A full queue or a failed disk is reported through Events and never delays or stops
-// the tree.
+// Journal configures the log of supervisor decisions, which records each input with its time, its
+// random number and a hash of the resulting actions, for ReplayJournal. It is written
+// asynchronously and without fsync. A full queue or a failed disk is reported through Events and
+// never delays or stops the tree.
 type Journal struct {
 	Dir   string     // dedicated directory; "" disables the journal
 	Node  string     // owner name, 1 to 64 bytes, default "tree"; must match existing files

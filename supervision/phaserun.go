@@ -10,8 +10,8 @@ import (
 // outsideKey is the context key used by OutsideOf.
 type outsideKey struct{}
 
-// OutsideOf returns the actors.Outside with which a shutdown phase or Start function should wait
-// and read the clock. It returns false if ctx belongs to neither.
+// OutsideOf returns the handle with which a shutdown phase or Start function should wait and read
+// the clock. It returns false if ctx belongs to neither.
 func OutsideOf(ctx context.Context) (actors.Outside, bool) {
 	out, ok := ctx.Value(outsideKey{}).(actors.Outside)
 	return out, ok

@@ -16,17 +16,18 @@ import (
 // are Temporary, so their failures do not count toward the supervisor's restart limit or affect
 // siblings.
 //
-// The Roster retries failed starts and restarts failed children after a backoff. After GiveUps
-// failures of a running child in the Within window, it leaves the child stopped and calls
-// Events.GaveUp. If the Roster itself restarts, it starts missing children and stops those that are
-// no longer wanted.
+// The Roster retries failed starts and restarts failed children after a backoff. If a running child
+// fails [RosterOptions.GiveUps] times in the period [RosterOptions.Within], it leaves the child
+// stopped and calls Events.GaveUp. If the Roster itself restarts, it starts missing children and
+// stops those that are no longer wanted.
 type Roster struct {
 	o     RosterOptions
 	addr  atomic.Pointer[actors.Address[rosterMsg]]
 	names atomic.Pointer[[]string] // children that may be running; survives a Roster restart
 }
 
-// RosterOptions configures a Roster.
+// RosterOptions configures a [Roster], which starts and stops a changing set of supervised
+// children.
 type RosterOptions struct {
 	// Children returns the children that should be running. The Roster's actor calls it at startup
 	// and after each Look, so it must not block. Each child's Restart is overridden with Temporary.
@@ -36,7 +37,8 @@ type RosterOptions struct {
 	Within   time.Duration // window in which failures are counted; default 10 min
 }
 
-// NewRoster returns a Roster. Use RosterChild to add it to a supervisor.
+// NewRoster returns a [Roster], which starts and stops a changing set of supervised children. Use
+// RosterChild to add it to a supervisor.
 func NewRoster(o RosterOptions) *Roster {
 	if o.Backoff == (Backoff{}) {
 		o.Backoff = Backoff{Base: time.Second, Cap: 30 * time.Second, Reset: time.Minute}
@@ -46,7 +48,8 @@ func NewRoster(o RosterOptions) *Roster {
 	return &Roster{o: o}
 }
 
-// RosterChild returns a permanent child named "roster" that runs r.
+// RosterChild returns a permanent child named "roster" that runs r. Add it to the supervisor whose
+// dynamic children r should manage.
 func RosterChild(r *Roster) Child { return DefaultChild("roster", r.Start) }
 
 // rosterMsg is a message to the Roster's actor.
@@ -66,7 +69,8 @@ const (
 	msgExited                             // a child has exited
 )
 
-// Start is the Start function of the roster.
+// Start spawns the actor that manages r's dynamic children. It is the [StartFunc] that
+// [RosterChild] uses.
 func (r *Roster) Start(_ context.Context, b *StartContext) error {
 	a := &rosterActor{
 		r: r, tree: b.Tree(), parent: b.Above(), self: actors.Follow[rosterMsg](b.System(), b.Path()),

@@ -35,13 +35,13 @@ type Supervisor struct {
 	blocks []*[]Entry // children in start order
 }
 
-// UsedAt returns the number of restarts in the Period before now. Unlike Used, it excludes restarts
-// that have expired since the snapshot.
+// UsedAt returns the number of restarts that count toward the supervisor's restart limit at time
+// now. Unlike the Used field, it excludes restarts that have expired since the snapshot.
 func (v *Supervisor) UsedAt(now time.Time) int {
 	return len(v.window) - expired(v.window, now, v.Period)
 }
 
-// Entry is the snapshot of one child.
+// Entry describes one supervised child in a [Snapshot] of the tree.
 type Entry struct {
 	Name    string
 	Path    string
@@ -153,7 +153,8 @@ func (e *entry) snapshot() Entry {
 	return v
 }
 
-// Standing indicates whether an incarnation may have external side effects.
+// Standing indicates whether one run of a child may cause external side effects, such as sending
+// orders.
 type Standing uint8
 
 // The values of Standing. The zero value is invalid and permits nothing.

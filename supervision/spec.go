@@ -66,8 +66,9 @@ var autoShutdownNames = [...]string{"never", "any_significant", "all_significant
 // String returns the name of a, such as "any_significant", or "invalid".
 func (a AutoShutdown) String() string { return nameOf(autoShutdownNames[:], int(a)) }
 
-// Class determines which Evidence a child must report to become ready, and its priority under the
-// restart Budget. Start treats the zero value as Plain.
+// Class is the role of a child, such as feed or strategy. It determines which recovery step
+// ([Evidence]) the child must report to become ready, and its priority under the restart [Budget].
+// Start treats the zero value as Plain.
 type Class uint8
 
 // The child classes.
@@ -90,7 +91,8 @@ func (c Class) valid() bool { return c > 0 && c < classEnd }
 // Evidence names the recovery step that a child has completed when it reports that it is ready.
 type Evidence string
 
-// The evidence that the classes other than Plain require.
+// The recovery steps that a child reports to [StartContext.Ready]. Every [Class] except [Plain]
+// requires one.
 const (
 	Synced     Evidence = "synced"
 	Rehydrated Evidence = "rehydrated"
@@ -99,7 +101,8 @@ const (
 	CaughtUp   Evidence = "caught_up"
 )
 
-// Accepts reports whether ev makes a child of class c ready. Plain accepts any value.
+// Accepts reports whether completing the recovery step ev makes a child of class c ready. The
+// [Plain] class accepts any value.
 func (c Class) Accepts(ev Evidence) bool {
 	switch c {
 	case Plain:
@@ -117,9 +120,9 @@ func (c Class) Accepts(ev Evidence) bool {
 	return false
 }
 
-// Special timeout values. Infinity disables a timeout. Brutal, as a Child.Shutdown, fences the
-// child immediately without a graceful stop. It is invalid for a supervisor, whose children it
-// would orphan.
+// Special timeout values. Infinity disables a timeout. Brutal, as a Child.Shutdown, kills the child
+// immediately, blocking its side effects, without a graceful stop. It is invalid for a supervisor,
+// whose children it would orphan.
 const (
 	Infinity time.Duration = math.MaxInt64
 	Brutal   time.Duration = -1
@@ -127,7 +130,8 @@ const (
 
 // Backoff configures exponential restart backoff with full jitter. After the k-th consecutive
 // failure or failed start, the delay is uniform in [0, min(Cap, Base·2^(k−1))). The count starts
-// over once the child has stayed ready for Reset. The zero value means no delay.
+// over once the child has stayed ready for the duration in the Reset field. The zero value means no
+// delay.
 type Backoff struct{ Base, Cap, Reset time.Duration }
 
 func (b Backoff) valid() bool {
@@ -150,9 +154,10 @@ func (b Backoff) delay(k int, draw float64) time.Duration {
 	return bound
 }
 
-// Budget limits a whole tree to Starts restarts in any period of length Within. Further restarts
-// are queued, never dropped. RiskClass children are exempt, and StrategyClass children wait behind
-// all others. The zero value means no limit.
+// Budget limits the restart rate of a whole tree. The Starts field is the number of restarts
+// allowed in any period of length Within. Further restarts are queued, never dropped. RiskClass
+// children are exempt, and StrategyClass children wait behind all others. The zero value means no
+// limit.
 type Budget struct {
 	Starts int
 	Within time.Duration
@@ -200,7 +205,8 @@ type Child struct {
 	unread fields
 }
 
-// DefaultChild returns a Permanent, Plain worker that has ten seconds to start and five to stop.
+// DefaultChild returns a worker that is always restarted, is ready as soon as it has started, and
+// has ten seconds to start and five to stop.
 func DefaultChild(name string, start StartFunc) Child {
 	return Child{Name: name, Start: start, Restart: Permanent, Shutdown: 5 * time.Second, StartTimeout: 10 * time.Second, Class: Plain}
 }

@@ -16,7 +16,8 @@ import (
 // nothing runs.
 var ErrIgnore = errors.New("supervision: ignore")
 
-// ErrEvidence is returned by StartContext.Ready when the child's Class requires different Evidence.
+// ErrEvidence is returned by StartContext.Ready when the child's Class requires a different
+// recovery step ([Evidence]) from the one reported.
 var ErrEvidence = errors.New("supervision: wrong readiness evidence")
 
 // StartFunc starts a child. It returns nil on success, ErrIgnore to skip the child, or another
@@ -57,11 +58,11 @@ func (b *StartContext) Path() actors.Name { return b.life.Name() }
 func (b *StartContext) Epoch() uint64 { return uint64(b.life.Epoch()) }
 
 // Fence returns the guard that the child must check before each external side effect. The check
-// fails with ErrNotReady until the child is ready, and with ErrFenced once this incarnation has
-// exited or been abandoned.
+// fails with ErrNotReady until the child is ready, and with ErrFenced once this run of the child
+// has exited or been abandoned.
 func (b *StartContext) Fence() actors.Fence { return b.life.Fence() }
 
-// Log returns a logger with the child's path and epoch as attributes.
+// Log returns a logger with the child's path and run number (epoch) as attributes.
 func (b *StartContext) Log() *slog.Logger {
 	return b.tree.sys.Log().With("actor", string(b.Path()), "epoch", b.Epoch())
 }
@@ -76,9 +77,10 @@ func (b *StartContext) Tree() *Tree { return b.tree }
 // Above returns the path of the child's supervisor, or "" if that is the root.
 func (b *StartContext) Above() string { return b.parent }
 
-// Ready reports to the supervisor that the child is ready. It may be called from the Start
-// function, a Run function or the actor. If the child's Class does not accept ev, Ready returns
-// ErrEvidence and the child does not become ready. A Plain child needs no evidence.
+// Ready reports to the supervisor that the child is ready, having completed the recovery step ev.
+// It may be called from the Start function, a Run function or the actor. If the child's Class does
+// not accept ev, Ready returns ErrEvidence and the child does not become ready. A Plain child needs
+// no evidence.
 func (b *StartContext) Ready(ev Evidence) error {
 	b.tree.post(Ready{Path: string(b.Path()), Epoch: b.Epoch(), Evidence: ev})
 	if !b.child.Class.Accepts(ev) {
@@ -164,8 +166,8 @@ func Spawn[M any](b *StartContext, a actors.Actor[M], o ...actors.Option) (actor
 }
 
 // WhenUp sends m to the child's actor once both the child and its supervisor have started. The
-// actor's lane function applies as usual and should put m in the Control lane. Call Spawn first, or
-// the start fails.
+// actor's priority function (see [actors.WithLane]) applies as usual and should put m in the
+// top-priority Control queue. Call Spawn first, or the start fails.
 func WhenUp[M any](b *StartContext, m M) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

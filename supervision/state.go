@@ -39,8 +39,8 @@ const (
 	causeParent Reason = "parent"
 )
 
-// Ledger holds the data that outlives supervisor restarts: the last epoch of each path and the
-// owner of each name. The States of one tree share it, so their Decide methods must not run
+// Ledger holds the data that outlives supervisor restarts: the latest run number of each child path
+// and the owner of each name. The States of one tree share it, so their Decide methods must not run
 // concurrently.
 type Ledger struct {
 	epochs map[string]uint64
@@ -48,7 +48,8 @@ type Ledger struct {
 	owner  map[string]string // with TreeWide, maps a name to its supervisor's path or to noOwner
 }
 
-// NewLedger returns the ledger of a tree that has not started.
+// NewLedger returns an empty [Ledger], the record of child names and run numbers, for a tree that
+// has not started. The argument selects where child names must be unique.
 func NewLedger(names Names) *Ledger {
 	return &Ledger{epochs: map[string]uint64{}, names: names, owner: map[string]string{}}
 }

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// Reason is why an incarnation ended or a start failed: one word, or "shutdown:WORD".
+// Reason describes why a child exited or failed to start. It is a single word, or "shutdown:"
+// followed by a word.
 type Reason string
 
 // The reasons that this package reports.
@@ -30,10 +31,10 @@ func (r Reason) Orderly() bool {
 	return r == Normal || r == ShutdownEnd || strings.HasPrefix(string(r), "shutdown:")
 }
 
-// Kind is the kind of a trace line.
+// Kind is the type of a [Decision] in the supervision trace, such as the start of a child.
 type Kind uint8
 
-// The kinds of trace line.
+// The types of entry in the supervision trace.
 const (
 	LineStart Kind = iota + 1
 	LineStarted
@@ -64,7 +65,7 @@ var kindNames = [...]string{
 	"restart", "backoff", "hold", "auto_shutdown", "escalate", "phase", "phase_ok", "phase_failed", "unstopped", "halt", "reply",
 }
 
-// String returns the first word of the line.
+// String returns the keyword that starts a supervision trace line of this kind.
 func (k Kind) String() string { return nameOf(kindNames[:], int(k)) }
 
 // Incarnation identifies one run of a child. Each restart has the same Path and a higher Epoch.
@@ -87,7 +88,8 @@ type Decision struct {
 	Left   []Incarnation // children still running, for LineUnstopped
 }
 
-// Answer is the reply to a Call. Use Err to convert it to an error.
+// Answer is a supervisor's reply to a request such as [Tree.StartChild]. Use Err to convert it to
+// an error.
 type Answer struct {
 	OK      bool
 	Ignored bool   // the Start function returned ErrIgnore

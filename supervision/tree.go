@@ -226,9 +226,10 @@ func (t *Tree) Stop() { t.post(request{in: treeStop{}}) }
 // StartChild appends c to the supervisor at path sup ("" is the root) and starts it. A
 // SimpleOneForOne supervisor uses only c.Name and, if set, c.Start.
 //
-// The tree calls done when the child is ready or the request has failed. It calls gone when the
-// child has exited and will not be restarted. If the child was already running, gone is registered
-// only if no other caller has registered one. Both callbacks may be nil and must not block.
+// The tree calls the done callback when the child is ready or the request has failed. It calls the
+// gone callback when the child has exited and will not be restarted. If the child was already
+// running, gone is registered only if no other caller has registered one. Both callbacks may be nil
+// and must not block.
 func (t *Tree) StartChild(sup string, c Child, done func(Answer), gone func(Reason)) {
 	if c.Sub != nil && !depthOK(c.Sub, 1) { // Reject it here: a cyclic spec cannot be journaled.
 		if done != nil {

@@ -75,7 +75,7 @@ func TestABehaviourThatEndedTakesNothing(t *testing.T) {
 	b := behave(t)
 	b.Tell(t, "end")
 	said := fails(t, func(o testing.TB) { b.Tell(o, "more") })
-	if !strings.Contains(said, "fenced") {
+	if !strings.Contains(said, "has ended or was replaced") {
 		t.Errorf("said %q, want why it was refused", said)
 	}
 }

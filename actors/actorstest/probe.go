@@ -28,8 +28,8 @@ type Probe[M any] struct {
 // ProbeOption configures a Probe.
 type ProbeOption[M any] func(*Probe[M])
 
-// Asked makes a probe keep requests open until the test calls Reply. where extracts a message's
-// ReplyTo. Without this option, requests fail with ErrNoReply.
+// Asked makes a probe keep requests open until the test calls Reply. The function argument extracts
+// a message's ReplyTo. Without this option, requests fail with ErrNoReply.
 func Asked[M, R any](where func(M) actors.ReplyTo[R]) ProbeOption[M] {
 	return func(p *Probe[M]) { p.keep = func(m M) { where(m).Keep() } }
 }
@@ -117,7 +117,8 @@ func (p *Probe[M]) ExpectNone(t testing.TB, d time.Duration) {
 	p.None(t)
 }
 
-// Fish calls Next until a message satisfies match and returns that message.
+// Fish discards the probe's messages until one satisfies match, and returns that message. It waits
+// for each as [Probe.Next] does.
 func (p *Probe[M]) Fish(t testing.TB, match func(M) bool) M {
 	t.Helper()
 	for {
@@ -127,8 +128,8 @@ func (p *Probe[M]) Fish(t testing.TB, match func(M) bool) M {
 	}
 }
 
-// Reply sends answer to the probe's next request and returns that request. where extracts its
-// ReplyTo. The probe must have been created with Asked.
+// Reply sends answer to the probe's next request and returns that request. The function argument
+// extracts its ReplyTo. The probe must have been created with Asked.
 func Reply[R, M any](t testing.TB, p *Probe[M], where func(M) actors.ReplyTo[R], answer R) M {
 	t.Helper()
 	m := p.Next(t)

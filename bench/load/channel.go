@@ -107,7 +107,8 @@ type channelPair struct {
 	ended      sync.WaitGroup
 }
 
-// Pair starts two goroutines with a channel each.
+// Pair starts two goroutines with a channel each, which pass a message back and forth to measure
+// round trips.
 func (Channel) Pair(_ context.Context, turn func(Message) bool) (Pair, error) {
 	p := &channelPair{ping: make(chan Message, 1), pong: make(chan Message, 1)}
 	play := func(in <-chan Message, out chan<- Message) {

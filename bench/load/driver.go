@@ -41,7 +41,7 @@ type Traits struct {
 	Spins bool
 }
 
-// Setup describes the receiver of a run.
+// Setup configures the message consumer that a [Driver] starts for one benchmark run.
 type Setup struct {
 	// Capacity is the maximum number of queued Data messages in a bounded system.
 	Capacity int

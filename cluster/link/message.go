@@ -56,7 +56,7 @@ type Hello struct {
 // HelloAck is the response to Hello and describes the accepting node.
 type HelloAck Hello
 
-// Refused reports that a request was rejected and had no effect.
+// Refused is the response that means that a request was rejected and had no effect.
 type Refused struct{ Code, Why string }
 
 // Propose is a request to append a command to the Raft log. The link sets Sender.
@@ -69,11 +69,11 @@ type Propose struct {
 // Index is the log position of a committed command.
 type Index struct{ Index, Term uint64 }
 
-// NotLeader reports that a command was not appended because the peer is not the leader. Leader is
-// its last known leader, or "".
+// NotLeader is the response that means that a command was not appended because the peer is not the
+// leader. Leader is its last known leader, or "".
 type NotLeader struct{ Leader string }
 
-// FateUnknown reports that a command may have been committed, or may still be.
+// FateUnknown is the response that means that a command may have been committed, or may still be.
 type FateUnknown struct{ Why string }
 
 // Trip announces the activation of a kill switch. Package risk defines the values of Mode and
@@ -86,7 +86,8 @@ type Trip struct {
 	Relayed            bool  // forwarded by a node other than Origin; must not be forwarded again
 }
 
-// TripAck reports a node's progress in enforcing a kill switch.
+// TripAck is the reply to a [Trip] message. It describes a node's progress in enforcing that kill
+// switch.
 type TripAck struct {
 	ID         string
 	State      uint8
@@ -95,7 +96,8 @@ type TripAck struct {
 	At         int64 // Unix time in nanoseconds
 }
 
-// TripQuery requests a TripAck for an earlier Trip.
+// TripQuery asks a node for its progress in enforcing a kill switch announced earlier with [Trip].
+// The reply is a [TripAck].
 type TripQuery struct{ ID string }
 
 // Beacon is a status heartbeat. Losing one affects only monitoring.
@@ -118,7 +120,8 @@ type Join struct {
 // Leave is a request to remove a member.
 type Leave struct{ ID string }
 
-// Step reports the progress of a membership change.
+// Step is the response to a [Join] or [Leave] request. It describes the progress of the membership
+// change.
 type Step struct {
 	Step string
 	Lag  uint64 // number of log entries that the node is behind

@@ -32,7 +32,7 @@ func (m NotLeader) Error() string {
 func (m Refused) Error() string { return fmt.Sprintf("refused: %s: %s", m.Code, m.Why) }
 
 // Send queues m for a member without blocking, or returns ErrNotSent. A nil result does not
-// guarantee delivery, so resend a Trip until its TripAck arrives.
+// guarantee delivery, so resend a kill switch announcement ([Trip]) until its [TripAck] arrives.
 func (l *Link) Send(to string, m Notice) error {
 	if trip, ok := m.(Trip); ok { // Overlong text must not prevent delivery of a kill switch trip.
 		trip.By, trip.Reason = clip(trip.By), clip(trip.Reason)

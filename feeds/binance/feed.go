@@ -43,11 +43,13 @@ func NewSpot(cfg feeds.Config) (*Feed, error) {
 // Desk returns the feed's books, their states and its counters.
 func (f *Feed) Desk() *feeds.BookSet { return &f.books }
 
-// Detects returns feeds.ByChain, because update IDs reveal a gap but not its size.
+// Detects returns the feed's method of detecting lost messages. It is [feeds.ByChain], because
+// update IDs reveal a gap but not its size.
 func (f *Feed) Detects() feeds.Detection { return feeds.ByChain }
 
-// Deadline returns the monotonic time at which the next quarantine ends, or 0 for none. The Feed
-// does not detect a silent connection; the caller must do that with WebSocket pings.
+// Deadline returns the monotonic time at which the next book that was quarantined after errors can
+// be retried, or 0 for none. The Feed does not detect a silent connection; the caller must do that
+// with WebSocket pings.
 func (f *Feed) Deadline() int64 { return f.due }
 
 // ByType returns the number of delivered messages for each stream name.

@@ -165,15 +165,16 @@ func (r *Recording) Truncated() bool { return r.torn }
 // bound where more than 16 MiB in a row were unusable.
 func (r *Recording) Unread() int64 { return r.unread }
 
-// Untaken adds n bytes that the caller could not use to Unread. If torn is true, it also marks the
-// recording as truncated.
+// Untaken adds n bytes that the caller could not decode to the total reported by
+// [Recording.Unread]. If the torn argument is true, it also marks the recording as truncated.
 func (r *Recording) Untaken(n int64, torn bool) {
 	r.unread += n
 	r.torn = r.torn || torn
 }
 
-// Abandon skips the rest of the current BinaryFILE, and counts it and the last packet as unread.
-// Call it when record boundaries are lost. It does nothing for other containers.
+// Abandon skips the rest of the current file if it is in Nasdaq's BinaryFILE format, and counts it
+// and the last packet as unread. Call it when record boundaries are lost. It does nothing for other
+// formats.
 func (r *Recording) Abandon() error {
 	if r.source == nil {
 		return nil

@@ -24,7 +24,8 @@ func (p position) String() string {
 // Position names the file and the line, packet or record that Next returned last.
 func (r *Recording) Position() string { return r.position().String() }
 
-// Cause returns why the packet that Next returned last is feeds.Garbled, or "".
+// Cause describes what is wrong with the last packet from [Recording.Next] if it was unreadable
+// ([feeds.Garbled]), and returns "" otherwise.
 func (r *Recording) Cause() string { return r.position().cause }
 
 // Notes describes the files read so far that were truncated, or had frames but no usable datagram.

@@ -119,8 +119,8 @@ func (p *Proxy) Turns() []func(context.Context) error {
 	return out
 }
 
-// Arm replaces the fault script and restarts the message counts used by When. It returns ErrConfig
-// if the script is invalid.
+// Arm replaces the fault script and restarts the message counts that trigger faults (see [When]).
+// It returns ErrConfig if the script is invalid.
 func (p *Proxy) Arm(script []Fault) error {
 	if err := Validate(script, Names(p.cfg.Links)); err != nil {
 		return fmt.Errorf("%w: %w", ErrConfig, err)

@@ -59,7 +59,7 @@ func (s *Snapshot) Session() soup.Session { return s.session }
 // Range implements soup.Source. All messages are available, starting at 1.
 func (s *Snapshot) Range() (oldest, next uint64, ended bool) { return 1, uint64(len(s.ends)) + 1, true }
 
-// Message returns message seq.
+// Message returns the snapshot's message with sequence number seq, counting from 1.
 func (s *Snapshot) Message(seq uint64) []byte {
 	from := 0
 	if seq > 1 {

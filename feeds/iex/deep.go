@@ -54,7 +54,7 @@ const (
 // Deep is the feeds.Codec for DEEP 1.0, which builds price-level books. Use one per Channel.
 type Deep struct{ symbols symbolTable }
 
-// NewDeep returns a Deep without books.
+// NewDeep returns a decoder for the IEX DEEP feed, with no order books yet.
 func NewDeep() *Deep { return &Deep{newSymbolTable(feeds.Live)} }
 
 // Check validates the type and length of msg.

@@ -17,7 +17,7 @@ var topsSizes = sizes{
 // replaces the book, so it makes its symbol Live even after a gap. Use one per Channel.
 type Tops struct{ symbols symbolTable }
 
-// NewTops returns a Tops without books.
+// NewTops returns a decoder for the IEX TOPS feed, with no order books yet.
 func NewTops() *Tops { return &Tops{newSymbolTable(feeds.Syncing)} }
 
 // Check validates the type and length of msg.

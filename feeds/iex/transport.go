@@ -29,7 +29,8 @@ const (
 // nothing.
 type Transport struct{ Protocol uint16 }
 
-// Traits returns a one-second heartbeat with SendTimes set, and Images set for TOPS.
+// Traits describes IEX-TP: heartbeats come every second, headers carry the send time and, for TOPS,
+// each quote replaces its whole book.
 func (t Transport) Traits() feeds.Traits {
 	return feeds.Traits{Heartbeat: time.Second, SendTimes: true, Images: t.Protocol == ProtocolTOPS}
 }

@@ -38,7 +38,8 @@ func NewFile(cfg feeds.Config, codec *Codec) (*File, error) {
 // Desk returns the feed's books, their states and its counters.
 func (f *File) Desk() *feeds.BookSet { return &f.books }
 
-// Detects returns feeds.ByReference.
+// Detects returns [feeds.ByReference]: the file has no sequence numbers, so a loss shows only when
+// a later message refers to an unknown order or contradicts the book.
 func (f *File) Detects() feeds.Detection { return feeds.ByReference }
 
 // Deadline returns 0, because a file has no timeouts.

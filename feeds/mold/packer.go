@@ -28,9 +28,9 @@ type Packer struct {
 	head    [HeaderSize]byte
 }
 
-// NewPacker returns a Packer that builds packets of at most size bytes and numbers messages from
-// first. It returns ErrPacket unless size is 64 to 65,507, and ErrExhausted if first is 0 or
-// 2^64-1.
+// NewPacker returns a Packer that builds packets of at most size bytes and numbers messages
+// starting at the given sequence number. It returns ErrPacket unless size is 64 to 65,507, and
+// ErrExhausted if first is 0 or 2^64-1.
 func NewPacker(session Session, size int, first uint64) (*Packer, error) {
 	if size < 64 || size > maxPayload {
 		return nil, fmt.Errorf("%w = %d, want 64 to %d", ErrPacket, size, maxPayload)
@@ -44,7 +44,7 @@ func NewPacker(session Session, size int, first uint64) (*Packer, error) {
 	return p, nil
 }
 
-// Session returns the session.
+// Session returns the MoldUDP64 session name that p writes in each packet header.
 func (p *Packer) Session() Session { return p.session }
 
 // Next returns the sequence number of the next message.

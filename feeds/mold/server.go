@@ -76,8 +76,8 @@ type Server struct {
 	counts  [len(verdictNames)]uint64
 }
 
-// NewServer returns a Server that numbers messages from first. It returns an error if first or l is
-// invalid.
+// NewServer returns a retransmission server whose first message will have the given sequence
+// number. It returns an error if that number or the limits are invalid.
 func NewServer(session Session, first uint64, l Limits) (*Server, error) {
 	if err := l.Validate(); err != nil {
 		return nil, err

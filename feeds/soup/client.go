@@ -72,8 +72,8 @@ func (c *Client) Next() (Session, uint64) { return c.login.Session, c.login.Next
 // Ended reports whether the server has ended the session, so that there is no need to reconnect.
 func (c *Client) Ended() bool { return c.stage == over }
 
-// Take parses bytes received at monotonic time now and calls take for each event. It returns any
-// error from take. After an error, close the connection.
+// Take parses bytes received at monotonic time now and calls the callback for each event. It
+// returns any error from the callback. After an error, close the connection.
 //
 // After ErrLost, or ErrRefused because the session is unavailable, the stream cannot be resumed,
 // and the next Open requests the server's current session from the beginning.

@@ -63,9 +63,9 @@ func NewServer(now int64, p Pace, admit func(now int64, l Login) (Source, Refusa
 	return &Server{pace: p, admit: admit, stage: loggingIn, lastRecv: now, lastSent: now}
 }
 
-// Take parses bytes received at monotonic time now. It passes Unsequenced and Debug packets to
-// take, which may be nil. It returns ErrLogout if the client logs out. After any error, send the
-// output of Say and close the connection.
+// Take parses bytes received at monotonic time now. It passes Unsequenced and Debug packets to the
+// callback, which may be nil. It returns ErrLogout if the client logs out. After any error, send
+// the output of [Server.Say] and close the connection.
 func (s *Server) Take(now int64, b []byte, take func(Packet) error) error {
 	if len(b) > 0 {
 		s.lastRecv = now
@@ -158,7 +158,7 @@ func (s *Server) messages(b []byte, most int) []byte {
 	return b
 }
 
-// Over reports whether Say has returned all output, so that the connection can be closed.
+// Over reports whether [Server.Say] has returned all output, so that the connection can be closed.
 func (s *Server) Over() bool { return s.stage == over && len(s.answer) == 0 }
 
 // Silent returns ErrSilent if the client has timed out at monotonic time now.
@@ -169,8 +169,8 @@ func (s *Server) Silent(now int64) error {
 	return fmt.Errorf("%w for %v", ErrSilent, time.Duration(now-s.lastRecv))
 }
 
-// Deadline returns the monotonic time at which to call Say and Silent next, for heartbeats and
-// timeouts.
+// Deadline returns the monotonic time at which to call [Server.Say] and [Server.Silent] next, for
+// heartbeats and timeouts.
 func (s *Server) Deadline() int64 {
 	if s.stage != loggedIn {
 		return s.lastRecv + int64(s.pace.Dead)

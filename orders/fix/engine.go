@@ -172,9 +172,9 @@ func (e *Engine) Counters() (out, in uint64) {
 	return uint64(o), uint64(i) //nolint:gosec // both start at 1 and grow
 }
 
-// Life is a running session: a quickfixgo initiator and its loopback proxy. Run Outward, Inward and
-// Send concurrently under one context. A later Life of the same Engine continues its sequence
-// numbers.
+// Life is a running session: a quickfixgo initiator and the local proxy through which it reaches
+// the venue. Run [Life.Outward], [Life.Inward] and [Life.Send] concurrently under one context. A
+// later Life of the same Engine continues its sequence numbers.
 type Life struct {
 	e         *Engine
 	bridge    *bridge
@@ -196,8 +196,9 @@ func (l *Life) fail(err error) {
 	}
 }
 
-// Begin starts the loopback proxy and quickfixgo, which waits until a Line connects. The caller
-// must run the Life's three methods; Outward stops quickfixgo when it returns.
+// Begin starts the quickfixgo initiator and the local proxy through which it reaches the venue. No
+// logon is sent until a session from [Engine.Dial] connects. The caller must run [Life.Outward],
+// [Life.Inward] and [Life.Send]; Outward stops quickfixgo when it returns.
 func (e *Engine) Begin() (*Life, error) {
 	return e.begin(deps{app: &app{e}, stores: e.store, persist: "N"})
 }

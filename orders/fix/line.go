@@ -26,7 +26,8 @@ type line struct {
 
 var _ orders.Line = (*line)(nil)
 
-// Dial implements orders.AccountConfig.Dial. Lines returned earlier stop receiving messages.
+// Dial returns the handle through which an order manager uses this FIX session. Use it as
+// [orders.AccountConfig.Dial]. Handles returned earlier stop receiving messages.
 func (e *Engine) Dial(callbacks orders.SessionCallbacks) (orders.Line, error) {
 	l := &line{e: e, callbacks: callbacks}
 	l.next.Store(max(1, callbacks.NextIn(e.Session())))
@@ -186,8 +187,8 @@ func (e *Engine) queue(i item, id market.ClOrdID) error {
 }
 
 // Send passes queued messages to quickfixgo until ctx is done, cancels and status requests first.
-// It drops messages from an earlier logon, and orders that have expired or lost their permit. A
-// dropped order is reported as orders.Unsent.
+// It drops messages from an earlier logon, and orders that have expired or whose risk approval is
+// no longer valid. A dropped order is reported as orders.Unsent.
 func (l *Life) Send(ctx context.Context) error {
 	var next item
 	for l.e.awaitWindow(ctx, next) {

@@ -10,8 +10,9 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Judge runs the controls on c in the gate's order. It returns the Code, Scope and Why of the first
-// refusal, or the zero Refusal if the order passes.
+// Judge repeats the pre-trade checks on the recorded inputs c, in the same sequence as [risk.Gate].
+// It returns the first refusal, with its Code, Scope and Why fields set, or the zero Refusal if the
+// order passes.
 func Judge(c risk.Case) risk.Refusal {
 	j := &evaluation{Case: c, order: c.Order, price: of(c.Order.Price), qty: of(c.Order.Qty)}
 	for _, rule := range [...]func(*evaluation) risk.Refusal{

@@ -40,7 +40,8 @@ func Live(mid market.Price, mono int64) risk.Price {
 	return risk.Price{Bid: mid - 10_000_000, Ask: mid + 10_000_000, Last: mid, State: risk.PriceLive, Mono: mono}
 }
 
-// Node is a risk engine with its lease holder and log. It is not safe for concurrent use.
+// Node is a test fixture that combines a risk engine with the [risk.Holder] and log that it needs
+// to approve orders. It is not safe for concurrent use.
 type Node struct {
 	Desk   *risk.Engine
 	Holder *risk.Holder
@@ -97,7 +98,8 @@ func WideLimits() []risk.Limit {
 	return out
 }
 
-// New returns a node with closed gates. It fails the test if the configuration is invalid.
+// New returns a risk engine fixture that refuses all orders until [Node.Open] is called. It fails
+// the test if the configuration is invalid.
 func New(t testing.TB, c risk.Config, catalogue *market.Catalogue, prices risk.Prices, now risk.Reading) *Node {
 	t.Helper()
 	return Watched(t, c, catalogue, prices, now, risk.Events{})
@@ -122,8 +124,8 @@ func Watched(t testing.TB, c risk.Config, catalogue *market.Catalogue, prices ri
 	return n
 }
 
-// Open opens all gates by reporting leadership, a healthy journal, sessions and clean
-// reconciliations. Gates that were already restored keep their state. It fails the test if an
+// Open enables trading on all accounts by reporting leadership, a healthy journal, sessions and
+// clean reconciliations. Gates that were already restored keep their state. It fails the test if an
 // account does not open.
 func (n *Node) Open(t testing.TB) {
 	t.Helper()
@@ -140,7 +142,8 @@ func (n *Node) Open(t testing.TB) {
 	}
 }
 
-// Tell delivers messages to the holder and runs it until no messages or proposals remain.
+// Tell delivers messages to the node's [risk.Holder] and runs it until no messages or log commands
+// remain.
 func (n *Node) Tell(ms ...risk.Message) {
 	n.queue = append(n.queue, ms...)
 	for len(n.queue) > 0 {
@@ -152,8 +155,8 @@ func (n *Node) Tell(ms ...risk.Message) {
 	}
 }
 
-// Pass advances the clocks by d while renewing the lease. Prices become stale unless the test
-// updates them.
+// Pass advances the clocks by d while renewing the node's trading lease so that it does not expire.
+// Prices become stale unless the test updates them.
 func (n *Node) Pass(d time.Duration) {
 	for left := d; left > 0; {
 		step := min(left, 100*time.Millisecond)

@@ -192,7 +192,7 @@ func (d crashRouter) Attach(name string, epoch uint64) error {
 	return d.asked(d.OrderRouter.Attach(name, epoch))
 }
 
-// Crashes configures CrashEach.
+// Crashes configures the crash recovery test that [W.CrashEach] runs.
 type Crashes struct {
 	Stride  int  // crash only at every n-th message; default 1
 	Most    int  // maximum open orders allowed on one side of an instrument; default 1
@@ -207,9 +207,9 @@ type Crashes struct {
 //   - a process kill up to seven scheduler steps later, losing all, some or no unsynced writes
 //
 // After each run it checks that no order was duplicated or sent before the strategy was ready, that
-// positions and open orders match the venue's, that Crashes.Most was respected, that all mailbox
-// messages are accounted for, and any Invariant. Finally it checks for leaked goroutines. It stops
-// at the first failure and prints the command that reproduces it.
+// positions and open orders match the venue's, that the bound in [Crashes.Most] was respected, that
+// all mailbox messages are accounted for, and any check added with [W.Invariant]. Finally it checks
+// for leaked goroutines. It stops at the first failure and prints the command that reproduces it.
 func (w *W) CrashEach(c Crashes) {
 	w.t.Helper()
 	if *only != "" {

@@ -120,7 +120,8 @@ func (w *W) ExpectNoOrderWhile(conditions ...Condition) {
 	}
 }
 
-// Journal returns a text log of the strategy's inputs, orders and results in the crash-free run.
+// Journal returns a text log of the strategy's inputs, orders and results in the baseline test run,
+// which has no injected crashes.
 func (w *W) Journal() string {
 	w.t.Helper()
 	return text(w.Outcome())

@@ -12,8 +12,8 @@ import (
 
 var update = flag.Bool("update", false, "strategytest: write golden journals instead of comparing them")
 
-// Golden compares the result of Journal with a golden file and reports the first difference with
-// context. Run the test with -update to rewrite the file.
+// Golden compares the log of the strategy's inputs and orders (see [W.Journal]) with a golden file
+// and reports the first difference with context. Run the test with -update to rewrite the file.
 func (w *W) Golden(file string) {
 	w.t.Helper()
 	got := w.Journal()

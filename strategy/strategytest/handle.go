@@ -85,8 +85,9 @@ func Handle(t testing.TB, s any, symbols ...string) *Handler {
 	return h
 }
 
-// Tell delivers market events, written in the syntax of Lines, without advancing the clock. It
-// returns the effects since the previous call. Use Gate and Wait instead of trip and wait lines.
+// Tell delivers market events, written in the syntax of [Lines], without advancing the clock. It
+// returns what the strategy has requested since the previous call. Use [Handler.Gate] and
+// [Handler.Wait] instead of the "trip" and "wait" script commands.
 func (h *Handler) Tell(lines ...string) Effects {
 	h.t.Helper()
 	before := len(h.market.steps)
@@ -110,8 +111,8 @@ func (h *Handler) Gate(m risk.Mode) Effects {
 	return h.collect(0)
 }
 
-// Fill executes qty of a placed order at its limit price. Cum is the quantity filled before this
-// call. A complete fill also closes the order.
+// Fill executes qty of a placed order at its limit price. The cum argument is the quantity filled
+// before this call. A complete fill also closes the order.
 func (h *Handler) Fill(in risk.Intent, cum, qty market.Qty) Effects {
 	h.t.Helper()
 	e := h.event(in, orders.EventFill)

@@ -9,8 +9,8 @@ import (
 )
 
 // Recording returns a feed that replays capture files in order, at their recorded times, through
-// the node's feed handlers. Format is a value of `failshut replay --format`. The test fails if the
-// recording does not pass verification.
+// the node's feed handlers. The format argument takes the same values as `failshut replay
+// --format`. The test fails if the recording does not pass verification.
 //
 // A recording cannot be combined with other feeds. The strategy trades all its instruments, with
 // the smallest tick and lot size, unless Setup lists Symbols or Contracts. CrashEach skips process

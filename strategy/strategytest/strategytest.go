@@ -36,8 +36,9 @@ type W struct {
 	ran        bool
 }
 
-// New returns a test harness for def. Pass failshut.World() as trials. The strategy runs when the
-// first assertion is made, and a test that never runs it fails.
+// New returns a test harness for the strategy that def defines. The second argument is the runner
+// that executes the strategy in a simulated node; obtain it by calling failshut.World. The strategy
+// runs when the first assertion is made, and a test that never runs it fails.
 func New(t testing.TB, trials strategy.Trials, def strategy.Def, s Setup) *W {
 	t.Helper()
 	contracts, err := s.contracts()
@@ -102,8 +103,9 @@ func (w *W) Faults(faults ...string) {
 	w.outcome = nil
 }
 
-// Invariant adds a check to apply after every run, including those of CrashEach. If the crash-free
-// run has already happened, it is checked now. The function is never called concurrently.
+// Invariant adds a check to apply after every test run, including the crash recovery runs of
+// [W.CrashEach]. If the baseline run without crashes has already happened, it is checked now. The
+// function is never called concurrently.
 func (w *W) Invariant(holds func(strategy.Outcome) error) {
 	w.t.Helper()
 	w.invariants = append(w.invariants, holds)
@@ -115,8 +117,8 @@ func (w *W) Invariant(holds func(strategy.Outcome) error) {
 	}
 }
 
-// Outcome returns the result of the crash-free run, performing the run on first use. Any invariant
-// violation fails the test.
+// Outcome returns the result of running the strategy without injected crashes, performing the run
+// on first use. Any invariant violation fails the test.
 func (w *W) Outcome() strategy.Outcome {
 	w.t.Helper()
 	if w.outcome == nil {

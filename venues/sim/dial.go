@@ -7,9 +7,9 @@ import (
 )
 
 // Dial returns a function for orders.AccountConfig.Dial that creates a Gateway each time the order
-// manager starts. Leave NextIn, Fence, Hand and Broken unset in cfg; the order manager supplies
-// them. Outgoing sequence numbers continue from one gateway to the next, and cfg.Reset applies only
-// to the first logon. The function is safe for concurrent use.
+// manager starts. Leave the NextIn, Fence, Hand and Broken fields of cfg unset; the order manager
+// supplies them. Outgoing sequence numbers continue from one gateway to the next, and cfg.Reset
+// applies only to the first logon. The function is safe for concurrent use.
 func Dial(cfg GatewayConfig) func(orders.SessionCallbacks) (orders.Line, error) {
 	d := &dialer{cfg: cfg}
 	return d.dial

@@ -39,8 +39,8 @@ type Exchange struct {
 	first  Open             // see Inherit
 }
 
-// NewExchange returns an actor for core without spawning it. It overwrites out.Due and ignores
-// out.Clock.
+// NewExchange returns an actor that runs the exchange state machine core, without spawning it. It
+// overwrites out.Due and ignores out.Clock.
 func NewExchange(core Core, out Outlets) *Exchange {
 	x := &Exchange{}
 	out.Due = x.arm
@@ -144,9 +144,9 @@ func (x *Exchange) Receive(c *actors.Context[ExchangeMessage], m ExchangeMessage
 // A resumed day ignores it.
 func (x *Exchange) Inherit(c *Carryover) { x.first.Carried = c }
 
-// EndWhen makes a normal stop end the trading day only if asked returns true, so that another
-// process can resume the day. By default every normal stop ends it. Call EndWhen before spawning
-// the actor.
+// EndWhen makes a normal stop of the actor end the trading day only if the given function returns
+// true. Otherwise another process can resume the day. By default every normal stop ends it. Call
+// EndWhen before spawning the actor.
 func (x *Exchange) EndWhen(asked func() bool) { x.ends = asked }
 
 // Stopping ends the trading day, unless the actor failed or the EndWhen function returns false.
@@ -208,14 +208,15 @@ func (e *Entrance) Logout(id SessionID, why string) error {
 	return e.to.Tell(ExchangeMessage{in: Ended{id, why}})
 }
 
-// Arm asynchronously replaces the exchange's faults; see the Arm type. If done is not nil, the
-// actor calls it with the result, and it must not block. done is not called if Arm returns an error
-// or if the exchange stops first.
+// Arm asynchronously replaces the set of faults that the exchange injects; see the Arm type. If the
+// done callback is not nil, the actor calls it with the result, and it must not block. done is not
+// called if Arm returns an error or if the exchange stops first.
 func (e *Entrance) Arm(faults []Fault, done func(error)) error {
 	return e.to.Tell(ExchangeMessage{in: Arm{slices.Clone(faults)}, done: done})
 }
 
-// Operate applies an operation asynchronously. done works as in Arm.
+// Operate asynchronously applies an exchange operator's action, such as a halt or a trade bust. The
+// done callback receives the result, as in [Entrance.Arm].
 func (e *Entrance) Operate(op Operation, done func(error)) error {
 	return e.to.Tell(ExchangeMessage{in: op, done: done})
 }

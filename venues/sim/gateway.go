@@ -74,8 +74,8 @@ func NewGateway(cfg GatewayConfig) (*Gateway, error) {
 	return g, nil
 }
 
-// Connect logs on. On success, Hand receives a LinkLogon event, any missed reports and then
-// LinkReplayed. If the logon is rejected, it receives LinkLogout.
+// Connect logs on. On success, the [GatewayConfig.Hand] callback receives a LinkLogon event, any
+// missed reports and then LinkReplayed. If the logon is rejected, it receives LinkLogout.
 func (g *Gateway) Connect() error {
 	if err := g.fenced(); err != nil {
 		return err
@@ -114,7 +114,8 @@ func (g *Gateway) Connect() error {
 // ResetAtLogon makes the next Connect ask for both sequence numbers to restart at 1.
 func (g *Gateway) ResetAtLogon() { g.resetNext.Store(true) }
 
-// Logout ends the session cleanly. Hand receives the confirmation as a LinkLogout event.
+// Logout ends the session cleanly. The [GatewayConfig.Hand] callback receives the confirmation as a
+// LinkLogout event.
 func (g *Gateway) Logout() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -143,7 +144,7 @@ func (g *Gateway) Counters() (out, in uint64) {
 	return g.out, g.in.Load()
 }
 
-// Place spends the risk permit and sends a new order.
+// Place sends a new order, consuming p, the single-use approval from the pre-trade risk check.
 func (g *Gateway) Place(p risk.Permit, n orders.New) error {
 	if !g.up() {
 		return fmt.Errorf("order %s: %w", n.ID, ErrLinkDown)
@@ -160,7 +161,8 @@ func (g *Gateway) Place(p risk.Permit, n orders.New) error {
 	})
 }
 
-// Replace spends the risk permit and sends a cancel/replace request.
+// Replace sends a cancel/replace request, consuming p, the single-use approval from the pre-trade
+// risk check.
 func (g *Gateway) Replace(p risk.Permit, r orders.Replace) error {
 	if !g.up() {
 		return fmt.Errorf("replace %s: %w", r.ID, ErrLinkDown)

@@ -42,7 +42,8 @@ func NewLedger(w io.Writer, sync bool) *Ledger {
 	return l
 }
 
-// KeepLedger returns an in-memory ledger; read it with Kept. Its CloseLine has no checksum.
+// KeepLedger returns an exchange audit log that is held in memory; read it with [Ledger.Kept]. Its
+// final [CloseLine] has no checksum.
 func KeepLedger() *Ledger { return &Ledger{keeps: true} }
 
 // Kept returns the lines of an in-memory ledger. The caller must not modify them.

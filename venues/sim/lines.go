@@ -17,7 +17,7 @@ type Head struct {
 	K string `json:"k"`        // line kind, such as "order"
 }
 
-// At returns h.
+// At returns h itself. It gives access to the common header of any [Line] that embeds Head.
 func (h *Head) At() *Head { return h }
 
 func (h *Head) simOutput() {}
@@ -144,7 +144,8 @@ type CorrectionLine struct {
 	Px      market.Price   `json:"px"`
 }
 
-// SplitLine is what a split adds to a position, beyond its corrections of open orders' executions.
+// SplitLine records the change that a stock split makes to a position. It excludes executions of
+// open orders, which each get a [CorrectionLine].
 type SplitLine struct {
 	Head
 	Account market.Account `json:"account"`
@@ -232,8 +233,9 @@ type MarkLine struct {
 	Last market.Price  `json:"last,omitzero"`
 }
 
-// CloseLine is the last ledger line, and is missing if the venue was killed. Lines includes this
-// line. CRC32C is the checksum of all preceding bytes, as eight hexadecimal digits.
+// CloseLine is the last ledger line, and is missing if the venue was killed. The count in the Lines
+// field includes this line. CRC32C is the checksum of all preceding bytes, as eight hexadecimal
+// digits.
 type CloseLine struct {
 	Head
 	Lines      uint64                                          `json:"lines,string"`

@@ -52,10 +52,10 @@ type Restate struct {
 // Withdraw cancels an open order without a client request.
 type Withdraw struct{ OrderID string }
 
-// Split performs a By-for-1 stock split and multiplies every position by By. Open client orders and
-// their executions are restated, with order prices rounded to a tick away from the market.
-// Executions of finished orders can no longer be busted or corrected. Background orders are
-// cancelled and replaced.
+// Split is the [Operation] for a stock split. Its By field is the number of new shares per old
+// share, and multiplies every position. Open client orders and their executions are restated, with
+// order prices rounded to a tick away from the market. Executions of finished orders can no longer
+// be busted or corrected. Background orders are cancelled and replaced.
 type Split struct {
 	Symbol market.Symbol
 	By     int64 // 2 to 1000

@@ -55,8 +55,8 @@ func (f *PaperFeed) Trade(e feeds.Trade) {
 	f.leave()
 }
 
-// State clears one book, or all books if the instrument is zero. The feed sends a book in full when
-// it becomes live again.
+// State handles a change in the feed's health by clearing the instrument's book, or all books if
+// the instrument is zero. The feed sends a book in full when it becomes live again.
 func (f *PaperFeed) State(e feeds.StateChange) {
 	f.catchUp(e.Recv)
 	c := f.enter(e.Recv)
@@ -73,8 +73,8 @@ func (f *PaperFeed) State(e feeds.StateChange) {
 	}
 }
 
-// Status takes a change of trading status. Orders fill only in continuous trading: auctions are not
-// simulated, and limit orders that arrive meanwhile are matched when trading resumes.
+// Status applies a change of trading status. Orders fill only in continuous trading: auctions are
+// not simulated, and limit orders that arrive meanwhile are matched when trading resumes.
 func (f *PaperFeed) Status(e feeds.StatusChange) {
 	d := f.bookOf(e.Instrument)
 	f.catchUp(e.Recv)

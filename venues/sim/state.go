@@ -19,24 +19,26 @@ type Open struct {
 	format1 bool // read from the input log of a day whose ledger has format 1
 }
 
-// Logon is the input for Port.Logon. The state machine does not use Session.Send.
+// Logon is the exchange [Input] for a client's logon; see [Port]. The state machine does not use
+// Session.Send.
 type Logon struct{ Session Session }
 
-// Received is the input for Port.Receive.
+// Received is the exchange [Input] that carries a request from a client session; see [Port].
 type Received struct {
 	Session SessionID
 	Request Request
 }
 
-// Ended is the input for Port.Logout.
+// Ended is the exchange [Input] for a client's logout or disconnect; see [Port].
 type Ended struct {
 	Session SessionID
 	Why     string
 }
 
-// Arm replaces all active faults; an empty list removes them. The ledger records each fault that is
-// removed or added. If a fault is invalid, the venue is a paper venue or the day is not open,
-// nothing changes and the output is a Refused with an empty session ID.
+// Arm is the [Input] that replaces the set of faults that the exchange injects; an empty list
+// removes them. The ledger records each fault that is removed or added. If a fault is invalid, the
+// venue is a paper venue or the day is not open, nothing changes and the output is a [Refused]
+// reply with an empty session ID.
 type Arm struct{ Faults []Fault }
 
 // Tick advances time and runs the timers that are due.

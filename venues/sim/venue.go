@@ -17,7 +17,8 @@ type Core interface {
 	Next() (market.Timestamp, bool)
 }
 
-// Outlets connects a Venue to its environment. Each field is optional unless noted.
+// Outlets holds the clock, ledger, market data callback and other external connections of a
+// [Venue]. Each field is optional unless noted.
 type Outlets struct {
 	Ledger *Ledger                   // receives each line before the related message is sent
 	Feed   func(MarketEvent)         // receives market data events in order
@@ -27,8 +28,9 @@ type Outlets struct {
 	Inputs *InputLog                 // records each input before it is applied
 }
 
-// Venue drives a Core and performs its outputs, always writing the ledger before sending. It starts
-// no goroutines. Concurrent calls, and calls from its own callbacks, fail with ErrBusy.
+// Venue drives an exchange state machine ([Core]) and performs its outputs, always writing the
+// ledger before sending. It starts no goroutines. Concurrent calls, and calls from its own
+// callbacks, fail with ErrBusy.
 type Venue struct {
 	core     Core
 	out      Outlets
@@ -46,7 +48,8 @@ var (
 	ErrTorn = errors.New("venue state is inconsistent after a panic")
 )
 
-// NewVenue returns a Venue for core. Call Open before any other input.
+// NewVenue returns a Venue that runs the exchange state machine core. Call Open before any other
+// input.
 func NewVenue(core Core, out Outlets) *Venue {
 	return &Venue{core: core, out: out, sends: map[SessionID]func(Reply){}, asked: map[SessionID]func(Reply){}}
 }
@@ -113,8 +116,8 @@ func (v *Venue) Tick(now market.Timestamp) error { return v.Handle(now, Tick{}) 
 // Shut ends the trading day and writes the last ledger line.
 func (v *Venue) Shut(now market.Timestamp) error { return v.Handle(now, Shut{}) }
 
-// Arm replaces the active faults; see the Arm type. ErrLedger is permanent. After any other error
-// the faults are unchanged.
+// Arm replaces the set of faults that the exchange injects; see the Arm type. ErrLedger is
+// permanent. After any other error the faults are unchanged.
 func (v *Venue) Arm(now market.Timestamp, faults []Fault) error {
 	if err := v.Handle(now, Arm{faults}); err != nil {
 		return err

@@ -97,15 +97,16 @@ func NewFlow(seed uint64, symbols, maxOrders int) *Flow {
 	return f
 }
 
-// Orders returns the number of resting orders. Keep must be set.
+// Orders returns the number of resting orders. It requires the [Flow.Keep] field to be set.
 func (f *Flow) Orders() int { return len(f.orders) }
 
-// Levels sums up the orders of a symbol by price, best first. Keep must be set.
+// Levels sums up the orders of a symbol by price, best first. It requires the [Flow.Keep] field to
+// be set.
 func (f *Flow) Levels(symbol int) (bids, asks []feeds.Level) { return f.orders.levels(symbol) }
 
 func (f *Flow) head(symbol int) itch.Head { return itch.Head{Locate: uint16(symbol + 1), Time: f.now} }
 
-// Open returns the first messages of the day: its start and the directory.
+// Open returns the first ITCH messages of the day: the start-of-day event and the stock directory.
 func (f *Flow) Open() [][]byte {
 	msgs := [][]byte{itch.AppendSystem(nil, itch.Head{Time: f.now}, itch.StartOfMessages)}
 	for i, s := range f.Symbols {

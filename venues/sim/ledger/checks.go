@@ -120,7 +120,7 @@ func J4(l *Ledger, account market.Account, execs []string) []Finding {
 }
 
 // J5 checks that trading stopped when the risk gate closed. It finds each order or replace applied
-// after confirmed, the venue time at which the closure was confirmed.
+// after the given venue time, at which the closure was confirmed.
 func J5(l *Ledger, account market.Account, confirmed market.Timestamp) []Finding {
 	var out []Finding
 	for _, r := range Of[*sim.RecvLine](l) {
