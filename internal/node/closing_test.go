@@ -3,6 +3,7 @@ package node_test
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -73,6 +74,7 @@ func besieged(t *testing.T) *siege {
 		}
 		c.Change = func(p *nodeplan.Plan) {
 			quick(p)
+			p.Orders.TTL, p.Orders.AnswerAfter, p.Risk.Controls.MaxAge = patience, patience, patience
 			p.Rate.Cancels, p.Rate.Questions, p.Risk.Controls.VenueRate = 0, 0, 0 // unlimited
 			for i := range p.Risk.Limits {
 				switch l := &p.Risk.Limits[i]; l.Measure {
@@ -132,7 +134,7 @@ func (deafLog) Term() uint64                                    { return 1 }
 // TestClosingNeedsNeitherJournalNorLogNorAFreeMailbox cancels a thousand orders by a cancel-all, and by a trip, while the part that the case names is broken
 // (P7). The exchange's word on each order counts; the process and its sessions stay up, and no order leaves any more.
 func TestClosingNeedsNeitherJournalNorLogNorAFreeMailbox(t *testing.T) {
-	t.Parallel()
+	// Not parallel: flooding a mailbox would starve the tests that run Raft in real time.
 	fails := func(call journal.Call, err error) func(h *siege) {
 		return func(h *siege) {
 			h.disk.Inject(journal.Fault{Call: call, At: h.disk.Calls(call) + 1, Err: err})
@@ -210,6 +212,9 @@ func flooded(h *siege) {
 			if err != nil && !once {
 				once = true
 				close(full)
+			}
+			if err != nil {
+				runtime.Gosched()
 			}
 		}
 	}()
