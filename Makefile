@@ -84,7 +84,7 @@ fuzz-smoke: ## Run each fuzz target briefly (FUZZTIME=5s)
 	  done; done
 
 .PHONY: random-trees
-random-trees: ## Test randomly generated supervision trees (TREES=15000, SEED=current time)
+random-trees: ## Test restart handling on random actor supervision trees (TREES=15000, SEED=current time)
 	@seed=$(SEED); seed=$${seed:-$$(date +%s)}; \
 	echo "random trees: seed $$seed, $(TREES) trees; reproduce with make random-trees SEED=$$seed TREES=$(TREES)"; \
 	$(TEST) -timeout 1800s ./supervision -run '^TestRandomTrees(Live)?$$' -v -args -seed $$seed -n $(TREES) -live $(TREES)
@@ -98,7 +98,7 @@ crash: ## Simulate crashes, lost responses and duplicate reports in order handli
 	$(GO) test -count=1 -timeout 3600s -v ./internal/testing/simtest -run 'CrashMatrix|Ambiguous|FillsOnce' -seeds $(or $(SEEDS),200) -outcomes 100000 -storms 10000
 
 .PHONY: prove
-prove: ## Check risk limits by state search and cluster simulation (STATES=500000, VIRTUAL=1h)
+prove: ## Check that risk limits hold, by model checking and cluster simulation (STATES=500000, VIRTUAL=1h)
 	GOGC=400 $(GO) test -count=1 -timeout 1200s -v ./risk -run 'Exhaustive|SeveralNodes' -args -states $(or $(STATES),500000) -nodes.seeds 200 -nodes.steps 5000
 	GOGC=400 $(GO) test -count=1 -timeout 1200s -v ./internal/testing/simtest -run 'SeveralNodes$$' -args -fleet.seeds 200 -fleet.steps 5000
 	$(GO) test -count=1 -timeout 1200s -v ./cluster -run 'Synctest|DoesTwice|RT1Unknown' -args -virtual $(or $(VIRTUAL),1h) -cuts 1000
@@ -141,7 +141,7 @@ docs: ## Regenerate the command, config and metrics references in docs/reference
 	$(GO) test -count=1 -run Reference ./internal/cli ./internal/config ./internal/telemetry -update
 
 .PHONY: charts
-charts: ## Regenerate the READMEs and charts of examples/herd and examples/retrystorm
+charts: ## Regenerate the READMEs and charts of the thundering herd and retry storm examples
 	$(GO) run ./examples/herd --check --svg examples/herd/herd.svg --output page >examples/herd/README.md
 	$(GO) run ./examples/retrystorm --check --svg examples/retrystorm/retrystorm.svg --output page >examples/retrystorm/README.md
 

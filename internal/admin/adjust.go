@@ -65,9 +65,9 @@ func adjustmentRefused(r control.AdjustRequest, why orders.Reason) error {
 		return control.Precondition("DUPLICATE_ID", "adjustment %q was already entered with other values; use a new id", r.ID)
 	case orders.ReasonWorkingOrders:
 		return control.Precondition("WORKING_ORDERS",
-			"%s has open orders; trip scope %s/*/%s before entering a split", r.Symbol, r.Account, r.Symbol)
+			"%s has open orders; cancel them with failshut trip --scope '%s/*/%s' before entering a split", r.Symbol, r.Account, r.Symbol)
 	case orders.ReasonSession:
-		return control.Precondition("TAKEOVER", "account %s is being taken over; retry when it has reconciled", r.Account)
+		return control.Precondition("TAKEOVER", "account %s is being taken over by this node; retry once it is reconciled with the venue", r.Account)
 	case orders.ReasonJournal:
 		return control.Precondition("JOURNAL", "adjustment %q: the journal is not writable", r.ID)
 	default:
@@ -84,7 +84,7 @@ func (svc *Service) parseAdjustment(a *node.Account, r control.AdjustRequest) (o
 	case r.ID == "" || len(r.ID) > maxAdjustmentID:
 		return out, badValue("id must have 1 to %d bytes, for example a ticket number", maxAdjustmentID)
 	case max(len(out.By), len(out.Why)) > maxReasonBytes:
-		return out, badValue("reason and by may have at most %d bytes each", maxReasonBytes)
+		return out, badValue("the reason and the operator name may have at most %d bytes each", maxReasonBytes)
 	case !out.Instrument.Valid():
 		return out, notFound("symbol %q is neither configured nor held in account %s", r.Symbol, r.Account)
 	case r.Split != "":
@@ -94,7 +94,7 @@ func (svc *Service) parseAdjustment(a *node.Account, r control.AdjustRequest) (o
 		return out, svc.requireSplitPrice(out, r.Price)
 	case r.Strategy != "" && !runs(svc.n.Plan().Entitled, r.Account, r.Strategy) &&
 		!slices.ContainsFunc(a.Blotter().Positions, holds):
-		return out, notFound("strategy %q is not entitled to account %s", r.Strategy, r.Account)
+		return out, notFound("strategy %q may not trade account %s; see risk.controls.entitlements", r.Strategy, r.Account)
 	}
 	if out.Qty, err = market.ParseQty(strings.TrimPrefix(r.Qty, "+")); err != nil || out.Qty == 0 {
 		return out, badValue("qty is %q; give the change of the position, such as 10 or -2.5", r.Qty)

@@ -199,7 +199,7 @@ func revisionOf(text string) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		return 0, usageError(fmt.Errorf("expect is %q, want a revision number", text))
+		return 0, usageError(fmt.Errorf("the expected revision is %q, want a revision number", text))
 	}
 	return n, nil
 }

@@ -111,7 +111,7 @@ func badValue(format string, args ...any) *control.Problem {
 func (svc *Service) resolveFilter(of, strategy, symbol string) ([]*node.Account, market.Instrument, error) {
 	var i market.Instrument
 	if strategy != "" && !runs(svc.n.Plan().Risk.Controls.Entitlements, risk.All, strategy) {
-		return nil, i, notFound("strategy %q has no entitlement on this node", strategy)
+		return nil, i, notFound("strategy %q is not listed in this node's risk.controls.entitlements", strategy)
 	}
 	if symbol != "" {
 		if i = svc.n.InstrumentOf(symbol); !i.Valid() {
@@ -189,7 +189,7 @@ func (svc *Service) Orders(q control.OrdersQuery) (any, bool, error) {
 		}
 	}
 	if pick.after != "" {
-		return nil, false, notFound("after is %q, want an order ID from the previous page", pick.after)
+		return nil, false, notFound("the page cursor (after) is %q, want an order ID from the previous page", pick.after)
 	}
 	return a, whole, nil
 }

@@ -81,7 +81,7 @@ func (svc *Service) Release(r control.PoisonRequest) (any, error) {
 		if !svc.parked(id) {
 			return nil, noPoison(r.ID)
 		}
-		return nil, control.Precondition("precondition", "%s is outdated market data and cannot be released; discard it", r.ID)
+		return nil, control.Precondition("precondition", "quarantined item %s is outdated market data and cannot be redelivered; discard it", r.ID)
 	}
 	if svc.n.ReleaseEvent(id, "id", r.ID, "by", by(r.Who, r.By), "reason", r.Reason) {
 		return PoisonResult{"failshut.poison.ended/1", r.ID, "released"}, nil

@@ -88,7 +88,7 @@ func refusedBy(err error) error {
 func (svc *Service) whyNot(r control.ResetRequest, err error) error {
 	switch {
 	case errors.Is(err, risk.ErrStaleRevision):
-		return fmt.Errorf("%w: expect is %s, but the current revision is %d", err, r.Expect, svc.n.Risk.Gatez(svc.n.Now(), "").Revision)
+		return fmt.Errorf("%w: the request expects revision %s, but the current revision is %d", err, r.Expect, svc.n.Risk.Gatez(svc.n.Now(), "").Revision)
 	case errors.Is(err, risk.ErrUnknownLatch) && len(r.Trips) > 0:
 		return fmt.Errorf("%w: found none of %q in scope %s; list active trips with failshut gate or /gatez", err, r.Trips, r.Scope)
 	case errors.Is(err, risk.ErrUnknownLatch):

@@ -42,7 +42,7 @@ func (svc *Service) Resolve(ctx context.Context, r control.ResolveRequest) (any,
 		return nil, badValue("reason has %d bytes, want at most %d", len(r.Reason), maxReasonBytes)
 	}
 	if v.As, err = orders.ParseEnding(r.As); err != nil {
-		return nil, badValue("as: %v", err)
+		return nil, badValue("invalid order outcome (--as): %v", err)
 	}
 	if r.Qty != "" {
 		if v.Qty, err = market.ParseQty(r.Qty); err != nil {
@@ -55,7 +55,7 @@ func (svc *Service) Resolve(ctx context.Context, r control.ResolveRequest) (any,
 		}
 	}
 	if (v.As == orders.EndingFilled) != (v.Qty > 0) || v.Price != 0 && v.As != orders.EndingFilled {
-		return nil, badValue("as is %q, qty %q, price %q: filled requires a quantity, and only filled accepts a quantity or price", r.As, r.Qty, r.Price)
+		return nil, badValue("invalid outcome %q with qty %q and price %q: filled requires a quantity, and only filled accepts a quantity or price", r.As, r.Qty, r.Price)
 	}
 	acc, row, err := svc.order(r.ID, r.Account)
 	if err != nil {
@@ -88,7 +88,7 @@ func (svc *Service) Accept(ctx context.Context, r control.DifferenceRequest) (an
 		return nil, err
 	}
 	if r.Account == "" || len(accounts) != 1 {
-		return nil, badValue("account is %q, want the one that has the difference", r.Account)
+		return nil, badValue("account is %q, want the account that has the reconciliation difference", r.Account)
 	}
 	v := orders.Accept{Difference: r.Number, By: by(r.Who, r.By), Why: r.Reason}
 	s, err := svc.submit(ctx, accounts[0], func(reply func(orders.Signed)) orders.Message {
@@ -100,7 +100,7 @@ func (svc *Service) Accept(ctx context.Context, r control.DifferenceRequest) (an
 	case s.Refused == "":
 		return resolveResponse(s, v.By), nil
 	case s.Refused == orders.ReasonNoOrder:
-		return nil, control.Precondition("NO_DIFFERENCE", "account %s has no difference %d; list differences with failshut orders", r.Account, r.Number)
+		return nil, control.Precondition("NO_DIFFERENCE", "account %s has no reconciliation difference %d; list differences with failshut orders", r.Account, r.Number)
 	}
 	return nil, resolutionRejected(s, fmt.Sprint(r.Number))
 }

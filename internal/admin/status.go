@@ -119,7 +119,7 @@ func (svc *Service) Status() any {
 	return a
 }
 
-const unlistedPosition = "account %s holds %s %s, which is not configured, so it can only reduce: add the symbol " +
+const unlistedPosition = "account %s holds %s %s, which is not configured, so the account may only reduce positions: add the symbol " +
 	"to instruments and restart, or close the position at the broker and record that with `positions adjust`"
 
 // positionWarnings describes positions that the venue has not confirmed.

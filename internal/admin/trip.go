@@ -24,7 +24,7 @@ func (svc *Service) Trip(r control.TripRequest) (func(context.Context) (any, boo
 		return nil, err
 	}
 	if err != nil {
-		svc.n.Log().Error("failed to persist the trip; it may not survive a restart", "event", "trip", "trip", latch.ID, "err", err)
+		svc.n.Log().Error("failed to save the kill switch to disk; it may not survive a restart", "event", "trip", "trip", latch.ID, "err", err)
 	}
 	return func(ctx context.Context) (any, bool) {
 		nodes := svc.n.AwaitTrip(ctx, latch, at)

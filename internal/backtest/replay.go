@@ -76,8 +76,8 @@ type ReplaySummary struct {
 	Report judge.Report `json:"-"`
 }
 
-// ErrNotOpen means that nothing was replayed because the gates did not open.
-var ErrNotOpen = errors.New("the gates did not open")
+// ErrNotOpen means that nothing was replayed because trading could not start because the risk gates did not open.
+var ErrNotOpen = errors.New("trading could not start because the risk gates did not open")
 
 // lead is the virtual time before the first packet in which the node starts, reconciles and opens.
 const lead = time.Minute

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrNoSymbols means that a recording has none of the symbols that the strategies trade.
-var ErrNoSymbols = errors.New("no symbol of the strategies is in the recording")
+var ErrNoSymbols = errors.New("the recording contains none of the symbols that the strategies trade")
 
 // checkSymbols warns if some symbols of the strategies are not among the recorded ones, which are
 // sorted, and returns ErrNoSymbols if none is.
@@ -31,7 +31,7 @@ func checkSymbols(strategies []nodeplan.StrategyPlan, recorded []market.Instrume
 	switch {
 	case len(missing) == 0 || len(recorded) == 0: // the verifier reports a recording without data
 	case found:
-		log.Warn("symbols are not in the recording", "missing", symbolList(missing), "recorded", symbolList(recorded))
+		log.Warn("some configured symbols are not in the recording", "missing", symbolList(missing), "recorded", symbolList(recorded))
 	default:
 		return fmt.Errorf("%w: they trade %s; the recording has %s", ErrNoSymbols, symbolList(missing), symbolList(recorded))
 	}

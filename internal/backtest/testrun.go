@@ -239,7 +239,7 @@ func (t *testRun) checked(in risk.Intent, err error) {
 		t.find("the gate admitted an order for %s while the strategy was %s", in.Instrument, e.Status)
 	}
 	if cause, twice := t.names[in.ID]; twice {
-		t.find("order ID %s was assigned to both decision %x and decision %x", in.ID, cause[:], in.Cause[:])
+		t.find("order ID %s was assigned to two order requests, %x and %x", in.ID, cause[:], in.Cause[:])
 	}
 	t.names[in.ID] = in.Cause
 }
@@ -377,11 +377,11 @@ func (t *testRun) once(l *ledger.Ledger) {
 		}
 		cause, known := t.names[q.Cl]
 		if !known {
-			t.find("the venue accepted order %s, which did not pass the gate", q.Cl)
+			t.find("the venue accepted order %s, which did not pass the risk checks", q.Cl)
 			continue
 		}
 		if before, twice := taken[cause]; twice {
-			t.find("the venue accepted decision %x twice: as %s and as %s", cause[:], before, q.Cl)
+			t.find("the venue accepted order request %x twice: as %s and as %s", cause[:], before, q.Cl)
 		}
 		taken[cause] = q.Cl
 	}

@@ -28,7 +28,7 @@ func (c *Codec) Failf(format string, a ...any) {
 // End finishes a read. It returns the first error, or an error for unread bytes, wrapped in sentinel.
 func (c *Codec) End(sentinel error) error {
 	if len(c.Buf) > 0 {
-		c.Failf("%d trailing bytes", len(c.Buf))
+		c.Failf("the record has %d unexpected trailing bytes", len(c.Buf))
 	}
 	if c.Err != nil {
 		return fmt.Errorf("%w: %w", sentinel, c.Err)
@@ -88,7 +88,7 @@ func (c *Codec) Fixed(v []byte) {
 	case !c.Reading:
 		c.Buf = append(c.Buf, v...)
 	case len(c.Buf) < len(v):
-		c.Failf("need %d bytes, have %d", len(v), len(c.Buf))
+		c.Failf("the record is truncated: need %d bytes, have %d", len(v), len(c.Buf))
 	default:
 		c.Buf = c.Buf[copy(v, c.Buf):]
 	}

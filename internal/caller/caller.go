@@ -36,7 +36,7 @@ func (c Config) Validate() error {
 		errs = append(errs, errors.New("retry, breaker, budget and bulkhead are all required"))
 	}
 	if c.Answer <= 0 {
-		errs = append(errs, fmt.Errorf("answer = %v, want more than 0", c.Answer))
+		errs = append(errs, fmt.Errorf("response timeout: answer = %v, want more than 0", c.Answer))
 	}
 	errs = append(errs, c.Dependency.Validate(), c.Limit.Validate())
 	return errors.Join(errs...)

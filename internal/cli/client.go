@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptrace"
 	"os"
 	"strings"
+	"sync/atomic"
 
 	"github.com/spf13/cobra"
 
@@ -167,11 +169,15 @@ func (c *cli) post(ctx context.Context, f mutationFlags, path, schema string, re
 	}
 	ctx, cancel := c.withTimeout(ctx)
 	defer cancel()
+	var connected atomic.Bool // set by any attempt, not only the last
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
 	key := control.NewKey()
 	status, body, err := client.Post(ctx, path, key, request)
 	switch {
 	case errors.Is(err, control.ErrUntrusted): // the TLS handshake failed, so nothing was changed
 		return withExit(ExitUnreachable, err)
+	case err != nil && !connected.Load():
+		return withExit(ExitUnreachable, fmt.Errorf("the request was NOT sent; check that the node is running and --addr is correct: %w", f.withAddrHint(err)))
 	case err != nil:
 		return withExit(ExitUnreachable, fmt.Errorf(
 			"%w; the change may or may not have been applied: to retry safely, send it to the admin API with the header Idempotency-Key: %s", f.withAddrHint(err), key,

@@ -152,6 +152,9 @@ func (c *cli) demo(ctx context.Context, f demoFlags) error {
 	if err := printResult(c.stdout, c.output, summary); err != nil {
 		return err
 	}
+	if c.output == "table" && len(summary.Differences) == 0 && summary.Result.Code == supervision.CodeOrderly {
+		_, _ = fmt.Fprintln(c.stdout, "\nThe node's final positions match the exchange's records.")
+	}
 	return demoError(summary, c.now().Sub(began))
 }
 

@@ -34,7 +34,7 @@ func (c *cli) feedProxyCommand() *cobra.Command {
 	cmd.Flags().StringArrayVar(&f.udp, "udp", nil, "forward UDP datagrams, given as LISTEN=TARGET (repeatable)")
 	cmd.Flags().StringArrayVar(&f.tcp, "tcp", nil, "forward TCP connections, given as LISTEN=TARGET (repeatable)")
 	cmd.Flags().StringVar(&f.iface, "interface", "lo", "network interface for multicast")
-	cmd.Flags().StringVar(&f.control, "control", "", "loopback address of an HTTP API for replacing the script")
+	cmd.Flags().StringVar(&f.control, "control", "", "loopback address of an HTTP API for changing the faults at run time")
 	cmd.Flags().Uint64Var(&f.seed, "seed", 1, "seed for random faults")
 	return cmd
 }

@@ -57,7 +57,7 @@ func (c *cli) tripCommand() *cobra.Command {
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if f.reason == "" {
-				return usagef("--reason is required: a trip is recorded in the audit log")
+				return usagef("--reason is required: use of the kill switch is recorded in the audit log")
 			}
 			if m, err := risk.ParseMode(mode); err != nil || m == risk.Open {
 				return usagef("--mode is %q, want CLOSED, CANCEL_ONLY or REDUCE_ONLY", mode)
@@ -104,7 +104,7 @@ func (c *cli) resetCommand() *cobra.Command {
 	}
 	f.register(cmd)
 	cmd.Flags().StringVar(&scope, "scope", "", "scope to reset, as account/strategy/instrument (required)")
-	cmd.Flags().StringVar(&f.expect, "expect", "", "apply only if the risk state is at this revision")
-	cmd.Flags().StringArrayVar(&trips, "trip", nil, "ID of a trip to clear (repeatable; default: all trips of the scope)")
+	cmd.Flags().StringVar(&f.expect, "expect", "", "apply only if the revision shown by 'failshut gate' still has this value")
+	cmd.Flags().StringArrayVar(&trips, "trip", nil, "ID of a kill switch activation to clear, from 'failshut gate' (repeatable; default: all in the scope)")
 	return cmd
 }

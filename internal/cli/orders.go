@@ -28,7 +28,7 @@ func (f *ordersFlags) register(cmd *cobra.Command) {
 	flags.StringVar(&f.account, "account", "", "show only this account; required with ID if two accounts use that ID")
 	flags.StringVar(&f.symbol, "symbol", "", "show only this symbol")
 	flags.StringVar(&f.strategy, "strategy", "", "show only this strategy or trader")
-	flags.StringVar(&f.status, "status", "", "show only orders with this status, such as NEW, PF, F, CXL or UNKNOWN")
+	flags.StringVar(&f.status, "status", "", "show only orders with this status, such as NEW, F (filled), CXL (cancelled) or UNKNOWN")
 	flags.BoolVar(&f.unknown, "unknown", false, "show only orders whose state at the venue is unknown")
 	flags.BoolVar(&f.open, "open", false, "show only open orders")
 	flags.StringVar(&f.since, "since", "", "hide orders created before this RFC 3339 time")

@@ -52,7 +52,7 @@ func (c *cli) ordersResolveCommand() *cobra.Command {
 	cmd.Flags().StringVar(&f.as, "as", "", "outcome of the order: rejected, cancelled, working or filled=QTY[@PRICE]")
 	cmd.Flags().StringVar(&f.account, "account", "", "account name; required with --difference, or if two accounts use the ID")
 	cmd.Flags().Uint64Var(&f.difference, "difference", 0, "number of a reconciliation break, as shown by 'failshut orders'")
-	cmd.Flags().BoolVar(&f.accept, "accept", false, "accept the break given by --difference")
+	cmd.Flags().BoolVar(&f.accept, "accept", false, "accept the reconciliation break given by --difference")
 	return cmd
 }
 

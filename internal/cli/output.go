@@ -95,10 +95,13 @@ func orderedList(d *json.Decoder) (any, error) {
 	return out, err
 }
 
-// drawTable prints the fields of an object one per line, followed by a table for each list of
-// objects.
+// drawTable prints the non-empty fields of an object one per line, followed by a table for each
+// list of objects.
 func drawTable(w io.Writer, v any) error {
 	object, _ := v.([]member)
+	if view := textViews[valueOf[string](v, "schema")]; view != nil {
+		object = view(object)
+	}
 	var fields, tables bytes.Buffer
 	drawObject(&fields, &tables, "", object)
 	tw := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
@@ -110,14 +113,16 @@ func drawTable(w io.Writer, v any) error {
 
 func drawObject(fields, tables io.Writer, prefix string, object []member) {
 	for _, m := range object {
-		name := prefix + label(m.key)
+		name := cmp.Or(labels[prefix+m.key], prefix+label(m.key))
 		switch nested, ok := m.value.([]member); {
 		case m.key == "schema":
 		case ok && !slices.Contains(mapFields, m.key):
 			drawObject(fields, tables, name+" ", nested)
 		case isTable(m.value):
 			drawRows(tables, name, m.value.([]any))
-		default:
+		case cell(m) == absent && (m.key == "orders" || m.key == "positions"):
+			_, _ = fmt.Fprintf(fields, "%s\tnone\n", name)
+		case cell(m) != absent:
 			text := cell(m)
 			if len(text) > maxListWidth {
 				text = strings.Join(items(m), "\n\t")
@@ -212,8 +217,9 @@ var labels = map[string]string{
 	"last_end": "last exit", "latches": "active trips", "left_ms": "time left",
 	"permission": "lease", "rss_bytes": "peak memory", "seed_hash": "initial limits hash",
 	"seed_hash_differs": "initial limits differ", "shut_at": "closed at", "unknown": "unknown orders",
-	"unstopped": "failed to stop", "use": "type", "whole": "complete", "why": "reasons", "zombies": "failed to stop",
+	"unstopped": "failed to stop", "use": "type", "whole": "journal fully read", "why": "reasons", "zombies": "failed to stop",
 	"a second": "ops/s", "floor": "noise floor", "wanted": "target",
+	"approval have": "approvals given", "approval needed": "approvals needed",
 }
 
 // label returns the heading for a JSON field. It drops a unit suffix because the value shows the unit.
@@ -222,13 +228,15 @@ func label(key string) string {
 	return cmp.Or(labels[key], safetext.Line(strings.ReplaceAll(name, "_", " ")))
 }
 
-// formatValue makes times, durations, sizes, PnL and averages readable, going by the last word of
+// formatValue makes times, durations, sizes, PnL and statuses readable, going by the last word of
 // the field name. It returns all other values unchanged, so prices and quantities stay exact.
 func formatValue(key, text string) string {
 	n, err := strconv.ParseFloat(text, 64)
 	switch word := key[strings.LastIndex(key, "_")+1:]; {
 	case word == "at", word == "since", word == "time", strings.HasPrefix(key, "virtual_"):
 		return formatTime(text)
+	case key == "status" && orderStatuses[text] != "":
+		return orderStatuses[text] + " (" + text + ")"
 	case err != nil:
 	case word == "ms":
 		return formatDuration(time.Duration(n * 1e6))

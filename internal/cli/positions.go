@@ -52,7 +52,7 @@ func (c *cli) positionsAdjustCommand() *cobra.Command {
 	flags.StringVar(&r.Strategy, "strategy", "", "strategy or trader that receives the change (default: the first strategy that trades the symbol)")
 	flags.StringVar(&r.Qty, "qty", "", "change of the position: positive for a buy, negative for a sale")
 	flags.StringVar(&r.Price, "price", "", "price per unit; with --split, the last price before the split")
-	flags.StringVar(&r.Mark, "mark", "", "price from which loss limits count (default: the less favourable of --price and the market)")
+	flags.StringVar(&r.Mark, "mark", "", "starting price for measuring losses against loss limits (default: the worse of --price and the market price)")
 	flags.StringVar(&r.Split, "split", "", "split ratio as NEW:OLD, such as 2:1")
 	return cmd
 }

@@ -114,6 +114,7 @@ func treeView(body []byte) (any, bool) {
 		At     string    `json:"at"`
 		Frozen bool      `json:"frozen"`
 		Nodes  []treeRow `json:"nodes"`
+		Rows   []treeRow `json:"components"`
 	}
 	err := json.Unmarshal(body, &v)
 	for i := range v.Nodes {
@@ -129,5 +130,6 @@ func treeView(body []byte) (any, bool) {
 		}
 		n.Intensity, n.Mailbox = nil, nil // tables omit empty columns
 	}
+	v.Rows, v.Nodes = v.Nodes, nil // "nodes" would suggest cluster members
 	return v, err == nil
 }

@@ -37,8 +37,8 @@ func (c *cli) venueCommand() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&f.file, "config", "", "venue config file (required)")
 	cmd.Flags().StringVar(&f.ledger, "ledger", "", "file that records all orders and trades (default: ledger.file in the config file)")
-	cmd.Flags().BoolVar(&f.sync, "ledger-sync", false, "sync the ledger to disk before sending each message")
-	cmd.Flags().StringVar(&f.faults, "faults", "", "YAML file whose faults key replaces the one in the config file")
+	cmd.Flags().BoolVar(&f.sync, "ledger-sync", false, "sync the record of orders and trades to disk before sending each message")
+	cmd.Flags().StringVar(&f.faults, "faults", "", "YAML file of faults to inject, replacing those in the config file")
 	cmd.Flags().Uint64Var(&f.seed, "seed", 0, "random seed for order flow and faults (default: venue.seed in the config file)")
 	return cmd
 }

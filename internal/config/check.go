@@ -166,7 +166,7 @@ func (d *decoder) checkJournal(j Journal) {
 		d.errorf("journal.group", "journal.group is %q, want two characters of %s", j.Group, crockford)
 	}
 	if j.Floor < 2*j.Segment {
-		d.errorf("journal.floor", "journal.floor is %v, want at least two segments of %v", j.Floor, j.Segment)
+		d.errorf("journal.floor", "journal.floor is %v, want at least two segments of %v as the minimum free disk space", j.Floor, j.Segment)
 	}
 }
 
@@ -222,13 +222,13 @@ func (d *decoder) checkStrategies(n *Node, known declared, strategies Strategies
 
 func (d *decoder) checkWatchdog(w Watchdog) {
 	if w.Disk.Shut > w.Disk.NoGrants {
-		d.errorf("watchdog.disk.shut", "watchdog.disk.shut is %v, want at most no_grants = %v", w.Disk.Shut, w.Disk.NoGrants)
+		d.errorf("watchdog.disk.shut", "watchdog.disk.shut is %v, want at most no_grants = %v: stopping trading must be the last step as free space falls", w.Disk.Shut, w.Disk.NoGrants)
 	}
 	if w.Disk.Ballast >= w.Disk.Shut {
-		d.errorf("watchdog.disk.ballast", "watchdog.disk.ballast is %v, want less than shut = %v", w.Disk.Ballast, w.Disk.Shut)
+		d.errorf("watchdog.disk.ballast", "watchdog.disk.ballast is %v, want less than shut = %v: the disk reserve must be below the free space at which trading stops", w.Disk.Ballast, w.Disk.Shut)
 	}
 	if w.Disk.Slow >= w.Disk.Dead {
-		d.errorf("watchdog.disk.slow", "watchdog.disk.slow is %v, want less than dead = %v", w.Disk.Slow, w.Disk.Dead)
+		d.errorf("watchdog.disk.slow", "watchdog.disk.slow is %v, want less than dead = %v, the write delay at which the disk counts as failed", w.Disk.Slow, w.Disk.Dead)
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 func (d *decoder) checkRisk(n *Node, known declared) {
 	r := n.Risk
 	if r.Permission.Renew*2 >= r.Permission.TTL {
-		d.errorf("risk.permission.renew", "risk.permission.renew is %v, want less than half of ttl = %v", r.Permission.Renew, r.Permission.TTL)
+		d.errorf("risk.permission.renew", "risk.permission.renew is %v, want less than half of ttl = %v, so that the trading lease is renewed before it expires", r.Permission.Renew, r.Permission.TTL)
 	}
 	if r.Escrow.AskMinBps > r.Escrow.AskMaxBps {
 		d.errorf("risk.escrow.ask_min_bps", "risk.escrow.ask_min_bps is %d, want at most ask_max_bps = %d", r.Escrow.AskMinBps, r.Escrow.AskMaxBps)
@@ -89,7 +89,7 @@ func (d *decoder) checkScopes(rows []LimitRow, known declared) {
 		scope, err := risk.ParseScope(row.Scope, true)
 		switch {
 		case scope.Account == risk.All && scope.Strategy != risk.All:
-			d.errorf(path, "%s is %q, want an account (or +) before a strategy", path, row.Scope)
+			d.errorf(path, "%s is %q, want an account (or +) before a strategy: a strategy's limit cannot span accounts", path, row.Scope)
 		case err != nil:
 			d.errorf(path, "%s is %q, want account/strategy/instrument", path, row.Scope)
 			continue

@@ -137,10 +137,10 @@ func (d *decoder) checkFeeds(n *Node, known declared) {
 		d.checkAddress(path+".request", f.Request, false)
 		d.checkAddress(path+".snapshot", f.Snapshot, false)
 		if f.Snapshot == "" && f.SnapshotLogin != (SnapshotLogin{}) {
-			d.errorf(path+".snapshot_login", "%s.snapshot_login is set, but snapshot names no server", path)
+			d.errorf(path+".snapshot_login", "%s.snapshot_login is set, but no snapshot server is configured", path)
 		}
 		if len(f.Lines) == 0 {
-			d.errorf(path+".lines", "%s.lines is empty, want at least one line", path)
+			d.errorf(path+".lines", "%s.lines is empty, want at least one line (an address that carries the feed)", path)
 		}
 		distinct(d, f.Lines, path+".lines", ".name", func(l Line) string { return l.Name })
 		for j, l := range f.Lines {

@@ -17,16 +17,16 @@ var inactiveKeys = map[Kind]map[string]string{
 		"telemetry.runtime":           "metrics are read at each scrape",
 		"feeds[].record":              "a live feed is not recorded",
 
-		"risk.escrow.batch":        "capacity requests are sent with each lease renewal",
-		"risk.escrow.ask_for":      "ask_min_bps and ask_max_bps set the size of a request",
-		"risk.escrow.low_free_bps": "ask_min_bps and ask_max_bps set the size of a request",
-		"risk.near_limit.from_bps": "orders of every size wait for capacity in the same way",
+		"risk.escrow.batch":        "a node requests its share of the risk limits whenever it renews its trading lease",
+		"risk.escrow.ask_for":      "ask_min_bps and ask_max_bps set how much of a shared risk limit a node requests",
+		"risk.escrow.low_free_bps": "ask_min_bps and ask_max_bps set how much of a shared risk limit a node requests",
+		"risk.near_limit.from_bps": "large and small orders wait for a share of a risk limit in the same way",
 
 		"venues[].dialect.id_length":      "client order IDs always have 16 characters, and the venue must accept that",
 		"venues[].dialect.cancel_orig":    "a node never replaces an order",
 		"venues[].dialect.replace_filled": "a node never replaces an order",
 
-		"supervision.phases.cancel_all": "supervision.phases.confirm bounds the wait for cancels",
+		"supervision.phases.cancel_all": "supervision.phases.confirm sets how long shutdown waits for cancels",
 		"supervision.watchdogs.journal": "watchdog.disk.slow and watchdog.disk.dead replace it",
 		"supervision.watchdogs.cluster": "watchdog.disk.slow and watchdog.disk.dead replace it",
 	},

@@ -41,9 +41,9 @@ func (d *decoder) checkSession(path string, v Venue, o Orders) {
 	}
 	switch t, mutual := s.TLS, s.TLS.Mode == "mutual"; {
 	case (t.Cert != "") != mutual || (t.Key != "") != mutual:
-		errorf(".tls", "has mode %s, want cert and key in mode mutual and in no other", t.Mode)
+		errorf(".tls", "has mode %s; cert and key are required for mutual TLS and not allowed otherwise", t.Mode)
 	case !t.Enabled() && t.CA+t.ServerName != "":
-		errorf(".tls", "sets ca or server_name, want mode server or mutual")
+		errorf(".tls", "sets ca or server_name while TLS is off, want mode server or mutual")
 	}
 	if _, err := time.Parse("15:04", s.Reset.At); err != nil && s.Reset.At+s.Reset.Zone+s.Reset.Weekday != "" {
 		errorf(".reset", "has at: %q, want a time of day such as 17:00", s.Reset.At)
@@ -52,6 +52,6 @@ func (d *decoder) checkSession(path string, v Venue, o Orders) {
 		errorf(".reset.zone", "is %q, want a time zone such as America/New_York", s.Reset.Zone)
 	}
 	if s.Reset.OnLogon && o.Mode == "horizon" {
-		errorf(".reset.on_logon", "discards the reports that orders.mode horizon needs after a crash, want mode journal")
+		errorf(".reset.on_logon", "discards execution reports that orders.mode horizon (send before saving to disk) needs after a crash, want mode journal")
 	}
 }

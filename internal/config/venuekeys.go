@@ -135,7 +135,7 @@ func (d *decoder) checkVenues(n *Node, known declared) {
 			d.errorf(path+".session.connect.base", "%s.session.connect.base is %v, want at most cap = %v", path, v.Session.Connect.Base, v.Session.Connect.Cap)
 		}
 		if n.Orders.Mode == "horizon" && (!v.Dialect.MassStatus || !v.Dialect.Resend) {
-			d.errorf(path+".dialect", "orders.mode is horizon, want mass_status and resend true in %s.dialect", path)
+			d.errorf(path+".dialect", "orders.mode is horizon (send before saving to disk), so crash recovery must query the venue; want mass_status and resend true in %s.dialect", path)
 		}
 		if v.Dialect.Version == "FIX.4.2" && (v.Dialect.MassStatus || v.Dialect.MassCancel) {
 			d.errorf(path+".dialect", "%s.dialect.version is FIX.4.2, which has neither mass status nor mass cancel, want both false", path)
@@ -169,7 +169,7 @@ func (d *decoder) checkAccount(path string, a Account, known declared, seen map[
 		at := fmt.Sprintf("%s.standby[%d]", path, k)
 		d.checkRef(at, "node", s, known.nodes)
 		if s == a.Home {
-			d.errorf(at, "%s is %q, want a node other than home", at, s)
+			d.errorf(at, "%s is %q, want a node other than home, the account's primary node", at, s)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package control
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -95,7 +96,7 @@ func (c *Client) once(ctx context.Context, method, path, key string, body []byte
 	}
 	answer, err := c.http.Do(r)
 	if err != nil {
-		return 0, nil, c.trust.explain(err)
+		return 0, nil, c.trust.explain(cmp.Or(errors.Unwrap(err), err)) // omit the URL, a placeholder for Unix sockets
 	}
 	defer func() { _ = answer.Body.Close() }()
 	b, err := io.ReadAll(io.LimitReader(answer.Body, 64<<20))

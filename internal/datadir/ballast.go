@@ -32,7 +32,7 @@ func WithBallast(trips risk.TripStore, disk journal.FS, name string, size int64,
 		err = errors.Join(f.Allocate(size), f.Close())
 	}
 	if err != nil {
-		log.Warn("failed to allocate the ballast file; trips cannot be saved if the disk fills", "event", "disk", "code", "ballast", "err", err)
+		log.Warn("failed to reserve emergency disk space; if the disk fills, an active kill switch may not survive a restart", "event", "disk", "code", "ballast", "err", err)
 	}
 	return ballast{trips, disk, name}
 }

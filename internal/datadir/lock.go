@@ -83,7 +83,7 @@ func RequireEmpty(dir string) error {
 		if err := held(dir); err != nil {
 			return err
 		}
-		return fmt.Errorf("%w: %s holds %s", ErrNotEmpty, dir, e.Name())
+		return fmt.Errorf("%w: %s contains %s", ErrNotEmpty, dir, e.Name())
 	}
 	return nil
 }

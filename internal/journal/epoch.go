@@ -217,7 +217,7 @@ func nextEpoch(fsys FS, dir string, o Options, was epochFile) (epochMark, error)
 		return epochMark{}, foreign(epochName, was.mark.Node, was.mark.Group, o)
 	}
 	if last == math.MaxUint32 {
-		return epochMark{}, fmt.Errorf("%w: epoch %d is the maximum; configure a new group", ErrForeign, last)
+		return epochMark{}, fmt.Errorf("%w: the restart counter has reached its maximum, %d; set journal.group to an unused value", ErrForeign, last)
 	}
 	return epochMark{Epoch: last + 1, Born: was.mark.Born, Reserved: was.mark.Reserved, Node: o.Node, Group: o.Group}, nil
 }
@@ -313,13 +313,13 @@ func DecodeEpochBody(b []byte) (EpochBody, error) {
 	var out [3]string
 	for i := range out {
 		if len(b) < 2 || len(b)-2 < int(binary.LittleEndian.Uint16(b)) {
-			return EpochBody{}, fmt.Errorf("%w: epoch record is truncated", ErrCorrupt)
+			return EpochBody{}, fmt.Errorf("%w: the stored restart counter (epoch record) is truncated", ErrCorrupt)
 		}
 		n := int(binary.LittleEndian.Uint16(b))
 		out[i], b = string(b[2:2+n]), b[2+n:]
 	}
 	if len(b) != 0 {
-		return EpochBody{}, fmt.Errorf("%w: epoch record has %d trailing bytes", ErrCorrupt, len(b))
+		return EpochBody{}, fmt.Errorf("%w: the stored restart counter (epoch record) has %d trailing bytes", ErrCorrupt, len(b))
 	}
 	return EpochBody{Group: out[0], Node: out[1], Build: out[2]}, nil
 }

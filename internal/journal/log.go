@@ -185,7 +185,7 @@ func (l *Log) Append(k Kind, version uint8, body []byte) (LSN, error) {
 		return 0, fmt.Errorf("%w: %d bytes, want at most %d", ErrTooLarge, len(body), MaxBody)
 	}
 	if k < KindFirst {
-		return 0, fmt.Errorf("%w: %d, want %d or more", ErrKind, k, KindFirst)
+		return 0, fmt.Errorf("%w: got kind %d, want %d or more", ErrKind, k, KindFirst)
 	}
 	l.mu.Lock()
 	lsn, wake, err := l.queue(k, version, body)

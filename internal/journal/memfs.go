@@ -24,7 +24,7 @@ type MemFS struct {
 }
 
 // ErrCrashed is returned when a file opened before a simulated crash is used.
-var ErrCrashed = errors.New("the machine crashed")
+var ErrCrashed = errors.New("the simulated machine crashed")
 
 const sector = 512
 

@@ -131,7 +131,7 @@ func walk(w *window, off int64, c chain, visit func(Record) bool) (chain, int64,
 			return c, off, err
 		}
 		if !c.accepts(r) {
-			return c, off, fmt.Errorf("%w: LSN %d of epoch %d after epoch %d", errOutOfSequence, r.LSN, r.Epoch, c.epoch)
+			return c, off, fmt.Errorf("%w: record %d was written in run (epoch) %d but follows a record of run %d", errOutOfSequence, r.LSN, r.Epoch, c.epoch)
 		}
 		c, off = chain{next: r.LSN + 1, epoch: r.Epoch}, off+int64(size)
 		if !visit(r) {
@@ -199,7 +199,7 @@ func headerOf(f File, first LSN) (*window, header, error) {
 	}
 	h, err := decodeHeader(b)
 	if err == nil && h.First != first {
-		err = fmt.Errorf("%w: first LSN = %d, want %d as in its name", errHeader, h.First, first)
+		err = fmt.Errorf("%w: the segment starts at record %d, but its file name says %d", errHeader, h.First, first)
 	}
 	return w, h, err
 }

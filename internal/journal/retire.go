@@ -30,7 +30,7 @@ func (l *Log) Retire(now int64, keep time.Duration) (int, error) {
 	removed := 0
 	for _, first := range old {
 		if err = l.fs.Remove(path.Join(l.dir, segmentName(first))); err != nil {
-			err = fmt.Errorf("retire segment %d: %w", first, err)
+			err = fmt.Errorf("delete expired journal segment %d: %w", first, err)
 			break
 		}
 		removed++
@@ -51,7 +51,7 @@ func (l *Log) syncRemoved() error {
 		return nil // a failed log must not touch the disk
 	}
 	if err := l.fs.SyncDir(l.dir); err != nil {
-		return l.die(fmt.Errorf("sync removals: %w", err))
+		return l.die(fmt.Errorf("sync the journal directory after deleting segments: %w", err))
 	}
 	return nil
 }

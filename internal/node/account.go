@@ -43,7 +43,7 @@ type Account struct {
 func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 	gate := n.Risk.Gate(p.Account)
 	if gate == nil {
-		return nil, fmt.Errorf("account %s has no entitlement; add one to risk.controls.entitlements", p.Account)
+		return nil, fmt.Errorf("account %s has no entitlement (allowed strategies and instruments); add one to risk.controls.entitlements", p.Account)
 	}
 	a := &Account{n: n, plan: p}
 	a.breaker.Store(uint32(resilience.BreakerClosed))
@@ -199,7 +199,7 @@ func (a *Account) positionsChecked(c orders.PositionCheck) {
 		log.Error("position differs from the venue's", "instrument", p.Instrument.String(), "own", p.Own.String(), "venue", p.Venue.String())
 	}
 	if len(c.Mismatches) == 0 {
-		log.Info("position check", "why", c.Why)
+		log.Info("result of comparing positions with the venue", "why", c.Why)
 	}
 	a.n.notifyChange()
 }

@@ -77,7 +77,7 @@ func (a *checkpointer) checkpoint(ctx context.Context, out actors.Outside, cover
 		}
 	}
 	if state.At() != covers {
-		return fmt.Errorf("the journal was read up to LSN %d, want %d", state.At(), covers)
+		return fmt.Errorf("reading the journal stopped at record %d, want record %d", state.At(), covers)
 	}
 	w, err := a.log.BeginCheckpoint(covers)
 	if err != nil {

@@ -92,10 +92,10 @@ func (n *Node) startRaft(m Membership, b *supervision.StartContext) error {
 
 // lead notifies the risk engine of the start and end of this node's term as leader.
 func (n *Node) lead(ctx context.Context, term uint64) error {
-	n.log.Info("leadership", "event", "owner", "term", term, "leads", true)
+	n.log.Info("this node became the cluster leader", "event", "owner", "term", term, "leads", true)
 	n.SetLeader(term, true)
 	<-ctx.Done()
-	n.log.Info("leadership", "event", "owner", "term", term, "leads", false)
+	n.log.Info("this node is no longer the cluster leader", "event", "owner", "term", term, "leads", false)
 	n.SetLeader(term, false)
 	return nil
 }

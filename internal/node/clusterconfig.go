@@ -95,7 +95,7 @@ func (n *Node) checkConfig(builds map[string]string) (differing map[string][]str
 		if keys := vote.differences(id); len(keys) > 0 {
 			differing[id] = keys
 			warnings = append(warnings, fmt.Sprintf(
-				"node %s stays closed: its configuration differs from the cluster's in %s", id, strings.Join(keys, ", ")))
+				"node %s cannot trade: its configuration differs from the cluster's in %s", id, strings.Join(keys, ", ")))
 		} else if len(vote.fingerprints[id]) == 0 {
 			warnings = append(warnings, fmt.Sprintf("node %s runs an older release: its configuration is not compared", id))
 		}
@@ -104,7 +104,7 @@ func (n *Node) checkConfig(builds map[string]string) (differing map[string][]str
 	p.configWarnings.Store(&warnings)
 	for _, w := range warnings {
 		if !slices.Contains(before, w) {
-			n.log.Warn("cluster configuration check", "event", "config", "problem", w)
+			n.log.Warn("could not confirm that all nodes have the same configuration", "event", "config", "problem", w)
 		}
 	}
 	if len(warnings) == 0 && len(before) > 0 {

@@ -38,7 +38,7 @@ func TestRollOutOfRiskControls(t *testing.T) {
 		mustSucceed(t, err)
 	}
 	onlyClosed := func(closed int) {
-		want := fmt.Sprintf("node n%d stays closed: its configuration differs from the cluster's in risk.controls.restricted", closed+1)
+		want := fmt.Sprintf("node n%d cannot trade: its configuration differs from the cluster's in risk.controls.restricted", closed+1)
 		for i, m := range nodes {
 			m.untilLogged(want)
 			if got := m.status().Warnings; !slices.Contains(got, want) {
@@ -76,7 +76,7 @@ func TestDifferingStandbyIsPassedOver(t *testing.T) {
 			"venues[0].accounts[0].standby=[n2, n3]", fmt.Sprintf(`strategies[0].params.qty="%d"`, []int{7, 1, 7}[i]),
 			"risk.opening={collect: 300ms, orphan_after: 600ms, adopt_after: 600ms, stuck_after: 10s}")...))
 	}
-	nodes[0].untilLogged("node n2 stays closed: its configuration differs from the cluster's in strategies[account=A1]")
+	nodes[0].untilLogged("node n2 cannot trade: its configuration differs from the cluster's in strategies[account=A1]")
 	nodes[0].untilGate(risk.Open, "") // an account that never had an owner is not taken over
 	nodes[0].stop()
 	nodes[2].until("the takeover by n3", nodes[2].ownsA1)

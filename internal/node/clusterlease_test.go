@@ -87,7 +87,7 @@ func TestOpeningPolicyKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := virtualMember(t, new(memoryRaft).join, "risk.first_open=operator",
 			"risk.opening={collect: 300ms, orphan_after: 3s, adopt_after: 5s, stuck_after: 2s}")
-		wantSeconds(t, "the warning", m.untilLogged("gate opening is stalled"), 2, 2.3)
+		wantSeconds(t, "the warning", m.untilLogged("trading is taking longer than expected to start or resume"), 2, 2.3)
 		m.untilGate(risk.CancelOnly, risk.CodeNeedsOperator)
 	})
 	for policy, want := range map[string]bool{"auto": true, "operator": false} {

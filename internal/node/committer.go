@@ -89,7 +89,7 @@ func (c *committer) report() {
 		return
 	}
 	if now.Stall > c.reported.Stall {
-		c.n.log.Error("journal disk is not responding; gate closed", "event", "disk", "code", stallCodes[now.Stall])
+		c.n.log.Error("journal disk is not responding; new orders are blocked", "event", "disk", "code", stallCodes[now.Stall])
 	}
 	if now.Stall == risk.StallNone && c.reported.Stall != risk.StallNone {
 		c.n.log.Warn("journal disk is responding again", "event", "disk")

@@ -27,12 +27,12 @@ func (c *committer) updateLowSpace() bool {
 	case is && !was:
 		c.n.log.Warn(lowSpaceWarning, "event", "disk", "code", "no_grants", "free_bytes", free)
 	case was && !is:
-		c.n.log.Info("free space has recovered; requesting risk capacity again", "event", "disk", "free_bytes", free)
+		c.n.log.Info("free disk space has recovered; the node can again request a larger share of the risk limits", "event", "disk", "free_bytes", free)
 	}
 	return is
 }
 
-const lowSpaceWarning = "free space is below watchdog.disk.no_grants or no_grants_bps: the node requests no more risk capacity"
+const lowSpaceWarning = "free disk space is low (see watchdog.disk.no_grants and no_grants_bps); the node stops requesting a larger share of the risk limits"
 
 // transferOnLowSpace transfers leadership whenever this node leads with low disk space, until ctx
 // ends.
@@ -41,7 +41,7 @@ func (p *Peers) transferOnLowSpace(ctx context.Context, out actors.Outside) erro
 		wait := spaceCheckEvery
 		if to := p.transferTarget(); to != "" {
 			err := p.member.Load().Transfer(ctx, to)
-			p.n.log.Warn("transferring leadership because free space is low", "event", "disk", "to", to, "err", err)
+			p.n.log.Warn("transferring cluster leadership because free disk space is low", "event", "disk", "to", to, "err", err)
 			wait = moveAgainAfter
 		}
 		if err := out.Until(ctx, out.Now().Add(wait)); err != nil {

@@ -29,7 +29,7 @@ func (n *Node) sessionWarnings() (out []string) {
 func (n *Node) Warnings() []string {
 	out := []string{}
 	if n.plan.Risk.FirstOpen == risk.PolicyAuto {
-		out = append(out, "risk.first_open is auto: the first start opens without an operator")
+		out = append(out, "risk.first_open is auto: a new cluster starts trading without operator approval")
 	}
 	if c := n.journal.Load(); c != nil && c.lowSpace.Load() {
 		out = append(out, lowSpaceWarning)

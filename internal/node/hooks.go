@@ -60,7 +60,7 @@ func (a *Account) events() orders.Events {
 			}
 		},
 		ReconcileDone: func(differences int, _ time.Duration) {
-			a.n.log.Info("reconciled", "event", "reconcile", "account", a.plan.Account, "differences", differences)
+			a.n.log.Info("account reconciled with the venue", "event", "reconcile", "account", a.plan.Account, "differences", differences)
 			a.n.notifyChange()
 		},
 		Flag: func(f orders.Flag, e orders.Event) {
@@ -77,10 +77,10 @@ func (a *Account) events() orders.Events {
 			a.n.log.Warn("circuit breaker for venue status requests changed state", "event", "breaker", "account", a.plan.Account, "from", from.String(), "code", to.String())
 		},
 		Break: func(m risk.Mode, differ int) {
-			a.n.log.Warn("drop copy comparison changed", "event", "break", "account", a.plan.Account, "code", m.String(), "orders", differ)
+			a.n.log.Warn("the result of comparing orders with the venue's drop copy changed", "event", "break", "account", a.plan.Account, "code", m.String(), "orders", differ)
 		},
 		LinkState: func(e orders.LinkEvent, why string) {
-			a.n.log.Info("venue session", "event", "session", "account", a.plan.Account, "code", e.String(), "why", why)
+			a.n.log.Info("venue session changed state", "event", "session", "account", a.plan.Account, "code", e.String(), "why", why)
 		},
 	}
 }
@@ -139,13 +139,13 @@ func (n *Node) riskEvents() risk.Events {
 			}
 			n.log.Warn("tripped", "event", "trip", "scope", l.Scope.String(), "code", l.Mode.String(), "trip", l.ID, "reason", l.Reason)
 		},
-		Reset: func(id string) { n.log.Warn("latch cleared", "event", "reset", "trip", id) },
-		Term:  func(term uint64) { n.log.Info("new term", "event", "term", "term", term) },
+		Reset: func(id string) { n.log.Warn("kill switch cleared", "event", "reset", "trip", id) },
+		Term:  func(term uint64) { n.log.Info("a new Raft term began", "event", "term", "term", term) },
 		Stuck: func(k risk.Scope, why risk.Code, since time.Duration) {
-			n.log.Warn("gate opening is stalled", "event", "gate", "scope", k.String(), "code", why, "since", since)
+			n.log.Warn("trading is taking longer than expected to start or resume", "event", "gate", "scope", k.String(), "code", why, "since", since)
 		},
 		Refused: func(command, result string) {
-			n.log.Warn("the risk ledger rejected a command", "event", "refused", "command", command, "code", result)
+			n.log.Warn("the replicated risk state rejected a command", "event", "refused", "command", command, "code", result)
 		},
 		Fatal: func(err error) {
 			n.log.Error("fatal error in the replicated risk state", "event", "divergence", "err", err)
@@ -159,7 +159,7 @@ func (n *Node) riskEvents() risk.Events {
 // modeChanged records a gate mode change, and cancels all orders of an account that became CLOSED.
 func (n *Node) modeChanged(k risk.Scope, from, to risk.Mode, why risk.Code) {
 	if from != to {
-		n.log.Info("gate", "event", "gate", "scope", k.String(), "from", from.String(), "to", to.String(), "code", why)
+		n.log.Info("gate mode changed", "event", "gate", "scope", k.String(), "from", from.String(), "to", to.String(), "code", why)
 	}
 	n.keepMode(k, from, to, why)
 	if f := n.hooks.Mode; f != nil {

@@ -213,7 +213,7 @@ func (n *Node) Shutdown() {
 // down.
 func (n *Node) TripFirm(by, reason string) {
 	if _, err := n.Risk.Trip(risk.TripRequest{Scope: risk.Firm, Mode: risk.Closed, By: by, Reason: reason}, n.Now()); err != nil {
-		n.log.Error("failed to persist the trip; it may not survive a restart", "event", "trip", "err", err)
+		n.log.Error("failed to save the kill switch to disk; it may not survive a restart", "event", "trip", "err", err)
 	}
 }
 
@@ -226,7 +226,7 @@ func (n *Node) tripOwn(by, reason string) {
 	}
 	for _, a := range n.OwnedAccounts() {
 		if _, err := n.Risk.Trip(risk.TripRequest{Scope: risk.AccountScope(a.plan.Account), Mode: risk.Closed, By: by, Reason: reason}, n.Now()); err != nil {
-			n.log.Error("failed to persist the trip; it may not survive a restart", "event", "trip", "account", a.plan.Account, "err", err)
+			n.log.Error("failed to save the kill switch to disk; it may not survive a restart", "event", "trip", "account", a.plan.Account, "err", err)
 		}
 	}
 }

@@ -24,7 +24,7 @@ func (n *Node) quarantineEvents(p *nodeplan.StrategyPlan) {
 		}
 		what := fmt.Sprintf("%s %s of order %s, quarantined for strategy %s", x.Event.Kind, x.Event.Exec, x.Event.Order, p.Name)
 		if _, err := n.Risk.Withhold(risk.Evidence{ID: x.id, Account: p.Account, What: what}, n.Now()); err != nil {
-			n.log.Error("failed to record the trip for a quarantined event", "event", "aside", "strategy", p.Name, "id", x.id, "err", err)
+			n.log.Error("failed to save the kill switch that was activated when an order event crashed a strategy", "event", "aside", "strategy", p.Name, "id", x.id, "err", err)
 		}
 	}
 	n.notifyChange()
@@ -97,7 +97,7 @@ func (n *Node) redeliver(name string, u strategy.Untold) {
 	case errors.Is(err, actors.ErrFull):
 		n.lostEvent(name, err)
 	case err != nil:
-		n.log.Warn("released event will be delivered when the strategy restarts", "event", "release", "strategy", name, "err", err)
+		n.log.Warn("the order event released from quarantine will be delivered when the strategy restarts", "event", "release", "strategy", name, "err", err)
 	}
 }
 

@@ -13,7 +13,7 @@ func (n *Node) riskLogOptions() risklog.Options {
 	o := n.env.RiskLog
 	o.Node = n.plan.Node
 	o.Dead = func(err error) {
-		n.log.Error("risk decision log failed; refusals are no longer recorded", "event", "rulings", "err", err)
+		n.log.Error("risk decision log failed; order rejections are no longer recorded", "event", "rulings", "err", err)
 	}
 	o.Lost = func(records uint64) {
 		n.log.Warn("risk decision log dropped records", "event", "rulings", "dropped", records)

@@ -118,7 +118,7 @@ func (s *snapshots) quarantine(why string) {
 }
 
 func (s *snapshots) reportQuarantine(why string) {
-	s.n.log.Error("strategy snapshot quarantined", "event", "snapshot", "strategy", s.name, "code", why)
+	s.n.log.Error("the strategy's saved state is unusable and was quarantined", "event", "snapshot", "strategy", s.name, "code", why)
 	if f := s.n.hooks.Strategy.SnapshotSetAside; f != nil {
 		f(s.name, why)
 	}

@@ -109,12 +109,12 @@ func (n *Node) treeEvents() supervision.Events {
 			n.log.Error("supervisor exceeded its restart limit", "event", "escalate", "actor", sup, "child", child)
 		},
 		GaveUp: func(path string, times int) {
-			n.log.Error("child failed repeatedly and will not be restarted", "event", "gave_up", "actor", path, "times", times)
+			n.log.Error("a supervised component failed repeatedly and will not be restarted", "event", "gave_up", "actor", path, "times", times)
 		},
 		Late: func(path string, epoch uint64) { n.crashes.late(supervision.Incarnation{Path: path, Epoch: epoch}) },
 		Zombie: func(path string, epoch uint64, cause supervision.Reason) {
 			n.crashes.abandoned(supervision.Incarnation{Path: path, Epoch: epoch}, cause, n.sys.Now())
-			n.log.Error("actor abandoned", "event", "abandon", "actor", path, "epoch", epoch, "code", cause)
+			n.log.Error("actor did not stop in time and was abandoned", "event", "abandon", "actor", path, "epoch", epoch, "code", cause)
 		},
 		Phase: func(name string, ok bool, why supervision.Reason, took time.Duration) {
 			n.log.Info("phase", "event", "phase", "phase", name, "ok", ok, "code", why, "took", took)

@@ -71,7 +71,7 @@ func (p *Peers) Trip(_ context.Context, from string, t link.Trip) link.TripAck {
 		_, err = p.n.Risk.Hear(l)
 	}
 	if err != nil {
-		p.n.log.Error("error applying a trip from another node", "event", "trip", "trip", t.ID, "from", from, "err", err)
+		p.n.log.Error("failed to apply a kill switch activated on another node", "event", "trip", "trip", t.ID, "from", from, "err", err)
 	}
 	return p.tripProgress(t.ID)
 }

@@ -80,7 +80,7 @@ func FromFile(f *config.File, defs strategy.Defs) (*Plan, error) {
 		return nil, err
 	}
 	if len(n.Venues) != 1 {
-		return nil, fmt.Errorf("the file has %d venues; exactly one is supported", len(n.Venues))
+		return nil, fmt.Errorf("the config file has %d venues; exactly one is supported", len(n.Venues))
 	}
 	venue := n.Venues[0]
 	p := &Plan{

@@ -73,7 +73,7 @@ func (r *Replay) take(x journal.Record, see func(*Refusal, *Mode)) error {
 			err = r.judge(uint64(x.LSN), no)
 		}
 	default:
-		return fmt.Errorf("%w: kind = %d", ErrForeign, x.Kind)
+		return fmt.Errorf("%w: unknown record kind %d", ErrForeign, x.Kind)
 	}
 	if err != nil {
 		return err

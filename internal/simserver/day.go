@@ -64,7 +64,7 @@ func (d *venueDay) find() error {
 	slices.Sort(lives)
 	if len(lives) == 0 {
 		if _, err := os.Stat(d.ledger); !errors.Is(err, fs.ErrNotExist) {
-			return errors.Join(fmt.Errorf("%w: the ledger %s exists but has no input log; choose a new ledger file", datadir.ErrNotEmpty, d.ledger), err)
+			return errors.Join(fmt.Errorf("%w: the trade ledger %s exists but has no input log to replay; choose a new ledger file", datadir.ErrNotEmpty, d.ledger), err)
 		}
 		return nil
 	}

@@ -16,7 +16,7 @@ func ParseLines(lines []config.Line) (out []feeds.Line, err error) {
 	for _, l := range lines {
 		at, bad := netip.ParseAddrPort(l.Group)
 		if bad != nil {
-			err = errors.Join(err, fmt.Errorf("line %s: %w", l.Name, bad))
+			err = errors.Join(err, fmt.Errorf("market data line %s: %w", l.Name, bad))
 		}
 		out = append(out, feeds.Line{Name: l.Name, Address: at, Interface: l.Interface})
 	}

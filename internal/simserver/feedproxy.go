@@ -147,7 +147,7 @@ func (p *FeedProxy) made(m faultproxy.Made) {
 }
 
 func (p *FeedProxy) failed(link string, err error) {
-	p.cfg.Log.Warn("a message or a connection did not reach its target", "event", "proxy", "link", link, "err", err)
+	p.cfg.Log.Warn("the proxy failed to forward a message or connection", "event", "proxy", "link", link, "err", err)
 }
 
 // controlChild serves the control port.
@@ -203,7 +203,9 @@ func (p *FeedProxy) Shutdown() { p.tree.Shutdown() }
 func (p *FeedProxy) Skip() { p.tree.SkipPhases() }
 
 // Trip only prints a notice, because a proxy has no gate.
-func (p *FeedProxy) Trip() { p.cfg.Progress("trip signal ignored: a proxy has no gate") }
+func (p *FeedProxy) Trip() {
+	p.cfg.Progress("kill switch signal ignored: it applies to trading nodes, not to the proxy")
+}
 
 // Close releases all resources and returns the traffic counts. result is the value received from
 // Ended.

@@ -69,7 +69,7 @@ type Venue struct {
 // relative to dir. It binds no port and writes nothing.
 func CheckVenue(file *config.Exchange, dir string) error {
 	if file.Venue.Clock == "virtual" {
-		return fmt.Errorf("%w: venue.clock is %q, but a standalone exchange requires real", nodeplan.ErrKind, file.Venue.Clock)
+		return fmt.Errorf("%w: venue.clock is %q, but a standalone exchange requires the real clock", nodeplan.ErrKind, file.Venue.Clock)
 	}
 	x := &Exchange{cfg: ExchangeConfig{File: file, Folder: dir}}
 	engine, errEngine := file.Sim(0)
@@ -129,7 +129,7 @@ func (v *Venue) open(ctx context.Context) (err error) {
 		return err
 	}
 	if n := v.ledger.Behind(); n > 0 {
-		return fmt.Errorf("%w: the ledger %s has %d bytes more than its input logs account for", ErrDay, v.cfg.Ledger, n)
+		return fmt.Errorf("%w: the trade ledger %s has %d bytes more than replaying the exchange's saved inputs produces", ErrDay, v.cfg.Ledger, n)
 	}
 	return v.printAddresses(ctx)
 }
@@ -205,7 +205,9 @@ func (v *Venue) Shutdown() {
 func (v *Venue) Skip() { v.exchange.tree.SkipPhases() }
 
 // Trip only prints a notice, because an exchange has no gate.
-func (v *Venue) Trip() { v.cfg.Progress("trip signal ignored: an exchange has no gate") }
+func (v *Venue) Trip() {
+	v.cfg.Progress("kill switch signal ignored: it applies to trading nodes, not to the simulated exchange")
+}
 
 // Close releases all resources and returns the day's summary. result is the value received from
 // Ended. If the day was not closed, Close returns an error and the next run resumes it.

@@ -155,7 +155,7 @@ func TestDemoLeavesNoDirectoryOfItsOwn(t *testing.T) {
 	if left, err := os.ReadDir(tmp); err != nil || len(left) > 0 {
 		t.Errorf("left in the temporary directory: %v, %v", left, err)
 	}
-	if !strings.Contains(r.stdout, "first fill") || !strings.Contains(r.stdout, "mailboxes") {
+	if !strings.Contains(r.stdout, "fills") || !strings.Contains(r.stdout, "mailboxes") || !strings.HasSuffix(r.stdout, "match the exchange's records.\n") {
 		t.Errorf("the table does not show the summary: %s", r.stdout)
 	}
 }

@@ -138,7 +138,7 @@ func TestTheTableIsDrawnFromTheJSON(t *testing.T) {
 		delete(v, "schema") // only JSON output has a schema
 		headings := strings.NewReplacer("seed_hash", "initial limits hash", "_", " ")
 		for key, value := range v {
-			if !strings.Contains(table, headings.Replace(key)) {
+			if strings.Join(scalars(value), "") != "" && !strings.Contains(table, headings.Replace(key)) {
 				t.Errorf("%v: the table has no %s", args, key)
 			}
 			for _, text := range scalars(value) {
@@ -154,7 +154,7 @@ func TestTheTableIsDrawnFromTheJSON(t *testing.T) {
 func scalars(v any) []string {
 	switch x := v.(type) {
 	case nil:
-		return []string{"-"}
+		return nil // tables omit empty values
 	case map[string]any:
 		var out []string
 		for _, item := range x {

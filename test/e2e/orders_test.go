@@ -35,7 +35,7 @@ func TestOrdersAndPositionsEndWithWhatTheirAnswerIs(t *testing.T) {
 		says   []string
 	}{
 		"a list":                   {[]string{"orders"}, 200, list, 0, []string{"X1", "UNKNOWN", "crash", "5.5", "unknown"}},
-		"half a list":              {[]string{"orders"}, 207, part, 7, []string{"COMPLETE", "false", "the journal is torn", "X1"}},
+		"half a list":              {[]string{"orders"}, 207, part, 7, []string{"JOURNAL FULLY READ", "false", "the journal is torn", "X1"}},
 		"one order":                {[]string{"orders", "X1"}, 200, list, 0, []string{"X1", "UNKNOWN", "in doubt after"}},
 		"half of one":              {[]string{"orders", "X1"}, 207, part, 7, []string{"the journal is torn", "X1"}},
 		"control characters":       {[]string{"orders"}, 200, strings.Replace(list, `"reason":null`, `"reason":"a\u001bb"`, 1), 0, []string{"a b"}},

@@ -1,0 +1,129 @@
+package cli
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/failshut/failshut/risk"
+)
+
+// textViews rearranges the results of some schemas for table output. JSON output is not affected.
+var textViews = map[string]func([]member) []member{
+	"failshut.status/1":       statusView,
+	"failshut.gate/1":         gateView,
+	"failshut.reset/1":        resetView,
+	"failshut.positions/1":    positionsView,
+	"failshut.feed.verify/1":  verifyView,
+	"failshut.new.strategy/1": newStrategyView,
+}
+
+// valueOf returns a field of a parsed object, or the zero value if it is missing or of another type.
+func valueOf[T any](object any, key string) (v T) {
+	members, _ := object.([]member)
+	if i := slices.IndexFunc(members, func(m member) bool { return m.key == key }); i >= 0 {
+		v, _ = members[i].value.(T)
+	}
+	return v
+}
+
+// omit returns a copy of a parsed object without the given fields.
+func omit(object any, keys ...string) []member {
+	members, _ := object.([]member)
+	return slices.DeleteFunc(slices.Clone(members), func(m member) bool { return slices.Contains(keys, m.key) })
+}
+
+// gateSummary returns the gate's mode followed by one line for each reason that restricts trading.
+func gateSummary(gate []member, heading, reasons string) []member {
+	out := []member{{heading, valueOf[string](gate, "mode")}}
+	for _, why := range valueOf[[]any](gate, reasons) {
+		code := valueOf[string](why, "code")
+		text := code + " in " + valueOf[string](why, "scope")
+		if since := valueOf[string](why, "since"); cmp.Or(since, absent) != absent {
+			text += " since " + formatTime(since)
+		}
+		out = append(out, member{reasons, text}, member{"", gateReasons[risk.Code(code)]})
+	}
+	return out
+}
+
+func gateView(v []member) []member {
+	return append(gateSummary(v, "mode", "why"), omit(v, "open", "mode", "why")...)
+}
+
+func statusView(v []member) []member {
+	for _, account := range valueOf[[]any](v, "accounts") {
+		positions := valueOf[[]any](account, "positions")
+		for i, p := range positions {
+			positions[i] = valueOf[string](p, "symbol") + "=" + valueOf[string](p, "qty")
+		}
+	}
+	gate := valueOf[[]member](v, "gate")
+	details := member{"gate", omit(gate, "open", "mode", "why", "node", "incarnation")}
+	return slices.Concat(gateSummary(gate, "gate", "why"), omit(v, "gate"), []member{details})
+}
+
+func resetView(v []member) []member {
+	result := "reset applied; trading resumes after reconciliation unless something else blocks it (see failshut gate)"
+	if valueOf[[]member](v, "approval") != nil {
+		result = "not reset yet: a second operator must run the same command"
+	}
+	head := []member{{"result", result}, {"trips still active", valueOf[any](v, "remaining")}}
+	return slices.Concat(head, omit(v, "remaining", "mode", "waiting_for"), gateSummary(v, "gate for now", "waiting_for"))
+}
+
+// positionsView keeps the main columns. Accounts, price states and unknown orders appear only when
+// they need attention.
+func positionsView(v []member) []member {
+	rows := valueOf[[]any](v, "positions")
+	for i, row := range rows {
+		rows[i] = slices.DeleteFunc(omit(row, "multiplier", "cost", "mark_age_ms", "executions"), func(m member) bool {
+			return m.key == "mark_state" && m.value == "live" || m.key == "unknown" && m.value == "0"
+		})
+	}
+	accounts := slices.DeleteFunc(valueOf[[]any](v, "accounts"), func(a any) bool {
+		return valueOf[string](a, "whole") == "true" && len(valueOf[[]any](a, "differences")) == 0
+	})
+	return append([]member{{"accounts", accounts}}, omit(v, "accounts")...)
+}
+
+func verifyView(v []member) (out []member) {
+	for _, m := range v {
+		if m.key == "messages" || m.value != "0" && m.value != "false" {
+			out = append(out, member{cmp.Or(verifyLabels[m.key], m.key), m.value})
+		}
+	}
+	return out
+}
+
+func newStrategyView(v []member) []member {
+	return append(omit(v, "next"), member{"next", strings.Join(items(member{value: valueOf[any](v, "next")}), " && ")})
+}
+
+var verifyLabels = map[string]string{
+	"detection_limit": "loss detected by", "control": "recorder log lines", "gap_messages": "missing messages",
+	"strays": "packets outside the stream", "stale_dropped": "outdated messages", "unapplied": "skipped while out of sync",
+	"oracle_ok": "venue quotes matched", "oracle_bad": "venue quotes mismatched", "oracle_skipped": "venue quotes not compared",
+	"saturated": "quantities capped", "refused": "unsupported values", "late_join": "starts mid-session",
+	"silences": "heartbeat timeouts", "crossed": "bid above ask", "locked": "bid equal to ask",
+}
+
+var orderStatuses = map[string]string{
+	"F": "filled", "PF": "partly filled", "REJ": "rejected", "CXL": "cancelled", "EXP": "expired", "DFD": "done for day",
+	"PN": "pending new", "PC": "pending cancel", "PR": "pending replace", "SUS": "suspended", "STP": "stopped", "CALC": "calculated",
+}
+
+var gateReasons = map[risk.Code]string{
+	risk.CodeTripped:       "a kill switch is active; clear it with failshut reset",
+	risk.CodeNeedsOperator: "an operator must approve trading with failshut reset",
+	risk.CodeNoPermission:  "the cluster has not renewed this node's lease to trade; see failshut cluster peers",
+	risk.CodeTermOpening:   "the checks that precede reopening are still running",
+	risk.CodeReconciling:   "orders and positions are being compared with the venue's",
+	risk.CodeBreak:         "positions or fills differ from the venue's records",
+	risk.CodeDifference:    "reconciliation with the venue found a difference; see failshut orders",
+	risk.CodeUnknownOrders: "the state of some orders is unknown; see failshut orders --unknown",
+	risk.CodeOrphaned:      "a stopped node may have left orders at the venue",
+	risk.CodeSessionDown:   "the venue is disconnected",
+	risk.CodeBreach:        "a risk limit is exceeded; see failshut limits get",
+	risk.CodeEvidenceWaits: "a strategy crashed on a fill and has not processed it yet",
+}

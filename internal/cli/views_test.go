@@ -1,0 +1,70 @@
+package cli
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestTextViews(t *testing.T) {
+	for _, c := range []struct{ schema, fields, want string }{
+		{"trip", `"state":"PENDING","logged":null,"by":""`, "state PENDING"},
+		{"orders", `"orders":[{"status":"PF"},{"status":"NEW"}]`, "orders STATUS partly filled (PF) NEW"},
+		{"orders", `"orders":[]`, "orders none"},
+		{"new.strategy", `"next":["cd my","go test ./..."]`, "next cd my && go test ./..."},
+		{"feed.verify", `"messages":0,"gaps":0,"truncated":false,"saturated":2,"states":{}`, "messages 0 quantities capped 2"},
+		{
+			"status", `"node":"n1","gate":{"mode":"CLOSED","why":[{"code":"SESSION_DOWN","scope":"A1/*/*"}]},
+			"accounts":[{"positions":[{"symbol":"BOLT","qty":"-2"}]}]`,
+			"gate CLOSED reasons SESSION_DOWN in A1/*/* the venue is disconnected node n1 accounts POSITIONS BOLT=-2",
+		},
+		{
+			"reset", `"approval":null,"mode":"CLOSED"`,
+			"result reset applied; trading resumes after reconciliation unless something else blocks it (see failshut gate) gate for now CLOSED",
+		},
+		{"reset", `"approval":{"have":1}`, "result not reset yet: a second operator must run the same command approvals given 1"},
+		{
+			"positions", `"accounts":[{"whole":true}],"positions":[{"qty":"2","cost":"4","mark_state":"live","unknown":0}]`,
+			"positions QTY 2",
+		},
+		{
+			"positions", `"accounts":[{"whole":false}],"positions":[{"mark_state":"stale","unknown":1}]`,
+			"accounts JOURNAL FULLY READ false positions MARK STATE UNKNOWN ORDERS stale 1",
+		},
+	} {
+		var out strings.Builder
+		err := printResult(&out, "table", json.RawMessage(`{"schema":"failshut.`+c.schema+`/1",`+c.fields+`}`))
+		if got := strings.Join(strings.Fields(out.String()), " "); err != nil || got != c.want {
+			t.Errorf("%s: got %q (error %v), want %q", c.schema, got, err, c.want)
+		}
+	}
+}
+
+func TestTreeTableListsComponents(t *testing.T) {
+	view, _ := treeView([]byte(`{"nodes":[{"path":"risk"}]}`))
+	var out strings.Builder
+	if err := printResult(&out, "table", view); err != nil || !strings.Contains(out.String(), "components\nPATH") || strings.Contains(out.String(), "nodes") {
+		t.Errorf("got (error %v):\n%s", err, &out)
+	}
+}
+
+func TestFailedChangeSaysWhetherItWasSent(t *testing.T) {
+	// This server dies after receiving the request, so only the retries fail to connect.
+	dying := httptest.NewUnstartedServer(nil)
+	dying.Config.Handler = http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		_ = dying.Listener.Close()
+		panic(http.ErrAbortHandler)
+	})
+	dying.Start()
+	defer dying.Close()
+	for addr, want := range map[string]string{"unix:" + t.TempDir() + "/s": "NOT sent", dying.URL: "may or may not"} {
+		c := &cli{timeout: time.Minute}
+		err := c.post(t.Context(), mutationFlags{clientFlags: clientFlags{addr: addr}}, "/api/v1/trips", "", nil)
+		if err == nil || asExitError(err).code != ExitUnreachable || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "http://node") {
+			t.Errorf("%s: error = %v, want %q", addr, err, want)
+		}
+	}
+}
