@@ -60,7 +60,7 @@ func TestFailedChangeSaysWhetherItWasSent(t *testing.T) {
 	})
 	dying.Start()
 	defer dying.Close()
-	for addr, want := range map[string]string{"unix:" + t.TempDir() + "/s": "NOT sent", dying.URL: "may or may not"} {
+	for addr, want := range map[string]string{"unix:" + t.TempDir() + "/s": "NOT sent", dying.URL: "may or may not have been applied: to retry safely, send it to the admin API with the header Idempotency-Key"} {
 		c := &cli{timeout: time.Minute}
 		err := c.post(t.Context(), mutationFlags{clientFlags: clientFlags{addr: addr}}, "/api/v1/trips", "", nil)
 		if err == nil || asExitError(err).code != ExitUnreachable || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "http://node") {

@@ -69,7 +69,7 @@ func TestANodeIsOperatedOverTLS(t *testing.T) {
 		said  string
 	}{
 		"a certificate and a token":   {own, []string{"status", "--token-file", token}, 0, "n1"},
-		"a certificate alone":         {own, []string{"status"}, 5, "no token"},
+		"a certificate alone":         {own, []string{"status"}, 5, "a bearer token is required"},
 		"no certificate":              {control.Files{CA: ours.File}, trip, 4, "none was given"},
 		"a foreign certificate":       {control.Files{CA: ours.File, Cert: stranger.Cert, Key: stranger.Key}, trip, 4, "it was shown the certificate in " + stranger.Cert},
 		"an expired certificate":      {late, trip, 4, "it was shown the certificate in " + late.Cert},
@@ -96,7 +96,7 @@ func TestANodeIsOperatedOverTLS(t *testing.T) {
 	if err := os.WriteFile(door.Cert, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p.until(t, "the certificate could not be renewed")
+	p.until(t, "certificate reload failed")
 	if r := asks(own, "status", "--token-file", token); r.code != 0 {
 		t.Errorf("with an empty file of a certificate the status is %v, want the one from before", r)
 	}

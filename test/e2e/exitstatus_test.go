@@ -264,15 +264,15 @@ func TestNobodyThereEndsWith4(t *testing.T) {
 	for _, e := range []ends{
 		{"status", []string{"status", "--addr", nobody}, 4, "unreachable"},
 		{"gate", []string{"gate", "--addr", nobody}, 4, "unreachable"},
-		{"trip", []string{"trip", "--addr", nobody, "--reason", "x"}, 4, "Idempotency-Key"},
-		{"reset", []string{"reset", "--addr", nobody, "--scope", "A1/*/*", "--reason", "x"}, 4, "Idempotency-Key"},
+		{"trip", []string{"trip", "--addr", nobody, "--reason", "x"}, 4, "NOT sent"},
+		{"reset", []string{"reset", "--addr", nobody, "--scope", "A1/*/*", "--reason", "x"}, 4, "NOT sent"},
 		{"tree dump", []string{"tree", "dump", "venues/A1/orders", "--addr", nobody}, 4, "unreachable"},
 		{"orders", []string{"orders", "--addr", nobody}, 4, "unreachable"},
 		{"an order", []string{"orders", "X", "--addr", nobody}, 4, "unreachable"},
 		{"positions", []string{"positions", "--addr", nobody}, 4, "unreachable"},
-		{"a word about an order", []string{"orders", "resolve", "X", "--as", "rejected", "--reason", "x", "--addr", nobody}, 4, "Idempotency-Key"},
+		{"a word about an order", []string{"orders", "resolve", "X", "--as", "rejected", "--reason", "x", "--addr", nobody}, 4, "NOT sent"},
 		{"a mute node", []string{"gate", "--addr", mute, "--timeout", "20ms"}, 4, "unreachable"},
-		{"a mute node and a trip", []string{"trip", "--addr", mute, "--reason", "x", "--timeout", "20ms", "--wait", "0s"}, 4, "Idempotency-Key"},
+		{"a mute node and a trip", []string{"trip", "--addr", mute, "--reason", "x", "--timeout", "1s", "--wait", "0s"}, 4, "Idempotency-Key"},
 	} {
 		t.Run(e.name, e.check)
 	}
