@@ -18,7 +18,7 @@ import (
 // ErrGate is wrapped by the error returned for an invalid [GateConfig].
 var ErrGate = errors.New("bench gate")
 
-// GateConfig configures [Gate].
+// GateConfig configures [Gate], the benchmark of pre-trade risk checks.
 type GateConfig struct {
 	Defs       strategy.Defs
 	Duration   time.Duration // length of each run, at most 20 s
@@ -36,13 +36,8 @@ func (c GateConfig) Validate() error {
 	if c.Duration <= 0 || c.Duration > maxGateDuration || c.Runs < 1 {
 		errs = append(errs, fmt.Errorf("duration = %s and runs = %d, want both above 0 and a duration of at most %s", c.Duration, c.Runs, maxGateDuration))
 	}
-	if _, err := checkThresholds(c.Thresholds, orderFigures(Row{})); err != nil {
-		errs = append(errs, err)
-	}
-	if len(errs) == 0 {
-		return nil
-	}
-	return fmt.Errorf("%w: %w", ErrGate, errors.Join(errs...))
+	_, err := checkThresholds(c.Thresholds, orderFigures(Row{}))
+	return configError(ErrGate, append(errs, err))
 }
 
 // Performance targets.
@@ -52,8 +47,9 @@ const (
 	gateRate   = 2_000_000
 )
 
-// Gate measures pre-trade risk checks on one goroutine, with every control enabled in all six limit
-// scopes. The latency includes two clock readings but not the release of the order's exposure.
+// Gate measures pre-trade risk checks on one goroutine, with every control enabled at all six
+// levels, from firm-wide down to one strategy in one instrument. The latency includes two clock
+// readings but not the release of the order's exposure.
 func Gate(ctx context.Context, cfg GateConfig) (Answer, error) {
 	if err := cfg.Validate(); err != nil {
 		return Answer{}, err

@@ -1,13 +1,15 @@
 package orders
 
 import (
+	"cmp"
 	"math"
 	"time"
 
 	"github.com/failshut/failshut/market"
 )
 
-// BlockUnknown selects which new orders are refused while an order is UNKNOWN.
+// BlockUnknown selects which new orders are refused while the state of an earlier order at the
+// venue is unknown.
 type BlockUnknown uint8
 
 // Values of BlockUnknown. The default refuses orders in the same instrument.
@@ -17,8 +19,9 @@ const (
 	BlockNone
 )
 
-// ExecKey says what makes an execution id unique at the venue. A fill that repeats an id within
-// that scope on another order is booked all the same, and raises FlagExecIDReused.
+// ExecKey selects the range, such as the whole account, within which the venue's execution IDs are
+// unique. A fill that reuses an ID from another order in that range is still booked, and raises
+// [FlagExecIDReused].
 type ExecKey uint8
 
 // Values of ExecKey. By default an ExecID is unique within the account.
@@ -111,15 +114,14 @@ type Machine struct {
 	reset       bool                  // Missed came during this logon's replay: the numbers restarted by configuration
 }
 
-// NewMachine returns a machine without orders whose session is down.
+// NewMachine returns an order state machine that has no orders and treats the venue session as
+// disconnected.
 func NewMachine(opt Options) *Machine {
 	if opt.AbsentNeeded <= 0 {
 		opt.AbsentNeeded = 2
 	}
 	opt.AbsentNeeded = min(opt.AbsentNeeded, math.MaxInt8)
-	if opt.AbsentSpacing == 0 {
-		opt.AbsentSpacing = 2 * time.Second
-	}
+	opt.AbsentSpacing = cmp.Or(opt.AbsentSpacing, 2*time.Second)
 	m := &Machine{
 		opt: opt, ids: map[market.ClOrdID]*order{}, oids: map[string]*order{}, causes: map[idempotencyKey]*order{},
 		execs: map[execKey]*order{}, pos: map[market.Instrument]market.Qty{}, unknown: map[market.Instrument]int{},

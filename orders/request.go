@@ -1,14 +1,17 @@
 package orders
 
 import (
+	"cmp"
+
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
 
 const closeTries = 3 // limit on the machine's automatic cancel retries
 
-// RefusesNew returns why n would be refused now, or "". An order needs valid terms, an unused ID, a
-// reconciled session and no UNKNOWN order within Options.BlockUnknown.
+// RefusesNew returns the reason that the new order n would be refused now, or "" if it would be
+// accepted. An order needs valid terms, an unused ID and a reconciled session, and must not be
+// blocked by an order in an unknown state (see [BlockUnknown]).
 func (m *Machine) RefusesNew(n *New) Reason {
 	switch {
 	case n.ID == "" || n.Qty <= 0 || !n.Side.Valid():
@@ -235,12 +238,8 @@ func (m *Machine) change(c *Change) {
 		id: c.ID, orig: o.next(), kind: kindReplace, ev: journalled, qty: c.Qty, px: c.Price, held: c.Held, due: c.Due,
 	}
 	qty, px := o.terms()
-	if q.qty == 0 {
-		q.qty = qty
-	}
-	if q.px == 0 {
-		q.px = px
-	}
+	q.qty = cmp.Or(q.qty, qty)
+	q.px = cmp.Or(q.px, px)
 	o.reqs = append(o.reqs, q)
 	m.ids[c.ID] = o
 	if c.Cause != (risk.Cause{}) {
@@ -257,7 +256,8 @@ func (o *order) terms() (market.Qty, market.Price) {
 	return o.qty, o.px
 }
 
-// RefusesChange returns why the replace c would be refused now, or "".
+// RefusesChange returns the reason that the cancel/replace request c would be refused now, or "" if
+// it would be accepted.
 func (m *Machine) RefusesChange(c *Change) Reason {
 	o := m.find(c.Of)
 	switch {
@@ -277,9 +277,7 @@ func (m *Machine) RefusesChange(c *Change) Reason {
 		return ReasonFilled
 	}
 	qty, _ := o.terms()
-	if c.Qty != 0 {
-		qty = c.Qty
-	}
+	qty = cmp.Or(c.Qty, qty)
 	if qty <= o.cum {
 		return ReasonBelowCum
 	}

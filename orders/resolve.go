@@ -1,6 +1,7 @@
 package orders
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/failshut/failshut/market"
@@ -31,7 +32,7 @@ func (e Ending) String() string {
 	return endingWords[e]
 }
 
-// ParseEnding reads what String writes.
+// ParseEnding parses the name of an order outcome, as returned by [Ending.String].
 func ParseEnding(s string) (Ending, error) {
 	for i, w := range endingWords[1:] {
 		if w == s {
@@ -60,7 +61,8 @@ type Accept struct {
 func (Resolve) input() {}
 func (Accept) input()  {}
 
-// RefusesResolve returns why v would be refused now, or "".
+// RefusesResolve returns the reason that the operator's manual order resolution v would be refused
+// now, or "" if it would be accepted.
 func (m *Machine) RefusesResolve(v *Resolve) Reason {
 	o := m.find(v.Of)
 	switch {
@@ -116,9 +118,7 @@ func (m *Machine) resolve(v *Resolve) {
 		m.prove(o)
 		if missing := v.Qty - o.cum; missing > 0 {
 			px := v.Price
-			if px == 0 {
-				px = o.px
-			}
+			px = cmp.Or(px, o.px)
 			m.addSynthetic(o, missing, px)
 		}
 		o.qty = max(o.qty, o.cum)
@@ -180,7 +180,7 @@ type Difference struct {
 	Text   string
 }
 
-// Differing lists the differences, oldest first.
+// Differing returns the open reconciliation breaks between the journal and the venue, oldest first.
 func (m *Machine) Differing() []Difference {
 	var out []Difference
 	if o := m.unexplainedIDs(); o != nil {

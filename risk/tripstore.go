@@ -3,6 +3,7 @@ package risk
 import (
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,11 +13,11 @@ import (
 	"github.com/failshut/failshut/internal/atomicfile"
 )
 
-// DirTrips is a TripStore backed by an existing directory. Files have mode 0600 and are replaced
-// atomically.
+// DirTrips is a TripStore that saves active kill switches and daily PnL in an existing directory.
+// Files have mode 0600 and are replaced atomically.
 type DirTrips struct{ dir string }
 
-// NewDirTrips returns a store that uses dir.
+// NewDirTrips returns a [TripStore] that saves active kill switches and daily PnL as files in dir.
 func NewDirTrips(dir string) DirTrips { return DirTrips{dir} }
 
 // Names lists the directory, skipping temporary files, whose names start with a dot.
@@ -53,7 +54,8 @@ func (d DirTrips) Remove(name string) error {
 	return atomicfile.SyncDir(d.dir)
 }
 
-// MemTrips keeps trips in memory, for replay and tests. The zero value is ready. Safe for concurrent use.
+// MemTrips is a [TripStore] that keeps kill switch and daily PnL files in memory, for replays and
+// tests. The zero value is ready to use. It is safe for concurrent use.
 type MemTrips struct {
 	mu    sync.Mutex
 	files map[string][]byte
@@ -64,12 +66,7 @@ type MemTrips struct {
 func (m *MemTrips) Names() ([]string, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var names []string
-	for name := range m.files {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names, nil
+	return slices.Sorted(maps.Keys(m.files)), nil
 }
 
 // Read returns a copy of one file, or fs.ErrNotExist.

@@ -1,6 +1,7 @@
 package supervision
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -38,8 +39,8 @@ const (
 	causeParent Reason = "parent"
 )
 
-// Ledger holds the data that outlives supervisor restarts: the last epoch of each path and the
-// owner of each name. The States of one tree share it, so their Decide methods must not run
+// Ledger holds the data that outlives supervisor restarts: the latest run number of each child path
+// and the owner of each name. The States of one tree share it, so their Decide methods must not run
 // concurrently.
 type Ledger struct {
 	epochs map[string]uint64
@@ -47,7 +48,8 @@ type Ledger struct {
 	owner  map[string]string // with TreeWide, maps a name to its supervisor's path or to noOwner
 }
 
-// NewLedger returns the ledger of a tree that has not started.
+// NewLedger returns an empty [Ledger], the record of child names and run numbers, for a tree that
+// has not started. The argument selects where child names must be unique.
 func NewLedger(names Names) *Ledger {
 	return &Ledger{epochs: map[string]uint64{}, names: names, owner: map[string]string{}}
 }
@@ -189,10 +191,7 @@ func (s *State) simple() bool { return s.spec.Strategy == SimpleOneForOne }
 
 // name returns the supervisor's path for trace lines, or its name if it is the root.
 func (s *State) name() string {
-	if s.path == "" {
-		return s.spec.Name
-	}
-	return s.path
+	return cmp.Or(s.path, s.spec.Name)
 }
 
 func (s *State) do(a Action)     { s.out = append(s.out, a) }

@@ -1,6 +1,7 @@
 package faultproxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,9 +86,7 @@ func Open(ctx context.Context, cfg Config) (*Proxy, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	if cfg.Interface == "" {
-		cfg.Interface = "lo"
-	}
+	cfg.Interface = cmp.Or(cfg.Interface, "lo")
 	p := &Proxy{cfg: cfg}
 	p.script.Store(&cfg.Script)
 	for i, name := range Names(cfg.Links) {
@@ -120,8 +119,8 @@ func (p *Proxy) Turns() []func(context.Context) error {
 	return out
 }
 
-// Arm replaces the fault script and restarts the message counts used by When. It returns ErrConfig
-// if the script is invalid.
+// Arm replaces the fault script and restarts the message counts that trigger faults (see [When]).
+// It returns ErrConfig if the script is invalid.
 func (p *Proxy) Arm(script []Fault) error {
 	if err := Validate(script, Names(p.cfg.Links)); err != nil {
 		return fmt.Errorf("%w: %w", ErrConfig, err)

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 )
@@ -66,19 +67,12 @@ func DefaultOptions() Options {
 
 func (o Options) withDefaults() Options {
 	d := DefaultOptions()
-	o.Segment = orDefault(o.Segment, d.Segment)
-	o.Floor = max(orDefault(o.Floor, d.Floor), 2*o.Segment)
-	o.Queue = orDefault(o.Queue, d.Queue)
-	o.BatchRecords = orDefault(o.BatchRecords, d.BatchRecords)
-	o.BatchBytes = orDefault(o.BatchBytes, d.BatchBytes)
+	o.Segment = cmp.Or(o.Segment, d.Segment)
+	o.Floor = max(cmp.Or(o.Floor, d.Floor), 2*o.Segment)
+	o.Queue = cmp.Or(o.Queue, d.Queue)
+	o.BatchRecords = cmp.Or(o.BatchRecords, d.BatchRecords)
+	o.BatchBytes = cmp.Or(o.BatchBytes, d.BatchBytes)
 	return o
-}
-
-func orDefault[N int | int64](n, d N) N {
-	if n == 0 {
-		return d
-	}
-	return n
 }
 
 // Validate returns all problems with o, each wrapping ErrOptions.
@@ -94,13 +88,13 @@ func (o Options) Validate() error {
 		}
 	}
 	if len(o.Build) > nameMax {
-		wrong("build has %d bytes, want at most %d", len(o.Build), nameMax)
+		wrong("the build identifier has %d bytes, want at most %d", len(o.Build), nameMax)
 	}
 	if o.Segment < SegmentMin || o.Segment > SegmentMax || o.Segment%frameStep != 0 {
 		wrong("segment = %d, want %d to %d and a multiple of %d", o.Segment, SegmentMin, SegmentMax, frameStep)
 	}
 	if o.Floor < 0 {
-		wrong("floor = %d, want at least 0", o.Floor)
+		wrong("minimum free disk space: floor = %d, want at least 0", o.Floor)
 	}
 	if o.Queue < 1 {
 		wrong("queue = %d, want at least 1", o.Queue)

@@ -1,9 +1,11 @@
 package journal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -129,7 +131,7 @@ func walk(w *window, off int64, c chain, visit func(Record) bool) (chain, int64,
 			return c, off, err
 		}
 		if !c.accepts(r) {
-			return c, off, fmt.Errorf("%w: LSN %d of epoch %d after epoch %d", errOutOfSequence, r.LSN, r.Epoch, c.epoch)
+			return c, off, fmt.Errorf("%w: record %d was written in run (epoch) %d but follows a record of run %d", errOutOfSequence, r.LSN, r.Epoch, c.epoch)
 		}
 		c, off = chain{next: r.LSN + 1, epoch: r.Epoch}, off+int64(size)
 		if !visit(r) {
@@ -170,12 +172,7 @@ func scanTail(w *window, off int64, c chain) (later *place, dirty int64, err err
 }
 
 func allZero(b []byte) bool {
-	for _, c := range b {
-		if c != 0 {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(b, func(c byte) bool { return c != 0 })
 }
 
 // openSegment opens a segment and checks that its header matches its name.
@@ -202,7 +199,7 @@ func headerOf(f File, first LSN) (*window, header, error) {
 	}
 	h, err := decodeHeader(b)
 	if err == nil && h.First != first {
-		err = fmt.Errorf("%w: first LSN = %d, want %d as in its name", errHeader, h.First, first)
+		err = fmt.Errorf("%w: the segment starts at record %d, but its file name says %d", errHeader, h.First, first)
 	}
 	return w, h, err
 }
@@ -295,9 +292,7 @@ func recoverSegment(fs FS, dir string, o Options, first LSN, c chain, last bool,
 			return tail{}, foreign(name, h.Node, h.Group, o)
 		}
 		// The first segment read supplies the initial epoch.
-		if c.epoch == 0 {
-			c.epoch = h.Epoch
-		}
+		c.epoch = cmp.Or(c.epoch, h.Epoch)
 		rec.seen = max(rec.seen, h.Epoch)
 		c, off, why := walk(w, headerSize, c, func(r Record) bool {
 			rec.seen = max(rec.seen, r.Epoch)
