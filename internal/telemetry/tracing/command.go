@@ -26,7 +26,7 @@ func (t *Tracer) Command(route, traceparent string) (traceID string, end func(wh
 		}
 		r.end = t.Mono()
 		r.attrs = []attribute.KeyValue{attribute.String("user.name", who), attribute.Int("http.response.status_code", status)}
-		if status >= http.StatusBadRequest {
+		if status >= http.StatusInternalServerError { // a 4xx status is the client's error
 			r.failure = http.StatusText(status)
 		}
 		t.mu.Lock()

@@ -14,7 +14,7 @@ func TestCommandContinuesValidTraceparent(t *testing.T) {
 		f.after(us)
 		end("ann\x1b[2J", http.StatusForbidden)
 		trace := f.trace(id)
-		if s := trace.Spans[0]; s.Parent != want || (id == traceID) != (want != "") || s.Duration != us || s.Error != "Forbidden" {
+		if s := trace.Spans[0]; s.Parent != want || (id == traceID) != (want != "") || s.Duration != us || s.Error != "" {
 			t.Errorf("header %q gave %+v", header, trace)
 		}
 		if strings.Contains(trace.Waterfall(), "\x1b") {
@@ -22,6 +22,10 @@ func TestCommandContinuesValidTraceparent(t *testing.T) {
 		}
 	}
 	id, end := f.Command("POST /api/v1/trips", "")
+	if end("ann", http.StatusInternalServerError); f.trace(id).Spans[0].Error == "" {
+		t.Error("status 500 is not marked as an error")
+	}
+	id, end = f.Command("POST /api/v1/trips", "")
 	end("", http.StatusUnauthorized)
 	if _, ok := f.Lookup(id); ok {
 		t.Error("an unauthenticated request was stored")

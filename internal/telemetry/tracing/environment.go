@@ -2,15 +2,16 @@ package tracing
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
+	sdk "go.opentelemetry.io/otel/sdk/trace"
 )
 
 // environment holds the OTEL_* variables that have not been read yet.
@@ -71,20 +72,14 @@ func (e environment) sampleRatio(configured float64) float64 {
 
 // collector applies the environment to the configured exporter and endpoint.
 func (e environment) collector(exporter, endpoint string) (*url.URL, error) {
-	switch strings.ToLower(e.take("OTEL_SDK_DISABLED")) {
-	case "true":
+	if e.valid(`true|false`, "true or false", "", "OTEL_SDK_DISABLED") == "true" {
 		return nil, nil
-	case "", "false":
-	default:
-		e.warn("OTEL_SDK_DISABLED", "want true or false")
 	}
 	name, address := e.otlp("ENDPOINT")
-	switch chosen := strings.ToLower(e.take("OTEL_TRACES_EXPORTER")); {
+	switch chosen := e.valid(`otlp|none`, "otlp or none", "", "OTEL_TRACES_EXPORTER"); {
 	case chosen == "otlp":
 	case chosen == "none":
 		return nil, nil
-	case chosen != "":
-		return nil, fmt.Errorf("OTEL_TRACES_EXPORTER is %q, want otlp or none", chosen)
 	case exporter == "none" && address != "":
 		e.warn(name, "telemetry.traces.exporter is none; set OTEL_TRACES_EXPORTER=otlp to override it")
 		return nil, nil
@@ -116,46 +111,6 @@ func tracesURL(name, address string) (*url.URL, error) {
 	return u, nil
 }
 
-const (
-	otlpPrefix = `EXPORTER_OTLP_(TRACES_)?`
-	header     = `\s*[\w.-]+\s*=([^,%]|%[[:xdigit:]]{2})*`
-)
-
-// sdkVariables holds patterns for the names and values of the variables that the SDK reads. It
-// would silently replace most invalid values with defaults, and log invalid headers in full.
-var sdkVariables = []struct{ name, value, want string }{
-	{otlpPrefix + `PROTOCOL`, `http/protobuf|http/json`, "http/protobuf or http/json (usually on port 4318)"},
-	{otlpPrefix + `COMPRESSION`, `gzip|none`, "gzip or none"},
-	{otlpPrefix + `HEADERS`, header + `(,` + header + `)*`, "a list of NAME=VALUE with percent-encoded values"},
-	{otlpPrefix + `TIMEOUT|BSP_(SCHEDULE_DELAY|EXPORT_TIMEOUT)`, `[1-9]\d{0,8}`, "a positive number of milliseconds"},
-	{`BSP_MAX_(QUEUE|EXPORT_BATCH)_SIZE`, `[1-9]\d{0,5}`, "an integer from 1 to 999999"},
-	{`(SPAN_)?ATTRIBUTE_(COUNT|VALUE_LENGTH)_LIMIT`, `\d{1,9}`, "an integer of at least 0"},
-	{otlpPrefix + `(CERTIFICATE|CLIENT_CERTIFICATE|CLIENT_KEY)|SERVICE_NAME|RESOURCE_ATTRIBUTES`, `.*`, "one line"},
-}
-
-func matches(pattern, s string) bool { return regexp.MustCompile(`^(` + pattern + `)$`).MatchString(s) }
-
-// checkSDK takes and validates the variables that the SDK reads.
-func (e environment) checkSDK() error {
-	var errs []error
-	for _, prefix := range []string{"OTEL_EXPORTER_OTLP_CLIENT_", "OTEL_EXPORTER_OTLP_TRACES_CLIENT_"} {
-		if (e.unread[prefix+"CERTIFICATE"] == "") != (e.unread[prefix+"KEY"] == "") {
-			errs = append(errs, fmt.Errorf("%sCERTIFICATE and %[1]sKEY must be set together", prefix))
-		}
-	}
-	if e.unread["OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"] != "" {
-		e.take("OTEL_EXPORTER_OTLP_PROTOCOL") // overridden, so it may be grpc
-	}
-	for _, name := range slices.Sorted(maps.Keys(e.unread)) {
-		for _, v := range sdkVariables {
-			if matches(`OTEL_(`+v.name+`)`, name) && !matches(v.value, e.take(name)) {
-				errs = append(errs, fmt.Errorf("%s has an unsupported value, want %s", name, v.want))
-			}
-		}
-	}
-	return errors.Join(errs...)
-}
-
 // warnUnread logs the remaining variables, except those that ask for what happens anyway.
 func (e environment) warnUnread(why string) {
 	for _, name := range slices.Sorted(maps.Keys(e.unread)) {
@@ -169,20 +124,26 @@ func (e environment) warnUnread(why string) {
 	}
 }
 
-// destination returns the collector's URL, or nil if traces are not exported. It logs every
-// variable that is invalid or has no effect.
-func (e environment) destination(exporter, endpoint string) *url.URL {
+// exportSettings configures the SDK.
+type exportSettings struct {
+	url      *url.URL
+	exporter []otlptracehttp.Option
+	batch    []sdk.BatchSpanProcessorOption
+}
+
+// export returns the export settings, or nil if traces are not exported. It logs every variable
+// that is invalid or has no effect.
+func (e environment) export(exporter, endpoint string) *exportSettings {
 	u, err := e.collector(exporter, endpoint)
-	if u != nil {
-		err = e.checkSDK()
-	}
 	if err != nil {
 		e.log.Error("traces are not exported", "err", err)
 	}
-	if err != nil || u == nil {
+	if u == nil {
 		e.warnUnread("traces are not exported")
 		return nil
 	}
+	s := &exportSettings{u, append(e.exporterOptions(), otlptracehttp.WithEndpointURL(u.String())), e.batchOptions()}
+	e.checkAttributes()
 	e.warnUnread("not supported")
-	return u
+	return s
 }

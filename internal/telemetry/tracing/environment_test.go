@@ -28,7 +28,6 @@ func TestEnvironment(t *testing.T) {
 		{"otlp", "", otlp + "PROTOCOL=grpc", "want http/protobuf"},
 		{"otlp", "", otlp + "COMPRESSION=zstd", "want gzip or none"},
 		{"otlp", "", otlp + "TIMEOUT=5s", "number of milliseconds"},
-		{"otlp", "", otlp + "HEADERS=a=b,secret", "list of NAME=VALUE"},
 		{"otlp", "", otlp + "CLIENT_KEY=doc.go", "CLIENT_CERTIFICATE and"},
 		{"otlp", "", "OTEL_BSP_MAX_QUEUE_SIZE=-1", "want an integer from 1"},
 		{"otlp", "", "OTEL_PROPAGATORS=b3", `name=OTEL_PROPAGATORS why="not supported"`},
@@ -40,8 +39,8 @@ func TestEnvironment(t *testing.T) {
 		var log strings.Builder
 		env := newEnvironment(strings.Fields(c.env), slog.New(slog.NewTextHandler(&log, nil)))
 		ratio, result := env.sampleRatio(0.01), "off"
-		if u := env.destination(c.exporter, c.endpoint); u != nil {
-			result = u.String()
+		if s := env.export(c.exporter, c.endpoint); s != nil {
+			result = s.url.String()
 		}
 		if got := fmt.Sprintf("%s ratio=%v %s", result, ratio, &log); !strings.Contains(got, c.want) || strings.Contains(got, "secret") {
 			t.Errorf("%+v: got %s", c, got)

@@ -32,10 +32,10 @@ type exporter struct {
 	failing      bool            // used only by ExportSpans
 }
 
-func (e *exporter) start(url string) (err error) {
-	// The exporter reports unreadable certificate files only to the SDK's global logger.
-	otel.SetLogger(logr.FromSlogHandler(e.tracer.cfg.Log.Handler()))
-	if e.SpanExporter, err = otlptracehttp.New(context.Background(), otlptracehttp.WithEndpointURL(url)); err != nil {
+func (e *exporter) start(s *exportSettings) (err error) {
+	// The exporter reports invalid headers and certificate files only to the SDK's global logger.
+	otel.SetLogger(logr.FromSlogHandler(sdkLog{e.tracer.cfg.Log.Handler()}))
+	if e.SpanExporter, err = otlptracehttp.New(context.Background(), s.exporter...); err != nil {
 		return err
 	}
 	aborted, abort := context.WithCancel(context.Background())
@@ -48,7 +48,7 @@ func (e *exporter) start(url string) (err error) {
 		<-done
 	}
 	provider := sdk.NewTracerProvider(
-		sdk.WithResource(e.resource()), sdk.WithIDGenerator(recordedIDs{}), sdk.WithBatcher(e, sdk.WithBlocking()),
+		sdk.WithResource(e.resource()), sdk.WithIDGenerator(recordedIDs{}), sdk.WithBatcher(e, s.batch...),
 		sdk.WithSampler(sdk.AlwaysSample()), // the Tracer has already sampled
 	)
 	go func() {

@@ -60,9 +60,8 @@ func serve(t *testing.T, h http.HandlerFunc) string {
 const untilSent = "order feed.receive strategy.handle orders.queue risk.check journal.sync order.send"
 
 func TestLateFillJoinsExportedTrace(t *testing.T) {
-	t.Setenv("OTEL_BSP_SCHEDULE_DELAY", "1")
 	c := make(collector, 100)
-	f := newFixture(t, Config{Endpoint: serve(t, c.ServeHTTP)})
+	f := newFixture(t, Config{Endpoint: serve(t, c.ServeHTTP), Environ: []string{"OTEL_BSP_SCHEDULE_DELAY=1"}})
 	f.trade("ordinary")
 	f.send("slow", 2*time.Millisecond)
 	f.after(orderWindow)
@@ -83,7 +82,6 @@ func TestLateFillJoinsExportedTrace(t *testing.T) {
 }
 
 func TestExportUsesTLSHeadersAndGzip(t *testing.T) {
-	t.Setenv("OTEL_BSP_SCHEDULE_DELAY", "1")
 	c := make(collector, 100)
 	s := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := gzip.NewReader(r.Body)
@@ -101,7 +99,9 @@ func TestExportUsesTLSHeadersAndGzip(t *testing.T) {
 	}
 	var environ []string
 	for name, value := range map[string]string{
-		"OTEL_EXPORTER_OTLP_ENDPOINT": s.URL, "OTEL_EXPORTER_OTLP_CERTIFICATE": ca, "OTEL_EXPORTER_OTLP_COMPRESSION": "gzip",
+		"OTEL_EXPORTER_OTLP_ENDPOINT": s.URL, "OTEL_EXPORTER_OTLP_CERTIFICATE": ca, "OTEL_EXPORTER_OTLP_COMPRESSION": "GZIP",
+		"OTEL_EXPORTER_OTLP_TIMEOUT": "0", "OTEL_BSP_SCHEDULE_DELAY": "1",
+		"OTEL_EXPORTER_OTLP_PROTOCOL": "grpc", "OTEL_BSP_MAX_QUEUE_SIZE": "-1", // ignored with a warning
 		"OTEL_EXPORTER_OTLP_HEADERS": "authorization=Bearer%20a+b=", "OTEL_TRACES_SAMPLER": "always_on",
 	} {
 		t.Setenv(name, value)
@@ -130,10 +130,12 @@ func TestHungCollectorDropsTracesWithoutBlocking(t *testing.T) {
 	f.wantMetric("spans_exported_total", 0)
 }
 
-func TestUnreadableCertificateIsLogged(t *testing.T) {
+func TestSDKErrorsAreLoggedWithoutSecrets(t *testing.T) {
 	t.Setenv("OTEL_EXPORTER_OTLP_CERTIFICATE", "missing.pem")
+	t.Setenv("OTEL_EXPORTER_OTLP_HEADERS", "Authorization: secret")
 	f := newFixture(t, Config{Endpoint: serve(t, http.NotFound)})
-	if f.Close(); !strings.Contains(f.log.String(), "missing.pem") {
-		t.Errorf("the log does not name the file:\n%s", &f.log)
+	f.Close()
+	if log := f.log.String(); !strings.Contains(log, "missing.pem") || !strings.Contains(log, "headers") || strings.Contains(log, "secret") {
+		t.Errorf("want errors for the file and the headers, without the secret:\n%s", log)
 	}
 }

@@ -19,19 +19,19 @@ const (
 	// refusalsPerSecond limits each account's traces of refusals, which a strategy can cause on
 	// every tick.
 	refusalsPerSecond = 20
+	// maxUnacked bounds each account's orders whose acknowledgement is being timed.
+	maxUnacked = 1 << 16
 )
 
-// orderState holds the attributes and progress of an order's trace.
+// orderState holds the attributes of an order's trace.
 type orderState struct {
-	id          market.ClOrdID
-	account     market.Account
-	strategy    string
-	instrument  market.Instrument
-	side        market.Side
-	qty         market.Qty
-	price       market.Price
-	sent        int64
-	awaitingAck bool
+	id         market.ClOrdID
+	account    market.Account
+	strategy   string
+	instrument market.Instrument
+	side       market.Side
+	qty        market.Qty
+	price      market.Price
 }
 
 // accountTracer observes the order manager of one account.
@@ -41,6 +41,8 @@ type accountTracer struct {
 	latency  telemetry.OrderLatency
 	second   int64 // the second that refusals counts
 	refusals int
+	// unacked holds send times apart from the store, so that eviction loses no slow acknowledgement.
+	unacked map[market.ClOrdID]int64
 }
 
 // InstrumentOrders returns d with hooks added that trace orders and observe their latency. It
@@ -50,6 +52,7 @@ func (t *Tracer) InstrumentOrders(d orders.Deps) orders.Deps {
 		return d
 	}
 	a := &accountTracer{Tracer: t, account: d.Options.Account, latency: t.cfg.Metrics.OrderLatency(string(d.Options.Account))}
+	a.unacked = make(map[market.ClOrdID]int64, 256)
 	e := &d.Events
 	d.Mono, e.Decided = t.cfg.Clock.Mono, a.decided
 	d.Listener = chain(a.event, d.Listener)
@@ -156,7 +159,9 @@ func (a *accountTracer) sent(n orders.New, _ risk.Reading) {
 		}, n.Decided)
 	}
 	r.advance("order.send", now)
-	r.order.sent, r.order.awaitingAck = now, true
+	if len(a.unacked) < maxUnacked {
+		a.unacked[n.ID] = now
+	}
 	took := time.Duration(now - r.start)
 	if took > a.cfg.Slow {
 		a.store.keepOrder(r, "slow")
@@ -178,24 +183,38 @@ func (a *accountTracer) event(e orders.Event) {
 	if e.Replay || id == "" || e.Kind == orders.EventRefused && e.Order != "" { // the last is a refused cancel
 		return
 	}
-	now, why := a.Mono(), keepReason(e.Kind)
+	now, why := a.Mono(), failureOf(e.Kind)
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	sent, acked := a.takeAck(&e)
+	took := time.Duration(now - sent)
+	if acked && took > max(slowAck, a.cfg.Slow) {
+		why = cmp.Or(why, "slow")
+	}
 	r := a.find(id)
 	if r == nil && why != "" && e.Order != "" { // evicted, or placed before this process started
 		r = a.store.beginOrder(orderState{
 			id: id, account: a.account, strategy: e.Strategy, instrument: e.Instrument, side: e.Side, qty: e.Qty, price: e.Price,
 		}, now)
 	}
-	if r == nil {
-		return
+	if r != nil {
+		if why != "" {
+			a.store.keepOrder(r, why)
+		}
+		if acked {
+			r.add(step{name: "venue.ack", start: sent, end: now})
+		}
+		r.addEvent(&e, now)
+		a.changed(r)
 	}
-	if why != "" {
+	if acked {
+		a.observe(a.latency.Ack, took, r)
+	}
+}
+
+func (r *record) addEvent(e *orders.Event, now int64) {
+	if failureOf(e.Kind) != "" {
 		r.failure = cmp.Or(r.failure, e.Kind.String())
-		a.store.keepOrder(r, why)
-	}
-	if r.order.awaitingAck && acknowledges(&e) {
-		a.acknowledged(r, now)
 	}
 	if name := eventSpans[e.Kind]; name != "" {
 		r.add(step{name: name, start: now, end: now, reason: string(e.Reason), qty: e.LastQty, price: e.LastPx})
@@ -203,21 +222,19 @@ func (a *accountTracer) event(e orders.Event) {
 	if e.Kind == orders.EventClosed || e.Kind == orders.EventRefused {
 		r.exportAt = now
 	}
-	a.changed(r)
 }
 
-func (a *accountTracer) acknowledged(r *record, now int64) {
-	r.order.awaitingAck = false
-	r.add(step{name: "venue.ack", start: r.order.sent, end: now})
-	took := time.Duration(now - r.order.sent)
-	if took > max(slowAck, a.cfg.Slow) {
-		a.store.keepOrder(r, "slow")
+// takeAck returns the order's send time if e is the venue's first response to it.
+func (a *accountTracer) takeAck(e *orders.Event) (sent int64, ok bool) {
+	sent, ok = a.unacked[e.Order]
+	if ok = ok && acknowledges(e); ok || e.Kind == orders.EventClosed {
+		delete(a.unacked, e.Order)
 	}
-	a.observe(a.latency.Ack, took, r)
+	return sent, ok
 }
 
-// keepReason returns why an event makes its order's trace worth keeping, or "".
-func keepReason(k orders.EventKind) string {
+// failureOf returns the failure for which an event makes its order's trace worth keeping, or "".
+func failureOf(k orders.EventKind) string {
 	switch k {
 	case orders.EventRejected, orders.EventRefused, orders.EventUnsent:
 		return "rejected"

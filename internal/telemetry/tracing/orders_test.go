@@ -150,12 +150,15 @@ func TestUnusualOrdersOutliveOrdinaryOnes(t *testing.T) {
 	f.send("rejected", us)
 	f.report("rejected", us, orders.EventRejected)
 	f.send("resting", us)
+	f.send("late", us)
 	for _, id := range orderIDs(maxRecent) {
 		f.trade(id)
 	}
 	f.report("resting", us, orders.EventUnknown)
+	f.report("late", us, orders.EventAccepted)
+	f.wantMetric("order_ack_seconds_count", maxRecent+3)
 	for id, want := range map[string]string{
-		"slow disk": "slow", "slow venue": "slow", "refused": "rejected", "rejected": "rejected", "resting": "unknown",
+		"late": "slow", "slow disk": "slow", "slow venue": "slow", "refused": "rejected", "rejected": "rejected", "resting": "unknown",
 	} {
 		if got := f.trace(id).Spans[0].Attributes["failshut.kept"]; got != want {
 			t.Errorf("%s was kept as %q, want %q", id, got, want)

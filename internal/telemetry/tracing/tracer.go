@@ -43,8 +43,8 @@ type Tracer struct {
 	failover failoverState
 }
 
-// New returns a Tracer, which the caller must close. Unusable export settings are logged and turn
-// the export off: they must not keep a node from starting and cancelling its orders.
+// New returns a Tracer, which the caller must close. Invalid settings are only logged:
+// they must not keep a node from starting and cancelling its orders.
 func New(cfg Config) *Tracer {
 	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler)).With("event", "tracing")
 	if cfg.Metrics == nil {
@@ -59,12 +59,12 @@ func New(cfg Config) *Tracer {
 	}
 	env := newEnvironment(cfg.Environ, cfg.Log)
 	t.ratio = env.sampleRatio(float64(cfg.SampleBps) / 10_000)
-	if u := env.destination(cfg.Exporter, cfg.Endpoint); u != nil {
-		if err := e.start(u.String()); err != nil {
+	if s := env.export(cfg.Exporter, cfg.Endpoint); s != nil {
+		if err := e.start(s); err != nil {
 			cfg.Log.Error("traces are not exported", "err", err)
 			return t
 		}
-		cfg.Log.Info("exporting traces", "collector", u.Host)
+		cfg.Log.Info("exporting traces", "collector", s.url.Host)
 		t.exporter = e
 	}
 	return t
