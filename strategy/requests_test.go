@@ -291,3 +291,15 @@ func TestOnStopMayCancelAndNotPlace(t *testing.T) {
 		t.Errorf("placed %d, cancelled %d, swept %d, counted %v, want cancels alone", len(r.desk.placed), len(r.desk.cancelled), r.desk.swept, r.noes)
 	}
 }
+
+func TestIntentCarriesFeedReadTime(t *testing.T) {
+	r, _, feed := trading(t, func(c *strategy.Context, _ uint64) { c.Place(buy(acme)) })
+	r.pass(time.Second)
+	tick := trade(acme, 1)
+	tick.Mono = r.sys.Mono() - 700
+	feed.Trade(tick)
+	r.settle()
+	if in := r.desk.placed[0]; in.Read != tick.Mono || in.Decided != tick.Mono+700 {
+		t.Errorf("Read = %d, Decided = %d; want %d and 700 ns later", in.Read, in.Decided, tick.Mono)
+	}
+}

@@ -215,8 +215,10 @@ func TestAClusterOutlivesItsLeader(t *testing.T) {
 	if second := c.leader(); second == first {
 		t.Errorf("%s leads, and it is dead", second)
 	}
+	c.expectFailoverTrace()
 	for id := range c.nodes {
 		c.trades(homes[id])
+		c.expectOrderWaterfall(id)
 	}
 	var asked string
 	for asked = range c.nodes {
