@@ -21,3 +21,7 @@ func Build() string {
 	}
 	return cmp.Or(out.String(), "(devel)")
 }
+
+// journalBuild shortens a build identifier to the 64 bytes that a journal segment's header holds.
+// A binary built in a Git checkout has a longer one: a pseudo-version and a full revision.
+func journalBuild(build string) string { return build[:min(len(build), 64)] }
