@@ -54,7 +54,7 @@ race: ## Run the short tests of concurrent packages under the race detector
 
 .PHONY: race-smoke
 race-smoke: ## Run the core packages and a few node tests under the race detector
-	$(RACE) ./mailbox ./actors ./supervision ./cluster/... ./feeds ./orders/fix ./internal/control
+	$(RACE) ./mailbox ./resilience ./internal/audit ./actors ./supervision ./cluster/... ./feeds ./orders/fix ./internal/control
 	$(RACE) ./internal/node -run '^($(RACE_NODE_TESTS))'
 
 .PHONY: lint

@@ -33,7 +33,7 @@ func (t *Trips) Tripped(l risk.Latch) {
 // Cleared logs that a latch was reset.
 func (t *Trips) Cleared(id string) {
 	if _, current := t.current.LoadAndDelete(id); current {
-		t.Log.Warn("latch cleared", "event", "reset", "trip", id)
+		t.Log.Warn("kill switch cleared", "event", "reset", "trip", id)
 	} else {
 		t.Log.Info("earlier trip cleared", "event", "reset", "trip", id)
 	}

@@ -14,7 +14,7 @@ import (
 // Postmortem writes a Markdown draft with the measurements and timeline of r filled in.
 func Postmortem(w io.Writer, r *result.Result) error {
 	t, err := template.New("postmortem.md.tmpl").Funcs(formats).Funcs(template.FuncMap{"text": markdownText}).
-		ParseFS(templates, "templates/postmortem.md.tmpl")
+		ParseFS(templates, "templates/postmortem.*")
 	if err == nil {
 		err = t.Execute(w, drillView{r})
 	}

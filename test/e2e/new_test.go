@@ -55,7 +55,7 @@ func TestANewStrategyIsWrittenOverNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, e := range []ends{
-		{"a folder that holds something", []string{"new", "strategy", "mine"}, 6, "holds go.mod"},
+		{"a folder that holds something", []string{"new", "strategy", "mine"}, 6, "contains go.mod"},
 		{"a name with a space", []string{"new", "strategy", "my own"}, 2, `NAME is "my own"`},
 		{"a path", []string{"new", "strategy", "../my"}, 2, "want 1 to 40"},
 		{"no name", []string{"new", "strategy"}, 2, ""},

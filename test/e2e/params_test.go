@@ -132,7 +132,7 @@ func TestAStrategyThatCannotWorkEndsMainWith1(t *testing.T) {
 		"a parameter that is a channel":  {[]strategy.Def{failshut.Strategy("x", func() *unsendable { return &unsendable{} })}, "parameter Deep.C is a chan"},
 		"a handler of another signature": {[]strategy.Def{failshut.Strategy("x", func() *twoResults { return &twoResults{} })}, "OnTrade is func"},
 		"no handler":                     {[]strategy.Def{failshut.Strategy("x", func() *silent { return &silent{} })}, "has no handler"},
-		"a name twice":                   {[]strategy.Def{aDial(), aDial()}, `"cross" is there twice`},
+		"a name twice":                   {[]strategy.Def{aDial(), aDial()}, `"cross" is registered twice`},
 		"one value for all incarnations": {[]strategy.Def{failshut.Strategy("x", func() *dialled { return onlyOne })}, "the same value twice"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -20,6 +20,8 @@ var layers = []struct {
 	{"examples/internal/demo", 14},
 	{"internal/freeport", 0},
 	{"internal/drill/result", 0},
+	{"internal/report", 1},
+	{"internal/telemetry/series", 1},
 	{"internal/formats", 0},
 	{"internal/audit", 1},
 	{"mailbox", 1},
