@@ -71,8 +71,8 @@ func TestANodeIsOperatedOverTLS(t *testing.T) {
 		"a certificate and a token":   {own, []string{"status", "--token-file", token}, 0, "n1"},
 		"a certificate alone":         {own, []string{"status"}, 5, "a bearer token is required"},
 		"no certificate":              {control.Files{CA: ours.File}, trip, 4, "none was given"},
-		"a foreign certificate":       {control.Files{CA: ours.File, Cert: stranger.Cert, Key: stranger.Key}, trip, 4, "it was shown the certificate in " + stranger.Cert},
-		"an expired certificate":      {late, trip, 4, "it was shown the certificate in " + late.Cert},
+		"a foreign certificate":       {control.Files{CA: ours.File, Cert: stranger.Cert, Key: stranger.Key}, trip, 4, "the client certificate was " + stranger.Cert},
+		"an expired certificate":      {late, trip, 4, "the client certificate was " + late.Cert},
 		"a node of a foreign one":     {control.Files{CA: foreign.File, Cert: own.Cert, Key: own.Key}, trip, 4, "unknown authority"},
 		"half of a pair":              {control.Files{CA: ours.File, Cert: own.Cert}, trip, 2, "want both or neither"},
 		"a file that is not there":    {control.Files{CA: ours.File + "x"}, trip, 1, "no such file"},
@@ -89,7 +89,7 @@ func TestANodeIsOperatedOverTLS(t *testing.T) {
 
 	certtest.Replace(t, door, second)
 	p.until(t, "the certificate was renewed")
-	if r := asks(own, "status", "--token-file", token); r.code != 0 || !strings.Contains(r.stdout, "the certificate ends in 4 days") {
+	if r := asks(own, "status", "--token-file", token); r.code != 0 || !strings.Contains(r.stdout, "the certificate expires in 4 days") {
 		t.Errorf("with 5 days left the status is %v, want a warning", r)
 	}
 	looksInside(t, addr, own)
