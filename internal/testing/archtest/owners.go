@@ -19,7 +19,8 @@ var owners = []struct {
 	{"github.com/prometheus/client_golang", []string{"internal/telemetry"}, "the core is observed through hooks"},
 	{"go.opentelemetry.io", []string{"internal/telemetry"}, "the core is observed through hooks"},
 	{"github.com/spf13/cobra", []string{"internal/cli"}, "commands live in one package"},
-	{"github.com/goccy/go-yaml", []string{"internal/config", "internal/testing/scenario"}, "configuration is read in one place"},
+	// A fuzz test in internal/slo checks that the generated rules are valid YAML.
+	{"github.com/goccy/go-yaml", []string{"internal/config", "internal/testing/scenario", "internal/slo"}, "configuration is read in one place"},
 	{"github.com/gopacket/gopacket", []string{"feeds/capture"}, "captures are opened in one place"},
 	{"github.com/klauspost/compress", []string{"feeds/capture"}, "captures are opened in one place"},
 }
