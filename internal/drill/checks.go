@@ -61,6 +61,7 @@ func (h *history) check() (c checks) {
 	if e.Alerts != nil {
 		c.add("alerts", list(e.Alerts), list(h.alerts), matches(e.Alerts, h.alerts))
 	}
+	h.checkStable(&c)
 	h.checkClosedGates(&c)
 	return c
 }
@@ -93,11 +94,27 @@ func (h *history) checkClosedGates(c *checks) {
 		n, d := h.ordersWhileClosed(account)
 		orders, closed = orders+n, closed+d
 	}
-	got := fmt.Sprintf("%d in %s", orders, formatDelay(&closed))
-	if closed == 0 {
-		got = "no closure observed long enough to check"
+	const name = "orders while a gate was closed"
+	switch {
+	case closed > 0:
+		c.add(name, "0", fmt.Sprintf("%d in %s", orders, formatDelay(&closed)), orders == 0)
+	case h.Expect.GateClosedWithin > 0:
+		c.add(name, "0", "no closure was long enough to check", false)
 	}
-	c.add("orders while a gate was closed", "0", got, orders == 0)
+}
+
+const checkFinalState = "final state"
+
+func (h *history) checkStable(c *checks) {
+	const want = "healthy and trading"
+	got := want
+	if !h.stable(settleFor) {
+		got = "an account places no orders"
+		for _, s := range h.since(h.last().began.Add(-settleFor)) {
+			got = cmp.Or(s.problem, got)
+		}
+	}
+	c.add(checkFinalState, want, got, got == want)
 }
 
 // checkWarmup explains why the warmup did not end.

@@ -31,7 +31,7 @@ func (h *history) since(t time.Time) []sample {
 func (h *history) reacted(f *injection, wanted ...reaction) (reaction, *time.Duration) {
 	end := h.last().at
 	for _, next := range h.injections {
-		if next.from.After(f.to) && next.from.Before(end) {
+		if next.At > f.At+f.For && !next.from.IsZero() && next.from.Before(end) {
 			end = next.from
 		}
 	}
@@ -114,7 +114,7 @@ func (h *history) resumedOrders() int {
 // ordersStopped returns how long orders continued during f.
 func (h *history) ordersStopped(f *injection) *time.Duration {
 	var last time.Duration
-	for _, r := range h.received.orders(f.from, f.to) {
+	for _, r := range h.received.attempts(f.from, f.to) {
 		last = max(last, r.at.Sub(f.from))
 	}
 	return &last
@@ -144,33 +144,23 @@ func (h *history) mostRetries() (most int) {
 	return most
 }
 
-// inFlight is how long an order that passed the gate may take to leave the node; it equals the
-// default of orders.write_stuck. A gate might also open unseen between samples this far apart.
+// inFlight is how long an order that passed the gate may take to leave the node. It equals the
+// default of orders.write_stuck.
 const inFlight = 250 * time.Millisecond
 
-// ordersWhileClosed counts the account's orders that were sent while its gate allowed none, and
+// ordersWhileClosed counts the account's orders that were sent while no gate allowed any, and
 // returns the length of the periods examined.
 func (h *history) ordersWhileClosed(account market.Account) (count int, examined time.Duration) {
-	var from, to time.Time
-	finish := func() {
-		if to.After(from) {
-			count, examined = count+len(h.received.orders(from, to).of(account)), examined+to.Sub(from)
+	for rest := h.samples; len(rest) > 0; {
+		closure, n := rest[0].closures[account], 1
+		for n < len(rest) && rest[n].closures[account] == closure {
+			n++
 		}
-		from, to = time.Time{}, time.Time{}
+		if from, to := rest[0].at.Add(inFlight), rest[n-1].began; closure != "" && to.After(from) {
+			count += len(h.received.attempts(from, to).of(account))
+			examined += to.Sub(from)
+		}
+		rest = rest[n:]
 	}
-	for _, s := range h.samples {
-		mode, known := s.modes[account]
-		closed := known && blocksOrders(mode)
-		if !closed || s.at.Sub(to) > inFlight {
-			finish()
-		}
-		if closed {
-			if from.IsZero() {
-				from = s.at.Add(inFlight)
-			}
-			to = s.began
-		}
-	}
-	finish()
 	return count, examined
 }

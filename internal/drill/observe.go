@@ -39,7 +39,9 @@ type sample struct {
 	began, at time.Time
 	problem   string // why the system is not healthy; empty if it is
 	reactions []reaction
-	modes     map[market.Account]risk.Mode // of the accounts whose owner responded
+	// closures identifies the closure of each account that may send no order, and is empty for the
+	// others. The ID changes if the gate reopens between two samples.
+	closures map[market.Account]string
 
 	nodesUp, gatesOpen, feedsLive, strategiesUp, unknownOrders int
 }
@@ -56,7 +58,10 @@ type nodeStatus struct {
 		Leader string
 		Term   uint64
 	}
-	Gate     struct{ Why []struct{ Code string } }
+	Gate struct {
+		Why    []struct{ Code string }
+		ShutAt string `json:"shut_at"`
+	}
 	Accounts []struct {
 		Account market.Account
 		Session string
@@ -78,11 +83,13 @@ type observer struct {
 }
 
 func (o *observer) sample(ctx context.Context, nodes []*nodeProcess) sample {
-	s := sample{began: time.Now(), modes: map[market.Account]risk.Mode{}}
+	s := sample{began: time.Now(), closures: map[market.Account]string{}}
+	complete := true // every running node responded
 	for _, n := range nodes {
 		var status nodeStatus
 		if n.killed || n.Get(ctx, "/api/v1/status", &status) != nil {
 			o.track(&s, n.ID, "node", "down", false)
+			complete = complete && n.killed
 			continue
 		}
 		s.nodesUp += o.track(&s, n.ID, "node", "up", true)
@@ -93,8 +100,15 @@ func (o *observer) sample(ctx context.Context, nodes []*nodeProcess) sample {
 			s.strategiesUp += o.track(&s, n.ID, "strategy "+x.Name, x.Status, x.Status == "running")
 		}
 	}
-	if len(s.modes) < len(nodes) {
-		s.problem = cmp.Or(s.problem, "an account has no owner")
+	for _, n := range nodes {
+		account := n.spec.Self.Account()
+		if _, owned := s.closures[account]; !owned {
+			s.closures[account] = "no owner"
+			s.problem = cmp.Or(s.problem, "no node owns "+string(account))
+		}
+	}
+	if !complete {
+		clear(s.closures)
 	}
 	s.at = time.Now()
 	return s
@@ -142,8 +156,11 @@ func (o *observer) readAccounts(s *sample, node string, status *nodeStatus) {
 		s.react(orderUnknown, a.Unknown > 0)
 
 		// A restarted node lists its former account as closed until it learns of the takeover.
-		if mode, listed := s.modes[a.Account]; !listed || blocksOrders(mode) {
-			s.modes[a.Account] = a.Mode
+		switch _, listed := s.closures[a.Account]; {
+		case !blocksOrders(a.Mode):
+			s.closures[a.Account] = ""
+		case !listed:
+			s.closures[a.Account] = node + " " + status.Gate.ShutAt
 		}
 		if a.Mode == risk.Open {
 			moved := cmp.Or(o.owners[a.Account], node) != node

@@ -136,7 +136,7 @@ func (r *runner) finished() bool {
 	switch {
 	case !ok || now.Sub(r.steady) < r.Duration || now.Sub(ended) < settleFor:
 		return false
-	case now.Sub(ended) > max(recoveryWait, r.Expect.RecoveredWithin):
+	case now.Sub(ended) > max(recoveryWait, r.Expect.RecoveredWithin+settleFor):
 		return true
 	}
 	return r.stable(settleFor) && (!r.Expect.StrategiesResume || r.resumedOrders() > 0)

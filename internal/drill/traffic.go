@@ -23,7 +23,8 @@ type requestKind int
 const (
 	strategyOrder requestKind = iota // an accepted order or replacement
 	canaryOrder
-	retry // a status request or a logon
+	failedOrder // rejected or dropped by the exchange
+	retry       // a status request or a logon
 )
 
 // requests is a list in order of arrival.
@@ -39,6 +40,12 @@ func (all requests) between(from, to time.Time, kinds ...requestKind) (out reque
 	return out
 }
 
+// attempts returns all orders, whether or not the exchange accepted them.
+func (all requests) attempts(from, to time.Time) requests {
+	return all.between(from, to, strategyOrder, canaryOrder, failedOrder)
+}
+
+// orders returns the accepted orders.
 func (all requests) orders(from, to time.Time) requests {
 	return all.between(from, to, strategyOrder, canaryOrder)
 }
@@ -62,7 +69,9 @@ func (t *traffic) record(line sim.Line) {
 	at := time.Unix(0, line.At().T)
 	switch l := line.(type) {
 	case *sim.FaultLine:
-		t.fired(l.ID)
+		if l.Firing > 0 { // arming a fault also writes a line
+			t.fired(l.ID)
+		}
 	case *sim.LinkLine:
 		if l.Event == "logon" || l.Event == "refused" {
 			t.add(request{at, market.Account(l.Session), retry, "logon"})
@@ -71,7 +80,9 @@ func (t *traffic) record(line sim.Line) {
 		if l.Sent != 0 {
 			at = time.Unix(0, l.Sent)
 		}
-		switch order := l.Fate == sim.FateApplied && (l.Msg == "D" || l.Msg == "G"); {
+		switch order := l.Msg == "D" || l.Msg == "G"; {
+		case order && l.Fate != sim.FateApplied:
+			t.add(request{at, l.Account, failedOrder, ""})
 		case order && l.Sym == canarySymbol:
 			t.add(request{at, l.Account, canaryOrder, ""})
 		case order:
