@@ -69,7 +69,7 @@ func (f *feedMonitor) sample() {
 	for i, instrument := range f.node.Instruments {
 		q, _ := f.node.Board.Read(instrument)
 		b := &f.books[i]
-		b.update(&q)
+		b.update(&q, now)
 		anyOpen = anyOpen || b.reported && !b.closed
 		switch {
 		case b.closed:
@@ -92,12 +92,19 @@ func (f *feedMonitor) sample() {
 	f.at = now
 }
 
-func (b *bookHistory) update(q *feeds.Quote) {
+// maxSilentClose is how long a reported close is trusted without a live feed. Many feeds are off
+// outside trading days, so it exceeds a long holiday weekend.
+const maxSilentClose = 5 * 24 * time.Hour
+
+func (b *bookHistory) update(q *feeds.Quote, now int64) {
 	if q.State == feeds.Live {
-		b.current.Store(q.Mono)
+		b.current.Store(max(b.current.Load(), q.Mono))
 	}
 	if q.State == feeds.Live || q.Status != market.StatusUnreported {
-		b.reported, b.closed = true, q.Status == market.StatusClosed || q.Status == market.StatusPreOpen
+		b.reported, b.closed = true, q.Status == market.StatusClosed
+	}
+	if now-b.current.Load() > int64(maxSilentClose) {
+		b.closed = false
 	}
 }
 

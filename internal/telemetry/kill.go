@@ -14,7 +14,7 @@ import (
 var (
 	trips       = counter("trips_total", "Kill switch trips since the process started.")
 	killSeconds = histogram("kill_seconds",
-		"Time from a CLOSED trip until its scope has no live orders (drained), "+
+		"Time from a CLOSED trip until its scope has no live orders (drained; recorded after 10 s at the latest), "+
 			"and until the venue confirms that (confirmed).",
 		series.SlowBuckets, "stage")
 )
@@ -22,6 +22,9 @@ var (
 const (
 	maxKills    = 64              // trips that are timed at once
 	killTimeout = 5 * time.Minute // the highest bucket bound; a slower trip is recorded when it passes
+
+	// drainTimeout is shorter, so that a stuck trip alerts promptly. It limits the SLO's threshold.
+	drainTimeout = 10 * time.Second
 )
 
 // killMonitor measures how long the kill switch takes to act.
@@ -90,7 +93,7 @@ func (k *killMonitor) advance(t *kill) (finished bool) {
 	took := time.Duration(k.node.Now().Mono - t.at.Mono)
 	latched := slices.ContainsFunc(engine.Latches(), func(l risk.Latch) bool { return l.ID == t.latch.ID })
 	finished = !latched || took > killTimeout || k.node.Confirmed(scope, risk.Closed, t.at)
-	if !t.drained && (drained || finished) {
+	if !t.drained && (drained || finished || took > drainTimeout) {
 		t.drained = true
 		k.drained.Observe(took)
 	}

@@ -197,6 +197,30 @@ func TestClosedVenueSpendsNoTime(t *testing.T) {
 	f.want(4, "gate_seconds_total")
 }
 
+func TestCloseExpiresWithoutLiveFeed(t *testing.T) {
+	f := newFixture(t)
+	f.quote(market.StatusPreOpen) // accepts orders
+	f.pass(time.Second)
+	f.want(1, "venue_open")
+	f.quote(market.StatusClosed)
+	f.pass(time.Second)
+	f.page = f.page.Turn(nil, nil)
+	for _, open := range []float64{0, 1} {
+		f.now.Mono += int64(72 * time.Hour)
+		f.monitor.Sample()
+		f.want(open, "venue_open")
+	}
+}
+
+func TestStuckTripIsRecordedPromptly(t *testing.T) {
+	f := newFixture(t)
+	f.latches = []risk.Latch{{ID: "stuck", Scope: risk.Firm, At: market.Timestamp(f.now.Wall)}}
+	f.status = orders.AccountStatus{Account: "A1", Books: []orders.Book{{Instrument: acme, Live: 1}}}
+	f.risk.Tripped(f.latches[0])
+	f.pass(20 * time.Second)
+	f.want(10.1, "kill_seconds_sum")
+}
+
 func TestGapLastsUntilChannelIsLive(t *testing.T) {
 	f := newFixture(t)
 	e := f.monitor.FeedEvents()
