@@ -18,7 +18,7 @@ inhibit_rules:
     target_matchers: ['severity="ticket"']
     equal: [job, instance, slo]
   # Without a leader, every gate on the node is closed.
-  - source_matchers: ['alertname="FailshutQuorumLost"']
+  - source_matchers: ['alertname="FailshutQuorumLost"', 'severity="page"']
     target_matchers: ['alertname="FailshutGateClosed"']
     equal: [job, instance]
 

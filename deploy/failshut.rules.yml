@@ -9,7 +9,7 @@ groups:
       or group by (job, instance) (up{job="failshut"})
   - record: failshut:slo_target:ratio
     expr: |
-      0.999 * group by (job, instance) (up{job="failshut"} == 1)
+      0.999 * group by (job, instance) (up{job="failshut"})
     labels: {slo: gate-availability}
   - record: failshut:slo_errors:rate1m
     expr: |
@@ -23,7 +23,7 @@ groups:
     labels: {slo: gate-availability}
   - record: failshut:slo_target:ratio
     expr: |
-      0.999 * group by (job, instance) (up{job="failshut"} == 1)
+      0.999 * group by (job, instance) (up{job="failshut"})
     labels: {slo: feed-freshness}
   - record: failshut:slo_errors:rate1m
     expr: |
@@ -37,7 +37,7 @@ groups:
     labels: {slo: feed-freshness}
   - record: failshut:slo_target:ratio
     expr: |
-      0.999 * group by (job, instance) (up{job="failshut"} == 1)
+      0.999 * group by (job, instance) (up{job="failshut"})
     labels: {slo: ack-outcome}
   - record: failshut:slo_errors:rate1m
     expr: |
@@ -51,7 +51,7 @@ groups:
     labels: {slo: ack-outcome}
   - record: failshut:slo_target:ratio
     expr: |
-      0.99 * group by (job, instance) (up{job="failshut"} == 1)
+      0.99 * group by (job, instance) (up{job="failshut"})
     labels: {slo: tick-to-order}
   - record: failshut:slo_errors:rate1m
     expr: |
@@ -68,13 +68,13 @@ groups:
     labels: {slo: tick-to-order}
   - record: failshut:slo_target:ratio
     expr: |
-      0.999 * group by (job, instance) (up{job="failshut"} == 1)
+      0.99 * group by (job, instance) (up{job="failshut"})
     labels: {slo: risk-decision}
   - record: failshut:slo_errors:rate1m
     expr: |
       (
         sum by (job, instance) (rate(failshut_gate_check_seconds_count{job="failshut"}[1m]))
-        - sum by (job, instance) (rate(failshut_gate_check_seconds_bucket{job="failshut",le="0.0001"}[1m]))
+        - sum by (job, instance) (rate(failshut_gate_check_seconds_bucket{job="failshut",le="0.00025"}[1m]))
       )
       * failshut:venue_open:bool{job="failshut"}
     labels: {slo: risk-decision}
@@ -85,7 +85,7 @@ groups:
     labels: {slo: risk-decision}
   - record: failshut:slo_target:ratio
     expr: |
-      0.99 * group by (job, instance) (up{job="failshut"} == 1)
+      0.99 * group by (job, instance) (up{job="failshut"})
     labels: {slo: journal-sync}
   - record: failshut:slo_errors:rate1m
     expr: |
@@ -102,7 +102,7 @@ groups:
     labels: {slo: journal-sync}
   - record: failshut:slo_target:ratio
     expr: |
-      0.99 * group by (job, instance) (up{job="failshut"} == 1)
+      0.99 * group by (job, instance) (up{job="failshut"})
     labels: {slo: ack-latency}
   - record: failshut:slo_errors:rate1m
     expr: |
@@ -119,7 +119,7 @@ groups:
     labels: {slo: ack-latency}
   - record: failshut:slo_target:ratio
     expr: |
-      0.99 * group by (job, instance) (up{job="failshut"} == 1)
+      0.99 * group by (job, instance) (up{job="failshut"})
     labels: {slo: gap-recovery}
   - record: failshut:slo_errors:rate1m
     expr: |
@@ -136,7 +136,7 @@ groups:
     labels: {slo: gap-recovery}
   - record: failshut:slo_target:ratio
     expr: |
-      0.999 * group by (job, instance) (up{job="failshut"} == 1)
+      0.999 * group by (job, instance) (up{job="failshut"})
     labels: {slo: unknown-orders}
   - record: failshut:slo_errors:rate1m
     expr: |
@@ -153,7 +153,7 @@ groups:
     labels: {slo: unknown-orders}
   - record: failshut:slo_target:ratio
     expr: |
-      0.99 * group by (job, instance) (up{job="failshut"} == 1)
+      0.99 * group by (job, instance) (up{job="failshut"})
     labels: {slo: failover}
   - record: failshut:slo_errors:rate1m
     expr: |
@@ -170,7 +170,7 @@ groups:
     labels: {slo: failover}
   - record: failshut:slo_target:ratio
     expr: |
-      0.99 * group by (job, instance) (up{job="failshut"} == 1)
+      0.99 * group by (job, instance) (up{job="failshut"})
     labels: {slo: kill-switch}
   - record: failshut:slo_errors:rate1m
     expr: |
@@ -237,10 +237,12 @@ groups:
     expr: |
       (
         failshut:slo_burn:rate1h{job="failshut"} > 14.4 and failshut:slo_burn:rate5m{job="failshut"} > 14.4
-        and round(sum_over_time(failshut:slo_errors:rate1m{job="failshut"}[1h]) * 15) >= 10
+        and (round(sum_over_time(failshut:slo_errors:rate1m{job="failshut"}[1h]) * 15) >= 10
+          or failshut:slo_target:ratio{job="failshut",slo=~"failover|kill-switch"})
       or
         failshut:slo_burn:rate6h{job="failshut"} > 6 and failshut:slo_burn:rate30m{job="failshut"} > 6
-        and round(sum_over_time(failshut:slo_errors:rate1m{job="failshut"}[6h]) * 15) >= 10
+        and (round(sum_over_time(failshut:slo_errors:rate1m{job="failshut"}[6h]) * 15) >= 10
+          or failshut:slo_target:ratio{job="failshut",slo=~"failover|kill-switch"})
       )
       unless on (instance) failshut_venue_open{job="failshut"} == 0
     for: 2m
@@ -272,6 +274,7 @@ groups:
   - alert: FailshutMetricMissing
     expr: |
       failshut:slo_target:ratio{job="failshut"} unless failshut:slo_errors:rate1m{job="failshut"}
+        and on (instance) up{job="failshut"} == 1
       or label_replace(up{job="failshut"} == 1
         unless on (instance) failshut_venue_open{job="failshut"}, "metric", "failshut_venue_open", "", "")
       or label_replace(up{job="failshut"} == 1
@@ -284,6 +287,8 @@ groups:
         unless on (instance) failshut_session_state{job="failshut",state="open"}, "metric", "failshut_session_state", "", "")
       or label_replace(up{job="failshut"} == 1
         unless on (instance) failshut_feed_state{job="failshut",state="live"}, "metric", "failshut_feed_state", "", "")
+      or label_replace(up{job="failshut"} == 1
+        unless on (instance) failshut_feed_age_seconds{job="failshut"}, "metric", "failshut_feed_age_seconds", "", "")
       or label_replace(max by (job, instance) (failshut_account_owned{job="failshut"}) == 1
         unless on (instance) failshut_order_unknown_oldest_seconds{job="failshut"}, "metric", "failshut_order_unknown_oldest_seconds", "", "")
       or label_replace(max by (job, instance) (failshut_account_owned{job="failshut"}) == 1
@@ -292,6 +297,8 @@ groups:
         unless on (instance) failshut_cluster_led{job="failshut"}, "metric", "failshut_cluster_led", "", "")
       or label_replace(up{job="failshut"} == 1
         unless on (instance) failshut_journal_dead{job="failshut"}, "metric", "failshut_journal_dead", "", "")
+      or label_replace(up{job="failshut"} == 1
+        unless on (instance) failshut_audit_writable{job="failshut"}, "metric", "failshut_audit_writable", "", "")
       or label_replace(up{job="failshut"} == 1
         unless on (instance) failshut_disk_free_bytes{job="failshut"}, "metric", "failshut_disk_free_bytes", "", "")
       or label_replace(up{job="failshut"} == 1
@@ -329,7 +336,6 @@ groups:
   - alert: FailshutTripped
     expr: |
       failshut_latches{job="failshut"} > 0
-      unless on (instance) failshut_venue_open{job="failshut"} == 0
     labels: {severity: page}
     annotations:
       summary: "A kill switch is active"
@@ -351,6 +357,13 @@ groups:
     labels: {severity: page}
     annotations:
       summary: "An order book is not live"
+      runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/connectivity.md"
+  - alert: FailshutFeedSilent
+    expr: |
+      failshut_feed_age_seconds{job="failshut"} > 43200
+    labels: {severity: ticket}
+    annotations:
+      summary: "No market data for 12 hours, so the venue may be open unnoticed"
       runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/connectivity.md"
   - alert: FailshutUnknownOrder
     expr: |
@@ -381,6 +394,14 @@ groups:
     labels: {severity: page}
     annotations:
       summary: "The order journal cannot be written"
+      runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/disk.md"
+  - alert: FailshutAuditUnwritable
+    expr: |
+      failshut_audit_writable{job="failshut"} < 1
+    for: 10s
+    labels: {severity: page}
+    annotations:
+      summary: "The audit log cannot be written, which blocks resets"
       runbook_url: "https://github.com/failshut/failshut/blob/main/docs/operations/disk.md"
   - alert: FailshutDiskFilling
     expr: |

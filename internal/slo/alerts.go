@@ -45,7 +45,7 @@ var defaultAlerts = []rule{
 		summary: "An account's risk gate is not open", runbook: "README.md",
 	},
 	{
-		name: "FailshutTripped", severity: page, whileOpen: true,
+		name: "FailshutTripped", severity: page,
 		when:    gauge{of: metric("latches")},
 		summary: "A kill switch is active", runbook: "trip-and-reset.md",
 	},
@@ -58,6 +58,12 @@ var defaultAlerts = []rule{
 		name: "FailshutFeedStale", severity: page, hold: outageHold, whileOpen: true,
 		when:    gauge{of: metric("feed_state").where("state", "live"), below: 1},
 		summary: "An order book is not live", runbook: "connectivity.md",
+	},
+	{
+		// A feed that fails overnight never reports the open, which suppresses FailshutFeedStale.
+		name: "FailshutFeedSilent", severity: ticket,
+		when:    gauge{of: metric("feed_age_seconds"), above: 12 * 60 * 60},
+		summary: "No market data for 12 hours, so the venue may be open unnoticed", runbook: "connectivity.md",
 	},
 	{
 		name: "FailshutUnknownOrder", severity: page,
@@ -78,6 +84,11 @@ var defaultAlerts = []rule{
 		name: "FailshutJournalDead", severity: page,
 		when:    gauge{of: metric("journal_dead")},
 		summary: "The order journal cannot be written", runbook: "disk.md",
+	},
+	{
+		name: "FailshutAuditUnwritable", severity: page, hold: outageHold,
+		when:    gauge{of: metric("audit_writable"), below: 1},
+		summary: "The audit log cannot be written, which blocks resets", runbook: "disk.md",
 	},
 	{
 		name: "FailshutDiskFilling", severity: ticket, hold: 5 * time.Minute,

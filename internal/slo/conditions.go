@@ -98,7 +98,7 @@ func (c increase) active(t *Tracker, _ series.Snapshot) []labels {
 }
 
 // burning is active for each objective whose burn rate exceeds a factor in both of its windows, with
-// at least minBad bad events or seconds in the long one.
+// at least minBad bad events or seconds in the long one unless the objective is rare.
 type burning struct {
 	windows []burnWindow
 	minBad  float64
@@ -110,11 +110,18 @@ type burnWindow struct {
 }
 
 func (b burning) promQL(p *Policy) string {
-	var terms []string
+	var terms, rare []string
+	for _, o := range p.objectives {
+		if o.rare {
+			rare = append(rare, o.name)
+		}
+	}
+	exempt := targetRatio.promQL(p.job, fmt.Sprintf("slo=~%q", strings.Join(rare, "|")))
 	for _, w := range b.windows {
 		term := fmt.Sprintf("%s > %g and %s > %[2]g", burnRateOver(w.long).promQL(p.job), w.factor, burnRateOver(w.short).promQL(p.job))
 		if b.minBad > 0 {
-			term += fmt.Sprintf("\n  and round(%s * %g) >= %g", p.sumOver(errorRate, w.long), recordEvery.Seconds(), b.minBad)
+			term += fmt.Sprintf("\n  and (round(%s * %g) >= %g\n    or %s)",
+				p.sumOver(errorRate, w.long), recordEvery.Seconds(), b.minBad, exempt)
 		}
 		terms = append(terms, term)
 	}
@@ -125,7 +132,7 @@ func (b burning) active(t *Tracker, _ series.Snapshot) (out []labels) {
 	for i, o := range t.policy.objectives {
 		for _, w := range b.windows {
 			long, short := t.slis[i].since(t.now.Add(-w.long)), t.slis[i].since(t.now.Add(-w.short))
-			if o.burnRate(long) > w.factor && o.burnRate(short) > w.factor && long.bad >= b.minBad {
+			if o.burnRate(long) > w.factor && o.burnRate(short) > w.factor && (o.rare || long.bad >= b.minBad) {
 				out = append(out, labels{"slo": o.name})
 				break
 			}
@@ -157,7 +164,8 @@ func (missing) promQL(p *Policy) string {
 		onOwner:    "max by (job, instance) (" + accountOwned.promQL(p.job) + ") == 1",
 	}
 	// Checking the recorded rate also detects a dropped bucket, or scrapes too far apart for rate().
-	terms := []string{fmt.Sprintf("%s unless %s", targetRatio.promQL(p.job), errorRate.promQL(p.job))}
+	terms := []string{fmt.Sprintf("%s unless %s\n  and on (instance) %s",
+		targetRatio.promQL(p.job), errorRate.promQL(p.job), nodes[everywhere])}
 	for _, g := range p.required() {
 		terms = append(terms, fmt.Sprintf("label_replace(%s\n  unless on (instance) %s, \"metric\", %q, \"\", \"\")",
 			nodes[g.presence], g.of.promQL(p.job), g.of.name))

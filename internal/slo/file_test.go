@@ -40,6 +40,7 @@ var invalidFiles = []struct{ src, want string }{
 	{"objectives:\n- {name: failover, target: NaN}", "want a percentage"},
 	{"objectives:\n- {name: failover, targte: 99}", `did you mean "target"`},
 	{"objectives:\n- {name: failover, threshold: 3s}", "1s, 2s, 5s"},
+	{"objectives:\n- {name: kill-switch, threshold: 30s}", "5s, 10s\n"},
 	{"objectives:\n- {name: ack-outcome, threshold: 1s}", "measures no latency"},
 	{"objectives: [{name: failover},\n  {name: Failover}]", "twice"},
 	{"alerts:\n- {name: FailshutTripped, for: 1.5s}", "whole seconds"},

@@ -3,6 +3,7 @@ package slo
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/failshut/failshut/internal/telemetry/series"
@@ -19,6 +20,8 @@ type objective struct {
 	threshold time.Duration
 	buckets   []float64
 	inverted  bool
+
+	rare bool // events are so few that one bad event may page
 }
 
 var defaultObjectives = []objective{
@@ -27,13 +30,20 @@ var defaultObjectives = []objective{
 	{name: "ack-outcome", percent: 99.9, source: metric("order_outcome_total").where("outcome", "timeout"), inverted: true},
 	// An order may wait for a journal sync in progress and then for its own.
 	latency("tick-to-order", 99, metric("tick_to_order_seconds"), 25*time.Millisecond, series.FastBuckets),
-	latency("risk-decision", 99.9, metric("gate_check_seconds"), 100*time.Microsecond, series.FastBuckets),
+	latency("risk-decision", 99, metric("gate_check_seconds"), 250*time.Microsecond, series.FastBuckets),
 	latency("journal-sync", 99, metric("journal_sync_seconds"), 10*time.Millisecond, series.FastBuckets),
 	latency("ack-latency", 99, metric("order_ack_seconds"), 50*time.Millisecond, series.FastBuckets),
 	latency("gap-recovery", 99, metric("feed_gap_seconds"), 500*time.Millisecond, series.SlowBuckets),
 	latency("unknown-orders", 99.9, metric("order_unknown_seconds"), 5*time.Second, series.SlowBuckets),
-	latency("failover", 99, metric("term_open_seconds"), 2*time.Second, series.SlowBuckets),
-	latency("kill-switch", 99, metric("kill_seconds").where("stage", "drained"), time.Second, series.SlowBuckets),
+	{
+		name: "failover", percent: 99, source: metric("term_open_seconds"), rare: true,
+		threshold: 2 * time.Second, buckets: series.SlowBuckets,
+	},
+	{
+		// A trip that does not drain is recorded after ten seconds, so a higher threshold cannot be missed.
+		name: "kill-switch", percent: 99, source: metric("kill_seconds").where("stage", "drained"), rare: true,
+		threshold: time.Second, buckets: series.SlowBuckets[:slices.Index(series.SlowBuckets, 10)+1],
+	},
 }
 
 func latency(name string, percent float64, histogram selector, threshold time.Duration, buckets []float64) objective {

@@ -40,7 +40,7 @@ func (p *Policy) Rules() string {
 	f.record(open, "", fmt.Sprintf("max by (job, instance) (%s)\nor group by (job, instance) (%s)", venueOpen.promQL(p.job), up.promQL(p.job)))
 	for _, o := range p.objectives {
 		bad, total := o.promQL(p.job)
-		f.record(targetRatio, o.name, fmt.Sprintf("%g * group by (job, instance) (%s == 1)", o.target(), up.promQL(p.job)))
+		f.record(targetRatio, o.name, fmt.Sprintf("%g * group by (job, instance) (%s)", o.target(), up.promQL(p.job)))
 		f.record(errorRate, o.name, bad+"\n* "+open.promQL(p.job))
 		f.record(eventRate, o.name, total+"\n* "+open.promQL(p.job))
 	}

@@ -26,7 +26,7 @@ var healthy = values{
 	`disk_free_bytes`: 15, `disk_size_bytes`: 100, `certificate_days_left`: 14, `cluster_certificate_days_left`: 14,
 	`zombies`: 0, `set_aside`: 0, `mailbox_queued`: 80, `mailbox_capacity`: 100,
 	`child_restarts_total`: 0, `intensity_spent_total`: 0, `strategy_events_lost_total`: 0,
-	`risk_leak_total`: 0, `feed_silent_gap_total`: 0,
+	`risk_leak_total`: 0, `feed_silent_gap_total`: 0, `audit_writable`: 1, `feed_age_seconds`: 43200,
 
 	`gate_seconds_total{mode="OPEN"}`: 15, `gate_seconds_total{mode="CLOSED"}`: 0,
 	`feed_seconds_total{state="fresh"}`: 15, `feed_seconds_total{state="stale"}`: 0,
@@ -34,7 +34,7 @@ var healthy = values{
 	`order_outcome_total{outcome="timeout"}`: 0,
 	acks:                                     100, fastAcks: 100,
 	`tick_to_order_seconds_count`: 100, `tick_to_order_seconds_bucket{le="0.025"}`: 100,
-	`gate_check_seconds_count`: 100, `gate_check_seconds_bucket{le="0.0001"}`: 100,
+	`gate_check_seconds_count`: 100, `gate_check_seconds_bucket{le="0.00025"}`: 100,
 	`journal_sync_seconds_count`: 100, `journal_sync_seconds_bucket{le="0.01"}`: 100,
 	`feed_gap_seconds_count`: 0, `feed_gap_seconds_bucket{le="0.5"}`: 0,
 	`order_unknown_seconds_count`: 1, `order_unknown_seconds_bucket{le="5"}`: 1,
@@ -80,9 +80,11 @@ var alertCases = map[string]struct {
 	"FailshutNodeDown":                   {`up`, 0, scrapeEvery, true, "FailshutNodeDown"},
 	metricMissing:                        {`disk_size_bytes`, absent, 3 * time.Minute, true, metricMissing},
 	"FailshutGateClosed":                 {gateOpen, 0, scrapeEvery, false, metricMissing},
-	"FailshutTripped":                    {`latches`, 1, scrapeEvery, false, metricMissing},
+	"FailshutTripped":                    {`latches`, 1, scrapeEvery, true, metricMissing},
 	"FailshutSessionDown":                {sessionOpen, 0, scrapeEvery, false, metricMissing},
 	"FailshutFeedStale":                  {feedLive, 0, scrapeEvery, false, metricMissing},
+	"FailshutFeedSilent":                 {`feed_age_seconds`, 43201, scrapeEvery, true, metricMissing},
+	"FailshutAuditUnwritable":            {`audit_writable`, 0, scrapeEvery, true, metricMissing},
 	"FailshutUnknownOrder":               {`order_unknown_oldest_seconds`, 6, scrapeEvery, true, metricMissing},
 	"FailshutReconciliationBreak":        {`reconcile_differences`, 1, scrapeEvery, true, metricMissing},
 	"FailshutQuorumLost":                 {`cluster_led`, 0, scrapeEvery, true, metricMissing},
@@ -136,6 +138,12 @@ func scenarios(t *testing.T) (all []scenario) {
 	add("single leak", "FailshutRiskLeak", phase{16 * m, nil}, phase{scrapeEvery, leak})
 	add("old leak", "", phase{0, leak}, phase{16 * m, nil})
 	add("few slow orders", "", phase{m, values{acks: 1, fastAcks: 0}}, phase{3 * m, values{acks: 0, fastAcks: 0}})
+	for _, rare := range []string{`term_open_seconds_count`, `kill_seconds_count{stage="drained"}`} {
+		add("one error in "+rare, burnFast, phase{30 * time.Second, nil}, phase{scrapeEvery, values{rare: 2}}, phase{150 * time.Second, nil})
+	}
+	all = append(all, scenario{name: "budget outlasts the node", want: "FailshutNodeDown", ackBudget: 0.75, phases: []phase{
+		{2 * m, values{acks: 400, fastAcks: 399}}, {6 * m, values{`up`: 0}},
+	}})
 	add("burn rate 5", "", phase{5 * m, values{fastAcks: 95}})
 	add("burn rate 7", burnFast, phase{5 * m, values{fastAcks: 93}})
 	busy := phase{m, values{acks: 1e6, fastAcks: 1e6}} // dilutes every window longer than an hour

@@ -73,6 +73,7 @@ func TestDrillPagesAndResolves(t *testing.T) {
 	check(t, s.drill.err)
 }
 
+// The latency objectives apply, so this test needs a machine that is not overloaded.
 func TestHealthyRunIsQuietAndFillsDashboard(t *testing.T) {
 	t.Parallel()
 	s := startStack(t, "testdata/healthy.yaml")

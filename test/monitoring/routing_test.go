@@ -63,6 +63,7 @@ func TestInhibition(t *testing.T) {
 	amtool, am := program(t, "amtool"), startAlertmanager(t)
 	for _, labels := range []string{
 		"FailshutBudgetBurnFast severity=page instance=n1 slo=failover",
+		"FailshutQuorumLost severity=ticket instance=n2",
 		"FailshutQuorumLost severity=page instance=n1",
 		"FailshutBudgetBurnSlow severity=ticket instance=n1 slo=failover want=inhibited",
 		"FailshutBudgetBurnSlow severity=ticket instance=n2 slo=failover",
@@ -77,7 +78,7 @@ func TestInhibition(t *testing.T) {
 	check(t, err)
 	var active []alert
 	check(t, json.Unmarshal(body, &active))
-	if len(active) != 6 || slices.ContainsFunc(active, func(a alert) bool { return a.Labels["want"] != "" }) {
+	if len(active) != 7 || slices.ContainsFunc(active, func(a alert) bool { return a.Labels["want"] != "" }) {
 		t.Errorf("active alerts = %v, want all but the two inhibited ones", active)
 	}
 }
