@@ -37,10 +37,10 @@ as they happen. Feeds, lease expiry and kill switch progress are sampled every 1
 
 - startup, until the gate first opens or the book is first fresh, for at most 30 s;
 - graceful shutdown;
-- time in which the venue is closed, that is, the feed last reported every instrument as closed or pre-open.
+- time in which the venue is closed, that is, the feed last reported every instrument as closed.
 
 A node has no trading calendar. The venue counts as open until the feed reports a close, and as closed until the feed
-reports otherwise, even if the feed is down.
+reports otherwise or has been down for five days.
 
 Gauges of an account are served only by the node that owns it. For a firm-wide limit, ~failshut_limit_used_ratio~ is one
 account's share; for a limit per instrument, it is the highest of the instruments.
