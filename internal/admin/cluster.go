@@ -119,11 +119,11 @@ func (svc *Service) AddMember(ctx context.Context, r control.MemberRequest) (any
 		role = cluster.Voter
 	}
 	if r.ID == "" || r.Addr == "" {
-		return nil, usageError(errors.New("id and addr are required"))
+		return nil, usageError(errors.New("add cluster member: id and addr are required"))
 	}
 	host, port, _ := net.SplitHostPort(r.Addr)
 	if n, err := strconv.ParseUint(port, 10, 16); host == "" || n == 0 || err != nil { // the address cannot be changed later, nor the ID reused
-		return nil, usageError(fmt.Errorf("addr is %q, want host:port", r.Addr))
+		return nil, usageError(fmt.Errorf("add cluster member: addr is %q, want host:port", r.Addr))
 	}
 	return svc.change(r.ID, roleWord(role), r.Expect, func(m *cluster.Node, seen uint64) error {
 		return m.Add(ctx, cluster.Peer{ID: r.ID, Addr: r.Addr, Role: role}, seen)

@@ -22,6 +22,6 @@ func (svc *Service) RetryFeed(r control.FeedRetryRequest) (any, error) {
 		return nil, control.Precondition("precondition", "the feed did not accept the retry: %v", err)
 	}
 	who := by(r.Who, r.By)
-	svc.n.Log().Warn("feed retry requested", "event", "feed_retry", "by", who, "reason", r.Reason)
+	svc.n.Log().Warn("an operator requested a retry of the market data feed", "event", "feed_retry", "by", who, "reason", r.Reason)
 	return feedRetryResponse{Schema: control.FeedRetrySchema, RequestedBy: who, changed: change}, nil
 }

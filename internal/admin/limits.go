@@ -148,7 +148,7 @@ func (svc *Service) checkLimitScope(l risk.Limit) error {
 		}
 	}
 	if !svc.knows(k.Account) {
-		return fmt.Errorf("scope %s: account %q is not configured", l.Scope, k.Account)
+		return fmt.Errorf("invalid risk limit for scope %s: account %q is not configured", l.Scope, k.Account)
 	}
 	return svc.checkNames(k, svc.n.Plan().Entitled)
 }
@@ -170,7 +170,7 @@ func (svc *Service) wouldSet(limit risk.Limit, expect uint64) (any, error) {
 // limitRejected converts the ledger's rejection of a limit change to an API error.
 func (svc *Service) limitRejected(limit risk.Limit, err error) error {
 	if errors.Is(err, risk.ErrStaleRevision) {
-		err = fmt.Errorf("%w: the current revision is %d", err, svc.n.Risk.Limits().Revision)
+		err = fmt.Errorf("%w: the risk limits are now at revision %d", err, svc.n.Risk.Limits().Revision)
 	}
 	return refusedBy(fmt.Errorf("%s %s: %w", limit.Scope, limit.Measure, err))
 }

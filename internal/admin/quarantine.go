@@ -98,7 +98,7 @@ func (svc *Service) Discard(r control.PoisonRequest) (any, error) {
 	if err := svc.discard(kind, id, r.ID); err != nil {
 		return nil, err
 	}
-	svc.n.Log().Warn("quarantined item discarded", "event", "discard", "id", r.ID, "by", by(r.Who, r.By), "reason", r.Reason)
+	svc.n.Log().Warn("an operator discarded a quarantined order event or market data message", "event", "discard", "id", r.ID, "by", by(r.Who, r.By), "reason", r.Reason)
 	return PoisonResult{"failshut.poison.ended/1", r.ID, "discarded"}, nil
 }
 

@@ -93,11 +93,11 @@ func refusedBy(err error) error {
 func (svc *Service) whyNot(r control.ResetRequest, err error) error {
 	switch {
 	case errors.Is(err, risk.ErrStaleRevision):
-		return fmt.Errorf("%w: the request expects revision %s, but the current revision is %d", err, r.Expect, svc.n.Risk.Gatez(svc.n.Now(), "").Revision)
+		return fmt.Errorf("%w: the request expects revision %s of the risk state, but the current revision is %d", err, r.Expect, svc.n.Risk.Gatez(svc.n.Now(), "").Revision)
 	case errors.Is(err, risk.ErrUnknownLatch) && len(r.Trips) > 0:
-		return fmt.Errorf("%w: found none of %q in scope %s; list active trips with failshut gate or /gatez", err, r.Trips, r.Scope)
+		return fmt.Errorf("%w: none of the kill switches %q is active for %s; list the active ones with failshut gate or /gatez", err, r.Trips, r.Scope)
 	case errors.Is(err, risk.ErrUnknownLatch):
-		return fmt.Errorf("%w: nothing is tripped within scope %s; list active trips with failshut gate or /gatez", err, r.Scope)
+		return fmt.Errorf("%w: no kill switch is active within %s; list the active ones with failshut gate or /gatez", err, r.Scope)
 	}
 	return err
 }

@@ -29,7 +29,7 @@ func (svc *Service) whyNotCovered(k risk.Scope) string {
 // checkNames rejects a scope with an unknown strategy or instrument, which would match no orders.
 func (svc *Service) checkNames(k risk.Scope, entitled []risk.Entitlement) error {
 	if k.Strategy != risk.All && !runs(entitled, k.Account, k.Strategy) {
-		return fmt.Errorf("scope %s: risk.controls.entitlements allows no strategy or trader %q in this scope", k, k.Strategy)
+		return fmt.Errorf("scope %s: no strategy or trader %q may trade on the selected accounts; see the setting risk.controls.entitlements", k, k.Strategy)
 	}
 	if k.Instrument != risk.All && !svc.n.InstrumentOf(k.Instrument).Valid() {
 		return fmt.Errorf("scope %s: no instrument %q is configured", k, k.Instrument)

@@ -59,7 +59,7 @@ func (svc *Service) parseTrip(r control.TripRequest) (risk.Scope, risk.Mode, err
 		}
 	}
 	if mode == risk.Open {
-		return scope, mode, fmt.Errorf("mode is %s, want CLOSED, CANCEL_ONLY or REDUCE_ONLY", mode)
+		return scope, mode, fmt.Errorf("kill switch mode is %s, want CLOSED, CANCEL_ONLY or REDUCE_ONLY", mode)
 	}
 	return scope, mode, nil
 }

@@ -19,7 +19,7 @@ const (
 	diskTimeout = 5 * time.Second
 )
 
-var errDropped = errors.New("the write queue is full or closed")
+var errDropped = errors.New("the audit log's write queue is full or closed")
 
 // Log appends records in order, on its own goroutine. Records that cannot be written stay queued
 // and are retried. It is safe for concurrent use.
@@ -175,7 +175,7 @@ func (l *Log) sync(ctx context.Context) error {
 	case err := <-result:
 		return err
 	case <-ctx.Done():
-		return fmt.Errorf("wait for the disk: %w", ctx.Err())
+		return fmt.Errorf("wait for audit records to reach the disk: %w", ctx.Err())
 	}
 }
 

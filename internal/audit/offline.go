@@ -25,7 +25,7 @@ func Offline(ctx context.Context, dataDir, node string, r Record, do func() (bef
 	}
 	r.Outcome, r.Before, r.After = Applied, Value(before), Value(after)
 	if err := l.Commit(ctx, r); err != nil {
-		return fmt.Errorf("%s was applied, but its outcome was not recorded: %w", r.Action, err)
+		return fmt.Errorf("action %s was applied, but its outcome was not recorded in the audit log: %w", r.Action, err)
 	}
 	return nil
 }

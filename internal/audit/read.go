@@ -66,7 +66,7 @@ func readFile(name string) ([]byte, error) {
 	}
 	data, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
 	if len(data) > maxFileBytes {
-		err = fmt.Errorf("%s is larger than %d bytes; move it out of the directory", name, maxFileBytes)
+		err = fmt.Errorf("audit log file %s is larger than %d bytes; move it out of the directory", name, maxFileBytes)
 	}
 	return bytes.TrimPrefix(data, []byte("\ufeff")), errors.Join(err, f.Close())
 }

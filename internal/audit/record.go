@@ -116,9 +116,9 @@ func decode(line []byte) (r Record, err error) {
 	case err != nil:
 		return r, err
 	case r.Version != recordVersion:
-		return r, fmt.Errorf("version is %d, want %d", r.Version, recordVersion)
+		return r, fmt.Errorf("audit record format version is %d, want %d", r.Version, recordVersion)
 	case r.ID == "" || r.Action == "" || r.Outcome == "":
-		return r, errors.New("id, action or outcome is missing")
+		return r, errors.New("the audit record's id, action or outcome is missing")
 	}
 	return r, nil
 }

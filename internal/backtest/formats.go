@@ -54,5 +54,5 @@ func FormatOf(name string) (judge.Format, error) {
 		names = append(names, f.Name)
 	}
 	sort.Strings(names)
-	return judge.Format{}, fmt.Errorf("format is %q, want one of %s", name, strings.Join(names, ", "))
+	return judge.Format{}, fmt.Errorf("recording format is %q, want one of %s", name, strings.Join(names, ", "))
 }

@@ -79,7 +79,7 @@ type ReplaySummary struct {
 }
 
 // ErrNotOpen means that nothing was replayed because trading could not start because the risk gates did not open.
-var ErrNotOpen = errors.New("trading could not start because the risk gates did not open")
+var ErrNotOpen = errors.New("trading could not start because the risk engine is still blocking orders")
 
 // lead is the virtual time before the first packet in which the node starts, reconciles and opens.
 const lead = time.Minute
@@ -322,7 +322,7 @@ func (r *replayer) start(ctx context.Context) error {
 // play runs the recording from its first packet to its last.
 func (r *replayer) play(ctx context.Context) error {
 	if err := actors.Follow[turn](r.sys, recordedName).Tell(turn{}); err != nil {
-		return fmt.Errorf("start the recording: %w", err)
+		return fmt.Errorf("start replaying the market data recording: %w", err)
 	}
 	if err := r.sys.Drive(ctx, r.channel.finished.Load); err != nil {
 		return err

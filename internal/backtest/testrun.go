@@ -334,7 +334,7 @@ func (t *testRun) begin(ctx context.Context) error {
 		return err
 	}
 	if err := actors.Follow[turn](t.sys, recordedName).Tell(turn{}); err != nil {
-		return fmt.Errorf("start the script: %w", err)
+		return fmt.Errorf("start the test's scripted events: %w", err)
 	}
 	return nil
 }

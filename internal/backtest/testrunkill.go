@@ -99,7 +99,7 @@ func (t *testRun) killAndRestart(ctx context.Context) error {
 	t.disk.Crash(losses[t.cfg.Loss])
 	for _, a := range t.plan.Accounts {
 		if err := dead.port.Logout(sim.SessionID(a.Session), "killed"); err != nil {
-			return fmt.Errorf("disconnect the killed process: %w", err)
+			return fmt.Errorf("simulate a process kill: disconnect the node: %w", err)
 		}
 	}
 	if err := dead.sys.Advance(ctx, 0); err != nil {
@@ -109,7 +109,7 @@ func (t *testRun) killAndRestart(ctx context.Context) error {
 	at := dead.sys.Now().Add(downTime)
 	// A process killed during startup may have actors that cannot stop. They never run again.
 	if err := dead.sys.Stop(context.WithoutCancel(ctx)); err != nil && !errors.Is(err, actors.ErrUnstopped) {
-		return fmt.Errorf("stop the killed process: %w", err)
+		return fmt.Errorf("simulate a process kill: stop the node: %w", err)
 	}
 	t.script.interrupted()
 	if err := t.newProcess(at); err != nil {

@@ -62,7 +62,7 @@ func loadVerified(ctx context.Context, r *strategy.Recording) (*Recording, error
 }
 
 // errOneProcess exists because a restarted process cannot resume in the middle of a recording.
-var errOneProcess = errors.New("a test with a recording cannot simulate a process kill")
+var errOneProcess = errors.New("a test that replays recorded market data cannot simulate a process kill")
 
 // record loads the test's recording and, if the test has no contracts, derives them from it.
 func (t *testRun) record(ctx context.Context, tapes *RecordingCache) error {

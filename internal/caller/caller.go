@@ -33,10 +33,10 @@ type Config struct {
 func (c Config) Validate() error {
 	var errs []error
 	if c.Retry == nil || c.Breaker == nil || c.Budget == nil || c.Bulkhead == nil {
-		errs = append(errs, errors.New("retry, breaker, budget and bulkhead are all required"))
+		errs = append(errs, errors.New("a retry policy, circuit breaker, retry budget and bulkhead are all required"))
 	}
 	if c.Answer <= 0 {
-		errs = append(errs, fmt.Errorf("response timeout: answer = %v, want more than 0", c.Answer))
+		errs = append(errs, fmt.Errorf("the response timeout (Config.Answer) is %v, want more than 0", c.Answer))
 	}
 	errs = append(errs, c.Dependency.Validate(), c.Limit.Validate())
 	return errors.Join(errs...)

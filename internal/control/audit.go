@@ -38,7 +38,7 @@ var actionNames = map[string]string{
 
 // ErrOutcomeUnknown is joined to a Problem whose status does not show that the change may have been
 // applied.
-var ErrOutcomeUnknown = errors.New("outcome unknown")
+var ErrOutcomeUnknown = errors.New("outcome unknown: the change may or may not have been applied")
 
 // Audited is a response that reports the values which its request changed.
 type Audited interface {

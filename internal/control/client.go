@@ -29,7 +29,7 @@ type Client struct {
 
 // ErrUnreachable reports a failed connection, a timeout or an incomplete response. A requested
 // change may or may not have been applied.
-var ErrUnreachable = errors.New("unreachable")
+var ErrUnreachable = errors.New("the node is unreachable")
 
 // NewKey returns a random Idempotency-Key.
 func NewKey() string { return rand.Text() }
@@ -90,7 +90,7 @@ var traceparent = regexp.MustCompile(`^[0-9a-f-]{55}$`)
 func (c *Client) once(ctx context.Context, method, path, key string, body []byte) (int, []byte, error) {
 	r, err := http.NewRequestWithContext(ctx, method, c.base+path, bytes.NewReader(body))
 	if err != nil {
-		return 0, nil, fmt.Errorf("making the request: %w", err)
+		return 0, nil, fmt.Errorf("building the admin API request: %w", err)
 	}
 	if c.token != "" {
 		r.Header.Set("Authorization", "Bearer "+c.token)

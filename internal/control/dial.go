@@ -30,7 +30,7 @@ func DialTLS(addr, token string, files Files) (*Client, error) {
 	case scheme != "https" && files != Files{}:
 		return nil, fmt.Errorf("address is %q, want https://HOST:PORT when certificates are given", addr)
 	case scheme == "http" && token != "" && !isLoopbackHost(at):
-		return nil, fmt.Errorf("address is %q, want https://HOST:PORT: the token would be sent unencrypted", addr)
+		return nil, fmt.Errorf("address is %q, want https://HOST:PORT; otherwise the token would be sent unencrypted", addr)
 	}
 	c := &Client{base: strings.TrimSuffix(addr, "/"), token: token}
 	if scheme == "unix" {
@@ -66,7 +66,7 @@ func newTransport(scheme, at string, secret bool) *http.Transport {
 	if scheme == "http" && secret {
 		d.Control = func(_, addr string, _ syscall.RawConn) error {
 			if !isLoopbackHost(addr) {
-				return fmt.Errorf("%s resolves to %s, want a loopback address: the token would be sent unencrypted", at, addr)
+				return fmt.Errorf("%s resolves to %s, want a loopback address; otherwise the token would be sent unencrypted", at, addr)
 			}
 			return nil
 		}

@@ -47,7 +47,7 @@ func ControlChild(d AdminServer, node control.Node) supervision.Child {
 		}
 		for name, l := range map[string]net.Listener{"socket": socket, "admin": tcp} {
 			b.Run(func(ctx context.Context, _ actors.Outside) error { return server.Serve(ctx, l, requestGrace) })
-			b.Log().Info("listening", "event", "listening", "name", name, "addr", l.Addr().String())
+			b.Log().Info("the admin API is listening", "event", "listening", "name", name, "addr", l.Addr().String())
 			if d.Bound != nil {
 				d.Bound(name, l.Addr().String())
 			}

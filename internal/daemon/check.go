@@ -30,7 +30,7 @@ func Check(ctx context.Context, f *config.File, defs strategy.Defs, dir string) 
 		f.Reject("venues", checkVenueKind(f, nil))
 	}
 	if len(f.Node.Feeds) == 0 {
-		f.Reject("feeds", errors.New("feeds is empty, want one market data feed"))
+		f.Reject("feeds", errors.New("the list of feeds is empty, want one market data feed"))
 		return
 	}
 	section := ""

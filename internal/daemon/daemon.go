@@ -32,9 +32,9 @@ func checkVenueKind(f, exchange *config.File) error {
 		switch {
 		case v.Kind == kindFIX && exchange == nil, v.Kind == kindSim && exchange != nil:
 		case v.Kind == kindFIX:
-			return fmt.Errorf("%w: %s uses FIX, but a venue file was given; set kind %q or omit the venue file", nodeplan.ErrKind, v.Name, kindSim)
+			return fmt.Errorf("%w: %s uses FIX, but a venue file (simulated exchange config) was given; set kind %q or omit the file", nodeplan.ErrKind, v.Name, kindSim)
 		case v.Kind == kindSim:
-			return fmt.Errorf("%w: %s is an in-process exchange and needs a venue file; give one, or set kind %q", nodeplan.ErrKind, v.Name, kindFIX)
+			return fmt.Errorf("%w: %s is an in-process exchange and needs a venue file that configures it; give one, or set kind %q", nodeplan.ErrKind, v.Name, kindFIX)
 		default:
 			return fmt.Errorf("%w: kind of %s is %q, want %q or %q", nodeplan.ErrKind, v.Name, v.Kind, kindFIX, kindSim)
 		}
@@ -135,7 +135,7 @@ func (d *Daemon) open(ctx context.Context, seed uint64) error {
 	// Check before creating any file: a wiped directory must stay empty so that it can be
 	// initialized again.
 	if !cluster.HasIdentity(d.cfg.Dir) {
-		return fmt.Errorf("%w: %s has no identity file", cluster.ErrNotFounded, d.cfg.Dir)
+		return fmt.Errorf("%w: data directory %s has no identity file", cluster.ErrNotFounded, d.cfg.Dir)
 	}
 	if d.lock, err = datadir.Acquire(d.cfg.Dir, plan.Node, d.started); err != nil {
 		return err

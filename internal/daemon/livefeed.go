@@ -44,7 +44,7 @@ func feedSourceOf(f config.Feed) (s feedSource, err error) {
 	return s, err
 }
 
-var errSnapshotRate = errors.New("the order book snapshot request would exceed the rate limit snapshots.per_second")
+var errSnapshotRate = errors.New("the order book snapshot request would exceed the rate limit set by snapshots.per_second")
 
 // fetcher returns a rate-limited snapshot client, or nil if there is no server. The limit holds
 // across restarts of the channel, which retries a refused request with backoff.

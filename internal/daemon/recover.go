@@ -35,7 +35,7 @@ func RecoverCluster(
 		return a, err
 	}
 	if !cluster.HasIdentity(dir) {
-		return a, fmt.Errorf("%w: %s has no identity file", cluster.ErrNotFounded, dir)
+		return a, fmt.Errorf("%w: data directory %s has no identity file", cluster.ErrNotFounded, dir)
 	}
 	lock, err := datadir.Acquire(dir, raft.Node, now)
 	if err != nil {

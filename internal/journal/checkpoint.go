@@ -64,7 +64,7 @@ func PartOf(r Record) (Part, error) {
 	b := r.Body
 	if r.Kind != KindCheckpoint || r.Version != checkpointVersion || len(b) < partHead || b[0] != isPart && b[0] != isClose ||
 		b[0] == isClose && len(b) != closeSize {
-		return Part{}, fmt.Errorf("%w: LSN %d is not a checkpoint record in a supported format", ErrCorrupt, r.LSN)
+		return Part{}, fmt.Errorf("%w: record %d is not a checkpoint in a supported format", ErrCorrupt, r.LSN)
 	}
 	p := Part{Index: int(binary.LittleEndian.Uint32(b[4:])), Covers: LSN(binary.LittleEndian.Uint64(b[8:]))}
 	if b[0] == isPart {
@@ -145,7 +145,7 @@ func (l *Log) BeginCheckpoint(covers LSN) (*CheckpointWriter, error) {
 	defer l.mu.Unlock()
 	good := l.checkpoint()
 	if covers > l.Watermark() || covers <= good.Covers {
-		return nil, fmt.Errorf("%w: covers LSN %d, want above %d (previous checkpoint) and at most %d (last durable record)", ErrCheckpoint, covers, good.Covers, l.Watermark())
+		return nil, fmt.Errorf("%w: it ends at record %d, but must end after %d (previous checkpoint) and no later than %d (last record on disk)", ErrCheckpoint, covers, good.Covers, l.Watermark())
 	}
 	l.writer = &CheckpointWriter{l: l, c: Checkpoint{Covers: covers}}
 	return l.writer, nil
@@ -156,7 +156,7 @@ func (l *Log) BeginCheckpoint(covers LSN) (*CheckpointWriter, error) {
 // delaying other records, wait for the watermark after every few parts.
 func (w *CheckpointWriter) Part(b []byte) (LSN, error) {
 	if len(b) > MaxPart {
-		return 0, fmt.Errorf("%w: part of %d bytes, want at most %d", ErrTooLarge, len(b), MaxPart)
+		return 0, fmt.Errorf("%w: checkpoint part of %d bytes, want at most %d", ErrTooLarge, len(b), MaxPart)
 	}
 	lsn, err := w.append(Part{Index: w.c.Parts, Covers: w.c.Covers, Bytes: b})
 	if err != nil {
@@ -172,7 +172,7 @@ func (w *CheckpointWriter) Part(b []byte) (LSN, error) {
 // Close appends the closing record. The checkpoint must have at least one part.
 func (w *CheckpointWriter) Close() (LSN, error) {
 	if w.c.Parts == 0 {
-		return 0, fmt.Errorf("%w: no parts were written", ErrCheckpoint)
+		return 0, fmt.Errorf("%w: it was closed before any data was written", ErrCheckpoint)
 	}
 	return w.append(Part{Last: true, Index: w.c.Parts, Covers: w.c.Covers, first: w.c.First, sum: w.sum})
 }
@@ -182,7 +182,7 @@ func (w *CheckpointWriter) append(p Part) (LSN, error) {
 	w.l.mu.Lock()
 	if w.l.writer != w {
 		w.l.mu.Unlock()
-		return 0, fmt.Errorf("%w: already closed or superseded", ErrCheckpoint)
+		return 0, fmt.Errorf("%w: its writer is already closed, or a newer checkpoint has begun", ErrCheckpoint)
 	}
 	lsn, wake, err := w.l.queue(KindCheckpoint, checkpointVersion, w.buf)
 	if err == nil {

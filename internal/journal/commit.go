@@ -98,14 +98,14 @@ func (l *Log) write(b []byte) error {
 		}
 	}
 	if n, err := l.t.f.WriteAt(b, l.t.off); err != nil {
-		return fmt.Errorf("write LSN %d at offset %d: wrote %d of %d bytes: %w", l.t.next, l.t.off, n, len(b), err)
+		return fmt.Errorf("write journal record %d at offset %d: wrote %d of %d bytes: %w", l.t.next, l.t.off, n, len(b), err)
 	}
 	l.t.off += int64(len(b))
 	if l.o.NoSync {
 		return nil
 	}
 	if err := l.t.f.Sync(); err != nil {
-		return fmt.Errorf("sync up to offset %d: %w", l.t.off, err)
+		return fmt.Errorf("sync the journal segment up to offset %d: %w", l.t.off, err)
 	}
 	return nil
 }
@@ -119,7 +119,7 @@ func (l *Log) roll() error {
 	}
 	f, err := createSegment(l.fs, l.dir, h, l.o.Segment)
 	if err != nil {
-		return fmt.Errorf("create segment %d: %w", first, err)
+		return fmt.Errorf("create journal segment %d: %w", first, err)
 	}
 	if l.o.Files == 0 {
 		l.mu.Lock()

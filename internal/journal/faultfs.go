@@ -141,7 +141,7 @@ func (f *FaultFS) call(c Call) (Fault, error) {
 			fault.Err = syscall.EIO
 		}
 		f.halted = fault.Halt
-		return fault, fmt.Errorf("call %d: %w", fault.At, fault.Err)
+		return fault, fmt.Errorf("fault injected into file system call %d: %w", fault.At, fault.Err)
 	}
 	return Fault{}, nil
 }

@@ -35,8 +35,8 @@ var (
 	errFrameLength  = errors.New("invalid record length")
 	errFrameShort   = errors.New("record is truncated")
 	errFrameSum     = errors.New("checksum mismatch")
-	errFrameZeros   = errors.New("reserved bytes are not zero")
-	errFramePadding = errors.New("padding is not zero")
+	errFrameZeros   = errors.New("the record's reserved bytes are not zero")
+	errFramePadding = errors.New("the record's padding is not zero")
 )
 
 // frameSize returns the size of a frame with an n-byte body.

@@ -68,13 +68,13 @@ func (s State) String() string {
 var (
 	// ErrFull is returned by Append when Options.Queue records are already waiting. The record is
 	// not queued.
-	ErrFull = errors.New("journal: queue is full")
+	ErrFull = errors.New("journal: write queue is full")
 	// ErrDead is returned after a failed write or sync, and after Close.
 	ErrDead = errors.New("journal: no longer writable")
 	// ErrTooLarge is returned by Append for a body larger than MaxBody.
-	ErrTooLarge = errors.New("journal: body too large")
+	ErrTooLarge = errors.New("journal: record body too large")
 	// ErrCorrupt means that the log is damaged. A *CorruptError gives the location.
-	ErrCorrupt = errors.New("journal: corrupt")
+	ErrCorrupt = errors.New("journal: corrupt data")
 	// ErrLocked is returned by Open if another process has the journal open. A *LockedError
 	// identifies the process.
 	ErrLocked = errors.New("journal: locked")

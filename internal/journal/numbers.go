@@ -18,15 +18,15 @@ func (l *Log) SetAside(to uint64) error {
 	defer l.commit.Unlock()
 	switch {
 	case l.closed:
-		return fmt.Errorf("reserve sequence numbers up to %d: %w: closed", to, ErrDead)
+		return fmt.Errorf("reserve FIX sequence numbers up to %d: %w: it was closed", to, ErrDead)
 	case to <= l.numbers.Load():
 		return nil
 	case l.State() == Dead:
-		return fmt.Errorf("reserve sequence numbers up to %d: %w", to, l.Err())
+		return fmt.Errorf("reserve FIX sequence numbers up to %d: %w", to, l.Err())
 	}
 	l.mark.Reserved = to
 	if err := rewriteEpoch(l.fs, l.dir, l.mark); err != nil {
-		return l.die(fmt.Errorf("reserve sequence numbers up to %d: %w", to, err))
+		return l.die(fmt.Errorf("reserve FIX sequence numbers up to %d: %w", to, err))
 	}
 	l.numbers.Store(to)
 	return nil

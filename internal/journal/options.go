@@ -91,13 +91,13 @@ func (o Options) Validate() error {
 		wrong("the build identifier has %d bytes, want at most %d", len(o.Build), nameMax)
 	}
 	if o.Segment < SegmentMin || o.Segment > SegmentMax || o.Segment%frameStep != 0 {
-		wrong("segment = %d, want %d to %d and a multiple of %d", o.Segment, SegmentMin, SegmentMax, frameStep)
+		wrong("file size in bytes: segment = %d, want %d to %d and a multiple of %d", o.Segment, SegmentMin, SegmentMax, frameStep)
 	}
 	if o.Floor < 0 {
 		wrong("minimum free disk space: floor = %d, want at least 0", o.Floor)
 	}
 	if o.Queue < 1 {
-		wrong("queue = %d, want at least 1", o.Queue)
+		wrong("write queue capacity: queue = %d, want at least 1", o.Queue)
 	}
 	if o.BatchRecords < 1 {
 		wrong("batch records = %d, want at least 1", o.BatchRecords)

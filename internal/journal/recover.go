@@ -62,9 +62,9 @@ func (e *CorruptError) Unwrap() error { return e.Why }
 
 var (
 	errLaterValid    = errors.New("a damaged record is followed by valid ones")
-	errMissing       = errors.New("a segment is missing")
+	errMissing       = errors.New("a journal segment is missing")
 	errOutOfSequence = errors.New("record is out of sequence")
-	errNoState       = errors.New("no complete checkpoint covers the removed segments")
+	errNoState       = errors.New("old journal segments were removed, and no complete checkpoint holds their state")
 )
 
 // window is a read buffer over a file.
@@ -131,7 +131,7 @@ func walk(w *window, off int64, c chain, visit func(Record) bool) (chain, int64,
 			return c, off, err
 		}
 		if !c.accepts(r) {
-			return c, off, fmt.Errorf("%w: record %d was written in run (epoch) %d but follows a record of run %d", errOutOfSequence, r.LSN, r.Epoch, c.epoch)
+			return c, off, fmt.Errorf("%w: record %d was written by process run %d but follows a record from run %d", errOutOfSequence, r.LSN, r.Epoch, c.epoch)
 		}
 		c, off = chain{next: r.LSN + 1, epoch: r.Epoch}, off+int64(size)
 		if !visit(r) {

@@ -66,7 +66,7 @@ func decodeHeader(b []byte) (header, error) {
 		return header{}, fmt.Errorf("%w: bad magic number", errHeader)
 	}
 	if v := binary.LittleEndian.Uint32(b[8:]); v < headerFirst || v > headerVersion {
-		return header{}, fmt.Errorf("%w: version = %d, want %d to %d", errHeader, v, headerFirst, headerVersion)
+		return header{}, fmt.Errorf("%w: format version = %d, want %d to %d", errHeader, v, headerFirst, headerVersion)
 	}
 	if crc32.Checksum(b[16:headerSize], crcTable) != binary.LittleEndian.Uint32(b[12:]) {
 		return header{}, fmt.Errorf("%w: checksum mismatch", errHeader)

@@ -23,11 +23,11 @@ func (t *Trips) Tripped(l risk.Latch) {
 	log := t.Log.With("event", "trip", "scope", l.Scope.String(), "code", l.Mode.String(), "trip", l.ID,
 		"reason", l.Reason, "by", l.By)
 	if l.At < market.StampOf(t.Started) {
-		log.Info("earlier trip replayed", "replayed", true, "tripped_at", l.At.String())
+		log.Info("replayed a kill switch activation from before this process started", "replayed", true, "tripped_at", l.At.String())
 		return
 	}
 	t.current.Store(l.ID, nil)
-	log.Warn("tripped")
+	log.Warn("kill switch tripped")
 }
 
 // Cleared logs that a latch was reset.
@@ -35,6 +35,6 @@ func (t *Trips) Cleared(id string) {
 	if _, current := t.current.LoadAndDelete(id); current {
 		t.Log.Warn("kill switch cleared", "event", "reset", "trip", id)
 	} else {
-		t.Log.Info("earlier trip cleared", "event", "reset", "trip", id)
+		t.Log.Info("cleared a kill switch that was activated before this process started", "event", "reset", "trip", id)
 	}
 }

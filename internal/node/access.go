@@ -59,7 +59,7 @@ func (n *Node) Plan() *nodeplan.Plan { return n.plan }
 // RetryFeed asks the live feed to end its quarantine, without waiting for the result.
 func (n *Node) RetryFeed() error {
 	if n.env.RetryFeed == nil {
-		return errors.New("this node has no live feed")
+		return errors.New("this node has no live market data feed")
 	}
 	return n.env.RetryFeed()
 }

@@ -192,7 +192,7 @@ func (a *Account) opened(epoch uint64) {
 func (a *Account) positionsChecked(c orders.PositionCheck) {
 	log := a.n.log.With("event", "positions", "account", a.plan.Account, "code", string(c.State))
 	for _, p := range c.Mismatches {
-		log.Error("position differs from the venue's", "instrument", p.Instrument.String(), "own", p.Own.String(), "venue", p.Venue.String())
+		log.Error("this node's position differs from the venue's", "instrument", p.Instrument.String(), "own", p.Own.String(), "venue", p.Venue.String())
 	}
 	if len(c.Mismatches) == 0 {
 		log.Info("result of comparing positions with the venue", "why", c.Why)

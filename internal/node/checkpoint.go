@@ -54,7 +54,7 @@ func (a *checkpointer) run(ctx context.Context, out actors.Outside) error {
 				a.n.log.Error("journal checkpoint failed", "event", "checkpoint", "covers", covers, "err", err)
 			default:
 				c := a.log.Checkpoint()
-				a.n.log.Info("checkpoint", "event", "checkpoint", "covers", c.Covers, "parts", c.Parts, "bytes", c.Size, "took", out.Now().Sub(began))
+				a.n.log.Info("wrote a journal checkpoint", "event", "checkpoint", "covers", c.Covers, "parts", c.Parts, "bytes", c.Size, "took", out.Now().Sub(began))
 			}
 		}
 		a.retire(out, covers)
@@ -77,7 +77,7 @@ func (a *checkpointer) checkpoint(ctx context.Context, out actors.Outside, cover
 		}
 	}
 	if state.At() != covers {
-		return fmt.Errorf("reading the journal stopped at record %d, want record %d", state.At(), covers)
+		return fmt.Errorf("the journal was read up to record %d, but the checkpoint must end at record %d", state.At(), covers)
 	}
 	w, err := a.log.BeginCheckpoint(covers)
 	if err != nil {

@@ -59,7 +59,7 @@ func (n *Node) startRaft(m Membership, b *supervision.StartContext) error {
 	}
 	member, err := cluster.Open(cfg)
 	if err != nil {
-		err = fmt.Errorf("open the cluster: %w", err)
+		err = fmt.Errorf("start this node's Raft member: %w", err)
 		if p.link != nil {
 			err = errors.Join(err, p.link.Close())
 		}

@@ -27,12 +27,12 @@ func (c *committer) updateLowSpace() bool {
 	case is && !was:
 		c.n.log.Warn(lowSpaceWarning, "event", "disk", "code", "no_grants", "free_bytes", free)
 	case was && !is:
-		c.n.log.Info("free disk space has recovered; the node can again request a larger share of the risk limits", "event", "disk", "free_bytes", free)
+		c.n.log.Info("free disk space has recovered; the node can again request a larger share of the cluster's risk limits", "event", "disk", "free_bytes", free)
 	}
 	return is
 }
 
-const lowSpaceWarning = "free disk space is low (see watchdog.disk.no_grants and no_grants_bps); the node stops requesting a larger share of the risk limits"
+const lowSpaceWarning = "free disk space is low (see the settings watchdog.disk.no_grants and no_grants_bps); the node stops requesting a larger share of the cluster's risk limits"
 
 // transferOnLowSpace transfers leadership whenever this node leads with low disk space, until ctx
 // ends.

@@ -78,7 +78,7 @@ func (a *Account) events() orders.Events {
 			a.n.log.Warn("circuit breaker for venue status requests changed state", "event", "breaker", "account", a.plan.Account, "from", from.String(), "code", to.String())
 		},
 		Break: func(m risk.Mode, differ int) {
-			a.n.log.Warn("the result of comparing orders with the venue's drop copy changed", "event", "break", "account", a.plan.Account, "code", m.String(), "orders", differ)
+			a.n.log.Warn("drop copy reconciliation status changed", "event", "break", "account", a.plan.Account, "code", m.String(), "orders", differ)
 		},
 		LinkState: func(e orders.LinkEvent, why string) {
 			a.n.log.Info("venue session changed state", "event", "session", "account", a.plan.Account, "code", e.String(), "why", why)
@@ -147,7 +147,7 @@ func (n *Node) riskEvents() risk.Events {
 			n.log.Warn("trading is taking longer than expected to start or resume", "event", "gate", "scope", k.String(), "code", why, "since", since)
 		},
 		Refused: func(command, result string) {
-			n.log.Warn("the replicated risk state rejected a command", "event", "refused", "command", command, "code", result)
+			n.log.Warn("the Raft risk state machine rejected a command", "event", "refused", "command", command, "code", result)
 		},
 		Fatal: func(err error) {
 			n.log.Error("fatal error in the replicated risk state", "event", "divergence", "err", err)
@@ -161,7 +161,7 @@ func (n *Node) riskEvents() risk.Events {
 // modeChanged records a gate mode change, and cancels all orders of an account that became CLOSED.
 func (n *Node) modeChanged(k risk.Scope, from, to risk.Mode, why risk.Code) {
 	if from != to {
-		n.log.Info("gate mode changed", "event", "gate", "scope", k.String(), "from", from.String(), "to", to.String(), "code", why)
+		n.log.Info("the trading mode allowed by the risk engine changed", "event", "gate", "scope", k.String(), "from", from.String(), "to", to.String(), "code", why)
 	}
 	n.keepMode(k, from, to, why)
 	if f := n.hooks.Mode; f != nil {

@@ -92,7 +92,7 @@ func every(d time.Duration, do func()) func(context.Context, actors.Outside) err
 
 func (n *Node) spaceChanged(low bool, free int64) {
 	if low {
-		n.log.Error("free disk space is below the minimum (journal.floor or watchdog.disk.shut); new orders are blocked", "event", "disk", "code", risk.CodeDiskFull, "free_bytes", free)
+		n.log.Error("free disk space is below the minimum set by journal.floor or watchdog.disk.shut; new orders are blocked", "event", "disk", "code", risk.CodeDiskFull, "free_bytes", free)
 		return
 	}
 	n.log.Warn("journal disk has enough free space again", "event", "disk", "free_bytes", free)

@@ -104,7 +104,7 @@ func wantFiveRetries(m *mockFeed) {
 	}
 }
 
-const snapshotRefused = "would exceed the rate limit snapshots.per_second"
+const snapshotRefused = "would exceed the rate limit set by snapshots.per_second"
 
 // snapshotRounds forces up to n snapshots in a row, and reports whether the rate limit refused one.
 func snapshotRounds(m *mockFeed, n int) (refused bool) {

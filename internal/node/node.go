@@ -150,7 +150,7 @@ type bootFailure struct{ err error }
 func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	catalogue, err := market.NewCatalogue(p.Contracts)
 	if err != nil {
-		return nil, fmt.Errorf("instruments: %w", err)
+		return nil, fmt.Errorf("load the configured instruments: %w", err)
 	}
 	n := &Node{
 		plan: p, env: w, hooks: h, sys: w.System, log: w.Log, Board: &feeds.Board{}, catalogue: catalogue,
@@ -169,7 +169,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 		Events: n.traceFailovers(n.Monitor.RiskEvents(n.riskEvents())), Now: n.Now,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("risk: %w", err)
+		return nil, fmt.Errorf("create the risk engine: %w", err)
 	}
 	for i := range p.Strategies {
 		s := &p.Strategies[i]

@@ -128,7 +128,7 @@ func (n *Node) Quarantined(strategy string) (out []QuarantinedEvent) {
 func (n *Node) ReleaseEvent(id uint64, attrs ...any) bool {
 	for name, u := range n.backlogs {
 		if x, found := u.release(id); found {
-			n.log.With("event", "release", "strategy", name).Warn("redelivering quarantined event", attrs...)
+			n.log.With("event", "release", "strategy", name).Warn("redelivering a quarantined order event to the strategy", attrs...)
 			n.redeliver(name, x.Untold)
 			return true
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-var errNoLog = errors.New("the replicated log is not open")
+var errNoLog = errors.New("the Raft log is not open")
 
 // riskChild supervises the lease holder, which renews this node's trading lease and, on the leader,
 // opens each term. Gates are not actors: each order manager calls its own directly.

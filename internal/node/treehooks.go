@@ -92,7 +92,7 @@ func (n *Node) treeEvents() supervision.Events {
 			if f := n.hooks.Line; f != nil {
 				f(d.String())
 			}
-			n.log.Debug("tree", "event", "tree", "line", d.String())
+			n.log.Debug("supervisor made a decision", "event", "tree", "line", d.String())
 			n.strategyGone(d)
 		},
 		Ended: func(e supervision.End) {
@@ -117,7 +117,7 @@ func (n *Node) treeEvents() supervision.Events {
 			n.log.Error("actor did not stop in time and was abandoned", "event", "abandon", "actor", path, "epoch", epoch, "code", cause)
 		},
 		Phase: func(name string, ok bool, why supervision.Reason, took time.Duration) {
-			n.log.Info("phase", "event", "phase", "phase", name, "ok", ok, "code", why, "took", took)
+			n.log.Info("shutdown phase ended", "event", "phase", "phase", name, "ok", ok, "code", why, "took", took)
 		},
 		JournalDropped: func(decisions int) {
 			n.log.Warn("supervision log dropped records", "event", "tree_journal", "dropped", decisions)

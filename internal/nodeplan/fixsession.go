@@ -51,13 +51,13 @@ func sessionTLS(t config.SessionTLS, folder string) (*tls.Config, error) {
 			return nil, err
 		}
 		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("ca %s holds no PEM certificate", files.CA)
+			return nil, fmt.Errorf("CA file %s holds no PEM certificate", files.CA)
 		}
 	}
 	if files.Cert != "" {
 		pair, err := tls.LoadX509KeyPair(files.Cert, files.Key)
 		if err != nil {
-			return nil, fmt.Errorf("load %s and %s: %w", files.Cert, files.Key, err)
+			return nil, fmt.Errorf("load TLS certificate %s and key %s: %w", files.Cert, files.Key, err)
 		}
 		c.Certificates = []tls.Certificate{pair}
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // ErrForeign means that the input is not a decision log or has an unsupported version.
-var ErrForeign = errors.New("not a supported decision log")
+var ErrForeign = errors.New("not a supported risk decision log")
 
 // Replay summarizes the replay of a decision log.
 type Replay struct {
@@ -43,11 +43,11 @@ func Judge(records iter.Seq2[journal.Record, error], see func(*Refusal, *Mode)) 
 			continue
 		case x.Kind == journal.KindEpoch:
 			if of, err := journal.DecodeEpochBody(x.Body); err == nil && of.Group != group {
-				return r, fmt.Errorf("%w: journal group is %q, want %q", ErrForeign, of.Group, group)
+				return r, fmt.Errorf("%w: the log type in the file header is %q, want %q", ErrForeign, of.Group, group)
 			}
 			continue
 		case x.Version < 1 || x.Version > recordVersion:
-			return r, fmt.Errorf("record %d: %w: version = %d, want 1 to %d", x.LSN, ErrForeign, x.Version, recordVersion)
+			return r, fmt.Errorf("record %d: %w: record format version = %d, want 1 to %d", x.LSN, ErrForeign, x.Version, recordVersion)
 		}
 		if err := r.take(x, see); err != nil {
 			return r, fmt.Errorf("record %d: %w", x.LSN, err)
@@ -92,7 +92,7 @@ func (r *Replay) take(x journal.Record, see func(*Refusal, *Mode)) error {
 func (r *Replay) judge(record uint64, no *Refusal) error {
 	var c risk.Case
 	if err := json.Unmarshal(no.Case, &c); err != nil {
-		return fmt.Errorf("decode check inputs: %w", err)
+		return fmt.Errorf("decode the logged inputs of a pre-trade risk check: %w", err)
 	}
 	r.Judged++
 	got, altered := plain.Judge(c), hash(no.Case) != no.Input

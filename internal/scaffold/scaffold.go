@@ -36,7 +36,7 @@ var names = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,39}$`)
 // letter.
 func CheckName(name string) error {
 	if !names.MatchString(name) {
-		return fmt.Errorf("NAME is %q, want 1 to 40 lower-case letters, digits, '-' and '_', starting with a letter", name)
+		return fmt.Errorf("the strategy NAME is %q, want 1 to 40 lower-case letters, digits, '-' and '_', starting with a letter", name)
 	}
 	return nil
 }

@@ -123,7 +123,7 @@ func TestAuditLogAndJSONLog(t *testing.T) {
 	p.until(t, `"new term"`)
 	check(p.Process.Kill())
 	p.end(t)
-	if strings.Contains(p.seen.String(), `"msg":"tripped"`) {
+	if strings.Contains(p.seen.String(), `"msg":"kill switch tripped"`) {
 		t.Errorf("an earlier trip was logged as new:\n%s", p.seen.String())
 	}
 

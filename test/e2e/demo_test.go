@@ -292,7 +292,7 @@ func TestSIGUSR1TripsAndTheProcessStaysUp(t *testing.T) {
 	if err := p.Process.Signal(syscall.SIGUSR1); err != nil {
 		t.Fatal(err)
 	}
-	p.until(t, "msg=tripped")
+	p.until(t, `msg="kill switch tripped"`)
 	addr := "unix:" + filepath.Join(dir, "admin.sock")
 	r := run("gate", "--addr", addr, "--output", "json")
 	if v := object(t, r.stdout, "failshut.gate/1"); r.code != 6 || v["mode"] != "CLOSED" || len(v["latches"].([]any)) != 1 {

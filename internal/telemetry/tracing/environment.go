@@ -102,7 +102,7 @@ func tracesURL(name, address string) (*url.URL, error) {
 	}
 	u, err := url.Parse(address)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.RawQuery != "" {
-		return nil, fmt.Errorf("%s is not an HTTP URL without user and query, such as http://collector:4318", name)
+		return nil, fmt.Errorf("%s is not an HTTP URL such as http://collector:4318; credentials and query strings are not allowed", name)
 	}
 	u.Path = cmp.Or(u.Path, "/")
 	if name == "OTEL_EXPORTER_OTLP_ENDPOINT" || name == endpointKey && !strings.HasSuffix(u.Path, "/v1/traces") {
