@@ -36,7 +36,7 @@ build: ## Build bin/failshut
 
 .PHONY: demo
 demo: ARGS = --for 10s
-demo: build ## Trade on a simulated exchange for 10 seconds (ARGS= runs until Ctrl-C)
+demo: build ## Trade on a simulated exchange for 10 seconds ('make demo ARGS=' runs until Ctrl-C)
 	$(BIN) demo $(ARGS)
 
 .PHONY: test
@@ -53,7 +53,7 @@ race: ## Run the short tests of concurrent packages under the race detector
 	$(RACE) $$($(GO) list ./... | grep -vE '/(internal/testing/simtest|feeds/itch|feeds/judge)$$')
 
 .PHONY: race-smoke
-race-smoke: ## Run the core packages and a few node tests under the race detector
+race-smoke: ## Run the core packages' tests and a few whole-node tests under the race detector
 	$(RACE) ./mailbox ./resilience ./internal/audit ./actors ./supervision ./cluster/... ./feeds ./orders/fix ./internal/control
 	$(RACE) ./internal/node -run '^($(RACE_NODE_TESTS))'
 
@@ -64,7 +64,7 @@ lint: ## Run golangci-lint, including on the benchmark modules
 	cd bench/breakers && $(GO) tool -modfile=../../tools/go.mod golangci-lint run ./...
 
 .PHONY: apicheck
-apicheck: ## Check that the public Go API is compatible with the release
+apicheck: ## Check that the public Go API is compatible with the last release (RELEASE=commit)
 	GO=$(GO) tools/apicheck $(RELEASE)
 
 .PHONY: soak
@@ -112,7 +112,7 @@ kills: ## Kill node and exchange processes, then check for lost or duplicate ord
 	$(GO) test -count=1 -timeout 3600s -v ./test/e2e -run 'TestANodeThatIsKilled|TestAnExchangeThatIsKilled' -args -kill-seed $(or $(SEED),0) -kills $(or $(KILLS),50)
 
 .PHONY: drills
-drills: build ## Run the built-in drills and one that must fail; writes bin/drills (ONLY=ack-lost)
+drills: build ## Run the built-in fault injection scenarios, and check that a failing one is detected; results go to bin/drills (ONLY=ack-lost)
 	test/drills/run $(BIN) bin/drills $(ONLY)
 
 .PHONY: chaos
@@ -133,12 +133,12 @@ interop: ## Test FIX against QuickFIX C++, downloaded from Debian (SOAK=10m)
 	$(GO) test -count=1 -timeout 3600s -v ./orders/fix -run TestInterop -args -soak $(or $(SOAK),10m)
 
 .PHONY: monitoring-test
-monitoring-test: build ## Test deploy/ with Debian's Prometheus and Alertmanager; installs two templates in /usr/share if missing
+monitoring-test: build ## Test the monitoring config in deploy/ with real Prometheus and Alertmanager; may copy Alertmanager's templates to /usr/share
 	test/monitoring/fetch bin/monitoring
 	FAILSHUT_MONITORING=$(abspath bin/monitoring) $(TEST) -timeout 900s -v ./test/monitoring
 
 .PHONY: otlp-test
-otlp-test: build ## Send a demo's traces to the OpenTelemetry Collector's OTLP receiver
+otlp-test: build ## Check that the OpenTelemetry Collector's OTLP receiver accepts the traces of a demo run
 	cd test/otlp && $(GO) test -count=1 -v ./...
 
 .PHONY: bench
@@ -157,11 +157,11 @@ web/node_modules/.package-lock.json: web/package.json web/package-lock.json
 	cd web && npm ci
 
 .PHONY: web
-web: web/node_modules/.package-lock.json ## Rebuild the chart bundle in internal/report/assets; needs Node.js
+web: web/node_modules/.package-lock.json ## Rebuild the JavaScript for HTML report charts in internal/report/assets; needs Node.js
 	cd web && npm run -s build
 
 .PHONY: web-check
-web-check: web/node_modules/.package-lock.json ## Type-check and lint web/, and check that the bundle is current
+web-check: web/node_modules/.package-lock.json ## Type-check and lint web/, and check that the committed JavaScript bundle matches it
 	cd web && npm run -s check
 
 .PHONY: charts
@@ -170,7 +170,7 @@ charts: ## Regenerate the READMEs and charts of the thundering herd and retry st
 	$(GO) run ./examples/retrystorm --check --svg examples/retrystorm/retrystorm.svg --output page >examples/retrystorm/README.md
 
 .PHONY: bench-peers
-bench-peers: ## Compare with Go channels and other actor libraries (PEERS="-runs 5 -duration 10s")
+bench-peers: ## Benchmark the actor runtime against Go channels and other actor libraries (PEERS="-runs 5 -duration 10s")
 	cd bench/peers && $(GO) vet ./... && $(GO) test ./... && $(GO) build -o ../../bin/peers/ ./cmd/...
 	bin/peers/table -programs bin/peers $(PEERS)
 

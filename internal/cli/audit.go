@@ -38,12 +38,12 @@ func (c *cli) auditCommand() *cobra.Command {
 	}
 	f.register(cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&data, "data", "", "read this data directory instead of contacting a node")
-	flags.StringVar(&action, "action", "", "show only this action, such as trip, reset or limits.set")
-	flags.StringVar(&who, "who", "", "show only this token name, person or uid:N")
-	flags.StringVar(&since, "since", "", "start of the period: a duration such as 24h, a UTC date or an RFC 3339 time")
-	flags.StringVar(&after, "after", "", "continue with the value of next from the previous page")
-	flags.IntVar(&limit, "limit", 50, "maximum number of actions, 1 to 1000")
+	flags.StringVar(&data, "data", "", "read the audit log from this data directory instead of contacting a node")
+	flags.StringVar(&action, "action", "", "show only this kind of action, such as trip (kill switch), reset or limits.set")
+	flags.StringVar(&who, "who", "", "show only actions by this operator: a person, an API token's name or a Unix user (uid:N)")
+	flags.StringVar(&since, "since", "", "show only actions since this time: an age such as 24h, a UTC date or an RFC 3339 time")
+	flags.StringVar(&after, "after", "", "pagination cursor: the \"next\" field of the previous page")
+	flags.IntVar(&limit, "limit", 50, "maximum number of actions to show, 1 to 1000")
 	return cmd
 }
 

@@ -70,5 +70,5 @@ func runBench[C interface{ Validate() error }, V any](
 }
 
 func thresholdVar(flags *pflag.FlagSet, p *[]string, example string) {
-	flags.StringArrayVar(p, "threshold", nil, "exit with status 8 unless this bound holds, such as '"+example+"' (repeatable)")
+	flags.StringArrayVar(p, "threshold", nil, "exit with status 8 unless the results meet this condition, such as '"+example+"' (repeatable)")
 }

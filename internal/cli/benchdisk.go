@@ -13,7 +13,7 @@ func (c *cli) benchJournalCommand() *cobra.Command {
 	f := bench.JournalConfig{Dir: os.TempDir(), Producers: 64, Bytes: 256, Duration: 2 * time.Second, Runs: 5}
 	cmd := &cobra.Command{
 		Use:     "journal",
-		Short:   "Measure journal write throughput and latency",
+		Short:   "Measure the throughput and latency of the journal (write-ahead log)",
 		Example: "  failshut bench journal --dir . --duration 5s --threshold 'achieved>=30000'",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -45,8 +45,8 @@ func (c *cli) benchRaftCommand() *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.Dir, "dir", f.Dir, "directory on the disk to measure")
-	flags.IntVar(&f.Callers, "callers", f.Callers, "number of concurrent proposers, 2 to 1024")
-	durationVar(flags, &f.Duration, "duration", f.Duration, time.Millisecond, time.Hour, "length of each commit measurement")
+	flags.IntVar(&f.Callers, "callers", f.Callers, "number of goroutines that submit Raft log entries, 2 to 1024")
+	durationVar(flags, &f.Duration, "duration", f.Duration, time.Millisecond, time.Hour, "how long to run each measurement of commit latency")
 	flags.IntVar(&f.Failovers, "failovers", f.Failovers, "number of times to disconnect the leader, at least 4")
 	thresholdVar(flags, &f.Thresholds, "failover_p99<=900000000")
 	return cmd

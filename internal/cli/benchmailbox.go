@@ -23,20 +23,20 @@ func (c *cli) benchMailboxCommand() *cobra.Command {
 	f := mailboxFlags{MailboxConfig: bench.MailboxConfig{Mode: "throughput", Duration: 30 * time.Second, Warmup: 5 * time.Second, Runs: 5}}
 	cmd := &cobra.Command{
 		Use:     "mailbox [--mode M]",
-		Short:   "Compare mailbox throughput and latency with Go channels",
+		Short:   "Compare actor mailbox throughput and latency with Go channels",
 		Example: "  failshut bench mailbox --mode pingpong --duration 5s --runs 3 --threshold 'vs_channel<=1.5'",
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.benchMailbox(cmd.Context(), f) },
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.Mode, "mode", f.Mode, "workload: "+bench.MailboxModes())
-	flags.Float64Var(&f.Rate, "rate", 0, "messages per second for --mode steady (default: 10%, 50% and 80% of capacity)")
+	flags.Float64Var(&f.Rate, "rate", 0, "messages per second for --mode steady (default: 10%, 50% and 80% of the maximum rate)")
 	durationVar(flags, &f.Duration, "duration", f.Duration, time.Millisecond, time.Hour, "length of each run")
 	durationVar(flags, &f.Warmup, "warmup", f.Warmup, 0, time.Hour, "warm-up time before each run")
 	flags.IntVar(&f.Runs, "runs", f.Runs, "number of runs; the median is shown")
-	flags.Uint64Var(&f.Seed, "seed", 0, "random seed for the order of runs and the send schedules")
+	flags.Uint64Var(&f.Seed, "seed", 0, "random seed for the order of runs and the times at which messages are sent")
 	thresholdVar(flags, &f.Thresholds, "p99<=2us")
-	flags.StringVar(&f.compare, "compare", "", "compare with the JSON output of an earlier run in this file")
+	flags.StringVar(&f.compare, "compare", "", "file with the JSON output of an earlier run, to compare the results with")
 	flags.StringVar(&f.hgrm, "hgrm", "", "write latency distributions to this file in HdrHistogram format")
 	flags.StringVar(&f.html, "html", "", "write a self-contained HTML report to this file")
 	return cmd

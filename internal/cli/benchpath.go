@@ -27,7 +27,7 @@ var replayOnlyFlags = []string{"format", "snapshot", "strategy", "seed", "loops"
 
 func (f *orderPathFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.Mode, "mode", "journal", "durability mode: journal (sync each order to disk before sending) or horizon (send first)")
+	flags.StringVar(&f.Mode, "mode", "journal", "durability mode: journal (sync each order to disk before sending) or horizon (send without waiting for the disk)")
 	flags.BoolVar(&f.cancel, "cancel", false, "measure the time to cancel all orders, with and without failures")
 	flags.BoolVar(&f.restart, "restart", false, "measure the time an account takes to resume trading after a restart")
 	flags.StringVar(&f.Dir, "dir", os.TempDir(), "directory on the disk to measure")
@@ -84,7 +84,7 @@ func (c *cli) benchPathCommand() *cobra.Command {
 	var d orderPathFlags
 	cmd := &cobra.Command{
 		Use:     "path [--mode journal|horizon | --cancel | --restart | --replay FILE --format F]",
-		Short:   "Measure order latency through a node, or replay throughput",
+		Short:   "Measure a node's order latency, or how fast it replays recorded market data",
 		Example: "  failshut bench path --replay day.pcap.gz --format iex-deep10 --loops 20 --threshold 'messages_per_s>=1000000'",
 		RunE: func(cmd *cobra.Command, more []string) error {
 			forbidden := orderPathOnlyFlags
@@ -111,11 +111,11 @@ func (c *cli) benchPathCommand() *cobra.Command {
 	}
 	f.register(cmd)
 	d.register(cmd)
-	cmd.Flags().StringVar(&f.replay, "replay", "", "measure the replay of this recording; give further files as arguments")
+	cmd.Flags().StringVar(&f.replay, "replay", "", "market data recording to replay as the benchmark; give further files as arguments")
 	cmd.Flags().StringVar(&f.strategy, "strategy", "cross", "name of the strategy to run with --replay")
-	cmd.Flags().Uint64Var(&f.seed, "seed", 0, "random seed for actor scheduling; 0 uses arrival order")
+	cmd.Flags().Uint64Var(&f.seed, "seed", 0, "random seed for the order in which actors run; 0 runs them as their messages arrive")
 	cmd.Flags().IntVar(&f.loops, "loops", 20, "number of times to replay the recording")
-	cmd.Flags().BoolVar(&f.telemetry, "telemetry", false, "also measure the cost of metrics and tracing with --replay")
+	cmd.Flags().BoolVar(&f.telemetry, "telemetry", false, "also measure how much metrics and tracing slow the replay (requires --replay)")
 	thresholdVar(cmd.Flags(), &f.thresholds, "messages_per_s>=1000000")
 	return cmd
 }

@@ -32,7 +32,7 @@ const defaultAddr = "unix:./data/n1/admin.sock"
 
 func (f *clientFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.addr, "addr", "", "node address: unix:PATH or http[s]://HOST:PORT (default: $FAILSHUT_ADDR or "+defaultAddr+")")
-	cmd.Flags().StringVar(&f.files.CA, "ca", "", "PEM file of the CAs that verify the node (default: system CAs)")
+	cmd.Flags().StringVar(&f.files.CA, "ca", "", "PEM file of CA certificates for verifying the node's TLS certificate (default: system CAs)")
 	cmd.Flags().StringVar(&f.files.Cert, "cert", "", "client certificate file for mutual TLS")
 	cmd.Flags().StringVar(&f.files.Key, "key", "", "private key file for --cert")
 	cmd.Flags().StringVar(&f.tokenFile, "token-file", "", "file that contains the API token (default: the token in $FAILSHUT_TOKEN)")
@@ -126,7 +126,7 @@ func (c *cli) show(status int, body []byte, want response) error {
 	case http.StatusMultiStatus:
 		return exitAfterOutput(ExitPartial, "the result is incomplete or not yet confirmed; see the output for details")
 	case http.StatusServiceUnavailable:
-		return exitAfterOutput(ExitPrecondition, "the gate is not open")
+		return exitAfterOutput(ExitPrecondition, "the gate is not open: risk controls are restricting or blocking new orders")
 	}
 	return withExit(ExitUnreachable, fmt.Errorf("the node responded with unexpected HTTP status %d", status))
 }

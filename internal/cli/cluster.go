@@ -66,7 +66,7 @@ func (c *cli) clusterAddCommand() *cobra.Command {
 	}
 	f.register(cmd)
 	cmd.Flags().BoolVar(&voter, "voter", false, "make the node a voter once it has caught up")
-	cmd.Flags().StringVar(&f.expect, "expect", "", "apply only if the membership version (config index in 'cluster peers') has this value; send to the leader")
+	cmd.Flags().StringVar(&f.expect, "expect", "", "fail if the member list has changed since 'failshut cluster peers' showed this config index (--addr must be the leader)")
 	return cmd
 }
 
@@ -87,7 +87,7 @@ func (c *cli) clusterRemoveCommand() *cobra.Command {
 		},
 	}
 	f.register(cmd)
-	cmd.Flags().StringVar(&f.expect, "expect", "", "apply only if the membership version (config index in 'cluster peers') has this value; send to the leader")
+	cmd.Flags().StringVar(&f.expect, "expect", "", "fail if the member list has changed since 'failshut cluster peers' showed this config index (--addr must be the leader)")
 	return cmd
 }
 

@@ -32,7 +32,7 @@ func (c *cli) clusterRecoverCommand() *cobra.Command {
 	cmd.Flags().StringVar(&f.file, "config", "", "node config file (required)")
 	cmd.Flags().StringVar(&f.data, "data", "", "data directory (default: node.data in the config file)")
 	cmd.Flags().StringVar(&f.peers, "peers", "", "YAML file that lists the surviving members (required)")
-	cmd.Flags().StringVar(&f.confirm, "confirm", "", "cluster name, to skip the confirmation prompt")
+	cmd.Flags().StringVar(&f.confirm, "confirm", "", "name of the cluster; giving it here skips the confirmation prompt")
 	cmd.Flags().StringVar(&f.reason, "reason", "", "reason for the recovery, for the audit log")
 	cmd.Flags().StringVar(&f.by, "by", "", "operator name for the audit log; not authenticated")
 	return cmd

@@ -27,7 +27,7 @@ type drillFlags struct {
 func (c *cli) drillCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "drill", Short: "Test your strategies under faults on a simulated exchange", RunE: help}
 	cmd.AddCommand(c.drillRunCommand(), &cobra.Command{
-		Use: "list", Short: "List the built-in drills", Example: "  failshut drill list", Args: cobra.NoArgs,
+		Use: "list", Short: "List the built-in drills (fault injection scenarios)", Example: "  failshut drill list", Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			all, err := drill.List()
 			if err != nil {
@@ -39,7 +39,7 @@ func (c *cli) drillCommand() *cobra.Command {
 			}{"failshut.drill.list/1", all})
 		},
 	}, &cobra.Command{
-		Use: "show NAME", Short: "Print the file of a built-in drill", Args: cobra.ExactArgs(1),
+		Use: "show NAME", Short: "Print a built-in fault injection scenario as YAML", Args: cobra.ExactArgs(1),
 		Example: "  failshut drill show venue-outage > mine.yaml",
 		RunE: func(_ *cobra.Command, args []string) error {
 			text, ok := drill.Builtin(args[0])
@@ -50,7 +50,7 @@ func (c *cli) drillCommand() *cobra.Command {
 			return err
 		},
 	}, &cobra.Command{
-		Use: "node", Short: "Run one node of a drill", Hidden: true, Args: cobra.NoArgs,
+		Use: "node", Short: "Run one node of a fault injection scenario", Hidden: true, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return drill.ServeNode(cmd.Context(), os.Stdin, c.logAs(config.Log{Level: "info"}), c.defs)
 		},
@@ -62,7 +62,7 @@ func (c *cli) drillRunCommand() *cobra.Command {
 	var f drillFlags
 	cmd := &cobra.Command{
 		Use:     "run NAME|FILE",
-		Short:   "Run a drill and check its expectations",
+		Short:   "Run a fault injection scenario and check the outcome",
 		Example: "  failshut drill run venue-outage --report outage.html",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -71,12 +71,12 @@ func (c *cli) drillRunCommand() *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.source.Strategy, "strategy", "", "run only this strategy (default: those in the drill file, or else all)")
+	flags.StringVar(&f.source.Strategy, "strategy", "", "run only this strategy (default: the strategies that the drill file lists, or all if it lists none)")
 	flags.StringVar(&f.source.Params, "params", "", "parameters of --strategy as YAML, such as '{fast: 5, slow: 20}'")
 	flags.StringVar(&f.report, "report", "", "write an HTML report to this file")
 	flags.StringVar(&f.postmortem, "postmortem", "", "write a postmortem draft in Markdown to this file")
 	flags.StringVar(&f.targets, "targets", "", "write the nodes' addresses to this file for Prometheus file_sd_configs")
-	flags.BoolVar(&f.keep, "keep", false, "keep the temporary directory with the logs, journals and ledger")
+	flags.BoolVar(&f.keep, "keep", false, "keep the temporary directory with the nodes' logs and data and the exchange's trade records")
 	return cmd
 }
 
@@ -130,7 +130,7 @@ func (c *cli) runDrill(ctx context.Context, f drillFlags) error {
 	}
 	program, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("locate this program: %w", err)
+		return fmt.Errorf("find the path of the running executable: %w", err)
 	}
 	dir, err := os.MkdirTemp("", "failshut-drill-")
 	if err != nil {

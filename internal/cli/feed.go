@@ -30,7 +30,7 @@ type recordingFlags struct {
 
 func (f *recordingFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.format, "format", "", "recording format: itch50, moldudp64-itch50, iex-deep10, iex-tops16 or binance-spot")
-	cmd.Flags().StringArrayVar(&f.snapshots, "snapshot", nil, "file of order book snapshots to merge in by time (repeatable)")
+	cmd.Flags().StringArrayVar(&f.snapshots, "snapshot", nil, "file of order book snapshots to merge with the recording in time order (repeatable)")
 	cmd.Flags().StringSliceVar(&f.groups, "group", nil, "read only datagrams sent to this IP address (repeatable)")
 	cmd.Flags().StringSliceVar(&f.ports, "port", nil, "read only datagrams sent to this UDP port (repeatable)")
 }
@@ -42,7 +42,7 @@ func (f *recordingFlags) recordingFormat() (judge.Format, error) {
 		return format, err
 	}
 	if format.Family != capture.Datagrams && len(f.groups)+len(f.ports) > 0 {
-		return format, fmt.Errorf("--group and --port filter packet captures, and format %s is not one", format.Name)
+		return format, fmt.Errorf("--group and --port filter packet captures, and format %s is not a packet capture", format.Name)
 	}
 	for _, text := range f.groups {
 		group, err := netip.ParseAddr(text)
@@ -62,7 +62,7 @@ func (f *recordingFlags) recordingFormat() (judge.Format, error) {
 }
 
 func (c *cli) feedCommand() *cobra.Command {
-	parent := &cobra.Command{Use: "feed", Short: "Inspect market data recordings, inject network faults and retry a live feed", Args: cobra.NoArgs, RunE: help}
+	parent := &cobra.Command{Use: "feed", Short: "Inspect market data recordings, inject network faults or resume a suspended feed", Args: cobra.NoArgs, RunE: help}
 	parent.AddCommand(c.feedVerifyCommand(), c.feedBookCommand(), c.feedProxyCommand(), c.feedRetryCommand())
 	return parent
 }
@@ -71,7 +71,7 @@ func (c *cli) feedRetryCommand() *cobra.Command {
 	var f mutationFlags
 	cmd := &cobra.Command{
 		Use:     "retry --reason TEXT",
-		Short:   "Resume a node's quarantined market data feed",
+		Short:   "Resume a market data feed that a node stopped using because of bad data",
 		Example: "  failshut feed retry --reason 'switch replaced'",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -16,7 +16,7 @@ func (c *cli) gateCommand() *cobra.Command {
 	var scope string
 	cmd := &cobra.Command{
 		Use:     "gate [--scope S]",
-		Short:   "Show whether the risk gate allows new orders, and if not, why",
+		Short:   "Show whether a node may send new orders, and if not, why",
 		Example: "  failshut gate --addr unix:./data/n1/admin.sock\n  failshut gate --scope 'A1/*/*'",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -28,7 +28,7 @@ func (c *cli) gateCommand() *cobra.Command {
 		},
 	}
 	f.register(cmd)
-	cmd.Flags().StringVar(&scope, "scope", "", "scope to check, as account/strategy/instrument (default: the whole node)")
+	cmd.Flags().StringVar(&scope, "scope", "", "what to check, as account/strategy/instrument (default: the whole node)")
 	cmd.AddCommand(c.gateReplayCommand())
 	return cmd
 }
@@ -41,7 +41,7 @@ func requireOpenGate(body []byte) error {
 		Mode string `json:"mode"`
 	}
 	if err := json.Unmarshal(body, &gate); err != nil || !gate.Open || gate.Mode != risk.Open.String() {
-		return exitAfterOutput(ExitPrecondition, "the gate is not open")
+		return exitAfterOutput(ExitPrecondition, "the gate is not open: risk controls are restricting or blocking new orders")
 	}
 	return nil
 }
@@ -52,7 +52,7 @@ func (c *cli) tripCommand() *cobra.Command {
 	var wait time.Duration
 	cmd := &cobra.Command{
 		Use:     "trip --scope S --reason TEXT",
-		Short:   "Stop trading in a scope until it is reset (kill switch)",
+		Short:   "Activate the kill switch for an account, strategy, instrument or the whole firm",
 		Example: "  failshut trip --scope 'A1/*/*' --reason 'fat finger'",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -72,9 +72,9 @@ func (c *cli) tripCommand() *cobra.Command {
 		},
 	}
 	f.register(cmd)
-	cmd.Flags().StringVar(&scope, "scope", "*/*/*", "scope to stop, as account/strategy/instrument")
-	cmd.Flags().StringVar(&mode, "mode", "CLOSED", "restriction to apply: CLOSED, CANCEL_ONLY or REDUCE_ONLY")
-	durationVar(cmd.Flags(), &wait, "wait", 5*time.Second, 0, control.LongestWait, "how long to wait for confirmation, at most 1m; added to --timeout")
+	cmd.Flags().StringVar(&scope, "scope", "*/*/*", "where to stop trading, as account/strategy/instrument; * means all")
+	cmd.Flags().StringVar(&mode, "mode", "CLOSED", "trading restriction: CANCEL_ONLY, REDUCE_ONLY or CLOSED (block new orders and cancel open ones)")
+	durationVar(cmd.Flags(), &wait, "wait", 5*time.Second, 0, control.LongestWait, "how long to wait for the venue to confirm that trading has stopped (at most 1m, on top of --timeout)")
 	return cmd
 }
 
@@ -84,7 +84,7 @@ func (c *cli) resetCommand() *cobra.Command {
 	var trips []string
 	cmd := &cobra.Command{
 		Use:     "reset --scope S --reason TEXT",
-		Short:   "Clear the kill switch of a scope so that trading can resume",
+		Short:   "Clear a kill switch so that trading can resume",
 		Example: "  failshut reset --scope 'A1/*/*' --reason 'checked with the desk'",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -103,8 +103,8 @@ func (c *cli) resetCommand() *cobra.Command {
 		},
 	}
 	f.register(cmd)
-	cmd.Flags().StringVar(&scope, "scope", "", "scope to reset, as account/strategy/instrument (required)")
-	cmd.Flags().StringVar(&f.expect, "expect", "", "apply only if the revision shown by 'failshut gate' still has this value")
-	cmd.Flags().StringArrayVar(&trips, "trip", nil, "ID of a kill switch activation to clear, from 'failshut gate' (repeatable; default: all in the scope)")
+	cmd.Flags().StringVar(&scope, "scope", "", "where to resume trading, as account/strategy/instrument; * means all (required)")
+	cmd.Flags().StringVar(&f.expect, "expect", "", "revision number from 'failshut gate'; the reset fails if the revision has changed since")
+	cmd.Flags().StringArrayVar(&trips, "trip", nil, "clear only the kill switch with this ID, as shown by 'failshut gate' (repeatable; default: all in --scope)")
 	return cmd
 }

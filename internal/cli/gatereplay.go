@@ -18,7 +18,7 @@ func (c *cli) gateReplayCommand() *cobra.Command {
 	var code string
 	cmd := &cobra.Command{
 		Use:     "replay FILE...",
-		Short:   "Verify or list the order rejections in a risk decision log",
+		Short:   "Verify or list the rejected orders in a node's log of pre-trade risk checks",
 		Example: "  failshut gate replay ./data/n1/decisions\n  failshut gate replay --code COLLAR ./data/n1/decisions",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {
@@ -28,7 +28,7 @@ func (c *cli) gateReplayCommand() *cobra.Command {
 			return c.gateReplay(files, list || code != "", risk.Code(code))
 		},
 	}
-	cmd.Flags().BoolVar(&list, "list", false, "print each rejection and gate mode change as a JSON line, instead of the summary")
+	cmd.Flags().BoolVar(&list, "list", false, "print each rejected order and each change of trading mode as a JSON line, instead of the summary")
 	cmd.Flags().StringVar(&code, "code", "", "list only the rejections with this code, such as COLLAR")
 	return cmd
 }

@@ -25,7 +25,7 @@ type ordersFlags struct {
 func (f *ordersFlags) register(cmd *cobra.Command) {
 	f.clientFlags.register(cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&f.account, "account", "", "show only this account; required with ID if two accounts use that ID")
+	flags.StringVar(&f.account, "account", "", "show only this account; required if the given order ID exists in several accounts")
 	flags.StringVar(&f.symbol, "symbol", "", "show only this symbol")
 	flags.StringVar(&f.strategy, "strategy", "", "show only this strategy or trader")
 	flags.StringVar(&f.status, "status", "", "show only orders with this status, such as NEW, F (filled), CXL (cancelled) or UNKNOWN")
@@ -33,7 +33,7 @@ func (f *ordersFlags) register(cmd *cobra.Command) {
 	flags.BoolVar(&f.open, "open", false, "show only open orders")
 	flags.StringVar(&f.since, "since", "", "hide orders created before this RFC 3339 time")
 	flags.IntVar(&f.limit, "limit", control.OrdersLimit, "maximum number of orders, 1 to "+strconv.Itoa(control.MaxOrdersLimit))
-	flags.StringVar(&f.after, "after", "", "continue from the \"next\" value of the previous page")
+	flags.StringVar(&f.after, "after", "", "pagination cursor: the \"next\" field of the previous page")
 }
 
 // listOnlyFlags cannot be combined with an order ID.

@@ -26,7 +26,7 @@ func (c *cli) ordersResolveCommand() *cobra.Command {
 	var f resolveFlags
 	cmd := &cobra.Command{
 		Use:   "resolve ID --as OUTCOME --reason TEXT",
-		Short: "Manually resolve an UNKNOWN order or accept a reconciliation break",
+		Short: "Record the outcome of an order whose state is unknown, or accept a reconciliation break",
 		Example: "  failshut orders resolve 1000001000000001 --as rejected --reason 'venue desk: never received'\n" +
 			"  failshut orders resolve 1000001000000001 --as filled=40@7.05 --reason 'trade ticket 5512'\n" +
 			"  failshut orders resolve --account A1 --difference 1 --accept --reason 'placed by telephone'",
@@ -50,7 +50,7 @@ func (c *cli) ordersResolveCommand() *cobra.Command {
 	}
 	f.register(cmd)
 	cmd.Flags().StringVar(&f.as, "as", "", "outcome of the order: rejected, cancelled, working or filled=QTY[@PRICE]")
-	cmd.Flags().StringVar(&f.account, "account", "", "account name; required with --difference, or if two accounts use the ID")
+	cmd.Flags().StringVar(&f.account, "account", "", "account name; required with --difference, or if the order ID exists in several accounts")
 	cmd.Flags().Uint64Var(&f.difference, "difference", 0, "number of a reconciliation break, as shown by 'failshut orders'")
 	cmd.Flags().BoolVar(&f.accept, "accept", false, "accept the reconciliation break given by --difference")
 	return cmd

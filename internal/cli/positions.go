@@ -32,7 +32,7 @@ func (c *cli) positionsAdjustCommand() *cobra.Command {
 	var r control.AdjustRequest
 	cmd := &cobra.Command{
 		Use:   "adjust --account A --symbol S --id ID --reason TEXT",
-		Short: "Record opening holdings, a manual trade or a split",
+		Short: "Record opening holdings, a manual trade or a stock split",
 		Example: "  failshut positions adjust --account A1 --symbol ACME --qty -5 --price 99.50 --id T5512 --reason 'sold by phone'\n" +
 			"  failshut positions adjust --account A1 --symbol ACME --split 2:1 --price 100 --id CA-77 --reason 'two-for-one split'",
 		Args: cobra.NoArgs,
@@ -46,13 +46,13 @@ func (c *cli) positionsAdjustCommand() *cobra.Command {
 	}
 	f.register(cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&r.ID, "id", "", "your reference, such as a ticket number; each id is applied once (required)")
+	flags.StringVar(&r.ID, "id", "", "unique ID of this adjustment, such as a ticket number; prevents applying it twice (required)")
 	flags.StringVar(&r.Account, "account", "", "account to adjust (required)")
 	flags.StringVar(&r.Symbol, "symbol", "", "instrument to adjust (required)")
-	flags.StringVar(&r.Strategy, "strategy", "", "strategy or trader that receives the change (default: the first strategy that trades the symbol)")
+	flags.StringVar(&r.Strategy, "strategy", "", "strategy or trader whose position to adjust (default: the first strategy that trades the symbol)")
 	flags.StringVar(&r.Qty, "qty", "", "change of the position: positive for a buy, negative for a sale")
 	flags.StringVar(&r.Price, "price", "", "price per unit; with --split, the last price before the split")
-	flags.StringVar(&r.Mark, "mark", "", "starting price for measuring losses against loss limits (default: the worse of --price and the market price)")
+	flags.StringVar(&r.Mark, "mark", "", "price from which loss limits measure this adjustment's PnL (default: the worse of --price and the market price)")
 	flags.StringVar(&r.Split, "split", "", "split ratio as NEW:OLD, such as 2:1")
 	return cmd
 }

@@ -20,11 +20,11 @@ var exitMeanings = map[int]string{
 	ExitUsage:        "Invalid command, flag or argument, including an unknown account, order or actor",
 	ExitConfig:       "Invalid config file",
 	ExitUnreachable:  "No valid response from the node in time, or a failed TLS handshake",
-	ExitForbidden:    "Missing or invalid token, or missing role",
-	ExitPrecondition: "Gate not open, approval pending, stale revision, or data directory in use",
-	ExitPartial:      "Incomplete result, unconfirmed trip or failed shutdown phase",
-	ExitVerification: "A recording, log replay, consistency check or benchmark threshold failed",
-	ExitTripped:      "A supervisor exceeded its restart limit",
+	ExitForbidden:    "The API token is missing or invalid, or the caller lacks the required role",
+	ExitPrecondition: "The current state prevents success: for example, trading is blocked, a second operator must approve, `--expect` is outdated or the data directory is in use",
+	ExitPartial:      "The output is incomplete, a shutdown step failed, or a kill switch is active but the venue has not yet confirmed that trading stopped",
+	ExitVerification: "A check failed: for example, a market data recording is damaged, a replay differs from its log, or a benchmark missed its `--threshold`",
+	ExitTripped:      "A component, such as a strategy, crashed more often than its restart limit allows",
 	ExitInterrupted:  "Interrupted by a signal",
 }
 

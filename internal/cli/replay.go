@@ -42,12 +42,12 @@ func (c *cli) replayCommand() *cobra.Command {
 	f.register(cmd)
 	cmd.Flags().StringVar(&f.strategy, "strategy", "", "name of the strategy to run")
 	cmd.Flags().StringVar(&f.params, "params", "", "strategy parameters as YAML, such as '{fast: 5, slow: 20}'")
-	cmd.Flags().Uint64Var(&f.seed, "seed", 0, "random seed for actor scheduling; 0 uses arrival order")
+	cmd.Flags().Uint64Var(&f.seed, "seed", 0, "random seed for the order in which actors run; 0 runs them as their messages arrive")
 	cmd.Flags().StringVar(&f.config, "config", "", "node config file with the strategies and limits to use, instead of --strategy")
-	cmd.Flags().StringVar(&f.from, "from", "", "start trading at this UTC date, RFC 3339 time or Unix nanosecond")
-	cmd.Flags().StringVar(&f.until, "until", "", "stop before this UTC date, RFC 3339 time or Unix nanosecond")
-	cmd.Flags().StringVar(&f.ledger, "ledger", "", "write the paper venue's orders and fills to this file as JSON lines")
-	cmd.Flags().StringVar(&f.events, "events", "", "write the event log to this file")
+	cmd.Flags().StringVar(&f.from, "from", "", "start trading at this point in the recording: a UTC date, RFC 3339 time or Unix time in nanoseconds")
+	cmd.Flags().StringVar(&f.until, "until", "", "stop before this point in the recording: a UTC date, RFC 3339 time or Unix time in nanoseconds")
+	cmd.Flags().StringVar(&f.ledger, "ledger", "", "write the simulated orders and fills to this file as JSON lines")
+	cmd.Flags().StringVar(&f.events, "events", "", "write a log of the backtest's events to this file")
 	return cmd
 }
 
@@ -150,7 +150,7 @@ func (c *cli) configureReplay(cfg *backtest.ReplayConfig, f replayFlags) (err er
 		return err
 	}
 	if file.Kind != config.KindNode && len(file.Mistakes) == 0 {
-		return withExit(ExitConfig, fmt.Errorf("%s is a %s file, want a node file", f.config, file.Kind))
+		return withExit(ExitConfig, fmt.Errorf("%s is a %s file, want a node file (the config of a trading node)", f.config, file.Kind))
 	}
 	c.printWarnings(file)
 	cfg.Config = file

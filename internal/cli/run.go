@@ -28,7 +28,7 @@ func (c *cli) runCommand() *cobra.Command {
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.runNode(cmd.Context(), f) },
 	}
 	cmd.Flags().StringVar(&f.file, "config", "", "node config file (required)")
-	cmd.Flags().StringVar(&f.venue, "venue", "", "config file of a simulated exchange to run in this process (needed if the node's venue has kind: sim)")
+	cmd.Flags().StringVar(&f.venue, "venue", "", "config file of a simulated exchange to run in this process (required if the node's config file sets the venue kind to sim)")
 	cmd.Flags().StringVar(&f.data, "data", "", "data directory (default: node.data in the config file)")
 	return cmd
 }

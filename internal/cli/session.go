@@ -18,7 +18,7 @@ func (c *cli) sessionCommand() *cobra.Command {
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if r.Account == "" {
-				return usagef("--account is missing")
+				return usagef("--account is missing, want the account whose FIX session to reset")
 			}
 			if err := f.requireReason(); err != nil {
 				return err
@@ -28,7 +28,7 @@ func (c *cli) sessionCommand() *cobra.Command {
 		},
 	}
 	f.register(reset)
-	reset.Flags().StringVar(&r.Account, "account", "", "account whose session to reset; this node must own it (required)")
+	reset.Flags().StringVar(&r.Account, "account", "", "account whose FIX session to reset; it must be assigned to the node at --addr (required)")
 	reset.Flags().BoolVar(&r.DropCopy, "drop-copy", false, "reset the drop copy session instead of order entry")
 	parent := &cobra.Command{Use: "session", Short: "Manage FIX sessions", Args: cobra.NoArgs, RunE: help}
 	parent.AddCommand(reset)

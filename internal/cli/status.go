@@ -8,7 +8,7 @@ func (c *cli) statusCommand() *cobra.Command {
 	var f clientFlags
 	cmd := &cobra.Command{
 		Use:     "status",
-		Short:   "Show node status, owned accounts and anything blocking trading",
+		Short:   "Show a node's status, its accounts and anything that blocks trading",
 		Example: "  failshut status --addr unix:./data/n1/admin.sock",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

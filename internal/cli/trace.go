@@ -13,7 +13,7 @@ func (c *cli) traceCommand() *cobra.Command {
 	var f clientFlags
 	cmd := &cobra.Command{
 		Use:     "trace ORDER|TRACE_ID|failover",
-		Short:   "Show where the time went for an order, failover or operator command",
+		Short:   "Show the timing of each step of an order, failover or operator command",
 		Example: "  failshut trace failover --addr unix:./data/n1/admin.sock\n  failshut trace 4bf92f3577b34da6a3ce929d0e0e4736",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

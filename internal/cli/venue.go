@@ -83,7 +83,7 @@ func (c *cli) runVenue(ctx context.Context, f venueFlags, file *config.Exchange)
 	case errors.Is(err, nodeplan.ErrKind):
 		return withExit(ExitConfig, err)
 	case errors.Is(err, simserver.ErrDay), errors.Is(err, sim.ErrInputs), errors.Is(err, sim.ErrLedger):
-		return withExit(ExitPrecondition, fmt.Errorf("%w; to start a new trading day, use an empty venue.data directory and a new ledger file", err))
+		return withExit(ExitPrecondition, fmt.Errorf("%w; to start a new trading day, use an empty data directory (config key venue.data) and a new ledger file", err))
 	case err != nil:
 		return startupError(err)
 	}

@@ -117,7 +117,7 @@ var gateReasons = map[risk.Code]string{
 	risk.CodeTripped:       "a kill switch is active; clear it with failshut reset",
 	risk.CodeNeedsOperator: "an operator must approve trading with failshut reset",
 	risk.CodeNoPermission:  "the cluster has not renewed this node's lease to trade; see failshut cluster peers",
-	risk.CodeTermOpening:   "the checks that precede reopening are still running",
+	risk.CodeTermOpening:   "the checks required before trading resumes are still running",
 	risk.CodeReconciling:   "orders and positions are being compared with the venue's",
 	risk.CodeBreak:         "positions or fills differ from the venue's records",
 	risk.CodeDifference:    "reconciliation with the venue found a difference; see failshut orders",
