@@ -68,7 +68,7 @@ var (
 	ErrFenced = errors.New("actors: actor has ended or was replaced")
 	// ErrNotReady means that the incarnation is still starting and must not cause external side
 	// effects.
-	ErrNotReady = errors.New("actors: not ready")
+	ErrNotReady = errors.New("actors: actor is not ready")
 	// ErrUnknown means that the actor does not exist or the Ref is the zero value.
 	ErrUnknown = errors.New("actors: unknown name")
 	// ErrType means that the named actor accepts a different message type.
@@ -78,9 +78,9 @@ var (
 // Errors returned by lifecycle operations and by calls made from the wrong context.
 var (
 	// ErrNameTaken means that a running actor already has the name.
-	ErrNameTaken = errors.New("actors: name taken")
+	ErrNameTaken = errors.New("actors: actor name is already in use")
 	// ErrEpoch means that the epoch is not greater than the name's previous epoch.
-	ErrEpoch = errors.New("actors: epoch already used")
+	ErrEpoch = errors.New("actors: epoch (the actor's start number) was already used")
 	// ErrConfig means that a Config or Spec is invalid.
 	ErrConfig = errors.New("actors: invalid configuration")
 	// ErrStopped means that the system has been stopped.
@@ -93,21 +93,21 @@ var (
 	// ErrNoMessage means that Stash was called without a current message that can be stashed.
 	ErrNoMessage = errors.New("actors: no current message to stash")
 	// ErrUnstopped means that an actor did not stop in time and was abandoned.
-	ErrUnstopped = errors.New("actors: not stopped in time")
+	ErrUnstopped = errors.New("actors: some actors did not stop in time")
 )
 
 // Errors returned by Ask and ReplyTo.Send. See also ErrDown.
 var (
 	// ErrNoReply means that the request was handled or discarded without a reply.
-	ErrNoReply = errors.New("actors: no reply")
+	ErrNoReply = errors.New("actors: request received no reply")
 	// ErrReplied means that a reply has already been sent.
-	ErrReplied = errors.New("actors: already replied")
+	ErrReplied = errors.New("actors: request was already replied to")
 	// ErrLate means that the caller is no longer waiting for the reply.
-	ErrLate = errors.New("actors: reply too late")
+	ErrLate = errors.New("actors: reply came after the caller stopped waiting")
 )
 
 // ErrDone is returned by a handler to stop its actor with ReasonNormal.
-var ErrDone = errors.New("actors: done")
+var ErrDone = errors.New("actors: actor finished its work")
 
 type exitError string
 

@@ -110,7 +110,7 @@ const driveCheckEvery = 1024
 // A timer that keeps re-arming itself with zero delay prevents the clock from advancing.
 func (s *System) Drive(ctx context.Context, until func() bool) error {
 	if s.ordered == nil {
-		return fmt.Errorf("%w: only a deterministic system can be driven", ErrConfig)
+		return fmt.Errorf("%w: System.Drive requires a system configured with Deterministic dispatch", ErrConfig)
 	}
 	return s.drive(ctx, until, math.MaxInt64)
 }
@@ -119,7 +119,7 @@ func (s *System) Drive(ctx context.Context, until func() bool) error {
 // including the end of that period and leaves the clock there.
 func (s *System) Advance(ctx context.Context, d time.Duration) error {
 	if s.ordered == nil {
-		return fmt.Errorf("%w: only a deterministic system can be driven", ErrConfig)
+		return fmt.Errorf("%w: System.Advance requires a system configured with Deterministic dispatch", ErrConfig)
 	}
 	end := s.virtual.now.Load() + int64(max(d, 0))
 	if err := s.drive(ctx, nil, end); err != nil {

@@ -95,7 +95,7 @@ func (s *System) Begin(b StartOptions) (*Life, error) { return s.begin(b, false)
 
 func (s *System) begin(b StartOptions, auto bool) (*Life, error) {
 	if b.Name == "" {
-		return nil, fmt.Errorf("%w: name is empty", ErrConfig)
+		return nil, fmt.Errorf("%w: actor name is empty", ErrConfig)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

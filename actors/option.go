@@ -69,7 +69,7 @@ func (sp Spec[M]) With(opts ...Option) (Spec[M], error) {
 		}
 		set, ok := o.set.(func(*Spec[M]))
 		if !ok {
-			return sp, fmt.Errorf("%w: %s is a %T, want a %T", ErrConfig, o.name, o.set, set)
+			return sp, fmt.Errorf("%w: option %s is a %T, want a %T", ErrConfig, o.name, o.set, set)
 		}
 		set(&sp)
 	}

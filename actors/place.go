@@ -8,7 +8,7 @@ import (
 )
 
 // ErrNoSpareCore means that there are too few CPU cores for another spinning goroutine.
-var ErrNoSpareCore = errors.New("actors: no spare core")
+var ErrNoSpareCore = errors.New("actors: no spare CPU core for busy-waiting")
 
 // Place selects the goroutine that runs an actor. The zero value is the worker pool. Deterministic
 // dispatch ignores it.
@@ -44,7 +44,7 @@ func (c *cell) takePlace(p Place) error {
 		l.only = c
 		c.loop = l
 	case p.loop != nil && p.loop.sys != c.sys:
-		return fmt.Errorf("%w: %s: the loop belongs to another system", ErrConfig, c.life.name)
+		return fmt.Errorf("%w: actor %s cannot run on a Loop that belongs to another system", ErrConfig, c.life.name)
 	default:
 		c.loop = p.loop
 	}
@@ -96,7 +96,7 @@ var spareCores = func() int { return min(runtime.GOMAXPROCS(0), runtime.NumCPU()
 // claimCore reserves a core if w calls for spinning and one is spare. Release it with releaseCore.
 func claimCore(w Wait) (spins bool, err error) {
 	if w > Spin {
-		return false, fmt.Errorf("%w: wait = %s, want auto, park or spin", ErrConfig, w)
+		return false, fmt.Errorf("%w: wait strategy = %s, want auto, park or spin", ErrConfig, w)
 	}
 	if w == Park {
 		return false, nil

@@ -216,7 +216,7 @@ func (s *System) Discard(id uint64) error {
 		return fmt.Errorf("%w: no quarantined message has ID %d", ErrUnknown, id)
 	case p.Lane == mailbox.Reports:
 		s.quarantine.putBack(p)
-		return fmt.Errorf("%w: message %d is a report and cannot be discarded", mailbox.ErrPolicy, id)
+		return fmt.Errorf("%w: quarantined message %d came from the lossless report queue and cannot be discarded", mailbox.ErrPolicy, id)
 	}
 	p.discard(mailbox.Poison)
 	s.hooks.released(&s.events, p.Parked)

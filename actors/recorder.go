@@ -93,7 +93,7 @@ func newRecorder[M any](sp Spec[M]) (recorder[M], error) {
 	case r.size == NoRecorder:
 		r.size, r.describes = 0, false
 	case r.size < 0 || r.size&(r.size-1) != 0:
-		return r, fmt.Errorf("recorder = %d, want a power of two, 0 for %d, or NoRecorder", r.size, recorded)
+		return r, fmt.Errorf("message recorder size = %d, want a power of two, 0 for %d, or NoRecorder", r.size, recorded)
 	}
 	return r, nil
 }

@@ -17,7 +17,7 @@ func SubscribeDeadLetters(s *System, sp Spec[DeadLetter]) (Ref[DeadLetter], erro
 	}
 	for i, l := range sp.Box.Lanes {
 		if l.Cap > 0 && (mailbox.Lane(i+1) != mailbox.Data || l.Policy != mailbox.DropOldest) {
-			return Ref[DeadLetter]{}, fmt.Errorf("%w: %s: lane %s: policy = %s, want a single data lane with policy drop_oldest",
+			return Ref[DeadLetter]{}, fmt.Errorf("%w: subscriber %s: mailbox lane %s: policy = %s, want a single data lane with policy drop_oldest",
 				ErrConfig, sp.Name, mailbox.Lane(i+1), l.Policy)
 		}
 	}

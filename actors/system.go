@@ -65,10 +65,10 @@ func (c Config) Validate() error {
 		errs = append(errs, errors.New("deterministic dispatch cannot use the real clock, want Virtual(start)"))
 	}
 	if c.Dispatch.workers < 0 {
-		errs = append(errs, fmt.Errorf("workers = %d, want 0 or more", c.Dispatch.workers))
+		errs = append(errs, fmt.Errorf("number of dispatcher workers = %d, want 0 or more", c.Dispatch.workers))
 	}
 	if c.AskMax < 0 {
-		errs = append(errs, fmt.Errorf("ask max = %s, want 0 or more", c.AskMax))
+		errs = append(errs, fmt.Errorf("Config.AskMax (the longest request timeout) = %s, want 0 or more", c.AskMax))
 	}
 	if len(errs) == 0 {
 		return nil

@@ -8,7 +8,7 @@ import (
 )
 
 // errGoexit is the panic value that stops a coroutine's Goexit from ending its caller too.
-var errGoexit = errors.New("goexit in a coroutine")
+var errGoexit = errors.New("runtime.Goexit was called in an actor's coroutine")
 
 // work is one Run function: a goroutine under the shared dispatch, a coroutine under the deterministic one.
 type work struct {

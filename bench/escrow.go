@@ -118,7 +118,7 @@ func newEscrowSim(ctx context.Context, defs strategy.Defs, nodes int, seed uint6
 			return s, nil
 		}
 	}
-	return nil, fmt.Errorf("%w: a gate did not open: %+v", errRig, s.nodes[0].engine.Gatez(s.nodes[0].reading(), "").Why)
+	return nil, fmt.Errorf("%w: a pre-trade risk gate still blocks orders: %+v", errRig, s.nodes[0].engine.Gatez(s.nodes[0].reading(), "").Why)
 }
 
 func (s *escrowSim) open(defs strategy.Defs, at int, phase float64) (*escrowNode, error) {

@@ -222,5 +222,5 @@ func openGateRig(defs strategy.Defs) (*gateRig, error) {
 			return g, err
 		}
 	}
-	return nil, fmt.Errorf("%w: the gate did not open: %+v", errRig, engine.Gatez(g.reading(time.Now()), "").Why)
+	return nil, fmt.Errorf("%w: the pre-trade risk gate still blocks orders: %+v", errRig, engine.Gatez(g.reading(time.Now()), "").Why)
 }

@@ -35,10 +35,10 @@ type JournalConfig struct {
 func (c JournalConfig) Validate() error {
 	var errs []error
 	if c.Producers < 1 || c.Producers > 4096 {
-		errs = append(errs, fmt.Errorf("producers = %d, want 1 to 4096", c.Producers))
+		errs = append(errs, fmt.Errorf("number of producers = %d, want 1 to 4096", c.Producers))
 	}
 	if c.Bytes < 1 || c.Bytes > journal.MaxBody {
-		errs = append(errs, fmt.Errorf("bytes = %d, want 1 to %d", c.Bytes, journal.MaxBody))
+		errs = append(errs, fmt.Errorf("record size in bytes = %d, want 1 to %d", c.Bytes, journal.MaxBody))
 	}
 	if c.Duration <= 0 || c.Runs < 1 {
 		errs = append(errs, fmt.Errorf("duration = %s and runs = %d, want more than 0", c.Duration, c.Runs))

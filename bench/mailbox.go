@@ -51,7 +51,7 @@ func (c MailboxConfig) Validate() error {
 		errs = append(errs, fmt.Errorf("duration = %s and warmup = %s, want a duration above 0 and a warmup of at least 0", c.Duration, c.Warmup))
 	}
 	if c.Runs < 1 {
-		errs = append(errs, fmt.Errorf("runs = %d, want at least 1", c.Runs))
+		errs = append(errs, fmt.Errorf("number of benchmark runs = %d, want at least 1", c.Runs))
 	}
 	for _, t := range c.Thresholds {
 		if _, err := parseRowBound(t); err != nil {

@@ -55,7 +55,7 @@ const (
 func (c DeskConfig) Validate() error {
 	var errs []error
 	if c.Mode != "journal" && c.Mode != "horizon" {
-		errs = append(errs, fmt.Errorf("mode = %q, want journal or horizon", c.Mode))
+		errs = append(errs, fmt.Errorf("order durability mode = %q, want journal or horizon", c.Mode))
 	}
 	if c.Rate < 1 || c.Rate > maxRate {
 		errs = append(errs, fmt.Errorf("rate = %d, want 1 to %d orders per second", c.Rate, maxRate))
@@ -64,7 +64,7 @@ func (c DeskConfig) Validate() error {
 		errs = append(errs, fmt.Errorf("duration = %s and runs = %d, want more than 0", c.Duration, c.Runs))
 	}
 	if c.Orders < 1 || c.Orders > maxOrders {
-		errs = append(errs, fmt.Errorf("orders = %d, want 1 to %d", c.Orders, maxOrders))
+		errs = append(errs, fmt.Errorf("number of orders = %d, want 1 to %d", c.Orders, maxOrders))
 	}
 	_, err := checkThresholds(c.Thresholds, orderFigures(Row{}))
 	return configError(ErrDesk, append(errs, err))

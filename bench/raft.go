@@ -33,7 +33,7 @@ type RaftConfig struct {
 func (c RaftConfig) Validate() error {
 	var errs []error
 	if c.Callers < 2 || c.Callers > 1024 {
-		errs = append(errs, fmt.Errorf("callers = %d, want 2 to 1024", c.Callers))
+		errs = append(errs, fmt.Errorf("number of concurrent callers = %d, want 2 to 1024", c.Callers))
 	}
 	if c.Duration <= 0 || c.Failovers < 4 {
 		errs = append(errs, fmt.Errorf("duration = %s and failovers = %d, want a duration above 0 and at least 4 failovers", c.Duration, c.Failovers))

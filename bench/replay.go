@@ -58,10 +58,10 @@ func Path(ctx context.Context, cfg PathConfig) (Answer, error) {
 	case report.Failed():
 		return Answer{}, fmt.Errorf("%w: %s", ErrRecording, strings.Join(report.Reasons, ", "))
 	case report.UnknownTypes == report.Messages:
-		return Answer{}, fmt.Errorf("%w: none of its %d messages is known", ErrRecording, report.Messages)
+		return Answer{}, fmt.Errorf("%w: none of its %d messages is of a known type", ErrRecording, report.Messages)
 	}
 	if cfg.Loops < 1 {
-		return Answer{}, fmt.Errorf("loops = %d, want at least one", cfg.Loops)
+		return Answer{}, fmt.Errorf("number of replay loops = %d, want at least one", cfg.Loops)
 	}
 	a := Answer{
 		Schema: Schema, Bench: "path", Mode: "replay", Seed: cfg.Replay.Seed, Machine: machine(), Runs: []Row{},

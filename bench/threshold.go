@@ -9,7 +9,7 @@ import (
 )
 
 // ErrThreshold means that a threshold is malformed or refers to an unknown figure or row.
-var ErrThreshold = errors.New("threshold")
+var ErrThreshold = errors.New("invalid benchmark threshold")
 
 // Threshold is the result of checking a user-supplied bound, such as "p99<=2us".
 type Threshold struct {

@@ -47,7 +47,7 @@ type Machine interface {
 var (
 	// ErrNotAppended means that the command is not in any node's log and never will be. It is safe
 	// to retry.
-	ErrNotAppended = errors.New("cluster: command not appended")
+	ErrNotAppended = errors.New("cluster: command not appended to the Raft log")
 	// ErrFateUnknown means that the command may have been committed, or may still be. Do not roll
 	// anything back; check the state machine for the outcome.
 	ErrFateUnknown = errors.New("cluster: command outcome unknown")

@@ -61,7 +61,7 @@ func (codec) Decode(b []byte, l *raft.Log) error {
 	}
 	data, ext := uint64(binary.LittleEndian.Uint32(b[29:])), uint64(binary.LittleEndian.Uint32(b[33:]))
 	if codecHead+data+ext != uint64(len(b)) {
-		return fmt.Errorf("%w: log entry of %d bytes, want %d + %d + %d", ErrCorrupt, len(b), codecHead, data, ext)
+		return fmt.Errorf("%w: log entry has %d bytes, want %d of header + %d of data + %d of extensions", ErrCorrupt, len(b), codecHead, data, ext)
 	}
 	*l = raft.Log{
 		Index:      binary.LittleEndian.Uint64(b[4:]),

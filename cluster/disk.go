@@ -70,10 +70,10 @@ func verifyLog(d disk) error {
 	for i := first; i <= last && last > 0; i++ {
 		var l raft.Log
 		if err := d.GetLog(i, &l); err != nil {
-			return fmt.Errorf("%w: entry %d of %d to %d: %w", ErrCorrupt, i, first, last, err)
+			return fmt.Errorf("%w: read Raft log entry %d (the log spans %d to %d): %w", ErrCorrupt, i, first, last, err)
 		}
 		if l.Index != i {
-			return fmt.Errorf("%w: entry %d contains index %d", ErrCorrupt, i, l.Index)
+			return fmt.Errorf("%w: the Raft log entry stored at index %d contains index %d", ErrCorrupt, i, l.Index)
 		}
 	}
 	return nil

@@ -69,7 +69,7 @@ func readIdentity(dir string) (identity, error) {
 		return identity{}, fmt.Errorf("%w: %s has been modified", ErrCorrupt, name)
 	}
 	if id.Version != 1 {
-		return identity{}, fmt.Errorf("%w: %s: version = %d, want 1", ErrIdentity, name, id.Version)
+		return identity{}, fmt.Errorf("%w: identity file %s: format version = %d, want 1", ErrIdentity, name, id.Version)
 	}
 	return id, nil
 }

@@ -63,7 +63,7 @@ func (m *mark) read() error {
 		}
 	}
 	if !found {
-		return fmt.Errorf("%w: %s: both slots are damaged", ErrCorrupt, m.f.Name())
+		return fmt.Errorf("%w: %s: both copies of the last acknowledged log index are damaged", ErrCorrupt, m.f.Name())
 	}
 	return nil
 }

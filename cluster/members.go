@@ -16,7 +16,7 @@ var (
 	ErrRefused = errors.New("cluster: request refused")
 	// ErrBehind means that a new member is replicating but is not yet ready to vote. Call Add again
 	// later.
-	ErrBehind = errors.New("cluster: not caught up yet")
+	ErrBehind = errors.New("cluster: member has not caught up with the leader yet")
 )
 
 // Members is one node's view of the cluster membership. Only the leader tracks the health of other
@@ -79,12 +79,12 @@ func (m Members) find(id string) (Member, bool) {
 // used before.
 func (m Members) checkJoin(p Peer, left bool) error {
 	if p.ID == "" || p.Addr == "" || p.Role != Voter && p.Role != NonVoter {
-		return fmt.Errorf("%w: id = %q, addr = %q, role = %d; all three are required", ErrRefused, p.ID, p.Addr, p.Role)
+		return fmt.Errorf("%w: new member has id = %q, addr = %q, role = %d; all three are required", ErrRefused, p.ID, p.Addr, p.Role)
 	}
 	now, is := m.find(p.ID)
 	switch {
 	case is && now.Addr != p.Addr:
-		return fmt.Errorf("%w: %s is a member at %s, not %s", ErrRefused, p.ID, now.Addr, p.Addr)
+		return fmt.Errorf("%w: %s is already a member with address %s, not %s", ErrRefused, p.ID, now.Addr, p.Addr)
 	case is && now.Role == Voter && p.Role == NonVoter:
 		return fmt.Errorf("%w: %s is a voter and cannot be demoted, only removed", ErrRefused, p.ID)
 	case is:
@@ -103,7 +103,7 @@ func (m Members) checkJoin(p Peer, left bool) error {
 // checkPromote returns an error if the member may not become a voter yet.
 func (m Members) checkPromote(one Member) error {
 	if one.steady < steady || one.Lag >= lagMax || !one.Healthy {
-		return fmt.Errorf("%w: %s is %d entries behind; it has been reachable with a lag under %d for %v of the required %v",
+		return fmt.Errorf("%w: %s is %d entries behind. To become a voter it must stay reachable with a lag under %d; it has done so for %v of the required %v",
 			ErrBehind, one.ID, one.Lag, lagMax, one.steady.Round(time.Millisecond), steady)
 	}
 	return m.quorum(one.ID, true)
@@ -135,7 +135,7 @@ func (m Members) quorum(id string, votes bool) error {
 		}
 	}
 	if need := voters/2 + 1; healthy < need {
-		return fmt.Errorf("%w: %d of %d voters would be healthy, but a quorum needs %d", ErrRefused, healthy, voters, need)
+		return fmt.Errorf("%w: after this change %d of %d voters would be healthy, but a quorum needs %d", ErrRefused, healthy, voters, need)
 	}
 	return nil
 }

@@ -90,7 +90,7 @@ func TestChangesThatWouldDoHarmAreRefusedWithTheReason(t *testing.T) {
 		ctx := t.Context()
 		refused("no address", "all three are required", n.Add(ctx, cluster.Peer{ID: "n9", Role: cluster.Voter}, 0))
 		refused("address in use", "already used by "+follower.id, n.Add(ctx, cluster.Peer{ID: "n9", Addr: follower.id, Role: cluster.NonVoter}, 0))
-		refused("another address", "is a member at", n.Add(ctx, cluster.Peer{ID: follower.id, Addr: "n9", Role: cluster.Voter}, 0))
+		refused("another address", "is already a member with address", n.Add(ctx, cluster.Peer{ID: follower.id, Addr: "n9", Role: cluster.Voter}, 0))
 		refused("vote taken", "cannot be demoted", n.Add(ctx, cluster.Peer{ID: follower.id, Addr: follower.id, Role: cluster.NonVoter}, 0))
 		refused("stranger removed", "not a member", n.Remove(ctx, "n9", 0))
 		refused("leader removed", "transfer", n.Remove(ctx, lead.id, 0))

@@ -182,10 +182,10 @@ func open(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	if cfg.Machine == nil {
-		return nil, fmt.Errorf("%w: machine is nil", ErrConfig)
+		return nil, fmt.Errorf("%w: the state machine is nil", ErrConfig)
 	}
 	if cfg.Listen == "" && cfg.Wire == nil && cfg.link == nil && len(cfg.Peers) > 1 {
-		return nil, fmt.Errorf("%w: listen is empty, want host and port for a cluster of %d", ErrConfig, len(cfg.Peers))
+		return nil, fmt.Errorf("%w: the listen address is empty; a cluster of %d nodes needs a host and port", ErrConfig, len(cfg.Peers))
 	}
 	if cfg.disk == nil {
 		if err := checkIdentity(cfg); err != nil {
@@ -238,7 +238,7 @@ func start(cfg Config, st *store, snaps raft.SnapshotStore, log hclog.Logger) (*
 		return nil, err
 	}
 	if err := n.startRaft(snaps, log); err != nil {
-		return nil, errors.Join(fmt.Errorf("start: %w", err), n.transport.Close())
+		return nil, errors.Join(fmt.Errorf("start Raft: %w", err), n.transport.Close())
 	}
 	return n, nil
 }

@@ -81,7 +81,7 @@ func (s snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	var head [metaSize]byte
 	_, err = io.ReadFull(content, head[:])
 	if want := metaHead(meta.Index, meta.Term, meta.Configuration, meta.ConfigurationIndex); err == nil && string(head[:]) != string(want) {
-		err = fmt.Errorf("metadata checksum and version are % x, want % x", want, head)
+		err = fmt.Errorf("snapshot metadata checksum and version are % x, want % x", want, head)
 	}
 	if err != nil {
 		return nil, nil, errors.Join(fmt.Errorf("%w: snapshot %s: %w", ErrCorrupt, id, err), content.Close())

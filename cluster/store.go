@@ -104,7 +104,7 @@ func (s *store) GetLog(index uint64, l *raft.Log) error {
 	}
 	err := s.disk.GetLog(index, l)
 	if errors.Is(err, ErrCorrupt) {
-		s.fatal(fmt.Errorf("entry %d: %w", index, err))
+		s.fatal(fmt.Errorf("Raft log entry %d: %w", index, err))
 	}
 	return err
 }
@@ -146,11 +146,11 @@ func (s *store) Get(key []byte) ([]byte, error) {
 		return nil, err
 	}
 	if len(b) < 4 {
-		return nil, fmt.Errorf("%w: stable value %s is truncated to %d bytes", ErrCorrupt, key, len(b))
+		return nil, fmt.Errorf("%w: Raft stable store value %s is truncated to %d bytes", ErrCorrupt, key, len(b))
 	}
 	val := b[:len(b)-4]
 	if binary.LittleEndian.Uint32(b[len(b)-4:]) != stableSum(key, val) {
-		return nil, fmt.Errorf("%w: stable value %s: checksum mismatch", ErrCorrupt, key)
+		return nil, fmt.Errorf("%w: Raft stable store value %s: checksum mismatch", ErrCorrupt, key)
 	}
 	return val, nil
 }
@@ -178,7 +178,7 @@ func (s *store) GetUint64(key []byte) (uint64, error) {
 		return 0, err
 	}
 	if len(b) != 8 {
-		return 0, fmt.Errorf("%w: stable value %s of %d bytes, want 8", ErrCorrupt, key, len(b))
+		return 0, fmt.Errorf("%w: Raft stable store value %s has %d bytes, want 8", ErrCorrupt, key, len(b))
 	}
 	return binary.LittleEndian.Uint64(b), nil
 }

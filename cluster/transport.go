@@ -66,7 +66,7 @@ func (l *guardedTransport) SetHeartbeatHandler(handle func(raft.RPC)) {
 		beat, ok := rpc.Command.(*raft.AppendEntriesRequest)
 		engine := l.engine.Load()
 		if !ok || engine == nil {
-			rpc.Respond(nil, errors.New("cluster: not started"))
+			rpc.Respond(nil, errors.New("cluster: node has not started"))
 			return
 		}
 		if term := engine.CurrentTerm(); engine.State() != raft.Follower || term != beat.Term {

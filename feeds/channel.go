@@ -53,7 +53,7 @@ func NewChannel(cfg Config, transport Transport, codec Codec) (*Channel, error) 
 		return nil, err
 	}
 	if cfg.Snapshots && !cfg.Requests {
-		return nil, errors.New("feeds: Config.Snapshots requires Config.Requests, to recover the messages that follow a snapshot")
+		return nil, errors.New("feeds: Config.Snapshots requires Config.Requests (the retransmission server) to recover messages that follow a snapshot")
 	}
 	if !cfg.Venue.Valid() {
 		return nil, fmt.Errorf("feeds: invalid venue %q", cfg.Venue)

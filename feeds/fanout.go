@@ -75,7 +75,7 @@ func NewFanout(subscribers ...Subscriber) (*Fanout, error) {
 		}
 		names[s.Name] = true
 		if s.Sink == nil {
-			errs = append(errs, fmt.Errorf("feeds: subscriber %q has no sink", s.Name))
+			errs = append(errs, fmt.Errorf("feeds: subscriber %q has no sink to deliver market data to", s.Name))
 		}
 		for _, i := range s.Instruments {
 			if !i.Valid() {

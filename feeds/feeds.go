@@ -103,7 +103,7 @@ func (q Quote) Tradable() error {
 	case q.Bid.Price > q.Ask.Price:
 		return fmt.Errorf("%w: %s: bid %s, ask %s", ErrCrossed, q.Instrument, q.Bid.Price, q.Ask.Price)
 	case !q.Range.Holds(q.Bid.Price) || !q.Range.Holds(q.Ask.Price):
-		return fmt.Errorf("%w: %s: bid %s, ask %s, known from %s to %s", ErrOutOfRange, q.Instrument, q.Bid.Price, q.Ask.Price, q.Range.Low, q.Range.High)
+		return fmt.Errorf("%w: %s: bid %s, ask %s, but the book is only known from %s to %s", ErrOutOfRange, q.Instrument, q.Bid.Price, q.Ask.Price, q.Range.Low, q.Range.High)
 	}
 	return nil
 }

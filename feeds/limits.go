@@ -93,13 +93,13 @@ func (l Limits) Validate() error {
 		}
 	}
 	if l.Silence > maxSilence {
-		errs = append(errs, fmt.Errorf("feeds: silence = %d, want at most %d", l.Silence, maxSilence))
+		errs = append(errs, fmt.Errorf("feeds: silence = %d, want at most %d missed heartbeats", l.Silence, maxSilence))
 	}
 	if l.Seen&(l.Seen-1) != 0 {
-		errs = append(errs, fmt.Errorf("feeds: seen = %d, want a power of two", l.Seen))
+		errs = append(errs, fmt.Errorf("feeds: seen = %d, want a power of two (the number of recent messages kept to check duplicates)", l.Seen))
 	}
 	if l.Retries < 0 {
-		errs = append(errs, fmt.Errorf("feeds: retries = %d, want at least 0", l.Retries))
+		errs = append(errs, fmt.Errorf("feeds: retries = %d, want at least 0 automatic attempts to resume a quarantined feed", l.Retries))
 	}
 	return errors.Join(errs...)
 }

@@ -145,17 +145,17 @@ func (b *Box[M]) validate(lanes int) error {
 		errs = append(errs, errors.New("the Deadline option requires Config.Now"))
 	}
 	if lanes > 1 && b.byLane == nil {
-		errs = append(errs, errors.New("multiple lanes require the ByLane option"))
+		errs = append(errs, errors.New("a mailbox with multiple lanes (priority queues) requires the ByLane option"))
 	}
 	if b.merges != nil && b.lane(Control) == nil {
-		errs = append(errs, fmt.Errorf("the ByKey option requires a %s lane", Control))
+		errs = append(errs, fmt.Errorf("the ByKey option requires a %s lane (queue) in the mailbox", Control))
 	}
 	if l := b.lane(Data); l != nil && l.keyed != nil {
 		if b.describe == nil {
-			errs = append(errs, fmt.Errorf("lane %s: policy %s requires the Describe option", Data, Conflate))
+			errs = append(errs, fmt.Errorf("mailbox lane %s: policy %s requires the Describe option", Data, Conflate))
 		}
 		if b.gapOf == nil {
-			errs = append(errs, fmt.Errorf("lane %s: policy %s requires the GapOf option", Data, Conflate))
+			errs = append(errs, fmt.Errorf("mailbox lane %s: policy %s requires the GapOf option", Data, Conflate))
 		}
 	}
 	return errors.Join(errs...)

@@ -99,7 +99,7 @@ func TestConfigurationsThatAreRefused(t *testing.T) {
 		"conflating evidence":  {of(mailbox.Reports, mailbox.Conflate), []string{"reports: policy = conflate, want one of [reject block]"}},
 		"ttl without a clock":  {ttl, []string{"ttl = 1s requires Config.Now"}},
 		"ttl on reports":       {never, []string{"reports: ttl = 1s, want none"}},
-		"keys":                 {keys, []string{"max keys = 7 and no lane conflates, want 0"}},
+		"keys":                 {keys, []string{"max keys = 7, want 0 because no mailbox queue conflates"}},
 		"waiting for commands": {waitingCommands, []string{"commands: policy = block"}},
 	}
 	for name, tt := range tests {

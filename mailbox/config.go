@@ -66,14 +66,14 @@ func (c Config) Validate() error {
 	for i, lc := range c.Lanes {
 		errs = append(errs, lc.validate(Lane(i+1))...)
 		if lc.TTL > 0 && c.Now == nil {
-			errs = append(errs, fmt.Errorf("lane %s: ttl = %s requires Config.Now", Lane(i+1), lc.TTL))
+			errs = append(errs, fmt.Errorf("mailbox lane %s: ttl = %s requires Config.Now, the clock used to expire messages", Lane(i+1), lc.TTL))
 		}
 		if lc.Cap > 0 {
 			lanes++
 		}
 	}
 	if lanes == 0 {
-		errs = append(errs, errors.New("no lane has a capacity, want at least one"))
+		errs = append(errs, errors.New("no lane has a capacity; a mailbox needs at least one lane (queue) with a capacity above 0"))
 	}
 	errs = append(errs, c.validateKeys()...)
 	if len(errs) == 0 {
@@ -88,14 +88,14 @@ func (c Config) validateKeys() []error {
 	switch {
 	case data.Policy != Conflate || data.Cap <= 0:
 		if c.MaxKeys != 0 {
-			return []error{fmt.Errorf("max keys = %d and no lane conflates, want 0", c.MaxKeys)}
+			return []error{fmt.Errorf("max keys = %d, want 0 because no mailbox queue conflates messages by key", c.MaxKeys)}
 		}
 	case c.MaxKeys < 1:
-		return []error{fmt.Errorf("max keys = %d, want at least 1 with policy %s", c.MaxKeys, Conflate)}
+		return []error{fmt.Errorf("max keys = %d, want at least 1 conflation key with mailbox policy %s", c.MaxKeys, Conflate)}
 	case data.Cap <= c.MaxKeys:
-		return []error{fmt.Errorf("lane %s: cap = %d, want more than max keys = %d", Data, data.Cap, c.MaxKeys)}
+		return []error{fmt.Errorf("mailbox lane %s: cap = %d, want more than max keys = %d so that every conflation key fits", Data, data.Cap, c.MaxKeys)}
 	case data.Cap > maxNodes:
-		return []error{fmt.Errorf("lane %s: cap = %d, want at most %d with policy %s", Data, data.Cap, maxNodes, Conflate)}
+		return []error{fmt.Errorf("mailbox lane %s: cap = %d, want at most %d with policy %s", Data, data.Cap, maxNodes, Conflate)}
 	}
 	return nil
 }
@@ -103,16 +103,16 @@ func (c Config) validateKeys() []error {
 func (lc LaneConfig) validate(l Lane) []error {
 	var errs []error
 	if lc.Cap < 0 {
-		errs = append(errs, fmt.Errorf("lane %s: cap = %d, want 0 or more", l, lc.Cap))
+		errs = append(errs, fmt.Errorf("mailbox lane %s: cap = %d, want 0 or more", l, lc.Cap))
 	}
 	if lc.TTL < 0 || lc.TTL > 0 && !mayAge(l) {
-		errs = append(errs, fmt.Errorf("lane %s: ttl = %s, want none", l, lc.TTL))
+		errs = append(errs, fmt.Errorf("mailbox lane %s: ttl = %s, want none (no message expiry)", l, lc.TTL))
 	}
 	if lc.Cap == 0 {
 		return errs
 	}
 	if allowed := policiesOf(l); !slices.Contains(allowed, lc.Policy) {
-		errs = append(errs, fmt.Errorf("lane %s: policy = %s, want one of %v", l, lc.Policy, allowed))
+		errs = append(errs, fmt.Errorf("mailbox lane %s: policy = %s, want one of %v", l, lc.Policy, allowed))
 	}
 	return errs
 }

@@ -138,7 +138,7 @@ func ExampleDeadline() {
 		fmt.Println("order", item.Message.id, "taken")
 	}
 	// Output:
-	// mailbox: expired
+	// mailbox: message expired
 	// order 1 expired
 	// order 2 taken
 }
@@ -221,5 +221,5 @@ func ExampleSeldomDeadline() {
 	fmt.Println(box.OfferBy(mailbox.Data, call{"past", 150}))
 	// Output:
 	// plain
-	// mailbox: expired
+	// mailbox: message expired
 }

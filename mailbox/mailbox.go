@@ -111,7 +111,7 @@ var (
 	// ErrSuspended means that the mailbox currently accepts only Control messages.
 	ErrSuspended = errors.New("mailbox: suspended")
 	// ErrExpired means that the message's deadline has passed.
-	ErrExpired = errors.New("mailbox: expired")
+	ErrExpired = errors.New("mailbox: message expired")
 	// ErrGapped means that this Event, or an earlier one with the same key, did not fit. The
 	// consumer gets a gap message, and the key's Events are rejected until a snapshot. Wake the
 	// consumer on this error too, because the gap may be the only message queued.

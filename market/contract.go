@@ -50,7 +50,7 @@ func (c Contract) OnLot(q Qty) bool { return c.Lot > 0 && q%c.Lot == 0 }
 // ErrOverflow.
 func (c Contract) ToTick(p Price, up bool) (Price, error) {
 	if c.Tick <= 0 {
-		return 0, fmt.Errorf("%w: tick = %s, want above 0", ErrInvalid, c.Tick)
+		return 0, fmt.Errorf("%w: tick size = %s, want above 0", ErrInvalid, c.Tick)
 	}
 	over := p % c.Tick
 	switch {
@@ -75,7 +75,7 @@ func (c Contract) ToLot(q Qty) Qty {
 // no tick size.
 func (c Contract) Ticks(a, b Price) (uint64, error) {
 	if c.Tick <= 0 {
-		return 0, fmt.Errorf("%w: tick = %s, want above 0", ErrInvalid, c.Tick)
+		return 0, fmt.Errorf("%w: tick size = %s, want above 0", ErrInvalid, c.Tick)
 	}
 	gap := uint64(max(a, b)) - uint64(min(a, b)) // a signed difference could overflow
 	n := gap / uint64(c.Tick)

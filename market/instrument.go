@@ -82,7 +82,7 @@ func (i Instrument) String() string {
 // allocates only to grow b.
 func (i Instrument) AppendText(b []byte) ([]byte, error) {
 	if !i.Valid() {
-		return b, fmt.Errorf("%w: cannot marshal the zero instrument", ErrInvalid)
+		return b, fmt.Errorf("%w: cannot marshal an empty Instrument", ErrInvalid)
 	}
 	l := i.listing()
 	b = append(b, l.symbol...)

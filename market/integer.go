@@ -72,11 +72,11 @@ func scale[T fixed](a T, num int64, den uint64, up bool) (T, error) {
 func shift[T fixed](v int64, decimals int) (T, error) {
 	switch {
 	case decimals < 0 || decimals > 18:
-		return 0, fmt.Errorf("%w: %d decimals, want 0 to 18", ErrInvalid, decimals)
+		return 0, fmt.Errorf("%w: fixed-point scale of %d decimals, want 0 to 18", ErrInvalid, decimals)
 	case decimals > 9:
 		unit := int64(pow10[decimals-9])
 		if v%unit != 0 {
-			return 0, fmt.Errorf("%w: %d at %d decimals", ErrPrecision, v, decimals)
+			return 0, fmt.Errorf("%w: fixed-point value %d with %d decimals", ErrPrecision, v, decimals)
 		}
 		return T(v / unit), nil
 	}

@@ -33,7 +33,7 @@ func Mid(a, b Price) Price {
 // ErrInvalid if ref is 0 or bps is negative, and ErrOverflow if a bound is out of range.
 func Collar(ref Price, bps int64) (low, high Price, err error) {
 	if ref == 0 || bps < 0 {
-		return 0, 0, fmt.Errorf("%w: collar of %d bps around %s, want non-negative bps and a non-zero price", ErrInvalid, bps, ref)
+		return 0, 0, fmt.Errorf("%w: price collar of %d bps around %s, want non-negative bps and a non-zero price", ErrInvalid, bps, ref)
 	}
 	width, err := ref.Bps(bps, false) // rounded toward ref, so that neither end lies outside
 	if err != nil {

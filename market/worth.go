@@ -55,5 +55,5 @@ func AvgPrice(cost Notional, qty Qty, m Factor) (Price, error) {
 }
 
 func badFactor(m Factor) error {
-	return fmt.Errorf("%w: multiplier %s, want above 0", ErrInvalid, m)
+	return fmt.Errorf("%w: contract multiplier %s, want above 0", ErrInvalid, m)
 }

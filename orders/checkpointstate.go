@@ -23,7 +23,7 @@ const (
 var (
 	errState  = errors.New("invalid checkpoint data")
 	errSum    = errors.New("checksum mismatch")
-	errDigest = errors.New("digest mismatch")
+	errDigest = errors.New("the restored order state does not match its stored digest")
 )
 
 // accountState is the result of replaying one account: its machine and each session's next inbound
@@ -68,18 +68,18 @@ func (p *accountState) encode(buf []byte) []byte {
 // load decodes b into an empty state. If it returns ErrRecord, p must be discarded.
 func (p *accountState) load(b []byte) error {
 	if len(b) < 1+2*sumSize || b[0] < oldestStateVersion || b[0] > stateVersion {
-		return fmt.Errorf("%w: checkpoint state of %d bytes is truncated or not of version %d to %d", ErrRecord, len(b), oldestStateVersion, stateVersion)
+		return fmt.Errorf("%w: checkpoint (%d bytes) is truncated, or its format version is not in the range %d to %d", ErrRecord, len(b), oldestStateVersion, stateVersion)
 	}
 	b, sum := b[:len(b)-sumSize], b[len(b)-sumSize:]
 	if sha256.Sum256(b) != [sumSize]byte(sum) {
-		return fmt.Errorf("%w: state: %w", ErrRecord, errSum)
+		return fmt.Errorf("%w: checkpoint state: %w", ErrRecord, errSum)
 	}
 	b, digest := b[:len(b)-sumSize], b[len(b)-sumSize:]
 	if err := p.read(b[0], b[1:]); err != nil {
 		return err
 	}
 	if p.m.Digest() != [sumSize]byte(digest) {
-		return fmt.Errorf("%w: state: %w", ErrRecord, errDigest)
+		return fmt.Errorf("%w: checkpoint state: %w", ErrRecord, errDigest)
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ func (p *accountState) read(version byte, b []byte) error {
 		s.Err = errState
 	}
 	if s.Err != nil {
-		return fmt.Errorf("%w: state: %w", ErrRecord, s.Err)
+		return fmt.Errorf("%w: checkpoint state: %w", ErrRecord, s.Err)
 	}
 	for _, o := range p.m.orders {
 		if o.phantom && !o.toldClosed {

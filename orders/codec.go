@@ -72,7 +72,7 @@ func encode(buf []byte, account market.Account, now int64, in Input) (journal.Ki
 	c := coder{binenc.Codec{Buf: buf}}
 	k, t := kindOf(in)
 	if t == 0 {
-		return 0, buf, fmt.Errorf("%w: %T is not journalled", ErrRecord, in)
+		return 0, buf, fmt.Errorf("%w: type %T has no journal encoding", ErrRecord, in)
 	}
 	code(&c, &account)
 	c.int(&now)
@@ -84,7 +84,7 @@ func encode(buf []byte, account market.Account, now int64, in Input) (journal.Ki
 // decode reads what encode wrote.
 func decode(r journal.Record) (account market.Account, now int64, in Input, err error) {
 	if r.Version < oldestRecordVersion || r.Version > recordVersion {
-		return "", 0, nil, fmt.Errorf("%w: lsn %d: version %d, want %d to %d", ErrRecord, r.LSN, r.Version, oldestRecordVersion, recordVersion)
+		return "", 0, nil, fmt.Errorf("%w: lsn %d: format version %d, want %d to %d", ErrRecord, r.LSN, r.Version, oldestRecordVersion, recordVersion)
 	}
 	c := coder{binenc.Codec{Buf: r.Body, Reading: true}}
 	code(&c, &account)

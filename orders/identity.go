@@ -33,10 +33,10 @@ func MakeID(group string, epoch uint32, seq uint64) (market.ClOrdID, error) {
 		return "", err
 	}
 	if uint64(epoch) >= 1<<(5*epochLen) || epoch == 0 {
-		return "", fmt.Errorf("%w: epoch %d, want 1 to %d", ErrIdentity, epoch, 1<<(5*epochLen)-1)
+		return "", fmt.Errorf("%w: account ownership epoch %d, want 1 to %d", ErrIdentity, epoch, 1<<(5*epochLen)-1)
 	}
 	if seq >= 1<<(5*sequenceLen) {
-		return "", fmt.Errorf("%w: sequence %d, want below %d", ErrIdentity, seq, uint64(1)<<(5*sequenceLen))
+		return "", fmt.Errorf("%w: order sequence number %d, want below %d", ErrIdentity, seq, uint64(1)<<(5*sequenceLen))
 	}
 	var b [idLen]byte
 	copy(b[:], group)
@@ -49,7 +49,7 @@ func MakeID(group string, epoch uint32, seq uint64) (market.ClOrdID, error) {
 // code is two upper-case Crockford base32 characters.
 func CheckGroup(group string) error {
 	if len(group) != groupLen || digit(group[0]) < 0 || digit(group[1]) < 0 {
-		return fmt.Errorf("%w: group %q, want %d characters from %s", ErrIdentity, group, groupLen, crockford)
+		return fmt.Errorf("%w: ID prefix (group) %q, want %d characters from %s", ErrIdentity, group, groupLen, crockford)
 	}
 	return nil
 }

@@ -269,7 +269,7 @@ func (l *link) dial(c *actors.Context[linkMessage]) {
 	l.due, l.deadline = c.Now(), c.Now().Add(within)
 	l.state.Store(linkDialling) // set first, because the reply may arrive at once
 	if err := l.line.Connect(); err != nil {
-		c.Log().Warn("logon failed", "err", err)
+		c.Log().Warn("venue logon failed", "err", err)
 		l.state.Store(linkDown)
 		l.scheduleLogon(c)
 		return
@@ -284,7 +284,7 @@ func (l *link) scheduleLogon(c *actors.Context[linkMessage]) {
 		b.Base = max(b.Base, l.account.cfg.RedialSpread)
 	}
 	wait := max(leastDial, b.jitter(l.attempt, c.System().Rand()))
-	c.Log().Debug("reconnect scheduled", "attempt", l.attempt, "delay", wait)
+	c.Log().Debug("venue reconnect scheduled", "attempt", l.attempt, "delay", wait)
 	l.attempt++
 	l.due, l.deadline = c.Now().Add(wait), time.Time{}
 	c.After("dial", wait, linkMessage{})

@@ -24,7 +24,7 @@ func (d *Manager) replay() error {
 		why = fmt.Errorf("journal ends at LSN %d, want %d", d.read, settled)
 	}
 	if s := d.p.Log.State(); s != journal.OK {
-		why = errors.Join(fmt.Errorf("journal is %v", s), why)
+		why = errors.Join(fmt.Errorf("the state of the order journal is %v", s), why)
 	}
 	if why == nil {
 		return nil

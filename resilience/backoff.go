@@ -91,19 +91,19 @@ func DefaultBackoff() Backoff {
 func (p Backoff) Validate() error {
 	var errs []error
 	if p.Base <= 0 || p.Cap < p.Base {
-		errs = append(errs, fmt.Errorf("base = %v and cap = %v, want 0 < base ≤ cap", p.Base, p.Cap))
+		errs = append(errs, fmt.Errorf("base = %v and cap = %v, want 0 < base ≤ cap (the initial and maximum retry delays)", p.Base, p.Cap))
 	}
 	if p.Jitter < Full || p.Jitter > NoJitter {
 		errs = append(errs, fmt.Errorf("jitter = %d, want full, equal, decorrelated or none", p.Jitter))
 	}
 	if p.Attempts < 0 {
-		errs = append(errs, fmt.Errorf("attempts = %d, want at least 0", p.Attempts))
+		errs = append(errs, fmt.Errorf("attempts = %d, want at least 0 as the retry limit", p.Attempts))
 	}
 	if p.First != Spread && p.First != Now {
-		errs = append(errs, fmt.Errorf("first = %d, want spread or now", p.First))
+		errs = append(errs, fmt.Errorf("first = %d, want spread or now (the timing of the first attempt)", p.First))
 	}
 	if p.Over < 0 || p.Over != 0 && (p.First != Spread || p.Over < p.Base) {
-		errs = append(errs, fmt.Errorf("over = %v, want 0, or at least base = %v with first = spread", p.Over, p.Base))
+		errs = append(errs, fmt.Errorf("over = %v, want 0, or at least base = %v with first = spread; over is the period across which first attempts are spread", p.Over, p.Base))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("backoff: %w", err)

@@ -22,10 +22,10 @@ func DefaultBulkhead() BulkheadConfig { return BulkheadConfig{Permits: 4} }
 func (c BulkheadConfig) Validate() error {
 	var errs []error
 	if c.Permits < 1 || c.Permits > 4096 {
-		errs = append(errs, fmt.Errorf("permits = %d, want 1 to 4096", c.Permits))
+		errs = append(errs, fmt.Errorf("permits = %d, want 1 to 4096 concurrent calls", c.Permits))
 	}
 	if c.Waiting < 0 || c.Waiting > 64 {
-		errs = append(errs, fmt.Errorf("waiting = %d, want 0 to 64", c.Waiting))
+		errs = append(errs, fmt.Errorf("waiting = %d, want 0 to 64 queued callers", c.Waiting))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("bulkhead: %w", err)

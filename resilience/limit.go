@@ -31,13 +31,13 @@ func (c LimitConfig) Validate() error {
 		errs = append(errs, fmt.Errorf("rate = %d in %v, want a rate from 1 per period to 1 per nanosecond and a period of at most 24h", c.Rate, c.Per))
 	}
 	if c.Burst < 1 || c.Burst > max(c.Rate, 1) {
-		errs = append(errs, fmt.Errorf("burst = %d, want 1 to the rate = %d", c.Burst, c.Rate))
+		errs = append(errs, fmt.Errorf("burst = %d, want 1 to the rate = %d; a burst cannot exceed the messages allowed per period", c.Burst, c.Rate))
 	}
 	if c.Share < 1 || c.Share > 100 || c.Burst >= 1 && c.Burst*c.Share < 100 {
-		errs = append(errs, fmt.Errorf("share = %d %%, want 1 to 100 and enough for one message out of burst = %d", c.Share, c.Burst))
+		errs = append(errs, fmt.Errorf("share = %d %%, want 1 to 100; this percentage of the rate limiter's burst (%d) must be at least one message", c.Share, c.Burst))
 	}
 	if c.Clean <= 0 {
-		errs = append(errs, fmt.Errorf("clean = %v, want more than 0", c.Clean))
+		errs = append(errs, fmt.Errorf("clean = %v, want more than 0; it is the delay before the full rate is restored after throttling", c.Clean))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("limit: %w", err)

@@ -28,7 +28,7 @@ func (c Currencies) Convert(k market.Contract) (market.Contract, error) {
 	down, errDown := market.Worth(market.Price(rate), market.Unit, k.Multiplier, false)
 	up, errUp := market.Worth(market.Price(rate), market.Unit, k.Multiplier, true)
 	if first(errDown, errUp) != nil || down != up || amount(narrow(up)) != up {
-		return k, fmt.Errorf("multiplier %s times the %s rate %s is too large or has more than 9 decimals",
+		return k, fmt.Errorf("contract multiplier %s times the %s exchange rate %s is too large or has more than 9 decimals",
 			k.Multiplier, k.Currency, rate)
 	}
 	k.Currency, k.Multiplier = c.Base, market.Factor(narrow(up))

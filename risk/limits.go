@@ -150,21 +150,21 @@ func (l Limit) Validate() error {
 		errs = append(errs, err)
 	}
 	if !l.Measure.Valid() {
-		return errors.Join(append(errs, fmt.Errorf("%w: unknown measure %d", ErrInvalid, l.Measure))...)
+		return errors.Join(append(errs, fmt.Errorf("%w: unknown risk limit measure %d", ErrInvalid, l.Measure))...)
 	}
 	if l.Value.Sign() < 0 {
-		errs = append(errs, fmt.Errorf("%w: %s %s = %s, want 0 or more", ErrInvalid, l.Scope, l.Measure, l.Value))
+		errs = append(errs, fmt.Errorf("%w: risk limit %s %s = %s, want 0 or more", ErrInvalid, l.Scope, l.Measure, l.Value))
 	}
 	if measures[l.Measure].count {
 		if _, whole := count(l.Value); !whole {
-			errs = append(errs, fmt.Errorf("%w: %s %s = %s, want a whole number below 2^63", ErrInvalid, l.Scope, l.Measure, l.Value))
+			errs = append(errs, fmt.Errorf("%w: risk limit %s %s = %s, want a whole number below 2^63", ErrInvalid, l.Scope, l.Measure, l.Value))
 		}
 	}
 	switch group := l.Scope.group(); {
 	case (l.Measure == MaxLongQty || l.Measure == MaxShortQty) && group:
-		errs = append(errs, fmt.Errorf("%w: %s in %s: quantities cannot be summed across instruments; use a notional limit", ErrInvalid, l.Measure, l.Scope))
+		errs = append(errs, fmt.Errorf("%w: risk limit %s in %s: quantities cannot be summed across instruments; use a notional limit", ErrInvalid, l.Measure, l.Scope))
 	case (l.Measure == MaxLongNotional || l.Measure == MaxShortNotional || l.Measure == MaxGross) && !group:
-		errs = append(errs, fmt.Errorf("%w: %s in %s: this limit requires * as the instrument", ErrInvalid, l.Measure, l.Scope))
+		errs = append(errs, fmt.Errorf("%w: risk limit %s for %s cannot apply to a single instrument; use * as the instrument", ErrInvalid, l.Measure, l.Scope))
 	}
 	return errors.Join(errs...)
 }

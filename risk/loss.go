@@ -245,10 +245,10 @@ func (e *Engine) restoreDay(name string, body []byte) error {
 		return err
 	}
 	if day.Version > dayVersion {
-		return fmt.Errorf("%w: version %d, want at most %d", ErrInvalid, day.Version, dayVersion)
+		return fmt.Errorf("%w: the daily PnL file has format version %d, want at most %d", ErrInvalid, day.Version, dayVersion)
 	}
 	if dayName(day.Account) != name {
-		return fmt.Errorf("%w: the daily PnL file belongs to account %q", ErrInvalid, day.Account)
+		return fmt.Errorf("%w: the daily PnL file belongs to a different account, %q", ErrInvalid, day.Account)
 	}
 	if e.days == nil {
 		e.days = map[market.Account]storedDay{}

@@ -13,7 +13,7 @@ func (e *Engine) Hear(l Latch) (fresh bool, err error) {
 		return false, err
 	}
 	if !goodTripID(l.ID) || l.Mode == Open || !l.Mode.Valid() {
-		return false, fmt.Errorf("%w: trip %q to %s, want a valid trip ID and a mode other than OPEN", ErrInvalid, clip(l.ID), l.Mode)
+		return false, fmt.Errorf("%w: kill switch activation has ID %q and mode %s, want a valid ID and a mode other than OPEN", ErrInvalid, clip(l.ID), l.Mode)
 	}
 	l.By, l.Reason, l.Origin = clip(l.By), clip(l.Reason), clip(l.Origin)
 	if known, reset := e.machine.trip(l.ID); known || reset {
@@ -58,7 +58,7 @@ func Speaker(cmd []byte) (string, error) {
 		named = c.node
 	}
 	if named != speaker {
-		return "", fmt.Errorf("%w: %s command for node %q was sent by %q", ErrInvalid, c.kind(), named, h.actor)
+		return "", fmt.Errorf("%w: %s command for node %q was sent by a different node, %q", ErrInvalid, c.kind(), named, h.actor)
 	}
 	return named, nil
 }

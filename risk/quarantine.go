@@ -11,7 +11,7 @@ import (
 
 // ErrEvidence means that a kill switch reset was refused because an execution report of the account
 // is quarantined (set aside unprocessed), so its position may be missing a fill.
-var ErrEvidence = errors.New("a quarantined report waits to be handled")
+var ErrEvidence = errors.New("a quarantined execution report has not been processed yet")
 
 // quarantine holds the execution reports that this process has yet to handle.
 type quarantine struct {
@@ -61,10 +61,10 @@ type Evidence struct {
 func (e *Engine) Withhold(report Evidence, now Reading) (Latch, error) {
 	g := e.gates[report.Account]
 	if g == nil {
-		return Latch{}, fmt.Errorf("%w: account %q has no gate", ErrInvalid, report.Account)
+		return Latch{}, fmt.Errorf("%w: account %q has no pre-trade risk gate on this node", ErrInvalid, report.Account)
 	}
 	if !e.quarantine.add(report) {
-		return Latch{}, fmt.Errorf("%w: report %d is already quarantined", ErrInvalid, report.ID)
+		return Latch{}, fmt.Errorf("%w: execution report %d is already quarantined", ErrInvalid, report.ID)
 	}
 	g.withheld.Add(1) // set first: unlike the latch, other nodes cannot clear it
 	l, err := e.Trip(TripRequest{

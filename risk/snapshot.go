@@ -194,7 +194,7 @@ func readSnapshot(r io.Reader) (*ledger, error) {
 		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
 	if len(b) < sha256.Size || len(b) > maxSnapshot {
-		return nil, fmt.Errorf("%w: %d bytes, want %d to %d", ErrSnapshot, len(b), sha256.Size, maxSnapshot)
+		return nil, fmt.Errorf("%w: size is %d bytes, want %d to %d", ErrSnapshot, len(b), sha256.Size, maxSnapshot)
 	}
 	cut := len(b) - sha256.Size
 	l, err := decodeLedger(b[:cut])
@@ -211,7 +211,7 @@ func readSnapshot(r io.Reader) (*ledger, error) {
 func decodeLedger(b []byte) (*ledger, error) {
 	d := newDecoder(b)
 	if version := d.uint(); d.Err == nil && version != snapshotVersion {
-		return nil, fmt.Errorf("%w: version %d, want %d", ErrSnapshot, version, snapshotVersion)
+		return nil, fmt.Errorf("%w: format version %d, want %d", ErrSnapshot, version, snapshotVersion)
 	}
 	l := newLedger()
 	l.index, l.term, l.at = d.uint(), d.uint(), d.int()

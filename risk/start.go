@@ -39,7 +39,7 @@ func StartHolder(e *Engine, o HolderOptions) supervision.StartFunc {
 		}
 		log, err := o.Log()
 		if err != nil {
-			return fmt.Errorf("get replicated log for the lease holder: %w", err)
+			return fmt.Errorf("get the replicated risk log to request a trading lease: %w", err)
 		}
 		h := NewHolder(e, log, o.Build)
 		h.config.check = o.CheckConfig

@@ -35,7 +35,7 @@ type TripRequest struct {
 
 // ErrTripNotKept means that a kill switch is active but its file could not be written, so it may
 // not survive a restart.
-var ErrTripNotKept = errors.New("trip is active but could not be saved to disk")
+var ErrTripNotKept = errors.New("kill switch is active, but its state could not be saved to disk")
 
 // TripStore stores one file per active kill switch, and each account's daily PnL. Write must be
 // atomic and durable. All methods must be safe for concurrent use.
@@ -57,7 +57,7 @@ func (e *Engine) Trip(r TripRequest, now Reading) (Latch, error) {
 		return Latch{}, err
 	}
 	if r.Mode == Open || !r.Mode.Valid() {
-		return Latch{}, fmt.Errorf("%w: trip to %s, want CLOSED, CANCEL_ONLY or REDUCE_ONLY", ErrInvalid, r.Mode)
+		return Latch{}, fmt.Errorf("%w: kill switch mode is %s, want CLOSED, CANCEL_ONLY or REDUCE_ONLY", ErrInvalid, r.Mode)
 	}
 	l := Latch{
 		ID:    e.tripID(),

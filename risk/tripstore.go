@@ -41,7 +41,7 @@ func (d DirTrips) Read(name string) ([]byte, error) { return os.ReadFile(filepat
 // Write replaces a file atomically and syncs it to disk.
 func (d DirTrips) Write(name string, body []byte) error {
 	if err := atomicfile.Write(filepath.Join(d.dir, name), body); err != nil {
-		return fmt.Errorf("write trip file %s: %w", name, err)
+		return fmt.Errorf("write kill switch file %s: %w", name, err)
 	}
 	return nil
 }

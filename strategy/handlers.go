@@ -126,7 +126,7 @@ func (s *shell) onSequenced(m Message) error {
 	case m.seq <= s.seq:
 		return nil // already included in the initial State
 	case m.seq != s.seq+1:
-		return fmt.Errorf("%w: event %d after %d", ErrMissed, m.seq, s.seq)
+		return fmt.Errorf("%w: received event number %d directly after number %d", ErrMissed, m.seq, s.seq)
 	}
 	s.seq = m.seq
 	return s.deliverTracked(m.seq, func() error { return s.onOrder(m.payload.(orders.Event), m.seq) })

@@ -247,7 +247,7 @@ func (s *shell) dispatch(m Message) error {
 		return s.redeliver([]Untold{m.payload.(Untold)})
 	case gotMissed:
 		if m.seq > s.seq {
-			return fmt.Errorf("%w: sent up to event %d, received up to %d", ErrMissed, m.seq, s.seq)
+			return fmt.Errorf("%w: the order manager sent events up to number %d, but the strategy received only up to %d", ErrMissed, m.seq, s.seq)
 		}
 	case gotTimer:
 		return s.onTick(m.payload.(tick))

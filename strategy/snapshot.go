@@ -62,7 +62,7 @@ func (s *shell) loadSnapshot() (snapshot []byte, known bool) {
 	}
 	snapshot, known = s.cfg.Memory.Recall()
 	if !known && s.clock()-s.startedAt >= snapshotLoadTimeout {
-		s.log.Warn("snapshot read timed out; starting without a snapshot", "event", "snapshot")
+		s.log.Warn("strategy snapshot read timed out; starting without a snapshot", "event", "snapshot")
 		return nil, true
 	}
 	return snapshot, known
@@ -77,7 +77,7 @@ func (s *shell) restore(snapshot []byte) (bool, error) {
 	defer s.clearLabels()
 	if err := s.user.(RestoreHandler).Restore(snapshot); err != nil {
 		s.cfg.Memory.Refuse("refused")
-		return false, fmt.Errorf("restoring a snapshot of %d bytes: %w", len(snapshot), err)
+		return false, fmt.Errorf("restoring a strategy snapshot of %d bytes: %w", len(snapshot), err)
 	}
 	return true, nil
 }
@@ -105,9 +105,9 @@ func (s *shell) saveSnapshot() error {
 	snapshot, err := h.Snapshot()
 	switch {
 	case err != nil:
-		return fmt.Errorf("taking a snapshot: %w", err)
+		return fmt.Errorf("taking a snapshot of the strategy's state: %w", err)
 	case len(snapshot) > MaxSnapshot:
-		s.log.Error("snapshot too large; keeping the previous one", "event", "snapshot", "bytes", len(snapshot), "want", MaxSnapshot)
+		s.log.Error("strategy snapshot too large; keeping the previous one", "event", "snapshot", "bytes", len(snapshot), "want", MaxSnapshot)
 		if f := s.cfg.Events.SnapshotSetAside; f != nil {
 			f(s.cfg.Name, "too long")
 		}

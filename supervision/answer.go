@@ -7,14 +7,14 @@ import (
 
 // Errors returned by Start, Answer.Err and Tree.Inject.
 var (
-	ErrNotRunning     = errors.New("supervision: not running")                                                // the supervisor is down, starting or stopping
-	ErrAlreadyStarted = errors.New("supervision: already started")                                            // a child with that name is running
-	ErrAlreadyPresent = errors.New("supervision: already present")                                            // a child with that name exists but is stopped
-	ErrNameTaken      = errors.New("supervision: name taken")                                                 // another supervisor has a child with that name
+	ErrNotRunning     = errors.New("supervision: supervisor is not running")                                  // the supervisor is down, starting or stopping
+	ErrAlreadyStarted = errors.New("supervision: child is already started")                                   // a child with that name is running
+	ErrAlreadyPresent = errors.New("supervision: a stopped child with this name is already present")          // a child with that name exists but is stopped
+	ErrNameTaken      = errors.New("supervision: child name taken by another supervisor")                     // another supervisor has a child with that name
 	ErrBadSpec        = errors.New("supervision: bad spec")                                                   // the error text names the child and the field
 	ErrStartFailed    = errors.New("supervision: start failed")                                               // the error text has the path and the reason
-	ErrInterrupted    = errors.New("supervision: interrupted")                                                // a group restart or TerminateChild cancelled the start
-	ErrNotFound       = errors.New("supervision: not found")                                                  // no such child
+	ErrInterrupted    = errors.New("supervision: child start was interrupted")                                // a group restart or TerminateChild cancelled the start
+	ErrNotFound       = errors.New("supervision: child not found")                                            // no such child
 	ErrRunning        = errors.New("supervision: child is still running")                                     // the child must be stopped first
 	ErrRestarting     = errors.New("supervision: child is waiting to restart")                                // the child is waiting to be restarted
 	ErrSimple         = errors.New("supervision: operation not supported by a simple_one_for_one supervisor") // from RestartChild and DeleteChild

@@ -72,7 +72,7 @@ func (t *Tree) Inject(path string, f Fault) error {
 	}
 	if _, ok := t.Snapshot().Sup(path); ok {
 		if f != Panic {
-			return fmt.Errorf("%w: %s: %q is a supervisor and accepts only panic", ErrFault, f, path)
+			return fmt.Errorf("%w: %s: %q is a supervisor and accepts only panic faults", ErrFault, f, path)
 		}
 		t.post(supCrash{path})
 		return nil

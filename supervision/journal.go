@@ -125,10 +125,10 @@ func ReplayJournal(records iter.Seq2[journal.Record, error]) (Replay, error) {
 
 func (j *replayer) take(g *reassembler, r journal.Record) error {
 	if !slices.Contains([]journal.Kind{kindDecision, kindState}, r.Kind) {
-		return fmt.Errorf("%w: kind = %d, want %d or %d", errCodec, r.Kind, kindDecision, kindState)
+		return fmt.Errorf("%w: record kind = %d, want %d or %d", errCodec, r.Kind, kindDecision, kindState)
 	}
 	if r.Version != recordVersion && r.Version != fifoVersion {
-		return fmt.Errorf("%w: version = %d, want %d or %d", errCodec, r.Version, fifoVersion, recordVersion)
+		return fmt.Errorf("%w: format version = %d, want %d or %d", errCodec, r.Version, fifoVersion, recordVersion)
 	}
 	body, whole := g.take(r)
 	switch {

@@ -77,7 +77,7 @@ func (j *replayer) state(body []byte) error {
 	in := newDecoder(body)
 	in.stateRecord(&w)
 	if err := in.end(); err != nil {
-		return fmt.Errorf("state record at decision %d: %w", w.seq, err)
+		return fmt.Errorf("supervisor state record at decision %d: %w", w.seq, err)
 	}
 	if err := j.missing(w.seq + 1); err != nil {
 		return err
@@ -101,7 +101,7 @@ func (j *replayer) decision(body []byte) error {
 	in.base = j.base
 	in.decisionRecord(&n)
 	if err := in.end(); err != nil {
-		return fmt.Errorf("decision %d: %w", n.seq, err)
+		return fmt.Errorf("replay supervisor decision %d: %w", n.seq, err)
 	}
 	j.Records++
 	if err := j.missing(n.seq); err != nil {

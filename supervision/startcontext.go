@@ -14,11 +14,11 @@ import (
 
 // ErrIgnore is returned by a Start function to skip the child. The start counts as a success, but
 // nothing runs.
-var ErrIgnore = errors.New("supervision: ignore")
+var ErrIgnore = errors.New("supervision: child chose not to start")
 
 // ErrEvidence is returned by StartContext.Ready when the child's Class requires a different
 // recovery step ([Evidence]) from the one reported.
-var ErrEvidence = errors.New("supervision: wrong readiness evidence")
+var ErrEvidence = errors.New("supervision: child reported the wrong kind of readiness")
 
 // StartFunc starts a child. It returns nil on success, ErrIgnore to skip the child, or another
 // error to fail the start. A panic also fails the start.
@@ -84,7 +84,7 @@ func (b *StartContext) Above() string { return b.parent }
 func (b *StartContext) Ready(ev Evidence) error {
 	b.tree.post(Ready{Path: string(b.Path()), Epoch: b.Epoch(), Evidence: ev})
 	if !b.child.Class.Accepts(ev) {
-		return fmt.Errorf("%w: %s: %q is not accepted for class %s", ErrEvidence, b.Path(), ev, b.child.Class)
+		return fmt.Errorf("%w: %s: %q is not accepted for a child of class %s", ErrEvidence, b.Path(), ev, b.child.Class)
 	}
 	return nil
 }

@@ -62,7 +62,7 @@ func (w *writer) is(x actors.Exit) bool { return w != nil && x.Name == w.life.Na
 // ended handles the writer's exit. The writer is never restarted.
 func (w *writer) ended(x actors.Exit) {
 	if x.Reason.Abnormal() {
-		w.dead(errors.Join(fmt.Errorf("%w: writer exited: %s", journal.ErrDead, x.Reason), x.Err))
+		w.dead(errors.Join(fmt.Errorf("%w: the supervision journal writer exited: %s", journal.ErrDead, x.Reason), x.Err))
 	}
 	w.m.off.Store(true)
 	w.life.End(false)

@@ -182,6 +182,6 @@ func Want(t testing.TB, got []Effect, want ...string) {
 		lines[i] = e.String()
 	}
 	if !slices.Equal(lines, want) {
-		t.Fatalf("effects:\n  %s\nwant:\n  %s", strings.Join(lines, "\n  "), strings.Join(want, "\n  "))
+		t.Fatalf("the actor produced these effects:\n  %s\nwant:\n  %s", strings.Join(lines, "\n  "), strings.Join(want, "\n  "))
 	}
 }

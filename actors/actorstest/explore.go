@@ -45,7 +45,7 @@ func Explore(t testing.TB, seed uint64, n int, scenario func(t testing.TB, s *ac
 			continue
 		}
 		failed = simplest(t, failed, scenario)
-		t.Fatalf("schedule %d of %d failed\n%v", i+1, n, failed)
+		t.Fatalf("message schedule %d of %d failed\n%v", i+1, n, failed)
 	}
 }
 

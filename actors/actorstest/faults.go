@@ -92,7 +92,7 @@ func NewFaults(t testing.TB, faults ...Fault) *Faults {
 		close(f.over)
 		for i, fault := range f.faults {
 			if !f.came[i].Load() {
-				t.Errorf("%s did not happen: there were %d messages", fault, f.seen.Load())
+				t.Errorf("injected fault %s did not happen: the actor received only %d messages", fault, f.seen.Load())
 			}
 		}
 	})

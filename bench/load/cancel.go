@@ -16,7 +16,7 @@ const cancelsPerSecond = 100
 // senders do not compete for a core. It uses the Plan fields Capacity, Work and Duration.
 func CancelLane(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	if !d.Traits().Lanes {
-		return Outcome{}, fmt.Errorf("%w: it has no priority lane", ErrNotPossible)
+		return Outcome{}, fmt.Errorf("%w: its mailbox has no priority queue", ErrNotPossible)
 	}
 	o := Outcome{Latencies: NewLatencies(), Idle: NewLatencies()}
 	c := clock{time.Now()}

@@ -17,7 +17,7 @@ const drainTimeout = 10 * time.Second
 // fields Keys, Capacity, Work and Duration.
 func Conflate(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	if p.Keys < 1 || p.Keys > 1<<16 {
-		return Outcome{}, fmt.Errorf("keys = %d, want 1 to %d", p.Keys, 1<<16)
+		return Outcome{}, fmt.Errorf("number of conflation keys = %d, want 1 to %d", p.Keys, 1<<16)
 	}
 	o := Outcome{Latencies: NewLatencies()}
 	c := clock{time.Now()}

@@ -96,7 +96,7 @@ type Pair interface {
 // Errors returned by workloads and drivers.
 var (
 	// ErrNotPossible means that the system lacks a feature that the workload needs.
-	ErrNotPossible = errors.New("not possible with this system")
+	ErrNotPossible = errors.New("benchmark is not possible with this actor system")
 	// ErrNoSpareCore means that no core is available for a busy-polling receiver.
 	ErrNoSpareCore = errors.New("no spare core")
 	// ErrUnbalanced means that some messages were neither handled, refused nor dropped. It

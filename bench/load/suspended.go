@@ -24,7 +24,7 @@ var errNotSuspended = errors.New("a suspended receiver accepted a message")
 func Suspended(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	s, ok := d.(Suspender)
 	if !ok {
-		return Outcome{}, fmt.Errorf("%w: it cannot be suspended", ErrNotPossible)
+		return Outcome{}, fmt.Errorf("%w: its actors cannot be suspended", ErrNotPossible)
 	}
 	o := Outcome{Latencies: NewLatencies()}
 	c := clock{time.Now()}

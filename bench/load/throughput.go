@@ -16,7 +16,7 @@ const publishEach = 64
 // is full. It uses the Plan fields Senders, Capacity, Warmup and Duration.
 func Throughput(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	if p.Senders < 1 {
-		return Outcome{}, fmt.Errorf("senders = %d, want at least 1", p.Senders)
+		return Outcome{}, fmt.Errorf("number of senders = %d, want at least 1", p.Senders)
 	}
 	var handled atomic.Uint64
 	counts := make([]uint64, p.Senders)

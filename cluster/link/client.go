@@ -85,7 +85,7 @@ func (t *client) read(w *dialer) error {
 		case Index, NotLeader, FateUnknown, Refused, Step:
 			t.deliver(f)
 		default:
-			return fmt.Errorf("%w: %s is not a response", errFrame, m.kind())
+			return fmt.Errorf("%w: received message type %s, which is not a response", errFrame, m.kind())
 		}
 	}
 }

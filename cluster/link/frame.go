@@ -41,7 +41,7 @@ func appendFrame(b []byte, f frame) ([]byte, error) {
 	layouts[k].write(&w, f.message)
 	body := len(w.bytes) - at - headSize
 	if w.err == nil && body > maxBody {
-		w.err = fmt.Errorf("%d bytes, want at most %d", body, maxBody)
+		w.err = fmt.Errorf("message body has %d bytes, want at most %d", body, maxBody)
 	}
 	if w.err != nil {
 		return b[:at], fmt.Errorf("%w: %s: %w", errFrame, k, w.err)
@@ -76,9 +76,9 @@ func (r *frameReader) next() (frame, error) {
 	k := kind(head[9])
 	switch {
 	case length > maxBody:
-		return frame{}, fmt.Errorf("%w: length = %d, want at most %d", errFrame, length, maxBody)
+		return frame{}, fmt.Errorf("%w: body length = %d, want at most %d", errFrame, length, maxBody)
 	case head[8] != version:
-		return frame{}, fmt.Errorf("%w: version = %d, want %d", errFrame, head[8], version)
+		return frame{}, fmt.Errorf("%w: protocol version = %d, want %d", errFrame, head[8], version)
 	case !k.valid():
 		return frame{}, fmt.Errorf("%w: %s", errFrame, k)
 	}
@@ -96,7 +96,7 @@ func (r *frameReader) next() (frame, error) {
 	w := fields{bytes: r.buf[headSize:], reading: true}
 	m := layouts[k].read(&w)
 	if w.err == nil && len(w.bytes) > 0 {
-		w.err = fmt.Errorf("%d bytes are left over", len(w.bytes))
+		w.err = fmt.Errorf("%d bytes are left over after decoding the message", len(w.bytes))
 	}
 	if w.err != nil {
 		return frame{}, fmt.Errorf("%w: %s: %w", errFrame, k, w.err)

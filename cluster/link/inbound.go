@@ -58,7 +58,7 @@ func (g *inboundPeer) greet() error {
 	}
 	m, ok := f.message.(Hello)
 	if !ok {
-		return fmt.Errorf("%w: received %s before hello", errFrame, f.message.kind())
+		return fmt.Errorf("%w: received %s before the hello handshake", errFrame, f.message.kind())
 	}
 	g.node = m.Node
 	if why := g.link.checkHello(g.conn, m); why != nil {
@@ -148,7 +148,7 @@ func (g *inboundPeer) dispatch(f frame) error {
 			return responseFor(step, err)
 		})
 	default:
-		return fmt.Errorf("%w: %s is not a request", errFrame, m.kind())
+		return fmt.Errorf("%w: received message type %s, which is not a request", errFrame, m.kind())
 	}
 	return nil
 }

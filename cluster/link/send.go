@@ -11,7 +11,7 @@ import (
 )
 
 // ErrNotSent means that a message never left this node.
-var ErrNotSent = errors.New("link: not sent")
+var ErrNotSent = errors.New("link: message not sent")
 
 // Notice is a message that is sent without waiting for a response: Trip, TripQuery or Beacon.
 type Notice interface {
@@ -144,7 +144,7 @@ func (l *Link) clientFor(node string) (*client, error) {
 	if t := w.current(); t != nil {
 		return t, nil
 	}
-	return nil, errors.New("not connected")
+	return nil, errors.New("not connected to the peer")
 }
 
 // Peers returns the connection status of the other members, sorted by name.

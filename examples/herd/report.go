@@ -179,9 +179,9 @@ func (r *report) check(s settings) error {
 		}
 		most := 1.2 * max(s.cap, s.drainTime()).Seconds()
 		if f.Refused > 0 || f.P99 > most {
-			return fmt.Errorf("%w: full jitter: %d refused, p99 %.1f s, want 0 and at most %.1f s", demo.ErrCheck, f.Refused, f.P99, most)
+			return fmt.Errorf("%w: with full jitter, %d logins were refused and the p99 login time was %.1f s; want 0 and at most %.1f s", demo.ErrCheck, f.Refused, f.P99, most)
 		}
 		return nil
 	}
-	return fmt.Errorf("%w: no result for full jitter", demo.ErrCheck)
+	return fmt.Errorf("%w: no result for the full jitter backoff policy", demo.ErrCheck)
 }

@@ -58,7 +58,7 @@ func (s settings) play() (*report, error) {
 		for _, in.took = range failing {
 			got, err := in.run()
 			if err != nil {
-				return nil, fmt.Errorf("%s, failing after %v: %w", w.name, in.took, err)
+				return nil, fmt.Errorf("simulate %s with calls that fail after %v: %w", w.name, in.took, err)
 			}
 			f.Load = append(f.Load, got.load())
 			if in.took == 0 {
@@ -73,7 +73,7 @@ func (s settings) play() (*report, error) {
 		for _, in.rate = range r.Rates[1:] {
 			got, err := in.run()
 			if err != nil {
-				return nil, fmt.Errorf("%s, %d requests per second: %w", w.name, in.rate, err)
+				return nil, fmt.Errorf("simulate %s at %d requests per second: %w", w.name, in.rate, err)
 			}
 			f.Rates = append(f.Rates, got.load())
 		}
@@ -161,9 +161,9 @@ func (r *report) check() error {
 			}
 		}
 		if most := slices.Max(loads); most > 1.25 {
-			return fmt.Errorf("%w: load %s, want at most 1.25x", demo.ErrCheck, times(most))
+			return fmt.Errorf("%w: retries raised the load to %s, want at most 1.25x", demo.ErrCheck, times(most))
 		}
 		return nil
 	}
-	return fmt.Errorf("%w: no result for the default budget", demo.ErrCheck)
+	return fmt.Errorf("%w: no result for the default retry budget", demo.ErrCheck)
 }

@@ -22,7 +22,7 @@ import (
 var (
 	// ErrNoCapture means that a packet capture was expected and the file is neither pcap nor
 	// pcapng.
-	ErrNoCapture = errors.New("capture: neither pcap nor pcapng")
+	ErrNoCapture = errors.New("capture: file is neither pcap nor pcapng")
 	// ErrContainer means that the file's container or text encoding does not match the requested
 	// Family.
 	ErrContainer = errors.New("capture: wrong file type")
@@ -299,7 +299,7 @@ func (r *Recording) name() string { return filepath.Base(r.paths[r.next-1]) }
 func (r *Recording) inOrder(in feeds.Input) (Packet, error) {
 	if in.Recv != 0 {
 		if !r.begun && r.next > 1 && r.last-in.Recv > market.Timestamp(Overlap) {
-			return Packet{}, fmt.Errorf("%w: %s begins at %s, %s before the previous file ends", ErrOrder, r.name(), in.Recv, time.Duration(r.last-in.Recv))
+			return Packet{}, fmt.Errorf("%w: %s begins at %s, which is %s before the previous file ends", ErrOrder, r.name(), in.Recv, time.Duration(r.last-in.Recv))
 		}
 		r.begun = true
 		r.last = max(r.last, in.Recv)

@@ -129,7 +129,7 @@ func (w With) params() []param {
 func Validate(script []Fault, links []string) error {
 	var errs []error
 	if len(script) > MostFaults {
-		errs = append(errs, fmt.Errorf("found %d faults, want at most %d", len(script), MostFaults))
+		errs = append(errs, fmt.Errorf("the fault script has %d faults, want at most %d", len(script), MostFaults))
 	}
 	known := map[string]bool{"": true}
 	for _, l := range links {

@@ -55,7 +55,7 @@ func (c Config) validate() error {
 		errs = append(errs, errors.New("a clock (Config.Now) is required"))
 	}
 	if len(c.Links) < 1 || len(c.Links) > maxLinks {
-		errs = append(errs, fmt.Errorf("found %d links, want 1 to %d", len(c.Links), maxLinks))
+		errs = append(errs, fmt.Errorf("found %d links to proxy, want 1 to %d", len(c.Links), maxLinks))
 	}
 	for i, l := range c.Links {
 		if l.Network != "udp" && l.Network != "tcp" {

@@ -96,7 +96,7 @@ func (r *reader) take(e soup.Event) error {
 		r.complete = true
 		return nil
 	case len(r.data)+len(e.Data) > maxSnapshotBytes:
-		return fmt.Errorf("%w: larger than %d bytes", ErrSnapshot, maxSnapshotBytes)
+		return fmt.Errorf("%w: the snapshot is larger than %d bytes", ErrSnapshot, maxSnapshotBytes)
 	}
 	r.data = feeds.AppendSnapshotMessage(r.data, e.Data)
 	return nil

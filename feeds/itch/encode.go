@@ -12,13 +12,13 @@ import (
 // Errors for values that ITCH 5.0 cannot encode.
 var (
 	// ErrSymbol means that a symbol is invalid or longer than eight characters.
-	ErrSymbol = errors.New("itch: symbol")
+	ErrSymbol = errors.New("itch: invalid symbol")
 	// ErrPrice means that a price is not a positive multiple of 0.0001 that fits in 32 bits.
-	ErrPrice = errors.New("itch: price")
+	ErrPrice = errors.New("itch: invalid price")
 	// ErrQty means that a quantity is not a positive whole number that fits in 32 bits.
-	ErrQty = errors.New("itch: quantity")
+	ErrQty = errors.New("itch: invalid quantity")
 	// ErrSide means that a side is neither buy nor sell.
-	ErrSide = errors.New("itch: side")
+	ErrSide = errors.New("itch: invalid side")
 )
 
 // Codes for AppendSystem and AppendTrading.

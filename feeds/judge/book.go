@@ -19,7 +19,7 @@ const MaxDepth = 10_000
 // sets Report.SymbolSeen.
 func Book(ctx context.Context, w io.Writer, f Format, symbol market.Symbol, depth int, files, snapshots []string) (Report, error) {
 	if depth < 1 || depth > MaxDepth {
-		return Report{}, fmt.Errorf("judge: depth = %d, want 1 to %d", depth, MaxDepth)
+		return Report{}, fmt.Errorf("judge: order book depth = %d, want 1 to %d", depth, MaxDepth)
 	}
 	c := &csv{w: bufio.NewWriter(w), depth: depth, symbol: symbol}
 	c.header()

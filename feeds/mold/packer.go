@@ -11,9 +11,9 @@ var (
 	// ErrTooLong means that a single message does not fit in a packet.
 	ErrTooLong = errors.New("mold: message too long")
 	// ErrExhausted means that the session has run out of sequence numbers.
-	ErrExhausted = errors.New("mold: sequence exhausted")
+	ErrExhausted = errors.New("mold: sequence number out of range")
 	// ErrPacket means that a packet size is out of range.
-	ErrPacket = errors.New("mold: packet size")
+	ErrPacket = errors.New("mold: invalid packet size")
 )
 
 // Packer assigns sequence numbers to the messages of one session and batches them into packets. It
@@ -36,7 +36,7 @@ func NewPacker(session Session, size int, first uint64) (*Packer, error) {
 		return nil, fmt.Errorf("%w = %d, want 64 to %d", ErrPacket, size, maxPayload)
 	}
 	if first == 0 || first > lastSeq {
-		return nil, fmt.Errorf("%w: first = %d, want 1 to %d", ErrExhausted, first, uint64(lastSeq))
+		return nil, fmt.Errorf("%w: first sequence number = %d, want 1 to %d", ErrExhausted, first, uint64(lastSeq))
 	}
 	p := &Packer{session: session, maxSize: size, first: first}
 	p.buf = append(make([]byte, 0, size), p.head[:]...)

@@ -83,7 +83,7 @@ func NewServer(session Session, first uint64, l Limits) (*Server, error) {
 		return nil, err
 	}
 	if first == 0 || first > lastSeq {
-		return nil, fmt.Errorf("%w: first = %d, want 1 to %d", ErrExhausted, first, uint64(lastSeq))
+		return nil, fmt.Errorf("%w: first sequence number = %d, want 1 to %d", ErrExhausted, first, uint64(lastSeq))
 	}
 	return &Server{session: session, limits: l, ring: newRing(l.Messages, first), clients: NewBudgets(l.Rate, l.Burst, l.Clients)}, nil
 }

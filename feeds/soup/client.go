@@ -128,7 +128,7 @@ func (c *Client) accepted(d []byte, take func(Event) error) error {
 	}
 	fresh := !c.known || s != c.login.Session
 	if !fresh && next > c.login.Next {
-		err := fmt.Errorf("%w: session %s resumes at %d, want %d", ErrLost, s, next, c.login.Next)
+		err := fmt.Errorf("%w: session %s resumes at sequence number %d, want %d", ErrLost, s, next, c.login.Next)
 		c.forget()
 		return err
 	}

@@ -76,7 +76,7 @@ func parseAccept(d []byte) (s Session, next uint64, err error) {
 	copy(s[:], d)
 	next, err = parseNumber(d[sessionSize:])
 	if err == nil && next == 0 {
-		err = fmt.Errorf("%w: next message is number 0, want at least 1", ErrForm)
+		err = fmt.Errorf("%w: next sequence number is 0, want at least 1", ErrForm)
 	}
 	return s, next, err
 }

@@ -144,7 +144,7 @@ func TestAFillThatEndsTwoIncarnationsShutsItsAccountUntilOneHasDealtWithIt(t *te
 	w.until("a trade that the strategy hears without it", func() bool { return w.sick.trades.Load() > seen })
 
 	reset := control.ResetRequest{Scope: "A1/*/*", Reason: "test"}
-	w.wants(http.StatusConflict, "waits to be handled", "/api/v1/resets", reset)
+	w.wants(http.StatusConflict, "has not been processed yet", "/api/v1/resets", reset)
 	w.wants(http.StatusConflict, "cannot be discarded", "/api/v1/poison/event-1/discard", control.PoisonRequest{Reason: "test"})
 	w.wants(http.StatusConflict, "NO_REASON", "/api/v1/poison/event-1/release", control.PoisonRequest{})
 
@@ -152,7 +152,7 @@ func TestAFillThatEndsTwoIncarnationsShutsItsAccountUntilOneHasDealtWithIt(t *te
 	w.wants(http.StatusOK, `"released"`, "/api/v1/poison/event-1/release", control.PoisonRequest{Reason: "test"})
 	w.until("two more incarnations that end of it", func() bool { return w.sick.panics.Load() == 4 })
 	w.until("the fill aside again", func() bool { p := w.poison(); return len(p.Items) == 1 && p.Items[0].State == "aside" })
-	w.wants(http.StatusConflict, "waits to be handled", "/api/v1/resets", reset)
+	w.wants(http.StatusConflict, "has not been processed yet", "/api/v1/resets", reset)
 
 	w.sick.healed.Store(true)
 	w.wants(http.StatusOK, `"released"`, "/api/v1/poison/event-1/release", control.PoisonRequest{Reason: "mended"})

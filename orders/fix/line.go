@@ -230,7 +230,7 @@ func (e *Engine) authorize(i item) error {
 		case withdrawn:
 			return fmt.Errorf("%s: %w", i.id, orders.ErrWithdrawn)
 		case age > int64(e.cfg.MaxAge):
-			return fmt.Errorf("%w: order expired after waiting %d ns", ErrFull, age)
+			return fmt.Errorf("%w: order expired after waiting %d ns to be sent", ErrFull, age)
 		}
 	}
 	if _, resetting := e.resetter.pending(); i.logon != e.logon.Load() || resetting && i.permit != nil {

@@ -138,7 +138,7 @@ func (n *Node) Open(t testing.TB) {
 	}
 	n.Pass(100 * time.Millisecond)
 	if body := n.Desk.Gatez(n.Now, ""); !body.Open {
-		t.Fatalf("gates are not open: %s for %+v", body.Mode, body.Why)
+		t.Fatalf("pre-trade risk gates are not open for trading: mode %s, reasons %+v", body.Mode, body.Why)
 	}
 }
 

@@ -224,7 +224,7 @@ func (w *W) CrashEach(c Crashes) {
 	clean := &injector{}
 	o := w.try(clean.install(w.trial))
 	if bad := append(w.crashViolations(o, c), w.unfiredFaults(o)...); len(bad) > 0 {
-		w.t.Fatalf("strategytest: without a crash: %s", strings.Join(bad, "; "))
+		w.t.Fatalf("strategytest: failed even without a crash: %s", strings.Join(bad, "; "))
 	}
 	var points []crashPoint
 	for k := 1; k <= len(clean.effects); k += max(1, c.Stride) {

@@ -105,7 +105,7 @@ func (m *scriptBuilder) line(words []string) error {
 	case !known:
 		return fmt.Errorf("unknown event %q, want quote, trade, suspect, stale, recovering, quarantined, live, halt, auction, resume, wait or trip", words[0])
 	case n != len(words):
-		return fmt.Errorf("%d words, want %d", len(words), n)
+		return fmt.Errorf("the scripted feed event has %d words, want %d", len(words), n)
 	}
 	switch words[0] {
 	case "trip":

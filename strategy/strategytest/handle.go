@@ -94,7 +94,7 @@ func (h *Handler) Tell(lines ...string) Effects {
 	h.must(scriptFeed(lines).into(h.market))
 	for _, s := range h.market.steps[before:] {
 		if s.Trip {
-			h.t.Fatal("strategytest: Handler.Tell does not support trip; use Handler.Gate")
+			h.t.Fatal("strategytest: Handler.Tell does not support trip (kill switch) events; use Handler.Gate")
 		}
 		for _, e := range s.Events {
 			h.publish(e)

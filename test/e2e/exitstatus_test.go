@@ -197,7 +197,7 @@ func TestABenchmarkOfARecordingThatDoesNotServeEndsWith8(t *testing.T) {
 	for name, e := range map[string]struct{ format, text, want string }{
 		"truncated":        {"iex-deep10", string(whole[:300_000]), "truncated"},
 		"empty":            {"iex-deep10", "", "empty"},
-		"of another venue": {"binance-spot", "{\"op\":\"mcm\",\"pt\":1}\n", "none of its 1 messages is known"},
+		"of another venue": {"binance-spot", "{\"op\":\"mcm\",\"pt\":1}\n", "none of its 1 messages is of a known type"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			ends{name, []string{"bench", "path", "--format", e.format, "--loops", "1", "--replay", write(t, "recording", e.text)}, 8, e.want}.check(t)

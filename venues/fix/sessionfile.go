@@ -18,7 +18,7 @@ import (
 // process crash, but not a machine crash.
 
 // ErrSessionFile reports that a session file cannot be read or written.
-var ErrSessionFile = errors.New("venue fix: session file")
+var ErrSessionFile = errors.New("venue fix: cannot use the session file")
 
 // change is one gob record of a session file: an optional message and the counters after it. The
 // field names are part of the stored format.
@@ -116,7 +116,7 @@ func (s *store) read(name string, day uint64) error {
 			}
 			return nil
 		case err != nil:
-			return fmt.Errorf("record %d: %w", n, err)
+			return fmt.Errorf("FIX session record %d: %w", n, err)
 		}
 		s.apply(c)
 	}

@@ -28,11 +28,11 @@ type Broker struct {
 func (b Broker) validate() error {
 	switch {
 	case b.Day != 0 && b.Day < time.Second:
-		return fmt.Errorf("broker: day = %v, want 0 or at least 1s", b.Day)
+		return fmt.Errorf("broker: day = %v, want 0 or at least 1s as the length of a simulated trading day", b.Day)
 	case b.PendingNew < 0:
-		return fmt.Errorf("broker: pending_new = %v, want 0 or more", b.PendingNew)
+		return fmt.Errorf("broker: pending_new = %v, want 0 or more as the time that an order stays in PendingNew", b.PendingNew)
 	case b.UnreadableEvery < 0:
-		return fmt.Errorf("broker: unreadable_every = %d, want 0 or more", b.UnreadableEvery)
+		return fmt.Errorf("broker: unreadable_every = %d, want 0 or more (every Nth report is sent malformed)", b.UnreadableEvery)
 	}
 	return nil
 }

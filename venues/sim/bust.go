@@ -42,7 +42,7 @@ func (e *Engine) executed(id string) (*execution, error) {
 		return nil, fmt.Errorf("%w: execution %q is already busted", ErrOperation, id)
 	}
 	if x.settled {
-		return nil, fmt.Errorf("%w: execution %q was settled by a split", ErrOperation, id)
+		return nil, fmt.Errorf("%w: execution %q was settled by a stock split", ErrOperation, id)
 	}
 	return x, nil
 }
@@ -73,7 +73,7 @@ func (e *Engine) correct(in Correct) error {
 	qty = cmp.Or(qty, x.qty)
 	px = cmp.Or(px, x.px)
 	if qty < 0 || px < 0 || !c.OnLot(qty) || !c.OnTick(px) || (qty == x.qty && px == x.px) {
-		return fmt.Errorf("%w: correction to %v at %v must differ from %v at %v and fit lot size %v and tick size %v", ErrOperation, qty, px, x.qty, x.px, c.Lot, c.Tick)
+		return fmt.Errorf("%w: the corrected fill (%v at %v) must differ from the original (%v at %v) and fit lot size %v and tick size %v", ErrOperation, qty, px, x.qty, x.px, c.Lot, c.Tick)
 	}
 	for _, side := range x.sides() {
 		o := side.order

@@ -180,14 +180,14 @@ func (c Config) listingErrors() (errs []error) {
 		}
 		sym := l.Contract.Instrument.Symbol()
 		if v := l.Contract.Instrument.Venue(); v != c.Venue {
-			errs = append(errs, fmt.Errorf("instrument %s: venue = %q, want %q", sym, v, c.Venue))
+			errs = append(errs, fmt.Errorf("instrument %s: venue = %q, want %q, the name of this exchange", sym, v, c.Venue))
 		}
 		if seen[sym] {
 			errs = append(errs, fmt.Errorf("instrument %s: listed twice, want once", sym))
 		}
 		seen[sym] = true
 		if l.Reference != 0 && !l.Contract.OnTick(l.Reference) {
-			errs = append(errs, fmt.Errorf("instrument %s: reference = %v, want a multiple of the tick %v", sym, l.Reference, l.Contract.Tick))
+			errs = append(errs, fmt.Errorf("instrument %s: reference = %v, want a multiple of the tick %v as the reference price", sym, l.Reference, l.Contract.Tick))
 		}
 	}
 	return errs
@@ -210,10 +210,10 @@ func (c Config) sessionErrors() (errs []error) {
 			errs = append(errs, fmt.Errorf("session %q: cancel_on_disconnect = %q, want off, logout, disconnect or both", s.ID, s.COD))
 		}
 		if !oneOf(s.Reset, ResetNever, ResetTakeover, ResetAlways) {
-			errs = append(errs, fmt.Errorf("session %q: reset = %q, want never, takeover or always", s.ID, s.Reset))
+			errs = append(errs, fmt.Errorf("session %q: reset = %q, want never, takeover or always (when sequence numbers may be reset)", s.ID, s.Reset))
 		}
 		if s.Grace < 0 {
-			errs = append(errs, fmt.Errorf("session %q: grace = %v, want 0 or more", s.ID, s.Grace))
+			errs = append(errs, fmt.Errorf("session %q: grace = %v, want 0 or more as the delay before cancel on disconnect", s.ID, s.Grace))
 		}
 	}
 	return errs

@@ -67,7 +67,7 @@ func (h *exchangeState) arm(faults []Fault) {
 
 func (h *exchangeState) armable(faults []Fault) error {
 	if h.paper && len(faults) > 0 {
-		return fmt.Errorf("paper venue: cannot arm %d faults at run time; set them in its configuration", len(faults))
+		return fmt.Errorf("paper venue: cannot inject %d faults at run time; set them in its configuration", len(faults))
 	}
 	return errors.Join(h.cfg.faultErrors(faults)...)
 }

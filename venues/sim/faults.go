@@ -178,7 +178,7 @@ func (c Config) faultErrors(faults []Fault) (errs []error) {
 			errs = append(errs, fmt.Errorf("fault %q: on.session = %q, want a configured session", f.ID, id))
 		}
 		if sym := f.On.Symbol; sym != "" && !slices.ContainsFunc(c.Listings, func(l Listing) bool { return l.Contract.Instrument.Symbol() == sym }) {
-			errs = append(errs, fmt.Errorf("fault %q: on.symbol = %q, want one that is listed", f.ID, sym))
+			errs = append(errs, fmt.Errorf("fault %q: on.symbol = %q, want a symbol listed on the exchange", f.ID, sym))
 		}
 	}
 	return errs

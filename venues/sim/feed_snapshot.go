@@ -37,7 +37,7 @@ func DefaultSnapshots() SnapshotConfig {
 
 func (c SnapshotConfig) validate() error {
 	if c.Listen != "" && (c.Rate < 1 || c.Burst < 1 || c.Clients < 1) {
-		return fmt.Errorf("feed: snapshots: rate = %d, burst = %d, clients = %d, want all at least 1", c.Rate, c.Burst, c.Clients)
+		return fmt.Errorf("feed: snapshot server limits: rate = %d, burst = %d, clients = %d, want all at least 1", c.Rate, c.Burst, c.Clients)
 	}
 	return nil
 }

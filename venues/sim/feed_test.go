@@ -39,7 +39,7 @@ func TestFeedRefusesWhatItCannotCarry(t *testing.T) {
 		"tick of":                    func(_ *sim.FeedConfig, l *sim.Listing) { l.Contract.Tick = 10_000 },
 		"lot of":                     func(_ *sim.FeedConfig, l *sim.Listing) { l.Contract.Lot = 1 },
 		"max_qty of":                 func(_ *sim.FeedConfig, l *sim.Listing) { l.Contract.MaxQty = 1 << 32 * market.Unit },
-		"itch: symbol":               func(_ *sim.FeedConfig, l *sim.Listing) { l.Contract.Instrument = market.MustListed("SIM", "NINECHARS") },
+		"itch: invalid symbol":       func(_ *sim.FeedConfig, l *sim.Listing) { l.Contract.Instrument = market.MustListed("SIM", "NINECHARS") },
 	} {
 		cfg, ls := good, slices.Clone(listings)
 		cfg.Lines = slices.Clone(good.Lines)

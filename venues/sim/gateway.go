@@ -67,7 +67,7 @@ var _ orders.Gateway = (*Gateway)(nil)
 // NewGateway returns a disconnected gateway.
 func NewGateway(cfg GatewayConfig) (*Gateway, error) {
 	if cfg.Port == nil || cfg.Now == nil || cfg.Hand == nil || cfg.Session == "" || !cfg.Venue.Valid() {
-		return nil, fmt.Errorf("gateway %q at %q: Port, Now, Hand, Session and Venue are required", cfg.Session, cfg.Venue)
+		return nil, fmt.Errorf("gateway %q at %q: the config fields Port, Now, Hand, Session and Venue are required", cfg.Session, cfg.Venue)
 	}
 	g := &Gateway{cfg: cfg, out: max(1, cfg.NextOut), reset: cfg.Reset}
 	g.in.Store(max(1, cfg.NextIn))

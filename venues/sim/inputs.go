@@ -14,7 +14,7 @@ import (
 // snapshot format, and the replay must reproduce the existing ledger.
 
 // ErrInputs reports that the input log cannot be read or written. The exchange must then stop.
-var ErrInputs = errors.New("exchange input log")
+var ErrInputs = errors.New("cannot use the exchange input log")
 
 // Told is an entry of the input log: an input and the time it was applied.
 type Told struct {
@@ -53,7 +53,7 @@ func ReadInputs(r io.Reader) iter.Seq2[Told, error] {
 			}
 			in := rec.input()
 			if err == nil && in == nil {
-				err = fmt.Errorf("unknown input kind %d", rec.Kind)
+				err = fmt.Errorf("unknown input kind %d in the exchange input log", rec.Kind)
 			}
 			if err != nil {
 				yield(Told{}, fmt.Errorf("%w: record %d: %w", ErrInputs, n, err))

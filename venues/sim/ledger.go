@@ -56,7 +56,7 @@ func (l *Ledger) Write(line Line) error {
 		return l.err
 	}
 	if n := line.At().N; n != l.n+1 {
-		return l.fail(fmt.Errorf("line n = %d, want %d", n, l.n+1))
+		return l.fail(fmt.Errorf("ledger line has sequence number %d, want %d", n, l.n+1))
 	}
 	if l.keeps {
 		l.kept = append(l.kept, line)
@@ -70,7 +70,7 @@ func (l *Ledger) Write(line Line) error {
 		c.CRC32C = fmt.Sprintf("%08x", l.crc)
 	}
 	if err := l.enc.Encode(line); err != nil {
-		return l.fail(fmt.Errorf("line %d: %w", line.At().N, err))
+		return l.fail(fmt.Errorf("ledger line %d: %w", line.At().N, err))
 	}
 	l.n++
 	return nil

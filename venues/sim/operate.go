@@ -95,7 +95,7 @@ func (e *Engine) operate(in Operation) error {
 			return err
 		}
 		if !in.Phase.Valid() {
-			return fmt.Errorf("%w: phase = %q, want pre_open, auction, continuous, halt or closed", ErrOperation, in.Phase)
+			return fmt.Errorf("%w: trading phase = %q, want pre_open, auction, continuous, halt or closed", ErrOperation, in.Phase)
 		}
 		for _, i := range at {
 			e.setPhase(i, in.Phase)
@@ -140,9 +140,9 @@ func (e *Engine) restate(in Restate) error {
 	px = cmp.Or(px, o.px)
 	switch {
 	case qty < o.cum || !c.OnLot(qty):
-		return fmt.Errorf("%w: quantity %v, want at least the executed %v and a multiple of %v", ErrOperation, qty, o.cum, c.Lot)
+		return fmt.Errorf("%w: new order quantity %v must be at least the executed quantity %v and a multiple of the lot size %v", ErrOperation, qty, o.cum, c.Lot)
 	case px < 0 || !c.OnTick(px) || (px != o.px && (o.px == 0 || px == 0)):
-		return fmt.Errorf("%w: price %v for a %v order: only an existing limit price can change, to a positive multiple of %v", ErrOperation, px, o.typ, c.Tick)
+		return fmt.Errorf("%w: cannot set price %v on a %v order; the order must have a limit price, and the new price must be a positive multiple of %v", ErrOperation, px, o.typ, c.Tick)
 	case !e.exposureFits(o.account, o.sym, qty-o.qty, px):
 		return fmt.Errorf("%w: exposure would overflow", ErrOperation)
 	}

@@ -49,13 +49,13 @@ func NewPaper(cfg Config, latency time.Duration, out Outlets) (*Paper, error) {
 		return nil, fmt.Errorf("paper venue: %w", err)
 	}
 	if cfg.Flow != (FlowConfig{}) || latency < 0 {
-		return nil, fmt.Errorf("paper venue: flow = %+v, latency = %v, want no flow and a latency of 0 or more", cfg.Flow, latency)
+		return nil, fmt.Errorf("paper venue: flow = %+v, latency = %v, want no simulated order flow and a latency of 0 or more", cfg.Flow, latency)
 	}
 	c := &paperCore{latency: market.Timestamp(latency), bySym: map[market.Symbol]*recordedBook{}, arrival: map[SessionID]market.Timestamp{}}
 	c.exchangeState = *newHouse(cfg, c)
 	c.paper, c.halted = true, map[*recordedBook]bool{}
 	if len(cfg.Phases) > 0 {
-		return nil, fmt.Errorf("paper venue: %d phases, want none: the recording has its own", len(cfg.Phases))
+		return nil, fmt.Errorf("paper venue: %d phases of trading are scheduled, want none because the market data recording determines them", len(cfg.Phases))
 	}
 	if i := slices.IndexFunc(cfg.Faults, func(f Fault) bool { return f.Kind.needsEngine() }); i >= 0 {
 		return nil, fmt.Errorf("paper venue: fault %q: kind = %q requires a matching engine", cfg.Faults[i].ID, cfg.Faults[i].Kind)

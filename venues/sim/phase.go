@@ -37,14 +37,14 @@ func (p Phase) Valid() bool {
 func (c Config) phaseErrors() (errs []error) {
 	for i, p := range c.Phases {
 		if !p.Phase.Valid() {
-			errs = append(errs, fmt.Errorf("phase %d: phase = %q, want pre_open, auction, continuous, halt or closed", i, p.Phase))
+			errs = append(errs, fmt.Errorf("scheduled trading phase %d: phase = %q, want pre_open, auction, continuous, halt or closed", i, p.Phase))
 		}
 		if p.After < 0 {
-			errs = append(errs, fmt.Errorf("phase %d: after = %v, want 0 or more", i, p.After))
+			errs = append(errs, fmt.Errorf("scheduled trading phase %d: after = %v, want a delay of 0 or more", i, p.After))
 		}
 		for _, sym := range p.Symbols {
 			if !slices.ContainsFunc(c.Listings, func(l Listing) bool { return l.Contract.Instrument.Symbol() == sym }) {
-				errs = append(errs, fmt.Errorf("phase %d: symbol = %q, want one that is listed", i, sym))
+				errs = append(errs, fmt.Errorf("phase %d: symbol = %q, want a symbol listed on the exchange", i, sym))
 			}
 		}
 	}

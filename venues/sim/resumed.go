@@ -34,7 +34,7 @@ func (r *ResumedLedger) Write(b []byte) (int, error) {
 			return 0, err
 		}
 		if i := differs(old, b); i >= 0 {
-			return 0, fmt.Errorf("at byte %d the file has %.60q, but replaying the input log produced %.60q", at+int64(i), old[i:], b[i:])
+			return 0, fmt.Errorf("at byte %d the ledger file has %.60q, but replaying the input log produced %.60q", at+int64(i), old[i:], b[i:])
 		}
 		r.at.Add(int64(len(old)))
 		if b = b[len(old):]; len(b) == 0 {

@@ -20,7 +20,7 @@ type terms struct {
 func (e *Engine) split(in Split) error {
 	i, ok := e.bySymbol[in.Symbol]
 	if !ok || in.By < 2 || in.By > 1000 {
-		return fmt.Errorf("%w: split of %q by %d, want a listed symbol and 2 to 1000", ErrOperation, in.Symbol, in.By)
+		return fmt.Errorf("%w: stock split of %q by %d, want a listed symbol and a ratio from 2 to 1000", ErrOperation, in.Symbol, in.By)
 	}
 	by := market.Qty(in.By)
 	for _, o := range e.openIn(i) {
@@ -28,7 +28,7 @@ func (e *Engine) split(in Split) error {
 			continue
 		}
 		if o.qty > math.MaxInt64/by || !e.exposureFits(o.account, i, (by-1)*o.qty, o.px) {
-			return fmt.Errorf("%w: order %s: quantity %v times %d would overflow", ErrOperation, o.oid, o.qty, in.By)
+			return fmt.Errorf("%w: order %s: quantity %v times the split ratio %d would overflow", ErrOperation, o.oid, o.qty, in.By)
 		}
 	}
 	positions, err := e.positionsAfterSplit(i, by)
@@ -65,7 +65,7 @@ func (e *Engine) positionsAfterSplit(sym int, by market.Qty) ([]market.Qty, erro
 	for i, a := range e.accounts {
 		worst, err := add3(max(a.pos[sym], -a.pos[sym]), a.buys[sym], a.sells[sym])
 		if err != nil || worst > math.MaxInt64/by {
-			return nil, fmt.Errorf("%w: split overflows the position %v of %s", ErrOperation, a.pos[sym], a.id)
+			return nil, fmt.Errorf("%w: the stock split overflows the position %v of account %s", ErrOperation, a.pos[sym], a.id)
 		}
 		after[i] = a.pos[sym] * by
 	}

@@ -135,7 +135,7 @@ func mainWith(ctx context.Context, args []string, out io.Writer, drivers []load.
 		}
 		return json.NewEncoder(out).Encode(f)
 	}
-	return fmt.Errorf("unknown system %q", *system)
+	return fmt.Errorf("unknown system %q to benchmark", *system)
 }
 
 // Engine is a running actor library.

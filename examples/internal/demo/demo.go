@@ -17,7 +17,7 @@ import (
 // Errors that have their own exit status.
 var (
 	ErrCheck = errors.New("check failed")
-	ErrUsage = errors.New("usage")
+	ErrUsage = errors.New("invalid command-line usage")
 )
 
 // ExitStatus prints err, if it is a failure, and returns the matching exit status.

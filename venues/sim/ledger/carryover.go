@@ -55,7 +55,7 @@ type accountState struct {
 // apply takes line n. Most of a ledger is background flow, which is skipped without decoding.
 func (s *accountState) apply(b []byte, n int) error {
 	if head := `{"n":"` + strconv.Itoa(n) + `"`; !bytes.HasPrefix(b, []byte(head)) {
-		return fmt.Errorf("starts with %.20q, want %s", b, head)
+		return fmt.Errorf("the ledger line starts with %.20q, want %s", b, head)
 	}
 	has := func(text string) bool { return bytes.Contains(b, []byte(text)) }
 	if wanted := n == 1 || has(`"k":"exposure"`) || has(`"k":"order"`) && !has(`"account":"flow`); !wanted {

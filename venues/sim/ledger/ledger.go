@@ -103,7 +103,7 @@ func Kept(lines []sim.Line) (*Ledger, error) {
 func (l *Ledger) checkStored(line sim.Line, n uint64, before []byte) error {
 	if c, ok := line.(*sim.CloseLine); ok && !l.Closed && c.Lines == n {
 		if sum := fmt.Sprintf("%08x", crc32.Checksum(before, crc32.MakeTable(crc32.Castagnoli))); c.CRC32C != sum {
-			return fmt.Errorf("crc32c = %q, want %q", c.CRC32C, sum)
+			return fmt.Errorf("ledger checksum crc32c = %q, want %q", c.CRC32C, sum)
 		}
 	}
 	return l.checkLine(line, n)
@@ -112,16 +112,16 @@ func (l *Ledger) checkStored(line sim.Line, n uint64, before []byte) error {
 // checkLine validates line n against the preceding lines.
 func (l *Ledger) checkLine(line sim.Line, n uint64) error {
 	if got := line.At().N; got != n {
-		return fmt.Errorf("n = %d, want %d", got, n)
+		return fmt.Errorf("ledger line has sequence number n = %d, want %d", got, n)
 	}
 	if l.Closed {
-		return errors.New("line after the close line")
+		return errors.New("found a line after the close line, which must end the ledger")
 	}
 	if _, open := line.(*sim.OpenLine); open != (n == 1) {
-		return fmt.Errorf("k = %q, want open as the first line only", line.At().K)
+		return fmt.Errorf("ledger line has kind k = %q; the first line, and no other, must have kind open", line.At().K)
 	}
 	if n > 1 && line.At().T < l.Lines[n-2].At().T {
-		return fmt.Errorf("t = %d, want at least the previous line's %d", line.At().T, l.Lines[n-2].At().T)
+		return fmt.Errorf("ledger timestamp t = %d, want at least the previous line's %d", line.At().T, l.Lines[n-2].At().T)
 	}
 	switch t := line.(type) {
 	case *sim.TradeLine:
@@ -135,7 +135,7 @@ func (l *Ledger) checkLine(line sim.Line, n uint64) error {
 	}
 	l.Closed = true
 	if c.Lines != n {
-		return fmt.Errorf("lines = %d, want %d", c.Lines, n)
+		return fmt.Errorf("the ledger's closing summary has lines = %d, but the ledger contains %d lines", c.Lines, n)
 	}
 	return l.checkTotals(c)
 }
@@ -158,11 +158,11 @@ func (l *Ledger) revise(c *sim.CorrectionLine) error {
 		return fmt.Errorf("%s of execution %q, which is unknown or superseded", c.K, c.Ref)
 	}
 	if found := (execution{c.OID, c.Account, c.Sym, c.Side, c.OldQty, c.OldPx}); found != was {
-		return fmt.Errorf("%s of %+v, want %+v", c.K, found, was)
+		return fmt.Errorf("%s line describes the original execution as %+v, but the ledger recorded %+v", c.K, found, was)
 	}
 	delete(l.executions, c.Ref)
 	if (c.K == "bust") != (c.Qty == 0) {
-		return fmt.Errorf("%s to quantity %v, want 0 for a bust and non-zero for a correction", c.K, c.Qty)
+		return fmt.Errorf("%s line sets the executed quantity to %v, want 0 for a bust and non-zero for a correction", c.K, c.Qty)
 	}
 	if c.K == "correct" {
 		was.qty, was.px = c.Qty, c.Px
@@ -183,11 +183,11 @@ func (l *Ledger) checkTotals(c *sim.CloseLine) error {
 		}
 	}
 	if c.Orders != want.Orders || c.Trades != want.Trades || c.Busts != want.Busts || c.Corrects != want.Corrects {
-		return fmt.Errorf("orders, trades, busts, corrects = %d, %d, %d, %d, want %d, %d, %d, %d", c.Orders, c.Trades, c.Busts,
+		return fmt.Errorf("the ledger's closing summary has orders, trades, busts, corrects = %d, %d, %d, %d, but its lines total %d, %d, %d, %d", c.Orders, c.Trades, c.Busts,
 			c.Corrects, want.Orders, want.Trades, want.Busts, want.Corrects)
 	}
 	if pos := Positions(l); !maps.EqualFunc(c.PerAccount, pos, maps.Equal) {
-		return fmt.Errorf("per_account = %v, want %v", c.PerAccount, pos)
+		return fmt.Errorf("the ledger's closing summary has positions per_account = %v, but its trades add up to %v", c.PerAccount, pos)
 	}
 	return nil
 }
@@ -201,7 +201,7 @@ func decode(b []byte) (sim.Line, error) {
 	}
 	line := blank(h.K)
 	if line == nil {
-		return nil, fmt.Errorf("k = %q, want a known kind", h.K)
+		return nil, fmt.Errorf("ledger line has unknown kind k = %q", h.K)
 	}
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()
@@ -209,7 +209,7 @@ func decode(b []byte) (sim.Line, error) {
 		return nil, err
 	}
 	if line.At().K != h.K { // duplicate JSON key
-		return nil, fmt.Errorf("k = %q and %q, want one", h.K, line.At().K)
+		return nil, fmt.Errorf("ledger line has two kinds, k = %q and %q, want one", h.K, line.At().K)
 	}
 	return line, nil
 }
