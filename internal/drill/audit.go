@@ -17,6 +17,9 @@ import (
 // tripWait is how long the final kill switch trip may take to be confirmed.
 const tripWait = 10 * time.Second
 
+// blotterWait is how long the last reports may take to reach a node's blotter.
+const blotterWait = 3 * time.Second
+
 // audit stops trading and compares the nodes' records with the exchange's ledger. It reads the
 // ledger while the nodes are connected, so that cancel-on-disconnect cannot hide an open order.
 func (r *runner) audit(ctx context.Context) (c checks, err error) {
@@ -26,6 +29,19 @@ func (r *runner) audit(ctx context.Context) (c checks, err error) {
 		return nil, err
 	}
 	c.add("final kill switch trip", "CONFIRMED", trip.State, trip.State == "CONFIRMED")
+	// The admin API serves a published blotter, which may lag behind the last fills.
+	for deadline := time.Now().Add(blotterWait); ; {
+		if err := harness.Pause(ctx, inFlight); err != nil {
+			return nil, err
+		}
+		compared, err := r.compareBooks(ctx)
+		if err != nil || compared.passed() || time.Now().After(deadline) {
+			return append(c, compared...), err
+		}
+	}
+}
+
+func (r *runner) compareBooks(ctx context.Context) (checks, error) {
 	books := map[market.Account]*harness.Book{}
 	for _, n := range r.bed.nodes {
 		if err := n.ReadBooks(ctx, books); err != nil {
@@ -41,7 +57,7 @@ func (r *runner) audit(ctx context.Context) (c checks, err error) {
 		synthetic := slices.ContainsFunc(b.Execs, func(id string) bool { return strings.HasPrefix(id, "SYN/") })
 		b.Partial = synthetic || r.observer.moved[account]
 	}
-	return append(c, r.checkLedger(truth, books)...), nil
+	return r.checkLedger(truth, books), nil
 }
 
 func (d *Drill) checkLedger(truth *ledger.Ledger, books map[market.Account]*harness.Book) (c checks) {

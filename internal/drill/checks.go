@@ -16,6 +16,10 @@ func (c *checks) add(name, want, got string, passed bool) {
 	*c = append(*c, result.Check{Name: name, Want: want, Got: got, Passed: passed})
 }
 
+func (c *checks) passed() bool {
+	return !slices.ContainsFunc(*c, func(c result.Check) bool { return !c.Passed })
+}
+
 func (c *checks) atLeastOne(name string, n int) { c.add(name, "at least 1", strconv.Itoa(n), n > 0) }
 
 // within checks a time against its limit, if one is set. A nil time means never.

@@ -23,7 +23,7 @@ func (r *runner) result(checked checks) *result.Result {
 	out := &result.Result{
 		Name: r.Name, Hypothesis: r.Hypothesis, Strategy: list(strategies), Nodes: r.Nodes, Seed: uint64(r.Seed),
 		Started: r.start().UTC(), Duration: r.last().at.Sub(r.start()),
-		Passed: !slices.ContainsFunc(checked, func(c result.Check) bool { return !c.Passed }),
+		Passed: checked.passed(),
 		Faults: []result.Fault{}, Events: append([]result.Event{}, r.events...),
 		Series: r.series(), Checks: checked, Budgets: r.monitor.budgets(),
 	}
