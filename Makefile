@@ -151,7 +151,7 @@ bench-feeds: ## Run the market data benchmarks on one core
 
 .PHONY: docs
 docs: ## Regenerate the command, config and metrics references, and the Prometheus rules
-	$(GO) test -count=1 -run Reference ./internal/cli ./internal/config ./internal/telemetry ./internal/slo -update
+	$(GO) test -vet=off -count=1 -run Reference ./internal/cli ./internal/config ./internal/telemetry ./internal/slo -update
 
 web/node_modules/.package-lock.json: web/package.json web/package-lock.json
 	cd web && npm ci

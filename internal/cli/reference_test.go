@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/failshut/failshut/internal/formats"
 )
 
 var update = flag.Bool("update", false, "rewrite docs/reference/cli.md")
@@ -44,7 +46,7 @@ func TestReferenceIsCurrent(t *testing.T) {
 			t.Errorf("exit status %d is not explained", status)
 		}
 	}
-	for name, version := range schemas {
+	for name, version := range formats.Schemas {
 		if schema := fmt.Sprintf("%s/%d", name, version); !strings.Contains(want, schema) {
 			t.Errorf("schema %s is not documented", schema)
 		}
