@@ -16,8 +16,9 @@ func Box(contracts, feeds int) mailbox.Config {
 	return c
 }
 
-// Options returns the options for spawning a strategy's actor: its mailbox, and the rules for
-// prioritizing, conflating and quarantining its messages.
+// Options returns the options for spawning a strategy's actor with the given mailbox configuration.
+// They set message priorities, conflate queued quotes and book updates, and withhold any trade or
+// quote that has crashed the strategy twice.
 func Options(box mailbox.Config) []actors.Option {
 	return []actors.Option{
 		actors.WithBox(box), actors.WithLane(Lane), actors.WithConflation(describe, gapOf), actors.WithQuarantine(poisonAfter, fingerprint),

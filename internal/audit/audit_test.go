@@ -104,7 +104,7 @@ func TestAppendAfterTornAndNewerLines(t *testing.T) {
 	l.Append(record("c"))
 	l.Close(t.Context())
 	want := "c:applied a:applied 00000001.jsonl: line 3: unexpected end of JSON input," +
-		"00000001.jsonl: line 2: version is 2, want 1|"
+		"00000001.jsonl: line 2: audit record format version is 2, want 1|"
 	if got := readAll(t, dir, ""); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -51,7 +51,7 @@ func TestGoldenBytes(t *testing.T) {
 
 func TestInvalidInputReportsFirstError(t *testing.T) {
 	cases := map[string]string{
-		golden + "\x00":                     "1 trailing bytes",
+		golden + "\x00":                     "1 unexpected trailing bytes",
 		"\x80\x02" + golden[2:]:             "invalid number",
 		"\x00" + strings.Repeat("\xff", 11): "invalid number",
 		"\x00\x00\x7fhi":                    "length 127",

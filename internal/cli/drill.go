@@ -40,7 +40,7 @@ func (c *cli) drillCommand() *cobra.Command {
 		},
 	}, &cobra.Command{
 		Use: "show NAME", Short: "Print a built-in fault injection scenario as YAML", Args: cobra.ExactArgs(1),
-		Example: "  failshut drill show venue-outage > mine.yaml",
+		Example: "  failshut drill show venue-outage",
 		RunE: func(_ *cobra.Command, args []string) error {
 			text, ok := drill.Builtin(args[0])
 			if !ok {

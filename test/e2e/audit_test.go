@@ -111,7 +111,7 @@ func TestAuditLogAndJSONLog(t *testing.T) {
 	checkAudit(t, operate(0, "audit"), history...)
 	check(p.Process.Kill())
 	p.end(t)
-	for _, want := range []string{`gate: CLOSED \(TRIPPED\) at .*"cause":"TRIPPED"`, `"new term".*"trace_id":"\w{32}"`} {
+	for _, want := range []string{`gate: CLOSED \(TRIPPED\) at .*"cause":"TRIPPED"`, `"a new Raft term began".*"trace_id":"\w{32}"`} {
 		if !regexp.MustCompile(want).MatchString(p.seen.String()) {
 			t.Errorf("no line matches %s in\n%s", want, p.seen.String())
 		}
@@ -120,7 +120,7 @@ func TestAuditLogAndJSONLog(t *testing.T) {
 
 	p = start(t, "product", args...)
 	p.until(t, `"replayed":true`)
-	p.until(t, `"new term"`)
+	p.until(t, `"a new Raft term began"`)
 	check(p.Process.Kill())
 	p.end(t)
 	if strings.Contains(p.seen.String(), `"msg":"kill switch tripped"`) {

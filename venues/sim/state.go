@@ -23,7 +23,8 @@ type Open struct {
 // Session.Send.
 type Logon struct{ Session Session }
 
-// Received is the exchange [Input] that carries a request from a client session; see [Port].
+// Received is a request that the simulated exchange received from a client session. It is an
+// [Input] to the exchange's state machine.
 type Received struct {
 	Session SessionID
 	Request Request
