@@ -104,7 +104,7 @@ func (s *store) GetLog(index uint64, l *raft.Log) error {
 	}
 	err := s.disk.GetLog(index, l)
 	if errors.Is(err, ErrCorrupt) {
-		s.fatal(fmt.Errorf("Raft log entry %d: %w", index, err))
+		s.fatal(fmt.Errorf("read Raft log entry %d: %w", index, err))
 	}
 	return err
 }

@@ -7,10 +7,10 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// All, as a part of a Scope, selects the total over all accounts, strategies or instruments.
+// All is the part of a Scope that selects the total over all accounts, strategies or instruments.
 const All = "*"
 
-// Each, as a part of a limit's Scope, applies the limit to every account, strategy or instrument
+// Each is the part of a Scope that applies the limit to every account, strategy or instrument
 // separately.
 const Each = "+"
 

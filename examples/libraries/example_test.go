@@ -47,7 +47,7 @@ func (a *counter) Receive(c *actors.Context[int], n int) error {
 		panic("negative amount")
 	}
 	a.total += n
-	fmt.Println("run", c.Epoch(), "total", a.total)
+	fmt.Println("run", c.Epoch(), "total", a.total) //nolint:forbidigo // example output
 	return nil
 }
 

@@ -31,7 +31,7 @@ func startStack(t *testing.T, drillFile string) *stack {
 		_, err := get(s.node + "/gatez")
 		return err == nil
 	})
-	config := edited(t, "prometheus.yml", "127.0.0.1:9093", s.alertmanager.addr, "127.0.0.1:7201", s.node,
+	config := edited(t, "prometheus.yml", "127.0.0.1:9093", s.addr, "127.0.0.1:7201", s.node,
 		"failshut.rules.yml", shipped(t, "failshut.rules.yml"))
 	s.prometheus = serve(t, "prometheus", "--config.file="+config, "--storage.tsdb.path="+t.TempDir())
 	return s

@@ -36,6 +36,7 @@ func (p Point) stream() uint64 {
 // Must says how often something has to happen.
 type Must uint8
 
+// Values of Must.
 const (
 	MustNot  Must = iota // not required
 	MustSome             // in at least one run
