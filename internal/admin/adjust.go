@@ -62,16 +62,16 @@ func (svc *Service) AdjustPosition(ctx context.Context, r control.AdjustRequest)
 func adjustmentRefused(r control.AdjustRequest, why orders.Reason) error {
 	switch why {
 	case orders.ReasonDuplicate:
-		return control.Precondition("DUPLICATE_ID", "adjustment %q was already entered with other values; use a new id", r.ID)
+		return control.Precondition("DUPLICATE_ID", "position adjustment %q was already entered with other values; use a new id", r.ID)
 	case orders.ReasonWorkingOrders:
 		return control.Precondition("WORKING_ORDERS",
 			"%s has open orders; cancel them with failshut trip --scope '%s/*/%s' before entering a split", r.Symbol, r.Account, r.Symbol)
 	case orders.ReasonSession:
 		return control.Precondition("TAKEOVER", "account %s is being taken over by this node; retry once it is reconciled with the venue", r.Account)
 	case orders.ReasonJournal:
-		return control.Precondition("JOURNAL", "adjustment %q: the journal is not writable", r.ID)
+		return control.Precondition("JOURNAL", "cannot record position adjustment %q: the journal is not writable", r.ID)
 	default:
-		return badValue("adjustment %q was refused: %s", r.ID, why)
+		return badValue("position adjustment %q was refused: %s", r.ID, why)
 	}
 }
 
@@ -82,7 +82,7 @@ func (svc *Service) parseAdjustment(a *node.Account, r control.AdjustRequest) (o
 	holds := func(p orders.PositionRow) bool { return p.Strategy == r.Strategy && p.Instrument == out.Instrument }
 	switch {
 	case r.ID == "" || len(r.ID) > maxAdjustmentID:
-		return out, badValue("id must have 1 to %d bytes, for example a ticket number", maxAdjustmentID)
+		return out, badValue("the position adjustment's id must have 1 to %d bytes, for example a ticket number", maxAdjustmentID)
 	case max(len(out.By), len(out.Why)) > maxReasonBytes:
 		return out, badValue("the reason and the operator name may have at most %d bytes each", maxReasonBytes)
 	case !out.Instrument.Valid():
@@ -114,13 +114,13 @@ func (svc *Service) parseAdjustment(a *node.Account, r control.AdjustRequest) (o
 
 func parseSplit(r control.AdjustRequest) (newShares, oldShares int64, err error) {
 	if r.Qty+r.Mark+r.Strategy != "" {
-		return 0, 0, badValue("split cannot be combined with qty, mark or strategy")
+		return 0, 0, badValue("a stock split cannot be combined with qty, mark or strategy")
 	}
 	n, o, _ := strings.Cut(r.Split, ":")
 	newShares, newErr := strconv.ParseInt(n, 10, 32)
 	oldShares, oldErr := strconv.ParseInt(o, 10, 32)
 	if newErr != nil || oldErr != nil || min(newShares, oldShares) <= 0 || newShares == oldShares {
-		return 0, 0, badValue("split is %q; give NEW:OLD as two different whole numbers, such as 2:1", r.Split)
+		return 0, 0, badValue("the stock split is %q; give NEW:OLD as two different whole numbers, such as 2:1", r.Split)
 	}
 	return newShares, oldShares, nil
 }

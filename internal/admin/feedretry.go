@@ -19,7 +19,7 @@ func (svc *Service) RetryFeed(r control.FeedRetryRequest) (any, error) {
 	}
 	change := changed{values{"books": books}, values{"retry": "requested"}}
 	if err := svc.n.RetryFeed(); err != nil {
-		return nil, control.Precondition("precondition", "the feed did not accept the retry: %v", err)
+		return nil, control.Precondition("precondition", "the market data feed did not accept the retry: %v", err)
 	}
 	who := by(r.Who, r.By)
 	svc.n.Log().Warn("an operator requested a retry of the market data feed", "event", "feed_retry", "by", who, "reason", r.Reason)

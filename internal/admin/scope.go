@@ -18,7 +18,7 @@ func (svc *Service) knows(account string) bool {
 // there. A trip of such a scope would appear confirmed without closing anything.
 func (svc *Service) whyNotCovered(k risk.Scope) string {
 	if k.Account != risk.All && !svc.n.Risk.Here(market.Account(k.Account)) {
-		return fmt.Sprintf("scope %s: this node owns no account %q", k, k.Account)
+		return fmt.Sprintf("invalid account/strategy/instrument scope %s: this node owns no account %q", k, k.Account)
 	}
 	if err := svc.checkNames(k, svc.n.Plan().Risk.Controls.Entitlements); err != nil {
 		return err.Error()
@@ -32,7 +32,7 @@ func (svc *Service) checkNames(k risk.Scope, entitled []risk.Entitlement) error 
 		return fmt.Errorf("scope %s: no strategy or trader %q may trade on the selected accounts; see the setting risk.controls.entitlements", k, k.Strategy)
 	}
 	if k.Instrument != risk.All && !svc.n.InstrumentOf(k.Instrument).Valid() {
-		return fmt.Errorf("scope %s: no instrument %q is configured", k, k.Instrument)
+		return fmt.Errorf("invalid account/strategy/instrument scope %s: no instrument %q is configured", k, k.Instrument)
 	}
 	return nil
 }

@@ -59,7 +59,7 @@ func (r *aliasResolver) alias(n *ast.AliasNode) ast.Node {
 	}
 	r.size += target.size
 	if r.aliased += target.size; r.aliased > maxAliasBytes {
-		r.d.add(positionOf(n), "", fmt.Sprintf("aliases expand to more than %d bytes", maxAliasBytes), "")
+		r.d.add(positionOf(n), "", fmt.Sprintf("YAML aliases expand to more than %d bytes", maxAliasBytes), "")
 	}
 	return target.node
 }
@@ -77,7 +77,7 @@ func (r *aliasResolver) mapping(m *ast.MappingNode) ast.Node {
 		case pair.Key.Type() != ast.MergeKeyType:
 			own = append(own, pair)
 		case sources != nil:
-			r.d.add(at, "", "key << is repeated", "write <<: [*first, *second]")
+			r.d.add(at, "", "YAML merge key << is repeated", "write <<: [*first, *second]")
 		case isList:
 			sources = list.Values
 		default:

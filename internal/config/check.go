@@ -155,7 +155,7 @@ func (d *decoder) checkAdmin(a Admin) {
 	for i, t := range a.Tokens {
 		path := fmt.Sprintf("admin.tokens[%d].sha256", i)
 		if raw, err := hex.DecodeString(t.SHA256); t.SHA256 != "" && (err != nil || len(raw) != 32) {
-			d.errorf(path, "%s is %q, want 64 hexadecimal digits", path, t.SHA256)
+			d.errorf(path, "%s is %q, want 64 hexadecimal digits (a SHA-256 digest)", path, t.SHA256)
 		}
 		if public && slices.Contains(exampleTokens, strings.ToLower(t.SHA256)) {
 			d.errorf(path, "%s is an example token, which is public; replace it or listen on a loopback address", path)
@@ -164,7 +164,7 @@ func (d *decoder) checkAdmin(a Admin) {
 	for i, u := range a.UIDs {
 		if u.UID != "self" && strings.Trim(u.UID, "0123456789") != "" {
 			path := fmt.Sprintf("admin.uids[%d].uid", i)
-			d.errorf(path, "%s is %q, want self or a number", path, u.UID)
+			d.errorf(path, "%s is %q, want self or a number (a Unix user ID)", path, u.UID)
 		}
 	}
 }
@@ -174,7 +174,7 @@ const crockford = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
 
 func (d *decoder) checkJournal(j Journal) {
 	if j.Group != "" && (len(j.Group) != 2 || strings.Trim(j.Group, crockford) != "") {
-		d.errorf("journal.group", "journal.group is %q, want two characters of %s", j.Group, crockford)
+		d.errorf("journal.group", "journal.group is %q, want two characters of %s (they identify this node in client order IDs)", j.Group, crockford)
 	}
 	if j.Floor < 2*j.Segment {
 		d.errorf("journal.floor", "journal.floor is %v, want at least two segments of %v as the minimum free disk space", j.Floor, j.Segment)

@@ -14,7 +14,7 @@ func (d *decoder) checkRisk(n *Node, known declared) {
 		d.errorf("risk.permission.renew", "risk.permission.renew is %v, want less than half of ttl = %v, so that the trading lease is renewed before it expires", r.Permission.Renew, r.Permission.TTL)
 	}
 	if r.Escrow.AskMinBps > r.Escrow.AskMaxBps {
-		d.errorf("risk.escrow.ask_min_bps", "risk.escrow.ask_min_bps is %d, want at most ask_max_bps = %d", r.Escrow.AskMinBps, r.Escrow.AskMaxBps)
+		d.errorf("risk.escrow.ask_min_bps", "risk.escrow.ask_min_bps is %d, want at most ask_max_bps = %d; these bound the share of a cluster-wide risk limit that a node requests", r.Escrow.AskMinBps, r.Escrow.AskMaxBps)
 	}
 	d.checkEntitlements(r.Controls, n, known)
 	for i, s := range r.Controls.Restricted {

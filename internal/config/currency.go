@@ -42,7 +42,7 @@ func (d *decoder) checkCurrencies(n *Node) {
 	const key = "risk.controls.currency"
 	c, table := n.Risk.Controls.Currency, n.Currencies()
 	if c.Base == "" && len(c.Rates) > 0 {
-		d.errorf(key, "%s has exchange rates but no base currency", key)
+		d.errorf(key, "the config section %s has exchange rates but no base currency", key)
 	}
 	distinct(d, c.Rates, key+".rates", ".currency", func(r CurrencyRate) string { return r.Currency })
 	for i, r := range c.Rates {

@@ -26,7 +26,7 @@ func ReadPeers(name string, src []byte, t TLS) ([]Peer, error) {
 			d.checkAddress(fmt.Sprintf("peers[%d].addr", i), p.Addr, t.Mode == "none")
 		}
 		if len(d.errs) == 0 && !slices.ContainsFunc(f.Peers, func(p Peer) bool { return p.Role == "voter" }) {
-			d.errorf("peers", "peers has no voter, want at least one")
+			d.errorf("peers", "the list of Raft peers has no voter, want at least one")
 		}
 	}
 	if len(d.errs) > 0 {

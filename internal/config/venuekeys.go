@@ -132,7 +132,7 @@ func (d *decoder) checkVenues(n *Node, known declared) {
 		d.warnIfSimulated(path+".live", v)
 		d.checkSession(path+".session", v, n.Orders)
 		if v.Session.Connect.Base > v.Session.Connect.Cap {
-			d.errorf(path+".session.connect.base", "%s.session.connect.base is %v, want at most cap = %v", path, v.Session.Connect.Base, v.Session.Connect.Cap)
+			d.errorf(path+".session.connect.base", "%s.session.connect.base is %v, want at most cap = %v, the longest delay between reconnect attempts", path, v.Session.Connect.Base, v.Session.Connect.Cap)
 		}
 		if n.Orders.Mode == "horizon" && (!v.Dialect.MassStatus || !v.Dialect.Resend) {
 			d.errorf(path+".dialect", "orders.mode is horizon (send before saving to disk), so crash recovery must query the venue; want mass_status and resend true in %s.dialect", path)
@@ -141,7 +141,7 @@ func (d *decoder) checkVenues(n *Node, known declared) {
 			d.errorf(path+".dialect", "%s.dialect.version is FIX.4.2, which has neither mass status nor mass cancel, want both false", path)
 		}
 		if !v.Dialect.MassStatus && slices.ContainsFunc(v.Accounts, func(a Account) bool { return len(a.Standby) > 0 }) {
-			d.errorf(path+".dialect", "an account has a standby, which must query open orders after failover; want mass_status true in %s.dialect", path)
+			d.errorf(path+".dialect", "an account has a standby node, which must query open orders after failover; want mass_status true in %s.dialect", path)
 		}
 		for j, a := range v.Accounts {
 			at := fmt.Sprintf("%s.accounts[%d]", path, j)

@@ -44,7 +44,7 @@ func (s *Server) setLimit(ctx context.Context, m mutation) (int, any, error) {
 		return 0, nil, Precondition("NO_REASON", "a limit change needs a reason for the audit log")
 	}
 	if most := (365 * 24 * time.Hour).Milliseconds(); r.ForMS < 0 || r.ForMS > most {
-		return 0, nil, usage("for_ms is %d, want 0 to %d (one year)", r.ForMS, most)
+		return 0, nil, usage("for_ms is %d, want 0 to %d (one year); it is how long the limit applies, in milliseconds", r.ForMS, most)
 	}
 	ctx, cancel := context.WithTimeout(ctx, resetWait)
 	defer cancel()

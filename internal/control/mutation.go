@@ -139,7 +139,7 @@ func (s *Server) trip(ctx context.Context, m mutation) (int, any, error) {
 	}
 	r.Who = m.id.name
 	if strings.TrimSpace(r.Reason) == "" {
-		return 0, nil, usage("a trip needs a reason")
+		return 0, nil, usage("a kill switch trip needs a reason")
 	}
 	confirm, err := s.node.Trip(r)
 	if err != nil {
@@ -211,7 +211,7 @@ func (s *Server) accept(ctx context.Context, m mutation) (int, any, error) {
 	}
 	number, err := strconv.ParseUint(m.pathID, 10, 64)
 	if err != nil || number == 0 {
-		return 0, nil, usage("difference number is %q, want a positive integer", m.pathID)
+		return 0, nil, usage("the reconciliation difference number is %q, want a positive integer", m.pathID)
 	}
 	r.Number, r.Who = number, m.id.name
 	if strings.TrimSpace(r.Reason) == "" {

@@ -35,7 +35,7 @@ func (s *Server) sessionRoutes(mux *http.ServeMux) {
 			return 0, nil, err
 		}
 		if strings.TrimSpace(r.Reason) == "" {
-			return 0, nil, Precondition("NO_REASON", "a sequence reset needs a reason for the audit log")
+			return 0, nil, Precondition("NO_REASON", "a FIX sequence reset needs a reason for the audit log")
 		}
 		answer, err := node.ResetSession(r)
 		return http.StatusOK, answer, err

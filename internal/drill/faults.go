@@ -90,14 +90,14 @@ func (d *Drill) validateFaults(doc *config.File) {
 		}
 		f.validate(doc, path)
 		if f.Target == "follower" && d.Nodes == 1 {
-			reject(doc, path+".target", "%s.target is follower, which requires nodes: 3", path)
+			reject(doc, path+".target", "%s.target is follower, which requires nodes: 3 (a three-node cluster)", path)
 		}
 		if err := d.validateRule(*f); err != nil {
 			reject(doc, path+".rule", "%s.rule: %v", path, err)
 		}
 		for j, other := range d.Faults[:i] {
 			if f.conflicts(other) {
-				reject(doc, path+".at", "%s overlaps faults[%d]; leave time between kill, slow and panic faults", path, j)
+				reject(doc, path+".at", "%s overlaps faults[%d]; leave time between faults of the kinds kill, slow and panic", path, j)
 			}
 		}
 	}
@@ -130,11 +130,11 @@ func (d *Drill) validateRule(f fault) error {
 	case err != nil:
 		return err
 	case rule.When.At != 0 || rule.When.For != 0:
-		return errors.New("at and for belong in the drill's own keys; trigger the rule with nth, every or p")
+		return errors.New("the options at and for belong in the drill's own keys, not in the rule text; trigger the rule with nth, every or p (probability)")
 	case on.Symbol != "" && !slices.Contains(d.symbols(), on.Symbol):
-		return fmt.Errorf("symbol is %q, want one of %s", on.Symbol, list(d.symbols()))
+		return fmt.Errorf("the fault rule's symbol is %q, want one of %s", on.Symbol, list(d.symbols()))
 	case on.Session != "" && !slices.Contains(d.accounts(), market.Account(on.Session)):
-		return fmt.Errorf("session is %q, want one of %s", on.Session, list(d.accounts()))
+		return fmt.Errorf("the fault rule's FIX session is %q, want one of %s", on.Session, list(d.accounts()))
 	}
 	return nil
 }

@@ -87,7 +87,7 @@ func Load(src Source, defs strategy.Defs) (*Drill, error) {
 		return nil, err
 	}
 	if d.Nodes != 1 && d.Nodes != 3 {
-		reject(doc, "nodes", "nodes is %d, want 1 or 3", d.Nodes)
+		reject(doc, "nodes", "the number of nodes is %d, want 1 or 3", d.Nodes)
 		return nil, doc.Err()
 	}
 	if err := d.selectStrategies(defs); err != nil {
@@ -178,11 +178,11 @@ func (d *Drill) validateExpectations(doc *config.File) {
 		oneOf(doc, fmt.Sprintf("expect.alerts[%d]", i), name, slo.AlertNames())
 	}
 	if len(d.Faults) == 0 && e.DetectedWithin+e.GateClosedWithin+e.OrdersStopWithin+e.RecoveredWithin > 0 {
-		reject(doc, "expect", "the _within keys of expect are measured from a fault, but faults is empty")
+		reject(doc, "expect", "time limits such as expect.detected_within are measured from a fault, but faults is empty")
 	}
 	for i, f := range d.Faults {
 		if e.OrdersStopWithin > 0 && e.OrdersStopWithin >= f.For {
-			reject(doc, "expect.orders_stop_within", "expect.orders_stop_within is %v, want less than faults[%d].for = %v",
+			reject(doc, "expect.orders_stop_within", "expect.orders_stop_within is %v, want less than faults[%d].for = %v, the duration of that fault",
 				e.OrdersStopWithin, i, f.For)
 		}
 	}

@@ -50,7 +50,7 @@ type runner struct {
 // drill could not be carried out. No process that it started is left when it returns.
 func (d *Drill) Run(ctx context.Context, options Options) (*result.Result, error) {
 	if os.Getenv(childEnv) != "" {
-		return nil, errors.New("a drill's node cannot start a drill; pass the program's arguments to failshut.Main or Run")
+		return nil, errors.New("a node started by a fault drill cannot start a drill; pass the program's arguments to failshut.Main or Run")
 	}
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)

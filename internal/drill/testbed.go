@@ -51,7 +51,7 @@ func (t *testbed) start(ctx context.Context, d *Drill, command []string, fail fu
 		return fmt.Errorf("start the simulated exchange: %w", err)
 	}
 	if err := t.startProxy(ctx, members, fail); err != nil {
-		return fmt.Errorf("start the fault proxy: %w", err)
+		return fmt.Errorf("start the proxy that injects network faults: %w", err)
 	}
 	for _, m := range members {
 		n, err := startNode(command, childSpec{Source: d.source, Dir: filepath.Join(t.dir, m.ID()), Self: m, Members: members})
@@ -139,7 +139,7 @@ func (t *testbed) startProxy(ctx context.Context, members []member, fail func(er
 	for _, work := range t.proxy.Turns() {
 		workers.Go(func() {
 			if err := work(ctx); err != nil {
-				fail(fmt.Errorf("fault proxy: %w", err))
+				fail(fmt.Errorf("fault injection proxy: %w", err))
 			}
 		})
 	}

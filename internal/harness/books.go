@@ -108,7 +108,7 @@ func (n *Admin) executions(ctx context.Context, order string) (out []string, err
 		return nil, err
 	}
 	if len(answer.Orders) != 1 {
-		return nil, fmt.Errorf("%s returned %d orders with ID %s, want one", n.ID, len(answer.Orders), order)
+		return nil, fmt.Errorf("node %s returned %d orders with ID %s, want one", n.ID, len(answer.Orders), order)
 	}
 	for _, e := range answer.Orders[0].Executions {
 		out = append(out, e.Exec)

@@ -217,7 +217,7 @@ func nextEpoch(fsys FS, dir string, o Options, was epochFile) (epochMark, error)
 		return epochMark{}, foreign(epochName, was.mark.Node, was.mark.Group, o)
 	}
 	if last == math.MaxUint32 {
-		return epochMark{}, fmt.Errorf("%w: the restart counter has reached its maximum, %d; set journal.group to an unused value", ErrForeign, last)
+		return epochMark{}, fmt.Errorf("%w: the restart counter has reached its maximum, %d; set journal.group (the client order ID prefix) to an unused value", ErrForeign, last)
 	}
 	return epochMark{Epoch: last + 1, Born: was.mark.Born, Reserved: was.mark.Reserved, Node: o.Node, Group: o.Group}, nil
 }

@@ -88,7 +88,7 @@ func createdAt(fs FS, dir string, first LSN) (int64, error) {
 		return 0, nil
 	}
 	if err != nil {
-		return 0, fmt.Errorf("read creation time of segment %d: %w", first, err)
+		return 0, fmt.Errorf("read creation time of journal segment %d: %w", first, err)
 	}
 	return h.Wall, f.Close()
 }

@@ -128,7 +128,7 @@ func createSegment(fs FS, dir string, h header, size int64) (File, error) {
 	name := path.Join(dir, segmentName(h.First))
 	err = func() error {
 		if err := f.Allocate(size); err != nil {
-			return fmt.Errorf("allocate %s: %w", name, err)
+			return fmt.Errorf("allocate disk space for %s: %w", name, err)
 		}
 		if _, err := f.WriteAt(h.encode(), 0); err != nil {
 			return err
@@ -157,7 +157,7 @@ func createReserve(fs FS, dir string, size int64) error {
 	}
 	if err := errors.Join(f.Allocate(size), f.Sync(), f.Close()); err != nil {
 		// Remove the partial allocation, since the log may need the space.
-		return errors.Join(fmt.Errorf("allocate %s: %w", temp, err), fs.Remove(temp))
+		return errors.Join(fmt.Errorf("allocate disk space for %s: %w", temp, err), fs.Remove(temp))
 	}
 	if err := fs.Rename(temp, path.Join(dir, reserveName)); err != nil {
 		return err

@@ -70,7 +70,7 @@ func readRequest(r *http.Request, order any) (status int, err error) {
 		return http.StatusBadRequest, fmt.Errorf("invalid request body: %w", err)
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return http.StatusBadRequest, errors.New("the body has more than one value, want one")
+		return http.StatusBadRequest, errors.New("the JSON request body has more than one value, want one")
 	}
 	return 0, nil
 }

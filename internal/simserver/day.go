@@ -92,7 +92,7 @@ func inspectDay(lives []string) (began market.Timestamp, over bool, err error) {
 	name, _, _ := strings.Cut(filepath.Base(lives[0]), "-")
 	ns, err := strconv.ParseInt(name, 10, 64)
 	if err != nil {
-		return 0, false, fmt.Errorf("%w: %s is not a valid input log name", ErrDay, lives[0])
+		return 0, false, fmt.Errorf("%w: %s is not a valid input log name (the exchange replays these logs to resume the day)", ErrDay, lives[0])
 	}
 	for t, err := range inputsOf(lives) {
 		if err != nil {

@@ -208,7 +208,7 @@ func (x *Exchange) Arm(ctx context.Context, faults []sim.Fault) error {
 	done := make(chan error, 1)
 	entrance := sim.NewEntrance(actors.Follow[sim.ExchangeMessage](x.sys, exchangeName))
 	if err := entrance.Arm(faults, func(err error) { done <- err }); err != nil {
-		return fmt.Errorf("set the fault plan: %w", err)
+		return fmt.Errorf("set the faults for the simulated exchange to inject: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
@@ -216,7 +216,7 @@ func (x *Exchange) Arm(ctx context.Context, faults []sim.Fault) error {
 	case err := <-done:
 		return err
 	case <-ctx.Done():
-		return fmt.Errorf("set the fault plan: %w", ctx.Err())
+		return fmt.Errorf("set the faults for the simulated exchange to inject: %w", ctx.Err())
 	}
 }
 

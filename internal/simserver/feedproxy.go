@@ -213,7 +213,7 @@ func (p *FeedProxy) Close(ctx context.Context, result supervision.Result) (FeedP
 	p.proxy.Close()
 	err := p.sys.Stop(ctx)
 	if result.Code == supervision.CodeTripped {
-		err = errors.Join(fmt.Errorf("proxy links failed: %s", result.Reason), err)
+		err = errors.Join(fmt.Errorf("the proxy's packet or connection forwarding failed: %s", result.Reason), err)
 	}
 	return p.counts(), err
 }

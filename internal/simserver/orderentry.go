@@ -45,7 +45,7 @@ func (x *Exchange) newAcceptor() (*fix.Acceptor, error) {
 // clients returns the FIX sessions of the venue file, with their passwords.
 func (x *Exchange) clients() (out []fix.Client, _ error) {
 	if len(x.cfg.File.Sessions) == 0 {
-		return nil, errors.New("sessions is empty, want at least one")
+		return nil, errors.New("the exchange's list of FIX sessions is empty, want at least one")
 	}
 	for i, s := range x.cfg.File.Sessions {
 		password, err := s.Password.Read(x.cfg.Folder)

@@ -129,7 +129,7 @@ func (v *Venue) open(ctx context.Context) (err error) {
 		return err
 	}
 	if n := v.ledger.Behind(); n > 0 {
-		return fmt.Errorf("%w: the trade ledger %s has %d bytes more than replaying the exchange's saved inputs produces", ErrDay, v.cfg.Ledger, n)
+		return fmt.Errorf("%w: the trade ledger %s has %d bytes more than expected from replaying the exchange's saved inputs", ErrDay, v.cfg.Ledger, n)
 	}
 	return v.printAddresses(ctx)
 }

@@ -122,7 +122,7 @@ func (l *overrides) find(key string, o override) int {
 		l.file.Reject(key+".name", fmt.Errorf("found %q, want one of %s", o.Name, strings.Join(l.names, ", ")))
 		return -1
 	case slices.Contains(l.seen, l.names[i]):
-		l.file.Reject(key+".name", fmt.Errorf("found %q twice", o.Name))
+		l.file.Reject(key+".name", fmt.Errorf("found %q twice; each name may be listed only once", o.Name))
 		return -1
 	case o.Enabled != nil && !*o.Enabled:
 		l.disabled = append(l.disabled, l.names[i])
@@ -136,7 +136,7 @@ func (in objectiveOverride) apply(o *objective) error {
 	switch {
 	case in.Threshold == 0:
 	case o.threshold == 0:
-		return fmt.Errorf("%s measures no latency; remove the threshold", o.name)
+		return fmt.Errorf("the objective %s measures no latency; remove the threshold", o.name)
 	case slices.Contains(o.buckets, in.Threshold.Seconds()):
 		o.threshold = in.Threshold
 	default:
@@ -144,7 +144,7 @@ func (in objectiveOverride) apply(o *objective) error {
 		for _, b := range o.buckets {
 			bounds = append(bounds, time.Duration(math.Round(b*1e9)).String())
 		}
-		return fmt.Errorf("found %s, want a histogram bucket bound: %s", in.Threshold, strings.Join(bounds, ", "))
+		return fmt.Errorf("latency threshold: found %s, want a histogram bucket bound: %s", in.Threshold, strings.Join(bounds, ", "))
 	}
 	return nil
 }
@@ -155,10 +155,10 @@ func (in alertOverride) apply(r *rule) error {
 		return nil
 	}
 	if *in.For%time.Second != 0 {
-		return fmt.Errorf("found %s, want whole seconds", *in.For)
+		return fmt.Errorf("found %s, want whole seconds for the delay before the alert fires", *in.For)
 	}
 	if c, ok := r.when.(increase); ok && *in.For >= c.within {
-		return fmt.Errorf("found %s, want less than the alert's window of %s", *in.For, promDuration(c.within))
+		return fmt.Errorf("delay before the alert fires: found %s, want less than the alert's window of %s", *in.For, promDuration(c.within))
 	}
 	r.hold = *in.For
 	return nil

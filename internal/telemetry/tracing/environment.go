@@ -46,7 +46,7 @@ func (e environment) otlp(suffix string) (name, value string) {
 }
 
 func (e environment) warn(name, why string) {
-	e.log.Warn("environment variable has no effect", "name", name, "why", why)
+	e.log.Warn("this OpenTelemetry environment variable has no effect", "name", name, "why", why)
 }
 
 // sampleRatio returns the share of ordinary orders to keep. Orders have no parent span, so the
