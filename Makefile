@@ -94,17 +94,17 @@ crash-each: ## Crash the example strategies at every message and check that they
 	FAILSHUT_SOAK=1 $(GO) test -count=1 -timeout 900s -v ./strategy/strategytest -run 'TestCrossSurvives|TestQuoterSurvives' -args -cross 820 -quoter 425
 
 .PHONY: crash
-crash: ## Simulate crashes, lost responses and duplicate reports in order handling (SEEDS=200)
+crash: ## Simulate crashes, lost responses and duplicate reports in order handling (SEEDS=200 random seeds)
 	$(GO) test -count=1 -timeout 3600s -v ./internal/testing/simtest -run 'CrashMatrix|Ambiguous|FillsOnce' -seeds $(or $(SEEDS),200) -outcomes 100000 -storms 10000
 
 .PHONY: prove
-prove: ## Check that risk limits hold, by model checking and cluster simulation (STATES=500000, VIRTUAL=1h)
+prove: ## Check that risk limits hold, by model checking and cluster simulation (STATES=500000 states to explore, VIRTUAL=1h of simulated time)
 	GOGC=400 $(GO) test -count=1 -timeout 1200s -v ./risk -run 'Exhaustive|SeveralNodes' -args -states $(or $(STATES),500000) -nodes.seeds 200 -nodes.steps 5000
 	GOGC=400 $(GO) test -count=1 -timeout 1200s -v ./internal/testing/simtest -run 'SeveralNodes$$' -args -fleet.seeds 200 -fleet.steps 5000
 	$(GO) test -count=1 -timeout 1200s -v ./cluster -run 'Synctest|DoesTwice|RT1Unknown' -args -virtual $(or $(VIRTUAL),1h) -cuts 1000
 
 .PHONY: mutants
-mutants: ## Check that the tests catch injected bugs; writes bin/mutants.md (ONLY=M1,X2)
+mutants: ## Check that the tests catch injected bugs; writes bin/mutants.md (ONLY=M1,X2 selects bugs by ID)
 	$(GO) run ./internal/testing/mutants -only "$(ONLY)"
 
 .PHONY: kills
@@ -112,11 +112,11 @@ kills: ## Kill node and exchange processes, then check for lost or duplicate ord
 	$(GO) test -count=1 -timeout 3600s -v ./test/e2e -run 'TestANodeThatIsKilled|TestAnExchangeThatIsKilled' -args -kill-seed $(or $(SEED),0) -kills $(or $(KILLS),50)
 
 .PHONY: drills
-drills: build ## Run the built-in fault injection scenarios, and check that a failing one is detected; results go to bin/drills (ONLY=ack-lost)
+drills: build ## Run the built-in fault injection scenarios, plus one that is meant to fail; writes bin/drills (ONLY=name selects a scenario)
 	test/drills/run $(BIN) bin/drills $(ONLY)
 
 .PHONY: chaos
-chaos: build ## Inject faults into a three-node cluster; needs root on Linux (RUNS=1, ONLY=disk,killed)
+chaos: build ## Inject faults into a three-node cluster; needs root on Linux (RUNS=1; ONLY=disk,killed selects scenarios)
 	$(GO) build -o bin/chaos ./internal/testing/chaos
 	bin/chaos -runs $(or $(RUNS),1) -only "$(ONLY)"
 
@@ -126,7 +126,7 @@ chaos-times: build ## Measure how fast trading stops and resumes after faults; n
 	bin/chaos -times -runs $(or $(RUNS),50) -only "$(ONLY)"
 
 .PHONY: interop
-interop: ## Test FIX against QuickFIX C++, downloaded from Debian (SOAK=10m)
+interop: ## Test FIX against QuickFIX C++, downloaded from Debian (SOAK=10m sets the soak test's duration)
 	test -n "$$FAILSHUT_COUNTERPARTS" || internal/testing/counterparts/fetch $(COUNTERPARTS)
 	export FAILSHUT_COUNTERPARTS=$${FAILSHUT_COUNTERPARTS:-$(abspath $(COUNTERPARTS))} FAILSHUT_INTEROP_REQUIRED=1; \
 	$(GO) test -count=1 -timeout 1800s -v ./venues/fix -run 'TestAcceptance|TestInterop' && \

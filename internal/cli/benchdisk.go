@@ -22,7 +22,7 @@ func (c *cli) benchJournalCommand() *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.Dir, "dir", f.Dir, "directory on the disk to measure")
+	flags.StringVar(&f.Dir, "dir", f.Dir, "directory for the benchmark's temporary files; selects which disk is measured")
 	flags.IntVar(&f.Producers, "producers", f.Producers, "number of concurrent writers, 1 to 4096")
 	flags.IntVar(&f.Bytes, "bytes", f.Bytes, "record size in bytes, 1 to 16384")
 	durationVar(flags, &f.Duration, "duration", f.Duration, time.Millisecond, time.Hour, "length of each run")
@@ -44,10 +44,10 @@ func (c *cli) benchRaftCommand() *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.Dir, "dir", f.Dir, "directory on the disk to measure")
+	flags.StringVar(&f.Dir, "dir", f.Dir, "directory for the benchmark's temporary files; selects which disk is measured")
 	flags.IntVar(&f.Callers, "callers", f.Callers, "number of goroutines that submit Raft log entries, 2 to 1024")
 	durationVar(flags, &f.Duration, "duration", f.Duration, time.Millisecond, time.Hour, "how long to run each measurement of commit latency")
-	flags.IntVar(&f.Failovers, "failovers", f.Failovers, "number of times to disconnect the leader, at least 4")
+	flags.IntVar(&f.Failovers, "failovers", f.Failovers, "number of times to disconnect the Raft leader to measure failover, at least 4")
 	thresholdVar(flags, &f.Thresholds, "failover_p99<=900000000")
 	return cmd
 }

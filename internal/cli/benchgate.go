@@ -29,8 +29,8 @@ func (c *cli) benchGateCommand() *cobra.Command {
 	durationVar(flags, &f.Duration, "duration", f.Duration, time.Millisecond, 20*time.Second, "length of each run, at most 20s")
 	flags.IntVar(&f.Runs, "runs", f.Runs, "number of runs; the median is shown")
 	thresholdVar(flags, &f.Thresholds, "p99<=2000")
-	flags.BoolVar(&escrow, "escrow", false, "simulate nodes that share a nearly exhausted risk limit, instead of timing checks")
-	flags.Uint64Var(&seed, "seed", seed, "random seed for the shared-limit simulation (--escrow)")
+	flags.BoolVar(&escrow, "escrow", false, "simulate nodes that share a nearly exhausted risk limit, instead of timing pre-trade risk checks")
+	flags.Uint64Var(&seed, "seed", seed, "random seed for --escrow, which simulates nodes that share a risk limit")
 	return cmd
 }
 

@@ -27,14 +27,14 @@ var replayOnlyFlags = []string{"format", "snapshot", "strategy", "seed", "loops"
 
 func (f *orderPathFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.Mode, "mode", "journal", "durability mode: journal (sync each order to disk before sending) or horizon (send without waiting for the disk)")
+	flags.StringVar(&f.Mode, "mode", "journal", "order durability: 'journal' syncs each order to disk before sending it; 'horizon' sends it without waiting for the disk")
 	flags.BoolVar(&f.cancel, "cancel", false, "measure the time to cancel all orders, with and without failures")
 	flags.BoolVar(&f.restart, "restart", false, "measure the time an account takes to resume trading after a restart")
-	flags.StringVar(&f.Dir, "dir", os.TempDir(), "directory on the disk to measure")
+	flags.StringVar(&f.Dir, "dir", os.TempDir(), "directory for the benchmark's temporary files; selects which disk is measured")
 	flags.IntVar(&f.Rate, "rate", 500, "orders per second, 1 to 50000")
 	durationVar(flags, &f.Duration, "duration", 5*time.Second, 100*time.Millisecond, time.Hour, "length of each run")
 	flags.IntVar(&f.Runs, "runs", 5, "number of runs; the median is shown")
-	flags.IntVar(&f.Orders, "orders", 1000, "number of open orders for --cancel and --restart, 1 to 10000")
+	flags.IntVar(&f.Orders, "orders", 1000, "number of open orders in the --cancel and --restart benchmarks, 1 to 10000")
 }
 
 func (c *cli) benchOrderPath(ctx context.Context, f orderPathFlags, thresholds []string) error {

@@ -75,7 +75,7 @@ type mutationFlags struct {
 func (f *mutationFlags) register(cmd *cobra.Command) {
 	f.clientFlags.register(cmd)
 	cmd.Flags().StringVar(&f.reason, "reason", "", "reason for the change, for the audit log (required)")
-	cmd.Flags().StringVar(&f.by, "by", "", "operator name for the audit log; not authenticated")
+	cmd.Flags().StringVar(&f.by, "by", "", "operator name to record in the audit log; the name is not verified")
 }
 
 func (f *mutationFlags) requireReason() error {

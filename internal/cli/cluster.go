@@ -65,8 +65,8 @@ func (c *cli) clusterAddCommand() *cobra.Command {
 		},
 	}
 	f.register(cmd)
-	cmd.Flags().BoolVar(&voter, "voter", false, "make the node a voter once it has caught up")
-	cmd.Flags().StringVar(&f.expect, "expect", "", "fail if the member list has changed since 'failshut cluster peers' showed this config index (--addr must be the leader)")
+	cmd.Flags().BoolVar(&voter, "voter", false, "make the node a voter once it has caught up with the Raft log")
+	cmd.Flags().StringVar(&f.expect, "expect", "", "expected version of the member list, shown as the config index by 'failshut cluster peers'; the command fails if it differs (--addr must be the leader)")
 	return cmd
 }
 
@@ -87,7 +87,7 @@ func (c *cli) clusterRemoveCommand() *cobra.Command {
 		},
 	}
 	f.register(cmd)
-	cmd.Flags().StringVar(&f.expect, "expect", "", "fail if the member list has changed since 'failshut cluster peers' showed this config index (--addr must be the leader)")
+	cmd.Flags().StringVar(&f.expect, "expect", "", "expected version of the member list, shown as the config index by 'failshut cluster peers'; the command fails if it differs (--addr must be the leader)")
 	return cmd
 }
 

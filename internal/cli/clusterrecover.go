@@ -34,7 +34,7 @@ func (c *cli) clusterRecoverCommand() *cobra.Command {
 	cmd.Flags().StringVar(&f.peers, "peers", "", "YAML file that lists the surviving members (required)")
 	cmd.Flags().StringVar(&f.confirm, "confirm", "", "name of the cluster; giving it here skips the confirmation prompt")
 	cmd.Flags().StringVar(&f.reason, "reason", "", "reason for the recovery, for the audit log")
-	cmd.Flags().StringVar(&f.by, "by", "", "operator name for the audit log; not authenticated")
+	cmd.Flags().StringVar(&f.by, "by", "", "operator name to record in the audit log; the name is not verified")
 	return cmd
 }
 

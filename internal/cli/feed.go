@@ -89,7 +89,7 @@ func (c *cli) feedVerifyCommand() *cobra.Command {
 	var flags recordingFlags
 	cmd := &cobra.Command{
 		Use:     "verify --format F FILE...",
-		Short:   "Check a recording for gaps, malformed messages and inconsistent order books",
+		Short:   "Check a market data recording for gaps, malformed messages and inconsistent order books",
 		Example: "  failshut feed verify --format iex-deep10 day.pcap.gz\n  failshut feed verify --format binance-spot --snapshot rest.gz ws.gz --output json",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {

@@ -28,7 +28,7 @@ func (c *cli) gateCommand() *cobra.Command {
 		},
 	}
 	f.register(cmd)
-	cmd.Flags().StringVar(&scope, "scope", "", "what to check, as account/strategy/instrument (default: the whole node)")
+	cmd.Flags().StringVar(&scope, "scope", "", "show whether this account/strategy/instrument may trade (default: the whole node)")
 	cmd.AddCommand(c.gateReplayCommand())
 	return cmd
 }
@@ -74,7 +74,7 @@ func (c *cli) tripCommand() *cobra.Command {
 	f.register(cmd)
 	cmd.Flags().StringVar(&scope, "scope", "*/*/*", "where to stop trading, as account/strategy/instrument; * means all")
 	cmd.Flags().StringVar(&mode, "mode", "CLOSED", "trading restriction: CANCEL_ONLY, REDUCE_ONLY or CLOSED (block new orders and cancel open ones)")
-	durationVar(cmd.Flags(), &wait, "wait", 5*time.Second, 0, control.LongestWait, "how long to wait for the venue to confirm that trading has stopped (at most 1m, on top of --timeout)")
+	durationVar(cmd.Flags(), &wait, "wait", 5*time.Second, 0, control.LongestWait, "how long to wait for the venue to confirm that trading has stopped (at most 1m; does not count towards --timeout)")
 	return cmd
 }
 
@@ -104,7 +104,7 @@ func (c *cli) resetCommand() *cobra.Command {
 	}
 	f.register(cmd)
 	cmd.Flags().StringVar(&scope, "scope", "", "where to resume trading, as account/strategy/instrument; * means all (required)")
-	cmd.Flags().StringVar(&f.expect, "expect", "", "revision number from 'failshut gate'; the reset fails if the revision has changed since")
-	cmd.Flags().StringArrayVar(&trips, "trip", nil, "clear only the kill switch with this ID, as shown by 'failshut gate' (repeatable; default: all in --scope)")
+	cmd.Flags().StringVar(&f.expect, "expect", "", "guard against concurrent changes: fail unless the revision shown by 'failshut gate' is still this number")
+	cmd.Flags().StringArrayVar(&trips, "trip", nil, "clear only the kill switch with this ID, as shown by 'failshut gate' (repeatable; default: every kill switch that --scope selects)")
 	return cmd
 }

@@ -18,7 +18,7 @@ func (c *cli) gateReplayCommand() *cobra.Command {
 	var code string
 	cmd := &cobra.Command{
 		Use:     "replay FILE...",
-		Short:   "Verify or list the rejected orders in a node's log of pre-trade risk checks",
+		Short:   "Recheck or list the orders that a node's pre-trade risk checks rejected",
 		Example: "  failshut gate replay ./data/n1/decisions\n  failshut gate replay --code COLLAR ./data/n1/decisions",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {
@@ -28,8 +28,8 @@ func (c *cli) gateReplayCommand() *cobra.Command {
 			return c.gateReplay(files, list || code != "", risk.Code(code))
 		},
 	}
-	cmd.Flags().BoolVar(&list, "list", false, "print each rejected order and each change of trading mode as a JSON line, instead of the summary")
-	cmd.Flags().StringVar(&code, "code", "", "list only the rejections with this code, such as COLLAR")
+	cmd.Flags().BoolVar(&list, "list", false, "print each rejected order and each change in trading restrictions as a JSON line, instead of printing the summary")
+	cmd.Flags().StringVar(&code, "code", "", "list only the rejected orders with this rejection code, such as COLLAR (price collar)")
 	return cmd
 }
 

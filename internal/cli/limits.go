@@ -61,11 +61,11 @@ func (c *cli) limitsSetCommand() *cobra.Command {
 		},
 	}
 	f.register(cmd)
-	cmd.Flags().StringVar(&r.Scope, "scope", "", "what to limit, as account/strategy/instrument; in each part, * sets one shared limit for all and + a separate limit for each (required)")
+	cmd.Flags().StringVar(&r.Scope, "scope", "", "what to limit, as account/strategy/instrument; for example, 'A1/*/*' limits account A1's total, and 'A1/*/+' limits each of its instruments separately (required)")
 	cmd.Flags().StringVar(&r.Measure, "measure", "", "name of the limit, such as max_gross (required)")
-	cmd.Flags().StringVar(&r.Value, "value", "", "new limit as a decimal number; 0 allows nothing (required)")
-	cmd.Flags().StringVar(&f.expect, "expect", "", "revision number from 'failshut limits get'; the command fails if the revision has changed since")
-	durationVar(cmd.Flags(), &lasts, "for", 0, 0, 365*24*time.Hour, "restore the previous value after this long; 0 makes the change permanent")
+	cmd.Flags().StringVar(&r.Value, "value", "", "new limit as a decimal number; 0 means a limit of zero, not unlimited (required)")
+	cmd.Flags().StringVar(&f.expect, "expect", "", "guard against concurrent changes: fail unless the revision shown by 'failshut limits get' is still this number")
+	durationVar(cmd.Flags(), &lasts, "for", 0, 0, 365*24*time.Hour, "restore the limit's previous value after this long; 0 makes the change permanent")
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "show the effect without applying the change")
 	return cmd
 }

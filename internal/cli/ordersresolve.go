@@ -49,9 +49,9 @@ func (c *cli) ordersResolveCommand() *cobra.Command {
 		},
 	}
 	f.register(cmd)
-	cmd.Flags().StringVar(&f.as, "as", "", "outcome of the order: rejected, cancelled, working or filled=QTY[@PRICE]")
+	cmd.Flags().StringVar(&f.as, "as", "", "state of the order, as you confirmed it with the venue: rejected, cancelled, working or filled=QTY[@PRICE]")
 	cmd.Flags().StringVar(&f.account, "account", "", "account name; required with --difference, or if the order ID exists in several accounts")
-	cmd.Flags().Uint64Var(&f.difference, "difference", 0, "number of a reconciliation break, as shown by 'failshut orders'")
+	cmd.Flags().Uint64Var(&f.difference, "difference", 0, "ID of the reconciliation break (mismatch with the venue's records) to accept, as shown by 'failshut orders'")
 	cmd.Flags().BoolVar(&f.accept, "accept", false, "accept the reconciliation break given by --difference")
 	return cmd
 }

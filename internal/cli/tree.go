@@ -39,7 +39,7 @@ func (c *cli) treeCommand() *cobra.Command {
 		},
 	}
 	f.register(parent)
-	parent.Flags().IntVar(&depth, "depth", 0, "number of levels to show below PATH (default: all)")
+	parent.Flags().IntVar(&depth, "depth", 0, "number of supervision tree levels to show below PATH (default: all)")
 	parent.Flags().BoolVar(&unhealthy, "unhealthy", false, "show only actors that are down, not ready, recently restarted or failed to stop")
 	parent.AddCommand(c.treeDumpCommand(), c.treeReplayCommand())
 	return parent

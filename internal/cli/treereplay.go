@@ -18,7 +18,7 @@ import (
 func (c *cli) treeReplayCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "replay FILE...",
-		Short:   "Replay a node's log of supervisor decisions, such as actor restarts, to verify them",
+		Short:   "Recompute supervisor decisions, such as actor restarts, and compare them with a node's log",
 		Example: "  failshut tree replay ./data/n1/supervision",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, files []string) error {
