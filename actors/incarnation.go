@@ -106,7 +106,7 @@ type incarnation[M any] struct {
 // ErrStopped, or with ErrFenced if sp.Life is stopping.
 func Spawn[M any](s *System, sp Spec[M]) (Ref[M], error) {
 	if sp.Actor == nil {
-		return Ref[M]{}, fmt.Errorf("%w: the spec of %s has no actor", ErrConfig, sp.Name)
+		return Ref[M]{}, fmt.Errorf("%w: the spec of %s has no actor to run", ErrConfig, sp.Name)
 	}
 	in := &incarnation[M]{actor: sp.Actor, lane: sp.Lane}
 	in.ctx.in = in

@@ -254,7 +254,7 @@ func (s *System) Recording(n Name) (Recording, error) {
 	c := l.actor
 	l.mu.Unlock()
 	if c == nil {
-		return Recording{}, fmt.Errorf("%w: %s has no actor", ErrFenced, n)
+		return Recording{}, fmt.Errorf("%w: %s has no actor whose recorded messages could be read", ErrFenced, n)
 	}
 	busy := c.hasTurn()
 	snapshot := c.body.snapshot()

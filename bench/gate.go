@@ -16,7 +16,7 @@ import (
 )
 
 // ErrGate is wrapped by the error returned for an invalid [GateConfig].
-var ErrGate = errors.New("bench gate")
+var ErrGate = errors.New("bench gate: invalid configuration")
 
 // GateConfig configures [Gate], the benchmark of pre-trade risk checks.
 type GateConfig struct {

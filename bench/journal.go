@@ -17,7 +17,7 @@ import (
 )
 
 // ErrJournal is wrapped by the error returned for an invalid [JournalConfig].
-var ErrJournal = errors.New("bench journal")
+var ErrJournal = errors.New("bench journal: invalid configuration")
 
 // JournalConfig configures [Journal], the benchmark of durable journal writes.
 type JournalConfig struct {

@@ -13,7 +13,7 @@ import (
 )
 
 // ErrMailbox is wrapped by the error returned for an invalid [MailboxConfig].
-var ErrMailbox = errors.New("bench mailbox")
+var ErrMailbox = errors.New("bench mailbox: invalid configuration")
 
 // MailboxConfig configures [Mailbox].
 type MailboxConfig struct {
@@ -43,7 +43,7 @@ func (c MailboxConfig) Validate() error {
 	}
 	switch {
 	case c.Rate < 0:
-		errs = append(errs, fmt.Errorf("rate = %v, want 0 or more", c.Rate))
+		errs = append(errs, fmt.Errorf("rate = %v, want 0 or more messages per second", c.Rate))
 	case c.Rate > 0 && c.Mode != "steady":
 		errs = append(errs, fmt.Errorf("rate = %v cannot be used with mode %s; it applies only to mode steady", c.Rate, c.Mode))
 	}

@@ -25,7 +25,7 @@ import (
 )
 
 // ErrDesk is wrapped by the error returned for an invalid [DeskConfig].
-var ErrDesk = errors.New("bench path")
+var ErrDesk = errors.New("bench path: invalid configuration")
 
 // ConfigFile is a parsed node or exchange configuration file.
 type ConfigFile = config.File

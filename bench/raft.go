@@ -16,7 +16,7 @@ import (
 
 // ErrRaft is wrapped by the errors returned for an invalid [RaftConfig] and for a benchmark cluster
 // that does not recover in time.
-var ErrRaft = errors.New("bench raft")
+var ErrRaft = errors.New("bench raft: cannot run the benchmark")
 
 // RaftConfig configures [Raft].
 type RaftConfig struct {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-var errDisconnected = errors.New("member is disconnected")
+var errDisconnected = errors.New("Raft member is disconnected")
 
 // transport is a member's loopback transport. While it is down, peers see what looks like a killed
 // process.

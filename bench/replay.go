@@ -35,7 +35,7 @@ type PathConfig struct {
 }
 
 // ErrRecording means that a recording failed verification or contains no message of a known type.
-var ErrRecording = errors.New("unusable recording")
+var ErrRecording = errors.New("unusable recording of market data")
 
 // Path measures replay throughput through the decoder, order book, strategy, risk checks, journal
 // and paper venue. It replays from memory, so startup and decompression are not timed, and sets

@@ -218,17 +218,17 @@ func (c Config) Validate() error {
 		wrong("listen = %q, want a loopback address because this listener has no TLS", c.Listen)
 	}
 	if c.Listen != "" && c.Wire != nil {
-		wrong("listen = %q and Wire are both set; set only one", c.Listen)
+		wrong("listen = %q and Config.Wire (a custom transport) are both set; set only one", c.Listen)
 	}
 	t := c.Tuning
 	if t.DiskSlow <= 0 || t.DiskHung <= t.DiskSlow {
-		wrong("disk slow = %v, disk hung = %v, want 0 < disk slow < disk hung", t.DiskSlow, t.DiskHung)
+		wrong("disk slow = %v, disk hung = %v, want 0 < disk slow < disk hung (the write durations at which the disk counts as slow and as hung)", t.DiskSlow, t.DiskHung)
 	}
 	if t.Segment < 1<<16 || t.SnapshotsKept < 1 || t.Enqueue <= 0 || t.SnapshotEntries < 1 {
-		wrong("segment = %d, snapshots kept = %d, enqueue = %v, snapshot entries = %d, want at least 64 KiB, 1, above 0 and 1", t.Segment, t.SnapshotsKept, t.Enqueue, t.SnapshotEntries)
+		wrong("invalid Raft tuning: segment = %d (want at least 64 KiB), snapshots kept = %d (want at least 1), enqueue = %v (want a positive timeout), snapshot entries = %d (want at least 1)", t.Segment, t.SnapshotsKept, t.Enqueue, t.SnapshotEntries)
 	}
 	if t.Lease > t.Heartbeat || t.Election < t.Heartbeat {
-		wrong("lease = %v, heartbeat = %v, election = %v, want lease <= heartbeat <= election", t.Lease, t.Heartbeat, t.Election)
+		wrong("lease = %v, heartbeat = %v, election = %v, want lease <= heartbeat <= election for these Raft timeouts", t.Lease, t.Heartbeat, t.Election)
 	}
 	if err := raft.ValidateConfig(raftConfig(c, nil, nil)); err != nil && len(errs) == 0 {
 		wrong("raft: %v", err)

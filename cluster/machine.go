@@ -59,7 +59,7 @@ func (f *fsm) Snapshot() (snap raft.FSMSnapshot, err error) {
 	}
 	defer func() {
 		if r := recover(); r != nil {
-			snap, err = nil, f.fail(fmt.Errorf("%w: panic in Freeze: %v\n%s", ErrMachine, r, debug.Stack()))
+			snap, err = nil, f.fail(fmt.Errorf("%w: panic in Freeze while capturing a snapshot: %v\n%s", ErrMachine, r, debug.Stack()))
 		}
 	}()
 	own := f.history.encode(binary.LittleEndian.AppendUint64(nil, f.applied.Load()))

@@ -222,7 +222,7 @@ func start(cfg Config, st *store, snaps raft.SnapshotStore, log hclog.Logger) (*
 		return nil, err
 	}
 	if !founded {
-		return nil, fmt.Errorf("%w: %s has no log; it was lost or initialization was interrupted", ErrNotFounded, cfg.Dir)
+		return nil, fmt.Errorf("%w: %s has no Raft log; it was lost or initialization was interrupted", ErrNotFounded, cfg.Dir)
 	}
 	n := &Node{cfg: cfg, store: st, notify: make(chan bool, notifyBuffer), failed: make(chan struct{})}
 	n.watchdog = watchdog{slow: cfg.Tuning.DiskSlow, hung: cfg.Tuning.DiskHung}

@@ -68,7 +68,7 @@ type recovery struct {
 
 func (r *recovery) force(cfg Config, log hclog.Logger) error {
 	if founded, err := raft.HasExistingState(r.log, r.log, r.snaps); err != nil || !founded {
-		return errors.Join(err, fmt.Errorf("%w: %s has no log", ErrNotFounded, cfg.Dir))
+		return errors.Join(err, fmt.Errorf("%w: %s has no Raft log", ErrNotFounded, cfg.Dir))
 	}
 	var why error
 	r.fsm = &fsm{machine: cfg.Machine, fatal: func(err error) { why = errors.Join(why, err) }}

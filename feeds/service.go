@@ -72,7 +72,7 @@ func NewService(cfg ServiceConfig) (*Service, error) {
 	}
 	want(cfg.New != nil, "ServiceConfig.New is required")
 	want(cfg.Board != nil, "ServiceConfig.Board is required")
-	want(len(cfg.Lines) > 0, "at least one line is required")
+	want(len(cfg.Lines) > 0, "at least one line is required (a UDP address on which to receive market data)")
 	want(!cfg.Request.IsValid() || cfg.Ask != nil, "ServiceConfig.Request requires ServiceConfig.Ask to encode requests")
 	want(cfg.Fetch == nil || cfg.Request.IsValid(), "snapshots require a retransmission server")
 	names := map[string]bool{}

@@ -61,9 +61,9 @@ func TestCatalogueNamesEveryMistake(t *testing.T) {
 		t.Fatalf("NewCatalogue() = %v, %v, want %v", c, err, market.ErrInvalid)
 	}
 	for _, want := range []string{
-		`contract "AAA@SIM": market: invalid: tick = 0`, `contract "AAA@SIM": market: invalid: min_qty = 0`,
-		`contract "BBB@SIM": market: invalid: lot = 0`, `contract "CCC@SIM": market: invalid: given twice`,
-		`contract "": market: invalid: instrument`,
+		`contract "AAA@SIM": market: invalid value: tick = 0`, `contract "AAA@SIM": market: invalid value: min_qty = 0`,
+		`contract "BBB@SIM": market: invalid value: lot = 0`, `contract "CCC@SIM": market: invalid value: given twice`,
+		`contract "": market: invalid value: instrument`,
 	} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("NewCatalogue() error = %v, want %s in it", err, want)

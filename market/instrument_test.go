@@ -133,5 +133,5 @@ func ExampleListed() {
 	fmt.Println(err)
 	// Output:
 	// ACME@SIM true false
-	// market: invalid: symbol "AC ME", want 1 to 32 visible ASCII characters other than * @
+	// market: invalid value: symbol "AC ME", want 1 to 32 visible ASCII characters other than * @
 }

@@ -16,14 +16,14 @@ import "errors"
 // Every error returned by this package wraps one of these.
 var (
 	// ErrOverflow means that a result is outside the range of its type.
-	ErrOverflow = errors.New("market: out of range")
+	ErrOverflow = errors.New("market: value out of range")
 	// ErrSyntax means that text could not be parsed.
 	ErrSyntax = errors.New("market: bad syntax")
 	// ErrPrecision means that a number has a non-zero digit after the ninth decimal place. Such
 	// input is rejected, not rounded.
 	ErrPrecision = errors.New("market: more than nine decimals")
 	// ErrInvalid means that a value is not allowed, such as a zero Side or a negative multiplier.
-	ErrInvalid = errors.New("market: invalid")
+	ErrInvalid = errors.New("market: invalid value")
 )
 
 // Symbol is a venue's ticker symbol, such as "ACME" or "BTC/USD". It has 1 to 32 visible ASCII

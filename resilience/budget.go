@@ -30,7 +30,7 @@ func (c BudgetConfig) Validate() error {
 		errs = append(errs, fmt.Errorf("deposit = %d, want 0 to %d thousandths of a retry earned per call", c.Deposit, 10*retryCosts))
 	}
 	if c.Reserve < 0 || c.Reserve > 1000*retryCosts {
-		errs = append(errs, fmt.Errorf("reserve = %d, want 0 to %d thousandths of a retry", c.Reserve, 1000*retryCosts))
+		errs = append(errs, fmt.Errorf("reserve = %d, want 0 to %d thousandths of a retry as the retry budget's fixed allowance", c.Reserve, 1000*retryCosts))
 	}
 	if c.Buckets < 1 || c.Buckets > windowMax || c.BucketSpan <= 0 {
 		errs = append(errs, fmt.Errorf("the sliding window has %d buckets of %v, want 1 to %d buckets with a positive span", c.Buckets, c.BucketSpan, windowMax))

@@ -28,7 +28,7 @@ func DefaultLimit() LimitConfig {
 func (c LimitConfig) Validate() error {
 	var errs []error
 	if c.Rate < 1 || c.Per < time.Duration(max(c.Rate, 1)) || c.Per > 24*time.Hour {
-		errs = append(errs, fmt.Errorf("rate = %d in %v, want a rate from 1 per period to 1 per nanosecond and a period of at most 24h", c.Rate, c.Per))
+		errs = append(errs, fmt.Errorf("rate = %d in %v is not a valid rate limit. Allow at least 1 message per period and at most 1 per nanosecond. The period must not exceed 24h", c.Rate, c.Per))
 	}
 	if c.Burst < 1 || c.Burst > max(c.Rate, 1) {
 		errs = append(errs, fmt.Errorf("burst = %d, want 1 to the rate = %d; a burst cannot exceed the messages allowed per period", c.Burst, c.Rate))

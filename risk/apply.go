@@ -411,7 +411,7 @@ var (
 	ErrTwoPersons    = errors.New("firm-wide changes need two operators, but the caller has no operator identity")
 	ErrSamePerson    = errors.New("this operator made the request; a different operator must approve it")
 	ErrStaleRevision = errors.New("the expected revision is out of date")
-	ErrUnknownLatch  = errors.New("no active trip")
+	ErrUnknownLatch  = errors.New("no active trip of the kill switch")
 	ErrFrozen        = errors.New("risk ledger replica is frozen after a fatal error")
 	ErrPrecondition  = errors.New("precondition failed")
 )

@@ -162,46 +162,46 @@ func (c Config) Validate() error {
 		errs = append(errs, fmt.Errorf("%w: "+format, append([]any{ErrInvalid}, args...)...))
 	}
 	if c.Node == "" {
-		bad("node is empty, want a name")
+		bad("node is empty, want a name for this cluster node")
 	}
 	if c.Permission.TTL <= 0 {
-		bad("permission.ttl = %v, want above 0", c.Permission.TTL)
+		bad("permission.ttl = %v, want above 0 (the duration of the trading lease)", c.Permission.TTL)
 	}
 	if c.Permission.Renew <= 0 || c.Permission.Renew >= c.Permission.TTL/2 {
-		bad("permission.renew = %v, want above 0 and below half of ttl = %v", c.Permission.Renew, c.Permission.TTL)
+		bad("permission.renew = %v, want above 0 and below half of ttl = %v (the trading lease's renewal interval and duration)", c.Permission.Renew, c.Permission.TTL)
 	}
 	if c.Permission.CancelAfter < 0 {
-		bad("permission.cancel_after = %v, want 0 or more", c.Permission.CancelAfter)
+		bad("permission.cancel_after = %v, want 0 or more (the delay between losing the trading lease and cancelling open orders)", c.Permission.CancelAfter)
 	}
 	if c.Opening.Collect <= 0 {
-		bad("opening.collect = %v, want above 0", c.Opening.Collect)
+		bad("opening.collect = %v, want above 0 (the time that nodes have to renew their trading leases after an election)", c.Opening.Collect)
 	}
 	if c.Opening.OrphanAfter <= 0 {
-		bad("opening.orphan_after = %v, want above 0", c.Opening.OrphanAfter)
+		bad("opening.orphan_after = %v, want above 0 (how long a node may be silent before it is evicted)", c.Opening.OrphanAfter)
 	}
 	if c.Opening.AdoptAfter <= 0 {
-		bad("opening.adopt_after = %v, want above 0", c.Opening.AdoptAfter)
+		bad("opening.adopt_after = %v, want above 0 (the delay before a standby takes over an evicted node's accounts)", c.Opening.AdoptAfter)
 	}
 	if c.Opening.StuckAfter <= 0 {
-		bad("opening.stuck_after = %v, want above 0", c.Opening.StuckAfter)
+		bad("opening.stuck_after = %v, want above 0 (the time without progress before reopening or failover is reported as stuck)", c.Opening.StuckAfter)
 	}
 	if c.Escrow.Urgent <= 0 {
-		bad("escrow.urgent = %v, want above 0", c.Escrow.Urgent)
+		bad("escrow.urgent = %v, want above 0 (the minimum interval between a node's requests for a share of a risk limit)", c.Escrow.Urgent)
 	}
 	if c.Escrow.AskMinBps < 1 || c.Escrow.AskMaxBps < c.Escrow.AskMinBps || c.Escrow.AskMaxBps > 10_000 {
-		bad("escrow.ask_min_bps = %d, ask_max_bps = %d, want 1 to 10000, the first not above the second", c.Escrow.AskMinBps, c.Escrow.AskMaxBps)
+		bad("escrow.ask_min_bps = %d, ask_max_bps = %d, want 1 to 10000 with min <= max (the share of a risk limit that a node requests as headroom)", c.Escrow.AskMinBps, c.Escrow.AskMaxBps)
 	}
 	if c.Escrow.ReturnAfter <= 0 {
-		bad("escrow.return_after = %v, want above 0", c.Escrow.ReturnAfter)
+		bad("escrow.return_after = %v, want above 0 (how long a node keeps an unused share of a risk limit)", c.Escrow.ReturnAfter)
 	}
 	if c.ClockStep < 0 {
-		bad("clock.step = %v, want 0 or more", c.ClockStep)
+		bad("clock.step = %v, want 0 or more (the size of clock jump that suspends trading)", c.ClockStep)
 	}
 	if c.Controls.VenueRate < 0 {
-		bad("controls.venue_rate = %d, want 0 or more", c.Controls.VenueRate)
+		bad("controls.venue_rate = %d, want 0 or more orders per second", c.Controls.VenueRate)
 	}
 	if c.MaxOrders < 64 || c.MaxOrders > 1<<20 {
-		bad("max orders = %d, want 64 to 1048576", c.MaxOrders)
+		bad("max orders = %d, want 64 to 1048576 tracked orders per account", c.MaxOrders)
 	}
 	errs = append(errs, c.Controls.validate()...)
 	seen := map[row]bool{}
@@ -252,7 +252,7 @@ func (c Controls) validate() (errs []error) {
 		}
 	}
 	if c.Reference != ReferenceMid && c.Reference != ReferenceLast {
-		bad("controls.price.reference = %v, want mid or last", c.Reference)
+		bad("controls.price.reference = %v, want mid or last as the reference for price collars", c.Reference)
 	}
 	for _, d := range []struct {
 		name string
@@ -269,7 +269,7 @@ func (c Controls) validate() (errs []error) {
 		}
 	}
 	if c.ConcentrationFrom.Sign() < 0 {
-		bad("controls.concentration_from = %s, want 0 or more", c.ConcentrationFrom)
+		bad("controls.concentration_from = %s, want 0 or more (the gross exposure above which the concentration limit applies)", c.ConcentrationFrom)
 	}
 	for n, l := range c.Locates {
 		if l.Qty <= 0 || !l.Instrument.Valid() {

@@ -75,22 +75,22 @@ const (
 
 // Errors from checks and permits, for use with errors.Is. Several codes may match the same error.
 var (
-	ErrShut         = errors.New("gate is closed")
+	ErrShut         = errors.New("pre-trade risk gate is closed")
 	ErrNoPermission = errors.New("no valid trading lease")
 	ErrNotEntitled  = errors.New("not entitled to trade this instrument")
 	ErrInvalid      = errors.New("invalid")
 	ErrInstrument   = errors.New("order is not valid for the instrument")
-	ErrStalePrice   = errors.New("price is not live")
+	ErrStalePrice   = errors.New("market price is not live")
 	ErrOverLimit    = errors.New("risk limit exceeded")
-	ErrNoLimit      = errors.New("limit is not set")
+	ErrNoLimit      = errors.New("a required risk limit is not set")
 	ErrNoCapacity   = errors.New("not enough limit capacity granted to this node")
 	ErrDuplicate    = errors.New("duplicate order")
 	ErrUnknown      = errors.New("too many orders in an unknown state")
 	ErrOverflow     = errors.New("number out of range")
 
 	ErrNoPermit      = errors.New("order has no risk permit")
-	ErrPermitExpired = errors.New("permit has expired")
-	ErrPermitUsed    = errors.New("permit was already used")
+	ErrPermitExpired = errors.New("the order's risk permit has expired")
+	ErrPermitUsed    = errors.New("the order's risk permit was already used")
 )
 
 // Refusal is the error returned when an order fails a control. errors.Is matches it against the

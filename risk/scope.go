@@ -70,7 +70,7 @@ func (k Scope) validate(row bool) error {
 		}
 	}
 	if !k.charged() {
-		return fmt.Errorf("%w: scope %q, want one of */*/*, A/*/*, A/S/*, A/S/I, A/*/I, */*/I", ErrInvalid, k)
+		return fmt.Errorf("%w: scope %q, want one of */*/*, A/*/*, A/S/*, A/S/I, A/*/I, */*/I (A is an account, S a strategy, I an instrument)", ErrInvalid, k)
 	}
 	return nil
 }

@@ -256,7 +256,7 @@ func (l *ledger) decodeLimits(d *decoder) {
 			key: row{x.Scope, x.Measure}, value: x.Value, by: d.string(), reason: d.string(), at: d.int(), revision: d.uint(), expires: d.int(), before: d.amount(), had: d.bool(),
 		}
 		if d.Err == nil && x.Validate() != nil {
-			d.Failf("bad limit")
+			d.Failf("bad limit entry in the risk snapshot")
 		}
 		if d.Err != nil {
 			return
@@ -273,20 +273,20 @@ func (l *ledger) decodeCells(d *decoder) {
 	for range d.list() {
 		key := row{d.scope(), Measure(d.small())}
 		if d.Err == nil && (key.scope.validate(false) != nil || !key.measure.capacity()) {
-			d.Failf("bad cell")
+			d.Failf("bad cell (the allocation record of a shared risk limit)")
 		}
 		if d.Err != nil {
 			return
 		}
 		c, isNew := l.scopes.write(key)
 		if !isNew {
-			d.Failf("duplicate cell")
+			d.Failf("duplicate cell (the allocation record of a shared risk limit)")
 		}
 		c.over = d.bool()
 		for range d.list() {
 			account := d.string()
 			if n := len(c.claims); n > 0 && c.claims[n-1].account >= account {
-				d.Failf("claims out of order")
+				d.Failf("claims out of order in the allocation record of a shared risk limit")
 			}
 			c.claims = append(c.claims, claim{account, d.amount(), d.amount(), d.amount()})
 		}

@@ -119,7 +119,7 @@ func (c *codec) report(kind uint8, v *Input) {
 	case inHung:
 		as(c, v, func(in *Hung) { c.about(&in.Path, &in.Epoch) })
 	default:
-		c.Failf("input of kind %d, want at most %d", kind, inHung)
+		c.Failf("supervisor input of kind %d, want at most %d", kind, inHung)
 	}
 }
 

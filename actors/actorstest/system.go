@@ -58,7 +58,7 @@ func Balanced(t testing.TB, s *actors.System) {
 	for _, b := range s.Boxes() {
 		for i, l := range b.Lanes {
 			if !l.Balanced() {
-				t.Errorf("mailbox of %s, lane %s: accepted %d, handled %d, dropped %d, queued %d, offered %d, refused %d: does not balance",
+				t.Errorf("mailbox of %s, lane %s: accepted %d, handled %d, dropped %d, queued %d, offered %d, refused %d: the message accounting does not balance",
 					b.Name, mailbox.Lane(i+1), l.Accepted, l.Handled, l.Dropped.Total(), l.Queued, l.Offered, l.Refused.Total())
 			}
 		}

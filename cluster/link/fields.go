@@ -127,14 +127,14 @@ func (f *fields) sum(v *[32]byte) {
 func (f *fields) rest(v *[]byte, most int) {
 	if !f.reading {
 		if len(*v) > most {
-			f.fail("%d bytes, want at most %d", len(*v), most)
+			f.fail("the last field has %d bytes, want at most %d", len(*v), most)
 			return
 		}
 		f.bytes = append(f.bytes, *v...)
 		return
 	}
 	if len(f.bytes) > most {
-		f.fail("%d bytes, want at most %d", len(f.bytes), most)
+		f.fail("the last field has %d bytes, want at most %d", len(f.bytes), most)
 		return
 	}
 	*v = append([]byte(nil), f.take(len(f.bytes))...)

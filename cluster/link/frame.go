@@ -21,7 +21,7 @@ const version = 1
 const headSize = 4 + 4 + 1 + 1 + 4
 
 // errFrame is wrapped by errors about malformed or unexpected frames.
-var errFrame = errors.New("bad frame")
+var errFrame = errors.New("bad frame on a connection between cluster nodes")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 

@@ -8,7 +8,7 @@ import (
 )
 
 // errPanic wraps a panic in one of the link's goroutines.
-var errPanic = errors.New("link: panic")
+var errPanic = errors.New("link: panic in a cluster networking goroutine")
 
 // goroutineGroup starts and tracks all goroutines of a link and records their first failure.
 type goroutineGroup struct {

@@ -131,7 +131,7 @@ func (g *inboundPeer) dispatch(f frame) error {
 		return g.work(g.trips, f.number, func() Message { return h.TripQuery(g.ctx, g.node, m) })
 	case Propose:
 		if m.Sender != g.node {
-			return refuse(Impostor, "peer sent a proposal on behalf of %q", m.Sender)
+			return refuse(Impostor, "peer sent a proposal on behalf of %q, which is a different node", m.Sender)
 		}
 		return g.work(g.proposals, f.number, func() Message {
 			index, err := h.Propose(g.ctx, g.node, m)

@@ -109,13 +109,13 @@ func (c Config) Validate() error {
 		wrong("cluster = %q, node = %q; each must be 1 to 64 letters, digits, dots, dashes or underscores", c.Cluster, c.Node)
 	}
 	if c.Members == nil || c.Handler == nil {
-		wrong("Members and Handler are both required")
+		wrong("the config fields Members and Handler are both required")
 		return errors.Join(errs...)
 	}
 	f := c.Files
 	if f != (TLSFiles{}) {
 		if f.Cert == "" || f.Key == "" || f.CA == "" {
-			wrong("certificate = %q, key = %q, CA = %q, want all or none", f.Cert, f.Key, f.CA)
+			wrong("certificate = %q, key = %q, CA = %q, want all or none of these TLS files", f.Cert, f.Key, f.CA)
 		}
 		return errors.Join(errs...)
 	}

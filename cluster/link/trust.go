@@ -26,7 +26,7 @@ type peerCert struct {
 // verify validates the chain and returns the member that it identifies.
 func (s *peerCert) verify(members []Member, now time.Time) (Member, *Refusal) {
 	if len(s.chain) == 0 {
-		return Member{}, refuse(Missing, "no certificate")
+		return Member{}, refuse(Missing, "the peer presented no certificate")
 	}
 	if r := s.verifyChain(now); r != nil {
 		return Member{}, r

@@ -59,7 +59,7 @@ func (s settings) validate() error {
 		demo.Require(wait < s.scene.timeout, "--queue %d at --capacity %d takes %v to drain, want less than --timeout %v",
 			s.scene.queue, s.scene.capacity, wait, s.scene.timeout),
 		demo.Require(s.base >= time.Millisecond && s.cap >= s.base && s.cap <= time.Hour,
-			"--base %v --cap %v, want 1ms ≤ base ≤ cap ≤ 1h", s.base, s.cap),
+			"--base %v --cap %v, want 1ms ≤ base ≤ cap ≤ 1h (the initial and maximum retry delays)", s.base, s.cap),
 		demo.Require(1 <= s.seeds && s.seeds <= 1000, "--seeds %d, want 1 to 1000", s.seeds),
 	)
 }

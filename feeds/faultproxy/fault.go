@@ -77,7 +77,7 @@ func (f Fault) Validate() error {
 		}
 	}
 	r, known := rules[f.Kind]
-	want(f.ID != "", "id is empty, want a name")
+	want(f.ID != "", "id is empty, want a name for the fault")
 	want(known, "kind = %q, want one of %s", f.Kind, listed())
 	want(f.On.Direction == "" || f.On.Direction == Forward || f.On.Direction == Back, "on.direction = %q, want forward or back", f.On.Direction)
 	want(f.On.Connection >= 0, "on.connection = %d, want at least 1", f.On.Connection)
@@ -88,9 +88,9 @@ func (f Fault) Validate() error {
 		}
 	}
 	want(set == 1, "when sets %d of nth, every and p, want exactly one", set)
-	want(f.When.Nth >= 0, "when.nth = %d, want at least 1", f.When.Nth)
-	want(f.When.Every >= 0, "when.every = %d, want at least 1", f.When.Every)
-	want(f.When.P >= 0 && f.When.P <= Certain, "when.p = %d billionths, want above 0 and at most 1", f.When.P)
+	want(f.When.Nth >= 0, "when.nth = %d, want at least 1 (the number of the message that triggers the fault)", f.When.Nth)
+	want(f.When.Every >= 0, "when.every = %d, want at least 1 (the fault triggers on every Nth message)", f.When.Every)
+	want(f.When.P >= 0 && f.When.P <= Certain, "when.p = %d billionths, want above 0 and at most 1 as the probability of the fault", f.When.P)
 	if known {
 		for _, p := range f.With.params() {
 			needs, takes := r.with[p.name]

@@ -28,7 +28,7 @@ func New() *Quoter {
 
 // Validate checks the parameters before the strategy starts.
 func (s *Quoter) Validate() error {
-	return strategy.Want(0 < s.HalfSpread && 0 < s.Qty && s.Qty <= s.Max && 1e4 <= s.Max && 0 < s.Refresh, "half_spread_ticks = %d, qty = %v, max_position = %v, refresh = %v, want all above 0, qty <= max_position, 0.00001 <= max_position", s.HalfSpread, s.Qty, s.Max, s.Refresh)
+	return strategy.Want(0 < s.HalfSpread && 0 < s.Qty && s.Qty <= s.Max && 1e4 <= s.Max && 0 < s.Refresh, "half_spread_ticks = %d, qty = %v, max_position = %v, refresh = %v, want all above 0; max_position must also be at least qty and at least 0.00001", s.HalfSpread, s.Qty, s.Max, s.Refresh)
 }
 
 // OnQuote reprices both quotes, or cancels them if trading is not possible. The centre is shifted

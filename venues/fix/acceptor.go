@@ -59,13 +59,13 @@ func (c Config) Validate() error {
 	_, _, err := net.SplitHostPort(c.Listen)
 	want(err == nil, "listen = %q, want HOST:PORT", c.Listen)
 	want(c.Sender != "", "sender is empty, want the venue's CompID")
-	want(len(c.Clients) > 0, "no clients, want at least one")
+	want(len(c.Clients) > 0, "no clients are configured, want at least one")
 	seen := map[sim.SessionID]bool{}
 	for _, k := range c.Clients {
 		want(k.ID != "" && !seen[k.ID], "client %q, want a unique, non-empty ID", k.ID)
 		seen[k.ID] = true
 	}
-	want(c.Keep > 0, "keep = %d, want more than 0", c.Keep)
+	want(c.Keep > 0, "keep = %d, want more than 0 messages kept per session for resending", c.Keep)
 	want(c.Port != nil && c.Now != nil && c.Log != nil, "the fields Port, Now and Log are required")
 	return errors.Join(errs...)
 }
@@ -132,7 +132,7 @@ type stores struct{ a *Acceptor }
 func (s stores) Create(id quickfix.SessionID) (quickfix.MessageStore, error) {
 	c := s.a.clients[sim.SessionID(id.TargetCompID)]
 	if c == nil {
-		return nil, fmt.Errorf("%w: session %v", ErrConfig, id)
+		return nil, fmt.Errorf("%w: session %v is not configured", ErrConfig, id)
 	}
 	return c.store, nil
 }

@@ -192,7 +192,7 @@ func (c *client) enqueue(r queuedReply) bool {
 func (a *Acceptor) Serve(ctx context.Context, id sim.SessionID) error {
 	c := a.clients[id]
 	if c == nil {
-		return fmt.Errorf("%w: session %q", ErrConfig, id)
+		return fmt.Errorf("%w: session %q is not configured", ErrConfig, id)
 	}
 	for {
 		select {

@@ -148,7 +148,7 @@ func (c Config) Validate() error {
 		bad("venue = %q, want a name", c.Venue)
 	}
 	if !oneOf(c.Dedupe, DedupeStrict, DedupePossResend, DedupeNone) {
-		bad("dedupe = %q, want strict, possresend or none", c.Dedupe)
+		bad("dedupe = %q, want strict, possresend or none as the policy for duplicate client order IDs", c.Dedupe)
 	}
 	if !oneOf(c.SelfTrade, SelfTradeOff, SelfTradeCancelNew, SelfTradeCancelOld, SelfTradeCancelBoth) {
 		bad("self_trade = %q, want off, cancel_new, cancel_old or cancel_both", c.SelfTrade)
@@ -157,10 +157,10 @@ func (c Config) Validate() error {
 		bad("max_open_per_account = %d, want at least 1", c.MaxOpenPerAccount)
 	}
 	if c.Store < 1 {
-		bad("store = %d, want at least 1", c.Store)
+		bad("store = %d, want at least 1 reply kept per session for resending", c.Store)
 	}
 	if c.MarkEvery < 0 {
-		bad("mark_every = %v, want 0 or more", c.MarkEvery)
+		bad("mark_every = %v, want 0 or more as the interval between the ledger's periodic mark entries", c.MarkEvery)
 	}
 	errs = append(errs, c.listingErrors()...)
 	errs = append(errs, c.sessionErrors()...)
@@ -238,10 +238,10 @@ func (c Config) flowErrors() (errs []error) {
 	}
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf("flow: "+format, args...)) }
 	if f.Rate < 1 || f.Rate > 1_000_000 {
-		bad("rate = %d, want 1 to 1000000", f.Rate)
+		bad("rate = %d, want 1 to 1000000 simulated orders per second", f.Rate)
 	}
 	if f.Levels < 1 || f.Levels > 1000 {
-		bad("levels = %d, want 1 to 1000", f.Levels)
+		bad("levels = %d, want 1 to 1000 price levels on each side of the book", f.Levels)
 	}
 	if f.MinQty <= 0 || f.MaxQty < f.MinQty {
 		bad("qty = %v to %v, want 0 < min <= max", f.MinQty, f.MaxQty)
@@ -256,7 +256,7 @@ func (c Config) flowErrors() (errs []error) {
 		bad("trade_share_bps = %d, want 0 to 10000", f.TradeShareBps)
 	}
 	if f.Participants < 1 || f.Participants > 10_000 {
-		bad("participants = %d, want 1 to 10000", f.Participants)
+		bad("participants = %d, want 1 to 10000 simulated trading accounts", f.Participants)
 	}
 	return errs
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // ErrFaultText reports that a fault description cannot be parsed or is invalid.
-var ErrFaultText = errors.New("invalid fault")
+var ErrFaultText = errors.New("invalid fault injection rule")
 
 // faultKeys are the keys of a fault's text, in the order in which String writes them.
 var faultKeys = []struct {
@@ -133,7 +133,7 @@ func (f *Fault) setWord(word string, seen map[string]bool) error {
 	return fmt.Errorf("found key %q, want one of %v", key, names)
 }
 
-var errOutOfRange = errors.New("out of range")
+var errOutOfRange = errors.New("value out of range")
 
 func setSymbol(f *Fault, v string) error {
 	if f.On.Symbol = market.Symbol(v); !f.On.Symbol.Valid() {

@@ -74,7 +74,7 @@ func (f Fault) Validate() error {
 		errs = append(errs, fmt.Errorf("fault %q: "+format, append([]any{f.ID}, args...)...))
 	}
 	if f.ID == "" {
-		bad("id = \"\", want a name")
+		bad("id = \"\", want a name for the fault")
 	}
 	r, ok := f.Kind.rule()
 	if !ok {
@@ -84,7 +84,7 @@ func (f Fault) Validate() error {
 		bad("on.msg = %q, want %s for %s", m, strings.Join(r.on(), " "), f.Kind)
 	}
 	if f.msg() == "A" && f.On.Symbol != "" {
-		bad("on.symbol = %q, want none for a logon", f.On.Symbol)
+		bad("on.symbol = %q, want none for a logon fault, because a logon has no symbol", f.On.Symbol)
 	}
 	errs = append(errs, f.whenErrors()...)
 	if f.With.Byte != 0 {
@@ -116,19 +116,19 @@ func (f Fault) whenErrors() (errs []error) {
 		errs = append(errs, fmt.Errorf("fault %q: "+format, append([]any{f.ID}, args...)...))
 	}
 	if set > 1 || (set == 0 && w.At == 0) {
-		bad("when = %+v, want exactly one of nth, every, p and while, or at alone", w)
+		bad("when = %+v, want exactly one of nth, every, p and while, or at alone as the fault's trigger", w)
 	}
 	if w.While && w.For == 0 {
-		bad("when.for = 0s, want above 0 if while is set")
+		bad("when.for = 0s, want above 0 if while is set; it is how long the fault lasts")
 	}
 	if set == 0 && w.For != 0 {
-		bad("when.for = %v requires one of nth, every, p and while", w.For)
+		bad("when.for = %v requires one of nth, every, p and while as the fault's trigger", w.For)
 	}
 	if w.P < 0 || w.P > Certain {
-		bad("when.p = %v, want 0 to 1", market.Qty(w.P))
+		bad("when.p = %v, want 0 to 1 as the probability of the fault", market.Qty(w.P))
 	}
 	if w.At < 0 || w.For < 0 {
-		bad("when = %+v, want no negative durations", w)
+		bad("when = %+v, want no negative durations in the fault's trigger", w)
 	}
 	return errs
 }

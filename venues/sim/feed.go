@@ -101,17 +101,17 @@ func (c FeedConfig) Validate() error {
 		names[l.Name] = true
 	}
 	if len(c.Lines) == 0 {
-		bad("no lines, want at least one")
+		bad("no lines, want at least one UDP destination for market data")
 	}
 	if c.Heartbeat <= 0 || c.Flush <= 0 {
-		bad("heartbeat = %v, flush = %v, want both above 0", c.Heartbeat, c.Flush)
+		bad("heartbeat = %v, flush = %v, want both above 0 (the heartbeat interval and the longest wait before sending a partly filled packet)", c.Heartbeat, c.Flush)
 	}
 	least := mold.HeaderSize + 2 + largestITCH
 	if c.Packet < least || c.Packet > math.MaxUint16-28 {
-		bad("packet = %d, want %d to %d", c.Packet, least, math.MaxUint16-28)
+		bad("packet = %d, want %d to %d bytes per packet", c.Packet, least, math.MaxUint16-28)
 	}
 	if c.Answers.Packet < least {
-		bad("retransmission packet = %d, want at least %d", c.Answers.Packet, least)
+		bad("retransmission packet = %d, want at least %d bytes", c.Answers.Packet, least)
 	}
 	return errors.Join(append(errs, c.Answers.Validate(), c.Snapshots.validate())...)
 }
