@@ -54,7 +54,12 @@ type Applied struct {
 // BookSet holds the books of one Feed, their states and the feed's counters. A [Codec] reports each
 // change to it, and it publishes the changes of Live books to the Sink. It is not safe for
 // concurrent use.
-type BookSet struct {
+type BookSet = Desk
+
+// Desk is the original name of [BookSet].
+//
+// Deprecated: Use [BookSet].
+type Desk struct {
 	Counts Counts
 
 	cfg       Config

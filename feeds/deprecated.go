@@ -1,10 +1,5 @@
 package feeds
 
-// Desk is the former name of BookSet.
-//
-// Deprecated: Use [BookSet].
-type Desk = BookSet
-
 // Seat is the former name of BookState.
 //
 // Deprecated: Use [BookState].

@@ -141,7 +141,12 @@ type Item[M any] struct {
 
 // DeadLetter is a message that was dropped, or rejected by a DropNewest lane, together with the
 // reason.
-type DeadLetter[M any] struct {
+type DeadLetter[M any] = Letter[M]
+
+// Letter is the original name of [DeadLetter].
+//
+// Deprecated: Use [DeadLetter].
+type Letter[M any] struct {
 	Message M
 	Lane    Lane
 	Reason  Reason

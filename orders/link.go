@@ -40,7 +40,12 @@ type Line interface {
 // SessionCallbacks connects a venue session to the order manager. The session uses it to deliver
 // reports, get the next expected sequence number and check before each send that the order manager
 // has not been stopped or replaced.
-type SessionCallbacks struct {
+type SessionCallbacks = Ear
+
+// Ear is the original name of [SessionCallbacks].
+//
+// Deprecated: Use [SessionCallbacks].
+type Ear struct {
 	// NextIn returns the session's first inbound sequence number that is not in the journal,
 	// starting at 1.
 	NextIn func(session string) uint64

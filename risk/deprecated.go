@@ -1,10 +1,5 @@
 package risk
 
-// Desk is the former name of [Engine].
-//
-// Deprecated: Use [Engine].
-type Desk = Engine
-
 // Parts is the former name of [Deps].
 //
 // Deprecated: Use [Deps].

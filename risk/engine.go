@@ -14,7 +14,12 @@ import (
 // active kill switches, the node's time-limited right to trade and its copy of the cluster's
 // replicated risk state. Create it once, before anything that trades; it outlives actor restarts.
 // Its methods are safe for concurrent use.
-type Engine struct {
+type Engine = Desk
+
+// Desk is the original name of [Engine].
+//
+// Deprecated: Use [Engine].
+type Desk struct {
 	cfg            Config
 	nonce          uint64
 	catalogue      *market.Catalogue // in the base currency

@@ -30,7 +30,12 @@ type StartFunc func(ctx context.Context, b *StartContext) error
 
 // StartContext is passed to a Start function and represents one incarnation (one run) of a child.
 // It remains valid until that incarnation exits and is safe for concurrent use.
-type StartContext struct {
+type StartContext = Birth
+
+// Birth is the original name of [StartContext].
+//
+// Deprecated: Use [StartContext].
+type Birth struct {
 	tree   *Tree
 	child  *Child
 	life   *actors.Life

@@ -53,7 +53,7 @@ func ParseQuery(params url.Values, now time.Time) (q Query, err error) {
 		switch value := params.Get(name); name {
 		case "action":
 			if q.action = value; !slices.Contains(actions, value) {
-				return q, fmt.Errorf("audit log query: action is %q, want one of %s", value, strings.Join(actions, ", "))
+				return q, fmt.Errorf("action is %q, want one of %s", value, strings.Join(actions, ", "))
 			}
 		case "who":
 			q.who = value
@@ -63,12 +63,12 @@ func ParseQuery(params url.Values, now time.Time) (q Query, err error) {
 			}
 		case "limit":
 			if q.limit, err = strconv.Atoi(value); err != nil || q.limit < 1 || q.limit > maxLimit {
-				return q, fmt.Errorf("audit log query: limit is %q, want 1 to %d records per page", value, maxLimit)
+				return q, fmt.Errorf("limit is %q, want 1 to %d records per page", value, maxLimit)
 			}
 		case "after":
 			_, err = fmt.Sscanf(value, "%d:%d", &q.file, &q.line)
 			if err != nil || min(q.file, q.line) < 1 || cursor(q.file, q.line) != value {
-				return q, fmt.Errorf("audit log query: after is %q, want the cursor in the \"next\" field of the previous page", value)
+				return q, fmt.Errorf("after is %q, want the cursor in the \"next\" field of the previous page", value)
 			}
 		default:
 			return q, fmt.Errorf("unknown query parameter %q, want action, who, since, limit or after", name)
@@ -86,7 +86,7 @@ func parseSince(text string, now time.Time) (time.Time, error) {
 			return t, nil
 		}
 	}
-	return time.Time{}, fmt.Errorf("audit log query: since is %q, want a duration or time such as 24h, 2025-03-14 or 2025-03-14T09:30:00Z", text)
+	return time.Time{}, fmt.Errorf("since is %q, want a duration or time such as 24h, 2025-03-14 or 2025-03-14T09:30:00Z", text)
 }
 
 func cursor(file, line int) string { return fmt.Sprintf("%d:%d", file, line) }

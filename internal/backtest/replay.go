@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"maps"
 	"slices"
@@ -16,7 +15,6 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/feeds/judge"
-	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
@@ -26,25 +24,8 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// ReplayConfig configures a replay, which runs a recording through a full node in virtual time and
-// fills orders against the recorded book.
-type ReplayConfig struct {
-	Format    judge.Format
-	Files     []string
-	Snapshots []string
-	Strategy  string           // strategy to run if Config is nil
-	Params    string           // YAML overrides of Strategy's default parameters
-	Config    *config.File     // validated node config; nil uses the replay defaults
-	From      market.Timestamp // earlier packets only build the books; 0 for no limit
-	Until     market.Timestamp // exclusive end of the replay; 0 for no limit
-	Seed      uint64
-	Defs      strategy.Defs
-	Ledger    io.Writer // receives the paper venue's ledger; may be nil
-	Events    io.Writer // receives the event log; may be nil
-	Log       *slog.Logger
-
-	changeHooks func(*actors.System, node.Hooks) node.Hooks // may be nil
-}
+// ReplayConfig configures one replay of a recording.
+type ReplayConfig = node.ReplayConfig
 
 // ReplaySummary is the result of a replay. Nothing in it depends on the wall clock. Intents is the
 // sum of Orders, Refused, Rejected, Repeated and Unanswered.

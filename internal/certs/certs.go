@@ -34,7 +34,7 @@ type Bundle struct {
 // could not be told to stop trading.
 func Open(files Files, now func() time.Time) (*Bundle, error) {
 	p := &Bundle{files: files, now: now}
-	first, err := files.read()
+	first, err := readSet(files)
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +51,7 @@ func (p *Bundle) Now() time.Time { return p.now() }
 // Renew reloads the files and reports whether they changed. On error, the previous certificates
 // stay in use.
 func (p *Bundle) Renew() (changed bool, err error) {
-	next, err := p.files.read()
+	next, err := readSet(p.files)
 	if err != nil {
 		return false, err
 	}

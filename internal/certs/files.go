@@ -8,14 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
-)
 
-// Files holds the paths of a TLS endpoint's PEM files. Paths that are not needed may be empty.
-type Files struct {
-	Cert string // certificate, followed by any intermediates
-	Key  string // private key; must be accessible only to its owner
-	CA   string // CA certificates used to verify the peer
-}
+	"github.com/failshut/failshut/internal/papers"
+)
 
 // ErrInvalid means that a certificate, key or CA file is missing or invalid.
 var ErrInvalid = errors.New("invalid TLS certificate files")
@@ -23,7 +18,7 @@ var ErrInvalid = errors.New("invalid TLS certificate files")
 // maxFileSize is the size limit of a PEM file, in bytes.
 const maxFileSize = 1 << 20
 
-func (f Files) read() (*Set, error) {
+func readSet(f Files) (*Set, error) {
 	own, err := CertificateOf(f)
 	if err != nil || f.CA == "" {
 		return &Set{Own: own}, err
@@ -91,3 +86,6 @@ func readFile(name string, forbidden os.FileMode) ([]byte, error) {
 	}
 	return read, nil
 }
+
+// Files names the PEM files of a certificate, its key and its CA.
+type Files = papers.Files

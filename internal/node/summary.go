@@ -2,10 +2,17 @@ package node
 
 import (
 	"fmt"
+	"io"
+	"log/slog"
 	"slices"
 	"strings"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/feeds/judge"
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/venues/sim/ledger"
 )
 
@@ -52,4 +59,27 @@ func CountMailboxes(systems ...*actors.System) (out []MailboxCounts, unbalanced 
 	}
 	slices.SortFunc(out, func(a, b MailboxCounts) int { return strings.Compare(a.Name, b.Name) })
 	return out, unbalanced
+}
+
+// ReplayConfig configures a replay, which runs a recording through a full node in virtual time and
+// fills orders against the recorded book.
+//
+// Package backtest uses it. It is declared here because the released API of package bench refers to
+// it by this import path.
+type ReplayConfig struct {
+	Format    judge.Format
+	Files     []string
+	Snapshots []string
+	Strategy  string           // strategy to run if Config is nil
+	Params    string           // YAML overrides of Strategy's default parameters
+	Config    *config.File     // validated node config; nil uses the replay defaults
+	From      market.Timestamp // earlier packets only build the books; 0 for no limit
+	Until     market.Timestamp // exclusive end of the replay; 0 for no limit
+	Seed      uint64
+	Defs      strategy.Defs
+	Ledger    io.Writer // receives the paper venue's ledger; may be nil
+	Events    io.Writer // receives the event log; may be nil
+	Log       *slog.Logger
+
+	changeHooks func(*actors.System, node.Hooks) node.Hooks // may be nil
 }

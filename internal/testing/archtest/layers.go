@@ -15,6 +15,7 @@ var layers = []struct {
 	{"market", 0},
 	{"internal/safetext", 0},
 	{"internal/atomicfile", 0},
+	{"internal/papers", 0},
 	{"internal/binenc", 0},
 	{"internal/meter", 0},
 	{"examples/internal/demo", 14},

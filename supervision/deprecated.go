@@ -1,6 +1,0 @@
-package supervision
-
-// Birth is the former name of StartContext.
-//
-// Deprecated: Use StartContext.
-type Birth = StartContext
