@@ -28,5 +28,6 @@ func (p Page) Table() any {
 	return struct {
 		Page
 		Records []row `json:"records"`
-	}{p, rows}
+		Shown   int   `json:"actions_shown"`
+	}{p, rows, len(rows)}
 }

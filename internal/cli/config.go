@@ -12,6 +12,7 @@ import (
 
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/daemon"
+	"github.com/failshut/failshut/internal/logging"
 	"github.com/failshut/failshut/internal/simserver"
 	"github.com/failshut/failshut/risk"
 )
@@ -98,7 +99,7 @@ func (c *cli) configCheck(ctx context.Context, names []string) error {
 func (c *cli) printWarnings(f *config.File) {
 	for _, w := range f.Warnings {
 		w.Message, w.Excerpt = "warning: "+w.Message, ""
-		c.progressf("%s", config.Mistakes{w}.Text(f.Name))
+		c.progressf("%s", logging.Warning(config.Mistakes{w}.Text(f.Name)))
 	}
 }
 

@@ -69,7 +69,8 @@ func resetView(v []member) []member {
 		result = "not reset yet: a second operator must run the same command"
 	}
 	head := []member{{"result", result}, {"trips still active", valueOf[any](v, "remaining")}}
-	return slices.Concat(head, omit(v, "remaining", "mode", "waiting_for"), gateSummary(v, "gate for now", "waiting_for"))
+	// The reasons in waiting_for are left out, because they can still name the trip just cleared.
+	return slices.Concat(head, omit(v, "remaining", "mode", "waiting_for"), []member{{"gate for now", valueOf[string](v, "mode")}})
 }
 
 // positionsView keeps the main columns. Accounts, price states and unknown orders appear only when

@@ -201,9 +201,9 @@ func (d *Daemon) hooks() node.Hooks {
 func (d *Daemon) printGate(mode risk.Mode, why risk.Code) {
 	at := d.sys.Now().UTC().Format("2006-01-02T15:04:05.000Z")
 	if why == "" {
-		d.cfg.Progress("gate: %s at %s", mode, at)
+		d.cfg.Progress("gate: %s at %s", logging.GateMode(mode.String()), at)
 	} else {
-		d.cfg.Progress("gate: %s (%s) at %s", mode, logging.Cause(why), at)
+		d.cfg.Progress("gate: %s (%s) at %s", logging.GateMode(mode.String()), logging.Cause(why), at)
 	}
 }
 

@@ -39,15 +39,27 @@ func (j *JSON) Logger(level slog.Level, ids TraceIDs) *slog.Logger {
 // Cause marks the argument of a progress message that explains it.
 type Cause string
 
+// GateMode marks the argument of a progress message that is the node's new trading mode.
+type GateMode string
+
+// Warning marks the argument of a progress message that makes it a warning.
+type Warning string
+
 // Progressf writes a progress message, whatever the level of other loggers.
 func (j *JSON) Progressf(format string, args ...any) {
-	attrs := []any{"event", "progress"}
+	level, attrs := slog.LevelInfo, []any{"event", "progress"}
 	for _, arg := range args {
-		if cause, ok := arg.(Cause); ok {
-			attrs = append(attrs, causeKey, string(cause))
+		switch arg := arg.(type) {
+		case Cause:
+			attrs = append(attrs, causeKey, string(arg))
+		case GateMode:
+			attrs[1] = "gate"
+			attrs = append(attrs, "to", string(arg))
+		case Warning:
+			level = slog.LevelWarn
 		}
 	}
-	j.Logger(slog.LevelInfo, TraceIDs{}).Info(fmt.Sprintf(format, args...), attrs...)
+	j.Logger(slog.LevelInfo, TraceIDs{}).Log(context.Background(), level, fmt.Sprintf(format, args...), attrs...)
 }
 
 // Exit writes the error with which the process exits.

@@ -56,6 +56,7 @@ func (s Status) Table() any {
 		Total      string `json:"events"`
 		Attainment string `json:"attainment"`
 		BudgetLeft string `json:"budget_left"`
+		Spent      string `json:"30_day_budget_spent"`
 		BurnRate   string `json:"burn_rate_1h"`
 	}
 	type alertRow struct {
@@ -78,6 +79,7 @@ func (s Status) Table() any {
 		row := objectiveRow{
 			Name: r.Name, Target: formatPercent(&r.Target, 4), Total: fmt.Sprintf("%.0f", r.Total),
 			Attainment: formatPercent(r.Attainment, 3), BudgetLeft: formatPercent(r.BudgetLeft, 0),
+			Spent: formatPercent(&r.BudgetSpent, 2),
 		}
 		if r.Threshold > 0 {
 			row.Target += " within " + r.Threshold.String()
