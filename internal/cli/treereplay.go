@@ -53,7 +53,7 @@ func (c *cli) treeReplay(files []string) error {
 	for _, j := range journals {
 		r, err := supervision.ReplayJournal(journal.Read(j, j.dir, 0))
 		if r.Records == 0 {
-			err = cmp.Or(err, r.Damage, errors.New("no decisions found, want a node's supervision journal"))
+			err = cmp.Or(err, r.Damage, errors.New("no decisions by supervisors found; pass the supervision directory inside a node's data directory"))
 		}
 		if err != nil {
 			return withExit(ExitFailure, fmt.Errorf("%s: %w", j.dir, err))

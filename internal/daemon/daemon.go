@@ -34,7 +34,7 @@ func checkVenueKind(f, exchange *config.File) error {
 		case v.Kind == kindFIX:
 			return fmt.Errorf("%w: %s uses FIX, but a venue file (simulated exchange config) was given; set kind %q or omit the file", nodeplan.ErrKind, v.Name, kindSim)
 		case v.Kind == kindSim:
-			return fmt.Errorf("%w: %s is an in-process exchange and needs a venue file that configures it; give one, or set kind %q", nodeplan.ErrKind, v.Name, kindFIX)
+			return fmt.Errorf("%w: %s is an in-process exchange and needs a venue file (its config); pass one with --venue, or set the venue's kind to %q in the node's config", nodeplan.ErrKind, v.Name, kindFIX)
 		default:
 			return fmt.Errorf("%w: kind of %s is %q, want %q or %q", nodeplan.ErrKind, v.Name, v.Kind, kindFIX, kindSim)
 		}
