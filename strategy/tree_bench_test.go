@@ -148,7 +148,7 @@ func BenchmarkRehydrate(b *testing.B) {
 	var took []float64
 	for b.Loop() {
 		began := time.Now()
-		f.parents["s"].feed.Trade(trade(acme, 1))
+		f.parents["s"].feed.Trade(trade(acme, uint64(len(took)+1))) // a repeated trade would be quarantined
 		<-f.ready
 		took = append(took, float64(time.Since(began)))
 	}
