@@ -17,7 +17,10 @@ type Recording struct {
 	report      judge.Report
 	instruments []market.Instrument
 	packets     []capture.Packet
+	changeHooks hooksChange // may be nil
 }
+
+type hooksChange = func(*actors.System, node.Hooks) node.Hooks
 
 // Load verifies a recording and reads it into memory.
 func Load(ctx context.Context, cfg ReplayConfig) (*Recording, error) {
@@ -43,7 +46,7 @@ func (p *Recording) Report() judge.Report { return p.report }
 // WithHooks returns a copy of p whose replays pass the node's hooks through change.
 func (p *Recording) WithHooks(change func(*actors.System, node.Hooks) node.Hooks) *Recording {
 	c := *p
-	c.cfg.changeHooks = change
+	c.changeHooks = change
 	return &c
 }
 
@@ -52,7 +55,7 @@ type Run struct{ r *replayer }
 
 // Ready starts a node for one replay.
 func (p *Recording) Ready(ctx context.Context) (*Run, error) {
-	r, err := prepare(ctx, p.cfg, p.report, p.instruments, &memoryPackets{packets: p.packets})
+	r, err := prepare(ctx, p.cfg, p.report, p.instruments, &memoryPackets{packets: p.packets}, p.changeHooks)
 	return &Run{r}, err
 }
 

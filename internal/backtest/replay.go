@@ -132,13 +132,15 @@ type replayer struct {
 	channel *recorded
 	log     *eventLog
 	summary ReplaySummary
+
+	changeHooks hooksChange // may be nil
 }
 
 func replay(ctx context.Context, cfg ReplayConfig, report judge.Report, instruments []market.Instrument, source packets) (ReplaySummary, error) {
 	if report.FirstTime == nil {
 		return blank(cfg, report), nil // the report already flags an empty recording
 	}
-	r, err := prepare(ctx, cfg, report, instruments, source)
+	r, err := prepare(ctx, cfg, report, instruments, source, nil)
 	if err != nil {
 		return ReplaySummary{}, err
 	}
@@ -161,8 +163,11 @@ func blank(cfg ReplayConfig, report judge.Report) ReplaySummary {
 var ErrWindow = errors.New("no data in the requested time range")
 
 // prepare starts a node and runs it until it is ready for the first packet.
-func prepare(ctx context.Context, cfg ReplayConfig, report judge.Report, instruments []market.Instrument, source packets) (*replayer, error) {
-	r := &replayer{cfg: cfg, log: newEventLog(cfg.Events), summary: blank(cfg, report)}
+func prepare(
+	ctx context.Context, cfg ReplayConfig, report judge.Report, instruments []market.Instrument, source packets,
+	change hooksChange,
+) (*replayer, error) {
+	r := &replayer{cfg: cfg, changeHooks: change, log: newEventLog(cfg.Events), summary: blank(cfg, report)}
 	first, last := max(market.Timestamp(*report.FirstTime), cfg.From), market.Timestamp(*report.LastTime)
 	if cfg.Until > 0 {
 		last = min(last, cfg.Until)
@@ -266,8 +271,8 @@ func (r *replayer) hooks(plan *nodeplan.Plan) node.Hooks {
 		r.log.order(o.Event)
 		t.order(o.Event)
 	}
-	if r.cfg.changeHooks != nil {
-		return r.cfg.changeHooks(r.sys, h)
+	if r.changeHooks != nil {
+		return r.changeHooks(r.sys, h)
 	}
 	return h
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds/judge"
 	"github.com/failshut/failshut/internal/config"
-	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/venues/sim/ledger"
@@ -80,6 +79,4 @@ type ReplayConfig struct {
 	Ledger    io.Writer // receives the paper venue's ledger; may be nil
 	Events    io.Writer // receives the event log; may be nil
 	Log       *slog.Logger
-
-	changeHooks func(*actors.System, node.Hooks) node.Hooks // may be nil
 }
