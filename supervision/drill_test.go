@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/failshut/failshut/actors"
@@ -246,6 +247,7 @@ func TestADrillThatHangsUnwatchedIsLeftByTheStopAndNamed(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.tell("actor", "a message")
+		synctest.Wait() // the actor must hang before the stop reaches it
 		tree.Stop()
 		r := w.result(tree)
 		if r.Code != supervision.CodePartial || len(r.Unstopped) != 1 || r.Unstopped[0].Path != "actor" {
