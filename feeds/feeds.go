@@ -70,7 +70,7 @@ func (r PriceRange) Holds(p market.Price) bool {
 	return r == PriceRange{} || r.Low <= p && p <= r.High
 }
 
-// Event is a Quote, Depth, Trade, StateChange or StatusChange value.
+// Event is a Quote, Depth, Trade, Bar, StateChange or StatusChange value.
 type Event interface{ feedEvent() }
 
 // Quote is the best bid and ask of an instrument, with the State of its book. A Quote that is not
