@@ -170,7 +170,8 @@ func (c *cli) progressf(format string, args ...any) {
 
 func (c *cli) commands() []*cobra.Command {
 	return []*cobra.Command{
-		c.demoCommand(), c.runCommand(), c.venueCommand(), c.clusterCommand(), c.replayCommand(), c.feedCommand(), c.benchCommand(), c.drillCommand(),
+		c.demoCommand(), c.runCommand(), c.venueCommand(), c.clusterCommand(), c.replayCommand(), c.feedCommand(),
+		c.backtestCommand(), c.dataCommand(), c.initCommand(), c.benchCommand(), c.drillCommand(),
 		c.statusCommand(), c.gateCommand(), c.tripCommand(), c.resetCommand(), c.limitsCommand(), c.treeCommand(),
 		c.ordersCommand(), c.traceCommand(), c.positionsCommand(), c.sessionCommand(), c.sloCommand(), c.auditCommand(),
 		c.configCommand(), c.newCommand(), c.versionCommand(),

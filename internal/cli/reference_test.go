@@ -59,13 +59,13 @@ func TestHelpSectionsMatchCommands(t *testing.T) {
 		heading := "# " + cmd.CommandPath() + "\n"
 		headings[heading] = true
 		isGroup := cmd.HasSubCommands() && cmd.Use == cmd.Name()
-		if !isGroup && !strings.Contains(helpText, heading) {
-			t.Errorf("help.txt has no section %q", heading)
+		if !isGroup && !strings.Contains(helpText(), heading) {
+			t.Errorf("help/*.txt has no section %q", heading)
 		}
 	}
-	for line := range strings.Lines(helpText) {
+	for line := range strings.Lines(helpText()) {
 		if strings.HasPrefix(line, "# ") && !headings[line] {
-			t.Errorf("help.txt section %q matches no command", line)
+			t.Errorf("help section %q matches no command", line)
 		}
 	}
 }

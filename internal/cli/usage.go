@@ -116,15 +116,27 @@ func (s *boundedDuration) Set(text string) error {
 // Type returns the value's placeholder in help text.
 func (s *boundedDuration) Type() string { return "duration" }
 
-// helpText holds the long help of all commands, each under a line "# failshut COMMAND". It is also
-// rendered as Markdown in docs/reference/cli.md; run "make docs" after changing it.
+// helpFiles holds the long help, one file per top-level command, with each command's text under a
+// line "# failshut COMMAND". It is also rendered as Markdown in docs/reference/cli.md; run
+// "make docs" after changing it.
 //
-//go:embed help.txt
-var helpText string
+//go:embed help/*.txt
+var helpFiles embed.FS
+
+// helpText returns the concatenation of helpFiles.
+var helpText = sync.OnceValue(func() string {
+	var all strings.Builder
+	names, _ := fs.Glob(helpFiles, "help/*.txt") // the pattern is valid
+	for _, name := range names {
+		text, _ := helpFiles.ReadFile(name) // embedded files can always be read
+		all.Write(text)
+	}
+	return all.String()
+})
 
 // longHelp returns the summary of cmd followed by its section of helpText, if there is one.
 func longHelp(cmd *cobra.Command) string {
-	_, rest, _ := strings.Cut(helpText, "# "+cmd.CommandPath()+"\n")
+	_, rest, _ := strings.Cut(helpText(), "# "+cmd.CommandPath()+"\n")
 	section, _, _ := strings.Cut(rest, "\n# ")
 	return strings.TrimSpace(cmd.Short + ".\n\n" + section)
 }

@@ -24,6 +24,8 @@ var Stored = map[string]int{
 // Schemas holds the version of each JSON output. Renaming or changing a field requires a new one.
 var Schemas = map[string]int{
 	"failshut.audit":            1,
+	"failshut.backtest":         1,
+	"failshut.backtest.sweep":   1,
 	"failshut.bench":            1,
 	"failshut.cluster.change":   1,
 	"failshut.cluster.init":     1,
@@ -31,6 +33,8 @@ var Schemas = map[string]int{
 	"failshut.cluster.recover":  1,
 	"failshut.cluster.transfer": 1,
 	"failshut.config.check":     1,
+	"failshut.config.show":      1,
+	"failshut.data.inspect":     1,
 	"failshut.demo":             1,
 	"failshut.drill":            1,
 	"failshut.drill.list":       1,
@@ -42,6 +46,7 @@ var Schemas = map[string]int{
 	"failshut.feed.verify":      1,
 	"failshut.gate":             1,
 	"failshut.gate.replay":      1,
+	"failshut.init":             1,
 	"failshut.limits":           1,
 	"failshut.limits.set":       1,
 	"failshut.new.strategy":     1,
