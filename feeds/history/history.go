@@ -1,0 +1,98 @@
+// Package history reads files of historical bars, trades and quotes: delimited text, Parquet and
+// Databento DBN, plain or compressed. It detects the format from the content.
+//
+// [Open] streams the rows of several files in the order in which they became known, in bounded
+// memory. [Inspect] reads the same rows and describes them. Input that has more than one meaning
+// is an error that names the line and the option that settles it.
+package history
+
+import (
+	"time"
+
+	"github.com/failshut/failshut/market"
+)
+
+// Kind is what a row describes.
+type Kind string
+
+// The kinds of row.
+const (
+	Bars   Kind = "bars"
+	Trades Kind = "trades"
+	Quotes Kind = "quotes"
+)
+
+// Row is one bar, trade or quote. Fields of the other kinds are zero. A quantity that is too large
+// for market.Qty is feeds.SaturatedQty, and one that the file does not have is 0.
+type Row struct {
+	Kind   Kind
+	Symbol market.Symbol
+	// Series numbers the symbols from 0 in order of their first row. It is the index of the symbol
+	// in Summary.Symbols for the same files and options.
+	Series int
+	// Time is when the row became known: the end of a bar, or the time of a trade or quote. It
+	// never decreases from one row to the next.
+	Time market.Timestamp
+
+	Start                  market.Timestamp // of a bar; before Time
+	Open, High, Low, Close market.Price
+
+	Qty       market.Qty   // volume of a bar, or size of a trade
+	Price     market.Price // of a trade
+	Aggressor market.Side  // of a trade; 0 if unknown
+
+	Bid, Ask       market.Price // 0 for an empty side
+	BidQty, AskQty market.Qty
+}
+
+// Options settle what the files leave open. The zero value detects everything. Errors refer to an
+// option by its command-line flag.
+type Options struct {
+	// Symbol names the instrument of files without a symbol column, in place of the file name
+	// (--symbol).
+	Symbol market.Symbol
+	// Columns says what the columns hold (--columns): either a role for each column in order, such
+	// as "time,open,high,low,close,-,volume", or role=name pairs, such as "close=Adj Close".
+	Columns string
+	// Timezone is the zone of times that have none (--timezone). The default is UTC.
+	Timezone *time.Location
+	// DateOrder is "dmy", "mdy" or "ymd", for dates such as 03/04/2024 (--date-order).
+	DateOrder string
+	// Interval is the length of a bar (--interval). By default it is inferred.
+	Interval time.Duration
+}
+
+// Summary describes the rows of a set of files.
+type Summary struct {
+	Format      string           // of all files, or "mixed"
+	Kind        Kind             // of all rows, or "mixed"
+	Rows        int64            // rows delivered
+	First, Last time.Time        // as stamped in the files: for bars, usually the start
+	Start, End  market.Timestamp // the earliest Row.Start or Row.Time, and the last Row.Time
+	Volume      market.Notional  // exact sum of volumes and trade sizes; Notional for its range
+	Symbols     []Series         // indexed by Row.Series
+	Files       []File
+	Notices     []string // what was rounded, skipped or assumed
+}
+
+// Series describes the rows of one symbol.
+type Series struct {
+	Symbol      market.Symbol
+	Kind        Kind // of all rows, or "mixed"
+	Rows        int64
+	First, Last time.Time
+	Start, End  market.Timestamp
+	Interval    time.Duration // length of a bar; a month counts as 30 days; 0 without bars
+	Tick        market.Price  // the largest power of ten, at most 0.01, that divides every price
+	Lot         market.Qty    // the largest power of ten, at most 1, that divides every quantity
+	Low, High   market.Price  // range of all prices
+	Volume      market.Notional
+}
+
+// File describes one input file.
+type File struct {
+	Name   string
+	Format string
+	Kind   Kind
+	Rows   int64
+}
