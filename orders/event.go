@@ -122,6 +122,10 @@ type Event struct {
 	Evidence   uint64       // LSN of the venue message that caused the event, or 0
 	Replay     bool         // produced by journal replay
 	Paper      bool         // from a paper-trading venue
+
+	// Fee is the change in the order's fees, in the contract's currency. It is negative for a rebate,
+	// and for the refund that comes with a bust.
+	Fee market.Notional
 }
 
 // Flag identifies an anomaly that the order state machine detected and handled. The zero value is

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
 )
 
 // Dedupe selects how the exchange handles a ClOrdID that the account has already used.
@@ -105,6 +106,14 @@ type Config struct {
 	Phases            []PhaseAt `json:",omitempty"` // if empty, trading is always continuous
 	Refuses           Refusals  `json:",omitzero"`
 	Broker            Broker    `json:",omitzero"`
+
+	// Fees are charged on each fill and reported with it. With the zero value, reports have no fee.
+	Fees market.Fees `json:",omitzero"`
+	// Slippage worsens the price of each fill that takes liquidity, up to the order's limit. It
+	// requires a paper venue.
+	Slippage market.Rate `json:",omitzero"`
+	// Calendar says when day orders expire at a paper venue. The zero value means midnight UTC.
+	Calendar orders.Calendar `json:"-"`
 }
 
 // Refusals lists features that the exchange rejects as unsupported. The zero value rejects none.
@@ -123,6 +132,14 @@ func DefaultConfig() Config {
 		Venue: "SIM", Dedupe: DedupeNone, SelfTrade: SelfTradeCancelNew, MaxOpenPerAccount: 100_000, Store: 1 << 17,
 		MarkEvery: time.Second,
 	}
+}
+
+// DefaultPaperConfig is like DefaultConfig for a paper venue. Its small Store bounds the memory of
+// a long backtest.
+func DefaultPaperConfig() Config {
+	c := DefaultConfig()
+	c.Store, c.MarkEvery = 1<<13, 0
+	return c
 }
 
 // DefaultFlow returns a flow of 200 orders per second on five price levels, drifting by at most 10
@@ -162,6 +179,10 @@ func (c Config) Validate() error {
 	if c.MarkEvery < 0 {
 		bad("mark_every = %v, want 0 or more as the interval between the ledger's periodic mark entries", c.MarkEvery)
 	}
+	if c.Slippage < 0 || !c.Slippage.Valid() {
+		bad("slippage = %v, want at least 0 and below 10%%", c.Slippage)
+	}
+	errs = append(errs, c.Fees.Validate())
 	errs = append(errs, c.listingErrors()...)
 	errs = append(errs, c.sessionErrors()...)
 	errs = append(errs, c.flowErrors()...)
