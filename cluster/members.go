@@ -256,6 +256,10 @@ func (m Members) checkTransfer(from, to string) error {
 	return fmt.Errorf("%w: there is no healthy voter %q", ErrRefused, to)
 }
 
+// stepDownTimeout bounds the leadership transfer at shutdown. If the other voters are stopping too,
+// no successor appears, and three election timeouts can outlast the caller's shutdown timeout.
+const stepDownTimeout = 2 * time.Second
+
 // stepDown tries to transfer leadership before shutdown. A failed node also stops its heartbeats,
 // so that it loses leadership even if the transfer is impossible.
 func (n *Node) stepDown() {
@@ -269,5 +273,7 @@ func (n *Node) stepDown() {
 	if n.store.failed() != nil || errors.Is(why, ErrCorrupt) {
 		return // A transfer needs to persist a new term and read the log.
 	}
-	_ = n.Transfer(context.Background(), "") // On failure, the other nodes hold a normal election.
+	ctx, cancel := context.WithTimeout(context.Background(), stepDownTimeout)
+	defer cancel()
+	_ = n.Transfer(ctx, "") // On failure, the other nodes hold a normal election.
 }

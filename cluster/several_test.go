@@ -261,3 +261,26 @@ func TestCloseLeavesNoProposerWithoutAnAnswer(t *testing.T) {
 		})
 	}
 }
+
+// The node's supervisor abandons the cluster child after five seconds, with its store still open.
+func TestCloseDoesNotWaitLongForASuccessor(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t, dir, 3, func(cfg *cluster.Config) {
+			if cfg.Node != "n1" {
+				cfg.Tuning.Heartbeat = time.Hour
+			}
+			cfg.Tuning.Election = time.Hour
+		})
+		leader := g.leader()
+		leader.propose(t, "x")
+		g.same(leader)
+		g.down("n2")
+		g.down("n3")
+		begin := time.Now()
+		g.down("n1") // it still considers the others healthy
+		if took := time.Since(begin); took >= 5*time.Second {
+			t.Errorf("Close took %v of virtual time, want less than 5s", took)
+		}
+	})
+}
