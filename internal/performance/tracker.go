@@ -1,0 +1,223 @@
+// Package performance computes the results of a backtest from a stream of fills and prices.
+//
+// Money is exact to nine decimal places. Only ratios and chart points use floating point. Memory
+// grows with the number of instruments, not with the length of the run.
+package performance
+
+import (
+	"fmt"
+
+	"github.com/failshut/failshut/market"
+)
+
+// Config describes the portfolio that a Tracker follows.
+type Config struct {
+	Cash        market.Notional // starting equity in the base currency; positive
+	Instruments []Instrument    // Mark and Fill refer to these by index
+	Curves      bool            // keep downsampled series for charts
+}
+
+// Instrument holds the terms that convert prices to money.
+type Instrument struct {
+	Symbol     string
+	Multiplier market.Factor
+	Rate       market.Factor // units of the base currency for one unit of the instrument's currency
+}
+
+// Fill is one execution.
+type Fill struct {
+	Time       market.Timestamp
+	Instrument int
+	Strategy   string     // round trips are counted separately for each strategy
+	Qty        market.Qty // negative for a sale
+	Price      market.Price
+	Fee        market.Notional // in the instrument's currency; negative for a rebate
+}
+
+// Tracker accumulates fills and prices. It is not safe for concurrent use.
+//
+// Equity is sampled once for each timestamp, after all its marks, so that offsetting positions do
+// not show a drawdown between their two marks. A fill enters equity at its instrument's next mark,
+// so that a fill at a bar's open is not valued at the previous close.
+type Tracker struct {
+	cash     market.Notional
+	holdings []holding
+	trips    map[tripKey]*roundTrip
+	math     arithmetic
+
+	equity, exposure market.Notional
+	now              market.Timestamp
+	started          bool
+
+	drawdown    drawdown
+	days        dailyReturns
+	maxExposure market.Notional
+	maxLeverage float64
+	depleted    bool
+
+	equityCurve, drawdownCurve *sampler // nil without Config.Curves
+}
+
+// holding is the state of one instrument. Its amounts are in the base currency.
+type holding struct {
+	Instrument
+	position    market.Qty
+	first, last market.Price
+	unmarked    bool            // a fill has arrived since the last mark
+	flow        market.Notional // proceeds less costs and fees
+	pnl, worth  market.Notional // this holding's parts of the tracker's equity and exposure
+	totals      Totals
+	chart       *priceChart // nil without Config.Curves
+}
+
+// New returns a Tracker with no positions.
+func New(cfg Config) *Tracker {
+	t := &Tracker{
+		cash: cfg.Cash, equity: cfg.Cash, holdings: make([]holding, len(cfg.Instruments)),
+		trips: map[tripKey]*roundTrip{}, drawdown: drawdown{peak: cfg.Cash},
+		days: dailyReturns{previous: toFloat(cfg.Cash)},
+	}
+	for n, in := range cfg.Instruments {
+		t.holdings[n].Instrument = in
+		if cfg.Curves {
+			t.holdings[n].chart = newPriceChart(len(cfg.Instruments))
+		}
+	}
+	if cfg.Curves {
+		t.equityCurve, t.drawdownCurve = newSampler(maxBuckets), newSampler(maxBuckets)
+	}
+	return t
+}
+
+// Mark records the price of an instrument. A time before the latest one counts as the latest, and
+// a zero price is ignored.
+func (t *Tracker) Mark(at market.Timestamp, instrument int, price market.Price) {
+	if !price.Valid() {
+		return
+	}
+	switch {
+	case !t.started:
+		t.now, t.started = at, true
+	case at > t.now:
+		t.sample()
+		t.now = at
+	}
+	h := &t.holdings[instrument]
+	changed := h.unmarked || h.position != 0 && price != h.last
+	h.last = price
+	if h.first == 0 {
+		h.first = price
+	}
+	if changed {
+		t.revalue(h)
+	}
+	if h.chart != nil {
+		h.chart.prices.add(Point{t.now, priceToFloat(price)})
+	}
+}
+
+// Fill records an execution and returns its effect.
+func (t *Tracker) Fill(f Fill) Effect {
+	h, m := &t.holdings[f.Instrument], &t.math
+	value, fee := m.worth(h.Instrument, f.Price, f.Qty), m.convert(f.Fee, h.Rate)
+	h.flow = m.sub(h.flow, m.add(value, fee))
+	h.position, h.unmarked = m.addQty(h.position, f.Qty), true
+	if h.last == 0 {
+		h.last = f.Price
+	}
+	h.totals.Fills++
+	h.totals.Fees = m.add(h.totals.Fees, fee)
+	h.totals.Turnover = m.add(h.totals.Turnover, m.abs(value))
+	if h.chart != nil {
+		h.chart.addFill(f)
+	}
+
+	key := tripKey{f.Strategy, f.Instrument}
+	trip := t.trips[key]
+	if trip == nil {
+		trip = &roundTrip{}
+		t.trips[key] = trip
+	}
+	effect := Effect{Value: m.abs(value), Fee: fee}
+	effect.TripPnL, effect.EndsTrip = trip.take(m, f.Qty, m.add(value, fee))
+	effect.Position = trip.position
+	if effect.EndsTrip {
+		h.totals.RoundTrips++
+		if effect.TripPnL.Sign() > 0 {
+			h.totals.Wins++
+		}
+	}
+	return effect
+}
+
+// Effect describes one fill. Its amounts are in the base currency.
+type Effect struct {
+	Value, Fee market.Notional
+	Position   market.Qty      // the strategy's position after the fill
+	EndsTrip   bool            // the fill closed or reversed that position
+	TripPnL    market.Notional // PnL of the round trip that ended, after fees
+}
+
+// revalue updates equity and exposure for the current position and price of h.
+func (t *Tracker) revalue(h *holding) {
+	m := &t.math
+	value := m.worth(h.Instrument, h.last, h.position)
+	pnl, worth := m.add(h.flow, value), m.abs(value)
+	t.equity = m.add(t.equity, m.sub(pnl, h.pnl))
+	t.exposure = m.add(t.exposure, m.sub(worth, h.worth))
+	h.pnl, h.worth, h.unmarked = pnl, worth, false
+}
+
+// sample records the equity at the end of the current timestamp.
+func (t *Tracker) sample() {
+	equity := toFloat(t.equity)
+	below := t.drawdown.add(&t.math, t.equity)
+	t.days.add(t.now, equity)
+	t.maxExposure = t.maxExposure.Max(t.exposure)
+	if equity > 0 {
+		t.maxLeverage = max(t.maxLeverage, toFloat(t.exposure)/equity)
+	} else {
+		t.depleted = true
+	}
+	if t.equityCurve != nil {
+		t.equityCurve.add(Point{t.now, equity})
+		t.drawdownCurve.add(Point{t.now, below})
+	}
+}
+
+// Finish values open positions at their last prices and returns the results. It fails only if an
+// amount overflowed. The Tracker must not be used afterwards.
+func (t *Tracker) Finish() (Result, error) {
+	for n := range t.holdings {
+		if h := &t.holdings[n]; h.unmarked {
+			t.revalue(h)
+		}
+	}
+	if t.started {
+		t.sample()
+	}
+	r := t.result()
+	if t.math.err != nil {
+		return Result{}, fmt.Errorf("compute PnL: %w", t.math.err)
+	}
+	return r, nil
+}
+
+// drawdown tracks the largest fall of equity from an earlier peak. The largest amount and the
+// largest ratio may belong to different falls.
+type drawdown struct {
+	peak, amount market.Notional
+	ratio        float64
+}
+
+// add returns how far equity is below its peak, as a ratio of the peak.
+func (d *drawdown) add(m *arithmetic, equity market.Notional) float64 {
+	if equity.Cmp(d.peak) >= 0 {
+		d.peak = equity
+		return 0
+	}
+	fall := m.sub(d.peak, equity)
+	ratio := toFloat(fall) / toFloat(d.peak)
+	d.amount, d.ratio = d.amount.Max(fall), max(d.ratio, ratio)
+	return ratio
+}
