@@ -31,6 +31,11 @@ let timelines = 0;
 export function drawTimeline(container: HTMLElement, timeline: Timeline): void {
   const syncKey = `timeline-${timelines++}`;
   const charts = timeline.series.map((series) => drawChart(container, timeline, series, syncKey));
+  followPage(container, charts);
+}
+
+/** followPage redraws charts when the width of their container or the page's theme changes. */
+export function followPage(container: HTMLElement, charts: uPlot[]): void {
   new ResizeObserver(() => {
     for (const chart of charts) chart.setSize({ width: container.clientWidth, height: chart.height });
   }).observe(container);
@@ -39,17 +44,24 @@ export function drawTimeline(container: HTMLElement, timeline: Timeline): void {
   });
 }
 
-function drawChart(container: HTMLElement, timeline: Timeline, series: Series, syncKey: string): uPlot {
+/** axis is the style of every axis. */
+export const axis: uPlot.Axis = {
+  font,
+  stroke: () => colour("muted"),
+  grid: { stroke: () => colour("rule"), width: 1 },
+  ticks: { show: false },
+};
+
+/** addFigure appends a captioned figure. The readout is for the value under the cursor. */
+export function addFigure(container: HTMLElement, label: string): { figure: HTMLElement; readout: HTMLElement } {
   const figure = container.appendChild(document.createElement("figure"));
   const caption = figure.appendChild(document.createElement("figcaption"));
-  caption.textContent = series.label;
-  const readout = caption.appendChild(document.createElement("span"));
-  const axis: uPlot.Axis = {
-    font,
-    stroke: () => colour("muted"),
-    grid: { stroke: () => colour("rule"), width: 1 },
-    ticks: { show: false },
-  };
+  caption.textContent = label;
+  return { figure, readout: caption.appendChild(document.createElement("span")) };
+}
+
+function drawChart(container: HTMLElement, timeline: Timeline, series: Series, syncKey: string): uPlot {
+  const { figure, readout } = addFigure(container, series.label);
   const yAxis: uPlot.Axis = { ...axis, size: 44, space: 18, values: (_, ticks) => ticks.map(tickFormat.format) };
   if (series.y.every(Number.isInteger)) yAxis.incrs = integerSteps;
   const line: uPlot.Series = {
@@ -116,6 +128,6 @@ function annotate(chart: uPlot, { bands = [], marks = [] }: Timeline): void {
 }
 
 /** colour returns the value of a CSS custom property, so that charts follow the page's theme. */
-function colour(name: string): string {
+export function colour(name: string): string {
   return getComputedStyle(document.documentElement).getPropertyValue(`--${name}`);
 }

@@ -1,8 +1,11 @@
 // Entry point of the offline reports. Package report renders everything except the charts.
+import { drawBacktest } from "./backtest";
 import { drawTimeline } from "./charts";
 
-for (const data of document.querySelectorAll("script.timeline")) {
-  const container = document.createElement("div");
-  data.after(container);
-  drawTimeline(container, JSON.parse(data.textContent));
+for (const [kind, draw] of Object.entries({ timeline: drawTimeline, backtest: drawBacktest })) {
+  for (const data of document.querySelectorAll(`script.${kind}`)) {
+    const container = document.createElement("div");
+    data.after(container);
+    draw(container, JSON.parse(data.textContent));
+  }
 }
