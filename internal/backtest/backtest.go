@@ -1,0 +1,116 @@
+package backtest
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/failshut/failshut/feeds/history"
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy"
+)
+
+// Source selects the market data of a backtest: history files, or one recording.
+type Source struct {
+	Files     []string
+	Snapshots []string        // order book snapshots of a recording
+	Format    string          // of a recording; empty detects the format
+	Reader    history.Options // for history files
+	Symbols   []market.Symbol // empty selects all
+	Tick      market.Price    // of every symbol; 0 infers it. A node config file overrides it.
+	Lot       market.Qty      // like Tick
+}
+
+// Settings configures one run over the data.
+type Settings struct {
+	Defs     strategy.Defs
+	Strategy string       // strategy to run if Config is nil
+	Params   string       // YAML overrides of Strategy's default parameters
+	Config   *config.File // validated node config; nil trades every symbol without limits
+
+	From  market.Timestamp // earlier data builds books and warms up indicators; 0 for no limit
+	Until market.Timestamp // exclusive end; 0 for no limit. Both apply to the start of a bar.
+
+	Fees     *market.Fees // nil uses those of Config, or none
+	Slippage market.Rate
+	Latency  time.Duration // from a decision to the venue; the usual value is sim.PaperLatency
+	// Cash is the starting capital. If it is positive, the venue rejects with ReasonCash any order
+	// that would raise the value of all positions above the equity. Zero allows any borrowing.
+	Cash market.Notional
+	Seed uint64
+
+	Observer Observer           // may be nil
+	Progress func(done float64) // called every few thousand rows with 0 to 1; may be nil
+	Log      *slog.Logger       // may be nil
+}
+
+// ReasonCash is the key in Result.RejectedBy of orders that Settings.Cash could not pay for.
+const ReasonCash = "insufficient cash"
+
+// Config configures a backtest.
+type Config struct {
+	Source
+	Settings
+}
+
+// Observer follows a run. It is called on one goroutine, in time order, and only for the period
+// from Settings.From to Settings.Until.
+type Observer interface {
+	// Start is called first, with the contracts that are traded and their exchange rates.
+	Start(contracts []market.Contract, currencies risk.Currencies)
+	// Mark reports the price of contracts[contract]: the close of a bar, a trade, or the middle of a
+	// quote. The fills in a bar come before its mark.
+	Mark(at market.Timestamp, contract int, price market.Price)
+	Fill(Fill)
+}
+
+// Fill is one execution.
+type Fill struct {
+	Time       market.Timestamp // in a bar, its start, unless an earlier call had a later time
+	Contract   int              // index into the contracts given to Observer.Start
+	Instrument market.Instrument
+	Strategy   string
+	Account    market.Account
+	Order      market.ClOrdID
+	Side       market.Side
+	Qty        market.Qty
+	Price      market.Price
+	Fee        market.Notional // in the contract's currency
+}
+
+// Result is the outcome of a backtest. Nothing in it depends on the wall clock. Of the embedded
+// summary, EventHash, Events and StateChanges are not set, and Report only for a recording.
+type Result struct {
+	ReplaySummary
+	Start, End market.Timestamp  // of the data that was played
+	Rows       int64             // rows or packets played from Start to End
+	Contracts  []market.Contract // those traded, with the tick and lot in force
+
+	RejectedBy map[string]uint64 // the venue's rejects by reason; their sum is Rejected
+	Details    map[string]string // the first full text for a key of Refused, where there is one
+	LapsedBy   map[string]uint64 // expired targets by what held them; their sum is Lapsed
+	Unfilled   uint64            // accepted orders that were cancelled or expired without a fill
+	Open       uint64            // orders still working at the end of the data
+	Deaf       []string          // strategies without a handler for this kind of data
+	Trips      []Trip
+	Notices    []string // assumptions of this run; those of the data are in Data.Notices
+}
+
+// Trip is an activation of a kill switch. It lasts to the end of the run.
+type Trip struct {
+	Time   market.Timestamp
+	Scope  risk.Scope
+	Mode   risk.Mode
+	Reason string
+}
+
+// Run surveys the data and runs one backtest. Settings.Progress covers only the run.
+func Run(ctx context.Context, cfg Config) (Result, error) {
+	data, err := Survey(ctx, cfg.Source, nil)
+	if err != nil {
+		return Result{}, err
+	}
+	return data.Run(ctx, cfg.Settings)
+}
