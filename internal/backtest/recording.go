@@ -50,17 +50,17 @@ func (p *Recording) WithHooks(change func(*actors.System, node.Hooks) node.Hooks
 	return &c
 }
 
-// Run is a prepared replay whose node is running with open gates.
-type Run struct{ r *replayer }
+// Prepared is a replay whose node is running with open gates.
+type Prepared struct{ r *replayer }
 
 // Ready starts a node for one replay.
-func (p *Recording) Ready(ctx context.Context) (*Run, error) {
+func (p *Recording) Ready(ctx context.Context) (*Prepared, error) {
 	r, err := prepare(ctx, p.cfg, p.report, p.instruments, &memoryPackets{packets: p.packets}, p.changeHooks)
-	return &Run{r}, err
+	return &Prepared{r}, err
 }
 
 // Play feeds the recording through the node. This is the part that benchmarks time.
-func (r *Run) Play(ctx context.Context) error { return r.r.play(ctx) }
+func (r *Prepared) Play(ctx context.Context) error { return r.r.play(ctx) }
 
 // End stops the node and returns the replay's summary.
-func (r *Run) End(ctx context.Context) (ReplaySummary, error) { return r.r.end(ctx) }
+func (r *Prepared) End(ctx context.Context) (ReplaySummary, error) { return r.r.end(ctx) }

@@ -79,4 +79,7 @@ type ReplayConfig struct {
 	Ledger    io.Writer // receives the paper venue's ledger; may be nil
 	Events    io.Writer // receives the event log; may be nil
 	Log       *slog.Logger
+
+	Symbols  []market.Symbol    // symbols to trade if Config is nil; empty selects all
+	Progress func(done float64) // called every few thousand packets with 0 to 1; may be nil
 }
