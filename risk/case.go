@@ -7,7 +7,7 @@ import (
 )
 
 // caseRules is the version of the rules that the gate applies. See Case.Rules.
-const caseRules = 2
+const caseRules = 3
 
 // Case records all inputs of a pre-trade check that refused an order, so that the reference
 // implementation in package risk/plain can repeat the check and get the same result. The gate
@@ -25,7 +25,8 @@ type Case struct {
 
 	// Rules is the version of the rules that were applied. In version 0, an order that only reduces
 	// a position needs the same prices as any other. Before version 2, such an order cannot
-	// cross a spread that is wider than the collar.
+	// cross a spread that is wider than the collar. Before version 3, a stop order needs a limit
+	// price inside the market's collar.
 	Rules int `json:"rules,omitempty"`
 
 	Order  CaseOrder  `json:"order"`
@@ -160,6 +161,8 @@ type CaseCollar struct {
 	Begun    time.Duration `json:"begun_ns"` // age of the current collar window
 	Began    market.Price  `json:"began"`    // reference price at the start of the window; 0 if none
 	Market   bool          `json:"market"`   // market orders are converted to limit orders at the collar
+
+	Unpriced bool `json:"unpriced,omitempty"` // see Controls.MarketUnpriced
 }
 
 // CaseParts describes the other child orders of the same parent order. It is part of a [Case], the

@@ -40,7 +40,7 @@ func (g *Gate) reportRefusal(in Intent, now Reading, err error) {
 // caseOf builds the Case of a refusal. It must run before the gate's state changes again.
 func (g *Gate) caseOf(in Intent, now Reading, no Refusal) Case {
 	saw := &g.inputs
-	judged := in.Price // for a market order, the limit price it was given
+	judged := in // a market order has the limit price that it was given
 	if saw.asked == market.Market && in.Type == market.Limit {
 		in.Type, in.Price = market.Market, 0
 	}
@@ -80,7 +80,7 @@ func (g *Gate) caseOf(in Intent, now Reading, no Refusal) Case {
 	if l != nil {
 		g.leafOf(&c, l, r, &in, now.Mono)
 		g.quoteOf(&c, l, r, now.Mono)
-		w := duplicateKey{l.at, in.Side, in.Qty, judged}
+		w := duplicateKeyOf(l, &judged)
 		since := now.Mono - int64(g.engine.cfg.Controls.DuplicateWindow)
 		c.Duplicates = CaseDuplicates{g.activity.duplicates.count(w, since, r.same), r.same, g.activity.duplicates.full(since)}
 	}
@@ -262,5 +262,6 @@ func (g *Gate) quoteOf(c *Case, l *leaf, r *rule, now int64) {
 	}
 	c.Collar = CaseCollar{
 		Bps: r.bps, Distance: r.ticks, Window: controls.CollarWindow, Begun: time.Duration(now - w.since), Began: w.ref, Market: g.engine.marketAtCollar,
+		Unpriced: controls.MarketUnpriced,
 	}
 }

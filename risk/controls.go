@@ -76,6 +76,10 @@ type Controls struct {
 	// VenueRate is the most orders and replaces that all accounts of this node may send in any one
 	// second. 0 means that the venue has no such limit.
 	VenueRate int
+	// MarketUnpriced is for backtests on history files, where the next price can be any distance
+	// from the last. Market and Intent.Marketable orders pass the usual checks but are sent without
+	// a limit, and a stop-market order is accepted even if the market has reached its stop price.
+	MarketUnpriced bool
 }
 
 // Locate is the maximum quantity of an instrument that an account may be short.

@@ -1,6 +1,10 @@
 package risk
 
-import "github.com/failshut/failshut/market"
+import (
+	"cmp"
+
+	"github.com/failshut/failshut/market"
+)
 
 // duplicateKey holds the fields that must match for two orders to be duplicates.
 type duplicateKey struct {
@@ -8,6 +12,11 @@ type duplicateKey struct {
 	side  market.Side
 	qty   market.Qty
 	price market.Price
+}
+
+// duplicateKeyOf compares orders without a limit price by their stop price.
+func duplicateKeyOf(l *leaf, in *Intent) duplicateKey {
+	return duplicateKey{l.at, in.Side, in.Qty, cmp.Or(in.Price, in.StopPrice)}
 }
 
 // duplicateDetector counts recent identical orders without allocating. It is a ring buffer with
@@ -75,7 +84,7 @@ func (t *duplicateDetector) add(w duplicateKey, now int64) {
 // loop. It also refuses while the detector is full.
 func (g *Gate) checkDuplicate(r *rule, l *leaf, in *Intent, now int64) error {
 	since := now - int64(g.engine.cfg.Controls.DuplicateWindow)
-	w := duplicateKey{l.at, in.Side, in.Qty, in.Price}
+	w := duplicateKeyOf(l, in)
 	if n := g.activity.duplicates.count(w, since, r.same); n+1 > r.same {
 		return Refusal{Code: CodeDuplicateOrder, Scope: l.scopes[5], Value: text(n + 1), Limit: text(r.same)}
 	}

@@ -140,7 +140,10 @@ func (g *Gate) checkAddedRisk(v *view, r *rule, p *Permit, in *Intent, mode Mode
 	}
 	if err = g.capacity(v, r, p, in, mode, charge); err == nil {
 		g.touchParent(in.Parent, now.Mono)
-		g.activity.duplicates.add(duplicateKey{l.at, in.Side, in.Qty, in.Price}, now.Mono)
+		g.activity.duplicates.add(duplicateKeyOf(l, in), now.Mono)
+		if in.Marketable && in.Type == market.Limit && g.engine.cfg.Controls.MarketUnpriced {
+			p.intent.Type, p.intent.Price = market.Market, 0
+		}
 	}
 	return err
 }
@@ -223,7 +226,7 @@ func (g *Gate) checkFields(l *leaf, in *Intent) error {
 		return Refusal{Code: CodeLot, Value: in.Qty.String(), Limit: c.MinQty.String()}
 	case in.Qty > c.MaxQty:
 		return Refusal{Code: CodeLot, Value: in.Qty.String(), Limit: c.MaxQty.String()}
-	case in.Type != market.Market && (in.Price <= 0 || !c.OnTick(in.Price)):
+	case (in.Type == market.Limit || in.Type == market.Stop && in.Price != 0) && (in.Price <= 0 || !c.OnTick(in.Price)):
 		return Refusal{Code: CodeTick, Value: in.Price.String(), Limit: c.Tick.String()}
 	case in.Type == market.Market && in.Price != 0:
 		return Refusal{Code: CodeInvalid, Value: "market order with price " + in.Price.String()}
@@ -256,8 +259,8 @@ func (g *Gate) reference(l *leaf, r *rule, in *Intent, exit bool, now int64) (ma
 }
 
 // price checks the order's size and collar, and returns the price at which its exposure is valued.
-// That is the limit price for a limit buy, and the top of the collar for a sell or stop order,
-// which may fill higher.
+// That is the limit price for a limit buy, and the top of the collar for any other order, which
+// may fill higher.
 func (g *Gate) price(l *leaf, r *rule, in *Intent, now Reading) (market.Price, error) {
 	exit := g.isExit(l, in)
 	ref, err := g.reference(l, r, in, exit, now.Mono)
@@ -274,23 +277,26 @@ func (g *Gate) price(l *leaf, r *rule, in *Intent, now Reading) (market.Price, e
 	if !ok {
 		return 0, Refusal{Code: CodeOverflow, Scope: l.scopes[5], Value: ref.String()}
 	}
-	high := top
+	b := band{low, top, top}
 	if !exit {
-		low, high = l.line.window.narrow(r, low, top, ref, now.Mono, int64(g.engine.cfg.Controls.CollarWindow))
+		b.low, b.high = l.line.window.narrow(r, low, top, ref, now.Mono, int64(g.engine.cfg.Controls.CollarWindow))
 	}
-	if in.Type == market.Market {
-		if !g.engine.marketAtCollar {
-			return 0, Refusal{Code: CodeMarketNoCollar, Scope: l.scopes[5]}
+	switch {
+	case in.Type == market.Stop:
+		if b, err = g.stopBand(l, r, in, b, ref, exit); err != nil {
+			return 0, err
 		}
-		if ok := l.atCollar(in, low, high); !ok {
-			return 0, Refusal{Code: CodeMarketNoCollar, Scope: l.scopes[5], Value: ref.String()}
-		}
+	case in.Type != market.Market:
+	case !g.engine.marketAtCollar:
+		return 0, Refusal{Code: CodeMarketNoCollar, Scope: l.scopes[5]}
+	case !g.engine.cfg.Controls.MarketUnpriced && !l.atCollar(in, b.low, b.high):
+		return 0, Refusal{Code: CodeMarketNoCollar, Scope: l.scopes[5], Value: ref.String()}
 	}
-	if in.Price < low || in.Price > high {
-		return 0, Refusal{Code: CodeCollar, Scope: l.scopes[5], Value: in.Price.String(), Limit: low.String() + " to " + high.String()}
+	if in.Price != 0 && (in.Price < b.low || in.Price > b.high) {
+		return 0, Refusal{Code: CodeCollar, Scope: l.scopes[5], Value: in.Price.String(), Limit: b.low.String() + " to " + b.high.String()}
 	}
-	if in.Side == market.Sell || in.Type == market.Stop {
-		return max(in.Price, top), nil
+	if in.Side == market.Sell || in.Type != market.Limit {
+		return max(in.Price, b.top), nil
 	}
 	return in.Price, nil
 }

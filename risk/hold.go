@@ -46,7 +46,8 @@ func (g *Gate) charge(h Held) {
 		}
 	}
 	s := &g.slots[n]
-	if s.limit, s.stop = h.Price, h.Stop; !h.Stop && (h.Qty > 0 || h.Unknown) {
+	s.limit, s.stop = h.Price, h.Stop || h.Price == 0 && g.engine.cfg.Controls.MarketUnpriced
+	if !s.stop && (h.Qty > 0 || h.Unknown) {
 		s.leaf.line.touch.widen(s.side, s.limit)
 	}
 	g.hold(n, max(0, h.Qty), max(s.price, g.chargeOf(h)), h.Unknown)
@@ -80,10 +81,10 @@ func (g *Gate) foreign(h Held) int32 {
 	return n
 }
 
-// chargeOf returns the valuation price for h. A sell may fill above its limit, so it is valued at
-// no less than the highest quoted price.
+// chargeOf returns the valuation price for h. A sell or a stop order may fill above its price, so
+// it is valued at no less than the highest quoted price.
 func (g *Gate) chargeOf(h Held) market.Price {
-	if h.Side != market.Sell {
+	if h.Side != market.Sell && !h.Stop {
 		return h.Price
 	}
 	quote, _ := g.engine.prices.Price(h.Instrument)

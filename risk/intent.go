@@ -21,7 +21,7 @@ type Intent struct {
 	Type        market.OrderType // market orders are converted to limit orders at the collar, or refused
 	TIF         market.TIF       // time in force
 	Qty         market.Qty       // must be positive
-	Price       market.Price     // limit price; 0 for a market order
+	Price       market.Price     // limit price; 0 for a market or stop-market order
 	StopPrice   market.Price     // 0 except for stop orders
 	PostOnly    bool             // must not take liquidity
 	ReduceOnly  bool             // refuse the order unless it can only reduce the position
@@ -34,15 +34,24 @@ type Intent struct {
 	Read        int64            // monotonic time at which the triggering data was read
 	DecidedWall market.Timestamp // wall time of the decision; informational
 	Amends      Amends           // the order to replace; zero for a new order
+
+	// Marketable marks a limit order whose price only protects it against a move of the market. See
+	// Controls.MarketUnpriced.
+	Marketable bool
+	// TakeProfit is set by the strategy runtime on the stop order of a bracket. Only a paper venue
+	// that trades on bars uses it, because a strategy cannot see the prices within a bar.
+	TakeProfit market.Price
 }
 
 // Amends identifies the live order that an Intent replaces. The intent's Qty is the new total
-// quantity, including the quantity already filled (the Done field).
+// quantity, including the quantity already filled (the Done field). A strategy sets either Order
+// or Of, and the order manager fills in the rest.
 type Amends struct {
 	Order market.ClOrdID // the ID used in Held.Order; empty for a new order
 	Done  market.Qty     // quantity already executed; must be below the intent's Qty
 	Least market.Qty     // smallest total quantity among the current terms and pending replaces
 	Price market.Price   // least aggressive price among the current terms and pending replaces
+	Of    Cause          // the order's idempotency key, for an order whose ID is not known yet
 }
 
 // Reading is a simultaneous reading of the wall and monotonic clocks. Deadlines use both, because
@@ -72,7 +81,7 @@ type Held struct {
 	Instrument market.Instrument
 	Side       market.Side
 	Qty        market.Qty   // open quantity; 0 only if the order is certain not to execute further
-	Price      market.Price // worst execution price that the order's terms allow
+	Price      market.Price // worst limit price that may be in force; for a stop order, at least its stop price
 	Unknown    bool         // the order's state is UNKNOWN and counts toward max_unknown_orders
 	Stop       bool         // stop order, exempt from the self-trade check
 	Short      bool         // the order was sent as a short sale

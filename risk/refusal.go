@@ -24,6 +24,7 @@ const (
 	CodeOrderNotional     Code = "ORDER_NOTIONAL"
 	CodeMarketNoCollar    Code = "MARKET_NO_COLLAR"
 	CodeCollar            Code = "COLLAR"
+	CodeStopReached       Code = "STOP_REACHED"
 	CodeDuplicateID       Code = "DUPLICATE_ID"
 	CodeDuplicateOrder    Code = "DUPLICATE_ORDER"
 	CodeSelfTrade         Code = "SELF_TRADE"
@@ -148,7 +149,7 @@ func (c Code) sentinel() error {
 		return ErrOverflow
 	case CodeOrderQty, CodeSoftQty, CodeOrderNotional, CodeMarketNoCollar, CodeCollar, CodeOpenOrders, CodeLiveValue,
 		CodeLongLimit, CodeShortLimit, CodeNotionalLimit, CodeGrossLimit, CodeCredit, CodeSelfTrade, CodeRate, CodeOrderToTrade,
-		CodeNoLocate, CodeOverParent, CodeConcentration:
+		CodeNoLocate, CodeOverParent, CodeConcentration, CodeStopReached:
 		return ErrOverLimit
 	default:
 		return ErrInvalid

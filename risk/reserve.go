@@ -29,7 +29,7 @@ type slot struct {
 	known   bool   // the id is in the table
 	live    bool
 	unknown bool // the order's state is UNKNOWN
-	stop    bool
+	stop    bool // exempt from the self-trade check
 	short   bool // sent as a short sale
 	side    market.Side
 	leaf    *leaf
@@ -136,7 +136,7 @@ func (g *Gate) reserve(p *Permit, in *Intent, after *flow, by *sideExposure, at 
 	p.ticket = s.ticket.Load()
 	s.leaf, s.side, s.limit, s.leaves, s.price, s.cost = l, in.Side, in.Price, in.Qty, at, p.charge
 	s.short, s.parent = in.Short, in.Parent
-	if s.stop = in.Type == market.Stop; !s.stop {
+	if s.stop = in.Type != market.Limit; !s.stop {
 		l.line.touch.widen(s.side, s.limit)
 	}
 	g.open++

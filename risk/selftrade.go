@@ -45,10 +45,11 @@ func (t touch) meets(s market.Side, limit market.Price) bool {
 }
 
 // checkSelfTrade refuses an order that could match a live order of the same account, from any
-// strategy. Stop orders are exempt and rely on the venue's self-trade prevention.
+// strategy. Stop orders and unpriced market orders are exempt, and rely on the venue's self-trade
+// prevention.
 func (g *Gate) checkSelfTrade(l *leaf, in *Intent) error {
 	t := &l.line.touch
-	if in.Type == market.Stop || !t.meets(in.Side, in.Price) {
+	if in.Type != market.Limit || !t.meets(in.Side, in.Price) {
 		return nil
 	}
 	*t = noTouch

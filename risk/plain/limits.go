@@ -108,7 +108,7 @@ func (j *evaluation) capacity() risk.Refusal {
 // selfTrade checks that the order cannot match one of the same account. Stop orders are exempt.
 func (j *evaluation) selfTrade() risk.Refusal {
 	own := j.Own
-	if j.order.Type == "stop" {
+	if j.order.Type == "stop" || j.price.is(zero) {
 		return risk.Refusal{}
 	}
 	if j.buys() && own.Ask != nil && !of(*own.Ask).above(j.price) || !j.buys() && own.Bid != nil && !j.price.above(of(*own.Bid)) {

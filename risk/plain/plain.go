@@ -77,6 +77,10 @@ func (j *evaluation) buys() bool { return j.order.Side == market.Buy.String() }
 
 func (j *evaluation) is(t market.OrderType) bool { return j.order.Type == t.String() }
 
+func (j *evaluation) stopMarket() bool {
+	return j.is(market.Stop) && j.order.Price == 0 && j.Rules >= 3
+}
+
 func (j *evaluation) replaces() bool { return j.order.Amends != "" }
 
 // strictest is the first of the strictest modes.
@@ -148,7 +152,7 @@ func (j *evaluation) shape() risk.Refusal {
 		return no(risk.CodePhase)
 	case !multiple(int64(o.Qty), int64(c.Lot)), o.Qty < c.MinQty, o.Qty > c.MaxQty:
 		return no(risk.CodeLot)
-	case !j.is(market.Market) && !multiple(int64(o.Price), int64(c.Tick)):
+	case !j.is(market.Market) && !j.stopMarket() && !multiple(int64(o.Price), int64(c.Tick)):
 		return no(risk.CodeTick)
 	case j.is(market.Market) && o.Price != 0:
 		return no(risk.CodeInvalid)

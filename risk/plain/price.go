@@ -71,7 +71,8 @@ func (j *evaluation) collar() risk.Refusal {
 	case size.SoftQty != nil && j.order.Qty > *size.SoftQty && !j.order.Confirm:
 		return j.in(5, risk.CodeSoftQty)
 	}
-	lowest, top := j.around(j.acrossSpread(j.reference()))
+	ref := j.acrossSpread(j.reference())
+	lowest, top := j.around(ref)
 	if !top.fits64() {
 		return j.in(5, risk.CodeOverflow)
 	}
@@ -80,24 +81,54 @@ func (j *evaluation) collar() risk.Refusal {
 		least, most := j.around(of(w.Began))
 		lowest, highest = higher(lowest, least), lower(highest, most)
 	}
-	if j.is(market.Market) {
-		tick := of(j.Contract.Tick)
-		j.price = highest.over(tick, false).times(tick) // the highest tick inside the collar
-		if !j.buys() {
-			j.price = lowest.over(tick, lowest.above(zero)).times(tick)
+	switch {
+	case j.stopMarket() && !j.Collar.Market:
+		return j.in(5, risk.CodeMarketNoCollar)
+	case j.stopWaits(ref):
+		least, most := j.around(of(j.order.StopPrice))
+		if !most.fits64() {
+			return j.in(5, risk.CodeOverflow)
 		}
-		if !j.Collar.Market || !j.price.above(zero) || j.price.above(highest) || lowest.above(j.price) {
-			return j.in(5, risk.CodeMarketNoCollar)
+		if j.buys() {
+			highest = most
+		} else {
+			lowest = least
 		}
+		if j.buys() || j.exits() {
+			top = most
+		}
+	case j.stopMarket() && !j.Collar.Unpriced:
+		return j.in(5, risk.CodeStopReached)
+	case j.is(market.Market) && (!j.Collar.Market || !j.Collar.Unpriced && !j.priceAtCollar(lowest, highest)):
+		return j.in(5, risk.CodeMarketNoCollar)
 	}
-	if j.price.above(highest) || lowest.above(j.price) {
+	if !j.price.is(zero) && (j.price.above(highest) || lowest.above(j.price)) {
 		return j.in(5, risk.CodeCollar)
 	}
 	j.charge = j.price
-	if !j.buys() || j.is(market.Stop) { // these may fill above their price
+	if !j.buys() || j.is(market.Stop) || j.price.is(zero) { // these may fill above their price
 		j.charge = higher(j.price, top)
 	}
 	return risk.Refusal{}
+}
+
+// priceAtCollar gives a market order the most aggressive tick inside the collar, if there is one.
+func (j *evaluation) priceAtCollar(lowest, highest number) bool {
+	tick := of(j.Contract.Tick)
+	j.price = highest.over(tick, false).times(tick)
+	if !j.buys() {
+		j.price = lowest.over(tick, lowest.above(zero)).times(tick)
+	}
+	return j.price.above(zero) && !j.price.above(highest) && !lowest.above(j.price)
+}
+
+// stopWaits reports whether the order is a stop that the reference price has not reached. Such an
+// order is collared and valued around its stop price.
+func (j *evaluation) stopWaits(ref number) bool {
+	if stop := of(j.order.StopPrice); j.is(market.Stop) && j.Rules >= 3 {
+		return j.buys() && stop.above(ref) || !j.buys() && ref.above(stop)
+	}
+	return false
 }
 
 // acrossSpread lets an exit reach a quote that is outside the collar around ref. A priced order is

@@ -39,8 +39,8 @@ var ofTheGate = []mutant{
 	{
 		id: "M21", what: "a sell is charged at its limit, though it may fill above",
 		file: "risk/gate.go", judges: byRisk,
-		old: `if in.Side == market.Sell || in.Type == market.Stop {`,
-		new: `if in.Type == market.Stop {`,
+		old: `if in.Side == market.Sell || in.Type != market.Limit {`,
+		new: `if in.Type != market.Limit {`,
 	},
 	{
 		id: "M26", what: "a permit is not revalidated when the order is sent",

@@ -1,0 +1,35 @@
+package risk
+
+import "github.com/failshut/failshut/market"
+
+// band is the range that an order's limit price must lie in, and the highest price at which the
+// order is expected to fill.
+type band struct{ low, high, top market.Price }
+
+// stopBand adapts the market's band b to a stop order. A stop that has yet to trigger trades near
+// its stop price, however far that is from the market, so the band is extended to the collar around
+// the stop price. A stop that would trigger at once gets the market's band, and so needs a limit.
+func (g *Gate) stopBand(l *leaf, r *rule, in *Intent, b band, ref market.Price, exit bool) (band, error) {
+	if in.Price == 0 && !g.engine.marketAtCollar {
+		return b, Refusal{Code: CodeMarketNoCollar, Scope: l.scopes[5]}
+	}
+	buys := in.Side == market.Buy
+	if waits := buys && in.StopPrice > ref || !buys && in.StopPrice < ref; !waits {
+		if in.Price == 0 && !g.engine.cfg.Controls.MarketUnpriced {
+			return b, Refusal{Code: CodeStopReached, Scope: l.scopes[5], Value: in.StopPrice.String(), Limit: ref.String()}
+		}
+		return b, nil
+	}
+	low, top, ok := r.collar(in.StopPrice)
+	switch {
+	case !ok:
+		return b, Refusal{Code: CodeOverflow, Scope: l.scopes[5], Value: in.StopPrice.String()}
+	case buys:
+		b.high, b.top = top, top
+	case exit:
+		b.low, b.top = low, top
+	default: // a short sale keeps the market's higher valuation
+		b.low = low
+	}
+	return b, nil
+}
