@@ -14,9 +14,9 @@ import (
 )
 
 // stateVersion is the version of an account's state in a checkpoint.
-// Version 5 appends fields to version 4, which is still read.
+// Versions 5 and 6 each append fields to the version before, which is still read.
 const (
-	stateVersion       = 5
+	stateVersion       = 6
 	oldestStateVersion = 4
 )
 
@@ -59,6 +59,7 @@ func (p *accountState) encode(buf []byte) []byte {
 	}
 	s.state(p)
 	s.sinceVersion5(p.m)
+	s.sinceVersion6(p.m)
 	digest := p.m.Digest()
 	b := append(s.Buf, digest[:]...)
 	sum := sha256.Sum256(b)
@@ -92,6 +93,9 @@ func (p *accountState) read(version byte, b []byte) error {
 		p.m.upgradeVersion4()
 	} else {
 		s.sinceVersion5(p.m)
+	}
+	if version >= 6 {
+		s.sinceVersion6(p.m)
 	}
 	if s.Err == nil && len(s.Buf) != 0 {
 		s.Err = errState
@@ -145,7 +149,7 @@ func (s *stateCoder) state(p *accountState) {
 	list(s, &m.live, s.ref)
 	table(s, m.ids, cmp.Compare, func(k *market.ClOrdID) { code(&s.coder, k) }, s.ref)
 	table(s, m.oids, cmp.Compare, func(k *string) { code(&s.coder, k) }, s.ref)
-	table(s, m.causes, compareKeys, func(k *idempotencyKey) { code(&s.coder, &k.strategy); s.cause(&k.cause) }, s.ref)
+	table(s, m.causes, compareKeys, s.key, s.ref)
 	table(s, m.execs, compareExecs, s.execKey, s.ref)
 	table(s, m.pos, market.Instrument.Compare, s.instrument, func(q *market.Qty) { number64(&s.coder, q) })
 	table(s, m.unknown, market.Instrument.Compare, s.instrument, func(n *int) { number64(&s.coder, n) })
@@ -170,6 +174,15 @@ func (s *stateCoder) sinceVersion5(m *Machine) {
 	table(s, m.adjustments, cmp.Compare, func(k *string) { code(&s.coder, k) }, s.adjustment)
 	s.mismatches(&m.mismatches)
 	s.bool(&m.reset)
+}
+
+func (s *stateCoder) sinceVersion6(m *Machine) {
+	for _, o := range m.orders {
+		for i := range o.reqs {
+			number64(&s.coder, &o.reqs[i].stop)
+		}
+	}
+	table(s, m.brackets, compareKeys, s.key, s.exits)
 }
 
 // upgradeVersion4 derives the fields that version 4 lacks. It kept neither type nor CumQty of a

@@ -21,9 +21,10 @@ const (
 	KindReserve                           // a Reserve, durable before the first of its ids is used
 )
 
-// Record versions. Version 2 adds the tags from tagMissed on; older tags have the same layout in both.
+// Record versions. Version 2 adds the tags from tagMissed on, and version 3 those from tagChangeStop
+// on and the postOnly flag. Older tags have the same layout in all versions.
 const (
-	recordVersion       = 2
+	recordVersion       = 3
 	oldestRecordVersion = 1
 )
 
@@ -61,6 +62,8 @@ const (
 	tagMissed
 	tagAdjusted
 	tagMismatches
+	tagChangeStop // a Change with a stop price
+	tagExits
 )
 
 // coder reads or writes one record body. Sharing the code keeps both directions consistent.
@@ -108,7 +111,12 @@ func kindOf(in Input) (journal.Kind, tag) {
 	case Create:
 		return KindIntent, tagCreate
 	case Change:
+		if v.StopPrice != 0 {
+			return KindIntent, tagChangeStop
+		}
 		return KindIntent, tagChange
+	case exitsSet:
+		return KindVerdict, tagExits
 	case Arm:
 		return KindArmed, tagArm
 	case HandOver:
@@ -233,6 +241,10 @@ func (c *coder) other(t tag, in Input) Input {
 		return with(c, in, func(v *TakeOver) { c.uint(&v.Number) })
 	case tagInherit:
 		return with(c, in, c.inherit)
+	case tagChangeStop:
+		return with(c, in, func(v *Change) { c.change(v); number64(c, &v.StopPrice) })
+	case tagExits:
+		return with(c, in, func(v *exitsSet) { c.key(&v.entry); c.exits(&v.Exits) })
 	case tagMismatches:
 		return with(c, in, c.mismatches)
 	case tagMissed:
@@ -286,6 +298,28 @@ func (c *coder) side(v *market.Side, short, part *bool) {
 	*v = word
 }
 
+// postOnly is a flag in the stored order type.
+const postOnly = market.OrderType(0x80)
+
+func (c *coder) orderType(v *market.OrderType, post *bool) {
+	word := *v
+	if *post {
+		word |= postOnly
+	}
+	small(c, &word)
+	*v, *post = word&^postOnly, word&postOnly != 0
+}
+
+func (c *coder) key(v *idempotencyKey) {
+	code(c, &v.strategy)
+	c.cause(&v.cause)
+}
+
+func (c *coder) exits(v *Exits) {
+	number64(c, &v.StopLoss)
+	number64(c, &v.TakeProfit)
+}
+
 func (c *coder) order(v *New) {
 	code(c, &v.ID)
 	code(c, &v.Account)
@@ -293,7 +327,7 @@ func (c *coder) order(v *New) {
 	c.instrument(&v.Instrument)
 	part := v.Short || v.Parent != (risk.Cause{}) // older builds reject the extra bytes instead of misreading the side
 	c.side(&v.Side, &v.Short, &part)
-	small(c, &v.Type)
+	c.orderType(&v.Type, &v.PostOnly)
 	small(c, &v.TIF)
 	number64(c, &v.Qty)
 	number64(c, &v.Price)

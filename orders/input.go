@@ -33,8 +33,8 @@ type Arm struct{ ID market.ClOrdID }
 // session is not open or the request has expired, it ends as unsent instead.
 type HandOver struct{ ID market.ClOrdID }
 
-// Change is the [Machine] input that creates a cancel/replace request. A zero Qty or Price keeps
-// the value of the latest pending replace, or else of the order.
+// Change is the [Machine] input that creates a cancel/replace request. A zero Qty, Price or
+// StopPrice keeps the value of the latest pending replace, or else of the order.
 type Change struct {
 	ID    market.ClOrdID
 	Of    Ref
@@ -43,6 +43,8 @@ type Change struct {
 	Held  bool
 	Cause risk.Cause // idempotency key; zero for none
 	Due   int64      // monotonic deadline for sending; 0 for none
+
+	StopPrice market.Price
 }
 
 // Withdraw is the [Machine] input that cancels an order. The cancel is sent first and journalled

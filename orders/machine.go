@@ -42,6 +42,7 @@ type Options struct {
 	NoMassStatus   bool          // the venue has no mass status: each open order is queried
 	NoMassCancel   bool          // the venue has no mass cancel: only single cancels are sent
 	NoResend       bool          // the venue does not resend missed reports: every logon implies Missed
+	NoReplace      bool          // the venue has no cancel/replace request: the Manager refuses replaces
 	BlockUnknown   BlockUnknown
 	ExecKey        ExecKey
 	SessionOpen    bool                  // starts with an open session; for scripts and tests
@@ -109,9 +110,10 @@ type Machine struct {
 	left           []*order // orders retired by the last step
 	out            []Output
 
-	adjustments map[string]Adjustment // applied adjustments, by key
-	mismatches  mismatchesFound       // not yet cleared by a position report
-	reset       bool                  // Missed came during this logon's replay: the numbers restarted by configuration
+	adjustments map[string]Adjustment    // applied adjustments, by key
+	brackets    map[idempotencyKey]Exits // by the key of the entry order
+	mismatches  mismatchesFound          // not yet cleared by a position report
+	reset       bool                     // Missed came during this logon's replay: the numbers restarted by configuration
 }
 
 // NewMachine returns an order state machine that has no orders and treats the venue session as
@@ -126,7 +128,7 @@ func NewMachine(opt Options) *Machine {
 		opt: opt, ids: map[market.ClOrdID]*order{}, oids: map[string]*order{}, causes: map[idempotencyKey]*order{},
 		execs: map[execKey]*order{}, pos: map[market.Instrument]market.Qty{}, unknown: map[market.Instrument]int{},
 		carried: map[positionKey]*carried{}, spent: map[string]idRank{},
-		reports: map[reportKey]market.Qty{}, adjustments: map[string]Adjustment{},
+		reports: map[reportKey]market.Qty{}, adjustments: map[string]Adjustment{}, brackets: map[idempotencyKey]Exits{},
 	}
 	if opt.SessionOpen {
 		m.session, m.listWhole = sessionOpen, true
@@ -216,6 +218,8 @@ func (m *Machine) local(in Input) {
 		m.mismatches = v
 	case adjusted:
 		m.adjust(&v)
+	case exitsSet:
+		m.setExits(v)
 	case cancelSent:
 		m.foldCancel(v)
 	}

@@ -96,7 +96,7 @@ func TestRecordsComeBackAsTheyWere(t *testing.T) {
 			}
 		}
 	}
-	if _, _, _, err := orders.Decode(journal.Record{Version: 3}); err == nil {
+	if _, _, _, err := orders.Decode(journal.Record{Version: 200}); err == nil {
 		t.Error("a record of another version was read")
 	}
 }

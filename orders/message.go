@@ -15,6 +15,9 @@ type Message interface{ orderMessage() }
 // Place is a [Message] that requests a new order; Deps.Listener receives the outcome. The Manager
 // sets the intent's ID and Account, and fills in its TTL and Decided fields if they are zero.
 // Intent.Cause is an idempotency key: a repeat produces EventRepeated and no order.
+//
+// An intent with Amends set is handled as a [ReplaceOrder]. Its Instrument, Side, Type and TIF, if
+// set, must be the order's.
 type Place struct {
 	Intent risk.Intent
 	Held   bool // journal the order and reserve its exposure, but wait for Release
@@ -48,10 +51,10 @@ type CancelAll struct {
 	Why   string
 }
 
-// ReplaceOrder changes the quantity or price of a limit order. Orders waiting for a [Release] and
-// other order types are refused as unsupported. The risk gate checks the worse of the old and new
-// terms, and the request is sent once its journal record is durable. Several replaces may be
-// pending for one order.
+// ReplaceOrder changes the quantity or prices of a limit or stop order. It is refused as
+// unsupported if the order waits for a [Release], or if the change would alter the order's type. The
+// risk gate checks the worse of the old and new terms, and the request is sent once its journal
+// record is durable. Several replaces may be pending for one order.
 //
 // The outcome is EventRefused, EventUnsent, EventReplaced, EventReplaceRejected or
 // EventReplaceLost. A repeated idempotency key (the Cause field) produces EventRepeated and changes
@@ -60,12 +63,14 @@ type ReplaceOrder struct {
 	ID      market.ClOrdID
 	OrderID string
 
-	// Strategy and Of, the order's idempotency key, identify the order if both IDs are empty.
+	// Strategy and Of, the order's idempotency key, identify the order if both IDs are empty. If
+	// Strategy is set, the order must belong to it.
 	Strategy string
 	Of       risk.Cause
 
-	Qty   market.Qty   // new total, above the executed quantity; 0 leaves it unchanged
-	Price market.Price // 0 leaves it unchanged
+	Qty       market.Qty   // new total, above the executed quantity; 0 leaves it unchanged
+	Price     market.Price // 0 leaves it unchanged
+	StopPrice market.Price // 0 leaves it unchanged
 
 	Cause   risk.Cause    // idempotency key of this replace; zero for none
 	Confirm bool          // overrides the soft limit on order quantity
@@ -74,6 +79,8 @@ type ReplaceOrder struct {
 	// Alive, if not nil, is called before the risk check. It returns an error to refuse the replace
 	// because its strategy has stopped.
 	Alive func() error
+
+	intent *risk.Intent // the Place that this request came from, if any
 }
 
 // Received carries a message from the venue session.
@@ -114,6 +121,7 @@ type Recalled struct {
 	Positions  []Position
 	Stocks     []Stock
 	Executions []Execution
+	Brackets   []Bracket
 }
 
 func (Place) orderMessage()        {}

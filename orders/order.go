@@ -112,6 +112,7 @@ type request struct {
 	id, orig market.ClOrdID
 	qty      market.Qty
 	px       market.Price
+	stop     market.Price // stop price of a replace
 	kind     requestKind
 	ev       evidence
 	held     bool
@@ -219,6 +220,20 @@ func (o *order) inForce() market.ClOrdID {
 		}
 	}
 	return o.ID
+}
+
+// stopPrice returns the stop price in force or, if pending is set, that of the latest pending
+// replace.
+func (o *order) stopPrice(pending bool) market.Price {
+	if o.Type != market.Stop {
+		return 0
+	}
+	for i := len(o.reqs) - 1; i >= 0; i-- {
+		if r := &o.reqs[i]; r.stop != 0 && (r.ev == accepted || pending && r.ev.open()) {
+			return r.stop
+		}
+	}
+	return o.StopPrice
 }
 
 // next returns the OrigClOrdID of the next request: the last id of the order

@@ -55,6 +55,7 @@ func (o Output) Replace() Replace {
 	return Replace{
 		ID: n.ID, Orig: o.send.orig, OrderID: o.send.oid, Account: n.Account, Instrument: n.Instrument,
 		Side: n.Side, Type: n.Type, TIF: n.TIF, Qty: n.Qty, Price: n.Price, Short: n.Short,
+		StopPrice: n.StopPrice, PostOnly: n.PostOnly,
 	}
 }
 

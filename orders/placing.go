@@ -13,6 +13,10 @@ import (
 // place assigns an ID to an order, validates it, runs the risk check and journals it. The order is
 // sent when its record is durable, or immediately in horizon mode.
 func (d *Manager) place(v Place) {
+	if v.Intent.Amends != (risk.Amends{}) {
+		d.replace(replaceOf(&v))
+		return
+	}
 	if c := v.Intent.Cause; c != (risk.Cause{}) { // a repeat replaces the order that is waiting for capacity
 		d.deferred = slices.DeleteFunc(d.deferred, func(w deferredOrder) bool { return w.Intent.Strategy == v.Intent.Strategy && w.Intent.Cause == c })
 	}
@@ -66,7 +70,7 @@ func (d *Manager) refusesPlace(v Place, in risk.Intent) Reason {
 		d.early = slices.Delete(d.early, i, i+1)
 		return ReasonCancelled
 	}
-	if in.PostOnly {
+	if in.PostOnly && (in.Type != market.Limit || in.TIF != market.Day && in.TIF != market.GTC) {
 		return ReasonUnsupported
 	}
 	n := newOf(in)
@@ -115,6 +119,7 @@ func newOf(in risk.Intent) New {
 	return New{
 		ID: in.ID, Account: in.Account, Strategy: in.Strategy, Instrument: in.Instrument, Side: in.Side,
 		Type: in.Type, TIF: in.TIF, Qty: in.Qty, Price: in.Price, StopPrice: in.StopPrice, Decided: in.Decided, Short: in.Short, Parent: in.Parent,
+		PostOnly: in.PostOnly,
 	}
 }
 

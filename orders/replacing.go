@@ -8,6 +8,15 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
+// replaceOf converts a Place whose intent amends an order.
+func replaceOf(v *Place) ReplaceOrder {
+	in := v.Intent
+	return ReplaceOrder{
+		ID: in.Amends.Order, Strategy: in.Strategy, Of: in.Amends.Of, Qty: in.Qty, Price: in.Price, StopPrice: in.StopPrice,
+		Cause: in.Cause, Confirm: in.Confirm, TTL: in.TTL, Decided: in.Decided, Alive: v.Alive, intent: &in,
+	}
+}
+
 // replace validates a replace, runs the risk check and journals it. It is sent once, when its
 // record is durable.
 func (d *Manager) replace(v ReplaceOrder) {
@@ -15,8 +24,11 @@ func (d *Manager) replace(v ReplaceOrder) {
 	if of == (Ref{}) {
 		of.ID, _ = d.m.ByCause(v.Strategy, v.Of)
 	}
-	c := Change{ID: d.nextID(), Of: of, Qty: v.Qty, Price: v.Price, Cause: v.Cause}
+	c := Change{ID: d.nextID(), Of: of, Qty: v.Qty, Price: v.Price, StopPrice: v.StopPrice, Cause: v.Cause}
 	o := d.m.find(of)
+	if o != nil && v.Strategy != "" && o.Strategy != v.Strategy {
+		o = nil
+	}
 	if o != nil {
 		if _, seen := d.m.ByCause(o.Strategy, v.Cause); seen {
 			d.emit(d.m.describe(EventRepeated, o, ""))
@@ -41,8 +53,10 @@ func (d *Manager) refusesReplace(v ReplaceOrder, o *order, c *Change) Reason {
 	switch {
 	case v.Alive != nil && v.Alive() != nil:
 		return ReasonFenced
-	case v.Qty < 0 || v.Price < 0 || v.TTL < 0:
+	case v.Qty < 0 || v.Price < 0 || v.StopPrice < 0 || v.TTL < 0:
 		return ReasonInvalid
+	case o == nil:
+		return ReasonNoOrder
 	}
 	if why := d.m.RefusesChange(c); why != "" {
 		return why
@@ -50,13 +64,23 @@ func (d *Manager) refusesReplace(v ReplaceOrder, o *order, c *Change) Reason {
 	switch {
 	case d.mismatched(o.Instrument):
 		return Reason(risk.CodeBreak)
-	case o.Type != market.Limit, o.isHeld():
-		return ReasonUnsupported // Replace has no stop price, and a held order is not at the venue
+	case d.m.opt.NoReplace, o.isHeld(), !o.keepsKind(&v): // a held order is not at the venue
+		return ReasonUnsupported
 	case d.p.Log.State() != journal.OK || d.hasBacklog():
 		return ReasonJournal
 	default:
 		return ""
 	}
+}
+
+// keepsKind reports whether a replace changes nothing but the order's quantity and existing prices.
+func (o *order) keepsKind(v *ReplaceOrder) bool {
+	if o.Type == market.Market || v.StopPrice != 0 && o.Type != market.Stop || v.Price != 0 && o.Price == 0 && o.Type == market.Stop {
+		return false
+	}
+	in := v.intent
+	return in == nil || cmp.Or(in.Instrument, o.Instrument) == o.Instrument && cmp.Or(in.Side, o.Side) == o.Side &&
+		cmp.Or(in.Type, o.Type) == o.Type && cmp.Or(in.TIF, o.TIF) == o.TIF && (!in.PostOnly || o.PostOnly)
 }
 
 // isHeld reports whether the order waits for its release.
@@ -69,6 +93,11 @@ func (d *Manager) amendment(v ReplaceOrder, o *order, c *Change) risk.Intent {
 		ID: c.ID, Cause: c.Cause, Account: d.p.Options.Account, Strategy: o.Strategy, Instrument: o.Instrument, Side: o.Side,
 		Type: o.Type, TIF: o.TIF, Qty: c.Qty, Price: c.Price, Confirm: v.Confirm, TTL: v.TTL, Decided: v.Decided,
 	}
+	if from := v.intent; from != nil {
+		in.ReduceOnly, in.Parent, in.Whole, in.TakeProfit = from.ReduceOnly, from.Parent, from.Whole, from.TakeProfit
+		in.Read, in.DecidedWall = from.Read, from.DecidedWall
+	}
+	in.StopPrice, in.PostOnly = cmp.Or(c.StopPrice, o.stopPrice(true)), o.PostOnly
 	qty, px := o.terms()
 	in.Qty = cmp.Or(in.Qty, qty)
 	in.Price = cmp.Or(in.Price, px)

@@ -84,7 +84,7 @@ func (m *Machine) handOver(id market.ClOrdID) {
 	s.order.ID, s.order.Qty, s.order.Price, s.orig = id, q.qty, q.px, q.orig
 	k := OutPlace
 	if q.kind == kindReplace {
-		k = OutReplace
+		k, s.order.StopPrice = OutReplace, q.stop
 	}
 	m.out = append(m.out, Output{Kind: k, send: s, Event: Event{Order: o.ID}})
 	m.record(HandOver{ID: id})
@@ -240,6 +240,7 @@ func (m *Machine) change(c *Change) {
 	qty, px := o.terms()
 	q.qty = cmp.Or(q.qty, qty)
 	q.px = cmp.Or(q.px, px)
+	q.stop = cmp.Or(c.StopPrice, o.stopPrice(true))
 	o.reqs = append(o.reqs, q)
 	m.ids[c.ID] = o
 	if c.Cause != (risk.Cause{}) {

@@ -223,6 +223,9 @@ func (m *Machine) tellHeld(o *order) {
 
 func (o *order) heldNow() risk.Held {
 	q, p := o.held()
+	if q > 0 {
+		p = max(p, o.stopPrice(false), o.stopPrice(true))
+	}
 	h := risk.Held{
 		Order: o.ID, Strategy: o.Strategy, Instrument: o.Instrument, Side: o.Side, Qty: q, Price: p,
 		Unknown: o.uncertain(), Stop: o.Type == market.Stop, Short: o.Short, Parent: o.Parent,

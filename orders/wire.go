@@ -15,11 +15,12 @@ type New struct {
 	Type       market.OrderType
 	TIF        market.TIF
 	Qty        market.Qty
-	Price      market.Price // 0 for a market order
+	Price      market.Price // 0 for a market or stop-market order
 	StopPrice  market.Price // 0 unless Type is Stop
 	Decided    int64        // monotonic time of the decision, for age and latency
 	Short      bool         // mark the order as a short sale
 	Parent     risk.Cause   // idempotency key of the parent order; zero for none
+	PostOnly   bool         // the venue must reject the order if it would take liquidity
 }
 
 // Replace changes the terms of a working order. Qty is the new total quantity.
@@ -34,7 +35,9 @@ type Replace struct {
 	TIF        market.TIF
 	Qty        market.Qty
 	Price      market.Price
-	Short      bool // the order is a short sale
+	Short      bool         // the order is a short sale
+	StopPrice  market.Price // 0 unless Type is Stop
+	PostOnly   bool
 }
 
 // Cancel is a request to cancel one order. It can be sent without a risk check and before it is

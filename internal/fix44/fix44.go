@@ -16,6 +16,7 @@ const (
 	ExecID                = 17
 	ExecRefID             = 19
 	ExecTransType         = 20 // FIX 4.2 only
+	ExecInst              = 18
 	HandlInst             = 21
 	LastPx                = 31
 	LastQty               = 32

@@ -29,6 +29,12 @@ var (
 	TIFs       = table(map[market.TIF]string{market.Day: "0", market.GTC: "1", market.IOC: "3", market.FOK: "4"})
 )
 
+// StopLimit is the OrdType (40) of a stop order with a limit price.
+const StopLimit = "4"
+
+// PostOnly is the ExecInst (18) "participate, don't initiate".
+const PostOnly = "6"
+
 // Side (54) codes for short sales.
 const (
 	SellShort       = "5"

@@ -52,6 +52,9 @@ func terms(m *quickfix.Message, t market.OrderType, f market.TIF, q market.Qty, 
 	if !okT || !okF {
 		return fmt.Errorf("%w: type %v, time in force %v", ErrUnsupported, t, f)
 	}
+	if t == market.Stop && px != 0 {
+		ordType = fix44.StopLimit
+	}
 	m.Body.SetString(fix44.OrdType, ordType)
 	m.Body.SetString(fix44.TimeInForce, tif)
 	m.Body.SetString(fix44.OrderQty, q.String())
@@ -74,6 +77,9 @@ func encodeNew(n *orders.New, now market.Timestamp) (*quickfix.Message, error) {
 		m.Body.SetString(fix44.LocateReqd, "N") // the risk gate has already checked the locate
 	}
 	m.Body.SetString(fix44.TransactTime, stamp(now))
+	if n.PostOnly {
+		m.Body.SetString(fix44.ExecInst, fix44.PostOnly)
+	}
 	return m, terms(m, n.Type, n.TIF, n.Qty, n.Price, n.StopPrice)
 }
 
@@ -86,7 +92,10 @@ func encodeReplace(r *orders.Replace, now market.Timestamp) (*quickfix.Message, 
 	setOptional(m, fix44.Account, r.Account)
 	setInstrument(m, r.Instrument, r.Side, r.Short)
 	m.Body.SetString(fix44.TransactTime, stamp(now))
-	return m, terms(m, r.Type, r.TIF, r.Qty, r.Price, 0)
+	if r.PostOnly { // a replace that omits ExecInst clears it
+		m.Body.SetString(fix44.ExecInst, fix44.PostOnly)
+	}
+	return m, terms(m, r.Type, r.TIF, r.Qty, r.Price, r.StopPrice)
 }
 
 // encodeCancel builds an OrderCancelRequest (35=F). FIX requires OrigClOrdID, so an order without

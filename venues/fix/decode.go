@@ -10,12 +10,6 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-const (
-	tagExecInst      = 18
-	execInstPostOnly = "6" // participate, do not initiate
-	ordTypeStopLimit = "4"
-)
-
 var kinds = map[string]sim.RequestKind{
 	fix44.MsgNewOrderSingle: sim.NewOrder, fix44.MsgOrderCancelRequest: sim.CancelOrder, fix44.MsgOrderCancelReplaceRequest: sim.ReplaceOrder,
 	fix44.MsgOrderStatusRequest: sim.StatusRequest, fix44.MsgOrderMassStatusRequest: sim.MassStatus, fix44.MsgOrderMassCancelRequest: sim.MassCancel,
@@ -53,10 +47,10 @@ func decode(m *quickfix.Message) sim.Request {
 		if text(fix44.TimeInForce) == "" {
 			r.TIF = market.Day // absent means day
 		}
-		if text(fix44.OrdType) == ordTypeStopLimit {
+		if text(fix44.OrdType) == fix44.StopLimit {
 			r.Type = market.Stop
 		}
-		r.PostOnly = strings.Contains(text(tagExecInst), execInstPostOnly)
+		r.PostOnly = strings.Contains(text(fix44.ExecInst), fix44.PostOnly)
 		r.StopPx, _ = market.ParsePrice(text(fix44.StopPx))
 		r.Price, _ = market.ParsePrice(text(fix44.Price))
 		r.Qty, _ = market.ParseQty(text(fix44.OrderQty))

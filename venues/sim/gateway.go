@@ -157,7 +157,7 @@ func (g *Gateway) Place(p risk.Permit, n orders.New) error {
 	}
 	return g.submit(Request{
 		Kind: NewOrder, Sent: p.Intent().DecidedWall, ClOrdID: n.ID, Symbol: n.Instrument.Symbol(), Side: n.Side,
-		Type: n.Type, TIF: n.TIF, Qty: n.Qty, Price: n.Price, StopPx: n.StopPrice,
+		Type: n.Type, TIF: n.TIF, Qty: n.Qty, Price: n.Price, StopPx: n.StopPrice, PostOnly: n.PostOnly,
 	})
 }
 
@@ -175,7 +175,7 @@ func (g *Gateway) Replace(p risk.Permit, r orders.Replace) error {
 	}
 	return g.submit(Request{
 		Kind: ReplaceOrder, Sent: p.Intent().DecidedWall, ClOrdID: r.ID, Orig: r.Orig, OrderID: r.OrderID, Symbol: symbolOf(r.Instrument),
-		Side: r.Side, Type: r.Type, TIF: r.TIF, Qty: r.Qty, Price: r.Price,
+		Side: r.Side, Type: r.Type, TIF: r.TIF, Qty: r.Qty, Price: r.Price, StopPx: r.StopPrice,
 	})
 }
 

@@ -1,0 +1,104 @@
+package orders
+
+import (
+	"slices"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+)
+
+// A bracket is an entry order with exit levels. The strategy runtime sends the exit orders, as
+// children of the entry. The order manager only stores the levels, so that they survive a restart.
+
+// Exits holds the exit levels of a bracket. A zero price means no such exit.
+type Exits struct{ StopLoss, TakeProfit market.Price }
+
+// SetExits is a [Message] that journals the exit levels of the order whose idempotency key is Entry.
+// Send it before the order, so that the order cannot outlive a crash without them. Zero Exits end
+// the bracket. Until then, the entry and its children are exempt from retirement.
+type SetExits struct {
+	Strategy string
+	Entry    risk.Cause
+	Exits    Exits
+	// Alive, if not nil, returns an error to drop the request because its strategy has stopped.
+	Alive func() error
+}
+
+// Bracket is the recovered state of a bracket. If its entry was never placed, only Entry and Exits
+// are set.
+type Bracket struct {
+	Entry      risk.Cause
+	Exits      Exits
+	Instrument market.Instrument
+	Side       market.Side // of the entry
+	Filled     market.Qty  // executed quantity of the entry
+	Children   []Child     // exit orders that are open or have fills, oldest first
+}
+
+// Child is an exit order of a [Bracket], with its executed quantity.
+type Child struct {
+	Cause risk.Cause
+	Cum   market.Qty
+}
+
+// exitsSet is the journal record of a SetExits.
+type exitsSet struct {
+	entry idempotencyKey
+	Exits
+}
+
+func (SetExits) orderMessage() {}
+func (exitsSet) input()        {}
+
+func (d *Manager) setExits(v SetExits) {
+	set := exitsSet{idempotencyKey{v.Strategy, v.Entry}, v.Exits}
+	if v.Alive != nil && v.Alive() != nil || d.m.brackets[set.entry] == v.Exits {
+		return
+	}
+	if _, err := d.append(set); err == nil { // a journal that fails also refuses the entry
+		d.step(set)
+	}
+}
+
+func (m *Machine) setExits(v exitsSet) {
+	if v.Exits == (Exits{}) {
+		delete(m.brackets, v.entry)
+		return
+	}
+	m.brackets[v.entry] = v.Exits
+}
+
+// inBracket reports whether o is the entry or an exit of a bracket that has not ended.
+func (m *Machine) inBracket(o *order) bool {
+	_, entry := m.brackets[idempotencyKey{o.Strategy, o.cause}]
+	_, exit := m.brackets[idempotencyKey{o.Strategy, o.Parent}]
+	return entry || exit
+}
+
+// bracketsOf returns a strategy's brackets, oldest first, and then those without an entry order.
+func (m *Machine) bracketsOf(strategy string) []Bracket {
+	if len(m.brackets) == 0 {
+		return nil
+	}
+	var out []Bracket
+	at := map[risk.Cause]int{}
+	for _, o := range m.orders {
+		if o.Strategy != strategy {
+			continue
+		}
+		if exits, ok := m.brackets[idempotencyKey{strategy, o.cause}]; ok {
+			at[o.cause] = len(out)
+			out = append(out, Bracket{Entry: o.cause, Exits: exits, Instrument: o.Instrument, Side: o.Side, Filled: o.cum})
+		} else if n, ok := at[o.Parent]; ok && (o.cum != 0 || !o.closed()) {
+			out[n].Children = append(out[n].Children, Child{o.cause, o.cum})
+		}
+	}
+	placed := len(out)
+	for key, exits := range m.brackets {
+		if _, ok := at[key.cause]; !ok && key.strategy == strategy {
+			out = append(out, Bracket{Entry: key.cause, Exits: exits})
+		}
+	}
+	slices.SortFunc(out[placed:], func(a, b Bracket) int { return slices.Compare(a.Entry[:], b.Entry[:]) })
+	return out
+}
