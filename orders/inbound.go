@@ -63,6 +63,12 @@ type Report struct {
 	Restate    RestateReason
 	Text       string
 	Paper      bool // from a paper-trading venue
+
+	// Fee is the commission on the fill, or on the corrected fill, in the contract's currency. It is
+	// negative for a rebate. Without HasFee, the Manager estimates it from Deps.Fees.
+	Fee    market.Notional
+	HasFee bool
+	Maker  bool // the venue says that the fill added liquidity
 }
 
 // OrdRejReason and CxlRejReason values that get special handling.

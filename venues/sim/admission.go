@@ -10,6 +10,7 @@ import (
 func orderOf(req Request) *order {
 	return &order{
 		cl0: req.ClOrdID, side: req.Side, typ: req.Type, tif: req.TIF, px: req.Price, stop: req.StopPx, post: req.PostOnly, qty: req.Qty,
+		paperOrder: paperOrder{bracket: req.Bracket, takeProfit: req.TakeProfit},
 	}
 }
 
@@ -27,11 +28,11 @@ func (h *exchangeState) validateOrder(a *account, o *order, sym market.Symbol) (
 		no = h.cfg.Refuses
 	}
 	switch {
-	case slices.Contains(no.Types, o.typ), h.paper && o.typ == market.Stop:
+	case slices.Contains(no.Types, o.typ):
 		return OrderUnsupported, fmt.Sprintf("unsupported: %v", o.typ)
 	case slices.Contains(no.TIFs, o.tif):
 		return OrderUnsupported, fmt.Sprintf("unsupported: %v", o.tif)
-	case o.post && (no.PostOnly || h.paper):
+	case o.post && no.PostOnly:
 		return OrderUnsupported, "unsupported: post_only"
 	case o.typ == market.Stop && o.tif != market.Day && o.tif != market.GTC:
 		return OrderUnsupported, fmt.Sprintf("unsupported: stop %v", o.tif)
@@ -60,6 +61,11 @@ func (h *exchangeState) validateOrder(a *account, o *order, sym market.Symbol) (
 	if !h.exposureFits(a, i, o.qty, max(o.px, o.stop)) {
 		return OrderOverLimit, "exposure would overflow"
 	}
+	if h.cfg.Admit != nil && a.session != nil {
+		if why := h.cfg.Admit(a.id, c.Instrument, o.side, o.qty, o.px); why != "" {
+			return OrderOverLimit, why
+		}
+	}
 	return 0, ""
 }
 
@@ -80,9 +86,8 @@ func validatePrices(c market.Contract, typ market.OrderType, px, stop market.Pri
 
 // takesLiquidity returns a reject text if a post-only order at px would trade, or "".
 func (h *exchangeState) takesLiquidity(sym int, side market.Side, px market.Price) string {
-	against := h.engine.books[sym].of(side.Opposite())
-	if lv := against.best(); lv != nil && (lv.px == px || against.better(lv.px, px)) {
-		return fmt.Sprintf("post_only: price %v would trade against %v", px, lv.px)
+	if against, ok := h.matcher.takes(sym, side, px); ok {
+		return fmt.Sprintf("post_only: price %v would trade against %v", px, against)
 	}
 	return ""
 }

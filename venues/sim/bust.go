@@ -17,18 +17,20 @@ type execution struct {
 	px    market.Price
 	other *execution
 	gone  bool // busted
+	maker bool
 
 	settled bool // its quantity is in shares from before a split, so it cannot be revised
 }
 
 // recordTrade keeps both sides of a trade so that it can be busted or corrected. Trades between
 // background participants are not kept.
-func (e *Engine) recordTrade(trade string, q market.Qty, px market.Price, x, y *order, execs map[*order]string) {
+func (e *Engine) recordTrade(trade string, q market.Qty, px market.Price, x, y *order, execs map[*order]string, aggressor market.Side) {
 	if x.account.session == nil && y.account.session == nil {
 		return
 	}
 	a, b := &execution{id: execs[x], match: e.matches, order: x, qty: q, px: px}, &execution{id: execs[y], match: e.matches, order: y, qty: q, px: px}
 	a.other, b.other = b, a
+	a.maker, b.maker = y.side == aggressor, x.side == aggressor
 	e.executions[trade], e.executions[a.id], e.executions[b.id] = a, a, b
 	x.execs, y.execs = append(x.execs, a), append(y.execs, b)
 }
@@ -120,6 +122,9 @@ func (e *Engine) revise(x *execution, qty market.Qty, px market.Price) {
 	for _, side := range x.sides() {
 		e.report(side.order, t, func(r *Report) {
 			r.ExecID, r.ExecRef, r.LastQty, r.LastPx = side.id, refs[side], qty, px
+			if t == ExecCorrect {
+				e.charge(r, side.order, side.maker)
+			}
 		})
 	}
 	for _, side := range x.sides() {

@@ -114,6 +114,9 @@ type Config struct {
 	Slippage market.Rate `json:",omitzero"`
 	// Calendar says when day orders expire at a paper venue. The zero value means midnight UTC.
 	Calendar orders.Calendar `json:"-"`
+	// Admit, if not nil, is the last check of a new order, such as for buying power. It returns the
+	// text of a reject, or "". limit is 0 for an order without one. It must be deterministic.
+	Admit func(a market.Account, i market.Instrument, side market.Side, qty market.Qty, limit market.Price) string `json:"-"`
 }
 
 // Refusals lists features that the exchange rejects as unsupported. The zero value rejects none.

@@ -11,12 +11,12 @@ func (e *Engine) expire(i int) {
 	}
 }
 
-func (e *Engine) expireOne(o *order) {
+func (h *exchangeState) expireOne(o *order) {
 	if !o.status.Open() {
 		return
 	}
-	e.finish(o, StatusExpired, "day")
-	e.report(o, ExecExpired, nil)
+	h.finish(o, StatusExpired, "day")
+	h.report(o, ExecExpired, nil)
 }
 
 // renew sends a restatement for each order that carries over into the new day.

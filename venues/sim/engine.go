@@ -31,6 +31,9 @@ func NewEngine(cfg Config) (*Engine, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("exchange: %w", err)
 	}
+	if cfg.Slippage != 0 {
+		return nil, fmt.Errorf("exchange: slippage = %v, want 0 because only a paper venue applies it", cfg.Slippage)
+	}
 	e := &Engine{marked: make([]MarkLine, len(cfg.Listings)), stops: make([][]*order, len(cfg.Listings)), executions: map[string]*execution{}}
 	e.exchangeState = *newHouse(cfg, e)
 	e.engine = e
@@ -167,6 +170,14 @@ func (e *Engine) match(o *order) {
 	}
 }
 
+func (e *Engine) takes(sym int, side market.Side, px market.Price) (market.Price, bool) {
+	lv := e.books[sym].of(side.Opposite()).best()
+	if lv == nil {
+		return 0, false
+	}
+	return lv.px, within(side, lv.px, px)
+}
+
 // crosses reports whether o can trade at price px.
 func (l *ladder) crosses(o *order, px market.Price) bool {
 	return o.market() || px == o.px || l.better(px, o.px)
@@ -230,7 +241,7 @@ func (e *Engine) execute(x, y *order, q market.Qty, px market.Price, aggressor m
 		buy, sell = y, x
 	}
 	trade := e.prefix + "T" + strconv.FormatUint(e.matches, 10)
-	e.recordTrade(trade, q, px, x, y, execs)
+	e.recordTrade(trade, q, px, x, y, execs, aggressor)
 	e.line("trade", &TradeLine{
 		ID: trade, Sym: e.symbols[x.sym].sym, Qty: q, Px: px,
 		Buy: party(buy, execs[buy]), Sell: party(sell, execs[sell]), Aggressor: aggressor,
@@ -241,7 +252,10 @@ func (e *Engine) execute(x, y *order, q market.Qty, px market.Price, aggressor m
 	}
 	e.print(both, shown, q, px) // before the reports, which may trigger cancel-on-disconnect
 	for _, o := range both {
-		e.report(o, ExecTrade, func(r *Report) { r.ExecID, r.LastQty, r.LastPx = execs[o], q, px })
+		e.report(o, ExecTrade, func(r *Report) {
+			r.ExecID, r.LastQty, r.LastPx = execs[o], q, px
+			e.charge(r, o, o.side.Opposite() == aggressor)
+		})
 	}
 }
 

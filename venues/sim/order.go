@@ -36,8 +36,9 @@ type order struct {
 	level      *level // price level in the engine's book while resting
 	hidden     bool   // resting, but not yet published on the feed
 	prev, next *order
-	ahead      market.Qty // displayed quantity ahead of a paper order in the queue
-	target     *order     // for an injected fill, the order to trade against
+	target     *order // for an injected fill, the order to trade against
+
+	paperOrder
 }
 
 func (o *order) leaves() market.Qty {
@@ -97,7 +98,10 @@ func (a *account) closed(o *order) {
 		}
 		return 0
 	})
-	if ok {
+	switch {
+	case ok && i == 0: // orders tend to finish in arrival order, so avoid moving the rest
+		a.open[0], a.open = nil, a.open[1:]
+	case ok:
 		a.open = slices.Delete(a.open, i, i+1)
 	}
 }
@@ -128,6 +132,9 @@ func (h *exchangeState) avg(o *order) market.Price {
 	if o.cum == 0 {
 		return 0
 	}
+	if h.paper {
+		return o.average
+	}
 	p, err := market.AvgPrice(o.cost, o.cum, h.symbols[o.sym].c.Multiplier)
 	if err != nil {
 		return 0
@@ -136,6 +143,9 @@ func (h *exchangeState) avg(o *order) market.Price {
 }
 
 func (h *exchangeState) orderLine(o *order, why string) {
+	if h.noLedger {
+		return
+	}
 	h.line("order", &OrderLine{
 		OID: o.oid, Account: o.account.id, Cl0: o.cl0, Cl: o.cl, IDs: slices.Clone(o.ids),
 		Sym: h.symbols[o.sym].sym, Side: o.side, Type: o.typ, TIF: o.tif, Px: cmp.Or(o.px, o.stop), Qty: o.qty, Cum: o.cum, Leaves: o.leaves(),
@@ -179,6 +189,15 @@ func (h *exchangeState) report(o *order, t ExecType, shape func(*Report)) {
 	for _, c := range o.account.copies {
 		h.transmit(c, r, h.sendLine(c, r))
 	}
+}
+
+// charge sets the fee of the fill that r reports.
+func (h *exchangeState) charge(r *Report, o *order, maker bool) {
+	if !h.paper && h.cfg.Fees == (market.Fees{}) {
+		return
+	}
+	fee, err := h.cfg.Fees.On(h.symbols[o.sym].c, r.LastPx, r.LastQty, maker)
+	r.Fee, r.HasFee, r.Maker = fee, err == nil, maker
 }
 
 // newReport builds an execution report from the current state of o.

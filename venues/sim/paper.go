@@ -3,7 +3,6 @@ package sim
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/failshut/failshut/market"
@@ -12,17 +11,10 @@ import (
 // PaperLatency is the default time between a decision and its arrival at a paper venue.
 const PaperLatency = time.Millisecond
 
-// Paper is a venue that fills orders against recorded market data. It has the same sessions,
-// sequence numbers and ledger as Engine, and sets Report.Paper. Its fill model is conservative:
-//   - A request arrives one latency after Request.Sent.
-//   - A marketable order trades at the displayed prices. Liquidity that it consumes is unavailable
-//     until the level's next update.
-//   - A resting order queues behind the displayed size. The queue ahead shrinks with trades at that
-//     price and never exceeds the displayed size.
-//   - A resting order is filled by volume beyond that queue or by trades through its price, never
-//     by more than the traded volume.
-//   - Nothing fills unless the book is live and in continuous trading: orders that may rest wait,
-//     and others are cancelled. An order that arrives during a batch of updates waits for its end.
+// Paper is a venue that fills orders against recorded market data: order books, quotes, trades or
+// bars. It has the same sessions, sequence numbers and ledger as Engine, and sets Report.Paper. A
+// request arrives one latency after Request.Sent. docs/reference/fill-model.md states when and at
+// what price orders fill. Paper remembers only the last Config.Store finished orders.
 //
 // Paper implements Port through its Venue. Orders and market data must come from one goroutine.
 // Without an Exchange actor, the caller must call Tick whenever Next is due.
@@ -38,8 +30,13 @@ type paperCore struct {
 	books   []*recordedBook // by symbol
 	bySym   map[market.Symbol]*recordedBook
 	arrival map[SessionID]market.Timestamp // arrival time of each session's latest request
-	halted  map[*recordedBook]bool         // books that are not in continuous trading
 	trades  uint64
+	history bool // market data comes from HistoryFeed
+
+	decided  market.Timestamp // when the request being processed was sent, or 0
+	expiry   market.Timestamp // time of the latest timer for day orders
+	finished []*order         // oldest first
+	inBar    barMatch         // reused for each bar
 }
 
 // NewPaper returns a paper venue. cfg must have no background flow or phases. Use List to add
@@ -53,7 +50,10 @@ func NewPaper(cfg Config, latency time.Duration, out Outlets) (*Paper, error) {
 	}
 	c := &paperCore{latency: market.Timestamp(latency), bySym: map[market.Symbol]*recordedBook{}, arrival: map[SessionID]market.Timestamp{}}
 	c.exchangeState = *newHouse(cfg, c)
-	c.paper, c.halted = true, map[*recordedBook]bool{}
+	c.paper, c.noLedger = true, out.Ledger == nil && out.Line == nil
+	if c.cfg.Calendar.Zone == nil {
+		c.cfg.Calendar.Zone = time.UTC
+	}
 	if len(cfg.Phases) > 0 {
 		return nil, fmt.Errorf("paper venue: %d phases of trading are scheduled, want none because the market data recording determines them", len(cfg.Phases))
 	}
@@ -132,7 +132,9 @@ func (c *paperCore) scheduleArrival(now market.Timestamp, r Received) {
 	logon := s.logons
 	c.timers.add(at, func() {
 		if s.up && s.logons == logon { // otherwise the request was lost in a disconnect
+			c.decided = sent
 			c.receive(r)
+			c.decided = 0
 		}
 	})
 	if at <= now {
@@ -144,180 +146,8 @@ func (c *paperCore) scheduleArrival(now market.Timestamp, r Received) {
 // market data with the same timestamp as its arrival.
 func (c *paperCore) arrive(t market.Timestamp) {
 	for len(c.timers.list) > 0 && c.timers.list[0].at < t {
-		c.now = max(c.now, c.timers.list[0].at)
-		run := c.timers.list[0].run
-		c.timers.list = slices.Delete(c.timers.list, 0, 1)
-		run()
-	}
-}
-
-// enter matches, parks or cancels an acknowledged order, depending on the state of the book.
-func (c *paperCore) enter(o *order) {
-	if o.target != nil { // an injected fill bypasses the recorded book
-		c.execute(o.target, o.qty, o.target.px, o.side)
-		c.drop(o, "fault")
-		return
-	}
-	d := c.books[o.sym]
-	rests := o.typ == market.Limit && (o.tif == market.Day || o.tif == market.GTC)
-	switch {
-	case c.halted[d] && !rests:
-		c.drop(o, "not trading")
-	case c.matches(d):
-		c.match(d, o)
-	case d.synced || rests:
-		d.parked = append(d.parked, o)
-	default:
-		c.drop(o, "book not live")
-	}
-}
-
-// match fills o from the displayed levels, then queues or cancels the remainder.
-func (c *paperCore) match(d *recordedBook, o *order) {
-	other := d.of(o.side.Opposite())
-	if o.tif != market.FOK || other.available(o) >= o.qty {
-		c.takeFrom(other, o)
-	}
-	switch {
-	case !o.status.Open():
-	case o.typ == market.Market:
-		c.drop(o, "market")
-	case o.tif == market.IOC || o.tif == market.FOK:
-		c.drop(o, o.tif.String())
-	default:
-		o.ahead = d.of(o.side).at(o.px)
-		d.queue(o)
-	}
-}
-
-// crosses reports whether o can trade at price px.
-func (s *recordedSide) crosses(o *order, px market.Price) bool {
-	return o.typ == market.Market || px == o.px || s.ahead(px, o.px)
-}
-
-// available returns how much of o could be filled.
-func (s *recordedSide) available(o *order) market.Qty {
-	var sum market.Qty
-	for i := len(s.levels) - 1; i >= 0 && sum < o.qty && s.crosses(o, s.levels[i].px); i-- {
-		sum += min(s.levels[i].qty-s.levels[i].taken, o.qty-sum)
-	}
-	return sum
-}
-
-func (c *paperCore) takeFrom(s *recordedSide, o *order) {
-	for i := len(s.levels) - 1; i >= 0 && o.status.Open() && s.crosses(o, s.levels[i].px); i-- {
-		l := &s.levels[i]
-		if q := min(o.leaves(), l.qty-l.taken); q > 0 {
-			l.taken += q
-			c.execute(o, q, l.px, o.side)
-		}
-	}
-}
-
-// drop cancels and reports the remainder of an order.
-func (c *paperCore) drop(o *order, why string) {
-	c.finish(o, StatusCancelled, why)
-	c.report(o, ExecCancelled, nil)
-}
-
-// remove deletes a finished order from its book.
-func (c *paperCore) remove(o *order) { c.books[o.sym].drop(o) }
-
-// cut does nothing, because paper orders are not part of the displayed quantity.
-func (c *paperCore) cut(*order, market.Qty) {}
-
-// move removes o from its book and calls change.
-func (c *paperCore) move(o *order, change func()) {
-	c.books[o.sym].drop(o)
-	change()
-}
-
-// execute fills q of o at px and reports the fill.
-func (c *paperCore) execute(o *order, q market.Qty, px market.Price, aggressor market.Side) {
-	c.trades++
-	c.tradeCount++
-	c.fill(o, q, px)
-	if !o.status.Open() {
-		c.remove(o)
-	}
-	exec := c.execID()
-	t := &TradeLine{ID: c.prefix + "T" + strconv.FormatUint(c.trades, 10), Sym: c.symbols[o.sym].sym, Qty: q, Px: px, Aggressor: aggressor}
-	if o.side == market.Buy {
-		t.Buy = party(o, exec)
-	} else {
-		t.Sell = party(o, exec)
-	}
-	c.line("trade", t)
-	c.orderLine(o, "trade")
-	c.exposure(o.account, o.sym)
-	c.report(o, ExecTrade, func(r *Report) { r.ExecID, r.LastQty, r.LastPx = exec, q, px })
-}
-
-// changed updates queue positions after the displayed quantity at px changed to qty. complete marks
-// the end of a batch, which releases parked orders.
-func (c *paperCore) changed(d *recordedBook, side market.Side, px market.Price, qty market.Qty, complete, fresh bool) {
-	for _, o := range *d.resting(side) {
-		if o.px == px {
-			o.ahead = min(o.ahead, qty)
-		}
-	}
-	if !complete {
-		return
-	}
-	if fresh { // the book was rebuilt, so every order goes to the back of its queue
-		for _, list := range d.rest {
-			for _, o := range list {
-				o.ahead = d.of(o.side).at(o.px)
-			}
-		}
-	}
-	c.release(d)
-}
-
-// matches reports whether an order can execute against d now.
-func (c *paperCore) matches(d *recordedBook) bool { return d.synced && !d.inBatch && !c.halted[d] }
-
-// release matches the parked orders of d, if it can trade.
-func (c *paperCore) release(d *recordedBook) {
-	if !c.matches(d) {
-		return
-	}
-	parked := d.parked
-	d.parked = nil
-	for _, o := range parked {
-		c.match(d, o)
-	}
-}
-
-// dropImmediate cancels the parked orders of d that may not rest.
-func (c *paperCore) dropImmediate(d *recordedBook, why string) {
-	for _, o := range slices.Clone(d.parked) {
-		if o.typ == market.Market || o.tif == market.IOC || o.tif == market.FOK {
-			c.drop(o, why)
-		}
-	}
-}
-
-// printed applies a recorded trade to the resting orders, filling at most qty per side. A trade
-// through an order's price fills it directly. A trade at its price first consumes the queue ahead,
-// and is ignored if the aggressor was on the order's own side.
-func (c *paperCore) printed(d *recordedBook, px market.Price, qty market.Qty, aggressor market.Side) {
-	for _, side := range [2]market.Side{market.Buy, market.Sell} {
-		s, used := d.of(side), market.Qty(0)
-		for _, o := range slices.Clone(*d.resting(side)) {
-			through := s.ahead(o.px, px)
-			if !through && (o.px != px || aggressor == side) {
-				continue
-			}
-			avail := qty - used
-			if !through {
-				avail -= min(o.ahead, avail)
-				o.ahead -= min(o.ahead, qty)
-			}
-			if q := min(o.leaves(), avail); q > 0 {
-				used += q
-				c.execute(o, q, o.px, side.Opposite())
-			}
-		}
+		due := c.timers.pop()
+		c.now = max(c.now, due.at)
+		due.run()
 	}
 }

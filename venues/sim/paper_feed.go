@@ -5,7 +5,7 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// PaperFeed is a feeds.Sink that supplies a paper venue with the market data of one feed.
+// PaperFeed is a feeds.Sink and feeds.BarSink that supplies a paper venue with the market data of one feed.
 type PaperFeed struct {
 	paper *Paper
 	by    map[market.Instrument]*recordedBook
@@ -22,36 +22,102 @@ func (p *Paper) Feed() *PaperFeed {
 	return &PaperFeed{paper: p, by: map[market.Instrument]*recordedBook{}}
 }
 
-// Quote does nothing; the venue uses depth updates.
-func (f *PaperFeed) Quote(feeds.Quote) {}
+// HistoryFeed is like Feed for history files, which have quotes, trades or bars and no depth
+// updates. Each instrument is matched against the most detailed data that it has. A quote of size
+// feeds.SaturatedQty fills any quantity. Use it as the only feed of the venue.
+func (p *Paper) HistoryFeed() *PaperFeed {
+	p.core.history = true
+	return p.Feed()
+}
+
+// Quote applies the best bid and offer of a history. Other feeds use depth updates instead.
+func (f *PaperFeed) Quote(e feeds.Quote) {
+	if !f.paper.core.history || e.State != feeds.Live {
+		return
+	}
+	d := f.bookOf(e.Instrument)
+	if e.Bid.Qty <= 0 && e.Ask.Qty <= 0 && d.kind != bookData {
+		return // it carries only a last price
+	}
+	f.catchUp(e.Recv)
+	d.kind, d.seen = bookData, e.Recv
+	d.bids.setBest(e.Bid)
+	d.asks.setBest(e.Ask)
+	d.advanceToBest()
+	f.endBatch(d, e.Recv)
+}
 
 // Depth applies an update to one price level.
 func (f *PaperFeed) Depth(e feeds.Depth) {
 	d := f.bookOf(e.Instrument)
 	f.catchUp(e.Recv)
+	d.kind, d.seen, d.inBatch = bookData, e.Recv, true
 	d.of(e.Side).set(e.Price, e.Qty)
-	fresh := e.Complete && !d.synced
-	d.inBatch = !e.Complete
-	if fresh {
-		d.synced = true
+	d.advance(e.Side, e.Price, e.Qty)
+	if e.Complete {
+		f.endBatch(d, e.Recv)
 	}
-	if d.quiet() || !d.synced {
+}
+
+// endBatch matches the orders of d, whose levels are now consistent.
+func (f *PaperFeed) endBatch(d *recordedBook, t market.Timestamp) {
+	rebuilt := !d.synced
+	d.synced, d.inBatch = true, false
+	d.bids.endBatch()
+	d.asks.endBatch()
+	if d.quiet() {
 		return
 	}
-	c := f.enter(e.Recv)
-	c.changed(d, e.Side, e.Price, e.Qty, e.Complete, fresh)
+	c := f.enter(t)
+	if rebuilt {
+		c.requeue(d)
+	}
+	c.matchBook(d)
 	f.leave()
 }
 
-// Trade applies a recorded trade. It can fill orders only while the book is live.
+// Trade applies a recorded trade. It can fill orders only while the instrument is live.
 func (f *PaperFeed) Trade(e feeds.Trade) {
 	d := f.bookOf(e.Instrument)
 	f.catchUp(e.Recv)
-	if d.quiet() || !d.synced || e.State != feeds.Live || f.paper.core.halted[d] {
+	if e.State != feeds.Live || d.halted {
 		return
 	}
-	c := f.enter(e.Recv)
-	c.printed(d, e.Price, e.Qty, e.Aggressor)
+	d.last = e.Price
+	if f.paper.core.history {
+		if d.seen = e.Recv; d.kind != bookData {
+			d.kind = tradeData
+		}
+		if e.Qty == 0 { // the file has no sizes
+			e.Qty = feeds.SaturatedQty
+		}
+	}
+	if d.quiet() || !d.synced && d.kind != tradeData {
+		return
+	}
+	f.enter(e.Recv).matchTrade(d, e)
+	f.leave()
+}
+
+// Bar matches the orders that were in time for the bar's open. It ignores a bar that covers quotes
+// or trades which the venue has already seen.
+func (f *PaperFeed) Bar(b feeds.Bar) {
+	d := f.bookOf(b.Instrument)
+	f.catchUp(b.End)
+	if d.kind != barData {
+		if d.kind != noData && (d.seen > b.Start || !f.paper.core.history) {
+			return
+		}
+		d.invalidate()
+		d.kind = barData
+	}
+	// A day on which the clocks go forward makes daily bars overlap by an hour.
+	b.Start = min(max(b.Start, d.seen), b.End)
+	d.seen, d.last, d.entries = b.End, b.Close, d.entries[:0]
+	if d.quiet() || d.halted {
+		return
+	}
+	f.enter(b.End).matchBar(d, b)
 	f.leave()
 }
 
@@ -81,11 +147,11 @@ func (f *PaperFeed) Status(e feeds.StatusChange) {
 	c := f.enter(e.Recv)
 	defer f.leave()
 	if e.Status.Continuous() {
-		delete(c.halted, d)
-		c.release(d)
+		d.halted = false
+		c.matchBook(d)
 		return
 	}
-	c.halted[d] = true
+	d.halted = true
 	c.dropImmediate(d, "not trading")
 }
 

@@ -78,7 +78,8 @@ func TestPaperTakesWhatIsDisplayedAndNeverTwice(t *testing.T) {
 	if got, want := w.fills(), []fill{{2, price(t, "100.02")}}; !slices.Equal(got, want) {
 		t.Fatalf("fills = %v, want what was left, %v", got, want)
 	}
-	w.depth(market.Sell, "100.02", 5, true) // an update: what was taken is forgotten
+	w.depth(market.Sell, "100.02", 4, true)
+	w.depth(market.Sell, "100.02", 9, true) // only the increase is new
 	w.limit("A1", "c", market.Buy, 6, "100.02", market.IOC)
 	w.pass(time.Millisecond)
 	if got, want := w.fills(), []fill{{5, price(t, "100.02")}}; !slices.Equal(got, want) {

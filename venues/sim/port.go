@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
 )
 
 // SessionID names an order entry session at the venue: the client's CompID in FIX.
@@ -87,6 +88,11 @@ type Request struct {
 	StopPx     market.Price // stop price; 0 in a ReplaceOrder keeps the current one
 	PostOnly   bool         // reject the new order if it would take liquidity
 	Text       string
+
+	// On bars a client cannot react until a bar has ended, so a paper venue does part of the work
+	// of a bracket. These fields have no other effect.
+	Bracket    risk.Cause   // if not zero, shared by an entry order and the stop that protects it
+	TakeProfit market.Price // if not zero, a stop order also fills as a limit order at this price
 }
 
 // Reply is a message from the venue to a session.
@@ -147,6 +153,12 @@ type Report struct {
 	Last     bool           // marks the last report of a mass status response
 	PostOnly bool
 	Paper    bool // filled from a recorded book, not at an exchange
+
+	// Fee is the commission on a fill or a corrected fill, negative for a rebate. A paper venue
+	// always reports it, and an exchange does if Config.Fees is set.
+	Fee    market.Notional
+	HasFee bool
+	Maker  bool // the fill was of a resting order
 
 	Unreadable bool // the client cannot parse it; see Broker.UnreadableEvery
 }

@@ -44,7 +44,10 @@ func (h *exchangeState) planReplace(s *session, req Request, l *RecvLine) func()
 		l.Fate = FateRejected
 		return refuse(o.status, CancelOther, why)
 	}
-	return func() { h.replace(o, req.ClOrdID, t) }
+	return func() {
+		o.takeProfit = req.TakeProfit
+		h.replace(o, req.ClOrdID, t)
+	}
 }
 
 // replaceable returns the order's new terms, or a reject text. A quantity below the executed amount

@@ -78,6 +78,9 @@ type matcher interface {
 
 	cut(o *order, by market.Qty)  // o's quantity was reduced; it keeps its priority
 	move(o *order, change func()) // removes o and calls change; the caller re-enters it
+
+	// takes returns the price against which a new order at px would trade at once, if any.
+	takes(sym int, side market.Side, px market.Price) (market.Price, bool)
 }
 
 // exchangeState is the deterministic state machine shared by Engine and Paper. It manages sessions,
@@ -90,11 +93,13 @@ type exchangeState struct {
 	matcher matcher
 	engine  *Engine // nil for a paper venue
 	paper   bool
-	now     market.Timestamp
-	out     []Output
-	open    bool
-	shut    bool
-	carried Carryover
+	// noLedger is set if ledger lines have no reader. They are then not emitted.
+	noLedger bool
+	now      market.Timestamp
+	out      []Output
+	open     bool
+	shut     bool
+	carried  Carryover
 	// format1 is set for a resumed day that began with ledger format 1. Replay must reproduce its
 	// ledger and feed, so it has no split lines and no Quoting or PreOpenEnded events.
 	format1 bool
@@ -295,14 +300,16 @@ func (h *exchangeState) emit(o Output) { h.out = append(h.out, o) }
 func (h *exchangeState) line(kind string, l Line) uint64 {
 	h.lines++
 	*l.At() = Head{N: h.lines, T: int64(h.now), K: kind}
-	h.emit(l)
+	if !h.noLedger {
+		h.emit(l)
+	}
 	return h.lines
 }
 
 // exposure writes an ExposureLine for a client account. Background participants are skipped because
 // they have no limits to verify.
 func (h *exchangeState) exposure(a *account, sym int) {
-	if a.session == nil {
+	if a.session == nil || h.noLedger {
 		return
 	}
 	l := &h.symbols[sym]
@@ -349,14 +356,23 @@ func (t *timers) next() (market.Timestamp, bool) {
 	return t.list[0].at, true
 }
 
+// pop removes and returns the earliest timer.
+func (t *timers) pop() timer {
+	first := t.list[0]
+	if t.list[0] = (timer{}); len(t.list) == 1 {
+		t.list = t.list[:0] // reuse the array
+	} else {
+		t.list = t.list[1:]
+	}
+	return first
+}
+
 func (h *exchangeState) after(d time.Duration, run func()) {
 	h.timers.add(h.now+market.Timestamp(d), run)
 }
 
 func (h *exchangeState) runTimers() {
 	for len(h.timers.list) > 0 && h.timers.list[0].at <= h.now {
-		run := h.timers.list[0].run
-		h.timers.list = slices.Delete(h.timers.list, 0, 1)
-		run()
+		h.timers.pop().run()
 	}
 }

@@ -1,0 +1,161 @@
+package sim
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+)
+
+// An order sent this soon after a bar's start, and within its first tenth, is in time for the open.
+// A client that waits for a cancel at one bar's close must not miss the next bar.
+const openGrace = market.Timestamp(time.Second)
+
+// barMatch is the state of matching one instrument's orders against one bar.
+type barMatch struct {
+	feeds.Bar
+	orders []*order // in time for the bar, in time priority
+	stops  []*order // triggered in the bar
+	late   []*order // those of stops that were triggered after the open
+}
+
+// bracketEntry records the bar in which a bracket's entry order filled.
+type bracketEntry struct {
+	order     *order
+	px        market.Price // market price at the fill
+	low, high market.Price
+}
+
+// matchBar fills orders whole: first at the open, then the stops within the bar's range, and last
+// the limit orders. The path inside a bar is unknown, so this assumes that stops are reached first.
+func (c *paperCore) matchBar(d *recordedBook, b feeds.Bar) {
+	m := &c.inBar
+	m.begin(d, b)
+	for _, o := range m.orders {
+		if o.tif == market.Day && o.typ != market.Market && o.expires == 0 {
+			o.expires = c.dayEnd(b.Start)
+		}
+	}
+	c.expireBy(b.Start)
+	for _, step := range [...]func(*paperCore, *recordedBook, *order){
+		(*paperCore).matchOpen, (*paperCore).matchStop, (*paperCore).matchLimit,
+	} {
+		for _, o := range m.orders {
+			if o.status.Open() {
+				step(c, d, o)
+			}
+		}
+	}
+	c.expireBy(b.End)
+}
+
+func (m *barMatch) begin(d *recordedBook, b feeds.Bar) {
+	m.Bar, m.orders, m.stops, m.late = b, m.orders[:0], m.stops[:0], m.late[:0]
+	cutoff := b.Start + min(openGrace, (b.End-b.Start)/10)
+	for _, list := range [...][]*order{d.stops, d.parked, d.rest[0], d.rest[1]} {
+		for _, o := range list {
+			if o.decided <= cutoff {
+				m.orders = append(m.orders, o)
+			}
+		}
+	}
+	slices.SortFunc(m.orders, func(a, b *order) int { return cmp.Compare(a.priority, b.priority) })
+}
+
+// expireBy expires the bar's day orders whose day ends at or before t.
+func (c *paperCore) expireBy(t market.Timestamp) {
+	for _, o := range c.inBar.orders {
+		if o.expires != 0 && o.expires <= t {
+			c.expireOne(o)
+		}
+	}
+}
+
+// stopWon reports whether a stop has filled in this bar for which the limit order o may be the
+// target. The client would have cancelled o by now.
+func (m *barMatch) stopWon(o *order) bool {
+	return o.typ == market.Limit && slices.ContainsFunc(m.stops, func(s *order) bool {
+		return s.status == StatusFilled && s.account == o.account && s.side == o.side
+	})
+}
+
+// through reports whether the market at px has passed the price of a resting order.
+func through(side market.Side, px, limit market.Price) bool {
+	return limit != 0 && px != limit && within(side, px, limit)
+}
+
+// restingAt returns the price at which o waits as a maker, or 0.
+func (o *order) restingAt() market.Price {
+	switch {
+	case o.resting:
+		return o.px
+	case o.untriggered():
+		return o.takeProfit
+	}
+	return 0
+}
+
+func (c *paperCore) matchOpen(d *recordedBook, o *order) {
+	m := &c.inBar
+	if o.untriggered() && o.triggersAt(m.Open) {
+		c.activate(d, o)
+		m.stops = append(m.stops, o)
+	}
+	switch {
+	case !o.resting && !o.untriggered():
+		c.matchAt(d, o, m.Open)
+	case through(o.side, m.Open, o.restingAt()):
+		c.execute(o, o.leaves(), m.Open, true)
+	}
+	m.noteFill(d, o, m.Open)
+}
+
+func (c *paperCore) matchStop(d *recordedBook, o *order) {
+	m := &c.inBar
+	if !o.untriggered() || !o.triggersAt(worse(o.side, m.Low, m.High)) {
+		return
+	}
+	c.activate(d, o)
+	m.stops, m.late = append(m.stops, o), append(m.late, o)
+	c.matchAt(d, o, o.stop)
+	m.noteFill(d, o, o.stop)
+}
+
+func (c *paperCore) matchLimit(d *recordedBook, o *order) {
+	m := &c.inBar
+	best := worse(o.side.Opposite(), m.Low, m.High)
+	if slices.Contains(m.late, o) { // only the close is known to come after the trigger
+		best = m.Close
+	}
+	if px := o.restingAt(); through(o.side, best, px) && !m.stopWon(o) {
+		c.execute(o, o.leaves(), px, true)
+		m.noteFill(d, o, px)
+	}
+}
+
+// noteFill records o as a possible entry of a bracket, if it has filled with the market at px.
+func (m *barMatch) noteFill(d *recordedBook, o *order, px market.Price) {
+	if o.status == StatusFilled && o.bracket != (risk.Cause{}) {
+		d.entries = append(d.entries, bracketEntry{order: o, px: px, low: m.Low, high: m.High})
+	}
+}
+
+// matchEntryBar applies a bracket's first stop to the bar in which its entry filled. The client
+// learned of that fill only at the close, but in a live market it would have sent the stop at once.
+func (c *paperCore) matchEntryBar(d *recordedBook, o *order) {
+	i := slices.IndexFunc(d.entries, func(e bracketEntry) bool {
+		return e.order.bracket == o.bracket && e.order.account == o.account && e.order.side != o.side
+	})
+	if i < 0 {
+		return
+	}
+	e := d.entries[i]
+	d.entries = slices.Delete(d.entries, i, i+1)
+	if o.triggersAt(worse(o.side, e.low, e.high)) {
+		c.activate(d, o)
+		c.matchAt(d, o, worse(o.side, o.stop, e.px))
+	}
+}

@@ -1,0 +1,229 @@
+package sim
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+)
+
+// paperOrder holds the fields of an order that only a paper venue uses.
+type paperOrder struct {
+	bracket    risk.Cause
+	takeProfit market.Price
+	decided    market.Timestamp // when the client sent the current terms
+	expires    market.Timestamp // end of a day order's trading day; 0 until that day is known
+	resting    bool             // it is in a queue, so its fills add liquidity
+	ahead      market.Qty       // displayed quantity ahead of it in the queue
+	trigger    market.Price     // trade that triggered a stop order, until it has met the book
+
+	// A fill price with slippage has nine decimals, so order.cost is too coarse for the average.
+	fills   market.Inventory
+	average market.Price
+}
+
+// within reports whether px is at least as good as limit for an order of the given side.
+func within(side market.Side, px, limit market.Price) bool {
+	if side == market.Buy {
+		return px <= limit
+	}
+	return px >= limit
+}
+
+// worse returns the price that is less favourable to an order of the given side.
+func worse(side market.Side, a, b market.Price) market.Price {
+	if side == market.Buy {
+		return max(a, b)
+	}
+	return min(a, b)
+}
+
+// accepts reports whether o can trade at px.
+func (o *order) accepts(px market.Price) bool { return o.market() || within(o.side, px, o.px) }
+
+// immediate reports whether o is cancelled if it cannot fill at its first chance.
+func (o *order) immediate() bool {
+	return o.typ == market.Market || o.tif == market.IOC || o.tif == market.FOK
+}
+
+func (o *order) untriggered() bool { return o.typ == market.Stop && !o.triggered }
+
+// enter matches, parks or cancels an acknowledged order, depending on the state of the market.
+func (c *paperCore) enter(o *order) {
+	if !o.status.Open() {
+		return
+	}
+	if o.target != nil { // an injected fill bypasses the recorded market
+		c.execute(o.target, o.qty, o.target.px, true)
+		c.drop(o, "fault")
+		return
+	}
+	d := c.books[o.sym]
+	o.decided, o.resting = cmp.Or(c.decided, c.now), false
+	if o.tif == market.Day && o.typ != market.Market && o.expires == 0 && d.kind != barData {
+		c.scheduleExpiry(o)
+	}
+	switch {
+	case o.untriggered():
+		d.stops = append(d.stops, o)
+		c.matchEntryBar(d, o)
+		c.triggerOnQuotes(d)
+	case d.halted && o.immediate():
+		c.drop(o, "not trading")
+	case d.matches():
+		c.match(d, o)
+	case o.post && (d.kind == tradeData || d.kind == barData): // it was checked against the last price
+		c.placeRemainder(d, o)
+	case d.synced || !o.immediate() || d.kind == barData || c.history && d.kind != bookData:
+		d.parked = append(d.parked, o)
+	default:
+		c.drop(o, "book not live")
+	}
+}
+
+// takes implements matcher. Without a book, an order takes liquidity if it is priced beyond the
+// last trade.
+func (c *paperCore) takes(sym int, side market.Side, px market.Price) (market.Price, bool) {
+	d := c.books[sym]
+	if d.kind == tradeData || d.kind == barData {
+		return d.last, px != d.last && within(side, d.last, px)
+	}
+	best := d.of(side.Opposite()).best()
+	if best == nil || !d.matches() {
+		return 0, false
+	}
+	return best.px, within(side, best.px, px)
+}
+
+// activate turns a stop order into a market or limit order that is in none of the lists of d.
+func (c *paperCore) activate(d *recordedBook, o *order) {
+	d.drop(o)
+	o.triggered = true
+	c.reprioritize(o)
+	c.orderLine(o, "triggered")
+}
+
+// take fills q of o as a taker at px, worsened by the slippage but never beyond the limit of o.
+func (c *paperCore) take(o *order, q market.Qty, px market.Price) {
+	if slip, err := c.cfg.Slippage.OfPrice(px); err == nil && slip != 0 {
+		if slipped, err := px.Add(slip * market.Price(o.side.Sign())); err == nil && slipped != 0 {
+			px = slipped
+		}
+		if !o.accepts(px) {
+			px = o.px
+		}
+	}
+	c.execute(o, q, px, false)
+}
+
+// execute fills q of o at px and reports the fill.
+func (c *paperCore) execute(o *order, q market.Qty, px market.Price, maker bool) {
+	c.trades++
+	c.tradeCount++
+	c.fill(o, q, px)
+	if o.fills.Take(px, q) == nil {
+		o.average, _ = o.fills.Average() // an average of prices cannot overflow
+	}
+	if !o.status.Open() {
+		c.remove(o)
+	}
+	exec := c.execID()
+	c.tradeLine(o, exec, q, px, maker)
+	c.orderLine(o, "trade")
+	c.exposure(o.account, o.sym)
+	c.report(o, ExecTrade, func(r *Report) {
+		r.ExecID, r.LastQty, r.LastPx = exec, q, px
+		c.charge(r, o, maker)
+	})
+}
+
+func (c *paperCore) tradeLine(o *order, exec string, q market.Qty, px market.Price, maker bool) {
+	if c.noLedger {
+		return
+	}
+	t := &TradeLine{ID: c.prefix + "T" + strconv.FormatUint(c.trades, 10), Sym: c.symbols[o.sym].sym, Qty: q, Px: px, Aggressor: o.side}
+	if maker {
+		t.Aggressor = o.side.Opposite()
+	}
+	if o.side == market.Buy {
+		t.Buy = party(o, exec)
+	} else {
+		t.Sell = party(o, exec)
+	}
+	c.line("trade", t)
+}
+
+// drop cancels and reports the remainder of an order.
+func (c *paperCore) drop(o *order, why string) {
+	c.finish(o, StatusCancelled, why)
+	c.report(o, ExecCancelled, nil)
+}
+
+// dropImmediate cancels the parked orders of d that may not rest.
+func (c *paperCore) dropImmediate(d *recordedBook, why string) {
+	for _, o := range slices.Clone(d.parked) {
+		if o.immediate() && o.status.Open() {
+			c.drop(o, why)
+		}
+	}
+}
+
+// remove deletes a finished order from its book, and forgets the oldest finished order if there are
+// too many.
+func (c *paperCore) remove(o *order) {
+	c.books[o.sym].drop(o)
+	if c.finished = append(c.finished, o); len(c.finished) > c.cfg.Store {
+		c.forget(c.finished[0])
+		c.finished[0], c.finished = nil, c.finished[1:]
+	}
+}
+
+func (c *paperCore) forget(o *order) {
+	delete(c.byOID, o.oid)
+	for _, id := range o.ids {
+		if o.account.byCl[id] == o && (o.older == nil || !o.older.status.Open()) {
+			delete(o.account.byCl, id)
+		}
+	}
+}
+
+// cut does nothing, because paper orders are not part of the displayed quantity.
+func (c *paperCore) cut(*order, market.Qty) {}
+
+// move removes o from its book and calls change.
+func (c *paperCore) move(o *order, change func()) {
+	c.books[o.sym].drop(o)
+	if change(); !o.status.Open() {
+		c.remove(o)
+	}
+}
+
+// dayEnd returns the start of the trading day after the one that contains t.
+func (c *paperCore) dayEnd(t market.Timestamp) market.Timestamp {
+	const intoNextDay = int64(36 * time.Hour) // days have 23 to 25 hours
+	return market.Timestamp(c.cfg.Calendar.Begun(c.cfg.Calendar.Begun(int64(t)) + intoNextDay))
+}
+
+// scheduleExpiry makes o expire in the last instant of the current day. The client then knows the
+// outcome when its own day changes, and does not have to ask.
+func (c *paperCore) scheduleExpiry(o *order) {
+	if c.expiry <= c.now {
+		c.expiry = c.dayEnd(c.now)
+		c.timers.add(c.expiry-1, c.expireDayOrders)
+	}
+	o.expires = c.expiry
+}
+
+func (c *paperCore) expireDayOrders() {
+	c.expiry = 0
+	for _, a := range c.accounts {
+		for _, o := range slices.Clone(a.open) {
+			if o.expires != 0 && o.expires <= c.now+1 && c.books[o.sym].kind != barData {
+				c.expireOne(o)
+			}
+		}
+	}
+}
