@@ -112,6 +112,8 @@ type Event struct {
 	Cum        market.Qty
 	Leaves     market.Qty
 	Price      market.Price
+	StopPrice  market.Price
+	Of         risk.Cause // for a replace that was refused, unsent or repeated: the Cause of its order
 	Reason     Reason
 	Exec       string     // ExecID of the fill or correction; for a bust, of the busted execution
 	Ref        string     // for a bust or correction, Exec of the original fill event

@@ -270,6 +270,8 @@ func (d *Manager) Handle(now risk.Reading, m Message) {
 		d.cancelOrder(v)
 	case CancelAll:
 		d.cancelAll(v)
+	case SetExits:
+		d.setExits(v)
 	case ReplaceOrder:
 		d.replace(v)
 	case Received:

@@ -348,6 +348,7 @@ func (d *Manager) recall(v Recall) {
 	}
 	r.Positions = d.m.PositionsOf(v.Strategy)
 	r.Stocks, r.Executions = d.m.StocksOf(v.Strategy), d.m.ExecutionsOf(v.Strategy)
+	r.Brackets = d.m.bracketsOf(v.Strategy)
 	if v.Reply != nil {
 		v.Reply(r)
 	}

@@ -47,7 +47,7 @@ func (m *Machine) retire(last, now int64, keep time.Duration) {
 		} else if last > 0 {
 			o.over += leap
 		}
-		o.leaving = now-o.over >= int64(keep) && o.settled() && !m.inOpenBlock(o)
+		o.leaving = now-o.over >= int64(keep) && o.settled() && !m.inOpenBlock(o) && !m.inBracket(o)
 		going = going || o.leaving
 	}
 	if !going {

@@ -23,6 +23,7 @@ type OrderState struct {
 	Status   Status
 	Total    market.Qty     // current total quantity
 	Limit    market.Price   // current limit price
+	Trigger  market.Price   // current stop price
 	Cum      market.Qty     // executed quantity, net of busts
 	Leaves   market.Qty     // what is still working
 	Avg      market.Price   // average price of the live executions
@@ -212,7 +213,7 @@ func (m *Machine) copyOf(o *order) OrderState {
 	s := OrderState{
 		New: o.New, Cause: o.cause, OrderID: o.oid, Foreign: o.foreign, Status: o.status(), Total: o.qty, Limit: o.px,
 		Cum: o.cum, Leaves: o.leaves(), Avg: o.avg(), Held: held, InForce: o.inForce(), Next: o.next(),
-		Closed: o.closed(), Reason: o.why, DayCum: o.today(m.day),
+		Closed: o.closed(), Reason: o.why, Trigger: o.stopPrice(false), DayCum: o.today(m.day),
 	}
 	s.Closing = o.closing && !s.Closed
 	s.DayQty = o.qty - (o.cum - s.DayCum)

@@ -146,6 +146,9 @@ func (b *blotter) apply(e orders.Event) (fill *Fill, ended bool) {
 	d := Decision{cause: e.Cause}
 	fill = b.fill(e, d)
 	w := b.live[d]
+	if b.replaceEnded(&e) {
+		return nil, false
+	}
 	switch e.Kind {
 	case orders.EventClosed, orders.EventRefused, orders.EventUnsent:
 		if aboutRequest(e) {
@@ -163,7 +166,7 @@ func (b *blotter) apply(e orders.Event) (fill *Fill, ended bool) {
 			return fill, true
 		}
 	case orders.EventReopened:
-		b.add(Working{Order: e.Order, Decision: d, Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Leaves: e.Leaves, Price: e.Price})
+		b.add(Working{Order: e.Order, Decision: d, Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Leaves: e.Leaves, Price: e.Price, StopPrice: e.StopPrice})
 		return fill, false
 	case orders.EventRestated:
 		b.of(e.Instrument).restate(e.Order, e.Side, e.Cum, e.LastQty)
@@ -185,7 +188,7 @@ func (b *blotter) apply(e orders.Event) (fill *Fill, ended bool) {
 	default:
 	}
 	if w != nil {
-		w.Order, w.Qty, w.Leaves, w.Price = e.Order, e.Qty, e.Leaves, e.Price
+		w.Order, w.Qty, w.Leaves, w.Price, w.StopPrice = e.Order, e.Qty, e.Leaves, e.Price, e.StopPrice
 	}
 	return fill, false
 }
@@ -229,4 +232,23 @@ func fillOf(e orders.Event, d Decision) *Fill {
 		Instrument: e.Instrument, Side: e.Side, Qty: e.LastQty, Price: e.LastPx, Exec: e.Exec, Order: e.Order,
 		Decision: d, Kind: kind, Replay: e.Replay, Paper: e.Paper,
 	}
+}
+
+// replaceEnded counts the outcome of a replace. It reports true if e says nothing else about the
+// order, because the replace was never sent.
+func (b *blotter) replaceEnded(e *orders.Event) (unsent bool) {
+	d, unsent, ok := replaceOutcome(e)
+	if w := b.live[d]; ok && w != nil {
+		w.Replacing = max(0, w.Replacing-1)
+	}
+	return unsent
+}
+
+// replaceOutcome reports whether e is the outcome of a replace, and of which order.
+func replaceOutcome(e *orders.Event) (order Decision, unsent, ok bool) {
+	if of := DecisionOf(e.Of); !of.Zero() {
+		return of, true, true
+	}
+	ok = e.Kind == orders.EventReplaced || e.Kind == orders.EventReplaceRejected || e.Kind == orders.EventReplaceLost
+	return DecisionOf(e.Cause), false, ok
 }

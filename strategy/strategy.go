@@ -72,6 +72,8 @@ type Working struct {
 	Price      market.Price
 	Unknown    bool
 	Closing    bool
+	StopPrice  market.Price // 0 unless it is a stop order
+	Replacing  int          // number of replaces that have no outcome yet
 }
 
 // FillKind distinguishes new executions from busts and corrections.

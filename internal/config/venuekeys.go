@@ -29,6 +29,18 @@ type Venue struct {
 
 	Session Session `yaml:"session"`
 	Rate    Rate    `yaml:"rate"`
+	// Commission rates, used to estimate the fee of a fill when the venue reports none. Backtests
+	// charge them too.
+	Fees Fees `yaml:"fees" opt:""`
+}
+
+// Fees holds commission rates as a share of each fill's value: `0.1%`, `10bps` or `0.001`. A
+// negative rate is a rebate.
+type Fees struct {
+	// Rate for a fill that adds liquidity.
+	Maker market.Rate `yaml:"maker"`
+	// Rate for a fill that takes liquidity, or of which the venue does not say.
+	Taker market.Rate `yaml:"taker"`
 }
 
 // HasFIXSession reports whether node may open a FIX session to the venue, as the home or a standby
@@ -53,6 +65,9 @@ type Dialect struct {
 	CancelOrig string `yaml:"cancel_orig" one:"latest|accepted"`
 	// Whether a filled order can be replaced.
 	ReplaceFilled bool `yaml:"replace_filled"`
+	// Set if the venue does not accept OrderCancelReplaceRequest. Rest and brackets then cancel and
+	// resend their orders, and Replace is refused.
+	NoReplace bool `yaml:"no_replace" opt:""`
 	// Scope in which the venue's ExecIDs are unique. Reuse within it is logged and starts a
 	// position check.
 	ExecKey string `yaml:"exec_key" one:"account|symbol|symbol_day"`
