@@ -21,7 +21,8 @@ import (
 type carried struct {
 	inventory    market.Inventory // built from the executions in arrival order
 	executions   int
-	bought, sold turnover // totals of the retired orders
+	fees         market.Notional // of the executions in inventory
+	bought, sold turnover        // totals of the retired orders
 }
 
 // idRank orders the client order IDs of one group.
