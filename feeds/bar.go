@@ -11,6 +11,9 @@ type Bar struct {
 	Open, High, Low, Close market.Price
 	Volume                 market.Qty // SaturatedQty if the true volume is too large for Qty
 	Mono                   int64      // monotonic time of delivery, in nanoseconds
+	// Partial is set if trades of the interval may be missing, because the data began during it or
+	// the feed was not live throughout.
+	Partial bool
 }
 
 func (Bar) feedEvent() {}

@@ -11,7 +11,7 @@ import (
 func Box(contracts, feeds int) mailbox.Config {
 	c := mailbox.DefaultConfig("strategy")
 	data := &c.Lanes[mailbox.Data-1]
-	c.MaxKeys = feeds * (2*contracts + 1) // per feed: two streams per contract, plus the channel
+	c.MaxKeys = feeds*(2*contracts+1) + 1 // per feed: two streams per contract, plus the channel; one for gotBarClose
 	data.Policy, data.Cap = mailbox.Conflate, data.Cap+c.MaxKeys
 	return c
 }
@@ -51,11 +51,11 @@ func fingerprint(m Message) uint64 {
 }
 
 // describe classifies a feed message for conflation. Quotes and book notifications replace queued
-// ones. Trades and state changes are never merged, and nothing is merged across a barrier.
+// ones. Trades, bars and state changes are never merged, and nothing is merged across a barrier.
 func describe(m Message) mailbox.Description {
 	d := mailbox.Description{Key: m.key(), Seq: m.seq}
 	switch m.kind {
-	case gotQuote, gotBook:
+	case gotQuote, gotBook, gotBarClose:
 		d.Kind = mailbox.State
 	case gotBarrier:
 		d.Kind, d.Snapshot = mailbox.Barrier, m.live

@@ -70,6 +70,9 @@ func dataRoot(incarnation uint32, feed uint8, kind byte, epoch uint32, seq uint6
 func tradeRoot(incarnation uint32, m *Message) root {
 	t := &m.trade
 	r := dataRoot(incarnation, m.feed, 'T', t.Epoch, t.Seq, m.place-1)
+	if m.kind == gotMid {
+		r[6] = 'M'
+	}
 	if t.ID != 0 {
 		var text [20]byte
 		copy(text[:], r[7:19])
@@ -85,6 +88,12 @@ func tradeRoot(incarnation uint32, m *Message) root {
 func quoteRoot(incarnation uint32, m *Message) root {
 	epoch := m.quote.Epoch ^ bits.Reverse32(uint32(m.outages))
 	return dataRoot(incarnation, m.feed, 'Q', epoch, m.quote.Seq, m.place-1)
+}
+
+// barRoot identifies a bar by its end, because a built bar has no feed position of its own. The
+// position only separates rows of a file that have the same time.
+func barRoot(incarnation uint32, place uint16, b *feeds.Bar) root {
+	return dataRoot(incarnation, 0, 'R', uint32(b.Seq), uint64(b.End), place-1)
 }
 
 // stateRoot identifies a feed state change. Several can occur at one feed position, so it hashes

@@ -46,6 +46,7 @@ var handlers = []method{
 	{"OnQuote", reflect.TypeFor[QuoteHandler]()},
 	{"OnBook", reflect.TypeFor[BookHandler]()},
 	{"OnTrade", reflect.TypeFor[TradeHandler]()},
+	{"OnBar", reflect.TypeFor[BarHandler]()},
 	{"OnFeedState", reflect.TypeFor[FeedStateHandler]()},
 	{"OnTradingStatus", reflect.TypeFor[TradingStatusHandler]()},
 	{"OnFill", reflect.TypeFor[FillHandler]()},

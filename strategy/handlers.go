@@ -1,10 +1,12 @@
 package strategy
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/goroutine"
+	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 )
 
@@ -38,6 +40,9 @@ func (s *shell) settle() error {
 }
 
 func (s *shell) call(call func(c *Context) error, stopping bool) error {
+	if s.snapshotIdle && !stopping {
+		s.scheduleSnapshot()
+	}
 	c := s.open(stopping)
 	s.setLabels()
 	defer func() {
@@ -46,6 +51,9 @@ func (s *shell) call(call func(c *Context) error, stopping bool) error {
 		c.close()
 	}()
 	err := call(c)
+	if s.warming() {
+		s.effects, s.flood = s.effects[:0], flood{} // refusals in warm-up burden no other strategy
+	}
 	if err == nil && s.fault != nil {
 		err = s.fault
 	}
@@ -66,28 +74,53 @@ func (s *shell) deliverOrder(e OrderEvent) error {
 	return s.call(func(c *Context) error { return h.OnOrder(c, e) }, false)
 }
 
-func (s *shell) onTrade(m Message) error {
-	t := m.trade
+func (s *shell) onTrade(m *Message) error {
+	t := &m.trade
 	s.read = t.Mono
-	s.recordPos(&m, t.Pos)
+	s.recordPos(m, t.Pos)
 	if !s.cfg.Interest.Wants(feeds.Trades, t.Instrument) {
 		return nil
 	}
+	if s.barHandler != nil && !s.cfg.MidBars {
+		if err := s.addToBar(m); err != nil {
+			return err
+		}
+	}
 	h, ok := s.user.(TradeHandler)
 	if !ok {
-		return nil
+		return s.retryGoals(m)
 	}
-	err := s.handle(tradeRoot(s.cfg.Incarnation, &m), func(c *Context) error { return h.OnTrade(c, t) })
+	err := s.handle(tradeRoot(s.cfg.Incarnation, m), func(c *Context) error { return h.OnTrade(c, *t) })
 	if err != nil {
 		return err
 	}
 	return s.advanceGoals(t.Instrument)
 }
 
-func (s *shell) onQuote(m Message) error {
-	q := m.quote
+// onMid adds a mid price to its bar.
+func (s *shell) onMid(m *Message) error {
+	s.read = m.trade.Mono
+	s.recordPos(m, m.trade.Pos)
+	if err := s.addToBar(m); err != nil {
+		return err
+	}
+	return s.retryGoals(m)
+}
+
+// retryGoals advances the goals on data that only went into a bar, so that a held Target does not
+// have to wait for the next bar.
+func (s *shell) retryGoals(m *Message) error {
+	if s.warming() {
+		return nil
+	}
+	s.root, s.ordinal = tradeRoot(s.cfg.Incarnation, m), 0
+	return s.advanceGoals(m.trade.Instrument)
+}
+
+func (s *shell) onQuote(m *Message) error {
+	q := &m.quote
 	s.read = q.Mono
-	s.recordPos(&m, q.Pos)
+	s.recordPos(m, q.Pos)
 	if !s.cfg.Interest.Wants(feeds.Quotes, q.Instrument) {
 		return nil
 	}
@@ -95,7 +128,7 @@ func (s *shell) onQuote(m Message) error {
 	if !ok {
 		return nil
 	}
-	err := s.handle(quoteRoot(s.cfg.Incarnation, &m), func(c *Context) error { return h.OnQuote(c, q) })
+	err := s.handle(quoteRoot(s.cfg.Incarnation, m), func(c *Context) error { return h.OnQuote(c, *q) })
 	if err != nil {
 		return err
 	}
@@ -105,6 +138,13 @@ func (s *shell) onQuote(m Message) error {
 func (s *shell) onState(m Message) error {
 	e := m.payload.(feeds.StateChange)
 	s.recordPos(&m, e.Pos)
+	at := cmp.Or(e.Recv, market.StampOf(s.now))
+	if !s.bars.ofBars {
+		if err := s.closeBars(at); err != nil {
+			return err
+		}
+	}
+	s.bars.setState(m.place, e.State, e.Reset, at)
 	h, ok := s.user.(FeedStateHandler)
 	if !ok {
 		return nil
@@ -114,7 +154,7 @@ func (s *shell) onState(m Message) error {
 
 func (s *shell) onGate(g Gate) error {
 	h, ok := s.user.(GateHandler)
-	if !ok {
+	if !ok || s.warm.starting { // the end of the replay reports the current mode
 		return nil
 	}
 	return s.handle(s.moment(ofGate, g.Mode.String()+" "+g.Scope.String(), s.instant), func(c *Context) error { return h.OnGate(c, g) })

@@ -13,6 +13,8 @@ import (
 type Needs struct {
 	Quotes, Depths, Trades, States bool
 	Statuses                       bool      // changes of trading status
+	Bars                           bool      // bars, and the trades to build them from
+	MidBars                        bool      // the same value as Config.MidBars
 	Interest                       *Interest // subscription filter; nil passes everything
 	Books                          *Books    // the same value as Config.Books; nil disables books
 }
@@ -25,7 +27,7 @@ func (n Needs) kinds() feeds.Kinds {
 	if n.Depths {
 		k |= feeds.Depths
 	}
-	if n.Trades {
+	if n.Trades || n.Bars {
 		k |= feeds.Trades
 	}
 	return k
@@ -81,6 +83,11 @@ func (i *inlet) Quote(q feeds.Quote) {
 	if at.place != 0 && i.needs.Quotes && i.wants(feeds.Quotes, q.Instrument) {
 		i.sendLatest(Message{kind: gotQuote, place: at.place, outages: at.outages, quote: q})
 	}
+	if at.place != 0 && i.needs.Bars && i.needs.MidBars && i.wants(feeds.Trades, q.Instrument) {
+		if mid, ok := midOf(&q); ok { // not conflated, which would lose highs and lows
+			_ = i.send(Message{kind: gotMid, place: at.place, trade: mid})
+		}
+	}
 }
 
 // Depth updates the book and notifies the strategy when a batch is complete.
@@ -97,7 +104,8 @@ func (i *inlet) Depth(d feeds.Depth) {
 
 // Trade forwards a trade.
 func (i *inlet) Trade(t feeds.Trade) {
-	if at := i.slots[t.Instrument]; at.place != 0 && i.needs.Trades && i.wants(feeds.Trades, t.Instrument) {
+	needed := i.needs.Trades || i.needs.Bars && !i.needs.MidBars
+	if at := i.slots[t.Instrument]; at.place != 0 && needed && i.wants(feeds.Trades, t.Instrument) {
 		_ = i.send(Message{kind: gotTrade, place: at.place, trade: t})
 	}
 }
@@ -113,16 +121,11 @@ func (i *inlet) State(c feeds.StateChange) {
 	if c.Instrument.Valid() && at.place == 0 {
 		return
 	}
-	for of, x := range i.slots {
-		if c.Instrument.Valid() && of != c.Instrument {
-			continue
-		}
-		if c.State != feeds.Live {
-			x.outages++
-			i.slots[of] = x
-		}
-		if x.book != nil {
-			x.book.reset(c.State)
+	if at.place != 0 {
+		i.invalidate(c.Instrument, at, c.State)
+	} else {
+		for of, x := range i.slots {
+			i.invalidate(of, x, c.State)
 		}
 	}
 	live := c.State == feeds.Live
@@ -133,6 +136,17 @@ func (i *inlet) State(c feeds.StateChange) {
 	}
 	for n := range len(i.slots) {
 		i.barrier(uint16(n+1), live) //nolint:gosec // the number of contracts fits in 16 bits
+	}
+}
+
+// invalidate applies a feed state change to one instrument.
+func (i *inlet) invalidate(of market.Instrument, x instrumentSlot, state feeds.State) {
+	if state != feeds.Live {
+		x.outages++
+		i.slots[of] = x
+	}
+	if x.book != nil {
+		x.book.reset(state)
 	}
 }
 

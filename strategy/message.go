@@ -27,16 +27,22 @@ const (
 	gotResend  // ask the feeds for the current market state
 	gotAgain   // redeliver a quarantined order event
 	gotStatus
+	gotBar
+	gotMid        // a mid price to build bars from
+	gotBarTimer   // the open bars have ended
+	gotBarClose   // the data that was queued at gotBarTimer has been handled
+	gotWarmup     // replay more warm-up data
+	gotWarmupOver // the clock has reached Config.WarmupUntil
 )
 
 // Message is the message type of a strategy's actor. It is constructed by the functions [Inlet],
-// [Options], [Told], [Again], [Missed], [Restored] and [GateChanged]. Quotes and trades are stored
-// inline to avoid an allocation per tick. The zero Message is ignored.
+// [Options], [Told], [Again], [Missed], [Restored] and [GateChanged]. Quotes, trades and bars are
+// stored inline to avoid an allocation per tick. The zero Message is ignored.
 type Message struct {
 	kind    messageKind
 	feed    uint8
 	place   uint16 // 1-based contract index; 0 means the whole channel
-	live    bool   // for barriers: the data that follows is complete
+	live    bool   // for barriers: the data that follows is complete; for bars: not Partial
 	book    bool   // belongs to the stream of book notifications
 	outages uint16 // for quotes: how often the book has stopped being live
 	trade   feeds.Trade
@@ -92,11 +98,11 @@ func (s State) empty() bool {
 // nothing else.
 func Lane(m Message) mailbox.Lane {
 	switch m.kind {
-	case gotGate, gotRestored, gotMissed:
+	case gotGate, gotRestored, gotMissed, gotWarmup:
 		return mailbox.Control
 	case gotOrder, gotAgain:
 		return mailbox.Reports
-	case gotTimer, gotGoalTimer, gotAttach, gotRefusalsDue, gotSnapshot, gotResend:
+	case gotTimer, gotGoalTimer, gotAttach, gotRefusalsDue, gotSnapshot, gotResend, gotBarTimer, gotWarmupOver:
 		return mailbox.Commands
 	default:
 		return mailbox.Data
@@ -110,6 +116,10 @@ func (k messageKind) subject() string {
 		return "trade"
 	case gotQuote:
 		return "quote"
+	case gotBar, gotMid, gotBarClose:
+		return "bar"
+	case gotWarmup, gotWarmupOver:
+		return "warm-up"
 	case gotBook:
 		return "book"
 	case gotState, gotGap:

@@ -64,6 +64,16 @@ type Config struct {
 	// OrderSizeLimit returns the largest order that the gate allows in i; Target splits exits by it.
 	// If it is nil or reports false, the contract's maximum is used.
 	OrderSizeLimit func(i market.Instrument) (market.Qty, bool)
+	// BarInterval is the length of the bars for OnBar. Shorter bars from the feed are merged. If it is
+	// zero, they are delivered unchanged, and bars built from trades last DefaultBarInterval.
+	BarInterval time.Duration
+	// MidBars builds bars from the mid prices of quotes instead of trades.
+	MidBars bool
+	// Warmup holds past bars, trades and quotes in time order. Those that are not in the future are
+	// replayed after OnStart, unless a snapshot was restored. The slice is not modified.
+	Warmup []feeds.Event
+	// WarmupUntil, if not zero, makes the feed's data before that time count as warm-up.
+	WarmupUntil market.Timestamp
 }
 
 // Events holds optional hooks for metrics and logging. Each receives the strategy's name. Hooks may
@@ -102,6 +112,10 @@ type shell struct {
 	contracts   map[market.Instrument]market.Contract
 	instruments []market.Instrument
 
+	barHandler BarHandler // user, or nil if it has no OnBar
+	bars       barBuilder
+	warm       warmup
+
 	self          *actors.Context[Message]
 	contexts      [contextRingSize]Context // reused in rotation
 	calls         uint64                   // number of handler calls
@@ -126,6 +140,7 @@ type shell struct {
 	goals         map[goalKey]*goalState
 	recent        *goalState           // the most recently used goal
 	gapped        map[mailbox.Key]bool // streams with an unrepaired gap
+	snapshotIdle  bool                 // the snapshot timer waits for the next handler call
 	resendPending bool                 // a resend request is scheduled
 	lastPos       []feeds.Pos          // last position handled, per stream
 	readers       map[market.Instrument]*bookReader
@@ -157,6 +172,8 @@ func NewShell(cfg Config, user any, why Why, ready func(evidence string) error) 
 		s.contexts[i].s = s // set only once, because a leaked Context may read it concurrently
 	}
 	s.blotter = newBlotter(State{}, s.factor)
+	s.barHandler, _ = user.(BarHandler)
+	s.bars = barBuilder{interval: cfg.BarInterval, slots: make([]barSlot, len(cfg.Contracts)+1)}
 	if s.cfg.Interest == nil {
 		s.cfg.Interest = &Interest{}
 	}
@@ -182,7 +199,8 @@ func NeedsOf(user any) Needs {
 	_, depths := user.(BookHandler)
 	_, states := user.(FeedStateHandler)
 	_, statuses := user.(TradingStatusHandler)
-	return Needs{Quotes: quotes, Depths: depths, Trades: trades, States: states, Statuses: statuses}
+	_, bars := user.(BarHandler)
+	return Needs{Quotes: quotes, Depths: depths, Trades: trades, States: states, Statuses: statuses, Bars: bars}
 }
 
 // Starting schedules the request for the initial State.
@@ -213,7 +231,7 @@ func (s *shell) Receive(c *actors.Context[Message], m Message) error {
 	s.self, s.now, s.instant, s.read = c, c.Now(), c.Instant(), 0
 	var err error
 	if s.started {
-		err = s.dispatch(m)
+		err = s.dispatch(&m)
 	} else {
 		err = s.beforeStart(m)
 	}
@@ -223,26 +241,46 @@ func (s *shell) Receive(c *actors.Context[Message], m Message) error {
 	return nil
 }
 
-func (s *shell) dispatch(m Message) error {
+func (s *shell) dispatch(m *Message) error {
+	if len(s.warm.events) > 0 {
+		if err := s.finishWarmup(m); err != nil {
+			return err
+		}
+	}
+	if s.warm.early {
+		if err := s.checkWarmupUntil(); err != nil {
+			return err
+		}
+	}
 	switch m.kind {
+	case gotBar:
+		return s.onBar(m)
+	case gotMid:
+		return s.onMid(m)
+	case gotBarTimer:
+		s.onBarTimer()
+	case gotBarClose:
+		return s.onBarClose()
+	case gotWarmup:
+		return s.continueWarmup()
 	case gotTrade:
 		return s.onTrade(m)
 	case gotQuote:
 		return s.onQuote(m)
 	case gotState:
-		return s.onState(m)
+		return s.onState(*m)
 	case gotStatus:
-		return s.onStatus(m)
+		return s.onStatus(*m)
 	case gotBook:
-		return s.onBook(m)
+		return s.onBook(*m)
 	case gotGap:
-		return s.onGap(m)
+		return s.onGap(*m)
 	case gotBarrier:
-		s.onBarrier(m)
+		s.onBarrier(*m)
 	case gotResend:
 		s.onResend()
 	case gotOrder:
-		return s.onSequenced(m)
+		return s.onSequenced(*m)
 	case gotAgain:
 		return s.redeliver([]Untold{m.payload.(Untold)})
 	case gotMissed:
@@ -259,7 +297,7 @@ func (s *shell) dispatch(m Message) error {
 		return s.onRefusalsDue(m.payload.(refusalKey))
 	case gotSnapshot:
 		return s.onSnapshot()
-	case gotRestored, gotAttach: // the State has already arrived
+	case gotRestored, gotAttach, gotWarmupOver: // already handled
 	}
 	return nil
 }
@@ -280,7 +318,7 @@ func (s *shell) beforeStart(m Message) error {
 		s.gapped[m.key()] = true // the feeds resend their state once the strategy is ready
 	case gotBarrier:
 		s.onBarrier(m)
-	case gotTrade, gotQuote, gotBook, gotState, gotStatus, gotOrder, gotTimer, gotGate, gotGoalTimer, gotRefusalsDue, gotSnapshot, gotResend: // too early, or covered by the State
+	default: // too early, or covered by the State
 	}
 	return nil
 }
@@ -298,7 +336,8 @@ func (s *shell) tryStart(state State) error {
 	return s.begin(state, snapshot)
 }
 
-// begin restores the snapshot, calls OnStart and OnGate, and redelivers unprocessed order events.
+// begin restores the snapshot and calls OnStart. Warm-up, OnGate and the redelivery of unprocessed
+// order events follow.
 func (s *shell) begin(state State, snapshot []byte) error {
 	s.seq = state.Seq
 	s.blotter = newBlotter(state, s.factor)
@@ -314,7 +353,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 		return err
 	}
 	start := Start{Epoch: uint64(s.self.Epoch()), Why: s.why, Positions: s.blotter.positions(), Working: state.Working, Restored: restored}
-	s.starting = true
+	s.starting, s.warm.early = true, s.cfg.WarmupUntil != 0 && market.StampOf(s.now) < s.cfg.WarmupUntil
 	err = s.handle(startRoot(s.cfg.Incarnation, start.Epoch), func(c *Context) error {
 		if h, ok := s.user.(StartHandler); ok {
 			return h.OnStart(c, start)
@@ -338,10 +377,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 	}
 	s.isReady, s.readyAt = true, s.instant
 	s.scheduleSnapshot()
-	if err := s.onGate(s.cfg.World.Gate(market.Instrument{})); err != nil {
-		return err
-	}
-	return s.redeliver(append(state.Untold, s.waiting...))
+	return s.beginWarmup(restored, append(state.Untold, s.waiting...))
 }
 
 // Stopping calls OnStop and takes the final snapshot.

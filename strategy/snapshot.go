@@ -22,7 +22,8 @@ const snapshotLoadTimeout = int64(5 * time.Second)
 // state such as moving averages across restarts. Do not save positions or orders; they are
 // recovered from the journal.
 //
-// Snapshot is called between handlers, once a minute and after OnStop. It should be fast, because
+// Snapshot is called between handlers, within a minute of any handler call and after
+// OnStop. It should be fast, because
 // it blocks event handling. The returned slice is copied. An error crashes the strategy.
 type SnapshotHandler interface{ Snapshot() ([]byte, error) }
 
@@ -83,14 +84,16 @@ func (s *shell) restore(snapshot []byte) (bool, error) {
 }
 
 func (s *shell) scheduleSnapshot() {
+	s.snapshotIdle = false
 	if _, has := s.user.(SnapshotHandler); has && s.usesSnapshots() {
 		s.self.After(snapshotKey{}, SnapshotEvery, Message{kind: gotSnapshot})
 	}
 }
 
-// onSnapshot takes a periodic snapshot.
+// onSnapshot takes a periodic snapshot. The next handler call schedules another, because only a
+// handler changes the state, and an idle timer would fire all through the nights of a backtest.
 func (s *shell) onSnapshot() error {
-	s.scheduleSnapshot()
+	s.snapshotIdle = true
 	return s.saveSnapshot()
 }
 

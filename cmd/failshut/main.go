@@ -1,12 +1,13 @@
-// Command failshut runs, backtests and operates trading nodes with the two example strategies.
+// Command failshut runs, backtests and operates trading nodes with the example strategies.
 package main
 
 import (
 	"github.com/failshut/failshut"
 	"github.com/failshut/failshut/strategy/cross"
 	"github.com/failshut/failshut/strategy/quoter"
+	"github.com/failshut/failshut/strategy/sma"
 )
 
 func main() {
-	failshut.Main(failshut.Strategy("cross", cross.New), failshut.Strategy("quoter", quoter.New))
+	failshut.Main(failshut.Strategy("cross", cross.New), failshut.Strategy("quoter", quoter.New), failshut.Strategy("sma", sma.New))
 }

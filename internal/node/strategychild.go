@@ -61,6 +61,7 @@ func (n *Node) startStrategy(b *supervision.StartContext, p nodeplan.StrategyPla
 		Params: paramsOf(&p, user), Seed: n.env.Seed, Interest: n.wants[p.Name], Books: n.books[p.Name], Meters: &n.meters, Show: n.bookRequester(p.Name),
 		Horizon: n.plan.Orders.Mode == modeHorizon, MaxQuoteAge: n.plan.Risk.Controls.MaxAge,
 		OrderSizeLimit: func(i market.Instrument) (market.Qty, bool) { return n.Risk.OrderSizeLimit(p.Account, p.Name, i) },
+		BarInterval:    p.Bars.Interval, MidBars: p.Bars.Mid, Warmup: p.Bars.Warmup, WarmupUntil: p.Bars.WarmupUntil,
 	}
 	cfg.Ear = acker{n.backlogs[p.Name], b.Fence().Check}
 	if k := n.snapshotStores[p.Name]; k != nil {
@@ -127,12 +128,12 @@ func (n *Node) subscriber(p nodeplan.StrategyPlan, feed uint8) (feeds.Subscriber
 		return feeds.Subscriber{}, fmt.Errorf("strategy %s: %w", p.Name, err)
 	}
 	needs := strategy.NeedsOf(user)
-	needs.Interest, needs.Books = n.wants[p.Name], n.books[p.Name]
+	needs.Interest, needs.Books, needs.MidBars = n.wants[p.Name], n.books[p.Name], p.Bars.Mid
 	var kinds feeds.Kinds
-	if needs.Quotes {
+	if needs.Quotes || needs.Bars && needs.MidBars {
 		kinds |= feeds.Quotes
 	}
-	if needs.Trades {
+	if needs.Trades || needs.Bars {
 		kinds |= feeds.Trades
 	}
 	if needs.Depths {
@@ -164,6 +165,9 @@ func (b both) Depth(d feeds.Depth) { b.first.Depth(d); b.second.Depth(d) }
 
 // Trade forwards to both sinks.
 func (b both) Trade(t feeds.Trade) { b.first.Trade(t); b.second.Trade(t) }
+
+// Bar forwards to both sinks.
+func (b both) Bar(x feeds.Bar) { feeds.SendBar(b.first, x); feeds.SendBar(b.second, x) }
 
 // State forwards to both sinks.
 func (b both) State(s feeds.StateChange) { b.first.State(s); b.second.State(s) }

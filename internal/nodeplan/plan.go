@@ -68,6 +68,7 @@ type StrategyPlan struct {
 	Fresh     func() (any, error)
 	Params    config.Raw      // overrides of the default parameters
 	From      strategy.Origin // source of Params
+	Bars      Bars
 }
 
 // FromFile returns the plan for a validated node config file. It includes the accounts for which

@@ -1,0 +1,54 @@
+package indicator
+
+import "github.com/failshut/failshut/market"
+
+// SMA is a simple moving average. Its sum is exact, so it does not drift.
+type SMA struct {
+	n      int
+	window []market.Price // a ring once it holds n prices
+	oldest int
+	sum    wide
+}
+
+// Add updates the average of the last n prices with p and returns Value.
+func (a *SMA) Add(p market.Price, n int) market.Price {
+	a.push(p, n)
+	return a.Value()
+}
+
+// push adds p and returns the price that left the window, or 0.
+func (a *SMA) push(p market.Price, n int) (dropped market.Price) {
+	if n = max(n, 1); n != a.n {
+		*a = SMA{n: n, window: a.window[:0]}
+	}
+	if len(a.window) < n {
+		a.window = append(a.window, p)
+	} else {
+		dropped, a.window[a.oldest] = a.window[a.oldest], p
+		if a.oldest++; a.oldest == n {
+			a.oldest = 0
+		}
+	}
+	a.sum = a.sum.add(wideOf(int64(p))).sub(wideOf(int64(dropped)))
+	return dropped
+}
+
+// Ready reports whether n prices have been added.
+func (a *SMA) Ready() bool { return a.n > 0 && len(a.window) == a.n }
+
+// Value returns the average, rounded half away from zero.
+func (a *SMA) Value() market.Price {
+	if !a.Ready() {
+		return 0
+	}
+	return market.Price(a.sum.div(uint64(a.n)))
+}
+
+// Compare returns -1, 0 or +1 if a is below, equal to or above b, without rounding either. It
+// returns 0 unless both are ready.
+func (a *SMA) Compare(b *SMA) int {
+	if !a.Ready() || !b.Ready() {
+		return 0
+	}
+	return a.sum.mul(uint64(b.n)).compare(b.sum.mul(uint64(a.n)))
+}

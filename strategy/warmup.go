@@ -1,0 +1,207 @@
+package strategy
+
+import (
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/market"
+)
+
+// ReasonWarmingUp is the OrderEvent.Reason of an order that was placed during warm-up.
+const ReasonWarmingUp = "WARMING_UP"
+
+// WarmingUp reports whether the strategy is receiving past data to initialise its state. During
+// warm-up, Target and Rest have no effect and other orders are refused with WARMING_UP. OnGate is
+// called when warm-up ends.
+//
+// Now, Quote and Position do not follow the data of a warm-up file: use the event's own fields.
+func (c *Context) WarmingUp() bool { return c.valid() && c.s.warming() }
+
+// warming reports whether orders are suppressed.
+func (s *shell) warming() bool { return s.warm.active || s.warm.early }
+
+// warmupBatch is the number of events replayed per message, so that a long file does not look like
+// a hung handler.
+const warmupBatch = 64
+
+// warmup is the progress of an incarnation through its warm-up data.
+type warmup struct {
+	events    []feeds.Event // not replayed yet
+	places    map[market.Instrument]uint16
+	last      []market.Timestamp // End of the last replayed bar, by 1-based contract index
+	replaying bool               // events are being replayed
+	active    bool               // the data being handled is from the past
+	early     bool               // the clock has not reached Config.WarmupUntil
+	starting  bool               // the first OnGate has to wait for the replay
+	untold    []Untold           // order events to redeliver after the first OnGate
+}
+
+// record notes the delivery of a bar.
+func (w *warmup) record(place uint16, end market.Timestamp) {
+	if w.replaying {
+		w.last[place] = end
+	}
+}
+
+// covers reports whether the warm-up data has already supplied an instrument's bar that ends at end.
+func (w *warmup) covers(place uint16, end market.Timestamp) bool {
+	return w.last != nil && w.last[place] != 0 && end <= w.last[place]
+}
+
+type warmupKey struct{}
+
+// beginWarmup prepares the replay. A restored snapshot already reflects the past data, so the
+// strategy does not receive it again.
+func (s *shell) beginWarmup(restored bool, untold []Untold) error {
+	w := &s.warm
+	w.starting, w.untold = true, untold
+	if w.early {
+		s.self.After(warmupKey{}, s.cfg.WarmupUntil.Time().Sub(s.now), Message{kind: gotWarmupOver})
+	}
+	if !restored && len(s.cfg.Warmup) > 0 {
+		w.events, w.last = s.cfg.Warmup, make([]market.Timestamp, len(s.instruments)+1)
+		w.places = make(map[market.Instrument]uint16, len(s.instruments))
+		for n, i := range s.instruments {
+			w.places[i] = uint16(n + 1) //nolint:gosec // the number of contracts fits in 16 bits
+		}
+		s.bars.slots[0].since = timeOf(w.events[0])
+	}
+	return s.continueWarmup()
+}
+
+// continueWarmup replays a batch of the events that are not in the future. Its message has the
+// highest priority, so timers, order events and market data wait until the replay has finished.
+func (s *shell) continueWarmup() error {
+	w, now := &s.warm, market.StampOf(s.now)
+	for {
+		more, err := s.replay(now, warmupBatch)
+		if err != nil {
+			return err
+		}
+		if !more {
+			break
+		}
+		if s.self.Self().Tell(Message{kind: gotWarmup}) == nil {
+			return nil
+		}
+	}
+	s.bars.slots[0].since = now
+	untold := w.untold
+	w.starting, w.untold = false, nil
+	if err := s.onGate(s.cfg.World.Gate(market.Instrument{})); err != nil {
+		return err
+	}
+	return s.redeliver(untold)
+}
+
+// finishWarmup replays the events between the strategy's start and m, its first market data, and
+// discards the rest. A backtest starts its node some time before the data begins.
+func (s *shell) finishWarmup(m *Message) error {
+	var until market.Timestamp
+	switch m.kind {
+	case gotBar:
+		until = m.bar().Start
+	case gotTrade, gotMid:
+		until = m.trade.Recv
+	case gotQuote:
+		until = m.quote.Recv
+	default:
+		return nil
+	}
+	until = min(until, market.StampOf(s.now))
+	n := 0
+	for n < len(s.warm.events) && precedes(s.warm.events[n], until) {
+		n++
+	}
+	_, err := s.replay(until, n)
+	s.warm.events, s.warm.places = nil, nil
+	return err
+}
+
+// replay delivers at most limit events that precede until, and reports whether there are more.
+// After the last one, it delivers the bars that have ended by then.
+func (s *shell) replay(until market.Timestamp, limit int) (more bool, err error) {
+	w := &s.warm
+	if w.last == nil {
+		return false, nil
+	}
+	w.replaying, w.active = true, true
+	defer func() { w.replaying, w.active = false, false }()
+	for ; len(w.events) > 0 && precedes(w.events[0], until); limit-- {
+		if limit == 0 {
+			return true, nil
+		}
+		e := w.events[0]
+		w.events = w.events[1:]
+		if err := s.replayEvent(e); err != nil {
+			return false, err
+		}
+	}
+	err = s.closeBars(until)
+	if w.replaying = false; len(s.bars.open) > 0 {
+		s.scheduleBars()
+	}
+	return false, err
+}
+
+// replayEvent handles e as if the feed had sent it.
+func (s *shell) replayEvent(e feeds.Event) error {
+	switch e := e.(type) {
+	case feeds.Bar:
+		place := s.warm.places[e.Instrument]
+		if place == 0 {
+			return nil
+		}
+		m := barMessage(place, &e)
+		if err := s.onBar(&m); err != nil || s.barHandler != nil {
+			return err
+		}
+		at := feeds.Level{Price: e.Close, Qty: max(e.Volume, 1)}
+		return s.replayEvent(feeds.Quote{Instrument: e.Instrument, State: feeds.Live, Bid: at, Ask: at, Last: e.Close, Event: e.End, Recv: e.End})
+	case feeds.Trade:
+		if place := s.warm.places[e.Instrument]; place != 0 {
+			return s.onTrade(&Message{kind: gotTrade, place: place, trade: e})
+		}
+	case feeds.Quote:
+		place := s.warm.places[e.Instrument]
+		if place == 0 {
+			return nil
+		}
+		if mid, ok := midOf(&e); ok && s.barHandler != nil && s.cfg.MidBars {
+			if err := s.addToBar(&Message{kind: gotMid, place: place, trade: mid}); err != nil {
+				return err
+			}
+		}
+		return s.onQuote(&Message{kind: gotQuote, place: place, quote: e})
+	}
+	return nil
+}
+
+// checkWarmupUntil ends the period before Config.WarmupUntil once the clock has reached it.
+func (s *shell) checkWarmupUntil() error {
+	if s.warm.starting || market.StampOf(s.now) < s.cfg.WarmupUntil {
+		return nil
+	}
+	s.warm.early = false
+	return s.onGate(s.cfg.World.Gate(market.Instrument{}))
+}
+
+// precedes reports whether e belongs to the time before until. A bar that ends at until does.
+func precedes(e feeds.Event, until market.Timestamp) bool {
+	if b, ok := e.(feeds.Bar); ok {
+		return b.End <= until
+	}
+	return timeOf(e) < until
+}
+
+// timeOf returns the time at which the data of e begins.
+func timeOf(e feeds.Event) market.Timestamp {
+	switch e := e.(type) {
+	case feeds.Bar:
+		return e.Start
+	case feeds.Trade:
+		return e.Recv
+	case feeds.Quote:
+		return e.Recv
+	default:
+		return 0
+	}
+}
