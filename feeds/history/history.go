@@ -45,23 +45,6 @@ type Row struct {
 	BidQty, AskQty market.Qty
 }
 
-// Options settle what the files leave open. The zero value detects everything. Errors refer to an
-// option by its command-line flag.
-type Options struct {
-	// Symbol names the instrument of files without a symbol column, in place of the file name
-	// (--symbol).
-	Symbol market.Symbol
-	// Columns says what the columns hold (--columns): either a role for each column in order, such
-	// as "time,open,high,low,close,-,volume", or role=name pairs, such as "close=Adj Close".
-	Columns string
-	// Timezone is the zone of times that have none (--timezone). The default is UTC.
-	Timezone *time.Location
-	// DateOrder is "dmy", "mdy" or "ymd", for dates such as 03/04/2024 (--date-order).
-	DateOrder string
-	// Interval is the length of a bar (--interval). By default it is inferred.
-	Interval time.Duration
-}
-
 // Summary describes the rows of a set of files.
 type Summary struct {
 	Format      string           // of all files, or "mixed"
