@@ -1,11 +1,13 @@
 package cli
 
 import (
-	_ "embed" // for helpText
+	"embed"
 	"errors"
 	"fmt"
+	"io/fs"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
