@@ -181,6 +181,16 @@ func (s *stateCoder) sinceVersion6(m *Machine) {
 		for i := range o.reqs {
 			number64(&s.coder, &o.reqs[i].stop)
 		}
+		for i := range o.execs {
+			s.notional(&o.execs[i].fee)
+		}
+		for i := range o.parked {
+			s.notional(&o.parked[i].fee)
+			s.bool(&o.parked[i].hasFee)
+		}
+	}
+	for _, key := range slices.SortedFunc(maps.Keys(m.carried), positionKey.compare) {
+		s.notional(&m.carried[key].fees)
 	}
 	table(s, m.brackets, compareKeys, s.key, s.exits)
 }

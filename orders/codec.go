@@ -64,6 +64,8 @@ const (
 	tagMismatches
 	tagChangeStop // a Change with a stop price
 	tagExits
+	tagReportFee // a Report with a fee
+	tagAnswerFee // an Answer with a fee
 )
 
 // coder reads or writes one record body. Sharing the code keeps both directions consistent.
@@ -153,6 +155,9 @@ func kindOf(in Input) (journal.Kind, tag) {
 	case cancelSent:
 		return KindEvidence, tagCancelSent
 	case Report:
+		if v.HasFee {
+			return KindEvidence, tagReportFee
+		}
 		return KindEvidence, tagReport
 	case CancelReject:
 		return KindEvidence, tagCancelReject
@@ -161,6 +166,9 @@ func kindOf(in Input) (journal.Kind, tag) {
 	case SessionReject:
 		return KindEvidence, tagSessionReject
 	case Answer:
+		if v.report.HasFee {
+			return KindEvidence, tagAnswerFee
+		}
 		return KindEvidence, tagAnswer
 	case MassEnd:
 		return KindEvidence, tagMassEnd
@@ -202,6 +210,10 @@ func (c *coder) input(t tag, in Input) Input {
 		return with(c, in, c.answer)
 	case tagReport:
 		return with(c, in, c.report)
+	case tagReportFee:
+		return with(c, in, func(v *Report) { c.report(v); c.fee(v) })
+	case tagAnswerFee:
+		return with(c, in, func(v *Answer) { c.answer(v); c.fee(&v.report) })
 	default:
 		return c.other(t, in)
 	}
@@ -445,6 +457,19 @@ func (c *coder) report(v *Report) {
 	if more {
 		c.bool(&v.Short) // makes older builds reject the record
 	}
+}
+
+func (c *coder) fee(v *Report) {
+	v.HasFee = true
+	c.notional(&v.Fee)
+	c.bool(&v.Maker)
+}
+
+func (c *coder) notional(v *market.Notional) {
+	hi, lo := v.Words()
+	c.int(&hi)
+	c.uint(&lo)
+	*v = market.NotionalFromWords(hi, lo)
 }
 
 func (c *coder) origin(v *Origin) {

@@ -145,6 +145,7 @@ type execution struct {
 	nth       uint64 // arrival order among all executions of the account
 	qty       market.Qty
 	px        market.Price
+	fee       market.Notional
 	day       int32
 	gone      bool
 	synthetic bool
@@ -162,6 +163,8 @@ type correction struct {
 	qty     market.Qty
 	px      market.Price
 	bust    bool
+	fee     market.Notional
+	hasFee  bool
 }
 
 func (o *order) ended() bool { return o.w.ended() }

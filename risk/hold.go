@@ -148,7 +148,7 @@ func (b *book) live(cum, leaves market.Qty, at market.Price) (market.Notional, e
 // Execute applies a fill, bust or correction to the position. The caller must deduplicate by
 // ExecID, and must call Hold to update the order's open quantity.
 func (g *Gate) Execute(e Execution) {
-	if e.Qty == 0 && e.Was == 0 || !e.Side.Valid() {
+	if e.Qty == 0 && e.Was == 0 && e.Fee.IsZero() || !e.Side.Valid() {
 		return
 	}
 	g.turn.Add(1)
@@ -162,7 +162,7 @@ func (g *Gate) Execute(e Execution) {
 		return
 	}
 	if e.Qty == 0 {
-		return // only the price was corrected
+		return // only the price or the fee was corrected
 	}
 	at, cost, ok := g.moved(l, e)
 	by := e.Qty

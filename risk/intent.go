@@ -71,6 +71,8 @@ type Position struct {
 	// Cash is sale proceeds minus purchase costs since the journal began, before the contract
 	// multiplier. It can be nonzero for a flat position.
 	Cash market.Notional
+	// Fees is the sum of the fees since the journal began, in the contract's currency.
+	Fees market.Notional
 }
 
 // Held describes the open quantity of an order, for which [Gate.Hold] reserves exposure. Its values
@@ -105,4 +107,6 @@ type Execution struct {
 	// Was + Qty at Price. They are 0 otherwise.
 	Was      market.Qty
 	WasPrice market.Price
+
+	Fee market.Notional // change in fees, in the contract's currency; negative for a rebate or refund
 }

@@ -155,9 +155,15 @@ func (g *Gateway) Place(p risk.Permit, n orders.New) error {
 	if err := p.Spend(g.cfg.Now()); err != nil {
 		return fmt.Errorf("order %s: %w", n.ID, err)
 	}
+	in := p.Intent()
+	bracket := in.Cause
+	if in.Type == market.Stop && in.ReduceOnly && in.Parent != (risk.Cause{}) { // it protects the fills of its parent
+		bracket = in.Parent
+	}
 	return g.submit(Request{
-		Kind: NewOrder, Sent: p.Intent().DecidedWall, ClOrdID: n.ID, Symbol: n.Instrument.Symbol(), Side: n.Side,
+		Kind: NewOrder, Sent: in.DecidedWall, ClOrdID: n.ID, Symbol: n.Instrument.Symbol(), Side: n.Side,
 		Type: n.Type, TIF: n.TIF, Qty: n.Qty, Price: n.Price, StopPx: n.StopPrice, PostOnly: n.PostOnly,
+		Bracket: bracket, TakeProfit: in.TakeProfit,
 	})
 }
 
@@ -175,7 +181,7 @@ func (g *Gateway) Replace(p risk.Permit, r orders.Replace) error {
 	}
 	return g.submit(Request{
 		Kind: ReplaceOrder, Sent: p.Intent().DecidedWall, ClOrdID: r.ID, Orig: r.Orig, OrderID: r.OrderID, Symbol: symbolOf(r.Instrument),
-		Side: r.Side, Type: r.Type, TIF: r.TIF, Qty: r.Qty, Price: r.Price, StopPx: r.StopPrice,
+		Side: r.Side, Type: r.Type, TIF: r.TIF, Qty: r.Qty, Price: r.Price, StopPx: r.StopPrice, TakeProfit: p.Intent().TakeProfit,
 	})
 }
 
@@ -379,6 +385,7 @@ func (g *Gateway) report(o orders.Origin, b Report) []orders.Inbound {
 		Origin: o, ID: b.ClOrdID, Orig: b.Orig, OrderID: b.OrderID, ExecID: b.ExecID, ExecRef: b.ExecRef, Restate: orders.RestateReason(b.Restate), Type: ourType(b.Type),
 		Status: ourStatus(b.Status), Instrument: i, Side: b.Side, Qty: b.Qty, Cum: b.Cum, Leaves: b.Leaves, LastQty: b.LastQty,
 		LastPx: b.LastPx, Price: b.Price, Avg: b.AvgPx, HasAvg: b.AvgPx != 0, Reason: int(b.Reason), Text: b.Text, Paper: b.Paper,
+		Fee: b.Fee, HasFee: b.HasFee, Maker: b.Maker,
 	}
 	if b.Type != ExecStatus {
 		return []orders.Inbound{r}
