@@ -248,6 +248,7 @@ func (m *Machine) carriedForward(key positionKey) (s carried, ok bool) {
 		if s.inventory.Take(x.px, x.qty) != nil {
 			return s, false
 		}
+		s.fees = addFee(s.fees, x.fee)
 	}
 	s.executions += len(all)
 	return s, true

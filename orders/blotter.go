@@ -50,6 +50,7 @@ type PositionRow struct {
 	Strategy   string // empty for orders that were discovered at the venue
 	Instrument market.Instrument
 	Inventory  market.Inventory
+	Fees       market.Notional // in the contract's currency; not included in Inventory
 	Executions int
 	Unknown    int   // UNKNOWN orders that may still change the position
 	Err        error // set if a sum overflowed, which makes Inventory invalid
@@ -305,7 +306,7 @@ func (s *blotterBuilder) updatePositions(m *Machine) {
 			delete(s.stocks, key)
 			if begun := m.carried[key]; begun != nil {
 				p := s.stock(key)
-				p.Inventory, p.Executions = begun.inventory, begun.executions
+				p.Inventory, p.Executions, p.Fees = begun.inventory, begun.executions, begun.fees
 			}
 		}
 		for _, o := range m.orders {
@@ -332,6 +333,7 @@ func (s *blotterBuilder) stock(key positionKey) *PositionRow {
 
 func (p *PositionRow) take(x executed) {
 	p.Executions++
+	p.Fees = addFee(p.Fees, x.fee)
 	if err := p.Inventory.Take(x.px, x.qty); err != nil {
 		p.Err = err
 	}
@@ -344,12 +346,16 @@ type executed struct {
 	nth uint64
 	qty market.Qty
 	px  market.Price
+	fee market.Notional
 }
+
+// listed reports whether e counts in its position and has not been carried forward.
+func (e *execution) listed() bool { return !e.gone && e.qty != 0 && !e.stocked }
 
 func (o *order) executedFrom(n int, key positionKey) (out []executed) {
 	for i := range o.execs[n:] {
-		if e := &o.execs[n+i]; !e.gone && e.qty != 0 && !e.stocked {
-			out = append(out, executed{key, e.nth, e.qty * market.Qty(o.Side.Sign()), e.px})
+		if e := &o.execs[n+i]; e.listed() {
+			out = append(out, executed{key, e.nth, e.qty * market.Qty(o.Side.Sign()), e.px, e.fee})
 		}
 	}
 	return out

@@ -13,6 +13,7 @@ type holding struct {
 	strategy     string
 	instrument   market.Instrument
 	bought, sold turnover
+	fees         market.Notional
 }
 
 type turnover struct {
@@ -28,7 +29,7 @@ func (m *Machine) holdings() []holding {
 	for _, k := range slices.SortedFunc(maps.Keys(m.carried), positionKey.compare) {
 		s := m.carried[k]
 		at[k] = len(out)
-		out = append(out, holding{strategy: k.strategy, instrument: k.instrument, bought: s.bought, sold: s.sold})
+		out = append(out, holding{strategy: k.strategy, instrument: k.instrument, bought: s.bought, sold: s.sold, fees: s.fees})
 	}
 	for _, o := range m.orders {
 		if o.cum == 0 {
@@ -46,6 +47,11 @@ func (m *Machine) holdings() []holding {
 			t = &out[n].sold
 		}
 		t.add(o)
+		for i := range o.execs {
+			if e := &o.execs[i]; e.listed() {
+				out[n].fees = addFee(out[n].fees, e.fee)
+			}
+		}
 	}
 	return out
 }
@@ -78,13 +84,13 @@ func (t *turnover) add(o *order) {
 func (m *Machine) Restored() ([]risk.Position, []risk.Held) {
 	var positions []risk.Position
 	for _, h := range m.holdings() {
-		p := risk.Position{Strategy: h.strategy, Instrument: h.instrument, Qty: h.bought.qty - h.sold.qty}
+		p := risk.Position{Strategy: h.strategy, Instrument: h.instrument, Qty: h.bought.qty - h.sold.qty, Fees: h.fees}
 		t := h.bought
 		if p.Qty < 0 {
 			t = h.sold
 		}
 		p.Price, p.Cash = t.cost.div(t.qty), h.cash()
-		if p.Qty != 0 || !p.Cash.IsZero() {
+		if p.Qty != 0 || !p.Cash.IsZero() || !p.Fees.IsZero() {
 			positions = append(positions, p)
 		}
 	}

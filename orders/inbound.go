@@ -64,11 +64,14 @@ type Report struct {
 	Text       string
 	Paper      bool // from a paper-trading venue
 
-	// Fee is the commission on the fill, or on the corrected fill, in the contract's currency. It is
-	// negative for a rebate. Without HasFee, the Manager estimates it from Deps.Fees.
-	Fee    market.Notional
-	HasFee bool
-	Maker  bool // the venue says that the fill added liquidity
+	// The fee of a fill or corrected fill is Fee plus FeeRate of its value, and is negative for a
+	// rebate. Without HasFee, or in another currency than the contract's, the Manager replaces it
+	// with an estimate from Deps.Fees.
+	Fee         market.Notional
+	FeeRate     market.Rate
+	FeeCurrency string // empty means the contract's
+	HasFee      bool
+	Maker       bool // the venue says that the fill added liquidity
 }
 
 // OrdRejReason and CxlRejReason values that get special handling.

@@ -64,6 +64,11 @@ type Deps struct {
 	RetainIDs   time.Duration // how long closed orders are kept; default 7 days
 	Calendar    Calendar      // when trading days start and old orders are retired
 
+	// Fees estimates the fee of a fill for which the venue reports none. It needs Contract, which
+	// looks up an instrument's currency and multiplier.
+	Fees     market.Fees
+	Contract func(market.Instrument) (market.Contract, bool)
+
 	// Block enables horizon mode, in which client order IDs are reserved on disk in blocks of this
 	// size (at most 65,536) and orders are sent without waiting for an fsync. With 0, each order
 	// waits until its journal record is durable.

@@ -24,7 +24,7 @@ func (d *Manager) received(in Inbound) {
 	if r, ok := in.(Report); ok && r.amends() {
 		d.amended++
 	}
-	in = sanitize(in)
+	in = d.withFee(sanitize(in))
 	d.prepareFor(in)
 	d.evidence = d.journalInbound(in)
 	count(d.nextIn, in)
@@ -182,7 +182,7 @@ func (d *Manager) execute(e Event) {
 	d.p.Gate.Execute(risk.Execution{
 		Parent: parent,
 		Exec:   e.Exec, Order: heldID(e.Order, e.OrderID), Strategy: e.Strategy, Instrument: e.Instrument, Side: e.Side,
-		Qty: e.LastQty, Price: e.LastPx, Was: e.Was, WasPrice: e.WasPx,
+		Qty: e.LastQty, Price: e.LastPx, Was: e.Was, WasPrice: e.WasPx, Fee: e.Fee,
 	})
 	d.confirm(e)
 	d.positionMoved(e.Instrument, e.LastQty*market.Qty(e.Side.Sign()))

@@ -218,6 +218,7 @@ func (m *Machine) carryForward() {
 			s = *m.carriedOf(x.key)
 		}
 		s.executions++
+		s.fees = addFee(s.fees, x.fee)
 		broken[x.key] = broken[x.key] || s.inventory.Take(x.px, x.qty) != nil
 		next[x.key] = s
 	}
@@ -257,6 +258,7 @@ func (s *carried) turned(side market.Side) *turnover {
 func (s *carried) remove(o *order, e *execution) {
 	_ = s.inventory.Take(e.px, -e.qty*market.Qty(o.Side.Sign())) // overflow affects only the cost; quantities are tracked separately
 	s.executions--
+	s.fees = subFee(s.fees, e.fee)
 }
 
 // uncarry removes an execution from the carried-forward position before it is amended.

@@ -22,7 +22,7 @@ func (m *Machine) trade(o *order, r *Report) outcome {
 	}
 	i, late := len(o.execs), false
 	m.executed++
-	o.execs = append(o.execs, execution{id: r.ExecID, nth: m.executed, qty: q, px: px, day: m.day})
+	o.execs = append(o.execs, execution{id: r.ExecID, nth: m.executed, qty: q, px: px, fee: r.Fee, day: m.day})
 	if len(o.parked) > 0 {
 		late = m.parkedFor(o, i)
 	}
@@ -35,9 +35,13 @@ func (m *Machine) trade(o *order, r *Report) outcome {
 		return stopped
 	}
 	if !e.gone {
-		net := m.useSynthetic(o, e.qty)
+		net, estimated := m.useSynthetic(o, e.qty)
 		o.cost.add(e.qty, e.px)
-		m.moved(o, net, e.px, r.ExecID, EventFill)
+		kind, fee := EventFill, subFee(e.fee, estimated)
+		if net == 0 && !fee.IsZero() { // the quantity was already counted, with another fee
+			kind = EventCorrected
+		}
+		m.moved(o, net, e.px, fee, r.ExecID, kind)
 	}
 	if o.cum > o.qty {
 		m.flag(FlagOverfill, o, r.ID)
@@ -48,8 +52,9 @@ func (m *Machine) trade(o *order, r *Report) outcome {
 	return fits
 }
 
-// useSynthetic offsets q against the order's synthetic fills, and returns the part that is new.
-func (m *Machine) useSynthetic(o *order, q market.Qty) market.Qty {
+// useSynthetic offsets q against the order's synthetic fills. It returns the part that is new, and
+// the fee that was booked for the rest.
+func (m *Machine) useSynthetic(o *order, q market.Qty) (net market.Qty, fee market.Notional) {
 	for i := range o.execs {
 		if o.synthetic == 0 || q == 0 {
 			break
@@ -62,17 +67,19 @@ func (m *Machine) useSynthetic(o *order, q market.Qty) market.Qty {
 		m.uncarry(o, e)
 		use := min(e.qty, q)
 		o.cost.add(-use, e.px)
+		share := feeShare(e.fee, use, e.qty)
+		e.fee, fee = subFee(e.fee, share), addFee(fee, share)
 		e.qty -= use
 		e.gone = e.qty == 0
 		o.synthetic -= use
 		q -= use
 	}
-	return q
+	return q, fee
 }
 
-// moved books a change in executed quantity, and emits and returns its event. The caller updates
-// the cost.
-func (m *Machine) moved(o *order, net market.Qty, px market.Price, exec string, k EventKind) *Event {
+// moved books a change in executed quantity and fees, and emits and returns its event. The caller
+// updates the cost.
+func (m *Machine) moved(o *order, net market.Qty, px market.Price, fee market.Notional, exec string, k EventKind) *Event {
 	o.cum += net
 	if net != 0 {
 		m.pos[o.Instrument] = sumQty(m.pos[o.Instrument], net*market.Qty(o.Side.Sign()))
@@ -82,18 +89,18 @@ func (m *Machine) moved(o *order, net market.Qty, px market.Price, exec string, 
 	}
 	m.out = append(m.out, Output{Kind: OutExecute, Event: m.describe(k, o, "")})
 	x := &m.out[len(m.out)-1].Event
-	x.Exec, x.LastQty, x.LastPx = exec, net, px
+	x.Exec, x.LastQty, x.LastPx, x.Fee = exec, net, px, fee
 	if k == EventRestated {
 		return x
 	}
 	e := m.event(k, o)
-	e.Exec, e.LastQty, e.LastPx = exec, net, px
+	e.Exec, e.LastQty, e.LastPx, e.Fee = exec, net, px, fee
 	return e
 }
 
 // correct applies a bust or correction, or parks it until its execution arrives.
 func (m *Machine) correct(o *order, r *Report) outcome {
-	c := correction{id: r.ExecID, ref: r.ExecRef, qty: r.LastQty, px: r.LastPx, bust: r.Type == ExecBust}
+	c := correction{id: r.ExecID, ref: r.ExecRef, qty: r.LastQty, px: r.LastPx, bust: r.Type == ExecBust, fee: r.Fee, hasFee: r.HasFee}
 	i := o.execIndex(r.ExecRef)
 	if i < 0 || r.ExecRef == "" {
 		m.flag(FlagUnknownRef, o, r.ID)
@@ -136,7 +143,7 @@ func (m *Machine) amend(o *order, i int, c correction) {
 	if c.bust {
 		e.gone = true
 		o.cost.add(-was, wasPx)
-		m.moved(o, -was, wasPx, c.ref, EventBusted).Ref = e.id
+		m.moved(o, -was, wasPx, subFee(market.Notional{}, e.fee), c.ref, EventBusted).Ref = e.id
 		return
 	}
 	px := c.px
@@ -150,9 +157,10 @@ func (m *Machine) amend(o *order, i int, c correction) {
 	}
 	o.cost.add(-was, wasPx)
 	o.cost.add(q, px)
-	e.qty, e.px = q, px
+	wasFee := e.fee
+	e.qty, e.px, e.fee = q, px, c.feeAfter(e, q)
 	o.aliases = append(o.aliases, alias{id: c.id, idx: i})
-	m.moved(o, q-was, px, c.id, EventCorrected).Ref = e.id
+	m.moved(o, q-was, px, subFee(e.fee, wasFee), c.id, EventCorrected).Ref = e.id
 	posted := &m.out[len(m.out)-2].Event // the gate needs both the old and the new price
 	posted.Was, posted.WasPx = was, wasPx
 }
@@ -180,6 +188,7 @@ func (m *Machine) parkedFor(o *order, i int) bool {
 			e.gone = true
 			continue
 		}
+		e.fee = c.feeAfter(e, max(0, c.qty))
 		if e.qty = max(0, c.qty); c.px != 0 {
 			e.px = c.px
 		}
@@ -195,11 +204,16 @@ func (m *Machine) synthesise(o *order, r *Report) {
 	if r.HasAvg && r.Avg != 0 {
 		px = impliedPrice(o, r, q)
 	}
-	m.addSynthetic(o, q, px)
+	m.addSyntheticWithFee(o, q, px, feeShare(r.Fee, q, r.Cum))
 }
 
-// addSynthetic books a synthetic fill under a deterministic ID.
+// addSynthetic books a synthetic fill without a fee.
 func (m *Machine) addSynthetic(o *order, q market.Qty, px market.Price) {
+	m.addSyntheticWithFee(o, q, px, market.Notional{})
+}
+
+// addSyntheticWithFee books a synthetic fill under a deterministic ID.
+func (m *Machine) addSyntheticWithFee(o *order, q market.Qty, px market.Price, fee market.Notional) {
 	cum := (o.cum + q).String()
 	id := "SYN/" + string(o.ID) + "/" + cum
 	if o.ID == "" {
@@ -207,10 +221,10 @@ func (m *Machine) addSynthetic(o *order, q market.Qty, px market.Price) {
 	}
 	m.flag(FlagSyntheticFill, o, "")
 	m.executed++
-	o.execs = append(o.execs, execution{id: id, nth: m.executed, qty: q, px: px, day: m.day, synthetic: true})
+	o.execs = append(o.execs, execution{id: id, nth: m.executed, qty: q, px: px, fee: fee, day: m.day, synthetic: true})
 	o.synthetic += q
 	o.cost.add(q, px)
-	m.moved(o, q, px, id, EventFill)
+	m.moved(o, q, px, fee, id, EventFill)
 }
 
 // reduceSynthetic shrinks synthetic fills until the executed quantity is cum. A bust or correction
@@ -290,5 +304,5 @@ func (m *Machine) rescale(o *order, r *Report) {
 			}
 		}
 	}
-	m.moved(o, r.Cum-was, 0, "RST/"+r.ExecID, EventRestated)
+	m.moved(o, r.Cum-was, 0, market.Notional{}, "RST/"+r.ExecID, EventRestated)
 }

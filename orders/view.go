@@ -52,6 +52,7 @@ type Executed struct {
 	ID    string
 	Qty   market.Qty
 	Price market.Price
+	Fee   market.Notional
 	Day   int32
 	// Synthetic marks a fill inferred from a status reply or entered by an operator.
 	Synthetic bool
@@ -125,6 +126,7 @@ func (m *Machine) PositionsOf(strategy string) []Position {
 type Stock struct {
 	Instrument market.Instrument
 	Inventory  market.Inventory
+	Fees       market.Notional
 }
 
 // StocksOf returns a strategy's carried-forward positions, sorted by instrument.
@@ -132,7 +134,7 @@ func (m *Machine) StocksOf(strategy string) []Stock {
 	var out []Stock
 	for key, s := range m.carried {
 		if key.strategy == strategy {
-			out = append(out, Stock{key.instrument, s.inventory})
+			out = append(out, Stock{key.instrument, s.inventory, s.fees})
 		}
 	}
 	slices.SortFunc(out, func(a, b Stock) int { return a.Instrument.Compare(b.Instrument) })
@@ -147,6 +149,7 @@ type Execution struct {
 	Instrument market.Instrument
 	Qty        market.Qty
 	Price      market.Price
+	Fee        market.Notional
 }
 
 // ExecutionsOf returns a strategy's executions in arrival order, except those that were busted or
@@ -162,9 +165,9 @@ func (m *Machine) ExecutionsOf(strategy string) []Execution {
 			continue
 		}
 		for i := range o.execs {
-			if e := &o.execs[i]; !e.gone && e.qty != 0 && !e.stocked {
+			if e := &o.execs[i]; e.listed() {
 				qty := e.qty * market.Qty(o.Side.Sign())
-				all = append(all, numbered{Execution{o.ID, e.id, o.Instrument, qty, e.px}, e.nth})
+				all = append(all, numbered{Execution{o.ID, e.id, o.Instrument, qty, e.px, e.fee}, e.nth})
 			}
 		}
 	}
@@ -229,7 +232,7 @@ func (m *Machine) copyOf(o *order) OrderState {
 	}
 	for i := range o.execs {
 		if e := &o.execs[i]; !e.gone {
-			s.Executed = append(s.Executed, Executed{ID: e.id, Qty: e.qty, Price: e.px, Day: e.day, Synthetic: e.synthetic})
+			s.Executed = append(s.Executed, Executed{ID: e.id, Qty: e.qty, Price: e.px, Fee: e.fee, Day: e.day, Synthetic: e.synthetic})
 		}
 	}
 	return s
@@ -253,6 +256,7 @@ func (m *Machine) Digest() [32]byte {
 		text(h, k.instrument.String())
 		sum, _ := m.carried[k].inventory.AppendBinary(nil)
 		h.Write(sum)
+		digestFee(h, m.carried[k].fees)
 	}
 	return [32]byte(h.Sum(nil))
 }
@@ -279,7 +283,15 @@ func (o *order) digest(h hash.Hash) {
 			number(h, int64(e.qty))
 			number(h, int64(e.px))
 			number(h, int64(e.day))
+			digestFee(h, e.fee)
 		}
+	}
+}
+
+// digestFee skips a fee of 0, so that checkpoints written without fees keep their digests.
+func digestFee(h hash.Hash, fee market.Notional) {
+	if !fee.IsZero() {
+		text(h, fee.String())
 	}
 }
 

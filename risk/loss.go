@@ -26,7 +26,7 @@ type dayMark struct {
 
 // pnlState tracks an account's profit and loss.
 type pnlState struct {
-	cash      market.Notional // total received minus total paid
+	cash      market.Notional // total received minus total paid, including fees
 	marked    []int32         // leaves that may hold a position
 	day       dayMark
 	known     bool  // loadDay has run
@@ -57,8 +57,8 @@ const (
 	civilDay        = int64(24 * time.Hour)
 )
 
-// bookCash applies an execution to the account's cash, rounding payments up and receipts down. A
-// correction reverses the original amount and books the new one.
+// bookCash applies an execution and its fee to the account's cash, rounding payments up and
+// receipts down. A correction reverses the original amount and books the new one.
 func (g *Gate) bookCash(l *leaf, e *Execution) error {
 	sign := market.Qty(e.Side.Sign())
 	by := (e.Was + e.Qty) * sign
@@ -66,7 +66,8 @@ func (g *Gate) bookCash(l *leaf, e *Execution) error {
 	was, err2 := market.Worth(e.WasPrice, e.Was*sign, l.multiplier, by > 0)
 	cash, err3 := g.pnl.cash.Sub(cost)
 	cash, err4 := cash.Add(was)
-	if err := first(err1, err2, err3, err4); err != nil {
+	cash, err5 := cash.Sub(e.Fee)
+	if err := first(err1, err2, err3, err4, err5); err != nil {
 		return err
 	}
 	g.pnl.cash = cash
@@ -82,6 +83,9 @@ func (g *Gate) restoreCash(l *leaf, p Position) error {
 	cash, err := p.Cash.Share(market.Qty(l.multiplier), market.Unit, false)
 	if err == nil {
 		cash, err = g.pnl.cash.Add(cash)
+	}
+	if err == nil {
+		cash, err = cash.Sub(p.Fees)
 	}
 	if err != nil {
 		return err

@@ -25,16 +25,17 @@ func newBlotter(s State, factor func(market.Instrument) market.Factor) *blotter 
 	b := &blotter{held: map[market.Instrument]*holding{}, factor: factor, live: map[Decision]*Working{}, refused: map[Decision]bool{}}
 	for _, p := range s.Positions {
 		a := b.of(p.Instrument)
-		a.opening, a.gained = market.Opened(p.Avg, p.Qty), p.Realised
+		a.opening, a.gained, a.fees = market.Opened(p.Avg, p.Qty), p.Realised, p.Fees
 		a.sum = a.opening
 	}
 	for _, s := range s.Stocks {
 		a := b.of(s.Instrument)
-		a.opening = s.Inventory
+		a.opening, a.fees = s.Inventory, s.Fees
 		a.sum = a.opening
 	}
 	for _, e := range s.Executions {
 		b.of(e.Instrument).execute(e)
+		b.of(e.Instrument).charge(e.Fee)
 	}
 	for _, w := range s.Working {
 		b.add(w)
@@ -207,11 +208,13 @@ func (b *blotter) fill(e orders.Event, d Decision) *Fill {
 		return nil
 	}
 	by := Execution{Order: e.Order, Exec: e.Exec, Instrument: e.Instrument, Qty: f.Qty * market.Qty(e.Side.Sign()), Price: e.LastPx}
+	a := b.of(e.Instrument)
 	if f.Kind == Filled {
-		b.of(e.Instrument).execute(by)
+		a.execute(by)
 	} else {
-		b.of(e.Instrument).change(e.Ref, by)
+		a.change(e.Ref, by)
 	}
+	a.charge(e.Fee)
 	return f
 }
 
@@ -229,7 +232,7 @@ func fillOf(e orders.Event, d Decision) *Fill {
 		return nil
 	}
 	return &Fill{
-		Instrument: e.Instrument, Side: e.Side, Qty: e.LastQty, Price: e.LastPx, Exec: e.Exec, Order: e.Order,
+		Instrument: e.Instrument, Side: e.Side, Qty: e.LastQty, Price: e.LastPx, Fee: e.Fee, Exec: e.Exec, Order: e.Order,
 		Decision: d, Kind: kind, Replay: e.Replay, Paper: e.Paper,
 	}
 }

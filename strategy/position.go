@@ -15,6 +15,7 @@ type Execution struct {
 	Instrument market.Instrument
 	Qty        market.Qty
 	Price      market.Price
+	Fee        market.Notional
 }
 
 // holding is a strategy's executions in one instrument and the resulting position.
@@ -24,13 +25,22 @@ type holding struct {
 	gained  market.Notional  // earlier realised PnL that opening does not include
 	all     []Execution
 	sum     market.Inventory
-	broken  error // set on overflow
+	fees    market.Notional // of the opening position and all executions
+	broken  error           // set on overflow
 }
 
 // execute adds an execution.
 func (a *holding) execute(e Execution) {
 	a.all = append(a.all, e)
 	if err := a.sum.Take(e.Price, e.Qty); err != nil {
+		a.broken = err
+	}
+}
+
+// charge adds a fee. Fees do not depend on the order of executions, so they are never recomputed.
+func (a *holding) charge(fee market.Notional) {
+	var err error
+	if a.fees, err = a.fees.Add(fee); err != nil {
 		a.broken = err
 	}
 }
@@ -71,7 +81,7 @@ func (a *holding) recompute() {
 
 // position returns the current Position, marked Unknown after an overflow.
 func (a *holding) position(i market.Instrument) Position {
-	p := Position{Instrument: i, Qty: a.sum.Qty(), Unknown: a.broken != nil}
+	p := Position{Instrument: i, Qty: a.sum.Qty(), Fees: a.fees, Unknown: a.broken != nil}
 	avg, err := a.sum.Average()
 	gain, err2 := a.sum.Realised(a.factor)
 	total, err3 := gain.Add(a.gained)

@@ -45,7 +45,7 @@ type Start struct {
 }
 
 // Position is a strategy's holding in one instrument, computed from its own executions. It excludes
-// fees and unrealised PnL.
+// unrealised PnL, and lists fees separately: Realised minus Fees is the net result.
 //
 // It uses average-cost accounting and is recomputed from the amended history after a bust or
 // correction. The cost released by a partial close is rounded toward zero at 1e-18 price points and
@@ -56,6 +56,7 @@ type Position struct {
 	Qty        market.Qty      // negative when short
 	Avg        market.Price    // average entry price, rounded half away from zero to 1e-9; 0 when flat
 	Realised   market.Notional // realised PnL in the contract's currency, including the multiplier, truncated to 1e-9
+	Fees       market.Notional // fees of all its executions, less rebates, in the contract's currency
 	// Unknown is set if an order in an unknown state could still change the position, or if a
 	// calculation overflowed. After an overflow, Avg and Realised are 0.
 	Unknown bool
@@ -93,6 +94,7 @@ type Fill struct {
 	Side       market.Side
 	Qty        market.Qty // signed change of the executed quantity: below zero for a bust
 	Price      market.Price
+	Fee        market.Notional // signed change of the fees, in the contract's currency: below zero for a rebate or refund
 	Exec       string
 	Order      market.ClOrdID
 	Decision   Decision

@@ -11,7 +11,7 @@ import (
 )
 
 // PositionsResponse lists the positions and PnL of a node's strategies. Amounts are in the
-// contract's currency, include its multiplier, exclude fees, and are truncated to 1e-9.
+// contract's currency, include its multiplier and are truncated to 1e-9. Only `net` includes fees.
 type PositionsResponse struct {
 	Schema    string        `json:"schema"`
 	Node      string        `json:"node"`
@@ -36,6 +36,8 @@ type positionRow struct {
 	Realised   *market.Notional `json:"realised"`
 	Unrealised *market.Notional `json:"unrealised"`
 	Total      *market.Notional `json:"total"`
+	Fees       *market.Notional `json:"fees"`
+	Net        *market.Notional `json:"net"` // total minus fees
 	Executions int              `json:"executions"`
 	Unknown    int              `json:"unknown"` // UNKNOWN orders that may still change the position
 }
@@ -47,6 +49,8 @@ type totalRow struct {
 	Realised   *market.Notional `json:"realised"`
 	Unrealised *market.Notional `json:"unrealised"` // null if any position lacks a mark
 	Total      *market.Notional `json:"total"`
+	Fees       *market.Notional `json:"fees"`
+	Net        *market.Notional `json:"net"`
 }
 
 // Positions returns the matching positions, marked to live quotes. It also reports whether the
@@ -102,6 +106,8 @@ func (svc *Service) position(account market.Account, p *orders.PositionRow) posi
 		row.Unrealised = known(p.Inventory.Unrealised(*row.Mark, c.Multiplier))
 	}
 	row.Total = sumOf(row.Realised, row.Unrealised)
+	row.Fees = &p.Fees
+	row.Net = netOf(row.Total, row.Fees)
 	return row
 }
 
@@ -146,9 +152,17 @@ func sumOf(a, b *market.Notional) *market.Notional {
 	return known(a.Add(*b))
 }
 
+// netOf returns total minus fees, or nil if either is nil or the difference overflows.
+func netOf(total, fees *market.Notional) *market.Notional {
+	if total == nil || fees == nil {
+		return nil
+	}
+	return known(total.Sub(*fees))
+}
+
 // totalsOf sums PnL by account, strategy and currency.
 func totalsOf(rows []positionRow) []totalRow {
-	out := []totalRow{}
+	out, zero := []totalRow{}, &market.Notional{}
 	for i := range rows {
 		r := &rows[i]
 		at := slices.IndexFunc(out, func(t totalRow) bool {
@@ -156,11 +170,12 @@ func totalsOf(rows []positionRow) []totalRow {
 		})
 		if at < 0 {
 			at = len(out)
-			out = append(out, totalRow{r.Account, r.Strategy, r.Currency, &market.Notional{}, &market.Notional{}, nil})
+			out = append(out, totalRow{Account: r.Account, Strategy: r.Strategy, Currency: r.Currency, Realised: zero, Unrealised: zero, Fees: zero})
 		}
 		t := &out[at]
 		t.Realised, t.Unrealised = sumOf(t.Realised, r.Realised), sumOf(t.Unrealised, r.Unrealised)
-		t.Total = sumOf(t.Realised, t.Unrealised)
+		t.Total, t.Fees = sumOf(t.Realised, t.Unrealised), sumOf(t.Fees, r.Fees)
+		t.Net = netOf(t.Total, t.Fees)
 	}
 	return out
 }

@@ -253,7 +253,7 @@ func formatValue(key, text string) string {
 		return round(n/(1<<30)) + " GiB"
 	case word == "bytes":
 		return round(n/(1<<20)) + " MiB"
-	case word == "op", key == "cost", key == "realised", key == "unrealised", key == "total":
+	case word == "op", key == "cost", key == "realised", key == "unrealised", key == "total", key == "fees", key == "net":
 		return round(n)
 	}
 	return text

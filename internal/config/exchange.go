@@ -27,6 +27,8 @@ type Exchange struct {
 	Faults []Fault `yaml:"faults" opt:""`
 
 	Broker Broker `yaml:"broker" opt:""`
+	// Commission rates that the exchange charges and reports with each fill.
+	Fees Fees `yaml:"fees" opt:""`
 }
 
 // Broker imitates the quirks of real brokers. All are off by default.

@@ -34,7 +34,7 @@ func (c *Exchange) Sim(seed uint64) (sim.Config, error) {
 	for _, p := range c.Phases {
 		cfg.Phases = append(cfg.Phases, sim.PhaseAt{After: p.After, Phase: sim.Phase(p.Phase), Symbols: p.Symbols})
 	}
-	cfg.Refuses = refusals(c.Orders)
+	cfg.Refuses, cfg.Fees = refusals(c.Orders), market.Fees(c.Fees)
 	b := c.Broker
 	cfg.Broker = sim.Broker{
 		Day: b.Day, DailyExecIDs: b.DailyExecIDs, DailyOrderIDs: b.DailyOrderIDs, DailySequenceReset: b.DailySequenceReset,

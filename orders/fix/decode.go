@@ -52,7 +52,7 @@ func (d *decoder) decode(m *quickfix.Message, o orders.Origin) ([]orders.Inbound
 	case "":
 		r.fail(fix44.MsgType, nil, "a value")
 	case fix44.MsgExecutionReport:
-		out = d.report(r, o)
+		out = d.report(r, m, o)
 	case fix44.MsgOrderCancelReject:
 		out = []orders.Inbound{orders.CancelReject{
 			Origin: o, ID: market.ClOrdID(r.need(fix44.ClOrdID)), Orig: r.id(fix44.OrigClOrdID), OrderID: r.orderID(),
@@ -101,7 +101,7 @@ func (d *decoder) rejected(r *reader, msgType string, o orders.Origin) []orders.
 }
 
 // report decodes an ExecutionReport (35=8), which may be a status reply.
-func (d *decoder) report(r *reader, o orders.Origin) []orders.Inbound {
+func (d *decoder) report(r *reader, m *quickfix.Message, o orders.Origin) []orders.Inbound {
 	list := r.has(fix44.MassStatusReqID)
 	if list && !o.PossDup {
 		d.listed.count(r.text(fix44.MassStatusReqID))
@@ -123,6 +123,9 @@ func (d *decoder) report(r *reader, o orders.Origin) []orders.Inbound {
 		r.require(fix44.LastPx)
 	}
 	v.LastQty, v.LastPx = r.qty(fix44.LastQty), r.price(fix44.LastPx)
+	if execType == orders.ExecTrade || execType == orders.ExecCorrect {
+		readFee(m, &v)
+	}
 	if execType == orders.ExecRestated {
 		v.Restate = restatements[r.text(fix44.ExecRestatementReason)]
 	}

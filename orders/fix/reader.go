@@ -87,22 +87,32 @@ func (r *reader) price(tag quickfix.Tag) market.Price {
 
 // mean reads an average price, rounded to nine decimal places.
 func (r *reader) mean(tag quickfix.Tag) market.Price {
-	b := r.bytes(tag)
+	p, ok := roundedDecimal(r.bytes(tag))
+	if !ok {
+		r.fail(tag, r.bytes(tag), "a decimal")
+	}
+	return p
+}
+
+// roundedDecimal parses a FIX float, rounded to nine decimal places.
+func roundedDecimal(b []byte) (market.Price, bool) {
+	if len(b) == 0 {
+		return 0, false
+	}
 	end := bytes.IndexByte(b, '.') + 1 + 9
-	if end < 10 || len(b) <= end {
-		return r.price(tag)
+	if end < 10 || len(b) < end {
+		end = len(b)
 	}
 	p, err := market.ParsePriceBytes(padPoint(b[:end]))
-	if err != nil || len(bytes.Trim(b[end:], "0123456789")) > 0 {
-		r.fail(tag, b, "a decimal")
-	}
 	switch {
-	case b[end] < '5' || p == math.MaxInt64 || p == math.MinInt64:
-		return p
+	case err != nil || len(bytes.Trim(b[end:], "0123456789")) > 0:
+		return 0, false
+	case end == len(b) || b[end] < '5' || p == math.MaxInt64 || p == math.MinInt64:
+		return p, true
 	case b[0] == '-':
-		return p - 1
+		return p - 1, true
 	}
-	return p + 1
+	return p + 1, true
 }
 
 func (r *reader) integer(tag quickfix.Tag) int {

@@ -137,6 +137,9 @@ func encodeReport(b *sim.Report, at market.Timestamp) *quickfix.Message {
 		m.Body.SetString(fix44.LastQty, b.LastQty.String())
 		m.Body.SetString(fix44.LastPx, b.LastPx.String())
 	}
+	if b.HasFee {
+		setFee(m, b)
+	}
 	if b.Unreadable {
 		m.Body.SetString(fix44.LastQty, "n/a")
 	}
@@ -158,4 +161,13 @@ func encodeReport(b *sim.Report, at market.Timestamp) *quickfix.Message {
 		m.Body.SetBool(fix44.LastRptRequested, b.Last || b.Total == 0)
 	}
 	return m
+}
+
+func setFee(m *quickfix.Message, b *sim.Report) {
+	m.Body.SetString(fix44.Commission, b.Fee.String())
+	m.Body.SetString(fix44.CommType, fix44.CommAbsolute)
+	m.Body.SetString(fix44.LastLiquidityInd, fix44.RemovedLiquidity)
+	if b.Maker {
+		m.Body.SetString(fix44.LastLiquidityInd, fix44.AddedLiquidity)
+	}
 }

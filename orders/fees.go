@@ -1,0 +1,105 @@
+package orders
+
+import (
+	"cmp"
+
+	"github.com/failshut/failshut/market"
+)
+
+// The Manager settles a report's fee before journalling it, so a replay does not depend on the
+// configured rates.
+
+// withFee returns a venue message with its fee in the form that is journalled.
+func (d *Manager) withFee(in Inbound) Inbound {
+	switch v := in.(type) {
+	case Report:
+		if d.settleFee(&v) {
+			return v
+		}
+	case Answer:
+		if v.kind == found && d.settleFee(&v.report) {
+			return v
+		}
+	}
+	return in
+}
+
+// settleFee converts the fee of r to an amount in the contract's currency, or replaces it with an
+// estimate if that is impossible. It reports whether r changed. The fee of a status report covers
+// the order's whole executed quantity.
+func (d *Manager) settleFee(r *Report) bool {
+	px, qty := r.LastPx, r.LastQty
+	if r.Type == ExecStatus {
+		px, qty = cmp.Or(r.Avg, r.Price), r.Cum
+	}
+	if !r.HasFee && (d.p.Fees == market.Fees{} || qty <= 0) {
+		return false
+	}
+	var c market.Contract
+	if d.p.Contract != nil {
+		c, _ = d.p.Contract(r.Instrument)
+	}
+	fee, known := r.reportedFee(c, px, qty)
+	if !known && r.Type != ExecCorrect && d.p.Fees != (market.Fees{}) { // a correction scales the fill's fee instead
+		var err error
+		fee, err = d.p.Fees.On(c, px, qty, r.Maker)
+		known = err == nil
+	}
+	changed := known != r.HasFee || fee != r.Fee || r.FeeRate != 0 || r.FeeCurrency != ""
+	r.Fee, r.HasFee, r.FeeRate, r.FeeCurrency = fee, known, 0, ""
+	return changed
+}
+
+// reportedFee returns the fee that r states for qty at px. It returns false for a fee in another
+// currency, and for a rebate of over a tenth of the value, which would hide losses.
+func (r *Report) reportedFee(c market.Contract, px market.Price, qty market.Qty) (market.Notional, bool) {
+	if !r.HasFee || r.FeeCurrency != "" && c.Currency != "" && r.FeeCurrency != c.Currency {
+		return market.Notional{}, false
+	}
+	if r.FeeRate == 0 && r.Fee.Sign() >= 0 {
+		return r.Fee, true
+	}
+	value, err := market.Worth(px, qty, cmp.Or(c.Multiplier, market.One), true)
+	share, errShare := r.FeeRate.Of(value)
+	fee, fits := r.Fee.Plus(share)
+	least, errLeast := (-10 * market.Percent).Of(value)
+	if cmp.Or(err, errShare, errLeast) != nil || !fits || fee.Cmp(least) < 0 {
+		return market.Notional{}, false
+	}
+	return fee, true
+}
+
+// addFee returns a + b. An overflow gives the largest amount, which stops trading.
+func addFee(a, b market.Notional) market.Notional {
+	if sum, fits := a.Plus(b); fits {
+		return sum
+	}
+	return market.MaxNotional()
+}
+
+// subFee returns a - b, with the overflow of addFee.
+func subFee(a, b market.Notional) market.Notional {
+	if diff, fits := a.Minus(b); fits {
+		return diff
+	}
+	return market.MaxNotional()
+}
+
+// feeShare returns the part of fee, which was charged on whole, that belongs to part.
+func feeShare(fee market.Notional, part, whole market.Qty) market.Notional {
+	if share, err := fee.Share(part, whole, false); err == nil {
+		return share
+	}
+	return fee
+}
+
+// feeAfter returns the fee of e once c has changed its quantity to q.
+func (c *correction) feeAfter(e *execution, q market.Qty) market.Notional {
+	switch {
+	case q == 0:
+		return market.Notional{}
+	case c.hasFee:
+		return c.fee
+	}
+	return feeShare(e.fee, q, e.qty)
+}
