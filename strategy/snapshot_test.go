@@ -183,6 +183,7 @@ func TestASnapshotThatIsTooLongIsNotKept(t *testing.T) {
 	r.start(u, strategy.State{})
 	for n, want := range map[int]string{strategy.MaxSnapshot: fmt.Sprint("s ", strategy.MaxSnapshot), strategy.MaxSnapshot + 1: "s aside: too long"} {
 		m.said, *hooks = nil, nil
+		r.tell(strategy.GateChanged(strategy.Gate{})) // an idle strategy takes no snapshots
 		u.seen = make([]byte, n)
 		r.pass(time.Minute)
 		if !slices.Equal(*hooks, []string{want}) || len(m.said) != min(1, strategy.MaxSnapshot+1-n) || len(r.exits) != 0 {

@@ -27,6 +27,11 @@ func (d *decoder) expandPaths(f *File) {
 		d.expandPath(key+".key", dir, &t.Key)
 		d.expandPath(key+".ca", dir, &t.CA)
 	}
+	for i, s := range n.Strategies {
+		for j := range s.Warmup {
+			d.expandPath(fmt.Sprintf("strategies[%d].warmup[%d]", i, j), dir, &s.Warmup[j])
+		}
+	}
 	d.resolveFeedPasswords(n, dir)
 	for i := range n.Venues {
 		if !n.Venues[i].HasFIXSession(n.Node.ID) {

@@ -1,17 +1,170 @@
 package nodeplan
 
 import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/feeds/history"
+	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy"
 )
 
-// Bars holds a strategy's settings for bars and warm-up. The fields are described in
+// Bars holds a strategy's settings for bars and warm-up. The exported fields are described in
 // [strategy.Config].
 type Bars struct {
 	Interval    time.Duration
 	Mid         bool
 	Warmup      []feeds.Event
 	WarmupUntil market.Timestamp
+
+	chosen time.Duration // the interval that the user set
+	warmup contents      // of Warmup
+}
+
+// BarOptions are the arguments of [StrategyPlan.SetBars]. A zero field keeps the current setting.
+type BarOptions struct {
+	Interval time.Duration
+	Warmup   []string         // history files
+	History  history.Options  // how to read Warmup
+	Data     *history.Summary // the files of a backtest; nil for a feed or a recording
+}
+
+// The range of bar intervals.
+const (
+	minBarInterval = time.Millisecond
+	maxBarInterval = 366 * 24 * time.Hour
+)
+
+// ParseBarInterval parses the length of a bar, such as 5m, 1d or 1w.
+func ParseBarInterval(text string) (time.Duration, error) {
+	d, err := config.ParseDuration(text)
+	if err != nil || d < minBarInterval || d > maxBarInterval {
+		return 0, fmt.Errorf("found %q, want a bar length from 1ms to 366d, such as 5m, 4h, 1d or 1w", text)
+	}
+	return d, nil
+}
+
+// contents describes the rows that a set of files has for a strategy's instruments.
+type contents struct {
+	trades, quotes bool
+	bars           time.Duration // the longest interval; 0 without bars
+}
+
+func (s *StrategyPlan) contentsOf(files *history.Summary) (c contents) {
+	instruments := s.bySymbol()
+	for _, x := range files.Symbols {
+		if _, ok := instruments[x.Symbol]; !ok {
+			continue
+		}
+		mixed := x.Kind != history.Bars && x.Kind != history.Trades && x.Kind != history.Quotes
+		c.trades, c.quotes = c.trades || mixed || x.Kind == history.Trades, c.quotes || mixed || x.Kind == history.Quotes
+		c.bars = max(c.bars, x.Interval)
+	}
+	return c
+}
+
+func (s *StrategyPlan) bySymbol() map[market.Symbol]market.Instrument {
+	out := make(map[market.Symbol]market.Instrument, len(s.Contracts))
+	for _, c := range s.Contracts {
+		out[c.Instrument.Symbol()] = c.Instrument
+	}
+	return out
+}
+
+// SetBars reads the warm-up files, and chooses the length and the source of the strategy's bars.
+// It returns an error if the strategy, the data and the warm-up files do not fit together. Contracts
+// must be set.
+func (s *StrategyPlan) SetBars(ctx context.Context, o BarOptions) error {
+	user, err := s.Fresh()
+	if err != nil {
+		return err
+	}
+	b, needs := &s.Bars, strategy.NeedsOf(user)
+	b.chosen = cmp.Or(o.Interval, b.chosen)
+	if len(o.Warmup) > 0 {
+		if err := s.readWarmup(ctx, o.Warmup, o.History); err != nil {
+			return fmt.Errorf("read the warm-up data: %w", err)
+		}
+	}
+	var data contents
+	if o.Data != nil {
+		data = s.contentsOf(o.Data)
+		b.Mid = b.Mid || needs.Bars && data == contents{quotes: true}
+	}
+	b.Interval = b.chosen
+	if data.bars == 0 {
+		b.Interval = cmp.Or(b.chosen, b.warmup.bars)
+	}
+	switch {
+	case b.chosen != 0 && !needs.Bars && (!needs.Trades || data.bars == 0):
+		return fmt.Errorf("a bar length is set, but strategy %s has no OnBar handler", s.Use)
+	case b.Mid && !needs.Bars:
+		return fmt.Errorf("bar_prices is mid, but strategy %s has no OnBar handler", s.Use)
+	case b.Mid && data == contents{trades: true}:
+		return errors.New("bar_prices is mid, but the data has no quotes")
+	case b.chosen != 0 && data.bars != 0 && b.chosen%data.bars != 0:
+		return fmt.Errorf("cannot make %s bars from the %s bars of the data; choose a multiple of %[2]s", barLength(b.chosen), barLength(data.bars))
+	}
+	return s.checkWarmup(needs, data)
+}
+
+// checkWarmup returns an error unless the warm-up data gives the strategy the same kind of events
+// as the data that follows.
+func (s *StrategyPlan) checkWarmup(needs strategy.Needs, data contents) error {
+	b, has := &s.Bars, s.Bars.warmup
+	if len(b.Warmup) == 0 {
+		return nil
+	}
+	if want := cmp.Or(b.Interval, data.bars); has.bars != 0 && want != has.bars {
+		if want%has.bars != 0 {
+			return fmt.Errorf("cannot make %s bars from the %s bars of the warm-up data", barLength(want), barLength(has.bars))
+		}
+		b.Interval = want
+	}
+	if has.bars == 0 {
+		b.Interval = cmp.Or(b.Interval, data.bars)
+	}
+	trades, quotes := needs.Trades || needs.Bars && !b.Mid, needs.Quotes || needs.Bars && b.Mid
+	switch {
+	case !trades && !quotes:
+		return fmt.Errorf("strategy %s cannot be warmed up: it has no OnBar, OnTrade or OnQuote handler", s.Use)
+	case has.bars != 0, has.trades && trades, has.quotes && quotes:
+		return nil
+	case has.trades:
+		return fmt.Errorf("the warm-up data has only trades, but strategy %s needs quotes or bars", s.Use)
+	default:
+		return fmt.Errorf("the warm-up data has only quotes, but strategy %s needs trades or bars", s.Use)
+	}
+}
+
+// barLength formats d in the largest unit that divides it.
+func barLength(d time.Duration) string {
+	units := []time.Duration{24 * time.Hour, time.Hour, time.Minute}
+	if n := slices.IndexFunc(units, func(u time.Duration) bool { return d%u == 0 }); n >= 0 {
+		return fmt.Sprintf("%d%c", d/units[n], "dhm"[n])
+	}
+	return d.String()
+}
+
+// setBarKeys applies the keys of a node file in the directory dir.
+func (s *StrategyPlan) setBarKeys(keys config.Strategy, dir string) error {
+	s.Bars.Mid = keys.BarPrices == "mid"
+	if keys.Bars == 0 && !s.Bars.Mid && len(keys.Warmup) == 0 {
+		return nil
+	}
+	o := BarOptions{Interval: keys.Bars}
+	for _, name := range keys.Warmup {
+		if !filepath.IsAbs(name) {
+			name = filepath.Join(dir, name)
+		}
+		o.Warmup = append(o.Warmup, name)
+	}
+	return s.SetBars(context.Background(), o)
 }

@@ -4,6 +4,7 @@ package nodeplan
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -111,10 +112,15 @@ func FromFile(f *config.File, defs strategy.Defs) (*Plan, error) {
 			p.Accounts = append(p.Accounts, AccountPlan{Account: a.Account, Session: a.Sender, Target: a.Target, Addr: a.Addr, Copy: a.DropCopy})
 		}
 	}
-	for _, s := range n.Strategies {
-		if p.Owns(s.Account) {
-			p.Strategies = append(p.Strategies, strategyPlan(f, s, contracts, defs))
+	for i, s := range n.Strategies {
+		if !p.Owns(s.Account) {
+			continue
 		}
+		plan := strategyPlan(f, s, contracts, defs)
+		if err := plan.setBarKeys(s, filepath.Dir(f.Name)); err != nil {
+			return nil, &KeyError{Key: fmt.Sprintf("strategies[%d]", i), Err: err}
+		}
+		p.Strategies = append(p.Strategies, plan)
 	}
 	if p.Fingerprint, err = f.Fingerprint(defs); err != nil {
 		return nil, err
@@ -166,6 +172,18 @@ func strategyPlan(f *config.File, s config.Strategy, contracts []market.Contract
 	}
 	return out
 }
+
+// KeyError is an error in the part of a node file at Key.
+type KeyError struct {
+	Key string
+	Err error
+}
+
+// Error returns the key and the cause.
+func (e *KeyError) Error() string { return e.Key + ": " + e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e *KeyError) Unwrap() error { return e.Err }
 
 // ErrKind means that the configured kind of venue cannot be run in the requested way.
 var ErrKind = errors.New("incompatible venue configuration")
