@@ -58,7 +58,7 @@ func midOf(q *feeds.Quote) (feeds.Trade, bool) {
 // onBar delivers a bar from the feed, or merges it into a longer one.
 func (s *shell) onBar(m *Message) error {
 	b := m.bar()
-	s.read = b.Mono
+	s.read, s.onBars = b.Mono, !s.warm.replaying
 	s.recordPos(m, b.Pos)
 	if !s.cfg.Interest.Wants(feeds.Trades, b.Instrument) || s.warm.covers(m.place, b.End) {
 		return nil

@@ -110,7 +110,7 @@ func (s *shell) onMid(m *Message) error {
 // retryGoals advances the goals on data that only went into a bar, so that a held Target does not
 // have to wait for the next bar.
 func (s *shell) retryGoals(m *Message) error {
-	if s.warming() {
+	if !s.hasGoals() || s.warming() {
 		return nil
 	}
 	s.root, s.ordinal = tradeRoot(s.cfg.Incarnation, m), 0
@@ -176,6 +176,7 @@ func (s *shell) onSequenced(m Message) error {
 func (s *shell) onOrder(e orders.Event, n uint64) error {
 	d := Decision{cause: e.Cause}
 	fill, ended := s.blotter.apply(e)
+	replaced := s.trackOrder(&e, ended)
 	switch f := s.cfg.Events.Repeated; {
 	case e.Kind == orders.EventReopened:
 		s.goalOrderReopened(d, e.Instrument)
@@ -184,6 +185,9 @@ func (s *shell) onOrder(e orders.Event, n uint64) error {
 	}
 	if err := s.deliverEvent(e, n, fill, d); err != nil {
 		return err
+	}
+	if replaced {
+		return s.advanceGoals(e.Instrument)
 	}
 	if !ended {
 		return nil

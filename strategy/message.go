@@ -84,6 +84,7 @@ type State struct {
 	Stocks     []orders.Stock
 	Executions []Execution // in the order received
 	Working    []Working
+	Brackets   []orders.Bracket
 	Untold     []Untold // events included here that no handler has processed yet, in order
 	Seq        uint64   // number of the last order event included
 }

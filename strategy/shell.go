@@ -64,6 +64,8 @@ type Config struct {
 	// OrderSizeLimit returns the largest order that the gate allows in i; Target splits exits by it.
 	// If it is nil or reports false, the contract's maximum is used.
 	OrderSizeLimit func(i market.Instrument) (market.Qty, bool)
+	// Routing describes what the account and its venue support.
+	Routing Routing
 	// BarInterval is the length of the bars for OnBar. Shorter bars from the feed are merged. If it is
 	// zero, they are delivered unchanged, and bars built from trades last DefaultBarInterval.
 	BarInterval time.Duration
@@ -111,6 +113,8 @@ type shell struct {
 	log         *slog.Logger
 	contracts   map[market.Instrument]market.Contract
 	instruments []market.Instrument
+
+	orderState
 
 	barHandler BarHandler // user, or nil if it has no OnBar
 	bars       barBuilder
@@ -341,6 +345,7 @@ func (s *shell) tryStart(state State) error {
 func (s *shell) begin(state State, snapshot []byte) error {
 	s.seq = state.Seq
 	s.blotter = newBlotter(state, s.factor)
+	s.restoreBrackets(state.Brackets)
 	s.started = true
 	if s.why == WhyFirst && !state.empty() {
 		s.why = WhyAdopted

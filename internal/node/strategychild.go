@@ -51,13 +51,14 @@ func (n *Node) startStrategy(b *supervision.StartContext, p nodeplan.StrategyPla
 	fate := n.exitPolicies[p.Name]
 	why := fate.begin(strategy.PolicyOf(user), b.Epoch())
 	a := n.AccountOf(p.Account)
-	var asked strategy.OrderRouter = orderRouter{n, a, p.Name, b.Fence().Check}
+	router := orderRouter{n, a, p.Name, b.Fence().Check}
+	var asked strategy.OrderRouter = router
 	if n.env.Orders != nil {
 		asked = n.env.Orders(p.Name, asked)
 	}
 	cfg := strategy.Config{
 		Name: p.Name, Account: p.Account, Contracts: p.Contracts, Incarnation: n.JournalEpoch(), TTL: n.plan.Orders.TTL,
-		Desk: asked, World: marketView{n, &p}, Events: n.strategyEvents(),
+		Desk: asked, Routing: router.routing(), World: marketView{n, &p}, Events: n.strategyEvents(),
 		Params: paramsOf(&p, user), Seed: n.env.Seed, Interest: n.wants[p.Name], Books: n.books[p.Name], Meters: &n.meters, Show: n.bookRequester(p.Name),
 		Horizon: n.plan.Orders.Mode == modeHorizon, MaxQuoteAge: n.plan.Risk.Controls.MaxAge,
 		OrderSizeLimit: func(i market.Instrument) (market.Qty, bool) { return n.Risk.OrderSizeLimit(p.Account, p.Name, i) },
@@ -224,15 +225,12 @@ func (d orderRouter) Attach(name string, epoch uint64) error {
 }
 
 func restored(r orders.Recalled) strategy.State {
-	out := strategy.State{Stocks: r.Stocks}
+	out := strategy.State{Brackets: r.Brackets, Stocks: r.Stocks}
 	for _, e := range r.Executions {
 		out.Executions = append(out.Executions, strategy.Execution(e))
 	}
-	for _, o := range r.Orders {
-		out.Working = append(out.Working, strategy.Working{
-			Order: o.ID, Decision: strategy.DecisionOf(o.Cause), Instrument: o.Instrument, Side: o.Side, Qty: o.Total,
-			Leaves: o.Leaves, Price: o.Limit, Unknown: o.Status == orders.StatusUnknown, Closing: o.Closing,
-		})
+	for n := range r.Orders {
+		out.Working = append(out.Working, workingOf(&r.Orders[n]))
 	}
 	return out
 }
