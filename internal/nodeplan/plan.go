@@ -29,6 +29,7 @@ type Plan struct {
 	Link               config.Session
 	Dialect            config.Dialect // what the venue's order entry supports
 	Rate               config.Rate    // the venue's message rate limits; zero means unlimited
+	Fees               market.Fees    // estimates the fees that the venue does not report
 	Accounts           []AccountPlan
 	Strategies         []StrategyPlan
 	Orders             config.Orders
@@ -90,7 +91,7 @@ func FromFile(f *config.File, defs strategy.Defs) (*Plan, error) {
 		Orders: n.Orders, Journal: n.Journal, Disk: n.Watchdog.Disk, Supervision: n.Supervision,
 	}
 	p.CancelOnDisconnect, p.Link = venue.Session.CancelOnDisconnect, venue.Session
-	p.Dialect, p.Rate = venue.Dialect, venue.Rate
+	p.Dialect, p.Rate, p.Fees = venue.Dialect, venue.Rate, market.Fees(venue.Fees)
 	p.Cluster, p.TripResend = n.Cluster.Name, n.Risk.Trip.Resend
 	p.NearLimit, p.BreakAfter = n.Risk.NearLimit, n.Risk.Controls.Break.CloseAfter
 	p.SelfTrade = map[string]orders.SelfTrade{"cancel_old": orders.CancelOld, "cancel_both": orders.CancelBoth}[n.Risk.Controls.SelfTrade]
