@@ -7,7 +7,7 @@
 //
 // Add takes constant time. It allocates only in [SMA] and [Bollinger], while their first window
 // fills. Results are the same on every machine, and no price or period overflows a sum. The
-// definitions and starting values are those of TA-Lib.
+// definitions and starting values are those of TA-Lib, except where noted.
 //
 // Indicators are not safe for concurrent use, and must not be copied after the first Add.
 package indicator
