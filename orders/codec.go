@@ -22,7 +22,7 @@ const (
 )
 
 // Record versions. Version 2 adds the tags from tagMissed on, and version 3 those from tagChangeStop
-// on and the postOnly flag. Older tags have the same layout in all versions.
+// on and the flags in the order type. Older tags have the same layout in all versions.
 const (
 	recordVersion       = 3
 	oldestRecordVersion = 1
@@ -310,16 +310,22 @@ func (c *coder) side(v *market.Side, short, part *bool) {
 	*v = word
 }
 
-// postOnly is a flag in the stored order type.
-const postOnly = market.OrderType(0x80)
+// Flags in the stored order type.
+const (
+	postOnly   = market.OrderType(0x80)
+	reduceOnly = market.OrderType(0x40)
+)
 
-func (c *coder) orderType(v *market.OrderType, post *bool) {
-	word := *v
-	if *post {
+func (c *coder) orderType(v *New) {
+	word := v.Type
+	if v.PostOnly {
 		word |= postOnly
 	}
+	if v.ReduceOnly {
+		word |= reduceOnly
+	}
 	small(c, &word)
-	*v, *post = word&^postOnly, word&postOnly != 0
+	v.Type, v.PostOnly, v.ReduceOnly = word&^(postOnly|reduceOnly), word&postOnly != 0, word&reduceOnly != 0
 }
 
 func (c *coder) key(v *idempotencyKey) {
@@ -339,7 +345,7 @@ func (c *coder) order(v *New) {
 	c.instrument(&v.Instrument)
 	part := v.Short || v.Parent != (risk.Cause{}) // older builds reject the extra bytes instead of misreading the side
 	c.side(&v.Side, &v.Short, &part)
-	c.orderType(&v.Type, &v.PostOnly)
+	c.orderType(v)
 	small(c, &v.TIF)
 	number64(c, &v.Qty)
 	number64(c, &v.Price)

@@ -279,7 +279,7 @@ func (m *Machine) describe(k EventKind, o *order, request market.ClOrdID) Event 
 		e.Order, e.OrderID, e.Cause, e.Strategy = o.ID, o.oid, o.cause, o.Strategy
 		e.Instrument, e.Side, e.Paper = o.Instrument, o.Side, o.paper
 		e.Qty, e.Cum, e.Leaves, e.Price = o.qty, o.cum, o.leaves(), o.px
-		e.Status = o.status()
+		e.Status, e.StopPrice = o.status(), o.stopPrice(false)
 	}
 	return e
 }

@@ -119,7 +119,7 @@ func newOf(in risk.Intent) New {
 	return New{
 		ID: in.ID, Account: in.Account, Strategy: in.Strategy, Instrument: in.Instrument, Side: in.Side,
 		Type: in.Type, TIF: in.TIF, Qty: in.Qty, Price: in.Price, StopPrice: in.StopPrice, Decided: in.Decided, Short: in.Short, Parent: in.Parent,
-		PostOnly: in.PostOnly,
+		PostOnly: in.PostOnly, ReduceOnly: in.ReduceOnly,
 	}
 }
 

@@ -31,12 +31,18 @@ func (d *Manager) replace(v ReplaceOrder) {
 	}
 	if o != nil {
 		if _, seen := d.m.ByCause(o.Strategy, v.Cause); seen {
-			d.emit(d.m.describe(EventRepeated, o, ""))
+			e := d.m.describe(EventRepeated, o, "")
+			e.Of = o.cause
+			d.emit(e)
 			return
 		}
 	}
 	if why := d.refusesReplace(v, o, &c); why != "" {
-		d.refuseChange(o, &c, why)
+		if o == nil {
+			d.refuseMissing(&v, c.ID, why)
+		} else {
+			d.refuseChange(o, &c, why)
+		}
 		return
 	}
 	permit, err := d.p.Gate.Check(d.amendment(v, o, &c), d.now)
@@ -97,7 +103,7 @@ func (d *Manager) amendment(v ReplaceOrder, o *order, c *Change) risk.Intent {
 		in.ReduceOnly, in.Parent, in.Whole, in.TakeProfit = from.ReduceOnly, from.Parent, from.Whole, from.TakeProfit
 		in.Read, in.DecidedWall = from.Read, from.DecidedWall
 	}
-	in.StopPrice, in.PostOnly = cmp.Or(c.StopPrice, o.stopPrice(true)), o.PostOnly
+	in.StopPrice, in.PostOnly, in.ReduceOnly = cmp.Or(c.StopPrice, o.stopPrice(true)), o.PostOnly, in.ReduceOnly || o.ReduceOnly
 	qty, px := o.terms()
 	in.Qty = cmp.Or(in.Qty, qty)
 	in.Price = cmp.Or(in.Price, px)
@@ -129,7 +135,16 @@ func (d *Manager) appendChange(permit risk.Permit, o *order, c Change) {
 // refuseChange emits EventRefused for a replace.
 func (d *Manager) refuseChange(o *order, c *Change, why Reason) {
 	e := d.m.describe(EventRefused, o, c.ID)
-	e.Reason, e.Cause = why, c.Cause
+	e.Reason, e.Cause, e.Of = why, c.Cause, o.cause
+	d.emit(e)
+}
+
+// refuseMissing is refuseChange for an order that does not exist or belongs to another strategy.
+func (d *Manager) refuseMissing(v *ReplaceOrder, id market.ClOrdID, why Reason) {
+	e := Event{Kind: EventRefused, Request: id, Reason: why, Cause: v.Cause, Of: v.Of, Strategy: v.Strategy}
+	if in := v.intent; in != nil {
+		e.Instrument, e.Side = in.Instrument, in.Side
+	}
 	d.emit(e)
 }
 

@@ -103,6 +103,9 @@ func (m *Machine) unsent(u Unsent) {
 	if q.kind != kindNew {
 		e := m.event(EventUnsent, o)
 		e.Request, e.Reason = u.ID, u.Reason
+		if q.kind == kindReplace {
+			e.Of = o.cause
+		}
 		return
 	}
 	o.doubts = 0

@@ -21,6 +21,7 @@ type New struct {
 	Short      bool         // mark the order as a short sale
 	Parent     risk.Cause   // idempotency key of the parent order; zero for none
 	PostOnly   bool         // the venue must reject the order if it would take liquidity
+	ReduceOnly bool         // the gate checks every replace as reduce-only; not sent to the venue
 }
 
 // Replace changes the terms of a working order. Qty is the new total quantity.

@@ -181,46 +181,49 @@ func (c *Context) Gate(instruments ...market.Instrument) Gate {
 }
 
 // Place requests an order and returns a [Decision] that identifies it in later events and cancels.
-// The order is refused with BAD_INTENT unless its Instrument, Side, Type, TIF and Qty fields are
-// set. Price, StopPrice, ReduceOnly, Confirm, Parent with Whole, and TTL are honoured; the
-// account's TTL applies if it is shorter. The timestamps Decided, Read and DecidedWall default to
-// now. The gate marks a sale as short from the account's position, whether or not Short is set.
+// It is the general form of [Context.Buy] and [Context.Sell]. The order is refused with BAD_INTENT,
+// and the field is logged, unless Instrument, Side, Type, TIF and Qty are set; a market order
+// without a TIF is immediate-or-cancel. Price, StopPrice, PostOnly, ReduceOnly, Confirm, Marketable,
+// Parent with Whole, and TTL are honoured; the account's TTL applies if it is shorter. The
+// timestamps Decided, Read and DecidedWall default to now. The gate marks a sale as short from the
+// account's position, whether or not Short is set.
+//
+// If Amends.Order is the ID of one of the strategy's orders, Place acts like [Context.Replace]. Zero
+// fields then keep the order's values.
 //
 // Other fields are refused with a reason that names them:
 //
-//   - UNSUPPORTED:Amends, UNSUPPORTED:PostOnly, and UNSUPPORTED:StopWithoutPrice for a stop order
-//     without a limit price.
-//   - RESERVED:ID and RESERVED:Cause, which the runtime sets. Account and Strategy must be empty or
-//     the strategy's own.
-//   - BAD_INTENT:Whole without a Parent, BAD_INTENT:Short on a buy, and BAD_INTENT:TTL if it is
-//     negative.
+//   - RESERVED:ID, RESERVED:Cause, RESERVED:TakeProfit and RESERVED:Amends, which the runtime sets.
+//     Account and Strategy must be empty or the strategy's own.
+//   - BAD_INTENT:Whole without a Parent, BAD_INTENT:Short on a buy, BAD_INTENT:TTL if it is
+//     negative, BAD_INTENT:StopPrice if a stop order lacks it, and BAD_INTENT:PostOnly on an order
+//     that cannot rest.
 //
-// If [Context.Target] or [Context.Rest] has an order on the same side, Place needs the [Beside]
+// If [Context.Target], [Context.Rest] or a [Bracket] manages the same side, Place needs the [Beside]
 // option or is refused with MIXED. In OnStart it is refused with NOT_READY, and in OnStop with
 // STOPPING.
 func (c *Context) Place(in risk.Intent, options ...PlaceOption) Decision {
+	o := applyOptions(options)
+	return c.place(in, &o)
+}
+
+func (c *Context) place(in risk.Intent, o *placeOptions) Decision {
 	if !c.valid() {
 		return Decision{}
 	}
-	d := c.decision()
-	o := applyOptions(options)
+	e := effect{intent: in, decision: c.decision(), beside: o.beside, exits: o.exits, badOption: o.bad}
+	o.apply(&e.intent)
+	c.s.identify(&e.intent.Amends)
+	c.s.warnIfUnscaled(in.Instrument, in.Qty)
 	if o.once != "" {
 		if c.s.cfg.Horizon {
-			c.s.refuse(effect{intent: in, decision: d}, ReasonNoMemory)
-			return d
+			c.s.refuse(e, ReasonNoMemory)
+			return e.decision
 		}
-		d = once(o.once)
+		e.decision = once(o.once)
 	}
-	c.s.request(c, effect{intent: in, decision: d, beside: o.beside})
-	return d
-}
-
-// PlaceOption configures a call to Place.
-type PlaceOption func(*placeOptions)
-
-type placeOptions struct {
-	once   string
-	beside bool
+	c.s.request(c, e)
+	return e.decision
 }
 
 // applyOptions evaluates options. It does not allocate if there are none.
@@ -235,36 +238,41 @@ func applyOptions[T any, O ~func(*T)](options []O) (none T) {
 	return *o
 }
 
-// Once sets an idempotency key. At most one order is placed per key, even across crashes, for as
-// long as the journal retains it. If the account runs in horizon mode, which sends orders before
-// they are journalled and so can lose keys in a crash, the order is refused with NO_MEMORY.
-func Once(key string) PlaceOption { return func(p *placeOptions) { p.once = key } }
-
-// Beside lets [Context.Place] send an order even though [Context.Target] or [Context.Rest] already
-// manages one on the same side of the instrument.
-func Beside() PlaceOption { return func(p *placeOptions) { p.beside = true } }
-
 // Cancel requests cancellation of the order identified by d. The request is sent immediately and is
 // not blocked by a full mailbox or a closed risk gate. An order placed earlier in the same handler
 // has not been sent yet; it is withdrawn and reported as refused, with reason "cancelled".
+// Cancelling the exit order of a [Bracket] ends the bracket, as [Context.CancelAll] does.
 func (c *Context) Cancel(d Decision) {
-	if c.valid() {
-		c.s.cancel(d)
+	if !c.valid() {
+		return
 	}
+	if w := c.s.blotter.live[d]; w != nil && c.trading() {
+		if b := c.s.bracketWithExit(w.Instrument, d); b != nil {
+			c.s.endBracket(b)
+			return
+		}
+	}
+	c.s.cancel(d)
 }
 
 // CancelAll immediately requests cancellation of all the strategy's open orders, and withdraws any
-// placed earlier in the same handler.
+// placed earlier in the same handler. It also ends every [Bracket], except in OnStart, OnStop and
+// warm-up: there the brackets remain, and send their exits again.
 func (c *Context) CancelAll() {
-	if c.valid() {
-		c.s.cancelAll()
+	if !c.valid() {
+		return
+	}
+	c.s.cancelAll()
+	if c.trading() {
+		c.s.endBrackets()
 	}
 }
 
 // Target trades toward a signed position of qty in i. By default it sends an IOC limit order for
 // the difference, priced 5 basis points past the best opposite price; see [At] for resting orders.
 // Repeating a target places no extra order. A reversal closes the position before opening the new
-// one.
+// one. In a backtest on history files the order has no limit and a reversal is one order, so the
+// target is reached at the next price.
 //
 // A target can be blocked by an UNKNOWN order, the risk gate, an unusable book or an order from
 // [Context.Rest] on the same side. This is reported once as KindHeld. Unless it is repeated, the
@@ -277,7 +285,7 @@ func (c *Context) CancelAll() {
 // that adds risk is never split: the size limits refuse it. Any other refusal ends the target, and
 // so does an order that ends without filling completely.
 func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetOption) {
-	if !c.valid() {
+	if !c.valid() || c.s.warming() {
 		return
 	}
 	o := applyOptions(options)
@@ -285,6 +293,7 @@ func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetO
 		c.s.refuse(effect{intent: risk.Intent{Instrument: i, Qty: qty}, decision: c.decision()}, ReasonBadIntent)
 		return
 	}
+	c.s.warnIfUnscaled(i, qty)
 	c.s.target(c, i, qty, o.price)
 }
 
@@ -305,15 +314,17 @@ func At(price market.Price) TargetOption {
 // Rest maintains one day limit order for qty at price on the given side. A qty of 0 cancels it.
 // Repeating the call has no effect while the order is working, even if it is partly filled.
 //
-// If the price or size changes, Rest cancels the order and waits for it to end before sending the
-// next, so a side never has two. A fully filled order is not replaced until Rest is called again. A
-// blocked request is reported and expires as described for Target.
+// If the price or size changes, Rest amends the order in place. If the venue cannot do that, the
+// replace fails or the order is partly filled, Rest cancels it and waits for it to end before sending
+// the next, so a side never has two. A fully filled order is not replaced until Rest is called again.
+// A blocked request is reported and expires as described for Target.
 func (c *Context) Rest(i market.Instrument, side market.Side, price market.Price, qty market.Qty) {
 	switch {
-	case !c.valid():
+	case !c.valid() || c.s.warming():
 	case !side.Valid():
 		c.s.refuse(effect{intent: risk.Intent{Instrument: i, Side: side, Qty: qty, Price: price}, decision: c.decision()}, ReasonBadIntent)
 	default:
+		c.s.warnIfUnscaled(i, qty)
 		c.s.rest(c, i, side, price, qty)
 	}
 }

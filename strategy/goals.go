@@ -31,7 +31,8 @@ type goalState struct {
 	order      Decision
 	past       []Decision // earlier orders, oldest first
 	hasOrder   bool       // order is open or about to be sent
-	cancelling bool       // the goal itself requested the cancel
+	cancelling bool       // the goal itself requested a cancel or a replace
+	amending   bool       // its replace has no outcome yet
 	adopted    bool       // order was placed before the last restart
 	cached     *Working   // cached blotter entry for order
 }
@@ -41,6 +42,7 @@ type goalState struct {
 type goalKey struct {
 	instrument market.Instrument
 	side       market.Side
+	brackets   bool // not a goal, but the timer of the instrument's brackets
 }
 
 // goalSides lists the possible goals of an instrument in evaluation order.
@@ -48,7 +50,7 @@ var goalSides = [...]market.Side{0, market.Buy, market.Sell}
 
 // target sets a target position and takes the first step toward it.
 func (s *shell) target(c *Context, i market.Instrument, qty market.Qty, price market.Price) {
-	a := s.goalFor(goalKey{i, 0}, func() goal { return &targetGoal{} })
+	a := s.goalFor(goalKey{instrument: i}, func() goal { return &targetGoal{} })
 	w := a.goal.(*targetGoal)
 	switch {
 	case !a.hasOrder && w.reached(qty, price, s.blotter.position(i)):
@@ -61,7 +63,7 @@ func (s *shell) target(c *Context, i market.Instrument, qty market.Qty, price ma
 
 // rest sets the desired resting order for a side and takes the first step toward it.
 func (s *shell) rest(c *Context, i market.Instrument, side market.Side, price market.Price, qty market.Qty) {
-	a := s.goalFor(goalKey{i, side}, func() goal { return &restGoal{side: side} })
+	a := s.goalFor(goalKey{instrument: i, side: side}, func() goal { return &restGoal{side: side} })
 	r := a.goal.(*restGoal)
 	if a.hasOrder && r.matches(price, qty) {
 		s.execute(c, a, r.renew(s.instant, s.workingOf(a)))
@@ -89,7 +91,7 @@ func (s *shell) goalFor(key goalKey, first func() goal) *goalState {
 func (s *shell) adopt(a *goalState) {
 	for _, d := range slices.Clone(s.blotter.restored) {
 		w := s.blotter.live[d]
-		if w == nil || w.Closing || w.Instrument != a.key.instrument || (a.key.side != 0 && w.Side != a.key.side) {
+		if w == nil || w.Closing || w.StopPrice != 0 || w.Instrument != a.key.instrument || (a.key.side != 0 && w.Side != a.key.side) {
 			continue // the goal waits for a closing order to end
 		}
 		s.blotter.restored = slices.DeleteFunc(s.blotter.restored, func(x Decision) bool { return x == d })
@@ -102,14 +104,44 @@ func (s *shell) adopt(a *goalState) {
 	}
 }
 
-// advanceGoals re-evaluates the goals of i, which new data or an ended order may have unblocked.
+// hasGoals reports whether any goal or bracket may need to see new market data.
+func (s *shell) hasGoals() bool { return len(s.goals) > 0 || len(s.brackets.byEntry) > 0 }
+
+// advanceGoals re-evaluates the goals and brackets of i, which new data or an order event may have
+// unblocked.
 func (s *shell) advanceGoals(i market.Instrument) error {
-	if len(s.goals) == 0 {
+	if !s.hasGoals() {
 		return nil
 	}
 	for _, side := range goalSides {
-		if err := s.advanceGoal(s.goals[goalKey{i, side}]); err != nil {
+		if err := s.advanceGoal(s.goals[goalKey{instrument: i, side: side}]); err != nil {
 			return err
+		}
+	}
+	if s.reviewBrackets(i) {
+		return s.settle()
+	}
+	return nil
+}
+
+// trackOrder passes an order event, which the blotter has applied, to the goals and brackets. It
+// reports whether the event is the outcome of a replace.
+func (s *shell) trackOrder(e *orders.Event, ended bool) bool {
+	order, unsent, replace := replaceOutcome(e)
+	if replace {
+		s.replaceEnded(e.Instrument, order, e.Kind)
+	}
+	if !unsent {
+		s.trackBrackets(e, ended)
+	}
+	return replace
+}
+
+// goalOf returns the goal whose open order is d, or nil.
+func (s *shell) goalOf(i market.Instrument, d Decision) *goalState {
+	for _, side := range goalSides {
+		if a := s.goals[goalKey{instrument: i, side: side}]; a != nil && a.hasOrder && a.order == d {
+			return a
 		}
 	}
 	return nil
@@ -135,6 +167,9 @@ func (s *shell) onGoalTimer(key goalKey) error {
 		name += " " + key.side.String()
 	}
 	s.root, s.ordinal = s.moment(ofWant, name, s.instant), 0
+	if key.brackets {
+		return s.advanceGoals(key.instrument)
+	}
 	a := s.goals[key]
 	if err := s.advanceGoal(a); err != nil || a == nil {
 		return err
@@ -160,7 +195,7 @@ func (s *shell) step(a *goalState, next func(situation) move) error {
 // goalOrderEnded handles the end of a goal's working order.
 func (s *shell) goalOrderEnded(d Decision, e orders.Event) error {
 	for _, side := range goalSides {
-		a := s.goals[goalKey{e.Instrument, side}]
+		a := s.goals[goalKey{instrument: e.Instrument, side: side}]
 		if a == nil || !a.hasOrder || a.order != d {
 			continue
 		}
@@ -191,11 +226,11 @@ func (s *shell) goalOrderReopened(d Decision, i market.Instrument) {
 		return
 	}
 	for _, side := range goalSides {
-		a := s.goals[goalKey{i, side}]
+		a := s.goals[goalKey{instrument: i, side: side}]
 		switch {
 		case a == nil:
 		case a.order == d:
-			a.hasOrder, a.cancelling = true, false
+			a.hasOrder, a.cancelling, a.amending = true, false, false
 		case slices.Contains(a.past, d):
 			s.cancel(d)
 		}
@@ -218,7 +253,10 @@ func (s *shell) workingOf(a *goalState) working {
 	if w == nil {
 		return working{closing: true, present: true}
 	}
-	return working{side: w.Side, qty: w.Qty, leaves: w.Leaves, price: w.Price, kept: a.adopted, closing: w.Closing, present: true}
+	return working{
+		side: w.Side, qty: w.Qty, leaves: w.Leaves, price: w.Price, kept: a.adopted, closing: w.Closing, present: true,
+		replacing: a.amending || w.Replacing > 0,
+	}
 }
 
 // situation collects the inputs for the goal's next step.
@@ -231,9 +269,14 @@ func (s *shell) situation(a *goalState) situation {
 	now.touch = touch{q.Bid.Price, q.Ask.Price, q.Status}
 	now.bought, now.sold = s.otherGoalHasOrder(a, market.Buy), s.otherGoalHasOrder(a, market.Sell)
 	now.holdReason = s.holdReason(a, q, known)
+	if i := a.key.instrument; len(s.brackets.of[i]) > 0 {
+		now.exitSide, now.exits = s.brackets.of[i][0].side, s.workingExits(i)
+	}
 	if a.key.side == 0 && !a.hasOrder {
 		now.size = s.sizingOf(a.key.instrument, now.position)
 		now.canExit = known && !s.hasGap(a.key.instrument) && pricesExit(q, now.position)
+		now.unpriced = s.cfg.Routing.Unpriced
+		now.mayReverse = now.unpriced && now.position != 0 && s.cfg.World.Gate(a.key.instrument).Mode == risk.Open
 	}
 	return now
 }
@@ -258,7 +301,7 @@ func (s *shell) holdReason(a *goalState, q feeds.Quote, known bool) string {
 	case mode != risk.Open && mode != risk.ReduceOnly:
 		return "gate"
 	case s.closing(a):
-		return "closing"
+		return heldClosing
 	case !known || s.hasGap(i) || q.Tradable() != nil:
 		return heldBook
 	}
@@ -283,7 +326,7 @@ func (s *shell) closing(a *goalState) bool {
 // on side.
 func (s *shell) otherGoalHasOrder(a *goalState, side market.Side) bool {
 	for _, of := range goalSides {
-		if b := s.goals[goalKey{a.key.instrument, of}]; b != nil && b != a && s.has(b, side) {
+		if b := s.goals[goalKey{instrument: a.key.instrument, side: of}]; b != nil && b != a && s.has(b, side) {
 			return true
 		}
 	}
@@ -304,7 +347,12 @@ func (s *shell) has(a *goalState, side market.Side) bool {
 // execute performs the action that a goal has chosen.
 func (s *shell) execute(c *Context, a *goalState, m move) {
 	i := a.key.instrument
+	if a.key.side == 0 {
+		s.reviewBrackets(i) // exits make way for a Target, and return when it ends
+	}
 	switch m.kind {
+	case amend:
+		s.amendRest(c, a, m)
 	case send:
 		s.sendLeg(c, a, m)
 	case cancelIt:
@@ -355,7 +403,7 @@ func (s *shell) sendLeg(c *Context, a *goalState, m move) {
 			s.refuse(effect{intent: in, decision: d, goal: a}, ReasonBadIntent)
 			return
 		}
-		in.TIF, in.Price = market.IOC, price
+		in.TIF, in.Price, in.Marketable = market.IOC, price, true
 	}
 	s.request(c, effect{intent: in, decision: d, goal: a})
 }
@@ -366,7 +414,7 @@ func (a *goalState) follow(d Decision) {
 		a.past = append(a.past, a.order)
 		a.past = a.past[max(0, len(a.past)-pastOrders):]
 	}
-	a.order, a.hasOrder, a.cancelling, a.adopted = d, true, false, false
+	a.order, a.hasOrder, a.cancelling, a.amending, a.adopted = d, true, false, false, false
 }
 
 // farTouch returns a marketable limit price: farTouchBps past the best opposite price, rounded back

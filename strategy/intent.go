@@ -5,16 +5,40 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// fieldRefusal returns the reason for refusing an intent with a field that would otherwise be
-// ignored or overwritten, or "" if there is none.
-func (s *shell) fieldRefusal(in *risk.Intent) string {
+// missingField returns the name of a field that a request needs and lacks, or "".
+func missingField(e *effect) string {
+	in := &e.intent
 	switch {
-	case in.Amends != (risk.Amends{}):
-		return "UNSUPPORTED:Amends"
-	case in.PostOnly:
-		return "UNSUPPORTED:PostOnly"
-	case in.Type == market.Stop && in.Price == 0: // the gate cannot bound its cost without a limit
-		return "UNSUPPORTED:StopWithoutPrice"
+	case in.Qty < 0:
+		return "Qty"
+	case e.amends() && in.Qty == 0 && in.Price == 0 && in.StopPrice == 0:
+		return "Qty, Price or StopPrice"
+	case e.amends(): // the order supplies the rest
+		return ""
+	case !in.Instrument.Valid():
+		return "Instrument"
+	case !in.Side.Valid():
+		return "Side"
+	case !in.Type.Valid():
+		return "Type"
+	case !in.TIF.Valid():
+		return "TIF"
+	case in.Qty == 0:
+		return "Qty"
+	}
+	return ""
+}
+
+// fieldRefusal returns the reason for refusing a request with a field that would otherwise be
+// ignored or overwritten, or "" if there is none.
+func (s *shell) fieldRefusal(e *effect) string {
+	switch in := &e.intent; {
+	case e.badOption != "":
+		return ReasonBadIntent + ":" + e.badOption
+	case in.PostOnly && !e.amends() && (in.Type != market.Limit || in.TIF != market.Day && in.TIF != market.GTC):
+		return ReasonBadIntent + ":PostOnly"
+	case in.Type == market.Stop && in.StopPrice == 0 && !e.amends():
+		return ReasonBadIntent + ":StopPrice"
 	case in.Whole != 0 && in.Parent == (risk.Cause{}):
 		return ReasonBadIntent + ":Whole"
 	case in.Short && in.Side != market.Sell:
@@ -22,7 +46,10 @@ func (s *shell) fieldRefusal(in *risk.Intent) string {
 	case in.TTL < 0:
 		return ReasonBadIntent + ":TTL"
 	}
-	return s.reservedRefusal(in)
+	if reason := s.reservedRefusal(&e.intent); reason != "" {
+		return reason
+	}
+	return s.exitsRefusal(e)
 }
 
 // reservedRefusal is fieldRefusal for the fields that the runtime sets.
@@ -36,6 +63,36 @@ func (s *shell) reservedRefusal(in *risk.Intent) string {
 		return "RESERVED:Account"
 	case in.Strategy != "" && in.Strategy != s.cfg.Name:
 		return "RESERVED:Strategy"
+	case in.TakeProfit != 0:
+		return "RESERVED:TakeProfit"
+	case in.Amends.Done != 0 || in.Amends.Least != 0 || in.Amends.Price != 0:
+		return "RESERVED:Amends"
 	}
 	return ""
+}
+
+// unscaledBelow is the quantity, 0.00001, below which a number probably lacks its market.Unit.
+const unscaledBelow = market.Unit / 100_000
+
+// warnIfUnscaled explains a quantity such as 10, which is 0.00000001.
+func (s *shell) warnIfUnscaled(i market.Instrument, qty market.Qty) {
+	if size := magnitude(qty); size == 0 || size >= market.Unit/1000 || size >= unscaledBelow && size >= s.contracts[i].Lot {
+		return
+	}
+	if s.firstWarning("unscaled") {
+		s.log.Warn("order quantity is tiny: quantities count billionths, so write 10 units as 10 * market.Unit",
+			"instrument", i.String(), "qty", qty.String(), "lot", s.contracts[i].Lot.String())
+	}
+}
+
+// firstWarning reports whether this incarnation has not logged the named warning yet.
+func (s *shell) firstWarning(name string) bool {
+	if s.warned[name] {
+		return false
+	}
+	if s.warned == nil {
+		s.warned = map[string]bool{}
+	}
+	s.warned[name] = true
+	return true
 }

@@ -1,6 +1,7 @@
 package strategy
 
 import (
+	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 )
@@ -19,14 +20,112 @@ type Routing struct {
 
 // orderState is the shell's state for brackets and order warnings.
 type orderState struct {
-	onBars bool // the feed delivers bars, so the venue trades on them too
+	brackets brackets
+	onBars   bool            // the feed delivers bars, so the venue trades on them too
+	warned   map[string]bool // warnings already logged
 }
 
-func (s *shell) hasGoals() bool { return len(s.goals) > 0 }
-
-func (s *shell) trackOrder(e *orders.Event, _ bool) bool {
-	_, _, replace := replaceOutcome(e)
-	return replace
+// Buy places an order to buy qty of i, as [Context.Place] does. It is a market order unless [Limit]
+// or [StopAt] is given. A market order is immediate-or-cancel, and any other is good till
+// cancelled; see [TimeInForce].
+func (c *Context) Buy(i market.Instrument, qty market.Qty, options ...PlaceOption) Decision {
+	return c.trade(i, market.Buy, qty, options)
 }
 
-func (s *shell) restoreBrackets([]orders.Bracket) {}
+// Sell is like [Context.Buy], but sells.
+func (c *Context) Sell(i market.Instrument, qty market.Qty, options ...PlaceOption) Decision {
+	return c.trade(i, market.Sell, qty, options)
+}
+
+func (c *Context) trade(i market.Instrument, side market.Side, qty market.Qty, options []PlaceOption) Decision {
+	in, o := risk.Intent{Instrument: i, Side: side, Type: market.Market, Qty: qty}, applyOptions(options)
+	if o.price != 0 || o.stop != 0 {
+		in.TIF = market.GTC
+	}
+	return c.place(in, &o)
+}
+
+// PlaceOption configures an order of [Context.Buy], [Context.Sell] or [Context.Place].
+type PlaceOption func(*placeOptions)
+
+type placeOptions struct {
+	once         string
+	beside       bool
+	price, stop  market.Price
+	tif          market.TIF
+	post, reduce bool
+	exits        orders.Exits
+	bad          string // the option that has an invalid value
+}
+
+// positive sets a price. Zero must not count as absent, which would make a market order.
+func (p *placeOptions) positive(option string, field *market.Price, price market.Price) {
+	if *field = price; price <= 0 {
+		p.bad = option
+	}
+}
+
+// apply sets the fields of in that the options give, and the time in force of a market order.
+func (p *placeOptions) apply(in *risk.Intent) {
+	if p.price != 0 {
+		if in.Price = p.price; in.Type != market.Stop {
+			in.Type = market.Limit
+		}
+	}
+	if p.stop != 0 {
+		in.Type, in.StopPrice = market.Stop, p.stop
+	}
+	if p.tif != 0 {
+		in.TIF = p.tif
+	}
+	if in.TIF == 0 && in.Type == market.Market {
+		in.TIF = market.IOC
+	}
+	in.PostOnly, in.ReduceOnly = in.PostOnly || p.post, in.ReduceOnly || p.reduce
+}
+
+// Limit makes a limit order or, with [StopAt], a stop-limit order. The price must be a multiple of
+// the tick size.
+func Limit(price market.Price) PlaceOption {
+	return func(p *placeOptions) { p.positive("Limit", &p.price, price) }
+}
+
+// StopAt makes a stop order, which waits at the venue until the market trades at or through price.
+// Without [Limit] it then fills at any price.
+func StopAt(price market.Price) PlaceOption {
+	return func(p *placeOptions) { p.positive("StopAt", &p.stop, price) }
+}
+
+// TimeInForce sets how long the order may wait for a fill.
+func TimeInForce(tif market.TIF) PlaceOption { return func(p *placeOptions) { p.tif = tif } }
+
+// PostOnly makes the venue reject a day or GTC limit order that would trade on arrival.
+func PostOnly() PlaceOption { return func(p *placeOptions) { p.post = true } }
+
+// ReduceOnly makes the gate refuse the order unless, together with the strategy's other open orders
+// on its side, it can only reduce the position.
+func ReduceOnly() PlaceOption { return func(p *placeOptions) { p.reduce = true } }
+
+// StopLoss makes the order the entry of a [Bracket] that closes the filled quantity when the market
+// falls to price, or rises to it after a sale.
+func StopLoss(price market.Price) PlaceOption {
+	return func(p *placeOptions) { p.positive("StopLoss", &p.exits.StopLoss, price) }
+}
+
+// TakeProfit makes the order the entry of a [Bracket] that closes the filled quantity at price or
+// better.
+func TakeProfit(price market.Price) PlaceOption {
+	return func(p *placeOptions) { p.positive("TakeProfit", &p.exits.TakeProfit, price) }
+}
+
+// Once sets an idempotency key. At most one order is placed per key, even across crashes, for as
+// long as the journal retains it. If the account runs in horizon mode, which sends orders before
+// they are journalled and so can lose keys in a crash, the order is refused with NO_MEMORY.
+func Once(key string) PlaceOption { return func(p *placeOptions) { p.once = key } }
+
+// Beside lets an order be sent even though [Context.Target], [Context.Rest] or a [Bracket] manages
+// the same side of the instrument.
+func Beside() PlaceOption { return func(p *placeOptions) { p.beside = true } }
+
+// trading reports whether the handler acts on current data, between OnStart and OnStop.
+func (c *Context) trading() bool { return !c.stop && !c.s.starting && !c.s.warming() }

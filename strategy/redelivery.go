@@ -66,7 +66,7 @@ func (s *shell) ackProcessed() {
 
 func (s *shell) unanswered(d Decision) bool {
 	w := s.blotter.live[d]
-	return w != nil && w.Order == ""
+	return w != nil && (w.Order == "" || w.Replacing > 0)
 }
 
 // redeliver runs the handlers, once per event, for events that an earlier incarnation did not

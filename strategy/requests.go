@@ -3,6 +3,7 @@ package strategy
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/failshut/failshut/actors"
@@ -24,6 +25,9 @@ type effect struct {
 	decision Decision
 	beside   bool
 	goal     *goalState // the goal that requested it; nil for Place
+
+	exits     orders.Exits // levels of a bracket's entry
+	badOption string       // a PlaceOption that has an invalid value
 }
 
 type refusalKey struct {
@@ -43,22 +47,36 @@ func (s *shell) request(c *Context, e effect) {
 	if !c.valid() {
 		return
 	}
-	switch badField := s.fieldRefusal(&e.intent); {
+	switch missing, badField := missingField(&e), s.fieldRefusal(&e); {
+	case s.warming():
+		s.refuse(e, ReasonWarmingUp)
 	case c.stop:
 		s.refuse(e, ReasonStopping)
 	case !s.isReady:
 		s.refuse(e, ReasonNotReady)
 	case len(s.effects) >= maxEffects:
 		s.refuse(e, ReasonFlood)
-	case !e.intent.Instrument.Valid() || !e.intent.Side.Valid() || !e.intent.Type.Valid() || !e.intent.TIF.Valid() || e.intent.Qty <= 0:
+	case missing != "":
+		if s.firstWarning(missing) {
+			s.log.Warn("order refused: a field is missing or invalid", "reason", ReasonBadIntent, "field", missing)
+		}
 		s.refuse(e, ReasonBadIntent)
 	case badField != "":
 		s.refuse(e, badField)
-	case e.goal == nil && !e.beside && s.goalHasOrder(e.intent.Instrument, e.intent.Side):
+	case e.goal == nil && s.interferes(&e):
 		s.refuse(e, ReasonMixed)
 	default:
 		s.effects = append(s.effects, e)
 	}
+}
+
+// interferes reports whether a request of the user touches what a goal or a bracket manages.
+func (s *shell) interferes(e *effect) bool {
+	if e.amends() {
+		return s.managed(e.amended())
+	}
+	i, side := e.intent.Instrument, e.intent.Side
+	return !e.beside && (s.goalHasOrder(i, side) || s.hasExits(i, side))
 }
 
 // goalHasOrder reports whether Target or Rest has a working or pending order on side.
@@ -66,20 +84,24 @@ func (s *shell) goalHasOrder(i market.Instrument, side market.Side) bool {
 	return s.otherGoalHasOrder(&goalState{key: goalKey{instrument: i}}, side)
 }
 
-// flush submits the buffered requests in order. Any that the order manager's mailbox rejects are
-// refused.
+// flush submits the buffered requests, and then those of the brackets that are due for a review.
 func (s *shell) flush() {
+	s.submitAll()
+	for t := &s.brackets; len(t.due) > 0 && s.isReady; s.submitAll() {
+		i := t.due[0]
+		t.due = slices.Delete(t.due, 0, 1)
+		s.advanceBrackets(i)
+	}
+}
+
+// submitAll submits the buffered requests in order. Any that the order manager's mailbox rejects
+// are refused.
+func (s *shell) submitAll() {
 	effects := s.effects
 	s.effects, s.spare = s.spare[:0], nil
-	for _, e := range effects {
-		in := s.complete(e)
-		s.asked = append(s.asked, e.decision)
-		added := s.blotter.add(Working{Decision: e.decision, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price})
-		if err := s.cfg.Desk.Place(in); err != nil {
-			if added {
-				s.blotter.remove(e.decision)
-			}
-			s.refuse(e, reasonOf(err))
+	for n := range effects {
+		if err := s.submit(&effects[n]); err != nil {
+			s.refuse(effects[n], reasonOf(err))
 		}
 	}
 	if f := s.cfg.Events.Decided; f != nil && len(effects) > 0 {
@@ -89,8 +111,35 @@ func (s *shell) flush() {
 	s.spare = effects[:0]
 }
 
+// submit passes one request to the order manager and records it in the blotter.
+func (s *shell) submit(e *effect) error {
+	in := s.complete(e)
+	if e.amends() {
+		err := s.cfg.Desk.Place(in)
+		if w := s.blotter.live[e.amended()]; w != nil && err == nil {
+			w.Replacing++
+			s.asked = append(s.asked, w.Decision)
+		}
+		return err
+	}
+	if e.exits != (orders.Exits{}) {
+		if err := s.openBracket(e); err != nil {
+			return err
+		}
+	}
+	s.asked = append(s.asked, e.decision)
+	added := s.blotter.add(Working{
+		Decision: e.decision, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price, StopPrice: in.StopPrice,
+	})
+	err := s.cfg.Desk.Place(in)
+	if err != nil && added {
+		s.blotter.remove(e.decision)
+	}
+	return err
+}
+
 // complete fills in the fields that the runtime sets, and caps the TTL at the account's.
-func (s *shell) complete(e effect) risk.Intent {
+func (s *shell) complete(e *effect) risk.Intent {
 	in := e.intent
 	in.Cause, in.Account, in.Strategy = e.decision.cause, s.cfg.Account, s.cfg.Name
 	in.Decided = min(cmp.Or(in.Decided, s.instant), s.instant) // a later time would extend the TTL
@@ -119,6 +168,13 @@ func (s *shell) refuse(e effect, reason string) {
 	if a := e.goal; a != nil && a.order == e.decision {
 		a.hasOrder = false
 		a.goal.end(false, s.situation(a))
+	}
+	if b := s.bracketWithExit(e.intent.Instrument, e.decision); b != nil {
+		b.orderEnded(0, s.instant)
+		s.reviewBrackets(b.instrument)
+	}
+	if e.amends() && reason != ReasonMixed {
+		s.replaceEnded(e.intent.Instrument, e.amended(), orders.EventRefused)
 	}
 	s.reportRefusal(OrderEvent{
 		Kind: KindRefused, Decision: e.decision, Instrument: e.intent.Instrument, Side: e.intent.Side,

@@ -34,10 +34,15 @@ func (r *restGoal) set(price market.Price, qty market.Qty, s situation) move {
 // renew is the fast path of set for an unchanged goal that has a working order.
 func (r *restGoal) renew(now int64, o working) move {
 	r.requested = now
-	if o.closing || r.qty == o.qty && r.price == o.price {
+	switch {
+	case o.closing:
+		return move{kind: nothing}
+	case r.qty <= 0 || r.price <= 0: // a replace would read a zero as unchanged
+		return move{kind: cancelIt}
+	case o.replacing || r.qty == o.qty && r.price == o.price:
 		return move{kind: nothing}
 	}
-	return move{kind: cancelIt}
+	return move{kind: amend, qty: r.qty, price: r.price}
 }
 
 // matches reports whether the goal is active with this price and quantity.
@@ -60,7 +65,7 @@ func (r *restGoal) next(s situation) move {
 		return move{kind: lapse, reason: r.held}
 	case s.holdReason != "":
 		return r.hold(s.holdReason)
-	case s.taken(r.side):
+	case s.taken(r.side) || s.exitSide == r.side:
 		return r.hold(heldMixed)
 	}
 	r.held = ""

@@ -34,6 +34,9 @@ const maxRetries = 40
 // heldMixed is the hold reason when another goal already has an order on the same side.
 const heldMixed = "mixed"
 
+// heldClosing is the hold reason while another order is being cancelled.
+const heldClosing = "closing"
+
 // touch is the top of the book. A failed request may be retried as soon as it changes.
 type touch struct {
 	bid, ask market.Price
@@ -55,6 +58,10 @@ type situation struct {
 	touch      touch
 	canExit    bool // the book has a usable price on the side that closes the position
 	size       sizing
+	exitSide   market.Side // side of the exits of the instrument's brackets, or 0
+	exits      market.Qty  // open quantity of their orders
+	unpriced   bool        // see Routing.Unpriced
+	mayReverse bool        // one marketable order may reverse the position
 }
 
 // taken reports whether another goal has an order on that side.
@@ -73,6 +80,8 @@ type working struct {
 	kept    bool // an earlier incarnation placed it
 	closing bool
 	present bool
+
+	replacing bool
 }
 
 type stepKind uint8
@@ -81,6 +90,7 @@ const (
 	nothing   stepKind = iota
 	send               // send an order for qty on side
 	cancelIt           // cancel the working order and await its end
+	amend              // change the working order to qty at price
 	hold               // report why the goal is blocked
 	lapse              // report that the goal has expired
 	absorb             // count a repeated request that needs no action
@@ -177,8 +187,11 @@ func (w *targetGoal) advance(need market.Qty, s situation) move {
 		w.active, w.left = false, need
 		return move{kind: remainder, side: m.side, qty: magnitude(need)}
 	}
-	if s.taken(sideOf(need)) {
+	switch exits := s.exitSide == m.side; {
+	case s.taken(m.side), exits && w.price != 0:
 		return w.hold(heldMixed)
+	case exits && s.exits > max(0, w.qty*market.Qty(-m.side.Sign())):
+		return w.hold(heldClosing)
 	}
 	whole := m.qty
 	if m.reduce {
@@ -205,6 +218,9 @@ func (w *targetGoal) review(need market.Qty, o working) move {
 // when it would refuse new risk. A position too small to close by itself is reversed in one order.
 func (w *targetGoal) leg(need market.Qty, s situation) move {
 	m := move{kind: send, side: sideOf(need), qty: s.size.round(magnitude(need)), price: w.price}
+	if s.mayReverse && w.price == 0 && m.qty > magnitude(s.position) && s.size.first(m.qty) == m.qty {
+		return m
+	}
 	if closable := s.size.round(magnitude(s.position)); closable > 0 && m.side != sideOf(s.position) {
 		m.qty, m.reduce = min(m.qty, closable), true
 	}
@@ -227,7 +243,7 @@ func (w *targetGoal) end(filled bool, s situation) move {
 		w.active = false
 		return move{kind: nothing}
 	}
-	if w.split && s.size.round(magnitude(s.position)) > 0 { // the TTL applies to each order of an exit
+	if s.unpriced || w.split && s.size.round(magnitude(s.position)) > 0 { // the TTL applies to each order
 		w.requested, w.retries = s.now, 0
 	}
 	return w.next(s)
@@ -243,6 +259,12 @@ func (w *targetGoal) throttled(now int64) bool {
 	w.resume = now + retryAfter
 	w.requested = w.resume
 	return true
+}
+
+// heading returns the position that a marketable target is trading towards, unless something other
+// than an order holds it up.
+func (w *targetGoal) heading() (market.Qty, bool) {
+	return w.qty, w.active && w.price == 0 && (w.held == "" || w.held == heldClosing)
 }
 
 func (w *targetGoal) pending() (since int64, active bool) { return w.requested, w.active }

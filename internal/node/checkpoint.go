@@ -141,7 +141,7 @@ func (n *Node) optionsOf(a market.Account) orders.Options {
 		Account: a, AbsentNeeded: o.AbsentNeeded, AbsentSpacing: o.AbsentSpacing,
 		NoMassStatus: !n.plan.MassStatus, BlockUnknown: blockUnknown(o.BlockUnknown),
 		NoMassCancel: declared && !d.MassCancel, NoResend: declared && !d.Resend,
-		CancelAccepted: d.CancelOrig == "accepted", ReplaceFilled: d.ReplaceFilled,
+		CancelAccepted: d.CancelOrig == "accepted", ReplaceFilled: d.ReplaceFilled, NoReplace: d.NoReplace,
 		ExecKey: map[string]orders.ExecKey{"symbol": orders.ExecBySymbol, "symbol_day": orders.ExecBySymbolDay}[d.ExecKey],
 	}
 }

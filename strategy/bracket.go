@@ -1,0 +1,243 @@
+package strategy
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
+
+// Bracket is an entry order placed with [StopLoss], [TakeProfit] or both. The runtime closes what
+// the entry has filled when the market reaches either level, and then cancels the rest of the entry.
+//
+// A bracket has one exit order at a time, never larger than the position, so it cannot open a
+// reverse position. The stop-loss waits at the venue as a stop-market order. At the take-profit, the
+// runtime cancels it and sends an immediate limit order. While the stop order is refused, the
+// runtime watches its level too.
+//
+// Other orders on the side of the exits are refused or held as MIXED. A marketable [Context.Target]
+// is the exception: the exits make way for it. A bracket ends when the position is closed, or with
+// [Context.SetExits] or [Context.CancelAll]. Cancelling the entry keeps the exits of its fills.
+//
+// The levels are journalled, so a bracket resumes after the strategy or the node restarts.
+type Bracket struct {
+	Entry      Decision
+	Instrument market.Instrument
+	Side       market.Side // of the entry
+	StopLoss   market.Price
+	TakeProfit market.Price
+	Open       market.Qty // filled by the entry and not yet by an exit
+	Exit       Decision   // the open exit order; zero if there is none
+}
+
+// Brackets returns the strategy's brackets in i, oldest first. One that the current handler has
+// placed is not included yet.
+func (c *Context) Brackets(i market.Instrument) []Bracket {
+	if !c.valid() {
+		return nil
+	}
+	var out []Bracket
+	for _, b := range c.s.brackets.of[i] {
+		out = append(out, Bracket{
+			Entry: b.entry, Instrument: i, Side: b.side.Opposite(), StopLoss: b.levels.StopLoss, TakeProfit: b.levels.TakeProfit,
+			Open: b.open(), Exit: b.order,
+		})
+	}
+	return out
+}
+
+// SetExits changes both levels of the [Bracket] with the given entry, for example to trail its stop.
+// A zero price removes that exit, and two end the bracket. Like a cancel, the change takes effect
+// even if the handler fails. It is refused with NOT_MINE if there is no such bracket.
+func (c *Context) SetExits(entry Decision, stopLoss, takeProfit market.Price) {
+	if !c.valid() || c.s.warming() {
+		return
+	}
+	s, b := c.s, c.s.brackets.byEntry[entry]
+	if b == nil {
+		s.refuse(effect{decision: c.decision()}, ReasonNotMine)
+		return
+	}
+	levels, bad := exitLevels(s.contracts[b.instrument], b.side.Opposite(), 0, orders.Exits{StopLoss: stopLoss, TakeProfit: takeProfit})
+	switch {
+	case bad != "":
+		s.refuse(effect{intent: risk.Intent{Instrument: b.instrument, Side: b.side}, decision: c.decision()}, bad)
+	case levels == orders.Exits{}:
+		s.endBracket(b)
+	case levels != b.levels:
+		b.levels = levels
+		s.saveExits(entry, levels)
+		s.reviewBrackets(b.instrument)
+	}
+}
+
+// exitLevels rounds the levels to the tick, so that the stop is no looser and the profit no smaller.
+// It returns a refusal reason unless they lie on their sides of each other and of entry, the expected
+// entry price, which may be 0.
+func exitLevels(c market.Contract, side market.Side, entry market.Price, x orders.Exits) (orders.Exits, string) {
+	stop, errStop := c.ToTick(x.StopLoss, side == market.Buy)
+	profit, errProfit := c.ToTick(x.TakeProfit, side == market.Buy)
+	above, below := cmp.Or(entry, profit), cmp.Or(entry, stop)
+	switch {
+	case x.StopLoss != 0 && (errStop != nil || stop <= 0 || above != 0 && atOrPast(side, stop, above)):
+		return x, ReasonBadIntent + ":StopLoss"
+	case x.TakeProfit != 0 && (errProfit != nil || profit <= 0 || below != 0 && atOrPast(side, below, profit)):
+		return x, ReasonBadIntent + ":TakeProfit"
+	}
+	return orders.Exits{StopLoss: stop, TakeProfit: profit}, ""
+}
+
+// exitsRefusal rounds the levels of a bracket's entry, and returns why they are refused, or "".
+func (s *shell) exitsRefusal(e *effect) (reason string) {
+	if e.exits == (orders.Exits{}) {
+		return ""
+	}
+	in := &e.intent
+	if e.amends() {
+		return ReasonBadIntent + ":Amends"
+	}
+	entry := cmp.Or(in.StopPrice, in.Price, s.tradablePrice(in.Instrument, in.Side))
+	e.exits, reason = exitLevels(s.contracts[in.Instrument], in.Side, entry, e.exits)
+	return reason
+}
+
+// brackets holds the brackets of one strategy. The zero value is ready to use.
+type brackets struct {
+	of      map[market.Instrument][]*bracket // oldest first
+	byEntry map[Decision]*bracket
+	due     []market.Instrument // to review at the next flush
+	sent    uint64              // number of exit requests so far
+}
+
+// bracket links an exitGoal to its orders.
+type bracket struct {
+	exitGoal
+	entry      Decision
+	instrument market.Instrument
+	filled     market.Qty     // by the entry
+	children   []orders.Child // exit orders that are open or have fills
+	order      Decision       // the open exit order, or zero
+	immediate  bool           // order is immediate-or-cancel
+	cancelling bool           // the bracket itself requested the cancel
+	carried    market.Price   // Intent.TakeProfit of order
+	crowded    bool           // it was reported that other orders leave no room for the exit
+}
+
+// open returns the quantity that the entry has filled and no exit has.
+func (b *bracket) open() market.Qty {
+	open := b.filled
+	for _, c := range b.children {
+		open -= c.Cum
+	}
+	return max(0, open)
+}
+
+func (b *bracket) child(cause risk.Cause) int {
+	return slices.IndexFunc(b.children, func(c orders.Child) bool { return c.Cause == cause })
+}
+
+func (t *brackets) add(b *bracket) {
+	if t.of == nil {
+		t.of, t.byEntry = map[market.Instrument][]*bracket{}, map[Decision]*bracket{}
+	}
+	t.of[b.instrument], t.byEntry[b.entry] = append(t.of[b.instrument], b), b
+}
+
+// openBracket journals the levels of an entry that is about to be submitted. It does nothing if the
+// entry repeats one that is known.
+func (s *shell) openBracket(e *effect) error {
+	if s.brackets.byEntry[e.decision] != nil || s.blotter.live[e.decision] != nil {
+		return nil
+	}
+	if save := s.cfg.Routing.SetExits; save != nil {
+		if err := save(e.decision.cause, e.exits); err != nil {
+			return err
+		}
+	}
+	i := e.intent.Instrument
+	s.brackets.add(&bracket{exitGoal: exitGoal{side: e.intent.Side.Opposite(), levels: e.exits}, entry: e.decision, instrument: i})
+	s.reviewBrackets(i)
+	return nil
+}
+
+func (s *shell) saveExits(entry Decision, to orders.Exits) {
+	if save := s.cfg.Routing.SetExits; save != nil {
+		if err := save(entry.cause, to); err != nil {
+			s.log.Error("failed to journal a bracket's levels; a restart would restore the previous ones", "err", err, "decision", entry)
+		}
+	}
+}
+
+// endBracket forgets b and cancels its exit order.
+func (s *shell) endBracket(b *bracket) {
+	t := &s.brackets
+	delete(t.byEntry, b.entry)
+	t.of[b.instrument] = slices.DeleteFunc(t.of[b.instrument], func(x *bracket) bool { return x == b })
+	s.saveExits(b.entry, orders.Exits{})
+	if w := s.blotter.live[b.order]; w != nil && !w.Closing {
+		s.cancel(b.order)
+	}
+	s.reviewBrackets(b.instrument)
+}
+
+// endBrackets ends every bracket.
+func (s *shell) endBrackets() {
+	if len(s.brackets.byEntry) == 0 {
+		return
+	}
+	for _, i := range s.instruments {
+		for _, b := range slices.Clone(s.brackets.of[i]) {
+			s.endBracket(b)
+		}
+	}
+}
+
+// restoreBrackets resumes the brackets of earlier incarnations, and keeps Target and Rest from
+// adopting their orders.
+func (s *shell) restoreBrackets(all []orders.Bracket) {
+	for _, r := range all {
+		if _, mine := s.contracts[r.Instrument]; !mine { // the entry was never placed, or the configuration has changed
+			s.saveExits(DecisionOf(r.Entry), orders.Exits{})
+			continue
+		}
+		b := &bracket{
+			exitGoal: exitGoal{side: r.Side.Opposite(), levels: r.Exits},
+			entry:    DecisionOf(r.Entry), instrument: r.Instrument, filled: r.Filled, children: slices.Clone(r.Children),
+		}
+		for _, c := range b.children {
+			if d := DecisionOf(c.Cause); s.blotter.live[d] != nil {
+				b.order, b.cancelling = d, s.blotter.live[d].Closing
+			}
+		}
+		s.blotter.restored = slices.DeleteFunc(s.blotter.restored, func(d Decision) bool { return d == b.entry || b.child(d.cause) >= 0 })
+		s.brackets.add(b)
+		s.wakeBrackets(b.instrument, 0)
+	}
+}
+
+// bracketWithExit returns the bracket whose open exit order is d, or nil.
+func (s *shell) bracketWithExit(i market.Instrument, d Decision) *bracket {
+	for _, b := range s.brackets.of[i] {
+		if b.order == d && !d.Zero() {
+			return b
+		}
+	}
+	return nil
+}
+
+// hasExits reports whether a bracket in i exits on side.
+func (s *shell) hasExits(i market.Instrument, side market.Side) bool {
+	return slices.ContainsFunc(s.brackets.of[i], func(b *bracket) bool { return b.side == side })
+}
+
+// workingExits returns the open quantity of the exit orders in i.
+func (s *shell) workingExits(i market.Instrument) (sum market.Qty) {
+	for _, b := range s.brackets.of[i] {
+		if w := s.blotter.live[b.order]; w != nil {
+			sum += w.Leaves
+		}
+	}
+	return sum
+}

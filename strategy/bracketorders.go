@@ -1,0 +1,211 @@
+package strategy
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
+
+// pollEvery is how often brackets check the price of an instrument whose market data the strategy
+// does not receive.
+const pollEvery = 100 * time.Millisecond
+
+// bracketsKey identifies the timer of an instrument's brackets.
+type bracketsKey struct{ instrument market.Instrument }
+
+func (s *shell) wakeBrackets(i market.Instrument, after time.Duration) {
+	s.self.After(bracketsKey{i}, after, Message{kind: gotGoalTimer, payload: goalKey{instrument: i, brackets: true}})
+}
+
+// reviewBrackets makes the next flush advance the brackets of i, and reports whether there are any.
+func (s *shell) reviewBrackets(i market.Instrument) bool {
+	t := &s.brackets
+	if len(t.of[i]) == 0 {
+		return false
+	}
+	if !slices.Contains(t.due, i) {
+		t.due = append(t.due, i)
+	}
+	return true
+}
+
+// trackBrackets applies an event about an entry or an exit order. Ended is true if the order has
+// left the blotter.
+func (s *shell) trackBrackets(e *orders.Event, ended bool) {
+	if !s.reviewBrackets(e.Instrument) {
+		return
+	}
+	d := DecisionOf(e.Cause)
+	if b := s.brackets.byEntry[d]; b != nil {
+		if e.Order != "" && e.Kind != orders.EventRepeated { // a repeat's fills belong to a bracket that has ended
+			b.filled = e.Cum
+		}
+		return
+	}
+	for _, b := range s.brackets.of[e.Instrument] {
+		n := b.child(e.Cause)
+		if n < 0 {
+			continue
+		}
+		b.children[n].Cum = e.Cum
+		b.stopped = b.stopped || e.Kind == orders.EventFill && e.StopPrice != 0
+		switch {
+		case ended && b.order == d:
+			b.orderEnded(e.Cum, s.instant)
+		case e.Kind == orders.EventReopened && b.order.Zero():
+			b.order, b.immediate = d, false
+		case e.Kind == orders.EventReopened:
+			s.cancel(d)
+		case e.Kind == orders.EventAccepted && b.order == d && !b.immediate:
+			b.resting.failures = min(b.resting.failures, 1) // a venue may accept a stop and then cancel it
+		}
+	}
+}
+
+// orderEnded takes the end or refusal of the open exit order.
+func (b *bracket) orderEnded(cum market.Qty, now int64) {
+	b.ended(b.immediate, cum > 0, b.cancelling, now)
+	b.order, b.cancelling = Decision{}, false
+	if len(b.children) > pastOrders {
+		if n := slices.IndexFunc(b.children, func(c orders.Child) bool { return c.Cum == 0 }); n >= 0 {
+			b.children = slices.Delete(b.children, n, n+1)
+		}
+	}
+}
+
+// advanceBrackets takes the next step of each bracket in i. Older brackets have the first claim on
+// the position.
+func (s *shell) advanceBrackets(i market.Instrument) {
+	var claimed market.Qty // by older brackets, beyond their open orders
+	var wake int64
+	for n := 0; n < len(s.brackets.of[i]); n++ {
+		b := s.brackets.of[i][n]
+		held := s.blotter.position(i) * market.Qty(-b.side.Sign())
+		if s.blotter.live[b.entry] == nil && b.order.Zero() && (held <= 0 || b.open() == 0) {
+			s.endBracket(b)
+			n--
+			continue
+		}
+		v := s.exitView(b, held, claimed)
+		s.executeExit(b, b.next(&v), &v)
+		if claimed += v.want; v.order != nil {
+			claimed -= min(v.want, v.order.Leaves)
+		}
+		if at := b.retryAt(s.instant); at != 0 && (wake == 0 || at < wake) {
+			wake = at
+		}
+	}
+	if len(s.brackets.of[i]) > 0 && !s.receivesData(i) {
+		s.wakeBrackets(i, pollEvery)
+	} else if wake != 0 {
+		s.wakeBrackets(i, time.Duration(wake-s.instant))
+	}
+}
+
+// receivesData reports whether market data of i reaches the strategy.
+func (s *shell) receivesData(i market.Instrument) bool {
+	needs, wants := NeedsOf(s.user), s.cfg.Interest.Wants
+	return needs.Quotes && wants(feeds.Quotes, i) || (needs.Trades || needs.Bars) && wants(feeds.Trades, i) || needs.Depths && wants(feeds.Depths, i)
+}
+
+// exitView collects the inputs for the next step of b. Held is the position that its exits reduce.
+func (s *shell) exitView(b *bracket, held, claimed market.Qty) exitView {
+	i := b.instrument
+	mode := s.cfg.World.Gate(i).Mode
+	v := exitView{
+		now: s.instant, price: s.tradablePrice(i, b.side), order: s.blotter.live[b.order], immediate: b.immediate,
+		blocked: s.blotter.uncertain(i) || mode != risk.Open && mode != risk.ReduceOnly, canReplace: s.cfg.Routing.Replace, onBars: s.onBars,
+	}
+	v.staleLevel = v.onBars && b.levels.StopLoss != 0 && b.carried != b.levels.TakeProfit
+	var others, target market.Qty // open quantity on the side of the exits
+	for _, d := range s.blotter.byAge {
+		switch w := s.blotter.live[d]; {
+		case w.Instrument != i || w.Side != b.side || d == b.order:
+		case s.goalOf(i, d) != nil && s.goalOf(i, d).key.side == 0:
+			target += w.Leaves
+		default:
+			others += w.Leaves
+		}
+	}
+	room := held - target
+	if a := s.goals[goalKey{instrument: i}]; a != nil {
+		if to, ok := a.goal.(*targetGoal).heading(); ok {
+			room = min(room, to*market.Qty(-b.side.Sign()))
+		}
+	}
+	size := sizing{lot: s.contracts[i].Lot, least: s.contracts[i].MinQty}
+	v.want = size.round(max(0, min(b.open(), room-others-claimed)))
+	if v.order == nil {
+		crowded := v.want == 0 && others > 0 && min(b.open(), room) > 0
+		if crowded && !b.crowded {
+			s.queueEvent(KindHeld, i, heldMixed)
+		}
+		b.crowded = crowded
+	}
+	return v
+}
+
+// tradablePrice returns the best price that an order on side can trade at, or 0.
+func (s *shell) tradablePrice(i market.Instrument, side market.Side) market.Price {
+	q, known := s.currentQuote(i)
+	if !known || s.hasGap(i) || !q.Status.Continuous() || !pricesExit(q, market.Qty(-side.Sign())) {
+		return 0
+	}
+	if side == market.Buy {
+		return q.Ask.Price
+	}
+	return q.Bid.Price
+}
+
+// executeExit performs the action that a bracket has chosen. Its orders are reduce-only children of
+// the entry, so the gate also holds them to the position and to the entry's filled quantity.
+func (s *shell) executeExit(b *bracket, step exitStep, v *exitView) {
+	if w := s.blotter.live[b.entry]; w != nil && !w.Closing && w.Leaves > 0 && (step >= exitStop || b.open() < b.filled) {
+		s.cancel(b.entry)
+	}
+	in := risk.Intent{Instrument: b.instrument, Side: b.side, Qty: v.want, ReduceOnly: true, Parent: b.entry.cause, Whole: b.filled}
+	switch step {
+	case exitWait:
+		return
+	case exitCancel:
+		b.cancelling = true
+		s.cancel(b.order)
+		return
+	case exitRest, exitAmend:
+		in.Type, in.TIF, in.Confirm = market.Limit, market.GTC, true // the entry has passed the soft size limit
+		if in.StopPrice, in.Price = b.restingPrices(); in.StopPrice != 0 {
+			in.Type = market.Stop
+			if v.onBars {
+				in.TakeProfit = b.levels.TakeProfit
+			}
+		}
+		b.carried = in.TakeProfit
+	case exitStop, exitProfit:
+		s.priceExit(b, &in, step == exitProfit)
+	}
+	s.brackets.sent++
+	d := once(fmt.Sprint("exit ", s.cfg.Incarnation, s.self.Epoch(), s.brackets.sent, b.entry))
+	if step == exitAmend {
+		in.Amends.Of, in.Qty = b.order.cause, v.order.Qty-v.order.Leaves+v.want
+	} else {
+		b.order, b.immediate = d, in.TIF == market.IOC
+		b.children = append(b.children, orders.Child{Cause: d.cause})
+	}
+	s.effects = append(s.effects, effect{intent: in, decision: d})
+}
+
+// priceExit makes in an immediate order like those of Target, within the size limit.
+func (s *shell) priceExit(b *bracket, in *risk.Intent, profit bool) {
+	q, _ := s.cfg.World.Quote(b.instrument)
+	in.Type, in.TIF, in.Marketable = market.Limit, market.IOC, !profit
+	in.Qty = s.sizingOf(b.instrument, in.Qty).first(in.Qty)
+	in.Price, _ = farTouch(s.contracts[b.instrument], q, b.side) // the gate refuses a price of 0
+	if profit && atOrPast(b.side, in.Price, b.levels.TakeProfit) {
+		in.Price = b.levels.TakeProfit
+	}
+}

@@ -1,0 +1,117 @@
+package strategy
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
+
+// Terms are the new terms of an order for [Context.Replace]. A zero field stays unchanged.
+type Terms struct {
+	Qty       market.Qty // total quantity, including what has been filled
+	Price     market.Price
+	StopPrice market.Price
+}
+
+// Replace amends the open limit or stop order d, which keeps its Decision and its type. Like a new
+// order, the request is sent when the handler returns nil, must pass the risk gate, and takes effect
+// at most once.
+//
+// The venue's answer is an OrderEvent for d of kind "replaced" or "replace_rejected". A refusal
+// carries the Decision that Replace returns, and leaves the order as it was. The reason is NOT_MINE
+// if the order has ended, and MIXED if Target, Rest or a bracket manages it.
+func (c *Context) Replace(d Decision, to Terms) Decision {
+	if !c.valid() {
+		return Decision{}
+	}
+	s := c.s
+	e := effect{decision: c.decision(), intent: risk.Intent{Qty: to.Qty, Price: to.Price, StopPrice: to.StopPrice}}
+	e.intent.Amends.Of = d.cause
+	if w := s.blotter.live[d]; w != nil {
+		e.intent.Instrument, e.intent.Side = w.Instrument, w.Side
+	} else if n := slices.IndexFunc(s.effects, func(e effect) bool { return e.decision == d && !e.amends() }); n >= 0 {
+		e.intent.Instrument, e.intent.Side = s.effects[n].intent.Instrument, s.effects[n].intent.Side
+	} else {
+		s.refuse(e, ReasonNotMine)
+		return e.decision
+	}
+	s.request(c, e)
+	return e.decision
+}
+
+// amends reports whether e replaces an order.
+func (e *effect) amends() bool { return e.intent.Amends != risk.Amends{} }
+
+// amended returns the order that e replaces, or the zero Decision.
+func (e *effect) amended() Decision { return DecisionOf(e.intent.Amends.Of) }
+
+// identify sets the idempotency key of the order that a names by its ID. An order that is not open
+// is left to the order manager, because some venues allow replacing a filled one.
+func (s *shell) identify(a *risk.Amends) {
+	if a.Order == "" {
+		return
+	}
+	a.Of = risk.Cause{}
+	for _, d := range s.blotter.byAge {
+		if s.blotter.live[d].Order == a.Order {
+			a.Of = d.cause
+		}
+	}
+}
+
+// managed reports whether a goal or a bracket controls the terms of order d.
+func (s *shell) managed(d Decision) bool {
+	w := s.blotter.live[d]
+	return w != nil && (s.goalOf(w.Instrument, d) != nil || s.bracketWithExit(w.Instrument, d) != nil)
+}
+
+// amendRest moves the order of a Rest to new terms. It cancels the order instead, so that the goal
+// sends another, whenever a replace is likely to be refused. A partly filled order is cancelled
+// because its total quantity would have to grow with every replace.
+func (s *shell) amendRest(c *Context, a *goalState, m move) {
+	i, w := a.key.instrument, s.orderOf(a)
+	q, known := s.cfg.World.Quote(i)
+	a.cancelling = true // if the order ends first, the new terms still need an order
+	if !s.cfg.Routing.Replace || w.Order == "" || w.Leaves != w.Qty || s.holdReason(a, q, known) != "" || s.crossesOwn(w, m.price) {
+		s.cancel(a.order)
+		return
+	}
+	a.amending = true
+	in := risk.Intent{Instrument: i, Side: w.Side, Qty: m.qty, Price: m.price, Amends: risk.Amends{Of: a.order.cause}}
+	s.request(c, effect{intent: in, decision: c.decision(), goal: a})
+}
+
+// crossesOwn reports whether w, moved to price, could trade with another order of the strategy.
+func (s *shell) crossesOwn(w *Working, price market.Price) bool {
+	return slices.ContainsFunc(s.blotter.byAge, func(d Decision) bool {
+		o := s.blotter.live[d]
+		return o.Instrument == w.Instrument && o.Side != w.Side && o.StopPrice == 0 && atOrPast(w.Side, price, o.Price)
+	})
+}
+
+// atOrPast reports whether price is at least as aggressive as level for an order on side.
+func atOrPast(side market.Side, price, level market.Price) bool {
+	return cmp.Compare(price, level)*int(side.Sign()) >= 0
+}
+
+// replaceEnded passes the outcome of a replace of order d to the goal or bracket that requested it.
+func (s *shell) replaceEnded(i market.Instrument, d Decision, outcome orders.EventKind) {
+	if b := s.bracketWithExit(i, d); b != nil {
+		b.replaceEnded(outcome, s.instant)
+	}
+	a := s.goalOf(i, d)
+	if a == nil || !a.amending {
+		return
+	}
+	a.amending = false
+	switch w := s.orderOf(a); {
+	case w == nil || w.Closing:
+	case outcome == orders.EventReplaced:
+		a.cancelling = false
+	case w.Leaves > 0:
+		s.cancel(d)
+	}
+}
