@@ -116,6 +116,7 @@ func newWild(t *testing.T, r *rand.Rand, turn int) *wild {
 		k.Types = append(k.Types, market.Stop)
 	}
 	k.Phases = map[market.TradingStatus][]market.OrderType{market.StatusAuction: {market.Limit}}
+	k.MarketUnpriced = turn%5 == 4
 	k.VenueRate = pick(r, 0, 0, 3, 1_000_000)
 	now := risk.Reading{Wall: start, Mono: int64(time.Hour)}
 	w.Node = risktest.New(t, c, wildCatalogue(r), w.quotes, now)
@@ -181,6 +182,9 @@ func (w *wild) intent() risk.Intent {
 	}
 	if in.Type == market.Stop {
 		in.StopPrice = in.Price
+		if w.chance(50) {
+			in.StopPrice, in.Price = in.StopPrice/pick[market.Price](w.r, 1, 1, 5)*pick[market.Price](w.r, 1, 1, 2), pick(w.r, 0, 0, in.Price)
+		}
 	}
 	if w.chance(15) {
 		in.Parent, in.Whole = risk.Cause{byte(1 + w.r.IntN(3))}, market.Qty(w.r.IntN(30))*market.Unit
@@ -362,5 +366,5 @@ var refusals = []risk.Code{
 	risk.CodeStalePrice, risk.CodeOrderQty, risk.CodeSoftQty, risk.CodeOrderNotional, risk.CodeMarketNoCollar, risk.CodeCollar, risk.CodeDuplicateID, risk.CodeDuplicateOrder,
 	risk.CodeSelfTrade, risk.CodeRate, risk.CodeOrderToTrade, risk.CodeNoLocate, risk.CodeOverParent, risk.CodeConcentration, risk.CodeReduceOnly, risk.CodeOpenOrders,
 	risk.CodeLiveValue, risk.CodeLongLimit, risk.CodeShortLimit, risk.CodeNotionalLimit, risk.CodeGrossLimit, risk.CodeCredit, risk.CodeNoCapacity, risk.CodeUnknownOrders,
-	risk.CodeNoLimit, risk.CodeOverflow,
+	risk.CodeNoLimit, risk.CodeOverflow, risk.CodeStopReached,
 }

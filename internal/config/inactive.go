@@ -20,9 +20,7 @@ var inactiveKeys = map[Kind]map[string]string{
 		"risk.escrow.low_free_bps": "ask_min_bps and ask_max_bps set how much of a shared risk limit a node requests",
 		"risk.near_limit.from_bps": "large and small orders wait for a share of a risk limit in the same way",
 
-		"venues[].dialect.id_length":      "client order IDs always have 16 characters, and the venue must accept that",
-		"venues[].dialect.cancel_orig":    "a node never replaces an order",
-		"venues[].dialect.replace_filled": "a node never replaces an order",
+		"venues[].dialect.id_length": "client order IDs always have 16 characters, and the venue must accept that",
 
 		"supervision.phases.cancel_all": "supervision.phases.confirm sets how long shutdown waits for cancels",
 		"supervision.watchdogs.journal": "watchdog.disk.slow and watchdog.disk.dead replace it",

@@ -126,8 +126,8 @@ var unprotective = []string{
 	"supervision.watchdogs.journal", "supervision.watchdogs.cluster",
 	// This phase only queues the cancels. The next one waits for them.
 	"supervision.phases.cancel_all",
-	// The node sends no replace, and its IDs have a fixed length.
-	"venues[].dialect.cancel_orig", "venues[].dialect.replace_filled", "venues[].dialect.id_length",
+	// The node's IDs have a fixed length.
+	"venues[].dialect.id_length",
 }
 
 func TestNoProtectiveKeyIsInactive(t *testing.T) {

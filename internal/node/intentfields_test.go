@@ -44,9 +44,12 @@ var intentCases = []struct {
 	{"Parent", func(in *risk.Intent) { in.Parent, in.Whole = risk.Cause{1}, 4*market.Unit }, "refused OVER_PARENT"},
 	{"Whole", func(in *risk.Intent) { in.Whole = market.Unit }, "refused BAD_INTENT:Whole"},
 	{"TTL", func(in *risk.Intent) { in.TTL = -1 }, "refused BAD_INTENT:TTL"},
-	{"Type", func(in *risk.Intent) { in.Type, in.StopPrice, in.Price = market.Stop, in.Price, 0 }, "UNSUPPORTED:StopWithoutPrice"},
-	{"PostOnly", func(in *risk.Intent) { in.PostOnly = true }, "refused UNSUPPORTED:PostOnly"},
-	{"Amends", func(in *risk.Intent) { in.Amends.Order = "1" }, "refused UNSUPPORTED:Amends"},
+	{"Type", func(in *risk.Intent) { in.Type = market.Stop }, "refused BAD_INTENT:StopPrice"},
+	{"PostOnly", func(in *risk.Intent) { in.PostOnly = true }, "refused BAD_INTENT:PostOnly"},
+	{"PostOnly", func(in *risk.Intent) { in.PostOnly, in.TIF = true, market.Day }, "rejected venue"},
+	{"TakeProfit", func(in *risk.Intent) { in.TakeProfit = in.Price }, "refused RESERVED:TakeProfit"},
+	{"Amends", func(in *risk.Intent) { in.Amends.Order = "1" }, "refused no_order"},
+	{"Amends", func(in *risk.Intent) { in.Amends = risk.Amends{Order: "1", Done: 1} }, "refused RESERVED:Amends"},
 	{"ID", func(in *risk.Intent) { in.ID = "1" }, "refused RESERVED:ID"},
 	{"Cause", func(in *risk.Intent) { in.Cause = risk.Cause{1} }, "refused RESERVED:Cause"},
 	{"Account", func(in *risk.Intent) { in.Account = "A2" }, "refused RESERVED:Account"},
@@ -79,6 +82,7 @@ func TestEveryIntentFieldIsHonouredOrRefused(t *testing.T) {
 		t.Fatal("the unchanged intent did not fill")
 	}
 	covered := map[string]bool{"Read": true, "DecidedWall": true} // in TestIntentTTLStopsLateOrder
+	covered["Marketable"] = true                                  // only on history files; see TestOrdersOnBars
 	for _, c := range intentCases {
 		covered[c.field] = true
 		t.Run(c.field, func(t *testing.T) {

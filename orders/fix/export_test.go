@@ -3,6 +3,7 @@ package fix
 import (
 	"bytes"
 	"fmt"
+	"testing"
 
 	"github.com/quickfixgo/quickfix"
 
@@ -42,6 +43,26 @@ func EncodeNew(n orders.New, now market.Timestamp) (string, error) {
 func EncodeReplace(r orders.Replace, now market.Timestamp) (string, error) {
 	m, err := encodeReplace(&r, now)
 	return m.String(), err
+}
+
+// EncodeOrderAndReplace returns both requests as whole messages of the given version.
+func EncodeOrderAndReplace(t *testing.T, version string, n orders.New, r orders.Replace) (out []string) {
+	t.Helper()
+	order, errNew := encodeNew(&n, 0)
+	replace, errReplace := encodeReplace(&r, 0)
+	if errNew != nil || errReplace != nil {
+		t.Fatal(errNew, errReplace)
+	}
+	for _, m := range []*quickfix.Message{order, replace} {
+		for tag, v := range map[quickfix.Tag]string{8: version, 49: "A", 56: "B", 34: "1", 52: stamp(0)} {
+			m.Header.SetString(tag, v)
+		}
+		if version == "FIX.4.2" {
+			toFIX42(m)
+		}
+		out = append(out, m.String())
+	}
+	return out
 }
 
 func EncodeCancel(c orders.Cancel, now market.Timestamp) string {

@@ -13,23 +13,33 @@ import (
 	"github.com/quickfixgo/quickfix/datadictionary"
 )
 
-// dictionary loads spec/FIX44.xml from the source directory of the quickfixgo module. The directory
-// comes from the test binary's debug information, so the binary must be built without -trimpath.
-var dictionary = sync.OnceValues(func() (*datadictionary.DataDictionary, error) {
-	pc := reflect.ValueOf(quickfix.NewMessage).Pointer()
-	source, _ := runtime.FuncForPC(pc).FileLine(pc)
-	return datadictionary.Parse(filepath.Join(filepath.Dir(source), "spec", "FIX44.xml"))
-})
+var dictionary44, dictionary42 = dictionaryIn("FIX44.xml"), dictionaryIn("FIX42.xml")
 
-// Validate checks one complete raw message against FIX44.xml: required fields and components, field
-// order, types, enumerations and repeating groups. It is safe for concurrent use.
+// dictionaryIn returns a loader for a file in the spec directory of the quickfixgo module. The
+// directory comes from the test binary's debug information, so the binary must be built without
+// -trimpath.
+func dictionaryIn(file string) func() (*datadictionary.DataDictionary, error) {
+	return sync.OnceValues(func() (*datadictionary.DataDictionary, error) {
+		pc := reflect.ValueOf(quickfix.NewMessage).Pointer()
+		source, _ := runtime.FuncForPC(pc).FileLine(pc)
+		return datadictionary.Parse(filepath.Join(filepath.Dir(source), "spec", file))
+	})
+}
+
+// Validate checks one complete raw message against FIX44.xml, or FIX42.xml if its BeginString says
+// so: required fields and components, field order, types, enumerations and repeating groups. It is
+// safe for concurrent use.
 func Validate(raw []byte) error {
-	d, err := dictionary()
+	name, load := "FIX44.xml", dictionary44
+	if bytes.HasPrefix(raw, []byte("8=FIX.4.2\x01")) {
+		name, load = "FIX42.xml", dictionary42
+	}
+	d, err := load()
 	if err != nil {
-		return fmt.Errorf("load FIX44.xml: %w", err)
+		return fmt.Errorf("load %s: %w", name, err)
 	}
 	if err := validate(d, raw); err != nil {
-		return fmt.Errorf("%s violates FIX44.xml: %w", bytes.ReplaceAll(raw, []byte{1}, []byte{'|'}), err)
+		return fmt.Errorf("%s violates %s: %w", bytes.ReplaceAll(raw, []byte{1}, []byte{'|'}), name, err)
 	}
 	return nil
 }

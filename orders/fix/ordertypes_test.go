@@ -1,0 +1,38 @@
+package fix_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/failshut/failshut/internal/fix44/fix44test"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/orders/fix"
+)
+
+// FIX 4.2 and 4.4 require StopPx for OrdType 3 and 4, and Price for 2 and 4.
+func TestOrderTypesMatchTheDictionaries(t *testing.T) {
+	for want, n := range map[string]orders.New{
+		"40=2 44=99 99= 18=6":  {Type: market.Limit, Price: 99 * dollar, PostOnly: true},
+		"40=3 44= 99=98 18=":   {Type: market.Stop, StopPrice: 98 * dollar},
+		"40=4 44=97 99=98 18=": {Type: market.Stop, StopPrice: 98 * dollar, Price: 97 * dollar},
+	} {
+		n.ID, n.Instrument, n.Side, n.TIF, n.Qty = "N", acme, market.Sell, market.GTC, unit
+		r := orders.Replace{
+			ID: "R", Orig: n.ID, Instrument: acme, Side: n.Side, TIF: n.TIF, Qty: n.Qty,
+			Type: n.Type, Price: n.Price, StopPrice: n.StopPrice, PostOnly: n.PostOnly,
+		}
+		for _, version := range []string{"FIX.4.2", "FIX.4.4"} {
+			for _, raw := range fix.EncodeOrderAndReplace(t, version, n, r) {
+				m := fields([]byte(raw))
+				if got := fmt.Sprintf("40=%s 44=%s 99=%s 18=%s", m["40"], m["44"], m["99"], m["18"]); got != want {
+					t.Errorf("%s: got %s, want %s", strings.ReplaceAll(raw, "\x01", "|"), got, want)
+				}
+				if err := fix44test.Validate([]byte(raw)); err != nil {
+					t.Error(err)
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,56 @@
+package risk_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/risk/plain"
+)
+
+// The mid price is 100 and the collar is 2%. Each order is for 5.
+func TestStopOrdersAreCollaredAndValuedAtTheirStopPrice(t *testing.T) {
+	const buy, sell = market.Buy, market.Sell
+	for name, tt := range map[string]struct {
+		position    string
+		side        market.Side
+		stop, limit string
+		want        string    // the charge or the refusal code
+		oldCode     risk.Code // the refusal under version 2 of the rules
+	}{
+		"protective sell":            {"5", sell, "50", "0", "255", risk.CodeTick},
+		"protective buy":             {"-5", buy, "150", "0", "765", risk.CodeTick},
+		"short entry":                {"0", sell, "50", "0", "510", risk.CodeTick},
+		"limit at the stop's collar": {"0", buy, "150", "153", "765", risk.CodeCollar},
+		"limit beyond it":            {"0", buy, "150", "153.01", "COLLAR", risk.CodeCollar},
+		"sell limit beyond it":       {"5", sell, "50", "48.99", "COLLAR", risk.CodeCollar},
+		"reached":                    {"5", sell, "100", "0", "STOP_REACHED", risk.CodeTick},
+		"reached, with a limit":      {"5", sell, "110", "98", "510", ""},
+		"reached, limit too low":     {"5", sell, "110", "97.99", "COLLAR", risk.CodeCollar},
+		"too valuable":               {"0", buy, "1000000", "0", "ORDER_NOTIONAL", risk.CodeTick},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, cfg := opened(t, nil), exampleConfig()
+			cfg.Controls.Types = append(cfg.Controls.Types, market.Stop)
+			cash := map[string]string{"5": "-500", "0": "0", "-5": "500"}[tt.position]
+			w.restartWith(cfg, risk.Position{Strategy: "cross1", Instrument: acme, Qty: qty(tt.position), Price: px("100"), Cash: money(cash)})
+			w.quotes[acme] = risk.Price{Bid: px("99.99"), Ask: px("100.01"), State: risk.PriceLive, Mono: w.now.Mono}
+			g, in := w.desk.Gate("A1"), w.order(nil)
+			in.Type, in.Side, in.Qty, in.StopPrice, in.Price = market.Stop, tt.side, qty("5"), px(tt.stop), px(tt.limit)
+			old := g.CaseNow(in, w.now)
+			old.Rules = 2
+			if got := plain.Judge(old).Code; got != tt.oldCode {
+				t.Errorf("version 2 code = %q, want %q", got, tt.oldCode)
+			}
+			p, err := judged(t, w.desk).check(g, in, w.now)
+			got := p.Charge().String()
+			if refusal, ok := errors.AsType[risk.Refusal](err); ok {
+				got = string(refusal.Code)
+			}
+			if got != tt.want {
+				t.Errorf("Check() = %s (%v), want %s", got, err, tt.want)
+			}
+		})
+	}
+}
