@@ -29,6 +29,7 @@ func TestBracketOutlivesRetentionAndRestarts(t *testing.T) {
 	}
 	set(levels)
 	b.place(1)
+	b.commit()
 	n := b.wire.placed[0]
 	b.hear(fill(n, "E1", n.Qty, n.Qty))
 	age()

@@ -122,7 +122,7 @@ func TestRestRules(t *testing.T) {
 		want(t, w.set(100, 2, at(0)), send)
 		s := at(1)
 		s.order = working1
-		want(t, w.set(101, 2, s), cancelIt)
+		want(t, w.set(101, 2, s), amend)
 		s.order.closing = true
 		want(t, w.set(102, 2, s), nothing)
 		if m := w.next(at(2)); m.kind != send || m.price != 102 {
