@@ -26,7 +26,14 @@ type replayFlags struct {
 	ledger, events string
 	config         string
 	from, until    string
+	symbols        []string
 }
+
+// Help for the flags that replay and backtest share.
+const (
+	seedUsage    = "random seed for the order in which actors run; 0 runs them as their messages arrive"
+	symbolsUsage = "trade only these symbols of the data, separated by commas"
+)
 
 func (c *cli) replayCommand() *cobra.Command {
 	var f replayFlags
@@ -42,7 +49,8 @@ func (c *cli) replayCommand() *cobra.Command {
 	f.register(cmd)
 	cmd.Flags().StringVar(&f.strategy, "strategy", "", "name of the strategy to run")
 	cmd.Flags().StringVar(&f.params, "params", "", "strategy parameters as YAML, such as '{fast: 5, slow: 20}'")
-	cmd.Flags().Uint64Var(&f.seed, "seed", 0, "random seed for the order in which actors run; 0 runs them as their messages arrive")
+	cmd.Flags().Uint64Var(&f.seed, "seed", 0, seedUsage)
+	cmd.Flags().StringSliceVar(&f.symbols, "symbols", nil, symbolsUsage)
 	cmd.Flags().StringVar(&f.config, "config", "", "node config file with the strategies and limits to use, instead of --strategy")
 	cmd.Flags().StringVar(&f.from, "from", "", "start trading at this point in the recording: a UTC date, RFC 3339 time or Unix time in nanoseconds")
 	cmd.Flags().StringVar(&f.until, "until", "", "stop before this point in the recording: a UTC date, RFC 3339 time or Unix time in nanoseconds")
@@ -68,12 +76,21 @@ func (c *cli) replay(ctx context.Context, f replayFlags, files []string) error {
 	}
 	cfg := backtest.ReplayConfig{
 		Format: format, Files: files, Snapshots: f.snapshots, Strategy: f.strategy, Seed: f.seed, Defs: c.defs, Log: c.log(),
+		Progress: c.newProgress().percent("replaying"),
+	}
+	if cfg.Symbols, err = parseSymbols(f.symbols); err != nil {
+		return withExit(ExitUsage, err)
 	}
 	if err := c.configureReplay(&cfg, f); err != nil {
 		return err
 	}
 	if err := requireRereadable(cfg); err != nil {
 		return err
+	}
+	for _, out := range [][2]string{{"--ledger", f.ledger}, {"--events", f.events}} {
+		if err := checkNotInput(out[0], out[1], slices.Concat(files, f.snapshots, []string{f.config})); err != nil {
+			return err
+		}
 	}
 	var made outputs
 	cfg.Ledger, err = made.create(f.ledger)
@@ -85,11 +102,8 @@ func (c *cli) replay(ctx context.Context, f replayFlags, files []string) error {
 	}
 	result, err := backtest.Replay(ctx, cfg)
 	err = errors.Join(err, made.close())
-	if errors.Is(err, backtest.ErrNoSymbols) {
-		return withExit(ExitConfig, err)
-	}
 	if err != nil {
-		return recordingError(err)
+		return backtestError(err)
 	}
 	if err := printResult(c.stdout, c.output, result); err != nil {
 		return err
@@ -145,16 +159,21 @@ func (c *cli) configureReplay(cfg *backtest.ReplayConfig, f replayFlags) (err er
 	if f.strategy != "" {
 		return usagef("--strategy cannot be combined with --config: the config file selects the strategies")
 	}
-	file, err := readConfig(f.config, c.defs)
+	cfg.Config, err = c.readNodeConfig(f.config)
+	return err
+}
+
+// readNodeConfig reads and validates a node file, and prints its warnings.
+func (c *cli) readNodeConfig(name string) (*config.File, error) {
+	file, err := readConfig(name, c.defs)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if file.Kind != config.KindNode && len(file.Mistakes) == 0 {
-		return withExit(ExitConfig, fmt.Errorf("%s is a %s file, want a node file (the config of a trading node)", f.config, file.Kind))
+		return nil, withExit(ExitConfig, fmt.Errorf("%s is a %s file, want a node file (the config of a trading node)", name, file.Kind))
 	}
 	c.printWarnings(file)
-	cfg.Config = file
-	return withExit(ExitConfig, file.Err())
+	return file, withExit(ExitConfig, file.Err())
 }
 
 // strategyFromFlags validates --strategy and --params, and stores the parameters in cfg.
@@ -162,14 +181,30 @@ func (c *cli) strategyFromFlags(cfg *backtest.ReplayConfig, f replayFlags) error
 	if err := c.checkStrategy(f.strategy); err != nil {
 		return err
 	}
-	if err := config.ReadParams(f.params, c.defs.Params(f.strategy)); err != nil {
+	cfg.Params = f.params
+	return c.checkParams(f.strategy, f.params)
+}
+
+// checkParams returns a usage error unless params are valid for the named strategy.
+func (c *cli) checkParams(name, params string) error {
+	if err := config.ReadParams(params, c.defs.Params(name)); err != nil {
 		if wrong, ok := errors.AsType[config.Mistakes](err); ok {
 			return usagef("%s", wrong.Text("--params"))
 		}
 		return usagef("--params: %v", err)
 	}
-	cfg.Params = f.params
 	return nil
+}
+
+func parseSymbols(names []string) (symbols []market.Symbol, err error) {
+	for _, name := range names {
+		s := market.Symbol(strings.TrimSpace(name))
+		if !s.Valid() {
+			return nil, fmt.Errorf("--symbols has %q, want symbols separated by commas, such as AAPL,MSFT", name)
+		}
+		symbols = append(symbols, s)
+	}
+	return symbols, nil
 }
 
 // parseTimeFlag parses a UTC date, an RFC 3339 time or Unix nanoseconds. Empty text gives zero.
