@@ -110,7 +110,7 @@ func (s *stage) act(i int) {
 	}
 	o := &naiveOrder{
 		cl: market.ClOrdID("o" + strconv.Itoa(i)), side: market.Side(1 + s.rng.IntN(2)), px: px,
-		tif: []market.TIF{market.Day, market.IOC, market.FOK}[s.rng.IntN(3)], leaves: max(1, s.last.Qty/market.Qty(1+s.rng.IntN(4))),
+		tif: []market.TIF{market.GTC, market.IOC, market.FOK}[s.rng.IntN(3)], leaves: max(1, s.last.Qty/market.Qty(1+s.rng.IntN(4))),
 	}
 	typ := market.Limit
 	if s.rng.IntN(8) == 0 {

@@ -1,6 +1,7 @@
 package sim_test
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -20,11 +21,14 @@ type paperWorld struct {
 	acme  market.Instrument
 }
 
-func openPaper(t testing.TB) *paperWorld {
+func openPaper(t testing.TB, changes ...func(*sim.Config)) *paperWorld {
 	t.Helper()
 	cfg := sim.DefaultConfig()
 	cfg.Venue = "SIM"
 	cfg.Sessions = []sim.SessionConfig{sim.DefaultSession("A1")}
+	for _, change := range changes {
+		change(&cfg)
+	}
 	w := &world{t: t, now: start, heard: map[sim.SessionID][]sim.Reply{}, out: map[sim.SessionID]uint64{}, expect: map[sim.SessionID]uint64{}}
 	p, err := sim.NewPaper(cfg, sim.PaperLatency, sim.Outlets{
 		Ledger: sim.NewLedger(&w.file, false), Clock: func() market.Timestamp { return w.now },
@@ -149,6 +153,7 @@ func TestPaperReportsSaySo(t *testing.T) {
 // naivePaper is the rules of paper fills in the plainest way: maps, lists, everything computed again at every event.
 type naivePaper struct {
 	level   map[market.Side]map[market.Price]*naiveLevel
+	hidden  map[market.Side]map[market.Price]market.Qty // taken from levels that left the display
 	whole   bool
 	open    bool
 	resting []*naiveOrder // by arrival
@@ -180,7 +185,10 @@ type naiveFill struct {
 }
 
 func newNaive() *naivePaper {
-	return &naivePaper{level: map[market.Side]map[market.Price]*naiveLevel{market.Buy: {}, market.Sell: {}}}
+	return &naivePaper{
+		level:  map[market.Side]map[market.Price]*naiveLevel{market.Buy: {}, market.Sell: {}},
+		hidden: map[market.Side]map[market.Price]market.Qty{market.Buy: {}, market.Sell: {}},
+	}
 }
 
 func (n *naivePaper) arrivals(before market.Timestamp) {
@@ -201,7 +209,7 @@ func (n *naivePaper) arrivals(before market.Timestamp) {
 	}
 }
 
-func (o *naiveOrder) rests() bool { return o.px != 0 && o.tif == market.Day }
+func (o *naiveOrder) rests() bool { return o.px != 0 && o.tif == market.GTC }
 
 func (o *naiveOrder) meets(px market.Price) bool {
 	return o.px == 0 || (o.side == market.Buy && px <= o.px) || (o.side == market.Sell && px >= o.px)
@@ -254,11 +262,53 @@ func (n *naivePaper) fill(o *naiveOrder, q market.Qty, px market.Price) {
 	}
 }
 
+func (n *naivePaper) hide(side market.Side, px market.Price) {
+	if l := n.level[side][px]; l != nil && l.taken > 0 {
+		n.hidden[side][px] = l.taken
+	}
+	delete(n.level[side], px)
+}
+
+// byPriority returns the resting orders of one side, best first.
+func (n *naivePaper) byPriority(side market.Side) []*naiveOrder {
+	mine := slices.DeleteFunc(slices.Clone(n.resting), func(o *naiveOrder) bool { return o.side != side })
+	slices.SortStableFunc(mine, func(a, b *naiveOrder) int { return int(b.px-a.px) * int(side.Sign()) })
+	return mine
+}
+
+// cross ends a batch for one side: it forgets the hidden levels that are not behind all others, and
+// fills crossed orders.
+func (n *naivePaper) cross(side market.Side) {
+	maps.DeleteFunc(n.hidden[side], func(px market.Price, _ market.Qty) bool {
+		for shown := range n.level[side] {
+			if (px-shown)*market.Price(side.Sign()) > 0 {
+				return true
+			}
+		}
+		return len(n.level[side]) == 0
+	})
+	for _, o := range n.byPriority(side) {
+		crossed := n.best(o)
+		if len(crossed) == 0 {
+			break // later orders have worse prices
+		}
+		for _, p := range crossed {
+			if l := n.level[side.Opposite()][p]; p != o.px || o.ahead == 0 {
+				q := min(o.leaves, l.qty-l.taken)
+				l.taken += q
+				n.fill(o, q, o.px)
+			}
+		}
+	}
+	n.resting = slices.DeleteFunc(n.resting, func(o *naiveOrder) bool { return o.leaves == 0 })
+}
+
 func (n *naivePaper) depth(e feeds.Depth) {
 	n.arrivals(e.Recv)
-	delete(n.level[e.Side], e.Price)
+	n.hide(e.Side, e.Price)
 	if e.Qty > 0 {
-		n.level[e.Side][e.Price] = &naiveLevel{qty: e.Qty}
+		n.level[e.Side][e.Price] = &naiveLevel{qty: e.Qty, taken: min(e.Qty, n.hidden[e.Side][e.Price])}
+		delete(n.hidden[e.Side], e.Price)
 	}
 	back := e.Complete && !n.whole
 	n.whole = n.whole || e.Complete
@@ -279,6 +329,8 @@ func (n *naivePaper) depth(e feeds.Depth) {
 		}
 	}
 	if e.Complete {
+		n.cross(market.Buy)
+		n.cross(market.Sell)
 		parked := n.parked
 		n.parked = nil
 		for _, o := range parked {
@@ -293,17 +345,8 @@ func (n *naivePaper) trade(e feeds.Trade) {
 		return
 	}
 	for _, side := range []market.Side{market.Buy, market.Sell} {
-		var mine []*naiveOrder
-		for _, o := range n.resting {
-			if o.side == side {
-				mine = append(mine, o)
-			}
-		}
-		slices.SortStableFunc(mine, func(a, b *naiveOrder) int {
-			return int(b.px-a.px) * int(side.Sign())
-		})
 		used := market.Qty(0)
-		for _, o := range mine {
+		for _, o := range n.byPriority(side) {
 			through := o.px != e.Price && o.meets(e.Price)
 			switch {
 			case through:
@@ -323,7 +366,11 @@ func (n *naivePaper) trade(e feeds.Trade) {
 
 func (n *naivePaper) state(e feeds.StateChange) {
 	n.arrivals(e.Recv)
-	n.level[market.Buy], n.level[market.Sell] = map[market.Price]*naiveLevel{}, map[market.Price]*naiveLevel{}
+	for side, levels := range n.level {
+		for px := range levels {
+			n.hide(side, px)
+		}
+	}
 	n.whole, n.open = false, false
 	if e.State != feeds.Live {
 		n.parked = slices.DeleteFunc(n.parked, func(o *naiveOrder) bool { return !o.rests() })
@@ -374,7 +421,7 @@ func TestPaperEqualsTheNaiveModel(t *testing.T) {
 			default:
 				o := &naiveOrder{
 					cl: market.ClOrdID("o" + strconv.Itoa(i)), side: market.Side(1 + rng.IntN(2)), px: px,
-					tif: []market.TIF{market.Day, market.Day, market.IOC, market.FOK}[rng.IntN(4)], leaves: qty + market.Unit,
+					tif: []market.TIF{market.GTC, market.GTC, market.IOC, market.FOK}[rng.IntN(4)], leaves: qty + market.Unit,
 				}
 				typ := market.Limit
 				if rng.IntN(8) == 0 {
