@@ -57,7 +57,7 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 		Parts: n.hooks.Tracer.InstrumentOrders(orders.Deps{
 			Options: n.optionsOf(p.Account), Gate: gate, Listener: a.onOrderEvent, Risk: n.tellRisk, Events: events,
 			Closed: a.closed, TTL: o.TTL, AnswerAfter: o.AnswerAfter, QuietAfter: o.QuietAfter,
-			RetainIDs: o.RetainIDs, Calendar: n.plan.Calendar,
+			RetainIDs: o.RetainIDs, Calendar: n.plan.Calendar, Fees: n.plan.Fees, Contract: n.Catalogue().Contract,
 			CancelOnDisconnect: n.plan.CancelOnDisconnect, Block: reservedIDs(o), ShortQueue: n.plan.NearLimit.Queue, ShortWait: n.plan.NearLimit.Wait,
 			SelfTrade: n.plan.SelfTrade, BreakAfter: n.plan.BreakAfter, Heir: a.inheritingStrategy,
 			PositionsEvery: o.PositionCheck, CancelRate: n.plan.Rate.Cancels, QuestionRate: n.plan.Rate.Questions,

@@ -82,11 +82,6 @@ func (m *barMatch) stopWon(o *order) bool {
 	})
 }
 
-// through reports whether the market at px has passed the price of a resting order.
-func through(side market.Side, px, limit market.Price) bool {
-	return limit != 0 && px != limit && within(side, px, limit)
-}
-
 // restingAt returns the price at which o waits as a maker, or 0.
 func (o *order) restingAt() market.Price {
 	switch {

@@ -248,7 +248,7 @@ func TestPaperFillsOnBooks(t *testing.T) {
 		"stop not above its trade":  {book + "sell a 1 stop 98; trade 97 1", "a 1@97"},
 		"stop takes later size":     {book + "sell a 12 stop 99.5; level bid 95 5", "a 10@99, a 2@95"},
 		"spread passes a stop":      {book + "trade 100 1; buy a 1 stop 102; level ask 101 0; level ask 104 5; level bid 103 1", "a 1@104"},
-		"stop-limit rests":          {book + "sell a 1 at 98 stop 98; trade 97 1; level bid 99 0", "a 1@98 maker"},
+		"stop-limit rests":          {book + "sell a 1 at 98 stop 98; trade 97 1; level bid 99 0; level bid 98.5 1", "a 1@98 maker"},
 		"post-only":                 {book + "buy a 1 at 101 post; buy b 1 at 100 post; trade 100 1", "a REJ, b 1@100 maker"},
 		"replace loses its queue":   {book + "buy a 1 at 99; trade 99 10; buy a 2 at 99; trade 99 11", "a 1@99 maker"},
 	})

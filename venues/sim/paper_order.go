@@ -33,6 +33,11 @@ func within(side market.Side, px, limit market.Price) bool {
 	return px >= limit
 }
 
+// through reports whether the market at px has passed a limit price, which is 0 if there is none.
+func through(side market.Side, px, limit market.Price) bool {
+	return limit != 0 && px != limit && within(side, px, limit)
+}
+
 // worse returns the price that is less favourable to an order of the given side.
 func worse(side market.Side, a, b market.Price) market.Price {
 	if side == market.Buy {
@@ -75,7 +80,7 @@ func (c *paperCore) enter(o *order) {
 		c.drop(o, "not trading")
 	case d.matches():
 		c.match(d, o)
-	case o.post && (d.kind == tradeData || d.kind == barData): // it was checked against the last price
+	case o.post && d.kind == barData, d.kind == tradeData && o.mayRest() && !through(o.side, d.last, o.px):
 		c.placeRemainder(d, o)
 	case d.synced || !o.immediate() || d.kind == barData || c.history && d.kind != bookData:
 		d.parked = append(d.parked, o)
@@ -89,7 +94,7 @@ func (c *paperCore) enter(o *order) {
 func (c *paperCore) takes(sym int, side market.Side, px market.Price) (market.Price, bool) {
 	d := c.books[sym]
 	if d.kind == tradeData || d.kind == barData {
-		return d.last, px != d.last && within(side, d.last, px)
+		return d.last, through(side, d.last, px)
 	}
 	best := d.of(side.Opposite()).best()
 	if best == nil || !d.matches() {
