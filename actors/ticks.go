@@ -15,6 +15,7 @@ type tick[M any] struct {
 	m      M
 	lane   mailbox.Lane
 	isDue  bool
+	parked bool     // waiting for System.ResumePeriodic
 	next   *tick[M] // next in the list of due ticks
 }
 
@@ -78,6 +79,10 @@ func (ts *ticks[M]) retire(t *tick[M]) {
 // expire adds the tick to the due list. The caller holds timers.mu.
 func (t *tick[M]) expire(_ *timer, now int64) func() {
 	in, ts := t.in, &t.in.ticks
+	if timers := &in.sys.timers; timers.paused && t.period > 0 {
+		t.parked, timers.parked = true, append(timers.parked, t)
+		return nil
+	}
 	missed := 0
 	if t.isDue {
 		missed++
@@ -107,8 +112,10 @@ func (t *tick[M]) expire(_ *timer, now int64) func() {
 	return func() { in.sys.hooks.missed(&in.sys.events, in.life.class, missed) }
 }
 
-// unlink removes t from the due list, if present. The caller holds timers.mu.
+// unlink removes t from the due list, if present, and keeps it from being resumed. The caller holds
+// timers.mu.
 func (ts *ticks[M]) unlink(in *incarnation[M], t *tick[M]) {
+	t.parked = false
 	if !t.isDue {
 		return
 	}

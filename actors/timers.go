@@ -26,6 +26,9 @@ type timers struct {
 	seq  uint64
 	// moved, if set, is called when a newly armed timer becomes the earliest.
 	moved func()
+
+	paused bool      // periodic timers do not fire; see System.PausePeriodic
+	parked []resumer // periodic timers that came due while paused
 }
 
 // arm schedules or reschedules t. The lock must be held.

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/failshut/failshut/feeds/capture"
 	"github.com/failshut/failshut/feeds/history"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/market"
@@ -17,6 +18,7 @@ type Source struct {
 	Files     []string
 	Snapshots []string        // order book snapshots of a recording
 	Format    string          // of a recording; empty detects the format
+	Filter    capture.Filter  // selects the datagrams of a packet capture
 	Reader    history.Options // for history files
 	Symbols   []market.Symbol // empty selects all
 	Tick      market.Price    // of every symbol; 0 infers it. A node config file overrides it.
@@ -32,6 +34,9 @@ type Settings struct {
 
 	From  market.Timestamp // earlier data builds books and warms up indicators; 0 for no limit
 	Until market.Timestamp // exclusive end; 0 for no limit. Both apply to the start of a bar.
+
+	Bars   time.Duration // length of the bars that are built for OnBar; 0 for the default
+	Warmup []string      // history files that the strategies see before the data
 
 	Fees     *market.Fees // nil uses those of Config, or none
 	Slippage market.Rate
@@ -89,8 +94,8 @@ type Result struct {
 	Contracts  []market.Contract // those traded, with the tick and lot in force
 
 	RejectedBy map[string]uint64 // the venue's rejects by reason; their sum is Rejected
-	Details    map[string]string // the first full text for a key of Refused, where there is one
-	LapsedBy   map[string]uint64 // expired targets by what held them; their sum is Lapsed
+	Details    map[string]string // the first full text for a key of Refused or RejectedBy, where there is one
+	LapsedBy   map[string]uint64 // expired targets by what last held one; their sum is Lapsed
 	Unfilled   uint64            // accepted orders that were cancelled or expired without a fill
 	Open       uint64            // orders still working at the end of the data
 	Deaf       []string          // strategies without a handler for this kind of data

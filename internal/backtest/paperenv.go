@@ -27,8 +27,9 @@ func PaperVenue(plan *nodeplan.Plan, seed uint64, dedupe sim.Dedupe, faults []si
 }
 
 func paperConfig(plan *nodeplan.Plan, seed uint64, dedupe sim.Dedupe, faults []sim.Fault) sim.Config {
-	cfg := sim.DefaultConfig()
-	cfg.Venue, cfg.Seed, cfg.Dedupe, cfg.MarkEvery, cfg.Faults = plan.Venue, seed, dedupe, 0, faults
+	cfg := sim.DefaultPaperConfig()
+	cfg.Venue, cfg.Seed, cfg.Dedupe, cfg.Faults = plan.Venue, seed, dedupe, faults
+	cfg.Calendar, cfg.Fees = plan.Calendar, plan.Fees
 	for _, c := range plan.Contracts {
 		cfg.Listings = append(cfg.Listings, sim.Listing{Contract: c})
 	}

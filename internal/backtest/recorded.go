@@ -34,6 +34,8 @@ type recorded struct {
 	watch    func()           // called after each packet; may be nil
 	from     market.Timestamp // earlier packets only build the books
 	silence  int              // missed heartbeats after which books are stale; 0 is the default
+	poller   *poller
+	progress progress
 	finished atomic.Bool
 	failed   error // set before finished
 
@@ -49,6 +51,35 @@ type recorded struct {
 type turn struct{ show feeds.Sink }
 
 var recordedName = node.ActorPath(node.FeedsPath, "recording", "channel")
+
+// newRecorded returns the channel that plays the given number of packets in r's node.
+func (r *runner) newRecorded(format judge.Format, source packets, packets uint64) *recorded {
+	s := &r.settings
+	c := &recorded{format: format, source: &window{stamped{source, format.Time}, s.Until}, from: s.From}
+	c.progress = progress{report: s.Progress, total: int64(packets)}
+	c.watch = func() { r.result.Rows++ }
+	if f := s.Config; f != nil && len(f.Node.Feeds) > 0 {
+		c.silence = f.Node.Feeds[0].Staleness.Heartbeats
+	}
+	return c
+}
+
+// connect sends each update to the paper venue before the strategies can act on it.
+func (r *recorded) connect(run *runner, n *node.Node, strategies []feeds.Subscriber) (_ supervision.Child, err error) {
+	all := []feeds.Subscriber{{Name: "paper", Kinds: feeds.Depths | feeds.Trades, Sink: run.paper.Feed()}}
+	if run.follower.needsPrices() {
+		all = append(all, feeds.Subscriber{Name: "marks/", Kinds: feeds.Quotes | feeds.Trades, Sink: marks{follower: run.follower}})
+	}
+	r.page, r.poller = n.Board.Page(nil), run.poller
+	r.readers, err = feeds.NewFanout(append(all, strategies...)...)
+	return r.child(), err
+}
+
+func (r *recorded) started() bool { return r.playing }
+
+func (r *recorded) done() bool { return r.finished.Load() }
+
+func (r *recorded) err() error { return r.failed }
 
 func (r *recorded) child() supervision.Child { return channelSupervisor(r, 1024) }
 
@@ -93,11 +124,13 @@ func (r *recorded) Receive(c *actors.Context[turn], m turn) error {
 		return r.over(c, err)
 	}
 	if wait := timeUntil(c, r.held.Recv); wait > 0 {
+		r.poller.expect(int64(r.held.Recv))
 		c.After(turn{}, min(wait, r.tick(c.Instant())), m)
 		return nil
 	}
 	r.has = false
 	r.feed.Step(c.Instant(), r.held.Input)
+	r.poller.changed()
 	if r.watch != nil {
 		r.watch()
 	}
@@ -113,6 +146,7 @@ func (r *recorded) peek() (err error) {
 	if !r.has {
 		r.held, err = r.source.Next()
 		r.has = err == nil
+		r.progress.step()
 	}
 	return err
 }

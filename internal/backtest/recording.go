@@ -7,15 +7,13 @@ import (
 	"github.com/failshut/failshut/feeds/capture"
 	"github.com/failshut/failshut/feeds/judge"
 	"github.com/failshut/failshut/internal/node"
-	"github.com/failshut/failshut/market"
 )
 
 // Recording is market data held in memory, so that it can be replayed repeatedly without disk reads
 // or decompression.
 type Recording struct {
 	cfg         ReplayConfig
-	report      judge.Report
-	instruments []market.Instrument
+	found       *recordingSurvey
 	packets     []capture.Packet
 	changeHooks hooksChange // may be nil
 }
@@ -24,7 +22,7 @@ type hooksChange = func(*actors.System, node.Hooks) node.Hooks
 
 // Load verifies a recording and reads it into memory.
 func Load(ctx context.Context, cfg ReplayConfig) (*Recording, error) {
-	report, instruments, err := survey(ctx, cfg)
+	found, err := surveyRecording(ctx, cfg.Format, cfg.Files, cfg.Snapshots, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -37,11 +35,11 @@ func Load(ctx context.Context, cfg ReplayConfig) (*Recording, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Recording{cfg: cfg, report: report, instruments: instruments, packets: k.packets}, nil
+	return &Recording{cfg: cfg, found: found, packets: k.packets}, nil
 }
 
 // Report returns the result of verifying the recording.
-func (p *Recording) Report() judge.Report { return p.report }
+func (p *Recording) Report() judge.Report { return p.found.report }
 
 // WithHooks returns a copy of p whose replays pass the node's hooks through change.
 func (p *Recording) WithHooks(change func(*actors.System, node.Hooks) node.Hooks) *Recording {
@@ -51,11 +49,11 @@ func (p *Recording) WithHooks(change func(*actors.System, node.Hooks) node.Hooks
 }
 
 // Prepared is a replay whose node is running with open gates.
-type Prepared struct{ r *replayer }
+type Prepared struct{ r *runner }
 
 // Ready starts a node for one replay.
 func (p *Recording) Ready(ctx context.Context) (*Prepared, error) {
-	r, err := prepare(ctx, p.cfg, p.report, p.instruments, &memoryPackets{packets: p.packets}, p.changeHooks)
+	r, err := prepare(ctx, p.cfg, p.found, &memoryPackets{packets: p.packets}, p.changeHooks)
 	return &Prepared{r}, err
 }
 
@@ -63,4 +61,7 @@ func (p *Recording) Ready(ctx context.Context) (*Prepared, error) {
 func (r *Prepared) Play(ctx context.Context) error { return r.r.play(ctx) }
 
 // End stops the node and returns the replay's summary.
-func (r *Prepared) End(ctx context.Context) (ReplaySummary, error) { return r.r.end(ctx) }
+func (r *Prepared) End(ctx context.Context) (ReplaySummary, error) {
+	result, err := r.r.end(ctx)
+	return result.ReplaySummary, err
+}

@@ -38,6 +38,42 @@ func checkSymbols(strategies []nodeplan.StrategyPlan, recorded []market.Instrume
 	return nil
 }
 
+// selectSymbols returns those of the sorted contracts that have one of the symbols, or all if there
+// are no symbols. A symbol that is not among them is ErrNoSymbols.
+func selectSymbols(contracts []market.Contract, symbols []market.Symbol) ([]market.Contract, error) {
+	if len(symbols) == 0 {
+		return contracts, nil
+	}
+	out := slices.DeleteFunc(slices.Clone(contracts), func(c market.Contract) bool { return !slices.Contains(symbols, c.Instrument.Symbol()) })
+	for _, s := range symbols {
+		if !slices.ContainsFunc(out, func(c market.Contract) bool { return c.Instrument.Symbol() == s }) {
+			return nil, missingSymbol{s, symbolList(instrumentsOf(contracts))}
+		}
+	}
+	return out, nil
+}
+
+type missingSymbol struct {
+	symbol market.Symbol
+	found  string
+}
+
+// Error names the symbols that the data has.
+func (e missingSymbol) Error() string {
+	return fmt.Sprintf("--symbols: the data has no symbol %q; it has %s", e.symbol, e.found)
+}
+
+// Unwrap returns ErrNoSymbols.
+func (missingSymbol) Unwrap() error { return ErrNoSymbols }
+
+func instrumentsOf(contracts []market.Contract) []market.Instrument {
+	out := make([]market.Instrument, len(contracts))
+	for n, c := range contracts {
+		out[n] = c.Instrument
+	}
+	return out
+}
+
 func symbolList(instruments []market.Instrument) string {
 	const listed = 20
 	var names []string

@@ -1,7 +1,9 @@
 package backtest
 
 import (
-	"log/slog"
+	"cmp"
+	"errors"
+	"strings"
 	"time"
 
 	"github.com/failshut/failshut/internal/node"
@@ -11,6 +13,7 @@ import (
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/supervision"
+	"github.com/failshut/failshut/venues/sim"
 )
 
 // StrategyFailure summarizes the errors and panics of one strategy in a replay.
@@ -29,24 +32,34 @@ type intentKey struct {
 
 // tally fills in the counts of a replay's summary. Each intent gets exactly one outcome.
 type tally struct {
-	summary    *ReplaySummary
+	summary    *Result
 	strategies []nodeplan.StrategyPlan
 	now        func() market.Timestamp
-	log        *slog.Logger
 
-	pending map[intentKey]int // intents without an outcome; a repeated decision has several
-	last    intentKey
-	sawStop bool
+	pending     map[intentKey]int  // intents without an outcome; a repeated decision has several
+	open        map[intentKey]bool // accepted orders that have not ended
+	last        intentKey
+	rejectTexts map[market.ClOrdID]string
+	held        string // what last held a goal
+}
+
+func newTally(result *Result, strategies []nodeplan.StrategyPlan, now func() market.Timestamp) *tally {
+	result.RejectedBy, result.Details, result.LapsedBy = map[string]uint64{}, map[string]string{}, map[string]uint64{}
+	return &tally{
+		summary: result, strategies: strategies, now: now,
+		pending: map[intentKey]int{}, open: map[intentKey]bool{}, rejectTexts: map[market.ClOrdID]string{},
+	}
 }
 
 func (t *tally) hooks() node.Hooks {
 	return node.Hooks{
-		Intent: t.intent, Ended: t.ended,
+		Intent: t.intent, Ended: t.ended, Check: t.checked, Tripped: t.tripped,
 		Tree: supervision.Events{Escalated: t.escalated},
 		Strategy: strategy.Events{
 			Refused:   t.refusedLocally,
 			Ready:     func(name, _ string, _ time.Duration) { t.setGaveUp(name, false) },
-			Lapsed:    func(string) { t.summary.Lapsed++ },
+			Held:      func(_, reason string) { t.held = reason },
+			Lapsed:    t.lapsed,
 			Remainder: func(string) { t.summary.Remainders++ },
 		},
 	}
@@ -54,14 +67,35 @@ func (t *tally) hooks() node.Hooks {
 
 func (t *tally) intent(in risk.Intent) {
 	t.last = intentKey{in.Strategy, in.Cause}
+	if in.Amends != (risk.Amends{}) {
+		return // a replace creates no order
+	}
 	t.pending[t.last]++
 	t.summary.Intents++
 	t.summary.Unanswered++
-	if in.Type == market.Stop && !t.sawStop {
-		t.sawStop = true
-		t.log.Warn("the paper venue does not simulate stop orders and rejects them", "strategy", in.Strategy)
+}
+
+// checked keeps the text of the gate's first refusal for each reason.
+func (t *tally) checked(_ risk.Intent, err error) {
+	if err == nil {
+		return
+	}
+	if no, ok := errors.AsType[risk.Refusal](err); ok && t.summary.Details[string(no.Code)] == "" {
+		t.summary.Details[string(no.Code)] = no.Error()
 	}
 }
+
+func (t *tally) tripped(l risk.Latch) {
+	t.summary.Trips = append(t.summary.Trips, Trip{Time: l.At, Scope: l.Scope, Mode: l.Mode, Reason: l.Reason})
+}
+
+func (t *tally) lapsed(string) {
+	t.summary.Lapsed++
+	t.summary.LapsedBy[cmp.Or(t.held, "timeout")]++
+}
+
+// working reports whether the venue may have an order.
+func (t *tally) working() bool { return t.summary.Open > 0 || t.summary.Unanswered > 0 }
 
 // settle removes one pending intent and reports whether there was one.
 func (t *tally) settle(key intentKey) bool {
@@ -89,7 +123,7 @@ func (t *tally) refusedLocally(_, reason string, n int) {
 	t.summary.Refused[reason] += uint64(n)
 }
 
-func (t *tally) order(e orders.Event) {
+func (t *tally) order(e *orders.Event) {
 	a, key := t.summary, intentKey{e.Strategy, e.Cause}
 	ofCancel := e.Order != "" && e.Request != "" && e.Request != e.Order
 	notSent := e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent
@@ -98,15 +132,58 @@ func (t *tally) order(e orders.Event) {
 		a.Fills++
 	case e.Kind == orders.EventAccepted && t.settle(key):
 		a.Orders++
+		a.Open++
+		t.open[key] = true
+	case e.Kind == orders.EventClosed && t.open[key]:
+		delete(t.open, key)
+		a.Open--
+		if e.Cum == 0 {
+			a.Unfilled++
+		}
 	case e.Kind == orders.EventRejected && t.settle(key):
 		a.Rejected++
+		t.rejected(e)
 	case e.Kind == orders.EventRepeated && t.settle(key):
 		a.Repeated++
+	case notSent && e.Of != (risk.Cause{}): // a replace
+		a.Intents++
+		a.Refused[string(e.Reason)]++
 	case notSent && !ofCancel && t.settle(key):
 		a.Refused[string(e.Reason)]++
 	case notSent:
 		a.CancelsRefused++
 	}
+}
+
+// rejected counts a reject under the leading words of the venue's text.
+func (t *tally) rejected(e *orders.Event) {
+	text := cmp.Or(t.rejectTexts[e.Order], string(e.Reason))
+	delete(t.rejectTexts, e.Order)
+	reason := text
+	if n := strings.IndexAny(text, ":,0123456789"); n > 0 {
+		reason = strings.TrimSpace(text[:n])
+	}
+	if t.summary.RejectedBy[reason]++; t.summary.RejectedBy[reason] == 1 && reason != text {
+		t.summary.Details[reason] = text
+	}
+}
+
+// rejectReader is a venue's port that notes the text of each reject, which order events lack.
+type rejectReader struct {
+	sim.Port
+	texts map[market.ClOrdID]string
+}
+
+// Logon opens the session and reads its replies.
+func (p rejectReader) Logon(s sim.Session) error {
+	send := s.Send
+	s.Send = func(r sim.Reply) {
+		if b, ok := r.Body.(sim.Report); ok && b.Type == sim.ExecRejected {
+			p.texts[b.ClOrdID] = b.Text
+		}
+		send(r)
+	}
+	return p.Port.Logon(s)
 }
 
 func (t *tally) ended(e supervision.End) {

@@ -1,17 +1,27 @@
 package backtest
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/failshut/failshut/feeds/history"
 	"github.com/failshut/failshut/feeds/judge"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 )
 
 // Books is the Kind of a recording.
 const Books history.Kind = "books"
+
+// historyVenue lists the instruments of history files, unless a node config file names a venue.
+const historyVenue market.Venue = "SIM"
+
+// maxContracts is the number of instruments that one strategy can trade.
+const maxContracts = 1<<16 - 1
 
 // Data is what a first pass has learned about a Source. It is immutable, and any number of runs can
 // use it at once.
@@ -24,15 +34,90 @@ type Data struct {
 	Contracts  []market.Contract // of the selected symbols, sorted
 	Notices    []string          // what was rounded, skipped or assumed
 	Report     *judge.Report     // the verification of a recording; nil for history files
+
+	source    Source
+	format    judge.Format     // of a recording
+	recording *recordingSurvey // nil for history files
+	summary   history.Summary  // of history files
+	longest   time.Duration    // of the longest bars
 }
 
 // Survey reads the data once, to check it and to find its symbols, ticks and lots. It calls
 // progress, which may be nil, every few thousand rows with the number read so far.
-func Survey(ctx context.Context, src Source, progress func(rows int64)) (*Data, error) {
-	return nil, errors.ErrUnsupported
+func Survey(ctx context.Context, src Source, progress func(rows int64)) (d *Data, err error) {
+	if src.Tick < 0 || src.Lot < 0 {
+		return nil, fmt.Errorf("%w: tick %s and lot %s, want neither below 0", market.ErrInvalid, src.Tick, src.Lot)
+	}
+	if src.Format == "" {
+		if src.Format, err = DetectFormat(ctx, src.Files); err != nil {
+			return nil, err
+		}
+	}
+	d = &Data{source: src}
+	if src.Format == "" {
+		err = d.surveyHistory(ctx, progress)
+	} else {
+		err = d.surveyRecording(ctx, progress)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if d.Contracts, err = selectSymbols(d.Contracts, src.Symbols); err != nil {
+		return nil, err
+	}
+	if len(d.Contracts) > maxContracts {
+		return nil, fmt.Errorf("the data has %d symbols, want at most %d; select some with --symbols", len(d.Contracts), maxContracts)
+	}
+	for n, c := range d.Contracts {
+		d.Contracts[n] = nodeplan.PaperContract(c.Instrument, cmp.Or(src.Tick, c.Tick), cmp.Or(src.Lot, c.Lot))
+	}
+	return d, nil
 }
 
-// Run runs one backtest.
-func (d *Data) Run(ctx context.Context, s Settings) (Result, error) {
-	return Result{}, errors.ErrUnsupported
+func (d *Data) surveyRecording(ctx context.Context, progress func(int64)) (err error) {
+	src := &d.source
+	if d.format, err = FormatOf(src.Format); err != nil {
+		return err
+	}
+	d.format.Filter = src.Filter
+	if d.recording, err = surveyRecording(ctx, d.format, src.Files, src.Snapshots, progress); err != nil {
+		return err
+	}
+	report := &d.recording.report
+	d.Format, d.Kind, d.Rows, d.Report = d.format.Name, Books, int64(report.Packets), report
+	d.Contracts = slices.Clone(d.recording.contracts)
+	if report.FirstTime != nil {
+		d.Start, d.End = market.Timestamp(*report.FirstTime), market.Timestamp(*report.LastTime)
+	}
+	return nil
+}
+
+func (d *Data) surveyHistory(ctx context.Context, progress func(int64)) (err error) {
+	src := &d.source
+	if len(src.Snapshots) > 0 {
+		return errors.New("order book snapshots apply only to recordings, and the files are bars, trades or quotes")
+	}
+	d.summary, err = history.Inspect(ctx, src.Files, src.Reader)
+	d.Rows = d.summary.Rows
+	if err != nil {
+		return err
+	}
+	s := &d.summary
+	d.Format, d.Kind, d.Start, d.End, d.Notices = s.Format, s.Kind, s.Start, s.End, s.Notices
+	for _, y := range s.Symbols {
+		i, err := market.Listed(historyVenue, y.Symbol)
+		if err != nil {
+			return fmt.Errorf("%w; name the instrument with --symbol", err)
+		}
+		d.Contracts = append(d.Contracts, nodeplan.PaperContract(i, y.Tick, y.Lot))
+		if y.Interval == 0 || len(src.Symbols) > 0 && !slices.Contains(src.Symbols, y.Symbol) {
+			continue
+		}
+		if y.Kind != history.Bars {
+			return fmt.Errorf("%s has bars as well as trades or quotes; run the backtest on one kind", y.Symbol)
+		}
+		d.Interval, d.longest = min(cmp.Or(d.Interval, y.Interval), y.Interval), max(d.longest, y.Interval)
+	}
+	sortContracts(d.Contracts)
+	return nil
 }

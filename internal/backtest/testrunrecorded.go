@@ -78,7 +78,7 @@ func (t *testRun) record(ctx context.Context, tapes *RecordingCache) error {
 	if len(t.cfg.Contracts) > 0 {
 		return nil
 	}
-	of, err := among(p.instruments, r.Symbols)
+	of, err := among(instrumentsOf(p.found.contracts), r.Symbols)
 	if err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func (t *testRun) start() time.Time {
 	if t.recording == nil {
 		return scriptStart
 	}
-	return time.Unix(0, int64(*t.recording.report.FirstTime)).Add(-lead)
+	return time.Unix(0, int64(*t.recording.found.report.FirstTime)).Add(-lead)
 }
 
 // channel returns the child that plays the test's recording or script.

@@ -56,7 +56,9 @@ func (n *Node) startJournal(_ context.Context, b *supervision.StartContext) erro
 		defer n.closeJournal(c)
 		return c.run(ctx, out)
 	})
-	b.Run(every(spaceCheckEvery, func() { _ = work.Offer(checkSpace) })) // if the pipe is full, the next commit checks
+	if !n.env.Backtest {
+		b.Run(every(spaceCheckEvery, func() { _ = work.Offer(checkSpace) })) // if the pipe is full, the next commit checks
+	}
 	if n.plan.Journal.Keep > 0 {
 		b.Run((&checkpointer{n: n, log: log}).run)
 	}

@@ -63,6 +63,9 @@ type Env struct {
 	// inject faults.
 	Strategy func(name string, a actors.Actor[strategy.Message]) actors.Actor[strategy.Message]
 	Orders   func(name string, d strategy.OrderRouter) strategy.OrderRouter
+	// Backtest says that Disk is in memory, so its free space is not polled, and that a quote whose
+	// bid equals its ask is the price of a bar or trade, which the gates accept as a reference.
+	Backtest bool
 	// Before and Control are optional children that start ahead of all others.
 	Before  []supervision.Child
 	Control []supervision.Child
@@ -165,7 +168,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	}
 	n.Monitor = n.newMonitor(h.Metrics)
 	n.Risk, err = risk.NewEngine(p.Risk, risk.Deps{
-		Nonce: w.Nonce, Catalogue: catalogue, Prices: prices{n.Board}, Trips: w.Trips, OnTrip: n.onTrip,
+		Nonce: w.Nonce, Catalogue: catalogue, Prices: prices{n.Board, w.Backtest}, Trips: w.Trips, OnTrip: n.onTrip,
 		Events: n.traceFailovers(n.Monitor.RiskEvents(n.riskEvents())), Now: n.Now,
 	})
 	if err != nil {

@@ -81,7 +81,10 @@ func (n *Node) memoryLog() risk.Log {
 }
 
 // prices gives the risk engine the latest quotes and their feed state.
-type prices struct{ board *feeds.Board }
+type prices struct {
+	board  *feeds.Board
+	locked bool // accept a bid that equals the ask
+}
 
 // Price returns the best bid and ask of i.
 func (p prices) Price(i market.Instrument) (risk.Price, bool) {
@@ -90,6 +93,9 @@ func (p prices) Price(i market.Instrument) (risk.Price, bool) {
 		return risk.Price{}, false
 	}
 	out := risk.Price{Bid: q.Bid.Price, Ask: q.Ask.Price, Last: q.Last, Mono: q.Mono, Status: q.Status}
+	if p.locked && out.Bid == out.Ask && out.Ask > 0 {
+		out.Ask++ // the middle is rounded down, so it stays at the bid
+	}
 	switch q.State {
 	case feeds.Live:
 		out.State = risk.PriceLive

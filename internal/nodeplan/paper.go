@@ -1,6 +1,7 @@
 package nodeplan
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -23,6 +24,15 @@ const (
 // instruments with the smallest tick and lot, and one strategy with default parameters. All risk
 // controls run, with generous limits.
 func Paper(venue market.Venue, instruments []market.Instrument, use string, defs strategy.Defs) (*Plan, error) {
+	return PaperWith(venue, PaperContracts(instruments), use, defs)
+}
+
+// PaperWith is like Paper for the given contracts.
+func PaperWith(venue market.Venue, contracts []market.Contract, use string, defs strategy.Defs) (*Plan, error) {
+	instruments := make([]market.Instrument, len(contracts))
+	for n, c := range contracts {
+		instruments[n] = c.Instrument
+	}
 	defaults := config.DefaultNode()
 	p := &Plan{
 		Node: paperNode, Group: paperGroup, Venue: venue, MassStatus: true, Orders: defaults.Orders, Journal: defaults.Journal,
@@ -31,8 +41,8 @@ func Paper(venue market.Venue, instruments []market.Instrument, use string, defs
 	p.Supervision.Watchdogs = config.Timeouts{} // watchdogs are meaningless in virtual time
 	p.Journal.Segment, p.Journal.Floor = config.MiB, 64*config.MiB
 	p.Journal.Keep = 0 // an in-memory journal needs no checkpoints
-	p.Contracts = PaperContracts(instruments)
-	limits, err := paperLimits()
+	p.Contracts = contracts
+	limits, err := paperLimits(paperMeasures, "1000000000")
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +51,7 @@ func Paper(venue market.Venue, instruments []market.Instrument, use string, defs
 	c.Permission = risk.PermissionConfig{TTL: time.Minute, Renew: 10 * time.Second, CancelAfter: 5 * time.Second}
 	c.Controls = risk.Controls{
 		Entitlements: []risk.Entitlement{{Account: PaperAccount, Strategies: []string{use}, Instruments: instruments}},
-		Restricted:   []market.Instrument{}, Types: []market.OrderType{market.Limit, market.Market},
+		Restricted:   []market.Instrument{}, Types: []market.OrderType{market.Limit, market.Market, market.Stop},
 		Reference: risk.ReferenceMid, MaxAge: 5 * time.Second, MarketAtCollar: true,
 		CollarWindow: time.Minute, DuplicateWindow: time.Second, OrderToTradeWindow: 5 * time.Minute, RepeatWindow: 10 * time.Second,
 	}
@@ -90,18 +100,15 @@ var paperMeasures = map[risk.Measure]string{
 	risk.DrawdownClose: "100000000", risk.MaxConcentrationBps: "10000", risk.MaxUnknownOrders: "0",
 }
 
-func paperLimits() ([]risk.Limit, error) {
+// paperLimits returns every limit in every scope, with its value from named or else other.
+func paperLimits(named map[risk.Measure]string, other string) ([]risk.Limit, error) {
 	var out []risk.Limit
 	for _, scope := range []string{"*/*/*", "+/*/*", "+/+/*", "+/+/+", "+/*/+", "*/*/+"} {
 		for _, m := range risk.Measures() {
 			if m == risk.SoftOrderQty {
 				continue
 			}
-			value, named := paperMeasures[m]
-			if !named {
-				value = "1000000000"
-			}
-			l, err := risk.ParseLimit(scope, m.String(), value)
+			l, err := risk.ParseLimit(scope, m.String(), cmp.Or(named[m], other))
 			if errors.Is(err, risk.ErrInvalid) {
 				continue // the measure does not apply to this kind of scope
 			}

@@ -1,0 +1,118 @@
+package backtest
+
+import (
+	"math"
+
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/nodeplan"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+)
+
+// follower passes prices and fills to the Observer and the cash account.
+type follower struct {
+	observer Observer     // may be nil
+	cash     *cashAccount // may be nil
+	plan     *nodeplan.Plan
+	now      func() market.Timestamp
+	index    map[market.Instrument]int // into plan.Contracts
+	barStart []market.Timestamp        // of each contract's latest bar; noTime without bars
+	latest   market.Timestamp          // of the last call of the observer
+}
+
+const noTime market.Timestamp = math.MinInt64
+
+func newFollower(s *Settings, plan *nodeplan.Plan, now func() market.Timestamp) (f *follower, err error) {
+	f = &follower{observer: s.Observer, plan: plan, now: now, index: map[market.Instrument]int{}, latest: noTime}
+	for n, c := range plan.Contracts {
+		f.index[c.Instrument], f.barStart = n, append(f.barStart, noTime)
+	}
+	if s.Cash.Sign() > 0 {
+		f.cash, err = newCashAccount(s.Cash, plan.Contracts, plan.Risk.Controls.Currencies)
+	}
+	return f, err
+}
+
+func (f *follower) needsPrices() bool { return f.observer != nil || f.cash != nil }
+
+func (f *follower) start() {
+	if f.observer != nil {
+		f.observer.Start(f.plan.Contracts, f.plan.Risk.Controls.Currencies)
+	}
+}
+
+func (f *follower) mark(at market.Timestamp, contract int, price market.Price) {
+	if f.cash != nil {
+		f.cash.holdings[contract].price = price
+	}
+	if f.observer != nil {
+		f.latest = max(f.latest, at)
+		f.observer.Mark(f.latest, contract, price)
+	}
+}
+
+func (f *follower) order(a market.Account, e *orders.Event) {
+	if f.cash != nil && e.Instrument.Valid() {
+		f.cash.apply(f.index[e.Instrument], e)
+	}
+	if f.observer == nil || e.Kind != orders.EventFill {
+		return
+	}
+	n := f.index[e.Instrument]
+	at := f.barStart[n]
+	if at == noTime {
+		at = f.now()
+	}
+	f.latest = max(f.latest, at)
+	f.observer.Fill(Fill{
+		Time: f.latest, Contract: n, Instrument: e.Instrument, Strategy: e.Strategy, Account: a, Order: e.Order,
+		Side: e.Side, Qty: e.LastQty, Price: e.LastPx, Fee: e.Fee,
+	})
+}
+
+// admit is the venue's check of buying power.
+func (f *follower) admit(_ market.Account, i market.Instrument, side market.Side, qty market.Qty, limit market.Price) string {
+	if f.cash.admit(f.index[i], side, qty, limit) {
+		return ""
+	}
+	return ReasonCash
+}
+
+// marks is the feed sink through which a recording's prices reach a follower.
+type marks struct {
+	feeds.Discard
+	follower *follower
+}
+
+// Quote marks the instrument at the middle of a live, two-sided quote.
+func (m marks) Quote(q feeds.Quote) {
+	if q.State == feeds.Live && q.Bid.Qty > 0 && q.Ask.Qty > 0 {
+		m.mark(q.Instrument, middle(q.Bid.Price, q.Ask.Price))
+	}
+}
+
+// Trade marks the instrument at the trade's price.
+func (m marks) Trade(t feeds.Trade) { m.mark(t.Instrument, t.Price) }
+
+func (m marks) mark(i market.Instrument, price market.Price) {
+	if n, traded := m.follower.index[i]; traded {
+		m.follower.mark(m.follower.now(), n, price)
+	}
+}
+
+func middle(bid, ask market.Price) market.Price { return bid + (ask-bid)/2 }
+
+// progressEvery is the number of rows or packets between reports of progress.
+const progressEvery = 4096
+
+// progress reports the share of the rows or packets that has been read.
+type progress struct {
+	report      func(done float64) // may be nil
+	read, total int64
+}
+
+func (p *progress) step() {
+	if p.read++; p.read%progressEvery == 0 && p.report != nil {
+		p.report(min(1, float64(p.read)/float64(max(1, p.total))))
+	}
+}

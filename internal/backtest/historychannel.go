@@ -1,0 +1,322 @@
+package backtest
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/feeds/history"
+	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/supervision"
+	"github.com/failshut/failshut/venues/sim"
+)
+
+// historyChannel is a market data channel that plays bars, trades and quotes, each when it became
+// known. The node is idle before each row, so nothing is conflated or dropped.
+//
+// Bars that end together are played in two steps. First the venue matches against all of them and
+// the gates get their closes. Once the fills have arrived, the strategies get the bars.
+type historyChannel struct {
+	data     *Data
+	rows     *history.Reader
+	progress progress
+
+	run     *runner
+	venue   *sim.PaperFeed
+	page    *feeds.Page
+	readers *feeds.Fanout
+	quotes  bool             // a strategy subscribes to quotes
+	depths  bool             // a strategy subscribes to depth updates
+	series  []series         // by Row.Series
+	from    market.Timestamp // earlier rows are warm-up
+	until   market.Timestamp // 0 for no limit
+
+	row     *history.Row // read, and not played yet; nil if there is none
+	readErr error
+	seq     uint64
+	bars    []closedBar // ended together
+	shown   int         // bars that the strategies have been sent
+	playing bool
+	ended   bool
+	failed  error
+}
+
+// series is the state of one symbol.
+type series struct {
+	instrument market.Instrument // zero if the symbol is not played
+	contract   int
+	unquoted   bool        // it has only bars or trades, whose price stands in for a quote
+	quote      feeds.Quote // the latest
+	book       [2]feeds.Level
+}
+
+type closedBar struct {
+	feeds.Bar
+	series *series
+}
+
+func (h *historyChannel) connect(r *runner, n *node.Node, strategies []feeds.Subscriber) (_ supervision.Child, err error) {
+	h.run, h.venue, h.page = r, r.paper.HistoryFeed(), n.Board.Page(nil)
+	h.from, h.until = r.result.Start, r.settings.Until
+	for _, s := range strategies {
+		h.quotes, h.depths = h.quotes || s.Kinds&feeds.Quotes != 0, h.depths || s.Kinds&feeds.Depths != 0
+	}
+	selected := h.data.source.Symbols
+	for _, y := range h.data.summary.Symbols {
+		s := series{unquoted: y.Kind == history.Bars || y.Kind == history.Trades}
+		i := market.MustListed(r.plan.Venue, y.Symbol)
+		if at, traded := r.follower.index[i]; traded && (len(selected) == 0 || slices.Contains(selected, y.Symbol)) {
+			s.instrument, s.contract = i, at
+		}
+		h.series = append(h.series, s)
+	}
+	h.readers, err = feeds.NewFanout(strategies...)
+	return channelSupervisor(h, 1024), err
+}
+
+func (h *historyChannel) started() bool { return h.playing }
+
+func (h *historyChannel) done() bool { return h.ended }
+
+func (h *historyChannel) err() error { return h.failed }
+
+// Receive plays what is due and schedules the next turn.
+func (h *historyChannel) Receive(c *actors.Context[turn], m turn) error {
+	now := market.StampOf(c.Now())
+	switch {
+	case m.show != nil:
+		h.show(m.show, now, c.Instant())
+		return nil
+	case h.ended:
+		return nil
+	case !h.playing && now < h.data.Start:
+		c.After(turn{}, time.Duration(h.data.Start-now), m)
+		return nil
+	case !h.playing:
+		h.playing = true
+		h.show(h.page, now, c.Instant())
+		h.show(h.readers, now, c.Instant())
+	case h.shown < len(h.bars):
+		h.showBar()
+	case h.row == nil:
+		h.ended = true
+		if !errors.Is(h.readErr, io.EOF) {
+			h.failed = h.readErr
+		}
+		return nil
+	case h.row.Kind == history.Bars:
+		h.closeBars(c.Instant())
+	default:
+		h.playTick(c.Instant())
+	}
+	c.After(turn{}, h.untilNext(now), m)
+	return nil
+}
+
+// untilNext returns the time until the next turn. With 0, that turn comes once the node is idle.
+func (h *historyChannel) untilNext(now market.Timestamp) time.Duration {
+	if h.shown < len(h.bars) || !h.peek() || h.row.Time <= now {
+		return 0
+	}
+	h.run.poller.expect(int64(h.row.Time))
+	return time.Duration(h.row.Time - now)
+}
+
+// peek reads up to the next row that is to be played, and reports whether there is one.
+func (h *historyChannel) peek() bool {
+	for h.row == nil && h.readErr == nil {
+		row, err := h.rows.Next()
+		h.progress.step()
+		switch {
+		case err != nil:
+			h.readErr = err
+		case row.Series >= len(h.series):
+			h.readErr = fmt.Errorf("the files changed during the backtest: symbol %s is new", row.Symbol)
+		case h.until != 0 && startOf(row) >= h.until:
+			if row.Time-h.until >= 2*market.Timestamp(h.data.longest) { // no longer bar can still begin before until
+				h.readErr = io.EOF
+			}
+		case h.series[row.Series].instrument.Valid():
+			h.row = row
+		}
+	}
+	return h.row != nil
+}
+
+func startOf(row *history.Row) market.Timestamp {
+	if row.Kind == history.Bars {
+		return row.Start
+	}
+	return row.Time
+}
+
+// take consumes the current row. It stays valid until the next peek.
+func (h *historyChannel) take() (*history.Row, *series, feeds.Pos) {
+	row := h.row
+	h.row = nil
+	h.seq++
+	if start := startOf(row); start >= h.from {
+		result := &h.run.result
+		if result.Rows++; result.Rows == 1 {
+			result.Start = start
+		}
+		result.End = row.Time
+	}
+	return row, &h.series[row.Series], feeds.Pos{Epoch: 1, Seq: h.seq}
+}
+
+// closeBars gives the venue and the gates all bars that end with the current row.
+func (h *historyChannel) closeBars(mono int64) {
+	h.bars, h.shown = h.bars[:0], 0
+	wait := h.run.tally.working()
+	for end := h.row.Time; h.peek() && h.row.Time == end && h.row.Kind == history.Bars; {
+		row, s, pos := h.take()
+		b := feeds.Bar{
+			Pos: pos, Instrument: s.instrument, Start: row.Start, End: end,
+			Open: row.Open, High: row.High, Low: row.Low, Close: row.Close, Volume: row.Qty, Mono: mono,
+		}
+		h.bars = append(h.bars, closedBar{b, s})
+		h.run.follower.barStart[s.contract] = b.Start
+		h.venue.Bar(b)
+		h.setPrice(s, pos, b.Close, end, mono)
+	}
+	if p := h.run.poller; p.watchesLoss() {
+		p.tick()
+	} else if !wait {
+		h.showBar()
+	}
+}
+
+// showBar sends the strategies the next bar. The first call also marks all bars that ended with it.
+func (h *historyChannel) showBar() {
+	if h.shown == 0 {
+		for i := range h.bars {
+			h.mark(h.bars[i].series, h.bars[i].Start, h.bars[i].End, h.bars[i].Close)
+		}
+	}
+	b := &h.bars[h.shown]
+	h.shown++
+	h.sendQuote(b.series)
+	h.readers.Bar(b.Bar)
+}
+
+func (h *historyChannel) mark(s *series, start, at market.Timestamp, price market.Price) {
+	if start >= h.from {
+		h.run.follower.mark(at, s.contract, price)
+	} else if cash := h.run.follower.cash; cash != nil {
+		cash.holdings[s.contract].price = price
+	}
+}
+
+// playTick plays one trade or quote.
+func (h *historyChannel) playTick(mono int64) {
+	row, s, pos := h.take()
+	if row.Kind == history.Quotes {
+		h.playQuote(row, s, pos, mono)
+	} else {
+		h.playTrade(row, s, pos, mono)
+	}
+	if p := h.run.poller; p.watchesLoss() {
+		h.page.Proven(mono) // as on a live feed, each message confirms all prices
+		p.changed()
+	}
+}
+
+func (h *historyChannel) playTrade(row *history.Row, s *series, pos feeds.Pos, mono int64) {
+	t := feeds.Trade{
+		Pos: pos, Instrument: s.instrument, State: feeds.Live, Price: row.Price, Qty: row.Qty, Aggressor: row.Aggressor,
+		Event: row.Time, Recv: row.Time, Mono: mono,
+	}
+	h.venue.Trade(t)
+	h.mark(s, row.Time, row.Time, row.Price)
+	if s.unquoted {
+		h.setPrice(s, pos, row.Price, row.Time, mono)
+		h.sendQuote(s)
+	} else {
+		s.quote.Last = row.Price
+		h.page.Trade(t)
+	}
+	h.readers.Trade(t)
+}
+
+func (h *historyChannel) playQuote(row *history.Row, s *series, pos feeds.Pos, mono int64) {
+	s.quote = feeds.Quote{
+		Pos: pos, Instrument: s.instrument, State: feeds.Live, Bid: levelOf(row.Bid, row.BidQty), Ask: levelOf(row.Ask, row.AskQty),
+		Last: s.quote.Last, Event: row.Time, Recv: row.Time, Mono: mono,
+	}
+	h.venue.Quote(s.quote)
+	h.page.Quote(s.quote)
+	if row.Bid != 0 && row.Ask != 0 {
+		h.mark(s, row.Time, row.Time, middle(row.Bid, row.Ask))
+	}
+	h.sendQuote(s)
+}
+
+// levelOf returns one side of a quote. A side without a size fills any quantity.
+func levelOf(price market.Price, qty market.Qty) feeds.Level {
+	switch {
+	case price == 0:
+		return feeds.Level{}
+	case qty == 0:
+		qty = feeds.SaturatedQty
+	}
+	return feeds.Level{Price: price, Qty: qty}
+}
+
+// setPrice publishes the price of a bar or trade as a quote without a spread.
+func (h *historyChannel) setPrice(s *series, pos feeds.Pos, price market.Price, at market.Timestamp, mono int64) {
+	level := levelOf(price, 0)
+	s.quote = feeds.Quote{Pos: pos, Instrument: s.instrument, State: feeds.Live, Bid: level, Ask: level, Last: price, Event: at, Recv: at, Mono: mono}
+	h.page.Quote(s.quote)
+}
+
+func (h *historyChannel) sendQuote(s *series) {
+	if h.depths {
+		sendBook(h.readers, &s.quote, s.book)
+		s.book = [2]feeds.Level{s.quote.Bid, s.quote.Ask}
+	}
+	if h.quotes {
+		h.readers.Quote(s.quote)
+	}
+}
+
+// sendBook sends the depth updates that turn a book of the bid and ask in old into that of q.
+func sendBook(to feeds.Sink, q *feeds.Quote, old [2]feeds.Level) {
+	batch := make([]feeds.Depth, 0, 4)
+	add := func(side market.Side, price market.Price, qty market.Qty) {
+		batch = append(batch, feeds.Depth{
+			Pos: q.Pos, Instrument: q.Instrument, State: feeds.Live, Side: side, Price: price, Qty: qty, Event: q.Event, Recv: q.Recv, Mono: q.Mono,
+		})
+	}
+	for n, l := range [2]feeds.Level{q.Bid, q.Ask} {
+		side := [2]market.Side{market.Buy, market.Sell}[n]
+		if old[n].Qty > 0 && old[n].Price != l.Price {
+			add(side, old[n].Price, 0)
+		}
+		if l.Qty > 0 {
+			add(side, l.Price, l.Qty)
+		}
+	}
+	for n, d := range batch {
+		d.Complete = n == len(batch)-1
+		to.Depth(d)
+	}
+}
+
+// show tells a subscriber that the feed is live, and sends it the latest quotes. The prices of bars
+// and trades are not repeated.
+func (h *historyChannel) show(to feeds.Sink, now market.Timestamp, mono int64) {
+	h.seq++
+	to.State(feeds.StateChange{Pos: feeds.Pos{Epoch: 1, Seq: h.seq}, State: feeds.Live, Reset: true, Why: "history", Recv: now, Mono: mono})
+	for i := range h.series {
+		if s := &h.series[i]; !s.unquoted && s.quote.State == feeds.Live {
+			sendBook(to, &s.quote, [2]feeds.Level{})
+			to.Quote(s.quote)
+		}
+	}
+}

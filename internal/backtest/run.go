@@ -1,0 +1,162 @@
+package backtest
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/failshut/failshut/feeds/history"
+	"github.com/failshut/failshut/feeds/judge"
+	"github.com/failshut/failshut/internal/nodeplan"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy"
+)
+
+// MaxLatency is the largest Settings.Latency. A node cannot reconcile with a slower venue.
+const MaxLatency = time.Second
+
+// maxSpan is the longest period that the virtual clock can cover, with room for the timers.
+const maxSpan = 200 * 365 * 24 * time.Hour
+
+// Run runs one backtest. A recording without packets gives an empty result, and its Report says so.
+func (d *Data) Run(ctx context.Context, s Settings) (Result, error) {
+	if s.Latency < 0 || s.Latency > MaxLatency {
+		return Result{}, fmt.Errorf("%w: latency is %v, want 0 to %v", market.ErrInvalid, s.Latency, MaxLatency)
+	}
+	r := &runner{settings: s}
+	r.result.ReplaySummary = blank(ReplayConfig{Format: judge.Format{Name: d.Format}, Strategy: s.Strategy, Seed: s.Seed}, judge.Report{})
+	if d.Report != nil {
+		r.result.ReplaySummary = blank(ReplayConfig{Format: d.format, Strategy: s.Strategy, Seed: s.Seed}, *d.Report)
+		if d.Report.FirstTime == nil {
+			return r.result, nil
+		}
+	}
+	if err := r.setWindow(d.Start, d.End); err != nil {
+		return Result{}, err
+	}
+	if span := r.result.End.Time().Sub(d.Start.Time()); span > maxSpan {
+		return Result{}, fmt.Errorf("the data is from %s to %s, want at most 200 years; set --until", d.Start, r.result.End)
+	}
+	var err error
+	if r.plan, err = d.planFor(&s); err != nil {
+		return Result{}, err
+	}
+	if err = d.setBars(ctx, r); err != nil {
+		return Result{}, err
+	}
+	if r.result.Deaf, err = d.deaf(r.plan); err != nil {
+		return Result{}, err
+	}
+	if d.Report != nil {
+		return d.runRecording(ctx, r)
+	}
+	return d.runHistory(ctx, r)
+}
+
+func (d *Data) planFor(s *Settings) (*nodeplan.Plan, error) {
+	venue := cmp.Or(d.format.Venue, historyVenue)
+	if s.Config != nil {
+		if venues := s.Config.Node.Venues; d.Report == nil && len(venues) > 0 {
+			venue = venues[0].Name
+		}
+		return nodeplan.PaperFromFile(s.Config, venue, s.Defs)
+	}
+	plan, err := nodeplan.Unlimited(venue, d.Contracts, s.Strategy, s.Defs)
+	if err != nil {
+		return nil, err
+	}
+	return plan, plan.Strategies[0].SetParams(s.Params, strategy.FromFlag, s.Defs)
+}
+
+// needsOf returns the kinds of market data for which a strategy has handlers.
+func needsOf(p *nodeplan.StrategyPlan) (strategy.Needs, error) {
+	user, err := p.Fresh()
+	if err != nil {
+		return strategy.Needs{}, fmt.Errorf("strategy %s: %w", p.Name, err)
+	}
+	return strategy.NeedsOf(user), nil
+}
+
+// deaf returns the strategies that the data would give no prices.
+func (d *Data) deaf(plan *nodeplan.Plan) (names []string, err error) {
+	for i := range plan.Strategies {
+		p := &plan.Strategies[i]
+		n, err := needsOf(p)
+		if err != nil {
+			return nil, err
+		}
+		hears := n.Quotes || n.Depths || n.Bars || n.Trades && d.Kind != history.Quotes
+		if d.recording != nil && !d.recording.trades {
+			hears = n.Quotes || n.Depths || n.Bars && p.Bars.Mid
+		}
+		if !hears || p.NoFeeds {
+			names = append(names, p.Name)
+		}
+	}
+	return names, nil
+}
+
+func (d *Data) runRecording(ctx context.Context, r *runner) (Result, error) {
+	rec, err := d.format.Open(ctx, d.source.Files, d.source.Snapshots)
+	if err != nil {
+		return Result{}, err
+	}
+	defer func() { _ = rec.Close() }() // read only
+	if err := r.start(ctx, d.Contracts, r.newRecorded(d.format, rec, d.Report.Packets)); err != nil {
+		return Result{}, err
+	}
+	return r.run(ctx)
+}
+
+func (d *Data) runHistory(ctx context.Context, r *runner) (Result, error) {
+	rows, err := history.Open(ctx, d.source.Files, d.source.Reader)
+	if err != nil {
+		return Result{}, err
+	}
+	defer func() { _ = rows.Close() }() // read only
+	r.origin = d.Start
+	d.adapt(r)
+	listed := make([]market.Contract, len(d.Contracts))
+	for n, c := range d.Contracts {
+		listed[n].Instrument = market.MustListed(r.plan.Venue, c.Instrument.Symbol())
+	}
+	c := &historyChannel{data: d, rows: rows, progress: progress{report: r.settings.Progress, total: d.Rows}}
+	if err := r.start(ctx, listed, c); err != nil {
+		return Result{}, err
+	}
+	result, err := r.run(ctx)
+	if err == nil && result.Rows == 0 {
+		return Result{}, fmt.Errorf("%w: the data is from %s to %s", ErrWindow, d.Start, d.End)
+	}
+	result.FinalState = "live"
+	return result, err
+}
+
+// adapt gives the plan's controls their meaning on history files.
+func (d *Data) adapt(r *runner) {
+	c := &r.plan.Risk.Controls
+	c.MarketUnpriced = true // an order fills at the next price, however far away that is
+	if day := c.Day; d.longest > 0 && r.settings.Config != nil {
+		c.MaxAge += d.longest                                     // a close is current until the next one is due
+		c.Day = func(wall int64) int64 { return day(wall-1) + 1 } // a bar that ends at midnight belongs to the day before
+	}
+}
+
+// setBars tells each strategy how to build bars and what to warm up on.
+func (d *Data) setBars(ctx context.Context, r *runner) error {
+	o := nodeplan.BarOptions{Interval: r.settings.Bars, Warmup: r.settings.Warmup, History: d.source.Reader}
+	if d.Report == nil {
+		o.Data = &d.summary
+	}
+	for i := range r.plan.Strategies {
+		p := &r.plan.Strategies[i]
+		if err := p.SetBars(ctx, o); err != nil {
+			return err
+		}
+		if d.Report == nil && r.result.Start > d.Start {
+			p.Bars.WarmupUntil = r.result.Start
+		}
+	}
+	return nil
+}

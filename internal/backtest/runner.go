@@ -1,0 +1,267 @@
+package backtest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/supervision"
+	"github.com/failshut/failshut/venues/sim"
+)
+
+// ErrWindow means that there is no data between From and Until.
+var ErrWindow = errors.New("no data in the requested time range")
+
+// channel is the actor that plays market data in a runner's node.
+type channel interface {
+	// connect returns the channel's supervisor. It is called once, while the node's tree is built.
+	connect(r *runner, n *node.Node, strategies []feeds.Subscriber) (supervision.Child, error)
+	started() bool // the strategies have begun to receive data
+	done() bool
+	err() error // why it ended early; valid once done
+}
+
+// runner takes one node with a paper venue through a replay or a backtest.
+type runner struct {
+	settings    Settings
+	plan        *nodeplan.Plan
+	polled      bool             // the node's periodic timers run throughout
+	ledger      io.Writer        // may be nil
+	events      *eventLog        // may be nil
+	changeHooks hooksChange      // may be nil
+	origin      market.Timestamp // when the node must be ready
+	result      Result
+
+	sys      *actors.System
+	node     *node.Node
+	paper    *sim.Paper
+	channel  channel
+	disk     *discardFS
+	poller   *poller // nil if polled
+	tally    *tally
+	follower *follower
+	broken   error // an order manager failed
+}
+
+// setWindow sets the period of the run from that of the data.
+func (r *runner) setWindow(first, last market.Timestamp) error {
+	from, until := r.settings.From, r.settings.Until
+	if from != 0 && from > last || until != 0 && until <= first {
+		return fmt.Errorf("%w: the recording is from %s to %s", ErrWindow, first, last)
+	}
+	if from != 0 {
+		first = max(first, from)
+	}
+	if until != 0 {
+		last = min(last, until)
+	}
+	r.origin, r.result.Start, r.result.End = first, first, last
+	r.result.VirtualStart, r.result.VirtualEnd = nanos(first), nanos(last)
+	return nil
+}
+
+func nanos(t market.Timestamp) *string {
+	s := strconv.FormatInt(int64(t), 10)
+	return &s
+}
+
+// start builds the node and runs it until its gates are open. recorded lists the contracts that
+// have data, sorted.
+func (r *runner) start(ctx context.Context, recorded []market.Contract, c channel) error {
+	clock := actors.Virtual(time.Unix(0, int64(r.origin)).Add(-lead))
+	log := slog.New(slog.DiscardHandler)
+	if r.settings.Log != nil {
+		log = slog.New(marketTimeHandler{r.settings.Log.Handler(), clock.Now})
+	}
+	if err := checkSymbols(r.plan.Strategies, instrumentsOf(recorded), log); err != nil {
+		return err
+	}
+	var err error
+	if r.sys, err = actors.New(node.SystemConfig("replay", clock, actors.Deterministic(), r.settings.Seed, log)); err != nil {
+		return err
+	}
+	r.channel = c
+	if err = r.build(log); err == nil {
+		err = r.node.Start(ctx)
+	}
+	if err == nil {
+		err = openGates(ctx, r.node)
+	}
+	if err != nil {
+		return errors.Join(err, r.sys.Stop(context.WithoutCancel(ctx)))
+	}
+	return nil
+}
+
+// build creates an in-memory node on the runner's deterministic, single-threaded actor system.
+func (r *runner) build(log *slog.Logger) (err error) {
+	r.result.Contracts = r.plan.Contracts
+	r.tally = newTally(&r.result, r.plan.Strategies, r.now)
+	if r.follower, err = newFollower(&r.settings, r.plan, r.now); err != nil {
+		return err
+	}
+	exchange, err := r.buildVenue()
+	if err != nil {
+		return err
+	}
+	env := PaperEnv(r.sys, r.settings.Seed, log, exchange, nil, nil)
+	r.disk = &discardFS{MemFS: journal.NewMemFS(r.settings.Seed)}
+	env.Disk, env.Port = r.disk, rejectReader{env.Port, r.tally.rejectTexts}
+	r.connectFeeds(&env)
+	if !r.polled {
+		r.usePoller(&env)
+	}
+	if r.node, err = node.New(r.plan, env, r.hooks()); err != nil || r.polled {
+		return err
+	}
+	for _, a := range r.plan.Accounts {
+		r.poller.accounts = append(r.poller.accounts, r.node.AccountOf(a.Account))
+	}
+	return nil
+}
+
+func (r *runner) now() market.Timestamp { return market.StampOf(r.sys.Now()) }
+
+func (r *runner) buildVenue() (supervision.Child, error) {
+	cfg := paperConfig(r.plan, r.settings.Seed, sim.DedupeStrict, nil)
+	cfg.Slippage, cfg.MaxOpenPerAccount = r.settings.Slippage, max(cfg.MaxOpenPerAccount, r.plan.Risk.MaxOrders)
+	if r.settings.Fees != nil {
+		cfg.Fees = *r.settings.Fees
+	}
+	if r.follower.cash != nil {
+		r.follower.cash.fees, cfg.Admit = cfg.Fees, r.follower.admit
+	}
+	var out sim.Outlets
+	if r.ledger != nil {
+		out.Ledger = sim.NewLedger(r.ledger, false)
+	}
+	x, paper, err := sim.NewPaperExchange(cfg, r.settings.Latency, out)
+	if err != nil {
+		return supervision.Child{}, err
+	}
+	r.paper = paper
+	return x.Child(exchangeName), nil
+}
+
+// usePoller replaces the node's periodic timers, once it has started, with a poller.
+func (r *runner) usePoller(env *node.Env) {
+	const slack = 366 * 24 * time.Hour // the last bar may end long after Until
+	r.plan.WithoutPolling(time.Duration(r.result.End-r.origin)+slack, r.settings.Latency)
+	r.poller = &poller{sys: r.sys, paced: r.plan.Rate.Cancels > 0}
+	if r.settings.Config != nil {
+		r.poller.begun = r.plan.Risk.Controls.Day
+	}
+	env.Backtest, env.Before = true, append(env.Before, r.poller.child())
+}
+
+// connectFeeds adds the channel to the node, and lets a strategy get the current books after a
+// restart or a gap, as on a live node.
+func (r *runner) connectFeeds(env *node.Env) {
+	var strategies []feeds.Subscriber
+	env.Feeds = func(n *node.Node, subscribers node.Subscribers) (_ []supervision.Child, err error) {
+		if strategies, err = subscribers(0); err != nil {
+			return nil, err
+		}
+		child, err := r.channel.connect(r, n, strategies)
+		return []supervision.Child{child}, err
+	}
+	env.Show = func(name string) error {
+		at := slices.IndexFunc(strategies, func(s feeds.Subscriber) bool { return s.Name == name })
+		if at < 0 || !r.channel.started() {
+			return nil
+		}
+		reader, err := feeds.NewFanout(strategies[at])
+		if err != nil {
+			return err
+		}
+		return actors.Follow[turn](r.sys, recordedName).Tell(turn{show: reader})
+	}
+}
+
+// hooks feed the result, the observer and the event log.
+func (r *runner) hooks() node.Hooks {
+	h := r.tally.hooks()
+	if r.events != nil {
+		h.Delivered = r.events
+	}
+	h.Order = func(o node.OrderEvent) {
+		if r.events != nil {
+			r.events.order(o.Event)
+		}
+		r.tally.order(&o.Event)
+		r.follower.order(o.Account, &o.Event)
+		r.poller.orderEvent()
+	}
+	h.Ended = func(e supervision.End) {
+		r.tally.ended(e)
+		r.poller.runFor(recovery)
+		if r.disk.discard && e.Reason.Abnormal() && strings.HasPrefix(e.Path, node.VenuesPath+"/") && r.broken == nil {
+			r.broken = errors.Join(fmt.Errorf("internal error: %s ended with reason %s at %s", e.Path, e.Reason, r.now()), e.Err)
+		}
+	}
+	if r.changeHooks != nil {
+		return r.changeHooks(r.sys, h)
+	}
+	return h
+}
+
+// run plays the data and stops the node.
+func (r *runner) run(ctx context.Context) (Result, error) {
+	if err := r.play(ctx); err != nil {
+		return Result{}, errors.Join(err, r.sys.Stop(context.WithoutCancel(ctx)))
+	}
+	return r.end(ctx)
+}
+
+// play runs the data from its start to its end.
+func (r *runner) play(ctx context.Context) error {
+	if err := r.poller.pause(); err != nil {
+		return err
+	}
+	r.disk.discard = !r.polled
+	r.follower.start()
+	if err := actors.Follow[turn](r.sys, recordedName).Tell(turn{}); err != nil {
+		return fmt.Errorf("start replaying the market data recording: %w", err)
+	}
+	if err := r.sys.Drive(ctx, func() bool { return r.broken != nil || r.channel.done() }); err != nil {
+		return err
+	}
+	if r.broken == nil && !r.channel.done() {
+		return errors.New("internal error: the market data channel stopped before the end of the data")
+	}
+	return errors.Join(r.broken, r.channel.err())
+}
+
+// end waits for messages in flight, stops the node and returns the result.
+func (r *runner) end(ctx context.Context) (Result, error) {
+	r.poller.resume()
+	err := r.sys.Advance(ctx, tail+r.settings.Latency)
+	open, unfilled := r.result.Open, r.result.Unfilled
+	if err == nil {
+		maps.Copy(r.result.Positions, r.node.Positions())
+		err = takeDown(ctx, r.node)
+	}
+	if err := errors.Join(err, r.sys.Stop(context.WithoutCancel(ctx))); err != nil {
+		return Result{}, err
+	}
+	r.result.Open, r.result.Unfilled = open, unfilled // without the cancels of the shutdown
+	if r.events != nil {
+		var hash string
+		hash, err = r.events.close()
+		r.result.EventHash, r.result.Events, r.result.StateChanges = &hash, r.events.events, r.events.states
+	}
+	return r.result, err
+}

@@ -1,0 +1,58 @@
+package nodeplan
+
+import (
+	"math"
+	"time"
+
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy"
+)
+
+// PaperContract returns a contract that allows any quantity on the given tick and lot.
+func PaperContract(i market.Instrument, tick market.Price, lot market.Qty) market.Contract {
+	return market.Contract{
+		Instrument: i, Currency: "USD", Tick: tick, Lot: lot, MinQty: lot, MaxQty: math.MaxInt64 / lot * lot, Multiplier: market.One,
+	}
+}
+
+// Unlimited returns the plan for a backtest without a config file. It is like Paper, with the given
+// contracts and with limits that no strategy reaches.
+func Unlimited(venue market.Venue, contracts []market.Contract, use string, defs strategy.Defs) (*Plan, error) {
+	p, err := PaperWith(venue, contracts, use, defs)
+	if err != nil {
+		return nil, err
+	}
+	if p.Risk.Limits, err = paperLimits(unlimitedMeasures, "1000000000000000"); err != nil {
+		return nil, err
+	}
+	c := &p.Risk.Controls
+	c.MaxAge, c.CollarWindow, c.DuplicateWindow = math.MaxInt64, 1, 1
+	c.MarketUnpriced = true // the collar has no lower edge to price a sale at
+	for i := range c.Locates {
+		c.Locates[i].Qty = math.MaxInt64
+	}
+	p.Risk.MaxOrders = max(p.Risk.MaxOrders, min(4*len(contracts), 1<<20))
+	return p, nil
+}
+
+// unlimitedMeasures lists the limits of Unlimited that are not 1e15. A sale at any price is inside
+// the collar, and so is a purchase at up to 100 times the reference.
+var unlimitedMeasures = map[risk.Measure]string{
+	risk.CollarBps: "1000000", risk.CollarTicks: "9000000000000000000", risk.MaxConcentrationBps: "10000", risk.MaxUnknownOrders: "0",
+}
+
+// WithoutPolling adapts a paper plan to a node whose periodic timers are paused for up to span of
+// virtual time. What those timers guard against cannot happen to one node with an in-process venue:
+// a lost leader, a lost report, a hung actor. latency is that of the venue.
+func (p *Plan) WithoutPolling(span, latency time.Duration) {
+	p.Risk.Permission.TTL = max(p.Risk.Permission.TTL, span)
+	p.Orders.QuietAfter, p.Orders.PositionCheck = span, 0
+	p.Orders.AnswerAfter += latency
+	p.Supervision.Watchdogs = config.Timeouts{}
+	if p.Calendar.Zone == nil {
+		p.Calendar.Zone = time.UTC // closed orders are retired when a day starts
+	}
+	p.Calendar.Civil = true // the venue reports each expiry, so a new day leaves no order in doubt
+}
