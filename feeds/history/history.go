@@ -30,11 +30,11 @@ type Row struct {
 	// Series numbers the symbols from 0 in order of their first row. It is the index of the symbol
 	// in Summary.Symbols for the same files and options.
 	Series int
-	// Time is when the row became known: the end of a bar, or the time of a trade or quote. It
-	// never decreases from one row to the next.
+	// Time is when the row became known: the end of a bar, or the time of a trade or quote, which
+	// is its receive time if the file has one. It never decreases from one row to the next.
 	Time market.Timestamp
 
-	Start                  market.Timestamp // of a bar; before Time
+	Start                  market.Timestamp // of a bar; not before the previous bar's Time
 	Open, High, Low, Close market.Price
 
 	Qty       market.Qty   // volume of a bar, or size of a trade
@@ -54,8 +54,12 @@ type Summary struct {
 	Start, End  market.Timestamp // the earliest Row.Start or Row.Time, and the last Row.Time
 	Volume      market.Notional  // exact sum of volumes and trade sizes; Notional for its range
 	Symbols     []Series         // indexed by Row.Series
-	Files       []File
-	Notices     []string // what was rounded, skipped or assumed
+	Files       []File           // a zip archive counts as its entries
+	Gaps        int64            // of all symbols
+	LongestGaps []Gap            // at most five, longest first
+	Notices     []string         // what was rounded, skipped or assumed
+
+	files []*file
 }
 
 // Series describes the rows of one symbol.
@@ -65,17 +69,27 @@ type Series struct {
 	Rows        int64
 	First, Last time.Time
 	Start, End  market.Timestamp
-	Interval    time.Duration // length of a bar; a month counts as 30 days; 0 without bars
+	Interval    time.Duration // length of a bar; see Month; 0 without bars
 	Tick        market.Price  // the largest power of ten, at most 0.01, that divides every price
 	Lot         market.Qty    // the largest power of ten, at most 1, that divides every quantity
 	Low, High   market.Price  // range of all prices
 	Volume      market.Notional
+	Gaps        int64
+}
+
+// Gap is a time between two bars of a symbol, or more than an hour between two trades or quotes. A
+// weekend is a gap only for a symbol that has rows on a Saturday.
+type Gap struct {
+	Symbol   market.Symbol
+	From, To time.Time
 }
 
 // File describes one input file.
 type File struct {
-	Name   string
-	Format string
-	Kind   Kind
-	Rows   int64
+	Name        string
+	Format      string // such as "csv", "yahoo", "binance-klines", "parquet" or "dbn"
+	Compression string // "none", "gzip", "zstd", "bzip2" or "zip"
+	Kind        Kind
+	Rows        int64             // rows delivered
+	Columns     map[string]string // the column of each role, as in Options.Columns; nil for DBN
 }

@@ -46,5 +46,6 @@ func (o Options) Validate() error {
 	case o.Interval < 0 || o.Interval > 12*Month:
 		return fmt.Errorf("--interval is %v, want a positive length of at most 1y", o.Interval)
 	}
-	return nil
+	_, err := parseColumns(o.Columns)
+	return err
 }

@@ -32,11 +32,16 @@ var (
 // fails t if the checksum is wrong. It is safe for concurrent use.
 func Open(t testing.TB, name string) string {
 	t.Helper()
+	return locate(t, ".", name, sums)
+}
+
+func locate(t testing.TB, folder, name string, sums map[string]string) string {
+	t.Helper()
 	want, known := sums[name]
 	if !known {
 		t.Fatalf("recording %q is not in the table of package recordings", name)
 	}
-	path := filepath.Join(os.Getenv(FolderVariable), name)
+	path := filepath.Join(os.Getenv(FolderVariable), folder, name)
 	if os.Getenv(FolderVariable) == "" || missing(path) {
 		absent(t, name)
 	}

@@ -1,0 +1,154 @@
+package history
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+)
+
+// conventions are the ways of writing that hold for a whole table.
+type conventions struct {
+	timeFormat
+	exponent int // added to the exponent of prices
+}
+
+// evidence collects what the rows of a table say about its date order and decimal mark.
+type evidence struct {
+	orders    []string // the date orders that fit every date so far
+	lastDate  date
+	dateLine  int64 // the first date that depends on the order
+	dateText  string
+	mark      byte  // 0 until a number has only one reading
+	commaLine int64 // the first number such as 1,234
+	commaText string
+	pointSeen bool // a number such as 1.234
+}
+
+// detectConventions reads t until the conventions are certain, which for most files is the first
+// row. On error it also returns the line at fault.
+func detectConventions(t table, l *layout, sep byte, o Options) (c conventions, line int64, err error) {
+	e := evidence{orders: []string{"dmy", "mdy", "ymd"}, mark: map[string]byte{"point": '.', "comma": ','}[o.Decimal]}
+	if o.DateOrder != "" {
+		e.orders = []string{o.DateOrder}
+	}
+	c.zoneName = o.Timezone != nil
+	for rows := 0; rows == 0 || !e.settled(sep, rows); {
+		cells, err := t.next()
+		if errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return c, t.position(), err
+		}
+		when := cellAt(cells, l.groups[0].timeColumn())
+		if !e.addNumbers(cells, l, t.position()) {
+			continue
+		}
+		if rows++; rows == 1 {
+			var ok bool
+			if c.style, ok = styleOf(when); !ok {
+				return c, t.position(), ambiguousf("%s is not a date or time; name the time column with --columns", quote(when))
+			}
+			price := cellAt(cells, slices.Max(l.groups[0].columns[colOpen:colAsk+1]))
+			if l.format == formatDatabento && fits('e', when) && !bytes.ContainsAny(price, ".,") {
+				c.exponent = -9
+			}
+		}
+		e.addDate(when, t.position())
+	}
+	if c.mark, err = e.decimalMark(sep); err != nil {
+		return c, e.commaLine, err
+	}
+	c.order, err = e.dateOrder()
+	return c, e.dateLine, err
+}
+
+func (c *columns) timeColumn() int {
+	if c.has(colTime) {
+		return c[colTime]
+	}
+	return c[colEnd]
+}
+
+func (e *evidence) settled(sep byte, rows int) bool {
+	const enough = 200 // rows without a comma in a number, in a file that is separated by commas
+	return (e.dateLine == 0 || len(e.orders) == 1) && (e.mark != 0 || sep == ',' && e.commaLine == 0 && rows >= enough)
+}
+
+// addNumbers reports whether the row has a price.
+func (e *evidence) addNumbers(cells [][]byte, l *layout, line int64) (priced bool) {
+	for _, g := range l.groups {
+		for r := colOpen; r <= colAskSize; r++ {
+			cell := cellAt(cells, g.columns[r])
+			point, comma := readings(cell)
+			priced = priced || r <= colAsk && (point || comma)
+			switch {
+			case e.mark != 0 || !point && !comma:
+			case !comma:
+				e.mark = '.'
+			case !point:
+				e.mark = ','
+			case bytes.IndexByte(cell, '.') >= 0:
+				e.pointSeen = true
+			case bytes.IndexByte(cell, ',') >= 0 && e.commaLine == 0:
+				e.commaLine, e.commaText = line, string(cell)
+			}
+		}
+	}
+	return priced
+}
+
+func (e *evidence) decimalMark(sep byte) (byte, error) {
+	switch {
+	case e.mark != 0:
+		return e.mark, nil
+	case e.commaLine == 0:
+		return '.', nil
+	case sep == ';' && !e.pointSeen: // semicolons are used where the comma is the decimal mark
+		return ',', nil
+	}
+	return 0, ambiguousf("number %s is ambiguous; set --decimal point or comma", quote(e.commaText))
+}
+
+func (e *evidence) addDate(cell []byte, line int64) {
+	var d date
+	if _, ok := d.split(cell); !ok || d.ordered() || len(e.orders) == 1 {
+		return
+	}
+	// A first field that changes while the last one stays is not a year.
+	notYear := e.dateLine != 0 && d.field[0] != e.lastDate.field[0] && d.field[2] == e.lastDate.field[2]
+	fitting := slices.DeleteFunc(slices.Clone(e.orders), func(order string) bool {
+		_, err := d.resolve(order)
+		return err != nil || order == "ymd" && notYear
+	})
+	if len(fitting) == 0 { // reported when the row is read
+		return
+	}
+	if e.dateLine == 0 {
+		e.dateLine, e.dateText = line, string(cell)
+	}
+	e.orders, e.lastDate = fitting, d
+}
+
+func (e *evidence) dateOrder() (string, error) {
+	switch {
+	case len(e.orders) == 1:
+		return e.orders[0], nil
+	case e.dateLine == 0:
+		return "", nil
+	case e.lastDate.dotted && slices.Equal(e.orders, []string{"dmy", "mdy"}): // no country puts the month first with dots
+		return "dmy", nil
+	}
+	return "", ambiguousf("date %s is ambiguous; set --date-order %s", quote(e.dateText), strings.Join(e.orders, " or "))
+}
+
+// describe explains why a time cannot be read under the conventions.
+func (c *conventions) describe(cell []byte, err error) error {
+	var d date
+	if _, ok := d.split(cell); ok && !d.ordered() && isTime(cell) {
+		return ambiguousf("does not have the date order of the other rows (%s); see --date-order", cmp.Or(c.order, "year first"))
+	}
+	return err
+}

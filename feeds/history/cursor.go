@@ -1,0 +1,93 @@
+package history
+
+import (
+	"errors"
+	"io"
+
+	"github.com/failshut/failshut/market"
+)
+
+// cursor holds the next row of one open file, with its delivery time.
+type cursor struct {
+	record
+	file   *file
+	index  int // of the file
+	pass   *pass
+	sorted *sorted   // nil if the file is read directly
+	series []*series // by record.symbol
+
+	lastKey  int64
+	ahead    record // read early, to see a change of the clocks
+	aheadErr error
+	peeked   bool
+}
+
+func (c *cursor) before(o *cursor) bool {
+	return c.Time < o.Time || c.Time == o.Time && c.index < o.index
+}
+
+func (c *cursor) read(r *record) error {
+	if c.sorted != nil {
+		err := c.sorted.next(r)
+		if errors.Is(err, io.EOF) {
+			return err
+		}
+		return c.file.errorAt(0, err)
+	}
+	if err := c.pass.next(r); err != nil {
+		return err
+	}
+	if r.key < c.lastKey { // Scan then surveys the file and starts again
+		return c.file.errorAt(r.line, errors.New("the rows are not in order of time; did the file change?"))
+	}
+	c.lastKey = r.key
+	return nil
+}
+
+// advance moves to the next row, or returns io.EOF.
+func (c *cursor) advance() (err error) {
+	previous, begun := c.Time, c.line != 0
+	if c.peeked {
+		c.record, err, c.peeked = c.ahead, c.aheadErr, false
+	} else {
+		err = c.read(&c.record)
+	}
+	if err != nil {
+		return err
+	}
+	c.Kind, c.Time, c.Qty = c.file.kind, market.Timestamp(c.key), saturate(c.volume)
+	if c.file.interval != 0 {
+		start, end := c.span()
+		c.Start, c.Time = market.Timestamp(start), market.Timestamp(end)
+	}
+	if begun { // bars of different symbols can state different lengths
+		c.Time = max(c.Time, previous)
+	}
+	return nil
+}
+
+func (c *cursor) span() (start, end int64) {
+	if c.length > 0 {
+		return c.stamp, c.stamp + c.length
+	}
+	if c.length < 0 {
+		c.pass.note(noteBadEnd, c.line)
+	}
+	start, end = c.file.span(&c.record)
+	if c.file.interval >= day && !c.file.endStamped {
+		// Without a zone, only the next bar shows that the clocks went back and this one was longer.
+		c.aheadErr, c.peeked = c.read(&c.ahead), true
+		if c.aheadErr == nil && c.ahead.symbol == c.symbol && c.ahead.key == end+hour {
+			end += hour
+		}
+	}
+	return start, end
+}
+
+// release closes the file, unless it was read into the spool and closed then.
+func (c *cursor) release() error {
+	if c.sorted != nil {
+		return nil
+	}
+	return c.pass.Close()
+}

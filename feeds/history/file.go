@@ -1,0 +1,261 @@
+package history
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+
+	"github.com/failshut/failshut/market"
+)
+
+var errNoRows = errors.New("the file has no rows")
+
+// file is an input with everything that detection found. It does not change once rows are read, so
+// any number of readers can share it.
+type file struct {
+	input
+	options     Options
+	format      string
+	compression string
+	kind        Kind
+	unit        string // what positions count: "line", "row" or "record"
+	columns     map[string]string
+	symbol      market.Symbol // of rows that name none
+	multiSymbol bool          // rows name their symbol
+	newSource   func(*stream, *pass) (source, error)
+
+	empty      bool
+	first      int64 // the lowest record.key
+	firstLine  int64 // the first row
+	descending bool  // each symbol's rows are newest first
+	unsorted   bool  // rows are not in order of time, and go through a spool
+	surveyed   bool  // unsorted is certain, because all rows were read
+	naive      bool  // times have no zone, and the user gave none
+	dateOnly   bool
+	endStamped bool  // a bar's time marks its end
+	interval   int64 // length of a bar
+}
+
+// source decodes the records of one open file.
+type source interface {
+	next(*record) error
+	position() int64
+	Close() error
+}
+
+func (f *file) place(n int64) string {
+	if n == 0 {
+		return ""
+	}
+	return f.unit + " " + strconv.FormatInt(n, 10)
+}
+
+// errorAt adds the file and position to err, unless it has them.
+func (f *file) errorAt(n int64, err error) error {
+	if _, ok := errors.AsType[*Error](err); ok || err == nil {
+		return err
+	}
+	return &Error{File: f.name, Place: f.place(n), Err: err}
+}
+
+// detectFiles expands archives, and detects the format, order and bar length of every file.
+func detectFiles(ctx context.Context, paths []string, o Options) ([]*file, error) {
+	if err := o.Validate(); err != nil {
+		return nil, err
+	}
+	if len(paths) == 0 {
+		return nil, errors.New("history: no files given")
+	}
+	var files []*file
+	for _, path := range paths {
+		inputs, err := inputsOf(path)
+		if err != nil {
+			return nil, &Error{File: path, Err: err}
+		}
+		for _, in := range inputs {
+			f := &file{input: in, options: o, unit: "line", endStamped: o.BarTime == "end"}
+			err := f.detect(ctx)
+			if err == nil {
+				err = f.survey(ctx, false)
+			}
+			if f.empty = errors.Is(err, errNoRows); err != nil && !f.empty {
+				return nil, f.errorAt(0, err)
+			}
+			files = append(files, f)
+		}
+	}
+	return files, completeIntervals(files)
+}
+
+// readHead returns the start of the file as UTF-8, if it is text.
+func (f *file) readHead(ctx context.Context) ([]byte, error) {
+	s, err := f.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	f.compression = s.compression
+	head, err := io.ReadAll(io.LimitReader(toUTF8(s), headSize))
+	if err != nil && len(head) > 0 {
+		err = f.errorAt(int64(bytes.Count(head, []byte("\n"))+1), err)
+	}
+	return head, errors.Join(err, s.Close())
+}
+
+func (f *file) detect(ctx context.Context) error {
+	head, err := f.readHead(ctx)
+	if bytes.HasPrefix(head, []byte("DBN")) && len(head) > 3 && head[3] < ' ' && head[3] != '\t' {
+		return f.detectDBN() // the decoder reports a read error with its record
+	}
+	if err != nil {
+		return err
+	}
+	spec, _ := parseColumns(f.options.Columns) // the options are valid
+	if bytes.HasPrefix(head, []byte("PAR1")) || bytes.HasPrefix(head, []byte("PARE")) && bytes.IndexByte(head, 0) >= 0 {
+		return f.detectParquet(ctx, spec)
+	}
+	text, l, line, err := detectText(head, spec)
+	if err != nil {
+		return f.errorAt(line, err)
+	}
+	return f.useTable(ctx, l, text.sep, text.open)
+}
+
+// useTable completes the detection of a file that is read as a table.
+func (f *file) useTable(ctx context.Context, l *layout, sep byte, open func(*stream, int) (table, error)) error {
+	g := &l.groups[0]
+	f.format, f.kind, f.columns = l.format, l.kind, l.columnMap()
+	f.multiSymbol = g.has(colSymbol) || len(l.groups) > 1
+	f.endStamped = !g.has(colTime) || f.endStamped && !g.has(colEnd)
+	f.symbol = cmp.Or(f.options.Symbol, symbolFromNames(f.format, f.entry, f.path))
+	s, err := f.open(ctx)
+	if err != nil {
+		return err
+	}
+	t, err := open(s, minBuffer)
+	if err != nil {
+		return err
+	}
+	c, line, err := detectConventions(t, l, sep, f.options)
+	if err = errors.Join(f.errorAt(line, err), t.Close()); err != nil {
+		return err
+	}
+	f.newSource = func(s *stream, p *pass) (source, error) {
+		t, err := open(s, p.bufferSize)
+		return &tableSource{table: t, layout: l, conventions: c, pass: p, zone: localZone{location: f.options.Timezone}}, err
+	}
+	return nil
+}
+
+// sampleSize is the number of distinct times from which direction and bar length are inferred.
+const sampleSize = 200
+
+// survey reads the start of the file to find its direction and bar length. It reads on to the end
+// if whole is set or the rows need sorting.
+func (f *file) survey(ctx context.Context, whole bool) error {
+	p, err := f.begin(ctx, &notes{}, minBuffer)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = p.Close() }() // read-only
+	var s sample
+	var r record
+	for whole || !s.full() || s.backward {
+		if err := p.decode(&r); errors.Is(err, io.EOF) {
+			f.surveyed = true
+			break
+		} else if err != nil {
+			return err
+		}
+		f.firstLine = cmp.Or(f.firstLine, r.line)
+		s.add(&r, &p.symbols[r.symbol])
+		p.descending = s.descending()
+	}
+	if s.times == 0 {
+		return errNoRows
+	}
+	f.first, f.descending, f.unsorted = s.lowest, s.descending(), s.backward
+	f.naive, f.dateOnly = !p.zoned && f.options.Timezone == nil, !p.clock
+	f.kind, f.symbol = p.kind, p.symbols[0].name
+	if f.kind == Bars && f.interval == 0 {
+		f.interval = f.inferInterval(&s)
+	}
+	return nil
+}
+
+// surveyAll reads the files whose symbols can come one after the other, and reports whether it
+// found any that need sorting.
+func surveyAll(ctx context.Context, files []*file) (found bool, err error) {
+	for _, f := range files {
+		if f.multiSymbol && !f.surveyed && !f.empty {
+			if err := f.survey(ctx, true); err != nil {
+				return false, f.errorAt(0, err)
+			}
+			found = found || f.unsorted
+		}
+	}
+	return found, nil
+}
+
+// sample collects the order and spacing of a file's rows.
+type sample struct {
+	times          int // changes of time from row to row
+	last, lowest   int64
+	backward       bool // the time fell from one row to the next
+	rising, fallen int  // steps within a symbol, among the first sampleSize times
+	// steps holds the shortest step within a symbol at each of the oldest times.
+	steps   []int64
+	stepped bool    // the current time has an entry in steps
+	lengths []int64 // of the first bars that state their end
+}
+
+func (s *sample) full() bool       { return s.times > sampleSize }
+func (s *sample) descending() bool { return s.fallen > s.rising }
+
+func (s *sample) add(r *record, symbol *symbolState) {
+	if s.times == 0 {
+		s.lowest = r.key
+	}
+	if s.times == 0 || r.key != s.last {
+		s.backward = s.backward || s.times > 0 && r.key < s.last
+		s.times, s.last, s.lowest, s.stepped = s.times+1, r.key, min(s.lowest, r.key), false
+	}
+	if r.length > 0 && len(s.lengths) < sampleSize {
+		s.lengths = append(s.lengths, r.length)
+	}
+	step, seen := r.key-symbol.key, symbol.line != 0
+	symbol.key, symbol.line = r.key, r.line
+	switch {
+	case !seen || step == 0 || s.full() && !s.descending():
+		return
+	case s.full():
+	case step > 0:
+		s.rising++
+	default:
+		s.fallen++
+	}
+	if step = max(step, -step); s.stepped {
+		s.steps[len(s.steps)-1] = min(s.steps[len(s.steps)-1], step)
+		return
+	}
+	if len(s.steps) == sampleSize { // newest first: the oldest rows are still to come
+		s.steps = s.steps[1:]
+	}
+	s.steps, s.stepped = append(s.steps, step), true
+}
+
+// timeText formats the time of a record for a message.
+func timeText(ns int64, offset int32) string {
+	return timeAt(ns, offset).Format("2006-01-02T15:04:05.999999999Z07:00")
+}
+
+// clockHint returns advice for an error that local times in a repeated hour can cause.
+func (f *file) clockHint(err error, step int64) error {
+	if f.naive && !f.dateOnly && max(step, -step) <= hour {
+		return ambiguity(fmt.Sprintf("%v; if these are local times and the clocks went back, set --timezone", err))
+	}
+	return err
+}

@@ -1,0 +1,242 @@
+package history
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/market"
+)
+
+const (
+	mixed       = "mixed"
+	longestGaps = 5
+)
+
+// Inspect reads files to their end and describes their rows.
+func Inspect(ctx context.Context, files []string, o Options) (Summary, error) {
+	detected, err := detectFiles(ctx, files, o)
+	if err != nil {
+		return Summary{}, err
+	}
+	// Most files are in order of time, so the pass that would prove it is made only on an error.
+	s, err := summarize(ctx, detected, nil)
+	if err != nil {
+		if unsorted, _ := surveyAll(ctx, detected); unsorted {
+			return summarize(ctx, detected, nil)
+		}
+	}
+	return s, err
+}
+
+// Scan is like [Inspect], and also calls visit for each row. The row is valid only during the call.
+// Like [Open], it reads a file with a symbol column twice.
+func Scan(ctx context.Context, files []string, o Options, visit func(*Row)) (Summary, error) {
+	detected, err := detectFiles(ctx, files, o)
+	if err == nil {
+		_, err = surveyAll(ctx, detected)
+	}
+	if err != nil {
+		return Summary{}, err
+	}
+	return summarize(ctx, detected, visit)
+}
+
+// Open returns a Reader for the rows that s describes, without repeating the detection. It is safe
+// to call concurrently.
+func (s Summary) Open(ctx context.Context) (*Reader, error) {
+	if len(s.files) == 0 {
+		return nil, errors.New("history: the summary is not from Inspect or Scan")
+	}
+	return newReader(ctx, s.files)
+}
+
+func summarize(ctx context.Context, files []*file, visit func(*Row)) (Summary, error) {
+	r, err := newReader(ctx, files)
+	if err != nil {
+		return Summary{}, err
+	}
+	defer func() { _ = r.Close() }() // read-only
+	var tallies []tally
+	rows := make([]int64, len(files))
+	for {
+		row, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return Summary{}, err
+		}
+		if row.Series == len(tallies) {
+			tallies = append(tallies, newTally(r.current))
+		}
+		if !tallies[row.Series].add(r.current) {
+			return Summary{}, r.current.file.errorAt(r.current.line, errors.New("the sum of the volumes is out of range"))
+		}
+		rows[r.current.index]++
+		if visit != nil {
+			visit(row)
+		}
+	}
+	s := Summary{Notices: r.Notices(), files: files}
+	for i, f := range files {
+		s.Files = append(s.Files, File{Name: f.name, Format: f.format, Compression: f.compression, Kind: f.kind, Rows: rows[i], Columns: f.columns})
+		if !f.empty {
+			s.Format, s.Kind = combine(s.Format, f.format), combine(s.Kind, f.kind)
+		}
+	}
+	for i := range tallies {
+		if err := s.add(&tallies[i]); err != nil {
+			return Summary{}, err
+		}
+	}
+	return s, nil
+}
+
+func combine[T ~string](sofar, next T) T {
+	if sofar == "" || sofar == next {
+		return next
+	}
+	return mixed
+}
+
+func (s *Summary) add(t *tally) (err error) {
+	y, gaps := t.finish()
+	if len(s.Symbols) == 0 {
+		s.First, s.Last, s.Start, s.End = y.First, y.Last, y.Start, y.End
+	}
+	if y.First.Before(s.First) {
+		s.First = y.First
+	}
+	if y.Last.After(s.Last) {
+		s.Last = y.Last
+	}
+	s.Start, s.End = min(s.Start, y.Start), max(s.End, y.End)
+	s.Symbols, s.Rows, s.Gaps = append(s.Symbols, y), s.Rows+y.Rows, s.Gaps+y.Gaps
+	s.LongestGaps = keepLongest(append(s.LongestGaps, gaps...))
+	if s.Volume, err = s.Volume.Add(y.Volume); err != nil {
+		return errors.New("history: the sum of the volumes is out of range")
+	}
+	return nil
+}
+
+func keepLongest(gaps []Gap) []Gap {
+	slices.SortStableFunc(gaps, func(a, b Gap) int { return cmp.Compare(b.To.Sub(b.From), a.To.Sub(a.From)) })
+	return gaps[:min(len(gaps), longestGaps)]
+}
+
+// tally accumulates the Series of one symbol.
+type tally struct {
+	Series
+	first, last             int64 // stamps
+	firstOffset, lastOffset int32
+	gaps, weekends          gapList
+	saturdays               bool // the symbol trades at weekends
+}
+
+func newTally(c *cursor) tally {
+	start := c.Time
+	if c.Kind == Bars {
+		start = c.Start
+	}
+	return tally{
+		Series: Series{Symbol: c.Symbol, Kind: c.Kind, Start: start, End: start, Tick: 1e7, Lot: market.Unit},
+		first:  c.stamp, last: c.stamp, firstOffset: c.offset, lastOffset: c.offset,
+	}
+}
+
+// add reports whether the sum of the volumes still fits.
+func (t *tally) add(c *cursor) (fits bool) {
+	t.Rows++
+	if c.Kind != t.Kind {
+		t.Kind = mixed
+	}
+	if c.stamp >= t.last {
+		t.last, t.lastOffset = c.stamp, c.offset
+	} else if c.stamp < t.first {
+		t.first, t.firstOffset = c.stamp, c.offset
+	}
+	from, tolerance := c.Time, hour
+	if interval := c.file.interval; interval != 0 {
+		if t.Interval == 0 || interval < int64(t.Interval) {
+			t.Interval = time.Duration(interval)
+		}
+		from, tolerance, t.Start = c.Start, slack(interval), min(t.Start, c.Start)
+		t.addPrice(c.Open)
+		t.addPrice(c.High)
+		t.addPrice(c.Low)
+		t.addPrice(c.Close)
+	} else {
+		t.addPrice(c.Price)
+		t.addPrice(c.Bid)
+		t.addPrice(c.Ask)
+		t.addQty(c.BidQty)
+		t.addQty(c.AskQty)
+	}
+	t.addQty(c.Qty)
+	shift := int64(c.offset) * second
+	if int64(from-t.End) > tolerance {
+		t.addGap(int64(t.End), int64(from), c.offset)
+	}
+	if !t.saturdays {
+		since := sinceFriday(int64(from) + shift)
+		t.saturdays = since >= day && since < 2*day
+	}
+	t.End = c.Time
+	t.Volume, fits = t.Volume.Plus(c.volume)
+	return fits
+}
+
+func (t *tally) addPrice(p market.Price) {
+	if p == 0 {
+		return
+	}
+	for p%t.Tick != 0 {
+		t.Tick /= 10
+	}
+	if p < t.Low || t.Low == 0 {
+		t.Low = p
+	}
+	if p > t.High || t.High == 0 {
+		t.High = p
+	}
+}
+
+func (t *tally) addQty(q market.Qty) {
+	for q != feeds.SaturatedQty && q%t.Lot != 0 {
+		t.Lot /= 10
+	}
+}
+
+// sinceFriday returns the time since the last Friday began. 1970 began on a Thursday.
+func sinceFriday(wall int64) int64 { return ((wall-day)%week + week) % week }
+
+// addGap sets apart the gaps from Friday afternoon to Monday morning, which count only for a symbol
+// that also trades on Saturdays.
+func (t *tally) addGap(from, to int64, offset int32) {
+	list := &t.gaps
+	if since := sinceFriday(from + int64(offset)*second); since >= day/2 && since+to-from <= 3*day+day/2 {
+		list = &t.weekends
+	}
+	list.count++
+	if n := len(list.longest); n < longestGaps || time.Duration(to-from) > list.longest[n-1].To.Sub(list.longest[n-1].From) {
+		list.longest = keepLongest(append(list.longest, Gap{t.Symbol, timeAt(from, offset), timeAt(to, offset)}))
+	}
+}
+
+type gapList struct {
+	count   int64
+	longest []Gap
+}
+
+func (t *tally) finish() (Series, []Gap) {
+	t.First, t.Last, t.Gaps = timeAt(t.first, t.firstOffset), timeAt(t.last, t.lastOffset), t.gaps.count
+	if !t.saturdays {
+		return t.Series, t.gaps.longest
+	}
+	t.Gaps += t.weekends.count
+	return t.Series, slices.Concat(t.gaps.longest, t.weekends.longest)
+}

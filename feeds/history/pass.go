@@ -1,0 +1,159 @@
+package history
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/failshut/failshut/market"
+)
+
+// record is a Row with what is needed to order and check it. A source sets the prices, the quote
+// sizes and the unexported fields.
+type record struct {
+	Row
+	key    int64 // orders the rows: the receive time if there is one, else the stamp
+	stamp  int64 // the time as written, in nanoseconds since 1970 UTC
+	length int64 // of a bar that states its end, else 0
+	volume market.Notional
+	id     uint64 // hash of a trade's ID, or 0
+	line   int64
+	symbol int32 // index in pass.symbols
+	offset int32 // of the stamp, in seconds east of UTC
+}
+
+// saturate converts a size, to feeds.SaturatedQty if it is too large.
+func saturate(size market.Notional) market.Qty {
+	q, _ := narrow(size)
+	return market.Qty(q)
+}
+
+// symbolState is what a pass remembers about a symbol.
+type symbolState struct {
+	name      market.Symbol
+	text      string // as written
+	key, line int64  // of its last row
+}
+
+// pass is one reading of a file, in the order of the file.
+type pass struct {
+	source
+	file       *file
+	notes      *notes
+	bufferSize int
+	kind       Kind
+	descending bool
+	zoned      bool // the first time has a zone
+	clock      bool // the first time has a time of day
+	symbols    []symbolState
+	byText     map[string]int32
+	current    int32
+}
+
+func (f *file) begin(ctx context.Context, n *notes, bufferSize int) (*pass, error) {
+	s, err := f.open(ctx)
+	if err != nil {
+		return nil, f.errorAt(0, err)
+	}
+	p := &pass{file: f, notes: n, bufferSize: bufferSize, kind: f.kind, descending: f.descending, byText: map[string]int32{}}
+	if p.source, err = f.newSource(s, p); err != nil {
+		return nil, f.errorAt(0, err)
+	}
+	return p, nil
+}
+
+func (p *pass) note(n note, line int64) { p.notes.add(n, p.file, line) }
+
+// setFileSymbol gives r the symbol of a file whose rows name none.
+func (p *pass) setFileSymbol(r *record) {
+	if len(p.symbols) == 0 {
+		p.symbols = []symbolState{{name: p.file.symbol}}
+	}
+	r.symbol = 0
+}
+
+const maxSymbols = 1 << 18
+
+// setSymbol gives r the symbol that its row names. Spaces become '_', because a Symbol has none.
+func (p *pass) setSymbol(r *record, text []byte) error {
+	if len(p.symbols) > 0 && p.symbols[p.current].text == string(text) {
+		r.symbol = p.current
+		return nil
+	}
+	n, ok := p.byText[string(text)]
+	if !ok {
+		name := market.Symbol(strings.Join(strings.Fields(string(text)), "_"))
+		switch override := p.file.options.Symbol; {
+		case override != "" && len(p.symbols) > 0:
+			return ambiguousf("--symbol is %s, and the file has both %s and %s", override, quote(p.symbols[0].text), quote(text))
+		case override != "":
+			name = override
+		case !name.Valid():
+			return ambiguousf("symbol %s is not 1 to 32 visible ASCII characters other than * and @; set --symbol", quote(text))
+		case len(p.symbols) == maxSymbols:
+			return fmt.Errorf("the file has more than %d symbols", maxSymbols)
+		}
+		n = int32(len(p.symbols))
+		p.symbols = append(p.symbols, symbolState{name: name, text: string(text)})
+		p.byText[p.symbols[n].text] = n
+	}
+	r.symbol, p.current = n, n
+	return nil
+}
+
+// decode reads the next record and checks its prices.
+func (p *pass) decode(r *record) error {
+	err := p.source.next(r)
+	switch {
+	case err != nil:
+	case p.kind == Bars:
+		err = p.checkBar(r)
+	case p.kind == Trades && r.Price == 0:
+		err = errors.New("the price is 0 at nine decimals")
+	}
+	if err == nil || errors.Is(err, io.EOF) {
+		return err
+	}
+	return p.file.errorAt(p.position(), err)
+}
+
+// checkBar widens the range of a bar whose open or close lies a little outside it, as happens in
+// vendors' files through rounding and settlement prices.
+func (p *pass) checkBar(r *record) error {
+	high, low := max(r.Open, r.Close), min(r.Open, r.Close)
+	switch {
+	case r.High < r.Low:
+		return fmt.Errorf("high %s is below low %s", r.High, r.Low)
+	case r.Open == 0 || r.High == 0 || r.Low == 0 || r.Close == 0:
+		return errors.New("a price is 0 at nine decimals")
+	case high <= r.High && low >= r.Low:
+		return nil
+	}
+	if slack := max(r.High, -r.Low) / 100; high-slack > r.High || low+slack < r.Low {
+		return fmt.Errorf("open %s or close %s is more than 1%% outside the range from low %s to high %s", r.Open, r.Close, r.Low, r.High)
+	}
+	r.High, r.Low = max(r.High, high), min(r.Low, low)
+	p.note(noteWidened, r.line)
+	return nil
+}
+
+// next is like decode, and also checks that the rows of each symbol keep their direction.
+func (p *pass) next(r *record) error {
+	if err := p.decode(r); err != nil {
+		return err
+	}
+	s := &p.symbols[r.symbol]
+	if s.line != 0 && r.key != s.key && r.key < s.key != p.descending {
+		relation := "goes back from"
+		if p.descending {
+			relation = "breaks the newest-first order after"
+		}
+		err := fmt.Errorf("time %s %s %s on %s; sort the rows by time",
+			timeText(r.key, r.offset), relation, timeText(s.key, r.offset), p.file.place(s.line))
+		return p.file.errorAt(r.line, p.file.clockHint(err, r.key-s.key))
+	}
+	s.key, s.line = r.key, r.line
+	return nil
+}

@@ -1,0 +1,118 @@
+package history
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/failshut/failshut/market"
+)
+
+// series keeps the rows of one symbol and kind consistent across files, so that nothing is counted
+// twice.
+type series struct {
+	number     int // Row.Series
+	symbol     market.Symbol
+	last       record // the last row delivered, with the start that it had in its file
+	file       *file  // of last; nil before the first row
+	overlapped bool   // last started before its predecessor ended
+
+	finished []*file    // files that another has taken over from
+	burst    []identity // the rows delivered at last.Time, if there are several files
+	compared *file      // the file whose rows were last matched against burst
+	matched  int        // how much of burst they have passed
+}
+
+// identity is what makes two trades or quotes of one time the same.
+type identity struct {
+	id                   uint64
+	price, bid, ask      market.Price
+	size, bidQty, askQty market.Qty
+	side                 market.Side
+}
+
+func (r *record) identity() identity {
+	return identity{r.id, r.Price, r.Bid, r.Ask, r.Qty, r.BidQty, r.AskQty, r.Aggressor}
+}
+
+// where names the place of the last row, as seen from a row of f.
+func (s *series) where(f *file) string {
+	if f == s.file {
+		return f.place(s.last.line)
+	}
+	return s.file.name + " " + s.file.place(s.last.line)
+}
+
+// admitBar reports whether the bar is new. It moves its start to the end of the previous bar if
+// that is later.
+func (s *series) admitBar(c *cursor) (bool, error) {
+	last, start := &s.last, c.Start
+	overlaps := false
+	switch {
+	case s.file == nil || start >= last.Time:
+	case start == last.Start && c.Time == last.Time:
+		if c.Open == last.Open && c.High == last.High && c.Low == last.Low && c.Close == last.Close && c.volume == last.volume {
+			c.pass.note(noteDuplicate, c.line)
+			return false, nil
+		}
+		err := fmt.Errorf("the bar of %s at %s differs from the one on %s", s.symbol, timeText(c.stamp, c.offset), s.where(c.file))
+		if c.file == s.file && c.file.interval <= hour {
+			err = c.file.clockHint(err, 0)
+		}
+		return false, err
+	case int64(last.Time-start) <= slack(c.file.interval) && start > last.Start && c.Time > last.Time:
+	case c.file != s.file:
+		return false, fmt.Errorf("the bar of %s at %s overlaps the one on %s; give files of one bar length that do not overlap",
+			s.symbol, timeText(c.stamp, c.offset), s.where(c.file))
+	case s.overlapped || c.Time <= last.Time:
+		return false, ambiguousf("the bar at %s starts before the one on %s ends, at %s; set --interval to the length of a bar",
+			timeText(c.stamp, c.offset), s.where(c.file), timeText(int64(last.Time), c.offset))
+	default:
+		overlaps = true
+		c.pass.note(noteOverlap, c.line)
+	}
+	earliest, begun := last.Time, s.file != nil
+	s.last, s.file, s.overlapped = c.record, c.file, overlaps
+	if begun {
+		c.Start = max(start, earliest)
+	}
+	return true, nil
+}
+
+const maxBurst = 1 << 16
+
+// admitTick reports whether the trade or quote is new. Files may overlap only in identical rows.
+func (s *series) admitTick(c *cursor, severalFiles bool) (bool, error) {
+	switch {
+	case s.file == nil || c.Time != s.last.Time:
+		s.burst, s.compared = s.burst[:0], nil
+	case c.file != s.file:
+		if s.compared != c.file {
+			s.compared, s.matched = c.file, 0
+		}
+		if i := slices.Index(s.burst[s.matched:], c.identity()); i >= 0 {
+			s.matched += i + 1
+			c.pass.note(noteDuplicate, c.line)
+			return false, nil
+		}
+		if len(s.burst) == maxBurst {
+			return false, fmt.Errorf("%s has too many rows at %s to compare them with %s", s.symbol, timeText(c.stamp, c.offset), s.file.name)
+		}
+	case c.Kind == Trades && c.identity() == s.last.identity():
+		if c.id != 0 {
+			c.pass.note(noteDuplicate, c.line)
+			return false, nil
+		}
+		c.pass.note(noteRepeated, c.line)
+	}
+	if c.file != s.file && s.file != nil {
+		if slices.Contains(s.finished, c.file) {
+			return false, fmt.Errorf("the %s of %s overlap in time with different ones on %s", c.Kind, s.symbol, s.where(c.file))
+		}
+		s.finished = append(s.finished, s.file)
+	}
+	if severalFiles && len(s.burst) < maxBurst {
+		s.burst = append(s.burst, c.identity())
+	}
+	s.last, s.file = c.record, c.file
+	return true, nil
+}

@@ -1,0 +1,249 @@
+package history
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+
+	"golang.org/x/text/encoding/unicode"
+)
+
+const (
+	headSize = 64 << 10 // bytes examined to detect a format
+	headRows = 120
+)
+
+// textFormat is the dialect of a delimited text file.
+type textFormat struct {
+	sep, eol byte
+	skip     int64 // lines before the data
+}
+
+// textTable is an open text file.
+type textTable struct {
+	*scanner
+	io.Closer
+}
+
+func (t textFormat) open(s *stream, bufferSize int) (table, error) {
+	sc := newScanner(toUTF8(s), t.sep, t.eol, bufferSize)
+	for sc.lines < t.skip {
+		if _, err := sc.next(); err != nil {
+			return nil, errors.Join(err, s.Close())
+		}
+	}
+	return textTable{sc, s}, nil
+}
+
+// toUTF8 decodes UTF-16, with or without a byte order mark. Other text passes unchanged.
+func toUTF8(r io.Reader) io.Reader {
+	in := bufio.NewReaderSize(r, 16)
+	switch head, _ := in.Peek(4); { // a read error comes again with the next read
+	case len(head) < 4:
+	case head[0] == 0xff && head[1] == 0xfe, head[0] != 0 && head[1] == 0 && head[2] != 0 && head[3] == 0:
+		return unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder().Reader(in)
+	case head[0] == 0xfe && head[1] == 0xff, head[0] == 0 && head[1] != 0 && head[2] == 0 && head[3] != 0:
+		return unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewDecoder().Reader(in)
+	}
+	return in
+}
+
+// headRow is a row near the start of a file that has at least two cells.
+type headRow struct {
+	cells      [][]byte
+	line, last int64 // the lines that it spans
+	values     int   // cells that are numbers or times
+	words      int   // other cells that are not null
+}
+
+func (r headRow) isData() bool { return r.values >= 2 && r.values >= r.words }
+
+func (r headRow) names() []string {
+	out := make([]string, len(r.cells))
+	for i, cell := range r.cells {
+		out[i] = string(cell)
+	}
+	return out
+}
+
+func isValue(cell []byte) bool {
+	point, comma := readings(cell)
+	return point || comma || isTime(cell) || fits('c', cell)
+}
+
+// splitHead splits the start of a file into rows, and counts the values in them.
+func splitHead(head []byte, sep, eol byte) (rows []headRow, values int) {
+	s := newScanner(bytes.NewReader(head), sep, eol, 4096)
+	for len(rows) < headRows {
+		cells, err := s.next()
+		if err != nil {
+			break
+		}
+		if len(cells) < 2 || bytes.HasPrefix(cells[0], []byte("#")) && !hasPrices(headRow{cells: cells}.names()) {
+			continue
+		}
+		row := headRow{line: s.row, last: s.lines}
+		for _, cell := range cells {
+			row.cells = append(row.cells, bytes.Clone(cell))
+			if isValue(cell) {
+				row.values++
+			} else if !isNull(cell) {
+				row.words++
+			}
+		}
+		if row.values+row.words > 0 {
+			rows, values = append(rows, row), values+row.values
+		}
+	}
+	return rows, values
+}
+
+// detectDialect chooses the separator that yields the most numbers and times. Excel's "sep=;" line
+// needs no special case: it is a title row.
+func detectDialect(head []byte) (t textFormat, rows []headRow) {
+	t.eol = '\n'
+	if bytes.Count(head, []byte("\r")) > 2*bytes.Count(head, []byte("\n")) {
+		t.eol = '\r'
+	}
+	best := -1
+	for _, sep := range []byte(",;\t| ") {
+		if sep == ' ' && best > 0 || bytes.IndexByte(head, sep) < 0 {
+			continue
+		}
+		if split, values := splitHead(head, sep, t.eol); len(split) > 0 && values > best {
+			t.sep, rows, best = sep, split, values
+		}
+	}
+	return t, rows
+}
+
+// detectText finds the dialect and layout of text that starts with head. On error it also returns
+// the line at fault, or 0.
+func detectText(head []byte, spec columnSpec) (t textFormat, l *layout, line int64, err error) {
+	if len(head) >= headSize {
+		if head = head[:bytes.LastIndexAny(head, "\r\n")+1]; len(head) == 0 {
+			return t, nil, 1, errors.New("the line is longer than 64 KiB")
+		}
+	}
+	switch text := bytes.TrimLeft(head, "\ufeff \t\r\n"); {
+	case len(text) == 0:
+		return t, nil, 0, errNoRows
+	case bytes.IndexByte(text, 0) >= 0:
+		return t, nil, 0, errors.New("unknown format; want delimited text, Parquet or DBN, plain or in gzip, zstd, bzip2 or zip")
+	case text[0] == '{' || bytes.HasPrefix(text, []byte("[[")) || bytes.HasPrefix(text, []byte("[{")):
+		return t, nil, 0, errors.New("this is JSON; want delimited text, Parquet or DBN")
+	}
+	t, rows := detectDialect(head)
+	if len(rows) == 0 {
+		return t, nil, 1, errors.New("no columns found; want cells separated by comma, semicolon, tab, | or spaces")
+	}
+	if spec.header == nil {
+		if l, t.skip, line, err = findHeader(rows, spec.pairs); l != nil || err != nil {
+			return t, l, line, err
+		}
+	}
+	l, line, err = withoutHeader(rows, spec)
+	t.skip = line - 1
+	return t, l, line, err
+}
+
+// findHeader returns the layout of the first row that works as a header, and its last line. If
+// rows name prices but none works, it returns the error of the last one and its line.
+func findHeader(rows []headRow, pairs map[role]string) (l *layout, skip, line int64, err error) {
+	for i, row := range rows {
+		names := row.names()
+		data := i + 1 + slices.IndexFunc(rows[i+1:], headRow.isData)
+		var first [][]byte
+		if data > i {
+			first = rows[data].cells
+		}
+		if l, skip = findTickerHeader(rows[i:], pairs); l != nil {
+			return l, skip, 0, nil
+		}
+		if row.isData() {
+			continue
+		}
+		if !hasPrices(names) && (pairs == nil || data != i+1) {
+			continue
+		}
+		if l, err = newLayout("", names, first, pairs); err != nil {
+			line = row.line
+			continue
+		}
+		if skip = row.last; data == i+2 && rows[i+1].values == 0 { // a row of units
+			skip = rows[i+1].last
+		}
+		return l, skip, 0, nil
+	}
+	return nil, 0, line, err
+}
+
+// findTickerHeader reads the two or three header rows of yfinance.
+func findTickerHeader(rows []headRow, pairs map[role]string) (*layout, int64) {
+	n := 2
+	if len(rows) <= n || len(rows[1].cells[0]) == 0 && rows[1].values > 0 {
+		return nil, 0
+	}
+	if rows[n].values == 0 && rows[n].words == 1 { // the name of the index
+		n++
+	}
+	data := slices.IndexFunc(rows[n:], headRow.isData)
+	if data < 0 {
+		data = slices.IndexFunc(rows[n:], func(r headRow) bool { return r.values > 0 })
+	}
+	if data < 0 {
+		return nil, 0
+	}
+	return tickerLayout(rows[0].names(), rows[1].names(), rows[n+data].cells, pairs), rows[n-1].last
+}
+
+// withoutHeader returns the layout from the user's columns or from the shape of the data, and the
+// first line of data.
+func withoutHeader(rows []headRow, spec columnSpec) (*layout, int64, error) {
+	start := slices.IndexFunc(rows, headRow.isData)
+	if start < 0 {
+		return nil, rows[0].line, errors.New("no row with a time and a price at the start of the file")
+	}
+	widest := len(rows[start+(len(rows)-start)/2].cells)
+	for start+1 < len(rows) && 2*len(rows[start].cells) <= widest && !isTime(rows[start].cells[0]) { // a title with numbers
+		start++
+	}
+	first := rows[start]
+	named := start > 0 && rows[start-1].words >= len(first.cells)-1 && len(rows[start-1].cells) == len(first.cells)
+	format, header := "csv", spec.header
+	switch {
+	case header != nil && len(header) > len(first.cells):
+		return nil, first.line, ambiguousf("--columns has %d columns, and the row has %d", len(header), len(first.cells))
+	case header != nil || spec.pairs != nil:
+		header = slices.Concat(header, make([]string, len(first.cells)-len(header)))
+	case named:
+		return nil, rows[start-1].line, ambiguousf("no price among the columns %s; say what they hold with --columns, such as %s",
+			listColumns(rows[start-1].names()), suggestColumns(first.cells))
+	default:
+		if format, header = knownHeader(rows[start:]); header == nil {
+			return nil, first.line, ambiguousf("the file has no header and no known layout; say what its %d columns hold with --columns, such as %s",
+				len(first.cells), suggestColumns(first.cells))
+		}
+	}
+	l, err := newLayout(format, header, first.cells, spec.pairs)
+	return l, first.line, err
+}
+
+// suggestColumns returns a value for --columns that has as many columns as row.
+func suggestColumns(row [][]byte) string {
+	switch n := len(row); {
+	case n == 2:
+		return "time,close"
+	case n == 3:
+		return "time,price,volume or time,bid,ask"
+	case n == 4:
+		return "time,price,volume,side"
+	case n == 5:
+		return "time,open,high,low,close"
+	default:
+		return "time,open,high,low,close" + strings.Repeat(",-", min(n, 20)-6) + ",volume"
+	}
+}
