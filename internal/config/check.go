@@ -85,7 +85,7 @@ func (d *decoder) checkNode(f *File, strategies Strategies) {
 	d.checkStrategies(n, known, strategies)
 	d.checkWatchdog(n.Watchdog)
 	d.checkTraces(n.Telemetry.Traces)
-	if n.Risk.FirstOpen == "auto" {
+	if n.Risk.FirstOpen == "auto" && !simulated.holds(d, n) {
 		const key = "risk.first_open"
 		d.warn(d.at(key), key, key+" is auto: a new cluster starts trading without operator approval", "")
 	}

@@ -21,7 +21,8 @@ const MaxBytes = 1 << 20
 // reports all errors. These struct tags control it:
 //
 //   - yaml: the key; the default is the field name in lower case
-//   - opt: the key may be omitted, in which case the field keeps its current value
+//   - opt: the key may be omitted, in which case the field keeps its current value (see also
+//     fallbacks)
 //   - one: the allowed values, as "a|b"
 //   - min, above, max: bounds of a number, size or duration
 //   - empty: the empty string is allowed
@@ -38,6 +39,9 @@ type decoder struct {
 	positions map[string]position
 	inParams  bool // decoding strategy parameters, where every key is optional
 	bare      bool // the input needs no top-level "node" or "venue" key
+
+	omitted    []omittedKey // waiting for fillOmitted
+	fromPreset []string     // keys and sections whose omitted values the preset sets
 }
 
 type position struct{ line, column, width int }
@@ -213,7 +217,7 @@ func (d *decoder) list(n ast.Node, v reflect.Value, tag reflect.StructTag, path 
 		d.add(positionOf(n), path, fmt.Sprintf("found %d list items in the file, want at most %d", items, maxItems), "")
 	}
 	d.items = items
-	out := reflect.MakeSlice(v.Type(), 0, 0)
+	out := reflect.MakeSlice(v.Type(), 0, min(len(seq.Values), maxItems)) // never moves: d.omitted points into it
 	for i, item := range seq.Values {
 		if d.gaveUp() {
 			return
@@ -257,8 +261,12 @@ func (d *decoder) pairs(m *ast.MappingNode, v reflect.Value, path string, want f
 		d.value(pair.Value, v.FieldByIndex(f.index), f.tag, join(path, key))
 	}
 	for _, f := range want {
-		if !seen[f.key] && !f.optional && !d.inParams && !isInactive(d.kind, join(path, f.key)) {
-			d.add(d.mappingPosition(m, path), join(path, f.key), fmt.Sprintf("key %q is missing in %s", f.key, orTop(path)), "")
+		switch key := join(path, f.key); {
+		case seen[f.key] || f.optional || d.inParams || isInactive(d.kind, key):
+		case fallbacksOf(d.kind, key) != nil:
+			d.omitted = append(d.omitted, omittedKey{key, d.mappingPosition(m, path), v.FieldByIndex(f.index), f.tag})
+		default:
+			d.add(d.mappingPosition(m, path), key, fmt.Sprintf("key %q is missing in %s", f.key, orTop(path)), "")
 		}
 	}
 }

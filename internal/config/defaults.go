@@ -1,6 +1,15 @@
 package config
 
-import "time"
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failshut/failshut/market"
+)
 
 // DefaultNode returns a Node with the defaults of optional keys. Required keys are left zero.
 func DefaultNode() Node {
@@ -32,4 +41,256 @@ func defaultJournal() Journal {
 // DefaultTelemetry returns the settings of a node file without a telemetry section.
 func DefaultTelemetry() Telemetry {
 	return Telemetry{Metrics: Metrics{Enabled: true, Exemplars: true}, Traces: Traces{SampleBps: 100, Slow: 10 * time.Millisecond}}
+}
+
+// A fallback lets a node file omit a key that has no opt tag. Fallbacks are applied after decoding,
+// because most depend on other keys.
+type fallback struct {
+	when    *condition // nil means always
+	yaml    string     // the value, if it is constant
+	derived string     // otherwise, a description of the value that deriveOmitted or the preset sets
+}
+
+// A condition decides whether a key may be omitted.
+type condition struct {
+	required string // completes "required ..."
+	holds    func(d *decoder, n *Node) bool
+}
+
+var (
+	singleNode = &condition{"with cluster.peers", func(d *decoder, _ *Node) bool { return !d.given("cluster.peers") }}
+	withPreset = &condition{"without risk.preset", func(d *decoder, _ *Node) bool { return d.given("risk.preset") }}
+	oneVenue   = &condition{"with several venues", func(_ *decoder, n *Node) bool { return len(n.Venues) <= 1 }}
+	oneAccount = &condition{"with several accounts", func(_ *decoder, n *Node) bool { return len(n.accounts()) <= 1 }}
+	simulated  = &condition{"with a FIX venue", func(_ *decoder, n *Node) bool {
+		return !slices.ContainsFunc(n.Venues, func(v Venue) bool { return v.Kind == "fix" })
+	}}
+)
+
+// fallbacks lists the keys that may be omitted. The first entry whose condition holds applies. A
+// key that protects against loss has a fallback only with a preset.
+var fallbacks = map[string][]fallback{
+	"node.id": {{when: singleNode, yaml: "n1"}},
+
+	"cluster":        {{yaml: "{}"}},
+	"cluster.name":   {{when: singleNode, yaml: "local"}},
+	"cluster.listen": {{when: singleNode, yaml: "127.0.0.1:7101"}},
+	"cluster.tls":    {{when: singleNode, yaml: "{mode: none}"}},
+	"cluster.peers":  {{derived: "this node alone"}},
+
+	"admin":             {{yaml: "{}"}},
+	"admin.socket":      {{yaml: "{}"}},
+	"admin.socket.path": {{yaml: "admin.sock"}},
+	"admin.socket.mode": {{yaml: `"0600"`}},
+	"admin.listen":      {{yaml: "127.0.0.1:0"}},
+	"admin.tls":         {{yaml: "{mode: none}"}},
+	"admin.anonymous":   {{yaml: "none"}},
+	"admin.uids":        {{yaml: "[{uid: self, roles: [viewer, trader, risk, admin]}]"}},
+	"admin.tokens":      {{yaml: "[]"}},
+
+	"journal":       {{yaml: "{}"}},
+	"journal.group": {{when: singleNode, yaml: `"10"`}},
+	"orders":        {{yaml: "{}"}},
+	"orders.mode":   {{yaml: "journal"}},
+
+	"feeds":             {{when: simulated, yaml: "[{}]"}},
+	"feeds[].name":      {{yaml: "main"}},
+	"feeds[].venue":     {{when: oneVenue, derived: "the venue"}},
+	"feeds[].format":    {{yaml: "moldudp64-itch50"}},
+	"feeds[].lines":     {{when: simulated, derived: "set by the exchange"}},
+	"feeds[].request":   {{when: simulated, derived: "set by the exchange"}},
+	"feeds[].heartbeat": {{yaml: "1s"}},
+
+	"instruments[].venue":   {{when: oneVenue, derived: "the venue"}},
+	"instruments[].min_qty": {{derived: "`lot`"}},
+	"instruments[].max_qty": {{derived: "one billion, in whole lots"}},
+
+	"venues[].live": {{yaml: "false"}},
+	"venues[].dialect": {
+		{when: simulated, yaml: "{mass_status: true, mass_cancel: true, resend: true}"},
+		{yaml: "{}"},
+	},
+	"venues[].dialect.version":        {{yaml: "FIX.4.4"}},
+	"venues[].dialect.mass_status":    {{yaml: "false"}},
+	"venues[].dialect.mass_cancel":    {{yaml: "false"}},
+	"venues[].dialect.resend":         {{yaml: "false"}},
+	"venues[].dialect.exec_key":       {{yaml: "account"}},
+	"venues[].dialect.cancel_orig":    {{yaml: "latest"}},
+	"venues[].dialect.replace_filled": {{yaml: "false"}},
+
+	"venues[].accounts":          {{when: simulated, yaml: "[{account: A1}]"}},
+	"venues[].accounts[].addr":   {{when: simulated, derived: "unused"}},
+	"venues[].accounts[].sender": {{when: simulated, derived: "`account`"}},
+	"venues[].accounts[].target": {{when: simulated, derived: "the venue's name"}},
+	"venues[].accounts[].home":   {{when: singleNode, derived: "`node.id`"}},
+
+	"venues[].session":                      {{yaml: "{}"}},
+	"venues[].session.heartbeat":            {{yaml: "5s"}},
+	"venues[].session.logon_timeout":        {{yaml: "5s"}},
+	"venues[].session.connect":              {{yaml: "{base: 250ms, cap: 30s, spread: 1s}"}},
+	"venues[].session.cancel_on_disconnect": {{when: simulated, yaml: "true"}, {yaml: "false"}},
+
+	"strategies[].name":        {{derived: "`use`"}},
+	"strategies[].account":     {{when: oneAccount, derived: "the account"}},
+	"strategies[].feeds":       {{derived: "the first feed"}},
+	"strategies[].instruments": {{derived: "all instruments"}},
+
+	"venues[].rate": {{when: withPreset, yaml: "{orders: 100, cancels: 100, questions: 10, reserve_bps: 2000}"}},
+	"risk.reopen":   {{when: withPreset, yaml: "auto"}},
+	"risk.limits":   {{when: withPreset, derived: "derived"}},
+
+	"risk.controls":                       {{when: withPreset, yaml: "{}"}},
+	"risk.controls.entitlements":          {{when: withPreset, derived: "derived"}},
+	"risk.controls.short_sale":            {{when: withPreset, derived: "derived"}},
+	"risk.controls.restricted":            {{when: withPreset, yaml: "[]"}},
+	"risk.controls.phases":                {{when: withPreset, yaml: "{continuous: [limit, market, stop]}"}},
+	"risk.controls.price":                 {{when: withPreset, yaml: "{}"}},
+	"risk.controls.price.reference":       {{when: withPreset, yaml: "mid"}},
+	"risk.controls.price.max_age":         {{when: withPreset, yaml: "3s"}},
+	"risk.controls.market_orders":         {{when: withPreset, yaml: "collar"}},
+	"risk.controls.collar_window":         {{when: withPreset, yaml: "1m"}},
+	"risk.controls.duplicate_window":      {{when: withPreset, yaml: "1s"}},
+	"risk.controls.rate_scopes":           {{when: withPreset, yaml: "[account, strategy, venue]"}},
+	"risk.controls.order_to_trade_window": {{when: withPreset, yaml: "5m"}},
+	"risk.controls.repeat_window":         {{when: withPreset, yaml: "10s"}},
+	"risk.controls.concentration_from":    {{when: withPreset, yaml: "0"}},
+	"risk.controls.loss":                  {{when: withPreset, yaml: `{day_starts: "00:00", zone: UTC}`}},
+	"risk.controls.break":                 {{when: withPreset, yaml: "{close_after: 5s}"}},
+	"risk.controls.observe":               {{yaml: "[]"}},
+}
+
+// omittedKey is a key with a fallback that the file does not set.
+type omittedKey struct {
+	path  string
+	at    position // of the mapping that lacks it
+	value reflect.Value
+	tag   reflect.StructTag
+}
+
+func fallbacksOf(kind Kind, path string) []fallback {
+	if kind != KindNode {
+		return nil
+	}
+	return fallbacks[listIndex.ReplaceAllString(path, "[]")]
+}
+
+// given reports whether the file sets the key at path.
+func (d *decoder) given(path string) bool {
+	_, ok := d.positions[path]
+	return ok
+}
+
+// fillOmitted applies the fallback of each omitted key, or records that the key is required.
+func (d *decoder) fillOmitted(n *Node) {
+	results := map[*condition]bool{nil: true} // a condition can take linear time
+	holds := func(c *condition) bool {
+		if _, known := results[c]; !known {
+			results[c] = c.holds(d, n)
+		}
+		return results[c]
+	}
+	for i := 0; i < len(d.omitted) && !d.gaveUp(); i++ { // a fallback for a section appends its keys
+		k := d.omitted[i]
+		choices := fallbacksOf(d.kind, k.path)
+		at := slices.IndexFunc(choices, func(f fallback) bool { return holds(f.when) })
+		if at < 0 {
+			section := parentOf(k.path)
+			key := strings.TrimPrefix(k.path[len(section):], ".")
+			d.add(k.at, k.path, fmt.Sprintf("key %q is missing in %s", key, orTop(section)), "it is required "+choices[0].when.required)
+			continue
+		}
+		if choices[at].when == withPreset && choices[at].yaml != "{}" { // the keys of a section follow
+			d.fromPreset = append(d.fromPreset, k.path)
+		}
+		if choices[at].yaml != "" {
+			d.decodeFallback(k, choices[at].yaml)
+		}
+	}
+	d.omitted = nil
+	if !d.gaveUp() {
+		d.deriveOmitted(n)
+		d.applyPreset(n)
+	}
+}
+
+// decodeFallback uses a decoder of its own, so that the value does not count as given.
+func (d *decoder) decodeFallback(k omittedKey, yaml string) {
+	sub := &decoder{kind: d.kind, positions: map[string]position{}}
+	sub.value(sub.document([]byte("key: " + yaml)).Values[0].Value, k.value, k.tag, k.path)
+	if len(sub.errs) > 0 {
+		panic(fmt.Sprintf("config: the fallback of %s is invalid: %v", k.path, sub.errs))
+	}
+	for _, inner := range sub.omitted {
+		inner.at = k.at
+		d.omitted = append(d.omitted, inner)
+	}
+}
+
+// anyQty stands for "no bound" where a quantity is required.
+const anyQty = 1e9 * market.Unit
+
+// deriveOmitted sets the omitted keys whose values come from other keys. Their zero values cannot be
+// written in a file.
+func (d *decoder) deriveOmitted(n *Node) {
+	if !d.given("cluster.peers") {
+		n.Cluster.Peers = []Peer{{ID: n.Node.ID, Addr: n.Cluster.Listen, Role: "voter"}}
+	}
+	var venue market.Venue
+	for _, v := range n.Venues {
+		venue = v.Name
+		for i := range v.Accounts {
+			a := &v.Accounts[i]
+			a.Sender, a.Target, a.Home = cmp.Or(a.Sender, string(a.Account)), cmp.Or(a.Target, string(v.Name)), cmp.Or(a.Home, n.Node.ID)
+		}
+	}
+	for i := range n.Feeds {
+		n.Feeds[i].Venue = cmp.Or(n.Feeds[i].Venue, venue)
+	}
+	for i := range n.Instruments {
+		l := &n.Instruments[i]
+		l.Venue, l.MinQty = cmp.Or(l.Venue, venue), cmp.Or(l.MinQty, l.Lot)
+		if l.Lot > 0 {
+			l.MaxQty = cmp.Or(l.MaxQty, max(anyQty-anyQty%l.Lot, l.MinQty))
+		}
+	}
+	accounts, symbols := n.accounts(), n.symbols()
+	for i := range n.Strategies {
+		s := &n.Strategies[i]
+		s.Name = cmp.Or(s.Name, s.Use)
+		if len(accounts) == 1 {
+			s.Account = cmp.Or(s.Account, accounts[0])
+		}
+		if s.Feeds == nil && len(n.Feeds) > 0 {
+			s.Feeds = []string{n.Feeds[0].Name}
+		}
+		if s.Instruments == nil && d.countItems(fmt.Sprintf("strategies[%d]", i), len(symbols)) {
+			s.Instruments = slices.Clone(symbols)
+		}
+	}
+}
+
+// countItems adds derived list items to the file's total, and reports whether it is within maxItems.
+func (d *decoder) countItems(path string, n int) bool {
+	if d.items+n > maxItems {
+		d.errorf(path, "found %d list items in the file with its defaults, want at most %d", d.items+n, maxItems)
+	}
+	d.items += n
+	return !d.gaveUp()
+}
+
+func (n *Node) accounts() (out []market.Account) {
+	for _, v := range n.Venues {
+		for _, a := range v.Accounts {
+			out = append(out, a.Account)
+		}
+	}
+	return out
+}
+
+func (n *Node) symbols() []market.Symbol {
+	out := make([]market.Symbol, len(n.Instruments))
+	for i, l := range n.Instruments {
+		out[i] = l.Symbol
+	}
+	return out
 }

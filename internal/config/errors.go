@@ -1,7 +1,7 @@
 // Package config reads and validates node, venue, limits and fault files. It accepts any
 // unambiguous spelling of a value. Unknown, repeated, misplaced and missing keys are errors, and
-// one run reports them all with their positions. A missing setting never gets a default that allows
-// trading.
+// one run reports them all with their positions. A missing protective setting has no default, unless
+// the file names a preset that derives it.
 //
 // TestConfigReference generates docs/reference/config.md from the field comments of Node, Exchange
 // and the types they contain, so those comments refer to keys by their YAML names.

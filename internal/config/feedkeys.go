@@ -139,7 +139,7 @@ func (d *decoder) checkFeeds(n *Node, known declared) {
 		if f.Snapshot == "" && f.SnapshotLogin != (SnapshotLogin{}) {
 			d.errorf(path+".snapshot_login", "%s.snapshot_login is set, but no snapshot server is configured", path)
 		}
-		if len(f.Lines) == 0 {
+		if len(f.Lines) == 0 && d.given(path+".lines") {
 			d.errorf(path+".lines", "%s.lines is empty, want at least one line (an address that carries the feed)", path)
 		}
 		distinct(d, f.Lines, path+".lines", ".name", func(l Line) string { return l.Name })

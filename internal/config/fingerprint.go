@@ -10,9 +10,10 @@ import (
 )
 
 // localRiskKeys may differ between the nodes of a cluster: they tune timing, or, for the limits,
-// only seed the replicated state. Every other key under risk is compared.
+// only seed the replicated state. A preset is compared through the controls that it derives. Every
+// other key under risk is compared.
 var localRiskKeys = []string{
-	"risk.permission", "risk.opening", "risk.escrow", "risk.near_limit", "risk.trip", "risk.limits",
+	"risk.permission", "risk.opening", "risk.escrow", "risk.near_limit", "risk.trip", "risk.limits", "risk.preset",
 }
 
 // sharedOrderKeys are the compared keys under orders. They decide when an order or a position is in
@@ -59,6 +60,7 @@ func (f *File) Fingerprint(known Strategies) (map[string]string, error) {
 
 // strategyText encodes a strategy with its effective parameters. The order of its lists matters.
 func (f *File) strategyText(s Strategy, known Strategies) (string, error) {
+	s.Warmup = nil // paths are local to a node
 	text := canonical(reflect.ValueOf(s), false)
 	params := known.Params(s.Use)
 	if params == nil {

@@ -86,6 +86,7 @@ func (f *File) read(d *decoder, src []byte, strategies Strategies) {
 		f.Node = &n
 		d.schema = schemaOf(reflect.TypeFor[Node]())
 		d.fields(root, reflect.ValueOf(f.Node).Elem(), "")
+		d.fillOmitted(f.Node)
 		d.expandPaths(f)
 		d.checkNode(f, strategies)
 	case KindVenue:
@@ -160,4 +161,17 @@ func rawParams(text string) (*decoder, Raw) {
 		}
 	}
 	return d, r
+}
+
+// Decode decodes a YAML file that another package defines over the struct that into points to. The
+// struct uses the tags of this package. The caller adds its own errors with Reject, then checks Err.
+func Decode(name string, src []byte, into any) *File {
+	d := &decoder{positions: map[string]position{}, bare: true}
+	if root := d.document(src); root != nil {
+		v := reflect.ValueOf(into).Elem()
+		d.schema = schemaOf(v.Type())
+		d.fields(root, v, "")
+	}
+	d.errs.sort()
+	return &File{Name: name, Mistakes: d.errs, source: d}
 }

@@ -172,8 +172,8 @@ type Strategy struct {
 	Instruments []market.Symbol `yaml:"instruments"`
 	// Values that override the strategy's default parameters.
 	Params Raw `yaml:"params" opt:""`
-	// Length of the bars for `OnBar`. The default is that of the warm-up bars, or else 1m. A backtest
-	// on a file of bars uses those by default.
+	// Length of the bars for `OnBar`. The default is that of the warm-up bars, or else 1m (200ms
+	// with a venue of kind `sim`). A backtest on a file of bars uses those by default.
 	Bars time.Duration `yaml:"bars" opt:"" min:"1ms" max:"366d"`
 	// Prices that bars are built from: trades (the default) or the mid prices of quotes.
 	BarPrices string `yaml:"bar_prices" opt:"" one:"trades|mid"`

@@ -148,6 +148,8 @@ func (r *reference) defaultOf(key string, f field, v reflect.Value) string {
 	switch {
 	case isInactive(r.kind, key):
 		return "**inactive**"
+	case fallbacksOf(r.kind, key) != nil:
+		return describeFallbacks(fallbacksOf(r.kind, key))
 	case !f.optional && hasValue:
 		return text + " †"
 	case !f.optional:
@@ -156,6 +158,23 @@ func (r *reference) defaultOf(key string, f field, v reflect.Value) string {
 		return text
 	}
 	return "optional"
+}
+
+func describeFallbacks(choices []fallback) string {
+	f := choices[0]
+	text := cmp.Or(f.derived, "`"+f.yaml+"`")
+	if f.yaml == "{}" || f.yaml == "[{}]" {
+		text = "optional"
+	}
+	switch {
+	case f.when == nil:
+		return text
+	case f.when == withPreset:
+		return "required, or [preset](../guides/configuration.md#what-the-preset-derives)"
+	case len(choices) == 1:
+		return text + "; required " + f.when.required
+	}
+	return text + "; " + describeFallbacks(choices[1:]) + " " + f.when.required
 }
 
 func typeName(t reflect.Type) string {

@@ -15,6 +15,14 @@ func (f *File) Reject(section string, err error) bool {
 	return err != nil
 }
 
+// Warn adds err, if it is not nil, to f.Warnings at the position of key.
+func (f *File) Warn(key string, err error) {
+	if err != nil {
+		f.source.warn(f.source.at(key), key, strings.ReplaceAll(err.Error(), "\n", "; "), "")
+		f.Warnings = append(f.Warnings, f.source.warnings[len(f.source.warnings)-1])
+	}
+}
+
 // CheckParams is like Params, but adds the errors to f. path is the key of the parameters.
 func (f *File) CheckParams(path string, r Raw, into any) {
 	f.source.params(r, into, path)

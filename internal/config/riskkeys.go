@@ -13,12 +13,14 @@ import (
 
 // Risk configures pre-trade controls, limits and failover.
 type Risk struct {
+	Preset Preset `yaml:"preset" opt:""`
+
 	Permission Permission `yaml:"permission" opt:""`
 	Opening    Opening    `yaml:"opening" opt:""`
 	// Whether trading resumes automatically after a leader change or waits for an operator.
 	Reopen string `yaml:"reopen" one:"auto|operator"`
-	// Whether a new cluster waits for an operator before trading. `auto` is meant for tests and
-	// causes a warning.
+	// Whether a new cluster waits for an operator before trading. `auto` causes a warning
+	// unless the venue is simulated.
 	FirstOpen string `yaml:"first_open" opt:"" one:"operator|auto"`
 
 	Escrow    Escrow    `yaml:"escrow" opt:""`

@@ -16,7 +16,10 @@ import (
 
 // Secret is a reference to a secret, in the form file:PATH or env:NAME. It does not hold the
 // secret's value, and prints as [redacted] in every format.
-type Secret struct{ ref string }
+type Secret struct {
+	ref     string
+	written string // ref as it stands in the file, before its path is resolved
+}
 
 // String returns "[redacted]".
 func (Secret) String() string { return "[redacted]" }
@@ -40,7 +43,7 @@ func (s *Secret) decodeNode(d *decoder, n ast.Node, path string) {
 		d.add(positionOf(n), path, fmt.Sprintf("%s is not a secret reference, want file:PATH or env:NAME", path), "")
 		return
 	}
-	s.ref = ref
+	s.ref, s.written = ref, ref
 }
 
 const maxSecret = 4096 // bytes

@@ -9,7 +9,7 @@ import (
 
 func TestSecretRead(t *testing.T) {
 	dir := t.TempDir()
-	if _, err := (Secret{"file:."}).Read(dir); err == nil || !strings.Contains(err.Error(), "not a regular file") {
+	if _, err := (Secret{ref: "file:."}).Read(dir); err == nil || !strings.Contains(err.Error(), "not a regular file") {
 		t.Errorf("reading a directory: %v", err)
 	}
 	for content, want := range map[string]string{
@@ -21,7 +21,7 @@ func TestSecretRead(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, ref := range []string{"file:secret", "env:FAILSHUT_TEST_SECRET"} {
-			got, err := Secret{ref}.Read(dir)
+			got, err := Secret{ref: ref}.Read(dir)
 			if got != want || (err != nil) != (want == "") || err != nil && strings.Contains(err.Error(), "hunter") {
 				t.Errorf("%s holding %.20q: got %q, %v; want %q", ref, content, got, err, want)
 			}

@@ -44,14 +44,14 @@ func TestConfigCheckRejectsWhatRunRejects(t *testing.T) {
 		"no feed":       {`(?s)\nfeeds:.*?(\ninstruments:.*)feeds: \[sim\]`, "\nfeeds: []${1}feeds: []", "feeds is empty"},
 		"currency":      {"currency: USD", "currency: GBp", "upper-case"},
 		"FIX heartbeat": {"      heartbeat: 1s", "      heartbeat: 1500ms", "whole seconds"},
-		"raft timing":   {"commit: 5ms", "commit: 1us", "CommitTimeout"},
+		"raft timing":   {"  peers:", "  raft: {commit: 1us}\n  peers:", "CommitTimeout"},
 		"password":      {"logon_timeout: 5s", "logon_timeout: 5s\n      password: file:absent", "password"},
 		"segment":       {"segment: 16MiB", "segment: 1000001B", "a multiple of"},
 		"uid":           {"uid: self", "uid: 99999999999", "admin.uids"},
 		"socket":        {"path: admin.sock", "path: " + strings.Repeat("s", 120), "socket path"},
 		"certificate":   {`tls: \{mode: none\}`, "tls: {mode: server, cert: a.pem, key: a.key}", "no such file"},
 		"strategy name": {"cross1", "cross=1", "cross=1"},
-		"backoff":       {"base: 1s, cap: 60s", "base: 2m, cap: 60s", "backoff"},
+		"backoff":       {"\nwatchdog:", "\nsupervision: {groups: {strategy: {intensity: 3, period: 1m, backoff: {base: 2m, cap: 1m, reset: 5m}}}}\nwatchdog:", "backoff"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			file := writeConfigText(t, regexp.MustCompile(c.old).ReplaceAllString(example, c.new))
