@@ -3,11 +3,9 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -48,7 +46,7 @@ func (c *cli) newStrategy(name, replace string) error {
 	}
 	s := scaffold.Strategy{Name: name, GoMod: c.assets.GoMod, GoSum: c.assets.GoSum}
 	var err error
-	if s.Replace, s.Version, err = moduleSource(replace); err != nil {
+	if s.Source, err = moduleSource(replace); err != nil {
 		return err
 	}
 	files, err := scaffold.Write(name, s)
@@ -59,49 +57,30 @@ func (c *cli) newStrategy(name, replace string) error {
 		}
 		return withExit(code, err)
 	}
-	a := newStrategyOutput{Schema: "failshut.new.strategy/1", Dir: name, Files: files, Next: []string{"cd " + name, "go test ./..."}}
+	a := newStrategyOutput{Schema: "failshut.new.strategy/1", Dir: name, Files: files, Next: []string{"cd " + name}}
+	if fetch := s.Fetch(); fetch != "" {
+		a.Next = append(a.Next, fetch)
+	}
+	a.Next = append(a.Next, "go test ./...", "go build")
+	if s.Modified || s.Source == (scaffold.Source{}) {
+		c.progressf("warning: no published version matches this binary exactly; to build against a checkout, use --replace")
+	}
 	if s.Replace != "" {
 		a.Replace = &s.Replace
 	}
 	return printResult(c.stdout, c.output, a)
 }
 
-// moduleSource returns where a new module gets Failshut from. It prefers the --replace directory,
-// then the checkout that this binary was built in, then the binary's published version.
-func moduleSource(replace string) (dir, version string, err error) {
+// moduleSource returns the --replace directory if it is set, and otherwise the source of this binary.
+func moduleSource(replace string) (scaffold.Source, error) {
 	if replace != "" {
-		dir, err = filepath.Abs(replace)
-		if err == nil && !isCheckout(dir) {
+		dir, err := filepath.Abs(replace)
+		if err == nil && !scaffold.IsCheckout(dir) {
 			err = fmt.Errorf("--replace is %q, want the root directory of a checkout of %s", replace, scaffold.Module)
 		}
-		return dir, "", withExit(ExitUsage, err)
+		return scaffold.Source{Replace: dir}, withExit(ExitUsage, err)
 	}
-	_, file, _, ok := runtime.Caller(0)
-	if root := filepath.Join(filepath.Dir(file), "..", ".."); ok && isCheckout(root) {
-		return root, "", nil
-	}
-	if v := builtVersion(); v != "" {
-		return "", v, nil
-	}
-	return "", "", usagef("cannot find the source of this binary: set --replace to a checkout of %s", scaffold.Module)
-}
-
-// isCheckout reports whether dir is the root of the Failshut module.
-func isCheckout(dir string) bool {
-	mod, err := os.ReadFile(filepath.Join(dir, "go.mod")) //nolint:gosec // the user chooses the directory
-	return err == nil && strings.HasPrefix(string(mod), "module "+scaffold.Module+"\n")
-}
-
-// builtVersion returns the published Failshut version in this binary, or "" if there is none.
-func builtVersion() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return ""
-	}
-	for _, m := range append([]*debug.Module{&info.Main}, info.Deps...) {
-		if m.Path == scaffold.Module && m.Replace == nil && strings.HasPrefix(m.Version, "v") && !strings.Contains(m.Version, "+dirty") {
-			return m.Version
-		}
-	}
-	return ""
+	_, file, _, _ := runtime.Caller(0)
+	info, _ := debug.ReadBuildInfo()
+	return scaffold.SourceOf(filepath.Join(filepath.Dir(file), "..", ".."), info), nil
 }

@@ -1,10 +1,12 @@
-// Package scaffold generates a Go module for a new strategy, with a main function and passing
-// tests. It never overwrites files.
+// Package scaffold generates starter files: a Go module for a new strategy, and a node file. It
+// never overwrites files.
 package scaffold
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"embed"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -23,11 +25,11 @@ const Module = "github.com/failshut/failshut"
 
 // Strategy describes the module to generate.
 type Strategy struct {
-	Name    string // name of the strategy, module and directory; see CheckName
-	Replace string // path to a local Failshut checkout; if empty, Version is downloaded
-	Version string
-	GoMod   string // Failshut's own go.mod, whose requirements are copied
-	GoSum   string
+	Source
+
+	Name  string // name of the strategy, module and directory; see CheckName
+	GoMod string // Failshut's own go.mod, whose requirements are copied
+	GoSum string
 }
 
 var names = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,39}$`)
@@ -65,7 +67,7 @@ func Write(dir string, s Strategy) ([]string, error) {
 	}
 	var written []string
 	for _, f := range files {
-		if err := create(filepath.Join(dir, f.name), f.text); err != nil {
+		if err := Create(filepath.Join(dir, f.name), f.text); err != nil {
 			return written, err
 		}
 		written = append(written, f.name)
@@ -73,7 +75,8 @@ func Write(dir string, s Strategy) ([]string, error) {
 	return written, nil
 }
 
-func create(name string, text []byte) error {
+// Create writes a new file. If it exists, the error wraps fs.ErrExist.
+func Create(name string, text []byte) error {
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
@@ -88,7 +91,7 @@ type file struct {
 }
 
 func (s Strategy) files() ([]file, error) {
-	out := []file{{"go.mod", s.goMod()}, {"go.sum", []byte(s.GoSum)}}
+	out := []file{{"go.mod", s.goMod()}, {"go.sum", s.goSum()}}
 	all, err := template.ParseFS(templates, "strategy/*.tmpl")
 	if err != nil {
 		return nil, err
@@ -109,9 +112,13 @@ func (s Strategy) goMod() []byte {
 	var out bytes.Buffer
 	version := s.Version
 	if s.Replace != "" {
-		version = "v0.0.0-00010101000000-000000000000"
+		version = localVersion
 	}
-	_, _ = fmt.Fprintf(&out, "module example.com/%s\n\ngo %s\n\nrequire %s %s\n\nrequire (\n", s.Name, goOf(s.GoMod), Module, version)
+	_, _ = fmt.Fprintf(&out, "module example.com/%s\n\ngo %s\n\n", s.Name, goOf(s.GoMod))
+	if version != "" {
+		_, _ = fmt.Fprintf(&out, "require %s %s\n\n", Module, version)
+	}
+	out.WriteString("require (\n")
 	for _, r := range requires(s.GoMod) {
 		_, _ = fmt.Fprintf(&out, "\t%s // indirect\n", r)
 	}
@@ -120,6 +127,17 @@ func (s Strategy) goMod() []byte {
 		_, _ = fmt.Fprintf(&out, "\nreplace %s => %q\n", Module, s.Replace)
 	}
 	return out.Bytes()
+}
+
+// goSum returns Failshut's go.sum, with the hashes of Failshut itself if they are known. Go hashes
+// a go.mod file as a directory that holds only that file.
+func (s Strategy) goSum() []byte {
+	if s.Sum == "" {
+		return []byte(s.GoSum)
+	}
+	mod := sha256.Sum256(fmt.Appendf(nil, "%x  go.mod\n", sha256.Sum256([]byte(s.GoMod))))
+	return fmt.Appendf(nil, "%[1]s %[2]s %[3]s\n%[1]s %[2]s/go.mod h1:%[4]s\n%[5]s",
+		Module, s.Version, s.Sum, base64.StdEncoding.EncodeToString(mod[:]), s.GoSum)
 }
 
 // goOf returns the Go version declared in a go.mod file.
