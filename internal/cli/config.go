@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"path/filepath"
 
@@ -48,7 +49,7 @@ func (c *cli) configCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, files []string) error {
 			return c.configCheck(cmd.Context(), files)
 		},
-	})
+	}, c.configShowCommand())
 	return parent
 }
 
@@ -67,6 +68,10 @@ func (c *cli) configCheck(ctx context.Context, names []string) error {
 		case len(f.Mistakes) > 0:
 		case f.Kind == config.KindNode:
 			daemon.Check(ctx, f, c.defs, dataDir("", name, f))
+			if len(f.Mistakes) == 0 { // only a warning: backtests and --venue do not need that exchange
+				_, err := daemon.BuiltinExchange(f)
+				f.Warn("venues[0].kind", err)
+			}
 		case f.Kind == config.KindVenue:
 			f.Reject("", simserver.CheckVenue(f.Exchange, filepath.Dir(name)))
 		}
@@ -160,4 +165,37 @@ func orEmpty(m config.Mistakes) config.Mistakes {
 		return config.Mistakes{}
 	}
 	return m
+}
+
+type configShowOutput struct {
+	Schema   string           `json:"schema"`
+	File     string           `json:"file"`
+	Kind     config.Kind      `json:"kind"`
+	Settings []config.Setting `json:"settings"`
+}
+
+func (c *cli) configShowCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:     "show FILE",
+		Short:   "Show every setting of a config file, including defaults and derived limits",
+		Example: "  failshut config show node.yaml",
+		Args:    cobra.ExactArgs(1),
+		RunE:    func(_ *cobra.Command, args []string) error { return c.configShow(args[0]) },
+	}
+}
+
+func (c *cli) configShow(name string) error {
+	f, err := readConfig(name, c.defs)
+	if err != nil {
+		return err
+	}
+	if len(f.Mistakes) > 0 {
+		return withExit(ExitConfig, errors.New(f.Mistakes.Text(name)))
+	}
+	c.printWarnings(f)
+	settings, yaml := f.Effective(c.defs)
+	if c.output != "json" {
+		return printResult(c.stdout, c.output, preformatted(yaml))
+	}
+	return printResult(c.stdout, c.output, configShowOutput{"failshut.config.show/1", name, f.Kind, settings})
 }

@@ -1,7 +1,139 @@
 package cli
 
-import "github.com/spf13/cobra"
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/daemon"
+	"github.com/failshut/failshut/internal/datadir"
+	"github.com/failshut/failshut/internal/safetext"
+	"github.com/failshut/failshut/internal/scaffold"
+)
 
 func (c *cli) initCommand() *cobra.Command {
-	return &cobra.Command{Use: "init", Hidden: true, RunE: help}
+	var n scaffold.Node
+	cmd := &cobra.Command{
+		Use:     "init [FILE]",
+		Short:   "Create a node config file and data directory for trading on a simulated exchange",
+		Example: "  failshut init\n  failshut init two.yaml --strategy cross --symbols ACME,BOLT --data data/two",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return c.initNode(cmd.Context(), append(args, "node.yaml")[0], n)
+		},
+	}
+	cmd.Flags().StringVar(&n.Strategy, "strategy", "", "name of the strategy to run (default: sma, or else the first in this binary)")
+	cmd.Flags().StringSliceVar(&n.Symbols, "symbols", []string{"ACME"}, "symbols to trade, separated by commas")
+	cmd.Flags().StringVar(&n.Data, "data", "./data/n1", "data directory, relative to FILE")
+	return cmd
+}
+
+type initOutput struct {
+	Schema   string   `json:"schema"`
+	File     string   `json:"file"`
+	Data     string   `json:"data"`
+	Strategy string   `json:"strategy"`
+	Symbols  []string `json:"symbols"`
+	Next     []string `json:"next"`
+}
+
+// initNode writes a node file and bootstraps its data directory. It does both or neither: if it
+// accepted an existing file, it would recreate a lost directory.
+func (c *cli) initNode(ctx context.Context, name string, n scaffold.Node) error {
+	if err := c.setInitStrategy(&n); err != nil {
+		return err
+	}
+	text, err := n.Text()
+	if err != nil {
+		return err
+	}
+	f := config.Read(name, text, c.defs)
+	if err := c.checkNewNode(ctx, f); err != nil {
+		return usagef("cannot create a working node file: %v", err)
+	}
+	switch err := scaffold.Create(name, text); {
+	case errors.Is(err, fs.ErrExist):
+		return withExit(ExitPrecondition, fmt.Errorf("%s already exists; remove it or name another file", name))
+	case err != nil:
+		return withExit(ExitFailure, fmt.Errorf("create config file: %w", err))
+	}
+	dir := dataDir("", name, f)
+	if err := daemon.InitCluster(f, dir, filepath.Dir(name), false, c.now()); err != nil {
+		if errors.Is(err, datadir.ErrNotEmpty) || errors.Is(err, datadir.ErrLocked) {
+			err = fmt.Errorf("%w; choose another with --data", err)
+		}
+		return startupError(errors.Join(err, os.Remove(name)))
+	}
+	next := commandsAfterInit(name, dir)
+	if c.output == "json" {
+		return printResult(c.stdout, c.output, initOutput{"failshut.init/1", name, dir, n.Strategy, n.Symbols, next})
+	}
+	return printResult(c.stdout, c.output, preformatted(safetext.Lines(fmt.Sprintf(
+		"Created %s and the data directory %s. Review the limits in the file, then:\n\n  %s\n  %s\n  %s    # in another terminal",
+		name, dir, next[0], next[1], next[2]))+"\n"))
+}
+
+// setInitStrategy validates or picks the strategy, and lists its default parameters.
+func (c *cli) setInitStrategy(n *scaffold.Node) error {
+	names := slices.Sorted(slices.Values(c.defs.Names()))
+	switch {
+	case n.Strategy != "":
+	case len(names) == 0:
+		return usagef("this binary has no strategy; pass one to failshut.Main")
+	case slices.Contains(names, "sma"):
+		n.Strategy = "sma"
+	default:
+		n.Strategy = names[0]
+	}
+	if err := c.checkStrategy(n.Strategy); err != nil {
+		return err
+	}
+	n.Params = config.ParamsLine(c.defs.Params(n.Strategy))
+	return nil
+}
+
+// checkNewNode returns the errors that `run` would find, without positions in the unwritten file.
+func (c *cli) checkNewNode(ctx context.Context, f *config.File) error {
+	if f.Err() == nil && len(f.Node.Instruments) == 0 {
+		return errors.New("--symbols is empty, want at least one symbol")
+	}
+	if f.Err() == nil {
+		daemon.Check(ctx, f, c.defs, dataDir("", f.Name, f))
+	}
+	if len(f.Mistakes) > 0 {
+		return errors.New(f.Mistakes[0].Message)
+	}
+	_, err := daemon.BuiltinExchange(f)
+	return err
+}
+
+func commandsAfterInit(name, dir string) []string {
+	self, addr := shellWord(os.Args[0]), ""
+	if socket := filepath.Join(dir, "admin.sock"); socket != filepath.Clean(strings.TrimPrefix(defaultAddr, "unix:")) {
+		addr = " --addr " + shellWord("unix:"+socket)
+	}
+	return []string{
+		self + " config show " + shellWord(name),
+		self + " run --config " + shellWord(name),
+		self + " positions" + addr,
+	}
+}
+
+var plainShellWord = regexp.MustCompile(`^[\w./:@+-]+$`)
+
+// shellWord quotes s for a POSIX shell if it needs quotes.
+func shellWord(s string) string {
+	if plainShellWord.MatchString(s) {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }

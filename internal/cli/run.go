@@ -28,7 +28,7 @@ func (c *cli) runCommand() *cobra.Command {
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.runNode(cmd.Context(), f) },
 	}
 	cmd.Flags().StringVar(&f.file, "config", "", "node config file (required)")
-	cmd.Flags().StringVar(&f.venue, "venue", "", "config file of a simulated exchange to run in this process (required if the node's config file sets the venue kind to sim)")
+	cmd.Flags().StringVar(&f.venue, "venue", "", "config file of a simulated exchange to run in this process for a venue of kind sim (default: a built-in exchange with the node's instruments)")
 	cmd.Flags().StringVar(&f.data, "data", "", "data directory (default: node.data in the config file)")
 	return cmd
 }
@@ -84,9 +84,12 @@ func (c *cli) runNode(ctx context.Context, f runFlags) error {
 	}
 	var venue *config.File
 	if f.venue != "" {
-		if venue, err = c.loadConfig("venue", f.venue, config.KindVenue); err != nil {
-			return err
-		}
+		venue, err = c.loadConfig("venue", f.venue, config.KindVenue)
+	} else if venue, err = daemon.BuiltinExchange(file); err != nil {
+		err = withExit(ExitConfig, err)
+	}
+	if err != nil {
+		return err
 	}
 	signals := notifySignals()
 	defer signals.stop()

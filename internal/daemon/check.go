@@ -26,7 +26,7 @@ func Check(ctx context.Context, f *config.File, defs strategy.Defs, dir string) 
 	checkAdmin(f, dir)
 	checkCluster(f, dir)
 	checkSLO(f)
-	if checkVenueKind(f, &config.File{}) != nil { // kind sim needs only a venue file, which a flag names
+	if checkVenueKind(f, &config.File{}) != nil { // the exchange of kind sim is chosen later
 		f.Reject("venues", checkVenueKind(f, nil))
 	}
 	if len(f.Node.Feeds) == 0 {
@@ -38,6 +38,9 @@ func Check(ctx context.Context, f *config.File, defs strategy.Defs, dir string) 
 		section = "venues"
 	}
 	plan, err := nodeplan.FromFile(f, defs)
+	if key, ok := errors.AsType[*nodeplan.KeyError](err); ok {
+		section, err = key.Key, key.Err
+	}
 	if f.Reject(section, err) {
 		return
 	}

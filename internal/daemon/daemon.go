@@ -45,7 +45,7 @@ func checkVenueKind(f, exchange *config.File) error {
 // Config configures a live node. InitCluster must have initialized its data directory.
 type Config struct {
 	File     *config.File // validated node config
-	Venue    *config.File // config of the in-process exchange; only for kind sim
+	Venue    *config.File // config of the in-process exchange; only for kind sim, see BuiltinExchange
 	Defs     strategy.Defs
 	Dir      string // the data directory
 	Folder   string // base directory for certificate and secret paths
@@ -87,6 +87,8 @@ type Daemon struct {
 	journal  uint32 // journal epoch
 	restarts atomic.Uint64
 	fatal    atomic.Pointer[error]
+
+	warnedOfLimits atomic.Bool
 }
 
 // Open starts a node and returns once its supervision tree is up. The gate opens later, as
@@ -173,6 +175,7 @@ func (d *Daemon) hooks() node.Hooks {
 	h.Mode = func(k risk.Scope, from, to risk.Mode, why risk.Code) {
 		if k == risk.Firm && from != to {
 			d.printGate(to, why)
+			d.warnIfLimitsDiffer()
 		}
 		if mode != nil {
 			mode(k, from, to, why)
@@ -204,6 +207,13 @@ func (d *Daemon) printGate(mode risk.Mode, why risk.Code) {
 		d.cfg.Progress("gate: %s at %s", logging.GateMode(mode.String()), at)
 	} else {
 		d.cfg.Progress("gate: %s (%s) at %s", logging.GateMode(mode.String()), logging.Cause(why), at)
+	}
+}
+
+// warnIfLimitsDiffer logs once that edits of the file's limits have no effect.
+func (d *Daemon) warnIfLimitsDiffer() {
+	if s := d.node.Risk.Status(); s != nil && s.SeedDiffers && !d.warnedOfLimits.Swap(true) {
+		d.cfg.Log.Warn("the limits in the config file changed after the first start and are ignored; use `failshut limits set`", "event", "config")
 	}
 }
 

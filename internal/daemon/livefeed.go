@@ -40,7 +40,9 @@ func feedSourceOf(f config.Feed) (s feedSource, err error) {
 	if err = (soup.Login{User: s.user, Password: s.password}).Validate(); err != nil {
 		return s, fmt.Errorf("feeds[0].snapshot_login: %w", err)
 	}
-	s.Request, err = netip.ParseAddrPort(f.Request)
+	if f.Request != "" { // omitted only for an in-process exchange
+		s.Request, err = netip.ParseAddrPort(f.Request)
+	}
 	return s, err
 }
 

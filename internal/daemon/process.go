@@ -105,6 +105,9 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	if err := s.connectVenue(ctx, plan, &env, c.File.Node); err != nil {
 		return err
 	}
+	if s.exchange != nil {
+		shortenBars(plan, c.Progress)
+	}
 	channel := node.ActorPath(node.FeedsPath, string(plan.Venue))
 	env.Show = func(name string) error { return feeds.Address(s.sys, channel).Tell(feeds.Show(name)) }
 	env.RetryFeed = func() error { return feeds.Address(s.sys, channel).Tell(feeds.Lift()) }

@@ -18,6 +18,7 @@ import (
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/strategy/cross"
 	"github.com/failshut/failshut/strategy/quoter"
+	"github.com/failshut/failshut/strategy/sma"
 )
 
 // childVariable makes the test binary the product: a process of its own, for what takes signals or runs beside a client.
@@ -32,7 +33,7 @@ func TestMain(m *testing.M) {
 	case "product":
 		failshut.Main(failshut.Strategy("cross", cross.New))
 	case "trader":
-		failshut.Main(failshut.Strategy("cross", cross.New), failshut.Strategy("quoter", quoter.New))
+		failshut.Main(failshut.Strategy("cross", cross.New), failshut.Strategy("quoter", quoter.New), failshut.Strategy("sma", sma.New))
 	case "stubborn":
 		failshut.Main(failshut.Strategy("cross", func() *stubborn { return &stubborn{Cross: *cross.New()} }))
 	default:

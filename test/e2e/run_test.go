@@ -116,7 +116,6 @@ func TestARunIsRefusedByName(t *testing.T) {
 	founded(fix)
 	for _, e := range []ends{
 		{"no file", []string{"run"}, 2, "--config is missing"},
-		{"no venue", []string{"run", "--config", good}, 3, "needs a venue file"},
 		{"a file that is not there", []string{"run", "--config", good + "x", "--venue", venueFile}, 1, "no such file"},
 		{"a venue as a node", []string{"run", "--config", venueFile, "--venue", venueFile}, 3, "is a venue file, want a node file"},
 		{"a node as a venue", []string{"run", "--config", good, "--venue", good}, 3, "is a node file, want a venue file"},

@@ -82,7 +82,7 @@ func newTutorialShell(t *testing.T) *tutorialShell {
 	}
 	dir, bin := t.TempDir(), t.TempDir()
 	changes := strings.NewReplacer(slices.Concat(free(t), smallFiles, []string{":7201", ":0"})...)
-	for _, name := range []string{venueFile, "examples/single/node.example.yaml", "examples/backtest/synthetic.jsonl"} {
+	for _, name := range []string{venueFile, "examples/single/node.example.yaml", "examples/backtest/synthetic.jsonl", "examples/backtest/ACME.csv"} {
 		target := filepath.Join(dir, name)
 		if err := os.MkdirAll(filepath.Dir(target), 0o750); err != nil {
 			t.Fatal(err)
