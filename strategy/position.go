@@ -29,12 +29,28 @@ type holding struct {
 	broken  error           // set on overflow
 }
 
+// maxExecutions bounds holding.all. A bust of an older execution is applied as an opposite trade.
+const maxExecutions = 1 << 15
+
 // execute adds an execution.
 func (a *holding) execute(e Execution) {
+	if len(a.all) == maxExecutions {
+		a.merge(maxExecutions / 2)
+	}
 	a.all = append(a.all, e)
 	if err := a.sum.Take(e.Price, e.Qty); err != nil {
 		a.broken = err
 	}
+}
+
+// merge moves the oldest n executions into the opening position.
+func (a *holding) merge(n int) {
+	for _, e := range a.all[:n] {
+		if err := a.opening.Take(e.Price, e.Qty); err != nil {
+			a.broken = err
+		}
+	}
+	a.all = slices.Delete(a.all, 0, n)
 }
 
 // charge adds a fee. Fees do not depend on the order of executions, so they are never recomputed.

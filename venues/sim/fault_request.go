@@ -9,7 +9,7 @@ import (
 )
 
 // faultOn returns the fault that fires on a request, and the number of its ledger line.
-func (h *exchangeState) faultOn(s *session, req Request) (firing, uint64) {
+func (h *exchangeState) faultOn(s *session, req *Request) (firing, uint64) {
 	if len(h.plan.faults) == 0 {
 		return firing{}, 0
 	}
@@ -25,7 +25,7 @@ func (h *exchangeState) faultOn(s *session, req Request) (firing, uint64) {
 }
 
 // applicable returns a predicate that reports whether a fault kind would affect req.
-func (h *exchangeState) applicable(s *session, req Request) func(FaultKind) bool {
+func (h *exchangeState) applicable(s *session, req *Request) func(FaultKind) bool {
 	return func(k FaultKind) bool {
 		switch k {
 		case FillWhilePendingCancel:
@@ -57,7 +57,7 @@ func (h *exchangeState) applicable(s *session, req Request) func(FaultKind) bool
 
 // targetOrder returns the open order that a cancel or replace refers to. It returns nil for other
 // requests, and for malformed or rejected duplicate ones.
-func (h *exchangeState) targetOrder(s *session, req Request) *order {
+func (h *exchangeState) targetOrder(s *session, req *Request) *order {
 	if (req.Kind != CancelOrder && req.Kind != ReplaceOrder) || malformed(req) != "" {
 		return nil
 	}
@@ -69,7 +69,7 @@ func (h *exchangeState) targetOrder(s *session, req Request) *order {
 }
 
 // proposedOrder returns the order that req would create, or nil if it would create none.
-func (h *exchangeState) proposedOrder(s *session, req Request) *order {
+func (h *exchangeState) proposedOrder(s *session, req *Request) *order {
 	if req.Kind != NewOrder || malformed(req) != "" {
 		return nil
 	}
@@ -85,14 +85,14 @@ func (h *exchangeState) proposedOrder(s *session, req Request) *order {
 
 // faultBeforeRead applies connection faults and reports whether they stop the request from being
 // read.
-func (h *exchangeState) faultBeforeRead(s *session, in Received, f firing) bool {
+func (h *exchangeState) faultBeforeRead(s *session, in *Received, f firing) bool {
 	switch f.kind() {
 	case DisconnectAt: // the connection broke in mid-message
 		h.close(s, "disconnect", "fault "+f.ID, Cut{"fault " + f.ID})
 	case HalfOpen:
 		h.makeHalfOpen(s, f)
 	case Stuck:
-		s.stuck, s.queue = true, []Received{in}
+		s.stuck, s.queue = true, []Received{*in}
 		logon := s.logons
 		h.after(f.With.Delay, func() {
 			if s.logons == logon {
@@ -110,7 +110,7 @@ func (h *exchangeState) unstick(s *session) {
 	queue := s.queue
 	s.stuck, s.queue = false, nil
 	for _, in := range queue {
-		h.receive(in)
+		h.receive(&in)
 	}
 }
 
@@ -127,7 +127,7 @@ func (h *exchangeState) makeHalfOpen(s *session, f firing) {
 }
 
 // faultAction returns an action that rejects the request if f is a reject fault, and do otherwise.
-func (h *exchangeState) faultAction(s *session, req Request, l *RecvLine, f firing, do func()) func() {
+func (h *exchangeState) faultAction(s *session, req *Request, l *RecvLine, f firing, do func()) func() {
 	switch f.kind() {
 	case Reject:
 		l.Fate = FateRejected
@@ -181,7 +181,7 @@ func (h *exchangeState) enterWithFault(o *order, f firing) {
 
 // faultAfterReply applies faults that act after a request was answered. by is the number of the
 // fault's ledger line.
-func (h *exchangeState) faultAfterReply(s *session, req Request, f firing, by uint64) {
+func (h *exchangeState) faultAfterReply(s *session, req *Request, f firing, by uint64) {
 	if f.armed == nil {
 		return
 	}

@@ -178,16 +178,17 @@ func (h *exchangeState) report(o *order, t ExecType, shape func(*Report)) {
 		return
 	}
 	o.pending = t == ExecPendingNew
-	r := h.newReport(o, t)
-	if shape != nil {
-		shape(&r)
+	r := &h.spare.report
+	if *r = h.newReport(o, t); shape != nil {
+		shape(r)
 	}
 	if r.ExecID == "" {
 		r.ExecID = h.execID()
 	}
-	h.reply(s, r, r.Symbol)
+	body := Body(*r) // sending it can cause further reports
+	h.reply(s, body, r.Symbol)
 	for _, c := range o.account.copies {
-		h.transmit(c, r, h.sendLine(c, r))
+		h.transmit(c, body, h.sendLine(c, body))
 	}
 }
 

@@ -101,7 +101,7 @@ func (c *paperCore) Step(now market.Timestamp, in Input) []Output {
 	c.clear()
 	c.arrive(now + 1)
 	if r, ok := in.(Received); ok && c.open && !c.shut {
-		c.scheduleArrival(now, r)
+		c.scheduleArrival(now, &r)
 		return c.out
 	}
 	c.step(now, in)
@@ -117,7 +117,7 @@ func (c *paperCore) clear() {
 }
 
 // scheduleArrival delays a request by the latency, keeping each session's requests in order.
-func (c *paperCore) scheduleArrival(now market.Timestamp, r Received) {
+func (c *paperCore) scheduleArrival(now market.Timestamp, r *Received) {
 	s := c.bySession[r.Session]
 	if s == nil || !s.up {
 		c.receive(r) // rejects the request immediately

@@ -10,7 +10,7 @@ import (
 
 // planReplace checks a replace for ownership, duplicate ID, order state and new terms, in that
 // order, and returns the action to take.
-func (h *exchangeState) planReplace(s *session, req Request, l *RecvLine) func() {
+func (h *exchangeState) planReplace(s *session, req *Request, l *RecvLine) func() {
 	o := h.find(s.account, req.Orig, req.OrderID)
 	refuse := func(st OrdStatus, reason Reason, why string) func() {
 		r := CancelReject{OrderID: noOrderID, ClOrdID: req.ClOrdID, Orig: req.Orig, Status: st, Reason: reason, Text: why}
@@ -52,7 +52,7 @@ func (h *exchangeState) planReplace(s *session, req Request, l *RecvLine) func()
 
 // replaceable returns the order's new terms, or a reject text. A quantity below the executed amount
 // is raised to it, which completes the order. A stop order keeps any price that the request omits.
-func (h *exchangeState) replaceable(o *order, req Request) (terms, string) {
+func (h *exchangeState) replaceable(o *order, req *Request) (terms, string) {
 	sym := h.symbols[o.sym]
 	c, t := sym.c, terms{max(req.Qty, o.cum), req.Price, req.StopPx}
 	if o.typ == market.Stop {

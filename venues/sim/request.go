@@ -10,8 +10,8 @@ import (
 )
 
 // receive checks a request's sequence number, applies faults and processes the request.
-func (h *exchangeState) receive(in Received) {
-	s, req := h.bySession[in.Session], in.Request
+func (h *exchangeState) receive(in *Received) {
+	s, req := h.bySession[in.Session], &in.Request
 	if s == nil || !s.up {
 		err := fmt.Errorf("%w: %q", ErrNotLoggedOn, in.Session)
 		if s == nil {
@@ -24,7 +24,7 @@ func (h *exchangeState) receive(in Received) {
 	case s.halfOpen: // the request is lost
 		return
 	case s.stuck && len(s.queue) < h.cfg.Store:
-		s.queue = append(s.queue, in)
+		s.queue = append(s.queue, *in)
 		return
 	case s.stuck:
 		h.close(s, "disconnect", "queue is full", Cut{"queue is full"})
@@ -50,8 +50,8 @@ func (h *exchangeState) receive(in Received) {
 }
 
 // do processes a request that passed the sequence check, applying the fault if there is one.
-func (h *exchangeState) do(s *session, req Request, fault firing, firedAt uint64) {
-	l := recvLine(s, req)
+func (h *exchangeState) do(s *session, req *Request, fault firing, firedAt uint64) {
+	l := h.recvLine(s, req)
 	if fault.armed != nil {
 		l.Fault = fault.ID
 	}
@@ -76,9 +76,9 @@ func (h *exchangeState) do(s *session, req Request, fault firing, firedAt uint64
 
 // tooLow handles a sequence number that was already used. It ignores a PossDup message and
 // otherwise disconnects.
-func (h *exchangeState) tooLow(s *session, req Request) {
+func (h *exchangeState) tooLow(s *session, req *Request) {
 	if req.PossDup {
-		l := recvLine(s, req)
+		l := h.recvLine(s, req)
 		l.Fate = FateDropped
 		h.line("recv", l)
 		return
@@ -86,14 +86,18 @@ func (h *exchangeState) tooLow(s *session, req Request) {
 	h.close(s, "disconnect", "sequence too low", Cut{fmt.Sprintf("%v: request number %d, want %d", ErrSequence, req.Seq, s.in)})
 }
 
-func recvLine(s *session, req Request) *RecvLine {
+func (h *exchangeState) recvLine(s *session, req *Request) *RecvLine {
+	if h.linesUnused() {
+		return &h.spare.recv
+	}
+	text := req.Text
 	if word := orderNote(req.StopPx, req.PostOnly); word != "" {
-		req.Text = strings.TrimSpace(word + " " + req.Text)
+		text = strings.TrimSpace(word + " " + text)
 	}
 	return &RecvLine{
 		Session: s.cfg.ID, Account: s.account.id, Seq: req.Seq, Msg: req.Kind.String(), PossDup: req.PossDup,
 		PossResend: req.PossResend, Cl: req.ClOrdID, Orig: req.Orig, OID: req.OrderID, Sym: req.Symbol, Side: validOr(req.Side),
-		Type: validOr(req.Type), TIF: validOr(req.TIF), Qty: req.Qty, Px: cmp.Or(req.Price, req.StopPx), Sent: int64(req.Sent), Text: req.Text,
+		Type: validOr(req.Type), TIF: validOr(req.TIF), Qty: req.Qty, Px: cmp.Or(req.Price, req.StopPx), Sent: int64(req.Sent), Text: text,
 	}
 }
 
@@ -110,7 +114,7 @@ func validOr[T interface {
 }
 
 // planRequest records a request's outcome in l and returns the action to run once l is written.
-func (h *exchangeState) planRequest(s *session, req Request, l *RecvLine) func() {
+func (h *exchangeState) planRequest(s *session, req *Request, l *RecvLine) func() {
 	if why := malformed(req); why != "" {
 		l.Fate, l.Text = FateMalformed, why
 		return func() {
@@ -159,7 +163,7 @@ func (h *exchangeState) served(s *session, k RequestKind) RequestKind {
 
 // malformed names the missing or invalid field of a request, or returns "". The text is stored in
 // the ledger.
-func malformed(req Request) string {
+func malformed(req *Request) string {
 	switch {
 	case req.Kind == 0 || req.Kind > Other:
 		return fmt.Sprintf("message type %d", req.Kind)
@@ -184,7 +188,7 @@ func malformed(req Request) string {
 }
 
 // planNew checks a new order for a duplicate ID, validates it and returns the action to take.
-func (h *exchangeState) planNew(s *session, req Request, l *RecvLine) func() {
+func (h *exchangeState) planNew(s *session, req *Request, l *RecvLine) func() {
 	if first := s.account.byCl[req.ClOrdID]; first != nil {
 		switch {
 		case h.cfg.Dedupe != DedupeNone && req.PossResend:
@@ -204,7 +208,7 @@ func (h *exchangeState) planNew(s *session, req Request, l *RecvLine) func() {
 	return func() { h.accept(s.account, o) }
 }
 
-func (h *exchangeState) reject(s *session, req Request, reason Reason, why string) {
+func (h *exchangeState) reject(s *session, req *Request, reason Reason, why string) {
 	h.reply(s, Report{
 		Type: ExecRejected, Status: StatusRejected, OrderID: noOrderID, ClOrdID: req.ClOrdID, ExecID: h.execID(),
 		Symbol: req.Symbol, Side: req.Side, Ord: req.Type, TIF: req.TIF, Price: req.Price, Qty: req.Qty, Reason: reason, Text: why,
@@ -228,7 +232,7 @@ func (h *exchangeState) find(a *account, cl market.ClOrdID, oid string) *order {
 	return o
 }
 
-func (h *exchangeState) planCancel(s *session, req Request, l *RecvLine) func() {
+func (h *exchangeState) planCancel(s *session, req *Request, l *RecvLine) func() {
 	refuse := func(o *order, st OrdStatus, reason Reason, why string) func() {
 		r := CancelReject{OrderID: noOrderID, ClOrdID: req.ClOrdID, Orig: req.Orig, Status: st, Reason: reason, Text: why}
 		if o != nil {
@@ -256,7 +260,7 @@ func (h *exchangeState) planCancel(s *session, req Request, l *RecvLine) func() 
 	}
 }
 
-func (h *exchangeState) status(s *session, req Request, o *order) {
+func (h *exchangeState) status(s *session, req *Request, o *order) {
 	if o == nil || h.cause.fault.kind() == StatusAbsentThenFound {
 		h.reply(s, Report{
 			Type: ExecStatus, Status: StatusRejected, OrderID: noOrderID, ClOrdID: req.ClOrdID, ExecID: "0", Symbol: req.Symbol,
@@ -273,7 +277,7 @@ func (h *exchangeState) status(s *session, req Request, o *order) {
 }
 
 // massStatus reports every open order in arrival order, or sends one empty report if there is none.
-func (h *exchangeState) massStatus(s *session, req Request) {
+func (h *exchangeState) massStatus(s *session, req *Request) {
 	open := h.listOf(s, req)
 	total, fault := len(open), h.cause.fault.kind()
 	switch {
@@ -300,7 +304,7 @@ func (h *exchangeState) massStatus(s *session, req Request) {
 }
 
 // positions sends a report for each non-zero position.
-func (h *exchangeState) positions(s *session, req Request) {
+func (h *exchangeState) positions(s *session, req *Request) {
 	var held []PositionReport
 	for i, q := range s.account.pos {
 		if q != 0 {
@@ -320,13 +324,13 @@ func (h *exchangeState) positions(s *session, req Request) {
 }
 
 // listOf returns the open orders that a mass request covers, in arrival order.
-func (h *exchangeState) listOf(s *session, req Request) []*order {
+func (h *exchangeState) listOf(s *session, req *Request) []*order {
 	return slices.DeleteFunc(slices.Clone(s.account.open), func(o *order) bool {
 		return req.Symbol != "" && h.symbols[o.sym].sym != req.Symbol
 	})
 }
 
-func (h *exchangeState) massCancel(s *session, req Request) {
+func (h *exchangeState) massCancel(s *session, req *Request) {
 	open := h.listOf(s, req)
 	h.reply(s, MassCancelReport{ClOrdID: req.ClOrdID, Accepted: true, Affected: len(open)}, req.Symbol)
 	for _, o := range open {

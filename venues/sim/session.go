@@ -262,6 +262,9 @@ func (h *exchangeState) faultLine(f firing, target string) uint64 {
 
 // sendLine builds the ledger line for a reply.
 func (h *exchangeState) sendLine(s *session, b Body) *SendLine {
+	if h.linesUnused() {
+		return &h.spare.send
+	}
 	l := &SendLine{Session: s.cfg.ID, Account: s.account.id}
 	switch b := b.(type) {
 	case Report:

@@ -121,9 +121,14 @@ type exchangeState struct {
 	plan         *plan
 	faultAccount *account // counterparty of injected fills; nil on a paper venue without such faults
 	cause        cause
-	entry        firing           // fault to apply to the order being accepted
-	down         market.Timestamp // a restart fault rejects logons until this time
-	skew         market.Timestamp // offset that a clock_skew fault adds to the reply time
+	spare        struct { // reused to avoid allocations
+		recv   RecvLine
+		send   SendLine
+		report Report
+	}
+	entry firing           // fault to apply to the order being accepted
+	down  market.Timestamp // a restart fault rejects logons until this time
+	skew  market.Timestamp // offset that a clock_skew fault adds to the reply time
 }
 
 // symbolState holds the contract and trading state of one symbol.
@@ -217,7 +222,7 @@ func (h *exchangeState) step(now market.Timestamp, in Input) {
 	case Logon:
 		h.logon(in.Session)
 	case Received:
-		h.receive(in)
+		h.receive(&in)
 	case Ended:
 		h.ended(in)
 	case Shut:
@@ -295,6 +300,9 @@ func (h *exchangeState) end() {
 }
 
 func (h *exchangeState) emit(o Output) { h.out = append(h.out, o) }
+
+// linesUnused reports whether neither a ledger nor a fault will read the lines of messages.
+func (h *exchangeState) linesUnused() bool { return h.noLedger && len(h.plan.faults) == 0 }
 
 // line numbers, timestamps and emits a ledger line, and returns its number.
 func (h *exchangeState) line(kind string, l Line) uint64 {

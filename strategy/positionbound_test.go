@@ -1,0 +1,38 @@
+package strategy
+
+import (
+	"testing"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+)
+
+func TestPositionIsExactAfterOldExecutionsAreMerged(t *testing.T) {
+	a := holding{factor: market.One}
+	for range 20_000 {
+		a.execute(Execution{Qty: qty("2"), Price: px("10")})
+		a.execute(Execution{Qty: qty("-1"), Price: px("11")})
+	}
+	a.execute(Execution{Exec: "last", Qty: qty("5"), Price: px("99")})
+	a.change("last", Execution{Qty: qty("-5"), Price: px("99")})
+	want := Position{Instrument: lotted, Qty: qty("20000"), Avg: px("10"), Realised: money("20000")}
+	if got := a.position(lotted); got != want || len(a.all) > maxExecutions {
+		t.Errorf("position %+v from %d executions, want %+v", got, len(a.all), want)
+	}
+}
+
+func TestPositionAddsUpRestoredAndNewFees(t *testing.T) {
+	b := newBlotter(State{
+		Stocks:     []orders.Stock{{Instrument: lotted, Fees: money("10")}},
+		Executions: []Execution{{Exec: "E1", Instrument: lotted, Qty: qty("1"), Price: px("5"), Fee: money("2")}},
+	}, func(market.Instrument) market.Factor { return market.One })
+	e := orders.Event{Kind: orders.EventFill, Instrument: lotted, Side: market.Buy, LastQty: qty("1"), LastPx: px("5"), Fee: money("0.5")}
+	if f := b.fill(e, Decision{}); f.Fee != e.Fee {
+		t.Errorf("fill %+v, want a fee of 0.5", f)
+	}
+	e.Kind, e.Ref, e.LastQty, e.Fee = orders.EventBusted, "E1", qty("-1"), money("-2")
+	b.fill(e, Decision{})
+	if got := b.fullPosition(lotted).Fees; got != money("10.5") {
+		t.Errorf("fees = %s, want 10.5", got)
+	}
+}
