@@ -24,6 +24,7 @@ type tick[M any] struct {
 type ticks[M any] struct {
 	byKey       map[any]*tick[M]
 	spare       *tick[M]
+	spent       *tick[M] // has fired, but stays in byKey because its key is often set again at once
 	first, last *tick[M]
 	idle        *tick[M] // the receive timeout, if any
 }
@@ -32,8 +33,12 @@ func (ts *ticks[M]) set(in *incarnation[M], key any, d time.Duration, period tim
 	if in.phase >= phaseEnding {
 		return
 	}
-	t := ts.byKey[key]
-	if t == nil {
+	t := ts.spent
+	if t == nil || t.key != key {
+		ts.forgetSpent()
+		t = ts.byKey[key]
+	}
+	if ts.spent = nil; t == nil {
 		if t = ts.spare; t == nil {
 			t = &tick[M]{in: in}
 			t.pos, t.owns = -1, t
@@ -55,6 +60,7 @@ func (ts *ticks[M]) set(in *incarnation[M], key any, d time.Duration, period tim
 }
 
 func (ts *ticks[M]) cancel(in *incarnation[M], key any) bool {
+	ts.forgetSpent()
 	t := ts.byKey[key]
 	if t == nil {
 		return false
@@ -67,6 +73,15 @@ func (ts *ticks[M]) cancel(in *incarnation[M], key any) bool {
 	timers.mu.Unlock()
 	ts.retire(t)
 	return true
+}
+
+// forgetSpent removes the tick that fired last, unless it has been set again.
+func (ts *ticks[M]) forgetSpent() {
+	if t := ts.spent; t != nil {
+		delete(ts.byKey, t.key)
+		ts.retire(t)
+		ts.spent = nil
+	}
 }
 
 // retire saves an unused tick for reuse.
@@ -166,8 +181,9 @@ func (ts *ticks[M]) take(in *incarnation[M], item *mailbox.Item[envelope[M]], ah
 	}
 	timers.mu.Unlock()
 	if once {
-		delete(ts.byKey, best.key)
-		ts.retire(best)
+		var none M
+		ts.forgetSpent()
+		best.m, ts.spent = none, best
 	}
 	return true
 }
@@ -184,5 +200,5 @@ func (in *incarnation[M]) cancelAll() {
 		ts.unlink(in, t)
 	}
 	timers.mu.Unlock()
-	ts.byKey, ts.spare, ts.idle = nil, nil, nil
+	ts.byKey, ts.spare, ts.spent, ts.idle = nil, nil, nil, nil
 }

@@ -60,7 +60,7 @@ func (l *ledger) apply(index, term uint64, cmd []byte) (code, header, body) {
 		return resOK, header{}, nil // already included in the restored snapshot
 	}
 	l.index, l.term = index, max(l.term, term)
-	h, c, err := decodeCommand(cmd)
+	h, c, err := decodeWithin(l.bounded(maxCommand), cmd)
 	if err != nil {
 		if errors.Is(err, errUnknownCommand) {
 			l.frozen = err.Error()

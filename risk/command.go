@@ -242,7 +242,10 @@ func (digest) kind() kind    { return kindDigest }
 func (lost) kind() kind      { return kindLost }
 
 // encodeCommand writes version, kind, header and body. A command above 64 KiB is ErrInvalid.
-func encodeCommand(h header, c body) ([]byte, error) {
+func encodeCommand(h header, c body) ([]byte, error) { return encodeWithin(maxCommand, h, c) }
+
+// encodeWithin is encodeCommand with a limit of most bytes.
+func encodeWithin(most int, h header, c body) ([]byte, error) {
 	e := &encoder{}
 	e.uint(version(c))
 	e.uint(uint64(c.kind()))
@@ -250,16 +253,19 @@ func encodeCommand(h header, c body) ([]byte, error) {
 	e.string(h.key)
 	e.int(h.at)
 	c.encode(e)
-	if len(e.Buf) > maxCommand {
-		return nil, fmt.Errorf("%w: command %s of %d bytes, want at most %d", ErrInvalid, c.kind(), len(e.Buf), maxCommand)
+	if len(e.Buf) > most {
+		return nil, fmt.Errorf("%w: command %s of %d bytes, want at most %d", ErrInvalid, c.kind(), len(e.Buf), most)
 	}
 	return e.Buf, nil
 }
 
 // decodeCommand reverses encodeCommand. It returns errUnknownCommand for an unsupported kind or
 // version, and ErrInvalid for malformed input.
-func decodeCommand(b []byte) (header, body, error) {
-	if len(b) > maxCommand {
+func decodeCommand(b []byte) (header, body, error) { return decodeWithin(maxCommand, b) }
+
+// decodeWithin is decodeCommand with a limit of most bytes.
+func decodeWithin(most int, b []byte) (header, body, error) {
+	if len(b) > most {
 		return header{}, nil, fmt.Errorf("%w: command of %d bytes is too large", ErrInvalid, len(b))
 	}
 	d := newDecoder(b)

@@ -12,6 +12,8 @@ import (
 // ownership and modes. Applying a command must be deterministic, so results must never depend on
 // map iteration order.
 type ledger struct {
+	unbounded bool // see Machine.AllowLargeCommands; not part of the replicated state
+
 	index, term uint64 // position of the last applied entry
 	at          int64  // log time: the highest command timestamp so far
 	seeded      bool

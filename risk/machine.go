@@ -3,6 +3,7 @@ package risk
 import (
 	"errors"
 	"io"
+	"math"
 	"strings"
 	"sync"
 )
@@ -48,6 +49,23 @@ type sentSync struct {
 // Machine returns this node's copy of the risk state machine that the cluster replicates through
 // Raft.
 func (e *Engine) Machine() *Machine { return e.machine }
+
+// AllowLargeCommands lifts the limit on the size of a command, so that the capacity of thousands of
+// instruments is granted in one entry. It is only for a machine behind a [MemoryLog]: other
+// replicas would reject such an entry.
+func (m *Machine) AllowLargeCommands() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.ledger.unbounded = true
+}
+
+// bounded returns limit, unless commands may have any size.
+func (l *ledger) bounded(limit int) int {
+	if l.unbounded {
+		return math.MaxInt
+	}
+	return limit
+}
 
 // Apply applies a committed entry and returns its result code as text. It does not panic on invalid
 // input. An unsupported command or invariant violation stops the replica from applying further

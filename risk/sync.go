@@ -41,7 +41,7 @@ func (h *Holder) sync(l *ledger) {
 	moves.node, moves.inc, moves.seq, moves.sentTerm, moves.want = h.engine.cfg.Node, h.inc, n.seq+1, h.log.Term(), true
 	moves.absolute = true // avoids double counting with a concurrent reconciliation
 	h.giveBack(l, &moves)
-	b, err := encodeCommand(header{h.engine.cfg.Node, "sync", h.now.Wall}, &moves)
+	b, err := encodeWithin(l.bounded(maxCommand), header{h.engine.cfg.Node, "sync", h.now.Wall}, &moves)
 	if err != nil {
 		h.engine.machine.sent = sentSync{}
 		clear(h.seen.views) // restore the capacity that giveBack removed
@@ -115,7 +115,7 @@ func (h *Holder) movesOf(l *ledger, name string, p *plan, posted []market.Notion
 	}
 	mayAsk := l.opened == l.term && l.accounts[name].reconciled == l.opened && len(l.accounts[name].orphans) == 0
 	for i, key := range p.keys {
-		if s.moves() >= maxMoves {
+		if s.moves() >= l.bounded(maxMoves) {
 			return true
 		}
 		c := p.cells[i]

@@ -101,6 +101,8 @@ type Result struct {
 	Deaf       []string          // strategies without a handler for this kind of data
 	Trips      []Trip
 	Notices    []string // assumptions of this run; those of the data are in Data.Notices
+
+	steps int // of the actor system while the data played
 }
 
 // Trip is an activation of a kill switch. It lasts to the end of the run.

@@ -2,7 +2,6 @@ package backtest
 
 import (
 	"errors"
-	"maps"
 	"slices"
 
 	"github.com/failshut/failshut/market"
@@ -74,7 +73,7 @@ func (a *cashAccount) covers(h *holding, o workingOrder, more market.Qty, limit 
 		sum, errSum := free.Add(n)
 		free, failed = sum, failed || errors.Join(err, errSum) != nil
 	}
-	for _, n := range slices.Sorted(maps.Keys(a.active)) {
+	for n := range a.active { // the sum is exact, so the order does not matter
 		x := &a.holdings[n]
 		add(market.Worth(x.price, x.pos-x.worst(), x.contract.Multiplier, false))
 	}
@@ -116,7 +115,8 @@ func (a *cashAccount) apply(contract int, e *orders.Event) {
 		if e.Kind != orders.EventAccepted || n < 0 {
 			return
 		}
-		o, a.admitted = a.admitted[n], slices.Delete(a.admitted, n, n+1)
+		o = a.admitted[n]
+		a.admitted = slices.Delete(a.admitted, n, n+1)
 	}
 	if e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent || e.Kind == orders.EventRepeated {
 		return // about a request, not the order

@@ -56,6 +56,16 @@ func (l *eventLog) Trade(t feeds.Trade) {
 	l.end()
 }
 
+// Bar writes a bar.
+func (l *eventLog) Bar(b feeds.Bar) {
+	l.begin("bar", b.Pos, b.Instrument)
+	for _, p := range [...]market.Price{b.Open, b.High, b.Low, b.Close} {
+		l.price(p)
+	}
+	l.qty(b.Volume)
+	l.end()
+}
+
 // State writes a change of feed state.
 func (l *eventLog) State(s feeds.StateChange) {
 	l.states[s.State.String()]++

@@ -23,7 +23,7 @@ import (
 // the gates get their closes. Once the fills have arrived, the strategies get the bars.
 type historyChannel struct {
 	data     *Data
-	rows     *history.Reader
+	rows     rowReader
 	progress progress
 
 	run     *runner

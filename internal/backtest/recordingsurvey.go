@@ -21,6 +21,7 @@ type recordingSurvey struct {
 	report    judge.Report
 	contracts []market.Contract // of the instruments with book updates or trades, sorted
 	trades    bool              // there is at least one trade
+	highest   market.Price      // of the best bids and offers
 }
 
 // surveyRecording verifies a recording and infers its contracts. progress may be nil.
@@ -32,7 +33,7 @@ func surveyRecording(ctx context.Context, format judge.Format, files, snapshots 
 		return format.New(c)
 	}
 	report, err := judge.Verify(ctx, f, files, snapshots)
-	s := &recordingSurvey{report: report, trades: found.trades}
+	s := &recordingSurvey{report: report, trades: found.trades, highest: found.highest}
 	for i, g := range found.seen {
 		s.contracts = append(s.contracts, nodeplan.PaperContract(i, g.tick, g.lot))
 	}
@@ -63,6 +64,7 @@ func (g *grid) fit(p market.Price, q market.Qty) {
 type contractCollector struct {
 	seen     map[market.Instrument]*grid
 	trades   bool
+	highest  market.Price
 	progress func(events int64)
 	events   int64
 }
@@ -83,7 +85,10 @@ func (c *contractCollector) see(i market.Instrument, p market.Price, q market.Qt
 }
 
 // Quote records the instrument. Its levels also arrive as Depth.
-func (c *contractCollector) Quote(q feeds.Quote) { c.see(q.Instrument, 0, 0) }
+func (c *contractCollector) Quote(q feeds.Quote) {
+	c.highest = max(c.highest, q.Bid.Price, q.Ask.Price)
+	c.see(q.Instrument, 0, 0)
+}
 
 // Depth records the level's price and quantity.
 func (c *contractCollector) Depth(d feeds.Depth) { c.see(d.Instrument, d.Price, d.Qty) }

@@ -62,7 +62,7 @@ func (d *Data) planFor(s *Settings) (*nodeplan.Plan, error) {
 		}
 		return nodeplan.PaperFromFile(s.Config, venue, s.Defs)
 	}
-	plan, err := nodeplan.Unlimited(venue, d.Contracts, s.Strategy, s.Defs)
+	plan, err := nodeplan.Unlimited(venue, d.Contracts, d.highest, s.Strategy, s.Defs)
 	if err != nil {
 		return nil, err
 	}
@@ -110,13 +110,18 @@ func (d *Data) runRecording(ctx context.Context, r *runner) (Result, error) {
 }
 
 func (d *Data) runHistory(ctx context.Context, r *runner) (Result, error) {
-	rows, err := history.Open(ctx, d.source.Files, d.source.Reader)
-	if err != nil {
-		return Result{}, err
+	var rows rowReader = &cacheReader{chunks: d.cache.chunks}
+	if d.cache.overflowed {
+		files, err := d.summary.Open(ctx)
+		if err != nil {
+			return Result{}, err
+		}
+		defer func() { _ = files.Close() }() // read only
+		rows = files
 	}
-	defer func() { _ = rows.Close() }() // read only
 	r.origin = d.Start
 	d.adapt(r)
+	d.noteMidBars(r)
 	listed := make([]market.Contract, len(d.Contracts))
 	for n, c := range d.Contracts {
 		listed[n].Instrument = market.MustListed(r.plan.Venue, c.Instrument.Symbol())
@@ -140,6 +145,15 @@ func (d *Data) adapt(r *runner) {
 	if day := c.Day; d.longest > 0 && r.settings.Config != nil {
 		c.MaxAge += d.longest                                     // a close is current until the next one is due
 		c.Day = func(wall int64) int64 { return day(wall-1) + 1 } // a bar that ends at midnight belongs to the day before
+	}
+}
+
+// noteMidBars adds a notice for each strategy whose bars are not built from trades.
+func (d *Data) noteMidBars(r *runner) {
+	for _, p := range r.plan.Strategies {
+		if p.Bars.Mid && d.Kind == history.Quotes {
+			r.result.Notices = append(r.result.Notices, "the data has no trades, so the bars of "+p.Name+" are built from mid prices")
+		}
 	}
 }
 

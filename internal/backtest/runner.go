@@ -127,6 +127,7 @@ func (r *runner) build(log *slog.Logger) (err error) {
 	if r.node, err = node.New(r.plan, env, r.hooks()); err != nil || r.polled {
 		return err
 	}
+	r.node.Risk.Machine().AllowLargeCommands()
 	for _, a := range r.plan.Accounts {
 		r.poller.accounts = append(r.poller.accounts, r.node.AccountOf(a.Account))
 	}
@@ -236,13 +237,19 @@ func (r *runner) play(ctx context.Context) error {
 	if err := actors.Follow[turn](r.sys, recordedName).Tell(turn{}); err != nil {
 		return fmt.Errorf("start replaying the market data recording: %w", err)
 	}
-	if err := r.sys.Drive(ctx, func() bool { return r.broken != nil || r.channel.done() }); err != nil {
+	if err := r.sys.Drive(ctx, r.stepped); err != nil {
 		return err
 	}
 	if r.broken == nil && !r.channel.done() {
 		return errors.New("internal error: the market data channel stopped before the end of the data")
 	}
 	return errors.Join(r.broken, r.channel.err())
+}
+
+// stepped counts one step of the actor system, and reports whether playing is over.
+func (r *runner) stepped() bool {
+	r.result.steps++
+	return r.broken != nil || r.channel.done()
 }
 
 // end waits for messages in flight, stops the node and returns the result.

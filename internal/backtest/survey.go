@@ -39,7 +39,9 @@ type Data struct {
 	format    judge.Format     // of a recording
 	recording *recordingSurvey // nil for history files
 	summary   history.Summary  // of history files
-	longest   time.Duration    // of the longest bars
+	cache     rowCache
+	highest   market.Price  // of all prices
+	longest   time.Duration // of the longest bars
 }
 
 // Survey reads the data once, to check it and to find its symbols, ticks and lots. It calls
@@ -85,7 +87,7 @@ func (d *Data) surveyRecording(ctx context.Context, progress func(int64)) (err e
 	}
 	report := &d.recording.report
 	d.Format, d.Kind, d.Rows, d.Report = d.format.Name, Books, int64(report.Packets), report
-	d.Contracts = slices.Clone(d.recording.contracts)
+	d.Contracts, d.highest = slices.Clone(d.recording.contracts), d.recording.highest
 	if report.FirstTime != nil {
 		d.Start, d.End = market.Timestamp(*report.FirstTime), market.Timestamp(*report.LastTime)
 	}
@@ -97,8 +99,12 @@ func (d *Data) surveyHistory(ctx context.Context, progress func(int64)) (err err
 	if len(src.Snapshots) > 0 {
 		return errors.New("order book snapshots apply only to recordings, and the files are bars, trades or quotes")
 	}
-	d.summary, err = history.Inspect(ctx, src.Files, src.Reader)
-	d.Rows = d.summary.Rows
+	d.summary, err = history.Scan(ctx, src.Files, src.Reader, func(row *history.Row) {
+		d.cache.add(row)
+		if d.Rows++; d.Rows%progressEvery == 0 && progress != nil {
+			progress(d.Rows)
+		}
+	})
 	if err != nil {
 		return err
 	}
@@ -110,6 +116,7 @@ func (d *Data) surveyHistory(ctx context.Context, progress func(int64)) (err err
 			return fmt.Errorf("%w; name the instrument with --symbol", err)
 		}
 		d.Contracts = append(d.Contracts, nodeplan.PaperContract(i, y.Tick, y.Lot))
+		d.highest = max(d.highest, y.High)
 		if y.Interval == 0 || len(src.Symbols) > 0 && !slices.Contains(src.Symbols, y.Symbol) {
 			continue
 		}

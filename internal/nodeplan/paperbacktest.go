@@ -2,6 +2,7 @@ package nodeplan
 
 import (
 	"math"
+	"strconv"
 	"time"
 
 	"github.com/failshut/failshut/internal/config"
@@ -18,13 +19,13 @@ func PaperContract(i market.Instrument, tick market.Price, lot market.Qty) marke
 }
 
 // Unlimited returns the plan for a backtest without a config file. It is like Paper, with the given
-// contracts and with limits that no strategy reaches.
-func Unlimited(venue market.Venue, contracts []market.Contract, use string, defs strategy.Defs) (*Plan, error) {
+// contracts and with limits that no strategy reaches. highest is the highest price in the data, or 0.
+func Unlimited(venue market.Venue, contracts []market.Contract, highest market.Price, use string, defs strategy.Defs) (*Plan, error) {
 	p, err := PaperWith(venue, contracts, use, defs)
 	if err != nil {
 		return nil, err
 	}
-	if p.Risk.Limits, err = paperLimits(unlimitedMeasures, "1000000000000000"); err != nil {
+	if p.Risk.Limits, err = paperLimits(unlimitedMeasures(highest), "1000000000000000"); err != nil {
 		return nil, err
 	}
 	c := &p.Risk.Controls
@@ -33,14 +34,19 @@ func Unlimited(venue market.Venue, contracts []market.Contract, use string, defs
 	for i := range c.Locates {
 		c.Locates[i].Qty = math.MaxInt64
 	}
+	p.Supervision.Recorder = 0
 	p.Risk.MaxOrders = max(p.Risk.MaxOrders, min(4*len(contracts), 1<<20))
 	return p, nil
 }
 
-// unlimitedMeasures lists the limits of Unlimited that are not 1e15. A sale at any price is inside
-// the collar, and so is a purchase at up to 100 times the reference.
-var unlimitedMeasures = map[risk.Measure]string{
-	risk.CollarBps: "1000000", risk.CollarTicks: "9000000000000000000", risk.MaxConcentrationBps: "10000", risk.MaxUnknownOrders: "0",
+// unlimitedMeasures returns the limits of Unlimited that are not 1e15. The collar reaches up to 100
+// times the reference price, or as far as a Price can.
+func unlimitedMeasures(highest market.Price) map[risk.Measure]string {
+	bps := min(1_000_000, max(1, (math.MaxInt64-highest)/(highest/10_000+1)))
+	return map[risk.Measure]string{
+		risk.CollarBps: strconv.FormatInt(int64(bps), 10), risk.CollarTicks: "9000000000000000000",
+		risk.MaxConcentrationBps: "10000", risk.MaxUnknownOrders: "0",
+	}
 }
 
 // WithoutPolling adapts a paper plan to a node whose periodic timers are paused for up to span of
