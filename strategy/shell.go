@@ -246,7 +246,7 @@ func (s *shell) Receive(c *actors.Context[Message], m Message) error {
 }
 
 func (s *shell) dispatch(m *Message) error {
-	if len(s.warm.events) > 0 {
+	if s.warm.places != nil {
 		if err := s.finishWarmup(m); err != nil {
 			return err
 		}

@@ -1,6 +1,8 @@
 package strategy
 
 import (
+	"math"
+
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
 )
@@ -24,14 +26,14 @@ const warmupBatch = 64
 
 // warmup is the progress of an incarnation through its warm-up data.
 type warmup struct {
-	events    []feeds.Event // not replayed yet
-	places    map[market.Instrument]uint16
-	last      []market.Timestamp // End of the last replayed bar, by 1-based contract index
-	replaying bool               // events are being replayed
-	active    bool               // the data being handled is from the past
-	early     bool               // the clock has not reached Config.WarmupUntil
-	starting  bool               // the first OnGate has to wait for the replay
-	untold    []Untold           // order events to redeliver after the first OnGate
+	events    []feeds.Event                // not replayed yet
+	places    map[market.Instrument]uint16 // nil once the feed has supplied a price
+	last      []market.Timestamp           // End of the last replayed bar, by 1-based contract index
+	replaying bool                         // events are being replayed
+	active    bool                         // the data being handled is from the past
+	early     bool                         // the clock has not reached Config.WarmupUntil
+	starting  bool                         // the first OnGate has to wait for the replay
+	untold    []Untold                     // order events to redeliver after the first OnGate
 }
 
 // record notes the delivery of a bar.
@@ -83,7 +85,9 @@ func (s *shell) continueWarmup() error {
 			return nil
 		}
 	}
-	s.bars.slots[0].since = now
+	if len(w.events) == 0 {
+		s.bars.slots[0].since = now
+	}
 	untold := w.untold
 	w.starting, w.untold = false, nil
 	if err := s.onGate(s.cfg.World.Gate(market.Instrument{})); err != nil {
@@ -92,26 +96,23 @@ func (s *shell) continueWarmup() error {
 	return s.redeliver(untold)
 }
 
-// finishWarmup replays the events between the strategy's start and m, its first market data, and
-// discards the rest. A backtest starts its node some time before the data begins.
+// finishWarmup replays the events between the strategy's start and m, and discards the rest if m
+// has a price. A backtest starts its node some time before the data begins.
 func (s *shell) finishWarmup(m *Message) error {
-	var until market.Timestamp
+	until, now := m.trade.Recv, market.StampOf(s.now)
 	switch m.kind {
 	case gotBar:
 		until = m.bar().Start
 	case gotTrade, gotMid:
-		until = m.trade.Recv
 	case gotQuote:
-		until = m.quote.Recv
+		until = m.quote.Recv - 1 // it may carry the close of a bar that follows
+	case gotState, gotBarClose: // these close bars, which so far hold only warm-up data
+		_, err := s.replay(now, math.MaxInt)
+		return err
 	default:
 		return nil
 	}
-	until = min(until, market.StampOf(s.now))
-	n := 0
-	for n < len(s.warm.events) && precedes(s.warm.events[n], until) {
-		n++
-	}
-	_, err := s.replay(until, n)
+	_, err := s.replay(min(until, now), math.MaxInt)
 	s.warm.events, s.warm.places = nil, nil
 	return err
 }

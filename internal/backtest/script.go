@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
@@ -18,6 +19,7 @@ type script struct {
 	steps    []strategy.Step
 	page     *feeds.Page
 	readers  *feeds.Fanout
+	venue    feeds.Sink // gets each bar ahead of the readers
 	trip     func()
 	watch    func() // called after each step
 	finished atomic.Bool
@@ -28,6 +30,7 @@ type script struct {
 	due   bool // the next step's wait is over
 	seq   uint64
 	books []*scriptBook // state resulting from the events so far
+	bars  []feeds.Bar   // the venue has them, and the readers get them once their fills have arrived
 
 	tripped bool
 	paused  bool // the simulated process has been killed
@@ -70,7 +73,9 @@ func (s *script) Receive(c *actors.Context[turn], m turn) error {
 		s.out.Fanout = s.readers
 		s.show(c)
 	}
-	if s.due {
+	if len(s.bars) > 0 {
+		s.showBars(c)
+	} else if s.due {
 		step := s.steps[s.next]
 		s.next++
 		for _, e := range step.Events {
@@ -81,6 +86,10 @@ func (s *script) Receive(c *actors.Context[turn], m turn) error {
 			s.tripped = true
 		}
 		s.watch()
+	}
+	if len(s.bars) > 0 {
+		c.After(turn{}, 0, m) // fires once the node is idle
+		return nil
 	}
 	s.due = s.next < len(s.steps)
 	if !s.due {
@@ -112,6 +121,10 @@ func (s *script) emit(c *actors.Context[turn], e feeds.Event) {
 	case feeds.Trade:
 		e.Pos, e.Event, e.Recv, e.Mono = pos, recv, recv, mono
 		s.sink.Trade(e)
+	case feeds.Bar:
+		e.Pos, e.Start, e.End, e.Mono = pos, recv-(e.End-e.Start), recv, mono
+		feeds.SendBar(s.venue, e)
+		s.bars = append(s.bars, e)
 	case feeds.StatusChange:
 		e.Pos, e.Event, e.Recv, e.Mono = pos, recv, recv, mono
 		feeds.SendStatus(s.sink, e)
@@ -120,6 +133,35 @@ func (s *script) emit(c *actors.Context[turn], e feeds.Event) {
 		s.sink.State(e)
 	}
 }
+
+// showBars sends the readers each pending bar, after its close as a quote without a spread.
+func (s *script) showBars(c *actors.Context[turn]) {
+	for _, b := range s.bars {
+		at := feeds.Level{Price: b.Close, Qty: feeds.SaturatedQty}
+		s.apply(c, feeds.Quote{Instrument: b.Instrument, State: feeds.Live, Bid: at, Ask: at, Last: b.Close})
+		b.Mono = c.Instant()
+		s.out.Bar(b)
+	}
+	s.bars = nil
+}
+
+// longestBar returns the length of the longest bar in steps, or 0 if there is none.
+func longestBar(steps []strategy.Step) (longest time.Duration) {
+	for _, step := range steps {
+		for _, e := range step.Events {
+			if b, ok := e.(feeds.Bar); ok {
+				longest = max(longest, time.Duration(b.End-b.Start))
+			}
+		}
+	}
+	return longest
+}
+
+// withoutBars is a Sink that does not implement feeds.BarSink.
+type withoutBars struct{ feeds.Sink }
+
+// Status forwards a change of trading status.
+func (w withoutBars) Status(c feeds.StatusChange) { feeds.SendStatus(w.Sink, c) }
 
 // interrupted prepares the script for a restarted process, which receives the current books and
 // then the next step.

@@ -117,6 +117,7 @@ func (t *testRun) open() error {
 	}
 	t.venue = &testVenue{exchange: x, book: paper.Feed()}
 	t.script = newScript(t.cfg.Script)
+	t.script.venue = t.venue.book
 	return nil
 }
 
@@ -159,6 +160,11 @@ func testPlan(cfg strategy.Trial) (*nodeplan.Plan, error) {
 	if err := s.SetParams(cfg.Params, strategy.FromFile, defs); err != nil {
 		return nil, err
 	}
+	s.Bars.Interval = cfg.Bars
+	if longest := longestBar(cfg.Script); longest > 0 { // as in a backtest on bars
+		p.Risk.Controls.MarketUnpriced = true
+		p.Risk.Controls.MaxAge += longest
+	}
 	p.Journal.Segment, p.Journal.Floor = journal.SegmentMin, 64*journal.SegmentMin // segments are preallocated, and tests create thousands
 	p.Journal.Keep = 0                                                             // no checkpoints
 	p.Supervision.Groups.Strategy.Backoff = config.Backoff{Base: time.Millisecond, Cap: time.Millisecond, Reset: time.Minute}
@@ -168,7 +174,7 @@ func testPlan(cfg strategy.Trial) (*nodeplan.Plan, error) {
 // build creates the node of the current process.
 func (t *testRun) build() error {
 	t.venue.host = &host{exchange: t.venue.exchange}
-	w := PaperEnv(t.sys, t.cfg.Seed, t.logger, t.venue.host.child(), t.venue.book, t.channel)
+	w := PaperEnv(t.sys, t.cfg.Seed, t.logger, t.venue.host.child(), withoutBars{t.venue.book}, t.channel)
 	w.Disk, w.Trips, w.Nonce = t.disk, &t.trips, uint64(t.outcome.Lives) //nolint:gosec // 1 or 2
 	w.Port = &wire{Port: w.Port, life: t.testProcess}
 	t.port = w.Port

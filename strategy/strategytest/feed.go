@@ -14,7 +14,7 @@ import (
 
 // Feed is a source of test market data. Create one with Lines, Random or Recording.
 type Feed interface {
-	steps(contracts []market.Contract) ([]strategy.Step, error)
+	steps(m *scriptBuilder) ([]strategy.Step, error)
 }
 
 // lineInterval is the time between script lines. It exceeds the paper venue's 1 ms latency, so an
@@ -25,6 +25,7 @@ const lineInterval = 10 * time.Millisecond
 //
 //	quote SYMBOL BID QTY ASK QTY   set the book to one level per side
 //	trade SYMBOL PRICE QTY         a trade; until the first quote, sets the book to PRICE ± 1 tick
+//	bar SYMBOL O H L C VOLUME      a bar, after the clock has advanced by its length
 //	suspect SYMBOL                 mark the book unreliable; also stale, recovering, quarantined
 //	live SYMBOL                    mark the book live and resend it
 //	halt SYMBOL                    halt trading; also auction, resume
@@ -33,12 +34,14 @@ const lineInterval = 10 * time.Millisecond
 //
 // SYMBOL must be in the Setup. Prices and quantities are decimals. Quotes are withheld while a book
 // is not live. Blank lines and text after # are ignored.
+//
+// Consecutive bars of different symbols end together. As in a backtest, an order placed at the end
+// of one bar fills in the next. A symbol has either bars, or quotes and trades.
 func Lines(lines ...string) Feed { return scriptFeed(lines) }
 
 type scriptFeed []string
 
-func (l scriptFeed) steps(contracts []market.Contract) ([]strategy.Step, error) {
-	m := newMarket(contracts)
+func (l scriptFeed) steps(m *scriptBuilder) ([]strategy.Step, error) {
 	err := l.into(m)
 	return m.steps, err
 }
@@ -66,6 +69,10 @@ type scriptBuilder struct {
 	books     map[market.Instrument]*book
 	steps     []strategy.Step
 	wait      time.Duration
+
+	listed    []market.Contract
+	barLength time.Duration
+	barsFrom  int // index of the first step among the last bars that end together
 }
 
 // book is an order book with one level per side.
@@ -73,10 +80,14 @@ type book struct {
 	bid, ask feeds.Level
 	quoted   bool        // set by a quote rather than inferred from a trade
 	state    feeds.State // updates are sent only while Live
+	barStep  int         // 1-based index of the step of the last bar
 }
 
-func newMarket(contracts []market.Contract) *scriptBuilder {
-	m := &scriptBuilder{contracts: map[string]market.Contract{}, books: map[market.Instrument]*book{}}
+func newMarket(contracts []market.Contract, bars time.Duration) *scriptBuilder {
+	m := &scriptBuilder{
+		contracts: map[string]market.Contract{}, books: map[market.Instrument]*book{},
+		listed: contracts, barLength: cmp.Or(bars, strategy.DefaultBarInterval),
+	}
 	for _, c := range contracts {
 		m.contracts[string(c.Instrument.Symbol())] = c
 		m.books[c.Instrument] = &book{state: feeds.Live}
@@ -95,7 +106,7 @@ var statuses = map[string]market.TradingStatus{
 }
 
 func (m *scriptBuilder) line(words []string) error {
-	want := map[string]int{"quote": 6, "trade": 4, "trip": 1, "wait": 2}
+	want := map[string]int{"quote": 6, "trade": 4, "bar": 7, "trip": 1, "wait": 2}
 	_, state := states[words[0]]
 	status, isStatus := statuses[words[0]]
 	if state || isStatus {
@@ -103,7 +114,7 @@ func (m *scriptBuilder) line(words []string) error {
 	}
 	switch n, known := want[words[0]]; {
 	case !known:
-		return fmt.Errorf("unknown event %q, want quote, trade, suspect, stale, recovering, quarantined, live, halt, auction, resume, wait or trip", words[0])
+		return fmt.Errorf("unknown event %q, want quote, trade, bar, suspect, stale, recovering, quarantined, live, halt, auction, resume, wait or trip", words[0])
 	case n != len(words):
 		return fmt.Errorf("the scripted feed event has %d words, want %d", len(words), n)
 	}
@@ -130,6 +141,12 @@ func (m *scriptBuilder) line(words []string) error {
 	if isStatus {
 		m.step(strategy.Step{Events: []feeds.Event{feeds.StatusChange{Instrument: c.Instrument, Status: status}}})
 		return nil
+	}
+	if b := m.books[c.Instrument]; words[0] == "bar" && b.bid != (feeds.Level{}) || words[0] != "bar" && b.barStep != 0 {
+		return fmt.Errorf("%s has both bars and quotes or trades, want only one kind", words[1])
+	}
+	if words[0] == "bar" {
+		return m.bar(c.Instrument, words[2:])
 	}
 	return m.priced(c, words)
 }
@@ -239,11 +256,11 @@ type randomFeed struct {
 	n    int
 }
 
-func (d randomFeed) steps(contracts []market.Contract) ([]strategy.Step, error) {
+func (d randomFeed) steps(m *scriptBuilder) ([]strategy.Step, error) {
 	if d.n <= 0 {
 		return nil, fmt.Errorf("Random called with %d events, want at least one", d.n)
 	}
-	m, r := newMarket(contracts), rand.New(rand.NewPCG(d.seed, 0))
+	contracts, r := m.listed, rand.New(rand.NewPCG(d.seed, 0))
 	mid := make([]market.Price, len(contracts))
 	doubt := make([]int, len(contracts)) // events remaining in the current outage
 	for n := range contracts {

@@ -25,8 +25,8 @@ type Effects struct {
 }
 
 // Handler drives a strategy in unit tests, without a node. Orders are recorded and get no response
-// until the test supplies one. The risk gate starts open, and only Wait advances the clock. It is
-// not safe for concurrent use.
+// until the test supplies one. The risk gate starts open, and only Wait and bars advance the clock.
+// It is not safe for concurrent use.
 type Handler struct {
 	t      testing.TB
 	sys    *actors.System
@@ -51,7 +51,7 @@ func Handle(t testing.TB, s any, symbols ...string) *Handler {
 	if err != nil {
 		t.Fatalf("strategytest: %v", err)
 	}
-	h := &Handler{t: t, market: newMarket(contracts), quotes: map[market.Instrument]feeds.Quote{}, mode: risk.Open}
+	h := &Handler{t: t, market: newMarket(contracts, 0), quotes: map[market.Instrument]feeds.Quote{}, mode: risk.Open}
 	h.sys, err = actors.New(actors.Config{
 		Name: "handle", Clock: actors.Virtual(time.Date(2026, time.January, 5, 14, 30, 0, 0, time.UTC)), Dispatch: actors.Deterministic(), AskMax: time.Second,
 	})
@@ -85,9 +85,9 @@ func Handle(t testing.TB, s any, symbols ...string) *Handler {
 	return h
 }
 
-// Tell delivers market events, written in the syntax of [Lines], without advancing the clock. It
-// returns what the strategy has requested since the previous call. Use [Handler.Gate] and
-// [Handler.Wait] instead of the "trip" and "wait" script commands.
+// Tell delivers market events, written in the syntax of [Lines], and returns what the strategy
+// has requested since the previous call. Only a bar advances the clock, by one minute. Use
+// [Handler.Gate] and [Handler.Wait] instead of the "trip" and "wait" script commands.
 func (h *Handler) Tell(lines ...string) Effects {
 	h.t.Helper()
 	before := len(h.market.steps)
@@ -97,6 +97,9 @@ func (h *Handler) Tell(lines ...string) Effects {
 			h.t.Fatal("strategytest: Handler.Tell does not support trip (kill switch) events; use Handler.Gate")
 		}
 		for _, e := range s.Events {
+			if _, isBar := e.(feeds.Bar); isBar {
+				h.advance(min(s.Wait, h.market.barLength))
+			}
 			h.publish(e)
 		}
 	}
@@ -185,6 +188,11 @@ func (h *Handler) publish(e feeds.Event) {
 	case feeds.Trade:
 		e.Pos, e.Event, e.Recv, e.Mono = pos, recv, recv, mono
 		h.feed.Trade(e)
+	case feeds.Bar:
+		e.Pos, e.Start, e.End, e.Mono = pos, recv-(e.End-e.Start), recv, mono
+		at := feeds.Level{Price: e.Close, Qty: feeds.SaturatedQty}
+		h.publish(feeds.Quote{Instrument: e.Instrument, State: feeds.Live, Bid: at, Ask: at, Last: e.Close})
+		feeds.SendBar(h.feed, e)
 	case feeds.StatusChange:
 		e.Pos, e.Event, e.Recv, e.Mono = pos, recv, recv, mono
 		q := h.quotes[e.Instrument]

@@ -24,7 +24,7 @@ type recorded struct {
 
 var errRecorded = errors.New("a recording cannot be combined with other feeds")
 
-func (r recorded) steps([]market.Contract) ([]strategy.Step, error) { return nil, errRecorded }
+func (r recorded) steps(*scriptBuilder) ([]strategy.Step, error) { return nil, errRecorded }
 
 // record makes r the test's market data source.
 func (w *W) record(r recorded) error {

@@ -10,6 +10,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
@@ -22,6 +23,9 @@ type Setup struct {
 	Symbols   []string // listed on venue SIM with tick size 0.01 and lot size 1; default ACME
 	Contracts []market.Contract
 	Seed      uint64 // seeds actor scheduling; 0 schedules in arrival order
+	// Bars is the length of the bars for OnBar, whether scripted or built from trades. The default is
+	// one minute. The node's timers run meanwhile, so bars of hours or days make a test slow.
+	Bars time.Duration
 }
 
 // W is the test harness for one strategy. It is not safe for concurrent use.
@@ -42,10 +46,13 @@ type W struct {
 func New(t testing.TB, trials strategy.Trials, def strategy.Def, s Setup) *W {
 	t.Helper()
 	contracts, err := s.contracts()
+	if s.Bars < 0 {
+		err = fmt.Errorf("Setup.Bars is %v, want a positive duration", s.Bars)
+	}
 	if err != nil {
 		t.Fatalf("strategytest: %v", err)
 	}
-	w := &W{t: t, trials: trials, setup: s, trial: strategy.Trial{Def: def, Params: s.Params, Contracts: contracts, Seed: s.Seed}}
+	w := &W{t: t, trials: trials, setup: s, trial: strategy.Trial{Def: def, Params: s.Params, Contracts: contracts, Seed: s.Seed, Bars: s.Bars}}
 	t.Cleanup(w.requireRun)
 	return w
 }
@@ -87,7 +94,7 @@ func (w *W) Feed(f Feed) {
 	if w.trial.Recording != nil {
 		w.t.Fatalf("strategytest: %v", errRecorded)
 	}
-	steps, err := f.steps(w.trial.Contracts)
+	steps, err := f.steps(newMarket(w.trial.Contracts, w.setup.Bars))
 	if err != nil {
 		w.t.Fatalf("strategytest: %v", err)
 	}
