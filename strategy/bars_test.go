@@ -352,3 +352,27 @@ func TestRestoredSnapshotReplacesWarmup(t *testing.T) {
 		}
 	}
 }
+
+// timedCharter runs a function 60 seconds after its start.
+type timedCharter struct {
+	*charter
+	then func()
+}
+
+func (timedCharter) OnStart(c *strategy.Context, _ strategy.Start) error {
+	c.After("then", time.Minute)
+	return nil
+}
+
+func (u timedCharter) OnTimer(*strategy.Context, strategy.Timer) error {
+	u.then()
+	return nil
+}
+
+func TestClosingTimerDoesNotOvertakeQueuedTrades(t *testing.T) {
+	r := newBarRig(t, 0)
+	r.begin(timedCharter{r.u, func() { r.feed.Trade(r.tradeOf(59, acme, 11)) }})
+	r.trade(1, acme, 10)
+	r.until(120)
+	r.want("ACME 0-60 10 11 10 11 2")
+}

@@ -57,7 +57,7 @@ func TestTradesOnBarsBuiltFromTrades(t *testing.T) {
 func TestCrashesDuplicateNoOrder(t *testing.T) {
 	w := harness(t)
 	w.Feed(strategytest.Lines("bar ACME 10 10 10 10 1", "bar ACME 11 11 11 11 1", "bar ACME 12 12 12 12 1", "bar ACME 13 13 13 13 1"))
-	w.CrashEach()
+	w.CrashEach(strategytest.Crashes{})
 }
 
 func TestWaitsForTheSlowAverage(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
 
