@@ -173,6 +173,7 @@ func TestMailboxOverflowMakesTheBarPartial(t *testing.T) {
 	r := newBarRig(t, 0)
 	r.box.Lanes[mailbox.Data-1].Cap = r.box.MaxKeys + 2
 	r.begin(r.u)
+	r.trade(0, acme, 1)
 	for range 5 {
 		r.feed.Trade(r.tradeOf(0, acme, 1))
 	}
@@ -180,7 +181,7 @@ func TestMailboxOverflowMakesTheBarPartial(t *testing.T) {
 	r.feed.State(feeds.StateChange{State: feeds.Live, Reset: true, Recv: r.now()})
 	r.trade(61, acme, 2)
 	r.until(120)
-	r.want("ACME 0-60 1 1 1 1 2 partial", "ACME 60-120 2 2 2 2 1")
+	r.want("ACME 0-60 1 1 1 1 1 partial", "ACME 60-120 2 2 2 2 1")
 }
 
 func TestMidBarsKeepTheExtremesOfQueuedQuotes(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math/bits"
+	"strconv"
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/orders"
@@ -124,11 +125,22 @@ func reportRoot(incarnation uint32, e *orders.Event, n uint64) root {
 	r[0] = ofReport
 	binary.BigEndian.PutUint64(r[1:], e.Evidence)
 	r[9] = byte(e.Kind)
-	h := sha256.New()
-	h.Write(e.Cause[:])
-	_, _ = fmt.Fprintf(h, "%q %q %q", e.Order, e.Request, e.Exec)
-	copy(r[10:], h.Sum(nil))
+	text := append(make([]byte, 0, 160), e.Cause[:]...)
+	text = append(appendQuoted(text, string(e.Order)), ' ')
+	text = append(appendQuoted(text, string(e.Request)), ' ')
+	sum := sha256.Sum256(appendQuoted(text, e.Exec))
+	copy(r[10:], sum[:])
 	return r
+}
+
+// appendQuoted is strconv.AppendQuote, with a fast path for text that needs no escapes.
+func appendQuoted(b []byte, s string) []byte {
+	for i := range len(s) {
+		if c := s[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
+			return strconv.AppendQuote(b, s)
+		}
+	}
+	return append(append(append(b, '"'), s...), '"')
 }
 
 // moments counts how often each root was used at one instant.

@@ -177,7 +177,7 @@ func (t *testRun) build() error {
 	w := PaperEnv(t.sys, t.cfg.Seed, t.logger, t.venue.host.child(), withoutBars{t.venue.book}, t.channel)
 	w.Disk, w.Trips, w.Nonce = t.disk, &t.trips, uint64(t.outcome.Lives) //nolint:gosec // 1 or 2
 	w.Port = &wire{Port: w.Port, life: t.testProcess}
-	t.port = w.Port
+	t.port, w.Backtest = w.Port, longestBar(t.cfg.Script) > 0
 	if f := t.cfg.Strategy; f != nil {
 		w.Strategy = func(_ string, a actors.Actor[strategy.Message]) actors.Actor[strategy.Message] { return f(a) }
 	}

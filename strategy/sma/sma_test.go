@@ -41,7 +41,7 @@ func TestOrdersFillAtTheNextOpen(t *testing.T) {
 		bar ACME 12 12 9 9 1   # falls: sell
 		bar BOLT 51 53 51 53 1
 		bar ACME 8 8 8 8 1`))
-	want := []string{"ACME@SIM buy 5 14", "BOLT@SIM buy 5 51", "ACME@SIM sell 5 8"}
+	want := []string{"ACME buy 5 14", "BOLT buy 5 51", "ACME sell 5 8"}
 	if o := w.Outcome(); !slices.Equal(fills(o), want) {
 		t.Errorf("fills are %q, want %q\n%s", fills(o), want, strings.Join(o.Journal, "\n"))
 	}
