@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failshut/failshut/internal/backtest"
+	"github.com/failshut/failshut/internal/backtest/frontend"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/venues/sim"
 )
@@ -28,6 +29,8 @@ type backtestFlags struct {
 	symbols                  []string
 	from, until              string
 	tick, lot                string
+	bars                     string
+	warmup                   []string
 	cash                     string
 	borrow                   bool
 	fee, makerFee, takerFee  string
@@ -49,10 +52,12 @@ func (f *backtestFlags) register(cmd *cobra.Command) {
 	flags.StringVar(&f.makerFee, "maker-fee", "", "commission on resting orders, in place of --fee; negative for a rebate")
 	flags.StringVar(&f.takerFee, "taker-fee", "", "commission on orders that take liquidity, in place of --fee")
 	flags.StringVar(&f.slippage, "slippage", "", "worsen the price of orders that take liquidity, such as 0.05% or 5bps")
-	durationVar(flags, &f.latency, "latency", sim.PaperLatency, 0, time.Minute, "time from a decision to its arrival at the venue, 0 to 1m")
+	durationVar(flags, &f.latency, "latency", sim.PaperLatency, 0, backtest.MaxLatency, "time from a decision to its arrival at the venue, 0 to 1s")
 	flags.StringSliceVar(&f.symbols, "symbols", nil, symbolsUsage)
 	flags.StringVar(&f.from, "from", "", "start trading at this date or time; earlier data warms up the strategy")
 	flags.StringVar(&f.until, "until", "", "stop before this date or time")
+	flags.StringVar(&f.bars, "bars", "", "length of the bars that the strategy receives, such as 5m or 1d (default: the file's bars, or 1m)")
+	flags.StringArrayVar(&f.warmup, "warmup", nil, "file of earlier data that the strategy sees without trading (repeatable)")
 	flags.StringVar(&f.tick, "tick", "", "price increment, if the one inferred from the data is wrong")
 	flags.StringVar(&f.lot, "lot", "", "quantity increment, if the one inferred from the data is wrong")
 	flags.Uint64Var(&f.seed, "seed", 0, seedUsage)
@@ -63,32 +68,22 @@ func (f *backtestFlags) register(cmd *cobra.Command) {
 	flags.Lookup("format").Usage += "; detected by default"
 }
 
-// newBacktestJob validates the command line without reading the data.
-func (c *cli) newBacktestJob(f *backtestFlags, files []string) (job *backtestJob, err error) {
-	job = &backtestJob{report: f.report, trades: f.trades, inputs: slices.Concat(files, f.recording.snapshots)}
-	if job.source, err = f.source(files); err != nil {
-		return nil, withExit(ExitUsage, err)
+// options converts the flags that do not depend on the config file.
+func (f *backtestFlags) options(files []string) (o frontend.Options, err error) {
+	o = frontend.Options{
+		Settings: backtest.Settings{Strategy: f.strategy, Params: f.params, Warmup: f.warmup, Latency: f.latency, Seed: f.seed},
+		Sweep:    f.sweep, Report: f.report, Trades: f.trades,
 	}
-	job.settings = backtest.Settings{Defs: c.defs, Latency: f.latency, Seed: f.seed}
-	if err := errors.Join(f.setPeriod(job), f.setCash(job)); err != nil {
-		return nil, withExit(ExitUsage, err)
+	if o.Source, err = f.source(files); err != nil {
+		return o, err
 	}
-	if job.grid, err = parseGrid(f.sweep); err != nil {
-		return nil, withExit(ExitUsage, err)
+	if f.bars != "" {
+		if o.Settings.Bars, err = nodeplan.ParseBarInterval(f.bars); err != nil {
+			return o, fmt.Errorf("--bars: %w", err)
+		}
 	}
-	if err := c.chooseStrategy(job, f); err != nil {
-		return nil, err
-	}
-	if err := f.setCosts(&job.settings); err != nil {
-		return nil, withExit(ExitUsage, err)
-	}
-	if err := requireRegular(job.inputs...); err != nil { // each is read at least twice
-		return nil, fmt.Errorf("open market data: %w", err)
-	}
-	if f.config != "" {
-		job.inputs = append(job.inputs, f.config)
-	}
-	return job, nil
+	err = errors.Join(f.setPeriod(&o), f.setCash(&o))
+	return o, err
 }
 
 func (f *backtestFlags) source(files []string) (src backtest.Source, err error) {
@@ -98,7 +93,7 @@ func (f *backtestFlags) source(files []string) (src backtest.Source, err error) 
 		if err != nil {
 			return src, fmt.Errorf("--format: %w; history files such as CSV need no --format, --group or --port", err)
 		}
-		src.Format = format.Name
+		src.Format, src.Filter = format.Name, format.Filter
 	}
 	if src.Reader, err = f.history.options(); err != nil {
 		return src, err
@@ -128,13 +123,13 @@ func parseIncrement[T ~int64](flag, text string, parse func(string) (T, error)) 
 	return v, nil
 }
 
-func (f *backtestFlags) setCash(job *backtestJob) (err error) {
-	job.cash, err = market.ParseNotional(strings.ReplaceAll(cmp.Or(f.cash, defaultCash), "_", ""))
-	if err != nil || job.cash.Sign() <= 0 {
+func (f *backtestFlags) setCash(o *frontend.Options) (err error) {
+	o.Equity, err = market.ParseNotional(strings.ReplaceAll(cmp.Or(f.cash, defaultCash), "_", ""))
+	if err != nil || o.Equity.Sign() <= 0 {
 		return fmt.Errorf("--cash is %q, want a positive amount such as 25000", f.cash)
 	}
 	if f.cash != "" && !f.borrow {
-		job.settings.Cash = job.cash
+		o.Settings.Cash = o.Equity
 	}
 	return nil
 }
@@ -172,8 +167,8 @@ func (f *backtestFlags) setCosts(s *backtest.Settings) error {
 	return nil
 }
 
-func (f *backtestFlags) setPeriod(job *backtestJob) (err error) {
-	s, zone := &job.settings, cmp.Or(job.source.Reader.Timezone, time.UTC)
+func (f *backtestFlags) setPeriod(o *frontend.Options) (err error) {
+	s, zone := &o.Settings, cmp.Or(o.Source.Reader.Timezone, time.UTC)
 	if s.From, err = parsePeriodFlag("--from", f.from, zone); err != nil {
 		return err
 	}

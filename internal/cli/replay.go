@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failshut/failshut/internal/backtest"
+	"github.com/failshut/failshut/internal/backtest/frontend"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/market"
 )
@@ -61,12 +62,7 @@ func (c *cli) replayCommand() *cobra.Command {
 
 // checkStrategy returns a usage error unless this binary contains the named strategy.
 func (c *cli) checkStrategy(name string) error {
-	names := c.defs.Names()
-	if !slices.Contains(names, name) {
-		slices.Sort(names)
-		return usagef("--strategy is %q, want one of %s", name, strings.Join(names, ", "))
-	}
-	return nil
+	return withExit(ExitUsage, frontend.CheckStrategy(c.defs, name))
 }
 
 func (c *cli) replay(ctx context.Context, f replayFlags, files []string) error {
@@ -76,7 +72,7 @@ func (c *cli) replay(ctx context.Context, f replayFlags, files []string) error {
 	}
 	cfg := backtest.ReplayConfig{
 		Format: format, Files: files, Snapshots: f.snapshots, Strategy: f.strategy, Seed: f.seed, Defs: c.defs, Log: c.log(),
-		Progress: c.newProgress().percent("replaying"),
+		Progress: c.console().Progress("replaying"),
 	}
 	if cfg.Symbols, err = parseSymbols(f.symbols); err != nil {
 		return withExit(ExitUsage, err)
@@ -88,8 +84,8 @@ func (c *cli) replay(ctx context.Context, f replayFlags, files []string) error {
 		return err
 	}
 	for _, out := range [][2]string{{"--ledger", f.ledger}, {"--events", f.events}} {
-		if err := checkNotInput(out[0], out[1], slices.Concat(files, f.snapshots, []string{f.config})); err != nil {
-			return err
+		if err := frontend.CheckNotInput(out[0], out[1], slices.Concat(files, f.snapshots, []string{f.config})); err != nil {
+			return withExit(ExitUsage, err)
 		}
 	}
 	var made outputs
@@ -102,8 +98,11 @@ func (c *cli) replay(ctx context.Context, f replayFlags, files []string) error {
 	}
 	result, err := backtest.Replay(ctx, cfg)
 	err = errors.Join(err, made.close())
+	if errors.Is(err, backtest.ErrNoSymbols) {
+		return withExit(ExitConfig, err)
+	}
 	if err != nil {
-		return backtestError(err)
+		return recordingError(err)
 	}
 	if err := printResult(c.stdout, c.output, result); err != nil {
 		return err
@@ -121,7 +120,11 @@ func replayError(result backtest.ReplaySummary) error {
 	if err := verificationError(result.Report); err != nil {
 		return err
 	}
-	for _, f := range result.Failures {
+	return gaveUpError(result.Failures)
+}
+
+func gaveUpError(failures []backtest.StrategyFailure) error {
+	for _, f := range failures {
 		if f.GaveUp {
 			return exitAfterOutput(ExitTripped, fmt.Sprintf("gave up on strategy %s after %d failures; the first, at %s: %s",
 				f.Strategy, f.Count, f.FirstTime, f.FirstError))
@@ -182,18 +185,7 @@ func (c *cli) strategyFromFlags(cfg *backtest.ReplayConfig, f replayFlags) error
 		return err
 	}
 	cfg.Params = f.params
-	return c.checkParams(f.strategy, f.params)
-}
-
-// checkParams returns a usage error unless params are valid for the named strategy.
-func (c *cli) checkParams(name, params string) error {
-	if err := config.ReadParams(params, c.defs.Params(name)); err != nil {
-		if wrong, ok := errors.AsType[config.Mistakes](err); ok {
-			return usagef("%s", wrong.Text("--params"))
-		}
-		return usagef("--params: %v", err)
-	}
-	return nil
+	return withExit(ExitUsage, frontend.CheckParams(c.defs, f.strategy, f.params))
 }
 
 func parseSymbols(names []string) (symbols []market.Symbol, err error) {

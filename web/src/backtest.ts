@@ -18,6 +18,8 @@ interface Line {
   y: number[];
 }
 
+type Span = [min: number, max: number];
+
 interface Panel {
   label: string;
   line: Line;
@@ -32,8 +34,14 @@ interface Panel {
   fills?: { side: "buy" | "sell"; at: Line }[];
 }
 
+/** Layout is what the panels have in common, so that their time axes line up. */
+interface Layout {
+  span: Span;
+  daily: boolean;
+  axisWidth: number;
+}
+
 const day = 86400;
-const axisWidth = 64;
 
 /** drawBacktest appends the charts to container. They share one cursor and one zoom. */
 export function drawBacktest(container: HTMLElement, charts: Charts): void {
@@ -65,29 +73,49 @@ export function drawBacktest(container: HTMLElement, charts: Charts): void {
   ];
   const times = panels.flatMap((p) => [p.line, ...(p.fills ?? []).map((f) => f.at)]).flatMap(({ x }) => x);
   const [first, last] = [times.reduce((a, b) => Math.min(a, b)), times.reduce((a, b) => Math.max(a, b))];
-  const span: uPlot.Range.MinMax = first < last ? [first, last] : [first - 1, last + 1];
+  const span: Span = first < last ? [first, last] : [first - 1, last + 1];
+  const layout: Layout = { span, daily: charts.daily, axisWidth: Math.max(...panels.map(axisWidth)) };
   followPage(
     container,
-    panels.map((panel) => drawPanel(container, panel, span, charts.daily)),
+    panels.map((panel) => drawPanel(container, panel, layout)),
   );
 }
 
-function drawPanel(container: HTMLElement, panel: Panel, span: uPlot.Range.MinMax, daily: boolean): uPlot {
+/** axisWidth estimates the pixels that a panel's value labels need, with a digit to spare for zooming. */
+function axisWidth({ line: { y } }: Panel): number {
+  const [low, high] = [Math.min(...y), Math.max(...y)];
+  const step = 10 ** Math.floor(Math.log10((high - low || Math.abs(high) || 1) / 50));
+  return 12 + 7 * Math.max(valueTick(low, step).length, valueTick(high, step).length, 6);
+}
+
+function drawPanel(container: HTMLElement, panel: Panel, { span, daily, axisWidth }: Layout): uPlot {
   const { figure, readout } = addFigure(container, panel.label);
   const { x, y } = panel.line;
+  let visible = span; // uPlot asks for the value range before it stores the new time range
   const options: uPlot.Options = {
     width: container.clientWidth,
     height: panel.height,
-    padding: [8, 12, 0, 0],
+    padding: [8, 8, 0, 0],
     legend: { show: false },
     cursor: { y: false, sync: { key: "backtest" } },
     scales: {
-      x: { time: true, range: (_, min, max) => (x.every((t) => min <= t && t <= max) ? span : [min, max]) },
-      y: { range: (chart, min, max) => valueRange(chart, panel, min ?? 0, max ?? 0) },
+      x: {
+        time: true,
+        range: (_, min, max) => {
+          visible = x.every((t) => min <= t && t <= max) ? span : [min, max];
+          return visible;
+        },
+      },
+      y: { range: (_, min, max) => valueRange(visible, panel, min ?? 0, max ?? 0) },
     },
     tzDate: (seconds) => uPlot.tzDate(new Date(seconds * 1000), "Etc/UTC"),
     axes: [
-      { ...axis, size: 24, space: 90, values: (_, ticks, _axis, _space, step) => ticks.map((t) => timeTick(t, step)) },
+      {
+        ...axis,
+        size: 24,
+        space: 80,
+        values: (chart, ticks, _axis, _space, step) => ticks.map((t) => (fits(chart, t) ? timeTick(t, step) : null)),
+      },
       {
         ...axis,
         size: axisWidth,
@@ -113,8 +141,7 @@ function drawPanel(container: HTMLElement, panel: Panel, span: uPlot.Range.MinMa
 }
 
 /** valueRange returns a range that holds the visible part of the line and its markers. */
-function valueRange(chart: uPlot, panel: Panel, min: number, max: number): uPlot.Range.MinMax {
-  const [from, to] = [chart.scales.x?.min ?? -Infinity, chart.scales.x?.max ?? Infinity];
+function valueRange([from, to]: Span, panel: Panel, min: number, max: number): Span {
   const marked = (panel.fills ?? []).flatMap(({ at }) => pointsOf(at).filter(([t]) => from <= t && t <= to));
   const values = [min, max, panel.top ?? max, ...marked.map(([, v]) => v)];
   const [low, high] = [Math.min(...values), Math.max(...values)];
@@ -186,6 +213,11 @@ function timeOf(seconds: number): string {
   return iso(seconds)
     .replace("T", " ")
     .replace(/(\.000)?Z$/, "");
+}
+
+/** fits reports whether a label at a time stays clear of the right edge. */
+function fits(chart: uPlot, seconds: number): boolean {
+  return chart.valToPos(seconds, "x") < chart.bbox.width / uPlot.pxRatio - 28;
 }
 
 function timeTick(seconds: number, step: number): string {

@@ -1,4 +1,4 @@
-package cli
+package frontend
 
 import (
 	"fmt"
@@ -8,12 +8,12 @@ import (
 	"github.com/failshut/failshut/internal/report"
 )
 
-// backtestPage returns the content of the HTML report.
-func backtestPage(job *backtestJob, r *backtestResult) *report.BacktestPage {
+// newPage returns the content of the HTML report.
+func newPage(j *job, r *result) *report.BacktestPage {
 	p := &report.BacktestPage{
-		Title: job.strategy.name + " on " + job.describeFiles(), Subtitle: job.describePeriod(r.Data),
-		Warnings: r.Warnings, Figures: headlineFigures(r), Settings: pageSettings(job, r),
-		Charts: report.Charts{Equity: chartLine(r.curves.Equity, 1), Drawdown: chartLine(r.curves.Drawdown, -100), Daily: job.daily()},
+		Title: j.strategy.name + " on " + j.describeFiles(), Subtitle: j.describePeriod(r.Data),
+		Warnings: r.Warnings, Figures: headlineFigures(r), Settings: pageSettings(j, r),
+		Charts: report.Charts{Equity: chartLine(r.curves.Equity, 1), Drawdown: chartLine(r.curves.Drawdown, -100), Daily: j.daily()},
 	}
 	if len(r.Params) > len("{}") {
 		p.Subtitle = r.Params + " · " + p.Subtitle
@@ -44,17 +44,17 @@ func chartLine(points []performance.Point, scale float64) (line report.Line) {
 	return line
 }
 
-func pageSettings(job *backtestJob, r *backtestResult) []report.Figure {
+func pageSettings(j *job, r *result) []report.Figure {
 	cash, limits := formatMoney(r.Cash), "none"
-	if job.settings.Cash.IsZero() {
+	if j.settings.Cash.IsZero() {
 		cash += ", with unlimited borrowing"
 	}
-	if job.settings.Config != nil {
-		limits = "from " + filepath.Base(job.settings.Config.Name)
+	if j.settings.Config != nil {
+		limits = "from " + filepath.Base(j.settings.Config.Name)
 	}
 	out := []report.Figure{
-		{Label: "Strategy", Value: job.strategy.describe(r.Params)},
-		{Label: "Data", Value: fmt.Sprintf("%s (%s)", job.describeFiles(), r.Data.Format)},
+		{Label: "Strategy", Value: j.strategy.describe(r.Params)},
+		{Label: "Data", Value: fmt.Sprintf("%s (%s)", j.describeFiles(), r.Data.Format)},
 		{Label: "Cash", Value: cash},
 		{Label: "Risk limits", Value: limits},
 		{Label: "Fees", Value: r.Costs.describeFees()},
@@ -65,9 +65,9 @@ func pageSettings(job *backtestJob, r *backtestResult) []report.Figure {
 		k := r.contracts[0]
 		out = append(out, report.Figure{Label: "Instrument", Value: fmt.Sprintf("tick %s, lot %s, multiplier %s", k.Tick, k.Lot, k.Multiplier)})
 	}
-	if job.grid != nil {
+	if j.grid != nil {
 		out = append(out, report.Figure{
-			Label: "Sweep", Value: fmt.Sprintf("the highest net PnL of %s, chosen in hindsight", plural(gridSize(job.grid), "combination")),
+			Label: "Sweep", Value: fmt.Sprintf("the highest net PnL of %s, chosen in hindsight", plural(gridSize(j.grid), "combination")),
 		})
 	}
 	for _, notice := range r.Notices {

@@ -1,10 +1,8 @@
-package cli
+package frontend
 
 import (
 	"fmt"
-	"math"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -23,13 +21,17 @@ const (
 	maxPageRows  = 200
 )
 
-// backtestText renders a result for the terminal.
-func backtestText(job *backtestJob, r *backtestResult) string {
+// resultText renders a result for the terminal.
+func resultText(j *job, r *result) string {
 	var b strings.Builder
-	writeHeading(&b, job, r.Params, r.Data)
+	writeHeading(&b, j, r.Params, r.Data)
 	var rows [][]string
 	for _, f := range headlineFigures(r) {
 		rows = append(rows, []string{f.Label, f.Value, f.Note})
+	}
+	if r.Data.Symbols == 1 && len(r.Symbols) == 1 && r.Symbols[0].Position != 0 {
+		s := r.Symbols[0]
+		rows = append(rows, []string{"Still held", groupDigits(s.Position.String()), "valued at " + s.LastPrice.String()})
 	}
 	writeColumns(&b, rows)
 	if r.Data.Symbols > 1 && len(r.Symbols) > 0 {
@@ -39,8 +41,8 @@ func backtestText(job *backtestJob, r *backtestResult) string {
 	return b.String()
 }
 
-func writeHeading(b *strings.Builder, job *backtestJob, params string, data backtestData) {
-	fmt.Fprintf(b, "%s on %s\n%s\n", safetext.Line(job.strategy.describe(params)), safetext.Line(job.describeFiles()), job.describePeriod(data))
+func writeHeading(b *strings.Builder, j *job, params string, data dataSummary) {
+	fmt.Fprintf(b, "%s on %s\n%s\n", safetext.Line(j.strategy.describe(params)), safetext.Line(j.describeFiles()), j.describePeriod(data))
 }
 
 // writeColumns writes an empty line followed by aligned rows.
@@ -82,7 +84,7 @@ func writeLines(b *strings.Builder, lines []string) {
 }
 
 // headlineFigures returns the figures that both the terminal and the report show.
-func headlineFigures(r *backtestResult) []report.Figure {
+func headlineFigures(r *result) []report.Figure {
 	currency, sharpe, held := "", "needs more than a week of varying, positive equity", "from the first price to the last"
 	if r.Currency != nil {
 		currency = " " + *r.Currency
@@ -105,7 +107,7 @@ func headlineFigures(r *backtestResult) []report.Figure {
 	}
 }
 
-func (c backtestCosts) describeFees() string {
+func (c costs) describeFees() string {
 	switch {
 	case c.MakerFee != c.TakerFee:
 		return fmt.Sprintf("%s maker, %s taker", c.MakerFee, c.TakerFee)
@@ -133,7 +135,7 @@ func symbolTable(symbols []performance.Symbol, limit int) report.Table {
 }
 
 // describeFiles names the input without its directories, which a shared report should not reveal.
-func (j *backtestJob) describeFiles() string {
+func (j *job) describeFiles() string {
 	name := filepath.Base(j.source.Files[0])
 	if more := len(j.source.Files) - 1; more > 0 {
 		name += " and " + plural(more, "other file")
@@ -142,9 +144,9 @@ func (j *backtestJob) describeFiles() string {
 }
 
 // daily reports whether the data has no time of day.
-func (j *backtestJob) daily() bool { return j.data.Interval >= 24*time.Hour }
+func (j *job) daily() bool { return j.data.Interval >= 24*time.Hour }
 
-func (j *backtestJob) describePeriod(d backtestData) string {
+func (j *job) describePeriod(d dataSummary) string {
 	text := describeRows(d.Rows, d.Kind)
 	if d.Symbols > 1 {
 		text += " of " + plural(d.Symbols, "symbol")
@@ -171,52 +173,47 @@ func describeRows(rows int64, kind string) string {
 	return plural(rows, "row")
 }
 
-func plural[N int | int64 | uint64](n N, noun string) string {
-	if n != 1 {
-		noun += "s"
+// sweepText renders a sweep for the terminal.
+func sweepText(j *job, r *sweepResult) string {
+	var b strings.Builder
+	writeHeading(&b, j, j.strategy.params, r.Data)
+	t := report.Table{Columns: []string{"Rank"}}
+	for _, axis := range j.grid {
+		t.Columns = append(t.Columns, axis.name)
 	}
-	return formatCount(n) + " " + noun
+	t.Columns = append(t.Columns, "Net PnL", "Return", "Max drawdown", "Sharpe", "Win rate", "Fills", "Fees")
+	var warnings []string
+	for _, run := range r.Runs[:min(len(r.Runs), maxSweepRows)] {
+		row := []string{fmt.Sprint(run.Rank)}
+		for _, axis := range j.grid {
+			row = append(row, run.Values[axis.name])
+		}
+		t.Rows = append(t.Rows, append(row,
+			signed(formatMoney(run.NetPnL)), signed(formatPercent(&run.Return)), formatMoney(run.MaxDrawdown),
+			formatRatio(run.Sharpe), formatPercent(run.WinRate), formatCount(run.Fills), formatMoney(run.Fees),
+		))
+	}
+	if len(r.Runs) > maxSweepRows {
+		t.Note = fmt.Sprintf("The best %d of %s; --output json lists all.", maxSweepRows, plural(len(r.Runs), "run"))
+	}
+	writeTable(&b, t)
+	for _, run := range r.Runs {
+		for _, warning := range run.Warnings {
+			warnings = append(warnings, fmt.Sprintf("Rank %d: %s", run.Rank, warning))
+		}
+	}
+	writeLines(&b, firstLines(warnings))
+	var skipped []string
+	for _, invalid := range r.Invalid {
+		skipped = append(skipped, fmt.Sprintf("Skipped %s: %s", invalid.Params, invalid.Error))
+	}
+	writeLines(&b, firstLines(skipped))
+	return b.String()
 }
 
-func formatCount[N int | int64 | uint64](n N) string { return groupDigits(fmt.Sprint(n)) }
-
-// formatMoney keeps two decimal places, and three significant digits of an amount below 0.1.
-func formatMoney(n market.Notional) string {
-	v, _ := strconv.ParseFloat(n.String(), 64) // a Notional is always a valid number
-	places := 2
-	if v != 0 && math.Abs(v) < 0.1 {
-		places = min(2-int(math.Floor(math.Log10(math.Abs(v)))), 9)
+func firstLines(lines []string) []string {
+	if more := len(lines) - maxTextRows; more > 0 {
+		return append(lines[:maxTextRows], formatCount(more)+" more; --output json lists all.")
 	}
-	return groupDigits(strconv.FormatFloat(v, 'f', places, 64))
-}
-
-func formatPercent(ratio *float64) string {
-	if ratio == nil {
-		return absent
-	}
-	return groupDigits(round(100**ratio)) + "%"
-}
-
-func formatRatio(ratio *float64) string {
-	if ratio == nil {
-		return absent
-	}
-	return round(*ratio)
-}
-
-// signed puts a plus sign before a formatted number that is positive.
-func signed(number string) string {
-	if strings.HasPrefix(number, "-") || !strings.ContainsAny(number, "123456789") {
-		return number
-	}
-	return "+" + number
-}
-
-// groupDigits separates the thousands of a decimal number with commas.
-func groupDigits(number string) string {
-	whole, _, _ := strings.Cut(number, ".")
-	for at := len(whole) - 3; at > 0 && number[at-1] != '-'; at -= 3 {
-		number = number[:at] + "," + number[at:]
-	}
-	return number
+	return lines
 }

@@ -1,4 +1,4 @@
-package cli
+package frontend
 
 import (
 	"fmt"
@@ -14,32 +14,46 @@ const (
 	progressInterval = 5 * time.Second
 )
 
+// Console is where progress and notices go. Printf adds the line break.
+type Console struct {
+	Now    func() time.Time
+	Printf func(format string, args ...any)
+}
+
+// Notify prints lines that may contain text from a user's file.
+func (c Console) Notify(lines ...string) {
+	for _, line := range lines {
+		c.Printf("%s", safetext.Line(line))
+	}
+}
+
 // progress paces the progress lines of one long operation. It is safe for concurrent use.
 type progress struct {
-	now    func() time.Time
-	printf func(format string, args ...any)
+	Console
 
 	mu    sync.Mutex
 	start time.Time
 	next  time.Duration // since start
 }
 
-func (c *cli) newProgress() *progress {
-	return &progress{now: c.now, printf: c.progressf, start: c.now(), next: progressDelay}
+func (c Console) newProgress() *progress {
+	return &progress{Console: c, start: c.Now(), next: progressDelay}
 }
 
 // report prints the result of line, if a line is due.
 func (p *progress) report(line func(elapsed time.Duration) string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if elapsed := p.now().Sub(p.start); elapsed >= p.next {
+	if elapsed := p.Now().Sub(p.start); elapsed >= p.next {
 		p.next = elapsed + progressInterval
-		p.printf("%s", line(elapsed))
+		p.Printf("%s", line(elapsed))
 	}
 }
 
-// percent returns a callback that reports a fraction from 0 to 1 with an estimate of the time left.
-func (p *progress) percent(label string) func(done float64) {
+// Progress returns a callback that takes the finished fraction of an operation, from 0 to 1. It
+// prints nothing for a short operation, and a line every few seconds for a long one.
+func (c Console) Progress(label string) func(done float64) {
+	p := c.newProgress()
 	return func(done float64) {
 		p.report(func(elapsed time.Duration) string {
 			text := fmt.Sprintf("%s: %d%%", label, int(100*done))
@@ -51,6 +65,3 @@ func (p *progress) percent(label string) func(done float64) {
 		})
 	}
 }
-
-// notice prints text that may come from a user's file on stderr, unless --quiet is set.
-func (c *cli) notice(text string) { c.progressf("%s", safetext.Line(text)) }

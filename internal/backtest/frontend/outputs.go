@@ -1,4 +1,4 @@
-package cli
+package frontend
 
 import (
 	"crypto/rand"
@@ -23,8 +23,8 @@ type pendingFile struct {
 	target string // empty for a device or pipe, which is written directly
 }
 
-// checkNotInput returns a usage error if the output file is an input, under any name.
-func checkNotInput(flag, name string, inputs []string) error {
+// CheckNotInput returns a UsageError if the output file is an input, under any name.
+func CheckNotInput(flag, name string, inputs []string) error {
 	if out, err := os.Stat(name); err == nil {
 		for _, input := range inputs {
 			if in, err := os.Stat(input); err == nil && os.SameFile(in, out) {
@@ -40,7 +40,7 @@ func (p *pendingFiles) create(flag, name string) (io.Writer, error) {
 	if name == "" {
 		return nil, nil
 	}
-	if err := checkNotInput(flag, name, p.inputs); err != nil {
+	if err := CheckNotInput(flag, name, p.inputs); err != nil {
 		return nil, err
 	}
 	f, err := openPending(name)

@@ -1,0 +1,148 @@
+package frontend
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/failshut/failshut/feeds/history"
+	"github.com/failshut/failshut/internal/backtest"
+	"github.com/failshut/failshut/internal/performance"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy"
+)
+
+// byCount returns the keys of m, the most frequent first.
+func byCount(m map[string]uint64) []string {
+	return slices.SortedFunc(maps.Keys(m), func(a, b string) int { return cmp.Or(cmp.Compare(m[b], m[a]), cmp.Compare(a, b)) })
+}
+
+// whyNoTrades returns the most likely cause of a run without fills.
+func whyNoTrades(j *job, run backtest.Result) string {
+	switch report := j.data.Report; {
+	case report != nil && report.NeverLive():
+		return "no order book was ever live (in sync with the feed), so the recording has no tradable prices"
+	case len(run.Deaf) > 0 && run.Intents == 0:
+		return missingHandler(j, run)
+	case run.Orders > 0:
+		return fmt.Sprintf("the venue accepted %s, but %s cancelled or expired and %s still open when the data ended",
+			plural(run.Orders, "order"), wasOrWere(run.Unfilled), wasOrWere(run.Open))
+	case len(run.Refused) > 0:
+		return "no order passed the pre-trade checks (" + strings.Join(byCount(run.Refused), ", ") + ")"
+	case len(run.RejectedBy) > 0:
+		return "the venue rejected every order (" + strings.Join(byCount(run.RejectedBy), ", ") + ")"
+	case len(run.Failures) > 0:
+		return "the strategy failed before it placed an order"
+	case len(run.LapsedBy) > 0:
+		return "the strategy's targets expired before an order could be sent (" + strings.Join(byCount(run.LapsedBy), ", ") + ")"
+	case run.Remainders > 0:
+		return "the strategy's target positions are smaller than one lot"
+	case run.Intents > 0:
+		return "the data ended before the strategy's orders reached the venue"
+	}
+	return fmt.Sprintf("the strategy requested no orders in %s; check that its parameters and warm-up period fit the data",
+		describeRows(run.Rows, string(j.data.Kind)))
+}
+
+func missingHandler(j *job, run backtest.Result) string {
+	kind := string(j.data.Kind)
+	text := fmt.Sprintf("strategy %s has no handler for the %s in this data", strings.Join(run.Deaf, ", "), kind)
+	if j.data.Kind == history.Quotes {
+		text += "; implement OnQuote or OnBar"
+	}
+	return text
+}
+
+func wasOrWere(n uint64) string {
+	if n == 1 {
+		return "1 was"
+	}
+	return formatCount(n) + " were"
+}
+
+// refusalHints explains the refusals that are common in backtests.
+var refusalHints = map[string]string{
+	string(risk.CodeTick):       "the price is not a multiple of the tick",
+	string(risk.CodeLot):        "the quantity is not a multiple of the lot, or is outside the instrument's range",
+	string(risk.CodeStalePrice): "there was no current price",
+	string(risk.CodePhase):      "the trading status does not allow the order type",
+	string(risk.CodeShut):       "trading was stopped",
+	string(risk.CodeReduceOnly): "only orders that reduce a position were allowed",
+	string(risk.CodeSelfTrade):  "the order could have matched another order of the account",
+	string(risk.CodeNoLocate):   "short sales are not allowed",
+	string(risk.CodeCollar):     "the price is too far from the market",
+	string(risk.CodeOrderQty):   "the quantity is above max_order_qty",
+	string(risk.CodeLongLimit):  "the position could exceed max_long_qty",
+	string(risk.CodeShortLimit): "the position could exceed max_short_qty",
+	strategy.ReasonBadIntent:    "the order is incomplete or invalid",
+	strategy.ReasonWarmingUp:    "the strategy was still warming up",
+	backtest.ReasonCash:         "raise --cash, trade less, or allow leverage with --borrow",
+}
+
+// orderWarnings lists, by reason, the requests that did not become orders.
+func orderWarnings(j *job, run backtest.Result) (out []string) {
+	for _, group := range []struct {
+		noun, verb string
+		reasons    map[string]uint64
+	}{
+		{"order", "refused", run.Refused},
+		{"order", "rejected by the venue", run.RejectedBy},
+		{"target", "expired while blocked", run.LapsedBy},
+	} {
+		for _, reason := range byCount(group.reasons) {
+			text := fmt.Sprintf("%s %s: %s", plural(group.reasons[reason], group.noun), group.verb, reason)
+			if why := explainRefusal(reason, run.Details[reason]); why != "" {
+				text += " (" + why + ")"
+			}
+			out = append(out, text+".")
+		}
+	}
+	if run.Remainders > 0 {
+		fix := "--lot"
+		if j.settings.Config != nil {
+			fix = "the instrument's lot in the config file"
+		}
+		out = append(out, fmt.Sprintf("%s missed by less than one lot; check the quantity and %s.", plural(run.Remainders, "target"), fix))
+	}
+	if len(run.Deaf) > 0 && run.Intents > 0 {
+		out = append(out, "Not every strategy saw prices: "+missingHandler(j, run)+".")
+	}
+	return out
+}
+
+// explainRefusal combines the general meaning of a reason with the text of its first case.
+func explainRefusal(reason, first string) string {
+	hint := refusalHints[reason]
+	if _, rest, found := strings.Cut(first, reason); found {
+		first = strings.TrimLeft(rest, ": ")
+	}
+	if hint == "" || first == "" {
+		return hint + first
+	}
+	return hint + "; the first: " + first
+}
+
+func runWarnings(run backtest.Result) (out []string) {
+	for _, t := range run.Trips {
+		out = append(out, fmt.Sprintf("A kill switch set %s to %s at %s (%s) and stayed active to the end.",
+			t.Scope, t.Mode, formatTime(t.Time), t.Reason))
+	}
+	for _, f := range run.Failures {
+		first, _ := market.ParseTimestamp(f.FirstTime) // it is the String form of a Timestamp
+		out = append(out, fmt.Sprintf("Strategy %s failed %s, first at %s: %s", f.Strategy, plural(f.Count, "time"), formatTime(first), f.FirstError))
+	}
+	return out
+}
+
+func equityWarnings(j *job, f performance.Figures) []string {
+	switch {
+	case f.MaxLeverage == nil:
+		return []string{"Equity fell to zero or below. A real account would have been closed out."}
+	case *f.MaxLeverage > 1 && j.settings.Cash.IsZero():
+		return []string{fmt.Sprintf("Positions reached %.2f times equity. The result includes no cost of borrowing.", *f.MaxLeverage)}
+	}
+	return nil
+}
