@@ -122,7 +122,7 @@ func TestPaperFillsAreOnesThatAMarketWouldGive(t *testing.T) {
 			Steps:  []string{"1 buy ACME 5 99.50 day"},
 		}.Run(t)
 		scenario.Want(t, r.Fills)
-		scenario.Want(t, r.Events, "accepted", "expired -", "closed")
+		scenario.Want(t, r.Events, "accepted", "expired -", "closed -")
 	})
 	t.Run("a stop waits for its price", func(t *testing.T) {
 		r := scenario.Scenario{

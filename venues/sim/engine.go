@@ -118,7 +118,10 @@ func (e *Engine) enter(o *order) {
 	case !o.status.Open():
 		return
 	case o.target != nil:
-		e.trade(o, o.target, o.qty)
+		e.execute(o.target, o, o.qty, o.px, o.side)
+		if !o.target.status.Open() {
+			e.removeStop(o.target)
+		}
 		return
 	}
 	switch p := e.symbols[o.sym].phase; {

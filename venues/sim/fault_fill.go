@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -25,15 +26,15 @@ func (h *exchangeState) canForceFill(o *order) bool {
 	return err == nil
 }
 
-// forceFill executes q of o at its own price, even beyond its open quantity. It creates an opposite
-// order so that positions still sum to zero. by is the number of the ledger line that caused the
-// fill.
+// forceFill executes q of o at its limit or stop price, even beyond its open quantity. It creates
+// an opposite order so that positions still sum to zero. by is the number of the ledger line that
+// caused the fill.
 func (h *exchangeState) forceFill(o *order, q market.Qty, by uint64) {
 	defer func(was cause) { h.cause = was }(h.cause)
 	h.cause = cause{n: by}
 	h.accept(h.faultAccount, &order{
 		cl0: market.ClOrdID("fault" + strconv.FormatUint(h.refs+1, 10)), sym: o.sym, side: o.side.Opposite(), typ: market.Limit,
-		tif: market.IOC, px: o.px, qty: q, target: o,
+		tif: market.IOC, px: cmp.Or(o.px, o.stop), qty: q, target: o,
 	})
 }
 

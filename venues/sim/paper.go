@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -10,6 +11,9 @@ import (
 
 // PaperLatency is the default time between a decision and its arrival at a paper venue.
 const PaperLatency = time.Millisecond
+
+// earliest stands for "never" where 0 cannot, because a history may begin before 1970.
+const earliest = market.Timestamp(math.MinInt64)
 
 // Paper is a venue that fills orders against recorded market data: order books, quotes, trades or
 // bars. It has the same sessions, sequence numbers and ledger as Engine, and sets Report.Paper. A
@@ -50,6 +54,7 @@ func NewPaper(cfg Config, latency time.Duration, out Outlets) (*Paper, error) {
 	}
 	c := &paperCore{latency: market.Timestamp(latency), bySym: map[market.Symbol]*recordedBook{}, arrival: map[SessionID]market.Timestamp{}}
 	c.exchangeState = *newHouse(cfg, c)
+	c.now, c.down, c.expiry = earliest, earliest, earliest
 	c.paper, c.noLedger = true, out.Ledger == nil && out.Line == nil
 	if c.cfg.Calendar.Zone == nil {
 		c.cfg.Calendar.Zone = time.UTC
@@ -127,7 +132,10 @@ func (c *paperCore) scheduleArrival(now market.Timestamp, r *Received) {
 	if sent == 0 || sent > now {
 		sent = now
 	}
-	at := max(sent+c.latency, now, c.arrival[r.Session])
+	at := max(sent+c.latency, now)
+	if previous, ok := c.arrival[r.Session]; ok {
+		at = max(at, previous)
+	}
 	c.arrival[r.Session] = at
 	logon := s.logons
 	c.timers.add(at, func() {

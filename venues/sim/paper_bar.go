@@ -65,10 +65,10 @@ func (m *barMatch) begin(d *recordedBook, b feeds.Bar) {
 	slices.SortFunc(m.orders, func(a, b *order) int { return cmp.Compare(a.priority, b.priority) })
 }
 
-// expireBy expires the bar's day orders whose day ends at or before t.
+// expireBy expires the bar's day orders whose day has ended by t.
 func (c *paperCore) expireBy(t market.Timestamp) {
 	for _, o := range c.inBar.orders {
-		if o.expires != 0 && o.expires <= t {
+		if o.expires != 0 && o.expires < t {
 			c.expireOne(o)
 		}
 	}

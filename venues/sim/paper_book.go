@@ -177,7 +177,7 @@ type recordedBook struct {
 }
 
 func newRecordedBook() *recordedBook {
-	return &recordedBook{bids: recordedSide{side: market.Buy}, asks: recordedSide{side: market.Sell}}
+	return &recordedBook{seen: earliest, bids: recordedSide{side: market.Buy}, asks: recordedSide{side: market.Sell}}
 }
 
 func (d *recordedBook) of(s market.Side) *recordedSide {

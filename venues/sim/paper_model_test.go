@@ -317,8 +317,8 @@ type barRun struct {
 	fills       int
 }
 
-func newBarRun(t testing.TB, symbols, store int) *barRun {
-	r, cfg := &barRun{now: start, seq: 1}, sim.DefaultPaperConfig()
+func newBarRun(t testing.TB, symbols, store int, now market.Timestamp) *barRun {
+	r, cfg := &barRun{now: now, seq: 1}, sim.DefaultPaperConfig()
 	cfg.Sessions, cfg.Fees, cfg.Store = []sim.SessionConfig{sim.DefaultSession("A1")}, market.Fees{Taker: market.BasisPoint}, cmp.Or(store, cfg.Store)
 	for i := range symbols {
 		c := contract(t, market.Symbol("S"+strconv.Itoa(i)))
@@ -356,8 +356,30 @@ func (r *barRun) round(trade bool) {
 	}
 }
 
+func TestPaperTradesBefore1970(t *testing.T) {
+	r := newBarRun(t, 1, 0, -market.Timestamp(150*time.Second))
+	for range 5 {
+		r.round(true)
+	}
+	if r.fills != 5 {
+		t.Errorf("%d fills, want 5", r.fills)
+	}
+}
+
+func TestInjectedFillOfAStopIsAtItsStopPrice(t *testing.T) {
+	w := &scripted{placed: map[string]bool{}, paperWorld: openPaper(t, func(c *sim.Config) {
+		c.Faults = []sim.Fault{sim.Fault{ID: "f", Kind: sim.FillWhilePendingCancel, When: sim.FaultWhen{Nth: 1}}.WithDefaults()}
+	})}
+	w.step(strings.Fields("sell a 1 stop 95"))
+	w.cancel("A1", "c", "a")
+	w.pass(sim.PaperLatency)
+	if got := w.fills(); len(got) != 1 || got[0] != (fill{1, w.px("95")}) {
+		t.Errorf("fills = %v, want 1 at 95", got)
+	}
+}
+
 func TestPaperMemoryDoesNotGrowWithFinishedOrders(t *testing.T) {
-	r := newBarRun(t, 1, 64)
+	r := newBarRun(t, 1, 64, start)
 	heapAfter := func(orders int) int64 {
 		for range orders {
 			r.round(true)
@@ -377,7 +399,7 @@ func BenchmarkPaperBar(b *testing.B) {
 	for _, symbols := range []int{1, 8000} {
 		for _, trade := range []bool{false, true} {
 			b.Run(fmt.Sprintf("symbols=%d/order=%t", symbols, trade), func(b *testing.B) {
-				r := newBarRun(b, symbols, 0)
+				r := newBarRun(b, symbols, 0, start)
 				b.ReportAllocs()
 				b.ResetTimer()
 				for i := 0; i < b.N; i += symbols {

@@ -15,7 +15,7 @@ type paperOrder struct {
 	bracket    risk.Cause
 	takeProfit market.Price
 	decided    market.Timestamp // when the client sent the current terms
-	expires    market.Timestamp // end of a day order's trading day; 0 until that day is known
+	expires    market.Timestamp // last instant of a day order's trading day; 0 until that day is known
 	resting    bool             // it is in a queue, so its fills add liquidity
 	ahead      market.Qty       // displayed quantity ahead of it in the queue
 	trigger    market.Price     // trade that triggered a stop order, until it has met the book
@@ -61,12 +61,12 @@ func (c *paperCore) enter(o *order) {
 	if !o.status.Open() {
 		return
 	}
+	d := c.books[o.sym]
 	if o.target != nil { // an injected fill bypasses the recorded market
-		c.execute(o.target, o.qty, o.target.px, true)
+		c.execute(o.target, o.qty, cmp.Or(o.px, d.last), true)
 		c.drop(o, "fault")
 		return
 	}
-	d := c.books[o.sym]
 	o.decided, o.resting = cmp.Or(c.decided, c.now), false
 	if o.tif == market.Day && o.typ != market.Market && o.expires == 0 && d.kind != barData {
 		c.scheduleExpiry(o)
@@ -206,27 +206,27 @@ func (c *paperCore) move(o *order, change func()) {
 	}
 }
 
-// dayEnd returns the start of the trading day after the one that contains t.
+// dayEnd returns the last instant of the trading day that contains t.
 func (c *paperCore) dayEnd(t market.Timestamp) market.Timestamp {
 	const intoNextDay = int64(36 * time.Hour) // days have 23 to 25 hours
-	return market.Timestamp(c.cfg.Calendar.Begun(c.cfg.Calendar.Begun(int64(t)) + intoNextDay))
+	return market.Timestamp(c.cfg.Calendar.Begun(c.cfg.Calendar.Begun(int64(t)) + intoNextDay)) - 1
 }
 
 // scheduleExpiry makes o expire in the last instant of the current day. The client then knows the
 // outcome when its own day changes, and does not have to ask.
 func (c *paperCore) scheduleExpiry(o *order) {
-	if c.expiry <= c.now {
+	if c.expiry < c.now {
 		c.expiry = c.dayEnd(c.now)
-		c.timers.add(c.expiry-1, c.expireDayOrders)
+		c.timers.add(c.expiry, c.expireDayOrders)
 	}
 	o.expires = c.expiry
 }
 
 func (c *paperCore) expireDayOrders() {
-	c.expiry = 0
+	c.expiry = earliest
 	for _, a := range c.accounts {
 		for _, o := range slices.Clone(a.open) {
-			if o.expires != 0 && o.expires <= c.now+1 && c.books[o.sym].kind != barData {
+			if o.expires != 0 && o.expires <= c.now && c.books[o.sym].kind != barData {
 				c.expireOne(o)
 			}
 		}
