@@ -209,7 +209,7 @@ func (c *paperCore) move(o *order, change func()) {
 // dayEnd returns the last instant of the trading day that contains t.
 func (c *paperCore) dayEnd(t market.Timestamp) market.Timestamp {
 	const intoNextDay = int64(36 * time.Hour) // days have 23 to 25 hours
-	return market.Timestamp(c.cfg.Calendar.Begun(c.cfg.Calendar.Begun(int64(t)) + intoNextDay)) - 1
+	return market.Timestamp(c.cfg.Calendar.Begun(c.cfg.Calendar.Begun(int64(t))+intoNextDay)) - 1
 }
 
 // scheduleExpiry makes o expire in the last instant of the current day. The client then knows the
