@@ -266,11 +266,17 @@ func (c *columns) resolveTime(header []string, first [][]byte, pairs map[role]st
 }
 
 // resolveKind decides what the rows are, and drops the roles that do not apply to them.
-func (c *columns) resolveKind(header []string, first [][]byte) (Kind, error) {
+func (c *columns) resolveKind(header []string, first [][]byte, pairs map[role]string) (Kind, error) {
 	drop := func(roles ...role) {
 		for _, r := range roles {
 			c[r] = -1
 		}
+	}
+	chosen := func(r role) bool { return pairs[r] != "" && c.has(r) }
+	if chosen(colBid) || chosen(colAsk) {
+		drop(colOpen, colHigh, colLow, colClose)
+	} else if chosen(colPrice) && !chosen(colClose) {
+		drop(colOpen, colHigh, colLow, colClose, colBid, colAsk)
 	}
 	style, _ := styleOf(cellAt(first, c[colTime]))
 	s, err := (&timeFormat{style: style, order: "mdy"}).parse(cellAt(first, c[colTime]))
@@ -278,9 +284,9 @@ func (c *columns) resolveKind(header []string, first [][]byte) (Kind, error) {
 		s, err = (&timeFormat{style: style, order: "dmy"}).parse(cellAt(first, c[colTime]))
 	}
 	daily := err == nil && !s.clock && !c.has(colClock) && !c.has(colSide) && !c.has(colID)
-	ranged := c.has(colOpen) || c.has(colHigh) || c.has(colLow)
+	ranged := c.has(colOpen) || c.has(colHigh) && c.has(colLow)
 	quoted := c.has(colBid) && c.has(colAsk)
-	if c.has(colPrice) && (!c.has(colClose) && (ranged || daily && !quoted) || isAdjusted(header, c[colClose])) {
+	if c.has(colPrice) && (!c.has(colClose) && (ranged || daily && !quoted) || isAdjusted(header, c[colClose]) && !chosen(colClose)) {
 		c[colClose] = c[colPrice]
 	}
 	switch {
@@ -289,10 +295,10 @@ func (c *columns) resolveKind(header []string, first [][]byte) (Kind, error) {
 		return Bars, nil
 	case !c.has(colTime) || ranged:
 	case quoted:
-		drop(colPrice, colVolume, colSide, colBuyerMaker, colID, colEnd)
+		drop(colHigh, colLow, colPrice, colVolume, colSide, colBuyerMaker, colID, colEnd)
 		return Quotes, nil
 	case c.has(colPrice):
-		drop(colBid, colAsk, colBidSize, colAskSize, colEnd)
+		drop(colHigh, colLow, colBid, colAsk, colBidSize, colAskSize, colEnd)
 		return Trades, nil
 	}
 	return "", ambiguousf("no close, price, or bid and ask among the columns %s; name them with --columns, such as close=NAME",
@@ -332,7 +338,7 @@ func newLayout(format string, header []string, first [][]byte, pairs map[role]st
 			c[colSymbol] = i
 		}
 	}
-	kind, err := c.resolveKind(header, first)
+	kind, err := c.resolveKind(header, first, pairs)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,9 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
+// errUnsorted makes Inspect survey the file and start again. Anywhere else the file was surveyed.
+var errUnsorted = errors.New("the rows are no longer in order of time; the file changed while it was read")
+
 // cursor holds the next row of one open file, with its delivery time.
 type cursor struct {
 	record
@@ -37,8 +40,8 @@ func (c *cursor) read(r *record) error {
 	if err := c.pass.next(r); err != nil {
 		return err
 	}
-	if r.key < c.lastKey { // Scan then surveys the file and starts again
-		return c.file.errorAt(r.line, errors.New("the rows are not in order of time; did the file change?"))
+	if r.key < c.lastKey {
+		return c.file.errorAt(r.line, errUnsorted)
 	}
 	c.lastKey = r.key
 	return nil

@@ -38,6 +38,7 @@ type file struct {
 	dateOnly   bool
 	endStamped bool  // a bar's time marks its end
 	interval   int64 // length of a bar
+	statesEnd  bool  // bars state their start and end
 }
 
 // source decodes the records of one open file.
@@ -88,7 +89,7 @@ func detectFiles(ctx context.Context, paths []string, o Options) ([]*file, error
 			files = append(files, f)
 		}
 	}
-	return files, completeIntervals(files)
+	return files, cmp.Or(checkBarOptions(files, o), completeIntervals(files))
 }
 
 // readHead returns the start of the file as UTF-8, if it is text.
@@ -180,7 +181,7 @@ func (f *file) survey(ctx context.Context, whole bool) error {
 	f.first, f.descending, f.unsorted = s.lowest, s.descending(), s.backward
 	f.naive, f.dateOnly = !p.zoned && f.options.Timezone == nil, !p.clock
 	f.kind, f.symbol = p.kind, p.symbols[0].name
-	if f.kind == Bars && f.interval == 0 {
+	if f.statesEnd = len(s.lengths) > 0; f.kind == Bars && f.interval == 0 {
 		f.interval = f.inferInterval(&s)
 	}
 	return nil

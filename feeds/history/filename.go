@@ -16,11 +16,11 @@ var (
 	copyMark   = regexp.MustCompile(`\s*\(\d+\)`)
 	nameWord   = regexp.MustCompile(`[A-Za-z0-9^=.&]+`)
 	// mt4Name is a symbol followed by the minutes of a MetaTrader 4 time frame.
-	mt4Name = regexp.MustCompile(`^(.*?[A-Za-z].*?)(43200|10080|1440|240|60|30|15|5|1)$`)
+	mt4Name = regexp.MustCompile(`^([A-Za-z].{2,}?)(43200|10080|1440|240|60|30|15|5|1)$`)
 	// intervalWord matches "1h" and "15min", or MetaTrader's "H4".
 	intervalWord = regexp.MustCompile(`^(?:(\d{1,4})((?i:s|sec|m|min|minute|h|hr|hour|d|day|w|wk|week|mo|month))|(M|H|D|W|MN)(\d\d?))$`)
 	// noiseWord matches the words of a file name that are no part of a symbol.
-	noiseWord = regexp.MustCompile(`(?i)^([\d.]+(T[\d.]*Z?)?|(part|q|v)\d+|yahoo|yfinance|yf|binance|kraken|tardis|truefx|databento|` +
+	noiseWord = regexp.MustCompile(`(?i)^([\d.]+(T[\d.]+Z?)?|(part|q|v)\d+|yahoo|yfinance|yf|binance|kraken|tardis|truefx|databento|` +
 		`coinbase|bitmex|bybit|okx|huobi|deribit|bitstamp|stooq|dukascopy|mt4|mt5|my|data|history|historical|historicaldata|` +
 		`export|download|copy|final|sample|stock|prices?|bars?|candles?|klines?|ohlcv?t?|trades|aggtrades|quotes|ticks?|` +
 		`spot|futures|intraday|minute|hourly|daily|weekly|monthly|to|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)$`)

@@ -26,7 +26,10 @@ func Inspect(ctx context.Context, files []string, o Options) (Summary, error) {
 	// Most files are in order of time, so the pass that would prove it is made only on an error.
 	s, err := summarize(ctx, detected, nil)
 	if err != nil {
-		if unsorted, _ := surveyAll(ctx, detected); unsorted {
+		switch unsorted, surveyErr := surveyAll(ctx, detected); {
+		case surveyErr != nil && errors.Is(err, errUnsorted):
+			return s, surveyErr
+		case unsorted:
 			return summarize(ctx, detected, nil)
 		}
 	}

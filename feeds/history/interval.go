@@ -57,6 +57,20 @@ func calendarLength(length int64) int64 {
 	return length
 }
 
+// checkBarOptions returns an error if an option about bars would have no effect.
+func checkBarOptions(files []*file, o Options) error {
+	if slices.ContainsFunc(files, func(f *file) bool { return f.empty || f.kind == Bars && !f.statesEnd }) {
+		return nil
+	}
+	switch f := files[0]; {
+	case o.Interval != 0 && calendarLength(int64(o.Interval)) != f.interval:
+		return f.errorAt(0, ambiguity("--interval is for bars whose file does not state their end; it does not resample or build bars"))
+	case o.BarTime == "end":
+		return f.errorAt(0, ambiguity("--bar-time is for bars whose file has only one time for each"))
+	}
+	return nil
+}
+
 // completeIntervals finds the bar length of files with only one time: from the file name, from
 // another file of the symbol, or a day if the time is a date.
 func completeIntervals(files []*file) error {

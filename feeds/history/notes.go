@@ -13,7 +13,8 @@ const (
 	noteNull
 	noteText
 	noteNoVolume
-	noteNoOpen
+	noteNoVolumeColumn
+	noteNoOpenColumn
 	noteWidened
 	noteSerial
 	noteDuplicate
@@ -27,20 +28,21 @@ const (
 )
 
 var noteTexts = [numNotes]string{
-	noteRounded:     "numbers were rounded to nine decimals",
-	noteNull:        "rows without prices were skipped",
-	noteText:        "lines of text among the rows were skipped",
-	noteNoVolume:    "missing volumes were read as 0",
-	noteNoOpen:      "bars without an open use their close",
-	noteWidened:     "high or low was moved to include the open and close",
-	noteSerial:      "times were read as spreadsheet serial numbers, counted from 1899-12-30",
-	noteDuplicate:   "duplicate rows were skipped",
-	noteRepeated:    "trades without an ID that equal the previous trade were kept",
-	noteOverlap:     "bars that start before the previous bar ends were shortened",
-	noteBadEnd:      "end times that are not after the start were ignored",
-	noteOtherRecord: "DBN records other than bars and trades were skipped",
-	noteUnmapped:    "instruments without a symbol mapping are named by their ID",
-	noteEmptyFile:   "files without rows were skipped",
+	noteRounded:        "numbers were rounded to nine decimals",
+	noteNull:           "rows without prices were skipped",
+	noteText:           "lines of text among the rows were skipped",
+	noteNoVolume:       "missing volumes were read as 0",
+	noteNoVolumeColumn: "no volume column was found",
+	noteNoOpenColumn:   "no open column was found, so each bar opens at its close",
+	noteWidened:        "high or low was moved to include the open and close",
+	noteSerial:         "times were read as spreadsheet serial numbers, counted from 1899-12-30",
+	noteDuplicate:      "duplicate rows were skipped",
+	noteRepeated:       "trades without an ID that equal the previous trade were kept",
+	noteOverlap:        "bars that start before the previous bar ends were shortened",
+	noteBadEnd:         "end times that are not after the start were ignored",
+	noteOtherRecord:    "DBN records other than bars and trades were skipped",
+	noteUnmapped:       "instruments without a symbol mapping are named by their ID",
+	noteEmptyFile:      "files without rows were skipped",
 }
 
 // notes counts each kind of note and remembers its first place.

@@ -170,7 +170,7 @@ func (r *Reader) admit(c *cursor) (fresh bool, err error) {
 	if c.file.interval != 0 {
 		fresh, err = s.admitBar(c)
 	} else {
-		fresh, err = s.admitTick(c, len(r.files) > 1)
+		fresh, err = s.admitTick(c)
 	}
 	if err != nil {
 		return false, c.file.errorAt(c.line, err)

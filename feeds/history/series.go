@@ -17,7 +17,7 @@ type series struct {
 	overlapped bool   // last started before its predecessor ended
 
 	finished []*file    // files that another has taken over from
-	burst    []identity // the rows delivered at last.Time, if there are several files
+	burst    []identity // the rows delivered at last.Time
 	compared *file      // the file whose rows were last matched against burst
 	matched  int        // how much of burst they have passed
 }
@@ -78,10 +78,13 @@ func (s *series) admitBar(c *cursor) (bool, error) {
 	return true, nil
 }
 
-const maxBurst = 1 << 16
+const (
+	maxBurst     = 1 << 16 // rows of one time that are compared with another file
+	recentTrades = 64      // trades of one time that are searched for a repeated ID
+)
 
 // admitTick reports whether the trade or quote is new. Files may overlap only in identical rows.
-func (s *series) admitTick(c *cursor, severalFiles bool) (bool, error) {
+func (s *series) admitTick(c *cursor) (bool, error) {
 	switch {
 	case s.file == nil || c.Time != s.last.Time:
 		s.burst, s.compared = s.burst[:0], nil
@@ -97,11 +100,10 @@ func (s *series) admitTick(c *cursor, severalFiles bool) (bool, error) {
 		if len(s.burst) == maxBurst {
 			return false, fmt.Errorf("%s has too many rows at %s to compare them with %s", s.symbol, timeText(c.stamp, c.offset), s.file.name)
 		}
+	case c.id != 0 && slices.Contains(s.burst[max(0, len(s.burst)-recentTrades):], c.identity()):
+		c.pass.note(noteDuplicate, c.line)
+		return false, nil
 	case c.Kind == Trades && c.identity() == s.last.identity():
-		if c.id != 0 {
-			c.pass.note(noteDuplicate, c.line)
-			return false, nil
-		}
 		c.pass.note(noteRepeated, c.line)
 	}
 	if c.file != s.file && s.file != nil {
@@ -110,7 +112,7 @@ func (s *series) admitTick(c *cursor, severalFiles bool) (bool, error) {
 		}
 		s.finished = append(s.finished, s.file)
 	}
-	if severalFiles && len(s.burst) < maxBurst {
+	if len(s.burst) < maxBurst {
 		s.burst = append(s.burst, c.identity())
 	}
 	s.last, s.file = c.record, c.file

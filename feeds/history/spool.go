@@ -12,10 +12,11 @@ import (
 )
 
 const (
-	spoolMemory = 8 << 20 // bytes kept before a temporary file is used
-	blockSize   = 32      // records
-	maxRuns     = 50_000
+	blockSize = 32 // records
+	maxRuns   = 50_000
 )
+
+var spoolMemory = 8 << 20 // bytes kept before a temporary file is used; tests lower it
 
 // spool holds the records of the files that are not in order of time. All files of a Reader share
 // one.

@@ -84,7 +84,7 @@ func isTime(b []byte) bool {
 }
 
 func (f *timeFormat) parse(b []byte) (s stamp, err error) {
-	if _, width, rest := leadingInt(b, 9); f.style != compact && (len(rest) == 0 || width > 4) && !(width == 8 && len(rest) > 0) {
+	if _, width, rest := leadingInt(b, 9); f.style != compact && (len(rest) == 0 || width > 4 && width != 8) {
 		return f.number(b)
 	}
 	var d date
@@ -322,7 +322,7 @@ func (f *timeFormat) addClock(s *stamp, b []byte) error {
 // addZone parses "Z", "UTC", "+01:00", "GMT-0500" and the like.
 func (f *timeFormat) addZone(s *stamp, b []byte) error {
 	name, b := leadingWord(b)
-	if len(name) > 0 && !(len(name) == 1 && name[0] == 'Z') && !isAnyOf(name, "z", "utc", "gmt") {
+	if len(name) > 0 && string(name) != "Z" && !isAnyOf(name, "z", "utc", "gmt") {
 		if len(b) > 0 && b[0] != '/' {
 			return errTime
 		}

@@ -81,7 +81,8 @@ func (t *tableSource) screen() (bool, error) {
 		return false, nil
 	case len(cell) > 0 && string(cell) == t.header[price]:
 		return false, nil
-	case first[0] == '#' && !(len(t.cells) >= t.width && isValue(cell)),
+	case first[0] == '#' && (len(t.cells) < t.width || !isValue(cell)),
+		isAnyOf(bytes.TrimRight(first, "s:"), "total", "sum", "average", "mean") && !isTime(cellAt(t.cells, c.timeColumn())),
 		len(t.cells) < t.width && !isDigit(first[0]) && !isTime(cellAt(t.cells, c.timeColumn())):
 		t.note(noteText)
 		return false, nil
@@ -156,6 +157,12 @@ func (t *tableSource) decodeTimes(g *group, r *record) {
 		t.pass.zoned, t.pass.clock = s.zoned, s.clock
 		if t.style == serial {
 			t.note(noteSerial)
+		}
+		if t.kind != Quotes && !g.has(colVolume) {
+			t.pass.note(noteNoVolumeColumn, 0)
+		}
+		if t.kind == Bars && !g.has(colOpen) {
+			t.pass.note(noteNoOpenColumn, 0)
 		}
 	}
 	r.stamp, r.offset = t.instant(g, main, s, r)
@@ -283,8 +290,6 @@ func (t *tableSource) decodeBar(g *group, r *record) {
 	r.Close = t.price(g, colClose)
 	if r.Open = r.Close; g.has(colOpen) {
 		r.Open = t.price(g, colOpen)
-	} else {
-		t.note(noteNoOpen)
 	}
 	if r.High = max(r.Open, r.Close); g.has(colHigh) {
 		r.High = t.price(g, colHigh)

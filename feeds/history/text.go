@@ -16,6 +16,8 @@ const (
 	headRows = 120
 )
 
+var errJSON = errors.New("this is JSON, and not a Binance spot recording; want delimited text, Parquet or DBN")
+
 // textFormat is the dialect of a delimited text file.
 type textFormat struct {
 	sep, eol byte
@@ -131,14 +133,17 @@ func detectText(head []byte, spec columnSpec) (t textFormat, l *layout, line int
 	switch text := bytes.TrimLeft(head, "\ufeff \t\r\n"); {
 	case len(text) == 0:
 		return t, nil, 0, errNoRows
-	case bytes.IndexByte(text, 0) >= 0:
+	case bytes.Count(text, []byte{0}) > len(text)/500+1:
 		return t, nil, 0, errors.New("unknown format; want delimited text, Parquet or DBN, plain or in gzip, zstd, bzip2 or zip")
 	case text[0] == '{' || bytes.HasPrefix(text, []byte("[[")) || bytes.HasPrefix(text, []byte("[{")):
-		return t, nil, 0, errors.New("this is JSON; want delimited text, Parquet or DBN")
+		return t, nil, 0, errJSON
 	}
 	t, rows := detectDialect(head)
 	if len(rows) == 0 {
 		return t, nil, 1, errors.New("no columns found; want cells separated by comma, semicolon, tab, | or spaces")
+	}
+	if 2*bytes.Count(head, []byte(`{"`)) > len(rows) && !hasPrices(rows[0].names()) {
+		return t, nil, 0, errJSON
 	}
 	if spec.header == nil {
 		if l, t.skip, line, err = findHeader(rows, spec.pairs); l != nil || err != nil {
@@ -223,7 +228,7 @@ func withoutHeader(rows []headRow, spec columnSpec) (*layout, int64, error) {
 		return nil, rows[start-1].line, ambiguousf("no price among the columns %s; say what they hold with --columns, such as %s",
 			listColumns(rows[start-1].names()), suggestColumns(first.cells))
 	default:
-		if format, header = knownHeader(rows[start:]); header == nil {
+		if format, header = knownHeader(slices.DeleteFunc(rows[start:], func(r headRow) bool { return !r.isData() })); header == nil {
 			return nil, first.line, ambiguousf("the file has no header and no known layout; say what its %d columns hold with --columns, such as %s",
 				len(first.cells), suggestColumns(first.cells))
 		}

@@ -82,20 +82,30 @@ func fits(shape rune, cell []byte) bool {
 
 // knownHeader returns the format and header of rows that have no header, or "" and nil.
 func knownHeader(rows []headRow) (string, []string) {
-	first := rows[0].cells
-	for len(first) > 0 && len(first[len(first)-1]) == 0 {
-		first = first[:len(first)-1]
-	}
 	for _, h := range headerless {
-		match := len(h.shape) == len(first)
-		for i, shape := range h.shape {
-			match = match && fits(shape, first[i])
+		matches := 0
+		for _, row := range rows {
+			if hasShape(row.cells, h.shape) {
+				matches++
+			}
 		}
-		if match && !(h.shape == "unn" && couldBeQuotes(rows)) {
+		// A bad row among good ones gets its own error when it is read.
+		if 2*matches > len(rows) && (h.shape != "unn" || !couldBeQuotes(rows)) {
 			return h.format, strings.Split(h.header, ",")
 		}
 	}
 	return "", nil
+}
+
+func hasShape(cells [][]byte, shape string) bool {
+	for len(cells) > len(shape) && len(cells[len(cells)-1]) == 0 {
+		cells = cells[:len(cells)-1]
+	}
+	match := len(cells) == len(shape)
+	for i, letter := range shape {
+		match = match && fits(letter, cells[i])
+	}
+	return match
 }
 
 // couldBeQuotes reports whether the second and third cells are always as close as a bid and an ask.

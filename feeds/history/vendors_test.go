@@ -47,7 +47,6 @@ func TestVendorFilesGiveKnownFigures(t *testing.T) {
 			if got != want {
 				t.Errorf("got  %s\nwant %s", got, want)
 			}
-			t.Log(s.Symbols[0].Tick, s.Symbols[0].Lot, s.Gaps, s.Notices)
 		})
 	}
 }

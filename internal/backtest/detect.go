@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/feeds/capture"
@@ -64,7 +65,10 @@ func detectFile(ctx context.Context, path string) (string, error) {
 		}
 		name := firstMatch(rec, d.packets, d.match)
 		container := rec.Files()[0].Container
-		if err := errors.Join(rec.Close(), ctx.Err()); err != nil || name != "" {
+		switch err := errors.Join(rec.Close(), ctx.Err()); {
+		case name == binanceFutures:
+			return "", fmt.Errorf("%s is a recording of Binance futures; only Binance spot is supported", path)
+		case err != nil || name != "":
 			return name, err
 		}
 		if container == capture.Pcap || container == capture.Pcapng {
@@ -115,14 +119,21 @@ func isITCH(msg []byte) bool { return len(msg) > 0 && new(itch.Codec).Check(msg)
 // binanceMarks are parts of the Binance messages that the feed uses.
 var binanceMarks = []string{`"depthUpdate"`, `"lastUpdateId"`, `@bookTicker"`, `@trade"`, `@aggTrade"`, `"e":"trade"`, `"e":"aggTrade"`}
 
+// binanceFutures has the same messages as spot but other sequence rules, and is not supported.
+const binanceFutures = "binance-futures"
+
+var futuresMarks = []string{`"pu":`, `"e":"bookTicker"`, `"X":"MARKET"`}
+
 func lineFormat(in feeds.Input) string {
 	if !bytes.HasPrefix(bytes.TrimSpace(in.Data), []byte("{")) {
 		return ""
 	}
-	for _, mark := range binanceMarks {
-		if bytes.Contains(in.Data, []byte(mark)) {
-			return "binance-spot"
-		}
+	has := func(mark string) bool { return bytes.Contains(in.Data, []byte(mark)) }
+	switch {
+	case slices.ContainsFunc(futuresMarks, has):
+		return binanceFutures
+	case slices.ContainsFunc(binanceMarks, has):
+		return "binance-spot"
 	}
 	return ""
 }
