@@ -129,6 +129,12 @@ func TestParquet(t *testing.T) {
 		Price *float64 `parquet:",optional"`
 		Size  float64
 	}
+	type download struct {
+		Close  float64 `parquet:"('Close'; 'A')"`
+		Volume int64   `parquet:"('Volume'; 'A')"`
+		Other  float64 `parquet:"('Close'; 'B')"`
+		Date   string
+	}
 	whole := typedBars(t)
 	footer := len(whole) - 8 - int(binary.LittleEndian.Uint32([]byte(whole[len(whole)-8:])))
 	check(t, []example{
@@ -139,6 +145,8 @@ func TestParquet(t *testing.T) {
 			want: "X 2024-01-11T23:00:00.000000001 2@1.5 +0\n"},
 		{name: "null and NaN", files: one(inParquet(t, sparse{jan12, nil, 1}, sparse{jan12, new(math.NaN()), 1}, sparse{jan12, new(2.0), 1})),
 			want: "X 2024-01-12 1@2 +0\n", notice: "rows without prices were skipped (X.csv, row 1 and 1 more)"},
+		{name: "yfinance", files: one(strings.ReplaceAll(inParquet(t, download{2, 7, 3, "2024-01-12"}), "';", "',")), // a tag cannot hold a comma
+			want: "A 2024-01-12 2024-01-13 2 2 2 2 7\nB 2024-01-12 2024-01-13 3 3 3 3 0\n", notice: "no open"},
 		{name: "infinity", files: one(inParquet(t, sparse{jan12, new(1.0), 1}, sparse{jan12, new(math.Inf(1)), 1})), err: `row 2: price "+Inf" is not a number`},
 		{name: "unknown columns", files: one(inParquet(t, struct{ A, B int64 }{1, 2})), err: `no time column among "A,B"`},
 		{name: "no rows", files: one(inParquet[trade](t)), err: "the file has no rows"},

@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/big"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"time"
@@ -41,11 +42,40 @@ func (f *file) detectParquet(ctx context.Context, spec columnSpec) error {
 	} else if spec.header != nil {
 		header = slices.Concat(spec.header, make([]string, len(header)-len(spec.header)))
 	}
-	l, err := newLayout("parquet", header, first, spec.pairs)
-	if err != nil {
-		return err
+	l := pairedLayout(header, first, spec.pairs)
+	if l == nil {
+		if l, err = newLayout("", header, first, spec.pairs); err != nil {
+			return err
+		}
 	}
-	return f.useTable(ctx, l, ',', func(s *stream, _ int) (table, error) { return openParquet(s, l.groups[0].columns[:]) })
+	l.format = "parquet"
+	var wanted []int
+	for _, g := range l.groups {
+		wanted = append(wanted, g.columns[:]...)
+	}
+	return f.useTable(ctx, l, ',', func(s *stream, _ int) (table, error) { return openParquet(s, wanted) })
+}
+
+// namePair is how pandas names a column of yfinance.download: ('Close', 'AAPL') or the reverse.
+var namePair = regexp.MustCompile(`^\('(.*)', '(.*)'\)$`)
+
+// pairedLayout returns the layout of a file whose column names are pairs, or nil.
+func pairedLayout(header []string, first [][]byte, pairs map[role]string) *layout {
+	names, tickers := slices.Clone(header), make([]string, len(header))
+	for i, name := range header {
+		if m := namePair.FindStringSubmatch(name); m != nil {
+			names[i], tickers[i] = m[1], m[2]
+		}
+	}
+	if l := groupLayout(names, tickers, first, pairs); l != nil {
+		return l
+	}
+	for i, ticker := range tickers {
+		if ticker != "" {
+			names[i], tickers[i] = ticker, names[i]
+		}
+	}
+	return groupLayout(names, tickers, first, pairs)
 }
 
 // parquetTable presents the values of a Parquet file as text, so that a double is read as the

@@ -132,19 +132,26 @@ func tickerLayout(names, tickers []string, first [][]byte, pairs map[role]string
 	if len(names) != len(tickers) || tickers[0] != "" && !strings.EqualFold(tickers[0], "Ticker") {
 		return nil
 	}
+	if strings.EqualFold(names[0], "Price") { // the label of the row, above the index
+		names[0] = ""
+	}
+	tickers[0] = ""
+	return groupLayout(names, tickers, first, pairs)
+}
+
+// groupLayout returns a layout with a group for each ticker, or nil if one lacks a price. Columns
+// without a ticker are shared.
+func groupLayout(names, tickers []string, first [][]byte, pairs map[role]string) *layout {
 	var all *layout
 	for i, ticker := range tickers {
-		if i == 0 || ticker == "" || slices.Index(tickers, ticker) < i {
+		if ticker == "" || slices.Index(tickers, ticker) < i {
 			continue
 		}
 		header := slices.Clone(names)
 		for j, other := range tickers {
-			if j > 0 && other != ticker && other != "" {
+			if other != ticker && other != "" {
 				header[j] = "-"
 			}
-		}
-		if strings.EqualFold(header[0], "Price") {
-			header[0] = ""
 		}
 		l, err := newLayout("yfinance", header, first, pairs)
 		if err != nil {
@@ -152,7 +159,7 @@ func tickerLayout(names, tickers []string, first [][]byte, pairs map[role]string
 		}
 		l.groups[0].symbol = ticker
 		if all == nil {
-			all, l.header = l, slices.Concat(header[:1], names[1:])
+			all, l.header = l, names
 		} else {
 			all.groups, all.width = append(all.groups, l.groups[0]), max(all.width, l.width)
 		}
