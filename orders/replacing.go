@@ -45,13 +45,36 @@ func (d *Manager) replace(v ReplaceOrder) {
 		}
 		return
 	}
-	permit, err := d.p.Gate.Check(d.amendment(v, o, &c), d.now)
+	in := d.amendment(v, o, &c)
+	if open, _ := o.held(); open == 0 && d.m.opt.ReplaceFilled {
+		d.reopen(in, o, c)
+		return
+	}
+	permit, err := d.p.Gate.Check(in, d.now)
 	if err != nil {
 		d.refuseChange(o, &c, refusalOf(err))
 		return
 	}
 	d.crash(CrashChecked)
 	d.appendChange(permit, o, c)
+}
+
+// reopen replaces a filled order. The gate no longer holds that order, so it checks the added
+// quantity as a new one. The reservation then passes to the order.
+func (d *Manager) reopen(in risk.Intent, o *order, c Change) {
+	in.Qty, in.Short, in.Amends = in.Qty-o.cum, o.Short, risk.Amends{}
+	permit, err := d.p.Gate.Check(in, d.now)
+	switch {
+	case err != nil:
+		d.refuseChange(o, &c, refusalOf(err))
+	case permit.Intent().Short && !o.Short: // a replace cannot mark the order as a short sale
+		d.p.Gate.Veto(c.ID)
+		d.refuseChange(o, &c, Reason(risk.CodeNoLocate))
+	default:
+		d.crash(CrashChecked)
+		d.appendChange(permit, o, c)
+		d.p.Gate.Hold(risk.Held{Order: c.ID, Strategy: o.Strategy, Instrument: o.Instrument, Side: o.Side})
+	}
 }
 
 // refusesReplace returns why a replace is refused before the gate is asked, or "".

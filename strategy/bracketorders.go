@@ -11,8 +11,8 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// pollEvery is how often brackets check the price of an instrument whose market data the strategy
-// does not receive.
+// pollEvery is how often brackets check an instrument whose market data the strategy does not
+// receive, or whose position is waiting for a price or the gate to get its stop order.
 const pollEvery = 100 * time.Millisecond
 
 // bracketsKey identifies the timer of an instrument's brackets.
@@ -45,6 +45,7 @@ func (s *shell) trackBrackets(e *orders.Event, ended bool) {
 		if e.Order != "" && e.Kind != orders.EventRepeated { // a repeat's fills belong to a bracket that has ended
 			b.filled = e.Cum
 		}
+		b.noteFailedCancel(e, s.instant)
 		return
 	}
 	for _, b := range s.brackets.of[e.Instrument] {
@@ -53,6 +54,7 @@ func (s *shell) trackBrackets(e *orders.Event, ended bool) {
 			continue
 		}
 		b.children[n].Cum = e.Cum
+		b.noteFailedCancel(e, s.instant)
 		b.stopped = b.stopped || e.Kind == orders.EventFill && e.StopPrice != 0
 		switch {
 		case ended && b.order == d:
@@ -62,8 +64,15 @@ func (s *shell) trackBrackets(e *orders.Event, ended bool) {
 		case e.Kind == orders.EventReopened:
 			s.cancel(d)
 		case e.Kind == orders.EventAccepted && b.order == d && !b.immediate:
-			b.resting.failures = min(b.resting.failures, 1) // a venue may accept a stop and then cancel it
+			b.resting = backoff{}
 		}
+	}
+}
+
+// noteFailedCancel delays the next cancel if e reports that one has failed.
+func (b *bracket) noteFailedCancel(e *orders.Event, now int64) {
+	if e.Kind == orders.EventCancelRejected || (e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent) && aboutRequest(*e) {
+		b.cancels.fail(now, maxClosingDelay)
 	}
 }
 
@@ -83,6 +92,7 @@ func (b *bracket) orderEnded(cum market.Qty, now int64) {
 func (s *shell) advanceBrackets(i market.Instrument) {
 	var claimed market.Qty // by older brackets, beyond their open orders
 	var wake int64
+	poll := false
 	for n := 0; n < len(s.brackets.of[i]); n++ {
 		b := s.brackets.of[i][n]
 		held := s.blotter.position(i) * market.Qty(-b.side.Sign())
@@ -96,11 +106,12 @@ func (s *shell) advanceBrackets(i market.Instrument) {
 		if claimed += v.want; v.order != nil {
 			claimed -= min(v.want, v.order.Leaves)
 		}
+		poll = poll || !s.receivesData(i) || v.order == nil && v.want > 0 && (v.blocked || v.price == 0) && !s.cfg.Routing.Unpriced
 		if at := b.retryAt(s.instant); at != 0 && (wake == 0 || at < wake) {
 			wake = at
 		}
 	}
-	if len(s.brackets.of[i]) > 0 && !s.receivesData(i) {
+	if poll {
 		s.wakeBrackets(i, pollEvery)
 	} else if wake != 0 {
 		s.wakeBrackets(i, time.Duration(wake-s.instant))
@@ -165,7 +176,8 @@ func (s *shell) tradablePrice(i market.Instrument, side market.Side) market.Pric
 // executeExit performs the action that a bracket has chosen. Its orders are reduce-only children of
 // the entry, so the gate also holds them to the position and to the entry's filled quantity.
 func (s *shell) executeExit(b *bracket, step exitStep, v *exitView) {
-	if w := s.blotter.live[b.entry]; w != nil && !w.Closing && w.Leaves > 0 && (step >= exitStop || b.open() < b.filled) {
+	exiting := step >= exitStop || b.open() < b.filled
+	if w := s.blotter.live[b.entry]; exiting && w != nil && !w.Closing && w.Leaves > 0 && v.now >= b.cancels.until {
 		s.cancel(b.entry)
 	}
 	in := risk.Intent{Instrument: b.instrument, Side: b.side, Qty: v.want, ReduceOnly: true, Parent: b.entry.cause, Whole: b.filled}

@@ -17,6 +17,7 @@ type exitGoal struct {
 	resend  bool // the venue rejected a replace
 	resting backoff
 	closing backoff
+	cancels backoff
 }
 
 // backoff spaces the attempts to send one kind of order.
@@ -34,7 +35,7 @@ func (b *backoff) fail(now int64, limit time.Duration) {
 // Longest delays between attempts. Venue rejects count towards max_repeat_rejects, so a stop order
 // that the venue never accepts must be retried rarely.
 const (
-	maxRestingDelay = time.Hour
+	maxRestingDelay = time.Minute
 	maxClosingDelay = 2 * time.Second
 )
 
@@ -71,12 +72,15 @@ func (g *exitGoal) next(v *exitView) exitStep {
 		atStop, atProfit = false, false
 	}
 	if v.order != nil {
-		return g.review(v, atStop, atProfit)
+		if step := g.review(v, atStop, atProfit); step != exitCancel || v.now >= g.cancels.until {
+			return step
+		}
+		return exitWait
 	}
 	g.stopped = g.stopped || atStop
 	switch {
-	case v.want == 0 || v.blocked:
-	case g.stopped && seen && v.now >= g.closing.until:
+	case !seen || v.blocked: // the gate needs a price
+	case g.stopped && v.now >= g.closing.until:
 		return exitStop
 	case atProfit && v.now >= g.closing.until:
 		return exitProfit
@@ -97,7 +101,7 @@ func (g *exitGoal) review(v *exitView, atStop, atProfit bool) exitStep {
 		return exitWait
 	case o.Leaves > v.want:
 		return exitCancel
-	case v.blocked || o.Replacing > 0 || o.Order == "":
+	case v.blocked || v.price == 0 || o.Replacing > 0 || o.Order == "":
 		return exitWait
 	case atProfit && stop != 0 && v.now >= g.closing.until, atStop && moved:
 		return exitCancel
@@ -120,7 +124,7 @@ func (g *exitGoal) restingPrices() (stop, limit market.Price) {
 
 // ended takes the end or refusal of an order. Requested is true if the goal cancelled it.
 func (g *exitGoal) ended(immediate, filled, requested bool, now int64) {
-	g.resend = false
+	g.resend, g.cancels = false, backoff{}
 	switch {
 	case filled:
 		g.resting, g.closing = backoff{}, backoff{}
@@ -149,7 +153,7 @@ const timedRetries = 8
 
 // retryAt returns when a delayed attempt falls due, or 0.
 func (g *exitGoal) retryAt(now int64) (at int64) {
-	for _, b := range [...]backoff{g.resting, g.closing} {
+	for _, b := range [...]backoff{g.resting, g.closing, g.cancels} {
 		if b.until > now && b.failures <= timedRetries && (at == 0 || b.until < at) {
 			at = b.until
 		}

@@ -85,7 +85,8 @@ func requestsIn(l *ledger.Ledger) (out []string) {
 	for _, r := range ledger.Of[*sim.RecvLine](l) {
 		switch r.Msg {
 		case "D", "G":
-			out = append(out, strings.TrimSpace(fmt.Sprint(r.Msg, " ", r.Side, " ", r.Qty, " ", r.Type, " ", r.Px, " ", r.Text)))
+			line := fmt.Sprint(r.Msg, " ", r.Side, " ", r.Qty, " ", r.Type, " ", r.Px, " ", r.Text)
+			out = append(out, strings.TrimSpace(strings.TrimSuffix(line, "stop "+r.Px.String()))) // a stop-market's Px is its stop price
 		case "F":
 			out = append(out, "F")
 		case "q":
@@ -139,7 +140,7 @@ func TestOrderTypesOnPaper(t *testing.T) {
 		},
 		"protective stop far from the market": {
 			steps: steps(buyTen(), sellTen(strategy.StopAt(80_00*oneCent), strategy.ReduceOnly())), market: moveTo(5, 79_00),
-			sent: []string{marketBuy, "D sell 10 stop 0 stop 80"}, fills: []string{boughtTen, "sell ACME 10 at 78.99"},
+			sent: []string{marketBuy, "D sell 10 stop 80"}, fills: []string{boughtTen, "sell ACME 10 at 78.99"},
 		},
 		"stop-limit waits after a gap": {
 			steps:  steps(buyTen(strategy.StopAt(110_00*oneCent), strategy.Limit(110_50*oneCent))),
@@ -155,7 +156,7 @@ func TestOrderTypesOnPaper(t *testing.T) {
 		"replace of a stop": {
 			steps:  steps(sellTen(strategy.StopAt(90_00*oneCent)), replaceFirst(strategy.Terms{StopPrice: 99_00 * oneCent}), replaceFirst(strategy.Terms{Qty: market.Unit})),
 			market: moveTo(5, 99_00),
-			sent:   []string{"D sell 10 stop 0 stop 90", "G sell 10 stop 0 stop 99", "G sell 1 stop 0 stop 99"}, fills: []string{"sell ACME 1 at 98.99"},
+			sent:   []string{"D sell 10 stop 90", "G sell 10 stop 99", "G sell 1 stop 99"}, fills: []string{"sell ACME 1 at 98.99"},
 		},
 		"Amends replaces": {
 			steps: steps(buyTen(strategy.Limit(99_00*oneCent)), func(c *strategy.Context, i market.Instrument) {

@@ -81,8 +81,8 @@ func TestOrderTypesOverFIX(t *testing.T) {
 	}
 	got := strings.Join(requestsIn(l), "\n") + "\n"
 	for _, want := range []string{
-		"D buy 1 limit 99 post_only\n", "G buy 2 limit 99 post_only\n", "D buy 1 stop 0 stop 110\n", "G buy 2 stop 0 stop 110\n",
-		"D buy 1 stop 121 stop 120\n", "G buy 2 stop 121 stop 120\n", " stop 0 stop 95\n", "F\nD sell 2 limit ",
+		"D buy 1 limit 99 post_only\n", "G buy 2 limit 99 post_only\n", "D buy 1 stop 110\n", "G buy 2 stop 110\n",
+		"D buy 1 stop 121 stop 120\n", "G buy 2 stop 121 stop 120\n", " stop 95\n", "F\nD sell 2 limit ",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("the exchange did not receive %q:\n%s", want, got)
