@@ -133,19 +133,20 @@ func (s *shell) exitView(b *bracket, held, claimed market.Qty) exitView {
 		blocked: s.blotter.uncertain(i) || mode != risk.Open && mode != risk.ReduceOnly, canReplace: s.cfg.Routing.Replace, onBars: s.onBars,
 	}
 	v.staleLevel = v.onBars && b.levels.StopLoss != 0 && b.carried != b.levels.TakeProfit
+	goal := s.goalsOf(i)[0]
 	var others, target market.Qty // open quantity on the side of the exits
 	for _, d := range s.blotter.byAge {
 		switch w := s.blotter.live[d]; {
 		case w.Instrument != i || w.Side != b.side || d == b.order:
-		case s.goalOf(i, d) != nil && s.goalOf(i, d).key.side == 0:
+		case goal != nil && goal.hasOrder && goal.order == d:
 			target += w.Leaves
 		default:
 			others += w.Leaves
 		}
 	}
 	room := held - target
-	if a := s.goals[goalKey{instrument: i}]; a != nil {
-		if to, ok := a.goal.(*targetGoal).heading(); ok {
+	if goal != nil {
+		if to, ok := goal.goal.(*targetGoal).heading(); ok {
 			room = min(room, to*market.Qty(-b.side.Sign()))
 		}
 	}

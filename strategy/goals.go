@@ -45,8 +45,11 @@ type goalKey struct {
 	brackets   bool // not a goal, but the timer of the instrument's brackets
 }
 
-// goalSides lists the possible goals of an instrument in evaluation order.
-var goalSides = [...]market.Side{0, market.Buy, market.Sell}
+// goalSet holds the goals of an instrument by goalKey.side, which is their evaluation order. A goal
+// that was never set is nil.
+type goalSet [market.Sell + 1]*goalState
+
+func (s *shell) goalsOf(i market.Instrument) goalSet { return s.goalSets[i] }
 
 // target sets a target position and takes the first step toward it.
 func (s *shell) target(c *Context, i market.Instrument, qty market.Qty, price market.Price) {
@@ -76,10 +79,15 @@ func (s *shell) goalFor(key goalKey, first func() goal) *goalState {
 	if a := s.recent; a != nil && a.key == key {
 		return a
 	}
-	a := s.goals[key]
+	set := s.goalsOf(key.instrument)
+	a := set[key.side]
 	if a == nil {
+		if s.goalSets == nil {
+			s.goalSets = map[market.Instrument]goalSet{}
+		}
 		a = &goalState{key: key, goal: first()}
-		s.goals[key] = a
+		set[key.side] = a
+		s.goalSets[key.instrument] = set
 		s.adopt(a)
 	}
 	s.recent = a
@@ -105,7 +113,7 @@ func (s *shell) adopt(a *goalState) {
 }
 
 // hasGoals reports whether any goal or bracket may need to see new market data.
-func (s *shell) hasGoals() bool { return len(s.goals) > 0 || len(s.brackets.byEntry) > 0 }
+func (s *shell) hasGoals() bool { return len(s.goalSets) > 0 || len(s.brackets.byEntry) > 0 }
 
 // advanceGoals re-evaluates the goals and brackets of i, which new data or an order event may have
 // unblocked.
@@ -113,8 +121,8 @@ func (s *shell) advanceGoals(i market.Instrument) error {
 	if !s.hasGoals() {
 		return nil
 	}
-	for _, side := range goalSides {
-		if err := s.advanceGoal(s.goals[goalKey{instrument: i, side: side}]); err != nil {
+	for _, a := range s.goalsOf(i) {
+		if err := s.advanceGoal(a); err != nil {
 			return err
 		}
 	}
@@ -139,8 +147,8 @@ func (s *shell) trackOrder(e *orders.Event, ended bool) bool {
 
 // goalOf returns the goal whose open order is d, or nil.
 func (s *shell) goalOf(i market.Instrument, d Decision) *goalState {
-	for _, side := range goalSides {
-		if a := s.goals[goalKey{instrument: i, side: side}]; a != nil && a.hasOrder && a.order == d {
+	for _, a := range s.goalsOf(i) {
+		if a != nil && a.hasOrder && a.order == d {
 			return a
 		}
 	}
@@ -170,7 +178,7 @@ func (s *shell) onGoalTimer(key goalKey) error {
 	if key.brackets {
 		return s.advanceGoals(key.instrument)
 	}
-	a := s.goals[key]
+	a := s.goalsOf(key.instrument)[key.side]
 	if err := s.advanceGoal(a); err != nil || a == nil {
 		return err
 	}
@@ -194,24 +202,21 @@ func (s *shell) step(a *goalState, next func(situation) move) error {
 
 // goalOrderEnded handles the end of a goal's working order.
 func (s *shell) goalOrderEnded(d Decision, e orders.Event) error {
-	for _, side := range goalSides {
-		a := s.goals[goalKey{instrument: e.Instrument, side: side}]
-		if a == nil || !a.hasOrder || a.order != d {
-			continue
-		}
-		a.hasOrder = false
-		if a.cancelling {
-			a.cancelling = false
-			return s.step(a, a.goal.next)
-		}
-		if w, ok := a.goal.(*targetGoal); ok && isThrottle(e.Reason) && w.throttled(s.instant) {
-			s.self.After(a.key, time.Duration(retryAfter), Message{kind: gotGoalTimer, payload: a.key})
-			return nil
-		}
-		filled := e.Kind == orders.EventClosed && e.Leaves == 0 && e.Cum >= e.Qty && e.Qty > 0
-		return s.step(a, func(now situation) move { return a.goal.end(filled, now) })
+	a := s.goalOf(e.Instrument, d)
+	if a == nil {
+		return nil
 	}
-	return nil
+	a.hasOrder = false
+	if a.cancelling {
+		a.cancelling = false
+		return s.step(a, a.goal.next)
+	}
+	if w, ok := a.goal.(*targetGoal); ok && isThrottle(e.Reason) && w.throttled(s.instant) {
+		s.self.After(a.key, time.Duration(retryAfter), Message{kind: gotGoalTimer, payload: a.key})
+		return nil
+	}
+	filled := e.Kind == orders.EventClosed && e.Leaves == 0 && e.Cum >= e.Qty && e.Qty > 0
+	return s.step(a, func(now situation) move { return a.goal.end(filled, now) })
 }
 
 // isThrottle reports whether a refusal is one that waiting resolves.
@@ -225,8 +230,7 @@ func (s *shell) goalOrderReopened(d Decision, i market.Instrument) {
 	if d.Zero() {
 		return
 	}
-	for _, side := range goalSides {
-		a := s.goals[goalKey{instrument: i, side: side}]
+	for _, a := range s.goalsOf(i) {
 		switch {
 		case a == nil:
 		case a.order == d:
@@ -325,8 +329,8 @@ func (s *shell) closing(a *goalState) bool {
 // otherGoalHasOrder reports whether another goal of the instrument has a working or pending order
 // on side.
 func (s *shell) otherGoalHasOrder(a *goalState, side market.Side) bool {
-	for _, of := range goalSides {
-		if b := s.goals[goalKey{instrument: a.key.instrument, side: of}]; b != nil && b != a && s.has(b, side) {
+	for _, b := range s.goalsOf(a.key.instrument) {
+		if b != nil && b != a && s.has(b, side) {
 			return true
 		}
 	}

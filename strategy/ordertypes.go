@@ -18,8 +18,9 @@ type Routing struct {
 	SetExits func(entry risk.Cause, to orders.Exits) error
 }
 
-// orderState is the shell's state for brackets and order warnings.
+// orderState is the shell's state for goals, brackets and order warnings.
 type orderState struct {
+	goalSets map[market.Instrument]goalSet
 	brackets brackets
 	onBars   bool            // the feed delivers bars, so the venue trades on them too
 	warned   map[string]bool // warnings already logged

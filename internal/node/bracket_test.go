@@ -164,7 +164,11 @@ func (*scalper) OnQuote(c *strategy.Context, q feeds.Quote) error {
 	case q.Tradable() != nil:
 	case len(open) == 0 && c.Position(i).Qty == 0:
 		c.Buy(i, tenShares, strategy.Limit(q.Ask.Price), strategy.StopLoss(q.Bid.Price-2*oneCent), strategy.TakeProfit(q.Ask.Price+oneCent))
-	case len(open) > 0 && n == 0:
+	case len(open) == 0:
+		c.Target(i, 0)
+	case n > 15 && len(c.Working(i)) > 0 && c.Working(i)[0].Side == market.Buy:
+		c.Cancel(c.Working(i)[0].Decision)
+	case n == 0:
 		c.SetExits(open[0].Entry, q.Bid.Price-oneCent, q.Ask.Price+oneCent)
 	case n == 1 && c.Position(i).Qty > 5*market.Unit:
 		c.Target(i, 5*market.Unit)
