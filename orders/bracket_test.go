@@ -4,6 +4,7 @@ import (
 	"os"
 	"reflect"
 	"testing"
+	"time"
 
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/market"
@@ -12,7 +13,7 @@ import (
 )
 
 func TestBracketOutlivesRetentionAndRestarts(t *testing.T) {
-	b := newBench(t)
+	b := keeping(t, 7*24*time.Hour)
 	entry, levels := intent(1), orders.Exits{StopLoss: 95e9, TakeProfit: 105e9}
 	set := func(to orders.Exits) {
 		b.handle(orders.SetExits{Strategy: entry.Strategy, Entry: entry.Cause, Exits: to})

@@ -110,10 +110,10 @@ func TestCancelAllAsksTheVenueAlsoWhenWeKnowOfNoOrder(t *testing.T) {
 func TestUnsupportedIsRefusedByName(t *testing.T) {
 	b := newBench(t)
 	in := intent(1)
-	in.PostOnly = true
+	in.PostOnly, in.TIF = true, market.IOC
 	b.handle(orders.Place{Intent: in})
 	if e := b.last(); e.Kind != orders.EventRefused || e.Reason != orders.ReasonUnsupported {
-		t.Errorf("post-only: got %v %v, want refused unsupported", e.Kind, e.Reason)
+		t.Errorf("post-only IOC: got %v %v, want refused unsupported", e.Kind, e.Reason)
 	}
 }
 
