@@ -130,8 +130,8 @@ func TestDefaultLimitsDoNotBind(t *testing.T) {
 			flatBars(t, "1500000000", "1600000000", "1400000000", "1500000000"), 1000,
 			[]string{"buy 1000 at 1600000000", "sell 2000 at 1400000000", "buy 1000 at 1500000000"},
 		},
-		"sparse": {
-			file(t, barHeader, "1972-01-03,1,1,1,1,0", "1972-01-04,2,2,2,2,0", "1999-12-31,3,3,3,3,0", "2024-01-01,4,4,4,4,0"), 1,
+		"sparse, from before 1970": {
+			file(t, barHeader, "1928-01-03,1,1,1,1,0", "1928-01-04,2,2,2,2,0", "1969-12-31,3,3,3,3,0", "2024-01-01,4,4,4,4,0"), 1,
 			[]string{"buy 1 at 2", "sell 2 at 3", "buy 1 at 4"},
 		},
 	} {
@@ -150,11 +150,14 @@ func TestDefaultLimitsDoNotBind(t *testing.T) {
 }
 
 func TestLatencyDoesNotCostTheOpen(t *testing.T) {
-	for _, latency := range []time.Duration{0, backtest.MaxLatency} {
+	for _, latency := range []time.Duration{0, 500 * time.Millisecond, backtest.MaxLatency} {
 		s := targets(t, 1, 0, 1)
 		s.Latency = latency
 		result, p := run(t, flatBars(t, "10", "11", "12"), s)
 		scenario.Want(t, p.texts(), "2024-01-02T00:00 buy 1 at 11", "2024-01-03T00:00 sell 1 at 12")
+		if result.Steps() > 1000 {
+			t.Errorf("latency %v: %d steps for three bars", latency, result.Steps())
+		}
 		if result.Open != 1 || result.Unfilled != 0 {
 			t.Errorf("latency %v: open = %d, unfilled = %d, want only the order of the last bar open", latency, result.Open, result.Unfilled)
 		}

@@ -18,7 +18,10 @@ const (
 	// dayRollover is how long a gate waits before it accepts a new trading day.
 	dayRollover = 2 * time.Second
 	// eventsPerTick is the number of order events after which closed orders are retired.
-	eventsPerTick = 512
+	eventsPerTick = 128
+	// reconciling is how long the periodic timers run after a status request. A reconciler learns of
+	// the answer only by polling, and would otherwise repeat the request forever.
+	reconciling = 5 * time.Second
 	// recovery is how long the periodic timers run after a failure. It covers a restart's backoff.
 	recovery = time.Minute
 )
@@ -89,12 +92,11 @@ func (p *poller) schedule(kind pollKind, delay time.Duration) {
 }
 
 // pause begins to stand in for the periodic timers.
-func (p *poller) pause() error {
-	if p == nil {
-		return nil
+func (p *poller) pause() {
+	if p != nil {
+		p.paused = true
+		p.runFor(reconciling)
 	}
-	p.paused = true
-	return p.sys.PausePeriodic()
 }
 
 // resume gives the periodic timers back for good.

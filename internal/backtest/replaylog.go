@@ -3,13 +3,20 @@ package backtest
 import (
 	"context"
 	"log/slog"
+	"sync/atomic"
 	"time"
 )
 
 // marketTimeHandler stamps log records with the virtual time of a replay.
 type marketTimeHandler struct {
 	slog.Handler
-	now func() time.Time
+	now   func() time.Time
+	muted *atomic.Bool
+}
+
+// Enabled reports false once the handler is muted.
+func (h marketTimeHandler) Enabled(ctx context.Context, level slog.Level) bool {
+	return !h.muted.Load() && h.Handler.Enabled(ctx, level)
 }
 
 // Handle replaces the record's time.
@@ -20,10 +27,10 @@ func (h marketTimeHandler) Handle(ctx context.Context, r slog.Record) error {
 
 // WithAttrs keeps the virtual time in derived loggers.
 func (h marketTimeHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return marketTimeHandler{h.Handler.WithAttrs(attrs), h.now}
+	return marketTimeHandler{h.Handler.WithAttrs(attrs), h.now, h.muted}
 }
 
 // WithGroup keeps the virtual time in derived loggers.
 func (h marketTimeHandler) WithGroup(name string) slog.Handler {
-	return marketTimeHandler{h.Handler.WithGroup(name), h.now}
+	return marketTimeHandler{h.Handler.WithGroup(name), h.now, h.muted}
 }

@@ -53,7 +53,7 @@ func newTally(result *Result, strategies []nodeplan.StrategyPlan, now func() mar
 
 func (t *tally) hooks() node.Hooks {
 	return node.Hooks{
-		Intent: t.intent, Ended: t.ended, Check: t.checked, Tripped: t.tripped,
+		Intent: t.intent, Ended: t.ended, Check: t.checked,
 		Tree: supervision.Events{Escalated: t.escalated},
 		Strategy: strategy.Events{
 			Refused:   t.refusedLocally,

@@ -13,10 +13,10 @@ type rowReader interface {
 	Next() (*history.Row, error)
 }
 
-// A rowCache holds at most 64 MiB.
+// A rowCache holds at most 16 MiB.
 const (
 	chunkRows = 1 << 12
-	maxChunks = 1 << 8
+	maxChunks = 1 << 6
 )
 
 // rowCache keeps the rows of the first pass, so that runs need not parse the files again. It keeps

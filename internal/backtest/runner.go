@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/failshut/failshut/actors"
@@ -18,6 +19,7 @@ import (
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/supervision"
 	"github.com/failshut/failshut/venues/sim"
 )
@@ -53,7 +55,8 @@ type runner struct {
 	poller   *poller // nil if polled
 	tally    *tally
 	follower *follower
-	broken   error // an order manager failed
+	muted    atomic.Bool // nothing more is logged
+	broken   error       // an order manager failed
 }
 
 // setWindow sets the period of the run from that of the data.
@@ -84,7 +87,7 @@ func (r *runner) start(ctx context.Context, recorded []market.Contract, c channe
 	clock := actors.Virtual(time.Unix(0, int64(r.origin)).Add(-lead))
 	log := slog.New(slog.DiscardHandler)
 	if r.settings.Log != nil {
-		log = slog.New(marketTimeHandler{r.settings.Log.Handler(), clock.Now})
+		log = slog.New(marketTimeHandler{r.settings.Log.Handler(), clock.Now, &r.muted})
 	}
 	if err := checkSymbols(r.plan.Strategies, instrumentsOf(recorded), log); err != nil {
 		return err
@@ -101,9 +104,15 @@ func (r *runner) start(ctx context.Context, recorded []market.Contract, c channe
 		err = openGates(ctx, r.node)
 	}
 	if err != nil {
-		return errors.Join(err, r.sys.Stop(context.WithoutCancel(ctx)))
+		return r.abort(ctx, err)
 	}
 	return nil
+}
+
+// abort stops the node at once because of err, without logging the exits that this causes.
+func (r *runner) abort(ctx context.Context, err error) error {
+	r.muted.Store(true)
+	return errors.Join(err, r.sys.Stop(context.WithoutCancel(ctx)))
 }
 
 // build creates an in-memory node on the runner's deterministic, single-threaded actor system.
@@ -139,6 +148,9 @@ func (r *runner) now() market.Timestamp { return market.StampOf(r.sys.Now()) }
 func (r *runner) buildVenue() (supervision.Child, error) {
 	cfg := paperConfig(r.plan, r.settings.Seed, sim.DedupeStrict, nil)
 	cfg.Slippage, cfg.MaxOpenPerAccount = r.settings.Slippage, max(cfg.MaxOpenPerAccount, r.plan.Risk.MaxOrders)
+	if !r.polled {
+		cfg.Store = max(1024, 4*len(r.plan.Contracts)) // no session is lost, so no report is sent again
+	}
 	if r.settings.Fees != nil {
 		cfg.Fees = *r.settings.Fees
 	}
@@ -206,6 +218,10 @@ func (r *runner) hooks() node.Hooks {
 		r.follower.order(o.Account, &o.Event)
 		r.poller.orderEvent()
 	}
+	h.Tripped = func(l risk.Latch) {
+		r.tally.tripped(l)
+		r.poller.runFor(reconciling)
+	}
 	h.Ended = func(e supervision.End) {
 		r.tally.ended(e)
 		r.poller.runFor(recovery)
@@ -222,16 +238,14 @@ func (r *runner) hooks() node.Hooks {
 // run plays the data and stops the node.
 func (r *runner) run(ctx context.Context) (Result, error) {
 	if err := r.play(ctx); err != nil {
-		return Result{}, errors.Join(err, r.sys.Stop(context.WithoutCancel(ctx)))
+		return Result{}, r.abort(ctx, err)
 	}
 	return r.end(ctx)
 }
 
 // play runs the data from its start to its end.
 func (r *runner) play(ctx context.Context) error {
-	if err := r.poller.pause(); err != nil {
-		return err
-	}
+	r.poller.pause()
 	r.disk.discard = !r.polled
 	r.follower.start()
 	if err := actors.Follow[turn](r.sys, recordedName).Tell(turn{}); err != nil {

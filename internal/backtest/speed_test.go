@@ -60,8 +60,8 @@ func TestWorkFollowsEventsNotCalendarTime(t *testing.T) {
 			t.Errorf("%v bars: %d steps for %d orders, want at most %d", interval, result.Steps(), result.Orders, most)
 		}
 		// Loss limits add a check per bar and two per day.
-		if result, _ = run(t, src, withNodeFile(t, targets(t, 1))); result.Steps() > 20*bars {
-			t.Errorf("%v bars with a node file: %d steps, want at most %d", interval, result.Steps(), 20*bars)
+		if result, _ = run(t, src, withNodeFile(t, targets(t, 1))); result.Steps() > 25*bars {
+			t.Errorf("%v bars with a node file: %d steps, want at most %d", interval, result.Steps(), 25*bars)
 		}
 	}
 }

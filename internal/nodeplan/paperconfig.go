@@ -6,6 +6,7 @@ import (
 
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 )
 
@@ -40,8 +41,9 @@ func PaperFromFile(f *config.File, venue market.Venue, defs strategy.Defs) (*Pla
 	}
 	p.Standalone()
 	p.MassStatus = true
-	p.Risk.ClockStep = 0        // a virtual clock never steps
-	p.Disk = config.DiskWatch{} // there is no disk to watch
+	p.Risk.FirstOpen = risk.PolicyAuto // there is no operator to approve
+	p.Risk.ClockStep = 0               // a virtual clock never steps
+	p.Disk = config.DiskWatch{}        // there is no disk to watch
 	p.Journal.Segment, p.Journal.Floor = config.MiB, 64*config.MiB
 	p.Journal.Keep = 0 // an in-memory journal needs no checkpoints
 	return p, nil
