@@ -48,6 +48,9 @@ func (c *cli) backtest(ctx context.Context, f *backtestFlags, files []string) er
 		return fmt.Errorf("open market data: %w", err)
 	}
 	out, err := frontend.Run(ctx, o)
+	if stoppedBy(ctx, err) {
+		return context.Cause(ctx)
+	}
 	if err != nil {
 		return backtestError(err)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/csv"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -45,7 +46,7 @@ type bidder struct {
 
 func (b *bidder) OnBar(c *strategy.Context, bar feeds.Bar) error {
 	if b.Fail != "" {
-		return fmt.Errorf("%s", b.Fail)
+		return errors.New(b.Fail)
 	}
 	if !b.placed {
 		b.placed = true
@@ -117,6 +118,12 @@ func TestBacktestOfTheSample(t *testing.T) {
 	}
 }
 
+func TestBacktestingGuideShowsRealOutput(t *testing.T) {
+	requireText(t, readText(t, "docs/guides/backtesting.md"),
+		"text\n"+runBacktest(sampleBars, "--params", "{fast: 10, slow: 30, qty: 100}", "--fee", "0.1%").stdout+"```",
+		"text\n"+runBacktest(sampleBars, "--params", "{qty: 100}", "--fee", "0.1%", "--sweep", "fast=10,40", "--sweep", "slow=30,50").stdout+"```")
+}
+
 func TestBacktestFlagsReachTheRun(t *testing.T) {
 	bars, other := write(t, "ACME.csv", fewBars), write(t, "BOLT.csv", fewBars)
 	earlier := write(t, "ACME.csv", "Date,Open,High,Low,Close\n2023-12-30,5,5,5,5\n2023-12-31,5,5,5,5\n")
@@ -140,6 +147,11 @@ func TestBacktestFlagsReachTheRun(t *testing.T) {
 		"lot":       {[]string{"--lot", "4"}, map[string]any{"net_pnl": "-32"}},
 	} {
 		t.Run(name, func(t *testing.T) { backtestJSON(t, tt.want, append(tt.args, bars, "--params", fewParams)...) })
+	}
+	recorded := []string{"examples/backtest/synthetic.jsonl", "--strategy", "cross", "--params", "{fast: 2, slow: 5}"}
+	fast, slow := backtestJSON(t, nil, recorded...), backtestJSON(t, nil, append(recorded, "--latency", "1s")...)
+	if fast["turnover"] == slow["turnover"] {
+		t.Errorf("a latency of 1s leaves the turnover at %v", fast["turnover"])
 	}
 	backtestJSON(t, map[string]any{"fills": 1.0, "fees": "-0.085"},
 		bars, "--strategy", "bidder", "--params", "{price: 8.5}", "--fee", "5%", "--maker-fee", "-1%")
@@ -224,10 +236,11 @@ func TestBacktestRejectsBadInputAndKeepsFiles(t *testing.T) {
 	if err := os.Link(bars, link); err != nil {
 		t.Fatal(err)
 	}
-	hundred := "1"
-	for n := range 100 {
-		hundred += fmt.Sprint(",", n+2)
+	var many []string
+	for n := range 101 {
+		many = append(many, fmt.Sprint(n))
 	}
+	list := strings.Join(many, ",")
 	for _, e := range []ends{
 		{"fee without a unit", []string{"--fee", "0.1"}, 2, `--fee is "0.1"`},
 		{"negative slippage", []string{"--slippage", "-1%"}, 2, "--slippage"},
@@ -242,7 +255,7 @@ func TestBacktestRejectsBadInputAndKeepsFiles(t *testing.T) {
 		{"sweep without values", []string{"--sweep", "fast"}, 2, "such as fast=5,10,20"},
 		{"sweep of an unknown parameter", []string{"--sweep", "fsat=1,2"}, 2, `did you mean "fast"`},
 		{"repeated sweep", []string{"--sweep", "fast=1", "--sweep", "Fast=2"}, 2, "twice"},
-		{"huge sweep", []string{"--sweep", "fast=" + hundred, "--sweep", "slow=" + hundred}, 2, "more than 10,000"},
+		{"huge sweep", []string{"--sweep", "fast=" + list, "--sweep", "slow=" + list}, 2, "more than 10,000"},
 		{"missing input", []string{fresh}, 1, "open market data"},
 		{"output is an input", []string{"--trades", link}, 2, "would overwrite the input"},
 		{"outputs are one file", []string{"--trades", dir + "/./old.html"}, 2, "name the same file"},

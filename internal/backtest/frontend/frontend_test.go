@@ -27,7 +27,7 @@ func TestProgressIsSilentAtFirstAndThenPaced(t *testing.T) {
 
 func TestFormatMoney(t *testing.T) {
 	for text, want := range map[string]string{
-		"0": "0.00", "-123456.789": "-123,456.79", "999.999": "+1,000.00", "0.000012345": "+0.0000123", "-0.000000001": "-0.000000001",
+		"0": "0.00", "-123456.789": "-123,456.79", "999.999": "+1,000.00", "0.000012345": "+0.000012", "-0.000000001": "-0.000000001",
 	} {
 		n, err := market.ParseNotional(text)
 		if got := signed(formatMoney(n)); err != nil || got != want {

@@ -22,22 +22,18 @@ func plural[N int | int64 | uint64](n N, noun string) string {
 
 func formatCount[N int | int64 | uint64](n N) string { return groupDigits(fmt.Sprint(n)) }
 
-// formatFloat keeps two decimal places, or more if it takes them to show that many significant
-// digits.
-func formatFloat(v float64, digits int) string {
+// formatFloat keeps two decimal places, or two significant digits below 0.01.
+func formatFloat(v float64) string {
 	places := 2
-	if v != 0 {
-		places = min(max(places, digits-1-int(math.Floor(math.Log10(math.Abs(v))))), 9)
+	if v != 0 && math.Abs(v) < 0.01 {
+		places = min(1-int(math.Floor(math.Log10(math.Abs(v)))), 9)
 	}
 	return groupDigits(strconv.FormatFloat(v, 'f', places, 64))
 }
 
 func formatMoney(n market.Notional) string {
 	v, _ := strconv.ParseFloat(n.String(), 64) // a Notional is always a valid number
-	if v == math.Round(100*v)/100 {            // whole cents need no more places
-		return formatFloat(v, 1)
-	}
-	return formatFloat(v, 3)
+	return formatFloat(v)
 }
 
 func formatTime(t market.Timestamp) string { return t.Time().Format(time.DateTime) + " UTC" }
@@ -46,14 +42,14 @@ func formatPercent(ratio *float64) string {
 	if ratio == nil {
 		return absent
 	}
-	return formatFloat(100**ratio, 2) + "%"
+	return formatFloat(100**ratio) + "%"
 }
 
 func formatRatio(ratio *float64) string {
 	if ratio == nil {
 		return absent
 	}
-	return formatFloat(*ratio, 2)
+	return formatFloat(*ratio)
 }
 
 // signed puts a plus sign before a formatted number that is positive.

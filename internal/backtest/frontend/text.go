@@ -98,7 +98,7 @@ func headlineFigures(r *result) []report.Figure {
 	return []report.Figure{
 		{Label: "Net PnL", Value: signed(formatMoney(r.NetPnL)) + currency, Note: signed(formatMoney(r.GrossPnL)) + " before fees", Sign: r.NetPnL.Sign()},
 		{Label: "Return", Value: signed(formatPercent(&r.Return)), Note: "on equity of " + formatMoney(r.Cash), Sign: r.NetPnL.Sign()},
-		{Label: "Max drawdown", Value: formatMoney(r.MaxDrawdown), Note: formatPercent(&r.MaxDrawdownRatio) + " of peak equity"},
+		{Label: "Max drawdown", Value: formatMoney(r.MaxDrawdown), Note: "up to " + formatPercent(&r.MaxDrawdownRatio) + " of peak equity"},
 		{Label: "Sharpe ratio", Value: formatRatio(r.Sharpe), Note: sharpe},
 		{Label: "Win rate", Value: formatPercent(r.WinRate), Note: formatCount(r.Wins) + " of " + plural(r.RoundTrips, "round trip")},
 		{Label: "Fills", Value: formatCount(r.Fills), Note: "turnover of " + formatMoney(r.Turnover)},

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/failshut/failshut/feeds/history"
 	"github.com/failshut/failshut/internal/backtest"
@@ -43,8 +44,12 @@ func whyNoTrades(j *job, run backtest.Result) string {
 	case run.Intents > 0:
 		return "the data ended before the strategy's orders reached the venue"
 	}
-	return fmt.Sprintf("the strategy requested no orders in %s; check that its parameters and warm-up period fit the data",
+	text := fmt.Sprintf("the strategy requested no orders in %s; check that its parameters and warm-up period fit the data",
 		describeRows(run.Rows, string(j.data.Kind)))
+	if j.data.Kind != history.Bars && strategy.NeedsOf(j.settings.Defs.Params(j.settings.Strategy)).Bars {
+		text += fmt.Sprintf(", which spans %v, or shorten its bars with --bars", run.End.Time().Sub(run.Start.Time()).Round(time.Second))
+	}
+	return text
 }
 
 func missingHandler(j *job, run backtest.Result) string {
@@ -63,7 +68,7 @@ func wasOrWere(n uint64) string {
 	return formatCount(n) + " were"
 }
 
-// refusalHints explains the refusals that are common in backtests.
+// refusalHints explains the common reasons why an order is refused or a target is blocked.
 var refusalHints = map[string]string{
 	string(risk.CodeTick):       "the price is not a multiple of the tick",
 	string(risk.CodeLot):        "the quantity is not a multiple of the lot, or is outside the instrument's range",
@@ -79,6 +84,9 @@ var refusalHints = map[string]string{
 	string(risk.CodeShortLimit): "the position could exceed max_short_qty",
 	strategy.ReasonBadIntent:    "the order is incomplete or invalid",
 	strategy.ReasonWarmingUp:    "the strategy was still warming up",
+	"book":                      "there was no price to trade against",
+	"gate":                      "trading was stopped",
+	"mixed":                     "another order of the strategy was open on that side",
 	backtest.ReasonCash:         "raise --cash, trade less, or allow leverage with --borrow",
 }
 
