@@ -104,8 +104,8 @@ func checkLink(t *testing.T, from, dir, target string) {
 	}
 }
 
-// repositoryFiles lists the files with the given extensions. It skips build output, node data and
-// the release fixtures, which must not change.
+// repositoryFiles lists the files with the given extensions. It skips build output, npm packages,
+// node data and the release fixtures, which must not change.
 func repositoryFiles(t *testing.T, extensions ...string) []string {
 	t.Helper()
 	var names []string
@@ -113,7 +113,7 @@ func repositoryFiles(t *testing.T, extensions ...string) []string {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && slices.Contains([]string{".git", "bin", "data", "f967196"}, d.Name()):
+		case d.IsDir() && slices.Contains([]string{".git", "bin", "data", "f967196", "node_modules"}, d.Name()):
 			return fs.SkipDir
 		case !d.IsDir() && slices.Contains(extensions, filepath.Ext(name)):
 			names = append(names, name)
