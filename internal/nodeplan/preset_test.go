@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/internal/testing/scenario"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/strategy"
 )
 
 // withPreset replaces the base file's risk settings with a preset.
@@ -69,4 +71,30 @@ func TestPresetLimitsBite(t *testing.T) {
 			scenario.Want(t, r.Refusals, c.refusals...)
 		})
 	}
+}
+
+func TestPresetAdmitsEveryOrderType(t *testing.T) {
+	const dollar = market.Price(market.Unit)
+	act := func(f func(*strategy.Context, market.Instrument)) scenario.Action {
+		return func(c *strategy.Context, i market.Instrument) error { f(c, i); return nil }
+	}
+	r := scenario.Scenario{
+		Market: "0 book ACME 99.99 100 100.01 100; 0 book BOLT 99.99 100 100.01 100;" +
+			"4 book BOLT 98.5 100 98.6 100; 5 book ACME 79.99 100 80.01 100; 5 trade ACME 80 100; 7 end",
+		Set:   withPreset("risk.preset.max_daily_loss=500"),
+		Steps: []string{"1 bracket ACME", "2 post BOLT", "3 replace BOLT"},
+		Actions: map[string]scenario.Action{
+			"bracket": act(func(c *strategy.Context, i market.Instrument) {
+				c.Buy(i, 5*market.Unit, strategy.StopLoss(85*dollar), strategy.TakeProfit(130*dollar))
+			}),
+			"post": act(func(c *strategy.Context, i market.Instrument) {
+				c.Buy(i, market.Unit, strategy.Limit(95*dollar), strategy.PostOnly())
+			}),
+			"replace": act(func(c *strategy.Context, i market.Instrument) {
+				c.Replace(c.Working(i)[0].Decision, strategy.Terms{Qty: 2 * market.Unit, Price: 99 * dollar})
+			}),
+		},
+	}.Run(t)
+	scenario.Want(t, r.Refusals)
+	scenario.Want(t, r.Fills, "buy ACME 5 at 100.01", "buy BOLT 2 at 99", "sell ACME 5 at 79.99")
 }
