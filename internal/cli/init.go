@@ -49,6 +49,9 @@ type initOutput struct {
 // initNode writes a node file and bootstraps its data directory. It does both or neither: if it
 // accepted an existing file, it would recreate a lost directory.
 func (c *cli) initNode(ctx context.Context, name string, n scaffold.Node) error {
+	if len(n.Symbols) == 0 {
+		return usagef("--symbols is empty, want at least one symbol")
+	}
 	if err := c.setInitStrategy(&n); err != nil {
 		return err
 	}
@@ -103,9 +106,6 @@ func (c *cli) setInitStrategy(n *scaffold.Node) error {
 
 // checkNewNode returns the errors that `run` would find, without positions in the unwritten file.
 func (c *cli) checkNewNode(ctx context.Context, f *config.File) error {
-	if f.Err() == nil && len(f.Node.Instruments) == 0 {
-		return errors.New("--symbols is empty, want at least one symbol")
-	}
 	if f.Err() == nil {
 		daemon.Check(ctx, f, c.defs, dataDir("", f.Name, f))
 	}
