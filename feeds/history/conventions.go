@@ -147,7 +147,7 @@ func (e *evidence) dateOrder() (string, error) {
 // describe explains why a time cannot be read under the conventions.
 func (c *conventions) describe(cell []byte, err error) error {
 	var d date
-	if _, ok := d.split(cell); ok && !d.ordered() && isTime(cell) {
+	if _, ok := d.split(cell); ok && !d.ordered() && errors.Is(err, errTime) && isTime(cell) {
 		return ambiguousf("does not have the date order of the other rows (%s); see --date-order", cmp.Or(c.order, "year first"))
 	}
 	return err

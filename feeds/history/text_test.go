@@ -217,6 +217,7 @@ func TestAmbiguityNamesLineAndFlag(t *testing.T) {
 		{name: "missing column", files: one(plain), options: history.Options{Columns: "close=Last"}, err: `line 1: --columns names the column "Last"`},
 		{name: "too many columns", files: one(plain), options: history.Options{Columns: "-,-,time,open,high,low,close"}, err: "line 2: --columns has 7 columns"},
 		{name: "zone name", files: dates("2024-01-12 09:00 CST", "2024-01-15 09:00 CST", "2024-01-16 09:00 CST"), err: "line 2: time \"2024-01-12 09:00 CST\" has a zone name"},
+		{name: "zone name, day first", files: one(stamped("13/01/2024 09:00 CET")), err: "has a zone name"},
 		{name: "with and without zone", files: edit("2024-01-15", "2024-01-15T00:00:00Z"), err: "line 3: time \"2024-01-15T00:00:00Z\" is among times with and without a zone; set --timezone"},
 		{name: "invalid symbol", files: one("symbol,date,close\n@ES,2024-01-12,1\n"), err: `line 2: symbol "@ES"`},
 		{name: "symbol option and two symbols", files: one("symbol,date,close\nA,2024-01-12,1\nB,2024-01-12,1\n"), options: history.Options{Symbol: "C"}, err: "line 3: --symbol is C"},
