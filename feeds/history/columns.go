@@ -45,7 +45,7 @@ var roleNames = [numRoles][]string{
 	colDate:     strings.Fields("date tradedate tradingdate tradingday observationdate dateutc day dtyyyymmdd datum fecha data"),
 	colEnd:      strings.Fields("end closetime endtime timeperiodend"),
 	colReceived: strings.Fields("received localtimestamp tsrecv"),
-	colSymbol:   strings.Fields("symbol ticker sym pair currencypair instrument tscode"),
+	colSymbol:   strings.Fields("symbol ticker sym pair currencypair instrument tscode instrumentid"),
 	colOpen:     strings.Fields("open openprice priceopen opening openingprice pxopen o eröffnung erster ouverture apertura"),
 	colHigh:     strings.Fields("high highprice pricehigh highest pxhigh h max hoch"),
 	colLow:      strings.Fields("low lowprice pricelow lowest pxlow l min tief"),
@@ -341,6 +341,9 @@ func newLayout(format string, header []string, first [][]byte, pairs map[role]st
 	kind, err := c.resolveKind(header, first, pairs)
 	if err != nil {
 		return nil, err
+	}
+	if kind == Trades && isBookUpdates(header) {
+		return nil, errBookUpdates
 	}
 	width := max(min(len(header), len(first)), slices.Max(c[:])+1)
 	return &layout{format: cmp.Or(format, vendorOf(header)), kind: kind, header: header, groups: []group{{columns: c}}, width: width}, nil

@@ -52,7 +52,8 @@ func detectConventions(t table, l *layout, sep byte, o Options) (c conventions, 
 				return c, t.position(), ambiguousf("%s is not a date or time; name the time column with --columns", quote(when))
 			}
 			price := cellAt(cells, slices.Max(l.groups[0].columns[colOpen:colAsk+1]))
-			if l.format == formatDatabento && fits('e', when) && !bytes.ContainsAny(price, ".,") {
+			// Databento writes units of 1e-9 unless asked for decimals, whatever the form of its times.
+			if vendorOf(l.header) == formatDatabento && (fits('e', when) || len(price) >= 7) && !bytes.ContainsAny(price, ".,") {
 				c.exponent = -9
 			}
 		}

@@ -211,12 +211,15 @@ func readings(b []byte) (point, comma bool) {
 	return d.parse(b, '.'), d.parse(b, ',')
 }
 
+// undefinedPrice is how Databento writes a missing price: the largest int64.
+const undefinedPrice = "9223372036854775807"
+
 var nullWords = []string{"null", "nan", "na", "n/a", "#n/a", "none", "nil", "nat", "<na>", "-", "--", ".", `\n`}
 
 // isNull reports whether a cell stands for a missing value.
 func isNull(b []byte) bool {
 	if len(b) == 0 || isDigit(b[0]) {
-		return len(b) == 0
+		return len(b) == 0 || string(b) == undefinedPrice
 	}
 	return isAnyOf(b, nullWords...)
 }

@@ -231,12 +231,12 @@ func (t *tableSource) instant(g *group, column role, s stamp, r *record) (int64,
 // amount parses a cell in any form, in units of 1e-9.
 func (t *tableSource) amount(g *group, r role, exponent int) market.Notional {
 	cell := t.cells[g.columns[r]]
-	if !t.number.parse(cell, t.mark) {
+	if isNull(cell) || !t.number.parse(cell, t.mark) {
 		switch point, comma := readings(cell); {
-		case point || comma:
-			t.fail(g, r, ambiguousf("does not have the decimal mark of the other rows (%c); see --decimal", t.mark))
 		case isNull(cell):
 			t.fail(g, r, errors.New("is missing, and the row has other prices"))
+		case point || comma:
+			t.fail(g, r, ambiguousf("does not have the decimal mark of the other rows (%c); see --decimal", t.mark))
 		default:
 			t.fail(g, r, errNumber)
 		}

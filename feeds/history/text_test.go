@@ -174,6 +174,9 @@ func TestLayouts(t *testing.T) {
 			files: one("<DATE>\t<TIME>\t<BID>\t<ASK>\t<LAST>\t<VOLUME>\t<FLAGS>\n2024.01.12\t09:00:00.100\t10\t11\t\t\t6\n2024.01.12\t09:00:01.000\t\t12\t\t\t4\n")},
 		{name: "Databento CSV in units of 1e-9", format: "databento-csv", want: "A 2024-01-12 2024-01-12T00:01:00 2 4 1 3.5 5\n", options: history.Options{Interval: 60e9},
 			files: one("ts_event,rtype,publisher_id,instrument_id,open,high,low,close,volume,symbol\n1705017600000000000,33,1,9,2000000000,4000000000,1000000000,3500000000,5,A\n")},
+		{name: "Databento CSV without symbols", want: "7 2024-01-12 1@5 +1\n8 2024-01-12 2@6 -1\n", notice: "rows without prices were skipped (X.csv, line 3)",
+			files: one("ts_event,rtype,publisher_id,instrument_id,action,side,price,size\n2024-01-12T00:00:00Z,0,1,7,T,B,5000000000,1\n" +
+				"2024-01-12T00:00:00Z,0,1,7,T,N,9223372036854775807,1\n2024-01-12T00:00:00Z,0,1,8,T,A,6000000000,2\n")},
 		{name: "close only", want: "X 2024-01-12 2024-01-13 5 5 5 5 0\n", notice: "each bar opens at its close", files: one("Date,Price\n2024-01-12,5\n")},
 		{name: "yfinance with two tickers", notice: "rows without prices",
 			want:  "A 2024-01-11 2024-01-12 1 2 1 2 7\nA 2024-01-12 2024-01-13 2 3 2 3 8\nB 2024-01-12 2024-01-13 40 40 30 30 9\n",
@@ -255,6 +258,8 @@ func TestBadInputNamesLineAndCause(t *testing.T) {
 		{name: "huge first line", files: one(strings.Repeat("9", 1<<17)), err: "line 1: the line is longer"},
 		{name: "empty", files: one(""), err: "the file has no rows"},
 		{name: "header only", files: one(header), err: "the file has no rows"},
+		{name: "Tardis book updates", files: one("symbol,timestamp,is_snapshot,side,price,amount\nA,1705017600,true,bid,1,2\n"), err: "line 1: the rows are order book updates"},
+		{name: "Databento MBO", files: one("ts_event,action,side,price,size,order_id\n1705017600,A,B,1,2,3\n"), err: "line 1: the rows are order book updates"},
 		{name: "JSON", files: one(`[{"close": 1}]`), err: "this is JSON"},
 		{name: "binary", files: one("\x7fELF\x02\x01\x01\x00\x00\x00\x00"), err: "unknown format"},
 		{name: "workbook", files: one(inZip(t, "[Content_Types].xml", "")), err: "save the sheet as CSV"},

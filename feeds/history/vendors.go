@@ -2,6 +2,7 @@ package history
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 	"strings"
 )
@@ -29,16 +30,31 @@ func vendorOf(header []string) string {
 	if slices.Contains(header, "<TICKVOL>") || slices.Contains(header, "<BID>") {
 		return formatMT5
 	}
-	names := map[string]bool{}
-	for _, name := range header {
-		names[normalize(name)] = true
-	}
 	for _, m := range headerMarks {
-		if !slices.ContainsFunc(strings.Fields(m.names), func(name string) bool { return !names[name] }) {
+		if hasAll(header, m.names) {
 			return m.format
 		}
 	}
 	return "csv"
+}
+
+// hasAll reports whether header has all of the normalized names, which are separated by spaces.
+func hasAll(header []string, names string) bool {
+	missing := strings.Fields(names)
+	for _, name := range header {
+		if i := slices.Index(missing, normalize(name)); i >= 0 {
+			missing = slices.Delete(missing, i, i+1)
+		}
+	}
+	return len(missing) == 0
+}
+
+var errBookUpdates = errors.New("the rows are order book updates; want bars, trades or quotes")
+
+// isBookUpdates recognises Tardis incremental_book_L2 and Databento MBO, which have the columns of
+// trades.
+func isBookUpdates(header []string) bool {
+	return hasAll(header, "issnapshot") || hasAll(header, "action orderid")
 }
 
 // headerless lists the formats without a header. shape has a letter for each cell; see fits.
