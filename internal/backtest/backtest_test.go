@@ -152,11 +152,12 @@ func TestDefaultLimitsDoNotBind(t *testing.T) {
 func TestLatencyDoesNotCostTheOpen(t *testing.T) {
 	for _, latency := range []time.Duration{0, 500 * time.Millisecond, backtest.MaxLatency} {
 		s := targets(t, 1, 0, 1)
-		s.Latency = latency
+		var log strings.Builder
+		s.Latency, s.Log = latency, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 		result, p := run(t, flatBars(t, "10", "11", "12"), s)
 		scenario.Want(t, p.texts(), "2024-01-02T00:00 buy 1 at 11", "2024-01-03T00:00 sell 1 at 12")
-		if result.Steps() > 1000 {
-			t.Errorf("latency %v: %d steps for three bars", latency, result.Steps())
+		if result.Steps() > 1000 || log.Len() > 0 {
+			t.Errorf("latency %v: %d steps for three bars, and warnings %q", latency, result.Steps(), &log)
 		}
 		if result.Open != 1 || result.Unfilled != 0 {
 			t.Errorf("latency %v: open = %d, unfilled = %d, want only the order of the last bar open", latency, result.Open, result.Unfilled)

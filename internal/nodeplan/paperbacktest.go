@@ -56,6 +56,7 @@ func (p *Plan) WithoutPolling(span, latency time.Duration) {
 	p.Risk.Permission.TTL = max(p.Risk.Permission.TTL, span)
 	p.Orders.QuietAfter, p.Orders.PositionCheck = span, 0
 	p.Orders.AnswerAfter += latency
+	p.Orders.AskAgain = config.BaseCap{Base: time.Hour, Cap: time.Hour} // a repeat would overtake a slow answer
 	p.Supervision.Watchdogs = config.Timeouts{}
 	if p.Calendar.Zone == nil {
 		p.Calendar.Zone = time.UTC // closed orders are retired when a day starts
