@@ -164,6 +164,7 @@ func TestRetryAfter(t *testing.T) {
 	for text, want := range map[string]string{
 		"0": "0s", "7": "7s", " 7 ": "7s", "1000000000": "10m0s", "99999999999999999999999": "10m0s",
 		"Fri, 27 Nov 2026 10:00:30 GMT": "30s", "Fri, 27 Nov 2026 09:00:00 GMT": "0s", "Fri, 27 Nov 2126 10:00:00 GMT": "10m0s",
+		"Friday, 27-Nov-26 10:00:30 GMT": "30s", "Fri Nov 27 10:00:30 2026": "30s",
 		"soon": "bad", "": "bad", "-1": "bad", "+1": "bad", "1.5": "bad",
 	} {
 		h, err := resilience.ParseRetryAfter(text, wall)

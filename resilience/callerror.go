@@ -67,3 +67,33 @@ func classify(err error) (Failure, Hint) {
 	}
 	return Ambiguous, Hint{}
 }
+
+// eachMark calls f for every mark in err's tree, including those that classify ignores.
+func eachMark(err error, f func(*markedError)) {
+	switch e := err.(type) { //nolint:errorlint // the function unwraps
+	case *markedError:
+		f(e) // it overrides the marks inside it
+	case interface{ Unwrap() error }:
+		eachMark(e.Unwrap(), f)
+	case interface{ Unwrap() []error }:
+		for _, inner := range e.Unwrap() {
+			eachMark(inner, f)
+		}
+	}
+}
+
+// isPermanent reports whether any step of err is marked Permanent.
+func isPermanent(err error) (found bool) {
+	eachMark(err, func(m *markedError) { found = found || m.failure == Permanent })
+	return found
+}
+
+// retryHint returns the longest delay that a server requested in any step of err.
+func retryHint(err error) (longest Hint) {
+	eachMark(err, func(m *markedError) {
+		if m.hint.After > longest.After {
+			longest = m.hint
+		}
+	})
+	return longest
+}

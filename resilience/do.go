@@ -33,9 +33,15 @@ func retry[T any](ctx context.Context, g *Guard, ambiguousAs Failure, fn func(co
 		delay time.Duration
 	)
 	for n := 0; ; n++ {
-		failure, hint := classify(last)
+		failure, _ := classify(last)
 		if failure == Ambiguous {
-			failure = ambiguousAs
+			if failure = ambiguousAs; failure != Ambiguous && isPermanent(last) {
+				failure = Permanent
+			}
+		}
+		hint := retryHint(last)
+		if hint.Spread == 0 && g.cfg.Retry.Jitter != NoJitter {
+			hint.Spread = hint.After / 10 // clients that were throttled together must not retry together
 		}
 		if again, why := failure.Again(); n > 0 && !again {
 			return none, giveUp(ctx, why, n, last)

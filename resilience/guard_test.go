@@ -75,13 +75,14 @@ func TestOnlyIdempotentCallsRetryAmbiguousErrors(t *testing.T) {
 		fn             guardedFunc
 		do, idempotent string
 	}{
-		"unmarked":   {fails, "ambiguous 1", "attempts 3"},
-		"timeout":    {hangs, "ambiguous 1", "attempts 3"},
-		"wrapped":    {respond(0, 0, fmt.Errorf("dial: %w", transient)), "attempts 3", "attempts 3"},
-		"joined":     {respond(0, 0, errors.Join(errService, transient)), "ambiguous 1", "attempts 3"},
-		"nested":     {respond(0, 0, &resilience.CallError{Err: transient}), "ambiguous 1", "attempts 3"},
-		"permanent":  {respond(0, 0, resilience.Mark(transient, resilience.Permanent)), "permanent 1", "permanent 1"},
-		"marked nil": {respond(0, 1, resilience.Mark(nil, resilience.Transient)), "value 1", "value 1"},
+		"unmarked":         {fails, "ambiguous 1", "attempts 3"},
+		"timeout":          {hangs, "ambiguous 1", "attempts 3"},
+		"wrapped":          {respond(0, 0, fmt.Errorf("dial: %w", transient)), "attempts 3", "attempts 3"},
+		"joined":           {respond(0, 0, errors.Join(errService, transient)), "ambiguous 1", "attempts 3"},
+		"nested":           {respond(0, 0, &resilience.CallError{Err: transient}), "ambiguous 1", "attempts 3"},
+		"permanent":        {respond(0, 0, resilience.Mark(transient, resilience.Permanent)), "permanent 1", "permanent 1"},
+		"joined permanent": {respond(0, 0, errors.Join(transient, resilience.Mark(errService, resilience.Permanent))), "ambiguous 1", "permanent 1"},
+		"marked nil":       {respond(0, 1, resilience.Mark(nil, resilience.Transient)), "value 1", "value 1"},
 	} {
 		withGuard(t, name, func(c *resilience.GuardConfig) { c.Breaker.Consecutive, c.Budget.Reserve = 10, 4000 },
 			func(t *testing.T, g *resilience.Guard) {
@@ -100,6 +101,7 @@ func TestGuardSchedulesRetries(t *testing.T) {
 	}{
 		"backoff":            {fails, []int64{0, 100, 300}, "attempts 3"},
 		"timeout":            {hangs, []int64{0, 2100, 4300}, "attempts 3"},
+		"nested hint":        {respond(0, 0, &resilience.CallError{Err: resilience.MarkThrottled(errService, resilience.Hint{After: 3 * time.Second})}), []int64{0, 3000, 6000}, "attempts 3"},
 		"hint past deadline": {throttled, []int64{0, 4000}, "deadline 2"},
 	} {
 		withGuard(t, name, noJitter, func(t *testing.T, g *resilience.Guard) {
@@ -187,15 +189,16 @@ func TestHedgedRead(t *testing.T) {
 		calls [2]guardedFunc
 		want  string
 	}{
-		"fast":        {twoPermits, [2]guardedFunc{succeeds, quick}, "value 1, 1 calls, 0s"},
-		"fast error":  {twoPermits, [2]guardedFunc{fails, quick}, "attempts 1, 1 calls, 0s"},
-		"hedge wins":  {twoPermits, [2]guardedFunc{hangs, quick}, "value 2, 2 calls, 20ms"},
-		"hedge loses": {twoPermits, [2]guardedFunc{slow, hangs}, "value 1, 2 calls, 50ms"},
-		"hedge fails": {twoPermits, [2]guardedFunc{slow, fails}, "value 1, 2 calls, 50ms"},
-		"first fails": {twoPermits, [2]guardedFunc{respond(usual+1, 0, errService), quick}, "value 2, 2 calls, 20ms"},
-		"both hang":   {twoPermits, [2]guardedFunc{hangs, hangs}, "attempts 1, 2 calls, 2s"},
-		"no permit":   {onePermit, [2]guardedFunc{slow, quick}, "value 1, 1 calls, 50ms"},
-		"no budget":   {noBudget, [2]guardedFunc{slow, quick}, "value 1, 1 calls, 50ms"},
+		"fast":                       {twoPermits, [2]guardedFunc{succeeds, quick}, "value 1, 1 calls, 0s"},
+		"fast error":                 {twoPermits, [2]guardedFunc{fails, quick}, "attempts 1, 1 calls, 0s"},
+		"hedge wins":                 {twoPermits, [2]guardedFunc{hangs, quick}, "value 2, 2 calls, 20ms"},
+		"hedge loses":                {twoPermits, [2]guardedFunc{slow, hangs}, "value 1, 2 calls, 50ms"},
+		"hedge fails":                {twoPermits, [2]guardedFunc{slow, fails}, "value 1, 2 calls, 50ms"},
+		"first fails":                {twoPermits, [2]guardedFunc{respond(usual+1, 0, errService), quick}, "value 2, 2 calls, 20ms"},
+		"hedge is rejected for good": {twoPermits, [2]guardedFunc{hangs, respond(0, 0, resilience.Mark(errService, resilience.Permanent))}, "permanent 1, 2 calls, 10ms"},
+		"both hang":                  {twoPermits, [2]guardedFunc{hangs, hangs}, "attempts 1, 2 calls, 2s"},
+		"no permit":                  {onePermit, [2]guardedFunc{slow, quick}, "value 1, 1 calls, 50ms"},
+		"no budget":                  {noBudget, [2]guardedFunc{slow, quick}, "value 1, 1 calls, 50ms"},
 	} {
 		withGuard(t, name, c.edit, func(t *testing.T, g *resilience.Guard) {
 			for range 20 {
@@ -211,5 +214,39 @@ func TestHedgedRead(t *testing.T) {
 				wantEnding(t, c.want, fmt.Sprintf("%s, %d calls, %v", got, returned.Load(), time.Since(start)))
 			}
 		})
+	}
+}
+
+func TestHedgePanicReachesTheCaller(t *testing.T) {
+	withGuard(t, "panic", nil, func(t *testing.T, g *resilience.Guard) {
+		for range 20 {
+			wantEnding(t, "value 2", ending(resilience.HedgedRead(t.Context(), g, respond(time.Millisecond, 2, nil))))
+		}
+		defer func() { wantEnding(t, "in the hedge", fmt.Sprint(recover())) }()
+		var calls atomic.Int32
+		_, _ = resilience.HedgedRead(t.Context(), g, func(ctx context.Context) (int, error) {
+			if calls.Add(1) == 2 {
+				panic("in the hedge")
+			}
+			return hangs(ctx)
+		})
+	})
+}
+
+func TestThrottledRetriesAreJittered(t *testing.T) {
+	delays := map[time.Duration]bool{}
+	for range 3 {
+		withGuard(t, "client", func(c *resilience.GuardConfig) { c.Retry.Attempts = 2 }, func(t *testing.T, g *resilience.Guard) {
+			start := time.Now()
+			throttled := respond(0, 0, resilience.MarkThrottled(errService, resilience.Hint{After: 10 * time.Second}))
+			wantEnding(t, "attempts 2", ending(resilience.Do(t.Context(), g, throttled)))
+			delay := time.Since(start)
+			if delays[delay] = true; delay < 10*time.Second || delay > 11*time.Second {
+				t.Errorf("retried after %v, want 10s to 11s", delay)
+			}
+		})
+	}
+	if len(delays) == 1 {
+		t.Errorf("all clients retried after the same delay: %v", delays)
 	}
 }

@@ -3,8 +3,9 @@ package resilience
 import "context"
 
 // HedgedRead is like DoIdempotent, but if an attempt is slower than 95 % of g's recent reads it calls
-// read again on another goroutine. A success cancels the other call, and HedgedRead returns when
-// both have returned. read must have no side effects and be safe for concurrent use.
+// read again on another goroutine. A success or a Permanent error cancels the other call, and
+// HedgedRead returns when both have returned. read must have no side effects and be safe for
+// concurrent use.
 //
 // Hedging starts after 20 successful reads; see Hedge. A hedge needs a closed breaker, a bulkhead
 // permit and one retry from the budget. The pair shares one timeout and counts once in the breaker.
@@ -25,18 +26,26 @@ func HedgedRead[T any](ctx context.Context, g *Guard, read func(context.Context)
 }
 
 // readPair calls read, and calls it again at h.At if the first call is still running. If both fail,
-// it returns the error of the first.
+// it returns the error that restricts retries more. A panic of either call reaches the caller.
 func readPair[T any](ctx context.Context, g *Guard, h *Hedged, read func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	firstRunning, firstDone := context.WithCancel(ctx)
-	second := make(chan T, 1) // receives the hedge's value if it succeeds, and is then closed
+	var second struct { // the hedge's result; read it only after secondDone is closed
+		returned bool
+		v        T
+		err      error
+		panicked any
+	}
+	secondDone := make(chan struct{})
 	defer func() {
 		cancel()
-		for range second {
+		<-secondDone
+		if second.panicked != nil {
+			panic(second.panicked)
 		}
 	}()
 	go func() {
-		defer close(second)
+		defer close(secondDone)
 		if !g.sleepUntil(firstRunning, h.At) {
 			return
 		}
@@ -45,18 +54,23 @@ func readPair[T any](ctx context.Context, g *Guard, h *Hedged, read func(context
 			return
 		}
 		defer g.finishHedge(permit)
-		if v, err := read(ctx); err == nil {
-			second <- v
-			cancel()
-		}
+		defer func() {
+			if second.panicked = recover(); second.err == nil || isPermanent(second.err) {
+				cancel()
+			}
+		}()
+		second.v, second.err = read(ctx)
+		second.returned = true
 	}()
 
 	v, err := read(ctx)
 	firstDone()
-	if err != nil {
-		if v, ok := <-second; ok {
-			return v, nil
-		}
+	if err == nil || isPermanent(err) {
+		return v, err
+	}
+	<-secondDone
+	if second.returned && (second.err == nil || isPermanent(second.err) || retryHint(second.err).After > retryHint(err).After) {
+		return second.v, second.err
 	}
 	return v, err
 }

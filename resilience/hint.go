@@ -40,8 +40,10 @@ func (h Hint) spread() time.Duration { return min(max(h.Spread, 0), HintMax) }
 // Errors wrap ErrHint.
 func ParseRetryAfter(text string, wall time.Time) (Hint, error) {
 	text = strings.TrimSpace(text)
-	if at, err := time.Parse(time.RFC1123, text); err == nil {
-		return Hint{After: min(max(at.Sub(wall), 0), HintMax)}, nil
+	for _, layout := range []string{time.RFC1123, time.RFC850, time.ANSIC} { // RFC 9110, 5.6.7
+		if at, err := time.Parse(layout, text); err == nil {
+			return Hint{After: min(max(at.Sub(wall), 0), HintMax)}, nil
+		}
 	}
 	seconds, err := strconv.ParseUint(text, 10, 64)
 	if errors.Is(err, strconv.ErrRange) {
