@@ -89,9 +89,10 @@ func (o objective) read(snap series.Snapshot) (counts, bool) {
 
 // promQL returns expressions for each node's bad events and all events per second.
 func (o objective) promQL(job string) (bad, total string) {
-	rate := func(s selector, matchers ...string) string {
-		return fmt.Sprintf("sum by (job, instance) (rate(%s[1m]))", s.promQL(job, matchers...))
+	sum := func(function string, s selector, matchers ...string) string {
+		return fmt.Sprintf("sum by (job, instance) (%s(%s[1m]))", function, s.promQL(job, matchers...))
 	}
+	rate := func(s selector, matchers ...string) string { return sum("rate", s, matchers...) }
 	total = rate(o.events())
 	switch {
 	case o.threshold > 0:
@@ -99,7 +100,11 @@ func (o objective) promQL(job string) (bad, total string) {
 		if o.threshold%time.Second == 0 { // Prometheus 3 stores "1" as "1.0"
 			le = fmt.Sprintf(`le=~"%g([.]0)?"`, o.threshold.Seconds())
 		}
-		return fmt.Sprintf("(\n  %s\n  - %s\n)", total, rate(o.source.suffixed("_bucket"), le)), total
+		// rate extrapolates less for a counter near zero, so the two rates can differ although every
+		// event was good. delta has no such rule, and cancels the difference in that case.
+		good := o.source.suffixed("_bucket")
+		return fmt.Sprintf("(\n  %s\n  - %s\n) * (\n  %s\n  != bool %s\n)",
+			total, rate(good, le), sum("delta", o.events()), sum("delta", good, le)), total
 	case o.inverted:
 		return rate(o.source), total
 	}

@@ -62,6 +62,21 @@ func TestAlertsInTracker(t *testing.T) {
 
 type object = map[string]any
 
+// goodFailoverAfterASlowOne has samples that are not aligned with the rule evaluations, so that
+// Prometheus extrapolates, and a bucket that starts at zero.
+var goodFailoverAfterASlowOne = object{
+	"interval": "7s",
+	"input_series": []object{
+		{"series": `up{job="failshut",instance="n1"}`, "values": "1x60"},
+		{"series": `failshut_term_open_seconds_count{job="failshut",instance="n1"}`, "values": "1x30 2x29"},
+		{"series": `failshut_term_open_seconds_bucket{job="failshut",instance="n1",le="2"}`, "values": "0x30 1x29"},
+	},
+	"promql_expr_test": []object{{
+		"expr": `sum(max_over_time(failshut:slo_errors:rate1m{slo="failover"}[5m]))`, "eval_time": "6m",
+		"exp_samples": []object{{"labels": "{}", "value": 0}},
+	}},
+}
+
 func TestAlertsInPromtool(t *testing.T) {
 	promtool := program(t, "promtool")
 	run(t, "", promtool, "check", "config", shipped(t, "prometheus.yml"))
@@ -72,6 +87,7 @@ func TestAlertsInPromtool(t *testing.T) {
 	for _, s := range scenarios(t) {
 		tests = append(tests, s.promtoolTest())
 	}
+	tests = append(tests, goodFailoverAfterASlowOne)
 	file, err := json.Marshal(object{
 		"rule_files": []string{shipped(t, "failshut.rules.yml")}, "evaluation_interval": scrapeEvery.String(),
 		"group_eval_order": []string{"failshut-sli", "failshut-budget", "failshut-alerts"}, "tests": tests,
