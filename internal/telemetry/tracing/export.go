@@ -3,7 +3,9 @@ package tracing
 import (
 	"context"
 	"math"
+	"regexp"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -129,10 +131,11 @@ func (e *exporter) ExportSpans(ctx context.Context, spans []sdk.ReadOnlySpan) er
 	defer cancel()
 	defer context.AfterFunc(e.aborted, cancel)()
 	err := e.SpanExporter.ExportSpans(ctx, spans)
-	if err == nil {
-		e.sent(len(spans))
-	} else {
-		e.failed(len(spans)) // also if the collector rejected only some
+	lost := lostSpans(err, len(spans))
+	e.sent(len(spans) - lost)
+	e.failed(lost)
+	if lost == 0 {
+		err = nil // at most a warning about an accepted batch
 	}
 	switch log := e.tracer.cfg.Log; {
 	case err != nil && !e.failing:
@@ -142,6 +145,22 @@ func (e *exporter) ExportSpans(ctx context.Context, spans []sdk.ReadOnlySpan) er
 	}
 	e.failing = err != nil
 	return nil
+}
+
+// partialSuccess matches the SDK's error for an OTLP partial success, whose type is not exported.
+var partialSuccess = regexp.MustCompile(`(?s)OTLP partial success: .*\((\d+) spans rejected\)$`)
+
+// lostSpans returns how many of the n spans in a batch did not reach the collector's pipeline.
+func lostSpans(err error, n int) int {
+	if err == nil {
+		return 0
+	}
+	if m := partialSuccess.FindStringSubmatch(err.Error()); m != nil {
+		if rejected, err := strconv.Atoi(m[1]); err == nil {
+			return min(rejected, n)
+		}
+	}
+	return n
 }
 
 // recordedIDs makes the SDK use the IDs of the span that the context holds under this key.

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	collectorpb "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
 
@@ -137,5 +138,21 @@ func TestSDKErrorsAreLoggedWithoutSecrets(t *testing.T) {
 	f.Close()
 	if log := f.log.String(); !strings.Contains(log, "missing.pem") || !strings.Contains(log, "headers") || strings.Contains(log, "secret") {
 		t.Errorf("want errors for the file and the headers, without the secret:\n%s", log)
+	}
+}
+
+func TestPartialSuccessCountsOnlyRejectedSpans(t *testing.T) {
+	for _, rejected := range []int64{0, 2} {
+		f := newFixture(t, Config{SampleBps: 10_000, Endpoint: serve(t, func(w http.ResponseWriter, _ *http.Request) {
+			body, _ := proto.Marshal(&collectorpb.ExportTraceServiceResponse{
+				PartialSuccess: &collectorpb.ExportTracePartialSuccess{RejectedSpans: rejected, ErrorMessage: "note"},
+			})
+			w.Header().Set("Content-Type", "application/x-protobuf")
+			_, _ = w.Write(body)
+		})})
+		f.trade(orderIDs(1)[0])
+		f.exporter.stop(time.Minute)
+		f.wantMetric("spans_failed_total", float64(rejected))
+		f.wantMetric("spans_exported_total", float64(9-rejected))
 	}
 }
