@@ -70,7 +70,7 @@ func resetView(v []member) []member {
 	}
 	head := []member{{"result", result}, {"trips still active", valueOf[any](v, "remaining")}}
 	// The reasons in waiting_for are left out, because they can still name the trip just cleared.
-	return slices.Concat(head, omit(v, "remaining", "mode", "waiting_for"), []member{{"gate for now", valueOf[string](v, "mode")}})
+	return slices.Concat(head, omit(v, "remaining", "mode", "waiting_for"), []member{{"current trading mode", valueOf[string](v, "mode")}})
 }
 
 // positionsView keeps the main columns. Accounts, price states and unknown orders appear only when

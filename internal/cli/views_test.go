@@ -23,7 +23,7 @@ func TestTextViews(t *testing.T) {
 		},
 		{
 			"reset", `"approval":null,"mode":"CLOSED"`,
-			"result reset applied; trading resumes after reconciliation unless something else blocks it (see failshut gate) gate for now CLOSED",
+			"result reset applied; trading resumes after reconciliation unless something else blocks it (see failshut gate) current trading mode CLOSED",
 		},
 		{"reset", `"approval":{"have":1}`, "result not reset yet: a second operator must run the same command approvals given 1"},
 		{

@@ -14,6 +14,9 @@ func (s *Server) trace(r *http.Request) (any, bool, error) {
 	body, found := s.cfg.Trace(id)
 	if !found {
 		message := fmt.Sprintf("no trace of %q on this node; only recent traces are kept in memory", id)
+		if id == "failover" {
+			message = "this node has seen no failover since it started"
+		}
 		return nil, false, &Problem{http.StatusNotFound, "usage", message, 2}
 	}
 	return body, true, nil

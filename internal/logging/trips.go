@@ -15,7 +15,7 @@ type Trips struct {
 	Log     *slog.Logger
 	Started time.Time // when the node started
 
-	current sync.Map // IDs of the active trips made since then
+	current sync.Map // scope by ID of the active trips made since then
 }
 
 // Tripped logs that a latch was set.
@@ -26,14 +26,14 @@ func (t *Trips) Tripped(l risk.Latch) {
 		log.Info("replayed a kill switch activation from before this process started", "replayed", true, "tripped_at", l.At.String())
 		return
 	}
-	t.current.Store(l.ID, nil)
+	t.current.Store(l.ID, l.Scope.String())
 	log.Warn("kill switch tripped")
 }
 
 // Cleared logs that a latch was reset.
 func (t *Trips) Cleared(id string) {
-	if _, current := t.current.LoadAndDelete(id); current {
-		t.Log.Warn("kill switch cleared", "event", "reset", "trip", id)
+	if scope, current := t.current.LoadAndDelete(id); current {
+		t.Log.Warn("kill switch cleared", "event", "reset", "trip", id, "scope", scope)
 	} else {
 		t.Log.Info("cleared a kill switch that was activated before this process started", "event", "reset", "trip", id)
 	}

@@ -55,12 +55,16 @@ account's share; for a limit per instrument, it is the highest of the instrument
 ## Label values
 
 - ~supervisor~ and ~child~ are paths in the static supervision tree. Dynamic children share the name ~*~, so
-  ~venues/*/orders~ covers the order managers of all accounts. Instances of a template share its path.
-- The ~cause~ of an abandoned child is ~stop~, ~start~, ~kill~, ~hung~ or ~parent~.
-- The ~reason~ of a restart is one of those causes, or ~normal~, ~shutdown~, ~crash~, ~error~, ~goexit~, ~killed~,
-  ~intensity~, ~start_failed~, ~timeout~, ~not_ready~, ~panic~ or ~other~.
-- The ~reason~ of a rejected peer concerns its certificate (~missing~, ~expired~, ~foreign~, ~misnamed~, ~stranger~) or its
-  frames (~garbled~, ~elsewhere~, ~impostor~).
+  ~venues/*/orders~ covers the order managers of all accounts. All children of a simple_one_for_one
+  supervisor also share one path.
+- A child is abandoned if it does not exit in time. The ~cause~ says why it had to exit: it was asked to ~stop~, timed out
+  at ~start~, was sent a ~kill~, was found ~hung~ by the watchdog, or its ~parent~ exited.
+- The ~reason~ of a restart is one of those causes, or how the child exited: ~normal~, ~shutdown~, ~crash~, ~error~,
+  ~panic~, ~goexit~, ~killed~, ~start_failed~, ~timeout~, ~not_ready~, ~intensity~ (a supervisor exceeded its restart
+  limit) or ~other~.
+- The ~reason~ of a rejected peer is ~missing~, ~expired~, ~foreign~ (untrusted CA) or ~misnamed~ for its certificate,
+  ~stranger~ (not a member), ~elsewhere~ (member of another cluster), ~impostor~ (claims another node's ID) or ~garbled~
+  (malformed frame).
 - In the ~scope~ of a gate refusal or a limit, ~+~ stands for any single instrument.
 - ~dependency="questions"~ is the circuit breaker for status requests to an account's venue.
 - The ~kind~ of a quarantined message is ~event~ (an order event) or ~message~ (market data).
