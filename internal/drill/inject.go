@@ -57,11 +57,20 @@ func (r *runner) advance(ctx context.Context) error {
 		// A late runner may reach a fault before it has ended a conflicting one.
 		blocked := slices.ContainsFunc(r.injections, func(o *injection) bool { return o.active() && o.onProcess() && f.onProcess() })
 		if f.from.IsZero() && time.Since(r.steady) >= f.At && !blocked {
-			r.monitor.scrape(ctx, r.bed.nodes, r.last()) // so that no earlier event counts as a detection
+			r.scrapeBeforeFault(ctx)
 			errs = append(errs, r.inject(f))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// scrapeBeforeFault collects the reactions so far, so that none counts as a detection of the next
+// fault. If another fault began after the last sample, they need a new one to count for that fault.
+func (r *runner) scrapeBeforeFault(ctx context.Context) {
+	if slices.ContainsFunc(r.injections, func(f *injection) bool { return f.from.After(r.last().began) }) {
+		r.samples = append(r.samples, r.observer.sample(ctx, r.bed.nodes))
+	}
+	r.monitor.scrape(ctx, r.bed.nodes, r.last())
 }
 
 func (r *runner) inject(f *injection) error {
