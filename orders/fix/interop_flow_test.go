@@ -149,9 +149,25 @@ func TestInteropSoak(t *testing.T) {
 			}
 		}
 	}
-	placed++
-	o.place(limit(id(placed), market.Sell, unit, 110*dollar))
-	o.until(func(in orders.Inbound) bool { report, ok := in.(orders.Report); return ok && report.ID == id(placed) })
+	// A report about the last order shows that the venue has answered all earlier ones. On a slow
+	// machine the send queue is still full, so that order can be refused or expire and is repeated.
+	var last market.ClOrdID
+	flow.Reset(2 * time.Second)
+	for answered, timeout := false, time.After(5*time.Minute); !answered; {
+		select {
+		case <-timeout:
+			t.Fatal("the venue did not answer the last orders")
+		case in := <-o.heard:
+			o.count(in)
+			report, ok := in.(orders.Report)
+			answered = ok && last != "" && report.ID == last
+		case <-flow.C:
+			placed++
+			if o.try(limit(id(placed), market.Sell, unit, 110*dollar)) == nil {
+				last = id(placed)
+			}
+		}
+	}
 	executions := v.truth(o)
 	if executions == 0 {
 		t.Error("nothing traded")
