@@ -28,8 +28,8 @@ func TestReadmeShowsTheExample(t *testing.T) {
 			shown = append(shown, block[2])
 		}
 	}
-	if !slices.Equal(shown, []string{readText(t, "strategy/cross/cross.go")}) {
-		t.Error("the Go code in README.md differs from strategy/cross/cross.go")
+	if !slices.Equal(shown, []string{readText(t, "strategy/sma/sma.go")}) {
+		t.Error("the Go code in README.md differs from strategy/sma/sma.go")
 	}
 }
 
