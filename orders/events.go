@@ -53,4 +53,8 @@ type Events struct {
 	// budget in thousandths, and Late for each response that arrives too late to count.
 	Retried func(budget int64)
 	Late    func()
+
+	// FeeIgnored is called for a report whose fee is in another currency or implausible. The fee is
+	// estimated from Deps.Fees instead.
+	FeeIgnored func(r Report)
 }

@@ -40,6 +40,9 @@ func (d *Manager) settleFee(r *Report) bool {
 		c, _ = d.p.Contract(r.Instrument)
 	}
 	fee, known := r.reportedFee(c, px, qty)
+	if f := d.p.Events.FeeIgnored; f != nil && r.HasFee && !known {
+		f(*r)
+	}
 	if !known && r.Type != ExecCorrect && d.p.Fees != (market.Fees{}) { // a correction scales the fill's fee instead
 		var err error
 		fee, err = d.p.Fees.On(c, px, qty, r.Maker)

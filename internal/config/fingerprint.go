@@ -34,6 +34,7 @@ func (f *File) Fingerprint(known Strategies) (map[string]string, error) {
 	}
 	for _, v := range n.Venues {
 		addFingerprints(out, fmt.Sprintf("venues[%s].rate", v.Name), reflect.ValueOf(v.Rate))
+		addFingerprints(out, fmt.Sprintf("venues[%s].fees", v.Name), reflect.ValueOf(v.Fees))
 		for _, a := range v.Accounts {
 			if len(a.Standby) == 0 {
 				continue

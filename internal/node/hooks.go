@@ -71,6 +71,10 @@ func (a *Account) events() orders.Events {
 		Unknown: func(e orders.Event) {
 			a.n.log.Warn("order state is unknown", "event", "unknown", "account", a.plan.Account, "order", e.Order)
 		},
+		FeeIgnored: func(r orders.Report) {
+			a.n.log.Warn("cannot use the fee that the venue reported; estimating it from venues[].fees", "event", "fee",
+				"account", a.plan.Account, "order", r.ID, "fee", r.Fee.String(), "currency", r.FeeCurrency)
+		},
 		Survived: func(e orders.Event) {
 			a.n.log.Warn("order was not cancelled on disconnect", "event", "survived", "account", a.plan.Account, "order", e.Order)
 		},
