@@ -297,8 +297,8 @@ func (m *Machine) foundRequests(o *order, r *Report) {
 			m.event(EventReplaced, o).Request = q.id
 		}
 	}
-	if r.Price != 0 && !o.ended() {
-		o.px = r.Price
+	if !o.ended() {
+		o.adoptPrice(r.Price)
 	}
 	k := kindCancel
 	switch r.Status {
@@ -312,6 +312,14 @@ func (m *Machine) foundRequests(o *order, r *Report) {
 		if q := &o.reqs[i]; q.kind == k && (q.ev == unknown || q.ev == sent) {
 			q.ev = acked
 		}
+	}
+}
+
+// adoptPrice takes the limit price from a report, if it has one. A venue may report its own
+// protection price for a stop-market order, which a replace must not send back as a limit.
+func (o *order) adoptPrice(reported market.Price) {
+	if reported != 0 && (o.Type != market.Stop || o.Price != 0) {
+		o.px = reported
 	}
 }
 

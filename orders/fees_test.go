@@ -18,6 +18,7 @@ func feeBench(t *testing.T) (*bench, orders.New) {
 		p.Contract = func(market.Instrument) (market.Contract, bool) {
 			return market.Contract{Currency: "USD", Multiplier: market.One}, true
 		}
+		p.Events.FeeIgnored = func(orders.Report) { b.ignoredFees++ }
 		p.RetainIDs, p.Calendar = time.Hour, orders.Calendar{Zone: time.UTC}
 		return p
 	}
@@ -108,6 +109,9 @@ func TestFeeIsReportedOrEstimated(t *testing.T) {
 			b.hear(r)
 			b.hear(r) // a duplicate costs nothing
 			b.wantFees(tt.want)
+			if want := name == "other currency" || name == "implausible rebate"; want != (b.ignoredFees > 0) {
+				t.Errorf("FeeIgnored was called %d times", b.ignoredFees)
+			}
 			if kept := len(b.desk.Machine().ExecutionsOf(strategy)); kept != 0 {
 				t.Errorf("%d executions were not retired", kept)
 			}

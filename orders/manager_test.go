@@ -65,6 +65,8 @@ func (w *wire) Cancel(c orders.Cancel) error {
 
 // bench is a desk on a disk in memory, with the risk of a real node.
 type bench struct {
+	ignoredFees int
+
 	t      testing.TB
 	fs     *journal.MemFS
 	faults *journal.FaultFS

@@ -310,7 +310,7 @@ func (o *order) overtaken(q *request) bool {
 // joinChain applies a replace that we did not send, and adopts its ClOrdID because the venue will
 // use it from now on.
 func (m *Machine) joinChain(o *order, r *Report) {
-	o.px = cmp.Or(r.Price, o.px)
+	o.adoptPrice(r.Price)
 	if r.ID != "" && m.ids[r.ID] == nil {
 		o.reqs = append(o.reqs, request{id: r.ID, orig: r.Orig, kind: kindReplace, ev: accepted, qty: r.Qty, px: o.px})
 		m.ids[r.ID] = o
@@ -324,7 +324,7 @@ func (m *Machine) restated(o *order, r *Report) outcome {
 		m.rescale(o, r)
 	}
 	o.qty = r.Qty
-	o.px = cmp.Or(r.Price, o.px)
+	o.adoptPrice(r.Price)
 	m.event(EventRestated, o).LastQty = o.cum - was
 	return fits
 }

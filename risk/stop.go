@@ -22,6 +22,9 @@ func (g *Gate) stopBand(l *leaf, r *rule, in *Intent, b band, ref market.Price, 
 	}
 	low, top, ok := r.collar(in.StopPrice)
 	switch {
+	case buys && ref > b.high, !buys && ref < b.low:
+		// The market has left the collar window. A stop just beyond it must not be a way to follow.
+		return b, Refusal{Code: CodeCollar, Scope: l.scopes[5], Value: in.StopPrice.String(), Limit: b.low.String() + " to " + b.high.String()}
 	case !ok:
 		return b, Refusal{Code: CodeOverflow, Scope: l.scopes[5], Value: in.StopPrice.String()}
 	case buys:

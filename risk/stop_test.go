@@ -54,3 +54,34 @@ func TestStopOrdersAreCollaredAndValuedAtTheirStopPrice(t *testing.T) {
 		})
 	}
 }
+
+// The collar is 2%, and its window begins at 100.
+func TestStopOrderCannotFollowTheMarketOutOfTheCollarWindow(t *testing.T) {
+	for _, tt := range []struct {
+		side           market.Side
+		bid, ask, stop string
+		want           risk.Code
+	}{
+		{market.Buy, "129.99", "130.01", "130.02", risk.CodeCollar},
+		{market.Sell, "69.99", "70.01", "69.98", risk.CodeCollar},
+		{market.Buy, "100.99", "101.01", "130.02", ""},
+	} {
+		w, cfg := opened(t, nil), exampleConfig()
+		cfg.Controls.Types = append(cfg.Controls.Types, market.Stop)
+		w.restartWith(cfg)
+		check := func(bid, ask, stop string) risk.Code {
+			w.quotes[acme] = risk.Price{Bid: px(bid), Ask: px(ask), State: risk.PriceLive, Mono: w.now.Mono}
+			in := w.order(nil)
+			in.Type, in.Side, in.Qty, in.StopPrice, in.Price = market.Stop, tt.side, qty("1"), px(stop), 0
+			_, err := judged(t, w.desk).check(w.desk.Gate("A1"), in, w.now)
+			refusal, _ := errors.AsType[risk.Refusal](err)
+			return refusal.Code
+		}
+		if code := check("99.99", "100.01", map[market.Side]string{market.Buy: "101", market.Sell: "99"}[tt.side]); code != "" {
+			t.Fatalf("the first order was refused with %s", code)
+		}
+		if got := check(tt.bid, tt.ask, tt.stop); got != tt.want {
+			t.Errorf("%v stop at %s: code = %q, want %q", tt.side, tt.stop, got, tt.want)
+		}
+	}
+}

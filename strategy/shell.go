@@ -141,7 +141,6 @@ type shell struct {
 	seq           uint64 // number of the last order event applied
 	minSeq        uint64 // minimum acceptable State.Seq
 	blotter       *blotter
-	goals         map[goalKey]*goalState
 	recent        *goalState           // the most recently used goal
 	gapped        map[mailbox.Key]bool // streams with an unrepaired gap
 	snapshotIdle  bool                 // the snapshot timer waits for the next handler call
@@ -170,7 +169,7 @@ type shell struct {
 func NewShell(cfg Config, user any, why Why, ready func(evidence string) error) actors.Actor[Message] {
 	s := &shell{
 		cfg: cfg, user: user, why: why, ready: ready, contracts: map[market.Instrument]market.Contract{},
-		goals: map[goalKey]*goalState{}, gapped: map[mailbox.Key]bool{}, refusals: map[refusalKey]*refusal{},
+		gapped: map[mailbox.Key]bool{}, refusals: map[refusalKey]*refusal{},
 	}
 	for i := range s.contexts {
 		s.contexts[i].s = s // set only once, because a leaked Context may read it concurrently

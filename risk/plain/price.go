@@ -84,6 +84,8 @@ func (j *evaluation) collar() risk.Refusal {
 	switch {
 	case j.stopMarket() && !j.Collar.Market:
 		return j.in(5, risk.CodeMarketNoCollar)
+	case j.stopWaits(ref) && (j.buys() && ref.above(highest) || !j.buys() && lowest.above(ref)):
+		return j.in(5, risk.CodeCollar)
 	case j.stopWaits(ref):
 		least, most := j.around(of(j.order.StopPrice))
 		if !most.fits64() {

@@ -20,6 +20,7 @@ var goroutineExceptions = map[string]string{
 	"cluster/node.go":            "Raft futures do not accept a context, but proposals must be cancellable",
 	"cluster/link/goroutines.go": "socket calls block; the group waits for every goroutine it starts",
 
+	"internal/backtest/frontend/sweep.go":  "each worker runs its own node, and the sweep waits for all of them",
 	"internal/drill/child.go":              "a drill's node must exit when its input closes, even if it is stuck",
 	"internal/telemetry/tracing/export.go": "trace export outlives the supervision tree and must never restart it",
 	"strategy/strategytest/ahead.go":       "test runs execute in parallel and finish before the test does",
