@@ -1,17 +1,23 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/failshut/failshut/feeds/history"
 	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/backtest/frontend"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/venues/sim"
 )
 
 func (c *cli) backtestCommand() *cobra.Command {
@@ -86,4 +92,185 @@ func backtestError(err error) error {
 		return withExit(ExitUsage, err)
 	}
 	return recordingError(err)
+}
+
+// defaultCash is the equity that ratios refer to without --cash. It does not limit orders.
+const defaultCash = "100000"
+
+type backtestFlags struct {
+	recording recordingFlags
+	history   historyFlags
+
+	strategy, params, config string
+	sweep                    []string
+	symbols                  []string
+	from, until              string
+	tick, lot                string
+	bars                     string
+	warmup                   []string
+	cash                     string
+	borrow                   bool
+	fee, makerFee, takerFee  string
+	slippage                 string
+	latency                  time.Duration
+	seed                     uint64
+	report, trades           string
+}
+
+func (f *backtestFlags) register(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.StringVar(&f.strategy, "strategy", "", "strategy to run; by default sma, or the only strategy in this binary")
+	flags.StringVar(&f.params, "params", "", "strategy parameters as YAML, such as '{fast: 10, slow: 30}'")
+	flags.StringArrayVar(&f.sweep, "sweep", nil, "try each value of a parameter, such as fast=5,10,20; repeat it for a grid")
+	flags.StringVar(&f.config, "config", "", "node config file with the limits, instruments, fees and strategies to use")
+	flags.StringVar(&f.cash, "cash", "", "starting equity; rejects orders that it cannot pay for (without it, ratios refer to "+defaultCash+")")
+	flags.BoolVar(&f.borrow, "borrow", false, "allow positions worth more than --cash, as with margin or futures")
+	flags.StringVar(&f.fee, "fee", "", "commission on the value of every fill, such as 0.1% or 10bps")
+	flags.StringVar(&f.makerFee, "maker-fee", "", "commission on resting orders, in place of --fee; negative for a rebate")
+	flags.StringVar(&f.takerFee, "taker-fee", "", "commission on orders that take liquidity, in place of --fee")
+	flags.StringVar(&f.slippage, "slippage", "", "worsen the price of orders that take liquidity, such as 0.05% or 5bps")
+	durationVar(flags, &f.latency, "latency", sim.PaperLatency, 0, backtest.MaxLatency, "time from a decision to its arrival at the venue, 0 to 1s")
+	flags.StringSliceVar(&f.symbols, "symbols", nil, symbolsUsage)
+	flags.StringVar(&f.from, "from", "", "start trading at this date or time; earlier data warms up the strategy")
+	flags.StringVar(&f.until, "until", "", "stop before this date or time")
+	flags.StringVar(&f.bars, "bars", "", "length of the bars that the strategy receives, such as 5m or 1d (default: the file's bars, or 1m)")
+	flags.StringArrayVar(&f.warmup, "warmup", nil, "file of earlier data that the strategy sees without trading (repeatable)")
+	flags.StringVar(&f.tick, "tick", "", "price increment, if the one inferred from the data is wrong")
+	flags.StringVar(&f.lot, "lot", "", "quantity increment, if the one inferred from the data is wrong")
+	flags.Uint64Var(&f.seed, "seed", 0, seedUsage)
+	flags.StringVar(&f.report, "report", "", "write an HTML report with charts to this file")
+	flags.StringVar(&f.trades, "trades", "", "write every fill to this file as CSV")
+	f.history.register(cmd)
+	f.recording.register(cmd)
+	flags.Lookup("format").Usage += "; detected by default"
+}
+
+// options converts the flags that do not depend on the config file.
+func (f *backtestFlags) options(files []string) (o frontend.Options, err error) {
+	o = frontend.Options{
+		Settings: backtest.Settings{Strategy: f.strategy, Params: f.params, Warmup: f.warmup, Latency: f.latency, Seed: f.seed},
+		Sweep:    f.sweep, Report: f.report, Trades: f.trades,
+	}
+	if o.Source, err = f.source(files); err != nil {
+		return o, err
+	}
+	if f.bars != "" {
+		if o.Settings.Bars, err = nodeplan.ParseBarInterval(f.bars); err != nil {
+			return o, fmt.Errorf("--bars: %w", err)
+		}
+	}
+	err = errors.Join(f.setPeriod(&o), f.setCash(&o))
+	return o, err
+}
+
+func (f *backtestFlags) source(files []string) (src backtest.Source, err error) {
+	src = backtest.Source{Files: files, Snapshots: f.recording.snapshots}
+	if r := f.recording; r.format != "" || len(r.groups)+len(r.ports) > 0 {
+		format, err := r.recordingFormat()
+		if err != nil {
+			return src, fmt.Errorf("--format: %w; history files such as CSV need no --format, --group or --port", err)
+		}
+		src.Format, src.Filter = format.Name, format.Filter
+	}
+	if src.Reader, err = f.history.options(); err != nil {
+		return src, err
+	}
+	if src.Symbols, err = parseSymbols(f.symbols); err != nil {
+		return src, err
+	}
+	if f.config != "" && f.tick+f.lot != "" {
+		return src, errors.New("--tick and --lot cannot be combined with --config: set them in its instruments")
+	}
+	if src.Tick, err = parseIncrement("--tick", f.tick, market.ParsePrice); err != nil {
+		return src, err
+	}
+	src.Lot, err = parseIncrement("--lot", f.lot, market.ParseQty)
+	return src, err
+}
+
+// parseIncrement parses a positive decimal. Empty text gives zero.
+func parseIncrement[T ~int64](flag, text string, parse func(string) (T, error)) (T, error) {
+	if text == "" {
+		return 0, nil
+	}
+	v, err := parse(text)
+	if err != nil || v <= 0 {
+		return 0, fmt.Errorf("%s is %q, want a positive number with at most nine decimals, such as 0.01", flag, text)
+	}
+	return v, nil
+}
+
+func (f *backtestFlags) setCash(o *frontend.Options) (err error) {
+	o.Equity, err = market.ParseNotional(strings.ReplaceAll(cmp.Or(f.cash, defaultCash), "_", ""))
+	if err != nil || o.Equity.Sign() <= 0 {
+		return fmt.Errorf("--cash is %q, want a positive amount such as 25000", f.cash)
+	}
+	if f.cash != "" && !f.borrow {
+		o.Settings.Cash = o.Equity
+	}
+	return nil
+}
+
+// setCosts sets the fees and slippage. A fee that no flag names comes from the config file, if any.
+func (f *backtestFlags) setCosts(s *backtest.Settings) error {
+	var fees market.Fees
+	if s.Config != nil && len(s.Config.Node.Venues) > 0 {
+		fees = market.Fees(s.Config.Node.Venues[0].Fees)
+	}
+	for _, flag := range []struct {
+		name, text string
+		into       []*market.Rate
+	}{
+		{"--fee", f.fee, []*market.Rate{&fees.Maker, &fees.Taker}},
+		{"--maker-fee", f.makerFee, []*market.Rate{&fees.Maker}},
+		{"--taker-fee", f.takerFee, []*market.Rate{&fees.Taker}},
+		{"--slippage", f.slippage, []*market.Rate{&s.Slippage}},
+	} {
+		if flag.text == "" {
+			continue
+		}
+		rate, err := market.ParseRate(flag.text)
+		if err != nil {
+			return fmt.Errorf("%s is %q, want a rate below 10%%, such as 0.1%%, 10bps or 0.001", flag.name, flag.text)
+		}
+		for _, into := range flag.into {
+			*into = rate
+		}
+	}
+	if s.Slippage < 0 {
+		return fmt.Errorf("--slippage is %q, want zero or more", f.slippage)
+	}
+	s.Fees = &fees
+	return nil
+}
+
+func (f *backtestFlags) setPeriod(o *frontend.Options) (err error) {
+	s, zone := &o.Settings, cmp.Or(o.Source.Reader.Timezone, time.UTC)
+	if s.From, err = parsePeriodFlag("--from", f.from, zone); err != nil {
+		return err
+	}
+	if s.Until, err = parsePeriodFlag("--until", f.until, zone); err != nil {
+		return err
+	}
+	if s.From != 0 && s.Until != 0 && s.From >= s.Until {
+		return fmt.Errorf("--from %s must be before --until %s", f.from, f.until)
+	}
+	return nil
+}
+
+// parsePeriodFlag parses a date, a time or Unix nanoseconds. Empty text gives zero. Unlike
+// parseTimeFlag it accepts times before 1970, and does not take 2020 or 20200131 for nanoseconds.
+func parsePeriodFlag(flag, text string, zone *time.Location) (market.Timestamp, error) {
+	if text == "" {
+		return 0, nil
+	}
+	if ns, err := strconv.ParseInt(text, 10, 64); err == nil && ns >= 1e13 {
+		return market.Timestamp(ns), nil
+	}
+	for _, layout := range []string{time.DateOnly, time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04"} {
+		if t, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), zone); err == nil {
+			return cmp.Or(market.StampOf(t), -1), nil // zero would mean no limit
+		}
+	}
+	return 0, fmt.Errorf("%s is %q, want a date such as 2024-01-31 or a time such as 2024-01-31T14:30:00Z", flag, text)
 }
