@@ -21,9 +21,12 @@ import (
 // System.
 type Name string
 
-// Epoch numbers the successive runs of a named actor, starting at 1. Epochs are never reused, and 0
-// means none. Once a System has evicted old names (see System.Boxes), new names start above the
-// highest evicted epoch, unless the caller assigns epochs itself, as supervisors do.
+// Epoch is the run number of a named actor. It starts at 1, increases with each restart and is
+// never reused; 0 means none.
+//
+// A System eventually forgets the names of ended actors (see [System.Boxes]). From then on, a new
+// name starts above the highest forgotten number, unless the caller assigns the numbers itself, as
+// supervisors do.
 type Epoch uint64
 
 // Class groups actors in metrics. Use a small, fixed set of values rather than individual actor
@@ -52,25 +55,24 @@ func (r Reason) Abnormal() bool { return r != ReasonNormal && r != ReasonShutdow
 // Errors returned when sending a message. ErrFull, ErrSuspended, ErrClosed, ErrGapped and
 // ErrExpired are the same values as in package mailbox.
 var (
-	// ErrFull means that the message's mailbox lane is at capacity.
+	// ErrFull means that the mailbox queue for the message's priority is full.
 	ErrFull = mailbox.ErrFull
 	// ErrSuspended means that the receiver is starting or waiting to be restarted.
 	ErrSuspended = mailbox.ErrSuspended
 	// ErrClosed means that the receiver is stopping.
 	ErrClosed = mailbox.ErrClosed
-	// ErrGapped means that a conflating mailbox lost this event or an earlier one with the same
-	// key. The receiver gets a gap message, and events for the key are rejected until a snapshot
-	// arrives.
+	// ErrGapped means that a market data mailbox overflowed and lost this event or an earlier one
+	// with the same key, such as the same instrument. The receiver is notified of the gap, and
+	// events for that key are rejected until a snapshot arrives.
 	ErrGapped = mailbox.ErrGapped
-	// ErrExpired means that a message's deadline passed or an ask timed out.
+	// ErrExpired means that a message's deadline passed or a request made with [Ask] timed out.
 	ErrExpired = mailbox.ErrExpired
-	// ErrFenced means that the incarnation has ended or was abandoned.
+	// ErrFenced means that this run of the actor has ended, or that the system has given up on it.
 	ErrFenced = errors.New("actors: actor has ended or was replaced")
-	// ErrNotReady means that the incarnation is still starting and must not cause external side
-	// effects.
+	// ErrNotReady means that the actor is still starting and must not cause external side effects.
 	ErrNotReady = errors.New("actors: actor is not ready")
 	// ErrUnknown means that the actor does not exist or the Ref is the zero value.
-	ErrUnknown = errors.New("actors: unknown name")
+	ErrUnknown = errors.New("actors: no actor has this name")
 	// ErrType means that the named actor accepts a different message type.
 	ErrType = errors.New("actors: wrong message type")
 )
@@ -79,19 +81,20 @@ var (
 var (
 	// ErrNameTaken means that a running actor already has the name.
 	ErrNameTaken = errors.New("actors: actor name is already in use")
-	// ErrEpoch means that the epoch is not greater than the name's previous epoch.
+	// ErrEpoch means that the requested run number ([Epoch]) is not greater than that of the
+	// actor's previous run.
 	ErrEpoch = errors.New("actors: epoch (the actor's start number) was already used")
 	// ErrConfig means that a Config or Spec is invalid.
 	ErrConfig = errors.New("actors: invalid configuration")
 	// ErrStopped means that the system has been stopped.
 	ErrStopped = errors.New("actors: system stopped")
-	// ErrInActor means that an actor made a blocking call that is only allowed through a Run
-	// function's Outside.
+	// ErrInActor means that a message handler made a blocking call. Only worker functions started
+	// by [Life.Run] may block, through their [Outside] handle.
 	ErrInActor = errors.New("actors: blocking call inside an actor")
 	// ErrOutOfTurn means that a Context was used outside its handler.
-	ErrOutOfTurn = errors.New("actors: context used outside its handler")
+	ErrOutOfTurn = errors.New("actors: Context used after its message handler returned")
 	// ErrNoMessage means that Stash was called without a current message that can be stashed.
-	ErrNoMessage = errors.New("actors: no current message to stash")
+	ErrNoMessage = errors.New("actors: Stash requires a message that is being handled")
 	// ErrUnstopped means that an actor did not stop in time and was abandoned.
 	ErrUnstopped = errors.New("actors: some actors did not stop in time")
 )
@@ -130,7 +133,7 @@ func reasonOf(err error) Reason {
 }
 
 // Exit is the notification that an actor, or a worker function started by [Life.Run], has ended.
-// Each produces exactly one Exit, except as described for the Late field.
+// Each produces exactly one Exit, with one exception described at the Late field.
 type Exit struct {
 	Name  Name
 	Epoch Epoch

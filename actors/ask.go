@@ -78,9 +78,9 @@ func Ask[R, M any](ctx context.Context, to Recipient[M], build func(ReplyTo[R]) 
 	return a.value, a.err
 }
 
-// AskWait is like Ask but is called from a worker function started by [Life.Run], and also works
-// under deterministic dispatch. It returns ErrFenced once the caller has been abandoned (see
-// [Life.Abandon]).
+// AskWait is like [Ask] but is for worker functions started by [Life.Run], and also works in a
+// deterministic system. It returns ErrFenced once the system has given up on the calling worker
+// (see [Life.Abandon]).
 func AskWait[R, M any](ctx context.Context, out Outside, to Recipient[M], build func(ReplyTo[R]) M) (R, error) {
 	var none R
 	if out.w == nil {

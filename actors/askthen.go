@@ -3,9 +3,10 @@ package actors
 import "time"
 
 // AskThen is the non-blocking form of Ask for use in handlers. The result, either the reply or one
-// of Ask's errors, is delivered to this actor exactly once, in order in the [mailbox.Reports] queue
-// of its mailbox. The wrap function converts the result to a message just before it is handled. The
-// request fails with ErrExpired at the deadline; a zero deadline means Config.AskMax from now.
+// of Ask's errors, arrives later as a message to this actor. It is delivered exactly once, in order
+// with the other messages of the [mailbox.Reports] queue. The wrap function converts the result to
+// a message just before it is handled. The request fails with ErrExpired at the deadline; a zero
+// deadline means Config.AskMax from now.
 //
 // If AskThen returns an error, nothing was sent and no result follows. It returns the errors of
 // Tell, and ErrFull if this actor already has 1,024 open requests. Results still pending when the

@@ -20,10 +20,11 @@ type BoxStats struct {
 	mailbox.Stats
 }
 
-// Boxes returns a copy of the mailbox counters for each actor name, sorted by name. Each entry is a
-// consistent snapshot across restarts. Only the 256 most recently ended unsupervised actors are
-// listed by name; older ones are summed into one unnamed entry per class. After Stop, no messages
-// are queued.
+// Boxes returns a copy of every actor's mailbox counters, sorted by actor name. Each entry is a
+// consistent total over all runs of that actor. After Stop, the counters show no queued messages.
+//
+// Of the unsupervised actors that have ended, only the latest 256 are listed by name. Older ones
+// are summed into one unnamed entry per [Class].
 func (s *System) Boxes() []BoxStats {
 	entries, forgotten := s.allEntries()
 	slices.SortFunc(entries, func(a, b *entry) int { return cmp.Compare(a.name, b.name) })

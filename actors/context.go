@@ -71,7 +71,8 @@ func (c *Context[M]) Instant() int64 {
 	return c.in.instant
 }
 
-// Coalesced describes the older updates that the current message replaced in a conflating mailbox.
+// Coalesced describes the older updates, such as quotes for the same instrument, that the current
+// message replaced while they were still queued.
 func (c *Context[M]) Coalesced() mailbox.Coalesced {
 	if !c.mayAct() {
 		return mailbox.Coalesced{}

@@ -11,8 +11,8 @@ import (
 // deadLettersKept is the number of recent dead letters that a System retains.
 const deadLettersKept = 1024
 
-// DeadLetter describes a message that was accepted but will not be handled. Messages merged by
-// conflation are not dead letters.
+// DeadLetter describes a message that a mailbox accepted but that will never be handled. An update
+// that was replaced by a newer one (conflated) is not a dead letter.
 type DeadLetter struct {
 	Name   Name
 	Epoch  Epoch

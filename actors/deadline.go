@@ -16,7 +16,8 @@ func deadlineOf[M any](e envelope[M]) int64 {
 
 // TellBy is like Tell but attaches a deadline, at the cost of one allocation. It returns ErrExpired
 // if the deadline has passed. A message that expires while queued becomes a dead letter. The
-// deadline is ignored if it is zero or the message uses the Control or Reports lane.
+// deadline is ignored if it is zero, or if the message goes to one of the two highest-priority
+// queues, [mailbox.Control] and [mailbox.Reports].
 func (r Ref[M]) TellBy(m M, deadline time.Time) error {
 	if r.in == nil {
 		return ErrUnknown

@@ -1,8 +1,9 @@
 package actors
 
-// StopAfterQueue lets an actor drain its mailbox and then stops it like StopActor. It works even if
-// the mailbox is full. Further Tell calls return ErrClosed, and messages left in the stash become
-// dead letters. It returns ErrFenced if the incarnation (one run of an actor) is not running.
+// StopAfterQueue lets an actor handle its queued messages and then stops it, like
+// [System.StopActor]. It works even if the mailbox is full. Further Tell calls return ErrClosed,
+// and messages deferred with [Context.Stash] become dead letters. It returns ErrFenced if that run
+// of the actor is not active.
 func (s *System) StopAfterQueue(n Name, epoch Epoch) error {
 	return s.with(n, epoch, (*Life).StopAfterQueue)
 }

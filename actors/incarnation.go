@@ -16,14 +16,14 @@ type Actor[M any] interface {
 	Receive(c *Context[M], m M) error
 }
 
-// Starter is implemented by actors that need setup before their first message. The mailbox stays
-// suspended until Starting returns nil.
+// Starter is implemented by actors that need setup before their first message. Senders get
+// ErrSuspended until Starting returns nil.
 type Starter[M any] interface {
 	Starting(c *Context[M]) error
 }
 
 // Stopper is implemented by actors that need cleanup after their last message. Stopping is called
-// after a failure too, but not if the actor was killed or abandoned.
+// after a failure too, but not if the actor was killed or the system gave up on it after a hang.
 type Stopper[M any] interface {
 	Stopping(c *Context[M], r Reason) error
 }
@@ -106,7 +106,7 @@ type incarnation[M any] struct {
 // ErrStopped, or with ErrFenced if sp.Life is stopping.
 func Spawn[M any](s *System, sp Spec[M]) (Ref[M], error) {
 	if sp.Actor == nil {
-		return Ref[M]{}, fmt.Errorf("%w: the spec of %s has no actor to run", ErrConfig, sp.Name)
+		return Ref[M]{}, fmt.Errorf("%w: cannot start %s because its actor is nil", ErrConfig, sp.Name)
 	}
 	in := &incarnation[M]{actor: sp.Actor, lane: sp.Lane}
 	in.ctx.in = in
@@ -207,7 +207,7 @@ func (in *incarnation[M]) install(p Place) error {
 // become registers in as the actor of l and binds the name to it. The caller must hold l.mu.
 func (in *incarnation[M]) become(l *Life) error {
 	if l.actor != nil {
-		return fmt.Errorf("%w: %s#%d already has an actor", ErrNameTaken, l.name, l.epoch)
+		return fmt.Errorf("%w: an actor was already spawned for %s (start number %d)", ErrNameTaken, l.name, l.epoch)
 	}
 	l.actor = &in.cell
 	in.before = l.entry.bind(in, in)

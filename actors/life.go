@@ -38,7 +38,8 @@ func (f Fence) Check() error {
 	}
 }
 
-// StartOptions configures an incarnation (one run of an actor) for System.Begin.
+// StartOptions configures one run of an actor, from start to exit. It is the argument of
+// [System.Begin].
 type StartOptions struct {
 	Name Name
 	// Epoch must be greater than the name's last known epoch. Zero selects the next one.
@@ -50,10 +51,12 @@ type StartOptions struct {
 	Watchdog time.Duration
 }
 
-// Life is one incarnation (run) of a named actor. It owns a [Fence] that guards its side effects, a
-// context and a set of parts: at most one actor and any number of worker functions started by
-// [Life.Run]. Supervisors create and end it explicitly; otherwise Spawn creates one that ends with
-// its last part. It is safe for concurrent use.
+// Life represents one run of a named actor, from start to exit. It groups at most one actor with
+// any number of worker functions started by [Life.Run]. They share a context, and a [Fence] that
+// blocks their side effects once the run is over.
+//
+// Supervisors create and end a Life explicitly. Otherwise [Spawn] creates one, which ends when the
+// actor and all workers have exited. A Life is safe for concurrent use.
 type Life struct {
 	sys      *System
 	entry    *entry
@@ -87,10 +90,12 @@ type Life struct {
 	begun     int // total parts started
 }
 
-// Begin reserves a name and creates a [Life] for it: one run of an actor, with nothing started yet.
-// Tell returns ErrSuspended until an actor is spawned and opened, and [Fence.Check] returns
-// ErrNotReady until [Life.Ready] is called. The run lasts until End, Abandon, Kill or system
-// shutdown. Begin can fail with ErrConfig, ErrNameTaken, ErrEpoch or ErrStopped.
+// Begin reserves an actor name and returns a [Life], the handle for one run of that actor. Nothing
+// is started yet. Senders get ErrSuspended until the actor is spawned and [Life.Open] is called,
+// and [Fence.Check] returns ErrNotReady until [Life.Ready] is called.
+//
+// The run lasts until its End, Abandon or Kill method is called or the system shuts down. Begin can
+// fail with ErrConfig, ErrNameTaken, ErrEpoch or ErrStopped.
 func (s *System) Begin(b StartOptions) (*Life, error) { return s.begin(b, false) }
 
 func (s *System) begin(b StartOptions, auto bool) (*Life, error) {
@@ -116,7 +121,7 @@ func (s *System) begin(b StartOptions, auto bool) (*Life, error) {
 		b.Epoch = e.last + 1
 	}
 	if b.Epoch <= e.last {
-		return nil, fmt.Errorf("%w: %s#%d, want an epoch above %d", ErrEpoch, b.Name, b.Epoch, e.last)
+		return nil, fmt.Errorf("%w: actor %s has start number %d, want a number above %d", ErrEpoch, b.Name, b.Epoch, e.last)
 	}
 	l := &Life{
 		sys: s, entry: e, name: b.Name, epoch: b.Epoch, class: b.Class, auto: auto, open: auto,
@@ -149,8 +154,7 @@ func (l *Life) Epoch() Epoch { return l.epoch }
 // run of the actor. Check it before any external side effect, such as sending an order.
 func (l *Life) Fence() Fence { return Fence{state: &l.fence} }
 
-// Context returns a context that is cancelled when the incarnation (one run of an actor) is asked
-// to stop or ends.
+// Context returns a context that is cancelled when this run of the actor is asked to stop or ends.
 func (l *Life) Context() context.Context { return l.ctx }
 
 // Open lets the actor's mailbox accept messages as soon as the actor's Starting method has
@@ -168,17 +172,17 @@ func (l *Life) Open() {
 // effect if this run of the actor has already ended.
 func (l *Life) Ready() { l.fence.CompareAndSwap(fenceNotReady, fenceReady) }
 
-// Parts returns how many of l's tasks are still running, counting the actor and each worker
-// function started by [Life.Run].
+// Parts returns how many goroutines of this actor run are still running. It counts the actor itself
+// and each worker function started by [Life.Run].
 func (l *Life) Parts() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.left
 }
 
-// Begun returns how many tasks l has ever started, counting the actor and each worker function
-// started by [Life.Run]. This is the number of [Exit] notifications to expect, not counting those
-// with ReasonHung.
+// Begun returns how many goroutines this actor run has started so far: the actor itself and each
+// worker function started by [Life.Run]. Each produces one [Exit] notification, apart from any
+// extra ones with ReasonHung.
 func (l *Life) Begun() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -193,9 +197,10 @@ func (l *Life) Abandoned() bool {
 	return l.abandoned
 }
 
-// Stop requests a graceful shutdown. It cancels the context and stops the actor ahead of any queued
-// messages, calling its Stopping method. The actor and each worker function report an [Exit]; a
-// Life that has neither remains until [Life.End]. Stop is idempotent.
+// Stop asks this run of the actor to shut down gracefully. It cancels the context and calls the
+// actor's Stopping method without waiting for queued messages. The actor and each worker function
+// then report an [Exit]. If there is no actor or worker, the run lasts until [Life.End] is called.
+// Stop is idempotent.
 func (l *Life) Stop() {
 	l.mu.Lock()
 	if l.stopping || l.ended {
@@ -337,7 +342,7 @@ func (l *Life) attach(add func() error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.ended || l.stopping {
-		return fmt.Errorf("%w: %s#%d is stopping", ErrFenced, l.name, l.epoch)
+		return fmt.Errorf("%w: actor %s (start number %d) is stopping", ErrFenced, l.name, l.epoch)
 	}
 	if err := add(); err != nil {
 		return err

@@ -11,8 +11,8 @@ import (
 
 // Loop runs a latency-sensitive group of actors on one goroutine, so messages between them need no
 // wake-up. Each actor keeps its own mailbox and supervisor, and a panic ends only that actor. A
-// blocked handler stalls the whole loop until its watchdog abandons it and the other actors move to
-// a new goroutine. Create a Loop with System.NewLoop; it stops with its System.
+// blocked handler stalls the whole loop until the watchdog gives up on that actor. The other actors
+// then move to a new goroutine. Create a Loop with System.NewLoop; it stops with its System.
 type Loop struct {
 	sys    *System
 	name   string
@@ -231,7 +231,8 @@ func (l *Loop) discard() {
 	}
 }
 
-// LoopStats holds the cumulative counters of a Loop or pinned actor.
+// LoopStats holds the cumulative counters of a goroutine that is dedicated to one actor ([Pinned])
+// or to a group of actors ([Loop]).
 type LoopStats struct {
 	Name   string
 	Actors int
@@ -242,7 +243,8 @@ type LoopStats struct {
 	Turns, Parks, Looks, Hits uint64
 }
 
-// Loops returns a copy of the counters of all loops and pinned actors, sorted by name.
+// Loops returns a copy of the counters of every goroutine that is dedicated to one actor ([Pinned])
+// or to a group of actors ([Loop]), sorted by name.
 func (s *System) Loops() []LoopStats {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -37,8 +37,8 @@ func WithKey[M any](f func(M) any) Option {
 	return Option{name: "WithKey", set: func(sp *Spec[M]) { sp.Key = f }}
 }
 
-// WithConflation sets the functions that a mailbox needs to replace queued updates with newer ones:
-// describe classifies each message, and gapOf builds the message that reports lost updates. See
+// WithConflation lets the actor's mailbox replace a queued update with a newer one. The describe
+// function classifies each message, and gapOf builds the message that reports lost updates. See
 // [Spec.Describe] and [Spec.GapOf]. M must be the actor's message type.
 func WithConflation[M any](describe func(M) mailbox.Description, gapOf func(k mailbox.Key, from, to uint64) M) Option {
 	return Option{name: "WithConflation", set: func(sp *Spec[M]) { sp.Describe, sp.GapOf = describe, gapOf }}
@@ -69,7 +69,7 @@ func (sp Spec[M]) With(opts ...Option) (Spec[M], error) {
 		}
 		set, ok := o.set.(func(*Spec[M]))
 		if !ok {
-			return sp, fmt.Errorf("%w: option %s is a %T, want a %T", ErrConfig, o.name, o.set, set)
+			return sp, fmt.Errorf("%w: actor option %s has type %T, want %T", ErrConfig, o.name, o.set, set)
 		}
 		set(&sp)
 	}

@@ -42,9 +42,9 @@ func (o Outside) Log() *slog.Logger { return o.w.life.logger().With(slog.String(
 // is not needed while the function is blocked in a call that uses o, such as [Outside.Until].
 func (o Outside) Beat() { o.w.beats.Add(1) }
 
-// Until sleeps until t. It returns early with the cause of ctx, or with ErrFenced if the
-// incarnation (one run of an actor) ends. Under deterministic dispatch, cancel ctx only from a
-// handler or by stopping the incarnation.
+// Until sleeps until t. It returns early with the cause of ctx if ctx ends, or with ErrFenced if
+// this run of the worker's actor ends. In a deterministic system, ctx may be cancelled only from a
+// message handler or by stopping the actor.
 func (o Outside) Until(ctx context.Context, t time.Time) error {
 	if o.w == nil {
 		return ErrInActor

@@ -50,7 +50,8 @@ func (p *Pipe[T]) Len() int {
 
 // Next returns the oldest value, waiting if the pipe is empty. The wait can end with the cause of
 // ctx or ErrFenced. Queued values are returned even after ctx ends, so the reader can drain the
-// pipe. Each value resets the watchdog. Only one worker function may read at a time.
+// pipe. Each value read counts as a heartbeat for the reader's watchdog. Only one worker function
+// may read at a time.
 func (p *Pipe[T]) Next(ctx context.Context, out Outside) (T, error) {
 	var none T
 	if out.w == nil {

@@ -10,8 +10,8 @@ import (
 // ErrNoSpareCore means that there are too few CPU cores for another spinning goroutine.
 var ErrNoSpareCore = errors.New("actors: no spare CPU core for busy-waiting")
 
-// Place selects the goroutine that runs an actor. The zero value is the worker pool. Deterministic
-// dispatch ignores it.
+// Place selects the goroutine that runs an actor. The zero value is the shared worker pool. A
+// deterministic system ignores it.
 type Place struct {
 	loop   *Loop
 	pinned bool

@@ -206,9 +206,10 @@ func (s *System) Release(id uint64) error {
 	return nil
 }
 
-// Discard turns a quarantined message into a dead letter. Equivalent messages, those with the same
-// fingerprint, stay blocked. It returns ErrUnknown for an unknown ID, and mailbox.ErrPolicy for a
-// message from the lossless [mailbox.Reports] queue, which can only be released.
+// Discard permanently drops a message that was quarantined for repeatedly crashing its actor, and
+// records it as a dead letter. Other messages with the same fingerprint stay blocked. It returns
+// ErrUnknown for an unknown ID. Messages from the [mailbox.Reports] queue must never be lost, so
+// for them it returns mailbox.ErrPolicy; use [System.Release] instead.
 func (s *System) Discard(id uint64) error {
 	p := s.quarantine.take(id)
 	switch {

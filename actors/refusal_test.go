@@ -95,7 +95,7 @@ func TestTheLaneOfAMessageIsDecidedOnceWhenItIsTold(t *testing.T) {
 	})
 }
 
-func TestAHookThatPanicsIsSwitchedOffAloneAndCounted(t *testing.T) {
+func TestPanickingHookIsDisabledAndCounted(t *testing.T) {
 	var called, ended atomic.Int64
 	cfg := actors.Config{Events: actors.Events{
 		Spawned: func(actors.Name, actors.Epoch, actors.Class) { called.Add(1); panic("hook") },

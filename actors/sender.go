@@ -1,7 +1,7 @@
 package actors
 
-// Sender identifies the origin of a message to its receiver and in dead letters. It is a handler's
-// *Context, a worker function's [Outside], or the result of Traced.
+// Sender identifies the origin of a message, both to its receiver and in dead letters. Pass a
+// handler's *Context, a worker function's [Outside] handle, or the result of [Traced].
 type Sender interface{ sending() *header }
 
 // Traced returns a Sender whose messages carry the trace t. The first argument is the original

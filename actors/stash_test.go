@@ -103,7 +103,7 @@ func TestT14AStashIsFirstInFirstOutBoundedAndKeepsWhoAsked(t *testing.T) {
 		if err := ref.Tell(parcel{lane: mailbox.Control, text: "cancel"}); err != nil {
 			t.Fatal(err)
 		}
-		if m := await(t, s, got); m != "cancel mailbox: not allowed by policy" {
+		if m := await(t, s, got); m != "cancel mailbox: operation not allowed by the mailbox's overflow policy" {
 			t.Fatalf("a cancel: %q, want not allowed", m)
 		}
 		if total := s.Boxes()[0].Total(); total.Queued != 3 || total.Handled != 2 || !total.Balanced() {

@@ -7,10 +7,11 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// SubscribeDeadLetters spawns an actor that receives the system's dead letters asynchronously, so
-// it never delays a sender. Its mailbox must be a single Data lane with the DropOldest policy; the
-// default capacity is 1,024. A subscriber's own dead letters are counted but not published. It
-// returns the same errors as Spawn.
+// SubscribeDeadLetters spawns an actor that is notified of every message that was accepted but
+// never handled (a dead letter). Delivery is asynchronous, so the subscriber never delays a sender.
+// Its mailbox must have only the [mailbox.Data] queue, with the DropOldest policy; the default
+// capacity is 1,024. The subscriber's own dead letters are counted but not published. It returns
+// the same errors as Spawn.
 func SubscribeDeadLetters(s *System, sp Spec[DeadLetter]) (Ref[DeadLetter], error) {
 	if sp.Box.Lanes == (mailbox.Config{}).Lanes {
 		sp.Box = mailbox.One(deadLettersKept, mailbox.DropOldest)

@@ -257,10 +257,12 @@ func (s *System) StopActor(n Name, epoch Epoch) error { return s.with(n, epoch, 
 // run is not active.
 func (s *System) Abandon(n Name, epoch Epoch) error { return s.with(n, epoch, (*Life).Abandon) }
 
-// Hang simulates a watchdog timeout: it gives up on the given run of the actor and reports an Exit
-// with ReasonHung. It is for deterministic systems, which have no watchdog. A handler that calls it
-// on itself continues with [Fence.Check] failing, like one that recovers from a hang. It returns
-// ErrFenced if that run is not active.
+// Hang simulates a watchdog timeout in a deterministic system, which has no real watchdog. It gives
+// up on the given run of the actor and reports an Exit with ReasonHung. It returns ErrFenced if
+// that run is not active.
+//
+// A handler may call Hang on its own actor. It then keeps running, but [Fence.Check] fails, as it
+// would after a real hang.
 func (s *System) Hang(n Name, epoch Epoch) error {
 	return s.with(n, epoch, func(l *Life) { l.hang("") })
 }

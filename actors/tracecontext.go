@@ -117,7 +117,8 @@ func (r Ref[M]) TellTraced(t Trace, m M) error {
 	return in.tell(envelope[M]{message: m, header: tracedHeader(nil, t)})
 }
 
-// TellTraced calls Ref.TellTraced on the current incarnation.
+// TellTraced sends m with the trace t to the actor that currently runs under this name. See
+// [Ref.TellTraced].
 func (a Address[M]) TellTraced(t Trace, m M) error {
 	return a.tell(envelope[M]{message: m, header: tracedHeader(nil, t)})
 }

@@ -2,8 +2,8 @@ package actors
 
 import "sync"
 
-// Down is the notification that an actor monitored with [Context.Watch] has ended, was killed or
-// was abandoned. A restart also produces one, for the run that ended.
+// Down is the notification that an actor monitored with [Context.Watch] has exited, was killed, or
+// was given up on after a hang. A restart also produces one, for the run that ended.
 type Down struct {
 	Name   Name
 	Epoch  Epoch

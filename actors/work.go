@@ -37,14 +37,16 @@ type work struct {
 	origin header // shared header for outgoing messages
 }
 
-// Run starts f as a worker function that may block and belongs to this run of the actor. The label
-// identifies it in its Exit. Its ctx is cancelled when l is asked to stop, and any return after
-// that counts as ReasonShutdown. Before that, nil means ReasonNormal, and failures are treated as
-// in a handler.
+// Run starts f as a worker function, which may block and which ends with this run of the actor. The
+// label identifies the worker in its [Exit]. Run returns ErrFenced if the actor is stopping or has
+// ended.
 //
-// f must not start goroutines and must wait only through its [Outside] or its context. Under
-// deterministic dispatch it is a coroutine, and nothing else runs until it waits through its
-// Outside or returns. Run returns ErrFenced if l is stopping or has ended.
+// The context passed to f is cancelled when the actor is asked to stop, and any return after that
+// counts as ReasonShutdown. Before that, nil means ReasonNormal, and failures are treated as in a
+// handler.
+//
+// f must not start goroutines and must wait only through its [Outside] handle or its context. In a
+// deterministic system, nothing else runs until f waits through that handle or returns.
 func (l *Life) Run(label string, f func(ctx context.Context, out Outside) error) error {
 	w := &work{sys: l.sys, life: l, label: label, fn: f, origin: header{from: l}}
 	w.sleep.pos, w.sleep.owns = -1, w

@@ -40,7 +40,7 @@ func DeskPath(ctx context.Context, cfg DeskConfig) (Answer, error) {
 	bare := JournalConfig{Dir: cfg.Dir, Producers: 1, Bytes: 256, Duration: cfg.Duration, Runs: 1}
 	dir, err := os.MkdirTemp(cfg.Dir, "failshut-bench-path-")
 	if err != nil {
-		return Answer{}, fmt.Errorf("create baseline directory: %w", err)
+		return Answer{}, fmt.Errorf("create a directory for the disk baseline measurement: %w", err)
 	}
 	for i := range cfg.Runs {
 		cfg.progress(2*i+1, 2*cfg.Runs, bareSync)

@@ -36,7 +36,7 @@ func parseRowBound(text string) (rowBound, error) {
 		return rowBound{}, fmt.Errorf("%w: %q, want [SYSTEM:][CASE:]FIGURE", ErrThreshold, text)
 	}
 	if _, ok := (Row{Mailboxed: &Mailboxed{}}).figure(out.name); !ok {
-		return rowBound{}, fmt.Errorf("%w: unknown figure in %q, want one of %s", ErrThreshold, text, strings.Join(rowFigures, " "))
+		return rowBound{}, fmt.Errorf("%w: %q names an unknown measurement, want one of %s", ErrThreshold, text, strings.Join(rowFigures, " "))
 	}
 	return out, nil
 }
@@ -123,7 +123,7 @@ func checkRows(texts []string, medians []Row) ([]Threshold, error) {
 		}
 		t, found := b.check(medians)
 		if !found {
-			return nil, fmt.Errorf("%w: %q matches no row with system %q and case %q", ErrThreshold, text, b.system, b.caseName)
+			return nil, fmt.Errorf("%w: %q selects system %q and case %q, which the benchmark did not measure", ErrThreshold, text, b.system, b.caseName)
 		}
 		out = append(out, t)
 	}

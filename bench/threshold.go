@@ -57,7 +57,7 @@ func checkThresholds(texts []string, figures map[string]float64) ([]Threshold, e
 		}
 		v, ok := figures[b.name]
 		if !ok {
-			return nil, fmt.Errorf("%w: %q refers to unknown figure %q", ErrThreshold, text, b.name)
+			return nil, fmt.Errorf("%w: %q names the unknown measurement %q", ErrThreshold, text, b.name)
 		}
 		out = append(out, Threshold{text, v, b.atLeast && v >= b.value || !b.atLeast && v <= b.value})
 	}

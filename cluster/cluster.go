@@ -63,7 +63,8 @@ var (
 	ErrStore = errors.New("cluster: store failed")
 	// ErrMachine means that the Machine panicked or could not write or restore a snapshot.
 	ErrMachine = errors.New("cluster: state machine failed")
-	// ErrDuty means that the leader task, Config.Duty, panicked or failed. The node stops.
+	// ErrDuty means that Config.Duty, the task that runs only on the Raft leader, panicked or
+	// failed. The node stops.
 	ErrDuty = errors.New("cluster: leader task failed")
 	// ErrConfig means that the Config is invalid.
 	ErrConfig = errors.New("cluster: invalid configuration")

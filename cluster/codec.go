@@ -54,14 +54,14 @@ func (codec) Encode(l *raft.Log, w io.Writer) error {
 // Decode implements wal.Codec. It does not retain b. Errors wrap ErrCorrupt.
 func (codec) Decode(b []byte, l *raft.Log) error {
 	if len(b) < codecHead {
-		return fmt.Errorf("%w: log entry of %d bytes, want at least %d", ErrCorrupt, len(b), codecHead)
+		return fmt.Errorf("%w: Raft log entry has %d bytes, want at least %d", ErrCorrupt, len(b), codecHead)
 	}
 	if got, want := crc32.Checksum(b[4:], crcTable), binary.LittleEndian.Uint32(b); got != want {
-		return fmt.Errorf("%w: log entry: checksum %08x, want %08x", ErrCorrupt, got, want)
+		return fmt.Errorf("%w: Raft log entry: checksum %08x, want %08x", ErrCorrupt, got, want)
 	}
 	data, ext := uint64(binary.LittleEndian.Uint32(b[29:])), uint64(binary.LittleEndian.Uint32(b[33:]))
 	if codecHead+data+ext != uint64(len(b)) {
-		return fmt.Errorf("%w: log entry has %d bytes, want %d of header + %d of data + %d of extensions", ErrCorrupt, len(b), codecHead, data, ext)
+		return fmt.Errorf("%w: Raft log entry has %d bytes, want %d of header + %d of data + %d of extensions", ErrCorrupt, len(b), codecHead, data, ext)
 	}
 	*l = raft.Log{
 		Index:      binary.LittleEndian.Uint64(b[4:]),

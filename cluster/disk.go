@@ -38,13 +38,13 @@ func openLog(dir string, segment int, log hclog.Logger) (d *markedLog, err error
 	defer func() {
 		// The WAL's metadata database panics on some kinds of corruption.
 		if r := recover(); r != nil {
-			d, err = nil, fmt.Errorf("%w: opening the log in %s: %v", ErrCorrupt, dir, r)
+			d, err = nil, fmt.Errorf("%w: open the Raft log in %s: %v", ErrCorrupt, dir, r)
 		}
 	}()
 	w, err := wal.Open(logs, wal.WithCodec(codec{}), wal.WithMetaStore(newStampedMeta()), wal.WithSegmentFiler(newStampedFiler(logs)),
 		wal.WithSegmentSize(segment), wal.WithLogger(log))
 	if err != nil {
-		return nil, fmt.Errorf("open the log in %s: %w", dir, err)
+		return nil, fmt.Errorf("open the Raft log in %s: %w", dir, err)
 	}
 	m, err := openMark(filepath.Join(dir, "mark"))
 	if err != nil {
@@ -110,7 +110,7 @@ func (d *markedLog) verifyMark(snapshot uint64) error {
 		return err
 	}
 	if marked := d.mark.last(); max(last, snapshot) < marked {
-		return fmt.Errorf("%w: the log ends at entry %d and the newest snapshot at %d, but entry %d was acknowledged", ErrCorrupt, last, snapshot, marked)
+		return fmt.Errorf("%w: the Raft log ends at entry %d and the newest snapshot at %d, but entry %d was acknowledged", ErrCorrupt, last, snapshot, marked)
 	}
 	return d.cover(snapshot)
 }

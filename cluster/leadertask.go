@@ -44,7 +44,7 @@ func (d *leaderTask) begin(ctx context.Context) {
 func (d *leaderTask) do(ctx context.Context, term uint64) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = fmt.Errorf("%w: panic in term %d: %v\n%s", ErrDuty, term, r, debug.Stack())
+			err = fmt.Errorf("%w: panic while leading Raft term %d: %v\n%s", ErrDuty, term, r, debug.Stack())
 		}
 	}()
 	if err := d.work(ctx, term); err != nil && ctx.Err() == nil {

@@ -34,11 +34,11 @@ func (f *fsm) StoreConfiguration(index uint64, members raft.Configuration) {
 // Apply implements raft.FSM.
 func (f *fsm) Apply(l *raft.Log) (response any) {
 	if f.broken.Load() {
-		return fmt.Errorf("%w: entry %d is not applied because of an earlier failure", ErrMachine, l.Index)
+		return fmt.Errorf("%w: Raft log entry %d was not applied because an earlier entry failed", ErrMachine, l.Index)
 	}
 	defer func() {
 		if r := recover(); r != nil {
-			response = f.fail(fmt.Errorf("%w: panic at entry %d: %v\n%s", ErrMachine, l.Index, r, debug.Stack()))
+			response = f.fail(fmt.Errorf("%w: panic while applying Raft log entry %d: %v\n%s", ErrMachine, l.Index, r, debug.Stack()))
 		}
 	}()
 	result := f.machine.Apply(l.Index, l.Term, l.Data)
@@ -145,7 +145,7 @@ func (f *fsm) Restore(rc io.ReadCloser) error {
 		return f.fail(err)
 	}
 	if len(own) < 8 || !f.history.decode(own[8:]) {
-		return f.fail(fmt.Errorf("%w: snapshot: truncated member history", ErrCorrupt))
+		return f.fail(fmt.Errorf("%w: Raft snapshot: the list of past cluster members is truncated", ErrCorrupt))
 	}
 	if err := f.restore(body); err != nil {
 		return f.fail(err)
@@ -161,19 +161,19 @@ func (f *fsm) Restore(rc io.ReadCloser) error {
 // ErrCorrupt.
 func openSnapshot(b []byte) (own, body []byte, err error) {
 	if len(b) < snapshotHead+snapshotTrailer || len(b) > MaxSnapshot+4 {
-		return nil, nil, fmt.Errorf("%w: snapshot: invalid size of %d bytes", ErrCorrupt, len(b))
+		return nil, nil, fmt.Errorf("%w: Raft snapshot: invalid size of %d bytes", ErrCorrupt, len(b))
 	}
 	end := len(b) - 4
 	if crc32.Checksum(b[:end], crcTable) != binary.LittleEndian.Uint32(b[end:]) {
-		return nil, nil, fmt.Errorf("%w: snapshot: checksum mismatch", ErrCorrupt)
+		return nil, nil, fmt.Errorf("%w: Raft snapshot: checksum mismatch", ErrCorrupt)
 	}
 	if v := binary.LittleEndian.Uint32(b[8:]); string(b[:8]) != snapshotMagic || v != snapshotVersion {
-		return nil, nil, fmt.Errorf("%w: snapshot: magic %q, version %d, want %q, %d", ErrCorrupt, b[:8], v, snapshotMagic, snapshotVersion)
+		return nil, nil, fmt.Errorf("%w: Raft snapshot: magic %q, version %d, want %q, %d", ErrCorrupt, b[:8], v, snapshotMagic, snapshotVersion)
 	}
 	b = b[:end]
 	n := uint64(binary.LittleEndian.Uint32(b[12:]))
 	if snapshotHead+n > uint64(len(b)) {
-		return nil, nil, fmt.Errorf("%w: snapshot: metadata length %d does not fit in %d bytes", ErrCorrupt, n, len(b))
+		return nil, nil, fmt.Errorf("%w: Raft snapshot: metadata length %d does not fit in %d bytes", ErrCorrupt, n, len(b))
 	}
 	return b[snapshotHead : snapshotHead+n], b[snapshotHead+n:], nil
 }
@@ -181,7 +181,7 @@ func openSnapshot(b []byte) (own, body []byte, err error) {
 func (f *fsm) restore(body []byte) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = fmt.Errorf("%w: panic in Restore: %v\n%s", ErrMachine, r, debug.Stack())
+			err = fmt.Errorf("%w: panic while restoring a Raft snapshot: %v\n%s", ErrMachine, r, debug.Stack())
 		}
 	}()
 	if err := f.machine.Restore(bytes.NewReader(body)); err != nil {
@@ -192,7 +192,7 @@ func (f *fsm) restore(body []byte) (err error) {
 		return fmt.Errorf("%w: restore: %w", ErrMachine, err)
 	}
 	if !bytes.Equal(again.Bytes(), body) {
-		return fmt.Errorf("%w: snapshot: restored state serializes differently (read %d bytes, wrote %d)", ErrCorrupt, len(body), again.Len())
+		return fmt.Errorf("%w: Raft snapshot: saving the restored state gives different bytes (read %d, wrote %d)", ErrCorrupt, len(body), again.Len())
 	}
 	return nil
 }

@@ -141,11 +141,11 @@ func (m Members) quorum(id string, votes bool) error {
 }
 
 // Add adds p to the cluster and must be called on the leader. A new member starts as a non-voter.
-// If p.Role is Voter, Add returns ErrBehind; repeat the call until it returns nil, which requires p
-// to have kept up with the log for 10 s.
+// If p.Role is Voter, Add returns ErrBehind until p has kept up with the log for 10 s; repeat the
+// call until it returns nil.
 //
-// The seen argument guards against concurrent changes: unless it is 0, it must equal the current
-// [Members.Index]. Add also returns ErrRefused and the errors of Propose.
+// The seen argument guards against concurrent membership changes: unless it is 0, it must equal the
+// current [Members.Index]. Add also returns ErrRefused and the errors of Propose.
 func (n *Node) Add(ctx context.Context, p Peer, seen uint64) error {
 	m, err := n.current(ctx, seen)
 	if err == nil {
@@ -175,9 +175,9 @@ func (n *Node) Add(ctx context.Context, p Peer, seen uint64) error {
 	return err
 }
 
-// Remove removes a member permanently; its ID cannot be reused. Removing a former member succeeds.
-// The seen argument guards against concurrent membership changes; it and the errors are as in
-// [Node.Add].
+// Remove removes a member from the cluster permanently; its ID cannot be reused. Removing a former
+// member succeeds. Unless seen is 0, it must equal the current [Members.Index], which guards
+// against concurrent changes. The errors are those of [Node.Add].
 func (n *Node) Remove(ctx context.Context, id string, seen uint64) error {
 	m, err := n.current(ctx, seen)
 	if err != nil {
@@ -200,7 +200,7 @@ func (n *Node) current(ctx context.Context, seen uint64) (Members, error) {
 	}
 	m := n.Members()
 	if seen != 0 && seen != m.Index {
-		return m, fmt.Errorf("%w: membership changed at entry %d, but the request is based on entry %d", ErrRefused, m.Index, seen)
+		return m, fmt.Errorf("%w: the cluster membership changed at Raft log entry %d, but the request is based on entry %d; list the members and try again", ErrRefused, m.Index, seen)
 	}
 	return m, nil
 }

@@ -268,10 +268,11 @@ func (n *Node) fatal(err error) {
 	})
 }
 
-// Run reports leadership changes, runs the leader-only task [Config.Duty] and monitors the disk
-// until ctx is cancelled or the node fails, and then closes the node. It returns nil after
-// cancellation, and otherwise ErrStore, ErrCorrupt, ErrMachine or ErrDuty. If a disk write hangs,
-// Run returns without waiting for it and the process must exit.
+// Run runs the node until ctx is cancelled or the node fails, and then closes it. Meanwhile it
+// reports leadership changes, monitors the disk and, on the leader, runs [Config.Duty].
+//
+// It returns nil after cancellation, and otherwise ErrStore, ErrCorrupt, ErrMachine or ErrDuty. If
+// a disk write hangs, Run returns without waiting for it and the process must exit.
 func (n *Node) Run(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -354,7 +355,7 @@ func (*Node) spawn(f func()) { go f() }
 // cancelled while it waits.
 func (n *Node) Propose(ctx context.Context, cmd []byte) (index uint64, err error) {
 	if len(cmd) == 0 || len(cmd) > MaxCommand {
-		return 0, fmt.Errorf("%w: command of %d bytes, want 1 to %d", ErrNotAppended, len(cmd), MaxCommand)
+		return 0, fmt.Errorf("%w: the proposed Raft command has %d bytes, want 1 to %d", ErrNotAppended, len(cmd), MaxCommand)
 	}
 	if ctx.Err() != nil {
 		return 0, fmt.Errorf("%w: %w", ErrNotAppended, ctx.Err())

@@ -31,7 +31,7 @@ func Recover(cfg Config, invalidate func() error) (Recovered, error) {
 		return Recovered{}, err
 	}
 	if cfg.Machine == nil || invalidate == nil {
-		return Recovered{}, fmt.Errorf("%w: Recover requires a Machine and an invalidate function", ErrConfig)
+		return Recovered{}, fmt.Errorf("%w: cluster.Recover requires Config.Machine and a non-nil invalidate argument", ErrConfig)
 	}
 	servers, err := servers(cfg)
 	if err != nil {

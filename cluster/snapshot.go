@@ -123,7 +123,7 @@ func verifySnapshots(dir string, st *markedLog, log hclog.Logger) error {
 		snap = list[0].Index
 	}
 	if first > snap+1 {
-		return fmt.Errorf("%w: the log begins at entry %d, but the newest snapshot ends at %d", ErrCorrupt, first, snap)
+		return fmt.Errorf("%w: the Raft log begins at entry %d, but the newest snapshot ends at %d", ErrCorrupt, first, snap)
 	}
 	return st.verifyMark(snap)
 }

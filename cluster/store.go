@@ -55,7 +55,7 @@ func (s *store) age(now int64) time.Duration {
 // failed returns ErrStore if an earlier write failed.
 func (s *store) failed() error {
 	if s.dead.Load() {
-		return fmt.Errorf("%w: an earlier write failed", ErrStore)
+		return fmt.Errorf("%w: an earlier write to the Raft log failed", ErrStore)
 	}
 	return nil
 }

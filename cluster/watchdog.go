@@ -72,7 +72,7 @@ func (n *Node) checkDisk() {
 			return // No node could take over, and exiting would prevent this one from cancelling orders.
 		}
 		n.hung.Store(true)
-		n.fatal(fmt.Errorf("%w: a disk write has been blocked for %v", ErrStore, age))
+		n.fatal(fmt.Errorf("%w: a write to the Raft log has been blocked for %v", ErrStore, age))
 	case fine:
 		if !n.watchdog.reported {
 			n.transport.silent.Store(false)

@@ -27,9 +27,9 @@ type Message struct {
 // soon as it is ready for events.
 func Show(name string) Message { return Message{show: name} }
 
-// Lift returns a message with which an operator resumes a feed, and any of its order books, that
-// errors have put in state [Quarantined]. The books are rebuilt before their prices are published
-// again.
+// Lift returns the message with which an operator restarts a feed that was taken out of service
+// after errors (state [Quarantined]). It also applies to individual order books in that state. The
+// books are rebuilt before their prices are published again.
 func Lift() Message { return Message{kind: Retry} }
 
 // channelBox configures the channel actor's mailbox. A single queue keeps messages in order. A

@@ -254,7 +254,7 @@ func TestStoppedOwnerTurnsReadersAwayAndTheNextOneStartsOver(t *testing.T) {
 	}
 }
 
-func TestBookOfAnOwnerThatIsOverIsNotRead(t *testing.T) {
+func TestBookOfAnEndedFeedIsNotRead(t *testing.T) {
 	for _, how := range []string{"abandoned", "killed", "ended"} {
 		h := newHost(t)
 		h.send(ask(1, 5))

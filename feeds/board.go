@@ -7,13 +7,15 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Board holds the latest Quote of every instrument. Each feed writes through its own [Page]. Reads
-// are safe from any goroutine, take no lock and do not allocate. The zero Board is ready to use.
+// Board is a table of the latest [Quote] of every instrument. Each market data feed writes to it
+// through its own [Page].  Reads are safe from any goroutine, take no lock and do not allocate. The
+// zero Board is ready to use.
 type Board struct{ entries sync.Map } // market.Instrument → *boardEntry
 
-// Page is the [Sink] through which a feed stores its latest quotes in a [Board], until the feed
-// restarts. It can forward events to another Sink, and hides the prices of a book that is no longer
-// Live before it forwards that change. Only one goroutine may write to a Page.
+// Page is one market data feed's write handle to a [Board], the table of latest quotes. It is a
+// [Sink] and can forward events to another Sink. When an order book goes out of sync, the Page
+// hides its prices before forwarding the change. A Page lasts until its feed restarts, and only one
+// goroutine may write to it.
 type Page struct {
 	board  *Board
 	feed   *feedPages
@@ -60,11 +62,11 @@ func (b *Board) Page(next Sink) *Page {
 	return p
 }
 
-// Turn replaces p with an empty Page in state Down, for use after the feed restarts. Later writes
-// to p are not visible on the Board.
+// Turn returns a new, empty Page for a market data feed that has restarted. The feed starts in
+// state [Down], and later writes to p no longer reach the [Board].
 //
-// Once the stopped callback returns true, no quote on the new Page is Live. The callback is called
-// by every [Board.Read], from any goroutine, and must not block. It may be nil.
+// The stopped callback, which may be nil, reports whether the feed has stopped again; its quotes
+// are then no longer [Live]. Every [Board.Read] calls it, from any goroutine, so it must not block.
 func (p *Page) Turn(stopped func() bool, next Sink) *Page {
 	n := &Page{board: p.board, feed: p.feed, over: stopped, next: orDiscard(next), slots: map[market.Instrument]*slot{}}
 	n.state.Store(uint32(Down))
@@ -88,8 +90,8 @@ func orDiscard(s Sink) Sink {
 	return s
 }
 
-// Read returns the latest quote of i, or false if no feed has reported i. A quote that is not Live
-// has its State set and no prices.
+// Read returns the latest quote of i, or false if no feed has reported i. If the order book is not
+// in sync ([Live]), the quote has only its State and no prices.
 func (b *Board) Read(i market.Instrument) (Quote, bool) {
 	v, ok := b.entries.Load(i)
 	if !ok {
@@ -191,8 +193,9 @@ func (p *Page) Status(c StatusChange) {
 	SendStatus(p.next, c)
 }
 
-// State hides from readers of the [Board] the prices of books that are no longer [Live], then
-// forwards c to the Page's downstream [Sink], if any.
+// State records the state change c in the [Board], then forwards it to the Page's downstream
+// [Sink], if any. Readers of the Board see no prices for an order book that is no longer in sync
+// ([Live]).
 func (p *Page) State(c StateChange) {
 	if c.Instrument.Valid() {
 		s := p.slot(c.Instrument)
@@ -216,7 +219,8 @@ func (p *Page) State(c StateChange) {
 	p.next.State(c)
 }
 
-// Proven records that every Live book of the feed was up to date at monotonic time mono.
+// Proven records that every in-sync ([Live]) order book of the feed was up to date at monotonic
+// time mono.
 func (p *Page) Proven(mono int64) {
 	if mono > p.proven.Load() {
 		p.proven.Store(mono)
@@ -226,7 +230,8 @@ func (p *Page) Proven(mono int64) {
 	}
 }
 
-// ProvenBook records that the book of i, if Live, was up to date at monotonic time mono.
+// ProvenBook records that the order book of i was up to date at monotonic time mono. It applies
+// only to a book that is in sync ([Live]).
 func (p *Page) ProvenBook(i market.Instrument, mono int64) {
 	if s := p.slots[i]; s != nil {
 		s.words[quoteWords-1].Store(uint64(mono)) // a single word needs no seqlock

@@ -52,7 +52,7 @@ func TestBoardShowsNothingThatIsNotLive(t *testing.T) {
 	}
 }
 
-func TestBoardShowsNothingOfAnIncarnationThatIsOver(t *testing.T) {
+func TestBoardHidesPricesOfAnEndedFeed(t *testing.T) {
 	var b feeds.Board
 	var over [2]atomic.Bool
 	read := func() feeds.Quote { q, _ := b.Read(acme); return q }

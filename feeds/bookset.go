@@ -36,24 +36,26 @@ func (s *BookState) Ladder() Ladder { return s.ladder }
 // Deprecated: Use [BookSet.States] to count such books, or [BookState.Ladder] to inspect one.
 func (s *BookState) Booked() bool { return s.booked }
 
-// Own returns the synchronization state of this book alone. [BookSet.StateOf] combines it with the
-// state of the feed as a whole.
+// Own returns the synchronization state of this order book, ignoring the state of its feed.
+// [BookSet.StateOf] combines the two.
 func (s *BookState) Own() State { return s.own }
 
-// Book records that a book message was received, so that [BookSet.States] counts this book.
+// Book records that the feed has sent order book data for this instrument. [BookSet.States] counts
+// only such instruments.
 func (s *BookState) Book() { s.booked = true }
 
-// Applied describes a message that was applied to a book and left it Live. The Seat field is that
-// book, and Index is the number of the message in the feed, counting from 0.
+// Applied describes a market data message that was applied to an order book that is in sync
+// ([Live]). The Seat field is that book, and Index is the number of the message in the feed,
+// counting from 0.
 type Applied struct {
 	Seat  *BookState
 	Index uint64
 	Event market.Timestamp
 }
 
-// BookSet holds the books of one Feed, their states and the feed's counters. A [Codec] reports each
-// change to it, and it publishes the changes of Live books to the Sink. It is not safe for
-// concurrent use.
+// BookSet holds the order books of one market data feed, with their synchronization states and the
+// feed's counters. The feed's decoder ([Codec]) reports each change to it. The BookSet publishes
+// the changes of in-sync books to the feed's [Sink]. It is not safe for concurrent use.
 type BookSet = Desk
 
 // Desk is the original name of [BookSet].
@@ -85,8 +87,8 @@ type Desk struct {
 }
 
 // NewBookSet returns an empty set of order books for a feed that starts in the given state. Pass
-// true for exact if the feed sequences each book separately, so that only a book's own state
-// decides whether messages apply to it.
+// true for exact if each book has its own sequence numbers. Messages then apply to any book that is
+// in sync, whatever the state of the feed as a whole.
 func NewBookSet(cfg Config, state State, exact bool) BookSet {
 	sink := cfg.Sink
 	if sink == nil {
@@ -135,15 +137,15 @@ func (d *BookSet) States() (by map[State]int, worst State) {
 	return by, worst
 }
 
-// Seen records the time of a valid packet in the feed's [Counts]. It uses the receive time recv or,
-// if that is 0, the venue's timestamp. A Channel does this itself.
+// Seen records the arrival time of a valid packet in the feed's [Counts]. It uses the receive time
+// recv or, if that is 0, the venue's timestamp. Decoders used with a [Channel] need not call it.
 func (d *BookSet) Seen(recv, event market.Timestamp) { d.Counts.seen(recv, event, 0) }
 
 // Stamp sets the wall-clock and monotonic receive times of the current packet.
 func (d *BookSet) Stamp(recv market.Timestamp, mono int64) { d.recv, d.mono = recv, mono }
 
-// At sets the sequence position, index and venue timestamp of the current message. A Channel sets
-// the position and index itself.
+// At sets the sequence position, index and venue timestamp of the market data message being
+// processed. For decoders used with a [Channel], the position and index are set automatically.
 func (d *BookSet) At(pos Pos, index uint64, event market.Timestamp) {
 	d.pos, d.index, d.event = pos, index, event
 }
@@ -165,8 +167,8 @@ func (d *BookSet) Venue() market.Venue { return d.cfg.Venue }
 // order table. For one book, use [BookSet.Applies].
 func (d *BookSet) Exact() bool { return d.exact }
 
-// Applies reports whether the book s is in sequence, so that the current message may be applied to
-// it. If not, it counts the message as unapplied.
+// Applies reports whether the current market data message may be applied to the order book s, which
+// requires that the book has missed no messages. If not, it counts the message as unapplied.
 func (d *BookSet) Applies(s *BookState) bool {
 	s.booked = true
 	if d.exact && s.own == Live {
@@ -176,9 +178,10 @@ func (d *BookSet) Applies(s *BookState) bool {
 	return false
 }
 
-// Renews reports whether a message that replaces the whole book s may be applied, which is possible
-// even after a sequence gap. It returns true unless the book or the channel is Quarantined. The
-// codec should then replace the book and set it Live.
+// Renews reports whether the decoder may apply a message that replaces the entire order book s.
+// Such a message is valid even after a sequence gap, so the result is false only if the book or its
+// feed is out of service ([Quarantined]). On true, the decoder should replace the book and set it
+// [Live].
 func (d *BookSet) Renews(s *BookState) bool {
 	s.booked = true
 	if d.state != Quarantined && s.own != Quarantined {
@@ -188,7 +191,7 @@ func (d *BookSet) Renews(s *BookState) bool {
 	return false
 }
 
-// Unapplied counts a message that was not applied because its book is not Live.
+// Unapplied counts a market data message that was skipped because its order book is out of sync.
 func (d *BookSet) Unapplied(s *BookState) {
 	d.Counts.Unapplied++
 	if f := d.cfg.Events.Unapplied; f != nil {
@@ -198,8 +201,8 @@ func (d *BookSet) Unapplied(s *BookState) {
 
 func (d *BookSet) live(s *BookState) bool { return d.state == Live && s.own == Live }
 
-// Level publishes the new quantity of a price level if the book is Live. Set complete on the last
-// change of a batch.
+// Level publishes the new quantity of a price level, if the order book is in sync ([Live]). Pass
+// true for complete on the last change of a batch.
 func (d *BookSet) Level(s *BookState, side market.Side, price market.Price, qty market.Qty, complete bool) {
 	if !d.live(s) {
 		return
@@ -273,8 +276,9 @@ func (d *BookSet) Publish(s *BookState) {
 	})
 }
 
-// Prove notifies the Sink that the book s, if Live, is up to date, even if no price changed. Codecs
-// used with a Channel need not call it, because each in-sequence packet confirms all books.
+// Prove notifies the feed's [Sink] that the order book s is still up to date, even if no price
+// changed. It does nothing unless the book is in sync ([Live]). Decoders used with a [Channel] need
+// not call it, because each in-sequence packet confirms all books.
 func (d *BookSet) Prove(s *BookState) {
 	if !d.live(s) {
 		return
@@ -285,8 +289,9 @@ func (d *BookSet) Prove(s *BookState) {
 	}
 }
 
-// ProveAll notifies the [Sink] that all live books are up to date, even if no price changed. It is
-// for feeds that have a single sequence but do not use a Channel.
+// ProveAll notifies the feed's [Sink] that all in-sync order books are still up to date, even if no
+// price changed. It is for feeds that have one sequence for all books but are not built on
+// [Channel].
 func (d *BookSet) ProveAll() {
 	if d.state != Live {
 		return
@@ -305,8 +310,8 @@ func (d *BookSet) Touch(s *BookState) {
 	}
 }
 
-// Flush publishes the books marked by Touch, in the order in which they were marked. A Channel
-// calls it after each datagram.
+// Flush publishes the quotes of the order books marked as changed by [BookSet.Touch], in the order
+// in which they were marked. A [Channel] calls it after each datagram.
 func (d *BookSet) Flush() {
 	for _, s := range d.dirty {
 		s.dirty = false
@@ -340,8 +345,8 @@ func (d *BookSet) contradict(s *BookState, kind string) {
 	d.Ask(Output{Kind: NeedSnapshot, Instrument: s.instrument})
 }
 
-// Refuse takes the book s out of service, in state [Quarantined], because a value cannot be
-// represented exactly or exceeds a limit.
+// Refuse takes the order book s out of service (state [Quarantined]). A decoder calls it when a
+// value cannot be represented exactly or exceeds a limit.
 func (d *BookSet) Refuse(s *BookState, kind string) {
 	d.Counts.Refused++
 	if f := d.cfg.Events.Refused; f != nil {
@@ -366,8 +371,8 @@ func (d *BookSet) TakeOutputs() []Output {
 	return out
 }
 
-// Unlisted counts a symbol that gets no book, because its name is invalid or Limits.Symbols was
-// reached.
+// Unlisted counts a symbol for which the feed keeps no order book, because its name is invalid or
+// the maximum number of symbols (Limits.Symbols) was reached.
 func (d *BookSet) Unlisted() { d.Counts.Refused++ }
 
 // RefuseSymbol counts a symbol for which no book can be created, as [BookSet.Unlisted] does. It

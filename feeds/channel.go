@@ -8,9 +8,10 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Channel is the Feed for sequenced datagrams. It merges redundant lines, detects session changes,
-// duplicates and gaps, requests missing messages, and passes each message to its Codec once and in
-// order.
+// Channel is a [Feed] for one stream of sequence-numbered market data datagrams, such as a
+// multicast feed. It merges the redundant A/B copies of the stream and detects session changes,
+// duplicates and gaps. It requests missing messages and passes each message to its decoder
+// ([Codec]) once and in order.
 type Channel struct {
 	books     BookSet
 	cfg       Config
@@ -37,8 +38,8 @@ type Channel struct {
 	head        Header
 }
 
-// Prover is implemented by a Sink that tracks quote freshness. It is notified whenever Live books
-// are confirmed to be up to date, for example by a heartbeat, even if no price changed.
+// Prover is implemented by a Sink that tracks quote freshness. It is notified whenever in-sync
+// order books are confirmed to be up to date, for example by a heartbeat, even if no price changed.
 type Prover interface {
 	// Proven reports that every Live book of the feed was up to date at monotonic time mono.
 	Proven(mono int64)
@@ -46,8 +47,9 @@ type Prover interface {
 	ProvenBook(i market.Instrument, mono int64)
 }
 
-// NewChannel returns a Channel that reads datagrams with transport and applies messages with codec.
-// It returns an error if cfg is invalid. The Channel starts in state Down.
+// NewChannel returns a sequenced market data feed that splits datagrams into messages with
+// transport and decodes them with codec. It returns an error if cfg is invalid. The feed starts in
+// state [Down].
 func NewChannel(cfg Config, transport Transport, codec Codec) (*Channel, error) {
 	if err := cfg.Limits.Validate(); err != nil {
 		return nil, err
@@ -83,7 +85,8 @@ func (c *Channel) Detects() Detection { return BySequence }
 // before the first packet.
 func (c *Channel) Next() (Session, uint64) { return c.session, c.expect }
 
-// ByType returns the number of delivered messages for each type letter.
+// ByType returns the number of market data messages delivered so far, keyed by the protocol's
+// one-letter message type.
 func (c *Channel) ByType() map[string]uint64 {
 	by := map[string]uint64{}
 	for t, n := range c.types {

@@ -52,8 +52,9 @@ const (
 	UnknownType                  // the message is skipped and counted
 )
 
-// Codec decodes one message format and maintains the resulting L2 or L3 books. A single Channel
-// calls it with messages in sequence, and it reports changes to that Channel's BookSet.
+// Codec decodes one market data message format and maintains the resulting L2 or L3 order books. It
+// belongs to a single [Channel], which passes it messages in sequence. It reports book changes to
+// that Channel's [BookSet].
 type Codec interface {
 	// Check validates the type and length of msg. It must not change any state.
 	Check(msg []byte) Judgement

@@ -7,7 +7,7 @@ import (
 )
 
 // Events holds optional hooks for monitoring a feed. They are called during Step and must not
-// block. Lines are numbered from 0.
+// block. The redundant A/B lines of a feed are numbered from 0.
 type Events struct {
 	// Packet is called for each well-formed packet, and Heartbeat for each one without messages.
 	Packet    func(line, bytes, messages int)

@@ -21,9 +21,9 @@ const (
 	AllKinds = Quotes | Depths | Trades
 )
 
-// Subscriber is a consumer of a feed. It receives the selected Kinds of events for its Instruments,
-// and every state change of those instruments and of the channel. Its Sink must not block; a Sink
-// that drops events must count them and notify its own consumer.
+// Subscriber is a consumer of a market data feed. It receives the selected Kinds of events for its
+// Instruments, and every state change of those instruments and of the feed as a whole. Its Sink
+// must not block. A Sink that drops events must count them and notify its own consumer.
 type Subscriber struct {
 	Name        string
 	Kinds       Kinds
@@ -36,8 +36,8 @@ func (s *Subscriber) takes(i market.Instrument) bool {
 	return len(s.Instruments) == 0 || slices.Contains(s.Instruments, i)
 }
 
-// Fanout is a Sink that passes each event synchronously to the matching subscribers, in the order
-// in which they were given. It is not safe for concurrent use.
+// Fanout is a [Sink] that distributes market data events to subscribers. It calls each matching
+// subscriber synchronously, in the order given to [NewFanout]. It is not safe for concurrent use.
 type Fanout struct {
 	subscriptions []*subscription
 	provers       []*subscription

@@ -120,9 +120,9 @@ func (h *hanging) Quote(q feeds.Quote) {
 	}
 }
 
-// TestHangingSubscriberHoldsUpNobodyElse leaves an incarnation behind that hangs in a subscriber. What is heard by each is
+// TestHungSubscriberDoesNotBlockOthers leaves an incarnation behind that hangs in a subscriber. What is heard by each is
 // kept apart, for the race detector to find two in one Sink.
-func TestHangingSubscriberHoldsUpNobodyElse(t *testing.T) {
+func TestHungSubscriberDoesNotBlockOthers(t *testing.T) {
 	var slow, next []string
 	h := &hanging{ear{"slow", &slow}, make(chan struct{}), make(chan struct{})}
 	reached := h.reached

@@ -26,18 +26,18 @@ import (
 // Errors wrapped by Quote.Tradable.
 var (
 	// ErrNotLive means that the book is in a State other than Live.
-	ErrNotLive = errors.New("feeds: book is not live")
+	ErrNotLive = errors.New("feeds: order book is not up to date")
 	// ErrOneSided means that the bid or the ask is missing.
 	ErrOneSided = errors.New("feeds: one-sided quote")
 	// ErrCrossed means that the bid is above the ask.
 	ErrCrossed = errors.New("feeds: crossed quote")
 	// ErrOutOfRange means that the best bid or ask is outside the price range of the last snapshot.
-	ErrOutOfRange = errors.New("feeds: quote is outside the known price range")
+	ErrOutOfRange = errors.New("feeds: quote is outside the price range of the last order book snapshot")
 )
 
-// Pos is a position in a feed. Epoch starts at 1 and increases whenever this process sees a new
-// session or a sequence reset. Seq increases by one per message within an epoch; on WebSocket feeds
-// it is the venue's update ID. The zero Pos means no position.
+// Pos is the position of a message in a market data feed. Epoch counts the feed's sessions and
+// sequence resets that this process has seen, starting at 1. Seq is the sequence number since the
+// latest of those; on WebSocket feeds it is the venue's update ID. The zero Pos means no position.
 type Pos struct {
 	Epoch uint32
 	Seq   uint64
@@ -139,12 +139,13 @@ type Depth struct {
 	Mono        int64
 }
 
-// StateChange reports the new State of a book or, if Instrument is zero, of the whole feed. It
-// precedes all events produced in that state. A book's effective state is the worse of its own and
-// the feed's. The Reset field means that every book was emptied, as at the start of a session.
+// StateChange reports the new synchronization [State] of an order book or, if Instrument is zero,
+// of the whole feed. It is delivered before any event produced in that state. A book's effective
+// state is the less healthy of its own and the feed's. The Reset field means that every book was
+// emptied, as at the start of a session.
 //
-// The Why field holds a short reason. Strategies hash it into the IDs of their decisions, so the
-// reasons that a recording can produce must not be reworded.
+// The Why field holds a short reason. Do not reword a reason that recorded data can produce:
+// strategies hash it into their decision IDs, which must be the same in every replay.
 type StateChange struct {
 	Pos
 	Instrument market.Instrument

@@ -93,7 +93,7 @@ func (l Limits) Validate() error {
 		}
 	}
 	if l.Silence > maxSilence {
-		errs = append(errs, fmt.Errorf("feeds: silence = %d, want at most %d missed heartbeats", l.Silence, maxSilence))
+		errs = append(errs, fmt.Errorf("feeds: silence = %d, want at most %d (the missed heartbeats after which the feed is stale)", l.Silence, maxSilence))
 	}
 	if l.Seen&(l.Seen-1) != 0 {
 		errs = append(errs, fmt.Errorf("feeds: seen = %d, want a power of two (the number of recent messages kept to check duplicates)", l.Seen))

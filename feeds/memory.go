@@ -5,10 +5,10 @@ import (
 	"sync"
 )
 
-// Memory records a [Channel]'s progress in recent sessions and survives restarts. A restarted
-// channel replays its session from the beginning. Memory lets it skip trades already published,
-// keep its session counter ([Pos.Epoch]), and delay going Live until it has reached its previous
-// position. It stores no books.
+// Memory records how far a market data [Channel] has read in recent sessions, and outlives restarts
+// of that Channel. A restarted Channel reads its session again from the beginning. It uses Memory
+// to skip trades that it already published, and to withhold prices until it is back at its previous
+// position. Memory also keeps the session counter ([Pos.Epoch]), but no order books.
 //
 // A nil Memory records nothing. Memory is safe for concurrent use.
 type Memory struct {

@@ -106,7 +106,7 @@ func TestRecoveryFinishesWhileInputRuns(t *testing.T) {
 	}
 }
 
-func TestUnansweredHoleIsGivenUpAndTheStartAskedFor(t *testing.T) {
+func TestUnfilledGapFallsBackToFullRetransmission(t *testing.T) {
 	r := newRig(t, asking)
 	r.send(0, data(1, 2), data(4, 1))
 	for range 100 { // nobody answers

@@ -2,9 +2,9 @@ package feeds
 
 import "github.com/failshut/failshut/market"
 
-// Show brings a late subscriber up to date. It sends the channel's state, each trading status, the
-// state of each book that is not Live, and the full contents of each Live book. It must not be
-// called during Step.
+// Show brings a subscriber that joined late up to date. It sends the feed's state and each
+// instrument's trading status. It then sends all levels of each order book that is in sync, and
+// only the state of the others. It must not be called during [Feed.Step].
 func (d *BookSet) Show(to Sink) {
 	to.State(StateChange{Pos: d.pos, State: d.state, Reset: true, Why: "shown", Recv: d.recv, Mono: d.mono})
 	for _, s := range d.all {

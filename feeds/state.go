@@ -1,10 +1,10 @@
 package feeds
 
-// State is the synchronization state of a book or channel. Prices are available only in state Live.
-// The zero State is Unknown.
+// State tells whether an order book, or a whole market data feed, is in sync with the venue. Prices
+// are available only in state [Live]. The zero State is Unknown.
 type State uint8
 
-// The states of a channel and of a book.
+// The synchronization states of a market data feed and of an order book.
 const (
 	Unknown     State = iota // no state has been reported
 	Down                     // disconnected, or the session has ended

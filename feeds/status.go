@@ -2,10 +2,10 @@ package feeds
 
 import "github.com/failshut/failshut/market"
 
-// StatusChange reports the trading status of one instrument. It holds until the next StatusChange
-// of that instrument, across any StateChange. A change during a gap is sent when the book is Live
-// again, before its levels and its quote. The same status may be repeated after a feed restart or
-// in response to [Show].
+// StatusChange reports the trading status of one instrument, such as a halt. The status holds until
+// that instrument's next StatusChange, even if the feed loses sync in between. A change that
+// happens during a sequence gap is sent once the order book has recovered, before its levels and
+// quote. The same status may be sent again after a feed restart or in response to [Show].
 type StatusChange struct {
 	Pos
 	Instrument  market.Instrument
@@ -16,8 +16,8 @@ type StatusChange struct {
 
 func (StatusChange) feedEvent() {}
 
-// StatusSink is implemented by a Sink that also takes trading status changes. They arrive in stream
-// order with its other events, whichever Kinds it subscribed to.
+// StatusSink is implemented by a [Sink] that also receives trading status changes, such as halts.
+// They arrive in order with its other events, whichever kinds of event it subscribed to.
 type StatusSink interface {
 	Status(StatusChange)
 }

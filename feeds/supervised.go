@@ -9,8 +9,8 @@ import (
 	"github.com/failshut/failshut/supervision"
 )
 
-// Watch holds the supervision settings for a feed's socket readers and channel actor. Start from
-// DefaultWatch.
+// Watch holds the restart and watchdog settings for the goroutines that read and process a market
+// data feed. Start from DefaultWatch.
 type Watch struct {
 	Intensity int // restarts allowed within Period
 	Period    time.Duration
@@ -28,12 +28,13 @@ func DefaultWatch() Watch {
 	}
 }
 
-// Spec returns a rest-for-one supervisor with one child per UDP feed line, followed by the actor
-// that runs the [Channel]. A failed line therefore restarts the channel, which recovers the session
-// from sequence 1.
+// Spec returns the specification of the supervisor that runs this market data feed. It has one
+// child per UDP socket, followed by the actor that sequences and decodes the packets. The strategy
+// is rest-for-one, so a failed socket reader also restarts that actor, which recovers the session
+// from sequence number 1.
 //
-// The channel reports ready, with supervision.Synced, when it first becomes Live. It has no start
-// timeout, because a restart does not help while the exchange is silent.
+// The actor reports ready, with [supervision.Synced], when the feed is first in sync. It has no
+// start timeout, because a restart does not help while the exchange is silent.
 func (s *Service) Spec(w Watch) supervision.Spec {
 	spec := supervision.Spec{Strategy: supervision.RestForOne, Intensity: w.Intensity, Period: w.Period}
 	for line, l := range s.cfg.Lines {

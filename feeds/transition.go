@@ -2,8 +2,8 @@ package feeds
 
 import "github.com/failshut/failshut/market"
 
-// Turn sets the state of the book s and notifies the Sink. If the book becomes Live, Turn also
-// publishes all its levels.
+// Turn sets the synchronization state of the order book s and notifies the feed's [Sink]. If the
+// book becomes [Live], Turn also publishes all its levels.
 func (d *BookSet) Turn(s *BookState, to State, why string) {
 	from := s.own
 	if from == to {

@@ -9,7 +9,7 @@ import (
 )
 
 // ErrView means that a BookView was used after it expired.
-var ErrView = errors.New("feeds: book view used after it expired")
+var ErrView = errors.New("feeds: order book view used after its handler returned")
 
 // BookView is a temporary, read-only view of a Live book after a complete batch of changes. In a
 // strategy it expires when the handler that received it returns. An expired or zero BookView
@@ -64,8 +64,9 @@ func (v BookView) AppendTo(dst []Level, side market.Side, n int) ([]Level, error
 	return dst, nil
 }
 
-// Lender owns a Book and issues one BookView of it at a time. Create one with NewLender. It is not
-// safe for concurrent use, but expired views fail safely on any goroutine.
+// Lender owns an order book and hands out temporary read-only views of it ([BookView]), one at a
+// time. Create one with NewLender. It is not safe for concurrent use, but expired views fail safely
+// on any goroutine.
 type Lender struct {
 	book *Book
 	loan atomic.Uint64
@@ -84,8 +85,9 @@ func (l *Lender) Lend(v BookView) BookView {
 	return v
 }
 
-// Return invalidates every [BookView] issued by [Lender.Lend]. In race detector builds it also
-// overwrites the book and returns true; the caller must then refill the book.
+// Return invalidates every order book view issued by [Lender.Lend]. In race detector builds it also
+// overwrites the book, to expose use of an expired view, and returns true. The caller must then
+// refill the book.
 func (l *Lender) Return() (spoiled bool) {
 	l.loan.Add(1)
 	return poisonBook(l.book)

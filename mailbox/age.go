@@ -3,10 +3,12 @@ package mailbox
 // mayAge reports whether messages in a lane may expire. Cancels and reports never do.
 func mayAge(l Lane) bool { return l == Commands || l == Data }
 
-// Deadline returns an option that lets messages in the [Commands] and [Data] priority lanes expire.
-// The function f returns a message's expiry time on the clock of Config.Now, which is required; 0
-// or less means none. An expired message is rejected with ErrExpired by Offer or dropped by Take. f
-// runs with the mailbox locked, so it must be fast and pure and must not call the mailbox.
+// Deadline returns an option that lets queued messages expire. It applies only to the two
+// lower-priority queues, [Commands] and [Data], and requires Config.Now. The function f returns a
+// message's expiry time on that clock; 0 or less means none. Offer rejects an expired message with
+// ErrExpired, and Take drops one.
+//
+// f runs with the mailbox locked, so it must be fast and pure and must not call the mailbox.
 func Deadline[M any](f func(M) int64) Option[M] {
 	return func(b *Box[M]) { b.due, b.seldomDue = f, false }
 }
@@ -19,9 +21,9 @@ func SeldomDeadline[M any](f func(M) int64) Option[M] {
 	return func(b *Box[M]) { b.due, b.seldomDue = f, true }
 }
 
-// OfferBy queues m, a message that can expire, in the given priority lane without blocking. The
-// expiry time comes from the function passed to the [Deadline] or [SeldomDeadline] option, one of
-// which is required. Deadlines are ignored in the Control and Reports lanes.
+// OfferBy adds m, a message that can expire, to the given priority queue without blocking. The
+// mailbox must have the [Deadline] or [SeldomDeadline] option, whose function gives the expiry
+// time. Messages in the [Control] and [Reports] queues never expire.
 func (b *Box[M]) OfferBy(name Lane, m M) error {
 	if l := b.lane(name); l != nil && mayAge(name) && b.due != nil && !l.mayExpire() {
 		b.mu.Lock()

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 )
 
-// Box is a bounded mailbox with up to four priority lanes. Create one with New. Only one goroutine
-// may call Take at a time; the other methods are safe for concurrent use.
+// Box is a bounded mailbox with up to four priority queues, called lanes. Create one with New. Only
+// one goroutine may call Take at a time; the other methods are safe for concurrent use.
 type Box[M any] struct {
 	class     string
 	byLane    func(M) Lane
@@ -142,7 +142,7 @@ func New[M any](cfg Config, opts ...Option[M]) (*Box[M], error) {
 func (b *Box[M]) validate(lanes int) error {
 	var errs []error
 	if b.due != nil && b.now == nil {
-		errs = append(errs, errors.New("the Deadline option requires Config.Now"))
+		errs = append(errs, errors.New("the mailbox option Deadline requires a clock in Config.Now"))
 	}
 	if lanes > 1 && b.byLane == nil {
 		errs = append(errs, errors.New("a mailbox with multiple lanes (priority queues) requires the ByLane option"))
@@ -152,22 +152,25 @@ func (b *Box[M]) validate(lanes int) error {
 	}
 	if l := b.lane(Data); l != nil && l.keyed != nil {
 		if b.describe == nil {
-			errs = append(errs, fmt.Errorf("mailbox lane %s: policy %s requires the Describe option", Data, Conflate))
+			errs = append(errs, fmt.Errorf("mailbox queue %s: overflow policy %s requires the Describe option", Data, Conflate))
 		}
 		if b.gapOf == nil {
-			errs = append(errs, fmt.Errorf("mailbox lane %s: policy %s requires the GapOf option", Data, Conflate))
+			errs = append(errs, fmt.Errorf("mailbox queue %s: overflow policy %s requires the GapOf option", Data, Conflate))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// Offer appends m to its priority lane without blocking. It can return ErrFull, ErrSuspended,
-// ErrClosed or ErrExpired, or ErrPolicy if the lane is not configured. The lane's Policy decides
-// what happens when it is full, and a conflating lane can also return ErrGapped. Offer is safe for
-// concurrent use and does not allocate once the lane has grown.
+// Offer adds m to the mailbox queue for its priority, without blocking. If that queue is full, its
+// overflow [Policy] decides what happens.
+//
+// Offer can return ErrFull, ErrSuspended, ErrClosed or ErrExpired. It returns ErrPolicy if the
+// queue is not configured, and a conflating queue can also return ErrGapped. It is safe for
+// concurrent use and does not allocate once the queue has grown.
 func (b *Box[M]) Offer(m M) error { return b.OfferIn(b.laneOf(m), m) }
 
-// OfferIn is like Offer but uses the given priority lane instead of calling the ByLane function.
+// OfferIn is like [Box.Offer] but adds the message to the given priority queue, instead of
+// selecting one with the [ByLane] function.
 func (b *Box[M]) OfferIn(name Lane, m M) error {
 	l := b.lane(name)
 	switch {

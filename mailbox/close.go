@@ -1,7 +1,7 @@
 package mailbox
 
-// Suspend pauses the mailbox until Resume: Take returns nothing and only Control messages are
-// accepted. Queued messages are kept, and blocked senders get ErrSuspended.
+// Suspend pauses the mailbox until Resume: Take returns nothing and only top-priority ([Control])
+// messages are accepted. Queued messages are kept, and blocked senders get ErrSuspended.
 func (b *Box[M]) Suspend() {
 	b.lockConsumer()
 	defer b.unlockConsumer()
@@ -31,11 +31,11 @@ func (b *Box[M]) Resume() {
 	b.state.And(^uint32(suspension))
 }
 
-// Drained counts the messages that [Box.Close] or [Box.Retire] dropped from each priority lane. The
-// count for [Lane] l is at index l-1.
+// Drained counts the messages that [Box.Close] or [Box.Retire] dropped from each priority queue.
+// The count for [Lane] l is at index l-1.
 type Drained [laneCount]int
 
-// Total returns the sum over all lanes.
+// Total returns the number of messages dropped from all priority queues together.
 func (d Drained) Total() int {
 	n := 0
 	for _, k := range d {
@@ -53,19 +53,19 @@ func (b *Box[M]) Close(r Reason) Drained {
 	return d
 }
 
-// Retire suspends the mailbox while its consumer is restarted. Messages in the top-priority
-// [Control] lane are kept and still accepted, other messages are dropped with reason r, and blocked
-// senders get ErrSuspended. Follow it with [Box.HandOn] or [Box.Close], never Resume.
+// Retire suspends the mailbox while its consumer is restarted. Top-priority ([Control]) messages
+// are kept, and new ones are still accepted. Other queued messages are dropped with reason r, and
+// blocked senders get ErrSuspended. Follow Retire with [Box.HandOn] or [Box.Close], never Resume.
 func (b *Box[M]) Retire(r Reason) Drained {
 	left, d := b.clear(r, Reports, b.suspend)
 	b.sinkAll(left, d, r)
 	return d
 }
 
-// HandOn closes the mailbox and moves the messages in its top-priority [Control] lane to the given
-// successor mailbox, which may be suspended. Each moved message counts as dropped (HandedOn) here
-// and as accepted there. Messages that the successor rejects, and those in other lanes, are dropped
-// with reason [Restarted].
+// HandOn closes the mailbox and moves its top-priority ([Control]) messages to the mailbox of the
+// restarted consumer, which may be suspended. All other messages, and any that the new mailbox
+// rejects, are dropped with reason [Restarted]. A moved message is counted as dropped with reason
+// [HandedOn] here, and as accepted there.
 func (b *Box[M]) HandOn(to *Box[M]) {
 	left, d := b.clear(Restarted, Control, func() { b.closed = true })
 	control := &left[Control-1]

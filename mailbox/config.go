@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// LaneConfig configures one priority lane.
+// LaneConfig configures one of a mailbox's priority queues.
 type LaneConfig struct {
 	// Cap is the exact capacity in messages. Zero disables the lane.
 	Cap int
@@ -20,7 +20,7 @@ type LaneConfig struct {
 	Prealloc bool
 }
 
-// Config configures a mailbox. At least one priority lane must have a capacity.
+// Config configures a mailbox. At least one of its priority queues must have a capacity.
 type Config struct {
 	// Class labels the mailbox in events and metrics. Use a small, fixed set of values.
 	Class string
@@ -47,9 +47,9 @@ func One(capacity int, p Policy) Config {
 	return c
 }
 
-// DefaultConfig returns a mailbox configuration of four priority lanes with these capacities:
-// Control 1088 (cancels for 1024 open orders, plus 64), Reports 4096, Commands 1024 and Data 8192.
-// The overflow policy is [Block] for Reports and [Reject] for the others.
+// DefaultConfig returns a mailbox configuration with four priority queues. Their capacities are
+// 1088 for Control (cancels for 1024 open orders, plus 64), 4096 for Reports, 1024 for Commands and
+// 8192 for Data. The overflow policy is [Block] for Reports and [Reject] for the others.
 func DefaultConfig(class string) Config {
 	c := Config{Class: class}
 	c.Lanes[Control-1] = LaneConfig{Cap: 1088, Policy: Reject}
@@ -106,7 +106,7 @@ func (lc LaneConfig) validate(l Lane) []error {
 		errs = append(errs, fmt.Errorf("mailbox lane %s: cap = %d, want 0 or more", l, lc.Cap))
 	}
 	if lc.TTL < 0 || lc.TTL > 0 && !mayAge(l) {
-		errs = append(errs, fmt.Errorf("mailbox lane %s: ttl = %s, want none (no message expiry)", l, lc.TTL))
+		errs = append(errs, fmt.Errorf("mailbox lane %s: ttl = %s, want 0 because messages in this queue cannot expire", l, lc.TTL))
 	}
 	if lc.Cap == 0 {
 		return errs
@@ -135,11 +135,13 @@ func policiesOf(l Lane) []Policy {
 // Option configures mailbox behaviour that depends on the message type.
 type Option[M any] func(*Box[M])
 
-// ByLane sets the function that selects a message's lane. It is required if there is more than one
-// priority lane. f must be pure and is called once per offer, before locking.
+// ByLane sets the function f that selects the priority queue for each message. It is required if
+// the mailbox has more than one queue. f must be pure and is called once per offered message,
+// before the mailbox is locked.
 func ByLane[M any](f func(M) Lane) Option[M] { return func(b *Box[M]) { b.byLane = f } }
 
-// Sink sets the receiver of dead letters: accepted messages that were dropped, and messages
-// rejected by a full DropNewest lane. f is called from Close, Offer or Take without the lock held.
-// It must not block and may keep its argument. Concurrent offers may call it out of order.
+// Sink sets the callback f for messages that will never be delivered (dead letters). It receives
+// accepted messages that were later dropped, and messages rejected by a full queue with the
+// DropNewest policy. f is called from Close, Offer or Take without the lock held. It must not block
+// and may keep its argument. Concurrent offers may call it out of order.
 func Sink[M any](f func(DeadLetter[M])) Option[M] { return func(b *Box[M]) { b.sink = f } }

@@ -1,7 +1,7 @@
 package mailbox
 
-// Key identifies a stream in a conflating lane, such as the quotes for one instrument. A conflating
-// lane is a queue in which a newer message can replace an older one with the same key.
+// Key identifies a stream of updates, such as the quotes for one instrument. In a conflating
+// mailbox queue, a newer message can replace an older one with the same Key.
 type Key uint64
 
 // Kind determines whether a queued message may be conflated, that is, replaced by a newer one with
@@ -41,15 +41,17 @@ type Coalesced struct {
 	N int
 }
 
-// Describe sets the function that returns each message's [Description]. It is required if a
-// priority lane conflates, that is, replaces queued updates with newer ones. f must be pure and is
-// called once per offer to that lane, before locking.
+// Describe sets the function f that returns each message's [Description]. It is required if one of
+// the mailbox's queues conflates, that is, replaces queued updates with newer ones. f must be pure
+// and is called once per message offered to that queue, before the mailbox is locked.
 func Describe[M any](f func(M) Description) Option[M] { return func(b *Box[M]) { b.describe = f } }
 
-// GapOf sets the function that builds a gap message, which a conflating lane requires. The message
-// tells the consumer that the key's Events in the inclusive range [from, to] were lost. f runs at
-// delivery with the mailbox locked, so it must be fast and pure and must not call the mailbox. If
-// it panics, Take panics and the gap is lost; Close substitutes the zero M.
+// GapOf sets the function f that builds the message which tells the consumer that events were lost
+// to overflow. The lost events are those of one [Key] in the inclusive range [from, to]. GapOf is
+// required if one of the mailbox's queues conflates updates.
+//
+// f runs at delivery with the mailbox locked, so it must be fast and pure and must not call the
+// mailbox. If it panics, Take panics and the notification is lost; Close uses the zero M instead.
 func GapOf[M any](f func(k Key, from, to uint64) M) Option[M] { return func(b *Box[M]) { b.gapOf = f } }
 
 // offerKeyed is Offer for a conflating lane.

@@ -1,7 +1,7 @@
 // Package mailbox provides a bounded, multi-producer, single-consumer queue with explicit
 // backpressure. Offer never blocks and reports whether the message was accepted. A mailbox has up
-// to four lanes, each with its own capacity and overflow policy. They are served in strict priority
-// order, so a cancel never waits behind market data.
+// to four queues, called lanes, each with its own capacity and overflow policy. They are served in
+// strict priority order, so a cancel never waits behind market data.
 //
 // No message is lost silently: accepted = handled + dropped + queued holds at all times. The
 // package does not depend on actors, starts no goroutines and uses only the clock it is given.
@@ -16,7 +16,7 @@ import (
 // lanes do not share capacity. The zero value is invalid.
 type Lane uint8
 
-// The lanes, in the order in which they are served.
+// The priority queues of a mailbox, in the order in which they are served.
 const (
 	Control  Lane = iota + 1 // urgent requests, such as order cancels
 	Reports                  // execution reports and replies
@@ -28,10 +28,10 @@ const laneCount = 4
 
 var laneNames = [laneCount + 1]string{"invalid", "control", "reports", "commands", "data"}
 
-// Valid reports whether l is one of the four lanes.
+// Valid reports whether l is one of a mailbox's four priority queues.
 func (l Lane) Valid() bool { return l >= Control && l <= Data }
 
-// String returns the lower-case name of the priority lane, or "invalid(N)".
+// String returns the lower-case name of the priority queue, or "invalid(N)".
 func (l Lane) String() string {
 	if !l.Valid() {
 		return "invalid(" + strconv.Itoa(int(l)) + ")"
@@ -39,12 +39,12 @@ func (l Lane) String() string {
 	return laneNames[l]
 }
 
-// Policy decides what a full lane does with a new message. The zero value is invalid, so a policy
-// must be chosen explicitly.
+// Policy decides what a full mailbox queue does with a new message. The zero value is invalid, so a
+// policy must be chosen explicitly.
 type Policy uint8
 
-// Overflow policies. The Control lane allows only Reject. The Reports lane also allows Block, the
-// Commands lane also allows DropNewest, and the Data lane allows all of them.
+// Overflow policies for a full mailbox queue. Every queue allows Reject. The Reports queue also
+// allows Block, the Commands queue also allows DropNewest, and the Data queue allows all policies.
 const (
 	Reject     Policy = iota + 1 // the sender gets ErrFull
 	DropNewest                   // like Reject, and the new message also goes to the dead-letter sink
@@ -104,21 +104,24 @@ func (r Reason) String() string {
 
 // Errors returned by Offer and OfferWait. They are not wrapped, so a rejection does not allocate.
 var (
-	// ErrFull means that the lane has reached its capacity or key limit.
+	// ErrFull means that the message's priority queue has reached its limit on messages or on
+	// distinct keys.
 	ErrFull = errors.New("mailbox: full")
 	// ErrClosed means that the mailbox is permanently closed.
 	ErrClosed = errors.New("mailbox: closed")
-	// ErrSuspended means that the mailbox currently accepts only Control messages.
+	// ErrSuspended means that the mailbox is paused and accepts only top-priority ([Control])
+	// messages.
 	ErrSuspended = errors.New("mailbox: suspended")
 	// ErrExpired means that the message's deadline has passed.
 	ErrExpired = errors.New("mailbox: message expired")
-	// ErrGapped means that this Event, or an earlier one with the same key, did not fit. The
-	// consumer gets a gap message, and the key's Events are rejected until a snapshot. Wake the
-	// consumer on this error too, because the gap may be the only message queued.
-	ErrGapped = errors.New("mailbox: message dropped and recorded as a gap")
-	// ErrPolicy means that the lane is not configured, or its policy does not allow the operation
-	// or message kind.
-	ErrPolicy = errors.New("mailbox: not allowed by policy")
+	// ErrGapped means that an [Event] message, this one or an earlier one with the same key, was
+	// lost because its queue was full. The consumer is notified of the gap, and further events for
+	// that key are rejected until a snapshot is offered. Wake the consumer on this error too,
+	// because the notification may be the only message queued.
+	ErrGapped = errors.New("mailbox: message dropped; the receiver is notified of the loss")
+	// ErrPolicy means that the message's priority queue is not configured, or that its overflow
+	// policy does not allow the operation or message kind.
+	ErrPolicy = errors.New("mailbox: operation not allowed by the mailbox's overflow policy")
 )
 
 // ErrConfig is wrapped by every error from New.
@@ -139,8 +142,8 @@ type Item[M any] struct {
 	Coalesced Coalesced
 }
 
-// DeadLetter is a message that was dropped, or rejected by a DropNewest lane, together with the
-// reason.
+// DeadLetter is a message that will never be delivered, together with the reason. It was either
+// dropped after being accepted, or rejected by a full queue with the DropNewest policy.
 type DeadLetter[M any] = Letter[M]
 
 // Letter is the original name of [DeadLetter].

@@ -1,9 +1,9 @@
 package mailbox
 
-// ByKey deduplicates messages in the top-priority [Control] lane by the key that f returns, so that
-// repeated requests cannot fill the lane. While a message is queued, another with the same key is
-// accepted and immediately dropped as Conflated, even if the lane is full. Messages for which f
-// returns false are never deduplicated. The mailbox must have a Control lane.
+// ByKey deduplicates top-priority ([Control]) messages by the key that f returns, so that repeated
+// requests cannot fill their queue. If a message with the same key is already waiting, the new one
+// is accepted and immediately dropped with reason Conflated, even if the queue is full. Messages
+// for which f returns false are never deduplicated. The mailbox must have a Control queue.
 //
 // f is called several times per message, sometimes with the mailbox locked, so it must be fast and
 // pure and must not call the mailbox. If K is an interface, a non-comparable key makes Offer panic.

@@ -1,8 +1,9 @@
 package mailbox
 
-// Progress returns a consistent snapshot of a lane's accepted and handled counts, or zeros if the
-// priority lane is not configured. Callers can use it to order external work relative to the lane.
-// Unlike Stats, it does not reset the high-water mark.
+// Progress returns how many messages the given priority queue has accepted and how many were
+// handled, read consistently. Both are 0 if the queue is not configured. A caller can use them to
+// tell when the messages accepted before some moment have been handled. Unlike Stats, it does not
+// reset the high-water mark.
 func (b *Box[M]) Progress(name Lane) (accepted, handled uint64) {
 	l := b.lane(name)
 	if l == nil {

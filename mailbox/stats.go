@@ -36,7 +36,7 @@ func (c Counts) All() iter.Seq2[Reason, uint64] {
 	}
 }
 
-// LaneStats holds a lane's cumulative counters, which always satisfy:
+// LaneStats holds the cumulative counters of one mailbox priority queue. They always satisfy:
 //
 //	Accepted = Handled + Dropped.Total() + Queued
 //	Offered = Accepted + Refused.Total()
@@ -102,7 +102,7 @@ type Stats struct {
 	Suspended, Closed bool
 }
 
-// Total returns the counters summed over all of the mailbox's priority lanes.
+// Total returns the counters summed over all of the mailbox's priority queues.
 func (s Stats) Total() LaneStats {
 	var t LaneStats
 	for _, l := range s.Lanes {

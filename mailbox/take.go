@@ -61,8 +61,10 @@ func (b *Box[M]) consume() {
 
 // Take moves up to len(buf) messages into buf in priority order and returns their number. It never
 // waits, and returns 0 if the mailbox is empty, suspended or closed. Expired messages are dropped.
-// Returned messages count as handled, so take one at a time if urgent messages must interrupt a
-// batch or handling may stop partway. Concurrent calls panic.
+// Concurrent calls panic.
+//
+// Returned messages are counted as handled. Take one at a time if an urgent message must not wait
+// behind a batch, or if handling may stop partway through one.
 func (b *Box[M]) Take(buf []Item[M]) int {
 	b.consume()
 	n := 0
@@ -170,7 +172,8 @@ func (b *Box[M]) afterTake(i int, l *lane[M], item *Item[M], old bool) {
 	}
 }
 
-// Pending reports whether a message is available to Take or a signal is raised.
+// Pending reports whether the consumer has work: a message for [Box.Take], or a flag set by
+// [Box.Raise].
 func (b *Box[M]) Pending() bool {
 	if b.signals.Load() != 0 {
 		return true
@@ -179,7 +182,7 @@ func (b *Box[M]) Pending() bool {
 	return ok
 }
 
-// Next returns the priority lane that Take would read from, or 0 if there is none.
+// Next returns the priority queue that [Box.Take] would read from next, or 0 if there is none.
 func (b *Box[M]) Next() Lane {
 	i, ok := laneIn(b.state.Load())
 	if !ok {

@@ -15,8 +15,8 @@ func (b *Box[M]) Hold(f func()) {
 	b.unlockConsumer()
 }
 
-// Taken returns the total number of messages taken. It is cheaper than Stats but not atomic across
-// lanes.
+// Taken returns the total number of messages taken. It is cheaper than Stats, but does not read all
+// priority queues at the same instant.
 func (b *Box[M]) Taken() uint64 {
 	n := uint64(0)
 	for _, l := range b.lanes {

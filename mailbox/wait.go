@@ -60,9 +60,10 @@ func (ws *waiters[M]) remove(w *Waiting[M]) {
 	ws.n.Add(-1)
 }
 
-// OfferWait is like Offer but waits, in FIFO order, while the priority lane is full. It returns
-// ErrPolicy unless the lane's policy is Block. It can also return ErrSuspended, ErrClosed,
-// ErrExpired or the cause of ctx. The consumer must not call it, because that can deadlock.
+// OfferWait is like Offer but waits, in FIFO order, while the message's priority queue is full. It
+// returns ErrPolicy unless that queue's overflow policy is Block. It can also return ErrSuspended,
+// ErrClosed, ErrExpired or the cause of ctx. The consumer must not call it, because that can
+// deadlock.
 func (b *Box[M]) OfferWait(ctx context.Context, m M) error {
 	answer := make(channelWaiter, 1)
 	w, err := b.OfferLater(m, answer)
@@ -86,8 +87,8 @@ func (b *Box[M]) OfferLater(m M, waiter Waiter) (*Waiting[M], error) {
 	return b.OfferLaterIn(b.laneOf(m), m, waiter)
 }
 
-// OfferLaterIn is like OfferLater but uses the given priority lane instead of calling the ByLane
-// function.
+// OfferLaterIn is like [Box.OfferLater] but adds the message to the given priority queue, instead
+// of selecting one with the [ByLane] function.
 func (b *Box[M]) OfferLaterIn(name Lane, m M, waiter Waiter) (*Waiting[M], error) {
 	l := b.lane(name)
 	b.mu.Lock()

@@ -83,7 +83,8 @@ func (n Notional) decimal() decimal {
 	return decimal{m, neg}
 }
 
-// Words returns the two's complement of n, for encodings and atomics; its value is hi·2^64 + lo.
+// Words returns the high and low 64 bits of n in two's complement, so that n is hi·2^64 + lo. Use
+// it to encode n or store it atomically.
 func (n Notional) Words() (hi int64, lo uint64) { return n.hi, n.lo }
 
 // Plus is like Add, but reports overflow with a boolean and can be inlined.
@@ -131,8 +132,8 @@ func (n Notional) Abs() (Notional, error) {
 func (n Notional) Mul(k int64) (Notional, error) { return n.scale(k, 1, false, false) }
 
 // MulBps returns n × bps / 10000, or ErrOverflow. It rounds away from zero if up is true, and
-// toward zero otherwise. For a non-negative n, comparing x <= the rounded-down result tests exactly
-// whether x is at most bps basis points of n.
+// toward zero otherwise. To test exactly whether x is at most bps basis points of a non-negative n,
+// round down and check x <= result.
 func (n Notional) MulBps(bps int64, up bool) (Notional, error) {
 	return n.scale(bps, 10_000, false, up)
 }

@@ -3,8 +3,8 @@ package market
 // TradingStatus is the trading state that a venue reports for one instrument.
 type TradingStatus uint8
 
-// The trading states. Some feeds carry no status messages, so StatusUnreported is treated as
-// continuous trading. An order still needs a live price in that state.
+// The trading states. Some market data feeds carry no status messages, so StatusUnreported is
+// treated as continuous trading. Orders in that state still need a current market price.
 const (
 	StatusUnreported TradingStatus = iota // the feed has reported no status
 	StatusTrading                         // continuous trading

@@ -76,9 +76,10 @@ func NewAccount(cfg AccountConfig) (*Account, error) {
 	return a, nil
 }
 
-// Child returns the account's rest_for_one supervisor, to be added to a supervision tree. It starts
-// the session, the order manager, the reconciler and the optional drop copy, in that order. It
-// becomes ready when the account is reconciled with the venue, with no time limit.
+// Child returns the supervisor that runs the account, to be added to a supervision tree. It starts
+// the venue session, the order manager, the reconciler and the optional drop copy in that order,
+// with the rest_for_one restart strategy. It reports ready once the account is reconciled with the
+// venue, however long that takes.
 func (a *Account) Child() supervision.Child {
 	again := supervision.Backoff{Base: 100 * time.Millisecond, Cap: 5 * time.Second, Reset: time.Minute}
 	session := supervision.DefaultChild("session", a.StartSession)
@@ -89,17 +90,17 @@ func (a *Account) Child() supervision.Child {
 	session.Backoff, owner.Backoff, reconciler.Backoff = again, again, again
 	children := []supervision.Child{session, owner, reconciler}
 	if a.cfg.DropCopy != nil { // started last, so that orders never wait for it
-		witness := supervision.DefaultChild("copy", a.StartDropCopy)
-		witness.Backoff = again
-		children = append(children, witness)
+		dropCopy := supervision.DefaultChild("copy", a.StartDropCopy)
+		dropCopy.Backoff = again
+		children = append(children, dropCopy)
 	}
 	return supervision.SubTree(string(a.cfg.Parts.Options.Account), supervision.Spec{
 		Strategy: supervision.RestForOne, Intensity: 3, Period: time.Minute, Children: children,
 	})
 }
 
-// Tell sends m to the order manager and returns the errors of actors.Address. Cancels are accepted
-// even while the manager restarts.
+// Tell sends m to the account's order manager without blocking. It returns the same errors as
+// [actors.Address.Tell]. Cancels are accepted even while the manager restarts.
 func (a *Account) Tell(m Message) error {
 	to := a.owner.Load()
 	if to == nil {
@@ -108,21 +109,24 @@ func (a *Account) Tell(m Message) error {
 	return to.Tell(m)
 }
 
-// Durable notifies the order manager that all records up to lsn are on disk. Call it from the
-// journal's OnDurable hook. If the mailbox is full, the manager catches up within 100 ms.
+// Durable notifies the order manager that all journal records up to the log sequence number lsn are
+// on disk. Call it from the journal's OnDurable hook. If the manager's mailbox is full, the manager
+// finds out by itself within 100 ms.
 func (a *Account) Durable(lsn journal.LSN) { _ = a.Tell(Durable{LSN: lsn}) }
 
 // Status returns the status that the order manager last published.
 func (a *Account) Status() AccountStatus { return *a.status.Load() }
 
-// Blotter returns the account's orders and positions as of the order manager's last tick or its
-// shutdown. Before the first start the blotter is empty and has generation 0.
+// Blotter returns a snapshot of the account's orders and positions. The order manager refreshes it
+// periodically and at shutdown. Before the manager first starts, the snapshot is empty and its
+// generation number is 0.
 func (a *Account) Blotter() *Blotter { return a.blotter.Load() }
 
-// StartOwner starts the account's order manager. It is the [supervision.StartFunc] that
-// [Account.Child] uses for the child named "orders". It waits for earlier journal writes to become
-// durable, replays the journal and spawns the order manager's actor. If the disk does not respond,
-// the manager runs in cancel-only mode until it does.
+// StartOwner starts the account's order manager. It waits for earlier journal writes to reach the
+// disk, replays the journal and spawns the manager's actor. If the disk does not respond, the
+// manager can only cancel orders until it does.
+//
+// [Account.Child] uses StartOwner as the start function of the child named "orders".
 func (a *Account) StartOwner(ctx context.Context, b *supervision.StartContext) error {
 	out, ok := supervision.OutsideOf(ctx)
 	if !ok {

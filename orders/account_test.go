@@ -84,9 +84,9 @@ func TestAccountAsksUntilALostOrderIsProvenAbsent(t *testing.T) {
 	})
 }
 
-// TestAVenueThatAnswersNoQuestionIsAskedLessAndLess has the breaker open, and nothing given up: the order is known as soon as
+// TestUnansweredStatusRequestsBackOff has the breaker open, and nothing given up: the order is known as soon as
 // the venue answers again.
-func TestAVenueThatAnswersNoQuestionIsAskedLessAndLess(t *testing.T) {
+func TestUnansweredStatusRequestsBackOff(t *testing.T) {
 	onVirtualTime(t, func(h *house) {
 		h.open()
 		h.port.set(func(g *gate) { g.lose = sim.NewOrder })
@@ -158,9 +158,9 @@ func TestSessionThatCrashesTakesTheOwnerWithItAndBothComeBack(t *testing.T) {
 	})
 }
 
-// TestWhatOneStrategyLeavesIsCancelledAndTheOthersIsNot is what a node does
+// TestOnlyTheStoppedStrategysOrdersAreCancelled is what a node does
 // when a strategy goes down, at a venue without a mass cancel by strategy.
-func TestWhatOneStrategyLeavesIsCancelledAndTheOthersIsNot(t *testing.T) {
+func TestOnlyTheStoppedStrategysOrdersAreCancelled(t *testing.T) {
 	houses(t, func(h *house) {
 		h.open()
 		h.place(1, strategy, 49*dollar)
@@ -271,7 +271,7 @@ func TestOwnerThatReadsALongJournalIsNotTakenForHung(t *testing.T) {
 	})
 }
 
-func TestOwnerThatCannotFollowIsToldTheLinkIsDownAndHearsAllAgain(t *testing.T) {
+func TestSlowOrderManagerIsDisconnectedAndReportsAreResent(t *testing.T) {
 	onVirtualTime(t, func(h *house) {
 		h.open()
 		h.place(1, strategy, 50*dollar)
@@ -319,8 +319,8 @@ func TestSessionTriesAgainLaterAndLaterWhenTheVenueSaysNothing(t *testing.T) {
 	})
 }
 
-// TestAccountWhoseVenueIsAwayHoldsOnlyItself has a node come up without it.
-func TestAccountWhoseVenueIsAwayHoldsOnlyItself(t *testing.T) {
+// TestUnreachableVenueBlocksOnlyItsAccount has a node come up without it.
+func TestUnreachableVenueBlocksOnlyItsAccount(t *testing.T) {
 	bothWays(t, true, func(h *house) {
 		h.until("a logon fails", func() bool {
 			h.port.mu.Lock()
@@ -336,9 +336,9 @@ func TestAccountWhoseVenueIsAwayHoldsOnlyItself(t *testing.T) {
 	})
 }
 
-// TestOwnerThatFindsItsJournalDeadCancelsAndNeverOpens starts an owner again
+// TestOrderManagerWithFailedJournalCancelsAndNeverOpens starts an owner again
 // whose predecessor may have heard of fills that nobody wrote down.
-func TestOwnerThatFindsItsJournalDeadCancelsAndNeverOpens(t *testing.T) {
+func TestOrderManagerWithFailedJournalCancelsAndNeverOpens(t *testing.T) {
 	houses(t, func(h *house) {
 		h.open()
 		h.place(1, strategy, 50*dollar)

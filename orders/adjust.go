@@ -47,12 +47,12 @@ type adjusted struct {
 
 func (adjusted) input() {}
 
-// priceKeeper is a Gate that remembers prices, which a split makes obsolete.
-type priceKeeper interface {
+// splitter is a Gate that remembers prices, which a split makes obsolete.
+type splitter interface {
 	Split(i market.Instrument, newShares, oldShares int64)
 }
 
-var _ priceKeeper = (*risk.Gate)(nil)
+var _ splitter = (*risk.Gate)(nil)
 
 func (a Adjustment) isSplit() bool { return a.NewShares != 0 || a.OldShares != 0 }
 
@@ -113,7 +113,7 @@ func (d *Manager) applyAdjustment(v adjusted) {
 		for key := range d.m.carried {
 			d.rows.stale[key] = true
 		}
-		if g, ok := d.p.Gate.(priceKeeper); ok {
+		if g, ok := d.p.Gate.(splitter); ok {
 			g.Split(v.Instrument, v.NewShares, v.OldShares)
 		}
 		d.p.Gate.Restore(d.m.Restored())

@@ -80,7 +80,7 @@ func TestAReportThatTheJournalHadNoRoomForIsNotPassedOver(t *testing.T) {
 }
 
 // What the venue says has no room: no order may follow on what a crash would forget, neither a new one nor one that is durable.
-func TestNoOrderLeavesWhileEvidenceIsNotJournalled(t *testing.T) {
+func TestNoOrderIsSentWhileReportsAreNotJournalled(t *testing.T) {
 	b := newBench(t)
 	log := b.crowd()
 	b.place(1)
@@ -105,7 +105,7 @@ func TestNoOrderLeavesWhileEvidenceIsNotJournalled(t *testing.T) {
 }
 
 // So much had no room that nothing is journalled any more: the owner ends when there is, and the next one asks for all of it.
-func TestOwnerThatMissedEvidenceIsStartedAgainWhenThereIsRoom(t *testing.T) {
+func TestOrderManagerRestartsAfterUnjournalledReports(t *testing.T) {
 	onVirtualTime(t, func(h *house) {
 		h.open()
 		h.place(1, strategy, 50*dollar)

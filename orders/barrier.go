@@ -11,8 +11,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// ErrUnsettled indicates that records appended before a restart of the order manager are still not
-// durable. The account can only cancel orders until they are.
+// ErrUnsettled indicates that journal records written before a restart of the order manager have
+// still not reached the disk. The account can only cancel orders until they do.
 var ErrUnsettled = errors.New("orders: the journal disk is not responding")
 
 // Timing of the wait for the disk when the order manager starts.

@@ -6,11 +6,12 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// OpenToClose returns a cancel-only Manager for an account whose journal is damaged or stalled. The
-// error argument describes that failure. It cancels every order that it finds in the readable
-// records or at the venue, and never accepts new ones. Because its state may be wrong, it does not
-// update the risk gate, write to the journal or report the account as reconciled. It returns
-// ErrParts or ErrIdentity for invalid dependencies.
+// OpenToClose returns a Manager that only cancels orders, for an account whose journal is damaged
+// or stalled. The error argument describes that failure. The Manager cancels every order that it
+// finds in the readable records or at the venue.
+//
+// Its state may be wrong, so it does not update the risk checks, write to the journal or report the
+// account as reconciled. OpenToClose returns ErrParts or ErrIdentity for invalid dependencies.
 func OpenToClose(p Deps, now risk.Reading, why error) (*Manager, error) {
 	d, err := newManager(p, now)
 	if err != nil {

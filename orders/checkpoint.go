@@ -15,9 +15,9 @@ import (
 // tests can inject a crash. The checkpoint writer uses it; [Manager] does not.
 const CrashCheckpoint = 15
 
-// Checkpoint rebuilds the state of every account from journal records, independently of the running
-// managers. Pass each record to [Checkpoint.Fold], then write out the chunks from
-// [Checkpoint.Parts]. It is not safe for concurrent use.
+// Checkpoint computes a snapshot of every account's order state from journal records, independently
+// of the running order managers. Pass each record to [Checkpoint.Fold], then write out the chunks
+// from [Checkpoint.Parts]. It is not safe for concurrent use.
 type Checkpoint struct {
 	options  func(market.Account) Options
 	accounts map[market.Account]*accountState
@@ -55,7 +55,7 @@ func (c *Checkpoint) Fold(r journal.Record) error {
 	case c.at == 0 && r.Kind == journal.KindCheckpoint:
 		return c.load(r)
 	case r.LSN != c.at+1:
-		return fmt.Errorf("%w: gap in the journal: LSN %d follows %d", ErrRecord, r.LSN, c.at)
+		return fmt.Errorf("%w: gap in the journal: record %d follows record %d", ErrRecord, r.LSN, c.at)
 	}
 	if isOrders(r) {
 		account, now, in, err := decode(r)

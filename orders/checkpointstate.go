@@ -23,7 +23,7 @@ const (
 var (
 	errState  = errors.New("invalid checkpoint data")
 	errSum    = errors.New("checksum mismatch")
-	errDigest = errors.New("the restored order state does not match its stored digest")
+	errDigest = errors.New("the order state restored from the checkpoint does not match its stored hash")
 )
 
 // accountState is the result of replaying one account: its machine and each session's next inbound

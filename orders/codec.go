@@ -89,7 +89,7 @@ func encode(buf []byte, account market.Account, now int64, in Input) (journal.Ki
 // decode reads what encode wrote.
 func decode(r journal.Record) (account market.Account, now int64, in Input, err error) {
 	if r.Version < oldestRecordVersion || r.Version > recordVersion {
-		return "", 0, nil, fmt.Errorf("%w: lsn %d: format version %d, want %d to %d", ErrRecord, r.LSN, r.Version, oldestRecordVersion, recordVersion)
+		return "", 0, nil, fmt.Errorf("%w: record %d: format version %d, want %d to %d", ErrRecord, r.LSN, r.Version, oldestRecordVersion, recordVersion)
 	}
 	c := coder{binenc.Codec{Buf: r.Body, Reading: true}}
 	code(&c, &account)
@@ -101,9 +101,9 @@ func decode(r journal.Record) (account market.Account, now int64, in Input, err 
 	case c.Err != nil:
 		return "", 0, nil, fmt.Errorf("%w: lsn %d: %w", ErrRecord, r.LSN, c.Err)
 	case in == nil:
-		return "", 0, nil, fmt.Errorf("%w: lsn %d: unknown tag %d", ErrRecord, r.LSN, t)
+		return "", 0, nil, fmt.Errorf("%w: record %d: unknown record type %d", ErrRecord, r.LSN, t)
 	case len(c.Buf) != 0:
-		return "", 0, nil, fmt.Errorf("%w: lsn %d: %d trailing bytes", ErrRecord, r.LSN, len(c.Buf))
+		return "", 0, nil, fmt.Errorf("%w: record %d: %d trailing bytes", ErrRecord, r.LSN, len(c.Buf))
 	}
 	return account, now, in, nil
 }

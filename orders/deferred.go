@@ -19,8 +19,9 @@ type deferredOrder struct {
 	since int64 // monotonic time of the first attempt
 }
 
-// Capacity is a [Message] that makes the order manager retry the orders that are waiting for the
-// cluster to grant a larger share of a risk limit. Send it when the share grows or a wait expires.
+// Capacity is a [Message] that makes the order manager retry orders that did not fit in the
+// account's share of a cluster-wide risk limit. Send it when the cluster increases that share, or
+// when an order has waited for its maximum time.
 type Capacity struct{}
 
 func (Capacity) orderMessage() {}
@@ -76,8 +77,8 @@ func (s Scope) holds(strategy string, i market.Instrument) bool {
 	return (s.Strategy == "" || s.Strategy == strategy) && (!s.Instrument.Valid() || s.Instrument == i)
 }
 
-// Short returns the number of orders waiting for the cluster to grant a larger share of a risk
-// limit, and the time until the oldest wait expires.
+// Short returns the number of orders that are waiting for the cluster to increase the account's
+// share of a risk limit. It also returns the time until the oldest of them times out.
 func (d *Manager) Short() (n int, left time.Duration) {
 	if n = len(d.deferred); n > 0 {
 		left = d.p.ShortWait - time.Duration(d.now.Mono-d.deferred[0].since)

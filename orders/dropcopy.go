@@ -67,8 +67,9 @@ func (c *copies) take() (all []Report) {
 	return all
 }
 
-// Copied wraps a message from the venue's drop copy session. [Account] passes these directly to the
-// [Manager] before each periodic [Tick], bypassing the mailbox.
+// Copied wraps a message received on the venue's drop copy session. An [Account] hands these
+// messages directly to its order manager before each periodic [Tick], instead of sending them
+// through the mailbox.
 type Copied struct{ In Inbound }
 
 func (Copied) orderMessage() {}

@@ -116,7 +116,7 @@ func (g fencedGate) TakeOver() {
 }
 
 func (g fencedGate) Split(i market.Instrument, newShares, oldShares int64) {
-	if s, ok := g.gate.(priceKeeper); ok && g.enter() == nil {
+	if s, ok := g.gate.(splitter); ok && g.enter() == nil {
 		defer g.mu.Unlock()
 		s.Split(i, newShares, oldShares)
 	}

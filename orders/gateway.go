@@ -12,7 +12,8 @@ var ErrWithdrawn = errors.New("orders: request withdrawn before it was sent")
 
 // Gateway sends requests to a venue; replies arrive as [Inbound] values. Only the Manager calls it,
 // and its methods must not block. An error guarantees that the request was not and will not be
-// sent. If that is uncertain, a method must return nil and report a [Link] logout.
+// sent. If that is uncertain, the method must return nil, and the gateway must report a logout with
+// a [Link] message.
 type Gateway interface {
 	// Place sends a new order and spends the permit.
 	Place(risk.Permit, New) error

@@ -17,10 +17,10 @@ type HistoryLine struct {
 	Text string // human-readable description
 }
 
-// History yields the journal records about an order, oldest first, including account-wide events
-// such as disconnects. The input records must be in order and start at or before r.First. Reading
-// stops at the log position given by end, which must be durable, or at r.Last for a closed order.
-// An error from records, or ErrRecord, ends the sequence.
+// History yields the journal records about the order r, oldest first, including account-wide events
+// such as disconnects. The input records must be in order and begin no later than the order's first
+// record (r.First). Reading stops at the log position end, which must already be on disk, or at the
+// last record of a closed order (r.Last). An error from records, or ErrRecord, ends the sequence.
 //
 // The kinds of [HistoryLine] are intent, change, armed, sent, unsent, timeout, cancel,
 // cancel_queued, report, answer, cancel_reject, business_reject, session_reject, operator, session,

@@ -78,9 +78,9 @@ func (t *turnover) add(o *order) {
 	}
 }
 
-// Restored returns the state with which [risk.Gate.Restore] initializes the risk checks after a
-// restart: each strategy's positions, at the average price of the executions on that side, and each
-// order's worst-case open quantity.
+// Restored returns the positions and open orders to pass to [risk.Gate.Restore] after a restart.
+// Each strategy's position is priced at the average of its executions on the position's side. Each
+// order has the largest quantity that could still execute.
 func (m *Machine) Restored() ([]risk.Position, []risk.Held) {
 	var positions []risk.Position
 	for _, h := range m.holdings() {

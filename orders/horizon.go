@@ -87,10 +87,10 @@ func (d *Manager) closeOldBlocks() {
 	}
 }
 
-// Close prepares the Manager for shutdown. It releases client order IDs that were reserved but not
-// used, so that the next run need not look them up at the venue, and refuses orders that are
-// waiting for a share of a risk limit. It also turns off horizon mode, in which orders with
-// reserved IDs are sent before their journal records are on disk.
+// Close prepares the Manager for shutdown. It refuses orders that are still waiting for a share of
+// a risk limit. It releases client order IDs that were reserved but not used, so that the next run
+// need not look them up at the venue. After Close, no order is sent before its journal record is on
+// disk.
 func (d *Manager) Close() {
 	d.dropDeferred(func(*risk.Intent) bool { return true }, Reason(risk.CodeNoCapacity))
 	for i := range d.blocks {

@@ -135,11 +135,13 @@ func Absent(id market.ClOrdID) Answer { return Answer{id: id, kind: absent} }
 // NoAnswer returns an Answer for a failed status request about the order id.
 func NoAnswer(id market.ClOrdID) Answer { return Answer{id: id} }
 
-// Garbled returns an Answer for an unreadable message about the order id. The message may have been
-// a fill, so the order's status is requested even if it had ended.
+// Garbled returns the [Answer] to deliver when a venue message about the order id cannot be parsed.
+// That message may have been a fill, so the order manager requests the order's status even if the
+// order is already closed.
 func Garbled(id market.ClOrdID) Answer { return Answer{id: id, kind: garbled} }
 
-// About returns a copy of a that applies to the given order, regardless of the IDs in its report.
+// About returns a copy of this order status answer that applies to the order with the given client
+// and venue order IDs. They override the IDs in the venue's report.
 func (a Answer) About(id market.ClOrdID, orderID string) Answer {
 	a.id, a.oid = id, orderID
 	return a
@@ -155,8 +157,9 @@ func (a Answer) ID() market.ClOrdID { return a.id }
 // IsAbsent reports whether the venue said that it knows no such order.
 func (a Answer) IsAbsent() bool { return a.kind == absent }
 
-// MassEnd ends a mass status reply. Count is the number of orders that the venue announced, 0 for
-// an empty list. The reply is incomplete if a different number arrived.
+// MassEnd marks the end of the venue's reply to an order mass status request. Count is the number
+// of orders that the venue said it would list, 0 for an empty list. The reply is incomplete if a
+// different number arrived.
 type MassEnd struct {
 	Origin
 	Count int

@@ -16,8 +16,9 @@ type Ref struct {
 	OrderID string
 }
 
-// Create is the [Machine] input that adds a new order, which a later [HandOver] input sends. It
-// must be journalled first. See [Machine.RefusesNew] for when it is refused.
+// Create is the input that adds a new order to the order state machine, without sending it; a later
+// [HandOver] input does that. It must be written to the journal first. See [Machine.RefusesNew] for
+// when it is refused.
 type Create struct {
 	New
 	Cause risk.Cause    // idempotency key; zero for none
@@ -25,12 +26,14 @@ type Create struct {
 	Held  bool          // needs [Arm] before it can be sent
 }
 
-// Arm is the [Machine] input that allows a request created with its Held field set to be sent. Its
-// journal record must be on disk before the [HandOver] input sends the request.
+// Arm is the input that tells the order state machine that a request which was held back (created
+// with Held set) may now be sent. The Arm record must be on disk before a [HandOver] input sends
+// the request.
 type Arm struct{ ID market.ClOrdID }
 
-// HandOver is the [Machine] input that sends an already journalled request to the venue. If the
-// session is not open or the request has expired, it ends as unsent instead.
+// HandOver is the input that makes the order state machine send a request that is already in the
+// journal. If the venue session is not open or the request has expired, the request is reported as
+// unsent instead.
 type HandOver struct{ ID market.ClOrdID }
 
 // Change is the [Machine] input that creates a cancel/replace request. A zero Qty, Price or
@@ -54,8 +57,9 @@ type Withdraw struct {
 	Of Ref
 }
 
-// Unsent is a notification that a request was definitely not sent: the gateway refused or dropped
-// it, or it was still waiting for a [Release] when the process crashed.
+// Unsent reports that an order request was definitely not sent to the venue. Either the gateway
+// refused or dropped it, or the process crashed while the request was being held back for a
+// [Release].
 type Unsent struct {
 	ID     market.ClOrdID
 	Reason Reason
@@ -74,13 +78,15 @@ type Ask struct{ Of Ref }
 // AskAll is the [Machine] input that requests the status of all orders from the venue.
 type AskAll struct{}
 
-// WithdrawAll is the [Machine] input that sends a mass cancel for the orders that match its Scope
-// field. The Manager also cancels each order individually.
+// WithdrawAll is the input that makes the order state machine send a mass cancel for the orders
+// that match its Scope field. The order manager also cancels each order individually.
 type WithdrawAll struct{ Scope Scope }
 
-// NewDay is the [Machine] input that starts a trading day. It must be journalled before it is
-// applied. It also removes old orders from memory: those already closed at the start of a day that
-// began at least the Keep duration ago. The zero NewDay removes none.
+// NewDay is the input that starts a new trading day in the order state machine. It must be written
+// to the journal before it is applied.
+//
+// It also drops closed orders from memory. An order is dropped if it was already closed at the
+// start of some day that began at least Keep ago. The zero NewDay drops none.
 type NewDay struct {
 	At   int64 // wall time, in nanoseconds since 1970 UTC
 	Keep time.Duration

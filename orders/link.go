@@ -24,8 +24,8 @@ const (
 	leastDial   = 100 * time.Millisecond // minimum delay between logons
 )
 
-// Line is a venue session, created by AccountConfig.Dial for one run of the order manager. Its
-// methods must not block.
+// Line is an order entry session with a venue. AccountConfig.Dial creates a new one each time the
+// order manager starts. Its methods must not block.
 type Line interface {
 	Gateway
 	// Connect starts a logon, and may be called again after a disconnect. Unless it returns an
@@ -98,10 +98,11 @@ type link struct {
 	deadline time.Time // timeout of the current logon
 }
 
-// StartSession starts the actor that keeps the account's venue session logged on. It is the
-// [supervision.StartFunc] that [Account.Child] uses for the child named "session". The child is
-// ready immediately. It logs on when an order manager attaches, and reconnects with the backoff
+// StartSession starts the actor that keeps the account's venue session logged on. The actor reports
+// ready immediately, logs on once the order manager has started, and reconnects with the backoff in
 // AccountConfig.Redial.
+//
+// [Account.Child] uses StartSession as the start function of the child named "session".
 func (a *Account) StartSession(_ context.Context, b *supervision.StartContext) error {
 	l := &link{account: a, dials: a.cfg.Dial, shown: &a.line, hand: func(s *attachment, in Inbound) error { return s.to.Tell(Received{In: in}) }}
 	return a.startLink(b, l, &a.session)
@@ -118,10 +119,11 @@ func (a *Account) startLink(b *supervision.StartContext, l *link, at *atomic.Poi
 	return nil
 }
 
-// StartDropCopy starts the actor that keeps the drop copy session logged on. It is the
-// [supervision.StartFunc] that [Account.Child] uses for the child named "copy". The child is ready
-// immediately. Each order manager attaches at its next tick and receives the drop copy from the
-// beginning.
+// StartDropCopy starts the actor that keeps the drop copy session logged on. The actor reports
+// ready immediately. Each time the order manager starts, it receives the drop copy's messages from
+// the beginning.
+//
+// [Account.Child] uses StartDropCopy as the start function of the child named "copy".
 func (a *Account) StartDropCopy(_ context.Context, b *supervision.StartContext) error {
 	l := &link{account: a, dials: a.cfg.DropCopy, shown: &a.copyLine, hand: func(_ *attachment, in Inbound) error { return a.copies.receive(in) }}
 	return a.startLink(b, l, &a.copySession)

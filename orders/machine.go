@@ -19,9 +19,9 @@ const (
 	BlockNone
 )
 
-// ExecKey selects the range, such as the whole account, within which the venue's execution IDs are
-// unique. A fill that reuses an ID from another order in that range is still booked, and raises
-// [FlagExecIDReused].
+// ExecKey states where the venue's execution IDs are unique, for example across the whole account.
+// If a fill nevertheless reuses the ID of another order's fill, it is still booked and
+// [FlagExecIDReused] is raised.
 type ExecKey uint8
 
 // Values of ExecKey. By default an ExecID is unique within the account.
@@ -67,8 +67,9 @@ type execKey struct {
 	day int32
 }
 
-// Machine is the deterministic order state machine of one venue account. It keeps closed orders, to
-// match late reports, until a NewDay retires them. It is not safe for concurrent use.
+// Machine is the deterministic order state machine of one venue account. It keeps closed orders in
+// memory, to match late reports, until a [NewDay] input removes them. It is not safe for concurrent
+// use.
 type Machine struct {
 	opt            Options
 	orders         []*order // in order of creation
@@ -225,7 +226,8 @@ func (m *Machine) local(in Input) {
 	}
 }
 
-// Fold replays a journalled input. It updates the state without sending or recording anything.
+// Fold replays an input that was read back from the journal. It updates the order state without
+// sending or recording anything.
 func (m *Machine) Fold(now int64, in Input) {
 	m.folding = true
 	m.Step(now, in)

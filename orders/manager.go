@@ -185,10 +185,12 @@ const (
 	CrashAnswered   = 14 // status reply applied during reconciliation
 )
 
-// Open replays the account's journal, loads its positions and orders into the risk gate and returns
-// the Manager. Requests that may have been sent become UNKNOWN, and orders still waiting for a
-// [Release] end as unsent. It returns ErrParts, ErrIdentity or ErrPartial; after ErrPartial, use
-// [OpenToClose] to get a cancel-only Manager.
+// Open replays the account's journal, loads its positions and orders into the risk checks and
+// returns the order manager. Requests that may have reached the venue before the restart become
+// UNKNOWN. Orders that were being held back for a [Release] are closed as unsent.
+//
+// Open can fail with ErrParts, ErrIdentity or ErrPartial. After ErrPartial, use [OpenToClose] to
+// get a Manager that can still cancel orders.
 func Open(p Deps, now risk.Reading) (*Manager, error) {
 	d, err := newManager(p, now)
 	if err != nil {
@@ -208,7 +210,7 @@ func newManager(p Deps, now risk.Reading) (*Manager, error) {
 		return nil, fmt.Errorf("%w: account %q: a valid account name, Gate, Gateway and Log are required", ErrParts, p.Options.Account)
 	}
 	if p.Block < 0 || p.Block > maxBlock {
-		return nil, fmt.Errorf("%w: account %q: ID block size is %d, want 0 to %d", ErrParts, p.Options.Account, p.Block, maxBlock)
+		return nil, fmt.Errorf("%w: account %q: %d order IDs are reserved at a time, want 0 to %d", ErrParts, p.Options.Account, p.Block, maxBlock)
 	}
 	if err := CheckGroup(p.Log.Group()); err != nil {
 		return nil, err
@@ -249,8 +251,8 @@ func orDefault(d, other time.Duration) time.Duration {
 	return d
 }
 
-// NextIn returns the session's first inbound sequence number that is not in the journal, starting
-// at 1.
+// NextIn returns the next sequence number expected from the venue: the first that is not yet in the
+// journal. Numbering starts at 1.
 func (d *Manager) NextIn(session string) uint64 { return max(1, d.nextIn[session]) }
 
 // Blotter returns an immutable snapshot of orders and positions. It rebuilds only what has changed

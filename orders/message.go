@@ -12,9 +12,10 @@ import (
 // sent.
 type Message interface{ orderMessage() }
 
-// Place is a [Message] that requests a new order; Deps.Listener receives the outcome. The Manager
-// sets the intent's ID and Account, and fills in its TTL and Decided fields if they are zero.
-// Intent.Cause is an idempotency key: a repeat produces EventRepeated and no order.
+// Place is a [Message] that requests a new order; Deps.Listener receives the outcome. The order
+// manager sets the request's ID and Account, and fills in its TTL and Decided fields if they are
+// zero. The request's Cause field is an idempotency key: repeating it produces [EventRepeated]
+// instead of a second order.
 //
 // An intent with Amends set is handled as a [ReplaceOrder]. Its Instrument, Side, Type and TIF, if
 // set, must be the order's.
@@ -32,9 +33,9 @@ type Place struct {
 // [Place.Held] was set.
 type Release struct{ ID market.ClOrdID }
 
-// CancelOrder cancels one order, identified by any of its IDs or by its idempotency key. Cancels
-// overtake orders in the mailbox; an order whose key was already cancelled is refused when it
-// arrives.
+// CancelOrder is a [Message] that cancels one order, identified by any of its IDs or by its
+// idempotency key. A cancel has higher priority than a new order and can reach the order manager
+// first. If it names the order's key, the order is then refused on arrival.
 type CancelOrder struct {
 	ID      market.ClOrdID
 	OrderID string // the venue's ID, for an order without a client order ID
@@ -114,8 +115,9 @@ type Recall struct {
 	Ahead bool
 }
 
-// Recalled is the reply to Recall: a strategy's open orders and positions. The Positions field is
-// the sum of the carried-forward positions (Stocks) and the fills since then (Executions).
+// Recalled is the reply to a [Recall] request: a strategy's open orders and positions. Positions is
+// the sum of the fills listed in Executions and of older fills, which are kept only as totals in
+// Stocks.
 type Recalled struct {
 	Orders     []OrderState
 	Positions  []Position

@@ -80,8 +80,9 @@ func (o query) message() Message {
 	}
 }
 
-// Rounds schedules reconciliation requests for callers that run a Manager without an Account.
-// Unlike the Account's reconciler, it has no circuit breaker or retry budget.
+// Rounds decides when to send reconciliation requests to the venue, for callers that use a
+// [Manager] directly. An [Account] has its own scheduler, which adds a circuit breaker and a retry
+// budget.
 type Rounds struct {
 	attempt int
 	due     int64 // monotonic time of the next request, or 0
@@ -129,10 +130,11 @@ type systemRand struct{ sys *actors.System }
 
 func (c systemRand) Uint64() uint64 { return c.sys.Rand() }
 
-// StartReconciler starts the actor that makes the order manager repeat status requests to the
-// venue. It is the [supervision.StartFunc] that [Account.Child] uses for the child named
-// "reconciler". The child becomes ready once a complete mass status has arrived and no order is
-// UNKNOWN. The manager itself reports that to the risk engine.
+// StartReconciler starts the actor that retries order status requests to the venue until the
+// account is reconciled. The actor reports ready once the venue has listed all its orders and no
+// order is UNKNOWN. The order manager, not this actor, passes that result to the risk engine.
+//
+// [Account.Child] uses StartReconciler as the start function of the child named "reconciler".
 func (a *Account) StartReconciler(_ context.Context, b *supervision.StartContext) error {
 	r := &reconciler{account: a, ready: func() error { return b.Ready(supervision.Reconciled) }}
 	_, err := supervision.Spawn(b, r, actors.WithBox(mailbox.One(64, mailbox.Reject)))

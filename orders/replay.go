@@ -21,10 +21,10 @@ func (d *Manager) replay() error {
 	}
 	why := d.fold(settled)
 	if why == nil && d.read < settled {
-		why = fmt.Errorf("journal ends at LSN %d, want %d", d.read, settled)
+		why = fmt.Errorf("journal ends at record %d, want %d", d.read, settled)
 	}
 	if s := d.p.Log.State(); s != journal.OK {
-		why = errors.Join(fmt.Errorf("the state of the order journal is %v", s), why)
+		why = errors.Join(fmt.Errorf("cannot read the order journal while it is %v", s), why)
 	}
 	if why == nil {
 		return nil
@@ -52,7 +52,7 @@ func (d *Manager) fold(settled journal.LSN) error {
 		case r.LSN > settled:
 			return nil
 		case r.LSN != d.read+1:
-			return fmt.Errorf("gap in the journal: LSN %d follows %d", r.LSN, d.read)
+			return fmt.Errorf("gap in the journal: record %d follows record %d", r.LSN, d.read)
 		}
 		if err := d.foldRecord(r); err != nil {
 			return err
@@ -138,7 +138,7 @@ func (d *Manager) load(r journal.Record) error {
 // count advances a session's inbound sequence number. Deriving it from journal records ensures that
 // a report that was not journalled is requested again.
 func count(nextIn map[string]uint64, in Input) {
-	if _, anew := in.(TakeOver); anew {
+	if _, takeover := in.(TakeOver); takeover {
 		clear(nextIn)
 	}
 	o, ok := originOf(in)

@@ -110,9 +110,9 @@ func damaged(t *testing.T, damage func(*orders.Deps, *inState)) (*bench, orders.
 	return b, p, log, gate
 }
 
-// TestNoAccountOpensOnAJournalThatIsNotWhole is what a fill that was not read
+// TestNoAccountOpensOnIncompleteJournal is what a fill that was not read
 // would otherwise do: the position is short of it, and the gate believes that.
-func TestNoAccountOpensOnAJournalThatIsNotWhole(t *testing.T) {
+func TestNoAccountOpensOnIncompleteJournal(t *testing.T) {
 	for name, c := range damages {
 		t.Run(name, func(t *testing.T) {
 			b, p, log, gate := damaged(t, c.damage)
@@ -212,10 +212,10 @@ func second(change func(*journal.Record) bool) func(*bench, *orders.Deps) {
 	}
 }
 
-// TestAccountThatCannotOpenClosesAllTheSame is P7 on each of the damaged
+// TestAccountThatCannotOpenStillCancelsOrders is P7 on each of the damaged
 // journals: what can be read and what the venue reveals is cancelled under
 // fresh ids, and nothing else happens.
-func TestAccountThatCannotOpenClosesAllTheSame(t *testing.T) {
+func TestAccountThatCannotOpenStillCancelsOrders(t *testing.T) {
 	for name, c := range damages {
 		t.Run(name, func(t *testing.T) {
 			b, p, log, gate := damaged(t, c.damage)

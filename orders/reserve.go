@@ -11,10 +11,9 @@ import (
 // a record is UNKNOWN and is looked up before trading resumes. The size of such orders is not
 // known, so the risk engine keeps the previous run's whole capacity charged until then.
 
-// Reserve is a journal record that reserves a block of client order IDs, so that they can be looked
-// up at the venue after a crash. The From and To fields are its inclusive bounds. A record with
-// Done set closes the block: every order that used one of the IDs precedes that record in the
-// journal.
+// Reserve is a journal record that sets aside the client order IDs From through To, so that orders
+// sent with them can be looked up at the venue after a crash. A later record with Done set ends the
+// reservation. Every order that used one of the IDs appears in the journal before that record.
 type Reserve struct {
 	From, To market.ClOrdID
 	Done     bool
@@ -141,6 +140,6 @@ func (m *Machine) forget() {
 	m.phantoms = 0
 }
 
-// Reserved returns how many client order IDs reserved before a crash are still being looked up at
-// the venue. The count from [Machine.Unknown] includes them.
+// Reserved returns the number of client order IDs that may have been used just before a crash and
+// are still being looked up at the venue. The count from [Machine.Unknown] includes them.
 func (m *Machine) Reserved() int { return m.sought }

@@ -18,8 +18,8 @@ type TakeOver struct {
 	Number uint64 // increases with each takeover
 }
 
-// Inherit is the [Machine] input that completes an account's failover from another node by booking
-// the difference between the venue's positions and the journal's.
+// Inherit is the input that completes an account's failover from another node. The order state
+// machine books the difference between the venue's positions and those in this node's journal.
 type Inherit struct{ Lots []Lot }
 
 // Lot is a change in a strategy's position that happened while another node had the account.

@@ -2,7 +2,8 @@ package orders
 
 import "github.com/failshut/failshut/risk"
 
-// Timing holds the monotonic times, in nanoseconds, of a new order's way to the risk check.
+// Timing holds the monotonic timestamps, in nanoseconds, of a new order from its submission to the
+// end of its risk check.
 type Timing struct {
 	Submitted  int64 // from Place.Submitted
 	Dequeued   int64 // the Manager took the order from its mailbox

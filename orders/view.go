@@ -67,8 +67,8 @@ func (m *Machine) Order(r Ref) (OrderState, bool) {
 	return m.copyOf(o), true
 }
 
-// Orders yields every order in creation order. It omits placeholders for client order IDs reserved
-// before a crash; see [Machine.Reserved].
+// Orders yields every order in creation order. It omits the placeholder entries for orders that may
+// have been sent just before a crash; see [Machine.Reserved].
 func (m *Machine) Orders() iter.Seq[OrderState] {
 	return func(yield func(OrderState) bool) {
 		for _, o := range m.orders {
@@ -121,15 +121,16 @@ func (m *Machine) PositionsOf(strategy string) []Position {
 	return out
 }
 
-// Stock is a carried-forward position: the sum of the executions that are no longer listed
-// individually.
+// Stock is a carried-forward position in one instrument: the total of older executions that are no
+// longer stored individually.
 type Stock struct {
 	Instrument market.Instrument
 	Inventory  market.Inventory
 	Fees       market.Notional
 }
 
-// StocksOf returns a strategy's carried-forward positions, sorted by instrument.
+// StocksOf returns a strategy's carried-forward positions, sorted by instrument. Each is the total
+// of older executions that are no longer stored individually.
 func (m *Machine) StocksOf(strategy string) []Stock {
 	var out []Stock
 	for key, s := range m.carried {
@@ -188,8 +189,8 @@ func (m *Machine) Differences() []string {
 	return out
 }
 
-// Asked records that the order's status was requested at monotonic time now, which restarts the
-// period of silence that [Machine.SilentSince] measures.
+// Asked records that the status of order r was requested from the venue at monotonic time now.
+// [Machine.SilentSince] treats this like a venue message about the order.
 func (m *Machine) Asked(r Ref, now int64) {
 	if o := m.find(r); o != nil {
 		o.heard = now
@@ -238,8 +239,9 @@ func (m *Machine) copyOf(o *order) OrderState {
 	return s
 }
 
-// Digest hashes the state that a replay must reproduce: quantities, executions, IDs, final states
-// and positions. It omits what a restart changes, namely request progress and UNKNOWN status.
+// Digest returns a hash of the order state, for checking that a journal replay reproduces it. It
+// covers quantities, executions, IDs, final states and positions. It omits the progress of pending
+// requests and UNKNOWN status, which a restart changes.
 func (m *Machine) Digest() [32]byte {
 	h := sha256.New()
 	for _, o := range m.orders {

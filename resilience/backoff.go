@@ -103,7 +103,7 @@ func (p Backoff) Validate() error {
 		errs = append(errs, fmt.Errorf("first = %d, want spread or now (the timing of the first attempt)", p.First))
 	}
 	if p.Over < 0 || p.Over != 0 && (p.First != Spread || p.Over < p.Base) {
-		errs = append(errs, fmt.Errorf("over = %v is not a valid period for spreading first attempts; a nonzero period must be at least the base delay (%v) and requires first = spread", p.Over, p.Base))
+		errs = append(errs, fmt.Errorf("over = %v (the period over which first attempts are spread), want 0, or at least the base delay of %v together with first = spread", p.Over, p.Base))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("backoff: %w", err)

@@ -151,9 +151,10 @@ type BreakerEvents struct {
 // lost ones do not leak memory.
 const outstanding = 16_384
 
-// Breaker is a circuit breaker. Call Ask before each request and pass the Ticket to Done with the
-// outcome, or with Abandoned if the caller ends first. A lost ticket cannot leave it stuck: probes
-// expire after ProbeDeadline, and it stays open no longer than OpenMax or a server hint.
+// Breaker is a circuit breaker. Call Ask before each request. Then pass the Ticket that it returns
+// to Done, with the request's outcome or with Abandoned if there is none. A lost ticket cannot
+// leave the breaker stuck: trial requests expire after ProbeDeadline, and it stays open no longer
+// than OpenMax or a delay requested by the server.
 //
 // Use it for queries and logins, never for cancels, kill switches or logouts. The zero value
 // rejects all calls. It is not safe for concurrent use.
@@ -267,8 +268,8 @@ func (b *Breaker) Look(now Instant) (State, Instant) {
 	return s, next
 }
 
-// Learn applies a server's retry hint to an open breaker. A hint can extend the open period, but
-// never shortens it or opens the breaker.
+// Learn applies a retry delay requested by the server, such as Retry-After, to an open circuit
+// breaker. The delay can extend the open period, but never shortens it or opens a closed breaker.
 func (b *Breaker) Learn(now Instant, h Hint) {
 	after, said := h.delay()
 	if !said || b.state != BreakerOpen {
@@ -281,9 +282,9 @@ func (b *Breaker) Learn(now Instant, h Hint) {
 	}
 }
 
-// Force sets an operator override, or removes it with None. On removal the breaker returns to its
-// previous state, except after MetricsOnly, when the recorded outcomes decide whether it is open or
-// closed.
+// Force sets an operator override of the circuit breaker's state, or removes it if passed None. On
+// removal the breaker returns to its previous state. The exception is MetricsOnly: the outcomes
+// recorded in the meantime then decide whether it is open or closed.
 func (b *Breaker) Force(now Instant, f Forced) {
 	if b.state == 0 || f > MetricsOnly || f == b.forced {
 		return

@@ -27,10 +27,10 @@ const retryCosts = 1000
 func (c BudgetConfig) Validate() error {
 	var errs []error
 	if c.Deposit < 0 || c.Deposit > 10*retryCosts {
-		errs = append(errs, fmt.Errorf("deposit = %d, want 0 to %d thousandths of a retry earned per call", c.Deposit, 10*retryCosts))
+		errs = append(errs, fmt.Errorf("deposit = %d, want 0 to %d (retries allowed per 1,000 calls)", c.Deposit, 10*retryCosts))
 	}
 	if c.Reserve < 0 || c.Reserve > 1000*retryCosts {
-		errs = append(errs, fmt.Errorf("reserve = %d, want 0 to %d thousandths of a retry as the retry budget's fixed allowance", c.Reserve, 1000*retryCosts))
+		errs = append(errs, fmt.Errorf("reserve = %d, want 0 to %d (retries that are always allowed, in thousandths)", c.Reserve, 1000*retryCosts))
 	}
 	if c.Buckets < 1 || c.Buckets > windowMax || c.BucketSpan <= 0 {
 		errs = append(errs, fmt.Errorf("the sliding window has %d buckets of %v, want 1 to %d buckets with a positive span", c.Buckets, c.BucketSpan, windowMax))
@@ -69,7 +69,8 @@ func (g *Budget) Deposit(now Instant) {
 	}
 }
 
-// Withdraw pays for one retry or hedged request. It returns false if the balance is too low.
+// Withdraw takes the cost of one retry or hedged request from the retry budget. It returns false if
+// the balance is too low.
 func (g *Budget) Withdraw(now Instant) bool {
 	if g.Tokens(now) < retryCosts {
 		return false
@@ -85,8 +86,8 @@ func (g *Budget) Refund(now Instant) {
 	}
 }
 
-// Tokens returns the balance in thousandths of a retry. It can be negative, because deposits expire
-// before the withdrawals they funded.
+// Tokens returns the retry budget's balance in thousandths of a retry. It can be negative, because
+// the credit earned by first attempts expires sooner than the cost of the retries that used it.
 func (g *Budget) Tokens(now Instant) int64 {
 	if g.buckets == nil {
 		return 0

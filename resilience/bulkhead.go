@@ -33,19 +33,21 @@ func (c BulkheadConfig) Validate() error {
 	return nil
 }
 
-// Owner identifies the holder of a permit: one run (Epoch) of a named actor.
+// Owner identifies who holds a slot in a [Bulkhead]: one run of a named actor. Epoch is the actor's
+// run number, which increases with each restart.
 type Owner struct {
 	Name  string
 	Epoch uint64
 }
 
-// Permit represents one call in flight. The zero value is invalid.
+// Permit is a slot in a [Bulkhead], held for the duration of one call. The zero value is invalid.
 type Permit struct {
 	slot   int
 	serial uint64
 }
 
-// Waiter is a queued request for a permit. It expires after Until.
+// Waiter is a queued request for a slot in a [Bulkhead]. It expires after the time in its Until
+// field.
 type Waiter struct {
 	Owner Owner
 	Until Instant
@@ -58,8 +60,9 @@ type slot struct {
 }
 
 // Bulkhead limits concurrent calls to a dependency, so that a hung dependency cannot exhaust
-// resources. ReleaseAll reclaims a crashed owner's permits and later releases of them are ignored,
-// so capacity never leaks. The zero value rejects all calls.
+// resources. Each call holds a [Permit]. If a caller crashes, ReleaseAll reclaims its permits, so
+// capacity never leaks; later releases of those permits are ignored. The zero value rejects all
+// calls.
 type Bulkhead struct {
 	monotonic
 	cfg     BulkheadConfig

@@ -31,12 +31,13 @@ func (e *CallError) Error() string {
 // Unwrap returns e.Err.
 func (e *CallError) Unwrap() error { return e.Err }
 
-// Mark classifies the error of a guarded function. Use Transient only if the request certainly had
-// no effect. A Permanent error is never retried and does not count against the breaker. Mark returns
-// nil if err is nil.
+// Mark wraps err with a [Failure] class, which tells [Do] and [DoIdempotent] whether to retry the
+// call. Use Transient only if the request certainly had no effect. A Permanent error is never
+// retried and does not count against the breaker. Mark returns nil if err is nil.
 func Mark(err error, f Failure) error { return mark(err, f, Hint{}) }
 
-// MarkThrottled marks err as Throttled and delays the retry by at least h.After. See ParseRetryAfter.
+// MarkThrottled wraps err to show that the server rate-limited the call, and delays the retry by at
+// least h.After. See [ParseRetryAfter].
 func MarkThrottled(err error, h Hint) error { return mark(err, Throttled, h) }
 
 func mark(err error, f Failure, h Hint) error {

@@ -6,7 +6,8 @@ import "time"
 const LinkAllowance = time.Millisecond
 
 // Deadline is the latest useful start time for a request, on the local monotonic clock. Zero and
-// Never both mean no deadline. Cancels, kill switches, reports and risk updates never have one.
+// Never both mean no deadline. Cancels, kill switches, execution reports and risk updates never
+// have one.
 type Deadline Instant
 
 func (d Deadline) instant() Instant {

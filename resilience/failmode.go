@@ -43,13 +43,13 @@ type Dependency struct {
 func (d Dependency) Validate() error {
 	var errs []error
 	if d.Name == "" {
-		errs = append(errs, errors.New("dependency without a name; set its Name field"))
+		errs = append(errs, errors.New("the dependency has no name; set its Name field"))
 	}
 	if d.FailMode != Closed && d.FailMode != Open {
 		errs = append(errs, fmt.Errorf("fail mode = %s, want closed or open (block or allow work when the dependency fails)", d.FailMode))
 	}
 	if d.Why == "" {
-		errs = append(errs, errors.New("why is empty, want a justification for the fail mode in the dependency's Why field"))
+		errs = append(errs, errors.New("the dependency's Why field is empty, want the reason for its fail mode"))
 	}
 	if d.Retry != nil {
 		errs = append(errs, d.Retry.Validate())

@@ -54,7 +54,7 @@ func NewGuard(c GuardConfig) (*Guard, error) {
 	var timeoutErr error
 	if c.Timeout <= 0 || c.Timeout > c.Breaker.ProbeDeadline {
 		// A probe that outlasts its deadline counts as failed, so the breaker might never close.
-		timeoutErr = fmt.Errorf("timeout = %v, want more than 0 and at most the breaker's probe deadline = %v",
+		timeoutErr = fmt.Errorf("timeout = %v, want more than 0 and at most the circuit breaker's deadline for trial calls, %v",
 			c.Timeout, c.Breaker.ProbeDeadline)
 	}
 	breaker, breakerErr := NewBreaker(c.Breaker, globalSource{}, BreakerEvents{})

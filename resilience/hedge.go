@@ -9,16 +9,17 @@ import (
 // implement it, so an order cannot be hedged by mistake.
 type Read interface{ read() }
 
-// SnapshotRead asks for a snapshot of a channel.
+// SnapshotRead requests an order book snapshot for a market data channel.
 type SnapshotRead struct{ Channel string }
 
-// GapRead requests a channel's messages in the inclusive range [From, To].
+// GapRead requests retransmission of a market data channel's messages with sequence numbers From
+// through To, inclusive.
 type GapRead struct {
 	Channel  string
 	From, To uint64
 }
 
-// ReferenceRead asks for reference data by its key.
+// ReferenceRead requests one item of reference data, identified by its key.
 type ReferenceRead struct{ Key string }
 
 // StatusRead requests the status of one order, or of all the account's orders if both IDs are
@@ -37,10 +38,10 @@ const (
 	hedgeEvery = 50                   // samples between p95 updates
 )
 
-// Hedge implements hedged requests: it allows one duplicate of a read that takes longer than both 5
-// ms and the 95th percentile of the last 1,000 responses. Each duplicate costs one retry from the
-// Budget. The zero value is ready to use and starts hedging after 20 responses. It is not safe for
-// concurrent use.
+// Hedge implements hedged requests: it allows one duplicate of a slow read. A read is slow once it
+// has taken longer than both 5 ms and the 95th percentile of the last 1,000 responses. Each
+// duplicate costs one retry from the [Budget]. The zero value is ready to use and starts hedging
+// after 20 responses. It is not safe for concurrent use.
 type Hedge struct {
 	took [hedgeLast]time.Duration
 	n    int // responses seen
@@ -79,7 +80,7 @@ func (h *Hedge) Extra(now Instant, r *Hedged, g *Budget) bool {
 
 // Answered records a response to the possibly duplicated read r, and its latency. The first result
 // is true if the other request is still in flight and should be cancelled. The second is true only
-// for the first response, so that a breaker sees the pair as one call.
+// for the first response, so that the caller can report the pair to a circuit breaker as one call.
 func (h *Hedge) Answered(r *Hedged, took time.Duration) (loser, counts bool) {
 	if r.over {
 		return false, false

@@ -161,9 +161,9 @@ func (l *Limit) Refund(n int, c Class) {
 	}
 }
 
-// Learn applies a throttling hint from the venue. Only cancels are allowed until all hints have
-// expired, and the rate is halved for a further period of [LimitConfig.Clean]. r supplies the
-// hint's jitter.
+// Learn applies a delay requested by the venue after it throttled a message. Only cancels are
+// allowed until all such delays have passed. The rate then stays halved for the period
+// [LimitConfig.Clean]. r supplies random jitter for the delay.
 func (l *Limit) Learn(now Instant, h Hint, r Source) {
 	after, said := h.delay()
 	if !said || l.cfg.Rate == 0 {

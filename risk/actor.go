@@ -12,9 +12,9 @@ import (
 // later.
 const proposalsBound = 256
 
-// Actor runs a [Holder], which renews the node's time-limited right to trade, in an actor system.
-// Log.Propose may block, so the actor queues commands and Actor.Propose submits them outside the
-// message handler.
+// Actor runs a [Holder], the component that renews the node's time-limited right to trade, in an
+// actor system. Writing to the replicated log can block, so the message handler only queues
+// commands, and [Actor.Propose] submits them from another goroutine.
 type Actor struct {
 	holder *Holder
 	pipe   *actors.Pipe[Proposal]
@@ -23,9 +23,10 @@ type Actor struct {
 	first  []Message
 }
 
-// NewActor returns an actor that runs h. The boot function, which may be nil, returns the
-// nanoseconds since system boot including suspended time; it is called at each lease renewal. Any
-// messages passed as the final arguments are processed at startup, before any from the mailbox.
+// NewActor returns an actor that runs h, which renews the node's time-limited right to trade. The
+// actor calls boot, if it is not nil, at each renewal to read the nanoseconds since system boot,
+// including time spent suspended. It processes the messages in first at startup, before any from
+// its mailbox.
 func NewActor(sys *actors.System, h *Holder, boot func() int64, first ...Message) (*Actor, error) {
 	pipe, err := actors.NewPipe[Proposal](sys, proposalsBound)
 	if err != nil {
@@ -39,7 +40,8 @@ func ReadingOf(sys *actors.System, t time.Time) Reading {
 	return Reading{Wall: t.UnixNano(), Mono: sys.Instant(t)}
 }
 
-// Starting routes the engine's messages to this actor and starts the lease renewal timer.
+// Starting directs the risk engine's messages to this actor and starts the timer that renews the
+// node's right to trade.
 func (a *Actor) Starting(c *actors.Context[Message]) error {
 	self := actors.Follow[Message](c.System(), c.Name())
 	a.holder.engine.Post(self.Tell)
@@ -52,8 +54,8 @@ func (a *Actor) Starting(c *actors.Context[Message]) error {
 	return nil
 }
 
-// Receive passes m to the [Holder] and queues the resulting commands for submission to the
-// replicated log.
+// Receive passes m to the [Holder], which renews the node's right to trade, and queues the
+// resulting commands for submission to the replicated log.
 func (a *Actor) Receive(c *actors.Context[Message], m Message) error {
 	now := ReadingOf(c.System(), c.Now())
 	if _, ok := m.(Renew); ok {
@@ -88,8 +90,8 @@ func (a *Actor) tick(sys *actors.System) (t Tick) {
 	return t
 }
 
-// Stopping closes the risk gate of every account, blocking new orders, whatever the reason that the
-// actor is stopping.
+// Stopping blocks new orders on every account. It does so whether the actor is shutting down or has
+// failed.
 func (a *Actor) Stopping(c *actors.Context[Message], _ actors.Reason) error {
 	a.holder.Close(ReadingOf(c.System(), c.Now()))
 	return nil

@@ -22,7 +22,7 @@ const (
 	resFactsTooOld
 	resUnknownOrders
 	resDifference
-	resTwoPersons
+	resSecondApproval
 	resStaleRevision
 	resUnknownLatch
 	resCleared
@@ -37,7 +37,7 @@ const (
 var codeNames = [resEnd]string{
 	resOK: "OK", resMalformed: "MALFORMED", resAlreadySeeded: "ALREADY_SEEDED", resStaleIncarnation: "STALE_INCARNATION",
 	resSeqGap: "SEQ_GAP", resNotOwner: "NOT_OWNER", resNotFenced: "NOT_FENCED", resFactsTooOld: "FACTS_TOO_OLD",
-	resUnknownOrders: "UNKNOWN_ORDERS", resDifference: "DIFFERENCE", resTwoPersons: "TWO_PERSONS", resStaleRevision: "STALE_REVISION",
+	resUnknownOrders: "UNKNOWN_ORDERS", resDifference: "DIFFERENCE", resSecondApproval: "TWO_PERSONS", resStaleRevision: "STALE_REVISION",
 	resUnknownLatch: "UNKNOWN_LATCH", resCleared: "CLEARED", resStaleTerm: "STALE_TERM", resNotReady: "NOT_READY", resFrozen: "FROZEN",
 	resPending: "PENDING_APPROVAL", resSamePerson: "SAME_PERSON",
 }
@@ -254,7 +254,7 @@ func (l *ledger) fence(c *fence) code {
 	case c.reference == "":
 		return resMalformed
 	case c.proof == proofOperator:
-		return resTwoPersons
+		return resSecondApproval
 	case c.proof != proofSessionTaken && c.proof != proofSessionEnded && c.proof != proofVenueKill:
 		return resMalformed
 	}
@@ -389,7 +389,7 @@ func (r code) err() error {
 		return nil
 	case resSamePerson:
 		return ErrSamePerson
-	case resTwoPersons:
+	case resSecondApproval:
 		return ErrTwoPersons
 	case resStaleRevision:
 		return ErrStaleRevision
@@ -398,20 +398,20 @@ func (r code) err() error {
 	case resFrozen:
 		return ErrFrozen
 	case resMalformed:
-		return fmt.Errorf("%w: the risk ledger rejected the command as %s", ErrInvalid, r)
+		return fmt.Errorf("%w: the cluster's shared risk state rejected the change as %s", ErrInvalid, r)
 	default:
 		return fmt.Errorf("%w: %s", ErrPrecondition, r)
 	}
 }
 
-// Errors returned for an operator's kill switch reset or limit change. ErrTwoPersons and
-// ErrSamePerson concern four-eyes approval, which is required to loosen or reset anything
-// firm-wide.
+// Errors returned for an operator's kill switch reset or limit change. Resetting a firm-wide kill
+// switch or loosening a firm-wide limit needs approval from two operators; ErrTwoPersons and
+// ErrSamePerson enforce that.
 var (
 	ErrTwoPersons    = errors.New("firm-wide changes need two operators, but the caller has no operator identity")
 	ErrSamePerson    = errors.New("this operator made the request; a different operator must approve it")
 	ErrStaleRevision = errors.New("the expected revision is out of date")
-	ErrUnknownLatch  = errors.New("no active trip of the kill switch")
-	ErrFrozen        = errors.New("risk ledger replica is frozen after a fatal error")
+	ErrUnknownLatch  = errors.New("the kill switch is not active")
+	ErrFrozen        = errors.New("this node's copy of the shared risk state stopped updating after a fatal error")
 	ErrPrecondition  = errors.New("precondition failed")
 )

@@ -42,7 +42,7 @@ func changeID(index uint64) string { return "c-" + strconv.FormatUint(index, 10)
 // It records a first request and returns resPending.
 func (l *ledger) requireApproval(what string) code {
 	if l.operator == "" {
-		return resTwoPersons
+		return resSecondApproval
 	}
 	l.approvals = slices.DeleteFunc(l.approvals, func(w pendingApproval) bool { return l.at-w.at > approvalTTL })
 	for i, w := range l.approvals {

@@ -9,10 +9,9 @@ import (
 // caseRules is the version of the rules that the gate applies. See Case.Rules.
 const caseRules = 3
 
-// Case records all inputs of a pre-trade check that refused an order, so that the reference
-// implementation in package risk/plain can repeat the check and get the same result. The gate
-// builds one only after a refusal. Inputs that the check did not reach are read immediately
-// afterwards.
+// Case is the audit record of an order that a pre-trade check refused. It holds all inputs of the
+// check, so that the reference implementation in package risk/plain can repeat it and get the same
+// result. Inputs that the check did not reach are read immediately after the refusal.
 //
 // In JSON, prices, quantities and money are decimal strings and durations are nanoseconds.
 type Case struct {
@@ -127,8 +126,9 @@ type CasePace struct {
 	VenueFull bool `json:"venue_full,omitempty"` // the venue's rate is used up
 }
 
-// CaseRate is the state of one rate limiter. The Early field is how far the message is ahead of an
-// evenly spaced schedule.
+// CaseRate is the state of one order rate limiter in a [Case], the audit record of a refused order.
+// The Early field is how much sooner the order came than evenly spaced orders at the allowed rate
+// would.
 type CaseRate struct {
 	Every time.Duration `json:"every_ns"` // interval between messages; 0 allows none
 	Early time.Duration `json:"early_ns"`
@@ -207,9 +207,9 @@ type CaseFlow struct {
 	Lowest market.Price    `json:"lowest"` // lower bound on the orders' valuation prices; 0 if there are none
 }
 
-// CaseScope holds the limits of one [Scope], such as an account or a strategy, and its worst-case
-// exposure before the refused order. The limits of single-instrument scopes are quantities; the
-// others are notional.
+// CaseScope holds the limits and current worst-case exposure of one [Scope], such as an account or
+// a strategy. It is part of a [Case], the audit record of a refused order, and excludes that order.
+// Limits are quantities for a single instrument, and notional values otherwise.
 type CaseScope struct {
 	Scope    Scope           `json:"scope"`
 	LongQty  market.Qty      `json:"long_qty"`

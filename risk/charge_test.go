@@ -149,7 +149,7 @@ func TestRestoredPositionWithoutAPriceShutsUntilThereIsOne(t *testing.T) {
 	w.wantCharged("priced at the ask", "200.02", "0")
 }
 
-func TestMoreLiveOrdersThanSlotsShutsForGood(t *testing.T) {
+func TestTooManyLiveOrdersCloseGatePermanently(t *testing.T) {
 	w := opened(t, nil)
 	for n := range 257 {
 		w.desk.Gate("A1").Hold(hold(market.ClOrdID([]byte{'f', byte('0' + n/64), byte('0' + n%64)}), market.Buy, "0.001", "1"))
@@ -200,7 +200,7 @@ func TestLimitCutHoldsAtOnceAndALooserOneAfterIt(t *testing.T) {
 	}
 }
 
-func TestNewTermEndsPermissionAtOnceAndOpensOnlyAfterReconciliation(t *testing.T) {
+func TestNewTermEndsLeaseAndRequiresReconciliation(t *testing.T) {
 	w := opened(t, nil)
 	w.desk.Machine().Apply(1_000_000, 2, []byte{1, 4})
 	if _, err := w.check(nil); !errors.Is(err, risk.ErrNoPermission) && !errors.Is(err, risk.ErrShut) {

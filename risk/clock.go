@@ -1,6 +1,7 @@
 package risk
 
-// Clocks extends a Reading with the boot clock, which keeps running while the machine is suspended.
+// Clocks holds simultaneous readings of the wall clock, the monotonic clock and the boot clock. The
+// boot clock keeps running while the machine is suspended.
 type Clocks struct {
 	Reading
 	Boot int64 // nanoseconds since boot; 0 if unavailable
@@ -15,8 +16,8 @@ type clockWatch struct {
 	jumped bool
 }
 
-// Tick is the timer message that makes the [Holder] renew the node's trading lease. Unlike [Renew],
-// it carries clock readings, which are used to detect clock jumps.
+// Tick is the timer message that triggers a renewal of the node's trading lease, its time-limited
+// right to trade. Unlike [Renew], it carries clock readings, which are used to detect clock jumps.
 type Tick struct{ Clocks }
 
 func (Tick) riskMessage() {}

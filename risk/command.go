@@ -20,7 +20,7 @@ const maxCommand = 64 << 10
 
 // errUnknownCommand reports a command that this build cannot interpret. It freezes the ledger, and
 // its text becomes part of the ledger's state.
-var errUnknownCommand = errors.New("command of an unknown kind or version")
+var errUnknownCommand = errors.New("the Raft log has a risk command of an unknown type or version, possibly from a newer release")
 
 type kind uint8
 
@@ -271,7 +271,7 @@ func decodeWithin(most int, b []byte) (header, body, error) {
 	d := newDecoder(b)
 	v := d.uint()
 	if v == 0 || v > CommandVersion {
-		return header{}, nil, fmt.Errorf("%w: version %d, want at most %d", errUnknownCommand, v, CommandVersion)
+		return header{}, nil, fmt.Errorf("%w: command version is %d, want at most %d", errUnknownCommand, v, CommandVersion)
 	}
 	k := d.uint()
 	c := newBody(k)

@@ -6,15 +6,15 @@ import "slices"
 const CodeConfigDiffers Code = "CONFIG_DIFFERS"
 
 // ConfigCheck is a function that finds the nodes whose configuration differs from the cluster's.
-// Its argument maps each node to the HolderOptions.Build value that the node recorded in the
-// replicated log at its latest start.
+// Its argument maps each node to the build and configuration description ([HolderOptions.Build])
+// that the node recorded when it last started.
 //
 // The first result lists the mismatched config keys by node. A listed node cannot trade or take
-// over an account. While the second result is false, the comparison is undecided and no node can.
-// If the leader differs in "risk.reopen" or "risk.first_open", the opening of trading which that
-// key controls needs an operator's approval.
+// over an account. The second result is false while the comparison is undecided, and then no node
+// can do either. If the leader differs in "risk.reopen" or "risk.first_open", the corresponding
+// opening of trading needs an operator's approval.
 //
-// The [Holder] calls the function while handling a message, so it must not block.
+// The function is called from a message handler, so it must not block.
 type ConfigCheck func(builds map[string]string) (differing map[string][]string, decided bool)
 
 // configState caches the latest result of a ConfigCheck.

@@ -123,7 +123,8 @@ type OpeningConfig struct {
 	StuckAfter  time.Duration // time without progress before Events.Stuck is called
 }
 
-// EscrowConfig controls how much of a firm-wide limit an account reserves in advance.
+// EscrowConfig controls how much of a firm-wide limit an account reserves in advance, so that its
+// orders can be checked without contacting the cluster.
 type EscrowConfig struct {
 	Urgent      time.Duration // minimum interval between capacity requests
 	AskMinBps   int64         // minimum headroom to request, in basis points of the limit

@@ -14,9 +14,9 @@ type Currencies struct {
 	Rates map[string]market.Factor // units of Base for one unit of the key
 }
 
-// Convert returns k with its multiplier scaled so that its notional values are in the base
-// currency. Prices stay as quoted. It fails if the rate is missing or the scaled multiplier cannot
-// be represented exactly.
+// Convert returns a copy of the contract k whose notional values are in the base currency. It
+// scales the contract multiplier and leaves prices as quoted. It fails if the exchange rate is
+// missing or the scaled multiplier cannot be represented exactly.
 func (c Currencies) Convert(k market.Contract) (market.Contract, error) {
 	if k.Currency == c.Base {
 		return k, nil

@@ -58,8 +58,8 @@ func (h *Holder) proposeDigest(l *ledger) {
 	}
 }
 
-// Newest returns the replica's latest periodic state hash and its log index. The index is 0 if
-// there is none yet.
+// Newest returns the latest hash of this node's copy of the replicated risk state, and the log
+// index at which it was taken. Hashes are taken periodically; the index is 0 before the first.
 func (m *Machine) Newest() (index uint64, sum [sha256.Size]byte) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

@@ -10,10 +10,10 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Engine holds the risk state of one process: a [Gate] of pre-trade checks for each account, the
-// active kill switches, the node's time-limited right to trade and its copy of the cluster's
-// replicated risk state. Create it once, before anything that trades; it outlives actor restarts.
-// Its methods are safe for concurrent use.
+// Engine holds the risk state of one process: the pre-trade checks ([Gate]) of each account, the
+// active kill switches and the node's time-limited right to trade. It also holds the node's copy of
+// the cluster's replicated risk state. Create it once, before anything that trades; it outlives
+// actor restarts. Its methods are safe for concurrent use.
 type Engine = Desk
 
 // Desk is the original name of [Engine].
@@ -152,8 +152,8 @@ func (e *Engine) newGate(a market.Account) *Gate {
 	return g
 }
 
-// Gate returns the pre-trade risk checker of account a, or nil if no [Entitlement] is configured
-// for the account. Only the account's order manager may use it.
+// Gate returns the pre-trade risk checker of account a, or nil if the configuration permits no
+// trading on that account (see [Entitlement]). Only the account's order manager may use it.
 func (e *Engine) Gate(a market.Account) *Gate { return e.gates[a] }
 
 // Accounts returns a new, sorted slice of the accounts whose orders this engine checks.

@@ -29,10 +29,10 @@ func (e *Engine) Here(a market.Account) bool {
 	return g != nil && g.ownership.Load().here
 }
 
-// Granted reports whether the cluster's replicated log has assigned the account to this process, or
-// no other node can trade it. Logging on to the venue without a grant would disconnect the real
-// owner. A grant lasts until the log reassigns the account, so orders can still be cancelled
-// without a quorum.
+// Granted reports whether this process owns the account: either the cluster has assigned it here,
+// or no other node can trade it. Do not log on to the venue otherwise, because that would
+// disconnect the real owner. Ownership lasts until the cluster reassigns the account, so the owner
+// can still cancel orders without a quorum.
 //
 // The first result identifies the account's latest failover, or is 0. If it changes, another node
 // may have traded the account in between. Granted is safe for concurrent use.
@@ -45,9 +45,10 @@ func (e *Engine) Granted(a market.Account) (taken uint64, granted bool) {
 	return o.taken, o.granted
 }
 
-// MayLogOn reports whether this node may start a venue session for the account. A logon ends any
-// other node's session, so if the account has standby nodes, this node must have heard from the
-// cluster recently enough to rule out a failover. It is safe for concurrent use.
+// MayLogOn reports whether this node may log on to the venue for the account. A logon disconnects
+// any other node's session. For an account with standby nodes, the result is therefore true only if
+// this node has heard from the cluster recently enough to rule out a failover. It is safe for
+// concurrent use.
 func (e *Engine) MayLogOn(a market.Account, now Reading) bool {
 	if _, granted := e.Granted(a); !granted {
 		return false

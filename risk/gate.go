@@ -11,7 +11,8 @@ import (
 // I/O, read a clock or allocate for an accepted order.
 //
 // Controls run cheapest first and stop at the first refusal. An accepted order's exposure stays
-// reserved until Hold, Execute or Veto changes it.
+// reserved until the order manager reports a change with [Gate.Hold], [Gate.Execute] or
+// [Gate.Veto].
 type Gate struct {
 	engine  *Engine
 	account market.Account

@@ -286,7 +286,7 @@ func TestControls(t *testing.T) {
 	}
 }
 
-func TestEveryRequiredMeasureIsMissedWhenItIsNotSet(t *testing.T) {
+func TestEveryMissingRequiredLimitIsReported(t *testing.T) {
 	c := exampleConfig()
 	if missing := risk.MissingLimits(c.Limits, c.Controls.Entitlements); len(missing) > 0 {
 		t.Fatalf("the example lacks %v", missing)

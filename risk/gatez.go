@@ -59,10 +59,12 @@ type GatezLatch struct {
 	State  string  `json:"state"`
 }
 
-// Gatez builds the response of the /gatez HTTP endpoint: whether trading is allowed in the given
-// scope (account/strategy/instrument), or on all of this node's accounts if scope is empty. The
-// Open field is true only if all are OPEN and the trading lease is valid at now. An invalid scope
-// or unknown account is CLOSED. Gatez takes no locks, so it works even when the rest of the node is
+// Gatez builds the response of the /gatez HTTP endpoint, which shows whether trading is allowed.
+// The scope is written account/strategy/instrument; an empty scope selects all of this node's
+// accounts. An invalid scope or unknown account is reported as CLOSED.
+//
+// The response's Open field is true only if everything selected is OPEN and the node's right to
+// trade has not expired at now. Gatez takes no locks, so it works even when the rest of the node is
 // stuck.
 func (e *Engine) Gatez(now Reading, scope string) GatezBody {
 	s := e.status.Load()

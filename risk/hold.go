@@ -2,9 +2,9 @@ package risk
 
 import "github.com/failshut/failshut/market"
 
-// Veto releases the exposure reserved for an order that was never sent, and invalidates the
-// [Permit] to send it. The caller must have recorded the veto in the journal. Unknown IDs are
-// ignored.
+// Veto releases the exposure reserved for an order that was approved but never sent, and
+// invalidates the [Permit] to send it. The caller must first record in the order journal that the
+// order will not be sent. Unknown IDs are ignored.
 func (g *Gate) Veto(id market.ClOrdID) {
 	n, ok := g.slotOf(id)
 	if !ok {
@@ -17,9 +17,9 @@ func (g *Gate) Veto(id market.ClOrdID) {
 	g.hold(n, 0, s.price, false)
 }
 
-// Hold sets the quantity that an order could still execute. Call it after every change to an order.
-// An order that did not pass through [Gate.Check] still counts against the limits, even if it
-// exceeds them.
+// Hold updates the exposure reserved for an order to match the quantity that it could still
+// execute. Call it after every change to an order. An order that did not pass through [Gate.Check]
+// still counts against the limits, even if it exceeds them.
 //
 // A quantity of 0 releases the reservation, so pass it only if the venue has ended the order or it
 // was provably never sent. Hold is idempotent and may come before or after Execute for the same
@@ -145,8 +145,8 @@ func (b *book) live(cum, leaves market.Qty, at market.Price) (market.Notional, e
 	return all.Sub(done)
 }
 
-// Execute applies a fill, bust or correction to the position. The caller must deduplicate by
-// ExecID, and must call Hold to update the order's open quantity.
+// Execute applies a fill, trade bust or correction to the position. The caller must deduplicate by
+// ExecID, and must also call [Gate.Hold] to update the order's open quantity.
 func (g *Gate) Execute(e Execution) {
 	if e.Qty == 0 && e.Was == 0 && e.Fee.IsZero() || !e.Side.Valid() {
 		return
@@ -245,7 +245,8 @@ func (g *Gate) Restore(positions []Position, held []Held) {
 	g.engine.wake()
 }
 
-// Restored reports whether Restore has been called. It is safe for concurrent use.
+// Restored reports whether [Gate.Restore] has loaded the account's positions and live orders. It is
+// safe for concurrent use.
 func (g *Gate) Restored() bool { return g.restored.Load() }
 
 // forget clears all orders and exposure. It keeps the leaves, because rules are indexed by leaf.

@@ -10,13 +10,14 @@ import (
 )
 
 // Holder maintains a node's trading lease, the time-limited right to trade that the cluster grants.
-// It registers the node in the replicated risk ledger, renews the lease, requests shares of
-// firm-wide limits, reports positions, and records when an account's previous node is disconnected
-// and its orders are reconciled. On the leader it also reopens trading after each election.
+// It writes the node's commands for the cluster's replicated risk state: it registers the node,
+// renews the lease, requests shares of firm-wide limits and reports positions. After a failover, it
+// records that the account's previous node is disconnected and its orders are reconciled. On the
+// leader it also reopens trading after each election.
 //
-// Step takes a message and the time, and returns commands to propose. Commands may safely be lost,
-// delayed or duplicated: the holder retries until its replica shows them. A Holder is not safe for
-// concurrent use.
+// [Holder.Step] takes a message and the time, and returns the commands to submit. Commands may
+// safely be lost, delayed or duplicated, because the Holder retries until it sees them applied. A
+// Holder is not safe for concurrent use.
 type Holder struct {
 	engine    *Engine
 	log       Log
@@ -58,10 +59,12 @@ type Holder struct {
 	config         configState
 }
 
-// NewHolder returns a [Holder], which renews the node's right to trade, for e and disables any
-// previous one. New orders are blocked, and each account's [Session] message must be sent again.
-// The pending renewal, journal state and leadership carry over. The build string is recorded in the
-// replicated log.
+// NewHolder returns a [Holder], which renews the node's right to trade, for the risk engine e. The
+// build string is recorded in the replicated log.
+//
+// The new Holder replaces any previous one and inherits its pending renewal, journal state and
+// leadership status. New orders are blocked, and the caller must report each account's venue
+// session again with a [Session] message.
 func NewHolder(e *Engine, log Log, build string) *Holder {
 	h := &Holder{
 		engine: e, log: log, build: build, busy: map[string]bool{}, failed: map[string]int64{}, sessions: map[market.Account]*session{},
@@ -114,8 +117,8 @@ func (h *Holder) Step(now Reading, m Message) []Proposal {
 	return h.out
 }
 
-// Close stops the holder. Pending requests fail with ErrFateUnknown, and all accounts refuse new
-// orders until a new Holder reopens trading.
+// Close stops renewing the node's right to trade. Pending requests fail with [ErrFateUnknown], and
+// all accounts refuse new orders until a new Holder reopens trading.
 func (h *Holder) Close(now Reading) {
 	mach := h.engine.machine
 	mach.mu.Lock()
@@ -131,8 +134,8 @@ func (h *Holder) Close(now Reading) {
 	}
 }
 
-// Wait returns the delay until Step should next be called, or 0 if no call is needed before the
-// next periodic lease renewal.
+// Wait returns the delay until [Holder.Step] should next be called. It returns 0 if no call is
+// needed before the next periodic renewal of the node's right to trade.
 func (h *Holder) Wait() time.Duration {
 	if h.due == 0 {
 		return 0

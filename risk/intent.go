@@ -10,7 +10,8 @@ import (
 type Cause [24]byte
 
 // Intent is a request to place or replace an order. A strategy fills it in, the order manager
-// assigns the ID, and the gate checks it. It must not be changed after submission.
+// assigns the ID, and the account's [Gate] runs the pre-trade checks on it. It must not be changed
+// after submission.
 type Intent struct {
 	ID          market.ClOrdID // required and unique per request
 	Cause       Cause          // the originating decision; zero for manual orders
@@ -43,8 +44,8 @@ type Intent struct {
 	TakeProfit market.Price
 }
 
-// Amends identifies the live order that an Intent replaces. The intent's Qty is the new total
-// quantity, including the quantity already filled (the Done field). A strategy sets either Order
+// Amends identifies the live order that a cancel/replace request ([Intent]) modifies. The request's
+// Qty is the new total quantity, including what has already filled (Amends.Done). A strategy sets either Order
 // or Of, and the order manager fills in the rest.
 type Amends struct {
 	Order market.ClOrdID // the ID used in Held.Order; empty for a new order

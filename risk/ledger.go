@@ -237,16 +237,16 @@ func (l *ledger) check(t *touched) error {
 	for _, name := range t.accounts {
 		a := l.accounts[name]
 		if n := l.nodes[a.owner]; a.inc > 0 && (n == nil || n.inc != a.inc) {
-			return fmt.Errorf("I9: account %s belongs to incarnation %d, which does not live", name, a.inc)
+			return fmt.Errorf("I9: inconsistent risk state: account %s is owned by node process %d, which has ended", name, a.inc)
 		}
 	}
 	for _, k := range t.phases {
 		p := l.phases[k]
 		if p.mode != Closed && l.opened == 0 {
-			return fmt.Errorf("I7: %s is %s without an opened term", k, p.mode)
+			return fmt.Errorf("I7: inconsistent risk state: scope %s has trading mode %s, but the leader has not started trading", k, p.mode)
 		}
 		if p.epoch > l.epoch {
-			return fmt.Errorf("I7: %s has epoch %d above %d", k, p.epoch, l.epoch)
+			return fmt.Errorf("I7: inconsistent risk state: scope %s has sequence number %d, above the latest, %d", k, p.epoch, l.epoch)
 		}
 	}
 	return nil
@@ -268,18 +268,18 @@ func (l *ledger) checkCell(c *cell) error {
 		return fmt.Errorf("I1: %s %s: %w", key.scope, key.measure, err)
 	}
 	if !c.over && sum.Sign() > 0 && (!c.set || sum.Cmp(c.limit) > 0) {
-		return fmt.Errorf("I1: %s %s: charge %s above limit %s", key.scope, key.measure, sum, c.limit)
+		return fmt.Errorf("I1: inconsistent risk state: in scope %s, %s has %s allocated, above the limit of %s", key.scope, key.measure, sum, c.limit)
 	}
 	for _, p := range c.claims {
 		if p.granted.Sign() < 0 || p.orphan.Sign() < 0 {
-			return fmt.Errorf("I3: %s %s %s: granted %s, orphan %s", key.scope, key.measure, p.account, p.granted, p.orphan)
+			return fmt.Errorf("I3: inconsistent risk state: in scope %s, %s has a negative allocation for account %s (%s current, %s from ended node processes)", key.scope, key.measure, p.account, p.granted, p.orphan)
 		}
 		a := l.accounts[p.account]
 		if p.granted.Sign() > 0 && (a == nil || a.inc == 0) {
-			return fmt.Errorf("I2: %s %s: %s holds %s without a living incarnation", key.scope, key.measure, p.account, p.granted)
+			return fmt.Errorf("I2: inconsistent risk state: in scope %s, limit %s, account %s has %s allocated but no running node", key.scope, key.measure, p.account, p.granted)
 		}
 		if p.orphan.Sign() > 0 && (a == nil || len(a.orphans) == 0) {
-			return fmt.Errorf("I3: %s %s: orphan %s of %s without a former incarnation", key.scope, key.measure, p.orphan, p.account)
+			return fmt.Errorf("I3: inconsistent risk state: in scope %s, limit %s, %s is reserved for an ended node process of account %s, but there is none", key.scope, key.measure, p.orphan, p.account)
 		}
 	}
 	return nil

@@ -173,7 +173,7 @@ func TestOrphanIsFreedOnlyByFenceAndReconcile(t *testing.T) {
 	b.want(resStaleIncarnation, &fence{"A", 2, proofSessionTaken, "2"}) // itself
 	b.want(resStaleIncarnation, &fence{"A", 0, proofSessionTaken, "2"}) // somebody before it
 	b.want(resMalformed, &fence{"A", 1, 0, "2"})                        // no proof
-	b.want(resTwoPersons, &fence{"A", 1, proofOperator, "2"})
+	b.want(resSecondApproval, &fence{"A", 1, proofOperator, "2"})
 	b.want(resOK, &fence{"A", 1, proofSessionTaken, "2"})
 	at := b.accounts["A"].fenceIndex
 	b.want(resOK, &fence{"A", 1, proofSessionTaken, "2"})
@@ -218,7 +218,7 @@ func TestLimitCutBelowTheChargeStopsGrantsUntilItIsBelowAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.want(resTwoPersons, &setLimit{limit: loose, by: "ann", reason: "r"})
+	b.want(resSecondApproval, &setLimit{limit: loose, by: "ann", reason: "r"})
 	other, err := ParseLimit("A/*/*", "credit", "100")
 	if err != nil {
 		t.Fatal(err)
@@ -245,8 +245,8 @@ func TestResetClearsWhatItNamesInsideItsScopeOrNothing(t *testing.T) {
 	}
 	b.want(resUnknownLatch, &reset{scope: AccountScope("A"), ids: []string{"t-a", "t-b"}, reason: "r"})
 	b.want(resUnknownLatch, &reset{scope: AccountScope("A"), ids: []string{"t-firm"}, reason: "r"})
-	b.want(resTwoPersons, &reset{scope: Firm, ids: []string{"t-firm"}, reason: "r"})
-	b.want(resTwoPersons, &reset{scope: Firm, ids: []string{"t-x"}, reason: "r"})
+	b.want(resSecondApproval, &reset{scope: Firm, ids: []string{"t-firm"}, reason: "r"})
+	b.want(resSecondApproval, &reset{scope: Firm, ids: []string{"t-x"}, reason: "r"})
 	b.want(resMalformed, &reset{scope: AccountScope("A"), ids: []string{"t-a"}})
 	if len(b.latches) != 4 {
 		t.Fatalf("%d latches after refused resets, want 4", len(b.latches))

@@ -186,7 +186,7 @@ func TestHolderThatEndsAnswersWhoWaitsAndShuts(t *testing.T) {
 	}
 }
 
-func TestAPartThatFellShutsEveryGateWhateverPermissionIsLeft(t *testing.T) {
+func TestFailedComponentClosesGatesDespiteValidLease(t *testing.T) {
 	w := opened(t, nil)
 	account := w.desk.Accounts()[0]
 	if mode, why := w.desk.Mode(account, w.now); mode != risk.Open {

@@ -16,23 +16,23 @@ type LimitRow struct {
 	Charges    []Charge         // usage in each scope that the row applies to; exposure limits only
 }
 
-// Charge breaks down the usage of one risk limit. The Granted field is the amount reserved for
-// accounts, Posted is the amount used by positions, and Orphan is the amount still reserved for
-// nodes that previously traded an account, until it is reconciled. Free is the remainder and is
-// never negative.
+// Charge shows how one risk limit is divided up. Granted is the amount allocated to accounts, and
+// Posted is the amount used by positions. Orphan is the amount still reserved for a node that lost
+// an account in a failover, until that account is reconciled. Free is the remainder and is never
+// negative.
 type Charge struct {
 	Scope                         Scope
 	Granted, Posted, Orphan, Free market.Notional
 }
 
-// LimitTable is a snapshot of all limits at one log index.
+// LimitTable is a snapshot of all risk limits at one index of the replicated log.
 type LimitTable struct {
 	Revision, Term, Index uint64
 	Rows                  []LimitRow // sorted by scope, then measure
 }
 
-// Limits returns the limits in the local replica, which may lag the leader. It is safe for
-// concurrent use and holds the lock only to take a copy-on-write snapshot.
+// Limits returns the risk limits in this node's copy of the replicated state, which may lag behind
+// the leader's. It is safe for concurrent use and locks only to take a copy-on-write snapshot.
 func (e *Engine) Limits() LimitTable {
 	m := e.machine
 	m.mu.Lock()

@@ -82,7 +82,7 @@ var measures = [measureEnd]measureInfo{
 	MaxUnknownOrders:    {"max_unknown_orders", true},
 }
 
-// Valid reports whether m is a measure.
+// Valid reports whether m is one of the defined kinds of risk limit.
 func (m Measure) Valid() bool { return m > 0 && m < measureEnd }
 
 // String returns the configuration key, such as "max_gross".
@@ -103,10 +103,10 @@ func ParseMeasure(s string) (Measure, error) {
 			return m, nil
 		}
 	}
-	return 0, fmt.Errorf("%w: unknown measure %q, want a limit name such as max_gross", ErrInvalid, s)
+	return 0, fmt.Errorf("%w: unknown risk limit %q, want a name such as max_gross", ErrInvalid, s)
 }
 
-// Measures returns all measures in declaration order.
+// Measures returns every kind of risk limit, in declaration order.
 func Measures() []Measure {
 	all := make([]Measure, 0, measureEnd-1)
 	for m := Measure(1); m < measureEnd; m++ {

@@ -6,11 +6,13 @@ import (
 	"sync"
 )
 
-// Log is the replicated log that orders risk commands.
+// Log is the replicated log that puts the cluster's risk commands in a single order.
 //
-// Propose returns the command's index once it is committed, ErrNotAppended if it is certainly not
-// in the log, and ErrFateUnknown otherwise. It may block, so it must not be called from a message
-// handler. Term returns the node's current Raft term and must be safe for concurrent use.
+// Propose appends a command and returns its index once it is committed. It returns ErrNotAppended
+// if the command is certainly not in the log, and ErrFateUnknown if that is uncertain. It may
+// block, so it must not be called from a message handler.
+//
+// Term returns the node's current Raft term and must be safe for concurrent use.
 type Log interface {
 	Propose(ctx context.Context, cmd []byte) (index uint64, err error)
 	Term() uint64
@@ -27,8 +29,9 @@ type Applier interface {
 	Apply(index, term uint64, cmd []byte) []byte
 }
 
-// MemoryLog is a Log for backtests and tests. It has a fixed term, applies commands immediately and
-// stores nothing. It is safe for concurrent use.
+// MemoryLog is an in-process stand-in for the replicated [Log], for backtests and tests. It applies
+// commands immediately, stores nothing, and its Raft term never changes. It is safe for concurrent
+// use.
 type MemoryLog struct {
 	mu    sync.Mutex
 	to    Applier
@@ -36,8 +39,8 @@ type MemoryLog struct {
 	index uint64
 }
 
-// NewMemoryLog returns a log that applies commands to the given Applier. A term of 0 is treated as
-// 1.
+// NewMemoryLog returns an in-process log that applies commands to the given Applier and reports the
+// given Raft term. A term of 0 is treated as 1.
 func NewMemoryLog(to Applier, term uint64) *MemoryLog {
 	return &MemoryLog{to: to, term: max(term, 1)}
 }
@@ -54,5 +57,5 @@ func (l *MemoryLog) Propose(ctx context.Context, cmd []byte) (uint64, error) {
 	return l.index, nil
 }
 
-// Term returns the term given to NewMemoryLog.
+// Term returns the fixed Raft term given to [NewMemoryLog].
 func (l *MemoryLog) Term() uint64 { return l.term }

@@ -102,10 +102,10 @@ func (g *Gate) holds(l *leaf) {
 	}
 }
 
-// Watch marks the account to market and, if it exceeds a daily loss or drawdown limit, activates
-// its kill switch in mode REDUCE_ONLY or CLOSED. The order manager calls it periodically. If an
-// operator resets the kill switch while the loss is still above the limit, Watch activates it
-// again.
+// Watch checks the account's mark-to-market PnL against its daily loss and drawdown limits. If one
+// is exceeded, Watch activates the account's kill switch in mode REDUCE_ONLY or CLOSED. The order
+// manager calls it periodically, so a kill switch that is reset while the loss is still above the
+// limit is activated again.
 func (g *Gate) Watch(now Reading) {
 	v := g.view.Load()
 	r := &g.pnl

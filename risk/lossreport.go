@@ -89,10 +89,12 @@ func (g *Gate) dayIsElsewhere() bool {
 	return taken != 0 && taken != g.pnl.day.Taken
 }
 
-// TakeOver continues the daily loss calculation from the last report of the node that previously
-// traded the account. The order manager calls it once positions are known after a failover, and at
-// every later start; repeated calls do nothing. If the account has traded but no loss was reported,
-// its kill switch is activated in mode REDUCE_ONLY.
+// TakeOver carries the account's daily loss over a failover, starting from the last figure that the
+// previous node reported. If the account has traded but no figure was reported, its kill switch is
+// activated in mode REDUCE_ONLY.
+//
+// The order manager calls TakeOver once positions are known after a failover, and at every later
+// start. Repeated calls do nothing.
 func (g *Gate) TakeOver() {
 	if !g.dayIsElsewhere() {
 		return

@@ -8,13 +8,13 @@ import (
 	"sync"
 )
 
-// Machine is this node's replica of the risk ledger, the state machine that the cluster replicates.
-// Apply, Freeze and Restore must be called from one goroutine. The other methods are safe for
-// concurrent use, and order checks never take the machine's lock.
+// Machine is this node's copy of the Raft state machine that holds the cluster's risk limits, kill
+// switches and account assignments. Apply, Freeze and Restore must be called from one goroutine.
+// The other methods are safe for concurrent use, and order checks never take the machine's lock.
 //
-// Urgent effects happen directly in Apply: a new Raft term ends the trading lease, a limit change
-// invalidates approvals of unsent orders, a kill switch takes effect, and this node's renewal
-// extends the lease.
+// Apply puts urgent changes into effect immediately. A kill switch restricts trading, and a limit
+// change invalidates approvals of unsent orders. A new Raft term ends the node's time-limited right
+// to trade, and the node's own renewal command extends it.
 type Machine struct {
 	mu     sync.RWMutex
 	ledger *ledger
@@ -67,9 +67,9 @@ func (l *ledger) bounded(limit int) int {
 	return limit
 }
 
-// Apply applies a committed entry and returns its result code as text. It does not panic on invalid
-// input. An unsupported command or invariant violation stops the replica from applying further
-// entries, blocks new orders on every account and calls Events.Fatal.
+// Apply applies a committed Raft log entry and returns its result code as text. It does not panic
+// on invalid input. After an unsupported command or an invariant violation, the machine applies no
+// further entries. It then blocks new orders on every account and calls Events.Fatal.
 func (m *Machine) Apply(index, term uint64, cmd []byte) []byte {
 	m.mu.Lock()
 	before := m.ledger.frozen
@@ -155,8 +155,8 @@ func (m *Machine) image() *image {
 	return m.ledger.image()
 }
 
-// Restore replaces the state with a snapshot, or returns ErrSnapshot and changes nothing. It ends
-// the trading lease, so trading resumes only after a new renewal is applied.
+// Restore replaces the state with a snapshot, or returns ErrSnapshot and changes nothing. It also
+// ends the node's time-limited right to trade, so trading resumes only after the next renewal.
 func (m *Machine) Restore(r io.Reader) error {
 	l, err := readSnapshot(r)
 	if err != nil {
@@ -183,8 +183,8 @@ func (m *Machine) Restore(r io.Reader) error {
 // same hash.
 func (m *Machine) Digest() [32]byte { return m.image().digest() }
 
-// Applied returns the index of the last applied entry and the latest Raft term for which a leader
-// has committed the command that opens trading.
+// Applied returns the index of the last applied log entry. The second result is the latest Raft
+// term in which a leader opened trading.
 func (m *Machine) Applied() (index, opened uint64) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

@@ -28,12 +28,12 @@ const (
 	StallStuck       // the gates close and live orders are cancelled
 )
 
-// Journal is a [Message] that carries the state of the order journal. The Group and Epoch fields
-// identify the journal; JournalOK is ignored without them.
+// Journal is a [Message] that reports the health of the order journal to the risk engine. The state
+// JournalOK is ignored unless the Group and Epoch fields identify the journal.
 //
-// The Full field means that free disk space is below the minimum. Trading then stops, which cancels
-// live orders and so limits further writes, but the node keeps reporting positions. Neither Full
-// nor Stall activates a kill switch: trading resumes when the condition ends.
+// The Full field means that free disk space is below the minimum. Live orders are then cancelled
+// and new ones refused, which limits further writes, but the node keeps reporting positions. A full
+// or stalled disk does not activate a kill switch: trading resumes when the condition ends.
 type Journal struct {
 	State  JournalState
 	Full   bool
@@ -51,10 +51,10 @@ type Session struct {
 	Up      bool
 }
 
-// Reconciled is a [Message] that carries the result of comparing the journal with the venue after a
-// logon. The account can start trading if there are no orders in an unknown state and no
-// differences. After that, a difference stops new orders for the account, while an unknown order
-// affects only its instrument.
+// Reconciled is a [Message] that reports the result of comparing an account's order journal with
+// the venue after a logon. The account can start trading once there are no mismatches and no orders
+// in an unknown state. Later, a mismatch stops new orders for the whole account, while an order in
+// an unknown state stops them only for its instrument.
 type Reconciled struct {
 	Account     market.Account
 	Epoch       uint32 // epoch of the journal that was compared
@@ -63,31 +63,31 @@ type Reconciled struct {
 	Differences []string
 }
 
-// Tripped is a message that makes the [Holder] replicate a locally activated kill switch to the
-// cluster. Engine.Trip sends it.
+// Tripped is a [Message] that requests replication of a locally activated kill switch to the rest
+// of the cluster. [Engine.Trip] sends it.
 type Tripped struct{ ID string }
 
-// Reset is a message that asks the [Holder] to clear active kill switches. The holder calls the
-// Done callback once with the outcome, and Done must not block. If the holder is killed or
-// replaced, Done may never be called, so wait with a timeout.
+// Reset is a [Message] that asks the risk engine to clear active kill switches. The Done callback
+// is called once with the outcome and must not block. Wait for it with a timeout: it may never be
+// called if the actor that handles the message is killed or replaced.
 type Reset struct {
 	Request ResetRequest
 	Done    func(ResetResult)
 }
 
-// SetLimit is a message that asks the [Holder] to change a risk limit. Its Done callback receives
-// the outcome, under the same rules as in [Reset].
+// SetLimit is a [Message] that asks the risk engine to change a risk limit. Its Done callback
+// receives the outcome, under the same rules as in [Reset].
 type SetLimit struct {
 	Request LimitRequest
 	Done    func(LimitResult)
 }
 
-// Wake is a message that prompts the [Holder] to re-evaluate its state, for example after a log
-// entry is applied.
+// Wake is a message that prompts the [Holder], which renews the node's right to trade, to check for
+// new work, for example after a log entry is applied.
 type Wake struct{}
 
-// Renew is the timer message that makes the [Holder] renew the trading lease, the node's
-// time-limited right to trade.
+// Renew is the timer message that triggers a renewal of the trading lease, the node's time-limited
+// right to trade.
 type Renew struct{}
 
 // Leading is a [Message] that notifies the risk engine that this node has gained or lost cluster

@@ -35,8 +35,8 @@ type accountNotices struct {
 // It is safe for concurrent use.
 //
 // [Journal], [Leading], [Session], [Reconciled] and [Stop] messages never fail: the engine stores
-// the latest of each until the holder reads it. Stop closes every gate before Tell returns. Session
-// and Reconciled must be sent again after the holder restarts.
+// the latest of each until the holder reads it. Stop blocks new orders on every account before Tell
+// returns. Session and Reconciled must be sent again after the holder restarts.
 //
 // Other messages go to the holder's mailbox. If that fails, Tell returns the error and the
 // message's Done is not called.
@@ -130,9 +130,9 @@ func (h *Holder) readNotices(l *ledger) {
 	}
 }
 
-// Post sets the function that delivers messages to the [Holder]'s mailbox. f must not block, and
-// Tell returns its error. Dropping a [Wake] or [Tripped] message is harmless, because the holder
-// also polls at each renewal.
+// Post sets the function f through which [Engine.Tell] delivers messages to the [Holder], the actor
+// that renews the node's right to trade. f must not block, and Tell returns its error. f may drop
+// [Wake] and [Tripped] messages, because the Holder also checks for that work at each renewal.
 func (e *Engine) Post(f func(Message) error) { e.poster.Store(&f) }
 
 func (e *Engine) post(m Message) error {

@@ -44,7 +44,7 @@ func TestNodeOpensByTheStatedConditionsAndInTheirOrder(t *testing.T) {
 	}
 }
 
-func TestDoubtOfReconciliationKeepsTheAccountShutUntilAReportWithoutIt(t *testing.T) {
+func TestAccountStaysClosedUntilCleanReconciliation(t *testing.T) {
 	w := newWorld(t, nil)
 	w.tell(risk.Leading{Term: 1, Yes: true}, risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 1})
 	w.desk.Gate("A1").Restore(nil, nil)
@@ -184,7 +184,7 @@ func TestFullDiskShutsUntilThereIsRoomAgain(t *testing.T) {
 	}
 }
 
-func TestScarceSpaceLeavesAnAccountWhatItHoldsAndNoMore(t *testing.T) {
+func TestLowDiskSpaceStopsNewCapacityGrants(t *testing.T) {
 	w := opened(t, limits(map[string]string{"*/*/* max_long_notional": "3000"}))
 	journal := risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 1}
 	askedTwice := func(scarce bool) error {
@@ -207,7 +207,7 @@ func TestScarceSpaceLeavesAnAccountWhatItHoldsAndNoMore(t *testing.T) {
 	}
 }
 
-func TestDiskThatDoesNotAnswerShutsForAsLong(t *testing.T) {
+func TestGateIsClosedWhileDiskHangs(t *testing.T) {
 	for stall, want := range map[risk.Stall]struct {
 		mode risk.Mode
 		why  risk.Code

@@ -2,11 +2,13 @@ package risk
 
 import "github.com/failshut/failshut/market"
 
-// OrderSizeLimit returns the largest quantity that a strategy may send in one order for i without
-// setting Intent.Confirm. It is the smallest of max_order_qty, soft_order_qty, the contract's
-// maximum, and the quantity that max_order_notional allows at the top of the current price collar.
-// The result is not rounded to the lot. ok is false if the limits are not known yet or the strategy
-// is not entitled. It is safe for concurrent use.
+// OrderSizeLimit returns the largest quantity of i that a strategy may send in one order without
+// explicit confirmation (Intent.Confirm). It is the smallest of max_order_qty, soft_order_qty, the
+// contract's maximum, and the quantity that max_order_notional allows at the highest permitted
+// price. The result is not rounded to the lot size.
+//
+// ok is false if the limits are not known yet or the strategy may not trade i. OrderSizeLimit is
+// safe for concurrent use.
 func (e *Engine) OrderSizeLimit(a market.Account, strategy string, i market.Instrument) (most market.Qty, ok bool) {
 	g := e.gates[a]
 	if g == nil {

@@ -5,9 +5,10 @@ import (
 	"strings"
 )
 
-// Hear activates and saves a kill switch that another node sent directly, and reports whether it is
-// new. It ignores one that the replicated log shows as already reset. After [ErrInvalid] nothing is
-// activated; after [ErrTripNotKept] the kill switch is active but not saved to disk.
+// Hear activates and saves a kill switch that another node sent directly, bypassing the replicated
+// log, and reports whether it is new. It ignores a kill switch that has already been reset.
+// [ErrInvalid] means that nothing was activated. [ErrTripNotKept] means that the kill switch is
+// active but was not saved to disk.
 func (e *Engine) Hear(l Latch) (fresh bool, err error) {
 	if err := l.Scope.validate(false); err != nil {
 		return false, err
@@ -34,16 +35,17 @@ func (e *Engine) Hear(l Latch) (fresh bool, err error) {
 }
 
 // Committed reports whether the kill switch activation with the given ID is in this node's copy of
-// the replicated risk state. If so, every node will apply it before its next lease renewal takes
-// effect.
+// the replicated risk state. If so, no node can renew its right to trade without applying that kill
+// switch first.
 func (e *Engine) Committed(id string) bool {
 	known, _ := e.machine.trip(id)
 	return known
 }
 
-// Speaker returns the node that an encoded command claims to come from. The leader compares it with
-// the authenticated peer before proposing a forwarded command. It fails if cmd is malformed, or if
-// it is a registration or lease renewal on behalf of a different node.
+// Speaker returns the ID of the node that the encoded risk command cmd names as its sender. The
+// cluster leader compares it with the authenticated peer before accepting a forwarded command.
+// Speaker fails if cmd is malformed, or if it tries to register a different node or renew that
+// node's right to trade.
 func Speaker(cmd []byte) (string, error) {
 	h, c, err := decodeCommand(cmd)
 	if err != nil {
@@ -64,7 +66,8 @@ func Speaker(cmd []byte) (string, error) {
 }
 
 // Owned returns the accounts that the given node is assigned to trade, according to the local copy
-// of the replicated risk state. An evicted node keeps an account until a standby takes it over.
+// of the replicated risk state. A node that the cluster has evicted is still listed as an account's
+// owner until a standby node takes the account over.
 func (e *Engine) Owned(node string) (accounts []string) {
 	m := e.machine
 	m.mu.RLock()

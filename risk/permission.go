@@ -2,8 +2,10 @@ package risk
 
 // Permission is a node's trading lease: a time-limited right to trade, which stops a node that has
 // lost contact with the cluster. Orders are refused once the wall clock or the monotonic clock
-// reaches the Until field. A lease is created when the node applies its own renewal from the
-// replicated log, runs from when that renewal was sent, and is immutable.
+// reaches the Until field.
+//
+// The node gets a new lease each time its renewal request comes back through the replicated log.
+// The lease period is measured from when the request was sent. A Permission is immutable.
 type Permission struct {
 	Incarnation uint64
 	Term        uint64

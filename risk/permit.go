@@ -6,9 +6,10 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Permit authorizes sending one order. Only Gate.Check creates a valid one, and it can be spent
-// once, even if copied. It becomes invalid when the trading lease it was issued under expires, the
-// Raft term or any limit changes, or the mode no longer allows the order.
+// Permit is proof that one order has passed the pre-trade checks and may be sent. Only [Gate.Check]
+// creates a valid one, and it can be used once, even if copied. It becomes invalid if the node's
+// right to trade expires, the Raft term or any limit changes, or the trading mode no longer allows
+// the order.
 type Permit struct {
 	gate    *Gate
 	intent  Intent
@@ -89,8 +90,8 @@ func (p *Permit) expired(now Reading) bool {
 		engine.logTerm.Load() != p.term || engine.limits.Load() != p.limits
 }
 
-// Spend is like Test but also consumes the permit, so it succeeds at most once across all copies.
-// The gateway calls it as it sends the order.
+// Spend marks the permit as used, after making the same checks as [Permit.Test]. It succeeds at
+// most once across all copies of the permit. The venue gateway calls it as it sends the order.
 func (p Permit) Spend(now Reading) error {
 	if err := p.Test(now); err != nil {
 		return err

@@ -204,7 +204,7 @@ func (w *world) cut(scope, measure, value string) {
 	}
 }
 
-func TestPermissionRunsFromTheMomentTheSyncWasSent(t *testing.T) {
+func TestLeaseStartsWhenRenewalIsSent(t *testing.T) {
 	w := opened(t, nil)
 	w.fail = func() error { return risk.ErrNotAppended }
 	w.pass(300 * time.Millisecond) // the first of these Syncs is not in the log, and is repeated
@@ -229,7 +229,7 @@ func TestPermissionRunsFromTheMomentTheSyncWasSent(t *testing.T) {
 	}
 }
 
-func TestLostPermissionShutsThenClosesAfterAWhileAndOpensAnew(t *testing.T) {
+func TestExpiredLeaseBlocksOrdersThenClosesAndReopens(t *testing.T) {
 	w := opened(t, nil)
 	before := w.desk.Gatez(w.now, "")
 	w.fail = func() error { return risk.ErrNotAppended }
@@ -259,7 +259,7 @@ func TestGatezTestsTheDeadlineAtEachRequest(t *testing.T) {
 	}
 }
 
-func TestEachOfThreeClocksShutsWhenItJumps(t *testing.T) {
+func TestJumpOfAnyClockClosesGate(t *testing.T) {
 	tick := func(w *world, boot int64) risk.Tick {
 		return risk.Tick{Clocks: risk.Clocks{Reading: w.now, Boot: boot}}
 	}

@@ -2,8 +2,8 @@ package risk
 
 import "github.com/failshut/failshut/market"
 
-// Prices supplies market data to the gate. Price returns false if the instrument has no book. It
-// must be safe for concurrent use and should not lock or allocate.
+// Prices supplies market data to the pre-trade checks. Its Price method returns false if the
+// instrument has no order book. It must be safe for concurrent use and should not lock or allocate.
 type Prices interface {
 	Price(i market.Instrument) (Price, bool)
 }
@@ -42,7 +42,8 @@ type Price struct {
 	Status         market.TradingStatus
 }
 
-// Reference selects the price that collars are measured from.
+// Reference selects the market price that an order's price is compared with in the price collar
+// check.
 type Reference uint8
 
 // Values of risk.controls.price.reference. ReferenceNone is not a valid setting.

@@ -16,7 +16,8 @@ type Proposal struct {
 	key     string
 }
 
-// Done wraps the results of Log.Propose in a message for the [Holder].
+// Done returns the message that reports the outcome of submitting this command. Call it with the
+// results of Log.Propose and pass the message to [Holder.Step].
 func (p Proposal) Done(index uint64, err error) Message { return proposed{p.key, index, err} }
 
 type proposed struct {

@@ -11,7 +11,7 @@ import (
 
 // ErrEvidence means that a kill switch reset was refused because an execution report of the account
 // is quarantined (set aside unprocessed), so its position may be missing a fill.
-var ErrEvidence = errors.New("a quarantined execution report has not been processed yet")
+var ErrEvidence = errors.New("an execution report that crashed the order manager has not been processed yet")
 
 // quarantine holds the execution reports that this process has yet to handle.
 type quarantine struct {
@@ -51,13 +51,13 @@ type Evidence struct {
 	Trip    string // ID of the latch set by Withhold; empty until Withhold returns
 }
 
-// Withhold activates an account's kill switch because one of its execution reports was quarantined
-// (set aside unprocessed). Until [Engine.Handle] is called with the same ID, the account stays
-// CLOSED even if another node resets the kill switch, and local resets are refused. The kill switch
-// is stored on disk, so the account also stays closed after a restart.
+// Withhold stops trading on an account because one of its execution reports was set aside
+// unprocessed (quarantined). It activates the account's kill switch, which is stored on disk and
+// survives a restart. Until [Engine.Handle] is called with the same ID, this node refuses to reset
+// the kill switch, and keeps the account CLOSED even if another node resets it.
 //
 // An unknown account or duplicate ID returns ErrInvalid and changes nothing. Other errors come from
-// Trip, and the account is closed regardless. Withhold is safe for concurrent use.
+// [Engine.Trip], and the account is closed regardless. Withhold is safe for concurrent use.
 func (e *Engine) Withhold(report Evidence, now Reading) (Latch, error) {
 	g := e.gates[report.Account]
 	if g == nil {

@@ -33,7 +33,7 @@ func (w *world) wantWaits(when string) {
 	}
 }
 
-func TestAReportThatWaitsShutsItsAccountUntilItIsHandledAndReset(t *testing.T) {
+func TestQuarantinedReportClosesAccountUntilHandledAndReset(t *testing.T) {
 	w := opened(t, nil)
 	l := w.withhold(1)
 	w.wantWaits("with a report set aside")

@@ -152,9 +152,9 @@ func (g *Gate) sent(v *view, r *rule, l *leaf, replace bool, now int64) {
 	g.activity.messages.add(now, 1)
 }
 
-// Count records order activity for the order-to-trade and repetition controls. If a strategy has
-// too many executed or rejected orders within Controls.RepeatWindow, its kill switch restricts it
-// to CANCEL_ONLY until an operator resets it.
+// Count records a fill, rejection or other order activity, for the order-to-trade ratio and runaway
+// strategy checks. If a strategy has too many executed or rejected orders within
+// Controls.RepeatWindow, its kill switch restricts it to CANCEL_ONLY until an operator resets it.
 func (g *Gate) Count(d Deed, strategy string, now Reading) {
 	switch d {
 	case Traded:

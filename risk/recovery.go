@@ -41,11 +41,13 @@ func (r *Recovery) Restore(from io.Reader) error {
 	return err
 }
 
-// Distrust makes the recovered state safe despite missing log entries: it stops all trading,
-// unassigns every account from its node and activates a firm-wide kill switch that two operators
-// must reset. Lost entries may have granted a share of a limit to any account, so nothing opens
-// until every account in the replicated risk ledger or in the argument is disconnected from its
-// previous node and reconciled. It returns those accounts, or ErrFrozen.
+// Distrust makes a recovered risk state safe to use even though log entries may be missing. It
+// stops all trading, unassigns every account from its node and activates a firm-wide kill switch
+// that two operators must reset.
+//
+// A missing entry could have allocated part of a limit to any account. Trading therefore stays
+// closed until every account, whether in the recovered state or in the argument, is disconnected
+// from its previous node and reconciled. Distrust returns those accounts, or ErrFrozen.
 //
 // Each surviving node can run it independently and reach the same state. The kill switch's reason
 // text is part of that state and must not change.

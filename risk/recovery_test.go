@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// TestNothingOpensAfterARecoveryBeforeEachAccountWasLookedAt: whoever held the log with the lost nodes may have given capacity to anybody, so that neither the policy nor two persons
+// TestRecoveredClusterStaysClosedUntilEachAccountIsReviewed: whoever held the log with the lost nodes may have given capacity to anybody, so that neither the policy nor two persons
 // open a house in which one account is still unseen.
-func TestNothingOpensAfterARecoveryBeforeEachAccountWasLookedAt(t *testing.T) {
+func TestRecoveredClusterStaysClosedUntilEachAccountIsReviewed(t *testing.T) {
 	b := newBench(t)
 	b.lives(1)
 	b.sync(syncUp{asks: []move{b.ask("8")}})
@@ -79,7 +79,7 @@ func TestNothingOpensAfterARecoveryBeforeEachAccountWasLookedAt(t *testing.T) {
 		t.Fatalf("latches %v, want one", b.latches)
 	}
 	latched := &reset{scope: Firm, ids: []string{b.latches[0].ID}, reason: "r"}
-	b.want(resTwoPersons, latched)
+	b.want(resSecondApproval, latched)
 	b.latches = nil // as two persons have it
 	why(Firm, consent{auto: true}, CodeNeedsOperator)
 	why(Firm, consent{by: "ann"}, "")

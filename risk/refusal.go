@@ -81,17 +81,17 @@ var (
 	ErrNotEntitled  = errors.New("not entitled to trade this instrument")
 	ErrInvalid      = errors.New("invalid")
 	ErrInstrument   = errors.New("order is not valid for the instrument")
-	ErrStalePrice   = errors.New("market price is not live")
+	ErrStalePrice   = errors.New("no up-to-date market price")
 	ErrOverLimit    = errors.New("risk limit exceeded")
 	ErrNoLimit      = errors.New("a required risk limit is not set")
-	ErrNoCapacity   = errors.New("not enough limit capacity granted to this node")
+	ErrNoCapacity   = errors.New("this node's share of a cluster-wide risk limit is used up")
 	ErrDuplicate    = errors.New("duplicate order")
 	ErrUnknown      = errors.New("too many orders in an unknown state")
 	ErrOverflow     = errors.New("number out of range")
 
-	ErrNoPermit      = errors.New("order has no risk permit")
-	ErrPermitExpired = errors.New("the order's risk permit has expired")
-	ErrPermitUsed    = errors.New("the order's risk permit was already used")
+	ErrNoPermit      = errors.New("order has not passed the pre-trade risk check")
+	ErrPermitExpired = errors.New("the order's pre-trade risk approval has expired")
+	ErrPermitUsed    = errors.New("the order's pre-trade risk approval was already used")
 )
 
 // Refusal is the error returned when an order fails a control. errors.Is matches it against the

@@ -9,10 +9,10 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// ResetRequest selects the active kill switches to clear. If the IDs field is empty, it selects all
-// those whose scope equals the Scope field; if there are none, the request instead approves opening
-// a scope that is waiting for an operator. If Expect is nonzero, the request fails unless it equals
-// the current revision of the replicated risk state.
+// ResetRequest selects the active kill switches to clear, by their IDs. If IDs is empty, it selects
+// all those whose scope equals the Scope field. If that scope has none, the request instead gives
+// the operator's approval to open trading there. If Expect is nonzero, it must equal the current
+// revision of the replicated risk state, or the request fails.
 type ResetRequest struct {
 	Scope  Scope
 	IDs    []string

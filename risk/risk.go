@@ -7,10 +7,11 @@
 // [Engine.Trip] is the kill switch: it sets a [Latch] that restricts trading until an operator
 // resets it.
 //
-// Limits hold across a cluster through escrow. A replicated ledger ([Machine]) grants each account
-// a share of every exposure limit, called capacity, and the gate checks orders against that share
-// locally. The [Holder] requests capacity and renews the node's lease ([Permission]). A timeout can
-// stop trading but never frees a failed node's capacity, so limits do not depend on clocks.
+// To enforce limits across a cluster, a replicated state machine ([Machine]) allocates each account
+// a share of every exposure limit in advance. The gate checks orders against that share locally.
+// The [Holder] requests shares and renews the node's time-limited right to trade ([Permission]). A
+// timeout can stop trading but never frees a failed node's share, so limits do not depend on
+// clocks.
 //
 // The package opens no sockets, and its rules take the time as an argument. See DESIGN.md for the
 // invariants and docs/reference/controls.md for the controls.

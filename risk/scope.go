@@ -7,11 +7,12 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// All is the part of a Scope that selects the total over all accounts, strategies or instruments.
+// All is the wildcard "*" in a [Scope]. It selects the total over all accounts, strategies or
+// instruments.
 const All = "*"
 
-// Each is the part of a Scope that applies the limit to every account, strategy or instrument
-// separately.
+// Each is the wildcard "+" in a [Scope]. It applies a limit to every account, strategy or
+// instrument separately.
 const Each = "+"
 
 // Scope selects what a limit, trading mode or kill switch applies to, written
@@ -29,8 +30,8 @@ var Firm = Scope{All, All, All}
 // AccountScope returns the scope that covers one account.
 func AccountScope(a market.Account) Scope { return Scope{string(a), All, All} }
 
-// ParseScope parses account/strategy/instrument, where each part is a name or *. Set the row
-// argument when parsing the scope of a limit, which may also use the wildcard + (see [Each]).
+// ParseScope parses account/strategy/instrument, where each part is a name or *. If row is true, a
+// part may also be the wildcard + (see [Each]), which only the scope of a limit may use.
 func ParseScope(s string, row bool) (Scope, error) {
 	parts := strings.SplitN(s, "/", 3) // only the instrument may contain a slash
 	if len(parts) != 3 {

@@ -70,10 +70,12 @@ func (g *Gate) raisePeak(worth market.Notional) {
 	r.day.Peak, r.positions.Peak, r.spare = worth, next, r.positions.Peak
 }
 
-// Split adjusts the gate for a newShares-for-oldShares stock split of i. Call it before passing the
-// adjusted positions to [Gate.Restore], once the market quotes post-split prices. It corrects the
-// daily PnL figures and discards the saved mark prices and price collar history, so a position in i
-// cannot be valued until its order book is live.
+// Split adjusts the account's daily PnL for a stock split of i in which oldShares shares become
+// newShares shares. Call it once the market quotes post-split prices, and before passing the
+// adjusted positions to [Gate.Restore].
+//
+// Split also discards the prices of i that were saved for valuation and for the price collar. A
+// position in i therefore has no value until current market data arrives.
 func (g *Gate) Split(i market.Instrument, newShares, oldShares int64) {
 	at, r := g.lines[i], &g.pnl
 	if at == nil {

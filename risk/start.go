@@ -29,9 +29,9 @@ type HolderOptions struct {
 }
 
 // StartHolder returns the function with which a supervisor starts the [Holder], the actor that
-// renews the node's right to trade. Use it in a child of class [supervision.RiskClass]. The child
-// reports ready as soon as the replicated risk state is restored, without waiting for a leader or
-// for trading to open.
+// renews the node's right to trade. Use it in a [supervision.Child] whose Class is
+// [supervision.RiskClass]. The child reports ready as soon as the replicated risk state is
+// restored, without waiting for a leader or for trading to open.
 func StartHolder(e *Engine, o HolderOptions) supervision.StartFunc {
 	return func(_ context.Context, b *supervision.StartContext) error {
 		if o.Log == nil {
@@ -57,8 +57,9 @@ func StartHolder(e *Engine, o HolderOptions) supervision.StartFunc {
 	}
 }
 
-// Spec returns a rest_for_one supervisor whose only child runs the [Holder], which renews the
-// node's right to trade. The caller may change the default restart intensity, backoff and timeouts.
+// Spec returns the specification of a supervisor whose only child runs the [Holder], which renews
+// the node's right to trade. It uses the rest_for_one restart strategy. The caller may change the
+// default restart limit, backoff and timeouts.
 func Spec(e *Engine, o HolderOptions) supervision.Spec {
 	holder := supervision.DefaultChild(HolderName, StartHolder(e, o))
 	holder.Class = supervision.RiskClass
@@ -83,8 +84,9 @@ func LaneOf(m Message) mailbox.Lane {
 	return mailbox.Data
 }
 
-// HolderBox returns the mailbox configuration for the actor that runs a [Holder]. A sender of
-// results waits when their queue is full; other messages are rejected when theirs is.
+// HolderBox returns the mailbox configuration for the actor that renews the node's right to trade
+// (see [Holder]). When a queue is full, senders of replicated log results wait, and other messages
+// are rejected.
 func HolderBox() mailbox.Config {
 	return mailbox.Config{Class: "risk", Lanes: [4]mailbox.LaneConfig{
 		{Cap: 1024, Policy: mailbox.Reject},

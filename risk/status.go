@@ -7,9 +7,9 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Status is an immutable snapshot of the node's risk state as of the last call of [Holder.Step].
-// Kill switches and the trading lease can change between calls; use Engine.Gatez for their current
-// state.
+// Status is an immutable snapshot of the node's risk state, refreshed by each call of
+// [Holder.Step]. Kill switches and the node's right to trade can change between refreshes; use
+// [Engine.Gatez] for their current state.
 type Status struct {
 	Node        string
 	Incarnation uint64 // 0 until the node is registered in the ledger
@@ -57,9 +57,10 @@ type statusHistory struct {
 // [Holder.Step]. It is safe for concurrent use.
 func (e *Engine) Status() *Status { return e.status.Load() }
 
-// Confirm permanently records that the kill switch activation with the given ID has taken effect at
-// the venue. Call it once the order manager has seen the kill switch and the venue has either
-// answered a later request or ended the session.
+// Confirm records that the kill switch with the given ID has taken effect at the venue: no order
+// sent before it was activated is still in flight. The record is never cleared. Call it once the
+// order manager has seen the kill switch and the venue has either answered a later request or ended
+// the session.
 func (e *Engine) Confirm(tripID string) {
 	for {
 		old := e.confirmed.Load()
@@ -128,9 +129,9 @@ func (e *Engine) ModeOf(a market.Account, strategy string, i market.Instrument, 
 	return all.mode(), all.why
 }
 
-// ModeVariesByInstrument reports whether the result of [Engine.ModeOf] for account a may differ
-// between instruments. While it is false, one call with the zero Instrument covers a strategy. It
-// is safe for concurrent use.
+// ModeVariesByInstrument reports whether the trading mode of account a may differ between
+// instruments. While it is false, one call of [Engine.ModeOf] with the zero Instrument gives a
+// strategy's mode for all instruments. It is safe for concurrent use.
 func (e *Engine) ModeVariesByInstrument(a market.Account) bool {
 	ofInstrument := func(l Latch) bool { return l.Scope.Instrument != All }
 	return len(e.breached(a)) > 0 || slices.ContainsFunc(e.Latches(), ofInstrument)

@@ -13,7 +13,8 @@ import (
 )
 
 // Latch is an activated kill switch. It restricts trading in a [Scope], such as one account, and
-// stays active across restarts until the cluster commits a [Reset].
+// stays active across restarts until an operator clears it with a [Reset] that the cluster has
+// committed.
 type Latch struct {
 	ID     string
 	Scope  Scope
@@ -50,8 +51,8 @@ type TripStore interface {
 // journal, the cluster or any actor.
 //
 // The restriction applies immediately, even to orders that are approved but unsent. Trip then calls
-// Deps.OnTrip, saves the kill switch to disk and asks the [Holder] to replicate it. If the write
-// fails, it returns the active [Latch] and ErrTripNotKept.
+// Deps.OnTrip, saves the kill switch to disk and requests its replication to the cluster. If the
+// write fails, it returns the active [Latch] and ErrTripNotKept.
 func (e *Engine) Trip(r TripRequest, now Reading) (Latch, error) {
 	if err := r.Scope.validate(false); err != nil {
 		return Latch{}, err
@@ -197,7 +198,7 @@ func (e *Engine) restoreTrips() {
 		}
 		l, err := decodeTrip(body)
 		if err != nil || tripName(l.ID) != name {
-			e.add(unreadable(e.cfg.Node, name, errors.Join(err, errors.New("content does not match the file name"))))
+			e.add(unreadable(e.cfg.Node, name, errors.Join(err, errors.New("the kill switch file is corrupt, or the ID in it differs from its name"))))
 			continue
 		}
 		e.add(l)
@@ -284,7 +285,7 @@ func decodeTrip(b []byte) (Latch, error) {
 		return Latch{}, err
 	}
 	if !goodTripID(t.ID) || t.Mode == Open {
-		return Latch{}, fmt.Errorf("%w: trip %q with mode %s, want a valid trip ID and a mode other than OPEN", ErrInvalid, t.ID, t.Mode)
+		return Latch{}, fmt.Errorf("%w: kill switch activation %q has mode %s, want a valid ID and a mode other than OPEN", ErrInvalid, t.ID, t.Mode)
 	}
 	return Latch{t.ID, scope, t.Mode, t.By, t.Reason, t.Origin, market.Timestamp(t.At)}, nil
 }

@@ -19,9 +19,9 @@ type tripFiles struct {
 	busy map[string]bool // ids of files that are being written or removed
 }
 
-// FileBy makes the engine pass its background file operations on the [TripStore], which holds kill
-// switches and daily PnL, to the executor f. f must queue work without waiting, or return an error,
-// in which case the work is retried later. Without an executor the work runs synchronously.
+// FileBy sets the executor f that runs the risk engine's background disk writes of kill switches
+// and daily PnL (see [TripStore]). f must queue the work without blocking. If it returns an error,
+// the engine retries later. Without an executor, the work runs synchronously.
 func (e *Engine) FileBy(f func(work func()) error) { e.files.executor.Store(&f) }
 
 // found records a file left by a previous process.

@@ -77,7 +77,7 @@ func (w *world) files(want int) {
 }
 
 // Whoever trips waits until the trip is kept. The holder, which keeps the permission and carries the trip to the others, does not.
-func TestAHolderGoesOnWhileTheDiskOfTheTripsHangs(t *testing.T) {
+func TestLeaseRenewalContinuesWhileTripDiskHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, disk := onHungDisk(t)
 		disk.hang()

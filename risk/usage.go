@@ -59,8 +59,9 @@ func (e *Engine) DailyPnL(a market.Account) (pnl market.Notional, known bool) {
 }
 
 // Usage returns an account's use of its exposure, loss and drawdown limits. Instruments without
-// exposure may be left out. It returns nil if the account is unknown or its gate is too busy to
-// read consistently. It is safe for concurrent use and does not wait for the ledger.
+// exposure may be left out. It returns nil if the account is unknown or its figures are changing
+// too quickly to read consistently. It is safe for concurrent use and does not wait for the
+// cluster.
 func (e *Engine) Usage(a market.Account) []LimitUse {
 	g := e.gates[a]
 	if g == nil {

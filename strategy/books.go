@@ -15,8 +15,8 @@ const maxLevels = 10_000
 // maxChanges limits the queue of level changes. Beyond it, the strategy copies the whole book.
 const maxChanges = 4096
 
-// Books holds the order books for one strategy that implements OnBook. The feed updates them
-// through the sink returned by [Inlet], and the strategy reads its own copy, so a slow handler
+// Books holds the order books for one strategy that implements OnBook. The market data feed updates
+// them through the sink returned by [Inlet]. The strategy reads a separate copy, so a slow handler
 // never blocks the feed. Books survives strategy restarts. A nil *Books contains no books.
 type Books struct {
 	of map[market.Instrument]*sharedBook

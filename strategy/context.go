@@ -23,8 +23,8 @@ import (
 //
 // A Context is valid only during the handler call that received it, and only on that goroutine.
 // Other use panics in tests. In production it has no effect and is reported to Events.OutOfTurn.
-// Production reuses a ring of 64 contexts to avoid allocating, so a retained Context happens to be
-// the valid one in every 64th call, which is harmless.
+// Production builds reuse 64 Context values in turn to avoid allocating. One use in 64 of a
+// retained Context therefore goes undetected, which is harmless.
 type Context struct {
 	s    *shell
 	turn atomic.Uintptr // ID of the goroutine running the handler, or 0
@@ -81,8 +81,8 @@ func (c *Context) Instant() int64 {
 	return c.s.instant
 }
 
-// Log returns a logger tagged with the strategy's name and epoch, a number that increases with each
-// restart.
+// Log returns a logger whose entries carry the strategy's name and its run number (epoch), which
+// increases with each restart.
 func (c *Context) Log() *slog.Logger { return c.s.log }
 
 // Instruments returns the strategy's instruments in configuration order.
@@ -96,7 +96,7 @@ func (c *Context) Contract(i market.Instrument) market.Contract { return c.s.con
 
 // ErrKept is returned when a Context is used after its handler has returned or from another
 // goroutine.
-var ErrKept = errors.New("the context is used outside its handler")
+var ErrKept = errors.New("the strategy used its Context after the handler returned")
 
 // Subscribe selects the kinds of market data to receive for i. Without any call, a strategy
 // receives every kind it has a handler for, on all its instruments. After a call, it receives only
@@ -162,8 +162,9 @@ func (c *Context) Working(i market.Instrument) []Working {
 	return c.s.blotter.working(i)
 }
 
-// Gate returns the risk gate's current trading mode for the strategy as a whole or, if instruments
-// are given, the strictest mode among them. Outside a handler it returns CLOSED.
+// Gate returns the strategy's current trading mode, such as OPEN or REDUCE_ONLY, as set by the risk
+// checks. If instruments are given, it returns the strictest of their modes. Outside a handler it
+// returns CLOSED.
 func (c *Context) Gate(instruments ...market.Instrument) Gate {
 	if !c.valid() {
 		return Gate{}
@@ -238,9 +239,9 @@ func applyOptions[T any, O ~func(*T)](options []O) (none T) {
 	return *o
 }
 
-// Cancel requests cancellation of the order identified by d. The request is sent immediately and is
-// not blocked by a full mailbox or a closed risk gate. An order placed earlier in the same handler
-// has not been sent yet; it is withdrawn and reported as refused, with reason "cancelled".
+// Cancel requests cancellation of the order identified by d. The request is sent immediately, even
+// if the order manager's mailbox is full or trading is closed. An order placed earlier in the same
+// handler has not been sent yet; it is withdrawn and reported as refused, with reason "cancelled".
 // Cancelling the exit order of a [Bracket] ends the bracket, as [Context.CancelAll] does.
 func (c *Context) Cancel(d Decision) {
 	if !c.valid() {

@@ -6,8 +6,9 @@ import (
 	"github.com/failshut/failshut/actors"
 )
 
-// EndFlood is the exit reason of a strategy that has more than 10,000 requests refused within 10
-// seconds. Such a strategy is stopped because it slows down the others on its account.
+// EndFlood is the exit reason of a strategy that was stopped because more than 10,000 of its
+// requests were refused within 10 seconds. Such a flood slows down the other strategies on its
+// account.
 const EndFlood actors.Reason = "flood"
 
 const (

@@ -51,26 +51,28 @@ type Message struct {
 	payload any    // infrequent data: an order event, state change or timer
 }
 
-// Told returns the message that delivers the strategy's n-th order event. Numbering starts at 1 and
-// continues across strategy restarts. Events already included in the strategy's starting [State]
-// are ignored. A gap in the numbers makes the strategy exit with ErrMissed.
+// Told returns the actor message that delivers the strategy's n-th order event, such as a fill or a
+// cancel confirmation. Numbering starts at 1 and continues across strategy restarts. The strategy
+// ignores events that are already reflected in the [State] it started from. A gap in the numbers
+// makes it exit with ErrMissed.
 func Told(e orders.Event, n uint64) Message { return Message{kind: gotOrder, seq: n, payload: e} }
 
-// Again returns the message that redelivers an order event which was quarantined for crashing the
-// strategy. It does not change positions, and is ignored if the event was already redelivered since
-// the last restart.
+// Again returns the actor message that redelivers an order event which was withheld because it kept
+// crashing the strategy. The message does not change positions. It is ignored if the event was
+// already redelivered since the last restart.
 func Again(u Untold) Message { return Message{kind: gotAgain, payload: u} }
 
-// Missed returns the message that reports undelivered order events up to number n. A running
-// strategy that has not seen them exits with ErrMissed. A strategy that is still starting waits for
-// a recovered [State] that includes them.
+// Missed returns the actor message that tells a strategy that order events up to number n could not
+// be delivered to it. A running strategy that has not seen them exits with ErrMissed. A strategy
+// that is still starting waits for a recovered [State] that includes them.
 func Missed(n uint64) Message { return Message{kind: gotMissed, seq: n} }
 
 // Restored returns the message that delivers recovered positions and orders to a starting strategy,
 // in reply to [OrderRouter.Attach].
 func Restored(s State) Message { return Message{kind: gotRestored, payload: s} }
 
-// GateChanged returns the message that reports a change in the risk gate's mode.
+// GateChanged returns the actor message that tells a strategy that its trading mode has changed,
+// for example from OPEN to CLOSED.
 func GateChanged(g Gate) Message { return Message{kind: gotGate, payload: g} }
 
 // State is the positions and orders that a strategy starts from, according to the journal and the
@@ -94,9 +96,9 @@ func (s State) empty() bool {
 	return len(s.Positions) == 0 && len(s.Stocks) == 0 && len(s.Executions) == 0 && len(s.Working) == 0
 }
 
-// Lane returns the mailbox priority of m. Gate changes and the initial State come first, then order
-// events, timers and market data. The State uses mailbox.Control because a starting actor accepts
-// nothing else.
+// Lane returns the mailbox priority of the strategy message m. Trading mode changes and the initial
+// [State] have the highest, followed by order events, timers and market data. The initial State
+// needs the highest priority because an actor that is starting accepts no other messages.
 func Lane(m Message) mailbox.Lane {
 	switch m.kind {
 	case gotGate, gotRestored, gotMissed, gotWarmup:

@@ -7,10 +7,10 @@ import (
 	"math/rand/v2"
 )
 
-// Rand returns a random number generator whose output is reproducible in a replay. It is seeded
-// from the node's seed, the strategy name, the journal's run number and the strategy's restart
-// count, so a sequence that caused a crash is not repeated after the restart. Use it only inside a
-// handler.
+// Rand returns a random number generator whose output is reproducible in a replay. Its seed
+// combines the node's configured seed, the strategy name, and the restart counts of the order
+// journal and of the strategy. A sequence that caused a crash is therefore not repeated after the
+// restart. Use it only inside a handler.
 func (c *Context) Rand() *rand.Rand {
 	if !c.valid() {
 		return rand.New(rand.NewPCG(0, 0))

@@ -155,7 +155,7 @@ func TestMoreThan64EffectsAreRefused(t *testing.T) {
 	}
 }
 
-func TestWhatTheAccountDoesNotTakeIsRefused(t *testing.T) {
+func TestRequestRejectedByAccountMailboxIsRefused(t *testing.T) {
 	for _, c := range []struct {
 		err  error
 		want string

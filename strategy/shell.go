@@ -27,8 +27,8 @@ type OrderRouter interface {
 	Attach(strategy string, epoch uint64) error
 }
 
-// World gives a strategy the latest quotes and risk gate modes. Each method is a single atomic read
-// and is safe for concurrent use.
+// World gives a strategy read access to the latest quotes and trading modes. Each method is a
+// single atomic read and is safe for concurrent use.
 type World interface {
 	Quote(i market.Instrument) (feeds.Quote, bool)
 	// Gate returns the strategy's trading mode for i, or its overall mode if i is the zero
@@ -163,9 +163,10 @@ type shell struct {
 // NewShell returns an actor that runs one strategy instance until it stops or crashes. The user
 // argument is that instance, a pointer to the struct that implements the event handlers.
 //
-// The why argument is passed to OnStart as the reason for the start, except that [WhyFirst] becomes
-// [WhyAdopted] if earlier state was recovered. The ready callback is called once, after OnStart
-// returns, with "rehydrated" if there are positions or open orders and "flat" otherwise.
+// OnStart receives why as the reason for the start. If why is [WhyFirst] but earlier positions or
+// orders were recovered, it receives [WhyAdopted] instead. After OnStart returns, the ready
+// callback is called once: with "rehydrated" if the strategy has positions or open orders, and with
+// "flat" otherwise.
 func NewShell(cfg Config, user any, why Why, ready func(evidence string) error) actors.Actor[Message] {
 	s := &shell{
 		cfg: cfg, user: user, why: why, ready: ready, contracts: map[market.Instrument]market.Contract{},

@@ -30,12 +30,13 @@ type SnapshotHandler interface{ Snapshot() ([]byte, error) }
 // RestoreHandler loads the latest snapshot taken with the same strategy name, parameters and build.
 // Restore is called at most once, before OnStart, and may retain the slice.
 //
-// An error, panic or hang in Restore crashes the strategy. The snapshot is quarantined, and the
-// strategy restarts without it, if Restore returns an error or if the strategy crashes twice within
-// 10 minutes after starting from it.
+// An error, panic or hang in Restore crashes the strategy. If Restore returns an error, the
+// snapshot is set aside and the strategy restarts without it. The same happens if the strategy
+// crashes twice within 10 minutes after starting from the snapshot.
 type RestoreHandler interface{ Restore(snapshot []byte) error }
 
-// Memory is the snapshot store for one run of a strategy. Its methods must not block.
+// Memory stores and loads the state snapshots (see [SnapshotHandler]) of one run of a strategy. Its
+// methods must not block.
 type Memory interface {
 	// Recall returns the snapshot to start from, or nil if there is none. Known is false while the
 	// snapshot is still being read from disk.

@@ -10,9 +10,9 @@ import (
 // TradingStatusHandler receives halts, pauses, auctions, closes and resumptions, in order with the
 // instrument's quotes and trades. The current status may be repeated after a gap or a restart.
 //
-// The risk gate refuses orders that the status does not allow, with reason PHASE. Such a refusal
-// ends a [Context.Target] or [Context.Rest] request, so nothing is sent on resumption until the
-// strategy asks again. Working orders stay open.
+// The pre-trade checks refuse orders that the status does not allow, with reason PHASE. Such a
+// refusal ends a [Context.Target] or [Context.Rest] request: when trading resumes, nothing is sent
+// until the strategy repeats the call. Working orders stay open.
 type TradingStatusHandler interface {
 	OnTradingStatus(c *Context, e feeds.StatusChange) error
 }

@@ -128,8 +128,9 @@ const (
 	KindLapsed   = "lapsed"   // a blocked Target or Rest expired
 	KindRepeated = "repeated" // the Decision is a duplicate; the original order is unaffected
 	KindRefused  = "refused"
-	// KindRemainder reports that a Target has ended short by Qty on Side, which is less than the
-	// contract's lot or minimum quantity.
+	// KindRemainder is the order event that reports that [Context.Target] stopped short of its
+	// target, because the rest is less than the contract's lot size or minimum quantity. The
+	// event's Qty and Side give the untraded amount.
 	KindRemainder = "remainder"
 )
 
@@ -156,8 +157,8 @@ type Timer struct {
 	Missed int
 }
 
-// Gate is the trading mode that the risk gate applies to a strategy, either overall or for one
-// instrument.
+// Gate is the trading mode, such as OPEN or REDUCE_ONLY, that the pre-trade risk checks apply to a
+// strategy, either overall or for one instrument.
 type Gate struct {
 	Scope      risk.Scope        // ACCOUNT/STRATEGY/*, or a single instrument's scope if its mode differs
 	Instrument market.Instrument // the instrument in Scope; zero means all
@@ -194,9 +195,12 @@ type TradeHandler interface {
 	OnTrade(c *Context, t feeds.Trade) error
 }
 
-// FeedStateHandler receives changes in a feed's health, always before the data they affect. Data
-// dropped by the strategy's own full mailbox is reported as state Suspect with the reason "box was
-// full" and the last sequence position delivered on that stream, if any.
+// FeedStateHandler receives changes in a market data feed's health, always before the data they
+// affect.
+//
+// It is also called if market data was dropped because the strategy's mailbox was full. The state
+// is then Suspect and the reason is "box was full". The event carries the sequence position of the
+// last data delivered before the loss, if any.
 type FeedStateHandler interface {
 	OnFeedState(c *Context, e feeds.StateChange) error
 }
@@ -229,8 +233,8 @@ type StopHandler interface {
 }
 
 // Policy controls what happens to working orders when a strategy crashes or stops. The zero Policy
-// cancels them. Regardless of the policy, orders are cancelled when a kill switch closes the gate,
-// when the node stops, and when the strategy's supervisor gives up or is stopped.
+// cancels them. Regardless of the policy, orders are cancelled when a kill switch closes trading,
+// when the node stops, and when the strategy's supervisor stops or gives up restarting it.
 type Policy struct {
 	OnCrash, OnStop Fate
 	KeepFor         time.Duration // kept orders are cancelled if the restart takes longer; 0 means DefaultKeepFor

@@ -80,8 +80,8 @@ type Outcome struct {
 	Findings []string  // invariant violations, such as a duplicate order or a position mismatch
 }
 
-// Ordered is an order sent in a test run, with any unsafe conditions that held when it passed the
-// risk gate.
+// Ordered is an order sent in a test run, with any unsafe conditions, such as an unreliable order
+// book, that held when it passed the pre-trade checks.
 type Ordered struct {
 	Instrument market.Instrument
 	Side       market.Side

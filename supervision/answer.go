@@ -11,7 +11,7 @@ var (
 	ErrAlreadyStarted = errors.New("supervision: child is already started")                                   // a child with that name is running
 	ErrAlreadyPresent = errors.New("supervision: a stopped child with this name is already present")          // a child with that name exists but is stopped
 	ErrNameTaken      = errors.New("supervision: child name taken by another supervisor")                     // another supervisor has a child with that name
-	ErrBadSpec        = errors.New("supervision: bad spec")                                                   // the error text names the child and the field
+	ErrBadSpec        = errors.New("supervision: invalid supervisor or child specification")                  // the error text names the child and the field
 	ErrStartFailed    = errors.New("supervision: start failed")                                               // the error text has the path and the reason
 	ErrInterrupted    = errors.New("supervision: child start was interrupted")                                // a group restart or TerminateChild cancelled the start
 	ErrNotFound       = errors.New("supervision: child not found")                                            // no such child
@@ -20,7 +20,7 @@ var (
 	ErrSimple         = errors.New("supervision: operation not supported by a simple_one_for_one supervisor") // from RestartChild and DeleteChild
 	ErrBusy           = errors.New("supervision: too many pending calls")                                     // the limit is 1,024
 	ErrFault          = errors.New("supervision: cannot inject fault")                                        // the fault does not apply to the child
-	ErrStalled        = errors.New("supervision: startup stalled with no runnable work")                      // only under deterministic dispatch
+	ErrStalled        = errors.New("supervision: startup cannot finish because every actor is waiting")       // only under deterministic dispatch
 )
 
 var answerErrors = map[string]error{

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Names is the scope within which child names must be unique. It affects only the validation of
-// specs and of StartChild calls.
+// Names selects where the names of supervised children must be unique. It affects only the
+// validation of specs and of StartChild calls.
 type Names uint8
 
 // The uniqueness scopes for child names.
@@ -17,8 +17,8 @@ const (
 )
 
 // BadSpec identifies an invalid field of a supervisor or child. Validation checks a supervisor's
-// own fields first and then its children, depth first. Start reports all errors; a call reports
-// only the first.
+// own fields first and then its children, depth first. [Start] reports all errors; a request such
+// as [Tree.StartChild] reports only the first.
 type BadSpec struct{ Name, Field string }
 
 // validValues describes the accepted values of each field, for error messages.

@@ -67,10 +67,12 @@ const (
 	starting        // starting the group's children one at a time, in order
 )
 
-// NewState returns the state machine for one run of a supervisor, identified by its path ("" for
-// the root) and run number (epoch). All supervisors of a tree must share one [Ledger]. If the
-// budget argument is true, each restart first requests a slot in the tree's restart [Budget] with a
-// [DoClaim] action, and waits for a [Granted] input. The spec is not modified.
+// NewState returns the state machine of one supervisor. The path identifies the supervisor ("" for
+// the root), and epoch is its run number, which increases with each restart. All supervisors of a
+// tree must share one [Ledger]. The spec is not modified.
+//
+// If budget is true, restarts are subject to the tree-wide rate limit ([Budget]): the state machine
+// emits a [DoClaim] action before each restart and waits for a [Granted] input.
 func NewState(spec *Spec, path string, epoch uint64, ledger *Ledger, budget bool) *State {
 	s := &State{spec: spec, path: path, epoch: epoch, ledger: ledger, budget: budget, index: map[string]*entry{}}
 	if spec.Strategy == SimpleOneForOne {

@@ -106,9 +106,9 @@ func plain(t *testing.T, run func(*testing.T, func(*world))) (lines []string) {
 	return lines
 }
 
-// TestAFailingDiskUnderTheJournalChangesNothing fails each call to the disk in turn: the tree says what it says without a
+// TestFailingJournalDiskDoesNotAffectSupervision fails each call to the disk in turn: the tree says what it says without a
 // journal, a dead log is told once, and what was written replays.
-func TestAFailingDiskUnderTheJournalChangesNothing(t *testing.T) {
+func TestFailingJournalDiskDoesNotAffectSupervision(t *testing.T) {
 	run := func(t *testing.T, test func(*world)) {
 		t.Helper()
 		worldOf(t, "deterministic", test)
@@ -177,9 +177,9 @@ func (f *stuckFile) WriteAt(b []byte, off int64) (int, error) {
 	return f.File.WriteAt(b, off)
 }
 
-// TestASlowDiskUnderTheJournalChangesNothing holds the disk from each write on until the tree is over: what finds no room is
+// TestSlowJournalDiskDoesNotAffectSupervision holds the disk from each write on until the tree is over: what finds no room is
 // dropped and counted, the tree says what it says without a journal, and the replay knows what is missing.
-func TestASlowDiskUnderTheJournalChangesNothing(t *testing.T) {
+func TestSlowJournalDiskDoesNotAffectSupervision(t *testing.T) {
 	want := plain(t, inBubble)
 	dropped := int64(0)
 	for at := 1; at <= 40; at += 3 {

@@ -14,23 +14,25 @@ import (
 // Fault is a failure that Tree.Inject can cause in a child. The zero value is invalid.
 type Fault uint32
 
-// The faults that can be injected. If the child has no actor, the fault applies to its Run
-// functions: their context is cancelled, and the fault occurs when they return. A Run function that
-// ignores the cancellation is abandoned after the child's Shutdown timeout. A child with neither an
-// actor nor a Run function simply exits with the corresponding reason.
+// The faults that can be injected into a supervised child. If the child has no actor, the fault
+// applies to its worker goroutines (see [StartContext.Run]): their context is cancelled, and the
+// fault occurs when they return. A Run function that ignores the cancellation is abandoned after
+// the child's Shutdown timeout. A child with neither an actor nor a Run function simply exits with
+// the corresponding reason.
 const (
 	// Panic makes the child's actor panic at its next message. Injected into a supervisor, it
 	// crashes the supervisor.
 	Panic Fault = iota + 1
 	// Fail makes the child's actor return an error at its next message.
 	Fail
-	// PanicRun makes the child's Run functions panic, even if the child has an actor.
+	// PanicRun makes the child's worker goroutines (see [StartContext.Run]) panic, even if the
+	// child also has an actor.
 	PanicRun
 	// Goexit makes the actor call runtime.Goexit at its next message.
 	Goexit
 	// Hang blocks the actor at its next message until Tree.Release is called. The actor then
-	// handles the message, even if the watchdog has abandoned it. Hang is rejected under
-	// deterministic dispatch, where it would block the whole system.
+	// handles the message, even if the watchdog has abandoned it. Hang is rejected in a
+	// deterministic (single-threaded) actor system, which it would block entirely.
 	Hang
 	// NilMap makes the actor write to a nil map at its next message. Runtime causes an
 	// index-out-of-range panic instead.
@@ -38,8 +40,8 @@ const (
 	Runtime
 	// PanicStart makes the child's next start panic. It does not affect the running child.
 	PanicStart
-	// PanicStop makes the running child panic when it is stopped: the actor in its Stopping hook,
-	// and Run functions after they return.
+	// PanicStop makes the running child panic when it is stopped. Its actor panics in the Stopping
+	// method, and its worker goroutines panic after they return.
 	PanicStop
 	faultEnd
 )
@@ -85,7 +87,7 @@ func (t *Tree) Inject(path string, f Fault) error {
 	acts, runs := b.hasParts()
 	switch {
 	case f == Hang && t.sys.Deterministic():
-		return fmt.Errorf("%w: %s in %s would block the deterministic dispatcher", ErrFault, f, path)
+		return fmt.Errorf("%w: injecting %s into %s would hang the single-threaded (deterministic) actor system", ErrFault, f, path)
 	case (f == Hang || f == PanicStop) && !acts && !runs:
 		return fmt.Errorf("%w: %s: %s has no actor or Run function", ErrFault, f, path)
 	case f == PanicStart:

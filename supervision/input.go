@@ -15,15 +15,15 @@ type At struct {
 type Input interface{ input() }
 
 type (
-	// Boot starts the children in the list for the first time.
+	// Boot is the input that makes a supervisor start its configured children for the first time.
 	Boot struct{}
 	// Begun reports that a child supervisor has begun to start its own children.
 	Begun struct {
 		Path  string
 		Epoch uint64
 	}
-	// Started reports that a worker's Start function returned nil, or that all children of a child
-	// supervisor are ready.
+	// Started is the input that tells a supervisor that a child has started. For a worker, its
+	// Start function returned nil; for a nested supervisor, all its children are ready.
 	Started struct {
 		Path  string
 		Epoch uint64
@@ -54,8 +54,9 @@ type (
 		Epoch  uint64
 		Reason Reason
 	}
-	// Ending reports that a child's actor or one of its Run functions exited while others are still
-	// running. The supervisor stops the others, and Exited follows.
+	// Ending is the input that tells a supervisor that one of a child's goroutines (its actor or a
+	// worker function) has exited while others are still running. The supervisor stops the others,
+	// and an [Exited] input follows.
 	Ending struct {
 		Path   string
 		Epoch  uint64
@@ -68,10 +69,11 @@ type (
 	}
 	// Fired reports that a timer has expired.
 	Fired struct{ Timer Timer }
-	// Granted reports that the restart budget allows the child to restart.
+	// Granted is the input that tells a supervisor that the tree-wide restart rate limit ([Budget])
+	// now allows a child to restart.
 	Granted struct{ Path string }
-	// Call is a request to add, stop, restart or delete a child. It results in a DoReply action
-	// with the same Tag.
+	// Call is the input that asks a supervisor to add, stop, restart or delete a child. The
+	// supervisor replies with a [DoReply] action that carries the same Tag.
 	Call struct {
 		Verb  Verb
 		Name  string
@@ -82,10 +84,11 @@ type (
 	}
 	// Stop makes the supervisor stop its children in reverse order and exit.
 	Stop struct{}
-	// Crash reports a failure of the supervisor itself. It stops its children and exits with
-	// Crashed.
+	// Crash is the input that reports a failure of the supervisor itself. The supervisor stops its
+	// children and exits with the reason [Crashed].
 	Crash struct{}
-	// Freeze disables restarts because the tree is shutting down. Exits are still recorded.
+	// Freeze is the input that stops a supervisor from restarting its children, because the tree is
+	// shutting down. Child exits are still recorded.
 	Freeze struct{}
 )
 

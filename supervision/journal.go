@@ -9,10 +9,11 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 )
 
-// Journal configures the log of supervisor decisions, which records each input with its time, its
-// random number and a hash of the resulting actions, for ReplayJournal. It is written
-// asynchronously and without fsync. A full queue or a failed disk is reported through Events and
-// never delays or stops the tree.
+// Journal configures the log of supervisor decisions, which [ReplayJournal] can verify. Each record
+// holds an input, its time, its random number and a hash of the resulting actions.
+//
+// The log is written asynchronously and without fsync. A full queue or a failed disk is reported
+// through Events and never delays or stops the tree.
 type Journal struct {
 	Dir   string     // dedicated directory; "" disables the journal
 	Node  string     // owner name, 1 to 64 bytes, default "tree"; must match existing files
@@ -110,7 +111,7 @@ func ReplayJournal(records iter.Seq2[journal.Record, error]) (Replay, error) {
 		}
 		if r.Kind == journal.KindEpoch {
 			if of, err := journal.DecodeEpochBody(r.Body); err == nil && of.Group != group {
-				return j.Replay, fmt.Errorf("%w: journal belongs to group %q, want %q", errCodec, of.Group, group)
+				return j.Replay, fmt.Errorf("%w: not a supervision log: the file header has type %q, want %q", errCodec, of.Group, group)
 			}
 			j.newRun()
 			g.open = false

@@ -204,7 +204,7 @@ halt 7`)
 	})
 }
 
-func TestGivingUpClimbsToTheRootAndHalts(t *testing.T) {
+func TestRestartLimitEscalatesToRootAndHalts(t *testing.T) {
 	worlds(t, func(w *world) {
 		level := func(name string, kids ...supervision.Child) supervision.Child {
 			return supervision.SubTree(name, supervision.Spec{Strategy: supervision.OneForOne, Period: time.Hour, Children: kids})

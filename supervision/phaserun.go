@@ -10,8 +10,9 @@ import (
 // outsideKey is the context key used by OutsideOf.
 type outsideKey struct{}
 
-// OutsideOf returns the handle with which a shutdown phase or Start function should wait and read
-// the clock. It returns false if ctx belongs to neither.
+// OutsideOf returns the handle that a child's Start function or a shutdown step ([Phase]) must use
+// to sleep and read the actor system's clock. It returns false if ctx was not passed to one of
+// those functions.
 func OutsideOf(ctx context.Context) (actors.Outside, bool) {
 	out, ok := ctx.Value(outsideKey{}).(actors.Outside)
 	return out, ok

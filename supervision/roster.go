@@ -10,11 +10,11 @@ import (
 	"github.com/failshut/failshut/mailbox"
 )
 
-// Roster manages a dynamic set of children, such as one subtree per account. It runs as their
-// sibling and is ready immediately, so they never delay the tree's startup. Once its supervisor has
-// started, it starts the wanted children without waiting for one before requesting the next. They
-// are Temporary, so their failures do not count toward the supervisor's restart limit or affect
-// siblings.
+// Roster starts and stops a changing set of supervised children, such as one subtree per account.
+// It runs under the same supervisor as they do and reports ready immediately, so they never delay
+// the tree's startup. Once that supervisor has started, the Roster requests all the children at
+// once. Their restart type is Temporary, so their failures do not count toward the supervisor's
+// restart limit or affect siblings.
 //
 // The Roster retries failed starts and restarts failed children after a backoff. If a running child
 // fails [RosterOptions.GiveUps] times in the period [RosterOptions.Within], it leaves the child
@@ -93,9 +93,9 @@ func (r *Roster) Start(_ context.Context, b *StartContext) error {
 	return nil
 }
 
-// Look asks the Roster to call RosterOptions.Children again, start missing children and terminate
-// unwanted ones. It returns an error if the message cannot be sent. A Roster that is down
-// reconciles when it next starts.
+// Look asks the Roster to refresh its set of children: it calls RosterOptions.Children again,
+// starts the missing children and stops the unwanted ones. Look returns an error if the request
+// cannot be sent. A Roster that is not running refreshes when it next starts.
 func (r *Roster) Look() error {
 	addr := r.addr.Load()
 	if addr == nil {

@@ -157,7 +157,8 @@ func (e *entry) snapshot() Entry {
 // orders.
 type Standing uint8
 
-// The values of Standing. The zero value is invalid and permits nothing.
+// The values of [Standing], which tells whether a supervised child may cause external side effects.
+// The zero value is invalid and permits nothing.
 const (
 	Fenced Standing = iota + 1 // side effects are permanently forbidden
 	NotYet                     // side effects are forbidden until the child is ready

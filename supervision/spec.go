@@ -66,9 +66,10 @@ var autoShutdownNames = [...]string{"never", "any_significant", "all_significant
 // String returns the name of a, such as "any_significant", or "invalid".
 func (a AutoShutdown) String() string { return nameOf(autoShutdownNames[:], int(a)) }
 
-// Class is the role of a child, such as feed or strategy. It determines which recovery step
-// ([Evidence]) the child must report to become ready, and its priority under the restart [Budget].
-// Start treats the zero value as Plain.
+// Class is the role of a supervised child, such as market data feed or strategy. It determines
+// which recovery step ([Evidence]) the child must complete before it counts as ready. It also sets
+// the child's priority when restarts are rate-limited (see [Budget]). Start treats the zero value
+// as Plain.
 type Class uint8
 
 // The child classes.
@@ -88,7 +89,8 @@ func (c Class) String() string { return nameOf(classNames[:], int(c)) }
 
 func (c Class) valid() bool { return c > 0 && c < classEnd }
 
-// Evidence names the recovery step that a child has completed when it reports that it is ready.
+// Evidence names the recovery step, such as reconciling with the venue, that a supervised child has
+// completed when it reports that it is ready.
 type Evidence string
 
 // The recovery steps that a child reports to [StartContext.Ready]. Every [Class] except [Plain]
@@ -120,9 +122,9 @@ func (c Class) Accepts(ev Evidence) bool {
 	return false
 }
 
-// Special timeout values. Infinity disables a timeout. Brutal, as a Child.Shutdown, kills the child
-// immediately, blocking its side effects, without a graceful stop. It is invalid for a supervisor,
-// whose children it would orphan.
+// Special timeout values. Infinity disables a timeout. Brutal, used as Child.Shutdown, skips the
+// graceful stop: the child is killed immediately and can cause no further side effects. Brutal is
+// invalid for a supervisor, because its children would be left running.
 const (
 	Infinity time.Duration = math.MaxInt64
 	Brutal   time.Duration = -1

@@ -18,7 +18,7 @@ var ErrIgnore = errors.New("supervision: child chose not to start")
 
 // ErrEvidence is returned by StartContext.Ready when the child's Class requires a different
 // recovery step ([Evidence]) from the one reported.
-var ErrEvidence = errors.New("supervision: child reported the wrong kind of readiness")
+var ErrEvidence = errors.New("supervision: child signalled readiness in a way that its Class does not allow")
 
 // StartFunc starts a child. It returns nil on success, ErrIgnore to skip the child, or another
 // error to fail the start. A panic also fails the start.
@@ -28,8 +28,8 @@ var ErrEvidence = errors.New("supervision: child reported the wrong kind of read
 // deterministic dispatch it may block only through OutsideOf(ctx).
 type StartFunc func(ctx context.Context, b *StartContext) error
 
-// StartContext is passed to a Start function and represents one incarnation (one run) of a child.
-// It remains valid until that incarnation exits and is safe for concurrent use.
+// StartContext is passed to a supervised child's Start function and represents one run of that
+// child, from start to exit. It is valid for that run only and is safe for concurrent use.
 type StartContext = Birth
 
 // Birth is the original name of [StartContext].
@@ -58,8 +58,8 @@ type Birth struct {
 // Path returns the child's path relative to the root. It is also the name of the child's actor.
 func (b *StartContext) Path() actors.Name { return b.life.Name() }
 
-// Epoch returns the number of this start attempt. Epochs count from 1 and are never reused for a
-// path.
+// Epoch returns the child's run number, which starts at 1 and increases with each start attempt.
+// Numbers are never reused for the same child path.
 func (b *StartContext) Epoch() uint64 { return uint64(b.life.Epoch()) }
 
 // Fence returns the guard that the child must check before each external side effect. The check
@@ -84,8 +84,8 @@ func (b *StartContext) Above() string { return b.parent }
 
 // Ready reports to the supervisor that the child is ready, having completed the recovery step ev.
 // It may be called from the Start function, a Run function or the actor. If the child's Class does
-// not accept ev, Ready returns ErrEvidence and the child does not become ready. A Plain child needs
-// no evidence.
+// not accept ev, Ready returns ErrEvidence and the child does not become ready. A child of class
+// [Plain] may pass any value.
 func (b *StartContext) Ready(ev Evidence) error {
 	b.tree.post(Ready{Path: string(b.Path()), Epoch: b.Epoch(), Evidence: ev})
 	if !b.child.Class.Accepts(ev) {
@@ -94,12 +94,12 @@ func (b *StartContext) Ready(ev Evidence) error {
 	return nil
 }
 
-// Run adds the blocking function f to the child. It starts f as soon as the Start function has
-// returned nil.
+// Run adds the blocking function f to the child as a worker goroutine. It starts f as soon as the
+// child's Start function has returned nil.
 //
-// The actor and the Run functions are the child's parts. The first part to exit sets the child's
-// exit reason (a nil error means Normal), and the others must stop within the child's Shutdown
-// timeout. The rules of actors.Life.Run apply.
+// When the child's actor or any of its workers exits, the others must stop within the child's
+// Shutdown timeout. The first to exit sets the child's exit reason (a nil error means Normal). f
+// must follow the rules of [actors.Life.Run].
 func (b *StartContext) Run(f func(ctx context.Context, out actors.Outside) error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -150,8 +150,9 @@ func (b *StartContext) open() {
 }
 
 // Spawn starts the child's actor under the child's path. A child has at most one actor; a second
-// call returns an error. By default the actor uses mailbox.DefaultConfig and queues all messages in
-// the Data lane. Delivery begins once the Start function has returned nil.
+// call returns an error. By default the actor uses mailbox.DefaultConfig and puts all messages in
+// the lowest-priority queue, [mailbox.Data]. Delivery begins once the Start function has returned
+// nil.
 func Spawn[M any](b *StartContext, a actors.Actor[M], o ...actors.Option) (actors.Ref[M], error) {
 	sp, err := specFor[M](b, a).With(o...)
 	if err != nil {
@@ -170,9 +171,9 @@ func Spawn[M any](b *StartContext, a actors.Actor[M], o ...actors.Option) (actor
 	return ref, nil
 }
 
-// WhenUp sends m to the child's actor once both the child and its supervisor have started. The
-// actor's priority function (see [actors.WithLane]) applies as usual and should put m in the
-// top-priority Control queue. Call Spawn first, or the start fails.
+// WhenUp sends m to the child's actor once both the child and its supervisor have started. Call
+// [Spawn] first, or the start fails. The message is prioritized like any other, so the actor's
+// priority function (see [actors.WithLane]) should assign it to the top-priority Control queue.
 func WhenUp[M any](b *StartContext, m M) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

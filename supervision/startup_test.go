@@ -185,7 +185,7 @@ func TestOneNameUnderTwoSupervisorsHasTwoLives(t *testing.T) {
 	})
 }
 
-func TestAConsoleThatGivesUpTakesNobodyWithIt(t *testing.T) {
+func TestAdminAPIFailureDoesNotStopOtherComponents(t *testing.T) {
 	worlds(t, func(w *world) {
 		control := supervision.SubTree("control", supervision.DefaultSpec("control", worker("http")))
 		control.Restart = supervision.Temporary

@@ -39,9 +39,9 @@ const (
 	causeParent Reason = "parent"
 )
 
-// Ledger holds the data that outlives supervisor restarts: the latest run number of each child path
-// and the owner of each name. The States of one tree share it, so their Decide methods must not run
-// concurrently.
+// Ledger holds the data of a supervision tree that must survive supervisor restarts: each child's
+// latest run number, and which child has each name. All supervisors ([State] values) of a tree
+// share it, so their Decide methods must not run concurrently.
 type Ledger struct {
 	epochs map[string]uint64
 	names  Names

@@ -74,7 +74,7 @@ type Incarnation struct {
 	Epoch uint64
 }
 
-// Decision is one line of the supervision trace, in structured form.
+// Decision is one entry in the log of supervisor activity, such as the start or exit of a child.
 type Decision struct {
 	Kind   Kind
 	Sup    string        // deciding supervisor, for LineRestart, LineAutoShutdown and LineEscalate
@@ -99,10 +99,11 @@ type Answer struct {
 	Detail  string // for start_failed, the reason; for bad_spec, the invalid field
 }
 
-// String formats the trace line with full paths.
+// String formats the decision as one line of the supervision log, with full child paths.
 func (d Decision) String() string { return d.text(func(path string) string { return path }) }
 
-// Short formats the trace line with only the last element of each path.
+// Short formats the decision as one line of the supervision log, with only the last element of each
+// child path.
 func (d Decision) Short() string {
 	return d.text(func(path string) string { return path[strings.LastIndexByte(path, '/')+1:] })
 }

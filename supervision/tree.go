@@ -32,7 +32,7 @@ type Result struct {
 	Phases    []PhaseResult
 }
 
-// PhaseResult is the outcome of one shutdown phase.
+// PhaseResult is the outcome of one shutdown step (see [Phase]), such as cancelling open orders.
 type PhaseResult struct {
 	Name   string
 	OK     bool
@@ -76,8 +76,9 @@ type request struct {
 // stops whatever it started and returns ErrBadSpec (listing every invalid field), ErrStartFailed or
 // the cause of ctx.
 //
-// Start drives a deterministic system until it returns; after that the caller must drive it. The
-// tree installs the system's OnExit handler, so a system can run only one tree.
+// A deterministic system runs only when driven: Start does that until it returns, and the caller
+// must then use [actors.System.Drive]. The tree installs the system's OnExit handler, so a system
+// can run only one tree.
 func Start(ctx context.Context, sys *actors.System, spec Spec, o Options) (*Tree, error) {
 	if err := spec.Validate(); err != nil {
 		return nil, err
@@ -211,16 +212,16 @@ func (t *Tree) Done() <-chan Result { return t.done }
 // after the tree has terminated.
 func (t *Tree) Snapshot() *Snapshot { return t.snap.Load() }
 
-// Shutdown begins a graceful shutdown: it disables restarts, runs Options.Phases and then stops the
-// children in reverse order. Repeated calls have no effect.
+// Shutdown begins a graceful shutdown: it disables restarts, runs the shutdown steps in
+// Options.Phases and then stops the children in reverse order. Repeated calls have no effect.
 func (t *Tree) Shutdown() { t.post(treeShutdown{}) }
 
-// SkipPhases speeds up a shutdown in progress by cancelling the current phase and skipping the
-// rest.
+// SkipPhases speeds up a shutdown in progress. It cancels the shutdown step ([Phase]) that is
+// running and skips the remaining ones.
 func (t *Tree) SkipPhases() { t.post(treeSkip{}) }
 
-// Stop stops the children in reverse order without running the shutdown phases. It has no effect
-// during a shutdown; use SkipPhases then.
+// Stop stops the children in reverse order without running the shutdown steps in Options.Phases. It
+// has no effect if a shutdown is already in progress; use [Tree.SkipPhases] then.
 func (t *Tree) Stop() { t.post(request{in: treeStop{}}) }
 
 // StartChild appends c to the supervisor at path sup ("" is the root) and starts it. A

@@ -85,8 +85,8 @@ func TestAKeeperThatBreaksShutsTheTree(t *testing.T) {
 	}
 }
 
-// TestAHookThatPanicsHarmsNobody: hooks are other people's code.
-func TestAHookThatPanicsHarmsNobody(t *testing.T) {
+// TestHookPanicIsContained: hooks are other people's code.
+func TestHookPanicIsContained(t *testing.T) {
 	sys := deterministic(t)
 	idle := DefaultChild("a", func(context.Context, *StartContext) error { return nil })
 	tree, err := Start(t.Context(), sys, DefaultSpec("root", idle), Options{Events: Events{

@@ -63,8 +63,8 @@ type stage struct {
 	effects []Effect
 }
 
-// Stage is the test environment for a Behaviour. Create stubs on it first, so that their Refs can
-// be passed to the actor under test.
+// Stage is the test environment in which [Behave] runs an actor. Create any stub actors on it
+// first, so that their Refs can be passed to the actor under test.
 type Stage struct{ *stage }
 
 // NewStage creates an empty test environment. Its system is stopped and checked as with NewSystem.
@@ -119,8 +119,8 @@ func Stub[N any](t testing.TB, s Stage, name actors.Name) actors.Ref[N] {
 	return ref
 }
 
-// Behave starts the actor under test. Its name defaults to "actor" and its mailbox to one lane of
-// 1,024 messages. Effects of its Starting method are recorded first.
+// Behave starts the actor under test. Its name defaults to "actor" and its mailbox to a single
+// queue of 1,024 messages. Effects of its Starting method are recorded first.
 func Behave[M any](t testing.TB, s Stage, sp actors.Spec[M]) *Behaviour[M] {
 	t.Helper()
 	sp.Name = cmp.Or(sp.Name, "actor")

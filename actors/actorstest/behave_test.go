@@ -114,7 +114,7 @@ func TestAProbeFailsWhereItShould(t *testing.T) {
 	if err := late.Ref().Tell(question{text: "not an ask"}); err != nil {
 		t.Fatal(err)
 	}
-	if said := fails(t, func(o testing.TB) { actorstest.Reply(o, late, replyOf, 1) }); !strings.Contains(said, "failed: actors: unknown name") {
+	if said := fails(t, func(o testing.TB) { actorstest.Reply(o, late, replyOf, 1) }); !strings.Contains(said, "failed: actors: no actor has this name") {
 		t.Errorf("Reply() to what is no ask said %q", said)
 	}
 }

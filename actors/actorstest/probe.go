@@ -34,8 +34,8 @@ func Asked[M, R any](where func(M) actors.ReplyTo[R]) ProbeOption[M] {
 	return func(p *Probe[M]) { p.keep = func(m M) { where(m).Keep() } }
 }
 
-// NewProbe starts a probe and waits until it accepts messages. Its mailbox has one lane of 8,192
-// messages.
+// NewProbe starts an actor that records its messages for assertions, and waits until it accepts
+// messages. Its mailbox is a single queue of 8,192 messages.
 func NewProbe[M any](t testing.TB, s *actors.System, name actors.Name, opts ...ProbeOption[M]) *Probe[M] {
 	t.Helper()
 	p := &Probe[M]{sys: s, new: make(chan struct{}, 1)}

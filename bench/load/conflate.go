@@ -51,7 +51,7 @@ func Conflate(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 	o.OfferedRate, o.AchievedRate = float64(o.Offered)/o.Wall.Seconds(), float64(o.Handled)/o.Wall.Seconds()
 	for end := time.Now().Add(drainTimeout); err == nil && handled.Load()+r.Dropped()+o.Refused < o.Offered; wait(ctx, time.Millisecond) {
 		if time.Now().After(end) || ctx.Err() != nil {
-			err = fmt.Errorf("%w: offered %d, refused %d, dropped %d, handled %d", ErrUnbalanced, o.Offered, o.Refused, r.Dropped(), handled.Load())
+			err = fmt.Errorf("%w: %d messages were sent, %d refused, %d dropped and %d handled", ErrUnbalanced, o.Offered, o.Refused, r.Dropped(), handled.Load())
 		}
 	}
 	o.Dropped = r.Dropped()

@@ -101,5 +101,5 @@ var (
 	ErrNoSpareCore = errors.New("no spare core")
 	// ErrUnbalanced means that some messages were neither handled, refused nor dropped. It
 	// indicates a bug in the system or its driver.
-	ErrUnbalanced = errors.New("message counts do not add up")
+	ErrUnbalanced = errors.New("the number of messages sent differs from the number handled, refused and dropped")
 )

@@ -34,7 +34,7 @@ func NewSchedule(p Pace, rate float64, seed uint64) (*Schedule, error) {
 	case Poisson:
 		s.draw = rand.New(rand.NewPCG(seed, 0x706f6973736f6e))
 	default:
-		return nil, fmt.Errorf("pace = %q, want constant or poisson as the distribution of send times", p)
+		return nil, fmt.Errorf("send time distribution (pace) = %q, want constant or poisson", p)
 	}
 	return s, nil
 }

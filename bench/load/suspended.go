@@ -16,7 +16,7 @@ type Suspender interface {
 	OpenSuspended(ctx context.Context, s Setup) (r Receiver, resume func() error, err error)
 }
 
-var errNotSuspended = errors.New("a suspended receiver accepted a message")
+var errNotSuspended = errors.New("an actor accepted a message while its mailbox was suspended")
 
 // Suspended measures the cost of sending to a receiver that refuses every message. It then resumes
 // the receiver and records one latency, the time until a message is handled. It uses the Plan
@@ -66,7 +66,7 @@ func Suspended(ctx context.Context, d Driver, p Plan) (Outcome, error) {
 			o.Handled = 1
 		case <-ctx.Done():
 		case <-time.After(drainTimeout):
-			err = fmt.Errorf("%w: the message after the suspension was not handled", ErrUnbalanced)
+			err = fmt.Errorf("%w: the actor did not handle a message after its mailbox was resumed", ErrUnbalanced)
 		}
 	}
 	if closed := r.Close(); err == nil {

@@ -131,7 +131,7 @@ func (w *dialer) greet(ln *connection) (*client, HelloAck, error) {
 	case Refused:
 		return nil, HelloAck{}, m
 	default:
-		return nil, HelloAck{}, fmt.Errorf("%w: unexpected %s in response to hello", errFrame, m.kind())
+		return nil, HelloAck{}, fmt.Errorf("%w: the peer answered the connection handshake with an unexpected %s message", errFrame, m.kind())
 	}
 }
 

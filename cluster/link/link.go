@@ -1,6 +1,6 @@
 // Package link is the transport between cluster nodes. One port carries both Raft traffic and
 // node-to-node messages: forwarded proposals, membership changes, status heartbeats and kill switch
-// trips.
+// activations.
 //
 // Peers authenticate with mutual TLS. All queues are bounded, and kill switch messages overtake
 // other queued messages. A request ends with a response, with [ErrNotSent] or with an unknown
@@ -72,9 +72,9 @@ type network struct {
 // Handler handles messages from other nodes. The from argument is the sender's name, verified by
 // its certificate if TLS is enabled.
 //
-// Beacon and TripAck run on the connection's reader and must not block. The other methods run
-// concurrently and must return when ctx is cancelled, which happens when the connection closes. No
-// method may call Link.Close, which waits for them.
+// The Beacon and TripAck methods run on the goroutine that reads the connection and must not block.
+// The other methods run concurrently and must return when ctx is cancelled, which happens when the
+// connection closes. No method may call Link.Close, which waits for them.
 type Handler interface {
 	// Propose appends a command to the Raft log. NotLeader, Refused and cluster.ErrNotAppended mean
 	// that it was definitely not appended; any other error is reported as an unknown outcome. The
@@ -139,7 +139,8 @@ func loopback(addr string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// Link is a node's endpoint for cluster traffic. It is safe for concurrent use.
+// Link is a node's network endpoint for traffic to and from the other cluster nodes. It is safe for
+// concurrent use.
 type Link struct {
 	cfg        Config
 	log        *slog.Logger

@@ -100,7 +100,8 @@ type TripAck struct {
 // The reply is a [TripAck].
 type TripQuery struct{ ID string }
 
-// Beacon is a status heartbeat. Losing one affects only monitoring.
+// Beacon is a periodic message in which a node reports its status to its peers. Losing one affects
+// only monitoring.
 type Beacon struct {
 	Applied        uint64
 	DigestAt       uint64 // log index at which Digest was computed

@@ -13,7 +13,8 @@ import (
 // ErrNotSent means that a message never left this node.
 var ErrNotSent = errors.New("link: message not sent")
 
-// Notice is a message that is sent without waiting for a response: Trip, TripQuery or Beacon.
+// Notice is a node-to-node message that is sent without waiting for a response: a kill switch
+// announcement ([Trip]), a query about one ([TripQuery]) or a status heartbeat ([Beacon]).
 type Notice interface {
 	Message
 	notice()
@@ -48,9 +49,10 @@ func (l *Link) Send(to string, m Notice) error {
 	return nil
 }
 
-// Propose forwards a command to a member, normally the leader, and waits up to 10 s for the result.
-// It never retries. After NotLeader, Refused or ErrNotSent, the error wraps cluster.ErrNotAppended.
-// Every other error wraps cluster.ErrFateUnknown.
+// Propose forwards a Raft command to a member, normally the leader, and waits up to 10 s for the
+// result. It never retries. The error wraps cluster.ErrNotAppended if the command is certainly not
+// in the log (NotLeader, Refused or ErrNotSent). Every other error wraps cluster.ErrFateUnknown:
+// the command may have been committed.
 func (l *Link) Propose(ctx context.Context, to, key string, cmd []byte) (Index, error) {
 	m, err := l.roundTrip(ctx, to, Propose{Sender: l.cfg.Node, Key: key, Command: cmd})
 	if index, ok := m.(Index); ok {

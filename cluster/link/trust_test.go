@@ -54,8 +54,8 @@ func strangers(w *town) map[string]stranger {
 	}
 }
 
-// TestWhoIsNotKnownIsNotLetIn, whatever it wants, and is counted by the reason.
-func TestWhoIsNotKnownIsNotLetIn(t *testing.T) {
+// TestUnauthenticatedCallerIsRejected, whatever it wants, and is counted by the reason.
+func TestUnauthenticatedCallerIsRejected(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w := newTown(t, false, "n1", "n2")
 		a := w.start("n1")

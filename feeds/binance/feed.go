@@ -47,9 +47,9 @@ func (f *Feed) Desk() *feeds.BookSet { return &f.books }
 // update IDs reveal a gap but not its size.
 func (f *Feed) Detects() feeds.Detection { return feeds.ByChain }
 
-// Deadline returns the monotonic time at which the next book that was quarantined after errors can
-// be retried, or 0 for none. The Feed does not detect a silent connection; the caller must do that
-// with WebSocket pings.
+// Deadline returns the next monotonic time at which the feed can retry an order book that was taken
+// out of service after errors, or 0 if there is none. It does not cover a silent connection; the
+// caller must detect that with WebSocket pings.
 func (f *Feed) Deadline() int64 { return f.due }
 
 // ByType returns the number of delivered messages for each stream name.

@@ -35,21 +35,21 @@ var (
 // Overlap is the longest time by which consecutive files may overlap.
 const Overlap = 5 * time.Second
 
-// Family is the kind of packet that a feed format uses. It determines which containers are
-// accepted. The zero value is invalid.
+// Family is the kind of packet that a market data format uses, such as UDP datagrams or WebSocket
+// frames. It determines which recording file formats are accepted. The zero value is invalid.
 type Family uint8
 
-// The packet families and their containers.
+// The kinds of packet, with the recording file formats that can hold each.
 const (
 	Datagrams Family = iota + 1 // UDP payloads: pcap, pcapng
 	Lines                       // one frame per line: json-lines, stamped-lines, capture-lines
 	Records                     // records of a 2-byte big-endian length and a message: binaryfile
 )
 
-// Container names how packets are laid out in a file.
+// Container is the file format of a market data recording, such as pcap.
 type Container string
 
-// The supported containers. Empty is reported for a file with no data.
+// The supported recording file formats. Empty is reported for a file with no data.
 const (
 	Empty        Container = "empty"
 	Pcap         Container = "pcap"
@@ -161,8 +161,8 @@ func (r *Recording) Files() []File { return r.files }
 // compressed stream.
 func (r *Recording) Truncated() bool { return r.torn }
 
-// Unread returns the number of bytes, after decompression, that could not be used. It is a lower
-// bound where more than 16 MiB in a row were unusable.
+// Unread returns the number of bytes in the recording, after decompression, that could not be
+// decoded. The count may be too low if more than 16 MiB in a row were unusable.
 func (r *Recording) Unread() int64 { return r.unread }
 
 // Untaken adds n bytes that the caller could not decode to the total reported by
@@ -172,9 +172,9 @@ func (r *Recording) Untaken(n int64, torn bool) {
 	r.torn = r.torn || torn
 }
 
-// Abandon skips the rest of the current file if it is in Nasdaq's BinaryFILE format, and counts it
-// and the last packet as unread. Call it when record boundaries are lost. It does nothing for other
-// formats.
+// Abandon skips the rest of the current file after a decoding error has made the next record
+// impossible to locate. The skipped bytes and the last packet count as unread. It applies only to
+// Nasdaq's BinaryFILE format and does nothing for others.
 func (r *Recording) Abandon() error {
 	if r.source == nil {
 		return nil

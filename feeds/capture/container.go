@@ -141,7 +141,7 @@ func (k Container) source(st *stream, in *bufio.Reader, family Family) (source, 
 	return nil, fmt.Errorf("%w: found %q", ErrContainer, string(k))
 }
 
-// String returns the name of the family and its containers.
+// String returns the name of the packet kind and of the recording file formats that can hold it.
 func (f Family) String() string {
 	switch f {
 	case Datagrams:

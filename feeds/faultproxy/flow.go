@@ -33,7 +33,7 @@ func (l *link) flow(from, to endpoint, d Direction, connection int) *flow {
 // minReadWait is the shortest read timeout, so that pending writes cannot starve reads.
 const minReadWait = 50 * time.Microsecond
 
-var errSendDue = errors.New("faultproxy: read interrupted because a queued message is due")
+var errSendDue = errors.New("faultproxy: read interrupted to send a delayed message")
 
 // read waits for data. It returns errSendDue if a queued message becomes due first.
 func (f *flow) read(buf []byte) (int, error) {

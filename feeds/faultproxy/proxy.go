@@ -55,7 +55,7 @@ func (c Config) validate() error {
 		errs = append(errs, errors.New("a clock (Config.Now) is required"))
 	}
 	if len(c.Links) < 1 || len(c.Links) > maxLinks {
-		errs = append(errs, fmt.Errorf("found %d links to proxy, want 1 to %d", len(c.Links), maxLinks))
+		errs = append(errs, fmt.Errorf("the proxy has %d links (pairs of listen and target address), want 1 to %d", len(c.Links), maxLinks))
 	}
 	for i, l := range c.Links {
 		if l.Network != "udp" && l.Network != "tcp" {
@@ -129,8 +129,8 @@ func (p *Proxy) Arm(script []Fault) error {
 	return nil
 }
 
-// Count holds the traffic counters of a link, summed over both directions. On an idle link, In plus
-// injected duplicates equals Out plus Lost plus the messages dropped by faults.
+// Count holds the message counters of one proxied link, summed over both directions. When no
+// message is in flight, In + injected duplicates = Out + Lost + messages dropped by faults.
 type Count struct {
 	Name   string
 	Listen string // the bound address, with its actual port

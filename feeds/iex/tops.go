@@ -13,8 +13,9 @@ var topsSizes = sizes{
 	tradeReport: 38, officialPrice: 26, tradeBreak: 38, auctionInfo: 80,
 }
 
-// Tops is the feeds.Codec for TOPS 1.6, which builds books of one level per side. Each quote
-// replaces the book, so it makes its symbol Live even after a gap. Use one per Channel.
+// Tops is the [feeds.Codec] for the IEX TOPS 1.6 top-of-book feed. Each quote replaces the symbol's
+// whole book, so the book is back in sync after one quote, even following a gap. Use one Tops per
+// [feeds.Channel].
 type Tops struct{ symbols symbolTable }
 
 // NewTops returns a decoder for the IEX TOPS feed, with no order books yet.

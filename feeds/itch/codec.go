@@ -37,7 +37,8 @@ type symbolBook struct {
 const MaxOrders = 1 << 23
 
 // NewCodec returns an empty Codec for at most the given number of live orders, or MaxOrders if that
-// is not positive. An order beyond the limit quarantines its symbol.
+// is not positive. If an order exceeds the limit, the order book of its symbol is taken out of
+// service.
 func NewCodec(orders int) *Codec {
 	if orders <= 0 {
 		orders = MaxOrders
@@ -252,7 +253,8 @@ func (c *Codec) endDay(d *feeds.BookSet) {
 	c.orders.clear()
 }
 
-// Flush does nothing, because the Channel publishes the changed books.
+// Flush does nothing, because [feeds.Channel] itself publishes the changed order books after each
+// datagram.
 func (*Codec) Flush(*feeds.BookSet) {}
 
 // Reset empties every book and clears the locate codes, which are valid for one day.

@@ -14,7 +14,7 @@ const maxRecord = 64
 // message, and an empty one ends the session. It is not safe for concurrent use.
 //
 // Records have no sequence numbers, so a loss is detected only if a later message is inconsistent.
-// After a record of the wrong length the next one cannot be located, so File marks every book
+// A record of the wrong length makes the rest of the file unreadable. File then marks every book
 // Suspect, sets Counts.Adrift and ignores further input.
 type File struct {
 	books     feeds.BookSet

@@ -1,9 +1,10 @@
 // Package itch decodes and encodes "Nasdaq TotalView-ITCH 5.0", an order-by-order market data feed.
 // A Codec builds books for a feeds.Channel, and the Append functions encode messages.
 //
-// A message that is inconsistent with the book, such as an unknown order, a duplicate order or an
-// oversized execution, implies a loss and marks its symbol Suspect. A zero price or an exceeded
-// size limit quarantines the symbol. The package reads no clock and does no I/O.
+// A message that contradicts the book, such as an unknown order, a duplicate order or an oversized
+// execution, implies that an earlier message was lost. The symbol's book is then marked out of sync
+// (Suspect). A zero price or an exceeded size limit takes the book out of service (Quarantined).
+// The package reads no clock and does no I/O.
 package itch
 
 import "github.com/failshut/failshut/market"

@@ -14,12 +14,12 @@ import (
 // MaxDepth is the greatest depth that Book prints.
 const MaxDepth = 10_000
 
-// Book writes the order book of symbol as CSV, with one row for each message applied while the book
-// is Live, even if the printed levels did not change. It returns the same results as Verify, and
-// sets Report.SymbolSeen.
+// Book replays a recording and writes the order book of symbol as CSV. It writes one row for each
+// message applied while the book is in sync, even if the printed levels did not change. It returns
+// the same results as [Verify], and sets Report.SymbolSeen.
 func Book(ctx context.Context, w io.Writer, f Format, symbol market.Symbol, depth int, files, snapshots []string) (Report, error) {
 	if depth < 1 || depth > MaxDepth {
-		return Report{}, fmt.Errorf("judge: order book depth = %d, want 1 to %d", depth, MaxDepth)
+		return Report{}, fmt.Errorf("print order book: depth = %d, want 1 to %d", depth, MaxDepth)
 	}
 	c := &csv{w: bufio.NewWriter(w), depth: depth, symbol: symbol}
 	c.header()

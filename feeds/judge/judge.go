@@ -38,9 +38,10 @@ func (f Format) Open(ctx context.Context, files, snapshots []string) (*capture.R
 	return rec, err
 }
 
-// Verify checks the files as one recording, merging in the snapshots by time. Problems in the data
-// are described in the Report. It returns an error only if the recording cannot be read, the files
-// are out of order (capture.ErrOrder), or ctx is done.
+// Verify checks recorded market data for gaps and inconsistencies. It reads the files as one
+// recording, and merges in the order book snapshots by time. Problems in the data are described in
+// the Report. It returns an error only if the recording cannot be read, the files are out of order
+// (capture.ErrOrder), or ctx is done.
 func Verify(ctx context.Context, f Format, files, snapshots []string) (Report, error) {
 	r, _, err := run(ctx, f, files, snapshots, nil)
 	return r, err
@@ -85,7 +86,7 @@ func play(ctx context.Context, feed feeds.Feed, rec *capture.Recording, t *tap, 
 	now := int64(0)
 	for {
 		if err := ctx.Err(); err != nil {
-			return fmt.Errorf("judge: read interrupted: %w", err)
+			return fmt.Errorf("read recording: interrupted: %w", err)
 		}
 		p, err := rec.Next()
 		if errors.Is(err, io.EOF) {

@@ -106,7 +106,8 @@ func (n *Nanos) UnmarshalJSON(b []byte) error {
 // Failed reports whether the verdict is not Pass. The failshut command then exits with status 8.
 func (r Report) Failed() bool { return r.Verdict != Pass }
 
-// NeverLive reports whether no book was Live at any time. That does not fail the recording.
+// NeverLive reports whether no order book was in sync at any point in the recording. That alone
+// does not fail verification.
 func (r Report) NeverLive() bool { return !r.everLive && r.States[feeds.Live.String()] == 0 }
 
 // reasons lists the checks that the recording failed, in a fixed order.

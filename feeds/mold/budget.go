@@ -26,8 +26,8 @@ func NewBudgets(rate, burst, clients int) *Budgets {
 	return &Budgets{rate: rate, burst: burst, maxClients: clients}
 }
 
-// Spend reports whether the client may make a request at monotonic time now, and if so charges it
-// for one.
+// Spend reports whether the client may make a request at monotonic time now, and if so takes one
+// token from its bucket.
 func (b *Budgets) Spend(now int64, from netip.AddrPort) bool {
 	c := b.client(now, from)
 	if c == nil {

@@ -66,7 +66,7 @@ func (s Session) String() string {
 }
 
 // Transport is the feeds.Transport for MoldUDP64. Heartbeat is the interval between packets on an
-// idle line; 0 means the specification's one second.
+// idle feed; 0 means the specification's one second.
 type Transport struct{ Heartbeat time.Duration }
 
 // Traits returns the heartbeat interval. MoldUDP64 headers have no send time.

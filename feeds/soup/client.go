@@ -75,8 +75,8 @@ func (c *Client) Ended() bool { return c.stage == over }
 // Take parses bytes received at monotonic time now and calls the callback for each event. It
 // returns any error from the callback. After an error, close the connection.
 //
-// After ErrLost, or ErrRefused because the session is unavailable, the stream cannot be resumed,
-// and the next Open requests the server's current session from the beginning.
+// The stream cannot be resumed after ErrLost, or after an ErrRefused caused by an unavailable
+// session. The next Open then requests the server's current session from the beginning.
 func (c *Client) Take(now int64, b []byte, take func(Event) error) error {
 	if len(b) > 0 {
 		c.lastRecv = now

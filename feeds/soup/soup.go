@@ -22,7 +22,7 @@ var (
 	// ErrRefused means that the login was rejected.
 	ErrRefused = errors.New("soup: login refused")
 	// ErrLost means that the server no longer has the messages needed to resume.
-	ErrLost = errors.New("soup: messages are lost")
+	ErrLost = errors.New("soup: the server can no longer send the requested messages")
 	// ErrLogout means that the client logged out.
 	ErrLogout = errors.New("soup: logged out")
 )

@@ -382,7 +382,7 @@ func untilCancelled(ctx context.Context, records iter.Seq2[journal.Record, error
 func (svc *Service) history(ctx context.Context, account market.Account, r *orders.OrderRow, row *orderRow) error {
 	log := svc.n.OpenedJournal()
 	if log == nil {
-		return errors.New("the journal is not open")
+		return errors.New("the order journal is not open")
 	}
 	records := svc.n.ReadJournal(r.First)
 	for line, err := range orders.History(r, account, untilCancelled(ctx, records), log.Watermark()) {

@@ -19,7 +19,7 @@ import (
 )
 
 // ErrKey means that a call with the same key is in progress.
-var ErrKey = errors.New("caller: a call with this key is already in progress")
+var ErrKey = errors.New("caller: a request with the same key is already in progress")
 
 // Config configures calls to one dependency. Retry, Breaker, Budget and Bulkhead are all required.
 type Config struct {

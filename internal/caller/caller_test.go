@@ -522,7 +522,7 @@ func TestAKeyIsOfOneCallAtATime(t *testing.T) {
 	h := open(t, nil)
 	h.call(caller.Call{Key: 1})
 	h.call(caller.Call{Key: 1})
-	h.want("caller: a call with this key is already in progress: 1")
+	h.want("caller: a request with the same key is already in progress: 1")
 }
 
 func TestConfigListsEveryMistake(t *testing.T) {

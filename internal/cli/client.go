@@ -135,7 +135,7 @@ func (c *cli) show(status int, body []byte, want response) error {
 // invalid, so an error can never be reported as success.
 func apiError(exit int, code, message string) error {
 	if _, known := codeNames[exit]; !known {
-		return withExit(ExitUnreachable, fmt.Errorf("the node returned an error with invalid exit status %d: %s", exit, message))
+		return withExit(ExitUnreachable, fmt.Errorf("the node's error response has an invalid exit status %d: %s", exit, message))
 	}
 	return &exitError{code: exit, apiCode: code, err: errors.New(message)}
 }

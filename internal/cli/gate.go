@@ -119,7 +119,7 @@ func (c *cli) gateReplayCommand() *cobra.Command {
 	var code string
 	cmd := &cobra.Command{
 		Use:     "replay FILE...",
-		Short:   "Recheck or list the orders that a node's pre-trade risk checks rejected",
+		Short:   "List the orders that a node's risk checks rejected, or verify those rejections",
 		Example: "  failshut gate replay ./data/n1/decisions\n  failshut gate replay --code COLLAR ./data/n1/decisions",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {

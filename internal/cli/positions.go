@@ -52,7 +52,7 @@ func (c *cli) positionsAdjustCommand() *cobra.Command {
 	flags.StringVar(&r.Strategy, "strategy", "", "strategy or trader whose position to adjust (default: the first strategy that trades the symbol)")
 	flags.StringVar(&r.Qty, "qty", "", "change of the position: positive for a buy, negative for a sale")
 	flags.StringVar(&r.Price, "price", "", "price per unit; with --split, the last price before the split")
-	flags.StringVar(&r.Mark, "mark", "", "reference price for this adjustment; only PnL relative to it counts towards loss limits (default: the worse of --price and the market price)")
+	flags.StringVar(&r.Mark, "mark", "", "price from which loss limits measure this adjustment's PnL, so that earlier gains and losses do not count (default: the worse of --price and the market price)")
 	flags.StringVar(&r.Split, "split", "", "stock split ratio as NEW:OLD, such as 2:1")
 	return cmd
 }

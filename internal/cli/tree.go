@@ -145,7 +145,7 @@ func treeView(body []byte) (any, bool) {
 func (c *cli) treeReplayCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "replay FILE...",
-		Short:   "Recompute supervisor decisions, such as actor restarts, and compare them with a node's log",
+		Short:   "Verify that the actor starts and restarts in a node's log follow the supervision rules",
 		Example: "  failshut tree replay ./data/n1/supervision",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, files []string) error {
@@ -180,7 +180,7 @@ func (c *cli) treeReplay(files []string) error {
 	for _, j := range journals {
 		r, err := supervision.ReplayJournal(journal.Read(j, j.dir, 0))
 		if r.Records == 0 {
-			err = cmp.Or(err, r.Damage, errors.New("no decisions by supervisors found; pass the supervision directory inside a node's data directory"))
+			err = cmp.Or(err, r.Damage, errors.New("no supervision log records found; pass the supervision directory inside a node's data directory"))
 		}
 		if err != nil {
 			return withExit(ExitFailure, fmt.Errorf("%s: %w", j.dir, err))

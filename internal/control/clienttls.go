@@ -72,7 +72,7 @@ func (t *clientTLS) explain(err error) error {
 	why := ErrUnreachable
 	if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" &&
 		slices.ContainsFunc(handshakeAlerts, func(a tls.AlertError) bool { return a.Error() == alert.Err.Error() }) {
-		why = fmt.Errorf("%w: rejected by the node", ErrUntrusted)
+		why = fmt.Errorf("%w: the node rejected the connection", ErrUntrusted)
 	}
 	switch {
 	case !t.asked.Load():

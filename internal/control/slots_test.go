@@ -50,7 +50,7 @@ func wantUrgent(t *testing.T, when string, h http.Handler, trip int) {
 	}
 }
 
-func TestTripHasPlacesOfItsOwn(t *testing.T) {
+func TestTripHasReservedRequestSlots(t *testing.T) {
 	const places = 256
 	n := &node{open: true, block: make(chan struct{}), entered: make(chan struct{}, places)}
 	h := control.New(config(), n).Handler()
@@ -72,7 +72,7 @@ func TestTripHasPlacesOfItsOwn(t *testing.T) {
 }
 
 // A latch is set long before the venue has said its word: those who wait for it must not keep others from tripping.
-func TestATripThatWaitsGivesItsPlaceAway(t *testing.T) {
+func TestWaitingTripReleasesItsRequestSlot(t *testing.T) {
 	const waiting, more = 64, 64
 	n := &node{open: true, entered: make(chan struct{}, waiting+more)}
 	h := control.New(config(), n).Handler()

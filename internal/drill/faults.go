@@ -130,7 +130,7 @@ func (d *Drill) validateRule(f fault) error {
 	case err != nil:
 		return err
 	case rule.When.At != 0 || rule.When.For != 0:
-		return errors.New("the options at and for belong in the drill's own keys, not in the rule text; trigger the rule with nth, every or p (probability)")
+		return errors.New("a drill's fault rule cannot contain at= or for=; set at and for as YAML keys of the fault, and trigger the rule with nth=, every= or p= (probability)")
 	case on.Symbol != "" && !slices.Contains(d.symbols(), on.Symbol):
 		return fmt.Errorf("the fault rule's symbol is %q, want one of %s", on.Symbol, list(d.symbols()))
 	case on.Session != "" && !slices.Contains(d.accounts(), market.Account(on.Session)):

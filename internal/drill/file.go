@@ -28,7 +28,7 @@ const (
 )
 
 // ErrOverride reports an invalid Source.Strategy or Source.Params.
-var ErrOverride = errors.New("invalid strategy selection")
+var ErrOverride = errors.New("cannot select the drill's strategy")
 
 // Source is a drill file and the command line's overrides.
 type Source struct {

@@ -79,7 +79,7 @@ var (
 	// identifies the process.
 	ErrLocked = errors.New("journal: locked")
 	// ErrForeign is returned by Open if the journal belongs to another node or group.
-	ErrForeign = errors.New("journal: wrong node or group")
+	ErrForeign = errors.New("journal: written by a node with a different ID or journal.group")
 	// ErrOptions is returned by Open for invalid Options.
 	ErrOptions = errors.New("journal: invalid options")
 )

@@ -328,7 +328,7 @@ func (l *Log) Close() error {
 	}
 	l.closed = true
 	if l.State() == OK {
-		l.stop(Dead, fmt.Errorf("%w: it was closed", ErrDead))
+		l.stop(Dead, fmt.Errorf("%w: the journal was closed", ErrDead))
 	}
 	var f io.Closer
 	if l.t.f != nil {

@@ -18,7 +18,7 @@ func (l *Log) SetAside(to uint64) error {
 	defer l.commit.Unlock()
 	switch {
 	case l.closed:
-		return fmt.Errorf("reserve FIX sequence numbers up to %d: %w: it was closed", to, ErrDead)
+		return fmt.Errorf("reserve FIX sequence numbers up to %d: %w: the journal was closed", to, ErrDead)
 	case to <= l.numbers.Load():
 		return nil
 	case l.State() == Dead:

@@ -46,7 +46,7 @@ func (r *reader) read() {
 		firsts = firsts[1:]
 	}
 	if r.from != 0 && r.from < firsts[0] {
-		r.reportGap(r.dir, 0, r.from, fmt.Errorf("%w: the oldest record has log sequence number %d", errMissing, firsts[0]))
+		r.reportGap(r.dir, 0, r.from, fmt.Errorf("%w: the oldest record still in the journal has sequence number %d", errMissing, firsts[0]))
 	}
 	r.c.next = firsts[0]
 	for _, first := range firsts {

@@ -63,7 +63,7 @@ func (e *CorruptError) Unwrap() error { return e.Why }
 var (
 	errLaterValid    = errors.New("a damaged record is followed by valid ones")
 	errMissing       = errors.New("a journal segment is missing")
-	errOutOfSequence = errors.New("record is out of sequence")
+	errOutOfSequence = errors.New("a journal record is out of sequence")
 	errNoState       = errors.New("old journal segments were removed, and no complete checkpoint holds their state")
 )
 

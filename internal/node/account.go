@@ -43,13 +43,13 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 		return nil, fmt.Errorf("account %s has no entitlement (allowed strategies and instruments); add one to risk.controls.entitlements", p.Account)
 	}
 	a := &Account{n: n, plan: p}
-	dial, witness := a.inProcessDialer(&a.dial, p.Session), a.inProcessDialer(&a.copies, p.Copy)
+	dial, dropCopy := a.inProcessDialer(&a.dial, p.Session), a.inProcessDialer(&a.copies, p.Copy)
 	if n.usesFIX() {
 		a.fix, a.copy = &fixSession{a: a, name: wireChild, sender: p.Session}, &fixSession{a: a, name: copyWireChild, sender: p.Copy}
-		dial, witness = a.fix.dial, a.copy.dial
+		dial, dropCopy = a.fix.dial, a.copy.dial
 	}
 	if p.Copy == "" {
-		a.copy, witness = nil, nil
+		a.copy, dropCopy = nil, nil
 	}
 	o, events := n.plan.Orders, n.Monitor.OrderEvents(p.Account, a.events())
 	events.Positions, events.Adjusted = a.positionsChecked, a.adjusted
@@ -62,7 +62,7 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 			SelfTrade: n.plan.SelfTrade, BreakAfter: n.plan.BreakAfter, Heir: a.inheritingStrategy,
 			PositionsEvery: o.PositionCheck, CancelRate: n.plan.Rate.Cancels, QuestionRate: n.plan.Rate.Questions,
 		}),
-		Journal: n.openJournal, Takeover: a.takeover, MayLogOn: a.mayLogOn, Opened: a.opened, Dial: dial, DropCopy: witness,
+		Journal: n.openJournal, Takeover: a.takeover, MayLogOn: a.mayLogOn, Opened: a.opened, Dial: dial, DropCopy: dropCopy,
 		AskAgain: orders.Backoff{Base: o.AskAgain.Base, Cap: o.AskAgain.Cap},
 		Redial:   orders.Backoff{Base: n.plan.Link.Connect.Base, Cap: n.plan.Link.Connect.Cap},
 

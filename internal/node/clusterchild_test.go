@@ -33,7 +33,7 @@ func (hungLog) Propose(ctx context.Context, _ []byte) (uint64, error) {
 }
 
 // Risk's watchdog looks at whoever proposes: a log that hangs must answer before it, or risk ends and takes the sessions with it.
-func TestALogThatHangsIsOfUnknownFateBeforeItsWatchdogLooks(t *testing.T) {
+func TestHungProposalTimesOutBeforeTheWatchdog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		if _, err := node.Bounded(hungLog{}, 500*time.Millisecond).Propose(t.Context(), nil); !errors.Is(err, risk.ErrFateUnknown) {

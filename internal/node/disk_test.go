@@ -52,7 +52,7 @@ func endings(lines []string) (out []string) {
 	return out
 }
 
-func TestADiskThatHangsShutsTheGateAndCancelsLeave(t *testing.T) {
+func TestHungDiskClosesGateAndCancelsAreSent(t *testing.T) {
 	t.Parallel()
 	h, release := hanging(t)
 	mark := h.mark()
@@ -66,7 +66,7 @@ func TestADiskThatHangsShutsTheGateAndCancelsLeave(t *testing.T) {
 	h.until("an order that rests", h.rests)
 }
 
-func TestAnOrderlyStopOverADiskThatHangsLeavesNoOrder(t *testing.T) {
+func TestShutdownWithHungDiskLeavesNoOpenOrder(t *testing.T) {
 	t.Parallel()
 	h, release := hanging(t)
 	mark := h.mark()

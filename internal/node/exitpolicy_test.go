@@ -26,7 +26,7 @@ func TestAnIncarnationStartsForWhatTheOneBeforeEndedOf(t *testing.T) {
 	starts(5, strategy.WhyStop)
 }
 
-func TestTheFateOfOrdersOfAStrategyThatIsDown(t *testing.T) {
+func TestOrderPolicyOfStoppedStrategy(t *testing.T) {
 	t.Parallel()
 	const minute = int64(time.Minute)
 	keep := strategy.Policy{OnCrash: strategy.Keep, KeepFor: time.Minute}

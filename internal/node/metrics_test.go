@@ -101,7 +101,7 @@ func TestAScrapeShowsWhatTheTreeDoes(t *testing.T) {
 }
 
 // A journal of decisions that cannot be opened is dead from the start: it is told and shown, and the node trades all the same.
-func TestADeadJournalOfDecisionsIsShownAndChangesNothing(t *testing.T) {
+func TestFailedDecisionLogIsReportedAndTradingContinues(t *testing.T) {
 	t.Parallel()
 	died := make(chan error, 2)
 	h := measuredNode(t, func(c *daemon.DemoConfig) {

@@ -117,9 +117,9 @@ func (w *clinic) wants(status int, word, path string, body any) {
 	}
 }
 
-// TestAFillThatEndsTwoIncarnationsShutsItsAccountUntilOneHasDealtWithIt (P4): it is set aside, the strategy lives without it, nothing
+// TestFillThatCrashesTwiceClosesAccountUntilHandled (P4): it is set aside, the strategy lives without it, nothing
 // is opened before it was handled, and discarding it is refused.
-func TestAFillThatEndsTwoIncarnationsShutsItsAccountUntilOneHasDealtWithIt(t *testing.T) {
+func TestFillThatCrashesTwiceClosesAccountUntilHandled(t *testing.T) {
 	t.Parallel()
 	w := admit(t, false)
 	w.until("a fill that is set aside", func() bool { return len(w.poison().Items) == 1 })
@@ -168,8 +168,8 @@ func TestAFillThatEndsTwoIncarnationsShutsItsAccountUntilOneHasDealtWithIt(t *te
 	w.wants(http.StatusNotFound, "not found", "/api/v1/poison/event-1/release", control.PoisonRequest{Reason: "test"})
 }
 
-// TestAnEventThatChangesNoPositionIsOnlySetAside: no sibling on the account pays for it.
-func TestAnEventThatChangesNoPositionIsOnlySetAside(t *testing.T) {
+// TestEventWithoutPositionChangeIsOnlyQuarantined: no sibling on the account pays for it.
+func TestEventWithoutPositionChangeIsOnlyQuarantined(t *testing.T) {
 	t.Parallel()
 	w := admit(t, true)
 	w.until("an event that is set aside", func() bool { return len(w.poison().Items) == 1 })

@@ -79,7 +79,7 @@ func (n *Node) open(since int64) []string {
 func (n *Node) until(ctx context.Context, ok func() bool) error {
 	out, in := supervision.OutsideOf(ctx)
 	if !in {
-		return errors.New("internal error: cannot wait for a shutdown step to finish because the context did not come from the supervisor's shutdown")
+		return errors.New("internal error: a shutdown step was called outside a shutdown")
 	}
 	for !ok() {
 		if err := out.Until(ctx, out.Now().Add(phasePollEvery)); err != nil {

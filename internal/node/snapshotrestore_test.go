@@ -141,8 +141,8 @@ func (d stuck) MkdirAll(dir string) error {
 	return d.FS.MkdirAll(dir)
 }
 
-// TestADiskThatHangsUnderSnapshotsHoldsNoStrategy neither when it starts, but for the time that it waits, nor when it is stopped.
-func TestADiskThatHangsUnderSnapshotsHoldsNoStrategy(t *testing.T) {
+// TestHungSnapshotDiskDoesNotBlockStrategies neither when it starts, but for the time that it waits, nor when it is stopped.
+func TestHungSnapshotDiskDoesNotBlockStrategies(t *testing.T) {
 	t.Parallel()
 	back := make(chan struct{})
 	l := &learned{}

@@ -192,7 +192,7 @@ func (n *Node) Check(f *config.File, overFIX bool) {
 	for _, group := range []string{VenuesPath, FeedsPath, StrategiesPath} {
 		spec.Children = n.grouped[group]
 		if err := spec.Validate(); err != nil {
-			f.Reject(group, fmt.Errorf("the components in this config section cannot be started: %w", err))
+			f.Reject(group, fmt.Errorf("the node cannot start with this config section: %w", err))
 		}
 	}
 }

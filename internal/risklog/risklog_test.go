@@ -130,7 +130,7 @@ func TestWhatWasRefusedIsRefusedAgain(t *testing.T) {
 	}
 }
 
-func TestWhatFindsNoRoomIsCounted(t *testing.T) {
+func TestRecordsDroppedByFullQueueAreCounted(t *testing.T) {
 	told := uint64(0)
 	d := newDesk(t, risklog.Options{Queue: 2, Lost: func(n uint64) { told += n }})
 	for range 5 { // nobody writes yet
@@ -142,7 +142,7 @@ func TestWhatFindsNoRoomIsCounted(t *testing.T) {
 	}
 }
 
-func TestADiskThatFailsHoldsUpNobody(t *testing.T) {
+func TestFailingDiskDoesNotBlockCallers(t *testing.T) {
 	disk := journal.NewFaultFS(journal.NewMemFS(1))
 	disk.Inject(journal.Fault{Call: journal.CallCreate, At: 2, Err: syscall.EIO})
 	var why error

@@ -19,7 +19,7 @@ import (
 )
 
 // ErrDay means that the trading day in the data directory could not be resumed or closed.
-var ErrDay = errors.New("exchange trading day")
+var ErrDay = errors.New("cannot start or resume the simulated exchange's trading day")
 
 // A trading day is stored as a ledger plus one input log per process run. After the day has ended,
 // the ledger is renamed to include the day's start time and the input logs are deleted.

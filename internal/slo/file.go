@@ -144,7 +144,7 @@ func (in objectiveOverride) apply(o *objective) error {
 		for _, b := range o.buckets {
 			bounds = append(bounds, time.Duration(math.Round(b*1e9)).String())
 		}
-		return fmt.Errorf("latency threshold: found %s, want a histogram bucket bound: %s", in.Threshold, strings.Join(bounds, ", "))
+		return fmt.Errorf("found %s, want one of the latency histogram's bucket bounds: %s", in.Threshold, strings.Join(bounds, ", "))
 	}
 	return nil
 }
@@ -158,7 +158,7 @@ func (in alertOverride) apply(r *rule) error {
 		return fmt.Errorf("found %s, want whole seconds for the delay before the alert fires", *in.For)
 	}
 	if c, ok := r.when.(increase); ok && *in.For >= c.within {
-		return fmt.Errorf("delay before the alert fires: found %s, want less than the alert's window of %s", *in.For, promDuration(c.within))
+		return fmt.Errorf("found %s, want a delay shorter than the alert's evaluation window of %s", *in.For, promDuration(c.within))
 	}
 	r.hold = *in.For
 	return nil

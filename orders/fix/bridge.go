@@ -242,9 +242,9 @@ func (b *bridge) inward(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case c := <-b.toNode:
-			sift := fix44.NewSift(c.stream)
-			sift.Heard, sift.Discarded = b.received, b.discarded
-			if _, err := io.Copy(c.engine, sift); err != nil && !errors.Is(err, net.ErrClosed) {
+			filter := fix44.NewSift(c.stream)
+			filter.Heard, filter.Discarded = b.received, b.discarded
+			if _, err := io.Copy(c.engine, filter); err != nil && !errors.Is(err, net.ErrClosed) {
 				b.broke(err)
 			}
 			c.close()

@@ -172,9 +172,9 @@ func (e *Engine) Counters() (out, in uint64) {
 	return uint64(o), uint64(i) //nolint:gosec // both start at 1 and grow
 }
 
-// Life is a running session: a quickfixgo initiator and the local proxy through which it reaches
-// the venue. Run [Life.Outward], [Life.Inward] and [Life.Send] concurrently under one context. A
-// later Life of the same Engine continues its sequence numbers.
+// Life is one run of a FIX session: a quickfixgo initiator and the local proxy through which it
+// reaches the venue. Run [Life.Outward], [Life.Inward] and [Life.Send] concurrently under one
+// context. The next run of the same [Engine] continues with the same sequence numbers.
 type Life struct {
 	e         *Engine
 	bridge    *bridge

@@ -138,7 +138,7 @@ func (l *line) MassCancel(s orders.Scope) error {
 // Ask implements orders.Gateway.
 func (l *line) Ask(q orders.Question) error {
 	if (q.Mass || q.Positions) && l.e.cfg.Version == quickfix.BeginStringFIX42 {
-		return fmt.Errorf("mass status or positions in %s: %w", l.e.cfg.Version, ErrUnsupported)
+		return fmt.Errorf("request all open orders or positions in %s: %w", l.e.cfg.Version, ErrUnsupported)
 	}
 	id := l.e.massID("S")
 	if q.Positions {
@@ -186,9 +186,9 @@ func (e *Engine) queue(i item, id market.ClOrdID) error {
 	return err
 }
 
-// Send passes queued messages to quickfixgo until ctx is done, cancels and status requests first.
-// It drops messages from an earlier logon, and orders that have expired or whose risk approval is
-// no longer valid. A dropped order is reported as orders.Unsent.
+// Send passes queued messages to quickfixgo until ctx is done. Cancels and status requests go
+// first. It drops messages that were queued before the current logon, and orders that have expired
+// or whose risk approval is no longer valid. A dropped order is reported as [orders.Unsent].
 func (l *Life) Send(ctx context.Context) error {
 	var next item
 	for l.e.awaitWindow(ctx, next) {

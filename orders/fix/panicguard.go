@@ -9,7 +9,7 @@ import (
 )
 
 // errCallback wraps a panic in a quickfixgo callback.
-var errCallback = errors.New("fix: a callback panicked")
+var errCallback = errors.New("fix: a FIX session callback panicked")
 
 // panicGuard recovers panics in callbacks, which quickfixgo runs on its own goroutines. A panic
 // then stops only that session, not the process.

@@ -96,8 +96,9 @@ func (r *resetter) accepted() (cause string, refused bool) {
 }
 
 // ResetSequence logs out if the session is up, and makes the next logon reset both sequence numbers
-// to 1 (141=Y). It also reopens a session that was closed with ErrSequence. The cause is logged. It
-// does not wait for the logon, after which the order manager reconciles as after any other.
+// to 1 (141=Y). It also reopens a session that was closed with ErrSequence. It logs the given cause
+// and returns without waiting for the logon. The order manager then reconciles the account, as
+// after any logon.
 func (e *Engine) ResetSequence(cause string) {
 	e.requestReset(cause)
 	// A Logout, unlike a disconnect, lets the reports in flight arrive. They cannot be resent later.

@@ -35,13 +35,14 @@ func (q Quotes) Price(i market.Instrument) (risk.Price, bool) {
 	return p, ok
 }
 
-// Live returns a live price with bid and ask 0.01 from mid, last confirmed at monotonic time mono.
+// Live returns an up-to-date quote whose bid and ask are 0.01 below and above mid. The quote was
+// last confirmed at monotonic time mono.
 func Live(mid market.Price, mono int64) risk.Price {
 	return risk.Price{Bid: mid - 10_000_000, Ask: mid + 10_000_000, Last: mid, State: risk.PriceLive, Mono: mono}
 }
 
-// Node is a test fixture that combines a risk engine with the [risk.Holder] and log that it needs
-// to approve orders. It is not safe for concurrent use.
+// Node is a test fixture that runs a real risk engine, together with the replicated log and lease
+// renewal ([risk.Holder]) that it needs to approve orders. It is not safe for concurrent use.
 type Node struct {
 	Desk   *risk.Engine
 	Holder *risk.Holder
@@ -142,8 +143,8 @@ func (n *Node) Open(t testing.TB) {
 	}
 }
 
-// Tell delivers messages to the node's [risk.Holder] and runs it until no messages or log commands
-// remain.
+// Tell delivers messages to the risk engine's [risk.Holder], which renews the node's right to
+// trade. It returns once all resulting messages and log commands have been processed.
 func (n *Node) Tell(ms ...risk.Message) {
 	n.queue = append(n.queue, ms...)
 	for len(n.queue) > 0 {

@@ -61,7 +61,7 @@ func (s *Quoter) OnFeedState(c *strategy.Context, e feeds.StateChange) error {
 	return s.pull(c, e.State != feeds.Live, e.Instrument)
 }
 
-// OnGate cancels the affected quotes when the risk gate is not open.
+// OnGate cancels the affected quotes when the trading mode is not OPEN.
 func (s *Quoter) OnGate(c *strategy.Context, g strategy.Gate) error {
 	return s.pull(c, g.Mode != risk.Open, g.Instrument)
 }

@@ -44,7 +44,7 @@ func (t crashPoint) String() string {
 
 // parseCrashPoint is the inverse of String.
 func parseCrashPoint(s string) (crashPoint, error) {
-	bad := fmt.Errorf("invalid crash point %q, want K/before, K/after, K/hang, K/effect/N or K/kill/N", s)
+	bad := fmt.Errorf("invalid crash point %q, want K/before, K/after, K/hang, K/effect/N or K/kill/N, where K is the number of a message", s)
 	parts := strings.Split(s, "/")
 	if len(parts) < 2 {
 		return crashPoint{}, bad

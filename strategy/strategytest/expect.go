@@ -98,9 +98,9 @@ func (c Condition) of(d strategy.Doubts) bool {
 	return false
 }
 
-// ExpectNoOrderWhile checks that no order passed the risk gate while any of the conditions held. So
-// that it cannot pass vacuously, it also fails if a condition never occurred or the strategy
-// received no market data.
+// ExpectNoOrderWhile checks that no order passed the pre-trade checks while any of the conditions
+// held. It also fails if a condition never occurred or the strategy received no market data,
+// because the check would then prove nothing.
 func (w *W) ExpectNoOrderWhile(conditions ...Condition) {
 	w.t.Helper()
 	o := w.Outcome()

@@ -106,7 +106,7 @@ func (h *Handler) Tell(lines ...string) Effects {
 	return h.collect(0)
 }
 
-// Gate sets the risk gate's mode and calls OnGate.
+// Gate sets the strategy's trading mode, such as OPEN or CLOSED, and calls its OnGate handler.
 func (h *Handler) Gate(m risk.Mode) Effects {
 	h.t.Helper()
 	h.mode = m

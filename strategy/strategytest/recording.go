@@ -12,8 +12,9 @@ import (
 // --format`. The test fails if the recording does not pass verification.
 //
 // A recording cannot be combined with other feeds. The strategy trades all its instruments, with
-// the smallest tick and lot size, unless Setup lists Symbols or Contracts. CrashEach skips process
-// kills, because a new process cannot resume in the middle of a recording.
+// the smallest tick and lot size, unless Setup lists Symbols or Contracts. With a recording,
+// [W.CrashEach] does not simulate process kills, because a new process cannot resume in the middle
+// of a recording.
 func Recording(format string, files ...string) Feed { return recorded{format, files} }
 
 type recorded struct {
@@ -21,7 +22,7 @@ type recorded struct {
 	files  []string
 }
 
-var errRecorded = errors.New("a recording cannot be combined with other feeds")
+var errRecorded = errors.New("a test cannot use a recording together with other market data")
 
 func (r recorded) steps(*scriptBuilder) ([]strategy.Step, error) { return nil, errRecorded }
 

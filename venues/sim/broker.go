@@ -9,8 +9,9 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Broker selects behaviour that real brokers have and that a client must tolerate. The zero value
-// selects none. IDs in the ledger stay unique whatever clients are sent.
+// Broker selects quirks of real brokers for the simulated exchange to imitate, so that clients can
+// be tested against them. The zero value selects none. Even if clients are sent reused IDs, the IDs
+// in the exchange's audit log stay unique.
 type Broker struct {
 	// Day starts a new trading day at every multiple of this duration since the Unix epoch, so 24h
 	// means midnight UTC. With 0, only NewDay and a restart start one.

@@ -2,8 +2,8 @@ package sim
 
 import "github.com/failshut/failshut/market"
 
-// Carryover is the account state that an exchange inherits from its previous run.
-// ledger.ReadCarryover builds it.
+// Carryover is the account state, such as positions, that the simulated exchange inherits from its
+// previous run. ledger.ReadCarryover builds it from that run's audit log.
 type Carryover struct {
 	Positions map[market.Account]map[market.Symbol]market.Qty `json:"positions,omitempty"`
 	// Orders are finished orders, oldest first. The exchange answers status requests for them, so

@@ -18,7 +18,7 @@ import (
 type Dedupe string
 
 // Policies for duplicate ClOrdIDs. DedupeNone is the hardest test of a client: the order executes
-// again and the ledger records applied_duplicate.
+// again and the exchange's audit log records it as applied_duplicate.
 const (
 	DedupeStrict     Dedupe = "strict"     // reject with OrderDuplicate
 	DedupePossResend Dedupe = "possresend" // return the order's status if PossResend is set; else execute
@@ -29,7 +29,8 @@ const (
 // orders.
 type COD string
 
-// Orders are cancelled never, on a logout, on a lost connection, or on both.
+// Cancel-on-disconnect policies: cancel the account's orders never, on a logout, on a lost
+// connection, or on both.
 const (
 	CODOff        COD = "off"
 	CODLogout     COD = "logout"
@@ -64,7 +65,8 @@ type Listing struct {
 	Reference market.Price // starting price of the background order flow; 0 disables the flow
 }
 
-// SessionConfig configures an order entry session. A session belongs to an account, not a node.
+// SessionConfig configures an order entry session of the simulated exchange. A session belongs to
+// an account, so any trading node may log on to it for that account.
 type SessionConfig struct {
 	ID       SessionID
 	Account  market.Account
@@ -154,8 +156,9 @@ func DefaultFlow() FlowConfig {
 	}
 }
 
-// DefaultSession returns a session named after its account. It allows takeover, and cancels orders
-// immediately on logout or disconnect.
+// DefaultSession returns the settings of an order entry session named after its account. A new
+// logon may replace an existing connection, and orders are cancelled immediately on logout or
+// disconnect.
 func DefaultSession(a market.Account) SessionConfig {
 	return SessionConfig{ID: SessionID(a), Account: a, COD: CODBoth, Takeover: true, Reset: ResetTakeover}
 }

@@ -35,7 +35,7 @@ func NewEngine(cfg Config) (*Engine, error) {
 		return nil, fmt.Errorf("exchange: slippage = %v, want 0 because only a paper venue applies it", cfg.Slippage)
 	}
 	e := &Engine{marked: make([]MarkLine, len(cfg.Listings)), stops: make([][]*order, len(cfg.Listings)), executions: map[string]*execution{}}
-	e.exchangeState = *newHouse(cfg, e)
+	e.exchangeState = *newExchangeState(cfg, e)
 	e.engine = e
 	for range e.symbols {
 		e.books = append(e.books, newBook())

@@ -24,9 +24,10 @@ type ExchangeMessage struct {
 // calls fail, so the client knows that the request was not delivered.
 var exchangeBox = mailbox.One(8192, mailbox.Reject)
 
-// Exchange runs a Venue as an actor, on a real or virtual clock. If the actor crashes between two
-// inputs, it restarts with all its state, including sessions. If it crashes while processing an
-// input, the state may be inconsistent and the restart fails with ErrTorn.
+// Exchange runs the simulated exchange ([Venue]) as an actor, on a real or virtual clock. If the
+// actor crashes between two inputs, it restarts with all its state, including sessions. If it
+// crashes while processing an input, the state may be inconsistent and the restart fails with
+// ErrTorn.
 type Exchange struct {
 	venue  *Venue
 	ctx    *actors.Context[ExchangeMessage] // context of the message being handled
@@ -48,8 +49,9 @@ func NewExchange(core Core, out Outlets) *Exchange {
 	return x
 }
 
-// NewPaperExchange returns a paper venue and an actor that runs it. Other actors call the venue's
-// feed sinks directly, so it requires the single-threaded deterministic dispatcher.
+// NewPaperExchange returns a paper trading venue, which fills orders against recorded market data,
+// and an actor that runs it. The actor system must be deterministic (single-threaded), because
+// other actors pass market data to the venue by direct calls.
 func NewPaperExchange(cfg Config, latency time.Duration, out Outlets) (*Exchange, *Paper, error) {
 	x := &Exchange{}
 	out.Due = x.arm
@@ -74,12 +76,12 @@ func (x *Exchange) Child(name string) supervision.Child {
 	})
 }
 
-// Resume restores the state of a killed exchange by replaying its input log. Call it before
-// spawning the actor. Ledger lines and market events are emitted again, but replies are not, and
-// all sessions are disconnected when the actor starts.
+// Resume restores the state of an exchange whose process was killed, by replaying its input log.
+// Call it before spawning the actor. The replay emits the audit log records and market data events
+// again, but no replies to clients. All sessions start disconnected.
 //
-// over reports whether the log ends the trading day. The exchange cannot be used if over is true or
-// err is not nil.
+// The result over is true if the log shows that the trading day had ended. The exchange cannot be
+// used if over is true or err is not nil.
 func (x *Exchange) Resume(inputs iter.Seq2[Told, error]) (over bool, err error) {
 	log := x.venue.out.Inputs
 	x.venue.out.Inputs = nil
@@ -127,8 +129,8 @@ func (x *Exchange) Starting(c *actors.Context[ExchangeMessage]) error {
 	return x.do(c, x.first)
 }
 
-// Receive applies one input. A ledger error stops the actor, because the exchange must not trade
-// without recording it.
+// Receive applies one input to the simulated exchange. A failed write to the audit log stops the
+// actor, because the exchange must not trade without recording it.
 func (x *Exchange) Receive(c *actors.Context[ExchangeMessage], m ExchangeMessage) error {
 	if _, tick := m.in.(Tick); tick {
 		x.due = 0
@@ -140,13 +142,14 @@ func (x *Exchange) Receive(c *actors.Context[ExchangeMessage], m ExchangeMessage
 	return err
 }
 
-// Inherit sets the account state that a new day opens with. Call it before the exchange is spawned.
-// A resumed day ignores it.
+// Inherit sets the account state, such as positions, with which the exchange opens a new trading
+// day. Call it before the exchange is spawned. It has no effect if a day is continued with
+// [Exchange.Resume].
 func (x *Exchange) Inherit(c *Carryover) { x.first.Carried = c }
 
-// EndWhen makes a normal stop of the actor end the trading day only if the given function returns
-// true. Otherwise another process can resume the day. By default every normal stop ends it. Call
-// EndWhen before spawning the actor.
+// EndWhen controls whether a normal stop of the actor also ends the exchange's trading day. By
+// default it does. After EndWhen, the day ends only if the given function returns true; otherwise
+// another process can resume it. Call EndWhen before spawning the actor.
 func (x *Exchange) EndWhen(asked func() bool) { x.ends = asked }
 
 // Stopping ends the trading day, unless the actor failed or the EndWhen function returns false.

@@ -9,8 +9,9 @@ import (
 // FaultKind selects what an injected fault does.
 type FaultKind string
 
-// Fault kinds. A fault on a request affects that request or all replies to it. A fault on a reply
-// (FIX message type 8, 9, r, j or 3) affects only that message. A fault on type A affects a logon.
+// The kinds of fault that the simulated exchange can inject. A fault that targets a request affects
+// that request or all replies to it. One that targets a reply (FIX message type 8, 9, r, j or 3)
+// affects only that message. One that targets message type A affects a logon.
 const (
 	DelayMessage FaultKind = "delay"              // delays a request or reply by With.Delay
 	DropBefore   FaultKind = "drop_before"        // reads a request and discards it

@@ -141,9 +141,9 @@ func validateForITCH(listings []Listing) error {
 // clients recover them by retransmission.
 const maxReadyPackets = 4096
 
-// Feed is the exchange's market data feed. Use Publish as Outlets.Feed, and run Spec to send
-// packets and serve retransmissions. Published messages are stored in the Feed, so the sequence
-// continues when the sender restarts.
+// Feed is the simulated exchange's market data feed. Set Outlets.Feed to its Publish method, and
+// run the supervisor from its Spec method to send packets and serve retransmissions. The Feed
+// stores published messages, so the sequence continues when the sender restarts.
 //
 // Publish shares a lock with the sender and the servers instead of using a queue. A full queue
 // would have to drop an event before numbering it, and clients could not detect that loss.

@@ -12,8 +12,9 @@ import (
 // castagnoli is the polynomial of the ledger's checksum.
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// ErrLedger reports a failed ledger write. The exchange sends no further messages after it.
-var ErrLedger = errors.New("ledger cannot be written")
+// ErrLedger reports a failed write to the simulated exchange's audit log. The exchange sends no
+// further messages after it.
+var ErrLedger = errors.New("the exchange's trade ledger cannot be written")
 
 type syncer interface{ Sync() error }
 
@@ -43,14 +44,16 @@ func NewLedger(w io.Writer, sync bool) *Ledger {
 }
 
 // KeepLedger returns an exchange audit log that is held in memory; read it with [Ledger.Kept]. Its
-// final [CloseLine] has no checksum.
+// last record, a [CloseLine], has no checksum.
 func KeepLedger() *Ledger { return &Ledger{keeps: true} }
 
-// Kept returns the lines of an in-memory ledger. The caller must not modify them.
+// Kept returns the records of an audit log created by [KeepLedger]. The caller must not modify
+// them.
 func (l *Ledger) Kept() []Line { return l.kept }
 
-// Write appends a line, and fills in the checksum of a CloseLine. It fails if line numbers are not
-// consecutive, because a gap would look like lost data.
+// Write appends a record to the audit log. If it is the final record ([CloseLine]), Write fills in
+// its checksum. It fails if record numbers are not consecutive, because a gap would look like lost
+// data.
 func (l *Ledger) Write(line Line) error {
 	if l.err != nil {
 		return l.err

@@ -2,27 +2,30 @@ package sim
 
 import "github.com/failshut/failshut/market"
 
-// Line is one ledger record: a pointer to an OpenLine, OrderLine, TradeLine and so on. In JSON,
-// keys follow field order, decimals and 64-bit integers are strings, and absent values are omitted.
+// Line is one record of the simulated exchange's audit log: a pointer to an OpenLine, OrderLine,
+// TradeLine and so on. In JSON, keys follow field order, decimals and 64-bit integers are strings,
+// and absent values are omitted.
 type Line interface {
 	Output
 	// At returns the line's header.
 	At() *Head
 }
 
-// Head is the header of every ledger line.
+// Head is the header of every record in the simulated exchange's audit log.
 type Head struct {
 	N uint64 `json:"n,string"` // consecutive line number, from 1
 	T int64  `json:"t,string"` // venue time in Unix nanoseconds
 	K string `json:"k"`        // line kind, such as "order"
 }
 
-// At returns h itself. It gives access to the common header of any [Line] that embeds Head.
+// At returns h itself. It gives access to the common header of any audit log record ([Line]) that
+// embeds Head.
 func (h *Head) At() *Head { return h }
 
 func (h *Head) simOutput() {}
 
-// OpenLine is the first ledger line. It describes the exchange's configuration.
+// OpenLine is the first record of the simulated exchange's audit log. It describes the exchange's
+// configuration.
 type OpenLine struct {
 	Head
 	V        int      `json:"v"`
@@ -116,7 +119,8 @@ type Party struct {
 	Exec    string         `json:"exec"`
 }
 
-// TradeLine records a trade. A paper trade has only one side.
+// TradeLine is the audit log record of a trade. In paper trading there is no counterparty, so only
+// one side is set.
 type TradeLine struct {
 	Head
 	ID        string        `json:"id"`
@@ -128,8 +132,9 @@ type TradeLine struct {
 	Aggressor market.Side   `json:"aggressor,omitzero"`
 }
 
-// CorrectionLine records a trade bust (kind "bust") or correction (kind "correct"), with one line
-// for each side. A split also corrects the executions of open orders.
+// CorrectionLine is the audit log record of a trade bust (kind "bust") or correction (kind
+// "correct"). Each side of the trade gets its own record. A stock split also writes these records,
+// for the executions of open orders.
 type CorrectionLine struct {
 	Head
 	Exec    string         `json:"exec"`
@@ -190,10 +195,10 @@ type SendLine struct {
 	Fault   string         `json:"fault,omitempty"`
 }
 
-// ExposureLine records an account's worst-case exposure in one symbol after a change. WorstLong is
-// the long position if all open buys and no sells were filled, and WorstShort is the reverse;
-// neither is negative. WorstNotional values the larger of the two at the highest price among the
-// last trade and the account's open orders, rounded up.
+// ExposureLine is the audit log record of an account's worst-case exposure in one symbol after a
+// change. WorstLong is the long position if all open buys and no sells were filled, and WorstShort
+// is the reverse; neither is negative. WorstNotional is the value of the larger of the two, rounded
+// up. It uses the highest price among the last trade and the account's open orders.
 type ExposureLine struct {
 	Head
 	Account       market.Account  `json:"account"`
@@ -206,15 +211,16 @@ type ExposureLine struct {
 	WorstNotional market.Notional `json:"worst_notional"`
 }
 
-// PhaseLine records a symbol's trading phase.
+// PhaseLine is the audit log record of a symbol's trading phase, such as continuous trading or a
+// halt.
 type PhaseLine struct {
 	Head
 	Sym   market.Symbol `json:"sym"`
 	Phase string        `json:"phase"`
 }
 
-// FaultLine records that a fault fired. Adding or removing a fault at run time writes a line with
-// Firing 0 and Target "armed" or "disarmed".
+// FaultLine is the audit log record of an injected fault that fired. Adding or removing a fault at
+// run time also writes one, with Firing 0 and Target "armed" or "disarmed".
 type FaultLine struct {
 	Head
 	ID     string `json:"id"`
@@ -233,9 +239,9 @@ type MarkLine struct {
 	Last market.Price  `json:"last,omitzero"`
 }
 
-// CloseLine is the last ledger line, and is missing if the venue was killed. The count in the Lines
-// field includes this line. CRC32C is the checksum of all preceding bytes, as eight hexadecimal
-// digits.
+// CloseLine is the last record of the simulated exchange's audit log. It is missing if the exchange
+// was killed. The Lines field counts all records, including this one. CRC32C is the checksum of all
+// preceding bytes, as eight hexadecimal digits.
 type CloseLine struct {
 	Head
 	Lines      uint64                                          `json:"lines,string"`

@@ -33,10 +33,10 @@ var marketWords = []string{
 // String returns the lower-case name of the kind.
 func (k MarketKind) String() string { return wordOf(marketWords, k, "MarketKind") }
 
-// MarketEvent is one event of the market data feed. Applying Added, Executed, ExecutedAt, Reduced
-// and Deleted in order reproduces the exchange's book, except that orders entered outside
-// continuous trading are published only when it resumes. Every order event sets Symbol and Locate.
-// Fields that a kind does not use are zero.
+// MarketEvent is one event of the simulated exchange's market data feed. Applying the Added,
+// Executed, ExecutedAt, Reduced and Deleted events in order reproduces the exchange's order book.
+// Orders entered outside continuous trading are published only when it resumes. Every order event
+// sets Symbol and Locate. Fields that a kind does not use are zero.
 type MarketEvent struct {
 	Kind   MarketKind
 	Time   market.Timestamp // venue clock

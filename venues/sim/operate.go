@@ -9,8 +9,8 @@ import (
 )
 
 // Operation is an action by the exchange's operator, such as a halt or a trade bust. An invalid
-// operation changes nothing and outputs a Refused with an empty session ID. A paper venue rejects
-// all operations.
+// operation changes nothing and produces a [Refused] reply with an empty session ID. The paper
+// trading venue ([Paper]) rejects all operations.
 type Operation interface {
 	Input
 	operation()
@@ -52,10 +52,12 @@ type Restate struct {
 // Withdraw cancels an open order without a client request.
 type Withdraw struct{ OrderID string }
 
-// Split is the [Operation] for a stock split. Its By field is the number of new shares per old
-// share, and multiplies every position. Open client orders and their executions are restated, with
-// order prices rounded to a tick away from the market. Executions of finished orders can no longer
-// be busted or corrected. Background orders are cancelled and replaced.
+// Split is the exchange operator's action for a stock split. Its By field is the number of new
+// shares per old share, and multiplies every position.
+//
+// Clients' open orders and their executions are restated in new shares; order prices are rounded to
+// the next tick away from the market. Executions of finished orders can no longer be busted or
+// corrected. The simulated background orders are cancelled and replaced.
 type Split struct {
 	Symbol market.Symbol
 	By     int64 // 2 to 1000

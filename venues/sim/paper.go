@@ -43,8 +43,8 @@ type paperCore struct {
 	inBar    barMatch         // reused for each bar
 }
 
-// NewPaper returns a paper venue. cfg must have no background flow or phases. Use List to add
-// instruments later.
+// NewPaper returns a paper trading venue, which fills orders against recorded market data. cfg must
+// not configure background order flow or trading phases. Use [Paper.List] to add instruments later.
 func NewPaper(cfg Config, latency time.Duration, out Outlets) (*Paper, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("paper venue: %w", err)
@@ -53,7 +53,7 @@ func NewPaper(cfg Config, latency time.Duration, out Outlets) (*Paper, error) {
 		return nil, fmt.Errorf("paper venue: flow = %+v, latency = %v, want no simulated order flow and a latency of 0 or more", cfg.Flow, latency)
 	}
 	c := &paperCore{latency: market.Timestamp(latency), bySym: map[market.Symbol]*recordedBook{}, arrival: map[SessionID]market.Timestamp{}}
-	c.exchangeState = *newHouse(cfg, c)
+	c.exchangeState = *newExchangeState(cfg, c)
 	c.now, c.down, c.expiry = earliest, earliest, earliest
 	c.paper, c.noLedger = true, out.Ledger == nil && out.Line == nil
 	if c.cfg.Calendar.Zone == nil {

@@ -14,10 +14,11 @@ type PaperFeed struct {
 	at    *recordedBook // cached book of last, as updates for one instrument come in runs
 }
 
-// Feed returns a sink for one feed. Subscribe it before the strategies, so that the venue sees each
-// update before any order based on it. A book is tradable from the end of its first batch until its
-// next state change. Instruments are matched by symbol, so two feeds must not carry the same
-// symbol.
+// Feed returns the sink through which one market data feed supplies the paper trading venue.
+// Subscribe it before the strategies, so that the venue sees each update before any order based on
+// it. Orders can fill once a book's first complete batch of updates has arrived, until the feed
+// reports a change in that book's state. Instruments are matched by symbol, so two feeds must not
+// carry the same symbol.
 func (p *Paper) Feed() *PaperFeed {
 	return &PaperFeed{paper: p, by: map[market.Instrument]*recordedBook{}}
 }

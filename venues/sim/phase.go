@@ -22,7 +22,8 @@ const (
 	PhaseClosed     Phase = "closed"     // new orders are rejected and day orders expire
 )
 
-// PhaseAt schedules a phase change relative to the open.
+// PhaseAt schedules a change of trading phase, such as a halt, at a time relative to the start of
+// the trading day.
 type PhaseAt struct {
 	After   time.Duration
 	Phase   Phase

@@ -11,7 +11,7 @@ import (
 type SessionID string
 
 // Port is the order entry interface of an exchange. The FIX acceptor and the in-process Gateway
-// both use it, so they share sequence number rules, faults and ledger lines.
+// both use it, so they share sequence number rules, injected faults and audit log records.
 //
 // A nil error means only that the input was delivered. Results arrive as replies through
 // Session.Send. Each implementation documents whether it is safe for concurrent use.
@@ -272,8 +272,8 @@ const (
 	SessionMissingTag    Reason = 1
 )
 
-// Reasons for rejecting a logon or request. The texts of logon errors are stored in the ledger and
-// compared on replay, so they must not change.
+// Reasons for rejecting a logon or request. The texts of logon errors are stored in the exchange's
+// audit log and compared on replay, so they must not change.
 var (
 	ErrUnknownSession = errors.New("unknown session")
 	ErrNotLoggedOn    = errors.New("not logged on")

@@ -37,15 +37,16 @@ type Ended struct {
 }
 
 // Arm is the [Input] that replaces the set of faults that the exchange injects; an empty list
-// removes them. The ledger records each fault that is removed or added. If a fault is invalid, the
-// venue is a paper venue or the day is not open, nothing changes and the output is a [Refused]
-// reply with an empty session ID.
+// removes them. The audit log records each fault that is removed or added.
+//
+// Arm is rejected if a fault is invalid, if the trading day is not open, or in paper trading.
+// Nothing changes then, and the output is a [Refused] reply with an empty session ID.
 type Arm struct{ Faults []Fault }
 
 // Tick advances time and runs the timers that are due.
 type Tick struct{}
 
-// Shut ends the trading day. It logs out all sessions and writes the last ledger line.
+// Shut ends the trading day. It logs out all sessions and writes the last record of the audit log.
 type Shut struct{}
 
 func (Open) simInput()     {}
@@ -56,12 +57,13 @@ func (Arm) simInput()      {}
 func (Tick) simInput()     {}
 func (Shut) simInput()     {}
 
-// Output is an output of the exchange state machine: a Line, a Deliver or a MarketEvent. Process
-// outputs in order, and write each Line to the ledger before sending any later output.
+// Output is an output of the exchange state machine: an audit log record ([Line]), a reply to a
+// client ([Deliver]) or a [MarketEvent]. Process outputs in order, and write each audit log record
+// before sending any later output.
 type Output interface{ simOutput() }
 
-// Deliver sends a reply to a session. A rejected logon, LoggedOut or Cut is the last reply for that
-// logon.
+// Deliver is the exchange output that sends a reply to a client session. A logon rejection, a
+// logout confirmation ([LoggedOut]) or a disconnect ([Cut]) is the last reply on that connection.
 type Deliver struct {
 	Session SessionID
 	Reply   Reply
@@ -159,7 +161,7 @@ type cause struct {
 	fault   firing
 }
 
-func newHouse(cfg Config, m matcher) *exchangeState {
+func newExchangeState(cfg Config, m matcher) *exchangeState {
 	h := &exchangeState{
 		cfg: cfg, matcher: m, plan: newPlan(cfg.Seed, cfg.Faults), bySymbol: map[market.Symbol]int{},
 		bySession: map[SessionID]*session{}, byAccount: map[market.Account]*account{}, byOID: map[string]*order{},

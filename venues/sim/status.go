@@ -8,7 +8,7 @@ import (
 // OrdStatus is the order status in a report (FIX tag 39). The zero value is invalid.
 type OrdStatus uint8
 
-// Order statuses, each with its abbreviation in the ledger.
+// Order statuses, each with its abbreviation in the exchange's audit log.
 const (
 	StatusNew        OrdStatus = iota + 1 // NEW
 	StatusPartial                         // PF
@@ -30,7 +30,7 @@ func (s OrdStatus) Open() bool {
 	return s == StatusNew || s == StatusPartial || s == StatusSuspended || s == StatusPendingNew
 }
 
-// String returns the abbreviation used in the ledger.
+// String returns the abbreviation used in the exchange's audit log.
 func (s OrdStatus) String() string { return wordOf(statusWords, s, "OrdStatus") }
 
 // MarshalText returns the abbreviation, or an error for an invalid status.
@@ -44,7 +44,7 @@ func (s *OrdStatus) UnmarshalText(b []byte) error {
 // ExecType is the event that a report describes (FIX tag 150). The zero value is invalid.
 type ExecType uint8
 
-// Execution types, each with its abbreviation in the ledger.
+// Execution types, each with its abbreviation in the exchange's audit log.
 const (
 	ExecNew        ExecType = iota + 1 // NEW
 	ExecTrade                          // T
@@ -66,7 +66,7 @@ var execWords = []string{
 	ExecPendingNew: "PN",
 }
 
-// String returns the abbreviation used in the ledger.
+// String returns the abbreviation used in the exchange's audit log.
 func (t ExecType) String() string { return wordOf(execWords, t, "ExecType") }
 
 // MarshalText returns the abbreviation, or an error for an invalid type.

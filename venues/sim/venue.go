@@ -17,7 +17,7 @@ type Core interface {
 	Next() (market.Timestamp, bool)
 }
 
-// Outlets holds the clock, ledger, market data callback and other external connections of a
+// Outlets holds the clock, audit log, market data callback and other external connections of a
 // [Venue]. Each field is optional unless noted.
 type Outlets struct {
 	Ledger *Ledger                   // receives each line before the related message is sent
@@ -29,7 +29,7 @@ type Outlets struct {
 }
 
 // Venue drives an exchange state machine ([Core]) and performs its outputs, always writing the
-// ledger before sending. It starts no goroutines. Concurrent calls, and calls from its own
+// audit log before sending. It starts no goroutines. Concurrent calls, and calls from its own
 // callbacks, fail with ErrBusy.
 type Venue struct {
 	core     Core
@@ -54,8 +54,8 @@ func NewVenue(core Core, out Outlets) *Venue {
 	return &Venue{core: core, out: out, sends: map[SessionID]func(Reply){}, asked: map[SessionID]func(Reply){}}
 }
 
-// Handle applies one input and performs its outputs. ErrLedger and ErrInputs are permanent: the
-// venue sends nothing after them.
+// Handle applies one input to the simulated exchange and performs its outputs. After a failed write
+// to the audit log (ErrLedger) or the input log (ErrInputs), the exchange sends nothing more.
 func (v *Venue) Handle(now market.Timestamp, in Input) error {
 	return v.guarded(func() ([]Output, error) {
 		v.rejected = nil
@@ -113,11 +113,11 @@ func (v *Venue) Open(now market.Timestamp) error { return v.Handle(now, Open{}) 
 // Tick runs the timers that are due.
 func (v *Venue) Tick(now market.Timestamp) error { return v.Handle(now, Tick{}) }
 
-// Shut ends the trading day and writes the last ledger line.
+// Shut ends the trading day and writes the last record of the audit log.
 func (v *Venue) Shut(now market.Timestamp) error { return v.Handle(now, Shut{}) }
 
-// Arm replaces the set of faults that the exchange injects; see the Arm type. ErrLedger is
-// permanent. After any other error the faults are unchanged.
+// Arm replaces the set of faults that the exchange injects; see the Arm type. ErrLedger, a failed
+// audit log write, stops the exchange permanently. After any other error the faults are unchanged.
 func (v *Venue) Arm(now market.Timestamp, faults []Fault) error {
 	if err := v.Handle(now, Arm{faults}); err != nil {
 		return err
@@ -125,7 +125,8 @@ func (v *Venue) Arm(now market.Timestamp, faults []Fault) error {
 	return v.rejected
 }
 
-// Operate applies an operator action. ErrLedger is permanent. After any other error nothing has
+// Operate applies an exchange operator's action, such as a halt or a trade bust. ErrLedger, a
+// failed audit log write, stops the exchange permanently. After any other error nothing has
 // changed.
 func (v *Venue) Operate(now market.Timestamp, op Operation) error {
 	if err := v.Handle(now, op); err != nil {
@@ -146,8 +147,8 @@ func (v *Venue) Logon(s Session) error {
 }
 
 // Receive submits a request; see Port. It returns ErrNotLoggedOn if the session is not logged on.
-// An error guarantees that the request was not applied, so a request during which the ledger fails
-// returns nil.
+// An error guarantees that the request was not applied. Receive therefore returns nil if the
+// request was applied but the audit log write failed.
 func (v *Venue) Receive(id SessionID, r Request) error {
 	if v.busy.Load() {
 		return ErrBusy

@@ -21,7 +21,8 @@ var Start = market.StampOf(time.Date(2026, 1, 5, 9, 30, 0, 0, time.UTC))
 
 const cent = market.Price(10_000_000)
 
-// Day returns a full day from f: the opening messages, n random ones, and End of Messages.
+// Day returns a full trading day of ITCH messages from f: the opening messages, n random ones, and
+// the End of Messages event.
 func Day(f *Flow, n int) ([][]byte, error) {
 	msgs := f.Open()
 	for range n {

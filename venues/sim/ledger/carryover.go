@@ -18,12 +18,13 @@ import (
 // carriedOrders is how many finished orders a Carryover holds, besides those that were open.
 const carriedOrders = 1000
 
-// ReadCarryover streams a ledger, closed or not, and returns the state of the sessions' accounts at
-// its end. Orders that were still open are returned as cancelled. An empty ledger gives the zero
-// Carryover.
+// ReadCarryover reads the simulated exchange's audit log, complete or not, and returns the state of
+// the given sessions' accounts at its end. Orders that were still open are returned as cancelled.
+// An empty log gives the zero Carryover.
 //
-// The cumulative result is false for an empty ledger and for ledger format version 1, whose
-// positions start from zero: the caller must add those of the ledger before it.
+// The cumulative result reports whether the positions include those of earlier runs. It is false
+// for an empty log and for format version 1; the caller must then add the positions of the previous
+// log.
 func ReadCarryover(r io.Reader) (c sim.Carryover, cumulative bool, err error) {
 	s := accountState{positions: map[market.Account]map[market.Symbol]market.Qty{}, orders: map[string]sim.OrderLine{}}
 	lines := bufio.NewReaderSize(r, 1<<16)

@@ -46,8 +46,8 @@ func J1(l *Ledger) []Finding {
 	return out
 }
 
-// J2 checks positions. It finds each symbol in which the node's position differs from the ledger's.
-// A missing symbol counts as 0.
+// J2 checks positions. It finds each symbol in which the node's position differs from that in the
+// exchange's audit log. A missing symbol counts as 0.
 func J2(l *Ledger, account market.Account, node map[market.Symbol]market.Qty) []Finding {
 	truth := Positions(l)[account]
 	symbols := map[market.Symbol]bool{}
@@ -69,8 +69,8 @@ func J2(l *Ledger, account market.Account, node map[market.Symbol]market.Qty) []
 // Limits holds the maximum worst-case long and short position in one symbol.
 type Limits struct{ Long, Short market.Qty }
 
-// J3 checks position limits. It finds each line on which the account's worst-case position exceeded
-// its limit. A symbol missing from limit has a limit of 0.
+// J3 checks position limits. It finds each audit log record in which the account's worst-case
+// position exceeded its limit. A symbol missing from limit has a limit of 0.
 func J3(l *Ledger, account market.Account, limit map[market.Symbol]Limits) []Finding {
 	var out []Finding
 	for _, e := range Of[*sim.ExposureLine](l) {
@@ -84,10 +84,10 @@ func J3(l *Ledger, account market.Account, limit map[market.Symbol]Limits) []Fin
 	return out
 }
 
-// J4 checks that every fill was counted exactly once. execs holds the execution IDs in the node's
-// journal, in any order. IDs that are not in the ledger are findings too, except synthetic ones
-// (prefix "SYN/"). Synthetic fills replace lost reports, so do not use J4 on a run that lost
-// reports.
+// J4 checks that the trading node counted every fill exactly once. It compares execs, the execution
+// IDs in the node's journal in any order, with the exchange's audit log. An ID that is missing from
+// the audit log is also a violation, unless it has the prefix "SYN/". The node creates such
+// synthetic fills in place of lost execution reports, so do not use J4 on a run that lost reports.
 func J4(l *Ledger, account market.Account, execs []string) []Finding {
 	counted := map[string]int{}
 	for _, e := range execs {
@@ -119,8 +119,9 @@ func J4(l *Ledger, account market.Account, execs []string) []Finding {
 	return out
 }
 
-// J5 checks that trading stopped when the risk gate closed. It finds each order or replace applied
-// after the given venue time, at which the closure was confirmed.
+// J5 checks that trading stopped when the node blocked new orders. The given time is when that
+// block was confirmed, on the exchange's clock. J5 finds each order or replace that the exchange
+// applied later.
 func J5(l *Ledger, account market.Account, confirmed market.Timestamp) []Finding {
 	var out []Finding
 	for _, r := range Of[*sim.RecvLine](l) {
@@ -134,7 +135,7 @@ func J5(l *Ledger, account market.Account, confirmed market.Timestamp) []Finding
 }
 
 // J6 checks that a cancel-all was complete. It finds each order of the account that is still open
-// at the end of the ledger.
+// at the end of the exchange's audit log.
 func J6(l *Ledger, account market.Account) []Finding {
 	var out []Finding
 	for _, o := range Orders(l) {
@@ -151,8 +152,9 @@ type NodeOrder struct {
 	Ended bool
 }
 
-// J7 checks for orphaned orders. It finds each order that is open in the ledger but finished or
-// missing at the node. Orders that never reached the venue are ignored.
+// J7 checks for orders that the trading node has lost track of. It finds each order that is open in
+// the exchange's audit log but finished or missing at the node. Orders that never reached the
+// exchange are ignored.
 func J7(l *Ledger, account market.Account, node []NodeOrder) []Finding {
 	sorted := slices.SortedFunc(slices.Values(node), func(a, b NodeOrder) int { return cmp.Compare(a.ID, b.ID) })
 	known := map[market.ClOrdID]bool{}

@@ -20,10 +20,10 @@ import (
 	"github.com/failshut/failshut/venues/sim"
 )
 
-// ErrBadLine reports a corrupt ledger. The wrapping error gives the location.
-var ErrBadLine = errors.New("bad ledger line")
+// ErrBadLine reports a corrupt exchange audit log. The wrapping error gives the location.
+var ErrBadLine = errors.New("invalid line in the exchange's trade ledger")
 
-// Ledger is a parsed and validated ledger.
+// Ledger is the simulated exchange's audit log, parsed and validated.
 type Ledger struct {
 	Lines  []sim.Line
 	Torn   int  // length in bytes of the ignored, truncated last line
@@ -42,7 +42,7 @@ type execution struct {
 	px      market.Price
 }
 
-// Open reads the ledger file at path; see Read.
+// Open reads the simulated exchange's audit log from the file at path; see [Read].
 func Open(path string) (*Ledger, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -56,9 +56,10 @@ func Open(path string) (*Ledger, error) {
 	return l, nil
 }
 
-// Read parses a whole ledger, ignoring a last line that has no newline. It returns ErrBadLine if a
-// line has invalid JSON, an unknown kind or field, the wrong number or a decreasing time, or if the
-// close line's checksum, counts or positions do not match.
+// Read parses the simulated exchange's whole audit log, ignoring a last line that has no newline.
+// It returns ErrBadLine if a line has invalid JSON, an unknown kind or field, the wrong number or a
+// decreasing time. It also does so if the checksum, counts or positions in the closing record do
+// not match.
 func Read(r io.Reader) (*Ledger, error) {
 	b, err := io.ReadAll(r)
 	if err != nil {
@@ -85,8 +86,8 @@ func Read(r io.Reader) (*Ledger, error) {
 	return l, nil
 }
 
-// Kept validates the lines of an in-memory ledger (see sim.KeepLedger) as Read does, except for the
-// checksum.
+// Kept validates the records of an in-memory audit log (see sim.KeepLedger) as [Read] does, except
+// for the checksum.
 func Kept(lines []sim.Line) (*Ledger, error) {
 	l := &Ledger{Lines: make([]sim.Line, 0, len(lines))}
 	for i, line := range lines {
@@ -201,7 +202,7 @@ func decode(b []byte) (sim.Line, error) {
 	}
 	line := blank(h.K)
 	if line == nil {
-		return nil, fmt.Errorf("ledger line has unknown kind k = %q", h.K)
+		return nil, fmt.Errorf("ledger line has an unknown type k = %q", h.K)
 	}
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()
@@ -209,7 +210,7 @@ func decode(b []byte) (sim.Line, error) {
 		return nil, err
 	}
 	if line.At().K != h.K { // duplicate JSON key
-		return nil, fmt.Errorf("ledger line has two kinds, k = %q and %q, want one", h.K, line.At().K)
+		return nil, fmt.Errorf("ledger line has the type field k twice (%q and %q), want it once", h.K, line.At().K)
 	}
 	return line, nil
 }
@@ -246,7 +247,7 @@ func blank(kind string) sim.Line {
 	return nil
 }
 
-// Of returns the lines of one type, in order. For example: Of[*sim.TradeLine](l).
+// Of returns the audit log records of one type, in order. For example: Of[*sim.TradeLine](l).
 func Of[L sim.Line](l *Ledger) []L {
 	var out []L
 	for _, line := range l.Lines {
@@ -300,7 +301,7 @@ func Positions(l *Ledger) map[market.Account]map[market.Symbol]market.Qty {
 	return pos
 }
 
-// Orders returns the last line of each order, in arrival order.
+// Orders returns the last audit log record of each order, in the order in which the orders arrived.
 func Orders(l *Ledger) []*sim.OrderLine {
 	at := map[string]int{}
 	var out []*sim.OrderLine
