@@ -1,8 +1,6 @@
 package orders
 
 import (
-	"cmp"
-
 	"github.com/failshut/failshut/market"
 )
 
