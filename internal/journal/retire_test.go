@@ -128,18 +128,22 @@ func TestAReaderBesideAWriterIsGivenWhatItWants(t *testing.T) {
 	done := make(chan error, 1)
 	l := te.l
 	go func() { done <- te.write(120) }()
-	for read := 0; ; read++ {
+	for read, overlapped := 0, false; ; read++ {
 		mark := l.Watermark()
 		if got := told(t, l, mark); len(got.names) < 18 {
 			t.Errorf("replay %d up to LSN %d: %d names", read, mark, len(got.names))
 		}
 		select {
 		case err := <-done:
-			if err != nil || te.gone == 0 || read == 0 {
+			if err != nil || te.gone == 0 {
 				t.Fatalf("%v, %d retired, %d replays beside it", err, te.gone, read)
 			}
-			return
+			if overlapped {
+				return
+			}
+			go func() { done <- te.write(120) }() // the writer finished during a single replay
 		default:
+			overlapped = true
 		}
 	}
 }

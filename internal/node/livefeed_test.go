@@ -20,9 +20,11 @@ func TestFeedKeysChangeRecovery(t *testing.T) {
 		}
 	}
 	for overrides, run := range map[string]func(*mockFeed){
-		"recovery.requests=12":                 afterGap(12, "request from"),
-		"recovery.retry=1ms recovery.tries=20": afterGap(20, "request from 2."),
-		"recovery.ring_bytes=64KiB":            wantRingOverflow,
+		// Requests are datagrams and some can be lost, so far more are allowed than awaited.
+		"recovery.retry=1ms recovery.tries=1000 recovery.requests=1": afterGap(20, "request from 2."),
+
+		"recovery.requests=12":      afterGap(12, "request from"),
+		"recovery.ring_bytes=64KiB": wantRingOverflow,
 
 		"hold.for=1h hold.datagrams=2":         wantRequestAtThirdDatagram,
 		"heartbeat=1ms staleness.heartbeats=1": func(m *mockFeed) { m.await(1, "state=stale") },
