@@ -138,7 +138,8 @@ type Exit struct {
 	Name  Name
 	Epoch Epoch
 	Class Class
-	// Part is the Run function's label, or "" for the actor.
+	// Part is the label of the worker function that ended (see [Life.Run]), or "" if the actor
+	// itself ended.
 	Part   string
 	Reason Reason
 	// Err is the returned error or the panic value. It is nil after a clean exit.
@@ -147,15 +148,16 @@ type Exit struct {
 	Stack []byte
 	// MessageType is the type of the message being handled, if any.
 	MessageType string
-	// Fingerprint identifies the message being handled. It is 0 if there was none or it cannot be
-	// quarantined.
+	// Fingerprint identifies the message being handled. It is 0 if no message was being handled or
+	// the message cannot be quarantined.
 	Fingerprint uint64
 	// Recent lists the last messages of a failed or hung actor, oldest first.
 	Recent []Record
-	// Late is true if the part had already been abandoned, so this Exit needs no action. A hung
-	// part is reported twice: with ReasonHung when it is abandoned, and with Late set if it ever
-	// returns.
+	// Late is true if the system had already given up on this actor or worker function, so this
+	// Exit needs no action. A hang is reported twice: with ReasonHung when the system gives up, and
+	// with Late set if the code ever returns.
 	Late bool
-	// Left is the number of the incarnation's parts that are still running.
+	// Left is the number of goroutines of this actor run that are still running, counting the actor
+	// itself and its worker functions.
 	Left int
 }

@@ -10,7 +10,7 @@ import (
 // BoxStats holds the mailbox counters of one actor name, summed across restarts.
 type BoxStats struct {
 	Name Name
-	// Epoch and Class describe the latest incarnation.
+	// Epoch and Class describe the actor's latest run.
 	Epoch Epoch
 	Class Class
 	// Live reports whether the name has a mailbox, including one awaiting a restart. Ended counts

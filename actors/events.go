@@ -25,8 +25,8 @@ type Events struct {
 	TimerMissed func(c Class, n int)
 	// SpinRefused is called when a loop or actor requests Spin but no CPU core is spare.
 	SpinRefused func(n Name)
-	// Abandoned is called when the system stops waiting for an incarnation to exit. ZombieEnded is
-	// called if one of its parts exits later.
+	// Abandoned is called when the system stops waiting for a run of an actor to exit. ZombieEnded
+	// is called if that actor or one of its worker functions exits later.
 	Abandoned   func(n Name, e Epoch)
 	ZombieEnded func(x Exit)
 }

@@ -71,7 +71,7 @@ func ExampleFollow() {
 	fmt.Println(to.Tell(2))
 	_ = s.Drive(context.Background(), nil)
 	// Output:
-	// actors: unknown name
+	// actors: no actor has this name
 	// <nil>
 	// handled 2
 }

@@ -36,14 +36,15 @@ func (f Func[M]) Receive(c *Context[M], m M) error { return f(c, m) }
 
 // Spec describes an actor to Spawn.
 type Spec[M any] struct {
-	// Life is the incarnation that the actor joins. If it is nil, Spawn creates one from Name,
-	// Epoch, Class and Watchdog that needs no Ready or Open call and ends with the actor.
+	// Life is the run, created by [System.Begin], that the actor joins. If Life is nil, Spawn
+	// creates one from Name, Epoch, Class and Watchdog. That Life needs no Ready or Open call and
+	// ends with the actor.
 	Life     *Life
 	Name     Name
 	Epoch    Epoch
 	Class    Class
 	Watchdog time.Duration
-	// Box configures the mailbox. Spawn sets its Now and defaults its Class.
+	// Box configures the mailbox. Spawn sets Box.Now and supplies a default for Box.Class.
 	Box mailbox.Config
 	// Lane selects a message's mailbox lane. It must be pure and is required if Box has more than
 	// one lane.
@@ -59,10 +60,10 @@ type Spec[M any] struct {
 	// Recorder is the number of recent messages kept in the flight recorder, at 64 bytes each. It
 	// must be a power of two, 0 for the default of 64, or NoRecorder.
 	Recorder int
-	// Brief summarizes a message for the flight recorder, and Fingerprint identifies it there and
-	// in the quarantine. Both are optional, must be pure and are called for every recorded message.
-	// By default the quarantine hashes the printed message, so set Fingerprint if messages contain
-	// pointers. Return 0 for a message that cannot recur; it is never quarantined.
+	// Brief summarizes a message for the flight recorder, and Fingerprint identifies the message in
+	// the recorder and in the quarantine. Both are optional, must be pure and are called for every
+	// recorded message. By default the quarantine hashes the printed message, so set Fingerprint if
+	// messages contain pointers. Return 0 for a message that cannot recur; it is never quarantined.
 	Brief       func(M) [32]byte
 	Fingerprint func(M) uint64
 	// PoisonAfter, if nonzero, overrides Config.PoisonAfter for this actor.

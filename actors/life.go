@@ -42,12 +42,14 @@ func (f Fence) Check() error {
 // [System.Begin].
 type StartOptions struct {
 	Name Name
-	// Epoch must be greater than the name's last known epoch. Zero selects the next one.
+	// Epoch is the run number. It must be greater than the last one used for this actor name. Zero
+	// selects the next number.
 	Epoch Epoch
 	Class Class
-	// Watchdog, if positive, is the hang timeout. The incarnation is abandoned with ReasonHung if
-	// its actor spends longer on one message, or a Run function goes that long without calling Beat
-	// or waiting through its Outside. It applies only with the real clock.
+	// Watchdog, if positive, is the hang timeout. The system gives up on this run, with ReasonHung,
+	// if the actor spends longer than that on one message. The same happens if a worker function
+	// goes that long without calling Beat or waiting through its [Outside] handle. The timeout
+	// applies only with the real clock.
 	Watchdog time.Duration
 }
 

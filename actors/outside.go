@@ -8,9 +8,9 @@ import (
 )
 
 // Outside is the handle through which a worker function started by [Life.Run] reads the clock,
-// waits and sends messages. It is valid only on the function's goroutine, until it returns.
-// Blocking calls return ErrFenced once the system has given up on the worker, and ErrInActor on the
-// zero value.
+// waits and sends messages. It is valid only on the function's goroutine, until that function
+// returns. Blocking calls return ErrFenced once the system has given up on the worker, and
+// ErrInActor on the zero value.
 type Outside struct{ w *work }
 
 // Name returns the name of the actor that this worker function belongs to.
@@ -86,9 +86,9 @@ func (w *work) expire(*timer, int64) func() {
 }
 
 // OfferWait sends m from a worker function started by [Life.Run], waiting in FIFO order while the
-// recipient's mailbox queue is full. That queue must have the Block policy, or it returns
-// mailbox.ErrPolicy. It can also return the errors of Tell, the cause of ctx, or ErrFenced if the
-// system has given up on the caller.
+// recipient's mailbox queue is full. That queue must have the Block policy, or OfferWait returns
+// mailbox.ErrPolicy. OfferWait can also return the errors of Tell, the cause of ctx, or ErrFenced
+// if the system has given up on the caller.
 func OfferWait[M any](ctx context.Context, out Outside, to Recipient[M], m M) error {
 	if out.w == nil {
 		return ErrInActor

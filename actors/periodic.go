@@ -5,9 +5,9 @@ import "fmt"
 // resumer is a periodic timer that was parked by PausePeriodic.
 type resumer interface{ resume(now int64) }
 
-// PausePeriodic stops all timers set with [Context.Every], present and future, until
-// ResumePeriodic. A simulation uses it to cross idle virtual time without running every poll on the
-// way. Other timers are unaffected. It returns ErrConfig unless dispatch is deterministic.
+// PausePeriodic stops all timers set with [Context.Every], present and future, until ResumePeriodic
+// is called. A simulation can then skip idle virtual time without running every periodic tick.
+// Other timers are unaffected. PausePeriodic returns ErrConfig unless dispatch is deterministic.
 func (s *System) PausePeriodic() error {
 	if s.ordered == nil {
 		return fmt.Errorf("%w: System.PausePeriodic requires a system configured with Deterministic dispatch", ErrConfig)

@@ -32,7 +32,7 @@ type Parked struct {
 	Fingerprint uint64
 	// At is the monotonic time at which the message was quarantined.
 	At int64
-	// Recent lists the messages that the actor handled before it, oldest first.
+	// Recent lists the messages that the actor handled before the quarantined one, oldest first.
 	Recent []Record
 }
 

@@ -253,16 +253,16 @@ func (s *System) living(n Name, epoch Epoch) *Life {
 func (s *System) StopActor(n Name, epoch Epoch) error { return s.with(n, epoch, (*Life).Stop) }
 
 // Abandon gives up on the actor with the given name and run number without waiting for it to exit;
-// see [Life.Abandon]. [System.Zombies] lists it until it exits. Abandon returns [ErrFenced] if that
-// run is not active.
+// see [Life.Abandon]. [System.Zombies] lists the actor until its code returns. Abandon returns
+// [ErrFenced] if that run is not active.
 func (s *System) Abandon(n Name, epoch Epoch) error { return s.with(n, epoch, (*Life).Abandon) }
 
 // Hang simulates a watchdog timeout in a deterministic system, which has no real watchdog. It gives
 // up on the given run of the actor and reports an Exit with ReasonHung. It returns ErrFenced if
 // that run is not active.
 //
-// A handler may call Hang on its own actor. It then keeps running, but [Fence.Check] fails, as it
-// would after a real hang.
+// A handler may call Hang on its own actor. The handler then keeps running, but [Fence.Check]
+// fails, as it would after a real hang.
 func (s *System) Hang(n Name, epoch Epoch) error {
 	return s.with(n, epoch, func(l *Life) { l.hang("") })
 }

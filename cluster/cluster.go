@@ -165,9 +165,10 @@ type Config struct {
 	// OnLeadership is called by Run, in order, whenever this node gains or loses leadership. It
 	// must not block: Raft stalls once 16 changes are pending.
 	OnLeadership func(Leadership)
-	// Duty is an optional task that runs only on the leader. Run starts it after each election win,
-	// once an entry of the new term, and therefore every earlier entry, has been applied locally.
-	// It must return when ctx is cancelled, which happens when leadership ends.
+	// Duty is an optional task that runs only on the leader. Run starts the task after each
+	// election win, once an entry of the new term, and therefore every earlier entry, has been
+	// applied locally. The task must return when ctx is cancelled, which happens when leadership
+	// ends.
 	//
 	// Calls never overlap and their terms increase; a very short term may be skipped. A panic, or
 	// an error before ctx is cancelled, stops the node with ErrDuty.

@@ -38,7 +38,7 @@ type Member struct {
 	// Silent is the time since the member last responded to the leader, or -1 if unknown.
 	Silent time.Duration
 	// Stored is the highest log index that the member is known to have. Lag is the number of
-	// entries that it is behind.
+	// entries by which the member is behind.
 	Stored, Lag uint64
 
 	steady time.Duration // how long the member has been healthy and caught up

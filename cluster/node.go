@@ -268,8 +268,8 @@ func (n *Node) fatal(err error) {
 	})
 }
 
-// Run runs the node until ctx is cancelled or the node fails, and then closes it. Meanwhile it
-// reports leadership changes, monitors the disk and, on the leader, runs [Config.Duty].
+// Run runs the node until ctx is cancelled or the node fails, and then closes the node. Meanwhile
+// it reports leadership changes, monitors the disk and, on the leader, runs [Config.Duty].
 //
 // It returns nil after cancellation, and otherwise ErrStore, ErrCorrupt, ErrMachine or ErrDuty. If
 // a disk write hangs, Run returns without waiting for it and the process must exit.

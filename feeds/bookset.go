@@ -323,15 +323,15 @@ func (d *BookSet) Flush() {
 // UnknownLevel counts the deletion of a level that did not exist, which is normal on L2 feeds.
 func (d *BookSet) UnknownLevel() { d.Counts.UnknownLevels++ }
 
-// UnknownOrder counts a message that refers to an unknown order. That implies a lost message, so it
-// marks the book Suspect and requests a snapshot.
+// UnknownOrder counts a message that refers to an unknown order. That implies a lost message, so
+// UnknownOrder also marks the book Suspect and requests a snapshot.
 func (d *BookSet) UnknownOrder(s *BookState) {
 	d.Counts.UnknownOrders++
 	d.contradict(s, "unknown order")
 }
 
 // Contradict counts a message that is inconsistent with the book. That implies a lost message, so
-// it marks the book Suspect and requests a snapshot.
+// Contradict also marks the book Suspect and requests a snapshot.
 func (d *BookSet) Contradict(s *BookState, kind string) {
 	d.Counts.Contradictions++
 	d.contradict(s, kind)

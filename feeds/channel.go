@@ -43,7 +43,8 @@ type Channel struct {
 type Prover interface {
 	// Proven reports that every Live book of the feed was up to date at monotonic time mono.
 	Proven(mono int64)
-	// ProvenBook reports the same for one book, on feeds that sequence each book separately.
+	// ProvenBook reports that one order book was up to date at monotonic time mono. It is for feeds
+	// that sequence each book separately.
 	ProvenBook(i market.Instrument, mono int64)
 }
 

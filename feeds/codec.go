@@ -27,7 +27,8 @@ type Traits struct {
 	// consecutive heartbeats with a lower sequence number.
 	SendTimes bool
 	// Images is true if each book message replaces the whole book, as in a top-of-book feed. After
-	// a lost message the channel returns to Live, and each book is Suspect until its next update.
+	// a lost message, the feed as a whole returns to state Live, but each book stays Suspect until
+	// its next update.
 	Images bool
 }
 

@@ -16,7 +16,7 @@ type Events struct {
 	Malformed   func(line int, why string)
 	UnknownType func(kind byte)
 	// Duplicate is called for a message that was already delivered or declared lost. Conflict is
-	// also called if it differs from the delivered copy.
+	// also called if the message differs from the delivered copy.
 	Duplicate func(line int)
 	Conflict  func(at Pos)
 	// Reordered is called when new messages arrive after later ones on the same line.
@@ -50,8 +50,8 @@ type Events struct {
 	Snapshot  func(i market.Instrument, applied bool, why string)
 	Unapplied func(i market.Instrument)
 	// Oracle reports a comparison of a book with the venue's own best bid and ask. Contradiction
-	// reports a message that is inconsistent with the book, Crossed a crossed book, and Refused a
-	// symbol or value that cannot be represented.
+	// reports a message that is inconsistent with the book. Crossed reports a crossed book. Refused
+	// reports a symbol or value that cannot be represented.
 	Oracle        func(i market.Instrument, ok bool)
 	Contradiction func(i market.Instrument, kind string)
 	Crossed       func(i market.Instrument)

@@ -22,7 +22,8 @@ type StatusSink interface {
 	Status(StatusChange)
 }
 
-// SendStatus passes c to the sink if it is a StatusSink. A Sink that wraps another must call it.
+// SendStatus passes c to the given sink if that sink implements [StatusSink]. A Sink that wraps
+// another Sink must call SendStatus to forward status changes.
 func SendStatus(to Sink, c StatusChange) {
 	if s, ok := to.(StatusSink); ok {
 		s.Status(c)
@@ -42,7 +43,7 @@ type venueStatus struct {
 }
 
 // Status returns the trading status of s. A market-wide close or halt takes precedence over an
-// operational halt, and that over the instrument's regulatory status.
+// operational halt. An operational halt takes precedence over the instrument's regulatory status.
 func (d *BookSet) Status(s *BookState) market.TradingStatus {
 	switch {
 	case !d.venue.status.Continuous():

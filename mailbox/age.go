@@ -14,9 +14,9 @@ func Deadline[M any](f func(M) int64) Option[M] {
 }
 
 // SeldomDeadline is a cheaper alternative to the [Deadline] option for mailboxes in which few
-// messages expire. As there, f returns a message's expiry time on the clock of Config.Now, or 0 for
-// none. Messages that have one must be sent with [Box.OfferBy]; until the first is sent, the
-// mailbox skips deadline checks.
+// messages expire. As with Deadline, f returns a message's expiry time on the clock of Config.Now,
+// or 0 for none. Messages with an expiry time must be sent with [Box.OfferBy]. Until the first such
+// message is sent, the mailbox skips deadline checks.
 func SeldomDeadline[M any](f func(M) int64) Option[M] {
 	return func(b *Box[M]) { b.due, b.seldomDue = f, true }
 }

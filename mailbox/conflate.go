@@ -24,8 +24,9 @@ type Description struct {
 	Seq uint64
 	// Kind determines whether the message may be replaced.
 	Kind Kind
-	// Rank is a Barrier's precedence. A Barrier replaces a queued one with the same key and an
-	// equal or lower rank, unless an Event is queued between them.
+	// Rank is the precedence of a message of kind [Barrier]. A new Barrier replaces a queued
+	// Barrier that has the same key and an equal or lower rank, unless an [Event] message is queued
+	// between them.
 	Rank uint8
 	// Snapshot marks a Barrier that restores the stream after a gap. Only another snapshot can
 	// replace it.
@@ -35,9 +36,10 @@ type Description struct {
 // Coalesced describes the older queued updates that a delivered message replaced, so the consumer
 // can distinguish conflation from loss.
 type Coalesced struct {
-	// FirstSeq is the sequence number of the oldest replaced State. It is valid only if N > 0.
+	// FirstSeq is the sequence number of the oldest replaced [State] message. It is valid only if N
+	// > 0.
 	FirstSeq uint64
-	// N is the number of States replaced.
+	// N is the number of [State] messages that were replaced.
 	N int
 }
 

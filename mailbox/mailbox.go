@@ -134,11 +134,12 @@ type Signal uint32
 type Item[M any] struct {
 	// Message is the value that was offered.
 	Message M
-	// Lane is the lane in which it was queued.
+	// Lane is the priority queue that held the message.
 	Lane Lane
-	// At is the Config.Now time at which it was accepted, or 0 if it was not sampled.
+	// At is the Config.Now time at which the message was accepted, or 0 if the message was not
+	// timestamped.
 	At int64
-	// Coalesced describes the older States that it replaced in a conflating lane.
+	// Coalesced describes the older queued updates that this message replaced (conflation).
 	Coalesced Coalesced
 }
 
@@ -153,6 +154,7 @@ type Letter[M any] struct {
 	Message M
 	Lane    Lane
 	Reason  Reason
-	// At is the Config.Now time at which it was accepted, or 0 if it was not sampled.
+	// At is the Config.Now time at which the message was accepted, or 0 if the message was not
+	// timestamped.
 	At int64
 }

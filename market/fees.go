@@ -18,7 +18,7 @@ func (f Fees) Validate() error {
 }
 
 // On returns the fee for a fill of q at price p, in the currency of c and rounded up to 1e-9. It is
-// negative for a rebate. The errors are those of [Worth].
+// negative for a rebate. On returns the same errors as [Worth].
 func (f Fees) On(c Contract, p Price, q Qty, maker bool) (Notional, error) {
 	rate := f.Taker
 	if maker {

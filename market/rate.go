@@ -32,9 +32,9 @@ func ParseRate(s string) (Rate, error) {
 	case err != nil:
 		return 0, fmt.Errorf("%w: rate %q, want a value such as 0.1%%, 10bps or 0.001", ErrSyntax, clip(s))
 	case v%per != 0:
-		return 0, fmt.Errorf("%w: rate %q is finer than 0.0000001%%", ErrPrecision, clip(s))
+		return 0, fmt.Errorf("%w: rate %q is not a multiple of the smallest step, 0.0000001%%", ErrPrecision, clip(s))
 	case !(v / per).Valid() && per == 1:
-		return 0, fmt.Errorf("%w: rate %q is a fraction of 10%% or more; add %% or bps if that is what you mean", ErrInvalid, clip(s))
+		return 0, fmt.Errorf("%w: rate %q has no unit, so it is read as a fraction and means 10%% or more; add %% or bps", ErrInvalid, clip(s))
 	case !(v / per).Valid():
 		return 0, fmt.Errorf("%w: rate %q, want above -10%% and below 10%%", ErrInvalid, clip(s))
 	}
@@ -50,7 +50,7 @@ func (r Rate) Of(n Notional) (Notional, error) {
 	return n.scale(int64(r), one, n.Sign() < 0, r > 0)
 }
 
-// OfPrice is like Of for a price.
+// OfPrice is like [Rate.Of], but applies r to a price.
 func (r Rate) OfPrice(p Price) (Price, error) {
 	p, err := p.Abs()
 	if err != nil {

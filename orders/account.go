@@ -21,11 +21,11 @@ type AccountConfig struct {
 	// Parts holds the order manager's dependencies. Leave Gateway, Log and Records empty: the
 	// Account sets them.
 	Parts Deps
-	// Journal returns the open journal and its records for replay. It is called each time the order
-	// manager starts, so another supervised child may open the journal.
+	// Journal returns the open journal and its records for replay. The function is called each time
+	// the order manager starts, so another supervised child may open the journal.
 	Journal func() (Log, iter.Seq2[journal.Record, error])
-	// Dial creates the venue session for one run of the order manager, without logging on. The
-	// session actor calls it, so it must not block.
+	// Dial creates the venue session for one run of the order manager, without logging on. Dial
+	// runs in the message handler of the actor that manages the session, so it must not block.
 	Dial func(SessionCallbacks) (Line, error)
 	// DropCopy is like Dial for the venue's drop copy session. It is nil if the venue has none.
 	DropCopy func(SessionCallbacks) (Line, error)
@@ -36,13 +36,16 @@ type AccountConfig struct {
 	// session. Nil allows every logon.
 	MayLogOn func() bool
 	// Opened, if not nil, is called each time the order manager has started. After a restart,
-	// listeners have missed events and must reload their state with Recall. It must not block.
+	// listeners have missed events and must reload their state with Recall. Opened must not block.
 	Opened func(epoch uint64)
-	// AskAgain is the backoff between rounds of status requests, and Redial that between logons.
+	// AskAgain is the backoff between rounds of order status requests. Redial is the backoff
+	// between logon attempts.
 	AskAgain, Redial Backoff
-	// RedialSpread bounds the first wait after a session is lost, if it exceeds Redial.Base.
+	// RedialSpread replaces Redial.Base, if it is larger, as the upper bound of the random delay
+	// before the first logon attempt after a lost session.
 	RedialSpread time.Duration
-	// LogonTimeout is the line's own limit for a logon. The session allows 5 s more, and at least 10 s.
+	// LogonTimeout is the logon timeout that the venue session ([Line]) applies itself. The Account
+	// abandons a logon 5 s after that timeout, but always waits at least 10 s.
 	LogonTimeout time.Duration
 }
 

@@ -20,8 +20,9 @@ type Adjustment struct {
 	Price    market.Price // cost per unit
 	Mark     market.Price // price from which loss limits count, for holdings bought earlier; 0 means Price
 
-	// A split turns every OldShares into NewShares, for all strategies, at unchanged total cost.
-	// The caller must check that the market already quotes the new shares.
+	// NewShares and OldShares describe a stock split: every OldShares shares become NewShares
+	// shares. The split applies to all strategies and leaves the total cost unchanged. The caller
+	// must check that the market already quotes the new shares.
 	NewShares, OldShares int64
 
 	By, Why string // operator and reason, each required and at most 1,024 bytes
@@ -31,8 +32,8 @@ type Adjustment struct {
 // position change made without an order.
 type AdjustPosition struct {
 	Adjustment
-	// Reply is called once, when the record is durable or the adjustment is refused, and must not
-	// block. HeldBefore and HeldAfter are the account's position in the instrument.
+	// Reply is called once, when the journal record is on disk or the adjustment is refused. It
+	// must not block. HeldBefore and HeldAfter are the account's position in the instrument.
 	Reply func(Signed)
 }
 

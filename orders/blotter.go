@@ -77,7 +77,7 @@ func (b *Blotter) Orders() iter.Seq[*OrderRow] {
 	}
 }
 
-// Order finds an order by any ID that OrderRow.Named accepts.
+// Order finds an order by any of its client order IDs, or by "@" followed by its venue order ID.
 func (b *Blotter) Order(id string) (*OrderRow, bool) {
 	for r := range b.Orders() {
 		if r.Named(id) {

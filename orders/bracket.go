@@ -10,22 +10,26 @@ import (
 // A bracket is an entry order with exit levels. The strategy runtime sends the exit orders, as
 // children of the entry. The order manager only stores the levels, so that they survive a restart.
 
-// Exits holds the exit levels of a bracket. A zero price means no such exit.
+// Exits holds the stop-loss and take-profit prices of a bracket order. A zero price means that the
+// bracket has no such exit.
 type Exits struct{ StopLoss, TakeProfit market.Price }
 
-// SetExits is a [Message] that journals the exit levels of the order whose idempotency key is Entry.
-// Send it before the order, so that the order cannot outlive a crash without them. Zero Exits end
-// the bracket. Until then, the entry and its children are exempt from retirement.
+// SetExits is a [Message] that journals the stop-loss and take-profit prices of a bracket. Entry is
+// the idempotency key of the entry order. Send SetExits before that order, so that a crash cannot
+// leave the order without its exit prices.
+//
+// A zero Exits value ends the bracket. Until the bracket ends, the order manager keeps the entry
+// and exit orders in memory, even if they are closed.
 type SetExits struct {
 	Strategy string
 	Entry    risk.Cause
 	Exits    Exits
-	// Alive, if not nil, returns an error to drop the request because its strategy has stopped.
+	// Alive, if not nil, returns an error if the strategy has stopped. The request is then dropped.
 	Alive func() error
 }
 
-// Bracket is the recovered state of a bracket. If its entry was never placed, only Entry and Exits
-// are set.
+// Bracket is the state of a bracket order (an entry order with stop-loss and take-profit exits), as
+// recovered from the journal. If the entry order was never placed, only Entry and Exits are set.
 type Bracket struct {
 	Entry      risk.Cause
 	Exits      Exits

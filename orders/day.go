@@ -2,8 +2,8 @@ package orders
 
 import "time"
 
-// Calendar defines when a venue's trading days start. With the zero Calendar, only a Day message
-// starts one.
+// Calendar defines when a venue's trading days start. With the zero Calendar, a trading day starts
+// only on a [Day] message.
 type Calendar struct {
 	Zone         *time.Location // nil disables the calendar
 	Hour, Minute int            // start of the day in Zone

@@ -34,27 +34,29 @@ type Events struct {
 	// order passed the risk check.
 	Decided func(in risk.Intent, t Timing, refusal Reason)
 
-	// Break is called when drop copy disagreements change the allowed trading mode. differ is the
-	// number of orders affected.
+	// Break is called when a mismatch between the account's executions and the venue's drop copy
+	// changes the allowed trading mode. The differ argument is the number of orders affected.
 	Break func(m risk.Mode, differ int)
 
-	// Positions is called when the result of the position check changes.
+	// Positions is called when the result of comparing the account's positions with the venue's
+	// changes.
 	Positions func(PositionCheck)
 
-	// Adjusted is called once for each adjustment applied. A split produces no Event: listeners that
-	// track positions must Recall them.
+	// Adjusted is called once for each adjustment applied. A split produces no Event: listeners
+	// that track positions must reload them with a [Recall] message.
 	Adjusted func(Adjustment)
 
 	// Breaker is called by the reconciler when the circuit breaker for status requests changes
 	// state.
 	Breaker func(from, to resilience.State)
 
-	// The reconciler calls Retried for each retry of a status request, with the remaining retry
-	// budget in thousandths, and Late for each response that arrives too late to count.
+	// The reconciler calls Retried for each retry of a status request, passing the remaining retry
+	// budget in thousandths of a retry. It calls Late for each response that arrives too late to be
+	// used.
 	Retried func(budget int64)
 	Late    func()
 
-	// FeeIgnored is called for a report whose fee is in another currency or implausible. The fee is
-	// estimated from Deps.Fees instead.
+	// FeeIgnored is called for an execution report whose fee is implausible or is not in the
+	// contract's currency. The order manager estimates the fee from Deps.Fees instead.
 	FeeIgnored func(r Report)
 }

@@ -15,11 +15,13 @@ var ErrWithdrawn = errors.New("orders: request withdrawn before it was sent")
 // sent. If that is uncertain, the method must return nil, and the gateway must report a logout with
 // a [Link] message.
 type Gateway interface {
-	// Place sends a new order and spends the permit.
+	// Place sends a new order, consuming the permit, the single-use approval from the pre-trade
+	// checks.
 	Place(risk.Permit, New) error
 	// Replace sends a change of quantity or price.
 	Replace(risk.Permit, Replace) error
-	// Cancel sends a cancel. It needs no permit and takes priority over queued orders.
+	// Cancel sends a cancel. A cancel needs no pre-trade approval and takes priority over queued
+	// orders.
 	Cancel(Cancel) error
 	// MassCancel cancels every order in the scope.
 	MassCancel(Scope) error

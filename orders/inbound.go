@@ -64,9 +64,9 @@ type Report struct {
 	Text       string
 	Paper      bool // from a paper-trading venue
 
-	// The fee of a fill or corrected fill is Fee plus FeeRate of its value, and is negative for a
-	// rebate. Without HasFee, or in another currency than the contract's, the Manager replaces it
-	// with an estimate from Deps.Fees.
+	// The fee of a fill or corrected fill is Fee + FeeRate × the fill's value, and is negative for
+	// a rebate. If HasFee is false or the fee is not in the contract's currency, the order manager
+	// estimates the fee from Deps.Fees instead.
 	Fee         market.Notional
 	FeeRate     market.Rate
 	FeeCurrency string // empty means the contract's

@@ -90,7 +90,8 @@ type WithdrawAll struct{ Scope Scope }
 type NewDay struct {
 	At   int64 // wall time, in nanoseconds since 1970 UTC
 	Keep time.Duration
-	// Civil marks a calendar day that is not the venue's trading day. It only retires old orders.
+	// Civil marks the start of a calendar day instead of a venue trading day. The input then only
+	// drops old closed orders from memory.
 	Civil bool
 }
 

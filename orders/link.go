@@ -53,12 +53,13 @@ type Ear struct {
 	// at a time. After an error, deliver nothing until the next Connect, which must request that
 	// message again.
 	Hand func(Inbound) error
-	// Broken must be called once when Hand fails.
+	// Broken reports that a message could not be delivered. The session must call Broken once when
+	// the Hand callback fails.
 	Broken func(error)
 	// Fence returns an error if the order manager has been replaced. Call it just before each send.
 	Fence func() error
-	// Takeover is nonzero if the session was taken over from another node. The first logon for each
-	// value must reset both sequence numbers to 1.
+	// Takeover is nonzero if the session was taken over from another node. The first logon after
+	// each change of this value must reset both sequence numbers to 1.
 	Takeover uint64
 }
 
@@ -120,8 +121,8 @@ func (a *Account) startLink(b *supervision.StartContext, l *link, at *atomic.Poi
 }
 
 // StartDropCopy starts the actor that keeps the drop copy session logged on. The actor reports
-// ready immediately. Each time the order manager starts, it receives the drop copy's messages from
-// the beginning.
+// ready immediately. Each time the order manager starts, the order manager receives the drop copy's
+// messages from the beginning.
 //
 // [Account.Child] uses StartDropCopy as the start function of the child named "copy".
 func (a *Account) StartDropCopy(_ context.Context, b *supervision.StartContext) error {

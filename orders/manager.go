@@ -64,8 +64,8 @@ type Deps struct {
 	RetainIDs   time.Duration // how long closed orders are kept; default 7 days
 	Calendar    Calendar      // when trading days start and old orders are retired
 
-	// Fees estimates the fee of a fill for which the venue reports none. It needs Contract, which
-	// looks up an instrument's currency and multiplier.
+	// Fees holds the rates used to estimate a fill's fee when the venue reports none. The estimate
+	// requires the Contract function, which looks up an instrument's currency and multiplier.
 	Fees     market.Fees
 	Contract func(market.Instrument) (market.Contract, bool)
 
@@ -89,8 +89,9 @@ type Deps struct {
 	ShortWait  time.Duration // how long each may wait for capacity
 	SelfTrade  SelfTrade     // self-trade prevention policy
 
-	// CancelOnDisconnect states that the venue should cancel working orders on disconnect. They
-	// still become UNKNOWN, and Events.Survived is called for any that turn out to be working.
+	// CancelOnDisconnect states that the venue should cancel working orders on disconnect. A
+	// disconnect still puts those orders in state UNKNOWN. Events.Survived is called for each one
+	// that the venue turns out not to have cancelled.
 	CancelOnDisconnect bool
 
 	// Crash is a test hook, called at each crash injection point (CrashChecked and so on). A test
@@ -98,9 +99,9 @@ type Deps struct {
 	Crash func(point int)
 
 	// Takeover is the number of the failover that moved the account to this node, or 0. If the
-	// journal does not have that number, the Manager cancels all orders and loads positions from
-	// the venue before trading. Heir, if not nil, returns the strategy that inherits the position
-	// in an instrument.
+	// journal has no record of that failover, the Manager cancels all orders and loads positions
+	// from the venue before trading. Heir, if not nil, returns the strategy that inherits the
+	// position in an instrument.
 	Takeover uint64
 	Heir     func(market.Instrument) string
 }

@@ -17,15 +17,16 @@ type Message interface{ orderMessage() }
 // zero. The request's Cause field is an idempotency key: repeating it produces [EventRepeated]
 // instead of a second order.
 //
-// An intent with Amends set is handled as a [ReplaceOrder]. Its Instrument, Side, Type and TIF, if
-// set, must be the order's.
+// A request with Amends set is handled as a [ReplaceOrder]. Its Instrument, Side, Type and TIF, if
+// set, must match those of the amended order.
 type Place struct {
 	Intent risk.Intent
 	Held   bool // journal the order and reserve its exposure, but wait for Release
-	// Alive, if not nil, is called before the risk check. It returns an error to refuse the order
-	// because its strategy has stopped.
+	// Alive, if not nil, is called before the risk check. It returns an error if the order's
+	// strategy has stopped, and the order is then refused.
 	Alive func() error
-	// Submitted is the optional monotonic time of sending, which is passed to Events.Decided.
+	// Submitted is the monotonic time at which the caller sent this message. It is optional and is
+	// passed to Events.Decided.
 	Submitted int64
 }
 
@@ -35,12 +36,12 @@ type Release struct{ ID market.ClOrdID }
 
 // CancelOrder is a [Message] that cancels one order, identified by any of its IDs or by its
 // idempotency key. A cancel has higher priority than a new order and can reach the order manager
-// first. If it names the order's key, the order is then refused on arrival.
+// first. If such a cancel names the order's key, the order is refused when it arrives.
 type CancelOrder struct {
 	ID      market.ClOrdID
 	OrderID string // the venue's ID, for an order without a client order ID
 
-	// Strategy and Cause identify the order if both IDs are empty.
+	// If both IDs are empty, the order is identified by Strategy and by Cause, its idempotency key.
 	Strategy string
 	Cause    risk.Cause
 }
@@ -52,10 +53,10 @@ type CancelAll struct {
 	Why   string
 }
 
-// ReplaceOrder changes the quantity or prices of a limit or stop order. It is refused as
-// unsupported if the order waits for a [Release], or if the change would alter the order's type. The
-// risk gate checks the worse of the old and new terms, and the request is sent once its journal
-// record is durable. Several replaces may be pending for one order.
+// ReplaceOrder changes the quantity or prices of a limit or stop order. The request is refused as
+// unsupported if the order is waiting for a [Release], or if the change would alter the order's
+// type. The pre-trade checks use the worse of the old and new terms. The request is sent once its
+// journal record is durable. Several replaces may be pending for one order.
 //
 // The outcome is EventRefused, EventUnsent, EventReplaced, EventReplaceRejected or
 // EventReplaceLost. A repeated idempotency key (the Cause field) produces EventRepeated and changes
@@ -64,8 +65,9 @@ type ReplaceOrder struct {
 	ID      market.ClOrdID
 	OrderID string
 
-	// Strategy and Of, the order's idempotency key, identify the order if both IDs are empty. If
-	// Strategy is set, the order must belong to it.
+	// If both IDs are empty, the order is identified by the Strategy field and by the Of field,
+	// which is the order's idempotency key. If Strategy is set, the order must belong to that
+	// strategy.
 	Strategy string
 	Of       risk.Cause
 
@@ -77,8 +79,8 @@ type ReplaceOrder struct {
 	Confirm bool          // overrides the soft limit on order quantity
 	TTL     time.Duration // maximum age when sent; 0 means Deps.TTL
 	Decided int64         // monotonic time of the decision; 0 means now
-	// Alive, if not nil, is called before the risk check. It returns an error to refuse the replace
-	// because its strategy has stopped.
+	// Alive, if not nil, is called before the risk check. It returns an error if the order's
+	// strategy has stopped, and the replace is then refused.
 	Alive func() error
 
 	intent *risk.Intent // the Place that this request came from, if any
@@ -110,8 +112,9 @@ type Day struct{}
 type Recall struct {
 	Strategy string
 	Reply    func(Recalled)
-	// Ahead gives the request the priority of a cancel. The reply then includes orders that a later
-	// cancel ends, but not orders still in the mailbox.
+	// Ahead gives the request the same mailbox priority as a cancel. The reply then still lists
+	// orders that a later cancel will end. It omits new orders that are still queued in the
+	// mailbox.
 	Ahead bool
 }
 

@@ -1,8 +1,8 @@
 package orders
 
-// Missed reports that messages from the venue are lost and will not be resent: one could not be
-// parsed, or the sequence numbers were reset. Every live order becomes UNKNOWN, and new orders are
-// refused until the venue has listed its orders again.
+// Missed reports that messages from the venue are lost and will not be resent: either a message
+// could not be parsed, or the sequence numbers were reset. Every live order becomes UNKNOWN, and
+// new orders are refused until the venue has listed its orders again.
 type Missed struct {
 	Origin
 	Why   string

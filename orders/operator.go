@@ -8,8 +8,8 @@ import (
 // ResolveOrder journals and applies a manual resolution of an UNKNOWN order.
 type ResolveOrder struct {
 	Resolve
-	// Reply, if not nil, is called once on the Manager's goroutine, when the record is durable or
-	// the request is refused. It must not block.
+	// Reply, if not nil, is called once on the Manager's goroutine, when the journal record is on
+	// disk or the request is refused. Reply must not block.
 	Reply func(Signed)
 }
 

@@ -17,7 +17,8 @@ const (
 	askRest   = 30 * time.Second       // pause after giving up, such as when the retry budget is spent
 )
 
-// Backoff is a retry schedule with full jitter: each wait is random up to a bound that doubles.
+// Backoff is a retry schedule with full jitter: each delay is random, up to a bound that doubles
+// with each attempt.
 type Backoff struct {
 	Base time.Duration // first bound; default 1 s
 	Cap  time.Duration // largest bound; default 30 s

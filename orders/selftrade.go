@@ -5,8 +5,8 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// SelfTrade is the self-trade prevention policy. Under every policy, the gate refuses a new order
-// while it could execute against a resting order of the account.
+// SelfTrade is the self-trade prevention policy. Under every policy, the pre-trade checks refuse a
+// new order while that order could execute against a resting order of the account.
 type SelfTrade uint8
 
 // The self-trade prevention policies. The zero value is CancelNew.

@@ -22,7 +22,8 @@ type TakeOver struct {
 // machine books the difference between the venue's positions and those in this node's journal.
 type Inherit struct{ Lots []Lot }
 
-// Lot is a change in a strategy's position that happened while another node had the account.
+// Lot is a change in a strategy's position that happened while another node was trading the
+// account.
 type Lot struct {
 	ID         market.ClOrdID // ID of the synthetic order that books the lot
 	Strategy   string
@@ -50,7 +51,7 @@ func (PositionReport) inbound() {}
 func (PositionReport) input()   {}
 
 // AskPositions requests the account's positions from the venue during a failover from another node.
-// It is ignored while any order is live.
+// The request is ignored while any order is live.
 type AskPositions struct{}
 
 func (AskPositions) orderMessage() {}

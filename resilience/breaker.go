@@ -153,8 +153,8 @@ const outstanding = 16_384
 
 // Breaker is a circuit breaker. Call Ask before each request. Then pass the Ticket that it returns
 // to Done, with the request's outcome or with Abandoned if there is none. A lost ticket cannot
-// leave the breaker stuck: trial requests expire after ProbeDeadline, and it stays open no longer
-// than OpenMax or a delay requested by the server.
+// leave the breaker stuck: trial requests expire after ProbeDeadline, and the breaker stays open no
+// longer than OpenMax or a delay requested by the server.
 //
 // Use it for queries and logins, never for cancels, kill switches or logouts. The zero value
 // rejects all calls. It is not safe for concurrent use.
@@ -250,8 +250,9 @@ func (b *Breaker) Done(now Instant, t Ticket, o Outcome) {
 	b.measured(now, t, o)
 }
 
-// Look applies any timeouts and returns the state and the time of the next timeout, or Never. Call
-// it again at that time to get state events even when there is no traffic.
+// Look applies any expired timeouts. It returns the circuit breaker's state and the time of the
+// next timeout, or Never. Call Look again at that time to get state events even when there is no
+// traffic.
 func (b *Breaker) Look(now Instant) (State, Instant) {
 	if b.state == 0 {
 		return 0, Never

@@ -10,7 +10,8 @@ type CallError struct {
 	// Why is the reason that no further attempt was made. It is WhyClosing if the context was
 	// cancelled, and WhyAmbiguous if a call made by Do may have taken effect.
 	Why Why
-	// Attempts counts the attempts made, without hedges. Zero means that the function never ran.
+	// Attempts counts the attempts made, excluding hedged duplicates. Zero means that the function
+	// never ran.
 	Attempts int
 	// Err wraps the last attempt's error and the context's error. It is nil if there is neither.
 	Err error

@@ -2,10 +2,10 @@ package resilience
 
 import "context"
 
-// HedgedRead is like DoIdempotent, but if an attempt is slower than 95 % of g's recent reads it calls
-// read again on another goroutine. A success or a Permanent error cancels the other call, and
-// HedgedRead returns when both have returned. read must have no side effects and be safe for
-// concurrent use.
+// HedgedRead is like DoIdempotent, but calls read a second time, on another goroutine, if an
+// attempt is slower than 95% of g's recent reads. A success or a Permanent error cancels the other
+// call, and HedgedRead returns when both have returned. read must have no side effects and be safe
+// for concurrent use.
 //
 // Hedging starts after 20 successful reads; see Hedge. A hedge needs a closed breaker, a bulkhead
 // permit and one retry from the budget. The pair shares one timeout and counts once in the breaker.

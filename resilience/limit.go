@@ -15,7 +15,8 @@ type LimitConfig struct {
 	Burst int
 	// Share is the percentage available to orders and queries. The rest is reserved for cancels.
 	Share int
-	// Clean is how long after the last throttling hint expires the full rate is restored.
+	// Clean is how long the rate stays reduced after the last delay requested by the venue has
+	// passed. The full rate is then restored.
 	Clean time.Duration
 }
 

@@ -22,10 +22,10 @@ type Case struct {
 	Epoch    uint64           `json:"epoch"`   // increases with each mode change in the ledger
 	Revision uint64           `json:"revision"`
 
-	// Rules is the version of the rules that were applied. In version 0, an order that only reduces
-	// a position needs the same prices as any other. Before version 2, such an order cannot
-	// cross a spread that is wider than the collar. Before version 3, a stop order needs a limit
-	// price inside the market's collar.
+	// Rules is the version of the pre-trade check rules that were applied. In version 0, an order
+	// that only reduces a position needs the same market prices as any other order. Before version
+	// 2, such an order cannot cross a spread that is wider than the price collar. Before version 3,
+	// a stop order needs a limit price inside the collar around the market price.
 	Rules int `json:"rules,omitempty"`
 
 	Order  CaseOrder  `json:"order"`

@@ -77,8 +77,9 @@ type Controls struct {
 	// second. 0 means that the venue has no such limit.
 	VenueRate int
 	// MarketUnpriced is for backtests on history files, where the next price can be any distance
-	// from the last. Market and Intent.Marketable orders pass the usual checks but are sent without
-	// a limit, and a stop-market order is accepted even if the market has reached its stop price.
+	// from the last. If it is set, market orders and orders with Intent.Marketable pass the usual
+	// checks but are sent without a limit price. A stop-market order is then accepted even if the
+	// market has reached its stop price.
 	MarketUnpriced bool
 }
 

@@ -61,19 +61,20 @@ type Desk struct {
 
 // Deps holds the dependencies of an Engine. OnTrip and Events are optional.
 type Deps struct {
-	// Nonce identifies this run of the process in the log and in trip IDs. It must be nonzero and
-	// different on every start.
+	// Nonce identifies this run of the process in the replicated log and in kill switch IDs. It
+	// must be nonzero and different on every start.
 	Nonce     uint64
 	Catalogue *market.Catalogue
 	Prices    Prices
 	Trips     TripStore
-	// OnTrip is called once after each latch is set, locally or by replication, but not for latches
-	// that NewEngine loads from disk. It should cancel all orders in the latch's scope and must not
-	// block.
+	// OnTrip is called once after each kill switch is activated, locally or by replication. It is
+	// not called for kill switches that NewEngine loads from disk. OnTrip should cancel all orders
+	// in the kill switch's scope and must not block.
 	OnTrip func(Latch)
 	Events Events
-	// Now, if set, reads the clock. Set it if Prices is updated concurrently with checks. Without it,
-	// a price that arrives after the caller of Gate.Check read the clock is refused as future-dated.
+	// Now, if set, reads the clock. Set Now if Prices is updated concurrently with checks.
+	// Otherwise, a price that arrives after the caller of Gate.Check read the clock is refused as
+	// future-dated.
 	Now func() Reading
 }
 

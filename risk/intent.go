@@ -36,17 +36,18 @@ type Intent struct {
 	DecidedWall market.Timestamp // wall time of the decision; informational
 	Amends      Amends           // the order to replace; zero for a new order
 
-	// Marketable marks a limit order whose price only protects it against a move of the market. See
-	// Controls.MarketUnpriced.
+	// Marketable marks a limit order that is meant to fill immediately. Its limit price only
+	// protects against an adverse price move. See Controls.MarketUnpriced.
 	Marketable bool
-	// TakeProfit is set by the strategy runtime on the stop order of a bracket. Only a paper venue
-	// that trades on bars uses it, because a strategy cannot see the prices within a bar.
+	// TakeProfit is a bracket's take-profit price, which the strategy runtime sets on the bracket's
+	// stop order. Only the paper trading venue uses the price, to simulate exits within a bar,
+	// where a strategy cannot react.
 	TakeProfit market.Price
 }
 
 // Amends identifies the live order that a cancel/replace request ([Intent]) modifies. The request's
-// Qty is the new total quantity, including what has already filled (Amends.Done). A strategy sets either Order
-// or Of, and the order manager fills in the rest.
+// Qty is the new total quantity, including what has already filled (Amends.Done). A strategy sets
+// either the Order field or the Of field, and the order manager fills in the rest.
 type Amends struct {
 	Order market.ClOrdID // the ID used in Held.Order; empty for a new order
 	Done  market.Qty     // quantity already executed; must be below the intent's Qty

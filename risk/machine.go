@@ -50,8 +50,8 @@ type sentSync struct {
 // Raft.
 func (e *Engine) Machine() *Machine { return e.machine }
 
-// AllowLargeCommands lifts the limit on the size of a command, so that the capacity of thousands of
-// instruments is granted in one entry. It is only for a machine behind a [MemoryLog]: other
+// AllowLargeCommands removes the size limit on a command, so that one log entry can allocate risk
+// limits for thousands of instruments. Use it only with a [MemoryLog]: in a cluster, the other
 // replicas would reject such an entry.
 func (m *Machine) AllowLargeCommands() {
 	m.mu.Lock()

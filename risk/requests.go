@@ -36,7 +36,7 @@ type ResetResult struct {
 }
 
 // LimitRequest is a request to change one risk limit. If the Expect field is nonzero, the request
-// fails unless it equals the current revision of the replicated risk state.
+// fails unless that field equals the current revision of the replicated risk state.
 type LimitRequest struct {
 	Limit  Limit
 	Reason string
@@ -47,7 +47,8 @@ type LimitRequest struct {
 	Key    string
 }
 
-// LimitResult is the outcome of a limit change. Err is as in ResetResult.
+// LimitResult is the outcome of a limit change. Its Err field has the same possible values as in
+// [ResetResult].
 type LimitResult struct {
 	Old      market.Notional
 	HadOld   bool

@@ -19,12 +19,13 @@ type HolderOptions struct {
 	// Log returns the replicated log, after its snapshot has been restored into the engine's
 	// Machine. It is called on every start of the holder, and an error fails that start.
 	Log func() (Log, error)
-	// Build is recorded in the log.
+	// Build describes the node's build and configuration. It is recorded in the replicated log.
 	Build string
 	// Boot returns the nanoseconds since system boot, including suspended time. Leave it nil if no
 	// such clock exists or time is virtual.
 	Boot func() int64
-	// CheckConfig keeps nodes closed whose configuration differs from the cluster's. It may be nil.
+	// CheckConfig, if not nil, prevents trading on nodes whose configuration differs from the
+	// cluster's.
 	CheckConfig ConfigCheck
 }
 

@@ -11,8 +11,8 @@ import (
 // BarHandler receives each bar once, in order, at its End. The bars come from a history file, or
 // are built from trades at the configured interval. An interval without trades has no bar.
 //
-// On a file of bars, a strategy that has OnTrade but not OnBar receives each bar as one trade at
-// its Close.
+// If the data is a file of bars and the strategy implements OnTrade but not OnBar, each bar is
+// delivered as one trade at the bar's Close price.
 type BarHandler interface {
 	OnBar(c *Context, b feeds.Bar) error
 }

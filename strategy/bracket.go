@@ -9,17 +9,20 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// Bracket is an entry order placed with [StopLoss], [TakeProfit] or both. The runtime closes what
-// the entry has filled when the market reaches either level, and then cancels the rest of the entry.
+// Bracket is an entry order placed with [StopLoss], [TakeProfit] or both. When the market reaches
+// either level, the runtime closes the quantity that the entry order has filled. It then cancels
+// the rest of the entry order.
 //
 // A bracket has one exit order at a time, never larger than the position, so it cannot open a
-// reverse position. The stop-loss waits at the venue as a stop-market order. At the take-profit, the
-// runtime cancels it and sends an immediate limit order. While the stop order is refused, the
-// runtime watches its level too.
+// reverse position. The stop-loss waits at the venue as a stop-market order. When the market
+// reaches the take-profit level, the runtime cancels the stop order and sends an immediate limit
+// order. If the stop order is refused, the runtime monitors the stop-loss level itself until the
+// order is accepted.
 //
-// Other orders on the side of the exits are refused or held as MIXED. A marketable [Context.Target]
-// is the exception: the exits make way for it. A bracket ends when the position is closed, or with
-// [Context.SetExits] or [Context.CancelAll]. Cancelling the entry keeps the exits of its fills.
+// Other orders on the same side as the exit orders are refused or held, with reason MIXED. The
+// exception is a marketable [Context.Target], which takes priority over the exit orders. A bracket
+// ends when the position is closed, or through [Context.SetExits] or [Context.CancelAll]. If the
+// entry order is cancelled, the exits still apply to the quantity that it filled.
 //
 // The levels are journalled, so a bracket resumes after the strategy or the node restarts.
 type Bracket struct {
@@ -32,8 +35,8 @@ type Bracket struct {
 	Exit       Decision   // the open exit order; zero if there is none
 }
 
-// Brackets returns the strategy's brackets in i, oldest first. One that the current handler has
-// placed is not included yet.
+// Brackets returns the strategy's brackets in i, oldest first. A bracket placed during the current
+// handler call is not included yet.
 func (c *Context) Brackets(i market.Instrument) []Bracket {
 	if !c.valid() {
 		return nil
@@ -48,9 +51,10 @@ func (c *Context) Brackets(i market.Instrument) []Bracket {
 	return out
 }
 
-// SetExits changes both levels of the [Bracket] with the given entry, for example to trail its stop.
-// A zero price removes that exit, and two end the bracket. Like a cancel, the change takes effect
-// even if the handler fails. It is refused with NOT_MINE if there is no such bracket.
+// SetExits changes the stop-loss and take-profit levels of the [Bracket] with the given entry
+// order, for example to trail the stop. A zero price removes that exit. If both prices are zero,
+// the bracket ends. Like a cancel, the change takes effect even if the handler fails. The change is
+// refused with NOT_MINE if there is no such bracket.
 func (c *Context) SetExits(entry Decision, stopLoss, takeProfit market.Price) {
 	if !c.valid() || c.s.warming() {
 		return

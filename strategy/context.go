@@ -23,8 +23,8 @@ import (
 //
 // A Context is valid only during the handler call that received it, and only on that goroutine.
 // Other use panics in tests. In production it has no effect and is reported to Events.OutOfTurn.
-// Production builds reuse 64 Context values in turn to avoid allocating. One use in 64 of a
-// retained Context therefore goes undetected, which is harmless.
+// Production builds reuse 64 Context values in turn to avoid allocating. They therefore fail to
+// detect one in 64 uses of a retained Context, which is harmless.
 type Context struct {
 	s    *shell
 	turn atomic.Uintptr // ID of the goroutine running the handler, or 0
@@ -154,7 +154,8 @@ func (c *Context) Position(i market.Instrument) Position {
 	return c.s.blotter.fullPosition(i)
 }
 
-// Working returns the strategy's open orders in i, oldest first, those of unknown state included.
+// Working returns the strategy's open orders in i, oldest first, including those in an unknown
+// state.
 func (c *Context) Working(i market.Instrument) []Working {
 	if !c.valid() {
 		return nil
@@ -257,8 +258,9 @@ func (c *Context) Cancel(d Decision) {
 }
 
 // CancelAll immediately requests cancellation of all the strategy's open orders, and withdraws any
-// placed earlier in the same handler. It also ends every [Bracket], except in OnStart, OnStop and
-// warm-up: there the brackets remain, and send their exits again.
+// placed earlier in the same handler. It also ends every [Bracket], unless it is called in OnStart,
+// in OnStop or during warm-up. In those cases the brackets remain, and their exit orders are sent
+// again.
 func (c *Context) CancelAll() {
 	if !c.valid() {
 		return
@@ -275,16 +277,17 @@ func (c *Context) CancelAll() {
 // one. In a backtest on history files the order has no limit and a reversal is one order, so the
 // target is reached at the next price.
 //
-// A target can be blocked by an UNKNOWN order, the risk gate, an unusable book or an order from
-// [Context.Rest] on the same side. This is reported once as KindHeld. Unless it is repeated, the
-// target then expires after the account's intent TTL, so a stale target does not trade when the
-// block clears.
+// A target can be blocked by an order in an unknown state, the pre-trade checks, an unusable order
+// book or an order from [Context.Rest] on the same side. This is reported once as KindHeld. Unless
+// the call is repeated, the target then expires after the account's time to live for order requests
+// (intent TTL), so a stale target does not trade when the block clears.
 //
-// Orders are rounded down to the lot, and what is left is reported once as KindRemainder. An exit
-// needs a price only on the side it trades against. It is split by the order size limits, one order
-// at a time, and retries for up to ten seconds if a rate or duplicate limit interrupts it. An order
-// that adds risk is never split: the size limits refuse it. Any other refusal ends the target, and
-// so does an order that ends without filling completely.
+// Orders are rounded down to the lot, and what is left is reported once as KindRemainder. Reducing
+// a position needs a market price only on the side that the order trades against. A reduction that
+// exceeds the order size limits is split into orders that are sent one at a time. If a rate or
+// duplicate limit interrupts the reduction, Target retries for up to ten seconds. An order that
+// adds risk is never split: the size limits refuse it. Any other refusal ends the target, and so
+// does an order that ends without filling completely.
 func (c *Context) Target(i market.Instrument, qty market.Qty, options ...TargetOption) {
 	if !c.valid() || c.s.warming() {
 		return
@@ -316,9 +319,10 @@ func At(price market.Price) TargetOption {
 // Repeating the call has no effect while the order is working, even if it is partly filled.
 //
 // If the price or size changes, Rest amends the order in place. If the venue cannot do that, the
-// replace fails or the order is partly filled, Rest cancels it and waits for it to end before sending
-// the next, so a side never has two. A fully filled order is not replaced until Rest is called again.
-// A blocked request is reported and expires as described for Target.
+// replace fails or the order is partly filled, Rest cancels the order instead. The new order is
+// sent only after the old one has ended, so a side never has two. A fully filled order is not
+// replaced until Rest is called again. A blocked request is reported and expires as described for
+// Target.
 func (c *Context) Rest(i market.Instrument, side market.Side, price market.Price, qty market.Qty) {
 	switch {
 	case !c.valid() || c.s.warming():

@@ -8,13 +8,14 @@ import (
 
 // Routing describes what a strategy's account and venue support.
 type Routing struct {
-	// Replace lets Rest and brackets amend their orders instead of cancelling and resending them.
+	// Replace lets [Context.Rest] and a [Bracket] amend their orders instead of cancelling and
+	// resending them.
 	Replace bool
-	// Unpriced is set in a backtest on history files, where each order waits for the next price.
-	// Target then reverses a position with one order.
+	// Unpriced is set in a backtest on history files, where each order fills at the next price in
+	// the data. [Context.Target] then reverses a position with a single order.
 	Unpriced bool
-	// SetExits journals the levels of a bracket; see [orders.SetExits]. It must not block. If it is
-	// nil, brackets do not survive a restart.
+	// SetExits writes the stop-loss and take-profit levels of a [Bracket] to the order journal; see
+	// [orders.SetExits]. It must not block. If SetExits is nil, brackets do not survive a restart.
 	SetExits func(entry risk.Cause, to orders.Exits) error
 }
 
@@ -33,7 +34,7 @@ func (c *Context) Buy(i market.Instrument, qty market.Qty, options ...PlaceOptio
 	return c.trade(i, market.Buy, qty, options)
 }
 
-// Sell is like [Context.Buy], but sells.
+// Sell places an order to sell qty of i. It takes the same options and defaults as [Context.Buy].
 func (c *Context) Sell(i market.Instrument, qty market.Qty, options ...PlaceOption) Decision {
 	return c.trade(i, market.Sell, qty, options)
 }
@@ -92,7 +93,7 @@ func Limit(price market.Price) PlaceOption {
 }
 
 // StopAt makes a stop order, which waits at the venue until the market trades at or through price.
-// Without [Limit] it then fills at any price.
+// Without [Limit], the triggered order fills at any price.
 func StopAt(price market.Price) PlaceOption {
 	return func(p *placeOptions) { p.positive("StopAt", &p.stop, price) }
 }
@@ -103,12 +104,12 @@ func TimeInForce(tif market.TIF) PlaceOption { return func(p *placeOptions) { p.
 // PostOnly makes the venue reject a day or GTC limit order that would trade on arrival.
 func PostOnly() PlaceOption { return func(p *placeOptions) { p.post = true } }
 
-// ReduceOnly makes the gate refuse the order unless, together with the strategy's other open orders
-// on its side, it can only reduce the position.
+// ReduceOnly makes the pre-trade checks refuse the order unless it can only reduce the position.
+// The check also counts the strategy's other open orders on the same side.
 func ReduceOnly() PlaceOption { return func(p *placeOptions) { p.reduce = true } }
 
-// StopLoss makes the order the entry of a [Bracket] that closes the filled quantity when the market
-// falls to price, or rises to it after a sale.
+// StopLoss makes the order the entry of a [Bracket] with a stop-loss at price. The filled quantity
+// is closed when the market falls to price after a buy, or rises to price after a sell.
 func StopLoss(price market.Price) PlaceOption {
 	return func(p *placeOptions) { p.positive("StopLoss", &p.exits.StopLoss, price) }
 }
@@ -120,8 +121,8 @@ func TakeProfit(price market.Price) PlaceOption {
 }
 
 // Once sets an idempotency key. At most one order is placed per key, even across crashes, for as
-// long as the journal retains it. If the account runs in horizon mode, which sends orders before
-// they are journalled and so can lose keys in a crash, the order is refused with NO_MEMORY.
+// long as the journal retains the key. The order is refused with NO_MEMORY if the account runs in
+// horizon mode. That mode sends orders before they are journalled, so a crash can lose keys.
 func Once(key string) PlaceOption { return func(p *placeOptions) { p.once = key } }
 
 // Beside lets an order be sent even though [Context.Target], [Context.Rest] or a [Bracket] manages

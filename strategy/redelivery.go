@@ -9,12 +9,14 @@ import (
 // EventAcker tracks which order events a strategy has processed, so that the rest can be
 // redelivered after a crash. Its methods are called by the strategy's actor and must not block.
 type EventAcker interface {
-	// Telling is called before event n is delivered, and Heard after its handlers return. A crash
-	// between the two calls is attributed to that event.
+	// Telling is called before order event n is delivered to the strategy. Heard is called after
+	// the strategy's handlers for that event return. A crash between the two calls is attributed to
+	// that event.
 	Telling(n uint64)
 	Heard(n uint64)
-	// Told acknowledges all events up to n, or only event n if it was redelivered by Again. It is
-	// called once the order manager has responded to every order that their handlers requested.
+	// Told acknowledges all order events up to n, or only event n if [Again] redelivered that
+	// event. Told is called once the order manager has responded to every order that the handlers
+	// of those events requested.
 	Told(n uint64)
 }
 

@@ -16,13 +16,13 @@ type Terms struct {
 	StopPrice market.Price
 }
 
-// Replace amends the open limit or stop order d, which keeps its Decision and its type. Like a new
-// order, the request is sent when the handler returns nil, must pass the risk gate, and takes effect
-// at most once.
+// Replace amends the open limit or stop order identified by d. The order keeps its [Decision] and
+// its type. Like a new order, the request is sent when the handler returns nil, must pass the
+// pre-trade checks, and takes effect at most once.
 //
 // The venue's answer is an OrderEvent for d of kind "replaced" or "replace_rejected". A refusal
 // carries the Decision that Replace returns, and leaves the order as it was. The reason is NOT_MINE
-// if the order has ended, and MIXED if Target, Rest or a bracket manages it.
+// if the order has ended, and MIXED if Target, Rest or a bracket manages the order.
 func (c *Context) Replace(d Decision, to Terms) Decision {
 	if !c.valid() {
 		return Decision{}

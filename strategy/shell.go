@@ -58,23 +58,28 @@ type Config struct {
 	// dropped data. It must not block. If it is nil, the gap lasts until the feed next reports
 	// Live.
 	Show func() error
-	// MaxQuoteAge is how long after the feed last confirmed a book Context.Quote reports it stale.
-	// Feeds without heartbeats cannot detect silence themselves. Zero means no limit.
+	// MaxQuoteAge is the longest time since the feed last confirmed an order book before
+	// Context.Quote reports the quote as stale. The limit exists because feeds without heartbeats
+	// cannot detect silence themselves. Zero means no limit.
 	MaxQuoteAge time.Duration
-	// OrderSizeLimit returns the largest order that the gate allows in i; Target splits exits by it.
-	// If it is nil or reports false, the contract's maximum is used.
+	// OrderSizeLimit returns the largest order quantity that the pre-trade checks allow in i.
+	// [Context.Target] uses this limit to split orders that reduce a position. If OrderSizeLimit is
+	// nil or reports false, the contract's maximum is used.
 	OrderSizeLimit func(i market.Instrument) (market.Qty, bool)
 	// Routing describes what the account and its venue support.
 	Routing Routing
-	// BarInterval is the length of the bars for OnBar. Shorter bars from the feed are merged. If it is
-	// zero, they are delivered unchanged, and bars built from trades last DefaultBarInterval.
+	// BarInterval is the length of the bars for OnBar. Shorter bars from the feed are merged. If
+	// BarInterval is zero, the feed's bars are delivered unchanged, and bars built from trades have
+	// the length DefaultBarInterval.
 	BarInterval time.Duration
 	// MidBars builds bars from the mid prices of quotes instead of trades.
 	MidBars bool
-	// Warmup holds past bars, trades and quotes in time order. Those that are not in the future are
-	// replayed after OnStart, unless a snapshot was restored. The slice is not modified.
+	// Warmup holds past bars, trades and quotes in time order. They are replayed to the strategy
+	// after OnStart, unless its state was restored from a snapshot. Events with a future time are
+	// skipped. The slice is not modified.
 	Warmup []feeds.Event
-	// WarmupUntil, if not zero, makes the feed's data before that time count as warm-up.
+	// WarmupUntil, if not zero, is the time at which warm-up ends. Earlier data from the feed only
+	// initialises the strategy; see [Context.WarmingUp].
 	WarmupUntil market.Timestamp
 }
 
@@ -164,7 +169,7 @@ type shell struct {
 // argument is that instance, a pointer to the struct that implements the event handlers.
 //
 // OnStart receives why as the reason for the start. If why is [WhyFirst] but earlier positions or
-// orders were recovered, it receives [WhyAdopted] instead. After OnStart returns, the ready
+// orders were recovered, OnStart receives [WhyAdopted] instead. After OnStart returns, the ready
 // callback is called once: with "rehydrated" if the strategy has positions or open orders, and with
 // "flat" otherwise.
 func NewShell(cfg Config, user any, why Why, ready func(evidence string) error) actors.Actor[Message] {

@@ -41,7 +41,7 @@ type Memory interface {
 	// Recall returns the snapshot to start from, or nil if there is none. Known is false while the
 	// snapshot is still being read from disk.
 	Recall() (snapshot []byte, known bool)
-	// Refuse quarantines the snapshot that Recall returned.
+	// Refuse sets aside the snapshot that Recall returned, so that it is not restored again.
 	Refuse(why string)
 	// Keep saves a snapshot for the next start and takes ownership of the slice.
 	Keep(snapshot []byte)

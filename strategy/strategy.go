@@ -134,8 +134,8 @@ const (
 	KindRemainder = "remainder"
 )
 
-// Values of OrderEvent.Reason for requests refused before they reach the order manager. The risk
-// gate and the order manager have further reasons of their own.
+// Values of OrderEvent.Reason for requests refused before they reach the order manager. The
+// pre-trade checks and the order manager have further reasons of their own.
 const (
 	ReasonFull      = "FULL"
 	ReasonSuspended = "SUSPENDED"
@@ -183,9 +183,9 @@ type QuoteHandler interface {
 	OnQuote(c *Context, q feeds.Quote) error
 }
 
-// BookHandler receives the full order book after it changes, provided that it is live. The view is
-// valid until OnBook returns. Implementing it makes the feed copy every level change for this
-// strategy.
+// BookHandler receives the full order book after each change, provided that the book is in sync
+// with the venue. The view is valid until OnBook returns. If a strategy implements BookHandler, the
+// feed copies every level change for that strategy.
 type BookHandler interface {
 	OnBook(c *Context, v feeds.BookView) error
 }

@@ -14,7 +14,8 @@ const ReasonWarmingUp = "WARMING_UP"
 // warm-up, Target and Rest have no effect and other orders are refused with WARMING_UP. OnGate is
 // called when warm-up ends.
 //
-// Now, Quote and Position do not follow the data of a warm-up file: use the event's own fields.
+// While a warm-up file is replayed, Now, Quote and Position do not reflect its data. Use the fields
+// of the delivered event instead.
 func (c *Context) WarmingUp() bool { return c.valid() && c.s.warming() }
 
 // warming reports whether orders are suppressed.

@@ -200,7 +200,7 @@ type Child struct {
 	Watchdog     time.Duration // time limit for handling one message; 0 means no limit
 	// Recorder is the number of recent messages kept for crash reports: a power of two up to
 	// 65,536, or actors.NoRecorder. The default is 64, or none for Temporary children, which may be
-	// numerous. Passing actors.WithRecorder to Spawn overrides it.
+	// numerous. Passing actors.WithRecorder to Spawn overrides this field.
 	Recorder int
 	Sub      *Spec // nested supervisor; its Name is ignored
 

@@ -112,7 +112,7 @@ func parseColumns(text string) (spec columnSpec, err error) {
 		r, known := rolesByName[normalize(name)]
 		switch column = strings.TrimSpace(column); {
 		case paired && (!isPair || column == ""):
-			return spec, fmt.Errorf("--columns has %q, want either only roles or only role=column pairs", item)
+			return spec, fmt.Errorf("--columns has %q, want either only roles (such as time,close) or only role=column pairs (such as close=Last)", item)
 		case !paired && slices.Contains([]string{"", "skip", "ignore"}, normalize(name)):
 			spec.header = append(spec.header, "-")
 			continue

@@ -5,10 +5,11 @@ import (
 	"fmt"
 )
 
-// ErrAmbiguous is wrapped by the errors that a field of [Options] can settle.
+// ErrAmbiguous means that a file can be read in more than one way. Setting a field of [Options]
+// resolves the ambiguity.
 var ErrAmbiguous = errors.New("history: ambiguous input")
 
-// Error is a failure to read a file.
+// Error describes a failure to read a history file.
 type Error struct {
 	File  string // path, followed by the entry's name for a zip archive with several entries
 	Place string // such as "line 14"; empty if the error is about the whole file

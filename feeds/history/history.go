@@ -12,7 +12,7 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Kind is what a row describes.
+// Kind is the type of data in a row: a bar, a trade or a quote.
 type Kind string
 
 // The kinds of row.
@@ -22,16 +22,18 @@ const (
 	Quotes Kind = "quotes"
 )
 
-// Row is one bar, trade or quote. Fields of the other kinds are zero. A quantity that is too large
-// for market.Qty is feeds.SaturatedQty, and one that the file does not have is 0.
+// Row is one bar, trade or quote. Fields that do not apply to the row's Kind are zero. A quantity
+// that is too large for market.Qty is set to feeds.SaturatedQty. A quantity that is missing from
+// the file is 0.
 type Row struct {
 	Kind   Kind
 	Symbol market.Symbol
-	// Series numbers the symbols from 0 in order of their first row. It is the index of the symbol
-	// in Summary.Symbols for the same files and options.
+	// Series is the index of the row's symbol in Summary.Symbols, given the same files and options.
+	// Symbols are numbered from 0 in the order in which they first appear.
 	Series int
-	// Time is when the row became known: the end of a bar, or the time of a trade or quote, which
-	// is its receive time if the file has one. It never decreases from one row to the next.
+	// Time is when the row's data became known. For a bar, that is the end of the bar. For a trade
+	// or quote, it is the receive time if the file has one, and otherwise the event time. Time
+	// never decreases from one row to the next.
 	Time market.Timestamp
 
 	Start                  market.Timestamp // of a bar; not before the previous bar's Time
@@ -77,8 +79,9 @@ type Series struct {
 	Gaps        int64
 }
 
-// Gap is a time between two bars of a symbol, or more than an hour between two trades or quotes. A
-// weekend is a gap only for a symbol that has rows on a Saturday.
+// Gap is a period without data for a symbol: any time between two consecutive bars, or more than an
+// hour between two trades or quotes. A weekend counts as a gap only if the symbol has rows on a
+// Saturday.
 type Gap struct {
 	Symbol   market.Symbol
 	From, To time.Time

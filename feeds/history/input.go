@@ -37,7 +37,7 @@ func inputsOf(name string) ([]input, error) {
 		return nil, err
 	}
 	if !info.Mode().IsRegular() { // opening a pipe can block forever
-		return nil, errors.New("not a regular file; history files are read more than once")
+		return nil, errors.New("not a regular file; the data is read more than once, so save it to a file first")
 	}
 	f, err := os.Open(name)
 	if err != nil {

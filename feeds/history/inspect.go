@@ -17,7 +17,7 @@ const (
 	longestGaps = 5
 )
 
-// Inspect reads files to their end and describes their rows.
+// Inspect reads the files completely and returns a summary of their rows.
 func Inspect(ctx context.Context, files []string, o Options) (Summary, error) {
 	detected, err := detectFiles(ctx, files, o)
 	if err != nil {
@@ -49,11 +49,11 @@ func Scan(ctx context.Context, files []string, o Options, visit func(*Row)) (Sum
 	return summarize(ctx, detected, visit)
 }
 
-// Open returns a Reader for the rows that s describes, without repeating the detection. It is safe
-// to call concurrently.
+// Open returns a Reader for the rows that s describes, without detecting the files' formats again.
+// It is safe to call concurrently.
 func (s Summary) Open(ctx context.Context) (*Reader, error) {
 	if len(s.files) == 0 {
-		return nil, errors.New("history: the summary is not from Inspect or Scan")
+		return nil, errors.New("history: Summary.Open requires a Summary returned by Inspect or Scan")
 	}
 	return newReader(ctx, s.files)
 }

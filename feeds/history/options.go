@@ -8,25 +8,29 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Month stands for a calendar month where it is, or divides, the length of a bar.
+// Month represents one calendar month in a bar length. A bar length of n × Month means n calendar
+// months, not n × 30 days.
 const Month = 30 * 24 * time.Hour
 
-// Options settle what the files leave open. The zero value detects everything. Errors refer to an
-// option by its command-line flag.
+// Options specifies how to read files whose format is ambiguous. With the zero value, every setting
+// is detected from the files. Error messages refer to an option by its command-line flag.
 type Options struct {
-	// Symbol replaces the symbol from the file name or a column (--symbol). A file with several
-	// symbols is then an error.
+	// Symbol overrides the symbol taken from the file name or from a column (--symbol). If Symbol
+	// is set, a file with several symbols is an error.
 	Symbol market.Symbol
-	// Columns says what the columns hold (--columns): either a role for each column in order, such
-	// as "time,open,high,low,close,-,volume", or role=name pairs, such as "close=Last,volume=-".
+	// Columns specifies what each column holds, called its role (--columns). Give either one role
+	// per column in order, such as "time,open,high,low,close,-,volume", or role=name pairs, such as
+	// "close=Last,volume=-".
 	Columns string
-	// Timezone is the zone of times that have none (--timezone). The default is UTC.
+	// Timezone is the time zone for timestamps that do not specify one (--timezone). The default is
+	// UTC.
 	Timezone *time.Location
 	// DateOrder is "dmy", "mdy" or "ymd", for dates such as 03/04/2024 (--date-order).
 	DateOrder string
 	// Decimal is the decimal mark, "point" or "comma" (--decimal).
 	Decimal string
-	// Interval is the length of a bar (--interval). It is not used for bars that state their end.
+	// Interval is the length of a bar (--interval). It is ignored if the file gives each bar's end
+	// time.
 	Interval time.Duration
 	// BarTime says whether a bar's time marks its "start", the default, or its "end" (--bar-time).
 	BarTime string

@@ -139,11 +139,11 @@ func openParquet(s *stream, wanted []int) (*parquetTable, error) {
 func checkFooter(file io.ReaderAt, size int64) error {
 	var tail [8]byte
 	if _, err := file.ReadAt(tail[:], max(size-8, 0)); err != nil || string(tail[4:]) != "PAR1" {
-		return errors.New("no unencrypted footer at the end of the file")
+		return errors.New("the footer at the end of the file is missing or encrypted")
 	}
 	length := int64(le.Uint32(tail[:]))
 	if length > size-12 || length > 64<<20 {
-		return fmt.Errorf("the footer claims %d bytes", length)
+		return fmt.Errorf("the footer has an invalid length of %d bytes", length)
 	}
 	footer := make([]byte, length)
 	if _, err := file.ReadAt(footer, size-8-length); err != nil {
@@ -175,7 +175,7 @@ func (t *parquetTable) readSchema(file *os.File, wanted []int) (err error) {
 		t.names = append(t.names, column.Name())
 	}
 	if len(t.names) == 0 {
-		return errors.New("the Parquet file has no plain columns")
+		return errors.New("the Parquet file has no usable columns; nested and repeated columns are not supported")
 	}
 	t.groups, t.cells = f.RowGroups(), make([][]byte, len(t.names))
 	return nil

@@ -111,7 +111,7 @@ func (p *pass) decode(r *record) error {
 	case p.kind == Bars:
 		err = p.checkBar(r)
 	case p.kind == Trades && r.Price == 0:
-		err = errors.New("the price is 0 at nine decimals")
+		err = errors.New("the price is zero, or rounds to zero at nine decimal places")
 	}
 	if err == nil || errors.Is(err, io.EOF) {
 		return err
@@ -127,7 +127,7 @@ func (p *pass) checkBar(r *record) error {
 	case r.High < r.Low:
 		return fmt.Errorf("high %s is below low %s", r.High, r.Low)
 	case r.Open == 0 || r.High == 0 || r.Low == 0 || r.Close == 0:
-		return errors.New("a price is 0 at nine decimals")
+		return errors.New("the bar's open, high, low or close is zero, or rounds to zero at nine decimal places")
 	case high <= r.High && low >= r.Low:
 		return nil
 	}

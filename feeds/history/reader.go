@@ -40,11 +40,11 @@ type seriesKey struct {
 	kind   Kind
 }
 
-// Open detects the format of files and returns a Reader for them. Reads fail once ctx is done.
-// Errors about a file are of type [*Error].
+// Open detects the format of the files and returns a Reader for their rows. Reads fail once ctx is
+// done. Errors about a file are of type [*Error].
 //
-// A file with a symbol column is read once in advance, to see whether it needs sorting. Files that
-// do are copied to a temporary file if they are large.
+// A file with a symbol column is read once in advance, to see whether its rows need sorting. A
+// large file that needs sorting is copied to a temporary file.
 func Open(ctx context.Context, files []string, o Options) (*Reader, error) {
 	detected, err := detectFiles(ctx, files, o)
 	if err == nil {

@@ -61,7 +61,7 @@ func (s *series) admitBar(c *cursor) (bool, error) {
 		return false, err
 	case int64(last.Time-start) <= slack(c.file.interval) && start > last.Start && c.Time > last.Time:
 	case c.file != s.file:
-		return false, fmt.Errorf("the bar of %s at %s overlaps the one on %s; give files of one bar length that do not overlap",
+		return false, fmt.Errorf("the bar of %s at %s overlaps the one on %s; use files that have the same bar length and do not overlap in time",
 			s.symbol, timeText(c.stamp, c.offset), s.where(c.file))
 	case s.overlapped || c.Time <= last.Time:
 		return false, ambiguousf("the bar at %s starts before the one on %s ends, at %s; set --interval to the length of a bar",
@@ -98,7 +98,7 @@ func (s *series) admitTick(c *cursor) (bool, error) {
 			return false, nil
 		}
 		if len(s.burst) == maxBurst {
-			return false, fmt.Errorf("%s has too many rows at %s to compare them with %s", s.symbol, timeText(c.stamp, c.offset), s.file.name)
+			return false, fmt.Errorf("%s has too many rows at %s to check them for duplicates in %s", s.symbol, timeText(c.stamp, c.offset), s.file.name)
 		}
 	case c.id != 0 && slices.Contains(s.burst[max(0, len(s.burst)-recentTrades):], c.identity()):
 		c.pass.note(noteDuplicate, c.line)
@@ -108,7 +108,7 @@ func (s *series) admitTick(c *cursor) (bool, error) {
 	}
 	if c.file != s.file && s.file != nil {
 		if slices.Contains(s.finished, c.file) {
-			return false, fmt.Errorf("the %s of %s overlap in time with different ones on %s", c.Kind, s.symbol, s.where(c.file))
+			return false, fmt.Errorf("the %s of %s overlap in time with different ones on %s; files may overlap only where their rows are identical", c.Kind, s.symbol, s.where(c.file))
 		}
 		s.finished = append(s.finished, s.file)
 	}

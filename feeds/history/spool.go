@@ -186,7 +186,7 @@ func sortPass(p *pass, s *spool) (*sorted, error) {
 
 func (s *sorted) addRun(blocks []block, descending bool) error {
 	if len(s.runs) == maxRuns {
-		return fmt.Errorf("the time steps back more than %d times; sort the rows by time, or by symbol and time", maxRuns)
+		return fmt.Errorf("the timestamps go backwards in more than %d places; sort the rows by time, or by symbol and time", maxRuns)
 	}
 	u := &run{order: len(s.runs), blocks: blocks}
 	if descending {

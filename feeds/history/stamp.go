@@ -22,7 +22,7 @@ const (
 var (
 	errTime      = errors.New("is not a date or time")
 	errYear      = errors.New("is outside the years 1900 to 2189")
-	errShortened = errors.New("has lost digits, as happens in a spreadsheet; use the original file")
+	errShortened = errors.New("has lost digits, probably because a spreadsheet rounded it; use the original file")
 	errZoneName  = ambiguity("has a zone name that can mean several offsets; set --timezone")
 )
 

@@ -234,7 +234,7 @@ func (t *tableSource) amount(g *group, r role, exponent int) market.Notional {
 	if isNull(cell) || !t.number.parse(cell, t.mark) {
 		switch point, comma := readings(cell); {
 		case isNull(cell):
-			t.fail(g, r, errors.New("is missing, and the row has other prices"))
+			t.fail(g, r, errors.New("is missing, although the row has other prices"))
 		case point || comma:
 			t.fail(g, r, ambiguousf("does not have the decimal mark of the other rows (%c); see --decimal", t.mark))
 		default:

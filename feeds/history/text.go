@@ -16,7 +16,7 @@ const (
 	headRows = 120
 )
 
-var errJSON = errors.New("this is JSON, and not a Binance spot recording; want delimited text, Parquet or DBN")
+var errJSON = errors.New("this is JSON, which is supported only for Binance spot recordings; want delimited text, Parquet or DBN")
 
 // textFormat is the dialect of a delimited text file.
 type textFormat struct {
@@ -210,7 +210,7 @@ func findTickerHeader(rows []headRow, pairs map[role]string) (*layout, int64) {
 func withoutHeader(rows []headRow, spec columnSpec) (*layout, int64, error) {
 	start := slices.IndexFunc(rows, headRow.isData)
 	if start < 0 {
-		return nil, rows[0].line, errors.New("no row with a time and a price at the start of the file")
+		return nil, rows[0].line, errors.New("none of the first rows of the file has both a time and a price")
 	}
 	widest := len(rows[start+(len(rows)-start)/2].cells)
 	for start+1 < len(rows) && 2*len(rows[start].cells) <= widest && !isTime(rows[start].cells[0]) { // a title with numbers

@@ -238,7 +238,7 @@ func TestBadInputNamesLineAndCause(t *testing.T) {
 	check(t, []example{
 		{name: "high below low", files: edit("1250,1205.75", "1205.75,1250"), err: "X.csv: line 3: high 1205.75 is below low 1250"},
 		{name: "close far outside", files: edit("1249", "12490"), err: "line 3: open 1211 or close 12490 is more than 1% outside"},
-		{name: "zero price", files: edit("1211", "0"), err: "line 3: a price is 0"},
+		{name: "zero price", files: edit("1211", "0"), err: "line 3: the bar's open, high, low or close is zero"},
 		{name: "huge price", files: edit("1250", "1e10"), err: `line 3: high "1e10" is out of range`},
 		{name: "huge volume", files: edit("2000", "1e999"), err: `line 3: volume "1e999" is out of range`},
 		{name: "negative volume", files: edit("2000", "-2"), err: `line 3: volume "-2" is negative`},

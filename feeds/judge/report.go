@@ -74,7 +74,7 @@ type Report struct {
 	Refused        uint64            `json:"refused"`        // symbols or numbers that cannot be represented
 	Saturated      uint64            `json:"saturated"`      // quantities shown as feeds.SaturatedQty
 
-	// Problems gives file, position and cause of the first fault of each kind.
+	// Problems gives the file, position and cause of the first fault of each kind in the recording.
 	Problems []string `json:"problems,omitempty"`
 
 	// SymbolSeen is set by Book if the requested symbol appears in the recording.

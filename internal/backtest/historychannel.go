@@ -136,7 +136,7 @@ func (h *historyChannel) peek() bool {
 		case err != nil:
 			h.readErr = err
 		case row.Series >= len(h.series):
-			h.readErr = fmt.Errorf("the files changed during the backtest: symbol %s is new", row.Symbol)
+			h.readErr = fmt.Errorf("the files changed during the backtest: symbol %s was not in them at the start", row.Symbol)
 		case h.until != 0 && startOf(row) >= h.until:
 			if row.Time-h.until >= 2*market.Timestamp(h.data.longest) { // no longer bar can still begin before until
 				h.readErr = io.EOF

@@ -36,7 +36,7 @@ func (d *Data) Run(ctx context.Context, s Settings) (Result, error) {
 		return Result{}, err
 	}
 	if span := r.result.End.Time().Sub(d.Start.Time()); span > maxSpan {
-		return Result{}, fmt.Errorf("the data is from %s to %s, want at most 200 years; set --until", d.Start, r.result.End)
+		return Result{}, fmt.Errorf("the data is from %s to %s, want a span of at most 200 years; set --until", d.Start, r.result.End)
 	}
 	var err error
 	if r.plan, err = d.planFor(&s); err != nil {

@@ -48,7 +48,7 @@ type Data struct {
 // progress, which may be nil, every few thousand rows with the number read so far.
 func Survey(ctx context.Context, src Source, progress func(rows int64)) (d *Data, err error) {
 	if src.Tick < 0 || src.Lot < 0 {
-		return nil, fmt.Errorf("%w: tick %s and lot %s, want neither below 0", market.ErrInvalid, src.Tick, src.Lot)
+		return nil, fmt.Errorf("%w: tick size is %s and lot size is %s, want both to be 0 or more", market.ErrInvalid, src.Tick, src.Lot)
 	}
 	if src.Format == "" {
 		if src.Format, err = DetectFormat(ctx, src.Files); err != nil {

@@ -527,7 +527,7 @@ func TestAKeyIsOfOneCallAtATime(t *testing.T) {
 
 func TestConfigListsEveryMistake(t *testing.T) {
 	err := caller.Config{}.Validate()
-	for _, want := range []string{"a retry policy, circuit breaker, retry budget and bulkhead are all required", "(Config.Answer) is 0s", "without a name", "fail mode", "limit: "} {
+	for _, want := range []string{"a retry policy, circuit breaker, retry budget and bulkhead are all required", "(Config.Answer) is 0s", "has no name", "fail mode", "limit: "} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Validate() = %v, want %q in it", err, want)
 		}

@@ -119,16 +119,16 @@ type backtestFlags struct {
 
 func (f *backtestFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.strategy, "strategy", "", "strategy to run; by default sma, or the only strategy in this binary")
+	flags.StringVar(&f.strategy, "strategy", "", "name of the strategy to run (default: sma, or the only strategy in this binary)")
 	flags.StringVar(&f.params, "params", "", "strategy parameters as YAML, such as '{fast: 10, slow: 30}'")
-	flags.StringArrayVar(&f.sweep, "sweep", nil, "try each value of a parameter, such as fast=5,10,20; repeat it for a grid")
+	flags.StringArrayVar(&f.sweep, "sweep", nil, "try each value of a parameter, such as fast=5,10,20; repeat the flag to try every combination of several parameters")
 	flags.StringVar(&f.config, "config", "", "node config file with the limits, instruments, fees and strategies to use")
-	flags.StringVar(&f.cash, "cash", "", "starting equity; rejects orders that it cannot pay for (without it, ratios refer to "+defaultCash+")")
+	flags.StringVar(&f.cash, "cash", "", "starting equity; orders that cost more than is available are rejected (default: no cash limit, and returns are based on an equity of "+defaultCash+")")
 	flags.BoolVar(&f.borrow, "borrow", false, "allow positions worth more than --cash, as with margin or futures")
 	flags.StringVar(&f.fee, "fee", "", "commission on the value of every fill, such as 0.1% or 10bps")
 	flags.StringVar(&f.makerFee, "maker-fee", "", "commission on resting orders, in place of --fee; negative for a rebate")
 	flags.StringVar(&f.takerFee, "taker-fee", "", "commission on orders that take liquidity, in place of --fee")
-	flags.StringVar(&f.slippage, "slippage", "", "worsen the price of orders that take liquidity, such as 0.05% or 5bps")
+	flags.StringVar(&f.slippage, "slippage", "", "worsen the fill price of orders that take liquidity by this rate, such as 0.05% or 5bps")
 	durationVar(flags, &f.latency, "latency", sim.PaperLatency, 0, backtest.MaxLatency, "time from a decision to its arrival at the venue, 0 to 1s")
 	flags.StringSliceVar(&f.symbols, "symbols", nil, symbolsUsage)
 	flags.StringVar(&f.from, "from", "", "start trading at this date or time; earlier data warms up the strategy")
@@ -179,7 +179,7 @@ func (f *backtestFlags) source(files []string) (src backtest.Source, err error) 
 		return src, err
 	}
 	if f.config != "" && f.tick+f.lot != "" {
-		return src, errors.New("--tick and --lot cannot be combined with --config: set them in its instruments")
+		return src, errors.New("--tick and --lot cannot be combined with --config: set tick and lot for each instrument in the config file")
 	}
 	if src.Tick, err = parseIncrement("--tick", f.tick, market.ParsePrice); err != nil {
 		return src, err

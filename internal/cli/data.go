@@ -106,7 +106,7 @@ func inspectData(ctx context.Context, flags historyFlags, recording recordingFla
 	case recording.format != "":
 		return inspectRecording(ctx, recording, files)
 	case len(recording.snapshots)+len(recording.groups)+len(recording.ports) > 0:
-		return nil, usagef("--snapshot, --group and --port apply to recordings, and %s is not one", files[0])
+		return nil, usagef("--snapshot, --group and --port apply only to market data recordings, and %s is not a recording", files[0])
 	}
 	s, err := history.Inspect(ctx, files, options)
 	if err != nil {

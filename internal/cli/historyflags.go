@@ -19,13 +19,13 @@ type historyFlags struct {
 
 func (f *historyFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.symbol, "symbol", "", "symbol of the files' rows (default: from a column or the file name)")
+	flags.StringVar(&f.symbol, "symbol", "", "symbol that the prices in the files belong to (default: from a column or the file name)")
 	flags.StringVar(&f.columns, "columns", "", "what the columns hold, such as time,open,high,low,close,volume or 'time=Day,close=Last'")
-	flags.StringVar(&f.timezone, "timezone", "", "zone of times that have none, such as America/New_York or +02:00 (default UTC)")
+	flags.StringVar(&f.timezone, "timezone", "", "time zone for timestamps that do not state one, such as America/New_York or +02:00 (default UTC)")
 	flags.StringVar(&f.dateOrder, "date-order", "", "how to read dates such as 03/04/2024: dmy, mdy or ymd")
 	flags.StringVar(&f.decimal, "decimal", "", "decimal mark of numbers such as 1,234: point or comma")
-	flags.StringVar(&f.interval, "interval", "", "length of a bar, such as 5m, 1d or 1mo (default: inferred)")
-	flags.StringVar(&f.barTime, "bar-time", "", "what a bar's time marks: start (default) or end")
+	flags.StringVar(&f.interval, "interval", "", "length of the bars in the files, such as 5m, 1d or 1mo (default: inferred)")
+	flags.StringVar(&f.barTime, "bar-time", "", "whether a bar's timestamp is the bar's start (default) or end")
 }
 
 // options returns the reader options, or a usage error.

@@ -72,7 +72,7 @@ func (c *cli) initNode(ctx context.Context, name string, n scaffold.Node) error 
 	dir := dataDir("", name, f)
 	if err := daemon.InitCluster(f, dir, filepath.Dir(name), false, c.now()); err != nil {
 		if errors.Is(err, datadir.ErrNotEmpty) || errors.Is(err, datadir.ErrLocked) {
-			err = fmt.Errorf("%w; choose another with --data", err)
+			err = fmt.Errorf("%w; choose another data directory with --data", err)
 		}
 		return startupError(errors.Join(err, os.Remove(name)))
 	}

@@ -109,7 +109,7 @@ func (s *boundedDuration) String() string {
 func (s *boundedDuration) Set(text string) error {
 	d, err := config.ParseDuration(text)
 	if err != nil || d < s.least || d > s.most {
-		return fmt.Errorf("want a duration from %v to %v, such as 10s", s.least, s.most)
+		return fmt.Errorf("want a duration with a unit, from %v to %v", s.least, s.most)
 	}
 	*s.value = d
 	return nil

@@ -42,7 +42,8 @@ type Config struct {
 	Venue    market.Venue // venue to which received symbols belong
 	Version  string       // FIX.4.4 or FIX.4.2
 
-	// TLS encrypts the connection; nil means plain TCP. An empty ServerName is the host of Addr.
+	// TLS encrypts the connection; nil means plain TCP. An empty ServerName defaults to the host in
+	// Addr.
 	TLS *tls.Config
 
 	// ResetOnLogon resets both sequence numbers (141=Y) at every logon.
@@ -56,11 +57,12 @@ type Config struct {
 	WriteStuck  time.Duration // write timeout, after which the connection is closed
 	MaxAge      time.Duration // an order queued for longer is not sent
 
-	// NextOut is the first outbound sequence number, at least 1. After a crash it must exceed every
-	// number that may have been used; the gap is answered with a gap fill.
+	// NextOut is the first outbound sequence number, at least 1. After a crash, NextOut must exceed
+	// every number that may have been used. If the venue requests the skipped numbers, the session
+	// sends a gap fill.
 	NextOut uint64
-	// Out, if not nil, is called with the next outbound sequence number whenever it advances, so
-	// that the caller can reserve numbers. It must not block.
+	// Out, if not nil, is called with the next outbound sequence number whenever that number
+	// advances, so that the caller can reserve numbers. Out must not block.
 	Out func(next uint64)
 
 	Now func() risk.Reading // wall and monotonic clocks; required
@@ -258,7 +260,8 @@ func (e *Engine) settings(b *bridge, persist string) *quickfix.Settings {
 }
 
 // Outward forwards outbound messages to the venue until ctx is done or a callback panics, in which
-// case it returns the panic as an error. It disconnects and stops quickfixgo before returning.
+// case the panic is returned as an error. Outward disconnects and stops quickfixgo before
+// returning.
 func (l *Life) Outward(ctx context.Context) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(context.Canceled)

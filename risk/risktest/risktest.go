@@ -20,7 +20,8 @@ type Quotes map[market.Instrument]risk.Price
 // quotesMu guards every Quotes: a map type cannot hold its own lock.
 var quotesMu sync.RWMutex
 
-// Set writes the price of i. Use it while another goroutine may check an order or spend a permit.
+// Set writes the price of i. It is safe to call while another goroutine checks an order or uses a
+// [risk.Permit].
 func (q Quotes) Set(i market.Instrument, p risk.Price) {
 	quotesMu.Lock()
 	defer quotesMu.Unlock()

@@ -12,7 +12,7 @@ type ATR struct {
 	started bool
 }
 
-// Add updates the n-period average with b and returns Value.
+// Add updates the n-period average true range with bar b and returns the new value.
 func (a *ATR) Add(b feeds.Bar, n int) market.Price {
 	if a.started {
 		a.avg.add(float64(distance(max(b.High, a.last), min(b.Low, a.last))), n, 1)

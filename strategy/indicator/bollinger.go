@@ -17,8 +17,9 @@ type Bollinger struct {
 // Bands is the result of a [Bollinger].
 type Bands struct{ Lower, Middle, Upper market.Price }
 
-// Add updates the bands with p and returns Value. They lie width population standard deviations of
-// the last n prices from their average. A width that is not positive and finite is treated as 0.
+// Add adds the price p and returns the updated bands. Each band lies at a distance of width × σ
+// from the average of the last n prices, where σ is their population standard deviation. A width
+// that is not positive and finite is treated as 0.
 func (b *Bollinger) Add(p market.Price, n int, width float64) Bands {
 	if max(n, 1) != b.mean.n {
 		b.squares = wide{}

@@ -37,7 +37,7 @@ func (s *smoother) price() market.Price {
 // of the first n prices.
 type EMA struct{ avg smoother }
 
-// Add updates the n-period average with p and returns Value.
+// Add updates the n-period average with p and returns the new average.
 func (a *EMA) Add(p market.Price, n int) market.Price {
 	a.avg.add(float64(p), n, 2)
 	return a.Value()

@@ -15,8 +15,8 @@ type MACDValue struct {
 	Histogram market.Price // Line minus Signal
 }
 
-// Add updates the indicator with p and returns Value. The shorter of the first two periods is taken
-// as the fast one.
+// Add updates the indicator with p and returns the new value. If fast is greater than slow, the two
+// periods are swapped.
 func (m *MACD) Add(p market.Price, fast, slow, signal int) MACDValue {
 	fast, slow = max(1, min(fast, slow)), max(1, fast, slow)
 	if periods := [3]int{fast, slow, max(1, signal)}; periods != m.periods {
@@ -35,7 +35,7 @@ func (m *MACD) Add(p market.Price, fast, slow, signal int) MACDValue {
 // Ready reports whether slow+signal−1 prices have been added.
 func (m *MACD) Ready() bool { return m.signal.ready() }
 
-// Value returns the current lines.
+// Value returns the indicator's current values.
 func (m *MACD) Value() MACDValue {
 	if !m.Ready() {
 		return MACDValue{}

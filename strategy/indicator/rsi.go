@@ -9,7 +9,7 @@ type RSI struct {
 	started    bool
 }
 
-// Add updates the n-period index with p and returns Value.
+// Add updates the n-period index with p and returns the new index.
 func (r *RSI) Add(p market.Price, n int) float64 {
 	if r.started {
 		gain, loss := float64(distance(p, r.last)), 0.0
@@ -26,8 +26,8 @@ func (r *RSI) Add(p market.Price, n int) float64 {
 // Ready reports whether n+1 prices have been added.
 func (r *RSI) Ready() bool { return r.gain.ready() }
 
-// Value returns the index, from 0 to 100. It is 50 if the price has not moved; TA-Lib returns 0,
-// which would read as oversold.
+// Value returns the index, from 0 to 100. The index is 50 if the price has not moved. TA-Lib
+// returns 0 in that case, which would read as oversold.
 func (r *RSI) Value() float64 {
 	switch moved := r.gain.value + r.loss.value; {
 	case !r.Ready():

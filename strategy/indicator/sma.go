@@ -10,7 +10,7 @@ type SMA struct {
 	sum    wide
 }
 
-// Add updates the average of the last n prices with p and returns Value.
+// Add adds p and returns the new average of the last n prices.
 func (a *SMA) Add(p market.Price, n int) market.Price {
 	a.push(p, n)
 	return a.Value()
@@ -44,8 +44,8 @@ func (a *SMA) Value() market.Price {
 	return market.Price(a.sum.div(uint64(a.n)))
 }
 
-// Compare returns -1, 0 or +1 if a is below, equal to or above b, without rounding either. It
-// returns 0 unless both are ready.
+// Compare returns -1, 0 or +1 if the average a is below, equal to or above b. It compares the
+// exact, unrounded averages. It returns 0 unless [SMA.Ready] is true for both.
 func (a *SMA) Compare(b *SMA) int {
 	if !a.Ready() || !b.Ready() {
 		return 0

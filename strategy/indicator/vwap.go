@@ -6,17 +6,19 @@ import (
 )
 
 // VWAP is the volume-weighted average price of everything added since the last Reset. Inputs
-// without a positive volume are ignored, and a feeds.SaturatedQty counts as that quantity.
+// without a positive volume are ignored. A volume of feeds.SaturatedQty, which marks an overflow,
+// is used at its numeric value.
 type VWAP struct {
 	value, volume wide // both tripled, so that the typical price of a bar needs no rounding
 }
 
-// Add adds a trade and returns Value.
+// Add adds a trade and returns the new average.
 func (v *VWAP) Add(p market.Price, qty market.Qty) market.Price {
 	return v.add(wideOf(int64(p)).mul(3), qty)
 }
 
-// AddBar adds the volume of b at its typical price, (High + Low + Close) / 3, and returns Value.
+// AddBar adds the volume of b at its typical price, (High + Low + Close) / 3, and returns the new
+// average.
 func (v *VWAP) AddBar(b feeds.Bar) market.Price {
 	return v.add(wideOf(int64(b.High)).add(wideOf(int64(b.Low))).add(wideOf(int64(b.Close))), b.Volume)
 }

@@ -20,7 +20,7 @@ func (m *scriptBuilder) bar(i market.Instrument, words []string) (err error) {
 		return err
 	}
 	if b.Low > min(b.Open, b.Close) || b.High < max(b.Open, b.Close) || b.Volume < 0 {
-		return fmt.Errorf("invalid bar of %s: want open and close from low to high, and a volume of at least 0", i.Symbol())
+		return fmt.Errorf("invalid bar of %s: want the open and close to lie between the low and the high, and a volume of at least 0", i.Symbol())
 	}
 	step := strategy.Step{Events: []feeds.Event{b}}
 	if book := m.books[i]; m.wait != 0 || !m.endsWithBar() || book.barStep > m.barsFrom {

@@ -25,8 +25,8 @@ type Effects struct {
 }
 
 // Handler drives a strategy in unit tests, without a node. Orders are recorded and get no response
-// until the test supplies one. The risk gate starts open, and only Wait and bars advance the clock.
-// It is not safe for concurrent use.
+// until the test supplies one. The trading mode is initially OPEN, and only Wait and bars advance
+// the clock. It is not safe for concurrent use.
 type Handler struct {
 	t      testing.TB
 	sys    *actors.System

@@ -23,8 +23,9 @@ type Setup struct {
 	Symbols   []string // listed on venue SIM with tick size 0.01 and lot size 1; default ACME
 	Contracts []market.Contract
 	Seed      uint64 // seeds actor scheduling; 0 schedules in arrival order
-	// Bars is the length of the bars for OnBar, whether scripted or built from trades. The default is
-	// one minute. The node's timers run meanwhile, so bars of hours or days make a test slow.
+	// Bars is the length of the bars for OnBar, whether scripted or built from trades. The default
+	// is one minute. The simulated node's timers keep firing during each bar, so bars of hours or
+	// days make a test slow.
 	Bars time.Duration
 }
 
@@ -41,8 +42,8 @@ type W struct {
 }
 
 // New returns a test harness for the strategy that def defines. The second argument is the runner
-// that executes the strategy in a simulated node; obtain it by calling failshut.World. The strategy
-// runs when the first assertion is made, and a test that never runs it fails.
+// that executes the strategy in a simulated node; obtain the runner by calling failshut.World. The
+// strategy runs when the first assertion is made, and a test that never runs it fails.
 func New(t testing.TB, trials strategy.Trials, def strategy.Def, s Setup) *W {
 	t.Helper()
 	contracts, err := s.contracts()
@@ -111,8 +112,8 @@ func (w *W) Faults(faults ...string) {
 }
 
 // Invariant adds a check to apply after every test run, including the crash recovery runs of
-// [W.CrashEach]. If the baseline run without crashes has already happened, it is checked now. The
-// function is never called concurrently.
+// [W.CrashEach]. If the baseline run without crashes has already happened, the check is applied to
+// that run immediately. The function is never called concurrently.
 func (w *W) Invariant(holds func(strategy.Outcome) error) {
 	w.t.Helper()
 	w.invariants = append(w.invariants, holds)

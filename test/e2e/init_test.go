@@ -77,7 +77,7 @@ func TestInitOverwritesNothing(t *testing.T) {
 	before := readConfigText(t, "node.yaml")
 	for _, e := range []ends{
 		{"existing file", []string{"init", "--data", "other"}, 6, "node.yaml already exists"},
-		{"existing data", []string{"init", "x.yaml"}, 6, "choose another with --data"},
+		{"existing data", []string{"init", "x.yaml"}, 6, "choose another data directory with --data"},
 		{"unknown strategy", []string{"init", "x.yaml", "--strategy", "none"}, 2, "want one of cross"},
 		{"no symbol", []string{"init", "x.yaml", "--symbols", ""}, 2, "--symbols is empty"},
 		{"repeated symbol", []string{"init", "x.yaml", "--symbols", "A,A"}, 2, "duplicate"},

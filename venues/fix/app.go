@@ -187,8 +187,8 @@ func (c *client) enqueue(r queuedReply) bool {
 	}
 }
 
-// Serve sends the replies for one client. It returns when ctx is done and Run has returned, so
-// replies produced during shutdown are still stored.
+// Serve sends the exchange's replies to one FIX client. It returns when ctx is done and Run has
+// returned, so replies produced during shutdown are still stored.
 func (a *Acceptor) Serve(ctx context.Context, id sim.SessionID) error {
 	c := a.clients[id]
 	if c == nil {

@@ -10,11 +10,12 @@ import (
 )
 
 // Broker selects quirks of real brokers for the simulated exchange to imitate, so that clients can
-// be tested against them. The zero value selects none. Even if clients are sent reused IDs, the IDs
-// in the exchange's audit log stay unique.
+// be tested against them. The zero value selects none. IDs in the exchange's audit log stay unique,
+// even if a quirk reuses the IDs sent to clients.
 type Broker struct {
 	// Day starts a new trading day at every multiple of this duration since the Unix epoch, so 24h
-	// means midnight UTC. With 0, only NewDay and a restart start one.
+	// means midnight UTC. If Day is 0, a trading day starts only on a [NewDay] operation or a
+	// restart.
 	Day                time.Duration
 	DailyExecIDs       bool          // ExecIDs restart each day
 	DailyOrderIDs      bool          // OrderIDs restart each day, skipping those of open orders

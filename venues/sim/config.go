@@ -17,8 +17,8 @@ import (
 // Dedupe selects how the exchange handles a ClOrdID that the account has already used.
 type Dedupe string
 
-// Policies for duplicate ClOrdIDs. DedupeNone is the hardest test of a client: the order executes
-// again and the exchange's audit log records it as applied_duplicate.
+// Policies for duplicate ClOrdIDs. DedupeNone is the hardest test of a client: the duplicate order
+// executes too, and the exchange's audit log records it as applied_duplicate.
 const (
 	DedupeStrict     Dedupe = "strict"     // reject with OrderDuplicate
 	DedupePossResend Dedupe = "possresend" // return the order's status if PossResend is set; else execute
@@ -109,15 +109,18 @@ type Config struct {
 	Refuses           Refusals  `json:",omitzero"`
 	Broker            Broker    `json:",omitzero"`
 
-	// Fees are charged on each fill and reported with it. With the zero value, reports have no fee.
+	// Fees holds the commission rates. Each fill's execution report includes the fee charged. With
+	// the zero value, reports have no fee.
 	Fees market.Fees `json:",omitzero"`
-	// Slippage worsens the price of each fill that takes liquidity, up to the order's limit. It
-	// requires a paper venue.
+	// Slippage worsens the price of each fill that takes liquidity, but never beyond the order's
+	// limit price. Only the paper trading venue ([Paper]) supports slippage.
 	Slippage market.Rate `json:",omitzero"`
-	// Calendar says when day orders expire at a paper venue. The zero value means midnight UTC.
+	// Calendar defines when day orders expire at the paper trading venue ([Paper]). The zero value
+	// means midnight UTC.
 	Calendar orders.Calendar `json:"-"`
-	// Admit, if not nil, is the last check of a new order, such as for buying power. It returns the
-	// text of a reject, or "". limit is 0 for an order without one. It must be deterministic.
+	// Admit, if not nil, runs the last check on a new order, such as a buying power check. It
+	// returns the reject text, or "" to accept the order. The limit argument is 0 for an order with
+	// no limit price. Admit must be deterministic.
 	Admit func(a market.Account, i market.Instrument, side market.Side, qty market.Qty, limit market.Price) string `json:"-"`
 }
 
@@ -139,8 +142,8 @@ func DefaultConfig() Config {
 	}
 }
 
-// DefaultPaperConfig is like DefaultConfig for a paper venue. Its small Store bounds the memory of
-// a long backtest.
+// DefaultPaperConfig is like [DefaultConfig], but for the paper trading venue ([Paper]). It sets a
+// small Config.Store to bound the memory use of a long backtest.
 func DefaultPaperConfig() Config {
 	c := DefaultConfig()
 	c.Store, c.MarkEvery = 1<<13, 0

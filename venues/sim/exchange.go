@@ -40,8 +40,8 @@ type Exchange struct {
 	first  Open             // see Inherit
 }
 
-// NewExchange returns an actor that runs the exchange state machine core, without spawning it. It
-// overwrites out.Due and ignores out.Clock.
+// NewExchange returns an actor that runs core, the exchange's state machine. It does not spawn the
+// actor. It overwrites out.Due and ignores out.Clock.
 func NewExchange(core Core, out Outlets) *Exchange {
 	x := &Exchange{}
 	out.Due = x.arm
@@ -49,8 +49,8 @@ func NewExchange(core Core, out Outlets) *Exchange {
 	return x
 }
 
-// NewPaperExchange returns a paper trading venue, which fills orders against recorded market data,
-// and an actor that runs it. The actor system must be deterministic (single-threaded), because
+// NewPaperExchange returns a paper trading venue and an actor that runs the venue. Orders fill
+// against recorded market data. The actor system must be deterministic (single-threaded), because
 // other actors pass market data to the venue by direct calls.
 func NewPaperExchange(cfg Config, latency time.Duration, out Outlets) (*Exchange, *Paper, error) {
 	x := &Exchange{}
@@ -147,9 +147,10 @@ func (x *Exchange) Receive(c *actors.Context[ExchangeMessage], m ExchangeMessage
 // [Exchange.Resume].
 func (x *Exchange) Inherit(c *Carryover) { x.first.Carried = c }
 
-// EndWhen controls whether a normal stop of the actor also ends the exchange's trading day. By
-// default it does. After EndWhen, the day ends only if the given function returns true; otherwise
-// another process can resume it. Call EndWhen before spawning the actor.
+// EndWhen sets the condition under which a normal stop of the Exchange actor also ends the trading
+// day. By default, a normal stop always does. After EndWhen, the day ends only if the given
+// function returns true; otherwise another process can resume the day. Call EndWhen before spawning
+// the actor.
 func (x *Exchange) EndWhen(asked func() bool) { x.ends = asked }
 
 // Stopping ends the trading day, unless the actor failed or the EndWhen function returns false.
@@ -211,9 +212,9 @@ func (e *Entrance) Logout(id SessionID, why string) error {
 	return e.to.Tell(ExchangeMessage{in: Ended{id, why}})
 }
 
-// Arm asynchronously replaces the set of faults that the exchange injects; see the Arm type. If the
-// done callback is not nil, the actor calls it with the result, and it must not block. done is not
-// called if Arm returns an error or if the exchange stops first.
+// Arm asynchronously replaces the set of faults that the exchange injects; see the [Arm] type. If
+// done is not nil, the Exchange actor calls done with the result. The done callback must not block.
+// It is not called if Arm returns an error or if the exchange stops first.
 func (e *Entrance) Arm(faults []Fault, done func(error)) error {
 	return e.to.Tell(ExchangeMessage{in: Arm{slices.Clone(faults)}, done: done})
 }

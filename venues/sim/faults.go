@@ -44,9 +44,10 @@ type FaultWhen struct {
 	Every uint64 // fire on every nth message
 	P     int64  // fire with this probability, in units of 1e-9; seeded
 	While bool   `json:",omitzero"` // fire on every message; requires For
-	// At and For limit the fault to a time window. It starts At after the open, or after the fault
-	// was armed, and lasts For (0 means no end). With only At set, the fault fires once: exactly
-	// then for halt, split and restart, otherwise on the next matching message.
+	// At and For limit the fault to a time window. The window opens at offset At from the start of
+	// the trading day, or from when the fault was added at run time. It lasts for the duration For;
+	// 0 means no end. If only At is set, the fault fires once. A halt, split or restart fires at
+	// exactly that time, and any other fault on the next matching message.
 	At  time.Duration
 	For time.Duration
 }

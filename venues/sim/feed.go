@@ -31,8 +31,8 @@ type FeedConfig struct {
 	Packet    int           // maximum packet size in bytes
 	Flush     time.Duration // maximum wait before a partly filled packet is sent
 	// Request is the address of the retransmission server. Port 0 picks a free port, and the zero
-	// address disables the server. Answers sets its limits. Outside loopback, lower Answers.Packet
-	// to fit the network's MTU.
+	// address disables the server. The Answers field sets the server's limits. Outside loopback,
+	// lower Answers.Packet to fit the network's MTU.
 	Request netip.AddrPort
 	Answers mold.Limits
 	// Snapshots configures the snapshot server, for clients that join too late to recover by
@@ -49,9 +49,11 @@ type FeedHooks struct {
 	Snapshots func(at string)
 	// Answered receives the outcome of each retransmission request.
 	Answered func(v mold.Verdict)
-	// Lost is called when a packet could not be sent on a line. Clients can request it again.
+	// Lost is called when a packet could not be sent to one of the feed's destinations
+	// ([FeedLine]). Clients can request a retransmission of the packet.
 	Lost func(line string)
-	// Withhold lets tests drop packets. It is called before each send and returns true to drop.
+	// Withhold lets tests drop packets. It is called before each packet is sent, and returns true
+	// to drop the packet.
 	Withhold func(line string, packet []byte) bool
 }
 

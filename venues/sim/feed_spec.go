@@ -9,8 +9,8 @@ import (
 )
 
 // Spec returns a one_for_one supervisor that runs the market data sender and any configured
-// retransmission and snapshot servers. List it before the exchange in the supervision tree, so that
-// it stops after the exchange and can send the final events.
+// retransmission and snapshot servers. List this supervisor before the exchange in the supervision
+// tree, so that the feed stops after the exchange and can send the final events.
 func (f *Feed) Spec() supervision.Spec {
 	spec := supervision.Spec{Strategy: supervision.OneForOne, Intensity: 5, Period: time.Minute}
 	backoff := supervision.Backoff{Base: 100 * time.Millisecond, Cap: 10 * time.Second, Reset: time.Minute}

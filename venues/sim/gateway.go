@@ -34,12 +34,13 @@ type GatewayConfig struct {
 
 	Now   func() risk.Reading // returns wall and monotonic time; required
 	Fence func() error        // optional check before sending; an error prevents the send
-	// Hand receives the venue's messages in order, on the venue's goroutine. It must not block or
-	// call the Gateway. If it returns an error, delivery stops and the remaining messages are
+	// Hand receives the venue's messages in order, on the venue's goroutine. Hand must not block or
+	// call the Gateway. If Hand returns an error, delivery stops and the remaining messages are
 	// requested again at the next logon.
 	Hand func(orders.Inbound) error
-	// Broken, if not nil, is called once when Hand fails or a sequence number is wrong. It has the
-	// same restrictions as Hand. The gateway's owner should then call Disconnect.
+	// Broken, if not nil, is called once when the Hand callback fails or a sequence number is
+	// wrong. Broken must not block or call the Gateway. The gateway's owner should then call
+	// Disconnect.
 	Broken func(error)
 }
 
@@ -75,7 +76,7 @@ func NewGateway(cfg GatewayConfig) (*Gateway, error) {
 }
 
 // Connect logs on. On success, the [GatewayConfig.Hand] callback receives a LinkLogon event, any
-// missed reports and then LinkReplayed. If the logon is rejected, it receives LinkLogout.
+// missed reports and then LinkReplayed. If the logon is rejected, the callback receives LinkLogout.
 func (g *Gateway) Connect() error {
 	if err := g.fenced(); err != nil {
 		return err

@@ -16,7 +16,7 @@ import (
 // ErrInputs reports that the input log cannot be read or written. The exchange must then stop.
 var ErrInputs = errors.New("cannot use the exchange input log")
 
-// Told is an entry of the input log: an input and the time it was applied.
+// Told is an entry of the input log: an input and the time at which the exchange applied it.
 type Told struct {
 	At market.Timestamp
 	In Input

@@ -13,7 +13,7 @@ import (
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // ErrLedger reports a failed write to the simulated exchange's audit log. The exchange sends no
-// further messages after it.
+// further messages after this error.
 var ErrLedger = errors.New("the exchange's trade ledger cannot be written")
 
 type syncer interface{ Sync() error }
@@ -35,7 +35,7 @@ type Ledger struct {
 }
 
 // NewLedger returns a ledger that writes to w, which the caller owns and closes. If sync is true
-// and w has a Sync method, Flush calls it.
+// and w has a Sync method, Flush also calls w.Sync.
 func NewLedger(w io.Writer, sync bool) *Ledger {
 	l := &Ledger{w: w, sync: sync}
 	l.enc = json.NewEncoder(&l.buf)
@@ -43,16 +43,16 @@ func NewLedger(w io.Writer, sync bool) *Ledger {
 	return l
 }
 
-// KeepLedger returns an exchange audit log that is held in memory; read it with [Ledger.Kept]. Its
-// last record, a [CloseLine], has no checksum.
+// KeepLedger returns an exchange audit log that is held in memory; read it with [Ledger.Kept]. The
+// log's last record, a [CloseLine], has no checksum.
 func KeepLedger() *Ledger { return &Ledger{keeps: true} }
 
 // Kept returns the records of an audit log created by [KeepLedger]. The caller must not modify
 // them.
 func (l *Ledger) Kept() []Line { return l.kept }
 
-// Write appends a record to the audit log. If it is the final record ([CloseLine]), Write fills in
-// its checksum. It fails if record numbers are not consecutive, because a gap would look like lost
+// Write appends a record to the audit log. For the final record ([CloseLine]), Write fills in the
+// checksum. Write fails if record numbers are not consecutive, because a gap would look like lost
 // data.
 func (l *Ledger) Write(line Line) error {
 	if l.err != nil {

@@ -9,19 +9,21 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// PaperLatency is the default time between a decision and its arrival at a paper venue.
+// PaperLatency is the default time between a strategy's decision to send an order and the order's
+// arrival at the paper trading venue.
 const PaperLatency = time.Millisecond
 
 // earliest stands for "never" where 0 cannot, because a history may begin before 1970.
 const earliest = market.Timestamp(math.MinInt64)
 
-// Paper is a venue that fills orders against recorded market data: order books, quotes, trades or
-// bars. It has the same sessions, sequence numbers and ledger as Engine, and sets Report.Paper. A
-// request arrives one latency after Request.Sent. docs/reference/fill-model.md states when and at
-// what price orders fill. Paper remembers only the last Config.Store finished orders.
+// Paper is a paper trading venue. It fills orders against recorded market data: order books,
+// quotes, trades or bars. It has the same sessions, sequence numbers and audit log as [Engine], and
+// sets Report.Paper. A request arrives at Request.Sent plus the configured latency. Paper remembers
+// only the last Config.Store finished orders. See docs/reference/fill-model.md for when and at what
+// price orders fill.
 //
 // Paper implements Port through its Venue. Orders and market data must come from one goroutine.
-// Without an Exchange actor, the caller must call Tick whenever Next is due.
+// Without an Exchange actor, the caller must call Tick at the time that Next returns.
 type Paper struct {
 	*Venue
 	core *paperCore

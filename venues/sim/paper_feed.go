@@ -23,15 +23,17 @@ func (p *Paper) Feed() *PaperFeed {
 	return &PaperFeed{paper: p, by: map[market.Instrument]*recordedBook{}}
 }
 
-// HistoryFeed is like Feed for history files, which have quotes, trades or bars and no depth
-// updates. Each instrument is matched against the most detailed data that it has. A quote of size
-// feeds.SaturatedQty fills any quantity. Use it as the only feed of the venue.
+// HistoryFeed is like [Paper.Feed], but for historical data files, which have quotes, trades or
+// bars and no depth updates. Orders are matched against the most detailed data available for their
+// instrument. A quote of size feeds.SaturatedQty fills any quantity. The returned sink must be the
+// venue's only feed.
 func (p *Paper) HistoryFeed() *PaperFeed {
 	p.core.history = true
 	return p.Feed()
 }
 
-// Quote applies the best bid and offer of a history. Other feeds use depth updates instead.
+// Quote applies a best bid and offer from a historical data file. It does nothing unless f came
+// from [Paper.HistoryFeed]; other feeds update the order book through Depth.
 func (f *PaperFeed) Quote(e feeds.Quote) {
 	if !f.paper.core.history || e.State != feeds.Live {
 		return
@@ -77,7 +79,8 @@ func (f *PaperFeed) endBatch(d *recordedBook, t market.Timestamp) {
 	f.leave()
 }
 
-// Trade applies a recorded trade. It can fill orders only while the instrument is live.
+// Trade applies a recorded trade. The trade can fill orders only while the instrument's market data
+// is in sync (feeds.Live).
 func (f *PaperFeed) Trade(e feeds.Trade) {
 	d := f.bookOf(e.Instrument)
 	f.catchUp(e.Recv)
@@ -100,8 +103,8 @@ func (f *PaperFeed) Trade(e feeds.Trade) {
 	f.leave()
 }
 
-// Bar matches the orders that were in time for the bar's open. It ignores a bar that covers quotes
-// or trades which the venue has already seen.
+// Bar matches open orders against b. Only orders sent early enough to trade at the bar's open take
+// part. The bar is ignored if the venue has already seen quotes or trades from its interval.
 func (f *PaperFeed) Bar(b feeds.Bar) {
 	d := f.bookOf(b.Instrument)
 	f.catchUp(b.End)

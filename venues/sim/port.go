@@ -89,8 +89,8 @@ type Request struct {
 	PostOnly   bool         // reject the new order if it would take liquidity
 	Text       string
 
-	// On bars a client cannot react until a bar has ended, so a paper venue does part of the work
-	// of a bracket. These fields have no other effect.
+	// Bracket and TakeProfit let the paper trading venue simulate a bracket order's exits within a
+	// bar, because a client cannot react until the bar has ended. They have no other effect.
 	Bracket    risk.Cause   // if not zero, shared by an entry order and the stop that protects it
 	TakeProfit market.Price // if not zero, a stop order also fills as a limit order at this price
 }
@@ -154,8 +154,8 @@ type Report struct {
 	PostOnly bool
 	Paper    bool // filled from a recorded book, not at an exchange
 
-	// Fee is the commission on a fill or a corrected fill, negative for a rebate. A paper venue
-	// always reports it, and an exchange does if Config.Fees is set.
+	// Fee is the commission on a fill or a corrected fill, negative for a rebate. The paper trading
+	// venue always reports the fee. The simulated exchange reports it if Config.Fees is set.
 	Fee    market.Notional
 	HasFee bool
 	Maker  bool // the fill was of a resting order

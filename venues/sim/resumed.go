@@ -8,9 +8,9 @@ import (
 )
 
 // ResumedLedger is the io.Writer for the exchange's audit log while [Exchange.Resume] regenerates
-// it after a crash. It checks the written bytes against what the file already contains and appends
-// only the rest, completing any truncated line. A mismatch is an error: either the configuration or
-// the file has changed.
+// the log after a crash. The writer checks the written bytes against what the file already contains
+// and appends only the rest, completing any truncated line. A mismatch is an error: either the
+// configuration or the file has changed.
 type ResumedLedger struct {
 	f    file
 	at   atomic.Int64 // offset of the next byte
@@ -54,7 +54,8 @@ func (r *ResumedLedger) append(b []byte) (int, error) {
 }
 
 // Behind returns the number of bytes in the existing audit log file that the replay has not yet
-// reproduced. It is 0 after a complete replay. It may be called concurrently with Write.
+// reproduced. The result is 0 after a complete replay. Behind may be called concurrently with
+// Write.
 func (r *ResumedLedger) Behind() int64 { return max(0, r.size-r.at.Load()) }
 
 // Sync flushes the file to disk.

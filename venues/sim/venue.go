@@ -48,7 +48,7 @@ var (
 	ErrTorn = errors.New("venue state is inconsistent after a panic")
 )
 
-// NewVenue returns a Venue that runs the exchange state machine core. Call Open before any other
+// NewVenue returns a Venue that runs core, the exchange's state machine. Call Open before any other
 // input.
 func NewVenue(core Core, out Outlets) *Venue {
 	return &Venue{core: core, out: out, sends: map[SessionID]func(Reply){}, asked: map[SessionID]func(Reply){}}

@@ -87,7 +87,7 @@ func (j *job) planSweep() (*sweepResult, error) {
 		}
 	}
 	if len(r.Runs) == 0 {
-		return nil, usagef("no combination of --sweep is valid; for %s: %s", r.Invalid[0].Params, r.Invalid[0].Error)
+		return nil, usagef("no combination of the --sweep values is valid; for %s: %s", r.Invalid[0].Params, r.Invalid[0].Error)
 	}
 	return r, nil
 }

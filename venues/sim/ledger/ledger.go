@@ -57,9 +57,9 @@ func Open(path string) (*Ledger, error) {
 }
 
 // Read parses the simulated exchange's whole audit log, ignoring a last line that has no newline.
-// It returns ErrBadLine if a line has invalid JSON, an unknown kind or field, the wrong number or a
-// decreasing time. It also does so if the checksum, counts or positions in the closing record do
-// not match.
+// It returns ErrBadLine if a line has invalid JSON, an unknown kind or field, a line number out of
+// sequence or a decreasing time. It also returns ErrBadLine if the checksum, counts or positions in
+// the closing record do not match.
 func Read(r io.Reader) (*Ledger, error) {
 	b, err := io.ReadAll(r)
 	if err != nil {
