@@ -98,7 +98,7 @@ func TestConfigurationsThatAreRefused(t *testing.T) {
 		"places without names": {wide, []string{"data: cap = 2147483648, want at most 2147483647"}},
 		"conflating evidence":  {of(mailbox.Reports, mailbox.Conflate), []string{"reports: policy = conflate, want one of [reject block]"}},
 		"ttl without a clock":  {ttl, []string{"ttl = 1s requires Config.Now"}},
-		"ttl on reports":       {never, []string{"reports: ttl = 1s, want none"}},
+		"ttl on reports":       {never, []string{"reports: ttl = 1s, want 0"}},
 		"keys":                 {keys, []string{"max keys = 7, want 0 because no mailbox queue conflates"}},
 		"waiting for commands": {waitingCommands, []string{"commands: policy = block"}},
 	}

@@ -44,7 +44,7 @@ func ExampleDescribe() {
 		fmt.Println(item[0].Message.instrument, item[0].Message.text, "instead of", item[0].Coalesced.N, "others")
 	}
 	// Output:
-	// seq 2 of 8 mailbox: message dropped and recorded as a gap
+	// seq 2 of 8 mailbox: message dropped; the receiver is notified of the loss
 	// 7 bid 100 instead of 1 others
 	// 8 trades 1 to 2 are lost instead of 0 others
 }

@@ -70,14 +70,14 @@ var damages = map[string]struct {
 		p.Records = func(yield func(journal.Record, error) bool) {
 			whole(func(r journal.Record, err error) bool { return r.LSN < last && yield(r, err) })
 		}
-	}, "ends at LSN"},
+	}, "ends at record"},
 	"begun late, without a word": {func(p *orders.Deps, _ *inState) {
 		whole := p.Records
 		p.Records = func(yield func(journal.Record, error) bool) {
 			whole(func(r journal.Record, err error) bool { return r.LSN < 3 || yield(r, err) })
 		}
-	}, "LSN 3 follows 0"},
-	"nothing to read": {func(p *orders.Deps, _ *inState) { p.Records = nil }, "ends at LSN 0"},
+	}, "record 3 follows record 0"},
+	"nothing to read": {func(p *orders.Deps, _ *inState) { p.Records = nil }, "ends at record 0"},
 	"a record of a later version": {func(p *orders.Deps, _ *inState) {
 		whole := p.Records
 		p.Records = func(yield func(journal.Record, error) bool) {

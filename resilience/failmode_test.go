@@ -9,7 +9,7 @@ import (
 
 func TestADependencyHasToSayHowItFails(t *testing.T) {
 	err := resilience.Dependency{Retry: &resilience.Backoff{}, Breaker: &resilience.BreakerConfig{}, Budget: &resilience.BudgetConfig{}, Bulkhead: &resilience.BulkheadConfig{}}.Validate()
-	for _, want := range []string{"without a name", "fail mode = FailMode(0)", "why is empty", "backoff: ", "breaker: ", "budget: ", "bulkhead: "} {
+	for _, want := range []string{"has no name", "fail mode = FailMode(0)", "Why field is empty", "backoff: ", "breaker: ", "budget: ", "bulkhead: "} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Validate() = %v, want %q in it", err, want)
 		}

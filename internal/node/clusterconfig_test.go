@@ -118,7 +118,7 @@ func TestFingerprintNamesTheKeyThatDiffers(t *testing.T) {
 		`risk.controls.short_sale.locates[1].qty="1"`:     "risk.controls.short_sale.locates",
 		"risk.reopen=operator":                            "risk.reopen",
 		`instruments[1].multiplier="100"`:                 "instruments",
-		"venues[0].fees={taker: 0.1%}":                    "venues[SIM].fees.taker",
+		"venues[0].fees={maker: 0%, taker: 0.1%}":         "venues[SIM].fees.taker",
 		"venues[0].rate.orders=49":                        "venues[SIM].rate.orders",
 		"strategies[0].instruments=[BOLT]":                "strategies[account=A1]",
 		`strategies[0].params.qty="1.0"`:                  "",

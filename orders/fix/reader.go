@@ -87,6 +87,9 @@ func (r *reader) price(tag quickfix.Tag) market.Price {
 
 // mean reads an average price, rounded to nine decimal places.
 func (r *reader) mean(tag quickfix.Tag) market.Price {
+	if len(r.bytes(tag)) == 0 {
+		return r.price(tag) // the field is optional
+	}
 	p, ok := roundedDecimal(r.bytes(tag))
 	if !ok {
 		r.fail(tag, r.bytes(tag), "a decimal")

@@ -5,8 +5,8 @@ var ofTheGate = []mutant{
 	{
 		id: "M10", what: "a busted fill stays in the position",
 		file: "risk/hold.go", judges: byRisk,
-		old: `if e.Qty == 0 && e.Was == 0 || !e.Side.Valid() {`,
-		new: `if e.Qty < 0 || e.Qty == 0 && e.Was == 0 || !e.Side.Valid() {`,
+		old: `if e.Qty == 0 && e.Was == 0 && e.Fee.IsZero() || !e.Side.Valid() {`,
+		new: `if e.Qty < 0 || e.Qty == 0 && e.Was == 0 && e.Fee.IsZero() || !e.Side.Valid() {`,
 	},
 	{
 		id: "M16", what: "an account keeps using capacity that is being returned",
