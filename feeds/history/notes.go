@@ -16,6 +16,7 @@ const (
 	noteNoVolumeColumn
 	noteNoOpenColumn
 	noteWidened
+	noteNegative
 	noteSerial
 	noteDuplicate
 	noteRepeated
@@ -35,6 +36,7 @@ var noteTexts = [numNotes]string{
 	noteNoVolumeColumn: "no volume column was found",
 	noteNoOpenColumn:   "no open column was found, so each bar opens at its close",
 	noteWidened:        "high or low was moved to include the open and close",
+	noteNegative:       "negative prices were kept, but the price of an order must be above zero",
 	noteSerial:         "times were read as spreadsheet serial numbers, counted from 1899-12-30",
 	noteDuplicate:      "duplicate rows were skipped",
 	noteRepeated:       "trades without an ID that equal the previous trade were kept",

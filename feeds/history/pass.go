@@ -113,6 +113,9 @@ func (p *pass) decode(r *record) error {
 	case p.kind == Trades && r.Price == 0:
 		err = errors.New("the price is zero, or rounds to zero at nine decimal places")
 	}
+	if err == nil && min(r.Low, r.Price, r.Bid, r.Ask) < 0 {
+		p.note(noteNegative, r.line)
+	}
 	if err == nil || errors.Is(err, io.EOF) {
 		return err
 	}

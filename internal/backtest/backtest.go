@@ -101,6 +101,7 @@ type Result struct {
 	Deaf       []string          // strategies without a handler for this kind of data
 	Trips      []Trip
 	Notices    []string // assumptions of this run; those of the data are in Data.Notices
+	Warnings   []string // sentences about data that a strategy did not receive
 
 	steps int // of the actor system while the data played
 }

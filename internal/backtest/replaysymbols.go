@@ -7,19 +7,18 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 )
 
-// ErrNoSymbols means that a recording has none of the symbols that the strategies trade.
-var ErrNoSymbols = errors.New("the recording contains none of the symbols that the strategies trade")
+// ErrNoSymbols means that the data has none of the symbols that the strategies trade.
+var ErrNoSymbols = errors.New("the data contains none of the symbols that the strategies trade")
 
 // checkSymbols warns if some symbols of the strategies are not among the recorded ones, which are
 // sorted, and returns ErrNoSymbols if none is.
-func checkSymbols(strategies []nodeplan.StrategyPlan, recorded []market.Instrument, log *slog.Logger) error {
+func (r *runner) checkSymbols(recorded []market.Instrument, log *slog.Logger) error {
 	var missing []market.Instrument
 	found := false
-	for _, s := range strategies {
+	for _, s := range r.plan.Strategies {
 		for _, c := range s.Contracts {
 			if _, ok := slices.BinarySearchFunc(recorded, c.Instrument, market.Instrument.Compare); ok {
 				found = true
@@ -30,8 +29,13 @@ func checkSymbols(strategies []nodeplan.StrategyPlan, recorded []market.Instrume
 	}
 	switch {
 	case len(missing) == 0 || len(recorded) == 0: // the verifier reports a recording without data
+	case found && r.priceFiles:
+		log.Warn("some configured symbols are not in the data", "missing", symbolList(missing), "found", symbolList(recorded))
 	case found:
 		log.Warn("some configured symbols are not in the recording", "missing", symbolList(missing), "recorded", symbolList(recorded))
+	case r.priceFiles:
+		return fmt.Errorf("%w: they trade %s; the data has %s; name the file's symbol with --symbol, or edit instruments in the config file",
+			ErrNoSymbols, symbolList(missing), symbolList(recorded))
 	default:
 		return fmt.Errorf("%w: they trade %s; the recording has %s", ErrNoSymbols, symbolList(missing), symbolList(recorded))
 	}

@@ -24,7 +24,7 @@ func (d *Data) Run(ctx context.Context, s Settings) (Result, error) {
 	if s.Latency < 0 || s.Latency > MaxLatency {
 		return Result{}, fmt.Errorf("%w: latency is %v, want 0 to %v", market.ErrInvalid, s.Latency, MaxLatency)
 	}
-	r := &runner{settings: s}
+	r := &runner{settings: s, priceFiles: d.Report == nil}
 	r.result.ReplaySummary = blank(ReplayConfig{Format: judge.Format{Name: d.Format}, Strategy: s.Strategy, Seed: s.Seed}, judge.Report{})
 	if d.Report != nil {
 		r.result.ReplaySummary = blank(ReplayConfig{Format: d.format, Strategy: s.Strategy, Seed: s.Seed}, *d.Report)
@@ -122,6 +122,10 @@ func (d *Data) runHistory(ctx context.Context, r *runner) (Result, error) {
 	r.origin = d.Start
 	d.adapt(r)
 	d.noteMidBars(r)
+	d.noteMultiplier(r)
+	if err := d.warnQuotesOnly(r); err != nil {
+		return Result{}, err
+	}
 	listed := make([]market.Contract, len(d.Contracts))
 	for n, c := range d.Contracts {
 		listed[n].Instrument = market.MustListed(r.plan.Venue, c.Instrument.Symbol())

@@ -40,6 +40,7 @@ type channel interface {
 type runner struct {
 	settings    Settings
 	plan        *nodeplan.Plan
+	priceFiles  bool             // the data is history files, not a recording
 	polled      bool             // the node's periodic timers run throughout
 	ledger      io.Writer        // may be nil
 	events      *eventLog        // may be nil
@@ -59,11 +60,19 @@ type runner struct {
 	broken   error       // an order manager failed
 }
 
+// dataNoun is what messages call the input.
+func (r *runner) dataNoun() string {
+	if r.priceFiles {
+		return "data"
+	}
+	return "recording"
+}
+
 // setWindow sets the period of the run from that of the data.
 func (r *runner) setWindow(first, last market.Timestamp) error {
 	from, until := r.settings.From, r.settings.Until
 	if from != 0 && from > last || until != 0 && until <= first {
-		return fmt.Errorf("%w: the recording is from %s to %s", ErrWindow, first, last)
+		return fmt.Errorf("%w: the %s is from %s to %s", ErrWindow, r.dataNoun(), first, last)
 	}
 	if from != 0 {
 		first = max(first, from)
@@ -89,7 +98,7 @@ func (r *runner) start(ctx context.Context, recorded []market.Contract, c channe
 	if r.settings.Log != nil {
 		log = slog.New(marketTimeHandler{r.settings.Log.Handler(), clock.Now, &r.muted})
 	}
-	if err := checkSymbols(r.plan.Strategies, instrumentsOf(recorded), log); err != nil {
+	if err := r.checkSymbols(instrumentsOf(recorded), log); err != nil {
 		return err
 	}
 	var err error

@@ -82,13 +82,14 @@ func (c *cli) console() frontend.Console { return frontend.Console{Now: c.now, P
 // backtestError attaches the exit status for an error from reading the data or running it.
 func backtestError(err error) error {
 	_, usage := errors.AsType[frontend.UsageError](err)
+	_, barLength := errors.AsType[nodeplan.BarLengthError](err)
 	_, inFile := errors.AsType[*history.Error](err)
 	switch {
 	case errors.Is(err, backtest.ErrNoSymbols):
 		return withExit(ExitConfig, err)
 	case inFile:
 		return historyError(err)
-	case usage, errors.Is(err, market.ErrInvalid):
+	case usage, barLength, errors.Is(err, market.ErrInvalid):
 		return withExit(ExitUsage, err)
 	}
 	return recordingError(err)

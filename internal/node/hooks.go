@@ -148,6 +148,9 @@ func (n *Node) riskEvents() risk.Events {
 		Reset: trips.Cleared,
 		Term:  func(term uint64) { n.log.Info("a new Raft term began", "event", "term", "term", term) },
 		Stuck: func(k risk.Scope, why risk.Code, since time.Duration) {
+			if n.env.Backtest {
+				return
+			}
 			n.log.Warn("trading is taking longer than expected to start or resume", "event", "gate", "scope", k.String(), "code", why, "since", since)
 		},
 		Refused: func(command, result string) {

@@ -64,7 +64,8 @@ type Env struct {
 	Strategy func(name string, a actors.Actor[strategy.Message]) actors.Actor[strategy.Message]
 	Orders   func(name string, d strategy.OrderRouter) strategy.OrderRouter
 	// Backtest says that Disk is in memory, so its free space is not polled, and that a quote whose
-	// bid equals its ask is the price of a bar or trade, which the gates accept as a reference.
+	// bid equals its ask is the price of a bar or trade, which the gates accept as a reference. A gate
+	// that stays closed is not logged, because no operator can open it.
 	Backtest bool
 	// Before and Control are optional children that start ahead of all others.
 	Before  []supervision.Child

@@ -36,6 +36,13 @@ type BarOptions struct {
 	Data     *history.Summary // the files of a backtest; nil for a feed or a recording
 }
 
+// BarLengthError means that the chosen bar length does not fit the strategy or the data.
+type BarLengthError struct{ error }
+
+func barLengthErrorf(format string, args ...any) error {
+	return BarLengthError{fmt.Errorf(format, args...)}
+}
+
 // The range of bar intervals.
 const (
 	minBarInterval = time.Millisecond
@@ -104,13 +111,13 @@ func (s *StrategyPlan) SetBars(ctx context.Context, o BarOptions) error {
 	}
 	switch {
 	case b.chosen != 0 && !needs.Bars && (!needs.Trades || data.bars == 0):
-		return fmt.Errorf("a bar length is set, but strategy %s has no OnBar handler", s.Use)
+		return barLengthErrorf("a bar length is set, but strategy %s has no OnBar handler", s.Use)
 	case b.Mid && !needs.Bars:
 		return fmt.Errorf("bar_prices is mid, but strategy %s has no OnBar handler", s.Use)
 	case b.Mid && data == contents{trades: true}:
 		return errors.New("bar_prices is mid, but the data has no quotes")
 	case b.chosen != 0 && data.bars != 0 && b.chosen%data.bars != 0:
-		return fmt.Errorf("cannot make %s bars from the %s bars of the data; choose a multiple of %[2]s", barLength(b.chosen), barLength(data.bars))
+		return barLengthErrorf("cannot make %s bars from the %s bars of the data; choose a multiple of %[2]s", barLength(b.chosen), barLength(data.bars))
 	}
 	return s.checkWarmup(needs, data)
 }
@@ -124,7 +131,7 @@ func (s *StrategyPlan) checkWarmup(needs strategy.Needs, data contents) error {
 	}
 	if want := cmp.Or(b.Interval, data.bars); has.bars != 0 && want != has.bars {
 		if want%has.bars != 0 {
-			return fmt.Errorf("cannot make %s bars from the %s bars of the warm-up data", barLength(want), barLength(has.bars))
+			return barLengthErrorf("cannot make %s bars from the %s bars of the warm-up data", barLength(want), barLength(has.bars))
 		}
 		b.Interval = want
 	}

@@ -248,6 +248,7 @@ func TestBacktestRejectsBadInputAndKeepsFiles(t *testing.T) {
 		{"year", []string{"--from", "2024"}, 2, "want a date"},
 		{"reversed period", []string{"--from", "2024-02-01", "--until", "2024-01-01"}, 2, "must be before"},
 		{"empty period", []string{"--from", "2025-01-01"}, 2, "2024-01-01"},
+		{"bars shorter than the data's", []string{"--bars", "1h"}, 2, "choose a multiple of 1d"},
 		{"unknown symbol", []string{"--symbols", "BOLT"}, 3, "ACME"},
 		{"unknown strategy", []string{"--strategy", "nope"}, 2, "bidder, cross, sma"},
 		{"unknown parameter", []string{"--params", "{fsat: 1}"}, 2, `did you mean "fast"`},

@@ -55,16 +55,16 @@ type costs struct {
 }
 
 func newResult(j *job, params, currency string, run backtest.Result, figures performance.Result) *result {
-	s := j.settings
+	s, contracts := j.settings, withData(run.Contracts, j.data)
 	r := &result{
 		Schema: "failshut.backtest/1", Strategy: j.strategy.name, Params: params, Figures: figures.Figures,
 		Intents: run.Intents, Orders: run.Orders, Unfilled: run.Unfilled, OpenOrders: run.Open,
 		Refused: counts(run.Refused), Rejected: counts(run.RejectedBy), Lapsed: counts(run.LapsedBy),
 		Symbols: figures.Symbols, Failures: append([]backtest.StrategyFailure{}, run.Failures...),
 		Notices: append(append([]string{}, j.data.Notices...), run.Notices...), Warnings: []string{},
-		Data:      dataSummary{j.data.Format, string(j.data.Kind), run.Rows, len(run.Contracts), run.Start, run.End},
+		Data:      dataSummary{j.data.Format, string(j.data.Kind), run.Rows, len(contracts), run.Start, run.End},
 		Costs:     costs{s.Fees.Maker, s.Fees.Taker, s.Slippage, s.Latency},
-		contracts: run.Contracts, curves: figures.Curves,
+		contracts: contracts, curves: figures.Curves,
 	}
 	if s.Config != nil && currency != "" {
 		r.Currency = &currency
@@ -73,8 +73,17 @@ func newResult(j *job, params, currency string, run backtest.Result, figures per
 		r.NoTrades = new(whyNoTrades(j, run))
 		r.Warnings = append(r.Warnings, "No trades: "+*r.NoTrades+".")
 	}
-	r.Warnings = append(r.Warnings, slices.Concat(orderWarnings(j, run), runWarnings(run), equityWarnings(j, r.Figures))...)
+	r.Warnings = append(r.Warnings, slices.Concat(run.Warnings, orderWarnings(j, run), runWarnings(run), equityWarnings(j, r.Figures))...)
 	return r
+}
+
+// withData returns the contracts that have data. A config file can list others.
+func withData(contracts []market.Contract, data *backtest.Data) []market.Contract {
+	found := make(map[market.Symbol]bool, len(data.Contracts))
+	for _, c := range data.Contracts {
+		found[c.Instrument.Symbol()] = true
+	}
+	return slices.DeleteFunc(slices.Clone(contracts), func(c market.Contract) bool { return !found[c.Instrument.Symbol()] })
 }
 
 // counts returns m, or an empty map for nil, which JSON would show as null.

@@ -29,6 +29,9 @@ func resultText(j *job, r *result) string {
 	for _, f := range headlineFigures(r) {
 		rows = append(rows, []string{f.Label, f.Value, f.Note})
 	}
+	if r.Costs.Slippage != 0 {
+		rows = append(rows, []string{"Slippage", r.Costs.Slippage.String(), "included in the prices of fills that took liquidity"})
+	}
 	if r.Data.Symbols == 1 && len(r.Symbols) == 1 && r.Symbols[0].Position != 0 {
 		s := r.Symbols[0]
 		rows = append(rows, []string{"Still held", groupDigits(s.Position.String()), "valued at " + s.LastPrice.String()})

@@ -29,8 +29,7 @@ func whyNoTrades(j *job, run backtest.Result) string {
 	case len(run.Deaf) > 0 && run.Intents == 0:
 		return missingHandler(j, run)
 	case run.Orders > 0:
-		return fmt.Sprintf("the venue accepted %s, but %s cancelled or expired and %s still open when the data ended",
-			plural(run.Orders, "order"), wasOrWere(run.Unfilled), wasOrWere(run.Open))
+		return unfilledOrders(run)
 	case len(run.Refused) > 0:
 		return "no order passed the pre-trade checks (" + strings.Join(byCount(run.Refused), ", ") + ")"
 	case len(run.RejectedBy) > 0:
@@ -52,6 +51,17 @@ func whyNoTrades(j *job, run backtest.Result) string {
 	return text
 }
 
+func unfilledOrders(run backtest.Result) string {
+	var outcomes []string
+	if run.Unfilled > 0 {
+		outcomes = append(outcomes, wasOrWere(run.Unfilled)+" cancelled or expired")
+	}
+	if run.Open > 0 {
+		outcomes = append(outcomes, wasOrWere(run.Open)+" still open when the data ended")
+	}
+	return "the venue accepted " + plural(run.Orders, "order") + ", but " + cmp.Or(strings.Join(outcomes, " and "), "none was filled")
+}
+
 func missingHandler(j *job, run backtest.Result) string {
 	kind := string(j.data.Kind)
 	text := fmt.Sprintf("strategy %s has no handler for the %s in this data", strings.Join(run.Deaf, ", "), kind)
@@ -70,7 +80,7 @@ func wasOrWere(n uint64) string {
 
 // refusalHints explains the common reasons why an order is refused or a target is blocked.
 var refusalHints = map[string]string{
-	string(risk.CodeTick):       "the price is not a multiple of the tick",
+	string(risk.CodeTick):       "the price must be above zero and a multiple of the tick",
 	string(risk.CodeLot):        "the quantity is not a multiple of the lot, or is outside the instrument's range",
 	string(risk.CodeStalePrice): "there was no current price",
 	string(risk.CodePhase):      "the trading status does not allow the order type",
@@ -102,7 +112,7 @@ func orderWarnings(j *job, run backtest.Result) (out []string) {
 	} {
 		for _, reason := range byCount(group.reasons) {
 			text := fmt.Sprintf("%s %s: %s", plural(group.reasons[reason], group.noun), group.verb, reason)
-			if why := explainRefusal(reason, run.Details[reason]); why != "" {
+			if why := explainRefusal(reason, run); why != "" {
 				text += " (" + why + ")"
 			}
 			out = append(out, text+".")
@@ -122,21 +132,50 @@ func orderWarnings(j *job, run backtest.Result) (out []string) {
 }
 
 // explainRefusal combines the general meaning of a reason with the text of its first case.
-func explainRefusal(reason, first string) string {
-	hint := refusalHints[reason]
+func explainRefusal(reason string, run backtest.Result) string {
+	hint, first := refusalHints[reason], run.Details[reason]
+	switch code := risk.Code(reason); {
+	case (code == risk.CodeReduceOnly || code == risk.CodeShut) && slices.ContainsFunc(run.Trips, isLossTrip):
+		return "a loss limit had tripped, so " + hint
+	case code == risk.CodeReduceOnly: // its text compares the order with the position, not with a limit
+		return hint
+	}
 	if _, rest, found := strings.Cut(first, reason); found {
 		first = strings.TrimLeft(rest, ": ")
 	}
 	if hint == "" || first == "" {
 		return hint + first
 	}
+	if strings.HasPrefix(first, "in ") { // a scope
+		return hint + "; the first " + first
+	}
 	return hint + "; the first: " + first
+}
+
+// lossLimits names the limits whose trips have a reason such as "DAILY_LOSS: 1300, limit 1000".
+var lossLimits = map[risk.Code]string{risk.CodeDailyLoss: "daily loss", risk.CodeDrawdown: "drawdown"}
+
+func isLossTrip(t backtest.Trip) bool {
+	code, amounts, _ := strings.Cut(t.Reason, ": ")
+	return lossLimits[risk.Code(code)] != "" && strings.Contains(amounts, ", limit ")
+}
+
+func describeTrip(t backtest.Trip) string {
+	if !isLossTrip(t) {
+		return fmt.Sprintf("A kill switch set %s to %s at %s (%s) and stayed active to the end.", t.Scope, t.Mode, formatTime(t.Time), t.Reason)
+	}
+	code, amounts, _ := strings.Cut(t.Reason, ": ")
+	effect := "could not trade"
+	if t.Mode == risk.ReduceOnly {
+		effect = "could only reduce positions"
+	}
+	return fmt.Sprintf("The %s limit tripped at %s (loss %s). Account %s %s for the rest of the run.",
+		lossLimits[risk.Code(code)], formatTime(t.Time), amounts, t.Scope.Account, effect)
 }
 
 func runWarnings(run backtest.Result) (out []string) {
 	for _, t := range run.Trips {
-		out = append(out, fmt.Sprintf("A kill switch set %s to %s at %s (%s) and stayed active to the end.",
-			t.Scope, t.Mode, formatTime(t.Time), t.Reason))
+		out = append(out, describeTrip(t))
 	}
 	for _, f := range run.Failures {
 		first, _ := market.ParseTimestamp(f.FirstTime) // it is the String form of a Timestamp

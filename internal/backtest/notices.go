@@ -1,0 +1,48 @@
+package backtest
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/failshut/failshut/feeds/history"
+	"github.com/failshut/failshut/market"
+)
+
+// noteMultiplier adds a notice for Databento data, which often holds futures, if no node config file
+// states their multipliers.
+func (d *Data) noteMultiplier(r *runner) {
+	databento := func(f history.File) bool { return f.Format == "dbn" || f.Format == "databento-csv" }
+	if r.settings.Config == nil && slices.ContainsFunc(d.summary.Files, databento) {
+		r.result.Notices = append(r.result.Notices,
+			"PnL uses a contract multiplier of 1; for futures or options, use --config with a multiplier for each instrument")
+	}
+}
+
+// warnQuotesOnly adds a warning for each strategy that needs bars or trades and gets them for only
+// some of its symbols, because the others have only quotes.
+func (d *Data) warnQuotesOnly(r *runner) error {
+	quoted := map[market.Symbol]bool{}
+	for _, y := range d.summary.Symbols {
+		if y.Kind == history.Quotes && (len(d.source.Symbols) == 0 || slices.Contains(d.source.Symbols, y.Symbol)) {
+			quoted[y.Symbol] = true
+		}
+	}
+	for i := range r.plan.Strategies {
+		p := &r.plan.Strategies[i]
+		missed := slices.DeleteFunc(instrumentsOf(p.Contracts), func(i market.Instrument) bool { return !quoted[i.Symbol()] })
+		if len(missed) == 0 || p.Bars.Mid || slices.Contains(r.result.Deaf, p.Name) {
+			continue
+		}
+		switch needs, err := needsOf(p); {
+		case err != nil:
+			return err
+		case needs.Bars:
+			r.result.Warnings = append(r.result.Warnings, fmt.Sprintf("Strategy %s got no bars for %s: bars are built from quotes "+
+				"only if no symbol has bars or trades. Backtest the files of quotes separately.", p.Name, symbolList(missed)))
+		case !needs.Quotes && !needs.Depths:
+			r.result.Warnings = append(r.result.Warnings, fmt.Sprintf("Strategy %s got no prices for %s, for which the data has "+
+				"only quotes. Implement OnQuote, or use files of bars or trades.", p.Name, symbolList(missed)))
+		}
+	}
+	return nil
+}
