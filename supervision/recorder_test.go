@@ -50,7 +50,7 @@ func TestAChildRemembersAPowerOfTwo(t *testing.T) {
 			c := worker("a")
 			c.Recorder = n
 			_, err := supervision.Start(t.Context(), w.sys, supervision.DefaultSpec("root", c), supervision.Options{})
-			if err == nil || !strings.Contains(err.Error(), "bad spec: a: recorder") {
+			if err == nil || !strings.Contains(err.Error(), "specification: a: recorder") {
 				t.Errorf("recorder = %d: %v, want a bad spec that names it", n, err)
 			}
 		}

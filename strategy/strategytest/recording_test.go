@@ -58,9 +58,9 @@ func TestWhatIsWrongWithARecordingIsSaid(t *testing.T) {
 		"no such format":     {[]strategytest.Feed{strategytest.Recording("morse", empty)}, `format is "morse", want one of binance-spot, iex-deep10`},
 		"no such file":       {[]strategytest.Feed{strategytest.Recording("binance-spot", empty+"x")}, "no such file"},
 		"nothing in it":      {[]strategytest.Feed{strategytest.Recording("binance-spot", empty)}, "strategytest: "},
-		"a script besides":   {[]strategytest.Feed{strategytest.Recording("binance-spot", empty), strategytest.Lines("trip")}, "cannot be combined with other feeds"},
-		"behind a script":    {[]strategytest.Feed{strategytest.Lines("trip"), strategytest.Recording("binance-spot", empty)}, "cannot be combined with other feeds"},
-		"another recording ": {[]strategytest.Feed{strategytest.Recording("binance-spot", empty), strategytest.Recording("binance-spot", empty)}, "cannot be combined with other feeds"},
+		"a script besides":   {[]strategytest.Feed{strategytest.Recording("binance-spot", empty), strategytest.Lines("trip")}, "cannot use a recording together with"},
+		"behind a script":    {[]strategytest.Feed{strategytest.Lines("trip"), strategytest.Recording("binance-spot", empty)}, "cannot use a recording together with"},
+		"another recording ": {[]strategytest.Feed{strategytest.Recording("binance-spot", empty), strategytest.Recording("binance-spot", empty)}, "cannot use a recording together with"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			said := failed(t, func(tb testing.TB) {
