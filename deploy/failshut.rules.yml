@@ -58,6 +58,9 @@ groups:
       (
         sum by (job, instance) (rate(failshut_tick_to_order_seconds_count{job="failshut"}[1m]))
         - sum by (job, instance) (rate(failshut_tick_to_order_seconds_bucket{job="failshut",le="0.025"}[1m]))
+      ) * (
+        sum by (job, instance) (delta(failshut_tick_to_order_seconds_count{job="failshut"}[1m]))
+        != bool sum by (job, instance) (delta(failshut_tick_to_order_seconds_bucket{job="failshut",le="0.025"}[1m]))
       )
       * failshut:venue_open:bool{job="failshut"}
     labels: {slo: tick-to-order}
@@ -75,6 +78,9 @@ groups:
       (
         sum by (job, instance) (rate(failshut_gate_check_seconds_count{job="failshut"}[1m]))
         - sum by (job, instance) (rate(failshut_gate_check_seconds_bucket{job="failshut",le="0.00025"}[1m]))
+      ) * (
+        sum by (job, instance) (delta(failshut_gate_check_seconds_count{job="failshut"}[1m]))
+        != bool sum by (job, instance) (delta(failshut_gate_check_seconds_bucket{job="failshut",le="0.00025"}[1m]))
       )
       * failshut:venue_open:bool{job="failshut"}
     labels: {slo: risk-decision}
@@ -92,6 +98,9 @@ groups:
       (
         sum by (job, instance) (rate(failshut_journal_sync_seconds_count{job="failshut"}[1m]))
         - sum by (job, instance) (rate(failshut_journal_sync_seconds_bucket{job="failshut",le="0.01"}[1m]))
+      ) * (
+        sum by (job, instance) (delta(failshut_journal_sync_seconds_count{job="failshut"}[1m]))
+        != bool sum by (job, instance) (delta(failshut_journal_sync_seconds_bucket{job="failshut",le="0.01"}[1m]))
       )
       * failshut:venue_open:bool{job="failshut"}
     labels: {slo: journal-sync}
@@ -109,6 +118,9 @@ groups:
       (
         sum by (job, instance) (rate(failshut_order_ack_seconds_count{job="failshut"}[1m]))
         - sum by (job, instance) (rate(failshut_order_ack_seconds_bucket{job="failshut",le="0.05"}[1m]))
+      ) * (
+        sum by (job, instance) (delta(failshut_order_ack_seconds_count{job="failshut"}[1m]))
+        != bool sum by (job, instance) (delta(failshut_order_ack_seconds_bucket{job="failshut",le="0.05"}[1m]))
       )
       * failshut:venue_open:bool{job="failshut"}
     labels: {slo: ack-latency}
@@ -126,6 +138,9 @@ groups:
       (
         sum by (job, instance) (rate(failshut_feed_gap_seconds_count{job="failshut"}[1m]))
         - sum by (job, instance) (rate(failshut_feed_gap_seconds_bucket{job="failshut",le="0.5"}[1m]))
+      ) * (
+        sum by (job, instance) (delta(failshut_feed_gap_seconds_count{job="failshut"}[1m]))
+        != bool sum by (job, instance) (delta(failshut_feed_gap_seconds_bucket{job="failshut",le="0.5"}[1m]))
       )
       * failshut:venue_open:bool{job="failshut"}
     labels: {slo: gap-recovery}
@@ -143,6 +158,9 @@ groups:
       (
         sum by (job, instance) (rate(failshut_order_unknown_seconds_count{job="failshut"}[1m]))
         - sum by (job, instance) (rate(failshut_order_unknown_seconds_bucket{job="failshut",le=~"5([.]0)?"}[1m]))
+      ) * (
+        sum by (job, instance) (delta(failshut_order_unknown_seconds_count{job="failshut"}[1m]))
+        != bool sum by (job, instance) (delta(failshut_order_unknown_seconds_bucket{job="failshut",le=~"5([.]0)?"}[1m]))
       )
       * failshut:venue_open:bool{job="failshut"}
     labels: {slo: unknown-orders}
@@ -160,6 +178,9 @@ groups:
       (
         sum by (job, instance) (rate(failshut_term_open_seconds_count{job="failshut"}[1m]))
         - sum by (job, instance) (rate(failshut_term_open_seconds_bucket{job="failshut",le=~"2([.]0)?"}[1m]))
+      ) * (
+        sum by (job, instance) (delta(failshut_term_open_seconds_count{job="failshut"}[1m]))
+        != bool sum by (job, instance) (delta(failshut_term_open_seconds_bucket{job="failshut",le=~"2([.]0)?"}[1m]))
       )
       * failshut:venue_open:bool{job="failshut"}
     labels: {slo: failover}
@@ -177,6 +198,9 @@ groups:
       (
         sum by (job, instance) (rate(failshut_kill_seconds_count{job="failshut",stage="drained"}[1m]))
         - sum by (job, instance) (rate(failshut_kill_seconds_bucket{job="failshut",stage="drained",le=~"1([.]0)?"}[1m]))
+      ) * (
+        sum by (job, instance) (delta(failshut_kill_seconds_count{job="failshut",stage="drained"}[1m]))
+        != bool sum by (job, instance) (delta(failshut_kill_seconds_bucket{job="failshut",stage="drained",le=~"1([.]0)?"}[1m]))
       )
       * failshut:venue_open:bool{job="failshut"}
     labels: {slo: kill-switch}
