@@ -30,6 +30,7 @@ admin:
     - name: bob                           # second approver; the token is "example-bob-not-for-production"
       roles: [viewer, trader, risk, admin]
       sha256: "14e1e8bdc2f1aff6828ff46b193a3c84575cc5993ec48587ed3fae120bdf6a96"
+  pprof: false                            # true serves /debug/pprof to the admin role
 
 journal:
   group: "10"                             # prefix of every order ID; change it if you delete the journal

@@ -142,7 +142,7 @@ func TestTreeReplaySaysWhatAFileIsNot(t *testing.T) {
 		{"another name", []string{"tree", "replay", file("x.log", "")}, 1, "20 digits"},
 		{"a directory of others", []string{"tree", "replay", t.TempDir()}, 1, "no segment"},
 		{"a file of something else", []string{"tree", "replay", file("00000000000000000001.seg", "hello")}, 1, "segment header"},
-		{"the journal of orders", []string{"tree", "replay", orders}, 1, `group "10", want "supervision"`},
+		{"the journal of orders", []string{"tree", "replay", orders}, 1, `type "10", want "supervision"`},
 		{"nothing named", []string{"tree", "replay"}, 2, "got no arguments; usage: failshut tree replay FILE..."},
 	} {
 		t.Run(e.name, e.check)
