@@ -1,7 +1,10 @@
 package backtest
 
 import (
+	"encoding/binary"
 	"io"
+	"math/bits"
+	"slices"
 
 	"github.com/failshut/failshut/feeds/history"
 	"github.com/failshut/failshut/market"
@@ -13,79 +16,140 @@ type rowReader interface {
 	Next() (*history.Row, error)
 }
 
-// A rowCache holds at most 16 MiB.
 const (
-	chunkRows = 1 << 12
-	maxChunks = 1 << 6
+	chunkRows     = 256
+	maxCacheBytes = 32 << 20
 )
 
-// rowCache keeps the rows of the first pass, so that runs need not parse the files again. It keeps
-// nothing if there are too many.
+// rowCache keeps the rows of the first pass in compressed chunks, so that runs need not parse the
+// files again. It keeps nothing if there are too many.
 type rowCache struct {
-	chunks     [][]packedRow
+	chunks     [][]byte
+	last       []packedRow // the rows after the chunks
+	scratch    []byte
+	size       int // of the chunks, in bytes
 	overflowed bool
 }
 
-// packedRow is a Row without its symbol, in 64 bytes and without pointers.
-type packedRow struct {
-	time, start market.Timestamp
-	values      [5]int64
-	series      int32
-	kind        uint8 // index into rowKinds
-	aggressor   market.Side
-}
+// packedRow is a Row without its symbol: time, start, series, kind and aggressor, and five values
+// that depend on the kind.
+type packedRow [8]int64
 
 var rowKinds = [...]history.Kind{history.Bars, history.Trades, history.Quotes}
+
+func pack(r *history.Row) packedRow {
+	at, start, tag := int64(r.Time), int64(r.Start), int64(r.Series)<<16|int64(r.Aggressor)<<8
+	switch r.Kind {
+	case history.Bars:
+		return packedRow{at, start, tag, int64(r.Qty), int64(r.Open), int64(r.High), int64(r.Low), int64(r.Close)}
+	case history.Trades:
+		return packedRow{at, start, tag | 1, int64(r.Qty), int64(r.Price)}
+	default:
+		return packedRow{at, start, tag | 2, int64(r.BidQty), int64(r.Bid), int64(r.AskQty), int64(r.Ask)}
+	}
+}
+
+func (p *packedRow) unpack(r *history.Row) {
+	*r = history.Row{}
+	r.Time, r.Start = market.Timestamp(p[0]), market.Timestamp(p[1])
+	r.Series, r.Aggressor, r.Kind = int(p[2]>>16), market.Side(p[2]>>8&0xff), rowKinds[p[2]&0xff]
+	switch r.Kind {
+	case history.Bars:
+		r.Qty, r.Open, r.High, r.Low, r.Close = market.Qty(p[3]), market.Price(p[4]), market.Price(p[5]), market.Price(p[6]), market.Price(p[7])
+	case history.Trades:
+		r.Qty, r.Price = market.Qty(p[3]), market.Price(p[4])
+	default:
+		r.BidQty, r.Bid, r.AskQty, r.Ask = market.Qty(p[3]), market.Price(p[4]), market.Qty(p[5]), market.Price(p[6])
+	}
+}
 
 func (c *rowCache) add(r *history.Row) {
 	if c.overflowed {
 		return
 	}
-	if n := len(c.chunks); n == 0 || len(c.chunks[n-1]) == chunkRows {
-		if n == maxChunks {
-			*c = rowCache{overflowed: true}
-			return
-		}
-		c.chunks = append(c.chunks, make([]packedRow, 0, chunkRows))
+	if c.last = append(c.last, pack(r)); len(c.last) < chunkRows {
+		return
 	}
-	p := packedRow{time: r.Time, start: r.Start, series: int32(r.Series), aggressor: r.Aggressor}
-	switch r.Kind {
-	case history.Bars:
-		p.values = [5]int64{int64(r.Qty), int64(r.Open), int64(r.High), int64(r.Low), int64(r.Close)}
-	case history.Trades:
-		p.kind, p.values = 1, [5]int64{int64(r.Qty), int64(r.Price)}
-	default:
-		p.kind, p.values = 2, [5]int64{int64(r.BidQty), int64(r.Bid), int64(r.AskQty), int64(r.Ask)}
+	c.scratch = compress(c.scratch[:0], (*[chunkRows]packedRow)(c.last))
+	c.chunks, c.last = append(c.chunks, slices.Clone(c.scratch)), c.last[:0]
+	if c.size += len(c.scratch); c.size > maxCacheBytes {
+		*c = rowCache{overflowed: true}
 	}
-	last := &c.chunks[len(c.chunks)-1]
-	*last = append(*last, p)
 }
 
-// cacheReader reads the chunks of a rowCache.
+// compress appends rows to b by column. A column holds the differences between neighbours, less the
+// smallest one and divided by a power of ten, in as few bytes each as the largest needs. Arithmetic
+// wraps, so every int64 is kept exactly.
+func compress(b []byte, rows *[chunkRows]packedRow) []byte {
+	var steps [chunkRows - 1]uint64
+	for col := range rows[0] {
+		least := rows[1][col] - rows[0][col]
+		for i := range steps {
+			step := rows[i+1][col] - rows[i][col]
+			steps[i], least = uint64(step), min(least, step)
+		}
+		unit, most := uint64(1e9), uint64(0)
+		for i := range steps {
+			steps[i] -= uint64(least)
+			most = max(most, steps[i])
+			for steps[i] != 0 && steps[i]%unit != 0 {
+				unit /= 10
+			}
+		}
+		width := (bits.Len64(most/unit) + 7) / 8
+		for _, v := range [...]int64{rows[0][col], least, int64(unit), int64(width)} {
+			b = binary.AppendVarint(b, v)
+		}
+		for i := 0; width > 0 && i < len(steps); i++ {
+			b = binary.LittleEndian.AppendUint64(b, steps[i]/unit)[:len(b)+width]
+		}
+	}
+	return binary.LittleEndian.AppendUint64(b, 0) // expand loads eight bytes at a time
+}
+
+// expand is the inverse of compress.
+func expand(rows *[chunkRows]packedRow, b []byte) {
+	for col := range rows[0] {
+		var head [4]int64
+		for i := range head {
+			v, n := binary.Varint(b)
+			head[i], b = v, b[n:]
+		}
+		v, least, unit, width := head[0], head[1], head[2], head[3]
+		mask := uint64(1)<<(8*width) - 1
+		rows[0][col] = v
+		for i := 1; i < chunkRows; i++ {
+			v += least + unit*int64(binary.LittleEndian.Uint64(b)&mask)
+			rows[i][col], b = v, b[width:]
+		}
+	}
+}
+
+// reader returns a rowReader for the rows that were added.
+func (c *rowCache) reader() *cacheReader { return &cacheReader{chunks: c.chunks, last: c.last} }
+
+// cacheReader reads a rowCache.
 type cacheReader struct {
-	chunks [][]packedRow
-	rest   []packedRow // of the current chunk
+	chunks [][]byte
+	last   []packedRow
+	rows   [chunkRows]packedRow // the current chunk
+	rest   []packedRow          // of rows or last
 	row    history.Row
 }
 
 // Next implements rowReader. It leaves Row.Symbol empty.
 func (c *cacheReader) Next() (*history.Row, error) {
-	if len(c.rest) == 0 {
-		if len(c.chunks) == 0 {
-			return nil, io.EOF
-		}
-		c.rest, c.chunks = c.chunks[0], c.chunks[1:]
-	}
-	p, r := &c.rest[0], &c.row
-	c.rest = c.rest[1:]
-	*r = history.Row{Kind: rowKinds[p.kind], Series: int(p.series), Time: p.time, Start: p.start, Aggressor: p.aggressor}
-	switch v := &p.values; r.Kind {
-	case history.Bars:
-		r.Qty, r.Open, r.High, r.Low, r.Close = market.Qty(v[0]), market.Price(v[1]), market.Price(v[2]), market.Price(v[3]), market.Price(v[4])
-	case history.Trades:
-		r.Qty, r.Price = market.Qty(v[0]), market.Price(v[1])
+	switch {
+	case len(c.rest) > 0:
+	case len(c.chunks) > 0:
+		expand(&c.rows, c.chunks[0])
+		c.rest, c.chunks = c.rows[:], c.chunks[1:]
+	case len(c.last) > 0:
+		c.rest, c.last = c.last, nil
 	default:
-		r.BidQty, r.Bid, r.AskQty, r.Ask = market.Qty(v[0]), market.Price(v[1]), market.Qty(v[2]), market.Price(v[3])
+		return nil, io.EOF
 	}
-	return r, nil
+	c.rest[0].unpack(&c.row)
+	c.rest = c.rest[1:]
+	return &c.row, nil
 }

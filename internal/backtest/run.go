@@ -110,7 +110,7 @@ func (d *Data) runRecording(ctx context.Context, r *runner) (Result, error) {
 }
 
 func (d *Data) runHistory(ctx context.Context, r *runner) (Result, error) {
-	var rows rowReader = &cacheReader{chunks: d.cache.chunks}
+	var rows rowReader = d.cache.reader()
 	if d.cache.overflowed {
 		files, err := d.summary.Open(ctx)
 		if err != nil {
