@@ -2,8 +2,10 @@ package history
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"io"
+	"math/bits"
 )
 
 const maxLine = 1 << 20 // in bytes
@@ -93,16 +95,23 @@ func (s *scanner) split(line []byte) bool {
 	if s.sep == ' ' || bytes.IndexByte(line, '"') >= 0 {
 		return s.splitQuoted(line)
 	}
-	cells := s.cells[:0]
-	for {
-		n := bytes.IndexByte(line, s.sep)
-		if n < 0 {
-			s.cells = append(cells, trim(line))
-			return true
+	// Cells are short, so one pass over words is faster than a search per cell.
+	const ones, low = 0x0101010101010101, 0x7f7f7f7f7f7f7f7f
+	cells, from, at := s.cells[:0], 0, 0
+	for ; at+8 <= len(line); at += 8 {
+		w := binary.LittleEndian.Uint64(line[at:]) ^ ones*uint64(s.sep)
+		for zeros := ^(w&low + low | w | low); zeros != 0; zeros &= zeros - 1 { // the top bit of each zero byte
+			n := at + bits.TrailingZeros64(zeros)/8
+			cells, from = append(cells, trim(line[from:n])), n+1
 		}
-		cells = append(cells, trim(line[:n]))
-		line = line[n+1:]
 	}
+	for ; at < len(line); at++ {
+		if line[at] == s.sep {
+			cells, from = append(cells, trim(line[from:at])), at+1
+		}
+	}
+	s.cells = append(cells, trim(line[from:]))
+	return true
 }
 
 func (s *scanner) splitQuoted(line []byte) bool {

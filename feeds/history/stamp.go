@@ -49,6 +49,11 @@ type timeFormat struct {
 	style    numberStyle
 	mark     byte // decimal mark
 	zoneName bool // zone names are ignored, because the user gave the zone
+
+	// The last date of the form "2024-01-31T", which most rows share with the one before.
+	lastDate     [11]byte
+	lastMidnight int64
+	hasLast      bool
 }
 
 // styleOf returns the style of a file from its first time. ok is false for a number that is too
@@ -84,6 +89,10 @@ func isTime(b []byte) bool {
 }
 
 func (f *timeFormat) parse(b []byte) (s stamp, err error) {
+	if n := len(f.lastDate); f.hasLast && len(b) > n && [len(f.lastDate)]byte(b) == f.lastDate {
+		s.wall = f.lastMidnight
+		return s, f.addRest(&s, b[n-1:])
+	}
 	if _, width, rest := leadingInt(b, 9); f.style != compact && (len(rest) == 0 || width > 4 && width != 8) {
 		return f.number(b)
 	}
@@ -95,10 +104,18 @@ func (f *timeFormat) parse(b []byte) (s stamp, err error) {
 	if s.wall, err = d.resolve(f.order); err != nil || len(rest) == 0 {
 		return s, err
 	}
+	if len(b)-len(rest) == len(f.lastDate)-1 && d.width == [3]int{4, 2, 2} && (rest[0] == 'T' || rest[0] == ' ') {
+		f.lastDate, f.lastMidnight, f.hasLast = [len(f.lastDate)]byte(b), s.wall, true
+	}
+	return s, f.addRest(&s, rest)
+}
+
+// addRest adds what follows the date in s.
+func (f *timeFormat) addRest(s *stamp, rest []byte) error {
 	for len(rest) > 1 && (rest[0] == ' ' || rest[0] == 'T' || rest[0] == ',' || rest[0] == '_') {
 		rest = rest[1:]
 	}
-	return s, f.addClock(&s, rest)
+	return f.addClock(s, rest)
 }
 
 // number parses a time that is a number.
