@@ -25,7 +25,7 @@ func (r Ref[M]) TellBy(m M, deadline time.Time) error {
 	if r.in.barred.Load() {
 		return r.in.barrier()
 	}
-	return r.in.tell(r.in.dated(m, deadline))
+	return r.in.tell(new(r.in.dated(m, deadline)))
 }
 
 // TellBy sends m with a deadline to the actor that currently runs under this name. See
@@ -35,7 +35,7 @@ func (a Address[M]) TellBy(m M, deadline time.Time) error {
 	if err != nil {
 		return err
 	}
-	return a.tell(in.dated(m, deadline))
+	return a.tell(new(in.dated(m, deadline)))
 }
 
 func (in *incarnation[M]) dated(m M, deadline time.Time) envelope[M] {

@@ -29,7 +29,7 @@ func (in *incarnation[M]) post(s *header) {
 		return
 	}
 	if in.reports {
-		err := in.offer(mailbox.Reports, envelope[M]{header: s})
+		err := in.offer(mailbox.Reports, &envelope[M]{header: s})
 		if err == nil || errors.Is(err, ErrClosed) {
 			return
 		}

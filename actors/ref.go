@@ -26,7 +26,7 @@ func (r Ref[M]) Tell(m M) error {
 	if r.in.barred.Load() {
 		return r.in.barrier()
 	}
-	return r.in.tell(envelope[M]{message: m})
+	return r.in.tell(&envelope[M]{message: m})
 }
 
 // TellAll sends the messages in order, stopping at the first error. It returns the number accepted
@@ -84,8 +84,12 @@ func (c *cell) barrier() error {
 	return ErrClosed
 }
 
-func (in *incarnation[M]) tell(e envelope[M]) error {
-	if err := in.offer(in.laneOf(e.message), e); err != nil {
+func (in *incarnation[M]) tell(e *envelope[M]) error {
+	l := in.only
+	if in.lane != nil { // not laneOf, which would copy the message once more
+		l = in.lane(e.message)
+	}
+	if err := in.offer(l, e); err != nil {
 		return in.refusal(err)
 	}
 	return nil
@@ -93,12 +97,12 @@ func (in *incarnation[M]) tell(e envelope[M]) error {
 
 // offer queues e and wakes the actor. It also wakes it on ErrGapped, because a gap message is then
 // pending.
-func (in *incarnation[M]) offer(l mailbox.Lane, e envelope[M]) error {
+func (in *incarnation[M]) offer(l mailbox.Lane, e *envelope[M]) error {
 	var err error
-	if deadlineOf(e) == 0 {
-		err = in.box.OfferIn(l, e)
+	if e.header == nil || e.header.until == 0 {
+		err = in.box.OfferIn(l, *e)
 	} else {
-		err = in.box.OfferBy(l, e)
+		err = in.box.OfferBy(l, *e)
 	}
 	if err == nil || errors.Is(err, ErrGapped) {
 		in.kick()
@@ -125,9 +129,9 @@ func Follow[M any](s *System, n Name) Address[M] { return Address[M]{entry: s.en
 // It returns ErrUnknown if there is none, ErrSuspended during a start or restart, and ErrType if
 // the actor accepts a different message type. Top-priority ([mailbox.Control]) messages are
 // accepted during a supervised restart and delivered to the restarted actor.
-func (a Address[M]) Tell(m M) error { return a.tell(envelope[M]{message: m}) }
+func (a Address[M]) Tell(m M) error { return a.tell(&envelope[M]{message: m}) }
 
-func (a Address[M]) tell(e envelope[M]) error {
+func (a Address[M]) tell(e *envelope[M]) error {
 	in, err := a.resolve()
 	if err != nil {
 		return err

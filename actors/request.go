@@ -176,7 +176,7 @@ func put[M any](in *incarnation[M], q *request, m M, deadline int64) error {
 		q.forget()
 		return ErrClosed
 	}
-	err := in.offer(in.laneOf(m), envelope[M]{message: m, header: &q.header})
+	err := in.offer(in.laneOf(m), &envelope[M]{message: m, header: &q.header})
 	if err == nil || !q.giveUp() {
 		return nil // sent, or already failed with its own error
 	}

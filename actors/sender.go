@@ -45,10 +45,10 @@ func (r Ref[M]) TellFrom(from Sender, m M) error {
 	if r.in.barred.Load() {
 		return r.in.barrier()
 	}
-	return r.in.tell(envelope[M]{message: m, header: from.sending()})
+	return r.in.tell(&envelope[M]{message: m, header: from.sending()})
 }
 
 // TellFrom is like Tell but identifies the sender.
 func (a Address[M]) TellFrom(from Sender, m M) error {
-	return a.tell(envelope[M]{message: m, header: from.sending()})
+	return a.tell(&envelope[M]{message: m, header: from.sending()})
 }

@@ -114,13 +114,13 @@ func (r Ref[M]) TellTraced(t Trace, m M) error {
 	if err != nil {
 		return err
 	}
-	return in.tell(envelope[M]{message: m, header: tracedHeader(nil, t)})
+	return in.tell(&envelope[M]{message: m, header: tracedHeader(nil, t)})
 }
 
 // TellTraced sends m with the trace t to the actor that currently runs under this name. See
 // [Ref.TellTraced].
 func (a Address[M]) TellTraced(t Trace, m M) error {
-	return a.tell(envelope[M]{message: m, header: tracedHeader(nil, t)})
+	return a.tell(&envelope[M]{message: m, header: tracedHeader(nil, t)})
 }
 
 // tracedHeaders recycles the headers of sampled messages. A Trace inside the envelope would add 24

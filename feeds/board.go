@@ -159,7 +159,9 @@ func (p *Page) Quote(q Quote) {
 		uint64(q.Epoch), q.Seq, uint64(q.Bid.Price), uint64(q.Bid.Qty), uint64(q.Ask.Price), uint64(q.Ask.Qty),
 		uint64(q.Range.Low), uint64(q.Range.High), uint64(q.Event), uint64(q.Recv), uint64(q.Mono),
 	} {
-		s.words[i].Store(v)
+		if s.words[i].Load() != v { // an atomic store costs far more than a load
+			s.words[i].Store(v)
+		}
 	}
 	if q.Status != market.StatusUnreported && uint32(q.Status) != s.status.Load() {
 		s.status.Store(uint32(q.Status))
@@ -167,8 +169,12 @@ func (p *Page) Quote(q Quote) {
 	if q.Last != 0 && int64(q.Last) != s.last.Load() {
 		s.last.Store(int64(q.Last))
 	}
-	s.shown.Store(p.hidden.Load())
-	s.state.Store(uint32(q.State))
+	if hidden := p.hidden.Load(); hidden != s.shown.Load() {
+		s.shown.Store(hidden)
+	}
+	if uint32(q.State) != s.state.Load() {
+		s.state.Store(uint32(q.State))
+	}
 	s.version.Add(1)
 	p.next.Quote(q)
 }

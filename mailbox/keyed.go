@@ -192,7 +192,8 @@ func (q *keyed[M]) drop(letter DeadLetter[M], out *outcome[M]) {
 // empty.
 func (q *keyed[M]) pop(item *Item[M]) (state bool) {
 	p := q.node(q.head)
-	*item = Item[M]{Message: p.message, Lane: Data, At: p.at}
+	item.Message = p.message
+	item.Lane, item.At, item.Coalesced = Data, p.at, Coalesced{}
 	switch {
 	case p.gap:
 		item.Message = q.makeGap(q.stream(p.stream).key, p.first, p.seq)

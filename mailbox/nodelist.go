@@ -48,7 +48,8 @@ func (ps *nodeList[M]) stream(id index) *stream { return &ps.streams.all[id-1] }
 
 // fill stores a message in the node, replacing any previous one.
 func (p *node[M]) fill(m *M, d Description, at int64) {
-	p.message, p.at, p.seq, p.kind, p.rank, p.snapshot = *m, at, d.Seq, d.Kind, d.Rank, d.Snapshot
+	p.message = *m // in a tuple assignment it would be copied twice
+	p.at, p.seq, p.kind, p.rank, p.snapshot = at, d.Seq, d.Kind, d.Rank, d.Snapshot
 	if p.since == 0 {
 		p.since = at
 	}
