@@ -15,6 +15,7 @@ type Instrument struct{ handle unique.Handle[listing] }
 type listing struct {
 	venue  Venue
 	symbol Symbol
+	name   string // SYMBOL@VENUE, kept so that String does not allocate
 }
 
 // Listed returns the Instrument for symbol s on venue v, or ErrInvalid if either is malformed.
@@ -27,7 +28,7 @@ func Listed(v Venue, s Symbol) (Instrument, error) {
 	if !s.Valid() {
 		return Instrument{}, fmt.Errorf("%w: symbol %q, want 1 to 32 visible ASCII characters other than * @", ErrInvalid, clip(string(s)))
 	}
-	return Instrument{unique.Make(listing{v, s})}, nil
+	return Instrument{unique.Make(listing{v, s, string(s) + "@" + string(v)})}, nil
 }
 
 // MustListed is like Listed but panics on error. Use it only with constant arguments and in tests.
@@ -70,13 +71,7 @@ func (i Instrument) Compare(o Instrument) int {
 
 // String returns SYMBOL@VENUE, such as "ACME@SIM", and "" for the zero Instrument, which
 // ParseInstrument rejects.
-func (i Instrument) String() string {
-	if !i.Valid() {
-		return ""
-	}
-	l := i.listing()
-	return string(l.symbol) + "@" + string(l.venue)
-}
+func (i Instrument) String() string { return i.listing().name }
 
 // AppendText appends the String form to b, or returns ErrInvalid for the zero Instrument. It
 // allocates only to grow b.
@@ -84,10 +79,7 @@ func (i Instrument) AppendText(b []byte) ([]byte, error) {
 	if !i.Valid() {
 		return b, fmt.Errorf("%w: cannot marshal an empty Instrument", ErrInvalid)
 	}
-	l := i.listing()
-	b = append(b, l.symbol...)
-	b = append(b, '@')
-	return append(b, l.venue...), nil
+	return append(b, i.String()...), nil
 }
 
 // MarshalText returns the String form, or ErrInvalid for the zero Instrument.

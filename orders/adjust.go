@@ -241,7 +241,7 @@ func (m *Machine) carriedForward(key positionKey) (s carried, ok bool) {
 	var all []executed
 	for _, o := range m.orders {
 		if o.positionKey() == key {
-			all = append(all, o.executedFrom(0, key)...)
+			all = o.appendExecuted(all, 0, key)
 		}
 	}
 	slices.SortFunc(all, func(a, b executed) int { return cmp.Compare(a.nth, b.nth) })

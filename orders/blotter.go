@@ -97,6 +97,7 @@ type blotterBuilder struct {
 	stocks  map[positionKey]*PositionRow
 	stale   map[positionKey]bool // positions to recompute
 	keep    int
+	fresh   []executed // buffer of updatePositions
 
 	pages  []*page
 	rows   []int  // row count of each page
@@ -290,13 +291,13 @@ func (s *blotterBuilder) drop() {
 // updatePositions adds new executions, and recomputes the positions in which an execution was
 // amended.
 func (s *blotterBuilder) updatePositions(m *Machine) {
-	var fresh []executed
+	fresh := s.fresh[:0]
 	for _, o := range s.changed {
 		e, key := s.entries[o], o.positionKey()
 		if o.edited {
 			o.edited, s.stale[key] = false, true
 		} else {
-			fresh = append(fresh, o.executedFrom(min(e.execs, len(o.execs)), key)...)
+			fresh = o.appendExecuted(fresh, min(e.execs, len(o.execs)), key)
 		}
 		e.execs = len(o.execs)
 	}
@@ -311,7 +312,7 @@ func (s *blotterBuilder) updatePositions(m *Machine) {
 		}
 		for _, o := range m.orders {
 			if key := o.positionKey(); s.stale[key] {
-				fresh = append(fresh, o.executedFrom(0, key)...)
+				fresh = o.appendExecuted(fresh, 0, key)
 			}
 		}
 		clear(s.stale)
@@ -320,6 +321,7 @@ func (s *blotterBuilder) updatePositions(m *Machine) {
 	for _, x := range fresh {
 		s.stock(x.key).take(x)
 	}
+	s.fresh = fresh
 }
 
 func (s *blotterBuilder) stock(key positionKey) *PositionRow {
@@ -352,10 +354,15 @@ type executed struct {
 // listed reports whether e counts in its position and has not been carried forward.
 func (e *execution) listed() bool { return !e.gone && e.qty != 0 && !e.stocked }
 
-func (o *order) executedFrom(n int, key positionKey) (out []executed) {
+func (o *order) executed(e *execution, key positionKey) executed {
+	return executed{key, e.nth, e.qty * market.Qty(o.Side.Sign()), e.px, e.fee}
+}
+
+// appendExecuted appends the listed executions of o from the n-th on.
+func (o *order) appendExecuted(out []executed, n int, key positionKey) []executed {
 	for i := range o.execs[n:] {
 		if e := &o.execs[n+i]; e.listed() {
-			out = append(out, executed{key, e.nth, e.qty * market.Qty(o.Side.Sign()), e.px, e.fee})
+			out = append(out, o.executed(e, key))
 		}
 	}
 	return out

@@ -185,7 +185,9 @@ func kindOf(in Input) (journal.Kind, tag) {
 func (c *coder) input(t tag, in Input) Input {
 	switch t {
 	case tagCreate:
-		return with(c, in, c.create)
+		v, _ := in.(Create)
+		c.create(&v)
+		return coded(c, in, &v)
 	case tagChange:
 		return with(c, in, c.change)
 	case tagArm:
@@ -208,10 +210,12 @@ func (c *coder) input(t tag, in Input) Input {
 		return with(c, in, c.cancelSent)
 	case tagAnswer:
 		return with(c, in, c.answer)
-	case tagReport:
-		return with(c, in, c.report)
-	case tagReportFee:
-		return with(c, in, func(v *Report) { c.report(v); c.fee(v) })
+	case tagReport, tagReportFee:
+		v, _ := in.(Report)
+		if c.report(&v); t == tagReportFee {
+			c.fee(&v)
+		}
+		return coded(c, in, &v)
 	case tagAnswerFee:
 		return with(c, in, func(v *Answer) { c.answer(v); c.fee(&v.report) })
 	default:
@@ -270,13 +274,19 @@ func (c *coder) other(t tag, in Input) Input {
 	}
 }
 
+// with reads or writes a T. It allocates, so input avoids it for the most frequent records.
 func with[T Input](c *coder, in Input, fields func(*T)) Input {
 	v, _ := in.(T)
 	fields(&v)
+	return coded(c, in, &v)
+}
+
+// coded returns the input that was read into v, or the one that was written.
+func coded[T Input](c *coder, in Input, v *T) Input {
 	if !c.Reading {
 		return in
 	}
-	return v
+	return *v
 }
 
 func (c *coder) create(v *Create) {

@@ -332,13 +332,16 @@ func (d *Manager) step(in Input) {
 func (d *Manager) drain() {
 	for len(d.todo) > 0 {
 		next := d.todo[0]
-		d.todo = d.todo[1:]
+		if d.todo[0] = nil; len(d.todo) == 1 {
+			d.todo = d.todo[:0] // keeps the capacity
+		} else {
+			d.todo = d.todo[1:]
+		}
 		out := d.m.Step(d.now.Mono, next)
 		d.rows.take(d.m)
 		d.carryOut(out)
 		d.rows.markWritten()
 	}
-	d.todo = d.todo[:0]
 }
 
 // append writes an input to the journal without waiting for the disk.

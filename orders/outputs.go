@@ -127,23 +127,23 @@ func (d *Manager) carryOut(out []Output) {
 	d.crash(CrashStepped)
 	for i := range out {
 		if out[i].Kind.posted() {
-			d.perform(out[i])
+			d.perform(&out[i])
 		}
 	}
 	d.crash(CrashPosted)
 	for i := range out {
 		if !out[i].Kind.posted() {
-			d.perform(out[i])
+			d.perform(&out[i])
 		}
 	}
 }
 
-func (d *Manager) perform(o Output) {
+func (d *Manager) perform(o *Output) {
 	switch o.Kind {
 	case OutHold:
 		d.hold(o)
 	case OutExecute:
-		d.execute(o.Event)
+		d.execute(&o.Event)
 	case OutRecord:
 		_, _ = d.append(o.Record) // if this fails, recovery queries the venue
 	case OutPlace:
@@ -165,7 +165,7 @@ func (d *Manager) perform(o Output) {
 	}
 }
 
-func (d *Manager) hold(o Output) {
+func (d *Manager) hold(o *Output) {
 	d.freed = true
 	if o.Unsent {
 		d.p.Gate.Veto(o.Held.Order)
@@ -174,7 +174,7 @@ func (d *Manager) hold(o Output) {
 	d.p.Gate.Hold(o.Held)
 }
 
-func (d *Manager) execute(e Event) {
+func (d *Manager) execute(e *Event) {
 	var parent risk.Cause
 	if o := d.m.find(Ref{ID: e.Order, OrderID: e.OrderID}); o != nil {
 		parent = o.Parent
@@ -184,7 +184,7 @@ func (d *Manager) execute(e Event) {
 		Exec:   e.Exec, Order: heldID(e.Order, e.OrderID), Strategy: e.Strategy, Instrument: e.Instrument, Side: e.Side,
 		Qty: e.LastQty, Price: e.LastPx, Was: e.Was, WasPrice: e.WasPx, Fee: e.Fee,
 	})
-	d.confirm(e)
+	d.confirm(*e)
 	d.positionMoved(e.Instrument, e.LastQty*market.Qty(e.Side.Sign()))
 }
 
@@ -206,7 +206,7 @@ func (d *Manager) sendCancel(c Cancel) {
 	}
 }
 
-func (d *Manager) flagged(o Output) {
+func (d *Manager) flagged(o *Output) {
 	if d.p.Events.Flag != nil {
 		d.p.Events.Flag(o.Flag, o.Event)
 	}
@@ -239,17 +239,17 @@ func (d *Manager) emit(e Event) {
 	case e.Kind == EventRejected && (e.Reason == ReasonVenue || e.Reason == ReasonBusiness):
 		d.p.Gate.Count(risk.Rejected, e.Strategy, d.now)
 	}
-	d.watch(e)
+	d.watch(&e)
 	if d.p.Listener != nil {
 		d.p.Listener(e)
 	}
 }
 
 // watch calls the Events hook for e and schedules any follow-up checks.
-func (d *Manager) watch(e Event) {
+func (d *Manager) watch(e *Event) {
 	call := func(f func(Event)) {
 		if f != nil {
-			f(e)
+			f(*e)
 		}
 	}
 	switch e.Kind {
@@ -259,7 +259,7 @@ func (d *Manager) watch(e Event) {
 		call(d.p.Events.Unknown)
 	case EventResolved:
 		d.revealed = true
-		d.survived(e)
+		d.survived(*e)
 		call(d.p.Events.Resolved)
 	case EventReopened:
 		d.revealed = true

@@ -90,7 +90,7 @@ func (d *Manager) refusesPlace(v Place, in risk.Intent) Reason {
 // until its record is durable.
 func (d *Manager) appendIntent(permit risk.Permit, held, ahead bool) {
 	in := permit.Intent()
-	c := Create{New: newOf(in), Cause: in.Cause, TTL: in.TTL, Held: held}
+	c := Input(Create{New: newOf(in), Cause: in.Cause, TTL: in.TTL, Held: held})
 	lsn, err := d.append(c)
 	if err != nil {
 		d.p.Gate.Veto(in.ID)
@@ -98,7 +98,7 @@ func (d *Manager) appendIntent(permit risk.Permit, held, ahead bool) {
 		return
 	}
 	if d.p.Events.Intent != nil {
-		d.p.Events.Intent(&in)
+		d.p.Events.Intent(new(in)) // a copy, so that in stays on the stack
 	}
 	w := pending{lsn: lsn, id: in.ID, permit: permit, since: d.now.Mono}
 	if held {

@@ -193,20 +193,21 @@ func (m *Machine) answerOnRetired(r *Report) *order {
 // earlier executions of other orders, because cost depends on execution order. On overflow the
 // affected orders are not retired.
 func (m *Machine) carryForward() {
-	last := map[positionKey]uint64{}
+	last, newest := map[positionKey]uint64{}, uint64(0) // newest spares most lookups in last
 	for _, o := range m.orders {
 		for i := range o.execs {
 			if o.leaving {
 				last[o.positionKey()] = max(last[o.positionKey()], o.execs[i].nth)
+				newest = max(newest, o.execs[i].nth)
 			}
 		}
 	}
 	var all []executed
 	for _, o := range m.orders {
 		key := o.positionKey()
-		for _, x := range o.executedFrom(0, key) {
-			if x.nth <= last[key] {
-				all = append(all, x)
+		for i := range o.execs {
+			if e := &o.execs[i]; e.listed() && e.nth <= newest && e.nth <= last[key] {
+				all = append(all, o.executed(e, key))
 			}
 		}
 	}
@@ -219,7 +220,9 @@ func (m *Machine) carryForward() {
 		}
 		s.executions++
 		s.fees = addFee(s.fees, x.fee)
-		broken[x.key] = broken[x.key] || s.inventory.Take(x.px, x.qty) != nil
+		if !broken[x.key] && s.inventory.Take(x.px, x.qty) != nil {
+			broken[x.key] = true
+		}
 		next[x.key] = s
 	}
 	for key, s := range next {
@@ -231,7 +234,8 @@ func (m *Machine) carryForward() {
 		key := o.positionKey()
 		o.leaving = o.leaving && !broken[key]
 		for i := range o.execs {
-			o.execs[i].stocked = o.execs[i].stocked || !broken[key] && o.execs[i].nth <= last[key]
+			e := &o.execs[i]
+			e.stocked = e.stocked || e.nth <= newest && !broken[key] && e.nth <= last[key]
 		}
 	}
 }

@@ -270,9 +270,10 @@ func (s *shell) situation(a *goalState) situation {
 		now.order = s.workingOf(a)
 	}
 	q, known := s.cfg.World.Quote(a.key.instrument)
+	mode := s.cfg.World.Gate(a.key.instrument).Mode
 	now.touch = touch{q.Bid.Price, q.Ask.Price, q.Status}
 	now.bought, now.sold = s.otherGoalHasOrder(a, market.Buy), s.otherGoalHasOrder(a, market.Sell)
-	now.holdReason = s.holdReason(a, q, known)
+	now.holdReason = s.holdReason(a, q, known, mode)
 	if i := a.key.instrument; len(s.brackets.of[i]) > 0 {
 		now.exitSide, now.exits = s.brackets.of[i][0].side, s.workingExits(i)
 	}
@@ -280,7 +281,7 @@ func (s *shell) situation(a *goalState) situation {
 		now.size = s.sizingOf(a.key.instrument, now.position)
 		now.canExit = known && !s.hasGap(a.key.instrument) && pricesExit(q, now.position)
 		now.unpriced = s.cfg.Routing.Unpriced
-		now.mayReverse = now.unpriced && now.position != 0 && s.cfg.World.Gate(a.key.instrument).Mode == risk.Open
+		now.mayReverse = now.unpriced && now.position != 0 && mode == risk.Open
 	}
 	return now
 }
@@ -296,9 +297,8 @@ func pricesExit(q feeds.Quote, position market.Qty) bool {
 }
 
 // holdReason returns the first reason why the goal cannot send an order, or "" if it can.
-func (s *shell) holdReason(a *goalState, q feeds.Quote, known bool) string {
+func (s *shell) holdReason(a *goalState, q feeds.Quote, known bool, mode risk.Mode) string {
 	i := a.key.instrument
-	mode := s.cfg.World.Gate(i).Mode
 	switch {
 	case s.blotter.uncertain(i):
 		return "unknown"

@@ -97,6 +97,9 @@ func (s *shell) flush() {
 // submitAll submits the buffered requests in order. Any that the order manager's mailbox rejects
 // are refused.
 func (s *shell) submitAll() {
+	if len(s.effects) == 0 {
+		return
+	}
 	effects := s.effects
 	s.effects, s.spare = s.spare[:0], nil
 	for n := range effects {
@@ -104,7 +107,7 @@ func (s *shell) submitAll() {
 			s.refuse(effects[n], reasonOf(err))
 		}
 	}
-	if f := s.cfg.Events.Decided; f != nil && len(effects) > 0 {
+	if f := s.cfg.Events.Decided; f != nil {
 		f(s.cfg.Name, len(effects), time.Duration(s.clock()-s.instant))
 	}
 	clear(effects)

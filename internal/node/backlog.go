@@ -21,8 +21,9 @@ const (
 // eventBacklog holds the order events that a strategy has not yet processed, for redelivery after a
 // restart. An event that keeps crashing the strategy is quarantined until an operator releases it.
 type eventBacklog struct {
-	n    *Node
-	name string
+	actor actors.Name // of the strategy
+	n     *Node
+	name  string
 
 	mu   sync.Mutex
 	all  []pendingEvent // in delivery order

@@ -30,8 +30,9 @@ func (a *Account) onOrderEvent(e orders.Event) {
 	}
 	if count := n.eventCounts[e.Strategy]; count != nil {
 		number := count.Add(1)
-		n.backlogs[e.Strategy].add(number, e)
-		err := actors.Follow[strategy.Message](n.sys, StrategyActor(e.Strategy)).Tell(strategy.Told(e, number))
+		backlog := n.backlogs[e.Strategy]
+		backlog.add(number, e)
+		err := actors.Follow[strategy.Message](n.sys, backlog.actor).Tell(strategy.Told(e, number))
 		if errors.Is(err, actors.ErrFull) {
 			n.lostEvent(e.Strategy, err)
 		}

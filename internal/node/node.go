@@ -178,7 +178,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	for i := range p.Strategies {
 		s := &p.Strategies[i]
 		n.eventCounts[s.Name], n.exitPolicies[s.Name], n.gates[s.Name], n.wants[s.Name] = &atomic.Uint64{}, &exitPolicy{}, &gateCache{}, &strategy.Interest{}
-		n.books[s.Name], n.backlogs[s.Name] = strategy.NewBooks(s.Contracts), &eventBacklog{n: n, name: s.Name}
+		n.books[s.Name], n.backlogs[s.Name] = strategy.NewBooks(s.Contracts), &eventBacklog{n: n, name: s.Name, actor: StrategyActor(s.Name)}
 		if n.snapshotStores[s.Name], err = n.snapshotsOf(s); err != nil {
 			return nil, err
 		}

@@ -61,6 +61,8 @@ type Gateway struct {
 	broken        atomic.Bool
 	resetNext     atomic.Bool // the next logon requests a sequence reset
 	resetRejected atomic.Bool // the venue rejected the last sequence reset
+
+	listed atomic.Pointer[market.Instrument] // of the last report
 }
 
 var _ orders.Gateway = (*Gateway)(nil)
@@ -363,6 +365,18 @@ func (g *Gateway) inbound(o orders.Origin, b Body) []orders.Inbound {
 	return nil
 }
 
+// instrument is like market.Listed, but faster if the symbol is that of the last call.
+func (g *Gateway) instrument(s market.Symbol) (market.Instrument, error) {
+	if i := g.listed.Load(); i != nil && i.Symbol() == s {
+		return *i, nil
+	}
+	i, err := market.Listed(g.cfg.Venue, s)
+	if err == nil {
+		g.listed.Store(&i)
+	}
+	return i, err
+}
+
 // report translates an execution report or status response. A resent status response belongs to an
 // earlier logon and is ignored.
 func (g *Gateway) report(o orders.Origin, b Report) []orders.Inbound {
@@ -378,7 +392,7 @@ func (g *Gateway) report(o orders.Origin, b Report) []orders.Inbound {
 	if b.Status == StatusPendingNew {
 		b.OrderID = ""
 	}
-	i, err := market.Listed(g.cfg.Venue, b.Symbol)
+	i, err := g.instrument(b.Symbol)
 	if b.Unreadable || err != nil || ourType(b.Type) == 0 || ourStatus(b.Status) == 0 {
 		return []orders.Inbound{unreadable(o, b)}
 	}
