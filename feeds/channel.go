@@ -75,7 +75,7 @@ func NewChannel(cfg Config, transport Transport, codec Codec) (*Channel, error) 
 	return c, nil
 }
 
-// Desk returns the feed's books, their states and its counters.
+// Desk returns the feed's [BookSet]: its order books, the state of each book, and its counters.
 func (c *Channel) Desk() *BookSet { return &c.books }
 
 // Detects returns [BySequence], because a Channel detects lost messages from gaps in sequence

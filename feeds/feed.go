@@ -61,7 +61,7 @@ type Feed interface {
 	Step(now int64, in Input) []Output
 	// Deadline returns the monotonic time at which the next Tick is due, or 0 if none is.
 	Deadline() int64
-	// Desk returns the feed's books, their states and its counters.
+	// Desk returns the feed's [BookSet]: its order books, the state of each book, and its counters.
 	Desk() *BookSet
 	// ByType returns a new map with the number of delivered messages of each type.
 	ByType() map[string]uint64

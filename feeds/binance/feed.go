@@ -40,7 +40,7 @@ func NewSpot(cfg feeds.Config) (*Feed, error) {
 	}, nil
 }
 
-// Desk returns the feed's books, their states and its counters.
+// Desk returns the feed's [feeds.BookSet]: its order books, the state of each book, and its counters.
 func (f *Feed) Desk() *feeds.BookSet { return &f.books }
 
 // Detects returns the feed's method of detecting lost messages. It is [feeds.ByChain], because

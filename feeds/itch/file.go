@@ -35,7 +35,7 @@ func NewFile(cfg feeds.Config, codec *Codec) (*File, error) {
 	return &File{books: feeds.NewBookSet(cfg, feeds.Down, false), cfg: cfg, codec: codec}, nil
 }
 
-// Desk returns the feed's books, their states and its counters.
+// Desk returns the feed's [feeds.BookSet]: its order books, the state of each book, and its counters.
 func (f *File) Desk() *feeds.BookSet { return &f.books }
 
 // Detects returns [feeds.ByReference]: the file has no sequence numbers, so a loss shows only when

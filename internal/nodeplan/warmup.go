@@ -58,7 +58,7 @@ func readEvents(r *history.Reader, instruments map[market.Symbol]market.Instrume
 			continue
 		}
 		if len(events) == maxWarmupRows {
-			return nil, fmt.Errorf("the files have more than %d rows for the strategy; keep only the most recent ones", maxWarmupRows)
+			return nil, fmt.Errorf("the files have more than %d rows for the strategy; keep only the most recent rows", maxWarmupRows)
 		}
 		events = append(events, eventOf(row, i))
 	}
