@@ -29,6 +29,8 @@ func (v *sideOfVenue) look() situation {
 
 func (v *sideOfVenue) do(m move) {
 	switch m.kind {
+	case amend:
+		v.t.Fatalf("amended an order, which this venue does not support: %+v", m)
 	case send:
 		v.sent++
 		switch {

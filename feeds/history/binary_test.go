@@ -64,10 +64,14 @@ func TestDBN(t *testing.T) {
 			mapping = dbnRecord(0x16, 9, jan12, "in", 22, "SPY   240119C1", 22, uint32(0), [2]uint64{})
 		}
 		examples = append(examples,
-			example{name: "bars", files: one(inZstd(t, dbn(version, dbnBar(7, jan12), dbnBar(8, jan12+86400)))), format: "dbn",
-				want: hour + strings.ReplaceAll(hour, "01-12", "01-13")},
-			example{name: "trades", files: one(dbn(version, mapping, dbnTrade(7, 10e9, 'A'), dbnTrade(9, 11e9, 'B'))),
-				want: "ES.c.0 2024-01-12T00:00:01 3@10 -1\nSPY_240119C1 2024-01-12T00:00:01 3@11 +1\n"})
+			example{
+				name: "bars", files: one(inZstd(t, dbn(version, dbnBar(7, jan12), dbnBar(8, jan12+86400)))), format: "dbn",
+				want: hour + strings.ReplaceAll(hour, "01-12", "01-13"),
+			},
+			example{
+				name: "trades", files: one(dbn(version, mapping, dbnTrade(7, 10e9, 'A'), dbnTrade(9, 11e9, 'B'))),
+				want: "ES.c.0 2024-01-12T00:00:01 3@10 -1\nSPY_240119C1 2024-01-12T00:00:01 3@11 +1\n",
+			})
 	}
 	whole := dbn(2, dbnBar(7, jan12), dbnBar(7, jan12+3600))
 	check(t, append(examples, []example{
@@ -141,10 +145,14 @@ func TestParquet(t *testing.T) {
 		{name: "types, newest first", files: one(whole), want: bars, format: "parquet"},
 		{name: "compressed", files: one(inGzip(t, whole)), want: bars},
 		{name: "dates and floats", files: one(inParquet(t, daily{jan12 / 86400, 0.1, new(0.3), 3e9, true})), want: "X 2024-01-12 2024-01-13 0.1 0.3 0.1 0.3 3000000000\n"},
-		{name: "local times", files: one(inParquet(t, trade{jan12*1e9 + 1, 1.5, 2})), options: history.Options{Timezone: time.FixedZone("", 3600)},
-			want: "X 2024-01-11T23:00:00.000000001 2@1.5 +0\n"},
-		{name: "null and NaN", files: one(inParquet(t, sparse{jan12, nil, 1}, sparse{jan12, new(math.NaN()), 1}, sparse{jan12, new(2.0), 1})),
-			want: "X 2024-01-12 1@2 +0\n", notice: "rows without prices were skipped (X.csv, row 1 and 1 more)"},
+		{
+			name: "local times", files: one(inParquet(t, trade{jan12*1e9 + 1, 1.5, 2})), options: history.Options{Timezone: time.FixedZone("", 3600)},
+			want: "X 2024-01-11T23:00:00.000000001 2@1.5 +0\n",
+		},
+		{
+			name: "null and NaN", files: one(inParquet(t, sparse{jan12, nil, 1}, sparse{jan12, new(math.NaN()), 1}, sparse{jan12, new(2.0), 1})),
+			want: "X 2024-01-12 1@2 +0\n", notice: "rows without prices were skipped (X.csv, row 1 and 1 more)",
+		},
 		{name: "yfinance", files: one(strings.ReplaceAll(inParquet(t, download{2, 7, 3, "2024-01-12"}), "';", "',")), // a tag cannot hold a comma
 			want: "A 2024-01-12 2024-01-13 2 2 2 2 7\nB 2024-01-12 2024-01-13 3 3 3 3 0\n", notice: "no open"},
 		{name: "infinity", files: one(inParquet(t, sparse{jan12, new(1.0), 1}, sparse{jan12, new(math.Inf(1)), 1})), err: `row 2: price "+Inf" is not a number`},

@@ -25,7 +25,7 @@ type cursor struct {
 	peeked   bool
 }
 
-func (c *cursor) before(o *cursor) bool {
+func (c *cursor) before(o *cursor) bool { //nolint:unused // minHeap calls it
 	return c.Time < o.Time || c.Time == o.Time && c.index < o.index
 }
 

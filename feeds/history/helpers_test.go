@@ -39,8 +39,9 @@ func rowText(r *history.Row) string {
 		return fmt.Sprintf("%s %s %s %s %s %s %s %s\n", r.Symbol, at(r.Start), at(r.Time), r.Open, r.High, r.Low, r.Close, r.Qty)
 	case history.Trades:
 		return fmt.Sprintf("%s %s %s@%s %+d\n", r.Symbol, at(r.Time), r.Qty, r.Price, r.Aggressor.Sign())
+	default:
+		return fmt.Sprintf("%s %s %s@%s %s@%s\n", r.Symbol, at(r.Time), r.BidQty, r.Bid, r.AskQty, r.Ask)
 	}
-	return fmt.Sprintf("%s %s %s@%s %s@%s\n", r.Symbol, at(r.Time), r.BidQty, r.Bid, r.AskQty, r.Ask)
 }
 
 // drain returns the rows of r as text, one a line. It fails t if they break the order that Row

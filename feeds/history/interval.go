@@ -47,8 +47,12 @@ func median(values []int64) int64 {
 // lengths of months, weekends at their ends, or a change of the clocks.
 func calendarLength(length int64) int64 {
 	for _, c := range []struct{ from, to, length int64 }{
-		{day, day, day}, {week, week, week}, {28 * day, 33 * day, month}, {88 * day, 94 * day, 3 * month},
-		{179 * day, 186 * day, 6 * month}, {360 * day, 368 * day, 12 * month},
+		{day, day, day},
+		{week, week, week},
+		{28 * day, 33 * day, month},
+		{88 * day, 94 * day, 3 * month},
+		{179 * day, 186 * day, 6 * month},
+		{360 * day, 368 * day, 12 * month},
 	} {
 		if length >= c.from-hour && length <= c.to+hour {
 			return c.length

@@ -33,41 +33,67 @@ func TestBarIsDeliveredAtItsClose(t *testing.T) {
 	york := history.Options{Timezone: zone(t, "America/New_York")}
 	check(t, []example{
 		{name: "Friday and Monday", files: one(stamped("2024-01-12", "2024-01-15")), want: spans("2024-01-12 2024-01-13", "2024-01-15 2024-01-16")},
-		{name: "starts with a gap", files: one(stamped("2024-01-12 15:55", "2024-01-15 09:30", "2024-01-15 09:35")),
-			want: spans("2024-01-12T15:55:00 2024-01-12T16:00:00", "2024-01-15T09:30:00 2024-01-15T09:35:00", "2024-01-15T09:35:00 2024-01-15T09:40:00")},
-		{name: "day of 25 hours in a zone", files: one(stamped("2024-11-02", "2024-11-03")), options: york,
-			want: spans("2024-11-02T04:00:00 2024-11-03T04:00:00", "2024-11-03T04:00:00 2024-11-04T05:00:00")},
-		{name: "day of 25 hours with offsets", files: one(stamped("2024-11-03 00:00-04:00", "2024-11-04 00:00-05:00")),
-			want: spans("2024-11-03T04:00:00 2024-11-04T05:00:00", "2024-11-04T05:00:00 2024-11-05T05:00:00")},
-		{name: "day of 23 hours with offsets", files: one(stamped("2024-03-10 00:00-05:00", "2024-03-11 00:00-04:00")),
-			want: spans("2024-03-10T05:00:00 2024-03-11T05:00:00", "2024-03-11T05:00:00 2024-03-12T04:00:00")},
-		{name: "repeated hour", files: one(stamped("2024-11-03 00:00", "2024-11-03 01:00", "2024-11-03 01:00", "2024-11-03 02:00")), options: york,
-			want: spans("2024-11-03T04:00:00 2024-11-03T05:00:00", "2024-11-03T05:00:00 2024-11-03T06:00:00", "2024-11-03T06:00:00 2024-11-03T07:00:00", "2024-11-03T07:00:00 2024-11-03T08:00:00")},
-		{name: "repeated hour, newest first", files: one(stamped("2024-11-03 03:00", "2024-11-03 02:00", "2024-11-03 01:00", "2024-11-03 01:00")), options: york,
-			want: spans("2024-11-03T05:00:00 2024-11-03T06:00:00", "2024-11-03T06:00:00 2024-11-03T07:00:00", "2024-11-03T07:00:00 2024-11-03T08:00:00", "2024-11-03T08:00:00 2024-11-03T09:00:00")},
+		{
+			name: "starts with a gap", files: one(stamped("2024-01-12 15:55", "2024-01-15 09:30", "2024-01-15 09:35")),
+			want: spans("2024-01-12T15:55:00 2024-01-12T16:00:00", "2024-01-15T09:30:00 2024-01-15T09:35:00", "2024-01-15T09:35:00 2024-01-15T09:40:00"),
+		},
+		{
+			name: "day of 25 hours in a zone", files: one(stamped("2024-11-02", "2024-11-03")), options: york,
+			want: spans("2024-11-02T04:00:00 2024-11-03T04:00:00", "2024-11-03T04:00:00 2024-11-04T05:00:00"),
+		},
+		{
+			name: "day of 25 hours with offsets", files: one(stamped("2024-11-03 00:00-04:00", "2024-11-04 00:00-05:00")),
+			want: spans("2024-11-03T04:00:00 2024-11-04T05:00:00", "2024-11-04T05:00:00 2024-11-05T05:00:00"),
+		},
+		{
+			name: "day of 23 hours with offsets", files: one(stamped("2024-03-10 00:00-05:00", "2024-03-11 00:00-04:00")),
+			want: spans("2024-03-10T05:00:00 2024-03-11T05:00:00", "2024-03-11T05:00:00 2024-03-12T04:00:00"),
+		},
+		{
+			name: "repeated hour", files: one(stamped("2024-11-03 00:00", "2024-11-03 01:00", "2024-11-03 01:00", "2024-11-03 02:00")), options: york,
+			want: spans("2024-11-03T04:00:00 2024-11-03T05:00:00", "2024-11-03T05:00:00 2024-11-03T06:00:00", "2024-11-03T06:00:00 2024-11-03T07:00:00", "2024-11-03T07:00:00 2024-11-03T08:00:00"),
+		},
+		{
+			name: "repeated hour, newest first", files: one(stamped("2024-11-03 03:00", "2024-11-03 02:00", "2024-11-03 01:00", "2024-11-03 01:00")), options: york,
+			want: spans("2024-11-03T05:00:00 2024-11-03T06:00:00", "2024-11-03T06:00:00 2024-11-03T07:00:00", "2024-11-03T07:00:00 2024-11-03T08:00:00", "2024-11-03T08:00:00 2024-11-03T09:00:00"),
+		},
 		{name: "repeated hour without a zone", files: one(stamped("2024-11-03 01:00", "2024-11-03 01:30", "2024-11-03 01:00", "2024-11-03 01:30")), err: "line 4: time 2024-11-03T01:00:00Z goes back from 2024-11-03T01:30:00Z on line 3; sort the rows by time; if these are local times and the clocks went back, set --timezone"},
 		{name: "skipped hour", files: one(stamped("2024-03-10 01:30", "2024-03-10 02:30")), options: york, err: "line 3: time \"2024-03-10 02:30\" does not exist in America/New_York"},
-		{name: "weeks with a holiday", files: one(stamped("2024-01-08", "2024-01-16", "2024-01-22", "2024-01-29")),
-			want: spans("2024-01-08 2024-01-15", "2024-01-16 2024-01-23", "2024-01-23 2024-01-29", "2024-01-29 2024-02-05")},
-		{name: "weeks and a partial one", files: one(stamped("2024-01-01", "2024-01-08", "2024-01-15", "2024-01-16")), notice: "were shortened",
-			want: spans("2024-01-01 2024-01-08", "2024-01-08 2024-01-15", "2024-01-15 2024-01-22", "2024-01-22 2024-01-23")},
+		{
+			name: "weeks with a holiday", files: one(stamped("2024-01-08", "2024-01-16", "2024-01-22", "2024-01-29")),
+			want: spans("2024-01-08 2024-01-15", "2024-01-16 2024-01-23", "2024-01-23 2024-01-29", "2024-01-29 2024-02-05"),
+		},
+		{
+			name: "weeks and a partial one", files: one(stamped("2024-01-01", "2024-01-08", "2024-01-15", "2024-01-16")), notice: "were shortened",
+			want: spans("2024-01-01 2024-01-08", "2024-01-08 2024-01-15", "2024-01-15 2024-01-22", "2024-01-22 2024-01-23"),
+		},
 		{name: "months", files: one(stamped("2023-02-01", "2023-03-01", "2023-04-03")), want: spans("2023-02-01 2023-03-01", "2023-03-01 2023-04-01", "2023-04-03 2023-05-01")},
 		{name: "months without a day", files: one(stamped("2024-01", "2024-02")), want: spans("2024-01-01 2024-02-01", "2024-02-01 2024-03-01")},
-		{name: "months in Tokyo, stamped in UTC", files: one(stamped("2023-01-31T15:00Z", "2023-02-28T15:00Z")),
-			want: spans("2023-01-31T15:00:00 2023-02-28T15:00:00", "2023-02-28T15:00:00 2023-03-31T15:00:00")},
+		{
+			name: "months in Tokyo, stamped in UTC", files: one(stamped("2023-01-31T15:00Z", "2023-02-28T15:00Z")),
+			want: spans("2023-01-31T15:00:00 2023-02-28T15:00:00", "2023-02-28T15:00:00 2023-03-31T15:00:00"),
+		},
 		{name: "months stamped at their end", files: one(stamped("2024-01-31", "2024-02-29")), options: history.Options{BarTime: "end"}, want: spans("2024-01-01 2024-02-01", "2024-02-01 2024-03-01")},
-		{name: "only a close time", files: one(strings.Replace(stamped("2024-01-12 09:00:59.999", "2024-01-12 09:01:59.999"), "Date", "close_time", 1)),
-			want: spans("2024-01-12T09:00:00 2024-01-12T09:01:00", "2024-01-12T09:01:00 2024-01-12T09:02:00")},
-		{name: "open and close time", files: one("open_time,close_time," + stamped("1705017600,1705017659", "1705021200,1705021320")[5:]),
-			want: spans("2024-01-12 2024-01-12T00:01:00", "2024-01-12T01:00:00 2024-01-12T01:02:00")},
+		{
+			name: "only a close time", files: one(strings.Replace(stamped("2024-01-12 09:00:59.999", "2024-01-12 09:01:59.999"), "Date", "close_time", 1)),
+			want: spans("2024-01-12T09:00:00 2024-01-12T09:01:00", "2024-01-12T09:01:00 2024-01-12T09:02:00"),
+		},
+		{
+			name: "open and close time", files: one("open_time,close_time," + stamped("1705017600,1705017659", "1705021200,1705021320")[5:]),
+			want: spans("2024-01-12 2024-01-12T00:01:00", "2024-01-12T01:00:00 2024-01-12T01:02:00"),
+		},
 		{name: "one date", files: one(stamped("2024-01-12")), want: spans("2024-01-12 2024-01-13")},
 		{name: "one time", files: one(stamped("2024-01-12 09:00")), err: "set --interval"},
 		{name: "one time and the option", files: one(stamped("2024-01-12 09:00")), options: history.Options{Interval: time.Hour}, want: spans("2024-01-12T09:00:00 2024-01-12T10:00:00")},
 		{name: "one time and the file name", files: []string{"X_H4.csv", stamped("2024-01-12 08:00")}, want: spans("2024-01-12T08:00:00 2024-01-12T12:00:00")},
-		{name: "the data overrules the file name", files: []string{"X-1m.csv", stamped("2024-01-12 08:00", "2024-01-12 09:00")},
-			want: spans("2024-01-12T08:00:00 2024-01-12T09:00:00", "2024-01-12T09:00:00 2024-01-12T10:00:00")},
-		{name: "interval too long", files: one(stamped("2024-01-12 08:00", "2024-01-12 08:01", "2024-01-12 08:02")), options: history.Options{Interval: time.Hour},
-			err: "line 4: the bar at 2024-01-12T08:02:00Z starts before the one on line 3 ends"},
+		{
+			name: "the data overrules the file name", files: []string{"X-1m.csv", stamped("2024-01-12 08:00", "2024-01-12 09:00")},
+			want: spans("2024-01-12T08:00:00 2024-01-12T09:00:00", "2024-01-12T09:00:00 2024-01-12T10:00:00"),
+		},
+		{
+			name: "interval too long", files: one(stamped("2024-01-12 08:00", "2024-01-12 08:01", "2024-01-12 08:02")), options: history.Options{Interval: time.Hour},
+			err: "line 4: the bar at 2024-01-12T08:02:00Z starts before the one on line 3 ends",
+		},
 	})
 }
 
@@ -75,20 +101,26 @@ func TestFilesMergeByDeliveryTime(t *testing.T) {
 	const trades = "time,price,size\n"
 	trade := func(second, price int) string { return fmt.Sprintf("%d,%d,1\n", 1705017600+second, price) }
 	check(t, []example{
-		{name: "a day after its hours", files: []string{"D.csv", stamped("2024-01-12"), "H.csv", stamped("2024-01-12T22:00Z", "2024-01-12T23:00Z", "2024-01-13T00:00Z")},
-			want: "H 2024-01-12T22:00:00 2024-01-12T23:00:00 1 1 1 1 1\nD 2024-01-12 2024-01-13 1 1 1 1 1\nH 2024-01-12T23:00:00 2024-01-13 1 1 1 1 1\nH 2024-01-13 2024-01-13T01:00:00 1 1 1 1 1\n"},
+		{
+			name: "a day after its hours", files: []string{"D.csv", stamped("2024-01-12"), "H.csv", stamped("2024-01-12T22:00Z", "2024-01-12T23:00Z", "2024-01-13T00:00Z")},
+			want: "H 2024-01-12T22:00:00 2024-01-12T23:00:00 1 1 1 1 1\nD 2024-01-12 2024-01-13 1 1 1 1 1\nH 2024-01-12T23:00:00 2024-01-13 1 1 1 1 1\nH 2024-01-13 2024-01-13T01:00:00 1 1 1 1 1\n",
+		},
 		{name: "parts in any order", files: []string{"X-2024-02.csv", header + row2 + row3, "X-2024-01.csv", header + row1}, want: bars},
 		{name: "an empty part", files: []string{"X-1.csv", header, "X-2.csv", plain}, want: bars, notice: "files without rows were skipped (X-1.csv)"},
 		{name: "overlapping parts", files: []string{"X-1.csv", header + row1 + row2, "X-2.csv", header + row2 + row3}, want: bars, notice: "duplicate rows were skipped (X-2.csv, line 2)"},
 		{name: "parts that disagree", files: []string{"X-1.csv", plain, "X-2.csv", stamped("2024-01-16")}, err: "X-1.csv line 4"},
 		{name: "two bar lengths", files: []string{"X-1d.csv", plain, "X-1h.csv", stamped("2024-01-15 09:00", "2024-01-15 10:00")}, err: "overlaps the one on"},
 		{name: "with and without zone", files: []string{"A.csv", stamped("2024-01-15T09:00Z", "2024-01-15T10:00Z"), "B.csv", stamped("2024-01-15 09:00", "2024-01-15 10:00")}, err: "B.csv: line 2: the times have no zone"},
-		{name: "overlapping trades", files: []string{"X-1.csv", trades + trade(1, 5) + trade(2, 6) + trade(2, 7), "X-2.csv", trades + trade(2, 7) + trade(2, 8) + trade(3, 9)}, notice: "duplicate rows",
-			want: "X 2024-01-12T00:00:01 1@5 +0\nX 2024-01-12T00:00:02 1@6 +0\nX 2024-01-12T00:00:02 1@7 +0\nX 2024-01-12T00:00:02 1@8 +0\nX 2024-01-12T00:00:03 1@9 +0\n"},
+		{
+			name: "overlapping trades", files: []string{"X-1.csv", trades + trade(1, 5) + trade(2, 6) + trade(2, 7), "X-2.csv", trades + trade(2, 7) + trade(2, 8) + trade(3, 9)}, notice: "duplicate rows",
+			want: "X 2024-01-12T00:00:01 1@5 +0\nX 2024-01-12T00:00:02 1@6 +0\nX 2024-01-12T00:00:02 1@7 +0\nX 2024-01-12T00:00:02 1@8 +0\nX 2024-01-12T00:00:03 1@9 +0\n",
+		},
 		{name: "interleaved trades", files: []string{"X-1.csv", trades + trade(1, 5) + trade(3, 6), "X-2.csv", trades + trade(2, 7)}, err: "X-1.csv: line 3: the trades of X overlap in time"},
 		{name: "equal trades without an ID", files: one(trades + trade(1, 5) + trade(1, 5)), want: strings.Repeat("X 2024-01-12T00:00:01 1@5 +0\n", 2), notice: "were kept (X.csv, line 3)"},
-		{name: "equal trades with IDs", files: one("id," + trades + "7," + trade(1, 5) + "8," + trade(1, 5) + "7," + trade(1, 5)),
-			want: strings.Repeat("X 2024-01-12T00:00:01 1@5 +0\n", 2), notice: "duplicate rows were skipped (X.csv, line 4)"},
+		{
+			name: "equal trades with IDs", files: one("id," + trades + "7," + trade(1, 5) + "8," + trade(1, 5) + "7," + trade(1, 5)),
+			want: strings.Repeat("X 2024-01-12T00:00:01 1@5 +0\n", 2), notice: "duplicate rows were skipped (X.csv, line 4)",
+		},
 	})
 }
 

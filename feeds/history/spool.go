@@ -145,7 +145,7 @@ type sorted struct {
 	runs  minHeap[*run]
 }
 
-func (u *run) before(o *run) bool {
+func (u *run) before(o *run) bool { //nolint:unused // minHeap calls it
 	return u.words[0] < o.words[0] || u.words[0] == o.words[0] && u.order < o.order
 }
 

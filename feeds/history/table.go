@@ -86,7 +86,7 @@ func (t *tableSource) screen() (bool, error) {
 		len(t.cells) < t.width && !isDigit(first[0]) && !isTime(cellAt(t.cells, c.timeColumn())):
 		t.note(noteText)
 		return false, nil
-	case len(t.cells) < t.width && !(filled == 1 && len(t.cells) > 1):
+	case len(t.cells) < t.width && (filled != 1 || len(t.cells) <= 1):
 		return false, fmt.Errorf("the row has %d cells, want %d", len(t.cells), t.width)
 	case filled > len(t.header):
 		return false, fmt.Errorf("the row has %d cells, want %d", filled, len(t.header))

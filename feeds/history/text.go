@@ -239,14 +239,14 @@ func withoutHeader(rows []headRow, spec columnSpec) (*layout, int64, error) {
 
 // suggestColumns returns a value for --columns that has as many columns as row.
 func suggestColumns(row [][]byte) string {
-	switch n := len(row); {
-	case n == 2:
+	switch n := len(row); n {
+	case 2:
 		return "time,close"
-	case n == 3:
+	case 3:
 		return "time,price,volume or time,bid,ask"
-	case n == 4:
+	case 4:
 		return "time,price,volume,side"
-	case n == 5:
+	case 5:
 		return "time,open,high,low,close"
 	default:
 		return "time,open,high,low,close" + strings.Repeat(",-", min(n, 20)-6) + ",volume"

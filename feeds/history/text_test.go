@@ -153,50 +153,88 @@ func TestSavedFormsGiveTheSameBars(t *testing.T) {
 func TestLayouts(t *testing.T) {
 	const trades = "X 2024-01-12T00:00:00.25 2@10.5 -1\nX 2024-01-12T00:00:01 0.001@10.75 +1\n"
 	check(t, []example{
-		{name: "Binance spot trades", format: "binance-trades", want: trades,
-			files: one("7,10.50,2.0,21.0,1705017600250,True,True\n8,10.75,0.001,0.01075,1705017601000,False,True\n")},
-		{name: "Binance futures trades", format: "binance-trades", want: trades,
-			files: one("id,price,qty,quote_qty,time,is_buyer_maker\n7,10.50,2.0,21.0,1705017600250,true\n8,10.75,0.001,0.01075,1705017601000,false\n")},
-		{name: "Binance futures aggTrades", format: "binance-aggtrades", want: trades,
-			files: one("7,10.50,2.0,70,71,1705017600250,true\n8,10.75,0.001,72,72,1705017601000,false\n")},
-		{name: "Binance klines", format: "binance-klines", want: "X 2024-01-12 2024-01-12T00:01:00 2 4 1 3 5\n",
-			files: one("1705017600000000,2,4,1,3,5,1705017659999999,15,9,1,3,0\n")},
-		{name: "Kraken trades", format: "kraken-trades", want: strings.NewReplacer("-1\n", "+0\n", "+1\n", "+0\n").Replace(trades),
-			files: one("1705017600.25,10.5,2\n1705017601,10.75,0.001\n")},
-		{name: "TrueFX", format: "truefx", want: "EUR/USD 2024-01-12T20:59:56.418 0@1.10001 0@1.10004\n",
-			files: one("EUR/USD,20240112 20:59:56.418,1.10001,1.10004\n")},
-		{name: "Tardis in order of receipt", format: "tardis", want: "A 2024-01-12T00:00:03 1@10 +1\nA 2024-01-12T00:00:04 2@11 -1\n",
+		{
+			name: "Binance spot trades", format: "binance-trades", want: trades,
+			files: one("7,10.50,2.0,21.0,1705017600250,True,True\n8,10.75,0.001,0.01075,1705017601000,False,True\n"),
+		},
+		{
+			name: "Binance futures trades", format: "binance-trades", want: trades,
+			files: one("id,price,qty,quote_qty,time,is_buyer_maker\n7,10.50,2.0,21.0,1705017600250,true\n8,10.75,0.001,0.01075,1705017601000,false\n"),
+		},
+		{
+			name: "Binance futures aggTrades", format: "binance-aggtrades", want: trades,
+			files: one("7,10.50,2.0,70,71,1705017600250,true\n8,10.75,0.001,72,72,1705017601000,false\n"),
+		},
+		{
+			name: "Binance klines", format: "binance-klines", want: "X 2024-01-12 2024-01-12T00:01:00 2 4 1 3 5\n",
+			files: one("1705017600000000,2,4,1,3,5,1705017659999999,15,9,1,3,0\n"),
+		},
+		{
+			name: "Kraken trades", format: "kraken-trades", want: strings.NewReplacer("-1\n", "+0\n", "+1\n", "+0\n").Replace(trades),
+			files: one("1705017600.25,10.5,2\n1705017601,10.75,0.001\n"),
+		},
+		{
+			name: "TrueFX", format: "truefx", want: "EUR/USD 2024-01-12T20:59:56.418 0@1.10001 0@1.10004\n",
+			files: one("EUR/USD,20240112 20:59:56.418,1.10001,1.10004\n"),
+		},
+		{
+			name: "Tardis in order of receipt", format: "tardis", want: "A 2024-01-12T00:00:03 1@10 +1\nA 2024-01-12T00:00:04 2@11 -1\n",
 			files: one("exchange,symbol,timestamp,local_timestamp,id,side,price,amount\n" +
-				"e,A,1705017602000000,1705017603000000,a,buy,10,1\ne,A,1705017601000000,1705017604000000,b,sell,11,2\n")},
-		{name: "quotes with an empty side", want: "X 2024-01-12T09:00:00 5@10 7@11\nX 2024-01-12T09:00:01 5@10 0@0\n",
-			files: one("time,ask_size,ask,bid,bid_size\n2024-01-12 09:00:00,7,11,10,5\n2024-01-12 09:00:01,,,10,5\n")},
-		{name: "MetaTrader 5 ticks", format: "metatrader5", want: "X 2024-01-12T09:00:00.1 0@10 0@11\nX 2024-01-12T09:00:01 0@10 0@12\n",
-			files: one("<DATE>\t<TIME>\t<BID>\t<ASK>\t<LAST>\t<VOLUME>\t<FLAGS>\n2024.01.12\t09:00:00.100\t10\t11\t\t\t6\n2024.01.12\t09:00:01.000\t\t12\t\t\t4\n")},
-		{name: "Databento CSV in units of 1e-9", format: "databento-csv", want: "A 2024-01-12 2024-01-12T00:01:00 2 4 1 3.5 5\n", options: history.Options{Interval: 60e9},
-			files: one("ts_event,rtype,publisher_id,instrument_id,open,high,low,close,volume,symbol\n1705017600000000000,33,1,9,2000000000,4000000000,1000000000,3500000000,5,A\n")},
-		{name: "Databento CSV without symbols", want: "7 2024-01-12 1@5 +1\n8 2024-01-12 2@6 -1\n", notice: "rows without prices were skipped (X.csv, line 3)",
+				"e,A,1705017602000000,1705017603000000,a,buy,10,1\ne,A,1705017601000000,1705017604000000,b,sell,11,2\n"),
+		},
+		{
+			name: "quotes with an empty side", want: "X 2024-01-12T09:00:00 5@10 7@11\nX 2024-01-12T09:00:01 5@10 0@0\n",
+			files: one("time,ask_size,ask,bid,bid_size\n2024-01-12 09:00:00,7,11,10,5\n2024-01-12 09:00:01,,,10,5\n"),
+		},
+		{
+			name: "MetaTrader 5 ticks", format: "metatrader5", want: "X 2024-01-12T09:00:00.1 0@10 0@11\nX 2024-01-12T09:00:01 0@10 0@12\n",
+			files: one("<DATE>\t<TIME>\t<BID>\t<ASK>\t<LAST>\t<VOLUME>\t<FLAGS>\n2024.01.12\t09:00:00.100\t10\t11\t\t\t6\n2024.01.12\t09:00:01.000\t\t12\t\t\t4\n"),
+		},
+		{
+			name: "Databento CSV in units of 1e-9", format: "databento-csv", want: "A 2024-01-12 2024-01-12T00:01:00 2 4 1 3.5 5\n", options: history.Options{Interval: 60e9},
+			files: one("ts_event,rtype,publisher_id,instrument_id,open,high,low,close,volume,symbol\n1705017600000000000,33,1,9,2000000000,4000000000,1000000000,3500000000,5,A\n"),
+		},
+		{
+			name: "Databento CSV without symbols", want: "7 2024-01-12 1@5 +1\n8 2024-01-12 2@6 -1\n", notice: "rows without prices were skipped (X.csv, line 3)",
 			files: one("ts_event,rtype,publisher_id,instrument_id,action,side,price,size\n2024-01-12T00:00:00Z,0,1,7,T,B,5000000000,1\n" +
-				"2024-01-12T00:00:00Z,0,1,7,T,N,9223372036854775807,1\n2024-01-12T00:00:00Z,0,1,8,T,A,6000000000,2\n")},
+				"2024-01-12T00:00:00Z,0,1,7,T,N,9223372036854775807,1\n2024-01-12T00:00:00Z,0,1,8,T,A,6000000000,2\n"),
+		},
 		{name: "close only", want: "X 2024-01-12 2024-01-13 5 5 5 5 0\n", notice: "each bar opens at its close", files: one("Date,Price\n2024-01-12,5\n")},
-		{name: "yfinance with two tickers", notice: "rows without prices",
+		{
+			name: "yfinance with two tickers", notice: "rows without prices",
 			want:  "A 2024-01-11 2024-01-12 1 2 1 2 7\nA 2024-01-12 2024-01-13 2 3 2 3 8\nB 2024-01-12 2024-01-13 40 40 30 30 9\n",
-			files: one("Price,Close,Close,Open,Open,Volume,Volume\nTicker,A,B,A,B,A,B\nDate,,,,,,\n2024-01-11,2,,1,,7,\n2024-01-12,3,30,2,40,8,9\n")},
-		{name: "yfinance grouped by ticker", want: "A 2024-01-12 2024-01-13 2 3 2 3 8\nB 2024-01-12 2024-01-13 40 40 30 30 9\n",
-			files: one("Ticker,A,A,A,B,B,B\nPrice,Open,Close,Volume,Open,Close,Volume\nDate,,,,,,\n2024-01-12,2,3,8,40,30,9\n")},
-		{name: "the user's price column makes trades", want: "X 2024-01-12T09:00:00 4@3 +0\n", options: history.Options{Columns: "price=last"},
-			files: one("time,open,close,last,size\n2024-01-12 09:00,1,2,3,4\n")},
-		{name: "negative prices", want: "X 2020-04-20 2020-04-21 17.5 18 -40.25 -37.5 1\n", files: one(header + "2020-04-20,17.5,18,-40.25,-$37.50,1\n"),
-			notice: "above zero (X.csv, line 2)"},
-		{name: "negative bids", want: "X 2020-04-20T10:00:00 0@1 0@2\nX 2020-04-20T10:00:01 0@-1 0@2\nX 2020-04-20T10:00:02 0@-2 0@-1\n",
+			files: one("Price,Close,Close,Open,Open,Volume,Volume\nTicker,A,B,A,B,A,B\nDate,,,,,,\n2024-01-11,2,,1,,7,\n2024-01-12,3,30,2,40,8,9\n"),
+		},
+		{
+			name: "yfinance grouped by ticker", want: "A 2024-01-12 2024-01-13 2 3 2 3 8\nB 2024-01-12 2024-01-13 40 40 30 30 9\n",
+			files: one("Ticker,A,A,A,B,B,B\nPrice,Open,Close,Volume,Open,Close,Volume\nDate,,,,,,\n2024-01-12,2,3,8,40,30,9\n"),
+		},
+		{
+			name: "the user's price column makes trades", want: "X 2024-01-12T09:00:00 4@3 +0\n", options: history.Options{Columns: "price=last"},
+			files: one("time,open,close,last,size\n2024-01-12 09:00,1,2,3,4\n"),
+		},
+		{
+			name: "negative prices", want: "X 2020-04-20 2020-04-21 17.5 18 -40.25 -37.5 1\n", files: one(header + "2020-04-20,17.5,18,-40.25,-$37.50,1\n"),
+			notice: "above zero (X.csv, line 2)",
+		},
+		{
+			name: "negative bids", want: "X 2020-04-20T10:00:00 0@1 0@2\nX 2020-04-20T10:00:01 0@-1 0@2\nX 2020-04-20T10:00:02 0@-2 0@-1\n",
 			files:  one("time,bid,ask\n2020-04-20T10:00:00Z,1,2\n2020-04-20T10:00:01Z,-1,2\n2020-04-20T10:00:02Z,-2,-1\n"),
-			notice: "above zero (X.csv, line 3 and 1 more)"},
+			notice: "above zero (X.csv, line 3 and 1 more)",
+		},
 		{name: "before 1970", want: "X 1950-01-03 1950-01-04 1 1 1 1 1\n", files: one(header + "1950-01-03,1,1,1,1,1\n")},
-		{name: "rounding", want: "X 2024-01-12 2024-01-13 0.3 1 0.000000001 0.123456789 1\n", notice: "rounded to nine decimals (X.csv, line 2 and 3 more)",
-			files: one(header + "2024-01-12,0.30000000000000004,0.9999999995,5e-10,0.1234567894,1\n")},
-		{name: "close just outside the range", want: "X 2024-01-12 2024-01-13 100 101.5 99 101.5 1\n", notice: "high or low was moved",
-			files: one(header + "2024-01-12,100,101,99,101.5,1\n")},
-		{name: "decimal option", want: "X 2024-01-12 2024-01-13 71200 71200 71200 71200 5\n", options: history.Options{Decimal: "point"}, notice: "no open",
-			files: one("date,close,volume\n2024-01-12,\"71,200\",5\n")},
+		{
+			name: "rounding", want: "X 2024-01-12 2024-01-13 0.3 1 0.000000001 0.123456789 1\n", notice: "rounded to nine decimals (X.csv, line 2 and 3 more)",
+			files: one(header + "2024-01-12,0.30000000000000004,0.9999999995,5e-10,0.1234567894,1\n"),
+		},
+		{
+			name: "close just outside the range", want: "X 2024-01-12 2024-01-13 100 101.5 99 101.5 1\n", notice: "high or low was moved",
+			files: one(header + "2024-01-12,100,101,99,101.5,1\n"),
+		},
+		{
+			name: "decimal option", want: "X 2024-01-12 2024-01-13 71200 71200 71200 71200 5\n", options: history.Options{Decimal: "point"}, notice: "no open",
+			files: one("date,close,volume\n2024-01-12,\"71,200\",5\n"),
+		},
 		{name: "date order option", want: "X 2024-04-03 2024-04-04 1 1 1 1 1\n", options: history.Options{DateOrder: "dmy"}, files: one(header + "03/04/2024,1,1,1,1,1\n")},
 	})
 }

@@ -70,7 +70,8 @@ func (g *gambler) OnQuote(c *strategy.Context, _ feeds.Quote) error    { return 
 func (g *gambler) OnBar(c *strategy.Context, b feeds.Bar) error        { g.log(c, b); return g.bet(c) }
 
 func (g *gambler) OnOrder(c *strategy.Context, e strategy.OrderEvent) error { g.log(c, e); return nil }
-func (g *gambler) OnFill(c *strategy.Context, f strategy.Fill) error        { g.log(c, f); return nil }
+
+func (g *gambler) OnFill(c *strategy.Context, f strategy.Fill) error { g.log(c, f); return nil }
 
 func (g *gambler) bet(c *strategy.Context) error {
 	r := c.Rand()

@@ -65,7 +65,8 @@ func TestOrdersOnBars(t *testing.T) {
 			steps(enter, func(c *strategy.Context, i market.Instrument) {
 				c.SetExits(c.Brackets(i)[0].Entry, 95_00*oneCent, 102_00*oneCent)
 			}),
-			[]string{calm, "100,103,99,100"}, []string{bought, "day 3 sell 10 at 102"},
+			[]string{calm, "100,103,99,100"},
+			[]string{bought, "day 3 sell 10 at 102"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
