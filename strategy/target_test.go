@@ -48,7 +48,7 @@ func (v *venue) breaks(format string, args ...any) {
 func (v *venue) do(m move) {
 	switch m.kind {
 	case amend:
-		v.t.Fatalf("amended an order, which this venue does not support: %+v", m)
+		v.broken = "a target never amends its order"
 	case send:
 		v.judge(m)
 		v.order = working{side: m.side, leaves: m.qty, present: true}
