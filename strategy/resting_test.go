@@ -30,7 +30,10 @@ func (v *sideOfVenue) look() situation {
 func (v *sideOfVenue) do(m move) {
 	switch m.kind {
 	case amend:
-		v.t.Fatalf("amended an order, which this venue does not support: %+v", m)
+		if !v.order.present || v.order.closing || m.qty != v.w.qty || m.price != v.w.price {
+			v.t.Fatalf("amended %+v to %+v, want an open order and the terms of %+v", v.order, m, v.w)
+		}
+		v.order.qty, v.order.leaves, v.order.price = m.qty, m.qty, m.price
 	case send:
 		v.sent++
 		switch {

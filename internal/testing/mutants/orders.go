@@ -52,10 +52,10 @@ var ofTheOrders = []mutant{
 		id: "X20", what: "a fill is posted to the gate twice",
 		file: "orders/outputs.go", judges: byOrders,
 		old: `	case OutExecute:
-		d.execute(o.Event)`,
+		d.execute(&o.Event)`,
 		new: `	case OutExecute:
-		d.execute(o.Event)
-		d.execute(o.Event)`,
+		d.execute(&o.Event)
+		d.execute(&o.Event)`,
 	},
 	{
 		id: "X21", what: "after a crash, an order that may have been sent is treated as unsent",
