@@ -30,7 +30,7 @@ func (s *System) ResumePeriodic() {
 	ts.paused, ts.parked = false, nil
 }
 
-// resume arms the tick again, unless it was cancelled or set anew. The caller holds timers.mu.
+// resume arms the tick again, unless it was cancelled or reset. The caller holds timers.mu.
 func (t *tick[M]) resume(now int64) {
 	if t.parked {
 		t.parked = false

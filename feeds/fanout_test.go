@@ -120,8 +120,8 @@ func (h *hanging) Quote(q feeds.Quote) {
 	}
 }
 
-// TestHungSubscriberDoesNotBlockOthers leaves an incarnation behind that hangs in a subscriber. What is heard by each is
-// kept apart, for the race detector to find two in one Sink.
+// A restart leaves the old feed actor hung in a subscriber. Each subscriber records its own events,
+// so that the race detector finds concurrent calls to one Sink.
 func TestHungSubscriberDoesNotBlockOthers(t *testing.T) {
 	var slow, next []string
 	h := &hanging{ear{"slow", &slow}, make(chan struct{}), make(chan struct{})}

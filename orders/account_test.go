@@ -84,8 +84,7 @@ func TestAccountAsksUntilALostOrderIsProvenAbsent(t *testing.T) {
 	})
 }
 
-// TestUnansweredStatusRequestsBackOff has the breaker open, and nothing given up: the order is known as soon as
-// the venue answers again.
+// The circuit breaker opens, but the order is still resolved as soon as the venue answers again.
 func TestUnansweredStatusRequestsBackOff(t *testing.T) {
 	onVirtualTime(t, func(h *house) {
 		h.open()

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestRecoveredClusterStaysClosedUntilEachAccountIsReviewed: whoever held the log with the lost nodes may have given capacity to anybody, so that neither the policy nor two persons
-// open a house in which one account is still unseen.
+// The lost nodes may have granted capacity to any account, so neither the reopen policy nor two
+// operators can resume trading until every account has been reviewed.
 func TestRecoveredClusterStaysClosedUntilEachAccountIsReviewed(t *testing.T) {
 	b := newBench(t)
 	b.lives(1)

@@ -106,8 +106,8 @@ func plain(t *testing.T, run func(*testing.T, func(*world))) (lines []string) {
 	return lines
 }
 
-// TestFailingJournalDiskDoesNotAffectSupervision fails each call to the disk in turn: the tree says what it says without a
-// journal, a dead log is told once, and what was written replays.
+// Each disk call fails in turn. The tree must decide as it does without a journal and report the
+// failed log once, and the records already written must replay.
 func TestFailingJournalDiskDoesNotAffectSupervision(t *testing.T) {
 	run := func(t *testing.T, test func(*world)) {
 		t.Helper()
@@ -177,8 +177,8 @@ func (f *stuckFile) WriteAt(b []byte, off int64) (int, error) {
 	return f.File.WriteAt(b, off)
 }
 
-// TestSlowJournalDiskDoesNotAffectSupervision holds the disk from each write on until the tree is over: what finds no room is
-// dropped and counted, the tree says what it says without a journal, and the replay knows what is missing.
+// The disk hangs from each write in turn until the tree stops. The tree must decide as it does
+// without a journal and count the dropped records, and the replay must report the gap.
 func TestSlowJournalDiskDoesNotAffectSupervision(t *testing.T) {
 	want := plain(t, inBubble)
 	dropped := int64(0)

@@ -117,8 +117,8 @@ func (w *clinic) wants(status int, word, path string, body any) {
 	}
 }
 
-// TestFillThatCrashesTwiceClosesAccountUntilHandled (P4): it is set aside, the strategy lives without it, nothing
-// is opened before it was handled, and discarding it is refused.
+// The fill is quarantined and the strategy runs without it. Trading cannot resume before the fill
+// is handled, and it cannot be discarded.
 func TestFillThatCrashesTwiceClosesAccountUntilHandled(t *testing.T) {
 	t.Parallel()
 	w := admit(t, false)

@@ -141,7 +141,8 @@ func (d stuck) MkdirAll(dir string) error {
 	return d.FS.MkdirAll(dir)
 }
 
-// TestHungSnapshotDiskDoesNotBlockStrategies neither when it starts, but for the time that it waits, nor when it is stopped.
+// A hung disk delays a strategy's start only until the snapshot timeout, and does not delay its
+// stop.
 func TestHungSnapshotDiskDoesNotBlockStrategies(t *testing.T) {
 	t.Parallel()
 	back := make(chan struct{})
