@@ -126,11 +126,19 @@ chaos-times: build ## Measure how fast trading stops and resumes after faults; n
 	bin/chaos -times -runs $(or $(RUNS),50) -only "$(ONLY)"
 
 .PHONY: interop
-interop: ## Test FIX against QuickFIX C++, downloaded from Debian (SOAK=10m sets the soak test's duration)
+interop: interop-clients ## Run interop-clients, then test FIX against QuickFIX C++, downloaded from Debian (SOAK=10m sets the soak test's duration)
 	test -n "$$FAILSHUT_COUNTERPARTS" || internal/testing/counterparts/fetch $(COUNTERPARTS)
 	export FAILSHUT_COUNTERPARTS=$${FAILSHUT_COUNTERPARTS:-$(abspath $(COUNTERPARTS))} FAILSHUT_INTEROP_REQUIRED=1; \
 	$(GO) test -count=1 -timeout 1800s -v ./venues/fix -run 'TestAcceptance|TestInterop' && \
 	$(GO) test -count=1 -timeout 3600s -v ./orders/fix -run TestInterop -args -soak $(or $(SOAK),10m)
+
+test/clients/node_modules/.package-lock.json: test/clients/package.json test/clients/package-lock.json
+	cd test/clients && npm ci
+
+.PHONY: interop-clients
+interop-clients: test/clients/node_modules/.package-lock.json ## Run third-party venue clients from npm against the protocol mocks; needs Node.js and Linux user namespaces
+	cd test/clients && npm run -s build
+	FAILSHUT_CLIENTS=1 $(GO) test -vet=off -count=1 -timeout 900s -v ./test/clients
 
 .PHONY: monitoring-test
 monitoring-test: build ## Test the monitoring config in deploy/ with real Prometheus and Alertmanager; may copy Alertmanager's templates to /usr/share
