@@ -32,6 +32,7 @@ var layers = []struct {
 	{"internal/goroutine", 1},
 	{"internal/certs", 1},
 	{"internal/fix44", 1},
+	{"internal/binanceapi", 1},
 	{"actors", 2},
 	{"supervision", 3},
 	{"internal/caller", 3},
