@@ -1,0 +1,91 @@
+// Package secret reads credentials from files or the environment and keeps them out of logs.
+package secret
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+)
+
+const (
+	maxSize  = 64 << 10
+	redacted = "[redacted]"
+)
+
+// Secret says where a credential is stored. It never holds the credential, so it is safe to print.
+// In a config file it is written as {file: PATH} or {env: NAME}.
+type Secret struct {
+	File string `yaml:"file" json:"file,omitempty"` // path of a file that holds the credential
+	Env  string `yaml:"env" json:"env,omitempty"`   // name of an environment variable
+}
+
+// Validate returns an error unless exactly one source is set. It does not read the credential.
+func (s Secret) Validate() error {
+	if (s.File == "") == (s.Env == "") {
+		return errors.New("want either {file: PATH} or {env: NAME}")
+	}
+	return nil
+}
+
+// Read returns the credential without surrounding white space. An empty credential is an error.
+func (s Secret) Read() (Value, error) {
+	if err := s.Validate(); err != nil {
+		return Value{}, fmt.Errorf("read secret: %w", err)
+	}
+	if s.Env != "" {
+		text := strings.TrimSpace(os.Getenv(s.Env))
+		if text == "" {
+			return Value{}, fmt.Errorf("read secret: environment variable %s is not set or is empty", s.Env)
+		}
+		return New(text), nil
+	}
+	f, err := os.Open(s.File)
+	if err != nil {
+		return Value{}, fmt.Errorf("read secret: %w", err)
+	}
+	defer func() { _ = f.Close() }()
+	b, err := io.ReadAll(io.LimitReader(f, maxSize+1))
+	text := strings.TrimSpace(string(b))
+	switch {
+	case err != nil:
+		return Value{}, fmt.Errorf("read secret: %w", err)
+	case len(b) > maxSize:
+		return Value{}, fmt.Errorf("read secret: %s is larger than %d bytes", s.File, maxSize)
+	case text == "":
+		return Value{}, fmt.Errorf("read secret: %s is empty", s.File)
+	}
+	return New(text), nil
+}
+
+// Value is a credential. Packages fmt, log/slog and encoding/json print it as "[redacted]".
+type Value struct {
+	text func() string // a function, because fmt prints unexported fields without calling Format
+}
+
+// New returns a Value that holds text.
+func New(text string) Value { return Value{func() string { return text }} }
+
+// Reveal returns the credential, or "" for the zero Value.
+func (v Value) Reveal() string {
+	if v.text == nil {
+		return ""
+	}
+	return v.text()
+}
+
+// Redact returns s with every occurrence of the credential replaced. Use it on text from a server,
+// which may quote the request.
+func (v Value) Redact(s string) string {
+	if text := v.Reveal(); text != "" {
+		return strings.ReplaceAll(s, text, redacted)
+	}
+	return s
+}
+
+// Format prints "[redacted]" for every verb.
+func (Value) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, redacted) }
+
+// MarshalText returns "[redacted]".
+func (Value) MarshalText() ([]byte, error) { return []byte(redacted), nil }

@@ -1,0 +1,171 @@
+package venues
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+)
+
+// Conn is one connection to a venue. Its methods are called concurrently and must return when ctx
+// is done. They never retry, queue or reconnect. Errors must not contain credentials.
+//
+// The Session calls Time, then Logon, then the other methods. It charges the rate limits for one
+// request before each call; a method that sends more calls [Limiter.Wait] before each further one.
+type Conn interface {
+	// Time returns the venue's clock.
+	Time(ctx context.Context) (market.Timestamp, error)
+	// Logon authenticates and subscribes to the account's events. Every event that happens after
+	// it returns goes to the Stream.
+	Logon(ctx context.Context) error
+	// Instruments returns the venue's terms for Env.Contracts. It omits unknown symbols.
+	Instruments(ctx context.Context) ([]Listing, error)
+
+	// Place sends a new order at once, and at most once. If the protocol has a request timestamp,
+	// it must be stamp, the venue time at which the order's permit was spent.
+	Place(ctx context.Context, order orders.New, stamp market.Timestamp) Outcome
+	// Cancel cancels the order with the client order ID c.Orig or the venue's ID c.OrderID. One of
+	// them may be empty. If the venue renames cancelled orders, pass c.ID as the new name.
+	Cancel(ctx context.Context, c orders.Cancel) Outcome
+	// CancelAll cancels the account's orders in one instrument, or in all for the zero Instrument.
+	// It succeeds if there are none. It may return [errors.ErrUnsupported].
+	CancelAll(ctx context.Context, instrument market.Instrument) error
+
+	// Order returns the state of the order q.OrderID or, if that is empty, q.ID. q.Instrument is
+	// set. The error is ErrNotFound if the venue says that it has no such order.
+	Order(ctx context.Context, q orders.Question) (Order, error)
+	// Working returns all open orders of the account, including those placed by others. It returns
+	// an error instead of a partial list.
+	Working(ctx context.Context) ([]Order, error)
+	// Fills returns all fills in Env.Contracts at or after the venue time since, oldest first within
+	// each order. It returns an error instead of a partial list.
+	Fills(ctx context.Context, since market.Timestamp) ([]Fill, error)
+	// Holdings returns all nonzero balances or positions.
+	Holdings(ctx context.Context) ([]Holding, error)
+
+	// Close releases the connection and makes the functions passed to Stream.Go return.
+	Close() error
+}
+
+// Stream receives the events of one connection. Its methods do not block and are safe for
+// concurrent use. Events may repeat.
+type Stream interface {
+	// Update reports a change of an order other than a fill.
+	Update(Order)
+	// Fill reports a fill. No Update is needed if it completes the order.
+	Fill(Fill)
+	// Fail ends the connection. Call it for a lost socket, and for a frame that cannot be parsed
+	// or has an unknown value. The Session reconnects and reconciles.
+	Fail(error)
+	// Go runs f in a goroutine. ctx is done when the connection ends. An error or a panic in f ends
+	// the connection.
+	Go(f func(ctx context.Context) error)
+}
+
+// Order is the state of an order at the venue.
+type Order struct {
+	ID         market.ClOrdID // client order ID; the original one if the venue gives it
+	OrderID    string         // the venue's ID, unique across instruments; required
+	Instrument market.Instrument
+	Side       market.Side
+	Status     orders.Status // one of StatusNew to StatusPendingReplace
+	Qty        market.Qty    // quantity as placed
+	Cum        market.Qty    // executed quantity, before fees
+	Removed    market.Qty    // quantity that the venue took off the order, as self-trade prevention does
+	Price      market.Price  // limit price; 0 if none
+	Avg        market.Price  // average fill price; 0 if unknown
+	Text       string        // the venue's reason for a rejection or expiry
+}
+
+// Fill is one execution.
+type Fill struct {
+	// ExecID identifies the fill within the account. It must be the same in a Stream and in
+	// Conn.Fills. Required.
+	ExecID     string
+	OrderID    string         // as in Order; required
+	ID         market.ClOrdID // if empty, the Session looks the order up
+	Instrument market.Instrument
+	Side       market.Side
+	Qty        market.Qty // before fees
+	Price      market.Price
+	Cum        market.Qty       // the order's executed quantity after this fill; 0 if unknown
+	Time       market.Timestamp // venue time; 0 if unknown
+	Fee        market.Qty       // amount of FeeAsset charged; negative for a rebate
+	FeeAsset   string           // empty if the venue reports no fee with the fill
+	Maker      bool
+}
+
+// Holding is a balance or a position.
+type Holding struct {
+	Asset string       // as in Listing.Base
+	Qty   market.Qty   // including what open orders lock; negative for a short position
+	Price market.Price // the venue's valuation per unit; 0 if unknown
+}
+
+// Listing holds the venue's terms for an instrument. Tick, Lot, MinQty, MaxQty and Currency are
+// compared with the configured contract unless they are zero.
+type Listing struct {
+	market.Contract
+	Base        string          // the asset that a buy adds to; empty means the symbol
+	MinNotional market.Notional // smallest price × quantity of an order
+	Halted      bool            // the venue accepts no new orders now
+}
+
+// Result says what became of a request. The zero value is Unknown.
+type Result uint8
+
+// Results of a request.
+const (
+	Unknown Result = iota // a timeout, a lost connection, a 5xx or any unrecognised answer
+	Unsent                // no byte of the request was written
+	Refused               // the venue answered with a code that is documented to have no effect
+	Taken                 // the venue accepted the request
+)
+
+// String returns the name of r in lower case.
+func (r Result) String() string {
+	switch r {
+	case Unsent:
+		return "unsent"
+	case Refused:
+		return "refused"
+	case Taken:
+		return "taken"
+	default:
+		return "unknown"
+	}
+}
+
+// Outcome is the result of Conn.Place or Conn.Cancel.
+type Outcome struct {
+	Result Result
+	// Order is the order as the venue's answer shows it, if Result is Taken. Place needs only its
+	// OrderID. Leave it zero for a cancel that the venue has accepted but not yet carried out.
+	Order Order
+	Err   error // the cause, unless Result is Taken
+}
+
+// Errors that a Conn wraps to make the Session act.
+var (
+	// ErrNotFound means that the venue does not know an order. See Traits.AbsentAfter.
+	ErrNotFound = errors.New("the venue does not know the order")
+	// ErrClock means that the venue rejected a request's timestamp. The Session sends no orders
+	// until it has read the venue's clock again.
+	ErrClock = errors.New("the venue rejected the request's timestamp")
+)
+
+// RateLimitError means that the venue, or the Limiter, refused a request because of a rate limit
+// or a ban. After one from the venue, the Session sends nothing for RetryAfter, even if the node
+// restarts.
+type RateLimitError struct {
+	RetryAfter time.Duration // 0 if the venue gives none, which pauses for a minute
+
+	local bool
+}
+
+func (e *RateLimitError) Error() string {
+	return fmt.Sprintf("rate limit reached; retry after %v", e.RetryAfter.Round(time.Millisecond))
+}

@@ -1,0 +1,144 @@
+package venues
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+)
+
+// Limiter keeps an account's requests within the venue's rate limits, using sliding windows. It is
+// safe for concurrent use. A nil Limiter allows everything.
+type Limiter struct {
+	now func() time.Duration // monotonic
+
+	mu      sync.Mutex
+	windows []window
+	banned  time.Duration // no request before this time
+}
+
+// window holds the charges against one limit during its last period.
+type window struct {
+	Limit
+	charges []charge // oldest first
+	used    int
+}
+
+type charge struct {
+	at   time.Duration
+	cost int
+}
+
+func newLimiter(limits []Limit, now func() time.Duration) *Limiter {
+	l := &Limiter{now: now, banned: now()}
+	for _, limit := range limits {
+		l.windows = append(l.windows, window{Limit: limit})
+	}
+	return l
+}
+
+// Wait charges one request of kind op, as soon as the limits allow it. It returns a
+// [RateLimitError] at once if that would be after ctx's deadline.
+func (l *Limiter) Wait(ctx context.Context, op Op) error {
+	for ctx.Err() == nil {
+		wait := l.take(op)
+		if wait == 0 {
+			return nil
+		}
+		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < wait {
+			return &RateLimitError{RetryAfter: wait, local: true}
+		}
+		pause(ctx, wait)
+	}
+	return ctx.Err()
+}
+
+// Observe takes the venue's own count of what has been used of the named limit. That count includes
+// other clients with the same key or IP address, such as market data feeds.
+func (l *Limiter) Observe(name string, used int) {
+	if l == nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := l.now()
+	for i := range l.windows {
+		if w := &l.windows[i]; w.Name == name {
+			w.expire(now)
+			w.add(now, min(max(used, 0), w.Max)-w.used)
+		}
+	}
+}
+
+// take charges a request and returns 0, or returns how long it must wait.
+func (l *Limiter) take(op Op) time.Duration {
+	if l == nil {
+		return 0
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := l.now()
+	wait := max(0, l.banned-now)
+	for i := range l.windows {
+		wait = max(wait, l.windows[i].delay(now, op))
+	}
+	if wait == 0 {
+		for i := range l.windows {
+			l.windows[i].add(now, l.windows[i].Cost[op])
+		}
+	}
+	return wait
+}
+
+// ban refuses all requests for d, and reports whether that extends the current ban.
+func (l *Limiter) ban(d time.Duration) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	before := l.banned
+	l.banned = max(before, l.now()+d)
+	return l.banned > before
+}
+
+// banLeft returns the remaining time of the ban, or 0.
+func (l *Limiter) banLeft() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return max(0, l.banned-l.now())
+}
+
+func (w *window) expire(now time.Duration) {
+	n := 0
+	for ; n < len(w.charges) && w.charges[n].at+w.Per <= now; n++ {
+		w.used -= w.charges[n].cost
+	}
+	w.charges = slices.Delete(w.charges, 0, n)
+}
+
+func (w *window) add(now time.Duration, cost int) {
+	if cost > 0 {
+		w.charges, w.used = append(w.charges, charge{now, cost}), w.used+cost
+	}
+}
+
+// delay returns the time until a request of kind op fits.
+func (w *window) delay(now time.Duration, op Op) (wait time.Duration) {
+	if w.Cost[op] == 0 {
+		return 0
+	}
+	w.expire(now)
+	excess := w.used + w.Cost[op] - w.ceiling(op)
+	for i := 0; excess > 0 && i < len(w.charges); i++ {
+		excess, wait = excess-w.charges[i].cost, w.charges[i].at+w.Per-now
+	}
+	return wait
+}
+
+// pause waits for d or until ctx is done.
+func pause(ctx context.Context, d time.Duration) {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-t.C:
+	case <-ctx.Done():
+	}
+}

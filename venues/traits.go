@@ -1,0 +1,111 @@
+package venues
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/failshut/failshut/market"
+)
+
+// Fence says what proves that an account's previous owner can no longer send orders.
+type Fence uint8
+
+// Kinds of fence. The zero value allows no automatic takeover.
+const (
+	FenceOperator Fence = iota // two operators attest that the old node is off or its key revoked
+	FenceSession               // the venue allows one session, so a logon is the proof
+)
+
+// String returns "operator" or "session".
+func (f Fence) String() string {
+	if f == FenceSession {
+		return "session"
+	}
+	return "operator"
+}
+
+// Traits describes a venue. The zero value allows no orders.
+type Traits struct {
+	Fence Fence
+	// Production is true unless every endpoint is known to be a test system or a loopback address.
+	// The node then requires live: true.
+	Production bool
+
+	// The orders that the venue accepts. A Session refuses all others, and every replace.
+	Types    []market.OrderType
+	TIFs     []market.TIF
+	PostOnly bool
+	Short    bool // orders marked as short sales
+
+	// Balances is true if Conn.Holdings returns asset balances instead of positions. The balances at
+	// the account's first logon are then a baseline, and positions are measured from it.
+	Balances bool
+	// CancelByOrderID is true if Conn.Cancel needs the venue's ID. The Session looks it up.
+	CancelByOrderID bool
+	// AbsentAfter is the time from an order's timestamp after which the venue can no longer accept
+	// it and has made it visible to queries. Only then does ErrNotFound count as evidence. With 0 it
+	// never does, and the order stays UNKNOWN until it is found or an operator resolves it.
+	AbsentAfter time.Duration
+
+	Timeout   time.Duration // deadline of a request; default 10 s
+	PollEvery time.Duration // interval between calls of Conn.Fills; default 10 s
+	Limits    []Limit
+}
+
+// Op is a kind of request, named after its Conn method.
+type Op uint8
+
+// Kinds of request. OpOpen is Driver.Open.
+const (
+	OpOpen Op = iota + 1
+	OpTime
+	OpLogon
+	OpInstruments
+	OpPlace
+	OpCancel
+	OpCancelAll
+	OpOrder
+	OpWorking
+	OpFills
+	OpHoldings
+)
+
+// Limit is a rate limit of the venue: requests may cost at most Max in any period of length Per.
+type Limit struct {
+	Name    string
+	Max     int
+	Per     time.Duration
+	Reserve int        // the part of Max that only cancels, and the connection they need, may use
+	Cost    map[Op]int // cost of one request; a missing Op is free
+}
+
+// Validate returns an error that names each invalid field.
+func (t Traits) Validate() error {
+	var errs []error
+	if min(t.AbsentAfter, t.Timeout, t.PollEvery) < 0 {
+		errs = append(errs, errors.New("AbsentAfter, Timeout and PollEvery must not be negative"))
+	}
+	for _, l := range t.Limits {
+		if l.Per <= 0 || l.Reserve < 0 || l.Reserve >= l.Max {
+			errs = append(errs, fmt.Errorf("rate limit %q: %d per %v with %d reserved, want a positive period and a reserve below the limit", l.Name, l.Max, l.Per, l.Reserve))
+			continue
+		}
+		for op, cost := range l.Cost {
+			if cost < 0 || cost > l.ceiling(op) {
+				errs = append(errs, fmt.Errorf("rate limit %q: a request costs %d, want 0 to %d", l.Name, cost, l.ceiling(op)))
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// ceiling returns how much of the limit requests of kind op may use.
+func (l Limit) ceiling(op Op) int {
+	switch op {
+	case OpCancel, OpCancelAll, OpOpen, OpTime, OpLogon, OpInstruments:
+		return l.Max
+	default:
+		return l.Max - l.Reserve
+	}
+}
