@@ -17,6 +17,7 @@ type Message struct {
 	kind   InputKind
 	show   string // subscriber to send the current state to
 	line   int
+	symbol string // see Input.Symbol
 	packet *buffer
 	recv   market.Timestamp
 	mono   int64 // monotonic time at which packet was read
@@ -40,6 +41,7 @@ var channelBox = mailbox.One(8192, mailbox.Reject)
 // from the beginning.
 type channelActor struct {
 	service  *Service
+	port     *Port // nil without a Stream
 	fence    actors.Fence
 	ready    func()
 	requests *actors.Pipe[Output] // nil without a retransmission server
@@ -86,13 +88,16 @@ func (a *channelActor) Receive(c *actors.Context[Message], m Message) error {
 			a.feed.Desk().Show(to)
 		}
 	case m.packet != nil:
-		a.step(c, m.mono, Input{Kind: m.kind, Line: m.line, Data: m.packet.data, Recv: m.recv})
+		a.step(c, m.mono, Input{Kind: m.kind, Line: m.line, Data: m.packet.data, Symbol: m.symbol, Recv: m.recv})
+		if a.port != nil {
+			a.port.release(len(m.packet.data))
+		}
 		m.packet.release()
 	case m.kind == Tick:
 		a.armed = 0
 		a.step(c, c.Instant(), Input{Kind: Tick})
 	case m.kind != 0:
-		a.step(c, c.Instant(), Input{Kind: m.kind, Line: m.line})
+		a.step(c, c.Instant(), Input{Kind: m.kind, Line: m.line, Symbol: m.symbol, Recv: m.recv})
 	}
 	return nil
 }
@@ -105,8 +110,13 @@ func (a *channelActor) Stopping(c *actors.Context[Message], r actors.Reason) err
 }
 
 func (a *channelActor) step(c *actors.Context[Message], now int64, in Input) {
+	if f := a.service.cfg.Hooks.Input; f != nil && in.Kind != Tick {
+		f(in)
+	}
 	for _, o := range a.feed.Step(now, in) {
-		if queue := a.pipeFor(o); queue != nil && queue.Offer(o) != nil {
+		if a.port != nil {
+			a.port.ask(o)
+		} else if queue := a.pipeFor(o); queue != nil && queue.Offer(o) != nil {
 			a.service.unasked() // the Channel repeats unanswered requests
 		}
 	}

@@ -7,8 +7,9 @@
 //
 // A [Feed] is a deterministic state machine: it reads no clock, starts no goroutine and does no
 // I/O. The caller passes time and bytes to Step and carries out the requests that it returns.
-// [Service] runs a Feed on UDP sockets under a supervisor. The subpackages iex, mold, itch and
-// binance implement the protocols.
+// [Service] runs a Feed under a supervisor, on UDP sockets or on a [Stream] such as the WebSocket
+// client of package wsfeed. An [Adapter] makes a protocol available to a node. The subpackages iex,
+// mold, itch and binance implement protocols.
 //
 // A channel is one sequenced stream of messages, which may arrive on several redundant lines (A/B
 // feeds). An epoch lasts until the session changes or its sequence numbers restart. Monotonic times

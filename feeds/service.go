@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/failshut/failshut/market"
 )
@@ -18,7 +19,9 @@ type ServiceConfig struct {
 	Feed Config
 	// New creates the Feed. It is called again after each restart.
 	New func(Config) (Feed, error)
-	// Lines lists the addresses to listen on. A line's number is its index.
+	// Stream is the transport of a connection-oriented feed. It excludes Lines, Request and Fetch.
+	Stream Stream
+	// Lines lists the UDP addresses to listen on. A line's number is its index.
 	Lines []Line
 	// Request is the address of the retransmission server, or zero if there is none. Ask encodes a
 	// request for that server and appends it to b.
@@ -43,18 +46,23 @@ type Hooks struct {
 	Dropped func(line int, err error)
 	// Unasked reports that a request could not be sent. The channel will retry.
 	Unasked func()
+	// Input is called with each Input other than a Tick, just before the Feed processes it. Its
+	// Data is valid only during the call.
+	Input func(Input)
 }
 
 // channelName is the name of the supervised child that owns the Feed.
 const channelName = "channel"
 
-// Service runs a Feed on UDP sockets and holds the state that must survive restarts. Create one
-// with NewService and run its Spec under a supervisor.
+// Service runs a Feed on UDP sockets or on a [Stream], and holds the state that must survive
+// restarts. Create one with NewService and run its Spec under a supervisor.
 type Service struct {
 	cfg    ServiceConfig
 	pool   pool
 	fanout *Fanout // each start of the channel actor derives its own Fanout from this one
 	page   *Page   // each start derives its own Page from this one
+
+	port atomic.Pointer[Port] // of the current run of the Stream
 
 	mu      sync.Mutex // guards the fields below and the addresses in cfg.Lines
 	notLive map[market.Instrument]bool
@@ -72,7 +80,8 @@ func NewService(cfg ServiceConfig) (*Service, error) {
 	}
 	want(cfg.New != nil, "ServiceConfig.New is required")
 	want(cfg.Board != nil, "ServiceConfig.Board is required")
-	want(len(cfg.Lines) > 0, "at least one line is required (a UDP address on which to receive market data)")
+	want(cfg.Stream == nil || len(cfg.Lines) == 0 && !cfg.Request.IsValid(), "ServiceConfig.Stream excludes Lines and Request")
+	want(len(cfg.Lines) > 0 || cfg.Stream != nil, "at least one line is required (a UDP address on which to receive market data)")
 	want(!cfg.Request.IsValid() || cfg.Ask != nil, "ServiceConfig.Request requires ServiceConfig.Ask to encode requests")
 	want(cfg.Fetch == nil || cfg.Request.IsValid(), "snapshots require a retransmission server")
 	names := map[string]bool{}

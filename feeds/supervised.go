@@ -31,12 +31,17 @@ func DefaultWatch() Watch {
 // Spec returns the specification of the supervisor that runs this market data feed. It has one
 // child per UDP socket, followed by the actor that sequences and decodes the packets. The strategy
 // is rest-for-one, so a failed socket reader also restarts that actor, which recovers the session
-// from sequence number 1.
+// from sequence number 1. A [Stream] is one child before the actor, and the two restart together.
 //
 // The actor reports ready, with [supervision.Synced], when the feed is first in sync. It has no
 // start timeout, because a restart does not help while the exchange is silent.
 func (s *Service) Spec(w Watch) supervision.Spec {
 	spec := supervision.Spec{Strategy: supervision.RestForOne, Intensity: w.Intensity, Period: w.Period}
+	if s.cfg.Stream != nil {
+		c := w.child(streamName, s.startStream)
+		c.Watchdog = 0 // reads block; the Stream detects a silent connection itself
+		spec.Strategy, spec.Children = supervision.OneForAll, append(spec.Children, c)
+	}
 	for line, l := range s.cfg.Lines {
 		c := w.child(l.Name, s.startLine(line))
 		c.Manual = true
@@ -74,7 +79,7 @@ func (s *Service) startLine(line int) supervision.StartFunc {
 // startChannel starts the channel actor and, if configured, the retransmission and snapshot
 // workers.
 func (s *Service) startChannel(_ context.Context, b *supervision.StartContext) error {
-	a := &channelActor{service: s, fence: b.Fence(), ready: func() { _ = b.Ready(supervision.Synced) }}
+	a := &channelActor{service: s, port: s.port.Load(), fence: b.Fence(), ready: func() { _ = b.Ready(supervision.Synced) }}
 	if s.cfg.Request.IsValid() {
 		queue, err := actors.NewPipe[Output](b.System(), requestQueueSize)
 		if err != nil {
@@ -90,6 +95,9 @@ func (s *Service) startChannel(_ context.Context, b *supervision.StartContext) e
 		a.fetches = queue
 	}
 	ref, err := supervision.Spawn[Message](b, a, actors.WithBox(channelBox))
+	if err == nil && a.port != nil {
+		a.port.connect(ref)
+	}
 	if err != nil || a.requests == nil {
 		return err
 	}

@@ -76,6 +76,8 @@ var layers = []struct {
 var sideways = map[string]string{
 	"venues/fix -> venues/sim":            "the acceptor is a codec in front of the exchange's Port",
 	"feeds/glimpse -> feeds/soup":         "snapshots are delivered over SoupBinTCP",
+	"feeds/binance -> feeds/wsfeed":       "the live feed runs on the shared WebSocket client",
+	"feeds/alpaca -> feeds/wsfeed":        "the live feed runs on the shared WebSocket client",
 	"feeds/judge -> feeds/capture":        "the verifier reads recordings",
 	"venues/sim/ledger -> venues/sim":     "the ledger checks read the exchange's records",
 	"strategy/strategytest -> venues/sim": "strategy tests trade on the simulated exchange",

@@ -1,0 +1,74 @@
+package feeds
+
+import (
+	"context"
+
+	"github.com/failshut/failshut/market"
+)
+
+// Adapter registers a market data protocol. A node's config selects it with feeds[].format.
+type Adapter struct {
+	// Name is the value of feeds[].format, such as "binance-spot".
+	Name string
+	// New returns a pointer to a struct that holds the default options. The caller decodes
+	// feeds[].options into its exported fields by their yaml tags, then calls Validate.
+	New func() Driver
+	// Replay creates a Feed that decodes a recording of this protocol without any network access.
+	// It is nil if the protocol cannot be replayed.
+	Replay func(Config) (Feed, error)
+}
+
+// Driver is a market data protocol together with its options. It may also implement [Lister].
+type Driver interface {
+	// Validate checks the options. It does no I/O.
+	Validate() error
+	// Profile describes the feed under the current options.
+	Profile() Profile
+	// Open returns a ServiceConfig with New and a transport: either Stream, or Lines and their
+	// recovery servers. The caller sets Feed, Board, Subscribers and Hooks. Open may read files,
+	// but it opens no connection and acquires nothing that must be released.
+	Open(Env) (ServiceConfig, error)
+}
+
+// Profile describes a configured feed.
+type Profile struct {
+	// Venue names the venue when no config file does, as in "failshut paper".
+	Venue market.Venue
+	// Production is true if the feed logs in to a production endpoint, which needs "live: true".
+	// It is false for public market data.
+	Production bool
+	// Inverse is true if the instruments are inverse contracts, whose value falls as the price
+	// rises. Positions and risk limits assume linear contracts, so these cannot be traded.
+	Inverse bool
+}
+
+// Env is what a node provides to a [Driver].
+type Env struct {
+	Venue   market.Venue
+	Symbols []market.Symbol // the instruments to subscribe to
+	Dir     string          // base directory for relative paths in the options
+	// Snapshots limits snapshot requests. The zero value means 1 per second, in bursts of up to 10.
+	Snapshots Rate
+}
+
+// Rate is a token bucket rate limit.
+type Rate struct{ PerSecond, Burst int }
+
+// Lister is implemented by a [Driver] that can load instruments from its venue.
+type Lister interface {
+	// Instruments returns one Listing for each of env.Symbols, in the same order. It returns an
+	// error that names any symbol that the venue does not list.
+	Instruments(ctx context.Context, env Env) ([]Listing, error)
+}
+
+// Listing is a venue's description of an instrument.
+type Listing struct {
+	// Contract holds the trading terms. It does not give the value of an inverse contract.
+	Contract    market.Contract
+	Base        string          // the asset that is bought and sold, if the venue names it
+	MinNotional market.Notional // smallest order value in Contract.Currency; 0 if there is none
+	Status      market.TradingStatus
+	// Inverse is true if one contract is worth a fixed amount of the quote currency, namely
+	// Contract.Multiplier, and is settled in Base.
+	Inverse bool
+}
