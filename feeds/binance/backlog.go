@@ -38,6 +38,11 @@ func (f *Feed) bufferEvent(y *symbol, e event) {
 		f.books.Unapplied(y.state)
 		return
 	}
+	f.keep(y, e)
+}
+
+// keep appends a copy of e to the buffer of y.
+func (f *Feed) keep(y *symbol, e event) {
 	kept := f.blank()
 	bids, asks := append(kept.bids[:0], e.bids...), append(kept.asks[:0], e.asks...)
 	kept = e
@@ -49,17 +54,20 @@ func (f *Feed) bufferEvent(y *symbol, e event) {
 // makeRoom reports whether e fits in the backlog. If necessary it first drops the events buffered
 // for y, marks the book Suspect and requests a new snapshot.
 func (f *Feed) makeRoom(y *symbol, e event) bool {
-	most, n := f.cfg.Limits.RingBytes, eventBytes+levelBytes*(len(e.bids)+len(e.asks))
-	if f.backlog.bytes+n <= most {
+	if f.fits(e) {
 		return true
 	}
 	if h := f.cfg.Events.RingDropped; h != nil {
 		h(len(y.buffer))
 	}
 	f.unbuffer(y)
-	f.books.Turn(y.state, feeds.Suspect, fmt.Sprintf("what waits for snapshots is more than %d bytes", most))
+	f.books.Turn(y.state, feeds.Suspect, fmt.Sprintf("what waits for snapshots is more than %d bytes", f.cfg.Limits.RingBytes))
 	f.books.Ask(feeds.Output{Kind: feeds.NeedSnapshot, Instrument: y.state.Instrument()})
-	return f.backlog.bytes+n <= most
+	return f.fits(e)
+}
+
+func (f *Feed) fits(e event) bool {
+	return f.backlog.bytes+eventBytes+levelBytes*(len(e.bids)+len(e.asks)) <= f.cfg.Limits.RingBytes
 }
 
 // blank returns an event whose level slices can be overwritten.
@@ -91,6 +99,7 @@ func (f *Feed) drop(y *symbol, n int) {
 
 // unbuffer discards the buffered events of y and counts them as unapplied.
 func (f *Feed) unbuffer(y *symbol) {
+	f.cancelRefresh(y)
 	for range y.buffer {
 		f.books.Unapplied(y.state)
 	}

@@ -1,10 +1,11 @@
-// Package binance builds order books from Binance spot WebSocket streams and REST depth snapshots,
-// following "Web Socket Streams for Binance" (binance-spot-api-docs). It decodes depth, bookTicker,
-// trade and aggTrade frames, and counts the others.
+// Package binance builds order books from the WebSocket streams and REST depth snapshots of Binance
+// Spot, USD-M futures and COIN-M futures. It decodes depth, bookTicker, trade and aggTrade frames,
+// and counts the others.
 //
 // A book becomes Live when the update IDs show that a depth event continues a snapshot without a
-// gap. After a gap it is rebuilt from a new snapshot. The package does no I/O: it requests
-// snapshots with feeds.NeedSnapshot and receives them as feeds.Body inputs.
+// gap. After a gap it is rebuilt from a new snapshot. A [Feed] does no I/O: it requests snapshots
+// with feeds.NeedSnapshot and receives them as feeds.Body inputs. [SpotAdapter], [USDMAdapter] and
+// [COINMAdapter] connect it to the venue.
 package binance
 
 import (
@@ -16,8 +17,9 @@ import (
 )
 
 // Feed is the feeds.Feed for one WebSocket connection. Each symbol's book has its own state. Create
-// one with NewSpot. It is not safe for concurrent use.
+// one with NewSpot, NewUSDM or NewCOINM. It is not safe for concurrent use.
 type Feed struct {
+	segment segment
 	books   feeds.BookSet
 	cfg     feeds.Config
 	now     int64
@@ -29,13 +31,22 @@ type Feed struct {
 	backlog backlog
 }
 
-// NewSpot returns a Feed with no books. It returns an error if cfg.Limits is invalid.
-func NewSpot(cfg feeds.Config) (*Feed, error) {
+// NewSpot returns a Feed for the spot market. It returns an error if cfg.Limits is invalid.
+func NewSpot(cfg feeds.Config) (*Feed, error) { return newFeed(spot, cfg) }
+
+// NewUSDM is like [NewSpot] for USD-M futures. It refuses the symbols of COIN-M contracts.
+func NewUSDM(cfg feeds.Config) (*Feed, error) { return newFeed(usdM, cfg) }
+
+// NewCOINM is like [NewSpot] for COIN-M futures. These are inverse contracts: a quantity is a number
+// of contracts, each worth a fixed amount of USD, so price times quantity is not a value.
+func NewCOINM(cfg feeds.Config) (*Feed, error) { return newFeed(coinM, cfg) }
+
+func newFeed(s segment, cfg feeds.Config) (*Feed, error) {
 	if err := cfg.Limits.Validate(); err != nil {
 		return nil, err
 	}
 	return &Feed{
-		books: feeds.NewBookSet(cfg, feeds.Down, true), cfg: cfg,
+		segment: s, books: feeds.NewBookSet(cfg, feeds.Down, true), cfg: cfg,
 		symbols: map[string]*symbol{}, types: map[string]*uint64{},
 	}, nil
 }
@@ -95,6 +106,9 @@ func (f *Feed) handleJSON(in feeds.Input) {
 		return
 	}
 	k, name := m.classify(in.Kind == feeds.Body)
+	if k == depth && f.segment != spot && m.has&hasPrevious == 0 {
+		k, m.missing = broken, hasPrevious
+	}
 	if k == broken {
 		f.malformed(in, m.defect())
 		return
@@ -106,6 +120,7 @@ func (f *Feed) handleJSON(in feeds.Input) {
 	}
 	if k == control {
 		f.books.Counts.Control++
+		f.askAgain(in)
 		return
 	}
 	f.books.Counts.Packets++
@@ -145,6 +160,9 @@ func (f *Feed) dispatch(in feeds.Input, k kind, name []byte) {
 		return
 	}
 	m := &f.frame
+	if m.symbolType == coinMType && f.segment != coinM {
+		m.refused = errInverse
+	}
 	if m.refused != nil {
 		f.refuse(y, k)
 		return
@@ -152,8 +170,8 @@ func (f *Feed) dispatch(in feeds.Input, k kind, name []byte) {
 	switch k {
 	case depth:
 		f.depthEvent(y, event{
-			first: m.first, last: m.last, time: m.at(), recv: in.Recv, index: f.books.Counts.Messages - 1,
-			sum: m.digest(), bids: m.bids, asks: m.asks,
+			previous: m.previous, first: m.first, last: m.last, time: m.at(), recv: in.Recv,
+			index: f.books.Counts.Messages - 1, sum: m.digest(), bids: m.bids, asks: m.asks,
 		})
 	case ticker:
 		y.oracle.addTicker(newTopOfBook(m.last, m.bid, m.ask))
@@ -166,6 +184,9 @@ func (f *Feed) dispatch(in feeds.Input, k kind, name []byte) {
 
 func (f *Feed) trade(y *symbol) {
 	m := &f.frame
+	if f.segment != spot && m.offBook() {
+		return
+	}
 	side := market.Buy
 	if m.maker {
 		side = market.Sell // the buyer was the maker, so the seller was the aggressor
@@ -240,8 +261,15 @@ func (f *Feed) snapshot(in feeds.Input) {
 		f.refuse(y, snapshot)
 	default:
 		f.snapshotBody(y, event{
-			last: m.book, recv: in.Recv, index: f.books.Counts.Messages - 1, bids: m.bids, asks: m.asks,
+			last: m.book, time: m.at(), recv: in.Recv, index: f.books.Counts.Messages - 1, bids: m.bids, asks: m.asks,
 		})
+	}
+}
+
+// askAgain repeats the request for a snapshot if in is an unusable response to it.
+func (f *Feed) askAgain(in feeds.Input) {
+	if in.Kind == feeds.Body {
+		f.askIfNeeded(f.symbols[strings.ToUpper(in.Symbol)])
 	}
 }
 
@@ -279,6 +307,9 @@ func (f *Feed) symbol(name string) *symbol {
 
 func (f *Feed) list(name string) *symbol {
 	i, err := market.Listed(f.cfg.Venue, market.Symbol(strings.Clone(name)))
+	if err == nil && f.segment != coinM && isCOINM(name) {
+		err = fmt.Errorf("%s: %w", name, errInverse)
+	}
 	if err != nil {
 		f.books.RefuseSymbol(err)
 		return nil
@@ -308,6 +339,7 @@ func (f *Feed) malformed(in feeds.Input, why string) {
 		h(in.Line, why)
 	}
 	if in.Kind == feeds.Body {
+		f.askAgain(in)
 		return // a bad REST response does not imply a lost update
 	}
 	for _, y := range f.order {

@@ -35,6 +35,7 @@ const (
 	hasBidQty
 	hasAsk
 	hasAskQty
+	hasPrevious
 	hasMaker
 	hasResult
 	hasID
@@ -52,6 +53,9 @@ type frame struct {
 	time          uint64 // E, ms or µs
 	traded        uint64 // T, ms or µs
 	first, last   uint64 // U, u
+	previous      uint64 // pu, the u of the previous event; futures only
+	symbolType    uint64 // st; futures only
+	execution     []byte // X, the kind of a futures trade
 	book          uint64 // lastUpdateId
 	bids, asks    []level
 	price         market.Price
@@ -133,6 +137,10 @@ func (f *frame) member(key []byte, depth int) bool {
 			return f.scan.skip(1)
 		}
 		return f.members(1)
+	case "pu":
+		return f.unsigned(&f.previous, hasPrevious)
+	case "st":
+		return f.unsigned(&f.symbolType, 0)
 	case "lastUpdateId":
 		return f.unsigned(&f.book, hasBook)
 	case "bids":
@@ -183,6 +191,8 @@ func (f *frame) short(key byte) bool {
 		return f.number(&f.price, nil, hasPrice)
 	case key == 'q' && quoted:
 		return f.number(nil, &f.qty, hasQty)
+	case key == 'X' && quoted:
+		return f.text(&f.execution, 0)
 	case key == 'm':
 		f.maker = f.scan.space() == 't'
 		f.has |= hasMaker
@@ -327,7 +337,7 @@ func (f *frame) classify(body bool) (kind, []byte) {
 }
 
 // fieldKeys are the keys of the fields that can be required, in the order of their bits.
-var fieldKeys = [...]string{"stream", "e", "E", "s", "U", "u", "b", "a", "lastUpdateId", "p", "q", "b", "B", "a", "A"}
+var fieldKeys = [...]string{"stream", "e", "E", "s", "U", "u", "b", "a", "lastUpdateId", "p", "q", "b", "B", "a", "A", "pu"}
 
 // defect explains why classify found f broken.
 func (f *frame) defect() string {
@@ -340,6 +350,12 @@ func (f *frame) defect() string {
 		return fmt.Sprintf("field %q is missing or has the wrong type", fieldKeys[bits.TrailingZeros32(uint32(f.missing))])
 	}
 	return fmt.Sprintf("first update ID %d is above final update ID %d", f.first, f.last)
+}
+
+// offBook reports whether a futures trade did not execute in the order book. Binance reports
+// transfers to its insurance fund and auto-deleveraging as trades, some with a price of zero.
+func (f *frame) offBook() bool {
+	return f.price == 0 || f.qty == 0 || string(f.execution) == "INSURANCE_FUND" || string(f.execution) == "ADL"
 }
 
 // digest identifies the levels of a depth event in any order. It leaves out the stream name and

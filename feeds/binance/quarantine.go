@@ -18,6 +18,7 @@ func (y *symbol) flaps(now int64, l feeds.Limits) bool {
 func (f *Feed) quarantine(y *symbol, why string) {
 	y.oracle.forget()
 	f.dropSnapshot(y)
+	f.cancelRefresh(y)
 	f.books.Turn(y.state, feeds.Quarantined, why)
 	if l := f.cfg.Limits; !f.cfg.Offline && y.retries < l.Retries {
 		y.retries++

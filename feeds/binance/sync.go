@@ -10,6 +10,7 @@ import (
 
 // event is a depth update or a snapshot. Its levels are copied when it is buffered.
 type event struct {
+	previous    uint64 // last of the preceding event; futures only
 	first, last uint64
 	time        market.Timestamp
 	recv        market.Timestamp
@@ -34,6 +35,7 @@ type symbol struct {
 	runs   int   // consecutive events that left the book crossed
 	since  int64 // monotonic time at which the book became crossed
 	depth  bool  // a depth event has been received
+	edge   edge
 
 	rebuilds []int64 // monotonic times of recent rebuilds
 	retryAt  int64   // when to lift the quarantine automatically; 0 for never
@@ -58,15 +60,15 @@ func (f *Feed) depthEvent(y *symbol, e event) {
 	}
 }
 
-// follow applies an event to a live book, unless updates are missing before it. It may overlap
-// what was applied: its quantities are absolute.
+// follow applies an event to a live book, unless updates are missing before it.
 func (f *Feed) follow(y *symbol, e event) {
-	if e.first > y.last+1 {
+	if !f.segment.continues(y.last, e) {
 		f.gap(y, "update ids do not chain")
 		f.bufferEvent(y, e)
 		return
 	}
 	f.apply(y, e)
+	f.watchEdge(y, e)
 }
 
 // gap counts a gap of unknown size and invalidates the book.
@@ -84,6 +86,7 @@ func (f *Feed) gap(y *symbol, why string) {
 func (f *Feed) invalidate(y *symbol, why string) {
 	y.oracle.forget()
 	y.bad, y.runs = 0, 0
+	f.cancelRefresh(y)
 	if y.live() {
 		f.books.Turn(y.state, feeds.Suspect, why)
 		f.books.Ask(feeds.Output{Kind: feeds.NeedSnapshot, Instrument: y.state.Instrument()})
@@ -93,6 +96,10 @@ func (f *Feed) invalidate(y *symbol, why string) {
 // snapshotBody handles a snapshot taken at update ID s.last.
 func (f *Feed) snapshotBody(y *symbol, s event) {
 	switch {
+	case y.edge.refreshing:
+		if !f.beginRefresh(y, s) {
+			return
+		}
 	case y.live():
 		f.reject(y, "the book is live")
 		return
@@ -104,7 +111,7 @@ func (f *Feed) snapshotBody(y *symbol, s event) {
 		f.dropSnapshot(y)
 	}
 	old := 0
-	for old < len(y.buffer) && y.buffer[old].last <= s.last {
+	for old < len(y.buffer) && f.segment.predates(y.buffer[old], s) {
 		old++
 	}
 	f.stale(uint64(old))
@@ -113,7 +120,7 @@ func (f *Feed) snapshotBody(y *symbol, s event) {
 		f.holdSnapshot(y, s)
 		return
 	}
-	if !links(s, y.buffer[0]) {
+	if !f.segment.links(s, y.buffer[0]) {
 		f.reject(y, "older than the buffer")
 		return
 	}
@@ -121,15 +128,12 @@ func (f *Feed) snapshotBody(y *symbol, s event) {
 	f.drain(y)
 }
 
-// links reports whether e follows snapshot s with nothing missing: first ≤ id+1 ≤ last.
-func links(s, e event) bool { return e.first <= s.last+1 && s.last < e.last }
-
 // linkTo handles a depth event while a snapshot is waiting for the event that follows it.
 func (f *Feed) linkTo(y *symbol, e event) {
 	switch s := *y.wait; {
-	case e.last <= s.last:
+	case f.segment.predates(e, s):
 		f.stale(1)
-	case links(s, e):
+	case f.segment.links(s, e):
 		f.dropSnapshot(y)
 		f.link(y, s)
 		if y.live() {
@@ -147,7 +151,7 @@ func (f *Feed) linkTo(y *symbol, e event) {
 // link rebuilds the book from snapshot s. It quarantines the book instead if there were too many
 // recent rebuilds.
 func (f *Feed) link(y *symbol, s event) {
-	if y.epoch > 0 && !f.cfg.Offline && y.flaps(f.now, f.cfg.Limits) {
+	if y.epoch > 0 && !y.edge.planned && !f.cfg.Offline && y.flaps(f.now, f.cfg.Limits) {
 		f.unbuffer(y)
 		f.quarantine(y, "too many recoveries")
 		f.reject(y, "too many recoveries")
@@ -168,6 +172,7 @@ func (f *Feed) link(y *symbol, s event) {
 	for _, l := range slices.Backward(s.asks) {
 		y.book.Set(market.Sell, l.price, l.qty)
 	}
+	y.edge = edgeOf(s)
 	f.books.At(feeds.Pos{Epoch: y.epoch, Seq: s.last}, s.index, s.time)
 	f.books.Turn(y.state, feeds.Live, "snapshot linked")
 	f.books.Applied(y.state)
@@ -186,16 +191,16 @@ func span(s event) feeds.PriceRange {
 	return r
 }
 
-// drain applies the buffered events up to the first gap.
+// drain applies the buffered events up to the first gap. The first event links to the snapshot.
 func (f *Feed) drain(y *symbol) {
 	n := 0
 	for ; n < len(y.buffer) && y.live(); n++ {
 		e := y.buffer[n]
-		if e.last <= y.last {
+		if n > 0 && e.last <= y.last {
 			f.stale(1)
 			continue
 		}
-		if e.first > y.last+1 {
+		if n > 0 && !f.segment.continues(y.last, e) {
 			f.gap(y, "update ids do not chain")
 			break
 		}
@@ -298,8 +303,13 @@ func (f *Feed) reject(y *symbol, why string) {
 	if h := f.cfg.Events.Snapshot; h != nil {
 		h(i, false, why)
 	}
-	if y != nil && !y.live() && y.state.Own() != feeds.Quarantined {
-		f.books.Ask(feeds.Output{Kind: feeds.NeedSnapshot, Instrument: i})
+	f.askIfNeeded(y)
+}
+
+// askIfNeeded requests a snapshot for y, which may be nil, if its book is waiting for one.
+func (f *Feed) askIfNeeded(y *symbol) {
+	if y != nil && (!y.live() || y.edge.refreshing) && y.state.Own() != feeds.Quarantined {
+		f.books.Ask(feeds.Output{Kind: feeds.NeedSnapshot, Instrument: y.state.Instrument()})
 	}
 }
 
@@ -318,6 +328,8 @@ func (h *history) put(first, id, sum uint64) {
 	h.firsts[h.at], h.ids[h.at], h.sums[h.at] = first, id, sum
 	h.at = (h.at + 1) % h.limit
 }
+
+func (h *history) clear() { h.firsts, h.ids, h.sums, h.at = h.firsts[:0], h.ids[:0], h.sums[:0], 0 }
 
 // differs reports whether the updates from first to id were applied with a digest other than sum.
 func (h *history) differs(first, id, sum uint64) bool {
