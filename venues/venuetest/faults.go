@@ -1,0 +1,237 @@
+package venuetest
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/venues/sim"
+)
+
+// Injected faults, which any request method of an Exchange can return, as well as a *BanError. The
+// request may have been applied. The mock must reply as follows:
+var (
+	// ErrNoAnswer: send no reply, and keep the connection open.
+	ErrNoAnswer = errors.New("injected fault: no answer")
+	// ErrInternal: send the venue's internal error, such as HTTP 500 or 504.
+	ErrInternal = errors.New("injected fault: internal error")
+	// ErrGarbled: send a reply that the venue has not documented, such as an unlisted error code.
+	ErrGarbled = errors.New("injected fault: unrecognized answer")
+)
+
+// BanError rejects a request during a ban. The mock must send the venue's rate limit error with the
+// time of the ban's end.
+type BanError struct {
+	Until time.Time // on the venue's clock
+}
+
+// Error returns the time at which the ban ends.
+func (e *BanError) Error() string { return "banned until " + e.Until.Format(time.RFC3339Nano) }
+
+// Op is a class of requests.
+type Op uint8
+
+// Classes of requests.
+const (
+	OpPlace  Op = iota + 1 // Place
+	OpCancel               // Cancel
+	OpRead                 // Order, Orders, OpenOrders, Fills and Balances
+)
+
+// Fault is a failure of one request.
+type Fault uint8
+
+// Faults of requests.
+const (
+	LoseRequest  Fault = iota + 1 // not applied; ErrNoAnswer
+	LoseAnswer                    // applied; ErrNoAnswer
+	FailBefore                    // not applied; ErrInternal
+	FailAfter                     // applied; ErrInternal
+	GarbleAnswer                  // applied; ErrGarbled
+	SlowAnswer                    // applied, and answered a second later
+	HoldRequest                   // applied by Release; ErrNoAnswer
+	RejectOrder                   // not applied; ErrFunds
+)
+
+// EventFault is a failure of one event.
+type EventFault uint8
+
+// Faults of events.
+const (
+	LoseEvent   EventFault = iota + 1 // not sent
+	DoubleEvent                       // sent twice
+	DelayEvent                        // sent after the next event
+	GarbleEvent                       // sent with Event.Unrecognized
+)
+
+// faults holds what a test has injected.
+type faults struct {
+	requestFaults  [OpRead + 1][]Fault
+	eventFaults    [Deposited + 1][]EventFault
+	held           []func()
+	delayed        []Event
+	lag, offset    time.Duration
+	bannedUntil    time.Time // on the local clock
+	ignoreDeadline bool
+	duringBan      int // requests rejected by a ban
+}
+
+// Inject makes the next requests of a class fail, one for each fault given.
+func (x *Exchange) Inject(op Op, faults ...Fault) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.requestFaults[op] = append(x.requestFaults[op], faults...)
+}
+
+// InjectEvent makes the next events of a kind fail, one for each fault given.
+func (x *Exchange) InjectEvent(kind EventKind, faults ...EventFault) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.eventFaults[kind] = append(x.eventFaults[kind], faults...)
+}
+
+// Release applies the requests that HoldRequest kept back.
+func (x *Exchange) Release() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for _, apply := range x.held {
+		apply()
+	}
+	x.held = nil
+}
+
+// releaseLate is like Release, for requests that were held up after the check of their deadline.
+func (x *Exchange) releaseLate() {
+	x.mu.Lock()
+	x.ignoreDeadline = true
+	x.mu.Unlock()
+	x.Release()
+}
+
+// SetLag makes the read methods show the account as it was d ago. Events do not lag.
+func (x *Exchange) SetLag(d time.Duration) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.lag = d
+}
+
+// StepClock moves the venue's clock by d, which may be negative.
+func (x *Exchange) StepClock(d time.Duration) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.offset += d
+}
+
+// Ban rejects every request for d with a *BanError. Event streams stay open.
+func (x *Exchange) Ban(d time.Duration) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.bannedUntil = time.Now().Add(d)
+}
+
+// Admit returns a *BanError during a ban, and otherwise nil. A mock calls it for each request that
+// it answers by itself, such as a logon or a request for the time.
+func (x *Exchange) Admit() error {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.admit()
+}
+
+func (x *Exchange) admit() error {
+	if !time.Now().Before(x.bannedUntil) {
+		return nil
+	}
+	x.duringBan++
+	return &BanError{Until: x.bannedUntil.Add(x.offset).UTC()}
+}
+
+// bannedRequests returns how many requests a ban has rejected.
+func (x *Exchange) bannedRequests() int {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.duringBan
+}
+
+// Disconnect ends every event stream. Open orders keep working.
+func (x *Exchange) Disconnect() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.disconnect()
+}
+
+func (x *Exchange) disconnect() {
+	for events := range x.subscribers {
+		x.unsubscribe(events)
+	}
+}
+
+// Wipe resets the account as a test network does. It ends the event streams, forgets all orders and
+// fills, restores the opening balances, and numbers orders and trades from 1 again.
+func (x *Exchange) Wipe() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.disconnect()
+	x.openAccount()
+	_ = x.submit(Account, sim.Request{Kind: sim.MassCancel}) // the engine always accepts it
+}
+
+// serve runs a request under the lock, subject to a ban and to the next fault of its class.
+func serve[T any](x *Exchange, op Op, request func() (T, error)) (T, error) {
+	var none T
+	x.mu.Lock()
+	if err := x.admit(); err != nil {
+		x.mu.Unlock()
+		return none, err
+	}
+	fault := next(&x.requestFaults[op])
+	var result T
+	var err error
+	switch fault {
+	case LoseRequest, FailBefore:
+	case RejectOrder:
+		err = ErrFunds
+	case HoldRequest:
+		x.held = append(x.held, func() { _, _ = request() }) // its client no longer waits
+	default:
+		result, err = request()
+	}
+	x.mu.Unlock()
+
+	switch fault {
+	case LoseRequest, LoseAnswer, HoldRequest:
+		return none, ErrNoAnswer
+	case FailBefore, FailAfter:
+		return none, ErrInternal
+	case GarbleAnswer:
+		return none, ErrGarbled
+	case SlowAnswer:
+		<-time.After(time.Second)
+	}
+	return result, err
+}
+
+// distort returns the events to send in place of e.
+func (x *Exchange) distort(e Event) []Event {
+	send := []Event{e}
+	switch next(&x.eventFaults[e.Kind]) {
+	case LoseEvent:
+		return nil
+	case DelayEvent:
+		x.delayed = append(x.delayed, e)
+		return nil
+	case DoubleEvent:
+		send = append(send, e)
+	case GarbleEvent:
+		send[0].Unrecognized = true
+	}
+	send, x.delayed = slices.Concat(send, x.delayed), nil
+	return send
+}
+
+// next removes and returns the first element of a queue, or the zero value if it is empty.
+func next[T any](queue *[]T) (first T) {
+	if len(*queue) > 0 {
+		first, *queue = (*queue)[0], (*queue)[1:]
+	}
+	return first
+}
