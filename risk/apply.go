@@ -408,7 +408,7 @@ func (r code) err() error {
 // switch or loosening a firm-wide limit needs approval from two operators; ErrTwoPersons and
 // ErrSamePerson enforce that.
 var (
-	ErrTwoPersons    = errors.New("firm-wide changes need two operators, but the caller has no operator identity")
+	ErrTwoPersons    = errors.New("this change needs two operators, but the caller has no operator identity")
 	ErrSamePerson    = errors.New("this operator made the request; a different operator must approve it")
 	ErrStaleRevision = errors.New("the expected revision is out of date")
 	ErrUnknownLatch  = errors.New("the kill switch is not active")

@@ -111,7 +111,7 @@ type syncUp struct {
 type proof uint8
 
 const (
-	proofSessionTaken proof = iota + 1 // the venue accepted our logon to the account's only session
+	proofSessionTaken proof = iota + 1 // our logon replaced the only session, or followed an operator fence
 	proofSessionEnded
 	proofVenueKill
 	proofOperator // an operator's assertion; always rejected

@@ -12,6 +12,9 @@ type Duty struct {
 	// Before lists the nodes with priority over this one: the account's home node, then earlier
 	// standbys. It is empty on the home node.
 	Before []string
+	// OperatorFence must be set if the venue allows several sessions per account, so that a logon
+	// does not disconnect the previous node. The account then moves only through a [FenceRequest].
+	OperatorFence bool
 }
 
 // ownership records whether this node owns an account.
@@ -131,7 +134,7 @@ func (h *Holder) updateOwnership(l *ledger) {
 func (h *Holder) adoptVacant(l *ledger) {
 	for _, d := range h.engine.cfg.Duties {
 		a := l.accounts[string(d.Account)]
-		if a == nil || a.inc != 0 || !h.nextInLine(l, d) {
+		if d.OperatorFence || a == nil || a.inc != 0 || !h.nextInLine(l, d) {
 			delete(h.vacant, d.Account)
 			continue
 		}

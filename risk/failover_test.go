@@ -34,11 +34,17 @@ func (w *world) another(node string, nonce uint64, accounts ...string) {
 // again is another on the disk of the process before.
 func (w *world) again(node string, nonce uint64, accounts ...string) {
 	w.t.Helper()
+	w.restartAs(withStandby(node), nonce, accounts...)
+}
+
+// restartAs is like again, with the given configuration.
+func (w *world) restartAs(c risk.Config, nonce uint64, accounts ...string) {
+	w.t.Helper()
 	var ledger bytes.Buffer
 	if err := w.desk.Machine().Freeze()(&ledger); err != nil {
 		w.t.Fatal(err)
 	}
-	w.process(withStandby(node), func(d *risk.Engine) {
+	w.process(c, func(d *risk.Engine) {
 		if err := d.Machine().Restore(&ledger); err != nil {
 			w.t.Fatal(err)
 		}
@@ -48,7 +54,7 @@ func (w *world) again(node string, nonce uint64, accounts ...string) {
 			w.t.Fatal(err)
 		}
 	}
-	w.tell(risk.Leading{Term: 1, Yes: true}, risk.Journal{State: risk.JournalOK, Group: map[string]string{"n1": "10", "n2": "20"}[node], Epoch: uint32(nonce)})
+	w.tell(risk.Leading{Term: 1, Yes: true}, risk.Journal{State: risk.JournalOK, Group: map[string]string{"n1": "10", "n2": "20"}[c.Node], Epoch: uint32(nonce)})
 	w.logon(accounts...)
 }
 

@@ -54,6 +54,7 @@ type Holder struct {
 	watched        int64              // when silences was last updated
 	lossReportedAt map[market.Account]int64
 	vacant         map[market.Account]int64 // when each adoptable account was first seen without a live owner
+	attested       map[market.Account]attestation
 	waiting        map[string]func(answer, error)
 	seen           seenState
 	config         configState
@@ -70,6 +71,7 @@ func NewHolder(e *Engine, log Log, build string) *Holder {
 		engine: e, log: log, build: build, busy: map[string]bool{}, failed: map[string]int64{}, sessions: map[market.Account]*session{},
 		allowed: map[Scope]allowed{}, plans: map[market.Account]*plan{}, progress: map[Scope]stuck{},
 		waiting: map[string]func(answer, error){}, vacant: map[market.Account]int64{}, lossReportedAt: map[market.Account]int64{},
+		attested: map[market.Account]attestation{},
 	}
 	e.machine.mu.Lock() // wait for the previous holder's current step
 	h.seq = e.holderSeq.Add(1)
@@ -175,6 +177,8 @@ func (h *Holder) take(l *ledger, m Message) {
 		h.reset(l, m)
 	case SetLimit:
 		h.setLimit(l, m)
+	case Fence:
+		h.attest(l, m)
 	case Leading:
 		h.lead = m.Yes
 	case Stop:

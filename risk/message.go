@@ -44,8 +44,8 @@ type Journal struct {
 }
 
 // Session is a [Message] that notifies the risk engine that an account's venue session is up or
-// down. An accepted logon is taken as proof that nodes that previously traded the account are
-// disconnected.
+// down. Nodes that previously traded the account are then assumed to be disconnected, by the logon
+// itself or, with [Duty.OperatorFence], as operators have attested.
 type Session struct {
 	Account market.Account
 	Up      bool

@@ -77,7 +77,7 @@ func LaneOf(m Message) mailbox.Lane {
 		return mailbox.Control
 	case Reconciled, proposed:
 		return mailbox.Reports
-	case Reset, SetLimit:
+	case Reset, SetLimit, Fence:
 		return mailbox.Commands
 	case Wake:
 		return mailbox.Data

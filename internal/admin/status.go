@@ -107,6 +107,7 @@ func (svc *Service) Status() any {
 		}
 		a.Accounts = append(a.Accounts, out)
 	}
+	a.Warnings = append(a.Warnings, svc.fenceWarnings()...)
 	for _, c := range n.Plan().Contracts {
 		a.Feeds = append(a.Feeds, svc.feedStatus(c.Instrument, now.Mono))
 	}

@@ -23,6 +23,7 @@ const (
 	AcceptBreak    = "differences.accept"
 	AdjustPosition = "positions.adjust"
 	ResetSession   = "session.reset"
+	FenceAccount   = "account.fence"
 	ReleasePoison  = "poison.release"
 	DiscardPoison  = "poison.discard"
 	RetryFeed      = "feed.retry"
@@ -35,7 +36,7 @@ const (
 
 var actions = []string{
 	Trip, Reset, SetLimit, ResolveOrder, AcceptBreak, AdjustPosition, ResetSession, ReleasePoison, DiscardPoison,
-	RetryFeed, Dump, AddMember, RemoveMember, TransferLeader, RecoverCluster,
+	RetryFeed, Dump, AddMember, RemoveMember, TransferLeader, RecoverCluster, FenceAccount,
 }
 
 // Query selects actions. The zero value selects the newest ones.

@@ -27,6 +27,7 @@ var actionNames = map[string]string{
 	"POST /api/v1/differences/{id}":            audit.AcceptBreak,
 	"POST /api/v1/positions/adjustments":       audit.AdjustPosition,
 	"POST /api/v1/sessions/reset":              audit.ResetSession,
+	"POST /api/v1/accounts/fence":              audit.FenceAccount,
 	"POST /api/v1/poison/{id}/release":         audit.ReleasePoison,
 	"POST /api/v1/poison/{id}/discard":         audit.DiscardPoison,
 	"POST /api/v1/feeds/retry":                 audit.RetryFeed,

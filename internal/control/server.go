@@ -181,6 +181,7 @@ func (s *Server) routes() http.Handler {
 	}
 	s.clusterRoutes(mux)
 	s.sessionRoutes(mux)
+	s.accountRoutes(mux)
 	s.feedRoutes(mux)
 	if s.cfg.SLO != nil {
 		mux.HandleFunc("GET /api/v1/slo", s.query(func(*http.Request) (any, bool, error) {

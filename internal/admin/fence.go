@@ -1,0 +1,79 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+
+	"github.com/failshut/failshut/internal/control"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+)
+
+// fenceResponse is the result of an operator's attestation.
+type fenceResponse struct {
+	Schema   string    `json:"schema"`
+	Account  string    `json:"account"`
+	Fenced   string    `json:"fenced"`   // the failed node
+	Owner    string    `json:"owner"`    // the failed node until the second approval, then this one
+	Approval *Approval `json:"approval"` // null unless an approval is outstanding
+}
+
+// Waits reports whether the takeover needs a second operator's approval.
+func (a fenceResponse) Waits() bool { return a.Approval != nil }
+
+// Change implements control.Audited.
+func (a fenceResponse) Change() (before, after any) {
+	return values{"owner": a.Fenced}, values{"owner": a.Owner}
+}
+
+// Fence records an operator's attestation that an account's owner can no longer send orders. The
+// second operator's attestation moves the account to this node.
+func (svc *Service) Fence(ctx context.Context, r control.FenceRequest) (any, error) {
+	if len(r.Reason) > maxReasonBytes {
+		return nil, badValue("reason has %d bytes, want at most %d", len(r.Reason), maxReasonBytes)
+	}
+	if r.Account == "" || r.Node == "" {
+		return nil, badValue("account and node are required")
+	}
+	result := make(chan risk.FenceResult, 1)
+	err := svc.n.Risk.Tell(risk.Fence{
+		Request: risk.FenceRequest{Account: market.Account(r.Account), Node: r.Node, Who: r.Person},
+		Done: func(x risk.FenceResult) {
+			select {
+			case result <- x:
+			default: // already answered
+			}
+		},
+	})
+	if err != nil {
+		return nil, &control.Problem{Status: http.StatusServiceUnavailable, Code: "busy", Message: "the risk engine is unavailable; nothing was changed: " + err.Error(), Exit: 6}
+	}
+	select {
+	case x := <-result:
+		if x.Err != nil {
+			return nil, refusedBy(x.Err)
+		}
+		a := fenceResponse{Schema: control.FenceSchema, Account: r.Account, Fenced: r.Node, Owner: r.Node, Approval: approvalOf(x.Pending)}
+		if !a.Waits() {
+			a.Owner = svc.n.Plan().Node
+		}
+		return a, nil
+	case <-ctx.Done():
+		return nil, &control.Problem{Status: http.StatusGatewayTimeout, Code: "unreachable", Message: "timed out waiting for the replicated log; the account may or may not have moved", Exit: 4}
+	}
+}
+
+const awaitsFence = "account %[1]s is not traded, because its node %[2]s has failed; any open orders stay at the venue. To take it over, " +
+	"revoke the API key of %[2]s or turn its machine off, then have two operators run `failshut account fence --account %[1]s --node %[2]s` on this node"
+
+// fenceWarnings describes the accounts that wait for an operator fence.
+func (svc *Service) fenceWarnings() (out []string) {
+	waiting := svc.n.Risk.AwaitingFence()
+	for _, account := range slices.Sorted(maps.Keys(waiting)) {
+		out = append(out, fmt.Sprintf(awaitsFence, account, waiting[account]))
+	}
+	return out
+}

@@ -1,0 +1,117 @@
+package risk
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/failshut/failshut/market"
+)
+
+// Some venues allow several sessions per account, so a standby's logon does not stop a paused node
+// from sending an order later. Such an account moves only after two operators have attested that its
+// previous node can no longer reach the venue.
+
+// FenceRequest is an operator's attestation that a node can no longer send orders for an account,
+// because its machine is off or its API key is revoked. Once two operators have sent the same
+// request to a node, that node takes over the account.
+type FenceRequest struct {
+	Account market.Account
+	Node    string // the account's evicted owner
+	Who     string // authenticated identity, used for four-eyes approval
+}
+
+// FenceResult is the outcome of a [FenceRequest]. Err has the same possible values as in
+// [ResetResult].
+type FenceResult struct {
+	Pending string // change ID if a second operator must repeat the request before it takes effect
+	Err     error
+}
+
+// Fence is a [Message] that carries a [FenceRequest]. Its Done callback receives the outcome, under
+// the same rules as in [Reset].
+type Fence struct {
+	Request FenceRequest
+	Done    func(FenceResult)
+}
+
+func (Fence) riskMessage() {}
+
+// attestation is the first operator's approval of a takeover. It is kept only in memory, so both
+// operators must start again if the holder restarts.
+type attestation struct {
+	who   string
+	at    int64  // monotonic time
+	owner uint64 // the owner's last incarnation; the approval lapses if the owner runs again
+}
+
+// attest records an operator's attestation, and proposes the takeover on the second one.
+func (h *Holder) attest(l *ledger, m Fence) {
+	r, done := m.Request, m.Done
+	if done == nil {
+		done = func(FenceResult) {}
+	}
+	if why := h.whyNoFence(l, r); why != "" {
+		done(FenceResult{Err: fmt.Errorf("%w: %s", ErrPrecondition, why)})
+		return
+	}
+	orphans := l.accounts[string(r.Account)].orphans
+	this := attestation{r.Who, h.now.Mono, orphans[len(orphans)-1]}
+	earlier, known := h.attested[r.Account]
+	switch {
+	case r.Who == "":
+		done(FenceResult{Err: ErrTwoPersons})
+	case !known || earlier.owner != this.owner || this.at-earlier.at > approvalTTL:
+		h.attested[r.Account] = this
+		done(FenceResult{Pending: "f-" + strconv.FormatUint(this.owner, 10)})
+	case earlier.who == r.Who:
+		done(FenceResult{Err: ErrSamePerson})
+	default:
+		c := &adopt{string(r.Account), h.engine.cfg.Node, h.inc, r.Node}
+		h.ask(r.Who, "attest/"+h.key(""), c, l, func(a answer, err error) {
+			if err == nil {
+				err = a.res.err()
+			}
+			done(FenceResult{Err: err})
+		})
+	}
+}
+
+// whyNoFence returns the reason why r cannot move its account to this node, or "".
+func (h *Holder) whyNoFence(l *ledger, r FenceRequest) string {
+	self := h.engine.cfg.Node
+	d, a := h.engine.cfg.shared(r.Account), l.accounts[string(r.Account)]
+	switch {
+	case d == nil:
+		return fmt.Sprintf("account %q cannot fail over to node %s; send the request to one of its standby nodes", clip(string(r.Account)), self)
+	case !d.OperatorFence:
+		return fmt.Sprintf("account %s fails over automatically, because its venue allows only one session", r.Account)
+	case a == nil || a.owner == "":
+		return fmt.Sprintf("no node has traded account %s yet; start its home node", r.Account)
+	case a.owner == self:
+		return fmt.Sprintf("account %s already belongs to this node, %s", r.Account, self)
+	case a.owner != r.Node:
+		return fmt.Sprintf("account %s belongs to node %s, not %q", r.Account, a.owner, clip(r.Node))
+	case a.inc != 0 || len(a.orphans) == 0:
+		return fmt.Sprintf("node %s is still a live member of the cluster; stop it and wait until it is evicted", a.owner)
+	case h.inc == 0 || h.engine.stopping.Load():
+		return fmt.Sprintf("node %s is starting or stopping", self)
+	case h.config.undecided || h.config.differs(self):
+		return fmt.Sprintf("the configuration of node %s does not match the cluster's; see failshut status", self)
+	}
+	return ""
+}
+
+// AwaitingFence returns the accounts that this node can take over with a [FenceRequest], each with
+// the evicted node that owns it. It is safe for concurrent use.
+func (e *Engine) AwaitingFence() map[market.Account]string {
+	e.machine.mu.RLock()
+	defer e.machine.mu.RUnlock()
+	out := map[market.Account]string{}
+	for _, d := range e.cfg.Duties {
+		a := e.machine.ledger.accounts[string(d.Account)]
+		if d.OperatorFence && a != nil && a.inc == 0 && a.owner != "" && a.owner != e.cfg.Node {
+			out[d.Account] = a.owner
+		}
+	}
+	return out
+}
