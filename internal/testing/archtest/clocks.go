@@ -7,7 +7,7 @@ import (
 
 // clockReaders lists the packages that may read or wait on a clock. All others take time as an
 // argument.
-var clockReaders = []string{"actors", "cmd", "bench", "internal/meter", "internal/testing/chaos", "internal/harness", "internal/drill"}
+var clockReaders = []string{"actors", "cmd", "bench", "internal/meter", "internal/testing/chaos", "internal/harness", "internal/drill", "venues/venuetest"}
 
 // goroutinePackages lists the packages that may contain go statements.
 var goroutinePackages = []string{"actors", "supervision", "cmd", "bench"}
@@ -24,6 +24,7 @@ var goroutineExceptions = map[string]string{
 	"internal/backtest/frontend/sweep.go":  "each worker runs its own node, and the sweep waits for all of them",
 	"internal/drill/child.go":              "a drill's node must exit when its input closes, even if it is stuck",
 	"internal/telemetry/tracing/export.go": "trace export outlives the supervision tree and must never restart it",
+	"venues/venuetest/rig.go":              "the mock's HTTP server runs until its case ends",
 	"strategy/strategytest/ahead.go":       "test runs execute in parallel and finish before the test does",
 }
 

@@ -74,13 +74,15 @@ var layers = []struct {
 
 // sideways lists the allowed imports within a layer, with the reason.
 var sideways = map[string]string{
-	"venues/fix -> venues/sim":            "the acceptor is a codec in front of the exchange's Port",
-	"feeds/glimpse -> feeds/soup":         "snapshots are delivered over SoupBinTCP",
-	"feeds/binance -> feeds/wsfeed":       "the live feed runs on the shared WebSocket client",
-	"feeds/alpaca -> feeds/wsfeed":        "the live feed runs on the shared WebSocket client",
-	"feeds/judge -> feeds/capture":        "the verifier reads recordings",
-	"venues/sim/ledger -> venues/sim":     "the ledger checks read the exchange's records",
-	"strategy/strategytest -> venues/sim": "strategy tests trade on the simulated exchange",
+	"venues/fix -> venues/sim":              "the acceptor is a codec in front of the exchange's Port",
+	"feeds/glimpse -> feeds/soup":           "snapshots are delivered over SoupBinTCP",
+	"feeds/binance -> feeds/wsfeed":         "the live feed runs on the shared WebSocket client",
+	"feeds/alpaca -> feeds/wsfeed":          "the live feed runs on the shared WebSocket client",
+	"feeds/judge -> feeds/capture":          "the verifier reads recordings",
+	"venues/sim/ledger -> venues/sim":       "the ledger checks read the exchange's records",
+	"venues/venuetest -> venues/sim":        "protocol mocks trade on the simulated exchange",
+	"venues/venuetest -> venues/sim/ledger": "the exchange's ledger judges each case",
+	"strategy/strategytest -> venues/sim":   "strategy tests trade on the simulated exchange",
 }
 
 // Layers reports imports that break the layer order. Test files are exempt, because many tests run
