@@ -108,8 +108,9 @@ mutants: ## Check that the tests catch injected bugs; writes bin/mutants.md (ONL
 	$(GO) run ./internal/testing/mutants -only "$(ONLY)"
 
 .PHONY: kills
-kills: ## Kill node and exchange processes, then check for lost or duplicate orders (KILLS=50)
+kills: ## Kill node and exchange processes, then check for lost or duplicate orders (KILLS=50; 20 for each adapter)
 	$(GO) test -count=1 -timeout 3600s -v ./test/e2e -run 'TestANodeThatIsKilled|TestAnExchangeThatIsKilled' -args -kill-seed $(or $(SEED),0) -kills $(or $(KILLS),50)
+	$(GO) test -count=1 -timeout 3600s -v ./test/e2e -run TestKilledNodeLosesNothingThroughAdapter -args -kill-seed $(or $(SEED),0) -kills $(or $(KILLS),20)
 
 .PHONY: drills
 drills: build ## Run the built-in fault injection scenarios, plus one that is meant to fail; writes bin/drills (ONLY=name selects a scenario)

@@ -32,16 +32,22 @@ type duel struct {
 	witness     string // key of the account's drop copy, where it has one
 }
 
-// openDuel founds the node and starts the exchange. between, which may be nil, puts something between the two, and gives the ports at which the node finds the
-// exchange behind it.
-func openDuel(t *testing.T, mode string, between func(d *duel, venue []string) (node []string)) *duel {
+// newDuel returns a duel without files or processes, and logs the seed of its kills.
+func newDuel(t *testing.T) *duel {
 	t.Helper()
 	seed := *killSeed
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
 	t.Logf("-kill-seed %d", seed)
-	d := &duel{t: t, dir: t.TempDir(), moments: rand.New(rand.NewPCG(seed, 0))}
+	return &duel{t: t, dir: t.TempDir(), moments: rand.New(rand.NewPCG(seed, 0))}
+}
+
+// openDuel founds the node and starts the exchange. between, which may be nil, puts something between the two, and gives the ports at which the node finds the
+// exchange behind it.
+func openDuel(t *testing.T, mode string, between func(d *duel, venue []string) (node []string)) *duel {
+	t.Helper()
+	d := newDuel(t)
 	if between == nil { // which counts connections
 		d.witness = "drop_copy: A1C, "
 	}
