@@ -116,6 +116,8 @@ type Recall struct {
 	// orders that a later cancel will end. It omits new orders that are still queued in the
 	// mailbox.
 	Ahead bool
+	// Causes asks for Recalled.Causes.
+	Causes bool
 }
 
 // Recalled is the reply to a [Recall] request: a strategy's open orders and positions. Positions is
@@ -127,6 +129,7 @@ type Recalled struct {
 	Stocks     []Stock
 	Executions []Execution
 	Brackets   []Bracket
+	Causes     []risk.Cause // idempotency keys of all retained orders, in no particular order
 }
 
 func (Place) orderMessage()        {}

@@ -341,6 +341,9 @@ func (d *Manager) tick() {
 
 func (d *Manager) recall(v Recall) {
 	var r Recalled
+	if v.Causes {
+		r.Causes = d.m.causesOf(v.Strategy)
+	}
 	for _, of := range d.m.Live(Scope{Strategy: v.Strategy}) {
 		if o, ok := d.m.Order(of); ok && o.Strategy == v.Strategy {
 			r.Orders = append(r.Orders, o)
@@ -352,4 +355,14 @@ func (d *Manager) recall(v Recall) {
 	if v.Reply != nil {
 		v.Reply(r)
 	}
+}
+
+// causesOf returns the idempotency keys of a strategy's retained orders.
+func (m *Machine) causesOf(strategy string) (out []risk.Cause) {
+	for key, o := range m.causes {
+		if key == (idempotencyKey{strategy, o.cause}) {
+			out = append(out, o.cause)
+		}
+	}
+	return out
 }

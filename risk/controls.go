@@ -76,6 +76,8 @@ type Controls struct {
 	// VenueRate is the most orders and replaces that all accounts of this node may send in any one
 	// second. 0 means that the venue has no such limit.
 	VenueRate int
+	// VenueRates gives the listed venues a limit of their own in place of VenueRate.
+	VenueRates map[market.Venue]int
 	// MarketUnpriced is for backtests on history files, where the next price can be any distance
 	// from the last. If it is set, market orders and orders with Intent.Marketable pass the usual
 	// checks but are sent without a limit price. A stop-market order is then accepted even if the
@@ -205,6 +207,11 @@ func (c Config) Validate() error {
 	}
 	if c.Controls.VenueRate < 0 {
 		bad("controls.venue_rate = %d, want 0 or more orders per second", c.Controls.VenueRate)
+	}
+	for venue, rate := range c.Controls.VenueRates {
+		if rate < 0 {
+			bad("controls.venue_rates[%s] = %d, want 0 or more orders per second", venue, rate)
+		}
 	}
 	if c.MaxOrders < 64 || c.MaxOrders > 1<<20 {
 		bad("max orders = %d, want 64 to 1048576 tracked orders per account", c.MaxOrders)

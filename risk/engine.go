@@ -32,7 +32,7 @@ type Desk struct {
 	reference      Reference
 	maxAge         int64
 	phases         phaseTypes
-	venueRate      *venueRate
+	venueRates     venueRates
 	marketAtCollar bool
 	restricted     map[market.Instrument]bool
 	accounts       []market.Account             // sorted
@@ -117,7 +117,7 @@ func NewEngine(cfg Config, p Deps) (*Engine, error) {
 		cfg: cfg, nonce: p.Nonce, catalogue: catalogue, prices: p.Prices, clock: p.Now, files: tripFiles{store: p.Trips}, onTrip: p.OnTrip, events: p.Events,
 		reference: cfg.Controls.Reference, maxAge: int64(cfg.Controls.MaxAge), marketAtCollar: cfg.Controls.MarketAtCollar,
 		restricted: map[market.Instrument]bool{}, gates: map[market.Account]*Gate{},
-		phases: phaseTypesOf(&cfg.Controls), venueRate: newVenueRate(cfg.Controls.VenueRate), valuation: valuationOf(catalogue),
+		phases: phaseTypesOf(&cfg.Controls), venueRates: newVenueRates(&cfg.Controls), valuation: valuationOf(catalogue),
 	}
 	for _, i := range cfg.Controls.Restricted {
 		e.restricted[i] = true

@@ -114,8 +114,8 @@ func (g *Gate) CaseNow(in Intent, now Reading) Case {
 		l, r := g.ruleFor(v, &in)
 		g.inputs.mode, _ = g.mode(v, l, r)
 	}
-	if g.inputs.venueFull = !g.engine.venueRate.claim(now.Mono); !g.inputs.venueFull {
-		g.engine.venueRate.release(false, now.Mono)
+	if g.inputs.venueFull = !g.engine.venueRates.of(in.Instrument).claim(now.Mono); !g.inputs.venueFull {
+		g.engine.venueRates.of(in.Instrument).release(false, now.Mono)
 	}
 	return g.caseOf(in, now, Refusal{Code: CodeNoPermission}) // which leaves the term as it is
 }

@@ -106,8 +106,9 @@ func (g *Gate) check(p *Permit, in *Intent, now Reading) error {
 	if err := g.checkRate(v, r, l, replaces, now.Mono); err != nil {
 		return err
 	}
-	if g.inputs.venueFull = !g.engine.venueRate.claim(now.Mono); g.inputs.venueFull {
-		return Refusal{Code: CodeRate, Scope: Firm, Limit: text(int64(g.engine.cfg.Controls.VenueRate)) + " a second at the venue"}
+	rate := g.engine.venueRates.of(in.Instrument)
+	if g.inputs.venueFull = !rate.claim(now.Mono); g.inputs.venueFull {
+		return Refusal{Code: CodeRate, Scope: Firm, Limit: text(int64(rate.perSecond)) + " a second at the venue"}
 	}
 	p.gate, p.leaf, p.limits, p.turns, p.lowers = g, l, v.limits, l.out.turns.Load(), lowers
 	p.term, p.inc, p.until, p.asked = held.Term, held.Incarnation, held.Until, in.Type
@@ -116,7 +117,7 @@ func (g *Gate) check(p *Permit, in *Intent, now Reading) error {
 	} else {
 		err = g.checkAddedRisk(v, r, p, in, mode, now)
 	}
-	g.engine.venueRate.release(err == nil, now.Mono)
+	rate.release(err == nil, now.Mono)
 	if err == nil {
 		g.sent(v, r, l, replaces, now.Mono)
 	}

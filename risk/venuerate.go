@@ -3,16 +3,19 @@ package risk
 import (
 	"sync"
 	"time"
+
+	"github.com/failshut/failshut/market"
 )
 
 // maxRateSlots bounds the memory of a venueRate. A higher rate uses a fraction of a second as its
 // window.
 const maxRateSlots = 1 << 14
 
-// venueRate limits the orders and replaces of all gates of an engine in a sliding window. A token
+// venueRate limits the orders and replaces that an engine sends to a venue in a sliding window. A token
 // bucket would admit up to twice the rate in one second. A nil venueRate admits everything.
 type venueRate struct {
-	window int64
+	perSecond int
+	window    int64
 
 	mu      sync.Mutex // never held across a call
 	freeAt  []int64    // ring: when each of the latest messages leaves the window
@@ -25,7 +28,7 @@ func newVenueRate(perSecond int) *venueRate {
 		return nil
 	}
 	windows := (perSecond-1)/maxRateSlots + 1
-	return &venueRate{window: int64(time.Second-1)/int64(windows) + 1, freeAt: make([]int64, perSecond/windows)}
+	return &venueRate{perSecond: perSecond, window: int64(time.Second-1)/int64(windows) + 1, freeAt: make([]int64, perSecond/windows)}
 }
 
 // claim holds a slot for one check and reports whether one was free. If so, the caller must call
@@ -55,4 +58,26 @@ func (v *venueRate) release(permitted bool, now int64) {
 		v.freeAt[v.oldest] = now + v.window
 		v.oldest = (v.oldest + 1) % len(v.freeAt)
 	}
+}
+
+// venueRates holds the rate limit of each venue. It is read-only.
+type venueRates struct {
+	own    map[market.Venue]*venueRate
+	shared *venueRate // of all other venues
+}
+
+func newVenueRates(c *Controls) venueRates {
+	r := venueRates{own: map[market.Venue]*venueRate{}, shared: newVenueRate(c.VenueRate)}
+	for venue, perSecond := range c.VenueRates {
+		r.own[venue] = newVenueRate(perSecond)
+	}
+	return r
+}
+
+// of returns the limit that applies to orders in i.
+func (r *venueRates) of(i market.Instrument) *venueRate {
+	if own, ok := r.own[i.Venue()]; ok {
+		return own
+	}
+	return r.shared
 }

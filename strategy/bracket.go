@@ -72,7 +72,7 @@ func (c *Context) SetExits(entry Decision, stopLoss, takeProfit market.Price) {
 		s.endBracket(b)
 	case levels != b.levels:
 		b.levels = levels
-		s.saveExits(entry, levels)
+		s.saveExits(s.route(b.instrument), entry, levels)
 		s.reviewBrackets(b.instrument)
 	}
 }
@@ -155,7 +155,7 @@ func (s *shell) openBracket(e *effect) error {
 	if s.brackets.byEntry[e.decision] != nil || s.blotter.live[e.decision] != nil {
 		return nil
 	}
-	if save := s.cfg.Routing.SetExits; save != nil {
+	if save := s.route(e.intent.Instrument).SetExits; save != nil {
 		if err := save(e.decision.cause, e.exits); err != nil {
 			return err
 		}
@@ -166,8 +166,8 @@ func (s *shell) openBracket(e *effect) error {
 	return nil
 }
 
-func (s *shell) saveExits(entry Decision, to orders.Exits) {
-	if save := s.cfg.Routing.SetExits; save != nil {
+func (s *shell) saveExits(at Route, entry Decision, to orders.Exits) {
+	if save := at.SetExits; save != nil {
 		if err := save(entry.cause, to); err != nil {
 			s.log.Error("failed to journal a bracket's levels; a restart would restore the previous ones", "err", err, "decision", entry)
 		}
@@ -179,7 +179,7 @@ func (s *shell) endBracket(b *bracket) {
 	t := &s.brackets
 	delete(t.byEntry, b.entry)
 	t.of[b.instrument] = slices.DeleteFunc(t.of[b.instrument], func(x *bracket) bool { return x == b })
-	s.saveExits(b.entry, orders.Exits{})
+	s.saveExits(s.route(b.instrument), b.entry, orders.Exits{})
 	if w := s.blotter.live[b.order]; w != nil && !w.Closing {
 		s.cancel(b.order)
 	}
@@ -203,7 +203,9 @@ func (s *shell) endBrackets() {
 func (s *shell) restoreBrackets(all []orders.Bracket) {
 	for _, r := range all {
 		if _, mine := s.contracts[r.Instrument]; !mine { // the entry was never placed, or the configuration has changed
-			s.saveExits(DecisionOf(r.Entry), orders.Exits{})
+			for _, to := range s.routes() {
+				s.saveExits(to, DecisionOf(r.Entry), orders.Exits{})
+			}
 			continue
 		}
 		b := &bracket{

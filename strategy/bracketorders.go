@@ -130,7 +130,7 @@ func (s *shell) exitView(b *bracket, held, claimed market.Qty) exitView {
 	mode := s.cfg.World.Gate(i).Mode
 	v := exitView{
 		now: s.instant, price: s.tradablePrice(i, b.side), order: s.blotter.live[b.order], immediate: b.immediate,
-		blocked: s.blotter.uncertain(i) || mode != risk.Open && mode != risk.ReduceOnly, canReplace: s.cfg.Routing.Replace, onBars: s.onBars,
+		blocked: s.blotter.uncertain(i) || mode != risk.Open && mode != risk.ReduceOnly, canReplace: s.route(i).Replace, onBars: s.onBars,
 	}
 	v.staleLevel = v.onBars && b.levels.StopLoss != 0 && b.carried != b.levels.TakeProfit
 	goal := s.goalsOf(i)[0]
@@ -190,7 +190,7 @@ func (s *shell) executeExit(b *bracket, step exitStep, v *exitView) {
 		s.cancel(b.order)
 		return
 	case exitRest, exitAmend:
-		in.Type, in.TIF, in.Confirm = market.Limit, market.GTC, true // the entry has passed the soft size limit
+		in.Type, in.TIF, in.Confirm = market.Limit, s.restingTIF(b.instrument, market.GTC), true // the entry has passed the soft size limit
 		if in.StopPrice, in.Price = b.restingPrices(); in.StopPrice != 0 {
 			in.Type = market.Stop
 			if v.onBars {

@@ -309,14 +309,15 @@ type targetOptions struct {
 	rests bool
 }
 
-// At makes Target use day limit orders at price instead of marketable IOC orders. The price must be
-// a multiple of the tick size. A zero price is refused with BAD_INTENT.
+// At makes Target use limit orders at price, like those of [Context.Rest], instead of marketable IOC
+// orders. The price must be a multiple of the tick size. A zero price is refused with BAD_INTENT.
 func At(price market.Price) TargetOption {
 	return func(t *targetOptions) { t.price, t.rests = price, true }
 }
 
 // Rest maintains one day limit order for qty at price on the given side. A qty of 0 cancels it.
-// Repeating the call has no effect while the order is working, even if it is partly filled.
+// Repeating the call has no effect while the order is working, even if it is partly filled. At a
+// venue without day orders, the order is good till cancelled.
 //
 // If the price or size changes, Rest amends the order in place. If the venue cannot do that, the
 // replace fails or the order is partly filled, Rest cancels the order instead. The new order is

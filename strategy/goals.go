@@ -399,7 +399,7 @@ func (s *shell) sendLeg(c *Context, a *goalState, m move) {
 	s.ordinal++
 	a.follow(d)
 	i := a.key.instrument
-	in := risk.Intent{Instrument: i, Side: m.side, Type: market.Limit, TIF: market.Day, Qty: m.qty, Price: m.price, ReduceOnly: m.reduce}
+	in := risk.Intent{Instrument: i, Side: m.side, Type: market.Limit, TIF: s.restingTIF(i, market.Day), Qty: m.qty, Price: m.price, ReduceOnly: m.reduce}
 	if m.price == 0 && a.key.side == 0 {
 		q, _ := s.cfg.World.Quote(i)
 		price, err := farTouch(s.contracts[i], q, m.side)

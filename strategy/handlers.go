@@ -176,6 +176,9 @@ func (s *shell) onSequenced(m Message) error {
 func (s *shell) onOrder(e orders.Event, n uint64) error {
 	d := Decision{cause: e.Cause}
 	fill, ended := s.blotter.apply(e)
+	if ended && e.Kind == orders.EventRefused {
+		s.usedKeys.forget(d)
+	}
 	replaced := s.trackOrder(&e, ended)
 	switch f := s.cfg.Events.Repeated; {
 	case e.Kind == orders.EventReopened:

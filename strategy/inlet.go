@@ -2,6 +2,7 @@ package strategy
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
@@ -41,13 +42,22 @@ func (n Needs) kinds() feeds.Kinds {
 // or state change that concerns it. Trades and state changes are delivered in order. If the mailbox
 // is full, the strategy receives a gap notification in place of the dropped data; other strategies
 // are unaffected.
+//
+// If the feed carries only some of the strategy's contracts, replace the others with the zero
+// Contract. A state change of the whole feed is then delivered once for each of its instruments.
 func Inlet(to actors.Address[Message], feed uint8, contracts []market.Contract, needs Needs) feeds.Sink {
 	if !needs.Depths {
 		needs.Books = nil
 	}
 	i := &inlet{to: to, feed: feed, needs: needs, slots: map[market.Instrument]instrumentSlot{}}
 	for n, c := range contracts {
+		if !c.Instrument.Valid() {
+			continue
+		}
 		i.slots[c.Instrument] = instrumentSlot{place: uint16(n + 1), book: needs.Books.shared(c.Instrument)} //nolint:gosec // the number of contracts fits in 16 bits
+	}
+	if slices.Contains(contracts, market.Contract{}) {
+		i.part = newFeedPart(contracts)
 	}
 	return i
 }
@@ -60,6 +70,7 @@ type inlet struct {
 	needs Needs
 	slots map[market.Instrument]instrumentSlot
 	seq   uint64
+	part  *feedPart // nil if the feed carries all contracts
 }
 
 // instrumentSlot holds an instrument's 1-based index among the contracts, and its book, if any.
@@ -110,13 +121,22 @@ func (i *inlet) Trade(t feeds.Trade) {
 	}
 }
 
-// State invalidates the affected books and forwards a feed state change.
+// State forwards a feed state change.
+func (i *inlet) State(c feeds.StateChange) {
+	if i.part != nil {
+		i.part.split(c, i.state)
+	} else {
+		i.state(c)
+	}
+}
+
+// state invalidates the affected books and forwards a feed state change.
 //
 // A barrier goes first, so that the mailbox accepts the change even after a gap. A channel-wide
 // change is also followed by a barrier for each instrument, so that later gaps are normally
 // reported after it. Only a barrier ends a gap, and the mailbox rejects it until the gap itself is
 // queued.
-func (i *inlet) State(c feeds.StateChange) {
+func (i *inlet) state(c feeds.StateChange) {
 	at := i.slots[c.Instrument]
 	if c.Instrument.Valid() && at.place == 0 {
 		return

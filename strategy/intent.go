@@ -1,6 +1,8 @@
 package strategy
 
 import (
+	"cmp"
+
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
@@ -46,7 +48,7 @@ func (s *shell) fieldRefusal(e *effect) string {
 	case in.TTL < 0:
 		return ReasonBadIntent + ":TTL"
 	}
-	if reason := s.reservedRefusal(&e.intent); reason != "" {
+	if reason := cmp.Or(s.reservedRefusal(&e.intent), s.routeRefusal(e)); reason != "" {
 		return reason
 	}
 	return s.exitsRefusal(e)
@@ -59,7 +61,7 @@ func (s *shell) reservedRefusal(in *risk.Intent) string {
 		return "RESERVED:ID"
 	case in.Cause != (risk.Cause{}):
 		return "RESERVED:Cause"
-	case in.Account != "" && in.Account != s.cfg.Account:
+	case in.Account != "" && in.Account != s.route(in.Instrument).Account:
 		return "RESERVED:Account"
 	case in.Strategy != "" && in.Strategy != s.cfg.Name:
 		return "RESERVED:Strategy"

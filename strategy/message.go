@@ -3,6 +3,7 @@ package strategy
 import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/mailbox"
+	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 )
 
@@ -89,6 +90,8 @@ type State struct {
 	Brackets   []orders.Bracket
 	Untold     []Untold // events included here that no handler has processed yet, in order
 	Seq        uint64   // number of the last order event included
+	// Placed gives the account of each retained order. Only a strategy with several accounts needs it.
+	Placed map[Decision]market.Account
 }
 
 // empty reports whether s has no positions, executions or open orders.

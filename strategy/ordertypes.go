@@ -17,6 +17,11 @@ type Routing struct {
 	// SetExits writes the stop-loss and take-profit levels of a [Bracket] to the order journal; see
 	// [orders.SetExits]. It must not block. If SetExits is nil, brackets do not survive a restart.
 	SetExits func(entry risk.Cause, to orders.Exits) error
+	// TIFs lists the times in force that the venue accepts. Empty means all.
+	TIFs []market.TIF
+	// Others lists the strategy's accounts at other venues. Config.Desk must then attach to, and
+	// cancel all orders of, every account.
+	Others []Route
 }
 
 // orderState is the shell's state for goals, brackets and order warnings.
@@ -25,11 +30,12 @@ type orderState struct {
 	brackets brackets
 	onBars   bool            // the feed delivers bars, so the venue trades on them too
 	warned   map[string]bool // warnings already logged
+	usedKeys usedKeys
 }
 
 // Buy places an order to buy qty of i, as [Context.Place] does. It is a market order unless [Limit]
 // or [StopAt] is given. A market order is immediate-or-cancel, and any other is good till
-// cancelled; see [TimeInForce].
+// cancelled, or for the day at a venue without that time in force; see [TimeInForce].
 func (c *Context) Buy(i market.Instrument, qty market.Qty, options ...PlaceOption) Decision {
 	return c.trade(i, market.Buy, qty, options)
 }
@@ -42,7 +48,7 @@ func (c *Context) Sell(i market.Instrument, qty market.Qty, options ...PlaceOpti
 func (c *Context) trade(i market.Instrument, side market.Side, qty market.Qty, options []PlaceOption) Decision {
 	in, o := risk.Intent{Instrument: i, Side: side, Type: market.Market, Qty: qty}, applyOptions(options)
 	if o.price != 0 || o.stop != 0 {
-		in.TIF = market.GTC
+		in.TIF = c.s.restingTIF(i, market.GTC)
 	}
 	return c.place(in, &o)
 }

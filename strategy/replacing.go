@@ -75,7 +75,7 @@ func (s *shell) amendRest(c *Context, a *goalState, m move) {
 	i, w := a.key.instrument, s.orderOf(a)
 	q, known := s.cfg.World.Quote(i)
 	a.cancelling = true // if the order ends first, the new terms still need an order
-	if !s.cfg.Routing.Replace || w.Order == "" || w.Leaves != w.Qty || s.holdReason(a, q, known, s.cfg.World.Gate(a.key.instrument).Mode) != "" || s.crossesOwn(w, m.price) {
+	if !s.route(i).Replace || w.Order == "" || w.Leaves != w.Qty || s.holdReason(a, q, known, s.cfg.World.Gate(a.key.instrument).Mode) != "" || s.crossesOwn(w, m.price) {
 		s.cancel(a.order)
 		return
 	}

@@ -116,9 +116,10 @@ func (s *shell) submitAll() {
 
 // submit passes one request to the order manager and records it in the blotter.
 func (s *shell) submit(e *effect) error {
-	in := s.complete(e)
+	to := s.route(s.instrumentFor(e))
+	in := s.complete(e, to.Account)
 	if e.amends() {
-		err := s.cfg.Desk.Place(in)
+		err := to.Desk.Place(in)
 		if w := s.blotter.live[e.amended()]; w != nil && err == nil {
 			w.Replacing++
 			s.asked = append(s.asked, w.Decision)
@@ -134,17 +135,20 @@ func (s *shell) submit(e *effect) error {
 	added := s.blotter.add(Working{
 		Decision: e.decision, Instrument: in.Instrument, Side: in.Side, Qty: in.Qty, Leaves: in.Qty, Price: in.Price, StopPrice: in.StopPrice,
 	})
-	err := s.cfg.Desk.Place(in)
+	err := to.Desk.Place(in)
 	if err != nil && added {
 		s.blotter.remove(e.decision)
+	}
+	if err == nil && len(s.cfg.Routing.Others) > 0 {
+		s.usedKeys.add(e, to.Account)
 	}
 	return err
 }
 
 // complete fills in the fields that the runtime sets, and caps the TTL at the account's.
-func (s *shell) complete(e *effect) risk.Intent {
+func (s *shell) complete(e *effect, account market.Account) risk.Intent {
 	in := e.intent
-	in.Cause, in.Account, in.Strategy = e.decision.cause, s.cfg.Account, s.cfg.Name
+	in.Cause, in.Account, in.Strategy = e.decision.cause, account, s.cfg.Name
 	in.Decided = min(cmp.Or(in.Decided, s.instant), s.instant) // a later time would extend the TTL
 	in.Read, in.DecidedWall = cmp.Or(in.Read, s.triggeredAt()), cmp.Or(in.DecidedWall, market.StampOf(s.now))
 	if in.TTL <= 0 || in.TTL > s.cfg.TTL {
@@ -239,7 +243,7 @@ func (s *shell) cancel(d Decision) {
 		return
 	}
 	w.Closing = true
-	if err := s.cfg.Desk.Cancel(s.cfg.Name, d.cause); err != nil {
+	if err := s.route(w.Instrument).Desk.Cancel(s.cfg.Name, d.cause); err != nil {
 		w.Closing = false
 		s.log.Error("failed to submit cancel request", "err", err, "order", w.Order)
 	}
@@ -275,7 +279,7 @@ func (s *shell) cancelAll() {
 		if w.Order != "" {
 			continue
 		}
-		if err := s.cfg.Desk.Cancel(s.cfg.Name, d.cause); err != nil {
+		if err := s.route(w.Instrument).Desk.Cancel(s.cfg.Name, d.cause); err != nil {
 			s.log.Error("failed to submit cancel request", "err", err, "decision", d)
 		}
 	}

@@ -350,6 +350,7 @@ func (s *shell) tryStart(state State) error {
 func (s *shell) begin(state State, snapshot []byte) error {
 	s.seq = state.Seq
 	s.blotter = newBlotter(state, s.factor)
+	s.usedKeys.recovered = state.Placed
 	s.restoreBrackets(state.Brackets)
 	s.started = true
 	if s.why == WhyFirst && !state.empty() {

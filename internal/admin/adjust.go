@@ -34,7 +34,7 @@ func (svc *Service) AdjustPosition(ctx context.Context, r control.AdjustRequest)
 	if r.Account == "" {
 		return nil, badValue("account is required")
 	}
-	accounts, _, err := svc.resolveFilter(r.Account, "", "")
+	accounts, err := svc.resolveFilter(r.Account, "", "")
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func adjustmentRefused(r control.AdjustRequest, why orders.Reason) error {
 
 func (svc *Service) parseAdjustment(a *node.Account, r control.AdjustRequest) (out orders.Adjustment, err error) {
 	out = orders.Adjustment{
-		Key: r.ID, Instrument: svc.adjustable(a, r.Symbol), Strategy: r.Strategy, By: by(r.Who, r.By), Why: r.Reason,
+		Key: r.ID, Instrument: adjustable(a, r.Symbol), Strategy: r.Strategy, By: by(r.Who, r.By), Why: r.Reason,
 	}
 	holds := func(p orders.PositionRow) bool { return p.Strategy == r.Strategy && p.Instrument == out.Instrument }
 	switch {
@@ -151,7 +151,7 @@ func (svc *Service) requireSplitPrice(a orders.Adjustment, priceBefore string) e
 }
 
 // adjustable returns the instrument if it is configured, held, or reported by the venue.
-func (svc *Service) adjustable(a *node.Account, symbol string) market.Instrument {
+func adjustable(a *node.Account, symbol string) market.Instrument {
 	s := a.Status()
 	for _, p := range s.Positions {
 		if string(p.Instrument.Symbol()) == symbol {
@@ -163,7 +163,7 @@ func (svc *Service) adjustable(a *node.Account, symbol string) market.Instrument
 			return m.Instrument
 		}
 	}
-	return svc.n.InstrumentOf(symbol)
+	return a.InstrumentOf(symbol)
 }
 
 // defaultMark is the less favourable of the adjustment's price and the market, so that a gain

@@ -106,26 +106,23 @@ func badValue(format string, args ...any) *control.Problem {
 	return &control.Problem{Status: http.StatusBadRequest, Code: "usage", Message: fmt.Sprintf(format, args...), Exit: 2}
 }
 
-// resolveFilter returns the accounts and instrument that a query selects. It fails for names that
-// this node does not trade.
-func (svc *Service) resolveFilter(of, strategy, symbol string) ([]*node.Account, market.Instrument, error) {
-	var i market.Instrument
+// resolveFilter returns the accounts that a query selects. It fails for names that this node does
+// not trade.
+func (svc *Service) resolveFilter(of, strategy, symbol string) ([]*node.Account, error) {
 	if strategy != "" && !runs(svc.n.Plan().Risk.Controls.Entitlements, risk.All, strategy) {
-		return nil, i, notFound("strategy %q is not listed in this node's risk.controls.entitlements", strategy)
+		return nil, notFound("strategy %q is not listed in this node's risk.controls.entitlements", strategy)
 	}
-	if symbol != "" {
-		if i = svc.n.InstrumentOf(symbol); !i.Valid() {
-			return nil, i, notFound("symbol %q is not configured on this node", symbol)
-		}
+	if symbol != "" && !svc.n.InstrumentOf(symbol).Valid() {
+		return nil, notFound("symbol %q is not configured on this node", symbol)
 	}
 	if of == "" {
-		return svc.n.OwnedAccounts(), i, nil
+		return svc.n.OwnedAccounts(), nil
 	}
 	a := svc.n.AccountOf(market.Account(of))
 	if a == nil || !svc.n.Risk.Here(a.ID()) {
-		return nil, i, notFound("account %q is not owned by this node", of)
+		return nil, notFound("account %q is not owned by this node", of)
 	}
-	return []*node.Account{a}, i, nil
+	return []*node.Account{a}, nil
 }
 
 // viewOf describes how complete an account's blotter is.
@@ -160,11 +157,11 @@ func stampText(wall int64) *string {
 // Orders lists the orders that match q, grouped by account, newest first. It also reports whether
 // the data is complete.
 func (svc *Service) Orders(q control.OrdersQuery) (any, bool, error) {
-	accounts, instrument, err := svc.resolveFilter(q.Account, q.Strategy, q.Symbol)
+	accounts, err := svc.resolveFilter(q.Account, q.Strategy, q.Symbol)
 	if err != nil {
 		return nil, false, err
 	}
-	pick, err := pickerOf(q, instrument)
+	pick, err := pickerOf(q)
 	if err != nil {
 		return nil, false, err
 	}
@@ -196,16 +193,15 @@ func (svc *Service) Orders(q control.OrdersQuery) (any, bool, error) {
 
 // picker filters and paginates orders.
 type picker struct {
-	q          control.OrdersQuery
-	instrument market.Instrument
-	status     orders.Status
-	since      market.Timestamp
-	after      string // cleared once that order has been passed
-	limit      int
+	q      control.OrdersQuery
+	status orders.Status
+	since  market.Timestamp
+	after  string // cleared once that order has been passed
+	limit  int
 }
 
-func pickerOf(q control.OrdersQuery, i market.Instrument) (*picker, error) {
-	p := &picker{q: q, instrument: i, after: q.After, limit: q.Limit}
+func pickerOf(q control.OrdersQuery) (*picker, error) {
+	p := &picker{q: q, after: q.After, limit: q.Limit}
 	if p.limit == 0 {
 		p.limit = control.OrdersLimit
 	}
@@ -234,7 +230,7 @@ func (p *picker) takes(r *orders.OrderRow) bool {
 		return false
 	}
 	switch {
-	case p.instrument.Valid() && r.Instrument != p.instrument, p.q.Strategy != "" && r.Strategy != p.q.Strategy:
+	case p.q.Symbol != "" && !node.Names(p.q.Symbol, r.Instrument), p.q.Strategy != "" && r.Strategy != p.q.Strategy:
 		return false
 	case p.status != 0 && r.Status != p.status, p.q.Unknown && r.Status != orders.StatusUnknown, p.q.Open && r.Closed:
 		return false
@@ -341,7 +337,7 @@ func (svc *Service) Order(ctx context.Context, id, account string) (any, bool, e
 
 // order finds an order by any of its IDs. The account name is required only if the ID is ambiguous.
 func (svc *Service) order(id, name string) (*node.Account, *orders.OrderRow, error) {
-	accounts, _, err := svc.resolveFilter(name, "", "")
+	accounts, err := svc.resolveFilter(name, "", "")
 	if err != nil {
 		return nil, nil, err
 	}

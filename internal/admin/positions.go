@@ -56,7 +56,7 @@ type totalRow struct {
 // Positions returns the matching positions, marked to live quotes. It also reports whether the
 // result is complete: every figure is known and no UNKNOWN order could change one.
 func (svc *Service) Positions(q control.PositionsQuery) (any, bool, error) {
-	accounts, instrument, err := svc.resolveFilter(q.Account, q.Strategy, q.Symbol)
+	accounts, err := svc.resolveFilter(q.Account, q.Strategy, q.Symbol)
 	if err != nil {
 		return nil, false, err
 	}
@@ -71,7 +71,7 @@ func (svc *Service) Positions(q control.PositionsQuery) (any, bool, error) {
 		a.Accounts, whole = append(a.Accounts, v), whole && v.Whole
 		for i := range b.Positions {
 			p := &b.Positions[i]
-			if q.Strategy != "" && p.Strategy != q.Strategy || instrument.Valid() && p.Instrument != instrument {
+			if q.Strategy != "" && p.Strategy != q.Strategy || q.Symbol != "" && !node.Names(q.Symbol, p.Instrument) {
 				continue
 			}
 			row := svc.position(acc.ID(), p)

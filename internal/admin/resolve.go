@@ -83,7 +83,7 @@ func (svc *Service) Accept(ctx context.Context, r control.DifferenceRequest) (an
 	if len(r.Reason) > maxReasonBytes {
 		return nil, badValue("reason has %d bytes, want at most %d", len(r.Reason), maxReasonBytes)
 	}
-	accounts, _, err := svc.resolveFilter(r.Account, "", "")
+	accounts, err := svc.resolveFilter(r.Account, "", "")
 	if err != nil {
 		return nil, err
 	}

@@ -24,7 +24,7 @@ func (svc *Service) ResetSession(r control.SessionResetRequest) (any, error) {
 	if r.Account == "" {
 		return nil, badValue("account is missing")
 	}
-	accounts, _, err := svc.resolveFilter(r.Account, "", "")
+	accounts, err := svc.resolveFilter(r.Account, "", "")
 	if err != nil {
 		return nil, err
 	}

@@ -92,7 +92,7 @@ func (svc *Service) Status() any {
 		s := acc.Status()
 		mode, _ := n.Risk.Mode(acc.ID(), now)
 		out := accountStatus{
-			Account: acc.ID(), Owner: n.Plan().Node, Venue: n.Plan().Venue, Session: s.Session, Mode: mode.String(),
+			Account: acc.ID(), Owner: n.Plan().Node, Venue: n.Plan().VenueOf(acc.ID()).Venue, Session: s.Session, Mode: mode.String(),
 			LiveOrders: s.Live, UnknownOrders: s.Unknown, Positions: []positionStatus{},
 			PositionCheck: string(s.PositionCheck.State),
 		}

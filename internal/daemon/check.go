@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -34,9 +35,6 @@ func Check(ctx context.Context, f *config.File, defs strategy.Defs, dir string) 
 		return
 	}
 	section := ""
-	if len(f.Node.Venues) != 1 {
-		section = "venues"
-	}
 	plan, err := nodeplan.FromFile(f, defs)
 	if key, ok := errors.AsType[*nodeplan.KeyError](err); ok {
 		section, err = key.Key, key.Err
@@ -44,8 +42,10 @@ func Check(ctx context.Context, f *config.File, defs strategy.Defs, dir string) 
 	if f.Reject(section, err) {
 		return
 	}
-	plan.FIX, err = nodeplan.LoadFIXSettings(f.Node, filepath.Dir(f.Name))
-	f.Reject("venues[0]", err)
+	for i, v := range plan.Venues() {
+		v.FIX, err = nodeplan.LoadFIXSettings(f.Node.Venues[i], plan.Node, filepath.Dir(f.Name))
+		f.Reject(fmt.Sprintf("venues[%d]", i), err)
+	}
 	f.Reject("journal", plan.JournalOptions().Validate())
 	var s process
 	if f.Reject("node", s.begin(1, slog.New(slog.DiscardHandler))) {

@@ -88,7 +88,7 @@ func liveFeed(site feedSource, venue market.Venue, f config.Feed) func(n *node.N
 		service, err := feeds.NewService(feeds.ServiceConfig{
 			Feed: feeds.Config{
 				Venue: venue, Name: string(venue), Limits: feedLimits(f), Seed: n.System().Rand(),
-				Events: n.Monitor.FeedEvents(),
+				Events: n.Monitor.FeedEvents(venue),
 			},
 			New: func(c feeds.Config) (feeds.Feed, error) {
 				return feeds.NewChannel(c, mold.Transport{Heartbeat: f.Heartbeat}, itch.NewCodec(0))

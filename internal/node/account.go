@@ -14,7 +14,6 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
-	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/supervision"
 	"github.com/failshut/failshut/venues/sim"
 )
@@ -31,6 +30,7 @@ type Account struct {
 	*orders.Account
 	n      *Node
 	plan   nodeplan.AccountPlan
+	venue  *nodeplan.VenuePlan
 	fix    *fixSession // order entry session; nil for an in-process venue
 	copy   *fixSession // drop copy session; nil if absent or in-process
 	dial   inProcess
@@ -42,7 +42,8 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 	if gate == nil {
 		return nil, fmt.Errorf("account %s has no entitlement (allowed strategies and instruments); add one to risk.controls.entitlements", p.Account)
 	}
-	a := &Account{n: n, plan: p}
+	v := n.plan.VenueOf(p.Account)
+	a := &Account{n: n, plan: p, venue: v}
 	dial, dropCopy := a.inProcessDialer(&a.dial, p.Session), a.inProcessDialer(&a.copies, p.Copy)
 	if n.usesFIX() {
 		a.fix, a.copy = &fixSession{a: a, name: wireChild, sender: p.Session}, &fixSession{a: a, name: copyWireChild, sender: p.Copy}
@@ -57,16 +58,16 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 		Parts: n.hooks.Tracer.InstrumentOrders(orders.Deps{
 			Options: n.optionsOf(p.Account), Gate: gate, Listener: a.onOrderEvent, Risk: n.tellRisk, Events: events,
 			Closed: a.closed, TTL: o.TTL, AnswerAfter: o.AnswerAfter, QuietAfter: o.QuietAfter,
-			RetainIDs: o.RetainIDs, Calendar: n.plan.Calendar, Fees: n.plan.Fees, Contract: n.Catalogue().Contract,
-			CancelOnDisconnect: n.plan.CancelOnDisconnect, Block: reservedIDs(o), ShortQueue: n.plan.NearLimit.Queue, ShortWait: n.plan.NearLimit.Wait,
+			RetainIDs: o.RetainIDs, Calendar: v.Calendar, Fees: v.Fees, Contract: n.Catalogue().Contract,
+			CancelOnDisconnect: v.CancelOnDisconnect, Block: reservedIDs(o), ShortQueue: n.plan.NearLimit.Queue, ShortWait: n.plan.NearLimit.Wait,
 			SelfTrade: n.plan.SelfTrade, BreakAfter: n.plan.BreakAfter, Heir: a.inheritingStrategy,
-			PositionsEvery: o.PositionCheck, CancelRate: n.plan.Rate.Cancels, QuestionRate: n.plan.Rate.Questions,
+			PositionsEvery: o.PositionCheck, CancelRate: v.Rate.Cancels, QuestionRate: v.Rate.Questions,
 		}),
 		Journal: n.openJournal, Takeover: a.takeover, MayLogOn: a.mayLogOn, Opened: a.opened, Dial: dial, DropCopy: dropCopy,
 		AskAgain: orders.Backoff{Base: o.AskAgain.Base, Cap: o.AskAgain.Cap},
-		Redial:   orders.Backoff{Base: n.plan.Link.Connect.Base, Cap: n.plan.Link.Connect.Cap},
+		Redial:   orders.Backoff{Base: v.Link.Connect.Base, Cap: v.Link.Connect.Cap},
 
-		RedialSpread: n.plan.Link.Connect.Spread, LogonTimeout: n.plan.Link.LogonTimeout,
+		RedialSpread: v.Link.Connect.Spread, LogonTimeout: v.Link.LogonTimeout,
 	})
 	a.Account = account
 	return a, err
@@ -96,7 +97,7 @@ func (a *Account) inProcessDialer(s *inProcess, session string) func(orders.Sess
 	return func(callbacks orders.SessionCallbacks) (orders.Line, error) {
 		s.once.Do(func() {
 			s.dial = sim.Dial(sim.GatewayConfig{
-				Port: a.n.env.Port, Session: sim.SessionID(session), Node: a.n.plan.Node, Venue: a.n.plan.Venue, Now: a.n.Now,
+				Port: a.n.env.Port, Session: sim.SessionID(session), Node: a.n.plan.Node, Venue: a.venue.Venue, Now: a.n.Now,
 				NextOut: uint64(a.n.JournalEpoch()-min(1, a.n.JournalEpoch()))<<32 + 1,
 			})
 		})
@@ -207,7 +208,7 @@ func (a *Account) adjusted(v orders.Adjustment) {
 	}
 	affected := func(c market.Contract) bool { return c.Instrument == v.Instrument }
 	for _, s := range a.n.plan.Strategies {
-		if s.Account != a.plan.Account || len(s.Contracts) > 0 && !slices.ContainsFunc(s.Contracts, affected) {
+		if !s.Trades(a.plan.Account) || len(s.Contracts) > 0 && !slices.ContainsFunc(s.Contracts, affected) {
 			continue
 		}
 		// A requested restart is not a failure and does not count towards the restart intensity.
@@ -225,11 +226,10 @@ func (a *Account) adjusted(v orders.Adjustment) {
 // reload restarts the account's strategies from the journal.
 func (a *Account) reload() {
 	for _, s := range a.n.plan.Strategies {
-		if s.Account != a.plan.Account {
+		if !s.Trades(a.plan.Account) {
 			continue
 		}
-		err := actors.Follow[strategy.Message](a.n.sys, StrategyActor(s.Name)).Tell(strategy.Missed(a.n.eventCounts[s.Name].Add(1)))
-		if errors.Is(err, actors.ErrFull) {
+		if errors.Is(a.n.streams[s.Name].missed(a), actors.ErrFull) {
 			a.n.restart(s.Name)
 		}
 	}

@@ -135,11 +135,12 @@ func (a *checkpointer) retire(out actors.Outside, whole journal.LSN) {
 // optionsOf returns the options for replaying an account's records, whether or not this node owns
 // the account.
 func (n *Node) optionsOf(a market.Account) orders.Options {
-	o, d := n.plan.Orders, n.plan.Dialect
+	v := n.plan.VenueOf(a)
+	o, d := n.plan.Orders, v.Dialect
 	declared := d != config.Dialect{} // a paper venue has no dialect
 	return orders.Options{
 		Account: a, AbsentNeeded: o.AbsentNeeded, AbsentSpacing: o.AbsentSpacing,
-		NoMassStatus: !n.plan.MassStatus, BlockUnknown: blockUnknown(o.BlockUnknown),
+		NoMassStatus: !v.MassStatus, BlockUnknown: blockUnknown(o.BlockUnknown),
 		NoMassCancel: declared && !d.MassCancel, NoResend: declared && !d.Resend,
 		CancelAccepted: d.CancelOrig == "accepted", ReplaceFilled: d.ReplaceFilled, NoReplace: d.NoReplace,
 		ExecKey: map[string]orders.ExecKey{"symbol": orders.ExecBySymbol, "symbol_day": orders.ExecBySymbolDay}[d.ExecKey],

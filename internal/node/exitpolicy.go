@@ -103,10 +103,10 @@ func (f *exitPolicy) withdraws(now int64) bool {
 func (n *Node) withdrawn(a market.Account, now risk.Reading) (out []risk.Scope) {
 	for i := range n.plan.Strategies {
 		s := &n.plan.Strategies[i]
-		if s.Account == a && n.exitPolicies[s.Name].lapses(now.Mono) {
+		if s.Trades(a) && n.exitPolicies[s.Name].lapses(now.Mono) {
 			n.policyTaken(s, false)
 		}
-		if s.Account == a && n.exitPolicies[s.Name].withdraws(now.Mono) {
+		if s.Trades(a) && n.exitPolicies[s.Name].withdraws(now.Mono) {
 			out = append(out, risk.Scope{Account: string(a), Strategy: s.Name, Instrument: risk.All})
 		}
 	}
@@ -129,7 +129,7 @@ func (n *Node) strategyEnded(e supervision.End) {
 		if kept {
 			return
 		}
-		_ = orderRouter{n: n, a: n.AccountOf(s.Account), name: s.Name}.CancelAll(s.Name)
+		_ = n.cancelOrdersOf(s)
 	}
 }
 
@@ -144,7 +144,7 @@ func (n *Node) strategyGone(d supervision.Decision) {
 			if n.exitPolicies[s.Name].gone(n.Now().Mono) {
 				n.policyTaken(s, false)
 			}
-			_ = orderRouter{n: n, a: n.AccountOf(s.Account), name: s.Name}.CancelAll(s.Name)
+			_ = n.cancelOrdersOf(s)
 		}
 	}
 }

@@ -72,13 +72,13 @@ func alwaysRun(ctx context.Context, run func(context.Context) error) func(contex
 
 // config builds the session's settings from the plan.
 func (s *fixSession) config(log *slog.Logger) ordersfix.Config {
-	n, p := s.a.n, s.a.plan
+	n, p, v := s.a.n, s.a.plan, s.a.venue
 	c := ordersfix.DefaultConfig()
-	c.Addr, c.Sender, c.Target, c.Node, c.Venue = p.Addr, s.sender, p.Target, n.plan.Node, n.plan.Venue
-	c.Version, c.Heartbeat, c.LogonWithin = n.plan.Version, n.plan.Link.Heartbeat, n.plan.Link.LogonTimeout
+	c.Addr, c.Sender, c.Target, c.Node, c.Venue = p.Addr, s.sender, p.Target, n.plan.Node, v.Venue
+	c.Version, c.Heartbeat, c.LogonWithin = v.Version, v.Link.Heartbeat, v.Link.LogonTimeout
 	c.WriteStuck, c.MaxAge = n.plan.Orders.WriteStuck, n.plan.Orders.TTL
-	c.Username, c.Password, c.TLS = n.plan.Link.Username, n.plan.FIX.Password, n.plan.FIX.TLS
-	c.ResetOnLogon, c.ResetSchedule = n.plan.Link.Reset.OnLogon, n.plan.FIX.Schedule
+	c.Username, c.Password, c.TLS = v.Link.Username, v.FIX.Password, v.FIX.TLS
+	c.ResetOnLogon, c.ResetSchedule = v.Link.Reset.OnLogon, v.FIX.Schedule
 	c.NextOut, c.Out = n.numbers.first(), n.numbers.used
 	c.Now, c.Log = n.Now, log
 	return c

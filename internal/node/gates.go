@@ -28,10 +28,18 @@ func (b *gateCache) all() map[market.Instrument]strategy.Gate {
 }
 
 // gateOf returns a strategy's current gate state for an instrument. Since is carried over from the
-// published state if the mode is unchanged.
+// published state if the mode is unchanged. The strategy-wide state is that of its strictest account.
 func (n *Node) gateOf(s *nodeplan.StrategyPlan, i market.Instrument, now risk.Reading) strategy.Gate {
-	mode, why := n.Risk.ModeOf(s.Account, s.Name, i, now)
-	g := strategy.Gate{Scope: risk.Scope{Account: string(s.Account), Strategy: s.Name, Instrument: risk.All}, Instrument: i, Mode: mode}
+	account := n.plan.AccountFor(s, i)
+	mode, why := n.Risk.ModeOf(account, s.Name, i, now)
+	if !i.Valid() {
+		for _, a := range s.Others {
+			if m, reasons := n.Risk.ModeOf(a, s.Name, i, now); m.Severity() > mode.Severity() {
+				account, mode, why = a, m, reasons
+			}
+		}
+	}
+	g := strategy.Gate{Scope: risk.Scope{Account: string(account), Strategy: s.Name, Instrument: risk.All}, Instrument: i, Mode: mode}
 	if i.Valid() {
 		g.Scope.Instrument = i.String()
 	}
@@ -55,7 +63,7 @@ func (n *Node) publishGates(now risk.Reading) {
 		before := book.all()
 		all := n.gateOf(s, market.Instrument{}, now)
 		was, known := before[market.Instrument{}]
-		if book.uniform && was == all && !n.Risk.ModeVariesByInstrument(s.Account) {
+		if book.uniform && was == all && len(s.Others) == 0 && !n.Risk.ModeVariesByInstrument(s.Account) {
 			continue // fast path: this runs on every message to the lease holder
 		}
 		after := make(map[market.Instrument]strategy.Gate, len(s.Contracts)+1)

@@ -28,12 +28,8 @@ func (a *Account) onOrderEvent(e orders.Event) {
 	if f := n.hooks.Order; f != nil {
 		f(OrderEvent{a.plan.Account, e})
 	}
-	if count := n.eventCounts[e.Strategy]; count != nil {
-		number := count.Add(1)
-		backlog := n.backlogs[e.Strategy]
-		backlog.add(number, e)
-		err := actors.Follow[strategy.Message](n.sys, backlog.actor).Tell(strategy.Told(e, number))
-		if errors.Is(err, actors.ErrFull) {
+	if stream := n.streams[e.Strategy]; stream != nil {
+		if err := stream.send(a, e); errors.Is(err, actors.ErrFull) {
 			n.lostEvent(e.Strategy, err)
 		}
 	}
@@ -120,13 +116,15 @@ func (n *Node) policyTaken(s *nodeplan.StrategyPlan, kept bool) {
 	if told == nil {
 		return
 	}
-	_ = n.AccountOf(s.Account).Tell(orders.Recall{Strategy: s.Name, Ahead: true, Reply: func(r orders.Recalled) {
-		if kept {
-			told(s.Name, 0, len(r.Orders))
-		} else {
-			told(s.Name, len(r.Orders), 0)
-		}
-	}})
+	for _, a := range s.Accounts() {
+		_ = n.AccountOf(a).Tell(orders.Recall{Strategy: s.Name, Ahead: true, Reply: func(r orders.Recalled) {
+			if kept {
+				told(s.Name, 0, len(r.Orders))
+			} else {
+				told(s.Name, len(r.Orders), 0)
+			}
+		}})
+	}
 }
 
 func (n *Node) riskEvents() risk.Events {
@@ -201,7 +199,7 @@ func (n *Node) onTrip(l risk.Latch) {
 			scope.Strategy = l.Scope.Strategy
 		}
 		if l.Scope.Instrument != risk.All {
-			scope.Instrument = n.InstrumentOf(l.Scope.Instrument)
+			scope.Instrument = a.InstrumentOf(l.Scope.Instrument)
 			if !scope.Instrument.Valid() {
 				continue // not traded here, and the zero instrument would match every order
 			}
@@ -213,12 +211,27 @@ func (n *Node) onTrip(l risk.Latch) {
 	}
 }
 
-// InstrumentOf returns the configured instrument with the given name or symbol, or the zero value.
+// InstrumentOf returns the first configured instrument with the given name or symbol, or the zero
+// value.
 func (n *Node) InstrumentOf(text string) market.Instrument {
-	for _, c := range n.plan.Contracts {
-		if c.Instrument.String() == text || string(c.Instrument.Symbol()) == text {
+	return instrumentIn(n.plan.Contracts, text)
+}
+
+// InstrumentOf is like Node.InstrumentOf for the instruments of the account's venue.
+func (a *Account) InstrumentOf(text string) market.Instrument {
+	return instrumentIn(a.n.plan.ContractsAt(a.venue.Venue), text)
+}
+
+func instrumentIn(contracts []market.Contract, text string) market.Instrument {
+	for _, c := range contracts {
+		if Names(text, c.Instrument) {
 			return c.Instrument
 		}
 	}
 	return market.Instrument{}
+}
+
+// Names reports whether text is the symbol of i or its full name, SYMBOL@VENUE.
+func Names(text string, i market.Instrument) bool {
+	return i.String() == text || string(i.Symbol()) == text
 }

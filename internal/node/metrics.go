@@ -46,11 +46,14 @@ func (n *Node) newMonitor(m *telemetry.Metrics) *telemetry.Monitor {
 	}
 	p := n.plan
 	of := telemetry.Node{
-		Build: nodeplan.Build(), Venue: p.Venue, MaxAge: p.Risk.Controls.MaxAge, Board: n.Board,
+		Build: nodeplan.Build(), MaxAge: p.Risk.Controls.MaxAge, Board: n.Board,
 		Now: n.Now, Journal: n.OpenedJournal, Stopping: n.stopping.Load, Confirmed: n.tripComplete,
 		Risk:       func() telemetry.RiskState { return n.Risk },
 		Status:     func(a market.Account) orders.AccountStatus { return n.AccountOf(a).Status() },
-		Strategies: map[string]market.Account{},
+		Strategies: map[string][]market.Account{},
+	}
+	for _, v := range p.Venues() {
+		of.Venues = append(of.Venues, v.Venue)
 	}
 	for _, c := range p.Contracts {
 		of.Instruments = append(of.Instruments, c.Instrument)
@@ -59,7 +62,7 @@ func (n *Node) newMonitor(m *telemetry.Metrics) *telemetry.Monitor {
 		of.Accounts = append(of.Accounts, a.Account)
 	}
 	for _, s := range p.Strategies {
-		of.Strategies[s.Name] = s.Account
+		of.Strategies[s.Name] = s.Accounts()
 	}
 	return m.Monitor(of)
 }

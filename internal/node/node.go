@@ -122,7 +122,7 @@ type Node struct {
 	all            []*Account            // owned and standby accounts
 	rosters        []*supervision.Roster
 	numbers        seqNums
-	eventCounts    map[string]*atomic.Uint64 // order events so far, by strategy
+	streams        map[string]*eventStream // by strategy
 	boot           atomic.Pointer[bootFailure]
 	changes        changeNotifier
 	stopping       atomic.Bool
@@ -158,7 +158,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	}
 	n := &Node{
 		plan: p, env: w, hooks: h, sys: w.System, log: w.Log, Board: &feeds.Board{}, catalogue: catalogue,
-		eventCounts: map[string]*atomic.Uint64{}, exitPolicies: map[string]*exitPolicy{}, gates: map[string]*gateCache{}, wants: map[string]*strategy.Interest{},
+		streams: map[string]*eventStream{}, exitPolicies: map[string]*exitPolicy{}, gates: map[string]*gateCache{}, wants: map[string]*strategy.Interest{},
 		snapshotStores: map[string]*snapshots{}, backlogs: map[string]*eventBacklog{}, books: map[string]*strategy.Books{}, grouped: map[string][]supervision.Child{},
 	}
 	if n.log == nil {
@@ -177,8 +177,9 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	}
 	for i := range p.Strategies {
 		s := &p.Strategies[i]
-		n.eventCounts[s.Name], n.exitPolicies[s.Name], n.gates[s.Name], n.wants[s.Name] = &atomic.Uint64{}, &exitPolicy{}, &gateCache{}, &strategy.Interest{}
+		n.exitPolicies[s.Name], n.gates[s.Name], n.wants[s.Name] = &exitPolicy{}, &gateCache{}, &strategy.Interest{}
 		n.books[s.Name], n.backlogs[s.Name] = strategy.NewBooks(s.Contracts), &eventBacklog{n: n, name: s.Name, actor: StrategyActor(s.Name)}
+		n.streams[s.Name] = &eventStream{backlog: n.backlogs[s.Name], latest: map[*Account]uint64{}}
 		if n.snapshotStores[s.Name], err = n.snapshotsOf(s); err != nil {
 			return nil, err
 		}

@@ -17,10 +17,10 @@ func (n *Node) granted(account string) bool {
 	return granted
 }
 
-// runs reports whether a strategy's account is granted.
+// runs reports whether all accounts of a strategy are granted.
 func (n *Node) runs(strategy string) bool {
 	i := slices.IndexFunc(n.plan.Strategies, func(s nodeplan.StrategyPlan) bool { return s.Name == strategy })
-	return i >= 0 && n.granted(string(n.plan.Strategies[i].Account))
+	return i >= 0 && !slices.ContainsFunc(n.plan.Strategies[i].Accounts(), func(a market.Account) bool { return !n.granted(string(a)) })
 }
 
 // OwnedAccounts returns the accounts that this node owns according to its local state.
@@ -57,7 +57,7 @@ func (a *Account) mayLogOn() bool { return a.n.Risk.MayLogOn(a.plan.Account, a.n
 // one that trades the instrument.
 func (a *Account) inheritingStrategy(i market.Instrument) string {
 	for _, s := range a.n.plan.Strategies {
-		if s.Account == a.plan.Account && slices.ContainsFunc(s.Contracts, func(c market.Contract) bool { return c.Instrument == i }) {
+		if s.Trades(a.plan.Account) && slices.ContainsFunc(s.Contracts, func(c market.Contract) bool { return c.Instrument == i }) {
 			return s.Name
 		}
 	}

@@ -23,7 +23,7 @@ func (n *Node) quarantineEvents(p *nodeplan.StrategyPlan) {
 			continue
 		}
 		what := fmt.Sprintf("%s %s of order %s, quarantined for strategy %s", x.Event.Kind, x.Event.Exec, x.Event.Order, p.Name)
-		if _, err := n.Risk.Withhold(risk.Evidence{ID: x.id, Account: p.Account, What: what}, n.Now()); err != nil {
+		if _, err := n.Risk.Withhold(risk.Evidence{ID: x.id, Account: n.plan.AccountFor(p, x.Event.Instrument), What: what}, n.Now()); err != nil {
 			n.log.Error("failed to save the kill switch that was activated when an order event crashed a strategy", "event", "aside", "strategy", p.Name, "id", x.id, "err", err)
 		}
 	}

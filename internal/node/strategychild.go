@@ -9,8 +9,6 @@ import (
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
-	"github.com/failshut/failshut/orders"
-	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/supervision"
 )
@@ -50,19 +48,16 @@ func (n *Node) startStrategy(b *supervision.StartContext, p nodeplan.StrategyPla
 	n.quarantineEvents(&p)
 	fate := n.exitPolicies[p.Name]
 	why := fate.begin(strategy.PolicyOf(user), b.Epoch())
-	a := n.AccountOf(p.Account)
-	router := orderRouter{n, a, p.Name, b.Fence().Check}
-	var asked strategy.OrderRouter = router
-	if n.env.Orders != nil {
-		asked = n.env.Orders(p.Name, asked)
-	}
+	routes := n.routesOf(&p, b.Fence().Check)
 	cfg := strategy.Config{
 		Name: p.Name, Account: p.Account, Contracts: p.Contracts, Incarnation: n.JournalEpoch(), TTL: n.plan.Orders.TTL,
-		Desk: asked, Routing: router.routing(), World: marketView{n, &p}, Events: n.strategyEvents(),
+		Desk: routes[0].Desk, Routing: n.routingOf(routes), World: marketView{n, &p}, Events: n.strategyEvents(),
 		Params: paramsOf(&p, user), Seed: n.env.Seed, Interest: n.wants[p.Name], Books: n.books[p.Name], Meters: &n.meters, Show: n.bookRequester(p.Name),
 		Horizon: n.plan.Orders.Mode == modeHorizon, MaxQuoteAge: n.plan.Risk.Controls.MaxAge,
-		OrderSizeLimit: func(i market.Instrument) (market.Qty, bool) { return n.Risk.OrderSizeLimit(p.Account, p.Name, i) },
-		BarInterval:    p.Bars.Interval, MidBars: p.Bars.Mid, Warmup: p.Bars.Warmup, WarmupUntil: p.Bars.WarmupUntil,
+		OrderSizeLimit: func(i market.Instrument) (market.Qty, bool) {
+			return n.Risk.OrderSizeLimit(n.plan.AccountFor(&p, i), p.Name, i)
+		},
+		BarInterval: p.Bars.Interval, MidBars: p.Bars.Mid, Warmup: p.Bars.Warmup, WarmupUntil: p.Bars.WarmupUntil,
 	}
 	cfg.Ear = acker{n.backlogs[p.Name], b.Fence().Check}
 	if k := n.snapshotStores[p.Name]; k != nil {
@@ -177,62 +172,6 @@ func (b both) State(s feeds.StateChange) { b.first.State(s); b.second.State(s) }
 func (b both) Status(c feeds.StatusChange) {
 	feeds.SendStatus(b.first, c)
 	feeds.SendStatus(b.second, c)
-}
-
-// orderRouter sends a strategy's requests to its account's order manager.
-type orderRouter struct {
-	n    *Node
-	a    *Account
-	name string
-	// alive returns an error once the strategy's incarnation is fenced, so that its late orders are
-	// refused.
-	alive func() error
-}
-
-// Place submits an order intent.
-func (d orderRouter) Place(in risk.Intent) error {
-	if f := d.n.hooks.Intent; f != nil {
-		f(in)
-	}
-	return d.a.Tell(orders.Place{Intent: in, Alive: d.alive, Submitted: d.n.hooks.Tracer.Mono()})
-}
-
-// Cancel requests cancellation of the order identified by cause.
-func (d orderRouter) Cancel(name string, cause risk.Cause) error {
-	return d.a.Tell(orders.CancelOrder{Strategy: name, Cause: cause})
-}
-
-// CancelAll requests cancellation of all the strategy's orders.
-func (d orderRouter) CancelAll(name string) error {
-	return d.a.Tell(orders.CancelAll{Scope: orders.Scope{Strategy: name}, Why: "strategy"})
-}
-
-// Attach asks the order manager to send the strategy its orders and positions. Orders of a previous
-// incarnation are cancelled first, unless the exit policy keeps them.
-func (d orderRouter) Attach(name string, epoch uint64) error {
-	if epoch > 1 && d.n.exitPolicies[name].withdraws(d.n.Now().Mono) {
-		if err := d.CancelAll(name); err != nil {
-			return err
-		}
-	}
-	to := actors.Follow[strategy.Message](d.n.sys, StrategyActor(name))
-	return d.a.Tell(orders.Recall{Strategy: name, Reply: func(r orders.Recalled) {
-		state := restored(r)
-		state.Seq = d.n.eventCounts[name].Load()
-		state.Untold = d.n.backlogs[name].upTo(state.Seq) // runs in the order manager, so no event can come in between
-		_ = to.Tell(strategy.Restored(state))             // the strategy asks again if this is lost
-	}})
-}
-
-func restored(r orders.Recalled) strategy.State {
-	out := strategy.State{Brackets: r.Brackets, Stocks: r.Stocks}
-	for _, e := range r.Executions {
-		out.Executions = append(out.Executions, strategy.Execution(e))
-	}
-	for n := range r.Orders {
-		out.Working = append(out.Working, workingOf(&r.Orders[n]))
-	}
-	return out
 }
 
 // marketView gives a strategy read access to quotes and gate states.

@@ -1,19 +1,86 @@
 package node
 
 import (
+	"errors"
+
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 )
 
-// routing describes the account and its venue to the router's strategy.
-func (d orderRouter) routing() strategy.Routing {
-	return strategy.Routing{
-		Replace: !d.n.plan.Dialect.NoReplace, Unpriced: d.n.plan.Risk.Controls.MarketUnpriced,
-		SetExits: func(entry risk.Cause, to orders.Exits) error {
-			return d.a.Tell(orders.SetExits{Strategy: d.name, Entry: entry, Exits: to, Alive: d.alive})
-		},
+// routesOf returns a route for each account of a strategy.
+func (n *Node) routesOf(p *nodeplan.StrategyPlan, alive func() error) (out []strategy.Route) {
+	for _, name := range p.Accounts() {
+		a := n.AccountOf(name)
+		var desk strategy.OrderRouter = orderRouter{n, a, p, alive}
+		if n.env.Orders != nil {
+			desk = n.env.Orders(p.Name, desk)
+		}
+		out = append(out, strategy.Route{
+			Venue: a.venue.Venue, Account: name, Desk: desk, Replace: !a.venue.Dialect.NoReplace,
+			SetExits: func(entry risk.Cause, to orders.Exits) error {
+				return a.Tell(orders.SetExits{Strategy: p.Name, Entry: entry, Exits: to, Alive: alive})
+			},
+		})
 	}
+	return out
+}
+
+func (n *Node) routingOf(routes []strategy.Route) strategy.Routing {
+	first := routes[0]
+	return strategy.Routing{
+		Replace: first.Replace, SetExits: first.SetExits, TIFs: first.TIFs, Others: routes[1:], Unpriced: n.plan.Risk.Controls.MarketUnpriced,
+	}
+}
+
+// orderRouter sends a strategy's orders and cancels to the order manager of one account. CancelAll
+// and Attach cover all accounts of the strategy.
+type orderRouter struct {
+	n    *Node
+	a    *Account
+	plan *nodeplan.StrategyPlan
+	// alive returns an error once the strategy's incarnation is fenced, so that its late orders are
+	// refused.
+	alive func() error
+}
+
+// Place submits an order intent.
+func (d orderRouter) Place(in risk.Intent) error {
+	if f := d.n.hooks.Intent; f != nil {
+		f(in)
+	}
+	return d.a.Tell(orders.Place{Intent: in, Alive: d.alive, Submitted: d.n.hooks.Tracer.Mono()})
+}
+
+// Cancel requests cancellation of the order identified by cause.
+func (d orderRouter) Cancel(name string, cause risk.Cause) error {
+	return d.a.Tell(orders.CancelOrder{Strategy: name, Cause: cause})
+}
+
+// CancelAll requests cancellation of all the strategy's orders.
+func (d orderRouter) CancelAll(string) error { return d.n.cancelOrdersOf(d.plan) }
+
+func (n *Node) cancelOrdersOf(s *nodeplan.StrategyPlan) (err error) {
+	for _, a := range s.Accounts() {
+		err = errors.Join(err, n.AccountOf(a).Tell(orders.CancelAll{Scope: orders.Scope{Strategy: s.Name}, Why: "strategy"}))
+	}
+	return err
+}
+
+// Attach asks the order managers to send the strategy its orders and positions. Orders of a previous
+// incarnation are cancelled first, unless the exit policy keeps them.
+func (d orderRouter) Attach(name string, epoch uint64) error {
+	if epoch > 1 && d.n.exitPolicies[name].withdraws(d.n.Now().Mono) {
+		if err := d.CancelAll(name); err != nil {
+			return err
+		}
+	}
+	r := &recall{eventStream: d.n.streams[name], replies: map[*Account]recallReply{}}
+	for _, a := range d.plan.Accounts() {
+		r.accounts = append(r.accounts, d.n.AccountOf(a))
+	}
+	return r.ask(r.accounts...)
 }
 
 // workingOf describes an open order to its strategy.

@@ -21,10 +21,9 @@ type FIXSettings struct {
 	Schedule func(wall int64) int64
 }
 
-// LoadFIXSettings resolves the session keys of the node's venue. Files are relative to folder.
-func LoadFIXSettings(n *config.Node, folder string) (s FIXSettings, err error) {
-	v := n.Venues[0]
-	if !v.HasFIXSession(n.Node.ID) {
+// LoadFIXSettings resolves the session keys of a venue for the given node. Files are relative to folder.
+func LoadFIXSettings(v config.Venue, node, folder string) (s FIXSettings, err error) {
+	if !v.HasFIXSession(node) {
 		return s, nil
 	}
 	if s.Password, err = v.Session.Password.Read(folder); err != nil {

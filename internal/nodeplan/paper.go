@@ -35,8 +35,8 @@ func PaperWith(venue market.Venue, contracts []market.Contract, use string, defs
 	}
 	defaults := config.DefaultNode()
 	p := &Plan{
-		Node: paperNode, Group: paperGroup, Venue: venue, MassStatus: true, Orders: defaults.Orders, Journal: defaults.Journal,
-		Supervision: defaults.Supervision, Accounts: []AccountPlan{{Account: PaperAccount, Session: string(PaperAccount)}},
+		Node: paperNode, Group: paperGroup, VenuePlan: VenuePlan{Venue: venue, MassStatus: true}, Orders: defaults.Orders, Journal: defaults.Journal,
+		Supervision: defaults.Supervision, Accounts: []AccountPlan{{Account: PaperAccount, Venue: venue, Session: string(PaperAccount)}},
 	}
 	p.Supervision.Watchdogs = config.Timeouts{} // watchdogs are meaningless in virtual time
 	p.Journal.Segment, p.Journal.Floor = config.MiB, 64*config.MiB

@@ -15,7 +15,7 @@ import (
 func PaperFromFile(f *config.File, venue market.Venue, defs strategy.Defs) (*Plan, error) {
 	n := *f.Node
 	if len(n.Venues) != 1 {
-		return nil, fmt.Errorf("the config file has %d venues; exactly one is supported", len(n.Venues))
+		return nil, fmt.Errorf("the config file has %d venues, but a backtest or replay simulates exactly one", len(n.Venues))
 	}
 	n.Instruments = append([]config.Listing{}, n.Instruments...)
 	for i := range n.Instruments {

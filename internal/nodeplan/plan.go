@@ -18,41 +18,34 @@ import (
 // Plan is a node's configuration with all references resolved. Create one with FromFile, Paper or
 // PaperFromFile.
 type Plan struct {
-	Node               string
-	Group              string // journal group
-	Contracts          []market.Contract
-	Risk               risk.Config
-	Venue              market.Venue
-	Version            string // FIX version; empty if FIX is not used
-	MassStatus         bool
-	CancelOnDisconnect bool // the venue cancels working orders when a session ends
-	Link               config.Session
-	Dialect            config.Dialect // what the venue's order entry supports
-	Rate               config.Rate    // the venue's message rate limits; zero means unlimited
-	Fees               market.Fees    // estimates the fees that the venue does not report
-	Accounts           []AccountPlan
-	Strategies         []StrategyPlan
-	Orders             config.Orders
-	Calendar           orders.Calendar    // trading days
-	Others             []string           // IDs of the other configured nodes
-	Entitled           []risk.Entitlement // for the whole cluster; Risk has this node's subset
-	Elsewhere          []market.Account   // accounts whose home is another node
-	Cluster            string             // cluster name
-	TripResend         time.Duration      // interval for resending unconfirmed trips
-	NearLimit          config.NearLimit
-	SelfTrade          orders.SelfTrade
-	BreakAfter         time.Duration // how long a drop copy may differ
-	Journal            config.Journal
-	Disk               config.DiskWatch // disk latency and space thresholds; zero disables them
-	Supervision        config.Supervision
-	Fingerprint        map[string]string // hashes of the settings that must be equal on all nodes
+	VenuePlan // the first venue, and the only one in a backtest
 
-	FIX FIXSettings // set by the caller from LoadFIXSettings
+	Node        string
+	Group       string // journal group
+	Contracts   []market.Contract
+	Risk        risk.Config
+	OtherVenues []VenuePlan // the venues after the first
+	Accounts    []AccountPlan
+	Strategies  []StrategyPlan
+	Orders      config.Orders
+	Others      []string           // IDs of the other configured nodes
+	Entitled    []risk.Entitlement // for the whole cluster; Risk has this node's subset
+	Elsewhere   []market.Account   // accounts whose home is another node
+	Cluster     string             // cluster name
+	TripResend  time.Duration      // interval for resending unconfirmed trips
+	NearLimit   config.NearLimit
+	SelfTrade   orders.SelfTrade
+	BreakAfter  time.Duration // how long a drop copy may differ
+	Journal     config.Journal
+	Disk        config.DiskWatch // disk latency and space thresholds; zero disables them
+	Supervision config.Supervision
+	Fingerprint map[string]string // hashes of the settings that must be equal on all nodes
 }
 
 // AccountPlan is one account this node may own.
 type AccountPlan struct {
 	Account market.Account
+	Venue   market.Venue
 	Session string // our CompID for order entry
 	Target  string // the venue's CompID
 	Addr    string // HOST:PORT of the venue
@@ -65,6 +58,7 @@ type StrategyPlan struct {
 	Name      string
 	Use       string
 	Account   market.Account
+	Others    []market.Account // further accounts, each at another venue
 	Contracts []market.Contract
 	NoFeeds   bool // its list of feeds is empty, so it receives no market events
 	Fresh     func() (any, error)
@@ -82,36 +76,24 @@ func FromFile(f *config.File, defs strategy.Defs) (*Plan, error) {
 	if err := errors.Join(err, limitErr); err != nil {
 		return nil, err
 	}
-	if len(n.Venues) != 1 {
-		return nil, fmt.Errorf("the config file has %d venues; exactly one is supported", len(n.Venues))
+	if len(n.Venues) == 0 {
+		return nil, &KeyError{Key: "venues", Err: errors.New("the list of venues is empty, want at least one")}
 	}
-	venue := n.Venues[0]
 	p := &Plan{
-		Node: n.Node.ID, Group: n.Journal.Group, Contracts: contracts, Venue: venue.Name, Version: venue.Dialect.Version, MassStatus: venue.Dialect.MassStatus,
+		Node: n.Node.ID, Group: n.Journal.Group, Contracts: contracts,
 		Orders: n.Orders, Journal: n.Journal, Disk: n.Watchdog.Disk, Supervision: n.Supervision,
 	}
-	p.CancelOnDisconnect, p.Link = venue.Session.CancelOnDisconnect, venue.Session
-	p.Dialect, p.Rate, p.Fees = venue.Dialect, venue.Rate, market.Fees(venue.Fees)
 	p.Cluster, p.TripResend = n.Cluster.Name, n.Risk.Trip.Resend
 	p.NearLimit, p.BreakAfter = n.Risk.NearLimit, n.Risk.Controls.Break.CloseAfter
 	p.SelfTrade = map[string]orders.SelfTrade{"cancel_old": orders.CancelOld, "cancel_both": orders.CancelBoth}[n.Risk.Controls.SelfTrade]
-	if p.Calendar, err = calendarOf(n.Risk.Controls.Loss); err != nil {
+	days, err := calendarOf(n.Risk.Controls.Loss)
+	if err != nil {
 		return nil, err
 	}
 	p.Risk = riskConfig(n, contracts, limits)
-	p.Risk.Controls.Day = p.Calendar.Begun
-	for _, a := range venue.Accounts {
-		order := append([]string{a.Home}, a.Standby...)
-		place := slices.Index(order, n.Node.ID)
-		if len(order) > 1 && place >= 0 {
-			p.Risk.Duties = append(p.Risk.Duties, risk.Duty{Account: a.Account, Before: order[:place]})
-		}
-		if place != 0 {
-			p.Elsewhere = append(p.Elsewhere, a.Account)
-		}
-		if place >= 0 {
-			p.Accounts = append(p.Accounts, AccountPlan{Account: a.Account, Session: a.Sender, Target: a.Target, Addr: a.Addr, Copy: a.DropCopy})
-		}
+	p.Risk.Controls.Day = days.Begun
+	if err := p.addVenues(n, days); err != nil {
+		return nil, err
 	}
 	for i, s := range n.Strategies {
 		if !p.Owns(s.Account) {
@@ -172,6 +154,16 @@ func strategyPlan(f *config.File, s config.Strategy, contracts []market.Contract
 		return into, f.Params(s.Params, into)
 	}
 	return out
+}
+
+// Accounts returns all accounts of the strategy.
+func (s *StrategyPlan) Accounts() []market.Account {
+	return append([]market.Account{s.Account}, s.Others...)
+}
+
+// Trades reports whether a is one of the strategy's accounts.
+func (s *StrategyPlan) Trades(a market.Account) bool {
+	return s.Account == a || slices.Contains(s.Others, a)
 }
 
 // KeyError is an error in the part of a node file at Key.

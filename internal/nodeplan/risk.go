@@ -31,6 +31,10 @@ func riskConfig(n *config.Node, contracts []market.Contract, limits []risk.Limit
 	}
 	if slices.Contains(r.Controls.RateScopes, "venue") {
 		c.Controls.VenueRate = orderRate(n.Venues[0].Rate)
+		c.Controls.VenueRates = map[market.Venue]int{}
+		for _, v := range n.Venues[1:] {
+			c.Controls.VenueRates[v.Name] = orderRate(v.Rate)
+		}
 	}
 	return c
 }

@@ -1,6 +1,7 @@
 package telemetry
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,9 +25,12 @@ var (
 		"Time from a sequence gap until the feed is live again.", series.SlowBuckets, "venue")
 )
 
-// feedMonitor measures feed freshness and gaps, and determines whether the venue is open.
+// feedMonitor measures the freshness and gaps of a venue's feeds, and determines whether it is open.
 type feedMonitor struct {
 	*Monitor
+	venue                            market.Venue
+	instruments                      []market.Instrument
+	closed                           atomic.Bool
 	fresh, stale, gaps, lost, silent prometheus.Counter
 	recovery                         Timer
 	openGaps                         atomic.Int64
@@ -45,10 +49,11 @@ type bookHistory struct {
 	started  bool // it has been fresh
 }
 
-func newFeedMonitor(mon *Monitor) *feedMonitor {
-	m, venue := mon.metrics, string(mon.node.Venue)
+func newFeedMonitor(mon *Monitor, of market.Venue) *feedMonitor {
+	m, venue := mon.metrics, string(of)
+	instruments := slices.DeleteFunc(slices.Clone(mon.node.Instruments), func(i market.Instrument) bool { return i.Venue() != of })
 	f := &feedMonitor{
-		Monitor: mon, at: mon.started.Mono, books: make([]bookHistory, len(mon.node.Instruments)),
+		Monitor: mon, venue: of, instruments: instruments, at: mon.started.Mono, books: make([]bookHistory, len(instruments)),
 		fresh: m.counter(feedSeconds, venue, "fresh"), stale: m.counter(feedSeconds, venue, "stale"),
 		gaps: m.counter(feedGaps, venue), lost: m.counter(feedLost, venue), silent: m.counter(silentGaps, venue),
 		recovery: m.timer(gapSeconds, venue),
@@ -66,7 +71,7 @@ func (f *feedMonitor) sample() {
 	now := f.node.Now().Mono
 	var fresh, stale float64
 	var anyOpen, anyClosed bool
-	for i, instrument := range f.node.Instruments {
+	for i, instrument := range f.instruments {
 		q, _ := f.node.Board.Read(instrument)
 		b := &f.books[i]
 		b.update(&q, now)
@@ -82,7 +87,7 @@ func (f *feedMonitor) sample() {
 		}
 	}
 	closed := anyClosed && !anyOpen
-	if f.venueClosed.Store(closed); closed {
+	if f.closed.Store(closed); closed {
 		f.closedAt.Store(now)
 	}
 	if f.inService() {
@@ -91,6 +96,9 @@ func (f *feedMonitor) sample() {
 	}
 	f.at = now
 }
+
+// inService reports whether the node is expected to trade at the venue now.
+func (f *feedMonitor) inService() bool { return !f.closed.Load() && !f.node.Stopping() }
 
 // maxSilentClose is how long a reported close is trusted without a live feed. Many feeds are off
 // outside trading days, so it exceeds a long holiday weekend.
@@ -108,12 +116,12 @@ func (b *bookHistory) update(q *feeds.Quote, now int64) {
 	}
 }
 
-// FeedEvents returns the hooks for one market data channel. None of them runs per message.
-func (m *Monitor) FeedEvents() feeds.Events {
+// FeedEvents returns the hooks for one market data channel of a venue. None of them runs per message.
+func (m *Monitor) FeedEvents(venue market.Venue) feeds.Events {
 	if m == nil {
 		return feeds.Events{}
 	}
-	f := m.feed
+	f := m.feeds[venue]
 	gap := &gapTimer{feed: f}
 	return feeds.Events{
 		GapOpen: func(_, _ uint64) { gap.open() },

@@ -26,11 +26,11 @@ type RiskState interface {
 // Now is called before the node starts.
 type Node struct {
 	Build       string // version, optionally followed by a space and the VCS revision
-	Venue       market.Venue
+	Venues      []market.Venue
 	Instruments []market.Instrument
-	Accounts    []market.Account          // including standby accounts
-	Strategies  map[string]market.Account // by name
-	MaxAge      time.Duration             // age above which a price is stale
+	Accounts    []market.Account            // including standby accounts
+	Strategies  map[string][]market.Account // by name
+	MaxAge      time.Duration               // age above which a price is stale
 	Board       *feeds.Board
 
 	Now       func() risk.Reading
@@ -44,14 +44,14 @@ type Node struct {
 // Monitor derives the trading SLIs of one node from its hooks and published state. A nil Monitor
 // records nothing and returns hooks unchanged.
 type Monitor struct {
-	metrics     *Metrics
-	node        Node
-	started     risk.Reading
-	venueClosed atomic.Bool
+	metrics   *Metrics
+	node      Node
+	started   risk.Reading
+	allClosed atomic.Bool // every venue is closed
 
 	accounts map[market.Account]*accountMonitor // read-only
 	gates    *gateMonitor
-	feed     *feedMonitor
+	feeds    map[market.Venue]*feedMonitor // read-only
 	kills    *killMonitor
 }
 
@@ -65,7 +65,10 @@ func (m *Metrics) Monitor(n Node) *Monitor {
 	for _, a := range n.Accounts {
 		mon.accounts[a] = newAccountMonitor(mon, string(a))
 	}
-	mon.gates, mon.feed, mon.kills = newGateMonitor(mon), newFeedMonitor(mon), newKillMonitor(mon)
+	mon.gates, mon.feeds, mon.kills = newGateMonitor(mon), map[market.Venue]*feedMonitor{}, newKillMonitor(mon)
+	for _, v := range n.Venues {
+		mon.feeds[v] = newFeedMonitor(mon, v)
+	}
 	m.timer(journalSync)
 	m.timer(journalRecords)
 	m.registry.MustRegister(stateCollector{mon})
@@ -78,7 +81,12 @@ func (m *Monitor) Sample() {
 	if m == nil {
 		return
 	}
-	m.feed.sample()
+	closed := len(m.feeds) > 0
+	for _, f := range m.feeds {
+		f.sample()
+		closed = closed && f.closed.Load()
+	}
+	m.allClosed.Store(closed)
 	m.gates.sample()
 	m.kills.sample()
 	for name, a := range m.accounts {
@@ -88,7 +96,7 @@ func (m *Monitor) Sample() {
 }
 
 // inService reports whether the node is expected to trade now.
-func (m *Monitor) inService() bool { return !m.venueClosed.Load() && !m.node.Stopping() }
+func (m *Monitor) inService() bool { return !m.allClosed.Load() && !m.node.Stopping() }
 
 func (m *Monitor) starting(now int64) bool { return now-m.started.Mono < int64(startupGrace) }
 

@@ -37,7 +37,7 @@ func newFixture(t testing.TB) *fixture {
 	board := &feeds.Board{}
 	f := &fixture{t: t, metrics: New(), page: board.Page(nil), now: risk.Reading{Wall: 1e18, Mono: 1}}
 	f.monitor = f.metrics.Monitor(Node{
-		Venue: "XSIM", Instruments: []market.Instrument{acme}, Accounts: []market.Account{"A1"},
+		Venues: []market.Venue{"XSIM"}, Instruments: []market.Instrument{acme}, Accounts: []market.Account{"A1"},
 		MaxAge: time.Second, Board: board,
 		Now:       func() risk.Reading { return f.now },
 		Risk:      func() RiskState { return f },
@@ -223,7 +223,7 @@ func TestStuckTripIsRecordedPromptly(t *testing.T) {
 
 func TestGapLastsUntilChannelIsLive(t *testing.T) {
 	f := newFixture(t)
-	e := f.monitor.FeedEvents()
+	e := f.monitor.FeedEvents("XSIM")
 	e.GapOpen(1, 9) // a late join
 	e.BookState(market.Instrument{}, feeds.Syncing, feeds.Live, "")
 	e.GapOpen(20, 21)

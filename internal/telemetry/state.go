@@ -77,7 +77,9 @@ func (c stateCollector) Collect(ch chan<- prometheus.Metric) {
 	version, revision, _ := strings.Cut(c.node.Build, " ")
 	out.set(buildInfo, 1, version, revision, runtime.Version())
 	c.collectJournal(out)
-	c.collectFeed(out)
+	for _, f := range c.feeds {
+		c.collectFeed(out, f)
+	}
 	c.collectRisk(out, engine)
 	for _, a := range c.node.Accounts {
 		owned := engine.Here(a)
@@ -105,13 +107,13 @@ func (c stateCollector) collectJournal(out gauges) {
 	}
 }
 
-func (c stateCollector) collectFeed(out gauges) {
-	out.flag(venueOpen, !c.venueClosed.Load(), string(c.node.Venue))
-	out.set(gapsOpen, float64(c.feed.openGaps.Load()), string(c.node.Venue))
-	for i, instrument := range c.node.Instruments {
+func (c stateCollector) collectFeed(out gauges, f *feedMonitor) {
+	out.flag(venueOpen, !f.closed.Load(), string(f.venue))
+	out.set(gapsOpen, float64(f.openGaps.Load()), string(f.venue))
+	for i, instrument := range f.instruments {
 		q, _ := c.node.Board.Read(instrument)
 		if q.State != feeds.Live {
-			q.Mono = c.feed.books[i].current.Load()
+			q.Mono = f.books[i].current.Load()
 		}
 		name := instrument.String()
 		out.set(feedAge, seconds(q.Mono, c.node.Now().Mono), name)
@@ -134,11 +136,17 @@ func (c stateCollector) collectRisk(out gauges, engine RiskState) {
 	for mode := range risk.Open {
 		out.set(latches, latched[mode], mode.String())
 	}
-	for name, a := range c.node.Strategies {
-		if engine.Here(a) {
-			mode, _ := engine.ModeOf(a, name, market.Instrument{}, c.node.Now())
-			out.mode(strategyMode, name, mode)
+	for name, accounts := range c.node.Strategies {
+		if !engine.Here(accounts[0]) {
+			continue
 		}
+		strictest := risk.Open
+		for _, a := range accounts {
+			if mode, _ := engine.ModeOf(a, name, market.Instrument{}, c.node.Now()); mode.Severity() > strictest.Severity() {
+				strictest = mode
+			}
+		}
+		out.mode(strategyMode, name, strictest)
 	}
 }
 

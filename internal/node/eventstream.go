@@ -1,0 +1,116 @@
+package node
+
+import (
+	"errors"
+	"sync"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/strategy"
+)
+
+// eventStream merges the order events of a strategy's accounts into one numbered sequence. Each
+// account's order manager calls it on its own goroutine.
+type eventStream struct {
+	backlog *eventBacklog
+
+	mu     sync.Mutex // held while a message is enqueued, so that numbers arrive in order
+	count  uint64
+	latest map[*Account]uint64 // number of each account's latest event
+}
+
+func (s *eventStream) tell(m strategy.Message) error {
+	return actors.Follow[strategy.Message](s.backlog.n.sys, s.backlog.actor).Tell(m)
+}
+
+func (s *eventStream) next(from *Account) uint64 {
+	s.count++
+	s.latest[from] = s.count
+	return s.count
+}
+
+// send numbers e, keeps it for redelivery and sends it to the strategy.
+func (s *eventStream) send(from *Account, e orders.Event) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	number := s.next(from)
+	s.backlog.add(number, e)
+	return s.tell(strategy.Told(e, number))
+}
+
+// missed tells the strategy that an account may have had events that were not delivered.
+func (s *eventStream) missed(from *Account) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.tell(strategy.Missed(s.next(from)))
+}
+
+// maxRecallRounds bounds how often a recall asks again. The strategy then starts another.
+const maxRecallRounds = 16
+
+// recall collects a strategy's orders and positions from its accounts. The managers reply at
+// different times, so an account that had an event after its reply is asked again. The result
+// therefore includes exactly the events up to one number.
+type recall struct {
+	*eventStream
+	accounts []*Account
+	replies  map[*Account]recallReply // guarded by mu, like rounds
+	rounds   int
+}
+
+type recallReply struct {
+	orders.Recalled
+	count uint64 // events before the reply
+}
+
+func (r *recall) ask(accounts ...*Account) (err error) {
+	for _, a := range accounts {
+		err = errors.Join(err, a.Tell(orders.Recall{Strategy: r.backlog.name, Causes: len(r.accounts) > 1, Reply: func(reply orders.Recalled) {
+			_ = r.ask(r.collect(a, reply)...) // the strategy attaches again if this fails
+		}}))
+	}
+	return err
+}
+
+// collect adds a reply and returns the accounts to ask again. It sends the strategy its state once
+// all replies are current.
+func (r *recall) collect(from *Account, reply orders.Recalled) (outdated []*Account) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.replies[from] = recallReply{reply, r.count}
+	if len(r.replies) < len(r.accounts) {
+		return nil
+	}
+	for _, a := range r.accounts {
+		if r.latest[a] > r.replies[a].count {
+			delete(r.replies, a)
+			outdated = append(outdated, a)
+		}
+	}
+	if len(outdated) == 0 {
+		_ = r.tell(strategy.Restored(r.state())) // the strategy asks again if this is lost
+	}
+	if r.rounds++; r.rounds == maxRecallRounds {
+		return nil
+	}
+	return outdated
+}
+
+func (r *recall) state() strategy.State {
+	out := strategy.State{Seq: r.count, Untold: r.backlog.upTo(r.count), Placed: map[strategy.Decision]market.Account{}}
+	for _, a := range r.accounts {
+		reply := r.replies[a]
+		out.Brackets, out.Stocks = append(out.Brackets, reply.Brackets...), append(out.Stocks, reply.Stocks...)
+		for _, e := range reply.Executions {
+			out.Executions = append(out.Executions, strategy.Execution(e))
+		}
+		for n := range reply.Orders {
+			out.Working = append(out.Working, workingOf(&reply.Orders[n]))
+		}
+		for _, cause := range reply.Causes {
+			out.Placed[strategy.DecisionOf(cause)] = a.plan.Account
+		}
+	}
+	return out
+}

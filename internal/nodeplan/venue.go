@@ -1,0 +1,99 @@
+package nodeplan
+
+import (
+	"slices"
+
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
+
+// VenuePlan holds the settings that all accounts at a venue share.
+type VenuePlan struct {
+	Venue              market.Venue
+	Kind               string
+	Version            string // FIX version; empty if FIX is not used
+	MassStatus         bool
+	CancelOnDisconnect bool // the venue cancels working orders when a session ends
+	Link               config.Session
+	Dialect            config.Dialect  // what the venue's order entry supports
+	Rate               config.Rate     // the venue's message rate limits; zero means unlimited
+	Fees               market.Fees     // estimates the fees that the venue does not report
+	Calendar           orders.Calendar // trading days
+
+	FIX FIXSettings // set by the caller from LoadFIXSettings
+}
+
+// Venues returns all venues in configuration order.
+func (p *Plan) Venues() []*VenuePlan {
+	out := []*VenuePlan{&p.VenuePlan}
+	for i := range p.OtherVenues {
+		out = append(out, &p.OtherVenues[i])
+	}
+	return out
+}
+
+// VenueOf returns the venue of an account. For an account of another node, it returns the first.
+func (p *Plan) VenueOf(a market.Account) *VenuePlan {
+	for i := range p.OtherVenues {
+		v := &p.OtherVenues[i]
+		if slices.ContainsFunc(p.Accounts, func(own AccountPlan) bool { return own.Account == a && own.Venue == v.Venue }) {
+			return v
+		}
+	}
+	return &p.VenuePlan
+}
+
+// AccountsAt returns the node's accounts at a venue.
+func (p *Plan) AccountsAt(v market.Venue) []AccountPlan {
+	return slices.DeleteFunc(slices.Clone(p.Accounts), func(a AccountPlan) bool { return a.Venue != v })
+}
+
+// ContractsAt returns the contracts that a venue lists.
+func (p *Plan) ContractsAt(v market.Venue) []market.Contract {
+	return slices.DeleteFunc(slices.Clone(p.Contracts), func(c market.Contract) bool { return c.Instrument.Venue() != v })
+}
+
+// AccountFor returns the account in which s trades i.
+func (p *Plan) AccountFor(s *StrategyPlan, i market.Instrument) market.Account {
+	for _, a := range s.Others {
+		if p.VenueOf(a).Venue == i.Venue() {
+			return a
+		}
+	}
+	return s.Account
+}
+
+// addVenues adds the venues of n and the node's accounts at them. days is the default calendar.
+func (p *Plan) addVenues(n *config.Node, days orders.Calendar) error {
+	for i, v := range n.Venues {
+		plan := VenuePlan{
+			Venue: v.Name, Kind: v.Kind, Version: v.Dialect.Version, MassStatus: v.Dialect.MassStatus, CancelOnDisconnect: v.Session.CancelOnDisconnect,
+			Link: v.Session, Dialect: v.Dialect, Rate: v.Rate, Fees: market.Fees(v.Fees), Calendar: days,
+		}
+		if i == 0 {
+			p.VenuePlan = plan
+		} else {
+			p.OtherVenues = append(p.OtherVenues, plan)
+		}
+		for _, a := range v.Accounts {
+			p.addAccount(v.Name, a)
+		}
+	}
+	return nil
+}
+
+func (p *Plan) addAccount(venue market.Venue, a config.Account) {
+	order := append([]string{a.Home}, a.Standby...)
+	place := slices.Index(order, p.Node)
+	if len(order) > 1 && place >= 0 {
+		p.Risk.Duties = append(p.Risk.Duties, risk.Duty{Account: a.Account, Before: order[:place]})
+	}
+	if place != 0 {
+		p.Elsewhere = append(p.Elsewhere, a.Account)
+	}
+	if place >= 0 {
+		p.Accounts = append(p.Accounts, AccountPlan{Account: a.Account, Venue: venue, Session: a.Sender, Target: a.Target, Addr: a.Addr, Copy: a.DropCopy})
+	}
+}

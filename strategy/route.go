@@ -1,0 +1,112 @@
+package strategy
+
+import (
+	"slices"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
+
+// Route is a further account of a strategy. Orders in the instruments of Venue go to it. The other
+// fields mean the same as in [Config] and [Routing].
+type Route struct {
+	Venue    market.Venue
+	Account  market.Account
+	Desk     OrderRouter
+	Replace  bool
+	SetExits func(entry risk.Cause, to orders.Exits) error
+	TIFs     []market.TIF
+}
+
+// route returns the route of the orders in i.
+func (s *shell) route(i market.Instrument) Route {
+	r := &s.cfg.Routing
+	for n := range r.Others {
+		if r.Others[n].Venue == i.Venue() {
+			return r.Others[n]
+		}
+	}
+	return Route{Account: s.cfg.Account, Desk: s.cfg.Desk, Replace: r.Replace, SetExits: r.SetExits, TIFs: r.TIFs}
+}
+
+// routes returns the route of every account.
+func (s *shell) routes() []Route {
+	return append([]Route{s.route(market.Instrument{})}, s.cfg.Routing.Others...)
+}
+
+// instrumentFor returns the instrument of a request. A replace may leave it to the order.
+func (s *shell) instrumentFor(e *effect) market.Instrument {
+	if e.amends() {
+		if w := s.blotter.live[e.amended()]; w != nil {
+			return w.Instrument
+		}
+	}
+	return e.intent.Instrument
+}
+
+func (r *Route) accepts(tif market.TIF) bool { return len(r.TIFs) == 0 || slices.Contains(r.TIFs, tif) }
+
+// restingTIF returns usual, which is Day or GTC, or the other of the two if i's venue accepts only
+// that one.
+func (s *shell) restingTIF(i market.Instrument, usual market.TIF) market.TIF {
+	r := s.route(i)
+	for _, tif := range [...]market.TIF{usual, market.Day, market.GTC} {
+		if r.accepts(tif) {
+			return tif
+		}
+	}
+	return usual
+}
+
+// routeRefusal returns the reason why a new order cannot go to its venue, or "".
+func (s *shell) routeRefusal(e *effect) string {
+	if e.amends() {
+		return ""
+	}
+	r := s.route(e.intent.Instrument)
+	if !r.accepts(e.intent.TIF) {
+		return "UNSUPPORTED:TIF"
+	}
+	if at := s.usedKeys.account(e.decision); at != "" && at != r.Account {
+		return "REPEATED:" + string(at)
+	}
+	return ""
+}
+
+// maxUsedKeys is the number of recent Once keys that a strategy with several accounts remembers at
+// least, in addition to those that it recovered.
+const maxUsedKeys = 1 << 16
+
+// usedKeys holds the account at which each idempotency key was used. An order manager detects only
+// its own duplicates, so without it, an event that is handled again could place its order a second
+// time at another venue.
+type usedKeys struct {
+	recovered, older, recent map[Decision]market.Account
+}
+
+func (k *usedKeys) account(d Decision) market.Account {
+	for _, keys := range [...]map[Decision]market.Account{k.recent, k.older, k.recovered} {
+		if a, ok := keys[d]; ok {
+			return a
+		}
+	}
+	return ""
+}
+
+// add records the key of a submitted order. Only a key of Once can recur without a restart.
+func (k *usedKeys) add(e *effect, a market.Account) {
+	if e.decision.cause[0] != ofOnce || e.intent.Parent != (risk.Cause{}) {
+		return
+	}
+	if k.recent == nil || len(k.recent) == maxUsedKeys {
+		k.older, k.recent = k.recent, map[Decision]market.Account{}
+	}
+	k.recent[e.decision] = a
+}
+
+// forget frees the key of a request that placed no order.
+func (k *usedKeys) forget(d Decision) {
+	delete(k.recent, d)
+	delete(k.older, d)
+}
