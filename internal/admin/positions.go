@@ -6,6 +6,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/control"
+	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 )
