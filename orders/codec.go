@@ -66,6 +66,8 @@ const (
 	tagExits
 	tagReportFee // a Report with a fee
 	tagAnswerFee // an Answer with a fee
+	tagCursor
+	tagReportCharge // a Report with a fee taken from a holding
 )
 
 // coder reads or writes one record body. Sharing the code keeps both directions consistent.
@@ -154,7 +156,12 @@ func kindOf(in Input) (journal.Kind, tag) {
 		return KindEvidence, tagMissed
 	case cancelSent:
 		return KindEvidence, tagCancelSent
+	case Cursor:
+		return KindEvidence, tagCursor
 	case Report:
+		if v.charge != nil {
+			return KindEvidence, tagReportCharge
+		}
 		if v.HasFee {
 			return KindEvidence, tagReportFee
 		}
@@ -239,6 +246,10 @@ func (c *coder) other(t tag, in Input) Input {
 		return with(c, in, func(v *BusinessReject) { c.refusal(&v.Origin, &v.ID, &v.Reason, &v.Text) })
 	case tagSessionReject:
 		return with(c, in, func(v *SessionReject) { c.refusal(&v.Origin, &v.ID, &v.Reason, &v.Text) })
+	case tagCursor:
+		return with(c, in, func(v *Cursor) { c.origin(&v.Origin) })
+	case tagReportCharge:
+		return with(c, in, c.chargedReport)
 	case tagMassEnd:
 		return with(c, in, func(v *MassEnd) { c.origin(&v.Origin); number64(c, &v.Count) })
 	case tagMassCancelAck:
@@ -427,14 +438,28 @@ func (c *coder) inherit(v *Inherit) {
 		v.Lots = make([]Lot, n)
 	}
 	for i := range v.Lots {
-		l := &v.Lots[i]
-		code(c, &l.ID)
-		code(c, &l.Strategy)
-		c.instrument(&l.Instrument)
-		small(c, &l.Side)
-		number64(c, &l.Qty)
-		number64(c, &l.Price)
+		c.lot(&v.Lots[i])
 	}
+}
+
+func (c *coder) lot(l *Lot) {
+	code(c, &l.ID)
+	code(c, &l.Strategy)
+	c.instrument(&l.Instrument)
+	small(c, &l.Side)
+	number64(c, &l.Qty)
+	number64(c, &l.Price)
+}
+
+func (c *coder) chargedReport(v *Report) {
+	c.report(v)
+	if c.bool(&v.HasFee); v.HasFee {
+		c.fee(v)
+	}
+	if c.Reading {
+		v.charge = new(Lot)
+	}
+	c.lot(v.charge)
 }
 
 func (c *coder) answer(v *Answer) {

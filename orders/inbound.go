@@ -4,7 +4,8 @@ import "github.com/failshut/failshut/market"
 
 // Inbound is a message from a venue session to the Manager: [Report], [CancelReject],
 // [BusinessReject], [SessionReject], [Answer], [MassEnd], [MassCancelAck], [PositionReport],
-// [PositionsUnavailable], [Missed], [Link] or [Unsent]. It must not be modified after delivery.
+// [PositionsUnavailable], [Missed], [Link], [Unsent], [Fill] or [Cursor]. It must not be modified
+// after delivery.
 type Inbound interface {
 	Input
 	inbound()
@@ -72,6 +73,8 @@ type Report struct {
 	FeeCurrency string // empty means the contract's
 	HasFee      bool
 	Maker       bool // the venue says that the fill added liquidity
+
+	charge *Lot // a fee taken from a holding; see Fill.FeeQty
 }
 
 // OrdRejReason and CxlRejReason values that get special handling.

@@ -94,6 +94,16 @@ type Deps struct {
 	// that the venue turns out not to have cancelled.
 	CancelOnDisconnect bool
 
+	// FillsWait is for a venue that lists its fills. If an order's status includes fills that have
+	// not arrived, the order stays UNKNOWN for up to this long before they are booked at an
+	// estimated price. With 0 they are booked at once.
+	FillsWait time.Duration
+
+	// Trip, if not nil, must activate the account's kill switch in the given mode, without blocking.
+	// It is called for an order that this node did not place, and for one that appears after it was
+	// closed as absent or resolved by an operator. It is not called during a takeover.
+	Trip func(mode risk.Mode, why string)
+
 	// Crash is a test hook, called at each crash injection point (CrashChecked and so on). A test
 	// panics in it to simulate a crash.
 	Crash func(point int)
@@ -152,6 +162,7 @@ type Manager struct {
 	inheriting    bool                                 // the fills being emitted are not new trading activity
 	revealed      bool                                 // an order may now need to be cancelled
 
+	fillsDue  map[*order]int64 // monotonic time at which Deps.FillsWait ends
 	positions positionChecker
 	cancels   pacer[Cancel]
 	questions pacer[Question]
@@ -221,7 +232,7 @@ func newManager(p Deps, now risk.Reading) (*Manager, error) {
 	d := &Manager{p: p, now: now, held: map[market.ClOrdID]pending{}, nextIn: map[string]uint64{}, cancelRetries: map[market.ClOrdID]cancelRetry{}, rows: newBlotterBuilder(), disputes: disputes{}, cutOff: map[market.ClOrdID]Ref{}}
 	p.Options.SessionOpen, p.Options.NextID = false, d.nextID
 	d.cancels.limit, d.questions.limit, d.queued = max(0, p.CancelRate), max(0, p.QuestionRate), map[Question]bool{}
-	d.positions.result = unchecked(&p)
+	d.positions.result, d.fillsDue = unchecked(&p), map[*order]int64{}
 	d.m = NewMachine(p.Options)
 	d.m.watched = true
 	return d, nil

@@ -24,7 +24,11 @@ func (d *Manager) received(in Inbound) {
 	if r, ok := in.(Report); ok && r.amends() {
 		d.amended++
 	}
+	if in = d.complete(in); in == nil {
+		return
+	}
 	in = d.withFee(sanitize(in))
+	d.tripOnIntrusion(in)
 	d.prepareFor(in)
 	d.evidence = d.journalInbound(in)
 	count(d.nextIn, in)
@@ -231,7 +235,7 @@ func (d *Manager) flagged(o *Output) {
 func (d *Manager) emit(e Event) {
 	switch {
 	case e.Replay || d.inheriting || d.m.session != sessionOpen: // past activity does not count towards rate limits
-	case e.Kind == EventFill:
+	case e.Kind == EventFill && !e.isFee():
 		d.p.Gate.Count(risk.Traded, e.Strategy, d.now)
 		if e.Cum == e.LastQty {
 			d.p.Gate.Count(risk.Executed, e.Strategy, d.now)

@@ -171,6 +171,8 @@ func originOf(in Input) (Origin, bool) {
 		return v.Origin, true
 	case Link:
 		return v.Origin, true
+	case Cursor:
+		return v.Origin, true
 	default:
 		return Origin{}, false
 	}

@@ -42,6 +42,9 @@ func (m *Machine) trade(o *order, r *Report) outcome {
 			kind = EventCorrected
 		}
 		m.moved(o, net, e.px, fee, r.ExecID, kind)
+		if r.charge != nil {
+			m.bookFee(r.charge, r.ExecID)
+		}
 	}
 	if o.cum > o.qty {
 		m.flag(FlagOverfill, o, r.ID)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 )
 
@@ -15,16 +16,53 @@ const (
 )
 
 // Secret says where a credential is stored. It never holds the credential, so it is safe to print.
-// In a config file it is written as {file: PATH} or {env: NAME}.
+// In a config file it is written as file:PATH or env:NAME.
 type Secret struct {
-	File string `yaml:"file" json:"file,omitempty"` // path of a file that holds the credential
-	Env  string `yaml:"env" json:"env,omitempty"`   // name of an environment variable
+	File string // path of a file that holds the credential
+	Env  string // name of an environment variable
+}
+
+// errReference does not quote the text, which may be a credential pasted by mistake.
+var errReference = errors.New("not a secret reference, want file:PATH or env:NAME")
+
+// UnmarshalText parses file:PATH or env:NAME. Its error does not quote the text.
+func (s *Secret) UnmarshalText(text []byte) error {
+	switch kind, name, _ := strings.Cut(string(text), ":"); {
+	case kind == "file" && name != "":
+		*s = Secret{File: name}
+	case kind == "env" && name != "":
+		*s = Secret{Env: name}
+	default:
+		return errReference
+	}
+	return nil
+}
+
+// String returns file:PATH or env:NAME, or "" for the zero Secret.
+func (s Secret) String() string {
+	switch {
+	case s.File != "":
+		return "file:" + s.File
+	case s.Env != "":
+		return "env:" + s.Env
+	}
+	return ""
+}
+
+// MarshalText returns the same text as String.
+func (s Secret) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
+
+// Resolve makes a relative File relative to dir.
+func (s *Secret) Resolve(dir string) {
+	if s.File != "" && !filepath.IsAbs(s.File) {
+		s.File = filepath.Join(dir, s.File)
+	}
 }
 
 // Validate returns an error unless exactly one source is set. It does not read the credential.
 func (s Secret) Validate() error {
 	if (s.File == "") == (s.Env == "") {
-		return errors.New("want either {file: PATH} or {env: NAME}")
+		return errReference
 	}
 	return nil
 }

@@ -45,10 +45,10 @@ func (l *Limiter) Wait(ctx context.Context, op Op) error {
 		if wait == 0 {
 			return nil
 		}
-		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < wait {
+		if endsWithin(ctx, wait) {
 			return &RateLimitError{RetryAfter: wait, local: true}
 		}
-		pause(ctx, wait)
+		pause(ctx, wait, nil)
 	}
 	return ctx.Err()
 }
@@ -131,14 +131,4 @@ func (w *window) delay(now time.Duration, op Op) (wait time.Duration) {
 		excess, wait = excess-w.charges[i].cost, w.charges[i].at+w.Per-now
 	}
 	return wait
-}
-
-// pause waits for d or until ctx is done.
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
 }

@@ -26,6 +26,7 @@ var goroutineExceptions = map[string]string{
 	"internal/telemetry/tracing/export.go": "trace export outlives the supervision tree and must never restart it",
 	"venues/venuetest/rig.go":              "the mock's HTTP server runs until its case ends",
 	"strategy/strategytest/ahead.go":       "test runs execute in parallel and finish before the test does",
+	"venues/session.go":                    "a driver's calls block and its panics must not restart the account; Close waits for all",
 }
 
 // clockExceptions lists other files that may read a clock, with the reason.
@@ -34,6 +35,7 @@ var clockExceptions = map[string]string{
 
 	"internal/telemetry/tracing/export.go": "export timeouts use the system clock, like the SDK's own",
 	"cluster/link/timeouts.go":             "socket deadlines use the system clock, even if the node uses a virtual one",
+	"venues/clock.go":                      "a venue's rate limits and deadlines run in real time",
 }
 
 var clockNames = map[string]bool{

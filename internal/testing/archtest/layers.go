@@ -13,6 +13,7 @@ var layers = []struct {
 	height int
 }{
 	{"market", 0},
+	{"secret", 0},
 	{"internal/safetext", 0},
 	{"internal/atomicfile", 0},
 	{"internal/papers", 0},

@@ -1,0 +1,151 @@
+package orders
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/failshut/failshut/market"
+)
+
+// Some venues resend nothing and list their fills instead. The Manager turns what their sessions
+// deliver into ordinary reports before journalling it, so replay needs no rules of its own.
+
+// Fill is an execution from a venue that lists its fills. Unlike a [Report], it needs no order
+// totals, and it may be delivered any number of times: the Manager books it once.
+type Fill struct {
+	// Report needs OrderID, ExecID, Instrument, Side, LastQty and LastPx, and also ID unless the
+	// order's OrderID has been delivered before. Qty, Cum and the fee are optional.
+	Report Report
+
+	// FeeQty is a fee taken from the holding of FeeInstrument. It is booked as a sale at FeePrice,
+	// so Report.Fee must include its value.
+	FeeInstrument market.Instrument
+	FeeQty        market.Qty
+	FeePrice      market.Price
+}
+
+// Cursor stores a session's progress in the journal, after the messages delivered before it. From
+// then on, SessionCallbacks.NextIn returns Seq + 1 for Session. A takeover clears all cursors.
+type Cursor struct{ Origin }
+
+func (Fill) inbound()   {}
+func (Fill) input()     {}
+func (Cursor) inbound() {}
+func (Cursor) input()   {}
+
+// feeExec is the prefix of the ExecID under which a fee taken from a holding is booked.
+const feeExec = "FEE/"
+
+func (e *Event) isFee() bool { return strings.HasPrefix(e.Exec, feeExec) }
+
+// complete returns the message to journal for in, or nil to drop it.
+func (d *Manager) complete(in Inbound) Inbound {
+	switch v := in.(type) {
+	case Fill:
+		return d.completeFill(&v)
+	case Answer:
+		if v.kind == found && d.awaitsFills(&v.report) {
+			return Garbled(v.id).About(v.id, v.oid)
+		}
+	}
+	return in
+}
+
+// completeFill adds the order's totals to f. It returns nil if f has been booked.
+func (d *Manager) completeFill(f *Fill) Inbound {
+	r := f.Report
+	r.Type, r.Status = ExecTrade, StatusPartFilled
+	o := d.m.ids[r.ID]
+	if o == nil || o.oid != "" && o.oid != r.OrderID {
+		o = d.m.oids[r.OrderID]
+	}
+	var owner string
+	if o == nil {
+		if d.m.isSpent(r.ID) {
+			return nil
+		}
+		r.Cum = max(r.Cum, r.LastQty)
+		r.Qty = max(r.Qty, r.Cum)
+		if r.Leaves = r.Qty - r.Cum; r.Leaves == 0 {
+			r.Status = StatusFilled
+		}
+	} else {
+		if _, booked := d.m.seenCum(o, &r); booked {
+			return nil
+		}
+		delete(d.fillsDue, o)
+		o.addTotals(&r)
+		owner = o.Strategy
+	}
+	if f.FeeInstrument != r.Instrument && d.p.Heir != nil && f.FeeQty != 0 {
+		owner = cmp.Or(d.p.Heir(f.FeeInstrument), owner)
+	}
+	r.charge = d.feeLot(f, owner)
+	return r
+}
+
+// addTotals sets the totals and status that o will have after the fill r.
+func (o *order) addTotals(r *Report) {
+	after := *o
+	after.cum = max(o.cum, sumQty(o.cum-o.synthetic, r.LastQty))
+	if n := o.first(); o.w == wSent || n != nil && (n.ev == gone || n.ev == unsent) {
+		after.w = wWorking
+	}
+	r.ID, r.Qty, r.Status = o.ID, o.qty, after.plain()
+	r.Cum = max(r.Cum, after.cum, o.greatest)
+	after.cum = r.Cum
+	r.Leaves = after.leaves()
+}
+
+// feeLot returns the trade that takes f's fee out of a holding, or nil if there is none.
+func (d *Manager) feeLot(f *Fill, owner string) *Lot {
+	l := Lot{Strategy: owner, Instrument: f.FeeInstrument, Side: market.Sell, Qty: f.FeeQty, Price: f.FeePrice}
+	if l.Qty < 0 {
+		l.Side, l.Qty = market.Buy, -l.Qty
+	}
+	if l.Qty <= 0 || l.Price <= 0 || !l.Instrument.Valid() {
+		return nil
+	}
+	l.ID = d.nextID()
+	return &l
+}
+
+// bookFee enters the fee of the fill exec as a filled order of ours, which retires like any other.
+func (m *Machine) bookFee(l *Lot, exec string) {
+	o := &order{
+		New: New{
+			ID: l.ID, Account: m.opt.Account, Strategy: l.Strategy, Instrument: l.Instrument, Side: l.Side,
+			Type: market.Limit, TIF: market.IOC, Qty: l.Qty, Price: l.Price,
+		},
+		qty: l.Qty, px: l.Price, w: wWorking, round: m.round, arrived: true, greatest: l.Qty,
+		reqs: []request{{id: l.ID, kind: kindNew, ev: accepted, qty: l.Qty, px: l.Price}},
+	}
+	m.add(o)
+	m.ids[l.ID] = o
+	m.touch(o)
+	m.executed++
+	o.execs = []execution{{id: feeExec + exec, nth: m.executed, qty: l.Qty, px: l.Price, day: m.day}}
+	o.cost.add(l.Qty, l.Price)
+	m.moved(o, l.Qty, l.Price, market.Notional{}, feeExec+exec, EventFill)
+}
+
+// awaitsFills reports whether the status r must be ignored for now, because it includes fills that
+// the session has yet to deliver. Booking it would have to guess their prices and fees.
+func (d *Manager) awaitsFills(r *Report) bool {
+	if d.p.FillsWait <= 0 {
+		return false
+	}
+	o := d.m.ids[r.ID]
+	if o == nil || o.foreign || o.phantom {
+		return false
+	}
+	due, waiting := d.fillsDue[o]
+	switch {
+	case r.Cum <= o.cum, waiting && d.now.Mono >= due:
+		delete(d.fillsDue, o)
+		return false
+	case !waiting:
+		d.fillsDue[o] = d.now.Mono + int64(d.p.FillsWait)
+	}
+	return true
+}

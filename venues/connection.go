@@ -1,0 +1,315 @@
+package venues
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+)
+
+const (
+	workers      = 8 // concurrent requests of each kind: orders, cancels and status requests
+	listTimeouts = 3 // a list may need several requests, so it gets this many times Traits.Timeout
+	retryFirst   = time.Second
+	listingsAge  = time.Hour // listings are read again after this time, or after syncEvery if one is refused
+)
+
+var (
+	errPanic   = errors.New("the venue adapter panicked")
+	errInvalid = errors.New("the venue adapter returned invalid data")
+)
+
+// connection is one logon. Its fields are guarded by line.mu, except those set before its workers
+// start.
+type connection struct {
+	*line
+	ctx     context.Context
+	stop    context.CancelFunc
+	wakeup  chan struct{} // signals work for maintain
+	polling chan struct{} // holds a token during a poll
+	venue   Conn
+
+	up        bool     // LinkLogon has been delivered
+	streaming bool     // events are delivered instead of buffered
+	buffer    []func() // events that wait for the missed fills
+
+	places    []placeJob
+	cancels   []cancelJob
+	questions []*tracked
+	asked     map[*tracked]bool // the contents of questions
+
+	lists          int        // mass status requests without a reply
+	positionsAsked bool       // a position request has no reply
+	pollSoon       bool       // the stream shows that a fill is missing
+	endings        []*tracked // ended orders that wait for their last fills
+
+	polls   uint64 // polls started
+	pollErr error  // result of the last one; guarded by polling
+}
+
+func newConnection(l *line) *connection {
+	c := &connection{line: l, wakeup: make(chan struct{}, 1), polling: make(chan struct{}, 1), asked: map[*tracked]bool{}}
+	c.ctx, c.stop = context.WithCancel(l.s.ctx)
+	return c
+}
+
+func (c *connection) ended() bool { return c.line.conn != c }
+
+// end reports queued requests as unsent, and then the logout. The caller holds mu.
+func (c *connection) end(why string) {
+	if c.ended() {
+		return
+	}
+	c.line.conn = nil
+	c.stop()
+	c.changed.Broadcast()
+	for _, j := range c.places {
+		c.dropOrder(j)
+	}
+	for _, j := range c.cancels {
+		if j.tracked != nil {
+			c.hand(orders.Unsent{ID: j.cancel.ID, Reason: orders.ReasonGateway})
+		}
+	}
+	c.places, c.cancels = nil, nil
+	c.hand(orders.Link{Event: orders.LinkLogout, Why: why})
+}
+
+// Fail implements Stream.
+func (c *connection) Fail(err error) {
+	c.noteError(err)
+	c.locked(func() { c.abort(err) })
+}
+
+// abort ends the connection because of err. The caller holds mu.
+func (c *connection) abort(err error) {
+	if !c.ended() {
+		c.s.log.Warn("venue connection ended", "err", err)
+		c.end(fmt.Sprint(err))
+	}
+}
+
+// Go implements Stream.
+func (c *connection) Go(f func(context.Context) error) {
+	c.s.spawn(func() {
+		if err := c.protect(func() error { return f(c.ctx) }); err != nil {
+			c.Fail(err)
+		}
+	})
+}
+
+// locked calls f with mu held, unless the connection has ended.
+func (c *connection) locked(f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.ended() {
+		f()
+	}
+}
+
+func (c *connection) wake() {
+	select {
+	case c.wakeup <- struct{}{}:
+	default:
+	}
+}
+
+// protect calls code of the Driver and turns a panic into an error.
+func (c *connection) protect(f func() error) (err error) {
+	defer func() {
+		if v := recover(); v != nil {
+			err = fmt.Errorf("%w: %v", errPanic, v)
+			c.s.log.Error("venue adapter panicked", "err", err, "stack", string(debug.Stack()))
+		}
+	}()
+	return f()
+}
+
+// noteError applies the effects that an error of the Driver has on later requests.
+func (c *connection) noteError(err error) {
+	if limited, ok := errors.AsType[*RateLimitError](err); ok && !limited.local {
+		c.s.ban(limited.RetryAfter)
+	}
+	if errors.Is(err, ErrClock) {
+		c.s.clock.invalidate()
+		c.wake()
+	}
+	if errors.Is(err, errPanic) || errors.Is(err, errInvalid) {
+		c.locked(func() { c.abort(err) })
+	}
+}
+
+// call makes a request that has no side effect on orders, within the rate limits and a deadline.
+func (c *connection) call(op Op, f func(context.Context) error) error {
+	timeout := c.s.traits.Timeout
+	if op == OpFills || op == OpWorking || op == OpInstruments {
+		timeout *= listTimeouts
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, timeout)
+	defer cancel()
+	if err := c.s.limiter.Wait(ctx, op); err != nil {
+		return err
+	}
+	err := c.protect(func() error { return f(ctx) })
+	c.noteError(err)
+	return err
+}
+
+// run is the life of the connection.
+func (c *connection) run() {
+	start, err := c.logOn()
+	if err != nil {
+		c.locked(func() { c.abort(err) })
+	} else {
+		c.locked(func() {
+			c.up = true
+			c.hand(orders.Link{Event: orders.LinkLogon})
+		})
+		for range workers {
+			c.s.spawn(c.sendCancels)
+			c.s.spawn(c.sendOrders)
+			c.s.spawn(c.answerQuestions)
+		}
+		c.replay(start)
+		c.maintain()
+	}
+	if c.venue != nil {
+		_ = c.protect(c.venue.Close) // the connection is of no further use either way
+	}
+}
+
+// logOn does what cancels depend on. It returns the venue's time before the subscription.
+func (c *connection) logOn() (market.Timestamp, error) {
+	err := c.call(OpOpen, func(ctx context.Context) error {
+		conn, err := c.s.driver.Open(ctx, c.s.cfg.Env, c)
+		if err == nil {
+			c.venue = conn
+		}
+		return err
+	})
+	if err != nil {
+		return 0, fmt.Errorf("connect: %w", err)
+	}
+	now, err := c.syncClock()
+	if err != nil {
+		return 0, err
+	}
+	if err := c.call(OpLogon, func(ctx context.Context) error { return c.venue.Logon(ctx) }); err != nil {
+		return 0, fmt.Errorf("log on: %w", err)
+	}
+	return now, c.loadListings()
+}
+
+func (c *connection) syncClock() (now market.Timestamp, err error) {
+	err = c.call(OpTime, func(ctx context.Context) (err error) {
+		asked := c.s.clock.mono()
+		if now, err = c.venue.Time(ctx); err != nil {
+			return err
+		}
+		if now <= 0 {
+			return fmt.Errorf("%w: time %d", errInvalid, now)
+		}
+		c.s.clock.set(now, asked)
+		return nil
+	})
+	if err != nil {
+		return 0, fmt.Errorf("read the venue's clock: %w", err)
+	}
+	return now, nil
+}
+
+func (c *connection) loadListings() error {
+	var listed []Listing
+	if err := c.call(OpInstruments, func(ctx context.Context) (err error) {
+		listed, err = c.venue.Instruments(ctx)
+		return err
+	}); err != nil {
+		return fmt.Errorf("list instruments: %w", err)
+	}
+	next := compareListings(c.s.cfg.Env.Contracts, listed, c.s.traits.Balances)
+	c.locked(func() {
+		for i, err := range next.refusals {
+			if before := c.terms.refusals[i]; before == nil || before.Error() != err.Error() {
+				c.s.log.Error("orders in an instrument are refused", "err", err)
+			}
+		}
+		c.terms = next
+	})
+	return nil
+}
+
+// replay delivers the fills missed while disconnected, then the buffered events, and then lets
+// reconciliation start. It retries on the same connection, so that cancels work in the meantime.
+func (c *connection) replay(start market.Timestamp) {
+	for wait := retryFirst; c.ctx.Err() == nil; wait = min(2*wait, c.s.traits.PollEvery) {
+		err := c.begin(start)
+		if err == nil {
+			err = c.catchUp()
+		}
+		c.locked(func() {
+			c.streaming = true
+			for _, deliver := range c.buffer {
+				if !c.ended() {
+					deliver()
+				}
+			}
+			c.buffer = nil
+		})
+		if err == nil {
+			c.locked(func() { c.hand(orders.Link{Event: orders.LinkReplayed}) })
+			return
+		}
+		c.warn("cannot recover missed fills; the account does not trade until it can", err)
+		pause(c.ctx, wait, nil)
+		if !c.s.clock.trusted() {
+			_, _ = c.syncClock() // a failure shows in the next attempt
+		}
+	}
+}
+
+// maintain answers mass status and position requests and does the periodic work, until the
+// connection ends.
+func (c *connection) maintain() {
+	now := c.s.clock.mono()
+	polled, synced, listed := now, now, now
+	for c.ctx.Err() == nil {
+		now = c.s.clock.mono()
+		if now-synced >= syncEvery || !c.s.clock.trusted() && now-synced >= retryFirst {
+			synced = now
+			_, err := c.syncClock()
+			c.warn("cannot refresh the clock offset", err)
+		}
+		var lists int
+		var positions, soon, refused bool
+		c.locked(func() {
+			lists, positions, soon, refused = c.lists, c.positionsAsked, c.pollSoon, len(c.terms.refusals) > 0
+			c.positionsAsked, c.pollSoon = false, false
+		})
+		if soon || now-polled >= c.s.traits.PollEvery {
+			polled = now
+			c.pollAndEnd()
+		}
+		if lists > 0 {
+			c.answerLists(lists)
+		}
+		if positions {
+			c.answerPositions()
+		}
+		if now-listed >= listingsAge || refused && now-listed >= syncEvery {
+			listed = now
+			c.warn("cannot refresh the instruments", c.loadListings())
+		}
+		pause(c.ctx, min(retryFirst, c.s.traits.PollEvery), c.wakeup)
+	}
+}
+
+// warn logs err, unless it is nil or only follows from the end of the connection or a known ban.
+func (c *connection) warn(msg string, err error) {
+	if err != nil && c.ctx.Err() == nil && c.s.limiter.banLeft() == 0 {
+		c.s.log.Warn(msg, "err", err)
+	}
+}

@@ -1,0 +1,207 @@
+package venues
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+)
+
+const (
+	// overlap is how far each poll reaches back before the cursor, for fills that the venue lists late.
+	overlap = market.Timestamp(time.Minute)
+	// journalEvery is how far the cursor moves before it is journalled again.
+	journalEvery = market.Timestamp(time.Minute)
+)
+
+// begin starts the account's history at the venue time start, unless the journal has an earlier one.
+func (c *connection) begin(start market.Timestamp) error {
+	var fresh bool
+	c.locked(func() { fresh = c.start == 0 })
+	if !fresh {
+		return nil
+	}
+	if c.callbacks.Takeover == 0 { // after a takeover the balances include the previous node's positions
+		if err := c.takeBaseline(); err != nil {
+			return err
+		}
+	}
+	c.locked(func() {
+		if c.storeCursor(cursorStart, start) {
+			c.start, c.cursor, c.journalled = start, start, start
+		}
+	})
+	return nil
+}
+
+func (l *line) storeCursor(name string, at market.Timestamp) bool {
+	return l.hand(orders.Cursor{Origin: orders.Origin{Session: name, Seq: uint64(at)}})
+}
+
+// catchUp returns the result of a poll that started after the call. Concurrent callers share one.
+func (c *connection) catchUp() error {
+	var before uint64
+	c.locked(func() { before = c.polls })
+	select {
+	case c.polling <- struct{}{}:
+		defer func() { <-c.polling }()
+	case <-c.ctx.Done():
+		return errDown
+	}
+	needed := false
+	c.locked(func() {
+		if needed = c.polls == before; needed {
+			c.polls++
+		}
+	})
+	if needed {
+		c.pollErr = c.poll()
+	}
+	return cmp.Or(c.pollErr, c.ctx.Err())
+}
+
+// poll delivers the fills since the cursor, and advances it if all were delivered.
+func (c *connection) poll() error {
+	began := c.s.clock.now()
+	var start, since market.Timestamp
+	c.locked(func() { start, since = c.start, min(c.cursor, began)-overlap })
+	if start == 0 {
+		return errDown
+	}
+	if began >= start { // otherwise the venue's clock was set back
+		since = max(since, start)
+	}
+	var fills []Fill
+	if err := c.call(OpFills, func(ctx context.Context) (err error) {
+		fills, err = c.venue.Fills(ctx, since)
+		for i := 0; err == nil && i < len(fills); i++ {
+			err = fills[i].validate()
+		}
+		return err
+	}); err != nil {
+		return fmt.Errorf("list fills: %w", err)
+	}
+	var failed error
+	for _, f := range fills {
+		err := c.listedFill(f, start)
+		if err != nil && !errors.Is(err, ErrNotFound) {
+			return err
+		}
+		failed = cmp.Or(failed, err)
+	}
+	c.locked(func() {
+		if failed != nil {
+			return
+		}
+		c.cursor = began
+		if (began-c.journalled >= journalEvery || began < c.journalled) && c.storeCursor(cursorFills, began) {
+			c.journalled = began
+		}
+		c.tracker.prune(c.s.clock.mono(), c.s.traits.AbsentAfter)
+	})
+	return failed
+}
+
+// listedFill delivers f, after finding its order's client ID if necessary. Without that ID, the fill
+// of an order whose acknowledgement was lost would be booked as someone else's.
+func (c *connection) listedFill(f Fill, start market.Timestamp) error {
+	unnamed := false
+	c.locked(func() {
+		t := c.tracker.find(f.ID, f.OrderID, c.s.clock.mono())
+		if f.Time != 0 && f.Time < start && !t.own {
+			return
+		}
+		if unnamed = t.id == "" && !t.named; !unnamed {
+			c.deliverFill(t, f)
+		}
+	})
+	if !unnamed {
+		return nil
+	}
+	o, err := c.lookUp(OpOrder, orders.Question{OrderID: f.OrderID, Instrument: f.Instrument, Side: f.Side})
+	forgotten := errors.Is(err, ErrNotFound) && f.Time != 0 && c.s.clock.now()-f.Time > market.Timestamp(fillsWait)
+	if err != nil && !forgotten {
+		return fmt.Errorf("look up order %q of fill %q: %w", f.OrderID, f.ExecID, err)
+	}
+	c.locked(func() {
+		t := c.tracker.find(o.ID, f.OrderID, c.s.clock.mono())
+		t.qty, t.named = cmp.Or(t.qty, o.Qty), true
+		c.deliverFill(t, f)
+	})
+	return nil
+}
+
+// pollAndEnd polls, and then reports the ended orders that waited for fills. If some are still
+// missing, the order manager sees the gap and keeps the order UNKNOWN.
+func (c *connection) pollAndEnd() {
+	var endings []*tracked
+	c.locked(func() { endings, c.endings = c.endings, nil })
+	c.warn("cannot poll for fills", c.catchUp())
+	for _, t := range endings {
+		c.locked(func() { c.deliverEnd(t) })
+	}
+}
+
+// deliverFill delivers f unless this line has done so. The caller holds mu.
+func (l *line) deliverFill(t *tracked, f Fill) {
+	if _, delivered := t.fills[f.ExecID]; delivered {
+		return
+	}
+	v := orders.Fill{Report: orders.Report{
+		ID: t.id, OrderID: f.OrderID, ExecID: f.ExecID, Instrument: f.Instrument, Side: f.Side,
+		Qty: t.qty - t.removed, Cum: f.Cum, LastQty: f.Qty, LastPx: f.Price, Maker: f.Maker,
+	}}
+	l.addFee(&v, f)
+	if !l.hand(v) {
+		return
+	}
+	if t.fills == nil {
+		t.fills = map[string]struct{}{}
+	}
+	t.fills[f.ExecID], t.acked = struct{}{}, true
+	if sum, err := t.filled.Add(f.Qty); err == nil {
+		t.filled = sum
+	}
+	l.changed.Broadcast()
+}
+
+// addFee values the fee of f in the contract's currency. If it was paid in the base asset of a
+// configured instrument, it also reduces that position.
+func (l *line) addFee(v *orders.Fill, f Fill) {
+	if f.FeeAsset == "" {
+		return
+	}
+	r, currency := &v.Report, l.terms.listings[f.Instrument].Currency
+	r.Fee, _ = market.NotionalOf(int64(f.Fee), 9) // every Qty fits
+	r.HasFee, r.FeeCurrency = true, f.FeeAsset
+	if f.Fee == 0 {
+		r.FeeCurrency = ""
+	}
+	held, ok := l.terms.byBase[f.FeeAsset]
+	if !ok || f.FeeAsset == currency || f.Fee == 0 {
+		return // the order manager estimates a fee that is not in the contract's currency
+	}
+	px := f.Price
+	if held != f.Instrument {
+		px = l.s.price(held)
+	}
+	v.FeeInstrument, v.FeeQty, v.FeePrice = held, f.Fee, max(px, 1) // without a price, the asset counts as lost
+	listing := l.terms.listings[held]
+	if value, err := listing.Worth(px, f.Fee, true); err == nil && px > 0 && listing.Currency == currency {
+		r.Fee, r.FeeCurrency = value, ""
+	}
+}
+
+// price returns the market price of i, or 0 if there is none.
+func (s *Session) price(i market.Instrument) market.Price {
+	if s.cfg.Price != nil {
+		if px, ok := s.cfg.Price(i); ok {
+			return max(0, px)
+		}
+	}
+	return 0
+}

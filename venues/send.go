@@ -1,0 +1,247 @@
+package venues
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
+
+// maxOrderWait is how long an order may wait for a worker and for the rate limits.
+const maxOrderWait = time.Second
+
+type placeJob struct {
+	permit   risk.Permit
+	order    orders.New
+	tracked  *tracked
+	queuedAt time.Duration
+}
+
+// cancelJob is a cancel or, if tracked is nil, a mass cancel of cancel.Instrument.
+type cancelJob struct {
+	cancel  orders.Cancel
+	tracked *tracked
+}
+
+// ready reports whether the cancel can be sent without overtaking its order.
+func (j cancelJob) ready() bool {
+	return j.tracked == nil || !j.tracked.inFlight || j.tracked.orderID != ""
+}
+
+// await blocks until take, which runs with mu held, returns true. It returns false once the
+// connection has ended.
+func (c *connection) await(take func() bool) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for !c.ended() {
+		if take() {
+			return true
+		}
+		c.changed.Wait()
+	}
+	return false
+}
+
+func (c *connection) sendOrders() {
+	var j placeJob
+	for c.await(func() bool {
+		if len(c.places) == 0 || slices.ContainsFunc(c.cancels, cancelJob.ready) {
+			return false
+		}
+		j, c.places = c.places[0], c.places[1:]
+		return true
+	}) {
+		c.place(j)
+	}
+}
+
+// place is the only caller of Conn.Place, and calls it at most once for a permit.
+func (c *connection) place(j placeJob) {
+	// The call outlives the connection, because its answer may still settle the order.
+	ctx, cancel := context.WithTimeout(c.s.ctx, c.s.traits.Timeout)
+	defer cancel()
+	stamp, err := c.authorize(j)
+	if err != nil {
+		if !errors.Is(err, orders.ErrWithdrawn) {
+			c.s.log.Warn("order not sent", "order", j.order.ID, "err", err)
+		}
+		return
+	}
+	out := c.outcome(func() Outcome { return c.venue.Place(ctx, j.order, stamp) })
+	if out.Result != Taken {
+		c.s.log.Warn("order not accepted", "order", j.order.ID, "result", out.Result.String(), "err", out.Err)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	defer c.changed.Broadcast()
+	t, n := j.tracked, j.order
+	t.inFlight = false
+	state := Order{Instrument: n.Instrument, Side: n.Side, Status: orders.StatusNew, Qty: n.Qty, Price: n.Price}
+	switch {
+	case t.orderID != "": // the stream has shown the order, whatever the answer says
+	case out.Result == Taken && out.Order.OrderID != "":
+		c.acknowledge(c.tracker.find(n.ID, out.Order.OrderID, c.s.clock.mono()), state)
+	case out.Result == Unsent:
+		c.hand(orders.Unsent{ID: n.ID, Reason: orders.ReasonGateway})
+	case out.Result == Refused:
+		state.Status, state.Text = orders.StatusRejected, text(out.Err)
+		t.final = &state
+		c.hand(t.report(orders.ExecRejected, state))
+	default:
+		c.hand(orders.NoAnswer(n.ID))
+		c.query(t)
+	}
+	if out.Result == Taken && out.Order.hasEnded() && !c.ended() && out.Order.validate() == nil {
+		c.update(out.Order) // in case the stream loses the event
+	}
+}
+
+// authorize waits for the rate limits, makes the last checks and spends the permit. After an error
+// the order has been reported as unsent.
+func (c *connection) authorize(j placeJob) (market.Timestamp, error) {
+	ctx, cancel := context.WithTimeout(c.ctx, j.queuedAt+maxOrderWait-c.s.clock.mono())
+	defer cancel()
+	err := c.s.limiter.Wait(ctx, OpPlace)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	// The stamp is read first, so that a pause after the checks makes the venue refuse the order.
+	stamp, t := c.s.clock.now(), j.tracked
+	switch {
+	case !t.queued:
+		return 0, orders.ErrWithdrawn
+	case c.ended():
+		err = errDown
+	case errors.Is(err, context.DeadlineExceeded):
+		err = fmt.Errorf("it was queued for more than %v", maxOrderWait)
+	case err != nil:
+	case !c.s.clock.trusted():
+		err = errClock
+	default:
+		if err = c.fenced(); err == nil {
+			err = j.permit.Spend(c.s.cfg.Now())
+		}
+	}
+	if err != nil {
+		c.dropOrder(j)
+		return 0, err
+	}
+	t.queued, t.inFlight, t.stamp, t.sentAt = false, true, stamp, c.s.clock.mono()
+	return stamp, nil
+}
+
+// dropOrder reports a queued order as unsent, unless it was withdrawn. The caller holds mu.
+func (c *connection) dropOrder(j placeJob) {
+	if j.tracked.queued {
+		j.tracked.queued = false
+		c.hand(orders.Unsent{ID: j.order.ID, Reason: orders.ReasonUnsent})
+	}
+}
+
+// outcome calls f. A panic gives Unknown.
+func (c *connection) outcome(f func() Outcome) (out Outcome) {
+	if err := c.protect(func() error { out = f(); return nil }); err != nil {
+		out = Outcome{Err: err}
+	}
+	c.noteError(out.Err)
+	return out
+}
+
+func text(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}
+
+func (c *connection) sendCancels() {
+	var j cancelJob
+	for c.await(func() bool {
+		i := slices.IndexFunc(c.cancels, cancelJob.ready)
+		if i < 0 {
+			return false
+		}
+		j = c.cancels[i]
+		c.cancels = slices.Delete(c.cancels, i, i+1)
+		if t := j.tracked; t != nil {
+			j.cancel.OrderID, t.cancelID = t.orderID, j.cancel.ID
+			t.instrument, t.side, t.own = j.cancel.Instrument, j.cancel.Side, true
+			c.tracker.byID[j.cancel.ID] = t
+		}
+		c.changed.Broadcast()
+		return true
+	}) {
+		if j.tracked == nil {
+			c.cancelAll(j.cancel.Instrument)
+		} else {
+			c.cancelled(j, c.cancel(j.cancel))
+		}
+	}
+}
+
+func (c *connection) cancel(v orders.Cancel) Outcome {
+	if v.OrderID == "" && c.s.traits.CancelByOrderID {
+		// Charged as a cancel, so that the lookup can use the reserve.
+		o, err := c.lookUp(OpCancel, orders.Question{ID: v.Orig, Instrument: v.Instrument, Side: v.Side})
+		if err != nil {
+			return Outcome{Result: Unsent, Err: err}
+		}
+		c.locked(func() { c.tracker.find(v.Orig, o.OrderID, c.s.clock.mono()) })
+		v.OrderID = o.OrderID
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, c.s.traits.Timeout)
+	defer cancel()
+	if err := cmp.Or(c.s.limiter.Wait(ctx, OpCancel), c.fenced()); err != nil {
+		return Outcome{Result: Unsent, Err: err}
+	}
+	return c.outcome(func() Outcome { return c.venue.Cancel(ctx, v) })
+}
+
+// cancelled delivers the outcome of a cancel. The order manager retries one reported as unsent.
+func (c *connection) cancelled(j cancelJob, out Outcome) {
+	_, limited := errors.AsType[*RateLimitError](out.Err)
+	if out.Result != Taken {
+		c.s.log.Debug("cancel not accepted", "order", j.cancel.Orig, "result", out.Result.String(), "err", out.Err)
+	}
+	if out.Result == Taken && out.Order.Status != 0 {
+		c.Update(out.Order)
+	}
+	c.locked(func() {
+		t := j.tracked
+		unsent := orders.Unsent{ID: j.cancel.ID, Reason: orders.ReasonGateway}
+		switch {
+		case out.Result == Taken:
+		case out.Result == Unsent, out.Result == Refused && (limited || errors.Is(out.Err, ErrClock)):
+			c.hand(unsent)
+		case out.Result == Refused && t.orderID == "" && !t.ended(): // the order may still arrive
+			c.hand(unsent)
+		case out.Result == Refused:
+			// Never a CancelReject with ReasonUnknownOrder: some venues say that of filled orders.
+			if t.final == nil {
+				c.hand(orders.BusinessReject{ID: j.cancel.ID, Text: text(out.Err)})
+			}
+			c.query(t)
+		default:
+			c.query(t)
+		}
+	})
+}
+
+func (c *connection) cancelAll(instrument market.Instrument) {
+	err := c.call(OpCancelAll, func(ctx context.Context) error {
+		if err := c.fenced(); err != nil {
+			return err
+		}
+		return c.venue.CancelAll(ctx, instrument)
+	})
+	if errors.Is(err, errors.ErrUnsupported) {
+		return // the order manager also cancels each order
+	}
+	c.warn("mass cancel failed", err)
+	c.locked(func() { c.hand(orders.MassCancelAck{Accepted: err == nil}) })
+}

@@ -1,0 +1,222 @@
+package venues
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
+
+const (
+	defaultTimeout = 10 * time.Second
+	defaultPoll    = 10 * time.Second
+	defaultBan     = time.Minute
+	longestBan     = 7 * 24 * time.Hour // bounds the effect of a wrong clock or a garbled answer
+	fillsWait      = 30 * time.Second   // how long a list of fills may lag behind an order's status
+)
+
+var errClosed = errors.New("the venue session is closed")
+
+// Config configures a Session.
+type Config struct {
+	// Env is passed to the Driver. Log and Dial are optional, and the Session sets Now and Limiter.
+	Env Env
+	// Now reads the clocks against which permits are tested.
+	Now func() risk.Reading
+	// StateFile is the path of the file that keeps bans and the baseline over restarts. Each account
+	// needs its own. If it is empty, they are kept in memory.
+	StateFile string
+	// Baseline, if not nil, holds the balances that are not positions, by asset. It replaces those
+	// read at the first logon. A standby node needs it. See Traits.Balances.
+	Baseline map[string]market.Qty
+	// Price, if not nil, returns an instrument's market price. It values fees paid in another asset,
+	// and balances inherited in a takeover. It must not block.
+	Price func(market.Instrument) (market.Price, bool)
+}
+
+// Session runs a [Driver] for one account and outlives restarts of its order manager. It is safe
+// for concurrent use.
+type Session struct {
+	driver  Driver
+	traits  Traits
+	cfg     Config
+	log     *slog.Logger
+	clock   *clock
+	limiter *Limiter
+	state   *stateFile
+
+	ctx  context.Context
+	stop context.CancelFunc
+
+	mu      sync.Mutex
+	line    *line
+	running int           // goroutines
+	idle    chan struct{} // closed when the last goroutine returns after Close
+}
+
+// NewSession returns a Session that is not yet connected. It fails if the driver's options or
+// traits are invalid, or if the state file cannot be read.
+func NewSession(driver Driver, cfg Config) (*Session, error) {
+	if driver == nil || cfg.Now == nil {
+		return nil, errors.New("create venue session: a Driver and Config.Now are required")
+	}
+	if err := driver.Validate(); err != nil {
+		return nil, fmt.Errorf("options of venue %s: %w", cfg.Env.Venue, err)
+	}
+	traits := driver.Traits()
+	if err := traits.Validate(); err != nil {
+		return nil, fmt.Errorf("traits of venue %s: %w", cfg.Env.Venue, err)
+	}
+	traits.Timeout, traits.PollEvery = cmp.Or(traits.Timeout, defaultTimeout), cmp.Or(traits.PollEvery, defaultPoll)
+	stored, err := openState(cfg.StateFile)
+	if err != nil {
+		return nil, err
+	}
+	s := &Session{driver: driver, traits: traits, cfg: cfg, clock: newClock(), state: stored, idle: make(chan struct{})}
+	s.limiter = newLimiter(traits.Limits, s.clock.mono)
+	if until, now := stored.get().BannedUntil, int64(s.clock.wall()); until > now {
+		s.limiter.ban(min(longestBan, time.Duration(until-now)))
+	}
+	env := &s.cfg.Env
+	env.Log = cmp.Or(env.Log, slog.New(slog.DiscardHandler))
+	env.Now, env.Limiter = s.clock.now, s.limiter
+	if env.Dial == nil {
+		env.Dial = new(net.Dialer).DialContext
+	}
+	s.log = env.Log.With("event", "venue", "venue", env.Venue, "account", env.Account)
+	s.ctx, s.stop = context.WithCancel(context.Background())
+	return s, nil
+}
+
+// Configure sets the order manager options that a Session depends on. It returns an error for
+// settings that are unsafe with one.
+func (s *Session) Configure(d *orders.Deps) error {
+	o := &d.Options
+	o.NoReplace, o.NoMassStatus, o.NoMassCancel, o.NoResend, o.ExecKey = true, false, false, false, orders.ExecByAccount
+	d.FillsWait, d.CancelOnDisconnect = fillsWait, false
+	var errs []error
+	if d.Block > 0 {
+		errs = append(errs, errors.New("horizon mode is not supported, because an order cannot be looked up without its instrument"))
+	}
+	if d.PositionsEvery <= 0 {
+		errs = append(errs, errors.New("the position check must be on, because it detects changes made outside this node"))
+	}
+	if d.Trip == nil {
+		errs = append(errs, errors.New("the order manager needs Deps.Trip to stop the account when a foreign order appears"))
+	}
+	if err := errors.Join(errs...); err != nil {
+		return fmt.Errorf("venue %s: %w", s.cfg.Env.Venue, err)
+	}
+	return nil
+}
+
+// Dial is the value for [orders.AccountConfig.Dial]. It disconnects the Line that it returned
+// before. callbacks.Hand must queue its message instead of calling the Line.
+func (s *Session) Dial(callbacks orders.SessionCallbacks) (orders.Line, error) {
+	if s.ctx.Err() != nil {
+		return nil, errClosed
+	}
+	l := newLine(s, callbacks)
+	s.mu.Lock()
+	old := s.line
+	s.line = l
+	s.mu.Unlock()
+	if old != nil {
+		old.retire("the order manager restarted")
+	}
+	return l, nil
+}
+
+// Close disconnects and waits for the Session's goroutines. It returns an error if the Driver still
+// blocks one of them after Traits.Timeout.
+func (s *Session) Close() error {
+	s.mu.Lock()
+	if s.ctx.Err() == nil && s.running == 0 {
+		close(s.idle)
+	}
+	s.stop()
+	l := s.line
+	s.mu.Unlock()
+	if l != nil {
+		l.retire(errClosed.Error())
+	}
+	pause(context.Background(), s.traits.Timeout, s.idle)
+	select {
+	case <-s.idle:
+		return nil
+	default:
+		return fmt.Errorf("close session with venue %s: the driver did not stop within %v", s.cfg.Env.Venue, s.traits.Timeout)
+	}
+}
+
+// spawn runs f in a goroutine that Close waits for. It does nothing after Close.
+func (s *Session) spawn(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ctx.Err() != nil {
+		return
+	}
+	s.running++
+	go func() {
+		defer func() {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			if s.running--; s.running == 0 && s.ctx.Err() != nil {
+				close(s.idle)
+			}
+		}()
+		f()
+	}()
+}
+
+// ban stops all requests for d and records that for the next process.
+func (s *Session) ban(d time.Duration) {
+	if d <= 0 {
+		d = defaultBan
+	}
+	if d = min(d, longestBan); !s.limiter.ban(d) {
+		return
+	}
+	s.log.Warn("the venue reported a rate limit; all requests are paused, including cancels", "duration", d)
+	until := int64(s.clock.wall()) + int64(d)
+	if err := s.state.update(func(v *state) { v.BannedUntil = max(v.BannedUntil, until) }); err != nil {
+		s.log.Error("the pause will not survive a restart", "err", err)
+	}
+}
+
+// Status is the state of a Session.
+type Status struct {
+	Up          bool          // logged on
+	ClockOffset time.Duration // the venue's clock minus the local one
+	BannedFor   time.Duration // remaining time without requests after a rate limit error
+	Refusals    []string      // why orders in some instruments are refused, sorted
+}
+
+// Status returns the current state.
+func (s *Session) Status() Status {
+	out := Status{ClockOffset: time.Duration(s.clock.now() - s.clock.wall()), BannedFor: s.limiter.banLeft()}
+	s.mu.Lock()
+	l := s.line
+	s.mu.Unlock()
+	if l == nil {
+		return out
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	out.Up = l.conn != nil && l.conn.up
+	for err := range maps.Values(l.terms.refusals) {
+		out.Refusals = append(out.Refusals, err.Error())
+	}
+	slices.Sort(out.Refusals)
+	return out
+}

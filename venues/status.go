@@ -1,0 +1,155 @@
+package venues
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+)
+
+// query queues a status request for t, and returns false if the queue is full. The caller holds mu.
+func (c *connection) query(t *tracked) bool {
+	if !c.asked[t] && len(c.questions) < maxQuestions {
+		c.asked[t], c.questions = true, append(c.questions, t)
+		c.changed.Broadcast()
+	}
+	return c.asked[t]
+}
+
+func (c *connection) answerQuestions() {
+	var t *tracked
+	var q orders.Question
+	var absenceCounts bool
+	for c.await(func() bool {
+		if len(c.questions) == 0 {
+			return false
+		}
+		t, c.questions = c.questions[0], c.questions[1:]
+		delete(c.asked, t)
+		q = orders.Question{ID: t.id, OrderID: t.orderID, Instrument: t.instrument, Side: t.side}
+		absenceCounts = c.pastDeadline(t) // decided before the request, which may be slow
+		return true
+	}) {
+		c.answer(t, q, absenceCounts)
+	}
+}
+
+// pastDeadline reports whether the venue can no longer accept t, by both our clock and its own.
+func (l *line) pastDeadline(t *tracked) bool {
+	after := l.s.traits.AbsentAfter
+	return after > 0 && !t.queued && !t.inFlight && l.s.clock.mono()-max(l.dialled, t.sentAt) >= after &&
+		l.s.clock.now()-t.stamp >= market.Timestamp(after)
+}
+
+// answer delivers the status of one order, after the fills that it includes.
+func (c *connection) answer(t *tracked, q orders.Question, absenceCounts bool) {
+	o, err := c.lookUp(OpOrder, q)
+	absent := absenceCounts && errors.Is(err, ErrNotFound)
+	missing := false
+	if err == nil {
+		c.locked(func() { missing = o.Cum > c.tracker.find(q.ID, o.OrderID, c.s.clock.mono()).filled })
+	}
+	if absent || missing {
+		absent = c.catchUp() == nil && absent
+	}
+	if !errors.Is(err, ErrNotFound) {
+		c.warn("order status request failed", err)
+	}
+	c.await(func() bool {
+		if c.lists > 0 { // the order manager would count the answer as part of the list
+			return false
+		}
+		switch {
+		case err == nil:
+			c.deliverStatus(t, o)
+		case t.final != nil:
+			c.deliverStatus(t, *t.final)
+		case t.ended():
+			c.deliverStatus(t, Order{Instrument: t.instrument, Side: t.side, Status: orders.StatusFilled, Qty: t.qty})
+		case absent && t.orderID == q.OrderID: // otherwise the order has appeared meanwhile
+			c.hand(orders.Absent(q.ID).About(q.ID, q.OrderID))
+		default:
+			c.hand(orders.NoAnswer(q.ID).About(q.ID, q.OrderID))
+		}
+		return true
+	})
+}
+
+// lookUp asks for one order, at the cost of op.
+func (c *connection) lookUp(op Op, q orders.Question) (Order, error) {
+	q.Account = c.s.cfg.Env.Account
+	var o Order
+	err := c.call(op, func(ctx context.Context) (err error) {
+		if o, err = c.venue.Order(ctx, q); err != nil {
+			return err
+		}
+		if q.OrderID != "" && o.OrderID != q.OrderID {
+			return fmt.Errorf("%w: order %q in the answer about order %q", errInvalid, o.OrderID, q.OrderID)
+		}
+		return o.validate()
+	})
+	if err != nil {
+		return Order{}, err
+	}
+	return o, nil
+}
+
+func (l *line) deliverStatus(t *tracked, o Order) {
+	o = t.merge(o)
+	l.restate(t, o)
+	if l.hand(orders.Found(t.report(orders.ExecStatus, o))) {
+		t.acked = true
+	}
+}
+
+// working returns the account's open orders, each once.
+func (c *connection) working() ([]Order, error) {
+	var list []Order
+	if err := c.call(OpWorking, func(ctx context.Context) (err error) {
+		list, err = c.venue.Working(ctx)
+		for i := 0; err == nil && i < len(list); i++ {
+			err = list[i].validate()
+		}
+		return err
+	}); err != nil {
+		return nil, fmt.Errorf("list open orders: %w", err)
+	}
+	seen := map[string]bool{}
+	return slices.DeleteFunc(slices.Clone(list), func(o Order) bool {
+		repeated := seen[o.OrderID]
+		seen[o.OrderID] = true
+		return repeated
+	}), nil
+}
+
+// answerLists answers n mass status requests with one list. Each request needs its own MassEnd.
+func (c *connection) answerLists(n int) {
+	list, err := c.working()
+	missing := false
+	c.locked(func() {
+		for _, o := range list {
+			missing = o.Cum > c.tracker.find(o.ID, o.OrderID, c.s.clock.mono()).filled || missing
+		}
+	})
+	if missing {
+		err = c.catchUp()
+	}
+	c.warn("mass status request failed", err)
+	c.locked(func() {
+		count := -1 // matches no list, so the order manager asks again
+		if err == nil {
+			count = len(list)
+			for _, o := range list {
+				c.deliverStatus(c.tracker.find(o.ID, o.OrderID, c.s.clock.mono()), o)
+			}
+		}
+		for range n {
+			c.hand(orders.MassEnd{Count: count})
+		}
+		c.lists -= n
+		c.changed.Broadcast()
+	})
+}
