@@ -1,0 +1,149 @@
+package alpacatest
+
+import (
+	"cmp"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/venues/venuetest"
+)
+
+// query reads parameters and keeps the last error.
+type query struct {
+	url.Values
+	err error
+}
+
+// oneOf returns a parameter that must be one of values. The first is the default.
+func (q *query) oneOf(name string, values ...string) string {
+	v := cmp.Or(q.Get(name), values[0])
+	if !slices.Contains(values, v) {
+		q.err = invalid("%s must be one of %v", name, values)
+	}
+	return v
+}
+
+func (q *query) number(name string, fallback, most int) int {
+	n, err := strconv.Atoi(cmp.Or(q.Get(name), strconv.Itoa(fallback)))
+	if err != nil || n < 1 || n > most {
+		q.err = invalid("%s must be from 1 to %d", name, most)
+	}
+	return n
+}
+
+func (m *Mock) clock(*http.Request) (int, any, error) {
+	const day = 24 * time.Hour
+	now := m.x.Now()
+	m.mu.Lock()
+	opens, closes := m.open, m.close
+	m.mu.Unlock()
+	if closes.IsZero() {
+		opens, closes = now, now.Add(day)
+	}
+	for !now.Before(closes) {
+		opens, closes = opens.Add(day), closes.Add(day)
+	}
+	isOpen := !now.Before(opens)
+	if isOpen {
+		opens = opens.Add(day)
+	}
+	eastern := time.FixedZone("", -5*60*60)
+	return http.StatusOK, object{
+		"timestamp": now.In(eastern), "is_open": isOpen, "next_open": opens.In(eastern), "next_close": closes.In(eastern),
+	}, m.x.Admit()
+}
+
+func (m *Mock) asset(r *http.Request) (int, any, error) {
+	if err := m.x.Admit(); err != nil {
+		return 0, nil, err
+	}
+	symbol := market.Symbol(r.PathValue("symbol"))
+	l, ok := m.x.Listing(symbol)
+	if !ok {
+		return 0, nil, notFound("asset", string(symbol))
+	}
+	return http.StatusOK, object{
+		"id": m.assetID(symbol), "class": "us_equity", "exchange": "NASDAQ", "symbol": symbol, "name": string(symbol) + " Inc.",
+		"status": "active", "tradable": true, "marginable": true, "shortable": true, "easy_to_borrow": true,
+		"fractionable": l.Contract.Lot%market.Unit != 0,
+	}, nil
+}
+
+// positions values each position at its listing price and shows no profit or loss.
+func (m *Mock) positions(*http.Request) (int, any, error) {
+	balances, err := m.x.Balances()
+	list := []object{}
+	for _, b := range balances {
+		l, ok := m.x.Listing(market.Symbol(b.Asset))
+		qty, errQty := market.ParseQty(b.Total.String())
+		if !ok || errQty != nil || qty == 0 {
+			continue
+		}
+		side := "long"
+		if qty < 0 {
+			side = "short"
+		}
+		value, _ := l.Contract.Worth(l.Price, qty, false) // the exchange rejects orders that could overflow
+		list = append(list, object{
+			"asset_id": m.assetID(market.Symbol(b.Asset)), "symbol": b.Asset, "exchange": "NASDAQ", "asset_class": "us_equity",
+			"asset_marginable": true, "qty": qty, "side": side, "market_value": value, "cost_basis": value,
+			"avg_entry_price": l.Price, "current_price": l.Price, "lastday_price": l.Price, "change_today": "0",
+			"unrealized_pl": "0", "unrealized_plpc": "0", "unrealized_intraday_pl": "0", "unrealized_intraday_plpc": "0",
+		})
+	}
+	return http.StatusOK, list, err
+}
+
+// activityID has a 12-hour time, as recorded IDs do, and shares nothing with the execution ID.
+func activityID(f venuetest.Fill) string {
+	return strings.Replace(f.Time.Format("20060102030405.000"), ".", "", 1) + "::" + uuid(0, f.Serial)
+}
+
+func fillType(f venuetest.Fill) string {
+	if f.Order.Cum < f.Order.Qty {
+		return "partial_fill"
+	}
+	return "fill"
+}
+
+func (m *Mock) fills(r *http.Request) (int, any, error) {
+	q := query{Values: r.URL.Query()}
+	direction, size := q.oneOf("direction", "desc", "asc"), q.number("page_size", 100, 100)
+	after, err := time.Parse(time.RFC3339, cmp.Or(q.Get("after"), "1970-01-01T00:00:00Z"))
+	if err != nil {
+		q.err = invalid("after must be a time in RFC 3339 format")
+	}
+	if q.err != nil {
+		return 0, nil, q.err
+	}
+	all, err := m.x.Fills("")
+	if err != nil {
+		return 0, nil, err
+	}
+	if direction == "desc" {
+		slices.Reverse(all)
+	}
+	if token := q.Get("page_token"); token != "" {
+		last := slices.IndexFunc(all, func(f venuetest.Fill) bool { return activityID(f) == token })
+		if last < 0 {
+			return 0, nil, invalid("invalid page_token")
+		}
+		all = all[last+1:]
+	}
+	page := []object{}
+	for _, f := range all {
+		if o := f.Order; len(page) < size && f.Time.After(after) {
+			page = append(page, object{
+				"id": activityID(f), "activity_type": "FILL", "type": fillType(f), "transaction_time": f.Time,
+				"order_id": uuid(orderIDs, o.Serial), "order_status": orderStatus(o), "symbol": o.Symbol, "side": o.Side,
+				"qty": f.Qty, "price": f.Price, "cum_qty": o.Cum, "leaves_qty": o.Qty - o.Cum,
+			})
+		}
+	}
+	return http.StatusOK, page, nil
+}

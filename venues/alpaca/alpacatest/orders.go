@@ -1,0 +1,219 @@
+package alpacatest
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/venues/sim"
+	"github.com/failshut/failshut/venues/venuetest"
+)
+
+// orderRequest is the body of POST /v2/orders. Numbers must be strings.
+type orderRequest struct {
+	ClientID      string       `json:"client_order_id"`
+	Symbol        string       `json:"symbol"`
+	Side          market.Side  `json:"side"`
+	Type          string       `json:"type"`
+	TIF           market.TIF   `json:"time_in_force"`
+	Qty           market.Qty   `json:"qty"`
+	Limit         market.Price `json:"limit_price"`
+	Stop          market.Price `json:"stop_price"`
+	ExtendedHours bool         `json:"extended_hours"`
+}
+
+var orderTypes = map[string]market.OrderType{"market": market.Market, "limit": market.Limit, "stop": market.Stop, "stop_limit": market.Stop}
+
+func (o orderRequest) validate() error {
+	switch {
+	case orderTypes[o.Type] == 0:
+		return invalid("invalid order type")
+	case !o.Side.Valid() || !o.TIF.Valid() || o.Symbol == "" || o.Qty <= 0:
+		return invalid("symbol, side, time_in_force and qty are required")
+	case len(o.ClientID) > 128:
+		return invalid("the client order ID must have at most 128 characters")
+	case strings.HasSuffix(o.Type, "limit") != (o.Limit != 0), strings.HasPrefix(o.Type, "stop") != (o.Stop != 0):
+		return invalid("%s orders require exactly the prices in their name", o.Type)
+	case o.Qty%market.Unit != 0 && o.TIF != market.Day:
+		return invalid("fractional orders must be DAY orders")
+	case o.ExtendedHours && (o.Type != "limit" || o.TIF != market.Day && o.TIF != market.GTC):
+		return invalid("extended hours orders must be DAY or GTC limit orders")
+	}
+	for _, p := range []market.Price{o.Limit, o.Stop} {
+		whole, decimals, _ := strings.Cut(p.String(), ".")
+		if len(decimals) > 4 || len(decimals) > 2 && whole != "0" {
+			return &apiError{http.StatusUnprocessableEntity, 42210000, "invalid price " + p.String() + ": sub-penny increment"}
+		}
+	}
+	return nil
+}
+
+func (m *Mock) place(r *http.Request) (int, any, error) {
+	body, err := io.ReadAll(io.LimitReader(r.Body, 1<<16))
+	if err != nil || !json.Valid(body) || !strings.HasPrefix(r.Header.Get("Content-Type"), "application/json") {
+		return 0, nil, &apiError{http.StatusBadRequest, 40010000, "request body format is invalid"}
+	}
+	var q orderRequest
+	decoder := json.NewDecoder(strings.NewReader(string(body)))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&q); err != nil {
+		return 0, nil, invalid("%v", err)
+	}
+	if err := q.validate(); err != nil {
+		return 0, nil, err
+	}
+	o, err := m.x.Place(venuetest.OrderRequest{
+		ClientID: q.ClientID, Symbol: market.Symbol(q.Symbol), Side: q.Side, Type: orderTypes[q.Type], TIF: q.TIF,
+		Qty: q.Qty, Price: q.Limit, StopPrice: q.Stop,
+	})
+	if err != nil {
+		return 0, nil, err
+	}
+	return http.StatusOK, m.pendingOrder(o), nil
+}
+
+// pendingOrder shows an order as it was before it was routed, which is when Alpaca answers.
+func (m *Mock) pendingOrder(o venuetest.Order) object {
+	o.Status, o.Cum, o.Updated = sim.StatusNew, 0, o.Created
+	v := m.order(o)
+	v["status"] = "pending_new"
+	return v
+}
+
+// order returns the Order object.
+func (m *Mock) order(o venuetest.Order) object {
+	kind := o.Type.String()
+	if o.Type == market.Stop && o.Price != 0 {
+		kind = "stop_limit"
+	}
+	v := object{
+		"id": uuid(orderIDs, o.Serial), "client_order_id": o.OrigClientID, "status": orderStatus(o),
+		"asset_id": m.assetID(o.Symbol), "symbol": o.Symbol, "asset_class": "us_equity",
+		"side": o.Side, "type": kind, "order_type": kind, "order_class": "", "time_in_force": o.TIF, "extended_hours": false,
+		"qty": o.Qty, "filled_qty": o.Cum, "limit_price": priceOrNull(o.Price), "stop_price": priceOrNull(o.StopPrice),
+		"created_at": o.Created, "submitted_at": o.Created, "updated_at": o.Updated,
+	}
+	for _, key := range strings.Fields(`filled_avg_price filled_at canceled_at expired_at failed_at replaced_at replaced_by
+		replaces notional legs trail_percent trail_price hwm`) {
+		v[key] = nil
+	}
+	if o.Cum > 0 {
+		v["filled_avg_price"] = o.Avg
+	}
+	if !o.Status.Open() {
+		v[orderStatus(o)+"_at"] = o.Updated
+	}
+	return v
+}
+
+func orderStatus(o venuetest.Order) string {
+	switch {
+	case o.Status == sim.StatusFilled:
+		return "filled"
+	case o.Status == sim.StatusExpired && o.TIF == market.Day && !o.SelfTrade:
+		return "expired"
+	case !o.Status.Open():
+		return "canceled" // also the rest of an IOC or FOK order
+	case o.Cum > 0:
+		return "partially_filled"
+	}
+	return "new"
+}
+
+func priceOrNull(p market.Price) any {
+	if p == 0 {
+		return nil
+	}
+	return p
+}
+
+// serialOf returns the serial number in an order ID, or -1, which no order has.
+func serialOf(id string) int64 {
+	n, err := strconv.ParseInt(id[strings.LastIndex(id, "-")+1:], 16, 64)
+	if err != nil || n <= 0 || uuid(orderIDs, n) != id {
+		return -1
+	}
+	return n
+}
+
+func (m *Mock) orderByID(r *http.Request) (int, any, error) {
+	return m.find(venuetest.Ref{Serial: serialOf(r.PathValue("id"))}, r.PathValue("id"))
+}
+
+func (m *Mock) orderByClientID(r *http.Request) (int, any, error) {
+	id := r.URL.Query().Get("client_order_id")
+	if id == "" {
+		return 0, nil, invalid("client_order_id is missing")
+	}
+	return m.find(venuetest.Ref{ClientID: id}, id)
+}
+
+func (m *Mock) find(ref venuetest.Ref, id string) (int, any, error) {
+	o, err := m.x.Order(ref)
+	switch {
+	case errors.Is(err, venuetest.ErrUnknownOrder):
+		return 0, nil, notFound("order", id)
+	case err != nil:
+		return 0, nil, err
+	}
+	return http.StatusOK, m.order(o), nil
+}
+
+func (m *Mock) orders(r *http.Request) (int, any, error) {
+	q := query{Values: r.URL.Query()}
+	status, direction := q.oneOf("status", "open", "closed", "all"), q.oneOf("direction", "desc", "asc")
+	limit := q.number("limit", 50, 500)
+	before, after := q.Get("before_order_id"), q.Get("after_order_id")
+	if before != "" && after != "" || before+after != "" && serialOf(before+after) < 0 {
+		q.err = invalid("give one valid ID as either before_order_id or after_order_id")
+	}
+	if q.err != nil {
+		return 0, nil, q.err
+	}
+	all, err := m.x.Orders("")
+	if direction == "desc" {
+		slices.Reverse(all)
+	}
+	page := []object{}
+	for _, o := range all {
+		inRange := o.Serial > serialOf(after) && (before == "" || o.Serial < serialOf(before))
+		if inRange && len(page) < limit && (status == "all" || o.Status.Open() == (status == "open")) {
+			page = append(page, m.order(o))
+		}
+	}
+	return http.StatusOK, page, err
+}
+
+func (m *Mock) cancel(r *http.Request) (int, any, error) {
+	id := r.PathValue("id")
+	o, err := m.x.Cancel(venuetest.Ref{Serial: serialOf(id)}, "")
+	switch {
+	case errors.Is(err, venuetest.ErrUnknownOrder):
+		err = notFound("order", id)
+	case errors.Is(err, venuetest.ErrNotOpen):
+		err = &apiError{http.StatusUnprocessableEntity, 42210000, `order is already in "` + orderStatus(o) + `" state`}
+	}
+	return http.StatusNoContent, nil, err
+}
+
+func (m *Mock) cancelAll(*http.Request) (int, any, error) {
+	results := []object{}
+	for _, o := range m.x.State().Orders {
+		if !o.Status.Open() {
+			continue
+		}
+		status := http.StatusOK
+		if _, err := m.x.Cancel(venuetest.Ref{Serial: o.Serial}, ""); errors.Is(err, venuetest.ErrNotOpen) {
+			status = http.StatusInternalServerError
+		} else if err != nil {
+			return 0, nil, err
+		}
+		results = append(results, object{"id": uuid(orderIDs, o.Serial), "status": status})
+	}
+	return http.StatusMultiStatus, results, m.x.Admit()
+}

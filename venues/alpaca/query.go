@@ -1,0 +1,159 @@
+package alpaca
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/venues"
+)
+
+// The largest pages that Alpaca serves.
+const (
+	ordersPerPage = 500
+	fillsPerPage  = 100
+)
+
+// Time also stores the trading hours, which Place checks. The session calls it every minute.
+func (c *conn) Time(ctx context.Context) (market.Timestamp, error) {
+	var k clock
+	if err := c.get(ctx, "/v2/clock", &k); err != nil {
+		return 0, err
+	}
+	if k.Time == 0 || k.NextOpen == 0 || k.NextClose == 0 {
+		return 0, errors.New("GET /v2/clock: timestamp, next_open or next_close is missing")
+	}
+	c.clock.Store(&k)
+	return k.Time, nil
+}
+
+func (c *conn) Instruments(ctx context.Context) ([]venues.Listing, error) {
+	var list []venues.Listing
+	for n, contract := range c.env.Contracts {
+		if n > 0 {
+			if err := c.env.Limiter.Wait(ctx, venues.OpInstruments); err != nil {
+				return nil, err
+			}
+		}
+		var a asset
+		symbol := string(contract.Instrument.Symbol())
+		err := c.get(ctx, "/v2/assets/"+url.PathEscape(symbol), &a)
+		switch {
+		case errors.Is(err, venues.ErrNotFound):
+			continue
+		case err != nil:
+			return nil, err
+		case a.Symbol != symbol: // reports would name an instrument that is not configured
+			continue
+		}
+		l, err := a.translate(contract.Instrument)
+		if err != nil {
+			return nil, c.key.Redact(err)
+		}
+		list = append(list, l)
+	}
+	return list, nil
+}
+
+func (c *conn) Order(ctx context.Context, q orders.Question) (venues.Order, error) {
+	path := "/v2/orders/" + url.PathEscape(q.OrderID)
+	if q.OrderID == "" {
+		path = "/v2/orders:by_client_order_id?client_order_id=" + url.QueryEscape(string(q.ID))
+	}
+	var o order
+	if err := c.get(ctx, path, &o); err != nil {
+		return venues.Order{}, err
+	}
+	if o.ID != q.OrderID && (q.OrderID != "" || o.ClientID != string(q.ID)) {
+		return venues.Order{}, fmt.Errorf("GET %s: the answer is about another order", path)
+	}
+	v, err := o.translate(c.env)
+	return v, c.key.Redact(err)
+}
+
+// Working pages by order ID. Time bounds are exclusive and would skip orders with equal times.
+func (c *conn) Working(ctx context.Context) ([]venues.Order, error) {
+	path := "/v2/orders?status=open&direction=desc&limit=" + strconv.Itoa(ordersPerPage)
+	all, err := pages(ctx, c, venues.OpWorking, path, "before_order_id", ordersPerPage, func(o order) string { return o.ID })
+	if err != nil {
+		return nil, err
+	}
+	list := make([]venues.Order, len(all))
+	for i, o := range slices.Backward(all) {
+		if list[len(all)-1-i], err = o.translate(c.env); err != nil {
+			return nil, c.key.Redact(err)
+		}
+	}
+	return list, nil
+}
+
+func (c *conn) Fills(ctx context.Context, since market.Timestamp) ([]venues.Fill, error) {
+	after := time.Unix(0, int64(since)).Add(-time.Second).UTC().Format(time.RFC3339) // exclusive, in whole seconds
+	path := "/v2/account/activities/FILL?direction=asc&page_size=" + strconv.Itoa(fillsPerPage) + "&after=" + url.QueryEscape(after)
+	all, err := pages(ctx, c, venues.OpFills, path, "page_token", fillsPerPage, func(e execution) string { return e.ID })
+	if err != nil {
+		return nil, err
+	}
+	var fills []venues.Fill
+	for _, e := range all {
+		f, err := e.translate(c.env)
+		if err != nil {
+			return nil, c.key.Redact(err)
+		}
+		if f.Time >= since && slices.ContainsFunc(c.env.Contracts, func(k market.Contract) bool { return k.Instrument == f.Instrument }) {
+			fills = append(fills, f)
+		}
+	}
+	slices.SortStableFunc(fills, func(a, b venues.Fill) int { return cmp.Or(cmp.Compare(a.Time, b.Time), cmp.Compare(a.Cum, b.Cum)) })
+	return fills, nil
+}
+
+// pages reads a list to its end. Each request after the first passes the ID of the last item in the
+// parameter cursor.
+func pages[T any](ctx context.Context, c *conn, op venues.Op, path, cursor string, size int, id func(T) string) ([]T, error) {
+	var all []T
+	seen := map[string]bool{}
+	for next := path; ; next = path + "&" + cursor + "=" + url.QueryEscape(id(all[len(all)-1])) {
+		var page []T
+		if err := c.get(ctx, next, &page); err != nil {
+			return nil, err
+		}
+		for _, item := range page {
+			if id(item) == "" || seen[id(item)] {
+				return nil, fmt.Errorf("GET %s: an ID is missing or repeated, so the list may be incomplete", path)
+			}
+			seen[id(item)] = true
+		}
+		if all = append(all, page...); len(page) < size {
+			return all, nil
+		}
+		if err := c.env.Limiter.Wait(ctx, op); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (c *conn) Holdings(ctx context.Context) ([]venues.Holding, error) {
+	var positions []position
+	if err := c.get(ctx, "/v2/positions", &positions); err != nil {
+		return nil, err
+	}
+	var list []venues.Holding
+	for _, p := range positions {
+		h, err := p.translate()
+		if err != nil {
+			return nil, c.key.Redact(err)
+		}
+		if h.Qty != 0 {
+			list = append(list, h)
+		}
+	}
+	return list, nil
+}

@@ -1,0 +1,129 @@
+package alpaca
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/coder/websocket"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/venues"
+)
+
+const tradeUpdates = "trade_updates"
+
+// frame is a message of the account's stream. Paper accounts send it as a binary frame.
+type frame struct {
+	Stream string `json:"stream"`
+	Data   struct {
+		Status  string   `json:"status"`        // authorization
+		Streams []string `json:"streams"`       // listening
+		Error   string   `json:"error_message"` // sent before the server disconnects
+
+		Event string           `json:"event"`
+		Order order            `json:"order"`
+		Time  market.Timestamp `json:"timestamp"`
+		Qty   *market.Qty      `json:"qty"`
+		Price *market.Price    `json:"price"`
+	} `json:"data"`
+}
+
+func parseFrame(data []byte) (*frame, error) {
+	var f frame
+	if err := json.Unmarshal(data, &f); err != nil {
+		return nil, fmt.Errorf("decode a frame: %w", err)
+	}
+	if f.Data.Error != "" {
+		return nil, fmt.Errorf("server error: %s", f.Data.Error)
+	}
+	return &f, nil
+}
+
+// deliver passes a trade update to the stream.
+func (f *frame) deliver(env venues.Env, stream venues.Stream) error {
+	d, o := &f.Data, &f.Data.Order
+	if f.Stream != tradeUpdates {
+		return fmt.Errorf("unexpected frame of stream %q", f.Stream)
+	}
+	switch d.Event {
+	case "fill", "partial_fill":
+		if d.Qty == nil || d.Price == nil || o.Filled == nil {
+			return fmt.Errorf("fill of order %q: qty, price or filled_qty is missing", o.ID)
+		}
+		e := execution{OrderID: o.ID, Type: d.Event, Symbol: o.Symbol, Side: o.Side, Qty: *d.Qty, Cum: *o.Filled, Price: *d.Price, Time: d.Time}
+		fill, err := e.translate(env)
+		if err != nil {
+			return err
+		}
+		fill.ID = market.ClOrdID(o.ClientID)
+		stream.Fill(fill)
+		return nil
+	case "order_cancel_rejected", "order_replace_rejected", "restated":
+	default:
+		if statuses[d.Event] == 0 { // the other events are named after the status they bring
+			return fmt.Errorf("unknown event %q for order %q", d.Event, o.ID)
+		}
+	}
+	state, err := o.translate(env)
+	if err == nil {
+		stream.Update(state)
+	}
+	return err
+}
+
+func (c *conn) receive(ctx context.Context) (*frame, error) {
+	_, data, err := c.socket.Read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return parseFrame(data)
+}
+
+// call sends a request and returns the next frame that is not a trade update.
+func (c *conn) call(ctx context.Context, request []byte) (*frame, error) {
+	if err := c.socket.Write(ctx, websocket.MessageText, request); err != nil {
+		return nil, err
+	}
+	for {
+		f, err := c.receive(ctx)
+		if err != nil || f.Stream != tradeUpdates {
+			return f, err
+		}
+		if err := f.deliver(c.env, c.stream); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (c *conn) handshake(ctx context.Context) error {
+	f, err := c.call(ctx, c.key.AuthFrame())
+	if err != nil {
+		return err
+	}
+	if f.Stream != "authorization" || f.Data.Status != "authorized" {
+		return errors.New("not authorized; check key_id, secret_key and environment")
+	}
+	if f, err = c.call(ctx, []byte(`{"action":"listen","data":{"streams":["trade_updates"]}}`)); err != nil {
+		return err
+	}
+	if f.Stream != "listening" || !slices.Contains(f.Data.Streams, tradeUpdates) {
+		return errors.New("the server did not confirm the subscription")
+	}
+	return nil
+}
+
+// read delivers trade updates until the first error.
+func (c *conn) read(ctx context.Context) error {
+	for {
+		f, err := c.receive(ctx)
+		if err != nil {
+			return err
+		}
+		if err := f.deliver(c.env, c.stream); err != nil {
+			return err
+		}
+	}
+}
