@@ -1,0 +1,131 @@
+// Package binancetest provides a mock of the Binance Spot WebSocket and REST APIs for tests.
+//
+// The mock is written from Binance's documentation and shares no code with the adapter. It checks
+// Ed25519 signatures, timestamps, parameters, filters and rate limits. Orders, balances and
+// injected faults belong to a [venuetest.Exchange].
+package binancetest
+
+import (
+	"cmp"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/venues/venuetest"
+)
+
+// WebSocketPath is the path of the WebSocket API. The REST API is under /api/v3.
+const WebSocketPath = "/ws-api/v3"
+
+// Key is an API key with its Ed25519 key pair.
+type Key struct {
+	APIKey     string
+	PrivatePEM string // PKCS #8, as written by openssl genpkey
+	Public     ed25519.PublicKey
+}
+
+// NewKey generates a Key.
+func NewKey() Key {
+	public, private, _ := ed25519.GenerateKey(nil) // the default source cannot fail
+	der, _ := x509.MarshalPKCS8PrivateKey(private) // Ed25519 is a supported type
+	return Key{
+		APIKey:     (rand.Text() + rand.Text() + rand.Text())[:64],
+		PrivatePEM: string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})),
+		Public:     public,
+	}
+}
+
+// Config configures the mock.
+type Config struct {
+	Key         Key             // the only key that is accepted
+	MinNotional market.Notional // the NOTIONAL filter of every symbol
+	WeightLimit int             // request weight per minute; default 6,000
+	OrderLimit  int             // unfilled orders per 10 seconds; default 50
+}
+
+type server struct {
+	x   *venuetest.Exchange
+	cfg Config
+
+	mu       sync.Mutex
+	minute   time.Time
+	weight   int // used in minute
+	refusals int // requests over the weight limit in minute
+}
+
+// New returns a handler that serves both APIs for the account at x.
+func New(x *venuetest.Exchange, cfg Config) http.Handler {
+	cfg.WeightLimit, cfg.OrderLimit = cmp.Or(cfg.WeightLimit, 6000), cmp.Or(cfg.OrderLimit, 50)
+	s := &server{x: x, cfg: cfg}
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET "+WebSocketPath, s.serveWebSocket)
+	for _, m := range methods {
+		if m.route != "" {
+			mux.HandleFunc(m.route, func(w http.ResponseWriter, r *http.Request) { s.serveREST(w, r, m) })
+		}
+	}
+	return mux
+}
+
+// object is a JSON object in a response or event.
+type object = map[string]any
+
+// method is one request of the API.
+type method struct {
+	name   string // in the WebSocket API
+	route  string // in the REST API
+	weight int
+	signed bool
+	params string // separated by spaces, without those of authentication
+	handle func(*server, *request) (any, error)
+}
+
+var methods = []method{
+	{"ping", "GET /api/v3/ping", 1, false, "", (*server).ping},
+	{"time", "GET /api/v3/time", 1, false, "", (*server).time},
+	{"exchangeInfo", "GET /api/v3/exchangeInfo", 20, false, "symbol symbols showPermissionSets", (*server).exchangeInfo},
+	{"ticker.book", "GET /api/v3/ticker/bookTicker", 2, false, "symbol", (*server).bookTicker},
+	{"session.logon", "", 2, true, "", (*server).logon},
+	{"userDataStream.subscribe", "", 2, false, "", (*server).subscribe},
+	{
+		"order.place", "POST /api/v3/order", 1, true,
+		"symbol side type timeInForce price quantity stopPrice newClientOrderId newOrderRespType", (*server).place,
+	},
+	{"order.cancel", "DELETE /api/v3/order", 1, true, "symbol orderId origClientOrderId newClientOrderId", (*server).cancel},
+	{"openOrders.cancelAll", "DELETE /api/v3/openOrders", 1, true, "symbol", (*server).cancelAll},
+	{"order.status", "GET /api/v3/order", 4, true, "symbol orderId origClientOrderId", (*server).order},
+	{"openOrders.status", "GET /api/v3/openOrders", 6, true, "symbol", (*server).openOrders},
+	{"allOrders", "GET /api/v3/allOrders", 20, true, "symbol orderId startTime endTime limit", (*server).allOrders},
+	{"myTrades", "GET /api/v3/myTrades", 20, true, "symbol orderId fromId startTime endTime limit", (*server).myTrades},
+	{"account.status", "GET /api/v3/account", 20, true, "omitZeroBalances", (*server).account},
+}
+
+// call applies the checks that all methods share, and runs m.
+func (s *server) call(m method, r *request) (any, error) {
+	weight := m.weightOf(r)
+	if err := s.charge(weight); err != nil {
+		return nil, err
+	}
+	if err := r.onlyKnown(m); err != nil {
+		return nil, err
+	}
+	if m.signed {
+		if err := s.authenticate(r); err != nil {
+			return nil, err
+		}
+	}
+	result, err := m.handle(s, r)
+	if err == nil && (m.name == "order.place" || m.name == "order.cancel") {
+		s.refund(weight) // only failed orders and cancels have a weight
+	}
+	return result, err
+}
+
+func (s *server) ping(*request) (any, error) { return object{}, nil }
+
+func (s *server) time(*request) (any, error) { return object{"serverTime": s.x.Now().UnixMilli()}, nil }

@@ -1,0 +1,169 @@
+package binance
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/failshut/failshut/internal/binanceapi"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/venues"
+)
+
+// decoder translates responses and events. The WebSocket and REST APIs use the same formats.
+type decoder struct{ env venues.Env }
+
+var (
+	sides    = map[string]market.Side{"BUY": market.Buy, "SELL": market.Sell}
+	statuses = map[string]orders.Status{
+		"NEW": orders.StatusNew, "PENDING_NEW": orders.StatusPendingNew, "PARTIALLY_FILLED": orders.StatusPartFilled,
+		"FILLED": orders.StatusFilled, "PENDING_CANCEL": orders.StatusPendingCancel, "CANCELED": orders.StatusCanceled,
+		"REJECTED": orders.StatusRejected, "EXPIRED": orders.StatusExpired, "EXPIRED_IN_MATCH": orders.StatusExpired,
+	}
+)
+
+// orderKeys names the members of an order, which differ between responses and events.
+type orderKeys struct {
+	symbol, number, clientID, origClientID, side, status string
+	qty, cum, prevented, price, value, expiryReason      string
+}
+
+var (
+	responseKeys = orderKeys{
+		"symbol", "orderId", "clientOrderId", "origClientOrderId", "side", "status",
+		"origQty", "executedQty", "preventedQuantity", "price", "cummulativeQuoteQty", "expiryReason",
+	}
+	eventKeys = orderKeys{"s", "i", "c", "C", "S", "X", "q", "z", "A", "p", "Z", "eR"}
+)
+
+func (d decoder) instrument(f *fields, key string) market.Instrument {
+	i, err := d.env.Instrument(required[string](f, key))
+	f.fail(key, err)
+	return i
+}
+
+func (d decoder) orderFields(f *fields, k orderKeys) venues.Order {
+	o := venues.Order{
+		ID:         originalID(cmp.Or(optional[string](f, k.origClientID), required[string](f, k.clientID))),
+		Instrument: d.instrument(f, k.symbol), Side: enum(f, k.side, sides), Status: enum(f, k.status, statuses),
+		Qty: atLeast[market.Qty](f, k.qty, 0), Cum: atLeast[market.Qty](f, k.cum, 0),
+		Removed: optional[market.Qty](f, k.prevented), Price: atLeast[market.Price](f, k.price, 0),
+		Text: optional[string](f, k.expiryReason),
+	}
+	o.OrderID = orderID(o.Instrument.Symbol(), atLeast[int64](f, k.number, 0))
+	if !o.ID.Valid() {
+		f.fail(k.clientID, errors.New("not a client order ID"))
+	}
+	if o.Removed < 0 || o.Removed > o.Qty {
+		f.fail(k.prevented, fmt.Errorf("got %s, want 0 to %s", o.Removed, o.Qty))
+	}
+	// The executed value is negative if Binance no longer has it.
+	if value := optional[market.Notional](f, k.value); value.Sign() > 0 && o.Cum > 0 {
+		var err error
+		o.Avg, err = market.AvgPrice(value, o.Cum, market.One)
+		f.fail(k.value, err)
+	}
+	if o.Status == orders.StatusExpired && o.Removed > 0 {
+		o.Text = cmp.Or(o.Text, "self-trade prevention")
+	}
+	return o
+}
+
+func (d decoder) order(data []byte) (venues.Order, error) {
+	f := parseFields(data)
+	o := d.orderFields(f, responseKeys)
+	if f.err != nil {
+		return venues.Order{}, f.err
+	}
+	return o, nil
+}
+
+func (d decoder) orders(data []byte) ([]venues.Order, error) { return decodeList(data, d.order) }
+
+// cancelled decodes the response to a cancel. It returns the zero Order if the order was part of a
+// list, such as a manual OCO pair; the events then report each order.
+func (d decoder) cancelled(data []byte) (venues.Order, error) {
+	if parseFields(data).has("orderReports") {
+		return venues.Order{}, nil
+	}
+	return d.order(data)
+}
+
+// trade is an entry of the account's trade history.
+type trade struct {
+	venues.Fill
+	number int64
+}
+
+func (d decoder) trades(data []byte) ([]trade, error) {
+	return decodeList(data, func(data []byte) (trade, error) {
+		f := parseFields(data)
+		t := trade{number: atLeast[int64](f, "id", 0), Fill: venues.Fill{
+			Instrument: d.instrument(f, "symbol"), Side: market.Sell, Time: f.timestamp("time"),
+			Qty: atLeast[market.Qty](f, "qty", 1), Price: atLeast[market.Price](f, "price", 1),
+			Fee: required[market.Qty](f, "commission"), FeeAsset: required[string](f, "commissionAsset"),
+			Maker: required[bool](f, "isMaker"),
+		}}
+		if required[bool](f, "isBuyer") {
+			t.Side = market.Buy
+		}
+		t.OrderID = orderID(t.Instrument.Symbol(), atLeast[int64](f, "orderId", 0))
+		t.ExecID = execID(t.OrderID, t.number)
+		return t, f.err
+	})
+}
+
+// balances decodes an account. It omits a balance that is too large for a quantity, unless the
+// account trades that asset.
+func (d decoder) balances(data []byte) ([]venues.Holding, error) {
+	account := parseFields(data)
+	raw := required[json.RawMessage](account, "balances")
+	if account.err != nil {
+		return nil, account.err
+	}
+	list, err := decodeList(raw, func(data []byte) (venues.Holding, error) {
+		f := parseFields(data)
+		h := venues.Holding{Asset: required[string](f, "asset")}
+		total, err := required[market.Notional](f, "free").Add(required[market.Notional](f, "locked"))
+		f.fail("free", err)
+		if h.Qty, err = market.ParseQty(total.String()); err != nil && d.tradesAsset(h.Asset) {
+			f.fail("free", fmt.Errorf("balance of %s: %w", h.Asset, err))
+		}
+		return h, f.err
+	})
+	return slices.DeleteFunc(list, func(h venues.Holding) bool { return h.Qty == 0 }), err
+}
+
+func (d decoder) tradesAsset(base string) bool {
+	return slices.ContainsFunc(d.env.Contracts, func(c market.Contract) bool {
+		return string(c.Instrument.Symbol()) == base+c.Currency
+	})
+}
+
+func (d decoder) listings(data []byte) ([]venues.Listing, error) {
+	var info binanceapi.ExchangeInfo
+	if err := json.Unmarshal(data, &info); err != nil {
+		return nil, err
+	}
+	var listings []venues.Listing
+	for _, s := range info.Symbols {
+		c, err := s.Contract(market.Venue(d.env.Venue))
+		if err != nil {
+			return nil, err
+		}
+		if s.Base == "" {
+			return nil, fmt.Errorf("%s has no base asset", s.Name)
+		}
+		listings = append(listings, venues.Listing{Contract: c, Base: s.Base, MinNotional: s.MinNotional(), Halted: s.Status != "TRADING"})
+	}
+	return listings, nil
+}
+
+func (decoder) serverTime(data []byte) (market.Timestamp, error) {
+	f := parseFields(data)
+	t := f.timestamp("serverTime")
+	return t, f.err
+}

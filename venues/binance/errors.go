@@ -1,0 +1,117 @@
+package binance
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/failshut/failshut/venues"
+)
+
+// Error codes that get special handling.
+const (
+	codeUnauthorized   = -1002
+	codeFilter         = -1013
+	codeTooManyOrders  = -1015
+	codeTimestamp      = -1021
+	codeSignature      = -1022
+	codeBadSymbol      = -1121
+	codeOrderRejected  = -2010
+	codeCancelRejected = -2011
+	codeNoOrder        = -2013
+	codeKeyFormat      = -2014
+	codeKeyRejected    = -2015
+	codeArchived       = -2026
+	codeOtherClientID  = -2039
+)
+
+// apiError is an error response.
+type apiError struct {
+	status     int // as in HTTP
+	code       int // 0 if the response has none
+	msg        string
+	retryAfter time.Duration
+}
+
+func (e *apiError) Error() string {
+	if e.code == 0 {
+		return fmt.Sprintf("status %d", e.status)
+	}
+	return fmt.Sprintf("%s (status %d, code %d)", e.msg, e.status, e.code)
+}
+
+// Unwrap returns the error that makes the session act, if any.
+func (e *apiError) Unwrap() error {
+	switch {
+	case e.code == codeTooManyOrders:
+		return nil
+	case e.status == http.StatusTooManyRequests || e.status == http.StatusTeapot:
+		return &venues.RateLimitError{RetryAfter: e.retryAfter}
+	case !e.hadNoEffect():
+		return nil
+	case e.code == codeTimestamp:
+		return venues.ErrClock
+	case e.code == codeNoOrder || e.code == codeArchived:
+		return venues.ErrNotFound
+	}
+	return nil
+}
+
+// hadNoEffect reports whether the response is documented to mean that the request was not carried
+// out. After any other response, an order may exist.
+func (e *apiError) hadNoEffect() bool {
+	switch {
+	case e.status == http.StatusTooManyRequests || e.status == http.StatusTeapot:
+		return true
+	case e.status != http.StatusBadRequest && e.status != http.StatusUnauthorized:
+		return false
+	}
+	switch e.code {
+	case codeOrderRejected: // a duplicate means that an order with this ID is open
+		return !strings.Contains(strings.ToLower(e.msg), "duplicate")
+	case codeUnauthorized, codeFilter, codeTooManyOrders, codeTimestamp, codeSignature, codeCancelRejected,
+		codeNoOrder, codeKeyFormat, codeKeyRejected, codeArchived, codeOtherClientID:
+		return true
+	}
+	return e.code <= -1100 && e.code > -1200 // invalid parameters
+}
+
+func hasCode(err error, code int) bool {
+	e, ok := errors.AsType[*apiError](err)
+	return ok && e.code == code && e.hadNoEffect()
+}
+
+// isUnknownOrder reports whether a cancel found no open order. The order may have been filled.
+func isUnknownOrder(err error) bool {
+	return hasCode(err, codeCancelRejected) && strings.Contains(err.Error(), "Unknown order")
+}
+
+var errUnsent = errors.New("not sent")
+
+// unsent marks err as the reason that no byte of a request was written.
+func unsent(err error) error { return fmt.Errorf("%w: %w", errUnsent, err) }
+
+// resultOf classifies the error of an order or cancel.
+func resultOf(err error) venues.Result {
+	e, answered := errors.AsType[*apiError](err)
+	switch {
+	case err == nil:
+		return venues.Taken
+	case errors.Is(err, errUnsent):
+		return venues.Unsent
+	case answered && e.hadNoEffect():
+		return venues.Refused
+	}
+	return venues.Unknown
+}
+
+// redactedError replaces the text of an error, which may quote what a server sent.
+type redactedError struct {
+	text  string
+	cause error
+}
+
+func (e *redactedError) Error() string { return e.text }
+func (e *redactedError) Unwrap() error { return e.cause }

@@ -1,0 +1,74 @@
+package binance
+
+import (
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/failshut/failshut/internal/binanceapi"
+	"github.com/failshut/failshut/venues"
+)
+
+const (
+	weightLimit = "request weight"
+	maxWeight   = 6000 // per minute and IP address
+	orderLimit  = "new orders"
+	orderWindow = 10 * time.Second
+)
+
+func (o *Options) limits() []venues.Limit {
+	return []venues.Limit{
+		{Name: weightLimit, Max: maxWeight, Per: time.Minute, Reserve: maxWeight / 5, Cost: map[venues.Op]int{
+			venues.OpOpen: 2, venues.OpTime: 1, venues.OpLogon: 4, venues.OpInstruments: 20,
+			venues.OpPlace: 1, venues.OpCancel: 1, venues.OpCancelAll: 1,
+			venues.OpOrder: 4, venues.OpWorking: 80, venues.OpFills: 20, venues.OpHoldings: 20,
+		}},
+		{Name: orderLimit, Max: o.OrderLimit, Per: orderWindow, Cost: map[venues.Op]int{venues.OpPlace: 1}},
+		{Name: "connections", Max: 300, Per: 5 * time.Minute, Cost: map[venues.Op]int{venues.OpOpen: 1}},
+	}
+}
+
+// observe passes the counts in a response to the account's limiter and to the budget shared with
+// the feeds. If Binance's limit is below the declared one, the difference counts as used.
+func (c *conn) observe(limits []binanceapi.RateLimit) {
+	for _, l := range limits {
+		switch {
+		case l.IsWeight():
+			c.budget.SetLimit(l.Limit)
+			c.budget.Observe(time.Now(), l.Count)
+			c.env.Limiter.Observe(weightLimit, l.Count+max(0, maxWeight-l.Limit))
+		case l.Type == "ORDERS" && l.Period() == orderWindow:
+			c.env.Limiter.Observe(orderLimit, l.Count+max(0, c.opts.OrderLimit-l.Limit))
+		}
+	}
+}
+
+// checkBlocked returns an error while Binance has told any part of this process to wait.
+func (c *conn) checkBlocked() error {
+	now := time.Now()
+	if limit, ok := errors.AsType[*binanceapi.LimitError](c.budget.Take(now, 0, binanceapi.Cancel)); ok {
+		return unsent(&venues.RateLimitError{RetryAfter: limit.Until.Sub(now)})
+	}
+	return nil
+}
+
+// backOff applies an error response to the limits. Too many orders pause only orders, so that
+// cancels continue.
+func (c *conn) backOff(err error) {
+	e, ok := errors.AsType[*apiError](err)
+	switch {
+	case !ok:
+	case e.code == codeTooManyOrders:
+		until := time.Now().Add(min(max(e.retryAfter, time.Second), 24*time.Hour))
+		c.ordersPaused.Store(&until)
+	case e.status == http.StatusTooManyRequests || e.status == http.StatusTeapot:
+		c.budget.Block(time.Now(), e.status, e.retryAfter)
+	}
+}
+
+func (c *conn) checkOrdersPaused() error {
+	if until := c.ordersPaused.Load(); until != nil && time.Now().Before(*until) {
+		return &binanceapi.LimitError{Reason: "Binance's limit of unfilled orders was reached", Until: *until}
+	}
+	return nil
+}
