@@ -1,6 +1,6 @@
 // Package capture reads recorded market data: pcap and pcapng captures, text files with one
 // WebSocket frame per line, and Nasdaq BinaryFILEs. It detects the container and the compression
-// from the content, not the file name.
+// from the content, not the file name. A [Writer] records a live feed.
 //
 // Reading is deterministic and uses bounded memory. Truncation and damage are reported, never
 // repaired, and the packets before them are still returned. The package does not decode payloads.
@@ -42,7 +42,7 @@ type Family uint8
 // The kinds of packet, with the recording file formats that can hold each.
 const (
 	Datagrams Family = iota + 1 // UDP payloads: pcap, pcapng
-	Lines                       // one frame per line: json-lines, stamped-lines, capture-lines
+	Lines                       // one frame per line: json-lines, stamped-lines, capture-lines, feed-log
 	Records                     // records of a 2-byte big-endian length and a message: binaryfile
 )
 
@@ -58,6 +58,7 @@ const (
 	JSONLines    Container = "json-lines"
 	StampedLines Container = "stamped-lines"
 	CaptureLines Container = "capture-lines"
+	FeedLog      Container = "feed-log" // see [Writer]
 )
 
 // File describes the detected format of one file.
@@ -79,6 +80,7 @@ type Recording struct {
 	family    Family
 	paths     []string
 	files     []File
+	header    Header // of the first feed log
 	snapshots []snapshot
 
 	ctx     context.Context   // cancels all reads
@@ -144,6 +146,9 @@ func (r *Recording) probe(n int) error {
 		return err
 	}
 	r.files = append(r.files, o.what)
+	if log, ok := o.source.(*feedLog); ok && r.header.Feed == "" {
+		r.header = log.header
+	}
 	if o.in.pipe {
 		r.early[n] = o
 		return nil

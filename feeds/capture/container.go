@@ -96,6 +96,8 @@ func detect(head []byte, family Family) Container {
 	}
 	rest := line[digits:]
 	switch {
+	case bytes.HasPrefix(line, []byte(feedLogMark)):
+		return FeedLog
 	case digits > 0 && (bytes.HasPrefix(rest, []byte(" ")) || bytes.HasPrefix(rest, []byte("\t"))):
 		return StampedLines
 	case digits > 0 && (bytes.HasPrefix(rest, []byte(".")) || bytes.HasPrefix(rest, []byte(":"))),
@@ -132,9 +134,12 @@ func (k Container) source(st *stream, in *bufio.Reader, family Family) (source, 
 		return newPcapng(st, in)
 	case BinaryFile:
 		return &records{stream: st, in: in}, nil
-	case JSONLines, StampedLines, CaptureLines:
+	case JSONLines, StampedLines, CaptureLines, FeedLog:
 		if family == Datagrams {
 			return nil, ErrNoCapture
+		}
+		if k == FeedLog {
+			return newFeedLog(lines{stream: st, in: in, kind: k})
 		}
 		return &lines{stream: st, in: in, kind: k}, nil
 	}
@@ -147,7 +152,7 @@ func (f Family) String() string {
 	case Datagrams:
 		return "datagrams (pcap, pcapng)"
 	case Lines:
-		return "lines (json-lines, stamped-lines, capture-lines)"
+		return "lines (json-lines, stamped-lines, capture-lines, feed-log)"
 	case Records:
 		return "records (binaryfile)"
 	default:

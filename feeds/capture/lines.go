@@ -45,15 +45,24 @@ func trimLine(b []byte) []byte { return bytes.TrimSpace(bytes.TrimPrefix(b, []by
 
 func (l *lines) rest() (bool, int64) { return l.torn || l.stream.torn, l.unread }
 
-func (l *lines) next() (feeds.Input, error) {
+// nextLine returns the next line that is not blank, and whether it had a line ending.
+func (l *lines) nextLine() (line []byte, whole bool, err error) {
 	for {
-		line, whole, err := l.line()
-		if err != nil {
-			return feeds.Input{}, err
+		if line, whole, err = l.line(); err != nil {
+			return nil, false, err
 		}
 		l.number++
-		if line = trimLine(line); len(line) == 0 && l.size <= maxLine {
-			continue
+		if line = trimLine(line); len(line) > 0 || l.size > maxLine {
+			return line, whole, nil
+		}
+	}
+}
+
+func (l *lines) next() (feeds.Input, error) {
+	for {
+		line, whole, err := l.nextLine()
+		if err != nil {
+			return feeds.Input{}, err
 		}
 		in := l.parse(line)
 		in.Torn = !whole

@@ -108,21 +108,21 @@ func (f *file) readHead(ctx context.Context) ([]byte, error) {
 
 func (f *file) detect(ctx context.Context) error {
 	head, err := f.readHead(ctx)
-	if bytes.HasPrefix(head, []byte("DBN")) && len(head) > 3 && head[3] < ' ' && head[3] != '\t' {
-		return f.detectDBN() // the decoder reports a read error with its record
-	}
-	if err != nil {
+	format := f.options.formatOf(head)
+	switch {
+	case format.prepare == nil:
+		return f.useDecoder(format)
+	case !format.Detect(head):
+		return cmp.Or(err, fmt.Errorf("the file is not in format %s", format.Name))
+	case err != nil && format.Name != "dbn": // the DBN decoder reports a read error with its record
 		return err
 	}
+	return format.prepare(ctx, f, head)
+}
+
+func (f *file) columnSpec() columnSpec {
 	spec, _ := parseColumns(f.options.Columns) // the options are valid
-	if bytes.HasPrefix(head, []byte("PAR1")) || bytes.HasPrefix(head, []byte("PARE")) && bytes.IndexByte(head, 0) >= 0 {
-		return f.detectParquet(ctx, spec)
-	}
-	text, l, line, err := detectText(head, spec)
-	if err != nil {
-		return f.errorAt(line, err)
-	}
-	return f.useTable(ctx, l, text.sep, text.open)
+	return spec
 }
 
 // useTable completes the detection of a file that is read as a table.

@@ -1,5 +1,6 @@
 // Package history reads files of historical bars, trades and quotes: delimited text, Parquet and
-// Databento DBN, plain or compressed. It detects the format from the content.
+// Databento DBN, plain or compressed. It detects the format from the content. A [Format] adds
+// another.
 //
 // [Open] streams the rows of several files in the order in which they became known, in bounded
 // memory. [Inspect] reads the same rows and describes them. Input that has more than one meaning

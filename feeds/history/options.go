@@ -34,11 +34,17 @@ type Options struct {
 	Interval time.Duration
 	// BarTime says whether a bar's time marks its "start", the default, or its "end" (--bar-time).
 	BarTime string
+	// Format is the name of the files' format in Formats (--format). It must not be a recording.
+	Format string
+	// Formats holds the formats that can be read. If it is nil, they are the built-in ones.
+	Formats *Registry
 }
 
 // Validate returns an error for the first invalid option.
 func (o Options) Validate() error {
-	switch {
+	switch format, known := o.Formats.Lookup(o.Format); {
+	case o.Format != "" && (!known || format.Recording != nil):
+		return fmt.Errorf("--format is %q, want a registered format of bars, trades or quotes", o.Format)
 	case o.Symbol != "" && !o.Symbol.Valid():
 		return fmt.Errorf("--symbol is %q, want 1 to 32 visible ASCII characters other than * and @", o.Symbol)
 	case !slices.Contains([]string{"", "dmy", "mdy", "ymd"}, o.DateOrder):

@@ -16,7 +16,7 @@ const (
 	headRows = 120
 )
 
-var errJSON = errors.New("this is JSON, which is supported only for Binance spot recordings; want delimited text, Parquet or DBN")
+var errJSON = errors.New("this is JSON, but not a recording of a known feed; want delimited text, Parquet or DBN")
 
 // textFormat is the dialect of a delimited text file.
 type textFormat struct {

@@ -19,7 +19,7 @@ type Source struct {
 	Snapshots []string        // order book snapshots of a recording
 	Format    string          // of a recording; empty detects the format
 	Filter    capture.Filter  // selects the datagrams of a packet capture
-	Reader    history.Options // for history files
+	Reader    history.Options // for history files; its Formats also holds those of recordings
 	Symbols   []market.Symbol // empty selects all
 	Tick      market.Price    // of every symbol; 0 infers it. A node config file overrides it.
 	Lot       market.Qty      // like Tick

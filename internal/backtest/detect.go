@@ -10,29 +10,26 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/feeds/capture"
-	"github.com/failshut/failshut/feeds/iex"
+	"github.com/failshut/failshut/feeds/history"
 	"github.com/failshut/failshut/feeds/itch"
 	"github.com/failshut/failshut/feeds/mold"
 )
 
-// detectors recognise one packet of each recording format.
-var detectors = []struct {
+// examined is how many packets of each family detection looks at.
+var examined = []struct {
 	family  capture.Family
-	packets int // how many packets to examine
-	match   func(feeds.Input) string
-}{
-	{capture.Datagrams, 10_000, datagramFormat},
-	{capture.Records, 1, recordFormat},
-	{capture.Lines, 100, lineFormat},
-}
+	packets int
+}{{capture.Datagrams, 10_000}, {capture.Records, 1}, {capture.Lines, 100}}
 
-// DetectFormat returns the name of the recording format of files, for [FormatOf]. It returns "" if
-// none of them is a recording, so that the caller can read them as history files. Files of
-// different formats are an error, and so is a packet capture of an unknown feed.
-func DetectFormat(ctx context.Context, files []string) (string, error) {
+// DetectFormat returns the name of the recording format of files, for [RecordingFormat]. It returns
+// "" if none of them is a recording, so that the caller can read them as history files. Files of
+// different formats are an error, and so is a recording of an unknown feed. A nil registry holds
+// the built-in formats.
+func DetectFormat(ctx context.Context, r *history.Registry, files []string) (string, error) {
+	r = orBuiltin(r)
 	var format string
 	for i, path := range files {
-		found, err := detectFile(ctx, path)
+		found, err := detectFile(ctx, r, path)
 		if err != nil {
 			return "", err
 		}
@@ -52,66 +49,67 @@ func describeFormat(name string) string {
 	return "a recording in format " + name
 }
 
-func detectFile(ctx context.Context, path string) (string, error) {
+func detectFile(ctx context.Context, r *history.Registry, path string) (string, error) {
 	if info, err := os.Stat(path); err != nil {
 		return "", err
 	} else if !info.Mode().IsRegular() {
 		return "", fmt.Errorf("%s is not a regular file; its format cannot be detected", path)
 	}
-	for _, d := range detectors {
-		rec, err := capture.Open(ctx, d.family, []string{path}, nil)
-		if err != nil { // another container, or damage that the history reader will report
+	for _, e := range examined {
+		rec, err := capture.Open(ctx, e.family, []string{path}, nil)
+		if errors.Is(err, capture.ErrHeader) {
+			return "", err
+		} else if err != nil { // another container, or damage that the history reader will report
 			continue
 		}
-		name := firstMatch(rec, d.packets, d.match)
-		container := rec.Files()[0].Container
-		switch err := errors.Join(rec.Close(), ctx.Err()); {
-		case name == binanceFutures:
-			return "", fmt.Errorf("%s is a recording of Binance futures; only Binance spot is supported", path)
-		case err != nil || name != "":
-			return name, err
+		name, err := identify(rec, r, e.family, e.packets)
+		if err != nil {
+			err = fmt.Errorf("%s: %w", path, err)
 		}
-		if container == capture.Pcap || container == capture.Pcapng {
-			return "", fmt.Errorf("%s: no IEX or MoldUDP64 datagram at the start of this packet capture; set --format", path)
+		if err = errors.Join(err, rec.Close(), ctx.Err()); err != nil || name != "" {
+			return name, err
 		}
 	}
 	return "", ctx.Err()
 }
 
-func firstMatch(rec *capture.Recording, packets int, match func(feeds.Input) string) string {
+// identify returns the format that rec names in its header, or else the first that recognises one
+// of its first packets.
+func identify(rec *capture.Recording, r *history.Registry, family capture.Family, packets int) (string, error) {
+	if h, ok := rec.Header(); ok {
+		if f, _ := r.Lookup(h.Feed); f.Recording == nil {
+			return "", fmt.Errorf("the recording is of feed %.40q, which this binary does not have; use the binary that recorded it", h.Feed)
+		}
+		return h.Feed, nil
+	}
+	candidates := slices.DeleteFunc(r.Formats(), func(f history.Format) bool {
+		return f.Recording == nil || f.Recording.Family != family || f.Detect == nil
+	})
 	for range packets {
 		p, err := rec.Next()
 		if err != nil {
 			break
 		}
-		if name := match(p.Input); name != "" {
-			return name
+		if n := slices.IndexFunc(candidates, func(f history.Format) bool { return f.Detect(p.Data) }); n >= 0 {
+			return candidates[n].Name, nil
+		}
+		if family == capture.Lines && hasMark(p.Data, futuresMarks) {
+			return "", errors.New("this is a recording of Binance futures; only Binance spot is supported")
 		}
 	}
-	return ""
+	if container := rec.Files()[0].Container; container == capture.Pcap || container == capture.Pcapng {
+		return "", errors.New("no IEX or MoldUDP64 datagram at the start of this packet capture; set --format")
+	}
+	return "", nil
 }
 
-func datagramFormat(in feeds.Input) string {
+func isMoldITCH(datagram []byte) bool {
 	var h feeds.Header
-	if _, ok := (iex.Transport{Protocol: iex.ProtocolDEEP}).Parse(in.Data, &h); ok {
-		return "iex-deep10"
+	if _, ok := (mold.Transport{}).Parse(datagram, &h); !ok || h.Count == 0 {
+		return false
 	}
-	if _, ok := (iex.Transport{Protocol: iex.ProtocolTOPS}).Parse(in.Data, &h); ok {
-		return "iex-tops16"
-	}
-	if _, ok := (mold.Transport{}).Parse(in.Data, &h); ok && h.Count > 0 {
-		if msg, _ := (mold.Transport{}).Next(h.Body); isITCH(msg) {
-			return "moldudp64-itch50"
-		}
-	}
-	return ""
-}
-
-func recordFormat(in feeds.Input) string {
-	if isITCH(in.Data) {
-		return "itch50"
-	}
-	return ""
+	msg, _ := (mold.Transport{}).Next(h.Body)
+	return isITCH(msg)
 }
 
 func isITCH(msg []byte) bool { return len(msg) > 0 && new(itch.Codec).Check(msg) == feeds.KnownType }
@@ -119,21 +117,15 @@ func isITCH(msg []byte) bool { return len(msg) > 0 && new(itch.Codec).Check(msg)
 // binanceMarks are parts of the Binance messages that the feed uses.
 var binanceMarks = []string{`"depthUpdate"`, `"lastUpdateId"`, `@bookTicker"`, `@trade"`, `@aggTrade"`, `"e":"trade"`, `"e":"aggTrade"`}
 
-// binanceFutures has the same messages as spot but other sequence rules, and is not supported.
-const binanceFutures = "binance-futures"
-
+// futuresMarks occur only in futures messages, which follow other sequence rules.
 var futuresMarks = []string{`"pu":`, `"e":"bookTicker"`, `"X":"MARKET"`}
 
-func lineFormat(in feeds.Input) string {
-	if !bytes.HasPrefix(bytes.TrimSpace(in.Data), []byte("{")) {
-		return ""
-	}
-	has := func(mark string) bool { return bytes.Contains(in.Data, []byte(mark)) }
-	switch {
-	case slices.ContainsFunc(futuresMarks, has):
-		return binanceFutures
-	case slices.ContainsFunc(binanceMarks, has):
-		return "binance-spot"
-	}
-	return ""
+func isBinanceSpot(frame []byte) bool {
+	return hasMark(frame, binanceMarks) && !hasMark(frame, futuresMarks)
+}
+
+// hasMark reports whether frame is a JSON object that contains one of the marks.
+func hasMark(frame []byte, marks []string) bool {
+	return bytes.HasPrefix(bytes.TrimSpace(frame), []byte("{")) &&
+		slices.ContainsFunc(marks, func(mark string) bool { return bytes.Contains(frame, []byte(mark)) })
 }

@@ -2,57 +2,90 @@ package backtest
 
 import (
 	"fmt"
-	"sort"
+	"slices"
 	"strings"
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/feeds/binance"
 	"github.com/failshut/failshut/feeds/capture"
+	"github.com/failshut/failshut/feeds/history"
 	"github.com/failshut/failshut/feeds/iex"
 	"github.com/failshut/failshut/feeds/itch"
 	"github.com/failshut/failshut/feeds/judge"
 	"github.com/failshut/failshut/feeds/mold"
 )
 
-// formats lists the recording formats that all commands support.
-var formats = []judge.Format{
-	{
-		Name: "iex-deep10", Family: capture.Datagrams, Venue: "IEX",
-		New: func(cfg feeds.Config) (feeds.Feed, error) {
-			return feeds.NewChannel(cfg, iex.Transport{Protocol: iex.ProtocolDEEP}, iex.NewDeep())
-		},
-	},
-	{
-		Name: "iex-tops16", Family: capture.Datagrams, Venue: "IEX",
-		New: func(cfg feeds.Config) (feeds.Feed, error) {
-			return feeds.NewChannel(cfg, iex.Transport{Protocol: iex.ProtocolTOPS}, iex.NewTops())
-		},
-	},
-	{
-		Name: "moldudp64-itch50", Family: capture.Datagrams, Venue: "NASDAQ",
+// recordings lists the built-in recording formats.
+var recordings = []history.Format{
+	iexFormat("iex-deep10", iex.Transport{Protocol: iex.ProtocolDEEP}, func() feeds.Codec { return iex.NewDeep() }),
+	iexFormat("iex-tops16", iex.Transport{Protocol: iex.ProtocolTOPS}, func() feeds.Codec { return iex.NewTops() }),
+	{Name: "moldudp64-itch50", Detect: isMoldITCH, Recording: &judge.Format{
+		Family: capture.Datagrams, Venue: "NASDAQ",
 		New: func(cfg feeds.Config) (feeds.Feed, error) {
 			return feeds.NewChannel(cfg, mold.Transport{}, itch.NewCodec(0))
 		},
-	},
-	{
-		Name: "itch50", Family: capture.Records, Venue: "NASDAQ", TimeBase: "midnight", Time: itch.TimeOf,
+	}},
+	{Name: "itch50", Detect: isITCH, Recording: &judge.Format{
+		Family: capture.Records, Venue: "NASDAQ", TimeBase: "midnight", Time: itch.TimeOf,
 		New: func(cfg feeds.Config) (feeds.Feed, error) { return itch.NewFile(cfg, itch.NewCodec(0)) },
-	},
-	{
-		Name: "binance-spot", Family: capture.Lines, Venue: "BINANCE", Time: binance.TimeOf,
+	}},
+	{Name: "binance-spot", Detect: isBinanceSpot, Recording: &judge.Format{
+		Family: capture.Lines, Venue: "BINANCE", Time: binance.TimeOf,
 		New: func(cfg feeds.Config) (feeds.Feed, error) { return binance.NewSpot(cfg) },
-	},
+	}},
 }
 
-// FormatOf returns the recording format with the given name. The error lists the valid names.
-func FormatOf(name string) (judge.Format, error) {
-	names := make([]string, 0, len(formats))
-	for _, f := range formats {
-		if strings.EqualFold(f.Name, name) {
-			return f, nil
-		}
-		names = append(names, f.Name)
+func iexFormat(name string, t iex.Transport, codec func() feeds.Codec) history.Format {
+	return history.Format{
+		Name: name,
+		Detect: func(datagram []byte) bool {
+			_, ok := t.Parse(datagram, new(feeds.Header))
+			return ok
+		},
+		Recording: &judge.Format{
+			Family: capture.Datagrams, Venue: "IEX",
+			New: func(cfg feeds.Config) (feeds.Feed, error) { return feeds.NewChannel(cfg, t, codec()) },
+		},
 	}
-	sort.Strings(names)
+}
+
+// Formats returns a registry of the given formats, the built-in ones, and the recordings of those
+// feed adapters that can replay and have no format of their name.
+func Formats(own []history.Format, adapters []feeds.Adapter) (*history.Registry, error) {
+	all := slices.Concat(own, recordings)
+	for _, a := range adapters {
+		if a.Replay != nil && !slices.ContainsFunc(all, func(f history.Format) bool { return f.Name == a.Name }) {
+			profile := a.New().Profile()
+			all = append(all, history.Format{Name: a.Name, Recording: &judge.Format{Family: capture.Lines, Venue: profile.Venue, New: a.Replay}})
+		}
+	}
+	return history.NewRegistry(all...)
+}
+
+// orBuiltin returns r, or the built-in formats if r is nil.
+func orBuiltin(r *history.Registry) *history.Registry {
+	if r == nil {
+		r, _ = Formats(nil, nil) // the built-in formats are valid
+	}
+	return r
+}
+
+// FormatOf returns the built-in recording format with the given name.
+func FormatOf(name string) (judge.Format, error) { return RecordingFormat(nil, name) }
+
+// RecordingFormat returns the recording format with the given name. The error lists the valid
+// names. A nil registry holds the built-in formats.
+func RecordingFormat(r *history.Registry, name string) (judge.Format, error) {
+	r = orBuiltin(r)
+	if f, _ := r.Lookup(name); f.Recording != nil {
+		return *f.Recording, nil
+	}
+	var names []string
+	for _, f := range r.Formats() {
+		if f.Recording != nil {
+			names = append(names, f.Name)
+		}
+	}
+	slices.Sort(names)
 	return judge.Format{}, fmt.Errorf("recording format is %q, want one of %s", name, strings.Join(names, ", "))
 }

@@ -50,8 +50,8 @@ func Survey(ctx context.Context, src Source, progress func(rows int64)) (d *Data
 	if src.Tick < 0 || src.Lot < 0 {
 		return nil, fmt.Errorf("%w: tick size is %s and lot size is %s, want both to be 0 or more", market.ErrInvalid, src.Tick, src.Lot)
 	}
-	if src.Format == "" {
-		if src.Format, err = DetectFormat(ctx, src.Files); err != nil {
+	if src.Format+src.Reader.Format == "" {
+		if src.Format, err = DetectFormat(ctx, src.Reader.Formats, src.Files); err != nil {
 			return nil, err
 		}
 	}
@@ -78,7 +78,7 @@ func Survey(ctx context.Context, src Source, progress func(rows int64)) (d *Data
 
 func (d *Data) surveyRecording(ctx context.Context, progress func(int64)) (err error) {
 	src := &d.source
-	if d.format, err = FormatOf(src.Format); err != nil {
+	if d.format, err = RecordingFormat(src.Reader.Formats, src.Format); err != nil {
 		return err
 	}
 	d.format.Filter = src.Filter
@@ -91,7 +91,24 @@ func (d *Data) surveyRecording(ctx context.Context, progress func(int64)) (err e
 	if report.FirstTime != nil {
 		d.Start, d.End = market.Timestamp(*report.FirstTime), market.Timestamp(*report.LastTime)
 	}
-	return nil
+	return d.useRecordedTerms(ctx)
+}
+
+// useRecordedTerms replaces the inferred ticks and lots with those in the recording's header, if any.
+func (d *Data) useRecordedTerms(ctx context.Context) error {
+	rec, err := d.format.Open(ctx, d.source.Files, nil)
+	if err != nil {
+		return err
+	}
+	header, _ := rec.Header()
+	for _, listed := range header.Contracts {
+		for n := range d.Contracts {
+			if c := &d.Contracts[n]; c.Instrument.Symbol() == listed.Instrument.Symbol() {
+				c.Tick, c.Lot = listed.Tick, listed.Lot
+			}
+		}
+	}
+	return rec.Close()
 }
 
 func (d *Data) surveyHistory(ctx context.Context, progress func(int64)) (err error) {

@@ -32,7 +32,7 @@ func (c *cli) backtestCommand() *cobra.Command {
 			return c.backtest(cmd.Context(), &f, files)
 		},
 	}
-	f.register(cmd)
+	f.register(cmd, c.formats())
 	return cmd
 }
 
@@ -118,7 +118,7 @@ type backtestFlags struct {
 	report, trades           string
 }
 
-func (f *backtestFlags) register(cmd *cobra.Command) {
+func (f *backtestFlags) register(cmd *cobra.Command, formats *history.Registry) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.strategy, "strategy", "", "name of the strategy to run (default: sma, or the only strategy in this binary)")
 	flags.StringVar(&f.params, "params", "", "strategy parameters as YAML, such as '{fast: 10, slow: 30}'")
@@ -142,8 +142,7 @@ func (f *backtestFlags) register(cmd *cobra.Command) {
 	flags.StringVar(&f.report, "report", "", "write an HTML report with charts to this file")
 	flags.StringVar(&f.trades, "trades", "", "write every fill to this file as CSV")
 	f.history.register(cmd)
-	f.recording.register(cmd)
-	flags.Lookup("format").Usage += "; detected by default"
+	f.recording.registerAny(cmd, formats)
 }
 
 // options converts the flags that do not depend on the config file.
@@ -166,15 +165,16 @@ func (f *backtestFlags) options(files []string) (o frontend.Options, err error) 
 
 func (f *backtestFlags) source(files []string) (src backtest.Source, err error) {
 	src = backtest.Source{Files: files, Snapshots: f.recording.snapshots}
+	if src.Reader, err = f.history.options(); err != nil {
+		return src, err
+	}
+	f.recording.applyTo(&src.Reader)
 	if r := f.recording; r.format != "" || len(r.groups)+len(r.ports) > 0 {
 		format, err := r.recordingFormat()
 		if err != nil {
 			return src, fmt.Errorf("--format: %w; history files such as CSV need no --format, --group or --port", err)
 		}
 		src.Format, src.Filter = format.Name, format.Filter
-	}
-	if src.Reader, err = f.history.options(); err != nil {
-		return src, err
 	}
 	if src.Symbols, err = parseSymbols(f.symbols); err != nil {
 		return src, err

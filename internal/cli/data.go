@@ -84,7 +84,7 @@ func (c *cli) dataCommand() *cobra.Command {
 		},
 	}
 	flags.register(inspect)
-	recording.register(inspect)
+	recording.registerAny(inspect, c.formats())
 	parent := &cobra.Command{Use: "data", Short: "Inspect files of historical prices", Args: cobra.NoArgs, RunE: help}
 	parent.AddCommand(inspect)
 	return parent
@@ -95,8 +95,8 @@ func inspectData(ctx context.Context, flags historyFlags, recording recordingFla
 	if err != nil {
 		return nil, err
 	}
-	if recording.format == "" {
-		if recording.format, err = backtest.DetectFormat(ctx, files); err != nil {
+	if recording.applyTo(&options); recording.format+options.Format == "" {
+		if recording.format, err = backtest.DetectFormat(ctx, options.Formats, files); err != nil {
 			return nil, err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/feeds/capture"
 	"github.com/failshut/failshut/feeds/faultproxy"
+	"github.com/failshut/failshut/feeds/history"
 	"github.com/failshut/failshut/feeds/judge"
 	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/config"
@@ -31,18 +33,52 @@ type recordingFlags struct {
 	format        string
 	snapshots     []string
 	groups, ports []string
+	formats       *history.Registry
 }
 
-func (f *recordingFlags) register(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.format, "format", "", "recording format: itch50, moldudp64-itch50, iex-deep10, iex-tops16 or binance-spot")
+func (f *recordingFlags) register(cmd *cobra.Command, formats *history.Registry) {
+	f.formats = formats
+	cmd.Flags().StringVar(&f.format, "format", "", "recording format: "+formatNames(formats, true))
 	cmd.Flags().StringArrayVar(&f.snapshots, "snapshot", nil, "file of order book snapshots to merge with the recording in time order (repeatable)")
 	cmd.Flags().StringSliceVar(&f.groups, "group", nil, "read only datagrams sent to this IP address (repeatable)")
 	cmd.Flags().StringSliceVar(&f.ports, "port", nil, "read only datagrams sent to this UDP port (repeatable)")
 }
 
+// formats returns the file formats that this binary reads.
+func (c *cli) formats() *history.Registry {
+	r, _ := backtest.Formats(nil, nil) // the built-in formats are valid
+	return r
+}
+
+// formatNames lists the registered formats of recordings, or else of price files.
+func formatNames(formats *history.Registry, recordings bool) string {
+	var names []string
+	for _, f := range formats.Formats() {
+		if (f.Recording != nil) == recordings {
+			names = append(names, f.Name)
+		}
+	}
+	slices.Sort(names)
+	return strings.Join(names, ", ")
+}
+
+// registerAny is like register for a command that also reads price files and detects the format.
+func (f *recordingFlags) registerAny(cmd *cobra.Command, formats *history.Registry) {
+	f.register(cmd, formats)
+	cmd.Flags().Lookup("format").Usage += "; or price file format: " + formatNames(formats, false) + " (default: detected)"
+}
+
+// applyTo adds the registered formats to o. If --format names one of price files, it moves there.
+func (f *recordingFlags) applyTo(o *history.Options) {
+	o.Formats = f.formats
+	if format, known := f.formats.Lookup(f.format); known && format.Recording == nil {
+		o.Format, f.format = format.Name, ""
+	}
+}
+
 // recordingFormat returns the format that the flags name, with their capture filter.
 func (f *recordingFlags) recordingFormat() (judge.Format, error) {
-	format, err := backtest.FormatOf(f.format)
+	format, err := backtest.RecordingFormat(f.formats, f.format)
 	if err != nil {
 		return format, err
 	}
@@ -101,7 +137,7 @@ func (c *cli) feedVerifyCommand() *cobra.Command {
 			return c.feedVerify(cmd.Context(), flags, files)
 		},
 	}
-	flags.register(cmd)
+	flags.register(cmd, c.formats())
 	return cmd
 }
 
@@ -168,7 +204,7 @@ func (c *cli) feedBookCommand() *cobra.Command {
 			return c.feedBook(cmd.Context(), flags, symbol, depth, files)
 		},
 	}
-	flags.register(cmd)
+	flags.register(cmd, c.formats())
 	cmd.Flags().StringVar(&symbol, "symbol", "", "symbol as it appears in the recording (required)")
 	cmd.Flags().IntVar(&depth, "depth", 1, "price levels per side, 1 to 10000")
 	return cmd
