@@ -326,8 +326,9 @@ func (o *order) adoptPrice(reported market.Price) {
 // movedTo reports whether r shows the terms of replace q rather than the current terms. The ClOrdID
 // is not enough, because a venue may echo the one in the status request.
 func (o *order) movedTo(q *request, r *Report) bool {
-	fits := r.Qty == q.qty && (r.Price == 0 || r.Price == q.px)
-	return fits && (q.qty != o.qty || r.Price != 0 && q.px != o.px)
+	hasStop := r.StopPrice != 0 && q.stop != 0
+	fits := r.Qty == q.qty && (r.Price == 0 || r.Price == q.px) && (!hasStop || r.StopPrice == q.stop)
+	return fits && (q.qty != o.qty || r.Price != 0 && q.px != o.px || hasStop && q.stop != o.stopPrice(false))
 }
 
 func (m *Machine) foundState(o *order, s Status) {

@@ -68,6 +68,8 @@ const (
 	tagAnswerFee // an Answer with a fee
 	tagCursor
 	tagReportCharge // a Report with a fee taken from a holding
+	tagReportStop   // a Report with a stop price
+	tagAnswerStop   // an Answer with a stop price
 )
 
 // coder reads or writes one record body. Sharing the code keeps both directions consistent.
@@ -162,6 +164,9 @@ func kindOf(in Input) (journal.Kind, tag) {
 		if v.charge != nil {
 			return KindEvidence, tagReportCharge
 		}
+		if v.StopPrice != 0 {
+			return KindEvidence, tagReportStop
+		}
 		if v.HasFee {
 			return KindEvidence, tagReportFee
 		}
@@ -173,6 +178,9 @@ func kindOf(in Input) (journal.Kind, tag) {
 	case SessionReject:
 		return KindEvidence, tagSessionReject
 	case Answer:
+		if v.report.StopPrice != 0 {
+			return KindEvidence, tagAnswerStop
+		}
 		if v.report.HasFee {
 			return KindEvidence, tagAnswerFee
 		}
@@ -248,6 +256,10 @@ func (c *coder) other(t tag, in Input) Input {
 		return with(c, in, func(v *SessionReject) { c.refusal(&v.Origin, &v.ID, &v.Reason, &v.Text) })
 	case tagCursor:
 		return with(c, in, func(v *Cursor) { c.origin(&v.Origin) })
+	case tagReportStop:
+		return with(c, in, func(v *Report) { c.report(v); c.stopAndFee(v) })
+	case tagAnswerStop:
+		return with(c, in, func(v *Answer) { c.answer(v); c.stopAndFee(&v.report) })
 	case tagReportCharge:
 		return with(c, in, c.chargedReport)
 	case tagMassEnd:
@@ -497,6 +509,13 @@ func (c *coder) report(v *Report) {
 	c.bool(&v.Paper)
 	if more {
 		c.bool(&v.Short) // makes older builds reject the record
+	}
+}
+
+func (c *coder) stopAndFee(v *Report) {
+	number64(c, &v.StopPrice)
+	if c.bool(&v.HasFee); v.HasFee {
+		c.fee(v)
 	}
 }
 

@@ -55,6 +55,7 @@ type Report struct {
 	LastQty    market.Qty // a trade only when Type is ExecTrade or ExecCorrect
 	LastPx     market.Price
 	Price      market.Price // 0 when not reported
+	StopPrice  market.Price // 0 when not reported; used only with ExecStatus and ExecRestated
 	Avg        market.Price // meaningful only with HasAvg
 	HasAvg     bool
 	DayQty     market.Qty // DayOrderQty and DayCumQty, meaningful only with HasDay

@@ -239,6 +239,20 @@ func (o *order) stopPrice(pending bool) market.Price {
 	return o.StopPrice
 }
 
+// adoptStopPrice makes a reported stop price the one in force, so that a later replace keeps it.
+func (o *order) adoptStopPrice(reported market.Price) {
+	if reported == 0 || o.Type != market.Stop {
+		return
+	}
+	for i := len(o.reqs) - 1; i >= 0; i-- {
+		if r := &o.reqs[i]; r.stop != 0 && r.ev == accepted {
+			r.stop = reported
+			return
+		}
+	}
+	o.StopPrice = reported
+}
+
 // next returns the OrigClOrdID of the next request: the last id of the order
 // that was not rejected; a pending one counts. A cancel's id never becomes the
 // order's.

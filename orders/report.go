@@ -323,6 +323,7 @@ func (m *Machine) restated(o *order, r *Report) outcome {
 	}
 	o.qty = r.Qty
 	o.adoptPrice(r.Price)
+	o.adoptStopPrice(r.StopPrice)
 	m.event(EventRestated, o).LastQty = o.cum - was
 	return fits
 }
