@@ -1,5 +1,6 @@
 // Package fix44 defines the FIX 4.4 tags, message types and field values that the client and the
-// simulated venue share. It also frames and validates messages before quickfixgo parses them.
+// simulated venue share. It also frames and validates messages before quickfixgo parses them, and
+// encodes and splits the messages of sessions that do not use quickfixgo.
 package fix44
 
 // Tags.
@@ -31,21 +32,26 @@ const (
 	PossDupFlag           = 43
 	Price                 = 44
 	RefSeqNum             = 45
+	SenderCompID          = 49
 	SenderSubID           = 50
 	SendingTime           = 52
 	Side                  = 54
 	Symbol                = 55
+	TargetCompID          = 56
 	TargetSubID           = 57
 	Text                  = 58
 	TimeInForce           = 59
 	TransactTime          = 60
+	RawData               = 96
 	PossResend            = 97
 	EncryptMethod         = 98
 	StopPx                = 99
 	CxlRejReason          = 102
 	OrdRejReason          = 103
 	HeartBtInt            = 108
+	TestReqID             = 112
 	LocateReqd            = 114
+	OrigSendingTime       = 122
 	GapFillFlag           = 123
 	ResetSeqNumFlag       = 141
 	ExecType              = 150
@@ -92,6 +98,9 @@ const (
 
 // Types of messages (35).
 const (
+	MsgHeartbeat                 = "0"
+	MsgTestRequest               = "1"
+	MsgResendRequest             = "2"
 	MsgReject                    = "3"
 	MsgSequenceReset             = "4"
 	MsgExecutionReport           = "8"

@@ -1,6 +1,11 @@
 package fix44
 
-import "github.com/failshut/failshut/market"
+import (
+	"bytes"
+	"slices"
+
+	"github.com/failshut/failshut/market"
+)
 
 // Table maps values to their FIX codes and back.
 type Table[V comparable] struct {
@@ -64,3 +69,14 @@ var (
 		"EXP": "C", "PR": "E",
 	})
 )
+
+// PadPoint rewrites "1." and ".5", which FIX allows, as "1" and "0.5". b must not be empty.
+func PadPoint(b []byte) []byte {
+	switch point := bytes.IndexByte(b, '.'); {
+	case point == len(b)-1:
+		return b[:point]
+	case point == 0, point == 1 && b[0] == '-':
+		return slices.Concat(b[:point], []byte{'0'}, b[point:])
+	}
+	return b
+}

@@ -32,9 +32,10 @@ func (a *app) OnLogout(quickfix.SessionID) {
 // ToAdmin adds credentials and the reset flag to a Logon, and observes outgoing Logouts, Rejects
 // and gap fills.
 func (a *app) ToAdmin(m *quickfix.Message, _ quickfix.SessionID) {
-	a.e.setSenderSubID(m)
+	a.e.customize(m)
 	switch {
 	case m.IsMsgTypeOf(fix44.MsgLogon):
+		defer a.e.sign(m)
 		setOptional(m, fix44.Username, a.e.cfg.Username)
 		setOptional(m, fix44.Password, a.e.cfg.Password)
 		if m.Body.Has(fix44.ResetSeqNumFlag) {
@@ -80,10 +81,10 @@ func (a *app) ToApp(m *quickfix.Message, _ quickfix.SessionID) error {
 	if again, _ := m.Header.GetBool(fix44.PossDupFlag); again || a.e.stale(m) {
 		return quickfix.ErrDoNotSend
 	}
-	a.e.setSenderSubID(m)
 	if a.e.cfg.Version == quickfix.BeginStringFIX42 {
 		toFIX42(m)
 	}
+	a.e.customize(m)
 	if seq, bad := m.Header.GetInt(fix44.MsgSeqNum); bad == nil {
 		id, _ := m.Body.GetString(fix44.ClOrdID)
 		d := sentMessage{seq: seq, logon: a.e.logon.Load(), id: market.ClOrdID(id)}
@@ -135,7 +136,6 @@ func (a *app) FromAdmin(m *quickfix.Message, _ quickfix.SessionID) quickfix.Mess
 	case m.IsMsgTypeOf(fix44.MsgSequenceReset) && r.text(fix44.GapFillFlag) != "Y":
 		a.e.lost(fmt.Sprintf("the venue skipped to sequence number %d", r.integer(fix44.NewSeqNo)))
 	case m.IsMsgTypeOf(fix44.MsgReject):
-		m.Body.SetString(fix44.Text, redact(r.text(fix44.Text), a.e.cfg.Password))
 		a.e.deliver(m)
 	}
 	return nil
@@ -153,6 +153,9 @@ func (a *app) FromApp(m *quickfix.Message, _ quickfix.SessionID) quickfix.Messag
 
 // deliver decodes a message and passes the result to the order manager.
 func (e *Engine) deliver(m *quickfix.Message) {
+	if text, _ := m.Body.GetString(fix44.Text); text != "" {
+		m.Body.SetString(fix44.Text, e.secrets.Redact(text))
+	}
 	o := e.origin(m)
 	in, err := e.decoder.decode(m, o)
 	if err != nil {
@@ -161,13 +164,6 @@ func (e *Engine) deliver(m *quickfix.Message) {
 	}
 	for _, v := range in {
 		e.notify(v)
-	}
-}
-
-// setSenderSubID identifies this node in m.
-func (e *Engine) setSenderSubID(m *quickfix.Message) {
-	if e.cfg.Node != "" {
-		m.Header.SetString(fix44.SenderSubID, e.cfg.Node)
 	}
 }
 
@@ -183,15 +179,15 @@ func (e *Engine) origin(m *quickfix.Message) orders.Origin {
 // logs writes quickfixgo events at debug level. It omits the messages, whose content is in the
 // journal.
 type logs struct {
-	log      *slog.Logger
-	password string // redacted, because events may quote a received message
+	log     *slog.Logger
+	secrets fix44.Secrets // redacted, because events may quote a received message
 }
 
 func (l logs) Create() (quickfix.Log, error) { return l, nil }
 func (l logs) CreateSessionLog(id quickfix.SessionID) (quickfix.Log, error) {
-	return logs{l.log.With("session", id.String()), l.password}, nil
+	return logs{l.log.With("session", id.String()), l.secrets}, nil
 }
 func (logs) OnIncoming([]byte)                {}
 func (logs) OnOutgoing([]byte)                {}
-func (l logs) OnEvent(s string)               { l.log.Debug(redact(s, l.password), "event", "fix") }
+func (l logs) OnEvent(s string)               { l.log.Debug(l.secrets.Redact(s), "event", "fix") }
 func (l logs) OnEventf(f string, args ...any) { l.OnEvent(fmt.Sprintf(f, args...)) }

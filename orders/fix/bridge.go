@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/fix44"
+	"github.com/failshut/failshut/internal/fixsession"
 )
 
 // quickfixgo offers no control over when it dials or how long a write may block, but it can use a
@@ -28,15 +29,14 @@ type bridge struct {
 	venue      string // HOST:PORT
 	writeStuck time.Duration
 	now        func() time.Time // wall clock for write deadlines
-	dial       func(ctx context.Context, network, addr string) (net.Conn, error)
-	tls        *tls.Config  // nil: plain TCP
-	broke      func(error)  // called with the error of a read from or write to the venue
-	discarded  func()       // called for each garbled message of the venue
-	greeted    func()       // called when quickfixgo connects to the proxy
-	before     func()       // called before each dial of the venue
-	failed     func(error)  // called when the venue cannot be reached
-	received   func([]byte) // called with each inbound message; must not retain it
-	wrote      func([]byte) // called with each message written to the socket; must not retain it
+	tls        *tls.Config      // nil: plain TCP
+	broke      func(error)      // called with the error of a read from or write to the venue
+	discarded  func()           // called for each garbled message of the venue
+	greeted    func()           // called when quickfixgo connects to the proxy
+	before     func()           // called before each dial of the venue
+	failed     func(error)      // called when the venue cannot be reached
+	received   func([]byte)     // called with each inbound message; must not retain it
+	wrote      func([]byte)     // called with each message written to the socket; must not retain it
 
 	listener net.Listener
 	user     string
@@ -50,9 +50,10 @@ type bridge struct {
 
 // tunnel pairs the connection from quickfixgo with the connection to the venue.
 type tunnel struct {
-	engine, venue net.Conn      // TCP sockets, so closing them never blocks
-	stream        net.Conn      // venue, or TLS on top of it
-	over          chan struct{} // closed when both directions have ended
+	engine net.Conn
+	venue  *net.TCPConn  // the socket below any TLS, so closing or resetting it never blocks
+	stream net.Conn      // venue, or TLS on top of it
+	over   chan struct{} // closed when both directions have ended
 }
 
 func (c *tunnel) close() {
@@ -69,9 +70,8 @@ func newBridge(venue string, writeStuck time.Duration, now func() time.Time) (*b
 	if _, err := rand.Read(secret[:]); err != nil {
 		return nil, errors.Join(fmt.Errorf("fix: generate loopback proxy password: %w", err), listener.Close())
 	}
-	d := net.Dialer{Timeout: dialWithin}
 	return &bridge{
-		venue: venue, writeStuck: writeStuck, now: now, dial: d.DialContext, listener: listener, user: "engine", password: hex.EncodeToString(secret[:]),
+		venue: venue, writeStuck: writeStuck, now: now, listener: listener, user: "engine", password: hex.EncodeToString(secret[:]),
 		want: make(chan struct{}, 1), toNode: make(chan *tunnel),
 	}, nil
 }
@@ -104,20 +104,24 @@ func (b *bridge) cut() {
 }
 
 // reset makes Close discard unsent data and send a TCP reset.
-func reset(c net.Conn) {
-	if t, ok := c.(*net.TCPConn); ok {
-		_ = t.SetLinger(0) // fails only if the connection is closed
-	}
+func reset(c *net.TCPConn) {
+	_ = c.SetLinger(0) // fails only if the connection is closed
 }
 
 // sendBuffer is the socket send buffer size in bytes. It is small because buffered orders age and
 // cannot be withdrawn.
 const sendBuffer = 64 << 10
 
-func limitSendBuffer(c net.Conn) {
-	if t, ok := c.(*net.TCPConn); ok {
-		_ = t.SetWriteBuffer(sendBuffer) // the first write reports a closed connection
+// dial connects to the venue.
+func (b *bridge) dial(ctx context.Context) (*net.TCPConn, error) {
+	d := net.Dialer{Timeout: dialWithin}
+	c, err := d.DialContext(ctx, "tcp", b.venue)
+	if err != nil {
+		return nil, err
 	}
+	socket := c.(*net.TCPConn)            //nolint:forcetypeassert // the network is tcp
+	_ = socket.SetWriteBuffer(sendBuffer) // the first write reports a closed connection
+	return socket, nil
 }
 
 // outward accepts connections from quickfixgo and forwards their data to the venue until ctx is
@@ -155,11 +159,10 @@ func (b *bridge) serve(ctx context.Context, engine net.Conn) error {
 		return nil
 	}
 	b.before()
-	venue, err := b.dial(ctx, "tcp", b.venue)
+	venue, err := b.dial(ctx)
 	if err != nil {
 		return fmt.Errorf("fix: connect to %s: %w", b.venue, err)
 	}
-	limitSendBuffer(venue)
 	c := &tunnel{engine: engine, venue: venue, over: make(chan struct{})}
 	b.set(c)
 	defer b.set(nil)
@@ -167,7 +170,7 @@ func (b *bridge) serve(ctx context.Context, engine net.Conn) error {
 	defer end()
 	if c.stream, err = b.secure(ctx, venue); err != nil {
 		c.close()
-		return fmt.Errorf("fix: TLS handshake with %s: %w", b.venue, err)
+		return fmt.Errorf("fix: %w", err)
 	}
 	if _, err := engine.Write([]byte{5, 0, 0, 1, 0, 0, 0, 0, 0, 0}); err != nil {
 		c.close()
@@ -187,17 +190,9 @@ func (b *bridge) serve(ctx context.Context, engine net.Conn) error {
 
 // secure runs the TLS handshake on conn, if TLS is configured.
 func (b *bridge) secure(ctx context.Context, conn net.Conn) (net.Conn, error) {
-	if b.tls == nil {
-		return conn, nil
-	}
-	cfg := b.tls.Clone()
-	if cfg.ServerName == "" {
-		cfg.ServerName, _, _ = net.SplitHostPort(b.venue) // Config.Validate has checked it
-	}
 	ctx, cancel := context.WithTimeout(ctx, dialWithin)
 	defer cancel()
-	client := tls.Client(conn, cfg)
-	return client, client.HandshakeContext(ctx)
+	return fixsession.Secure(ctx, conn, b.venue, b.tls)
 }
 
 func (b *bridge) set(c *tunnel) {

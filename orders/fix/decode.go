@@ -19,6 +19,9 @@ var ErrMalformed = errors.New("fix: malformed message")
 // decoder translates the messages of one session. It is not safe for concurrent use.
 type decoder struct {
 	venue     market.Venue
+	symbols   fix44.Symbols
+	rates     market.Fees
+	badFee    func(orders.Report, error) // called for a fill whose fee is unreadable; may be nil
 	sent      *recent
 	listed    tally // reports received for the latest mass status request
 	announced tally // reports announced for the latest position request
@@ -46,7 +49,7 @@ func (t *tally) count(request string) {
 // For an unreadable message it returns the cause and the input that starts a reconciliation.
 func (d *decoder) decode(m *quickfix.Message, o orders.Origin) ([]orders.Inbound, error) {
 	msgType, _ := m.MsgType()
-	r := &reader{body: &m.Body.FieldMap}
+	r := &reader{body: &m.Body.FieldMap, symbols: d.symbols}
 	var out []orders.Inbound
 	switch msgType {
 	case "":
@@ -124,10 +127,12 @@ func (d *decoder) report(r *reader, m *quickfix.Message, o orders.Origin) []orde
 	}
 	v.LastQty, v.LastPx = r.qty(fix44.LastQty), r.price(fix44.LastPx)
 	if execType == orders.ExecTrade || execType == orders.ExecCorrect {
-		readFee(m, &v)
+		if err := readFee(m, &v, d.rates); err != nil && d.badFee != nil {
+			d.badFee(v, err)
+		}
 	}
 	if execType == orders.ExecRestated {
-		v.Restate = restatements[r.text(fix44.ExecRestatementReason)]
+		v.Restate, v.StopPrice = restatements[r.text(fix44.ExecRestatementReason)], r.price(fix44.StopPx)
 	}
 	return []orders.Inbound{v}
 }
@@ -176,7 +181,7 @@ func (d *decoder) answer(r *reader, o orders.Origin) orders.Answer {
 
 func (d *decoder) found(r *reader, o orders.Origin) orders.Answer {
 	v := r.state(d.venue, o)
-	v.Type = orders.ExecStatus
+	v.Type, v.StopPrice = orders.ExecStatus, r.price(fix44.StopPx)
 	if !r.has(fix44.OrderQty) && v.Status != orders.StatusRejected {
 		r.require(fix44.LeavesQty) // a quantity of 0 would release a working order
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/quickfixgo/quickfix"
 	qfconfig "github.com/quickfixgo/quickfix/config"
 
+	"github.com/failshut/failshut/internal/fix44"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
@@ -29,6 +30,7 @@ var (
 	ErrUnsupported = errors.New("fix: unsupported request")
 	ErrReplay      = errors.New("fix: still receiving missed messages") // orders and replaces only
 	ErrSequence    = errors.New("fix: sequence number mismatch")
+	ErrHours       = errors.New("fix: outside session hours") // logons, orders and replaces only
 )
 
 // Config configures a FIX session.
@@ -41,6 +43,25 @@ type Config struct {
 	Password string       // optional, sent in the Logon
 	Venue    market.Venue // venue to which received symbols belong
 	Version  string       // FIX.4.4 or FIX.4.2
+
+	TargetSubID string // optional, sent in every message
+
+	// Tags holds extra fields by MsgType and tag. Those under the empty MsgType go into every
+	// message. Validate rejects a tag that the session writes itself.
+	Tags map[string]map[int]string
+	// Sign, if not nil, receives the fields of each Logon as they will be sent, and returns fields
+	// to add, such as RawData (96). It cannot replace a field. The session adds the length of a data
+	// field. Sign must not block.
+	Sign func(logon map[int]string) map[int]string
+	// Secrets lists values to remove, like Password, from venue text before it is logged or stored.
+	Secrets []string
+	// Symbols gives the venue's name for each symbol that it spells differently.
+	Symbols map[market.Symbol]string
+	// InHours reports whether the session may be logged on at wall, in nanoseconds since 1970 UTC.
+	// Nil means always.
+	InHours func(wall int64) bool
+	// Fees estimates the commission of a fill that reports only MiscFees.
+	Fees market.Fees
 
 	// TLS encrypts the connection; nil means plain TCP. An empty ServerName defaults to the host in
 	// Addr.
@@ -89,6 +110,15 @@ func (c Config) Validate() error {
 	want(err == nil && errPort == nil, "addr = %q, want HOST:PORT", c.Addr)
 	want(c.Sender != "" && c.Target != "", "sender = %q, target = %q, want both FIX CompIDs to be set", c.Sender, c.Target)
 	want(!strings.Contains(c.Username+c.Password, "\x01"), "username or password contains the field delimiter SOH")
+	want(!strings.Contains(c.Sender+c.Target+c.Node+c.TargetSubID, "\x01"), "a CompID or sub ID contains the field delimiter SOH")
+	for _, fields := range c.Tags {
+		for tag, value := range fields {
+			err := fix44.CheckCustom(c.Version, tag, value)
+			want(err == nil, "Tags: %v", err)
+		}
+	}
+	_, err = fix44.NewSymbols(c.Symbols)
+	want(err == nil, "Symbols: %v", err)
 	want(c.Venue.Valid(), "venue = %q, want a valid venue name", c.Venue)
 	want(c.Version == quickfix.BeginStringFIX44 || c.Version == quickfix.BeginStringFIX42, "version = %q, want FIX.4.4 or FIX.4.2", c.Version)
 	want(c.Heartbeat >= time.Second && c.Heartbeat%time.Second == 0, "heartbeat = %v, want whole seconds, at least 1s", c.Heartbeat)
@@ -113,20 +143,24 @@ type Engine struct {
 	id    quickfix.SessionID
 	store *store
 
+	symbols fix44.Symbols
+	secrets fix44.Secrets
+
 	line atomic.Pointer[line] // belongs to the current order manager
 	life atomic.Pointer[Life]
 
 	urgent, usual chan item
-	logon         atomic.Uint64          // incremented at each logon and logout; odd while logged on
-	waits         atomic.Int64           // MsgSeqNum of the Logon reply while missed messages are resent, else 0
-	logoutReason  atomic.Pointer[string] // why the session is ending
-	halted        atomic.Pointer[string] // why logons are blocked, or nil
-	takeover      atomic.Uint64          // latest takeover number passed to Dial
-	began         atomic.Uint64          // latest takeover for which a logon succeeded
-	resets        atomic.Bool            // the current logon resets the numbers for a takeover
-	skipReset     atomic.Bool            // the last takeover reset failed, so the next logon omits it
-	renumbered    atomic.Bool            // the logon under way resets the numbers, and not for a takeover
-	acknowledged  atomic.Uint64          // the logon during which the venue last reset the numbers
+	logon         atomic.Uint64           // incremented at each logon and logout; odd while logged on
+	waits         atomic.Int64            // MsgSeqNum of the Logon reply while missed messages are resent, else 0
+	logoutReason  atomic.Pointer[string]  // why the session is ending
+	halted        atomic.Pointer[string]  // why logons are blocked, or nil
+	takeover      atomic.Uint64           // latest takeover number passed to Dial
+	began         atomic.Uint64           // latest takeover for which a logon succeeded
+	resets        atomic.Bool             // the current logon resets the numbers for a takeover
+	skipReset     atomic.Bool             // the last takeover reset failed, so the next logon omits it
+	renumbered    atomic.Bool             // the logon under way resets the numbers, and not for a takeover
+	acknowledged  atomic.Uint64           // the logon during which the venue last reset the numbers
+	closing       atomic.Pointer[closing] // set when the session hours end during a logon
 	problem       atomic.Pointer[string]
 	resetter      resetter
 	gap           gapTimer
@@ -155,11 +189,15 @@ func NewEngine(cfg Config) (*Engine, error) {
 		return nil, err
 	}
 	e := &Engine{
-		cfg: cfg, id: quickfix.SessionID{BeginString: cfg.Version, SenderCompID: cfg.Sender, TargetCompID: cfg.Target},
+		cfg: cfg, secrets: append(fix44.Secrets{cfg.Password}, cfg.Secrets...),
+		// quickfixgo has one session table per process, and two venues may use the same CompIDs.
+		id:     quickfix.SessionID{BeginString: cfg.Version, SenderCompID: cfg.Sender, TargetCompID: cfg.Target, Qualifier: string(cfg.Venue)},
 		urgent: make(chan item, cancelLane), usual: make(chan item, orderLane), sent: newRecent(), pace: newPace(),
 	}
 	e.store = &store{created: e.wall(), out: int(cfg.NextOut), top: int(cfg.NextOut), in: 1, moved: e.counted, left: cfg.Out} //nolint:gosec // Validate bounds it
-	e.decoder, e.resetter.schedule = decoder{venue: cfg.Venue, sent: e.sent}, cfg.ResetSchedule
+	e.symbols, _ = fix44.NewSymbols(cfg.Symbols)                                                                              // Validate has checked them
+	e.decoder = decoder{venue: cfg.Venue, symbols: e.symbols, rates: cfg.Fees, sent: e.sent, badFee: e.logBadFee}
+	e.resetter.schedule = cfg.ResetSchedule
 	return e, nil
 }
 
@@ -223,7 +261,7 @@ func (e *Engine) begin(p deps) (*Life, error) {
 	b.tls = e.cfg.TLS
 	b.broke = func(err error) { e.logoutReason.CompareAndSwap(nil, new(err.Error())) }
 	b.discarded = func() { e.lost("invalid body length, checksum or field syntax") }
-	l.initiator, err = quickfix.NewInitiator(panicGuard{p.app, l.fail}, p.stores, e.settings(b, p.persist), logs{e.cfg.Log, e.cfg.Password})
+	l.initiator, err = quickfix.NewInitiator(panicGuard{p.app, l.fail}, p.stores, e.settings(b, p.persist), logs{e.cfg.Log, e.secrets})
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("fix: session %v: %w", e.id, err), b.listener.Close())
 	}
@@ -241,7 +279,7 @@ func (e *Engine) settings(b *bridge, persist string) *quickfix.Settings {
 	s := quickfix.NewSessionSettings()
 	for k, v := range map[string]string{
 		qfconfig.BeginString: e.id.BeginString, qfconfig.SenderCompID: e.id.SenderCompID, qfconfig.TargetCompID: e.id.TargetCompID,
-		qfconfig.SocketConnectHost: host, qfconfig.SocketConnectPort: port,
+		qfconfig.SessionQualifier: e.id.Qualifier, qfconfig.SocketConnectHost: host, qfconfig.SocketConnectPort: port,
 		qfconfig.ProxyType: "socks", qfconfig.ProxyHost: "127.0.0.1", qfconfig.ProxyPort: strconv.Itoa(b.port()),
 		qfconfig.ProxyUser: b.user, qfconfig.ProxyPassword: b.password,
 		qfconfig.HeartBtInt: strconv.Itoa(int(e.cfg.Heartbeat / time.Second)), qfconfig.ReconnectInterval: "20ms",

@@ -3,6 +3,7 @@ package fix
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"strconv"
 
 	"github.com/quickfixgo/quickfix"
@@ -22,9 +23,10 @@ type charge struct {
 // miscFeeBases maps MiscFeeBasis to CommType.
 var miscFeeBases = map[string]string{"0": fix44.CommAbsolute, "1": fix44.CommPerUnit, "2": fix44.CommPercent}
 
-// readFee adds up the charges of a fill. If one is unreadable or their currencies differ, the fill
-// stays valid and has no fee, so that the order manager estimates it.
-func readFee(m *quickfix.Message, v *orders.Report) {
+// readFee adds up the charges of a fill. If one is unreadable or their currencies differ, it returns
+// an error and leaves the fill without a fee, so that the order manager estimates it. MiscFees are
+// charged on top of the commission, so a missing Commission is estimated from rates.
+func readFee(m *quickfix.Message, v *orders.Report, rates market.Fees) error {
 	r := &reader{body: &m.Body.FieldMap}
 	v.Maker = r.text(fix44.LastLiquidityInd) == fix44.AddedLiquidity
 	var charges []charge
@@ -37,10 +39,23 @@ func readFee(m *quickfix.Message, v *orders.Report) {
 	sum := *v
 	for _, c := range charges {
 		if c.currency = cmp.Or(c.currency, r.text(fix44.Currency)); !c.addTo(&sum) {
-			return
+			return fmt.Errorf("amount %.32q, basis %.8q, currency %.8q", c.amount, c.basis, c.currency)
 		}
 	}
+	if sum.HasFee && !r.has(fix44.Commission) {
+		rate := rates.Taker
+		if v.Maker {
+			rate = rates.Maker
+		}
+		sum.FeeRate += rate
+	}
 	*v = sum
+	return nil
+}
+
+func (e *Engine) logBadFee(v orders.Report, err error) {
+	e.cfg.Log.Warn("cannot read the fee that the venue reported; estimating it from venues[].fees",
+		"event", "fee", "session", e.Session(), "order", v.ID, "err", err)
 }
 
 // addTo adds c to the fee of v, and reports whether it could.

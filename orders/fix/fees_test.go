@@ -1,9 +1,13 @@
 package fix_test
 
 import (
+	"bytes"
 	"fmt"
+	"log/slog"
+	"strings"
 	"testing"
 
+	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/orders/fix"
 )
@@ -43,6 +47,30 @@ func TestFeesOfAFill(t *testing.T) {
 		if !ok || got != want {
 			t.Errorf("%s: fee %s, want %s", fields, got, want)
 		}
+	}
+}
+
+func TestMiscFeesAreAddedToTheEstimatedCommission(t *testing.T) {
+	v := openVenue(t)
+	var log bytes.Buffer
+	o := openOwner(t, v.addr(), func(c *fix.Config) {
+		c.Fees = market.Fees{Maker: market.Percent, Taker: 2 * market.Percent}
+		c.Log = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	})
+	logOn(o, v)
+	for i, tt := range []struct{ fields, want string }{
+		{"136=1|137=.25", "0.25 + 2%"},
+		{"136=1|137=.25|851=1", "0.25 + 1%"},
+		{"12=0|136=1|137=.25", "0.25 + 0%"},
+		{"12=n/a", "0 + 0%"},
+	} {
+		v.fill(2+i, string(id(i)), tt.fields)
+		if r := o.report(id(i), orders.ExecTrade); fmt.Sprintf("%s + %s", r.Fee, r.FeeRate) != tt.want {
+			t.Errorf("%s: fee %s + %s, want %s", tt.fields, r.Fee, r.FeeRate, tt.want)
+		}
+	}
+	if got := log.String(); strings.Count(got, "cannot read the fee") != 1 || !strings.Contains(got, "n/a") {
+		t.Errorf("want one log line about the unreadable fee, got:\n%s", got)
 	}
 }
 

@@ -44,6 +44,9 @@ func (l *line) Connect() error {
 	if err := l.fenced(); err != nil {
 		return err
 	}
+	if !l.e.InHours() {
+		return fmt.Errorf("%w: session %s", ErrHours, l.e.Session())
+	}
 	l.e.pollReset()
 	if why := l.e.halted.Load(); why != nil {
 		return fmt.Errorf("%w: session %s: %s; %s", ErrSequence, l.e.Session(), *why, resetRemedy)
@@ -104,6 +107,9 @@ func (l *line) Replace(p risk.Permit, r orders.Replace) error {
 func (l *line) permitted(p risk.Permit) (risk.Reading, error) {
 	if l.e.logon.Load()&1 == 0 {
 		return risk.Reading{}, ErrLinkDown
+	}
+	if !l.e.pollHours() {
+		return risk.Reading{}, ErrHours
 	}
 	if l.e.waits.Load() != 0 {
 		return risk.Reading{}, ErrReplay
@@ -167,6 +173,7 @@ func (e *Engine) put(lane chan item, i item, id string) error {
 	if i.logon&1 == 0 {
 		return fmt.Errorf("%s: %w", id, ErrLinkDown)
 	}
+	e.renameSymbol(i.message)
 	select {
 	case lane <- i:
 		return nil
@@ -229,6 +236,8 @@ func (e *Engine) authorize(i item) error {
 		switch age := now.Mono - i.since; {
 		case withdrawn:
 			return fmt.Errorf("%s: %w", i.id, orders.ErrWithdrawn)
+		case !e.InHours():
+			return fmt.Errorf("%s: %w", i.id, ErrHours)
 		case age > int64(e.cfg.MaxAge):
 			return fmt.Errorf("%w: order expired after waiting %d ns to be sent", ErrFull, age)
 		}

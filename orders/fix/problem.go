@@ -1,10 +1,11 @@
 package fix
 
-import "strings"
-
 // Problem describes why the session cannot log on or recover, with the remedy if one is known. It is
 // empty once a logon has succeeded and every missed message has arrived.
 func (e *Engine) Problem() string {
+	if !e.InHours() {
+		return "outside session hours"
+	}
 	if p := e.problem.Load(); p != nil {
 		return *p
 	}
@@ -16,12 +17,4 @@ func (e *Engine) report(event, problem string) {
 	if old := e.problem.Swap(&problem); old == nil || *old != problem {
 		e.cfg.Log.Error("FIX session unavailable", "event", event, "session", e.Session(), "problem", problem)
 	}
-}
-
-// redact removes the password from text that may quote our Logon.
-func redact(text, password string) string {
-	if password == "" {
-		return text
-	}
-	return strings.ReplaceAll(text, password, "[redacted]")
 }

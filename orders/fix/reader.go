@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 
 	"github.com/quickfixgo/quickfix"
@@ -17,8 +16,9 @@ import (
 // reader parses the fields of one message and keeps the first error. It parses decimals exactly,
 // without floating point.
 type reader struct {
-	body *quickfix.FieldMap
-	err  error
+	body    *quickfix.FieldMap
+	symbols fix44.Symbols
+	err     error
 }
 
 func (r *reader) bytes(tag quickfix.Tag) []byte {
@@ -59,22 +59,11 @@ func decimal[N ~int64](r *reader, tag quickfix.Tag, b []byte, parse func([]byte)
 	if len(b) == 0 {
 		return 0
 	}
-	n, err := parse(padPoint(b))
+	n, err := parse(fix44.PadPoint(b))
 	if err != nil {
 		r.fail(tag, b, "a number with at most nine decimal places")
 	}
 	return n
-}
-
-// padPoint rewrites "1." and ".5", which FIX allows, as "1" and "0.5".
-func padPoint(b []byte) []byte {
-	switch point := bytes.IndexByte(b, '.'); {
-	case point == len(b)-1:
-		return b[:point]
-	case point == 0, point == 1 && b[0] == '-':
-		return slices.Concat(b[:point], []byte{'0'}, b[point:])
-	}
-	return b
 }
 
 func (r *reader) qty(tag quickfix.Tag) market.Qty {
@@ -106,7 +95,7 @@ func roundedDecimal(b []byte) (market.Price, bool) {
 	if end < 10 || len(b) < end {
 		end = len(b)
 	}
-	p, err := market.ParsePriceBytes(padPoint(b[:end]))
+	p, err := market.ParsePriceBytes(fix44.PadPoint(b[:end]))
 	switch {
 	case err != nil || len(bytes.Trim(b[end:], "0123456789")) > 0:
 		return 0, false
@@ -168,7 +157,11 @@ func (r *reader) status() orders.Status {
 }
 
 func (r *reader) instrument(venue market.Venue) market.Instrument {
-	i, err := market.Listed(venue, market.Symbol(r.need(fix44.Symbol)))
+	symbol, ok := r.symbols.Ours(r.need(fix44.Symbol))
+	if !ok {
+		r.fail(fix44.Symbol, r.bytes(fix44.Symbol), fmt.Sprintf("%q, its name in the symbol map", r.symbols.Theirs(symbol)))
+	}
+	i, err := market.Listed(venue, symbol)
 	if err != nil {
 		r.fail(fix44.Symbol, r.bytes(fix44.Symbol), "a symbol")
 	}

@@ -135,6 +135,7 @@ func (e *Engine) inspect(message []byte) {
 	default:
 		e.watchGap(rawSeq(message))
 		e.pollReset()
+		e.pollHours()
 	}
 }
 
@@ -144,7 +145,7 @@ func (e *Engine) recordLogout(who, text string) {
 	if text == "" {
 		return
 	}
-	text = who + ": " + redact(text, e.cfg.Password)
+	text = who + ": " + e.secrets.Redact(text)
 	e.logoutReason.Store(&text)
 	if _, pending := e.resetter.pending(); pending || e.cfg.ResetOnLogon {
 		return

@@ -6,13 +6,19 @@ import (
 )
 
 // restatements maps the values of ExecRestatementReason (378).
-
 var restatements = map[string]orders.RestateReason{
 	"0": orders.RestateCorporate, "1": orders.RestateRenewal, "2": orders.RestateVerbal, "3": orders.RestateRepricing,
 	"5": orders.RestateDecline, "6": orders.RestateCancel,
 }
 
+// triggered is the ExecType of a stop order that has reached its stop price. FIX 5.0 defines it,
+// and brokers also send it in earlier versions.
+const triggered = "L"
+
 func execTypeOf(word string) (orders.ExecType, bool) {
+	if word == triggered {
+		return orders.ExecNew, true // the order is working on unchanged terms
+	}
 	token, _ := fix44.ExecTypes.Value(word)
 	return orders.ParseExecType(token)
 }

@@ -18,6 +18,7 @@ var goroutineExceptions = map[string]string{
 
 	"internal/audit/log.go":      "the writer must work while the tree is down, and a hung disk must not stall a supervisor",
 	"feeds/wsfeed/session.go":    "socket reads block; a session waits for every goroutine it starts",
+	"feeds/fixmd/source.go":      "a session sends requests while it waits for data, and waits for the sender",
 	"cluster/node.go":            "Raft futures do not accept a context, but proposals must be cancellable",
 	"cluster/link/goroutines.go": "socket calls block; the group waits for every goroutine it starts",
 

@@ -34,6 +34,7 @@ var layers = []struct {
 	{"internal/certs", 1},
 	{"internal/fix44", 1},
 	{"internal/binanceapi", 1},
+	{"internal/fixsession", 2},
 	{"actors", 2},
 	{"supervision", 3},
 	{"internal/caller", 3},

@@ -21,7 +21,8 @@ import (
 type Program struct {
 	t       testing.TB
 	path    string
-	dir     string // holds the settings and the session store
+	args    []string // after the settings file
+	dir     string   // holds the settings and the session store
 	process *exec.Cmd
 	input   io.WriteCloser
 	output  *output
@@ -43,11 +44,16 @@ func (o *output) Write(b []byte) (int, error) {
 // does not start the program. The test's cleanup kills it.
 func Prepare(t testing.TB, name, version string, lines ...string) *Program {
 	t.Helper()
+	return prepare(t, name, version, nil, lines)
+}
+
+func prepare(t testing.TB, name, version string, defaults, lines []string) *Program {
+	t.Helper()
 	path := program(t, name)
 	dictionary := filepath.Join(Definitions(t), "spec", strings.ReplaceAll(version, ".", "")+".xml")
 	p := &Program{t: t, path: path, dir: t.TempDir(), output: &output{}}
-	settings := fmt.Sprintf("[DEFAULT]\nStartTime=00:00:00\nEndTime=00:00:00\nReconnectInterval=1\nFileStorePath=%s\nDataDictionary=%s\n[SESSION]\nBeginString=%s\n%s\n",
-		filepath.Join(p.dir, "store"), dictionary, version, strings.Join(lines, "\n"))
+	settings := fmt.Sprintf("[DEFAULT]\nStartTime=00:00:00\nEndTime=00:00:00\nReconnectInterval=1\nFileStorePath=%s\nDataDictionary=%s\n%s\n[SESSION]\nBeginString=%s\n%s\n",
+		filepath.Join(p.dir, "store"), dictionary, strings.Join(defaults, "\n"), version, strings.Join(lines, "\n"))
 	if err := os.WriteFile(filepath.Join(p.dir, "settings"), []byte(settings), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -59,6 +65,7 @@ func Prepare(t testing.TB, name, version string, lines ...string) *Program {
 func (p *Program) Start() {
 	p.t.Helper()
 	p.process = exec.Command("setpriv", "--pdeathsig", "KILL", p.path, filepath.Join(p.dir, "settings")) // killed if the test process dies
+	p.process.Args = append(p.process.Args, p.args...)
 	p.process.Env = append(os.Environ(), "LD_LIBRARY_PATH="+filepath.Dir(p.path))
 	p.process.Dir, p.output = p.dir, &output{}
 	p.process.Stdout, p.process.Stderr = p.output, p.output
