@@ -131,6 +131,7 @@ interop: interop-clients ## Run interop-clients, then test FIX against QuickFIX 
 	test -n "$$FAILSHUT_COUNTERPARTS" || internal/testing/counterparts/fetch $(COUNTERPARTS)
 	export FAILSHUT_COUNTERPARTS=$${FAILSHUT_COUNTERPARTS:-$(abspath $(COUNTERPARTS))} FAILSHUT_INTEROP_REQUIRED=1; \
 	$(GO) test -count=1 -timeout 1800s -v ./venues/fix -run 'TestAcceptance|TestInterop' && \
+	$(GO) test -count=1 -timeout 600s -v ./feeds/fixmd -run TestInterop && \
 	$(GO) test -count=1 -timeout 3600s -v ./orders/fix -run TestInterop -args -soak $(or $(SOAK),10m)
 
 test/clients/node_modules/.package-lock.json: test/clients/package.json test/clients/package-lock.json

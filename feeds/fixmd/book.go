@@ -1,0 +1,235 @@
+package fixmd
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/fix44"
+	"github.com/failshut/failshut/market"
+)
+
+// dialect says how the venue's entries change a book.
+type dialect struct {
+	names fix44.Symbols
+	depth int  // levels per side that were requested; 0 means all
+	byID  bool // entries are identified by MDEntryID, not by side and price
+}
+
+// level identifies a price level.
+type level struct {
+	side  market.Side
+	price market.Price
+}
+
+// sized is a level with a quantity: an entry, or the total of the level.
+type sized struct {
+	level
+	qty market.Qty
+}
+
+// book is one instrument's order book and subscription.
+type book struct {
+	dialect
+	state  *feeds.BookState
+	ladder *feeds.Book
+	limit  int // entries
+
+	totals  map[level]market.Qty
+	entries map[string]sized // by MDEntryID; used only with byID
+	changes []sized          // totals that the current message changed
+
+	request   uint64        // MDReqID of the subscription; 0 if there is none
+	requested int64         // when it was sent
+	due       int64         // when to subscribe again; 0 while the book is live
+	backoff   time.Duration // least time between two requests
+	crossed   int64         // since when the book is crossed; 0 if it is not
+}
+
+var sides = [...]market.Side{market.Buy, market.Sell}
+
+// set changes the total of a level.
+func (b *book) set(l level, qty market.Qty) {
+	if b.totals[l] == qty {
+		return
+	}
+	if b.totals[l] = qty; qty == 0 {
+		delete(b.totals, l)
+	}
+	b.ladder.Set(l.side, l.price, qty)
+	b.changes = append(b.changes, sized{l, qty})
+}
+
+// removeLevels removes the levels of side for which drop is true, worst first. The best level has
+// rank 0.
+func (b *book) removeLevels(side market.Side, drop func(l level, rank int) bool) {
+	for rank := b.ladder.Len(side) - 1; rank >= 0; rank-- {
+		if l := (level{side, b.ladder.Level(side, rank).Price}); drop(l, rank) {
+			b.set(l, 0)
+		}
+	}
+}
+
+// clear empties the book without recording changes.
+func (b *book) clear() {
+	b.ladder.Clear()
+	b.totals, b.entries, b.changes, b.crossed = map[level]market.Qty{}, map[string]sized{}, b.changes[:0], 0
+}
+
+var (
+	errOverflow = errors.New("the size of a price level is too large")
+	errTooDeep  = errors.New("the book has too many entries; set depth")
+)
+
+func sum(a, b market.Qty) (market.Qty, error) {
+	if b > math.MaxInt64-a {
+		return 0, errOverflow
+	}
+	return a + b, nil
+}
+
+// read returns the level and size of a bid or offer that must state both.
+func read(e *entry) (sized, error) {
+	price, errPrice := e.px()
+	qty, errQty := e.qty()
+	if errPrice != nil {
+		return sized{}, errPrice
+	}
+	return sized{level{e.side(), price}, qty}, errQty
+}
+
+// replace applies a snapshot. Entries at one price are added up.
+func (b *book) replace(entries []entry) error {
+	totals := make(map[level]market.Qty, len(entries))
+	order := make([]level, 0, len(entries))
+	clear(b.entries)
+	for i := range entries {
+		e := &entries[i]
+		if e.side() == 0 || len(e.price) == 0 && (e.indicative || string(e.size) == "0") {
+			continue // not part of the book, or the placeholder of an empty side
+		}
+		v, err := read(e)
+		if err != nil {
+			return err
+		}
+		if totals[v.level], err = sum(totals[v.level], v.qty); err != nil {
+			return err
+		}
+		order = append(order, v.level)
+		if !b.byID {
+			continue
+		}
+		if _, twice := b.entries[string(e.id)]; twice || len(e.id) == 0 {
+			return errors.New("a snapshot entry has no unique MDEntryID, which entry_key id needs")
+		}
+		b.entries[string(e.id)] = v
+	}
+	for _, side := range sides {
+		b.removeLevels(side, func(l level, _ int) bool { return totals[l] == 0 })
+	}
+	for _, l := range order {
+		b.set(l, totals[l])
+	}
+	return nil
+}
+
+// updateLevel applies an entry that names a price level. It reports whether a deleted level was
+// unknown, which is normal after the level has dropped below the requested depth.
+func (b *book) updateLevel(e *entry) (unknown bool, err error) {
+	side := e.side()
+	if side == 0 {
+		return false, errors.New("an entry has no MDEntryType; the venue may need entry_key id")
+	}
+	if string(e.action) == actionDelete {
+		if b.depth == 1 && len(e.price) == 0 {
+			b.removeLevels(side, func(level, int) bool { return true })
+			return false, nil
+		}
+		price, err := e.px()
+		if err != nil {
+			return false, err
+		}
+		unknown = b.totals[level{side, price}] == 0
+		b.set(level{side, price}, 0)
+		return unknown, nil
+	}
+	v, err := read(e)
+	switch {
+	case err != nil:
+		return false, err
+	case b.depth == 1 && v.qty > 0: // each entry is the new best price
+		b.removeLevels(side, func(l level, _ int) bool { return l != v.level })
+	case string(e.action) == actionChange && v.qty > 0 && b.totals[v.level] == 0:
+		// If the change has moved an entry, its old price would stay in the book.
+		return false, fmt.Errorf("change of unknown level %s; the venue may need entry_key id", v.price)
+	}
+	b.set(v.level, v.qty)
+	return false, nil
+}
+
+// updateEntry applies an entry that has an MDEntryID. A change may omit what stays the same.
+func (b *book) updateEntry(e *entry) (err error) {
+	id := e.id
+	if len(e.previousID) > 0 && string(e.action) != actionNew {
+		id = e.previousID
+	}
+	v, known := b.entries[string(id)]
+	if len(e.id) == 0 || !known && string(e.action) != actionNew {
+		return fmt.Errorf("unknown MDEntryID %.32q", id)
+	}
+	if known {
+		b.set(v.level, b.totals[v.level]-v.qty)
+		delete(b.entries, string(id))
+	}
+	switch _, taken := b.entries[string(e.id)]; {
+	case string(e.action) == actionDelete:
+		return nil
+	case taken:
+		return fmt.Errorf("MDEntryID %.32q is in use", e.id)
+	case string(e.action) == actionNew:
+		v, err = read(e)
+	default:
+		v, err = changed(v, e)
+	}
+	if err != nil {
+		return err
+	}
+	if v.side == 0 || len(e.kind) > 0 && e.side() != v.side {
+		return fmt.Errorf("MDEntryID %.32q has no side or has changed it", e.id)
+	}
+	total, err := sum(b.totals[v.level], v.qty)
+	if err == nil {
+		b.entries[string(e.id)] = v
+		b.set(v.level, total)
+	}
+	return err
+}
+
+// changed returns v with the price and size that e states.
+func changed(v sized, e *entry) (_ sized, err error) {
+	if len(e.price) > 0 {
+		v.price, err = e.px()
+	}
+	if err == nil && (len(e.size) > 0 || e.indicative) {
+		v.qty, err = e.qty()
+	}
+	return v, err
+}
+
+// finish ends a message. A venue need not delete the levels that drop below the requested depth, and
+// no longer updates them, so finish removes them.
+func (b *book) finish() error {
+	if b.depth > 0 && !b.byID {
+		for _, side := range sides {
+			for b.ladder.Len(side) > b.depth {
+				b.set(level{side, b.ladder.Level(side, b.ladder.Len(side)-1).Price}, 0)
+			}
+		}
+	}
+	if len(b.entries) > b.limit || len(b.totals) > b.limit || len(b.totals) != b.ladder.Len(market.Buy)+b.ladder.Len(market.Sell) {
+		return errTooDeep
+	}
+	return nil
+}
