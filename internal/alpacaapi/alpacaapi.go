@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"path/filepath"
 	"strings"
 
 	"github.com/failshut/failshut/internal/safetext"
@@ -40,9 +39,7 @@ func ValidateKey(id, secretKey secret.Secret) error {
 // ReadKey reads an API key. Relative file names are resolved against dir.
 func ReadKey(id, secretKey secret.Secret, dir string) (Key, error) {
 	read := func(name string, s secret.Secret) (secret.Value, error) {
-		if s.File != "" && !filepath.IsAbs(s.File) {
-			s.File = filepath.Join(dir, s.File)
-		}
+		s.Resolve(dir)
 		v, err := s.Read()
 		return v, named(name, err)
 	}

@@ -39,7 +39,7 @@ func TestDefaultTraits(t *testing.T) {
 func TestInvalidOptionsAreNamed(t *testing.T) {
 	for want, o := range map[string]Options{
 		`environment is "prod"`:                       {Environment: "prod"},
-		"key_id: want either":                         {KeyID: venues.Secret{File: "a", Env: "B"}},
+		"key_id: not a secret reference":              {KeyID: venues.Secret{File: "a", Env: "B"}},
 		"rest_url would send the API key unencrypted": {RESTURL: "http://broker.example"},
 		"rest_url has a user name":                    {RESTURL: "https://me:hush@broker.example"},
 		"rest_url ends in /v2":                        {RESTURL: "https://broker.example/v2/"},

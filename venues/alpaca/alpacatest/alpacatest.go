@@ -35,7 +35,7 @@ type Mock struct {
 	limit, used int       // REST requests per minute, and so far in this one
 	reset       time.Time // end of this minute, on the local clock
 	dataClient  bool      // the one market data connection is in use
-	statuses    []status  // trading statuses in the order in which they were set
+	pending     []object  // trades and statuses for that connection
 }
 
 // ExchangeConfig returns an exchange that behaves like an Alpaca margin account. It lists

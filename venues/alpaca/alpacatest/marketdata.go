@@ -2,6 +2,7 @@ package alpacatest
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -15,18 +16,24 @@ import (
 // publishEvery is the interval at which the exchange's quotes are repeated.
 const publishEvery = 50 * time.Millisecond
 
-type status struct {
-	symbol market.Symbol
-	code   string
-}
-
 // SendStatus sends a trading status to the market data client, if one is connected. The code is
 // Alpaca's, such as "H" for a halt or "T" for a resumption. It does not affect matching.
 func (m *Mock) SendStatus(symbol market.Symbol, code string) {
+	m.queue(object{"T": "s", "S": symbol, "sc": code, "sm": "", "rc": "", "rm": ""})
+}
+
+// SendTrade reports a trade between other participants to the market data client, if one is
+// connected. It does not affect matching.
+func (m *Mock) SendTrade(symbol market.Symbol, price market.Price, shares int) {
+	m.queue(object{"T": "t", "S": symbol, "i": 1, "x": "V", "p": json.Number(price.String()), "s": shares, "c": []string{"@"}})
+}
+
+func (m *Mock) queue(message object) {
+	message["t"], message["z"] = m.x.Now(), "C"
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.dataClient {
-		m.statuses = append(m.statuses, status{symbol, code})
+		m.pending = append(m.pending, message)
 	}
 }
 
@@ -37,12 +44,11 @@ func (m *Mock) claimData(take bool) (ok bool) {
 	if take && m.dataClient {
 		return false
 	}
-	m.dataClient, m.statuses = take, nil
+	m.dataClient, m.pending = take, nil
 	return true
 }
 
-// marketData serves the stock stream in JSON. Its quotes are those of the other participants, and
-// its trades are the account's fills.
+// marketData serves the stock stream in JSON. It repeats the quotes of the other participants.
 func (m *Mock) marketData(w http.ResponseWriter, r *http.Request) {
 	c, err := websocket.Accept(w, r, nil)
 	if err != nil {
@@ -71,13 +77,12 @@ func (m *Mock) marketData(w http.ResponseWriter, r *http.Request) {
 		refuse(400, "invalid syntax")
 		return
 	}
-	traded := len(m.x.State().Fills)
 	s.send(ctx, []object{{"T": "subscription", "quotes": q.Quotes, "trades": q.Trades, "statuses": q.Statuses}})
 
 	ticker := time.NewTicker(publishEvery)
 	defer ticker.Stop()
 	for open := c.CloseRead(ctx); open.Err() == nil; {
-		if messages := m.dataSince(q, &traded); len(messages) > 0 {
+		if messages := m.nextMessages(q); len(messages) > 0 {
 			s.send(open, messages)
 		}
 		select {
@@ -87,33 +92,20 @@ func (m *Mock) marketData(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// dataSince returns the messages for a subscription. traded counts the fills already published.
-func (m *Mock) dataSince(q request, traded *int) (messages []object) {
-	now, fills := m.x.Now(), m.x.State().Fills
-	add := func(subscribed []string, kind string, symbol market.Symbol, v object) {
-		if slices.Contains(subscribed, string(symbol)) {
-			v["T"], v["S"], v["t"], v["z"] = kind, symbol, now, "C"
-			messages = append(messages, v)
-		}
-	}
+// nextMessages returns the queued messages and the current quotes of a subscription.
+func (m *Mock) nextMessages(q request) []object {
 	m.mu.Lock()
-	statuses := m.statuses
-	m.statuses = nil
+	messages := m.pending
+	m.pending = nil
 	m.mu.Unlock()
-	for _, s := range statuses {
-		add(q.Statuses, "s", s.symbol, object{"sc": s.code, "sm": "", "rc": "", "rm": ""})
-	}
-	for _, f := range fills[min(*traded, len(fills)):] {
-		add(q.Trades, "t", f.Order.Symbol, object{
-			"i": f.TradeID, "x": "V", "p": json.Number(f.Price.String()), "s": json.Number(f.Qty.String()), "c": []string{"@"},
-		})
-	}
-	*traded = len(fills)
 	for _, l := range m.x.Listings() {
 		symbol := l.Contract.Instrument.Symbol()
-		add(q.Quotes, "q", symbol, m.quote(symbol))
+		quote := m.quote(symbol)
+		quote["T"], quote["S"] = "q", symbol
+		messages = append(messages, quote)
 	}
-	return messages
+	subscribed := map[any][]string{"q": q.Quotes, "t": q.Trades, "s": q.Statuses}
+	return slices.DeleteFunc(messages, func(v object) bool { return !slices.Contains(subscribed[v["T"]], fmt.Sprint(v["S"])) })
 }
 
 // quote shows 100 shares on each side that has a price.
