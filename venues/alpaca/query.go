@@ -97,17 +97,20 @@ func (c *conn) Working(ctx context.Context) ([]venues.Order, error) {
 func (c *conn) Fills(ctx context.Context, since market.Timestamp) ([]venues.Fill, error) {
 	after := time.Unix(0, int64(since)).Add(-time.Second).UTC().Format(time.RFC3339) // exclusive, in whole seconds
 	path := "/v2/account/activities/FILL?direction=asc&page_size=" + strconv.Itoa(fillsPerPage) + "&after=" + url.QueryEscape(after)
-	all, err := pages(ctx, c, venues.OpFills, path, "page_token", fillsPerPage, func(e execution) string { return e.ID })
+	all, err := pages(ctx, c, venues.OpFills, path, "page_token", fillsPerPage, func(a activity) string { return a.head.ID })
 	if err != nil {
 		return nil, err
 	}
 	var fills []venues.Fill
-	for _, e := range all {
-		f, err := e.translate(c.env)
+	for _, a := range all {
+		if !a.concerns(c.env.Contracts) {
+			continue
+		}
+		f, err := a.translate(c.env)
 		if err != nil {
 			return nil, c.key.Redact(err)
 		}
-		if f.Time >= since && slices.ContainsFunc(c.env.Contracts, func(k market.Contract) bool { return k.Instrument == f.Instrument }) {
+		if f.Time >= since {
 			fills = append(fills, f)
 		}
 	}

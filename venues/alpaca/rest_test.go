@@ -118,6 +118,21 @@ func TestDoubtfulListIsAnError(t *testing.T) {
 	}
 }
 
+func TestFillsStartAtTheCursorAndSkipOtherSymbols(t *testing.T) {
+	c := answering(t, func(w http.ResponseWriter, r *http.Request) {
+		if after := r.URL.Query().Get("after"); after != "2026-03-02T14:29:59Z" {
+			t.Errorf("after = %s", after)
+		}
+		const fill = `{"id":"%s","order_id":"o1","type":"fill","symbol":"ACME","side":"buy","qty":"1","cum_qty":"%[1]s","price":"2","transaction_time":"2026-03-02T14:30:%sZ"},`
+		_, _ = io.WriteString(w, "["+fmt.Sprintf(fill, "1", "00.499999999")+fmt.Sprintf(fill, "3", "00.5")+fmt.Sprintf(fill, "2", "00.5")+
+			`{"id":"4","symbol":"SHIB/USD","qty":"50000000000","price":"0.0000012345"}]`)
+	}, "ACME")
+	fills, err := c.Fills(t.Context(), 1772461800.5e9)
+	if err != nil || len(fills) != 2 || fills[0].ExecID != "o1/2" || fills[1].ExecID != "o1/3" {
+		t.Errorf("fills = %+v, %v; want o1/2 and o1/3", fills, err)
+	}
+}
+
 func TestErrorsOmitTheKey(t *testing.T) {
 	c := answering(t, func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusForbidden)

@@ -89,9 +89,9 @@ func TestUnreadableTradeUpdateIsAnError(t *testing.T) {
 func TestFillIsTheSameInStreamAndActivities(t *testing.T) {
 	var got collector
 	var e execution
-	activity := `{"id":"20260302023000000::x","type":"partial_fill","order_id":"o1","symbol":"ACME","side":"sell_short",` +
+	listed := `{"id":"20260302023000000::x","type":"partial_fill","order_id":"o1","symbol":"ACME","side":"sell_short",` +
 		`"qty":"3","cum_qty":"4.000","price":"20.50","transaction_time":"2026-03-02T09:30:00-05:00"}`
-	if err := json.Unmarshal([]byte(activity), &e); err != nil {
+	if err := json.Unmarshal([]byte(listed), &e); err != nil {
 		t.Fatal(err)
 	}
 	want := venues.Fill{ExecID: "o1/4", OrderID: "o1", Instrument: acme, Side: market.Sell, Qty: 3e9, Cum: 4e9, Price: 20.5e9, Time: 1772461800e9}
@@ -154,7 +154,7 @@ func FuzzRESTObject(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data string) {
 		var (
 			o order
-			e execution
+			a activity
 			p position
 		)
 		if json.Unmarshal([]byte(data), &o) == nil {
@@ -162,8 +162,8 @@ func FuzzRESTObject(f *testing.F) {
 				checkOrder(t, v)
 			}
 		}
-		if json.Unmarshal([]byte(data), &e) == nil {
-			if v, err := e.translate(wireEnv); err == nil {
+		if json.Unmarshal([]byte(data), &a) == nil {
+			if v, err := a.translate(wireEnv); err == nil {
 				checkFill(t, v)
 			}
 		}
