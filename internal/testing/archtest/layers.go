@@ -34,6 +34,7 @@ var layers = []struct {
 	{"internal/certs", 1},
 	{"internal/fix44", 1},
 	{"internal/binanceapi", 1},
+	{"internal/alpacaapi", 1},
 	{"internal/fixsession", 2},
 	{"actors", 2},
 	{"supervision", 3},
@@ -85,6 +86,9 @@ var sideways = map[string]string{
 	"venues/venuetest -> venues/sim":        "protocol mocks trade on the simulated exchange",
 	"venues/venuetest -> venues/sim/ledger": "the exchange's ledger judges each case",
 	"strategy/strategytest -> venues/sim":   "strategy tests trade on the simulated exchange",
+
+	"venues/alpaca/alpacatest -> venues/venuetest": "the mock is a protocol in front of the test exchange",
+	"venues/alpaca/alpacatest -> venues/sim":       "the test exchange uses its order statuses",
 }
 
 // Layers reports imports that break the layer order. Test files are exempt, because many tests run
