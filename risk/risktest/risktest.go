@@ -110,10 +110,21 @@ func New(t testing.TB, c risk.Config, catalogue *market.Catalogue, prices risk.P
 // Watched is like New but installs event hooks.
 func Watched(t testing.TB, c risk.Config, catalogue *market.Catalogue, prices risk.Prices, now risk.Reading, e risk.Events) *Node {
 	t.Helper()
+	return start(t, c, risk.Deps{Catalogue: catalogue, Prices: prices, Trips: &risk.MemTrips{}, Events: e}, now)
+}
+
+// Stored is like New, but keeps kill switches and the daily loss baseline in trips. Use one store
+// for several fixtures to simulate restarts.
+func Stored(t testing.TB, c risk.Config, catalogue *market.Catalogue, prices risk.Prices, now risk.Reading, trips risk.TripStore) *Node {
+	t.Helper()
+	return start(t, c, risk.Deps{Catalogue: catalogue, Prices: prices, Trips: trips}, now)
+}
+
+func start(t testing.TB, c risk.Config, deps risk.Deps, now risk.Reading) *Node {
+	t.Helper()
 	n := &Node{Now: now}
-	d, err := risk.NewEngine(c, risk.Deps{
-		Nonce: 1, Catalogue: catalogue, Prices: prices, Trips: &risk.MemTrips{}, OnTrip: func(l risk.Latch) { n.Trips = append(n.Trips, l) }, Events: e,
-	})
+	deps.Nonce, deps.OnTrip = 1, func(l risk.Latch) { n.Trips = append(n.Trips, l) }
+	d, err := risk.NewEngine(c, deps)
 	if err != nil {
 		t.Fatalf("risk.NewEngine() error = %v", err)
 	}

@@ -1,0 +1,202 @@
+package venuetest
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/venues"
+)
+
+// crashCases kills the node at each of the order manager's crash points, and at the two between the
+// session and the venue.
+func crashCases() []testCase {
+	return []testCase{
+		{"CrashAfterRiskCheck", crashPlacing(orders.CrashChecked, 0)},
+		{"CrashAfterJournalAppend", crashPlacing(orders.CrashAppended, 0)},
+		{"CrashWhileOrderIsHeld", crashPlacing(orders.CrashHeld, 0)},
+		{"CrashBeforePermitRetest", crashPlacing(orders.CrashArmed, 0)},
+		{"CrashBeforeSend", crashPlacing(orders.CrashHanding, 0)},
+		{"CrashWithRequestLost", crashPlacing(orders.CrashHandedOver, LoseRequest)},
+		{"CrashWithAnswerLost", crashPlacing(orders.CrashHandedOver, LoseAnswer)},
+		{"CrashAfterSend", crashPlacing(orders.CrashHandedOver, 0)},
+		{"CrashAfterFillReceived", crashOnFill(orders.CrashHeard)},
+		{"CrashAfterFillAppended", crashOnFill(orders.CrashEvidence)},
+		{"CrashBeforeGateUpdate", crashOnFill(orders.CrashStepped)},
+		{"CrashBeforeListeners", crashOnFill(orders.CrashPosted)},
+		{"CrashAfterCancelSent", crashAfterCancel},
+		{"CrashDuringReconciliation", crashReconciling},
+	}
+}
+
+// crashThen runs the node into its crash point and restarts it. Requests that the session has
+// already accepted still reach the mock.
+func (r *rig) crashThen(point int, act func()) {
+	r.t.Helper()
+	r.node.crashAt = point
+	act()
+	r.wait("the node reaches its crash point", func() bool { return r.node.dead })
+	r.restart()
+}
+
+func crashPlacing(point int, f Fault) func(*rig) {
+	return func(r *rig) {
+		r.x.Inject(OpPlace, f)
+		in := r.marketable(r.intent(r.a, r.a.unit))
+		r.crashThen(point, func() { r.node.handle(orders.Place{Intent: in, Held: point == orders.CrashHeld}) })
+		if r.order(in.Cause).Status == orders.StatusUnknown && len(r.x.State().Orders) == 0 && r.traits.AbsentAfter == 0 {
+			if r.runUntil(30*time.Second, func() bool { return r.order(in.Cause).Closed }) {
+				r.t.Errorf("the order did not stay UNKNOWN, although Traits.AbsentAfter is 0\n%s", r.describe())
+			}
+			return
+		}
+		r.waitAgreed()
+		r.submit(in) // a restarted strategy repeats its decision
+		r.pass(time.Second)
+		if n := len(r.x.State().Orders); n > 1 {
+			r.t.Errorf("one decision made %d orders", n)
+		}
+		r.tradesAgain()
+	}
+}
+
+func crashOnFill(point int) func(*rig) {
+	return func(r *rig) {
+		r.rest(r.a, 2*r.a.unit)
+		r.crashThen(point, func() { r.hit(r.a, r.a.unit) })
+		r.tradesAgain()
+	}
+}
+
+func crashAfterCancel(r *rig) {
+	key := r.rest(r.a, 2*r.a.unit)
+	r.hit(r.a, r.a.unit)
+	r.waitAgreed()
+	r.crashThen(orders.CrashCancelled, func() { r.cancel(key) })
+	r.waitStatus(key, orders.StatusCanceled)
+	r.tradesAgain()
+}
+
+func crashReconciling(r *rig) {
+	r.rest(r.a, 2*r.a.unit)
+	r.crashThen(orders.CrashAnswered, func() {
+		r.network.Cut()
+		r.hit(r.a, r.a.unit)
+	})
+	r.tradesAgain()
+}
+
+// heldUntilWrittenOff tests Traits.AbsentAfter: once the node has written an order off, the venue
+// must reject it. If the venue takes one regardless, the account must trip.
+func heldUntilWrittenOff(r *rig) {
+	if r.traits.AbsentAfter == 0 {
+		r.t.Skip("Traits.AbsentAfter is 0: the node never writes an order off")
+	}
+	writeOff := func() {
+		r.x.Inject(OpPlace, HoldRequest)
+		key := r.send(r.intent(r.a, r.a.unit))
+		r.wait("the order is closed as absent", func() bool { return r.order(key).Closed })
+		r.waitOpen()
+	}
+	writeOff()
+	if r.x.Release(); len(r.x.State().Orders) > 0 {
+		r.t.Fatal("the venue accepted an order after Traits.AbsentAfter; the mock must set OrderRequest.Deadline from the order's timestamp")
+	}
+	writeOff()
+	r.x.releaseLate()
+	r.tripsAndCancels()
+}
+
+// heldUntilAfterTakeover delivers the old node's order after a standby has reconciled the account and
+// freed its capacity.
+func heldUntilAfterTakeover(r *rig) {
+	r.waitStatus(r.take(r.a), orders.StatusFilled)
+	r.x.Inject(OpPlace, HoldRequest)
+	r.send(r.intent(r.a, r.a.unit))
+	r.node.kill()
+	r.boot(r.newMachine("20", 1))
+	r.waitOpen()
+	if got := r.node.manager.Status().Positions; len(got) != 1 || got[0].Qty != 2*r.a.unit {
+		r.t.Errorf("positions after the takeover = %v, want %v in %s", got, 2*r.a.unit, r.a.symbol)
+	}
+	r.x.releaseLate()
+	r.tripsAndCancels()
+}
+
+// tripsAndCancels checks that the kill switch is activated and that no order stays open.
+func (r *rig) tripsAndCancels() {
+	r.t.Helper()
+	r.wait("the late order trips the account", func() bool { return len(r.node.risk.Desk.Latches()) > 0 })
+	r.wait("the late order is cancelled", func() bool {
+		all := r.x.State().Orders
+		return !all[len(all)-1].Status.Open()
+	})
+	r.staysShut(r.a)
+}
+
+// logonAsFence sends an order on an old connection after a second one has logged on. If the order
+// gets through, a logon proves nothing, and the driver must not declare FenceSession.
+func logonAsFence(r *rig) {
+	r.node.kill()
+	r.diverged = true
+	old, err := r.connect()
+	r.check(err)
+	defer old.close()
+	second, err := r.connect()
+	if err != nil {
+		if r.traits.Fence != venues.FenceSession {
+			r.t.Errorf("a standby could not log on beside the old node: %v", err)
+		}
+		return
+	}
+	defer second.close()
+	in := r.intent(r.a, r.a.unit)
+	id, err := orders.MakeID("10", 9, 1)
+	r.check(err)
+	old.Place(old.ctx, orders.New{
+		ID: id, Account: Account, Instrument: in.Instrument, Side: in.Side, Type: in.Type, TIF: in.TIF, Qty: in.Qty, Price: in.Price,
+	}, market.StampOf(r.x.Now()))
+	if len(r.x.State().Orders) > 0 && r.traits.Fence == venues.FenceSession {
+		r.t.Error("Traits.Fence is FenceSession, but an old connection placed an order after a second logon")
+	}
+}
+
+// bareConn is a logged-on connection without a session. It ignores events.
+type bareConn struct {
+	venues.Conn
+	ctx     context.Context
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+}
+
+func (r *rig) connect() (*bareConn, error) {
+	c := &bareConn{}
+	c.ctx, c.cancel = context.WithTimeout(context.Background(), time.Minute)
+	var err error
+	if c.Conn, err = r.driver.Open(c.ctx, r.env(), c); err != nil {
+		c.Conn = nil
+	} else if _, err = c.Time(c.ctx); err == nil {
+		err = c.Logon(c.ctx)
+	}
+	if err != nil {
+		c.close()
+		return nil, err
+	}
+	return c, nil
+}
+
+func (c *bareConn) close() {
+	c.cancel()
+	if c.Conn != nil {
+		_ = c.Close() // the mock may have closed it first
+	}
+	c.running.Wait()
+}
+
+func (*bareConn) Update(venues.Order) {}
+func (*bareConn) Fill(venues.Fill)    {}
+func (*bareConn) Fail(error)          {}
+
+func (c *bareConn) Go(f func(context.Context) error) { c.running.Go(func() { _ = f(c.ctx) }) }
