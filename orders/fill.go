@@ -88,7 +88,7 @@ func (d *Manager) completeFill(f *Fill) Inbound {
 func (o *order) addTotals(r *Report) {
 	after := *o
 	after.cum = max(o.cum, sumQty(o.cum-o.synthetic, r.LastQty))
-	if n := o.first(); o.w == wSent || n != nil && (n.ev == gone || n.ev == unsent) {
+	if o.w == wSent || o.w == wRejected { // a fill proves that the venue has the order
 		after.w = wWorking
 	}
 	r.ID, r.Qty, r.Status = o.ID, o.qty, after.plain()
