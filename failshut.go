@@ -6,6 +6,8 @@
 //		failshut.Main(failshut.Strategy("cross", cross.New))
 //	}
 //
+// Use [App] to add venues, feeds or file formats as well.
+//
 // The binary has every command, including the trading node, the demo, backtests and the operator
 // tools, so the code that you backtest is the code that trades. See docs/reference/cli.md.
 package failshut
@@ -14,9 +16,11 @@ import (
 	"io"
 	"os"
 
+	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/cli"
 	"github.com/failshut/failshut/strategy"
+	"github.com/failshut/failshut/venues"
 )
 
 // Exit statuses of all commands. The values are stable, so scripts can rely on them.
@@ -42,14 +46,30 @@ func Strategy[T any](name string, fresh func() T) strategy.Def { return strategy
 // Main runs the command in os.Args and exits with its status. Config files and flags can refer to
 // the given strategies by name. If a strategy is invalid, for example because it has no event
 // handler or one with the wrong signature, Main exits with status 1 without running the command.
-func Main(defs ...strategy.Def) {
-	os.Exit(Run(os.Args[1:], os.Stdout, os.Stderr, defs...))
-}
+func Main(defs ...strategy.Def) { App{Strategies: defs}.Main() }
 
 // Run is like [Main], but takes the arguments without the program name and returns the exit status.
 // It installs process-wide signal handlers, so it must not be called concurrently.
 func Run(args []string, stdout, stderr io.Writer, defs ...strategy.Def) int {
-	return cli.Run(args, stdout, stderr, assets, defs...)
+	return App{Strategies: defs}.Run(args, stdout, stderr)
+}
+
+// App describes a binary: its strategies, and the adapters that it adds to the built-in ones. Names
+// must be unique within each list, built-in names included. See docs/guides/adapters.md.
+type App struct {
+	Strategies []strategy.Def
+	Venues     []venues.Adapter // order entry protocols, selected by venues[].kind
+	Feeds      []feeds.Adapter  // market data protocols, selected by feeds[].format
+}
+
+// Main runs the command in os.Args and exits with its status. If a strategy or adapter is invalid,
+// it exits with status 1 without running the command.
+func (a App) Main() { os.Exit(a.Run(os.Args[1:], os.Stdout, os.Stderr)) }
+
+// Run is like [App.Main], but takes the arguments without the program name and returns the exit
+// status. It installs process-wide signal handlers, so it must not be called concurrently.
+func (a App) Run(args []string, stdout, stderr io.Writer) int {
+	return cli.Run(args, stdout, stderr, assets, cli.Extensions(a))
 }
 
 // World returns the test runner for package strategytest. It runs a strategy in a real node on a

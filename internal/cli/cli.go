@@ -18,11 +18,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/builtin"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/logging"
+	"github.com/failshut/failshut/internal/registry"
 	"github.com/failshut/failshut/internal/safetext"
 	"github.com/failshut/failshut/internal/telemetry/tracing"
 	"github.com/failshut/failshut/strategy"
+	"github.com/failshut/failshut/venues"
 )
 
 // Assets holds the files that the root package embeds.
@@ -31,15 +35,23 @@ type Assets struct {
 	ExampleNode, ExampleVenue []byte // config files for the demo and the benchmarks
 }
 
+// Extensions holds what a binary adds to the built-in adapters.
+type Extensions struct {
+	Strategies []strategy.Def
+	Venues     []venues.Adapter
+	Feeds      []feeds.Adapter
+}
+
 // Run runs the command in args and returns its exit status. It installs process-wide signal
 // handlers, so it must not be called concurrently.
-func Run(args []string, stdout, stderr io.Writer, assets Assets, defs ...strategy.Def) int {
-	known, err := strategy.Collect(defs...)
-	if err != nil {
+func Run(args []string, stdout, stderr io.Writer, assets Assets, x Extensions) int {
+	known, strategyErr := strategy.Collect(x.Strategies...)
+	adapters, adapterErr := registry.New(append(builtin.Venues(), x.Venues...), append(builtin.Feeds(), x.Feeds...))
+	if err := errors.Join(strategyErr, adapterErr); err != nil {
 		_, _ = fmt.Fprintf(stderr, "failshut: %v\n", err)
 		return ExitFailure
 	}
-	c := &cli{stdout: stdout, stderr: stderr, assets: assets, defs: known}
+	c := &cli{stdout: stdout, stderr: stderr, assets: assets, defs: known, registry: adapters}
 	return c.run(args)
 }
 
@@ -48,6 +60,7 @@ type cli struct {
 	stdout, stderr io.Writer
 	assets         Assets
 	defs           strategy.Defs
+	registry       *registry.Registry
 
 	output  string
 	noColor bool

@@ -14,8 +14,10 @@ import (
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/logging"
+	"github.com/failshut/failshut/internal/registry"
 	"github.com/failshut/failshut/internal/simserver"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy"
 )
 
 type configCheckOutput struct {
@@ -60,7 +62,7 @@ func (c *cli) configCheck(ctx context.Context, names []string) error {
 	}
 	bad := 0
 	for _, name := range names {
-		f, err := readConfig(name, c.defs)
+		f, err := c.readConfig(name)
 		if err != nil {
 			return err
 		}
@@ -152,12 +154,17 @@ func (a *configCheckOutput) addRisk(f *config.File) {
 
 // readConfig reads and parses a config file. It returns only I/O errors; validation errors are
 // recorded in the File.
-func readConfig(name string, known config.Strategies) (*config.File, error) {
+func (c *cli) readConfig(name string) (*config.File, error) {
 	src, err := readLimited(name, config.MaxBytes)
 	if err != nil {
 		return nil, withExit(ExitFailure, fmt.Errorf("read config file: %w", err))
 	}
-	return config.Read(name, src, known), nil
+	return config.ReadWith(name, src, c.defs, c.registry), nil
+}
+
+// readConfig reads a config file whose venues and feeds are of the native kinds.
+func readConfig(name string, defs strategy.Defs) (*config.File, error) {
+	return (&cli{defs: defs, registry: registry.Native()}).readConfig(name)
 }
 
 func orEmpty(m config.Mistakes) config.Mistakes {
@@ -185,7 +192,7 @@ func (c *cli) configShowCommand() *cobra.Command {
 }
 
 func (c *cli) configShow(name string) error {
-	f, err := readConfig(name, c.defs)
+	f, err := c.readConfig(name)
 	if err != nil {
 		return err
 	}

@@ -88,7 +88,7 @@ func (c *cli) demoStrategies(f *config.File) {
 			}
 			entitled[i].Strategies = append(entitled[i].Strategies, own.Name)
 			if free := untraded(entitled[i].Instruments, own.Account, kept); len(free) > 0 {
-				own.Instruments = free[:1]
+				own.Instruments = config.Selectors(free[:1])
 			}
 		}
 		kept = append(kept, own)
@@ -99,7 +99,9 @@ func (c *cli) demoStrategies(f *config.File) {
 // untraded returns the symbols that none of the account's strategies trades.
 func untraded(symbols []market.Symbol, account market.Account, strategies []config.Strategy) []market.Symbol {
 	return slices.DeleteFunc(slices.Clone(symbols), func(s market.Symbol) bool {
-		return slices.ContainsFunc(strategies, func(b config.Strategy) bool { return b.Account == account && slices.Contains(b.Instruments, s) })
+		return slices.ContainsFunc(strategies, func(b config.Strategy) bool {
+			return b.Account == account && slices.Contains(b.Instruments, config.Selector(s))
+		})
 	})
 }
 

@@ -51,7 +51,7 @@ func (c *cli) loadConfig(flag, name string, kind config.Kind) (*config.File, err
 	if name == "" {
 		return nil, usagef("--%s is missing, want a %s config file", flag, kind)
 	}
-	f, err := readConfig(name, c.defs)
+	f, err := c.readConfig(name)
 	if err != nil {
 		return nil, err
 	}

@@ -57,6 +57,8 @@ func namesOf[T any](list []T, name func(T) string) []string {
 // declared holds the names that a node file defines, against which references are checked.
 type declared struct {
 	nodes, venues, accounts, feeds, symbols, strategies []string
+
+	instruments []string // each SYMBOL and SYMBOL@VENUE
 }
 
 func (d *decoder) checkNode(f *File, strategies Strategies) {
@@ -68,6 +70,7 @@ func (d *decoder) checkNode(f *File, strategies Strategies) {
 		symbols:    namesOf(n.Instruments, func(l Listing) string { return string(l.Symbol) }),
 		strategies: namesOf(n.Strategies, func(s Strategy) string { return s.Name }),
 	}
+	known.instruments = append(namesOf(n.Instruments, Listing.name), known.symbols...)
 	for _, v := range n.Venues {
 		known.accounts = append(known.accounts, namesOf(v.Accounts, func(a Account) string { return string(a.Account) })...)
 	}
@@ -83,9 +86,11 @@ func (d *decoder) checkNode(f *File, strategies Strategies) {
 		d.checkLimits(f)
 	}
 	d.checkStrategies(n, known, strategies)
+	d.checkIgnoredKeys(n)
+	d.checkFeedRoutes(n)
 	d.checkWatchdog(n.Watchdog)
 	d.checkTraces(n.Telemetry.Traces)
-	if n.Risk.FirstOpen == "auto" && !simulated.holds(d, n) {
+	if n.Risk.FirstOpen == "auto" && !n.simulated() {
 		const key = "risk.first_open"
 		d.warn(d.at(key), key, key+" is auto: a new cluster starts trading without operator approval", "")
 	}
@@ -182,18 +187,16 @@ func (d *decoder) checkJournal(j Journal) {
 }
 
 func (d *decoder) checkInstruments(n *Node, known declared) {
-	distinct(d, n.Instruments, "instruments", ".symbol", func(l Listing) string { return string(l.Symbol) })
-	for i, l := range n.Instruments {
-		path := fmt.Sprintf("instruments[%d]", i)
-		d.checkRef(path+".venue", "venue", string(l.Venue), known.venues)
-		d.checkLots(path, l.Lot, l.MinQty, l.MaxQty)
-	}
-	reported := slices.ContainsFunc(d.errs, func(m ValidationError) bool { return strings.HasPrefix(m.Key, "instruments") })
-	if contracts, err := n.Contracts(); err == nil && !reported {
-		for i, c := range contracts {
-			d.reject(fmt.Sprintf("instruments[%d]", i), c.Validate())
+	distinct(d, n.Instruments, "instruments", ".symbol", func(l Listing) string {
+		if len(n.Venues) <= 1 || l.Symbol == "" {
+			return string(l.Symbol)
 		}
+		return l.name()
+	})
+	for i, l := range n.Instruments {
+		d.checkRef(fmt.Sprintf("instruments[%d].venue", i), "venue", string(l.Venue), known.venues)
 	}
+	d.checkTerms(n)
 }
 
 func (d *decoder) checkLots(path string, lot, low, high market.Qty) {
@@ -210,14 +213,15 @@ func (d *decoder) checkLots(path string, lot, low, high market.Qty) {
 
 func (d *decoder) checkStrategies(n *Node, known declared, strategies Strategies) {
 	distinct(d, n.Strategies, "strategies", ".name", func(s Strategy) string { return s.Name })
+	accounts := n.accountsByName()
 	for i, s := range n.Strategies {
 		path := fmt.Sprintf("strategies[%d]", i)
-		d.checkRef(path+".account", "account", string(s.Account), known.accounts)
+		d.checkAccountsOf(path, s, accounts, known)
 		for j, name := range s.Feeds {
 			d.checkRef(fmt.Sprintf("%s.feeds[%d]", path, j), "feed", name, known.feeds)
 		}
 		for j, symbol := range s.Instruments {
-			d.checkRef(fmt.Sprintf("%s.instruments[%d]", path, j), "instrument", string(symbol), known.symbols)
+			d.checkRef(fmt.Sprintf("%s.instruments[%d]", path, j), "instrument", string(symbol), known.instruments)
 		}
 		if strategies == nil {
 			continue

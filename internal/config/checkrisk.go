@@ -25,14 +25,7 @@ func (d *decoder) checkRisk(n *Node, known declared) {
 		d.checkRef(path+".account", "account", string(l.Account), known.accounts)
 		d.checkRef(path+".symbol", "instrument", string(l.Symbol), known.symbols)
 	}
-	if s := r.Controls.Loss.DayStarts; s != "" && validateTimeOfDay(s) != nil {
-		d.errorf("risk.controls.loss.day_starts", "risk.controls.loss.day_starts is %q, want a time of day such as 00:00", s)
-	}
-	if z := r.Controls.Loss.Zone; z != "" {
-		if _, err := time.LoadLocation(z); err != nil {
-			d.errorf("risk.controls.loss.zone", "risk.controls.loss.zone is %q, want a time zone such as UTC", z)
-		}
-	}
+	d.checkCalendar("risk.controls.loss", Calendar(r.Controls.Loss))
 	for i, name := range r.Controls.Observe {
 		path := fmt.Sprintf("risk.controls.observe[%d]", i)
 		d.errorf(path, "%s is %q, want an empty list: controls cannot run in observe-only mode", path, name)
@@ -40,6 +33,15 @@ func (d *decoder) checkRisk(n *Node, known declared) {
 	d.checkCurrencies(n)
 	d.checkRateScopes(r.Controls.RateScopes)
 	d.checkScopes(r.Limits, known)
+}
+
+func (d *decoder) checkCalendar(path string, c Calendar) {
+	if c.DayStarts != "" && validateTimeOfDay(c.DayStarts) != nil {
+		d.errorf(path+".day_starts", "%s.day_starts is %q, want a time of day such as 00:00", path, c.DayStarts)
+	}
+	if _, err := time.LoadLocation(c.Zone); err != nil {
+		d.errorf(path+".zone", "%s.zone is %q, want a time zone such as UTC", path, c.Zone)
+	}
 }
 
 // checkRateScopes warns about each scope that is left out. The rates in risk.limits cannot be
@@ -60,6 +62,7 @@ func (d *decoder) checkRateScopes(scopes []string) {
 func (d *decoder) checkEntitlements(c Controls, n *Node, known declared) {
 	traders := namesOf(n.Admin.Tokens, func(t Token) string { return t.Name })
 	distinct(d, c.Entitlements, "risk.controls.entitlements", ".account", func(e Entitlement) string { return string(e.Account) })
+	accounts := n.accountsByName()
 	for i, e := range c.Entitlements {
 		path := fmt.Sprintf("risk.controls.entitlements[%d]", i)
 		d.checkRef(path+".account", "account", string(e.Account), known.accounts)
@@ -70,7 +73,11 @@ func (d *decoder) checkEntitlements(c Controls, n *Node, known declared) {
 			d.checkRef(fmt.Sprintf("%s.traders[%d]", path, j), "token", t, traders)
 		}
 		for j, v := range e.Venues {
-			d.checkRef(fmt.Sprintf("%s.venues[%d]", path, j), "venue", string(v), known.venues)
+			at := fmt.Sprintf("%s.venues[%d]", path, j)
+			d.checkRef(at, "venue", string(v), known.venues)
+			if a, ok := accounts[e.Account]; ok && a.venue != v && slices.Contains(known.venues, string(v)) {
+				d.errorf(at, "%s is %q, but account %s is at venue %s", at, v, e.Account, a.venue)
+			}
 		}
 		for j, s := range e.Instruments {
 			d.checkRef(fmt.Sprintf("%s.instruments[%d]", path, j), "instrument", string(s), known.symbols)
@@ -98,7 +105,7 @@ func (d *decoder) checkScopes(rows []LimitRow, known declared) {
 		for k, kind := range []struct {
 			what  string
 			names []string
-		}{{"account", known.accounts}, {"strategy", known.strategies}, {"instrument", known.symbols}} {
+		}{{"account", known.accounts}, {"strategy", known.strategies}, {"instrument", known.instruments}} {
 			if parts[k] != "*" && parts[k] != "+" {
 				d.checkRef(path, kind.what, parts[k], kind.names)
 			}

@@ -12,6 +12,8 @@ import (
 	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
+
+	"github.com/failshut/failshut/secret"
 )
 
 // MaxBytes is the maximum size of a configuration file.
@@ -28,16 +30,18 @@ const MaxBytes = 1 << 20
 //   - empty: the empty string is allowed
 //   - lower: convert the text to lower case
 //   - upper: convert all-lower-case text to upper case
+//   - path: in an adapter's options, the text is a file name relative to the config file
 //   - alias: a second spelling of a value, as "warning=warn"
 type decoder struct {
 	lines     []string
+	dir       string // base of the paths in an adapter's options; empty leaves them as written
 	kind      Kind
 	items     int // list items decoded so far
 	errs      Mistakes
 	warnings  Mistakes
 	schema    schema
 	positions map[string]position
-	inParams  bool // decoding strategy parameters, where every key is optional
+	inParams  bool // decoding strategy parameters or adapter options, where every key is optional
 	bare      bool // the input needs no top-level "node" or "venue" key
 
 	omitted    []omittedKey // waiting for fillOmitted
@@ -178,6 +182,10 @@ func (d *decoder) value(n ast.Node, v reflect.Value, tag reflect.StructTag, path
 			own.decodeNode(d, n, path)
 			return
 		}
+		if s, ok := reflect.TypeAssert[*secret.Secret](v.Addr()); ok {
+			d.secretOption(n, s, path)
+			return
+		}
 	}
 	if n == nil || n.Type() == ast.NullType {
 		d.add(positionOf(n), path, fmt.Sprintf("%s is empty, want a value", path), "")
@@ -202,7 +210,7 @@ func (d *decoder) value(n ast.Node, v reflect.Value, tag reflect.StructTag, path
 		}
 		d.value(n, v.Elem(), tag, path)
 	default:
-		panic(fmt.Sprintf("config: field %s has unsupported type %s", path, v.Type()))
+		d.add(positionOf(n), path, fmt.Sprintf("%s has the Go type %s, which a file cannot set", path, v.Type()), "")
 	}
 }
 

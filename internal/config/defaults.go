@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
+	"github.com/failshut/failshut/internal/registry"
 	"github.com/failshut/failshut/market"
 )
 
@@ -51,21 +53,41 @@ type fallback struct {
 	derived string     // otherwise, a description of the value that deriveOmitted or the preset sets
 }
 
-// A condition decides whether a key may be omitted.
+// A condition decides whether a key may be omitted. item is the index of the venue, feed, instrument
+// or strategy that the key belongs to.
 type condition struct {
 	required string // completes "required ..."
-	holds    func(d *decoder, n *Node) bool
+	holds    func(d *decoder, n *Node, item int) bool
 }
 
 var (
-	singleNode = &condition{"with cluster.peers", func(d *decoder, _ *Node) bool { return !d.given("cluster.peers") }}
-	withPreset = &condition{"without risk.preset", func(d *decoder, _ *Node) bool { return d.given("risk.preset") }}
-	oneVenue   = &condition{"with several venues", func(_ *decoder, n *Node) bool { return len(n.Venues) <= 1 }}
-	oneAccount = &condition{"with several accounts", func(_ *decoder, n *Node) bool { return len(n.accounts()) <= 1 }}
-	simulated  = &condition{"with a FIX venue", func(_ *decoder, n *Node) bool {
-		return !slices.ContainsFunc(n.Venues, func(v Venue) bool { return v.Kind == "fix" })
+	singleNode = &condition{"with cluster.peers", func(d *decoder, _ *Node, _ int) bool { return !d.given("cluster.peers") }}
+	withPreset = &condition{"without risk.preset", func(d *decoder, _ *Node, _ int) bool { return d.given("risk.preset") }}
+	oneVenue   = &condition{"with several venues", func(_ *decoder, n *Node, _ int) bool { return len(n.Venues) <= 1 }}
+	oneAccount = &condition{"with several accounts at a venue", func(_ *decoder, n *Node, i int) bool {
+		return n.Strategies[i].Accounts != nil || oneAccountEach(n)
+	}}
+	simulated = &condition{"with a FIX venue or an adapter", func(_ *decoder, n *Node, _ int) bool { return n.simulated() }}
+	notFIX    = &condition{"with a FIX venue", func(_ *decoder, n *Node, i int) bool { return n.Venues[i].Kind != registry.FIX }}
+	// An account is not named after its place in the list, because its journal would then change
+	// hands if the venues were reordered.
+	soleNotFIX = &condition{"with a FIX venue or several venues", func(_ *decoder, n *Node, i int) bool {
+		return len(n.Venues) == 1 && n.Venues[i].Kind != registry.FIX
+	}}
+	simulatedVenue = &condition{"with a real venue", func(_ *decoder, n *Node, i int) bool { return n.Venues[i].simulated() }}
+	noLines        = &condition{"for the ITCH feed of a real venue", func(_ *decoder, n *Node, i int) bool {
+		v := n.venueNamed(n.Feeds[i].Venue)
+		return !n.Feeds[i].Native() || v.simulated() || v.Kind == ""
+	}}
+	loadable = &condition{"without an adapter that lists instruments", func(_ *decoder, n *Node, i int) bool {
+		return n.hasAdapter(n.Instruments[i].Venue)
 	}}
 )
+
+// simulated reports whether no venue is real.
+func (n *Node) simulated() bool {
+	return !slices.ContainsFunc(n.Venues, func(v Venue) bool { return v.Kind != "" && !v.simulated() })
+}
 
 // fallbacks lists the keys that may be omitted. The first entry whose condition holds applies. A
 // key that protects against loss has a fallback only with a preset.
@@ -93,21 +115,25 @@ var fallbacks = map[string][]fallback{
 	"orders":        {{yaml: "{}"}},
 	"orders.mode":   {{yaml: "journal"}},
 
-	"feeds":             {{when: simulated, yaml: "[{}]"}},
-	"feeds[].name":      {{yaml: "main"}},
+	"feeds":             {{when: simulated, derived: "one for each venue"}},
+	"feeds[].name":      {{derived: "`main` for the first, otherwise `venue`"}},
 	"feeds[].venue":     {{when: oneVenue, derived: "the venue"}},
 	"feeds[].format":    {{yaml: "moldudp64-itch50"}},
-	"feeds[].lines":     {{when: simulated, derived: "set by the exchange"}},
-	"feeds[].request":   {{when: simulated, derived: "set by the exchange"}},
+	"feeds[].lines":     {{when: noLines, derived: "set by the exchange"}},
+	"feeds[].request":   {{when: noLines, derived: "set by the exchange"}},
 	"feeds[].heartbeat": {{yaml: "1s"}},
 
-	"instruments[].venue":   {{when: oneVenue, derived: "the venue"}},
-	"instruments[].min_qty": {{derived: "`lot`"}},
-	"instruments[].max_qty": {{derived: "one billion, in whole lots"}},
+	"instruments[].venue":      {{when: oneVenue, derived: "the venue"}},
+	"instruments[].currency":   {{when: loadable, derived: "loaded"}},
+	"instruments[].tick":       {{when: loadable, derived: "loaded"}},
+	"instruments[].lot":        {{when: loadable, derived: "loaded"}},
+	"instruments[].multiplier": {{when: loadable, derived: "loaded"}},
+	"instruments[].min_qty":    {{derived: "`lot`"}},
+	"instruments[].max_qty":    {{derived: "one billion, in whole lots"}},
 
 	"venues[].live": {{yaml: "false"}},
 	"venues[].dialect": {
-		{when: simulated, yaml: "{mass_status: true, mass_cancel: true, resend: true}"},
+		{when: notFIX, yaml: "{mass_status: true, mass_cancel: true, resend: true}"},
 		{yaml: "{}"},
 	},
 	"venues[].dialect.version":        {{yaml: "FIX.4.4"}},
@@ -118,21 +144,21 @@ var fallbacks = map[string][]fallback{
 	"venues[].dialect.cancel_orig":    {{yaml: "latest"}},
 	"venues[].dialect.replace_filled": {{yaml: "false"}},
 
-	"venues[].accounts":          {{when: simulated, yaml: "[{account: A1}]"}},
-	"venues[].accounts[].addr":   {{when: simulated, derived: "unused"}},
-	"venues[].accounts[].sender": {{when: simulated, derived: "`account`"}},
-	"venues[].accounts[].target": {{when: simulated, derived: "the venue's name"}},
+	"venues[].accounts":          {{when: soleNotFIX, yaml: "[{account: A1}]"}},
+	"venues[].accounts[].addr":   {{when: notFIX, derived: "unused"}},
+	"venues[].accounts[].sender": {{when: notFIX, derived: "`account`"}},
+	"venues[].accounts[].target": {{when: notFIX, derived: "the venue's name"}},
 	"venues[].accounts[].home":   {{when: singleNode, derived: "`node.id`"}},
 
 	"venues[].session":                      {{yaml: "{}"}},
 	"venues[].session.heartbeat":            {{yaml: "5s"}},
 	"venues[].session.logon_timeout":        {{yaml: "5s"}},
 	"venues[].session.connect":              {{yaml: "{base: 250ms, cap: 30s, spread: 1s}"}},
-	"venues[].session.cancel_on_disconnect": {{when: simulated, yaml: "true"}, {yaml: "false"}},
+	"venues[].session.cancel_on_disconnect": {{when: simulatedVenue, yaml: "true"}, {yaml: "false"}},
 
 	"strategies[].name":        {{derived: "`use`"}},
-	"strategies[].account":     {{when: oneAccount, derived: "the account"}},
-	"strategies[].feeds":       {{derived: "the first feed"}},
+	"strategies[].account":     {{when: oneAccount, derived: "the account at each venue of its instruments"}},
+	"strategies[].feeds":       {{derived: "those that carry its instruments"}},
 	"strategies[].instruments": {{derived: "all instruments"}},
 
 	"venues[].rate": {{when: withPreset, yaml: "{orders: 100, cancels: 100, questions: 10, reserve_bps: 2000}"}},
@@ -182,17 +208,13 @@ func (d *decoder) given(path string) bool {
 
 // fillOmitted applies the fallback of each omitted key, or records that the key is required.
 func (d *decoder) fillOmitted(n *Node) {
-	results := map[*condition]bool{nil: true} // a condition can take linear time
-	holds := func(c *condition) bool {
-		if _, known := results[c]; !known {
-			results[c] = c.holds(d, n)
-		}
-		return results[c]
+	if !d.checkCounts(n) { // conditions take time in proportion to both
+		return
 	}
 	for i := 0; i < len(d.omitted) && !d.gaveUp(); i++ { // a fallback for a section appends its keys
 		k := d.omitted[i]
 		choices := fallbacksOf(d.kind, k.path)
-		at := slices.IndexFunc(choices, func(f fallback) bool { return holds(f.when) })
+		at := slices.IndexFunc(choices, func(f fallback) bool { return f.when == nil || f.when.holds(d, n, itemOf(k.path)) })
 		if at < 0 {
 			section := parentOf(k.path)
 			key := strings.TrimPrefix(k.path[len(section):], ".")
@@ -211,6 +233,12 @@ func (d *decoder) fillOmitted(n *Node) {
 		d.deriveOmitted(n)
 		d.applyPreset(n)
 	}
+}
+
+// itemOf returns the first list index in path, or 0 if there is none.
+func itemOf(path string) int {
+	i, _ := strconv.Atoi(strings.Trim(listIndex.FindString(path), "[]"))
+	return i
 }
 
 // decodeFallback uses a decoder of its own, so that the value does not count as given.
@@ -248,25 +276,20 @@ func (d *decoder) deriveOmitted(n *Node) {
 	}
 	for i := range n.Instruments {
 		l := &n.Instruments[i]
-		l.Venue, l.MinQty = cmp.Or(l.Venue, venue), cmp.Or(l.MinQty, l.Lot)
-		if l.Lot > 0 {
-			l.MaxQty = cmp.Or(l.MaxQty, max(anyQty-anyQty%l.Lot, l.MinQty))
+		if l.Venue = cmp.Or(l.Venue, venue); !l.Incomplete() {
+			l.deriveSizes()
 		}
 	}
-	accounts, symbols := n.accounts(), n.symbols()
+	d.deriveFeeds(n)
+	symbols := n.symbolsAt("")
 	for i := range n.Strategies {
 		s := &n.Strategies[i]
 		s.Name = cmp.Or(s.Name, s.Use)
-		if len(accounts) == 1 {
-			s.Account = cmp.Or(s.Account, accounts[0])
-		}
-		if s.Feeds == nil && len(n.Feeds) > 0 {
-			s.Feeds = []string{n.Feeds[0].Name}
-		}
 		if s.Instruments == nil && d.countItems(fmt.Sprintf("strategies[%d]", i), len(symbols)) {
-			s.Instruments = slices.Clone(symbols)
+			s.Instruments = Selectors(symbols)
 		}
 	}
+	d.deriveRoutes(n)
 }
 
 // countItems adds derived list items to the file's total, and reports whether it is within maxItems.
@@ -287,10 +310,13 @@ func (n *Node) accounts() (out []market.Account) {
 	return out
 }
 
-func (n *Node) symbols() []market.Symbol {
-	out := make([]market.Symbol, len(n.Instruments))
-	for i, l := range n.Instruments {
-		out[i] = l.Symbol
+// symbolsAt returns the distinct symbols of a venue, or of all venues for an empty name.
+func (n *Node) symbolsAt(venue market.Venue) []market.Symbol {
+	out, seen := []market.Symbol{}, map[market.Symbol]bool{}
+	for _, l := range n.Instruments {
+		if (venue == "" || l.Venue == venue) && !seen[l.Symbol] {
+			out, seen[l.Symbol] = append(out, l.Symbol), true
+		}
 	}
 	return out
 }

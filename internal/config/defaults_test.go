@@ -24,7 +24,7 @@ risk:
 // anyStrategy has parameters of most supported types under every name that the test files use.
 type anyStrategy struct{}
 
-func (anyStrategy) Names() []string { return []string{"any", "cross", "quoter"} }
+func (anyStrategy) Names() []string { return []string{"any", "cross", "hedge", "quoter"} }
 
 func (anyStrategy) Params(string) any {
 	return &struct {
@@ -78,7 +78,7 @@ func TestOmittedKeysAreRequiredWhenAmbiguous(t *testing.T) {
 		{"max_order_value: 1000", "max_order_value: 0", "want more than 0"},
 		{"max_daily_loss: 100", "max_daily_loss: 1e29", "too large"},
 		{", multiplier: 1", "", `key "multiplier" is missing`},
-		{"kind: sim", "kind: fix", `key "feeds" is missing in the top level of the file; it is required with a FIX venue`},
+		{"kind: sim", "kind: fix", `key "feeds" is missing in the top level of the file; it is required with a FIX venue or an adapter`},
 		{"kind: sim", "kind: fix, accounts: [{account: A}]", `key "addr" is missing in venues[0].accounts[0]`},
 		{"kind: sim", "kind: sim, accounts: [{account: A}, {account: B}]", `key "account" is missing in strategies[0]`},
 		{"node:", peers, `key "id" is missing in node; it is required with cluster.peers`},

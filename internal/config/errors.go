@@ -67,7 +67,7 @@ func (m Mistakes) sort() {
 
 // excerpt returns the source line with carets under the given position.
 func excerpt(lines []string, at position) string {
-	if at.line < 1 || at.line > len(lines) || len(lines[at.line-1]) > maxLineBytes {
+	if at.line < 1 || at.line > len(lines) || len(lines[at.line-1]) > maxLineBytes || lines[at.line-1] == hiddenLine {
 		return ""
 	}
 	line := strings.Map(func(r rune) rune {

@@ -3,10 +3,10 @@ package config
 import (
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
+	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
 )
 
@@ -16,8 +16,19 @@ type Feed struct {
 	Name string `yaml:"name"`
 	// Name of the venue whose instruments the feed carries.
 	Venue market.Venue `yaml:"venue"`
-	// Wire protocol of the feed.
-	Format string `yaml:"format" one:"moldudp64-itch50"`
+	// Name of a [feed adapter](../guides/adapters.md).
+	Format string `yaml:"format" lower:""`
+	// Allows the adapter to log in to a production endpoint. The venue's `live` also does. Public
+	// market data needs neither.
+	Live bool `yaml:"live" opt:""`
+	// Settings of the adapter. Format `moldudp64-itch50` has none, and uses `lines`, `request`,
+	// `snapshot`, `snapshot_login` and `heartbeat` instead.
+	Options Raw `yaml:"options" opt:""`
+	// Driver holds the decoded Options. It is nil for a native feed.
+	Driver feeds.Driver `yaml:"-"`
+	// Symbols that the feed carries. If omitted, those of the venue that no other feed lists and no
+	// earlier feed carries.
+	Instruments []market.Symbol `yaml:"instruments" opt:""`
 	// Redundant A/B lines that carry the same messages. At least one is required.
 	Lines []Line `yaml:"lines"`
 	// IP:PORT of the MoldUDP64 retransmission server.
@@ -130,10 +141,10 @@ func (f *Feed) defaults() {
 
 func (d *decoder) checkFeeds(n *Node, known declared) {
 	distinct(d, n.Feeds, "feeds", ".name", func(f Feed) string { return f.Name })
-	d.warnOfUnreadFeeds(n)
 	for i, f := range n.Feeds {
 		path := fmt.Sprintf("feeds[%d]", i)
 		d.checkRef(path+".venue", "venue", string(f.Venue), known.venues)
+		d.checkProfile(path, f, n.venueNamed(f.Venue))
 		d.checkAddress(path+".request", f.Request, false)
 		d.checkAddress(path+".snapshot", f.Snapshot, false)
 		if f.Snapshot == "" && f.SnapshotLogin != (SnapshotLogin{}) {
@@ -145,23 +156,6 @@ func (d *decoder) checkFeeds(n *Node, known declared) {
 		distinct(d, f.Lines, path+".lines", ".name", func(l Line) string { return l.Name })
 		for j, l := range f.Lines {
 			d.checkAddress(fmt.Sprintf("%s.lines[%d].group", path, j), l.Group, false)
-		}
-	}
-}
-
-func (d *decoder) warnOfUnreadFeeds(n *Node) {
-	if len(n.Feeds) == 0 {
-		return
-	}
-	first := n.Feeds[0].Name
-	for i := 1; i < len(n.Feeds); i++ {
-		path := fmt.Sprintf("feeds[%d]", i)
-		d.warn(d.at(path), path, fmt.Sprintf("%s has no effect: only the first feed, %q, is read", path, first), "remove it")
-	}
-	for i, s := range n.Strategies {
-		if len(s.Feeds) > 0 && !slices.Contains(s.Feeds, first) {
-			path := fmt.Sprintf("strategies[%d].feeds", i)
-			d.warn(d.at(path), path, fmt.Sprintf("%s has no effect: the strategy reads feed %q", path, first), "")
 		}
 	}
 }

@@ -35,13 +35,20 @@ func (f *File) Fingerprint(known Strategies) (map[string]string, error) {
 	for _, v := range n.Venues {
 		addFingerprints(out, fmt.Sprintf("venues[%s].rate", v.Name), reflect.ValueOf(v.Rate))
 		addFingerprints(out, fmt.Sprintf("venues[%s].fees", v.Name), reflect.ValueOf(v.Fees))
+		if v.Calendar != (Calendar{}) { // earlier releases lack the key
+			addFingerprints(out, fmt.Sprintf("venues[%s].calendar", v.Name), reflect.ValueOf(v.Calendar))
+		}
 		for _, a := range v.Accounts {
+			if a.OpeningBalances != nil {
+				addFingerprints(out, fmt.Sprintf("accounts[%s].opening_balances", a.Account), reflect.ValueOf(a.OpeningBalances))
+			}
 			if len(a.Standby) == 0 {
 				continue
 			}
+			addFingerprints(out, fmt.Sprintf("accounts[%s].fence", a.Account), reflect.ValueOf(v.Fence().String()))
 			var strategies []string
 			for _, s := range n.Strategies {
-				if s.Account != a.Account {
+				if !slices.Contains(s.AllAccounts(), a.Account) {
 					continue
 				}
 				text, err := f.strategyText(s, known)

@@ -3,9 +3,11 @@ package config
 import (
 	"cmp"
 	"fmt"
+	"path/filepath"
 	"reflect"
 	"strings"
 
+	"github.com/failshut/failshut/internal/registry"
 	"github.com/failshut/failshut/risk"
 )
 
@@ -30,7 +32,8 @@ type File struct {
 	Warnings Mistakes
 	Missing  []risk.Missing // required limits that the file does not set
 
-	source *decoder // positions of the keys, for Reject
+	source   *decoder // positions of the keys, for Reject
+	adapters *registry.Registry
 }
 
 // Err returns all validation errors, each prefixed with the file name, or nil if there are none.
@@ -53,9 +56,15 @@ type Strategies interface {
 
 // Read decodes and validates src. It always returns a File, with any errors in File.Mistakes,
 // sorted by position. If strategies is nil, strategy types and parameters are not checked.
+// Venues and feeds must be of the native kinds.
 func Read(name string, src []byte, strategies Strategies) *File {
-	f := &File{Name: name}
-	d := &decoder{positions: map[string]position{}}
+	return ReadWith(name, src, strategies, registry.Native())
+}
+
+// ReadWith is like Read for a binary with the given adapters.
+func ReadWith(name string, src []byte, strategies Strategies, adapters *registry.Registry) *File {
+	f := &File{Name: name, adapters: adapters}
+	d := &decoder{positions: map[string]position{}, dir: filepath.Dir(name)}
 	f.read(d, src, strategies)
 	f.source, f.Mistakes, f.Warnings = d, d.errs, append(f.Warnings, d.warnings...)
 	f.Mistakes.sort()
@@ -86,6 +95,7 @@ func (f *File) read(d *decoder, src []byte, strategies Strategies) {
 		f.Node = &n
 		d.schema = schemaOf(reflect.TypeFor[Node]())
 		d.fields(root, reflect.ValueOf(f.Node).Elem(), "")
+		d.decodeAdapters(f)
 		d.fillOmitted(f.Node)
 		d.expandPaths(f)
 		d.checkNode(f, strategies)
@@ -112,7 +122,7 @@ func (d *decoder) params(r Raw, into any, path string) {
 	if checker, ok := into.(interface{ Validate() error }); ok {
 		if err := checker.Validate(); err != nil {
 			for line := range strings.Lines(err.Error()) {
-				d.add(d.at(path), path, fmt.Sprintf("%s: %s", path, strings.TrimSpace(line)), "")
+				d.add(d.at(path), path, fmt.Sprintf("%s: %s", path, withoutCredentials(strings.TrimSpace(line))), "")
 			}
 		}
 	}

@@ -13,13 +13,13 @@ type Node struct {
 	Admin   Admin   `yaml:"admin"`
 	Journal Journal `yaml:"journal"`
 	Orders  Orders  `yaml:"orders"`
-	// Market data feeds. Only the first is read; others cause a warning.
+	// Market data feeds. Each instrument comes from one of them.
 	Feeds []Feed `yaml:"feeds"`
 	// Tradable instruments and their contract specifications.
 	Instruments []Listing `yaml:"instruments"`
 
 	Risk Risk `yaml:"risk"`
-	// Trading venues. A node supports exactly one.
+	// Trading venues.
 	Venues []Venue `yaml:"venues"`
 	// Strategy instances. Each runs on the node that owns its account.
 	Strategies []Strategy `yaml:"strategies"`
@@ -138,9 +138,10 @@ type Batch struct {
 	Bytes Size `yaml:"bytes" opt:"" min:"64KiB"`
 }
 
-// Listing is a tradable instrument and its contract specification.
+// Listing is a tradable instrument and its contract specification. If its venue or feed can list
+// instruments, omitted terms are loaded at startup.
 type Listing struct {
-	// Unique ticker symbol.
+	// Ticker symbol, unique at its venue.
 	Symbol market.Symbol `yaml:"symbol"`
 	// Name of the venue that lists the instrument.
 	Venue market.Venue `yaml:"venue"`
@@ -158,7 +159,7 @@ type Listing struct {
 	MaxQty market.Qty `yaml:"max_qty" above:"0"`
 }
 
-// Strategy is a strategy instance that trades one account.
+// Strategy is a strategy instance that trades one account at each of its venues.
 type Strategy struct {
 	// Unique instance name, used in entitlements and limit scopes.
 	Name string `yaml:"name"`
@@ -166,10 +167,13 @@ type Strategy struct {
 	Use string `yaml:"use"`
 	// Account that the strategy trades.
 	Account market.Account `yaml:"account"`
-	// Feed names. The strategy always reads the node's first feed.
+	// In place of `account`, one account at each of several venues. They need the same `home` and
+	// no `standby`.
+	Accounts []market.Account `yaml:"accounts" opt:""`
+	// Feed names. Unless the list is empty, the strategy reads the feeds that carry its instruments.
 	Feeds []string `yaml:"feeds"`
-	// Symbols that the strategy subscribes to.
-	Instruments []market.Symbol `yaml:"instruments"`
+	// Instruments that the strategy subscribes to: `SYMBOL@VENUE`, or `SYMBOL` at every venue.
+	Instruments []Selector `yaml:"instruments"`
 	// Values that override the strategy's default parameters.
 	Params Raw `yaml:"params" opt:""`
 	// Length of the bars for `OnBar`. The default is that of the warm-up bars, or else 1m (200ms

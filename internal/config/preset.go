@@ -23,7 +23,8 @@ type Preset struct {
 	PositionValue market.Notional `yaml:"max_position_value" above:"0"`
 	// Daily loss above which the account may only reduce positions, until reset.
 	DailyLoss market.Notional `yaml:"max_daily_loss" above:"0"`
-	// Declares that every instrument can be borrowed, which allows short sales.
+	// Declares that every instrument can be borrowed, which allows short sales at the venues that
+	// support them.
 	ShortSales bool `yaml:"short_sales" opt:""`
 }
 
@@ -39,7 +40,7 @@ func (d *decoder) applyPreset(n *Node) {
 	if !d.given("risk.controls.short_sale") {
 		r.Controls.ShortSale = ShortSale{Marking: r.Preset.ShortSales, Locates: []Locate{}}
 		if r.Preset.ShortSales && d.countItems("risk.preset", len(accounts)*len(n.Instruments)) {
-			r.Controls.ShortSale.Locates = locateAll(accounts, n.symbols())
+			r.Controls.ShortSale.Locates = locateAll(n)
 		}
 	}
 	if !d.given("risk.escrow") && len(accounts) == 1 {
@@ -59,25 +60,32 @@ func (d *decoder) applyPreset(n *Node) {
 func presetEntitlements(n *Node) []Entitlement {
 	strategies := map[market.Account][]string{}
 	for _, s := range n.Strategies {
-		strategies[s.Account] = append(strategies[s.Account], s.Name)
+		for _, a := range s.AllAccounts() {
+			strategies[a] = append(strategies[a], s.Name)
+		}
 	}
 	out := []Entitlement{}
 	for _, v := range n.Venues {
 		for _, a := range v.Accounts {
 			out = append(out, Entitlement{
 				Account: a.Account, Strategies: append([]string{}, strategies[a.Account]...), Traders: []string{},
-				Venues: []market.Venue{v.Name}, Instruments: n.symbols(),
+				Venues: []market.Venue{v.Name}, Instruments: n.symbolsAt(v.Name),
 			})
 		}
 	}
 	return out
 }
 
-func locateAll(accounts []market.Account, symbols []market.Symbol) []Locate {
+func locateAll(n *Node) []Locate {
 	out := []Locate{}
-	for _, a := range accounts {
-		for _, s := range symbols {
-			out = append(out, Locate{Account: a, Symbol: s, Qty: anyQty})
+	for _, v := range n.Venues {
+		if !v.allowsShortSales() {
+			continue
+		}
+		for _, a := range v.Accounts {
+			for _, s := range n.symbolsAt(v.Name) {
+				out = append(out, Locate{Account: a.Account, Symbol: s, Qty: anyQty})
+			}
 		}
 	}
 	return out

@@ -129,6 +129,9 @@ func (d *decoder) text(n ast.Node, v reflect.Value, tag reflect.StructTag, path 
 		d.add(positionOf(n), path, fmt.Sprintf("%s is empty, want a value", path), "")
 		return
 	}
+	if _, isPath := tag.Lookup("path"); isPath {
+		s = d.optionPath(path, s)
+	}
 	v.SetString(s)
 	if named, ok := reflect.TypeAssert[interface{ Valid() bool }](v); ok && s != "" && !named.Valid() {
 		d.add(positionOf(n), path, fmt.Sprintf("%s is %q, which is not a valid %s", path, s, strings.ToLower(v.Type().Name())), "")

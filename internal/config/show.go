@@ -72,6 +72,9 @@ func (p *printer) section(v reflect.Value, path string) (lines []string) {
 		if raw, ok := reflect.TypeAssert[Raw](value); ok {
 			value = p.params(raw, v)
 		}
+		if !value.IsValid() || p.file.Node != nil && p.file.Node.ignoredBy(key) != "" {
+			continue
+		}
 		if p.file.source.given(key) || !isInactive(p.file.Kind, key) && hasValue(value, f.tag) {
 			lines = append(lines, p.entry(f.key+":", value, key)...)
 		}
@@ -79,9 +82,13 @@ func (p *printer) section(v reflect.Value, path string) (lines []string) {
 	return lines
 }
 
-// params returns the effective parameters of a Strategy.
+// params returns the effective parameters of a Strategy, or the options of a Venue or Feed.
 func (p *printer) params(r Raw, owner reflect.Value) reflect.Value {
-	into := p.strategies.Params(owner.Interface().(Strategy).Use)
+	s, ok := owner.Interface().(Strategy)
+	if !ok {
+		return p.file.writtenOptions(r, owner.Interface())
+	}
+	into := p.strategies.Params(s.Use)
 	_ = p.file.Params(r, into) // Read has validated them
 	return reflect.ValueOf(into)
 }
@@ -125,6 +132,9 @@ func (p *printer) entry(head string, v reflect.Value, path string) []string {
 	if text, ok := scalarOf(v); ok {
 		if path == "telemetry.traces.endpoint" && text != "" && !collectorURL.MatchString(text) {
 			text = "[redacted]" // it may hold a password, and is not used
+		}
+		if strings.Contains(path, "].options.") {
+			text = withoutCredentials(text)
 		}
 		return []string{p.record(head+" "+quoted(text, v), path, text)}
 	}

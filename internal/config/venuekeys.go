@@ -10,18 +10,24 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/venues"
 )
 
 // Venue configures a trading venue and its accounts.
 type Venue struct {
 	// Venue name, used by instruments, feeds and entitlements.
 	Name market.Venue `yaml:"name"`
-	// `fix` connects over FIX, and `sim` uses the in-process exchange of `run --venue`. `run` and
-	// `config check` reject `paper`. `replay` simulates fills whatever the kind.
-	Kind string `yaml:"kind" one:"fix|sim|paper"`
-	// Declares that the venue is real. Its only effect is a warning if `kind` is simulated; false
-	// does not prevent trading.
+	// Name of a [venue adapter](../guides/adapters.md). `fix` connects over FIX, `sim` runs a
+	// simulated exchange in the node, and `paper` simulates fills on the venue's feed. `replay`
+	// simulates fills whatever the kind.
+	Kind string `yaml:"kind" lower:""`
+	// Declares that the venue is real. An adapter refuses a production endpoint without it. Kind
+	// `fix` does not, because it cannot tell.
 	Live bool `yaml:"live"`
+	// Settings of the adapter. Kinds `fix`, `sim` and `paper` have none.
+	Options Raw `yaml:"options" opt:""`
+	// Driver holds the decoded Options. It is nil for a native venue.
+	Driver venues.Options `yaml:"-"`
 
 	Dialect Dialect `yaml:"dialect"`
 	// Accounts at the venue, each with its own session.
@@ -32,6 +38,17 @@ type Venue struct {
 	// Commission rates, used to estimate the fee of a fill when the venue reports none. Backtests
 	// charge them too.
 	Fees Fees `yaml:"fees" opt:""`
+
+	Calendar Calendar `yaml:"calendar" opt:""`
+}
+
+// Calendar sets when the venue's trading day starts and its day orders expire. If omitted, the day
+// is that of `risk.controls.loss`.
+type Calendar struct {
+	// Start of the trading day, as HH:MM.
+	DayStarts string `yaml:"day_starts"`
+	// IANA time zone of `day_starts`, such as `America/New_York`.
+	Zone string `yaml:"zone"`
 }
 
 // Fees holds commission rates as a share of each fill's value: `0.1%`, `10bps` or `0.001`. A
@@ -91,6 +108,17 @@ type Account struct {
 	Standby []string `yaml:"standby" opt:""`
 	// SenderCompID of a second session on which the venue copies the account's executions.
 	DropCopy string `yaml:"drop_copy" opt:""`
+	// At a venue that reports balances, those that count as no position. If omitted, they are the
+	// balances at the first logon. A standby requires them.
+	OpeningBalances []Balance `yaml:"opening_balances" opt:""`
+}
+
+// Balance is an amount of one asset.
+type Balance struct {
+	// Name of the asset at the venue, such as `BTC`.
+	Asset string `yaml:"asset"`
+	// Amount held.
+	Qty market.Qty `yaml:"qty" min:"0"`
 }
 
 // Session configures the session of every account at the venue. The password and TLS files are read
@@ -146,6 +174,8 @@ func (d *decoder) checkVenues(n *Node, known declared) {
 		path := fmt.Sprintf("venues[%d]", i)
 		d.warnIfSimulated(path+".live", v)
 		d.checkSession(path+".session", v, n.Orders)
+		d.checkTraits(path, v, n)
+		d.checkCalendar(path+".calendar", v.Calendar)
 		if v.Session.Connect.Base > v.Session.Connect.Cap {
 			d.errorf(path+".session.connect.base", "%s.session.connect.base is %v, want at most cap = %v, the longest delay between reconnect attempts", path, v.Session.Connect.Base, v.Session.Connect.Cap)
 		}
@@ -190,7 +220,7 @@ func (d *decoder) checkAccount(path string, a Account, known declared, seen map[
 }
 
 func (d *decoder) warnIfSimulated(key string, v Venue) {
-	if v.Live && (v.Kind == "sim" || v.Kind == "paper") {
+	if v.Live && v.simulated() {
 		d.warn(d.at(key), key, fmt.Sprintf("%s is true, but kind %s simulates all fills", key, v.Kind),
 			"set live to false, or kind to fix")
 	}

@@ -27,15 +27,13 @@ func Check(ctx context.Context, f *config.File, defs strategy.Defs, dir string) 
 	checkAdmin(f, dir)
 	checkCluster(f, dir)
 	checkSLO(f)
-	if checkVenueKind(f, &config.File{}) != nil { // the exchange of kind sim is chosen later
-		f.Reject("venues", checkVenueKind(f, nil))
-	}
 	if len(f.Node.Feeds) == 0 {
 		f.Reject("feeds", errors.New("the list of feeds is empty, want one market data feed"))
 		return
 	}
 	section := ""
-	plan, err := nodeplan.FromFile(f, defs)
+	checkListers(f)
+	plan, err := nodeplan.FromFile(f.WithPlaceholders(), defs)
 	if key, ok := errors.AsType[*nodeplan.KeyError](err); ok {
 		section, err = key.Key, key.Err
 	}
@@ -87,16 +85,13 @@ func checkCluster(f *config.File, dir string) {
 
 func (s *process) checkNode(ctx context.Context, f *config.File, plan *nodeplan.Plan) {
 	env := node.Env{System: s.sys, Disk: journal.NewMemFS(1), Trips: &risk.MemTrips{}, Nonce: 1, Cluster: node.MemoryCluster}
-	if f.Reject("feeds", s.connectVenue(ctx, plan, &env, f.Node)) {
+	if f.Reject("feeds", s.connectVenues(ctx, plan, &env, filepath.Dir(f.Name))) {
 		return
-	}
-	overFIX := f.Node.Venues[0].Kind == kindFIX
-	if !overFIX {
-		env.Feeds = nil // the embedded exchange replaces the feed's addresses
 	}
 	n, err := node.New(plan, env, node.Hooks{})
 	if f.Reject("", err) {
 		return
 	}
-	n.Check(f, overFIX)
+	s.node = n
+	n.Check(f)
 }

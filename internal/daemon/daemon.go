@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"path/filepath"
 	"sync/atomic"
 	"time"
@@ -21,31 +20,16 @@ import (
 	"github.com/failshut/failshut/internal/logging"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/nodeplan"
+	"github.com/failshut/failshut/internal/registry"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/supervision"
 )
 
-// checkVenueKind checks that a venue file is given if and only if the venue's kind is sim.
-func checkVenueKind(f, exchange *config.File) error {
-	for _, v := range f.Node.Venues {
-		switch {
-		case v.Kind == kindFIX && exchange == nil, v.Kind == kindSim && exchange != nil:
-		case v.Kind == kindFIX:
-			return fmt.Errorf("%w: %s uses FIX, but a venue file (simulated exchange config) was given; set kind %q or omit the file", nodeplan.ErrKind, v.Name, kindSim)
-		case v.Kind == kindSim:
-			return fmt.Errorf("%w: %s is an in-process exchange and needs a venue file (its config); pass one with --venue, or set the venue's kind to %q in the node's config", nodeplan.ErrKind, v.Name, kindFIX)
-		default:
-			return fmt.Errorf("%w: kind of %s is %q, want %q or %q", nodeplan.ErrKind, v.Name, v.Kind, kindFIX, kindSim)
-		}
-	}
-	return nil
-}
-
 // Config configures a live node. InitCluster must have initialized its data directory.
 type Config struct {
 	File     *config.File // validated node config
-	Venue    *config.File // config of the in-process exchange; only for kind sim, see BuiltinExchange
+	Venue    *config.File // config of one venue of kind sim, see BuiltinExchange; others use the built-in one
 	Defs     strategy.Defs
 	Dir      string // the data directory
 	Folder   string // base directory for certificate and secret paths
@@ -124,6 +108,9 @@ func (d *Daemon) open(ctx context.Context, seed uint64) error {
 	if err != nil {
 		return fmt.Errorf("admin.tls: %w", err)
 	}
+	if d.cfg.File, err = LoadInstruments(ctx, d.cfg.File, d.cfg.Folder, d.cfg.Log); err != nil {
+		return err
+	}
 	plan, err := nodeplan.FromFile(d.cfg.File, d.cfg.Defs)
 	if err != nil {
 		return err
@@ -144,16 +131,8 @@ func (d *Daemon) open(ctx context.Context, seed uint64) error {
 	if d.lock, err = datadir.Acquire(d.cfg.Dir, plan.Node, d.started); err != nil {
 		return err
 	}
-	if d.cfg.Venue != nil {
-		exchange := filepath.Join(d.cfg.Dir, "exchange")
-		if err := os.MkdirAll(exchange, 0o700); err != nil {
-			return err
-		}
-		ledger := filepath.Join(exchange, "ledger-"+d.started.UTC().Format("20060102T150405.000000000Z")+".jsonl")
-		venueSeed := uint64(d.cfg.Venue.Exchange.Venue.Seed) //nolint:gosec // at least 0
-		if err := d.openExchange(ctx, ledger, d.cfg.Venue, false, venueSeed, d.cfg.Log); err != nil {
-			return err
-		}
+	if err := d.openExchanges(ctx); err != nil {
+		return err
 	}
 	disk := d.cfg.Disk
 	if disk == nil {
@@ -161,7 +140,7 @@ func (d *Daemon) open(ctx context.Context, seed uint64) error {
 	}
 	j := plan.Supervision.Journal
 	err = d.openNode(ctx, plan, nodeOptions{
-		File: d.cfg.File, Dir: d.cfg.Dir, Raft: raft, Disk: disk, Seed: seed, Listen: admin.Listen, Socket: admin.Socket, TLS: shown,
+		File: d.cfg.File, Dir: d.cfg.Dir, Folder: d.cfg.Folder, Raft: raft, Disk: disk, Seed: seed, Listen: admin.Listen, Socket: admin.Socket, TLS: shown,
 		Decisions: supervision.Journal{Dir: filepath.Join(d.cfg.Dir, "supervision"), Node: plan.Node, Size: int64(j.Size), Files: j.Files},
 		Log:       d.cfg.Log, Metrics: d.cfg.Metrics, Hooks: d.hooks(), Progress: d.cfg.Progress,
 	})
@@ -246,6 +225,7 @@ func (d *Daemon) Close(ctx context.Context, result supervision.Result) (Summary,
 
 // Values of a venue's kind.
 const (
-	kindFIX = "fix" // reached over FIX
-	kindSim = "sim" // simulated in this process
+	kindFIX   = registry.FIX
+	kindSim   = registry.Sim
+	kindPaper = registry.Paper
 )

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"math"
 	"net/netip"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
@@ -16,16 +18,18 @@ import (
 	"github.com/failshut/failshut/feeds/soup"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/internal/simserver"
-	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/supervision"
 )
 
-// feedSource holds a feed's addresses and credentials.
+// feedSource is the driver of a MoldUDP64 ITCH feed, which recovers from gaps by retransmission or
+// snapshot.
 type feedSource struct {
 	simserver.FeedEndpoints
 
 	user, password string // for the snapshot server
+	heartbeat      time.Duration
 }
 
 // feedSourceOf parses a feed's addresses and reads its credentials.
@@ -33,12 +37,12 @@ func feedSourceOf(f config.Feed) (s feedSource, err error) {
 	if s.Lines, err = simserver.ParseLines(f.Lines); err != nil {
 		return s, err
 	}
-	s.Snapshot, s.user = f.Snapshot, f.SnapshotLogin.User
+	s.Snapshot, s.user, s.heartbeat = f.Snapshot, f.SnapshotLogin.User, f.Heartbeat
 	if s.password, err = f.SnapshotLogin.Password.Read(""); err != nil {
-		return s, fmt.Errorf("feeds[0].snapshot_login.password: %w", err)
+		return s, fmt.Errorf("snapshot_login.password: %w", err)
 	}
 	if err = (soup.Login{User: s.user, Password: s.password}).Validate(); err != nil {
-		return s, fmt.Errorf("feeds[0].snapshot_login: %w", err)
+		return s, fmt.Errorf("snapshot_login: %w", err)
 	}
 	if f.Request != "" { // omitted only for an in-process exchange
 		s.Request, err = netip.ParseAddrPort(f.Request)
@@ -46,11 +50,27 @@ func feedSourceOf(f config.Feed) (s feedSource, err error) {
 	return s, err
 }
 
+// Validate implements feeds.Driver. Package config has checked the keys.
+func (feedSource) Validate() error { return nil }
+
+// Profile implements feeds.Driver.
+func (feedSource) Profile() feeds.Profile { return feeds.Profile{} }
+
+// Open implements feeds.Driver.
+func (s feedSource) Open(env feeds.Env) (feeds.ServiceConfig, error) {
+	return feeds.ServiceConfig{
+		New: func(c feeds.Config) (feeds.Feed, error) {
+			return feeds.NewChannel(c, mold.Transport{Heartbeat: s.heartbeat}, itch.NewCodec(0))
+		},
+		Lines: s.Lines, Request: s.Request, Ask: mold.AppendAsk, Fetch: s.fetcher(env.Snapshots),
+	}, nil
+}
+
 var errSnapshotRate = errors.New("the order book snapshot request would exceed the rate limit set by snapshots.per_second")
 
 // fetcher returns a rate-limited snapshot client, or nil if there is no server. The limit holds
 // across restarts of the channel, which retries a refused request with backoff.
-func (s feedSource) fetcher(rate config.PerSecondBurst) feeds.Fetch {
+func (s feedSource) fetcher(rate feeds.Rate) feeds.Fetch {
 	if s.Snapshot == "" {
 		return nil
 	}
@@ -77,33 +97,59 @@ func feedLimits(f config.Feed) feeds.Limits {
 	return l
 }
 
-// liveFeed returns an Env.Feeds with one MoldUDP64 ITCH channel, which recovers from gaps by
-// retransmission or snapshot.
-func liveFeed(site feedSource, venue market.Venue, f config.Feed) func(n *node.Node, subscribers node.Subscribers) ([]supervision.Child, error) {
-	return func(n *node.Node, subscribers node.Subscribers) ([]supervision.Child, error) {
-		strategies, err := subscribers(0)
-		if err != nil {
-			return nil, err
+// liveFeed is a feed of the plan with its driver.
+type liveFeed struct {
+	nodeplan.FeedPlan
+	driver feeds.Driver
+	first  []feeds.Subscriber // receive each event before the strategies do
+}
+
+// liveFeeds returns an Env.Feeds that runs the given feeds. Paths in their options are relative to
+// folder.
+func liveFeeds(all []liveFeed, folder string) func(*node.Node, node.Subscribers) ([]supervision.Child, error) {
+	return func(n *node.Node, subscribers node.Subscribers) (out []supervision.Child, err error) {
+		for i, f := range all {
+			strategies, err := subscribers(uint8(i)) //nolint:gosec // a file has at most 256 feeds
+			if err != nil {
+				return nil, err
+			}
+			if f.driver == nil {
+				continue
+			}
+			child, err := f.child(n, folder, strategies)
+			if err != nil {
+				return nil, fmt.Errorf("feed %s: %w", f.Name, err)
+			}
+			out = append(out, child)
 		}
-		service, err := feeds.NewService(feeds.ServiceConfig{
-			Feed: feeds.Config{
-				Venue: venue, Name: string(venue), Limits: feedLimits(f), Seed: n.System().Rand(),
-				Events: n.Monitor.FeedEvents(venue),
-			},
-			New: func(c feeds.Config) (feeds.Feed, error) {
-				return feeds.NewChannel(c, mold.Transport{Heartbeat: f.Heartbeat}, itch.NewCodec(0))
-			},
-			Lines: site.Lines, Request: site.Request, Ask: mold.AppendAsk, Fetch: site.fetcher(f.Snapshots),
-			Board: n.Board, Subscribers: strategies,
-		})
-		if err != nil {
-			return nil, err
-		}
-		g := n.Plan().Supervision.Groups.Channel
-		watch := feeds.Watch{
-			Intensity: g.Intensity, Period: g.Period, Backoff: node.BackoffOf(g.Backoff),
-			Shutdown: n.Plan().Supervision.Shutdown.Feed, Watchdog: n.Plan().Supervision.Watchdogs.Feed,
-		}
-		return []supervision.Child{supervision.SubTree(string(venue), service.Spec(watch))}, nil
+		return out, nil
 	}
+}
+
+func (f liveFeed) child(n *node.Node, folder string, strategies []feeds.Subscriber) (supervision.Child, error) {
+	cfg, err := f.driver.Open(feeds.Env{Venue: f.Venue, Symbols: f.Symbols, Dir: folder, Snapshots: feeds.Rate(f.Snapshots)})
+	if err != nil {
+		return supervision.Child{}, err
+	}
+	cfg.Feed = feeds.Config{Venue: f.Venue, Name: f.Child, Limits: feedLimits(f.Feed), Seed: n.System().Rand(), Events: n.Monitor.FeedEvents(f.Venue)}
+	cfg.Board, cfg.Subscribers = n.Board, slices.Concat(f.first, strategies)
+	service, err := feeds.NewService(cfg)
+	if err != nil {
+		return supervision.Child{}, err
+	}
+	s := n.Plan().Supervision
+	g := s.Groups.Channel
+	return supervision.SubTree(f.Child, service.Spec(feeds.Watch{
+		Intensity: g.Intensity, Period: g.Period, Backoff: node.BackoffOf(g.Backoff), Shutdown: s.Shutdown.Feed, Watchdog: s.Watchdogs.Feed,
+	})), nil
+}
+
+// tellFeeds sends m to each of the feeds for which wanted returns true.
+func tellFeeds(sys *actors.System, plan *nodeplan.Plan, m feeds.Message, wanted func(*nodeplan.FeedPlan) bool) (err error) {
+	for i := range plan.Feeds {
+		if f := &plan.Feeds[i]; wanted(f) {
+			err = errors.Join(err, feeds.Address(sys, node.ActorPath(node.FeedsPath, f.Child)).Tell(m))
+		}
+	}
+	return err
 }

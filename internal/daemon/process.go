@@ -5,16 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
 
 	"github.com/failshut/failshut/actors"
-	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/admin"
 	"github.com/failshut/failshut/internal/audit"
 	"github.com/failshut/failshut/internal/config"
@@ -26,23 +27,24 @@ import (
 	"github.com/failshut/failshut/internal/risklog"
 	"github.com/failshut/failshut/internal/simserver"
 	"github.com/failshut/failshut/internal/telemetry/tracing"
+	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/supervision"
 )
 
-// process holds what Daemon and Demo share: a node and an optional in-process exchange.
+// process holds what Daemon and Demo share: a node and its in-process exchanges.
 type process struct {
-	sys      *actors.System
-	exchange *simserver.Exchange
-	node     *node.Node
-	tracer   *tracing.Tracer
-	service  *admin.Service
-	audit    *audit.Log
-	lock     *datadir.Lock
-	file     *os.File // the exchange's ledger
-	started  time.Time
-	socket   string
+	sys       *actors.System
+	exchanges map[market.Venue]*simserver.Exchange
+	node      *node.Node
+	tracer    *tracing.Tracer
+	service   *admin.Service
+	audit     *audit.Log
+	lock      *datadir.Lock
+	files     []io.Closer // closed after the exchanges have stopped
+	started   time.Time
+	socket    string
 
 	wrapStrategy func(string, actors.Actor[strategy.Message]) actors.Actor[strategy.Message] // may be nil
 
@@ -54,6 +56,7 @@ type process struct {
 type nodeOptions struct {
 	File      *config.File
 	Dir       string
+	Folder    string // base directory of relative paths in File
 	Raft      node.Membership
 	Disk      journal.FS
 	Seed      uint64
@@ -77,18 +80,6 @@ func (s *process) begin(seed uint64, log *slog.Logger) error {
 	return nil
 }
 
-func (s *process) openExchange(ctx context.Context, ledger string, f *config.File, wire bool, seed uint64, log *slog.Logger) (err error) {
-	if s.file, err = os.OpenFile(ledger, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600); err != nil {
-		return err
-	}
-	x := simserver.ExchangeConfig{File: f.Exchange, Seed: seed, Ledger: s.file, Log: log, Embedded: true, ServeFIX: wire}
-	x.Archive = filepath.Join(filepath.Dir(ledger), "ledger.jsonl")
-	if s.exchange, err = simserver.OpenExchange(ctx, x); err != nil {
-		return fmt.Errorf("start the simulated exchange: %w", err)
-	}
-	return nil
-}
-
 // openNode starts the node and returns once its supervision tree is up.
 func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptions) error {
 	trips := filepath.Join(c.Dir, "trips")
@@ -102,15 +93,16 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 		Cluster: node.RaftCluster(c.Raft), Strategy: s.wrapStrategy, Decisions: c.Decisions,
 		RiskLog: risklog.Options{Dir: filepath.Join(c.Dir, "decisions"), Size: c.Decisions.Size, Files: c.Decisions.Files},
 	}
-	if err := s.connectVenue(ctx, plan, &env, c.File.Node); err != nil {
+	if slices.ContainsFunc(plan.Venues(), func(v *nodeplan.VenuePlan) bool { return v.Driver != nil }) {
+		env.VenueState = filepath.Join(c.Dir, "venues")
+		if err := os.MkdirAll(env.VenueState, 0o700); err != nil {
+			return err
+		}
+	}
+	if err := s.connectVenues(ctx, plan, &env, c.Folder); err != nil {
 		return err
 	}
-	if s.exchange != nil {
-		shortenBars(plan, c.Progress)
-	}
-	channel := node.ActorPath(node.FeedsPath, string(plan.Venue))
-	env.Show = func(name string) error { return feeds.Address(s.sys, channel).Tell(feeds.Show(name)) }
-	env.RetryFeed = func() error { return feeds.Address(s.sys, channel).Tell(feeds.Lift()) }
+	shortenBars(plan, s.exchanges, c.Progress)
 	access, err := accessOf(c.File.Node.Admin, s.sys.Now)
 	if err != nil {
 		return err
@@ -166,35 +158,6 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	return n.Start(ctx)
 }
 
-// connectVenue points order entry and market data at the in-process exchange if there is one, and
-// otherwise at the configured addresses.
-func (s *process) connectVenue(ctx context.Context, plan *nodeplan.Plan, w *node.Env, f *config.Node) (err error) {
-	site, err := feedSourceOf(f.Feeds[0])
-	if s.exchange != nil {
-		site = feedSource{}
-		site.FeedEndpoints, err = s.exchange.Feed(ctx)
-	}
-	if err != nil {
-		return err
-	}
-	w.Feeds = liveFeed(site, plan.Venue, f.Feeds[0])
-	switch {
-	case s.exchange == nil:
-		return nil
-	case f.Venues[0].Kind == kindSim:
-		w.Port = s.exchange.Port()
-		return nil
-	}
-	at, err := s.exchange.FIXAddr(ctx)
-	if err != nil {
-		return err
-	}
-	for i := range plan.Accounts {
-		plan.Accounts[i].Addr = at.String()
-	}
-	return nil
-}
-
 // Admin returns the TCP address of the admin API.
 func (s *process) Admin() string {
 	s.adminMu.Lock()
@@ -224,11 +187,14 @@ func (s *process) Skip() { s.node.Tree().SkipPhases() }
 func (s *process) close(ctx context.Context) error {
 	defer s.tracer.Close() // last, so that a dead collector does not keep the directory locked
 	errs := []error{s.sys.Stop(ctx)}
-	if s.exchange != nil {
-		errs = append(errs, s.exchange.Stop(ctx))
+	if s.node != nil {
+		errs = append(errs, s.node.Close())
 	}
-	if s.file != nil {
-		errs = append(errs, s.file.Close())
+	for _, x := range s.exchanges {
+		errs = append(errs, x.Stop(ctx))
+	}
+	for _, f := range s.files {
+		errs = append(errs, f.Close())
 	}
 	if s.audit != nil {
 		s.audit.Close(ctx)

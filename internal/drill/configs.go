@@ -60,7 +60,7 @@ func (d *Drill) nodeConfig(self member, members []member) (*config.File, error) 
 			name := fmt.Sprintf("%s%d", s.Use, i*len(d.Strategies)+j+1)
 			entitlement.Strategies = append(entitlement.Strategies, name)
 			f.Node.Strategies = append(f.Node.Strategies, config.Strategy{
-				Name: name, Use: s.Use, Account: m.Account(), Feeds: []string{"sim"}, Instruments: s.Instruments, Params: s.Params,
+				Name: name, Use: s.Use, Account: m.Account(), Feeds: []string{"sim"}, Instruments: config.Selectors(s.Instruments), Params: s.Params,
 			})
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/supervision"
+	"github.com/failshut/failshut/venues"
 	"github.com/failshut/failshut/venues/sim"
 )
 
@@ -35,6 +36,9 @@ type Account struct {
 	copy   *fixSession // drop copy session; nil if absent or in-process
 	dial   inProcess
 	copies inProcess
+
+	session   *venues.Session     // nil unless the venue's adapter is a Driver
+	transport []supervision.Child // of a LineDriver
 }
 
 func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
@@ -45,7 +49,7 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 	v := n.plan.VenueOf(p.Account)
 	a := &Account{n: n, plan: p, venue: v}
 	dial, dropCopy := a.inProcessDialer(&a.dial, p.Session), a.inProcessDialer(&a.copies, p.Copy)
-	if n.usesFIX() {
+	if a.port() == nil && v.Driver == nil {
 		a.fix, a.copy = &fixSession{a: a, name: wireChild, sender: p.Session}, &fixSession{a: a, name: copyWireChild, sender: p.Copy}
 		dial, dropCopy = a.fix.dial, a.copy.dial
 	}
@@ -54,7 +58,7 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 	}
 	o, events := n.plan.Orders, n.Monitor.OrderEvents(p.Account, a.events())
 	events.Positions, events.Adjusted = a.positionsChecked, a.adjusted
-	account, err := orders.NewAccount(orders.AccountConfig{
+	cfg := orders.AccountConfig{
 		Parts: n.hooks.Tracer.InstrumentOrders(orders.Deps{
 			Options: n.optionsOf(p.Account), Gate: gate, Listener: a.onOrderEvent, Risk: n.tellRisk, Events: events,
 			Closed: a.closed, TTL: o.TTL, AnswerAfter: o.AnswerAfter, QuietAfter: o.QuietAfter,
@@ -68,7 +72,13 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 		Redial:   orders.Backoff{Base: v.Link.Connect.Base, Cap: v.Link.Connect.Cap},
 
 		RedialSpread: v.Link.Connect.Spread, LogonTimeout: v.Link.LogonTimeout,
-	})
+	}
+	if a.port() == nil && v.Driver != nil {
+		if err := a.useAdapter(&cfg); err != nil {
+			return nil, fmt.Errorf("account %s: %w", p.Account, err)
+		}
+	}
+	account, err := orders.NewAccount(cfg)
 	a.Account = account
 	return a, err
 }
@@ -97,7 +107,7 @@ func (a *Account) inProcessDialer(s *inProcess, session string) func(orders.Sess
 	return func(callbacks orders.SessionCallbacks) (orders.Line, error) {
 		s.once.Do(func() {
 			s.dial = sim.Dial(sim.GatewayConfig{
-				Port: a.n.env.Port, Session: sim.SessionID(session), Node: a.n.plan.Node, Venue: a.venue.Venue, Now: a.n.Now,
+				Port: a.port(), Session: sim.SessionID(session), Node: a.n.plan.Node, Venue: a.venue.Venue, Now: a.n.Now,
 				NextOut: uint64(a.n.JournalEpoch()-min(1, a.n.JournalEpoch()))<<32 + 1,
 			})
 		})
@@ -105,8 +115,18 @@ func (a *Account) inProcessDialer(s *inProcess, session string) func(orders.Sess
 	}
 }
 
-// usesFIX reports whether accounts reach their venue over FIX rather than in-process.
-func (n *Node) usesFIX() bool { return n.env.Port == nil }
+// port returns the order entry of the account's venue if it runs in this process, or else nil.
+func (a *Account) port() sim.Port {
+	if p := a.n.env.Port; p != nil {
+		return p
+	}
+	return a.n.env.Ports[a.venue.Venue]
+}
+
+// usesFIX reports whether any venue is reached over FIX.
+func (n *Node) usesFIX() bool {
+	return slices.ContainsFunc(n.all, func(a *Account) bool { return a.fix != nil })
+}
 
 // closed returns the scopes whose working orders must be cancelled: the whole account if it is
 // CLOSED, and otherwise the scopes latched CLOSED and the stopped strategies that keep no orders.
@@ -170,6 +190,7 @@ func (n *Node) accountChildren() []supervision.Child {
 				*part = timed(*part, s.Shutdown.Reconciler, s.Watchdogs.Reconciler)
 			}
 		}
+		c.Sub.Children = slices.Concat(a.transport, c.Sub.Children)
 		if a.fix != nil {
 			c.Sub.Children = append([]supervision.Child{a.fix.child()}, c.Sub.Children...)
 		}

@@ -49,15 +49,20 @@ type Env struct {
 	// Cluster returns the child that replicates the risk state. The child must call
 	// n.SetReplicatedLog once its log accepts proposals.
 	Cluster func(n *Node) supervision.Child
-	// Port is the order entry of an in-process venue. If it is nil, accounts use FIX.
-	Port sim.Port
+	// Port is the order entry of an in-process exchange that replaces every venue, and Ports that of
+	// single venues. The other venues use their adapter or FIX.
+	Port  sim.Port
+	Ports map[market.Venue]sim.Port
+	// VenueState is the directory in which adapter sessions keep their state. If it is empty, they
+	// keep it in memory.
+	VenueState string
 	// Feeds returns the market data channels. Each must call subscribers with its own zero-based
-	// index in the configuration, because channels share neither sinks nor sequence numbers.
+	// index in the plan, because channels share neither sinks nor sequence numbers.
 	Feeds func(n *Node, subscribers Subscribers) ([]supervision.Child, error)
 	// Show asks the feeds to send the current books to a strategy that has started or missed data.
 	// It may be nil.
 	Show func(strategy string) error
-	// RetryFeed asks the live feed to end its quarantine. It is nil in backtests.
+	// RetryFeed asks the live feeds to end their quarantine. It is nil in backtests.
 	RetryFeed func() error
 	// Strategy and Orders, if set, wrap each strategy's actor and order router. Tests use them to
 	// inject faults.

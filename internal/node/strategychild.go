@@ -137,7 +137,9 @@ func (n *Node) subscriber(p nodeplan.StrategyPlan, feed uint8) (feeds.Subscriber
 	}
 	var instruments []market.Instrument
 	for _, c := range p.Contracts {
-		instruments = append(instruments, c.Instrument)
+		if c.Instrument.Valid() {
+			instruments = append(instruments, c.Instrument)
+		}
 	}
 	to := actors.Follow[strategy.Message](n.sys, StrategyActor(p.Name))
 	sink := strategy.Inlet(to, feed, p.Contracts, needs)

@@ -18,7 +18,7 @@ func (n *Node) routesOf(p *nodeplan.StrategyPlan, alive func() error) (out []str
 			desk = n.env.Orders(p.Name, desk)
 		}
 		out = append(out, strategy.Route{
-			Venue: a.venue.Venue, Account: name, Desk: desk, Replace: !a.venue.Dialect.NoReplace,
+			Venue: a.venue.Venue, Account: name, Desk: desk, Replace: !a.venue.Dialect.NoReplace, TIFs: a.venue.Traits.TIFs,
 			SetExits: func(entry risk.Cause, to orders.Exits) error {
 				return a.Tell(orders.SetExits{Strategy: p.Name, Entry: entry, Exits: to, Alive: alive})
 			},

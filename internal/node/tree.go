@@ -12,6 +12,8 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/registry"
+	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/supervision"
 )
 
@@ -134,6 +136,11 @@ func (n *Node) subscribers(feed uint8) ([]feeds.Subscriber, error) {
 	n.feeds = max(n.feeds, int(feed)+1)
 	var out []feeds.Subscriber
 	for _, s := range n.plan.Strategies {
+		contracts, reads := n.carried(s.Contracts, feed)
+		if !reads {
+			continue
+		}
+		s.Contracts = contracts
 		sub, err := n.subscriber(s, feed)
 		if err != nil {
 			return nil, err
@@ -141,6 +148,21 @@ func (n *Node) subscribers(feed uint8) ([]feeds.Subscriber, error) {
 		out = append(out, sub)
 	}
 	return out, nil
+}
+
+// carried returns contracts with the zero Contract in place of each one that the feed does not carry,
+// and reports whether a strategy with these contracts reads the feed.
+func (n *Node) carried(contracts []market.Contract, feed uint8) (out []market.Contract, reads bool) {
+	if len(n.plan.Feeds) <= 1 {
+		return contracts, true
+	}
+	out = make([]market.Contract, len(contracts))
+	for i, c := range contracts {
+		if n.plan.Feeds[feed].Carries(c.Instrument) {
+			out[i], reads = c, true
+		}
+	}
+	return out, reads
 }
 
 // clusterChild returns the child from Env.Cluster with its name and timeouts set.
@@ -175,10 +197,10 @@ func SystemConfig(name string, clock actors.Clock, dispatch actors.Dispatch, see
 }
 
 // Check adds to f the errors that would keep a part of the tree from starting. It starts nothing.
-func (n *Node) Check(f *config.File, overFIX bool) {
+func (n *Node) Check(f *config.File) {
 	for _, a := range n.all {
 		for _, session := range []*fixSession{a.fix, a.copy} {
-			if overFIX && session != nil {
+			if a.venue.Kind == registry.FIX && session != nil {
 				f.Reject("venues", session.config(n.log).Validate())
 			}
 		}

@@ -21,6 +21,13 @@ func PaperFromFile(f *config.File, venue market.Venue, defs strategy.Defs) (*Pla
 	for i := range n.Instruments {
 		n.Instruments[i].Venue = venue
 	}
+	n.Feeds, n.Strategies = nil, slices.Clone(n.Strategies)
+	for i, s := range n.Strategies {
+		n.Strategies[i].Instruments = nil
+		for _, selector := range s.Instruments {
+			n.Strategies[i].Instruments = append(n.Strategies[i].Instruments, config.Selector(selector.Symbol()))
+		}
+	}
 	paper := n.Venues[0]
 	paper.Name, paper.Accounts = venue, append([]config.Account{}, paper.Accounts...)
 	for i := range paper.Accounts {

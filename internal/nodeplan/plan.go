@@ -25,6 +25,7 @@ type Plan struct {
 	Contracts   []market.Contract
 	Risk        risk.Config
 	OtherVenues []VenuePlan // the venues after the first
+	Feeds       []FeedPlan  // the live feeds; empty in a backtest
 	Accounts    []AccountPlan
 	Strategies  []StrategyPlan
 	Orders      config.Orders
@@ -44,12 +45,13 @@ type Plan struct {
 
 // AccountPlan is one account this node may own.
 type AccountPlan struct {
-	Account market.Account
-	Venue   market.Venue
-	Session string // our CompID for order entry
-	Target  string // the venue's CompID
-	Addr    string // HOST:PORT of the venue
-	Copy    string // our CompID for the drop copy; empty if there is none
+	Account  market.Account
+	Venue    market.Venue
+	Session  string                // our CompID for order entry
+	Target   string                // the venue's CompID
+	Addr     string                // HOST:PORT of the venue
+	Baseline map[string]market.Qty // configured opening balances, by asset
+	Copy     string                // our CompID for the drop copy; empty if there is none
 }
 
 // StrategyPlan describes one strategy of the node. Fresh returns a new instance with the configured
@@ -79,6 +81,10 @@ func FromFile(f *config.File, defs strategy.Defs) (*Plan, error) {
 	if len(n.Venues) == 0 {
 		return nil, &KeyError{Key: "venues", Err: errors.New("the list of venues is empty, want at least one")}
 	}
+	if i := slices.IndexFunc(n.Instruments, config.Listing.Incomplete); i >= 0 {
+		err := fmt.Errorf("only a running node loads the terms of %s from its venue; set currency, tick, lot and multiplier", n.Instruments[i].Symbol)
+		return nil, &KeyError{Key: fmt.Sprintf("instruments[%d]", i), Err: err}
+	}
 	p := &Plan{
 		Node: n.Node.ID, Group: n.Journal.Group, Contracts: contracts,
 		Orders: n.Orders, Journal: n.Journal, Disk: n.Watchdog.Disk, Supervision: n.Supervision,
@@ -95,8 +101,9 @@ func FromFile(f *config.File, defs strategy.Defs) (*Plan, error) {
 	if err := p.addVenues(n, days); err != nil {
 		return nil, err
 	}
+	p.addFeeds(n)
 	for i, s := range n.Strategies {
-		if !p.Owns(s.Account) {
+		if !p.Owns(s.AllAccounts()[0]) {
 			continue
 		}
 		plan := strategyPlan(f, s, contracts, defs)
@@ -140,11 +147,12 @@ func (p *Plan) own(all []risk.Entitlement) []risk.Entitlement {
 }
 
 func strategyPlan(f *config.File, s config.Strategy, contracts []market.Contract, defs strategy.Defs) StrategyPlan {
-	out := StrategyPlan{Name: s.Name, Use: s.Use, Account: s.Account, Params: s.Params, From: strategy.FromFile}
+	accounts := s.AllAccounts()
+	out := StrategyPlan{Name: s.Name, Use: s.Use, Account: accounts[0], Others: accounts[1:], Params: s.Params, From: strategy.FromFile}
 	out.NoFeeds = len(s.Feeds) == 0
-	for _, symbol := range s.Instruments {
+	for _, selector := range s.Instruments {
 		for _, c := range contracts {
-			if c.Instrument.Symbol() == symbol {
+			if selector.Selects(c.Instrument.Venue(), c.Instrument.Symbol()) && !slices.Contains(out.Contracts, c) {
 				out.Contracts = append(out.Contracts, c)
 			}
 		}

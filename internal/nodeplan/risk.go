@@ -26,7 +26,7 @@ func riskConfig(n *config.Node, contracts []market.Contract, limits []risk.Limit
 		Reference: referenceOf(r.Controls.Price.Reference), MaxAge: r.Controls.Price.MaxAge,
 		MarketAtCollar: r.Controls.MarketOrders == "collar",
 		CollarWindow:   r.Controls.CollarWindow, DuplicateWindow: r.Controls.DuplicateWindow, OrderToTradeWindow: r.Controls.OrderToTradeWindow,
-		RepeatWindow: r.Controls.RepeatWindow, ConcentrationFrom: r.Controls.ConcentrationFrom, Locates: locates(r.Controls.ShortSale, contracts),
+		RepeatWindow: r.Controls.RepeatWindow, ConcentrationFrom: r.Controls.ConcentrationFrom, Locates: locates(n, contracts),
 		Phases: phasesOf(r.Controls.Phases), Currencies: n.Currencies(),
 	}
 	if slices.Contains(r.Controls.RateScopes, "venue") {
@@ -100,10 +100,16 @@ func restricted(symbols []market.Symbol, contracts []market.Contract) []market.I
 
 // locates returns the quantities that may be sold short. There are none unless short sale marking
 // is on.
-func locates(s config.ShortSale, contracts []market.Contract) (out []risk.Locate) {
+func locates(n *config.Node, contracts []market.Contract) (out []risk.Locate) {
+	s, venueOf := n.Risk.Controls.ShortSale, map[market.Account]market.Venue{}
+	for _, v := range n.Venues {
+		for _, a := range v.Accounts {
+			venueOf[a.Account] = v.Name
+		}
+	}
 	for _, l := range s.Locates {
 		for _, c := range contracts {
-			if s.Marking && c.Instrument.Symbol() == l.Symbol {
+			if s.Marking && c.Instrument.Symbol() == l.Symbol && c.Instrument.Venue() == venueOf[l.Account] {
 				out = append(out, risk.Locate{Account: l.Account, Instrument: c.Instrument, Qty: l.Qty})
 			}
 		}

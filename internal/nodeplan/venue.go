@@ -7,6 +7,7 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/venues"
 )
 
 // VenuePlan holds the settings that all accounts at a venue share.
@@ -21,6 +22,8 @@ type VenuePlan struct {
 	Rate               config.Rate     // the venue's message rate limits; zero means unlimited
 	Fees               market.Fees     // estimates the fees that the venue does not report
 	Calendar           orders.Calendar // trading days
+	Driver             venues.Options  // nil for a native venue
+	Traits             venues.Traits   // of Driver
 
 	FIX FIXSettings // set by the caller from LoadFIXSettings
 }
@@ -70,7 +73,16 @@ func (p *Plan) addVenues(n *config.Node, days orders.Calendar) error {
 	for i, v := range n.Venues {
 		plan := VenuePlan{
 			Venue: v.Name, Kind: v.Kind, Version: v.Dialect.Version, MassStatus: v.Dialect.MassStatus, CancelOnDisconnect: v.Session.CancelOnDisconnect,
-			Link: v.Session, Dialect: v.Dialect, Rate: v.Rate, Fees: market.Fees(v.Fees), Calendar: days,
+			Link: v.Session, Dialect: v.Dialect, Rate: v.Rate, Fees: market.Fees(v.Fees), Calendar: days, Driver: v.Driver, Traits: v.Traits(),
+		}
+		if _, shared := v.Driver.(venues.Driver); shared {
+			plan.Dialect.NoReplace = true
+		}
+		if v.Calendar != (config.Calendar{}) {
+			var err error
+			if plan.Calendar, err = calendarOf(config.Loss(v.Calendar)); err != nil {
+				return err
+			}
 		}
 		if i == 0 {
 			p.VenuePlan = plan
@@ -78,22 +90,33 @@ func (p *Plan) addVenues(n *config.Node, days orders.Calendar) error {
 			p.OtherVenues = append(p.OtherVenues, plan)
 		}
 		for _, a := range v.Accounts {
-			p.addAccount(v.Name, a)
+			p.addAccount(v, a)
 		}
 	}
 	return nil
 }
 
-func (p *Plan) addAccount(venue market.Venue, a config.Account) {
+func (p *Plan) addAccount(v config.Venue, a config.Account) {
 	order := append([]string{a.Home}, a.Standby...)
 	place := slices.Index(order, p.Node)
 	if len(order) > 1 && place >= 0 {
-		p.Risk.Duties = append(p.Risk.Duties, risk.Duty{Account: a.Account, Before: order[:place]})
+		p.Risk.Duties = append(p.Risk.Duties, risk.Duty{Account: a.Account, Before: order[:place], OperatorFence: v.Fence() != venues.FenceSession})
 	}
 	if place != 0 {
 		p.Elsewhere = append(p.Elsewhere, a.Account)
 	}
 	if place >= 0 {
-		p.Accounts = append(p.Accounts, AccountPlan{Account: a.Account, Venue: venue, Session: a.Sender, Target: a.Target, Addr: a.Addr, Copy: a.DropCopy})
+		p.Accounts = append(p.Accounts, AccountPlan{Account: a.Account, Venue: v.Name, Session: a.Sender, Target: a.Target, Addr: a.Addr, Copy: a.DropCopy, Baseline: baselineOf(a)})
 	}
+}
+
+func baselineOf(a config.Account) map[string]market.Qty {
+	if a.OpeningBalances == nil {
+		return nil
+	}
+	out := map[string]market.Qty{}
+	for _, b := range a.OpeningBalances {
+		out[b.Asset] = b.Qty
+	}
+	return out
 }

@@ -1,0 +1,143 @@
+package config
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/failshut/failshut/internal/registry"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/venues"
+)
+
+// Native reports whether the venue's kind is fix, sim or paper, which take no options.
+func (v Venue) Native() bool {
+	return v.Kind == "" || v.Kind == registry.FIX || v.simulated()
+}
+
+func (v Venue) simulated() bool { return v.Kind == registry.Sim || v.Kind == registry.Paper }
+
+// Native reports whether the feed's format is MoldUDP64 ITCH, which takes no options.
+func (f Feed) Native() bool { return f.Format == "" || f.Format == registry.ITCH }
+
+// venueNamed returns the named venue, the only venue for an empty name, or else the zero Venue.
+func (n *Node) venueNamed(name market.Venue) Venue {
+	for _, v := range n.Venues {
+		if v.Name == name || name == "" && len(n.Venues) == 1 {
+			return v
+		}
+	}
+	return Venue{}
+}
+
+// The keys that only native adapters read. Each covers the keys below it.
+var (
+	nativeVenueKey = regexp.MustCompile(`^(dialect|accounts\[\d+\]\.(addr|sender|target|drop_copy)|session\.\w+)($|[.\[])`)
+	sharedVenueKey = regexp.MustCompile(`^session\.(connect|logon_timeout)($|\.)`)
+	nativeFeedKey  = regexp.MustCompile(`^(lines|request|snapshot|snapshot_login|heartbeat)($|[.\[])`)
+	adapterItem    = regexp.MustCompile(`^(venues|feeds)\[(\d+)\]\.([^#]+)$`)
+)
+
+// ignoredBy returns the name of the adapter of the venue or feed that path belongs to, if that
+// adapter would ignore the key, and otherwise "".
+func (n *Node) ignoredBy(path string) string {
+	m := adapterItem.FindStringSubmatch(path)
+	if m == nil {
+		return ""
+	}
+	i, _ := strconv.Atoi(m[2])
+	switch list, key := m[1], m[3]; {
+	case list == "venues" && i < len(n.Venues):
+		v := n.Venues[i]
+		if v.Native() && key == "options" || !v.Native() && nativeVenueKey.MatchString(key) && !sharedVenueKey.MatchString(key) {
+			return v.Kind
+		}
+	case list == "feeds" && i < len(n.Feeds):
+		if f := n.Feeds[i]; f.Native() && (key == "options" || key == "live") || !f.Native() && nativeFeedKey.MatchString(key) {
+			return f.Format
+		}
+	}
+	return ""
+}
+
+// checkIgnoredKeys rejects the keys that the adapter of their venue or feed does not read.
+func (d *decoder) checkIgnoredKeys(n *Node) {
+	var paths []string
+	for path := range maps.Keys(d.positions) {
+		if (strings.HasPrefix(path, "venues[") || strings.HasPrefix(path, "feeds[")) && n.ignoredBy(path) != "" && n.ignoredBy(parentOf(path)) == "" {
+			paths = append(paths, path)
+		}
+	}
+	slices.Sort(paths)
+	for _, path := range paths {
+		d.add(d.at(path+"#key"), path, fmt.Sprintf("%s does not apply to %s", path, n.ignoredBy(path)), "remove it")
+	}
+}
+
+// checkTraits rejects the settings that a venue's adapter cannot support.
+func (d *decoder) checkTraits(path string, v Venue, n *Node) {
+	traits := v.Traits()
+	d.reject(path+".kind", traits.Validate())
+	if traits.Production && !v.Live {
+		d.add(d.at(path+".live"), path+".live", fmt.Sprintf("venue %s is not a test system, so its orders would use real money", v.Name),
+			"set live: true in "+path+", or select a test endpoint in its options")
+	}
+	if v.Driver != nil && n.Orders.Mode == "horizon" {
+		d.errorf("orders.mode", "orders.mode is horizon (send before saving to disk), which venue %s of kind %s does not support; want journal", v.Name, v.Kind)
+	}
+	for j, a := range v.Accounts {
+		at := fmt.Sprintf("%s.accounts[%d]", path, j)
+		distinct(d, a.OpeningBalances, at+".opening_balances", ".asset", func(b Balance) string { return b.Asset })
+		switch opening := a.OpeningBalances != nil; {
+		case opening && !traits.Balances && (v.Native() || v.Driver != nil):
+			d.errorf(at+".opening_balances", "%s.opening_balances does not apply to %s, which reports positions", at, v.Kind)
+		case !opening && traits.Balances && len(a.Standby) > 0:
+			d.errorf(at+".standby", "%s has a standby, which cannot derive positions from the balances that %s reports; set opening_balances", at, v.Kind)
+		}
+		for k, l := range n.Risk.Controls.ShortSale.Locates {
+			if key := fmt.Sprintf("risk.controls.short_sale.locates[%d]", k); l.Account == a.Account && !v.allowsShortSales() {
+				d.errorf(key, "%s allows short sales in account %s, which venue %s of kind %s does not support", key, a.Account, v.Name, v.Kind)
+			}
+		}
+	}
+}
+
+// Traits returns the traits of the venue's adapter. They are zero for a native venue.
+func (v Venue) Traits() venues.Traits {
+	if v.Driver == nil {
+		return venues.Traits{}
+	}
+	return v.Driver.Traits()
+}
+
+// Fence returns what proves that the previous owner of one of the venue's accounts has stopped.
+func (v Venue) Fence() venues.Fence {
+	if v.Native() {
+		return venues.FenceSession
+	}
+	return v.Traits().Fence
+}
+
+func (v Venue) allowsShortSales() bool { return v.Driver == nil || v.Traits().Short }
+
+// checkProfile rejects the uses that a feed's adapter cannot support.
+func (d *decoder) checkProfile(path string, f Feed, v Venue) {
+	if f.Driver == nil {
+		return
+	}
+	p := f.Driver.Profile()
+	if p.Production && !f.Live && !v.Live {
+		d.add(d.at(path+".live"), path+".live", fmt.Sprintf("feed %s logs in to a production endpoint", f.Name), "set live: true in "+path)
+	}
+	if p.Inverse && len(v.Accounts) > 0 {
+		d.add(d.at(path+".format"), path+".format", fmt.Sprintf("%s carries inverse contracts, which cannot be traded", f.Format),
+			fmt.Sprintf("to use only its prices, set accounts: [] in venue %s", v.Name))
+	}
+	if v.Kind == registry.Sim {
+		d.add(d.at(path+".format"), path+".format", fmt.Sprintf("%s.format is %s, but venue %s of kind sim publishes its own feed", path, f.Format, v.Name),
+			"use kind paper to simulate fills on this feed")
+	}
+}

@@ -1,0 +1,75 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"path/filepath"
+	"time"
+
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/venues"
+)
+
+// useAdapter connects the account through its venue's adapter. It opens no connection.
+func (a *Account) useAdapter(cfg *orders.AccountConfig) (err error) {
+	n := a.n
+	env := venues.Env{
+		Venue: string(a.venue.Venue), Account: a.plan.Account, Contracts: n.plan.ContractsAt(a.venue.Venue), Log: n.log,
+		Dial: new(net.Dialer).DialContext, Now: func() market.Timestamp { return market.Timestamp(n.Now().Wall) },
+	}
+	cfg.Parts.Trip = func(mode risk.Mode, why string) { n.Risk.TripAccount(a.plan.Account, mode, why, n.Now()) }
+	if line, ok := a.venue.Driver.(venues.LineDriver); ok {
+		cfg.Dial, a.transport, err = line.Dialer(env)
+		return err
+	}
+	session := venues.Config{Env: env, Now: n.Now, Baseline: a.plan.Baseline, Price: n.midPrice}
+	if dir := n.env.VenueState; dir != "" {
+		session.StateFile = filepath.Join(dir, url.PathEscape(string(a.plan.Account))+".json")
+	}
+	if a.session, err = venues.NewSession(a.venue.Driver.(venues.Driver), session); err != nil {
+		return err
+	}
+	cfg.Dial = a.session.Dial
+	return a.session.Configure(&cfg.Parts)
+}
+
+// midPrice returns the middle of the best bid and ask of i, if its book is live.
+func (n *Node) midPrice(i market.Instrument) (market.Price, bool) {
+	q, ok := n.Board.Read(i)
+	if !ok || q.State != feeds.Live || q.Bid.Qty <= 0 || q.Ask.Qty <= 0 {
+		return 0, false
+	}
+	return q.Bid.Price + (q.Ask.Price-q.Bid.Price)/2, true
+}
+
+// adapterWarnings describes the rate limit bans and refused instruments of the owned accounts.
+func (n *Node) adapterWarnings() (out []string) {
+	for _, a := range n.OwnedAccounts() {
+		if a.session == nil {
+			continue
+		}
+		s := a.session.Status()
+		if s.BannedFor > 0 {
+			out = append(out, fmt.Sprintf("account %s: the venue's rate limit blocks all requests, including cancels, for %v", a.plan.Account, s.BannedFor.Round(time.Second)))
+		}
+		for _, why := range s.Refusals {
+			out = append(out, fmt.Sprintf("account %s: orders are refused: %s", a.plan.Account, why))
+		}
+	}
+	return out
+}
+
+// Close ends the sessions of the venue adapters. Call it after the node's actors have stopped.
+func (n *Node) Close() (err error) {
+	for _, a := range n.all {
+		if a.session != nil {
+			err = errors.Join(err, a.session.Close())
+		}
+	}
+	return err
+}
