@@ -21,8 +21,8 @@ type Feed struct {
 	// Allows the adapter to log in to a production endpoint. The venue's `live` also does. Public
 	// market data needs neither.
 	Live bool `yaml:"live" opt:""`
-	// Settings of the adapter. Format `moldudp64-itch50` has none, and uses `lines`, `request`,
-	// `snapshot`, `snapshot_login` and `heartbeat` instead.
+	// Settings of the adapter. Format `moldudp64-itch50` has none, and is the only one that reads
+	// the keys from `lines` to `recovery`, and `snapshot_login`.
 	Options Raw `yaml:"options" opt:""`
 	// Driver holds the decoded Options. It is nil for a native feed.
 	Driver feeds.Driver `yaml:"-"`
