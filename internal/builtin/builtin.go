@@ -6,6 +6,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	alpacafeed "github.com/failshut/failshut/feeds/alpaca"
 	binancefeed "github.com/failshut/failshut/feeds/binance"
+	"github.com/failshut/failshut/feeds/fixmd"
 	"github.com/failshut/failshut/venues"
 	"github.com/failshut/failshut/venues/alpaca"
 	"github.com/failshut/failshut/venues/binance"
@@ -26,5 +27,6 @@ func Feeds() []feeds.Adapter {
 		binancefeed.SpotAdapter(),
 		binancefeed.USDMAdapter(),
 		binancefeed.COINMAdapter(),
+		fixmd.Adapter(),
 	}
 }

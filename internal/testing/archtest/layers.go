@@ -50,6 +50,8 @@ var layers = []struct {
 	{"strategy/indicator", 5},
 	{"strategy", 6},
 	{"venues", 6},
+	{"internal/registry", 7},
+	{"internal/builtin", 7},
 	{"internal/config", 7},
 	{"internal/telemetry", 7},
 	{"internal/control", 7},
@@ -77,6 +79,7 @@ var layers = []struct {
 
 // sideways lists the allowed imports within a layer, with the reason.
 var sideways = map[string]string{
+	"internal/config -> internal/registry":  "a node file names adapters",
 	"venues/fix -> venues/sim":              "the acceptor is a codec in front of the exchange's Port",
 	"feeds/glimpse -> feeds/soup":           "snapshots are delivered over SoupBinTCP",
 	"feeds/binance -> feeds/wsfeed":         "the live feed runs on the shared WebSocket client",
