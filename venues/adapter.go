@@ -1,9 +1,9 @@
 // Package venues connects the order manager to trading venues.
 //
 // An [Adapter] registers a venue under a name. Most adapters implement [Driver], which only
-// translates the venue's protocol. A [Session] adds everything that safety depends on: risk permits,
-// UNKNOWN orders, rate limits, clock offset and recovery after a reconnect. Package venuetest checks
-// a Driver against a mock of its venue.
+// translates the venue's protocol. A [Session] adds everything that safety depends on: risk
+// permits, UNKNOWN orders, rate limits, clock offset and recovery after a reconnect. Package
+// venuetest checks a Driver against a mock of its venue.
 package venues
 
 import (

@@ -14,8 +14,8 @@ const (
 )
 
 // clock estimates the venue's time from its last reading and the monotonic clock, so that steps of
-// the local wall clock have no effect. A reading is dated at its arrival, so the estimate lags by up
-// to one round trip. Venues tolerate a late timestamp better than an early one.
+// the local wall clock have no effect. A reading is dated at its arrival, so the estimate lags by
+// up to one round trip. Venues tolerate a late timestamp better than an early one.
 type clock struct {
 	origin time.Time
 

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// overlap is how far each poll reaches back before the cursor, for fills that the venue lists late.
+	// overlap is how far each poll reaches back before the cursor, for fills that are listed late.
 	overlap = market.Timestamp(time.Minute)
 	// journalEvery is how far the cursor moves before it is journalled again.
 	journalEvery = market.Timestamp(time.Minute)
@@ -72,9 +72,6 @@ func (c *connection) poll() error {
 	if start == 0 {
 		return errDown
 	}
-	if began >= start { // otherwise the venue's clock was set back
-		since = max(since, start)
-	}
 	var fills []Fill
 	if err := c.call(OpFills, func(ctx context.Context) (err error) {
 		fills, err = c.venue.Fills(ctx, since)
@@ -87,7 +84,7 @@ func (c *connection) poll() error {
 	}
 	var failed error
 	for _, f := range fills {
-		err := c.listedFill(f, start)
+		err := c.listedFill(f, cmp.Or(f.Time, since) < start)
 		if err != nil && !errors.Is(err, ErrNotFound) {
 			return err
 		}
@@ -106,13 +103,14 @@ func (c *connection) poll() error {
 	return failed
 }
 
-// listedFill delivers f, after finding its order's client ID if necessary. Without that ID, the fill
-// of an order whose acknowledgement was lost would be booked as someone else's.
-func (c *connection) listedFill(f Fill, start market.Timestamp) error {
+// listedFill delivers f, after finding its order's client ID if necessary. Without that ID, the
+// fill of an order whose acknowledgement was lost would be booked as someone else's. An early fill
+// is dated before the account's start. It counts for a known order, because clocks can step back.
+func (c *connection) listedFill(f Fill, early bool) error {
 	unnamed := false
 	c.locked(func() {
 		t := c.tracker.find(f.ID, f.OrderID, c.s.clock.mono())
-		if f.Time != 0 && f.Time < start && !t.own {
+		if early && !t.own {
 			return
 		}
 		if unnamed = t.id == "" && !t.named; !unnamed {

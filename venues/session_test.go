@@ -362,6 +362,17 @@ func TestClockErrorStopsOrdersUntilTheClockIsRead(t *testing.T) {
 	})
 }
 
+func TestOwnFillDatedBeforeTheFirstLogonIsPolled(t *testing.T) {
+	withRig(t, nil, func(r *rig) {
+		id := r.buy(one)
+		r.venue.with(func() { r.venue.silent, r.venue.skew = true, -5*time.Second })
+		r.venue.execute(0, one, 0, "")
+		r.run(11 * time.Second)
+		r.wantStatus(id, orders.StatusFilled)
+		r.wantClean()
+	})
+}
+
 func TestDriverFaultsEndOnlyTheConnection(t *testing.T) {
 	for name, fault := range map[string]func(*rig){
 		"panic in Place": func(r *rig) {
