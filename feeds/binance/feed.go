@@ -308,7 +308,7 @@ func (f *Feed) symbol(name string) *symbol {
 func (f *Feed) list(name string) *symbol {
 	i, err := market.Listed(f.cfg.Venue, market.Symbol(strings.Clone(name)))
 	if err == nil && f.segment != coinM && isCOINM(name) {
-		err = fmt.Errorf("%s: %w", name, errInverse)
+		err = fmt.Errorf("%s: %w", i.Symbol(), errInverse)
 	}
 	if err != nil {
 		f.books.RefuseSymbol(err)
