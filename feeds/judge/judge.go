@@ -27,6 +27,8 @@ type Format struct {
 	Time func(packet []byte) market.Timestamp
 	// Filter selects the feed's datagrams in a capture that also holds other traffic.
 	Filter capture.Filter
+	// Inverse is true if the instruments are inverse contracts, which a backtest cannot value.
+	Inverse bool
 }
 
 // Open opens files as one recording of the format, with its Filter applied. See capture.Open.

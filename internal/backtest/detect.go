@@ -93,9 +93,6 @@ func identify(rec *capture.Recording, r *history.Registry, family capture.Family
 		if n := slices.IndexFunc(candidates, func(f history.Format) bool { return f.Detect(p.Data) }); n >= 0 {
 			return candidates[n].Name, nil
 		}
-		if family == capture.Lines && hasMark(p.Data, futuresMarks) {
-			return "", errors.New("this is a recording of Binance futures; only Binance spot is supported")
-		}
 	}
 	if container := rec.Files()[0].Container; container == capture.Pcap || container == capture.Pcapng {
 		return "", errors.New("no IEX or MoldUDP64 datagram at the start of this packet capture; set --format")
@@ -120,8 +117,24 @@ var binanceMarks = []string{`"depthUpdate"`, `"lastUpdateId"`, `@bookTicker"`, `
 // futuresMarks occur only in futures messages, which follow other sequence rules.
 var futuresMarks = []string{`"pu":`, `"e":"bookTicker"`, `"X":"MARKET"`}
 
+// coinMMarks are part of each COIN-M symbol, such as BTCUSD_PERP.
+var coinMMarks = []string{"USD_"}
+
 func isBinanceSpot(frame []byte) bool {
-	return hasMark(frame, binanceMarks) && !hasMark(frame, futuresMarks)
+	return hasMark(frame, binanceMarks) && !isBinanceFutures(frame) && !hasMark(frame, coinMMarks)
+}
+
+func isBinanceUSDM(frame []byte) bool { return isBinanceFutures(frame) && !hasMark(frame, coinMMarks) }
+
+func isBinanceCOINM(frame []byte) bool {
+	return hasMark(frame, coinMMarks) && (hasMark(frame, binanceMarks) || isBinanceFutures(frame))
+}
+
+// isBinanceFutures also recognises a snapshot by its time, which spot lacks, and an aggregate trade
+// with trade IDs by the absence of spot's field "M".
+func isBinanceFutures(frame []byte) bool {
+	has := func(mark string) bool { return hasMark(frame, []string{mark}) }
+	return hasMark(frame, futuresMarks) || has(`"lastUpdateId"`) && has(`"E":`) || has(`"e":"aggTrade"`) && has(`"f":`) && !has(`"M":`)
 }
 
 // hasMark reports whether frame is a JSON object that contains one of the marks.

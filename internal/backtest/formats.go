@@ -29,10 +29,21 @@ var recordings = []history.Format{
 		Family: capture.Records, Venue: "NASDAQ", TimeBase: "midnight", Time: itch.TimeOf,
 		New: func(cfg feeds.Config) (feeds.Feed, error) { return itch.NewFile(cfg, itch.NewCodec(0)) },
 	}},
-	{Name: "binance-spot", Detect: isBinanceSpot, Recording: &judge.Format{
-		Family: capture.Lines, Venue: "BINANCE", Time: binance.TimeOf,
-		New: func(cfg feeds.Config) (feeds.Feed, error) { return binance.NewSpot(cfg) },
-	}},
+	binanceFormat(binance.SpotAdapter(), isBinanceSpot),
+	binanceFormat(binance.USDMAdapter(), isBinanceUSDM),
+	binanceFormat(binance.COINMAdapter(), isBinanceCOINM),
+}
+
+// adapterFormat returns the format of the recordings of an adapter that can replay.
+func adapterFormat(a feeds.Adapter) history.Format {
+	p := a.New().Profile()
+	return history.Format{Name: a.Name, Recording: &judge.Format{Family: capture.Lines, Venue: p.Venue, Inverse: p.Inverse, New: a.Replay}}
+}
+
+func binanceFormat(a feeds.Adapter, detect func([]byte) bool) history.Format {
+	f := adapterFormat(a)
+	f.Detect, f.Recording.Time = detect, binance.TimeOf
+	return f
 }
 
 func iexFormat(name string, t iex.Transport, codec func() feeds.Codec) history.Format {
@@ -55,8 +66,7 @@ func Formats(own []history.Format, adapters []feeds.Adapter) (*history.Registry,
 	all := slices.Concat(own, recordings)
 	for _, a := range adapters {
 		if a.Replay != nil && !slices.ContainsFunc(all, func(f history.Format) bool { return f.Name == a.Name }) {
-			profile := a.New().Profile()
-			all = append(all, history.Format{Name: a.Name, Recording: &judge.Format{Family: capture.Lines, Venue: profile.Venue, New: a.Replay}})
+			all = append(all, adapterFormat(a))
 		}
 	}
 	return history.NewRegistry(all...)

@@ -2,6 +2,7 @@ package backtest
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/failshut/failshut/feeds"
@@ -26,6 +27,9 @@ type recordingSurvey struct {
 
 // surveyRecording verifies a recording and infers its contracts. progress may be nil.
 func surveyRecording(ctx context.Context, format judge.Format, files, snapshots []string, progress func(int64)) (*recordingSurvey, error) {
+	if format.Inverse {
+		return nil, fmt.Errorf("%s holds inverse contracts, whose PnL and risk cannot be calculated; only `feed verify` and `feed book` read this format", format.Name)
+	}
 	found := &contractCollector{seen: map[market.Instrument]*grid{}, progress: progress}
 	f := format
 	f.New = func(c feeds.Config) (feeds.Feed, error) {

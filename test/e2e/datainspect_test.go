@@ -80,7 +80,7 @@ func TestDataInspectDetectsRealRecordings(t *testing.T) {
 	if got := inspected(t, "format", unpacked(t, "Nasdaq/Nasdaq.Equities.TotalView.Itch.v5.0")[0]); got != "moldudp64-itch50" {
 		t.Errorf("MoldUDP64: got %s", got)
 	}
-	if r := run("data", "inspect", recordings.Open(t, "binance_usdm_ethusdt_20240808.gz")); r.code != 1 || !strings.Contains(r.stderr, "Binance futures") {
-		t.Errorf("Binance futures: got %v", r)
+	if got := inspected(t, "format", recordings.Open(t, usdmMultiFile)); got != "binance-usdm" {
+		t.Errorf("Binance futures: got %s", got)
 	}
 }

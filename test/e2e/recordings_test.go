@@ -19,6 +19,10 @@ const (
 	nextEthFile = "binance_spot_ethusdt_20240809.gz"
 	multiFile   = "cryptofeed_BINANCE.ws.1.0.gz"
 	restFile    = "cryptofeed_BINANCE.http.0.0.gz"
+
+	usdmFile      = "binance_usdm_ethusdt_20240808.gz"
+	usdmMultiFile = "cryptofeed_BINANCE_FUTURES.ws.1.0.gz"
+	usdmRESTFile  = "cryptofeed_BINANCE_FUTURES.http.0.0.gz"
 )
 
 // figures are what a recording is known to hold. A field that is not named is 0, false, null or empty.
@@ -66,6 +70,17 @@ func TestFeedVerifyGivesTheKnownFigures(t *testing.T) {
 			"final_state": "live", "oracle_ok": 141, "oracle_skipped": 31, "first_time": "1633998512063356900",
 			"last_time": "1633998542077861800", "max_silence_ns": 1301916000,
 			"by_type": "aggTrade:2 bookTicker:84 depth:177 kline:2 snapshot:4",
+		}},
+		{"Binance USD-M, one symbol", "binance-usdm", []string{usdmFile}, nil, figures{
+			"detection_limit": "chain", "packets": 74655, "messages": 74655, "stale_dropped": 5, "snapshots": 1, "unknown_levels": 8726,
+			"symbols": 1, "final_state": "live", "oracle_ok": 6579, "oracle_skipped": 2, "first_time": "1723161255088156767",
+			"last_time": "1723161599881488984", "max_silence_ns": 347493301, "by_type": "bookTicker:53992 depth:6586 snapshot:1 trade:14076",
+		}},
+		{"Binance USD-M, four symbols", "binance-usdm", []string{usdmMultiFile}, []string{usdmRESTFile}, figures{
+			"detection_limit": "chain", "packets": 1539, "messages": 1539, "control": 1, "stale_dropped": 12, "snapshots": 4,
+			"unknown_levels": 58, "symbols": 4, "final_state": "live", "oracle_ok": 720, "oracle_skipped": 32,
+			"first_time": "1626992741062170000", "last_time": "1626992771201806000", "max_silence_ns": 628739000,
+			"by_type": "aggTrade:91 bookTicker:613 depth:764 kline:67 snapshot:4",
 		}},
 	}
 	for _, tt := range tests {
@@ -146,6 +161,7 @@ func TestFeedBookWritesTheKnownBytes(t *testing.T) {
 		hash                        string
 	}{
 		{"binance-spot", "ETHUSDT", "2", ethFile, 3433, "e1740a2127f0427a"},
+		{"binance-usdm", "ETHUSDT", "2", usdmFile, 6582, "08df9da023d6dc1f"},
 		{"iex-deep10", "MSFT", "1", deepFile, 844, "08807edb53268399"},
 	}
 	for _, tt := range tests {
