@@ -71,6 +71,9 @@ func (a *channelActor) Starting(c *actors.Context[Message]) error {
 	for line := range a.service.cfg.Lines {
 		a.step(c, c.Instant(), Input{Kind: LineUp, Line: line})
 	}
+	if a.port != nil {
+		c.After("connect", 0, Message{}) // the mailbox rejects senders until the start is complete
+	}
 	return nil
 }
 
@@ -98,6 +101,8 @@ func (a *channelActor) Receive(c *actors.Context[Message], m Message) error {
 		a.step(c, c.Instant(), Input{Kind: Tick})
 	case m.kind != 0:
 		a.step(c, c.Instant(), Input{Kind: m.kind, Line: m.line, Symbol: m.symbol, Recv: m.recv})
+	case a.port != nil:
+		a.port.connect(c.Self())
 	}
 	return nil
 }

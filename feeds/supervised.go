@@ -95,9 +95,6 @@ func (s *Service) startChannel(_ context.Context, b *supervision.StartContext) e
 		a.fetches = queue
 	}
 	ref, err := supervision.Spawn[Message](b, a, actors.WithBox(channelBox))
-	if err == nil && a.port != nil {
-		a.port.connect(ref)
-	}
 	if err != nil || a.requests == nil {
 		return err
 	}
