@@ -162,7 +162,7 @@ func (c *conn) logonToCancel(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(restOnlyFor):
+		case <-after(restOnlyFor):
 			return errors.New("binance: retrying the WebSocket API")
 		}
 	})

@@ -35,7 +35,7 @@ func (c *conn) observe(limits []binanceapi.RateLimit) {
 		switch {
 		case l.IsWeight():
 			c.budget.SetLimit(l.Limit)
-			c.budget.Observe(time.Now(), l.Count)
+			c.budget.Observe(now(), l.Count)
 			c.env.Limiter.Observe(weightLimit, l.Count+max(0, maxWeight-l.Limit))
 		case l.Type == "ORDERS" && l.Period() == orderWindow:
 			c.env.Limiter.Observe(orderLimit, l.Count+max(0, c.opts.OrderLimit-l.Limit))
@@ -45,9 +45,9 @@ func (c *conn) observe(limits []binanceapi.RateLimit) {
 
 // checkBlocked returns an error while Binance has told any part of this process to wait.
 func (c *conn) checkBlocked() error {
-	now := time.Now()
-	if limit, ok := errors.AsType[*binanceapi.LimitError](c.budget.Take(now, 0, binanceapi.Cancel)); ok {
-		return unsent(&venues.RateLimitError{RetryAfter: limit.Until.Sub(now)})
+	at := now()
+	if limit, ok := errors.AsType[*binanceapi.LimitError](c.budget.Take(at, 0, binanceapi.Cancel)); ok {
+		return unsent(&venues.RateLimitError{RetryAfter: limit.Until.Sub(at)})
 	}
 	return nil
 }
@@ -59,15 +59,15 @@ func (c *conn) backOff(err error) {
 	switch {
 	case !ok:
 	case e.code == codeTooManyOrders:
-		until := time.Now().Add(min(max(e.retryAfter, time.Second), 24*time.Hour))
+		until := now().Add(min(max(e.retryAfter, time.Second), 24*time.Hour))
 		c.ordersPaused.Store(&until)
 	case e.status == http.StatusTooManyRequests || e.status == http.StatusTeapot:
-		c.budget.Block(time.Now(), e.status, e.retryAfter)
+		c.budget.Block(now(), e.status, e.retryAfter)
 	}
 }
 
 func (c *conn) checkOrdersPaused() error {
-	if until := c.ordersPaused.Load(); until != nil && time.Now().Before(*until) {
+	if until := c.ordersPaused.Load(); until != nil && now().Before(*until) {
 		return &binanceapi.LimitError{Reason: "Binance's limit of unfilled orders was reached", Until: *until}
 	}
 	return nil

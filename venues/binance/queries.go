@@ -130,12 +130,12 @@ func (c *conn) Fills(ctx context.Context, since market.Timestamp) ([]venues.Fill
 	return fills, nil
 }
 
-// tradesSince returns all trades of one symbol from a time on. It pages by trade number, because a
-// page can end among trades that have the same time. Pages overlap by one number, which both sides
-// of a self-trade share.
-func tradesSince(since, now int64, fetch func(params) ([]trade, error)) ([]trade, error) {
+// tradesSince returns all trades of one symbol from a time on; times are in milliseconds. It pages by
+// trade number, because a page can end among trades that have the same time. Pages overlap by one
+// number, which both sides of a self-trade share.
+func tradesSince(since, current int64, fetch func(params) ([]trade, error)) ([]trade, error) {
 	next := params{"startTime": since, "limit": pageSize}
-	if now-since > longestRange.Milliseconds() {
+	if current-since > longestRange.Milliseconds() {
 		before, err := fetch(params{"endTime": max(since-1, 1), "limit": 1})
 		if err != nil {
 			return nil, err

@@ -58,7 +58,7 @@ func (c *conn) rest(ctx context.Context, method string, p params) (json.RawMessa
 	}
 	defer func() { _ = resp.Body.Close() }() // only read
 	if used, err := strconv.Atoi(resp.Header.Get("X-Mbx-Used-Weight-1m")); err == nil {
-		c.budget.Observe(time.Now(), used)
+		c.budget.Observe(now(), used)
 		c.env.Limiter.Observe(weightLimit, used)
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxReplySize))

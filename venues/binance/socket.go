@@ -130,7 +130,7 @@ func (s *socket) keepAlive(ctx context.Context) error {
 		select {
 		case <-s.closed:
 			return nil
-		case <-time.After(pingEvery):
+		case <-after(pingEvery):
 		}
 		within, cancel := context.WithTimeout(ctx, pongWithin)
 		err := s.ws.Ping(within)

@@ -7,7 +7,7 @@ import (
 
 // clockReaders lists the packages that may read or wait on a clock. All others take time as an
 // argument.
-var clockReaders = []string{"actors", "cmd", "bench", "internal/meter", "internal/testing/chaos", "internal/harness", "internal/drill", "venues/venuetest", "venues/alpaca/alpacatest"}
+var clockReaders = []string{"actors", "cmd", "bench", "internal/meter", "internal/testing/chaos", "internal/harness", "internal/drill", "venues/venuetest", "venues/alpaca/alpacatest", "venues/binance/binancetest"}
 
 // goroutinePackages lists the packages that may contain go statements.
 var goroutinePackages = []string{"actors", "supervision", "cmd", "bench"}
@@ -37,6 +37,7 @@ var clockExceptions = map[string]string{
 
 	"internal/telemetry/tracing/export.go": "export timeouts use the system clock, like the SDK's own",
 	"cluster/link/timeouts.go":             "socket deadlines use the system clock, even if the node uses a virtual one",
+	"venues/binance/clock.go":              "socket timeouts and Binance's bans run in real time",
 	"venues/clock.go":                      "a venue's rate limits and deadlines run in real time",
 }
 

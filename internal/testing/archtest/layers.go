@@ -92,6 +92,9 @@ var sideways = map[string]string{
 
 	"venues/alpaca/alpacatest -> venues/venuetest": "the mock is a protocol in front of the test exchange",
 	"venues/alpaca/alpacatest -> venues/sim":       "the test exchange uses its order statuses",
+
+	"venues/binance/binancetest -> venues/venuetest": "the mock is a protocol in front of the test exchange",
+	"venues/binance/binancetest -> venues/sim":       "the test exchange uses its order statuses",
 }
 
 // Layers reports imports that break the layer order. Test files are exempt, because many tests run

@@ -22,11 +22,8 @@ func (m method) weightOf(r *request) int {
 	return m.weight
 }
 
-// charge adds a request's weight, or rejects it during a ban or over the limit.
+// charge adds a request's weight, or rejects it if that exceeds the limit.
 func (s *server) charge(weight int) error {
-	if err := s.x.Admit(); err != nil {
-		return err
-	}
 	minute := s.x.Now().Truncate(time.Minute)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -35,6 +32,9 @@ func (s *server) charge(weight int) error {
 	}
 	if s.weight += weight; s.weight <= s.cfg.WeightLimit {
 		return nil
+	}
+	if err := s.x.Admit(); err != nil {
+		return err
 	}
 	if s.refusals++; s.refusals == banAfter {
 		s.x.Ban(banFor)

@@ -19,6 +19,7 @@ type request struct {
 	payload  string    // the text that the signature covers
 	session  *session  // nil for REST
 	deadline time.Time // timestamp plus recvWindow
+	late     error     // set if the timestamp is outside its window
 	err      error
 }
 
@@ -104,8 +105,8 @@ func (r *request) decimal(name string) int64 {
 	return int64(q)
 }
 
-// authenticate checks the key, signature and timestamp. A session that has logged on may omit the
-// first two.
+// authenticate checks the key and signature, which a session that has logged on may omit. It
+// leaves a timestamp outside its window to the caller.
 func (s *server) authenticate(r *request) error {
 	if r.session == nil || r.session.authorized.IsZero() || r.has("apiKey") || r.has("signature") {
 		if err := s.verify(r); err != nil {
@@ -124,9 +125,9 @@ func (s *server) authenticate(r *request) error {
 	case window > time.Minute:
 		return badRequest(-1102, "'recvWindow' contains unexpected value. Cannot be greater than 60000.")
 	case !stamp.Before(now.Add(time.Second)):
-		return badRequest(-1021, "Timestamp for this request was 1000ms ahead of the server's time.")
+		r.late = badRequest(-1021, "Timestamp for this request was 1000ms ahead of the server's time.")
 	case now.After(r.deadline):
-		return errTooOld
+		r.late = errTooOld
 	}
 	return nil
 }

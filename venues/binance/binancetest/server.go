@@ -107,7 +107,12 @@ var methods = []method{
 
 // call applies the checks that all methods share, and runs m.
 func (s *server) call(m method, r *request) (any, error) {
-	weight := m.weightOf(r)
+	weight, isOrder := m.weightOf(r), m.name == "order.place"
+	if !isOrder { // the exchange records an order before it applies a ban
+		if err := s.x.Admit(); err != nil {
+			return nil, err
+		}
+	}
 	if err := s.charge(weight); err != nil {
 		return nil, err
 	}
@@ -119,8 +124,11 @@ func (s *server) call(m method, r *request) (any, error) {
 			return nil, err
 		}
 	}
+	if r.late != nil && !isOrder {
+		return nil, r.late
+	}
 	result, err := m.handle(s, r)
-	if err == nil && (m.name == "order.place" || m.name == "order.cancel") {
+	if err == nil && (isOrder || m.name == "order.cancel") {
 		s.refund(weight) // only failed orders and cancels have a weight
 	}
 	return result, err

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/venues/venuetest"
@@ -39,11 +40,17 @@ func (s *server) place(r *request) (any, error) {
 	if r.err != nil {
 		return nil, r.err
 	}
-	if err := cmp.Or(s.checkOrderCount(), s.checkFilters(l, req)); err != nil {
-		return nil, err
+	// A rejected order also goes to the exchange, with a deadline in the past, so that
+	// Exchange.Received shows whether the client sends it again.
+	rejection := cmp.Or(r.late, s.checkOrderCount(), s.checkFilters(l, req))
+	if rejection != nil {
+		req.Deadline = time.UnixMilli(1)
 	}
 	o, err := s.x.Place(req)
-	if err != nil {
+	switch {
+	case rejection != nil && errors.Is(err, venuetest.ErrDeadline):
+		return nil, rejection
+	case err != nil:
 		return nil, err
 	}
 	response := orderIDs(o)

@@ -34,7 +34,11 @@ type session struct {
 }
 
 func (s *server) serveWebSocket(w http.ResponseWriter, hr *http.Request) {
-	if err := s.charge(2); err != nil {
+	err := s.x.Admit()
+	if err == nil {
+		err = s.charge(2)
+	}
+	if err != nil {
 		s.writeHTTP(w, nil, err)
 		return
 	}
