@@ -29,10 +29,14 @@ func TestEndpointsAndProduction(t *testing.T) {
 	}
 }
 
-func TestDefaultTraits(t *testing.T) {
+func TestTraits(t *testing.T) {
 	traits := Adapter().New().Traits()
 	if traits.Validate() != nil || traits.Fence != venues.FenceOperator || traits.AbsentAfter != 0 || traits.Limits[0].Max != 200 {
-		t.Errorf("traits = %+v", traits)
+		t.Errorf("default traits = %+v", traits)
+	}
+	traits = (&Options{AbsentAfter: time.Hour, RequestsPerMinute: 1000}).Traits()
+	if limit := traits.Limits[0]; traits.AbsentAfter != time.Hour || limit.Max != 1000 || limit.Reserve != 200 {
+		t.Errorf("configured traits = %+v", traits)
 	}
 }
 
