@@ -140,6 +140,9 @@ func (in *incarnation[M]) describe(item *mailbox.Item[envelope[M]]) {
 	if r.brief != nil {
 		brief = r.brief(item.Message.message)
 	}
+	if mark == 0 && r.brief == nil {
+		return // record has cleared both
+	}
 	in.box.Hold(func() {
 		f := r.last()
 		f.fingerprint, f.brief = mark, brief

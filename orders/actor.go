@@ -93,6 +93,7 @@ func (o *managerActor) Receive(c *actors.Context[Message], m Message) error {
 		}
 	}
 	o.manager.Handle(now, m)
+	o.manager.sendUnjournalled()
 	if n, left := o.manager.Short(); n > 0 {
 		c.After("short", max(left, 0), Capacity{})
 	}
@@ -100,7 +101,9 @@ func (o *managerActor) Receive(c *actors.Context[Message], m Message) error {
 	case Tick:
 		o.attachCopy(c)
 		o.publish(c)
-		o.account.publishBlotter(uint64(c.Epoch()), o.manager)
+		if !discards(o.manager.p.Log) { // a backtest has no admin API to read it
+			o.account.publishBlotter(uint64(c.Epoch()), o.manager)
+		}
 		return o.restartIfRecovered(c)
 	case Received:
 		switch v.In.(type) {

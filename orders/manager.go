@@ -357,6 +357,9 @@ func (d *Manager) drain() {
 
 // append writes an input to the journal without waiting for the disk.
 func (d *Manager) append(in Input) (journal.LSN, error) {
+	if discards(d.p.Log) {
+		return max(1, d.p.Log.Watermark()), nil
+	}
 	k, body, err := encode(d.buf[:0], d.p.Options.Account, d.now.Mono, in)
 	d.buf = body
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime/debug"
 	"slices"
 	"time"
 
@@ -27,6 +28,8 @@ type historyChannel struct {
 	progress progress
 
 	run     *runner
+	alarm   *actors.Alarm
+	origin  market.Timestamp // the time at instant 0
 	venue   *sim.PaperFeed
 	page    *feeds.Page
 	readers *feeds.Fanout
@@ -85,22 +88,39 @@ func (h *historyChannel) done() bool { return h.ended }
 
 func (h *historyChannel) err() error { return h.failed }
 
-// Receive plays what is due and schedules the next turn.
+// Starting creates the alarm that plays the rows. A timer message per row would cost a tenth more.
+func (h *historyChannel) Starting(c *actors.Context[turn]) (err error) {
+	h.origin = market.StampOf(c.Now()) - market.Timestamp(c.Instant())
+	h.alarm, err = c.System().NewAlarm(h.play)
+	return err
+}
+
+// Stopping ends the playing.
+func (h *historyChannel) Stopping(*actors.Context[turn], actors.Reason) error {
+	h.alarm.Stop()
+	return nil
+}
+
+// Receive starts the playing, or shows the market to a strategy.
 func (h *historyChannel) Receive(c *actors.Context[turn], m turn) error {
-	now := market.StampOf(c.Now())
-	switch {
-	case m.show != nil:
+	if now := market.StampOf(c.Now()); m.show != nil {
 		h.show(m.show, now, c.Instant())
-		return nil
-	case h.ended:
-		return nil
-	case !h.playing && now < h.data.Start:
-		c.After(turn{}, time.Duration(h.data.Start-now), m)
-		return nil
+	} else {
+		h.alarm.Set(time.Duration(h.data.Start - now))
+	}
+	return nil
+}
+
+// play plays what is due and schedules the next turn.
+func (h *historyChannel) play() {
+	defer h.failOnPanic()
+	mono := h.run.sys.Mono()
+	now := h.origin + market.Timestamp(mono)
+	switch {
 	case !h.playing:
 		h.playing = true
-		h.show(h.page, now, c.Instant())
-		h.show(h.readers, now, c.Instant())
+		h.show(h.page, now, mono)
+		h.show(h.readers, now, mono)
 	case h.shown < len(h.bars):
 		h.showBar()
 	case h.row == nil:
@@ -108,14 +128,20 @@ func (h *historyChannel) Receive(c *actors.Context[turn], m turn) error {
 		if !errors.Is(h.readErr, io.EOF) {
 			h.failed = h.readErr
 		}
-		return nil
+		return
 	case h.row.Kind == history.Bars:
-		h.closeBars(c.Instant())
+		h.closeBars(mono)
 	default:
-		h.playTick(c.Instant())
+		h.playTick(mono)
 	}
-	c.After(turn{}, h.untilNext(now), m)
-	return nil
+	h.alarm.Set(h.untilNext(now))
+}
+
+// failOnPanic ends the run with an error if a file reader, which may be a user's, panics.
+func (h *historyChannel) failOnPanic() {
+	if p := recover(); p != nil {
+		h.ended, h.failed = true, fmt.Errorf("play the data: panic: %v\n%s", p, debug.Stack())
+	}
 }
 
 // untilNext returns the time until the next turn. With 0, that turn comes once the node is idle.

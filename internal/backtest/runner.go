@@ -52,10 +52,10 @@ type runner struct {
 	node     *node.Node
 	paper    *sim.Paper
 	channel  channel
-	disk     *discardFS
 	poller   *poller // nil if polled
 	tally    *tally
 	follower *follower
+	unsaved  bool        // the journal discards its records
 	muted    atomic.Bool // nothing more is logged
 	broken   error       // an order manager failed
 }
@@ -136,8 +136,7 @@ func (r *runner) build(log *slog.Logger) (err error) {
 		return err
 	}
 	env := PaperEnv(r.sys, r.settings.Seed, log, exchange, nil, nil)
-	r.disk = &discardFS{MemFS: journal.NewMemFS(r.settings.Seed)}
-	env.Disk, env.Port = r.disk, rejectReader{env.Port, r.tally.rejectTexts}
+	env.Disk, env.Port = memDisk{journal.NewMemFS(r.settings.Seed)}, rejectReader{env.Port, r.tally.rejectTexts}
 	r.connectFeeds(&env)
 	if !r.polled {
 		r.usePoller(&env)
@@ -234,7 +233,7 @@ func (r *runner) hooks() node.Hooks {
 	h.Ended = func(e supervision.End) {
 		r.tally.ended(e)
 		r.poller.runFor(recovery)
-		if r.disk.discard && e.Reason.Abnormal() && strings.HasPrefix(e.Path, node.VenuesPath+"/") && r.broken == nil {
+		if r.unsaved && e.Reason.Abnormal() && strings.HasPrefix(e.Path, node.VenuesPath+"/") && r.broken == nil {
 			r.broken = errors.Join(fmt.Errorf("internal error: %s ended with reason %s at %s", e.Path, e.Reason, r.now()), e.Err)
 		}
 	}
@@ -255,7 +254,9 @@ func (r *runner) run(ctx context.Context) (Result, error) {
 // play runs the data from its start to its end.
 func (r *runner) play(ctx context.Context) error {
 	r.poller.pause()
-	r.disk.discard = !r.polled
+	if r.unsaved = !r.polled; r.unsaved {
+		r.node.OpenedJournal().Discard()
+	}
 	r.follower.start()
 	if err := actors.Follow[turn](r.sys, recordedName).Tell(turn{}); err != nil {
 		return fmt.Errorf("start replaying the market data recording: %w", err)

@@ -27,6 +27,7 @@ type Log struct {
 	watermark atomic.Uint64
 	state     atomic.Uint32
 	low       atomic.Bool
+	discard   atomic.Bool
 	free      atomic.Int64 // free bytes at the last check, or -1 if unknown
 	diskSize  atomic.Int64
 	wake      chan struct{} // signals Run that a commit is needed
@@ -55,6 +56,13 @@ type Log struct {
 	mark       epochMark
 	closed     bool
 }
+
+// Discard declares that the journal will not be read again, so that writers may skip their records.
+// It is for backtests only.
+func (l *Log) Discard() { l.discard.Store(true) }
+
+// Discarding reports whether Discard has been called.
+func (l *Log) Discarding() bool { return l.discard.Load() }
 
 // batch holds consecutive encoded frames and their sizes.
 type batch struct {

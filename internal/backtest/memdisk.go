@@ -1,0 +1,9 @@
+package backtest
+
+import "github.com/failshut/failshut/internal/journal"
+
+// memDisk is an in-memory file system that never fills up.
+type memDisk struct{ *journal.MemFS }
+
+// Free reports a terabyte of free space.
+func (memDisk) Free(string) (free, size int64, err error) { return 1 << 40, 1 << 40, nil }
