@@ -71,6 +71,7 @@ var Schemas = map[string]int{
 	"failshut.tree.replay":      1,
 	"failshut.trip":             1,
 	"failshut.venue":            1,
+	"failshut.venue.check":      1,
 	"failshut.venue.done":       1,
 	"failshut.venue.status":     1,
 	"failshut.version":          1,
