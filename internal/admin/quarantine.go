@@ -46,8 +46,9 @@ func (svc *Service) Poison() any {
 				state = "released"
 			}
 			out.Items = append(out.Items, poisonRow{
-				ID: poisonID(node.KindEvent, x.ID), Kind: node.KindEvent, State: state, Path: string(to), Strategy: s.Name, Account: s.Account, At: x.Since.String(),
-				What: x.Event.Kind.String(), Order: string(x.Event.Order), Exec: x.Event.Exec, Shuts: x.Event.Exec != "",
+				ID: poisonID(node.KindEvent, x.ID), Kind: node.KindEvent, State: state, Path: string(to), Strategy: s.Name, At: x.Since.String(),
+				Account: svc.n.Plan().AccountFor(s, x.Event.Instrument),
+				What:    x.Event.Kind.String(), Order: string(x.Event.Order), Exec: x.Event.Exec, Shuts: x.Event.Exec != "",
 			})
 		}
 		for _, p := range parked {

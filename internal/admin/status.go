@@ -64,11 +64,12 @@ type feedStatus struct {
 }
 
 type strategyStatus struct {
-	Name    string         `json:"name"`
-	Use     string         `json:"use"`
-	Account market.Account `json:"account"`
-	Status  string         `json:"status"`
-	Since   *string        `json:"since"`
+	Name    string           `json:"name"`
+	Use     string           `json:"use"`
+	Account market.Account   `json:"account"`
+	Others  []market.Account `json:"other_accounts"` // at other venues
+	Status  string           `json:"status"`
+	Since   *string          `json:"since"`
 }
 
 // Status returns the node's current StatusResponse.
@@ -147,7 +148,7 @@ func (svc *Service) feedStatus(i market.Instrument, now int64) feedStatus {
 }
 
 func (svc *Service) strategyStatus(s nodeplan.StrategyPlan) strategyStatus {
-	out := strategyStatus{Name: s.Name, Use: s.Use, Account: s.Account, Status: "down"}
+	out := strategyStatus{Name: s.Name, Use: s.Use, Account: s.Account, Others: append([]market.Account{}, s.Others...), Status: "down"}
 	if e, ok := svc.find(string(node.StrategyActor(s.Name))); ok {
 		out.Status = e.Status.String()
 		since := market.StampOf(e.Since).String()

@@ -389,7 +389,7 @@ func TestNoTextIsDeeperThanAFileNeeds(t *testing.T) {
 		"documents":            {many("---\na\n", 1000), "found 17 document markers"},
 		"many items":           {"node: {}\nfeeds:\n" + many("- a\n", 25_001), "found 25001 list items"},
 		"a long value":         {"node:\n" + many(" aaaa\n", 1000), " ... "},
-		"many errors":          {"node: {}\nfeeds:\n" + many("- {}\n", 1000), "the rest of the file was not checked"},
+		"many errors":          {"node: {}\nfeeds:\n" + many("- {a: 1}\n", 1000), "the rest of the file was not checked"},
 		"nested aliases":       {"a: &a x\n" + many("b: &b [*a, *a, *a]\na: &a [*b, *b, *b]\n", 50), "aliases expand to more than"},
 		"an alias of itself":   {"node: &a [*a]", "1:11: alias *a refers to no earlier anchor"},
 		"a long line":          {"a:\n" + many("%", 100_000), "2:4097: found a line of 100000 bytes"},

@@ -208,9 +208,6 @@ func (d *decoder) given(path string) bool {
 
 // fillOmitted applies the fallback of each omitted key, or records that the key is required.
 func (d *decoder) fillOmitted(n *Node) {
-	if !d.checkCounts(n) { // conditions take time in proportion to both
-		return
-	}
 	for i := 0; i < len(d.omitted) && !d.gaveUp(); i++ { // a fallback for a section appends its keys
 		k := d.omitted[i]
 		choices := fallbacksOf(d.kind, k.path)

@@ -95,6 +95,9 @@ func (f *File) read(d *decoder, src []byte, strategies Strategies) {
 		f.Node = &n
 		d.schema = schemaOf(reflect.TypeFor[Node]())
 		d.fields(root, reflect.ValueOf(f.Node).Elem(), "")
+		if !d.checkCounts(f.Node) { // later steps take time in proportion to both counts
+			return
+		}
 		d.decodeAdapters(f)
 		d.fillOmitted(f.Node)
 		d.expandPaths(f)

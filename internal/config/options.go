@@ -147,6 +147,31 @@ func (d *decoder) optionPath(key, name string) string {
 	return filepath.Join(d.dir, name)
 }
 
+// CheckSecrets adds an error to f for each secret in an adapter's options that cannot be read. path
+// is the key of the options.
+func (f *File) CheckSecrets(path string, options any) { f.checkSecrets(path, reflect.ValueOf(options)) }
+
+func (f *File) checkSecrets(path string, v reflect.Value) {
+	if v = reflect.Indirect(v); !v.IsValid() || v.IsZero() {
+		return
+	}
+	switch s, isSecret := reflect.TypeAssert[secret.Secret](v); {
+	case isSecret:
+		if _, err := s.Read(); err != nil {
+			f.source.errorf(path, "%s: %v", path, err)
+			f.Reject(path, nil)
+		}
+	case v.Kind() == reflect.Struct:
+		for _, field := range fieldsOf(v.Type()) {
+			f.checkSecrets(join(path, field.key), v.FieldByIndex(field.index))
+		}
+	case v.Kind() == reflect.Slice:
+		for i := range v.Len() {
+			f.checkSecrets(fmt.Sprintf("%s[%d]", path, i), v.Index(i))
+		}
+	}
+}
+
 // writtenOptions returns the options of a Venue or Feed with their paths as written.
 func (f *File) writtenOptions(r Raw, owner any) reflect.Value {
 	var into any

@@ -151,6 +151,7 @@ func TestUnsupportedSettingsAreRefused(t *testing.T) {
 		{twoVenueFile, []string{"Y, kind: sim", "Y, kind: paper", "risk:", "feeds: [{venue: X}]\nrisk:"}, "no feed carries ACME@Y"},
 		{twoVenueFile, []string{"risk:", "feeds: [{venue: X, instruments: [BOLT]}, {venue: X}]\nrisk:"}, "not an instrument of venue X"},
 		{twoVenueFile, []string{"risk:", "feeds: [{venue: X, instruments: [ACME]}, {venue: X, instruments: [ACME]}]\nrisk:"}, "feed main also carries"},
+		{twoVenueFile, []string{"risk:", "feeds: [{venue: X, instruments: [ACME]}]\nrisk:"}, "of kind sim, which has one feed"},
 		{twoVenueFile, []string{"Y1}]", `Y1}], calendar: {day_starts: "25:00", zone: UTC}`}, "venues[1].calendar.day_starts"},
 		{
 			twoVenueFile,
@@ -177,6 +178,14 @@ func TestPastedCredentialIsNotQuoted(t *testing.T) {
 		if err := ReadOptions("{"+options+"}", &testVenue{}); err == nil || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s: got %v, want an error without the credential", options, err)
 		}
+	}
+}
+
+func TestUnreadableSecretIsLocated(t *testing.T) {
+	f := readWithAdapters(t, adapterFile)
+	f.CheckSecrets("venues[0].options", f.Node.Venues[0].Driver)
+	if err := f.Err(); err == nil || !strings.Contains(err.Error(), "5:20: venues[0].options.key: read secret") {
+		t.Errorf("got %v, want the position of the missing key file", err)
 	}
 }
 

@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -54,7 +55,7 @@ func (n *Node) FeedSymbols() [][]market.Symbol {
 }
 
 // feedIndex yields the index of each instrument that has a feed, and the index of that feed.
-func (n *Node) feedIndex() func(yield func(instrument, feed int) bool) {
+func (n *Node) feedIndex() iter.Seq2[int, int] {
 	type key struct {
 		venue  market.Venue
 		symbol market.Symbol // empty for the venue's other symbols
@@ -112,7 +113,7 @@ func (n *Node) feedsOf(s Strategy, carriers map[Selector][]int) (out []Feed) {
 // deriveFeeds adds the feed of each simulated exchange that lacks one, and sets omitted names.
 func (d *decoder) deriveFeeds(n *Node) {
 	listed := d.given("feeds")
-	for _, v := range n.Venues[:min(len(n.Venues), maxVenues)] {
+	for _, v := range n.Venues {
 		wanted := !listed && v.simulated() || v.Kind == registry.Sim && len(n.Feeds) > 0
 		if wanted && !slices.ContainsFunc(n.Feeds, func(f Feed) bool { return f.Venue == v.Name }) {
 			var f Feed
@@ -132,7 +133,7 @@ func (d *decoder) deriveFeeds(n *Node) {
 
 // deriveRoutes sets the omitted feeds and accounts of each strategy from its instruments.
 func (d *decoder) deriveRoutes(n *Node) {
-	if d.gaveUp() || !d.checkCounts(n) {
+	if d.gaveUp() {
 		return
 	}
 	carriers, accounts := n.feedsBySelector(), n.accounts()
@@ -165,7 +166,7 @@ func (d *decoder) deriveRoutes(n *Node) {
 // The largest numbers of venues and feeds. A feed's index must fit in a byte.
 const (
 	maxVenues = 64
-	maxFeeds  = 256
+	maxFeeds  = 256 - maxVenues // leaves room for the feeds of simulated exchanges
 )
 
 func (d *decoder) checkCounts(n *Node) bool {
@@ -182,7 +183,7 @@ func oneAccountEach(n *Node) bool {
 
 // checkFeedRoutes checks that each instrument comes from exactly one feed.
 func (d *decoder) checkFeedRoutes(n *Node) {
-	if len(n.Feeds) == 0 || len(n.Feeds) > maxFeeds {
+	if len(n.Feeds) == 0 {
 		return
 	}
 	carriers, symbols := n.feedsBySelector(), n.FeedSymbols()
@@ -200,6 +201,9 @@ func (d *decoder) checkFeedRoutes(n *Node) {
 			} else if by[0] != i {
 				d.errorf(at, "%s is %q, which feed %s also carries", at, s, n.Feeds[by[0]].Name)
 			}
+		}
+		if f.Instruments != nil && n.venueNamed(f.Venue).Kind == registry.Sim {
+			d.errorf(path+".instruments", "%s.instruments does not apply to venue %s of kind sim, which has one feed", path, f.Venue)
 		}
 		if i > 0 && len(symbols[i]) == 0 {
 			d.warn(d.at(path), path, path+" has no effect: it carries no instrument", "list some under its key instruments, or remove it")

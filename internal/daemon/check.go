@@ -43,6 +43,12 @@ func Check(ctx context.Context, f *config.File, defs strategy.Defs, dir string) 
 	for i, v := range plan.Venues() {
 		v.FIX, err = nodeplan.LoadFIXSettings(f.Node.Venues[i], plan.Node, filepath.Dir(f.Name))
 		f.Reject(fmt.Sprintf("venues[%d]", i), err)
+		if len(plan.AccountsAt(v.Venue)) > 0 {
+			f.CheckSecrets(fmt.Sprintf("venues[%d].options", i), v.Driver)
+		}
+	}
+	for _, feed := range plan.Feeds {
+		f.CheckSecrets(fmt.Sprintf("feeds[%d].options", feed.Index), feed.Driver)
 	}
 	f.Reject("journal", plan.JournalOptions().Validate())
 	var s process

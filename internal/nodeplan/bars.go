@@ -166,6 +166,9 @@ func (s *StrategyPlan) setBarKeys(keys config.Strategy, dir string) error {
 	if keys.Bars == 0 && !s.Bars.Mid && len(keys.Warmup) == 0 {
 		return nil
 	}
+	if len(keys.Warmup) > 0 && len(s.bySymbol()) < len(s.Contracts) {
+		return errors.New("warmup files name no venue, so they cannot be used with one symbol at several venues")
+	}
 	o := BarOptions{Interval: keys.Bars}
 	for _, name := range keys.Warmup {
 		if !filepath.IsAbs(name) {
