@@ -81,7 +81,7 @@ type bench struct {
 	desk   *orders.Manager
 }
 
-func newBench(t testing.TB) *bench {
+func newBench(t testing.TB, moreTypes ...market.OrderType) *bench {
 	t.Helper()
 	now := risk.Reading{Wall: 1_767_600_000_000_000_000, Mono: int64(time.Hour)}
 	catalogue, err := market.NewCatalogue([]market.Contract{{
@@ -95,6 +95,7 @@ func newBench(t testing.TB) *bench {
 	b.faults = journal.NewFaultFS(b.fs)
 	b.quotes = risktest.Quotes{acme: risktest.Live(50*1_000_000_000, now.Mono)}
 	cfg := risktest.Config(risk.Entitlement{Account: account, Strategies: []string{strategy, "other"}, Instruments: []market.Instrument{acme}})
+	cfg.Controls.Types = append(cfg.Controls.Types, moreTypes...)
 	b.risk = risktest.New(t, cfg, catalogue, b.quotes, now)
 	b.wire.spend = func() risk.Reading { return b.risk.Now }
 	b.open()
