@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -66,7 +65,7 @@ func (n *Node) ignoredBy(path string) string {
 // checkIgnoredKeys rejects the keys that the adapter of their venue or feed does not read.
 func (d *decoder) checkIgnoredKeys(n *Node) {
 	var paths []string
-	for path := range maps.Keys(d.positions) {
+	for path := range d.positions {
 		if (strings.HasPrefix(path, "venues[") || strings.HasPrefix(path, "feeds[")) && n.ignoredBy(path) != "" && n.ignoredBy(parentOf(path)) == "" {
 			paths = append(paths, path)
 		}
@@ -97,10 +96,15 @@ func (d *decoder) checkTraits(path string, v Venue, n *Node) {
 		case !opening && traits.Balances && len(a.Standby) > 0:
 			d.errorf(at+".standby", "%s has a standby, which cannot derive positions from the balances that %s reports; set opening_balances", at, v.Kind)
 		}
-		for k, l := range n.Risk.Controls.ShortSale.Locates {
-			if key := fmt.Sprintf("risk.controls.short_sale.locates[%d]", k); l.Account == a.Account && !v.allowsShortSales() {
-				d.errorf(key, "%s allows short sales in account %s, which venue %s of kind %s does not support", key, a.Account, v.Name, v.Kind)
-			}
+	}
+	if v.allowsShortSales() {
+		return
+	}
+	accounts := n.accountsByName()
+	for k, l := range n.Risk.Controls.ShortSale.Locates {
+		if accounts[l.Account].venue == v.Name {
+			key := fmt.Sprintf("risk.controls.short_sale.locates[%d]", k)
+			d.errorf(key, "%s allows short sales in account %s, which venue %s of kind %s does not support", key, l.Account, v.Name, v.Kind)
 		}
 	}
 }
@@ -115,7 +119,7 @@ func (v Venue) Traits() venues.Traits {
 
 // Fence returns what proves that the previous owner of one of the venue's accounts has stopped.
 func (v Venue) Fence() venues.Fence {
-	if v.Native() {
+	if v.Native() && v.Session.Fence != venues.FenceOperator.String() {
 		return venues.FenceSession
 	}
 	return v.Traits().Fence

@@ -42,6 +42,7 @@ func (d *decoder) expandPaths(f *File) {
 		d.expandPath(key+".tls.key", dir, &t.Key)
 		d.expandPath(key+".tls.ca", dir, &t.CA)
 		d.expandSecret(key+".password", dir, &n.Venues[i].Session.Password)
+		d.expandSessionSecrets(key, dir, &n.Venues[i].Session)
 	}
 }
 

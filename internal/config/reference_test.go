@@ -7,12 +7,14 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"maps"
 	"os"
 	"reflect"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/internal/fixsession"
 	"github.com/failshut/failshut/market"
 )
 
@@ -39,7 +41,9 @@ func TestConfigReference(t *testing.T) {
 func structComments(t *testing.T) map[string]string {
 	t.Helper()
 	comments := map[string]string{}
-	for name, source := range readAll(t, "*.go") {
+	sources := readAll(t, "*.go")
+	maps.Copy(sources, readAll(t, "../fixsession/keys.go"))
+	for name, source := range sources {
 		file, err := parser.ParseFile(token.NewFileSet(), name, source, parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
@@ -185,7 +189,7 @@ func typeName(t reflect.Type) string {
 		return "size"
 	case market.Price, market.Qty, market.Factor, market.Notional:
 		return "decimal"
-	case Secret:
+	case Secret, fixsession.Secret:
 		return "secret"
 	case Raw:
 		return "mapping"

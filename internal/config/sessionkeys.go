@@ -1,8 +1,13 @@
 package config
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/failshut/failshut/internal/fixsession"
+	"github.com/failshut/failshut/market"
 )
 
 // SessionTLS encrypts the FIX session. Set `cert` and `key` only in mode `mutual`. Without `ca`,
@@ -16,6 +21,21 @@ type SessionTLS struct {
 // Enabled reports whether the session uses TLS.
 func (t SessionTLS) Enabled() bool { return t.Mode != "" && t.Mode != "none" }
 
+// Keys returns t in the form that a session loads.
+func (t SessionTLS) Keys() fixsession.TLS {
+	return fixsession.TLS{Mode: t.Mode, Cert: t.Cert, Key: t.Key, CA: t.CA, ServerName: t.ServerName}
+}
+
+// BrokerKeys holds the session keys that follow from a broker's rules.
+type BrokerKeys struct {
+	// What proves that an account's previous node can no longer trade. With `session`, the default,
+	// a logon does, because the broker allows only one session. With `operator`, a standby waits
+	// for `failshut account fence`.
+	Fence string `yaml:"fence" opt:"" one:"session|operator"`
+
+	fixsession.Keys
+}
+
 // SequenceReset sets when a FIX session restarts both sequence numbers at 1.
 type SequenceReset struct {
 	// Resets sequence numbers at every logon. It requires `orders.mode: journal`.
@@ -28,7 +48,7 @@ type SequenceReset struct {
 	Weekday string `yaml:"weekday" opt:"" one:"monday|tuesday|wednesday|thursday|friday|saturday|sunday"`
 }
 
-func (d *decoder) checkSession(path string, v Venue, o Orders) {
+func (d *decoder) checkSession(path string, v Venue, n *Node) {
 	s := v.Session
 	errorf := func(key, format string, args ...any) {
 		d.errorf(path+key, "%s%s "+format, append([]any{path, key}, args...)...)
@@ -39,19 +59,62 @@ func (d *decoder) checkSession(path string, v Venue, o Orders) {
 	if strings.Contains(s.Username, "\x01") {
 		errorf(".username", "contains the FIX field delimiter")
 	}
-	switch t, mutual := s.TLS, s.TLS.Mode == "mutual"; {
-	case (t.Cert != "") != mutual || (t.Key != "") != mutual:
-		errorf(".tls", "has mode %s; cert and key are required for mutual TLS and not allowed otherwise", t.Mode)
-	case !t.Enabled() && t.CA+t.ServerName != "":
-		errorf(".tls", "sets ca or server_name while TLS is off, want mode server or mutual")
+	if err := s.TLS.Keys().Check(); err != nil {
+		errorf(".tls", "%v", err)
 	}
+	d.checkBrokerKeys(path, v, n)
 	if _, err := time.Parse("15:04", s.Reset.At); err != nil && s.Reset.At+s.Reset.Zone+s.Reset.Weekday != "" {
 		errorf(".reset", "has at: %q, want a time of day such as 17:00", s.Reset.At)
 	}
 	if _, err := time.LoadLocation(s.Reset.Zone); err != nil {
 		errorf(".reset.zone", "is %q, want a time zone such as America/New_York", s.Reset.Zone)
 	}
-	if s.Reset.OnLogon && o.Mode == "horizon" {
+	if s.Reset.OnLogon && n.Orders.Mode == "horizon" {
 		errorf(".reset.on_logon", "discards execution reports that orders.mode horizon (send before saving to disk) needs after a crash, want mode journal")
+	}
+}
+
+// orderEntryMessages lists the application messages that an order entry session sends.
+var orderEntryMessages = []string{"D", "F", "G", "H", "AF", "AN", "q"}
+
+func (d *decoder) checkBrokerKeys(path string, v Venue, n *Node) {
+	s := v.Session
+	if v.simulated() && !s.IsZero() {
+		d.errorf(path, "%s sets sub IDs, tags, symbols, sign or hours, which need a venue of kind fix", path)
+	}
+	errs := s.Check(fixsession.Session{
+		Version: v.Dialect.Version, Username: s.Username != "", Password: s.Password.Set(), Sends: orderEntryMessages,
+	})
+	for _, err := range errs {
+		d.errorf(join(path, err.Key), "%s.%v", path, err)
+	}
+	var listed []market.Symbol
+	for _, l := range n.Instruments {
+		if l.Venue == v.Name {
+			listed = append(listed, l.Symbol)
+		}
+	}
+	for i, m := range s.Symbols {
+		if key := fmt.Sprintf("%s.symbols[%d].symbol", path, i); !slices.Contains(listed, m.Symbol) {
+			d.errorf(key, "%s is %s, which venue %s does not list in instruments", key, m.Symbol, v.Name)
+		}
+	}
+	if err := s.CheckSymbols(listed); err != nil && len(errs) == 0 && len(s.Symbols) > 0 {
+		d.errorf(path+".symbols", "%s.symbols: %v", path, err)
+	}
+}
+
+// expandSessionSecrets expands the file names in the username and the broker keys of s.
+func (d *decoder) expandSessionSecrets(path, dir string, s *Session) {
+	expand := func(key string, ref *string) {
+		if name, ok := strings.CutPrefix(*ref, "file:"); ok {
+			d.expandPath(join(path, key), dir, &name)
+			*ref = "file:" + name
+		}
+	}
+	expand("username", &s.Username)
+	expand("sign.key", (*string)(&s.Sign.Key))
+	for i := range s.Tags {
+		expand(fmt.Sprintf("tags[%d].secret", i), (*string)(&s.Tags[i].Secret))
 	}
 }

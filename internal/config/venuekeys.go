@@ -133,13 +133,14 @@ type Session struct {
 	// Whether the venue is expected to cancel open orders on disconnect. The node still verifies
 	// each order's state.
 	CancelOnDisconnect bool `yaml:"cancel_on_disconnect"`
-	// Username (553) sent in the Logon.
+	// Username (553) sent in the Logon: the name itself, or `file:PATH` or `env:NAME`.
 	Username string `yaml:"username" opt:""`
 	// Password (554) sent in the Logon.
 	Password Secret `yaml:"password" opt:""`
 
 	TLS   SessionTLS    `yaml:"tls" opt:""`
 	Reset SequenceReset `yaml:"reset" opt:""`
+	BrokerKeys
 }
 
 // Connect sets the backoff between connection attempts.
@@ -173,7 +174,7 @@ func (d *decoder) checkVenues(n *Node, known declared) {
 	for i, v := range n.Venues {
 		path := fmt.Sprintf("venues[%d]", i)
 		d.warnIfSimulated(path+".live", v)
-		d.checkSession(path+".session", v, n.Orders)
+		d.checkSession(path+".session", v, n)
 		d.checkTraits(path, v, n)
 		d.checkCalendar(path+".calendar", v.Calendar)
 		if v.Session.Connect.Base > v.Session.Connect.Cap {

@@ -72,12 +72,16 @@ func alwaysRun(ctx context.Context, run func(context.Context) error) func(contex
 
 // config builds the session's settings from the plan.
 func (s *fixSession) config(log *slog.Logger) ordersfix.Config {
-	n, p, v := s.a.n, s.a.plan, s.a.venue
+	n, p, v, f := s.a.n, s.a.plan, s.a.venue, s.a.venue.FIX
 	c := ordersfix.DefaultConfig()
-	c.Addr, c.Sender, c.Target, c.Node, c.Venue = p.Addr, s.sender, p.Target, n.plan.Node, v.Venue
+	c.Addr, c.Sender, c.Target, c.Node, c.Venue = p.Addr, s.sender, p.Target, f.SenderSub, v.Venue
 	c.Version, c.Heartbeat, c.LogonWithin = v.Version, v.Link.Heartbeat, v.Link.LogonTimeout
 	c.WriteStuck, c.MaxAge = n.plan.Orders.WriteStuck, n.plan.Orders.TTL
-	c.Username, c.Password, c.TLS = v.Link.Username, v.FIX.Password, v.FIX.TLS
+	c.Username, c.Password, c.TLS, c.Secrets, c.Sign = f.Username, f.Password, f.TLS, f.Secrets, f.Sign
+	c.TargetSubID, c.Tags, c.Symbols, c.InHours, c.Fees = f.TargetSub, f.Tags, f.Symbols, f.InHours, v.Fees
+	if f.Addr = p.Addr; f.Exposed() {
+		log.Warn("FIX credentials are sent without TLS; set session.tls", "event", "logon", "session", s.sender)
+	}
 	c.ResetOnLogon, c.ResetSchedule = v.Link.Reset.OnLogon, v.FIX.Schedule
 	c.NextOut, c.Out = n.numbers.first(), n.numbers.used
 	c.Now, c.Log = n.Now, log
@@ -91,6 +95,12 @@ func (s *fixSession) child() supervision.Child {
 	times := s.a.n.plan.Supervision
 	c.Backoff = BackoffOf(times.Groups.Account.Backoff)
 	return timed(c, times.Shutdown.Session, 0)
+}
+
+// mayLogOnNow is mayLogOn, limited to the hours of a FIX session.
+func (a *Account) mayLogOnNow() bool {
+	e := a.fix.started()
+	return (e == nil || e.InHours()) && a.mayLogOn()
 }
 
 // started returns the engine, or nil if s is nil or has never started.

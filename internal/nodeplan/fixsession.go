@@ -1,24 +1,22 @@
 package nodeplan
 
 import (
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/failshut/failshut/internal/certs"
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/fixsession"
 	"github.com/failshut/failshut/orders"
 )
 
 // FIXSettings are the session keys that refer to files, the environment or the time zone database.
 type FIXSettings struct {
-	Password string
-	TLS      *tls.Config
-	Schedule func(wall int64) int64
+	fixsession.Settings // without the address and CompIDs, which belong to an account
+
+	Schedule func(wall int64) int64 // of sequence resets
 }
 
 // LoadFIXSettings resolves the session keys of a venue for the given node. Files are relative to folder.
@@ -29,38 +27,17 @@ func LoadFIXSettings(v config.Venue, node, folder string) (s FIXSettings, err er
 	if s.Password, err = v.Session.Password.Read(folder); err != nil {
 		return s, fmt.Errorf("venue %s: session.password: %w", v.Name, err)
 	}
-	if s.TLS, err = sessionTLS(v.Session.TLS, folder); err != nil {
+	if s.TLS, err = v.Session.TLS.Keys().Load(folder); err != nil {
 		return s, fmt.Errorf("venue %s: session.tls: %w", v.Name, err)
+	}
+	s.Version, s.SenderSub, s.Heartbeat, s.Timeout = v.Dialect.Version, node, v.Session.Heartbeat, v.Session.LogonTimeout
+	if err = v.Session.Load(&s.Settings, v.Session.Username, folder); err != nil {
+		return s, fmt.Errorf("venue %s: session.%w", v.Name, err)
 	}
 	if s.Schedule, err = resetSchedule(v.Session.Reset); err != nil {
 		return s, fmt.Errorf("venue %s: session.reset: %w", v.Name, err)
 	}
 	return s, nil
-}
-
-// sessionTLS returns nil for plain TCP.
-func sessionTLS(t config.SessionTLS, folder string) (*tls.Config, error) {
-	if !t.Enabled() {
-		return nil, nil
-	}
-	c, files := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.ServerName}, TLSFiles(t.TLS, folder)
-	if files.CA != "" {
-		pem, err := os.ReadFile(files.CA)
-		if err != nil {
-			return nil, err
-		}
-		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("CA file %s holds no PEM certificate", files.CA)
-		}
-	}
-	if files.Cert != "" {
-		pair, err := tls.LoadX509KeyPair(files.Cert, files.Key)
-		if err != nil {
-			return nil, fmt.Errorf("load TLS certificate %s and key %s: %w", files.Cert, files.Key, err)
-		}
-		c.Certificates = []tls.Certificate{pair}
-	}
-	return c, nil
 }
 
 // resetSchedule returns the function that gives the latest scheduled reset, or nil for no schedule.

@@ -33,6 +33,7 @@ type Broker struct {
 	Pending     bool                     // orders stay pending, without an OrderID
 	Forget      bool                     // finished orders are reported as unknown
 	NoPositions bool                     // position requests are rejected
+	Snapshot    string                   // body of the answer to a market data subscription, from NoMDEntries on; "" sends none
 	Rewrite     func(text string) string // edits a message, from 35= on, with | for SOH; "" drops it
 
 	Seq, ExecID int // the last ones used
@@ -195,6 +196,8 @@ func (b *Broker) application(m Message) {
 		b.report(&cancelled, "4", "41="+o.ClOrdID+"|")
 	case m[35] == "F":
 		b.Send("9", fmt.Sprintf("37=NONE|11=%s|41=%s|39=8|434=1|102=1|", m[11], m[41]))
+	case m[35] == "V" && m[263] == "1" && b.Snapshot != "":
+		b.Send("W", "262="+m[262]+"|55="+m[55]+"|"+b.Snapshot)
 	case m[35] == "q":
 		b.Send("r", "37=NONE|11="+m[11]+"|530=7|531=0|532=0|")
 	case m[35] == "H" && o != nil:
