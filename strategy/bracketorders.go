@@ -96,7 +96,8 @@ func (s *shell) advanceBrackets(i market.Instrument) {
 	for n := 0; n < len(s.brackets.of[i]); n++ {
 		b := s.brackets.of[i][n]
 		held := s.blotter.position(i) * market.Qty(-b.side.Sign())
-		if s.blotter.live[b.entry] == nil && b.order.Zero() && (held <= 0 || b.open() == 0) {
+		flat := held < max(1, s.contracts[i].Lot) // fees can leave less than a lot, which no order can close
+		if s.blotter.live[b.entry] == nil && b.order.Zero() && (flat || b.open() == 0) {
 			s.endBracket(b)
 			n--
 			continue
