@@ -15,6 +15,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/builtin"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/nodeplan"
@@ -115,10 +116,10 @@ func (r *rig) must(err error) {
 func (r *rig) open() (err error) {
 	defs, err := strategy.Collect(strategy.Define("remote", func() *remote { return &remote{r: r} }))
 	r.must(err)
-	adapters, err := registry.New([]venues.Adapter{binance.Adapter()}, []feeds.Adapter{
+	adapters, err := registry.New([]venues.Adapter{binance.Adapter()}, append(builtin.Feeds(), []feeds.Adapter{
 		{Name: "steady", New: func() feeds.Driver { return &steady{Bid: 9990 * cent, r: r} }},
 		{Name: "listing", New: func() feeds.Driver { return &listing{steady{r: r}} }},
-	})
+	}...))
 	r.must(err)
 	file, dir := config.ReadWith(filepath.Join(r.folder, "node.yaml"), []byte(r.text), defs, adapters), filepath.Join(r.folder, "data")
 	r.must(file.Err())
