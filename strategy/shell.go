@@ -66,6 +66,9 @@ type Config struct {
 	// [Context.Target] uses this limit to split orders that reduce a position. If OrderSizeLimit is
 	// nil or reports false, the contract's maximum is used.
 	OrderSizeLimit func(i market.Instrument) (market.Qty, bool)
+	// MinOrderValue returns the smallest value of an order that the venue accepts in i.
+	// [Context.Target] reports a smaller order as a remainder. It may be nil.
+	MinOrderValue func(i market.Instrument) market.Notional
 	// Routing describes what the account and its venue support.
 	Routing Routing
 	// BarInterval is the length of the bars for OnBar. Shorter bars from the feed are merged. If

@@ -3,7 +3,29 @@ package strategy
 import "github.com/failshut/failshut/market"
 
 // sizing holds the bounds on the quantity of one order. A zero field sets no bound.
-type sizing struct{ lot, least, most market.Qty }
+type sizing struct {
+	lot, least, most market.Qty
+	leastValue       market.Notional
+	multiplier       market.Factor
+}
+
+// at returns z with the minimum quantity raised to what is worth leastValue at price.
+func (z sizing) at(price market.Price) sizing {
+	if z.leastValue.Sign() <= 0 || price <= 0 {
+		return z
+	}
+	// AvgPrice divides by its last two arguments, so it also turns a value into a quantity.
+	quotient, err := market.AvgPrice(z.leastValue, market.Qty(price), z.multiplier)
+	if err != nil {
+		return z
+	}
+	least := market.Qty(quotient)
+	if value, err := market.Worth(price, least, z.multiplier, false); err == nil && value.Cmp(z.leastValue) < 0 {
+		least++
+	}
+	z.least = max(z.least, least)
+	return z
+}
 
 // round returns qty rounded down to the lot, or 0 if that is below the minimum.
 func (z sizing) round(qty market.Qty) market.Qty {
@@ -32,7 +54,10 @@ func (z sizing) first(qty market.Qty) market.Qty {
 // sizingOf returns the bounds for i. Only exits are split, so a flat position needs no size limit.
 func (s *shell) sizingOf(i market.Instrument, position market.Qty) sizing {
 	c := s.contracts[i]
-	z := sizing{lot: c.Lot, least: c.MinQty, most: c.MaxQty}
+	z := sizing{lot: c.Lot, least: c.MinQty, most: c.MaxQty, multiplier: c.Multiplier}
+	if s.cfg.MinOrderValue != nil {
+		z.leastValue = s.cfg.MinOrderValue(i)
+	}
 	if position != 0 && s.cfg.OrderSizeLimit != nil {
 		if most, ok := s.cfg.OrderSizeLimit(i); ok {
 			z.most = most

@@ -129,8 +129,8 @@ const (
 	KindRepeated = "repeated" // the Decision is a duplicate; the original order is unaffected
 	KindRefused  = "refused"
 	// KindRemainder is the order event that reports that [Context.Target] stopped short of its
-	// target, because the rest is less than the contract's lot size or minimum quantity. The
-	// event's Qty and Side give the untraded amount.
+	// target, because the rest is less than the contract's lot size or minimum quantity, or worth
+	// less than the venue's minimum. The event's Qty and Side give the untraded amount.
 	KindRemainder = "remainder"
 )
 

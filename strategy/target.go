@@ -179,6 +179,9 @@ func (w *targetGoal) next(s situation) move {
 
 // advance sends the next order, unless it is too small or must be held.
 func (w *targetGoal) advance(need market.Qty, s situation) move {
+	if !s.size.leastValue.IsZero() {
+		s.size = s.size.at(w.lowestLimit(sideOf(need), s.touch))
+	}
 	m := w.leg(need, s)
 	if exits := m.reduce && s.canExit; s.holdReason != "" && (s.holdReason != heldBook || !exits && m.qty > 0) {
 		return w.hold(s.holdReason)
@@ -199,6 +202,18 @@ func (w *targetGoal) advance(need market.Qty, s situation) move {
 	}
 	w.held, w.split = "", m.reduce && (w.split || m.qty < whole)
 	return m
+}
+
+// lowestLimit returns a price that the next order's limit is not below.
+func (w *targetGoal) lowestLimit(side market.Side, t touch) market.Price {
+	switch {
+	case w.price != 0:
+		return w.price
+	case side == market.Buy:
+		return t.ask
+	}
+	price, _ := t.bid.Bps(10_000-farTouchBps, false) // a fraction of a price cannot overflow
+	return price
 }
 
 // review cancels the working order if it is on the wrong side, too large or at the wrong price. An

@@ -57,6 +57,8 @@ func (n *Node) startStrategy(b *supervision.StartContext, p nodeplan.StrategyPla
 		OrderSizeLimit: func(i market.Instrument) (market.Qty, bool) {
 			return n.Risk.OrderSizeLimit(n.plan.AccountFor(&p, i), p.Name, i)
 		},
+		MinOrderValue: n.minOrderValue(&p),
+
 		BarInterval: p.Bars.Interval, MidBars: p.Bars.Mid, Warmup: p.Bars.Warmup, WarmupUntil: p.Bars.WarmupUntil,
 	}
 	cfg.Ear = acker{n.backlogs[p.Name], b.Fence().Check}
