@@ -27,13 +27,16 @@ func nextStopPrice(b *bench, n orders.New, status orders.Report) market.Price {
 	b.restart()
 	b.logon()
 	b.hear(orders.Found(status))
+	b.hear(orders.MassEnd{Count: 1})
 	b.replace(orders.ReplaceOrder{ID: n.ID, Qty: 5 * market.Unit})
 	b.commit()
-	last := b.wire.replaced[len(b.wire.replaced)-1]
-	if last.Qty != 5*market.Unit {
-		b.t.Fatalf("the replace was not sent: %+v", b.last())
+	for _, r := range b.wire.replaced {
+		if r.Qty == 5*market.Unit {
+			return r.StopPrice
+		}
 	}
-	return last.StopPrice
+	b.t.Fatalf("the replace was not sent: %+v", b.last())
+	return 0
 }
 
 func TestStatusShowsALostReplaceOfTheStopPrice(t *testing.T) {
