@@ -11,7 +11,7 @@ import (
 )
 
 func (c *cli) venueCheckCommand() *cobra.Command {
-	var file, account, symbol, price, qty string
+	var file, data, account, symbol, price, qty string
 	cmd := &cobra.Command{
 		Use:   "check --config FILE",
 		Short: "Check a node's credentials, clock and instruments at its venues",
@@ -27,7 +27,9 @@ func (c *cli) venueCheckCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			report, err := venuecheck.Run(cmd.Context(), f, venuecheck.Options{Account: market.Account(account), Order: order, Log: c.log()})
+			report, err := venuecheck.Run(cmd.Context(), f, venuecheck.Options{
+				Account: market.Account(account), Order: order, Data: dataDir(data, file, f), Log: c.log(),
+			})
 			switch {
 			case errors.Is(err, venuecheck.ErrSelection):
 				return withExit(ExitUsage, err)
@@ -43,6 +45,7 @@ func (c *cli) venueCheckCommand() *cobra.Command {
 	cmd.Flags().StringVar(&file, "config", "", "node config file (required)")
 	cmd.Flags().StringVar(&account, "account", "", "check only this account (default: all that the node can trade)")
 	cmd.Flags().StringVar(&symbol, "place", "", "also place and cancel one limit buy order in this symbol; test accounts only")
+	cmd.Flags().StringVar(&data, "data", "", "data directory, for FIX sequence numbers (default: node.data in the config file)")
 	cmd.Flags().StringVar(&price, "price", "", "limit price for --place; choose one below the market, so that the order does not fill")
 	cmd.Flags().StringVar(&qty, "qty", "", "quantity for --place (default: the smallest that the venue accepts)")
 	return cmd

@@ -17,11 +17,15 @@ import (
 	"github.com/failshut/failshut/internal/fix44"
 )
 
-// ErrHours is returned outside Settings.InHours.
-var ErrHours = errors.New("outside session hours")
+var (
+	// ErrHours is returned outside Settings.InHours.
+	ErrHours = errors.New("outside session hours")
+	// ErrLogon means that the connection was made, but the logon was not accepted.
+	ErrLogon = errors.New("logon failed")
+)
 
 // Conn is a FIX session that lasts one connection. It stores no messages and requests no resends,
-// so it must not carry orders. Send, Interrupt and Abort are safe for concurrent use. The other
+// so it cannot serve for trading. Send, Interrupt and Abort are safe for concurrent use. The other
 // methods belong to one goroutine, which must keep calling Receive: it also sends the heartbeats.
 type Conn struct {
 	Settings Settings
@@ -60,7 +64,7 @@ func (c *Conn) Logon(ctx context.Context, seq uint64) ([]byte, error) {
 	}
 	if err != nil {
 		c.Abort()
-		return nil, fmt.Errorf("log on to %s: %w", c.Settings.Addr, err)
+		return nil, fmt.Errorf("%w at %s: %w", ErrLogon, c.Settings.Addr, err)
 	}
 	c.up = true
 	return reply, nil
@@ -156,7 +160,7 @@ func (c *Conn) fill() error {
 			return err
 		}
 		_ = c.socket.SetReadDeadline(due) // the read reports a closed connection
-		if c.interrupted.Load() {         // checked last, because the deadline above may have replaced Interrupt's
+		if c.interrupted.Swap(false) {    // checked last, because the deadline above may have replaced Interrupt's
 			return context.Canceled
 		}
 	}
@@ -209,7 +213,7 @@ func (c *Conn) answer(m []byte) error {
 	}
 	switch msgType {
 	case fix44.MsgTestRequest:
-		return c.Send(fix44.MsgHeartbeat, appendNew(nil, map[int]string{fix44.TestReqID: fix44.Get(m, fix44.TestReqID)})...)
+		return c.Send(fix44.MsgHeartbeat, Body(map[int]string{fix44.TestReqID: fix44.Get(m, fix44.TestReqID)})...)
 	case fix44.MsgResendRequest:
 		return c.gapFill(fix44.Get(m, fix44.BeginSeqNo))
 	}
@@ -269,6 +273,9 @@ func section(f fix44.Field) int {
 	return 1
 }
 
+// Body returns the fields that have a value, in the order of their tags.
+func Body(fields map[int]string) []fix44.Field { return appendNew(nil, fields) }
+
 // appendNew appends the entries of more that have a value and whose tags are not in fields.
 func appendNew(fields []fix44.Field, more map[int]string) []fix44.Field {
 	for _, tag := range slices.Sorted(maps.Keys(more)) {
@@ -283,7 +290,7 @@ func appendNew(fields []fix44.Field, more map[int]string) []fix44.Field {
 	return fields
 }
 
-// Interrupt makes Receive return an error, and leaves the connection open for Logout.
+// Interrupt makes Receive return an error once, and leaves the connection open.
 func (c *Conn) Interrupt() {
 	c.interrupted.Store(true)
 	_ = c.socket.SetReadDeadline(c.Now()) // fails only if the connection is closed

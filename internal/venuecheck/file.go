@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/registry"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/venues"
 )
@@ -20,6 +21,7 @@ var ErrSelection = errors.New("cannot select the account to check")
 type Options struct {
 	Account market.Account // empty for all that the node can trade
 	Order   *Order         // nil sends no order
+	Data    string         // the node's data directory, which holds the sequence numbers of FIX sessions
 	Log     *slog.Logger
 }
 
@@ -75,6 +77,9 @@ func (t target) check(ctx context.Context, f *config.File, o Options) []Step {
 			Venue: string(t.venue.Name), Account: t.account.Account, Contracts: contractsAt(f.Node, t.venue.Name),
 			Log: o.Log, Dial: new(net.Dialer).DialContext,
 		}, o.Order)
+	}
+	if t.venue.Kind == registry.FIX {
+		return t.checkFIX(ctx, f, o)
 	}
 	s := steps{account: t.account.Account}
 	result := Skipped
