@@ -5,7 +5,8 @@ import { endpoint, setting } from "./setting.js";
 
 const credentials = { keyId: setting("KEY_ID"), secret: setting("SECRET_KEY") };
 const basePath = endpoint("REST_URL");
-const config = new trading.Configuration({ ...credentials, basePath });
+// With a timeout, a timer of the SDK delays the exit by 30 seconds. The Go test has its own timeout.
+const config = new trading.Configuration({ ...credentials, basePath, timeoutMs: 0 });
 const orders = new trading.OrdersApi(config);
 
 const stream = new streaming.TradingStream({ credentials, url: endpoint("STREAM_URL"), reconnect: false });
