@@ -36,7 +36,14 @@ func Run(t *testing.T, v Venue) {
 	t.Helper()
 	for _, c := range cases() {
 		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { c.run(t, v) })
+			skipped := false
+			synctest.Test(t, func(t *testing.T) {
+				defer func() { skipped = t.Skipped() }()
+				c.run(t, v)
+			})
+			if skipped { // synctest.Test does not pass a skip on
+				t.SkipNow()
+			}
 		})
 	}
 }
