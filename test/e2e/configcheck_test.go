@@ -39,8 +39,7 @@ func wantConfigError(t *testing.T, file, want string) {
 func TestConfigCheckRejectsWhatRunRejects(t *testing.T) {
 	example := readConfigText(t, "examples/single/node.example.yaml")
 	for name, c := range map[string]struct{ old, new, want string }{
-		"two venues":    {`(?s)  - name: SIM\n(.*)\nstrategies:`, "  - &v\n    name: SIM\n$1\n  - {<<: *v, name: TWO, accounts: []}\nstrategies:", "2 venues"},
-		"paper venue":   {"kind: fix", "kind: paper", `"paper"`},
+		"second venue":  {`(?s)  - name: SIM\n(.*)\nstrategies:`, "  - &v\n    name: SIM\n$1\n  - {<<: *v, name: TWO, kind: other, accounts: []}\nstrategies:", `venues[1].kind is "other"`},
 		"no feed":       {`(?s)\nfeeds:.*?(\ninstruments:.*)feeds: \[sim\]`, "\nfeeds: []${1}feeds: []", "feeds is empty"},
 		"currency":      {"currency: USD", "currency: GBp", "upper-case"},
 		"FIX heartbeat": {"      heartbeat: 1s", "      heartbeat: 1500ms", "whole seconds"},

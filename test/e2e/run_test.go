@@ -121,7 +121,7 @@ func TestARunIsRefusedByName(t *testing.T) {
 		{"a node as a venue", []string{"run", "--config", good, "--venue", good}, 3, "is a node file, want a venue file"},
 		{"a mistake", []string{"run", "--config", bad, "--venue", venueFile}, 3, "max_agee"},
 		{"a mistake of a founder", []string{"cluster", "init", "--config", bad}, 3, "max_agee"},
-		{"a venue over a wire", []string{"run", "--config", fix, "--venue", venueFile}, 3, "but a venue file (simulated exchange config) was given"},
+		{"a venue over a wire", []string{"run", "--config", fix, "--venue", venueFile}, 3, "a venue file (simulated exchange config) was given, but no venue"},
 		{"no file of a founder", []string{"cluster", "init"}, 2, "--config is missing"},
 		{"a word too many", []string{"run", "more"}, 2, "more"},
 	} {
