@@ -17,7 +17,7 @@ import (
 // position and open orders. A logon would not stop that node if it were only paused.
 func TestStandbyTakesOverOnlyAfterOperatorFence(t *testing.T) {
 	if !soak.Enabled() {
-		t.Skip("takes 10 s; set FAILSHUT_SOAK=1 or run make kills")
+		t.Skip("takes 10 s; set FAILSHUT_SOAK=1")
 	}
 	t.Parallel()
 	r := newAdapterRun(t, killedAdapters[0])
