@@ -66,10 +66,12 @@ func TestBinancePageNodeTrades(t *testing.T) {
 		return startCommand(t, cmd)
 	}
 	var output string
-	for _, args := range [][]string{{"config", "show", "node.yaml"}, {"cluster", "init", "--config", "node.yaml"}} {
+	for _, args := range [][]string{
+		{"config", "show", "node.yaml"}, {"venue", "check", "--config", "node.yaml"}, {"cluster", "init", "--config", "node.yaml"},
+	} {
 		p := command(args...)
 		if p.end(t) != 0 {
-			t.Fatalf("%v: %s", args, &p.seen)
+			t.Fatalf("%v: %s%s", args, &p.out, &p.seen)
 		}
 		output += p.out.String() + p.seen.String()
 	}
