@@ -17,6 +17,7 @@ import (
 	"os"
 
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/feeds/history"
 	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/cli"
 	"github.com/failshut/failshut/strategy"
@@ -60,6 +61,7 @@ type App struct {
 	Strategies []strategy.Def
 	Venues     []venues.Adapter // order entry protocols, selected by venues[].kind
 	Feeds      []feeds.Adapter  // market data protocols, selected by feeds[].format
+	Formats    []history.Format // file formats that backtests read, detected or selected by --format
 }
 
 // Main runs the command in os.Args and exits with its status. If a strategy or adapter is invalid,

@@ -23,7 +23,7 @@ type Playback struct {
 	Faults map[int]Fault // by index into Frames
 	// Interval is the pause after each frame. It may be zero.
 	Interval time.Duration
-	// Synced reports whether the client's books are live. While it returns false, the pause doubles
+	// Synced reports whether the client's books are live. While it returns false, the pause grows
 	// with each frame, up to two seconds, so that a slow client recovers before the recording ends.
 	// Play fails after 30 seconds of that. Synced may be nil.
 	Synced func() bool
@@ -47,7 +47,7 @@ func (s *Server) Play(ctx context.Context, p Playback) error {
 		case waited > timeout/2:
 			return fmt.Errorf("frame %d: the client's books have not been live for %v", n, timeout/2)
 		default:
-			extra = min(max(2*extra, 2*time.Millisecond), 2*time.Second)
+			extra = min(max(4*extra, 2*time.Millisecond), 2*time.Second)
 			wait, waited = wait+extra, waited+extra
 		}
 		if err := pause(ctx, wait); err != nil {

@@ -17,12 +17,12 @@ import (
 // session is one run of an adapter against a Server.
 type session struct {
 	*observer
-	server   *Server
-	config   feeds.Config
-	newFeed  func(feeds.Config) (feeds.Feed, error)
-	detects  feeds.Detection
-	injected bool // the run reached the fault
-	before   int  // length of published at that point
+	server  *Server
+	config  feeds.Config
+	newFeed func(feeds.Config) (feeds.Feed, error)
+	detects feeds.Detection
+	faultAt int // the frame that got the fault, or would have; 0 if the run did not get there
+	before  int // length of published at that point
 }
 
 // driver returns the adapter's options for the server.
@@ -95,14 +95,20 @@ func (r *session) open(s Suite) (*feeds.Service, error) {
 }
 
 func (r *session) serve(ctx context.Context, s Suite, c scenario) error {
-	at, synced := s.faultAt(), func() bool { return r.synced(ctx) }
-	if err := r.server.Play(ctx, Playback{Frames: s.Frames[:at], Synced: synced, IsBook: s.IsBook}); err != nil {
-		return err
+	synced, books := func() bool { return r.synced(ctx) }, s.bookFrames()
+	at := 0
+	for _, next := range books[len(books)/3 : len(books)*2/3] {
+		if err := r.server.Play(ctx, Playback{Frames: s.Frames[at:next], Synced: synced, IsBook: s.IsBook}); err != nil {
+			return err
+		}
+		if at = next; at >= c.earliest && r.await(ctx, time.Second, r.live) {
+			r.update(func() { r.faultAt, r.before = at, len(r.published) })
+			break
+		}
 	}
-	if !r.await(ctx, time.Second, r.live) {
+	if r.faultAt == 0 {
 		return fmt.Errorf("the books are not live after %d frames", at)
 	}
-	r.update(func() { r.injected, r.before = true, len(r.published) })
 	if c.failHTTP {
 		r.server.FailRequests(1)
 	}

@@ -27,8 +27,8 @@ type Suite struct {
 	// once for each case.
 	Venue func() Venue
 	// Frames is the recording, without the snapshots and acknowledgements that Venue sends. It needs
-	// at least 30 frames. The books must be live after the first third, where a fault is injected,
-	// and the rest must update each of them several times.
+	// at least 30 book updates. A fault is injected after the first third, and the rest must update
+	// each book several times.
 	Frames [][]byte
 	// IsBook reports whether a frame updates an order book. Only such a frame gets a fault. If IsBook
 	// is nil, all frames do.
@@ -78,21 +78,22 @@ func (s Suite) validate() error {
 		return errors.New("feedtest: Suite.Adapter needs Name and New")
 	case s.Configure == nil || s.Venue == nil || len(s.Want) == 0:
 		return errors.New("feedtest: Suite.Configure, Suite.Venue and Suite.Want are required")
-	case len(s.Frames) < 30 || s.faultAt() > len(s.Frames)/2:
-		return errors.New("feedtest: Suite.Frames needs at least 30 frames, with a book update soon after the first third")
+	case len(s.bookFrames()) < 30:
+		return errors.New("feedtest: Suite.Frames needs at least 30 book updates")
 	}
 	return nil
 }
 
 func (s Suite) symbols() []market.Symbol { return slices.Sorted(maps.Keys(s.Want)) }
 
-// faultAt returns the index of the frame that gets a fault.
-func (s Suite) faultAt() int {
-	n := len(s.Frames) / 3
-	for n < len(s.Frames) && s.IsBook != nil && !s.IsBook(s.Frames[n]) {
-		n++
+// bookFrames returns the indexes of the frames that update a book.
+func (s Suite) bookFrames() (out []int) {
+	for n, frame := range s.Frames {
+		if s.IsBook == nil || s.IsBook(frame) {
+			out = append(out, n)
+		}
 	}
-	return n
+	return out
 }
 
 // scenario is one run of the recording.
@@ -100,15 +101,21 @@ type scenario struct {
 	name     string
 	fault    Fault
 	failHTTP bool
+	earliest int // frame that may get the fault
 }
 
 var scenarios = []scenario{
-	{"cut", Cut, false}, {"gap", Gap, false}, {"duplicate", Duplicate, false}, {"malformed", Malformed, false}, {"unavailable", Cut, true},
+	{name: "cut", fault: Cut},
+	{name: "gap", fault: Gap},
+	{name: "duplicate", fault: Duplicate},
+	{name: "malformed", fault: Malformed},
+	{name: "unavailable", fault: Cut, failHTTP: true},
 }
 
 func (s Suite) checkFault(t testing.TB, c scenario, clean *session) error {
+	c.earliest = clean.faultAt // the clean run may lack earlier prices
 	got, err := s.play(t, c)
-	if got == nil || !got.injected {
+	if got == nil || got.faultAt == 0 {
 		return err
 	}
 	known := map[string]bool{}

@@ -147,7 +147,7 @@ func TestBuggyAdaptersFail(t *testing.T) {
 	} {
 		s := toySuite(c.bug)
 		if c.bug == neverRecovers { // the server waits longer with each frame that finds the book not live
-			s.Frames, s.Want["X"] = s.Frames[:9], Top{Bid: feeds.Level{Price: 1, Qty: 1045}}
+			s.Frames, s.Want["X"] = s.Frames[:6], Top{Bid: feeds.Level{Price: 1, Qty: 1021}}
 		}
 		clean, err := s.play(t, scenario{})
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/nodeplan"
+	"github.com/failshut/failshut/internal/papervenue"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/supervision"
 	"github.com/failshut/failshut/venues/sim"
@@ -27,17 +28,8 @@ func PaperVenue(plan *nodeplan.Plan, seed uint64, dedupe sim.Dedupe, faults []si
 }
 
 func paperConfig(plan *nodeplan.Plan, seed uint64, dedupe sim.Dedupe, faults []sim.Fault) sim.Config {
-	cfg := sim.DefaultPaperConfig()
-	cfg.Venue, cfg.Seed, cfg.Dedupe, cfg.Faults = plan.Venue, seed, dedupe, faults
-	cfg.Calendar, cfg.Fees = plan.Calendar, plan.Fees
-	for _, c := range plan.Contracts {
-		cfg.Listings = append(cfg.Listings, sim.Listing{Contract: c})
-	}
-	for _, a := range plan.Accounts {
-		session := sim.DefaultSession(a.Account)
-		session.ID = sim.SessionID(a.Session)
-		cfg.Sessions = append(cfg.Sessions, session)
-	}
+	cfg := papervenue.Config(plan, &plan.VenuePlan, seed)
+	cfg.Dedupe, cfg.Faults = dedupe, faults
 	return cfg
 }
 

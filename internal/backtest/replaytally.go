@@ -171,15 +171,17 @@ func (t *tally) rejected(e *orders.Event) {
 // rejectReader is a venue's port that notes the text of each reject, which order events lack.
 type rejectReader struct {
 	sim.Port
-	texts map[market.ClOrdID]string
+	note func(id market.ClOrdID, text string)
 }
+
+func (t *tally) noteReject(id market.ClOrdID, text string) { t.rejectTexts[id] = text }
 
 // Logon opens the session and reads its replies.
 func (p rejectReader) Logon(s sim.Session) error {
 	send := s.Send
 	s.Send = func(r sim.Reply) {
 		if b, ok := r.Body.(sim.Report); ok && b.Type == sim.ExecRejected {
-			p.texts[b.ClOrdID] = b.Text
+			p.note(b.ClOrdID, b.Text)
 		}
 		send(r)
 	}

@@ -57,7 +57,7 @@ func (d *Data) Run(ctx context.Context, s Settings) (Result, error) {
 func (d *Data) planFor(s *Settings) (*nodeplan.Plan, error) {
 	venue := cmp.Or(d.format.Venue, historyVenue)
 	if s.Config != nil {
-		if venues := s.Config.Node.Venues; d.Report == nil && len(venues) > 0 {
+		if venues := s.Config.Node.Venues; d.Kind != Books && len(venues) > 0 {
 			venue = venues[0].Name
 		}
 		return nodeplan.PaperFromFile(s.Config, venue, s.Defs)
@@ -164,7 +164,7 @@ func (d *Data) noteMidBars(r *runner) {
 // setBars tells each strategy how to build bars and what to warm up on.
 func (d *Data) setBars(ctx context.Context, r *runner) error {
 	o := nodeplan.BarOptions{Interval: r.settings.Bars, Warmup: r.settings.Warmup, History: d.source.Reader}
-	if d.Report == nil {
+	if d.Kind != Books {
 		o.Data = &d.summary
 	}
 	for i := range r.plan.Strategies {
@@ -172,7 +172,7 @@ func (d *Data) setBars(ctx context.Context, r *runner) error {
 		if err := p.SetBars(ctx, o); err != nil {
 			return err
 		}
-		if d.Report == nil && r.result.Start > d.Start {
+		if d.Kind != Books && r.result.Start > d.Start {
 			p.Bars.WarmupUntil = r.result.Start
 		}
 	}

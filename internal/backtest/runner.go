@@ -136,7 +136,7 @@ func (r *runner) build(log *slog.Logger) (err error) {
 		return err
 	}
 	env := PaperEnv(r.sys, r.settings.Seed, log, exchange, nil, nil)
-	env.Disk, env.Port = memDisk{journal.NewMemFS(r.settings.Seed)}, rejectReader{env.Port, r.tally.rejectTexts}
+	env.Disk, env.Port = memDisk{journal.NewMemFS(r.settings.Seed)}, rejectReader{env.Port, r.tally.noteReject}
 	r.connectFeeds(&env)
 	if !r.polled {
 		r.usePoller(&env)
@@ -153,17 +153,23 @@ func (r *runner) build(log *slog.Logger) (err error) {
 
 func (r *runner) now() market.Timestamp { return market.StampOf(r.sys.Now()) }
 
-func (r *runner) buildVenue() (supervision.Child, error) {
+// venueConfig returns the paper venue's configuration, with the costs and cash of the settings.
+func (r *runner) venueConfig() sim.Config {
 	cfg := paperConfig(r.plan, r.settings.Seed, sim.DedupeStrict, nil)
-	cfg.Slippage, cfg.MaxOpenPerAccount = r.settings.Slippage, max(cfg.MaxOpenPerAccount, r.plan.Risk.MaxOrders)
-	if !r.polled {
-		cfg.Store = max(1024, 4*len(r.plan.Contracts)) // no session is lost, so no report is sent again
-	}
+	cfg.Slippage = r.settings.Slippage
 	if r.settings.Fees != nil {
 		cfg.Fees = *r.settings.Fees
 	}
 	if r.follower.cash != nil {
 		r.follower.cash.fees, cfg.Admit = cfg.Fees, r.follower.admit
+	}
+	return cfg
+}
+
+func (r *runner) buildVenue() (supervision.Child, error) {
+	cfg := r.venueConfig()
+	if !r.polled {
+		cfg.Store = max(1024, 4*len(r.plan.Contracts)) // no session is lost, so no report is sent again
 	}
 	var out sim.Outlets
 	if r.ledger != nil {

@@ -32,7 +32,7 @@ func (c *cli) backtestCommand() *cobra.Command {
 			return c.backtest(cmd.Context(), &f, files)
 		},
 	}
-	f.register(cmd, c.formats())
+	f.register(cmd, c.formats)
 	return cmd
 }
 

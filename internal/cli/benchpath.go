@@ -109,7 +109,7 @@ func (c *cli) benchPathCommand() *cobra.Command {
 			return c.benchOrderPath(cmd.Context(), d, f.thresholds)
 		},
 	}
-	f.register(cmd, c.formats())
+	f.register(cmd, c.formats)
 	d.register(cmd)
 	cmd.Flags().StringVar(&f.replay, "replay", "", "market data recording to replay as the benchmark; give further files as arguments")
 	cmd.Flags().StringVar(&f.strategy, "strategy", "cross", "name of the strategy to run with --replay")

@@ -19,6 +19,8 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/feeds/history"
+	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/builtin"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/logging"
@@ -40,19 +42,29 @@ type Extensions struct {
 	Strategies []strategy.Def
 	Venues     []venues.Adapter
 	Feeds      []feeds.Adapter
+	Formats    []history.Format
 }
 
 // Run runs the command in args and returns its exit status. It installs process-wide signal
 // handlers, so it must not be called concurrently.
 func Run(args []string, stdout, stderr io.Writer, assets Assets, x Extensions) int {
 	known, strategyErr := strategy.Collect(x.Strategies...)
-	adapters, adapterErr := registry.New(append(builtin.Venues(), x.Venues...), append(builtin.Feeds(), x.Feeds...))
-	if err := errors.Join(strategyErr, adapterErr); err != nil {
+	c := &cli{stdout: stdout, stderr: stderr, assets: assets, defs: known}
+	if err := errors.Join(strategyErr, c.register(x)); err != nil {
 		_, _ = fmt.Fprintf(stderr, "failshut: %v\n", err)
 		return ExitFailure
 	}
-	c := &cli{stdout: stdout, stderr: stderr, assets: assets, defs: known, registry: adapters}
 	return c.run(args)
+}
+
+// register validates and stores the built-in adapters and those of x.
+func (c *cli) register(x Extensions) (err error) {
+	feedAdapters := append(builtin.Feeds(), x.Feeds...)
+	if c.registry, err = registry.New(append(builtin.Venues(), x.Venues...), feedAdapters); err != nil {
+		return err
+	}
+	c.formats, err = backtest.Formats(x.Formats, feedAdapters)
+	return err
 }
 
 // cli holds the output streams, strategies and global flags of one invocation.
@@ -61,6 +73,7 @@ type cli struct {
 	assets         Assets
 	defs           strategy.Defs
 	registry       *registry.Registry
+	formats        *history.Registry
 
 	output  string
 	noColor bool
@@ -184,7 +197,7 @@ func (c *cli) progressf(format string, args ...any) {
 func (c *cli) commands() []*cobra.Command {
 	return []*cobra.Command{
 		c.demoCommand(), c.runCommand(), c.venueCommand(), c.clusterCommand(), c.replayCommand(), c.feedCommand(),
-		c.backtestCommand(), c.dataCommand(), c.initCommand(), c.benchCommand(), c.drillCommand(),
+		c.backtestCommand(), c.paperCommand(), c.dataCommand(), c.initCommand(), c.benchCommand(), c.drillCommand(),
 		c.statusCommand(), c.gateCommand(), c.tripCommand(), c.resetCommand(), c.limitsCommand(), c.treeCommand(),
 		c.ordersCommand(), c.traceCommand(), c.positionsCommand(), c.accountCommand(), c.sessionCommand(), c.sloCommand(), c.auditCommand(),
 		c.configCommand(), c.newCommand(), c.versionCommand(),

@@ -14,10 +14,8 @@ import (
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/logging"
-	"github.com/failshut/failshut/internal/registry"
 	"github.com/failshut/failshut/internal/simserver"
 	"github.com/failshut/failshut/risk"
-	"github.com/failshut/failshut/strategy"
 )
 
 type configCheckOutput struct {
@@ -160,11 +158,6 @@ func (c *cli) readConfig(name string) (*config.File, error) {
 		return nil, withExit(ExitFailure, fmt.Errorf("read config file: %w", err))
 	}
 	return config.ReadWith(name, src, c.defs, c.registry), nil
-}
-
-// readConfig reads a config file whose venues and feeds are of the native kinds.
-func readConfig(name string, defs strategy.Defs) (*config.File, error) {
-	return (&cli{defs: defs, registry: registry.Native()}).readConfig(name)
 }
 
 func orEmpty(m config.Mistakes) config.Mistakes {

@@ -84,7 +84,7 @@ func (c *cli) dataCommand() *cobra.Command {
 		},
 	}
 	flags.register(inspect)
-	recording.registerAny(inspect, c.formats())
+	recording.registerAny(inspect, c.formats)
 	parent := &cobra.Command{Use: "data", Short: "Inspect files of historical prices", Args: cobra.NoArgs, RunE: help}
 	parent.AddCommand(inspect)
 	return parent

@@ -44,12 +44,6 @@ func (f *recordingFlags) register(cmd *cobra.Command, formats *history.Registry)
 	cmd.Flags().StringSliceVar(&f.ports, "port", nil, "read only datagrams sent to this UDP port (repeatable)")
 }
 
-// formats returns the file formats that this binary reads.
-func (c *cli) formats() *history.Registry {
-	r, _ := backtest.Formats(nil, nil) // the built-in formats are valid
-	return r
-}
-
 // formatNames lists the registered formats of recordings, or else of price files.
 func formatNames(formats *history.Registry, recordings bool) string {
 	var names []string
@@ -103,8 +97,8 @@ func (f *recordingFlags) recordingFormat() (judge.Format, error) {
 }
 
 func (c *cli) feedCommand() *cobra.Command {
-	parent := &cobra.Command{Use: "feed", Short: "Inspect market data recordings, inject network faults or resume a suspended feed", Args: cobra.NoArgs, RunE: help}
-	parent.AddCommand(c.feedVerifyCommand(), c.feedBookCommand(), c.feedProxyCommand(), c.feedRetryCommand())
+	parent := &cobra.Command{Use: "feed", Short: "Record or inspect market data, inject network faults or resume a suspended feed", Args: cobra.NoArgs, RunE: help}
+	parent.AddCommand(c.feedRecordCommand(), c.feedVerifyCommand(), c.feedBookCommand(), c.feedProxyCommand(), c.feedRetryCommand())
 	return parent
 }
 
@@ -137,7 +131,7 @@ func (c *cli) feedVerifyCommand() *cobra.Command {
 			return c.feedVerify(cmd.Context(), flags, files)
 		},
 	}
-	flags.register(cmd, c.formats())
+	flags.register(cmd, c.formats)
 	return cmd
 }
 
@@ -204,7 +198,7 @@ func (c *cli) feedBookCommand() *cobra.Command {
 			return c.feedBook(cmd.Context(), flags, symbol, depth, files)
 		},
 	}
-	flags.register(cmd, c.formats())
+	flags.register(cmd, c.formats)
 	cmd.Flags().StringVar(&symbol, "symbol", "", "symbol as it appears in the recording (required)")
 	cmd.Flags().IntVar(&depth, "depth", 1, "price levels per side, 1 to 10000")
 	return cmd

@@ -47,7 +47,7 @@ func (c *cli) replayCommand() *cobra.Command {
 			return c.replay(cmd.Context(), f, files)
 		},
 	}
-	f.register(cmd, c.formats())
+	f.register(cmd, c.formats)
 	cmd.Flags().StringVar(&f.strategy, "strategy", "", "name of the strategy to run")
 	cmd.Flags().StringVar(&f.params, "params", "", "strategy parameters as YAML, such as '{fast: 5, slow: 20}'")
 	cmd.Flags().Uint64Var(&f.seed, "seed", 0, seedUsage)
@@ -168,7 +168,7 @@ func (c *cli) configureReplay(cfg *backtest.ReplayConfig, f replayFlags) (err er
 
 // readNodeConfig reads and validates a node file, and prints its warnings.
 func (c *cli) readNodeConfig(name string) (*config.File, error) {
-	file, err := readConfig(name, c.defs)
+	file, err := c.readConfig(name)
 	if err != nil {
 		return nil, err
 	}

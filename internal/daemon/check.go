@@ -91,7 +91,7 @@ func checkCluster(f *config.File, dir string) {
 
 func (s *process) checkNode(ctx context.Context, f *config.File, plan *nodeplan.Plan) {
 	env := node.Env{System: s.sys, Disk: journal.NewMemFS(1), Trips: &risk.MemTrips{}, Nonce: 1, Cluster: node.MemoryCluster}
-	if f.Reject("feeds", s.connectVenues(ctx, plan, &env, filepath.Dir(f.Name))) {
+	if f.Reject("venues", s.openPaperVenues(plan, "", 1)) || f.Reject("feeds", s.connectVenues(ctx, plan, &env, filepath.Dir(f.Name))) {
 		return
 	}
 	n, err := node.New(plan, env, node.Hooks{})

@@ -24,6 +24,7 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/nodeplan"
+	"github.com/failshut/failshut/internal/papervenue"
 	"github.com/failshut/failshut/internal/risklog"
 	"github.com/failshut/failshut/internal/simserver"
 	"github.com/failshut/failshut/internal/telemetry/tracing"
@@ -37,6 +38,7 @@ import (
 type process struct {
 	sys       *actors.System
 	exchanges map[market.Venue]*simserver.Exchange
+	papers    map[market.Venue]*papervenue.Venue
 	node      *node.Node
 	tracer    *tracing.Tracer
 	service   *admin.Service
@@ -98,6 +100,9 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 		if err := os.MkdirAll(env.VenueState, 0o700); err != nil {
 			return err
 		}
+	}
+	if err := s.openPaperVenues(plan, c.Dir, c.Seed); err != nil {
+		return err
 	}
 	if err := s.connectVenues(ctx, plan, &env, c.Folder); err != nil {
 		return err

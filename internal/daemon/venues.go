@@ -61,9 +61,8 @@ func (d *Daemon) openExchanges(ctx context.Context) (err error) {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return err
 		}
-		ledger := filepath.Join(dir, "ledger-"+d.started.UTC().Format("20060102T150405.000000000Z")+".jsonl")
 		seed := uint64(file.Exchange.Venue.Seed) //nolint:gosec // at least 0
-		if err := d.openExchange(ctx, v.Name, ledger, file, false, seed, d.cfg.Log); err != nil {
+		if err := d.openExchange(ctx, v.Name, d.ledgerIn(dir), file, false, seed, d.cfg.Log); err != nil {
 			return err
 		}
 	}
@@ -105,7 +104,11 @@ func (s *process) connectVenues(ctx context.Context, plan *nodeplan.Plan, env *n
 		if err != nil {
 			return fmt.Errorf("feeds[%d]: %w", f.Index, err)
 		}
-		live = append(live, liveFeed{FeedPlan: f, driver: driver})
+		feed := liveFeed{FeedPlan: f, driver: driver}
+		if paper := s.papers[f.Venue]; paper != nil {
+			feed.first = []feeds.Subscriber{paper.Subscriber()}
+		}
+		live = append(live, feed)
 	}
 	env.Feeds = liveFeeds(live, folder)
 	env.RetryFeed = func() error {
@@ -121,8 +124,10 @@ func (s *process) connectVenues(ctx context.Context, plan *nodeplan.Plan, env *n
 }
 
 func (s *process) connectOrders(ctx context.Context, plan *nodeplan.Plan, v *nodeplan.VenuePlan, env *node.Env) error {
-	x := s.exchanges[v.Venue]
+	x, paper := s.exchanges[v.Venue], s.papers[v.Venue]
 	switch {
+	case paper != nil:
+		env.Ports[v.Venue], env.Before = paper.Port(s.sys), append(env.Before, paper.Child())
 	case x == nil:
 	case v.Kind == kindSim:
 		env.Ports[v.Venue] = x.Port()

@@ -61,6 +61,7 @@ func TestStoredVersionsMatchSource(t *testing.T) {
 	definitions := map[string]struct{ name, prefix string }{
 		"internal/audit/record.go":       {"audit_record", `recordVersion += `},
 		"cluster/identity.go":            {"cluster_identity", `identity\{Version: `},
+		"feeds/capture/feedlog.go":       {"feed_log", `feedLogVersion += "`},
 		"risk/split.go":                  {"daily_pnl", `dayVersion += `},
 		"internal/journal/checkpoint.go": {"journal_checkpoint", `checkpointVersion += `},
 		"internal/journal/epoch.go":      {"journal_epoch", `epochVersion += `},

@@ -150,6 +150,20 @@ func (t *Tracker) Fill(f Fill) Effect {
 	return effect
 }
 
+// Holding returns the position and the last price of an instrument.
+func (t *Tracker) Holding(instrument int) (position market.Qty, last market.Price) {
+	return t.holdings[instrument].position, t.holdings[instrument].last
+}
+
+// PnL returns the profit so far, after fees and with positions at their last prices.
+func (t *Tracker) PnL() (sum market.Notional) {
+	for n := range t.holdings {
+		h := &t.holdings[n]
+		sum = t.math.add(sum, t.math.add(h.flow, t.math.worth(h.Instrument, h.last, h.position)))
+	}
+	return sum
+}
+
 // Effect describes one fill. Its amounts are in the base currency.
 type Effect struct {
 	Value, Fee market.Notional

@@ -13,9 +13,9 @@ import (
 	"github.com/failshut/failshut/venues/sim/ledger"
 )
 
-// carryoverOf returns the account state left by earlier runs of an exchange, or nil if there is
+// CarryoverOf returns the account state left by earlier runs of an exchange, or nil if there is
 // none. Their ledgers are named like file, with a timestamp before the extension.
-func carryoverOf(file string) (*sim.Carryover, error) {
+func CarryoverOf(file string) (*sim.Carryover, error) {
 	names, err := archivedLedgers(file)
 	if err != nil {
 		return nil, err

@@ -135,7 +135,7 @@ func (x *Exchange) start(ctx context.Context) error {
 	actor := sim.NewExchange(engine, out)
 	actor.EndWhen(x.cfg.Ends)
 	if x.cfg.Archive != "" {
-		carried, err := carryoverOf(x.cfg.Archive)
+		carried, err := CarryoverOf(x.cfg.Archive)
 		if err != nil {
 			return err
 		}

@@ -85,6 +85,9 @@ func TestExamplesRun(t *testing.T) {
 	for _, path := range leaves(t) {
 		name := strings.Join(path, " ")
 		code, known := want[name]
+		if name == "paper" || name == "feed record" {
+			continue // the examples would connect to a real venue
+		}
 		if !known {
 			if name != "demo" && name != "init" && name != "drill run" && name != "bench mailbox" && name != "bench journal" && name != "bench gate" && name != "bench raft" { // run in tests of their own
 				t.Errorf("the command %q is in no table of this test", name)

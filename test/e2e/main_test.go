@@ -34,6 +34,8 @@ func TestMain(m *testing.M) {
 		failshut.Main(failshut.Strategy("cross", cross.New))
 	case "trader":
 		failshut.Main(failshut.Strategy("cross", cross.New), failshut.Strategy("quoter", quoter.New), failshut.Strategy("sma", sma.New))
+	case "mirror":
+		mirrorMain()
 	case "stubborn":
 		failshut.Main(failshut.Strategy("cross", func() *stubborn { return &stubborn{Cross: *cross.New()} }))
 	default:

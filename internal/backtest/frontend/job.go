@@ -53,6 +53,9 @@ type job struct {
 	console  Console
 	data     *backtest.Data
 
+	feed      string // the live feed of a paper session
+	neverLive bool   // none of its books was ever live
+
 	files        pendingFiles
 	page, trades io.Writer // may be nil
 }
@@ -60,24 +63,11 @@ type job struct {
 // Run validates the options and output paths, then reads the data and runs it. The output files
 // are replaced only if it succeeds.
 func Run(ctx context.Context, o Options) (out Outcome, err error) {
-	j := &job{source: o.Source, settings: o.Settings, cash: o.Equity, console: o.Console}
-	if j.grid, err = parseGrid(o.Sweep); err != nil {
-		return out, UsageError{err}
-	}
-	if err := j.chooseStrategy(); err != nil {
+	j, err := newJob(o)
+	if err != nil {
 		return out, err
-	}
-	j.files.inputs = slices.Concat(o.Source.Files, o.Source.Snapshots, o.Settings.Warmup)
-	if o.Settings.Config != nil {
-		j.files.inputs = append(j.files.inputs, o.Settings.Config.Name)
 	}
 	defer j.files.discard()
-	if j.page, err = j.files.create("--report", o.Report); err != nil {
-		return out, err
-	}
-	if j.trades, err = j.files.create("--trades", o.Trades); err != nil {
-		return out, err
-	}
 	if err := j.survey(ctx); err != nil {
 		return out, err
 	}
@@ -90,6 +80,29 @@ func Run(ctx context.Context, o Options) (out Outcome, err error) {
 	}
 	out.Recording = j.data.Report
 	return out, nil
+}
+
+// newJob validates the options and creates the output files, which the caller must discard.
+func newJob(o Options) (_ *job, err error) {
+	j := &job{source: o.Source, settings: o.Settings, cash: o.Equity, console: o.Console}
+	if j.grid, err = parseGrid(o.Sweep); err != nil {
+		return nil, UsageError{err}
+	}
+	if err := j.chooseStrategy(); err != nil {
+		return nil, err
+	}
+	j.files.inputs = slices.Concat(o.Source.Files, o.Source.Snapshots, o.Settings.Warmup)
+	if o.Settings.Config != nil {
+		j.files.inputs = append(j.files.inputs, o.Settings.Config.Name)
+	}
+	if j.page, err = j.files.create("--report", o.Report); err == nil {
+		j.trades, err = j.files.create("--trades", o.Trades)
+	}
+	if err != nil {
+		j.files.discard()
+		return nil, err
+	}
+	return j, nil
 }
 
 // survey reads the data once and prints what the readers assumed about it.
@@ -117,25 +130,36 @@ func (j *job) single(ctx context.Context) (Outcome, error) {
 func (j *job) runAndSave(ctx context.Context, params string) (*result, error) {
 	settings := j.settingsFor(params)
 	settings.Progress = j.console.Progress("running")
-	o := &observer{cash: j.cash, curves: j.page != nil}
-	if j.trades != nil {
-		o.trades = newTradesWriter(j.trades)
-	}
+	o := j.newObserver()
 	r, err := j.run(ctx, settings, o, params)
 	if err != nil {
 		return nil, err
 	}
+	return r, j.save(r, o)
+}
+
+// newObserver returns an observer that collects what the output files need.
+func (j *job) newObserver() *observer {
+	o := &observer{cash: j.cash, curves: j.page != nil}
+	if j.trades != nil {
+		o.trades = newTradesWriter(j.trades)
+	}
+	return o
+}
+
+// save completes the output files.
+func (j *job) save(r *result, o *observer) error {
 	if j.trades != nil {
 		if err := o.trades.flush(); err != nil {
-			return nil, fmt.Errorf("write --trades: %w", err)
+			return fmt.Errorf("write --trades: %w", err)
 		}
 	}
 	if j.page != nil {
 		if err := report.Backtest(j.page, newPage(j, r)); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return r, j.files.commit()
+	return j.files.commit()
 }
 
 func (j *job) run(ctx context.Context, s backtest.Settings, o *observer, params string) (*result, error) {

@@ -139,6 +139,9 @@ func symbolTable(symbols []performance.Symbol, limit int) report.Table {
 
 // describeFiles names the input without its directories, which a shared report should not reveal.
 func (j *job) describeFiles() string {
+	if j.feed != "" {
+		return j.feed
+	}
 	name := filepath.Base(j.source.Files[0])
 	if more := len(j.source.Files) - 1; more > 0 {
 		name += " and " + plural(more, "other file")

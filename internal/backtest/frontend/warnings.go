@@ -26,6 +26,8 @@ func whyNoTrades(j *job, run backtest.Result) string {
 	switch report := j.data.Report; {
 	case report != nil && report.NeverLive():
 		return "no order book was ever live (in sync with the feed), so the recording has no tradable prices"
+	case j.neverLive:
+		return "no order book was ever live (in sync with the feed)"
 	case len(run.Deaf) > 0 && run.Intents == 0:
 		return missingHandler(j, run)
 	case run.Orders > 0:

@@ -47,6 +47,7 @@ var layers = []struct {
 	{"internal/risklog", 5},
 	{"feeds/history", 5},
 	{"internal/logging", 5},
+	{"internal/feedrun", 5},
 	{"strategy/indicator", 5},
 	{"strategy", 6},
 	{"venues", 6},
@@ -61,6 +62,7 @@ var layers = []struct {
 	{"internal/venuecheck", 9},
 	{"internal/harness", 8},
 	{"internal/node", 9},
+	{"internal/papervenue", 9},
 	{"internal/admin", 10},
 	{"internal/simserver", 10},
 	{"internal/backtest", 10},
@@ -90,6 +92,8 @@ var sideways = map[string]string{
 	"venues/venuetest -> venues/sim":        "protocol mocks trade on the simulated exchange",
 	"venues/venuetest -> venues/sim/ledger": "the exchange's ledger judges each case",
 	"strategy/strategytest -> venues/sim":   "strategy tests trade on the simulated exchange",
+
+	"internal/testing/binancefeed -> internal/testing/recordings": "it serves a real recording",
 
 	"venues/alpaca/alpacatest -> venues/venuetest": "the mock is a protocol in front of the test exchange",
 	"venues/alpaca/alpacatest -> venues/sim":       "the test exchange uses its order statuses",

@@ -12,7 +12,7 @@ import (
 )
 
 func TestSpotAdapterConformsOnRealRecording(t *testing.T) {
-	r := binancefeed.Real(t, 300)
+	r := binancefeed.Real(t, 500)
 	feedtest.Run(t, feedtest.Suite{
 		Adapter: binance.SpotAdapter(),
 		Configure: func(d feeds.Driver, s *feedtest.Server) {

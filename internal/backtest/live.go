@@ -1,0 +1,313 @@
+package backtest
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/feeds/judge"
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/feedrun"
+	"github.com/failshut/failshut/internal/journal"
+	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/papervenue"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/supervision"
+	"github.com/failshut/failshut/venues/sim"
+)
+
+// LiveConfig configures paper trading on a live feed. From, Until and Progress do not apply.
+type LiveConfig struct {
+	Settings
+	Feed *feedrun.Source
+	// Watchers receive the feed's events before the strategies do.
+	Watchers []feeds.Subscriber
+	// Children run beside the node, and start before it.
+	Children []supervision.Child
+	// Refused is called for the first order that is refused or rejected for each reason. It must
+	// not block.
+	Refused func(reason string)
+	// Trading is called with "" when the strategies can trade, and with the reason when they no
+	// longer can, or still cannot after a few seconds.
+	Trading func(whyNot string)
+}
+
+// highestLivePrice stands in for the highest price of the data, which is not known in advance.
+const highestLivePrice = market.Price(1e9 * market.Unit)
+
+// LiveData describes a live feed that carries the given contracts. src only says how to read
+// warm-up files.
+func LiveData(feed *feedrun.Source, contracts []market.Contract, src Source) *Data {
+	d := &Data{
+		Format: feed.Name, Kind: Books, Contracts: slices.Clone(contracts), highest: highestLivePrice,
+		format: judge.Format{Name: feed.Name, Venue: feed.Env.Venue}, source: src,
+	}
+	sortContracts(d.Contracts)
+	return d
+}
+
+// Live is a node in memory that trades with the paper venue on the real clock. It differs from a
+// backtest only in its clock, its dispatcher and its source of market data.
+type Live struct {
+	cfg     LiveConfig
+	venue   *papervenue.Venue
+	packets atomic.Int64
+
+	mu             sync.Mutex // guards the runner's result, tally and follower
+	r              runner
+	reasons        map[string]bool // passed to Refused
+	stopping       bool
+	open, unfilled uint64 // when the shutdown began
+}
+
+// StartLive starts trading. d must come from [LiveData]. The caller must wait for Ended, and then
+// call Close.
+func (d *Data) StartLive(ctx context.Context, cfg LiveConfig) (_ *Live, err error) {
+	l := &Live{cfg: cfg, reasons: map[string]bool{}}
+	r := &l.r
+	r.settings = cfg.Settings
+	r.result.ReplaySummary = blank(ReplayConfig{Format: d.format, Strategy: cfg.Strategy}, judge.Report{})
+	if err := d.planLive(ctx, r); err != nil {
+		return nil, err
+	}
+	r.settings.Seed = rand.Uint64() //nolint:gosec // retry jitter and the strategies' random numbers
+	if r.sys, err = actors.New(node.SystemConfig("paper", actors.Real(), actors.Shared(0), r.settings.Seed, cfg.Log)); err != nil {
+		return nil, err
+	}
+	r.result.Start, r.result.Contracts = r.now(), r.plan.Contracts
+	if err = l.build(); err == nil {
+		r.follower.start()
+		err = r.node.Start(ctx)
+	}
+	if err != nil {
+		return nil, r.abort(ctx, err)
+	}
+	return l, nil
+}
+
+func (d *Data) planLive(ctx context.Context, r *runner) (err error) {
+	if r.plan, err = d.planFor(&r.settings); err != nil {
+		return err
+	}
+	for _, s := range r.plan.Strategies {
+		if !slices.ContainsFunc(s.Contracts, func(c market.Contract) bool { return slices.Contains(instrumentsOf(d.Contracts), c.Instrument) }) {
+			return fmt.Errorf("%w: %s trades %s; --symbols has %s", ErrNoSymbols, s.Name, symbolList(instrumentsOf(s.Contracts)), symbolList(instrumentsOf(d.Contracts)))
+		}
+	}
+	if err := d.setBars(ctx, r); err != nil {
+		return err
+	}
+	p := r.plan
+	p.Journal.Keep = config.DefaultNode().Journal.Keep // checkpoints bound the journal's memory
+	p.Orders.AnswerAfter += r.settings.Latency
+	if p.Calendar.Zone == nil {
+		p.Calendar.Zone, p.Calendar.Civil = time.UTC, true // closed orders are retired when a day starts
+	}
+	r.result.Deaf, err = d.deaf(p)
+	return err
+}
+
+func (l *Live) build() (err error) {
+	r := &l.r
+	r.tally = newTally(&r.result, r.plan.Strategies, r.now)
+	if r.follower, err = newFollower(&r.settings, r.plan, r.now); err != nil {
+		return err
+	}
+	cfg := r.venueConfig()
+	if admit := cfg.Admit; admit != nil {
+		cfg.Admit = func(a market.Account, i market.Instrument, side market.Side, qty market.Qty, limit market.Price) string {
+			defer l.lock()()
+			return admit(a, i, side, qty, limit)
+		}
+	}
+	if l.venue, err = papervenue.New(exchangeName, cfg, r.settings.Latency, sim.Outlets{}, nil); err != nil {
+		return err
+	}
+	channel := node.ActorPath(node.FeedsPath, string(r.plan.Venue))
+	r.node, err = node.New(r.plan, node.Env{
+		System: r.sys, Disk: memDisk{journal.NewMemFS(r.settings.Seed)}, Dir: "journal", Trips: &risk.MemTrips{},
+		Nonce: 1, Seed: r.settings.Seed, Log: r.settings.Log, Cluster: node.MemoryCluster,
+		Port: rejectReader{l.venue.Port(r.sys), l.noteReject}, Before: append(slices.Clone(l.cfg.Children), l.watcher(), l.venue.Child()), Feeds: l.feeds,
+		Show: func(name string) error { return feeds.Address(r.sys, channel).Tell(feeds.Show(name)) },
+	}, l.hooks())
+	if err == nil {
+		r.node.Risk.Machine().AllowLargeCommands()
+	}
+	return err
+}
+
+// watcher returns the worker that calls Trading.
+func (l *Live) watcher() supervision.Child {
+	const startup, often, seldom = 5 * time.Second, 20 * time.Millisecond, time.Second
+	return supervision.DefaultChild("watcher", func(_ context.Context, b *supervision.StartContext) error {
+		b.Run(func(ctx context.Context, out actors.Outside) error {
+			quietUntil, last := out.Now().Add(startup), "starting"
+			for pause := often; ; {
+				if err := out.Until(ctx, out.Now().Add(pause)); err != nil {
+					return err
+				}
+				if l.r.node.Tree() == nil { // still starting
+					continue
+				}
+				why := l.r.node.WhyNotUp()
+				if why == "" || out.Now().After(quietUntil) {
+					pause = seldom
+				}
+				if pause == seldom && why != last && !l.isStopping() {
+					last = why
+					l.cfg.Trading(why)
+				}
+			}
+		})
+		return nil
+	})
+}
+
+func (l *Live) isStopping() bool {
+	defer l.lock()()
+	return l.stopping
+}
+
+// lock locks l.mu and returns the function that unlocks it. The paper venue calls in with its own
+// lock held, so code that holds l.mu must not call the venue.
+func (l *Live) lock() (unlock func()) {
+	l.mu.Lock()
+	return l.mu.Unlock
+}
+
+func (l *Live) noteReject(id market.ClOrdID, text string) {
+	defer l.lock()()
+	l.r.tally.noteReject(id, text)
+}
+
+func (l *Live) feeds(n *node.Node, subscribers node.Subscribers) ([]supervision.Child, error) {
+	strategies, err := subscribers(0)
+	if err != nil {
+		return nil, err
+	}
+	first := []feeds.Subscriber{
+		l.venue.Subscriber(), {Name: "marks/", Kinds: feeds.Quotes | feeds.Trades, Sink: liveMarks{marks{follower: l.r.follower}, l}},
+	}
+	child, err := l.cfg.Feed.Child(feedrun.Wiring{
+		Board: n.Board, Subscribers: slices.Concat(first, l.cfg.Watchers, strategies), Seed: n.System().Rand(),
+		Input: func(in feeds.Input) {
+			if in.Kind == feeds.Packet {
+				l.packets.Add(1)
+			}
+		},
+	})
+	return []supervision.Child{child}, err
+}
+
+// liveMarks is marks under the lock.
+type liveMarks struct {
+	marks
+	l *Live
+}
+
+// Quote marks an instrument at the middle of its quote.
+func (m liveMarks) Quote(q feeds.Quote) {
+	defer m.l.lock()()
+	m.marks.Quote(q)
+}
+
+// Trade marks an instrument at the trade's price.
+func (m liveMarks) Trade(t feeds.Trade) {
+	defer m.l.lock()()
+	m.marks.Trade(t)
+}
+
+// hooks returns the hooks of a backtest under the lock.
+func (l *Live) hooks() node.Hooks {
+	t := l.r.tally
+	plain := t.hooks()
+	h := node.Hooks{Intent: locked(l, t.intent), Ended: locked(l, t.ended), Tripped: locked(l, t.tripped), Check: locked2(l, t.checked)}
+	h.Tree.Escalated = locked2(l, t.escalated)
+	h.Strategy.Held, h.Strategy.Lapsed = locked2(l, plain.Strategy.Held), locked(l, t.lapsed)
+	h.Strategy.Remainder = locked(l, plain.Strategy.Remainder)
+	h.Strategy.Ready = func(name, how string, took time.Duration) {
+		defer l.lock()()
+		plain.Strategy.Ready(name, how, took)
+	}
+	h.Strategy.Refused = func(name, reason string, n int) {
+		defer l.lock()()
+		t.refusedLocally(name, reason, n)
+		l.reportRefusals()
+	}
+	h.Order = locked(l, func(o node.OrderEvent) {
+		t.order(&o.Event)
+		l.r.follower.order(o.Account, &o.Event)
+		if o.Event.Kind != orders.EventFill {
+			l.reportRefusals()
+		}
+	})
+	return h
+}
+
+func locked[A any](l *Live, f func(A)) func(A) {
+	return func(a A) {
+		defer l.lock()()
+		f(a)
+	}
+}
+
+func locked2[A, B any](l *Live, f func(A, B)) func(A, B) {
+	return func(a A, b B) {
+		defer l.lock()()
+		f(a, b)
+	}
+}
+
+// reportRefusals passes each new reason to Refused.
+func (l *Live) reportRefusals() {
+	for _, counts := range []map[string]uint64{l.r.result.Refused, l.r.result.RejectedBy} {
+		for reason := range counts {
+			if !l.reasons[reason] && !l.stopping {
+				l.reasons[reason] = true
+				l.cfg.Refused(reason)
+			}
+		}
+	}
+}
+
+// Ended returns a channel that receives the result when the node stops for any reason.
+func (l *Live) Ended() <-chan supervision.Result { return l.r.node.Tree().Done() }
+
+// Shutdown cancels the open orders and then stops the node.
+func (l *Live) Shutdown() {
+	l.mu.Lock()
+	l.stopping, l.open, l.unfilled = true, l.r.result.Open, l.r.result.Unfilled
+	l.mu.Unlock()
+	l.r.node.Shutdown()
+}
+
+// Skip abandons the remaining shutdown phases.
+func (l *Live) Skip() { l.r.node.Tree().SkipPhases() }
+
+// Trip trips the firm-wide kill switch.
+func (l *Live) Trip() { l.r.node.TripFirm("signal", "SIGUSR1") }
+
+// Close releases the stopped node and returns the result.
+func (l *Live) Close(ctx context.Context) (Result, error) {
+	r := &l.r
+	positions := r.node.Positions()
+	if err := r.sys.Stop(ctx); err != nil {
+		return Result{}, fmt.Errorf("stop the node: %w", err)
+	}
+	defer l.lock()()
+	maps.Copy(r.result.Positions, positions)
+	if l.stopping { // without the cancels of the shutdown
+		r.result.Open, r.result.Unfilled = l.open, l.unfilled
+	}
+	r.result.End, r.result.Rows = r.now(), l.packets.Load()
+	return r.result, nil
+}
