@@ -242,6 +242,13 @@ func (c *Conn) Send(msgType string, body ...fix44.Field) error {
 	return c.write(c.next-1, msgType, body)
 }
 
+// NextSeq returns the sequence number of the next message to be sent.
+func (c *Conn) NextSeq() uint64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.next
+}
+
 func (c *Conn) write(seq uint64, msgType string, body []fix44.Field) error {
 	s := c.Settings
 	c.sent = c.Now()

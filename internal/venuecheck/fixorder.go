@@ -33,6 +33,21 @@ func (m fixMessage) refusal() bool {
 	return m.is(fix44.MsgReject, fix44.MsgBusinessMessageReject, fix44.MsgOrderCancelReject)
 }
 
+// refuses reports whether m is a refusal of the request with the given sequence number and ClOrdID.
+// A refusal of another message says nothing about the test order, which may be open.
+func (m fixMessage) refuses(seq uint64, msgType, id string) bool {
+	switch {
+	case m.is(fix44.MsgOrderCancelReject):
+		return m[fix44.ClOrdID] == id
+	case !m.refusal():
+		return false
+	case m[fix44.RefSeqNum] != "":
+		n, err := strconv.ParseUint(m[fix44.RefSeqNum], 10, 64)
+		return err == nil && n == seq
+	}
+	return m[fix44.RefMsgType] == msgType && cmp.Or(m[fix44.BusinessRejectRefID], id) == id
+}
+
 // placeAndCancel sends the test order once. It tries to cancel it even if the outcome is unknown.
 func (c *fixCheck) placeAndCancel(o Order, contracts []market.Contract) {
 	i := slices.IndexFunc(contracts, func(k market.Contract) bool { return k.Instrument.Symbol() == o.Symbol })
@@ -52,7 +67,8 @@ func (c *fixCheck) placeAndCancel(o Order, contracts []market.Contract) {
 	request := func(msgType string, more map[int]string, answers func(fixMessage) bool) (fixMessage, error) {
 		more[fix44.Account], more[fix44.Symbol], more[fix44.Side], more[fix44.OrderQty] = string(c.account), symbol, "1", qty.String()
 		more[fix44.TransactTime] = time.Now().UTC().Format(fix44.StampLayout)
-		return c.ask(msgType, more, answers)
+		seq := c.conn.NextSeq()
+		return c.ask(msgType, more, func(m fixMessage) bool { return m.refuses(seq, msgType, more[fix44.ClOrdID]) || answers(m) })
 	}
 	about := func(m fixMessage) bool {
 		return m.is(fix44.MsgExecutionReport) && (m[fix44.ClOrdID] == id || m[fix44.OrigClOrdID] == id)
@@ -66,7 +82,7 @@ func (c *fixCheck) placeAndCancel(o Order, contracts []market.Contract) {
 		order[fix44.HandlInst] = "1"
 	}
 	placed, err := request(fix44.MsgNewOrderSingle, order, func(m fixMessage) bool {
-		return m.refusal() || about(m) && m[fix44.OrdStatus] != fixPending
+		return about(m) && m[fix44.OrdStatus] != fixPending
 	})
 	switch {
 	case err != nil:
@@ -80,7 +96,7 @@ func (c *fixCheck) placeAndCancel(o Order, contracts []market.Contract) {
 	last := placed
 	if !ended(placed) {
 		cancel := map[int]string{fix44.ClOrdID: id + "c", fix44.OrigClOrdID: id, fix44.OrderID: placed[fix44.OrderID]}
-		last, err = request(fix44.MsgOrderCancelRequest, cancel, func(m fixMessage) bool { return m.refusal() || ended(m) })
+		last, err = request(fix44.MsgOrderCancelRequest, cancel, ended)
 	}
 	filled, _ := market.ParseQty(last[fix44.CumQty])
 	switch {
