@@ -78,6 +78,10 @@ type Order struct {
 	Price      market.Price  // limit price; 0 if none
 	Avg        market.Price  // average fill price; 0 if unknown
 	Text       string        // the venue's reason for a rejection or expiry
+
+	// Created is the venue time at which the order was placed, or 0 if unknown. Conn.Order should
+	// set it, so that an old order with the same client order ID is not taken for a new one.
+	Created market.Timestamp
 }
 
 // Fill is one execution.

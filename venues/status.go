@@ -5,10 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 )
+
+// createdSkew is how far apart the clocks of a venue's servers may be.
+const createdSkew = market.Timestamp(5 * time.Second)
 
 // query queues a status request for t, and returns false if the queue is full. The caller holds mu.
 func (c *connection) query(t *tracked) bool {
@@ -89,12 +93,27 @@ func (c *connection) lookUp(op Op, q orders.Question) (Order, error) {
 		if q.OrderID != "" && o.OrderID != q.OrderID {
 			return fmt.Errorf("%w: order %q in the answer about order %q", errInvalid, o.OrderID, q.OrderID)
 		}
-		return o.validate()
+		if err := o.validate(); err != nil || q.OrderID != "" {
+			return err
+		}
+		return c.checkAge(o)
 	})
 	if err != nil {
 		return Order{}, err
 	}
 	return o, nil
+}
+
+// checkAge returns an error if o, which was found by its client order ID, is older than the journal.
+// A new journal with the same group repeats the IDs of the last one, and venues keep old orders.
+func (c *connection) checkAge(o Order) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if o.Created == 0 || o.Created >= c.start-createdSkew {
+		return nil
+	}
+	return fmt.Errorf("client order ID %s was used at %s, before this data directory's first logon; "+
+		"give each new data directory a new journal.group", o.ID, o.Created)
 }
 
 func (l *line) deliverStatus(t *tracked, o Order) {

@@ -139,6 +139,22 @@ func TestEveryOrderTypeAndThenTheRateLimit(t *testing.T) {
 	})
 }
 
+func TestOrderHasItsCreationTime(t *testing.T) {
+	setKey(t)
+	synctest.Test(t, func(t *testing.T) {
+		b := open(t, nil)
+		placed, err := b.Time(b.ctx)
+		if err != nil {
+			t.Fatal(err)
+		}
+		b.place("c1", market.Limit, 99e9, 0)
+		b.x.StepClock(time.Hour)
+		if o, err := b.Order(b.ctx, orders.Question{ID: "c1"}); err != nil || o.Created != placed {
+			t.Errorf("Order = %+v, %v, want it created at %s", o, err, placed)
+		}
+	})
+}
+
 func TestWrongKeyIsExplained(t *testing.T) {
 	setKey(t)
 	t.Setenv("APCA_API_SECRET_KEY", "another-secret")

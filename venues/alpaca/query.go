@@ -75,7 +75,11 @@ func (c *conn) Order(ctx context.Context, q orders.Question) (venues.Order, erro
 		return venues.Order{}, fmt.Errorf("GET %s: the answer is about another order", path)
 	}
 	v, err := o.translate(c.env)
-	return v, c.key.Redact(err)
+	if err != nil {
+		return venues.Order{}, c.key.Redact(err)
+	}
+	v.Created = o.Created
+	return v, nil
 }
 
 // Working pages by order ID. Time bounds are exclusive and would skip orders with equal times.

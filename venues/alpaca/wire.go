@@ -40,6 +40,8 @@ type order struct {
 	Limit      *market.Price `json:"limit_price"`
 	Avg        estimate      `json:"filled_avg_price"`
 	ReplacedBy string        `json:"replaced_by"`
+
+	Created market.Timestamp `json:"created_at"`
 }
 
 var statuses = map[string]orders.Status{

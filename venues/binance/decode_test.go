@@ -49,6 +49,11 @@ func TestRecordedResponses(t *testing.T) {
 		symbol, _, _ := strings.Cut(number, "/")
 		return venues.Order{ID: id, OrderID: number, Instrument: instrument(symbol), Side: side, Status: status, Qty: qty(q), Price: px(p)}
 	}
+	var created []market.Timestamp
+	for i := range got {
+		created, got[i].Created = append(created, got[i].Created), 0
+	}
+	wantEqual(t, created, 0, 0, 1560949366308e6, 1556710572734e6, 1556710717616e6, 0)
 	wantEqual(t, got,
 		order("9kITBshSwrClye1HJcLM3j", "LTCBTC/47511548", market.Buy, orders.StatusNew, "0.1", "0.01"),
 		order("zyMyhtRENlvFHrl4CitDe0", "LTCBTC/47528830", market.Buy, orders.StatusExpired, "0.1", "0.01"),
@@ -121,12 +126,23 @@ func TestSelfTradeDecrementIsNotAFill(t *testing.T) {
 	})
 }
 
+func TestRejectionWithoutAnOrderIsIgnored(t *testing.T) {
+	var got recorder
+	event := strings.NewReplacer(`"i":7`, `"i":-1`, `"TRADE"`, `"REJECTED"`, `"PARTIALLY_FILLED"`, `"REJECTED"`).Replace(sampleFill)
+	if err := testDecoder.event([]byte(event), &got); err != nil {
+		t.Error(err)
+	}
+	wantEqual(t, got.fills)
+	wantEqual(t, got.updates)
+}
+
 func TestMalformedEventsDeliverNothing(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
 		{`"l":"1",`, ``, `field "l": missing`},
 		{`"l":"1"`, `"l":1`, `field "l"`},
 		{`"l":"1"`, `"l":"2"`, `exceeds the executed quantity`},
 		{`"L":"10.5"`, `"L":"-1"`, `field "L"`},
+		{`"i":7`, `"i":-1`, `field "i"`},
 		{`"t":9`, `"t":-1`, `field "t"`},
 		{`"T":1`, `"T":9999999999999999`, `want a time in milliseconds`},
 		{`"SELL"`, `"SHORT"`, `unknown value "SHORT"`},

@@ -36,10 +36,13 @@ type apiError struct {
 }
 
 func (e *apiError) Error() string {
-	if e.code == 0 {
-		return fmt.Sprintf("status %d", e.status)
+	switch {
+	case e.code != 0:
+		return fmt.Sprintf("%s (status %d, code %d)", e.msg, e.status, e.code)
+	case e.msg != "": // as in the refusal of a restricted location
+		return fmt.Sprintf("%s (status %d)", e.msg, e.status)
 	}
-	return fmt.Sprintf("%s (status %d, code %d)", e.msg, e.status, e.code)
+	return fmt.Sprintf("status %d", e.status)
 }
 
 // Unwrap returns the error that makes the session act, if any.

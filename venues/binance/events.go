@@ -38,6 +38,11 @@ func (d decoder) event(data []byte, to venues.Stream) error {
 }
 
 func (d decoder) executionReport(f *fields, to venues.Stream) {
+	// A rejected request creates no order, so its report has the number -1. The client ID may be
+	// that of an open order, and the response carries the rejection anyway.
+	if optional[string](f, "x") == "REJECTED" && optional[int64](f, "i") < 0 {
+		return
+	}
 	o := d.orderFields(f, eventKeys)
 	if o.Status == orders.StatusRejected {
 		o.Text = optional[string](f, "r")

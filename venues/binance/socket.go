@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"sync"
 	"time"
@@ -65,7 +66,8 @@ func (c *conn) dial(ctx context.Context, url string) (*socket, error) {
 	ws, resp, err := websocket.Dial(ctx, url, &websocket.DialOptions{HTTPClient: c.http})
 	if err != nil {
 		if resp != nil && resp.StatusCode != http.StatusSwitchingProtocols {
-			return nil, httpError(resp, nil)
+			body, _ := io.ReadAll(resp.Body) // the library has buffered its first part
+			return nil, httpError(resp, body)
 		}
 		return nil, err
 	}
