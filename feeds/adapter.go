@@ -37,6 +37,9 @@ type Profile struct {
 	// Production is true if the feed logs in to a production endpoint, which needs "live: true".
 	// It is false for public market data.
 	Production bool
+	// TestPrices is true if the prices are those of a test system. A live venue refuses such a feed,
+	// because its risk checks would compare real orders with those prices.
+	TestPrices bool
 	// Inverse is true if the instruments are inverse contracts, whose value falls as the price
 	// rises. Positions and risk limits assume linear contracts, so these cannot be traded.
 	Inverse bool

@@ -13,6 +13,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/feeds/wsfeed"
+	"github.com/failshut/failshut/internal/binanceapi"
 	"github.com/failshut/failshut/market"
 )
 
@@ -87,7 +88,11 @@ func (o *Options) Validate() error {
 
 // Profile describes the feed. Public market data needs no keys, so it never needs "live: true".
 func (o *Options) Profile() feeds.Profile {
-	return feeds.Profile{Venue: services[o.segment].venue, Inverse: o.segment == coinM}
+	test := func(environment string) bool { return environment != "" && environment != production }
+	return feeds.Profile{
+		Venue: services[o.segment].venue, Inverse: o.segment == coinM,
+		TestPrices: test(o.Environment) || test(binanceapi.Environment(o.StreamURL)) || test(binanceapi.Environment(o.RESTURL)),
+	}
 }
 
 // Open returns the transport for the order books and trades of env.Symbols.

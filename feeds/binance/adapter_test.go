@@ -42,6 +42,26 @@ func TestDefaultEndpoints(t *testing.T) {
 	}
 }
 
+func TestProfileMarksTestPrices(t *testing.T) {
+	for _, c := range []struct {
+		environment, stream string
+		want                bool
+	}{
+		{"", "", false},
+		{"production", "ws://127.0.0.1:1", false},
+		{"", "wss://stream.binance.com", false},
+		{"testnet", "", true},
+		{"demo", "", true},
+		{"", "wss://stream.testnet.binance.vision", true},
+	} {
+		o := options(binance.SpotAdapter())
+		o.Environment, o.StreamURL = c.environment, c.stream
+		if got := o.Profile().TestPrices; got != c.want {
+			t.Errorf("environment %q, stream_url %q: TestPrices = %t, want %t", c.environment, c.stream, got, c.want)
+		}
+	}
+}
+
 func TestOpenRejectsInvalidOptionsAndSymbols(t *testing.T) {
 	for want, change := range map[string]func(*binance.Options, *feeds.Env){
 		`environment is "demo"`:             func(o *binance.Options, _ *feeds.Env) { o.Environment = "demo" },

@@ -136,6 +136,10 @@ func (d *decoder) checkProfile(path string, f Feed, v Venue) {
 	if p.Production && !f.Live && !v.Live {
 		d.add(d.at(path+".live"), path+".live", fmt.Sprintf("feed %s logs in to a production endpoint", f.Name), "set live: true in "+path)
 	}
+	if p.TestPrices && v.Live && !v.simulated() {
+		d.add(d.at(path+".options"), path+".options", fmt.Sprintf("feed %s has the prices of a test system, but venue %s is live", f.Name, v.Name),
+			"select the production endpoint in "+path+".options, or remove live: true from the venue")
+	}
 	if p.Inverse && len(v.Accounts) > 0 {
 		d.add(d.at(path+".format"), path+".format", fmt.Sprintf("%s carries inverse contracts, which cannot be traded", f.Format),
 			fmt.Sprintf("to use only its prices, set accounts: [] in venue %s", v.Name))

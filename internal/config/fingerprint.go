@@ -46,6 +46,9 @@ func (f *File) Fingerprint(known Strategies) (map[string]string, error) {
 				continue
 			}
 			addFingerprints(out, fmt.Sprintf("accounts[%s].fence", a.Account), reflect.ValueOf(v.Fence().String()))
+			// A standby at another system would reconcile against an account that lacks the real orders.
+			system := fmt.Sprintf("%s production=%t", v.Kind, v.Traits().Production)
+			addFingerprints(out, fmt.Sprintf("accounts[%s].venue", a.Account), reflect.ValueOf(system))
 			var strategies []string
 			for _, s := range n.Strategies {
 				if !slices.Contains(s.AllAccounts(), a.Account) {

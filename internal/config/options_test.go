@@ -33,12 +33,12 @@ func (*testVenue) Open(context.Context, venues.Env, venues.Stream) (venues.Conn,
 	return nil, errors.ErrUnsupported
 }
 
-type testFeed struct{ Production, Inverse bool }
+type testFeed struct{ Production, Inverse, Test bool }
 
 func (*testFeed) Validate() error { return nil }
 
 func (f *testFeed) Profile() feeds.Profile {
-	return feeds.Profile{Production: f.Production, Inverse: f.Inverse}
+	return feeds.Profile{Production: f.Production, Inverse: f.Inverse, TestPrices: f.Test}
 }
 
 func (*testFeed) Open(feeds.Env) (feeds.ServiceConfig, error) {
@@ -126,6 +126,8 @@ func TestUnsupportedSettingsAreRefused(t *testing.T) {
 		{adapterFile, []string{key, key + ", production: true", kind, kind + "    live: true\n"}, ""},
 		{adapterFile, []string{"ticks", "ticks, options: {production: true}"}, "set live: true in feeds[0]"},
 		{adapterFile, []string{"ticks", "ticks, live: true, options: {production: true}"}, ""},
+		{adapterFile, []string{"ticks", "ticks, options: {test: true}"}, ""},
+		{adapterFile, []string{"ticks", "ticks, options: {test: true}", kind, kind + "    live: true\n"}, "prices of a test system, but venue X is live"},
 		{adapterFile, []string{"ticks", "ticks, options: {inverse: true}"}, "inverse contracts"},
 		{adapterFile, []string{"ticks", "ticks, heartbeat: 1s"}, "feeds[0].heartbeat does not apply to ticks"},
 		{adapterFile, []string{kind, kind + "    dialect: {resend: true}\n"}, "venues[0].dialect does not apply to broker"},
@@ -163,6 +165,23 @@ func TestUnsupportedSettingsAreRefused(t *testing.T) {
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("with %q: got %v, want %q", c.edits, err, c.want)
 		}
+	}
+}
+
+func TestFingerprintTellsProductionFromATestSystem(t *testing.T) {
+	fingerprint := func(production bool) map[string]string {
+		f := readWithAdapters(t, adapterFile)
+		v := &f.Node.Venues[0]
+		v.Accounts[0].Standby, v.Driver.(*testVenue).Production = []string{"b"}, production
+		out, err := f.Fingerprint(anyStrategy{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return out
+	}
+	const key = "accounts[A1].venue"
+	if test, production := fingerprint(false)[key], fingerprint(true)[key]; test == production {
+		t.Errorf("%s is %q for both a test system and production", key, test)
 	}
 }
 
