@@ -201,7 +201,7 @@ func (c *connection) logOn() (market.Timestamp, error) {
 	if err := c.call(OpLogon, func(ctx context.Context) error { return c.venue.Logon(ctx) }); err != nil {
 		return 0, fmt.Errorf("log on: %w", err)
 	}
-	return now, c.loadListings()
+	return now, nil
 }
 
 func (c *connection) syncClock() (now market.Timestamp, err error) {
@@ -242,11 +242,20 @@ func (c *connection) loadListings() error {
 	return nil
 }
 
-// replay delivers the fills missed while disconnected, then the buffered events, and then lets
-// reconciliation start. It retries on the same connection, so that cancels work in the meantime.
+// replay reads the instruments, delivers the fills missed while disconnected and then the buffered
+// events, and lets reconciliation start. It retries on the same connection, so that cancels work in
+// the meantime.
 func (c *connection) replay(start market.Timestamp) {
+	listed := false
 	for wait := retryFirst; c.ctx.Err() == nil; wait = min(2*wait, c.s.traits.PollEvery) {
-		err := c.begin(start)
+		var err error
+		if !listed {
+			err = c.loadListings()
+			listed = err == nil
+		}
+		if err == nil {
+			err = c.begin(start)
+		}
 		if err == nil {
 			err = c.catchUp()
 		}
@@ -263,7 +272,7 @@ func (c *connection) replay(start market.Timestamp) {
 			c.locked(func() { c.hand(orders.Link{Event: orders.LinkReplayed}) })
 			return
 		}
-		c.warn("cannot recover missed fills; the account does not trade until it can", err)
+		c.warn("cannot read the instruments or missed fills; the account does not trade until it can", err)
 		pause(c.ctx, wait, nil)
 		if !c.s.clock.trusted() {
 			_, _ = c.syncClock() // a failure shows in the next attempt

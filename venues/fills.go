@@ -68,8 +68,9 @@ func (c *connection) catchUp() error {
 func (c *connection) poll() error {
 	began := c.s.clock.now()
 	var start, since market.Timestamp
-	c.locked(func() { start, since = c.start, min(c.cursor, began)-overlap })
-	if start == 0 {
+	var listed bool
+	c.locked(func() { start, since, listed = c.start, min(c.cursor, began)-overlap, c.listed() })
+	if start == 0 || !listed {
 		return errDown
 	}
 	var fills []Fill
@@ -166,6 +167,9 @@ func (l *line) deliverFill(t *tracked, f Fill) {
 	}
 	l.changed.Broadcast()
 }
+
+// listed reports whether the instruments have been read. A fill's fee cannot be booked before that.
+func (l *line) listed() bool { return l.terms.listings != nil }
 
 // addFee values the fee of f in the contract's currency. If it was paid in the base asset of a
 // configured instrument, it also reduces that position.

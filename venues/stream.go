@@ -14,8 +14,8 @@ func (c *connection) Update(o Order) { c.event(o.validate(), func() { c.update(o
 // Fill implements Stream.
 func (c *connection) Fill(f Fill) {
 	c.event(f.validate(), func() {
-		if t := c.tracker.find(f.ID, f.OrderID, c.s.clock.mono()); t.id == "" && !t.named {
-			c.requestPoll() // which looks the order up
+		if t := c.tracker.find(f.ID, f.OrderID, c.s.clock.mono()); t.id == "" && !t.named || !c.listed() {
+			c.requestPoll() // which looks the order up, and delivers the fill
 		} else {
 			c.deliverFill(t, f)
 		}
@@ -46,6 +46,11 @@ func (c *connection) requestPoll() {
 // update delivers a change of an order. The caller holds mu.
 func (c *connection) update(o Order) {
 	t := c.tracker.find(o.ID, o.OrderID, c.s.clock.mono())
+	if t.refused() { // only a status makes the order manager reopen the order
+		t.merge(o)
+		c.query(t)
+		return
+	}
 	if t.final != nil {
 		return
 	}

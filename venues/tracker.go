@@ -79,10 +79,16 @@ func (k tracker) prune(now, absentAfter time.Duration) {
 
 func (t *tracked) ended() bool { return t.final != nil || t.qty > 0 && t.filled >= t.qty-t.removed }
 
+// refused reports whether the only sign of the order's end is a Refused outcome of Conn.Place.
+func (t *tracked) refused() bool { return t.final != nil && t.final.OrderID == "" }
+
 // merge records o and returns the newest known state, because a venue's queries can lag behind its
 // stream. A stale state would reopen an order that has ended.
 func (t *tracked) merge(o Order) Order {
 	t.instrument, t.side, t.qty, t.named = o.Instrument, o.Side, cmp.Or(o.Qty, t.qty), true
+	if t.refused() && o.OrderID != "" { // the venue has the order after all
+		t.final = nil
+	}
 	if t.final != nil && t.final.Cum >= o.Cum {
 		o = *t.final
 	} else if o.hasEnded() {

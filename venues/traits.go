@@ -103,7 +103,7 @@ func (t Traits) Validate() error {
 // ceiling returns how much of the limit requests of kind op may use.
 func (l Limit) ceiling(op Op) int {
 	switch op {
-	case OpCancel, OpCancelAll, OpOpen, OpTime, OpLogon, OpInstruments:
+	case OpCancel, OpCancelAll, OpOpen, OpTime, OpLogon:
 		return l.Max
 	default:
 		return l.Max - l.Reserve
