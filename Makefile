@@ -43,6 +43,7 @@ demo: build ## Trade on a simulated exchange for 10 seconds ('make demo ARGS=' r
 test: ## Run all tests, and list those skipped for lack of market data recordings
 	@list=$$(mktemp); status=0; \
 	FAILSHUT_SKIPPED_LIST=$$list $(TEST) -timeout 900s ./... || status=$$?; \
+	(cd examples/kraken && FAILSHUT_SKIPPED_LIST=$$list $(TEST) -timeout 300s ./...) || status=$$?; \
 	sort -u $$list; echo "recordings not found: $$(wc -l <$$list) tests skipped"; rm -f $$list; exit $$status
 
 RACE = GOGC=400 $(GO) test -race -gcflags=./...=-dwarf=false -vet=off -short -count=1 -parallel 2 -timeout 1800s
@@ -58,8 +59,9 @@ race-smoke: ## Run the core packages' tests and a few whole-node tests under the
 	$(RACE) ./internal/node -run '^($(RACE_NODE_TESTS))'
 
 .PHONY: lint
-lint: ## Run golangci-lint, including on the benchmark modules
+lint: ## Run golangci-lint, including on the example and benchmark modules
 	$(LINT) run ./...
+	cd examples/kraken && $(GO) tool -modfile=../../tools/go.mod golangci-lint run ./...
 	cd bench/peers && $(GO) tool -modfile=../../tools/go.mod golangci-lint run ./...
 	cd bench/breakers && $(GO) tool -modfile=../../tools/go.mod golangci-lint run ./...
 
@@ -76,7 +78,7 @@ soak: ## Run the tests with more iterations, then the long simulations and fuzzi
 fuzz-smoke: ## Run each fuzz target briefly (FUZZTIME=5s)
 	@set -e; out=$$(mktemp -d); trap 'rm -rf "$$out"' EXIT; \
 	for pkg in $$(grep -rl '^func Fuzz' --include='*_test.go' . | xargs -n1 dirname | sort -u); do \
-	  $(GO) test -vet=off -c $(FUZZBUILD) -ldflags=-s -o "$$out/test" $$pkg; \
+	  $(GO) test -C $$pkg -vet=off -c $(FUZZBUILD) -ldflags=-s -o "$$out/test"; \
 	  for target in $$(grep -ho '^func Fuzz[A-Za-z0-9]*' $$pkg/*_test.go | cut -c6-); do \
 	    echo "fuzz $$pkg $$target"; \
 	    fuzz="$$out/test -test.run ^$$ -test.fuzz ^$$target\$$ -test.fuzztime $(FUZZTIME) -test.fuzzminimizetime 1x -test.fuzzcachedir $$out/cache"; \
