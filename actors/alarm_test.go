@@ -1,7 +1,9 @@
 package actors_test
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -47,4 +49,13 @@ func TestAlarmNeedsDeterministicSystem(t *testing.T) {
 	if err := s.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+}
+
+func ExampleSystem_NewAlarm() {
+	s, _ := actors.New(actors.Config{Name: "sim", Clock: actors.Virtual(time.Unix(0, 0)), Dispatch: actors.Deterministic()})
+	defer func() { _ = s.Stop(context.Background()) }()
+	alarm, _ := s.NewAlarm(func() { fmt.Println("rang after", time.Duration(s.Mono())) })
+	alarm.Set(time.Hour)
+	_ = s.Drive(context.Background(), nil)
+	// Output: rang after 1h0m0s
 }

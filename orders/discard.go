@@ -1,7 +1,9 @@
 package orders
 
+import "math"
+
 // discarder is a Log that can declare that no record will be read again, as in a backtest. The
-// Manager then neither encodes records nor waits for them.
+// Manager then neither encodes records nor waits for them, and stops updating its blotter.
 type discarder interface{ Discarding() bool }
 
 func discards(l Log) bool {
@@ -15,6 +17,6 @@ func (l fencedLog) Discarding() bool { return discards(l.Log) }
 // sendUnjournalled sends the requests that wait for a record which was discarded.
 func (d *Manager) sendUnjournalled() {
 	for len(d.pending) > 0 && discards(d.p.Log) {
-		d.durable(d.pending[len(d.pending)-1].lsn)
+		d.durable(math.MaxUint64)
 	}
 }

@@ -348,6 +348,7 @@ func (d *Manager) drain() {
 		} else {
 			d.todo = d.todo[1:]
 		}
+		d.m.watched = d.m.watched && !discards(d.p.Log)
 		out := d.m.Step(d.now.Mono, next)
 		d.rows.take(d.m)
 		d.carryOut(out)
@@ -358,7 +359,7 @@ func (d *Manager) drain() {
 // append writes an input to the journal without waiting for the disk.
 func (d *Manager) append(in Input) (journal.LSN, error) {
 	if discards(d.p.Log) {
-		return max(1, d.p.Log.Watermark()), nil
+		return 0, nil
 	}
 	k, body, err := encode(d.buf[:0], d.p.Options.Account, d.now.Mono, in)
 	d.buf = body

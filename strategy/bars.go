@@ -27,25 +27,6 @@ func (i *inlet) Bar(b feeds.Bar) {
 	}
 }
 
-// barMessage packs b into the fields for trades and quotes. A field of its own would make every
-// Message larger.
-func barMessage(place uint16, b *feeds.Bar) Message {
-	return Message{
-		kind: gotBar, place: place, live: !b.Partial,
-		trade: feeds.Trade{Pos: b.Pos, Instrument: b.Instrument, Price: b.Close, Qty: b.Volume, Event: b.Start, Recv: b.End, Mono: b.Mono},
-		quote: feeds.Quote{Last: b.Open, Range: feeds.PriceRange{Low: b.Low, High: b.High}},
-	}
-}
-
-// bar is the inverse of barMessage.
-func (m *Message) bar() feeds.Bar {
-	t, q := &m.trade, &m.quote
-	return feeds.Bar{
-		Pos: t.Pos, Instrument: t.Instrument, Start: t.Event, End: t.Recv, Mono: t.Mono, Partial: !m.live,
-		Open: q.Last, High: q.Range.High, Low: q.Range.Low, Close: t.Price, Volume: t.Qty,
-	}
-}
-
 // midOf returns the mid price of q as a trade without quantity, and false if q has none.
 func midOf(q *feeds.Quote) (feeds.Trade, bool) {
 	if q.State != feeds.Live || q.Bid.Qty <= 0 || q.Ask.Qty <= 0 || q.Bid.Price > q.Ask.Price {
@@ -78,7 +59,7 @@ func (s *shell) onBar(m *Message) error {
 
 // addToBar adds a trade or a mid price to its bar, after delivering the bars that ended before it.
 func (s *shell) addToBar(m *Message) error {
-	t := &m.trade
+	t := m.trade()
 	if !s.cfg.Interest.Wants(feeds.Trades, t.Instrument) {
 		return nil
 	}
@@ -86,7 +67,7 @@ func (s *shell) addToBar(m *Message) error {
 	if err := s.closeBars(at); err != nil {
 		return err
 	}
-	s.bars.addTrade(m.place, t, at)
+	s.bars.addTrade(m.place, &t, at)
 	s.scheduleBars()
 	return nil
 }

@@ -2,7 +2,6 @@ package strategy
 
 import (
 	"github.com/failshut/failshut/actors"
-	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/mailbox"
 )
 
@@ -32,18 +31,17 @@ const poisonAfter = 2
 // messages return 0 and are never quarantined here: a crash on a timer or gate change is the
 // strategy's fault, and order events are tracked through EventAcker.
 func fingerprint(m Message) uint64 {
-	var p feeds.Pos
+	var id uint64
 	switch m.kind {
 	case gotTrade:
-		p = m.trade.Pos
+		id = m.tradeID()
 	case gotQuote:
-		p = m.quote.Pos
 	default:
 		return 0
 	}
 	const odd = 0x9e3779b97f4a7c15
 	h := uint64(m.kind)<<32 | uint64(m.feed)<<16 | uint64(m.place)
-	for _, x := range [...]uint64{uint64(p.Epoch), p.Seq, m.trade.ID} {
+	for _, x := range [...]uint64{uint64(m.quote.Epoch), m.quote.Seq, id} {
 		h = (h ^ x) * odd
 		h ^= h >> 29
 	}

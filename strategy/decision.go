@@ -69,7 +69,7 @@ func dataRoot(incarnation uint32, feed uint8, kind byte, epoch uint32, seq uint6
 // tradeRoot names a trade. Where trades share a position, a hash of position and trade ID replaces
 // the position, because both do not fit.
 func tradeRoot(incarnation uint32, m *Message) root {
-	t := &m.trade
+	t := m.trade()
 	r := dataRoot(incarnation, m.feed, 'T', t.Epoch, t.Seq, m.place-1)
 	if m.kind == gotMid {
 		r[6] = 'M'

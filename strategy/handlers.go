@@ -75,7 +75,7 @@ func (s *shell) deliverOrder(e OrderEvent) error {
 }
 
 func (s *shell) onTrade(m *Message) error {
-	t := &m.trade
+	t := m.trade()
 	s.read = t.Mono
 	s.recordPos(m, t.Pos)
 	if !s.cfg.Interest.Wants(feeds.Trades, t.Instrument) {
@@ -90,7 +90,7 @@ func (s *shell) onTrade(m *Message) error {
 	if !ok {
 		return s.retryGoals(m)
 	}
-	err := s.handle(tradeRoot(s.cfg.Incarnation, m), func(c *Context) error { return h.OnTrade(c, *t) })
+	err := s.handle(tradeRoot(s.cfg.Incarnation, m), func(c *Context) error { return h.OnTrade(c, t) })
 	if err != nil {
 		return err
 	}
@@ -99,8 +99,8 @@ func (s *shell) onTrade(m *Message) error {
 
 // onMid adds a mid price to its bar.
 func (s *shell) onMid(m *Message) error {
-	s.read = m.trade.Mono
-	s.recordPos(m, m.trade.Pos)
+	s.read = m.quote.Mono
+	s.recordPos(m, m.quote.Pos)
 	if err := s.addToBar(m); err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (s *shell) retryGoals(m *Message) error {
 		return nil
 	}
 	s.root, s.ordinal = tradeRoot(s.cfg.Incarnation, m), 0
-	return s.advanceGoals(m.trade.Instrument)
+	return s.advanceGoals(m.quote.Instrument)
 }
 
 func (s *shell) onQuote(m *Message) error {

@@ -96,7 +96,7 @@ func (i *inlet) Quote(q feeds.Quote) {
 	}
 	if at.place != 0 && i.needs.Bars && i.needs.MidBars && i.wants(feeds.Trades, q.Instrument) {
 		if mid, ok := midOf(&q); ok { // not conflated, which would lose highs and lows
-			_ = i.send(Message{kind: gotMid, place: at.place, trade: mid})
+			_ = i.send(tradeMessage(gotMid, at.place, &mid))
 		}
 	}
 }
@@ -117,7 +117,7 @@ func (i *inlet) Depth(d feeds.Depth) {
 func (i *inlet) Trade(t feeds.Trade) {
 	needed := i.needs.Trades || i.needs.Bars && !i.needs.MidBars
 	if at := i.slots[t.Instrument]; at.place != 0 && needed && i.wants(feeds.Trades, t.Instrument) {
-		_ = i.send(Message{kind: gotTrade, place: at.place, trade: t})
+		_ = i.send(tradeMessage(gotTrade, at.place, &t))
 	}
 }
 

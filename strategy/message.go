@@ -42,14 +42,13 @@ const (
 type Message struct {
 	kind    messageKind
 	feed    uint8
-	place   uint16 // 1-based contract index; 0 means the whole channel
-	live    bool   // for barriers: the data that follows is complete; for bars: not Partial
-	book    bool   // belongs to the stream of book notifications
-	outages uint16 // for quotes: how often the book has stopped being live
-	trade   feeds.Trade
-	quote   feeds.Quote
-	seq     uint64 // sequence number among order events, or among the inlet's messages
-	payload any    // infrequent data: an order event, state change or timer
+	place   uint16      // 1-based contract index; 0 means the whole channel
+	live    bool        // for barriers: the data that follows is complete; for bars: not Partial
+	book    bool        // belongs to the stream of book notifications
+	outages uint16      // for quotes: how often the book has stopped being live
+	quote   feeds.Quote // also holds a trade or a bar; see tradeMessage
+	seq     uint64      // sequence number among order events, or among the inlet's messages
+	payload any         // infrequent data: an order event, state change or timer
 }
 
 // Told returns the actor message that delivers the strategy's n-th order event, such as a fill or a

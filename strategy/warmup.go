@@ -100,7 +100,7 @@ func (s *shell) continueWarmup() error {
 // finishWarmup replays the events between the strategy's start and m, and discards the rest if m
 // has a price. A backtest starts its node some time before the data begins.
 func (s *shell) finishWarmup(m *Message) error {
-	until, now := m.trade.Recv, market.StampOf(s.now)
+	until, now := m.quote.Recv, market.StampOf(s.now)
 	switch m.kind {
 	case gotBar:
 		until = m.bar().Start
@@ -160,7 +160,7 @@ func (s *shell) replayEvent(e feeds.Event) error {
 		return s.replayEvent(feeds.Quote{Instrument: e.Instrument, State: feeds.Live, Bid: at, Ask: at, Last: e.Close, Event: e.End, Recv: e.End})
 	case feeds.Trade:
 		if place := s.warm.places[e.Instrument]; place != 0 {
-			return s.onTrade(&Message{kind: gotTrade, place: place, trade: e})
+			return s.onTrade(new(tradeMessage(gotTrade, place, &e)))
 		}
 	case feeds.Quote:
 		place := s.warm.places[e.Instrument]
@@ -168,7 +168,7 @@ func (s *shell) replayEvent(e feeds.Event) error {
 			return nil
 		}
 		if mid, ok := midOf(&e); ok && s.barHandler != nil && s.cfg.MidBars {
-			if err := s.addToBar(&Message{kind: gotMid, place: place, trade: mid}); err != nil {
+			if err := s.addToBar(new(tradeMessage(gotMid, place, &mid))); err != nil {
 				return err
 			}
 		}
