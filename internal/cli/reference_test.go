@@ -55,7 +55,7 @@ func TestReferenceIsCurrent(t *testing.T) {
 
 func TestHelpSectionsMatchCommands(t *testing.T) {
 	headings := map[string]bool{}
-	for _, cmd := range allCommands(new(cli).root()) {
+	for _, cmd := range allCommands(builtinRoot(t)) {
 		heading := "# " + cmd.CommandPath() + "\n"
 		headings[heading] = true
 		isGroup := cmd.HasSubCommands() && cmd.Use == cmd.Name()
@@ -70,10 +70,20 @@ func TestHelpSectionsMatchCommands(t *testing.T) {
 	}
 }
 
+// builtinRoot returns the root command of a binary that has only the built-in adapters.
+func builtinRoot(t *testing.T) *cobra.Command {
+	t.Helper()
+	c := new(cli)
+	if err := c.register(Extensions{}); err != nil {
+		t.Fatal(err)
+	}
+	return c.root()
+}
+
 func renderReference(t *testing.T) string {
 	t.Helper()
 	t.Setenv("TMPDIR", "$TMPDIR") // keeps the default of --dir independent of the machine
-	root, client := new(cli).root(), &cobra.Command{}
+	root, client := builtinRoot(t), &cobra.Command{}
 	new(clientFlags).register(client)
 	page := template.Must(template.New("reference.tmpl").Funcs(template.FuncMap{
 		"anchor":    func(cmd *cobra.Command) string { return strings.ReplaceAll(cmd.CommandPath(), " ", "-") },

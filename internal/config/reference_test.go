@@ -71,7 +71,8 @@ func addComments(comments map[string]string, decl *ast.GenDecl) {
 	}
 	for _, f := range body.Fields.List {
 		for _, name := range f.Names {
-			comments[spec.Name.Name+"."+name.Name] = firstParagraph(f.Doc)
+			key := spec.Name.Name + "." + name.Name // both packages have a type Session
+			comments[key] = cmp.Or(comments[key], firstParagraph(f.Doc))
 		}
 	}
 }
