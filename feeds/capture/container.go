@@ -57,6 +57,9 @@ func newSource(r io.Reader, family Family) (source, Container, Compression, func
 	}
 	kind := detect(head, family)
 	if why := unreadableText(head); why != "" && family == Lines && kind != Pcap && kind != Pcapng {
+		if kind == FeedLog {
+			return nil, "", compression, st.free, fmt.Errorf("%w: %s", ErrHeader, why)
+		}
 		return nil, "", compression, st.free, fmt.Errorf("%w: %s", ErrContainer, why)
 	}
 	s, err := kind.source(st, in, family)

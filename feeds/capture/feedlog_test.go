@@ -130,6 +130,7 @@ func TestFeedLogIsReadableUpToAnyCut(t *testing.T) {
 func TestFeedLogReportsBadInput(t *testing.T) {
 	for want, text := range map[string]string{
 		`version is "2"`:          strings.Replace(logV1, "log/1", "log/2", 1),
+		"CR alone":                strings.ReplaceAll(logV1, "\n", "\r"),
 		"invalid feed log header": logV1[:40],
 		"tick = 0":                strings.Replace(logV1, `"0.1"`, `"0"`, 1),
 	} {

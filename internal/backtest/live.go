@@ -64,7 +64,7 @@ type Live struct {
 
 	mu             sync.Mutex // guards the runner's result, tally and follower
 	r              runner
-	reasons        map[string]bool // passed to Refused
+	reasons        map[string]bool // passed to Refused, or no news: the strategy itself cancelled
 	stopping       bool
 	open, unfilled uint64 // when the shutdown began
 }
@@ -72,7 +72,7 @@ type Live struct {
 // StartLive starts trading. d must come from [LiveData]. The caller must wait for Ended, and then
 // call Close.
 func (d *Data) StartLive(ctx context.Context, cfg LiveConfig) (_ *Live, err error) {
-	l := &Live{cfg: cfg, reasons: map[string]bool{}}
+	l := &Live{cfg: cfg, reasons: map[string]bool{string(orders.ReasonCancelled): true}}
 	r := &l.r
 	r.settings = cfg.Settings
 	r.result.ReplaySummary = blank(ReplayConfig{Format: d.format, Strategy: cfg.Strategy}, judge.Report{})
