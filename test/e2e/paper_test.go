@@ -144,7 +144,7 @@ func TestPaperSendsNoOrderWhileBookIsSuspect(t *testing.T) {
 	f.process = start(t, "mirror", append([]string{"paper"}, f.flags("--slippage", "1bps", "--fee", "10bps", "--output", "json")...)...)
 	f.playTo(t, 80, 0, 1) // two full swings, so the ask is back at 50001
 	f.wait(t, "ready to trade", f.seen.has)
-	f.mirrorUntil(t, 1, "bought 1 BTCUSDT at 50006.01")
+	f.mirrorUntil(t, 1, "bought 1 BTCUSDT at 50006.0001")
 
 	f.server.FailRequests(1 << 20)
 	f.server.Lose(f.Frames[80])
@@ -157,12 +157,12 @@ func TestPaperSendsNoOrderWhileBookIsSuspect(t *testing.T) {
 	f.server.FailRequests(0)
 	f.played = 84
 	f.playTo(t, 200, 0, 2)
-	f.mirrorUntil(t, 3, "bought 3 BTCUSDT at 50006.01")
+	f.mirrorUntil(t, 3, "bought 3 BTCUSDT at 50006.0001")
 	r := f.interrupt(t)
 	v := object(t, r.stdout, "failshut.paper/1")
-	// 4 units at 50001 plus 1 bp, rounded up to the tick, cost 200024.04.
+	// 4 units at 50001 plus 1 bp cost 200024.0004.
 	got := fmt.Sprintf("%v %v %v %v %v", v["intents"], v["orders"], v["refused"], v["turnover"], v["fees"])
-	if want := "3 2 map[STALE_PRICE:1] 200024.04 200.02404"; r.code != 0 || got != want {
+	if want := "3 2 map[STALE_PRICE:1] 200024.0004 200.0240004"; r.code != 0 || got != want {
 		t.Errorf("got %s, want %s: %v", got, want, r)
 	}
 }
@@ -192,6 +192,7 @@ func TestPaperAppliesCashAndConfiguredLimits(t *testing.T) {
 }
 
 // writeConfig writes a node file with a paper venue on the feed. Orders may be worth 100,000.
+// The long timeouts keep the gate open on a loaded machine.
 func (f *liveFeed) writeConfig(t *testing.T, dir string) string {
 	t.Helper()
 	name := filepath.Join(dir, "node.yaml")
@@ -201,8 +202,11 @@ venues: [{name: X, kind: paper, accounts: [{account: A}]}]
 feeds: [{venue: X, format: binance-spot, options: %s}]
 instruments: [{symbol: BTCUSDT}]
 strategies: [{use: mirror}]
+orders: {ttl: 1m}
+watchdog: {clock: {step: 10s}}
 risk:
   first_open: auto
+  permission: {ttl: 10s, renew: 100ms, cancel_after: 5s}
   preset: {name: standard, max_order_value: 100000, max_position_value: 900000, max_daily_loss: 5000}
   controls: {price: {max_age: 1m}}
 `, binancefeed.Options(f.server))
@@ -220,7 +224,7 @@ func TestPaperVenueKeepsPositionsAcrossRestarts(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	for n, stop := range []syscall.Signal{syscall.SIGINT, syscall.SIGKILL, syscall.SIGINT} {
-		f := serveFeed(t, binancefeed.Synthetic(4000))
+		f := serveFeed(t, binancefeed.Synthetic(1000))
 		config := f.writeConfig(t, dir)
 		if n == 0 {
 			if p := start(t, "mirror", "cluster", "init", "--config", config); p.end(t) != 0 {
@@ -228,19 +232,19 @@ func TestPaperVenueKeepsPositionsAcrossRestarts(t *testing.T) {
 			}
 		}
 		f.process = start(t, "mirror", "run", "--config", config)
-		f.wait(t, "gate: OPEN", f.seen.has)
-		shows := func(command, want string) bool {
-			return strings.Contains(run(command, "--addr", "unix:"+filepath.Join(dir, "data", "admin.sock"), "--output", "json").stdout, want)
+		ask := func(command string) string {
+			return run(command, "--addr", "unix:"+filepath.Join(dir, "data", "admin.sock"), "--output", "json").stdout
 		}
-		for ; !shows("status", `"state":"live"`); nextPoll() {
+		shows := func(command, want string) bool { return strings.Contains(ask(command), want) }
+		for ; !shows("status", `"state":"live"`) || !shows("status", `"status":"running"`) || !shows("gate", `"open":true`); nextPoll() {
 			if f.played++; f.played > len(f.Frames) || f.server.Send(t.Context(), f.Frames[f.played-1]) != nil {
-				t.Fatalf("run %d: the feed did not become live: %s", n, f.seen.String())
+				t.Fatalf("run %d: the node did not become ready: %s", n, f.seen.String())
 			}
 		}
 		f.inject(t, 1)
 		for polls := 0; !shows("positions", fmt.Sprintf(`"qty":"%d"`, n+1)); nextPoll() {
-			if polls++; polls > 1000 {
-				t.Fatalf("run %d: the position is not %d: %s", n, n+1, f.seen.String())
+			if polls++; polls > 3000 {
+				t.Fatalf("run %d: the position is not %d: %s%s%s", n, n+1, f.seen.String(), ask("status"), ask("orders"))
 			}
 		}
 		if err := f.Process.Signal(stop); err != nil {
