@@ -55,7 +55,7 @@ race: ## Run the short tests of concurrent packages under the race detector
 
 .PHONY: race-smoke
 race-smoke: ## Run the core packages' tests and a few whole-node tests under the race detector
-	$(RACE) ./mailbox ./resilience ./internal/audit ./actors ./supervision ./cluster/... ./feeds ./orders/fix ./internal/control
+	$(RACE) ./mailbox ./resilience ./internal/audit ./actors ./supervision ./cluster/... ./feeds ./feeds/wsfeed ./venues ./orders/fix ./internal/control
 	$(RACE) ./internal/node -run '^($(RACE_NODE_TESTS))'
 
 .PHONY: lint
@@ -112,7 +112,7 @@ mutants: ## Check that the tests catch injected bugs; writes bin/mutants.md (ONL
 .PHONY: kills
 kills: ## Kill node and exchange processes, then check for lost or duplicate orders (KILLS=50; 20 for each adapter)
 	$(GO) test -count=1 -timeout 3600s -v ./test/e2e -run 'TestANodeThatIsKilled|TestAnExchangeThatIsKilled' -args -kill-seed $(or $(SEED),0) -kills $(or $(KILLS),50)
-	$(GO) test -count=1 -timeout 3600s -v ./test/e2e -run TestKilledNodeLosesNothingThroughAdapter -args -kill-seed $(or $(SEED),0) -kills $(or $(KILLS),20)
+	FAILSHUT_SOAK=1 $(GO) test -count=1 -timeout 3600s -v ./test/e2e -run 'TestKilledNodeLosesNothingThroughAdapter|OperatorFence' -args -kill-seed $(or $(SEED),0) -kills $(or $(KILLS),20)
 
 .PHONY: drills
 drills: build ## Run the built-in fault injection scenarios, plus one that is meant to fail; writes bin/drills (ONLY=name selects a scenario)

@@ -20,6 +20,7 @@ var Stored = map[string]int{
 	"strategy_snapshot":  1,
 	"supervision_record": 3,
 	"trip_file":          1,
+	"venue_state":        1,
 }
 
 // Schemas holds the version of each JSON output. Renaming or changing a field requires a new one.

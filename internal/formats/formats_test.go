@@ -62,6 +62,7 @@ func TestStoredVersionsMatchSource(t *testing.T) {
 		"internal/audit/record.go":       {"audit_record", `recordVersion += `},
 		"cluster/identity.go":            {"cluster_identity", `identity\{Version: `},
 		"feeds/capture/feedlog.go":       {"feed_log", `feedLogVersion += "`},
+		"venues/state.go":                {"venue_state", `stateVersion += `},
 		"risk/split.go":                  {"daily_pnl", `dayVersion += `},
 		"internal/journal/checkpoint.go": {"journal_checkpoint", `checkpointVersion += `},
 		"internal/journal/epoch.go":      {"journal_epoch", `epochVersion += `},
