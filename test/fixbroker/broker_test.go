@@ -54,7 +54,9 @@ func TestStrategyTradesOnFIXMarketData(t *testing.T) {
 	// The position report names the broker's symbol too.
 	r.orders.Do(r.orders.Disconnect)
 	r.until("a second position check", func() bool { return len(received(r.orders, "AN")) > 1 && r.Node().Up() })
-	r.until("verified positions", func() bool { return r.Node().OwnedAccounts()[0].Status().PositionCheck.State == orders.PositionsVerified })
+	r.until("verified positions", func() bool {
+		return r.Node().OwnedAccounts()[0].Status().PositionCheck.State == orders.PositionsVerified
+	})
 	r.stop()
 	r.wantLast(r.prices, "5", nil)
 }
