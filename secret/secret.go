@@ -25,12 +25,19 @@ type Secret struct {
 // errReference does not quote the text, which may be a credential pasted by mistake.
 var errReference = errors.New("not a secret reference, want file:PATH or env:NAME")
 
-// UnmarshalText parses file:PATH or env:NAME. Its error does not quote the text.
+// looksLikeKey reports whether the name after "env:" is probably the credential itself, as when a
+// shell has expanded env:$NAME. Errors and "config show" would print it.
+func looksLikeKey(name string) bool {
+	return len(name) >= 20 && !strings.Contains(name, "_") && strings.ContainsAny(name, "0123456789")
+}
+
+// UnmarshalText parses file:PATH or env:NAME. It rejects a NAME that looks like a credential: 20 or
+// more characters with a digit and no underscore. Its error does not quote the text.
 func (s *Secret) UnmarshalText(text []byte) error {
 	switch kind, name, _ := strings.Cut(string(text), ":"); {
 	case kind == "file" && name != "":
 		*s = Secret{File: name}
-	case kind == "env" && name != "":
+	case kind == "env" && name != "" && !looksLikeKey(name):
 		*s = Secret{Env: name}
 	default:
 		return errReference
@@ -67,7 +74,8 @@ func (s Secret) Validate() error {
 	return nil
 }
 
-// Read returns the credential without surrounding white space. An empty credential is an error.
+// Read returns the credential without surrounding white space or a file's UTF-8 byte order mark.
+// An empty credential is an error.
 func (s Secret) Read() (Value, error) {
 	if err := s.Validate(); err != nil {
 		return Value{}, fmt.Errorf("read secret: %w", err)
@@ -85,7 +93,7 @@ func (s Secret) Read() (Value, error) {
 	}
 	defer func() { _ = f.Close() }()
 	b, err := io.ReadAll(io.LimitReader(f, maxSize+1))
-	text := strings.TrimSpace(string(b))
+	text := strings.TrimSpace(strings.TrimPrefix(string(b), "\ufeff"))
 	switch {
 	case err != nil:
 		return Value{}, fmt.Errorf("read secret: %w", err)

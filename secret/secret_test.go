@@ -17,14 +17,16 @@ const text = "hunter2"
 
 func TestRead(t *testing.T) {
 	dir := t.TempDir()
-	for name, content := range map[string]string{"key": text + "\r\n", "empty": "\n", "large": strings.Repeat("x", 64<<10+1)} {
+	for name, content := range map[string]string{
+		"key": text + "\r\n", "bom": "\ufeff" + text + "\r\n", "empty": "\n", "large": strings.Repeat("x", 64<<10+1),
+	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 	t.Setenv("SECRET_TEST_KEY", text)
 	for ref, want := range map[string]string{
-		"file:key": text, "env:SECRET_TEST_KEY": text,
+		"file:key": text, "file:bom": text, "env:SECRET_TEST_KEY": text,
 		"file:empty": "", "file:large": "", "file:missing": "", "file:.": "", "env:SECRET_TEST_UNSET": "",
 	} {
 		var s secret.Secret
@@ -34,6 +36,18 @@ func TestRead(t *testing.T) {
 		s.Resolve(dir)
 		if v, err := s.Read(); v.Reveal() != want || (err == nil) != (want != "") {
 			t.Errorf("%s: Read() = %q, %v, want %q", ref, v.Reveal(), err, want)
+		}
+	}
+}
+
+func TestCredentialInPlaceOfVariableNameIsRejected(t *testing.T) {
+	for name, valid := range map[string]bool{
+		"PKEXAMPLE0KEY0ID0000": false, strings.Repeat("aB3x", 16): false,
+		"KEY2": true, "BINANCE_TESTNET_API_KEY_2": true, "BINANCETESTNETAPIKEY": true,
+	} {
+		err := new(secret.Secret).UnmarshalText([]byte("env:" + name))
+		if (err == nil) != valid || strings.Contains(fmt.Sprint(err), name) {
+			t.Errorf("env:%s: error = %v, want valid = %t and no name in the error", name, err, valid)
 		}
 	}
 }
