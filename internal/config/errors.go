@@ -10,6 +10,7 @@ package config
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -65,9 +66,23 @@ func (m Mistakes) sort() {
 	})
 }
 
+// credentialKey matches a key that usually names a credential, and the start of a scalar value.
+var credentialKey = regexp.MustCompile(`(?i)(?:api_?key|key_?id|private_?key|secret(?:_?key)?|password)["']?\s*:\s*["']?([\w+/-]+:?)`)
+
+// mayHoldCredential reports whether line gives such a key a value other than file:PATH or env:NAME.
+// It covers misplaced keys and syntax errors, where the decoder cannot know the key's type.
+func mayHoldCredential(line string) bool {
+	return slices.ContainsFunc(credentialKey.FindAllStringSubmatch(line, -1), func(m []string) bool {
+		return m[1] != "file:" && m[1] != "env:"
+	})
+}
+
 // excerpt returns the source line with carets under the given position.
 func excerpt(lines []string, at position) string {
 	if at.line < 1 || at.line > len(lines) || len(lines[at.line-1]) > maxLineBytes || lines[at.line-1] == hiddenLine {
+		return ""
+	}
+	if mayHoldCredential(lines[at.line-1]) {
 		return ""
 	}
 	line := strings.Map(func(r rune) rune {
