@@ -35,7 +35,6 @@ func TestDocumentedAlpacaNodeTrades(t *testing.T) {
 		"environment: paper": fmt.Sprintf("environment: paper, rest_url: %q", server.URL),
 		"source: iex":        fmt.Sprintf(`source: iex, stream_url: "ws://%s/v2", rest_url: "%s/v2"`, server.Listener.Addr(), server.URL),
 		"SPY":                "ACME",
-		"./data":             "./data/n1",
 	} {
 		if strings.Count(text, old) != 1 { // the node could connect to Alpaca
 			t.Fatalf("the documented file must contain %q once", old)
