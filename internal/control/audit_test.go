@@ -21,8 +21,9 @@ import (
 // fullNode adds the optional routes.
 type fullNode struct{ *node }
 
-func (fullNode) ResetSession(control.SessionResetRequest) (any, error) { return nil, nil }
-func (fullNode) RetryFeed(control.FeedRetryRequest) (any, error)       { return nil, nil }
+func (fullNode) ResetSession(control.SessionResetRequest) (any, error)    { return nil, nil }
+func (fullNode) Fence(context.Context, control.FenceRequest) (any, error) { return nil, nil }
+func (fullNode) RetryFeed(control.FeedRetryRequest) (any, error)          { return nil, nil }
 
 func auditedServer(t *testing.T, dataDir string) (addr string, log *audit.Log) {
 	cfg := config()

@@ -73,6 +73,9 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 
 		RedialSpread: v.Link.Connect.Spread, LogonTimeout: v.Link.LogonTimeout,
 	}
+	if a.fix != nil && v.Link.Fence == venues.FenceOperator.String() { // a previous owner may still be logged on
+		cfg.Parts.Trip = a.tripOnForeignOrder
+	}
 	if a.port() == nil && v.Driver != nil {
 		if err := a.useAdapter(&cfg); err != nil {
 			return nil, fmt.Errorf("account %s: %w", p.Account, err)

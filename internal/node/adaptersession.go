@@ -22,7 +22,7 @@ func (a *Account) useAdapter(cfg *orders.AccountConfig) (err error) {
 		Venue: string(a.venue.Venue), Account: a.plan.Account, Contracts: n.plan.ContractsAt(a.venue.Venue), Log: n.log,
 		Dial: new(net.Dialer).DialContext, Now: func() market.Timestamp { return market.Timestamp(n.Now().Wall) },
 	}
-	cfg.Parts.Trip = func(mode risk.Mode, why string) { n.Risk.TripAccount(a.plan.Account, mode, why, n.Now()) }
+	cfg.Parts.Trip = a.tripOnForeignOrder
 	if line, ok := a.venue.Driver.(venues.LineDriver); ok {
 		cfg.Dial, a.transport, err = line.Dialer(env)
 		return err
@@ -36,6 +36,12 @@ func (a *Account) useAdapter(cfg *orders.AccountConfig) (err error) {
 	}
 	cfg.Dial = a.session.Dial
 	return a.session.Configure(&cfg.Parts)
+}
+
+// tripOnForeignOrder activates the account's kill switch because of an order that this node did not
+// send.
+func (a *Account) tripOnForeignOrder(mode risk.Mode, why string) {
+	a.n.Risk.TripAccount(a.plan.Account, mode, why, a.n.Now())
 }
 
 // midPrice returns the middle of the best bid and ask of i, if its book is live.

@@ -148,6 +148,23 @@ func TestForeignOrderStopsTradingWhileItWorks(t *testing.T) {
 	}
 }
 
+func TestForeignOrderTripsAccountWithOperatorFence(t *testing.T) {
+	late, err := orders.MakeID("20", 9, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, id := range map[string]string{"ManualOrder": "by-phone", "LateOrderOfAnotherNode": string(late)} {
+		t.Run(name, func(t *testing.T) {
+			s := startScripted(t, withSession("fence: operator")...)
+			s.orders.Do(func() { s.orders.Enter(&fix44test.Order{ClOrdID: id, Symbol: "ACME.N", Side: "1", Price: "100", Qty: 3}) })
+			s.awaitPosition("ACME", 3)
+			if trips := s.Node().Risk.Latches(); len(trips) == 0 || s.try(acme) {
+				t.Errorf("active kill switches: %v, want one that stops the next order", trips)
+			}
+		})
+	}
+}
+
 func TestFillOfWrittenOffOrderIsBooked(t *testing.T) {
 	s := startScripted(t)
 	s.orders.Do(func() { // the broker shows no sign of the next order
