@@ -55,7 +55,7 @@ func TestWhatIsWrongWithARecordingIsSaid(t *testing.T) {
 		want  string
 	}{
 		"no file":            {[]strategytest.Feed{strategytest.Recording("binance-spot")}, "has no files"},
-		"no such format":     {[]strategytest.Feed{strategytest.Recording("morse", empty)}, `format is "morse", want one of binance-spot, iex-deep10`},
+		"no such format":     {[]strategytest.Feed{strategytest.Recording("morse", empty)}, `format is "morse", want one of binance-coinm, binance-spot, binance-usdm, iex-deep10`},
 		"no such file":       {[]strategytest.Feed{strategytest.Recording("binance-spot", empty+"x")}, "no such file"},
 		"nothing in it":      {[]strategytest.Feed{strategytest.Recording("binance-spot", empty)}, "strategytest: "},
 		"a script besides":   {[]strategytest.Feed{strategytest.Recording("binance-spot", empty), strategytest.Lines("trip")}, "cannot use a recording together with"},
