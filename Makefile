@@ -46,7 +46,7 @@ test: ## Run all tests, and list those skipped for lack of market data recording
 	(cd examples/kraken && FAILSHUT_SKIPPED_LIST=$$list $(TEST) -timeout 300s ./...) || status=$$?; \
 	sort -u $$list; echo "recordings not found: $$(wc -l <$$list) tests skipped"; rm -f $$list; exit $$status
 
-RACE = GOGC=400 $(GO) test -race -gcflags=./...=-dwarf=false -vet=off -short -count=1 -parallel 2 -timeout 1800s
+RACE = GOGC=400 $(GO) test -race -gcflags='./...=-dwarf=false -l' -vet=off -short -count=1 -parallel 2 -timeout 1800s
 RACE_NODE_TESTS := TestANodeTradesOverFIX|TestFIXResetByOperator|TestNodeTakesSplit|TestRollOutOfRiskControls|TestTheDropCopyFinds|TestATripOfTheFirm|TestAScrapeShows|TestHungDiskClosesGate
 
 .PHONY: race
