@@ -57,14 +57,14 @@ func newConnection(l *line) *connection {
 	return c
 }
 
-func (c *connection) ended() bool { return c.line.conn != c }
+func (c *connection) ended() bool { return c.conn != c }
 
 // end reports queued requests as unsent, and then the logout. The caller holds mu.
 func (c *connection) end(why string) {
 	if c.ended() {
 		return
 	}
-	c.line.conn = nil
+	c.conn = nil
 	c.stop()
 	c.changed.Broadcast()
 	for _, j := range c.places {

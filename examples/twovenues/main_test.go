@@ -29,7 +29,7 @@ type position struct {
 }
 
 func TestFillsAreHedgedAtTheOtherVenue(t *testing.T) {
-	dir, err := os.MkdirTemp("", "two") // short enough for a socket path
+	dir, err := os.MkdirTemp("", "two") //nolint:usetesting // short enough for a socket path
 	if err != nil {
 		t.Fatal(err)
 	}

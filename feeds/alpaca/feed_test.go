@@ -24,9 +24,11 @@ func (r *recorder) Quote(q feeds.Quote) {
 	r.last = q
 	r.add("quote %s %s@%s %s@%s", q.Instrument.Symbol(), q.Bid.Qty, q.Bid.Price, q.Ask.Qty, q.Ask.Price)
 }
+
 func (r *recorder) Trade(t feeds.Trade) {
 	r.add("trade %s %s@%s", t.Instrument.Symbol(), t.Qty, t.Price)
 }
+
 func (r *recorder) Status(c feeds.StatusChange) {
 	r.add("status %s %s", c.Instrument.Symbol(), c.Status)
 }

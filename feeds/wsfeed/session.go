@@ -54,9 +54,7 @@ func (x *session) run(ctx context.Context) error {
 // start runs f on a new goroutine and passes its result to end. A panic, which could come from an
 // adapter's function, is reported to the supervisor instead of ending the process.
 func (x *session) start(end func(error), f func() error) {
-	x.group.Add(1)
-	go func() {
-		defer x.group.Done()
+	x.group.Go(func() {
 		defer func() {
 			if v := recover(); v != nil {
 				x.once.Do(func() { x.panicked = fmt.Errorf("wsfeed: panic: %v\n%s", v, debug.Stack()) })
@@ -64,7 +62,7 @@ func (x *session) start(end func(error), f func() error) {
 			}
 		}()
 		end(f())
-	}()
+	})
 }
 
 // connect subscribes on every socket and then delivers LineUp.

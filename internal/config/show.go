@@ -84,7 +84,7 @@ func (p *printer) section(v reflect.Value, path string) (lines []string) {
 
 // params returns the effective parameters of a Strategy, or the options of a Venue or Feed.
 func (p *printer) params(r Raw, owner reflect.Value) reflect.Value {
-	s, ok := owner.Interface().(Strategy)
+	s, ok := reflect.TypeAssert[Strategy](owner)
 	if !ok {
 		return p.file.writtenOptions(r, owner.Interface())
 	}

@@ -74,7 +74,7 @@ type rig struct {
 // newRig returns a rig for twoVenues with the given pairs of old and new text.
 func newRig(t *testing.T, edits ...string) *rig {
 	t.Parallel()
-	folder, err := os.MkdirTemp("", "rig") // short enough for a socket path
+	folder, err := os.MkdirTemp("", "rig") //nolint:usetesting // short enough for a socket path
 	r := &rig{
 		t: t, folder: folder, text: strings.NewReplacer(edits...).Replace(twoVenues),
 		exchanges: map[market.Instrument]*venuetest.Exchange{}, commands: make(chan func(*strategy.Context) error, 1),

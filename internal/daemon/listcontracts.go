@@ -64,11 +64,9 @@ func (s *idleStream) Fail(err error) { s.fail(err) }
 
 // Go implements venues.Stream.
 func (s *idleStream) Go(f func(context.Context) error) {
-	s.running.Add(1)
-	go func() {
-		defer s.running.Done()
+	s.running.Go(func() {
 		if err := f(s.ctx); err != nil {
 			s.fail(err)
 		}
-	}()
+	})
 }

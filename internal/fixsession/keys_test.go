@@ -89,11 +89,18 @@ func TestHours(t *testing.T) {
 		utc   string
 		want  bool
 	}{ // 6 March 2026 is a Friday, and New York changes to daylight saving time on the 8th.
-		{stocks, "03-06 14:29", false}, {stocks, "03-06 14:30", true}, {stocks, "03-06 20:59", true},
-		{stocks, "03-06 21:00", false}, {stocks, "03-07 15:00", false}, {stocks, "03-09 13:30", true},
+		{stocks, "03-06 14:29", false},
+		{stocks, "03-06 14:30", true},
+		{stocks, "03-06 20:59", true},
+		{stocks, "03-06 21:00", false},
+		{stocks, "03-07 15:00", false},
+		{stocks, "03-09 13:30", true},
 		{stocks, "03-09 20:00", false},
-		{week, "03-05 17:00", true}, {week, "03-06 16:59", true}, {week, "03-06 17:00", false},
-		{week, "03-08 16:59", false}, {week, "03-08 17:00", true},
+		{week, "03-05 17:00", true},
+		{week, "03-06 16:59", true},
+		{week, "03-06 17:00", false},
+		{week, "03-08 16:59", false},
+		{week, "03-08 17:00", true},
 	} {
 		inHours, err := tt.hours.schedule()
 		at, errTime := time.Parse("2006-01-02 15:04", "2026-"+tt.utc)

@@ -56,7 +56,7 @@ func newAccount(t *testing.T) *account {
 	key, network := binancetest.NewKey(), venuetest.NewNetwork()
 	server := &http.Server{Handler: binancetest.New(x, binancetest.Config{Key: key, MinNotional: must(market.ParseNotional("5"))}), ReadHeaderTimeout: time.Minute}
 	go func() { _ = server.Serve(network) }()
-	t.Cleanup(func() { network.Cut(); _ = server.Close(); time.Sleep(time.Hour) })
+	t.Cleanup(func() { network.Cut(); _ = server.Close(); <-time.After(time.Hour) })
 	o := binance.DefaultOptions()
 	o.APIKey, o.PrivateKey = secretFile(t, key.APIKey), secretFile(t, key.PrivatePEM)
 	o.WebSocketURL, o.RESTURL = "ws://127.0.0.1:1"+binancetest.WebSocketPath, "http://127.0.0.1:1"

@@ -2,6 +2,7 @@ package venuetest
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -33,7 +34,7 @@ type Listing struct {
 	Price    market.Price // other participants quote 10 ticks below and above it; 0 leaves the book empty
 }
 
-// FeeInReceived, as a fee asset, takes the fee from what the account receives: the base asset on a
+// FeeInReceived is the fee asset that stands for what the account receives: the base asset on a
 // buy, and the quote currency on a sell.
 const FeeInReceived = "received"
 
@@ -117,10 +118,13 @@ func NewExchange(cfg Config) (*Exchange, error) {
 		stopped: map[string]bool{}, subscribers: map[chan Event]func() bool{},
 	}
 	x.openAccount()
-	x.step(sim.Open{})
+	err = x.step(sim.Open{})
 	for _, s := range sc.Sessions {
 		x.seq[s.Account] = 1
-		x.step(sim.Logon{Session: sim.Session{ID: s.ID, Seq: 1}})
+		err = errors.Join(err, x.step(sim.Logon{Session: sim.Session{ID: s.ID, Seq: 1}}))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("venuetest: open the exchange: %w", err)
 	}
 	for _, l := range cfg.Listings {
 		if l.Price == 0 {

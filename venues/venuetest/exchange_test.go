@@ -3,6 +3,7 @@ package venuetest_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -127,7 +128,7 @@ func TestExchangeDistortsEvents(t *testing.T) {
 		got = append(got, e.Kind)
 	}
 	want := []venuetest.EventKind{venuetest.Traded, venuetest.Traded, venuetest.Accepted, venuetest.Expired}
-	if fmt.Sprint(got) != fmt.Sprint(want) {
+	if !slices.Equal(got, want) {
 		t.Errorf("event kinds = %v, want %v", got, want)
 	}
 }

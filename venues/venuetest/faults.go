@@ -9,7 +9,7 @@ import (
 )
 
 // Injected faults, which any request method of an Exchange can return, as well as a *BanError. The
-// request may have been applied. The mock must reply as follows:
+// request may have been applied. Each comment says how the mock must reply.
 var (
 	// ErrNoAnswer: send no reply, and keep the connection open.
 	ErrNoAnswer = errors.New("injected fault: no answer")
@@ -206,6 +206,7 @@ func serve[T any](x *Exchange, op Op, request func() (T, error)) (T, error) {
 		return none, ErrGarbled
 	case SlowAnswer:
 		<-time.After(time.Second)
+	case RejectOrder: // err is already set
 	}
 	return result, err
 }

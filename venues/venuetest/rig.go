@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -169,15 +170,16 @@ func (r *rig) wait(what string, done func() bool) {
 func (r *rig) describe() string {
 	s := r.node.manager.Status()
 	mode, why := r.node.mode()
-	text := fmt.Sprintf("node: session %s (last logout: %q), gate %v %v, trips %v, positions %v, position check %+v, breaks %v",
+	var text strings.Builder
+	fmt.Fprintf(&text, "node: session %s (last logout: %q), gate %v %v, trips %v, positions %v, position check %+v, breaks %v",
 		s.Session, r.lastLogout, mode, why, r.node.risk.Desk.Latches(), s.Positions, s.PositionCheck, s.Differing)
 	for o := range r.node.manager.Blotter().Orders() {
-		text += fmt.Sprintf("\nnode: order %s %v, %v of %v filled, reason %s, doubts %v", o.ID, o.Status, o.Cum, o.Total, o.Reason, o.Doubts)
+		fmt.Fprintf(&text, "\nnode: order %s %v, %v of %v filled, reason %s, doubts %v", o.ID, o.Status, o.Cum, o.Total, o.Reason, o.Doubts)
 	}
 	for _, o := range r.x.State().Orders {
-		text += fmt.Sprintf("\nexchange: order %s %v, %v of %v filled", o.OrigClientID, o.Status, o.Cum, o.Qty)
+		fmt.Fprintf(&text, "\nexchange: order %s %v, %v of %v filled", o.OrigClientID, o.Status, o.Cum, o.Qty)
 	}
-	return text
+	return text.String()
 }
 
 func (r *rig) isOpen() bool {
@@ -285,7 +287,7 @@ func (r *rig) order(key risk.Cause) orders.OrderState {
 
 func (r *rig) waitStatus(key risk.Cause, want ...orders.Status) {
 	r.t.Helper()
-	r.wait(fmt.Sprint("the order has a status in ", want), func() bool { return slices.Contains(want, r.order(key).Status) })
+	r.wait(fmt.Sprintf("the order has a status in %v", want), func() bool { return slices.Contains(want, r.order(key).Status) })
 }
 
 // waitAgreed waits until the node agrees with the exchange and can trade.

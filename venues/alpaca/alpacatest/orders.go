@@ -98,7 +98,7 @@ func (m *Mock) order(o venuetest.Order) object {
 		"qty": o.Qty, "filled_qty": o.Cum, "limit_price": priceOrNull(o.Price), "stop_price": priceOrNull(o.StopPrice),
 		"created_at": o.Created, "submitted_at": o.Created, "updated_at": o.Updated,
 	}
-	for _, key := range strings.Fields(`filled_avg_price filled_at canceled_at expired_at failed_at replaced_at replaced_by
+	for key := range strings.FieldsSeq(`filled_avg_price filled_at canceled_at expired_at failed_at replaced_at replaced_by
 		replaces notional legs trail_percent trail_price hwm`) {
 		v[key] = nil
 	}
