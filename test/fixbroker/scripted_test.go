@@ -156,7 +156,8 @@ func TestForeignOrderTripsAccountWithOperatorFence(t *testing.T) {
 	for name, id := range map[string]string{"ManualOrder": "by-phone", "LateOrderOfAnotherNode": string(late)} {
 		t.Run(name, func(t *testing.T) {
 			s := startScripted(t, withSession("fence: operator")...)
-			s.orders.Do(func() { s.orders.Enter(&fix44test.Order{ClOrdID: id, Symbol: "ACME.N", Side: "1", Price: "100", Qty: 3}) })
+			o := &fix44test.Order{ClOrdID: id, Symbol: "ACME.N", Side: "1", Price: "100", Qty: 3}
+			s.orders.Do(func() { s.orders.Enter(o) })
 			s.awaitPosition("ACME", 3)
 			if trips := s.Node().Risk.Latches(); len(trips) == 0 || s.try(acme) {
 				t.Errorf("active kill switches: %v, want one that stops the next order", trips)
