@@ -129,8 +129,8 @@ func (m *Machine) bookFee(l *Lot, exec string) {
 	m.moved(o, l.Qty, l.Price, market.Notional{}, feeExec+exec, EventFill)
 }
 
-// awaitsFills reports whether the status r must be ignored for now, because it includes fills that
-// the session has yet to deliver. Booking it would have to guess their prices and fees.
+// awaitsFills reports whether the status r must be ignored because it includes fills that the
+// session has yet to deliver. Booking it would mean guessing their prices and fees.
 func (d *Manager) awaitsFills(r *Report) bool {
 	if d.p.FillsWait <= 0 {
 		return false

@@ -29,8 +29,8 @@ import (
 )
 
 const (
-	cent     = market.Price(market.Unit / 100)
-	patience = 2 * time.Minute
+	cent      = market.Price(market.Unit / 100)
+	waitLimit = 2 * time.Minute
 )
 
 var east, west = market.MustListed("EAST", "BTCUSDT"), market.MustListed("WEST", "BTCUSDT")
@@ -133,7 +133,7 @@ func (r *rig) open() (err error) {
 		File: file, Defs: defs, Dir: dir, Folder: r.folder, Log: slog.New(slog.NewTextHandler(r, nil)), Metrics: metrics, Hooks: hooks,
 		Progress: func(string, ...any) {},
 		Change: func(p *nodeplan.Plan) { // a loaded machine must not close the gates
-			p.Risk.Permission.TTL, p.Risk.Controls.MaxAge, p.Risk.ClockStep, p.Orders.TTL = patience, patience, 0, patience
+			p.Risk.Permission.TTL, p.Risk.Controls.MaxAge, p.Risk.ClockStep, p.Orders.TTL = waitLimit, waitLimit, 0, waitLimit
 			p.Supervision.Watchdogs, p.Disk, p.Journal.Segment, p.Journal.Floor = config.Timeouts{}, config.DiskWatch{}, config.MiB, 64*config.MiB
 		},
 	})
@@ -168,7 +168,7 @@ func (r *rig) Write(b []byte) (int, error) {
 
 func (r *rig) until(what string, holds func() bool) {
 	r.t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); <-time.After(5 * time.Millisecond) {
+	for deadline := time.Now().Add(waitLimit); !holds(); <-time.After(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			r.mu.Lock()
 			defer r.mu.Unlock()

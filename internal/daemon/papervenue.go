@@ -17,7 +17,7 @@ import (
 // trading day, with the positions in the ledgers of the earlier runs. If dir is empty, nothing is
 // read or written.
 func (s *process) openPaperVenues(plan *nodeplan.Plan, dir string, seed uint64) error {
-	s.papers = map[market.Venue]*papervenue.Venue{}
+	s.paperVenues = map[market.Venue]*papervenue.Venue{}
 	for _, v := range plan.Venues() {
 		cfg := papervenue.Config(plan, v, seed)
 		if v.Kind != registry.Paper || len(cfg.Sessions) == 0 {
@@ -26,7 +26,7 @@ func (s *process) openPaperVenues(plan *nodeplan.Plan, dir string, seed uint64) 
 		name := "paper-" + string(v.Venue)
 		out, carried, err := s.openPaperLedger(dir, name)
 		if err == nil {
-			s.papers[v.Venue], err = papervenue.New(name, cfg, sim.PaperLatency, out, carried)
+			s.paperVenues[v.Venue], err = papervenue.New(name, cfg, sim.PaperLatency, out, carried)
 		}
 		if err != nil {
 			return fmt.Errorf("start the paper venue %s: %w", v.Venue, err)

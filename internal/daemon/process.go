@@ -36,17 +36,17 @@ import (
 
 // process holds what Daemon and Demo share: a node and its in-process exchanges.
 type process struct {
-	sys       *actors.System
-	exchanges map[market.Venue]*simserver.Exchange
-	papers    map[market.Venue]*papervenue.Venue
-	node      *node.Node
-	tracer    *tracing.Tracer
-	service   *admin.Service
-	audit     *audit.Log
-	lock      *datadir.Lock
-	files     []io.Closer // closed after the exchanges have stopped
-	started   time.Time
-	socket    string
+	sys         *actors.System
+	exchanges   map[market.Venue]*simserver.Exchange
+	paperVenues map[market.Venue]*papervenue.Venue
+	node        *node.Node
+	tracer      *tracing.Tracer
+	service     *admin.Service
+	audit       *audit.Log
+	lock        *datadir.Lock
+	files       []io.Closer // closed after the exchanges have stopped
+	started     time.Time
+	socket      string
 
 	wrapStrategy func(string, actors.Actor[strategy.Message]) actors.Actor[strategy.Message] // may be nil
 

@@ -105,7 +105,7 @@ func (s *process) connectVenues(ctx context.Context, plan *nodeplan.Plan, env *n
 			return fmt.Errorf("feeds[%d]: %w", f.Index, err)
 		}
 		feed := liveFeed{FeedPlan: f, driver: driver}
-		if paper := s.papers[f.Venue]; paper != nil {
+		if paper := s.paperVenues[f.Venue]; paper != nil {
 			feed.first = []feeds.Subscriber{paper.Subscriber()}
 		}
 		live = append(live, feed)
@@ -124,7 +124,7 @@ func (s *process) connectVenues(ctx context.Context, plan *nodeplan.Plan, env *n
 }
 
 func (s *process) connectOrders(ctx context.Context, plan *nodeplan.Plan, v *nodeplan.VenuePlan, env *node.Env) error {
-	x, paper := s.exchanges[v.Venue], s.papers[v.Venue]
+	x, paper := s.exchanges[v.Venue], s.paperVenues[v.Venue]
 	switch {
 	case paper != nil:
 		env.Ports[v.Venue], env.Before = paper.Port(s.sys), append(env.Before, paper.Child())

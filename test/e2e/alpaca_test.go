@@ -66,7 +66,7 @@ func TestDocumentedAlpacaNodeTrades(t *testing.T) {
 	price := market.Price(100e9)
 	trend := func(step market.Price, what string, done func() bool) {
 		t.Helper()
-		for end := time.Now().Add(patience); !done(); nextPoll() {
+		for end := time.Now().Add(waitLimit); !done(); nextPoll() {
 			if time.Now().After(end) {
 				t.Fatalf("timed out waiting until %s\n%s", what, d.node.seen.String())
 			}

@@ -43,7 +43,7 @@ func TestBinancePageNodeTrades(t *testing.T) {
 	key := binancetest.NewKey()
 	mock := httptest.NewServer(binancetest.New(x, binancetest.Config{Key: key, MinNotional: amount(10)}))
 	t.Cleanup(mock.Close)
-	prices := binancefeed.Synthetic(int(patience / (10 * time.Millisecond)))
+	prices := binancefeed.Synthetic(int(waitLimit / (10 * time.Millisecond)))
 	feed := feedtest.NewServer(t, prices.Venue())
 
 	page, err := os.ReadFile("docs/venues/binance.md")

@@ -94,7 +94,7 @@ func (c *trio) ask(id, schema string, args ...string) map[string]any {
 // leader is who leads, once two nodes say the same.
 func (c *trio) leader() string {
 	c.t.Helper()
-	for end := time.Now().Add(patience); time.Now().Before(end); {
+	for end := time.Now().Add(waitLimit); time.Now().Before(end); {
 		says := map[any]int{}
 		for id := range c.nodes {
 			says[c.ask(id, "failshut.cluster.peers/1", "cluster", "peers")["leader"]]++
@@ -134,12 +134,12 @@ func (c *trio) trades(account string) {
 		}
 		return false
 	}
-	for end := time.Now().Add(patience); !traded(); nextPoll() {
+	for end := time.Now().Add(waitLimit); !traded(); nextPoll() {
 		if time.Now().After(end) {
 			for id, p := range c.nodes {
 				c.t.Logf("%s:\n%s\n%s", id, run("gate", "--addr", "unix:"+filepath.Join(c.dir, "data", id, "admin.sock")).stdout, strings.Join(tail(p.seen.String(), 30), "\n"))
 			}
-			c.t.Fatalf("%s has traded nothing for %v", account, patience)
+			c.t.Fatalf("%s has traded nothing for %v", account, waitLimit)
 		}
 	}
 }
@@ -250,7 +250,7 @@ func TestANodeThatTradesNothingRuns(t *testing.T) {
 		t.Fatalf("step %v, want done: it has no vote to wait for", step)
 	}
 	var gate map[string]any
-	for end := time.Now().Add(patience); ; {
+	for end := time.Now().Add(waitLimit); ; {
 		gate = c.ask("n4", "failshut.gate/1", "gate")
 		if gate["term"].(float64) > 0 {
 			break // it has what the others have written
@@ -264,7 +264,7 @@ func TestANodeThatTradesNothingRuns(t *testing.T) {
 	if status != http.StatusServiceUnavailable || len(why) != 1 || why[0].(map[string]any)["code"] != "NO_ACCOUNT" {
 		t.Errorf("/gatez is %d with %v, want 503 with NO_ACCOUNT alone", status, why)
 	}
-	for end := time.Now().Add(patience); ; { // each says of itself how it is
+	for end := time.Now().Add(waitLimit); ; { // each says of itself how it is
 		known := 0
 		nodes := c.ask("n2", "failshut.cluster.peers/1", "cluster", "peers")["nodes"].([]any)
 		for _, n := range nodes {
@@ -289,7 +289,7 @@ func TestANodeThatTradesNothingRuns(t *testing.T) {
 	} else if _, err = io.WriteString(conn, "who is there?"); err != nil || conn.Close() != nil {
 		t.Error("the port for other nodes takes nothing")
 	}
-	for end := time.Now().Add(patience); ; {
+	for end := time.Now().Add(waitLimit); ; {
 		_, metrics := (&square{door: c.admin("n4")}).ask(t, http.MethodGet, "/metrics", "")
 		if strings.Contains(metrics, "failshut_cluster_led 1\n") && strings.Contains(metrics, `failshut_cluster_refused_total{reason="handshake"} 1`) &&
 			strings.Contains(metrics, "failshut_cluster_certificate_days_left 36") {
@@ -331,7 +331,7 @@ func TestAStandbyTradesForANodeThatIsDead(t *testing.T) {
 		}
 		return out
 	}
-	for end := time.Now().Add(patience); owned("n3")["A2"] != "OPEN"; {
+	for end := time.Now().Add(waitLimit); owned("n3")["A2"] != "OPEN"; {
 		if time.Now().After(end) {
 			t.Fatalf("n3 has %v, want A2 OPEN", owned("n3"))
 		}
@@ -339,7 +339,7 @@ func TestAStandbyTradesForANodeThatIsDead(t *testing.T) {
 	c.trades("A2")
 	c.nodes["n2"] = start(t, "trader", "run", "--config", filepath.Join(c.dir, "n2.yaml"), "--output", "json")
 	c.nodes["n2"].until(t, "admin: ")
-	for end := time.Now().Add(patience); c.ask("n2", "failshut.status/1", "status")["incarnation"] == 0.0; {
+	for end := time.Now().Add(waitLimit); c.ask("n2", "failshut.status/1", "status")["incarnation"] == 0.0; {
 		if time.Now().After(end) {
 			t.Fatal("the log has not heard of n2")
 		}

@@ -34,7 +34,7 @@ func (c *trio) admin(id string) string {
 // waitsFor asks a node about its gate until it has a permission and these are all the reasons why it is shut.
 func (c *trio) waitsFor(id string, want ...any) {
 	c.t.Helper()
-	for end := time.Now().Add(patience); ; {
+	for end := time.Now().Add(waitLimit); ; {
 		gate := c.ask(id, "failshut.gate/1", "gate")
 		var found []any
 		for _, r := range gate["why"].([]any) {

@@ -65,7 +65,7 @@ func TestNodeStartsOnReleasedData(t *testing.T) {
 	orders := func() int { return len(d.ask("failshut.orders/1", "orders", "--limit", "10000")["orders"].([]any)) }
 	before := orders()
 	d.ask("failshut.reset/1", "reset", "--scope", "A1/cross1/*", "--reason", "upgraded")
-	for end := time.Now().Add(patience); orders() == before; nextPoll() {
+	for end := time.Now().Add(waitLimit); orders() == before; nextPoll() {
 		if time.Now().After(end) {
 			t.Fatalf("no new order after the reset\n%s", d.node.seen.String())
 		}

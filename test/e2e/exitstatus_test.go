@@ -79,7 +79,7 @@ func TestMistakesOfUsageEndWith2(t *testing.T) {
 		{"demo takes no argument", []string{"demo", "more"}, 2, "more"},
 		{"a duration that is none", []string{"demo", "--for", "soon"}, 2, "soon"},
 		{"a duration below zero", []string{"demo", "--for", "-5s"}, 2, "-5s"},
-		{"no patience at all", []string{"version", "--timeout", "-1s"}, 2, "-1s"},
+		{"no waitLimit at all", []string{"version", "--timeout", "-1s"}, 2, "-1s"},
 		{"a trip that opens", []string{"trip", "--mode", "OPEN", "--reason", "x"}, 2, "OPEN"},
 		{"a trip into a mode that is none", []string{"trip", "--mode", "SHUT", "--reason", "x"}, 2, "SHUT"},
 		{"a trip of a scope that is none", []string{"trip", "--scope", "A1", "--reason", "x"}, 2, "A1"},

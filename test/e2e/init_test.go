@@ -43,7 +43,7 @@ func TestInitCreatesANodeThatTrades(t *testing.T) {
 		}
 		p := start(t, "trader", "run", "--config", file, "--output", "json")
 		p.until(t, "gate: OPEN")
-		for deadline := time.Now().Add(patience); ; nextPoll() {
+		for deadline := time.Now().Add(waitLimit); ; nextPoll() {
 			r := start(t, "trader", "orders", "--addr", "unix:"+filepath.Join(data, "admin.sock"))
 			if r.end(t); strings.Contains(strings.ToLower(r.out.String()), "filled") {
 				break

@@ -74,7 +74,7 @@ func TestASignalEndsTheReadingOfAPipe(t *testing.T) {
 				if err := p.Start(); err != nil {
 					t.Fatal(err)
 				}
-				stuck := time.AfterFunc(patience, func() { _ = p.Process.Kill() }) // the code below says so
+				stuck := time.AfterFunc(waitLimit, func() { _ = p.Process.Kill() }) // the code below says so
 				defer stuck.Stop()
 				feed(t, path, tt.head, tt.more, func() { _ = p.Process.Signal(syscall.SIGINT) }, func() { _ = p.Wait() })
 				if code := p.ProcessState.ExitCode(); code != 130 {
@@ -118,7 +118,7 @@ func TestASecondSignalEndsWhatDoesNotHeedTheFirst(t *testing.T) {
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- p.Wait() }()
-	stuck, again := time.After(patience), time.NewTicker(20*time.Millisecond)
+	stuck, again := time.After(waitLimit), time.NewTicker(20*time.Millisecond)
 	defer again.Stop()
 	for sent := 0; ; sent++ {
 		select {

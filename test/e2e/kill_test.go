@@ -43,8 +43,8 @@ func newDuel(t *testing.T) *duel {
 	return &duel{t: t, dir: t.TempDir(), moments: rand.New(rand.NewPCG(seed, 0))}
 }
 
-// openDuel founds the node and starts the exchange. between, which may be nil, puts something between the two, and gives the ports at which the node finds the
-// exchange behind it.
+// openDuel initialises the node and starts the exchange. If between is not nil, it starts a proxy
+// in front of the exchange and returns the ports that the node must use.
 func openDuel(t *testing.T, mode string, between func(d *duel, venue []string) (node []string)) *duel {
 	t.Helper()
 	d := newDuel(t)
@@ -132,9 +132,9 @@ func (d *duel) ask(schema string, args ...string) map[string]any {
 func (d *duel) judge() {
 	t := d.t
 	t.Helper()
-	for end := time.Now().Add(patience); len(d.positionsSince(time.Now())) == 0; { // without a trade nothing is proven
+	for end := time.Now().Add(waitLimit); len(d.positionsSince(time.Now())) == 0; { // without a trade nothing is proven
 		if time.Now().After(end) {
-			t.Fatalf("for %v nothing has been executed", patience)
+			t.Fatalf("for %v nothing has been executed", waitLimit)
 		}
 	}
 	d.ask("failshut.trip/1", "trip", "--reason", "the end of the test", "--wait", "10s")

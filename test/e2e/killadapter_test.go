@@ -210,7 +210,7 @@ func (r *adapterRun) startMarket() (stop func()) {
 
 func (r *adapterRun) await(what string, done func() bool) {
 	r.t.Helper()
-	for end := time.Now().Add(patience); !done(); nextPoll() {
+	for end := time.Now().Add(waitLimit); !done(); nextPoll() {
 		if time.Now().After(end) {
 			r.t.Fatalf("timed out waiting until %s\n%s", what, r.node.seen.String())
 		}

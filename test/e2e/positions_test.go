@@ -9,7 +9,7 @@ import (
 // awaitOutput repeats a client command until its JSON response contains all of want.
 func (d *duel) awaitOutput(command string, want ...string) {
 	d.t.Helper()
-	for end := time.Now().Add(patience); ; nextPoll() {
+	for end := time.Now().Add(waitLimit); ; nextPoll() {
 		r := run(command, "--addr", "unix:"+d.path("data/n1/admin.sock"), "--output", "json")
 		found := true
 		for _, w := range want {

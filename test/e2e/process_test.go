@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// patience bounds what a test waits for a process. It is met only where something is wrong.
-const patience = 2 * time.Minute
+// waitLimit is how long a test waits for a process before it fails.
+const waitLimit = 2 * time.Minute
 
 // nextPoll paces a polling loop, which would otherwise starve the processes it waits for.
 func nextPoll() { <-time.After(20 * time.Millisecond) }
@@ -116,7 +116,7 @@ func (p *process) answers(t *testing.T, words string) {
 
 func (p *process) wait(t *testing.T, words string, look func(words string) (found bool, more <-chan struct{})) {
 	t.Helper()
-	stuck := time.After(patience)
+	stuck := time.After(waitLimit)
 	for {
 		found, more := look(words)
 		if found {
@@ -130,7 +130,7 @@ func (p *process) wait(t *testing.T, words string, look func(words string) (foun
 			}
 			return
 		case <-stuck:
-			t.Fatalf("for %v the process has not said %q: %s", patience, words, p.seen.String())
+			t.Fatalf("for %v the process has not said %q: %s", waitLimit, words, p.seen.String())
 		}
 	}
 }
@@ -140,10 +140,10 @@ func (p *process) end(t *testing.T) int {
 	t.Helper()
 	select {
 	case <-p.ended:
-	case <-time.After(patience):
+	case <-time.After(waitLimit):
 		_ = p.Process.Signal(syscall.SIGQUIT) // it may have ended just now
 		<-p.ended
-		t.Fatalf("after %v the process had not ended: %s", patience, p.seen.String())
+		t.Fatalf("after %v the process had not ended: %s", waitLimit, p.seen.String())
 	}
 	return p.ProcessState.ExitCode()
 }

@@ -28,7 +28,7 @@ func TestOverheadBenchmarkTracesEveryOrder(t *testing.T) {
 // expectFailoverTrace waits until the running nodes show parts of one trace, under one root span.
 func (c *trio) expectFailoverTrace() {
 	c.t.Helper()
-	for end := time.Now().Add(patience); ; {
+	for end := time.Now().Add(waitLimit); ; {
 		var parents, roots []string
 		for id := range c.nodes {
 			var trace tracing.Trace
@@ -58,7 +58,7 @@ func (c *trio) expectFailoverTrace() {
 func (c *trio) expectOrderWaterfall(node string) {
 	c.t.Helper()
 	var shown ran
-	for end := time.Now().Add(patience); time.Now().Before(end); {
+	for end := time.Now().Add(waitLimit); time.Now().Before(end); {
 		for _, o := range c.ask(node, "failshut.orders/1", "orders", "--status", "F")["orders"].([]any) {
 			shown = run("trace", o.(map[string]any)["id"].(string), "--addr", "unix:"+c.path("data/"+node+"/admin.sock"))
 			if strings.Contains(shown.stdout, "\n  feed.receive ") && strings.Contains(shown.stdout, "\n  venue.fill ") {

@@ -120,7 +120,7 @@ func (s *tutorialShell) enter(line string) {
 // run executes a foreground command. While a node is running, it retries on the statuses that a
 // reader would wait out: 4 (no response in time), 6 (gate not open) and 7 (incomplete result).
 func (s *tutorialShell) run(command, wantStatus string) {
-	for deadline := time.Now().Add(patience); ; nextPoll() {
+	for deadline := time.Now().Add(waitLimit); ; nextPoll() {
 		cmd := exec.CommandContext(s.t.Context(), "sh", "-c", command)
 		cmd.Dir, cmd.Env = s.dir, s.env
 		out, err := cmd.CombinedOutput()

@@ -64,7 +64,7 @@ func (s *square) ask(t *testing.T, method, path, body string) (status int, answe
 		t.Fatal(err)
 	}
 	r.Header.Set("Content-Type", "application/json")
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: waitLimit}
 	got, err := client.Do(r)
 	if err != nil {
 		t.Fatal(err)

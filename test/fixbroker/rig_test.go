@@ -28,9 +28,9 @@ import (
 )
 
 const (
-	patience = 2 * time.Minute
-	username = "ann-at-the-desk"
-	password = "correct-horse"
+	waitLimit = 2 * time.Minute
+	username  = "ann-at-the-desk"
+	password  = "correct-horse"
 )
 
 var acme = market.MustListed("BROKER", "ACME")
@@ -151,8 +151,8 @@ func (r *rig) open() {
 		File: file, Defs: defs, Dir: r.path("data"), Folder: r.folder, Metrics: metrics, Hooks: hooks, Progress: func(string, ...any) {},
 		Log: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 		Change: func(p *nodeplan.Plan) { // a loaded machine must not close the gates
-			p.Risk.Permission.TTL, p.Risk.Controls.MaxAge, p.Risk.ClockStep = patience, patience, 0
-			p.Orders.TTL, p.Orders.WriteStuck = patience, patience
+			p.Risk.Permission.TTL, p.Risk.Controls.MaxAge, p.Risk.ClockStep = waitLimit, waitLimit, 0
+			p.Orders.TTL, p.Orders.WriteStuck = waitLimit, waitLimit
 			p.Supervision.Watchdogs, p.Disk = config.Timeouts{}, config.DiskWatch{}
 		},
 	})
@@ -179,7 +179,7 @@ func (r *rig) stop() {
 
 func (r *rig) until(what string, holds func() bool) {
 	r.t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); <-time.After(10 * time.Millisecond) {
+	for deadline := time.Now().Add(waitLimit); !holds(); <-time.After(10 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			r.t.Fatalf("timed out waiting for %s; not up: %q\n%s", what, r.Node().WhyNotUp(), r.read(r.path("log")))
 		}
