@@ -58,7 +58,7 @@ func Ask[R, M any](ctx context.Context, to Recipient[M], build func(ReplyTo[R]) 
 	if ctx.Err() != nil {
 		return none, context.Cause(ctx)
 	}
-	in, err := to.resolve()
+	in, err := resolve(to)
 	if err != nil {
 		return none, err
 	}
@@ -90,7 +90,7 @@ func AskWait[R, M any](ctx context.Context, out Outside, to Recipient[M], build 
 	if err := w.mayWait(ctx); err != nil {
 		return none, err
 	}
-	in, err := to.resolve()
+	in, err := resolve(to)
 	if err != nil {
 		return none, err
 	}

@@ -15,8 +15,8 @@ func AskThen[R, N, M any](c *Context[M], to Recipient[N], build func(ReplyTo[R])
 	if !c.mayAct() {
 		return ErrOutOfTurn
 	}
-	in := c.in
-	callee, err := to.resolve()
+	in := incarnationOf(c.port)
+	callee, err := resolve(to)
 	if err != nil {
 		return err
 	}

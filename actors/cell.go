@@ -3,6 +3,7 @@ package actors
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -65,6 +66,12 @@ type cell struct {
 	asking askList // outgoing requests
 
 	watchers watchers
+
+	log      *slog.Logger
+	origin   header   // shared header for outgoing messages
+	current  **header // where the current message's header is kept
+	trace    Trace    // valid if traceSet
+	traceSet bool     // the running handler has called SetTrace
 
 	draining    bool // signalLastQueue was received
 	phase       phase

@@ -16,59 +16,63 @@ import (
 // is not detected.
 //
 // Self, Name, Epoch, Fence, System and Context may be called at any time.
-type Context[M any] struct{ in *incarnation[M] }
+type Context[M any] struct {
+	cell *cell
+	port *port[M]
+}
 
 // mayAct reports whether the actor is running. It does not check which goroutine is calling.
-func (c *Context[M]) mayAct() bool {
-	in := c.in
-	if in.hasTurn() {
+func (c *Context[M]) mayAct() bool { return c.cell.mayAct() }
+
+func (c *cell) mayAct() bool {
+	if c.hasTurn() {
 		return true
 	}
-	in.sys.hooks.outOfTurn(&in.sys.events, in.life.class)
+	c.sys.hooks.outOfTurn(&c.sys.events, c.life.class)
 	if testing.Testing() {
-		panic(fmt.Sprintf("actors: the Context of %s#%d is used outside its handler", in.life.name, in.life.epoch))
+		panic(fmt.Sprintf("actors: the Context of %s#%d is used outside its handler", c.life.name, c.life.epoch))
 	}
 	return false
 }
 
 // Self returns a reference for sending messages to this actor. It stops working when the actor ends
 // or restarts.
-func (c *Context[M]) Self() Ref[M] { return Ref[M]{in: c.in} }
+func (c *Context[M]) Self() Ref[M] { return Ref[M]{port: c.port} }
 
 // Name returns the actor's name.
-func (c *Context[M]) Name() Name { return c.in.life.name }
+func (c *Context[M]) Name() Name { return c.cell.life.name }
 
 // Epoch returns the number of the actor's current run, which increases with each restart.
-func (c *Context[M]) Epoch() Epoch { return c.in.life.epoch }
+func (c *Context[M]) Epoch() Epoch { return c.cell.life.epoch }
 
 // Fence returns a guard whose Check method fails until this actor is ready, and again once it has
 // ended or been replaced. Check it before any external side effect, such as sending an order.
-func (c *Context[M]) Fence() Fence { return c.in.life.Fence() }
+func (c *Context[M]) Fence() Fence { return c.cell.life.Fence() }
 
 // System returns the system that runs the actor.
-func (c *Context[M]) System() *System { return c.in.sys }
+func (c *Context[M]) System() *System { return c.cell.sys }
 
 // Now returns the current time, cached for each batch of messages. It lags by about 100
 // microseconds at most, plus the time spent on the current message.
 func (c *Context[M]) Now() time.Time {
-	if v := c.in.sys.virtual; v != nil {
+	if v := c.cell.sys.virtual; v != nil {
 		return v.Now()
 	}
 	if !c.mayAct() {
-		return c.in.sys.clock.Now()
+		return c.cell.sys.clock.Now()
 	}
-	return c.in.time()
+	return c.cell.time()
 }
 
 // Fresh reads the clock, bypassing the cache used by Now.
-func (c *Context[M]) Fresh() time.Time { return c.in.sys.clock.Now() }
+func (c *Context[M]) Fresh() time.Time { return c.cell.sys.clock.Now() }
 
 // Instant returns the time of [Context.Now] in nanoseconds on the system's monotonic clock.
 func (c *Context[M]) Instant() int64 {
-	if v := c.in.sys.virtual; v != nil {
+	if v := c.cell.sys.virtual; v != nil {
 		return v.instant()
 	}
-	return c.in.instant
+	return c.cell.instant
 }
 
 // Coalesced describes the older updates, such as quotes for the same instrument, that the current
@@ -77,18 +81,18 @@ func (c *Context[M]) Coalesced() mailbox.Coalesced {
 	if !c.mayAct() {
 		return mailbox.Coalesced{}
 	}
-	return c.in.item[0].Coalesced
+	return c.port.ops.coalesced()
 }
 
 // Context returns a context that is cancelled when the actor is asked to stop or ends.
-func (c *Context[M]) Context() context.Context { return c.in.life.ctx }
+func (c *Context[M]) Context() context.Context { return c.cell.life.ctx }
 
 // Log returns a logger with the actor's name and run number ([Epoch]) as attributes.
 func (c *Context[M]) Log() *slog.Logger {
-	if c.in.log == nil {
-		c.in.log = c.in.life.logger()
+	if c.cell.log == nil {
+		c.cell.log = c.cell.life.logger()
 	}
-	return c.in.log
+	return c.cell.log
 }
 
 func (l *Life) logger() *slog.Logger {
@@ -101,7 +105,7 @@ func (l *Life) logger() *slog.Logger {
 // is never delivered, and all timers stop when the actor ends.
 func (c *Context[M]) After(key any, d time.Duration, m M) {
 	if c.mayAct() {
-		c.in.ticks.set(c.in, key, d, 0, m)
+		c.port.ops.setTimer(key, d, 0, m)
 	}
 }
 
@@ -109,10 +113,10 @@ func (c *Context[M]) After(key any, d time.Duration, m M) {
 // is skipped and reported to Events.TimerMissed. Every does nothing unless d is positive.
 func (c *Context[M]) Every(key any, d time.Duration, m M) {
 	if d > 0 && c.mayAct() {
-		c.in.ticks.set(c.in, key, d, d, m)
+		c.port.ops.setTimer(key, d, d, m)
 	}
 }
 
 // Cancel removes the timer with the given key, even if it is already due, and reports whether it
 // existed.
-func (c *Context[M]) Cancel(key any) bool { return c.mayAct() && c.in.ticks.cancel(c.in, key) }
+func (c *Context[M]) Cancel(key any) bool { return c.mayAct() && c.port.ops.cancelTimer(key) }

@@ -19,31 +19,31 @@ func deadlineOf[M any](e envelope[M]) int64 {
 // deadline is ignored if it is zero, or if the message goes to one of the two highest-priority
 // queues, [mailbox.Control] and [mailbox.Reports].
 func (r Ref[M]) TellBy(m M, deadline time.Time) error {
-	if r.in == nil {
+	if r.port == nil {
 		return ErrUnknown
 	}
-	if r.in.barred.Load() {
-		return r.in.barrier()
+	if r.port.cell.barred.Load() {
+		return r.port.cell.barrier()
 	}
-	return r.in.tell(new(r.in.dated(m, deadline)))
+	return r.port.send(m, r.port.cell.dated(deadline))
 }
 
 // TellBy sends m with a deadline to the actor that currently runs under this name. See
 // [Ref.TellBy].
 func (a Address[M]) TellBy(m M, deadline time.Time) error {
-	in, err := a.resolve()
+	p, err := a.resolve()
 	if err != nil {
 		return err
 	}
-	return a.tell(new(in.dated(m, deadline)))
+	return a.send(m, p.cell.dated(deadline))
 }
 
-func (in *incarnation[M]) dated(m M, deadline time.Time) envelope[M] {
-	e := envelope[M]{message: m}
-	if !deadline.IsZero() {
-		e.header = &header{until: max(in.sys.Instant(deadline), 1)}
+// dated returns a header with the deadline, or nil if it is zero.
+func (c *cell) dated(deadline time.Time) *header {
+	if deadline.IsZero() {
+		return nil
 	}
-	return e
+	return &header{until: max(c.sys.Instant(deadline), 1)}
 }
 
 // outdated reports whether a stashed message has expired.

@@ -42,7 +42,7 @@ type entry struct {
 
 // target is what an Address resolves to: an incarnation or an error.
 type target struct {
-	to  any // *incarnation[M]
+	to  any // *port[M]
 	err error
 }
 

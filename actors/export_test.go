@@ -61,7 +61,7 @@ const SpinMost = spinMost
 
 // Watchers is how many watch the incarnation of r.
 func Watchers[M any](r Ref[M]) int {
-	ws := &r.in.watchers
+	ws := &r.port.cell.watchers
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	n := 0

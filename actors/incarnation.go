@@ -3,7 +3,6 @@ package actors
 import (
 	"cmp"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"github.com/failshut/failshut/mailbox"
@@ -76,6 +75,7 @@ type Spec[M any] struct {
 // incarnation is an actor with its mailbox and timers.
 type incarnation[M any] struct {
 	cell
+	port port[M]
 	box  *mailbox.Box[envelope[M]]
 	lane func(M) mailbox.Lane
 	only mailbox.Lane // used for all messages if lane is nil
@@ -85,21 +85,17 @@ type incarnation[M any] struct {
 	ctx   Context[M]
 	item  [1]mailbox.Item[envelope[M]]
 	ticks ticks[M]
-	log   *slog.Logger
 
 	reports  bool // the mailbox has a Reports lane
 	overflow overflowQueue
-	origin   header // shared header for outgoing messages
 	recorder recorder[M]
 	stash    stash[M]
 	inHand   bool // item came from the mailbox and may be stashed
-	traceSet bool // the running handler has called SetTrace
 	watching map[*cell]*watch[M]
 	idle     idleTimeout
 	poison   int // failures before a message is quarantined
 	// before holds the previous incarnation's mailbox until it is inherited.
 	before anyBox
-	trace  Trace // valid if traceSet
 }
 
 // Spawn starts an actor without waiting for its Starting method. Tell returns ErrSuspended until
@@ -110,7 +106,7 @@ func Spawn[M any](s *System, sp Spec[M]) (Ref[M], error) {
 		return Ref[M]{}, fmt.Errorf("%w: cannot start %s because its actor is nil", ErrConfig, sp.Name)
 	}
 	in := &incarnation[M]{actor: sp.Actor, lane: sp.Lane}
-	in.ctx.in = in
+	in.openPort()
 	in.sys, in.body, in.poison = s, in, cmp.Or(sp.PoisonAfter, s.poisonAfter)
 	var err error
 	if in.recorder, err = newRecorder(sp); err != nil {
@@ -141,7 +137,7 @@ func Spawn[M any](s *System, sp Spec[M]) (Ref[M], error) {
 	in.inherit()
 	s.engine.spawn(&in.cell)
 	s.hooks.spawned(&s.events, l.name, l.epoch, l.class)
-	return Ref[M]{in: in}, nil
+	return Ref[M]{port: &in.port}, nil
 }
 
 func (in *incarnation[M]) makeBox(sp Spec[M]) error {
@@ -211,7 +207,7 @@ func (in *incarnation[M]) become(l *Life) error {
 		return fmt.Errorf("%w: an actor was already spawned for %s (start number %d)", ErrNameTaken, l.name, l.epoch)
 	}
 	l.actor = &in.cell
-	in.before = l.entry.bind(in, in)
+	in.before = l.entry.bind(in, &in.port)
 	return nil
 }
 

@@ -97,10 +97,14 @@ func OfferWait[M any](ctx context.Context, out Outside, to Recipient[M], m M) er
 	if err := w.mayWait(ctx); err != nil {
 		return err
 	}
-	in, err := to.resolve()
+	p, err := to.resolve()
 	if err != nil {
 		return fmt.Errorf("%w: %s", err, to.Name())
 	}
+	return p.ops.offerWait(ctx, w, m)
+}
+
+func (in *incarnation[M]) offerWait(ctx context.Context, w *work, m M) error {
 	waiting, err := in.box.OfferLaterIn(in.laneOf(m), envelope[M]{message: m, header: tracedHeader(nil, traceOf(ctx))}, w)
 	if waiting == nil {
 		if err != nil {

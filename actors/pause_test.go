@@ -39,7 +39,7 @@ func TestWatchdogDoesNotCountAProcessPause(t *testing.T) {
 		for poll, ms := range []time.Duration{250, 60_000, 60_250, 60_500, 60_750} {
 			for s.timers.fire(int64(ms * time.Millisecond)) {
 			}
-			if abandoned := ref.in.life.Fence().Check() != nil; abandoned != (poll == 4) {
+			if abandoned := ref.port.cell.life.Fence().Check() != nil; abandoned != (poll == 4) {
 				t.Fatalf("at %d ms: abandoned = %t", ms, abandoned)
 			}
 		}

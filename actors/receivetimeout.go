@@ -18,10 +18,12 @@ type idleKey struct{}
 // Timer messages and messages that implement Unheard do not count as activity. Each call replaces
 // the previous timeout, and d <= 0 disables it.
 func (c *Context[M]) ReceiveTimeout(d time.Duration, m M) {
-	if !c.mayAct() {
-		return
+	if c.mayAct() {
+		c.port.ops.setReceiveTimeout(d, m)
 	}
-	in := c.in
+}
+
+func (in *incarnation[M]) setReceiveTimeout(d time.Duration, m M) {
 	if d <= 0 {
 		in.idle, in.ticks.idle = idleTimeout{}, nil
 		in.ticks.cancel(in, idleKey{})

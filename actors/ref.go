@@ -9,7 +9,7 @@ import (
 
 // Ref is a comparable reference to one run of an actor. It does not follow restarts; use an Address
 // for that. Sending to the zero Ref returns ErrUnknown.
-type Ref[M any] struct{ in *incarnation[M] }
+type Ref[M any] struct{ port *port[M] }
 
 // Tell queues m in the actor's mailbox. It never blocks or allocates and is safe for concurrent
 // use, including from the actor's own handler. It returns:
@@ -20,13 +20,13 @@ type Ref[M any] struct{ in *incarnation[M] }
 //   - ErrGapped if a conflating mailbox recorded m as lost
 //   - ErrUnknown for the zero Ref
 func (r Ref[M]) Tell(m M) error {
-	if r.in == nil {
+	if r.port == nil {
 		return ErrUnknown
 	}
-	if r.in.barred.Load() {
-		return r.in.barrier()
+	if r.port.cell.barred.Load() {
+		return r.port.cell.barrier()
 	}
-	return r.in.tell(&envelope[M]{message: m})
+	return r.port.send(m, nil)
 }
 
 // TellAll sends the messages in order, stopping at the first error. It returns the number accepted
@@ -48,32 +48,32 @@ func (r Ref[M]) OfferWait(ctx context.Context, out Outside, m M) error {
 
 // Name returns the actor's name, or "" for the zero Ref.
 func (r Ref[M]) Name() Name {
-	if r.in == nil {
+	if r.port == nil {
 		return ""
 	}
-	return r.in.life.name
+	return r.port.cell.life.name
 }
 
 // Epoch returns the actor's run number, which increases with each restart, or 0 for the zero Ref.
 func (r Ref[M]) Epoch() Epoch {
-	if r.in == nil {
+	if r.port == nil {
 		return 0
 	}
-	return r.in.life.epoch
+	return r.port.cell.life.epoch
 }
 
 // Open reports whether the actor has finished starting and opened its mailbox. It remains true
 // after the actor ends.
-func (r Ref[M]) Open() bool { return r.in != nil && r.in.open.Load() }
+func (r Ref[M]) Open() bool { return r.port != nil && r.port.cell.open.Load() }
 
-func (r Ref[M]) resolve() (*incarnation[M], error) {
-	if r.in == nil {
+func (r Ref[M]) resolve() (*port[M], error) {
+	if r.port == nil {
 		return nil, ErrUnknown
 	}
-	if r.in.barred.Load() {
-		return nil, r.in.barrier()
+	if r.port.cell.barred.Load() {
+		return nil, r.port.cell.barrier()
 	}
-	return r.in, nil
+	return r.port, nil
 }
 
 // barrier returns the error for a send to an ended or draining actor.
@@ -129,20 +129,20 @@ func Follow[M any](s *System, n Name) Address[M] { return Address[M]{entry: s.en
 // It returns ErrUnknown if there is none, ErrSuspended during a start or restart, and ErrType if
 // the actor accepts a different message type. Top-priority ([mailbox.Control]) messages are
 // accepted during a supervised restart and delivered to the restarted actor.
-func (a Address[M]) Tell(m M) error { return a.tell(&envelope[M]{message: m}) }
+func (a Address[M]) Tell(m M) error { return a.send(m, nil) }
 
-func (a Address[M]) tell(e *envelope[M]) error {
-	in, err := a.resolve()
+func (a Address[M]) send(m M, h *header) error {
+	p, err := a.resolve()
 	if err != nil {
 		return err
 	}
-	err = in.tell(e)
+	err = p.send(m, h)
 	if !errors.Is(err, ErrFenced) && !errors.Is(err, ErrClosed) {
 		return err
 	}
 	// The incarnation may have changed since the address was resolved.
-	if next, _ := a.resolve(); next != nil && next != in {
-		return next.tell(e)
+	if next, _ := a.resolve(); next != nil && next != p {
+		return next.send(m, h)
 	}
 	return err
 }
@@ -164,11 +164,11 @@ func (a Address[M]) Name() Name {
 // Ref returns a reference to the actor that currently runs under this name. It fails with the same
 // errors as Tell.
 func (a Address[M]) Ref() (Ref[M], error) {
-	in, err := a.resolve()
-	return Ref[M]{in: in}, err
+	p, err := a.resolve()
+	return Ref[M]{port: p}, err
 }
 
-func (a Address[M]) resolve() (*incarnation[M], error) {
+func (a Address[M]) resolve() (*port[M], error) {
 	if a.entry == nil {
 		return nil, ErrUnknown
 	}
@@ -183,19 +183,19 @@ func (a Address[M]) resolve() (*incarnation[M], error) {
 	if t.err != nil {
 		return nil, t.err
 	}
-	in, ok := t.to.(*incarnation[M])
+	p, ok := t.to.(*port[M])
 	if !ok {
 		return nil, ErrType
 	}
-	if in.lastQueue.Load() && !in.over.Load() { // an ended actor's mailbox may still accept Control
+	if p.cell.lastQueue.Load() && !p.cell.over.Load() { // an ended actor's mailbox may still accept Control
 		return nil, ErrClosed
 	}
-	return in, nil
+	return p, nil
 }
 
 // Recipient is a Ref or Address that accepts messages of type M.
 type Recipient[M any] interface {
 	Tell(m M) error
 	Name() Name
-	resolve() (*incarnation[M], error)
+	resolve() (*port[M], error)
 }

@@ -20,9 +20,9 @@ func (s *header) sending() *header { return s }
 
 func (c *Context[M]) sending() *header {
 	if t := c.Trace(); t.Sampled() {
-		return tracedHeader(c.in.life, t)
+		return tracedHeader(c.cell.life, t)
 	}
-	return &c.in.origin
+	return &c.cell.origin
 }
 
 func (o Outside) sending() *header { return &o.w.origin }
@@ -31,7 +31,7 @@ func (o Outside) sending() *header { return &o.w.origin }
 // For a reply this is the actor that was asked, and for a [Down] notification it is the actor that
 // ended.
 func (c *Context[M]) Sender() (Name, Epoch) {
-	if s := c.in.item[0].Message.header; s != nil && s.from != nil {
+	if s := *c.cell.current; s != nil && s.from != nil {
 		return s.from.name, s.from.epoch
 	}
 	return "", 0
@@ -39,16 +39,16 @@ func (c *Context[M]) Sender() (Name, Epoch) {
 
 // TellFrom is like Tell but identifies the sender and passes on its trace, as TellTraced does.
 func (r Ref[M]) TellFrom(from Sender, m M) error {
-	if r.in == nil {
+	if r.port == nil {
 		return ErrUnknown
 	}
-	if r.in.barred.Load() {
-		return r.in.barrier()
+	if r.port.cell.barred.Load() {
+		return r.port.cell.barrier()
 	}
-	return r.in.tell(&envelope[M]{message: m, header: from.sending()})
+	return r.port.send(m, from.sending())
 }
 
 // TellFrom is like Tell but identifies the sender.
 func (a Address[M]) TellFrom(from Sender, m M) error {
-	return a.tell(&envelope[M]{message: m, header: from.sending()})
+	return a.send(m, from.sending())
 }

@@ -35,11 +35,15 @@ type stashed[M any] struct {
 // for a timer message, reply or [Down] notification, or if the message is already stashed. After an
 // error the message counts as handled.
 func (c *Context[M]) Stash(n int) error {
-	in := c.in
+	if !c.mayAct() {
+		return ErrOutOfTurn
+	}
+	return c.port.ops.stashCurrent(n)
+}
+
+func (in *incarnation[M]) stashCurrent(n int) error {
 	item := &in.item[0]
 	switch {
-	case !c.mayAct():
-		return ErrOutOfTurn
 	case !in.inHand:
 		return ErrNoMessage
 	case item.Lane == mailbox.Control:
@@ -73,7 +77,10 @@ func (c *Context[M]) Unstash() int {
 	if !c.mayAct() {
 		return 0
 	}
-	in := c.in
+	return c.port.ops.unstash()
+}
+
+func (in *incarnation[M]) unstash() int {
 	st := &in.stash
 	st.mu.Lock()
 	defer st.mu.Unlock()

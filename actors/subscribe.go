@@ -37,7 +37,7 @@ func SubscribeDeadLetters(s *System, sp Spec[DeadLetter]) (Ref[DeadLetter], erro
 func (d *deadLetters) publish(subscribers []Ref[DeadLetter], l DeadLetter) {
 	gone := 0
 	for _, ref := range subscribers {
-		if ref.in.over.Load() {
+		if ref.port.cell.over.Load() {
 			gone++
 			continue
 		}
@@ -45,12 +45,12 @@ func (d *deadLetters) publish(subscribers []Ref[DeadLetter], l DeadLetter) {
 	}
 	if gone > 0 {
 		d.mu.Lock()
-		d.subscribers = slices.DeleteFunc(slices.Clone(d.subscribers), func(r Ref[DeadLetter]) bool { return r.in.over.Load() })
+		d.subscribers = slices.DeleteFunc(slices.Clone(d.subscribers), func(r Ref[DeadLetter]) bool { return r.port.cell.over.Load() })
 		d.mu.Unlock()
 	}
 }
 
 // subscribed reports whether c is one of the subscribers.
 func subscribed(subscribers []Ref[DeadLetter], c *cell) bool {
-	return slices.ContainsFunc(subscribers, func(r Ref[DeadLetter]) bool { return &r.in.cell == c })
+	return slices.ContainsFunc(subscribers, func(r Ref[DeadLetter]) bool { return r.port.cell == c })
 }

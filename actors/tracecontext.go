@@ -90,10 +90,10 @@ func traceOf(ctx context.Context) Trace {
 // Trace returns the current message's trace, or the zero value if it has none. TellFrom and AskThen
 // pass it on, and the result of an AskThen has the trace of its request.
 func (c *Context[M]) Trace() Trace {
-	if c.in.traceSet {
-		return c.in.trace
+	if c.cell.traceSet {
+		return c.cell.trace
 	}
-	if h := c.in.item[0].Message.header; h != nil {
+	if h := *c.cell.current; h != nil {
 		return h.trace
 	}
 	return Trace{}
@@ -103,24 +103,24 @@ func (c *Context[M]) Trace() Trace {
 // make that span the parent of the messages that follow. A stashed message keeps its original trace.
 func (c *Context[M]) SetTrace(t Trace) {
 	if c.mayAct() {
-		c.in.trace, c.in.traceSet = t, true
+		c.cell.trace, c.cell.traceSet = t, true
 	}
 }
 
 // TellTraced is like Tell but attaches t. It never allocates if t is not sampled. Otherwise it
 // reuses the storage of messages already handled, so a steady flow does not allocate either.
 func (r Ref[M]) TellTraced(t Trace, m M) error {
-	in, err := r.resolve()
+	p, err := r.resolve()
 	if err != nil {
 		return err
 	}
-	return in.tell(&envelope[M]{message: m, header: tracedHeader(nil, t)})
+	return p.send(m, tracedHeader(nil, t))
 }
 
 // TellTraced sends m with the trace t to the actor that currently runs under this name. See
 // [Ref.TellTraced].
 func (a Address[M]) TellTraced(t Trace, m M) error {
-	return a.tell(&envelope[M]{message: m, header: tracedHeader(nil, t)})
+	return a.send(m, tracedHeader(nil, t))
 }
 
 // tracedHeaders recycles the headers of sampled messages. A Trace inside the envelope would add 24

@@ -15,10 +15,10 @@ type Down struct {
 type Watched interface{ watched() *cell }
 
 func (r Ref[M]) watched() *cell {
-	if r.in == nil {
+	if r.port == nil {
 		return nil
 	}
-	return &r.in.cell
+	return r.port.cell
 }
 
 // Watch delivers one [Down] notification to this actor when ref ends, or immediately if it already
@@ -33,9 +33,13 @@ func (c *Context[M]) Watch(ref Watched, wrap func(Down) M) error {
 	if !c.mayAct() {
 		return ErrOutOfTurn
 	}
-	in := c.in
+	c.port.ops.watch(target, wrap)
+	return nil
+}
+
+func (in *incarnation[M]) watch(target *cell, wrap func(Down) M) {
 	if in.watching[target] != nil {
-		return nil
+		return
 	}
 	w := &watch[M]{in: in, target: target, wrap: wrap}
 	w.link.owns, w.notice.system, w.notice.from = w, w, target.life
@@ -44,16 +48,16 @@ func (c *Context[M]) Watch(ref Watched, wrap func(Down) M) error {
 	}
 	in.watching[target] = w
 	target.watchers.add(&w.link)
-	return nil
 }
 
 // Unwatch cancels a [Context.Watch] of ref, including any [Down] notification already queued, and
 // reports whether the watch existed.
 func (c *Context[M]) Unwatch(ref Watched) bool {
-	if !c.mayAct() {
-		return false
-	}
-	w := c.in.watching[ref.watched()]
+	return c.mayAct() && c.port.ops.unwatch(ref.watched())
+}
+
+func (in *incarnation[M]) unwatch(target *cell) bool {
+	w := in.watching[target]
 	if w == nil {
 		return false
 	}

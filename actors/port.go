@@ -1,0 +1,64 @@
+package actors
+
+import (
+	"context"
+	"time"
+
+	"github.com/failshut/failshut/mailbox"
+)
+
+// port is the view of an incarnation that Ref, Address and Context have.
+//
+// The compiler instantiates all methods of every generic type that a package can reach through its
+// imports. If these types or their methods named incarnation, each importer would compile the
+// whole mailbox again for every message type. Only generic functions may call incarnationOf.
+type port[M any] struct {
+	cell *cell
+	// send queues m with an optional header. It is a closure because an interface method would copy
+	// the message once more.
+	send func(m M, h *header) error
+	ops  typedOps[M]
+}
+
+// typedOps holds the other operations that depend on the message type.
+type typedOps[M any] interface {
+	setTimer(key any, d, period time.Duration, m M)
+	cancelTimer(key any) bool
+	setReceiveTimeout(d time.Duration, m M)
+	watch(target *cell, wrap func(Down) M)
+	unwatch(target *cell) bool
+	stashCurrent(n int) error
+	unstash() int
+	coalesced() mailbox.Coalesced
+	offerWait(ctx context.Context, w *work, m M) error
+}
+
+// openPort connects the incarnation's port and Context to it.
+func (in *incarnation[M]) openPort() {
+	in.port = port[M]{cell: &in.cell, ops: in, send: func(m M, h *header) error {
+		return in.tell(&envelope[M]{message: m, header: h})
+	}}
+	in.ctx = Context[M]{cell: &in.cell, port: &in.port}
+	in.current = &in.item[0].Message.header
+}
+
+func incarnationOf[M any](p *port[M]) *incarnation[M] {
+	in, _ := p.ops.(*incarnation[M])
+	return in
+}
+
+// resolve returns the incarnation that a message sent to the recipient would reach.
+func resolve[M any](to Recipient[M]) (*incarnation[M], error) {
+	p, err := to.resolve()
+	if err != nil {
+		return nil, err
+	}
+	return incarnationOf(p), nil
+}
+
+func (in *incarnation[M]) setTimer(key any, d, period time.Duration, m M) {
+	in.ticks.set(in, key, d, period, m)
+}
+
+func (in *incarnation[M]) cancelTimer(key any) bool     { return in.ticks.cancel(in, key) }
+func (in *incarnation[M]) coalesced() mailbox.Coalesced { return in.item[0].Coalesced }
