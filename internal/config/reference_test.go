@@ -10,6 +10,7 @@ import (
 	"maps"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -43,8 +44,9 @@ func structComments(t *testing.T) map[string]string {
 	comments := map[string]string{}
 	sources := readAll(t, "*.go")
 	maps.Copy(sources, readAll(t, "../fixsession/keys.go"))
-	for name, source := range sources {
-		file, err := parser.ParseFile(token.NewFileSet(), name, source, parser.ParseComments)
+	// Both packages have a type Session. This package's files come first, and the first comment wins.
+	for _, name := range slices.Backward(slices.Sorted(maps.Keys(sources))) {
+		file, err := parser.ParseFile(token.NewFileSet(), name, sources[name], parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -67,11 +69,11 @@ func addComments(comments map[string]string, decl *ast.GenDecl) {
 		return
 	}
 	if text, ok := strings.CutPrefix(firstParagraph(decl.Doc), spec.Name.Name+" "); ok {
-		comments[spec.Name.Name] = strings.ToUpper(text[:1]) + text[1:]
+		comments[spec.Name.Name] = cmp.Or(comments[spec.Name.Name], strings.ToUpper(text[:1])+text[1:])
 	}
 	for _, f := range body.Fields.List {
 		for _, name := range f.Names {
-			key := spec.Name.Name + "." + name.Name // both packages have a type Session
+			key := spec.Name.Name + "." + name.Name
 			comments[key] = cmp.Or(comments[key], firstParagraph(f.Doc))
 		}
 	}

@@ -134,6 +134,7 @@ func (r *rig) open() (err error) {
 		Progress: func(string, ...any) {},
 		Change: func(p *nodeplan.Plan) { // a loaded machine must not close the gates
 			p.Risk.Permission.TTL, p.Risk.Controls.MaxAge, p.Risk.ClockStep, p.Orders.TTL = waitLimit, waitLimit, 0, waitLimit
+			p.NearLimit.Wait = waitLimit
 			p.Supervision.Watchdogs, p.Disk, p.Journal.Segment, p.Journal.Floor = config.Timeouts{}, config.DiskWatch{}, config.MiB, 64*config.MiB
 		},
 	})
