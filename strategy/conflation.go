@@ -10,7 +10,7 @@ import (
 func Box(contracts, feeds int) mailbox.Config {
 	c := mailbox.DefaultConfig("strategy")
 	data := &c.Lanes[mailbox.Data-1]
-	c.MaxKeys = feeds*(2*contracts+1) + 1 // per feed: two streams per contract, plus the channel; one for gotBarClose
+	c.MaxKeys = feeds*(2*contracts+1) + 2 // per feed: two streams per contract, plus the channel; gotBarClose and gotSignals
 	data.Policy, data.Cap = mailbox.Conflate, data.Cap+c.MaxKeys
 	return c
 }
@@ -55,6 +55,8 @@ func describe(m Message) mailbox.Description {
 	switch m.kind {
 	case gotQuote, gotBook, gotBarClose:
 		d.Kind = mailbox.State
+	case gotSignals: // a barrier has a reserved slot
+		d.Key, d.Kind = signalsKey, mailbox.Barrier
 	case gotBarrier:
 		d.Kind, d.Snapshot = mailbox.Barrier, m.live
 	default:
@@ -67,6 +69,9 @@ func describe(m Message) mailbox.Description {
 func gapOf(k mailbox.Key, _, to uint64) Message {
 	return Message{kind: gotGap, feed: uint8(k >> 17), place: placeOf(k), book: k>>16&1 == 1, seq: to} //nolint:gosec // unpacks Message.key
 }
+
+// signalsKey is the key of gotSignals, which no feed message has.
+const signalsKey = mailbox.Key(1) << 32
 
 // key identifies the stream that a feed message belongs to.
 func (m *Message) key() mailbox.Key {

@@ -47,6 +47,7 @@ const (
 	ofWant
 	ofRefusals
 	ofGap
+	ofSignal
 )
 
 // root is the prefix of a Decision that identifies the triggering event.

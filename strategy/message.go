@@ -34,6 +34,8 @@ const (
 	gotBarClose   // the data that was queued at gotBarTimer has been handled
 	gotWarmup     // replay more warm-up data
 	gotWarmupOver // the clock has reached Config.WarmupUntil
+	gotSignals    // the SignalRouter has queued signals
+	gotNextSignal // handle the next of those signals
 )
 
 // Message is the message type of a strategy's actor. It is constructed by the functions [Inlet],
@@ -107,7 +109,7 @@ func Lane(m Message) mailbox.Lane {
 		return mailbox.Control
 	case gotOrder, gotAgain:
 		return mailbox.Reports
-	case gotTimer, gotGoalTimer, gotAttach, gotRefusalsDue, gotSnapshot, gotResend, gotBarTimer, gotWarmupOver:
+	case gotTimer, gotGoalTimer, gotAttach, gotRefusalsDue, gotSnapshot, gotResend, gotBarTimer, gotWarmupOver, gotNextSignal:
 		return mailbox.Commands
 	default:
 		return mailbox.Data
@@ -137,6 +139,8 @@ func (k messageKind) subject() string {
 		return "gate change"
 	case gotRestored:
 		return "start"
+	case gotSignals, gotNextSignal:
+		return "signal"
 	case gotSnapshot:
 		return "snapshot"
 	default:

@@ -85,12 +85,16 @@ func (s *shell) goalHasOrder(i market.Instrument, side market.Side) bool {
 }
 
 // flush submits the buffered requests, and then those of the brackets that are due for a review.
+// Signals come last, so that they delay no order.
 func (s *shell) flush() {
 	s.submitAll()
 	for t := &s.brackets; len(t.due) > 0 && s.isReady; s.submitAll() {
 		i := t.due[0]
 		t.due = slices.Delete(t.due, 0, 1)
 		s.advanceBrackets(i)
+	}
+	if len(s.signals.pending) > 0 {
+		s.publishSignals()
 	}
 }
 

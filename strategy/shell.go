@@ -84,6 +84,9 @@ type Config struct {
 	// WarmupUntil, if not zero, is the time at which warm-up ends. Earlier data from the feed only
 	// initialises the strategy; see [Context.WarmingUp].
 	WarmupUntil market.Timestamp
+	// Signals connects the strategy to the others. If it is nil, signals are neither sent nor
+	// received.
+	Signals SignalRouter
 }
 
 // Events holds optional hooks for metrics and logging. Each receives the strategy's name. Hooks may
@@ -127,6 +130,7 @@ type shell struct {
 	barHandler BarHandler // user, or nil if it has no OnBar
 	bars       barBuilder
 	warm       warmup
+	signals    signalState
 
 	self          *actors.Context[Message]
 	contexts      [contextRingSize]Context // reused in rotation
@@ -309,6 +313,10 @@ func (s *shell) dispatch(m *Message) error {
 		return s.onRefusalsDue(m.payload.(refusalKey))
 	case gotSnapshot:
 		return s.onSnapshot()
+	case gotSignals:
+		return s.onSignals()
+	case gotNextSignal:
+		return s.onNextSignal()
 	case gotRestored, gotAttach, gotWarmupOver: // already handled
 	}
 	return nil
@@ -379,6 +387,7 @@ func (s *shell) begin(state State, snapshot []byte) error {
 		return err
 	}
 	s.applySubscriptions()
+	s.subscribeSignals()
 	evidence := "flat"
 	if len(start.Positions) > 0 || len(start.Working) > 0 {
 		evidence = "rehydrated"

@@ -1,0 +1,170 @@
+package strategy
+
+import (
+	"fmt"
+	"time"
+)
+
+// Signal is a message that one strategy has published for others, on the same node or on other
+// nodes. Each subscriber receives it at most once. The signals of one publisher arrive in order, but
+// any of them can be lost, so publish complete values instead of changes.
+type Signal struct {
+	Topic    string
+	Data     string    // any bytes, as given to [Context.Publish]
+	Strategy string    // name of the publisher
+	Node     string    // node on which the publisher runs
+	Time     time.Time // when it was published, by that node's clock
+	Seq      uint64    // counts the publisher's signals on Topic, from 1 at each start of its node
+	// Missed is the number of the publisher's signals on Topic that this subscriber did not receive
+	// directly before this one.
+	Missed uint64
+	// First is set on the first signal on Topic that arrives from the publisher after the subscriber
+	// or the publisher's node has started. Missed is then Seq-1, and cannot include signals from
+	// before that node's start.
+	First   bool
+	TraceID string // for `failshut trace`; empty unless the signal's trace is kept
+}
+
+// SignalHandler receives the signals on the topics given to [Context.SubscribeSignals]. A signal
+// that crashes the handler is not delivered again.
+type SignalHandler interface {
+	OnSignal(c *Context, s Signal) error
+}
+
+// SignalRouter connects one run of a strategy to the other strategies. The strategy's actor calls
+// its methods, which must not block.
+type SignalRouter interface {
+	// Subscribe begins to queue the signals on topics. The router announces them with
+	// [SignalsQueued].
+	Subscribe(topics []string)
+	// Publish sends a signal to the subscribers of topic.
+	Publish(topic, data string)
+	// Queued returns the number of queued signals. The router announces the next arrival again.
+	Queued() int
+	// Next calls handle with the oldest queued signal, if there is one, and returns its error.
+	Next(handle func(Signal) error) error
+}
+
+// SignalsQueued returns the actor message that tells a strategy that its [SignalRouter] has signals
+// for it. The message waits behind market data, and is accepted even if the mailbox is full.
+func SignalsQueued() Message { return Message{kind: gotSignals} }
+
+// Limits on signals. A strategy that exceeds one exits with an error.
+const (
+	MaxSignalSize  = 4096 // bytes of Signal.Data
+	maxTopicLength = 128
+	maxTopics      = 1024 // that a run of a strategy subscribes to, or one handler call publishes on
+)
+
+// signalState is the part of the shell that handles signals.
+type signalState struct {
+	topics  []string        // subscribed in OnStart
+	pending []pendingSignal // published by the current handler
+	due     int             // announced signals that have not been handled yet
+}
+
+type pendingSignal struct{ topic, data string }
+
+// SubscribeSignals delivers other strategies' signals on the given topics to OnSignal, from the time
+// at which the strategy is ready. Earlier signals are not kept.
+//
+// The strategy exits with an error if SubscribeSignals is called outside OnStart, if it has no
+// OnSignal handler, or if it subscribes to an invalid topic or to more than 1,024.
+func (c *Context) SubscribeSignals(topics ...string) {
+	if !c.valid() {
+		return
+	}
+	s := c.s
+	switch _, handles := s.user.(SignalHandler); {
+	case !s.starting:
+		s.fail("SubscribeSignals called outside OnStart")
+	case !handles:
+		s.fail("SubscribeSignals needs the method OnSignal(*strategy.Context, strategy.Signal) error")
+	case len(s.signals.topics)+len(topics) > maxTopics:
+		s.fail("SubscribeSignals: %d topics, want at most %d", len(s.signals.topics)+len(topics), maxTopics)
+	}
+	for _, topic := range topics {
+		if err := (Signal{Topic: topic}).Validate(); err != nil {
+			s.fail("SubscribeSignals: %w", err)
+		}
+	}
+	s.signals.topics = append(s.signals.topics, topics...)
+}
+
+// Publish sends data to the other strategies that subscribe to topic. Like an order, the signal is
+// sent when the handler returns nil, and discarded if it fails. Publish never waits for a subscriber
+// or for the network. It has no effect during warm-up and in OnStop.
+//
+// The strategy exits with an error if the signal fails [Signal.Validate], or if one handler call
+// publishes more than 1,024 signals.
+func (c *Context) Publish(topic, data string) {
+	if !c.valid() {
+		return
+	}
+	s := c.s
+	switch err := (Signal{Topic: topic, Data: data}).Validate(); {
+	case err != nil:
+		s.fail("Publish: %w", err)
+	case len(s.signals.pending) == maxTopics:
+		s.fail("Publish: more than %d signals in one handler call", maxTopics)
+	case !c.stop && !s.warming() && s.cfg.Signals != nil:
+		s.signals.pending = append(s.signals.pending, pendingSignal{topic, data})
+	}
+}
+
+// Validate returns an error unless Topic is 1 to 128 printable ASCII characters other than space,
+// and Data is at most MaxSignalSize bytes long.
+func (s Signal) Validate() error {
+	valid := s.Topic != "" && len(s.Topic) <= maxTopicLength
+	for i := 0; valid && i < len(s.Topic); i++ {
+		valid = s.Topic[i] > ' ' && s.Topic[i] <= '~'
+	}
+	if !valid {
+		return fmt.Errorf("invalid topic %.200q: want 1 to %d printable ASCII characters without spaces", s.Topic, maxTopicLength)
+	}
+	if len(s.Data) > MaxSignalSize {
+		return fmt.Errorf("the signal on topic %q has %d bytes, want at most %d", s.Topic, len(s.Data), MaxSignalSize)
+	}
+	return nil
+}
+
+// subscribeSignals activates the subscriptions made in OnStart.
+func (s *shell) subscribeSignals() {
+	if len(s.signals.topics) > 0 && s.cfg.Signals != nil {
+		s.cfg.Signals.Subscribe(s.signals.topics)
+	}
+}
+
+// publishSignals sends the signals of a handler that has succeeded.
+func (s *shell) publishSignals() {
+	for _, p := range s.signals.pending {
+		s.cfg.Signals.Publish(p.topic, p.data)
+	}
+	clear(s.signals.pending)
+	s.signals.pending = s.signals.pending[:0]
+}
+
+// onSignals handles the signals that are queued now. Later ones wait behind the market data, so
+// that neither can starve the other.
+func (s *shell) onSignals() error {
+	if s.cfg.Signals == nil {
+		return nil
+	}
+	s.signals.due = s.cfg.Signals.Queued()
+	return s.onNextSignal()
+}
+
+// onNextSignal handles one signal. Each has a message of its own, so that order events and gate
+// changes are handled in between and the watchdog sees progress.
+func (s *shell) onNextSignal() error {
+	h, ok := s.user.(SignalHandler)
+	if !ok || s.signals.due == 0 {
+		return nil
+	}
+	if s.signals.due--; s.signals.due > 0 {
+		_ = s.self.Self().Tell(Message{kind: gotNextSignal}) // fails only if the strategy is stopping
+	}
+	return s.cfg.Signals.Next(func(x Signal) error {
+		return s.handle(s.moment(ofSignal, x.Topic, s.instant), func(c *Context) error { return h.OnSignal(c, x) })
+	})
+}
