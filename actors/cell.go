@@ -66,6 +66,7 @@ type cell struct {
 	asking askList // outgoing requests
 
 	watchers watchers
+	opened   chan struct{} // if set, closed when the mailbox opens; guarded by life.mu
 
 	log      *slog.Logger
 	origin   header   // shared header for outgoing messages
@@ -168,6 +169,10 @@ func (c *cell) admit() {
 	if c.life.open && c.began.Load() && !c.life.ended {
 		c.body.resume()
 		c.open.Store(true)
+		if c.opened != nil {
+			close(c.opened)
+			c.opened = nil
+		}
 		c.kick()
 	}
 }

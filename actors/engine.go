@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
+
+	"github.com/failshut/failshut/mailbox"
 )
 
 // engine wraps protoactor, which is used only for actor identity and lifecycle. Messages, failures
@@ -52,11 +54,14 @@ type engineMailbox struct {
 	queue []any
 }
 
-// PostUserMessage treats a PoisonPill as a stop signal and ignores other messages.
+// PostUserMessage treats a PoisonPill as a stop signal. Other messages are dead letters, because
+// this PID is private; package actors/protoactor gives an actor one that accepts messages.
 func (m *engineMailbox) PostUserMessage(message any) {
 	if _, ok := message.(*actor.PoisonPill); ok {
 		m.cell.signal(signalStop)
+		return
 	}
+	m.cell.recordRefusal(actor.UnwrapEnvelopeMessage(message), mailbox.Policing)
 }
 
 // PostSystemMessage queues a lifecycle message for the next turn. It may come before RegisterHandlers.

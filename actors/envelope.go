@@ -25,6 +25,8 @@ type header struct {
 	// system, if set, is a systemMessage[M] that builds the message on delivery.
 	system any
 	pooled bool // from tracedHeaders
+	// dropped, if set, is called when the message becomes a dead letter.
+	dropped func(mailbox.Reason)
 }
 
 // systemMessage is an AskThen result or a Down notification that the runtime delivers to an actor.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"strings"
 	"time"
 
@@ -56,18 +55,30 @@ func ExampleSpawn() {
 	// echo heard two
 }
 
+// SpawnReady returns an actor that accepts messages at once.
+func ExampleSpawnReady() {
+	ctx := context.Background()
+	s, _ := actors.New(actors.Config{Clock: actors.Real(), Dispatch: actors.Shared(0)})
+	got := make(chan string, 1)
+	ref, err := actors.SpawnReady(ctx, s, actors.Spec[string]{
+		Name: "echo", Box: mailbox.One(2, mailbox.Reject),
+		Actor: actors.Func[string](func(_ *actors.Context[string], m string) error { got <- m; return nil }),
+	})
+	fmt.Println(err, ref.Tell("hello"), <-got, s.Stop(ctx))
+	// Output: <nil> <nil> hello <nil>
+}
+
 func ExampleFollow() {
 	s := driven()
 	to := actors.Follow[int](s, "later")
 	fmt.Println(to.Tell(1))
-	ref, _ := actors.Spawn(s, actors.Spec[int]{
+	_, _ = actors.SpawnReady(context.Background(), s, actors.Spec[int]{
 		Name: "later", Box: mailbox.One(1, mailbox.Reject),
 		Actor: actors.Func[int](func(c *actors.Context[int], m int) error {
 			fmt.Println("handled", m)
 			return nil
 		}),
 	})
-	_ = s.Drive(context.Background(), ref.Open)
 	fmt.Println(to.Tell(2))
 	_ = s.Drive(context.Background(), nil)
 	// Output:
@@ -83,7 +94,7 @@ type double struct {
 }
 
 func doubler(s *actors.System) actors.Ref[double] {
-	ref, err := actors.Spawn(s, actors.Spec[double]{
+	ref, err := actors.SpawnReady(context.Background(), s, actors.Spec[double]{
 		Name: "doubler", Box: mailbox.One(10, mailbox.Reject),
 		Actor: actors.Func[double](func(_ *actors.Context[double], m double) error {
 			if m.n < 0 {
@@ -101,9 +112,6 @@ func doubler(s *actors.System) actors.Ref[double] {
 func ExampleAsk() {
 	s, _ := actors.New(actors.Config{Clock: actors.Real(), Dispatch: actors.Shared(0)})
 	ref := doubler(s)
-	for !ref.Open() { // an ask before that would be ErrSuspended
-		continue
-	}
 	for _, n := range []int{21, -1} {
 		v, err := actors.Ask(context.Background(), ref, func(r actors.ReplyTo[int]) double { return double{n, r} })
 		fmt.Println(v, err)
@@ -117,7 +125,7 @@ func ExampleAsk() {
 func ExampleAskThen() {
 	s := driven()
 	ref := doubler(s)
-	asker, _ := actors.Spawn(s, actors.Spec[string]{
+	asker, _ := actors.SpawnReady(context.Background(), s, actors.Spec[string]{
 		Name: "asker", Box: mailbox.One(10, mailbox.Reject),
 		Actor: actors.Func[string](func(c *actors.Context[string], m string) error {
 			fmt.Println(m)
@@ -128,7 +136,6 @@ func ExampleAskThen() {
 				c.Now().Add(time.Second), func(v int, err error) string { return fmt.Sprint("answer: ", v, " ", err) })
 		}),
 	})
-	_ = s.Drive(context.Background(), asker.Open)
 	_ = asker.Tell("go")
 	_ = s.Drive(context.Background(), nil)
 	// Output:
@@ -158,7 +165,7 @@ func ExampleNewPipe() {
 func ExampleContext_Watch() {
 	s := driven()
 	ref := doubler(s)
-	watcher, _ := actors.Spawn(s, actors.Spec[string]{
+	watcher, _ := actors.SpawnReady(context.Background(), s, actors.Spec[string]{
 		Name: "watcher", Box: mailbox.One(10, mailbox.Reject),
 		Actor: actors.Func[string](func(c *actors.Context[string], m string) error {
 			if m == "go" {
@@ -168,7 +175,6 @@ func ExampleContext_Watch() {
 			return nil
 		}),
 	})
-	_ = s.Drive(context.Background(), watcher.Open)
 	_ = watcher.Tell("go")
 	_ = ref.Tell(double{n: -1})
 	_ = s.Drive(context.Background(), nil)
@@ -184,11 +190,11 @@ func ExampleSubscribeDeadLetters() {
 			return nil
 		}),
 	})
-	ref, _ := actors.Spawn(s, actors.Spec[int]{
+	ref, _ := actors.SpawnReady(context.Background(), s, actors.Spec[int]{
 		Name: "slow", Box: mailbox.One(1, mailbox.DropOldest),
 		Actor: actors.Func[int](func(*actors.Context[int], int) error { return nil }),
 	})
-	_ = s.Drive(context.Background(), func() bool { return clerk.Open() && ref.Open() })
+	_ = s.Drive(context.Background(), clerk.Open)
 	fmt.Println(ref.Tell(1), ref.Tell(2))
 	_ = s.Drive(context.Background(), nil)
 	// Output:
@@ -198,7 +204,7 @@ func ExampleSubscribeDeadLetters() {
 
 func ExampleTraced() {
 	s := driven()
-	ref, _ := actors.Spawn(s, actors.Spec[string]{
+	ref, _ := actors.SpawnReady(context.Background(), s, actors.Spec[string]{
 		Name: "a", Box: mailbox.One(10, mailbox.Reject),
 		Actor: actors.Func[string](func(c *actors.Context[string], m string) error {
 			fmt.Println(m, c.Trace().Sampled(), c.Trace().Span)
@@ -208,7 +214,6 @@ func ExampleTraced() {
 			return nil
 		}),
 	})
-	_ = s.Drive(context.Background(), ref.Open)
 	_ = ref.TellFrom(actors.Traced(nil, actors.Trace{ID: [16]byte{1}, Span: 7}), "first")
 	_ = ref.Tell("plain")
 	_ = s.Drive(context.Background(), nil)
@@ -221,13 +226,10 @@ func ExampleTraced() {
 func ExamplePinned() {
 	s, _ := actors.New(actors.Config{Clock: actors.Real(), Dispatch: actors.Shared(0)})
 	done := make(chan int, 1)
-	ref, err := actors.Spawn(s, actors.Spec[int]{
+	ref, err := actors.SpawnReady(context.Background(), s, actors.Spec[int]{
 		Name: "hot", Place: actors.Pinned(actors.Park), Box: mailbox.One(10, mailbox.Reject),
 		Actor: actors.Func[int](func(_ *actors.Context[int], m int) error { done <- m; return nil }),
 	})
-	for !ref.Open() {
-		runtime.Gosched()
-	}
 	fmt.Println(err, ref.Tell(5), <-done, s.Stop(context.Background()))
 	// Output: <nil> <nil> 5 <nil>
 }
@@ -241,20 +243,17 @@ func ExampleSystem_NewLoop() {
 		return
 	}
 	done := make(chan string, 1)
-	strategy, _ := actors.Spawn(s, actors.Spec[int]{
+	strategy, _ := actors.SpawnReady(context.Background(), s, actors.Spec[int]{
 		Name: "strategy", Place: chain.Place(), Box: mailbox.One(10, mailbox.Reject),
 		Actor: actors.Func[int](func(c *actors.Context[int], price int) error {
 			done <- fmt.Sprint("strategy saw ", price)
 			return nil
 		}),
 	})
-	feed, _ := actors.Spawn(s, actors.Spec[int]{
+	feed, _ := actors.SpawnReady(context.Background(), s, actors.Spec[int]{
 		Name: "feed", Place: chain.Place(), Box: mailbox.One(10, mailbox.Reject),
 		Actor: actors.Func[int](func(_ *actors.Context[int], price int) error { return strategy.Tell(price) }),
 	})
-	for !strategy.Open() || !feed.Open() {
-		runtime.Gosched()
-	}
 	fmt.Println(feed.Tell(100), <-done, s.Loops()[0].Actors, s.Stop(context.Background()))
 	// Output: <nil> strategy saw 100 2 <nil>
 }
@@ -270,7 +269,7 @@ func ExampleReal() {
 func ExampleVirtual() {
 	start := time.Date(2026, 1, 5, 14, 30, 0, 0, time.UTC)
 	s, _ := actors.New(actors.Config{Clock: actors.Virtual(start), Dispatch: actors.Deterministic()})
-	ref, _ := actors.Spawn(s, actors.Spec[string]{
+	ref, _ := actors.SpawnReady(context.Background(), s, actors.Spec[string]{
 		Name: "a", Box: mailbox.One(1, mailbox.Reject),
 		Actor: actors.Func[string](func(c *actors.Context[string], m string) error {
 			if m == "open" {
@@ -281,7 +280,6 @@ func ExampleVirtual() {
 			return nil
 		}),
 	})
-	_ = s.Drive(context.Background(), ref.Open)
 	_ = ref.Tell("open")
 	_ = s.Advance(context.Background(), 24*time.Hour)
 	fmt.Println(s.Now().Sub(start))
@@ -301,14 +299,13 @@ func ExampleShared() {
 func ExampleDeterministic() {
 	s := driven()
 	spawn := func(name actors.Name) actors.Ref[string] {
-		ref, _ := actors.Spawn(s, actors.Spec[string]{
+		ref, _ := actors.SpawnReady(context.Background(), s, actors.Spec[string]{
 			Name: name, Box: mailbox.One(2, mailbox.Reject),
 			Actor: actors.Func[string](func(c *actors.Context[string], m string) error {
 				fmt.Println(c.Name(), m)
 				return nil
 			}),
 		})
-		_ = s.Drive(context.Background(), ref.Open)
 		return ref
 	}
 	first, second := spawn("first"), spawn("second")
@@ -391,8 +388,7 @@ func ExampleWithConflation() {
 		},
 		func(k mailbox.Key, _, to uint64) quote { return quote{instrument: k, seq: to} }))
 	s := driven()
-	ref, _ := actors.Spawn(s, sp)
-	_ = s.Drive(context.Background(), ref.Open)
+	ref, _ := actors.SpawnReady(context.Background(), s, sp)
 	_, _ = ref.TellAll(quote{7, 1, 99}, quote{7, 2, 100}, quote{7, 3, 101})
 	_ = s.Drive(context.Background(), nil)
 	// Output: bid 101 instead of 2 older ones
@@ -405,8 +401,7 @@ func ExampleWithQuarantine() {
 	})}.With(actors.WithQuarantine(1, func(text string) uint64 { return uint64(len(text)) }))
 	s := driven()
 	for range 2 { // what a supervisor would do
-		ref, _ := actors.Spawn(s, sp)
-		_ = s.Drive(context.Background(), ref.Open)
+		ref, _ := actors.SpawnReady(context.Background(), s, sp)
 		_ = ref.Tell("seven")
 		_ = s.Drive(context.Background(), nil)
 		fmt.Println("in quarantine:", len(s.Quarantine()))

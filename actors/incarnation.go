@@ -99,8 +99,8 @@ type incarnation[M any] struct {
 }
 
 // Spawn starts an actor without waiting for its Starting method. Tell returns ErrSuspended until
-// the actor has started; see Ref.Open. Spawn can fail with ErrNameTaken, ErrEpoch, ErrConfig or
-// ErrStopped, or with ErrFenced if sp.Life is stopping.
+// the actor has started; [SpawnReady] waits for that. Spawn can fail with ErrNameTaken, ErrEpoch,
+// ErrConfig or ErrStopped, or with ErrFenced if sp.Life is stopping.
 func Spawn[M any](s *System, sp Spec[M]) (Ref[M], error) {
 	if sp.Actor == nil {
 		return Ref[M]{}, fmt.Errorf("%w: cannot start %s because its actor is nil", ErrConfig, sp.Name)
@@ -349,4 +349,7 @@ func (in *incarnation[M]) deadLetter(l mailbox.DeadLetter[envelope[M]]) {
 		letter.From = s.from.name
 	}
 	in.sys.recordDeadLetter(letter, &in.cell)
+	if s := l.Message.header; s != nil && s.dropped != nil {
+		s.dropped(l.Reason)
+	}
 }

@@ -53,13 +53,12 @@ func (a *counter) Receive(c *actors.Context[int], n int) error {
 
 func Example_actors() {
 	ctx, sys := context.Background(), newSystem()
-	ref, err := actors.Spawn(sys, actors.Spec[int]{
+	ref, err := actors.SpawnReady(ctx, sys, actors.Spec[int]{
 		Name:  "counter",
 		Box:   mailbox.One(64, mailbox.Reject),
 		Actor: &counter{},
 	})
 	check(err)
-	check(sys.Drive(ctx, ref.Open)) // run until started
 
 	check(ref.Tell(5))
 	check(sys.Drive(ctx, nil)) // run until idle
@@ -116,7 +115,7 @@ func Example_resilience() {
 
 func Example_trace() {
 	ctx, sys := context.Background(), newSystem()
-	ref, err := actors.Spawn(sys, actors.Spec[string]{
+	ref, err := actors.SpawnReady(ctx, sys, actors.Spec[string]{
 		Name: "printer",
 		Box:  mailbox.One(64, mailbox.Reject),
 		Actor: actors.Func[string](func(c *actors.Context[string], m string) error {
@@ -125,7 +124,6 @@ func Example_trace() {
 		}),
 	})
 	check(err)
-	check(sys.Drive(ctx, ref.Open))
 
 	trace, err := actors.ParseTraceparent("00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01")
 	check(err)
