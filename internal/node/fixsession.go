@@ -9,6 +9,7 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/orders"
 	ordersfix "github.com/failshut/failshut/orders/fix"
+	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/supervision"
 )
 
@@ -36,7 +37,23 @@ func (s *fixSession) dial(callbacks orders.SessionCallbacks) (orders.Line, error
 	if e == nil {
 		return nil, errNoWire
 	}
-	return e.Dial(callbacks)
+	line, err := e.Dial(callbacks)
+	if f := s.a.n.hooks.Sending; f != nil && err == nil {
+		line = observedLine{line, f}
+	}
+	return line, err
+}
+
+// observedLine calls Hooks.Sending before each new order.
+type observedLine struct {
+	orders.Line
+	sending func()
+}
+
+// Place implements orders.Gateway.
+func (l observedLine) Place(p risk.Permit, n orders.New) error {
+	l.sending()
+	return l.Line.Place(p, n)
 }
 
 func (s *fixSession) start(ctx context.Context, b *supervision.StartContext) error {

@@ -101,6 +101,8 @@ type Hooks struct {
 	Sent       func(account market.Account, n orders.New)
 	Cancelling func(account market.Account, id market.ClOrdID)
 	Strategy   strategy.Events // for all strategies; its refusals never reach an order manager
+	// Sending is called just before the order manager passes a new order to a FIX session.
+	Sending func()
 	// Metrics receives the trading metrics. It can serve only one node.
 	Metrics *telemetry.Metrics
 	// Tracer records traces and observes order latency.
