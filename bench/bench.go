@@ -34,6 +34,10 @@ type Answer struct {
 	Notes      []string    `json:"notes"`
 	Thresholds []Threshold `json:"thresholds"`
 	Replay     *Replayed   `json:"replay,omitempty"`
+	// Interrupted is set if the benchmark's context was cancelled after at least one run. The
+	// benchmark then returns this Answer together with the context's error. Runs and Medians cover
+	// the completed runs; Median, Targets and Thresholds are empty.
+	Interrupted bool `json:"interrupted,omitempty"`
 
 	distributions []distribution
 }
@@ -139,10 +143,13 @@ func peakMemory() int64 {
 }
 
 // medianOf returns the run with the median rate.
-func medianOf(rows []Row) Row {
+func medianOf(rows []Row) Row { return byRate(rows)[len(rows)/2] }
+
+// byRate returns a copy of rows, slowest first.
+func byRate(rows []Row) []Row {
 	sorted := slices.Clone(rows)
 	slices.SortFunc(sorted, func(a, b Row) int { return int(a.Achieved - b.Achieved) })
-	return sorted[len(sorted)/2]
+	return sorted
 }
 
 // configError wraps the non-nil errors of errs in sentinel. It returns nil if there are none.

@@ -33,19 +33,28 @@ const escrowLimit = 100_000 * market.Unit
 // the given span of virtual time, with a commit delay of 2 ms, so the results do not depend on the
 // machine.
 func Escrow(ctx context.Context, defs strategy.Defs, span time.Duration, seed uint64) (Answer, error) {
+	return GateConfig{Defs: defs, Duration: span}.Escrow(ctx, seed)
+}
+
+// Escrow is the function [Escrow] with the strategies, duration and progress callback of c.
+func (c GateConfig) Escrow(ctx context.Context, seed uint64) (Answer, error) {
+	defs, span := c.Defs, c.Duration
 	a := Answer{Schema: Schema, Bench: "gate", Mode: "escrow, 80 % of the shared limit in use", Seed: seed, Machine: machine(), Notes: []string{
 		fmt.Sprintf("%d orders of 1 to 20 lots per second of virtual time; each node's demand varies by a third", escrowRate),
 		"an order waits up to 50 ms for capacity; latencies cover only the orders that waited",
 	}}
-	for _, nodes := range []int{2, 3} {
-		s, err := newEscrowSim(ctx, defs, nodes, seed)
-		if err != nil {
-			return Answer{}, err
-		}
-		if err := s.trade(ctx, span); err != nil {
-			return Answer{}, err
-		}
+	for i, nodes := range []int{2, 3} {
 		name := fmt.Sprintf("%d nodes", nodes)
+		if c.Progress != nil {
+			c.Progress(i+1, 2, name)
+		}
+		s, err := newEscrowSim(ctx, defs, nodes, seed)
+		if err == nil {
+			err = s.trade(ctx, span)
+		}
+		if err != nil {
+			return a.partial(ctx, err)
+		}
 		row := Row{System: name, Achieved: escrowRate}
 		row.setLatencies(s.waits)
 		a.Runs = append(a.Runs, row)

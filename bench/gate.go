@@ -64,7 +64,7 @@ func Gate(ctx context.Context, cfg GateConfig) (Answer, error) {
 		}
 		row, err := cfg.run(ctx)
 		if err != nil {
-			return Answer{}, err
+			return a.partial(ctx, err)
 		}
 		a.Runs = append(a.Runs, row)
 	}

@@ -75,7 +75,7 @@ func Journal(ctx context.Context, cfg JournalConfig) (Answer, error) {
 	}}
 	err = cfg.runs(ctx, dir, &a)
 	if err := errors.Join(err, os.RemoveAll(dir)); err != nil {
-		return Answer{}, err
+		return a.partial(ctx, err)
 	}
 	bare, ours := medianSystem(a.Runs, bareSync), medianSystem(a.Runs, ourJournal)
 	a.Medians, a.Median = []Row{bare, ours}, ours

@@ -82,10 +82,11 @@ func Mailbox(ctx context.Context, cfg MailboxConfig) (Answer, error) {
 		return Answer{}, err
 	}
 	s := series{mode: mode, cfg: cfg, floor: floor, cases: cases}
-	if err := s.run(ctx); err != nil {
-		return Answer{}, err
-	}
+	err = s.run(ctx)
 	a.Runs, a.Medians, a.distributions = s.rows, s.medians(), s.distributions
+	if err != nil {
+		return a.partial(ctx, err)
+	}
 	a.Median = a.Medians[0]
 	a.Targets = mode.targets(a.Medians)
 	if a.Thresholds, err = checkRows(cfg.Thresholds, a.Medians); err != nil {
@@ -227,6 +228,9 @@ func (s *series) medians() []Row {
 		var channel *float64
 		for _, d := range s.mode.systems {
 			of := slices.DeleteFunc(slices.Clone(s.rows), func(r Row) bool { return r.System != d.Name() || r.Case != c.name })
+			if len(of) == 0 { // the benchmark was interrupted
+				continue
+			}
 			m := middle(of)
 			own := *m.Mailboxed
 			m.Mailboxed = &own

@@ -55,7 +55,7 @@ func DeskCancel(ctx context.Context, cfg DeskConfig) (Answer, error) {
 			cfg.progress(i*len(failureCases)+j+1, cfg.Runs*len(failureCases), failure.name)
 			row, trip, err := cfg.runCancel(ctx, failure)
 			if err != nil {
-				return Answer{}, fmt.Errorf("%s: %w", failure.name, err)
+				return a.partial(ctx, fmt.Errorf("%s: %w", failure.name, err))
 			}
 			a.Runs, trips[failure.name] = append(a.Runs, row), append(trips[failure.name], trip)
 		}
@@ -204,7 +204,7 @@ func DeskRestart(ctx context.Context, cfg DeskConfig) (Answer, error) {
 		cfg.progress(i+1, cfg.Runs, "restart")
 		row, err := cfg.runRestart(ctx)
 		if err != nil {
-			return Answer{}, err
+			return a.partial(ctx, err)
 		}
 		a.Runs = append(a.Runs, row)
 	}

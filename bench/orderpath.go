@@ -57,7 +57,7 @@ func DeskPath(ctx context.Context, cfg DeskConfig) (Answer, error) {
 		a.Runs = append(a.Runs, row)
 	}
 	if err := errors.Join(err, os.RemoveAll(dir)); err != nil {
-		return Answer{}, err
+		return a.partial(ctx, err)
 	}
 	disk, ours := medianSystem(a.Runs, bareSync), medianSystem(a.Runs, cfg.Mode)
 	a.Medians, a.Median = []Row{disk, ours}, ours

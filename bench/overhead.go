@@ -25,13 +25,15 @@ type Overhead struct {
 
 // measureOverhead replays a recording in pairs, with and without telemetry. The order within a pair
 // alternates, so that drift in the machine's speed cancels out.
-func measureOverhead(ctx context.Context, path *backtest.Recording, pairs int, hash string) (*Overhead, error) {
+func measureOverhead(ctx context.Context, path *backtest.Recording, cfg PathConfig, hash string) (*Overhead, error) {
 	var (
 		out    Overhead
 		costs  []float64
 		traced []Row
 	)
+	pairs := cfg.Loops
 	for i := range pairs {
+		cfg.progress(pairs+i+1, "replay with and without telemetry")
 		var rows [2]Row
 		var live liveTelemetry
 		sides := [2]*backtest.Recording{path, path.WithHooks(live.hooks)}

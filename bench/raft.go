@@ -77,7 +77,7 @@ func Raft(ctx context.Context, cfg RaftConfig) (Answer, error) {
 	}}
 	err = cfg.rows(ctx, dir, &a)
 	if err := errors.Join(err, os.RemoveAll(dir)); err != nil {
-		return Answer{}, err
+		return a.partial(ctx, err)
 	}
 	a.Medians = a.Runs
 	bare, one, many, failover := a.Runs[0], a.Runs[1], a.Runs[2], a.Runs[3]
@@ -111,12 +111,13 @@ func raftFigures(rows []Row) map[string]float64 {
 
 // rows appends five rows to a.Runs: bareSync, oneCaller, manyCallers, ourFailover and slowFailover.
 func (c RaftConfig) rows(ctx context.Context, dir string, a *Answer) error {
-	say := func(step int, what string) {
-		if c.Progress != nil {
-			c.Progress(step, 5, what)
+	step := 0
+	say := func(what string) {
+		if step++; c.Progress != nil {
+			c.Progress(step, 3+c.Failovers+c.Failovers/4, what)
 		}
 	}
-	say(1, bareSync)
+	say(bareSync)
 	bare, err := JournalConfig{Bytes: commandSize, Duration: c.Duration}.bare(ctx, filepath.Join(dir, "bare"))
 	if err != nil {
 		return err
@@ -132,25 +133,20 @@ func (c RaftConfig) rows(ctx context.Context, dir string, a *Answer) error {
 		if err != nil {
 			return err
 		}
-		for step, callers := range []int{1, c.Callers} {
-			say(step+2, [...]string{oneCaller, manyCallers}[step])
+		for i, callers := range []int{1, c.Callers} {
+			say([...]string{oneCaller, manyCallers}[i])
 			row, err := c.commits(ctx, r.members[l.member].Node, callers)
 			if err != nil {
 				return err
 			}
-			row.System = [...]string{oneCaller, manyCallers}[step]
+			row.System = [...]string{oneCaller, manyCallers}[i]
 			a.Runs = append(a.Runs, row)
 		}
-		say(4, ourFailover)
-		row, err := failovers(ctx, r, l.member, c.Failovers)
-		row.System = ourFailover
-		a.Runs = append(a.Runs, row)
-		return err
+		return a.addFailovers(ctx, ourFailover, r, l.member, c.Failovers, say)
 	}()
 	if err := errors.Join(err, r.close()); err != nil {
 		return err
 	}
-	say(5, slowFailover)
 	t := cluster.DefaultTuning()
 	t.Heartbeat, t.Election, t.Lease, t.Commit = time.Second, time.Second, 500*time.Millisecond, 50*time.Millisecond
 	if r, err = openRaft(ctx, filepath.Join(dir, "default"), t); err != nil {
@@ -158,10 +154,7 @@ func (c RaftConfig) rows(ctx context.Context, dir string, a *Answer) error {
 	}
 	l, err := r.next(ctx, -1)
 	if err == nil {
-		var row Row
-		row, err = failovers(ctx, r, l.member, c.Failovers/4)
-		row.System = slowFailover
-		a.Runs = append(a.Runs, row)
+		err = a.addFailovers(ctx, slowFailover, r, l.member, c.Failovers/4, say)
 	}
 	return errors.Join(err, r.close())
 }
@@ -196,18 +189,24 @@ func (c RaftConfig) commits(ctx context.Context, leader *cluster.Node, callers i
 	return row, errors.Join(append(errs, ctx.Err())...)
 }
 
-func failovers(ctx context.Context, r *raftRig, leader, times int) (Row, error) {
+// addFailovers appends a row for the given number of failovers. If one fails, the row covers those
+// before it.
+func (a *Answer) addFailovers(ctx context.Context, system string, r *raftRig, leader, times int, say func(string)) (err error) {
 	took := load.NewLatencies()
 	m := meter.Start()
 	for range times {
-		next, d, err := r.failover(ctx, leader)
-		if err != nil {
-			return Row{}, err
+		say(system)
+		var d time.Duration
+		if leader, d, err = r.failover(ctx, leader); err != nil {
+			break
 		}
 		took.Record(d.Nanoseconds())
-		leader = next
 	}
-	row := stopRow(m, uint64(max(1, times))) //nolint:gosec // above 0
+	row := stopRow(m, uint64(max(1, took.Count()))) //nolint:gosec // above 0
+	row.System = system
 	row.setLatencies(took)
-	return row, nil
+	if took.Count() > 0 {
+		a.Runs = append(a.Runs, row)
+	}
+	return err
 }

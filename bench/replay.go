@@ -32,6 +32,18 @@ type PathConfig struct {
 	Loops      int
 	Thresholds []string
 	Telemetry  bool // also measure the Overhead, in Loops pairs of replays
+	// Progress, if not nil, is called before each replay or pair of replays.
+	Progress func(run, of int, what string)
+}
+
+func (c PathConfig) progress(run int, what string) {
+	switch {
+	case c.Progress == nil:
+	case c.Telemetry:
+		c.Progress(run, 2*c.Loops, what)
+	default:
+		c.Progress(run, c.Loops, what)
+	}
 }
 
 // ErrRecording means that a recording failed verification or contains no message of a known type.
@@ -49,6 +61,7 @@ func Path(ctx context.Context, cfg PathConfig) (Answer, error) {
 		return Answer{}, err // reject invalid thresholds before the slow part
 	}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	cfg.progress(1, "reading the recording")
 	path, err := backtest.Load(ctx, cfg.Replay)
 	if err != nil {
 		return Answer{}, err
@@ -68,9 +81,10 @@ func Path(ctx context.Context, cfg PathConfig) (Answer, error) {
 		Notes: []string{"measured on one core, excluding startup and decompression; rates are messages per second"},
 	}
 	for i := range cfg.Loops {
+		cfg.progress(i+1, "replay")
 		row, answer, err := loop(ctx, path, report.Messages)
 		if err != nil {
-			return Answer{}, err
+			return a.partial(ctx, err)
 		}
 		hash := *answer.EventHash // always set after a complete replay
 		if i > 0 && hash != r.EventHash {
@@ -85,8 +99,8 @@ func Path(ctx context.Context, cfg PathConfig) (Answer, error) {
 	r.RSSBytes = peakMemory()
 	if cfg.Telemetry {
 		a.Notes = append(a.Notes, "the overhead excludes scrapes and periodic sampling, which do not grow with the message rate")
-		if r.Overhead, err = measureOverhead(ctx, path, cfg.Loops, r.EventHash); err != nil {
-			return Answer{}, err
+		if r.Overhead, err = measureOverhead(ctx, path, cfg, r.EventHash); err != nil {
+			return a.partial(ctx, err)
 		}
 	}
 	a.Replay = &r

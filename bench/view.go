@@ -78,8 +78,10 @@ func (a Answer) View() View {
 }
 
 func (a Answer) runsEach() string {
-	switch n := len(a.Runs) / max(len(a.Medians), 1); n {
-	case 1:
+	switch n := len(a.Runs) / max(len(a.Medians), 1); {
+	case a.Interrupted:
+		return "medians of the completed runs"
+	case n == 1:
 		return "one run each"
 	default:
 		return fmt.Sprintf("medians of %d runs", n)

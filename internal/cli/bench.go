@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"time"
 
@@ -18,44 +17,6 @@ func (c *cli) benchCommand() *cobra.Command {
 	return parent
 }
 
-// printBench prints result as JSON, or view as a table. It fails if a threshold was not met.
-func (c *cli) printBench(result bench.Answer, view any) error {
-	if c.output == "json" {
-		view = result
-	}
-	if err := printResult(c.stdout, c.output, view); err != nil {
-		return err
-	}
-	if result.Failed() {
-		return exitAfterOutput(ExitVerification, "the benchmark did not meet a --threshold")
-	}
-	return nil
-}
-
-// progressBar returns a callback that draws a progress bar. It returns nil if stderr is not a
-// terminal or --quiet is set.
-func (c *cli) progressBar(what string) func(int, int, string) {
-	file, ok := c.stderr.(*os.File)
-	if !ok || c.quiet || !isTerminal(file) {
-		return nil
-	}
-	const width = 30
-	return func(run, of int, now string) {
-		done := (run - 1) * width / of
-		_, _ = fmt.Fprintf(c.stderr, "\r\033[K%s [%-*s] %d of %d: %s", what, width, bar[:done], run, of, now)
-		if run == of {
-			_, _ = fmt.Fprintln(c.stderr)
-		}
-	}
-}
-
-const bar = "=============================="
-
-func isTerminal(f *os.File) bool {
-	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
-}
-
 // runBench validates cfg, runs the benchmark and prints its result.
 func runBench[C interface{ Validate() error }, V any](
 	ctx context.Context, c *cli, cfg C, measure func(context.Context, C) (bench.Answer, error), view func(bench.Answer) V,
@@ -64,10 +25,7 @@ func runBench[C interface{ Validate() error }, V any](
 		return withExit(ExitUsage, err)
 	}
 	result, err := measure(ctx, cfg)
-	if err != nil {
-		return err
-	}
-	return c.printBench(result, view(result))
+	return c.finishBench(result, view(result), err)
 }
 
 func thresholdVar(flags *pflag.FlagSet, p *[]string, example string) {
@@ -75,7 +33,7 @@ func thresholdVar(flags *pflag.FlagSet, p *[]string, example string) {
 }
 
 func (c *cli) benchJournalCommand() *cobra.Command {
-	f := bench.JournalConfig{Dir: os.TempDir(), Producers: 64, Bytes: 256, Duration: 2 * time.Second, Runs: 5}
+	f := bench.JournalConfig{Dir: os.TempDir(), Producers: 64, Bytes: 256, Duration: 2 * time.Second, Runs: 3}
 	cmd := &cobra.Command{
 		Use:     "journal",
 		Short:   "Measure the throughput and latency of the journal (write-ahead log)",
@@ -97,7 +55,7 @@ func (c *cli) benchJournalCommand() *cobra.Command {
 }
 
 func (c *cli) benchRaftCommand() *cobra.Command {
-	f := bench.RaftConfig{Dir: os.TempDir(), Callers: 64, Duration: 5 * time.Second, Failovers: 40}
+	f := bench.RaftConfig{Dir: os.TempDir(), Callers: 64, Duration: 1500 * time.Millisecond, Failovers: 8}
 	cmd := &cobra.Command{
 		Use:     "raft",
 		Short:   "Measure Raft commit latency and leader failover time",
@@ -126,10 +84,10 @@ func (c *cli) benchGateCommand() *cobra.Command {
 		Example: "  failshut bench gate --runs 3 --threshold 'p99<=2000'\n  failshut bench gate --escrow --duration 10s",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			f.Progress = c.progressBar("bench gate")
 			if escrow {
 				return c.benchEscrow(cmd.Context(), f, seed)
 			}
-			f.Progress = c.progressBar("bench gate")
 			return runBench(cmd.Context(), c, f, bench.Gate, bench.Answer.DeskView)
 		},
 	}
@@ -146,9 +104,6 @@ func (c *cli) benchEscrow(ctx context.Context, f bench.GateConfig, seed uint64) 
 	if len(f.Thresholds) > 0 {
 		return usagef("--threshold cannot be combined with --escrow")
 	}
-	result, err := bench.Escrow(ctx, f.Defs, f.Duration, seed)
-	if err != nil {
-		return err
-	}
-	return c.printBench(result, result.DeskView())
+	result, err := f.Escrow(ctx, seed)
+	return c.finishBench(result, result.DeskView(), err)
 }

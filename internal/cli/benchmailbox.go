@@ -20,13 +20,19 @@ type mailboxFlags struct {
 }
 
 func (c *cli) benchMailboxCommand() *cobra.Command {
-	f := mailboxFlags{MailboxConfig: bench.MailboxConfig{Mode: "throughput", Duration: 30 * time.Second, Warmup: 5 * time.Second, Runs: 5}}
+	f := mailboxFlags{MailboxConfig: bench.MailboxConfig{Mode: "throughput", Duration: 800 * time.Millisecond, Warmup: 200 * time.Millisecond, Runs: 3}}
 	cmd := &cobra.Command{
 		Use:     "mailbox [--mode M]",
 		Short:   "Compare actor mailbox throughput and latency with Go channels",
 		Example: "  failshut bench mailbox --mode pingpong --duration 5s --runs 3 --threshold 'vs_channel<=1.5'",
 		Args:    cobra.NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return c.benchMailbox(cmd.Context(), f) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			manyCases := f.Mode == "fanin" || f.Mode == "steady" && f.Rate == 0
+			if manyCases && !cmd.Flags().Changed("duration") && !cmd.Flags().Changed("runs") {
+				f.Runs = 1
+			}
+			return c.benchMailbox(cmd.Context(), f)
+		},
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.Mode, "mode", f.Mode, "workload: "+bench.MailboxModes())
@@ -58,8 +64,8 @@ func (c *cli) benchMailbox(ctx context.Context, f mailboxFlags) error {
 	switch {
 	case errors.Is(err, bench.ErrThreshold):
 		return withExit(ExitUsage, err)
-	case err != nil:
-		return err
+	case err != nil && !result.Interrupted:
+		return c.finishBench(result, nil, err)
 	}
 	for _, out := range []struct {
 		path  string
@@ -69,7 +75,7 @@ func (c *cli) benchMailbox(ctx context.Context, f mailboxFlags) error {
 			return err
 		}
 	}
-	return c.printBench(result, result.View())
+	return c.finishBench(result, result.View(), err)
 }
 
 // maxBaselineBytes limits the size of the --compare file.

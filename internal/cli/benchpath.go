@@ -32,8 +32,8 @@ func (f *orderPathFlags) register(cmd *cobra.Command) {
 	flags.BoolVar(&f.restart, "restart", false, "measure the time an account takes to resume trading after a restart")
 	flags.StringVar(&f.Dir, "dir", os.TempDir(), "directory for the benchmark's temporary files; selects which disk is measured")
 	flags.IntVar(&f.Rate, "rate", 500, "orders per second, 1 to 50000")
-	durationVar(flags, &f.Duration, "duration", 5*time.Second, 100*time.Millisecond, time.Hour, "length of each run")
-	flags.IntVar(&f.Runs, "runs", 5, "number of runs; the median is shown")
+	durationVar(flags, &f.Duration, "duration", 1500*time.Millisecond, 100*time.Millisecond, time.Hour, "length of each run")
+	flags.IntVar(&f.Runs, "runs", 3, "number of runs; the median is shown")
 	flags.IntVar(&f.Orders, "orders", 1000, "number of open orders in the --cancel and --restart benchmarks, 1 to 10000")
 }
 
@@ -51,13 +51,10 @@ func (c *cli) benchOrderPath(ctx context.Context, f orderPathFlags, thresholds [
 		measure = bench.DeskRestart
 	}
 	result, err := measure(ctx, cfg)
-	switch {
-	case errors.Is(err, bench.ErrDesk):
+	if errors.Is(err, bench.ErrDesk) {
 		return withExit(ExitUsage, err)
-	case err != nil:
-		return err
 	}
-	return c.printBench(result, result.DeskView())
+	return c.finishBench(result, result.DeskView(), err)
 }
 
 // benchConfigs returns the example config files, changed to use the in-process exchange.
@@ -106,6 +103,9 @@ func (c *cli) benchPathCommand() *cobra.Command {
 			if len(more) > 0 {
 				return usagef("unexpected argument %q: file arguments require --replay", more[0])
 			}
+			if d.cancel && !cmd.Flags().Changed("runs") {
+				d.Runs = 1 // each run starts five nodes
+			}
 			return c.benchOrderPath(cmd.Context(), d, f.thresholds)
 		},
 	}
@@ -138,11 +138,11 @@ func (c *cli) benchReplay(ctx context.Context, f pathFlags, more []string) error
 	if err := requireRereadable(recording); err != nil {
 		return err
 	}
-	result, err := bench.Path(ctx, bench.PathConfig{Replay: recording, Loops: f.loops, Telemetry: f.telemetry, Thresholds: f.thresholds})
-	if err != nil {
-		return recordingError(err)
-	}
-	return c.printBench(result, map[string]any{
-		"machine": result.Machine, "notes": result.Notes, "replay": result.Replay, "runs": result.Runs, "thresholds": result.Thresholds,
+	result, err := bench.Path(ctx, bench.PathConfig{
+		Replay: recording, Loops: f.loops, Telemetry: f.telemetry, Thresholds: f.thresholds, Progress: c.progressBar("bench path"),
 	})
+	if err != nil {
+		err = recordingError(err)
+	}
+	return c.finishBench(result, result.ReplayView(), err)
 }
