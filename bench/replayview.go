@@ -7,12 +7,16 @@ import (
 
 // ReplayView is the result of the replay benchmark formatted for display.
 type ReplayView struct {
-	Bench   string          `json:"bench"`
-	Machine string          `json:"machine"`
-	Replay  *Replayed       `json:"replay"`
-	Rows    []ReplayViewRow `json:"rows"`
-	Bounds  []ViewTarget    `json:"thresholds"`
-	Notes   []ViewNote      `json:"notes"`
+	Bench    string          `json:"bench"`
+	Machine  string          `json:"machine"`
+	Hash     string          `json:"event hash"`
+	Trades   string          `json:"trading"`
+	Packets  string          `json:"packets/s"`
+	Memory   string          `json:"peak memory"`
+	Overhead string          `json:"telemetry"`
+	Rows     []ReplayViewRow `json:"rows"`
+	Bounds   []ViewTarget    `json:"thresholds"`
+	Notes    []ViewNote      `json:"notes"`
 }
 
 // ReplayViewRow is the slowest, median or fastest replay, formatted for display.
@@ -27,7 +31,15 @@ type ReplayViewRow struct {
 // ReplayView formats the result of [Path] for display.
 func (a Answer) ReplayView() ReplayView {
 	v := a.View()
-	out := ReplayView{Bench: fmt.Sprintf("path, replay; %d loops", len(a.Runs)), Machine: v.Machine, Replay: a.Replay, Bounds: v.Bounds, Notes: v.Notes}
+	out := ReplayView{Bench: fmt.Sprintf("path, replay; %d loops", len(a.Runs)), Machine: v.Machine, Bounds: v.Bounds, Notes: v.Notes}
+	if r := a.Replay; r != nil {
+		out.Hash, out.Trades = r.EventHash, fmt.Sprintf("%d orders, %d fills", r.Orders, r.Fills)
+		out.Packets, out.Memory = number(figure(&r.PacketsPerS)), fmt.Sprintf("%d MiB", r.RSSBytes>>20)
+		if o := r.Overhead; o != nil {
+			out.Overhead = fmt.Sprintf("%.2f %% overhead (quartiles %.2f %% and %.2f %%), %s messages/s, %d orders traced",
+				o.Percent, o.P25Percent, o.P75Percent, number(figure(&o.MessagesPerS)), o.OrdersTraced)
+		}
+	}
 	if len(a.Runs) == 0 {
 		return out
 	}
