@@ -1,0 +1,151 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	protoremote "github.com/asynkron/protoactor-go/remote"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+)
+
+// The bounds of the delay between connection attempts, before jitter.
+const (
+	minBackoff = 50 * time.Millisecond
+	maxBackoff = time.Second
+)
+
+var (
+	errSilent   = errors.New("the peer did not respond in time")
+	errRejected = errors.New("the peer rejected or ended the connection")
+)
+
+// keepConnected connects to the peer, again and again, until it is removed or the node closes.
+func (p *peer) keepConnected() {
+	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
+		if p.markDown(p.connect()) {
+			backoff = minBackoff
+		}
+		if sleep(p.ctx, backoff/2+rand.N(backoff/2)) != nil {
+			return
+		}
+	}
+}
+
+// connect opens one connection, sends the outbox over it, and returns why it ended.
+func (p *peer) connect() error {
+	conn, err := grpc.NewClient("passthrough:///"+p.Addr,
+		grpc.WithTransportCredentials(p.node.credentials(p.verifyServer)),
+		grpc.WithNoProxy(),
+		grpc.WithMaxHeaderListSize(maxHeaderBytes),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxHeaderBytes)))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	ctx, end := context.WithCancelCause(p.ctx)
+	s := &session{peer: p, silence: time.AfterFunc(p.node.connectTimeout(), func() { end(errSilent) })}
+	defer s.silence.Stop()
+	if err := s.open(ctx, conn); err != nil {
+		end(err)
+		return context.Cause(ctx)
+	}
+	s.alive()
+	p.markUp()
+	var reader sync.WaitGroup
+	reader.Go(func() { end(s.read()) })
+	// Send returns io.EOF if the stream has failed, and the reader then gets the cause.
+	if err := s.write(ctx); !errors.Is(err, io.EOF) {
+		end(err)
+	}
+	reader.Wait()
+	return context.Cause(ctx)
+}
+
+// session is one outgoing stream.
+type session struct {
+	peer    *peer
+	stream  protoremote.Remoting_ReceiveClient
+	silence *time.Timer // ends the session
+	answers bool        // the peer answers every batch; plain protoactor-go does not
+}
+
+func (s *session) alive() { s.silence.Reset(s.peer.node.cfg.Timeout) }
+
+// open starts the stream and performs protoactor's handshake.
+func (s *session) open(ctx context.Context, conn *grpc.ClientConn) error {
+	p, cfg := s.peer, &s.peer.node.cfg
+	ctx = metadata.AppendToOutgoingContext(ctx,
+		keyProtocol, protocolVersion, keyFrom, cfg.Cluster+"/"+cfg.Node, keyTo, cfg.Cluster+"/"+p.Node)
+	var err error
+	if s.stream, err = protoremote.NewRemotingClient(conn).Receive(ctx); err != nil {
+		return err
+	}
+	hello := &protoremote.ConnectRequest{ConnectionType: &protoremote.ConnectRequest_ServerConnection{
+		ServerConnection: &protoremote.ServerConnection{SystemId: p.run, Address: p.node.Addr()},
+	}}
+	err = s.stream.Send(&protoremote.RemoteMessage{MessageType: &protoremote.RemoteMessage_ConnectRequest{ConnectRequest: hello}})
+	if err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	reply, err := s.stream.Recv()
+	if err != nil {
+		return err
+	}
+	if r := reply.GetConnectResponse(); r == nil || r.GetBlocked() {
+		return errRejected
+	}
+	header, err := s.stream.Header()
+	s.answers = len(header.Get(keyProtocol)) > 0
+	return err
+}
+
+// read consumes the peer's answers, which only show that it is alive.
+func (s *session) read() error {
+	for {
+		reply, err := s.stream.Recv()
+		switch {
+		case err != nil:
+			return err
+		case reply.GetMessageBatch() == nil:
+			return errRejected
+		}
+		s.alive()
+	}
+}
+
+// write sends batches and heartbeats. HTTP/2 flow control blocks it when the peer stops reading, so
+// a backlog stays in the outbox.
+func (s *session) write(ctx context.Context) error {
+	p := s.peer
+	heartbeat := time.NewTicker(heartbeatInterval)
+	defer heartbeat.Stop()
+	for verified := time.Now(); ; {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-p.wake:
+		case <-heartbeat.C:
+		}
+		if p.node.certs != nil && time.Since(verified) >= recheckInterval {
+			if err := p.verifyServer(chainOf(s.stream.Context())); err != nil {
+				return err
+			}
+			verified = time.Now()
+		}
+		batch, err := encodeBatch(p.Addr, p.takeBatch())
+		if err != nil {
+			return err
+		}
+		if err := s.stream.Send(batch); err != nil {
+			return err
+		}
+		if !s.answers {
+			s.alive()
+		}
+	}
+}
