@@ -35,7 +35,7 @@ func (a Address[M]) TellBy(m M, deadline time.Time) error {
 	if err != nil {
 		return err
 	}
-	return a.send(m, p.cell.dated(deadline))
+	return a.send(&m, p.cell.dated(deadline))
 }
 
 // dated returns a header with the deadline, or nil if it is zero.

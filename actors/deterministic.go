@@ -65,12 +65,17 @@ func (d *deterministic) push(r runnable) {
 func (d *deterministic) pushQuietly(r runnable) { d.push(r) }
 
 func (d *deterministic) next() runnable {
+	var r runnable
 	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.queue.n == 0 {
-		return nil
+	switch {
+	case d.queue.n == 0:
+	case d.draw == nil:
+		r = d.queue.pop()
+	default:
+		r = d.queue.pick(d.choose(d.queue.n))
 	}
-	return d.queue.pick(d.choose(d.queue.n))
+	d.mu.Unlock()
+	return r
 }
 
 func (d *deterministic) replace() {}

@@ -75,13 +75,16 @@ type Spec[M any] struct {
 // incarnation is an actor with its mailbox and timers.
 type incarnation[M any] struct {
 	cell
-	port port[M]
-	box  *mailbox.Box[envelope[M]]
-	lane func(M) mailbox.Lane
-	only mailbox.Lane // used for all messages if lane is nil
-	_    cacheLine    // separates fields read by senders from those the actor writes
+	port      port[M]
+	box       *mailbox.Box[envelope[M]]
+	lane      func(M) mailbox.Lane
+	only      mailbox.Lane                // used for all messages if lane is nil
+	blocking  uint8                       // bit l is set if lane l has the Block policy
+	describer func(M) mailbox.Description // set if the Data lane conflates
+	_         cacheLine                   // separates fields read by senders from those the actor writes
 
 	actor Actor[M]
+	fn    Func[M] // actor, if it is a Func; calling it directly saves two copies of each message
 	ctx   Context[M]
 	item  [1]mailbox.Item[envelope[M]]
 	ticks ticks[M]
@@ -106,6 +109,7 @@ func Spawn[M any](s *System, sp Spec[M]) (Ref[M], error) {
 		return Ref[M]{}, fmt.Errorf("%w: cannot start %s because its actor is nil", ErrConfig, sp.Name)
 	}
 	in := &incarnation[M]{actor: sp.Actor, lane: sp.Lane}
+	in.fn, _ = sp.Actor.(Func[M])
 	in.openPort()
 	in.sys, in.body, in.poison = s, in, cmp.Or(sp.PoisonAfter, s.poisonAfter)
 	var err error
@@ -153,6 +157,12 @@ func (in *incarnation[M]) makeBox(sp Spec[M]) error {
 	for i, l := range cfg.Lanes {
 		if l.Cap > 0 {
 			in.only = mailbox.Lane(i + 1)
+		}
+		if l.Policy == mailbox.Block {
+			in.blocking |= 1 << (i + 1)
+		}
+		if l.Cap > 0 && l.Policy == mailbox.Conflate {
+			in.describer = sp.Describe
 		}
 	}
 	cfg.EasyWake = sp.Place.loop != nil
@@ -249,7 +259,7 @@ func (in *incarnation[M]) next() bool {
 	item := &in.item[0]
 	beside := in.due.Load() != 0 && in.takeOutOfBand(item)
 	if !beside {
-		if in.box.Take(in.item[:]) == 0 {
+		if in.box.Next() == 0 || in.box.Take(in.item[:]) == 0 {
 			if in.draining {
 				in.finishQueue()
 			}
@@ -272,10 +282,13 @@ func (in *incarnation[M]) next() bool {
 		in.describe(item)
 	}
 	var err error
-	if item.Message.header == nil {
-		err = in.actor.Receive(&in.ctx, item.Message.message)
-	} else {
+	switch {
+	case item.Message.header != nil:
 		err = in.handle(&item.Message)
+	case in.fn != nil:
+		err = in.fn(&in.ctx, item.Message.message)
+	default:
+		err = in.actor.Receive(&in.ctx, item.Message.message)
 	}
 	switch {
 	case err != nil:

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"log/slog"
 	"time"
+
+	"github.com/failshut/failshut/mailbox"
 )
 
 // Outside is the handle through which a worker function started by [Life.Run] reads the clock,
@@ -101,11 +103,12 @@ func OfferWait[M any](ctx context.Context, out Outside, to Recipient[M], m M) er
 	if err != nil {
 		return fmt.Errorf("%w: %s", err, to.Name())
 	}
-	return p.ops.offerWait(ctx, w, m)
+	return p.sendWait(ctx, w, m)
 }
 
-func (in *incarnation[M]) offerWait(ctx context.Context, w *work, m M) error {
-	waiting, err := in.box.OfferLaterIn(in.laneOf(m), envelope[M]{message: m, header: tracedHeader(nil, traceOf(ctx))}, w)
+// offerWait queues e in lane l, parking w while the lane is full.
+func (in *incarnation[M]) offerWait(ctx context.Context, w *work, l mailbox.Lane, e *envelope[M]) error {
+	waiting, err := in.box.OfferLaterIn(l, *e, w)
 	if waiting == nil {
 		if err != nil {
 			return in.refusal(err)

@@ -17,7 +17,9 @@ type port[M any] struct {
 	// send queues m with an optional header. It is a closure because an interface method would copy
 	// the message once more.
 	send func(m M, h *header) error
-	ops  typedOps[M]
+	// sendWait is send for a worker function, which waits while the mailbox is full.
+	sendWait func(ctx context.Context, w *work, m M) error
+	ops      typedOps[M]
 }
 
 // typedOps holds the other operations that depend on the message type.
@@ -30,14 +32,43 @@ type typedOps[M any] interface {
 	stashCurrent(n int) error
 	unstash() int
 	coalesced() mailbox.Coalesced
-	offerWait(ctx context.Context, w *work, m M) error
 }
 
 // openPort connects the incarnation's port and Context to it.
 func (in *incarnation[M]) openPort() {
-	in.port = port[M]{cell: &in.cell, ops: in, send: func(m M, h *header) error {
-		return in.tell(&envelope[M]{message: m, header: h})
-	}}
+	in.port = port[M]{cell: &in.cell, ops: in}
+	in.port.send = func(m M, h *header) error {
+		var e envelope[M]
+		e.message = m // a composite literal would be built elsewhere and copied
+		e.header = h
+		l := in.only
+		if in.lane != nil { // not laneOf, which would copy the message once more
+			l = in.lane(m)
+		}
+		if err := in.offer(l, &e); err != nil {
+			return in.refusal(err)
+		}
+		return nil
+	}
+	in.port.sendWait = func(ctx context.Context, w *work, m M) error {
+		if err := w.mayWait(ctx); err != nil {
+			return err
+		}
+		var e envelope[M]
+		e.message = m
+		if ctx != w.life.ctx { // which carries no trace
+			e.header = tracedHeader(nil, traceOf(ctx))
+		}
+		l := in.only
+		if in.lane != nil {
+			l = in.lane(m)
+		}
+		if in.blocking>>l&1 == 0 || !in.box.TryOffer(l, &e) {
+			return in.offerWait(ctx, w, l, &e)
+		}
+		in.kick()
+		return nil
+	}
 	in.ctx = Context[M]{cell: &in.cell, port: &in.port}
 	in.current = &in.item[0].Message.header
 }

@@ -3,8 +3,8 @@ package actors
 import (
 	"fmt"
 	"reflect"
-	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/failshut/failshut/mailbox"
@@ -51,15 +51,19 @@ type Record struct {
 
 // packedRecord is the 64-byte stored form of a Record.
 type packedRecord struct {
-	at          int64
-	fingerprint uint64
-	wait        uint32 // microseconds
-	service     uint32
-	kind        uint16
-	lane        mailbox.Lane
-	outcome     Outcome
-	_           [4]byte
-	brief       [32]byte
+	fingerprint uint64 // accessed atomically unless the actor holds the mailbox's consumer lock
+	recordFields
+}
+
+type recordFields struct {
+	at      int64
+	wait    uint32 // microseconds
+	service uint32
+	kind    uint16
+	lane    mailbox.Lane
+	outcome Outcome
+	_       [4]byte
+	brief   [32]byte
 }
 
 // recorder is a ring buffer of recent messages. It is written during Take, so a reader using
@@ -132,17 +136,15 @@ func (in *incarnation[M]) describe(item *mailbox.Item[envelope[M]]) {
 		return
 	}
 	r := &in.recorder
-	var brief [32]byte
 	var mark uint64
 	if r.fingerprint != nil {
 		mark = r.fingerprint(item.Message.message)
 	}
-	if r.brief != nil {
-		brief = r.brief(item.Message.message)
+	if r.brief == nil {
+		atomic.StoreUint64(&r.last().fingerprint, mark) // cheaper than Hold
+		return
 	}
-	if mark == 0 && r.brief == nil {
-		return // record has cleared both
-	}
+	brief := r.brief(item.Message.message)
 	in.box.Hold(func() {
 		f := r.last()
 		f.fingerprint, f.brief = mark, brief
@@ -206,8 +208,17 @@ type recorderSnapshot struct {
 
 func (in *incarnation[M]) snapshot() (f recorderSnapshot) {
 	r := &in.recorder
-	in.box.Hold(func() { f = recorderSnapshot{ring: slices.Clone(r.ring), n: r.n, kinds: r.kinds} })
+	in.box.Hold(func() { f = recorderSnapshot{ring: cloneRecords(r.ring), n: r.n, kinds: r.kinds} })
 	return f
+}
+
+// cloneRecords copies a ring in which the actor may be storing a fingerprint.
+func cloneRecords(ring []packedRecord) []packedRecord {
+	out := make([]packedRecord, len(ring))
+	for i := range ring {
+		out[i].recordFields, out[i].fingerprint = ring[i].recordFields, atomic.LoadUint64(&ring[i].fingerprint)
+	}
+	return out
 }
 
 // records returns the recorded messages. Only the actor itself calls it.

@@ -43,6 +43,9 @@ func (r Ref[M]) TellAll(ms ...M) (accepted int, err error) {
 // OfferWait sends m to the actor from a worker function, waiting while the mailbox is full. See the
 // function [OfferWait] for the requirements and errors.
 func (r Ref[M]) OfferWait(ctx context.Context, out Outside, m M) error {
+	if p := r.port; p != nil && out.w != nil && !p.cell.barred.Load() {
+		return p.sendWait(ctx, out.w, m)
+	}
 	return OfferWait(ctx, out, r, m)
 }
 
@@ -84,25 +87,25 @@ func (c *cell) barrier() error {
 	return ErrClosed
 }
 
+// tell queues e and wakes the actor.
 func (in *incarnation[M]) tell(e *envelope[M]) error {
-	l := in.only
-	if in.lane != nil { // not laneOf, which would copy the message once more
-		l = in.lane(e.message)
-	}
-	if err := in.offer(l, e); err != nil {
+	if err := in.offer(in.laneOf(e.message), e); err != nil {
 		return in.refusal(err)
 	}
 	return nil
 }
 
 // offer queues e and wakes the actor. It also wakes it on ErrGapped, because a gap message is then
-// pending.
+// pending. It passes e by pointer where it can, because copies are most of the cost of a send.
 func (in *incarnation[M]) offer(l mailbox.Lane, e *envelope[M]) error {
 	var err error
-	if e.header == nil || e.header.until == 0 {
-		err = in.box.OfferIn(l, *e)
-	} else {
+	switch {
+	case e.header != nil && e.header.until != 0:
 		err = in.box.OfferBy(l, *e)
+	case l == mailbox.Data && in.describer != nil:
+		err = in.box.OfferDescribed(e, in.describer(e.message))
+	case !in.box.TryOffer(l, e):
+		err = in.box.OfferIn(l, *e)
 	}
 	if err == nil || errors.Is(err, ErrGapped) {
 		in.kick()
@@ -129,20 +132,20 @@ func Follow[M any](s *System, n Name) Address[M] { return Address[M]{entry: s.en
 // It returns ErrUnknown if there is none, ErrSuspended during a start or restart, and ErrType if
 // the actor accepts a different message type. Top-priority ([mailbox.Control]) messages are
 // accepted during a supervised restart and delivered to the restarted actor.
-func (a Address[M]) Tell(m M) error { return a.send(m, nil) }
+func (a Address[M]) Tell(m M) error { return a.send(&m, nil) }
 
-func (a Address[M]) send(m M, h *header) error {
+func (a Address[M]) send(m *M, h *header) error {
 	p, err := a.resolve()
 	if err != nil {
 		return err
 	}
-	err = p.send(m, h)
-	if !errors.Is(err, ErrFenced) && !errors.Is(err, ErrClosed) {
+	err = p.send(*m, h)
+	if err == nil || !errors.Is(err, ErrFenced) && !errors.Is(err, ErrClosed) {
 		return err
 	}
 	// The incarnation may have changed since the address was resolved.
 	if next, _ := a.resolve(); next != nil && next != p {
-		return next.send(m, h)
+		return next.send(*m, h)
 	}
 	return err
 }

@@ -50,5 +50,5 @@ func (r Ref[M]) TellFrom(from Sender, m M) error {
 
 // TellFrom is like Tell but identifies the sender.
 func (a Address[M]) TellFrom(from Sender, m M) error {
-	return a.send(m, from.sending())
+	return a.send(&m, from.sending())
 }

@@ -120,7 +120,7 @@ func (r Ref[M]) TellTraced(t Trace, m M) error {
 // TellTraced sends m with the trace t to the actor that currently runs under this name. See
 // [Ref.TellTraced].
 func (a Address[M]) TellTraced(t Trace, m M) error {
-	return a.send(m, tracedHeader(nil, t))
+	return a.send(&m, tracedHeader(nil, t))
 }
 
 // tracedHeaders recycles the headers of sampled messages. A Trace inside the envelope would add 24

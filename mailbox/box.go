@@ -38,8 +38,9 @@ type Box[M any] struct {
 	astray    uint64 // offers to a lane that is not configured
 
 	_            cacheLine
-	consumerLock atomic.Uint32   // the consumer lock, which guards late and the ready queues
+	consumerLock atomic.Uint32   // the consumer lock, which guards late, broken and the ready queues
 	late         []DeadLetter[M] // messages found expired by the current Take
+	broken       any             // panic value from gapOf for Take to rethrow
 }
 
 // cacheLine is padding that prevents false sharing.
@@ -58,6 +59,8 @@ type lane[M any] struct {
 	keyed  *keyed[M]    // the only queue of a conflating lane
 	merges merger[M]    // Control only; implies direct
 	waits  atomic.Int32 // number of blocked senders, read without the lock
+
+	inspects bool // an offer's result depends on its message: ages, keyed or merges is set
 
 	_         cacheLine // producers write the following fields
 	fullCache fullCache
@@ -118,7 +121,7 @@ func New[M any](cfg Config, opts ...Option[M]) (*Box[M], error) {
 		l.waiting.n = &l.waits
 		switch {
 		case lc.Policy == Conflate:
-			l.keyed = newKeyed(l, cfg.MaxKeys, b.gapOf)
+			l.keyed = newKeyed(l, cfg.MaxKeys, b.makeGap)
 			if lc.Prealloc {
 				l.keyed.prealloc(lc.Cap)
 			}
@@ -128,6 +131,7 @@ func New[M any](cfg Config, opts ...Option[M]) (*Box[M], error) {
 		if Lane(i+1) == Control && b.merges != nil {
 			l.merges, l.direct = b.merges, true
 		}
+		l.inspects = l.ages || l.keyed != nil || l.merges != nil
 		b.lanes[i] = l
 		b.only = Lane(i + 1)
 		lanes++
@@ -172,6 +176,9 @@ func (b *Box[M]) Offer(m M) error { return b.OfferIn(b.laneOf(m), m) }
 // OfferIn is like [Box.Offer] but adds the message to the given priority queue, instead of
 // selecting one with the [ByLane] function.
 func (b *Box[M]) OfferIn(name Lane, m M) error {
+	if b.TryOffer(name, &m) {
+		return nil
+	}
 	l := b.lane(name)
 	switch {
 	case l == nil:
@@ -180,7 +187,7 @@ func (b *Box[M]) OfferIn(name Lane, m M) error {
 		b.hooks.refused(b.class, name, Full)
 		return ErrFull
 	case l.keyed != nil:
-		return b.offerKeyed(name, l, &m)
+		return b.OfferDescribed(&m, b.describe(m))
 	case l.merges != nil && l.merges.mergeable(m):
 		return b.offerRequest(l, m)
 	}
@@ -209,6 +216,25 @@ func (b *Box[M]) OfferIn(name Lane, m M) error {
 		b.sinkOne(DeadLetter[M]{Message: m, Lane: name, Reason: Full})
 	}
 	return errOf(r)
+}
+
+// TryOffer is the fast path of [Box.OfferIn] for callers that want to avoid copying a large message.
+// It copies *m to the given priority queue and returns true if that queue has room and does not
+// conflate, deduplicate or expire messages. Otherwise it changes and counts nothing, and the caller
+// should make a regular offer.
+func (b *Box[M]) TryOffer(name Lane, m *M) bool {
+	l := b.lane(name)
+	if l == nil || l.inspects || l.dated.Load() || l.knownFull() {
+		return false
+	}
+	b.mu.Lock()
+	if b.closed || b.suspended || l.full() {
+		b.mu.Unlock()
+		return false
+	}
+	b.accept(name, l, m)
+	b.mu.Unlock()
+	return true
 }
 
 // evict takes the oldest message out of a full lane.
@@ -248,25 +274,29 @@ func (b *Box[M]) check(name Lane, l *lane[M]) Reason {
 }
 
 func (b *Box[M]) accept(name Lane, l *lane[M], m *M) {
-	at := b.stamp(l)
+	at := int64(0)
+	if b.stamps(l) {
+		at = max(b.now(), 1)
+	}
 	l.counts.Accepted++
-	l.arrived.push(m, at)
+	q := &l.arrived
+	if q.tail == nil || q.last == q.size {
+		q.grow()
+	}
+	q.put(m, at)
 	if l.depth() > l.counts.HighWater {
 		l.counts.HighWater = max(l.counts.HighWater, l.queued())
 	}
-	if l.arrived.n == 1 {
+	if q.n == 1 {
 		b.state.Or(arrivedBit(int(name - 1)))
 	}
 }
 
-// stamp returns the timestamp for a new message, or 0 if it is not sampled. Reading the clock costs
-// as much as queueing, so only one message in 64 is stamped, plus any that wakes an idle consumer
-// (unless easyWake is set). A lane with a TTL stamps every message.
-func (b *Box[M]) stamp(l *lane[M]) int64 {
-	if b.now != nil && (l.ttl > 0 || l.counts.Accepted%chunkSlots == 0 || !b.easyWake && b.state.Load()&anyQueued == 0) {
-		return max(b.now(), 1)
-	}
-	return 0
+// stamps reports whether a new message gets a timestamp. Reading the clock costs as much as
+// queueing, so only one message in 64 is stamped, plus any that wakes an idle consumer (unless
+// easyWake is set). A lane with a TTL stamps every message.
+func (b *Box[M]) stamps(l *lane[M]) bool {
+	return b.now != nil && (l.ttl > 0 || l.counts.Accepted%chunkSlots == 0 || !b.easyWake && b.state.Load()&anyQueued == 0)
 }
 
 func (b *Box[M]) refuse(l *lane[M], r Reason) {

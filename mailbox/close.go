@@ -117,6 +117,7 @@ func (b *Box[M]) clear(r Reason, first Lane, change func()) (left [laneCount]bac
 		l.drop(r, d[i])
 		b.state.And(^(arrivedBit(i) | readyBit(i)))
 	}
+	b.broken = nil
 	return left, d
 }
 

@@ -56,15 +56,48 @@ func Describe[M any](f func(M) Description) Option[M] { return func(b *Box[M]) {
 // mailbox. If it panics, Take panics and the notification is lost; Close uses the zero M instead.
 func GapOf[M any](f func(k Key, from, to uint64) M) Option[M] { return func(b *Box[M]) { b.gapOf = f } }
 
-// offerKeyed is Offer for a conflating lane.
-func (b *Box[M]) offerKeyed(name Lane, l *lane[M], m *M) error {
-	d := b.describe(*m)
-	var out outcome[M]
+// OfferDescribed is like [Box.OfferIn] for the [Data] queue, but avoids copies of a large message:
+// it takes a pointer, which it does not keep, and the result of the [Describe] function for *m.
+func (b *Box[M]) OfferDescribed(m *M, d Description) error {
+	l := b.lanes[Data-1]
+	if l == nil || l.keyed == nil {
+		return b.OfferIn(Data, *m)
+	}
+	q := l.keyed
 	b.mu.Lock()
+	id := q.streams.known(d.Key)
+	if id == 0 || b.closed || b.suspended || l.mayExpire() || q.used >= q.room {
+		return b.offerKeyed(l, m, d)
+	}
+	if s := q.stream(id); (d.Kind != State || s.state != 0) && (d.Kind != Event || s.gapped) {
+		return b.offerKeyed(l, m, d)
+	}
+	// The message replaces nothing and has room.
+	at := int64(0)
+	if b.stamps(l) {
+		at = max(b.now(), 1)
+	}
+	l.counts.Accepted++
+	q.push(id, m, &d, at)
+	if q.n == 1 {
+		b.state.Or(arrivedBit(int(Data - 1)))
+	}
+	l.counts.HighWater = max(l.counts.HighWater, q.n)
+	b.mu.Unlock()
+	return nil
+}
+
+// offerKeyed applies all conflation rules to an offer. It releases the lock, which must be held.
+func (b *Box[M]) offerKeyed(l *lane[M], m *M, d Description) error {
+	const name = Data
+	var out outcome[M]
 	r := b.checkKeyed(l, m, d)
 	if r == 0 {
-		empty := l.keyed.n == 0
-		r = l.keyed.put(m, d, b.stamp(l), &out)
+		empty, at := l.keyed.n == 0, int64(0)
+		if b.stamps(l) {
+			at = max(b.now(), 1)
+		}
+		r = l.keyed.put(m, &d, at, &out)
 		if empty && l.keyed.n > 0 {
 			b.state.Or(arrivedBit(int(name - 1)))
 		}
@@ -97,19 +130,14 @@ func (b *Box[M]) checkKeyed(l *lane[M], m *M, d Description) Reason {
 	return 0
 }
 
-// takeKeyed is takeDirect for a conflating lane; the box is locked.
-func (b *Box[M]) takeKeyed(i int, l *lane[M], item *Item[M], now *int64) bool {
-	state := l.keyed.pop(item)
-	item.Lane = Lane(i + 1)
-	if l.keyed.n == 0 {
-		b.state.And(^arrivedBit(i))
-	}
-	old := state && l.mayExpire() && b.expired(l, item, now)
-	if !old {
-		l.taken.Add(1)
-	}
-	b.afterTake(i, l, item, old)
-	return !old
+// makeGap calls gapOf and defers any panic until Take has released its locks.
+func (b *Box[M]) makeGap(k Key, from, to uint64) M {
+	defer func() {
+		if p := recover(); p != nil {
+			b.broken = p
+		}
+	}()
+	return b.gapOf(k, from, to)
 }
 
 // outcome collects an offer's side effects so they can be reported after unlocking. All of its

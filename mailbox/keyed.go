@@ -10,7 +10,6 @@ type keyed[M any] struct {
 	room      int             // shared capacity, excluding the one Barrier slot reserved per key
 	exhausted bool            // a key has been rejected
 	spare     []DeadLetter[M] // reusable buffer for offers that drop several messages
-	broken    any             // panic value from gapOf for Take to rethrow; guarded by the consumer lock
 }
 
 func newKeyed[M any](l *lane[M], maxKeys int, gapOf func(Key, uint64, uint64) M) *keyed[M] {
@@ -21,7 +20,7 @@ func newKeyed[M any](l *lane[M], maxKeys int, gapOf func(Key, uint64, uint64) M)
 }
 
 // put queues or conflates m according to its kind. It returns the rejection reason, or 0.
-func (q *keyed[M]) put(m *M, d Description, at int64, out *outcome[M]) Reason {
+func (q *keyed[M]) put(m *M, d *Description, at int64, out *outcome[M]) Reason {
 	id := q.streams.of(d.Key, q.maxKeys)
 	if id == 0 {
 		out.exhausted = !q.exhausted
@@ -40,7 +39,7 @@ func (q *keyed[M]) put(m *M, d Description, at int64, out *outcome[M]) Reason {
 
 // putState replaces the key's queued State. The new State keeps the old position, so a busy key is
 // not starved, unless it would overtake a later message with that key; then it moves to the tail.
-func (q *keyed[M]) putState(id index, m *M, d Description, at int64, out *outcome[M]) Reason {
+func (q *keyed[M]) putState(id index, m *M, d *Description, at int64, out *outcome[M]) Reason {
 	s := q.stream(id)
 	i := s.state
 	if i == 0 {
@@ -69,7 +68,7 @@ func (q *keyed[M]) putState(id index, m *M, d Description, at int64, out *outcom
 }
 
 // putBarrier discards the key's queued State, then queues the Barrier or replaces the previous one.
-func (q *keyed[M]) putBarrier(id index, m *M, d Description, at int64, out *outcome[M]) Reason {
+func (q *keyed[M]) putBarrier(id index, m *M, d *Description, at int64, out *outcome[M]) Reason {
 	s := q.stream(id)
 	old := q.replaceable(s, d)
 	if old == 0 && s.state == 0 && s.barriers > 0 && q.used >= q.room {
@@ -94,7 +93,7 @@ func (q *keyed[M]) putBarrier(id index, m *M, d Description, at int64, out *outc
 
 // replaceable returns the queued Barrier that d may replace, or 0. That Barrier must not outrank d
 // or have Events behind it. Gaps are never replaced, and snapshots only by snapshots.
-func (q *keyed[M]) replaceable(s *stream, d Description) index {
+func (q *keyed[M]) replaceable(s *stream, d *Description) index {
 	i := s.barrier
 	if i == 0 {
 		return 0
@@ -108,7 +107,7 @@ func (q *keyed[M]) replaceable(s *stream, d Description) index {
 }
 
 // putEvent queues an Event, or adds it to a gap if there is no room or the key already has a gap.
-func (q *keyed[M]) putEvent(id index, m *M, d Description, at int64, out *outcome[M]) Reason {
+func (q *keyed[M]) putEvent(id index, m *M, d *Description, at int64, out *outcome[M]) Reason {
 	s := q.stream(id)
 	if !s.gapped && q.used < q.room {
 		q.accept(id, m, d, at)
@@ -157,7 +156,7 @@ func (q *keyed[M]) extendGap(id index, seq uint64, out *outcome[M]) (from, to ui
 		q.toBarrier(first)
 	case s.barriers == 0 || q.used < q.room:
 		var none M
-		first = q.push(id, &none, Description{Kind: Barrier}, 0)
+		first = q.push(id, &none, &Description{Kind: Barrier}, 0)
 	default:
 		p := q.node(s.barrier)
 		p.gapPending, p.first, p.seq = true, from, to
@@ -170,7 +169,7 @@ func (q *keyed[M]) extendGap(id index, seq uint64, out *outcome[M]) (from, to ui
 }
 
 // accept counts and queues a message.
-func (q *keyed[M]) accept(id index, m *M, d Description, at int64) {
+func (q *keyed[M]) accept(id index, m *M, d *Description, at int64) {
 	q.lane.counts.Accepted++
 	q.push(id, m, d, at)
 }
@@ -196,7 +195,7 @@ func (q *keyed[M]) pop(item *Item[M]) (state bool) {
 	item.Lane, item.At, item.Coalesced = Data, p.at, Coalesced{}
 	switch {
 	case p.gap:
-		item.Message = q.makeGap(q.stream(p.stream).key, p.first, p.seq)
+		item.Message = q.gapOf(q.stream(p.stream).key, p.first, p.seq)
 	case p.kind == State && p.merged > 0:
 		item.Coalesced = Coalesced{FirstSeq: p.first, N: p.merged}
 	}
@@ -212,16 +211,6 @@ func (q *keyed[M]) pop(item *Item[M]) (state bool) {
 	return state
 }
 
-// makeGap calls gapOf and defers any panic until the locks are released.
-func (q *keyed[M]) makeGap(k Key, from, to uint64) M {
-	defer func() {
-		if p := recover(); p != nil {
-			q.broken = p
-		}
-	}()
-	return q.gapOf(k, from, to)
-}
-
 // detach returns all messages as a plain queue and frees q's storage.
 func (q *keyed[M]) detach() queue[M] {
 	out := queue[M]{size: q.size}
@@ -232,6 +221,6 @@ func (q *keyed[M]) detach() queue[M] {
 		out.push(&item.Message, item.At)
 	}
 	q.nodeList = nodeList[M]{size: q.size}
-	q.spare, q.broken = nil, nil
+	q.spare = nil
 	return out
 }

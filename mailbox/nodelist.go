@@ -47,7 +47,7 @@ func (ps *nodeList[M]) node(i index) *node[M] { return &ps.chunks[(i-1)/chunkSlo
 func (ps *nodeList[M]) stream(id index) *stream { return &ps.streams.all[id-1] }
 
 // fill stores a message in the node, replacing any previous one.
-func (p *node[M]) fill(m *M, d Description, at int64) {
+func (p *node[M]) fill(m *M, d *Description, at int64) {
 	p.message = *m // in a tuple assignment it would be copied twice
 	p.at, p.seq, p.kind, p.rank, p.snapshot = at, d.Seq, d.Kind, d.Rank, d.Snapshot
 	if p.since == 0 {
@@ -56,43 +56,49 @@ func (p *node[M]) fill(m *M, d Description, at int64) {
 }
 
 // push puts a message at the tail.
-func (ps *nodeList[M]) push(id index, m *M, d Description, at int64) index {
-	i := ps.get()
-	p := ps.node(i)
-	p.stream = id
+func (ps *nodeList[M]) push(id index, m *M, d *Description, at int64) index {
+	i := ps.free
+	if i == 0 {
+		i = ps.fresh()
+	}
+	p, s := ps.node(i), ps.stream(id)
+	ps.free, p.stream = p.next, id
 	p.fill(m, d, at)
-	ps.link(i)
-	ps.enter(i, p)
+	ps.enter(i, p, s)
+	ps.link(i, p, s)
 	return i
 }
 
 // remove unlinks and frees a node.
 func (ps *nodeList[M]) remove(i index) {
 	p := ps.node(i)
-	ps.exit(i, p)
-	ps.unlink(i)
-	*p = node[M]{next: ps.free}
-	ps.free = i
+	s := ps.stream(p.stream)
+	ps.exit(i, p, s)
+	ps.unlink(p, s)
+	*p = node[M]{}
+	p.next, ps.free = ps.free, i
 }
 
 // toBarrier converts an Event to a Barrier in place.
 func (ps *nodeList[M]) toBarrier(i index) {
 	p := ps.node(i)
 	var none M
-	ps.exit(i, p)
+	s := ps.stream(p.stream)
+	ps.exit(i, p, s)
 	p.message, p.at, p.since, p.kind = none, 0, 0, Barrier
-	ps.enter(i, p)
+	ps.enter(i, p, s)
 }
 
 // toTail moves a node to the end of the queue.
 func (ps *nodeList[M]) toTail(i index) {
-	ps.unlink(i)
-	ps.link(i)
+	p := ps.node(i)
+	s := ps.stream(p.stream)
+	ps.unlink(p, s)
+	ps.link(i, p, s)
 }
 
 // enter adds a node to the lane and stream counters.
-func (ps *nodeList[M]) enter(i index, p *node[M]) {
-	s := ps.stream(p.stream)
+func (ps *nodeList[M]) enter(i index, p *node[M], s *stream) {
 	ps.n++
 	switch p.kind {
 	case Barrier:
@@ -109,8 +115,7 @@ func (ps *nodeList[M]) enter(i index, p *node[M]) {
 }
 
 // exit reverses enter. Barriers are removed in order, so s.barrier is always the last to go.
-func (ps *nodeList[M]) exit(i index, p *node[M]) {
-	s := ps.stream(p.stream)
+func (ps *nodeList[M]) exit(i index, p *node[M], s *stream) {
 	ps.n--
 	switch p.kind {
 	case Barrier:
@@ -129,9 +134,7 @@ func (ps *nodeList[M]) exit(i index, p *node[M]) {
 }
 
 // link appends a node to the lane and to its stream.
-func (ps *nodeList[M]) link(i index) {
-	p := ps.node(i)
-	s := ps.stream(p.stream)
+func (ps *nodeList[M]) link(i index, p *node[M], s *stream) {
 	p.next, p.prev = 0, ps.tail
 	p.after, p.before = 0, s.last
 	if ps.tail == 0 {
@@ -147,9 +150,7 @@ func (ps *nodeList[M]) link(i index) {
 	ps.tail, s.last = i, i
 }
 
-func (ps *nodeList[M]) unlink(i index) {
-	p := ps.node(i)
-	s := ps.stream(p.stream)
+func (ps *nodeList[M]) unlink(p *node[M], s *stream) {
 	if p.prev == 0 {
 		ps.head = p.next
 	} else {
@@ -172,12 +173,8 @@ func (ps *nodeList[M]) unlink(i index) {
 	}
 }
 
-// get returns a free node, growing the storage if needed.
-func (ps *nodeList[M]) get() index {
-	if i := ps.free; i != 0 {
-		ps.free = ps.node(i).next
-		return i
-	}
+// fresh returns a node that has never been used, growing the storage if needed.
+func (ps *nodeList[M]) fresh() index {
 	if ps.begun == len(ps.chunks)*ps.size {
 		ps.grow()
 	}

@@ -21,26 +21,32 @@ type queue[M any] struct {
 	first      int
 	last       int
 	n          int
-	size       int  // slots per chunk
-	chunks     int  // chunks allocated, including free ones
-	flagged    bool // this ready queue's bit is set in Box.state
+	size       int // slots per chunk
+	chunks     int // chunks allocated, including free ones
 }
 
 func (q *queue[M]) push(m *M, at int64) {
 	if q.tail == nil || q.last == q.size {
 		q.grow()
 	}
+	q.put(m, at)
+}
+
+// put appends a message to the tail chunk, which must have room.
+func (q *queue[M]) put(m *M, at int64) {
 	s := &q.tail.slots[q.last]
-	s.message, s.at = *m, at
 	q.last++
 	q.n++
+	s.at = at
+	s.message = *m // in a tuple assignment it would be copied twice
 }
 
 // pop moves the oldest message into item and clears its slot for the garbage collector. The queue
 // must not be empty.
 func (q *queue[M]) pop(item *Item[M]) {
 	s := &q.head.slots[q.first]
-	item.Message, item.At, item.Coalesced = s.message, s.at, Coalesced{}
+	item.Message = s.message
+	item.At, item.Coalesced = s.at, Coalesced{}
 	*s = slot[M]{}
 	q.first++
 	q.n--
@@ -107,7 +113,7 @@ func (q *queue[M]) prealloc(n int) {
 // detach returns the queue's contents and leaves q empty, with no storage.
 func (q *queue[M]) detach() queue[M] {
 	old := *q
-	*q = queue[M]{size: q.size, flagged: false}
+	*q = queue[M]{size: q.size}
 	return old
 }
 

@@ -32,6 +32,14 @@ func (ss *streams) of(k Key, limit int) index {
 	return ss.table[at]
 }
 
+// known returns the stream for k, or 0 if there is none.
+func (ss *streams) known(k Key) index {
+	if len(ss.table) == 0 {
+		return 0
+	}
+	return ss.table[ss.find(k)]
+}
+
 // find returns the table position for k. Fibonacci hashing spreads consecutive keys.
 func (ss *streams) find(k Key) int {
 	mask := len(ss.table) - 1

@@ -66,7 +66,9 @@ func (b *Box[M]) consume() {
 // Returned messages are counted as handled. Take one at a time if an urgent message must not wait
 // behind a batch, or if handling may stop partway through one.
 func (b *Box[M]) Take(buf []Item[M]) int {
-	b.consume()
+	if !b.consumerLock.CompareAndSwap(sideFree, sideConsumer) {
+		b.consume()
+	}
 	n := 0
 	now := int64(0)
 	for n < len(buf) {
@@ -74,16 +76,23 @@ func (b *Box[M]) Take(buf []Item[M]) int {
 		if !ok {
 			break
 		}
-		if b.takeOne(i, &buf[n], &now) {
+		l, item := b.lanes[i], &buf[n]
+		item.Lane = Lane(i + 1)
+		if l.ready.n == 0 {
+			ok = b.takeArrived(i, l, item, &now)
+		} else {
+			ok = b.takeReady(i, l, item, &now)
+		}
+		if ok {
 			n++
 		}
 	}
 	if b.tap != nil && n > 0 {
 		b.tap(n)
 	}
-	var broken any
-	if l := b.lanes[Data-1]; l != nil && l.keyed != nil {
-		broken, l.keyed.broken = l.keyed.broken, nil
+	broken := b.broken
+	if broken != nil {
+		b.broken = nil
 	}
 	b.unlockConsumer()
 	if len(b.late) > 0 {
@@ -95,20 +104,11 @@ func (b *Box[M]) Take(buf []Item[M]) int {
 	return n
 }
 
-// takeOne moves lane i's next message into item. It returns false if the message had expired and
-// was dropped.
-func (b *Box[M]) takeOne(i int, item *Item[M], now *int64) bool {
-	l := b.lanes[i]
-	if l.direct {
-		return b.takeDirect(i, l, item, now)
-	}
-	if l.ready.n == 0 {
-		b.takeOver(i, l)
-	}
+// takeReady moves the next message of lane i's ready queue into item. It returns false if the
+// message had expired and was dropped.
+func (b *Box[M]) takeReady(i int, l *lane[M], item *Item[M], now *int64) bool {
 	l.ready.pop(item)
-	item.Lane = Lane(i + 1)
-	if l.ready.n == 0 && l.ready.flagged {
-		l.ready.flagged = false
+	if l.ready.n == 0 {
 		b.state.And(^readyBit(i))
 	}
 	old := l.mayExpire() && b.expired(l, item, now)
@@ -124,38 +124,39 @@ func (b *Box[M]) takeOne(i int, item *Item[M], now *int64) bool {
 	return !old
 }
 
-// takeOver moves the lane's arrived messages to the consumer's ready queue.
-func (b *Box[M]) takeOver(i int, l *lane[M]) {
+// takeArrived is takeReady for a lane whose ready queue is empty. A double-buffered lane with
+// several messages moves them all there.
+func (b *Box[M]) takeArrived(i int, l *lane[M], item *Item[M], now *int64) bool {
 	b.mu.Lock()
-	l.ready.takeOver(&l.arrived)
-	b.state.And(^arrivedBit(i))
-	b.mu.Unlock()
-	if l.ready.n > 1 {
-		l.ready.flagged = true
-		b.state.Or(readyBit(i))
+	var left int
+	ages := l.mayExpire()
+	switch {
+	case l.keyed != nil:
+		ages = l.keyed.pop(item) && ages
+		left = l.keyed.n
+	case l.direct || l.arrived.n == 1 && l.ready.head != nil:
+		l.arrived.pop(item)
+		left = l.arrived.n
+		if l.merges != nil {
+			l.merges.remove(item.Message)
+		}
+	default:
+		l.ready.takeOver(&l.arrived)
+		b.state.Add(readyBit(i) - arrivedBit(i))
+		b.mu.Unlock()
+		return b.takeReady(i, l, item, now)
 	}
-}
-
-// takeDirect implements takeOne for a single-buffered lane.
-func (b *Box[M]) takeDirect(i int, l *lane[M], item *Item[M], now *int64) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if l.keyed != nil {
-		return b.takeKeyed(i, l, item, now)
-	}
-	l.arrived.pop(item)
-	item.Lane = Lane(i + 1)
-	if l.merges != nil {
-		l.merges.remove(item.Message)
-	}
-	if l.arrived.n == 0 {
+	if left == 0 {
 		b.state.And(^arrivedBit(i))
 	}
-	old := l.mayExpire() && b.expired(l, item, now)
+	old := ages && b.expired(l, item, now)
 	if !old {
 		l.taken.Add(1)
 	}
-	b.afterTake(i, l, item, old)
+	if old || l.waiting.first != nil {
+		b.afterTake(i, l, item, old)
+	}
+	b.mu.Unlock()
 	return !old
 }
 
