@@ -96,7 +96,7 @@ type cacheLine [64]byte
 // body is the part of an actor that depends on its message type.
 type body interface {
 	starting() error
-	next() bool // handles one message, tick or signal; false when there is none
+	serve(limit int) bool // handles messages, ticks and signals; true if the actor began to end
 	stopping(r Reason) error
 	raise(s mailbox.Signal)
 	signals() mailbox.Signal
@@ -183,6 +183,7 @@ func (c *cell) turn() bool {
 	c.state.Store(stateRunning)
 	switch {
 	case c.sys.ordered != nil:
+		c.instant = c.sys.virtual.instant()
 		return c.run(1)
 	case c.loop == nil:
 		c.read(c.sys.clock.instant())
@@ -213,10 +214,14 @@ func (c *cell) time() time.Time {
 	return c.now
 }
 
-// overdue reports whether the turn has used up its time slice.
-func (c *cell) overdue() bool {
-	return c.sys.ordered == nil && c.sys.clock.instant()-c.instant > turnNanos
-}
+// overdue reports whether the turn has used up its time slice. It reads the clock only every few
+// messages.
+func (c *cell) overdue() bool { return uint(c.took)%turnCheckEvery == 0 && c.sliceUsed() }
+
+func (c *cell) sliceUsed() bool { return c.sys.clock.instant()-c.instant > turnNanos }
+
+// displaced reports whether another actor on the cell's loop has become runnable.
+func (c *cell) displaced() bool { return c.loop != nil && c.loop.queue.hasPushed() }
 
 func (c *cell) run(limit int) (goOn bool) {
 	finished := false
@@ -236,8 +241,14 @@ func (c *cell) run(limit int) (goOn bool) {
 		}
 	}()
 	c.took = 1
-	for ; c.step() && c.took < limit; c.took++ {
-		if c.took%turnCheckEvery == 0 && c.overdue() || c.loop != nil && c.loop.queue.hasPushed() {
+	for ; ; c.took++ {
+		var more bool
+		if c.phase == phaseLive {
+			more = c.body.serve(limit)
+		} else {
+			more = c.step()
+		}
+		if !more || c.took >= limit || c.displaced() || c.overdue() {
 			break
 		}
 	}
@@ -271,11 +282,9 @@ func (c *cell) settle() bool {
 	}
 }
 
-// step handles one message or lifecycle transition and reports whether more may follow.
+// step makes one lifecycle transition and reports whether more may follow.
 func (c *cell) step() bool {
 	switch c.phase {
-	case phaseLive:
-		return c.body.next()
 	case phaseNew:
 		c.start()
 	case phaseEnding:
@@ -283,7 +292,7 @@ func (c *cell) step() bool {
 	case phaseStopped:
 		c.complete()
 		return false
-	case phaseEnded:
+	default:
 		return false
 	}
 	return true

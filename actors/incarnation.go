@@ -92,6 +92,7 @@ type incarnation[M any] struct {
 	reports  bool // the mailbox has a Reports lane
 	overflow overflowQueue
 	recorder recorder[M]
+	record   func(int) // adds item to the recorder; nil if there is none
 	stash    stash[M]
 	inHand   bool // item came from the mailbox and may be stashed
 	watching map[*cell]*watch[M]
@@ -169,7 +170,8 @@ func (in *incarnation[M]) makeBox(sp Spec[M]) error {
 	in.reports = cfg.Lanes[mailbox.Reports-1].Cap > 0
 	opts := []mailbox.Option[envelope[M]]{mailbox.Sink(in.deadLetter), mailbox.SeldomDeadline(deadlineOf[M])}
 	if in.recorder.size > 0 {
-		opts = append(opts, mailbox.Tap[envelope[M]](func(int) { in.record(&in.item[0]) }))
+		in.record = in.recordFunc()
+		opts = append(opts, mailbox.Tap[envelope[M]](in.record))
 	}
 	if sp.Lane != nil {
 		opts = append(opts, mailbox.ByLane(func(e envelope[M]) mailbox.Lane { return in.lane(e.message) }))
@@ -251,60 +253,72 @@ func (in *incarnation[M]) stopping(r Reason) error {
 	return nil
 }
 
-// next delivers the highest-priority pending message. This is the hot path.
-func (in *incarnation[M]) next() bool {
-	if s := in.box.Signals(); s != 0 && in.applySignals(s) {
-		return true
-	}
+// serve delivers pending messages in priority order until the turn is over. It returns true if it
+// stopped because the actor began to end. This is the hot path.
+func (in *incarnation[M]) serve(limit int) bool {
 	item := &in.item[0]
-	beside := in.due.Load() != 0 && in.takeOutOfBand(item)
-	if !beside {
-		if in.box.Next() == 0 || in.box.Take(in.item[:]) == 0 {
-			if in.draining {
-				in.finishQueue()
+	for ; ; in.took++ {
+		if s := in.box.Signals(); s != 0 && in.applySignals(s) {
+			return true
+		}
+		if in.due.Load() == 0 || !in.takeBeside(item) {
+			if in.box.Take(in.item[:]) == 0 {
+				if in.draining {
+					in.finishQueue()
+				}
+				return false
 			}
+			in.inHand = true
+			if in.idle.length > 0 {
+				in.noteActivity(item.Message.message)
+			}
+		}
+		if in.sys.quarantine.active.Load() == 0 || !in.inHand || !in.park(item) {
+			if in.recorder.describes {
+				in.describe(item)
+			}
+			var err error
+			switch {
+			case item.Message.header != nil:
+				err = in.handle(&item.Message)
+			case in.fn != nil:
+				err = in.fn(&in.ctx, item.Message.message)
+			default:
+				err = in.actor.Receive(&in.ctx, item.Message.message)
+			}
+			switch {
+			case err != nil:
+				in.failWith(err)
+			case in.recorder.began != 0:
+				in.recordEnd(Handled)
+			}
+		}
+		*item = mailbox.Item[envelope[M]]{}
+		in.inHand, in.traceSet = false, false
+		if in.draining {
+			in.finishQueue()
+		}
+		if in.phase != phaseLive {
+			return true
+		}
+		if in.took >= limit || !in.box.Pending() && in.due.Load() == 0 || in.displaced() || in.overdue() {
 			return false
 		}
-		in.inHand = true
-	} else {
-		in.moves.Add(1)
-		if in.recorder.size > 0 {
-			in.box.Hold(func() { in.record(item) })
-		}
 	}
-	if in.idle.length > 0 && (!beside || item.Message.header != nil) {
-		in.noteActivity(item.Message.message)
-	}
-	if in.sys.quarantine.active.Load() != 0 && in.inHand && in.park(item) {
-		return in.handled(item)
-	}
-	if in.recorder.describes {
-		in.describe(item)
-	}
-	var err error
-	switch {
-	case item.Message.header != nil:
-		err = in.handle(&item.Message)
-	case in.fn != nil:
-		err = in.fn(&in.ctx, item.Message.message)
-	default:
-		err = in.actor.Receive(&in.ctx, item.Message.message)
-	}
-	switch {
-	case err != nil:
-		in.failWith(err)
-	case in.recorder.began != 0:
-		in.recordEnd(Handled)
-	}
-	return in.handled(item)
 }
 
-// handled clears the current message.
-func (in *incarnation[M]) handled(item *mailbox.Item[envelope[M]]) bool {
-	*item = mailbox.Item[envelope[M]]{}
-	in.inHand, in.traceSet = false, false
-	if in.draining {
-		in.finishQueue()
+// takeBeside moves a message that bypassed the mailbox into item and records it, unless a message in
+// the mailbox has priority.
+func (in *incarnation[M]) takeBeside(item *mailbox.Item[envelope[M]]) bool {
+	if !in.takeOutOfBand(item) {
+		return false
+	}
+	in.moves.Add(1)
+	if in.record != nil {
+		in.box.Hold(func() { in.record(1) })
+	}
+	if in.idle.length > 0 && item.Message.header != nil {
+		in.noteActivity(item.Message.message)
 	}
 	return true
 }

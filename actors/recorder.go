@@ -73,7 +73,6 @@ type recorder[M any] struct {
 	size        int
 	ring        []packedRecord
 	n           uint64
-	at          int64
 	began       int64 // start time of a sampled handler call, or 0
 	kinds       []reflect.Type
 	dynamic     bool // M is an interface, so the type varies by message
@@ -102,32 +101,30 @@ func newRecorder[M any](sp Spec[M]) (recorder[M], error) {
 	return r, nil
 }
 
-// record appends a dequeued message. The mailbox's consumer lock must be held.
-func (in *incarnation[M]) record(item *mailbox.Item[envelope[M]]) {
-	r := &in.recorder
-	if r.ring == nil {
-		r.ring = make([]packedRecord, r.size)
+// recordFunc returns the function that appends the current message to the recorder. The mailbox's
+// consumer lock must be held to call it.
+func (in *incarnation[M]) recordFunc() func(int) {
+	return func(int) {
+		r, item := &in.recorder, &in.item[0]
+		if r.ring == nil {
+			r.ring = make([]packedRecord, r.size)
+		}
+		f := &r.ring[r.n&uint64(len(r.ring)-1)]
+		r.n++
+		f.fingerprint, f.at, f.lane, f.outcome, f.kind, f.wait, f.service = 0, in.instant, item.Lane, Handled, 0, 0, 0
+		if item.At != 0 {
+			f.wait = micros(f.at - item.At)
+		}
+		if r.brief != nil {
+			f.brief = [32]byte{}
+		}
+		if r.dynamic && item.Message.hasMessage() {
+			f.kind = r.kindOf(item.Message.message)
+		}
+		if r.n%64 == 0 {
+			r.began = in.sys.Mono()
+		}
 	}
-	if v := in.sys.virtual; v != nil {
-		r.at = v.now.Load()
-	} else if in.took <= 1 {
-		r.at = in.instant
-	}
-	f := &r.ring[r.n&uint64(len(r.ring)-1)]
-	f.at, f.lane, f.outcome, f.kind, f.wait, f.service = r.at, item.Lane, Handled, 0, 0, 0
-	if r.describes {
-		f.fingerprint, f.brief = 0, [32]byte{}
-	}
-	if item.At != 0 {
-		f.wait = micros(r.at - item.At)
-	}
-	if r.dynamic && item.Message.hasMessage() {
-		f.kind = r.kindOf(item.Message.message)
-	}
-	if r.n%64 == 63 {
-		r.began = in.sys.Mono()
-	}
-	r.n++
 }
 
 // describe adds the current message's summary and fingerprint to its record.

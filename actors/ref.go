@@ -87,14 +87,6 @@ func (c *cell) barrier() error {
 	return ErrClosed
 }
 
-// tell queues e and wakes the actor.
-func (in *incarnation[M]) tell(e *envelope[M]) error {
-	if err := in.offer(in.laneOf(e.message), e); err != nil {
-		return in.refusal(err)
-	}
-	return nil
-}
-
 // offer queues e and wakes the actor. It also wakes it on ErrGapped, because a gap message is then
 // pending. It passes e by pointer where it can, because copies are most of the cost of a send.
 func (in *incarnation[M]) offer(l mailbox.Lane, e *envelope[M]) error {

@@ -228,13 +228,20 @@ func (b *Box[M]) TryOffer(name Lane, m *M) bool {
 		return false
 	}
 	b.mu.Lock()
-	if b.closed || b.suspended || l.full() {
-		b.mu.Unlock()
-		return false
+	ok := !b.suspended && l.waiting.first == nil
+	switch q := &l.arrived; {
+	case !ok:
+	case q.n > 0 && q.last < q.size && l.depth() < l.counts.HighWater && l.counts.Accepted%chunkSlots != 0:
+		// The lane is open and has room, and the message needs no chunk, timestamp or state bit.
+		l.counts.Accepted++
+		q.put(m, 0)
+	case b.closed || l.full():
+		ok = false
+	default:
+		b.accept(name, l, m)
 	}
-	b.accept(name, l, m)
 	b.mu.Unlock()
-	return true
+	return ok
 }
 
 // evict takes the oldest message out of a full lane.
@@ -288,7 +295,7 @@ func (b *Box[M]) accept(name Lane, l *lane[M], m *M) {
 		l.counts.HighWater = max(l.counts.HighWater, l.queued())
 	}
 	if q.n == 1 {
-		b.state.Or(arrivedBit(int(name - 1)))
+		b.state.Or(arrivedBit(uint(name - 1)))
 	}
 }
 

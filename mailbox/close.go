@@ -107,7 +107,7 @@ func (b *Box[M]) clear(r Reason, first Lane, change func()) (left [laneCount]bac
 		released = Closed
 	}
 	b.releaseWaiters(released)
-	for i := int(first) - 1; i < laneCount; i++ {
+	for i := uint(first) - 1; i < laneCount; i++ {
 		l := b.lanes[i]
 		if l == nil {
 			continue

@@ -80,7 +80,7 @@ func (b *Box[M]) OfferDescribed(m *M, d Description) error {
 	l.counts.Accepted++
 	q.push(id, m, &d, at)
 	if q.n == 1 {
-		b.state.Or(arrivedBit(int(Data - 1)))
+		b.state.Or(arrivedBit(uint(Data - 1)))
 	}
 	l.counts.HighWater = max(l.counts.HighWater, q.n)
 	b.mu.Unlock()
@@ -99,7 +99,7 @@ func (b *Box[M]) offerKeyed(l *lane[M], m *M, d Description) error {
 		}
 		r = l.keyed.put(m, &d, at, &out)
 		if empty && l.keyed.n > 0 {
-			b.state.Or(arrivedBit(int(name - 1)))
+			b.state.Or(arrivedBit(uint(name - 1)))
 		}
 		l.counts.HighWater = max(l.counts.HighWater, l.keyed.n)
 	}

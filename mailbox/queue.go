@@ -8,6 +8,12 @@ type slot[M any] struct {
 	at      int64
 }
 
+// copyTo copies the message and its timestamp into item.
+func (s *slot[M]) copyTo(item *Item[M]) {
+	item.Message = s.message
+	item.At, item.Coalesced = s.at, Coalesced{}
+}
+
 type chunk[M any] struct {
 	next  *chunk[M]
 	slots []slot[M]
@@ -45,9 +51,26 @@ func (q *queue[M]) put(m *M, at int64) {
 // must not be empty.
 func (q *queue[M]) pop(item *Item[M]) {
 	s := &q.head.slots[q.first]
-	item.Message = s.message
-	item.At, item.Coalesced = s.at, Coalesced{}
+	s.copyTo(item)
 	*s = slot[M]{}
+	q.advance()
+}
+
+// popLazily is like pop but clears slots only at the end of a chunk or of the queue. They were
+// written on another core, and clearing them together overlaps the cache misses.
+func (q *queue[M]) popLazily(item *Item[M]) {
+	q.head.slots[q.first].copyTo(item)
+	if q.lastInChunk() {
+		clear(q.head.slots[:q.first+1])
+	}
+	q.advance()
+}
+
+// lastInChunk reports whether the head chunk holds at most one message.
+func (q *queue[M]) lastInChunk() bool { return q.n <= 1 || q.first+1 == q.size }
+
+// advance removes the oldest slot from the queue.
+func (q *queue[M]) advance() {
 	q.first++
 	q.n--
 	switch {
@@ -65,6 +88,11 @@ func (q *queue[M]) grow() {
 	c := q.free
 	if c != nil {
 		q.free, c.next = c.next, nil
+		// The slots are already clear, but in the consumer's cache. Writing them all now is several
+		// times faster than waiting for each when its message is queued.
+		for i := range c.slots {
+			c.slots[i].at = 0
+		}
 	} else {
 		c = &chunk[M]{slots: make([]slot[M], q.size)}
 		q.chunks++

@@ -19,17 +19,17 @@ const (
 	suspension = 1 << (2 * laneCount)
 )
 
-func arrivedBit(i int) uint32 { return 1 << i }
-func readyBit(i int) uint32   { return 1 << (i + readyShift) }
+func arrivedBit(i uint) uint32 { return 1 << (i % laneCount) }
+func readyBit(i uint) uint32   { return arrivedBit(i) << readyShift }
 
 // laneIn returns the index of the highest-priority non-empty lane, or false if the mailbox is empty
 // or suspended.
-func laneIn(state uint32) (i int, ok bool) {
+func laneIn(state uint32) (i uint, ok bool) {
 	lanes := (state | state>>readyShift) & everyLane
 	if lanes == 0 || state&suspension != 0 {
 		return 0, false
 	}
-	return bits.TrailingZeros32(lanes), true
+	return uint(bits.TrailingZeros32(lanes)), true
 }
 
 // States of the consumer lock.
@@ -69,6 +69,52 @@ func (b *Box[M]) Take(buf []Item[M]) int {
 	if !b.consumerLock.CompareAndSwap(sideFree, sideConsumer) {
 		b.consume()
 	}
+	i, ok := laneIn(b.state.Load())
+	l := b.lanes[i%laneCount]
+	if !ok || len(buf) != 1 || l.mayExpire() || l.keyed != nil {
+		return b.takeAny(buf)
+	}
+	// An actor takes one message at a time, usually from the middle of a batch or as the only one.
+	item := &buf[0]
+	item.Lane = Lane(i + 1)
+	switch q := &l.ready; {
+	case !q.lastInChunk():
+		q.head.slots[q.first].copyTo(item)
+		q.first++
+		q.n--
+		l.taken.Add(1)
+		if l.waits.Load() > 0 {
+			b.admitAfterTake(item.Lane, l)
+		}
+	case q.n > 0 || !b.takeOnly(i, l, item):
+		return b.takeAny(buf)
+	}
+	if b.tap != nil {
+		b.tap(1)
+	}
+	b.unlockConsumer()
+	return 1
+}
+
+// takeOnly takes lane i's message if it is the only one and nothing else needs to be done.
+func (b *Box[M]) takeOnly(i uint, l *lane[M], item *Item[M]) bool {
+	b.mu.Lock()
+	q := &l.arrived
+	only := q.n == 1 && l.merges == nil && l.waiting.first == nil && (l.direct || l.ready.head != nil)
+	if only {
+		s := &q.head.slots[q.first]
+		s.copyTo(item)
+		*s = slot[M]{}
+		q.first, q.last, q.n = 0, 0, 0
+		b.state.And(^arrivedBit(i))
+		l.taken.Add(1)
+	}
+	b.mu.Unlock()
+	return only
+}
+
+// takeAny is Take without its shortcuts. It releases the consumer lock, which must be held.
+func (b *Box[M]) takeAny(buf []Item[M]) int {
 	n := 0
 	now := int64(0)
 	for n < len(buf) {
@@ -106,8 +152,8 @@ func (b *Box[M]) Take(buf []Item[M]) int {
 
 // takeReady moves the next message of lane i's ready queue into item. It returns false if the
 // message had expired and was dropped.
-func (b *Box[M]) takeReady(i int, l *lane[M], item *Item[M], now *int64) bool {
-	l.ready.pop(item)
+func (b *Box[M]) takeReady(i uint, l *lane[M], item *Item[M], now *int64) bool {
+	l.ready.popLazily(item)
 	if l.ready.n == 0 {
 		b.state.And(^readyBit(i))
 	}
@@ -124,9 +170,9 @@ func (b *Box[M]) takeReady(i int, l *lane[M], item *Item[M], now *int64) bool {
 	return !old
 }
 
-// takeArrived is takeReady for a lane whose ready queue is empty. A double-buffered lane with
-// several messages moves them all there.
-func (b *Box[M]) takeArrived(i int, l *lane[M], item *Item[M], now *int64) bool {
+// takeArrived is takeReady for a lane whose ready queue is empty. A double-buffered lane first
+// moves all of its messages there.
+func (b *Box[M]) takeArrived(i uint, l *lane[M], item *Item[M], now *int64) bool {
 	b.mu.Lock()
 	var left int
 	ages := l.mayExpire()
@@ -134,7 +180,7 @@ func (b *Box[M]) takeArrived(i int, l *lane[M], item *Item[M], now *int64) bool 
 	case l.keyed != nil:
 		ages = l.keyed.pop(item) && ages
 		left = l.keyed.n
-	case l.direct || l.arrived.n == 1 && l.ready.head != nil:
+	case l.direct:
 		l.arrived.pop(item)
 		left = l.arrived.n
 		if l.merges != nil {
@@ -160,9 +206,16 @@ func (b *Box[M]) takeArrived(i int, l *lane[M], item *Item[M], now *int64) bool 
 	return !old
 }
 
+// admitAfterTake gives a freed slot to a blocked sender.
+func (b *Box[M]) admitAfterTake(name Lane, l *lane[M]) {
+	b.mu.Lock()
+	b.admitWaiters(name, l)
+	b.mu.Unlock()
+}
+
 // afterTake drops item if it has expired and gives the freed slot to a blocked sender. The lock
 // must be held.
-func (b *Box[M]) afterTake(i int, l *lane[M], item *Item[M], old bool) {
+func (b *Box[M]) afterTake(i uint, l *lane[M], item *Item[M], old bool) {
 	if old {
 		l.drop(Expired, 1)
 		b.late = append(b.late, DeadLetter[M]{Message: item.Message, Lane: item.Lane, Reason: Expired, At: item.At})
