@@ -32,6 +32,7 @@ func (a *app) OnLogout(quickfix.SessionID) {
 // ToAdmin adds credentials and the reset flag to a Logon, and observes outgoing Logouts, Rejects
 // and gap fills.
 func (a *app) ToAdmin(m *quickfix.Message, _ quickfix.SessionID) {
+	a.e.claim(m)
 	a.e.customize(m)
 	switch {
 	case m.IsMsgTypeOf(fix44.MsgLogon):
@@ -67,10 +68,8 @@ func (a *app) ToAdmin(m *quickfix.Message, _ quickfix.SessionID) {
 func (e *Engine) skipped(from, to int) {
 	logon := e.logon.Load()
 	for _, m := range e.sent.between(from, to, logon) {
-		select {
-		case e.urgent <- item{message: m, logon: logon}:
-		default:
-			e.dropped.Add(1) // the queue is full
+		if !e.offer(e.urgent, item{message: m, logon: logon}) {
+			e.dropped.Add(1)
 		}
 	}
 }
@@ -81,10 +80,8 @@ func (a *app) ToApp(m *quickfix.Message, _ quickfix.SessionID) error {
 	if again, _ := m.Header.GetBool(fix44.PossDupFlag); again || a.e.stale(m) {
 		return quickfix.ErrDoNotSend
 	}
-	if a.e.cfg.Version == quickfix.BeginStringFIX42 {
-		toFIX42(m)
-	}
-	a.e.customize(m)
+	a.e.claim(m)
+	a.e.complete(m)
 	if seq, bad := m.Header.GetInt(fix44.MsgSeqNum); bad == nil {
 		id, _ := m.Body.GetString(fix44.ClOrdID)
 		d := sentMessage{seq: seq, logon: a.e.logon.Load(), id: market.ClOrdID(id)}

@@ -13,6 +13,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"os"
 	"sync"
 	"time"
 
@@ -36,7 +37,8 @@ type bridge struct {
 	before     func()           // called before each dial of the venue
 	failed     func(error)      // called when the venue cannot be reached
 	received   func([]byte)     // called with each inbound message; must not retain it
-	wrote      func([]byte)     // called with each message written to the socket; must not retain it
+
+	wrote func(*tunnel, []byte) // called with each message forwarded to the venue; must not retain it
 
 	listener net.Listener
 	user     string
@@ -52,13 +54,19 @@ type bridge struct {
 type tunnel struct {
 	engine net.Conn
 	venue  *net.TCPConn  // the socket below any TLS, so closing or resetting it never blocks
-	stream net.Conn      // venue, or TLS on top of it
+	socket *socket       // venue, with writes that do not block
+	stream net.Conn      // socket, or TLS on top of it
 	over   chan struct{} // closed when both directions have ended
 }
 
 func (c *tunnel) close() {
 	_ = c.engine.Close() // close errors are not actionable
 	_ = c.venue.Close()
+}
+
+// interrupt makes the goroutine that reads from quickfixgo flush the socket.
+func (c *tunnel) interrupt() {
+	_ = c.engine.SetReadDeadline(time.Unix(1, 0)) // fails only if the tunnel is closed
 }
 
 func newBridge(venue string, writeStuck time.Duration, now func() time.Time) (*bridge, error) {
@@ -163,12 +171,15 @@ func (b *bridge) serve(ctx context.Context, engine net.Conn) error {
 	if err != nil {
 		return fmt.Errorf("fix: connect to %s: %w", b.venue, err)
 	}
-	c := &tunnel{engine: engine, venue: venue, over: make(chan struct{})}
+	c := &tunnel{engine: engine, venue: venue, socket: &socket{Conn: venue}, over: make(chan struct{})}
 	b.set(c)
 	defer b.set(nil)
 	end := context.AfterFunc(ctx, c.close)
 	defer end()
-	if c.stream, err = b.secure(ctx, venue); err != nil {
+	if c.stream, err = b.secure(ctx, c.socket); err == nil {
+		err = c.socket.unblock(venue, c.interrupt)
+	}
+	if err != nil {
 		c.close()
 		return fmt.Errorf("fix: %w", err)
 	}
@@ -207,24 +218,52 @@ func (b *bridge) set(c *tunnel) {
 func (b *bridge) forward(c *tunnel) {
 	leave := false // the last message was a Logout
 	buf := make([]byte, fix44.MaxMessage)
-	messages := fix44.NewSift(c.engine)
+	messages := fix44.NewSift(engineReader{b, c})
 	for {
 		n, err := messages.Read(buf)
 		if n > 0 {
-			_ = c.venue.SetWriteDeadline(b.now().Add(b.writeStuck)) // the write reports a closed connection
-			if _, err := c.stream.Write(buf[:n]); err != nil {
+			if _, err = c.stream.Write(buf[:n]); err != nil {
 				b.broke(err)
-				reset(c.venue)
-				return
+			} else {
+				err = b.flush(c)
 			}
-			b.wrote(buf[:n])
-			leave = bytes.Contains(buf[:n], []byte("\x0135="+fix44.MsgLogout+"\x01"))
+			leave = err == nil && bytes.Contains(buf[:n], []byte("\x0135="+fix44.MsgLogout+"\x01"))
 		}
 		if err != nil {
 			if !leave {
 				reset(c.venue)
 			}
 			return
+		}
+		b.wrote(c, buf[:n])
+	}
+}
+
+// flush waits up to the write timeout until the kernel has accepted everything written to c.
+func (b *bridge) flush(c *tunnel) error {
+	err := c.socket.flush(b.now().Add(b.writeStuck))
+	if err != nil {
+		b.broke(err)
+	}
+	return err
+}
+
+// engineReader reads from quickfixgo, and flushes the socket whenever the read is interrupted.
+type engineReader struct {
+	bridge *bridge
+	tunnel *tunnel
+}
+
+// Read implements io.Reader.
+func (r engineReader) Read(b []byte) (int, error) {
+	for {
+		n, err := r.tunnel.engine.Read(b)
+		if !errors.Is(err, os.ErrDeadlineExceeded) {
+			return n, err
+		}
+		_ = r.tunnel.engine.SetReadDeadline(time.Time{}) // the next read reports a closed connection
+		if err := r.bridge.flush(r.tunnel); err != nil {
+			return 0, err
 		}
 	}
 }

@@ -7,6 +7,14 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
+// complete converts an application message to the session's version and customizes it.
+func (e *Engine) complete(m *quickfix.Message) {
+	if e.cfg.Version == quickfix.BeginStringFIX42 {
+		toFIX42(m)
+	}
+	e.customize(m)
+}
+
 // customize adds the sub IDs and the configured tags to an outgoing message.
 func (e *Engine) customize(m *quickfix.Message) {
 	msgType, _ := m.MsgType()

@@ -2,7 +2,6 @@ package fix
 
 import (
 	"cmp"
-	"fmt"
 	"time"
 
 	"github.com/quickfixgo/quickfix"
@@ -28,9 +27,9 @@ func setOptional[V ~string](m *quickfix.Message, tag quickfix.Tag, v V) {
 	}
 }
 
-// setInstrument sets Symbol and Side, with placeholders if they are unknown.
-func setInstrument(m *quickfix.Message, i market.Instrument, s market.Side, short bool) {
-	symbol, side := fix44.AnySymbol, fix44.AnySide
+// instrumentFields returns Symbol and Side, with placeholders if they are unknown.
+func instrumentFields(i market.Instrument, s market.Side, short bool) (symbol, side string) {
+	symbol, side = fix44.AnySymbol, fix44.AnySide
 	if i.Valid() {
 		symbol = string(i.Symbol())
 	}
@@ -40,62 +39,13 @@ func setInstrument(m *quickfix.Message, i market.Instrument, s market.Side, shor
 	if short && s == market.Sell {
 		side = fix44.SellShort
 	}
+	return symbol, side
+}
+
+func setInstrument(m *quickfix.Message, i market.Instrument, s market.Side, short bool) {
+	symbol, side := instrumentFields(i, s, short)
 	m.Body.SetString(fix44.Symbol, symbol)
 	m.Body.SetString(fix44.Side, side)
-}
-
-// terms sets the order type, time in force, quantity and prices. It returns ErrUnsupported for a
-// value with no FIX code.
-func terms(m *quickfix.Message, t market.OrderType, f market.TIF, q market.Qty, px, stop market.Price) error {
-	ordType, okT := fix44.OrderTypes.Word(t)
-	tif, okF := fix44.TIFs.Word(f)
-	if !okT || !okF {
-		return fmt.Errorf("%w: type %v, time in force %v", ErrUnsupported, t, f)
-	}
-	if t == market.Stop && px != 0 {
-		ordType = fix44.StopLimit
-	}
-	m.Body.SetString(fix44.OrdType, ordType)
-	m.Body.SetString(fix44.TimeInForce, tif)
-	m.Body.SetString(fix44.OrderQty, q.String())
-	if px != 0 {
-		m.Body.SetString(fix44.Price, px.String())
-	}
-	if stop != 0 {
-		m.Body.SetString(fix44.StopPx, stop.String())
-	}
-	return nil
-}
-
-// encodeNew builds a NewOrderSingle (35=D).
-func encodeNew(n *orders.New, now market.Timestamp) (*quickfix.Message, error) {
-	m := message(fix44.MsgNewOrderSingle)
-	m.Body.SetString(fix44.ClOrdID, string(n.ID))
-	setOptional(m, fix44.Account, n.Account)
-	setInstrument(m, n.Instrument, n.Side, n.Short)
-	if n.Short {
-		m.Body.SetString(fix44.LocateReqd, "N") // the risk gate has already checked the locate
-	}
-	m.Body.SetString(fix44.TransactTime, stamp(now))
-	if n.PostOnly {
-		m.Body.SetString(fix44.ExecInst, fix44.PostOnly)
-	}
-	return m, terms(m, n.Type, n.TIF, n.Qty, n.Price, n.StopPrice)
-}
-
-// encodeReplace builds an OrderCancelReplaceRequest (35=G).
-func encodeReplace(r *orders.Replace, now market.Timestamp) (*quickfix.Message, error) {
-	m := message(fix44.MsgOrderCancelReplaceRequest)
-	m.Body.SetString(fix44.ClOrdID, string(r.ID))
-	m.Body.SetString(fix44.OrigClOrdID, string(r.Orig))
-	setOptional(m, fix44.OrderID, r.OrderID)
-	setOptional(m, fix44.Account, r.Account)
-	setInstrument(m, r.Instrument, r.Side, r.Short)
-	m.Body.SetString(fix44.TransactTime, stamp(now))
-	if r.PostOnly { // a replace that omits ExecInst clears it
-		m.Body.SetString(fix44.ExecInst, fix44.PostOnly)
-	}
-	return m, terms(m, r.Type, r.TIF, r.Qty, r.Price, r.StopPrice)
 }
 
 // encodeCancel builds an OrderCancelRequest (35=F). FIX requires OrigClOrdID, so an order without

@@ -168,6 +168,7 @@ type Engine struct {
 	sent          *recent
 	pace          *pace
 	queued        queued
+	direct        direct
 	masses        atomic.Uint64
 	dropped       atomic.Uint64
 
@@ -198,6 +199,7 @@ func NewEngine(cfg Config) (*Engine, error) {
 	e.symbols, _ = fix44.NewSymbols(cfg.Symbols)                                                                              // Validate has checked them
 	e.decoder = decoder{venue: cfg.Venue, symbols: e.symbols, rates: cfg.Fees, sent: e.sent, badFee: e.logBadFee}
 	e.resetter.schedule = cfg.ResetSchedule
+	e.direct.order, e.direct.replace = e.layoutOf(fix44.MsgNewOrderSingle), e.layoutOf(fix44.MsgOrderCancelReplaceRequest)
 	return e, nil
 }
 
@@ -257,7 +259,7 @@ func (e *Engine) begin(p deps) (*Life, error) {
 		return nil, err
 	}
 	l := &Life{e: e, bridge: b}
-	b.greeted, b.before, b.failed, b.received, b.wrote = e.reconnecting, e.dialling, e.dialFailed, e.inspect, e.pace.wrote
+	b.greeted, b.before, b.failed, b.received, b.wrote = e.reconnecting, e.dialling, e.dialFailed, e.inspect, e.wrote
 	b.tls = e.cfg.TLS
 	b.broke = func(err error) { e.logoutReason.CompareAndSwap(nil, new(err.Error())) }
 	b.discarded = func() { e.lost("invalid body length, checksum or field syntax") }

@@ -79,3 +79,44 @@ func (e *Engine) ForceReplace(r orders.Replace, now market.Timestamp) error {
 	}
 	return quickfix.SendToTarget(m, e.id)
 }
+
+func encodeNew(n *orders.New, now market.Timestamp) (*quickfix.Message, error) {
+	return new(newRequest(n)).message(now)
+}
+
+func encodeReplace(r *orders.Replace, now market.Timestamp) (*quickfix.Message, error) {
+	return (&orderRequest{msgType: fix44.MsgOrderCancelReplaceRequest, Replace: *r}).message(now)
+}
+
+// Idle reports whether the next order would skip the queue.
+func (e *Engine) Idle() bool {
+	e.direct.mu.Lock()
+	defer e.direct.mu.Unlock()
+	return e.idle()
+}
+
+// EncodeBothWays returns an order and a replace of it as quickfixgo encodes them, and as a direct
+// write does.
+func (e *Engine) EncodeBothWays(t *testing.T, n orders.New, seq int) (queued, direct []string) {
+	t.Helper()
+	order := newRequest(&n)
+	replace := orderRequest{fix44.MsgOrderCancelReplaceRequest, order.Replace}
+	replace.Orig, replace.OrderID = "X0", "V1"
+	for _, r := range []*orderRequest{&order, &replace} {
+		m, err := r.message(0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		e.renameSymbol(m)
+		for tag, v := range map[quickfix.Tag]string{8: e.cfg.Version, 49: e.cfg.Sender, 56: e.cfg.Target, 34: fmt.Sprint(seq), 52: stamp(0)} {
+			m.Header.SetString(tag, v)
+		}
+		e.complete(m)
+		raw, err := e.encodeDirect(r, seq, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		queued, direct = append(queued, m.String()), append(direct, string(raw))
+	}
+	return queued, direct
+}

@@ -2,7 +2,6 @@ package fix
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"sync/atomic"
@@ -79,32 +78,39 @@ func (l *line) fenced() error {
 
 // Place implements orders.Gateway.
 func (l *line) Place(p risk.Permit, n orders.New) error {
-	now, err := l.permitted(p)
-	if err != nil {
+	if err := l.submit(&p, newRequest(&n)); err != nil {
 		return fmt.Errorf("order %s: %w", n.ID, err)
 	}
-	m, err := encodeNew(&n, market.Timestamp(now.Wall))
-	if err != nil {
-		return fmt.Errorf("order %s: %w", n.ID, err)
-	}
-	return l.e.queue(item{message: m, permit: &p, since: now.Mono}, n.ID)
+	return nil
 }
 
 // Replace implements orders.Gateway.
 func (l *line) Replace(p risk.Permit, r orders.Replace) error {
+	if err := l.submit(&p, orderRequest{msgType: fix44.MsgOrderCancelReplaceRequest, Replace: r}); err != nil {
+		return fmt.Errorf("replace %s: %w", r.ID, err)
+	}
+	return nil
+}
+
+// submit writes an order or replace to the socket if nothing is ahead of it, and otherwise queues it.
+func (l *line) submit(p *risk.Permit, r orderRequest) error {
+	logon := l.e.logon.Load()
 	now, err := l.permitted(p)
 	if err != nil {
-		return fmt.Errorf("replace %s: %w", r.ID, err)
+		return err
 	}
-	m, err := encodeReplace(&r, market.Timestamp(now.Wall))
+	if l.e.sendDirect(&r, p, logon, now) {
+		return nil
+	}
+	m, err := r.message(market.Timestamp(now.Wall))
 	if err != nil {
-		return fmt.Errorf("replace %s: %w", r.ID, err)
+		return err
 	}
-	return l.e.queue(item{message: m, permit: &p, since: now.Mono}, r.ID)
+	return l.e.queue(item{message: m, permit: new(*p), since: now.Mono}, r.ID)
 }
 
 // permitted checks that the session can send an order and that p is valid. It does not spend p.
-func (l *line) permitted(p risk.Permit) (risk.Reading, error) {
+func (l *line) permitted(p *risk.Permit) (risk.Reading, error) {
 	if l.e.logon.Load()&1 == 0 {
 		return risk.Reading{}, ErrLinkDown
 	}
@@ -174,11 +180,21 @@ func (e *Engine) put(lane chan item, i item, id string) error {
 		return fmt.Errorf("%s: %w", id, ErrLinkDown)
 	}
 	e.renameSymbol(i.message)
+	if !e.offer(lane, i) {
+		return fmt.Errorf("%s: %w: %d", id, ErrFull, cap(lane))
+	}
+	return nil
+}
+
+// offer adds i to lane and reports whether there was room.
+func (e *Engine) offer(lane chan item, i item) bool {
+	e.direct.queued.Add(1)
 	select {
 	case lane <- i:
-		return nil
+		return true
 	default:
-		return fmt.Errorf("%s: %w: %d", id, ErrFull, cap(lane))
+		e.direct.queued.Add(-1)
+		return false
 	}
 }
 
@@ -195,8 +211,11 @@ func (e *Engine) queue(i item, id market.ClOrdID) error {
 
 // Send passes queued messages to quickfixgo until ctx is done. Cancels and status requests go
 // first. It drops messages that were queued before the current logon, and orders that have expired
-// or whose risk approval is no longer valid. A dropped order is reported as [orders.Unsent].
+// or whose risk approval is no longer valid. A dropped order is reported as [orders.Unsent]. While
+// Send is running and has nothing to do, orders skip the queue.
 func (l *Life) Send(ctx context.Context) error {
+	l.e.direct.senders.Add(1)
+	defer l.e.direct.senders.Add(-1)
 	var next item
 	for l.e.awaitWindow(ctx, next) {
 		select {
@@ -219,8 +238,12 @@ func (l *Life) Send(ctx context.Context) error {
 }
 
 func (e *Engine) send(i item) error {
-	if err := e.authorize(i); err != nil {
-		if i.permit != nil && !errors.Is(err, orders.ErrWithdrawn) { // Cancel has reported that
+	defer e.direct.queued.Add(-1)
+	if i.permit != nil && e.queued.remove(i.id) {
+		return fmt.Errorf("%s: %w", i.id, orders.ErrWithdrawn) // Cancel has reported that
+	}
+	if err := e.authorize(i.logon, i.since, i.permit); err != nil {
+		if i.permit != nil {
 			e.notify(orders.Unsent{ID: i.id, Reason: orders.ReasonUnsent})
 		}
 		return err
@@ -228,27 +251,26 @@ func (e *Engine) send(i item) error {
 	return quickfix.SendToTarget(i.message, e.id)
 }
 
-// authorize runs the final checks on i and spends its permit. After an error, i must not be sent.
-func (e *Engine) authorize(i item) error {
-	now := e.cfg.Now()
-	if i.permit != nil {
-		withdrawn := e.queued.remove(i.id)
-		switch age := now.Mono - i.since; {
-		case withdrawn:
-			return fmt.Errorf("%s: %w", i.id, orders.ErrWithdrawn)
-		case !e.InHours():
-			return fmt.Errorf("%s: %w", i.id, ErrHours)
-		case age > int64(e.cfg.MaxAge):
-			return fmt.Errorf("%w: order expired after waiting %d ns to be sent", ErrFull, age)
-		}
-	}
-	if _, resetting := e.resetter.pending(); i.logon != e.logon.Load() || resetting && i.permit != nil {
+// authorize runs the final checks on a message that was submitted during logon at the monotonic time
+// since, and spends its permit, if it has one. After an error, the message must not be sent.
+func (e *Engine) authorize(logon uint64, since int64, permit *risk.Permit) error {
+	if logon != e.logon.Load() {
 		return ErrLinkDown
 	}
-	if i.permit != nil { // the gate may have closed while it was queued
-		return i.permit.Spend(now)
+	if permit == nil {
+		return nil
 	}
-	return nil
+	now := e.cfg.Now()
+	_, resetting := e.resetter.pending()
+	switch age := now.Mono - since; {
+	case !e.InHours():
+		return ErrHours
+	case age > int64(e.cfg.MaxAge):
+		return fmt.Errorf("%w: order expired after waiting %d ns to be sent", ErrFull, age)
+	case resetting:
+		return ErrLinkDown
+	}
+	return permit.Spend(now) // the gate may have closed in the meantime
 }
 
 // Dropped returns the number of queued messages that were never sent.
