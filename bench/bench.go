@@ -34,6 +34,7 @@ type Answer struct {
 	Notes      []string    `json:"notes"`
 	Thresholds []Threshold `json:"thresholds"`
 	Replay     *Replayed   `json:"replay,omitempty"`
+	Stages     []Stage     `json:"stages,omitempty"`
 	// Interrupted is set if the benchmark's context was cancelled after at least one run. The
 	// benchmark then returns this Answer together with the context's error. Runs and Medians cover
 	// the completed runs; Median, Targets and Thresholds are empty.

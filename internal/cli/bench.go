@@ -13,7 +13,7 @@ import (
 
 func (c *cli) benchCommand() *cobra.Command {
 	parent := &cobra.Command{Use: "bench", Short: "Run benchmarks on this machine", Args: cobra.NoArgs, RunE: help}
-	parent.AddCommand(c.benchMailboxCommand(), c.benchPathCommand(), c.benchJournalCommand(), c.benchGateCommand(), c.benchRaftCommand())
+	parent.AddCommand(c.benchMailboxCommand(), c.benchPathCommand(), c.benchJournalCommand(), c.benchGateCommand(), c.benchRaftCommand(), c.benchTickCommand())
 	return parent
 }
 

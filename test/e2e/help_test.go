@@ -89,7 +89,7 @@ func TestExamplesRun(t *testing.T) {
 			continue // the examples would connect to a real venue
 		}
 		if !known {
-			if name != "demo" && name != "init" && name != "drill run" && name != "bench mailbox" && name != "bench journal" && name != "bench gate" && name != "bench raft" { // run in tests of their own
+			if name != "demo" && name != "init" && name != "drill run" && name != "bench mailbox" && name != "bench journal" && name != "bench gate" && name != "bench raft" && name != "bench tick" { // run in tests of their own
 				t.Errorf("the command %q is in no table of this test", name)
 			}
 			continue

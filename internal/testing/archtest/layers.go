@@ -84,6 +84,7 @@ var layers = []struct {
 // sideways lists the allowed imports within a layer, with the reason.
 var sideways = map[string]string{
 	"internal/config -> internal/registry":  "a node file names adapters",
+	"bench -> bench/internal/tickrig":       "the tick-to-trade benchmark runs its venue and clients",
 	"venues/fix -> venues/sim":              "the acceptor is a codec in front of the exchange's Port",
 	"feeds/glimpse -> feeds/soup":           "snapshots are delivered over SoupBinTCP",
 	"feeds/binance -> feeds/wsfeed":         "the live feed runs on the shared WebSocket client",

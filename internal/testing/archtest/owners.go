@@ -15,7 +15,7 @@ var owners = []struct {
 }{
 	{"github.com/asynkron/protoactor-go", []string{"actors"}, "package actors wraps protoactor"},
 	{"github.com/hashicorp/raft", []string{"cluster"}, "package cluster wraps Raft"},
-	{"github.com/quickfixgo", []string{"orders/fix", "venues/fix", "internal/fix44/fix44test"}, "FIX stays behind Gateway and Port"},
+	{"github.com/quickfixgo", []string{"orders/fix", "venues/fix", "internal/fix44/fix44test", "bench/internal/tickrig"}, "FIX stays behind Gateway and Port"},
 	{"github.com/prometheus/client_golang", []string{"internal/telemetry"}, "the core is observed through hooks"},
 	{"go.opentelemetry.io", []string{"internal/telemetry"}, "the core is observed through hooks"},
 	{"github.com/spf13/cobra", []string{"internal/cli"}, "commands live in one package"},

@@ -1,0 +1,142 @@
+package tickrig
+
+import (
+	"context"
+	"net"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/failshut/failshut/internal/fix44"
+)
+
+// CompIDs of the FIX session.
+const (
+	clientID = "A1"
+	venueID  = "SIM"
+)
+
+// acceptor is the venue's side of a FIX 4.4 session. It records when each order arrives, and then
+// acknowledges and cancels it. The account never has open orders or positions.
+type acceptor struct {
+	listener *net.TCPListener
+	seq      int // last outbound sequence number
+
+	mu      sync.Mutex
+	arrived []int64
+}
+
+func newAcceptor() (*acceptor, error) {
+	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: loopback()})
+	return &acceptor{listener: listener}, err
+}
+
+// run serves one connection at a time until ctx is done.
+func (a *acceptor) run(ctx context.Context) {
+	defer context.AfterFunc(ctx, func() { _ = a.listener.Close() })()
+	for {
+		conn, err := a.listener.AcceptTCP()
+		if err != nil {
+			return
+		}
+		a.serve(ctx, conn)
+		_ = conn.Close()
+	}
+}
+
+func (a *acceptor) serve(ctx context.Context, conn *net.TCPConn) {
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	in, err := newStampedReader(conn)
+	if err != nil {
+		return
+	}
+	messages, buf := fix44.NewSift(in), make([]byte, fix44.MaxMessage)
+	for {
+		n, err := messages.Read(buf)
+		if err != nil {
+			return
+		}
+		if reply := a.answer(buf[:n], in.at); reply != nil {
+			_, _ = conn.Write(reply) // the next read reports a broken connection
+		}
+	}
+}
+
+// answer returns the replies to a message that arrived at the given time.
+func (a *acceptor) answer(m []byte, at int64) []byte {
+	type fields = map[int]string
+	switch kind := fix44.Get(m, fix44.MsgType); kind {
+	case fix44.MsgLogon:
+		return a.encode(kind, fields{fix44.EncryptMethod: "0", fix44.HeartBtInt: fix44.Get(m, fix44.HeartBtInt)})
+	case fix44.MsgLogout, fix44.MsgHeartbeat:
+		return a.encode(kind, nil)
+	case fix44.MsgTestRequest:
+		return a.encode(fix44.MsgHeartbeat, fields{fix44.TestReqID: fix44.Get(m, fix44.TestReqID)})
+	case fix44.MsgOrderMassStatusRequest:
+		return a.encode(fix44.MsgExecutionReport, fields{
+			fix44.MassStatusReqID: fix44.Get(m, fix44.MassStatusReqID), fix44.ExecType: "I", fix44.OrdStatus: "8",
+			fix44.TotNumReports: "0", fix44.LastRptRequested: "Y",
+		})
+	case fix44.MsgRequestForPositions:
+		return a.encode(fix44.MsgRequestForPositionsAck, fields{
+			fix44.PosReqID: fix44.Get(m, fix44.PosReqID), fix44.PosReqResult: fix44.NoPositionsFound,
+		})
+	case fix44.MsgNewOrderSingle:
+		a.mu.Lock()
+		a.arrived = append(a.arrived, at)
+		a.mu.Unlock()
+		const accepted, cancelled = "0", "4"
+		return append(a.report(m, accepted, fix44.Get(m, fix44.OrderQty)), a.report(m, cancelled, "0")...)
+	}
+	return nil
+}
+
+// report returns an ExecutionReport on an order. state is both its ExecType and its OrdStatus.
+func (a *acceptor) report(order []byte, state, leaves string) []byte {
+	body := map[int]string{
+		fix44.OrderID: "V" + fix44.Get(order, fix44.ClOrdID), fix44.ExecID: "E" + strconv.Itoa(a.seq),
+		fix44.ExecType: state, fix44.OrdStatus: state, fix44.LeavesQty: leaves, fix44.CumQty: "0", fix44.AvgPx: "0",
+	}
+	for _, tag := range []int{fix44.ClOrdID, fix44.Symbol, fix44.Side, fix44.OrderQty, fix44.Price} {
+		body[tag] = fix44.Get(order, tag)
+	}
+	return a.encode(fix44.MsgExecutionReport, body)
+}
+
+func (a *acceptor) encode(kind string, body map[int]string) []byte {
+	a.seq++
+	fields := []fix44.Field{
+		{Tag: fix44.MsgType, Value: kind},
+		{Tag: fix44.MsgSeqNum, Value: strconv.Itoa(a.seq)},
+		{Tag: fix44.SenderCompID, Value: venueID},
+		{Tag: fix44.TargetCompID, Value: clientID},
+		{Tag: fix44.SendingTime, Value: time.Now().UTC().Format(fix44.StampLayout)},
+	}
+	for tag, value := range body {
+		fields = append(fields, fix44.Field{Tag: tag, Value: value})
+	}
+	return fix44.Encode("FIX.4.4", fields)
+}
+
+// take waits up to timeout for n orders, and removes and returns the arrival times so far.
+func (a *acceptor) take(ctx context.Context, n int) (arrived []int64) {
+	_ = until(ctx, func() bool { // the caller sees that orders are missing
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		arrived, a.arrived = append(arrived, a.arrived...), a.arrived[:0]
+		return len(arrived) >= n
+	})
+	return arrived
+}
+
+// until polls a condition until it holds, ctx is done or timeout has passed.
+func until(ctx context.Context, holds func() bool) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for !holds() {
+		if err := pause(ctx, 5*time.Millisecond); err != nil {
+			return err
+		}
+	}
+	return nil
+}

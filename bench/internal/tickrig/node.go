@@ -1,0 +1,144 @@
+package tickrig
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/daemon"
+	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy"
+)
+
+//go:embed node.yaml
+var nodeFile string
+
+// Stages, in the order in which a trade passes them.
+const (
+	stageReceive  = "receive"  // until the socket's reader has the packet
+	stageFeed     = "feed"     // until the book is updated and the trade is published
+	stageStrategy = "strategy" // until the strategy has submitted its order
+	stageRisk     = "risk"     // until the order manager has run the pre-trade checks
+	stageJournal  = "journal"  // until the order is recorded and passed to the FIX session
+	stageSend     = "send"     // until the order's bytes are at the venue's socket
+)
+
+// NodeConfig configures the node that is measured.
+type NodeConfig struct {
+	Mode   string               // value of orders.mode
+	Dir    string               // an empty directory
+	Fail   func(error)          // called when the node refuses or drops an order
+	Change func(*nodeplan.Plan) // lets tests modify the plan; may be nil
+}
+
+// StartNode starts a node as `failshut run` does, with metrics and tracing, and waits until it can
+// trade. It times up to ticks trades.
+func StartNode(ctx context.Context, venue Addresses, ticks int, cfg NodeConfig) (*Client, error) {
+	var started atomic.Bool
+	defs := strategy.Defs{"tick": strategy.Define("tick", func() *buyer { return &buyer{started: &started} })}
+	text := strings.NewReplacer("$MODE", cfg.Mode, "$FIX", venue.FIX, "$FEED", venue.Feed, "$REQUEST", venue.Request).Replace(nodeFile)
+	file, dir := config.Read("node.yaml", []byte(text), defs), filepath.Join(cfg.Dir, "data")
+	if err := file.Err(); err != nil {
+		return nil, err
+	}
+	if err := daemon.InitCluster(file, dir, cfg.Dir, false, time.Now()); err != nil {
+		return nil, err
+	}
+	sockets, err := os.MkdirTemp("", "failshut-") // dir may be too long for a socket's path
+	if err != nil {
+		return nil, err
+	}
+	file.Node.Admin.Socket.Path = filepath.Join(sockets, "admin.sock")
+	c := newClient(ticks, stageReceive, stageFeed, stageStrategy, stageRisk, stageJournal, stageSend)
+	metrics, hooks := node.NewMetrics()
+	hooks.Delivered = tradeMarks{received: &c.marks[0], published: &c.marks[1]}
+	hooks.Intent = func(risk.Intent) { c.marks[2].add(now()) }
+	hooks.Check = func(_ risk.Intent, err error) {
+		if err == nil {
+			c.marks[3].add(now())
+		}
+	}
+	hooks.Sending = func() { c.marks[4].add(now()) }
+	reportFailures(&hooks, cfg.Fail)
+	d, err := daemon.Open(ctx, daemon.Config{
+		File: file, Defs: defs, Dir: dir, Folder: cfg.Dir, Log: slog.New(slog.DiscardHandler), Metrics: metrics, Hooks: hooks,
+		Progress: func(string, ...any) {}, Change: cfg.Change,
+	})
+	if err != nil {
+		return nil, errors.Join(err, os.RemoveAll(sockets))
+	}
+	c.Close = func() error {
+		d.Shutdown()
+		d.Skip()
+		_, err := d.Close(context.WithoutCancel(ctx), <-d.Ended())
+		return errors.Join(err, os.RemoveAll(sockets))
+	}
+	n := d.Node()
+	err = until(ctx, func() bool {
+		quote, _ := n.Board.Read(market.MustListed(venueID, symbol))
+		return started.Load() && quote.State == feeds.Live && n.Account(clientID).Session == "open" && n.Risk.Gatez(n.Now(), "").Open
+	})
+	if err != nil {
+		err = fmt.Errorf("wait for the node to start trading: %w (session %s, blocked by %v)", err, n.Account(clientID).Session, n.Risk.Gatez(n.Now(), "").Why)
+		return nil, errors.Join(err, c.Close())
+	}
+	return c, nil
+}
+
+// reportFailures extends hooks to call fail for an order that will not reach the venue.
+func reportFailures(hooks *node.Hooks, fail func(error)) {
+	report := func(reason string) {
+		fail(fmt.Errorf("the node did not send an order (%s); try a lower rate or an idle machine", reason))
+	}
+	order, refused := hooks.Order, hooks.Strategy.Refused
+	hooks.Order = func(o node.OrderEvent) {
+		order(o)
+		if e := &o.Event; e.Kind == orders.EventRefused || e.Kind == orders.EventClosed && e.Status == orders.StatusRejected {
+			report(string(e.Reason))
+		}
+	}
+	hooks.Strategy.Refused = func(name, reason string, n int) {
+		refused(name, reason, n)
+		report(reason)
+	}
+}
+
+// buyer is the strategy. It places one order for each trade.
+type buyer struct{ started *atomic.Bool }
+
+// OnFeedState reports that the strategy receives market data.
+func (b *buyer) OnFeedState(_ *strategy.Context, s feeds.StateChange) error {
+	b.started.Store(s.State == feeds.Live)
+	return nil
+}
+
+// OnTrade places the order.
+func (*buyer) OnTrade(c *strategy.Context, t feeds.Trade) error {
+	c.Buy(t.Instrument, market.Unit, strategy.Limit(bid), strategy.TimeInForce(market.IOC))
+	return nil
+}
+
+// tradeMarks is a feeds.Sink that records when each trade was read and published.
+type tradeMarks struct {
+	feeds.Discard
+	received, published *marks
+}
+
+// Trade implements feeds.Sink.
+func (m tradeMarks) Trade(t feeds.Trade) {
+	m.received.add(int64(t.Recv))
+	m.published.add(now())
+}

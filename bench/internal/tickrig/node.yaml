@@ -1,0 +1,22 @@
+# The node of the tick-to-trade benchmark. Every setting that affects an order's path has its default.
+node: {data: data}
+admin: {listen: "127.0.0.1:0"}
+orders: {mode: $MODE}
+venues:
+  - name: SIM
+    kind: fix
+    accounts: [{account: A1, addr: "$FIX", sender: A1, target: SIM}]
+    dialect: {version: FIX.4.4, mass_status: true, mass_cancel: true, resend: true, exec_key: account}
+    rate: {orders: 1000000, cancels: 1000, questions: 1000, reserve_bps: 2000}
+feeds:
+  - {name: sim, venue: SIM, format: moldudp64-itch50, lines: [{name: a, group: "$FEED", interface: lo}], request: "$REQUEST"}
+instruments:
+  - {symbol: ACME, currency: USD, tick: 0.01, lot: 1, multiplier: 1}
+strategies:
+  - use: tick
+risk:
+  first_open: auto
+  preset: {name: standard, max_order_value: 25000, max_position_value: 50000000, max_daily_loss: 1000}
+  limits: # the benchmark repeats one order, quickly and without a fill
+    - {scope: "+/*/*", submit_rate: 1000000, submit_burst: 1000000, max_order_to_trade: 100000000, max_open_orders: 100000}
+    - {scope: "+/+/+", max_duplicates: 1000000}

@@ -1,0 +1,80 @@
+package bench
+
+import (
+	"context"
+	"errors"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/nodeplan"
+)
+
+// TestTickVenue is the venue process of the other tests. Without them it is refused.
+func TestTickVenue(t *testing.T) {
+	if err := ServeTickVenue(t.Context(), os.Stdin, os.Stdout); err != nil && !strings.Contains(err.Error(), "this command is internal") {
+		t.Fatal(err)
+	}
+}
+
+func shortTick(t *testing.T) TickConfig {
+	return TickConfig{
+		Venue: []string{os.Args[0], "-test.run=^TestTickVenue$"}, Dir: t.TempDir(), Rate: 200, Duration: 50 * time.Millisecond, Runs: 1,
+		change: func(p *nodeplan.Plan) { // a loaded machine must not close the gate
+			const long = time.Minute
+			p.Risk.Permission.TTL, p.Risk.Controls.MaxAge, p.Risk.ClockStep, p.NearLimit.Wait = long, long, 0, long
+			p.Orders.TTL, p.Orders.AnswerAfter, p.Orders.WriteStuck = long, long, long
+			p.Link.Heartbeat, p.Link.LogonTimeout, p.Feeds[0].Heartbeat = long, long, long
+			p.Supervision.Watchdogs, p.Disk, p.Journal.Segment, p.Journal.Floor = config.Timeouts{}, config.DiskWatch{}, config.MiB, 64*config.MiB
+		},
+	}
+}
+
+func TestTickMeasuresEverySystemAndStage(t *testing.T) {
+	cfg := shortTick(t)
+	cfg.Thresholds = []string{"horizon:p50>=1", "p50<=0"}
+	a, err := Tick(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var systems, stages []string
+	for _, r := range a.Medians {
+		systems = append(systems, r.System)
+	}
+	for _, s := range a.TickView().Stages {
+		stages = append(stages, s.Name)
+		if s.Horizon == "" || s.Journal == "" || (s.Plain != "") != (s.Name == "receive" || s.Name == "send") {
+			t.Errorf("stage %+v, want both modes, and the plain client only in receive and send", s)
+		}
+	}
+	if want := []string{"quickfixgo", "horizon", "journal", "bare fdatasync"}; !slices.Equal(systems, want) {
+		t.Errorf("systems = %v, want %v", systems, want)
+	}
+	if want := []string{"receive", "feed", "strategy", "risk", "journal", "send"}; !slices.Equal(stages, want) {
+		t.Errorf("stages = %v, want %v", stages, want)
+	}
+	if a.Targets[0].Got == nil || a.Targets[1].Got == nil || !a.Thresholds[0].Pass || a.Thresholds[1].Pass {
+		t.Errorf("targets %+v, thresholds %+v; want both targets measured and only the first threshold met", a.Targets, a.Thresholds)
+	}
+	if left, _ := os.ReadDir(cfg.Dir); len(left) > 0 {
+		t.Errorf("files left behind: %v", left)
+	}
+}
+
+func TestInterruptedTickReturnsCompletedRuns(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	cfg := shortTick(t)
+	cfg.Runs, cfg.Progress = 2, func(run, _ int, _ string) {
+		if run == 2 {
+			interrupt()
+		}
+	}
+	a, err := Tick(ctx, cfg)
+	if !errors.Is(err, context.Canceled) || !a.Interrupted || len(a.Runs) != 1 || len(a.Medians) != 1 || len(a.Stages) != 2 {
+		t.Errorf("got %+v, %v; want one run of the plain client with its stages, and context.Canceled", a, err)
+	}
+}
