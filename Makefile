@@ -169,12 +169,20 @@ web/node_modules/.package-lock.json: web/package.json web/package-lock.json
 	cd web && npm ci
 
 .PHONY: web
-web: web/node_modules/.package-lock.json ## Rebuild the JavaScript for HTML report charts in internal/report/assets; needs Node.js
+web: web/node_modules/.package-lock.json ## Rebuild the JavaScript of the web console and of HTML reports; needs Node.js
 	cd web && npm run -s build
 
 .PHONY: web-check
 web-check: web/node_modules/.package-lock.json ## Type-check and lint web/, and check that the committed JavaScript bundle matches it
 	cd web && npm run -s check
+
+test/console/node_modules/.package-lock.json: test/console/package.json test/console/package-lock.json
+	cd test/console && npm ci
+
+.PHONY: console-test
+console-test: build test/console/node_modules/.package-lock.json ## Test the web console in headless Chromium, installing it if needed (SCREENSHOTS=dir saves pictures)
+	test/console/install-browser
+	cd test/console && $(if $(SCREENSHOTS),SCREENSHOTS=$(abspath $(SCREENSHOTS))) npm test
 
 .PHONY: charts
 charts: ## Regenerate the READMEs and charts of the thundering herd and retry storm examples

@@ -22,6 +22,7 @@ type TreeResponse struct {
 	Frozen bool        `json:"frozen"` // the tree is shutting down and restarts nothing
 	Budget *treeBudget `json:"budget"` // tree-wide restart budget; null if unlimited
 	Nodes  []treeNode  `json:"nodes"`
+	Total  int         `json:"total"` // matching entries, including those outside offset and limit
 }
 
 type treeBudget struct {
@@ -103,7 +104,7 @@ func (svc *Service) Tree(q control.TreeQuery) (any, error) {
 			Message: fmt.Sprintf("path %q not found; list paths with failshut tree or /api/v1/tree", q.Path),
 		}
 	}
-	a.Nodes = append(a.Nodes, v.nodes...)
+	a.Nodes, a.Total = append(a.Nodes, v.nodes...), v.total
 	return a, nil
 }
 
@@ -115,7 +116,19 @@ type treeView struct {
 	now   time.Time
 	boxes map[string]actors.BoxStats
 	nodes []treeNode
+	total int
 	found bool
+}
+
+// add counts n if it matches the query, and keeps it if it is within the requested page.
+func (v *treeView) add(n treeNode) {
+	if v.q.Unhealthy && !n.unhealthy() || !strings.Contains(n.Path, v.q.Match) {
+		return
+	}
+	if v.total++; v.total > v.q.Offset && (v.q.Limit == 0 || len(v.nodes) < v.q.Limit) {
+		n.Mailbox = v.box(n.Path)
+		v.nodes = append(v.nodes, n)
+	}
 }
 
 // root adds the root supervisor, with the mailbox of the actor that runs the tree.
@@ -123,7 +136,7 @@ func (v *treeView) root() {
 	name := "/" + v.s.Name
 	n := treeNode{
 		Path: name, Epoch: v.s.Epoch, Kind: "supervisor", Class: supervision.Plain.String(), Restart: supervision.Temporary.String(),
-		Status: supervision.Starting.String(), Since: market.StampOf(v.now).String(), Ready: v.s.Up, Mailbox: v.box(name), Zombies: []node.Zombie{},
+		Status: supervision.Starting.String(), Since: market.StampOf(v.now).String(), Ready: v.s.Up, Zombies: []node.Zombie{},
 	}
 	switch {
 	case v.s.Epoch == 0:
@@ -134,9 +147,7 @@ func (v *treeView) root() {
 		n.Status = supervision.Running.String()
 	}
 	v.supervisor(&n, "")
-	if !v.q.Unhealthy || n.unhealthy() {
-		v.nodes = append(v.nodes, n)
-	}
+	v.add(n)
 }
 
 func (v *treeView) walk(path string) {
@@ -147,9 +158,7 @@ func (v *treeView) walk(path string) {
 	for e := range sup.Children() {
 		v.found = v.found || e.Path == v.q.Path
 		if v.asked(e.Path) {
-			if n := v.node(e); !v.q.Unhealthy || n.unhealthy() {
-				v.nodes = append(v.nodes, n)
-			}
+			v.add(v.node(e))
 		}
 		if e.Sup {
 			v.walk(e.Path)
@@ -177,7 +186,7 @@ func (v *treeView) asked(path string) bool {
 func (v *treeView) node(e supervision.Entry) treeNode {
 	n := treeNode{
 		Path: e.Path, Epoch: e.Epoch, Kind: "worker", Class: e.Class.String(), Restart: e.Restart.String(), Status: e.Status.String(),
-		Since: market.StampOf(e.Since).String(), Ready: e.Ready, Restarts: e.Starts - min(1, e.Starts), Mailbox: v.box(e.Path),
+		Since: market.StampOf(e.Since).String(), Ready: e.Ready, Restarts: e.Starts - min(1, e.Starts),
 		WatchdogMS: e.Watchdog.Milliseconds(), Zombies: []node.Zombie{},
 	}
 	if e.Sup {

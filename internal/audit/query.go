@@ -32,11 +32,12 @@ const (
 	RemoveMember   = "cluster.remove"
 	TransferLeader = "cluster.transfer"
 	RecoverCluster = "cluster.recover"
+	Login          = "console.login"
 )
 
 var actions = []string{
 	Trip, Reset, SetLimit, ResolveOrder, AcceptBreak, AdjustPosition, ResetSession, ReleasePoison, DiscardPoison,
-	RetryFeed, Dump, AddMember, RemoveMember, TransferLeader, RecoverCluster, FenceAccount,
+	RetryFeed, Dump, AddMember, RemoveMember, TransferLeader, RecoverCluster, FenceAccount, Login,
 }
 
 // Query selects actions. The zero value selects the newest ones.

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// authenticate identifies the caller by bearer token, by Unix socket user ID or as an anonymous
-// loopback client, in that order.
+// authenticate identifies the caller by bearer token, by console login, by Unix socket user ID or
+// as an anonymous loopback client, in that order.
 func (s *Server) authenticate(r *http.Request) (identity, *Problem) {
 	for key := range r.URL.Query() {
 		if strings.Contains(strings.ToLower(key), "token") {
@@ -22,6 +22,9 @@ func (s *Server) authenticate(r *http.Request) (identity, *Problem) {
 			return id, nil
 		}
 		return identity{}, forbidden(http.StatusUnauthorized, "unknown token")
+	}
+	if id, ok := s.byCookie(r); ok {
+		return id, nil
 	}
 	if p.hasUID {
 		return s.cfg.byUID(p.uid), nil

@@ -35,6 +35,9 @@ var actionNames = map[string]string{
 	"POST /api/v1/cluster/members":             audit.AddMember,
 	"POST /api/v1/cluster/members/{id}/remove": audit.RemoveMember,
 	"POST /api/v1/cluster/transfer":            audit.TransferLeader,
+	"POST /console/login":                      audit.Login,
+	"POST /console/demo/crash":                 "demo.crash",
+	"POST /console/demo/cut-feed":              "demo.cut_feed",
 }
 
 // ErrOutcomeUnknown is joined to a Problem whose status does not show that the change may have been
@@ -105,7 +108,7 @@ func (a *action) mayAddRisk() bool {
 		return !r.DryRun && !a.s.node.Tightens(r)
 	}
 	name := a.record.Action
-	return name != audit.Trip && name != audit.TransferLeader && name != audit.Dump
+	return name != audit.Trip && name != audit.TransferLeader && name != audit.Dump && name != audit.Login
 }
 
 // start records that the action is about to run. After an error it must not run.

@@ -35,9 +35,6 @@ type TransferRequest struct {
 // clusterRoutes registers the cluster endpoints.
 func (s *Server) clusterRoutes(mux *http.ServeMux) {
 	admin := func(i identity) bool { return i.may(Admin) }
-	mux.HandleFunc("GET /api/v1/cluster", s.limit(s.all, ignoreSlot(s.viewer(func(w http.ResponseWriter, _ *http.Request, _ identity) {
-		s.write(w, http.StatusOK, s.node.Cluster())
-	}))))
 	mux.HandleFunc("POST /api/v1/cluster/members", s.limit(s.all, s.mutate(admin, func(ctx context.Context, m mutation) (int, any, error) {
 		var r MemberRequest
 		return changeCluster(ctx, m, &r, func() string { return r.Reason }, func(ctx context.Context) (any, error) { return s.node.AddMember(ctx, r) })

@@ -66,6 +66,9 @@ type TreeQuery struct {
 	Path      string // subtree to show; empty means the root
 	Depth     int    // levels below Path; 0 means all
 	Unhealthy bool   // show only unhealthy children
+	Match     string // show only paths that contain this text
+	Offset    int    // matching entries to skip
+	Limit     int    // entries to return at most; 0 means all
 }
 
 // TripRequest activates the kill switch for a scope.
@@ -206,6 +209,8 @@ type Config struct {
 
 	// SLO returns the body of /api/v1/slo. If it is nil, the route does not exist.
 	SLO func() (any, error)
+
+	Demo Demo // nil except in `failshut demo`
 }
 
 // identity is an authenticated caller.

@@ -32,22 +32,28 @@ type PositionsQuery struct {
 }
 
 // query returns a handler for a read-only request. An incomplete result has status 207.
-func (s *Server) query(ask func(r *http.Request) (body any, whole bool, err error)) http.HandlerFunc {
+func (s *Server) query(ask reader) http.HandlerFunc {
 	return s.limit(s.all, ignoreSlot(s.viewer(func(w http.ResponseWriter, r *http.Request, _ identity) {
 		body, whole, err := ask(r)
-		switch p, known := errors.AsType[*Problem](err); {
-		case known:
-			s.fail(w, p)
-		case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-			s.fail(w, &Problem{http.StatusGatewayTimeout, "unreachable", "timed out reading the journal: " + err.Error(), 4})
+		switch {
 		case err != nil:
-			s.fail(w, &Problem{http.StatusInternalServerError, "failure", err.Error(), 1})
+			s.fail(w, readProblem(err))
 		case whole:
 			s.write(w, http.StatusOK, body)
 		default:
 			s.write(w, http.StatusMultiStatus, body)
 		}
 	})))
+}
+
+func readProblem(err error) *Problem {
+	if p, known := errors.AsType[*Problem](err); known {
+		return p
+	}
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
+		return &Problem{http.StatusGatewayTimeout, "unreachable", "timed out reading the journal: " + err.Error(), 4}
+	}
+	return &Problem{http.StatusInternalServerError, "failure", err.Error(), 1}
 }
 
 func (s *Server) orders(r *http.Request) (any, bool, error) {

@@ -24,13 +24,15 @@ func (s *Server) write(w http.ResponseWriter, status int, v any) {
 	_, _ = w.Write(append(b, '\n'))
 }
 
-func (s *Server) fail(w http.ResponseWriter, p *Problem) {
-	s.write(w, p.Status, struct {
+func (s *Server) fail(w http.ResponseWriter, p *Problem) { s.write(w, p.Status, errorBody(p)) }
+
+func errorBody(p *Problem) any {
+	return struct {
 		Schema       string  `json:"schema"`
 		Code         string  `json:"code"`
 		Message      string  `json:"message"`
 		Exit         int     `json:"exit"`
 		Where        *string `json:"where"`
 		RetryAfterMS *int64  `json:"retry_after_ms"`
-	}{Schema: "failshut.error/1", Code: p.Code, Message: p.Message, Exit: p.Exit})
+	}{Schema: "failshut.error/1", Code: p.Code, Message: p.Message, Exit: p.Exit}
 }

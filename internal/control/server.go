@@ -43,6 +43,9 @@ type Server struct {
 	waiting   chan struct{} // slots for trips that await confirmation
 
 	auditReads chan struct{} // slots for reads of the audit log
+	watches    chan struct{} // slots for event streams
+	readers    map[string]reader
+	logins     logins
 }
 
 // New returns a Server for node. cfg.Now must be set.
@@ -51,11 +54,12 @@ func New(cfg Config, node Node) *Server {
 		cfg: cfg, node: node, responses: newIdempotencyCache(),
 		all: make(chan struct{}, requestSlots), health: make(chan struct{}, healthSlots),
 		urgent: make(chan struct{}, tripSlots), waiting: make(chan struct{}, confirmSlots),
-		auditReads: make(chan struct{}, auditSlots),
+		auditReads: make(chan struct{}, auditSlots), watches: make(chan struct{}, watchSlots),
 	}
 	if s.cfg.Log == nil {
 		s.cfg.Log = slog.New(slog.DiscardHandler)
 	}
+	s.readers = s.snapshots()
 	s.handler = s.routes()
 	return s
 }
@@ -80,6 +84,9 @@ type peer struct {
 
 type serverContextKey struct{}
 
+// stoppingKey finds a context that ends when the server begins to stop.
+type stoppingKey struct{}
+
 // Serve serves on l until ctx is done, then closes l and gives running requests the grace period to
 // finish. It returns nil if ctx stopped it, and otherwise the listener's error. No handler is
 // running once it returns.
@@ -93,8 +100,9 @@ func (s *Server) Serve(ctx context.Context, l net.Listener, grace time.Duration)
 		ReadTimeout: readTimeout, ReadHeaderTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout,
 		MaxHeaderBytes: maxBody,
 		ErrorLog:       slog.NewLogLogger(s.cfg.Log.Handler(), slog.LevelDebug),
-		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
-			return context.WithValue(context.WithValue(ctx, peerKey{}, peerOf(c)), serverContextKey{}, lasting)
+		ConnContext: func(conn context.Context, c net.Conn) context.Context {
+			conn = context.WithValue(conn, stoppingKey{}, ctx)
+			return context.WithValue(context.WithValue(conn, peerKey{}, peerOf(c)), serverContextKey{}, lasting)
 		},
 		ConnState: s.onConnState,
 	}
@@ -155,24 +163,18 @@ func (s *Server) routes() http.Handler {
 	mux.HandleFunc("GET /metrics", s.limit(s.all, ignoreSlot(s.viewer(func(w http.ResponseWriter, r *http.Request, _ identity) {
 		s.node.Metrics().ServeHTTP(w, r)
 	}))))
-	mux.HandleFunc("GET /api/v1/status", s.limit(s.all, ignoreSlot(s.viewer(func(w http.ResponseWriter, _ *http.Request, _ identity) {
-		s.write(w, http.StatusOK, s.node.Status())
-	}))))
-	mux.HandleFunc("GET /api/v1/tree", s.query(s.tree))
-	mux.HandleFunc("GET /api/v1/orders", s.query(s.orders))
+	for path, read := range s.readers {
+		mux.HandleFunc("GET /api/v1/"+path, s.query(read))
+	}
+	mux.HandleFunc("GET /api/v1/watch", s.limit(s.watches, ignoreSlot(s.viewer(s.watch))))
 	mux.HandleFunc("GET /api/v1/orders/{id}", s.query(s.order))
-	mux.HandleFunc("GET /api/v1/positions", s.query(s.positions))
 	mux.HandleFunc("POST /api/v1/positions/adjustments", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.adjustPosition)))
 	mux.HandleFunc("POST /api/v1/tree/dump", s.limit(s.all, s.auditedRead(func(i identity) bool { return i.may(Trader) }, s.dump)))
 	mux.HandleFunc("POST /api/v1/trips", s.limit(s.urgent, s.mutate(identity.mayTrip, s.trip)))
 	mux.HandleFunc("POST /api/v1/resets", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.reset)))
-	mux.HandleFunc("GET /api/v1/limits", s.query(s.limits))
 	mux.HandleFunc("POST /api/v1/limits", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.setLimit)))
 	mux.HandleFunc("POST /api/v1/orders/{id}/resolve", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.resolve)))
 	mux.HandleFunc("POST /api/v1/differences/{id}", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.accept)))
-	mux.HandleFunc("GET /api/v1/poison", s.limit(s.all, ignoreSlot(s.viewer(func(w http.ResponseWriter, _ *http.Request, _ identity) {
-		s.write(w, http.StatusOK, s.node.Poison())
-	}))))
 	mux.HandleFunc("POST /api/v1/poison/{id}/release", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.poison(s.node.Release))))
 	mux.HandleFunc("POST /api/v1/poison/{id}/discard", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, s.poison(s.node.Discard))))
 	mux.HandleFunc("GET /api/v1/traces/{id}", s.query(s.trace))
@@ -183,12 +185,7 @@ func (s *Server) routes() http.Handler {
 	s.sessionRoutes(mux)
 	s.accountRoutes(mux)
 	s.feedRoutes(mux)
-	if s.cfg.SLO != nil {
-		mux.HandleFunc("GET /api/v1/slo", s.query(func(*http.Request) (any, bool, error) {
-			body, err := s.cfg.SLO()
-			return body, true, err
-		}))
-	}
+	s.consoleRoutes(mux)
 	if s.cfg.Profiles {
 		s.profiles(mux)
 	}
@@ -215,16 +212,26 @@ func treeQuery(words url.Values) (q TreeQuery, err error) {
 		switch word {
 		case "path":
 			q.Path = value
+		case "match":
+			q.Match = value
 		case "depth":
 			if q.Depth, err = strconv.Atoi(value); err != nil || q.Depth < 0 {
 				return q, usage("depth is %q, want a number of levels, 0 for all", value)
+			}
+		case "offset":
+			if q.Offset, err = strconv.Atoi(value); err != nil || q.Offset < 0 {
+				return q, usage("offset is %q, want the number of entries to skip", value)
+			}
+		case "limit":
+			if q.Limit, err = strconv.Atoi(value); err != nil || q.Limit < 0 {
+				return q, usage("limit is %q, want a number of entries, 0 for all", value)
 			}
 		case "unhealthy":
 			if q.Unhealthy, err = strconv.ParseBool(value); err != nil {
 				return q, usage("unhealthy is %q, want true or false", value)
 			}
 		default:
-			return q, usage("unknown query parameter %q, want path, depth or unhealthy", word)
+			return q, usage("unknown query parameter %q, want path, depth or unhealthy, or match, offset or limit", word)
 		}
 	}
 	return q, nil

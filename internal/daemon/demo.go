@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"github.com/failshut/failshut/cluster"
 	"github.com/failshut/failshut/internal/config"
@@ -119,8 +120,24 @@ func (d *Demo) open(ctx context.Context) error {
 	}
 	return d.openNode(ctx, plan, nodeOptions{
 		File: d.cfg.Node, Dir: d.cfg.Dir, Raft: node.Membership{Config: raft}, Disk: d.disk(), Seed: d.cfg.Seed, Listen: d.cfg.Listen, Decisions: d.decisions(plan),
-		Log: d.cfg.Log, Metrics: d.cfg.Metrics, Hooks: d.hooks(), Progress: d.cfg.Progress,
+		Log: d.cfg.Log, Metrics: d.cfg.Metrics, Hooks: d.hooks(), Progress: d.cfg.Progress, Demo: d,
 	})
+}
+
+// CrashActor makes a child of the supervision tree panic.
+func (d *Demo) CrashActor(path string) error {
+	tree := d.node.Tree()
+	if tree == nil {
+		return errors.New("the node is still starting")
+	}
+	return tree.Inject(path, supervision.Panic)
+}
+
+// CutFeed interrupts the exchange's market data for five seconds.
+func (d *Demo) CutFeed() {
+	for _, x := range d.exchanges {
+		x.CutFeed(5 * time.Second)
+	}
 }
 
 func (d *Demo) ledgerPath() string { return filepath.Join(d.cfg.Dir, "ledger.jsonl") }

@@ -19,6 +19,7 @@ import (
 	"github.com/failshut/failshut/internal/admin"
 	"github.com/failshut/failshut/internal/audit"
 	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/console"
 	"github.com/failshut/failshut/internal/control"
 	"github.com/failshut/failshut/internal/datadir"
 	"github.com/failshut/failshut/internal/journal"
@@ -70,6 +71,7 @@ type nodeOptions struct {
 	Metrics   func(*node.Node) http.Handler
 	Hooks     node.Hooks
 	Progress  func(format string, args ...any)
+	Demo      control.Demo // nil except in the demo
 }
 
 // begin creates the node's actor system on the real clock.
@@ -112,7 +114,7 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	if err != nil {
 		return err
 	}
-	access.Log, access.Stranger = c.Log, c.Hooks.HandshakeFailed
+	access.Log, access.Stranger, access.Demo = c.Log, c.Hooks.HandshakeFailed, c.Demo
 	s.tracer = node.NewTracer(c.File.Node.Telemetry, tracing.Config{
 		Cluster: c.Raft.Cluster, Node: plan.Node, Clock: s.sys, Metrics: c.Hooks.Metrics, Log: c.Log, Environ: os.Environ(),
 	})
@@ -139,11 +141,14 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 		}
 		switch {
 		case name == "socket":
-			addr = "--addr unix:" + addr
+			c.Progress("socket: --addr unix:%s", addr)
 		case c.TLS != nil:
-			addr = "--addr https://" + addr
+			c.Progress("admin: --addr https://%s", addr)
+			c.Progress("console: https://%s%s", addr, console.Path)
+		default:
+			c.Progress("admin: %s", addr)
+			c.Progress("console: http://%s%s", addr, console.Path)
 		}
-		c.Progress("%s: %s", name, addr)
 	}
 	metrics := c.Metrics(n) // SLOs need the metrics even if they are not served
 	if !c.File.Node.Telemetry.Metrics.Enabled {

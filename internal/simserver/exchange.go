@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/config"
@@ -61,6 +62,7 @@ type Exchange struct {
 	acceptor *fix.Acceptor
 	entry    atomic.Pointer[supervision.StartContext] // start context of the acceptor's child
 	ledger   *sim.Ledger
+	silence  atomic.Int64 // monotonic time until which the feed sends nothing
 }
 
 const exchangeName = "exchange"
@@ -176,6 +178,10 @@ func (x *Exchange) feedConfig() (f sim.FeedConfig, err error) {
 		f.Session = sim.FeedSession(x.cfg.Seed, x.cfg.Began)
 	}
 	f.Heartbeat, f.Packet, f.Flush, f.Hooks.Bound = file.Heartbeat, file.Packet, file.Flush, x.request.set
+	f.Hooks.Withhold = func(string, []byte) bool {
+		until := x.silence.Load()
+		return until != 0 && x.sys.Mono() < until
+	}
 	f.Hooks.Snapshots, f.Snapshots.Rate, f.Snapshots.Burst = x.snapshot.set, file.Snapshot.PerClient, file.Snapshot.Burst
 	f.Answers.Messages, f.Answers.Rate, f.Answers.Burst = file.Request.Messages, file.Request.PerClient, file.Request.Burst
 	if x.cfg.Embedded {
@@ -202,6 +208,9 @@ func (x *Exchange) feedConfig() (f sim.FeedConfig, err error) {
 func (x *Exchange) Port() sim.Port {
 	return sim.NewEntrance(actors.Follow[sim.ExchangeMessage](x.sys, exchangeName))
 }
+
+// CutFeed drops all market data packets, including heartbeats, for the next d.
+func (x *Exchange) CutFeed(d time.Duration) { x.silence.Store(x.sys.Mono() + int64(d)) }
 
 // Arm replaces the exchange's fault plan and waits until it is in effect.
 func (x *Exchange) Arm(ctx context.Context, faults []sim.Fault) error {

@@ -24,6 +24,7 @@ var layers = []struct {
 	{"internal/freeport", 0},
 	{"internal/drill/result", 0},
 	{"internal/report", 1},
+	{"internal/console", 1},
 	{"internal/performance", 1},
 	{"internal/telemetry/series", 1},
 	{"internal/formats", 0},

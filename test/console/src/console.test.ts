@@ -1,0 +1,130 @@
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { button, gateIs, inspect, launch, open, signIn, startDemo, startNode, submit } from "./rig.js";
+
+const browser = await launch();
+after(() => browser.close());
+
+test("every view shows the demo's data", async (t) => {
+  const page = await open(t, browser, (await startDemo(t)).url);
+  await gateIs(page, "OPEN");
+  await signIn(page, { demo: "ann" });
+  const views = [
+    ["Actors", "tree", "reconciler"],
+    ["Feeds", "feeds", "BOLT"],
+    ["Cluster", "cluster", "n1 (this node)"],
+    ["SLOs", "slo", "gate-availability"],
+    ["Audit", "audit", "console.login"],
+    ["Overview", "overview", "USD"],
+    ["Orders", "orders", "filled"],
+  ] as const;
+  for (const [title, name, cell] of views) {
+    await page.getByRole("link", { name: title, exact: true }).click();
+    await page.getByRole("cell", { name: cell, exact: true }).first().waitFor();
+    await inspect(page, name);
+  }
+  const filled = page.getByRole("row").filter({ has: page.getByRole("cell", { name: "filled", exact: true }) });
+  await page.goto(new URL((await filled.first().getByRole("link").getAttribute("href")) ?? "", page.url()).href);
+  await page.getByRole("cell", { name: "intent", exact: true }).waitFor();
+  await page.getByRole("cell", { name: "strategy.handle" }).waitFor();
+  await inspect(page, "order");
+});
+
+test("a trip closes the gate, its reason stays text, and the reset needs two operators", async (t) => {
+  const { url } = await startDemo(t);
+  const ann = await open(t, browser, url);
+  await gateIs(ann, "OPEN");
+  await signIn(ann, { demo: "ann" });
+  const markup = `<img src=x onerror="document.title='run'"><b>bold</b>`;
+  await button(ann, "Kill switch").click();
+  await inspect(ann, "trip");
+  await submit(ann, markup, /is active in mode CLOSED/);
+  await gateIs(ann, "CLOSED");
+  await ann.getByRole("cell", { name: markup, exact: true }).waitFor();
+  assert.equal(await ann.locator("main img, main b").count(), 0);
+  await inspect(ann, "tripped");
+
+  await button(ann, "Reset */*/*").click();
+  await submit(ann, "checked", /1 of 2 approvals/);
+  await button(ann, "Reset */*/*").click();
+  await submit(ann, "checked", /a different operator/);
+  await gateIs(ann, "CLOSED");
+  const bob = await open(t, browser, url);
+  await gateIs(bob, "CLOSED");
+  await signIn(bob, { demo: "bob" });
+  await button(bob, "Reset */*/*").click();
+  await submit(bob, "checked", /was applied/);
+  await gateIs(ann, "OPEN");
+
+  await ann.getByRole("link", { name: "Audit" }).click();
+  await ann.getByRole("cell", { name: markup }).waitFor();
+  assert.equal(await ann.locator("main img, main b").count(), 0);
+});
+
+test("the demo recovers from a crashed actor and a cut feed", async (t) => {
+  const page = await open(t, browser, `${(await startDemo(t)).url}#tree?match=cross1/strategy`);
+  await gateIs(page, "OPEN");
+  assert.ok(await button(page, "Crash strategies/cross1/strategy").isDisabled());
+  await signIn(page, { demo: "ann" });
+  await button(page, "Crash strategies/cross1/strategy").click();
+  await page.getByRole("row", { name: /running 1 .* crash at/ }).waitFor();
+
+  await page.getByRole("link", { name: "Feeds" }).click();
+  const live = page.getByRole("row", { name: /ACME SIM live/ });
+  await live.waitFor();
+  await button(page, "Cut the feed for 5 s").click();
+  await page.getByRole("row", { name: /ACME SIM (?!live)/ }).waitFor();
+  await live.waitFor();
+});
+
+test("a paused node is shown as unknown, never as open", async (t) => {
+  const node = await startDemo(t);
+  const page = await open(t, browser, node.url);
+  await gateIs(page, "OPEN");
+  node.process.kill("SIGSTOP");
+  await gateIs(page, "UNKNOWN");
+  await page.getByRole("alert").getByText("The state is unknown").waitFor();
+  assert.doesNotMatch(`${await page.title()} ${await page.locator("body").innerText()}`, /OPEN|running|live/);
+  await inspect(page, "unknown");
+  node.process.kill("SIGCONT");
+  await gateIs(page, "(OPEN|CLOSED|CANCEL_ONLY|REDUCE_ONLY)");
+});
+
+test("a viewer cannot act, and nothing is shown without a login", async (t) => {
+  const { url } = await startNode(t);
+  const trader = await open(t, browser, url);
+  await trader.getByText("Sign in to see this node.").waitFor();
+  await button(trader, "Kill switch").click();
+  await trader.getByLabel("Token").fill("wrong");
+  await trader.keyboard.press("Enter");
+  await trader.getByText("unknown token").waitFor();
+  await trader.keyboard.press("Escape");
+  await signIn(trader, { token: "trader" });
+  await gateIs(trader, "OPEN");
+  assert.equal(await trader.evaluate("document.cookie"), "");
+  await button(trader, "Kill switch").click();
+  await submit(trader, "test", /is active/);
+
+  const viewer = await open(t, browser, url);
+  await signIn(viewer, { token: "viewer" });
+  await gateIs(viewer, "CLOSED");
+  assert.ok(await button(viewer, "Kill switch").isDisabled());
+  assert.ok(await button(viewer, "Reset */*/*").isDisabled());
+  const status = (path: string) => fetch(path, { method: "POST", headers: { "Idempotency-Key": "k" }, body: "{}" }).then((r) => r.status);
+  assert.equal(await viewer.evaluate(status, "/api/v1/trips"), 403);
+  assert.equal(await trader.evaluate(status, "/console/demo/cut-feed"), 404);
+  await button(viewer, "Sign out").click();
+  await viewer.getByText("Sign in to see this node.").waitFor();
+});
+
+test("the tree can be paged and searched with 10,000 actors", async (t) => {
+  const page = await open(t, browser, `${(await startNode(t, 5000)).url}#tree`);
+  await signIn(page, { token: "viewer" });
+  await page.getByText(/^1 to 100 of 10,0\d\d$/).waitFor({ timeout: 300_000 });
+  assert.equal(await page.getByRole("row").count(), 101);
+  await button(page, "Next").click();
+  await page.getByText(/^101 to 200 of/).waitFor();
+  await page.getByLabel("Filter by path").fill("s4999/");
+  await page.getByRole("row", { name: /^strategies\/s4999\/strategy running/ }).waitFor();
+  assert.equal(await page.getByRole("row").count(), 2);
+});

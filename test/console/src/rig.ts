@@ -1,0 +1,140 @@
+// Starts nodes and browser pages for the tests.
+import assert from "node:assert/strict";
+import { type ChildProcess, execFileSync, spawn } from "node:child_process";
+import { createHash } from "node:crypto";
+import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { createInterface } from "node:readline";
+import type { TestContext } from "node:test";
+import axe from "axe-core";
+import { type Browser, chromium, type Page } from "playwright-core";
+
+const binary = resolve(process.env.FAILSHUT ?? "../../bin/failshut");
+export const laptop = { width: 1280, height: 800 };
+export const phone = { width: 375, height: 740 };
+
+export function launch(): Promise<Browser> {
+  const executablePath = execFileSync("which", [process.env.CHROMIUM ?? "chromium"], { encoding: "utf8" }).trim();
+  const args = ["--disable-quic", "--disable-background-networking", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"];
+  return chromium.launch({ executablePath, args });
+}
+
+export interface Node {
+  url: string;
+  process: ChildProcess;
+}
+
+/** start runs the binary until the test ends, and returns the console URL that it prints. */
+async function start(t: TestContext, dir: string, args: string[]): Promise<Node> {
+  const child = spawn(binary, args, { cwd: dir, stdio: ["ignore", "ignore", "pipe"] });
+  const exited = once(child, "exit");
+  t.after(async () => {
+    child.kill("SIGKILL");
+    await exited;
+    rmSync(dir, { recursive: true });
+  });
+  const output: string[] = [];
+  return new Promise((resolve, reject) => {
+    createInterface(child.stderr).on("line", (line) => {
+      if (output.length < 100) output.push(line);
+      if (line.startsWith("console: ")) resolve({ url: line.slice("console: ".length), process: child });
+    });
+    child.on("close", () => reject(new Error(`the node exited:\n${output.join("\n")}`)));
+  });
+}
+
+export function startDemo(t: TestContext): Promise<Node> {
+  return start(t, mkdtempSync(join(tmpdir(), "console")), ["demo", "--data", "data"]);
+}
+
+/** startNode runs an ordinary node without anonymous access. The token of each role is the role's name. */
+export function startNode(t: TestContext, strategies = 1): Promise<Node> {
+  const dir = mkdtempSync(join(tmpdir(), "console"));
+  const tokens = ["viewer", "trader"].map((role) => ({
+    name: role,
+    roles: [role],
+    sha256: createHash("sha256").update(role).digest("hex"),
+  }));
+  const config = {
+    node: { data: "data" },
+    admin: { listen: "127.0.0.1:0", anonymous: "none", tokens },
+    venues: [{ name: "SIM", kind: "sim" }],
+    instruments: [{ symbol: "ACME", currency: "USD", tick: "0.01", lot: 1, multiplier: 1 }],
+    strategies: Array.from({ length: strategies }, (_, n) => ({ name: `s${n}`, use: "sma", bars: "1h" })),
+    risk: {
+      first_open: "auto",
+      preset: { name: "standard", max_order_value: 25000, max_position_value: 50000, max_daily_loss: 1000 },
+    },
+  };
+  writeFileSync(join(dir, "node.yaml"), JSON.stringify(config, null, 1));
+  execFileSync(binary, ["cluster", "init", "--config", "node.yaml"], { cwd: dir, stdio: "pipe" });
+  return start(t, dir, ["run", "--config", "node.yaml"]);
+}
+
+/** open returns a page in a new browser profile. A script error or a breach of the content policy fails the test. */
+export async function open(t: TestContext, browser: Browser, url: string): Promise<Page> {
+  const context = await browser.newContext({ viewport: laptop });
+  context.setDefaultTimeout(60_000);
+  const page = await context.newPage();
+  const errors: string[] = [];
+  page.on("pageerror", (error) => errors.push(error.message));
+  page.on("console", (m) => /Content Security Policy|Trusted/.test(m.text()) && errors.push(m.text()));
+  t.after(async () => {
+    await context.close();
+    assert.deepEqual(errors, []);
+  });
+  await page.goto(url);
+  return page;
+}
+
+export function gateIs(page: Page, mode: string): Promise<void> {
+  return page
+    .getByRole("status")
+    .filter({ hasText: new RegExp(`^${mode}$`) })
+    .waitFor();
+}
+
+export function button(page: Page, name: string) {
+  return page.getByRole("button", { name, exact: true }).first();
+}
+
+export async function signIn(page: Page, as: { demo: string } | { token: string }): Promise<void> {
+  await button(page, "Sign in").click();
+  if ("demo" in as) await page.getByLabel("Operator of the demo").selectOption({ label: as.demo });
+  else await page.getByLabel("Token").fill(as.token);
+  await page.getByRole("dialog").getByRole("button", { name: "Sign in" }).click();
+  await button(page, "Sign out").waitFor();
+}
+
+/** submit fills in the open dialog's reason, waits for the outcome and closes the dialog. */
+export async function submit(page: Page, reason: string, outcome: RegExp): Promise<void> {
+  await page.getByLabel("Reason").fill(reason);
+  await page.keyboard.press("Enter");
+  await page.getByRole("dialog").getByText(outcome).waitFor();
+  await page.keyboard.press("Escape");
+}
+
+/** inspect checks accessibility and layout in both themes and widths. It saves screenshots if SCREENSHOTS names a directory. */
+export async function inspect(page: Page, name: string): Promise<void> {
+  await page.evaluate(axe.source);
+  for (const [size, colorScheme] of [
+    [phone, "dark"],
+    [laptop, "light"],
+  ] as const) {
+    await page.setViewportSize(size);
+    await page.emulateMedia({ colorScheme });
+    const { violations } = (await page.evaluate("axe.run()")) as axe.AxeResults;
+    const serious = violations.filter((v) => v.impact === "serious" || v.impact === "critical");
+    assert.deepEqual(
+      serious.map((v) => `${name}: ${v.id}: ${v.nodes[0]?.html}`),
+      [],
+    );
+    assert.ok(await page.evaluate("document.documentElement.scrollWidth <= innerWidth"), `${name} is wider than the screen`);
+    const { x, width } = (await button(page, "Kill switch").boundingBox()) ?? assert.fail(`${name} has no kill switch`);
+    assert.ok(x + width <= size.width, `${name}: the kill switch is off the screen`);
+    const dir = process.env.SCREENSHOTS;
+    if (dir) await page.screenshot({ path: join(dir, `${name}-${size.width}.png`), fullPage: name === "overview" });
+  }
+}

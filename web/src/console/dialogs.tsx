@@ -1,0 +1,148 @@
+// The dialogs that change something on the node.
+import type { ComponentChildren } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { post, request } from "./api";
+
+type Fields = Record<string, string>;
+
+/** Dialog is a modal form. submit returns the text to show afterwards, or nothing to close the dialog. */
+function Dialog(props: {
+  title: string;
+  verb: string;
+  danger?: boolean;
+  submit(fields: Fields): Promise<string | undefined>;
+  children: ComponentChildren;
+}) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const [state, setState] = useState<{ busy?: true; error?: string; result?: string }>({});
+  useLayoutEffect(() => dialog.current?.showModal(), []);
+  const close = () => dialog.current?.close();
+  const submit = (e: SubmitEvent) => {
+    e.preventDefault();
+    const fields = Object.fromEntries(new FormData(e.target as HTMLFormElement, e.submitter)) as Fields;
+    setState({ busy: true });
+    props.submit(fields).then(
+      (result) => (result ? setState({ result }) : close()),
+      (error: Error) => setState({ error: error.message }),
+    );
+  };
+  return (
+    <dialog ref={dialog} aria-labelledby="dialog-title">
+      <h2 id="dialog-title">{props.title}</h2>
+      <form onSubmit={submit}>
+        {!state.result && props.children}
+        <p role="alert" class={state.error ? "bad" : ""}>
+          {state.error ?? state.result}
+        </p>
+        <p class="controls end">
+          <button type="button" onClick={close}>
+            {state.result ? "Close" : "Cancel"}
+          </button>
+          {!state.result && (
+            <button type="submit" class={props.danger ? "danger" : "primary"} disabled={state.busy}>
+              {props.verb}
+            </button>
+          )}
+        </p>
+      </form>
+    </dialog>
+  );
+}
+
+function Reason() {
+  return (
+    <label>
+      Reason, for the audit log
+      <input name="reason" required autofocus autocomplete="off" />
+    </label>
+  );
+}
+
+function Scope({ scopes }: { scopes: string[] }) {
+  return (
+    <label>
+      Scope, as account/strategy/instrument
+      <input name="scope" required defaultValue="*/*/*" list="scopes" autocomplete="off" />
+      <datalist id="scopes">
+        {scopes.map((scope) => (
+          <option key={scope} value={scope} />
+        ))}
+      </datalist>
+    </label>
+  );
+}
+
+export function TripDialog({ scopes }: { scopes: string[] }) {
+  const submit = async (fields: Fields) => {
+    type Answer = { scope: string; mode: string; state: string; live_orders: number };
+    const a = await post<Answer>("/api/v1/trips", { ...fields, wait_ms: 3000 });
+    const active = `The kill switch for ${a.scope} is active in mode ${a.mode}`;
+    if (a.state === "CONFIRMED") return `${active} and confirmed.`;
+    return `${active}, but not confirmed yet (${a.state}). Open orders: ${a.live_orders}.`;
+  };
+  return (
+    <Dialog title="Kill switch" verb="Stop trading" danger submit={submit}>
+      <Scope scopes={scopes} />
+      <label>
+        Mode
+        <select name="mode">
+          <option value="CLOSED">CLOSED: cancel open orders and send no more</option>
+          <option value="CANCEL_ONLY">CANCEL_ONLY: allow only cancels</option>
+          <option value="REDUCE_ONLY">REDUCE_ONLY: allow orders that reduce a position</option>
+        </select>
+      </label>
+      <Reason />
+    </Dialog>
+  );
+}
+
+/** ResetDialog clears only the given trips, so that it cannot clear one that the operator has not seen. */
+export function ResetDialog({ scope, trips }: { scope: string; trips: string[] }) {
+  const submit = async ({ reason }: Fields) => {
+    type Answer = { approval: { needed: number; have: number } | null };
+    const { approval } = await post<Answer>("/api/v1/resets", { scope, trips, reason });
+    if (!approval) return `The reset of ${scope} was applied. Trading resumes when nothing else blocks it.`;
+    return `This reset has ${approval.have} of ${approval.needed} approvals. Another operator must sign in and reset ${scope} within an hour.`;
+  };
+  return (
+    <Dialog title={`Reset ${scope}`} verb="Allow trading" submit={submit}>
+      <Reason />
+    </Dialog>
+  );
+}
+
+export function SignInDialog({ demo, done }: { demo: boolean; done(): void }) {
+  const submit = async ({ token = "" }: Fields) => {
+    if (/[^ -~]/.test(token)) throw new Error("A token has only ASCII characters.");
+    await request("/console/login", { method: "POST", headers: { Authorization: `Bearer ${token.trim()}` } });
+    done();
+    return undefined;
+  };
+  return (
+    <Dialog title="Sign in" verb="Sign in" submit={submit}>
+      {demo ? (
+        <label>
+          Operator of the demo
+          <select name="token">
+            <option value="example-ann-not-for-production">ann</option>
+            <option value="example-bob-not-for-production">bob</option>
+          </select>
+        </label>
+      ) : (
+        <label>
+          Token, as configured in admin.tokens
+          <input name="token" type="password" required autofocus autocomplete="current-password" />
+        </label>
+      )}
+    </Dialog>
+  );
+}
+
+/** Notice reports the failure of an action that has no dialog of its own. */
+export function Notice({ error }: { error: Error }) {
+  return (
+    <Dialog title="Request failed" verb="OK" submit={async () => undefined}>
+      <p>{error.message}</p>
+    </Dialog>
+  );
+}

@@ -1,0 +1,176 @@
+// The fields of the admin API's responses that the console uses. See docs/reference/json.md.
+// Amounts are decimal strings, and times are RFC 3339.
+
+export type Role = "viewer" | "trader" | "risk" | "admin";
+
+export interface Problem {
+  schema: "failshut.error/1";
+  code: string;
+  message: string;
+}
+
+export interface KillSwitch {
+  trip_id: string;
+  scope: string;
+  mode: string;
+  by: string;
+  reason: string;
+  at: string;
+  state: string;
+}
+
+export interface Gate {
+  open: boolean;
+  mode: string;
+  node: string;
+  why: { code: string; scope: string; since: string | null }[];
+  scopes: { scope: string; mode: string }[];
+  latches: KillSwitch[];
+}
+
+export interface Status {
+  version: string;
+  warnings: string[];
+  accounts: {
+    account: string;
+    venue: string;
+    session: string;
+    mode: string;
+    live_orders: number;
+    unknown_orders: number;
+    position_check: string;
+  }[];
+  feeds: { name: string; symbol: string; state: string; seq: string; age_ms: number; trading_status: string }[];
+  strategies: { name: string; use: string; account: string; status: string; since: string | null }[];
+}
+
+export interface Positions {
+  at: string;
+  accounts: { account: string; whole: boolean; why: string | null }[];
+  positions: {
+    account: string;
+    strategy: string | null;
+    symbol: string;
+    currency: string;
+    qty: string;
+    avg: string | null;
+    mark: string | null;
+    realised: string | null;
+    unrealised: string | null;
+    net: string | null;
+  }[];
+  totals: { currency: string; net: string | null }[];
+}
+
+export interface Usage {
+  limits: { account: string; scope: string; measure: string; limit: string; used: string; ratio: number }[];
+  unknown: string[];
+}
+
+export interface Actor {
+  path: string;
+  kind: string;
+  status: string;
+  ready: boolean;
+  restarts: number;
+  last_end: { reason: string; at: string } | null;
+  mailbox: { lanes: { capacity: number; queued: number }[]; handled: number; dropped: Record<string, number> } | null;
+}
+
+export interface Order {
+  id: string;
+  order_id: string | null;
+  account: string;
+  strategy: string | null;
+  symbol: string;
+  side: string;
+  type: string;
+  tif: string;
+  qty: string;
+  price: string | null;
+  cum: string;
+  avg: string | null;
+  status: string;
+  reason: string | null;
+  opened_at: string;
+  history?: { at: string; kind: string; text: string }[];
+}
+
+export interface Orders {
+  next: string | null;
+  accounts: Positions["accounts"];
+  orders: Order[];
+}
+
+export interface Trace {
+  trace_id: string;
+  spans: { id: string; parent?: string; name: string; offset_ns: number; duration_ns: number; error?: string }[];
+}
+
+export interface Cluster {
+  cluster: string;
+  node: string;
+  term: number;
+  leader: string | null;
+  commit_index: number;
+  nodes: {
+    id: string;
+    addr: string;
+    role: string;
+    state: string;
+    healthy: boolean;
+    lag: number | null;
+    version: string | null;
+    mode: string | null;
+    free_bytes: number | null;
+  }[];
+}
+
+export interface SLO {
+  from: string;
+  objectives: {
+    name: string;
+    target: number;
+    attainment: number | null;
+    budget_spent_30d: number | null;
+    burn_rate_1h: number | null;
+  }[];
+  alerts: { name: string; severity: string; since: string; summary: string; runbook: string }[];
+}
+
+export interface Audit {
+  next?: string | null;
+  write_error?: string;
+  records: {
+    id: string;
+    at: string;
+    action: string;
+    target?: string;
+    outcome: string;
+    who: string;
+    reason?: string;
+    request?: Record<string, unknown>;
+    cause?: string;
+  }[];
+}
+
+/** Parts maps each endpoint that can be watched to its response. */
+export interface Parts {
+  status: Status;
+  positions: Positions;
+  "limits/usage": Usage;
+  tree: { nodes: Actor[]; total: number };
+  orders: Orders;
+  cluster: Cluster;
+  slo: SLO;
+}
+
+export interface WatchEvent {
+  schema: string;
+  elapsed_ms: number;
+  who: string;
+  roles: Role[];
+  demo: boolean;
+  gate: Gate;
+  parts: { [Name in keyof Parts]?: Parts[Name] | Problem };
+}

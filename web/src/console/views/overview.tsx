@@ -1,0 +1,169 @@
+import { isProblem } from "../api";
+import { ProfitChart } from "../chart";
+import { amount, count, none, percent, rounded, sum, time, words } from "../format";
+import type { Positions, Status, Usage } from "../types";
+import { Card, Figures, Incomplete, Loaded, Meter, Mode, Profit, State, Table, type View } from "../ui";
+import { GateCard } from "./gate";
+
+export const overview: View = {
+  title: "Overview",
+  watch: () => ({ status: "", positions: "", "limits/usage": "" }),
+  Body(view) {
+    const { status, positions } = view.parts;
+    return (
+      <>
+        {view.gate && <GateCard gate={view.gate} view={view} />}
+        {status && positions && !isProblem(status) && !isProblem(positions) && (
+          <Summary status={status} positions={positions} />
+        )}
+        <div class="columns">
+          <Card title="Net PnL">
+            <Loaded value={positions}>{(p) => <Charts positions={p} />}</Loaded>
+          </Card>
+          <Card title="Limit use">
+            <Loaded value={view.parts["limits/usage"]}>{(usage) => <Limits usage={usage} />}</Loaded>
+          </Card>
+        </div>
+        <Card title="Positions">
+          <Loaded value={positions}>{(p) => <PositionTable positions={p} />}</Loaded>
+        </Card>
+        <div class="columns">
+          <Card title="Accounts">
+            <Loaded value={status}>{(s) => <Accounts status={s} />}</Loaded>
+          </Card>
+          <Card title="Strategies">
+            <Loaded value={status}>{(s) => <Strategies status={s} />}</Loaded>
+          </Card>
+        </div>
+      </>
+    );
+  },
+};
+
+/** netByCurrency never adds amounts of different currencies. */
+function netByCurrency({ totals }: Positions): [string, string | null][] {
+  const currencies = [...new Set(totals.map((t) => t.currency))];
+  return currencies.map((c) => [c, sum(totals.filter((t) => t.currency === c).map((t) => t.net))]);
+}
+
+function Summary({ status, positions }: { status: Status; positions: Positions }) {
+  const total = (of: (a: Status["accounts"][number]) => number) => status.accounts.reduce((n, a) => n + of(a), 0);
+  const share = <T,>(all: T[], good: (x: T) => boolean) => (
+    <span class={all.every(good) ? "" : "warn"}>{`${count(all.filter(good).length)} of ${count(all.length)}`}</span>
+  );
+  const unknown = total((a) => a.unknown_orders);
+  return (
+    <>
+      <Figures
+        items={[
+          ...netByCurrency(positions).map(([c, net]): [string, preact.VNode] => [
+            `Net PnL, ${c}`,
+            <Profit key={c} value={net} currency={c} />,
+          ]),
+          ["Open orders", count(total((a) => a.live_orders))],
+          ["Orders in unknown state", unknown ? <span class="bad">{count(unknown)}</span> : "0"],
+          ["Strategies running", share(status.strategies, (s) => s.status === "running")],
+          ["Instruments live", share(status.feeds, (f) => f.state === "live")],
+        ]}
+      />
+      {status.warnings.map((text) => (
+        <p key={text} class="warning">
+          {text}
+        </p>
+      ))}
+    </>
+  );
+}
+
+function Charts({ positions }: { positions: Positions }) {
+  const nets = netByCurrency(positions);
+  if (nets.length === 0) return <p class="note">No order has been filled yet.</p>;
+  return nets.map(([currency, net]) => (
+    <div key={currency}>
+      <p class="note">{currency}, after fees, since this page was opened</p>
+      <ProfitChart currency={currency} at={positions.at} net={net} />
+    </div>
+  ));
+}
+
+function Limits({ usage }: { usage: Usage }) {
+  return (
+    <>
+      {usage.unknown.length > 0 && <p class="warn">No figures for {usage.unknown.join(", ")}.</p>}
+      <Table
+        rows={usage.limits}
+        id={(l) => l.account + l.scope + l.measure}
+        page={5}
+        empty="No limit is in use."
+        columns={[
+          ["Limit", (l) => words(l.measure.replace(/^max_/, ""))],
+          ["Scope", (l) => <code title={`account ${l.account}`}>{l.scope}</code>],
+          ["Used", (l) => `${rounded(l.used)} of ${amount(l.limit)}`, "number wide"],
+          ["Share", (l) => <Meter ratio={l.ratio}>{percent(l.ratio, 0)}</Meter>, "number"],
+        ]}
+      />
+    </>
+  );
+}
+
+function PositionTable({ positions }: { positions: Positions }) {
+  return (
+    <>
+      <Incomplete accounts={positions.accounts} />
+      <Table
+        rows={positions.positions}
+        id={(p) => `${p.account}/${p.strategy}/${p.symbol}`}
+        page={20}
+        empty="No positions."
+        columns={[
+          ["Account", (p) => p.account, "wide"],
+          ["Strategy", (p) => p.strategy ?? none],
+          ["Symbol", (p) => p.symbol],
+          ["Quantity", (p) => amount(p.qty), "number"],
+          ["Average price", (p) => rounded(p.avg), "number wide"],
+          ["Mark", (p) => amount(p.mark), "number wide"],
+          ["Realised", (p) => <Profit value={p.realised} currency={p.currency} />, "number wide"],
+          ["Unrealised", (p) => <Profit value={p.unrealised} currency={p.currency} />, "number wide"],
+          ["Net PnL", (p) => <Profit value={p.net} currency={p.currency} />, "number"],
+          ["Currency", (p) => p.currency, "wide"],
+        ]}
+      />
+    </>
+  );
+}
+
+function Accounts({ status }: { status: Status }) {
+  return (
+    <Table
+      rows={status.accounts}
+      id={(a) => a.account}
+      page={20}
+      empty="This node owns no account."
+      columns={[
+        ["Account", (a) => a.account],
+        ["Venue", (a) => a.venue, "wide"],
+        ["Mode", (a) => <Mode mode={a.mode} />],
+        ["Session", (a) => <State value={a.session} good="open" />],
+        ["Positions", (a) => <State value={a.position_check} good="verified" />],
+      ]}
+    />
+  );
+}
+
+function Strategies({ status }: { status: Status }) {
+  return (
+    <Table
+      rows={status.strategies}
+      id={(s) => s.name}
+      page={20}
+      empty="This node runs no strategy."
+      columns={[
+        ["Strategy", (s) => s.name],
+        ["Type", (s) => s.use, "wide"],
+        ["Account", (s) => s.account],
+        ["Status", (s) => <State value={s.status} good="running" />],
+        ["Since", (s) => time(s.since), "wide"],
+      ]}
+    />
+  );
+}
