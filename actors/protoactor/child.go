@@ -1,0 +1,176 @@
+package protoactor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/mailbox"
+	"github.com/failshut/failshut/supervision"
+)
+
+// Child returns a supervised child that runs a protoactor actor. It has the settings of
+// [supervision.DefaultChild], and is ready once the actor has handled Started. The actor's PID is
+// system.NewLocalPID(path), where path is the child's path in the tree. That PID reaches each new
+// run, whereas Context.Self identifies one run.
+//
+// A panic, or a failure that the actor escalates from its own children, stops the actor. The
+// Failshut supervisor then decides whether to start a new one. Watchers get Terminated, and queued
+// messages become dead letters.
+//
+// The actor runs on its own goroutine, where it may block for up to the child's Watchdog. Its
+// mailbox is like that of [Mailbox]. Mailbox, dispatcher, guardian and spawn function options are
+// ignored.
+func Child(system *actor.ActorSystem, name string, box mailbox.Config, producer actor.Producer, opts ...actor.PropsOption) supervision.Child {
+	child := supervision.DefaultChild(name, func(_ context.Context, sc *supervision.StartContext) error {
+		if system == nil || producer == nil {
+			return fmt.Errorf("%w: child %s requires an actor system and a producer", actors.ErrConfig, name)
+		}
+		q, err := newQueue(system, box)
+		if err != nil {
+			return err
+		}
+		h := &host{queue: q, sc: sc, props: actor.PropsFromProducer(producer, opts...)}
+		if h.wakeups, err = actors.NewPipe[struct{}](sc.System(), 1); err != nil {
+			return err
+		}
+		q.wake = func() { _ = h.wakeups.Offer(struct{}{}) } // if it is full, a wake-up is pending
+		h.props.Configure(actor.WithMailbox(func() actor.Mailbox { return q }))
+		sc.Run(h.run)
+		return nil
+	})
+	child.Manual = true
+	return child
+}
+
+// host runs one incarnation of a protoactor actor in a worker function, and acts as its parent.
+type host struct {
+	*queue
+	sc      *supervision.StartContext
+	props   *actor.Props
+	wakeups *actors.Pipe[struct{}]
+
+	// Only the worker uses these fields, because the actor runs on its goroutine.
+	stopping, stopped bool
+	failure           error
+}
+
+func (h *host) run(ctx context.Context, out actors.Outside) error {
+	public := &process{
+		system: h.system, fence: h.sc.Fence(),
+		post: func(_ *actor.PID, message any) { h.PostUserMessage(message) },
+		stop: func() { h.PostSystemMessage(&actor.Stop{}) },
+	}
+	if err := public.register(string(h.sc.Path())); err != nil {
+		return err
+	}
+	defer public.end()
+	defer h.box.Close(mailbox.Stopped)
+	if !out.System().Deterministic() {
+		// A hung handler never returns to the loop below, so release its senders from outside.
+		defer context.AfterFunc(ctx, func() {
+			h.box.Close(mailbox.Stopped)
+			if public.abandoned() {
+				public.end()
+			}
+		})()
+	}
+
+	// An abandoned run may still be registered, so the actor's own ID includes the epoch.
+	id := fmt.Sprintf("%s#%d", h.sc.Path(), h.sc.Epoch())
+	parent, added := h.system.ProcessRegistry.Add(parentProcess{h}, id+"#parent")
+	if !added {
+		return fmt.Errorf("protoactor: spawn %s: %w", id, actor.ErrNameExists)
+	}
+	defer h.system.ProcessRegistry.Remove(parent)
+	if _, err := actor.DefaultSpawner(h.system, id, h.props, spawner{h.system.Root, parent}); err != nil {
+		return fmt.Errorf("protoactor: spawn %s: %w", id, err)
+	}
+	defer h.release()
+	h.loop(ctx, out)
+	return h.failure
+}
+
+// loop handles messages until the actor and its children have stopped, or the run is abandoned.
+func (h *host) loop(ctx context.Context, out actors.Outside) {
+	for ready := false; !h.stopped; out.Beat() {
+		if ctx.Err() != nil {
+			h.stop()
+			ctx = context.WithoutCancel(ctx) // the child's Shutdown timeout limits the wait
+		}
+		if h.step() {
+			if !ready && h.startSeen && !h.stopping {
+				ready = h.sc.Ready("") == nil
+			}
+			continue
+		}
+		if _, err := h.wakeups.Next(ctx, out); errors.Is(err, actors.ErrFenced) && h.stopping {
+			return
+		}
+	}
+}
+
+func (h *host) stop() {
+	if !h.stopping {
+		h.stopping = true
+		h.PostSystemMessage(&actor.Stop{})
+	}
+}
+
+// release removes what is left of an actor that could not finish stopping.
+func (h *host) release() {
+	if c, ok := h.invoker.(actor.Context); ok {
+		for _, child := range c.Children() {
+			h.system.Root.Stop(child)
+		}
+		h.system.ProcessRegistry.Remove(c.Self())
+	}
+}
+
+// fail is called on the worker's goroutine. After a panic, the stack still shows its origin.
+func (h *host) fail(reason any) {
+	h.sc.Log().Error("protoactor actor failed", "err", reason, "stack", string(debug.Stack()))
+	if h.failure == nil {
+		h.failure = fmt.Errorf("%w: %v", actors.ExitWith(actors.ReasonCrash), reason)
+	}
+	// After a panic in its Stopping or Stopped handler, protoactor never reports the actor's end.
+	h.stopped = h.stopSeen
+	h.stop()
+}
+
+// spawner makes parent the parent of a spawned actor.
+type spawner struct {
+	actor.SpawnerContext
+	parent *actor.PID
+}
+
+// Self returns the parent.
+func (s spawner) Self() *actor.PID { return s.parent }
+
+// parentProcess receives the failure and the end of a hosted actor.
+type parentProcess struct{ host *host }
+
+// SendUserMessage implements actor.Process. A Failshut supervisor takes no user messages.
+func (p parentProcess) SendUserMessage(to *actor.PID, message any) {
+	deadLetter(p.host.system, to, message)
+}
+
+// SendSystemMessage implements actor.Process.
+func (p parentProcess) SendSystemMessage(to *actor.PID, message any) {
+	switch m := message.(type) {
+	case *actor.Failure:
+		p.host.fail(m.Reason)
+	case *actor.Terminated:
+		p.host.stopped = true
+	case *actor.Watch, *actor.Unwatch: // the parent outlives the actor
+	default:
+		p.host.system.DeadLetter.SendSystemMessage(to, message)
+	}
+}
+
+// Stop implements actor.Process.
+func (p parentProcess) Stop(to *actor.PID) { p.SendSystemMessage(to, &actor.Stop{}) }
