@@ -42,6 +42,8 @@ var layers = []struct {
 	{"supervision", 3},
 	{"internal/caller", 3},
 	{"bench/load", 3},
+	{"actors/protoactor", 4},
+	{"actors/remote", 4}, // not below risk and cluster, which must not depend on it
 	{"feeds", 4},
 	{"risk", 4},
 	{"cluster", 4},

@@ -14,6 +14,7 @@ var owners = []struct {
 	why    string
 }{
 	{"github.com/asynkron/protoactor-go", []string{"actors"}, "package actors wraps protoactor"},
+	{"google.golang.org/grpc", []string{"actors/remote"}, "only protoactor's remoting protocol needs gRPC"},
 	{"github.com/hashicorp/raft", []string{"cluster"}, "package cluster wraps Raft"},
 	{"github.com/quickfixgo", []string{"orders/fix", "venues/fix", "internal/fix44/fix44test", "bench/internal/tickrig"}, "FIX stays behind Gateway and Port"},
 	{"github.com/prometheus/client_golang", []string{"internal/telemetry"}, "the core is observed through hooks"},
@@ -25,6 +26,10 @@ var owners = []struct {
 	{"github.com/klauspost/compress", []string{"feeds/capture", "feeds/history"}, "only the file readers decompress"},
 	{"github.com/parquet-go", []string{"feeds/history"}, "history files are opened in one place"},
 }
+
+// bridges maps each package that exists to connect to a dependency to the import path whose types
+// it may expose.
+var bridges = map[string]string{"actors/protoactor": "github.com/asynkron/protoactor-go/actor"}
 
 // standardOnly lists the packages that may import only the standard library.
 var standardOnly = []string{"market", "mailbox", "resilience"}
@@ -54,14 +59,14 @@ func anyInside(pkg string, dirs []string) bool {
 // Signatures reports exported declarations that expose a type of a dependency listed in owners.
 func Signatures(m *Module) []Violation {
 	var out []Violation
-	m.Each(func(_ string, f File) {
+	m.Each(func(pkg string, f File) {
 		if f.Test {
 			return
 		}
 		heavy := map[string]string{}
 		for imported, name := range f.Imports() {
 			for _, o := range owners {
-				if strings.HasPrefix(imported, o.prefix) {
+				if strings.HasPrefix(imported, o.prefix) && imported != bridges[pkg] {
 					heavy[name] = imported
 				}
 			}
