@@ -65,6 +65,9 @@ type Step struct {
 	Wait   time.Duration // delay after the previous step
 	Events []feeds.Event // delivered in order; sequence numbers and times are filled in, and a Bar keeps its length
 	Trip   bool          // triggers the kill switch for all trading
+	// Signals are published after Events, as if by another strategy. Set Topic, Data and Seq. A Seq
+	// that skips numbers of its topic simulates lost signals.
+	Signals []Signal
 }
 
 // Outcome is the result of a test run.
@@ -78,6 +81,8 @@ type Outcome struct {
 	Lives    int       // number of simulated process starts
 	Fired    []string  // distinct names of the venue faults that fired
 	Findings []string  // invariant violations, such as a duplicate order or a position mismatch
+
+	Published []Signal // signals that the strategy published, in order
 }
 
 // Ordered is an order sent in a test run, with any unsafe conditions, such as an unreliable order

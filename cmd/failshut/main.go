@@ -6,8 +6,12 @@ import (
 	"github.com/failshut/failshut/strategy/cross"
 	"github.com/failshut/failshut/strategy/quoter"
 	"github.com/failshut/failshut/strategy/sma"
+	"github.com/failshut/failshut/strategy/trend"
 )
 
 func main() {
-	failshut.Main(failshut.Strategy("cross", cross.New), failshut.Strategy("quoter", quoter.New), failshut.Strategy("sma", sma.New))
+	failshut.Main(
+		failshut.Strategy("cross", cross.New), failshut.Strategy("quoter", quoter.New), failshut.Strategy("sma", sma.New),
+		failshut.Strategy("trend", trend.New), failshut.Strategy("follower", trend.NewFollower),
+	)
 }

@@ -21,6 +21,7 @@ type script struct {
 	readers  *feeds.Fanout
 	venue    feeds.Sink // gets each bar ahead of the readers
 	trip     func()
+	signal   func(strategy.Signal)
 	watch    func() // called after each step
 	finished atomic.Bool
 
@@ -80,6 +81,9 @@ func (s *script) Receive(c *actors.Context[turn], m turn) error {
 		s.next++
 		for _, e := range step.Events {
 			s.apply(c, e)
+		}
+		for _, x := range step.Signals {
+			s.signal(x)
 		}
 		if step.Trip {
 			s.trip()

@@ -185,7 +185,9 @@ func (t *testRun) build() error {
 		w.Orders = func(_ string, d strategy.OrderRouter) strategy.OrderRouter { return f(d) }
 	}
 	var err error
-	t.node, err = node.New(t.plan, w, t.hooks(t.testProcess))
+	if t.node, err = node.New(t.plan, w, t.hooks(t.testProcess)); err == nil {
+		t.connectSignals()
+	}
 	return err
 }
 

@@ -75,6 +75,7 @@ func (d *decoder) checkNode(f *File, strategies Strategies) {
 		known.accounts = append(known.accounts, namesOf(v.Accounts, func(a Account) string { return string(a.Account) })...)
 	}
 	d.checkCluster(n, known)
+	d.checkSignals(n, known)
 	d.checkAdmin(n.Admin)
 	d.checkJournal(n.Journal)
 	d.checkFeeds(n, known)

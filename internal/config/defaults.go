@@ -21,6 +21,7 @@ func DefaultNode() Node {
 		Journal:     defaultJournal(),
 		Orders:      defaultOrders(),
 		Risk:        defaultRisk(),
+		Signals:     Signals{Queue: 1024, Timeout: time.Second},
 		Telemetry:   DefaultTelemetry(),
 		Supervision: defaultSupervision(),
 		Watchdog: Watchdog{

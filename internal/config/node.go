@@ -24,6 +24,7 @@ type Node struct {
 	// Strategy instances. Each runs on the node that owns its account.
 	Strategies []Strategy `yaml:"strategies"`
 
+	Signals     Signals     `yaml:"signals" opt:""`
 	Telemetry   Telemetry   `yaml:"telemetry" opt:""`
 	Supervision Supervision `yaml:"supervision" opt:""`
 	Watchdog    Watchdog    `yaml:"watchdog" opt:""`

@@ -49,6 +49,13 @@ func (n *Node) startStrategy(b *supervision.StartContext, p nodeplan.StrategyPla
 	fate := n.exitPolicies[p.Name]
 	why := fate.begin(strategy.PolicyOf(user), b.Epoch())
 	routes := n.routesOf(&p, b.Fence().Check)
+	to := actors.Follow[strategy.Message](n.sys, StrategyActor(p.Name))
+	endpoint := n.Signals.Connect(p.Name, to.Tell, b.Fence().Check)
+	if _, subscribes := user.(strategy.SignalHandler); subscribes {
+		for i := range routes {
+			routes[i].Desk = endpoint.TraceOrders(routes[i].Desk)
+		}
+	}
 	cfg := strategy.Config{
 		Name: p.Name, Account: p.Account, Contracts: p.Contracts, Incarnation: n.JournalEpoch(), TTL: n.plan.Orders.TTL,
 		Desk: routes[0].Desk, Routing: n.routingOf(routes), World: marketView{n, &p}, Events: n.strategyEvents(),
@@ -57,7 +64,7 @@ func (n *Node) startStrategy(b *supervision.StartContext, p nodeplan.StrategyPla
 		OrderSizeLimit: func(i market.Instrument) (market.Qty, bool) {
 			return n.Risk.OrderSizeLimit(n.plan.AccountFor(&p, i), p.Name, i)
 		},
-		MinOrderValue: n.minOrderValue(&p),
+		MinOrderValue: n.minOrderValue(&p), Signals: endpoint,
 
 		BarInterval: p.Bars.Interval, MidBars: p.Bars.Mid, Warmup: p.Bars.Warmup, WarmupUntil: p.Bars.WarmupUntil,
 	}

@@ -40,6 +40,7 @@ type Plan struct {
 	Journal     config.Journal
 	Disk        config.DiskWatch // disk latency and space thresholds; zero disables them
 	Supervision config.Supervision
+	SignalQueue int               // signals that may wait for each subscriber
 	Fingerprint map[string]string // hashes of the settings that must be equal on all nodes
 }
 
@@ -89,7 +90,7 @@ func FromFile(f *config.File, defs strategy.Defs) (*Plan, error) {
 		Node: n.Node.ID, Group: n.Journal.Group, Contracts: contracts,
 		Orders: n.Orders, Journal: n.Journal, Disk: n.Watchdog.Disk, Supervision: n.Supervision,
 	}
-	p.Cluster, p.TripResend = n.Cluster.Name, n.Risk.Trip.Resend
+	p.Cluster, p.TripResend, p.SignalQueue = n.Cluster.Name, n.Risk.Trip.Resend, n.Signals.Queue
 	p.NearLimit, p.BreakAfter = n.Risk.NearLimit, n.Risk.Controls.Break.CloseAfter
 	p.SelfTrade = map[string]orders.SelfTrade{"cancel_old": orders.CancelOld, "cancel_both": orders.CancelBoth}[n.Risk.Controls.SelfTrade]
 	days, err := calendarOf(n.Risk.Controls.Loss)

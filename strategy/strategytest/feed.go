@@ -29,6 +29,8 @@ const lineInterval = 10 * time.Millisecond
 //	suspect SYMBOL                 mark the book unreliable; also stale, recovering, quarantined
 //	live SYMBOL                    mark the book live and resend it
 //	halt SYMBOL                    halt trading; also auction, resume
+//	signal TOPIC DATA...           a signal from another strategy; DATA may be several words
+//	lost TOPIC                     a signal that does not arrive, and counts in Signal.Missed
 //	wait DURATION                  advance the clock
 //	trip                           trigger the kill switch
 //
@@ -69,6 +71,7 @@ type scriptBuilder struct {
 	books     map[market.Instrument]*book
 	steps     []strategy.Step
 	wait      time.Duration
+	signals   map[string]uint64 // last Seq, by topic
 
 	listed    []market.Contract
 	barLength time.Duration
@@ -85,7 +88,7 @@ type book struct {
 
 func newMarket(contracts []market.Contract, bars time.Duration) *scriptBuilder {
 	m := &scriptBuilder{
-		contracts: map[string]market.Contract{}, books: map[market.Instrument]*book{},
+		contracts: map[string]market.Contract{}, books: map[market.Instrument]*book{}, signals: map[string]uint64{},
 		listed: contracts, barLength: cmp.Or(bars, strategy.DefaultBarInterval),
 	}
 	for _, c := range contracts {
@@ -106,6 +109,9 @@ var statuses = map[string]market.TradingStatus{
 }
 
 func (m *scriptBuilder) line(words []string) error {
+	if words[0] == "signal" || words[0] == "lost" {
+		return m.signal(words)
+	}
 	want := map[string]int{"quote": 6, "trade": 4, "bar": 7, "trip": 1, "wait": 2}
 	_, state := states[words[0]]
 	status, isStatus := statuses[words[0]]
@@ -114,7 +120,7 @@ func (m *scriptBuilder) line(words []string) error {
 	}
 	switch n, known := want[words[0]]; {
 	case !known:
-		return fmt.Errorf("unknown event %q, want quote, trade, bar, suspect, stale, recovering, quarantined, live, halt, auction, resume, wait or trip", words[0])
+		return fmt.Errorf("unknown event %q, want quote, trade, bar, suspect, stale, recovering, quarantined, live, halt, auction, resume, signal, lost, wait or trip", words[0])
 	case n != len(words):
 		return fmt.Errorf("the scripted feed event has %d words, want %d", len(words), n)
 	}

@@ -22,6 +22,8 @@ type Effects struct {
 	Refused   []string // reasons for requests refused before reaching the order manager
 	Held      []string // reasons why a Target or Rest was blocked
 	Err       error    // set once a handler fails, which stops the strategy and discards that handler's orders
+
+	Published []strategy.Signal
 }
 
 // Handler drives a strategy in unit tests, without a node. Orders are recorded and get no response
@@ -38,6 +40,8 @@ type Handler struct {
 	now    Effects
 	seq    uint64
 	told   uint64
+
+	signals *fakeSignals
 }
 
 const handled = actors.Name("handled")
@@ -65,12 +69,14 @@ func Handle(t testing.TB, s any, symbols ...string) *Handler {
 		}
 	})
 	h.to = actors.Follow[strategy.Message](h.sys, handled)
+	h.signals = &fakeSignals{h: h, received: map[string]uint64{}, published: map[string]uint64{}}
 	books := strategy.NewBooks(contracts)
 	needs := strategy.NeedsOf(s)
 	needs.Books = books
 	h.feed = strategy.Inlet(h.to, 0, contracts, needs)
 	shell := strategy.NewShell(strategy.Config{
-		Name: "handled", Account: "TEST", Contracts: contracts, TTL: time.Second, Desk: fakeNode{h}, World: fakeNode{h}, Books: books, Events: strategy.Events{
+		Name: "handled", Account: "TEST", Contracts: contracts, TTL: time.Second, Desk: fakeNode{h}, World: fakeNode{h}, Books: books, Signals: h.signals,
+		Events: strategy.Events{
 			Refused: func(_, reason string, _ int) { h.now.Refused = append(h.now.Refused, reason) },
 			Held:    func(_, reason string) { h.now.Held = append(h.now.Held, reason) },
 		},
@@ -101,6 +107,9 @@ func (h *Handler) Tell(lines ...string) Effects {
 				h.advance(min(s.Wait, h.market.barLength))
 			}
 			h.publish(e)
+		}
+		for _, x := range s.Signals {
+			h.signals.deliver(x)
 		}
 	}
 	return h.collect(0)

@@ -9,6 +9,7 @@ package strategytest
 import (
 	"context"
 	"fmt"
+	"maps"
 	"testing"
 	"time"
 
@@ -39,6 +40,7 @@ type W struct {
 	outcome    *strategy.Outcome // cached result of the crash-free run, or nil
 	ordered    int               // orders consumed by ExpectOrder
 	ran        bool
+	signals    map[string]uint64 // last Seq of the scripted signals, by topic
 }
 
 // New returns a test harness for the strategy that def defines. The second argument is the runner
@@ -95,7 +97,10 @@ func (w *W) Feed(f Feed) {
 	if w.trial.Recording != nil {
 		w.t.Fatalf("strategytest: %v", errRecorded)
 	}
-	steps, err := f.steps(newMarket(w.trial.Contracts, w.setup.Bars))
+	m := newMarket(w.trial.Contracts, w.setup.Bars)
+	maps.Copy(m.signals, w.signals)
+	w.signals = m.signals
+	steps, err := f.steps(m)
 	if err != nil {
 		w.t.Fatalf("strategytest: %v", err)
 	}

@@ -71,7 +71,7 @@ func (t *Tracer) records(key string) (out []record) {
 	if r := t.store.byID[id]; r != nil {
 		out = append(out, r.snapshot())
 	}
-	for _, r := range t.store.commands.slots {
+	for _, r := range slices.Concat(t.store.commands.slots, t.store.signals.slots) {
 		if r != nil && r.id == id {
 			out = append(out, r.snapshot())
 		}

@@ -88,6 +88,9 @@ func (a *accountTracer) decided(in risk.Intent, at orders.Timing, refusal orders
 		case float64(binary.BigEndian.Uint32(r.id[12:])) < a.ratio*(1<<32):
 			a.store.keepOrder(r, "sampled")
 		}
+		if len(a.store.signalled) > 0 {
+			a.store.linkSignal(r, &in)
+		}
 		a.changed(r)
 	}
 	if at.Checked {

@@ -14,6 +14,7 @@ const (
 	maxRecent    = 2048 // orders that are not kept
 	maxKept      = 2048 // sampled, slow, rejected and UNKNOWN orders
 	maxCommands  = 256
+	maxSignals   = 1024 // spans of signals
 	maxFailovers = 64
 	maxQueued    = 2048 // traces waiting for export
 	maxSteps     = 64   // child spans of one trace
@@ -84,12 +85,15 @@ func newRing(size int) ring { return ring{slots: make([]*record, size)} }
 type store struct {
 	byID                              map[trace.TraceID]*record
 	recent, kept, commands, failovers ring
+	signals                           ring
+	signalled                         map[orderRequest]trace.TraceID // see Tracer.SignalOrdered
 }
 
 func newStore() store {
 	s := store{
 		byID:   make(map[trace.TraceID]*record, 2*(maxRecent+maxKept)),
 		recent: newRing(maxRecent), kept: newRing(maxKept), commands: newRing(maxCommands), failovers: newRing(maxFailovers),
+		signals: newRing(maxSignals),
 	}
 	for i := range s.recent.slots {
 		s.recent.slots[i] = blankRecord()

@@ -63,6 +63,7 @@ var layers = []struct {
 	{"internal/datadir", 7},
 	{"internal/nodeplan", 8},
 	{"internal/slo", 8},
+	{"internal/signals", 8},
 	{"internal/venuecheck", 9},
 	{"internal/harness", 8},
 	{"internal/node", 9},

@@ -1,0 +1,190 @@
+package signals
+
+import (
+	"encoding/hex"
+	"errors"
+	"slices"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/telemetry"
+	"github.com/failshut/failshut/risk"
+	"github.com/failshut/failshut/strategy"
+)
+
+// Reasons for dropping a signal. They are metric labels.
+const (
+	dropOverflow = "overflow" // the subscriber's queue was full
+	dropDown     = "down"     // the subscriber was not running
+	dropLoop     = "loop"     // the signal exceeded maxHops
+	dropTopics   = "topics"   // the publisher exceeded maxStreams
+)
+
+// Endpoint is the strategy.SignalRouter of one run of a strategy.
+type Endpoint struct {
+	bus     *Bus
+	name    string
+	tell    func(strategy.Message) error
+	alive   func() error
+	metrics telemetry.SignalMetrics
+
+	// Guarded by bus.mu.
+	topics    []string
+	queue     []*Message // oldest first
+	announced bool       // the strategy has been told and has not called Queued since
+
+	// Used only by the strategy's actor.
+	positions map[stream]position
+	hops      uint8        // of a signal published now
+	trace     actors.Trace // of the signal being handled
+	warned    bool
+}
+
+// stream identifies the signals that share a sequence of numbers.
+type stream struct{ node, strategy, topic string }
+
+// position is the last signal of a stream that the subscriber received.
+type position struct{ run, seq uint64 }
+
+// Subscribe implements strategy.SignalRouter.
+func (e *Endpoint) Subscribe(topics []string) {
+	b := e.bus
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.current[e.name] != e {
+		return
+	}
+	for _, topic := range topics {
+		if !slices.Contains(b.subscribers[topic], e) {
+			b.subscribers[topic], e.topics = append(b.subscribers[topic], e), append(e.topics, topic)
+		}
+	}
+}
+
+// Publish implements strategy.SignalRouter.
+func (e *Endpoint) Publish(topic, data string) {
+	if errors.Is(e.alive(), actors.ErrFenced) { // a hung handler has returned after its strategy was restarted
+		return
+	}
+	b := e.bus
+	seq, forward := b.number(e.name, topic)
+	switch {
+	case seq == 0:
+		e.refuse(dropTopics, topic, "signal dropped: the strategy has published on too many topics", maxStreams)
+		return
+	case e.hops >= maxHops:
+		e.refuse(dropLoop, topic, "signal dropped: too many signals in a row were each published in OnSignal", maxHops)
+		return
+	}
+	m := Message{
+		Signal: strategy.Signal{Topic: topic, Data: data, Strategy: e.name, Node: b.cfg.Node, Time: b.cfg.Now().Round(0).UTC(), Seq: seq},
+		Run:    b.cfg.Run, Hops: e.hops,
+	}
+	m.Trace = b.cfg.Tracer.SignalPublished(e.trace, &m.Signal)
+	e.metrics.Published()
+	b.Deliver(m)
+	if forward != nil {
+		forward(m)
+	}
+}
+
+// refuse counts a signal that cannot be published, and logs the first.
+func (e *Endpoint) refuse(reason, topic, message string, limit int) {
+	e.metrics.Dropped(reason, 1)
+	if !e.warned {
+		e.warned = true
+		e.bus.cfg.Log.Warn(message, "event", "signals", "strategy", e.name, "topic", topic, "limit", limit)
+	}
+}
+
+// enqueue adds m to the queue, in place of the oldest signal if it is full. The caller holds bus.mu.
+func (e *Endpoint) enqueue(m *Message) {
+	if len(e.queue) == e.bus.cfg.Queue {
+		e.pop()
+		e.metrics.Dropped(dropOverflow, 1)
+	}
+	e.queue = append(e.queue, m)
+	if e.announced = e.alive() == nil && (e.announced || e.tell(strategy.SignalsQueued()) == nil); !e.announced {
+		e.dropQueue()
+	}
+}
+
+func (e *Endpoint) pop() (m *Message) {
+	m, e.queue[0] = e.queue[0], nil
+	e.queue = e.queue[1:]
+	return m
+}
+
+func (e *Endpoint) dropQueue() {
+	e.metrics.Dropped(dropDown, len(e.queue))
+	e.queue = nil
+}
+
+// Queued implements strategy.SignalRouter.
+func (e *Endpoint) Queued() int {
+	e.bus.mu.Lock()
+	defer e.bus.mu.Unlock()
+	e.announced = false
+	return len(e.queue)
+}
+
+// Next implements strategy.SignalRouter.
+func (e *Endpoint) Next(handle func(strategy.Signal) error) error {
+	var m *Message
+	e.bus.mu.Lock()
+	if len(e.queue) > 0 {
+		m = e.pop()
+	}
+	e.bus.mu.Unlock()
+	if m == nil {
+		return nil
+	}
+	s, fresh := e.place(m)
+	if !fresh {
+		return nil
+	}
+	if m.Trace.Sampled() {
+		s.TraceID = hex.EncodeToString(m.Trace.ID[:])
+	}
+	e.metrics.Received(s.Missed, s.First)
+	trace, end := e.bus.cfg.Tracer.SignalReceived(m.Trace, e.name, &s)
+	e.hops, e.trace = min(m.Hops, maxHops)+1, trace
+	err := handle(s)
+	e.hops, e.trace = 0, actors.Trace{}
+	end(err)
+	return err
+}
+
+// place returns the signal of m with its gap, and reports whether it is newer than the last of its
+// stream. An older one can arrive late over a connection that has been replaced.
+func (e *Endpoint) place(m *Message) (strategy.Signal, bool) {
+	s, key := m.Signal, stream{m.Node, m.Strategy, m.Topic}
+	last, known := e.positions[key]
+	if s.First = !known || last.run != m.Run; s.First {
+		last.seq = 0
+	}
+	if s.Seq <= last.seq {
+		return s, false
+	}
+	if e.positions == nil || !known && len(e.positions) == maxStreams {
+		e.positions = map[stream]position{} // the next signal of each stream is marked First
+	}
+	s.Missed, e.positions[key] = s.Seq-last.seq-1, position{m.Run, s.Seq}
+	return s, true
+}
+
+// TraceOrders returns a router that links the traces of the orders placed in OnSignal to the trace
+// of their signal.
+func (e *Endpoint) TraceOrders(to strategy.OrderRouter) strategy.OrderRouter {
+	return tracedRouter{to, e}
+}
+
+type tracedRouter struct {
+	strategy.OrderRouter
+	endpoint *Endpoint
+}
+
+// Place implements strategy.OrderRouter.
+func (r tracedRouter) Place(in risk.Intent) error {
+	r.endpoint.bus.cfg.Tracer.SignalOrdered(r.endpoint.trace, in.Strategy, in.Cause)
+	return r.OrderRouter.Place(in)
+}
