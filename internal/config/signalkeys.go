@@ -18,7 +18,7 @@ type Signals struct {
 	// IP:PORT for signals from other nodes. The default is this node's address in `peers`.
 	Listen string `yaml:"listen" opt:""`
 	// How long a peer may be silent before its signals are dropped instead of queued.
-	Timeout time.Duration `yaml:"timeout" opt:"" min:"100ms" max:"1h"`
+	Timeout time.Duration `yaml:"timeout" opt:"" min:"300ms" max:"1h"`
 }
 
 // SignalPeer is a node that exchanges signals.

@@ -17,6 +17,7 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/internal/risklog"
+	"github.com/failshut/failshut/internal/signals"
 	"github.com/failshut/failshut/internal/telemetry"
 	"github.com/failshut/failshut/internal/telemetry/tracing"
 	"github.com/failshut/failshut/market"
@@ -119,7 +120,8 @@ type Node struct {
 	Board     *feeds.Board
 	Risk      *risk.Engine
 	Monitor   *telemetry.Monitor // nil without Hooks.Metrics
-	riskLog   *risklog.Log       // nil if disabled
+	Signals   *signals.Bus
+	riskLog   *risklog.Log // nil if disabled
 	catalogue *market.Catalogue
 
 	tree           atomic.Pointer[supervision.Tree]
@@ -175,6 +177,9 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 		return nil, err
 	}
 	n.Monitor = n.newMonitor(h.Metrics)
+	n.Signals = signals.New(signals.Config{
+		Node: p.Node, Run: w.Nonce, Queue: p.SignalQueue, Now: w.System.Now, Log: n.log, Metrics: h.Metrics, Tracer: h.Tracer,
+	})
 	n.Risk, err = risk.NewEngine(p.Risk, risk.Deps{
 		Nonce: w.Nonce, Catalogue: catalogue, Prices: prices{n.Board, w.Backtest}, Trips: w.Trips, OnTrip: n.onTrip,
 		Events: n.traceFailovers(n.Monitor.RiskEvents(n.riskEvents())), Now: n.Now,
