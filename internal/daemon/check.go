@@ -27,6 +27,8 @@ func Check(ctx context.Context, f *config.File, defs strategy.Defs, dir string) 
 	checkAdmin(f, dir)
 	checkCluster(f, dir)
 	checkSLO(f)
+	_, err := signalLinkOf(f, filepath.Dir(f.Name))
+	f.Reject("signals", err)
 	if len(f.Node.Feeds) == 0 {
 		f.Reject("feeds", errors.New("the list of feeds is empty, want one market data feed"))
 		return

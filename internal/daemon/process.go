@@ -163,6 +163,13 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	if m := n.Metrics(); m != nil {
 		m.WatchAudit(s.audit.Writable)
 	}
+	link, err := signalLinkOf(c.File, c.Folder)
+	if err != nil {
+		return fmt.Errorf("signals: %w", err)
+	}
+	if link != nil {
+		monitors = append(monitors, link.Child(n.Signals, n.Metrics()))
+	}
 	n.AttachAdmin(ControlChild(server, s.service), c.TLS, monitors...)
 	s.node = n
 	return n.Start(ctx)

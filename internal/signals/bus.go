@@ -77,7 +77,7 @@ func (b *Bus) Deliver(m Message) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, e := range b.subscribers[m.Topic] {
-		if e.name != m.Strategy {
+		if e.name != m.Strategy || m.Node != b.cfg.Node { // not its own
 			e.enqueue(&m)
 		}
 	}

@@ -109,7 +109,7 @@ func TestSignalsOfOtherNodes(t *testing.T) {
 		node     string
 		run, seq uint64
 	}{{"n2", 7, 4}, {"n2", 7, 7}, {"n2", 7, 7}, {"n2", 7, 5}, {"n3", 7, 1}, {"n2", 8, 2}} {
-		r.Deliver(signals.Message{Signal: strategy.Signal{Topic: "t", Data: m.node, Node: m.node, Strategy: "from", Seq: m.seq}, Run: m.run})
+		r.Deliver(signals.Message{Signal: strategy.Signal{Topic: "t", Data: m.node, Node: m.node, Strategy: "to", Seq: m.seq}, Run: m.run})
 	}
 	r.expect(to, "n2/4/3/true", "n2/7/2/false", "n3/1/0/true", "n2/2/1/true")
 }

@@ -77,7 +77,8 @@ func (s *Follower) OnSignal(c *strategy.Context, x strategy.Signal) error {
 		return nil
 	}
 	if x.First || x.Missed > 0 {
-		c.Log().Warn("following the trend after a gap", "topic", x.Topic, "publisher_node", x.Node, "first", x.First, "missed", x.Missed)
+		c.Log().Warn("the trend has started, or resumed after a gap", "topic", x.Topic, "signal_trace", x.TraceID,
+			"publisher_node", x.Node, "first", x.First, "missed", x.Missed)
 	}
 	var qty market.Qty
 	if x.Data == "up" {

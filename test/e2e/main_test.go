@@ -19,6 +19,7 @@ import (
 	"github.com/failshut/failshut/strategy/cross"
 	"github.com/failshut/failshut/strategy/quoter"
 	"github.com/failshut/failshut/strategy/sma"
+	"github.com/failshut/failshut/strategy/trend"
 )
 
 // childVariable makes the test binary the product: a process of its own, for what takes signals or runs beside a client.
@@ -34,6 +35,9 @@ func TestMain(m *testing.M) {
 		failshut.Main(failshut.Strategy("cross", cross.New))
 	case "trader":
 		failshut.Main(failshut.Strategy("cross", cross.New), failshut.Strategy("quoter", quoter.New), failshut.Strategy("sma", sma.New))
+	case "signals":
+		failshut.Main(failshut.Strategy("cross", cross.New), failshut.Strategy("quoter", quoter.New),
+			failshut.Strategy("trend", trend.New), failshut.Strategy("follower", trend.NewFollower))
 	case "mirror":
 		mirrorMain()
 	case "stubborn":

@@ -1,0 +1,114 @@
+//go:build unix
+
+package e2e_test
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/failshut/failshut/internal/testing/ports"
+)
+
+// addSignals changes a node's file as examples/cluster3/up does, and then applies the replacements.
+func (c *trio) addSignals(id string, change ...string) {
+	c.t.Helper()
+	text, err := exec.CommandContext(c.t.Context(), "sed", "-f", "examples/cluster3/signals.sed", c.path(id+".yaml")).Output()
+	if err == nil {
+		err = os.WriteFile(c.path(id+".yaml"), []byte(strings.NewReplacer(change...).Replace(string(text))), 0o600)
+	}
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// awaitMetric waits until a node serves a line that starts with want.
+func (c *trio) awaitMetric(id, want string) {
+	c.t.Helper()
+	for end := time.Now().Add(waitLimit); ; nextPoll() {
+		_, metrics := (&square{door: c.admin(id)}).ask(c.t, http.MethodGet, "/metrics", "")
+		if strings.Contains(metrics, "\n"+want) {
+			return
+		}
+		if time.Now().After(end) {
+			c.t.Fatalf("%s lacks the metric %s:\n%s", id, want, strings.Join(regexp.MustCompile(`(?m)^failshut_signal.*`).FindAllString(metrics, -1), "\n"))
+		}
+	}
+}
+
+// firstSpan waits until a node has recorded a trace, and returns its first span.
+func (c *trio) firstSpan(id, trace string) map[string]any {
+	c.t.Helper()
+	for end := time.Now().Add(waitLimit); ; nextPoll() {
+		r := run("trace", trace, "--addr", "unix:"+c.path("data/"+id+"/admin.sock"), "--output", "json")
+		if r.code == 0 || time.Now().After(end) {
+			return object(c.t, r.stdout, "failshut.trace/1")["spans"].([]any)[0].(map[string]any)
+		}
+	}
+}
+
+// TestSignalsOutliveTheirPublishersNode runs the three-node example. The publisher's node is killed,
+// and the subscriber continues with the signals of its standby.
+func TestSignalsOutliveTheirPublishersNode(t *testing.T) {
+	t.Parallel()
+	c := &trio{t: t, dir: t.TempDir(), nodes: map[string]*process{}, ports: free(t)}
+	c.files().write("venue.yaml", "examples/cluster/venue.example.yaml", c.ports)
+	var addrs [3]string
+	change := []string{`qty: "1", max_age: 3s`, `qty: "1", max_age: 1h`, "sample_bps: 100,", "sample_bps: 10000,", "\nsignals:\n", "\nsignals:\n  timeout: 1h\n"}
+	for i := range addrs {
+		addrs[i] = fmt.Sprint("127.0.0.1:", ports.Reserve(t))
+		change = append(change, fmt.Sprint("127.0.0.1:730", i+1), addrs[i])
+		c.found(i + 1)
+	}
+	c.addSignals("n1", change...)
+	c.addSignals("n2", change...)
+	c.addSignals("n3", append(change, `    - {id: n3, addr: "127.0.0.1:7303"}`, "  listen: "+addrs[2])...)
+	occupied, err := net.Listen("tcp", addrs[1]) //nolint:noctx // loopback
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = occupied.Close() }()
+	c.venue = start(t, "trader", "venue", "--config", c.path("venue.yaml"), "--output", "json")
+	c.venue.until(t, "control: ")
+	for _, id := range []string{"n1", "n2", "n3"} {
+		c.nodes[id] = start(t, "signals", "run", "--config", c.path(id+".yaml"), "--output", "json")
+	}
+
+	n3 := c.nodes["n3"]
+	n3.until(t, "publisher_node=n1 first=true")
+	trace := regexp.MustCompile(`signal_trace=(\w{32})`).FindStringSubmatch(n3.seen.String())
+	if trace == nil {
+		t.Fatalf("the signal has no trace: %s", n3.seen.String())
+	}
+	published, handled := c.firstSpan("n1", trace[1]), c.firstSpan("n3", trace[1])
+	if published["name"] != "signal.publish" || handled["name"] != "signal.handle" || handled["parent"] != published["id"] {
+		t.Errorf("n1 has the span %v and n3 has %v, want signal.publish and its child signal.handle", published, handled)
+	}
+	c.awaitMetric("n3", `failshut_signals_received_total{strategy="follower3"}`)
+
+	// n2 trades although it cannot open its signal port, and connects once the port is free.
+	c.nodes["n2"].wait(t, "signals cannot reach other nodes", c.nodes["n2"].seen.has)
+	c.trades("A2")
+	c.awaitMetric("n1", `failshut_signal_link_dropped_total{peer="n2",reason="unreachable"}`)
+	if err := occupied.Close(); err != nil {
+		t.Fatal(err)
+	}
+
+	if err := c.nodes["n1"].Process.Signal(syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	c.nodes["n1"].end(t)
+	delete(c.nodes, "n1")
+	c.awaitMetric("n3", `failshut_signal_link_up{peer="n1"} 0`)
+	c.trades("A3")
+	n3.until(t, "publisher_node=n2 first=true")
+	c.ask("n3", "failshut.trip/1", "trip", "--reason", "the end of the test", "--wait", "10s")
+	c.end()
+}
