@@ -4,31 +4,25 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
-	"unique"
 )
 
 // Instrument identifies a symbol on one venue. It is an 8-byte comparable handle, cheap to copy and
 // usable as a map key. The zero Instrument is invalid. Use Compare to sort instruments
 // deterministically.
-type Instrument struct{ handle unique.Handle[listing] }
-
-type listing struct {
-	venue  Venue
-	symbol Symbol
-	name   string // SYMBOL@VENUE, kept so that String does not allocate
-}
+type Instrument struct{ to *listing }
 
 // Listed returns the Instrument for symbol s on venue v, or ErrInvalid if either is malformed.
 // Equal arguments give equal Instruments. It does not check that the venue lists the symbol; use a
 // Catalogue for that.
 func Listed(v Venue, s Symbol) (Instrument, error) {
+	// The errors take copies, so that a caller can keep its arguments on the stack.
 	if !v.Valid() {
-		return Instrument{}, fmt.Errorf("%w: venue %q, want 1 to 64 visible ASCII characters other than / * + @", ErrInvalid, clip(string(v)))
+		return Instrument{}, fmt.Errorf("%w: venue %q, want 1 to 64 visible ASCII characters other than / * + @", ErrInvalid, strings.Clone(clip(string(v))))
 	}
 	if !s.Valid() {
-		return Instrument{}, fmt.Errorf("%w: symbol %q, want 1 to 32 visible ASCII characters other than * @", ErrInvalid, clip(string(s)))
+		return Instrument{}, fmt.Errorf("%w: symbol %q, want 1 to 32 visible ASCII characters other than * @", ErrInvalid, strings.Clone(clip(string(s))))
 	}
-	return Instrument{unique.Make(listing{v, s, string(s) + "@" + string(v)})}, nil
+	return Instrument{listings.intern(v, s)}, nil
 }
 
 // MustListed is like Listed but panics on error. Use it only with constant arguments and in tests.
@@ -92,7 +86,7 @@ func (i *Instrument) UnmarshalText(b []byte) error {
 
 func (i Instrument) listing() listing {
 	if !i.Valid() {
-		return listing{} // Value would panic on the zero handle
+		return listing{}
 	}
-	return i.handle.Value()
+	return *i.to
 }
