@@ -21,8 +21,8 @@ func (c *Codec) add(d *feeds.BookSet, msg []byte) {
 		d.Contradict(p.state, "order without side")
 		return
 	}
-	if i := c.orders.find(o.ref); i >= 0 {
-		c.contradictBoth(d, p, i, "order added twice")
+	if twin := c.orders.find(o.ref); twin != nil {
+		c.contradictBoth(d, p, twin, "order added twice")
 		return
 	}
 	if c.insert(d, p, o) {
@@ -35,7 +35,7 @@ func (c *Codec) insert(d *feeds.BookSet, p *symbolBook, o order) bool {
 	if !c.validOrder(d, p, o) {
 		return false
 	}
-	now, ok := p.book.add(o.side, o.price, o.shares, d.Limits().Levels)
+	now, ok := p.book.add(o.side, o.price, o.shares, c.levels)
 	if !ok {
 		d.Refuse(p.state, "too many levels")
 		return false
@@ -102,19 +102,19 @@ func (c *Codec) cancel(d *feeds.BookSet, msg []byte) {
 // reduceOrder removes the shares in msg from the order it refers to, and returns the order as it
 // was before.
 func (c *Codec) reduceOrder(d *feeds.BookSet, p *symbolBook, msg []byte) (order, bool) {
-	i, ok := c.findOrder(d, p, refOf(msg))
-	if !ok {
+	resting := c.findOrder(d, p, refOf(msg))
+	if resting == nil {
 		return order{}, false
 	}
-	shares, o := u32(msg, 19), c.orders.table[i]
+	shares, o := u32(msg, 19), *resting
 	if shares > o.shares {
 		d.Contradict(p.state, "more taken than rests")
 		return order{}, false
 	}
 	if shares == o.shares {
-		c.orders.free(i)
+		c.orders.remove(resting)
 	} else {
-		c.orders.table[i].shares -= shares
+		resting.shares -= shares
 	}
 	c.reduceLevel(d, p, o, shares, true)
 	return o, true
@@ -131,12 +131,12 @@ func (c *Codec) delete(d *feeds.BookSet, msg []byte) {
 	if p == nil {
 		return
 	}
-	i, ok := c.findOrder(d, p, refOf(msg))
-	if !ok {
+	resting := c.findOrder(d, p, refOf(msg))
+	if resting == nil {
 		return
 	}
-	o := c.orders.table[i]
-	c.orders.free(i)
+	o := *resting
+	c.orders.remove(resting)
 	c.reduceLevel(d, p, o, o.shares, true)
 	c.changed(d, p)
 }
@@ -147,19 +147,19 @@ func (c *Codec) replace(d *feeds.BookSet, msg []byte) {
 	if p == nil {
 		return
 	}
-	i, ok := c.findOrder(d, p, refOf(msg))
-	if !ok {
+	resting := c.findOrder(d, p, refOf(msg))
+	if resting == nil {
 		return
 	}
-	old := c.orders.table[i]
+	old := *resting
 	o := order{ref: binary.BigEndian.Uint64(msg[19:]), shares: u32(msg, 27), price: u32(msg, 31), side: old.side, locate: old.locate, live: true}
 	if o.ref != old.ref {
-		if j := c.orders.find(o.ref); j >= 0 {
-			c.contradictBoth(d, p, j, "order added twice")
+		if twin := c.orders.find(o.ref); twin != nil {
+			c.contradictBoth(d, p, twin, "order added twice")
 			return
 		}
 	}
-	c.orders.free(i)
+	c.orders.remove(resting)
 	c.reduceLevel(d, p, old, old.shares, false)
 	if c.insert(d, p, o) {
 		c.changed(d, p)

@@ -15,21 +15,28 @@ import (
 // time. Without a receive time they remain times of day.
 type Codec struct {
 	orders   orders
-	byLocate []*symbolBook // nil for locate codes not assigned in this epoch
+	byLocate []located // zero for locate codes not assigned in this epoch
 	bySymbol map[uint64]*symbolBook
 	midnight market.Timestamp
 	preOpen  bool // from the start of messages until system hours or the first release of a symbol
+	levels   int  // limit per side
 }
 
-// symbolBook is the book and halt state of one symbol.
-type symbolBook struct {
-	state  *feeds.BookState // nil if the symbol was rejected
-	symbol uint64
-	locate int // -1 until assigned in this epoch
-	book   ladder
+// located holds both addresses of a symbol, so that neither cache miss has to wait for the other.
+type located struct {
+	book  *symbolBook
+	state *feeds.BookState
+}
 
+// symbolBook is the book and halt state of one symbol. The fields before the book's levels fill one
+// cache line.
+type symbolBook struct {
+	state    *feeds.BookState // nil if the symbol was rejected
+	unlisted error            // why the symbol was rejected; reported at its first order
+	symbol   uint64
+	locate   int32 // -1 until assigned in this epoch
 	haltedOn uint8 // one bit for each market with an operational halt
-	unlisted error // why the symbol was rejected; reported at its first order
+	book     ladder
 }
 
 // MaxOrders is the default limit on live orders in a Codec. A Nasdaq trading day has two to three
@@ -62,6 +69,7 @@ func (*Codec) Check(msg []byte) feeds.Judgement {
 
 // Apply applies one message to the books, and publishes any trade or trading status in it.
 func (c *Codec) Apply(d *feeds.BookSet, msg []byte) {
+	c.preload(msg)
 	d.Time(c.time(d, msg))
 	switch msg[0] {
 	case addOrder, addAttributed:
@@ -122,7 +130,26 @@ func (c *Codec) at(locate int) *symbolBook {
 	if locate >= len(c.byLocate) {
 		return nil
 	}
-	return c.byLocate[locate]
+	return c.byLocate[locate].book
+}
+
+// preload reads from each cache line that applying msg is likely to need. With thousands of symbols
+// they are all cache misses, which overlap here and would otherwise come one after another. The
+// result and the directive only keep the compiler from removing the loads.
+//
+//go:noinline
+func (c *Codec) preload(msg []byte) uint32 {
+	locate := locateOf(msg)
+	if len(msg) < headSize+8 || locate >= len(c.byLocate) || c.byLocate[locate].state == nil {
+		return 0
+	}
+	p, state := c.byLocate[locate].book, c.byLocate[locate].state
+	first, second := side(0), side(1)
+	if msg[0] == addOrder || msg[0] == addAttributed {
+		first, _ = sideFrom(msg[19])
+		second = first
+	}
+	return c.orders.slot(refOf(msg)).shares + uint32(state.Own()) + uint32(p.locate) + p.book.preload(first) + p.book.preload(second)
 }
 
 // bookFor returns the book for msg, which refers to order ref, or nil if msg must not be applied.
@@ -145,8 +172,8 @@ func (c *Codec) unknownLocate(d *feeds.BookSet, ref uint64) {
 		return
 	}
 	d.Counts.UnknownOrders++
-	if i := c.orders.find(ref); i >= 0 {
-		c.contradict(d, c.at(int(c.orders.table[i].locate)), "order of another symbol")
+	if o := c.orders.find(ref); o != nil {
+		c.contradict(d, c.at(int(o.locate)), "order of another symbol")
 	}
 }
 
@@ -157,26 +184,24 @@ func (c *Codec) contradict(d *feeds.BookSet, p *symbolBook, kind string) {
 	}
 }
 
-// contradictBoth marks Suspect both p and the book of the order at index i, since either may be
-// wrong.
-func (c *Codec) contradictBoth(d *feeds.BookSet, p *symbolBook, i int, kind string) {
-	q := c.at(int(c.orders.table[i].locate))
+// contradictBoth marks Suspect both p and the book of o, since either may be wrong.
+func (c *Codec) contradictBoth(d *feeds.BookSet, p *symbolBook, o *order, kind string) {
+	q := c.at(int(o.locate))
 	c.contradict(d, p, kind)
 	c.contradict(d, q, kind)
 }
 
-// findOrder returns the table index of order ref. It marks p Suspect if p has no such order.
-func (c *Codec) findOrder(d *feeds.BookSet, p *symbolBook, ref uint64) (i int, ok bool) {
-	i = c.orders.find(ref)
+// findOrder returns order ref. If p has no such order, it marks p Suspect and returns nil.
+func (c *Codec) findOrder(d *feeds.BookSet, p *symbolBook, ref uint64) *order {
+	o := c.orders.find(ref)
 	switch {
-	case i < 0:
+	case o == nil:
 		d.UnknownOrder(p.state)
-		return i, false
-	case int(c.orders.table[i].locate) != p.locate:
-		c.contradictBoth(d, p, i, "order of another symbol")
-		return i, false
+	case int32(o.locate) != p.locate:
+		c.contradictBoth(d, p, o, "order of another symbol")
+		return nil
 	}
-	return i, true
+	return o
 }
 
 // changed finishes an update of p: it checks for a crossed book and schedules a quote.
@@ -205,17 +230,18 @@ func (c *Codec) listed(d *feeds.BookSet, locate int, symbol []byte) *symbolBook 
 	if known == nil {
 		known = c.addSymbol(d, name)
 	}
-	known.locate = locate
+	known.locate = int32(locate)
 	for len(c.byLocate) <= locate {
-		c.byLocate = append(c.byLocate, nil)
+		c.byLocate = append(c.byLocate, located{})
 	}
-	c.byLocate[locate] = known
+	c.byLocate[locate] = located{known, known.state}
 	return known
 }
 
 // addSymbol creates the book of a new symbol.
 func (c *Codec) addSymbol(d *feeds.BookSet, name uint64) *symbolBook {
 	p := &symbolBook{symbol: name}
+	c.levels = d.Limits().Levels
 	text := binary.BigEndian.AppendUint64(nil, name)
 	for len(text) > 0 && text[len(text)-1] == ' ' {
 		text = text[:len(text)-1]
@@ -237,7 +263,8 @@ func (c *Codec) endDay(d *feeds.BookSet) {
 	if !d.Exact() {
 		return
 	}
-	for _, p := range c.byLocate {
+	for _, e := range c.byLocate {
+		p := e.book
 		if p == nil || p.state == nil || p.state.Own() != feeds.Live {
 			continue
 		}
@@ -261,8 +288,8 @@ func (*Codec) Flush(*feeds.BookSet) {}
 func (c *Codec) Reset(*feeds.BookSet) {
 	c.preOpen = false
 	c.orders.clear()
-	for _, p := range c.byLocate {
-		if p != nil {
+	for _, e := range c.byLocate {
+		if p := e.book; p != nil {
 			p.book.clear()
 			p.locate, p.haltedOn = -1, 0
 		}

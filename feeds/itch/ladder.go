@@ -30,10 +30,42 @@ func (s side) key(price uint32) uint32 { return price ^ -uint32(s) }
 // ladder holds the price levels of one symbol in a sorted slice per side, best level last. It
 // implements feeds.Ladder.
 type ladder struct {
-	sides           [2][]level
 	lockedOrCrossed bool // the best bid is at or above the best ask
 
+	lengths [2]uint8    // of the sides in inline
+	spilled *[2][]level // replaces inline once a side has outgrown it
+
 	excess map[levelID]uint64 // shares beyond 2^32-1; nil until a level has that many
+
+	inline [2][near]level // at a fixed address, so that preload need not wait for a pointer
+}
+
+// levels returns the levels of side s.
+func (l *ladder) levels(s side) []level {
+	if l.spilled != nil {
+		return l.spilled[s&1]
+	}
+	return l.inline[s&1][:l.lengths[s&1]]
+}
+
+// preload reads from the two cache lines that hold the first 16 levels of side s.
+func (l *ladder) preload(s side) uint32 { return l.inline[s&1][0].key + l.inline[s&1][8].key }
+
+// resize gives side s n levels, at most one more than it has, and returns them.
+func (l *ladder) resize(s side, n int) []level {
+	if l.spilled == nil && n <= near {
+		l.lengths[s&1] = uint8(n)
+		return l.inline[s&1][:n]
+	}
+	if l.spilled == nil {
+		l.spilled = &[2][]level{l.levels(0), l.levels(1)}
+	}
+	levels := &l.spilled[s&1]
+	if n > len(*levels) {
+		*levels = append(*levels, level{})
+	}
+	*levels = (*levels)[:n]
+	return *levels
 }
 
 type levelID struct {
@@ -63,12 +95,12 @@ func (l *ladder) store(s side, v *level, shares uint64) {
 }
 
 // Len returns the number of levels on side.
-func (l *ladder) Len(s market.Side) int { return len(l.sides[(s-market.Buy)&1]) }
+func (l *ladder) Len(s market.Side) int { return len(l.levels(side(s - market.Buy))) }
 
 // Level returns the i-th best level on side s, counting from 0.
 func (l *ladder) Level(s market.Side, i int) feeds.Level {
 	own := side(s-market.Buy) & 1
-	levels := l.sides[own]
+	levels := l.levels(own)
 	v := levels[len(levels)-1-i]
 	return feeds.Level{Price: priceOf(own.key(v.key)), Qty: qtyOf(l.total(own, v))}
 }
@@ -79,16 +111,22 @@ func (l *ladder) Range() feeds.PriceRange { return feeds.PriceRange{} }
 // compareBest updates lockedOrCrossed. It is called only when a best price changes, so most
 // messages do not read the other side.
 func (l *ladder) compareBest() {
-	bids, asks := l.sides[0], l.sides[1]
+	bids, asks := l.levels(0), l.levels(1)
 	l.lockedOrCrossed = len(bids) > 0 && len(asks) > 0 && bids[len(bids)-1].key >= ^asks[len(asks)-1].key
 }
 
-func (l *ladder) clear() { *l = ladder{sides: [2][]level{l.sides[0][:0], l.sides[1][:0]}} }
+// clear removes all levels and keeps the memory.
+func (l *ladder) clear() {
+	l.lockedOrCrossed, l.lengths, l.excess = false, [2]uint8{}, nil
+	if s := l.spilled; s != nil {
+		s[0], s[1] = s[0][:0], s[1][:0]
+	}
+}
 
 // add adds shares at price on side s and returns the level's new total. It returns false if a new
 // level would exceed the limit. It allocates only when the side grows.
 func (l *ladder) add(s side, price, shares uint32, most int) (now uint64, ok bool) {
-	levels := l.sides[s&1]
+	levels := l.levels(s)
 	key := s.key(price)
 	i := find(levels, key)
 	if i < len(levels) && levels[i].key == key {
@@ -99,10 +137,9 @@ func (l *ladder) add(s side, price, shares uint32, most int) (now uint64, ok boo
 	if len(levels) >= most {
 		return 0, false
 	}
-	levels = append(levels, level{})
+	levels = l.resize(s, len(levels)+1)
 	copy(levels[i+1:], levels[i:])
 	levels[i] = level{key, shares}
-	l.sides[s&1] = levels
 	if i == len(levels)-1 {
 		l.compareBest()
 	}
@@ -111,7 +148,7 @@ func (l *ladder) add(s side, price, shares uint32, most int) (now uint64, ok boo
 
 // take removes shares of a live order from its level and returns the level's new total.
 func (l *ladder) take(s side, price, shares uint32) (now uint64) {
-	levels := l.sides[s&1]
+	levels := l.levels(s)
 	i := find(levels, s.key(price))
 	if i >= len(levels) {
 		return 0 // unreachable: every live order has a level
@@ -121,7 +158,8 @@ func (l *ladder) take(s side, price, shares uint32) (now uint64) {
 		l.store(s, &levels[i], now)
 		return now
 	}
-	l.sides[s&1] = append(levels[:i], levels[i+1:]...)
+	copy(levels[i:], levels[i+1:])
+	l.resize(s, len(levels)-1)
 	if i == len(levels)-1 {
 		l.compareBest()
 	}

@@ -1,7 +1,5 @@
 package itch
 
-import "math/bits"
-
 // order is a resting order, with its price in units of 1e-4 and its size in whole shares.
 type order struct {
 	ref    uint64
@@ -12,99 +10,77 @@ type order struct {
 	live   bool // false marks a free slot
 }
 
-// orders is a hash table of live orders by reference number, with linear probing. Deletion shifts
-// entries back instead of leaving tombstones, so lookups do not slow down during the day. It
-// allocates only when it grows.
+// orders holds the live orders by reference number. Venues count references up, so the low bits of
+// a reference are its slot in a window: additions walk through memory in sequence, and nothing is
+// probed. An order that is still live when its slot is needed again moves to a hash table.
 type orders struct {
-	table []order // the length is a power of two
-	shift uint
-	live  int
-	limit int
+	window []order // the length is a power of two
+	older  orderTable
+	live   int
+	limit  int
 }
 
-// startOrders is the initial table size. A sparse table keeps the probe loop's branches
-// predictable.
-const startOrders = 1 << 14
-
-// groupBits makes runs of 2^groupBits consecutive references hash to adjacent slots. Most messages
-// refer to recent orders, so this improves cache locality.
-const groupBits = 4
+// The window grows with the number of live orders, from startOrders to maxWindow slots.
+const (
+	startOrders = 1 << 12
+	maxWindow   = 1 << 20
+)
 
 func newOrders(most int) orders {
-	o := orders{limit: most}
-	o.size(startOrders)
+	o := orders{window: make([]order, startOrders), limit: most}
+	o.older.size(startOrders)
 	return o
 }
 
-func (o *orders) size(n int) {
-	o.table = make([]order, n)
-	o.shift = uint(64 - bits.TrailingZeros(uint(n)) + groupBits)
-}
+func (o *orders) slot(ref uint64) *order { return &o.window[ref&uint64(len(o.window)-1)] }
 
-func (o *orders) home(ref uint64) int {
-	return int((ref>>groupBits)*0x9E3779B97F4A7C15>>o.shift)<<groupBits | int(ref&(1<<groupBits-1))
-}
-
-// find returns the index of ref, or -1.
-func (o *orders) find(ref uint64) int {
-	mask := len(o.table) - 1
-	for i := o.home(ref); ; i = (i + 1) & mask {
-		if e := &o.table[i]; !e.live {
-			return -1
-		} else if e.ref == ref {
-			return i
-		}
+// find returns the order with the given reference, or nil. The pointer is valid until the next add
+// or remove.
+func (o *orders) find(ref uint64) *order {
+	if e := o.slot(ref); e.ref == ref && e.live {
+		return e
 	}
+	if i := o.older.find(ref); i >= 0 {
+		return &o.older.table[i]
+	}
+	return nil
 }
 
-// add inserts e, whose reference must be unused. It returns false if the order limit is reached.
-func (o *orders) add(e order) bool {
-	if o.live >= o.limit {
-		return false
-	}
-	if o.live >= len(o.table)/4*3 {
+// add inserts e, whose reference must be unused.
+func (o *orders) add(e order) {
+	if o.live++; o.live > len(o.window)/8 && len(o.window) < maxWindow {
 		o.grow()
 	}
-	o.put(e)
-	o.live++
-	return true
-}
-
-func (o *orders) put(e order) {
-	mask := len(o.table) - 1
-	i := o.home(e.ref)
-	for o.table[i].live {
-		i = (i + 1) & mask
+	slot := o.slot(e.ref)
+	if slot.live {
+		o.older.add(*slot)
 	}
-	o.table[i] = e
+	*slot = e
 }
 
 func (o *orders) grow() {
-	old := o.table
-	o.size(2 * len(old))
+	old := o.window
+	o.window = make([]order, 2*len(old))
 	for _, e := range old {
 		if e.live {
-			o.put(e)
+			*o.slot(e.ref) = e
 		}
 	}
 }
 
-// free deletes slot i and shifts back the entries that probed past it.
-func (o *orders) free(i int) {
-	mask := len(o.table) - 1
-	for j := (i + 1) & mask; o.table[j].live; j = (j + 1) & mask {
-		// The entry at j may move to i if its home is not within (i, j].
-		if (j-o.home(o.table[j].ref))&mask >= (j-i)&mask {
-			o.table[i] = o.table[j]
-			i = j
-		}
-	}
-	o.table[i] = order{}
+// remove deletes e, which find has returned.
+func (o *orders) remove(e *order) {
 	o.live--
+	if e == o.slot(e.ref) {
+		e.live = false
+	} else {
+		o.older.free(o.older.find(e.ref))
+	}
 }
 
 // clear frees everything and keeps the memory.
 func (o *orders) clear() {
-	clear(o.table)
+	clear(o.window)
+	o.older.clear()
 	o.live = 0
 }
