@@ -140,13 +140,16 @@ type tally struct {
 	saturdays               bool // the symbol trades at weekends
 }
 
+// cent is the largest tick that is inferred.
+const cent = 1e7
+
 func newTally(c *cursor) tally {
 	start := c.Time
 	if c.Kind == Bars {
 		start = c.Start
 	}
 	return tally{
-		Series: Series{Symbol: c.Symbol, Kind: c.Kind, Start: start, End: start, Tick: 1e7, Lot: market.Unit},
+		Series: Series{Symbol: c.Symbol, Kind: c.Kind, Start: start, End: start, Tick: cent, Lot: market.Unit},
 		first:  c.stamp, last: c.stamp, firstOffset: c.offset, lastOffset: c.offset,
 	}
 }
@@ -197,7 +200,7 @@ func (t *tally) addPrice(p market.Price) {
 	if p == 0 {
 		return
 	}
-	for p%t.Tick != 0 {
+	for p%cent != 0 && p%t.Tick != 0 { // dividing by a constant is several times faster
 		t.Tick /= 10
 	}
 	if p < t.Low || t.Low == 0 {
@@ -209,7 +212,7 @@ func (t *tally) addPrice(p market.Price) {
 }
 
 func (t *tally) addQty(q market.Qty) {
-	for q != feeds.SaturatedQty && q%t.Lot != 0 {
+	for q%market.Unit != 0 && q != feeds.SaturatedQty && q%t.Lot != 0 {
 		t.Lot /= 10
 	}
 }
