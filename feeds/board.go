@@ -23,6 +23,11 @@ type Page struct {
 	over   func() bool
 	next   Sink
 	slots  map[market.Instrument]*slot
+	recent *slot // the last one used
+	newest *slot
+
+	slotSlab  slab[slot]
+	entrySlab slab[boardEntry]
 
 	state  atomic.Uint32 // State of the channel
 	hidden atomic.Uint64 // incremented to invalidate all quotes at once
@@ -41,11 +46,14 @@ type boardEntry struct {
 // slot holds one instrument's quote under a seqlock: version is odd during a write, and readers
 // retry.
 type slot struct {
-	page    *Page
+	page       *Page
+	instrument market.Instrument
+	following  *slot // the next one created; used only by the writer
+
 	version atomic.Uint64
-	shown   atomic.Uint64 // value of page.hidden when the quote was written
 	state   atomic.Uint32 // State of this book
 	status  atomic.Uint32
+	shown   atomic.Uint64 // value of page.hidden when the quote was written
 	last    atomic.Int64
 	words   [quoteWords]atomic.Uint64
 }
@@ -218,7 +226,9 @@ func (p *Page) State(c StateChange) {
 		p.state.Store(uint32(c.State))
 		if c.Reset {
 			for _, s := range p.slots {
-				s.last.Store(0)
+				if s.last.Load() != 0 {
+					s.last.Store(0)
+				}
 			}
 		}
 	}
@@ -247,18 +257,36 @@ func (p *Page) ProvenBook(i market.Instrument, mono int64) {
 	}
 }
 
-// slot returns the slot of i, creating one without a quote if needed.
+// slot returns the slot of i, creating one without a quote if needed. It needs no lookup for a run
+// of updates to one instrument, or for a market-wide change, which visits all in their first order.
 func (p *Page) slot(i market.Instrument) *slot {
-	if s := p.slots[i]; s != nil {
-		return s
+	s := p.recent
+	if s != nil && s.instrument != i {
+		s = s.following
 	}
-	s := &slot{page: p}
+	if s == nil || s.instrument != i {
+		if s = p.slots[i]; s == nil {
+			s = p.newSlot(i)
+		}
+	}
+	p.recent = s
+	return s
+}
+
+func (p *Page) newSlot(i market.Instrument) *slot {
+	s := p.slotSlab.next()
+	s.page, s.instrument = p, i
 	s.state.Store(uint32(Live))
 	s.shown.Store(^uint64(0))
-	p.slots[i] = s
-	fresh := &boardEntry{feed: p.feed}
+	if p.newest != nil {
+		p.newest.following = s
+	}
+	p.slots[i], p.newest = s, s
+	fresh := p.entrySlab.next()
+	fresh.feed = p.feed
 	fresh.slot.Store(s)
 	if v, taken := p.board.entries.LoadOrStore(i, fresh); taken {
+		fresh.slot.Store(nil) // its slab may outlive this Page
 		v.(*boardEntry).setSlot(s)
 	}
 	return s

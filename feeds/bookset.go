@@ -11,18 +11,19 @@ var ErrTooMany = errors.New("feeds: too many symbols")
 
 // BookState holds the order book of one instrument in a BookSet, together with its State.
 type BookState struct {
+	// These fields come first because most messages need no others.
 	instrument market.Instrument
-	ladder     Ladder
-	own        State // state of this book, ignoring the channel's state
-	booked     bool  // a book message has been received
-	dirty      bool  // to be published when the datagram ends
-	shown      bool  // subscribers hold a valid quote
-	bid, ask   Level // as last published
-	proven     int64 // monotonic time at which the book was last known to be up to date
+	last       market.Price // price of the last trade
+	own        State        // state of this book, ignoring the channel's state
+	booked     bool         // a book message has been received
+	dirty      bool         // to be published when the datagram ends
+	shown      bool         // subscribers hold a valid quote
+	status     symbolStatus
+	published  market.TradingStatus // as last sent to subscribers
 
-	last      market.Price // price of the last trade
-	status    symbolStatus
-	published market.TradingStatus // as last sent to subscribers
+	ladder   Ladder
+	bid, ask Level // as last published
+	proven   int64 // monotonic time at which the book was last known to be up to date
 }
 
 // Instrument returns the instrument of the book.
@@ -81,6 +82,7 @@ type Desk struct {
 	lastProgress int64 // monotonic time of the last in-sequence packet
 	index        uint64
 
+	slab  slab[BookState]
 	all   []*BookState
 	dirty []*BookState
 	out   []Output
@@ -104,7 +106,8 @@ func (d *BookSet) Seat(i market.Instrument, l Ladder, state State) (*BookState, 
 	if len(d.all) >= d.cfg.Limits.Symbols {
 		return nil, ErrTooMany
 	}
-	s := &BookState{instrument: i, ladder: l, own: state}
+	s := d.slab.next()
+	s.instrument, s.ladder, s.own = i, l, state
 	d.all = append(d.all, s)
 	return s, nil
 }

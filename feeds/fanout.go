@@ -1,9 +1,9 @@
 package feeds
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 
 	"github.com/failshut/failshut/market"
@@ -31,18 +31,14 @@ type Subscriber struct {
 	Sink        Sink
 }
 
-// takes reports whether s subscribes to i.
-func (s *Subscriber) takes(i market.Instrument) bool {
-	return len(s.Instruments) == 0 || slices.Contains(s.Instruments, i)
-}
-
 // Fanout is a [Sink] that distributes market data events to subscribers. It calls each matching
 // subscriber synchronously, in the order given to [NewFanout]. It is not safe for concurrent use.
 type Fanout struct {
 	subscriptions []*subscription
 	provers       []*subscription
-	routes        map[market.Instrument]*route
-	last          *route
+	routes        routes
+	last          market.Instrument
+	lastRoute     *route         // of last; nil before the first event
 	guard         *deliveryGuard // nil unless a Service runs the feed
 }
 
@@ -54,16 +50,19 @@ type subscription struct {
 	busy   atomic.Bool // a call to Sink is in progress
 }
 
-// route lists the subscribers of one instrument by event kind.
-type route struct {
-	instrument                     market.Instrument
-	quotes, depths, trades, states []*subscription
+// route lists the subscribers of an instrument by event kind.
+type route struct{ quotes, depths, trades, states []*subscription }
+
+// routes holds the route of every instrument. It is immutable.
+type routes struct {
+	named  map[market.Instrument]*route // of the instruments that a subscriber lists
+	others *route
 }
 
 // NewFanout returns a Fanout to the subscribers. The error lists every missing or duplicate name,
 // nil Sink and invalid instrument.
 func NewFanout(subscribers ...Subscriber) (*Fanout, error) {
-	f := &Fanout{routes: map[market.Instrument]*route{}}
+	f := &Fanout{}
 	names := map[string]bool{}
 	var errs []error
 	for n, s := range subscribers {
@@ -86,6 +85,7 @@ func NewFanout(subscribers ...Subscriber) (*Fanout, error) {
 		f.subscriptions = append(f.subscriptions, &subscription{Subscriber: s, prover: prover, number: n})
 	}
 	f.findProvers()
+	f.routes = planRoutes(f.subscriptions)
 	return f, errors.Join(errs...)
 }
 
@@ -175,38 +175,52 @@ func (f *Fanout) ProvenBook(i market.Instrument, mono int64) {
 	}
 }
 
-// route returns the subscribers of i and caches the result.
+// route returns the subscribers of i.
 func (f *Fanout) route(i market.Instrument) *route {
-	if f.last != nil && f.last.instrument == i {
-		return f.last
+	if f.lastRoute == nil || f.last != i {
+		f.last, f.lastRoute = i, cmp.Or(f.routes.named[i], f.routes.others)
 	}
-	r := f.routes[i]
-	if r == nil {
-		r = f.plan(i)
-		f.routes[i] = r
-	}
-	f.last = r
-	return r
+	return f.lastRoute
 }
 
-func (f *Fanout) plan(i market.Instrument) *route {
-	r := &route{instrument: i}
-	for _, s := range f.subscriptions {
-		if !s.takes(i) {
-			continue
-		}
-		r.states = append(r.states, s)
-		if s.Kinds&Quotes != 0 {
-			r.quotes = append(r.quotes, s)
-		}
-		if s.Kinds&Depths != 0 {
-			r.depths = append(r.depths, s)
-		}
-		if s.Kinds&Trades != 0 {
-			r.trades = append(r.trades, s)
+func planRoutes(subscriptions []*subscription) routes {
+	all := routes{named: map[market.Instrument]*route{}, others: &route{}}
+	for _, s := range subscriptions {
+		for _, i := range s.Instruments {
+			if all.named[i] == nil {
+				all.named[i] = &route{}
+			}
 		}
 	}
-	return r
+	for _, s := range subscriptions {
+		for _, i := range s.Instruments {
+			all.named[i].add(s)
+		}
+		if len(s.Instruments) == 0 {
+			all.others.add(s)
+			for _, r := range all.named {
+				r.add(s)
+			}
+		}
+	}
+	return all
+}
+
+// add appends s, unless it has listed the instrument twice.
+func (r *route) add(s *subscription) {
+	if n := len(r.states); n > 0 && r.states[n-1] == s {
+		return
+	}
+	r.states = append(r.states, s)
+	if s.Kinds&Quotes != 0 {
+		r.quotes = append(r.quotes, s)
+	}
+	if s.Kinds&Depths != 0 {
+		r.depths = append(r.depths, s)
+	}
+	if s.Kinds&Trades != 0 {
+		r.trades = append(r.trades, s)
+	}
 }
 
 // only returns a Sink that delivers to the named subscriber alone, applying its usual filters.
@@ -223,5 +237,6 @@ func (f *Fanout) onlyTo(s *subscription) *Fanout {
 	if f.guard != nil {
 		f.guard.skipped[s.number] = false
 	}
-	return &Fanout{subscriptions: []*subscription{s}, routes: map[market.Instrument]*route{}, guard: f.guard}
+	alone := []*subscription{s}
+	return &Fanout{subscriptions: alone, routes: planRoutes(alone), guard: f.guard}
 }

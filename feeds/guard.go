@@ -1,7 +1,5 @@
 package feeds
 
-import "github.com/failshut/failshut/market"
-
 // deliveryGuard serializes calls to subscribers across restarts of a feed. If an actor hangs in a
 // subscriber and is abandoned, it delivers nothing more when the call returns. Until then the new
 // actor skips that subscriber, and afterwards sends it the current state.
@@ -15,7 +13,7 @@ type deliveryGuard struct {
 // true.
 func (f *Fanout) guarded(over func() bool) *Fanout {
 	n := &Fanout{
-		subscriptions: f.subscriptions, routes: map[market.Instrument]*route{},
+		subscriptions: f.subscriptions, routes: f.routes,
 		guard: &deliveryGuard{over: over, skipped: make([]bool, len(f.subscriptions))},
 	}
 	n.findProvers()

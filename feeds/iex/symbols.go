@@ -10,17 +10,19 @@ import (
 
 // symbolTable maps the symbol in a message to its book.
 type symbolTable struct {
-	all    map[uint64]*symbolBook
-	last   *symbolBook // cached, because consecutive messages often share a symbol
-	symbol uint64
-	state  feeds.State // initial state of a new book
+	all           map[uint64]*symbolBook
+	last          *symbolBook // of the previous message
+	first, newest *symbolBook // ends of the list of all entries
+	state         feeds.State // initial state of a new book
 }
 
 // symbolBook is the book and halt state of one symbol.
 type symbolBook struct {
-	state *feeds.BookState // nil if the symbol was rejected
-	book  *feeds.Book
+	symbol    uint64
+	following *symbolBook      // the next entry that was created
+	state     *feeds.BookState // nil if the symbol was rejected
 	halts
+	book feeds.Book
 
 	unlisted error // why the symbol was rejected; reported at its first book message
 }
@@ -29,35 +31,41 @@ func newSymbolTable(state feeds.State) symbolTable {
 	return symbolTable{all: map[uint64]*symbolBook{}, state: state}
 }
 
-// lookup returns the entry for the symbol in msg, creating it if needed.
+// lookup returns the entry for the symbol in msg, creating it if needed. Consecutive messages often
+// share a symbol, and IEX sends the statuses of all symbols in the same order each time.
 func (c *symbolTable) lookup(d *feeds.BookSet, msg []byte) *symbolBook {
 	symbol := binary.LittleEndian.Uint64(msg[10:])
-	if c.last != nil && c.symbol == symbol {
-		return c.last
+	p := c.last
+	if p != nil && p.symbol != symbol {
+		p = p.following
 	}
-	p := c.all[symbol]
-	if p == nil {
-		p = c.list(d, msg[10:18])
-		if len(c.all) < d.Limits().Symbols {
-			c.all[symbol] = p
+	if p == nil || p.symbol != symbol {
+		if p = c.all[symbol]; p == nil {
+			p = c.list(d, msg[10:18])
 		}
 	}
-	c.last, c.symbol = p, symbol
+	c.last = p
 	return p
 }
 
+// list creates the entry for a symbol, and keeps it unless the table is full.
 func (c *symbolTable) list(d *feeds.BookSet, symbol []byte) *symbolBook {
-	name := string(bytes.TrimRight(symbol, " "))
-	i, err := market.Listed(d.Venue(), market.Symbol(name))
-	if err != nil {
-		return &symbolBook{unlisted: err}
+	limits := d.Limits()
+	p := &symbolBook{symbol: binary.LittleEndian.Uint64(symbol), book: *feeds.NewBook(limits.Levels)}
+	i, err := market.Listed(d.Venue(), market.Symbol(bytes.TrimRight(symbol, " ")))
+	if err == nil {
+		p.state, err = d.Seat(i, &p.book, c.state)
 	}
-	book := feeds.NewBook(d.Limits().Levels)
-	seat, err := d.Seat(i, book, c.state)
-	if err != nil {
-		return &symbolBook{unlisted: err}
+	p.unlisted = err
+	if len(c.all) < limits.Symbols {
+		if c.newest == nil {
+			c.first = p
+		} else {
+			c.newest.following = p
+		}
+		c.all[p.symbol], c.newest = p, p
 	}
-	return &symbolBook{state: seat, book: book}
+	return p
 }
 
 // listed reports whether p has a book, and counts the symbol as refused if it has none.
@@ -71,11 +79,9 @@ func (p *symbolBook) listed(d *feeds.BookSet) bool {
 
 // clear empties every book.
 func (c *symbolTable) clear() {
-	for _, p := range c.all {
+	for p := c.first; p != nil; p = p.following {
 		p.halts = halts{}
-		if p.book != nil {
-			p.book.Clear()
-		}
+		p.book.Clear()
 	}
 }
 
