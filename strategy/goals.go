@@ -164,7 +164,21 @@ func (s *shell) advanceGoal(a *goalState) error {
 	if _, active := a.goal.pending(); !active {
 		return nil
 	}
+	if s.waits(a) {
+		return nil
+	}
 	return s.step(a, a.goal.next)
+}
+
+// waits reports whether a is a target whose working order still serves it, so that a step would do
+// nothing.
+func (s *shell) waits(a *goalState) bool {
+	w, ok := a.goal.(*targetGoal)
+	if !ok || !a.hasOrder || len(s.brackets.of) > 0 || len(s.localEvents) > 0 {
+		return false
+	}
+	need, fits := w.qty.Minus(s.blotter.position(a.key.instrument))
+	return fits && w.review(need, s.workingOf(a)).kind == nothing
 }
 
 // onGoalTimer re-evaluates a blocked goal, and rearms the timer if the strategy has renewed the
@@ -296,6 +310,12 @@ func pricesExit(q feeds.Quote, position market.Qty) bool {
 	return q.State == feeds.Live && !crossed && against.Qty > 0 && q.Range.Holds(against.Price)
 }
 
+// tradable reports whether q.Tradable returns nil, without formatting an error on every tick.
+func tradable(q *feeds.Quote) bool {
+	return q.State == feeds.Live && q.Bid.Qty > 0 && q.Ask.Qty > 0 && q.Bid.Price <= q.Ask.Price &&
+		q.Range.Holds(q.Bid.Price) && q.Range.Holds(q.Ask.Price)
+}
+
 // holdReason returns the first reason why the goal cannot send an order, or "" if it can.
 func (s *shell) holdReason(a *goalState, q feeds.Quote, known bool, mode risk.Mode) string {
 	i := a.key.instrument
@@ -306,7 +326,7 @@ func (s *shell) holdReason(a *goalState, q feeds.Quote, known bool, mode risk.Mo
 		return "gate"
 	case s.closing(a):
 		return heldClosing
-	case !known || s.hasGap(i) || q.Tradable() != nil:
+	case !known || s.hasGap(i) || !tradable(&q):
 		return heldBook
 	}
 	return ""
