@@ -3,6 +3,7 @@ package backtest
 import (
 	"encoding/binary"
 	"io"
+	"math"
 	"math/bits"
 	"slices"
 
@@ -88,24 +89,44 @@ func compress(b []byte, rows *[chunkRows]packedRow) []byte {
 			step := rows[i+1][col] - rows[i][col]
 			steps[i], least = uint64(step), min(least, step)
 		}
-		unit, most := uint64(1e9), uint64(0)
+		unit, most := &powersOfTen[9], uint64(0)
 		for i := range steps {
 			steps[i] -= uint64(least)
 			most = max(most, steps[i])
-			for steps[i] != 0 && steps[i]%unit != 0 {
-				unit /= 10
+			for unit.divide(steps[i]) > unit.most {
+				unit = &powersOfTen[unit.zeros-1]
 			}
 		}
-		width := (bits.Len64(most/unit) + 7) / 8
-		for _, v := range [...]int64{rows[0][col], least, int64(unit), int64(width)} {
+		width := (bits.Len64(unit.divide(most)) + 7) / 8
+		for _, v := range [...]int64{rows[0][col], least, int64(unit.value), int64(width)} {
 			b = binary.AppendVarint(b, v)
 		}
 		for i := 0; width > 0 && i < len(steps); i++ {
-			b = binary.LittleEndian.AppendUint64(b, steps[i]/unit)[:len(b)+width]
+			b = binary.LittleEndian.AppendUint64(b, unit.divide(steps[i]))[:len(b)+width]
 		}
 	}
 	return binary.LittleEndian.AppendUint64(b, 0) // expand loads eight bytes at a time
 }
+
+// powerOfTen divides its multiples by multiplying them with its inverse modulo 2^64.
+type powerOfTen struct {
+	zeros         int
+	value         uint64
+	inverse, most uint64 // of the odd part of value; the largest quotient
+}
+
+var powersOfTen = func() (all [10]powerOfTen) {
+	const inverseOfFive = 0xcccccccccccccccd
+	value, inverse := uint64(1), uint64(1)
+	for n := range all {
+		all[n] = powerOfTen{n, value, inverse, math.MaxUint64 / value}
+		value, inverse = value*10, inverse*inverseOfFive
+	}
+	return all
+}()
+
+// divide returns v divided by p, or more than p.most if there is a remainder.
+func (p *powerOfTen) divide(v uint64) uint64 { return bits.RotateLeft64(v*p.inverse, -p.zeros) }
 
 // expand is the inverse of compress.
 func expand(rows *[chunkRows]packedRow, b []byte) {
