@@ -4,25 +4,27 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"syscall"
 	"testing"
 	"testing/synctest"
 )
 
-func TestAppendIsRetriedOnlyWhileRefusedAndWanted(t *testing.T) {
+func TestAppendIsRetriedOnlyWhileUnreachableAndWanted(t *testing.T) {
 	refused := fmt.Errorf("dial: %w", syscall.ECONNREFUSED)
 	for name, tt := range map[string]struct {
 		err, want               error
 		failures, wanted, calls int
 	}{
-		"follower returns":    {refused, nil, 30, 1000, 31},
-		"follower stays down": {refused, refused, 1000, 1000, 101},
-		"leadership ends":     {refused, refused, 1000, 3, 3},
-		"other error":         {io.EOF, io.EOF, 1000, 1000, 1},
+		"follower returns":      {refused, nil, 30, 1000, 31},
+		"long outage":           {refused, nil, 900, 1000, 901},
+		"name does not resolve": {&net.OpError{Op: "dial", Err: &net.DNSError{IsNotFound: true}}, nil, 30, 1000, 31},
+		"leadership ends":       {refused, refused, 1000, 3, 3},
+		"other error":           {io.EOF, io.EOF, 1000, 1000, 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			calls := 0
-			err := retryRefused(func() error {
+			err := retryUnreachable(func() error {
 				if calls++; calls > tt.failures {
 					return nil
 				}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"slices"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
@@ -39,15 +40,23 @@ func (l *guardedTransport) AppendEntries(id raft.ServerID, target raft.ServerAdd
 	if l.silent.Load() {
 		return errSilent
 	}
-	err := retryRefused(func() error { return l.transport.AppendEntries(id, target, args, resp) }, func() bool {
-		engine, heartbeat := l.engine.Load(), args.PrevLogEntry == 0 && len(args.Entries) == 0
-		return !heartbeat && !l.silent.Load() &&
-			engine != nil && engine.State() == raft.Leader && engine.CurrentTerm() == args.Term
+	err := retryUnreachable(func() error { return l.transport.AppendEntries(id, target, args, resp) }, func() bool {
+		heartbeat := args.PrevLogEntry == 0 && len(args.Entries) == 0
+		return !heartbeat && l.replicatesTo(id, args.Term)
 	})
 	if engine := l.engine.Load(); err == nil && engine != nil {
 		l.health.answered(string(id), args, resp, engine.LastIndex())
 	}
 	return err
+}
+
+// replicatesTo reports whether this node is still the leader of the term, and id still a member.
+func (l *guardedTransport) replicatesTo(id raft.ServerID, term uint64) bool {
+	engine := l.engine.Load()
+	if l.silent.Load() || engine == nil || engine.State() != raft.Leader || engine.CurrentTerm() != term {
+		return false
+	}
+	return slices.ContainsFunc(engine.GetConfiguration().Configuration().Servers, func(s raft.Server) bool { return s.ID == id })
 }
 
 // AppendEntriesPipeline implements raft.Transport. Pipelining is disabled.

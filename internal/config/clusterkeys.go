@@ -23,7 +23,8 @@ type Cluster struct {
 type Peer struct {
 	// The member's `node.id`.
 	ID string `yaml:"id"`
-	// IP:PORT at which other nodes reach the member.
+	// HOST:PORT at which other nodes reach the member. A DNS name needs TLS, and is resolved at each
+	// connection.
 	Addr string `yaml:"addr"`
 	// Whether the member votes in elections and counts toward the quorum.
 	Role string `yaml:"role" one:"voter|nonvoter"`
@@ -64,7 +65,12 @@ func (d *decoder) checkCluster(n *Node, known declared) {
 	d.checkRef("node.id", "node", n.Node.ID, known.nodes)
 	voters := 0
 	for i, p := range c.Peers {
-		d.checkAddress(fmt.Sprintf("cluster.peers[%d].addr", i), p.Addr, c.TLS.Mode == "none")
+		switch path := fmt.Sprintf("cluster.peers[%d].addr", i); {
+		case c.TLS.Mode == "none":
+			d.checkAddress(path, p.Addr, true)
+		case p.Addr != "" && !isHostPort(p.Addr):
+			d.errorf(path, "%s is %q, want HOST:PORT with an IP address or a DNS name", path, p.Addr)
+		}
 		if p.Role == "voter" {
 			voters++
 		}
