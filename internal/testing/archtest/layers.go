@@ -64,6 +64,7 @@ var layers = []struct {
 	{"internal/nodeplan", 8},
 	{"internal/slo", 8},
 	{"internal/signals", 8},
+	{"internal/doctor", 9},
 	{"internal/venuecheck", 9},
 	{"internal/harness", 8},
 	{"internal/node", 9},

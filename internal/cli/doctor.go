@@ -1,0 +1,59 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/doctor"
+	"github.com/failshut/failshut/internal/safetext"
+)
+
+func (c *cli) doctorCommand() *cobra.Command {
+	var file, data string
+	cmd := &cobra.Command{
+		Use:     "doctor [--config FILE]",
+		Short:   "Check that this machine is fit to run a node",
+		Example: "  failshut doctor --config node.yaml",
+		Args:    cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			o := doctor.Options{Dir: cmp.Or(data, "."), Now: c.now}
+			if file != "" {
+				f, err := c.loadConfig("config", file, config.KindNode)
+				if err != nil {
+					return err
+				}
+				o.Node, o.Dir, o.Folder = f.Node, dataDir(data, file, f), filepath.Dir(file)
+			}
+			return c.printChecks(doctor.Run(o))
+		},
+	}
+	cmd.Flags().StringVar(&file, "config", "", "node config file (default: check only the machine)")
+	cmd.Flags().StringVar(&data, "data", "", "data directory (default: node.data in the config file, or else the working directory)")
+	return cmd
+}
+
+func (c *cli) printChecks(r doctor.Report) error {
+	var text strings.Builder
+	var failed []string
+	for _, x := range r.Checks {
+		if x.OK {
+			fmt.Fprintf(&text, "ok    %s: %s\n", x.Name, x.Value)
+			continue
+		}
+		failed = append(failed, x.Name)
+		fmt.Fprintf(&text, "FAIL  %s: %s\n      want: %s\n      why:  %s\n      fix:  %s\n", x.Name, x.Value, x.Want, x.Why, x.Fix)
+	}
+	var result any = r
+	if c.output != "json" {
+		result = preformatted(safetext.Lines(text.String()))
+	}
+	if err := printResult(c.stdout, c.output, result); err != nil || failed == nil {
+		return err
+	}
+	return exitAfterOutput(ExitPartial, "failed checks: "+strings.Join(failed, ", "))
+}
