@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -27,11 +28,18 @@ type trio struct {
 	ports []string // of the loopback, in the places of those of the examples
 	venue *process
 	nodes map[string]*process
+
+	release string // if set, the directory of the release whose binary and example files are used
 }
 
 func openTrio(t *testing.T) *trio {
 	t.Helper()
-	c := &trio{t: t, dir: t.TempDir(), nodes: map[string]*process{}}
+	return openTrioOf(t, "")
+}
+
+func openTrioOf(t *testing.T, release string) *trio {
+	t.Helper()
+	c := &trio{t: t, dir: t.TempDir(), nodes: map[string]*process{}, release: release}
 	c.ports = free(t)
 	c.files().write("venue.yaml", "examples/cluster/venue.example.yaml", c.ports)
 	for i := range 3 {
@@ -61,22 +69,30 @@ func (c *trio) found(n int, how ...string) {
 	if n > 3 { // of the founding members nobody knows it
 		change = append(change, "  raft:  ", fmt.Sprintf("    - {id: %s, addr: \"127.0.0.1%s\", role: nonvoter}\n  raft:  ", id, portOf(c.ports, fmt.Sprintf(":710%d", n))))
 	}
-	c.files().write(id+".yaml", "examples/cluster/node.example.yaml", append(change,
+	c.files().write(id+".yaml", filepath.Join(c.release, "examples/cluster/node.example.yaml"), append(change,
 		"id: n1 ", "id: "+id+" ", "./data/n1", "./data/"+id, "listen: 127.0.0.1:7101", "listen: 127.0.0.1"+portOf(c.ports, fmt.Sprintf(":710%d", n)),
 		"listen: 127.0.0.1:7201", "listen: 127.0.0.1:0", `group: "10"`, fmt.Sprintf(`group: "%d0"`, n),
 		"tls: {mode: none}                       # none: every", fmt.Sprintf("tls: {mode: mutual, cert: certs/%s.pem, key: certs/%s.key, ca: certs/ca.pem} #", id, id),
 		"first_open: operator", "first_open: auto",
 		`max_repeat_executions: "100"`, `max_repeat_executions: "1000000"`, // cross can trade that often
 	))
-	if p := start(c.t, "trader", append([]string{"cluster", "init", "--config", c.path(id + ".yaml")}, how...)...); p.end(c.t) != 0 {
+	if p := c.start(append([]string{"cluster", "init", "--config", c.path(id + ".yaml")}, how...)...); p.end(c.t) != 0 {
 		c.t.Fatal(p.seen.String())
 	}
+}
+
+// start runs a command of the current build or of the release.
+func (c *trio) start(args ...string) *process {
+	if c.release == "" {
+		return start(c.t, "trader", args...)
+	}
+	return startCommand(c.t, exec.CommandContext(c.t.Context(), filepath.Join(c.release, "failshut"), args...))
 }
 
 // run starts a node that was founded.
 func (c *trio) run(id string) *process {
 	c.t.Helper()
-	c.nodes[id] = start(c.t, "trader", "run", "--config", c.path(id+".yaml"), "--output", "json")
+	c.nodes[id] = c.start("run", "--config", c.path(id+".yaml"), "--output", "json")
 	return c.nodes[id]
 }
 
