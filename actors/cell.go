@@ -121,6 +121,14 @@ func (c *cell) kick() {
 	}
 }
 
+// promptFunc returns the mailbox.Config.Prompt function of a cell in the pool. A message for an idle
+// actor is taken promptly if a spare worker is already waking up. Messages for a busy or hung actor,
+// or in a busy pool, keep their timestamp.
+func (c *cell) promptFunc() func() bool {
+	pool := c.sys.pool
+	return func() bool { return pool.waking.Load() && c.state.Load() == stateIdle }
+}
+
 // queueUp adds the cell to its run queue. The state must be stateReady.
 func (c *cell) queueUp() {
 	if c.loop != nil {

@@ -43,7 +43,8 @@ type Spec[M any] struct {
 	Epoch    Epoch
 	Class    Class
 	Watchdog time.Duration
-	// Box configures the mailbox. Spawn sets Box.Now and supplies a default for Box.Class.
+	// Box configures the mailbox. Spawn sets Box.Now, Box.EasyWake and Box.Prompt, and supplies a
+	// default for Box.Class.
 	Box mailbox.Config
 	// Lane selects a message's mailbox lane. It must be pure and is required if Box has more than
 	// one lane.
@@ -166,7 +167,10 @@ func (in *incarnation[M]) makeBox(sp Spec[M]) error {
 			in.describer = sp.Describe
 		}
 	}
-	cfg.EasyWake = sp.Place.loop != nil
+	cfg.EasyWake, cfg.Prompt = sp.Place.loop != nil, nil
+	if s.pool != nil && sp.Place == (Place{}) {
+		cfg.Prompt = in.promptFunc()
+	}
 	in.reports = cfg.Lanes[mailbox.Reports-1].Cap > 0
 	opts := []mailbox.Option[envelope[M]]{mailbox.Sink(in.deadLetter), mailbox.SeldomDeadline(deadlineOf[M])}
 	if in.recorder.size > 0 {
@@ -301,8 +305,11 @@ func (in *incarnation[M]) serve(limit int) bool {
 		if in.phase != phaseLive {
 			return true
 		}
-		if in.took >= limit || !in.box.Pending() && in.due.Load() == 0 || in.displaced() || in.overdue() {
+		if in.took >= limit || in.displaced() || in.overdue() {
 			return false
+		}
+		if in.took == 1 && !in.box.Pending() && in.due.Load() == 0 {
+			return false // most turns have one message, so spare them an empty Take
 		}
 	}
 }

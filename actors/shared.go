@@ -4,6 +4,7 @@ import (
 	"context"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -21,7 +22,7 @@ type shared struct {
 	mu      sync.Mutex
 	queue   ring
 	parked  []*worker
-	waking  bool
+	waking  atomic.Bool // a parked worker was woken and has not run yet; written under mu
 	started bool
 	closed  bool
 	want    int
@@ -86,7 +87,7 @@ func (d *shared) pushQuietly(r runnable) {
 
 // mustAlert reports whether the caller should request a stall check. The lock must be held.
 func (d *shared) mustAlert() bool {
-	if d.waking || d.alerted || d.closed {
+	if d.waking.Load() || d.alerted || d.closed {
 		return false
 	}
 	d.alerted = true
@@ -115,14 +116,14 @@ func (d *shared) checkStall(now int64) (again time.Duration, busy bool) {
 // idle returns a parked worker to wake, or nil if there is none or one is already waking. The lock
 // must be held.
 func (d *shared) idle() *worker {
-	if d.waking || len(d.parked) == 0 || d.queue.n == 0 {
+	if d.waking.Load() || len(d.parked) == 0 || d.queue.n == 0 {
 		return nil
 	}
 	last := len(d.parked) - 1
 	w := d.parked[last]
 	d.parked[last] = nil
 	d.parked = d.parked[:last]
-	d.waking = true
+	d.waking.Store(true)
 	return w
 }
 
@@ -170,7 +171,7 @@ func (d *shared) next(w *worker) runnable {
 		d.mu.Unlock()
 		<-w.wake
 		d.mu.Lock()
-		d.waking = false
+		d.waking.Store(false)
 	}
 	r := d.queue.pop()
 	d.turns++

@@ -27,6 +27,7 @@ func SeldomDeadline[M any](f func(M) int64) Option[M] {
 func (b *Box[M]) OfferBy(name Lane, m M) error {
 	if l := b.lane(name); l != nil && mayAge(name) && b.due != nil && !l.mayExpire() {
 		b.mu.Lock()
+		l.inspects.Store(true) // first: other senders skip this block once dated is set
 		l.dated.Store(true)
 		l.fullCache.forget()
 		b.mu.Unlock()

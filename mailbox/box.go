@@ -25,6 +25,7 @@ type Box[M any] struct {
 	merges   merger[M] // deduplicates Control messages; may be nil
 	tap      func(int)
 	easyWake bool
+	prompt   func() bool // may be nil
 
 	// Shared, producer and consumer fields are on separate cache lines to prevent false sharing.
 	_       cacheLine
@@ -60,7 +61,8 @@ type lane[M any] struct {
 	merges merger[M]    // Control only; implies direct
 	waits  atomic.Int32 // number of blocked senders, read without the lock
 
-	inspects bool // an offer's result depends on its message: ages, keyed or merges is set
+	// inspects is set if offers and takes depend on the message: with ages, dated, keyed or merges.
+	inspects atomic.Bool
 
 	_         cacheLine // producers write the following fields
 	fullCache fullCache
@@ -104,7 +106,7 @@ func New[M any](cfg Config, opts ...Option[M]) (*Box[M], error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	b := &Box[M]{class: cfg.Class, now: cfg.Now, easyWake: cfg.EasyWake, hooks: hooks{Events: cfg.Events}}
+	b := &Box[M]{class: cfg.Class, now: cfg.Now, easyWake: cfg.EasyWake, prompt: cfg.Prompt, hooks: hooks{Events: cfg.Events}}
 	for _, o := range opts {
 		o(b)
 	}
@@ -131,7 +133,7 @@ func New[M any](cfg Config, opts ...Option[M]) (*Box[M], error) {
 		if Lane(i+1) == Control && b.merges != nil {
 			l.merges, l.direct = b.merges, true
 		}
-		l.inspects = l.ages || l.keyed != nil || l.merges != nil
+		l.inspects.Store(l.ages || l.keyed != nil || l.merges != nil)
 		b.lanes[i] = l
 		b.only = Lane(i + 1)
 		lanes++
@@ -224,7 +226,7 @@ func (b *Box[M]) OfferIn(name Lane, m M) error {
 // should make a regular offer.
 func (b *Box[M]) TryOffer(name Lane, m *M) bool {
 	l := b.lane(name)
-	if l == nil || l.inspects || l.dated.Load() || l.knownFull() {
+	if l == nil || l.inspects.Load() || l.knownFull() {
 		return false
 	}
 	b.mu.Lock()
@@ -281,10 +283,7 @@ func (b *Box[M]) check(name Lane, l *lane[M]) Reason {
 }
 
 func (b *Box[M]) accept(name Lane, l *lane[M], m *M) {
-	at := int64(0)
-	if b.stamps(l) {
-		at = max(b.now(), 1)
-	}
+	at := b.stamp(l)
 	l.counts.Accepted++
 	q := &l.arrived
 	if q.tail == nil || q.last == q.size {
@@ -299,11 +298,18 @@ func (b *Box[M]) accept(name Lane, l *lane[M], m *M) {
 	}
 }
 
-// stamps reports whether a new message gets a timestamp. Reading the clock costs as much as
-// queueing, so only one message in 64 is stamped, plus any that wakes an idle consumer (unless
-// easyWake is set). A lane with a TTL stamps every message.
-func (b *Box[M]) stamps(l *lane[M]) bool {
-	return b.now != nil && (l.ttl > 0 || l.counts.Accepted%chunkSlots == 0 || !b.easyWake && b.state.Load()&anyQueued == 0)
+// stamp returns the timestamp for a new message, or 0 if it is not sampled. Reading the clock costs
+// as much as queueing, so only one message in 64 is stamped, plus any that may have to wake the
+// consumer. A lane with a TTL stamps every message.
+func (b *Box[M]) stamp(l *lane[M]) int64 {
+	if b.now == nil {
+		return 0
+	}
+	if l.ttl == 0 && l.counts.Accepted%chunkSlots != 0 &&
+		(b.easyWake || b.state.Load()&anyQueued != 0 || b.prompt != nil && b.prompt()) {
+		return 0
+	}
+	return max(b.now(), 1)
 }
 
 func (b *Box[M]) refuse(l *lane[M], r Reason) {

@@ -35,6 +35,9 @@ type Config struct {
 	// EasyWake skips the extra timestamp that measures wake-up latency when a message reaches an
 	// empty mailbox. Set it if the sender and consumer share a goroutine.
 	EasyWake bool
+	// Prompt, if set, skips that timestamp whenever it returns true. It should do so only if the
+	// consumer is about to take the message. It runs with the mailbox locked, like Now.
+	Prompt func() bool
 	// Events holds optional hooks for metrics and logging.
 	Events Events
 }

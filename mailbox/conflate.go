@@ -73,10 +73,7 @@ func (b *Box[M]) OfferDescribed(m *M, d Description) error {
 		return b.offerKeyed(l, m, d)
 	}
 	// The message replaces nothing and has room.
-	at := int64(0)
-	if b.stamps(l) {
-		at = max(b.now(), 1)
-	}
+	at := b.stamp(l)
 	l.counts.Accepted++
 	q.push(id, m, &d, at)
 	if q.n == 1 {
@@ -93,11 +90,8 @@ func (b *Box[M]) offerKeyed(l *lane[M], m *M, d Description) error {
 	var out outcome[M]
 	r := b.checkKeyed(l, m, d)
 	if r == 0 {
-		empty, at := l.keyed.n == 0, int64(0)
-		if b.stamps(l) {
-			at = max(b.now(), 1)
-		}
-		r = l.keyed.put(m, &d, at, &out)
+		empty := l.keyed.n == 0
+		r = l.keyed.put(m, &d, b.stamp(l), &out)
 		if empty && l.keyed.n > 0 {
 			b.state.Or(arrivedBit(uint(name - 1)))
 		}

@@ -71,7 +71,7 @@ func (b *Box[M]) Take(buf []Item[M]) int {
 	}
 	i, ok := laneIn(b.state.Load())
 	l := b.lanes[i%laneCount]
-	if !ok || len(buf) != 1 || l.mayExpire() || l.keyed != nil {
+	if !ok || len(buf) != 1 || l.inspects.Load() {
 		return b.takeAny(buf)
 	}
 	// An actor takes one message at a time, usually from the middle of a batch or as the only one.
@@ -100,7 +100,7 @@ func (b *Box[M]) Take(buf []Item[M]) int {
 func (b *Box[M]) takeOnly(i uint, l *lane[M], item *Item[M]) bool {
 	b.mu.Lock()
 	q := &l.arrived
-	only := q.n == 1 && l.merges == nil && l.waiting.first == nil && (l.direct || l.ready.head != nil)
+	only := q.n == 1 && l.waiting.first == nil && (l.direct || l.ready.head != nil)
 	if only {
 		s := &q.head.slots[q.first]
 		s.copyTo(item)
