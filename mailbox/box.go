@@ -68,9 +68,10 @@ type lane[M any] struct {
 	fullCache fullCache
 	arrived   queue[M]
 	waiting   waiters[M]
-	lost      uint64    // sum of counts.Dropped
-	seen      uint64    // cached value of taken
-	counts    LaneStats // excludes Handled, which is kept in taken
+	lost      uint64        // sum of counts.Dropped
+	seen      uint64        // cached value of taken
+	counts    LaneStats     // excludes Handled, which is kept in taken
+	drained   chunkStack[M] // the consumer writes it once per chunk
 
 	_     cacheLine // the consumer writes the following field
 	ready queue[M]
@@ -287,6 +288,9 @@ func (b *Box[M]) accept(name Lane, l *lane[M], m *M) {
 	l.counts.Accepted++
 	q := &l.arrived
 	if q.tail == nil || q.last == q.size {
+		if q.free == nil {
+			q.free = l.drained.takeAll()
+		}
 		q.grow()
 	}
 	q.put(m, at)

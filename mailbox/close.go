@@ -130,6 +130,7 @@ func (l *lane[M]) detach() backlog[M] {
 	if l.keyed != nil {
 		return backlog[M]{first: l.keyed.detach()}
 	}
+	l.drained.takeAll()
 	return backlog[M]{first: l.ready.detach(), then: l.arrived.detach()}
 }
 

@@ -1,5 +1,7 @@
 package mailbox
 
+import "sync/atomic"
+
 // chunkSlots is the number of slots that a lane allocates at a time.
 const chunkSlots = 64
 
@@ -112,23 +114,23 @@ func (q *queue[M]) takeOver(from *queue[M]) {
 	from.head, from.tail, from.first, from.last, from.n = spare, spare, 0, 0, 0
 }
 
-// reuse moves from's drained chunks, if any, to q's free list, including its last chunk if from is
-// empty.
-func (q *queue[M]) reuse(from *queue[M]) {
-	if from.free == nil {
-		return
+// chunkStack passes drained chunks from the consumer back to the producers, so that the consumer
+// does not need their lock in the middle of a batch. Chunks are only ever removed all at once, so a
+// push cannot suffer from the ABA problem.
+type chunkStack[M any] struct{ top atomic.Pointer[chunk[M]] }
+
+func (s *chunkStack[M]) push(c *chunk[M]) {
+	for {
+		top := s.top.Load()
+		c.next = top
+		if s.top.CompareAndSwap(top, c) {
+			return
+		}
 	}
-	if from.n == 0 {
-		from.head.next, from.free = from.free, from.head
-		from.head, from.tail = nil, nil
-	}
-	for c := from.free; c != nil; {
-		next := c.next
-		c.next, q.free = q.free, c
-		c = next
-	}
-	from.free = nil
 }
+
+// takeAll returns the list of all chunks, or nil.
+func (s *chunkStack[M]) takeAll() *chunk[M] { return s.top.Swap(nil) }
 
 // prealloc allocates storage for n messages.
 func (q *queue[M]) prealloc(n int) {

@@ -157,13 +157,16 @@ func (b *Box[M]) takeReady(i uint, l *lane[M], item *Item[M], now *int64) bool {
 	if l.ready.n == 0 {
 		b.state.And(^readyBit(i))
 	}
+	if c := l.ready.free; c != nil { // before the slot is freed, so that its next user finds the chunk
+		l.ready.free = nil
+		l.drained.push(c)
+	}
 	old := l.mayExpire() && b.expired(l, item, now)
 	if !old {
 		l.taken.Add(1)
 	}
-	if old || l.ready.free != nil || l.waits.Load() > 0 {
+	if old || l.waits.Load() > 0 {
 		b.mu.Lock()
-		l.arrived.reuse(&l.ready)
 		b.afterTake(i, l, item, old)
 		b.mu.Unlock()
 	}
