@@ -120,3 +120,6 @@ func (c *Context[M]) Every(key any, d time.Duration, m M) {
 // Cancel removes the timer with the given key, even if it is already due, and reports whether it
 // existed.
 func (c *Context[M]) Cancel(key any) bool { return c.mayAct() && c.port.ops.cancelTimer(key) }
+
+// Beat tells the watchdog that a long message handler is still making progress.
+func (c *Context[M]) Beat() { c.cell.moves.Add(1) }
