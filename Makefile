@@ -192,7 +192,7 @@ charts: ## Regenerate the READMEs and charts of the thundering herd and retry st
 .PHONY: bench-peers
 bench-peers: ## Benchmark the actor runtime against Go channels and other actor libraries (PEERS="-runs 5 -duration 10s")
 	cd bench/peers && $(GO) vet ./... && $(GO) test ./... && $(GO) build -o ../../bin/peers/ ./cmd/...
-	bin/peers/table -programs bin/peers $(PEERS)
+	bin/peers/table -programs bin/peers -svg docs/mailboxes.svg $(PEERS)
 
 .PHONY: breakers
 breakers: ## Compare circuit breakers, retry budgets and bulkheads with other libraries

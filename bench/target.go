@@ -89,7 +89,7 @@ func pingPongTargets(m []Row) []Target {
 		hop = new(float64(*loop.P50) / 2)
 	}
 	return []Target{
-		atMost("round trip p50, relative to channels", quick.VsChannel, 1.5),
+		atMost("round trip p50, relative to channels", quick.VsChannel, 1),
 		atMost("round trip p99, relative to channels", ratio(quick.P99, channel.P99), 1.8),
 		atMost("half a round trip on one goroutine (ns)", hop, 60),
 	}

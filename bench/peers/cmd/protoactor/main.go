@@ -1,5 +1,5 @@
-// Command protoactor measures protoactor-go with its unbounded and bounded mailboxes.
-// BoundedDropping is omitted because it can loop forever after a drop.
+// Command protoactor measures protoactor-go with its unbounded and bounded mailboxes, and with
+// Failshut's. BoundedDropping is omitted because it can loop forever after a drop.
 package main
 
 import (
@@ -8,23 +8,46 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"github.com/failshut/failshut/actors/protoactor"
 	"github.com/failshut/failshut/bench/load"
 	"github.com/failshut/failshut/bench/peers/peer"
+	"github.com/failshut/failshut/mailbox"
 )
 
 const version = "v0.0.0-20240822202345-3c0e61ca19c9"
 
 func main() {
+	bounded := load.Traits{Bounded: true}
 	peer.Main(
-		library("protoactor", load.Traits{}, func(int) actor.PropsOption { return actor.WithMailbox(actor.Unbounded()) }),
-		library("protoactor bounded", load.Traits{Bounded: true}, func(n int) actor.PropsOption { return actor.WithMailbox(actor.Bounded(n)) }),
+		library("protoactor", load.Traits{}, func(*actor.ActorSystem, int) (actor.MailboxProducer, error) {
+			return actor.Unbounded(), nil
+		}),
+		library("protoactor bounded", bounded, func(_ *actor.ActorSystem, n int) (actor.MailboxProducer, error) {
+			return actor.Bounded(n), nil
+		}),
+		library("protoactor on failshut mailbox", bounded, func(s *actor.ActorSystem, n int) (actor.MailboxProducer, error) {
+			s.EventStream.Subscribe(markRefused)
+			return protoactor.Mailbox(s, mailbox.One(n, mailbox.Reject))
+		}),
 	)
 }
 
-func library(name string, has load.Traits, mailbox func(capacity int) actor.PropsOption) peer.Library {
+// markRefused shows a refusal to the sender by changing the message's sequence number. Send returns
+// nothing, but publishes the dead letter before it returns.
+func markRefused(event any) {
+	if letter, ok := event.(*actor.DeadLetterEvent); ok {
+		if m, ok := letter.Message.(*load.Message); ok {
+			m.Seq++
+		}
+	}
+}
+
+func library(name string, has load.Traits, box func(s *actor.ActorSystem, capacity int) (actor.MailboxProducer, error)) peer.Library {
 	return peer.Library{Called: name, Of: version, Has: has, Start: func(_ context.Context, capacity int) (peer.Engine, error) {
 		quiet := actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) })
-		return &engine{system: actor.NewActorSystem(quiet), mailbox: mailbox(capacity)}, nil
+		system := actor.NewActorSystem(quiet)
+		producer, err := box(system, capacity)
+		return &engine{system: system, mailbox: actor.WithMailbox(producer)}, err
 	}}
 }
 
@@ -42,8 +65,9 @@ func (e *engine) Spawn(handle func(load.Message)) (func(load.Message) bool, erro
 	}, e.mailbox))
 	e.pids = append(e.pids, pid)
 	return func(m load.Message) bool {
-		e.system.Root.Send(pid, &m) // the library does not report refusals
-		return true
+		seq := m.Seq
+		e.system.Root.Send(pid, &m)
+		return m.Seq == seq
 	}, nil
 }
 

@@ -34,6 +34,7 @@ var systems = []system{
 	{failshut, loop},
 	{protoactor, protoactor},
 	{protoactor, "protoactor bounded"},
+	{protoactor, "protoactor on failshut mailbox"},
 	{"hollywood", "hollywood"},
 	{"goakt", "goakt"},
 }
@@ -66,7 +67,7 @@ type config struct {
 	runs             int
 	duration, warmup time.Duration
 	seed             uint64
-	json             string
+	json, svg        string
 }
 
 func main() {
@@ -77,6 +78,7 @@ func main() {
 	flag.DurationVar(&c.warmup, "warmup", time.Second/5, "warm-up time before each run")
 	flag.Uint64Var(&c.seed, "seed", 1, "seed for the order of runs")
 	flag.StringVar(&c.json, "json", "", "write all runs to this JSON file")
+	flag.StringVar(&c.svg, "svg", "", "write a chart of throughput and ping-pong to this SVG file")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, c)
@@ -118,6 +120,11 @@ func run(ctx context.Context, c config) error {
 	}
 	if err := print(os.Stdout, all); err != nil {
 		return err
+	}
+	if c.svg != "" {
+		if err := os.WriteFile(c.svg, []byte(chart(all)), 0o644); err != nil { //nolint:gosec // the chart is not secret
+			return err
+		}
 	}
 	return failures(all)
 }

@@ -37,13 +37,13 @@ func TestTheMedianCountsARunWithoutFiguresAsTheSlowest(t *testing.T) {
 
 func TestTargetsAreRatiosAndVoidWithoutFigures(t *testing.T) {
 	all := append(runs(channel, "pingpong", 100), runs("failshut", "pingpong", 160)...)
-	all = append(all, runs("failshut pinned", "pingpong", 140)...)
+	all = append(all, runs("failshut pinned", "pingpong", 100)...)
 	met := map[string]string{}
 	for _, x := range targets(all) {
 		met[x.text] = x.met()
 	}
 	for text, want := range map[string]string{
-		"ping-pong p50 (failshut pinned), relative to channel":    "yes", // the quicker of both places: 1.4
+		"ping-pong p50 (failshut pinned), relative to channel":    "yes", // the quicker of both places: 1.0
 		"ping-pong p99 (failshut pinned), relative to channel":    "yes",
 		"ping-pong p50 (failshut pinned), relative to protoactor": "void",
 		"time per message, 1 sender, relative to channel":         "void",
@@ -54,7 +54,7 @@ func TestTargetsAreRatiosAndVoidWithoutFigures(t *testing.T) {
 			t.Errorf("%s: %q, want %q", text, met[text], want)
 		}
 	}
-	all[1].P50, all[2].P50 = 200, 151
+	all[1].P50, all[2].P50 = 200, 101
 	for _, x := range targets(all) {
 		if x.text == "ping-pong p50 (failshut pinned), relative to channel" && x.met() != "no" {
 			t.Errorf("%+v: want it missed", x)

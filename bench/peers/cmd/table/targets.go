@@ -117,7 +117,7 @@ func targets(all []peer.Figures) []target {
 	s.against("time per message, 4 senders", s.fastest(four), channel, first, 0.8)
 	s.against("time per message, 4 senders", s.fastest(four), protoactor, first, 0.35)
 	pair := s.fastest(load{mode: "pingpong", senders: 1})
-	s.against("ping-pong p50", pair, channel, first, 1.5)
+	s.against("ping-pong p50", pair, channel, first, 1)
 	s.against("ping-pong p99", pair, channel, p99, 1.8)
 	s.against("ping-pong p50", pair, protoactor, first, 0.12)
 	s.against("ping-pong p99", pair, protoactor, p99, 0.04)
