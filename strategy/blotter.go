@@ -143,11 +143,11 @@ func (b *blotter) uncertain(i market.Instrument) bool {
 }
 
 // apply processes an order event. It returns the event's fill, if any, and whether the order ended.
-func (b *blotter) apply(e orders.Event) (fill *Fill, ended bool) {
+func (b *blotter) apply(e *orders.Event) (fill *Fill, ended bool) {
 	d := Decision{cause: e.Cause}
-	fill = b.fill(e, d)
+	fill = b.fill(*e, d)
 	w := b.live[d]
-	if b.replaceEnded(&e) {
+	if b.replaceEnded(e) {
 		return nil, false
 	}
 	switch e.Kind {
@@ -196,14 +196,14 @@ func (b *blotter) apply(e orders.Event) (fill *Fill, ended bool) {
 
 // aboutRequest reports whether e concerns a follow-up request, such as an unsent cancel, rather
 // than the order itself.
-func aboutRequest(e orders.Event) bool {
+func aboutRequest(e *orders.Event) bool {
 	return e.Order != "" && e.Request != "" && e.Request != e.Order
 }
 
 // fill applies a fill, bust or correction to the position. After an overflow, goals send no more
 // orders for the instrument.
 func (b *blotter) fill(e orders.Event, d Decision) *Fill {
-	f := fillOf(e, d)
+	f := fillOf(&e, d)
 	if f == nil {
 		return nil
 	}
@@ -219,7 +219,7 @@ func (b *blotter) fill(e orders.Event, d Decision) *Fill {
 }
 
 // fillOf returns the fill, bust or correction in e, or nil. A bust has a negative quantity.
-func fillOf(e orders.Event, d Decision) *Fill {
+func fillOf(e *orders.Event, d Decision) *Fill {
 	var kind FillKind
 	switch e.Kind {
 	case orders.EventFill:

@@ -71,7 +71,7 @@ func (s *shell) trackBrackets(e *orders.Event, ended bool) {
 
 // noteFailedCancel delays the next cancel if e reports that one has failed.
 func (b *bracket) noteFailedCancel(e *orders.Event, now int64) {
-	if e.Kind == orders.EventCancelRejected || (e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent) && aboutRequest(*e) {
+	if e.Kind == orders.EventCancelRejected || (e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent) && aboutRequest(e) {
 		b.cancels.fail(now, maxClosingDelay)
 	}
 }

@@ -170,11 +170,14 @@ func (s *shell) advanceGoal(a *goalState) error {
 	return s.step(a, a.goal.next)
 }
 
+// plain reports whether a step of a target has no effect beyond the target's own move.
+func (s *shell) plain() bool { return len(s.brackets.of) == 0 && len(s.localEvents) == 0 }
+
 // waits reports whether a is a target whose working order still serves it, so that a step would do
 // nothing.
 func (s *shell) waits(a *goalState) bool {
 	w, ok := a.goal.(*targetGoal)
-	if !ok || !a.hasOrder || len(s.brackets.of) > 0 || len(s.localEvents) > 0 {
+	if !ok || !a.hasOrder || !s.plain() {
 		return false
 	}
 	need, fits := w.qty.Minus(s.blotter.position(a.key.instrument))
@@ -215,7 +218,7 @@ func (s *shell) step(a *goalState, next func(situation) move) error {
 }
 
 // goalOrderEnded handles the end of a goal's working order.
-func (s *shell) goalOrderEnded(d Decision, e orders.Event) error {
+func (s *shell) goalOrderEnded(d Decision, e *orders.Event) error {
 	a := s.goalOf(e.Instrument, d)
 	if a == nil {
 		return nil
@@ -230,6 +233,10 @@ func (s *shell) goalOrderEnded(d Decision, e orders.Event) error {
 		return nil
 	}
 	filled := e.Kind == orders.EventClosed && e.Leaves == 0 && e.Cum >= e.Qty && e.Qty > 0
+	if w, ok := a.goal.(*targetGoal); ok && s.plain() && w.qty == s.blotter.position(e.Instrument) {
+		w.end(filled, situation{now: s.instant, position: w.qty}) // it is reached, whatever the market does
+		return nil
+	}
 	return s.step(a, func(now situation) move { return a.goal.end(filled, now) })
 }
 

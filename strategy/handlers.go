@@ -161,7 +161,7 @@ func (s *shell) onGate(g Gate) error {
 }
 
 // onSequenced checks an order event's sequence number and processes it exactly once.
-func (s *shell) onSequenced(m Message) error {
+func (s *shell) onSequenced(m *Message) error {
 	switch {
 	case m.seq <= s.seq:
 		return nil // already included in the initial State
@@ -169,17 +169,18 @@ func (s *shell) onSequenced(m Message) error {
 		return fmt.Errorf("%w: received event number %d directly after number %d", ErrMissed, m.seq, s.seq)
 	}
 	s.seq = m.seq
-	return s.deliverTracked(m.seq, func() error { return s.onOrder(m.payload.(orders.Event), m.seq) })
+	e := m.payload.(orders.Event)
+	return s.deliverTracked(m.seq, func() error { return s.onOrder(&e, m.seq) })
 }
 
 // onOrder updates the blotter, then calls the user's handlers, then advances the goals.
-func (s *shell) onOrder(e orders.Event, n uint64) error {
+func (s *shell) onOrder(e *orders.Event, n uint64) error {
 	d := Decision{cause: e.Cause}
 	fill, ended := s.blotter.apply(e)
 	if ended && e.Kind == orders.EventRefused {
 		s.usedKeys.forget(d)
 	}
-	replaced := s.trackOrder(&e, ended)
+	replaced := s.trackOrder(e, ended)
 	switch f := s.cfg.Events.Repeated; {
 	case e.Kind == orders.EventReopened:
 		s.goalOrderReopened(d, e.Instrument)
@@ -202,8 +203,8 @@ func (s *shell) onOrder(e orders.Event, n uint64) error {
 }
 
 // deliverEvent calls OnFill and OnOrder for event n.
-func (s *shell) deliverEvent(e orders.Event, n uint64, fill *Fill, d Decision) error {
-	return s.handle(reportRoot(s.cfg.Incarnation, &e, n), func(c *Context) error {
+func (s *shell) deliverEvent(e *orders.Event, n uint64, fill *Fill, d Decision) error {
+	return s.handle(reportRoot(s.cfg.Incarnation, e, n), func(c *Context) error {
 		if h, ok := s.user.(FillHandler); ok && fill != nil {
 			if err := s.deliverFill(c, h, *fill); err != nil {
 				return err
@@ -234,7 +235,7 @@ func (s *shell) deliverFill(c *Context, h FillHandler, f Fill) error {
 	return h.OnFill(own, f)
 }
 
-func orderEvent(e orders.Event, d Decision) OrderEvent {
+func orderEvent(e *orders.Event, d Decision) OrderEvent {
 	return OrderEvent{
 		Kind: e.Kind.String(), Order: e.Order, Decision: d, Instrument: e.Instrument, Side: e.Side, Qty: e.Qty, Cum: e.Cum,
 		Leaves: e.Leaves, Price: e.Price, Reason: string(e.Reason), Count: 1, Replay: e.Replay, Paper: e.Paper,

@@ -296,7 +296,7 @@ func (s *shell) dispatch(m *Message) error {
 	case gotResend:
 		s.onResend()
 	case gotOrder:
-		return s.onSequenced(*m)
+		return s.onSequenced(m)
 	case gotAgain:
 		return s.redeliver([]Untold{m.payload.(Untold)})
 	case gotMissed:
