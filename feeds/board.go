@@ -163,28 +163,37 @@ func (s *slot) quote(i market.Instrument) (q Quote, shown uint64) {
 func (p *Page) Quote(q Quote) {
 	s := p.slot(q.Instrument)
 	s.version.Add(1)
-	for i, v := range [quoteWords]uint64{
-		uint64(q.Epoch), q.Seq, uint64(q.Bid.Price), uint64(q.Bid.Qty), uint64(q.Ask.Price), uint64(q.Ask.Qty),
-		uint64(q.Range.Low), uint64(q.Range.High), uint64(q.Event), uint64(q.Recv), uint64(q.Mono),
-	} {
-		if s.words[i].Load() != v { // an atomic store costs far more than a load
-			s.words[i].Store(v)
-		}
-	}
+	w := &s.words
+	update(&w[0], uint64(q.Epoch))
+	update(&w[1], q.Seq)
+	update(&w[2], uint64(q.Bid.Price))
+	update(&w[3], uint64(q.Bid.Qty))
+	update(&w[4], uint64(q.Ask.Price))
+	update(&w[5], uint64(q.Ask.Qty))
+	update(&w[6], uint64(q.Range.Low))
+	update(&w[7], uint64(q.Range.High))
+	update(&w[8], uint64(q.Event))
+	update(&w[9], uint64(q.Recv))
+	update(&w[10], uint64(q.Mono))
 	if q.Status != market.StatusUnreported && uint32(q.Status) != s.status.Load() {
 		s.status.Store(uint32(q.Status))
 	}
 	if q.Last != 0 && int64(q.Last) != s.last.Load() {
 		s.last.Store(int64(q.Last))
 	}
-	if hidden := p.hidden.Load(); hidden != s.shown.Load() {
-		s.shown.Store(hidden)
-	}
+	update(&s.shown, p.hidden.Load())
 	if uint32(q.State) != s.state.Load() {
 		s.state.Store(uint32(q.State))
 	}
 	s.version.Add(1)
 	p.next.Quote(q)
+}
+
+// update stores v in w if it differs, because an atomic store costs far more than a load.
+func update(w *atomic.Uint64, v uint64) {
+	if w.Load() != v {
+		w.Store(v)
+	}
 }
 
 // Depth forwards the price level update d to the Page's downstream [Sink], if any. The [Board] does

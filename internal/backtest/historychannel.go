@@ -202,13 +202,12 @@ func (h *historyChannel) closeBars(mono int64) {
 	wait := h.run.tally.working()
 	for end := h.row.Time; h.peek() && h.row.Time == end && h.row.Kind == history.Bars; {
 		row, s, pos := h.take()
-		b := feeds.Bar{
-			Pos: pos, Instrument: s.instrument, Start: row.Start, End: end,
-			Open: row.Open, High: row.High, Low: row.Low, Close: row.Close, Volume: row.Qty, Mono: mono,
-		}
-		h.bars = append(h.bars, closedBar{b, s})
+		h.bars = append(h.bars, closedBar{})
+		b := &h.bars[len(h.bars)-1] // filled in place, which saves three copies
+		b.series, b.Pos, b.Instrument, b.Start, b.End, b.Mono = s, pos, s.instrument, row.Start, end, mono
+		b.Open, b.High, b.Low, b.Close, b.Volume = row.Open, row.High, row.Low, row.Close, row.Qty
 		h.run.follower.barStart[s.contract] = b.Start
-		h.venue.Bar(b)
+		h.venue.Bar(b.Bar)
 		h.setPrice(s, pos, b.Close, end, mono)
 	}
 	if p := h.run.poller; p.watchesLoss() {
@@ -296,8 +295,9 @@ func levelOf(price market.Price, qty market.Qty) feeds.Level {
 
 // setPrice publishes the price of a bar or trade as a quote without a spread.
 func (h *historyChannel) setPrice(s *series, pos feeds.Pos, price market.Price, at market.Timestamp, mono int64) {
-	level := levelOf(price, 0)
-	s.quote = feeds.Quote{Pos: pos, Instrument: s.instrument, State: feeds.Live, Bid: level, Ask: level, Last: price, Event: at, Recv: at, Mono: mono}
+	q, level := &s.quote, levelOf(price, 0)
+	q.Pos, q.Instrument, q.State, q.Bid, q.Ask, q.Last = pos, s.instrument, feeds.Live, level, level, price
+	q.Event, q.Recv, q.Mono = at, at, mono
 	h.page.Quote(s.quote)
 }
 
