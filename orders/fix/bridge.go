@@ -222,11 +222,7 @@ func (b *bridge) forward(c *tunnel) {
 	for {
 		n, err := messages.Read(buf)
 		if n > 0 {
-			if _, err = c.stream.Write(buf[:n]); err != nil {
-				b.broke(err)
-			} else {
-				err = b.flush(c)
-			}
+			err = b.write(c, buf[:n])
 			leave = err == nil && bytes.Contains(buf[:n], []byte("\x0135="+fix44.MsgLogout+"\x01"))
 		}
 		if err != nil {
@@ -239,13 +235,20 @@ func (b *bridge) forward(c *tunnel) {
 	}
 }
 
-// flush waits up to the write timeout until the kernel has accepted everything written to c.
-func (b *bridge) flush(c *tunnel) error {
-	err := c.socket.flush(b.now().Add(b.writeStuck))
+// write writes message, which may be empty, and waits up to the write timeout until the kernel has
+// accepted it and everything before it.
+func (b *bridge) write(c *tunnel, message []byte) error {
+	_ = c.venue.SetWriteDeadline(b.now().Add(b.writeStuck)) // the write reports a closed connection
+	_, err := c.stream.Write(message)
+	if err == nil {
+		err = c.socket.flush()
+	}
 	if err != nil {
 		b.broke(err)
+		return err
 	}
-	return err
+	_ = c.venue.SetWriteDeadline(time.Time{}) // a direct write must not meet an expired deadline
+	return nil
 }
 
 // engineReader reads from quickfixgo, and flushes the socket whenever the read is interrupted.
@@ -262,7 +265,7 @@ func (r engineReader) Read(b []byte) (int, error) {
 			return n, err
 		}
 		_ = r.tunnel.engine.SetReadDeadline(time.Time{}) // the next read reports a closed connection
-		if err := r.bridge.flush(r.tunnel); err != nil {
+		if err := r.bridge.write(r.tunnel, nil); err != nil {
 			return 0, err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/quickfixgo/quickfix"
 
@@ -119,4 +120,12 @@ func (e *Engine) EncodeBothWays(t *testing.T, n orders.New, seq int) (queued, di
 		queued, direct = append(queued, m.String()), append(direct, string(raw))
 	}
 	return queued, direct
+}
+
+func TestStampMatchesTimeFormat(t *testing.T) {
+	for at := int64(0); at < 1<<61; at = at*3 + 999_999_937 {
+		if got, want := stamp(market.Timestamp(at)), time.Unix(0, at).UTC().Format(fix44.StampLayout); got != want {
+			t.Errorf("stamp(%d) = %s, want %s", at, got, want)
+		}
+	}
 }

@@ -6,7 +6,6 @@ import (
 	"os"
 	"sync"
 	"syscall"
-	"time"
 )
 
 // socket is a connection whose Write never blocks once unblock has been called. It keeps what the
@@ -50,7 +49,7 @@ func (s *socket) Write(b []byte) (int, error) {
 		return s.Conn.Write(b)
 	}
 	s.unsent = b
-	if len(s.backlog) == 0 {
+	if len(s.backlog) == 0 && len(b) > 0 {
 		if err := s.raw.Write(s.try); err != nil {
 			s.failed = err
 		}
@@ -70,16 +69,15 @@ func (s *socket) drained() bool {
 	return len(s.backlog) == 0
 }
 
-// flush writes the backlog. Only one goroutine may call it, and not again after an error.
-func (s *socket) flush(deadline time.Time) error {
+// flush writes the backlog, and blocks until the write deadline at most. Only one goroutine may call
+// it, and not again after an error.
+func (s *socket) flush() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for len(s.backlog) > 0 && s.failed == nil {
 		b := s.backlog // Write only appends while the backlog is not empty
 		s.mu.Unlock()
-		_ = s.SetWriteDeadline(deadline) // the write reports a closed connection
 		n, err := s.Conn.Write(b)
-		_ = s.SetWriteDeadline(time.Time{})
 		s.mu.Lock()
 		s.backlog, s.failed = s.backlog[n:], err
 	}
