@@ -1,6 +1,7 @@
 package telemetry
 
 import (
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -16,6 +17,24 @@ type strategies struct {
 	withdrawn, snapshots, setAside, ended, outOfTurn, remainders                 *prometheus.CounterVec
 	readyIn, decidedIn, snapshotIn                                               *prometheus.HistogramVec
 	snapshotBytes, goroutines                                                    *prometheus.GaugeVec
+
+	decided sync.Map // strategy name to *decisionMetrics
+}
+
+// decisionMetrics holds one strategy's series that each decision updates. They are cached because
+// the strategy's orders wait while their labels are looked up.
+type decisionMetrics struct {
+	count, effects prometheus.Counter
+	took           prometheus.Observer
+}
+
+func (s *strategies) decisionsOf(name string) *decisionMetrics {
+	d, ok := s.decided.Load(name)
+	if !ok {
+		d = &decisionMetrics{s.decisions.WithLabelValues(name), s.effects.WithLabelValues(name), s.decidedIn.WithLabelValues(name)}
+		s.decided.Store(name, d)
+	}
+	return d.(*decisionMetrics) //nolint:forcetypeassert // the only type stored
 }
 
 // Histogram buckets, in seconds.
@@ -74,9 +93,10 @@ func (m *Metrics) Strategies() strategy.Events {
 			s.readyIn.WithLabelValues(name).Observe(took.Seconds())
 		},
 		Decided: func(name string, effects int, took time.Duration) {
-			s.decisions.WithLabelValues(name).Inc()
-			s.effects.WithLabelValues(name).Add(float64(effects))
-			s.decidedIn.WithLabelValues(name).Observe(took.Seconds())
+			d := s.decisionsOf(name)
+			d.count.Inc()
+			d.effects.Add(float64(effects))
+			d.took.Observe(took.Seconds())
 		},
 		Refused: func(name, reason string, n int) {
 			m.refused.WithLabelValues(reason).Add(float64(n))
