@@ -142,6 +142,11 @@ func journalFigures(r Row) map[string]float64 {
 
 // bare measures the baseline: it writes and syncs one frame at a time to a plain file.
 func (c JournalConfig) bare(ctx context.Context, name string) (Row, error) {
+	return c.syncEvery(ctx, name, 0)
+}
+
+// syncEvery is like bare, but starts at most one write in each interval.
+func (c JournalConfig) syncEvery(ctx context.Context, name string, interval time.Duration) (Row, error) {
 	const size = 64 << 20
 	f, err := journal.OS().Create(name)
 	if err != nil {
@@ -160,6 +165,9 @@ func (c JournalConfig) bare(ctx context.Context, name string) (Row, error) {
 			err = f.Sync()
 		}
 		took.Record(time.Since(begin).Nanoseconds())
+		if interval > 0 {
+			_ = pause(ctx, time.Until(m.Began.Add(time.Duration(n+1)*interval))) //nolint:gosec // n is small; the loop checks ctx
+		}
 	}
 	row := stopRow(m, max(1, n))
 	row.System, row.Journaled = bareSync, &Journaled{Records: n, Batches: n, Syncs: n}

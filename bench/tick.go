@@ -38,6 +38,7 @@ const (
 	plainClient = "quickfixgo"
 	horizonMode = "horizon"
 	journalMode = "journal"
+	pacedSync   = "paced fdatasync"
 )
 
 const (
@@ -116,7 +117,8 @@ func Tick(ctx context.Context, cfg TickConfig) (Answer, error) {
 		Schema: Schema, Bench: "tick", Mode: "fix", Machine: machine(), Runs: []Row{}, Thresholds: []Threshold{}, Notes: []string{
 			"latency runs from sending a UDP packet until the order is at the venue's socket",
 			"quickfixgo: default settings, memory store, no log, no book, no risk checks",
-			"bare fdatasync: one writer that repeatedly writes and syncs a 256-byte record",
+			"paced fdatasync: writes and syncs 256 bytes at the rate of the orders",
+			"bare fdatasync: the same without pauses, which is faster on many disks",
 		},
 	}}
 	err = errors.Join(b.measure(ctx), os.RemoveAll(dir))
@@ -129,7 +131,7 @@ func Tick(ctx context.Context, cfg TickConfig) (Answer, error) {
 }
 
 // tickSystems lists the rows in the order in which they are measured.
-var tickSystems = []string{plainClient, horizonMode, journalMode, bareSync}
+var tickSystems = []string{plainClient, horizonMode, journalMode, pacedSync, bareSync}
 
 // tickBench collects the results of one call of Tick.
 type tickBench struct {
@@ -147,7 +149,7 @@ func (b *tickBench) announce(system string) {
 func (b *tickBench) measure(ctx context.Context) error {
 	for _, system := range tickSystems {
 		measure := b.measureClient
-		if system == bareSync {
+		if system == pacedSync || system == bareSync {
 			measure = b.measureDisk
 		}
 		if err := measure(ctx, system); err != nil {
@@ -159,12 +161,21 @@ func (b *tickBench) measure(ctx context.Context) error {
 
 func (b *tickBench) measureDisk(ctx context.Context, system string) error {
 	disk := JournalConfig{Bytes: 256, Duration: b.Duration}
-	for i := range b.Runs {
+	var interval time.Duration
+	if system == pacedSync {
+		interval = time.Second / time.Duration(b.Rate)
+	}
+	for range b.Runs {
 		b.announce(system)
-		row, err := disk.bare(ctx, filepath.Join(b.dir, fmt.Sprint("sync", i)))
+		name := filepath.Join(b.dir, "sync")
+		row, err := disk.syncEvery(ctx, name, interval)
+		if err == nil {
+			err = os.Remove(name)
+		}
 		if err != nil {
 			return err
 		}
+		row.System = system
 		b.result.Runs = append(b.result.Runs, row)
 	}
 	return nil
@@ -245,14 +256,15 @@ func (b *tickBench) summarize() Answer {
 		}
 	}
 	a.Median = rowNamed(a.Medians, journalMode)
-	plain, disk := rowNamed(a.Medians, plainClient).P50, rowNamed(a.Medians, bareSync).P50
-	var allowed *int64
-	if plain != nil && disk != nil {
-		allowed = new(*plain + int64(syncAllowance*float64(*disk)))
-	}
-	a.Targets = []Target{
-		atMost("horizon p50 / quickfixgo", ratio(rowNamed(a.Medians, horizonMode).P50, plain), 1),
-		atMost("journal p50 / (quickfixgo + 1.3 fdatasync)", ratio(a.Median.P50, allowed), 1),
+	plain := rowNamed(a.Medians, plainClient).P50
+	a.Targets = []Target{atMost("horizon p50 / quickfixgo", ratio(rowNamed(a.Medians, horizonMode).P50, plain), 1)}
+	for _, system := range []string{pacedSync, bareSync} {
+		var allowed *int64
+		if disk := rowNamed(a.Medians, system).P50; plain != nil && disk != nil {
+			allowed = new(*plain + int64(syncAllowance*float64(*disk)))
+		}
+		text := fmt.Sprintf("journal p50 / (quickfixgo + %v %s)", syncAllowance, system)
+		a.Targets = append(a.Targets, atMost(text, ratio(a.Median.P50, allowed), 1))
 	}
 	return a
 }

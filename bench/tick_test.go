@@ -50,14 +50,14 @@ func TestTickMeasuresEverySystemAndStage(t *testing.T) {
 			t.Errorf("stage %+v, want both modes, and the plain client only in receive and send", s)
 		}
 	}
-	if want := []string{"quickfixgo", "horizon", "journal", "bare fdatasync"}; !slices.Equal(systems, want) {
+	if want := []string{"quickfixgo", "horizon", "journal", "paced fdatasync", "bare fdatasync"}; !slices.Equal(systems, want) {
 		t.Errorf("systems = %v, want %v", systems, want)
 	}
 	if want := []string{"receive", "feed", "strategy", "risk", "journal", "send"}; !slices.Equal(stages, want) {
 		t.Errorf("stages = %v, want %v", stages, want)
 	}
-	if a.Targets[0].Got == nil || a.Targets[1].Got == nil || !a.Thresholds[0].Pass || a.Thresholds[1].Pass {
-		t.Errorf("targets %+v, thresholds %+v; want both targets measured and only the first threshold met", a.Targets, a.Thresholds)
+	if slices.ContainsFunc(a.Targets, func(t Target) bool { return t.Got == nil }) || !a.Thresholds[0].Pass || a.Thresholds[1].Pass {
+		t.Errorf("targets %+v, thresholds %+v; want all targets measured and only the first threshold met", a.Targets, a.Thresholds)
 	}
 	if left, _ := os.ReadDir(cfg.Dir); len(left) > 0 {
 		t.Errorf("files left behind: %v", left)

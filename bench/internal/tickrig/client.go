@@ -1,6 +1,10 @@
 package tickrig
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"github.com/failshut/failshut/market"
+)
 
 // Client answers each trade of a venue with one order.
 type Client struct {
@@ -29,6 +33,10 @@ func (c *Client) Split(tick int, sent, arrived int64) []int64 {
 	}
 	return append(out, arrived-sent)
 }
+
+// priceOf returns the limit price of the nth order. It varies, as a real strategy's would: identical
+// orders would make the node's duplicate check count hundreds of them each time.
+func priceOf(nth int) market.Price { return bid - market.Price(nth%100)*cent }
 
 // marks records when each trade passed one point.
 type marks struct {

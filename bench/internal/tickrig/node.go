@@ -117,7 +117,10 @@ func reportFailures(hooks *node.Hooks, fail func(error)) {
 }
 
 // buyer is the strategy. It places one order for each trade.
-type buyer struct{ started *atomic.Bool }
+type buyer struct {
+	started *atomic.Bool
+	orders  int
+}
 
 // OnFeedState reports that the strategy receives market data.
 func (b *buyer) OnFeedState(_ *strategy.Context, s feeds.StateChange) error {
@@ -126,8 +129,9 @@ func (b *buyer) OnFeedState(_ *strategy.Context, s feeds.StateChange) error {
 }
 
 // OnTrade places the order.
-func (*buyer) OnTrade(c *strategy.Context, t feeds.Trade) error {
-	c.Buy(t.Instrument, market.Unit, strategy.Limit(bid), strategy.TimeInForce(market.IOC))
+func (b *buyer) OnTrade(c *strategy.Context, t feeds.Trade) error {
+	b.orders++
+	c.Buy(t.Instrument, market.Unit, strategy.Limit(priceOf(b.orders)), strategy.TimeInForce(market.IOC))
 	return nil
 }
 

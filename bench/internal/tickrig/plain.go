@@ -91,7 +91,7 @@ func answerTrades(conn *net.UDPConn, id quickfix.SessionID, received *marks) {
 		m.Body.SetString(fix44.OrdType, "2")
 		m.Body.SetString(fix44.TimeInForce, "3")
 		m.Body.SetString(fix44.OrderQty, "1")
-		m.Body.SetString(fix44.Price, "99.99")
+		m.Body.SetString(fix44.Price, priceOf(orders).String())
 		m.Body.SetField(fix44.TransactTime, quickfix.FIXUTCTimestamp{Time: at})
 		_ = quickfix.SendToTarget(m, id) // the venue reports a missing order
 		orders++

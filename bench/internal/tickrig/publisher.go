@@ -16,9 +16,10 @@ import (
 )
 
 // The order book has one bid and one offer. Each trade takes one share from the offer, and each
-// client answers with an immediate-or-cancel order at the bid, which the venue cancels.
+// client answers with an immediate-or-cancel order that the venue cancels.
 const (
 	symbol   = "ACME"
+	cent     = 10_000_000
 	bid      = 99_990_000_000
 	offer    = 100_010_000_000
 	depth    = 1_000_000_000 * market.Unit
