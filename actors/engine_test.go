@@ -3,8 +3,11 @@ package actors
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
+
+	"github.com/failshut/failshut/mailbox"
 )
 
 // bare is a mailbox that only writes down what the engine does with it.
@@ -69,5 +72,25 @@ func TestEngineContract(t *testing.T) {
 	}
 	if _, there := e.system.ProcessRegistry.Get(pid); there {
 		t.Fatal("a stopped process is still registered")
+	}
+}
+
+func TestUserMessageToThePrivatePIDIsADeadLetter(t *testing.T) {
+	s, err := New(Config{Clock: Virtual(time.Unix(0, 0)), Dispatch: Deterministic()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ref, err := SpawnReady(t.Context(), s, Spec[int]{
+		Name: "a", Box: mailbox.One(1, mailbox.Reject), Actor: Func[int](func(*Context[int], int) error { return nil }),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ref.watched().engine.PostUserMessage("hello")
+	if got := s.DeadLetters(); len(got) != 1 || got[0].Name != "a" || got[0].Type != "string" {
+		t.Errorf("dead letters = %+v, want one string for a", got)
+	}
+	if err := s.Stop(t.Context()); err != nil {
+		t.Error(err)
 	}
 }

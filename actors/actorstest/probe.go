@@ -1,9 +1,9 @@
 package actorstest
 
 import (
+	"context"
 	"fmt"
 	"reflect"
-	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -42,36 +42,17 @@ func NewProbe[M any](t testing.TB, s *actors.System, name actors.Name, opts ...P
 	for _, o := range opts {
 		o(p)
 	}
-	up := make(chan struct{})
-	ref, err := actors.Spawn(s, actors.Spec[M]{
-		Name: name, Class: "probe", Box: mailbox.One(8192, mailbox.Reject), Actor: recorder[M]{p: p, up: up},
+	ref, err := actors.SpawnReady(context.WithoutCancel(t.Context()), s, actors.Spec[M]{
+		Name: name, Class: "probe", Box: mailbox.One(8192, mailbox.Reject), Actor: recorder[M]{p: p},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	p.ref = ref
-	if s.Deterministic() {
-		if err := s.Drive(t.Context(), ref.Open); err != nil {
-			t.Fatal(err)
-		}
-	}
-	<-up
-	for !ref.Open() {
-		runtime.Gosched() // the mailbox opens just after Starting returns
-	}
 	return p
 }
 
-type recorder[M any] struct {
-	p  *Probe[M]
-	up chan struct{}
-}
-
-// Starting signals that the probe is about to accept messages.
-func (r recorder[M]) Starting(*actors.Context[M]) error {
-	close(r.up)
-	return nil
-}
+type recorder[M any] struct{ p *Probe[M] }
 
 // Receive records m.
 func (r recorder[M]) Receive(_ *actors.Context[M], m M) error {

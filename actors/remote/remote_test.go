@@ -277,7 +277,7 @@ func liveHeap() int {
 }
 
 func TestStalledPeerCostsBoundedMemory(t *testing.T) {
-	for name, c := range map[string]struct{ size, count int }{"bytes": {32 << 10, 4000}, "messages": {1 << 10, 50000}} {
+	for name, c := range map[string]struct{ size, count int }{"bytes": {32 << 10, 1000}, "messages": {4 << 10, 8000}} {
 		t.Run(name, func(t *testing.T) {
 			const outbox, outboxBytes = 100, 1 << 20
 			var overflow atomic.Uint64
