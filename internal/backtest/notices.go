@@ -30,7 +30,7 @@ func (d *Data) warnQuotesOnly(r *runner) error {
 	for i := range r.plan.Strategies {
 		p := &r.plan.Strategies[i]
 		missed := slices.DeleteFunc(instrumentsOf(p.Contracts), func(i market.Instrument) bool { return !quoted[i.Symbol()] })
-		if len(missed) == 0 || p.Bars.Mid || slices.Contains(r.result.Deaf, p.Name) {
+		if len(missed) == 0 || p.Bars.Mid || slices.Contains(r.result.Deaf, p.Name) || needsOnlySignals(r.plan, p) {
 			continue
 		}
 		switch needs, err := needsOf(p); {

@@ -78,10 +78,22 @@ func needsOf(p *nodeplan.StrategyPlan) (strategy.Needs, error) {
 	return strategy.NeedsOf(user), nil
 }
 
+// needsOnlySignals reports whether p handles signals instead of prices, and runs beside a strategy
+// that could publish them.
+func needsOnlySignals(plan *nodeplan.Plan, p *nodeplan.StrategyPlan) bool {
+	user, _ := p.Fresh() // needsOf reports the error
+	_, subscribes := user.(strategy.SignalHandler)
+	n := strategy.NeedsOf(user)
+	return subscribes && len(plan.Strategies) > 1 && !n.Quotes && !n.Depths && !n.Trades && !n.Bars
+}
+
 // deaf returns the strategies that the data would give no prices.
 func (d *Data) deaf(plan *nodeplan.Plan) (names []string, err error) {
 	for i := range plan.Strategies {
 		p := &plan.Strategies[i]
+		if needsOnlySignals(plan, p) {
+			continue
+		}
 		n, err := needsOf(p)
 		if err != nil {
 			return nil, err

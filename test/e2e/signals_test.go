@@ -14,8 +14,37 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut"
 	"github.com/failshut/failshut/internal/testing/ports"
+	"github.com/failshut/failshut/strategy/trend"
 )
+
+func TestBacktestTradesOnSignals(t *testing.T) {
+	t.Parallel()
+	node := write(t, "node.yaml", `
+node: {data: ./data}
+venues: [{name: SIM, kind: sim}]
+instruments: [{symbol: ACME, venue: SIM, currency: USD, tick: 0.01, lot: 1, multiplier: 1}]
+strategies:
+  - {use: trend, instruments: [ACME], params: {fast: 1, slow: 2}}
+  - {use: follower, instruments: [ACME], params: {qty: 10, max_age: 1h}}
+risk:
+  preset: {name: standard, max_order_value: 5000, max_position_value: 10000, max_daily_loss: 500}
+`)
+	bars := write(t, "ACME.csv", `Date,Open,High,Low,Close,Volume
+2024-01-02T10:00:00Z,100,100,100,100,500
+2024-01-02T10:01:00Z,100,101,100,101,500
+2024-01-02T10:02:00Z,102,102,100,100,500
+2024-01-02T10:03:00Z,99,99,98,98,500
+`)
+	var out, log strings.Builder
+	code := failshut.Run([]string{"backtest", bars, "--config", node}, &out, &log,
+		failshut.Strategy("trend", trend.New), failshut.Strategy("follower", trend.NewFollower))
+	// Each order fills at the open after its signal: 10 bought at 102 and sold at 99.
+	if code != 0 || !strings.Contains(out.String(), "-30.00 USD") || strings.Contains(out.String(), "no handler") {
+		t.Errorf("exit %d, want 0 with a loss of 30 and no warning about the follower:\n%s%s", code, &out, &log)
+	}
+}
 
 // addSignals changes a node's file as examples/cluster3/up does, and then applies the replacements.
 func (c *trio) addSignals(id string, change ...string) {
