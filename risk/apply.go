@@ -144,11 +144,12 @@ func (l *ledger) seed(c *seed) code {
 
 // resolve recomputes the effective limit of the cells selected by which.
 func (l *ledger) resolve(which func(row) bool) {
+	limits := newLimitCache(l.table)
 	for c := range l.scopes.cells() {
 		if !which(c.key) {
 			continue
 		}
-		limit, _, set := l.table.resolve(c.key.scope, c.key.measure)
+		limit, set := limits.value(c.key.scope, c.key.measure)
 		if limit == c.limit && set == c.set {
 			continue
 		}
@@ -282,10 +283,13 @@ func (l *ledger) reconcile(c *reconcile) code {
 	hadOrphans := len(a.orphans) > 0
 	a.orphans, a.fenced, a.reconciled, a.matched, a.reconcileErr = nil, 0, l.opened, c.reference, 0
 	for cell := range l.scopes.cellsOf(c.account) {
-		if p := cell.part(c.account); p.granted.Sign() != 0 || p.posted.Sign() != 0 || p.orphan.Sign() != 0 {
-			if _, given := facts[cell.key]; !given {
-				facts[cell.key] = claim{}
-			}
+		p := cell.part(c.account)
+		onlyGranted := p.posted.IsZero() && p.orphan.IsZero()
+		if onlyGranted && (p.granted.IsZero() || !hadOrphans && !cell.over) {
+			continue // nothing to settle unless there are facts
+		}
+		if _, given := facts[cell.key]; !given {
+			l.settle(cell.key, c.account, claim{}, hadOrphans)
 		}
 	}
 	for _, key := range sortedRows(facts) {

@@ -4,55 +4,6 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// view is an immutable table of a gate's limits, capacity and mode. The holder builds it from the
-// ledger and swaps it in atomically.
-type view struct {
-	rules []rule // indexed by leaf.at
-	mode  Mode   // the account's mode in the ledger
-	why   Code
-	scope Scope // the scope that imposes mode
-
-	limits uint64 // version of the limits used
-
-	breached map[entitledLeaf]Scope // the rules that are over a limit, and the scope of that limit
-
-	maxOpen    int64
-	maxLive    market.Notional
-	credit     market.Notional
-	maxUnknown int64
-
-	paces                      rateLimits
-	orderToTrade               market.Notional
-	repeatFills, repeatRejects int64
-	hasLossLimits              bool
-	dailyLoss, drawdown        lossLimits
-}
-
-// rule holds all limits for one strategy in one instrument.
-type rule struct {
-	terms
-	groups [3]*groupBound // firm, account, strategy
-	books  [3]*bookBound  // firm, account and leaf in one instrument
-	over   bool           // a scope is over its limit, so orders may only reduce
-	scope  Scope          // the scope that is over its limit
-}
-
-// terms is the part of a rule that changes only with the limits.
-type terms struct {
-	complete    bool
-	missing     Missing // the first measure that is unset
-	maxQty      market.Qty
-	softQty     market.Qty
-	soft        bool
-	maxNotional market.Notional
-	bps         int64
-	ticks       market.Price // the collar in ticks, as a distance
-	same        int64        // max_duplicates
-	share       int64        // max_concentration_bps
-	paced       bool         // the strategy has rates of its own
-	paces       rateLimits
-}
-
 // bound holds the thresholds for one exposure measure. allow is the part of limit that the account
 // may use, and low is the usage at which to request more. fast is the minimum of the three; usage
 // up to it needs no further comparison.
@@ -62,9 +13,15 @@ func boundOf(limit, allow, low market.Notional) bound[market.Notional] {
 	return bound[market.Notional]{limit, allow, low, limit.Min(allow).Min(low)}
 }
 
-type groupBound struct{ long, short, gross bound[market.Notional] }
+type groupBound struct {
+	long, short, gross bound[market.Notional]
+	over               bool // the scope is charged above a limit
+}
 
-type bookBound struct{ long, short bound[market.Qty] }
+type bookBound struct {
+	long, short bound[market.Qty]
+	over        bool
+}
 
 func (b *groupBound) of(s market.Side) *bound[market.Notional] {
 	if s == market.Sell {
@@ -82,18 +39,15 @@ func (b *bookBound) of(s market.Side) *bound[market.Qty] {
 
 // mergeFastBounds folds the firm's fast-path bounds into the account's. Both apply to the same
 // totals, so one comparison covers both.
-func (r *rule) mergeFastBounds() {
-	firm, account := r.groups[0], r.groups[1]
-	account.long.fast, account.short.fast = account.long.fast.Min(firm.long.fast), account.short.fast.Min(firm.short.fast)
-	account.gross.fast = account.gross.fast.Min(firm.gross.fast)
-	all, own := r.books[0], r.books[1]
-	own.long.fast, own.short.fast = min(own.long.fast, all.long.fast), min(own.short.fast, all.short.fast)
+func (b *groupBound) mergeFastBounds(firm *groupBound) {
+	b.long.fast, b.short.fast = b.long.fast.Min(firm.long.fast), b.short.fast.Min(firm.short.fast)
+	b.gross.fast = b.gross.fast.Min(firm.gross.fast)
 }
 
 // fitsFast reports whether the added exposure is within the fast-path bounds of all six scopes, as
 // it is for most orders.
 func (g *Gate) fitsFast(r *rule, l *leaf, s market.Side, by *sideExposure) bool {
-	return r.books[1].fitsFast(&l.line.sum, s, by.qty) && r.books[2].fitsFast(&l.now, s, by.qty) &&
+	return r.books[0].fitsFast(&l.line.sum, s, by.qty) && r.books[1].fitsFast(&l.line.sum, s, by.qty) && r.books[2].fitsFast(&l.now, s, by.qty) &&
 		(by.cost.Sign() <= 0 || r.groups[1].fitsFast(&g.total, s, by.cost) && r.groups[2].fitsFast(&l.trader.sum, s, by.cost))
 }
 

@@ -75,7 +75,7 @@ func (g *Gate) caseOf(in Intent, now Reading, no Refusal) Case {
 		return c
 	}
 	l, r := g.ruleFor(saw.view, &in)
-	g.modesOf(&c, l, r, no)
+	g.modesOf(&c, l, no)
 	g.accountOf(&c, saw.view, l, &in)
 	if l != nil {
 		g.leafOf(&c, l, r, &in, now.Mono)
@@ -85,15 +85,6 @@ func (g *Gate) caseOf(in Intent, now Reading, no Refusal) Case {
 		c.Duplicates = CaseDuplicates{g.activity.duplicates.count(w, since, r.same), r.same, g.activity.duplicates.full(since)}
 	}
 	return c
-}
-
-// ruleFor returns the leaf and rule for an intent, or nil for both.
-func (g *Gate) ruleFor(v *view, in *Intent) (*leaf, *rule) {
-	l := g.find(in.Strategy, in.Instrument)
-	if l == nil || int(l.at) >= len(v.rules) {
-		return nil, nil
-	}
-	return l, &v.rules[l.at]
 }
 
 func orderOf(in *Intent) CaseOrder {
@@ -118,7 +109,7 @@ func (c Cause) text() string {
 
 // modesOf records the active restrictions. If they have changed since the check, it records only
 // the mode that the check used.
-func (g *Gate) modesOf(c *Case, l *leaf, r *rule, no Refusal) {
+func (g *Gate) modesOf(c *Case, l *leaf, no Refusal) {
 	c.Modes = []CaseMode{}
 	add := func(m Mode, why Code, k Scope) {
 		if m != Open {
@@ -131,8 +122,8 @@ func (g *Gate) modesOf(c *Case, l *leaf, r *rule, no Refusal) {
 	add(g.inputs.view.mode, g.inputs.view.why, g.inputs.view.scope)
 	if l != nil {
 		scope = l.scopes[5]
-		if r.over {
-			add(ReduceOnly, CodeBreach, r.scope)
+		if over := g.inputs.view.breach(l); over != nil {
+			add(ReduceOnly, CodeBreach, *over)
 		}
 	}
 	add(g.valuationMode())
@@ -170,7 +161,7 @@ func (g *Gate) accountOf(c *Case, v *view, l *leaf, in *Intent) {
 func (g *Gate) leafOf(c *Case, l *leaf, r *rule, in *Intent, now int64) {
 	c.Entitled, c.Restricted = l.entitled, l.restricted
 	if !r.complete {
-		c.Missing = &CaseMissing{r.missing.Scope, r.missing.Measure.String()}
+		c.Missing = &CaseMissing{l.scopes[r.missingIn], r.missing.String()}
 	}
 	if l.listed {
 		contract := l.contract

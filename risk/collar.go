@@ -8,7 +8,7 @@ import (
 
 // collar returns the allowed price range around ref, using the tighter of the basis point and tick
 // limits. ok is false on overflow.
-func (r *rule) collar(ref market.Price) (low, high market.Price, ok bool) {
+func (r *terms) collar(ref market.Price) (low, high market.Price, ok bool) {
 	by, err := ref.Bps(r.bps, false)
 	if err != nil {
 		by = math.MaxInt64

@@ -100,12 +100,16 @@ func (c *Controls) begun(wall int64) int64 {
 	return c.Day(wall)
 }
 
-// located returns the total of an account's locates in an instrument.
-func (c *Controls) located(a market.Account, i market.Instrument) (most market.Qty) {
+type locateKey struct {
+	account    market.Account
+	instrument market.Instrument
+}
+
+// located returns the total of the locates of each account and instrument.
+func (c *Controls) located() map[locateKey]market.Qty {
+	most := make(map[locateKey]market.Qty, len(c.Locates))
 	for _, l := range c.Locates {
-		if l.Account == a && l.Instrument == i {
-			most += l.Qty
-		}
+		most[locateKey{l.Account, l.Instrument}] += l.Qty
 	}
 	return most
 }

@@ -35,6 +35,7 @@ type Desk struct {
 	venueRates     venueRates
 	marketAtCollar bool
 	restricted     map[market.Instrument]bool
+	located        map[locateKey]market.Qty
 	accounts       []market.Account             // sorted
 	days           map[market.Account]storedDay // daily PnL files read at startup
 	gates          map[market.Account]*Gate
@@ -45,8 +46,9 @@ type Desk struct {
 	logTerm    atomic.Uint64 // term of the last applied entry; a new term invalidates the lease
 	limits     atomic.Uint64 // version of the limits; a change invalidates all permits
 	trips      atomic.Uint64
-	dead       atomic.Bool // the replica is frozen
-	woken      atomic.Bool // a Wake message is pending
+	narrowed   atomic.Uint64 // see ModeVersion
+	dead       atomic.Bool   // the replica is frozen
+	woken      atomic.Bool   // a Wake message is pending
 	holderSeq  atomic.Uint64
 	poster     atomic.Pointer[func(Message) error]
 	stopping   atomic.Bool // graceful shutdown has begun; never cleared
@@ -116,7 +118,7 @@ func NewEngine(cfg Config, p Deps) (*Engine, error) {
 	e := &Engine{
 		cfg: cfg, nonce: p.Nonce, catalogue: catalogue, prices: p.Prices, clock: p.Now, files: tripFiles{store: p.Trips}, onTrip: p.OnTrip, events: p.Events,
 		reference: cfg.Controls.Reference, maxAge: int64(cfg.Controls.MaxAge), marketAtCollar: cfg.Controls.MarketAtCollar,
-		restricted: map[market.Instrument]bool{}, gates: map[market.Account]*Gate{},
+		restricted: map[market.Instrument]bool{}, gates: map[market.Account]*Gate{}, located: cfg.Controls.located(),
 		phases: phaseTypesOf(&cfg.Controls), venueRates: newVenueRates(&cfg.Controls), valuation: valuationOf(catalogue),
 	}
 	for _, i := range cfg.Controls.Restricted {
@@ -137,6 +139,9 @@ func NewEngine(cfg Config, p Deps) (*Engine, error) {
 			}
 		}
 	}
+	for _, g := range e.gates {
+		g.layout.extend(*g.leaves.Load()) // too slow for a step of the holder
+	}
 	slices.Sort(e.accounts)
 	return e, nil
 }
@@ -149,6 +154,7 @@ func (e *Engine) newGate(a market.Account) *Gate {
 	window := e.cfg.Controls.OrderToTradeWindow
 	g.activity = activity{messages: newWindowCounter(window), trades: newWindowCounter(window), duplicates: newDuplicateDetector(e.cfg.MaxOrders)}
 	g.leaves.Store(&[]*leaf{})
+	g.flags.Store(&[]*leafFlags{})
 	g.ownership.Store(&ownership{here: e.cfg.home(a), granted: e.cfg.shared(a) == nil})
 	return g
 }

@@ -17,13 +17,15 @@ func (g *Gate) BookSums(strategy string, i market.Instrument) (leafLong, leafSho
 // Standing returns a reader of what a gate publishes of one leaf: its position and its live buys at one moment, or false when the
 // gate was inside a call.
 func (g *Gate) Standing(strategy string, i market.Instrument) func() (pos, buys market.Qty, ok bool) {
-	at := g.find(strategy, i).at
+	l := g.find(strategy, i)
 	return func() (pos, buys market.Qty, ok bool) {
-		all, _, ok := g.snapshotLeaves()
-		if !ok {
-			return 0, 0, false
+		all, ok := g.snapshotLeaves()
+		for _, s := range all {
+			if s.leaf == l {
+				return s.pos, s.buys, true
+			}
 		}
-		return all[at].pos, all[at].buys, true
+		return 0, 0, ok
 	}
 }
 
@@ -111,8 +113,8 @@ func (g *Gate) CaseNow(in Intent, now Reading) Case {
 	v := g.view.Load()
 	g.inputs = checkInputs{view: v, asked: in.Type, short: in.Short, mode: Closed, held: g.engine.permission.Load()}
 	if v != nil {
-		l, r := g.ruleFor(v, &in)
-		g.inputs.mode, _ = g.mode(v, l, r)
+		l, _ := g.ruleFor(v, &in)
+		g.inputs.mode, _ = g.mode(v, l)
 	}
 	if g.inputs.venueFull = !g.engine.venueRates.of(in.Instrument).claim(now.Mono); !g.inputs.venueFull {
 		g.engine.venueRates.of(in.Instrument).release(false, now.Mono)

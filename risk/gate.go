@@ -18,14 +18,16 @@ type Gate struct {
 	account market.Account
 	scope   Scope // the whole account
 
-	view   atomic.Pointer[view]    // limits, capacity and mode, published by the holder
-	local  atomic.Uint32           // node-local mode and reason; see packLocal
-	turn   atomic.Uint64           // seqlock for published exposure; odd during an update
-	leaves atomic.Pointer[[]*leaf] // append-only
-	short  atomic.Bool             // capacity is exhausted or running low
-	lacked atomic.Bool             // an order was refused for lack of capacity since the last view
+	view   atomic.Pointer[view]         // limits, capacity and mode, published by the holder
+	local  atomic.Uint32                // node-local mode and reason; see packLocal
+	turn   atomic.Uint64                // seqlock for published exposure; odd during an update
+	leaves atomic.Pointer[[]*leaf]      // append-only
+	flags  atomic.Pointer[[]*leafFlags] // append-only; grows before leaves
+	short  atomic.Bool                  // capacity is exhausted or running low
+	lacked atomic.Bool                  // an order was refused for lack of capacity since the last view
 
-	entitled map[entitledLeaf]*leaf // immutable after NewEngine
+	entitled map[entitledLeaf]*leaf // the first leaves; immutable after NewEngine
+	layout   layout                 // guarded by the machine's lock
 
 	lines     map[market.Instrument]*instrumentState
 	traders   map[string]*trader
@@ -42,6 +44,7 @@ type Gate struct {
 	pnl       pnlState
 	parents   map[Cause]parentOrder // parent orders that are being executed as child orders
 	inputs    checkInputs           // inputs of the current check
+	rule      rule                  // of the latest check
 
 	orders
 }
@@ -77,12 +80,9 @@ func (g *Gate) check(p *Permit, in *Intent, now Reading) error {
 	if v == nil {
 		return Refusal{Code: CodeShut, Why: CodeTermOpening, Scope: AccountScope(g.account)}
 	}
-	l, r := g.find(in.Strategy, in.Instrument), (*rule)(nil)
-	if l != nil && int(l.at) < len(v.rules) {
-		r = &v.rules[l.at]
-	}
+	l, r := g.ruleFor(v, in)
 	lowers := in.Amends.Order != "" && g.lowers(in)
-	mode, err := g.mode(v, l, r)
+	mode, err := g.mode(v, l)
 	g.inputs.mode = mode
 	if err != nil && (!lowers || mode != CancelOnly) {
 		return err
@@ -96,7 +96,7 @@ func (g *Gate) check(p *Permit, in *Intent, now Reading) error {
 		return Refusal{Code: CodeNotEntitled, Value: in.Strategy + " " + in.Instrument.String()}
 	}
 	if !r.complete {
-		return Refusal{Code: CodeNoLimit, Scope: r.missing.Scope, Limit: r.missing.Measure.String()}
+		return Refusal{Code: CodeNoLimit, Scope: l.scopes[r.missingIn], Limit: r.missing.String()}
 	}
 	g.inputs.read(g.engine.prices, in.Instrument)
 	if err := g.checkFields(l, in); err != nil {
@@ -106,7 +106,7 @@ func (g *Gate) check(p *Permit, in *Intent, now Reading) error {
 	if err := g.checkRate(v, r, l, replaces, now.Mono); err != nil {
 		return err
 	}
-	rate := g.engine.venueRates.of(in.Instrument)
+	rate := l.line.rate
 	if g.inputs.venueFull = !rate.claim(now.Mono); g.inputs.venueFull {
 		return Refusal{Code: CodeRate, Scope: Firm, Limit: text(int64(rate.perSecond)) + " a second at the venue"}
 	}
@@ -151,17 +151,18 @@ func (g *Gate) checkAddedRisk(v *view, r *rule, p *Permit, in *Intent, mode Mode
 }
 
 // mode returns the strictest mode that applies to an order, with a Refusal if it is CANCEL_ONLY or
-// CLOSED. On a tie, the node-local reason is reported. It is safe for concurrent use.
-func (g *Gate) mode(v *view, l *leaf, r *rule) (Mode, error) {
+// CLOSED. On a tie, the node-local reason is reported. It is safe for concurrent use. l is nil if
+// the view does not cover the order.
+func (g *Gate) mode(v *view, l *leaf) (Mode, error) {
 	mode, why := g.localMode()
 	scope, narrowest := &g.scope, &g.scope
 	if v.mode.Severity() > mode.Severity() {
 		mode, why, scope = v.mode, v.why, &v.scope
 	}
-	if r != nil {
+	if l != nil {
 		narrowest = &l.scopes[5]
-		if r.over && mode == Open {
-			mode, why, scope = ReduceOnly, CodeBreach, &r.scope
+		if over := v.breach(l); over != nil && mode == Open {
+			mode, why, scope = ReduceOnly, CodeBreach, over
 		}
 	}
 	if mode == Open && g.pnl.unvalued.Load() != nil {

@@ -96,24 +96,23 @@ func (h *Holder) giveBack(l *ledger, s *syncUp) {
 			continue
 		}
 		*sent = sentSync{inc: s.inc, seq: s.seq, returns: s.returns}
-		h.remake(l, name) // later checks see the reduced capacity
+		h.publishView(l, h.plan(l, name)) // later checks see the reduced capacity
 		if h.fits(l, name) {
 			continue
 		}
 		s.returns = slices.DeleteFunc(slices.Clone(s.returns), func(m move) bool { return m.account == string(name) })
 		sent.returns = s.returns
-		h.remake(l, name)
+		h.publishView(l, h.plan(l, name))
 	}
 }
 
 // fits reports whether an account's usage, including checks in progress, is within the capacity
 // that it keeps.
 func (h *Holder) fits(l *ledger, name market.Account) bool {
-	p, _, ok := h.planOf(name)
+	p, ok := h.planOf(l, name)
 	if !ok {
 		return false
 	}
-	p.resolve(l)
 	for i, back := range h.returning(string(name)) {
 		own := p.cells[i].part(string(name))
 		if p.use[i].Cmp(minusSigned(plus(own.granted, own.posted), back)) > 0 {

@@ -2,6 +2,7 @@ package risk
 
 import (
 	"math"
+	"math/bits"
 	"sync/atomic"
 
 	"github.com/failshut/failshut/market"
@@ -27,7 +28,34 @@ type leaf struct {
 	marked bool         // listed in pnlState.marked
 	last   market.Price // latest mark or fill price; 0 if none since startup
 
-	out published
+	flags   *leafFlags
+	exposed bool // the leaf's bit in flags.exposed
+	out     published
+}
+
+// leafFlags holds one bit in each word for 64 consecutive leaves, so that other goroutines need not
+// read the many leaves that are idle.
+type leafFlags struct {
+	exposed atomic.Uint64 // has a position or live orders; written under Gate.turn
+	first   atomic.Uint64 // is the first leaf of its strategy
+	wanting atomic.Uint64 // had an order refused for lack of capacity; cleared by the holder
+}
+
+// bit returns the leaf's bit in its leafFlags.
+func (l *leaf) bit() uint64 { return 1 << (l.at & 63) }
+
+// flagged calls visit for each leaf whose bit is set in the word that pick returns for its group.
+func (g *Gate) flagged(pick func(*leafFlags) uint64, visit func(*leaf)) {
+	leaves := *g.leaves.Load()
+	for i, flags := range (*g.flags.Load())[:(len(leaves)+63)/64] {
+		for word := pick(flags); word != 0; word &= word - 1 {
+			at := 64*i + bits.TrailingZeros64(word)
+			if at >= len(leaves) { // added meanwhile
+				leaves = *g.leaves.Load()
+			}
+			visit(leaves[at])
+		}
+	}
 }
 
 // instrumentState is an account's state in one instrument, across all strategies.
@@ -37,7 +65,8 @@ type instrumentState struct {
 	touch   touch
 	window  collarWindow
 	located market.Qty // quantity located for short sales
-	leaves  []*leaf    // one per strategy or manual trader
+	rate    *venueRate
+	leaves  []*leaf // one per strategy or manual trader
 }
 
 // trader holds the exposure and activity counters of one strategy or manual trader.
@@ -59,7 +88,7 @@ type published struct {
 
 // leafSnapshot is a consistent copy of a leaf's position and exposure.
 type leafSnapshot struct {
-	leaf                market.Instrument
+	leaf                *leaf
 	pos, buys, sells    market.Qty
 	longCost, shortCost market.Notional // notional charged for the position
 	long, short         market.Notional // worst-case notional, including live orders
@@ -73,6 +102,10 @@ func (l *leaf) publish() {
 	put(&l.out.shortCost, l.shortCost)
 	put(&l.out.long, l.now.long.cost)
 	put(&l.out.short, l.now.short.cost)
+	if exposed := l.pos|l.buys.qty|l.sells.qty != 0 || l.now != (exposure{}); exposed != l.exposed {
+		l.exposed = exposed
+		l.flags.exposed.Store(l.flags.exposed.Load() ^ l.bit())
+	}
 }
 
 // store skips unchanged values, because an atomic load is much cheaper than an atomic store.
@@ -96,36 +129,59 @@ func get(w *[2]atomic.Uint64) market.Notional {
 	return market.NotionalFromWords(int64(w[0].Load()), w[1].Load())
 }
 
-// snapshotLeaves returns a consistent copy of all leaves, or false if every attempt raced with an
-// update.
-func (g *Gate) snapshotLeaves() ([]leafSnapshot, []*leaf, bool) {
+// snapshotLeaves returns a consistent copy of the leaves with a position or live orders, and of each
+// strategy's first leaf. It returns false if every attempt raced with an update.
+func (g *Gate) snapshotLeaves() (out []leafSnapshot, ok bool) {
 	for range 64 {
 		before := g.turn.Load()
 		if before&1 == 1 {
 			continue
 		}
-		leaves := *g.leaves.Load()
-		out := make([]leafSnapshot, len(leaves))
-		for i, l := range leaves {
-			out[i] = leafSnapshot{
-				l.instrument, market.Qty(l.out.pos.Load()), market.Qty(l.out.buys.Load()), market.Qty(l.out.sells.Load()),
+		out = out[:0]
+		g.flagged(func(f *leafFlags) uint64 { return f.exposed.Load() | f.first.Load() }, func(l *leaf) {
+			out = append(out, leafSnapshot{
+				l, market.Qty(l.out.pos.Load()), market.Qty(l.out.buys.Load()), market.Qty(l.out.sells.Load()),
 				get(&l.out.longCost), get(&l.out.shortCost), get(&l.out.long), get(&l.out.short),
-			}
-		}
+			})
+		})
 		if g.turn.Load() == before {
-			return out, leaves, true
+			return out, true
 		}
 	}
-	return nil, nil, false
+	return nil, false
 }
+
+// maxLeafScan is the number of strategies in an instrument up to which a scan beats a map lookup.
+const maxLeafScan = 4
 
 // find returns the leaf of a strategy in an instrument, or nil.
 func (g *Gate) find(strategy string, i market.Instrument) *leaf {
-	if at := g.lines[i]; at != nil {
-		for _, l := range at.leaves {
-			if l.strategy == strategy {
-				return l
-			}
+	if l := g.rule.leaf; l != nil && l.instrument == i && l.strategy == strategy {
+		return l
+	}
+	at := g.lines[i]
+	if at == nil {
+		return nil
+	}
+	if len(at.leaves) > maxLeafScan {
+		return g.lookUp(strategy, i)
+	}
+	for _, l := range at.leaves {
+		if l.strategy == strategy {
+			return l
+		}
+	}
+	return nil
+}
+
+// lookUp is like find, but slower and safe for concurrent use.
+func (g *Gate) lookUp(strategy string, i market.Instrument) *leaf {
+	if l := g.entitled[entitledLeaf{strategy, i}]; l != nil {
+		return l
+	}
+	for _, l := range (*g.leaves.Load())[len(g.entitled):] {
+		if l.instrument == i && l.strategy == strategy {
+			return l
 		}
 	}
 	return nil
@@ -154,17 +210,26 @@ func (g *Gate) addLeaf(strategy string, i market.Instrument, entitled bool) *lea
 		l.multiplier = market.Factor(market.Unit)
 	}
 	controls := &g.engine.cfg.Controls
-	if l.trader == nil {
+	first := l.trader == nil
+	if first {
 		l.trader = &trader{fills: newWindowCounter(controls.RepeatWindow), rejects: newWindowCounter(controls.RepeatWindow)}
 		g.traders[strategy] = l.trader
 	}
 	if l.line == nil {
-		l.line = &instrumentState{touch: noTouch, located: controls.located(g.account, i)}
+		l.line = &instrumentState{touch: noTouch, located: g.engine.located[locateKey{g.account, i}], rate: g.engine.venueRates.of(i)}
 		g.lines[i] = l.line
 	}
 	l.line.leaves = append(l.line.leaves, l)
+	if l.at%64 == 0 {
+		flags := append(*g.flags.Load(), &leafFlags{})
+		g.flags.Store(&flags)
+	}
+	l.flags = (*g.flags.Load())[l.at/64]
 	leaves = append(leaves, l) // readers of the shorter slice never see the new element
 	g.leaves.Store(&leaves)
+	if first {
+		l.flags.first.Or(l.bit())
+	}
 	return l
 }
 
@@ -185,6 +250,7 @@ func (g *Gate) wantCapacity(l *leaf, s market.Side, q market.Qty, n market.Notio
 		store(&l.out.wantShort, int64(q))
 		put(&l.out.wantShortNotional, n)
 	}
+	l.flags.wanting.Or(l.bit())
 	g.runsShort()
 }
 

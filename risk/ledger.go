@@ -40,6 +40,7 @@ type ledger struct {
 
 	limitsAt uint64 // counts changes of limits
 	touched  touched
+	changes  changeLog
 	operator string // the operator behind the current command, if any
 	moved    uint64 // change counter that tells the holder to refresh the gates
 }
@@ -65,9 +66,8 @@ type limitEntry struct {
 
 // cell tracks one exposure limit in one scope, and each account's share of it.
 type cell struct {
-	key       row
-	turn      uint64 // copy-on-write generation
-	successor *cell  // the copy that replaced this cell; the only field written after sharing
+	key  row
+	turn uint64 // copy-on-write generation
 
 	entry  uint64 // index of the last entry that changed the cell
 	limit  market.Notional
@@ -155,6 +155,7 @@ func (l *ledger) touch(k Scope, m Measure) *cell {
 	if c.entry != l.index {
 		c.entry = l.index
 		l.touched.cells = append(l.touched.cells, c)
+		l.changes.add(c)
 	}
 	return c
 }

@@ -7,6 +7,7 @@ import "github.com/failshut/failshut/market"
 type limitCache struct {
 	table  limitTable
 	named  map[string]bool // the strategies and instruments in rows for leaves
+	anyRow map[string]bool // the strategies and instruments in any row
 	scopes map[Scope]*cachedLimits
 	lacks  []Missing   // the result of missing, reused
 	recent [8]struct { // by the pattern of * in a scope; saves hashing it for each measure
@@ -22,8 +23,9 @@ type cachedLimits [measureEnd]struct {
 }
 
 func newLimitCache(t limitTable) *limitCache {
-	c := &limitCache{table: t, named: map[string]bool{}, scopes: map[Scope]*cachedLimits{}}
+	c := &limitCache{table: t, named: map[string]bool{}, anyRow: map[string]bool{}, scopes: map[Scope]*cachedLimits{}}
 	for r := range t {
+		c.anyRow[r.scope.Strategy], c.anyRow[r.scope.Instrument] = true, true
 		if starPattern(r.scope) == 0 {
 			c.named[r.scope.Strategy], c.named[r.scope.Instrument] = true, true
 		}
@@ -58,12 +60,7 @@ func (c *limitCache) value(k Scope, m Measure) (market.Notional, bool) {
 // limitsOf returns the entry of a scope. Leaves that no row tells apart share one.
 func (c *limitCache) limitsOf(k Scope) *cachedLimits {
 	if starPattern(k) == 0 {
-		if !c.named[k.Strategy] {
-			k.Strategy = Each
-		}
-		if !c.named[k.Instrument] && !c.named[symbolOf(k.Instrument)] {
-			k.Instrument = Each
-		}
+		k = k.generalize(c.named)
 	}
 	limits := c.scopes[k]
 	if limits == nil {
@@ -71,4 +68,19 @@ func (c *limitCache) limitsOf(k Scope) *cachedLimits {
 		c.scopes[k] = limits
 	}
 	return limits
+}
+
+// class returns a key for the leaf k. Leaves with the same key have the same limits in all six
+// scopes.
+func (c *limitCache) class(k Scope) Scope { return k.generalize(c.anyRow) }
+
+// generalize replaces a leaf's strategy and instrument with Each, unless they are named.
+func (k Scope) generalize(named map[string]bool) Scope {
+	if !named[k.Strategy] {
+		k.Strategy = Each
+	}
+	if !named[k.Instrument] && !named[symbolOf(k.Instrument)] {
+		k.Instrument = Each
+	}
+	return k
 }

@@ -308,11 +308,18 @@ func (c *limitCache) tightest(scopes [6]Scope, m Measure) (market.Notional, bool
 // by scope and has no duplicates.
 func MissingLimits(limits []Limit, entitlements []Entitlement) []Missing {
 	t := newLimitCache(tableOf(limits))
-	seen := map[Missing]bool{}
+	seen, complete := map[Missing]bool{}, map[Scope]bool{}
 	var out []Missing
 	for _, e := range entitlements {
 		for _, leaf := range e.leaves() {
-			for _, m := range t.missing(six(string(e.Account), leaf.strategy, leaf.instrument.String())) {
+			scopes := six(string(e.Account), leaf.strategy, leaf.instrument.String())
+			class := t.class(scopes[5])
+			if complete[class] {
+				continue
+			}
+			lacks := t.missing(scopes)
+			complete[class] = len(lacks) == 0
+			for _, m := range lacks {
 				if !seen[m] {
 					seen[m] = true
 					out = append(out, m)

@@ -15,13 +15,13 @@ func (e *Engine) OrderSizeLimit(a market.Account, strategy string, i market.Inst
 		return 0, false
 	}
 	v, l := g.view.Load(), g.entitled[entitledLeaf{strategy, i}]
-	if v == nil || l == nil || !v.rules[l.at].complete {
+	if v == nil || l == nil || !v.terms[l.at].complete {
 		return 0, false
 	}
-	return g.sizeLimit(l, &v.rules[l.at]), true
+	return g.sizeLimit(l, v.terms[l.at]), true
 }
 
-func (g *Gate) sizeLimit(l *leaf, r *rule) market.Qty {
+func (g *Gate) sizeLimit(l *leaf, r *terms) market.Qty {
 	most := min(r.maxQty, l.contract.MaxQty)
 	if r.soft {
 		most = min(most, r.softQty)

@@ -57,13 +57,13 @@ func (p Permit) Test(now Reading) error {
 		return fmt.Errorf("%w: %s", ErrPermitExpired, p.intent.ID)
 	}
 	v := p.gate.view.Load()
-	if v == nil || int(p.leaf.at) >= len(v.rules) {
+	if v == nil || int(p.leaf.at) >= len(v.terms) {
 		return Refusal{Code: CodeShut, Why: CodeTermOpening, Scope: AccountScope(p.gate.account)}
 	}
 	if q, _ := p.gate.engine.prices.Price(p.intent.Instrument); !p.gate.engine.phases.allow(q.Status, p.asked) {
 		return phaseRefusal(q.Status, p.asked)
 	}
-	mode, err := p.gate.mode(v, p.leaf, &v.rules[p.leaf.at])
+	mode, err := p.gate.mode(v, p.leaf)
 	if p.lowers && mode.Severity() <= CancelOnly.Severity() {
 		return nil
 	}

@@ -1,199 +1,172 @@
 package risk
 
-import "github.com/failshut/failshut/market"
+import (
+	"slices"
 
-// plan indexes the ledger cells that an account uses. There can be tens of thousands, and every
-// grant rebuilds the gate's bounds, so they are addressed by index instead of by key.
+	"github.com/failshut/failshut/market"
+)
+
+// plan is the holder's record of the ledger cells that an account uses. There can be hundreds of
+// thousands, so it tracks which ones have changed, and a step looks only at those.
 type plan struct {
-	leaves   int
-	keys     []row
-	at       [][15]int32 // indexes into keys per leaf: 3 scopes × 3 notional measures, then 3 scopes × 2 quantities
-	groups   []int32     // index of the first of three keys for each multi-instrument scope
-	books    []int32     // index of the first of two keys for each single-instrument scope
-	groupsOf [][3]int32  // indexes into groups per leaf
-	booksOf  [][3]int32
+	layout  // as it was when the plan was made
+	account string
 
-	use   []market.Notional
-	want  []market.Notional
-	idle  []int64 // when each cell began to have surplus capacity; 0 if it has none
-	due   int64   // when surplus is next due to be returned; 0 if never
-	turn  uint64  // Gate.turn when use was computed
-	fresh bool
+	use, posted []market.Notional // each cell's worst-case exposure, and the part due to positions
+	used        []int32           // the cells in which either may be nonzero
+	want        []market.Notional
+	idle        []int64 // when each cell began to have surplus capacity; 0 if it has none
+	due         int64   // when surplus is next due to be returned; 0 if never
+	turn        uint64  // Gate.turn when use was computed
+	fresh       bool
+
+	pending    bitset // the cells that may need a move
+	conditions conditions
 
 	of     *ledger           // the ledger that the fields below were read from
-	cells  []*cell           // nil for cells that do not exist yet
-	seen   int               // shards.made at the last lookup
-	copied uint64            // shards.copied at the last lookup
-	limits []market.Notional // limits of the cells that do not exist yet
+	seen   uint64            // changeLog.count at the last lookup
 	since  uint64            // ledger.limitsAt at the last lookup
+	cells  []*cell           // nil for cells that do not exist yet
+	limits []market.Notional // limits of the cells that do not exist yet
+
+	view     *view                     // the latest view; nil if the limits have changed since
+	back     map[int32]market.Notional // the returns that view deducts
+	outdated bitset                    // the cells whose bounds in view may be wrong
 }
 
-// layout returns an account's plan for the leaves given.
-func (h *Holder) layout(name market.Account, leaves []*leaf) *plan {
-	p := h.plans[name]
-	if p == nil || p.leaves != len(leaves) {
-		p = newPlan(leaves)
+// conditions holds the inputs of a capacity request that are the same for all cells.
+type conditions struct {
+	mayAsk, scarce bool
+	latches        uint64 // ledger.revision while there are latches
+}
+
+// plan returns an account's plan for its current leaves, up to date with the ledger.
+func (h *Holder) plan(l *ledger, name market.Account) *plan {
+	g, p := h.engine.gates[name], h.plans[name]
+	if leaves := *g.leaves.Load(); p == nil || len(p.places) != len(leaves) {
+		g.layout.extend(leaves)
+		p = newPlan(g.layout, string(name))
 		h.plans[name] = p
 	}
+	p.resolve(l)
 	return p
 }
 
-// planOf returns an account's plan with current usage, or false if it could not read the gate
+// planOf is like plan, and also computes the usage. It returns false if it could not read the gate
 // consistently.
-func (h *Holder) planOf(name market.Account) (*plan, []leafSnapshot, bool) {
-	all, leaves, ok := h.engine.gates[name].snapshotLeaves()
+func (h *Holder) planOf(l *ledger, name market.Account) (*plan, bool) {
+	all, ok := h.engine.gates[name].snapshotLeaves()
 	if !ok {
-		return nil, nil, false
+		return nil, false
 	}
-	p := h.layout(name, leaves)
+	p := h.plan(l, name) // after the snapshot, so that it has every leaf in it
 	p.sum(all)
-	return p, all, true
+	return p, true
 }
 
-func newPlan(leaves []*leaf) *plan {
-	n := len(leaves)
-	p := &plan{leaves: n, at: make([][15]int32, n), groupsOf: make([][3]int32, n), booksOf: make([][3]int32, n)}
-	p.keys = make([]row, 0, 2*n+n/4) // two for each leaf, and room for the scopes they share
-	groups, books := map[Scope]int32{}, make(map[Scope]int32, n)
-	for i, l := range leaves {
-		for j, k := range l.scopes[:3] {
-			n := p.place(groups, &p.groups, k, requiredGroup)
-			p.groupsOf[i][j] = n
-			for m := range int32(3) {
-				p.at[i][3*j+int(m)] = p.groups[n] + m
+func newPlan(y layout, account string) *plan {
+	n := len(y.keys)
+	return &plan{
+		layout: y, account: account, idle: make([]int64, n), cells: make([]*cell, n), pending: newBitset(n), outdated: newBitset(n),
+		use: make([]market.Notional, n), posted: make([]market.Notional, n), want: make([]market.Notional, n), limits: make([]market.Notional, n),
+	}
+}
+
+// resolve reads the cells and limits that the ledger has changed since the last call.
+func (p *plan) resolve(l *ledger) {
+	if p.of != l || !l.changes.replay(p.seen, p.update) {
+		clear(p.cells)
+		for c := range l.scopes.cellsOf(p.account) {
+			p.update(c)
+		}
+	}
+	if p.of != l || p.since != l.limitsAt {
+		limits := newLimitCache(l.table)
+		for i, key := range p.keys {
+			if p.cells[i] == nil {
+				p.limits[i], _ = limits.value(*key.scope, key.measure)
 			}
 		}
-		for j, k := range l.scopes[3:] {
-			n := p.place(books, &p.books, k, requiredInstrument)
-			p.booksOf[i][j] = n
-			p.at[i][9+2*j], p.at[i][10+2*j] = p.books[n], p.books[n]+1
-		}
+		p.view = nil
+		p.pending.fill()
+		p.outdated.fill()
 	}
-	p.use = make([]market.Notional, len(p.keys))
-	p.want = make([]market.Notional, len(p.keys))
-	p.idle = make([]int64, len(p.keys))
-	return p
+	p.of, p.seen, p.since = l, l.changes.count, l.limitsAt
 }
 
-// place returns a scope's index, adding its keys if it is new.
-func (p *plan) place(index map[Scope]int32, firsts *[]int32, k Scope, ms []Measure) int32 {
-	if n, ok := index[k]; ok {
-		return n
-	}
-	n := int32(len(*firsts))
-	index[k] = n
-	*firsts = append(*firsts, int32(len(p.keys)))
-	for _, m := range ms {
-		p.keys = append(p.keys, row{k, m})
-	}
-	return n
-}
-
-// resolve refreshes the cached cells and limits if the ledger has changed them.
-func (p *plan) resolve(l *ledger) {
-	if p.of != l {
-		p.of, p.cells, p.limits = l, make([]*cell, len(p.keys)), make([]market.Notional, len(p.keys))
-		p.seen, p.since = -1, l.limitsAt-1
-	}
-	news := p.seen != l.scopes.made || p.since != l.limitsAt
-	if !news && p.copied == l.scopes.copied {
+// update records the latest copy of a cell, if the account uses it.
+func (p *plan) update(c *cell) {
+	if a := c.key.scope.Account; a != All && a != p.account {
 		return
 	}
-	var limits *limitCache
-	if p.since != l.limitsAt {
-		limits = newLimitCache(l.table)
+	if at, ok := p.find(c.key); ok {
+		p.cells[at] = c
+		p.pending.add(at)
+		p.outdated.add(at)
 	}
-	for i, key := range p.keys {
-		if p.cells[i] != nil {
-			p.cells[i] = p.cells[i].now()
-			continue
-		}
-		if !news {
-			continue
-		}
-		if p.cells[i] = l.scopes.cell(key); p.cells[i] == nil && limits != nil {
-			p.limits[i], _ = limits.value(key.scope, key.measure)
-		}
-	}
-	p.seen, p.copied, p.since = l.scopes.made, l.scopes.copied, l.limitsAt
 }
 
-// over reports whether one of the six scopes of a leaf is charged above its limit.
-func (p *plan) over(leaf, scope int) bool {
-	first, n := int32(0), int32(2)
-	if scope < 3 {
-		first, n = p.groups[p.groupsOf[leaf][scope]], 3
-	} else {
-		first = p.books[p.booksOf[leaf][scope-3]]
+// deduct sets the pending returns that the next view deducts.
+func (p *plan) deduct(back map[int32]market.Notional) {
+	for at := range p.back {
+		p.outdated.add(at)
 	}
-	for _, c := range p.cells[first : first+n] {
-		if c != nil && c.over {
-			return true
-		}
+	for at := range back {
+		p.outdated.add(at)
 	}
-	return false
+	p.back = back
+}
+
+// over reports whether a cell in a range is charged above its limit.
+func (p *plan) over(from, to int32) bool {
+	return slices.ContainsFunc(p.cells[from:to], func(c *cell) bool { return c != nil && c.over })
 }
 
 // sum computes the usage of every cell, saturating on overflow.
 func (p *plan) sum(all []leafSnapshot) {
-	clear(p.use)
-	for i, s := range all {
-		at := &p.at[i]
-		gross := plus(s.long, s.short)
-		for j := 0; j < 9; j += 3 {
-			p.add(at[j], s.long)
-			p.add(at[j+1], s.short)
-			p.add(at[j+2], gross)
+	for _, at := range p.used {
+		p.use[at], p.posted[at] = market.Notional{}, market.Notional{}
+		p.pending.add(at)
+	}
+	p.used = p.used[:0]
+	addTo := func(sums []market.Notional) func(int32, market.Notional) {
+		return func(at int32, n market.Notional) {
+			if p.use[at].IsZero() && p.posted[at].IsZero() {
+				p.used = append(p.used, at)
+				p.pending.add(at)
+			}
+			sums[at] = plus(sums[at], n)
 		}
-		long, short := plus(amount(s.pos), amount(s.buys)), minusSigned(amount(s.sells), amount(s.pos))
-		for j := 9; j < 15; j += 2 {
-			p.add(at[j], long)
-			p.add(at[j+1], short)
-		}
+	}
+	use, posted := addTo(p.use), addTo(p.posted)
+	for i := range all {
+		s := &all[i]
+		p.spread(s.leaf.at, s.worst(), use)
+		p.spread(s.leaf.at, s.held(), posted)
 	}
 }
 
-func (p *plan) add(at int32, n market.Notional) {
-	if !n.IsZero() {
-		p.use[at] = plus(p.use[at], n)
-	}
+// worst returns the exposure if all live orders of one side were filled.
+func (s *leafSnapshot) worst() amounts {
+	return amounts{s.long, s.short, plus(amount(s.pos), amount(s.buys)), minusSigned(amount(s.sells), amount(s.pos))}
+}
+
+// held returns the exposure from the position alone, which is the amount to post to the ledger.
+func (s *leafSnapshot) held() amounts {
+	return amounts{s.longCost, s.shortCost, amount(s.pos), minusSigned(market.Notional{}, amount(s.pos))}
 }
 
 // plus returns a + b, or the maximum amount on overflow.
 func plus(a, b market.Notional) market.Notional {
-	if s, err := a.Add(b); err == nil {
+	if s, fits := a.Plus(b); fits {
 		return s
 	}
 	return market.MaxNotional()
 }
 
 func minusSigned(a, b market.Notional) market.Notional {
-	if s, err := a.Sub(b); err == nil {
+	if s, fits := a.Minus(b); fits {
 		return s
 	}
 	return market.MaxNotional()
-}
-
-// positions returns each cell's exposure from positions alone, which is the amount to post to the
-// ledger.
-func (p *plan) positions(all []leafSnapshot) []market.Notional {
-	posted := make([]market.Notional, len(p.keys))
-	add := func(at int32, n market.Notional) {
-		if !n.IsZero() {
-			posted[at] = plus(posted[at], n)
-		}
-	}
-	for i, s := range all {
-		at := &p.at[i]
-		for j := 0; j < 9; j += 3 {
-			add(at[j], s.longCost)
-			add(at[j+1], s.shortCost)
-			add(at[j+2], plus(s.longCost, s.shortCost))
-		}
-		for j := 9; j < 15; j += 2 {
-			add(at[j], amount(s.pos))
-			add(at[j+1], minusSigned(market.Notional{}, amount(s.pos)))
-		}
-	}
-	return posted
 }

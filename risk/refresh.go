@@ -23,8 +23,6 @@ type seenView struct {
 	moved  uint64
 	leaves int
 	ledger *ledger
-	limits uint64
-	terms  []terms
 }
 
 // LimitsHash returns a hash of limits that does not depend on their order.
@@ -51,35 +49,18 @@ func (h *Holder) refresh(l *ledger) {
 		if w := packLocal(h.localMode(l, name)); g.local.Load() != w {
 			g.local.Store(w)
 		}
-		leaves := *g.leaves.Load()
-		seen := h.seen.views[name]
-		if g.view.Load() != nil && seen.moved == l.moved && seen.leaves == len(leaves) && seen.ledger == l {
+		p := h.plan(l, name) // in every step, so that it keeps up with the ledger's changes
+		seen := seenView{l.moved, len(p.places), l}
+		if g.view.Load() != nil && h.seen.views[name] == seen {
 			continue
 		}
-		if seen.ledger != l || seen.limits != l.limitsAt || seen.leaves != len(leaves) {
-			seen.terms = termsOf(l, leaves)
-		}
-		seen.moved, seen.leaves, seen.ledger, seen.limits = l.moved, len(leaves), l, l.limitsAt
-		g.view.Store(h.viewOf(l, name, leaves, seen.terms))
+		h.publishView(l, p)
 		h.seen.views[name] = seen
 		if f := h.engine.events.Capacity; f != nil && g.lacked.Swap(false) {
 			f(name)
 		}
 	}
 	h.publish(l)
-}
-
-// remake rebuilds one gate's view, reusing the resolved limits if they are current.
-func (h *Holder) remake(l *ledger, name market.Account) {
-	if seen, ok := h.seen.views[name]; ok && seen.ledger == l && seen.limits == l.limitsAt {
-		g := h.engine.gates[name]
-		if leaves := *g.leaves.Load(); len(leaves) == seen.leaves {
-			g.view.Store(h.viewOf(l, name, leaves, seen.terms))
-			return
-		}
-	}
-	delete(h.seen.views, name)
-	h.refresh(l)
 }
 
 // localMode returns an account's mode according to node-local conditions. Cases are ordered by
@@ -134,40 +115,56 @@ func (h *Holder) localMode(l *ledger, name market.Account) (Mode, int) {
 	return Open, localNone
 }
 
-// termsOf resolves the per-order limits of each leaf.
-func termsOf(l *ledger, leaves []*leaf) []terms {
-	out, limits := make([]terms, len(leaves)), newLimitCache(l.table)
+// termsOf resolves the per-order limits of each leaf. Leaves with the same limits share the result.
+func termsOf(l *ledger, leaves []*leaf) []*terms {
+	type class struct {
+		limits Scope
+		tick   market.Price
+	}
+	out, limits, shared, none := make([]*terms, len(leaves)), newLimitCache(l.table), map[class]*terms{}, &terms{}
 	for i, f := range leaves {
 		if !f.entitled {
+			out[i] = none
 			continue
 		}
-		t := &out[i]
-		if lacks := limits.missing(f.scopes); len(lacks) > 0 {
-			t.missing = lacks[0]
-			continue
+		k := class{limits.class(f.scopes[5]), f.contract.Tick}
+		if out[i] = shared[k]; out[i] == nil {
+			out[i] = limits.terms(f)
+			shared[k] = out[i]
 		}
-		maxQty, _ := limits.tightest(f.scopes, MaxOrderQty)
-		soft, hasSoft := limits.tightest(f.scopes, SoftOrderQty)
-		maxNotional, _ := limits.tightest(f.scopes, MaxOrderNotional)
-		bps, _ := limits.tightest(f.scopes, CollarBps)
-		ticks, _ := limits.tightest(f.scopes, CollarTicks)
-		t.bps, t.complete = count(bps)
-		n, whole := count(ticks)
-		t.complete = t.complete && whole
-		same, _ := limits.tightest(f.scopes, MaxDuplicates)
-		t.same, _ = count(same)
-		t.share = wholeOr(l.table, f.scopes[3], MaxConcentrationBps)
-		t.paces, t.paced = rateLimitsOf(l.table, f.scopes[2])
-		t.maxQty, t.softQty, t.soft, t.maxNotional, t.ticks = narrow(maxQty), narrow(soft), hasSoft, maxNotional, distance(n, f.contract.Tick)
 	}
 	return out
 }
 
-// viewOf builds an account's view from the ledger.
-func (h *Holder) viewOf(l *ledger, name market.Account, leaves []*leaf, ts []terms) *view {
-	account := AccountScope(name)
-	v := &view{rules: make([]rule, len(leaves)), limits: l.limitsAt, breached: map[entitledLeaf]Scope{}}
-	v.mode, v.why, v.scope = h.phaseMode(l, account)
+// terms resolves the per-order limits of one leaf.
+func (c *limitCache) terms(f *leaf) *terms {
+	if lacks := c.missing(f.scopes); len(lacks) > 0 {
+		return &terms{missing: lacks[0].Measure, missingIn: uint8(slices.Index(f.scopes[:], lacks[0].Scope))}
+	}
+	t := &terms{}
+	maxQty, _ := c.tightest(f.scopes, MaxOrderQty)
+	soft, hasSoft := c.tightest(f.scopes, SoftOrderQty)
+	maxNotional, _ := c.tightest(f.scopes, MaxOrderNotional)
+	bps, _ := c.tightest(f.scopes, CollarBps)
+	ticks, _ := c.tightest(f.scopes, CollarTicks)
+	t.bps, t.complete = count(bps)
+	n, whole := count(ticks)
+	t.complete = t.complete && whole
+	same, _ := c.tightest(f.scopes, MaxDuplicates)
+	t.same, _ = count(same)
+	t.share = wholeOr(c.table, f.scopes[3], MaxConcentrationBps)
+	t.paces, t.paced = rateLimitsOf(c.table, f.scopes[2])
+	t.maxQty, t.softQty, t.soft, t.maxNotional, t.ticks = narrow(maxQty), narrow(soft), hasSoft, maxNotional, distance(n, f.contract.Tick)
+	return t
+}
+
+// limitsView returns a view with an account's limits, but no mode and no capacity.
+func limitsView(l *ledger, g *Gate, y *layout) *view {
+	account := g.scope
+	v := &view{
+		terms: termsOf(l, (*g.leaves.Load())[:len(y.places)]), places: y.places, limits: l.limitsAt,
+		groups: newPaged[groupBound](len(y.groups)), books: newPaged[bookBound](len(y.books)),
+	}
 	v.maxOpen = wholeOr(l.table, account, MaxOpenOrders)
 	v.maxUnknown = wholeOr(l.table, account, MaxUnknownOrders)
 	v.maxLive, _, _ = l.table.resolve(account, MaxLiveNotional)
@@ -177,32 +174,56 @@ func (h *Holder) viewOf(l *ledger, name market.Account, leaves []*leaf, ts []ter
 	v.repeatFills, v.repeatRejects = wholeOr(l.table, account, MaxRepeatExecutions), wholeOr(l.table, account, MaxRepeatRejects)
 	v.dailyLoss, v.hasLossLimits = lossOf(l.table, account, DailyLossReduce, DailyLossClose)
 	v.drawdown, _ = lossOf(l.table, account, DrawdownReduce, DrawdownClose)
-	p := h.layout(name, leaves)
-	p.resolve(l)
-	back := h.returning(string(name))
-	groups, books := make([]groupBound, len(p.groups)), make([]bookBound, len(p.books))
-	for i, at := range p.groups {
-		groups[i] = groupBound{h.bound(p, at, string(name), back), h.bound(p, at+1, string(name), back), h.bound(p, at+2, string(name), back)}
-	}
-	for i, at := range p.books {
-		books[i] = bookBound{inQty(h.bound(p, at, string(name), back)), inQty(h.bound(p, at+1, string(name), back))}
-	}
-	for i, f := range leaves {
-		r := &v.rules[i]
-		r.terms = ts[i]
-		for j := range 3 {
-			r.groups[j], r.books[j] = &groups[p.groupsOf[i][j]], &books[p.booksOf[i][j]]
-		}
-		r.mergeFastBounds()
-		for j, k := range f.scopes {
-			if p.over(i, j) {
-				r.over, r.scope = true, k
-				v.breached[entitledLeaf{f.strategy, f.instrument}] = k
-				break
-			}
-		}
-	}
 	return v
+}
+
+// publishView gives a gate a new view: the previous one with the current mode, and with the bounds
+// of the outdated cells rebuilt.
+func (h *Holder) publishView(l *ledger, p *plan) {
+	g := h.engine.gates[market.Account(p.account)]
+	old, breachesChanged := p.view, p.view == nil
+	if old == nil {
+		old = limitsView(l, g, &p.layout)
+	}
+	v := *old
+	v.groups, v.books = slices.Clone(old.groups), slices.Clone(old.books)
+	v.mode, v.why, v.scope = h.phaseMode(l, g.scope)
+	p.deduct(h.returning(p.account))
+	for _, n := range p.sharedGroups() {
+		p.outdated.add(p.groups[n]) // mergeFastBounds needs the account's own bounds
+	}
+	done := int32(0) // the cells below it are rebuilt
+	for at := range p.outdated.all() {
+		if p.outdated.remove(at); at < done {
+			continue
+		}
+		var was, is bool
+		if key := p.keys[at]; key.scope.group() {
+			b, first := v.groups.edit(old.groups, key.owner), p.groups[key.owner]
+			done = first + 3
+			was, is = b.over, p.over(first, done)
+			*b = groupBound{h.bound(p, first), h.bound(p, first+1), h.bound(p, first+2), is}
+		} else {
+			b, first := v.books.edit(old.books, key.owner), p.books[key.owner]
+			done = first + 2
+			was, is = b.over, p.over(first, done)
+			*b = bookBound{inQty(h.bound(p, first)), inQty(h.bound(p, first+1)), is}
+		}
+		switch {
+		case is && !was:
+			v.breaches, breachesChanged = v.breaches+1, true
+		case was && !is:
+			v.breaches, breachesChanged = v.breaches-1, true
+		}
+	}
+	if both := p.sharedGroups(); both != nil {
+		v.groups.at(both[1]).mergeFastBounds(v.groups.at(both[0]))
+	}
+	p.view = &v
+	g.view.Store(&v)
+	if breachesChanged {
+		h.engine.narrowed.Add(1)
+	}
 }
 
 // rateLimitsOf returns a scope's rate limits and whether any is set. An unset rate is unlimited; a
@@ -268,13 +289,13 @@ func inQty(b bound[market.Notional]) bound[market.Qty] {
 
 // bound returns an account's bounds in one cell. It may use its granted and posted amounts less
 // pending returns, up to the limit.
-func (h *Holder) bound(p *plan, at int32, account string, back map[int32]market.Notional) bound[market.Notional] {
+func (h *Holder) bound(p *plan, at int32) bound[market.Notional] {
 	c := p.cells[at]
 	if c == nil {
 		return boundOf(p.limits[at], market.Notional{}, market.Notional{})
 	}
-	own := c.part(account)
-	allow := minusSigned(plus(own.granted, own.posted), back[at]).Min(c.limit)
+	own := c.part(p.account)
+	allow := minusSigned(plus(own.granted, own.posted), p.back[at]).Min(c.limit)
 	low := market.NotionalFromWords(math.MaxInt64, math.MaxUint64)
 	if p.keys[at].scope.Account == All && allow.Cmp(c.limit) < 0 {
 		low = minusSigned(allow, fraction(h.engine.cfg.Escrow.headroom(c.limit, c.free()), 5_000))

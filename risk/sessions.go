@@ -84,18 +84,18 @@ func (h *Holder) facts(name market.Account) ([]fact, bool) {
 	if !g.restored.Load() {
 		return nil, false
 	}
-	all, leaves, ok := g.snapshotLeaves()
+	all, ok := g.snapshotLeaves()
 	if !ok {
 		h.at(h.now.Mono + int64(time.Millisecond))
 		return nil, false
 	}
 	var facts []fact
-	for i, s := range all {
+	for _, s := range all {
 		if s.pos == 0 && s.buys == 0 && s.sells == 0 {
 			continue
 		}
 		facts = append(facts, fact{
-			leaves[i].scopes[5].Strategy, leaves[i].scopes[5].Instrument, s.pos, s.buys, s.sells, s.longCost, s.shortCost, s.long, s.short,
+			s.leaf.scopes[5].Strategy, s.leaf.scopes[5].Instrument, s.pos, s.buys, s.sells, s.longCost, s.shortCost, s.long, s.short,
 		})
 	}
 	return facts, true

@@ -13,10 +13,8 @@ const shardCount = 256
 // shards stores limits and cells with copy-on-write, so a snapshot copies only shardCount pointers.
 // All changes must go through write, setLimit or dropLimit.
 type shards struct {
-	parts  [shardCount]*shard
-	turn   uint64 // current generation; shards and cells of earlier ones are immutable
-	made   int    // number of cells
-	copied uint64 // number of cell copies; when it changes, cached cell pointers may be stale
+	parts [shardCount]*shard
+	turn  uint64 // current generation; shards and cells of earlier ones are immutable
 }
 
 // shard keeps its limits and cells sorted, so that its encoding is deterministic.
@@ -88,17 +86,15 @@ func (s *shards) write(key row) (c *cell, isNew bool) {
 	p := s.own(key.scope)
 	at, found := p.findCell(key)
 	if !found {
-		s.made++
 		c = &cell{key: key, turn: s.turn}
 		p.cells = slices.Insert(p.cells, at, c)
 		return c, true
 	}
 	if old := p.cells[at]; old.turn != s.turn {
-		s.copied++
 		c = &cell{}
 		*c = *old
 		c.turn, c.claims = s.turn, slices.Clone(old.claims)
-		old.successor, p.cells[at] = c, c
+		p.cells[at] = c
 	}
 	return p.cells[at], false
 }
@@ -170,12 +166,4 @@ func (s *shards) cellsOf(account string) iter.Seq[*cell] {
 			}
 		}
 	}
-}
-
-// now returns the latest copy of c.
-func (c *cell) now() *cell {
-	for c.successor != nil {
-		c = c.successor
-	}
-	return c
 }

@@ -103,13 +103,13 @@ func drawOrder(r *rand.Rand) *orderCase {
 	if r.IntN(2) == 0 {
 		pos = -pos
 	}
-	l := &leaf{book: book{pos: pos, buys: live(), sells: live(), multiplier: market.One}, line: &instrumentState{}, trader: &trader{}, scopes: six("A", "S", "I@V")}
+	l := &leaf{book: book{pos: pos, buys: live(), sells: live(), multiplier: market.One}, line: &instrumentState{}, trader: &trader{}, flags: &leafFlags{}, scopes: six("A", "S", "I@V")}
 	if pos > 0 {
 		l.longCost = money()
 	} else if pos < 0 {
 		l.shortCost = money()
 	}
-	c := &orderCase{gate: &Gate{engine: &Engine{}, live: money(), open: r.Int64N(3)}, view: &view{}, rule: &rule{}, leaf: l, mode: Open, more: r.Int64N(2)}
+	c := &orderCase{gate: &Gate{engine: &Engine{}, live: money(), open: r.Int64N(3)}, view: &view{}, rule: &rule{terms: &terms{}}, leaf: l, mode: Open, more: r.Int64N(2)}
 	g := c.gate
 	for _, s := range []market.Side{market.Buy, market.Sell} {
 		now, fits := l.worst(s, l.side(s))
@@ -206,7 +206,7 @@ func (c *orderCase) bound(r *rand.Rand) {
 	for _, b := range c.rule.books[1:] {
 		b.of(s).low, b.of(s).fast = math.MaxInt64, b.of(s).allow
 	}
-	c.rule.mergeFastBounds()
+	c.rule.groups[1].mergeFastBounds(c.rule.groups[0])
 	c.rule.share = 10_000 - r.Int64N(2)*r.Int64N(10_000)
 	c.view.credit, c.view.maxLive = near(c.gross(&g.total)), near(add(bigOfMoney(g.live), bigOfMoney(c.cost)))
 	c.view.maxOpen, c.view.maxUnknown = g.open+r.Int64N(30), 1

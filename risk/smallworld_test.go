@@ -77,7 +77,7 @@ func (w *smallWorld) clone() smallWorld {
 // clone copies the state; what nobody writes to is shared, and limits are where none is to be set.
 func (l *ledger) clone(limits bool) *ledger {
 	n := *l
-	n.touched = touched{}
+	n.touched, n.changes = touched{}, changeLog{}
 	n.nodes, n.accounts = make(map[string]*node, 2), make(map[string]*account, 2)
 	n.groups, n.phases = maps.Clone(l.groups), make(map[Scope]*phaseEntry, len(l.phases))
 	if limits {

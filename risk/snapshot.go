@@ -238,10 +238,9 @@ func decodeLedger(b []byte) (*ledger, error) {
 	if err := d.end(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
-	for _, p := range &l.scopes.parts {
-		for _, c := range p.cells {
-			c.limit, _, c.set = l.table.resolve(c.key.scope, c.key.measure)
-		}
+	limits := newLimitCache(l.table)
+	for c := range l.scopes.cells() {
+		c.limit, c.set = limits.value(c.key.scope, c.key.measure)
 	}
 	if err := l.check(l.everything()); err != nil && l.frozen == "" {
 		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)

@@ -119,8 +119,8 @@ func (e *Engine) ModeOf(a market.Account, strategy string, i market.Instrument, 
 	k := Scope{string(a), strategy, All}
 	if i.Valid() {
 		k.Instrument = i.String()
-		if at, over := e.breached(a)[entitledLeaf{strategy, i}]; over {
-			all.add(ReduceOnly, CodeBreach, at)
+		if over := e.breach(a, strategy, i); over != nil {
+			all.add(ReduceOnly, CodeBreach, *over)
 		}
 	}
 	if m, code, at := e.latched(k); !all.named(Reason{code, at}) {
@@ -134,14 +134,29 @@ func (e *Engine) ModeOf(a market.Account, strategy string, i market.Instrument, 
 // strategy's mode for all instruments. It is safe for concurrent use.
 func (e *Engine) ModeVariesByInstrument(a market.Account) bool {
 	ofInstrument := func(l Latch) bool { return l.Scope.Instrument != All }
-	return len(e.breached(a)) > 0 || slices.ContainsFunc(e.Latches(), ofInstrument)
+	return e.breachedView(a) != nil || slices.ContainsFunc(e.Latches(), ofInstrument)
 }
 
-// breached returns the leaves of an account that are over a limit.
-func (e *Engine) breached(a market.Account) map[entitledLeaf]Scope {
+// ModeVersion returns a number that changes after a kill switch is activated or reset, and after a
+// scope goes over a limit or back under it. While both the number and the result of [Engine.Mode]
+// stay the same, so do the results of [Engine.ModeOf]. It is safe for concurrent use.
+func (e *Engine) ModeVersion() uint64 { return e.narrowed.Load() }
+
+// breachedView returns an account's view if any scope in it is over a limit, and otherwise nil.
+func (e *Engine) breachedView(a market.Account) *view {
 	if g := e.gates[a]; g != nil {
-		if v := g.view.Load(); v != nil {
-			return v.breached
+		if v := g.view.Load(); v != nil && v.breaches > 0 {
+			return v
+		}
+	}
+	return nil
+}
+
+// breach returns the first scope of a strategy in an instrument that is over a limit, or nil.
+func (e *Engine) breach(a market.Account, strategy string, i market.Instrument) *Scope {
+	if v := e.breachedView(a); v != nil {
+		if l := e.gates[a].lookUp(strategy, i); l != nil && int(l.at) < len(v.places) {
+			return v.breach(l)
 		}
 	}
 	return nil
@@ -176,14 +191,14 @@ func (e *Engine) Positions(a market.Account) []Position {
 	if g == nil {
 		return nil
 	}
-	all, leaves, ok := g.snapshotLeaves()
+	all, ok := g.snapshotLeaves()
 	if !ok {
 		return nil
 	}
 	var out []Position
-	for i, s := range all {
+	for _, s := range all {
 		if s.pos != 0 {
-			out = append(out, Position{Strategy: leaves[i].strategy, Instrument: s.leaf, Qty: s.pos})
+			out = append(out, Position{Strategy: s.leaf.strategy, Instrument: s.leaf.instrument, Qty: s.pos})
 		}
 	}
 	return out

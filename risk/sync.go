@@ -91,15 +91,15 @@ func (h *Holder) moves(l *ledger) (s syncUp, more bool) {
 			continue
 		}
 		g.short.Store(false)
-		p, all, ok := h.planOf(name)
+		p, ok := h.planOf(l, name)
 		if !ok {
 			g.short.Store(true) // retry later
 			h.at(h.now.Mono + int64(h.engine.cfg.Escrow.Urgent))
 			continue
 		}
-		h.wanted(g, p)
+		p.collectWants(g)
 		before := s.moves()
-		full := h.movesOf(l, string(name), p, p.positions(all), &s)
+		full := h.movesOf(l, string(name), p, &s)
 		p.turn, p.fresh = turn, !full
 		more = more || full && s.moves() > before
 	}
@@ -107,45 +107,63 @@ func (h *Holder) moves(l *ledger) (s syncUp, more bool) {
 	return s, more
 }
 
-func (h *Holder) movesOf(l *ledger, name string, p *plan, posted []market.Notional, s *syncUp) (full bool) {
-	p.resolve(l)
+// movesOf adds the moves of an account's pending cells to s, and reports whether s became full. A
+// cell stays pending until it needs no move, because a move may be dropped or have no effect.
+func (h *Holder) movesOf(l *ledger, name string, p *plan, s *syncUp) (full bool) {
 	p.due = 0
 	if h.journal.Scarce {
 		clear(p.want) // this account will not request more, so it must not block other waiters
 	}
-	mayAsk := l.opened == l.term && l.accounts[name].reconciled == l.opened && len(l.accounts[name].orphans) == 0
-	for i, key := range p.keys {
-		if s.moves() >= l.bounded(maxMoves) {
+	a := l.accounts[name]
+	now := conditions{mayAsk: l.opened == l.term && a.reconciled == l.opened && len(a.orphans) == 0, scarce: h.journal.Scarce}
+	if len(l.latches) > 0 {
+		now.latches = l.revision
+	}
+	if p.conditions != now {
+		p.conditions = now
+		p.pending.fill()
+	}
+	for i := range p.pending.all() {
+		before, wanted := s.moves(), !p.want[i].IsZero()
+		if before >= l.bounded(maxMoves) {
 			return true
 		}
-		c := p.cells[i]
-		part := c.part(name)
-		if posted[i] != part.posted {
-			s.posts = append(s.posts, move{account: name, scope: key.scope, measure: key.measure, amount: posted[i]})
+		h.moveCell(l, p, i, s)
+		if s.moves() == before && !wanted && p.idle[i] == 0 {
+			p.pending.remove(i)
 		}
-		if !mayAsk {
-			continue
-		}
-		if ask, pressing := h.askFor(l, key, c, part, p.limits[i], p.use[i], p.want[i]); ask.Sign() > 0 {
-			h.pressing = h.pressing || pressing
-			s.asks = append(s.asks, move{account: name, scope: key.scope, measure: key.measure, amount: ask})
-		} else if c != nil && c.waits == name {
-			s.asks = h.withdraw(s.asks, p, i, name)
-		} else if c != nil && (key.scope.Account == All || c.over) && p.want[i].IsZero() {
-			if back := h.spare(c, part, p.use[i], &p.idle[i]); back.Sign() > 0 {
-				h.pressing = h.pressing || !c.short.IsZero()
-				s.returns = append(s.returns, move{name, key.scope, key.measure, back, int32(i)})
-			}
-			p.wait(i, int64(h.engine.cfg.Escrow.ReturnAfter))
-		}
-		p.want[i] = market.Notional{}
 	}
 	return false
 }
 
+// moveCell adds the moves that one cell needs to s.
+func (h *Holder) moveCell(l *ledger, p *plan, i int32, s *syncUp) {
+	name, key, c := p.account, p.keys[i].row(), p.cells[i]
+	part := c.part(name)
+	if p.posted[i] != part.posted {
+		s.posts = append(s.posts, move{account: name, scope: key.scope, measure: key.measure, amount: p.posted[i]})
+	}
+	if !p.conditions.mayAsk {
+		return
+	}
+	if ask, pressing := h.askFor(l, key, c, part, p.limits[i], p.use[i], p.want[i]); ask.Sign() > 0 {
+		h.pressing = h.pressing || pressing
+		s.asks = append(s.asks, move{account: name, scope: key.scope, measure: key.measure, amount: ask})
+	} else if c != nil && c.waits == name {
+		s.asks = h.withdraw(s.asks, p, i, name)
+	} else if c != nil && (key.scope.Account == All || c.over) && p.want[i].IsZero() {
+		if back := h.spare(c, part, p.use[i], &p.idle[i]); back.Sign() > 0 {
+			h.pressing = h.pressing || !c.short.IsZero()
+			s.returns = append(s.returns, move{name, key.scope, key.measure, back, i})
+		}
+		p.wait(i, int64(h.engine.cfg.Escrow.ReturnAfter))
+	}
+	p.want[i] = market.Notional{}
+}
+
 // withdraw cancels an account's wait for capacity, by requesting zero, once no order has needed it
 // for a renewal interval. This lets another account wait.
-func (h *Holder) withdraw(asks []move, p *plan, cell int, name string) []move {
+func (h *Holder) withdraw(asks []move, p *plan, cell int32, name string) []move {
 	long := int64(h.engine.cfg.Permission.Renew)
 	switch since := &p.idle[cell]; {
 	case !p.want[cell].IsZero():
@@ -155,7 +173,7 @@ func (h *Holder) withdraw(asks []move, p *plan, cell int, name string) []move {
 	case h.now.Mono-*since >= long:
 		*since = 0
 		h.pressing = true
-		return append(asks, move{account: name, scope: p.keys[cell].scope, measure: p.keys[cell].measure})
+		return append(asks, move{account: name, scope: *p.keys[cell].scope, measure: p.keys[cell].measure})
 	}
 	p.wait(cell, long)
 	return asks
@@ -164,39 +182,33 @@ func (h *Holder) withdraw(asks []move, p *plan, cell int, name string) []move {
 func (s *syncUp) moves() int { return len(s.posts) + len(s.asks) + len(s.returns) }
 
 // wait schedules a re-evaluation for when a cell will have been idle for the given time.
-func (p *plan) wait(cell int, long int64) {
+func (p *plan) wait(cell int32, long int64) {
 	if at := p.idle[cell]; at != 0 && (p.due == 0 || at+long < p.due) {
 		p.due = at + long
 	}
 }
 
-// wanted moves the capacity needs of refused orders from the gate into the plan.
-func (h *Holder) wanted(g *Gate, p *plan) {
-	for i, l := range *g.leaves.Load() {
-		if i >= p.leaves {
-			return
+// collectWants moves the capacity needs of refused orders from the gate into the plan. Only entitled
+// leaves have any, and every plan covers those.
+func (p *plan) collectWants(g *Gate) {
+	take := func(f *leafFlags) uint64 {
+		if f.wanting.Load() == 0 {
+			return 0
 		}
+		return f.wanting.Swap(0)
+	}
+	g.flagged(take, func(l *leaf) {
 		long, short := get(&l.out.wantLongNotional), get(&l.out.wantShortNotional)
 		if long.IsZero() && short.IsZero() {
-			continue
+			return
 		}
-		gross := plus(long, short)
-		at := &p.at[i]
-		for j, n := range []market.Notional{long, short, gross} {
-			for k := 0; k < 9; k += 3 {
-				p.want[at[k+j]] = p.want[at[k+j]].Max(n)
-			}
-		}
-		qtys := []market.Notional{amount(market.Qty(l.out.wantLong.Load())), amount(market.Qty(l.out.wantShort.Load()))}
-		for j, n := range qtys {
-			for k := 9; k < 15; k += 2 {
-				p.want[at[k+j]] = p.want[at[k+j]].Max(n)
-			}
-		}
-		if slices.Max([]int{long.Sign(), short.Sign()}) > 0 {
-			l.forgetWant(long, short)
-		}
-	}
+		wants := amounts{long, short, amount(market.Qty(l.out.wantLong.Load())), amount(market.Qty(l.out.wantShort.Load()))}
+		p.spread(l.at, wants, func(at int32, n market.Notional) {
+			p.want[at] = p.want[at].Max(n)
+			p.pending.add(at)
+		})
+		l.forgetWant(long, short)
+	})
 }
 
 // forgetWant clears a recorded capacity need, unless the gate has since replaced it.

@@ -129,6 +129,7 @@ func (e *Engine) add(l Latch) bool {
 			break
 		}
 	}
+	e.narrowed.Add(1)
 	if e.events.Tripped != nil {
 		e.events.Tripped(l)
 	}
@@ -147,7 +148,11 @@ func (e *Engine) unlatch(id string) {
 		if len(set) == 0 {
 			next = nil
 		}
-		if len(set) == len(*old) || e.latches.CompareAndSwap(old, next) {
+		if len(set) == len(*old) {
+			return
+		}
+		if e.latches.CompareAndSwap(old, next) {
+			e.narrowed.Add(1)
 			return
 		}
 	}

@@ -67,7 +67,7 @@ func (e *Engine) Usage(a market.Account) []LimitUse {
 	if g == nil {
 		return nil
 	}
-	all, leaves, ok := g.snapshotLeaves()
+	all, ok := g.snapshotLeaves()
 	if !ok {
 		return nil
 	}
@@ -78,11 +78,18 @@ func (e *Engine) Usage(a market.Account) []LimitUse {
 			out = append(out, LimitUse{Limit{k, m, value}, used})
 		}
 	}
-	all, leaves = exposedLeaves(all, leaves)
-	p := newPlan(leaves)
-	p.sum(all)
-	for i, key := range p.keys {
-		add(key.scope, key.measure, p.use[i])
+	leaves := make([]*leaf, len(all))
+	for i := range all {
+		leaves[i] = all[i].leaf
+	}
+	var y layout
+	y.extend(leaves)
+	use := make([]market.Notional, len(y.keys))
+	for i := range all {
+		y.spread(int32(i), all[i].worst(), func(at int32, n market.Notional) { use[at] = plus(use[at], n) })
+	}
+	for i, key := range y.keys {
+		add(*key.scope, key.measure, use[i])
 	}
 	if day := g.pnl.published.load(); day.known {
 		loss := minusSigned(market.Notional{}, day.pnl)
@@ -92,18 +99,6 @@ func (e *Engine) Usage(a market.Account) []LimitUse {
 		add(g.scope, DrawdownClose, day.drawdown)
 	}
 	return out
-}
-
-// exposedLeaves returns the leaves with a position or live orders, and at least one per strategy.
-func exposedLeaves(all []leafSnapshot, leaves []*leaf) (snapshots []leafSnapshot, kept []*leaf) {
-	seen := map[string]bool{}
-	for i, s := range all {
-		if l := leaves[i]; s.pos != 0 || s.buys != 0 || s.sells != 0 || !seen[l.strategy] {
-			seen[l.strategy] = true
-			snapshots, kept = append(snapshots, s), append(kept, l)
-		}
-	}
-	return snapshots, kept
 }
 
 // recentLimits returns a copy of the limit table, or the previous copy while the ledger is locked.

@@ -11,7 +11,7 @@ var ofTheGate = []mutant{
 	{
 		id: "M16", what: "an account keeps using capacity that is being returned",
 		file: "risk/refresh.go", judges: byRisk,
-		old: `allow := minusSigned(plus(own.granted, own.posted), back[at]).Min(c.limit)`,
+		old: `allow := minusSigned(plus(own.granted, own.posted), p.back[at]).Min(c.limit)`,
 		new: `allow := plus(own.granted, own.posted).Min(c.limit)`,
 	},
 	{

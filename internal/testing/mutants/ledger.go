@@ -123,7 +123,9 @@ var ofTheLedger = []mutant{
 	{
 		id: "X41", what: "gates use stale limits after a snapshot",
 		file: "risk/plan.go", judges: byRisk,
-		old: `p.cells[i] = p.cells[i].now()`,
-		new: `_ = p.cells[i].now()`,
+		old: `p.cells[at] = c`,
+		new: `if p.cells[at] == nil {
+			p.cells[at] = c
+		}`,
 	},
 }

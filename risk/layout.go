@@ -1,0 +1,98 @@
+package risk
+
+import "github.com/failshut/failshut/market"
+
+// layout numbers the scopes and ledger cells that a list of leaves counts toward. It only grows, so
+// an index stays valid and readers may keep a prefix of its slices.
+type layout struct {
+	places []place // by leaf
+	keys   []cellKey
+	groups []int32         // index of the first of three keys for each multi-instrument scope
+	books  []int32         // index of the first of two keys for each single-instrument scope
+	index  map[Scope]int32 // into groups or books
+}
+
+// place holds the indexes of a leaf's six scopes, in the order of leaf.scopes.
+type place struct{ groups, books [3]int32 }
+
+// cellKey identifies a ledger cell.
+type cellKey struct {
+	scope   *Scope
+	measure Measure
+	owner   int32 // index of the scope in layout.groups or layout.books
+}
+
+func (k cellKey) row() row { return row{*k.scope, k.measure} }
+
+// extend adds the leaves that the layout does not have yet.
+func (y *layout) extend(leaves []*leaf) {
+	if y.index == nil {
+		y.index = make(map[Scope]int32, len(leaves))
+		y.places, y.keys = make([]place, 0, len(leaves)), make([]cellKey, 0, 2*len(leaves))
+	}
+	for _, l := range leaves[len(y.places):] {
+		var at place
+		for j := range at.groups {
+			at.groups[j] = y.place(&y.groups, &l.scopes[j], requiredGroup)
+		}
+		for j := range at.books {
+			at.books[j] = y.place(&y.books, &l.scopes[3+j], requiredInstrument)
+		}
+		y.places = append(y.places, at)
+	}
+}
+
+// place returns a scope's index, adding its keys if it is new.
+func (y *layout) place(firsts *[]int32, k *Scope, ms []Measure) int32 {
+	if n, ok := y.index[*k]; ok {
+		return n
+	}
+	n := int32(len(*firsts))
+	y.index[*k] = n
+	*firsts = append(*firsts, int32(len(y.keys)))
+	for _, m := range ms {
+		y.keys = append(y.keys, cellKey{k, m, n})
+	}
+	return n
+}
+
+// find returns the index of a cell, or false if no leaf counts toward it.
+func (y *layout) find(key row) (int32, bool) {
+	n, ok := y.index[key.scope]
+	firsts, ms := y.books, requiredInstrument
+	if key.scope.group() {
+		firsts, ms = y.groups, requiredGroup
+	}
+	if !ok || key.measure < ms[0] || key.measure > ms[len(ms)-1] {
+		return 0, false
+	}
+	return firsts[n] + int32(key.measure-ms[0]), true
+}
+
+// sharedGroups returns the indexes of the firm's and the account's scope, or nil if there are no
+// leaves.
+func (y *layout) sharedGroups() []int32 {
+	if len(y.places) == 0 {
+		return nil
+	}
+	return y.places[0].groups[:2]
+}
+
+// amounts is what one leaf adds to its cells.
+type amounts struct{ longCost, shortCost, longQty, shortQty market.Notional }
+
+// spread calls add for each of the fifteen cells of a leaf whose amount is not zero.
+func (y *layout) spread(leaf int32, a amounts, add func(cell int32, n market.Notional)) {
+	each := func(first int32, values ...market.Notional) {
+		for i, n := range values {
+			if !n.IsZero() {
+				add(first+int32(i), n)
+			}
+		}
+	}
+	at := &y.places[leaf]
+	for j := range 3 {
+		each(y.groups[at.groups[j]], a.longCost, a.shortCost, plus(a.longCost, a.shortCost))
+		each(y.books[at.books[j]], a.longQty, a.shortQty)
+	}
+}
