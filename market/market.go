@@ -11,7 +11,10 @@
 // UnmarshalText and [Inventory.Take].
 package market
 
-import "errors"
+import (
+	"encoding/binary"
+	"errors"
+)
 
 // Every error returned by this package wraps one of these.
 var (
@@ -51,7 +54,25 @@ func (a Account) Valid() bool { return visible(string(a), 64, "/*+@") }
 type ClOrdID string
 
 // Valid reports whether id is a well-formed client order ID.
-func (id ClOrdID) Valid() bool { return visible(string(id), 64, "") }
+func (id ClOrdID) Valid() bool {
+	s := string(id)
+	if len(s) < 8 || len(s) > 64 {
+		return visible(s, 64, "")
+	}
+	for rest := s; len(rest) > 8; rest = rest[8:] {
+		if !visibleWord(rest[:8]) {
+			return false
+		}
+	}
+	return visibleWord(s[len(s)-8:])
+}
+
+// visibleWord is like visible for exactly eight bytes, which it tests at once.
+func visibleWord(s string) bool {
+	const each = 0x0101010101010101
+	w := binary.LittleEndian.Uint64([]byte(s))
+	return ((w-each*'!')|(w+each*(0x7f-'~'))|w)&(each*0x80) == 0
+}
 
 // visible reports whether s has 1 to limit printable, non-space ASCII characters, none of them in
 // barred. This keeps names from corrupting logs, file names, FIX fields and scope patterns.

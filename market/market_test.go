@@ -52,6 +52,22 @@ func TestNamesThatWouldBreakAScopeOrALogAreInvalid(t *testing.T) {
 	}
 }
 
+func TestClOrdIDIsCheckedAtEveryPosition(t *testing.T) {
+	for _, size := range []int{1, 7, 8, 9, 16, 21, 64, 65} {
+		for _, fill := range []string{"!", "~"} {
+			for at := range size {
+				for b := range 256 {
+					id := []byte(strings.Repeat(fill, size))
+					id[at] = byte(b)
+					if want := size <= 64 && b > ' ' && b <= '~'; market.ClOrdID(id).Valid() != want {
+						t.Fatalf("ClOrdID(%q).Valid() = %t, want %t", id, !want, want)
+					}
+				}
+			}
+		}
+	}
+}
+
 func TestDecimalsAreReadExactlyOrRefused(t *testing.T) {
 	tests := map[string]struct {
 		in   string

@@ -9,6 +9,19 @@ import (
 // if up is true, as when reserving exposure, and toward zero otherwise, as when releasing it. It
 // returns ErrInvalid if m is not positive, or ErrOverflow.
 func Worth(p Price, q Qty, m Factor, up bool) (Notional, error) {
+	// Most contracts have no multiplier, and most values need no more than 64 bits.
+	if hi, lo := bits.Mul64(uint64(p), uint64(q)); m == One && int64(p)|int64(q) >= 0 && hi < one/2 {
+		value, rest := bits.Div64(hi, lo, one)
+		if up && rest != 0 {
+			value++
+		}
+		return Notional{0, value}, nil
+	}
+	return wideWorth(p, q, m, up)
+}
+
+// wideWorth implements Worth for all arguments.
+func wideWorth(p Price, q Qty, m Factor, up bool) (Notional, error) {
 	if !m.Valid() {
 		return Notional{}, badFactor(m)
 	}

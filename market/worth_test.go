@@ -30,6 +30,18 @@ func TestWorthAgreesWithTheOracle(t *testing.T) {
 	}
 }
 
+func TestWorthWithoutAMultiplierAgreesWithTheOracle(t *testing.T) {
+	r := source(t)
+	for range draws / 4 {
+		isWorth(t, anyInt(r), anyInt(r), int64(market.One))
+	}
+	for _, p := range edges {
+		for _, q := range []int64{0, 1, 1e9 - 1, 1e9, 1e9 + 1, 2e9, 2e9 + 1} {
+			isWorth(t, p, q, int64(market.One))
+		}
+	}
+}
+
 func isWorth(t *testing.T, p, q, m int64) {
 	for _, up := range []bool{true, false} {
 		got, err := market.Worth(market.Price(p), market.Qty(q), market.Factor(m), up)
