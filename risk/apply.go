@@ -229,11 +229,8 @@ func (l *ledger) orphan(name string, a *account) {
 	}
 	a.orphans = append(a.orphans, a.inc)
 	a.inc, a.reconciled, a.matched, a.reconcileErr = 0, 0, "", 0
-	for c := range l.scopes.cellsOf(name) {
-		if c.part(name).granted.Sign() <= 0 {
-			continue
-		}
-		p := l.touch(c.key.scope, c.key.measure).claim(name)
+	for c := range l.scopes.writeEach(name, func(c *cell) bool { return c.part(name).granted.Sign() > 0 }) {
+		p := l.changing(c).claim(name)
 		sum, err := p.orphan.Add(p.granted)
 		if err != nil {
 			sum = market.MaxNotional()
@@ -282,18 +279,19 @@ func (l *ledger) reconcile(c *reconcile) code {
 	}
 	hadOrphans := len(a.orphans) > 0
 	a.orphans, a.fenced, a.reconciled, a.matched, a.reconcileErr = nil, 0, l.opened, c.reference, 0
-	for cell := range l.scopes.cellsOf(c.account) {
+	withoutFacts := func(cell *cell) bool {
 		p := cell.part(c.account)
-		onlyGranted := p.posted.IsZero() && p.orphan.IsZero()
-		if onlyGranted && (p.granted.IsZero() || !hadOrphans && !cell.over) {
-			continue // nothing to settle unless there are facts
+		if p.posted.IsZero() && p.orphan.IsZero() && (p.granted.IsZero() || !hadOrphans && !cell.over) {
+			return false // settle would change nothing
 		}
-		if _, given := facts[cell.key]; !given {
-			l.settle(cell.key, c.account, claim{}, hadOrphans)
-		}
+		_, given := facts[cell.key]
+		return !given
+	}
+	for cell := range l.scopes.writeEach(c.account, withoutFacts) {
+		l.changing(cell).settle(c.account, claim{}, hadOrphans)
 	}
 	for _, key := range sortedRows(facts) {
-		l.settle(key, c.account, facts[key], hadOrphans)
+		l.touch(key.scope, key.measure).settle(c.account, facts[key], hadOrphans)
 	}
 	l.moved++
 	return resOK
@@ -316,8 +314,7 @@ func (a *account) mayReconcile(c *reconcile) code {
 // settle sets an account's share of a cell after reconciliation. The position becomes the posted
 // amount, and the grant is raised to cover live orders and closing the position. Leftover orphaned
 // capacity is freed. If there were no orphans, the sum of granted and posted is preserved.
-func (l *ledger) settle(key row, name string, f claim, hadOrphans bool) {
-	c := l.touch(key.scope, key.measure)
+func (c *cell) settle(name string, f claim, hadOrphans bool) {
 	p := c.claim(name)
 	grant := p.granted
 	if !hadOrphans {

@@ -63,3 +63,34 @@ func BenchmarkGate(b *testing.B) {
 		}
 	})
 }
+
+// BenchmarkGateReports measures the gate's work for an order that fills, and for a valuation of the
+// position.
+func BenchmarkGateReports(b *testing.B) {
+	node, all, _ := large(b, 1)
+	node.Open(b)
+	g := node.Desk.Gate("PAPER")
+	ids := make([]market.ClOrdID, 1<<14)
+	for i := range ids {
+		ids[i] = market.ClOrdID(fmt.Sprintf("1000001%09d", i))
+	}
+	held := risk.Held{Strategy: "s", Instrument: all[0], Price: px("100")}
+	fill := risk.Execution{Strategy: "s", Instrument: all[0], Qty: market.Unit, Price: held.Price}
+	b.Run("hold, fill and release", func(b *testing.B) {
+		b.ReportAllocs()
+		for n := 0; b.Loop(); n++ {
+			held.Order, held.Side, held.Qty = ids[n%len(ids)], market.Buy+market.Side(n%2), market.Unit
+			g.Hold(held)
+			fill.Order, fill.Side, held.Qty = held.Order, held.Side, 0
+			g.Execute(fill)
+			g.Hold(held)
+		}
+	})
+	b.Run("mark", func(b *testing.B) {
+		g.Execute(risk.Execution{Strategy: "s", Instrument: all[0], Side: market.Buy, Qty: 5 * market.Unit, Price: held.Price})
+		b.ReportAllocs()
+		for b.Loop() {
+			g.Watch(node.Now)
+		}
+	})
+}

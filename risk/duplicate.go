@@ -1,10 +1,6 @@
 package risk
 
-import (
-	"cmp"
-
-	"github.com/failshut/failshut/market"
-)
+import "github.com/failshut/failshut/market"
 
 // duplicateKey holds the fields that must match for two orders to be duplicates.
 type duplicateKey struct {
@@ -16,15 +12,20 @@ type duplicateKey struct {
 
 // duplicateKeyOf compares orders without a limit price by their stop price.
 func duplicateKeyOf(l *leaf, in *Intent) duplicateKey {
-	return duplicateKey{l.at, in.Side, in.Qty, cmp.Or(in.Price, in.StopPrice)}
+	price := in.Price
+	if price == 0 {
+		price = in.StopPrice
+	}
+	return duplicateKey{l.at, in.Side, in.Qty, price}
 }
 
 // duplicateDetector counts recent identical orders without allocating. It is a ring buffer with
 // hash chains that run from newest to oldest, so a search stops at the first expired entry.
 type duplicateDetector struct {
-	ring  []recentOrder
-	heads []uint64 // sequence number of the newest entry in each chain; 0 if empty
-	next  uint64   // next sequence number, starting at 1
+	ring   []recentOrder
+	heads  []uint64 // sequence number of the newest entry in each chain; 0 if empty
+	latest int64    // the highest time of any entry
+	next   uint64   // next sequence number, starting at 1
 }
 
 type recentOrder struct {
@@ -53,6 +54,9 @@ func (t *duplicateDetector) head(w duplicateKey) *uint64 {
 
 // count returns the number of matching orders since the given time, stopping at most.
 func (t *duplicateDetector) count(w duplicateKey, since int64, most int64) (n int64) {
+	if t.latest < since {
+		return 0 // saves two cache misses when orders are infrequent
+	}
 	for at := *t.head(w); at != 0 && n < most; {
 		e := t.place(at)
 		if e.number != at || e.at < since {
@@ -78,13 +82,13 @@ func (t *duplicateDetector) add(w duplicateKey, now int64) {
 	e.duplicateKey, e.number, e.before, e.at = w, t.next, *head, now
 	*head = t.next
 	t.next++
+	t.latest = max(t.latest, now)
 }
 
 // checkDuplicate refuses an order that exceeds max_duplicates, which usually indicates a runaway
 // loop. It also refuses while the detector is full.
-func (g *Gate) checkDuplicate(r *rule, l *leaf, in *Intent, now int64) error {
+func (g *Gate) checkDuplicate(r *rule, l *leaf, w duplicateKey, now int64) error {
 	since := now - int64(g.engine.cfg.Controls.DuplicateWindow)
-	w := duplicateKeyOf(l, in)
 	if n := g.activity.duplicates.count(w, since, r.same); n+1 > r.same {
 		return Refusal{Code: CodeDuplicateOrder, Scope: l.scopes[5], Value: text(n + 1), Limit: text(r.same)}
 	}

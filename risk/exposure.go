@@ -157,9 +157,9 @@ func (b *book) execute(by market.Qty, price market.Price, cost market.Notional) 
 
 // take adds by to b. On overflow it returns false and changes nothing.
 func (b *sideExposure) take(by *sideExposure) bool {
-	qty, fitsQty := b.qty.Plus(by.qty)
-	cost, fitsCost := b.cost.Plus(by.cost)
-	if !fitsQty || !fitsCost {
+	qty := b.qty + by.qty
+	cost, fits := b.cost.Plus(by.cost)
+	if !fits || (b.qty^qty)&(by.qty^qty) < 0 {
 		return false
 	}
 	b.qty, b.cost = qty, cost

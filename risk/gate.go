@@ -131,18 +131,24 @@ func (g *Gate) checkAddedRisk(v *view, r *rule, p *Permit, in *Intent, mode Mode
 	if err != nil {
 		return err
 	}
-	if err := g.checkParent(l, in, now.Mono); err != nil {
-		return err
+	child := in.Parent != Cause{}
+	if child {
+		if err := g.checkParent(l, in, now.Mono); err != nil {
+			return err
+		}
 	}
 	if in.Amends.Order != "" {
 		return g.amend(v, r, p, in, mode, charge)
 	}
-	if err := g.checkDuplicate(r, l, in, now.Mono); err != nil {
+	key := duplicateKeyOf(l, in)
+	if err := g.checkDuplicate(r, l, key, now.Mono); err != nil {
 		return err
 	}
 	if err = g.capacity(v, r, p, in, mode, charge); err == nil {
-		g.touchParent(in.Parent, now.Mono)
-		g.activity.duplicates.add(duplicateKeyOf(l, in), now.Mono)
+		if child {
+			g.touchParent(in.Parent, now.Mono)
+		}
+		g.activity.duplicates.add(key, now.Mono)
 		if in.Marketable && in.Type == market.Limit && g.engine.cfg.Controls.MarketUnpriced {
 			p.intent.Type, p.intent.Price = market.Market, 0
 		}
@@ -314,22 +320,25 @@ func (g *Gate) capacity(v *view, r *rule, p *Permit, in *Intent, mode Mode, at m
 	if cost.Cmp(r.maxNotional) > 0 {
 		return Refusal{Code: CodeOrderNotional, Scope: l.scopes[5], Value: cost.String(), Limit: r.maxNotional.String()}
 	}
-	if g.seen(in.ID) {
+	hash := g.ids.hash(in.ID)
+	if _, seen := g.probe(in.ID, hash); seen {
 		return Refusal{Code: CodeDuplicateID, Value: string(in.ID)}
 	}
 	after := *l.side(in.Side)
 	if !after.change(0, in.Qty, market.Notional{}, cost, at) {
 		return Refusal{Code: CodeOverflow, Scope: l.scopes[5]}
 	}
-	by, err := g.checkExposure(v, r, l, in, mode, &after, cost, 1)
-	if err != nil {
-		return err
+	by := sideExposure{in.Qty, cost}
+	if mode != Open || !g.fitsPlainly(v, r, l, in, cost) {
+		if by, err = g.checkExposure(v, r, l, in, mode, &after, cost, 1); err != nil {
+			return err
+		}
 	}
 	if err := g.checkSelfTrade(l, in); err != nil { // checked last, so resting orders are cancelled only for an otherwise valid order
 		return err
 	}
 	p.intent, p.reduces, p.charge = *in, l.reduces(in.Side, after.qty), cost
-	return g.reserve(p, in, &after, &by, at)
+	return g.reserve(p, in, hash, &after, &by, at)
 }
 
 // checkExposure checks an order against the account and exposure limits, and returns the exposure

@@ -62,7 +62,18 @@ func (t *ids) distance(from, to uint32) uint32 { return (to - from) & uint32(len
 
 // slotOf returns the slot of an order that the gate remembers.
 func (o *orders) slotOf(id market.ClOrdID) (int32, bool) {
-	hash := o.ids.hash(id)
+	if s := &o.slots[o.recent]; s.known && s.id == id {
+		return o.recent, true // one report leads to several calls
+	}
+	n, ok := o.probe(id, o.ids.hash(id))
+	if ok {
+		o.recent = n
+	}
+	return n, ok
+}
+
+// probe is like slotOf for an ID whose hash is known.
+func (o *orders) probe(id market.ClOrdID, hash uint32) (int32, bool) {
 	for at := o.ids.home(hash); o.ids.entries[at].slot != 0; at = o.ids.after(at) {
 		if e := o.ids.entries[at]; e.hash == hash && o.slots[e.slot-1].id == id {
 			return e.slot - 1, true

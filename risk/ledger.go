@@ -152,6 +152,11 @@ func (l *ledger) touch(k Scope, m Measure) *cell {
 	if isNew {
 		c.limit, _, c.set = l.table.resolve(k, m)
 	}
+	return l.changing(c)
+}
+
+// changing schedules the invariant check of a writable cell, and returns the cell.
+func (l *ledger) changing(c *cell) *cell {
 	if c.entry != l.index {
 		c.entry = l.index
 		l.touched.cells = append(l.touched.cells, c)

@@ -56,7 +56,8 @@ func (g *Gate) revalue() (sum market.Notional, known bool, err error) {
 		err = first(err, errWorth)
 	}
 	r.marked = still
-	if r.unvalued.Swap(unvalued) != unvalued {
+	if r.unvalued.Load() != unvalued {
+		r.unvalued.Store(unvalued)
 		g.engine.wake()
 	}
 	return sum, unvalued == nil, err

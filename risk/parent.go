@@ -19,9 +19,6 @@ const parentRetention = int64(24 * time.Hour)
 // checkParent refuses a child order if the executed and open quantity of all children would exceed
 // the parent's quantity.
 func (g *Gate) checkParent(l *leaf, in *Intent, now int64) error {
-	if in.Parent == (Cause{}) {
-		return nil
-	}
 	if in.Whole <= 0 {
 		return Refusal{Code: CodeInvalid, Value: "parent order quantity " + in.Whole.String()}
 	}
@@ -46,11 +43,9 @@ func (g *Gate) checkParent(l *leaf, in *Intent, now int64) error {
 
 // touchParent records when a parent's latest child order was permitted.
 func (g *Gate) touchParent(of Cause, now int64) {
-	if of != (Cause{}) {
-		f := g.parents[of]
-		f.at = now
-		g.parents[of] = f
-	}
+	f := g.parents[of]
+	f.at = now
+	g.parents[of] = f
 }
 
 // pruneParents removes inactive parents and reports whether there is room for another.

@@ -22,6 +22,7 @@ type plan struct {
 
 	pending    bitset // the cells that may need a move
 	conditions conditions
+	visits     int // how often a cell was planned or its bounds were built; tests bound it
 
 	of     *ledger           // the ledger that the fields below were read from
 	seen   uint64            // changeLog.count at the last lookup

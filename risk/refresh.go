@@ -290,6 +290,7 @@ func inQty(b bound[market.Notional]) bound[market.Qty] {
 // bound returns an account's bounds in one cell. It may use its granted and posted amounts less
 // pending returns, up to the limit.
 func (h *Holder) bound(p *plan, at int32) bound[market.Notional] {
+	p.visits++
 	c := p.cells[at]
 	if c == nil {
 		return boundOf(p.limits[at], market.Notional{}, market.Notional{})

@@ -16,6 +16,7 @@ type orders struct {
 	idleAt  int
 	idleLen int
 	tickets uint64
+	recent  int32   // the slot that was last taken or looked up
 	working []int32 // slots of live orders, unordered
 }
 
@@ -56,7 +57,9 @@ func (o *orders) seen(id market.ClOrdID) bool {
 }
 
 // take returns a fresh slot for id, or -1 when every slot holds a live order.
-func (o *orders) take(id market.ClOrdID) int32 {
+func (o *orders) take(id market.ClOrdID) int32 { return o.takeHashed(id, o.ids.hash(id)) }
+
+func (o *orders) takeHashed(id market.ClOrdID, hash uint32) int32 {
 	if o.idleLen == 0 {
 		return -1
 	}
@@ -69,7 +72,8 @@ func (o *orders) take(id market.ClOrdID) int32 {
 	}
 	o.tickets += 2
 	s.ticket.Store(o.tickets)
-	s.id, s.hash, s.known = id, o.ids.hash(id), true
+	s.id, s.hash, s.known = id, hash, true
+	o.recent = n
 	s.leaf, s.side, s.limit, s.leaves, s.cum, s.price, s.cost = nil, 0, 0, 0, 0, 0, market.Notional{}
 	s.unknown, s.stop, s.short = false, false, false
 	s.parent = Cause{}
@@ -117,9 +121,9 @@ func (o *orders) revive(n int32) {
 	o.works(n)
 }
 
-// reserve records an accepted order and completes its permit. after is the order's side with the
-// order included, by is the added exposure, and at is the valuation price.
-func (g *Gate) reserve(p *Permit, in *Intent, after *flow, by *sideExposure, at market.Price) error {
+// reserve records an accepted order and completes its permit. hash is that of its ID, after is its
+// side with the order included, by is the added exposure, and at is the valuation price.
+func (g *Gate) reserve(p *Permit, in *Intent, hash uint32, after *flow, by *sideExposure, at market.Price) error {
 	l := p.leaf
 	live, fits := g.live.Plus(p.charge)
 	if !fits {
@@ -131,7 +135,7 @@ func (g *Gate) reserve(p *Permit, in *Intent, after *flow, by *sideExposure, at 
 	if !g.settleBy(l, in.Side, after, by) {
 		return Refusal{Code: CodeOverflow, Scope: l.scopes[1]}
 	}
-	p.slot = g.take(in.ID)
+	p.slot = g.takeHashed(in.ID, hash)
 	s := &g.slots[p.slot]
 	p.ticket = s.ticket.Load()
 	s.leaf, s.side, s.limit, s.leaves, s.price, s.cost = l, in.Side, in.Price, in.Qty, at, p.charge
@@ -162,7 +166,7 @@ func (g *Gate) settle(l *leaf) {
 	for _, s := range [2]market.Side{market.Buy, market.Sell} {
 		worst, fitsWorst := l.worst(s, l.side(s))
 		by, fits := worst.since(l.now.of(s))
-		if !fitsWorst || !fits || !g.add(l, s, &by) {
+		if !fitsWorst || !fits || by != (sideExposure{}) && !g.add(l, s, &by) {
 			g.broken.Store(true)
 		}
 	}
@@ -183,16 +187,24 @@ func (g *Gate) settleBy(l *leaf, s market.Side, after *flow, by *sideExposure) b
 // add adds exposure to a leaf and all totals that include it. On overflow it returns false and
 // changes nothing.
 func (g *Gate) add(l *leaf, s market.Side, by *sideExposure) bool {
-	sums := [...]*sideExposure{l.now.of(s), g.total.of(s), l.trader.sum.of(s), l.line.sum.of(s)}
-	for i := range sums {
-		if !sums[i].take(by) {
-			for _, done := range sums[:i] {
-				done.giveBack(by)
-			}
-			return false
-		}
+	own, total, trader, line := &l.now.long, &g.total.long, &l.trader.sum.long, &l.line.sum.long
+	if s == market.Sell {
+		own, total, trader, line = &l.now.short, &g.total.short, &l.trader.sum.short, &l.line.sum.short
 	}
-	return true
+	if !own.take(by) {
+		return false
+	}
+	if total.take(by) {
+		if trader.take(by) {
+			if line.take(by) {
+				return true
+			}
+			trader.giveBack(by)
+		}
+		total.giveBack(by)
+	}
+	own.giveBack(by)
+	return false
 }
 
 func text(n int64) string { return strconv.FormatInt(n, 10) }

@@ -56,8 +56,9 @@ func (s *shards) share() *shards {
 }
 
 // own returns a writable shard for a scope, copying it if it is shared.
-func (s *shards) own(k Scope) *shard {
-	at := k.shard()
+func (s *shards) own(k Scope) *shard { return s.ownAt(k.shard()) }
+
+func (s *shards) ownAt(at int) *shard {
 	if old := s.parts[at]; old.turn != s.turn {
 		s.parts[at] = &shard{turn: s.turn, limits: slices.Clone(old.limits), cells: slices.Clone(old.cells)}
 	}
@@ -90,13 +91,18 @@ func (s *shards) write(key row) (c *cell, isNew bool) {
 		p.cells = slices.Insert(p.cells, at, c)
 		return c, true
 	}
+	return s.writeAt(p, at), false
+}
+
+// writeAt returns a writable cell of the writable shard p, copying the cell if it is shared.
+func (s *shards) writeAt(p *shard, at int) *cell {
 	if old := p.cells[at]; old.turn != s.turn {
-		c = &cell{}
+		c := &cell{}
 		*c = *old
 		c.turn, c.claims = s.turn, slices.Clone(old.claims)
 		p.cells[at] = c
 	}
-	return p.cells[at], false
+	return p.cells[at]
 }
 
 // limit returns the limit with exactly this key.
@@ -155,11 +161,33 @@ func (s *shards) cells() iter.Seq[*cell] {
 // cellsOf is like cells, but yields only the account's own cells and firm-wide ones.
 func (s *shards) cellsOf(account string) iter.Seq[*cell] {
 	return func(yield func(*cell) bool) {
-		for _, p := range &s.parts {
+		for part, at := range s.placesOf(account) {
+			if !yield(s.parts[part].cells[at]) {
+				return
+			}
+		}
+	}
+}
+
+// writeEach is like cellsOf, but yields the cells that which selects, and makes them writable.
+func (s *shards) writeEach(account string, which func(*cell) bool) iter.Seq[*cell] {
+	return func(yield func(*cell) bool) {
+		for part, at := range s.placesOf(account) {
+			if which(s.parts[part].cells[at]) && !yield(s.writeAt(s.ownAt(part), at)) {
+				return
+			}
+		}
+	}
+}
+
+// placesOf yields the shard and the position in it of each cell of cellsOf.
+func (s *shards) placesOf(account string) iter.Seq2[int, int] {
+	return func(yield func(int, int) bool) {
+		for part, p := range &s.parts {
 			for _, name := range [2]string{All, account} {
 				at, _ := p.findCell(row{scope: Scope{Account: name}})
 				for ; at < len(p.cells) && p.cells[at].key.scope.Account == name; at++ {
-					if !yield(p.cells[at]) {
+					if !yield(part, at) {
 						return
 					}
 				}

@@ -114,12 +114,7 @@ func (h *Holder) movesOf(l *ledger, name string, p *plan, s *syncUp) (full bool)
 	if h.journal.Scarce {
 		clear(p.want) // this account will not request more, so it must not block other waiters
 	}
-	a := l.accounts[name]
-	now := conditions{mayAsk: l.opened == l.term && a.reconciled == l.opened && len(a.orphans) == 0, scarce: h.journal.Scarce}
-	if len(l.latches) > 0 {
-		now.latches = l.revision
-	}
-	if p.conditions != now {
+	if now := h.conditions(l, l.accounts[name]); p.conditions != now {
 		p.conditions = now
 		p.pending.fill()
 	}
@@ -136,10 +131,19 @@ func (h *Holder) movesOf(l *ledger, name string, p *plan, s *syncUp) (full bool)
 	return false
 }
 
+func (h *Holder) conditions(l *ledger, a *account) conditions {
+	c := conditions{mayAsk: l.opened == l.term && a.reconciled == l.opened && len(a.orphans) == 0, scarce: h.journal.Scarce}
+	if len(l.latches) > 0 {
+		c.latches = l.revision
+	}
+	return c
+}
+
 // moveCell adds the moves that one cell needs to s.
 func (h *Holder) moveCell(l *ledger, p *plan, i int32, s *syncUp) {
 	name, key, c := p.account, p.keys[i].row(), p.cells[i]
 	part := c.part(name)
+	p.visits++
 	if p.posted[i] != part.posted {
 		s.posts = append(s.posts, move{account: name, scope: key.scope, measure: key.measure, amount: p.posted[i]})
 	}
