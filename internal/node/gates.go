@@ -1,7 +1,7 @@
 package node
 
 import (
-	"maps"
+	"slices"
 	"sync/atomic"
 
 	"github.com/failshut/failshut/actors"
@@ -11,20 +11,28 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// gateCache holds the gate states last published to a strategy, by instrument. The zero Instrument
-// is the key of the strategy-wide gate. publishGates writes it and the strategy reads it
-// concurrently.
+// gateCache holds the gate states last published to a strategy. publishGates writes it and the
+// strategy reads it concurrently.
 type gateCache struct {
-	published atomic.Pointer[map[market.Instrument]strategy.Gate]
+	published atomic.Pointer[gateStates]
 
-	uniform bool // all instruments match the strategy-wide gate; used only by publishGates
+	// The inputs of the last publication, used only by publishGates.
+	version  uint64      // of Engine.ModeVersion
+	accounts []risk.Mode // the strategy's mode in each of its accounts
 }
 
-func (b *gateCache) all() map[market.Instrument]strategy.Gate {
-	if p := b.published.Load(); p != nil {
-		return *p
+// gateStates is an immutable set of a strategy's gate states.
+type gateStates struct {
+	all    strategy.Gate                       // strategy-wide
+	differ map[market.Instrument]strategy.Gate // instruments with another Mode or Since
+}
+
+// of returns the state of i. Only its Mode and Since are those of the instrument.
+func (s *gateStates) of(i market.Instrument) strategy.Gate {
+	if g, ok := s.differ[i]; ok {
+		return g
 	}
-	return nil
+	return s.all
 }
 
 // gateOf returns a strategy's current gate state for an instrument. Since is carried over from the
@@ -46,49 +54,72 @@ func (n *Node) gateOf(s *nodeplan.StrategyPlan, i market.Instrument, now risk.Re
 	if len(why) > 0 {
 		g.Why = why[0].Code
 	}
-	if before, known := n.gates[s.Name].all()[i]; known && before.Mode == mode {
-		g.Since = before.Since
-	} else {
-		g.Since = n.sys.Now()
+	if before := n.gates[s.Name].published.Load(); before != nil {
+		if old := before.of(i); old.Mode == mode {
+			g.Since = old.Since
+			return g
+		}
 	}
+	g.Since = n.sys.Now()
 	return g
 }
 
 // publishGates notifies each strategy of changes to its gate modes. A change that affects all its
-// instruments is sent once.
+// instruments is sent once. It runs on every message to the lease holder, so it looks at single
+// instruments only after a change, and only if they can differ.
 func (n *Node) publishGates(now risk.Reading) {
+	version, modes := n.Risk.ModeVersion(), make([]risk.Mode, 0, 8)
 	for k := range n.plan.Strategies {
 		s := &n.plan.Strategies[k]
-		book := n.gates[s.Name]
-		before := book.all()
-		all := n.gateOf(s, market.Instrument{}, now)
-		was, known := before[market.Instrument{}]
-		if book.uniform && was == all && len(s.Others) == 0 && !n.Risk.ModeVariesByInstrument(s.Account) {
-			continue // fast path: this runs on every message to the lease holder
+		cache := n.gates[s.Name]
+		before := cache.published.Load()
+		modes = append(modes[:0], n.accountMode(s.Account, s, now))
+		for _, a := range s.Others {
+			modes = append(modes, n.accountMode(a, s, now))
 		}
-		after := make(map[market.Instrument]strategy.Gate, len(s.Contracts)+1)
-		after[market.Instrument{}], book.uniform = all, true
-		var tell []strategy.Gate
-		if !known || was.Mode != all.Mode {
-			tell = append(tell, all)
-		}
-		for _, c := range s.Contracts {
-			g := n.gateOf(s, c.Instrument, now)
-			after[c.Instrument] = g
-			book.uniform = book.uniform && g.Mode == all.Mode && g.Why == all.Why
-			old := before[c.Instrument]
-			shared := g.Mode == all.Mode && (!known || old.Mode == was.Mode)
-			if !shared && (!known || old.Mode != g.Mode) {
-				tell = append(tell, g)
-			}
-		}
-		if maps.Equal(before, after) {
+		if before != nil && cache.version == version && slices.Equal(cache.accounts, modes) {
 			continue
 		}
-		book.published.Store(&after) // store first: a notified strategy may read it immediately
+		cache.version, cache.accounts = version, slices.Clone(modes)
+		after, tell := n.gateChanges(s, before, now)
+		cache.published.Store(after) // store first: a notified strategy may read it immediately
 		to := actors.Follow[strategy.Message](n.sys, StrategyActor(s.Name))
 		for _, g := range tell {
 			_ = to.Tell(strategy.GateChanged(g)) // a stopped strategy reads its gate when it starts
 		}
 	}
+}
+
+// accountMode returns the mode that applies to a strategy as a whole in one of its accounts.
+func (n *Node) accountMode(a market.Account, s *nodeplan.StrategyPlan, now risk.Reading) risk.Mode {
+	mode, _ := n.Risk.ModeOf(a, s.Name, market.Instrument{}, now)
+	return mode
+}
+
+// gateChanges returns a strategy's current gate states, and those that it must be told. before is
+// nil at first.
+func (n *Node) gateChanges(s *nodeplan.StrategyPlan, before *gateStates, now risk.Reading) (after *gateStates, tell []strategy.Gate) {
+	all := n.gateOf(s, market.Instrument{}, now)
+	after = &gateStates{all: all, differ: map[market.Instrument]strategy.Gate{}}
+	changed := before == nil || before.all.Mode != all.Mode
+	if changed {
+		tell = append(tell, all)
+	}
+	if len(s.Others) == 0 && !n.Risk.ModeVariesByInstrument(s.Account) && (before == nil || len(before.differ) == 0) {
+		return after, tell
+	}
+	for _, c := range s.Contracts {
+		g := n.gateOf(s, c.Instrument, now)
+		if g.Mode == all.Mode && (before == nil || before.of(c.Instrument).Mode == before.all.Mode) {
+			if !changed && !g.Since.Equal(all.Since) {
+				after.differ[c.Instrument] = g
+			}
+			continue // the strategy-wide state covers it
+		}
+		after.differ[c.Instrument] = g
+		if before == nil || before.of(c.Instrument).Mode != g.Mode {
+			tell = append(tell, g)
+		}
+	}
+	return after, tell
 }
