@@ -62,7 +62,7 @@ func (d *decoder) checkRateScopes(scopes []string) {
 func (d *decoder) checkEntitlements(c Controls, n *Node, known declared) {
 	traders := namesOf(n.Admin.Tokens, func(t Token) string { return t.Name })
 	distinct(d, c.Entitlements, "risk.controls.entitlements", ".account", func(e Entitlement) string { return string(e.Account) })
-	accounts := n.accountsByName()
+	accounts, symbols := n.accountsByName(), setOf(known.symbols)
 	for i, e := range c.Entitlements {
 		path := fmt.Sprintf("risk.controls.entitlements[%d]", i)
 		d.checkRef(path+".account", "account", string(e.Account), known.accounts)
@@ -80,7 +80,9 @@ func (d *decoder) checkEntitlements(c Controls, n *Node, known declared) {
 			}
 		}
 		for j, s := range e.Instruments {
-			d.checkRef(fmt.Sprintf("%s.instruments[%d]", path, j), "instrument", string(s), known.symbols)
+			if !symbols[string(s)] {
+				d.checkRef(fmt.Sprintf("%s.instruments[%d]", path, j), "instrument", string(s), known.symbols)
+			}
 		}
 	}
 }

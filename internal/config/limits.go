@@ -62,8 +62,9 @@ func (n *Node) Entitlements() []risk.Entitlement {
 	var out []risk.Entitlement
 	for _, e := range n.Risk.Controls.Entitlements {
 		var instruments []market.Instrument
+		symbols := setOf(e.Instruments)
 		for _, l := range n.Instruments {
-			if !entitled(e, l) {
+			if !slices.Contains(e.Venues, l.Venue) || !symbols[l.Symbol] {
 				continue
 			}
 			if i, err := market.Listed(l.Venue, l.Symbol); err == nil {
@@ -75,8 +76,12 @@ func (n *Node) Entitlements() []risk.Entitlement {
 	return out
 }
 
-func entitled(e Entitlement, l Listing) bool {
-	return slices.Contains(e.Venues, l.Venue) && slices.Contains(e.Instruments, l.Symbol)
+func setOf[T comparable](list []T) map[T]bool {
+	set := make(map[T]bool, len(list))
+	for _, x := range list {
+		set[x] = true
+	}
+	return set
 }
 
 // checkLimits validates each limit in its scope, then checks that every entitled order would have
