@@ -214,7 +214,7 @@ func (d *decoder) checkLots(path string, lot, low, high market.Qty) {
 
 func (d *decoder) checkStrategies(n *Node, known declared, strategies Strategies) {
 	distinct(d, n.Strategies, "strategies", ".name", func(s Strategy) string { return s.Name })
-	accounts := n.accountsByName()
+	accounts, instruments := n.accountsByName(), setOf(known.instruments)
 	for i, s := range n.Strategies {
 		path := fmt.Sprintf("strategies[%d]", i)
 		d.checkAccountsOf(path, s, accounts, known)
@@ -222,7 +222,9 @@ func (d *decoder) checkStrategies(n *Node, known declared, strategies Strategies
 			d.checkRef(fmt.Sprintf("%s.feeds[%d]", path, j), "feed", name, known.feeds)
 		}
 		for j, symbol := range s.Instruments {
-			d.checkRef(fmt.Sprintf("%s.instruments[%d]", path, j), "instrument", string(symbol), known.instruments)
+			if !instruments[string(symbol)] {
+				d.checkRef(fmt.Sprintf("%s.instruments[%d]", path, j), "instrument", string(symbol), known.instruments)
+			}
 		}
 		if strategies == nil {
 			continue

@@ -103,11 +103,12 @@ func FromFile(f *config.File, defs strategy.Defs) (*Plan, error) {
 		return nil, err
 	}
 	p.addFeeds(n)
+	index := indexContracts(contracts)
 	for i, s := range n.Strategies {
 		if !p.Owns(s.AllAccounts()[0]) {
 			continue
 		}
-		plan := strategyPlan(f, s, contracts, defs)
+		plan := strategyPlan(f, s, index, defs)
 		if err := plan.setBarKeys(s, filepath.Dir(f.Name)); err != nil {
 			return nil, &KeyError{Key: fmt.Sprintf("strategies[%d]", i), Err: err}
 		}
@@ -147,17 +148,11 @@ func (p *Plan) own(all []risk.Entitlement) []risk.Entitlement {
 	return slices.DeleteFunc(out, func(e risk.Entitlement) bool { return !p.Owns(e.Account) })
 }
 
-func strategyPlan(f *config.File, s config.Strategy, contracts []market.Contract, defs strategy.Defs) StrategyPlan {
+func strategyPlan(f *config.File, s config.Strategy, contracts contractIndex, defs strategy.Defs) StrategyPlan {
 	accounts := s.AllAccounts()
 	out := StrategyPlan{Name: s.Name, Use: s.Use, Account: accounts[0], Others: accounts[1:], Params: s.Params, From: strategy.FromFile}
 	out.NoFeeds = len(s.Feeds) == 0
-	for _, selector := range s.Instruments {
-		for _, c := range contracts {
-			if selector.Selects(c.Instrument.Venue(), c.Instrument.Symbol()) && !slices.Contains(out.Contracts, c) {
-				out.Contracts = append(out.Contracts, c)
-			}
-		}
-	}
+	out.Contracts = contracts.selected(s.Instruments)
 	out.Fresh = func() (any, error) {
 		into := defs.Params(s.Use)
 		return into, f.Params(s.Params, into)
