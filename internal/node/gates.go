@@ -73,15 +73,15 @@ func (n *Node) publishGates(now risk.Reading) {
 		s := &n.plan.Strategies[k]
 		cache := n.gates[s.Name]
 		before := cache.published.Load()
-		modes = append(modes[:0], n.accountMode(s.Account, s, now))
-		for _, a := range s.Others {
-			modes = append(modes, n.accountMode(a, s, now))
-		}
+		modes = n.accountModes(modes[:0], s, now)
 		if before != nil && cache.version == version && slices.Equal(cache.accounts, modes) {
 			continue
 		}
 		cache.version, cache.accounts = version, slices.Clone(modes)
 		after, tell := n.gateChanges(s, before, now)
+		if after.all.Mode != slices.Min(modes) || !slices.Equal(n.accountModes(modes[:0], s, now), cache.accounts) {
+			cache.accounts = nil // a mode changed meanwhile, and may change back before the next call
+		}
 		cache.published.Store(after) // store first: a notified strategy may read it immediately
 		to := actors.Follow[strategy.Message](n.sys, StrategyActor(s.Name))
 		for _, g := range tell {
@@ -90,10 +90,15 @@ func (n *Node) publishGates(now risk.Reading) {
 	}
 }
 
-// accountMode returns the mode that applies to a strategy as a whole in one of its accounts.
-func (n *Node) accountMode(a market.Account, s *nodeplan.StrategyPlan, now risk.Reading) risk.Mode {
-	mode, _ := n.Risk.ModeOf(a, s.Name, market.Instrument{}, now)
-	return mode
+// accountModes appends the mode that applies to a strategy as a whole in each of its accounts.
+func (n *Node) accountModes(modes []risk.Mode, s *nodeplan.StrategyPlan, now risk.Reading) []risk.Mode {
+	mode, _ := n.Risk.ModeOf(s.Account, s.Name, market.Instrument{}, now)
+	modes = append(modes, mode)
+	for _, a := range s.Others {
+		mode, _ = n.Risk.ModeOf(a, s.Name, market.Instrument{}, now)
+		modes = append(modes, mode)
+	}
+	return modes
 }
 
 // gateChanges returns a strategy's current gate states, and those that it must be told. before is
