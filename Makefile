@@ -114,6 +114,13 @@ kills: ## Kill node and exchange processes, then check for lost or duplicate ord
 	$(GO) test -count=1 -timeout 3600s -v ./test/e2e -run 'TestANodeThatIsKilled|TestAnExchangeThatIsKilled' -args -kill-seed $(or $(SEED),0) -kills $(or $(KILLS),50)
 	FAILSHUT_SOAK=1 $(GO) test -count=1 -timeout 3600s -v ./test/e2e -run 'TestKilledNodeLosesNothingThroughAdapter|OperatorFence' -args -kill-seed $(or $(SEED),0) -kills $(or $(KILLS),20)
 
+.PHONY: upgrade-test
+upgrade-test: ## Replace three nodes of the last release one by one with this build while they trade (RELEASE=commit)
+	rm -rf bin/_release && mkdir -p bin/_release && git archive $(RELEASE) | tar -x -C bin/_release
+	$(GO) build -C bin/_release -buildvcs=false -o failshut ./cmd/failshut
+	FAILSHUT_RELEASE=bin/_release $(GO) test -vet=off -count=1 -timeout 900s -v ./test/e2e -run TestRollingUpgrade; \
+	status=$$?; rm -rf bin/_release; exit $$status
+
 .PHONY: drills
 drills: build ## Run the built-in fault injection scenarios, plus one that is meant to fail; writes bin/drills (ONLY=name selects a scenario)
 	test/drills/run $(BIN) bin/drills $(ONLY)
@@ -183,6 +190,12 @@ test/console/node_modules/.package-lock.json: test/console/package.json test/con
 console-test: build test/console/node_modules/.package-lock.json ## Test the web console in headless Chromium, installing it if needed (SCREENSHOTS=dir saves pictures)
 	test/console/install-browser
 	cd test/console && $(if $(SCREENSHOTS),SCREENSHOTS=$(abspath $(SCREENSHOTS))) npm test
+
+GORELEASER ?= $(or $(shell command -v goreleaser),$(GO) run github.com/goreleaser/goreleaser/v2@v2.11.2)
+
+.PHONY: packages
+packages: ## Build archives for Linux and macOS, and .deb packages, in bin/dist
+	$(GORELEASER) release --snapshot --clean
 
 .PHONY: charts
 charts: ## Regenerate the READMEs and charts of the thundering herd and retry storm examples
