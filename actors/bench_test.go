@@ -67,6 +67,40 @@ func BenchmarkDeterministicHop(b *testing.B) {
 	}
 }
 
+// BenchmarkConflatedHop is a deterministic hop into a mailbox like a strategy's: it conflates and
+// fingerprints 144-byte messages.
+func BenchmarkConflatedHop(b *testing.B) {
+	type quote struct {
+		seq uint64
+		_   [16]uint64
+		_   *int
+	}
+	s := newBench(b, true)
+	b.ReportAllocs()
+	box := mailbox.DefaultConfig("bench")
+	box.MaxKeys, box.Lanes[mailbox.Data-1].Policy = 8, mailbox.Conflate
+	n := 0
+	ref, err := actors.Spawn(s, actors.Spec[quote]{
+		Name: "a", Box: box, Lane: func(quote) mailbox.Lane { return mailbox.Data },
+		Describe:    func(q quote) mailbox.Description { return mailbox.Description{Seq: q.seq, Kind: mailbox.State} },
+		GapOf:       func(mailbox.Key, uint64, uint64) quote { return quote{} },
+		Fingerprint: func(q quote) uint64 { return q.seq | 1 },
+		Actor: actors.Func[quote](func(c *actors.Context[quote], q quote) error {
+			n++
+			return c.Self().Tell(q)
+		}),
+	})
+	if err != nil {
+		b.Fatal(err)
+	}
+	opened(b, s, ref)
+	if err := ref.Tell(quote{}); err != nil {
+		b.Fatal(err)
+	}
+	b.ResetTimer()
+	_ = s.Drive(b.Context(), func() bool { return n >= b.N })
+}
+
 // BenchmarkTellHandled is a message from a goroutine outside until it is handled, under the shared dispatch, with
 // one and four senders at full speed.
 func BenchmarkTellHandled(b *testing.B) {

@@ -116,7 +116,13 @@ type body interface {
 
 // kick schedules the cell unless it is already queued or running.
 func (c *cell) kick() {
-	if c.state.Load() == stateIdle && c.state.CompareAndSwap(stateIdle, stateReady) {
+	if c.state.Load() == stateIdle { // kept small so that it is inlined
+		c.schedule()
+	}
+}
+
+func (c *cell) schedule() {
+	if c.state.CompareAndSwap(stateIdle, stateReady) {
 		c.queueUp()
 	}
 }

@@ -59,3 +59,27 @@ func TestRecordingsOfABusyActorAreConsecutive(t *testing.T) {
 		}
 	}
 }
+
+func TestAMessageBehindABlockedHandlerHasAnAge(t *testing.T) {
+	s, err := actors.New(actors.Config{Clock: actors.Real(), Dispatch: actors.Shared(2)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stop(t, s)
+	entered, release := make(chan struct{}, 2), make(chan struct{})
+	defer close(release)
+	ref := spawnWords(t, s, 0, 0, func(any) error { entered <- struct{}{}; <-release; return nil })
+	if err := ref.Tell(1); err != nil {
+		t.Fatal(err)
+	}
+	<-entered
+	if err := ref.Tell(2); err != nil {
+		t.Fatal(err)
+	}
+	for sent := s.Mono(); s.Mono() == sent; {
+		runtime.Gosched()
+	}
+	if got := s.Boxes()[0].Total(); got.Queued != 1 || got.OldestAge == 0 {
+		t.Errorf("%d queued, oldest age %s, want one message with an age", got.Queued, got.OldestAge)
+	}
+}

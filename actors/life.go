@@ -60,21 +60,22 @@ type StartOptions struct {
 // Supervisors create and end a Life explicitly. Otherwise [Spawn] creates one, which ends when the
 // actor and all workers have exited. A Life is safe for concurrent use.
 type Life struct {
-	sys      *System
-	entry    *entry
-	name     Name
-	epoch    Epoch
-	class    Class
-	auto     bool
-	serial   uint64
-	fence    atomic.Uint32
-	ctx      context.Context
-	cancel   context.CancelFunc
-	gone     chan struct{} // closed when the incarnation ends
-	isOver   atomic.Bool   // copy of ended for lock-free readers
-	watchdog time.Duration
-	watch    timer
-	watched  int64 // the watchdog's own clock, in nanoseconds; guarded by the lock of the timers
+	sys       *System
+	entry     *entry
+	name      Name
+	epoch     Epoch
+	class     Class
+	auto      bool
+	serial    uint64
+	fence     atomic.Uint32
+	ctx       context.Context
+	cancel    context.CancelFunc
+	cancelled atomic.Bool   // set before ctx is cancelled, and cheaper to read
+	gone      chan struct{} // closed when the incarnation ends
+	isOver    atomic.Bool   // copy of ended for lock-free readers
+	watchdog  time.Duration
+	watch     timer
+	watched   int64 // the watchdog's own clock, in nanoseconds; guarded by the lock of the timers
 
 	// exitMu serializes exit notifications so that they arrive in the order in which parts ended.
 	// Acquire it before mu.
@@ -159,6 +160,11 @@ func (l *Life) Fence() Fence { return Fence{state: &l.fence} }
 // Context returns a context that is cancelled when this run of the actor is asked to stop or ends.
 func (l *Life) Context() context.Context { return l.ctx }
 
+func (l *Life) cancelContext() {
+	l.cancelled.Store(true)
+	l.cancel()
+}
+
 // Open lets the actor's mailbox accept messages as soon as the actor's Starting method has
 // returned.
 func (l *Life) Open() {
@@ -212,7 +218,7 @@ func (l *Life) Stop() {
 	l.stopping = true
 	actor, works := l.actor, slices.Clone(l.works)
 	l.mu.Unlock()
-	l.cancel()
+	l.cancelContext()
 	if actor != nil {
 		actor.signal(signalStop)
 	}
@@ -230,7 +236,7 @@ func (l *Life) Kill() {
 	actor, works := l.actor, slices.Clone(l.works)
 	l.stopping = true
 	l.mu.Unlock()
-	l.cancel()
+	l.cancelContext()
 	if actor != nil {
 		actor.bar()
 		actor.body.close(mailbox.Stopped)
@@ -311,7 +317,7 @@ func (l *Life) finish() {
 	abandoned := l.abandoned
 	l.isOver.Store(true)
 	l.mu.Unlock()
-	l.cancel()
+	l.cancelContext()
 	close(l.gone)
 	s := l.sys
 	s.timers.mu.Lock()

@@ -51,19 +51,19 @@ func (in *incarnation[M]) openPort() {
 		return nil
 	}
 	in.port.sendWait = func(ctx context.Context, w *work, m M) error {
-		if err := w.mayWait(ctx); err != nil {
-			return err
-		}
 		var e envelope[M]
 		e.message = m
-		if ctx != w.life.ctx { // which carries no trace
-			e.header = tracedHeader(nil, traceOf(ctx))
+		if life := w.life; ctx != life.ctx || life.cancelled.Load() || life.isOver.Load() {
+			if err := w.mayWait(ctx); err != nil {
+				return err
+			}
+			e.header = tracedHeader(nil, traceOf(ctx)) // the life's own context has no trace
 		}
 		l := in.only
 		if in.lane != nil {
 			l = in.lane(m)
 		}
-		if in.blocking>>l&1 == 0 || !in.box.TryOffer(l, &e) {
+		if in.blocking>>(l%8)&1 == 0 || !in.box.TryOffer(l, &e) {
 			return in.offerWait(ctx, w, l, &e)
 		}
 		in.kick()

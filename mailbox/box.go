@@ -68,16 +68,16 @@ type lane[M any] struct {
 	fullCache fullCache
 	arrived   queue[M]
 	waiting   waiters[M]
-	lost      uint64        // sum of counts.Dropped
-	seen      uint64        // cached value of taken
-	counts    LaneStats     // excludes Handled, which is kept in taken
-	drained   chunkStack[M] // the consumer writes it once per chunk
+	lost      uint64    // sum of counts.Dropped
+	seen      uint64    // cached value of taken
+	counts    LaneStats // excludes Handled, which is kept in taken
 
-	_     cacheLine // the consumer writes the following field
-	ready queue[M]
-	_     cacheLine // rejected producers read the following field
-	taken atomic.Uint64
-	_     cacheLine
+	_       cacheLine // the consumer writes the following field
+	ready   queue[M]
+	_       cacheLine // producers use the following fields when they run out of room or chunks
+	taken   atomic.Uint64
+	drained chunkStack[M]
+	_       cacheLine
 }
 
 // depth returns an upper bound on the queue length, using the cached value of taken.
@@ -231,16 +231,16 @@ func (b *Box[M]) TryOffer(name Lane, m *M) bool {
 		return false
 	}
 	b.mu.Lock()
-	ok := !b.suspended && l.waiting.first == nil
-	switch q := &l.arrived; {
-	case !ok:
-	case q.n > 0 && q.last < q.size && l.depth() < l.counts.HighWater && l.counts.Accepted%chunkSlots != 0:
+	if q := &l.arrived; q.n > 0 && q.last < q.size && l.counts.Accepted%chunkSlots != 0 &&
+		l.depth() < l.counts.HighWater && !b.suspended && l.waiting.first == nil {
 		// The lane is open and has room, and the message needs no chunk, timestamp or state bit.
 		l.counts.Accepted++
 		q.put(m, 0)
-	case b.closed || l.full():
-		ok = false
-	default:
+		b.mu.Unlock()
+		return true
+	}
+	ok := !b.closed && !b.suspended && !l.full()
+	if ok {
 		b.accept(name, l, m)
 	}
 	b.mu.Unlock()
