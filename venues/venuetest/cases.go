@@ -314,7 +314,15 @@ func openOrdersCrossPageEdge(r *rig) {
 	r.diverged = true
 	want := max(r.venue.OrderPageSize, 100) + 1 // also exceeds the usual default limits
 	for range want {
+		r.x.InjectEvent(Accepted, LoseEvent)
 		r.placeManual(r.a, market.Buy, market.GTC)
+	}
+	if r.driver == nil {
+		r.boot(r.node.machine)
+		r.wait("the node has found every order", func() bool {
+			return len(slices.Collect(r.node.manager.Blotter().Orders())) == want
+		})
+		return
 	}
 	conn, err := r.connect()
 	r.check(err)
@@ -333,6 +341,9 @@ func openOrdersCrossPageEdge(r *rig) {
 // ban checks that the node keeps quiet during a ban, even across a restart. Venues extend a ban that
 // is ignored.
 func ban(r *rig) {
+	if r.line.NoBans {
+		r.t.Skip("Line.NoBans is set")
+	}
 	const length = 90 * time.Second // longer than the pause for a ban of unknown length
 	r.rest(r.a, 2*r.a.unit)
 	r.x.Ban(length)

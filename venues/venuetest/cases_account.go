@@ -20,8 +20,12 @@ func feeIn(asset string) func(*rig) {
 			r.x.Deposit(asset, amountOf(1000*market.Unit))
 		}
 		r.x.SetFees(market.Fees{Maker: market.Percent / 10, Taker: market.Percent / 5}, asset)
-		r.x.InjectEvent(Traded, 0, LoseEvent)
 		keys := []risk.Cause{r.take(r.a), r.rest(r.a, r.a.unit)}
+		if r.line.NoFillList {
+			r.network.Cut() // the venue resends the fill instead
+		} else {
+			r.x.InjectEvent(Traded, LoseEvent)
+		}
 		r.hit(r.a, r.a.unit)
 		r.waitAgreed()
 		r.restart() // compares positions with the venue's balances

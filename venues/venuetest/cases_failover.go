@@ -100,9 +100,11 @@ func heldUntilWrittenOff(r *rig) {
 		r.wait("the order is closed as absent", func() bool { return r.order(key).Closed })
 		r.waitOpen()
 	}
-	writeOff()
-	if r.x.Release(); len(r.x.State().Orders) > 0 {
-		r.t.Fatal("the venue accepted an order after Traits.AbsentAfter; the mock must set OrderRequest.Deadline from the order's timestamp")
+	if !r.line.NoDeadline {
+		writeOff()
+		if r.x.Release(); len(r.x.State().Orders) > 0 {
+			r.t.Fatal("the venue accepted an order after Traits.AbsentAfter; the mock must set OrderRequest.Deadline from the order's timestamp")
+		}
 	}
 	writeOff()
 	r.x.releaseLate()
@@ -128,6 +130,10 @@ func heldUntilAfterTakeover(r *rig) {
 // tripsAndCancels checks that the kill switch is activated and that no order stays open.
 func (r *rig) tripsAndCancels() {
 	r.t.Helper()
+	if !r.node.canTrip {
+		r.countsLateOrder()
+		return
+	}
 	r.wait("the late order trips the account", func() bool { return len(r.node.risk.Desk.Latches()) > 0 })
 	r.wait("the late order is cancelled", func() bool {
 		all := r.x.State().Orders
@@ -136,9 +142,26 @@ func (r *rig) tripsAndCancels() {
 	r.staysShut(r.a)
 }
 
+// countsLateOrder checks a node without Deps.Trip. It must either cancel the late order, or send
+// nothing while that order is open and book its fill.
+func (r *rig) countsLateOrder() {
+	r.t.Helper()
+	r.pass(time.Second)
+	if all := r.x.State().Orders; all[len(all)-1].Status.Open() {
+		r.sendsNothing(r.b)
+		r.hit(r.a, r.a.unit)
+	}
+	r.wait("the node's position equals the exchange's", func() bool { return len(r.positionDifferences()) == 0 })
+	r.diverged = true // after a takeover, the node does not know the earlier orders
+}
+
 // logonAsFence sends an order on an old connection after a second one has logged on. If the order
 // gets through, a logon proves nothing, and the driver must not declare FenceSession.
 func logonAsFence(r *rig) {
+	if r.driver == nil {
+		takeoverAsFence(r)
+		return
+	}
 	r.node.kill()
 	r.diverged = true
 	old, err := r.connect()
@@ -160,6 +183,27 @@ func logonAsFence(r *rig) {
 	}, market.StampOf(r.x.Now()))
 	if len(r.x.State().Orders) > 0 && r.traits.Fence == venues.FenceSession {
 		r.t.Error("Traits.Fence is FenceSession, but an old connection placed an order after a second logon")
+	}
+}
+
+// takeoverAsFence is logonAsFence for a Line. The old node is paused during the takeover, and still
+// holds its lease when it continues.
+func takeoverAsFence(r *rig) {
+	old := r.node
+	defer old.kill()
+	r.diverged = true
+	r.boot(r.newMachine("20", 1))
+	if !r.runUntil(30*time.Second, r.isOpen) {
+		if r.traits.Fence != venues.FenceSession {
+			r.t.Errorf("a standby could not log on beside the old node\n%s", r.describe())
+		}
+		return
+	}
+	old.advance()
+	old.handle(orders.Place{Intent: r.intent(r.a, r.a.unit)})
+	old.settle()
+	if len(r.x.State().Orders) > 0 && r.traits.Fence == venues.FenceSession {
+		r.t.Error("Traits.Fence is FenceSession, but the old node placed an order after a takeover")
 	}
 }
 

@@ -73,7 +73,8 @@ type faults struct {
 	lag, offset    time.Duration
 	bannedUntil    time.Time // on the local clock
 	ignoreDeadline bool
-	duringBan      int // requests rejected by a ban
+	duringBan      int     // requests rejected by a ban
+	unreported     []int64 // Order.Serial of each fill whose event was lost or garbled
 }
 
 // Inject makes the next requests of a class fail, one for each fault given.
@@ -214,7 +215,11 @@ func serve[T any](x *Exchange, op Op, request func() (T, error)) (T, error) {
 // distort returns the events to send in place of e.
 func (x *Exchange) distort(e Event) []Event {
 	send := []Event{e}
-	switch next(&x.eventFaults[e.Kind]) {
+	fault := next(&x.eventFaults[e.Kind])
+	if e.Kind == Traded && (fault == LoseEvent || fault == GarbleEvent) {
+		x.unreported = append(x.unreported, e.Order.Serial)
+	}
+	switch fault {
 	case LoseEvent:
 		return nil
 	case DelayEvent:
@@ -227,6 +232,13 @@ func (x *Exchange) distort(e Event) []Event {
 	}
 	send, x.delayed = slices.Concat(send, x.delayed), nil
 	return send
+}
+
+// hasUnreportedFill reports whether the event of one of o's fills was lost or garbled.
+func (x *Exchange) hasUnreportedFill(o Order) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return slices.Contains(x.unreported, o.Serial)
 }
 
 // next removes and returns the first element of a queue, or the zero value if it is empty.

@@ -57,13 +57,17 @@ func (r *rig) differences() (list []string) {
 	for _, o := range state.Orders {
 		list = append(list, r.orderDifferences(o, state.Fills)...)
 	}
+	return append(list, r.positionDifferences()...)
+}
+
+func (r *rig) positionDifferences() (list []string) {
 	truth, err := r.x.Ledger()
 	r.check(err)
 	gross := map[market.Symbol]market.Qty{} // the ledger has no fees
 	for _, p := range r.node.manager.Status().Positions {
 		gross[p.Instrument.Symbol()] += p.Qty
 	}
-	for _, f := range state.Fills {
+	for _, f := range r.x.State().Fills {
 		if l, _ := r.x.Listing(f.Order.Symbol); f.FeeAsset == l.Base {
 			fee, err := market.ParseQty(f.Fee.String())
 			r.check(err)
@@ -83,6 +87,8 @@ func (r *rig) orderDifferences(o Order, fills []Fill) []string {
 		return []string{fmt.Sprintf("order %s is missing from the node", o.OrigClientID)}
 	case own.Closed == o.Status.Open() || own.Cum != o.Cum:
 		return []string{fmt.Sprintf("order %s is %v with %v filled, but %v with %v at the node", own.ID, o.Status, o.Cum, own.Status, own.Cum)}
+	case r.line.NoFillList && r.x.hasUnreportedFill(o):
+		return nil
 	}
 	var want, got []string
 	for _, f := range fills {

@@ -40,7 +40,7 @@ func (r *rig) newMachine(group string, takeover uint64) *machine {
 type node struct {
 	*machine
 	rig     *rig
-	session *venues.Session
+	session Session
 	line    struct{ orders.Line } // dialled after the order manager has read its journal
 	manager *orders.Manager
 	risk    *risktest.Node
@@ -53,6 +53,7 @@ type node struct {
 	redial   time.Time // zero while connected or connecting
 	crashAt  int       // the crash point at which the node dies
 	dead     bool
+	canTrip  bool // the order manager activates the kill switch for a foreign or late order
 
 	mu    sync.Mutex
 	inbox []orders.Inbound
@@ -86,6 +87,7 @@ func (r *rig) boot(m *machine) *node {
 		},
 	}
 	r.check(n.session.Configure(&deps))
+	n.canTrip = deps.Trip != nil
 	n.manager, err = orders.Open(deps, r.now())
 	r.check(err)
 	n.dial()
@@ -141,9 +143,13 @@ func (n *node) startSession() {
 	if n.takeover != 0 && r.traits.Balances {
 		cfg.Baseline = r.opening
 	}
-	var err error
-	n.session, err = venues.NewSession(r.driver, cfg)
+	start := r.line.Start
+	if r.driver != nil {
+		start = func(cfg venues.Config) (Session, error) { return venues.NewSession(r.driver, cfg) }
+	}
+	session, err := start(cfg)
 	r.check(err)
+	n.session = session
 }
 
 func (n *node) dial() {

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/failshut/failshut/market"
@@ -33,7 +32,8 @@ type product struct {
 type rig struct {
 	t         testing.TB
 	venue     Venue
-	driver    venues.Driver
+	driver    venues.Driver // nil for a Line
+	line      Line          // zero for a Driver
 	traits    venues.Traits
 	products  []product
 	a, b      product // the first two products
@@ -57,24 +57,46 @@ type rig struct {
 func newRig(t testing.TB, v Venue) *rig {
 	r := &rig{t: t, venue: v, started: time.Now(), opening: map[string]market.Qty{}}
 	priceless := func(l Listing) bool { return l.Price <= 0 }
-	if v.Mock == nil || v.Driver == nil || len(v.Exchange.Listings) < 2 || slices.ContainsFunc(v.Exchange.Listings, priceless) {
-		t.Fatal("venuetest: Venue needs Mock, Driver and two listings, each with a Price")
+	if len(v.Exchange.Listings) < 2 || slices.ContainsFunc(v.Exchange.Listings, priceless) {
+		t.Fatal("venuetest: Venue needs two listings, each with a Price")
 	}
 	r.network = NewNetwork()
-	r.driver = v.Driver("http://" + r.network.Addr().String())
+	switch {
+	case v.Line == nil && v.Mock != nil && v.Driver != nil:
+		r.serveDriver()
+	case v.Line != nil && v.Mock == nil && v.Driver == nil && v.Line.Mock != nil && v.Line.Start != nil:
+		r.serveLine()
+	default:
+		t.Fatal("venuetest: Venue needs either Mock and Driver, or a Line with Mock and Start")
+	}
+	return r
+}
+
+func (r *rig) serveLine() {
+	r.line, r.traits = *r.venue.Line, r.venue.Line.Traits
+	r.openExchange()
+	ctx, cancel := context.WithCancel(context.Background())
+	go r.line.Mock(ctx, r.x, r.network)
+	r.stop = func() {
+		cancel()
+		_ = r.network.Close()
+	}
+}
+
+func (r *rig) serveDriver() {
+	r.driver = r.venue.Driver("http://" + r.network.Addr().String())
 	r.check(r.driver.Validate())
 	r.traits = r.driver.Traits()
 	r.openExchange()
 
 	ctx, cancel := context.WithCancel(context.Background())
-	server := &http.Server{Handler: v.Mock(r.x), BaseContext: func(net.Listener) context.Context { return ctx }}
+	server := &http.Server{Handler: r.venue.Mock(r.x), BaseContext: func(net.Listener) context.Context { return ctx }}
 	go func() { _ = server.Serve(r.network) }() // it returns when the network is closed
 	r.stop = func() {
 		cancel()
 		_ = r.network.Close()
 		_ = server.Close()
 	}
-	return r
 }
 
 func (r *rig) openExchange() {
@@ -142,7 +164,7 @@ func (r *rig) record(e orders.Event) {
 // the driver and the mock are all idle. The steps grow during a long wait, to save CPU time.
 func (r *rig) runUntil(d time.Duration, done func() bool) bool {
 	for start := time.Now(); ; {
-		for synctest.Wait(); r.node.step(); synctest.Wait() {
+		for r.node.settle(); r.node.step(); r.node.settle() {
 		}
 		if done() {
 			return true
@@ -315,6 +337,12 @@ func (r *rig) staysShut(p product) {
 		mode, _ := r.node.mode()
 		return mode != risk.Open && r.node.manager.Status().Session != "down"
 	})
+	r.sendsNothing(p)
+}
+
+// sendsNothing checks that no order in p reaches the exchange for 45 seconds.
+func (r *rig) sendsNothing(p product) {
+	r.t.Helper()
 	before := len(r.x.Received())
 	for range 3 {
 		r.submit(r.intent(p, p.unit))

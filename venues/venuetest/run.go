@@ -2,6 +2,7 @@ package venuetest
 
 import (
 	"net/http"
+	"sync"
 	"testing"
 	"testing/synctest"
 
@@ -18,6 +19,8 @@ type Venue struct {
 	// Driver returns the adapter, configured for a mock at baseURL, such as "http://127.0.0.1:1".
 	// It must make all its connections with Env.Dial.
 	Driver func(baseURL string) venues.Driver
+	// Line replaces Mock and Driver for an adapter that is not a Driver.
+	Line *Line
 
 	// PageSize is the most fills that the mock returns for one request, and OrderPageSize the most
 	// open orders. 0 means that the list has no pages.
@@ -26,7 +29,7 @@ type Venue struct {
 	NoFillFees bool
 }
 
-// Run checks that a driver keeps Failshut's guarantees when its venue misbehaves. Each case is a
+// Run checks that an adapter keeps Failshut's guarantees when its venue misbehaves. Each case is a
 // subtest, which trades through the real order manager and pre-trade checks on virtual time, injects
 // a fault, and compares the node with the exchange's ledger: no order was sent twice, every fill was
 // counted once, and no limit was exceeded.
@@ -34,8 +37,10 @@ type Venue struct {
 // A case is skipped, with the reason, only if v or the driver's Traits rule it out.
 func Run(t *testing.T, v Venue) {
 	t.Helper()
+	var running sync.WaitGroup
+	defer running.Wait()
 	for _, c := range cases() {
-		t.Run(c.name, func(t *testing.T) {
+		subtest := func(t *testing.T) {
 			skipped := false
 			synctest.Test(t, func(t *testing.T) {
 				defer func() { skipped = t.Skipped() }()
@@ -44,7 +49,12 @@ func Run(t *testing.T, v Venue) {
 			if skipped { // synctest.Test does not pass a skip on
 				t.SkipNow()
 			}
-		})
+		}
+		if v.Line == nil {
+			t.Run(c.name, subtest)
+		} else { // a Settler waits in real time
+			running.Go(func() { t.Run(c.name, subtest) })
+		}
 	}
 }
 
