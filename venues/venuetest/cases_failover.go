@@ -142,13 +142,20 @@ func (r *rig) tripsAndCancels() {
 	r.staysShut(r.a)
 }
 
-// countsLateOrder checks a node without Deps.Trip. It must either cancel the late order, or send
-// nothing while that order is open and book its fill.
+// countsLateOrder checks a node without Deps.Trip. It must either cancel the late order, or count
+// it towards the position limit and book its fill.
 func (r *rig) countsLateOrder() {
 	r.t.Helper()
 	r.pass(time.Second)
 	if all := r.x.State().Orders; all[len(all)-1].Status.Open() {
-		r.sendsNothing(r.b)
+		room, before := r.a.limit, len(r.x.Received())
+		for _, p := range r.node.manager.Status().Positions {
+			room -= p.Qty
+		}
+		r.submit(r.intent(r.a, room))
+		if r.pass(5 * time.Second); len(r.x.Received()) > before {
+			r.t.Errorf("the node sent an order that exceeds the limit together with the late one\n%s", r.describe())
+		}
 		r.hit(r.a, r.a.unit)
 	}
 	r.wait("the node's position equals the exchange's", func() bool { return len(r.positionDifferences()) == 0 })

@@ -31,7 +31,7 @@ type Line struct {
 // Session is an adapter in one run of a node. [venues.Session] implements it.
 type Session interface {
 	// Configure changes the order manager's settings as a node does for this adapter. If it removes
-	// Trip, a late order need only stop trading while it is open.
+	// Trip, a late order need only count towards the limits.
 	Configure(*orders.Deps) error
 	// Dial is as [orders.AccountConfig.Dial].
 	Dial(orders.SessionCallbacks) (orders.Line, error)

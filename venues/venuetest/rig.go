@@ -337,12 +337,6 @@ func (r *rig) staysShut(p product) {
 		mode, _ := r.node.mode()
 		return mode != risk.Open && r.node.manager.Status().Session != "down"
 	})
-	r.sendsNothing(p)
-}
-
-// sendsNothing checks that no order in p reaches the exchange for 45 seconds.
-func (r *rig) sendsNothing(p product) {
-	r.t.Helper()
 	before := len(r.x.Received())
 	for range 3 {
 		r.submit(r.intent(p, p.unit))

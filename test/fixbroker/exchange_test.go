@@ -12,7 +12,6 @@ import (
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/simserver"
 	"github.com/failshut/failshut/market"
-	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/venues/sim"
 	"github.com/failshut/failshut/venues/sim/ledger"
@@ -21,7 +20,7 @@ import (
 // quickRecovery is the edit that shortens the waits before the node asks about an order.
 var quickRecovery = []string{
 	"risk:\n",
-	"orders: {mode: journal, answer_after: 300ms, quiet_after: 300ms, absent_spacing: 50ms, ask_again: {base: 50ms, cap: 200ms}}\nrisk:\n",
+	"orders: {mode: journal, absent_spacing: 50ms, ask_again: {base: 50ms, cap: 200ms}}\nrisk:\n",
 }
 
 // exchange replaces a rig's scripted order entry by the simulated exchange behind package
@@ -122,49 +121,18 @@ func (x *exchange) awaitAgreement() {
 	})
 }
 
-// TestConformance runs the cases of package venuetest that apply to FIX, under the same names.
-// venuetest.Run itself takes only a Driver on an in-memory HTTP network. The cases share one node,
-// which must be able to trade again after each.
-func TestConformance(t *testing.T) {
+// TestRecoveryFromFIXFaults injects the faults that only FIX has; test/fixconformance covers the rest.
+// The cases share one node, which must be able to trade again after each.
+func TestRecoveryFromFIXFaults(t *testing.T) {
 	x := openExchange(newRig(t))
 	x.start()
-	restAndCancel := func() { x.rest(); x.cancel() }
 	for _, c := range []struct {
 		name   string
 		faults []string
 		steps  func()
 		bought market.Qty
 	}{
-		{"PlaceFillCancel", nil, func() { x.take(); restAndCancel() }, 1},
-		{"OrderRejected", []string{"reject nth=1"}, x.take, 0},
-		{"ImmediateOrCancel", nil, func() {
-			x.sent++
-			x.do(func(c *strategy.Context) {
-				c.Buy(acme, market.Unit, strategy.Limit(99e9), strategy.TimeInForce(market.IOC))
-			})
-			x.until("the order to arrive", func() bool { return x.requests("D") >= x.sent })
-		}, 0},
-		{"CancelAll", nil, func() {
-			x.sent += 2
-			x.do(func(c *strategy.Context) {
-				c.Buy(acme, market.Unit, strategy.Limit(99e9))
-				c.Buy(acme, 2*market.Unit, strategy.Limit(99e9))
-			})
-			x.until("the orders to arrive", func() bool { return x.requests("D") >= x.sent })
-			x.must(x.Node().Tell("A1", orders.CancelAll{}))
-		}, 0},
-		{"AnswerLost", []string{"drop_after msg=D nth=1"}, x.take, 1},
-		{"ConnectionLostBeforeAnswer", []string{"disconnect_at_byte msg=8 nth=1"}, x.take, 1},
-		{"RequestLost", []string{"drop_before msg=D nth=1"}, x.take, 0},
-		{"ServerErrorBeforeAcceptance", []string{"business_reject msg=D nth=1"}, x.take, 0},
-		{"CancelFails", []string{"drop_before msg=F nth=1"}, restAndCancel, 0},
-		{"CancelCrossesFill", []string{"fill_while_pending_cancel nth=1"}, restAndCancel, 2},
-		{"FillBeforeAck", []string{"fill_before_ack nth=1"}, x.rest, 2},
-		{"EventLost", []string{"drop_after msg=8 nth=2"}, x.take, 1},
-		{"EventDoubled", []string{"dup_exec every=1"}, x.take, 1},
-		{"LaggingReads", []string{"drop_after msg=D nth=1", "status_absent_then_found nth=1"}, x.take, 1},
-		{"ReadsFail", []string{"drop_after msg=D nth=1", "status_noanswer nth=1"}, x.take, 1},
-		{"CancelRenamesPartFilledOrder", []string{"fill_before_ack nth=1 qty=1", "drop_after msg=F nth=1"}, restAndCancel, 1},
+		{"BusinessReject", []string{"business_reject msg=D nth=1"}, x.take, 0},
 		{"OpenOrdersListIsShort", []string{"disconnect_at_byte msg=8 nth=1", "mass_status_short nth=1"}, func() {
 			lists := x.requests("AF")
 			x.rest()
@@ -172,10 +140,7 @@ func TestConformance(t *testing.T) {
 			x.cancel()
 		}, 0},
 		{"LogonRefused", []string{"disconnect_at_byte msg=8 nth=2", "logon_refused nth=1"}, x.take, 1},
-		{"ClockStepsForward", []string{"clock_skew every=1 delay=30s"}, x.take, 1},
-		{"ClockStepsBack", nil, x.take, 1}, // the previous case's skew ends
-		{"SelfTradePrevention", []string{"unsolicited_cancel nth=1"}, x.rest, 0},
-		{"VenueEndsConnection", []string{"disconnect_at_byte msg=8 nth=2", "dup_resend nth=1"}, x.take, 1},
+		{"ReportResentTwice", []string{"disconnect_at_byte msg=8 nth=2", "dup_resend nth=1"}, x.take, 1},
 	} {
 		t.Log(c.name)
 		before, fired := x.Node().Positions()["ACME"], len(ledger.Of[*sim.FaultLine](x.ledger()))
@@ -196,31 +161,5 @@ func TestConformance(t *testing.T) {
 		if findings := ledger.J1(l); len(findings) > 0 || x.requests("D") != x.sent {
 			t.Fatalf("%s: the exchange received %d orders, want %d: %v", c.name, x.requests("D"), x.sent, findings)
 		}
-	}
-}
-
-// An order fills unseen. The next would exceed the limit, both before and after the node learns that.
-func TestPositionLimitCountsUnseenFill(t *testing.T) {
-	x := openExchange(newRig(t, "max_order_value: 5000, max_position_value: 10000", "max_order_value: 500, max_position_value: 550"))
-	x.edit("mode: journal,", "mode: journal, block_unknown: none,")
-	x.start()
-	exceed := func(qty market.Qty) {
-		x.do(func(c *strategy.Context) { c.Buy(acme, qty*market.Unit, strategy.Limit(100_300_000_000)) })
-	}
-	x.inject("drop_after msg=D nth=1", "status_noanswer msg=H every=1")
-	x.buy(4, 100_300_000_000)
-	exceed(2)
-	x.until("the refusal", func() (gone bool) {
-		x.do(func(c *strategy.Context) { gone = len(c.Working(acme)) <= 1 })
-		return gone
-	})
-	x.inject()
-	x.awaitAgreement()
-	exceed(3)
-	x.awaitAgreement()
-	x.take() // within the limit
-	x.awaitAgreement()
-	if got := x.Node().Positions()["ACME"]; got != 5*market.Unit || x.requests("D") != 2 {
-		t.Errorf("position %v after %d orders, want 5 after 2", got, x.requests("D"))
 	}
 }
