@@ -175,6 +175,26 @@ func TestBanAppliesToEveryFeedOfHost(t *testing.T) {
 	}
 }
 
+func TestFirewallPausesRequests(t *testing.T) {
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		requests.Add(1)
+		w.Header().Set("Retry-After", "3600")
+		w.WriteHeader(http.StatusForbidden)
+	}))
+	defer server.Close()
+	defer binance.ForgetBudget(server.URL)
+	o := options(binance.SpotAdapter())
+	o.StreamURL, o.RESTURL = "ws"+strings.TrimPrefix(server.URL, "http"), server.URL
+	var err error
+	for range 2 {
+		_, err = o.Instruments(t.Context(), feeds.Env{Symbols: []market.Symbol{"A"}})
+	}
+	if _, ok := errors.AsType[*wsfeed.ThrottledError](err); !ok || requests.Load() != 1 {
+		t.Errorf("error = %v after %d requests, want a pause after one", err, requests.Load())
+	}
+}
+
 func FuzzExchangeInfo(f *testing.F) {
 	f.Add([]byte(futuresInfo))
 	f.Fuzz(func(t *testing.T, body []byte) {

@@ -35,12 +35,17 @@ func (a restAPI) newClient() *wsfeed.Client { return &wsfeed.Client{Observe: a.b
 
 func (a restAPI) get(ctx context.Context, c *wsfeed.Client, path string, weight int) ([]byte, error) {
 	if err := a.budget.Take(actors.Real().Now(), weight, binanceapi.Normal); err != nil {
-		if limit, ok := errors.AsType[*binanceapi.LimitError](err); ok {
-			err = fmt.Errorf("%s: %w", limit.Reason, &wsfeed.ThrottledError{Until: limit.Until})
-		}
-		return nil, err
+		return nil, throttled(err)
 	}
 	return c.Get(ctx, a.base+path)
+}
+
+// throttled converts a budget's error to the one that delays the feed's next attempt.
+func throttled(err error) error {
+	if limit, ok := errors.AsType[*binanceapi.LimitError](err); ok {
+		return fmt.Errorf("%s: %w", limit.Reason, &wsfeed.ThrottledError{Until: limit.Until})
+	}
+	return err
 }
 
 func (a restAPI) snapshot(ctx context.Context, c *wsfeed.Client, s market.Symbol) ([]byte, error) {
@@ -74,10 +79,13 @@ func (a restAPI) listings(ctx context.Context, c *wsfeed.Client, env feeds.Env) 
 
 // symbolCheck returns a Prepare function that warns once of symbols that will have no data. Binance
 // accepts a subscription to any name and then sends nothing. The other symbols still work, so the
-// check does not prevent a connection.
+// check does not prevent a connection. Only the pause after a status 403 does.
 func (a restAPI) symbolCheck(env feeds.Env) func(context.Context, *wsfeed.Client, *slog.Logger) ([]byte, error) {
 	var done atomic.Bool
 	return func(ctx context.Context, c *wsfeed.Client, log *slog.Logger) ([]byte, error) {
+		if err := a.budget.Firewalled(actors.Real().Now()); err != nil {
+			return nil, throttled(err)
+		}
 		if done.Swap(true) {
 			return nil, nil
 		}

@@ -23,7 +23,7 @@ const (
 	defaultWeight = 6000 // per minute, until the venue states its limit
 	normalPercent = 80   // share of the limit that is open to Normal requests
 
-	// Waits after a 429 or 418 that names no time, and Binance's longest ban.
+	// Waits after a 403, 429 or 418 that names no time, and Binance's longest ban.
 	defaultBackoff = time.Minute
 	defaultBan     = 2 * time.Minute
 	longestBan     = 72 * time.Hour
@@ -48,6 +48,8 @@ type Budget struct {
 	minute  time.Time
 	used    int
 	blocked LimitError
+
+	firewall time.Time // end of the pause after a 403
 }
 
 var budgets sync.Map // of *Budget
@@ -75,12 +77,29 @@ func (b *Budget) Take(now time.Time, weight int, p Priority) error {
 	if blocked := b.blocked; now.Before(blocked.Until) {
 		return &blocked
 	}
+	if err := b.firewalled(now); err != nil && p != Cancel {
+		return err
+	}
 	b.advance(now)
 	if p != Cancel && b.used+weight > b.limit*normalPercent/100 {
 		reason := fmt.Sprintf("request weight is %d of %d a minute, and the rest is reserved for cancels", b.used, b.limit)
 		return &LimitError{Reason: reason, Until: b.minute.Add(time.Minute)}
 	}
 	b.used += weight
+	return nil
+}
+
+// Firewalled returns a *LimitError during the pause after a 403 status.
+func (b *Budget) Firewalled(now time.Time) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.firewalled(now)
+}
+
+func (b *Budget) firewalled(now time.Time) error {
+	if now.Before(b.firewall) {
+		return &LimitError{Reason: "Binance's firewall refused a request with status 403", Until: b.firewall}
+	}
 	return nil
 }
 
@@ -112,11 +131,12 @@ func (b *Budget) Observe(now time.Time, used int) {
 }
 
 // Block refuses all requests for the time that came with a 429 or 418 status. A wait of 0 means
-// that the response named none. Block ignores other statuses.
+// that the response named none. A 403 pauses only Normal requests, because the firewall may block
+// one host and not the others. Block ignores other statuses.
 func (b *Budget) Block(now time.Time, status int, wait time.Duration) {
 	reason, fallback := "Binance's request limit was exceeded", defaultBackoff
 	switch status {
-	case http.StatusTooManyRequests:
+	case http.StatusTooManyRequests, http.StatusForbidden:
 	case http.StatusTeapot:
 		reason, fallback = "Binance has banned this IP address", defaultBan
 	default:
@@ -127,7 +147,10 @@ func (b *Budget) Block(now time.Time, status int, wait time.Duration) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if until := now.Add(min(wait, longestBan)); until.After(b.blocked.Until) {
+	switch until := now.Add(min(wait, longestBan)); {
+	case status == http.StatusForbidden:
+		b.firewall = until
+	case until.After(b.blocked.Until):
 		b.blocked = LimitError{Reason: reason, Until: until}
 	}
 }

@@ -63,6 +63,18 @@ func TestBudgetBlocksCancelsWhenToldToWait(t *testing.T) {
 	}
 }
 
+func TestFirewallPausesEverythingButCancels(t *testing.T) {
+	var b binanceapi.Budget
+	b.ObserveHTTP(start, http.StatusForbidden, nil)
+	wantWait(t, b.Take(start, 1, binanceapi.Normal), time.Minute)
+	if err := b.Take(start, 1, binanceapi.Cancel); err != nil {
+		t.Errorf("cancel: %v", err)
+	}
+	if err := b.Take(start.Add(time.Minute), 1, binanceapi.Normal); err != nil {
+		t.Errorf("after the pause: %v", err)
+	}
+}
+
 func TestSpotHostsOfOneEnvironmentShareBudget(t *testing.T) {
 	spot := binanceapi.For("https://api.binance.com/api/v3/depth")
 	if binanceapi.For("wss://ws-api.binance.com:443/ws-api/v3") != spot {

@@ -67,7 +67,7 @@ func (o *Options) Open(ctx context.Context, env venues.Env, stream venues.Stream
 	c.socket, err = c.dial(ctx, socketURL)
 	c.backOff(err)
 	c.socketErr = keys.redact("connect to "+socketURL, err)
-	if _, limited := errors.AsType[*venues.RateLimitError](err); limited {
+	if _, limited := errors.AsType[*venues.RateLimitError](err); limited && !hasStatus(err, http.StatusForbidden) {
 		return nil, c.socketErr
 	}
 	return c, nil
@@ -122,9 +122,15 @@ func millis(t market.Timestamp) int64 { return int64(t) / int64(time.Millisecond
 func (c *conn) Time(ctx context.Context) (market.Timestamp, error) {
 	t, err := query(ctx, c, "time", nil, decoder.serverTime)
 	if err != nil && c.socket == nil {
-		err = fmt.Errorf("%w; over REST: %w", c.socketErr, err)
+		err = c.bothFailed(err)
 	}
 	return t, err
+}
+
+// bothFailed wraps only the REST error, so that a firewall that blocks only the socket does not pause
+// cancels.
+func (c *conn) bothFailed(rest error) error {
+	return fmt.Errorf("%s; over REST: %w", c.socketErr.Error(), rest)
 }
 
 func (c *conn) Logon(ctx context.Context) error {
@@ -153,7 +159,7 @@ func (c *conn) logonToCancel(ctx context.Context) error {
 	open, err := c.Working(ctx)
 	switch {
 	case err != nil:
-		return fmt.Errorf("%w; over REST: %w", c.socketErr, err)
+		return c.bothFailed(err)
 	case len(open) == 0:
 		return c.socketErr
 	}

@@ -191,6 +191,21 @@ func TestOrdersCanBeCancelledWhileTheWebSocketAPIIsDown(t *testing.T) {
 	})
 }
 
+func TestFirewallPausesTheSessionOnceNothingCanBeCancelled(t *testing.T) {
+	withMock(t, binancetest.Config{}, func(t *testing.T, f *fixture) {
+		n := f.bid()
+		f.place(f.logon(), n, venues.Taken)
+		f.serveSocket(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) })
+		f.cancel(f.logon(), n, venues.Taken)
+		wantError(t, binanceapi.For(f.opts.RESTURL).Take(time.Now(), 1, binanceapi.Normal), "status 403")
+
+		_, err := f.tryLogon()
+		if _, pauses := errors.AsType[*venues.RateLimitError](err); !pauses {
+			t.Errorf("logon: %v, want a RateLimitError", err)
+		}
+	})
+}
+
 func TestTooManyOrdersPauseOrdersButNotCancels(t *testing.T) {
 	withMock(t, binancetest.Config{OrderLimit: 1}, func(t *testing.T, f *fixture) {
 		c, n := f.logon(), f.bid()

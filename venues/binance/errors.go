@@ -33,6 +33,7 @@ type apiError struct {
 	code       int // 0 if the response has none
 	msg        string
 	retryAfter time.Duration
+	restOnly   bool // a REST response while the socket is open
 }
 
 func (e *apiError) Error() string {
@@ -51,6 +52,8 @@ func (e *apiError) Unwrap() error {
 	case e.code == codeTooManyOrders:
 		return nil
 	case e.status == http.StatusTooManyRequests || e.status == http.StatusTeapot:
+		return &venues.RateLimitError{RetryAfter: e.retryAfter}
+	case e.status == http.StatusForbidden && !e.restOnly: // the firewall; cancels may still pass over the socket
 		return &venues.RateLimitError{RetryAfter: e.retryAfter}
 	case !e.hadNoEffect():
 		return nil
@@ -79,6 +82,11 @@ func (e *apiError) hadNoEffect() bool {
 		return true
 	}
 	return e.code <= -1100 && e.code > -1200 // invalid parameters
+}
+
+func hasStatus(err error, status int) bool {
+	e, ok := errors.AsType[*apiError](err)
+	return ok && e.status == status
 }
 
 func hasCode(err error, code int) bool {

@@ -2,7 +2,6 @@ package binance
 
 import (
 	"errors"
-	"net/http"
 	"time"
 
 	"github.com/failshut/failshut/internal/binanceapi"
@@ -61,7 +60,7 @@ func (c *conn) backOff(err error) {
 	case e.code == codeTooManyOrders:
 		until := now().Add(min(max(e.retryAfter, time.Second), 24*time.Hour))
 		c.ordersPaused.Store(&until)
-	case e.status == http.StatusTooManyRequests || e.status == http.StatusTeapot:
+	default:
 		c.budget.Block(now(), e.status, e.retryAfter)
 	}
 }

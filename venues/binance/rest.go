@@ -64,7 +64,9 @@ func (c *conn) rest(ctx context.Context, method string, p params) (json.RawMessa
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxReplySize))
 	switch {
 	case resp.StatusCode != http.StatusOK:
-		return nil, httpError(resp, body)
+		e := httpError(resp, body)
+		e.restOnly = c.socket != nil
+		return nil, e
 	case err != nil:
 		return nil, fmt.Errorf("read the response: %w", err)
 	}
