@@ -161,6 +161,10 @@ var (
 	ErrClock = errors.New("the venue rejected the request's timestamp")
 )
 
+// ErrCredentials means that the venue rejected the API key. Wrap it if a method other than Logon can
+// fail for that reason, so that `failshut venue check` names the cause.
+var ErrCredentials = errors.New("the venue rejected the credentials")
+
 // RateLimitError means that the venue, or the Limiter, refused a request because of a rate limit
 // or a ban. After one from the venue, the Session sends nothing for RetryAfter, even if the node
 // restarts.

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 	"time"
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/nodeplan"
+	"github.com/failshut/failshut/internal/venuecheck"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/venues"
 )
@@ -101,7 +103,9 @@ func loadContracts(ctx context.Context, n *config.Node, v config.Venue, folder s
 		}
 		return out, err
 	case driver != nil:
-		return listContracts(ctx, driver, venues.Env{Venue: string(v.Name), Account: v.Accounts[0].Account, Contracts: wanted, Log: log})
+		return venuecheck.Contracts(ctx, driver, venues.Env{
+			Venue: string(v.Name), Account: v.Accounts[0].Account, Contracts: wanted, Log: log, Dial: new(net.Dialer).DialContext,
+		}, loadTimeout)
 	}
 	return nil, nil
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/secret"
 	"github.com/failshut/failshut/venues"
+	"github.com/failshut/failshut/venues/alpaca"
+	"github.com/failshut/failshut/venues/alpaca/alpacatest"
 	"github.com/failshut/failshut/venues/binance"
 	"github.com/failshut/failshut/venues/binance/binancetest"
 	"github.com/failshut/failshut/venues/venuetest"
@@ -32,6 +34,7 @@ type account struct {
 	options *binance.Options
 	env     venues.Env
 	order   *Order
+	network *venuetest.Network
 }
 
 func secretFile(t *testing.T, text string) secret.Secret {
@@ -62,7 +65,7 @@ func newAccount(t *testing.T) *account {
 	o.WebSocketURL, o.RESTURL = "ws://127.0.0.1:1"+binancetest.WebSocketPath, "http://127.0.0.1:1"
 	return &account{x, o, venues.Env{
 		Venue: "BINANCE", Account: "A1", Contracts: []market.Contract{contract}, Log: slog.New(slog.DiscardHandler), Dial: network.Dial,
-	}, &Order{Symbol: "BTCUSDT", Price: must(market.ParsePrice("45000"))}}
+	}, &Order{Symbol: "BTCUSDT", Price: must(market.ParsePrice("45000"))}, network}
 }
 
 func TestDriverCheck(t *testing.T) {
@@ -85,6 +88,7 @@ func TestDriverCheck(t *testing.T) {
 		{"wrong key", func(t *testing.T, a *account) { a.options.PrivateKey = secretFile(t, binancetest.NewKey().PrivatePEM) }, []string{
 			"credentials: failed",
 		}, 0},
+		{"unreachable", func(_ *testing.T, a *account) { a.network.SetOffline(true) }, []string{"connection: failed"}, 0},
 		{"wrong tick", func(_ *testing.T, a *account) { a.env.Contracts[0].Tick /= 10 }, []string{
 			"instrument BTCUSDT: failed: instrument BTCUSDT@BINANCE: tick 0.001 is not a multiple", "place: skipped",
 		}, 0},
@@ -114,6 +118,24 @@ func TestDriverCheck(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Alpaca needs the key for its clock, which is read before the logon.
+func TestWrongAlpacaKeyFailsCredentials(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := venuetest.NewNetwork()
+		server := &http.Server{Handler: alpacatest.New(must(venuetest.NewExchange(alpacatest.ExchangeConfig()))), ReadHeaderTimeout: time.Minute}
+		go func() { _ = server.Serve(network) }()
+		defer func() { _ = server.Close(); <-time.After(time.Hour) }()
+		o := &alpaca.Options{RESTURL: "http://127.0.0.1:1", KeyID: secretFile(t, alpacatest.KeyID), SecretKey: secretFile(t, "mistyped")}
+		var got []string
+		for _, s := range Driver(t.Context(), o, venues.Env{Venue: "ALPACA", Log: slog.New(slog.DiscardHandler), Dial: network.Dial}, nil) {
+			got = append(got, s.Check+" "+s.Result)
+		}
+		if want := "connection ok, credentials failed"; strings.Join(got, ", ") != want {
+			t.Errorf("steps %q, want %s", got, want)
+		}
+	})
 }
 
 func TestNoTestOrderInProduction(t *testing.T) {

@@ -64,10 +64,15 @@ func (e *apiError) Error() string {
 	switch {
 	case e.status/100 == 3:
 		text += " (redirects are not followed; check rest_url)"
-	case e.status == http.StatusUnauthorized || e.status == http.StatusForbidden && e.Code == 0:
+	case e.rejectsKey():
 		text += " (check key_id, secret_key and environment)"
 	}
 	return text
+}
+
+// rejectsKey tells an invalid key from a refused order, whose status 403 comes with a code.
+func (e *apiError) rejectsKey() bool {
+	return e.status == http.StatusUnauthorized || e.status == http.StatusForbidden && e.Code == 0
 }
 
 func (e *apiError) Unwrap() error { return e.cause }
@@ -145,6 +150,8 @@ func (c *conn) failure(resp *http.Response, body []byte) error {
 		e.cause = &venues.RateLimitError{RetryAfter: retryAfter(resp.Header, c.env.Now().Time())}
 	case e.status == http.StatusNotFound && e.Code == codeNotFound: // not a proxy's 404
 		e.cause = venues.ErrNotFound
+	case e.rejectsKey():
+		e.cause = venues.ErrCredentials
 	}
 	return e
 }

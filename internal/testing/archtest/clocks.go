@@ -23,10 +23,9 @@ var goroutineExceptions = map[string]string{
 	"cluster/link/goroutines.go": "socket calls block; the group waits for every goroutine it starts",
 
 	"internal/backtest/frontend/sweep.go":  "each worker runs its own node, and the sweep waits for all of them",
-	"internal/daemon/listcontracts.go":     "a venue driver reads its socket while instruments load, and is waited for",
 	"internal/drill/child.go":              "a drill's node must exit when its input closes, even if it is stuck",
 	"internal/telemetry/tracing/export.go": "trace export outlives the supervision tree and must never restart it",
-	"venues/venuetest/rig.go":              "the mock's HTTP server runs until its case ends",
+	"venues/venuetest/rig.go":              "the mock's server runs until its case ends",
 	"strategy/strategytest/ahead.go":       "test runs execute in parallel and finish before the test does",
 	"venues/session.go":                    "a driver's calls block and its panics must not restart the account; Close waits for all",
 }
