@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/failshut/failshut/internal/builtin"
 )
 
 // leafKeys lists the keys of t that hold a value or a list of values.
@@ -93,8 +95,35 @@ func testsOf(t *testing.T, pkg string) map[string]bool {
 	return tests
 }
 
+// adapterKeys lists the options of the built-in adapters as "venue/NAME:KEY" and "feed/NAME:KEY".
+// Adapters that share an options type appear under the first one's name.
+func adapterKeys() (keys []string) {
+	seen := map[reflect.Type]bool{}
+	add := func(name string, options any) {
+		if t := reflect.TypeOf(options); !seen[t] {
+			seen[t] = true
+			for _, key := range leafKeys(t, "") {
+				keys = append(keys, name+":"+key)
+			}
+		}
+	}
+	for _, a := range builtin.Venues() {
+		add("venue/"+a.Name, a.New())
+	}
+	for _, a := range builtin.Feeds() {
+		add("feed/"+a.Name, a.New())
+	}
+	return keys
+}
+
 func TestEveryKeyIsTestedOrInactive(t *testing.T) {
 	tested := testedKeys(t)
+	for _, name := range adapterKeys() {
+		if !tested[name] {
+			t.Errorf("%s needs a whole-node test listed in testdata/keys", name)
+		}
+		delete(tested, name)
+	}
 	for kind, keys := range schemaKeys {
 		for _, key := range keys {
 			name := string(kind) + ":" + key

@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -20,10 +22,10 @@ import (
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/internal/registry"
+	"github.com/failshut/failshut/internal/testing/timeouts"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 	"github.com/failshut/failshut/venues"
-	"github.com/failshut/failshut/venues/binance"
 	"github.com/failshut/failshut/venues/binance/binancetest"
 	"github.com/failshut/failshut/venues/venuetest"
 )
@@ -44,8 +46,8 @@ func contractOf(i market.Instrument) market.Contract {
 // twoVenues is a node file in which EAST loads its instrument from the venue, and WEST from the feed.
 const twoVenues = `node: {data: data}
 venues:
-  - {name: EAST, kind: binance-spot, accounts: [{account: E1}], options: {EAST_OPTIONS}}
-  - {name: WEST, kind: binance-spot, accounts: [{account: W1}], options: {WEST_OPTIONS}}
+  - {name: EAST, kind: binance-spot, accounts: [{account: E1}], options: {EAST_OPTIONS, recv_window: 1m}}
+  - {name: WEST, kind: binance-spot, accounts: [{account: W1}], options: {WEST_OPTIONS, recv_window: 1m}}
 feeds:
   - {venue: EAST, format: steady}
   - {venue: WEST, format: listing, options: {bid: 99.8}}
@@ -95,14 +97,27 @@ func newRig(t *testing.T, edits ...string) *rig {
 			Balances: map[string]market.Notional{"USDT": cash, "BTC": coins},
 		})
 		r.must(err)
-		server := httptest.NewServer(binancetest.New(x, binancetest.Config{Key: key}))
-		t.Cleanup(server.Close)
+		addr := r.serve(string(i.Venue()), binancetest.New(x, binancetest.Config{Key: key}))
 		r.exchanges[i] = x
 		r.text = strings.Replace(r.text, string(i.Venue())+"_OPTIONS", fmt.Sprintf(
-			`api_key: "file:key", private_key: "file:key.pem", rest_url: %q, ws_url: "ws://%s%s"`, server.URL, server.Listener.Addr(), binancetest.WebSocketPath), 1)
+			`api_key: "file:key", private_key: "file:key.pem", rest_url: "http://%s", ws_url: "ws://%[1]s%s"`, addr, binancetest.WebSocketPath), 1)
 	}
 	t.Cleanup(r.stop)
 	return r
+}
+
+// serve serves h on loopback and returns the address. It records each request as an event that
+// starts with name.
+func (r *rig) serve(name string, h http.Handler) string {
+	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		_ = r.record(name, q.URL)
+		h.ServeHTTP(w, q)
+	}))
+	ctx, cancel := context.WithCancel(context.WithoutCancel(r.t.Context()))
+	s.Config.BaseContext = func(net.Listener) context.Context { return ctx }
+	s.Start()
+	r.t.Cleanup(func() { r.stop(); cancel(); s.Close() })
+	return s.Listener.Addr().String()
 }
 
 func (r *rig) must(err error) {
@@ -112,16 +127,23 @@ func (r *rig) must(err error) {
 	}
 }
 
-// open starts the node, on a new data directory the first time.
-func (r *rig) open() (err error) {
+// load reads the node file, which may have errors.
+func (r *rig) load() (*config.File, strategy.Defs) {
 	defs, err := strategy.Collect(strategy.Define("remote", func() *remote { return &remote{r: r} }))
 	r.must(err)
-	adapters, err := registry.New([]venues.Adapter{binance.Adapter()}, append(builtin.Feeds(), []feeds.Adapter{
+	kinds := append(builtin.Venues(), venues.Adapter{Name: "hurried", New: func() venues.Options { return &hurried{} }})
+	adapters, err := registry.New(kinds, append(builtin.Feeds(), []feeds.Adapter{
 		{Name: "steady", New: func() feeds.Driver { return &steady{Bid: 9990 * cent, r: r} }},
 		{Name: "listing", New: func() feeds.Driver { return &listing{steady{r: r}} }},
 	}...))
 	r.must(err)
-	file, dir := config.ReadWith(filepath.Join(r.folder, "node.yaml"), []byte(r.text), defs, adapters), filepath.Join(r.folder, "data")
+	return config.ReadWith(filepath.Join(r.folder, "node.yaml"), []byte(r.text), defs, adapters), defs
+}
+
+// open starts the node, on a new data directory the first time.
+func (r *rig) open() (err error) {
+	file, defs := r.load()
+	dir := filepath.Join(r.folder, "data")
 	r.must(file.Err())
 	Check(r.t.Context(), file, defs, dir)
 	r.must(file.Err())
@@ -132,10 +154,9 @@ func (r *rig) open() (err error) {
 	r.Daemon, err = Open(context.WithoutCancel(r.t.Context()), Config{
 		File: file, Defs: defs, Dir: dir, Folder: r.folder, Log: slog.New(slog.NewTextHandler(r, nil)), Metrics: metrics, Hooks: hooks,
 		Progress: func(string, ...any) {},
-		Change: func(p *nodeplan.Plan) { // a loaded machine must not close the gates
-			p.Risk.Permission.TTL, p.Risk.Controls.MaxAge, p.Risk.ClockStep, p.Orders.TTL = waitLimit, waitLimit, 0, waitLimit
-			p.NearLimit.Wait = waitLimit
-			p.Supervision.Watchdogs, p.Disk, p.Journal.Segment, p.Journal.Floor = config.Timeouts{}, config.DiskWatch{}, config.MiB, 64*config.MiB
+		Change: func(p *nodeplan.Plan) {
+			timeouts.Lift(p)
+			p.Journal.Segment, p.Journal.Floor = config.MiB, 64*config.MiB
 		},
 	})
 	return err
@@ -165,6 +186,13 @@ func (r *rig) Write(b []byte) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.log.Write(b)
+}
+
+// logged returns how often text occurs in the node's log.
+func (r *rig) logged(text string) int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return bytes.Count(r.log.Bytes(), []byte(text))
 }
 
 func (r *rig) until(what string, holds func() bool) {

@@ -63,13 +63,13 @@ func TestStrategyTradesOnTwoVenuesAndRecovers(t *testing.T) {
 		buyOnce(west)
 		r.expect("refused BTCUSDT@WEST REPEATED:E1")
 	}
-	var got []string
-	for _, a := range r.service.Status().(admin.StatusResponse).Accounts {
-		got = append(got, fmt.Sprint(a.Account, " ", a.Venue, " ", a.Positions))
-	}
-	if want := []string{"E1 EAST [{BTCUSDT 3}]", "W1 WEST [{BTCUSDT 3}]"}; !slices.Equal(got, want) {
-		t.Errorf("status shows %q, want %q", got, want)
-	}
+	r.until("status to show both positions", func() bool {
+		var got []string
+		for _, a := range r.service.Status().(admin.StatusResponse).Accounts {
+			got = append(got, fmt.Sprint(a.Account, " ", a.Venue, " ", a.Positions))
+		}
+		return slices.Equal(got, []string{"E1 EAST [{BTCUSDT 3}]", "W1 WEST [{BTCUSDT 3}]"})
+	})
 }
 
 func TestCancelsAndKillSwitchesReachTheRightVenue(t *testing.T) {

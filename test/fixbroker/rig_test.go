@@ -21,8 +21,8 @@ import (
 	"github.com/failshut/failshut/internal/daemon"
 	"github.com/failshut/failshut/internal/fix44/fix44test"
 	"github.com/failshut/failshut/internal/node"
-	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/internal/registry"
+	"github.com/failshut/failshut/internal/testing/timeouts"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
@@ -47,6 +47,7 @@ type rig struct {
 	tls            *tls.Config // of the brokers
 	orders, prices *fix44test.Broker
 	ordersAddr     string
+	pricesAddr     string
 	commands       chan func(*strategy.Context)
 }
 
@@ -69,8 +70,8 @@ func newRig(t *testing.T, edits ...string) *rig {
 	_, r.text, _ = strings.Cut(r.read("../../docs/venues/fix.md"), "```yaml\n")
 	r.text, _, _ = strings.Cut(r.text, "```")
 	r.orders, r.prices = &fix44test.Broker{TLS: r.tls}, r.priceSource()
-	r.ordersAddr = r.orders.Listen(t)
-	r.edit("orders.broker.example:9001", r.ordersAddr, "prices.broker.example:9002", r.prices.Listen(t),
+	r.ordersAddr, r.pricesAddr = r.orders.Listen(t), r.prices.Listen(t)
+	r.edit("orders.broker.example:9001", r.ordersAddr, "prices.broker.example:9002", r.pricesAddr,
 		"sender: CLIENT,", "sender: "+r.sender+",", "risk:\n", "risk:\n  first_open: auto\n",
 		"heartbeat: 30s", "heartbeat: 60s\n      logon_timeout: 1m\n      connect: {base: 100ms, cap: 100ms, spread: 0s}",
 		"heartbeat: 2s", "heartbeat: 60s\n      logon_timeout: 1m\n      reconnect: 10ms")
@@ -149,12 +150,8 @@ func (r *rig) open() {
 	metrics, hooks := node.NewMetrics()
 	r.Daemon, err = daemon.Open(context.WithoutCancel(r.t.Context()), daemon.Config{
 		File: file, Defs: defs, Dir: r.path("data"), Folder: r.folder, Metrics: metrics, Hooks: hooks, Progress: func(string, ...any) {},
-		Log: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})),
-		Change: func(p *nodeplan.Plan) { // a loaded machine must not close the gates
-			p.Risk.Permission.TTL, p.Risk.Controls.MaxAge, p.Risk.ClockStep = waitLimit, waitLimit, 0
-			p.Orders.TTL, p.Orders.WriteStuck = waitLimit, waitLimit
-			p.Supervision.Watchdogs, p.Disk = config.Timeouts{}, config.DiskWatch{}
-		},
+		Log:    slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})),
+		Change: timeouts.Lift,
 	})
 	r.must(err)
 }
