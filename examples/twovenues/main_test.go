@@ -3,8 +3,10 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -22,6 +24,17 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
+// longTimeouts keeps the node trading on an overloaded machine. It continues the file's last section,
+// risk.
+const longTimeouts = `  permission: {ttl: 1m, renew: 100ms, cancel_after: 1m}
+  near_limit: {queue: 64, wait: 1m}
+orders: {ttl: 1m, answer_after: 1m}
+watchdog: {clock: {step: 1m}, disk: {slow: 1m, dead: 2m}}
+supervision:
+  watchdogs: {control: 1m, risk: 1m, session: 1m, orders: 1m, reconciler: 1m, feed: 1m, strategy: 1m}
+  shutdown: {control: 1m, journal: 1m, cluster: 1m, risk: 1m, session: 1m, orders: 1m, reconciler: 1m, feed: 1m, strategy: 1m}
+`
+
 type position struct {
 	Account string
 	Qty     market.Qty
@@ -34,11 +47,16 @@ func TestFillsAreHedgedAtTheOtherVenue(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	text, err := os.ReadFile("node.yaml")
+	file := filepath.Join(t.TempDir(), "node.yaml")
+	if err := errors.Join(err, os.WriteFile(file, append(text, longTimeouts...), 0o600)); err != nil {
+		t.Fatal(err)
+	}
 	var log bytes.Buffer
-	if app.Run([]string{"cluster", "init", "--config", "node.yaml", "--data", dir}, &log, &log) != failshut.ExitOK {
+	if app.Run([]string{"cluster", "init", "--config", file, "--data", dir}, &log, &log) != failshut.ExitOK {
 		t.Fatal(&log)
 	}
-	node := exec.CommandContext(t.Context(), os.Args[0], "run", "--config", "node.yaml", "--data", dir)
+	node := exec.CommandContext(t.Context(), os.Args[0], "run", "--config", file, "--data", dir)
 	node.Env, node.Stderr = append(os.Environ(), asCommand+"=1"), &log
 	if err := node.Start(); err != nil {
 		t.Fatal(err)

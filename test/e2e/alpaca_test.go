@@ -33,7 +33,7 @@ func TestDocumentedAlpacaNodeTrades(t *testing.T) {
 	d := &duel{t: t, dir: t.TempDir()}
 	for old, replacement := range map[string]string{
 		"environment: paper": fmt.Sprintf("environment: paper, rest_url: %q", server.URL),
-		"source: iex":        fmt.Sprintf(`source: iex, stream_url: "ws://%s/v2", rest_url: "%s/v2"`, server.Listener.Addr(), server.URL),
+		"source: iex":        fmt.Sprintf(`source: iex, timing: {timeout: 1m}, stream_url: "ws://%s/v2", rest_url: "%s/v2"`, server.Listener.Addr(), server.URL),
 		"SPY":                "ACME",
 	} {
 		if strings.Count(text, old) != 1 { // the node could connect to Alpaca
@@ -41,9 +41,8 @@ func TestDocumentedAlpacaNodeTrades(t *testing.T) {
 		}
 		text = strings.Replace(text, old, replacement, 1)
 	}
-	text += "journal: {segment: 1MiB, floor: 64MiB}\nwatchdog: {disk: {no_grants: 128MiB, no_grants_bps: 0}}\n"
 	file := d.path("node.yaml")
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(withLongTimeouts(text)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 

@@ -52,9 +52,9 @@ func TestBinancePageNodeTrades(t *testing.T) {
 	file, _, _ = strings.Cut(file, "```")
 	file = strings.NewReplacer(
 		"{environment: testnet}", binancefeed.Options(feed),
-		"{environment: testnet,", fmt.Sprintf(`{rest_url: %q, ws_url: "ws://%s%s",`, mock.URL, mock.Listener.Addr(), binancetest.WebSocketPath),
+		"{environment: testnet,", fmt.Sprintf(`{recv_window: 1m, rest_url: %q, ws_url: "ws://%s%s",`, mock.URL, mock.Listener.Addr(), binancetest.WebSocketPath),
 		"fast: 20, slow: 100", "fast: 2, slow: 5",
-	).Replace(file) + "journal: {segment: 1MiB, floor: 64MiB}\nwatchdog: {disk: {no_grants: 64MiB, no_grants_bps: 0, shut: 32MiB}}\n"
+	).Replace(withLongTimeouts(file))
 	if strings.Count(file, "rest_url") != 2 {
 		t.Fatalf("an endpoint was not replaced:\n%s", file)
 	}

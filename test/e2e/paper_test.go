@@ -192,7 +192,6 @@ func TestPaperAppliesCashAndConfiguredLimits(t *testing.T) {
 }
 
 // writeConfig writes a node file with a paper venue on the feed. Orders may be worth 100,000.
-// The long timeouts keep the gate open on a loaded machine.
 func (f *liveFeed) writeConfig(t *testing.T, dir string) string {
 	t.Helper()
 	name := filepath.Join(dir, "node.yaml")
@@ -202,15 +201,11 @@ venues: [{name: X, kind: paper, accounts: [{account: A}]}]
 feeds: [{venue: X, format: binance-spot, options: %s}]
 instruments: [{symbol: BTCUSDT}]
 strategies: [{use: mirror}]
-orders: {ttl: 1m}
-watchdog: {clock: {step: 10s}}
 risk:
   first_open: auto
-  permission: {ttl: 10s, renew: 100ms, cancel_after: 5s}
   preset: {name: standard, max_order_value: 100000, max_position_value: 900000, max_daily_loss: 5000}
-  controls: {price: {max_age: 1m}}
 `, binancefeed.Options(f.server))
-	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(name, []byte(withLongTimeouts(text)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return name

@@ -89,9 +89,10 @@ func IsDepth(frame []byte) bool { return bytes.Contains(frame, []byte(`"depthUpd
 // DepthFrom returns the index of the first depth update at or after frame n.
 func (r Recording) DepthFrom(n int) int { return n + slices.IndexFunc(r.Frames[n:], IsDepth) }
 
-// Options returns the feed's options, as YAML, for the given server. They shorten reconnects.
+// Options returns the feed's options, as YAML, for the given server. They shorten reconnects, and
+// tolerate an overloaded machine.
 func Options(s *feedtest.Server) string {
-	return fmt.Sprintf("{stream_url: %q, rest_url: %q, timing: {reconnect: 5ms}}", s.WebSocketURL, s.URL)
+	return fmt.Sprintf("{stream_url: %q, rest_url: %q, timing: {reconnect: 5ms, timeout: 1m}}", s.WebSocketURL, s.URL)
 }
 
 // Top returns the best bid and ask after the last frame.

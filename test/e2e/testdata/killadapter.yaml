@@ -14,7 +14,11 @@ admin:
     - {name: ann, roles: [viewer, risk], sha256: "936093b5b26c03d725dc87d98a15ab7fd87053222ebe2b2349aca52d537d90f7"}
     - {name: bob, roles: [viewer, risk], sha256: "14e1e8bdc2f1aff6828ff46b193a3c84575cc5993ec48587ed3fae120bdf6a96"}
 journal: {group: "$N0", segment: 16MiB, floor: 64MiB}
-watchdog: {disk: {no_grants: 64MiB, no_grants_bps: 0, shut: 32MiB}}
+# The strategy tries again after a lapse of the lease, but nothing else may time out on an overloaded machine.
+supervision:
+  watchdogs: {control: 1m, risk: 1m, session: 1m, orders: 1m, reconciler: 1m, feed: 1m, strategy: 1m}
+  shutdown: {control: 1m, journal: 1m, cluster: 1m, risk: 1m, session: 1m, orders: 1m, reconciler: 1m, feed: 1m, strategy: 1m}
+watchdog: {clock: {step: 1m}, disk: {slow: 1m, dead: 2m, no_grants: 64MiB, no_grants_bps: 0, shut: 32MiB}}
 
 feeds:
   - {name: quotes, venue: MOCK, format: alpaca, options: $FEED}

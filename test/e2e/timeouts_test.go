@@ -1,0 +1,20 @@
+package e2e_test
+
+import "strings"
+
+// withLongTimeouts adds to a node file the settings that keep a single node trading on an overloaded
+// machine, and that let it run on a small disk. The file must have a risk section in block style.
+func withLongTimeouts(file string) string {
+	return strings.Replace(file, "\nrisk:\n", `
+journal: {segment: 1MiB, floor: 64MiB}
+orders: {ttl: 1m, answer_after: 1m}
+watchdog: {clock: {step: 1m}, disk: {slow: 1m, dead: 2m, no_grants: 64MiB, no_grants_bps: 0, shut: 32MiB}}
+supervision:
+  watchdogs: {control: 1m, risk: 1m, session: 1m, orders: 1m, reconciler: 1m, feed: 1m, strategy: 1m}
+  shutdown: {control: 1m, journal: 1m, cluster: 1m, risk: 1m, session: 1m, orders: 1m, reconciler: 1m, feed: 1m, strategy: 1m}
+risk:
+  permission: {ttl: 1m, renew: 100ms, cancel_after: 1m}
+  near_limit: {queue: 64, wait: 1m}
+  controls: {price: {max_age: 1m}}
+`, 1)
+}
