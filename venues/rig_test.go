@@ -53,6 +53,7 @@ type rig struct {
 	offline  bool // do not reconnect
 	takeover uint64
 	causes   byte
+	ttl      time.Duration
 	events   []orders.Event
 	flags    []orders.Flag
 	trips    []risk.Mode
@@ -114,7 +115,7 @@ func (r *rig) start() {
 	r.must(err)
 	deps := orders.Deps{
 		Options: orders.Options{Account: account}, Gate: r.risk.Desk.Gate(account), Gateway: gateway{&r.line}, Log: r.log,
-		Records: r.log.Replay(), PositionsEvery: 5 * time.Second, Takeover: r.takeover,
+		Records: r.log.Replay(), PositionsEvery: 5 * time.Second, TTL: r.ttl, Takeover: r.takeover,
 		Heir:     func(market.Instrument) string { return "s" },
 		Contract: func(market.Instrument) (market.Contract, bool) { return contract, true },
 		Listener: func(e orders.Event) { r.events = append(r.events, e) },

@@ -13,8 +13,8 @@ import (
 	"github.com/failshut/failshut/risk"
 )
 
-// maxOrderWait is how long an order may wait for a worker and for the rate limits.
-const maxOrderWait = time.Second
+// maxLimitWait is how long an order may hold a worker while it waits for the rate limits.
+const maxLimitWait = time.Second
 
 type placeJob struct {
 	permit   risk.Permit
@@ -63,9 +63,6 @@ func (c *connection) sendOrders() {
 
 // place is the only caller of Conn.Place, and calls it at most once for a permit.
 func (c *connection) place(j placeJob) {
-	// The call outlives the connection, because its answer may still settle the order.
-	ctx, cancel := context.WithTimeout(c.s.ctx, c.s.traits.Timeout)
-	defer cancel()
 	stamp, err := c.authorize(j)
 	if err != nil {
 		if !errors.Is(err, orders.ErrWithdrawn) {
@@ -73,6 +70,9 @@ func (c *connection) place(j placeJob) {
 		}
 		return
 	}
+	// The call outlives the connection, because its answer may still settle the order.
+	ctx, cancel := context.WithTimeout(c.s.ctx, c.s.traits.Timeout)
+	defer cancel()
 	out := c.outcome(func() Outcome { return c.venue.Place(ctx, j.order, stamp) })
 	if out.Result != Taken {
 		c.s.log.Warn("order not accepted", "order", j.order.ID, "result", out.Result.String(), "err", out.Err)
@@ -105,7 +105,7 @@ func (c *connection) place(j placeJob) {
 // authorize waits for the rate limits, makes the last checks and spends the permit. After an error
 // the order has been reported as unsent.
 func (c *connection) authorize(j placeJob) (market.Timestamp, error) {
-	ctx, cancel := context.WithTimeout(c.ctx, j.queuedAt+maxOrderWait-c.s.clock.mono())
+	ctx, cancel := context.WithTimeout(c.ctx, min(maxLimitWait, j.queuedAt+c.s.orderTTL-c.s.clock.mono()))
 	defer cancel()
 	err := c.s.limiter.Wait(ctx, OpPlace)
 	c.mu.Lock()
@@ -118,7 +118,7 @@ func (c *connection) authorize(j placeJob) (market.Timestamp, error) {
 	case c.ended():
 		err = errDown
 	case errors.Is(err, context.DeadlineExceeded):
-		err = fmt.Errorf("it was queued for more than %v", maxOrderWait)
+		err = fmt.Errorf("it was queued for %v", (c.s.clock.mono() - j.queuedAt).Round(time.Millisecond))
 	case err != nil:
 	case !c.s.clock.trusted():
 		err = errClock

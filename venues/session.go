@@ -20,6 +20,7 @@ import (
 const (
 	defaultTimeout = 10 * time.Second
 	defaultPoll    = 10 * time.Second
+	defaultTTL     = time.Second
 	defaultBan     = time.Minute
 	longestBan     = 7 * 24 * time.Hour // bounds the effect of a wrong clock or a garbled answer
 	fillsWait      = 30 * time.Second   // how long a list of fills may lag behind an order's status
@@ -55,6 +56,8 @@ type Session struct {
 	limiter *Limiter
 	state   *stateFile
 
+	orderTTL time.Duration // how long an order may be queued
+
 	ctx  context.Context
 	stop context.CancelFunc
 
@@ -82,7 +85,7 @@ func NewSession(driver Driver, cfg Config) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Session{driver: driver, traits: traits, cfg: cfg, clock: newClock(), state: stored, idle: make(chan struct{})}
+	s := &Session{driver: driver, traits: traits, cfg: cfg, clock: newClock(), state: stored, orderTTL: defaultTTL, idle: make(chan struct{})}
 	s.limiter = newLimiter(traits.Limits, s.clock.mono)
 	if until, now := stored.get().BannedUntil, int64(s.clock.wall()); until > now {
 		s.limiter.ban(min(longestBan, time.Duration(until-now)))
@@ -99,11 +102,13 @@ func NewSession(driver Driver, cfg Config) (*Session, error) {
 }
 
 // Configure sets the order manager options that a Session depends on. It returns an error for
-// settings that are unsafe with one.
+// settings that are unsafe with one. The Session drops an order that it has queued for d.TTL. Call
+// Configure before the first Dial.
 func (s *Session) Configure(d *orders.Deps) error {
 	o := &d.Options
 	o.NoReplace, o.NoMassStatus, o.NoMassCancel, o.NoResend, o.ExecKey = true, false, false, false, orders.ExecByAccount
 	d.FillsWait, d.CancelOnDisconnect = fillsWait, false
+	s.orderTTL = cmp.Or(d.TTL, defaultTTL)
 	var errs []error
 	if d.Block > 0 {
 		errs = append(errs, errors.New("horizon mode is not supported, because an order cannot be looked up without its instrument"))

@@ -304,6 +304,25 @@ func TestLastChecksRunAfterTheRateLimitWait(t *testing.T) {
 	}
 }
 
+// Eight slow orders occupy every worker for 200 ms.
+func TestQueuedOrderExpiresAfterTTL(t *testing.T) {
+	for ttl, sent := range map[time.Duration]int{100 * time.Millisecond: 8, time.Second: 9} {
+		withRig(t, func(r *rig) {
+			r.ttl = ttl
+			r.venue.onPlace = func(orders.New) venues.Outcome {
+				<-time.After(200 * time.Millisecond)
+				return venues.Outcome{Result: venues.Refused}
+			}
+		}, func(r *rig) {
+			for n := range market.Qty(9) {
+				r.buy((n + 1) * one)
+			}
+			r.run(5 * time.Second)
+			r.wantCalls(venues.OpPlace, sent)
+		})
+	}
+}
+
 func TestCancelDoesNotOvertakeItsOrder(t *testing.T) {
 	withRig(t, func(r *rig) {
 		r.venue.silent, r.venue.traits.CancelByOrderID = true, true
