@@ -12,7 +12,7 @@ import (
 )
 
 func TestStrategyReadsBinanceFeedsThroughFaults(t *testing.T) {
-	const frames = 90
+	const frames = 120
 	spot, usdm, coinm := binancefeed.Synthetic(frames), binancefeed.Futures{Symbol: "BTCUSDT"}, binancefeed.Futures{Symbol: "BTCUSD_PERP", Inverse: true}
 	markets := []struct {
 		instrument market.Instrument
@@ -38,10 +38,13 @@ func TestStrategyReadsBinanceFeedsThroughFaults(t *testing.T) {
 	want := spot.Top()
 	for _, m := range markets {
 		read := func() feeds.Quote { q, _ := r.node.Board.Read(m.instrument); return q }
-		r.must(m.server.Play(t.Context(), feedtest.Playback{
-			Frames: m.frames, Faults: map[int]feedtest.Fault{20: feedtest.Gap, 40: feedtest.Cut, 60: feedtest.Malformed},
-			Synced: func() bool { return read().State == feeds.Live },
-		}))
+		// The book's state can lag behind a fault, so each part waits for one more snapshot.
+		for n, fault := range []feedtest.Fault{0, feedtest.Gap, feedtest.Cut, feedtest.Malformed} {
+			r.must(m.server.Play(t.Context(), feedtest.Playback{
+				Frames: m.frames[n*frames/4 : (n+1)*frames/4], Faults: map[int]feedtest.Fault{0: fault},
+				Synced: func() bool { return r.logged(`why="snapshot linked" instrument=`+m.instrument.String()) > n },
+			}))
+		}
 		r.until("the last quote of "+m.instrument.String(), func() bool { q := read(); return q.Bid == want.Bid && q.Ask == want.Ask })
 		r.expect(fmt.Sprint("feed ", m.instrument, " false"), fmt.Sprint("feed ", m.instrument, " true"))
 		r.do(func(c *strategy.Context) { _ = r.record("tick", c.Contract(m.instrument).Tick) })
