@@ -59,6 +59,7 @@ type Account struct {
 	copySession atomic.Pointer[actors.Address[linkMessage]]
 	copyLine    atomic.Pointer[Line]
 	copies      copies
+	durable     atomic.Uint64 // argument of the last call of Durable
 	status      atomic.Pointer[AccountStatus]
 	blotter     atomic.Pointer[Blotter]
 	settled     atomic.Pointer[journalBarrier] // completed journal barrier, passed to the next manager
@@ -115,7 +116,10 @@ func (a *Account) Tell(m Message) error {
 // Durable notifies the order manager that all journal records up to the log sequence number lsn are
 // on disk. Call it from the journal's OnDurable hook. If the manager's mailbox is full, the manager
 // finds out by itself within 100 ms.
-func (a *Account) Durable(lsn journal.LSN) { _ = a.Tell(Durable{LSN: lsn}) }
+func (a *Account) Durable(lsn journal.LSN) {
+	a.durable.Store(uint64(lsn))
+	_ = a.Tell(committed{})
+}
 
 // Status returns the status that the order manager last published.
 func (a *Account) Status() AccountStatus { return *a.status.Load() }
@@ -144,6 +148,7 @@ func (a *Account) StartOwner(ctx context.Context, b *supervision.StartContext) e
 		return fmt.Errorf("%w: account %q has no journal yet", ErrParts, parts.Options.Account)
 	}
 	parts.Gateway, parts.Records = fencedGateway{account: a, fence: b.Fence()}, withHeartbeat(out, parts.Records)
+	parts.Options.progress = out.Beat
 	before := a.barrier(parts.Log)
 	unsettled := before.wait(ctx, out)
 	if unsettled != nil && !errors.Is(unsettled, ErrUnsettled) {

@@ -82,7 +82,7 @@ func (s AccountStatus) LiveIn(k risk.Scope) (n int) {
 // waiting counts the orders that will be sent once their journal records are durable.
 func (d *Manager) waiting() (n int) {
 	for _, w := range d.pending {
-		if o := d.m.ids[w.id]; o != nil && o.waits() {
+		if o := d.m.byID(w.id); o != nil && o.waits() {
 			n++
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/risk"
 )
@@ -26,6 +27,11 @@ type managerActor struct {
 type attach struct{}
 
 func (attach) orderMessage() {}
+
+// committed stands for a Durable with the LSN in Account.durable. Sending it does not allocate.
+type committed struct{}
+
+func (committed) orderMessage() {}
 
 // managerMailbox ranks cancels above venue reports, and reports above new orders. A full lane
 // rejects the message instead of blocking; a venue session then logs on again and requests a
@@ -48,7 +54,7 @@ func LaneOf(m Message) mailbox.Lane {
 	switch m.(type) {
 	case CancelOrder, CancelAll:
 		return mailbox.Control
-	case Received, Durable, Tick, Capacity, AskUnknown, Reconcile, AskPositions, Day, attach:
+	case Received, Durable, committed, Tick, Capacity, AskUnknown, Reconcile, AskPositions, Day, attach:
 		return mailbox.Reports
 	default:
 		return mailbox.Commands
@@ -67,6 +73,7 @@ func sameCancel(m Message) any {
 
 // Starting sets the timers. Attaching the session is deferred because the mailbox is not open yet.
 func (o *managerActor) Starting(c *actors.Context[Message]) error {
+	o.manager.m.opt.progress = c.Beat
 	c.Every("tick", tickEvery, Tick{})
 	c.After("attach", 0, attach{})
 	return nil
@@ -92,7 +99,11 @@ func (o *managerActor) Receive(c *actors.Context[Message], m Message) error {
 			o.manager.Handle(now, Copied{In: r})
 		}
 	}
-	o.manager.Handle(now, m)
+	if _, ok := m.(committed); ok {
+		o.manager.Handle(now, Durable{LSN: journal.LSN(o.account.durable.Load())})
+	} else {
+		o.manager.Handle(now, m)
+	}
 	o.manager.sendUnjournalled()
 	if n, left := o.manager.Short(); n > 0 {
 		c.After("short", max(left, 0), Capacity{})
@@ -101,7 +112,7 @@ func (o *managerActor) Receive(c *actors.Context[Message], m Message) error {
 	case Tick:
 		o.attachCopy(c)
 		o.publish(c)
-		if !discards(o.manager.p.Log) { // a backtest has no admin API to read it
+		if !o.manager.discards() { // a backtest has no admin API to read it
 			o.account.publishBlotter(uint64(c.Epoch()), o.manager)
 		}
 		return o.restartIfRecovered(c)
@@ -172,7 +183,7 @@ func (o *managerActor) publish(c *actors.Context[Message]) {
 func readingFor(c *actors.Context[Message], m Message) risk.Reading {
 	now := c.Now()
 	switch m.(type) {
-	case Place, ReplaceOrder, Release, Durable, Capacity, Reconcile, Tick:
+	case Place, ReplaceOrder, Release, Durable, committed, Capacity, Reconcile, Tick:
 		now = c.Fresh()
 	default: // at most 100 µs old, and no risk check depends on it
 	}

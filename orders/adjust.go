@@ -197,11 +197,11 @@ func (m *Machine) split(a Adjustment) {
 		*m.carriedOf(key) = s
 	}
 	m.pos[a.Instrument] = total
-	for _, o := range m.orders {
+	m.update(m.orders, hasExecutions, func(o *order) {
 		for i := range o.execs {
 			o.execs[i].stocked = o.execs[i].stocked || o.Instrument == a.Instrument
 		}
-	}
+	})
 }
 
 // afterSplit computes each strategy's carried-forward position and their sum. It changes nothing;
@@ -239,7 +239,7 @@ func (m *Machine) carriedForward(key positionKey) (s carried, ok bool) {
 		s = *begun
 	}
 	var all []executed
-	for _, o := range m.orders {
+	for o := range m.each(hasExecutions) {
 		if o.positionKey() == key {
 			all = o.appendExecuted(all, 0, key)
 		}

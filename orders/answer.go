@@ -4,7 +4,7 @@ import "github.com/failshut/failshut/market"
 
 // cancelReject applies the venue's rejection of a cancel or replace.
 func (m *Machine) cancelReject(r *CancelReject) {
-	o := m.ids[r.ID]
+	o := m.byID(r.ID)
 	q := requestNamed(o, r.ID)
 	switch {
 	case q == nil || q.kind == kindNew:
@@ -94,7 +94,7 @@ func (m *Machine) cancelRefused(o *order, q *request, reason int) {
 
 // reject applies a business or session reject to the request id.
 func (m *Machine) reject(id market.ClOrdID) {
-	o := m.ids[id]
+	o := m.byID(id)
 	q := requestNamed(o, id)
 	switch {
 	case q == nil:
@@ -120,15 +120,21 @@ func (m *Machine) reject(id market.ClOrdID) {
 	}
 }
 
+// unanswered reports whether the request id awaits the venue's answer. A packed order has no such
+// request, so it stays packed.
+func (m *Machine) unanswered(id market.ClOrdID) bool {
+	q := requestNamed(m.ids[id], id)
+	return q != nil && (q.ev == sent || q.ev == acked)
+}
+
 // timeout marks an unanswered request UNKNOWN and requests the order's status.
 func (m *Machine) timeout(id market.ClOrdID) {
-	o := m.ids[id]
-	q := requestNamed(o, id)
-	if q == nil || q.ev != sent && q.ev != acked {
+	if !m.unanswered(id) {
 		return
 	}
+	o := m.ids[id]
 	m.record(Timeout{ID: id})
-	q.ev = unknown
+	requestNamed(o, id).ev = unknown
 	m.ask(o)
 }
 
@@ -143,7 +149,7 @@ func (m *Machine) answer(a *Answer) {
 		o = m.named(&a.report)
 	}
 	switch {
-	case a.kind == garbled && (o == nil || o.phantom || m.ids[a.id] == nil && o.closed()):
+	case a.kind == garbled && (o == nil || o.phantom || m.byID(a.id) == nil && o.closed()):
 		m.missed()
 	case o != nil || a.kind != found:
 	case m.isSpent(a.report.ID):

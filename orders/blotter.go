@@ -3,15 +3,17 @@ package orders
 import (
 	"cmp"
 	"iter"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
 )
 
-// closedKept is the number of recently closed orders that a blotter retains.
-const closedKept = 10_000
+// listedPages limits a blotter's list to about 10,000 of the older closed orders.
+const listedPages = 10_000/pageOrders + 1
 
 // Blotter is an immutable snapshot of an account's orders and positions. It is safe for concurrent
 // use.
@@ -22,7 +24,9 @@ type Blotter struct {
 	Generation uint64
 	Positions  []PositionRow // sorted by strategy, then instrument
 
+	rows  []*OrderRow // of the orders that are not packed, oldest first
 	pages []*page
+	day   int32
 }
 
 // OrderRow is one order of a blotter.
@@ -33,6 +37,8 @@ type OrderRow struct {
 	OpenedAt int64            // creation time in Unix nanoseconds; 0 if unknown
 	First    journal.LSN      // journal record that created the order; 0 if unknown
 	Last     journal.LSN      // no later journal record concerns the order; 0 if unknown
+
+	serial uint64
 }
 
 // Named reports whether id is one of the order's client order IDs, or "@" followed by its venue
@@ -56,30 +62,19 @@ type PositionRow struct {
 	Err        error // set if a sum overflowed, which makes Inventory invalid
 }
 
-// pageRows is how many rows are copied when one of them changes.
-const pageRows = 256
-
-type page [pageRows]*OrderRow
-
-// Orders yields the orders, newest first.
+// Orders yields the orders, newest first. It omits closed orders that are older than about the
+// newest 11,000; [Blotter.Order] still finds those.
 func (b *Blotter) Orders() iter.Seq[*OrderRow] {
-	return func(yield func(*OrderRow) bool) {
-		for _, p := range slices.Backward(b.pages) {
-			if p == nil {
-				continue
-			}
-			for _, r := range slices.Backward(p[:]) {
-				if r != nil && !yield(r) {
-					return
-				}
-			}
-		}
-	}
+	return b.newestFirst(b.pages[max(0, len(b.pages)-listedPages):], func(*order) bool { return true })
 }
 
 // Order finds an order by any of its client order IDs, or by "@" followed by its venue order ID.
 func (b *Blotter) Order(id string) (*OrderRow, bool) {
-	for r := range b.Orders() {
+	oid, _ := strings.CutPrefix(id, "@")
+	candidate := func(o *order) bool {
+		return o.oid == oid || string(o.ID) == id || requestNamed(o, market.ClOrdID(id)) != nil
+	}
+	for r := range b.newestFirst(b.pages, candidate) {
 		if r.Named(id) {
 			return r, true
 		}
@@ -87,23 +82,43 @@ func (b *Blotter) Order(id string) (*OrderRow, bool) {
 	return nil, false
 }
 
-// blotterBuilder builds blotters incrementally, sharing unchanged pages between them.
+// newestFirst merges the rows with the wanted orders of pages.
+func (b *Blotter) newestFirst(pages []*page, wanted func(*order) bool) iter.Seq[*OrderRow] {
+	return func(yield func(*OrderRow) bool) {
+		var r pageReader
+		next := len(b.rows) - 1
+		rowsFrom := func(serial uint64) bool {
+			for ; next >= 0 && b.rows[next].serial >= serial; next-- {
+				if !yield(b.rows[next]) {
+					return false
+				}
+			}
+			return true
+		}
+		for _, p := range slices.Backward(pages) {
+			if !rowsFrom((p.number + 1) * pageOrders) {
+				return
+			}
+			for _, o := range slices.Backward(r.read(p)) {
+				if wanted(o) && (!rowsFrom(o.serial) || !yield(o.newRow(b.day))) {
+					return
+				}
+			}
+		}
+		rowsFrom(0)
+	}
+}
+
+// blotterBuilder builds blotters incrementally, sharing unchanged rows between them.
 type blotterBuilder struct {
-	at      stamp // position and time of the last journal record
-	entries map[*order]*entry
-	changed []*order // orders changed since the last blotter
-	recent  []*entry // changed by the last step
-	closed  []*order // in the order in which they closed
+	at      stamp    // position and time of the last journal record
+	changed []*order // orders that are uncounted
+	recent  []*order // changed by the last step
 	stocks  map[positionKey]*PositionRow
 	stale   map[positionKey]bool // positions to recompute
-	keep    int
-	fresh   []executed // buffer of updatePositions
-
-	pages  []*page
-	rows   []int  // row count of each page
-	shared []bool // whether each page is published and must be copied on write
-	next   int    // number of the next row
-	last   *Blotter
+	current bool                 // stocks has been computed; until then every position is stale
+	fresh   []executed           // buffer of count
+	last    *Blotter             // nil if an order has changed since
 }
 
 type stamp struct {
@@ -111,14 +126,15 @@ type stamp struct {
 	wall int64
 }
 
-// entry is the builder's state for one order.
-type entry struct {
-	row     int
-	first   stamp
-	last    journal.LSN
-	execs   int // executions already included in the position
-	pending bool
-	queued  bool // listed in blotterBuilder.closed
+// blotterEntry is the builder's state for one order.
+type blotterEntry struct {
+	row       *OrderRow   // nil if the order has changed since
+	opened    stamp       // zero if the order came from a checkpoint, which does not store it
+	lastLSN   journal.LSN // see OrderRow.Last
+	counted   int         // executions already included in the position
+	uncounted bool        // listed in blotterBuilder.changed
+	edited    bool        // an execution changed, so the position must be recomputed
+	unstamped bool        // created by the current step
 }
 
 type positionKey struct {
@@ -131,7 +147,7 @@ func (k positionKey) compare(other positionKey) int {
 }
 
 func newBlotterBuilder() *blotterBuilder {
-	return &blotterBuilder{entries: map[*order]*entry{}, stocks: map[positionKey]*PositionRow{}, stale: map[positionKey]bool{}, keep: closedKept}
+	return &blotterBuilder{stocks: map[positionKey]*PositionRow{}, stale: map[positionKey]bool{}}
 }
 
 // take collects the orders that the last step changed. A new order is attributed to the latest
@@ -143,103 +159,69 @@ func (s *blotterBuilder) take(m *Machine) {
 		if o.phantom {
 			continue
 		}
-		e := s.entry(o, s.at)
-		e.last = s.at.lsn
-		s.recent = append(s.recent, e)
-		if !e.pending {
-			e.pending = true
+		if o.unstamped {
+			o.opened, o.unstamped = s.at, false
+		}
+		o.lastLSN, s.last = s.at.lsn, nil
+		s.recent = append(s.recent, o)
+		if s.current && !o.uncounted {
+			o.uncounted = true
 			s.changed = append(s.changed, o)
 		}
 	}
 	m.changed = m.changed[:0]
-	s.dropRetired(m)
-}
-
-// dropRetired removes the orders that the machine has retired.
-func (s *blotterBuilder) dropRetired(m *Machine) {
-	if len(m.left) == 0 {
-		return
-	}
-	for _, o := range m.left {
-		if e := s.entries[o]; e != nil {
-			s.put(e.row, nil)
-			delete(s.entries, o)
+	if m.retired {
+		for _, o := range s.changed { // their last executions may have been carried forward
+			s.stale[o.positionKey()] = true
 		}
-		s.stale[o.positionKey()] = true // its last executions may not be counted yet
+		m.retired, s.last = false, nil
 	}
-	gone := func(o *order) bool { return o.leaving }
-	s.changed, s.closed = slices.DeleteFunc(s.changed, gone), slices.DeleteFunc(s.closed, gone)
-	m.left = nil
 }
 
 // markWritten extends the history of the orders just changed to the latest journal record.
 func (s *blotterBuilder) markWritten() {
-	for _, e := range s.recent {
-		e.last = s.at.lsn
+	for _, o := range s.recent {
+		o.lastLSN = s.at.lsn
 	}
-}
-
-// begin adds the orders that came from a checkpoint, and marks carried-forward positions for
-// recomputation.
-func (s *blotterBuilder) begin(m *Machine) {
-	m.watched = true
-	for _, o := range m.orders {
-		if s.entries[o] == nil && !o.phantom {
-			o.noted = true
-			s.entry(o, stamp{}).pending = true
-			s.changed = append(s.changed, o)
-		}
-	}
-	for key := range m.carried {
-		s.stale[key] = true
-	}
-}
-
-func (s *blotterBuilder) entry(o *order, at stamp) *entry {
-	e := s.entries[o]
-	if e == nil {
-		e = &entry{row: s.next, first: at}
-		s.next++
-		s.entries[o] = e
-		if o.noted { // evicted earlier, so its executions are already counted
-			e.first, o.edited = stamp{}, true
-		}
-		o.noted = true
-	}
-	return e
 }
 
 // blotter returns a snapshot of the current state.
 func (s *blotterBuilder) blotter(d *Manager) *Blotter {
-	s.take(d.m)
-	b := Blotter{At: d.now, Unknown: d.m.Unknown(), Partial: d.partial}
-	if s.last != nil && len(s.changed) == 0 && len(s.stale) == 0 {
-		b.pages, b.Positions = s.last.pages, s.last.Positions
-		s.last = &b
-		return s.last
+	m := d.m
+	s.take(m)
+	b := &Blotter{At: d.now, Unknown: m.Unknown(), Partial: d.partial, day: m.day}
+	if s.last != nil && len(s.stale) == 0 {
+		b.rows, b.pages, b.Positions = s.last.rows, s.last.pages, s.last.Positions
+		return b
 	}
-	s.updatePositions(d.m)
-	for _, o := range s.changed {
-		e := s.entries[o]
-		e.pending = false
-		s.put(e.row, d.m.rowOf(o, e))
-		if o.closed() && !e.queued {
-			e.queued = true
-			s.closed = append(s.closed, o)
+	s.count()
+	s.recompute(m)
+	b.rows, b.pages, b.Positions = make([]*OrderRow, 0, len(m.orders)), m.archive.pages, s.positions(m)
+	for _, o := range m.orders {
+		if o.phantom {
+			continue
 		}
+		if o.row == nil {
+			o.row = o.newRow(m.day)
+		}
+		b.rows = append(b.rows, o.row)
 	}
-	s.changed = s.changed[:0]
-	s.drop()
-	b.pages, b.Positions = slices.Clone(s.pages), s.positions(d.m)
-	for i := range s.shared {
-		s.shared[i] = true
-	}
-	s.last = &b
-	return s.last
+	s.last = b
+	return b
 }
 
-func (m *Machine) rowOf(o *order, e *entry) *OrderRow {
-	r := &OrderRow{OrderState: m.copyOf(o), Paper: o.paper, OpenedAt: e.first.wall, First: e.first.lsn, Last: e.last}
+func (o *order) newRow(day int32) *OrderRow {
+	v := &struct { // one allocation for a typical order
+		OrderRow
+		requests [1]PendingRequest
+		executed [1]Executed
+	}{}
+	r := &v.OrderRow
+	r.OrderState, r.serial = o.state(day, v.executed[:0]), o.serial
+	r.Paper, r.OpenedAt, r.First, r.Last = o.paper, o.opened.wall, o.opened.lsn, o.lastLSN
+	if len(o.reqs) > 0 {
+		r.Requests = v.requests[:0]
+	}
 	for i := range o.reqs {
 		q := &o.reqs[i]
 		r.Requests = append(r.Requests, PendingRequest{Kind: " NCR"[q.kind], ID: q.id, Evidence: evidenceNames[q.ev]})
@@ -247,81 +229,53 @@ func (m *Machine) rowOf(o *order, e *entry) *OrderRow {
 	return r
 }
 
-// put sets row n, first copying its page if that has been published.
-func (s *blotterBuilder) put(n int, r *OrderRow) {
-	i, at := n/pageRows, n%pageRows
-	for len(s.pages) <= i {
-		s.pages, s.rows, s.shared = append(s.pages, nil), append(s.rows, 0), append(s.shared, false)
-	}
-	p := s.pages[i]
-	switch {
-	case p == nil:
-		p = &page{}
-	case s.shared[i]:
-		fresh := *p
-		p = &fresh
-	}
-	s.shared[i] = false
-	if p[at] == nil {
-		s.rows[i]++
-	}
-	if r == nil {
-		s.rows[i]--
-	}
-	p[at] = r
-	if s.pages[i] = p; s.rows[i] == 0 {
-		s.pages[i] = nil
-	}
-}
-
-// drop evicts the oldest closed orders beyond the limit. Reopened orders stay.
-func (s *blotterBuilder) drop() {
-	for len(s.closed) > s.keep {
-		o := s.closed[0]
-		s.closed[0] = nil
-		s.closed = s.closed[1:]
-		e := s.entries[o]
-		if e.queued = false; o.closed() {
-			s.put(e.row, nil)
-			delete(s.entries, o)
-		}
-	}
-}
-
-// updatePositions adds new executions, and recomputes the positions in which an execution was
-// amended.
-func (s *blotterBuilder) updatePositions(m *Machine) {
+// count adds the new executions to the positions, and marks as stale those in which an execution
+// was amended. An order cannot be packed until it has been counted.
+func (s *blotterBuilder) count() {
 	fresh := s.fresh[:0]
-	for _, o := range s.changed {
-		e, key := s.entries[o], o.positionKey()
-		if o.edited {
-			o.edited, s.stale[key] = false, true
+	for i, o := range s.changed {
+		if key := o.positionKey(); o.edited {
+			s.stale[key] = true
 		} else {
-			fresh = o.appendExecuted(fresh, min(e.execs, len(o.execs)), key)
+			fresh = o.appendExecuted(fresh, min(o.counted, len(o.execs)), key)
 		}
-		e.execs = len(o.execs)
+		o.counted, o.uncounted, o.edited, s.changed[i] = len(o.execs), false, false, nil
 	}
-	if len(s.stale) > 0 {
-		fresh = slices.DeleteFunc(fresh, func(x executed) bool { return s.stale[x.key] })
-		for key := range s.stale {
-			delete(s.stocks, key)
-			if begun := m.carried[key]; begun != nil {
-				p := s.stock(key)
-				p.Inventory, p.Executions, p.Fees = begun.inventory, begun.executions, begun.fees
-			}
-		}
-		for _, o := range m.orders {
-			if key := o.positionKey(); s.stale[key] {
-				fresh = o.appendExecuted(fresh, 0, key)
-			}
-		}
-		clear(s.stale)
+	s.add(fresh)
+	s.fresh, s.changed = fresh, s.changed[:0]
+}
+
+// recompute rebuilds the stale positions from all their executions.
+func (s *blotterBuilder) recompute(m *Machine) {
+	if s.current && len(s.stale) == 0 {
+		return
 	}
-	slices.SortFunc(fresh, func(a, b executed) int { return cmp.Compare(a.nth, b.nth) })
-	for _, x := range fresh {
+	isStale := func(key positionKey) bool { return !s.current || s.stale[key] }
+	maps.DeleteFunc(s.stocks, func(key positionKey, _ *PositionRow) bool { return isStale(key) })
+	for key, begun := range m.carried {
+		if isStale(key) {
+			p := s.stock(key)
+			p.Inventory, p.Executions, p.Fees = begun.inventory, begun.executions, begun.fees
+		}
+	}
+	var all []executed
+	for o := range m.each(hasExecutions) {
+		if key := o.positionKey(); isStale(key) {
+			all = o.appendExecuted(all, 0, key)
+			o.counted, o.edited = len(o.execs), false
+		}
+	}
+	s.add(all)
+	s.current = true
+	clear(s.stale)
+}
+
+// add books executions in arrival order.
+func (s *blotterBuilder) add(all []executed) {
+	slices.SortFunc(all, func(a, b executed) int { return cmp.Compare(a.nth, b.nth) })
+	for _, x := range all {
 		s.stock(x.key).take(x)
 	}
-	s.fresh = fresh
 }
 
 func (s *blotterBuilder) stock(key positionKey) *PositionRow {

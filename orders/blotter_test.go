@@ -59,10 +59,12 @@ func TestABlotterShowsWhatTheMachineHas(t *testing.T) {
 		var kept *orders.Blotter
 		var was string
 		for i := range 120 {
-			switch r.IntN(8) {
+			switch r.IntN(9) {
 			case 0:
 				b.place(byte(1 + i))
 				b.commit()
+			case 1:
+				b.desk.Pack()
 			case 7:
 				if kept != nil && fmt.Sprint(rowsOf(kept)) != was {
 					t.Fatalf("-seed %d, run %d: a blotter has changed", s, run)
@@ -124,9 +126,8 @@ func rowsOf(b *orders.Blotter) (out []orders.OrderRow) {
 	return out
 }
 
-func TestABlotterForgetsWhatClosedLongAgoAndNotItsGain(t *testing.T) {
+func TestBlotterShowsPackedOrdersAndTheirBusts(t *testing.T) {
 	b := newBench(t)
-	b.desk.KeepClosed(3)
 	for i := range 8 {
 		b.place(byte(1 + i))
 		b.commit()
@@ -135,7 +136,7 @@ func TestABlotterForgetsWhatClosedLongAgoAndNotItsGain(t *testing.T) {
 			continue // this one works
 		}
 		b.hear(fill(n, fmt.Sprintf("E%d", i), n.Qty, n.Qty))
-		b.desk.Blotter()
+		b.desk.Pack()
 	}
 	names := func() (out []market.ClOrdID) {
 		for r := range b.desk.Blotter().Orders() {
@@ -144,15 +145,19 @@ func TestABlotterForgetsWhatClosedLongAgoAndNotItsGain(t *testing.T) {
 		return out
 	}
 	p := b.wire.placed
-	if got, want := names(), []market.ClOrdID{p[7].ID, p[6].ID, p[5].ID, p[0].ID}; !slices.Equal(got, want) {
-		t.Fatalf("orders %v, want the one that works and the three that closed last, %v", got, want)
+	if got, want := names(), []market.ClOrdID{p[7].ID, p[6].ID, p[5].ID, p[4].ID, p[3].ID, p[2].ID, p[1].ID, p[0].ID}; !slices.Equal(got, want) {
+		t.Fatalf("orders %v, want %v", got, want)
+	}
+	b.commit()
+	if got, want := strings.Join(b.lines(p[2].ID), " "), "intent sent report"; got != want || b.desk.Machine().Packed() != 7 {
+		t.Errorf("history %q with %d orders packed, want %q with 7", got, b.desk.Machine().Packed(), want)
 	}
 	bust := fill(p[2], "B", 9*market.Unit, market.Unit)
 	bust.Type, bust.ExecRef = orders.ExecBust, "E2"
 	b.hear(bust)
 	got := b.desk.Blotter()
 	if _, ok := got.Order(string(p[2].ID)); !ok || got.Positions[0].Inventory.Qty() != 60*market.Unit || got.Positions[0].Executions != 6 {
-		t.Fatalf("after a bust of an order that was not shown any more: %v, %+v, want it shown and a position of 60", names(), got.Positions)
+		t.Fatalf("after a bust of an order that was packed: %v, %+v, want it shown and a position of 60", names(), got.Positions)
 	}
 }
 

@@ -86,7 +86,7 @@ func (m *Machine) bracketsOf(strategy string) []Bracket {
 	}
 	var out []Bracket
 	at := map[risk.Cause]int{}
-	for _, o := range m.orders {
+	for o := range m.each(everyPage) {
 		if o.Strategy != strategy {
 			continue
 		}

@@ -198,6 +198,10 @@ func FuzzState(f *testing.F) {
 		}
 	}
 	f.Add(orders.StateOf(c, account))
+	packed := filledOrders(3)
+	packed.Pack()
+	state := packed.Encoded()
+	f.Add(state[1 : len(state)-64]) // without the version and the hashes
 	f.Fuzz(func(t *testing.T, b []byte) {
 		got, err := orders.ReadState(account, b)
 		if err != nil {

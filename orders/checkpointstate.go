@@ -14,9 +14,9 @@ import (
 )
 
 // stateVersion is the version of an account's state in a checkpoint.
-// Versions 5 and 6 each append fields to the version before, which is still read.
+// Versions 5 to 7 each append fields to the version before, which is still read.
 const (
-	stateVersion       = 6
+	stateVersion       = 7
 	oldestStateVersion = 4
 )
 
@@ -60,6 +60,7 @@ func (p *accountState) encode(buf []byte) []byte {
 	s.state(p)
 	s.sinceVersion5(p.m)
 	s.sinceVersion6(p.m)
+	s.sinceVersion7(p.m)
 	digest := p.m.Digest()
 	b := append(s.Buf, digest[:]...)
 	sum := sha256.Sum256(b)
@@ -97,6 +98,14 @@ func (p *accountState) read(version byte, b []byte) error {
 	if version >= 6 {
 		s.sinceVersion6(p.m)
 	}
+	if version >= 7 {
+		s.sinceVersion7(p.m)
+	} else {
+		for _, o := range p.m.orders {
+			o.serial = p.m.created
+			p.m.created++
+		}
+	}
 	if s.Err == nil && len(s.Buf) != 0 {
 		s.Err = errState
 	}
@@ -108,7 +117,21 @@ func (p *accountState) read(version byte, b []byte) error {
 			p.m.sought++
 		}
 	}
+	p.m.restoreKeys()
 	return nil
+}
+
+// restoreKeys tells each order of a checkpoint which keys it has.
+func (m *Machine) restoreKeys() {
+	maps.DeleteFunc(m.execs, func(_ execKey, o *order) bool { return o == nil }) // a report without an order had no effect
+	for _, key := range slices.SortedFunc(maps.Keys(m.execs), compareExecs) {
+		m.execs[key].execKeys = append(m.execs[key].execKeys, key)
+	}
+	for _, key := range slices.SortedFunc(maps.Keys(m.causes), compareKeys) {
+		if o := m.causes[key]; o != nil && key.cause != o.cause {
+			o.replaceCauses = append(o.replaceCauses, key.cause)
+		}
+	}
 }
 
 // stateCoder reads or writes an account's state. It refers to orders by their index in creation
@@ -117,6 +140,7 @@ type stateCoder struct {
 	coder
 	at     map[*order]int64 // used when writing
 	orders []*order         // used when reading
+	pages  pageReader
 }
 
 func (s *stateCoder) state(p *accountState) {
@@ -162,18 +186,35 @@ func (s *stateCoder) sinceVersion5(m *Machine) {
 	for _, o := range m.orders {
 		s.bool(&o.arrived)
 	}
-	table(s, m.reports, func(a, b reportKey) int {
-		return cmp.Or(cmp.Compare(s.at[a.order], s.at[b.order]), cmp.Compare(a.exec, b.exec), cmp.Compare(a.kind, b.kind))
-	}, func(k *reportKey) {
-		if s.ref(&k.order); k.order == nil {
-			s.fail()
-		}
-		code(&s.coder, &k.exec)
-		small(&s.coder, &k.kind)
-	}, func(q *market.Qty) { number64(&s.coder, q) })
+	s.reports(m)
 	table(s, m.adjustments, cmp.Compare, func(k *string) { code(&s.coder, k) }, s.adjustment)
 	s.mismatches(&m.mismatches)
 	s.bool(&m.reset)
+}
+
+// reports reads or writes the reports that were applied, as one list for all orders.
+func (s *stateCoder) reports(m *Machine) {
+	type entry struct {
+		of *order
+		seenReport
+	}
+	var all []entry
+	for _, o := range m.orders {
+		for _, r := range o.seen.sorted() {
+			all = append(all, entry{o, r})
+		}
+	}
+	list(s, &all, func(e *entry) {
+		s.ref(&e.of)
+		code(&s.coder, &e.exec)
+		small(&s.coder, &e.kind)
+		number64(&s.coder, &e.cum)
+		if e.of == nil {
+			s.fail()
+		} else if s.Reading {
+			e.of.seen.put(e.reportKey, e.cum)
+		}
+	})
 }
 
 func (s *stateCoder) sinceVersion6(m *Machine) {
@@ -195,6 +236,45 @@ func (s *stateCoder) sinceVersion6(m *Machine) {
 	table(s, m.brackets, compareKeys, s.key, s.exits)
 }
 
+func (s *stateCoder) sinceVersion7(m *Machine) {
+	s.uint(&m.created)
+	for _, o := range m.orders {
+		s.uint(&o.serial)
+	}
+	list(s, &m.archive.pages, func(p **page) {
+		if *p == nil {
+			*p = &page{}
+		}
+		s.page(*p, m)
+	})
+	byNumber := func(a, b *page) int { return cmp.Compare(a.number, b.number) }
+	if !slices.IsSortedFunc(m.orders, bySerial) || !slices.IsSortedFunc(m.archive.pages, byNumber) {
+		s.fail()
+	}
+}
+
+// page reads or writes a page. Reading also validates it and adds its keys to m's index.
+func (s *stateCoder) page(p *page, m *Machine) {
+	s.uint(&p.number)
+	list(s, &p.overs, s.int)
+	if n := s.Len(len(p.data)); s.Reading {
+		p.data = make([]byte, n)
+	}
+	if s.Fixed(p.data); !s.Reading || s.Err != nil {
+		return
+	}
+	orders, err := s.pages.decode(p)
+	if err != nil {
+		s.Failf("page %d: %w", p.number, err)
+		return
+	}
+	if m.opt.progress != nil {
+		m.opt.progress()
+	}
+	p.firstExec = firstExecOf(orders)
+	m.archive.index.addPage(p.number, orders)
+}
+
 // upgradeVersion4 derives the fields that version 4 lacks. It kept neither type nor CumQty of a
 // report, so each gets the most that its order is known to have executed, busted fills included.
 func (m *Machine) upgradeVersion4() {
@@ -207,7 +287,7 @@ func (m *Machine) upgradeVersion4() {
 	for k, o := range m.execs {
 		if o != nil {
 			o.arrived = true
-			m.reports[reportKey{order: o, exec: k.id}] = max(most[o], o.greatest)
+			o.seen.put(reportKey{exec: k.id}, max(most[o], o.greatest))
 		}
 	}
 }

@@ -208,7 +208,9 @@ func (c *coder) input(t tag, in Input) Input {
 	case tagArm:
 		return with(c, in, func(v *Arm) { code(c, &v.ID) })
 	case tagHandOver:
-		return with(c, in, func(v *HandOver) { code(c, &v.ID) })
+		v, _ := in.(HandOver)
+		code(c, &v.ID)
+		return coded(c, in, &v)
 	case tagUnsent:
 		return with(c, in, func(v *Unsent) { code(c, &v.ID); code(c, &v.Reason) })
 	case tagTimeout:

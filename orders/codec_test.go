@@ -29,10 +29,16 @@ func TestStoredBytesMatchGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, state, err = orders.LoadState(state); err != nil {
+	m, state, err := orders.LoadState(state)
+	if err != nil {
 		t.Fatal(err)
 	}
-	got = fmt.Appendf(got, "checkpoint %x\n", sha256.Sum256(state))
+	version6 := orders.Version6(m, state)
+	if _, again, err := orders.LoadState(version6); err != nil || !bytes.Equal(again, state) {
+		t.Errorf("a checkpoint of version 6 does not give the same state: %v", err)
+	}
+	got = fmt.Appendf(got, "checkpoint %x\n", sha256.Sum256(version6))
+	got = fmt.Appendf(got, "checkpoint 7 %x\n", sha256.Sum256(filledOrders(1_500).Encoded()))
 	if want, err := os.ReadFile("testdata/codec.golden"); err != nil || !bytes.Equal(got, want) {
 		t.Errorf("encoded:\n%swant:\n%s%v", got, want, err)
 	}

@@ -40,6 +40,7 @@ func (d *Manager) newDay() {
 		return
 	}
 	if _, err := d.append(v); err == nil {
+		d.rows.count() // spares recomputing the positions after orders have been retired
 		d.step(v)
 	}
 }

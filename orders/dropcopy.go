@@ -61,6 +61,9 @@ func (c *copies) take() (all []Report) {
 	of := c.of
 	c.of = nil
 	c.mu.Unlock()
+	if len(of) == 0 {
+		return nil
+	}
 	for _, id := range slices.Sorted(maps.Keys(of)) {
 		all = append(all, of[id])
 	}
@@ -159,10 +162,13 @@ func (m *Machine) copiedOrder(of Ref) *order {
 }
 
 // confirm records an execution from the trading session that the drop copy must confirm.
-func (d *Manager) confirm(e Event) {
+func (d *Manager) confirm(e *Event) {
+	if !d.p.DropCopy {
+		return
+	}
 	of := Ref{ID: e.Order, OrderID: e.OrderID}
 	own, known := d.executedOf(of)
-	if !d.p.DropCopy || of.OrderID == "" || !known || d.m.takingOver { // a takeover relies on the venue's position report instead
+	if of.OrderID == "" || !known || d.m.takingOver { // a takeover relies on the venue's position report instead
 		return
 	}
 	copied := own - e.LastQty // without a dispute, both agreed before this execution
@@ -175,6 +181,9 @@ func (d *Manager) confirm(e Event) {
 // reviewCopy updates the gate's mode from the disputes, and requests the status of orders for which
 // the copy is ahead.
 func (d *Manager) reviewCopy() {
+	if len(d.disputes) == 0 && d.copyMode == risk.Open {
+		return
+	}
 	list := false
 	for _, key := range slices.Sorted(maps.Keys(d.disputes)) {
 		q := d.disputes[key]

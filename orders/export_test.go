@@ -1,10 +1,10 @@
 package orders
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"reflect"
-	"slices"
 
 	"github.com/failshut/failshut/market"
 )
@@ -52,8 +52,10 @@ func Differ(a, b *Checkpoint) string {
 
 func reportsOf(m *Machine) map[[3]any]market.Qty {
 	out := map[[3]any]market.Qty{}
-	for k, cum := range m.reports {
-		out[[3]any{slices.Index(m.orders, k.order), k.exec, k.kind}] = cum
+	for i, o := range m.orders {
+		for _, r := range o.seen.sorted() {
+			out[[3]any{i, r.exec, r.kind}] = r.cum
+		}
 	}
 	return out
 }
@@ -77,7 +79,8 @@ func differ(at string, a, b reflect.Value, seen map[[2]uintptr]bool) string {
 		for i := range a.NumField() {
 			switch name := a.Type().Field(i).Name; name {
 			case "out", "opt": // what was answered last, and what was given
-			case "reports": // keyed by pointer: Differ compares it
+			case "seen": // has no fixed order: Differ compares it
+			case "execKeys", "replaceCauses", "ownsOID", "index": // derived from the Machine's maps and pages
 			default:
 				if why := differ(at+"."+name, a.Field(i), b.Field(i), seen); why != "" {
 					return why
@@ -117,8 +120,61 @@ func differ(at string, a, b reflect.Value, seen map[[2]uintptr]bool) string {
 	}
 }
 
-// KeepClosed bounds how many orders that are closed the desk's blotter shows.
-func (d *Manager) KeepClosed(n int) { d.rows.keep = n }
+// Pack packs every closed order, however recent.
+func (m *Machine) Pack() {
+	for !m.packBefore(m.created) {
+	}
+}
+
+// Pack is Machine.Pack as a tick does it.
+func (d *Manager) Pack() {
+	d.rows.count()
+	d.m.Pack()
+}
+
+// SkipSerials makes the next order the n-th after the last, which spreads few orders over many pages.
+func (m *Machine) SkipSerials(n uint64) { m.created += n }
+
+// Packed returns the number of packed orders.
+func (m *Machine) Packed() (n int) {
+	for _, p := range m.archive.pages {
+		n += len(new(pageReader).read(p))
+	}
+	return n
+}
+
+// Checkpointed returns the machine that a checkpoint of m restores.
+func (m *Machine) Checkpointed() (*Machine, error) {
+	p := newAccountState(m.opt)
+	return p.m, p.load(m.Encoded())
+}
+
+// DifferUnpacked unpacks all orders of a and names the first field in which one differs from b's.
+func DifferUnpacked(a, b *Machine) string {
+	for len(a.archive.pages) > 0 {
+		a.unpack(a.archive.pages[0].number)
+	}
+	b.sweep()
+	a.sweep()
+	for _, o := range a.orders {
+		o.counted = 0
+	}
+	a.archive, b.archive = archive{}, archive{}
+	return Differ(&Checkpoint{accounts: map[market.Account]*accountState{"": {m: a}}}, &Checkpoint{accounts: map[market.Account]*accountState{"": {m: b}}})
+}
+
+// Version6 encodes m, which has no packed orders, in version 6 of the checkpoint format.
+func Version6(m *Machine, version7 []byte) []byte {
+	var added stateCoder
+	added.sinceVersion7(m)
+	fields, digest := version7[1:len(version7)-2*sumSize-len(added.Buf)], m.Digest()
+	b := append(append([]byte{6}, fields...), digest[:]...)
+	sum := sha256.Sum256(b)
+	return append(b, sum[:]...)
+}
+
+// Encoded returns the checkpoint state of m.
+func (m *Machine) Encoded() []byte { return (&accountState{m: m}).encode(nil) }
 
 // LoadState reads an account's checkpoint state and encodes it again.
 func LoadState(b []byte) (*Machine, []byte, error) {

@@ -55,9 +55,9 @@ func (d *Manager) complete(in Inbound) Inbound {
 func (d *Manager) completeFill(f *Fill) Inbound {
 	r := f.Report
 	r.Type, r.Status = ExecTrade, StatusPartFilled
-	o := d.m.ids[r.ID]
+	o := d.m.byID(r.ID)
 	if o == nil || o.oid != "" && o.oid != r.OrderID {
-		o = d.m.oids[r.OrderID]
+		o = d.m.byOrderID(r.OrderID)
 	}
 	var owner string
 	if o == nil {
@@ -73,7 +73,7 @@ func (d *Manager) completeFill(f *Fill) Inbound {
 		if _, booked := d.m.seenCum(o, &r); booked {
 			return nil
 		}
-		delete(d.fillsDue, o)
+		delete(d.fillsDue, o.serial)
 		o.addTotals(&r)
 		owner = o.Strategy
 	}
@@ -135,17 +135,17 @@ func (d *Manager) awaitsFills(r *Report) bool {
 	if d.p.FillsWait <= 0 {
 		return false
 	}
-	o := d.m.ids[r.ID]
+	o := d.m.byID(r.ID)
 	if o == nil || o.foreign || o.phantom {
 		return false
 	}
-	due, waiting := d.fillsDue[o]
+	due, waiting := d.fillsDue[o.serial]
 	switch {
 	case r.Cum <= o.cum, waiting && d.now.Mono >= due:
-		delete(d.fillsDue, o)
+		delete(d.fillsDue, o.serial)
 		return false
 	case !waiting:
-		d.fillsDue[o] = d.now.Mono + int64(d.p.FillsWait)
+		d.fillsDue[o.serial] = d.now.Mono + int64(d.p.FillsWait)
 	}
 	return true
 }

@@ -31,7 +31,7 @@ func (m *Machine) holdings() []holding {
 		at[k] = len(out)
 		out = append(out, holding{strategy: k.strategy, instrument: k.instrument, bought: s.bought, sold: s.sold, fees: s.fees})
 	}
-	for _, o := range m.orders {
+	for o := range m.each(everyPage) {
 		if o.cum == 0 {
 			continue
 		}
@@ -95,7 +95,7 @@ func (m *Machine) Restored() ([]risk.Position, []risk.Held) {
 		}
 	}
 	var held []risk.Held
-	for _, o := range m.orders {
+	for o := range m.each(everyPage) {
 		if h := o.heldNow(); !o.phantom && (h.Qty > 0 || h.Unknown || h.Parent != (risk.Cause{})) {
 			held = append(held, h)
 		}

@@ -86,6 +86,12 @@ func unbase32(s market.ClOrdID) (v uint64, ok bool) {
 	return v, true
 }
 
-func digit(c byte) int {
-	return strings.IndexByte(crockford, c)
-}
+// digit returns the value of a Crockford base32 digit, or -1.
+func digit(c byte) int { return int(digitValues[c]) }
+
+var digitValues = func() (values [256]int8) {
+	for c := range values {
+		values[c] = int8(strings.IndexByte(crockford, byte(c)))
+	}
+	return values
+}()

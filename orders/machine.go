@@ -3,6 +3,7 @@ package orders
 import (
 	"cmp"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/failshut/failshut/market"
@@ -47,6 +48,8 @@ type Options struct {
 	ExecKey        ExecKey
 	SessionOpen    bool                  // starts with an open session; for scripts and tests
 	NextID         func() market.ClOrdID // generates IDs for cancel retries; nil disables retries
+
+	progress func() // if not nil, called for each page of packed orders that is read
 }
 
 // session is the state of the account's venue session.
@@ -72,14 +75,15 @@ type execKey struct {
 // use.
 type Machine struct {
 	opt            Options
-	orders         []*order // in order of creation
+	orders         []*order // those that are not packed, in order of creation
+	archive        archive
+	created        uint64   // serial number of the next order
 	live           []*order // those not closed, and some that closed since the last sweep
 	ids            map[market.ClOrdID]*order
 	oids           map[string]*order
 	causes         map[idempotencyKey]*order
-	execs          map[execKey]*order       // the last order filled under each ExecID
-	reports        map[reportKey]market.Qty // CumQty of each report applied
-	executed       uint64                   // executions so far
+	execs          map[execKey]*order // the last order filled under each ExecID
+	executed       uint64             // executions so far
 	pos            map[market.Instrument]market.Qty
 	unknown        map[market.Instrument]int
 	unknowns       int
@@ -108,7 +112,7 @@ type Machine struct {
 	takingOver     bool     // positions have not been loaded since the takeover
 	watched        bool     // a blotterBuilder consumes the next two fields
 	changed        []*order // orders changed by the last step
-	left           []*order // orders retired by the last step
+	retired        bool     // the last step retired orders
 	out            []Output
 
 	adjustments map[string]Adjustment    // applied adjustments, by key
@@ -129,7 +133,7 @@ func NewMachine(opt Options) *Machine {
 		opt: opt, ids: map[market.ClOrdID]*order{}, oids: map[string]*order{}, causes: map[idempotencyKey]*order{},
 		execs: map[execKey]*order{}, pos: map[market.Instrument]market.Qty{}, unknown: map[market.Instrument]int{},
 		carried: map[positionKey]*carried{}, spent: map[string]idRank{},
-		reports: map[reportKey]market.Qty{}, adjustments: map[string]Adjustment{}, brackets: map[idempotencyKey]Exits{},
+		adjustments: map[string]Adjustment{}, brackets: map[idempotencyKey]Exits{},
 	}
 	if opt.SessionOpen {
 		m.session, m.listWhole = sessionOpen, true
@@ -182,7 +186,7 @@ func (m *Machine) local(in Input) {
 	case Arm:
 		m.arm(v.ID)
 	case HandOver:
-		m.handOver(v.ID)
+		m.handOver(v.ID, in)
 	case Change:
 		m.change(&v)
 	case Withdraw:
@@ -229,6 +233,7 @@ func (m *Machine) local(in Input) {
 // Fold replays an input that was read back from the journal. It updates the order state without
 // sending or recording anything.
 func (m *Machine) Fold(now int64, in Input) {
+	m.compact()
 	m.folding = true
 	m.Step(now, in)
 	m.folding = false
@@ -236,12 +241,12 @@ func (m *Machine) Fold(now int64, in Input) {
 
 func (m *Machine) find(r Ref) *order {
 	if r.ID != "" {
-		if o := m.ids[r.ID]; o != nil {
+		if o := m.byID(r.ID); o != nil {
 			return o
 		}
 	}
 	if r.OrderID != "" {
-		return m.oids[r.OrderID]
+		return m.byOrderID(r.OrderID)
 	}
 	return nil
 }
@@ -264,26 +269,41 @@ func (m *Machine) doubt(o *order, d doubt) {
 	m.touch(o)
 }
 
-func (m *Machine) flag(f Flag, o *order, request market.ClOrdID) {
-	m.out = append(m.out, Output{Kind: OutFlag, Flag: f, Event: m.describe(0, o, request)})
+// output adds an output. The caller may modify it through the result until the next one is added.
+func (m *Machine) output(k OutputKind) *Output {
+	m.out = slices.Grow(m.out, 1)[:len(m.out)+1] // zero, because Step clears what it has used
+	o := &m.out[len(m.out)-1]
+	o.Kind = k
+	return o
 }
 
-// event emits an event about o. The caller may modify it through the result until the next output
-// is added.
+func (m *Machine) flag(f Flag, o *order, request market.ClOrdID) {
+	out := m.output(OutFlag)
+	out.Flag, out.Event.Request = f, request
+	m.describeIn(&out.Event, 0, o)
+}
+
+// event emits an event about o. The result is valid like that of output.
 func (m *Machine) event(k EventKind, o *order) *Event {
-	m.out = append(m.out, Output{Kind: OutEvent, Event: m.describe(k, o, "")})
-	return &m.out[len(m.out)-1].Event
+	e := &m.output(OutEvent).Event
+	m.describeIn(e, k, o)
+	return e
 }
 
 func (m *Machine) describe(k EventKind, o *order, request market.ClOrdID) Event {
-	e := Event{Kind: k, Request: request, Replay: m.folding}
+	e := Event{Request: request}
+	m.describeIn(&e, k, o)
+	return e
+}
+
+func (m *Machine) describeIn(e *Event, k EventKind, o *order) {
+	e.Kind, e.Replay = k, m.folding
 	if o != nil {
 		e.Order, e.OrderID, e.Cause, e.Strategy = o.ID, o.oid, o.cause, o.Strategy
 		e.Instrument, e.Side, e.Paper = o.Instrument, o.Side, o.paper
 		e.Qty, e.Cum, e.Leaves, e.Price = o.qty, o.cum, o.leaves(), o.px
 		e.Status, e.StopPrice = o.status(), o.stopPrice(false)
 	}
-	return e
 }
 
 func (m *Machine) refuse(id market.ClOrdID, o *order, why Reason) {
@@ -293,6 +313,6 @@ func (m *Machine) refuse(id market.ClOrdID, o *order, why Reason) {
 
 func (m *Machine) record(in Input) {
 	if !m.folding {
-		m.out = append(m.out, Output{Kind: OutRecord, Record: in})
+		m.output(OutRecord).Record = in
 	}
 }

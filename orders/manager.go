@@ -140,6 +140,7 @@ type Manager struct {
 	backlog       []Inbound        // venue messages waiting for room in the journal
 	overflowed    bool             // the backlog overflowed; venue messages are no longer journalled
 	dead          bool
+	discarding    bool        // see discarder
 	handing       risk.Permit // permit of the order being sent
 	cancelReason  string      // passed to Events.CloseStep
 	partial       error       // cause of cancel-only mode, or nil
@@ -162,7 +163,7 @@ type Manager struct {
 	inheriting    bool                                 // the fills being emitted are not new trading activity
 	revealed      bool                                 // an order may now need to be cancelled
 
-	fillsDue  map[*order]int64 // monotonic time at which Deps.FillsWait ends
+	fillsDue  map[uint64]int64 // by order.serial: monotonic time at which Deps.FillsWait ends
 	positions positionChecker
 	cancels   pacer[Cancel]
 	questions pacer[Question]
@@ -232,7 +233,7 @@ func newManager(p Deps, now risk.Reading) (*Manager, error) {
 	d := &Manager{p: p, now: now, held: map[market.ClOrdID]pending{}, nextIn: map[string]uint64{}, cancelRetries: map[market.ClOrdID]cancelRetry{}, rows: newBlotterBuilder(), disputes: disputes{}, cutOff: map[market.ClOrdID]Ref{}}
 	p.Options.SessionOpen, p.Options.NextID = false, d.nextID
 	d.cancels.limit, d.questions.limit, d.queued = max(0, p.CancelRate), max(0, p.QuestionRate), map[Question]bool{}
-	d.positions.result, d.fillsDue = unchecked(&p), map[*order]int64{}
+	d.positions.result, d.fillsDue = unchecked(&p), map[uint64]int64{}
 	d.m = NewMachine(p.Options)
 	d.m.watched = true
 	return d, nil
@@ -243,7 +244,6 @@ func (d *Manager) begin() {
 	_, _ = d.append(Crash{}) // marks the restart; a failed journal rejects later records too
 	d.m.epoch = d.p.Log.Epoch()
 	d.step(Crash{})
-	d.rows.begin(d.m)
 	d.takeOver()
 	if d.partial == nil {
 		d.turnDay() // before any order, so that new orders belong to the new day
@@ -348,7 +348,7 @@ func (d *Manager) drain() {
 		} else {
 			d.todo = d.todo[1:]
 		}
-		d.m.watched = d.m.watched && !discards(d.p.Log)
+		d.m.watched = d.m.watched && !d.discards()
 		out := d.m.Step(d.now.Mono, next)
 		d.rows.take(d.m)
 		d.carryOut(out)
@@ -358,7 +358,7 @@ func (d *Manager) drain() {
 
 // append writes an input to the journal without waiting for the disk.
 func (d *Manager) append(in Input) (journal.LSN, error) {
-	if discards(d.p.Log) {
+	if d.discards() {
 		return 0, nil
 	}
 	k, body, err := encode(d.buf[:0], d.p.Options.Account, d.now.Mono, in)

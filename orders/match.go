@@ -10,13 +10,6 @@ import (
 // ours does. Only our own ClOrdIDs never repeat. A report is therefore matched to an order first,
 // and its ExecID is compared with that order's reports only.
 
-// reportKey identifies a report within its order. Entries from a version 4 checkpoint have kind 0.
-type reportKey struct {
-	order *order
-	exec  string
-	kind  ExecType
-}
-
 // named returns the order that r is about, or nil if it is about no known order.
 func (m *Machine) named(r *Report) *order {
 	o := m.find(Ref{ID: r.ID})
@@ -30,9 +23,9 @@ func (m *Machine) named(r *Report) *order {
 	case m.isSpent(r.ID) || m.isSpent(r.Orig):
 		return nil
 	case r.ID == "" && r.OrderID == "":
-		o = m.execs[m.execKey(r.ExecID, r.Instrument)]
+		o = m.byExec(m.execKey(r.ExecID, r.Instrument))
 	default:
-		o = m.oids[r.OrderID]
+		o = m.byOrderID(r.OrderID)
 	}
 	if o == nil {
 		return nil
@@ -56,6 +49,10 @@ func (m *Machine) referredTo(r *Report) *order {
 	if !r.refersBack() {
 		return nil
 	}
+	if len(m.archive.pages) > 0 {
+		m.byOrderID(r.OrderID)
+		m.unpackKey(keyOf(keyFormerOrderID, r.OrderID))
+	}
 	for _, o := range slices.Backward(m.orders) {
 		if o.oid != r.OrderID || o.conflicts(r) || !r.amends() && o.otherClOrdID(r) {
 			continue
@@ -72,7 +69,7 @@ func (m *Machine) isAnother(o *order, r *Report) bool {
 	if o.conflicts(r) {
 		return true
 	}
-	if r.amends() || r.Orig != "" && m.ids[r.Orig] == o {
+	if r.amends() || r.Orig != "" && m.byID(r.Orig) == o {
 		return false
 	}
 	acknowledges := r.Type == ExecNew || r.Type == ExecPendingNew
@@ -110,9 +107,9 @@ func (m *Machine) contradicts(o *order, r *Report) bool {
 
 // seenCum returns the CumQty of the report of o that had r's ExecID and type.
 func (m *Machine) seenCum(o *order, r *Report) (market.Qty, bool) {
-	cum, ok := m.reports[reportKey{o, r.ExecID, r.Type}]
+	cum, ok := o.seen.get(reportKey{r.ExecID, r.Type})
 	if !ok {
-		cum, ok = m.reports[reportKey{o, r.ExecID, 0}]
+		cum, ok = o.seen.get(reportKey{r.ExecID, 0})
 	}
 	return cum, ok
 }
@@ -140,15 +137,15 @@ func (m *Machine) remember(o *order, r *Report) {
 	if r.ExecID == "" {
 		return
 	}
-	m.reports[reportKey{o, r.ExecID, r.Type}] = r.Cum
+	o.seen.put(reportKey{r.ExecID, r.Type}, r.Cum)
 	if r.Type != ExecTrade && (r.ID != "" || r.OrderID != "") {
 		return
 	}
 	k := m.execKey(r.ExecID, r.Instrument)
-	if m.execs[k] != nil {
+	if m.byExec(k) != nil {
 		m.flag(FlagExecIDReused, o, r.ID)
 	}
-	m.execs[k] = o
+	m.execs[k], o.execKeys = o, append(o.execKeys, k)
 }
 
 func (m *Machine) execKey(id string, sym market.Instrument) execKey {

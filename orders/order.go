@@ -47,10 +47,17 @@ type order struct {
 
 	difference uint64 // Difference.Number of a foreign order, otherwise 0
 
+	serial        uint64 // position in the order of creation
+	seen          seenReports
+	replaceCauses []risk.Cause
+	execKeys      []execKey // its keys in Machine.execs, some of which may have passed to other orders
+	packed        bool      // a temporary copy of an order in the archive
+	ownsOID       bool      // while it is packed: no later order has reused its OrderID
+
+	blotterEntry
+
 	// Bookkeeping with which settle reports changes after each input.
 	touched, asking         bool
-	noted                   bool  // the blotter builder has seen the order
-	edited                  bool  // an execution changed, so the blotter must recompute the position
 	listed                  bool  // in Machine.live
 	leaving                 bool  // being retired
 	over                    int64 // wall time of the first new day that found it closed, 0 for none
@@ -60,6 +67,24 @@ type order struct {
 	toldQty                 market.Qty
 	toldPrice               market.Price
 }
+
+// orderRoom holds an order and all that a typical one collects, to allocate them together.
+type orderRoom struct {
+	order
+	reqs     [1]request
+	execs    [1]execution
+	seen     [2]seenReport
+	execKeys [1]execKey
+}
+
+// use returns the order in v, which must be zero.
+func (v *orderRoom) use() *order {
+	o := &v.order
+	o.reqs, o.execs, o.seen.few, o.execKeys = v.reqs[:0], v.execs[:0], v.seen[:0], v.execKeys[:0]
+	return o
+}
+
+func newOrder() *order { return new(orderRoom).use() }
 
 // working is the order's state at the venue.
 type working uint8

@@ -161,9 +161,8 @@ func (d *Manager) perform(o *Output) {
 	case OutMassCancel:
 		_ = d.p.Gateway.MassCancel(o.Scope()) // each order is also cancelled individually
 	case OutEvent:
-		e := o.Event
-		e.Evidence = uint64(d.evidence)
-		d.emit(e)
+		o.Event.Evidence = uint64(d.evidence)
+		d.emit(&o.Event)
 	case OutFlag:
 		d.flagged(o)
 	}
@@ -188,7 +187,7 @@ func (d *Manager) execute(e *Event) {
 		Exec:   e.Exec, Order: heldID(e.Order, e.OrderID), Strategy: e.Strategy, Instrument: e.Instrument, Side: e.Side,
 		Qty: e.LastQty, Price: e.LastPx, Was: e.Was, WasPrice: e.WasPx, Fee: e.Fee,
 	})
-	d.confirm(*e)
+	d.confirm(e)
 	d.positionMoved(e.Instrument, e.LastQty*market.Qty(e.Side.Sign()))
 }
 
@@ -232,7 +231,7 @@ func (d *Manager) flagged(o *Output) {
 	}
 }
 
-func (d *Manager) emit(e Event) {
+func (d *Manager) emit(e *Event) {
 	switch {
 	case e.Replay || d.inheriting || d.m.session != sessionOpen: // past activity does not count towards rate limits
 	case e.Kind == EventFill && !e.isFee():
@@ -243,9 +242,9 @@ func (d *Manager) emit(e Event) {
 	case e.Kind == EventRejected && (e.Reason == ReasonVenue || e.Reason == ReasonBusiness):
 		d.p.Gate.Count(risk.Rejected, e.Strategy, d.now)
 	}
-	d.watch(&e)
+	d.watch(e)
 	if d.p.Listener != nil {
-		d.p.Listener(e)
+		d.p.Listener(*e)
 	}
 }
 
@@ -334,13 +333,19 @@ func (d *Manager) tick() {
 		n++
 	}
 	for i := range n {
-		d.step(Timeout{ID: d.timers[i].id})
+		if d.m.unanswered(d.timers[i].id) {
+			d.step(Timeout{ID: d.timers[i].id})
+		}
 	}
 	d.timers = append(d.timers[:0], d.timers[n:]...)
 	d.silence()
 	d.reviewCopy()
 	d.retryDeferred()
 	d.p.Gate.Watch(d.now)
+	if d.m.compactionDue() {
+		d.rows.count()
+		d.m.compact()
+	}
 }
 
 func (d *Manager) recall(v Recall) {
@@ -353,18 +358,30 @@ func (d *Manager) recall(v Recall) {
 			r.Orders = append(r.Orders, o)
 		}
 	}
-	r.Positions = d.m.PositionsOf(v.Strategy)
 	r.Stocks, r.Executions = d.m.StocksOf(v.Strategy), d.m.ExecutionsOf(v.Strategy)
+	r.Positions = sumPositions(r.Stocks, r.Executions)
 	r.Brackets = d.m.bracketsOf(v.Strategy)
 	if v.Reply != nil {
 		v.Reply(r)
 	}
 }
 
+// sumPositions gives the result of Machine.PositionsOf without reading every order again.
+func sumPositions(stocks []Stock, executions []Execution) []Position {
+	held := map[market.Instrument]market.Qty{}
+	for _, s := range stocks {
+		held[s.Instrument] = s.Inventory.Qty()
+	}
+	for i := range executions {
+		held[executions[i].Instrument] += executions[i].Qty
+	}
+	return sortedPositions(held)
+}
+
 // causesOf returns the idempotency keys of a strategy's retained orders.
 func (m *Machine) causesOf(strategy string) (out []risk.Cause) {
-	for key, o := range m.causes {
-		if key == (idempotencyKey{strategy, o.cause}) {
+	for o := range m.each(everyPage) {
+		if o.Strategy == strategy && o.cause != noCause && (o.packed || m.causes[idempotencyKey{strategy, o.cause}] == o) {
 			out = append(out, o.cause)
 		}
 	}

@@ -75,7 +75,7 @@ func (d *Manager) sendQuestion(q Question) {
 // flushPaced sends what the rate limits have held back.
 func (d *Manager) flushPaced() {
 	d.cancels.flush(d.now.Mono, func(c Cancel) bool {
-		q := requestNamed(d.m.ids[c.ID], c.ID)
+		q := requestNamed(d.m.byID(c.ID), c.ID)
 		return q != nil && q.ev.open()
 	}, d.sendCancel)
 	d.questions.flush(d.now.Mono, func(q Question) bool {

@@ -28,7 +28,7 @@ func (d *Manager) tryPlace(v deferredOrder) {
 	if id, ok := d.m.ByCause(in.Strategy, in.Cause); ok {
 		o, _ := d.m.Order(Ref{ID: id})
 		e := eventOf(EventRepeated, o)
-		d.emit(e)
+		d.emit(&e)
 		return
 	}
 	in.ID, in.Account = d.nextID(), d.p.Options.Account
@@ -132,7 +132,7 @@ func refusalOf(err error) Reason {
 }
 
 func (d *Manager) refuse(in risk.Intent, why Reason) {
-	d.emit(Event{
+	d.emit(&Event{
 		Kind: EventRefused, Request: in.ID, Cause: in.Cause, Strategy: in.Strategy, Instrument: in.Instrument,
 		Side: in.Side, Qty: in.Qty, Price: in.Price, Reason: why,
 	})

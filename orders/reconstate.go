@@ -59,8 +59,8 @@ func (d *Manager) report(tick bool) {
 	d.opened = false
 }
 
-// reconciled builds the report for the risk engine. The digest covers every order, so it is
-// computed only after a full comparison.
+// reconciled builds the report for the risk engine. The digest covers the positions and every
+// order that is not packed, so it is computed only after a full comparison.
 func (d *Manager) reconciled(compared bool) risk.Reconciled {
 	r := risk.Reconciled{
 		Account: d.p.Options.Account, Epoch: d.p.Log.Epoch(), Unknown: d.m.Unknown(), Differences: d.m.Differences(),
@@ -68,7 +68,7 @@ func (d *Manager) reconciled(compared bool) risk.Reconciled {
 	if !compared {
 		return r
 	}
-	digest := d.m.Digest()
+	digest := d.m.digest(noPage)
 	for _, b := range digest[:8] {
 		r.Digest = r.Digest<<8 | uint64(b)
 	}

@@ -33,7 +33,7 @@ func (d *Manager) replace(v ReplaceOrder) {
 		if _, seen := d.m.ByCause(o.Strategy, v.Cause); seen {
 			e := d.m.describe(EventRepeated, o, "")
 			e.Of = o.cause
-			d.emit(e)
+			d.emit(&e)
 			return
 		}
 	}
@@ -159,7 +159,7 @@ func (d *Manager) appendChange(permit risk.Permit, o *order, c Change) {
 func (d *Manager) refuseChange(o *order, c *Change, why Reason) {
 	e := d.m.describe(EventRefused, o, c.ID)
 	e.Reason, e.Cause, e.Of = why, c.Cause, o.cause
-	d.emit(e)
+	d.emit(&e)
 }
 
 // refuseMissing is refuseChange for an order that does not exist or belongs to another strategy.
@@ -168,7 +168,7 @@ func (d *Manager) refuseMissing(v *ReplaceOrder, id market.ClOrdID, why Reason) 
 	if in := v.intent; in != nil {
 		e.Instrument, e.Side = in.Instrument, in.Side
 	}
-	d.emit(e)
+	d.emit(&e)
 }
 
 func (d *Manager) sendReplace(r Replace) {

@@ -129,7 +129,6 @@ func (d *Manager) load(r journal.Record) error {
 		p.m.partial = d.m.partial
 		d.m, d.nextIn = p.m, p.nextIn
 		d.m.watched = true
-		d.rows.begin(d.m) // checkpoints do not store order creation times
 	}
 	d.read = covers
 	return nil

@@ -38,10 +38,9 @@ func (m *Machine) report(r *Report) {
 	o.arrived = o.arrived || r.Type != ExecRejected
 	m.remember(o, r)
 	if r.OrderID != "" && o.oid == "" {
-		o.oid = r.OrderID
-		m.oids[r.OrderID] = o
+		m.setOrderID(o, r.OrderID)
 	}
-	if r.Orig != "" && m.ids[r.Orig] != o {
+	if r.Orig != "" && m.byID(r.Orig) != o {
 		m.flag(FlagOrigMismatch, o, r.ID)
 	}
 	m.check(o, r, m.apply(o, r))
@@ -81,7 +80,7 @@ func (m *Machine) adopt(r *Report) *order {
 		m.ids[r.ID] = o
 	}
 	if r.OrderID != "" {
-		m.oids[r.OrderID] = o
+		m.setOrderID(o, r.OrderID)
 	}
 	m.touch(o)
 	m.flag(FlagForeignOrder, o, r.ID)
@@ -309,7 +308,7 @@ func (o *order) overtaken(q *request) bool {
 // use it from now on.
 func (m *Machine) joinChain(o *order, r *Report) {
 	o.adoptPrice(r.Price)
-	if r.ID != "" && m.ids[r.ID] == nil {
+	if r.ID != "" && m.byID(r.ID) == nil {
 		o.reqs = append(o.reqs, request{id: r.ID, orig: r.Orig, kind: kindReplace, ev: accepted, qty: r.Qty, px: o.px})
 		m.ids[r.ID] = o
 	}

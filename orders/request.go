@@ -37,7 +37,8 @@ func (m *Machine) create(c *Create) {
 			return
 		}
 	}
-	o := &order{New: c.New, cause: c.Cause, ttl: c.TTL, qty: c.Qty, px: c.Price, w: wSent, round: m.round}
+	o := newOrder()
+	o.New, o.cause, o.ttl, o.qty, o.px, o.w, o.round = c.New, c.Cause, c.TTL, c.Qty, c.Price, wSent, m.round
 	o.reqs = append(o.reqs, request{id: c.ID, kind: kindNew, ev: journalled, qty: c.Qty, px: c.Price, held: c.Held})
 	m.add(o)
 	m.ids[c.ID] = o
@@ -48,7 +49,7 @@ func (m *Machine) create(c *Create) {
 }
 
 func (m *Machine) arm(id market.ClOrdID) {
-	o := m.ids[id]
+	o := m.byID(id)
 	q := requestNamed(o, id)
 	if q == nil || !q.held || q.ev != journalled {
 		return
@@ -59,8 +60,8 @@ func (m *Machine) arm(id market.ClOrdID) {
 
 // handOver rechecks the session and the request's age, then sends it. The send is journalled
 // afterwards, so recovery assumes that any request that is not held may have been sent.
-func (m *Machine) handOver(id market.ClOrdID) {
-	o := m.ids[id]
+func (m *Machine) handOver(id market.ClOrdID, record Input) {
+	o := m.byID(id)
 	q := requestNamed(o, id)
 	if q == nil || q.ev != journalled || q.held || q.kind == kindCancel {
 		return
@@ -80,19 +81,19 @@ func (m *Machine) handOver(id market.ClOrdID) {
 	}
 	q.ev = sent
 	m.touch(o)
-	s := m.sendOf(o)
+	out := m.output(OutPlace)
+	out.send, out.Event.Order = m.sendOf(o), o.ID
+	s := &out.send
 	s.order.ID, s.order.Qty, s.order.Price, s.orig = id, q.qty, q.px, q.orig
-	k := OutPlace
 	if q.kind == kindReplace {
-		k, s.order.StopPrice = OutReplace, q.stop
+		out.Kind, s.order.StopPrice = OutReplace, q.stop
 	}
-	m.out = append(m.out, Output{Kind: k, send: s, Event: Event{Order: o.ID}})
-	m.record(HandOver{ID: id})
+	m.record(record)
 }
 
 // unsent ends a request that was definitely not sent.
 func (m *Machine) unsent(u Unsent) {
-	o := m.ids[u.ID]
+	o := m.byID(u.ID)
 	q := requestNamed(o, u.ID)
 	if q == nil || !q.ev.open() || q.ev == acked {
 		return
@@ -247,7 +248,9 @@ func (m *Machine) change(c *Change) {
 	o.reqs = append(o.reqs, q)
 	m.ids[c.ID] = o
 	if c.Cause != (risk.Cause{}) {
-		m.causes[idempotencyKey{o.Strategy, c.Cause}] = o
+		key := idempotencyKey{o.Strategy, c.Cause}
+		m.byCause(key) // a packed order would keep it
+		m.causes[key], o.replaceCauses = o, append(o.replaceCauses, c.Cause)
 	}
 	m.touch(o)
 }

@@ -59,7 +59,7 @@ func (m *Machine) addPlaceholders() {
 		}
 		for seq := b.from; seq <= b.to; seq++ {
 			id, err := MakeID(b.group, b.epoch, seq)
-			if err == nil && m.ids[id] == nil {
+			if err == nil && m.byID(id) == nil {
 				m.phantom(id)
 			}
 		}
@@ -91,8 +91,7 @@ func (m *Machine) recover(o *order, r *Report) bool {
 	o.Short = r.Short
 	o.phantom, o.foreign, o.recovered = false, true, true
 	if r.OrderID != "" && o.oid == "" {
-		o.oid = r.OrderID
-		m.oids[r.OrderID] = o
+		m.setOrderID(o, r.OrderID)
 	}
 	m.phantoms--
 	if !o.toldClosed {

@@ -2,7 +2,7 @@ package orders
 
 import (
 	"cmp"
-	"maps"
+	"iter"
 	"math"
 	"slices"
 	"time"
@@ -38,36 +38,67 @@ func (n idRank) compare(other idRank) int {
 // retire removes the orders that have been closed for at least keep. Each call ages an order by at
 // most one day, because a longer gap may be a clock correction.
 func (m *Machine) retire(last, now int64, keep time.Duration) {
-	going, leap := false, max(0, now-last-int64(longestDay))
-	for _, o := range m.orders {
+	leap := max(0, now-last-int64(longestDay))
+	age := func(over int64) int64 {
+		switch {
+		case over == 0 || over > now: // it ended since the last day began, or the clock was set back
+			return now
+		case last > 0:
+			return over + leap
+		}
+		return over
+	}
+	old := func(over int64) bool { return now-over >= int64(keep) }
+	expired := func(o *order) bool { return old(o.over) && o.settled() && !m.inOpenBlock(o) && !m.inBracket(o) }
+	m.archive.age(age)
+	due := func(p *page) bool { return slices.ContainsFunc(p.overs, old) }
+	going, c := false, carry{last: map[positionKey]uint64{}}
+	for o := range m.each(due) {
 		if !o.toldClosed || o.phantom {
 			continue
 		}
-		if o.over == 0 || o.over > now { // it ended since the last day began, or the clock was set back
-			o.over = now
-		} else if last > 0 {
-			o.over += leap
+		if !o.packed {
+			o.over = age(o.over)
 		}
-		o.leaving = now-o.over >= int64(keep) && o.settled() && !m.inOpenBlock(o) && !m.inBracket(o)
-		going = going || o.leaving
+		if o.leaving = expired(o); o.leaving {
+			going = true
+			c.include(o)
+		}
 	}
-	if !going {
-		return
+	if going {
+		m.remove(&c, due, func(o *order) bool { return o.leaving || o.packed && expired(o) })
 	}
-	m.carryForward()
+}
+
+// remove drops the orders for which leaves is true, and carries forward the executions that c
+// covers. Packed orders that leave are in the due pages.
+func (m *Machine) remove(c *carry, due func(*page) bool, leaves func(*order) bool) {
+	var ordinary []*order
 	for _, o := range m.orders {
-		if o.leaving {
+		if o.leaving || len(o.execs) > 0 && o.execs[0].nth <= c.newest {
+			ordinary = append(ordinary, o)
+		}
+	}
+	affected := func(p *page) bool { return due(p) || p.firstExec <= c.newest }
+	broken := m.carryForward(c, m.among(ordinary, affected))
+	m.update(ordinary, affected, func(o *order) {
+		if len(broken) > 0 && broken[o.positionKey()] {
+			o.leaving = false
+			return
+		}
+		for i := range o.execs {
+			o.execs[i].stocked = o.execs[i].stocked || c.covers(o, &o.execs[i])
+		}
+		if o.leaving = leaves(o); o.leaving {
 			m.leave(o)
 		}
-	}
-	m.orders = slices.DeleteFunc(m.orders, func(o *order) bool { return o.leaving })
-	m.live = slices.DeleteFunc(m.live, func(o *order) bool { return o.leaving }) // do not wait for the next sweep
-	maps.DeleteFunc(m.ids, func(_ market.ClOrdID, o *order) bool { return o.leaving })
-	maps.DeleteFunc(m.oids, func(_ string, o *order) bool { return o.leaving })
-	maps.DeleteFunc(m.reports, func(k reportKey, _ market.Qty) bool { return k.order.leaving })
-	maps.DeleteFunc(m.causes, func(_ idempotencyKey, o *order) bool { return o.leaving })
-	maps.DeleteFunc(m.execs, func(_ execKey, o *order) bool { return o == nil || o.leaving }) // a report without an order had no effect, so a repeat is harmless
+	})
+	m.orders = slices.DeleteFunc(m.orders, isLeaving)
+	m.live = slices.DeleteFunc(m.live, isLeaving) // do not wait for the next sweep
+	m.retired = m.watched
 }
+
+func isLeaving(o *order) bool { return o.leaving }
 
 // longestDay is the length of the day on which daylight saving time ends.
 const longestDay = 25 * time.Hour
@@ -102,8 +133,8 @@ func (m *Machine) leave(o *order) {
 			m.spent[group] = n
 		}
 	}
-	if m.watched {
-		m.left = append(m.left, o)
+	if !o.packed {
+		m.unregister(o)
 	}
 	if o.cum != 0 {
 		s := m.carried[o.positionKey()]
@@ -132,7 +163,7 @@ func (t *turnover) less(qty market.Qty) {
 }
 
 // taken reports whether id belongs to a current or retired order.
-func (m *Machine) taken(id market.ClOrdID) bool { return m.ids[id] != nil || m.isSpent(id) }
+func (m *Machine) taken(id market.ClOrdID) bool { return m.byID(id) != nil || m.isSpent(id) }
 
 // isSpent reports whether id is in the retired range. IDs in open reserved blocks are excluded,
 // because they may still be used.
@@ -189,25 +220,32 @@ func (m *Machine) answerOnRetired(r *Report) *order {
 	return o
 }
 
-// carryForward adds the executions of retiring orders to the carried-forward positions. It includes
-// earlier executions of other orders, because cost depends on execution order. On overflow the
-// affected orders are not retired.
-func (m *Machine) carryForward() {
-	last, newest := map[positionKey]uint64{}, uint64(0) // newest spares most lookups in last
-	for _, o := range m.orders {
-		for i := range o.execs {
-			if o.leaving {
-				last[o.positionKey()] = max(last[o.positionKey()], o.execs[i].nth)
-				newest = max(newest, o.execs[i].nth)
-			}
-		}
+// carry selects the executions to carry forward: those of retiring orders and, because cost depends
+// on execution order, the earlier ones of the same positions.
+type carry struct {
+	last   map[positionKey]uint64 // arrival number of the last one
+	newest uint64                 // the highest in last; spares most lookups
+}
+
+func (c *carry) include(o *order) {
+	for i := range o.execs {
+		c.last[o.positionKey()] = max(c.last[o.positionKey()], o.execs[i].nth)
+		c.newest = max(c.newest, o.execs[i].nth)
 	}
+}
+
+func (c *carry) covers(o *order, e *execution) bool {
+	return e.nth <= c.newest && e.nth <= c.last[o.positionKey()]
+}
+
+// carryForward adds the executions that c covers to the carried-forward positions. It returns the
+// positions that it left unchanged because they would overflow; their orders are not retired.
+func (m *Machine) carryForward(c *carry, orders iter.Seq[*order]) (broken map[positionKey]bool) {
 	var all []executed
-	for _, o := range m.orders {
-		key := o.positionKey()
+	for o := range orders {
 		for i := range o.execs {
-			if e := &o.execs[i]; e.listed() && e.nth <= newest && e.nth <= last[key] {
-				all = append(all, o.executed(e, key))
+			if e := &o.execs[i]; e.listed() && c.covers(o, e) {
+				all = append(all, o.executed(e, o.positionKey()))
 			}
 		}
 	}
@@ -230,14 +268,7 @@ func (m *Machine) carryForward() {
 			*m.carried[key] = s
 		}
 	}
-	for _, o := range m.orders {
-		key := o.positionKey()
-		o.leaving = o.leaving && !broken[key]
-		for i := range o.execs {
-			e := &o.execs[i]
-			e.stocked = e.stocked || e.nth <= newest && !broken[key] && e.nth <= last[key]
-		}
-	}
+	return broken
 }
 
 func (m *Machine) carriedOf(key positionKey) *carried {

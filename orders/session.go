@@ -28,7 +28,8 @@ func (m *Machine) link(e LinkEvent) {
 }
 
 func (m *Machine) add(o *order) {
-	o.listed, o.heard = true, m.now
+	o.listed, o.heard, o.serial, o.unstamped = true, m.now, m.created, m.watched
+	m.created++
 	m.orders = append(m.orders, o)
 	m.live = append(m.live, o)
 }

@@ -143,7 +143,7 @@ func (o *order) worsePrice(a, b market.Price) market.Price {
 func (m *Machine) settle() {
 	for i := 0; i < len(m.touched); i++ {
 		o := m.touched[i]
-		o.touched = false
+		o.touched, o.row = false, nil
 		if m.watched {
 			m.changed = append(m.changed, o)
 		}
@@ -218,7 +218,8 @@ func (m *Machine) tellHeld(o *order) {
 	}
 	o.toldQty, o.toldPrice, o.toldDoubt = h.Qty, h.Price, h.Unknown
 	n := o.first()
-	m.out = append(m.out, Output{Kind: OutHold, Held: h, Unsent: n != nil && n.ev == unsent && o.cum == 0})
+	out := m.output(OutHold)
+	out.Held, out.Unsent = h, n != nil && n.ev == unsent && o.cum == 0
 }
 
 func (o *order) heldNow() risk.Held {

@@ -90,8 +90,8 @@ func (m *Machine) moved(o *order, net market.Qty, px market.Price, fee market.No
 	if net == 0 && k == EventFill {
 		return &Event{} // already counted, so no event is emitted
 	}
-	m.out = append(m.out, Output{Kind: OutExecute, Event: m.describe(k, o, "")})
-	x := &m.out[len(m.out)-1].Event
+	x := &m.output(OutExecute).Event
+	m.describeIn(x, k, o)
 	x.Exec, x.LastQty, x.LastPx, x.Fee = exec, net, px, fee
 	if k == EventRestated {
 		return x

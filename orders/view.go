@@ -2,11 +2,7 @@ package orders
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/binary"
-	"hash"
 	"iter"
-	"maps"
 	"slices"
 
 	"github.com/failshut/failshut/market"
@@ -71,7 +67,7 @@ func (m *Machine) Order(r Ref) (OrderState, bool) {
 // have been sent just before a crash; see [Machine.Reserved].
 func (m *Machine) Orders() iter.Seq[OrderState] {
 	return func(yield func(OrderState) bool) {
-		for _, o := range m.orders {
+		for o := range m.each(everyPage) {
 			if !o.phantom && !yield(m.copyOf(o)) {
 				return
 			}
@@ -87,7 +83,7 @@ type idempotencyKey struct {
 
 // ByCause returns the order that the strategy placed or replaced with the idempotency key c.
 func (m *Machine) ByCause(strategy string, c risk.Cause) (market.ClOrdID, bool) {
-	o := m.causes[idempotencyKey{strategy, c}]
+	o := m.byCause(idempotencyKey{strategy, c})
 	if o == nil || c == (risk.Cause{}) {
 		return "", false
 	}
@@ -98,9 +94,11 @@ func (m *Machine) ByCause(strategy string, c risk.Cause) (market.ClOrdID, bool) 
 func (m *Machine) Position(i market.Instrument) market.Qty { return m.pos[i] }
 
 // Positions returns every position that is not 0, by instrument.
-func (m *Machine) Positions() []Position {
+func (m *Machine) Positions() []Position { return sortedPositions(m.pos) }
+
+func sortedPositions(held map[market.Instrument]market.Qty) []Position {
 	var out []Position
-	for i, q := range m.pos {
+	for i, q := range held {
 		if q != 0 {
 			out = append(out, Position{Instrument: i, Qty: q})
 		}
@@ -161,7 +159,7 @@ func (m *Machine) ExecutionsOf(strategy string) []Execution {
 		nth uint64
 	}
 	var all []numbered
-	for _, o := range m.orders {
+	for o := range m.each(hasExecutions) {
 		if o.Strategy != strategy {
 			continue
 		}
@@ -212,12 +210,15 @@ func (m *Machine) Session() string { return sessionNames[m.session] }
 // Accepts reports whether the session is open for new orders.
 func (m *Machine) Accepts() bool { return m.session == sessionOpen }
 
-func (m *Machine) copyOf(o *order) OrderState {
+func (m *Machine) copyOf(o *order) OrderState { return o.state(m.day, nil) }
+
+// state returns a copy of o on the given trading day. It appends the executions to room.
+func (o *order) state(day int32, room []Executed) OrderState {
 	held, _ := o.held()
 	s := OrderState{
 		New: o.New, Cause: o.cause, OrderID: o.oid, Foreign: o.foreign, Status: o.status(), Total: o.qty, Limit: o.px,
 		Cum: o.cum, Leaves: o.leaves(), Avg: o.avg(), Held: held, InForce: o.inForce(), Next: o.next(),
-		Closed: o.closed(), Reason: o.why, Trigger: o.stopPrice(false), DayCum: o.today(m.day),
+		Closed: o.closed(), Reason: o.why, Trigger: o.stopPrice(false), DayCum: o.today(day),
 	}
 	s.Closing = o.closing && !s.Closed
 	s.DayQty = o.qty - (o.cum - s.DayCum)
@@ -233,77 +234,9 @@ func (m *Machine) copyOf(o *order) OrderState {
 	}
 	for i := range o.execs {
 		if e := &o.execs[i]; !e.gone {
-			s.Executed = append(s.Executed, Executed{ID: e.id, Qty: e.qty, Price: e.px, Fee: e.fee, Day: e.day, Synthetic: e.synthetic})
+			room = append(room, Executed{ID: e.id, Qty: e.qty, Price: e.px, Fee: e.fee, Day: e.day, Synthetic: e.synthetic})
+			s.Executed = room
 		}
 	}
 	return s
-}
-
-// Digest returns a hash of the order state, for checking that a journal replay reproduces it. It
-// covers quantities, executions, IDs, final states and positions. It omits the progress of pending
-// requests and UNKNOWN status, which a restart changes.
-func (m *Machine) Digest() [32]byte {
-	h := sha256.New()
-	for _, o := range m.orders {
-		if !o.phantom {
-			o.digest(h)
-		}
-	}
-	for _, p := range m.Positions() {
-		text(h, p.Instrument.String())
-		number(h, int64(p.Qty))
-	}
-	for _, k := range slices.SortedFunc(maps.Keys(m.carried), positionKey.compare) {
-		text(h, k.strategy)
-		text(h, k.instrument.String())
-		sum, _ := m.carried[k].inventory.AppendBinary(nil)
-		h.Write(sum)
-		digestFee(h, m.carried[k].fees)
-	}
-	return [32]byte(h.Sum(nil))
-}
-
-func (o *order) digest(h hash.Hash) {
-	text(h, string(o.ID))
-	text(h, o.oid)
-	text(h, o.Instrument.String())
-	for _, v := range []int64{int64(o.Side), int64(o.TIF), int64(o.qty), int64(o.px), int64(o.cum), int64(o.greatest)} {
-		number(h, v)
-	}
-	end := int64(0)
-	if o.ended() {
-		end = int64(o.w)
-		text(h, string(o.why))
-	}
-	number(h, end)
-	for i := range o.reqs {
-		text(h, string(o.reqs[i].id))
-	}
-	for i := range o.execs {
-		if e := &o.execs[i]; !e.gone {
-			text(h, e.id)
-			number(h, int64(e.qty))
-			number(h, int64(e.px))
-			number(h, int64(e.day))
-			digestFee(h, e.fee)
-		}
-	}
-}
-
-// digestFee skips a fee of 0, so that checkpoints written without fees keep their digests.
-func digestFee(h hash.Hash, fee market.Notional) {
-	if !fee.IsZero() {
-		text(h, fee.String())
-	}
-}
-
-func text(h hash.Hash, s string) {
-	number(h, int64(len(s)))
-	h.Write([]byte(s))
-}
-
-func number(h hash.Hash, v int64) {
-	var b [8]byte
-	binary.LittleEndian.PutUint64(b[:], uint64(v))
-	h.Write(b[:])
 }

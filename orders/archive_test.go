@@ -1,0 +1,193 @@
+package orders_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"runtime"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/failshut/failshut/internal/testing/soak"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
+
+// packingPair gives the same inputs to a machine that packs its closed orders at once and to one
+// that never does.
+type packingPair struct {
+	t             *testing.T
+	name          string
+	r             *rand.Rand
+	packed, plain *orders.Machine
+	mostPacked    int
+}
+
+func newPackingPair(t *testing.T, seed uint64, run int) *packingPair {
+	p := &packingPair{t: t, name: fmt.Sprintf("-seed %d, run %d", seed, run), r: rand.New(rand.NewPCG(seed, uint64(run)))}
+	o := orders.Options{Account: account, SessionOpen: true, ExecKey: orders.ExecKey(run % 3)}
+	p.packed, p.plain = orders.NewMachine(o), orders.NewMachine(o)
+	return p
+}
+
+func (p *packingPair) step(now int64, in orders.Input) {
+	p.t.Helper()
+	if skip := []uint64{0, 0, 0, 0, 50, 128 << 16}[p.r.IntN(6)]; skip < 100 || p.r.IntN(20) == 0 {
+		p.packed.SkipSerials(skip)
+		p.plain.SkipSerials(skip)
+	}
+	got, want := p.packed.Step(now, in), p.plain.Step(now, in)
+	if len(got) != len(want) || len(got) > 0 && !reflect.DeepEqual(got, want) {
+		p.t.Fatalf("%s: %T%+v gives\n%+v, want\n%+v", p.name, in, in, got, want)
+	}
+	p.plain.InDoubt() // like Pack, it drops closed orders from the list of live ones
+	p.packed.Pack()
+}
+
+// compare checks every view of the state, before and after a checkpoint, and then every field.
+func (p *packingPair) compare(strategies ...string) {
+	p.t.Helper()
+	p.mostPacked = p.packed.Packed()
+	restored, err := p.packed.Checkpointed()
+	if err != nil {
+		p.t.Fatalf("%s: %v", p.name, err)
+	}
+	views := func(m *orders.Machine) []any {
+		positions, held := m.Restored()
+		all := []any{m.Digest(), slices.Collect(m.Orders()), positions, held}
+		for _, s := range strategies {
+			all = append(all, m.ExecutionsOf(s), m.StocksOf(s), m.PositionsOf(s))
+		}
+		for o := range m.Orders() {
+			byID, _ := m.Order(orders.Ref{ID: o.ID})
+			byOrderID, _ := m.Order(orders.Ref{OrderID: o.OrderID})
+			byCause, _ := m.ByCause(o.Strategy, o.Cause)
+			all = append(all, byID, byOrderID, byCause)
+		}
+		return all
+	}
+	want := views(p.plain)
+	for _, m := range []*orders.Machine{p.packed, restored} {
+		if got := views(m); !reflect.DeepEqual(got, want) {
+			p.t.Fatalf("%s: the state is\n%+v, want\n%+v", p.name, got, want)
+		}
+	}
+	if field := orders.DifferUnpacked(p.packed, p.plain); field != "" {
+		p.t.Fatalf("%s: %s", p.name, field)
+	}
+}
+
+// The inputs are arbitrary, and the venue reuses order IDs and execution IDs.
+func TestPackingChangesNoOutcomeOfArbitraryInputs(t *testing.T) {
+	s, packed := drawSeed(t), 0
+	for run := range soak.N(300, 30_000) {
+		p := newPackingPair(t, s, run)
+		w := newWorld(p.r)
+		w.m = p.plain
+		for step := range int64(80) {
+			in := w.draw()
+			switch v := in.(type) {
+			case orders.Create:
+				v.Cause = risk.Cause{byte(step + 1)}
+				in = v
+			case orders.Change:
+				v.Cause = risk.Cause{1: byte(p.r.IntN(3))}
+				in = v
+			case orders.Report:
+				v.OrderID = []string{"", "V1", "V2", "V3"}[p.r.IntN(4)]
+				v.ID = []market.ClOrdID{v.ID, v.ID, "", market.ClOrdID("F" + strconv.Itoa(p.r.IntN(9)))}[p.r.IntN(4)]
+				if p.r.IntN(3) == 0 {
+					v.Type, v.Status, v.Cum, v.Leaves = orders.ExecCanceled, orders.StatusCanceled, 0, 0
+				}
+				in = v
+			case orders.NewDay:
+				in = orders.NewDay{At: dawn + step*day}
+			}
+			p.step(step*int64(time.Second), in)
+		}
+		p.compare("")
+		packed += p.mostPacked
+	}
+	if packed < 100 {
+		t.Errorf("-seed %d: %d orders were packed, want at least 100", s, packed)
+	}
+}
+
+// The venue keeps to the rules, repeats old reports and busts old fills while orders are retired.
+func TestPackingChangesNoOutcomeOverWeeks(t *testing.T) {
+	s, packed := drawSeed(t), 0
+	for run := range soak.N(12, 2_000) {
+		p := newPackingPair(t, s, run)
+		w := newTwins(p.r)
+		for range 400 {
+			w.one()
+		}
+		for _, r := range w.recs {
+			_, now, in, err := orders.Decode(r)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if v, ok := in.(orders.NewDay); ok {
+				v.Keep = time.Duration(int64(run%12) * day)
+				in = v
+			}
+			p.step(now, in)
+		}
+		p.compare("s", "other")
+		packed += p.mostPacked
+	}
+	if packed < 30 {
+		t.Errorf("-seed %d: %d orders were packed, want at least 30", s, packed)
+	}
+}
+
+// filledOrders replays n filled orders with IDs, prices and times like those of a live account.
+func filledOrders(n int) *orders.Machine {
+	m, r := orders.NewMachine(orders.Options{Account: account, SessionOpen: true}), rand.New(rand.NewPCG(1, 2))
+	now, px := int64(0), market.Price(100e9)
+	for i := range n {
+		now, px = now+r.Int64N(1e9), px+market.Price(r.IntN(7)-3)*1e7
+		id, _ := orders.MakeID("10", 1, uint64(i+1))
+		o := ours{New: orders.New{
+			ID: id, Account: account, Strategy: strategy, Instrument: acme, Side: market.Side(1 + i%2), Type: market.Limit,
+			TIF: market.IOC, Qty: market.Unit, Price: px, Decided: now,
+		}}
+		m.Fold(now, orders.Create{New: o.New, Cause: risk.Cause{1, 16: byte(i >> 16), byte(i >> 8), byte(i)}})
+		m.Fold(now, orders.HandOver{ID: id})
+		m.Fold(now, o.says(orders.ExecNew, orders.StatusNew, "E"+strconv.Itoa(2*i)))
+		o.cum = o.Qty
+		fill := o.says(orders.ExecTrade, orders.StatusFilled, "E"+strconv.Itoa(2*i+1))
+		fill.LastQty, fill.LastPx = o.Qty, px
+		m.Fold(now+r.Int64N(1e6), fill)
+	}
+	return m
+}
+
+func TestReplayPacksOlderOrders(t *testing.T) {
+	if m := filledOrders(2_000); m.Packed() < 700 || m.Packed() > 2_000-1_024 {
+		t.Errorf("%d of 2,000 closed orders are packed, want all but the newest 1,024 to 1,300", m.Packed())
+	}
+}
+
+// BenchmarkClosedOrders reports the state machine's memory for each filled order, and the time to
+// read all of them, as a strategy's restart does.
+func BenchmarkClosedOrders(b *testing.B) {
+	const n = 200_000
+	heap := func() float64 {
+		var s runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&s)
+		return float64(s.HeapAlloc)
+	}
+	before := heap()
+	m := filledOrders(n)
+	size := (heap() - before) / n
+	for b.Loop() {
+		m.ExecutionsOf(strategy)
+	}
+	b.ReportMetric(size, "live-B/order")
+	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/n, "read-ns/order")
+}
