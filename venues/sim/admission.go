@@ -7,8 +7,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-func orderOf(req *Request) *order {
-	return &order{
+func orderOf(req *Request) order {
+	return order{
 		cl0: req.ClOrdID, side: req.Side, typ: req.Type, tif: req.TIF, px: req.Price, stop: req.StopPx, post: req.PostOnly, qty: req.Qty,
 		paperOrder: paperOrder{bracket: req.Bracket, takeProfit: req.TakeProfit},
 	}

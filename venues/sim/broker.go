@@ -72,7 +72,7 @@ func (h *exchangeState) restartNumbering() {
 // assignOrderID gives a new order its ledger ID, which ends in its daily ID.
 func (h *exchangeState) assignOrderID(o *order) {
 	if !h.cfg.Broker.DailyOrderIDs || o.account.session == nil {
-		o.oid = h.prefix + strconv.FormatUint(o.ref, 10)
+		o.oid = h.slabs.id(h.prefix, "", o.ref)
 		return
 	}
 	for {

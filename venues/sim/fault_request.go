@@ -76,7 +76,7 @@ func (h *exchangeState) proposedOrder(s *session, req *Request) *order {
 	if s.account.byCl[req.ClOrdID] != nil && (h.cfg.Dedupe == DedupeStrict || (h.cfg.Dedupe == DedupePossResend && req.PossResend)) {
 		return nil
 	}
-	o := orderOf(req)
+	o := new(orderOf(req))
 	if _, why := h.validateOrder(s.account, o, req.Symbol); why != "" {
 		return nil
 	}

@@ -275,6 +275,9 @@ func (g *Gateway) onReply(mine uint64, r Reply) {
 		g.planNextLogon(r.Body)
 	}
 	for _, in := range g.inbound(o, r.Body) {
+		if in == nil {
+			break
+		}
 		if err := g.cfg.Hand(in); err != nil {
 			g.fail(r, err)
 			return
@@ -319,50 +322,53 @@ func (g *Gateway) fail(r Reply, err error) {
 	}
 }
 
+// inbounds holds up to two messages; the rest is nil.
+type inbounds [2]orders.Inbound
+
 // inbound translates a reply into messages for the order manager.
-func (g *Gateway) inbound(o orders.Origin, b Body) []orders.Inbound {
+func (g *Gateway) inbound(o orders.Origin, b Body) inbounds {
 	switch b := b.(type) {
 	case Welcome:
 		logon := orders.Link{Origin: o, Event: orders.LinkLogon}
 		if b.Reset { // unread reports can no longer be resent
-			return []orders.Inbound{logon, orders.Missed{Origin: o, Why: "sequence reset", Reset: true}}
+			return inbounds{logon, orders.Missed{Origin: o, Why: "sequence reset", Reset: true}}
 		}
-		return []orders.Inbound{logon}
+		return inbounds{logon}
 	case Replayed:
-		return []orders.Inbound{orders.Link{Origin: o, Event: orders.LinkReplayed}}
+		return inbounds{orders.Link{Origin: o, Event: orders.LinkReplayed}}
 	case Refused:
-		return []orders.Inbound{orders.Link{Origin: o, Event: orders.LinkLogout, Why: "refused: " + b.Err.Error()}}
+		return inbounds{orders.Link{Origin: o, Event: orders.LinkLogout, Why: "refused: " + b.Err.Error()}}
 	case LoggedOut:
-		return []orders.Inbound{orders.Link{Origin: o, Event: orders.LinkLogout, Why: WhyLogout}}
+		return inbounds{orders.Link{Origin: o, Event: orders.LinkLogout, Why: WhyLogout}}
 	case Cut:
-		return []orders.Inbound{orders.Link{Origin: o, Event: orders.LinkLogout, Why: b.Why}}
+		return inbounds{orders.Link{Origin: o, Event: orders.LinkLogout, Why: b.Why}}
 	case Report:
-		return g.report(o, b)
+		return g.report(o, &b)
 	case CancelReject:
-		return []orders.Inbound{orders.CancelReject{
+		return inbounds{orders.CancelReject{
 			Origin: o, ID: b.ClOrdID, Orig: b.Orig, OrderID: b.OrderID,
 			Status: ourStatus(b.Status), Reason: int(b.Reason), Text: b.Text,
 		}}
 	case BusinessReject:
 		if b.RefKind == Positions {
-			return []orders.Inbound{orders.PositionsUnavailable{Origin: o, Why: b.Text}}
+			return inbounds{orders.PositionsUnavailable{Origin: o, Why: b.Text}}
 		}
-		return []orders.Inbound{orders.BusinessReject{Origin: o, ID: b.ClOrdID, Reason: int(b.Reason), Text: b.Text}}
+		return inbounds{orders.BusinessReject{Origin: o, ID: b.ClOrdID, Reason: int(b.Reason), Text: b.Text}}
 	case SessionReject:
-		return []orders.Inbound{orders.SessionReject{Origin: o, ID: b.ClOrdID, Reason: int(b.Reason), Text: b.Text}}
+		return inbounds{orders.SessionReject{Origin: o, ID: b.ClOrdID, Reason: int(b.Reason), Text: b.Text}}
 	case PositionReport:
 		if o.PossDup {
-			return nil // stale response to a request from an earlier logon
+			return inbounds{} // stale response to a request from an earlier logon
 		}
 		r := orders.PositionReport{Origin: o, Qty: b.Qty, Price: b.Price, Total: b.Total}
 		if b.Total > 0 {
 			r.Instrument, _ = market.Listed(g.cfg.Venue, b.Symbol)
 		}
-		return []orders.Inbound{r}
+		return inbounds{r}
 	case MassCancelReport:
-		return []orders.Inbound{orders.MassCancelAck{Origin: o, Accepted: b.Accepted}}
+		return inbounds{orders.MassCancelAck{Origin: o, Accepted: b.Accepted}}
 	}
-	return nil
+	return inbounds{}
 }
 
 // instrument is like market.Listed, but faster if the symbol is that of the last call.
@@ -379,22 +385,22 @@ func (g *Gateway) instrument(s market.Symbol) (market.Instrument, error) {
 
 // report translates an execution report or status response. A resent status response belongs to an
 // earlier logon and is ignored.
-func (g *Gateway) report(o orders.Origin, b Report) []orders.Inbound {
+func (g *Gateway) report(o orders.Origin, b *Report) inbounds {
 	if b.Type == ExecStatus && o.PossDup {
-		return nil
+		return inbounds{}
 	}
 	if b.Type == ExecStatus && b.Status == StatusRejected {
 		if b.MassID != "" {
-			return []orders.Inbound{orders.MassEnd{Origin: o}}
+			return inbounds{orders.MassEnd{Origin: o}}
 		}
-		return []orders.Inbound{orders.Absent(b.ClOrdID)}
+		return inbounds{orders.Absent(b.ClOrdID)}
 	}
 	if b.Status == StatusPendingNew {
 		b.OrderID = ""
 	}
 	i, err := g.instrument(b.Symbol)
 	if b.Unreadable || err != nil || ourType(b.Type) == 0 || ourStatus(b.Status) == 0 {
-		return []orders.Inbound{unreadable(o, b)}
+		return inbounds{unreadable(o, *b)}
 	}
 	r := orders.Report{
 		Origin: o, ID: b.ClOrdID, Orig: b.Orig, OrderID: b.OrderID, ExecID: b.ExecID, ExecRef: b.ExecRef, Restate: orders.RestateReason(b.Restate), Type: ourType(b.Type),
@@ -403,12 +409,12 @@ func (g *Gateway) report(o orders.Origin, b Report) []orders.Inbound {
 		Fee: b.Fee, HasFee: b.HasFee, Maker: b.Maker,
 	}
 	if b.Type != ExecStatus {
-		return []orders.Inbound{r}
+		return inbounds{r}
 	}
 	if b.MassID != "" && b.Last {
-		return []orders.Inbound{orders.Found(r), orders.MassEnd{Origin: o, Count: b.Total}}
+		return inbounds{orders.Found(r), orders.MassEnd{Origin: o, Count: b.Total}}
 	}
-	return []orders.Inbound{orders.Found(r)}
+	return inbounds{orders.Found(r)}
 }
 
 // unreadable returns the input that makes the order manager reconcile with the venue. A report that
@@ -423,12 +429,18 @@ func unreadable(o orders.Origin, b Report) orders.Inbound {
 	return orders.Garbled(b.ClOrdID).About(b.ClOrdID, b.OrderID)
 }
 
-func ourStatus(s OrdStatus) orders.Status {
-	st, _ := orders.ParseStatus(s.String()) // both packages use the same status names
-	return st
-}
+func ourStatus(s OrdStatus) orders.Status { return ourStatuses[s] }
+func ourType(t ExecType) orders.ExecType  { return ourTypes[t] }
 
-func ourType(t ExecType) orders.ExecType {
-	et, _ := orders.ParseExecType(t.String())
-	return et
+var (
+	ourStatuses = translate(statusWords, orders.ParseStatus)
+	ourTypes    = translate(execWords, orders.ParseExecType)
+)
+
+// translate maps each value to the one with the same name in the orders package.
+func translate[T any](words []string, parse func(string) (T, bool)) (table [256]T) {
+	for i, w := range words {
+		table[i], _ = parse(w)
+	}
+	return table
 }

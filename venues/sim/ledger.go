@@ -22,13 +22,14 @@ type syncer interface{ Sync() error }
 // venue calls before sending each message. After a failure, every call returns the same error. It
 // is not safe for concurrent use.
 type Ledger struct {
-	w    io.Writer
-	sync bool
-	buf  bytes.Buffer
-	enc  *json.Encoder
-	n    uint64
-	crc  uint32
-	err  error
+	w      io.Writer
+	sync   bool
+	buf    bytes.Buffer
+	enc    *json.Encoder
+	common lineEncoder
+	n      uint64
+	crc    uint32
+	err    error
 
 	keeps bool
 	kept  []Line
@@ -72,7 +73,9 @@ func (l *Ledger) Write(line Line) error {
 		}
 		c.CRC32C = fmt.Sprintf("%08x", l.crc)
 	}
-	if err := l.enc.Encode(line); err != nil {
+	if text, ok := l.common.encode(l.buf.AvailableBuffer(), line); ok {
+		l.buf.Write(text)
+	} else if err := l.enc.Encode(line); err != nil {
 		return l.fail(fmt.Errorf("ledger line %d: %w", line.At().N, err))
 	}
 	l.n++

@@ -3,7 +3,6 @@ package sim
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	"github.com/failshut/failshut/market"
 )
@@ -55,7 +54,7 @@ func (h *exchangeState) accept(a *account, o *order) {
 	h.orderCount++
 	o.ref, o.feedRef, o.priority, o.account, o.status = h.refs, h.refs, h.priorities, a, StatusNew
 	h.assignOrderID(o)
-	o.cl, o.ids = o.cl0, []market.ClOrdID{o.cl0}
+	o.cl, o.ids = o.cl0, h.slabs.clientIDs.clone(o.cl0)
 	if a.session != nil {
 		o.older = a.byCl[o.cl0]
 		a.byCl[o.cl0] = o
@@ -99,7 +98,7 @@ func (a *account) closed(o *order) {
 		return 0
 	})
 	switch {
-	case ok && i == 0: // orders tend to finish in arrival order, so avoid moving the rest
+	case ok && i == 0 && len(a.open) > 1: // orders tend to finish in arrival order, so avoid moving the rest
 		a.open[0], a.open = nil, a.open[1:]
 	case ok:
 		a.open = slices.Delete(a.open, i, i+1)
@@ -146,11 +145,11 @@ func (h *exchangeState) orderLine(o *order, why string) {
 	if h.noLedger {
 		return
 	}
-	h.line("order", &OrderLine{
-		OID: o.oid, Account: o.account.id, Cl0: o.cl0, Cl: o.cl, IDs: slices.Clone(o.ids),
+	h.line("order", h.slabs.order.new(OrderLine{
+		OID: o.oid, Account: o.account.id, Cl0: o.cl0, Cl: o.cl, IDs: h.slabs.clientIDs.clone(o.ids...),
 		Sym: h.symbols[o.sym].sym, Side: o.side, Type: o.typ, TIF: o.tif, Px: cmp.Or(o.px, o.stop), Qty: o.qty, Cum: o.cum, Leaves: o.leaves(),
 		Avg: h.avg(o), Status: o.status, Priority: o.priority, By: h.cause.n, Why: why,
-	})
+	}))
 }
 
 // orderNote formats the stop price or post-only flag, for which the ledger has no fields.
@@ -167,7 +166,7 @@ func orderNote(stop market.Price, post bool) string {
 // execID returns a new execution ID.
 func (h *exchangeState) execID() string {
 	h.execs++
-	return h.prefix + "E" + strconv.FormatUint(h.execs, 10)
+	return h.slabs.id(h.prefix, "E", h.execs)
 }
 
 // report sends an execution report for o to its session and drop copies. shape, if not nil, fills

@@ -108,7 +108,7 @@ func (c *paperCore) Step(now market.Timestamp, in Input) []Output {
 	c.clear()
 	c.arrive(now + 1)
 	if r, ok := in.(Received); ok && c.open && !c.shut {
-		c.scheduleArrival(now, &r)
+		c.scheduleArrival(now, c.slabs.received.new(r))
 		return c.out
 	}
 	c.step(now, in)

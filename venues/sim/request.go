@@ -94,11 +94,11 @@ func (h *exchangeState) recvLine(s *session, req *Request) *RecvLine {
 	if word := orderNote(req.StopPx, req.PostOnly); word != "" {
 		text = strings.TrimSpace(word + " " + text)
 	}
-	return &RecvLine{
+	return h.slabs.recv.new(RecvLine{
 		Session: s.cfg.ID, Account: s.account.id, Seq: req.Seq, Msg: req.Kind.String(), PossDup: req.PossDup,
 		PossResend: req.PossResend, Cl: req.ClOrdID, Orig: req.Orig, OID: req.OrderID, Sym: req.Symbol, Side: validOr(req.Side),
 		Type: validOr(req.Type), TIF: validOr(req.TIF), Qty: req.Qty, Px: cmp.Or(req.Price, req.StopPx), Sent: int64(req.Sent), Text: text,
-	}
+	})
 }
 
 // validOr returns v, or the zero value if v is invalid and so could not be encoded in the ledger.
@@ -200,7 +200,7 @@ func (h *exchangeState) planNew(s *session, req *Request, l *RecvLine) func() {
 		}
 		l.Fate = FateAppliedDuplicate
 	}
-	o := orderOf(req)
+	o := h.slabs.orders.new(orderOf(req))
 	if reason, why := h.validateOrder(s.account, o, req.Symbol); why != "" {
 		l.Fate = FateRejected
 		return func() { h.reject(s, req, reason, why) }

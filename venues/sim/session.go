@@ -265,15 +265,16 @@ func (h *exchangeState) sendLine(s *session, b Body) *SendLine {
 	if h.linesUnused() {
 		return &h.spare.send
 	}
-	l := &SendLine{Session: s.cfg.ID, Account: s.account.id}
+	l := h.slabs.send.new(SendLine{Session: s.cfg.ID, Account: s.account.id})
 	switch b := b.(type) {
 	case Report:
 		l.Msg, l.Cl, l.Orig, l.OID, l.Exec = "8", b.ClOrdID, b.Orig, b.OrderID, b.ExecID
 		l.Ref = b.ExecRef
 		l.Type, l.Status, l.Last, l.LastPx, l.Avg = b.Type, b.Status, b.LastQty, b.LastPx, b.AvgPx
-		l.Qty, l.Cum, l.Leaves = &b.Qty, &b.Cum, &b.Leaves
+		totals := h.slabs.qty.clone(b.Qty, b.Cum, b.Leaves)
+		l.Qty, l.Cum, l.Leaves = &totals[0], &totals[1], &totals[2]
 		if b.Reason != 0 {
-			l.Reason = &b.Reason
+			l.Reason = new(b.Reason)
 		}
 	case CancelReject:
 		l.Msg, l.Cl, l.Orig, l.OID, l.Status, l.Reason = "9", b.ClOrdID, b.Orig, b.OrderID, b.Status, &b.Reason

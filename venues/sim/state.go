@@ -128,6 +128,7 @@ type exchangeState struct {
 		send   SendLine
 		report Report
 	}
+	slabs *slabs
 	entry firing           // fault to apply to the order being accepted
 	down  market.Timestamp // a restart fault rejects logons until this time
 	skew  market.Timestamp // offset that a clock_skew fault adds to the reply time
@@ -163,7 +164,7 @@ type cause struct {
 
 func newExchangeState(cfg Config, m matcher) *exchangeState {
 	h := &exchangeState{
-		cfg: cfg, matcher: m, plan: newPlan(cfg.Seed, cfg.Faults), bySymbol: map[market.Symbol]int{},
+		cfg: cfg, matcher: m, slabs: &slabs{}, plan: newPlan(cfg.Seed, cfg.Faults), bySymbol: map[market.Symbol]int{},
 		bySession: map[SessionID]*session{}, byAccount: map[market.Account]*account{}, byOID: map[string]*order{},
 	}
 	for _, l := range cfg.Listings {
@@ -224,7 +225,7 @@ func (h *exchangeState) step(now market.Timestamp, in Input) {
 	case Logon:
 		h.logon(in.Session)
 	case Received:
-		h.receive(&in)
+		h.receive(h.slabs.received.new(in))
 	case Ended:
 		h.ended(in)
 	case Shut:
@@ -334,10 +335,10 @@ func (h *exchangeState) exposure(a *account, sym int) {
 	if err != nil {
 		worst = market.MaxNotional()
 	}
-	h.line("exposure", &ExposureLine{
+	h.line("exposure", h.slabs.exposure.new(ExposureLine{
 		Account: a.id, Sym: l.sym, Pos: a.pos[sym], OpenBuy: a.buys[sym], OpenSell: a.sells[sym],
 		WorstLong: long, WorstShort: short, WorstNotional: worst,
-	})
+	}))
 }
 
 // timer is a scheduled function. Timers with equal times run in the order they were set.
