@@ -2,6 +2,7 @@ package strategy
 
 import (
 	"errors"
+	"hash/maphash"
 	"slices"
 
 	"github.com/failshut/failshut/market"
@@ -23,11 +24,23 @@ type holding struct {
 	factor  market.Factor
 	opening market.Inventory // position before the first execution
 	gained  market.Notional  // earlier realised PnL that opening does not include
-	all     []Execution
+	all     []keptExecution
 	sum     market.Inventory
 	fees    market.Notional // of the opening position and all executions
 	broken  error           // set on overflow
 }
+
+// keptExecution is what a bust, correction or restatement needs of an Execution. It keeps hashes of
+// the IDs, which take a quarter of the space.
+type keptExecution struct {
+	order, exec uint64
+	Qty         market.Qty
+	Price       market.Price
+}
+
+var idSeed = maphash.MakeSeed()
+
+func hashID[S ~string](id S) uint64 { return maphash.String(idSeed, string(id)) }
 
 // maxExecutions bounds holding.all. A bust of an older execution is applied as an opposite trade.
 const maxExecutions = 1 << 15
@@ -37,7 +50,7 @@ func (a *holding) execute(e Execution) {
 	if len(a.all) == maxExecutions {
 		a.merge(maxExecutions / 2)
 	}
-	a.all = append(a.all, e)
+	a.all = append(a.all, keptExecution{hashID(e.Order), hashID(e.Exec), e.Qty, e.Price})
 	if err := a.sum.Take(e.Price, e.Qty); err != nil {
 		a.broken = err
 	}
@@ -64,9 +77,10 @@ func (a *holding) charge(fee market.Notional) {
 // change corrects or busts the execution ref and recomputes the position. If ref is not found, the
 // difference is applied as a new execution.
 func (a *holding) change(ref string, by Execution) {
+	order, exec := hashID(by.Order), hashID(ref)
 	for i := range slices.Backward(a.all) {
 		e := &a.all[i]
-		if e.Order != by.Order || e.Exec != ref || ref == "" {
+		if e.order != order || e.exec != exec || ref == "" {
 			continue
 		}
 		qty, err := e.Qty.Add(by.Qty)

@@ -10,10 +10,10 @@ import (
 // split. Quantities scale proportionally and prices inversely. The rule matches package orders, so
 // the position is the same after a restart. If some of the executions are already merged into the
 // opening position, its quantity is adjusted instead, at unchanged cost.
-func (a *holding) restate(order market.ClOrdID, side market.Side, cum, change market.Qty) {
-	was, last := market.Qty(0), -1
+func (a *holding) restate(id market.ClOrdID, side market.Side, cum, change market.Qty) {
+	order, was, last := hashID(id), market.Qty(0), -1
 	for i := range a.all {
-		if e := &a.all[i]; e.Order == order {
+		if e := &a.all[i]; e.order == order {
 			was, last = was+magnitude(e.Qty), i
 		}
 	}
@@ -31,7 +31,7 @@ func (a *holding) restate(order market.ClOrdID, side market.Side, cum, change ma
 	left, sign := cum, market.Qty(1)
 	for i := range a.all {
 		e := &a.all[i]
-		if e.Order != order {
+		if e.order != order {
 			continue
 		}
 		if e.Qty < 0 {
@@ -46,7 +46,7 @@ func (a *holding) restate(order market.ClOrdID, side market.Side, cum, change ma
 		left -= magnitude(e.Qty)
 	}
 	a.all[last].Qty += left * sign // the newest execution absorbs the rounding error
-	a.all = slices.DeleteFunc(a.all, func(e Execution) bool { return e.Order == order && e.Qty == 0 })
+	a.all = slices.DeleteFunc(a.all, func(e keptExecution) bool { return e.order == order && e.Qty == 0 })
 	a.recompute()
 }
 
