@@ -132,11 +132,16 @@ func (r *rig) placeIOC(nth int) error { return r.place(nth, market.Unit, passive
 // calls. The calls are numbered starting at from+1.
 func (c DeskConfig) pace(ctx context.Context, from int, d time.Duration, do func(nth int) error) (int, error) {
 	start, nth := time.Now(), 0
+	timer := time.NewTimer(0) // reused, so that pacing adds no allocations to the count
+	defer timer.Stop()
 	for total := int(float64(c.Rate) * d.Seconds()); nth < total && ctx.Err() == nil; {
 		due := start.Add(time.Duration(nth) * time.Second / time.Duration(c.Rate))
 		if wait := time.Until(due); wait > 0 {
-			if err := pause(ctx, wait); err != nil {
-				return nth, err
+			timer.Reset(wait)
+			select {
+			case <-ctx.Done():
+				return nth, ctx.Err()
+			case <-timer.C:
 			}
 		}
 		nth++

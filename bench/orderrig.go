@@ -136,7 +136,7 @@ func (c DeskConfig) openRig(ctx context.Context) (*rig, error) {
 			Order: func(o node.OrderEvent) {
 				switch o.Event.Kind {
 				case orders.EventRefused:
-					r.refused.Store(&o.Event)
+					r.refused.Store(new(o.Event))
 					r.refusals.Add(1)
 				case orders.EventClosed:
 					r.closed.Add(1)
