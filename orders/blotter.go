@@ -62,8 +62,8 @@ type PositionRow struct {
 	Err        error // set if a sum overflowed, which makes Inventory invalid
 }
 
-// Orders yields the orders, newest first. It omits closed orders that are older than about the
-// newest 11,000; [Blotter.Order] still finds those.
+// Orders yields the orders, newest first. It may omit closed orders other than the newest 10,000;
+// [Blotter.Order] still finds those.
 func (b *Blotter) Orders() iter.Seq[*OrderRow] {
 	return b.newestFirst(b.pages[max(0, len(b.pages)-listedPages):], func(*order) bool { return true })
 }

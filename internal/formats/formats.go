@@ -12,7 +12,7 @@ var Stored = map[string]int{
 	"journal_epoch":      1,
 	"journal_segment":    2,
 	"link_frame":         1,
-	"order_checkpoint":   6,
+	"order_checkpoint":   7,
 	"order_record":       3,
 	"raft_snapshot":      3,
 	"risk_decision":      2,
