@@ -139,11 +139,11 @@ func (e *Engine) settleReset() {
 // acknowledgeReset answers a Logon with 141=Y that arrives during a session, as FIX requires and a
 // quickfixgo initiator does not. It must run in FromAdmin, before quickfixgo counts the Logon.
 func (e *Engine) acknowledgeReset(received *quickfix.Message) {
-	out, in := e.store.counters()
+	in := e.store.NextTargetMsgSeqNum()
 	if logon := e.logon.Load(); e.acknowledged.Swap(logon) == logon && in == 2 {
 		// A quickfixgo acceptor answers the acknowledgement too. Another reset would start a loop.
 		received.Body.SetBool(fix44.ResetSeqNumFlag, false)
-		e.store.set(out, 1)
+		e.store.rewind()
 		return
 	}
 	e.sent.forget()

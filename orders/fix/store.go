@@ -45,6 +45,14 @@ func (s *store) set(out, in int) {
 	s.out, s.in = out, in
 }
 
+// rewind sets the inbound number to 1 without calling the hooks. Unlike set, it is safe while orders
+// are being sent.
+func (s *store) rewind() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.in = 1
+}
+
 func (s *store) NextSenderMsgSeqNum() int { out, _ := s.counters(); return out }
 func (s *store) NextTargetMsgSeqNum() int { _, in := s.counters(); return in }
 
