@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -96,10 +95,8 @@ type Stage struct {
 	P99    int64  `json:"p99"`
 }
 
-// ServeTickVenue runs the venue process of [Tick] on its standard input and output.
-func ServeTickVenue(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
-	return tickrig.Serve(ctx, stdin, stdout)
-}
+// ServeTickVenue runs the venue process of [Tick]. It fails in a process that Tick did not start.
+func ServeTickVenue(ctx context.Context) error { return tickrig.Serve(ctx) }
 
 // Tick measures the time from a UDP market data packet until the FIX order that answers it is at the
 // venue's socket. It compares a whole node, in horizon and in journal mode, with a plain quickfixgo

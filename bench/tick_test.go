@@ -15,7 +15,7 @@ import (
 
 // TestTickVenue is the venue process of the other tests. Without them it is refused.
 func TestTickVenue(t *testing.T) {
-	if err := ServeTickVenue(t.Context(), os.Stdin, os.Stdout); err != nil && !strings.Contains(err.Error(), "this command is internal") {
+	if err := ServeTickVenue(t.Context()); err != nil && !strings.Contains(err.Error(), "this command is internal") {
 		t.Fatal(err)
 	}
 }

@@ -19,7 +19,7 @@ func (c *cli) benchTickCommand() *cobra.Command {
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if serve {
-				return bench.ServeTickVenue(cmd.Context(), os.Stdin, c.stdout)
+				return bench.ServeTickVenue(cmd.Context())
 			}
 			program, err := os.Executable()
 			if err != nil {

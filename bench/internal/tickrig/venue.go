@@ -35,8 +35,9 @@ type request struct{ Ticks, Rate int }
 // shorter than Sent if orders are missing.
 type Times struct{ Sent, Arrived []int64 }
 
-// Serve runs the venue process that [StartVenue] started, until in is closed.
-func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
+// Serve runs the venue process that [StartVenue] started, until the benchmark ends. Requests and
+// replies use descriptors 3 and 4, because a user's binary may use its standard input and output.
+func Serve(ctx context.Context) error {
 	feedAddr := os.Getenv(venueEnv)
 	if feedAddr == "" {
 		return errors.New("this command is internal; use `failshut bench tick`")
@@ -57,7 +58,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	running.Go(func() { orders.run(ctx) })
 	running.Go(func() { feed.keepAlive(ctx) })
 
-	requests, replies := json.NewDecoder(in), json.NewEncoder(out)
+	requests, replies := json.NewDecoder(os.NewFile(3, "requests")), json.NewEncoder(os.NewFile(4, "replies"))
 	err = replies.Encode(Addresses{FIX: orders.listener.Addr().String(), Feed: feedAddr, Request: feed.conn.LocalAddr().String()})
 	for err == nil {
 		var r request
