@@ -47,7 +47,7 @@ func TestOrderPathAllocations(t *testing.T) {
 
 // The node packs all but its newest closed orders.
 func TestNodeRemembersOldClosedOrders(t *testing.T) {
-	const placed, batch = 1_400, 200
+	const placed, batch = 1_400, 50 // a batch fits into near_limit.queue
 	c := DeskConfig{Files: simFiles, Dir: t.TempDir(), Mode: "horizon"}
 	r, err := c.openRig(t.Context())
 	if err != nil {
