@@ -41,7 +41,7 @@ const (
 )
 
 const (
-	maxTickRate = 10_000
+	maxTickRate = 5_000     // the duplicate check remembers 8,192 orders a second
 	maxTicks    = 1_000_000 // per system, because the times of all are kept
 	// syncAllowance is how many disk syncs journal mode may add to the plain client's latency.
 	syncAllowance = 1.3

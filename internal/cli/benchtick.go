@@ -31,7 +31,7 @@ func (c *cli) benchTickCommand() *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.Dir, "dir", f.Dir, "directory for the benchmark's temporary files; selects which disk is measured")
-	flags.IntVar(&f.Rate, "rate", f.Rate, "market data packets per second, 1 to 10000")
+	flags.IntVar(&f.Rate, "rate", f.Rate, "market data packets per second, 1 to 5000")
 	durationVar(flags, &f.Duration, "duration", f.Duration, time.Millisecond, time.Hour, "length of each run")
 	flags.IntVar(&f.Runs, "runs", f.Runs, "number of runs; the median is shown")
 	thresholdVar(flags, &f.Thresholds, "horizon:p50<=100us")
