@@ -22,9 +22,11 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
+// By default, measuring starts once the strategy's list of 32,768 recent executions is full, and
+// covers one cycle of that list.
 var (
-	ordersBefore   = flag.Int("orders-before", 5_000, "filled orders before BenchmarkClosedOrderMemory starts to measure")
-	ordersMeasured = flag.Int("orders-measured", 10_240, "filled orders that BenchmarkClosedOrderMemory measures")
+	ordersBefore   = flag.Int("orders-before", 36_000, "filled orders before BenchmarkClosedOrderMemory starts to measure")
+	ordersMeasured = flag.Int("orders-measured", 16_384, "filled orders that BenchmarkClosedOrderMemory measures")
 )
 
 // flipper buys one share and sells it again, as fast as its orders end.
