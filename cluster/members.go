@@ -221,6 +221,7 @@ func (n *Node) Transfer(ctx context.Context, to string) error {
 	if err := m.checkTransfer(n.cfg.Node, to); err != nil {
 		return err
 	}
+	n.transport.transfers.Add(1)
 	if to == "" {
 		n.raft.LeadershipTransfer()
 	} else {

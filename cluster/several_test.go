@@ -60,7 +60,7 @@ func (e *pipeEnd) Dial(addr string, timeout time.Duration) (net.Conn, error) {
 	case to.calls <- there:
 		return here, nil
 	case <-to.closed:
-		return nil, net.ErrClosed
+		return nil, &net.OpError{Op: "dial", Err: net.ErrClosed}
 	case <-time.After(timeout):
 		return nil, context.DeadlineExceeded
 	}
@@ -282,5 +282,53 @@ func TestCloseDoesNotWaitLongForASuccessor(t *testing.T) {
 		if took := time.Since(begin); took >= 5*time.Second {
 			t.Errorf("Close took %v of virtual time, want less than 5s", took)
 		}
+	})
+}
+
+// stopFollower stops one follower and returns its ID.
+func (g *group) stopFollower(leader *running) string {
+	id := "n1"
+	if name(g, leader) == id {
+		id = "n2"
+	}
+	leader.propose(g.t, "before")
+	g.same(leader)
+	g.down(id)
+	leader.propose(g.t, "after")
+	return id
+}
+
+func TestFollowerCatchesUpAtOnceAfterALongOutage(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t, dir, 3, func(*cluster.Config) {})
+		defer g.end()
+		leader := g.leader()
+		id := g.stopFollower(leader)
+		cluster.Pass(13 * time.Second) // Raft's own backoff would be 10 s by now
+		g.open(id)
+		begin := time.Now()
+		g.same(leader)
+		if took := time.Since(begin); took > time.Second {
+			t.Errorf("catching up took %v of virtual time, want at most 1s", took)
+		}
+	})
+}
+
+func TestTransfersToAStoppedFollowerDoNotBlockProposals(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t, dir, 3, func(*cluster.Config) {})
+		defer g.end()
+		leader := g.leader()
+		id := g.stopFollower(leader)
+		cluster.Pass(200 * time.Millisecond) // until the leader is redialling
+		for range 2 { // the follower counts as healthy for another second
+			if err := leader.Transfer(t.Context(), id); !errors.Is(err, cluster.ErrRefused) {
+				t.Fatalf("Transfer() = %v, want ErrRefused", err)
+			}
+		}
+		cluster.Pass(2 * time.Second)
+		leader.propose(t, "still leading")
 	})
 }

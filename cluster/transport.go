@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
@@ -27,6 +28,9 @@ type guardedTransport struct {
 	silent atomic.Bool
 	health *health
 
+	transfers atomic.Uint64 // leadership transfers that this node has begun
+	reached   sync.Map      // by follower, the value of transfers before its last successful append
+
 	appendEntries func(raft.RPC) // the library's handler; set before engine
 }
 
@@ -40,14 +44,26 @@ func (l *guardedTransport) AppendEntries(id raft.ServerID, target raft.ServerAdd
 	if l.silent.Load() {
 		return errSilent
 	}
+	transfers, heartbeat := l.transfers.Load(), args.PrevLogEntry == 0 && len(args.Entries) == 0
 	err := retryUnreachable(func() error { return l.transport.AppendEntries(id, target, args, resp) }, func() bool {
-		heartbeat := args.PrevLogEntry == 0 && len(args.Entries) == 0
-		return !heartbeat && l.replicatesTo(id, args.Term)
+		return !heartbeat && !l.transferMayWait(id) && l.replicatesTo(id, args.Term)
 	})
+	if err == nil && !heartbeat && l.transferMayWait(id) {
+		l.reached.Store(id, transfers)
+	}
 	if engine := l.engine.Load(); err == nil && engine != nil {
 		l.health.answered(string(id), args, resp, engine.LastIndex())
 	}
 	return err
+}
+
+// transferMayWait reports whether a leadership transfer has begun since the last append to id. Such
+// a transfer may be waiting for the follower's replication goroutine, and Raft rejects all proposals
+// meanwhile, so that goroutine must not be held in a retry.
+func (l *guardedTransport) transferMayWait(id raft.ServerID) bool {
+	value, _ := l.reached.Load(id)
+	reached, _ := value.(uint64)
+	return reached != l.transfers.Load()
 }
 
 // replicatesTo reports whether this node is still the leader of the term, and id still a member.
