@@ -61,6 +61,24 @@ test("a trip closes the gate, its reason stays text, and the reset needs two ope
   assert.equal(await ann.locator("main img, main b").count(), 0);
 });
 
+test("a trip is applied although an equal one lost its response", async (t) => {
+  const page = await open(t, browser, (await startDemo(t)).url);
+  await gateIs(page, "OPEN");
+  await signIn(page, { demo: "ann" });
+  const trip = async (outcome: RegExp) => {
+    await button(page, "Kill switch").click();
+    await page.getByLabel("Scope").fill("A1/*/*");
+    await submit(page, "halt", outcome);
+    await button(page, "Reset A1/*/*").waitFor();
+  };
+  await page.route("**/trips", (route) => route.fetch().then(() => route.abort()), { times: 1 });
+  await trip(/did not answer/);
+  await button(page, "Reset A1/*/*").click();
+  await submit(page, "checked", /was applied/);
+  await gateIs(page, "OPEN");
+  await trip(/is active/);
+});
+
 test("the demo recovers from a crashed actor and a cut feed", async (t) => {
   const page = await open(t, browser, `${(await startDemo(t)).url}#tree?match=cross1/strategy`);
   await gateIs(page, "OPEN");

@@ -29,6 +29,11 @@ export async function request<T>(path: string, init: RequestInit = {}): Promise<
 /** The idempotency key of each request that has not succeeded yet, so that a repeat is applied only once. */
 const keys = new Map<string, string>();
 
+/** forgetRequests makes the next request a new one, even if its text equals that of an unanswered one. */
+export function forgetRequests(): void {
+  keys.clear();
+}
+
 export async function post<T>(path: string, fields: object): Promise<T> {
   const body = JSON.stringify(fields);
   const key = keys.get(path + body) ?? crypto.getRandomValues(new Uint32Array(4)).join("-");

@@ -1,7 +1,7 @@
 // The dialogs that change something on the node.
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { post, request } from "./api";
+import { forgetRequests, post, request } from "./api";
 
 type Fields = Record<string, string>;
 
@@ -15,7 +15,10 @@ function Dialog(props: {
 }) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [state, setState] = useState<{ busy?: true; error?: string; result?: string }>({});
-  useLayoutEffect(() => dialog.current?.showModal(), []);
+  useLayoutEffect(() => {
+    forgetRequests();
+    dialog.current?.showModal();
+  }, []);
   const close = () => dialog.current?.close();
   const submit = (e: SubmitEvent) => {
     e.preventDefault();
@@ -75,6 +78,7 @@ function Scope({ scopes }: { scopes: string[] }) {
 export function TripDialog({ scopes }: { scopes: string[] }) {
   const submit = async (fields: Fields) => {
     type Answer = { scope: string; mode: string; state: string; live_orders: number };
+    forgetRequests(); // a second trip is harmless, but a stored answer could hide that trading has resumed
     const a = await post<Answer>("/api/v1/trips", { ...fields, wait_ms: 3000 });
     const active = `The kill switch for ${a.scope} is active in mode ${a.mode}`;
     if (a.state === "CONFIRMED") return `${active} and confirmed.`;
@@ -96,11 +100,15 @@ export function TripDialog({ scopes }: { scopes: string[] }) {
   );
 }
 
-/** ResetDialog clears only the given trips, so that it cannot clear one that the operator has not seen. */
-export function ResetDialog({ scope, trips }: { scope: string; trips: string[] }) {
+/**
+ * ResetDialog never clears a trip that the operator has not seen. The API takes an empty list for all trips, so then the
+ * request is bound to the revision that the page showed.
+ */
+export function ResetDialog({ scope, trips, revision }: { scope: string; trips: string[]; revision: number }) {
   const submit = async ({ reason }: Fields) => {
     type Answer = { approval: { needed: number; have: number } | null };
-    const { approval } = await post<Answer>("/api/v1/resets", { scope, trips, reason });
+    const expect = trips.length === 0 ? `${revision}` : "";
+    const { approval } = await post<Answer>("/api/v1/resets", { scope, trips, reason, expect });
     if (!approval) return `The reset of ${scope} was applied. Trading resumes when nothing else blocks it.`;
     return `This reset has ${approval.have} of ${approval.needed} approvals. Another operator must sign in and reset ${scope} within an hour.`;
   };

@@ -23,6 +23,7 @@ export interface Gate {
   open: boolean;
   mode: string;
   node: string;
+  revision: number;
   why: { code: string; scope: string; since: string | null }[];
   scopes: { scope: string; mode: string }[];
   latches: KillSwitch[];

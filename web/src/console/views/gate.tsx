@@ -26,7 +26,7 @@ export function GateCard({ gate, view }: { gate: Gate; view: ViewProps }) {
       class="small"
       aria-label={`Reset ${scope}`}
       disabled={!view.may("risk")}
-      onClick={() => view.act(<ResetDialog scope={scope} trips={trips} />)}
+      onClick={() => view.act(<ResetDialog scope={scope} trips={trips} revision={gate.revision} />)}
     >
       Reset
     </button>
@@ -49,7 +49,7 @@ export function GateCard({ gate, view }: { gate: Gate; view: ViewProps }) {
           <span class="note">
             {code} for <code>{scope}</code> {since && `since ${time(since)}`}
           </span>{" "}
-          {code === "NEEDS_OPERATOR" && reset(scope, [])}
+          {code === "NEEDS_OPERATOR" && !gate.latches.some((k) => k.scope === scope) && reset(scope, [])}
         </p>
       ))}
       {gate.latches.length > 0 && <Table rows={gate.latches} columns={columns} id={(k) => k.trip_id} empty="" />}
