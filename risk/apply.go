@@ -105,6 +105,8 @@ func (l *ledger) run(term uint64, c body) code {
 		return l.evict(c)
 	case *adopt:
 		return l.adopt(c)
+	case *handOver:
+		return l.handOver(c)
 	case *lost:
 		return l.recordLoss(c)
 	case *digest:

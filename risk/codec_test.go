@@ -47,7 +47,7 @@ func TestDecoderStrictness(t *testing.T) {
 func TestSnapshotKeepsItsBytes(t *testing.T) {
 	r := NewRecovery()
 	own := Limit{AccountScope("A1"), MaxGross, units(5)}
-	for i, c := range append(samples(),
+	for i, c := range append(samples()[:kindLost], // the kinds that every release reads
 		&syncUp{node: "n1", inc: 1, seq: 1, posts: []move{{account: "A1", scope: xqty, measure: MaxLongQty, amount: units(3)}}},
 		&setLimit{limit: own, reason: "r"},
 		&setLimit{limit: own, reason: "r", expires: 17},

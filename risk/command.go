@@ -7,10 +7,13 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// CommandVersion is the newest encoding version of replicated log commands that this package can
-// read. Each command is written in the lowest version that can represent it, so that older builds
-// can read it if possible.
+// CommandVersion is the newest encoding version of the replicated log commands that a cluster writes
+// by itself. Each command is written in the lowest version that can represent it, so that older
+// builds can read it if possible. Only an operator's [Move] writes a newer version.
 const CommandVersion = 4
+
+// handOverVersion is the version of the handOver command, and the newest that this build reads.
+const handOverVersion = 5
 
 // baseCommandVersion is the command version that all compatible builds can read.
 const baseCommandVersion = 3
@@ -40,6 +43,7 @@ const (
 	kindAdopt
 	kindDigest
 	kindLost
+	kindHandOver
 	kindEnd
 )
 
@@ -47,7 +51,7 @@ var kindNames = [kindEnd]string{
 	kindSeed: "seed", kindHello: "hello", kindSync: "sync", kindFence: "fence", kindReconcile: "reconcile",
 	kindSetLimit: "set_limit", kindTrip: "trip", kindReset: "reset", kindTermOpen: "term_open", kindPhase: "phase",
 	kindOrphan: "orphan", kindAdopt: "adopt", kindDigest: "digest",
-	kindLost: "lost",
+	kindLost: "lost", kindHandOver: "hand_over",
 }
 
 func (k kind) String() string {
@@ -166,6 +170,8 @@ func version(c body) uint64 {
 		return 3
 	case *lost:
 		return 4
+	case *handOver:
+		return handOverVersion
 	}
 	return 1
 }
@@ -226,6 +232,16 @@ type lost struct {
 	dailyLoss
 }
 
+// handOver transfers an account from a live node that has left the venue to another live node.
+type handOver struct {
+	account string
+	inc     uint64 // the owner's incarnation
+	taken   uint64 // the account's latest takeover, so that a late duplicate cannot move it again
+	to      string
+	toInc   uint64
+	loss    dailyLoss // the owner's final figure; zero if it has none
+}
+
 func (seed) kind() kind      { return kindSeed }
 func (hello) kind() kind     { return kindHello }
 func (syncUp) kind() kind    { return kindSync }
@@ -240,6 +256,7 @@ func (orphan) kind() kind    { return kindOrphan }
 func (adopt) kind() kind     { return kindAdopt }
 func (digest) kind() kind    { return kindDigest }
 func (lost) kind() kind      { return kindLost }
+func (handOver) kind() kind  { return kindHandOver }
 
 // encodeCommand writes version, kind, header and body. A command above 64 KiB is ErrInvalid.
 func encodeCommand(h header, c body) ([]byte, error) { return encodeWithin(maxCommand, h, c) }
@@ -269,11 +286,10 @@ func decodeWithin(most int, b []byte) (header, body, error) {
 		return header{}, nil, fmt.Errorf("%w: command of %d bytes is too large", ErrInvalid, len(b))
 	}
 	d := newDecoder(b)
-	v := d.uint()
-	if v == 0 || v > CommandVersion {
+	v, k := d.uint(), d.uint()
+	if v == 0 || v > CommandVersion && (v != handOverVersion || k != uint64(kindHandOver)) {
 		return header{}, nil, fmt.Errorf("%w: command version is %d, want at most %d", errUnknownCommand, v, CommandVersion)
 	}
-	k := d.uint()
 	c := newBody(k)
 	if c == nil {
 		return header{}, nil, fmt.Errorf("%w: kind %d", errUnknownCommand, k)
@@ -328,6 +344,8 @@ func newBody(k uint64) body {
 		return &digest{}
 	case kindLost:
 		return &lost{}
+	case kindHandOver:
+		return &handOver{}
 	case kindEnd:
 	}
 	return nil

@@ -198,6 +198,19 @@ func (c *adopt) decode(d *decoder) {
 	c.account, c.node, c.inc, c.expected = d.string(), d.string(), d.uint(), d.string()
 }
 
+func (c handOver) encode(e *encoder) {
+	e.string(c.account)
+	e.uint(c.inc)
+	e.uint(c.taken)
+	e.string(c.to)
+	e.uint(c.toInc)
+	e.dayLost(c.loss)
+}
+
+func (c *handOver) decode(d *decoder) {
+	c.account, c.inc, c.taken, c.to, c.toInc, c.loss = d.string(), d.uint(), d.uint(), d.string(), d.uint(), d.dayLost()
+}
+
 func (c digest) encode(e *encoder)  { e.uint(c.index); e.uint(c.layout); e.string(c.sum) }
 func (c *digest) decode(d *decoder) { c.index, c.layout, c.sum = d.uint(), d.uint(), d.string() }
 

@@ -59,6 +59,7 @@ type Desk struct {
 	confirmed  atomic.Pointer[map[string]bool]
 	limitsCopy atomic.Pointer[limitTable] // see recentLimits
 	history    statusHistory              // survives holder restarts; guarded by the machine's lock
+	moving     map[market.Account]*Move   // moves that have not ended; guarded by the machine's lock
 }
 
 // Deps holds the dependencies of an Engine. OnTrip and Events are optional.
@@ -120,6 +121,7 @@ func NewEngine(cfg Config, p Deps) (*Engine, error) {
 		reference: cfg.Controls.Reference, maxAge: int64(cfg.Controls.MaxAge), marketAtCollar: cfg.Controls.MarketAtCollar,
 		restricted: map[market.Instrument]bool{}, gates: map[market.Account]*Gate{}, located: cfg.Controls.located(),
 		phases: phaseTypesOf(&cfg.Controls), venueRates: newVenueRates(&cfg.Controls), valuation: valuationOf(catalogue),
+		moving: map[market.Account]*Move{},
 	}
 	for _, i := range cfg.Controls.Restricted {
 		e.restricted[i] = true

@@ -136,3 +136,17 @@ func (g *Gate) LossAndDrawdown() string {
 	d := g.pnl.day
 	return minusSigned(d.From, d.Last).String() + " " + minusSigned(d.Peak, d.Last).String()
 }
+
+// HandOverVersion is the command version that a move needs.
+const HandOverVersion = handOverVersion
+
+// HandOver returns the command with which an account's current owner would move it.
+func HandOver(e *Engine, account, to string) []byte {
+	l := e.machine.ledger
+	a := l.accounts[account]
+	b, err := encodeCommand(header{actor: a.owner}, &handOver{account: account, inc: a.inc, taken: a.taken, to: to, toInc: l.nodes[to].inc})
+	if err != nil {
+		panic(err)
+	}
+	return b
+}

@@ -12,8 +12,10 @@ type Duty struct {
 	// Before lists the nodes with priority over this one: the account's home node, then earlier
 	// standbys. It is empty on the home node.
 	Before []string
+	// After lists the remaining standbys. Only a [Move] uses it.
+	After []string
 	// OperatorFence must be set if the venue allows several sessions per account, so that a logon
-	// does not disconnect the previous node. The account then moves only through a [FenceRequest].
+	// does not disconnect the previous node. A failover then needs a [FenceRequest].
 	OperatorFence bool
 }
 
@@ -108,8 +110,8 @@ func (h *Holder) updateOwnership(l *ledger) {
 		switch {
 		case a.owner != h.engine.cfg.Node:
 		case h.inc != 0 && a.inc == h.inc:
-			is = ownership{true, true, a.taken, was.since}
-			if !was.granted {
+			is = ownership{true, !h.engine.moving[d.Account].reached(moveLeaving), a.taken, was.since}
+			if is.granted && !was.granted {
 				is.since = h.now
 			}
 		default: // evicted or not yet registered, but still the owner

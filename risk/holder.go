@@ -107,6 +107,7 @@ func (h *Holder) Step(now Reading, m Message) []Proposal {
 		h.syncTrips(l)
 		h.bind(l)
 		h.checkConfig(l, m)
+		h.advanceMoves(l)
 		h.updateOwnership(l)
 		if h.inc > 0 && !h.engine.stopping.Load() {
 			h.adoptVacant(l)
@@ -206,5 +207,5 @@ func (h *Holder) bind(l *ledger) {
 	if h.rejected || l.opened == 0 {
 		return
 	}
-	h.propose("hello", &hello{h.engine.cfg.Node, h.journal.Group, h.journal.Epoch, h.engine.nonce, h.helloAccounts(l), h.build, CommandVersion})
+	h.propose("hello", &hello{h.engine.cfg.Node, h.journal.Group, h.journal.Epoch, h.engine.nonce, h.helloAccounts(l), h.build, handOverVersion})
 }

@@ -100,7 +100,7 @@ type node struct {
 
 // commonVersion returns the highest command version that all live nodes support.
 func (l *ledger) commonVersion() uint64 {
-	least := uint64(CommandVersion)
+	least := uint64(handOverVersion)
 	for _, n := range l.nodes {
 		if n.inc != 0 {
 			least = min(least, n.reads)

@@ -33,3 +33,30 @@ func (l *ledger) adopt(c *adopt) code {
 	l.moved++
 	return resOK
 }
+
+// handOver evicts a live node from one account and assigns that account to another node, in one
+// entry. From here on, the move is an ordinary takeover.
+func (l *ledger) handOver(c *handOver) code {
+	if res := l.mayHandOver(c); res != resOK {
+		return res
+	}
+	a := l.accounts[c.account]
+	if c.loss.begun != 0 {
+		a.lost = c.loss
+	}
+	l.orphan(c.account, a)
+	return l.adopt(&adopt{c.account, c.to, c.toInc, a.owner})
+}
+
+// mayHandOver returns the result that c would have. Incarnation and takeover numbers only grow, so
+// a command that is rejected once is rejected forever.
+func (l *ledger) mayHandOver(c *handOver) code {
+	a, to := l.accounts[c.account], l.nodes[c.to]
+	switch {
+	case a == nil || c.inc == 0 || a.inc != c.inc || a.taken != c.taken:
+		return resNotOwner
+	case to == nil || c.toInc == 0 || to.inc != c.toInc:
+		return resStaleIncarnation
+	}
+	return resOK
+}

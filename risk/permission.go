@@ -46,6 +46,7 @@ const (
 	localNoHolder
 	localElsewhere
 	localConfigDiffers
+	localMoving
 	localNone
 )
 
@@ -55,7 +56,7 @@ var localCodes = [...]Code{
 	localSessionDown: CodeSessionDown, localReconciling: CodeReconciling, localUnknownOrders: CodeUnknownOrders,
 	localDifference: CodeDifference, localClockJump: CodeClockJump, localStopping: CodeStopping, localFatal: CodeDigest,
 	localPermission: CodeNoPermission, localStale: CodeStaleIncarnation, localNoHolder: CodeHolderSilent, localElsewhere: CodeNoAccount, localNone: "",
-	localConfigDiffers: CodeConfigDiffers,
+	localConfigDiffers: CodeConfigDiffers, localMoving: CodeMoving,
 }
 
 func packLocal(m Mode, reason int) uint32 { return uint32(m) | uint32(reason)<<8 }

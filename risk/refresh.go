@@ -75,6 +75,8 @@ func (h *Holder) localMode(l *ledger, name market.Account) (Mode, int) {
 		return Closed, localFatal
 	case !h.engine.Here(name):
 		return Closed, localElsewhere
+	case h.engine.moving[name].reached(moveClosed):
+		return Closed, localMoving
 	case h.journal.State == JournalDead:
 		return Closed, localJournalDead
 	case h.journal.State == JournalCorrupt:

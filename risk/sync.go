@@ -83,7 +83,7 @@ func (h *Holder) runsShort() bool {
 func (h *Holder) moves(l *ledger) (s syncUp, more bool) {
 	for _, name := range h.engine.accounts {
 		g, a := h.engine.gates[name], l.accounts[string(name)]
-		if a == nil || a.inc != h.inc || a.matched == "" {
+		if a == nil || a.inc != h.inc || a.matched == "" || h.engine.moving[name].reached(moveCommitted) {
 			continue
 		}
 		turn, short := g.turn.Load(), g.short.Load()
