@@ -37,10 +37,11 @@ func openTrio(t *testing.T) *trio {
 	return openTrioOf(t, "")
 }
 
-func openTrioOf(t *testing.T, release string) *trio {
+// openTrioOf is openTrio with a release, and with pairs of old and new text for the config files.
+func openTrioOf(t *testing.T, release string, change ...string) *trio {
 	t.Helper()
 	c := &trio{t: t, dir: t.TempDir(), nodes: map[string]*process{}, release: release}
-	c.ports = free(t)
+	c.ports = append(free(t), change...)
 	c.files().write("venue.yaml", "examples/cluster/venue.example.yaml", c.ports)
 	for i := range 3 {
 		c.found(i + 1)

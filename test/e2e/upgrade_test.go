@@ -3,6 +3,7 @@ package e2e_test
 import (
 	"os"
 	"syscall"
+	"strings"
 	"testing"
 )
 
@@ -33,8 +34,22 @@ func TestRollingUpgradeKeepsTradingAndPositions(t *testing.T) {
 		}
 		c.run(step.id).until(t, "admin: ")
 		allTrade()
+		if step.id == "n1" && step.signal == syscall.SIGTERM {
+			c.expectMoveRefusedBesideRelease()
+		}
 		t.Logf("%s runs this build after %v, and every account trades", step.id, step.signal)
 	}
+	c.move("A1", "n2")
+	c.move("A1", "n1")
+	allTrade()
 	c.ask("n1", "failshut.trip/1", "trip", "--reason", "compare positions", "--wait", "10s")
 	c.end()
+}
+
+// expectMoveRefusedBesideRelease expects n1 to run this build, and the others the release.
+func (c *trio) expectMoveRefusedBesideRelease() {
+	c.await("the move is refused because of n2 and n3", func() (bool, any) {
+		got := c.command("n1", "account", "move", "--account", "A1", "--to", "n2", "--reason", "too early")
+		return got.code == 6 && strings.Contains(got.stdout+got.stderr, "upgrade and start n2, n3"), got
+	})
 }

@@ -1,0 +1,189 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
+
+const (
+	handoverWait = 7 * time.Second // leaves a drain time to transfer leadership
+	handoverPoll = 5 * time.Millisecond
+)
+
+// Outcomes of a handover.
+const (
+	stateTrading  = "trading"   // the new owner has opened the account
+	stateStopped  = "stopped"   // it has reconciled, and trading waits for an operator
+	stateOpening  = "opening"   // it owns the account, but has not opened it in time
+	statePending  = "pending"   // the log entry was proposed, and may still be applied
+	stateNotMoved = "not_moved" // the owner has not changed
+)
+
+// moveResult is the outcome of one account's handover.
+type moveResult struct {
+	Account string `json:"account"`
+	From    string `json:"from"`
+	To      string `json:"to"`
+	State   string `json:"state"`
+	Why     string `json:"why"` // empty if the account trades
+	TookMS  int64  `json:"took_ms"`
+}
+
+func (r moveResult) done() bool { return r.State == stateTrading || r.State == stateStopped }
+
+// handover drives one risk.Move. Its moveResult is always the outcome to report if time runs out.
+type handover struct {
+	moveResult
+	n       *node.Node
+	account *node.Account
+	move    *risk.Move
+	began   int64
+	closed  int64  // when the orders were told to cancel
+	step    func() // polls the current stage; nil after the last
+}
+
+// beginHandover starts to move an account. to is empty if no node is available.
+func (svc *Service) beginHandover(name market.Account, to string) *handover {
+	owner, _ := svc.n.Risk.Owner(name)
+	h := &handover{moveResult: moveResult{Account: string(name), From: owner, To: to, State: stateNotMoved}, n: svc.n, began: svc.n.Now().Mono}
+	owned, order := svc.n.OwnedAccounts(), svc.n.Risk.FailoverOrder(name)
+	i := slices.IndexFunc(owned, func(a *node.Account) bool { return a.ID() == name })
+	switch {
+	case owner == "":
+		h.Why = "no node has registered it"
+	case owner == to:
+		h.step = h.awaitOpen
+	case owner != svc.n.Plan().Node || i < 0:
+		h.Why = fmt.Sprintf("it belongs to node %s; send the request there", owner)
+	case order == nil:
+		h.Why = "it has no standby"
+	case to == "":
+		h.Why = "no other node among its home and standbys is running"
+	case !slices.Contains(order, to):
+		h.Why = fmt.Sprintf("node %q is not among its home and standbys (%s)", to, strings.Join(order, ", "))
+	case !svc.responds(to):
+		h.Why = fmt.Sprintf("node %s does not respond", to)
+	default:
+		h.account = owned[i]
+		if h.Why = whyUnfitToMove(h.account.Status()); h.Why != "" {
+			break
+		}
+		var members []string
+		for _, m := range svc.n.Peers().Member().Members().List {
+			members = append(members, m.ID)
+		}
+		h.move, h.step = svc.n.Risk.BeginMove(name, to, members), h.awaitClosed
+	}
+	return h
+}
+
+// whyUnfitToMove returns why an account must stay where it is, or "". The new owner believes the
+// venue's positions, so a move would hide a dispute, and could not finish without them.
+func whyUnfitToMove(s orders.AccountStatus) string {
+	check := s.PositionCheck
+	switch {
+	case s.Partial != nil:
+		return "its journal is not fully loaded: " + s.Partial.Error()
+	case len(s.Differing) > 0 || check.State == orders.PositionsMismatch:
+		return "its orders or positions differ from the venue's; resolve that first"
+	case s.Heir: // this node could not complete a takeover, so let another try
+	case check.State != orders.PositionsVerified && (check.At == 0 || s.Session == "open"):
+		return "the new owner needs the venue's positions, and they are unverified: " + check.Why
+	}
+	return ""
+}
+
+// runHandovers polls handovers until all have finished. It aborts those that run out of time.
+func runHandovers(ctx context.Context, all ...*handover) {
+	ctx, cancel := context.WithTimeout(ctx, handoverWait)
+	defer cancel()
+	for all = slices.Clone(all); ; {
+		all = slices.DeleteFunc(all, func(h *handover) bool { return !h.poll() })
+		if len(all) == 0 || ctx.Err() != nil {
+			break
+		}
+		pause, stop := context.WithTimeout(ctx, handoverPoll)
+		<-pause.Done()
+		stop()
+	}
+	for _, h := range all {
+		if h.move != nil {
+			h.move.Abort(h.Why)
+		}
+	}
+}
+
+// poll runs the current stage once, and reports whether the handover continues.
+func (h *handover) poll() bool {
+	if h.move != nil {
+		switch _, ended, err := h.move.State(); {
+		case err != nil:
+			h.State, h.Why, h.step = stateNotMoved, strings.TrimPrefix(err.Error(), risk.ErrPrecondition.Error()+": "), nil
+		case ended:
+			h.move, h.step = nil, h.awaitOpen
+		}
+	}
+	if h.step != nil {
+		h.step()
+	}
+	h.TookMS = time.Duration(h.n.Now().Mono - h.began).Milliseconds()
+	return h.step != nil
+}
+
+func (h *handover) awaitClosed() {
+	h.Why = "the risk engine or the order manager did not respond"
+	if closed, _, _ := h.move.State(); !closed {
+		return
+	}
+	if h.closed = h.n.Now().Mono; h.account.Tell(orders.CancelAll{Why: "move"}) == nil {
+		h.step = h.awaitCancels
+	}
+}
+
+func (h *handover) awaitCancels() {
+	s := h.account.Status()
+	switch {
+	case s.At.Mono < h.closed:
+	case s.Live > 0 || s.Unknown > 0 || s.Waiting > 0:
+		h.Why = fmt.Sprintf("the venue did not confirm all cancels in time (%d orders open, %d unknown)", s.Live+s.Waiting, s.Unknown)
+	case s.Partial != nil || len(s.Differing) > 0 || s.PositionCheck.State == orders.PositionsMismatch:
+		h.Why, h.step = whyUnfitToMove(s), nil
+		h.move.Abort(h.Why)
+	default:
+		h.move.Leave()
+		h.Why, h.step = "its venue session did not stop in time", h.awaitLogout
+	}
+}
+
+// awaitLogout commits the move once the account's actors have left the supervision tree.
+func (h *handover) awaitLogout() {
+	if _, granted := h.n.Risk.Granted(h.account.ID()); granted {
+		return
+	}
+	if _, running := h.n.TreeSnapshot().Find(string(node.ActorPath(node.VenuesPath, h.Account))); running {
+		return
+	}
+	h.move.Commit()
+	h.State, h.Why = statePending, "the replicated log has not confirmed the move; the node keeps trying"
+	h.step = func() {} // poll sees the end of the move
+}
+
+func (h *handover) awaitOpen() {
+	owner, blocked := h.n.Risk.Owner(market.Account(h.Account))
+	switch h.State, h.Why = stateOpening, string(blocked); {
+	case owner != h.To:
+		h.Why, h.step = fmt.Sprintf("node %s has since taken the account over", owner), nil
+	case blocked == "":
+		h.State, h.step = stateTrading, nil
+	case blocked == risk.CodeTripped || blocked == risk.CodeNeedsOperator:
+		h.State, h.step = stateStopped, nil
+	}
+}

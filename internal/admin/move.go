@@ -1,0 +1,96 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/internal/control"
+	"github.com/failshut/failshut/market"
+)
+
+// moveResponse is the result of moving one account.
+type moveResponse struct {
+	Schema string `json:"schema"`
+	moveResult
+	changed
+}
+
+// Move hands an account over to another node, and waits until that node trades it. If that node
+// already owns the account, Move only waits.
+func (svc *Service) Move(ctx context.Context, r control.MoveRequest) (any, bool, error) {
+	if r.Account == "" || r.To == "" {
+		return nil, false, badValue("account and to are required")
+	}
+	account := market.Account(r.Account)
+	h := svc.beginHandover(account, r.To)
+	runHandovers(ctx, h)
+	if h.State == stateNotMoved {
+		return nil, false, control.Precondition("NOT_MOVED", "cannot move account %q: %s", r.Account, h.Why)
+	}
+	owner, _ := svc.n.Risk.Owner(account)
+	return moveResponse{control.MoveSchema, h.moveResult, changed{values{"owner": h.From}, values{"owner": owner}}}, h.done(), nil
+}
+
+// drainResponse is the result of draining a node.
+type drainResponse struct {
+	Schema     string       `json:"schema"`
+	Node       string       `json:"node"`
+	Drained    bool         `json:"drained"`
+	Leadership string       `json:"leadership"` // not_leader, transferred or kept
+	Why        string       `json:"why"`        // why leadership was kept
+	Accounts   []moveResult `json:"accounts"`
+	TookMS     int64        `json:"took_ms"`
+	changed
+}
+
+// Drain moves each account of this node to the first running node in its failover order, and then
+// transfers leadership. What cannot be moved does not hold up the rest.
+func (svc *Service) Drain(ctx context.Context) (any, bool, error) {
+	self, began := svc.n.Plan().Node, svc.n.Now().Mono
+	p := svc.n.Peers()
+	if p == nil || p.Link() == nil {
+		return nil, false, control.Precondition("ALONE", "cannot drain node %s: it is not running in a cluster", self)
+	}
+	before := svc.n.Risk.Owned(self)
+	var all []*handover
+	for _, a := range svc.n.OwnedAccounts() {
+		all = append(all, svc.beginHandover(a.ID(), svc.successor(a.ID())))
+	}
+	runHandovers(ctx, all...)
+	a := drainResponse{Schema: control.DrainSchema, Node: self, Leadership: "not_leader", Accounts: []moveResult{}}
+	for _, h := range all {
+		a.Accounts = append(a.Accounts, h.moveResult)
+	}
+	if p.Member().Leader() == self {
+		a.Leadership = "transferred"
+		if err := p.Member().Transfer(ctx, ""); err != nil {
+			a.Leadership, a.Why = "kept", err.Error()
+		} else if p.Member().Leader() == self {
+			a.Leadership, a.Why = "kept", "this node was elected again"
+		}
+	}
+	after := svc.n.Risk.Owned(self)
+	a.Drained = a.Why == "" && len(after) == 0 && !slices.ContainsFunc(all, func(h *handover) bool { return !h.done() })
+	a.TookMS = time.Duration(svc.n.Now().Mono - began).Milliseconds()
+	a.changed = changed{values{"accounts": fmt.Sprint(before)}, values{"accounts": fmt.Sprint(after)}}
+	return a, a.Drained, nil
+}
+
+// successor returns the first other node in an account's failover order that is running, or "".
+func (svc *Service) successor(a market.Account) string {
+	for _, id := range svc.n.Risk.FailoverOrder(a) {
+		if id != svc.n.Plan().Node && svc.responds(id) {
+			return id
+		}
+	}
+	return ""
+}
+
+// responds reports whether a node has sent a recent status heartbeat. The replicated log shows a
+// failure only seconds later.
+func (svc *Service) responds(id string) bool {
+	p := svc.n.Peers()
+	return p != nil && p.Link() != nil && p.HealthOf(id).Mode != nil
+}
