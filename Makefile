@@ -112,7 +112,7 @@ mutants: ## Check that the tests catch injected bugs; writes bin/mutants.md (ONL
 .PHONY: kills
 kills: ## Kill node and exchange processes, then check for lost or duplicate orders (KILLS=50; 20 for each adapter)
 	$(GO) test -count=1 -timeout 3600s -v ./test/e2e -run 'TestANodeThatIsKilled|TestAnExchangeThatIsKilled' -args -kill-seed $(or $(SEED),0) -kills $(or $(KILLS),50)
-	FAILSHUT_SOAK=1 $(GO) test -count=1 -timeout 3600s -v ./test/e2e -run 'TestKilledNodeLosesNothingThroughAdapter|OperatorFence' -args -kill-seed $(or $(SEED),0) -kills $(or $(KILLS),20)
+	FAILSHUT_SOAK=1 $(GO) test -count=1 -timeout 3600s -v ./test/e2e -run 'TestKilledNodeLosesNothingThroughAdapter|TestMove|OperatorFence' -args -kill-seed $(or $(SEED),0) -kills $(or $(KILLS),20)
 
 .PHONY: upgrade-test
 upgrade-test: ## Replace three nodes of the last release one by one with this build while they trade (RELEASE=commit)
@@ -163,6 +163,10 @@ otlp-test: build ## Check that the OpenTelemetry Collector's OTLP receiver accep
 .PHONY: bench
 bench: ## Run all Go benchmarks (BENCHTIME=1s)
 	$(GO) test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) ./...
+
+.PHONY: bench-cluster
+bench-cluster: ## Measure Raft traffic and failover with 3 voters and 9 non-voting trading nodes, and check the limits
+	FAILSHUT_BENCH_CLUSTER=1 $(GO) test -vet=off -count=1 -v ./test/e2e -run TestLargeClusterBenchmark
 
 .PHONY: bench-feeds
 bench-feeds: ## Run the market data benchmarks on one core

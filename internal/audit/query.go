@@ -24,6 +24,8 @@ const (
 	AdjustPosition = "positions.adjust"
 	ResetSession   = "session.reset"
 	FenceAccount   = "account.fence"
+	MoveAccount    = "account.move"
+	DrainNode      = "node.drain"
 	ReleasePoison  = "poison.release"
 	DiscardPoison  = "poison.discard"
 	RetryFeed      = "feed.retry"
@@ -36,6 +38,7 @@ const (
 )
 
 var actions = []string{
+	MoveAccount, DrainNode,
 	Trip, Reset, SetLimit, ResolveOrder, AcceptBreak, AdjustPosition, ResetSession, ReleasePoison, DiscardPoison,
 	RetryFeed, Dump, AddMember, RemoveMember, TransferLeader, RecoverCluster, FenceAccount, Login,
 }

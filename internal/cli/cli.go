@@ -199,7 +199,7 @@ func (c *cli) commands() []*cobra.Command {
 		c.demoCommand(), c.runCommand(), c.venueCommand(), c.clusterCommand(), c.replayCommand(), c.feedCommand(),
 		c.backtestCommand(), c.paperCommand(), c.dataCommand(), c.initCommand(), c.benchCommand(), c.drillCommand(),
 		c.statusCommand(), c.gateCommand(), c.tripCommand(), c.resetCommand(), c.limitsCommand(), c.treeCommand(),
-		c.ordersCommand(), c.traceCommand(), c.positionsCommand(), c.accountCommand(), c.sessionCommand(), c.sloCommand(), c.auditCommand(),
+		c.ordersCommand(), c.traceCommand(), c.positionsCommand(), c.accountCommand(), c.nodeCommand(), c.sessionCommand(), c.sloCommand(), c.auditCommand(),
 		c.configCommand(), c.doctorCommand(), c.newCommand(), c.versionCommand(),
 	}
 }

@@ -28,6 +28,8 @@ var actionNames = map[string]string{
 	"POST /api/v1/positions/adjustments":       audit.AdjustPosition,
 	"POST /api/v1/sessions/reset":              audit.ResetSession,
 	"POST /api/v1/accounts/fence":              audit.FenceAccount,
+	"POST /api/v1/accounts/move":               audit.MoveAccount,
+	"POST /api/v1/node/drain":                  audit.DrainNode,
 	"POST /api/v1/poison/{id}/release":         audit.ReleasePoison,
 	"POST /api/v1/poison/{id}/discard":         audit.DiscardPoison,
 	"POST /api/v1/feeds/retry":                 audit.RetryFeed,

@@ -184,6 +184,7 @@ func (s *Server) routes() http.Handler {
 	s.clusterRoutes(mux)
 	s.sessionRoutes(mux)
 	s.accountRoutes(mux)
+	s.moveRoutes(mux)
 	s.feedRoutes(mux)
 	s.consoleRoutes(mux)
 	if s.cfg.Profiles {

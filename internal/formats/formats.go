@@ -25,6 +25,8 @@ var Stored = map[string]int{
 
 // Schemas holds the version of each JSON output. Renaming or changing a field requires a new one.
 var Schemas = map[string]int{
+	"failshut.account.move":     1,
+	"failshut.node.drain":       1,
 	"failshut.account.fence":    1,
 	"failshut.audit":            1,
 	"failshut.backtest":         1,

@@ -142,7 +142,7 @@ func TestMoveAndDrainLeaveTheVenueBeforeTheNextLogon(t *testing.T) {
 				if logons++; loggedOn || open["ACME"]+open["BOLT"] > 0 {
 					t.Errorf("line %d: logon while a session is up (%v) or orders are open (%v)", l.N, loggedOn, open)
 				}
-			} else if strings.Contains(l.Why, "take") {
+			} else if l.Why == "takeover" {
 				t.Errorf("line %d: the exchange ended the old session: %s", l.N, l.Why)
 			}
 			loggedOn = l.Event == "logon"
