@@ -2,8 +2,8 @@ package e2e_test
 
 import (
 	"os"
-	"syscall"
 	"strings"
+	"syscall"
 	"testing"
 )
 
