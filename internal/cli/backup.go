@@ -1,0 +1,104 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failshut/failshut/cluster"
+	"github.com/failshut/failshut/internal/backup"
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/internal/control"
+	"github.com/failshut/failshut/internal/daemon"
+	"github.com/failshut/failshut/internal/datadir"
+)
+
+func (c *cli) backupCommand() *cobra.Command {
+	var (
+		f      clientFlags
+		r      control.BackupRequest
+		verify bool
+	)
+	cmd := &cobra.Command{
+		Use:     "backup FILE",
+		Short:   "Save a backup of a running node to a new file",
+		Example: "  failshut backup n1-monday.tar.gz --addr unix:./data/n1/admin.sock",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			var s backup.Summary
+			if ctx := cmd.Context(); verify {
+				s, err = backup.Inspect(ctx, args[0])
+			} else {
+				s, err = backup.Save(ctx, args[0], func(w io.Writer) error { return c.fetchBackup(ctx, f, r, w) })
+			}
+			if err != nil {
+				return backupError(err)
+			}
+			return printResult(c.stdout, c.output, s)
+		},
+	}
+	f.register(cmd)
+	cmd.Flags().BoolVar(&verify, "verify", false, "check an existing backup file instead of taking one; needs no node")
+	cmd.Flags().StringVar(&r.Reason, "reason", "", "reason for the backup, for the audit log")
+	cmd.Flags().StringVar(&r.By, "by", "", "operator name to record in the audit log; the name is not verified")
+	return cmd
+}
+
+func (c *cli) fetchBackup(ctx context.Context, f clientFlags, r control.BackupRequest, w io.Writer) error {
+	client, err := f.dial()
+	if err != nil {
+		return err
+	}
+	status, refusal, err := client.Backup(ctx, r, c.timeout, w)
+	switch {
+	case errors.Is(err, control.ErrUnreachable), errors.Is(err, control.ErrUntrusted):
+		return withExit(ExitUnreachable, f.withAddrHint(err))
+	case refusal != nil:
+		return c.show(status, refusal, response{schema: errorSchema})
+	}
+	return err
+}
+
+func (c *cli) restoreCommand() *cobra.Command {
+	var file, data, by, reason string
+	cmd := &cobra.Command{
+		Use:     "restore FILE --config FILE",
+		Short:   "Recreate a single node's data directory from a backup",
+		Example: "  failshut restore n1-monday.tar.gz --config node.yaml --reason 'disk replaced'",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			f, err := c.loadConfig("config", file, config.KindNode)
+			if err != nil {
+				return err
+			}
+			r, err := daemon.Restore(cmd.Context(), args[0], f, dataDir(data, file, f), by, reason, c.now())
+			if err != nil {
+				return backupError(err)
+			}
+			c.progressf("Restored. Make sure that the original node is stopped, then start this one. " +
+				"It does not trade until it has reconciled and two operators have reset the kill switch; see docs/operations/restore.md.")
+			return printResult(c.stdout, c.output, r)
+		},
+	}
+	cmd.Flags().StringVar(&file, "config", "", "node config file (required)")
+	cmd.Flags().StringVar(&data, "data", "", "data directory, which must be absent or empty (default: node.data in the config file)")
+	cmd.Flags().StringVar(&reason, "reason", "", "reason for the restore, for the audit log")
+	cmd.Flags().StringVar(&by, "by", "", "operator name to record in the audit log; the name is not verified")
+	return cmd
+}
+
+// backupError attaches the exit status to an error of a backup or restore.
+func backupError(err error) error {
+	switch {
+	case errors.Is(err, backup.ErrDamaged):
+		return withExit(ExitVerification, err)
+	case errors.Is(err, backup.ErrRefused), errors.Is(err, fs.ErrExist), errors.Is(err, datadir.ErrNotEmpty), errors.Is(err, datadir.ErrLocked):
+		return withExit(ExitPrecondition, err)
+	case errors.Is(err, cluster.ErrConfig):
+		return withExit(ExitConfig, err)
+	}
+	return err
+}
