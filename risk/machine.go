@@ -9,7 +9,7 @@ import (
 )
 
 // Machine is this node's copy of the Raft state machine that holds the cluster's risk limits, kill
-// switches and account assignments. Apply, Freeze and Restore must be called from one goroutine.
+// switches and account assignments. Apply and Restore must be called from one goroutine.
 // The other methods are safe for concurrent use, and order checks never take the machine's lock.
 //
 // Apply puts urgent changes into effect immediately. A kill switch restricts trading, and a limit

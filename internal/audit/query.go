@@ -34,13 +34,15 @@ const (
 	RemoveMember   = "cluster.remove"
 	TransferLeader = "cluster.transfer"
 	RecoverCluster = "cluster.recover"
+	Backup         = "backup"
+	Restore        = "restore"
 	Login          = "console.login"
 )
 
 var actions = []string{
 	MoveAccount, DrainNode,
 	Trip, Reset, SetLimit, ResolveOrder, AcceptBreak, AdjustPosition, ResetSession, ReleasePoison, DiscardPoison,
-	RetryFeed, Dump, AddMember, RemoveMember, TransferLeader, RecoverCluster, FenceAccount, Login,
+	RetryFeed, Dump, AddMember, RemoveMember, TransferLeader, RecoverCluster, FenceAccount, Login, Backup, Restore,
 }
 
 // Query selects actions. The zero value selects the newest ones.

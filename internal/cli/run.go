@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failshut/failshut/cluster"
+	"github.com/failshut/failshut/internal/backup"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/control"
 	"github.com/failshut/failshut/internal/daemon"
@@ -103,6 +104,8 @@ func (c *cli) runNode(ctx context.Context, f runFlags) error {
 	case err != nil && stoppedBy(ctx, err):
 		c.progressf("interrupted during startup: %v", err)
 		return nil // startup was rolled back before any trading
+	case errors.Is(err, backup.ErrUnfinished):
+		return withExit(ExitPrecondition, err)
 	case errors.Is(err, cluster.ErrNotFounded):
 		return withExit(ExitPrecondition, fmt.Errorf("%w; for a new node, run `failshut cluster init --config %s` first", err, f.file))
 	case errors.Is(err, cluster.ErrIdentity), errors.Is(err, cluster.ErrConfig), errors.Is(err, nodeplan.ErrKind), errors.Is(err, control.ErrCertFiles):

@@ -37,6 +37,7 @@ var actionNames = map[string]string{
 	"POST /api/v1/cluster/members":             audit.AddMember,
 	"POST /api/v1/cluster/members/{id}/remove": audit.RemoveMember,
 	"POST /api/v1/cluster/transfer":            audit.TransferLeader,
+	"POST /api/v1/backups":                     audit.Backup,
 	"POST /console/login":                      audit.Login,
 	"POST /console/demo/crash":                 "demo.crash",
 	"POST /console/demo/cut-feed":              "demo.cut_feed",
@@ -110,7 +111,7 @@ func (a *action) mayAddRisk() bool {
 		return !r.DryRun && !a.s.node.Tightens(r)
 	}
 	name := a.record.Action
-	return name != audit.Trip && name != audit.TransferLeader && name != audit.Dump && name != audit.Login
+	return name != audit.Trip && name != audit.TransferLeader && name != audit.Dump && name != audit.Login && name != audit.Backup
 }
 
 // start records that the action is about to run. After an error it must not run.

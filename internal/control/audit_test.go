@@ -3,6 +3,7 @@ package control_test
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http/httptest"
 	"net/url"
@@ -33,6 +34,7 @@ func auditedServer(t *testing.T, dataDir string) (addr string, log *audit.Log) {
 	cfg.Now = func() time.Time { return time.Unix(1e9, 0) }
 	cfg.Audit = audit.Open(dataDir, "n1", slog.New(slog.DiscardHandler))
 	cfg.Command = func(_, parent string) (string, func(string, int)) { return parent, func(string, int) {} }
+	cfg.Backup = func(context.Context, io.Writer) error { return nil }
 	server := httptest.NewServer(control.New(cfg, fullNode{&node{}}).Handler())
 	t.Cleanup(func() {
 		server.Close()
@@ -63,7 +65,7 @@ func postRoutes(t *testing.T) (paths []string) {
 func TestEveryRouteIsAuditedAndOnlySafeOnesRunWithoutTheLog(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "missing")
 	addr, log := auditedServer(t, dir)
-	safe, routes := []string{"/api/v1/trips", "/api/v1/tree/dump", "/api/v1/cluster/transfer"}, postRoutes(t)
+	safe, routes := []string{"/api/v1/trips", "/api/v1/backups", "/api/v1/tree/dump", "/api/v1/cluster/transfer"}, postRoutes(t)
 	for _, path := range routes {
 		_, body := post(t, addr, "all-token", path, "k", map[string]string{"reason": "why"})
 		if strings.Contains(body, "AUDIT_UNAVAILABLE") == slices.Contains(safe, path) {

@@ -13,6 +13,7 @@ import (
 	"crypto/subtle"
 	"encoding/hex"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -209,6 +210,9 @@ type Config struct {
 
 	// SLO returns the body of /api/v1/slo. If it is nil, the route does not exist.
 	SLO func() (any, error)
+
+	// Backup writes a backup of the node. If it is nil, the route does not exist.
+	Backup func(ctx context.Context, w io.Writer) error
 
 	Demo Demo // nil except in `failshut demo`
 }

@@ -186,6 +186,7 @@ func (s *Server) routes() http.Handler {
 	s.accountRoutes(mux)
 	s.moveRoutes(mux)
 	s.feedRoutes(mux)
+	s.backupRoutes(mux)
 	s.consoleRoutes(mux)
 	if s.cfg.Profiles {
 		s.profiles(mux)

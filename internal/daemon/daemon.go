@@ -14,6 +14,7 @@ import (
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/cluster"
+	"github.com/failshut/failshut/internal/backup"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/datadir"
 	"github.com/failshut/failshut/internal/journal"
@@ -122,6 +123,9 @@ func (d *Daemon) open(ctx context.Context, seed uint64) error {
 	}
 	if d.cfg.Change != nil {
 		d.cfg.Change(plan)
+	}
+	if err := backup.CheckFinished(d.cfg.Dir); err != nil {
+		return err
 	}
 	// Check before creating any file: a wiped directory must stay empty so that it can be
 	// initialized again.

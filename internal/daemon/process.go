@@ -18,6 +18,7 @@ import (
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/admin"
 	"github.com/failshut/failshut/internal/audit"
+	"github.com/failshut/failshut/internal/backup"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/internal/console"
 	"github.com/failshut/failshut/internal/control"
@@ -120,10 +121,14 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	})
 	c.Hooks.Tracer, access.Command = s.tracer, s.tracer.Command
 	access.Trace = func(id string) (any, bool) { return s.tracer.Lookup(id) }
+	if env.Restored, err = backup.Takeovers(c.Dir); err != nil {
+		return err
+	}
 	n, err := node.New(plan, env, c.Hooks)
 	if err != nil {
 		return err
 	}
+	access.Backup = func(ctx context.Context, w io.Writer) error { return writeBackup(ctx, w, n, c.Dir) }
 	mode, err := strconv.ParseUint(cmp.Or(c.Socket.Mode, "0600"), 8, 32)
 	if err != nil {
 		return fmt.Errorf("admin.socket.mode is %q, want an octal number: %w", c.Socket.Mode, err)

@@ -5,6 +5,7 @@ package formats
 // Stored holds the version in which each file and cluster message format is written.
 var Stored = map[string]int{
 	"audit_record":       1,
+	"backup":             1,
 	"cluster_identity":   1,
 	"daily_pnl":          2,
 	"feed_log":           1,
@@ -15,6 +16,7 @@ var Stored = map[string]int{
 	"order_checkpoint":   7,
 	"order_record":       3,
 	"raft_snapshot":      3,
+	"restored_accounts":  1,
 	"risk_decision":      2,
 	"risk_snapshot":      5,
 	"strategy_snapshot":  1,
@@ -31,6 +33,7 @@ var Schemas = map[string]int{
 	"failshut.audit":            1,
 	"failshut.backtest":         1,
 	"failshut.backtest.sweep":   1,
+	"failshut.backup":           1,
 	"failshut.bench":            1,
 	"failshut.cluster.change":   1,
 	"failshut.cluster.init":     1,
@@ -68,6 +71,7 @@ var Schemas = map[string]int{
 	"failshut.replay":           1,
 	"failshut.replay.events":    1,
 	"failshut.reset":            1,
+	"failshut.restore":          1,
 	"failshut.run":              1,
 	"failshut.session.reset":    1,
 	"failshut.slo.rules":        1,

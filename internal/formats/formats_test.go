@@ -60,6 +60,8 @@ func TestSchemasMatchSource(t *testing.T) {
 func TestStoredVersionsMatchSource(t *testing.T) {
 	definitions := map[string]struct{ name, prefix string }{
 		"internal/audit/record.go":       {"audit_record", `recordVersion += `},
+		"internal/backup/archive.go":     {"backup", `formatVersion += `},
+		"internal/backup/takeovers.go":   {"restored_accounts", `takeoversVersion += `},
 		"cluster/identity.go":            {"cluster_identity", `identity\{Version: `},
 		"feeds/capture/feedlog.go":       {"feed_log", `feedLogVersion += "`},
 		"venues/state.go":                {"venue_state", `stateVersion += `},

@@ -41,6 +41,7 @@ func (n *Node) startJournal(_ context.Context, b *supervision.StartContext) erro
 	if err != nil {
 		b.Log().Error("the journal is not usable", "event", "journal_dead", "err", err)
 	}
+	log.SkipRestoredIDs(n.sys.Now())
 	n.numbers.more.Store(&work)
 	if n.usesFIX() {
 		if err := n.numbers.opened(log); err != nil {

@@ -43,6 +43,8 @@ type Env struct {
 	Snapshots string
 	Log       *slog.Logger
 
+	// Restored holds the takeover number of each account that was restored from a backup.
+	Restored map[market.Account]uint64
 	// Decisions configures the log of supervisor decisions. The zero value disables it.
 	Decisions supervision.Journal
 	// RiskLog configures the risk decision log. The zero value disables it.

@@ -45,10 +45,10 @@ func (n *Node) ownershipChanged(a market.Account, granted bool) {
 	}
 }
 
-// takeover returns the number of the failover that moved the account to this node.
+// takeover returns the number of the latest failover or restore that moved the account to this node.
 func (a *Account) takeover() uint64 {
 	number, _ := a.n.Risk.Granted(a.plan.Account)
-	return number
+	return max(number, a.n.env.Restored[a.plan.Account])
 }
 
 func (a *Account) mayLogOn() bool { return a.n.Risk.MayLogOn(a.plan.Account, a.n.Now()) }

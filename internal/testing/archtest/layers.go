@@ -61,6 +61,7 @@ var layers = []struct {
 	{"internal/telemetry", 7},
 	{"internal/control", 7},
 	{"internal/datadir", 7},
+	{"internal/backup", 8},
 	{"internal/nodeplan", 8},
 	{"internal/slo", 8},
 	{"internal/signals", 8},
