@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -20,7 +21,7 @@ import (
 const (
 	largeVoters = 3
 	largeNodes  = 12
-	largeLimit  = 40 // the firm's position in each instrument; the strategies would take 198
+	largeLimit  = 40 // the firm's position in each instrument; the strategies' own limits add up to more
 )
 
 // TestLargeClusterBenchmark uses the default lease, Raft and failover timings.
@@ -50,21 +51,20 @@ func TestLargeClusterBenchmark(t *testing.T) {
 
 	killed = time.Now()
 	c.kill("n4")
-	c.await("n5 trades T4", func() (bool, any) {
-		got := c.command("n5", "gate", "--scope", "T4/*/*")
-		return got.code == 0, got
-	})
-	t.Logf("trading node killed, until its standby is open: %v", time.Since(killed).Round(time.Millisecond))
-
-	c.await("T6 has moved", func() (bool, any) {
+	c.await("T6 has moved", func() (bool, any) { // while the standby of n4 waits
 		got := c.command("n6", "account", "move", "--account", "T6", "--to", "n7", "--reason", "a benchmark")
 		if got.code == 0 {
 			t.Logf("account move: %vms", object(t, got.stdout, "failshut.account.move/1")["took_ms"])
 		}
 		return got.code == 0, got
 	})
+	c.await("n5 trades T4", func() (bool, any) {
+		got := c.command("n5", "gate", "--scope", "T4/*/*")
+		return got.code == 0, got
+	})
+	t.Logf("trading node killed, until its standby is open: %v", time.Since(killed).Round(time.Millisecond))
 
-	truth := c.finish("n5")
+	truth := c.finish("n5", slices.DeleteFunc([]string{"n1", "n2", "n3"}, func(id string) bool { return id == leader })...)
 	peak, traded := firmPeak(truth)
 	t.Logf("highest worst-case position of the firm: %v, limit %d; accounts with fills: %d", peak, largeLimit, traded)
 	if peak > largeLimit*market.Unit || traded != largeNodes-largeVoters {
@@ -118,6 +118,7 @@ func openLargeCluster(t *testing.T) *trio {
 	c.files().write("venue.yaml", c.withTraders("examples/cluster/venue.example.yaml"), append(c.ports, "per_client: 1, burst: 5", "per_client: 50, burst: 50"))
 	c.venue = start(t, "trader", "venue", "--config", c.path("venue.yaml"), "--output", "json")
 	example := c.withTraders("examples/cluster/node.example.yaml")
+	var inits []*process
 	for i, addr := range addrs {
 		id := "n" + strconv.Itoa(i+1)
 		c.files().write(id+".yaml", example, append([]string{
@@ -127,7 +128,12 @@ func openLargeCluster(t *testing.T) *trio {
 			`qty: "250"`, fmt.Sprintf(`qty: "%d"`, largeLimit), "A1/cross1/ACME", "T4/quoter4/ACME",
 			`max_repeat_executions: "100"`, `max_repeat_executions: "1000000"`,
 		}, c.ports...))
-		if p := c.start("cluster", "init", "--config", c.path(id+".yaml")); p.end(t) != 0 {
+		if inits = append(inits, c.start("cluster", "init", "--config", c.path(id+".yaml"))); i == 0 {
+			inits[0].end(t) // it creates the certificate authority
+		}
+	}
+	for _, p := range inits {
+		if p.end(t) != 0 {
 			t.Fatal(p.seen.String())
 		}
 	}

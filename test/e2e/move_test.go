@@ -73,13 +73,15 @@ func (c *trio) owns(id, account string) bool {
 	})
 }
 
-// finish stops trading, and checks positions and limits against the exchange's ledger.
-func (c *trio) finish(id string) *ledger.Ledger {
+// finish stops trading, and checks positions and limits against the exchange's ledger. It kills
+// the idle nodes, which is quicker than stopping them.
+func (c *trio) finish(id string, idle ...string) *ledger.Ledger {
 	c.t.Helper()
-	c.await("the trip is confirmed", func() (bool, any) {
+	c.await("trading has stopped", func() (bool, any) {
 		got := c.command(id, "trip", "--reason", "compare positions", "--wait", "10s")
-		return got.code == 0, got
+		return got.stdout != "" && object(c.t, got.stdout, "failshut.trip/1")["state"] != "PENDING", got // a dead node is ASSUMED
 	})
+	c.kill(idle...)
 	c.end()
 	truth, err := ledger.Open(c.path("data/venue/ledger.jsonl"))
 	if err != nil {
