@@ -23,6 +23,7 @@ type seenView struct {
 	moved  uint64
 	leaves int
 	ledger *ledger
+	synced bool // the node has synced in this term, which changes the reason for a closed gate
 }
 
 // LimitsHash returns a hash of limits that does not depend on their order.
@@ -44,13 +45,14 @@ func (h *Holder) refresh(l *ledger) {
 	if h.seen.views == nil {
 		h.seen.views = map[market.Account]seenView{}
 	}
+	n := l.nodes[h.engine.cfg.Node]
 	for _, name := range h.engine.accounts {
 		g := h.engine.gates[name]
 		if w := packLocal(h.localMode(l, name)); g.local.Load() != w {
 			g.local.Store(w)
 		}
 		p := h.plan(l, name) // in every step, so that it keeps up with the ledger's changes
-		seen := seenView{l.moved, len(p.places), l}
+		seen := seenView{l.moved, len(p.places), l, n != nil && n.term == l.opened}
 		if g.view.Load() != nil && h.seen.views[name] == seen {
 			continue
 		}
