@@ -97,6 +97,9 @@ func (d *Manager) appendIntent(permit risk.Permit, held, ahead bool) {
 		d.refuse(in, ReasonJournal)
 		return
 	}
+	if in.Exemption != nil { // its scope may be CLOSED, so delay the cancel until it could execute
+		d.cancelRetries[in.ID] = cancelRetry{of: Ref{ID: in.ID}, due: d.now.Mono + int64(in.TTL+d.p.AnswerAfter)}
+	}
 	if d.p.Events.Intent != nil {
 		d.p.Events.Intent(new(in)) // a copy, so that in stays on the stack
 	}

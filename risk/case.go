@@ -32,6 +32,9 @@ type Case struct {
 	Amends *CaseLive  `json:"amends,omitempty"` // the live order being replaced, if any
 	Modes  []CaseMode `json:"modes"`            // active restrictions, node-local ones first
 
+	// Exempt means that the order has a valid [Exemption]. Modes omits the kill switches that it lifts.
+	Exempt bool `json:"exempt,omitempty"`
+
 	Permission CasePermission   `json:"permission"`
 	Entitled   bool             `json:"entitled"`
 	Restricted bool             `json:"restricted"`

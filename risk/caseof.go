@@ -75,7 +75,7 @@ func (g *Gate) caseOf(in Intent, now Reading, no Refusal) Case {
 		return c
 	}
 	l, r := g.ruleFor(saw.view, &in)
-	g.modesOf(&c, l, no)
+	g.modesOf(&c, l, no, g.exemptionOf(&in))
 	g.accountOf(&c, saw.view, l, &in)
 	if l != nil {
 		g.leafOf(&c, l, r, &in, now.Mono)
@@ -109,8 +109,8 @@ func (c Cause) text() string {
 
 // modesOf records the active restrictions. If they have changed since the check, it records only
 // the mode that the check used.
-func (g *Gate) modesOf(c *Case, l *leaf, no Refusal) {
-	c.Modes = []CaseMode{}
+func (g *Gate) modesOf(c *Case, l *leaf, no Refusal, x *Exemption) {
+	c.Modes, c.Exempt = []CaseMode{}, x != nil
 	add := func(m Mode, why Code, k Scope) {
 		if m != Open {
 			c.Modes = append(c.Modes, CaseMode{m, why, k})
@@ -119,7 +119,11 @@ func (g *Gate) modesOf(c *Case, l *leaf, no Refusal) {
 	scope := AccountScope(g.account)
 	local, why := g.localMode()
 	add(local, why, scope)
-	add(g.inputs.view.mode, g.inputs.view.why, g.inputs.view.scope)
+	if v := g.inputs.view; x == nil {
+		add(v.mode, v.why, v.scope)
+	} else {
+		add(v.exempt.Mode, v.exempt.Code, v.exempt.Scope)
+	}
 	if l != nil {
 		scope = l.scopes[5]
 		if over := g.inputs.view.breach(l); over != nil {
@@ -128,7 +132,7 @@ func (g *Gate) modesOf(c *Case, l *leaf, no Refusal) {
 	}
 	add(g.valuationMode())
 	for _, t := range g.engine.Latches() {
-		if t.Scope.Covers(scope) {
+		if t.Scope.Covers(scope) && !x.lifts(&t) {
 			add(t.Mode, CodeTripped, t.Scope)
 		}
 	}

@@ -32,6 +32,8 @@ type wild struct {
 	live   []risk.Intent
 	done   map[market.ClOrdID]market.Qty
 	ids    int
+
+	exemption *risk.Exemption // from before any trip
 }
 
 func (w *wild) chance(percent int) bool { return w.r.IntN(100) < percent }
@@ -122,7 +124,7 @@ func newWild(t *testing.T, r *rand.Rand, turn int) *wild {
 	w.Node = risktest.New(t, c, wildCatalogue(r), w.quotes, now)
 	w.quote()
 	w.Open(t)
-	w.gate, w.rules = w.Desk.Gate("A1"), judged(t, w.Desk)
+	w.gate, w.rules, w.exemption = w.Desk.Gate("A1"), judged(t, w.Desk), w.Desk.Exempt()
 	return w
 }
 
@@ -194,6 +196,9 @@ func (w *wild) intent() risk.Intent {
 	}
 	if w.chance(1) {
 		in.ID = market.ClOrdID(fmt.Sprintf("id-%d", w.ids/2))
+	}
+	if w.chance(10) {
+		in.Exemption, in.ReduceOnly = pick(w.r, w.Desk.Exempt(), w.exemption), w.chance(90)
 	}
 	if w.chance(8) {
 		w.spoil(&in)

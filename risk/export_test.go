@@ -114,7 +114,7 @@ func (g *Gate) CaseNow(in Intent, now Reading) Case {
 	g.inputs = checkInputs{view: v, asked: in.Type, short: in.Short, mode: Closed, held: g.engine.permission.Load()}
 	if v != nil {
 		l, _ := g.ruleFor(v, &in)
-		g.inputs.mode, _ = g.mode(v, l)
+		g.inputs.mode, _ = g.mode(v, l, g.exemptionOf(&in))
 	}
 	if g.inputs.venueFull = !g.engine.venueRates.of(in.Instrument).claim(now.Mono); !g.inputs.venueFull {
 		g.engine.venueRates.of(in.Instrument).release(false, now.Mono)

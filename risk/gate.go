@@ -82,7 +82,8 @@ func (g *Gate) check(p *Permit, in *Intent, now Reading) error {
 	}
 	l, r := g.ruleFor(v, in)
 	lowers := in.Amends.Order != "" && g.lowers(in)
-	mode, err := g.mode(v, l)
+	exemption := g.exemptionOf(in)
+	mode, err := g.mode(v, l, exemption)
 	g.inputs.mode = mode
 	if err != nil && (!lowers || mode != CancelOnly) {
 		return err
@@ -92,7 +93,7 @@ func (g *Gate) check(p *Permit, in *Intent, now Reading) error {
 	if !held.valid(now) || held.Term != g.engine.logTerm.Load() {
 		return Refusal{Code: CodeNoPermission, Scope: AccountScope(g.account)}
 	}
-	if r == nil || !l.entitled || in.Account != g.account {
+	if r == nil || !l.entitled && exemption == nil || in.Account != g.account {
 		return Refusal{Code: CodeNotEntitled, Value: in.Strategy + " " + in.Instrument.String()}
 	}
 	if !r.complete {
@@ -158,12 +159,15 @@ func (g *Gate) checkAddedRisk(v *view, r *rule, p *Permit, in *Intent, mode Mode
 
 // mode returns the strictest mode that applies to an order, with a Refusal if it is CANCEL_ONLY or
 // CLOSED. On a tie, the node-local reason is reported. It is safe for concurrent use. l is nil if
-// the view does not cover the order.
-func (g *Gate) mode(v *view, l *leaf) (Mode, error) {
+// the view does not cover the order, and x if the order has no Exemption.
+func (g *Gate) mode(v *view, l *leaf, x *Exemption) (Mode, error) {
 	mode, why := g.localMode()
 	scope, narrowest := &g.scope, &g.scope
-	if v.mode.Severity() > mode.Severity() {
+	if x == nil && v.mode.Severity() > mode.Severity() {
 		mode, why, scope = v.mode, v.why, &v.scope
+	}
+	if x != nil && v.exempt.Mode.Severity() > mode.Severity() {
+		mode, why, scope = v.exempt.Mode, v.exempt.Code, &v.exempt.Scope
 	}
 	if l != nil {
 		narrowest = &l.scopes[5]
@@ -175,7 +179,7 @@ func (g *Gate) mode(v *view, l *leaf) (Mode, error) {
 		mode = ReduceOnly
 	}
 	if g.engine.latches.Load() != nil {
-		if m, code, at := g.engine.latched(*narrowest); m.Severity() > mode.Severity() {
+		if m, code, at := g.engine.latchedDespite(x, *narrowest); m.Severity() > mode.Severity() {
 			mode, why, scope = m, code, &at
 		}
 	}

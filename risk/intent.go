@@ -43,6 +43,9 @@ type Intent struct {
 	// stop order. Only the paper trading venue uses the price, to simulate exits within a bar,
 	// where a strategy cannot react.
 	TakeProfit market.Price
+	// Exemption is set on an operator's order that closes a position. It has an effect only on a new
+	// order with ReduceOnly set.
+	Exemption *Exemption
 }
 
 // Amends identifies the live order that a cancel/replace request ([Intent]) modifies. The request's

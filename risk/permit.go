@@ -63,7 +63,7 @@ func (p Permit) Test(now Reading) error {
 	if q, _ := p.gate.engine.prices.Price(p.intent.Instrument); !p.gate.engine.phases.allow(q.Status, p.asked) {
 		return phaseRefusal(q.Status, p.asked)
 	}
-	mode, err := p.gate.mode(v, p.leaf)
+	mode, err := p.gate.mode(v, p.leaf, p.gate.exemptionOf(&p.intent))
 	if p.lowers && mode.Severity() <= CancelOnly.Severity() {
 		return nil
 	}

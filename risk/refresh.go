@@ -24,6 +24,7 @@ type seenView struct {
 	leaves int
 	ledger *ledger
 	synced bool // the node has synced in this term, which changes the reason for a closed gate
+	exempt CaseMode
 }
 
 // LimitsHash returns a hash of limits that does not depend on their order.
@@ -52,7 +53,7 @@ func (h *Holder) refresh(l *ledger) {
 			g.local.Store(w)
 		}
 		p := h.plan(l, name) // in every step, so that it keeps up with the ledger's changes
-		seen := seenView{l.moved, len(p.places), l, n != nil && n.term == l.opened}
+		seen := seenView{l.moved, len(p.places), l, n != nil && n.term == l.opened, h.exemptPhase(l, g.scope)}
 		if g.view.Load() != nil && h.seen.views[name] == seen {
 			continue
 		}
@@ -125,12 +126,8 @@ func termsOf(l *ledger, leaves []*leaf) []*terms {
 		limits Scope
 		tick   market.Price
 	}
-	out, limits, shared, none := make([]*terms, len(leaves)), newLimitCache(l.table), map[class]*terms{}, &terms{}
+	out, limits, shared := make([]*terms, len(leaves)), newLimitCache(l.table), map[class]*terms{}
 	for i, f := range leaves {
-		if !f.entitled {
-			out[i] = none
-			continue
-		}
 		k := class{limits.class(f.scopes[5]), f.contract.Tick}
 		if out[i] = shared[k]; out[i] == nil {
 			out[i] = limits.terms(f)
@@ -192,6 +189,7 @@ func (h *Holder) publishView(l *ledger, p *plan) {
 	v := *old
 	v.groups, v.books = slices.Clone(old.groups), slices.Clone(old.books)
 	v.mode, v.why, v.scope = h.phaseMode(l, g.scope)
+	v.exempt = h.exemptPhase(l, g.scope)
 	p.deduct(h.returning(p.account))
 	for _, n := range p.sharedGroups() {
 		p.outdated.add(p.groups[n]) // mergeFastBounds needs the account's own bounds

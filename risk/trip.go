@@ -159,7 +159,10 @@ func (e *Engine) unlatch(id string) {
 }
 
 // latched returns the strictest mode that any latch imposes on a scope, or Open if none covers it.
-func (e *Engine) latched(k Scope) (Mode, Code, Scope) {
+func (e *Engine) latched(k Scope) (Mode, Code, Scope) { return e.latchedDespite(nil, k) }
+
+// latchedDespite is like latched, but ignores the latches that x lifts.
+func (e *Engine) latchedDespite(x *Exemption, k Scope) (Mode, Code, Scope) {
 	set := e.latches.Load()
 	if set == nil {
 		return Open, "", Scope{}
@@ -167,7 +170,7 @@ func (e *Engine) latched(k Scope) (Mode, Code, Scope) {
 	mode, scope := Open, Scope{}
 	for i := range *set {
 		l := &(*set)[i]
-		if l.Mode.Severity() > mode.Severity() && l.Scope.Covers(k) {
+		if l.Mode.Severity() > mode.Severity() && l.Scope.Covers(k) && !x.lifts(l) {
 			mode, scope = l.Mode, l.Scope
 		}
 	}

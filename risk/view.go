@@ -19,6 +19,8 @@ type view struct {
 	why   Code
 	scope Scope // the scope that imposes mode
 
+	exempt CaseMode // the same three for orders with an Exemption
+
 	limits uint64 // version of the limits used
 
 	maxOpen    int64

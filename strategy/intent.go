@@ -65,6 +65,8 @@ func (s *shell) reservedRefusal(in *risk.Intent) string {
 		return "RESERVED:Account"
 	case in.Strategy != "" && in.Strategy != s.cfg.Name:
 		return "RESERVED:Strategy"
+	case in.Exemption != nil:
+		return "RESERVED:Exemption"
 	case in.TakeProfit != 0:
 		return "RESERVED:TakeProfit"
 	case in.Amends.Done != 0 || in.Amends.Least != 0 || in.Amends.Price != 0:

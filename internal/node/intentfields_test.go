@@ -50,6 +50,7 @@ var intentCases = []struct {
 	{"TakeProfit", func(in *risk.Intent) { in.TakeProfit = in.Price }, "refused RESERVED:TakeProfit"},
 	{"Amends", func(in *risk.Intent) { in.Amends.Order = "1" }, "refused no_order"},
 	{"Amends", func(in *risk.Intent) { in.Amends = risk.Amends{Order: "1", Done: 1} }, "refused RESERVED:Amends"},
+	{"Exemption", func(in *risk.Intent) { in.Exemption = &risk.Exemption{} }, "refused RESERVED:Exemption"},
 	{"ID", func(in *risk.Intent) { in.ID = "1" }, "refused RESERVED:ID"},
 	{"Cause", func(in *risk.Intent) { in.Cause = risk.Cause{1} }, "refused RESERVED:Cause"},
 	{"Account", func(in *risk.Intent) { in.Account = "A2" }, "refused RESERVED:Account"},

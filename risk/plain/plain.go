@@ -83,6 +83,9 @@ func (j *evaluation) stopMarket() bool {
 
 func (j *evaluation) replaces() bool { return j.order.Amends != "" }
 
+// exempt reports whether the order is an operator's that closes a position, and needs no entitlement.
+func (j *evaluation) exempt() bool { return j.Exempt && j.order.ReduceOnly && !j.replaces() }
+
 // strictest is the first of the strictest modes.
 func (j *evaluation) strictest() risk.CaseMode {
 	found := risk.CaseMode{Mode: risk.Open}
@@ -125,7 +128,7 @@ func (j *evaluation) authorization() risk.Refusal {
 	switch {
 	case p.Incarnation == 0, p.Term == 0, p.Term != j.Term, int64(j.At) >= p.UntilWall, j.Mono >= p.UntilMono:
 		return risk.Refusal{Code: risk.CodeNoPermission, Scope: account}
-	case !j.Entitled, j.order.Account != j.Account, len(j.Scopes) != 6:
+	case !j.Entitled && !j.exempt(), j.order.Account != j.Account, len(j.Scopes) != 6:
 		return no(risk.CodeNotEntitled)
 	case j.Missing != nil:
 		return risk.Refusal{Code: risk.CodeNoLimit, Scope: j.Missing.Scope}

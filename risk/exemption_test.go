@@ -1,0 +1,101 @@
+package risk_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+)
+
+func (w *world) tripFirm() {
+	w.t.Helper()
+	if _, err := w.desk.Trip(risk.TripRequest{Scope: risk.Firm, By: "ann", Reason: "test"}, w.now); err != nil {
+		w.t.Fatal(err)
+	}
+	w.pass(100 * time.Millisecond)
+}
+
+// trippedWithPosition returns a tripped node on which a strategy holds 5 ACME.
+func trippedWithPosition(t *testing.T, strategy string) *world {
+	w := opened(t, nil)
+	w.desk.Gate("A1").Restore([]risk.Position{{Strategy: strategy, Instrument: acme, Qty: qty("5"), Price: px("100")}}, nil)
+	w.pass(time.Second)
+	w.tripFirm()
+	return w
+}
+
+func (w *world) closing(strategy, size string) risk.Intent {
+	return w.order(func(in *risk.Intent) {
+		in.Strategy, in.Side, in.Qty, in.ReduceOnly, in.Exemption = strategy, market.Sell, qty(size), true, w.desk.Exempt()
+	})
+}
+
+func TestExemptOrdersOnlyReduce(t *testing.T) {
+	for _, strategy := range []string{"cross1", "removed", ""} {
+		w := trippedWithPosition(t, strategy)
+		rules := judged(t, w.desk)
+		for _, c := range []struct {
+			size string
+			fits bool
+		}{{"6", false}, {"3", true}, {"3", false}, {"2", true}, {"1", false}} {
+			_, err := rules.check(w.desk.Gate("A1"), w.closing(strategy, c.size), w.now)
+			if no, _ := errors.AsType[risk.Refusal](err); (err == nil) != c.fits || err != nil && no.Code != risk.CodeReduceOnly {
+				t.Errorf("strategy %q, sell %s: %v", strategy, c.size, err)
+			}
+		}
+	}
+}
+
+func TestExemptionLiftsOnlyEarlierTrips(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		change func(*world, *risk.Intent)
+		want   risk.Code
+	}{
+		{"no exemption", func(_ *world, in *risk.Intent) { in.Exemption = nil }, risk.CodeTripped},
+		{"zero exemption", func(_ *world, in *risk.Intent) { in.Exemption = &risk.Exemption{} }, risk.CodeTripped},
+		{"not reduce-only", func(_ *world, in *risk.Intent) { in.ReduceOnly = false }, risk.CodeTripped},
+		{"replace", func(_ *world, in *risk.Intent) { in.Amends.Order = "other" }, risk.CodeTripped},
+		{"buy", func(_ *world, in *risk.Intent) { in.Side = market.Buy }, risk.CodeReduceOnly},
+		{"later trip", func(w *world, _ *risk.Intent) { w.tripFirm() }, risk.CodeTripped},
+		{"restored node", func(w *world, in *risk.Intent) {
+			_, _ = w.desk.Trip(risk.TripRequest{Scope: risk.Firm, By: "restore"}, w.now)
+			in.Exemption = w.desk.Exempt()
+		}, risk.CodeTripped},
+		{"unexpected order", func(w *world, in *risk.Intent) {
+			w.desk.TripAccount("A1", risk.Closed, "test", w.now)
+			in.Exemption = w.desk.Exempt()
+		}, risk.CodeTripped},
+		{"no lease", func(w *world, _ *risk.Intent) { w.advance(time.Minute) }, risk.CodeNoPermission},
+		{"stale price", func(w *world, _ *risk.Intent) { delete(w.quotes, acme) }, risk.CodeStalePrice},
+		{"dead journal", func(w *world, _ *risk.Intent) { w.tell(risk.Journal{State: risk.JournalDead}) }, risk.CodeJournalDead},
+		{"session down", func(w *world, _ *risk.Intent) { w.tell(risk.Session{Account: "A1"}) }, risk.CodeSessionDown},
+		{"unknown orders", func(w *world, _ *risk.Intent) {
+			w.tell(risk.Session{Account: "A1"}, risk.Session{Account: "A1", Up: true}, risk.Reconciled{Account: "A1", Epoch: 1, Unknown: 1})
+		}, risk.CodeUnknownOrders},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			w := trippedWithPosition(t, "cross1")
+			in := w.closing("cross1", "5")
+			c.change(w, &in)
+			_, err := judged(t, w.desk).check(w.desk.Gate("A1"), in, w.now)
+			if no, _ := errors.AsType[risk.Refusal](err); no.Code != c.want && no.Why != c.want {
+				t.Errorf("got %v, want %s", err, c.want)
+			}
+		})
+	}
+}
+
+func TestLaterTripInvalidatesExemptPermit(t *testing.T) {
+	w := trippedWithPosition(t, "cross1")
+	p, err := w.desk.Gate("A1").Check(w.closing("cross1", "5"), w.now)
+	if err := errors.Join(err, p.Test(w.now)); err != nil {
+		t.Fatal(err)
+	}
+	w.tripFirm()
+	if err := p.Test(w.now); !errors.Is(err, risk.ErrShut) {
+		t.Errorf("got %v, want ErrShut", err)
+	}
+}
