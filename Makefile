@@ -113,7 +113,7 @@ mutants: ## Check that the tests catch injected bugs; writes bin/mutants.md (ONL
 kills: ## Kill node and exchange processes, then check for lost or duplicate orders (KILLS=50; 20 for each adapter)
 	$(GO) test -count=1 -timeout 3600s -v ./test/e2e -run 'TestANodeThatIsKilled|TestAnExchangeThatIsKilled' -args -kill-seed $(or $(SEED),0) -kills $(or $(KILLS),50)
 	FAILSHUT_SOAK=1 $(GO) test -count=1 -timeout 3600s -v ./test/e2e -run 'TestKilledNodeLosesNothingThroughAdapter|TestMove|OperatorFence' -args -kill-seed $(or $(SEED),0) -kills $(or $(KILLS),20)
-	FAILSHUT_SOAK=1 $(GO) test -count=1 -timeout 3600s -v ./test/e2e -run 'TestRestore' -args -kill-seed $(or $(SEED),0) -kills $(or $(KILLS),20)
+	FAILSHUT_SOAK=1 $(GO) test -count=1 -timeout 3600s -v ./test/e2e -run 'TestRestore|FlattenSurvivesKills|StaysStoppedAfterFailover' -args -kill-seed $(or $(SEED),0) -kills $(or $(KILLS),20)
 
 .PHONY: upgrade-test
 upgrade-test: ## Replace three nodes of the last release one by one with this build while they trade (RELEASE=commit)

@@ -35,6 +35,8 @@ type accountView struct {
 	Whole   bool           `json:"whole"`
 	Why     *string        `json:"why"` // set if the data is incomplete
 
+	Unverified bool `json:"unverified,omitempty"` // for positions: the venue may hold something else
+
 	Differences []differenceView `json:"differences"` // reconciliation breaks between venue and journal
 }
 

@@ -14,12 +14,13 @@ import (
 // PositionsResponse lists the positions and PnL of a node's strategies. Amounts are in the
 // contract's currency, include its multiplier and are truncated to 1e-9. Only `net` includes fees.
 type PositionsResponse struct {
-	Schema    string        `json:"schema"`
-	Node      string        `json:"node"`
-	At        string        `json:"at"`
-	Accounts  []accountView `json:"accounts"`
-	Positions []positionRow `json:"positions"`
-	Totals    []totalRow    `json:"totals"` // by account, strategy and currency
+	Schema    string           `json:"schema"`
+	Node      string           `json:"node"`
+	At        string           `json:"at"`
+	Accounts  []accountView    `json:"accounts"`
+	Elsewhere []market.Account `json:"elsewhere"` // the cluster's other accounts, which are not included
+	Positions []positionRow    `json:"positions"`
+	Totals    []totalRow       `json:"totals"` // by account, strategy and currency
 }
 
 type positionRow struct {
@@ -63,12 +64,13 @@ func (svc *Service) Positions(q control.PositionsQuery) (any, bool, error) {
 	}
 	a := PositionsResponse{
 		Schema: "failshut.positions/1", Node: svc.n.Plan().Node, At: market.Timestamp(svc.n.Now().Wall).String(),
-		Accounts: []accountView{}, Positions: []positionRow{}, Totals: []totalRow{},
+		Accounts: []accountView{}, Elsewhere: svc.elsewhere(), Positions: []positionRow{}, Totals: []totalRow{},
 	}
 	whole := true
 	for _, acc := range accounts {
 		b := acc.Blotter()
-		v := viewOf(acc, b)
+		v, s := viewOf(acc, b), acc.Status()
+		v.Unverified = s.Session != "open" || s.Heir || len(s.PositionCheck.Mismatches) > 0
 		a.Accounts, whole = append(a.Accounts, v), whole && v.Whole
 		for i := range b.Positions {
 			p := &b.Positions[i]
@@ -82,6 +84,19 @@ func (svc *Service) Positions(q control.PositionsQuery) (any, bool, error) {
 	}
 	a.Totals = totalsOf(a.Positions)
 	return a, whole, nil
+}
+
+// elsewhere returns the configured accounts that this node does not own.
+func (svc *Service) elsewhere() []market.Account {
+	all := []market.Account{}
+	if p := svc.n.Plan(); !p.Alone {
+		all = append(all, p.Elsewhere...)
+	}
+	for _, a := range svc.n.ConfiguredAccounts() {
+		all = append(all, a.ID())
+	}
+	slices.Sort(all)
+	return slices.DeleteFunc(slices.Compact(all), svc.n.Risk.Here)
 }
 
 // position values one position. Figures that cannot be computed are nil.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/failshut/failshut/internal/control"
@@ -20,7 +21,9 @@ type Service struct {
 	started time.Time
 	metrics http.Handler
 
-	histories chan struct{} // semaphore for journal reads
+	histories  chan struct{} // semaphore for journal reads
+	flattening sync.Mutex    // held during a round of a flatten
+	stopping   sync.Map      // *sync.Mutex by strategy, so that concurrent stops add one latch
 }
 
 // New returns the admin service for n.

@@ -109,6 +109,7 @@ func (svc *Service) Status() any {
 		a.Accounts = append(a.Accounts, out)
 	}
 	a.Warnings = append(a.Warnings, svc.fenceWarnings()...)
+	a.Warnings = append(a.Warnings, svc.strategyWarnings()...)
 	for _, c := range n.Plan().Contracts {
 		a.Feeds = append(a.Feeds, svc.feedStatus(c.Instrument, now.Mono))
 	}
@@ -153,6 +154,9 @@ func (svc *Service) strategyStatus(s nodeplan.StrategyPlan) strategyStatus {
 		out.Status = e.Status.String()
 		since := market.StampOf(e.Since).String()
 		out.Since = &since
+	}
+	if stops := svc.n.Stops(s.Name); len(stops) > 0 {
+		out.Status, out.Since = "stopped", new(stops[0].At.String())
 	}
 	return out
 }

@@ -29,6 +29,11 @@ const (
 	ReleasePoison  = "poison.release"
 	DiscardPoison  = "poison.discard"
 	RetryFeed      = "feed.retry"
+	StopStrategy   = "strategy.stop"
+	StartStrategy  = "strategy.start"
+	SetParams      = "strategy.set"
+	CancelOrder    = "orders.cancel"
+	Flatten        = "flatten"
 	Dump           = "tree.dump"
 	AddMember      = "cluster.add"
 	RemoveMember   = "cluster.remove"
@@ -41,6 +46,7 @@ const (
 
 var actions = []string{
 	MoveAccount, DrainNode,
+	StopStrategy, StartStrategy, SetParams, CancelOrder, Flatten,
 	Trip, Reset, SetLimit, ResolveOrder, AcceptBreak, AdjustPosition, ResetSession, ReleasePoison, DiscardPoison,
 	RetryFeed, Dump, AddMember, RemoveMember, TransferLeader, RecoverCluster, FenceAccount, Login, Backup, Restore,
 }

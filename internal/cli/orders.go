@@ -114,7 +114,7 @@ func (c *cli) ordersCommand() *cobra.Command {
 		},
 	}
 	f.register(cmd)
-	cmd.AddCommand(c.ordersResolveCommand())
+	cmd.AddCommand(c.ordersCancelCommand(), c.ordersResolveCommand())
 	return cmd
 }
 
@@ -141,6 +141,8 @@ type accountRow struct {
 	Account string  `json:"account"`
 	Whole   bool    `json:"whole"`
 	Why     *string `json:"why"`
+
+	Unverified bool `json:"unverified,omitempty"`
 
 	Differences []struct {
 		Number uint64 `json:"number"`

@@ -214,12 +214,12 @@ const (
 )
 
 // mapFields are the JSON objects whose keys are data, such as symbols. Those keys are not reworded.
-var mapFields = []string{"by_type", "dropped", "faults", "formats", "modules", "positions", "refused", "schemas", "state_changes", "states"}
+var mapFields = []string{"by_type", "dropped", "faults", "formats", "modules", "params", "positions", "refused", "schemas", "state_changes", "states"}
 
 // labels holds the headings of the JSON fields whose names do not explain themselves.
 var labels = map[string]string{
 	"at": "time", "avg": "avg price", "brief": "summary", "charges": "usage", "cum": "filled",
-	"doubts": "in doubt after", "free_bytes": "free space", "frozen": "shutting down", "held": "max fillable",
+	"doubts": "in doubt after", "elsewhere": "accounts not shown", "free_bytes": "free space", "frozen": "shutting down", "held": "max fillable",
 	"held_after": "max fillable after", "held_before": "max fillable before", "judged": "checked",
 	"last_end": "last exit", "latches": "active trips", "left_ms": "time left",
 	"permission": "lease", "rss_bytes": "peak memory", "seed_hash": "initial limits hash",

@@ -6,23 +6,36 @@ import (
 	"github.com/failshut/failshut/internal/control"
 )
 
+const positionsSchema = "failshut.positions/1"
+
 func (c *cli) positionsCommand() *cobra.Command {
 	var f clientFlags
 	var account, symbol, strategy string
+	var firm bool
+	var nodes []string
 	cmd := &cobra.Command{
-		Use:     "positions [flags]",
-		Short:   "Show positions and PnL by account and strategy",
-		Example: "  failshut positions --addr unix:./data/n1/admin.sock\n  failshut positions --strategy cross1",
-		Args:    cobra.NoArgs,
+		Use:   "positions [flags]",
+		Short: "Show positions and PnL by account and strategy",
+		Example: "  failshut positions --addr unix:./data/n1/admin.sock\n  failshut positions --strategy cross1\n" +
+			"  failshut positions --firm",
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if firm || len(nodes) > 0 {
+				if f.addr != "" || len(nodes) == 0 {
+					nodes = append(nodes, f.addr)
+				}
+				return c.showFirmPositions(cmd.Context(), f, nodes, positionFilter{account, symbol, strategy})
+			}
 			q := queryOf(map[string]string{"account": account, "symbol": symbol, "strategy": strategy})
-			return c.get(cmd.Context(), f, withQuery("/api/v1/positions", q), response{schema: "failshut.positions/1"})
+			return c.get(cmd.Context(), f, withQuery("/api/v1/positions", q), response{schema: positionsSchema})
 		},
 	}
 	f.register(cmd)
 	cmd.Flags().StringVar(&account, "account", "", "show only this account")
 	cmd.Flags().StringVar(&symbol, "symbol", "", "show only this symbol")
 	cmd.Flags().StringVar(&strategy, "strategy", "", "show only this strategy or trader")
+	cmd.Flags().BoolVar(&firm, "firm", false, "show the whole firm, and name any account that is missing")
+	cmd.Flags().StringArrayVar(&nodes, "node", nil, "address of a node to include, like --addr; repeat for each node (implies --firm)")
 	cmd.AddCommand(c.positionsAdjustCommand())
 	return cmd
 }

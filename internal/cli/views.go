@@ -10,12 +10,13 @@ import (
 
 // textViews rearranges the results of some schemas for table output. JSON output is not affected.
 var textViews = map[string]func([]member) []member{
-	"failshut.status/1":       statusView,
-	"failshut.gate/1":         gateView,
-	"failshut.reset/1":        resetView,
-	"failshut.positions/1":    positionsView,
-	"failshut.feed.verify/1":  verifyView,
-	"failshut.new.strategy/1": newStrategyView,
+	"failshut.status/1":         statusView,
+	"failshut.gate/1":           gateView,
+	"failshut.reset/1":          resetView,
+	"failshut.positions/1":      positionsView,
+	"failshut.positions.firm/1": positionsView,
+	"failshut.feed.verify/1":    verifyView,
+	"failshut.new.strategy/1":   newStrategyView,
 }
 
 // valueOf returns a field of a parsed object, or the zero value if it is missing or of another type.
@@ -83,7 +84,7 @@ func positionsView(v []member) []member {
 		})
 	}
 	accounts := slices.DeleteFunc(valueOf[[]any](v, "accounts"), func(a any) bool {
-		return valueOf[string](a, "whole") == "true" && len(valueOf[[]any](a, "differences")) == 0
+		return valueOf[string](a, "whole") == "true" && valueOf[string](a, "unverified") == "" && len(valueOf[[]any](a, "differences")) == 0
 	})
 	return append([]member{{"accounts", accounts}}, omit(v, "accounts")...)
 }

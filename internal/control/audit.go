@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/failshut/failshut/internal/audit"
@@ -33,6 +34,11 @@ var actionNames = map[string]string{
 	"POST /api/v1/poison/{id}/release":         audit.ReleasePoison,
 	"POST /api/v1/poison/{id}/discard":         audit.DiscardPoison,
 	"POST /api/v1/feeds/retry":                 audit.RetryFeed,
+	"POST /api/v1/strategies/{id}/stop":        audit.StopStrategy,
+	"POST /api/v1/strategies/{id}/start":       audit.StartStrategy,
+	"POST /api/v1/strategies/{id}/params":      audit.SetParams,
+	"POST /api/v1/orders/{id}/cancel":          audit.CancelOrder,
+	"POST /api/v1/flatten":                     audit.Flatten,
 	"POST /api/v1/tree/dump":                   audit.Dump,
 	"POST /api/v1/cluster/members":             audit.AddMember,
 	"POST /api/v1/cluster/members/{id}/remove": audit.RemoveMember,
@@ -111,7 +117,9 @@ func (a *action) mayAddRisk() bool {
 		return !r.DryRun && !a.s.node.Tightens(r)
 	}
 	name := a.record.Action
-	return name != audit.Trip && name != audit.TransferLeader && name != audit.Dump && name != audit.Login && name != audit.Backup
+	return !slices.Contains([]string{
+		audit.Trip, audit.StopStrategy, audit.CancelOrder, audit.TransferLeader, audit.Dump, audit.Login, audit.Backup,
+	}, name)
 }
 
 // start records that the action is about to run. After an error it must not run.

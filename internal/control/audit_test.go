@@ -65,7 +65,7 @@ func postRoutes(t *testing.T) (paths []string) {
 func TestEveryRouteIsAuditedAndOnlySafeOnesRunWithoutTheLog(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "missing")
 	addr, log := auditedServer(t, dir)
-	safe, routes := []string{"/api/v1/trips", "/api/v1/backups", "/api/v1/tree/dump", "/api/v1/cluster/transfer"}, postRoutes(t)
+	safe, routes := []string{"/api/v1/trips", "/api/v1/backups", "/api/v1/tree/dump", "/api/v1/cluster/transfer", "/api/v1/strategies/1/stop", "/api/v1/orders/1/cancel"}, postRoutes(t)
 	for _, path := range routes {
 		_, body := post(t, addr, "all-token", path, "k", map[string]string{"reason": "why"})
 		if strings.Contains(body, "AUDIT_UNAVAILABLE") == slices.Contains(safe, path) {

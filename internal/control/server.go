@@ -187,6 +187,7 @@ func (s *Server) routes() http.Handler {
 	s.moveRoutes(mux)
 	s.feedRoutes(mux)
 	s.backupRoutes(mux)
+	s.operatorRoutes(mux)
 	s.consoleRoutes(mux)
 	if s.cfg.Profiles {
 		s.profiles(mux)

@@ -26,6 +26,7 @@ import (
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/node"
 	"github.com/failshut/failshut/internal/nodeplan"
+	"github.com/failshut/failshut/internal/nodeplan/overrides"
 	"github.com/failshut/failshut/internal/papervenue"
 	"github.com/failshut/failshut/internal/risklog"
 	"github.com/failshut/failshut/internal/simserver"
@@ -98,6 +99,11 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 		Cluster: node.RaftCluster(c.Raft), Strategy: s.wrapStrategy, Decisions: c.Decisions,
 		RiskLog: risklog.Options{Dir: filepath.Join(c.Dir, "decisions"), Size: c.Decisions.Size, Files: c.Decisions.Files},
 	}
+	params, err := overrides.Open(filepath.Join(env.Snapshots, "params.json"), plan.Strategies)
+	if err != nil {
+		return err
+	}
+	env.Overrides = params
 	if slices.ContainsFunc(plan.Venues(), func(v *nodeplan.VenuePlan) bool { return v.Driver != nil }) {
 		env.VenueState = filepath.Join(c.Dir, "venues")
 		if err := os.MkdirAll(env.VenueState, 0o700); err != nil {

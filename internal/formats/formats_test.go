@@ -79,6 +79,8 @@ func TestStoredVersionsMatchSource(t *testing.T) {
 		"supervision/journal.go":         {"supervision_record", `recordVersion += `},
 		"risk/trip.go":                   {"trip_file", `Version != `},
 		"risk/command.go":                {}, // reported as command_version
+
+		"internal/nodeplan/overrides/overrides.go": {"strategy_params", `fileVersion += `},
 	}
 	constant, found := regexp.MustCompile(`(?m)^(const |\t)\w*[vV]ersion += \d`), map[string]string{}
 	for file, text := range sources(t) {

@@ -28,7 +28,9 @@ func (a *Account) onOrderEvent(e orders.Event) {
 	if f := n.hooks.Order; f != nil {
 		f(OrderEvent{a.plan.Account, e})
 	}
-	if stream := n.streams[e.Strategy]; stream != nil {
+	if Flattens(e.Cause) {
+		a.flattenEvent(&e)
+	} else if stream := n.streams[e.Strategy]; stream != nil {
 		if err := stream.send(a, e); errors.Is(err, actors.ErrFull) {
 			n.lostEvent(e.Strategy, err)
 		}
@@ -131,6 +133,9 @@ func (n *Node) riskEvents() risk.Events {
 	trips := &logging.Trips{Log: n.log, Started: n.sys.Now()}
 	return risk.Events{
 		Checked: func(in risk.Intent, err error) {
+			if err != nil && in.Exemption != nil {
+				n.flattenChecked(&in, err)
+			}
 			if f := n.hooks.Check; f != nil {
 				f(in, err)
 			}
@@ -143,9 +148,15 @@ func (n *Node) riskEvents() risk.Events {
 				f(l)
 			}
 			trips.Tripped(l)
+			if isStop(l) {
+				n.refreshRosters()
+			}
 		},
-		Reset: trips.Cleared,
-		Term:  func(term uint64) { n.log.Info("a new Raft term began", "event", "term", "term", term) },
+		Reset: func(id string) {
+			trips.Cleared(id)
+			n.refreshRosters()
+		},
+		Term: func(term uint64) { n.log.Info("a new Raft term began", "event", "term", "term", term) },
 		Stuck: func(k risk.Scope, why risk.Code, since time.Duration) {
 			if n.env.Backtest {
 				return

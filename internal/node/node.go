@@ -16,6 +16,7 @@ import (
 	"github.com/failshut/failshut/internal/control"
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/internal/nodeplan"
+	"github.com/failshut/failshut/internal/nodeplan/overrides"
 	"github.com/failshut/failshut/internal/risklog"
 	"github.com/failshut/failshut/internal/signals"
 	"github.com/failshut/failshut/internal/telemetry"
@@ -42,6 +43,8 @@ type Env struct {
 	// in memory.
 	Snapshots string
 	Log       *slog.Logger
+	// Overrides holds the strategy parameters that operators set. Nil keeps them in memory.
+	Overrides *overrides.Store
 
 	// Restored holds the takeover number of each account that was restored from a backup.
 	Restored map[market.Account]uint64
@@ -149,6 +152,8 @@ type Node struct {
 	backlogs       map[string]*eventBacklog
 	quarantineIDs  atomic.Uint64 // last ID given to a quarantined event
 	meters         strategy.Meters
+	reloads        sync.Map                       // names of the strategies to restart with new parameters
+	flattens       sync.Map                       // *FlattenKeys by prefix
 	grouped        map[string][]supervision.Child // dynamic children by group, for labels and validation
 }
 
@@ -171,6 +176,9 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 		plan: p, env: w, hooks: h, sys: w.System, log: w.Log, Board: &feeds.Board{}, catalogue: catalogue,
 		streams: map[string]*eventStream{}, exitPolicies: map[string]*exitPolicy{}, gates: map[string]*gateCache{}, wants: map[string]*strategy.Interest{},
 		snapshotStores: map[string]*snapshots{}, backlogs: map[string]*eventBacklog{}, books: map[string]*strategy.Books{}, grouped: map[string][]supervision.Child{},
+	}
+	if w.Overrides == nil {
+		n.env.Overrides = &overrides.Store{}
 	}
 	if n.log == nil {
 		n.log = slog.New(slog.DiscardHandler)

@@ -40,9 +40,7 @@ func (n *Node) ownershipChanged(a market.Account, granted bool) {
 		message = "this node now owns the account"
 	}
 	n.log.Warn(message, "event", "duty", "account", a, "granted", granted)
-	for _, r := range n.rosters {
-		_ = r.Look() // a roster that is down checks when it restarts
-	}
+	n.refreshRosters()
 }
 
 // takeover returns the number of the latest failover or restore that moved the account to this node.

@@ -29,6 +29,7 @@ type snapshots struct {
 	used    bool   // that incarnation restored a snapshot and has not stopped cleanly
 	blame   []int64
 	pending []diskTask
+	params  [32]byte // hash of the parameters that body was saved with
 }
 
 // diskTask is a request to write or quarantine a snapshot.
@@ -46,6 +47,15 @@ const maxDiskTasks = 8
 type snapshotHandle struct {
 	*snapshots
 	epoch uint64
+}
+
+// useParams forgets a snapshot that was saved with other parameters.
+func (s *snapshots) useParams(hash [32]byte) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.params != hash {
+		s.params, s.known, s.body, s.used, s.blame, s.pending = hash, false, nil, false, nil, nil
+	}
 }
 
 // begin returns the handle for a new incarnation.

@@ -48,6 +48,7 @@ func (n *Node) snapshotWriterChild(p nodeplan.StrategyPlan, s *snapshots) superv
 			s: s, disk: n.env.Disk, dir: n.env.Snapshots, epoch: b.Epoch(),
 			identity: identityOf(p.Name, paramsOf(&p, user), nodeplan.Build()),
 		}
+		s.useParams(k.identity.params)
 		b.Run(k.run)
 		return nil
 	})

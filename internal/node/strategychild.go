@@ -25,6 +25,7 @@ func (n *Node) strategyChildren() []supervision.Child {
 	s := n.plan.Supervision
 	var out []supervision.Child
 	for _, p := range n.plan.Strategies {
+		p = n.env.Overrides.Apply(p)
 		c := timed(supervision.DefaultChild(strategyChild, func(_ context.Context, b *supervision.StartContext) error {
 			return n.startStrategy(b, p)
 		}), s.Shutdown.Strategy, s.Watchdogs.Strategy)

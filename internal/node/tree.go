@@ -58,7 +58,7 @@ func (n *Node) spec() (supervision.Spec, error) {
 		n.riskChild(),
 		n.group(VenuesPath, s.Groups.Venues, s.Groups.Account.Backoff, n.accountChildren, n.granted),
 		n.group(FeedsPath, s.Groups.Feeds, s.Groups.Channel.Backoff, func() []supervision.Child { return channels }, nil),
-		n.group(StrategiesPath, s.Groups.Strategies, s.Groups.Strategy.Backoff, n.strategyChildren, n.runs),
+		n.group(StrategiesPath, s.Groups.Strategies, s.Groups.Strategy.Backoff, n.strategyChildren, n.wanted),
 	)
 	n.setRecorders(root.Children)
 	return root, nil

@@ -32,6 +32,7 @@ type Plan struct {
 	Others      []string           // IDs of the other configured nodes
 	Entitled    []risk.Entitlement // for the whole cluster; Risk has this node's subset
 	Elsewhere   []market.Account   // accounts whose home is another node
+	Alone       bool               // no other node runs, so the accounts in Elsewhere are not traded
 	Cluster     string             // cluster name
 	TripResend  time.Duration      // interval for resending unconfirmed trips
 	NearLimit   config.NearLimit
@@ -133,7 +134,7 @@ func (p *Plan) Standalone() {
 	theirs := func(a market.Account) bool { return slices.Contains(p.Elsewhere, a) }
 	p.Accounts = slices.DeleteFunc(p.Accounts, func(a AccountPlan) bool { return theirs(a.Account) })
 	p.Strategies = slices.DeleteFunc(p.Strategies, func(s StrategyPlan) bool { return theirs(s.Account) })
-	p.Risk.Duties, p.Risk.Controls.Entitlements = nil, p.own(p.Entitled)
+	p.Alone, p.Risk.Duties, p.Risk.Controls.Entitlements = true, nil, p.own(p.Entitled)
 }
 
 // Owns reports whether the node is the home of an account or a standby for it.

@@ -38,6 +38,7 @@ type Node struct {
 	Status    func(market.Account) orders.AccountStatus
 	Journal   func() *journal.Log // returns nil while the journal is closed
 	Stopping  func() bool
+	IsStop    func(risk.Latch) bool                                        // the latch is a strategy stop, which must not alert; may be nil
 	Confirmed func(k risk.Scope, m risk.Mode, trippedAt risk.Reading) bool // the venue has confirmed a trip
 }
 

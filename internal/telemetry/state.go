@@ -29,7 +29,7 @@ var (
 	gapsOpen  = desc("feed_gaps_open", "Sequence gaps from which the feed has not recovered.", "venue")
 
 	leaderTerm   = desc("leader_term", "Latest Raft term that a leader has opened for trading.")
-	latches      = desc("latches", "Active kill switch latches in any scope.", "mode")
+	latches      = desc("latches", "Active kill switch latches in any scope, except strategy stops.", "mode")
 	accountOwned = desc("account_owned", "1 if this node owns the account, 0 if it is a standby.", "account")
 	gateMode     = desc("gate_mode", "1 for the effective mode of an account's gate, 0 for the others.", "scope", "mode")
 	strategyMode = desc("strategy_gate_mode",
@@ -131,7 +131,9 @@ func (c stateCollector) collectRisk(out gauges, engine RiskState) {
 	out.set(leaderTerm, float64(term))
 	latched := map[risk.Mode]float64{}
 	for _, l := range engine.Latches() {
-		latched[l.Mode]++
+		if c.node.IsStop == nil || !c.node.IsStop(l) {
+			latched[l.Mode]++
+		}
 	}
 	for mode := range risk.Open {
 		out.set(latches, latched[mode], mode.String())

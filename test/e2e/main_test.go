@@ -38,6 +38,8 @@ func TestMain(m *testing.M) {
 	case "signals":
 		failshut.Main(failshut.Strategy("cross", cross.New), failshut.Strategy("quoter", quoter.New),
 			failshut.Strategy("trend", trend.New), failshut.Strategy("follower", trend.NewFollower))
+	case "holder":
+		failshut.Main(failshut.Strategy("holder", func() *holder { return &holder{} }))
 	case "mirror":
 		mirrorMain()
 	case "stubborn":

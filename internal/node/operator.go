@@ -1,0 +1,140 @@
+package node
+
+import (
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/internal/nodeplan/overrides"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
+)
+
+// StopPrefix starts the reason of a latch that stops a strategy. As a latch, a stop is saved and
+// reaches every node, so it outlasts restarts and failovers. It is stored and must not change.
+const StopPrefix = "strategy stopped: "
+
+// Stops returns the latches that keep a strategy from running.
+func (n *Node) Stops(strategy string) []risk.Latch {
+	return slices.DeleteFunc(n.Risk.Latches(), func(l risk.Latch) bool { return l.Scope.Strategy != strategy || !isStop(l) })
+}
+
+func isStop(l risk.Latch) bool {
+	return l.Scope.Instrument == risk.All && l.Mode == risk.Closed && strings.HasPrefix(l.Reason, StopPrefix)
+}
+
+// Overrides returns the strategy parameters that operators have set.
+func (n *Node) Overrides() *overrides.Store { return n.env.Overrides }
+
+// Reload restarts a strategy, if it runs here, so that it gets its current parameters.
+func (n *Node) Reload(strategy string) {
+	n.reloads.Store(strategy, true)
+	n.refreshRosters()
+}
+
+// wanted reports whether a strategy's actors should run. Only its roster may call it: after Reload
+// it returns false once and requests another refresh, so that the roster replaces them.
+func (n *Node) wanted(strategy string) bool {
+	if _, reload := n.reloads.LoadAndDelete(strategy); reload {
+		n.refreshRosters()
+		return false
+	}
+	return n.runs(strategy) && len(n.Stops(strategy)) == 0
+}
+
+func (n *Node) refreshRosters() {
+	for _, r := range n.rosters {
+		_ = r.Look() // a roster that is down checks when it restarts
+	}
+}
+
+// Changed returns a channel that is closed at the next order event, or within observeEvery.
+func (n *Node) Changed() <-chan struct{} { return n.changes.next() }
+
+// flattenMark is the first byte of the idempotency key of an order that flattens a position. The
+// keys of strategies start with a small number. It is journalled and must not change.
+const flattenMark = 0xF1
+
+// Flattens reports whether an order's idempotency key is from a FlattenKeys.
+func Flattens(c risk.Cause) bool { return c[0] == flattenMark }
+
+// FlattenKeys issues the idempotency keys of one flatten request, and reports its refused orders.
+type FlattenKeys struct {
+	n       *Node
+	prefix  [16]byte
+	issued  uint64
+	refused func(FlattenRefusal)
+}
+
+// FlattenRefusal says why the gate, the order manager or the venue refused an order.
+type FlattenRefusal struct {
+	Cause      risk.Cause
+	Account    market.Account
+	Instrument market.Instrument
+	Code, Text string
+}
+
+// NewFlattenKeys returns keys that are unique across restarts. Order managers call refused, which
+// must not block, until Close. They may call it twice for an order, first with the better reason.
+func (n *Node) NewFlattenKeys(refused func(FlattenRefusal)) *FlattenKeys {
+	k := &FlattenKeys{n: n, refused: refused}
+	_, _ = rand.Read(k.prefix[:]) // it never fails
+	k.prefix[0] = flattenMark
+	n.flattens.Store(k.prefix, k)
+	return k
+}
+
+// Next returns a new key. It is not safe for concurrent use.
+func (k *FlattenKeys) Next() (c risk.Cause) {
+	k.issued++
+	binary.BigEndian.PutUint64(c[copy(c[:], k.prefix[:]):], k.issued)
+	return c
+}
+
+// Issued reports whether c came from Next.
+func (k *FlattenKeys) Issued(c risk.Cause) bool { return [16]byte(c[:]) == k.prefix }
+
+// Close ends the reports.
+func (k *FlattenKeys) Close() { k.n.flattens.Delete(k.prefix) }
+
+func (n *Node) flattenRefused(r FlattenRefusal) {
+	if k, ok := n.flattens.Load([16]byte(r.Cause[:])); ok {
+		k.(*FlattenKeys).refused(r)
+	}
+}
+
+// flattenChecked reports the gate's refusal of a flatten order.
+func (n *Node) flattenChecked(in *risk.Intent, err error) {
+	no, refused := errors.AsType[risk.Refusal](err)
+	if !refused {
+		return
+	}
+	code := no.Code
+	if code == risk.CodeShut {
+		code = no.Why
+	}
+	n.flattenRefused(FlattenRefusal{in.Cause, in.Account, in.Instrument, string(code), no.Error()})
+}
+
+// flattenEvent handles an event of a flatten order. The strategy does not get it, or it might
+// answer the fill with a new order. It reloads its position instead.
+func (a *Account) flattenEvent(e *orders.Event) {
+	refusal := FlattenRefusal{Cause: e.Cause, Account: a.ID(), Instrument: e.Instrument}
+	switch e.Kind {
+	case orders.EventRefused, orders.EventUnsent:
+		refusal.Code, refusal.Text = "NOT_SENT", "the order manager did not send the order: "+string(e.Reason)
+		a.n.flattenRefused(refusal)
+		return
+	case orders.EventRejected:
+		refusal.Code, refusal.Text = "REJECTED", "the venue rejected the order: "+string(e.Reason)
+		a.n.flattenRefused(refusal)
+	default:
+	}
+	if stream := a.n.streams[e.Strategy]; stream != nil && errors.Is(stream.missed(a), actors.ErrFull) {
+		a.n.restart(e.Strategy)
+	}
+}
