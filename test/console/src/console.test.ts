@@ -79,6 +79,30 @@ test("a trip is applied although an equal one lost its response", async (t) => {
   await trip(/is active/);
 });
 
+test("an operator cancels an order, stops and starts a strategy, and flattens", async (t) => {
+  const page = await open(t, browser, (await startDemo(t)).url);
+  await gateIs(page, "OPEN");
+  assert.ok(await button(page, "Flatten positions").isDisabled());
+  assert.ok(await button(page, "Stop cross1").isDisabled());
+  await signIn(page, { demo: "ann" });
+  await button(page, "Stop cross1").click();
+  await submit(page, "test", /cross1 is stopped\./);
+  await button(page, "Start cross1").click();
+  await submit(page, "test", /cross1 is started/);
+  await page.getByRole("row", { name: /^cross1 .*running/ }).waitFor();
+
+  await page.getByRole("link", { name: "Orders" }).click();
+  await page.getByRole("button", { name: /^Cancel order / }).first().dispatchEvent("click"); // the rows keep moving
+  await submit(page, "test", /is cancelled|had already ended/);
+
+  await page.getByRole("link", { name: "Overview" }).click();
+  await button(page, "Flatten positions").click();
+  await inspect(page, "flatten");
+  await submit(page, "test", /A1\/\*\/\* is flat\..*cross1/);
+  await button(page, "Start cross1").waitFor();
+  await inspect(page, "flattened");
+});
+
 test("the demo recovers from a crashed actor and a cut feed", async (t) => {
   const page = await open(t, browser, `${(await startDemo(t)).url}#tree?match=cross1/strategy`);
   await gateIs(page, "OPEN");

@@ -61,11 +61,11 @@ function Reason() {
   );
 }
 
-function Scope({ scopes }: { scopes: string[] }) {
+function Scope({ scopes, initial = "*/*/*" }: { scopes: string[]; initial?: string }) {
   return (
     <label>
       Scope, as account/strategy/instrument
-      <input name="scope" required defaultValue="*/*/*" list="scopes" autocomplete="off" />
+      <input name="scope" required defaultValue={initial} list="scopes" autocomplete="off" />
       <datalist id="scopes">
         {scopes.map((scope) => (
           <option key={scope} value={scope} />
@@ -114,6 +114,62 @@ export function ResetDialog({ scope, trips, revision }: { scope: string; trips: 
   };
   return (
     <Dialog title={`Reset ${scope}`} verb="Allow trading" submit={submit}>
+      <Reason />
+    </Dialog>
+  );
+}
+
+/** waitMs is how long the node may wait for the venue. It is below the timeout of a request. */
+const waitMs = 10_000;
+
+export function FlattenDialog({ scopes }: { scopes: string[] }) {
+  const submit = async (fields: Fields) => {
+    type Left = { account: string; symbol: string | null; qty: string | null; detail: string };
+    type Answer = { scope: string; flat: boolean; stopped: string[]; left: Left[]; warnings: string[] };
+    const a = await post<Answer>("/api/v1/flatten", { ...fields, wait_ms: waitMs });
+    return [
+      a.flat ? `${a.scope} is flat.` : `${a.scope} is NOT flat. It is safe to repeat this.`,
+      ...a.left.map((l) => `Left in ${l.account}${l.symbol ? `, ${l.qty} ${l.symbol}` : ""}: ${l.detail}.`),
+      `Stopped strategies: ${a.stopped.join(", ") || "none"}.`,
+      ...a.warnings,
+    ].join(" ");
+  };
+  return (
+    <Dialog title="Flatten" verb="Close positions" danger submit={submit}>
+      <p>This stops the strategies in the scope, cancels its orders and closes its positions at the market.</p>
+      <Scope scopes={scopes} initial={scopes[0]} />
+      <Reason />
+    </Dialog>
+  );
+}
+
+export function StrategyDialog({ name, stop }: { name: string; stop: boolean }) {
+  const submit = async ({ reason }: Fields) => {
+    type Answer = { stopped: boolean; state: string | null; warnings: string[] };
+    const path = `/api/v1/strategies/${encodeURIComponent(name)}/${stop ? "stop" : "start"}`;
+    const a = await post<Answer>(path, stop ? { reason, wait_ms: waitMs } : { reason });
+    const doubt = a.state && a.state !== "CONFIRMED" ? `, but that is not confirmed yet (${a.state})` : "";
+    return [`${name} is ${a.stopped ? "stopped" : "started"}${doubt}.`, ...a.warnings].join(" ");
+  };
+  const verb = stop ? "Stop" : "Start";
+  return (
+    <Dialog title={`${verb} ${name}`} verb={`${verb} strategy`} danger={stop} submit={submit}>
+      {stop && <p>This cancels all its orders, including stop-losses. Its positions stay open.</p>}
+      <Reason />
+    </Dialog>
+  );
+}
+
+export function CancelDialog({ id, account }: { id: string; account: string }) {
+  const submit = async ({ reason }: Fields) => {
+    type Answer = { closed: boolean; status: string; cum: string };
+    const path = `/api/v1/orders/${encodeURIComponent(id)}/cancel`;
+    const a = await post<Answer>(path, { account, reason, wait_ms: waitMs });
+    if (!a.closed) return `The cancel was requested, but the order is still open (${a.status}).`;
+    return `The order ${a.status === "CXL" ? "is cancelled" : `had already ended (${a.status})`}. Filled: ${a.cum}.`;
+  };
+  return (
+    <Dialog title={`Cancel order ${id}`} verb="Withdraw order" danger submit={submit}>
       <Reason />
     </Dialog>
   );

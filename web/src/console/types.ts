@@ -93,6 +93,7 @@ export interface Order {
   avg: string | null;
   status: string;
   reason: string | null;
+  closed: boolean;
   opened_at: string;
   history?: { at: string; kind: string; text: string }[];
 }

@@ -225,3 +225,27 @@ export function Incomplete({ accounts }: { accounts: { account: string; whole: b
       </p>
     ));
 }
+
+/** mayStop reports whether the operator may stop a strategy or cancel an order. */
+export const mayStop = (view: ViewProps) => view.may("trader") || view.may("risk") || view.may("admin");
+
+/** Action is a small button that opens its child, a dialog. Its accessible name is verb followed by of. */
+export function Action(props: {
+  view: ViewProps;
+  verb: string;
+  of: string;
+  allowed: boolean;
+  children: ComponentChildren;
+}) {
+  return (
+    <button
+      type="button"
+      class="small"
+      aria-label={`${props.verb} ${props.of}`}
+      disabled={!props.allowed}
+      onClick={() => props.view.act(props.children)}
+    >
+      {props.verb}
+    </button>
+  );
+}

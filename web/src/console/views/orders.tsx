@@ -1,14 +1,17 @@
 import { useState } from "preact/hooks";
 import { query, useFetched } from "../api";
+import { CancelDialog } from "../dialogs";
 import { amount, duration, none, time } from "../format";
 import type { Order, Orders, Trace } from "../types";
 import {
+  Action,
   Badge,
   Card,
   Figures,
   Filter,
   Incomplete,
   Loaded,
+  mayStop,
   Older,
   Table,
   Toggle,
@@ -58,6 +61,12 @@ function List({ view }: { view: ViewProps }) {
     </span>
   );
   const link = (o: Order) => <a href={`#orders?${query({ id: o.id, account: o.account })}`}>{time(o.opened_at, 3)}</a>;
+  const cancel = (o: Order) =>
+    !o.closed && (
+      <Action view={view} verb="Cancel" of={`order ${o.id}`} allowed={mayStop(view)}>
+        <CancelDialog id={o.id} account={o.account} />
+      </Action>
+    );
   return (
     <Card title="Orders" actions={filters}>
       <Loaded value={view.parts.orders}>
@@ -78,6 +87,7 @@ function List({ view }: { view: ViewProps }) {
                 ["Price", (o) => amount(o.price), "number wide"],
                 ["Filled", (o) => amount(o.cum), "number wide"],
                 ["Status", (o) => <OrderStatus status={o.status} />],
+                ["Action", cancel, "number"],
               ]}
             />
             <Older next={list.next} {...view} />

@@ -1,8 +1,23 @@
 import { isProblem } from "../api";
 import { ProfitChart } from "../chart";
+import { FlattenDialog, StrategyDialog } from "../dialogs";
 import { amount, count, none, percent, rounded, sum, time, words } from "../format";
 import type { Positions, Status, Usage } from "../types";
-import { Card, Figures, Incomplete, Loaded, Meter, Mode, Profit, State, Table, type View } from "../ui";
+import {
+  Action,
+  Card,
+  Figures,
+  Incomplete,
+  Loaded,
+  Meter,
+  Mode,
+  mayStop,
+  Profit,
+  State,
+  Table,
+  type View,
+  type ViewProps,
+} from "../ui";
 import { GateCard } from "./gate";
 
 export const overview: View = {
@@ -24,7 +39,7 @@ export const overview: View = {
             <Loaded value={view.parts["limits/usage"]}>{(usage) => <Limits usage={usage} />}</Loaded>
           </Card>
         </div>
-        <Card title="Positions">
+        <Card title="Positions" actions={status && !isProblem(status) && <Flatten status={status} view={view} />}>
           <Loaded value={positions}>{(p) => <PositionTable positions={p} />}</Loaded>
         </Card>
         <div class="columns">
@@ -32,7 +47,7 @@ export const overview: View = {
             <Loaded value={status}>{(s) => <Accounts status={s} />}</Loaded>
           </Card>
           <Card title="Strategies">
-            <Loaded value={status}>{(s) => <Strategies status={s} />}</Loaded>
+            <Loaded value={status}>{(s) => <Strategies status={s} view={view} />}</Loaded>
           </Card>
         </div>
       </>
@@ -150,7 +165,27 @@ function Accounts({ status }: { status: Status }) {
   );
 }
 
-function Strategies({ status }: { status: Status }) {
+function Flatten({ status, view }: { status: Status; view: ViewProps }) {
+  const scopes = [
+    ...status.accounts.map((a) => `${a.account}/*/*`),
+    ...status.strategies.map((s) => `${s.account}/${s.name}/*`),
+  ];
+  return (
+    <Action view={view} verb="Flatten" of="positions" allowed={view.may("risk")}>
+      <FlattenDialog scopes={scopes} />
+    </Action>
+  );
+}
+
+function Strategies({ status, view }: { status: Status; view: ViewProps }) {
+  const action = ({ name, status }: Status["strategies"][number]) => {
+    const stop = status !== "stopped";
+    return (
+      <Action view={view} verb={stop ? "Stop" : "Start"} of={name} allowed={stop ? mayStop(view) : view.may("risk")}>
+        <StrategyDialog name={name} stop={stop} />
+      </Action>
+    );
+  };
   return (
     <Table
       rows={status.strategies}
@@ -163,6 +198,7 @@ function Strategies({ status }: { status: Status }) {
         ["Account", (s) => s.account],
         ["Status", (s) => <State value={s.status} good="running" />],
         ["Since", (s) => time(s.since), "wide"],
+        ["Action", action, "number"],
       ]}
     />
   );
