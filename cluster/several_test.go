@@ -323,7 +323,7 @@ func TestTransfersToAStoppedFollowerDoNotBlockProposals(t *testing.T) {
 		leader := g.leader()
 		id := g.stopFollower(leader)
 		cluster.Pass(200 * time.Millisecond) // until the leader is redialling
-		for range 2 { // the follower counts as healthy for another second
+		for range 2 {                        // the follower counts as healthy for another second
 			if err := leader.Transfer(t.Context(), id); !errors.Is(err, cluster.ErrRefused) {
 				t.Fatalf("Transfer() = %v, want ErrRefused", err)
 			}

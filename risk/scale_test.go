@@ -185,8 +185,10 @@ func BenchmarkLargeRestart(b *testing.B) {
 			for epoch := uint32(2); b.Loop(); epoch++ {
 				holder := risk.NewHolder(g.Desk, g.Log, "test")
 				queue := []risk.Message{
-					risk.Leading{Term: 1, Yes: true}, risk.Journal{State: risk.JournalOK, Group: "10", Epoch: epoch},
-					risk.Session{Account: "A1", Up: true}, risk.Reconciled{Account: "A1", Epoch: epoch},
+					risk.Leading{Term: 1, Yes: true},
+					risk.Journal{State: risk.JournalOK, Group: "10", Epoch: epoch},
+					risk.Session{Account: "A1", Up: true},
+					risk.Reconciled{Account: "A1", Epoch: epoch},
 				}
 				for ; len(queue) > 0; queue = queue[1:] {
 					g.Now.Mono, g.Now.Wall = g.Now.Mono+int64(time.Millisecond), g.Now.Wall+int64(time.Millisecond)

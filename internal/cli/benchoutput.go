@@ -63,7 +63,8 @@ func printFitted(w io.Writer, view any) error {
 	object, _ := tree.([]member)
 	var fields, tables strings.Builder
 	drawObject(&fields, &tables, "", object)
-	out := texttable.Format(cellsOf(fields.String()), 1, terminalWidth)
+	var out strings.Builder
+	out.WriteString(texttable.Format(cellsOf(fields.String()), 1, terminalWidth))
 	for table := range strings.SplitSeq(strings.TrimSpace(tables.String()), "\n\n") {
 		name, text, _ := strings.Cut(table, "\n")
 		rows := cellsOf(text)
@@ -77,9 +78,9 @@ func printFitted(w io.Writer, view any) error {
 			}
 		}
 		keys := cmp.Or(slices.Index(rows[0], "CASE")+1, 1)
-		out += "\n" + name + "\n" + texttable.Format(rows, keys, terminalWidth)
+		out.WriteString("\n" + name + "\n" + texttable.Format(rows, keys, terminalWidth))
 	}
-	_, err = io.WriteString(w, out)
+	_, err = io.WriteString(w, out.String())
 	return err
 }
 

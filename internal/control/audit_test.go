@@ -27,7 +27,8 @@ func (fullNode) Fence(context.Context, control.FenceRequest) (any, error) { retu
 func (fullNode) RetryFeed(control.FeedRetryRequest) (any, error)          { return nil, nil }
 
 func (fullNode) Move(context.Context, control.MoveRequest) (any, bool, error) { return nil, true, nil }
-func (fullNode) Drain(context.Context) (any, bool, error)                     { return nil, true, nil }
+
+func (fullNode) Drain(context.Context) (any, bool, error) { return nil, true, nil }
 
 func auditedServer(t *testing.T, dataDir string) (addr string, log *audit.Log) {
 	cfg := config()

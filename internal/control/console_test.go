@@ -85,7 +85,7 @@ func TestLoginsExpireAndAreBoundedPerToken(t *testing.T) {
 		}
 		first.want(401, "GET", "/api/v1/status")
 		rick.want(200, "GET", "/api/v1/status")
-		time.Sleep(12 * time.Hour)
+		<-time.After(12 * time.Hour)
 		rick.want(401, "GET", "/api/v1/status")
 	})
 }

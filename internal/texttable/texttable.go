@@ -62,15 +62,15 @@ func draw(rows [][]string, widths []int) string {
 			height = max(height, len(cells[i]))
 		}
 		for n := range height {
-			line := ""
+			var line strings.Builder
 			for i, cell := range cells {
 				text := ""
 				if n < len(cell) {
 					text = cell[n]
 				}
-				line += text + strings.Repeat(" ", widths[i]+gap-utf8.RuneCountInString(text))
+				line.WriteString(text + strings.Repeat(" ", widths[i]+gap-utf8.RuneCountInString(text)))
 			}
-			out.WriteString(strings.TrimRight(line, " ") + "\n")
+			out.WriteString(strings.TrimRight(line.String(), " ") + "\n")
 		}
 	}
 	return out.String()

@@ -16,6 +16,7 @@ const explanations: Record<string, string> = {
   STALE_PRICE: "A position has no current price.",
   UNKNOWN_ORDERS: "The state of some orders is unknown.",
   EVIDENCE_WAITS: "A fill is quarantined because it crashed a strategy.",
+  MOVING: "The account is being moved to another node.",
   STOPPING: "The node is shutting down.",
 };
 
