@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -38,8 +39,12 @@ func Child(system *actor.ActorSystem, name string, box mailbox.Config, producer 
 		if h.wakeups, err = actors.NewPipe[struct{}](sc.System(), 1); err != nil {
 			return err
 		}
+		if h.exited, err = actors.NewPipe[struct{}](sc.System(), 1); err != nil {
+			return err
+		}
 		q.wake = func() { _ = h.wakeups.Offer(struct{}{}) } // if it is full, a wake-up is pending
 		h.props.Configure(actor.WithMailbox(func() actor.Mailbox { return q }))
+		sc.Run(h.monitor) // first, so that run never starts without it
 		sc.Run(h.run)
 		return nil
 	})
@@ -54,12 +59,20 @@ type host struct {
 	props   *actor.Props
 	wakeups *actors.Pipe[struct{}]
 
+	begun  atomic.Bool             // set by run, or by monitor to keep run from starting
+	public atomic.Pointer[process] // set once it is registered
+	exited *actors.Pipe[struct{}]  // receives a value when run returns
+
 	// Only the worker uses these fields, because the actor runs on its goroutine.
 	stopping, stopped bool
 	failure           error
 }
 
 func (h *host) run(ctx context.Context, out actors.Outside) error {
+	if h.begun.Swap(true) {
+		return nil
+	}
+	defer func() { _ = h.exited.Offer(struct{}{}) }() // the only value, so there is room
 	public := &process{
 		system: h.system, fence: h.sc.Fence(),
 		post: func(_ *actor.PID, message any) { h.PostUserMessage(message) },
@@ -70,15 +83,7 @@ func (h *host) run(ctx context.Context, out actors.Outside) error {
 	}
 	defer public.end()
 	defer h.box.Close(mailbox.Stopped)
-	if !out.System().Deterministic() {
-		// A hung handler never returns to the loop below, so release its senders from outside.
-		defer context.AfterFunc(ctx, func() {
-			h.box.Close(mailbox.Stopped)
-			if public.abandoned() {
-				public.end()
-			}
-		})()
-	}
+	h.public.Store(public)
 
 	// An abandoned run may still be registered, so the actor's own ID includes the epoch.
 	id := fmt.Sprintf("%s#%d", h.sc.Path(), h.sc.Epoch())
@@ -90,17 +95,40 @@ func (h *host) run(ctx context.Context, out actors.Outside) error {
 	if _, err := actor.DefaultSpawner(h.system, id, h.props, spawner{h.system.Root, parent}); err != nil {
 		return fmt.Errorf("protoactor: spawn %s: %w", id, err)
 	}
+	defer h.closeControl()
 	defer h.release()
 	h.loop(ctx, out)
 	return h.failure
 }
 
+// monitor releases the senders and watchers of an actor whose handler hangs, which run cannot do.
+// It returns only after ctx has ended, so it never sets the child's exit reason.
+func (h *host) monitor(ctx context.Context, out actors.Outside) error {
+	if _, err := h.exited.Next(ctx, out); err == nil {
+		_, _ = h.exited.Next(ctx, out) // waits for ctx
+		return nil
+	}
+	h.box.Close(mailbox.Stopped)
+	if !h.begun.Swap(true) {
+		return nil
+	}
+	if !errors.Is(h.sc.Fence().Check(), actors.ErrFenced) {
+		_, _ = h.exited.Next(context.WithoutCancel(ctx), out) // until run returns or is abandoned
+	}
+	if public := h.public.Load(); public != nil {
+		public.end()
+	}
+	return nil
+}
+
 // loop handles messages until the actor and its children have stopped, or the run is abandoned.
 func (h *host) loop(ctx context.Context, out actors.Outside) {
+	uncancelled := context.WithoutCancel(ctx)
 	for ready := false; !h.stopped; out.Beat() {
+		wait := ctx
 		if ctx.Err() != nil {
 			h.stop()
-			ctx = context.WithoutCancel(ctx) // the child's Shutdown timeout limits the wait
+			wait = uncancelled // the child's Shutdown timeout limits the wait
 		}
 		if h.step() {
 			if !ready && h.startSeen && !h.stopping {
@@ -108,7 +136,7 @@ func (h *host) loop(ctx context.Context, out actors.Outside) {
 			}
 			continue
 		}
-		if _, err := h.wakeups.Next(ctx, out); errors.Is(err, actors.ErrFenced) && h.stopping {
+		if _, err := h.wakeups.Next(wait, out); errors.Is(err, actors.ErrFenced) && h.stopping {
 			return
 		}
 	}

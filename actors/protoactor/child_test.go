@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"sync"
 	"testing"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -181,4 +182,55 @@ func TestHungChildIsReplaced(t *testing.T) {
 	close(release)
 	next(t, stopped)
 	r.expectReply(r.request(pid, "id"), "a#2")
+}
+
+func TestWatchQueuedBehindStopGetsTerminated(t *testing.T) {
+	r := newRig(t, true)
+	var self *actor.PID
+	_, err := r.supervise(r.child(func(c actor.Context) { self = c.Self() }))
+	must(t, err)
+	r.proto.Root.Stop(self)
+	watcher := r.watch(self, false)
+	r.settle()
+	if len(watcher) == 0 {
+		t.Fatal("the watcher did not get Terminated")
+	}
+}
+
+func TestStopDoesNotOvertakeStarted(t *testing.T) {
+	r := newRig(t, true)
+	var lifecycle []string
+	stopOnce := sync.OnceFunc(func() { r.proto.Root.Stop(r.proto.NewLocalPID("a")) })
+	// The producer runs after the PID is registered and before Started is posted.
+	_, _ = r.supervise(protoactor.Child(r.proto, "a", mailbox.One(1, mailbox.Reject), func() actor.Actor {
+		stopOnce()
+		return actor.ReceiveFunc(func(c actor.Context) { lifecycle = append(lifecycle, fmt.Sprintf("%T", c.Message())) })
+	}))
+	r.settle()
+	want := []string{"*actor.Started", "*actor.Stopping", "*actor.Stopped"}
+	if got := lifecycle[:min(len(lifecycle), len(want))]; !slices.Equal(got, want) {
+		t.Errorf("lifecycle = %v, want %v", got, want)
+	}
+}
+
+func TestChildAbandonedWhileStoppingLosesItsPID(t *testing.T) {
+	r := newRig(t, false)
+	hung, release := make(chan struct{}), make(chan struct{})
+	defer close(release)
+	child := r.child(func(c actor.Context) {
+		if _, ok := c.Message().(*actor.Stopping); ok {
+			close(hung)
+			<-release
+		}
+	})
+	child.StartTimeout, child.Shutdown = longTimeout, longTimeout
+	tree, err := supervision.Start(r.Context(), r.sys, supervision.DefaultSpec("app", child), supervision.Options{})
+	must(t, err)
+	watcher := r.watch(r.proto.NewLocalPID("a"), false)
+	tree.Shutdown()
+	next(t, hung)
+	must(t, r.sys.Hang(actors.Name("a"), 1)) // what the watchdog does
+	next(t, tree.Done())
+	next(t, watcher)
+	r.expectUnregistered("a")
 }

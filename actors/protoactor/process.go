@@ -36,10 +36,9 @@ type process struct {
 // register adds p to the registry under id.
 func (p *process) register(id string) error {
 	registry := p.system.ProcessRegistry
-	if found, _ := registry.GetLocal(id); found != nil {
-		if old, ok := found.(*process); ok && old.abandoned() {
-			old.end()
-		}
+	found, _ := registry.GetLocal(id)
+	if old, ok := found.(*process); ok && old.abandoned() {
+		old.end()
 	}
 	p.pid = p.system.NewLocalPID(id)
 	if _, added := registry.Add(p, id); !added {

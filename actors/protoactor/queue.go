@@ -2,6 +2,7 @@ package protoactor
 
 import (
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -25,6 +26,7 @@ type queue struct {
 	// System messages are not bounded: they start, stop and watch actors, and must not be lost.
 	mu      sync.Mutex
 	control []any
+	closed  bool         // step will not be called again
 	waiting atomic.Int32 // len(control)
 
 	// Only step uses these fields.
@@ -71,10 +73,39 @@ func (q *queue) PostUserMessage(message any) {
 // PostSystemMessage implements actor.Mailbox.
 func (q *queue) PostSystemMessage(message any) {
 	q.mu.Lock()
-	q.control = append(q.control, message)
+	if q.closed {
+		q.mu.Unlock()
+		q.dropControl(message)
+		return
+	}
+	at := len(q.control)
+	if _, ok := message.(*actor.Started); ok {
+		at = 0 // the PID is registered first, so a Stop may already be queued
+	}
+	q.control = slices.Insert(q.control, at, message)
 	q.waiting.Add(1)
 	q.mu.Unlock()
 	q.wake()
+}
+
+// closeControl drops all queued and future system messages. Call it after the last step.
+func (q *queue) closeControl() {
+	q.mu.Lock()
+	left := q.control
+	q.control, q.closed = nil, true
+	q.waiting.Store(0)
+	q.mu.Unlock()
+	for _, message := range left {
+		q.dropControl(message)
+	}
+}
+
+// dropControl passes a Watch to the dead-letter process, which replies with Terminated. No sender
+// waits for the result of any other system message.
+func (q *queue) dropControl(message any) {
+	if _, ok := message.(*actor.Watch); ok {
+		q.system.DeadLetter.SendSystemMessage(q.self.Load(), message)
+	}
 }
 
 // RegisterHandlers implements actor.Mailbox.

@@ -3,6 +3,7 @@ package protoactor
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -31,7 +32,7 @@ func Register[M any](system *actor.ActorSystem, ref actors.Ref[M], routes ...Rou
 			return nil, fmt.Errorf("%w: route %d of %s has no function", actors.ErrConfig, i, ref.Name())
 		}
 	}
-	routes = append(routes[:len(routes):len(routes)], Send(func(m M) M { return m }))
+	routes = append(slices.Clip(routes), Send(func(m M) M { return m }))
 	// StopActor and StopAfterQueue fail only if the actor has already ended.
 	p := &process{system: system, stop: func() { _ = sys.StopActor(ref.Name(), ref.Epoch()) }}
 	p.post = func(to *actor.PID, message any) {
