@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -69,11 +70,10 @@ func (svc *Service) beginHandover(name market.Account, to string) *handover {
 		h.Why = "no other node among its home and standbys is running"
 	case !slices.Contains(order, to):
 		h.Why = fmt.Sprintf("node %q is not among its home and standbys (%s)", to, strings.Join(order, ", "))
-	case !svc.responds(to):
-		h.Why = fmt.Sprintf("node %s does not respond", to)
 	default:
 		h.account = owned[i]
-		if h.Why = whyUnfitToMove(h.account.Status()); h.Why != "" {
+		h.Why = cmp.Or(whyUnfitToReceive(to, healthOf(svc.n, to), svc.n.Plan()), whyUnfitToMove(h.account.Status()))
+		if h.Why != "" {
 			break
 		}
 		var members []string
@@ -182,7 +182,13 @@ func (h *handover) awaitOpen() {
 	case owner != h.To:
 		h.Why, h.step = fmt.Sprintf("node %s has since taken the account over", owner), nil
 	case blocked == "":
-		h.State, h.step = stateTrading, nil
+		// The replicated log does not show a gate that its own node has closed.
+		if health := healthOf(h.n, h.To); health.Mode != nil && *health.Mode != risk.Open.String() {
+			h.Why = whyUnfitToReceive(h.To, health, h.n.Plan())
+		}
+		if h.Why == "" {
+			h.State, h.step = stateTrading, nil
+		}
 	case blocked == risk.CodeTripped || blocked == risk.CodeNeedsOperator:
 		h.State, h.step = stateStopped, nil
 	}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/control"
+	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 )
 
@@ -45,7 +47,7 @@ type drainResponse struct {
 	changed
 }
 
-// Drain moves each account of this node to the first running node in its failover order, and then
+// Drain moves each account of this node to the first healthy node in its failover order, and then
 // transfers leadership. What cannot be moved does not hold up the rest.
 func (svc *Service) Drain(ctx context.Context) (any, bool, error) {
 	self, began := svc.n.Plan().Node, svc.n.Now().Mono
@@ -78,19 +80,43 @@ func (svc *Service) Drain(ctx context.Context) (any, bool, error) {
 	return a, a.Drained, nil
 }
 
-// successor returns the first other node in an account's failover order that is running, or "".
-func (svc *Service) successor(a market.Account) string {
+// successor returns the first other node in an account's failover order that can take it. If none
+// can, it returns the first that is running, so that the refusal names the cause, or else "".
+func (svc *Service) successor(a market.Account) (running string) {
 	for _, id := range svc.n.Risk.FailoverOrder(a) {
-		if id != svc.n.Plan().Node && svc.responds(id) {
+		switch health := healthOf(svc.n, id); {
+		case id == svc.n.Plan().Node || health.Mode == nil:
+		case whyUnfitToReceive(id, health, svc.n.Plan()) == "":
 			return id
+		case running == "":
+			running = id
 		}
 	}
-	return ""
+	return running
 }
 
-// responds reports whether a node has sent a recent status heartbeat. The replicated log shows a
-// failure only seconds later.
-func (svc *Service) responds(id string) bool {
-	p := svc.n.Peers()
-	return p != nil && p.Link() != nil && p.HealthOf(id).Mode != nil
+// healthOf returns a node's latest status heartbeat, or all nulls if none is recent. The replicated
+// log shows a failure only seconds later, and a disk problem not at all.
+func healthOf(n *node.Node, id string) node.PeerHealth {
+	if p := n.Peers(); p != nil && p.Link() != nil {
+		return p.HealthOf(id)
+	}
+	return node.PeerHealth{}
+}
+
+// whyUnfitToReceive returns why node id could not open an account, or "". Heartbeats carry no
+// thresholds, so those of this node's plan apply.
+func whyUnfitToReceive(id string, h node.PeerHealth, p *nodeplan.Plan) string {
+	enough := uint64(p.CloseFloor() + int64(p.Journal.Segment)) // a gate reopens only a segment above the floor
+	switch {
+	case h.Mode == nil:
+		return fmt.Sprintf("node %s does not respond", id)
+	case h.FreeBytes == nil:
+		return fmt.Sprintf("node %s reports no free disk space; check its journal with failshut status", id)
+	case *h.FreeBytes < enough:
+		return fmt.Sprintf("node %s has %d MiB of free disk space, and needs %d MiB", id, *h.FreeBytes>>20, enough>>20)
+	case p.Disk.Slow > 0 && time.Duration(*h.DiskWriteAgeMS)*time.Millisecond >= p.Disk.Slow:
+		return fmt.Sprintf("a disk write on node %s has been pending for %d ms", id, *h.DiskWriteAgeMS)
+	}
+	return ""
 }

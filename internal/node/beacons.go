@@ -43,6 +43,9 @@ func (p *Peers) beacon() link.Beacon {
 	b.Applied, _ = m.Applied()
 	b.DigestAt, b.Digest = m.Newest()
 	if c := p.n.journal.Load(); c != nil {
+		if at := c.at.Load(); at != 0 { // the journal can stall while the Raft log does not
+			b.DiskAge = max(b.DiskAge, time.Duration(now.Mono-at))
+		}
 		if free, known := c.log.Free(); known {
 			b.Free = uint64(max(1, free)) // 0 would mean unknown
 		}
