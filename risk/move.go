@@ -28,6 +28,7 @@ type Move struct {
 	stage    moveStage
 	command  handOver
 	lastSync uint64 // the last sync that may name the account
+	proposed bool   // the command has been submitted at least once
 	err      error
 }
 
@@ -151,7 +152,7 @@ func (m *Move) end(why string) {
 func (m *Move) reached(stage moveStage) bool { return m != nil && m.stage >= stage }
 
 // advanceMoves validates new moves, proposes committed ones, and ends those that the replica has
-// decided. A committed move never times out: only the replica shows that its command is void.
+// decided. A proposed move never times out: only the replica shows that its command is void.
 func (h *Holder) advanceMoves(l *ledger) {
 	if len(h.engine.moving) == 0 {
 		return
@@ -174,11 +175,13 @@ func (h *Holder) advanceMoves(l *ledger) {
 			m.end("")
 		case l.mayHandOver(c) != resOK:
 			m.end(fmt.Sprintf("node %s or %s restarted or was evicted during the move; account %s belongs to node %s", self, c.to, name, a.owner))
+		case !m.proposed && l.commonVersion() < handOverVersion: // propose would wait for its upgrade
+			m.end(fmt.Sprintf("a node of an older release started during the move; upgrade it first; account %s belongs to node %s", name, a.owner))
 		case m.stage == moveCommitted && l.nodes[self].seq >= m.lastSync:
 			if loss := h.engine.gates[name].pnl.latest.Load(); loss != nil && a.matched != "" {
 				c.loss = *loss
 			}
-			h.propose("move/"+string(name), c)
+			m.proposed = h.propose("move/"+string(name), c) || m.proposed
 		}
 	}
 }

@@ -113,6 +113,40 @@ func TestCommittedMoveEndsOnlyWhenTheLogDecides(t *testing.T) {
 	w.wantAccountMode(risk.Open)
 }
 
+func TestUnproposedMoveEndsWhenOlderNodeRegisters(t *testing.T) {
+	w := withTarget(t, risk.HandOverVersion)
+	m := w.leave()
+	m.Commit()
+	w.commit(risk.HelloOfBuild("n3", 1, risk.CommandVersion))
+	w.pass(100 * time.Millisecond)
+	if _, ended, err := m.State(); !ended || !errors.Is(err, risk.ErrPrecondition) || !strings.Contains(err.Error(), "older release") {
+		t.Fatalf("ended %v, %v, want a failure that names the older release", ended, err)
+	}
+	w.logon("A1")
+	w.wantGranted(true)
+	w.wantAccountMode(risk.Open)
+}
+
+func TestProposedMoveStaysPendingWhenOlderNodeRegisters(t *testing.T) {
+	w := withTarget(t, risk.HandOverVersion)
+	late := risk.HandOver(w.desk, "A1", "n2")
+	m := w.leave()
+	w.fail = func() error { return context.DeadlineExceeded } // the command may still be applied
+	m.Commit()
+	w.pass(100 * time.Millisecond)
+	w.fail = nil
+	w.commit(risk.HelloOfBuild("n3", 1, risk.CommandVersion))
+	w.pass(100 * time.Millisecond)
+	if _, ended, err := m.State(); ended {
+		t.Fatalf("the move ended (%v) while its command could be applied", err)
+	}
+	w.wantGranted(false)
+	w.commit(late)
+	if _, ended, err := m.State(); !ended || err != nil {
+		t.Fatalf("ended %v, %v, want a completed move", ended, err)
+	}
+}
+
 func TestAbortedMoveResumesTrading(t *testing.T) {
 	w := withTarget(t, risk.HandOverVersion)
 	m := w.leave()
