@@ -4,6 +4,7 @@ package backup
 
 import (
 	"archive/tar"
+	"bytes"
 	"compress/gzip"
 	"context"
 	"crypto/sha256"
@@ -13,6 +14,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -35,7 +37,11 @@ const (
 const (
 	maxFiles    = 100_000
 	maxName     = 512
+	maxHeader   = 8 << 10 // the tar headers of one entry
 	maxManifest = 64 << 20
+
+	maxManifestHead  = 64 << 10 // everything but the list of files
+	maxManifestEntry = 256      // one element of that list, without its name
 )
 
 // ErrDamaged means that a file is not a complete, intact backup.
@@ -99,19 +105,27 @@ func scan(ctx context.Context, r io.Reader, store func(name string, content io.R
 	if err != nil {
 		return Manifest{}, fmt.Errorf("%w: want a file written by `failshut backup`: %w", ErrDamaged, err)
 	}
-	archive, seen := tar.NewReader(unzipped), map[string]bool{}
+	in := &headerLimiter{r: unzipped}
+	archive, seen := tar.NewReader(in), map[string]bool{}
 	var files []File
 	for {
-		h, err := archive.Next()
+		h, err := in.next(archive)
 		switch {
 		case errors.Is(err, io.EOF):
 			return Manifest{}, fmt.Errorf("%w: it has no %s", ErrDamaged, manifestName)
 		case err != nil:
 			return Manifest{}, fmt.Errorf("%w: read entry %d: %w", ErrDamaged, len(files)+1, err)
-		case h.Typeflag != tar.TypeReg:
+		case !regularFile(h):
 			return Manifest{}, fmt.Errorf("%w: entry %.100q is not a regular file", ErrDamaged, h.Name)
 		case h.Name == manifestName:
-			return readManifest(archive, unzipped, files)
+			m, err := readManifest(archive, h.Size, files)
+			if err == nil {
+				err = requireEnd(archive, in)
+			}
+			if err != nil {
+				return Manifest{}, fmt.Errorf("%w: read %s: %w", ErrDamaged, manifestName, err)
+			}
+			return m, nil
 		case !allowed(h.Name):
 			return Manifest{}, fmt.Errorf("%w: entry %.100q is not a path that a backup contains", ErrDamaged, h.Name)
 		case seen[h.Name]:
@@ -119,11 +133,11 @@ func scan(ctx context.Context, r io.Reader, store func(name string, content io.R
 		case len(files) == maxFiles:
 			return Manifest{}, fmt.Errorf("%w: it has more than %d files", ErrDamaged, maxFiles)
 		}
-		sum := sha256.New()
-		if err := store(h.Name, io.TeeReader(entryReader{ctx, archive, h.Name}, sum)); err != nil {
+		name, sum := strings.Clone(h.Name), sha256.New() // h.Name can refer to the whole header
+		if err := store(name, io.TeeReader(entryReader{ctx, archive, name}, sum)); err != nil {
 			return Manifest{}, err
 		}
-		seen[h.Name], files = true, append(files, File{h.Name, h.Size, hex.EncodeToString(sum.Sum(nil))})
+		seen[name], files = true, append(files, File{name, h.Size, hex.EncodeToString(sum.Sum(nil))})
 	}
 }
 
@@ -145,37 +159,99 @@ func (e entryReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// readManifest decodes the current entry, checks that nothing follows, and compares it with the
-// files that were found.
-func readManifest(archive *tar.Reader, unzipped io.Reader, found []File) (m Manifest, err error) {
-	text, err := io.ReadAll(io.LimitReader(archive, maxManifest))
-	if err == nil {
-		err = json.Unmarshal(text, &m)
+// headerLimiter bounds what tar reads between two files. By itself, tar accepts any number of
+// extended headers of 1 MiB each.
+type headerLimiter struct {
+	r    io.Reader
+	left int64
+}
+
+func (l *headerLimiter) Read(b []byte) (int, error) {
+	if l.left <= 0 {
+		return 0, fmt.Errorf("its header is larger than %d bytes", maxHeader)
 	}
-	if err == nil {
-		err = requireEnd(archive, unzipped)
-	}
-	switch {
-	case err != nil:
-		return Manifest{}, fmt.Errorf("%w: read %s: %w", ErrDamaged, manifestName, err)
-	case m.Version != formatVersion:
-		return Manifest{}, fmt.Errorf("%w: format version %d, want %d; use the release that wrote it", ErrDamaged, m.Version, formatVersion)
-	case len(found) != len(m.Files):
-		return Manifest{}, fmt.Errorf("%w: it has %d files, but its manifest lists %d", ErrDamaged, len(found), len(m.Files))
-	}
-	for i, f := range found {
-		if f != m.Files[i] {
-			return Manifest{}, fmt.Errorf("%w: the name, size or checksum of %s differs from the manifest", ErrDamaged, f.Name)
+	n, err := l.r.Read(b[:min(int64(len(b)), l.left)])
+	l.left -= int64(n)
+	return n, err
+}
+
+// next returns the next header of archive, which must read from l.
+func (l *headerLimiter) next(archive *tar.Reader) (*tar.Header, error) {
+	l.left = maxHeader
+	defer func() { l.left = math.MaxInt64 }()
+	return archive.Next()
+}
+
+// regularFile reports whether h is a plain file. A sparse one could expand to any size.
+func regularFile(h *tar.Header) bool {
+	for key := range h.PAXRecords {
+		if strings.HasPrefix(key, "GNU.sparse.") {
+			return false
 		}
 	}
-	return m, nil
+	return h.Typeflag == tar.TypeReg
+}
+
+// readManifest decodes a manifest of the given size and compares it with the files that were found.
+func readManifest(r io.Reader, size int64, found []File) (Manifest, error) {
+	limit := int64(maxManifestHead)
+	for _, f := range found {
+		limit += maxManifestEntry + 6*int64(len(f.Name)) // JSON escapes a byte in up to six
+	}
+	if limit = min(limit, maxManifest); size > limit {
+		return Manifest{}, fmt.Errorf("it has %d bytes, want at most %d for %d files", size, limit, len(found))
+	}
+	text := make([]byte, size)
+	if _, err := io.ReadFull(r, text); err != nil {
+		return Manifest{}, err
+	}
+	// A decoded list can be many times larger than its text, so the lists are bounded first.
+	var m struct {
+		Manifest
+		Members json.RawMessage `json:"members"`
+		Files   json.RawMessage `json:"files"`
+	}
+	switch err := json.Unmarshal(text, &m); {
+	case err != nil:
+		return Manifest{}, err
+	case m.Version != formatVersion:
+		return Manifest{}, fmt.Errorf("format version %d, want %d; use the release that wrote it", m.Version, formatVersion)
+	case len(m.Members) > maxManifestHead:
+		return Manifest{}, fmt.Errorf("its list of members is larger than %d bytes", maxManifestHead)
+	}
+	if err := json.Unmarshal(m.Members, &m.Manifest.Members); err != nil {
+		return Manifest{}, fmt.Errorf("members: %w", err)
+	}
+	m.Manifest.Files = found
+	return m.Manifest, compareFiles(m.Files, found)
+}
+
+// compareFiles compares a JSON list with the files that were found, one element at a time.
+func compareFiles(list []byte, found []File) error {
+	d := json.NewDecoder(bytes.NewReader(list))
+	if first, err := d.Token(); err != nil || first != json.Delim('[') {
+		return errors.New("it has no list of files")
+	}
+	for i, f := range found {
+		if !d.More() {
+			return fmt.Errorf("it lists %d files, but the backup has %d", i, len(found))
+		}
+		var listed File
+		if err := d.Decode(&listed); err != nil || listed != f {
+			return fmt.Errorf("it lists another name, size or checksum for %s", f.Name)
+		}
+	}
+	if d.More() {
+		return fmt.Errorf("it lists more than the %d files that the backup has", len(found))
+	}
+	return nil
 }
 
 // requireEnd reads to the end of the file, which also verifies gzip's checksum.
-func requireEnd(archive *tar.Reader, unzipped io.Reader) error {
-	_, err := archive.Next()
+func requireEnd(archive *tar.Reader, in *headerLimiter) error {
+	_, err := in.next(archive)
 	if errors.Is(err, io.EOF) {
-		_, err = io.ReadFull(unzipped, make([]byte, 1))
+		_, err = io.ReadFull(in, make([]byte, 1))
 	}
 	switch {
 	case err == nil:

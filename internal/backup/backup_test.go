@@ -209,6 +209,70 @@ func TestRestoreRefusesDamagedBackup(t *testing.T) {
 	}
 }
 
+func TestVerifyRefusesInputPastLimits(t *testing.T) {
+	file := sample(t, "n1")
+	withRecords := func(records map[string]string) []byte {
+		return repack(file, false, func(all []entry) []entry {
+			all[0].Format, all[0].PAXRecords = tar.FormatPAX, records
+			return all
+		})
+	}
+	withManifest := func(after, insert string) []byte {
+		return repack(file, false, func(all []entry) []entry {
+			all[4].body = bytes.Replace(all[4].body, []byte(after), []byte(after+insert), 1)
+			return all
+		})
+	}
+	// tar.Writer omits sparse records, so they are renamed afterwards.
+	sparse := bytes.ReplaceAll(withRecords(map[string]string{"GNU.xparse.map": "0,0", "GNU.xparse.numblocks": "1"}), []byte("xparse"), []byte("sparse"))
+	for want, bad := range map[string][]byte{
+		"header is larger than":     withRecords(map[string]string{"comment": strings.Repeat("x", maxHeader)}),
+		"is not a regular file":     sparse,
+		"for 4 files":               withManifest(`"files": [`, strings.Repeat("{},", 30_000)),
+		"another name":              withManifest(`"files": [`, strings.Repeat("{},", 20_000)),
+		"more than the 4 files":     withManifest("\n    }\n", ",{}"),
+		"list of members is larger": withManifest(`"members": [`, strings.Repeat(`"",`, maxManifestHead/3)),
+	} {
+		if _, err := Verify(t.Context(), bytes.NewReader(bad)); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want ErrDamaged with %q", err, want)
+		}
+	}
+	longest := repack(file, true, func(all []entry) []entry {
+		for i := range 100 { // JSON escapes each & in six bytes
+			all = slices.Insert(all, 0, regular("trips/"+strings.Repeat("&", maxName-len("trips/")-i)))
+		}
+		return all
+	})
+	if _, err := Verify(t.Context(), bytes.NewReader(longest)); err != nil {
+		t.Errorf("a backup with the longest names: %v", err)
+	}
+}
+
+func TestSkippedSeqNumsKeepGrowingWithAge(t *testing.T) {
+	const day = 24 * time.Hour
+	for _, c := range []struct {
+		reserved uint64
+		age      time.Duration
+		want     uint64
+	}{
+		{500, 0, 100_500},
+		{500, time.Hour, 7_300_500},
+		{1<<30 - 2000, 3 * time.Second, 1<<30 + 100_020},
+		{1<<30 + 7, day, 1<<30 + 964_007}, // the backup of a restored node
+		{500, 50 * 365 * day, 1<<31 - 1<<26 + 100_000},
+		{1<<31 - 1<<25, day, 1<<31 - 1<<25 + 100_000},
+	} {
+		if got := skipSeqNums(c.reserved, c.age); got != c.want {
+			t.Errorf("from %d after %v: got %d, want %d", c.reserved, c.age, got, c.want)
+		}
+	}
+	for age := day; age < 3*365*day; age += day {
+		if first, second := skipSeqNums(500, age), skipSeqNums(500, age+day); second < first+864_000 {
+			t.Fatalf("restores after %v and a day later start at %d and %d", age, first, second)
+		}
+	}
+}
+
 func TestRestoreRefusesWrongTarget(t *testing.T) {
 	file := sample(t, "n1")
 	for name, change := range map[string]func(*Target){

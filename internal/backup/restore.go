@@ -24,12 +24,26 @@ var ErrRefused = errors.New("restore refused")
 
 // A venue that refuses a sequence reset accepts only a number above all that the original sent, and
 // tolerates a gap. The estimate grows with the backup's age, so that a second restore also passes
-// the first.
+// the first, unless that one sent faster than the estimate grows. To stay within venues' signed
+// 32-bit counters, it slows down after at most six days, and stops after three more years. If it is
+// too low, the venue rejects the logon.
 const (
-	seqNumsPerSecond = 2000
-	seqNumsMargin    = 100_000
-	maxSeqNum        = 1 << 30 // leaves room in venues' 32-bit counters
+	seqNumsPerSecond     = 2000
+	slowSeqNumsFrom      = 1 << 30
+	slowSeqNumsPerSecond = 10
+	maxSeqNum            = 1<<31 - 1<<26
+	seqNumsMargin        = 100_000
 )
+
+// skipSeqNums returns the highest FIX sequence number that counts as used, given the highest that a
+// backup of this age had reserved.
+func skipSeqNums(reserved uint64, age time.Duration) uint64 {
+	n := reserved + uint64(age.Seconds()*seqNumsPerSecond)
+	if knee := max(reserved, slowSeqNumsFrom); n > knee {
+		n = knee + (n-knee)/(seqNumsPerSecond/slowSeqNumsPerSecond)
+	}
+	return max(reserved, min(n, maxSeqNum)) + seqNumsMargin
+}
 
 // Target is the node to restore.
 type Target struct {
@@ -127,10 +141,9 @@ func (t Target) prepare(s *staging, m Manifest, latch string) error {
 	if err != nil {
 		return fmt.Errorf("%w: read the risk state: %w", ErrDamaged, err)
 	}
-	sent := uint64(t.Now.Sub(m.TakenAt).Seconds() * seqNumsPerSecond)
 	err = journal.Restore(journal.OS(), filepath.Join(s.dir, journalDir), journal.Restored{
 		Node: m.Node, Group: m.Group, Last: journal.LSN(m.LastRecord), Epoch: m.Epoch, Now: t.Now,
-		Numbers: max(m.SeqNums, min(m.SeqNums+sent, maxSeqNum)) + seqNumsMargin,
+		Numbers: skipSeqNums(m.SeqNums, t.Now.Sub(m.TakenAt)),
 	})
 	if errors.Is(err, journal.ErrCorrupt) || errors.Is(err, journal.ErrForeign) || errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)

@@ -139,9 +139,17 @@ func Restore(fs FS, dir string, r Restored) error {
 }
 
 // SkipRestoredIDs starts the request numbers of a journal that was ever restored at a value taken
-// from now, and does nothing to other journals. Call it once, before Next and NextBlock.
-func (l *Log) SkipRestoredIDs(now time.Time) {
-	if since := now.Sub(time.Unix(0, clockOrigin)); l.epoch >= restoredEpoch && since > 0 {
-		l.requests.Add(uint64(min(since, lastMinute*time.Minute)) >> requestShift)
+// from now, and does nothing to other journals. Call it once, before Next and NextBlock. It returns
+// an error if now is implausible; the log's request IDs must then not be used.
+func (l *Log) SkipRestoredIDs(now time.Time) error {
+	if l.epoch < restoredEpoch {
+		return nil
 	}
+	since := now.Sub(time.Unix(0, clockOrigin))
+	if minute := since / time.Minute; minute < restoredEpoch || minute > lastMinute {
+		return fmt.Errorf("journal %s was restored from a backup and derives its order IDs from the clock, which shows %s; correct the clock",
+			l.dir, now.UTC().Format(time.RFC3339))
+	}
+	l.requests.Add(uint64(since) >> requestShift)
+	return nil
 }

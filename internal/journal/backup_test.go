@@ -70,7 +70,7 @@ func (r *backupRig) restore(dir string, now time.Time, during func()) (*journal.
 	r.check(err)
 	r.check(journal.Restore(r.fs, dir, journal.Restored{Node: "n1", Group: "10", Last: last, Epoch: r.log.Epoch(), Numbers: 77, Now: now}))
 	log := r.open(dir)
-	log.SkipRestoredIDs(now)
+	r.check(log.SkipRestoredIDs(now))
 	return log, last
 }
 
@@ -108,7 +108,7 @@ func TestBackupRefusesDamagedRecord(t *testing.T) {
 
 func TestRestoredJournalsShareNoRequestIDs(t *testing.T) {
 	r := newBackupRig(t)
-	if r.log.SkipRestoredIDs(restoreTime); r.log.Next() != 1 {
+	if r.check(r.log.SkipRestoredIDs(restoreTime)); r.log.Next() != 1 {
 		t.Error("the request numbers of a journal that was never restored changed")
 	}
 	first, _ := r.restore("first", restoreTime, func() {})
@@ -125,5 +125,17 @@ func TestRestoredJournalsShareNoRequestIDs(t *testing.T) {
 	}
 	if err := journal.Restore(r.fs, "first", journal.Restored{Now: time.Unix(0, 0)}); err == nil || errors.Is(err, journal.ErrForeign) {
 		t.Errorf("restore with an unset clock: %v", err)
+	}
+}
+
+func TestRestoredJournalRefusesImplausibleClock(t *testing.T) {
+	r := newBackupRig(t)
+	restored, _ := r.restore("copy", restoreTime, func() {})
+	for _, year := range []int{1970, 2019, 2023, 2100} {
+		now := time.Date(year, 6, 1, 0, 0, 0, 0, time.UTC)
+		if restored.SkipRestoredIDs(now) == nil {
+			t.Errorf("a restored journal accepted the year %d", year)
+		}
+		r.check(r.log.SkipRestoredIDs(now)) // other journals do not depend on the clock
 	}
 }

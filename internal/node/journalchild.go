@@ -41,7 +41,9 @@ func (n *Node) startJournal(_ context.Context, b *supervision.StartContext) erro
 	if err != nil {
 		b.Log().Error("the journal is not usable", "event", "journal_dead", "err", err)
 	}
-	log.SkipRestoredIDs(n.sys.Now())
+	if err := log.SkipRestoredIDs(n.sys.Now()); err != nil {
+		return n.failed(errors.Join(err, log.Close()))
+	}
 	n.numbers.more.Store(&work)
 	if n.usesFIX() {
 		if err := n.numbers.opened(log); err != nil {
