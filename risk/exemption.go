@@ -1,6 +1,7 @@
 package risk
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -16,16 +17,25 @@ type Exemption struct {
 	latches []Latch
 }
 
-// Exempt returns an [Exemption] from the kill switches that are active now, except those set by a
-// restore, a quorum recovery or an unexpected order. It is safe for concurrent use.
-func (e *Engine) Exempt() *Exemption {
-	return &Exemption{e, slices.DeleteFunc(e.Latches(), doubtsState)}
+// Exempt returns an [Exemption] from the kill switches that are active now. It leaves out those set
+// by a restore, and those that the engine set for any cause but a loss or repetition limit. It is
+// safe for concurrent use.
+func (e *Engine) Exempt() *Exemption { return (&Exemption{engine: e}).With(e.Latches()...) }
+
+// With returns a copy of x that also covers the given kill switches, with the same exceptions as
+// [Engine.Exempt].
+func (x *Exemption) With(latches ...Latch) *Exemption {
+	return &Exemption{x.engine, slices.DeleteFunc(slices.Concat(x.latches, latches), doubtsState)}
 }
 
-// doubtsState reports whether l means that records may be missing or that another process may be
+// doubtsState reports whether l may mean that records are missing or that another process is
 // trading the account. An operator must rule that out before any order is safe.
 func doubtsState(l Latch) bool {
-	return l.By == "restore" || l.By == byControl && (strings.HasPrefix(l.ID, "t-recovered-") || strings.HasPrefix(l.Reason, "UNEXPECTED_ORDER:"))
+	if l.By != byControl {
+		return l.By == "restore"
+	}
+	cause, _, _ := strings.Cut(l.Reason, ":")
+	return !slices.Contains([]Code{CodeDailyLoss, CodeDrawdown, CodeRepeatExecution, CodeRepeatReject}, Code(cause))
 }
 
 // OrderSizeLimit is like [Engine.OrderSizeLimit], but also covers positions without an entitlement.
@@ -56,6 +66,9 @@ func (g *Gate) exemptionOf(in *Intent) *Exemption {
 
 // exemptPhase is phaseMode for orders with an Exemption. A scope that meets every opening condition
 // except that it is latched counts as REDUCE_ONLY. The gate checks the latches themselves.
+//
+// A trip must not replace an operator's consent, so the scope must either have consent to open or
+// have been closed by nothing but latches.
 func (h *Holder) exemptPhase(l *ledger, account Scope) CaseMode {
 	if l.opened == 0 || l.opened != l.term {
 		return CaseMode{Closed, CodeTermOpening, Firm}
@@ -67,15 +80,18 @@ func (h *Holder) exemptPhase(l *ledger, account Scope) CaseMode {
 			return CaseMode{Closed, CodeTermOpening, k}
 		}
 		if p.mode == Open {
+			h.seen.openIn[k] = l.opened
 			continue
 		}
-		m := CaseMode{p.mode, l.openingBlocker(k, h.consent(k)), k}
-		switch m.Code {
-		case CodeTripped:
+		c := h.consent(k)
+		m := CaseMode{p.mode, cmp.Or(l.openingBlocker(k, c), CodeTermOpening), k}
+		switch {
+		case m.Code != CodeTripped:
+			delete(h.seen.openIn, k)
+		case h.seen.openIn[k] == l.opened || c.opens(p):
 			m.Mode = ReduceOnly
-		case "":
-			m.Code = CodeTermOpening
 		default:
+			m.Code = CodeNeedsOperator
 		}
 		if m.Mode.Severity() > worst.Mode.Severity() {
 			worst = m

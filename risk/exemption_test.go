@@ -1,7 +1,9 @@
 package risk_test
 
 import (
+	"cmp"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -97,5 +99,80 @@ func TestLaterTripInvalidatesExemptPermit(t *testing.T) {
 	w.tripFirm()
 	if err := p.Test(w.now); !errors.Is(err, risk.ErrShut) {
 		t.Errorf("got %v, want ErrShut", err)
+	}
+}
+
+// wantClose checks the gate's answer to an exempt order. An empty code means that it passes.
+func (w *world) wantClose(want risk.Code) {
+	w.t.Helper()
+	w.desk.Gate("A1").Restore([]risk.Position{{Strategy: "cross1", Instrument: acme, Qty: qty("5"), Price: px("100")}}, nil)
+	w.pass(time.Second)
+	_, err := judged(w.t.(*testing.T), w.desk).check(w.desk.Gate("A1"), w.closing("cross1", "5"), w.now)
+	if no, _ := errors.AsType[risk.Refusal](err); cmp.Or(no.Why, no.Code) != want {
+		w.t.Errorf("got %v, want %q", err, want)
+	}
+}
+
+func TestTripDoesNotReplaceConsentToFirstOpen(t *testing.T) {
+	for _, scope := range []string{"*/*/*", "A1/*/*"} {
+		w := newWorld(t, func(c *risk.Config) { c.FirstOpen = risk.PolicyOperator })
+		w.open(1)
+		w.trip(scope, risk.Closed)
+		w.wantClose(risk.CodeNeedsOperator)
+	}
+}
+
+func TestTripDoesNotReplaceConsentToReopen(t *testing.T) {
+	for steps, want := range map[string]risk.Code{
+		"trip": "", "election trip": risk.CodeNeedsOperator, "trip election": risk.CodeNeedsOperator,
+	} {
+		t.Run(steps, func(t *testing.T) {
+			w := newWorld(t, func(c *risk.Config) { c.Reopen = risk.PolicyOperator })
+			log := &struct{ risk.Log }{w.log} // so that the holder outlasts the term
+			w.log, w.holder = log, risk.NewHolder(w.desk, log, "test")
+			w.open(1)
+			w.resetBy("ann")
+			w.resetBy("ben")
+			w.pass(time.Second)
+			if body := w.desk.Gatez(w.now, ""); !body.Open {
+				t.Fatalf("the gate did not open: %+v", body.Why)
+			}
+			for step := range strings.FieldsSeq(steps) {
+				if step == "trip" {
+					w.tripFirm()
+					continue
+				}
+				log.Log = risk.NewMemoryLog(shifted{w.desk.Machine(), 2_000_000}, 2)
+				w.tell(risk.Leading{Term: 2, Yes: true})
+				w.pass(time.Second)
+				w.tell(risk.Reconciled{Account: "A1", Epoch: 1}, risk.Reconciled{Account: "A2", Epoch: 1})
+			}
+			w.wantClose(want)
+		})
+	}
+}
+
+func TestExemptionDoesNotLiftUnreadableFiles(t *testing.T) {
+	for _, name := range []string{"t-n1-1.json", "day"} {
+		w := newWorld(t, nil)
+		if err := w.trips.Write(name, []byte("{")); err != nil {
+			t.Fatal(err)
+		}
+		w.process(exampleConfig(), nil, 2)
+		w.open(1)
+		w.wantClose(risk.CodeTripped)
+	}
+}
+
+func TestExemptionLiftsOnlyKnownAutomaticTrips(t *testing.T) {
+	for cause, want := range map[risk.Code]risk.Code{
+		risk.CodeDailyLoss: "", risk.CodeDrawdown: "", risk.CodeRepeatExecution: "", risk.CodeRepeatReject: "",
+		"FROM_A_LATER_RELEASE": risk.CodeTripped,
+	} {
+		w := opened(t, nil)
+		if _, err := w.desk.Hear(risk.Latch{ID: "t-n2-1", Scope: risk.Firm, By: "risk", Reason: string(cause) + ": 5"}); err != nil {
+			t.Fatal(err)
+		}
+		w.wantClose(want)
 	}
 }

@@ -9,6 +9,9 @@ type consent struct {
 	by    string // the operator who consented, if any
 }
 
+// opens reports whether c is enough to open a scope.
+func (c consent) opens(p *phaseEntry) bool { return c.by != "" || c.auto && (p.wasOpen || c.first) }
+
 // openingBlocker returns the first reason why the firm or an account cannot open, or "" if it can.
 // Market data is not a condition, because it is checked for each order.
 func (l *ledger) openingBlocker(k Scope, c consent) Code {
@@ -32,7 +35,7 @@ func (l *ledger) openingBlocker(k Scope, c consent) Code {
 	if p == nil {
 		return CodeTermOpening
 	}
-	if c.by == "" && (!c.auto || !p.wasOpen && !c.first) {
+	if !c.opens(p) {
 		return CodeNeedsOperator
 	}
 	return ""

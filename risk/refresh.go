@@ -17,6 +17,8 @@ type seenState struct {
 	keys  uint64
 	hash  string
 	views map[market.Account]seenView
+
+	openIn map[Scope]uint64 // term in which a scope was OPEN, if only latches have blocked it since
 }
 
 type seenView struct {
@@ -44,7 +46,7 @@ func LimitsHash(limits []Limit) string {
 // refresh updates each gate's mode, limits and capacity, and publishes the node's status.
 func (h *Holder) refresh(l *ledger) {
 	if h.seen.views == nil {
-		h.seen.views = map[market.Account]seenView{}
+		h.seen.views, h.seen.openIn = map[market.Account]seenView{}, map[Scope]uint64{}
 	}
 	n := l.nodes[h.engine.cfg.Node]
 	for _, name := range h.engine.accounts {

@@ -153,6 +153,9 @@ func (e *Engine) unlatch(id string) {
 		}
 		if e.latches.CompareAndSwap(old, next) {
 			e.narrowed.Add(1)
+			if e.events.Reset != nil {
+				e.events.Reset(id)
+			}
 			return
 		}
 	}

@@ -45,16 +45,10 @@ func (f *tripFiles) keep(l Latch) {
 	}
 }
 
-// drop schedules removing a file, and calls done on success.
-func (f *tripFiles) drop(id string, done func()) {
+// drop schedules removing a file.
+func (f *tripFiles) drop(id string) {
 	if f.begin(id, false) {
-		f.submit(id, true, func() {
-			err := f.store.Remove(tripName(id))
-			f.end(id, err != nil)
-			if err == nil {
-				done()
-			}
-		})
+		f.submit(id, true, func() { f.end(id, f.store.Remove(tripName(id)) != nil) })
 	}
 }
 

@@ -27,11 +27,7 @@ func (h *Holder) syncTrips(l *ledger) {
 		if held[id] || !slices.Contains(l.cleared, id) {
 			continue
 		}
-		h.engine.files.drop(id, func() {
-			if f := h.engine.events.Reset; f != nil {
-				f(id)
-			}
-		})
+		h.engine.files.drop(id)
 	}
 }
 
