@@ -75,6 +75,7 @@ func (svc *Service) Flatten(ctx context.Context, r control.FlattenRequest) (any,
 		return nil, false, err
 	}
 	f := &flatten{svc: svc, stopped: []string{}, cancelled: map[string]int64{}, attempts: map[holding]*attempt{}}
+	f.exemption = svc.n.Risk.Exempt() // first, so that a trip during the stops aborts the flatten
 	if f.scope, f.accounts, err = svc.flattenScope(r.Scope); err != nil {
 		return nil, false, err
 	}
@@ -82,7 +83,7 @@ func (svc *Service) Flatten(ctx context.Context, r control.FlattenRequest) (any,
 	if a.Warnings, err = f.stopStrategies(r.Operation); err != nil {
 		return nil, false, err
 	}
-	f.exemption, f.keys = svc.n.Risk.Exempt(), svc.n.NewFlattenKeys(f.refused)
+	f.keys = svc.n.NewFlattenKeys(f.refused)
 	defer f.keys.Close()
 	before := f.positions()
 	a.Left = f.run(ctx, cmp.Or(wait, flattenWait))
@@ -128,7 +129,8 @@ func scopeOf(a market.Account, strategy string, i market.Instrument) risk.Scope 
 	return risk.Scope{Account: string(a), Strategy: cmp.Or(strategy, "-"), Instrument: i.String()}
 }
 
-// stopStrategies stops each strategy that can trade in the scope on this node's accounts.
+// stopStrategies stops each strategy that can trade in the scope on this node's accounts, and adds
+// the stops to the exemption.
 func (f *flatten) stopStrategies(o control.Operation) ([]string, error) {
 	plan, warnings := f.svc.n.Plan(), []string{}
 	o.Reason = "flatten: " + o.Reason
@@ -148,6 +150,11 @@ func (f *flatten) stopStrategies(o control.Operation) ([]string, error) {
 			return nil, err
 		}
 		f.stopped, warnings = append(f.stopped, s.Name), append(warnings, more...)
+		f.exemption = f.exemption.With(f.svc.n.Stops(s.Name)...)
+		if slices.ContainsFunc(s.Contracts, func(c market.Contract) bool { return !inScope(c) }) {
+			warnings = append(warnings, "strategy "+s.Name+" is also stopped outside the scope: "+
+				"its orders there, including stop-losses, are cancelled and its positions there stay open")
+		}
 	}
 	return warnings, nil
 }
@@ -179,8 +186,12 @@ func (f *flatten) round(ctx context.Context, act bool) []leftRow {
 		if doubt != nil {
 			left = append(left, *doubt)
 		}
-		for _, h := range exposuresOf(a.ID(), f.scope, b) {
+		exposures := exposuresOf(a.ID(), f.scope, b)
+		for _, h := range exposures {
 			left = append(left, h.rows(f.step(a, h, doubt, act && current))...)
+		}
+		if doubt == nil {
+			left = append(left, breaksOf(a.Status(), f.scope, exposures)...)
 		}
 	}
 	f.svc.await(ctx, managerWait, f.allTaken)
@@ -241,6 +252,8 @@ func (f *flatten) step(a *node.Account, h *exposure, doubt *leftRow, act bool) l
 		return leftRow{Code: string(risk.CodeUnknownOrders), Why: "the state of an order is unknown; see failshut orders --unknown", retry: true}
 	case len(h.open) > 0 || h.closing:
 		return leftRow{Code: "OPEN_ORDERS", Why: "the venue has not reported the end of every order", retry: true}
+	case h.closable() == 0 && overlap(h.inScope, h.atVenue) != 0:
+		return leftRow{Code: "OFFSET", Why: "open orders outside the scope could close the account's position, so another order could reverse it"}
 	case h.closable() == 0:
 		return leftRow{Code: "OFFSET", Why: "other strategies hold the opposite, so an order would increase the account's position", netted: h.inScope == 0}
 	}

@@ -161,7 +161,7 @@ func (svc *Service) stop(strategy string, o control.Operation) (warnings []strin
 		if slices.ContainsFunc(svc.n.Stops(strategy), func(l risk.Latch) bool { return l.Scope == k }) {
 			continue
 		}
-		_, err := svc.n.Risk.Trip(risk.TripRequest{Scope: k, Mode: risk.Closed, By: by(o.Who, o.By), Reason: node.StopPrefix + o.Reason}, svc.n.Now())
+		_, err := svc.n.Risk.Trip(risk.TripRequest{Scope: k, Mode: risk.Closed, By: trippedBy(o.Who, o.By), Reason: node.StopPrefix + o.Reason}, svc.n.Now())
 		if errors.Is(err, risk.ErrTripNotKept) {
 			warnings = append(warnings, fmt.Sprintf("strategy %s is stopped, but may run again after a restart: %v", strategy, err))
 		} else if err != nil {

@@ -19,7 +19,7 @@ func (svc *Service) Trip(r control.TripRequest) (func(context.Context) (any, boo
 		return nil, &control.Problem{Status: http.StatusBadRequest, Code: "usage", Message: err.Error(), Exit: 2}
 	}
 	at := svc.n.Now()
-	latch, err := svc.n.Risk.Trip(risk.TripRequest{Scope: scope, Mode: mode, By: by(r.Who, r.By), Reason: r.Reason}, at)
+	latch, err := svc.n.Risk.Trip(risk.TripRequest{Scope: scope, Mode: mode, By: trippedBy(r.Who, r.By), Reason: node.TripReason(r.Reason)}, at)
 	if err != nil && !errors.Is(err, risk.ErrTripNotKept) {
 		return nil, err
 	}
@@ -36,6 +36,15 @@ func (svc *Service) Trip(r control.TripRequest) (func(context.Context) (any, boo
 		a.changed = change
 		return a, a.State == node.TripConfirmed
 	}, nil
+}
+
+// trippedBy is like by, but keeps an operator's name distinct from those of automatic kill switches,
+// which a flatten does not pass.
+func trippedBy(who, free string) string {
+	if free == "" && (who == "risk" || who == "restore") {
+		free = "operator"
+	}
+	return by(who, free)
 }
 
 // parseTrip validates the scope and mode of a trip request.

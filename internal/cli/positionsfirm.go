@@ -132,6 +132,9 @@ func coverageProblems(nodes []nodePositions) []string {
 		out = append(out, "no node listed the cluster's accounts")
 	}
 	for _, n := range nodes {
+		if n.Elsewhere == nil && len(n.Accounts) > 0 {
+			out = append(out, fmt.Sprintf("node %s runs an older release, which does not report whether its positions are verified", n.Node))
+		}
 		for _, a := range n.Elsewhere {
 			if _, seen := owners[a]; !seen {
 				owners[a] = nil

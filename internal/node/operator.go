@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/internal/nodeplan/overrides"
@@ -24,7 +25,24 @@ func (n *Node) Stops(strategy string) []risk.Latch {
 }
 
 func isStop(l risk.Latch) bool {
-	return l.Scope.Instrument == risk.All && l.Mode == risk.Closed && strings.HasPrefix(l.Reason, StopPrefix)
+	k := l.Scope
+	return k.Account != risk.All && k.Strategy != risk.All && k.Instrument == risk.All &&
+		l.Mode == risk.Closed && strings.HasPrefix(l.Reason, StopPrefix)
+}
+
+// TripReason returns the reason to store for an ordinary trip. It marks text that would otherwise
+// make the trip a stop.
+func TripReason(text string) string {
+	stored := strings.Map(func(r rune) rune { // as the risk engine does
+		if unicode.IsControl(r) {
+			return ' '
+		}
+		return r
+	}, text)
+	if strings.HasPrefix(stored, StopPrefix) {
+		return "trip: " + text
+	}
+	return text
 }
 
 // Overrides returns the strategy parameters that operators have set.

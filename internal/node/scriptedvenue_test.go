@@ -140,6 +140,21 @@ func (w *positionWatcher) OnFill(c *strategy.Context, _ strategy.Fill) error {
 	return w.OnStart(c, strategy.Start{})
 }
 
+// hookedTrips lets a test act during the write of a kill switch's file, or fail it.
+type hookedTrips struct {
+	risk.MemTrips
+	before func() error
+}
+
+func (h *hookedTrips) Write(name string, body []byte) error {
+	if h.before != nil && risk.IsTripFile(name) {
+		if err := h.before(); err != nil {
+			return err
+		}
+	}
+	return h.MemTrips.Write(name, body)
+}
+
 // venueRig is a whole node, built from a node file, that trades on a scriptedVenue in virtual time.
 type venueRig struct {
 	scriptedVenue
@@ -147,6 +162,7 @@ type venueRig struct {
 	node    *node.Node
 	sys     *actors.System
 	disk    *journal.MemFS
+	trips   hookedTrips
 	page    *feeds.Page
 	mid     market.Price // of both symbols
 	log     strings.Builder
@@ -175,7 +191,7 @@ func newVenueRig(t *testing.T, overrides ...string) *venueRig {
 	r.sys, err = actors.New(node.SystemConfig("test", actors.Virtual(start), actors.Deterministic(), 1, log))
 	r.must(err)
 	r.node, err = node.New(plan, node.Env{
-		System: r.sys, Disk: r.disk, Dir: "journal", Trips: &risk.MemTrips{}, Nonce: 1, Log: log,
+		System: r.sys, Disk: r.disk, Dir: "journal", Trips: &r.trips, Nonce: 1, Log: log,
 		Cluster: node.MemoryCluster, Port: &r.scriptedVenue,
 		Feeds: func(*node.Node, node.Subscribers) ([]supervision.Child, error) { return nil, nil },
 	}, node.Hooks{Order: func(o node.OrderEvent) {

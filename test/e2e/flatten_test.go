@@ -281,7 +281,7 @@ func TestFirmPositionsAreNeverSummedFromPartOfTheFirm(t *testing.T) {
 		code        int
 	}{
 		{n1 + n2 + n1, `"by_symbol":[{"symbol":"ACME","currency":"USD","qty":"6"}]`, 0},
-		{n1 + oldRelease, `"qty":"6"`, 0},
+		{n1 + oldRelease, "node n3 runs an older release", 7},
 		{n1, "account A2 is missing", 7},
 		{oldRelease, "no node listed", 7},
 		{n1 + n2 + oldRelease, "reported by nodes n2 and n3", 7},
