@@ -51,17 +51,11 @@ func ratio(a, b *int64) *float64 {
 	return new(float64(*a) / float64(*b))
 }
 
-// fastest returns the faster of the pooled and pinned rows. All targets of a case use that one row,
-// so that they describe a configuration that a user can choose.
-func fastest(medians []Row, caseName string) Row {
-	out := Row{Mailboxed: &Mailboxed{}}
-	for _, d := range []load.Driver{Failshut{}, Failshut{Where: Pinned}} {
-		r, ok := rowOf(medians, d, caseName)
-		if ok && r.VsChannel != nil && (out.VsChannel == nil || *r.VsChannel < *out.VsChannel) {
-			out = r
-		}
-	}
-	return out
+// defaultRow returns the row of an actor in the worker pool. Targets apply to that default
+// configuration.
+func defaultRow(medians []Row, caseName string) Row {
+	r, _ := rowOf(medians, Failshut{}, caseName)
+	return r
 }
 
 func noTargets([]Row) []Target { return []Target{} }
@@ -74,23 +68,23 @@ func throughputTargets(m []Row) []Target {
 		}
 	}
 	return []Target{
-		atMost("time per message, 1 sender, relative to a channel", fastest(m, "1 sender").VsChannel, 0.8),
-		atMost("time per message, 4 senders, relative to a channel", fastest(m, "4 senders").VsChannel, 0.8),
+		atMost("time per message, 1 sender, relative to a channel", defaultRow(m, "1 sender").VsChannel, 0.8),
+		atMost("time per message, 4 senders, relative to a channel", defaultRow(m, "4 senders").VsChannel, 0.8),
 		atMost("allocations per message", new(math.Round(allocs*10)/10), 0),
 	}
 }
 
 func pingPongTargets(m []Row) []Target {
 	channel, _ := rowOf(m, load.Channel{}, "pair")
-	quick := fastest(m, "pair")
+	pool := defaultRow(m, "pair")
 	loop, _ := rowOf(m, Failshut{Where: OneGoroutine}, "pair")
 	var hop *float64
 	if loop.P50 != nil {
 		hop = new(float64(*loop.P50) / 2)
 	}
 	return []Target{
-		atMost("round trip p50, relative to channels", quick.VsChannel, 1),
-		atMost("round trip p99, relative to channels", ratio(quick.P99, channel.P99), 1.8),
+		atMost("round trip p50, relative to channels", pool.VsChannel, 1),
+		atMost("round trip p99, relative to channels", ratio(pool.P99, channel.P99), 1.8),
 		atMost("half a round trip on one goroutine (ns)", hop, 60),
 	}
 }
@@ -110,7 +104,7 @@ func steadyTargets(m []Row) []Target {
 }
 
 func wakeTargets(m []Row) []Target {
-	return []Target{atMost("wake-up p50, relative to a channel", fastest(m, "").VsChannel, 1.1)}
+	return []Target{atMost("wake-up p50, relative to a channel", defaultRow(m, "").VsChannel, 1.1)}
 }
 
 func fanInTargets(m []Row) []Target {
@@ -121,7 +115,7 @@ func fanInTargets(m []Row) []Target {
 		}
 	}
 	return []Target{
-		atMost("time per message, 16 senders, relative to a channel", fastest(m, "16 senders").VsChannel, 0.8),
+		atMost("time per message, 16 senders, relative to a channel", defaultRow(m, "16 senders").VsChannel, 0.8),
 		atMost("senders starved for the first half of the run", new(float64(starved)), 0),
 	}
 }
