@@ -73,12 +73,12 @@ func (n *Node) refreshRosters() {
 // Changed returns a channel that is closed at the next order event, or within observeEvery.
 func (n *Node) Changed() <-chan struct{} { return n.changes.next() }
 
-// flattenMark is the first byte of the idempotency key of an order that flattens a position. The
+// flattenMark begins the idempotency key of an order that flattens a position. The
 // keys of strategies start with a small number. It is journalled and must not change.
-const flattenMark = 0xF1
+const flattenMark = "\xF1FLT"
 
 // Flattens reports whether an order's idempotency key is from a FlattenKeys.
-func Flattens(c risk.Cause) bool { return c[0] == flattenMark }
+func Flattens(c risk.Cause) bool { return string(c[:len(flattenMark)]) == flattenMark }
 
 // FlattenKeys issues the idempotency keys of one flatten request, and reports its refused orders.
 type FlattenKeys struct {
@@ -101,7 +101,7 @@ type FlattenRefusal struct {
 func (n *Node) NewFlattenKeys(refused func(FlattenRefusal)) *FlattenKeys {
 	k := &FlattenKeys{n: n, refused: refused}
 	_, _ = rand.Read(k.prefix[:]) // it never fails
-	k.prefix[0] = flattenMark
+	copy(k.prefix[:], flattenMark)
 	n.flattens.Store(k.prefix, k)
 	return k
 }
