@@ -65,12 +65,7 @@ func (d *decoder) checkCluster(n *Node, known declared) {
 	d.checkRef("node.id", "node", n.Node.ID, known.nodes)
 	voters := 0
 	for i, p := range c.Peers {
-		switch path := fmt.Sprintf("cluster.peers[%d].addr", i); {
-		case c.TLS.Mode == "none":
-			d.checkAddress(path, p.Addr, true)
-		case p.Addr != "" && !isHostPort(p.Addr):
-			d.errorf(path, "%s is %q, want HOST:PORT with an IP address or a DNS name", path, p.Addr)
-		}
+		d.checkPeerAddress(fmt.Sprintf("cluster.peers[%d].addr", i), p.Addr, c.TLS.Mode == "none")
 		if p.Role == "voter" {
 			voters++
 		}
@@ -85,5 +80,15 @@ func (d *decoder) checkCluster(n *Node, known declared) {
 	}
 	if c.Raft.Election < c.Raft.Heartbeat {
 		d.errorf("cluster.raft.election", "cluster.raft.election is %v, want at least heartbeat = %v", c.Raft.Election, c.Raft.Heartbeat)
+	}
+}
+
+// checkPeerAddress validates the address of another node. With TLS it may be a DNS name.
+func (d *decoder) checkPeerAddress(path, addr string, plain bool) {
+	switch {
+	case plain:
+		d.checkAddress(path, addr, true)
+	case addr != "" && !isHostPort(addr):
+		d.errorf(path, "%s is %q, want HOST:PORT with an IP address or a DNS name", path, addr)
 	}
 }

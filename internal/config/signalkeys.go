@@ -25,7 +25,7 @@ type Signals struct {
 type SignalPeer struct {
 	// The node's `node.id`.
 	ID string `yaml:"id"`
-	// IP:PORT at which other nodes reach its `signals.listen`.
+	// HOST:PORT at which other nodes reach its `signals.listen`. A DNS name needs TLS.
 	Addr string `yaml:"addr"`
 }
 
@@ -43,7 +43,7 @@ func (d *decoder) checkSignals(n *Node, known declared) {
 	distinct(d, s.Peers, "signals.peers", ".addr", func(p SignalPeer) string { return p.Addr })
 	for i, p := range s.Peers {
 		path := fmt.Sprintf("signals.peers[%d]", i)
-		d.checkAddress(path+".addr", p.Addr, plain)
+		d.checkPeerAddress(path+".addr", p.Addr, plain)
 		if slices.ContainsFunc(n.Cluster.Peers, func(c Peer) bool { return c.Addr == p.Addr }) {
 			d.errorf(path+".addr", "%s.addr is %q, which is also in cluster.peers; signals need a port of their own", path, p.Addr)
 		}
