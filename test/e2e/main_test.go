@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -75,8 +76,11 @@ type ran struct {
 func run(args ...string) ran {
 	var out, err bytes.Buffer
 	code := failshut.Run(args, &out, &err, failshut.Strategy("cross", cross.New))
-	return ran{code, out.String(), err.String()}
+	return ran{code, out.String(), progressLine.ReplaceAllString(err.String(), "")}
 }
+
+// progressLine matches the progress of a replay or backtest, which appears only on a slow machine.
+var progressLine = regexp.MustCompile(`(?m)^[a-z ]+: \d+%(, about \w+ left)?\n`)
 
 func (r ran) String() string {
 	return fmt.Sprintf("exit %d\nstdout: %.2000s\nstderr: %.2000s", r.code, r.stdout, r.stderr)
