@@ -108,9 +108,9 @@ func (c *cli) resetCommand() *cobra.Command {
 		},
 	}
 	f.register(cmd)
-	cmd.Flags().StringVar(&scope, "scope", "", "where to resume trading, as account/strategy/instrument; * means all (required)")
+	cmd.Flags().StringVar(&scope, "scope", "", "scope of the kill switch, as account/strategy/instrument, exactly as it was tripped (required)")
 	cmd.Flags().StringVar(&f.expect, "expect", "", "guard against concurrent changes: fail unless the revision shown by 'failshut gate' is still this number")
-	cmd.Flags().StringArrayVar(&trips, "trip", nil, "clear only the kill switch with this ID, as shown by 'failshut gate' (repeatable; default: every kill switch that --scope selects)")
+	cmd.Flags().StringArrayVar(&trips, "trip", nil, "clear only the kill switch with this ID, as shown by 'failshut gate' (repeatable; default: every kill switch with this scope)")
 	return cmd
 }
 

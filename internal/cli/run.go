@@ -107,7 +107,7 @@ func (c *cli) runNode(ctx context.Context, f runFlags) error {
 	case errors.Is(err, backup.ErrUnfinished):
 		return withExit(ExitPrecondition, err)
 	case errors.Is(err, cluster.ErrNotFounded):
-		return withExit(ExitPrecondition, fmt.Errorf("%w; for a new node, run `failshut cluster init --config %s` first", err, f.file))
+		return withExit(ExitPrecondition, fmt.Errorf("%w; for a new node, run `failshut cluster init --config %s` first; if this node has traded before, see docs/operations/restore.md instead", err, f.file))
 	case errors.Is(err, cluster.ErrIdentity), errors.Is(err, cluster.ErrConfig), errors.Is(err, nodeplan.ErrKind), errors.Is(err, control.ErrCertFiles):
 		return withExit(ExitConfig, err)
 	case err != nil:
