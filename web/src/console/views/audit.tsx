@@ -51,7 +51,7 @@ function Details({ record }: { record: Audit["records"][number] }) {
   );
   return (
     <>
-      <b>{record.action}</b> {record.reason} <code class="note">{[record.target, ...fields].join(" ")}</code>{" "}
+      <strong>{record.action}</strong> {record.reason} <code class="note">{[record.target, ...fields].join(" ")}</code>{" "}
       <span class="warn">{record.cause}</span>
     </>
   );
