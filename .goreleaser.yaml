@@ -21,8 +21,8 @@ archives:
       - LICENSE
       - README.md
       - CHANGELOG.md
-      - docs/**/*
-      - deploy/**/*
+      - docs
+      - deploy
       - examples/backtest/ACME.csv
       - examples/cluster/*.yaml
       - {src: bin/completions/*, dst: completions, strip_parent: true}
