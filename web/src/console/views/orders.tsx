@@ -82,7 +82,7 @@ function List({ view }: { view: ViewProps }) {
                 ["ID", (o) => <code>{o.id}</code>, "wide"],
                 ["Account", (o) => o.account, "wide"],
                 ["Strategy", (o) => o.strategy ?? none, "wide"],
-                ["Order", (o) => `${o.side} ${amount(o.qty)} ${o.symbol}`],
+                ["Order", (o) => `${o.side} ${amount(o.qty)} ${o.symbol}`, "wrap"],
                 ["Type", (o) => `${o.type}, ${o.tif}`, "wide"],
                 ["Price", (o) => amount(o.price), "number wide"],
                 ["Filled", (o) => amount(o.cum), "number wide"],
