@@ -144,9 +144,11 @@ func (l *ledger) seed(c *seed) code {
 	return resOK
 }
 
-// resolve recomputes the effective limit of the cells selected by which.
+// resolve recomputes the effective limit of the cells selected by which. It must follow every change
+// of the limit table.
 func (l *ledger) resolve(which func(row) bool) {
-	limits := newLimitCache(l.table)
+	l.resolved = nil
+	limits := l.limits()
 	for c := range l.scopes.cells() {
 		if !which(c.key) {
 			continue

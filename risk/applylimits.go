@@ -37,11 +37,12 @@ func (l *ledger) sync(term uint64, c *syncUp) code {
 
 func (l *ledger) moves(n *node, c *syncUp) code {
 	for _, list := range [3][]move{c.returns, c.posts, c.asks} {
-		for _, m := range list {
+		for i, m := range list {
 			if a := l.accounts[m.account]; a == nil || a.inc != n.inc {
 				return resNotOwner
 			}
-			if m.scope.validate(false) != nil || !m.measure.capacity() || m.scope.group() != (m.measure > MaxShortQty) {
+			valid := i > 0 && m.scope == list[i-1].scope || m.scope.validate(false) == nil
+			if !valid || !m.measure.capacity() || m.scope.group() != (m.measure > MaxShortQty) {
 				return resMalformed
 			}
 		}
@@ -120,10 +121,12 @@ func (l *ledger) recordShortfall(c *cell, account string, n market.Notional) {
 // grant grants free capacity up to the requested amount. The account must be reconciled in the
 // current term and have no orphaned capacity, and the scope must not be latched CLOSED.
 func (l *ledger) grant(m move) {
-	if c := l.scopes.cell(row{m.scope, m.measure}); m.amount.IsZero() && c != nil && c.waits == m.account {
-		c = l.touch(m.scope, m.measure)
-		c.short, c.waits = market.Notional{}, "" // a request for zero cancels the wait
-		l.moved++
+	if m.amount.IsZero() { // a request for zero cancels the wait
+		if c := l.scopes.cell(row{m.scope, m.measure}); c != nil && c.waits == m.account {
+			c = l.touch(m.scope, m.measure)
+			c.short, c.waits = market.Notional{}, ""
+			l.moved++
+		}
 		return
 	}
 	a := l.accounts[m.account]

@@ -55,9 +55,9 @@ func auditLeaves(l *ledger, g *Gate, p *plan) error {
 	use, limits := map[row]market.Notional{}, newLimitCache(l.table)
 	for _, f := range *g.leaves.Load() {
 		if got := p.view.terms[f.at]; f.entitled && *got != *limits.terms(f) {
-			return fmt.Errorf("%s has terms %+v, want %+v", f.scopes[5], got, limits.terms(f))
+			return fmt.Errorf("%s has terms %+v, want %+v", f.scope(5), got, limits.terms(f))
 		}
-		for _, k := range f.scopes {
+		for _, k := range f.scopes() {
 			for m, n := range map[Measure]market.Notional{
 				MaxLongNotional: f.now.long.cost, MaxShortNotional: f.now.short.cost, MaxGross: plus(f.now.long.cost, f.now.short.cost),
 				MaxLongQty: amount(f.now.long.qty), MaxShortQty: amount(f.now.short.qty),

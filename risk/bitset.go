@@ -18,6 +18,14 @@ func (s bitset) add(i int32) { s.words[i/64] |= 1 << (i % 64) }
 
 func (s bitset) remove(i int32) { s.words[i/64] &^= 1 << (i % 64) }
 
+// take moves the members of another set of the same size into s.
+func (s bitset) take(from bitset) {
+	for i, word := range from.words {
+		s.words[i] |= word
+	}
+	clear(from.words)
+}
+
 // fill adds every integer.
 func (s bitset) fill() {
 	for i := range s.words {

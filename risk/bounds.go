@@ -76,10 +76,10 @@ func (g *Gate) checkLimits(r *rule, l *leaf, s market.Side, by *sideExposure) (i
 		b := r.books[i].of(s)
 		worst, fits := sum.of(s).qty.Plus(by.qty)
 		if !fits {
-			return short, Refusal{Code: CodeOverflow, Scope: l.scopes[3+i]}
+			return short, Refusal{Code: CodeOverflow, Scope: l.scope(3 + i)}
 		}
 		if worst > b.limit {
-			return short, Refusal{Code: code, Scope: l.scopes[3+i], Value: worst.String(), Limit: b.limit.String()}
+			return short, Refusal{Code: code, Scope: l.scope(3 + i), Value: worst.String(), Limit: b.limit.String()}
 		}
 		if worst > b.allow && short < 0 {
 			short = 3 + i
@@ -94,7 +94,7 @@ func (g *Gate) checkLimits(r *rule, l *leaf, s market.Side, by *sideExposure) (i
 	for i, sum := range [3]*exposure{&g.total, &g.total, &l.trader.sum} {
 		full, low, err := r.groups[i].check(sum, s, by.cost)
 		if err != nil {
-			err.Scope = l.scopes[i]
+			err.Scope = l.scope(i)
 			return short, *err
 		}
 		if full && short < 0 {
@@ -129,17 +129,17 @@ func (b *groupBound) check(sum *exposure, s market.Side, add market.Notional) (f
 // checkAccount checks the limits on unknown orders, open orders and live notional.
 func (g *Gate) checkAccount(v *view, l *leaf, cost market.Notional, more int64) error {
 	if n := l.line.unknown; int64(n) > v.maxUnknown {
-		return Refusal{Code: CodeUnknownOrders, Scope: l.scopes[4], Value: text(int64(n)), Limit: text(v.maxUnknown)}
+		return Refusal{Code: CodeUnknownOrders, Scope: l.scope(4), Value: text(int64(n)), Limit: text(v.maxUnknown)}
 	}
 	if more > 0 && g.open >= v.maxOpen {
-		return Refusal{Code: CodeOpenOrders, Scope: l.scopes[1], Value: text(g.open + 1), Limit: text(v.maxOpen)}
+		return Refusal{Code: CodeOpenOrders, Scope: l.scope(1), Value: text(g.open + 1), Limit: text(v.maxOpen)}
 	}
 	live, fits := g.live.Plus(cost)
 	if !fits {
-		return Refusal{Code: CodeOverflow, Scope: l.scopes[1]}
+		return Refusal{Code: CodeOverflow, Scope: l.scope(1)}
 	}
 	if live.Cmp(v.maxLive) > 0 {
-		return Refusal{Code: CodeLiveValue, Scope: l.scopes[1], Value: live.String(), Limit: v.maxLive.String()}
+		return Refusal{Code: CodeLiveValue, Scope: l.scope(1), Value: live.String(), Limit: v.maxLive.String()}
 	}
 	return nil
 }
@@ -152,17 +152,17 @@ func (g *Gate) checkCredit(v *view, r *rule, l *leaf, by market.Notional) error 
 	}
 	all, fits := g.total.gross(by)
 	if !fits {
-		return Refusal{Code: CodeOverflow, Scope: l.scopes[1]}
+		return Refusal{Code: CodeOverflow, Scope: l.scope(1)}
 	}
 	if all.Cmp(v.credit) > 0 {
-		return Refusal{Code: CodeCredit, Scope: l.scopes[1], Value: all.String(), Limit: v.credit.String()}
+		return Refusal{Code: CodeCredit, Scope: l.scope(1), Value: all.String(), Limit: v.credit.String()}
 	}
 	if all.Cmp(g.engine.cfg.Controls.ConcentrationFrom) <= 0 || by.Sign() <= 0 {
 		return nil
 	}
 	one, fits := l.line.sum.gross(by)
 	if most, err := all.MulBps(r.share, false); !fits || err != nil || one.Cmp(most) > 0 {
-		return Refusal{Code: CodeConcentration, Scope: l.scopes[3], Value: one.String(), Limit: most.String()}
+		return Refusal{Code: CodeConcentration, Scope: l.scope(3), Value: one.String(), Limit: most.String()}
 	}
 	return nil
 }
@@ -175,16 +175,16 @@ func (g *Gate) checkShortSale(l *leaf, in *Intent, by market.Qty) error {
 	}
 	worst, fits := l.line.sum.short.qty.Plus(by)
 	if !fits {
-		return Refusal{Code: CodeOverflow, Scope: l.scopes[4]}
+		return Refusal{Code: CodeOverflow, Scope: l.scope(4)}
 	}
 	if most := l.line.located; worst > max(0, most) {
-		return Refusal{Code: CodeNoLocate, Scope: l.scopes[4], Value: worst.String(), Limit: most.String()}
+		return Refusal{Code: CodeNoLocate, Scope: l.scope(4), Value: worst.String(), Limit: most.String()}
 	}
 	switch {
 	case in.Amends.Order == "":
 		in.Short = worst > 0
 	case worst > 0 && !in.Short:
-		return Refusal{Code: CodeNoLocate, Scope: l.scopes[4], Value: "a replace that would turn a long sale into a short sale"}
+		return Refusal{Code: CodeNoLocate, Scope: l.scope(4), Value: "a replace that would turn a long sale into a short sale"}
 	}
 	return nil
 }

@@ -125,7 +125,7 @@ func (g *Gate) modesOf(c *Case, l *leaf, no Refusal, x *Exemption) {
 		add(v.exempt.Mode, v.exempt.Code, v.exempt.Scope)
 	}
 	if l != nil {
-		scope = l.scopes[5]
+		scope = l.scope(5)
 		if over := g.inputs.view.breach(l); over != nil {
 			add(ReduceOnly, CodeBreach, *over)
 		}
@@ -165,10 +165,10 @@ func (g *Gate) accountOf(c *Case, v *view, l *leaf, in *Intent) {
 func (g *Gate) leafOf(c *Case, l *leaf, r *rule, in *Intent, now int64) {
 	c.Entitled, c.Restricted = l.entitled, l.restricted
 	if !r.complete {
-		c.Missing = &CaseMissing{l.scopes[r.missingIn], r.missing.String()}
+		c.Missing = &CaseMissing{l.scope(int(r.missingIn)), r.missing.String()}
 	}
 	if l.listed {
-		contract := l.contract
+		contract := *l.contract
 		c.Contract = &contract
 	}
 	c.Size = CaseSize{MaxQty: r.maxQty, MaxNotional: r.maxNotional}
@@ -183,7 +183,7 @@ func (g *Gate) leafOf(c *Case, l *leaf, r *rule, in *Intent, now int64) {
 	c.Book = CaseBook{l.pos, l.longCost, l.shortCost, flowOf(l.buys), flowOf(l.sells)}
 	sums := [6]*exposure{&g.total, &g.total, &l.trader.sum, &l.line.sum, &l.line.sum, &l.now}
 	for i, s := range sums {
-		k := CaseScope{Scope: l.scopes[i], LongQty: s.long.qty, ShortQty: s.short.qty, Long: s.long.cost, Short: s.short.cost}
+		k := CaseScope{Scope: l.scope(i), LongQty: s.long.qty, ShortQty: s.short.qty, Long: s.long.cost, Short: s.short.cost}
 		if i < 3 {
 			b := r.groups[i]
 			k.Limit, k.Granted = CaseBounds{b.long.limit, b.short.limit, b.gross.limit}, CaseBounds{b.long.allow, b.short.allow, b.gross.allow}

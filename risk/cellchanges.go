@@ -1,7 +1,7 @@
 package risk
 
-// maxChanges bounds a changeLog. It covers dozens of full syncs.
-const maxChanges = 1 << 13
+// maxChanges bounds a changeLog. It covers about twenty full syncs.
+const maxChanges = 1 << 14
 
 // changeLog is a ring of the cells that the latest entries changed. It is not replicated state. The
 // holder follows it, so that its work is proportional to the changes and not to all cells.

@@ -1,6 +1,8 @@
 package risk
 
 import (
+	"unique"
+
 	"github.com/failshut/failshut/internal/binenc"
 	"github.com/failshut/failshut/market"
 )
@@ -45,6 +47,20 @@ func (d *decoder) scope() Scope       { return Scope{d.string(), d.string(), d.s
 func (d *decoder) end() error         { return d.End(ErrInvalid) }
 
 func (d *decoder) amount() market.Notional { return market.NotionalFromWords(d.int(), d.uint()) }
+
+// stringLike is like string, but for names that repeat. It avoids another copy, and is fastest if the
+// result equals likely.
+func (d *decoder) stringLike(likely string) string {
+	n := d.Len(0)
+	if d.Err != nil {
+		return ""
+	}
+	b := d.Buf[:n]
+	if d.Buf = d.Buf[n:]; string(b) == likely {
+		return likely
+	}
+	return unique.Make(string(b)).Value()
+}
 
 // list reads a list's length and yields once per element, stopping at the first error.
 func (d *decoder) list() func(func() bool) {

@@ -3,6 +3,7 @@ package risk
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -39,16 +40,16 @@ type entitledLeaf struct {
 	instrument market.Instrument
 }
 
-func (e Entitlement) leaves() []entitledLeaf {
-	var out []entitledLeaf
-	for _, names := range [2][]string{e.Strategies, e.Traders} {
-		for _, s := range names {
+func (e Entitlement) leaves() iter.Seq[entitledLeaf] {
+	return func(yield func(entitledLeaf) bool) {
+		for _, s := range slices.Concat(e.Strategies, e.Traders) {
 			for _, i := range e.Instruments {
-				out = append(out, entitledLeaf{s, i})
+				if !yield(entitledLeaf{s, i}) {
+					return
+				}
 			}
 		}
 	}
-	return out
 }
 
 // Controls holds the pre-trade settings other than numeric limits. They must be the same on every

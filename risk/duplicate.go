@@ -90,10 +90,10 @@ func (t *duplicateDetector) add(w duplicateKey, now int64) {
 func (g *Gate) checkDuplicate(r *rule, l *leaf, w duplicateKey, now int64) error {
 	since := now - int64(g.engine.cfg.Controls.DuplicateWindow)
 	if n := g.activity.duplicates.count(w, since, r.same); n+1 > r.same {
-		return Refusal{Code: CodeDuplicateOrder, Scope: l.scopes[5], Value: text(n + 1), Limit: text(r.same)}
+		return Refusal{Code: CodeDuplicateOrder, Scope: l.scope(5), Value: text(n + 1), Limit: text(r.same)}
 	}
 	if g.activity.duplicates.full(since) {
-		return Refusal{Code: CodeDuplicateOrder, Scope: l.scopes[1], Value: text(int64(len(g.activity.duplicates.ring)) + 1), Limit: text(int64(len(g.activity.duplicates.ring)))}
+		return Refusal{Code: CodeDuplicateOrder, Scope: l.scope(1), Value: text(int64(len(g.activity.duplicates.ring)) + 1), Limit: text(int64(len(g.activity.duplicates.ring)))}
 	}
 	return nil
 }

@@ -1,6 +1,11 @@
 package risk
 
-import "github.com/failshut/failshut/market"
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/failshut/failshut/market"
+)
 
 func (e *encoder) limit(l Limit) {
 	e.scope(l.Scope)
@@ -41,6 +46,11 @@ func (c *hello) decode(d *decoder) {
 }
 
 func (e *encoder) moves(list []move) {
+	size := 0
+	for i := range list {
+		size += list[i].maxSize()
+	}
+	e.Buf = slices.Grow(e.Buf, size)
 	e.uint(uint64(len(list)))
 	for _, m := range list {
 		e.string(m.account)
@@ -50,9 +60,22 @@ func (e *encoder) moves(list []move) {
 	}
 }
 
+// maxSize returns an upper bound on the encoded size of a valid move: its names, their lengths, the
+// measure and two varints.
+func (m *move) maxSize() int {
+	return len(m.account) + len(m.scope.Account) + len(m.scope.Strategy) + len(m.scope.Instrument) + 4 + 1 + 2*binary.MaxVarintLen64
+}
+
+// moves reads a list of moves. The ledger's cells keep their names, so repeated ones share memory.
 func (d *decoder) moves() (list []move) {
-	for range d.list() {
-		list = append(list, move{account: d.string(), scope: d.scope(), measure: Measure(d.small()), amount: d.amount()})
+	const minSize = 7
+	n := d.Len(0)
+	list = slices.Grow(list, min(n, len(d.Buf)/minSize))
+	for m := (move{}); n > 0 && d.Err == nil; n-- {
+		m.account = d.stringLike(m.account)
+		m.scope = Scope{d.stringLike(m.account), d.stringLike(m.scope.Strategy), d.stringLike(m.scope.Instrument)}
+		m.measure, m.amount = Measure(d.small()), d.amount()
+		list = append(list, m)
 	}
 	return list
 }

@@ -129,20 +129,10 @@ func NewEngine(cfg Config, p Deps) (*Engine, error) {
 	e.machine = &Machine{ledger: newLedger(), engine: e, nodeID: cfg.Node}
 	e.restoreTrips()
 	for _, ent := range cfg.Controls.Entitlements {
-		g := e.gates[ent.Account]
-		if g == nil {
-			g = e.newGate(ent.Account)
-			e.gates[ent.Account] = g
+		if e.gates[ent.Account] == nil {
+			e.gates[ent.Account] = e.newGate(ent.Account)
 			e.accounts = append(e.accounts, ent.Account)
 		}
-		for _, l := range ent.leaves() {
-			if g.entitled[l] == nil {
-				g.entitled[l] = g.addLeaf(l.strategy, l.instrument, true)
-			}
-		}
-	}
-	for _, g := range e.gates {
-		g.layout.extend(*g.leaves.Load()) // too slow for a step of the holder
 	}
 	slices.Sort(e.accounts)
 	return e, nil
@@ -151,12 +141,11 @@ func NewEngine(cfg Config, p Deps) (*Engine, error) {
 func (e *Engine) newGate(a market.Account) *Gate {
 	g := &Gate{
 		engine: e, account: a, scope: AccountScope(a), lines: map[market.Instrument]*instrumentState{}, traders: map[string]*trader{}, orders: newOrders(e.cfg.MaxOrders), parents: map[Cause]parentOrder{},
-		entitled: map[entitledLeaf]*leaf{},
 	}
 	window := e.cfg.Controls.OrderToTradeWindow
 	g.activity = activity{messages: newWindowCounter(window), trades: newWindowCounter(window), duplicates: newDuplicateDetector(e.cfg.MaxOrders)}
-	g.leaves.Store(&[]*leaf{})
 	g.flags.Store(&[]*leafFlags{})
+	g.entitle(e.cfg.Controls.Entitlements)
 	g.ownership.Store(&ownership{here: e.cfg.home(a), granted: e.cfg.shared(a) == nil})
 	return g
 }

@@ -43,9 +43,10 @@ type Holder struct {
 	synced   bool
 	lastTry  int64 // when the pending sync was last sent
 	tried    bool
-	planned  int64 // when capacity changes were last planned
-	pressing bool  // a planned change cannot wait for the next renewal
-	more     bool  // the last sync was full, so the next may follow immediately
+	planned  int64  // when capacity changes were last planned
+	pressing bool   // a planned change cannot wait for the next renewal
+	more     bool   // the last sync was full, so the next may follow immediately
+	asks     []move // buffer for the next sync while more is set
 
 	clock          clockWatch
 	lostAt         int64 // when the lease was lost; 0 while it is valid

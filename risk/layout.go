@@ -7,9 +7,10 @@ import "github.com/failshut/failshut/market"
 type layout struct {
 	places []place // by leaf
 	keys   []cellKey
-	groups []int32         // index of the first of three keys for each multi-instrument scope
-	books  []int32         // index of the first of two keys for each single-instrument scope
-	index  map[Scope]int32 // into groups or books
+	groups []int32            // index of the first of three keys for each multi-instrument scope
+	books  []int32            // index of the first of two keys for each single-instrument scope
+	shared map[Scope]int32    // into groups or books, for the scopes that leaves share
+	own    map[[2]int32]int32 // into books, for a leaf's own scope, by its strategy's and its instrument's index
 }
 
 // place holds the indexes of a leaf's six scopes, in the order of leaf.scopes.
@@ -26,29 +27,53 @@ func (k cellKey) row() row { return row{*k.scope, k.measure} }
 
 // extend adds the leaves that the layout does not have yet.
 func (y *layout) extend(leaves []*leaf) {
-	if y.index == nil {
-		y.index = make(map[Scope]int32, len(leaves))
-		y.places, y.keys = make([]place, 0, len(leaves)), make([]cellKey, 0, 2*len(leaves))
+	if y.shared == nil {
+		y.shared, y.own = map[Scope]int32{}, make(map[[2]int32]int32, len(leaves))
+		y.places = make([]place, 0, len(leaves))
+		y.keys = make([]cellKey, 0, 2*len(leaves)+len(leaves)/4)
 	}
+	var at place
+	var previous *trader
 	for _, l := range leaves[len(y.places):] {
-		var at place
-		for j := range at.groups {
-			at.groups[j] = y.place(&y.groups, &l.scopes[j], requiredGroup)
+		if l.trader != previous {
+			previous = l.trader
+			for j := range at.groups {
+				at.groups[j] = y.place(&y.groups, l.scopeRef(j), requiredGroup)
+			}
 		}
-		for j := range at.books {
-			at.books[j] = y.place(&y.books, &l.scopes[3+j], requiredInstrument)
-		}
+		at.books[0] = y.place(&y.books, l.scopeRef(3), requiredInstrument)
+		at.books[1] = y.place(&y.books, l.scopeRef(4), requiredInstrument)
+		at.books[2] = y.placeOwn(l, &at)
 		y.places = append(y.places, at)
 	}
 }
 
-// place returns a scope's index, adding its keys if it is new.
+// place returns a shared scope's index, adding its keys if it is new.
 func (y *layout) place(firsts *[]int32, k *Scope, ms []Measure) int32 {
-	if n, ok := y.index[*k]; ok {
-		return n
+	n, ok := y.shared[*k]
+	if !ok {
+		n = y.add(firsts, k, ms)
+		y.shared[*k] = n
 	}
+	return n
+}
+
+// placeOwn is like place for a leaf's own scope. at holds the indexes of its other scopes.
+func (y *layout) placeOwn(l *leaf, at *place) int32 {
+	if starPattern(l.own) != 0 { // an unexpected strategy named *
+		return at.books[1]
+	}
+	pair := [2]int32{at.groups[2], at.books[1]}
+	n, ok := y.own[pair]
+	if !ok {
+		n = y.add(&y.books, &l.own, requiredInstrument)
+		y.own[pair] = n
+	}
+	return n
+}
+
+func (y *layout) add(firsts *[]int32, k *Scope, ms []Measure) int32 {
 	n := int32(len(*firsts))
-	y.index[*k] = n
 	*firsts = append(*firsts, int32(len(y.keys)))
 	for _, m := range ms {
 		y.keys = append(y.keys, cellKey{k, m, n})
@@ -56,9 +81,21 @@ func (y *layout) place(firsts *[]int32, k *Scope, ms []Measure) int32 {
 	return n
 }
 
+// index returns a scope's index in groups or books.
+func (y *layout) index(k Scope) (int32, bool) {
+	if starPattern(k) != 0 {
+		n, ok := y.shared[k]
+		return n, ok
+	}
+	strategy, hasStrategy := y.shared[Scope{k.Account, k.Strategy, All}]
+	instrument, hasInstrument := y.shared[Scope{k.Account, All, k.Instrument}]
+	n, ok := y.own[[2]int32{strategy, instrument}]
+	return n, ok && hasStrategy && hasInstrument
+}
+
 // find returns the index of a cell, or false if no leaf counts toward it.
 func (y *layout) find(key row) (int32, bool) {
-	n, ok := y.index[key.scope]
+	n, ok := y.index(key.scope)
 	firsts, ms := y.books, requiredInstrument
 	if key.scope.group() {
 		firsts, ms = y.groups, requiredGroup

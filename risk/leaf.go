@@ -3,6 +3,7 @@ package risk
 import (
 	"math"
 	"math/bits"
+	"slices"
 	"sync/atomic"
 
 	"github.com/failshut/failshut/market"
@@ -11,27 +12,44 @@ import (
 // leaf is the state of the narrowest scope: one strategy in one instrument of an account. The gate
 // writes it, and other goroutines read the copy in out.
 type leaf struct {
-	book
-	now        exposure // worst-case exposure currently included in the totals
+	// There can be hundreds of thousands of leaves. The garbage collector scans only up to the last
+	// pointer, so those come first.
 	line       *instrumentState
 	trader     *trader
-	at         int32 // index in Gate.leaves
-	strategy   string
+	flags      *leafFlags
+	contract   *market.Contract // the line's
 	instrument market.Instrument
-	contract   market.Contract
-	listed     bool // in the catalogue
+	strategy   string
+	own        Scope
+
+	at         int32 // index in Gate.leaves
+	listed     bool  // in the catalogue
 	entitled   bool
 	restricted bool
 	unpriced   bool
-	scopes     [6]Scope
+	marked     bool // listed in pnlState.marked
+	exposed    bool // the leaf's bit in flags.exposed
 
-	marked bool         // listed in pnlState.marked
-	last   market.Price // latest mark or fill price; 0 if none since startup
-
-	flags   *leafFlags
-	exposed bool // the leaf's bit in flags.exposed
-	out     published
+	book
+	now  exposure     // worst-case exposure currently included in the totals
+	last market.Price // latest mark or fill price; 0 if none since startup
+	out  published
 }
+
+// scopeRef returns the nth of the leaf's scopes, in the order of six. It must not be changed.
+func (l *leaf) scopeRef(n int) *Scope {
+	switch {
+	case n < 3:
+		return &l.trader.scopes[n]
+	case n < 5:
+		return &l.line.scopes[n-3]
+	}
+	return &l.own
+}
+
+func (l *leaf) scope(n int) Scope { return *l.scopeRef(n) }
+
+func (l *leaf) scopes() [6]Scope { return six(l.own.Account, l.own.Strategy, l.own.Instrument) }
 
 // leafFlags holds one bit in each word for 64 consecutive leaves, so that other goroutines need not
 // read the many leaves that are idle.
@@ -67,6 +85,11 @@ type instrumentState struct {
 	located market.Qty // quantity located for short sales
 	rate    *venueRate
 	leaves  []*leaf // one per strategy or manual trader
+
+	// These fields never change, so any goroutine may read them.
+	contract market.Contract
+	listed   bool
+	scopes   [2]Scope // the firm's and the account's in this instrument
 }
 
 // trader holds the exposure and activity counters of one strategy or manual trader.
@@ -74,6 +97,8 @@ type trader struct {
 	sum exposure
 	schedules
 	fills, rejects windowCounter
+	first          *leaf
+	scopes         [3]Scope // firm, account and strategy; never changed
 }
 
 // published is the copy of a leaf for other goroutines. A read is consistent if the seqlock
@@ -193,31 +218,58 @@ func (g *Gate) leaf(strategy string, i market.Instrument) *leaf {
 	if l := g.find(strategy, i); l != nil {
 		return l
 	}
-	l := g.addLeaf(strategy, i, false)
+	leaves := g.addLeaf(*g.leaves.Load(), strategy, i, false)
+	g.leaves.Store(&leaves) // readers of the shorter slice never see the new element
+	l := leaves[len(leaves)-1]
+	l.flagIfFirst()
 	g.engine.wake()
 	return l
 }
 
-func (g *Gate) addLeaf(strategy string, i market.Instrument, entitled bool) *leaf {
-	leaves := *g.leaves.Load()
+// entitle adds the leaves of the account's entitlements. The gate must not be in use yet.
+func (g *Gate) entitle(all []Entitlement) {
+	all = slices.DeleteFunc(slices.Clone(all), func(e Entitlement) bool { return e.Account != g.account })
+	most := 0
+	for _, e := range all {
+		most += (len(e.Strategies) + len(e.Traders)) * len(e.Instruments)
+	}
+	leaves := make([]*leaf, 0, most)
+	g.entitled = make(map[entitledLeaf]*leaf, most)
+	for _, e := range all {
+		for key := range e.leaves() {
+			if g.entitled[key] == nil {
+				leaves = g.addLeaf(leaves, key.strategy, key.instrument, true)
+				l := leaves[len(leaves)-1]
+				g.entitled[key] = l
+				l.flagIfFirst()
+			}
+		}
+	}
+	g.leaves.Store(&leaves)
+	g.layout.extend(leaves) // too slow for a step of the holder
+}
+
+// addLeaf appends a new leaf to leaves. The caller publishes the result, and then calls flagIfFirst.
+func (g *Gate) addLeaf(leaves []*leaf, strategy string, i market.Instrument, entitled bool) []*leaf {
 	l := &leaf{
 		line: g.lines[i], trader: g.traders[strategy], at: int32(len(leaves)),
 		strategy: strategy, instrument: i, entitled: entitled, restricted: g.engine.restricted[i],
-		scopes: six(string(g.account), strategyPart(strategy), i.String()),
+		own: Scope{string(g.account), strategyPart(strategy), i.String()},
 	}
-	l.contract, l.listed = g.engine.catalogue.Contract(i)
-	if l.multiplier = l.contract.Multiplier; !l.listed {
-		l.multiplier = market.Factor(market.Unit)
-	}
-	controls := &g.engine.cfg.Controls
-	first := l.trader == nil
-	if first {
-		l.trader = &trader{fills: newWindowCounter(controls.RepeatWindow), rejects: newWindowCounter(controls.RepeatWindow)}
+	if l.trader == nil {
+		window, scopes := g.engine.cfg.Controls.RepeatWindow, l.scopes()
+		l.trader = &trader{fills: newWindowCounter(window), rejects: newWindowCounter(window), first: l, scopes: [3]Scope(scopes[:3])}
 		g.traders[strategy] = l.trader
 	}
 	if l.line == nil {
-		l.line = &instrumentState{touch: noTouch, located: g.engine.located[locateKey{g.account, i}], rate: g.engine.venueRates.of(i)}
+		scopes := l.scopes()
+		l.line = &instrumentState{touch: noTouch, located: g.engine.located[locateKey{g.account, i}], rate: g.engine.venueRates.of(i), scopes: [2]Scope(scopes[3:5])}
+		l.line.contract, l.line.listed = g.engine.catalogue.Contract(i)
 		g.lines[i] = l.line
+	}
+	l.contract, l.listed = &l.line.contract, l.line.listed
+	if l.multiplier = l.contract.Multiplier; !l.listed {
+		l.multiplier = market.Factor(market.Unit)
 	}
 	l.line.leaves = append(l.line.leaves, l)
 	if l.at%64 == 0 {
@@ -225,12 +277,14 @@ func (g *Gate) addLeaf(strategy string, i market.Instrument, entitled bool) *lea
 		g.flags.Store(&flags)
 	}
 	l.flags = (*g.flags.Load())[l.at/64]
-	leaves = append(leaves, l) // readers of the shorter slice never see the new element
-	g.leaves.Store(&leaves)
-	if first {
+	return append(leaves, l)
+}
+
+// flagIfFirst sets the leaf's bit in flags.first if it is its strategy's first.
+func (l *leaf) flagIfFirst() {
+	if l.trader.first == l {
 		l.flags.first.Or(l.bit())
 	}
-	return l
 }
 
 // strategyPart returns a strategy's name for use in a Scope, with "-" for no strategy.

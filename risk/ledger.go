@@ -38,7 +38,8 @@ type ledger struct {
 
 	nextExpiry int64 // lower bound on the next limit expiry; 0 if none
 
-	limitsAt uint64 // counts changes of limits
+	limitsAt uint64      // counts changes of limits
+	resolved *limitCache // see limits
 	touched  touched
 	changes  changeLog
 	operator string // the operator behind the current command, if any
@@ -146,11 +147,20 @@ func newLedger() *ledger {
 	}
 }
 
+// limits returns the cache of the limit table. It needs the machine's write lock, and is valid until
+// the next call of resolve.
+func (l *ledger) limits() *limitCache {
+	if l.resolved == nil {
+		l.resolved = newLimitCache(l.table)
+	}
+	return l.resolved
+}
+
 // touch returns a writable cell, creating it if needed, and schedules its invariant check.
 func (l *ledger) touch(k Scope, m Measure) *cell {
 	c, isNew := l.scopes.write(row{k, m})
 	if isNew {
-		c.limit, _, c.set = l.table.resolve(k, m)
+		c.limit, c.set = l.limits().value(k, m)
 	}
 	return l.changing(c)
 }

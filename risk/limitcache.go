@@ -2,8 +2,8 @@ package risk
 
 import "github.com/failshut/failshut/market"
 
-// limitCache memoizes limitTable.resolve for one pass over many leaves, which share five of their
-// six scopes and mostly the rows of the sixth. The table must not change meanwhile.
+// limitCache memoizes limitTable.resolve for many leaves, which share five of their six scopes and
+// mostly the rows of the sixth. The table must not change while it is in use.
 type limitCache struct {
 	table  limitTable
 	named  map[string]bool // the strategies and instruments in rows for leaves

@@ -311,7 +311,7 @@ func MissingLimits(limits []Limit, entitlements []Entitlement) []Missing {
 	seen, complete := map[Missing]bool{}, map[Scope]bool{}
 	var out []Missing
 	for _, e := range entitlements {
-		for _, leaf := range e.leaves() {
+		for leaf := range e.leaves() {
 			scopes := six(string(e.Account), leaf.strategy, leaf.instrument.String())
 			class := t.class(scopes[5])
 			if complete[class] {

@@ -70,9 +70,9 @@ func (g *Gate) valuationMode() (Mode, Code, Scope) {
 	case l == nil:
 		return Open, "", Scope{}
 	case !l.listed:
-		return ReduceOnly, CodeUnknownInstrument, l.scopes[5]
+		return ReduceOnly, CodeUnknownInstrument, l.scope(5)
 	default:
-		return ReduceOnly, CodeStalePrice, l.scopes[5]
+		return ReduceOnly, CodeStalePrice, l.scope(5)
 	}
 }
 

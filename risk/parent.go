@@ -24,7 +24,7 @@ func (g *Gate) checkParent(l *leaf, in *Intent, now int64) error {
 	}
 	f, known := g.parents[in.Parent]
 	if !known && len(g.parents) >= len(g.slots) && !g.pruneParents(now) {
-		return Refusal{Code: CodeOverParent, Scope: l.scopes[2], Value: "too many parent orders"}
+		return Refusal{Code: CodeOverParent, Scope: l.scope(2), Value: "too many parent orders"}
 	}
 	sum, err := f.done, error(nil)
 	for _, n := range g.working {
@@ -36,7 +36,7 @@ func (g *Gate) checkParent(l *leaf, in *Intent, now int64) error {
 		sum, err = sum.Add(in.Qty - in.Amends.Done)
 	}
 	if err != nil || sum > in.Whole {
-		return Refusal{Code: CodeOverParent, Scope: l.scopes[2], Value: sum.String(), Limit: in.Whole.String()}
+		return Refusal{Code: CodeOverParent, Scope: l.scope(2), Value: sum.String(), Limit: in.Whole.String()}
 	}
 	return nil
 }

@@ -21,12 +21,14 @@ type plan struct {
 	fresh       bool
 
 	pending    bitset // the cells that may need a move
+	deferred   bitset // those that needed none under conditions that may have held back a request
 	conditions conditions
 	visits     int // how often a cell was planned or its bounds were built; tests bound it
 
 	of     *ledger           // the ledger that the fields below were read from
 	seen   uint64            // changeLog.count at the last lookup
 	since  uint64            // ledger.limitsAt at the last lookup
+	next   int32             // the cell after the one that was last updated
 	cells  []*cell           // nil for cells that do not exist yet
 	limits []market.Notional // limits of the cells that do not exist yet
 
@@ -35,7 +37,8 @@ type plan struct {
 	outdated bitset                    // the cells whose bounds in view may be wrong
 }
 
-// conditions holds the inputs of a capacity request that are the same for all cells.
+// conditions holds the inputs of a capacity request that are the same for all cells. They can
+// only hold back a request, so a change matters only to the cells that were planned under them.
 type conditions struct {
 	mayAsk, scarce bool
 	latches        uint64 // ledger.revision while there are latches
@@ -68,21 +71,21 @@ func (h *Holder) planOf(l *ledger, name market.Account) (*plan, bool) {
 func newPlan(y layout, account string) *plan {
 	n := len(y.keys)
 	return &plan{
-		layout: y, account: account, idle: make([]int64, n), cells: make([]*cell, n), pending: newBitset(n), outdated: newBitset(n),
+		layout: y, account: account, idle: make([]int64, n), cells: make([]*cell, n), pending: newBitset(n), deferred: newBitset(n), outdated: newBitset(n),
 		use: make([]market.Notional, n), posted: make([]market.Notional, n), want: make([]market.Notional, n), limits: make([]market.Notional, n),
 	}
 }
 
 // resolve reads the cells and limits that the ledger has changed since the last call.
 func (p *plan) resolve(l *ledger) {
-	if p.of != l || !l.changes.replay(p.seen, p.update) {
+	if p.of != l || !l.changes.replay(p.seen, p.follow) {
 		clear(p.cells)
 		for c := range l.scopes.cellsOf(p.account) {
 			p.update(c)
 		}
 	}
 	if p.of != l || p.since != l.limitsAt {
-		limits := newLimitCache(l.table)
+		limits := l.limits()
 		for i, key := range p.keys {
 			if p.cells[i] == nil {
 				p.limits[i], _ = limits.value(*key.scope, key.measure)
@@ -101,10 +104,24 @@ func (p *plan) update(c *cell) {
 		return
 	}
 	if at, ok := p.find(c.key); ok {
-		p.cells[at] = c
-		p.pending.add(at)
-		p.outdated.add(at)
+		p.set(at, c)
 	}
+}
+
+// follow is like update, but first tries the next key, because grants arrive in their order.
+func (p *plan) follow(c *cell) {
+	if int(p.next) < len(p.keys) && p.keys[p.next].row() == c.key {
+		p.set(p.next, c)
+	} else {
+		p.update(c)
+	}
+}
+
+func (p *plan) set(at int32, c *cell) {
+	p.cells[at] = c
+	p.pending.add(at)
+	p.outdated.add(at)
+	p.next = at + 1
 }
 
 // deduct sets the pending returns that the next view deducts.

@@ -128,9 +128,9 @@ func termsOf(l *ledger, leaves []*leaf) []*terms {
 		limits Scope
 		tick   market.Price
 	}
-	out, limits, shared := make([]*terms, len(leaves)), newLimitCache(l.table), map[class]*terms{}
+	out, limits, shared := make([]*terms, len(leaves)), l.limits(), map[class]*terms{}
 	for i, f := range leaves {
-		k := class{limits.class(f.scopes[5]), f.contract.Tick}
+		k := class{limits.class(f.scope(5)), f.contract.Tick}
 		if out[i] = shared[k]; out[i] == nil {
 			out[i] = limits.terms(f)
 			shared[k] = out[i]
@@ -141,22 +141,23 @@ func termsOf(l *ledger, leaves []*leaf) []*terms {
 
 // terms resolves the per-order limits of one leaf.
 func (c *limitCache) terms(f *leaf) *terms {
-	if lacks := c.missing(f.scopes); len(lacks) > 0 {
-		return &terms{missing: lacks[0].Measure, missingIn: uint8(slices.Index(f.scopes[:], lacks[0].Scope))}
+	scopes := f.scopes()
+	if lacks := c.missing(scopes); len(lacks) > 0 {
+		return &terms{missing: lacks[0].Measure, missingIn: uint8(slices.Index(scopes[:], lacks[0].Scope))}
 	}
 	t := &terms{}
-	maxQty, _ := c.tightest(f.scopes, MaxOrderQty)
-	soft, hasSoft := c.tightest(f.scopes, SoftOrderQty)
-	maxNotional, _ := c.tightest(f.scopes, MaxOrderNotional)
-	bps, _ := c.tightest(f.scopes, CollarBps)
-	ticks, _ := c.tightest(f.scopes, CollarTicks)
+	maxQty, _ := c.tightest(scopes, MaxOrderQty)
+	soft, hasSoft := c.tightest(scopes, SoftOrderQty)
+	maxNotional, _ := c.tightest(scopes, MaxOrderNotional)
+	bps, _ := c.tightest(scopes, CollarBps)
+	ticks, _ := c.tightest(scopes, CollarTicks)
 	t.bps, t.complete = count(bps)
 	n, whole := count(ticks)
 	t.complete = t.complete && whole
-	same, _ := c.tightest(f.scopes, MaxDuplicates)
+	same, _ := c.tightest(scopes, MaxDuplicates)
 	t.same, _ = count(same)
-	t.share = wholeOr(c.table, f.scopes[3], MaxConcentrationBps)
-	t.paces, t.paced = rateLimitsOf(c.table, f.scopes[2])
+	t.share = wholeOr(c.table, f.scope(3), MaxConcentrationBps)
+	t.paces, t.paced = rateLimitsOf(c.table, f.scope(2))
 	t.maxQty, t.softQty, t.soft, t.maxNotional, t.ticks = narrow(maxQty), narrow(soft), hasSoft, maxNotional, distance(n, f.contract.Tick)
 	return t
 }
@@ -185,11 +186,13 @@ func limitsView(l *ledger, g *Gate, y *layout) *view {
 func (h *Holder) publishView(l *ledger, p *plan) {
 	g := h.engine.gates[market.Account(p.account)]
 	old, breachesChanged := p.view, p.view == nil
+	var v view
 	if old == nil {
-		old = limitsView(l, g, &p.layout)
+		old, v = &view{}, *limitsView(l, g, &p.layout)
+	} else {
+		v = *old
+		v.groups, v.books = slices.Clone(old.groups), slices.Clone(old.books)
 	}
-	v := *old
-	v.groups, v.books = slices.Clone(old.groups), slices.Clone(old.books)
 	v.mode, v.why, v.scope = h.phaseMode(l, g.scope)
 	v.exempt = h.exemptPhase(l, g.scope)
 	p.deduct(h.returning(p.account))

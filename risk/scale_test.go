@@ -3,6 +3,8 @@ package risk_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -22,15 +24,20 @@ type grid struct {
 }
 
 func newGrid(t testing.TB, accounts []market.Account, strategies, instruments int) *grid {
+	return newGridOf(t, accounts, "s", "S", strategies, instruments)
+}
+
+// newGridOf is like newGrid, with the given prefixes for the names of strategies and instruments.
+func newGridOf(t testing.TB, accounts []market.Account, strategy, symbol string, strategies, instruments int) *grid {
 	g, quotes, now := &grid{}, risktest.Quotes{}, risk.Reading{Wall: start, Mono: int64(time.Hour)}
 	var contracts []market.Contract
 	for n := range instruments {
-		i := market.MustListed("SIM", market.Symbol(fmt.Sprint("S", n)))
+		i := market.MustListed("SIM", market.Symbol(fmt.Sprint(symbol, n)))
 		g.instruments, quotes[i] = append(g.instruments, i), risktest.Live(px("100"), now.Mono)
 		contracts = append(contracts, market.Contract{Instrument: i, Currency: "USD", Tick: market.Price(1 + n%2), Lot: 1, MinQty: 1, MaxQty: qty("1000"), Multiplier: market.One})
 	}
 	for n := range strategies {
-		g.strategies = append(g.strategies, fmt.Sprint("s", n))
+		g.strategies = append(g.strategies, fmt.Sprint(strategy, n))
 	}
 	var entitlements []risk.Entitlement
 	for _, a := range accounts {
@@ -89,6 +96,62 @@ func TestHolderWorkIsLinearInInstruments(t *testing.T) {
 	}
 }
 
+func TestStartupCostPerPairIsBounded(t *testing.T) {
+	const strategies, instruments = 50, 200
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	g := newGrid(t, []market.Account{"A1"}, strategies, instruments)
+	runtime.ReadMemStats(&after)
+	entries, _ := g.Desk.Machine().Applied()
+	allocs, bytes := (after.Mallocs-before.Mallocs)/(strategies*instruments), (after.TotalAlloc-before.TotalAlloc)/(strategies*instruments)
+	if entries > 45 || allocs > 7 || bytes > 2700 {
+		t.Errorf("%d log entries, and %d allocations and %d bytes for each pair of strategy and instrument; want at most 45, 7 and 2700", entries, allocs, bytes)
+	}
+}
+
+func TestKillSwitchVisitsNoIdleCells(t *testing.T) {
+	visits := func(instruments int) int {
+		g := newGrid(t, []market.Account{"A1"}, 5, instruments)
+		g.Pass(time.Second)
+		before, scope := g.Holder.Visits(), risk.Scope{Account: "A1", Strategy: "s1", Instrument: risk.All}
+		if _, err := g.Desk.Trip(risk.TripRequest{Scope: scope, By: "ann", Reason: "test"}, g.Now); err != nil {
+			t.Fatal(err)
+		}
+		g.Pass(time.Second)
+		g.Tell(risk.Reset{Request: risk.ResetRequest{Scope: scope, By: "ann", Reason: "test"}})
+		g.Pass(time.Second)
+		return g.Holder.Visits() - before
+	}
+	if few, many := visits(10), visits(100); many != few {
+		t.Errorf("a kill switch and its reset visited %d cells with 10 instruments and %d with 100, want as many", few, many)
+	}
+}
+
+func TestCapacityHeldBackByKillSwitchIsRequestedAfterReset(t *testing.T) {
+	g := newGrid(t, []market.Account{"A1"}, 2, 2)
+	scope := risk.Scope{Account: "A1", Strategy: "s1", Instrument: risk.All}
+	if _, err := g.Desk.Trip(risk.TripRequest{Scope: scope, By: "ann", Reason: "test"}, g.Now); err != nil {
+		t.Fatal(err)
+	}
+	g.Pass(time.Second)
+	g.Tell(risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 2}) // all capacity must be requested again
+	g.Tell(risk.Session{Account: "A1", Up: true}, risk.Reconciled{Account: "A1", Epoch: 2})
+	g.Pass(time.Second)
+	g.Tell(risk.Reset{Request: risk.ResetRequest{Scope: scope, By: "ann", Reason: "test"}})
+	g.Pass(time.Second)
+	if _, err := g.Desk.Gate("A1").Check(g.order("A1", "s1", g.instruments[1], market.Buy, market.Unit), g.Now); err != nil {
+		t.Errorf("first order after the reset: %v", err)
+	}
+}
+
+func TestSyncFitsACommandWithTheLongestNames(t *testing.T) {
+	account := market.Account(strings.Repeat("A", 64))
+	g := newGridOf(t, []market.Account{account}, strings.Repeat("s", 62), strings.Repeat("S", 30), 5, 40)
+	if _, err := g.Desk.Gate(account).Check(g.order(account, g.strategies[4], g.instruments[39], market.Buy, market.Unit), g.Now); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestIncrementalPlanAgreesWithANewOne(t *testing.T) {
 	r := rand.New(rand.NewPCG(drawSeed(t), 3))
 	accounts := []market.Account{"A1", "A2"}
@@ -140,9 +203,9 @@ func TestIncrementalPlanAgreesWithANewOne(t *testing.T) {
 }
 
 func TestPlanCatchesUpWithMoreChangesThanTheLedgerRecords(t *testing.T) {
-	g := newGrid(t, []market.Account{"A1"}, 20, 210)
+	g := newGrid(t, []market.Account{"A1"}, 20, 420)
 	g.Desk.Machine().Freeze()
-	g.Tell(risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 2}) // one entry orphans 8,800 cells
+	g.Tell(risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 2}) // one entry orphans 17,700 cells
 	if err := g.Holder.Audit(); err != nil {
 		t.Fatal(err)
 	}

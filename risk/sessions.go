@@ -95,7 +95,7 @@ func (h *Holder) facts(name market.Account) ([]fact, bool) {
 			continue
 		}
 		facts = append(facts, fact{
-			s.leaf.scopes[5].Strategy, s.leaf.scopes[5].Instrument, s.pos, s.buys, s.sells, s.longCost, s.shortCost, s.long, s.short,
+			s.leaf.scope(5).Strategy, s.leaf.scope(5).Instrument, s.pos, s.buys, s.sells, s.longCost, s.shortCost, s.long, s.short,
 		})
 	}
 	return facts, true

@@ -22,6 +22,8 @@ type shard struct {
 	turn   uint64
 	limits []limitEntry
 	cells  []*cell
+	spare  []cellWithClaim                   // see newCell
+	next   int                               // the position after the cell that was last written; a hint for write
 	sum    atomic.Pointer[[sha256.Size]byte] // cached hash, set only once the shard is immutable
 }
 
@@ -69,6 +71,20 @@ func (p *shard) findCell(key row) (int, bool) {
 	return slices.BinarySearchFunc(p.cells, key, func(c *cell, key row) int { return c.key.compare(key) })
 }
 
+// findCellAt is like findCell, but first tries the position hint. Cells are mostly written in order,
+// and each step of a search in a large shard is a cache miss.
+func (p *shard) findCellAt(hint int, key row) (int, bool) {
+	if hint > 0 && p.cells[hint-1].key.compare(key) < 0 {
+		if hint == len(p.cells) {
+			return hint, false
+		}
+		if order := p.cells[hint].key.compare(key); order >= 0 {
+			return hint, order == 0
+		}
+	}
+	return p.findCell(key)
+}
+
 func (p *shard) findLimit(key row) (int, bool) {
 	return slices.BinarySearchFunc(p.limits, key, func(x limitEntry, key row) int { return x.key.compare(key) })
 }
@@ -85,13 +101,32 @@ func (s *shards) cell(key row) *cell {
 // write returns a writable cell and whether it was just created.
 func (s *shards) write(key row) (c *cell, isNew bool) {
 	p := s.own(key.scope)
-	at, found := p.findCell(key)
+	at, found := p.findCellAt(p.next, key)
+	p.next = at + 1
 	if !found {
-		c = &cell{key: key, turn: s.turn}
+		c = p.newCell(key)
 		p.cells = slices.Insert(p.cells, at, c)
 		return c, true
 	}
 	return s.writeAt(p, at), false
+}
+
+// cellWithClaim is a cell with room for its first claim, which is usually the only one.
+type cellWithClaim struct {
+	cell
+	first [1]claim
+}
+
+// newCell allocates cells in blocks, so that a pass over a large shard reads adjacent memory. A cell
+// that is later copied leaves its place unused, which at most doubles the memory for cells.
+func (p *shard) newCell(key row) *cell {
+	if len(p.spare) == 0 {
+		p.spare = make([]cellWithClaim, min(1+len(p.cells)/8, 64))
+	}
+	c := &p.spare[0]
+	p.spare = p.spare[1:]
+	c.key, c.turn, c.claims = key, p.turn, c.first[:0]
+	return &c.cell
 }
 
 // writeAt returns a writable cell of the writable shard p, copying the cell if it is shared.

@@ -103,7 +103,11 @@ func drawOrder(r *rand.Rand) *orderCase {
 	if r.IntN(2) == 0 {
 		pos = -pos
 	}
-	l := &leaf{book: book{pos: pos, buys: live(), sells: live(), multiplier: market.One}, line: &instrumentState{}, trader: &trader{}, flags: &leafFlags{}, scopes: six("A", "S", "I@V")}
+	scopes := six("A", "S", "I@V")
+	l := &leaf{
+		book: book{pos: pos, buys: live(), sells: live(), multiplier: market.One}, flags: &leafFlags{}, own: scopes[5],
+		line: &instrumentState{scopes: [2]Scope(scopes[3:5])}, trader: &trader{scopes: [3]Scope(scopes[:3])},
+	}
 	if pos > 0 {
 		l.longCost = money()
 	} else if pos < 0 {
@@ -224,7 +228,7 @@ func (c *orderCase) gross(sum *exposure) *big.Int {
 func (c *orderCase) plain() (no Refusal, short, low bool) {
 	g, l, v, s := c.gate, c.leaf, c.view, c.in.Side
 	refuse := func(code Code, scope int) (Refusal, bool, bool) {
-		return Refusal{Code: code, Scope: l.scopes[scope]}, false, false
+		return Refusal{Code: code, Scope: l.scope(scope)}, false, false
 	}
 	against := bigOf(l.pos)
 	if s == market.Buy {

@@ -11,12 +11,12 @@ type band struct{ low, high, top market.Price }
 // the stop price. A stop that would trigger at once gets the market's band, and so needs a limit.
 func (g *Gate) stopBand(l *leaf, r *rule, in *Intent, b band, ref market.Price, exit bool) (band, error) {
 	if in.Price == 0 && !g.engine.marketAtCollar {
-		return b, Refusal{Code: CodeMarketNoCollar, Scope: l.scopes[5]}
+		return b, Refusal{Code: CodeMarketNoCollar, Scope: l.scope(5)}
 	}
 	buys := in.Side == market.Buy
 	if waits := buys && in.StopPrice > ref || !buys && in.StopPrice < ref; !waits {
 		if in.Price == 0 && !g.engine.cfg.Controls.MarketUnpriced {
-			return b, Refusal{Code: CodeStopReached, Scope: l.scopes[5], Value: in.StopPrice.String(), Limit: ref.String()}
+			return b, Refusal{Code: CodeStopReached, Scope: l.scope(5), Value: in.StopPrice.String(), Limit: ref.String()}
 		}
 		return b, nil
 	}
@@ -24,9 +24,9 @@ func (g *Gate) stopBand(l *leaf, r *rule, in *Intent, b band, ref market.Price, 
 	switch {
 	case buys && ref > b.high, !buys && ref < b.low:
 		// The market has left the collar window. A stop just beyond it must not be a way to follow.
-		return b, Refusal{Code: CodeCollar, Scope: l.scopes[5], Value: in.StopPrice.String(), Limit: b.low.String() + " to " + b.high.String()}
+		return b, Refusal{Code: CodeCollar, Scope: l.scope(5), Value: in.StopPrice.String(), Limit: b.low.String() + " to " + b.high.String()}
 	case !ok:
-		return b, Refusal{Code: CodeOverflow, Scope: l.scopes[5], Value: in.StopPrice.String()}
+		return b, Refusal{Code: CodeOverflow, Scope: l.scope(5), Value: in.StopPrice.String()}
 	case buys:
 		b.high, b.top = top, top
 	case exit:

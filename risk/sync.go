@@ -6,8 +6,9 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// maxMoves limits the capacity changes in one sync, to fit maxCommand with names of typical length.
-const maxMoves = 300
+// fullSync is the size in bytes at which a sync takes no more capacity changes. With names of
+// typical length, that is about 800 of them.
+const fullSync = maxCommand / 2
 
 // sync proposes the command that renews the lease, posts positions and moves capacity. Only one is
 // pending at a time. It is resent unchanged until the replica applies it, even across holder
@@ -81,6 +82,8 @@ func (h *Holder) runsShort() bool {
 // moves collects the position updates, capacity requests and returns of all reconciled accounts.
 // more is true if some did not fit.
 func (h *Holder) moves(l *ledger) (s syncUp, more bool) {
+	s.asks = h.asks[:0]
+	room := l.bounded(fullSync)
 	for _, name := range h.engine.accounts {
 		g, a := h.engine.gates[name], l.accounts[string(name)]
 		if a == nil || a.inc != h.inc || a.matched == "" || h.engine.moving[name].reached(moveCommitted) {
@@ -99,33 +102,42 @@ func (h *Holder) moves(l *ledger) (s syncUp, more bool) {
 		}
 		p.collectWants(g)
 		before := s.moves()
-		full := h.movesOf(l, string(name), p, &s)
+		full := h.movesOf(l, string(name), p, &s, &room)
 		p.turn, p.fresh = turn, !full
 		more = more || full && s.moves() > before
 	}
 	h.seen.moved = l.moved
+	if h.asks = nil; more {
+		h.asks = s.asks
+	}
 	return s, more
 }
 
-// movesOf adds the moves of an account's pending cells to s, and reports whether s became full. A
-// cell stays pending until it needs no move, because a move may be dropped or have no effect.
-func (h *Holder) movesOf(l *ledger, name string, p *plan, s *syncUp) (full bool) {
+// movesOf adds the moves of an account's pending cells to s, deducts their size from room, and
+// reports whether it ran out. A cell stays pending until it needs no move, because a move may be
+// dropped or have no effect.
+func (h *Holder) movesOf(l *ledger, name string, p *plan, s *syncUp, room *int) (full bool) {
 	p.due = 0
 	if h.journal.Scarce {
 		clear(p.want) // this account will not request more, so it must not block other waiters
 	}
 	if now := h.conditions(l, l.accounts[name]); p.conditions != now {
 		p.conditions = now
-		p.pending.fill()
+		p.pending.take(p.deferred)
 	}
 	for i := range p.pending.all() {
 		before, wanted := s.moves(), !p.want[i].IsZero()
-		if before >= l.bounded(maxMoves) {
+		if *room <= 0 {
 			return true
 		}
 		h.moveCell(l, p, i, s)
-		if s.moves() == before && !wanted && p.idle[i] == 0 {
+		if added := s.moves() - before; added > 0 {
+			*room -= added * (&move{account: name, scope: *p.keys[i].scope}).maxSize()
+		} else if !wanted && p.idle[i] == 0 {
 			p.pending.remove(i)
+			if p.conditions != (conditions{mayAsk: true}) {
+				p.deferred.add(i)
+			}
 		}
 	}
 	return false

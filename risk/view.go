@@ -92,12 +92,12 @@ func (v *view) findBreach(l *leaf) *Scope {
 	at := &v.places[l.at]
 	for j, n := range at.groups {
 		if v.groups.at(n).over {
-			return &l.scopes[j]
+			return l.scopeRef(j)
 		}
 	}
 	for j, n := range at.books {
 		if v.books.at(n).over {
-			return &l.scopes[3+j]
+			return l.scopeRef(3 + j)
 		}
 	}
 	return nil
@@ -118,9 +118,10 @@ func newPaged[T any](n int) (pages paged[T]) {
 
 func (p paged[T]) at(i int32) *T { return &p[uint32(i)/pageSize][uint32(i)%pageSize] }
 
-// edit returns an element that may be written. p must be a clone of shared, which is not changed.
+// edit returns an element that may be written. p must be a clone of shared, which is not changed,
+// or new if shared is nil.
 func (p paged[T]) edit(shared paged[T], i int32) *T {
-	if n := i / pageSize; &p[n][0] == &shared[n][0] {
+	if n := i / pageSize; shared != nil && &p[n][0] == &shared[n][0] {
 		p[n] = slices.Clone(p[n])
 	}
 	return p.at(i)

@@ -116,8 +116,8 @@ var ofTheGate = []mutant{
 	{
 		id: "X34", what: "an account never stops waiting for capacity and blocks the others",
 		file: "risk/applylimits.go", judges: byRisk,
-		old: `m.amount.IsZero() && c != nil && c.waits == m.account {`,
-		new: `false && m.amount.IsZero() && c != nil && c.waits == m.account {`,
+		old: `c != nil && c.waits == m.account {`,
+		new: `false && c != nil && c.waits == m.account {`,
 	},
 	{
 		id: "X35", what: "child orders can exceed the parent's quantity",
