@@ -237,6 +237,14 @@ func (f *Fanout) onlyTo(s *subscription) *Fanout {
 	if f.guard != nil {
 		f.guard.skipped[s.number] = false
 	}
-	alone := []*subscription{s}
-	return &Fanout{subscriptions: alone, routes: planRoutes(alone), guard: f.guard}
+	listed := &route{}
+	listed.add(s)
+	only := routes{others: listed}
+	if len(s.Instruments) > 0 {
+		only = routes{named: make(map[market.Instrument]*route, len(s.Instruments)), others: &route{}}
+		for _, i := range s.Instruments {
+			only.named[i] = listed
+		}
+	}
+	return &Fanout{subscriptions: []*subscription{s}, routes: only, guard: f.guard}
 }

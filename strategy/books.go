@@ -19,24 +19,30 @@ const maxChanges = 4096
 // them through the sink returned by [Inlet]. The strategy reads a separate copy, so a slow handler
 // never blocks the feed. Books survives strategy restarts. A nil *Books contains no books.
 type Books struct {
-	of map[market.Instrument]*sharedBook
+	of func() map[market.Instrument]*sharedBook // built on first use, because most strategies use none
 }
 
 // NewBooks returns an empty book for each contract. Price levels are allocated as they arrive.
 func NewBooks(contracts []market.Contract) *Books {
-	b := &Books{of: map[market.Instrument]*sharedBook{}}
-	for _, c := range contracts {
-		b.of[c.Instrument] = &sharedBook{book: feeds.NewBook(maxLevels)}
+	instruments := make([]market.Instrument, len(contracts))
+	for n, c := range contracts {
+		instruments[n] = c.Instrument
 	}
-	return b
+	return &Books{of: sync.OnceValue(func() map[market.Instrument]*sharedBook {
+		books := make(map[market.Instrument]*sharedBook, len(instruments))
+		for _, i := range instruments {
+			books[i] = &sharedBook{book: feeds.NewBook(maxLevels)}
+		}
+		return books
+	})}
 }
 
 // shared returns the book for i, or nil.
 func (b *Books) shared(i market.Instrument) *sharedBook {
-	if b == nil {
+	if b == nil || b.of == nil {
 		return nil
 	}
-	return b.of[i]
+	return b.of()[i]
 }
 
 // sharedBook passes updates to one order book from the feed to the strategy.

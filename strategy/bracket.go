@@ -64,7 +64,7 @@ func (c *Context) SetExits(entry Decision, stopLoss, takeProfit market.Price) {
 		s.refuse(effect{decision: c.decision()}, ReasonNotMine)
 		return
 	}
-	levels, bad := exitLevels(s.contracts[b.instrument], b.side.Opposite(), 0, orders.Exits{StopLoss: stopLoss, TakeProfit: takeProfit})
+	levels, bad := exitLevels(s.contract(b.instrument), b.side.Opposite(), 0, orders.Exits{StopLoss: stopLoss, TakeProfit: takeProfit})
 	switch {
 	case bad != "":
 		s.refuse(effect{intent: risk.Intent{Instrument: b.instrument, Side: b.side}, decision: c.decision()}, bad)
@@ -103,7 +103,7 @@ func (s *shell) exitsRefusal(e *effect) (reason string) {
 		return ReasonBadIntent + ":Amends"
 	}
 	entry := cmp.Or(in.StopPrice, in.Price, s.tradablePrice(in.Instrument, in.Side))
-	e.exits, reason = exitLevels(s.contracts[in.Instrument], in.Side, entry, e.exits)
+	e.exits, reason = exitLevels(s.contract(in.Instrument), in.Side, entry, e.exits)
 	return reason
 }
 
@@ -202,7 +202,7 @@ func (s *shell) endBrackets() {
 // adopting their orders.
 func (s *shell) restoreBrackets(all []orders.Bracket) {
 	for _, r := range all {
-		if _, mine := s.contracts[r.Instrument]; !mine { // the entry was never placed, or the configuration has changed
+		if _, mine := s.places[r.Instrument]; !mine { // the entry was never placed, or the configuration has changed
 			for _, to := range s.routes() {
 				s.saveExits(to, DecisionOf(r.Entry), orders.Exits{})
 			}

@@ -96,7 +96,7 @@ func (s *shell) advanceBrackets(i market.Instrument) {
 	for n := 0; n < len(s.brackets.of[i]); n++ {
 		b := s.brackets.of[i][n]
 		held := s.blotter.position(i) * market.Qty(-b.side.Sign())
-		flat := held < max(1, s.contracts[i].Lot) // fees can leave less than a lot, which no order can close
+		flat := held < max(1, s.contract(i).Lot) // fees can leave less than a lot, which no order can close
 		if s.blotter.live[b.entry] == nil && b.order.Zero() && (flat || b.open() == 0) {
 			s.endBracket(b)
 			n--
@@ -151,7 +151,7 @@ func (s *shell) exitView(b *bracket, held, claimed market.Qty) exitView {
 			room = min(room, to*market.Qty(-b.side.Sign()))
 		}
 	}
-	size := sizing{lot: s.contracts[i].Lot, least: s.contracts[i].MinQty}
+	size := sizing{lot: s.contract(i).Lot, least: s.contract(i).MinQty}
 	v.want = size.round(max(0, min(b.open(), room-others-claimed)))
 	if v.order == nil {
 		crowded := v.want == 0 && others > 0 && min(b.open(), room) > 0
@@ -218,7 +218,7 @@ func (s *shell) priceExit(b *bracket, in *risk.Intent, profit bool) {
 	q, _ := s.cfg.World.Quote(b.instrument)
 	in.Type, in.TIF, in.Marketable = market.Limit, market.IOC, !profit
 	in.Qty = s.sizingOf(b.instrument, in.Qty).first(in.Qty)
-	in.Price, _ = farTouch(s.contracts[b.instrument], q, b.side) // the gate refuses a price of 0
+	in.Price, _ = farTouch(s.contract(b.instrument), q, b.side) // the gate refuses a price of 0
 	if profit && atOrPast(b.side, in.Price, b.levels.TakeProfit) {
 		in.Price = b.levels.TakeProfit
 	}

@@ -92,7 +92,7 @@ func (c *Context) Instruments() []market.Instrument {
 
 // Contract returns the tick size, lot size and other terms of i. It returns the zero Contract if
 // the strategy is not configured for i.
-func (c *Context) Contract(i market.Instrument) market.Contract { return c.s.contracts[i] }
+func (c *Context) Contract(i market.Instrument) market.Contract { return c.s.contract(i) }
 
 // ErrKept is returned when a Context is used after its handler has returned or from another
 // goroutine.

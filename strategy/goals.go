@@ -429,7 +429,7 @@ func (s *shell) sendLeg(c *Context, a *goalState, m move) {
 	in := risk.Intent{Instrument: i, Side: m.side, Type: market.Limit, TIF: s.restingTIF(i, market.Day), Qty: m.qty, Price: m.price, ReduceOnly: m.reduce}
 	if m.price == 0 && a.key.side == 0 {
 		q, _ := s.cfg.World.Quote(i)
-		price, err := farTouch(s.contracts[i], q, m.side)
+		price, err := farTouch(s.contract(i), q, m.side)
 		if err != nil {
 			s.refuse(effect{intent: in, decision: d, goal: a}, ReasonBadIntent)
 			return

@@ -49,7 +49,7 @@ func Inlet(to actors.Address[Message], feed uint8, contracts []market.Contract, 
 	if !needs.Depths {
 		needs.Books = nil
 	}
-	i := &inlet{to: to, feed: feed, needs: needs, slots: map[market.Instrument]instrumentSlot{}}
+	i := &inlet{to: to, feed: feed, needs: needs, slots: make(map[market.Instrument]instrumentSlot, len(contracts))}
 	for n, c := range contracts {
 		if !c.Instrument.Valid() {
 			continue

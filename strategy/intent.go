@@ -80,12 +80,12 @@ const unscaledBelow = market.Unit / 100_000
 
 // warnIfUnscaled explains a quantity such as 10, which is 0.00000001.
 func (s *shell) warnIfUnscaled(i market.Instrument, qty market.Qty) {
-	if size := magnitude(qty); size == 0 || size >= market.Unit/1000 || size >= unscaledBelow && size >= s.contracts[i].Lot {
+	if size := magnitude(qty); size == 0 || size >= market.Unit/1000 || size >= unscaledBelow && size >= s.contract(i).Lot {
 		return
 	}
 	if s.firstWarning("unscaled") {
 		s.log.Warn("order quantity is tiny: quantities count billionths, so write 10 units as 10 * market.Unit",
-			"instrument", i.String(), "qty", qty.String(), "lot", s.contracts[i].Lot.String())
+			"instrument", i.String(), "qty", qty.String(), "lot", s.contract(i).Lot.String())
 	}
 }
 

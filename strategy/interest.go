@@ -42,7 +42,7 @@ func (i *Interest) set(epoch uint64, of map[market.Instrument]feeds.Kinds) {
 // subscribe implements Context.Subscribe.
 func (s *shell) subscribe(i market.Instrument, kinds feeds.Kinds) {
 	needs := NeedsOf(s.user)
-	switch _, mine := s.contracts[i]; {
+	switch _, mine := s.places[i]; {
 	case !s.starting:
 		s.fail("Subscribe(%s) called outside OnStart", i)
 	case !mine:

@@ -122,7 +122,7 @@ type shell struct {
 	ready       func(evidence string) error
 	why         Why
 	log         *slog.Logger
-	contracts   map[market.Instrument]market.Contract
+	places      map[market.Instrument]int // into cfg.Contracts
 	instruments []market.Instrument
 
 	orderState
@@ -181,7 +181,7 @@ type shell struct {
 // "flat" otherwise.
 func NewShell(cfg Config, user any, why Why, ready func(evidence string) error) actors.Actor[Message] {
 	s := &shell{
-		cfg: cfg, user: user, why: why, ready: ready, contracts: map[market.Instrument]market.Contract{},
+		cfg: cfg, user: user, why: why, ready: ready, places: make(map[market.Instrument]int, len(cfg.Contracts)),
 		gapped: map[mailbox.Key]bool{}, refusals: map[refusalKey]*refusal{},
 	}
 	for i := range s.contexts {
@@ -193,16 +193,24 @@ func NewShell(cfg Config, user any, why Why, ready func(evidence string) error) 
 	if s.cfg.Interest == nil {
 		s.cfg.Interest = &Interest{}
 	}
-	for _, c := range cfg.Contracts {
-		s.contracts[c.Instrument] = c
-		s.instruments = append(s.instruments, c.Instrument)
+	s.instruments = make([]market.Instrument, len(cfg.Contracts))
+	for n, c := range cfg.Contracts {
+		s.places[c.Instrument], s.instruments[n] = n, c.Instrument
 	}
 	return s
 }
 
+// contract returns the contract for i, or the zero Contract if i is not configured.
+func (s *shell) contract(i market.Instrument) market.Contract {
+	if n, ok := s.places[i]; ok {
+		return s.cfg.Contracts[n]
+	}
+	return market.Contract{}
+}
+
 // factor returns the contract multiplier for i, or 1 if i is no longer configured.
 func (s *shell) factor(i market.Instrument) market.Factor {
-	if c := s.contracts[i]; c.Multiplier.Valid() {
+	if c := s.contract(i); c.Multiplier.Valid() {
 		return c.Multiplier
 	}
 	return market.One

@@ -53,7 +53,7 @@ func (z sizing) first(qty market.Qty) market.Qty {
 
 // sizingOf returns the bounds for i. Only exits are split, so a flat position needs no size limit.
 func (s *shell) sizingOf(i market.Instrument, position market.Qty) sizing {
-	c := s.contracts[i]
+	c := s.contract(i)
 	z := sizing{lot: c.Lot, least: c.MinQty, most: c.MaxQty, multiplier: c.Multiplier}
 	if s.cfg.MinOrderValue != nil {
 		z.leastValue = s.cfg.MinOrderValue(i)

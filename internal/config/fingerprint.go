@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -107,8 +108,9 @@ func canonical(v reflect.Value, sortLists bool) string {
 	case reflect.Pointer, reflect.Interface:
 		parts = []string{canonical(v.Elem(), sortLists)}
 	case reflect.Slice, reflect.Array:
-		for i := range v.Len() {
-			parts = append(parts, canonical(v.Index(i), sortLists))
+		parts = make([]string, v.Len())
+		for i := range parts {
+			parts[i] = canonical(v.Index(i), sortLists)
 		}
 		if sortLists {
 			slices.Sort(parts)
@@ -121,7 +123,7 @@ func canonical(v reflect.Value, sortLists bool) string {
 	case reflect.Struct:
 		parts = canonicalFields(v, sortLists)
 	default:
-		return fmt.Sprintf("%q", fmt.Sprint(v))
+		return strconv.Quote(fmt.Sprint(v))
 	}
 	if len(parts) == 0 {
 		return ""

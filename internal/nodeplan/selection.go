@@ -1,6 +1,8 @@
 package nodeplan
 
 import (
+	"slices"
+
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/market"
 )
@@ -20,6 +22,7 @@ func indexContracts(contracts []market.Contract) contractIndex {
 // selected returns the contracts that the selectors include, each once.
 func (x contractIndex) selected(selectors []config.Selector) (out []market.Contract) {
 	seen := make(map[market.Instrument]bool, len(selectors))
+	out = slices.Grow(out, len(selectors))
 	for _, s := range selectors {
 		for _, c := range x[s.Symbol()] {
 			if !seen[c.Instrument] && s.Selects(c.Instrument.Venue(), c.Instrument.Symbol()) {
