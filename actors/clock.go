@@ -28,12 +28,22 @@ func (c realClock) instant() int64    { return int64(time.Since(c.start)) }
 type virtualClock struct {
 	start time.Time
 	now   atomic.Int64
+
+	sec, nsec int64 // start as Unix time
+	zone      *time.Location
 }
 
 // Virtual returns a simulated clock set to start. System.Drive advances it from timer to timer. It
 // must not be shared between Systems.
-func Virtual(start time.Time) Clock { return &virtualClock{start: start} }
+func Virtual(start time.Time) Clock {
+	return &virtualClock{start: start.Round(0), sec: start.Unix(), nsec: int64(start.Nanosecond()), zone: start.Location()}
+}
 
-func (c *virtualClock) Now() time.Time    { return c.start.Add(time.Duration(c.now.Load())) }
+// Now equals start.Add, which takes three times as long.
+func (c *virtualClock) Now() time.Time {
+	now := c.now.Load()
+	return time.Unix(c.sec+now/1e9, c.nsec+now%1e9).In(c.zone)
+}
+
 func (c *virtualClock) origin() time.Time { return c.start }
 func (c *virtualClock) instant() int64    { return c.now.Load() }

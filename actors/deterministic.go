@@ -174,18 +174,11 @@ func (s *System) steps(ctx context.Context, until func() bool, end int64) error 
 		if s.ordered.wakeEnded() {
 			continue
 		}
-		when, ok := s.timers.next()
-		if !ok || when > end {
+		if !s.timers.advance(s.virtual, end) {
 			return nil
 		}
-		s.fireAt(when)
 	}
 	return nil
-}
-
-func (s *System) fireAt(when int64) {
-	s.virtual.now.Store(max(when, s.virtual.now.Load()))
-	s.timers.fire(when)
 }
 
 // fireEarly randomly fires the next timer ahead of runnable actors and reports whether it did.
@@ -194,8 +187,7 @@ func (s *System) fireEarly(end int64) bool {
 	if !ok || when > end || !s.ordered.overtaken() {
 		return false
 	}
-	s.fireAt(when)
-	return true
+	return s.timers.advance(s.virtual, end)
 }
 
 // Drawn returns the number of random scheduling choices that a deterministic system has made.

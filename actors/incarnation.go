@@ -27,6 +27,13 @@ type Stopper[M any] interface {
 	Stopping(c *Context[M], r Reason) error
 }
 
+// InPlaceReceiver is implemented by actors whose messages are large enough for copying to matter.
+// ReceiveInPlace is then called instead of Receive for most messages, and must behave like it. It
+// must not modify *m or keep the pointer.
+type InPlaceReceiver[M any] interface {
+	ReceiveInPlace(c *Context[M], m *M) error
+}
+
 // Func adapts a function to the Actor interface.
 type Func[M any] func(c *Context[M], m M) error
 
@@ -84,11 +91,12 @@ type incarnation[M any] struct {
 	describer func(M) mailbox.Description // set if the Data lane conflates
 	_         cacheLine                   // separates fields read by senders from those the actor writes
 
-	actor Actor[M]
-	fn    Func[M] // actor, if it is a Func; calling it directly saves two copies of each message
-	ctx   Context[M]
-	item  [1]mailbox.Item[envelope[M]]
-	ticks ticks[M]
+	actor   Actor[M]
+	fn      Func[M]            // actor, if it is a Func; calling it directly saves two copies of each message
+	inPlace InPlaceReceiver[M] // actor, if it implements that
+	ctx     Context[M]
+	item    [1]mailbox.Item[envelope[M]]
+	ticks   ticks[M]
 
 	reports  bool // the mailbox has a Reports lane
 	overflow overflowQueue
@@ -112,6 +120,7 @@ func Spawn[M any](s *System, sp Spec[M]) (Ref[M], error) {
 	}
 	in := &incarnation[M]{actor: sp.Actor, lane: sp.Lane}
 	in.fn, _ = sp.Actor.(Func[M])
+	in.inPlace, _ = sp.Actor.(InPlaceReceiver[M])
 	in.openPort()
 	in.sys, in.body, in.poison = s, in, cmp.Or(sp.PoisonAfter, s.poisonAfter)
 	var err error
@@ -287,6 +296,8 @@ func (in *incarnation[M]) serve(limit int) bool {
 				err = in.handle(&item.Message)
 			case in.fn != nil:
 				err = in.fn(&in.ctx, item.Message.message)
+			case in.inPlace != nil:
+				err = in.inPlace.ReceiveInPlace(&in.ctx, &item.Message.message)
 			default:
 				err = in.actor.Receive(&in.ctx, item.Message.message)
 			}

@@ -17,6 +17,8 @@ type port[M any] struct {
 	// send queues m with an optional header. It is a closure because an interface method would copy
 	// the message once more.
 	send func(m M, h *header) error
+	// sendData is send for a message whose lane is Data and whose description is d.
+	sendData func(m *M, d mailbox.Description) error
 	// sendWait is send for a worker function, which waits while the mailbox is full.
 	sendWait func(ctx context.Context, w *work, m M) error
 	ops      typedOps[M]
@@ -48,6 +50,18 @@ func (in *incarnation[M]) openPort() {
 		if err := in.offer(l, &e); err != nil {
 			return in.refusal(err)
 		}
+		return nil
+	}
+	in.port.sendData = func(m *M, d mailbox.Description) error {
+		if in.describer == nil {
+			return in.port.send(*m, nil)
+		}
+		var e envelope[M]
+		e.message = *m
+		if err := in.box.OfferDescribed(&e, d); err != nil {
+			return in.refusal(in.offerFailed(err))
+		}
+		in.kick()
 		return nil
 	}
 	in.port.sendWait = func(ctx context.Context, w *work, m M) error {

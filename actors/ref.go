@@ -87,8 +87,8 @@ func (c *cell) barrier() error {
 	return ErrClosed
 }
 
-// offer queues e and wakes the actor. It also wakes it on ErrGapped, because a gap message is then
-// pending. It passes e by pointer where it can, because copies are most of the cost of a send.
+// offer queues e and wakes the actor. It passes e by pointer where it can, because copies are most
+// of the cost of a send.
 func (in *incarnation[M]) offer(l mailbox.Lane, e *envelope[M]) error {
 	var err error
 	switch {
@@ -99,8 +99,17 @@ func (in *incarnation[M]) offer(l mailbox.Lane, e *envelope[M]) error {
 	case !in.box.TryOffer(l, e):
 		err = in.box.OfferIn(l, *e)
 	}
-	if err == nil || errors.Is(err, ErrGapped) {
-		in.kick()
+	if err != nil {
+		return in.offerFailed(err)
+	}
+	in.kick()
+	return nil
+}
+
+// offerFailed returns err. It wakes the actor on ErrGapped, because a gap message is then pending.
+func (c *cell) offerFailed(err error) error {
+	if errors.Is(err, ErrGapped) {
+		c.kick()
 	}
 	return err
 }
@@ -131,11 +140,32 @@ func (a Address[M]) send(m *M, h *header) error {
 	if err != nil {
 		return err
 	}
-	err = p.send(*m, h)
-	if err == nil || !errors.Is(err, ErrFenced) && !errors.Is(err, ErrClosed) {
+	if err = p.send(*m, h); err != nil {
+		return a.retry(p, m, h, err)
+	}
+	return nil
+}
+
+// TellData is like Tell for a message of the conflating [mailbox.Data] lane, but avoids copies of a
+// large message. It takes a pointer, which it does not keep, and the result of [Spec.Describe] for
+// *m. To avoid an allocation, pass a pointer to a reused field instead of a local variable.
+func (a Address[M]) TellData(m *M, d mailbox.Description) error {
+	p, err := a.resolve()
+	if err != nil {
 		return err
 	}
-	// The incarnation may have changed since the address was resolved.
+	if err = p.sendData(m, d); err != nil {
+		return a.retry(p, m, nil, err)
+	}
+	return nil
+}
+
+// retry sends m again if p refused it with err because the incarnation has changed since the address
+// was resolved.
+func (a Address[M]) retry(p *port[M], m *M, h *header, err error) error {
+	if !errors.Is(err, ErrFenced) && !errors.Is(err, ErrClosed) {
+		return err
+	}
 	if next, _ := a.resolve(); next != nil && next != p {
 		return next.send(*m, h)
 	}

@@ -76,6 +76,28 @@ func (ts *timers) fire(now int64) bool {
 		ts.mu.Unlock()
 		return false
 	}
+	ts.fireFirst(now)
+	return true
+}
+
+// advance moves the clock to the earliest timer and fires it, unless it is later than end. It
+// reports whether a timer fired.
+func (ts *timers) advance(clock *virtualClock, end int64) bool {
+	ts.mu.Lock()
+	if len(ts.heap) == 0 || ts.heap[0].when > end {
+		ts.mu.Unlock()
+		return false
+	}
+	when := ts.heap[0].when
+	if when > clock.now.Load() {
+		clock.now.Store(when)
+	}
+	ts.fireFirst(when)
+	return true
+}
+
+// fireFirst fires the earliest timer. It releases the lock, which must be held.
+func (ts *timers) fireFirst(now int64) {
 	t := ts.heap[0]
 	ts.disarm(t)
 	after := t.owns.expire(t, now)
@@ -83,7 +105,6 @@ func (ts *timers) fire(now int64) bool {
 	if after != nil {
 		after()
 	}
-	return true
 }
 
 func (ts *timers) less(i, j int) bool {

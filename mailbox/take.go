@@ -71,13 +71,17 @@ func (b *Box[M]) Take(buf []Item[M]) int {
 	}
 	i, ok := laneIn(b.state.Load())
 	l := b.lanes[i%laneCount]
-	if !ok || len(buf) != 1 || l.inspects.Load() {
+	if !ok || len(buf) != 1 {
 		return b.takeAny(buf)
 	}
 	// An actor takes one message at a time, usually from the middle of a batch or as the only one.
 	item := &buf[0]
 	item.Lane = Lane(i + 1)
 	switch q := &l.ready; {
+	case l.inspects.Load():
+		if l.keyed == nil || !b.takeKeyed(i, l, item) {
+			return b.takeAny(buf)
+		}
 	case !q.lastInChunk():
 		q.head.slots[q.first].copyTo(item)
 		q.first++
@@ -111,6 +115,21 @@ func (b *Box[M]) takeOnly(i uint, l *lane[M], item *Item[M]) bool {
 	}
 	b.mu.Unlock()
 	return only
+}
+
+// takeKeyed takes the next message of a conflating lane, unless it is a gap or may have expired.
+func (b *Box[M]) takeKeyed(i uint, l *lane[M], item *Item[M]) bool {
+	b.mu.Lock()
+	q := l.keyed
+	plain := !q.node(q.head).gap && !l.mayExpire() && l.waiting.first == nil
+	if plain {
+		if q.pop(item); q.n == 0 {
+			b.state.And(^arrivedBit(i))
+		}
+		l.taken.Add(1)
+	}
+	b.mu.Unlock()
+	return plain
 }
 
 // takeAny is Take without its shortcuts. It releases the consumer lock, which must be held.

@@ -209,9 +209,10 @@ func (b *StartContext) withFaults(f func(ctx context.Context, out actors.Outside
 // specFor returns the default spec for a child's actor. Support for fault injection costs one
 // atomic load per message.
 func specFor[M any](b *StartContext, a actors.Actor[M]) actors.Spec[M] {
+	inPlace, _ := a.(actors.InPlaceReceiver[M])
 	sp := actors.Spec[M]{
 		Life: b.life, Name: b.life.Name(), Class: b.class, Box: mailbox.DefaultConfig(string(b.class)),
-		Lane: func(M) mailbox.Lane { return mailbox.Data }, Actor: &faultableActor[M]{b: b, a: a},
+		Lane: func(M) mailbox.Lane { return mailbox.Data }, Actor: &faultableActor[M]{b: b, a: a, inPlace: inPlace},
 	}
 	if sp.Recorder = b.child.Recorder; sp.Recorder == 0 && b.child.Restart == Temporary {
 		sp.Recorder = actors.NoRecorder
@@ -221,18 +222,36 @@ func specFor[M any](b *StartContext, a actors.Actor[M]) actors.Spec[M] {
 
 // faultableActor wraps a child's actor so that faults can be injected into it.
 type faultableActor[M any] struct {
-	b *StartContext
-	a actors.Actor[M]
+	b       *StartContext
+	a       actors.Actor[M]
+	inPlace actors.InPlaceReceiver[M] // a, if it implements that
 }
 
 // Receive triggers any pending fault and then forwards the message.
 func (g *faultableActor[M]) Receive(c *actors.Context[M], m M) error {
-	if g.b.fault.Load() != 0 {
-		if err := g.b.tree.faults.trigger(Fault(g.b.fault.Swap(0))); err != nil {
-			return err
-		}
+	if err := g.b.triggerFault(); err != nil {
+		return err
 	}
 	return g.a.Receive(c, m)
+}
+
+// ReceiveInPlace is Receive without the copies of the message.
+func (g *faultableActor[M]) ReceiveInPlace(c *actors.Context[M], m *M) error {
+	if err := g.b.triggerFault(); err != nil {
+		return err
+	}
+	if g.inPlace != nil {
+		return g.inPlace.ReceiveInPlace(c, m)
+	}
+	return g.a.Receive(c, *m)
+}
+
+// triggerFault causes the fault that is waiting for the actor's next message, if any.
+func (b *StartContext) triggerFault() error {
+	if b.fault.Load() == 0 {
+		return nil
+	}
+	return b.tree.faults.trigger(Fault(b.fault.Swap(0)))
 }
 
 // Starting calls the wrapped actor's Starting method, if it has one.
