@@ -36,8 +36,8 @@ func SendBar(to Sink, b Bar) {
 // instrument.
 func (f *Fanout) Bar(b Bar) {
 	for _, s := range f.route(b.Instrument).trades {
-		if f.enter(s) {
-			SendBar(s.Sink, b)
+		if to, ok := s.Sink.(BarSink); ok && f.enter(s) {
+			to.Bar(b)
 			f.leave()
 		}
 	}

@@ -55,18 +55,28 @@ func step(p, v market.Price, d uint64) market.Price {
 // concurrent use. It cannot be iterated, so that decisions cannot depend on map order.
 type Per[T any] struct {
 	of map[market.Instrument]*T
+
+	last      market.Instrument // of the latest call, since events of one instrument come in runs
+	lastValue *T
 }
 
 // Of returns the value for i, creating a zero T on first use. Later calls return the same pointer.
 func (p *Per[T]) Of(i market.Instrument) *T {
-	if v, ok := p.of[i]; ok {
-		return v
+	if p.lastValue == nil || p.last != i {
+		p.last, p.lastValue = i, p.lookUp(i)
 	}
-	if p.of == nil {
-		p.of = make(map[market.Instrument]*T)
+	return p.lastValue
+}
+
+func (p *Per[T]) lookUp(i market.Instrument) *T {
+	v := p.of[i]
+	if v == nil {
+		if p.of == nil {
+			p.of = make(map[market.Instrument]*T)
+		}
+		v = new(T)
+		p.of[i] = v
 	}
-	v := new(T)
-	p.of[i] = v
 	return v
 }
 

@@ -23,7 +23,8 @@ const DefaultBarInterval = time.Minute
 // Bar forwards a bar.
 func (i *inlet) Bar(b feeds.Bar) {
 	if at := i.slots[b.Instrument]; at.place != 0 && (i.needs.Bars || i.needs.Trades) && i.wants(feeds.Trades, b.Instrument) {
-		_ = i.send(barMessage(at.place, &b)) // a full mailbox records a gap
+		i.out.packBar(at.place, &b)
+		_ = i.sendOut() // a full mailbox records a gap
 	}
 }
 
@@ -38,7 +39,8 @@ func midOf(q *feeds.Quote) (feeds.Trade, bool) {
 
 // onBar delivers a bar from the feed, or merges it into a longer one.
 func (s *shell) onBar(m *Message) error {
-	b := m.bar()
+	var b feeds.Bar
+	m.unpackBar(&b)
 	s.read, s.onBars = b.Mono, !s.warm.replaying
 	s.recordPos(m, b.Pos)
 	if !s.cfg.Interest.Wants(feeds.Trades, b.Instrument) || s.warm.covers(m.place, b.End) {
@@ -91,7 +93,8 @@ func (s *shell) deliverBar(place uint16, b *feeds.Bar) error {
 	s.warm.active = before || s.cfg.WarmupUntil != 0 && b.End <= s.cfg.WarmupUntil
 	defer func() { s.warm.active = before }()
 	s.warm.record(place, b.End)
-	err := s.handle(barRoot(s.cfg.Incarnation, place, b), func(c *Context) error {
+	s.root.setBar(s.cfg.Incarnation, place, b)
+	err := s.handleRoot(func(c *Context) error {
 		if s.barHandler != nil {
 			return s.barHandler.OnBar(c, *b)
 		}

@@ -17,6 +17,9 @@ type blotter struct {
 	restored []Decision
 	refused  map[Decision]bool // UNKNOWN orders whose cancel was rejected
 	spare    []*Working        // entries of ended orders, for reuse
+
+	recentOf market.Instrument // of the latest call of position
+	recent   *holding          // held[recentOf]
 }
 
 // newBlotter builds a blotter from s. The factor function returns an instrument's contract
@@ -91,10 +94,12 @@ func (b *blotter) of(i market.Instrument) *holding {
 
 // position returns just the signed quantity. It is cheap enough to call on every tick.
 func (b *blotter) position(i market.Instrument) market.Qty {
-	if a := b.held[i]; a != nil {
-		return a.sum.Qty()
+	if b.recent == nil || b.recentOf != i {
+		if b.recent, b.recentOf = b.held[i], i; b.recent == nil {
+			return 0
+		}
 	}
-	return 0
+	return b.recent.sum.Qty()
 }
 
 // fullPosition returns the position in i with its average price and realised PnL.
@@ -145,7 +150,7 @@ func (b *blotter) uncertain(i market.Instrument) bool {
 // apply processes an order event. It returns the event's fill, if any, and whether the order ended.
 func (b *blotter) apply(e *orders.Event) (fill *Fill, ended bool) {
 	d := Decision{cause: e.Cause}
-	fill = b.fill(*e, d)
+	fill = b.fill(e, d)
 	w := b.live[d]
 	if b.replaceEnded(e) {
 		return nil, false
@@ -202,8 +207,8 @@ func aboutRequest(e *orders.Event) bool {
 
 // fill applies a fill, bust or correction to the position. After an overflow, goals send no more
 // orders for the instrument.
-func (b *blotter) fill(e orders.Event, d Decision) *Fill {
-	f := fillOf(&e, d)
+func (b *blotter) fill(e *orders.Event, d Decision) *Fill {
+	f := fillOf(e, d)
 	if f == nil {
 		return nil
 	}
@@ -241,7 +246,10 @@ func fillOf(e *orders.Event, d Decision) *Fill {
 // order, because the replace was never sent.
 func (b *blotter) replaceEnded(e *orders.Event) (unsent bool) {
 	d, unsent, ok := replaceOutcome(e)
-	if w := b.live[d]; ok && w != nil {
+	if !ok {
+		return false
+	}
+	if w := b.live[d]; w != nil {
 		w.Replacing = max(0, w.Replacing-1)
 	}
 	return unsent

@@ -211,7 +211,8 @@ func (s *shell) onBook(m Message) error {
 	}
 	s.read = v.Mono
 	s.recordPos(&m, v.Pos)
-	err = s.handle(dataRoot(s.cfg.Incarnation, m.feed, 'B', 0, r.version, m.place-1), func(c *Context) error { return h.OnBook(c, v) })
+	s.root.setData(s.cfg.Incarnation, m.feed, 'B', 0, r.version, m.place-1)
+	err = s.handleRoot(func(c *Context) error { return h.OnBook(c, v) })
 	if err != nil {
 		return err
 	}

@@ -50,18 +50,20 @@ func fingerprint(m Message) uint64 {
 
 // describe classifies a feed message for conflation. Quotes and book notifications replace queued
 // ones. Trades, bars and state changes are never merged, and nothing is merged across a barrier.
-func describe(m Message) mailbox.Description {
-	d := mailbox.Description{Key: m.key(), Seq: m.seq}
+func describe(m Message) mailbox.Description { return m.describe() }
+
+func (m *Message) describe() mailbox.Description {
+	key, kind, snapshot := m.key(), mailbox.Event, false
 	switch m.kind {
 	case gotQuote, gotBook, gotBarClose:
-		d.Kind = mailbox.State
+		kind = mailbox.State
 	case gotSignals: // a barrier has a reserved slot
-		d.Key, d.Kind = signalsKey, mailbox.Barrier
+		key, kind = signalsKey, mailbox.Barrier
 	case gotBarrier:
-		d.Kind, d.Snapshot = mailbox.Barrier, m.live
+		kind, snapshot = mailbox.Barrier, m.live
 	default:
 	}
-	return d
+	return mailbox.Description{Key: key, Seq: m.seq, Kind: kind, Snapshot: snapshot}
 }
 
 // gapOf returns the message that takes the place of dropped data. The sequence number of the last

@@ -53,49 +53,45 @@ const (
 // root is the prefix of a Decision that identifies the triggering event.
 type root [21]byte
 
-// dataRoot identifies a market data event by journal epoch (incarnation), feed index and feed
+// setData identifies a market data event by journal epoch (incarnation), feed index and feed
 // position (epoch, seq). One packet can produce several events, so kind and the instrument's index
-// are included too.
-func dataRoot(incarnation uint32, feed uint8, kind byte, epoch uint32, seq uint64, place uint16) root {
-	var r root
+// are included too. It writes in place, because copying bytes that were just written is slow.
+func (r *root) setData(incarnation uint32, feed uint8, kind byte, epoch uint32, seq uint64, place uint16) {
 	r[0] = ofData
 	binary.BigEndian.PutUint32(r[1:], incarnation)
 	r[5], r[6] = feed, kind
 	binary.BigEndian.PutUint32(r[7:], epoch)
 	binary.BigEndian.PutUint64(r[11:], seq)
 	binary.BigEndian.PutUint16(r[19:], place)
-	return r
 }
 
-// tradeRoot names a trade. Where trades share a position, a hash of position and trade ID replaces
+// setTrade identifies a trade. Where trades share a position, a hash of position and trade ID replaces
 // the position, because both do not fit.
-func tradeRoot(incarnation uint32, m *Message) root {
-	t := m.trade()
-	r := dataRoot(incarnation, m.feed, 'T', t.Epoch, t.Seq, m.place-1)
+func (r *root) setTrade(incarnation uint32, m *Message) {
+	r.setData(incarnation, m.feed, 'T', m.quote.Epoch, m.quote.Seq, m.place-1)
 	if m.kind == gotMid {
 		r[6] = 'M'
 	}
-	if t.ID != 0 {
+	if id := m.tradeID(); id != 0 {
 		var text [20]byte
 		copy(text[:], r[7:19])
-		binary.BigEndian.PutUint64(text[12:], t.ID)
+		binary.BigEndian.PutUint64(text[12:], id)
 		sum := sha256.Sum256(text[:])
 		copy(r[7:19], sum[:])
 	}
-	return r
 }
 
-// quoteRoot names a quote. A book that recovers from silence is quoted again at its old position,
+// setQuote identifies a quote. A book that recovers from silence is quoted again at its old position,
 // and that is a new event, so the count of outages goes into the high bits of the epoch.
-func quoteRoot(incarnation uint32, m *Message) root {
+func (r *root) setQuote(incarnation uint32, m *Message) {
 	epoch := m.quote.Epoch ^ bits.Reverse32(uint32(m.outages))
-	return dataRoot(incarnation, m.feed, 'Q', epoch, m.quote.Seq, m.place-1)
+	r.setData(incarnation, m.feed, 'Q', epoch, m.quote.Seq, m.place-1)
 }
 
-// barRoot identifies a bar by its end, because a built bar has no feed position of its own. The
+// setBar identifies a bar by its end, because a built bar has no feed position of its own. The
 // position only separates rows of a file that have the same time.
-func barRoot(incarnation uint32, place uint16, b *feeds.Bar) root {
-	return dataRoot(incarnation, 0, 'R', uint32(b.Seq), uint64(b.End), place-1)
+func (r *root) setBar(incarnation uint32, place uint16, b *feeds.Bar) {
+	r.setData(incarnation, 0, 'R', uint32(b.Seq), uint64(b.End), place-1)
 }
 
 // stateRoot identifies a feed state change. Several can occur at one feed position, so it hashes

@@ -1,6 +1,7 @@
 package strategy
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -27,6 +28,7 @@ type goal interface {
 // goalState links a goal to its working order.
 type goalState struct {
 	key        goalKey
+	set        *goalSet // the goals of its instrument
 	goal       goal
 	order      Decision
 	past       []Decision // earlier orders, oldest first
@@ -49,7 +51,15 @@ type goalKey struct {
 // that was never set is nil.
 type goalSet [market.Sell + 1]*goalState
 
-func (s *shell) goalsOf(i market.Instrument) goalSet { return s.goalSets[i] }
+// goalsOf returns the goals of i. The caller must not modify them.
+func (s *shell) goalsOf(i market.Instrument) *goalSet {
+	if a := s.recent; a != nil && a.key.instrument == i {
+		return a.set
+	}
+	return cmp.Or(s.goalSets[i], &noGoals)
+}
+
+var noGoals goalSet
 
 // target sets a target position and takes the first step toward it.
 func (s *shell) target(c *Context, i market.Instrument, qty market.Qty, price market.Price) {
@@ -79,15 +89,18 @@ func (s *shell) goalFor(key goalKey, first func() goal) *goalState {
 	if a := s.recent; a != nil && a.key == key {
 		return a
 	}
-	set := s.goalsOf(key.instrument)
+	set := s.goalSets[key.instrument]
+	if set == nil {
+		if s.goalSets == nil {
+			s.goalSets = map[market.Instrument]*goalSet{}
+		}
+		set = new(goalSet)
+		s.goalSets[key.instrument] = set
+	}
 	a := set[key.side]
 	if a == nil {
-		if s.goalSets == nil {
-			s.goalSets = map[market.Instrument]goalSet{}
-		}
-		a = &goalState{key: key, goal: first()}
+		a = &goalState{key: key, set: set, goal: first()}
 		set[key.side] = a
-		s.goalSets[key.instrument] = set
 		s.adopt(a)
 	}
 	s.recent = a
@@ -121,7 +134,10 @@ func (s *shell) advanceGoals(i market.Instrument) error {
 	if !s.hasGoals() {
 		return nil
 	}
-	for _, a := range s.goalsOf(i) {
+	for _, a := range *s.goalsOf(i) { // a copy: a goal that is set meanwhile has taken its first step
+		if a == nil {
+			continue
+		}
 		if err := s.advanceGoal(a); err != nil {
 			return err
 		}
@@ -158,9 +174,6 @@ func (s *shell) goalOf(i market.Instrument, d Decision) *goalState {
 // advanceGoal re-evaluates one goal. It does so even if an order is in flight, because the handler
 // may have changed the goal after requesting that order.
 func (s *shell) advanceGoal(a *goalState) error {
-	if a == nil {
-		return nil
-	}
 	if _, active := a.goal.pending(); !active {
 		return nil
 	}
@@ -196,7 +209,10 @@ func (s *shell) onGoalTimer(key goalKey) error {
 		return s.advanceGoals(key.instrument)
 	}
 	a := s.goalsOf(key.instrument)[key.side]
-	if err := s.advanceGoal(a); err != nil || a == nil {
+	if a == nil {
+		return nil
+	}
+	if err := s.advanceGoal(a); err != nil {
 		return err
 	}
 	if since, active := a.goal.pending(); active && !a.hasOrder {

@@ -12,7 +12,13 @@ import (
 
 // handle runs a handler for the event r and, if it succeeds, submits the orders it requested.
 func (s *shell) handle(r root, call func(c *Context) error) error {
-	s.root, s.ordinal, s.asked = r, 0, s.asked[:0]
+	s.root = r
+	return s.handleRoot(call)
+}
+
+// handleRoot is handle for the event that s.root identifies.
+func (s *shell) handleRoot(call func(c *Context) error) error {
+	s.ordinal, s.asked = 0, s.asked[:0]
 	if err := s.call(call, false); err != nil {
 		return err
 	}
@@ -44,9 +50,9 @@ func (s *shell) call(call func(c *Context) error, stopping bool) error {
 		s.scheduleSnapshot()
 	}
 	c := s.open(stopping)
-	s.setLabels()
+	s.setLabels(s.labels)
 	defer func() {
-		s.clearLabels()
+		s.setLabels(noLabels)
 		s.releaseBooks()
 		c.close()
 	}()
@@ -90,7 +96,8 @@ func (s *shell) onTrade(m *Message) error {
 	if !ok {
 		return s.retryGoals(m)
 	}
-	err := s.handle(tradeRoot(s.cfg.Incarnation, m), func(c *Context) error { return h.OnTrade(c, t) })
+	s.root.setTrade(s.cfg.Incarnation, m)
+	err := s.handleRoot(func(c *Context) error { return h.OnTrade(c, t) })
 	if err != nil {
 		return err
 	}
@@ -113,7 +120,8 @@ func (s *shell) retryGoals(m *Message) error {
 	if !s.hasGoals() || s.warming() {
 		return nil
 	}
-	s.root, s.ordinal = tradeRoot(s.cfg.Incarnation, m), 0
+	s.root.setTrade(s.cfg.Incarnation, m)
+	s.ordinal = 0
 	return s.advanceGoals(m.quote.Instrument)
 }
 
@@ -128,7 +136,8 @@ func (s *shell) onQuote(m *Message) error {
 	if !ok {
 		return nil
 	}
-	err := s.handle(quoteRoot(s.cfg.Incarnation, m), func(c *Context) error { return h.OnQuote(c, *q) })
+	s.root.setQuote(s.cfg.Incarnation, m)
+	err := s.handleRoot(func(c *Context) error { return h.OnQuote(c, *q) })
 	if err != nil {
 		return err
 	}
@@ -169,8 +178,7 @@ func (s *shell) onSequenced(m *Message) error {
 		return fmt.Errorf("%w: received event number %d directly after number %d", ErrMissed, m.seq, s.seq)
 	}
 	s.seq = m.seq
-	e := m.payload.(orders.Event)
-	return s.deliverTracked(m.seq, func() error { return s.onOrder(&e, m.seq) })
+	return s.deliverTracked(m.seq, func() error { return s.onOrder(m.payload.(*orders.Event), m.seq) })
 }
 
 // onOrder updates the blotter, then calls the user's handlers, then advances the goals.

@@ -70,6 +70,7 @@ type inlet struct {
 	needs Needs
 	slots map[market.Instrument]instrumentSlot
 	seq   uint64
+	out   Message   // the message being sent
 	part  *feedPart // nil if the feed carries all contracts
 }
 
@@ -191,7 +192,13 @@ func (i *inlet) sendLatest(m Message) {
 // send numbers m and enqueues it. It fails if the mailbox is full or the strategy is down; a
 // restarted strategy receives the full market state.
 func (i *inlet) send(m Message) error {
+	i.out = m
+	return i.sendOut()
+}
+
+// sendOut is send for the message in i.out.
+func (i *inlet) sendOut() error {
 	i.seq++
-	m.feed, m.seq = i.feed, i.seq
-	return i.to.Tell(m)
+	i.out.feed, i.out.seq = i.feed, i.seq
+	return i.to.TellData(&i.out, i.out.describe())
 }

@@ -21,9 +21,12 @@ func labelsOf(name string, epoch uint64) context.Context {
 	return pprof.WithLabels(noLabels, pprof.Labels("strategy", name, "incarnation", strconv.FormatUint(epoch, 10)))
 }
 
-// setLabels labels the current goroutine until clearLabels is called.
-func (s *shell) setLabels()   { pprof.SetGoroutineLabels(s.labels) }
-func (s *shell) clearLabels() { pprof.SetGoroutineLabels(noLabels) }
+// setLabels labels the current goroutine, unless leaks are not reported.
+func (s *shell) setLabels(labels context.Context) {
+	if s.cfg.Events.Goroutines != nil {
+		pprof.SetGoroutineLabels(labels)
+	}
+}
 
 // reportLeaks reports how many goroutines an exiting incarnation leaked. It briefly stops the
 // world.

@@ -57,7 +57,7 @@ type Message struct {
 // cancel confirmation. Numbering starts at 1 and continues across strategy restarts. The strategy
 // ignores events that are already reflected in the [State] it started from. A gap in the numbers
 // makes it exit with ErrMissed.
-func Told(e orders.Event, n uint64) Message { return Message{kind: gotOrder, seq: n, payload: e} }
+func Told(e orders.Event, n uint64) Message { return Message{kind: gotOrder, seq: n, payload: &e} }
 
 // Again returns the actor message that redelivers an order event which was withheld because it kept
 // crashing the strategy. The message does not change positions. It is ignored if the event was

@@ -5,7 +5,7 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// A Message is copied about a dozen times on its way to the strategy, so trades and bars are packed
+// A Message is copied several times on its way to the strategy, so trades and bars are packed
 // into its quote instead of fields of their own. Pos, Instrument, Event, Recv and Mono keep their
 // meaning; for a bar, Event and Recv are its start and end.
 
@@ -29,19 +29,18 @@ func (m *Message) trade() feeds.Trade {
 
 func (m *Message) tradeID() uint64 { return uint64(m.quote.Ask.Qty) } //nolint:gosec // it was a uint64
 
-// barMessage returns the message for b.
-func barMessage(place uint16, b *feeds.Bar) Message {
-	return Message{kind: gotBar, place: place, live: !b.Partial, quote: feeds.Quote{
-		Pos: b.Pos, Instrument: b.Instrument, Event: b.Start, Recv: b.End, Mono: b.Mono,
-		Bid: feeds.Level{Price: b.Close, Qty: b.Volume}, Last: b.Open, Range: feeds.PriceRange{Low: b.Low, High: b.High},
-	}}
+// packBar makes m the message for b. It assigns fields, because a composite literal would be copied.
+func (m *Message) packBar(place uint16, b *feeds.Bar) {
+	*m = Message{}
+	m.kind, m.place, m.live = gotBar, place, !b.Partial
+	q := &m.quote
+	q.Pos, q.Instrument, q.Event, q.Recv, q.Mono = b.Pos, b.Instrument, b.Start, b.End, b.Mono
+	q.Last, q.Range.High, q.Range.Low, q.Bid.Price, q.Bid.Qty = b.Open, b.High, b.Low, b.Close, b.Volume
 }
 
-// bar is the inverse of barMessage.
-func (m *Message) bar() feeds.Bar {
+// unpackBar is the inverse of packBar.
+func (m *Message) unpackBar(b *feeds.Bar) {
 	q := &m.quote
-	return feeds.Bar{
-		Pos: q.Pos, Instrument: q.Instrument, Start: q.Event, End: q.Recv, Mono: q.Mono, Partial: !m.live,
-		Open: q.Last, High: q.Range.High, Low: q.Range.Low, Close: q.Bid.Price, Volume: q.Bid.Qty,
-	}
+	b.Pos, b.Instrument, b.Start, b.End, b.Mono, b.Partial = q.Pos, q.Instrument, q.Event, q.Recv, q.Mono, !m.live
+	b.Open, b.High, b.Low, b.Close, b.Volume = q.Last, q.Range.High, q.Range.Low, q.Bid.Price, q.Bid.Qty
 }

@@ -16,7 +16,10 @@ func TestPackedTradesAndBarsKeepEveryField(t *testing.T) {
 		t.Errorf("trade = %+v, want %+v", m.trade(), trade)
 	}
 	bar := feeds.Bar{Pos: pos, Instrument: i, Start: 3, End: 4, Open: 5, High: 6, Low: 7, Close: 8, Volume: 9, Mono: 10, Partial: true}
-	if m := barMessage(1, &bar); m.bar() != bar {
-		t.Errorf("bar = %+v, want %+v", m.bar(), bar)
+	var m Message
+	var got feeds.Bar
+	m.packBar(1, &bar)
+	if m.unpackBar(&got); got != bar {
+		t.Errorf("bar = %+v, want %+v", got, bar)
 	}
 }

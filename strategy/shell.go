@@ -251,13 +251,16 @@ func (s *shell) attach(c *actors.Context[Message]) {
 
 // Receive runs the handlers for m. An error terminates the incarnation and discards the failed
 // handler's orders.
-func (s *shell) Receive(c *actors.Context[Message], m Message) error {
+func (s *shell) Receive(c *actors.Context[Message], m Message) error { return s.ReceiveInPlace(c, &m) }
+
+// ReceiveInPlace implements actors.InPlaceReceiver.
+func (s *shell) ReceiveInPlace(c *actors.Context[Message], m *Message) error {
 	s.self, s.now, s.instant, s.read = c, c.Now(), c.Instant(), 0
 	var err error
 	if s.started {
-		err = s.dispatch(&m)
+		err = s.dispatch(m)
 	} else {
-		err = s.beforeStart(m)
+		err = s.beforeStart(*m)
 	}
 	if err != nil {
 		return fmt.Errorf("handle %s at %s: %w", m.kind.subject(), market.StampOf(s.now), err)

@@ -75,8 +75,8 @@ func (s *shell) restore(snapshot []byte) (bool, error) {
 	if snapshot == nil {
 		return false, nil
 	}
-	s.setLabels()
-	defer s.clearLabels()
+	s.setLabels(s.labels)
+	defer s.setLabels(noLabels)
 	if err := s.user.(RestoreHandler).Restore(snapshot); err != nil {
 		s.cfg.Memory.Refuse("refused")
 		return false, fmt.Errorf("restoring a strategy snapshot of %d bytes: %w", len(snapshot), err)
@@ -104,8 +104,8 @@ func (s *shell) saveSnapshot() error {
 		return nil
 	}
 	began := s.clock()
-	s.setLabels()
-	defer s.clearLabels()
+	s.setLabels(s.labels)
+	defer s.setLabels(noLabels)
 	snapshot, err := h.Snapshot()
 	switch {
 	case err != nil:

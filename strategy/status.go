@@ -45,6 +45,7 @@ func (s *shell) onStatus(m Message) error {
 		return nil
 	}
 	// Status values do not overlap the letters that name the other kinds of data.
-	r := dataRoot(s.cfg.Incarnation, m.feed, byte(e.Status), e.Epoch, e.Seq, m.place-1)
+	var r root
+	r.setData(s.cfg.Incarnation, m.feed, byte(e.Status), e.Epoch, e.Seq, m.place-1)
 	return s.handle(r, func(c *Context) error { return h.OnTradingStatus(c, e) })
 }

@@ -103,7 +103,9 @@ func (s *shell) finishWarmup(m *Message) error {
 	until, now := m.quote.Recv, market.StampOf(s.now)
 	switch m.kind {
 	case gotBar:
-		until = m.bar().Start
+		var b feeds.Bar
+		m.unpackBar(&b)
+		until = b.Start
 	case gotTrade, gotMid:
 	case gotQuote:
 		until = m.quote.Recv - 1 // it may carry the close of a bar that follows
@@ -152,7 +154,8 @@ func (s *shell) replayEvent(e feeds.Event) error {
 		if place == 0 {
 			return nil
 		}
-		m := barMessage(place, &e)
+		var m Message
+		m.packBar(place, &e)
 		if err := s.onBar(&m); err != nil || s.barHandler != nil {
 			return err
 		}

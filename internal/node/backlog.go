@@ -43,7 +43,7 @@ type pendingEvent struct {
 func (x *pendingEvent) trade() bool { return x.Event.Exec != "" }
 
 // add appends event number n. The order manager calls it.
-func (u *eventBacklog) add(n uint64, e orders.Event) {
+func (u *eventBacklog) add(n uint64, e *orders.Event) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if len(u.all) == maxBacklog {
@@ -54,7 +54,10 @@ func (u *eventBacklog) add(n uint64, e orders.Event) {
 		}
 		u.forget(func(i int, _ *pendingEvent) bool { return i == oldest })
 	}
-	u.all = append(u.all, pendingEvent{Untold: strategy.Untold{N: n, Event: e}})
+	u.all = append(u.all, pendingEvent{})
+	x := &u.all[len(u.all)-1]
+	x.N = n
+	x.Event = *e
 }
 
 // upTo returns the events numbered up to n that are not quarantined.

@@ -14,14 +14,11 @@ import (
 // account's order manager calls it on its own goroutine.
 type eventStream struct {
 	backlog *eventBacklog
+	to      actors.Address[strategy.Message]
 
 	mu     sync.Mutex // held while a message is enqueued, so that numbers arrive in order
 	count  uint64
 	latest map[*Account]uint64 // number of each account's latest event
-}
-
-func (s *eventStream) tell(m strategy.Message) error {
-	return actors.Follow[strategy.Message](s.backlog.n.sys, s.backlog.actor).Tell(m)
 }
 
 func (s *eventStream) next(from *Account) uint64 {
@@ -31,19 +28,19 @@ func (s *eventStream) next(from *Account) uint64 {
 }
 
 // send numbers e, keeps it for redelivery and sends it to the strategy.
-func (s *eventStream) send(from *Account, e orders.Event) error {
+func (s *eventStream) send(from *Account, e *orders.Event) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	number := s.next(from)
 	s.backlog.add(number, e)
-	return s.tell(strategy.Told(e, number))
+	return s.to.Tell(strategy.Told(*e, number))
 }
 
 // missed tells the strategy that an account may have had events that were not delivered.
 func (s *eventStream) missed(from *Account) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.tell(strategy.Missed(s.next(from)))
+	return s.to.Tell(strategy.Missed(s.next(from)))
 }
 
 // maxRecallRounds bounds how often a recall asks again. The strategy then starts another.
@@ -89,7 +86,7 @@ func (r *recall) collect(from *Account, reply orders.Recalled) (outdated []*Acco
 		}
 	}
 	if len(outdated) == 0 {
-		_ = r.tell(strategy.Restored(r.state())) // the strategy asks again if this is lost
+		_ = r.to.Tell(strategy.Restored(r.state())) // the strategy asks again if this is lost
 	}
 	if r.rounds++; r.rounds == maxRecallRounds {
 		return nil

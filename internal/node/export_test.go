@@ -28,7 +28,7 @@ func Bounded(log risk.Log, within time.Duration) risk.Log { return proposer{log,
 var BothTold = combineEvents
 
 // Prices reads a board as the gates of a node do.
-func Prices(b *feeds.Board) risk.Prices { return prices{board: b} }
+func Prices(b *feeds.Board) risk.Prices { return prices{&Node{Board: b}} }
 
 // CertificateEnds is what a status says of a certificate with so many days left.
 var CertificateEnds = certExpiryWarnings

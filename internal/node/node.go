@@ -78,6 +78,9 @@ type Env struct {
 	// bid equals its ask is the price of a bar or trade, which the gates accept as a reference. A gate
 	// that stays closed is not logged, because no operator can open it.
 	Backtest bool
+	// UpdateBoard, if set, is called before a strategy or a gate reads the Board. A single-threaded
+	// feed can then skip the quotes that nothing reads.
+	UpdateBoard func()
 	// Before and Control are optional children that start ahead of all others.
 	Before  []supervision.Child
 	Control []supervision.Child
@@ -191,7 +194,7 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 		Node: p.Node, Run: w.Nonce, Queue: p.SignalQueue, Now: w.System.Now, Log: n.log, Metrics: h.Metrics, Tracer: h.Tracer,
 	})
 	n.Risk, err = risk.NewEngine(p.Risk, risk.Deps{
-		Nonce: w.Nonce, Catalogue: catalogue, Prices: prices{n.Board, w.Backtest}, Trips: w.Trips, OnTrip: n.onTrip,
+		Nonce: w.Nonce, Catalogue: catalogue, Prices: prices{n}, Trips: w.Trips, OnTrip: n.onTrip,
 		Events: n.traceFailovers(n.Monitor.RiskEvents(n.riskEvents())), Now: n.Now,
 	})
 	if err != nil {
@@ -201,7 +204,9 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 		s := &p.Strategies[i]
 		n.exitPolicies[s.Name], n.gates[s.Name], n.wants[s.Name] = &exitPolicy{}, &gateCache{}, &strategy.Interest{}
 		n.books[s.Name], n.backlogs[s.Name] = strategy.NewBooks(s.Contracts), &eventBacklog{n: n, name: s.Name, actor: StrategyActor(s.Name)}
-		n.streams[s.Name] = &eventStream{backlog: n.backlogs[s.Name], latest: map[*Account]uint64{}}
+		n.streams[s.Name] = &eventStream{
+			backlog: n.backlogs[s.Name], to: actors.Follow[strategy.Message](n.sys, StrategyActor(s.Name)), latest: map[*Account]uint64{},
+		}
 		if n.snapshotStores[s.Name], err = n.snapshotsOf(s); err != nil {
 			return nil, err
 		}

@@ -81,19 +81,24 @@ func (n *Node) memoryLog() risk.Log {
 }
 
 // prices gives the risk engine the latest quotes and their feed state.
-type prices struct {
-	board  *feeds.Board
-	locked bool // accept a bid that equals the ask
+type prices struct{ n *Node }
+
+// board returns the Board, with the latest quotes.
+func (n *Node) board() *feeds.Board {
+	if update := n.env.UpdateBoard; update != nil {
+		update()
+	}
+	return n.Board
 }
 
 // Price returns the best bid and ask of i.
 func (p prices) Price(i market.Instrument) (risk.Price, bool) {
-	q, ok := p.board.Read(i)
+	q, ok := p.n.board().Read(i)
 	if !ok {
 		return risk.Price{}, false
 	}
 	out := risk.Price{Bid: q.Bid.Price, Ask: q.Ask.Price, Last: q.Last, Mono: q.Mono, Status: q.Status}
-	if p.locked && out.Bid == out.Ask && out.Ask > 0 {
+	if p.n.env.Backtest && out.Bid == out.Ask && out.Ask > 0 {
 		out.Ask++ // the middle is rounded down, so it stays at the bid
 	}
 	switch q.State {
