@@ -182,6 +182,9 @@ func (o *managerActor) publish(c *actors.Context[Message]) {
 // test a permit, and otherwise uses the actor's cached time.
 func readingFor(c *actors.Context[Message], m Message) risk.Reading {
 	now := c.Now()
+	if c.System().Deterministic() { // its clock stands still during a message
+		return risk.Reading{Wall: now.UnixNano(), Mono: c.Instant()}
+	}
 	switch m.(type) {
 	case Place, ReplaceOrder, Release, Durable, committed, Capacity, Reconcile, Tick:
 		now = c.Fresh()

@@ -13,7 +13,7 @@ import (
 // Otherwise a hung actor could resume and corrupt its successor's state. All managers of an account
 // share the mutex.
 func fencedDeps(p Deps, f actors.Fence, mu *sync.Mutex) Deps {
-	p.Gate, p.Log = fencedGate{gate: p.Gate, fence: f, mu: mu}, fencedLog{p.Log, f}
+	p.Gate, p.Log = &fencedGate{gate: p.Gate, fence: f, mu: mu}, fencedLog{p.Log, f}
 	if listener := p.Listener; listener != nil {
 		p.Listener = func(e Event) {
 			if fenced(f) == nil {
@@ -39,11 +39,11 @@ type fencedGate struct {
 	mu    *sync.Mutex
 }
 
-var _ Gate = fencedGate{}
+var _ Gate = (*fencedGate)(nil)
 
 // enter locks the gate unless the actor has been replaced. The lock makes a slow predecessor finish
 // its call before the new actor's first one.
-func (g fencedGate) enter() error {
+func (g *fencedGate) enter() error {
 	g.mu.Lock()
 	err := fenced(g.fence)
 	if err != nil {
@@ -52,7 +52,7 @@ func (g fencedGate) enter() error {
 	return err
 }
 
-func (g fencedGate) Check(in risk.Intent, now risk.Reading) (risk.Permit, error) {
+func (g *fencedGate) Check(in risk.Intent, now risk.Reading) (risk.Permit, error) {
 	if err := g.enter(); err != nil {
 		return risk.Permit{}, err
 	}
@@ -60,62 +60,62 @@ func (g fencedGate) Check(in risk.Intent, now risk.Reading) (risk.Permit, error)
 	return g.gate.Check(in, now)
 }
 
-func (g fencedGate) Veto(id market.ClOrdID) {
+func (g *fencedGate) Veto(id market.ClOrdID) {
 	if g.enter() == nil {
 		defer g.mu.Unlock()
 		g.gate.Veto(id)
 	}
 }
 
-func (g fencedGate) Hold(h risk.Held) {
+func (g *fencedGate) Hold(h risk.Held) {
 	if g.enter() == nil {
 		defer g.mu.Unlock()
 		g.gate.Hold(h)
 	}
 }
 
-func (g fencedGate) Execute(e risk.Execution) {
+func (g *fencedGate) Execute(e risk.Execution) {
 	if g.enter() == nil {
 		defer g.mu.Unlock()
 		g.gate.Execute(e)
 	}
 }
 
-func (g fencedGate) Restore(positions []risk.Position, held []risk.Held) {
+func (g *fencedGate) Restore(positions []risk.Position, held []risk.Held) {
 	if g.enter() == nil {
 		defer g.mu.Unlock()
 		g.gate.Restore(positions, held)
 	}
 }
 
-func (g fencedGate) Count(d risk.Deed, strategy string, now risk.Reading) {
+func (g *fencedGate) Count(d risk.Deed, strategy string, now risk.Reading) {
 	if g.enter() == nil {
 		defer g.mu.Unlock()
 		g.gate.Count(d, strategy, now)
 	}
 }
 
-func (g fencedGate) Watch(now risk.Reading) {
+func (g *fencedGate) Watch(now risk.Reading) {
 	if g.enter() == nil {
 		defer g.mu.Unlock()
 		g.gate.Watch(now)
 	}
 }
 
-func (g fencedGate) Break(m risk.Mode) {
+func (g *fencedGate) Break(m risk.Mode) {
 	if fenced(g.fence) == nil {
 		g.gate.Break(m)
 	}
 }
 
-func (g fencedGate) TakeOver() {
+func (g *fencedGate) TakeOver() {
 	if g.enter() == nil {
 		defer g.mu.Unlock()
 		g.gate.TakeOver()
 	}
 }
 
-func (g fencedGate) Split(i market.Instrument, newShares, oldShares int64) {
+func (g *fencedGate) Split(i market.Instrument, newShares, oldShares int64) {
 	if s, ok := g.gate.(splitter); ok && g.enter() == nil {
 		defer g.mu.Unlock()
 		s.Split(i, newShares, oldShares)

@@ -30,7 +30,6 @@ type order struct {
 	w         working
 	doubts    doubt
 	foreign   bool
-	phantom   bool // placeholder for a reserved ID that may have been used
 	signed    bool // an operator accepted this foreign order
 	recovered bool // a reserved ID that was found at the venue and must be cancelled
 	paper     bool
@@ -51,10 +50,13 @@ type order struct {
 	seen          seenReports
 	replaceCauses []risk.Cause
 	execKeys      []execKey // its keys in Machine.execs, some of which may have passed to other orders
-	packed        bool      // a temporary copy of an order in the archive
 	ownsOID       bool      // while it is packed: no later order has reused its OrderID
 
 	blotterEntry
+
+	// The fields that retire reads for every order share a cache line with those below.
+	phantom bool // placeholder for a reserved ID that may have been used
+	packed  bool // a temporary copy of an order in the archive
 
 	// Bookkeeping with which settle reports changes after each input.
 	touched, asking         bool

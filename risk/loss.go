@@ -214,10 +214,17 @@ func (g *Gate) saveDay(now int64) {
 	g.writeDay(r.day, r.positions)
 }
 
+// unreadStore is a TripStore that no later engine will read, as in a backtest. Its daily PnL files
+// are left empty.
+type unreadStore interface{ NeverRead() }
+
 // writeDay stores a day, in the background if the engine has a file writer.
 func (g *Gate) writeDay(day dayMark, positions dayPositions) {
 	r, files := &g.pnl, &g.engine.files
-	body := addChecksum(storedDay{day, positions, dayVersion})
+	var body []byte
+	if _, unread := files.store.(unreadStore); !unread {
+		body = addChecksum(storedDay{day, positions, dayVersion})
+	}
 	work := func() {
 		if files.store.Write(dayName(day.Account), body) == nil && r.kept.Swap(&day) == nil {
 			g.engine.wake() // see awaitsBaseline

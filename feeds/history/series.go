@@ -71,7 +71,8 @@ func (s *series) admitBar(c *cursor) (bool, error) {
 		c.pass.note(noteOverlap, c.line)
 	}
 	earliest, begun := last.Time, s.file != nil
-	s.last, s.file, s.overlapped = c.record, c.file, overlaps
+	s.last = c.record // in a tuple assignment it would be copied twice
+	s.file, s.overlapped = c.file, overlaps
 	if begun {
 		c.Start = max(start, earliest)
 	}

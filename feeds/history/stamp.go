@@ -90,6 +90,9 @@ func isTime(b []byte) bool {
 
 func (f *timeFormat) parse(b []byte) (s stamp, err error) {
 	if n := len(f.lastDate); f.hasLast && len(b) > n && [len(f.lastDate)]byte(b) == f.lastDate {
+		if clock, zoned, ok := plainClock(b[n:]); ok {
+			return stamp{wall: f.lastMidnight + clock, clock: true, zoned: zoned}, nil
+		}
 		s.wall = f.lastMidnight
 		return s, f.addRest(&s, b[n-1:])
 	}
@@ -284,6 +287,18 @@ func (d *date) resolve(order string) (int64, error) {
 		return 0, errYear
 	}
 	return t.UnixNano(), nil
+}
+
+// plainClock parses the usual forms of a time of day, "15:04:05" and "15:04:05Z". It returns ok false
+// for any other form.
+func plainClock(b []byte) (clock int64, zoned, ok bool) {
+	if zoned = len(b) == 9 && b[8] == 'Z'; len(b) != 8 && !zoned || b[2] != ':' || b[5] != ':' {
+		return 0, false, false
+	}
+	h1, h0, m1, m0, s1, s0 := b[0]-'0', b[1]-'0', b[3]-'0', b[4]-'0', b[6]-'0', b[7]-'0'
+	h := 10*int64(h1) + int64(h0)
+	ok = h < 24 && max(h0, m0, s0) <= 9 && max(m1, s1) <= 5
+	return (3600*h + 600*int64(m1) + 60*int64(m0) + 10*int64(s1) + int64(s0)) * second, zoned, ok
 }
 
 // addClock adds a time of day and its zone, if any, to the date in s.

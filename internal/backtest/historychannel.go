@@ -39,14 +39,15 @@ type historyChannel struct {
 	from    market.Timestamp // earlier rows are warm-up
 	until   market.Timestamp // 0 for no limit
 
-	row     *history.Row // read, and not played yet; nil if there is none
-	readErr error
-	seq     uint64
-	bars    []closedBar // ended together
-	shown   int         // bars that the strategies have been sent
-	playing bool
-	ended   bool
-	failed  error
+	row       *history.Row // read, and not played yet; nil if there is none
+	readErr   error
+	seq       uint64
+	bars      []closedBar // ended together
+	shown     int         // bars that the strategies have been sent
+	unwritten []*series
+	playing   bool
+	ended     bool
+	failed    error
 }
 
 // series is the state of one symbol.
@@ -55,6 +56,7 @@ type series struct {
 	contract   int
 	unquoted   bool        // it has only bars or trades, whose price stands in for a quote
 	quote      feeds.Quote // the latest
+	unwritten  bool        // quote is not on the Board yet
 	book       [2]feeds.Level
 }
 
@@ -202,13 +204,13 @@ func (h *historyChannel) closeBars(mono int64) {
 	wait := h.run.tally.working()
 	for end := h.row.Time; h.peek() && h.row.Time == end && h.row.Kind == history.Bars; {
 		row, s, pos := h.take()
-		h.bars = append(h.bars, closedBar{})
+		h.bars = slices.Grow(h.bars, 1)[:len(h.bars)+1]
 		b := &h.bars[len(h.bars)-1] // filled in place, which saves three copies
 		b.series, b.Pos, b.Instrument, b.Start, b.End, b.Mono = s, pos, s.instrument, row.Start, end, mono
 		b.Open, b.High, b.Low, b.Close, b.Volume = row.Open, row.High, row.Low, row.Close, row.Qty
 		h.run.follower.barStart[s.contract] = b.Start
-		h.venue.Bar(b.Bar)
 		h.setPrice(s, pos, b.Close, end, mono)
+		h.venue.Bar(b.Bar)
 	}
 	if p := h.run.poller; p.watchesLoss() {
 		p.tick()
@@ -298,7 +300,18 @@ func (h *historyChannel) setPrice(s *series, pos feeds.Pos, price market.Price, 
 	q, level := &s.quote, levelOf(price, 0)
 	q.Pos, q.Instrument, q.State, q.Bid, q.Ask, q.Last = pos, s.instrument, feeds.Live, level, level, price
 	q.Event, q.Recv, q.Mono = at, at, mono
-	h.page.Quote(s.quote)
+	if !s.unwritten {
+		s.unwritten, h.unwritten = true, append(h.unwritten, s)
+	}
+}
+
+// updateBoard writes the quotes of setPrice to the Board. Most are replaced before anything reads it.
+func (h *historyChannel) updateBoard() {
+	for _, s := range h.unwritten {
+		h.page.Quote(s.quote)
+		s.unwritten = false
+	}
+	h.unwritten = h.unwritten[:0]
 }
 
 func (h *historyChannel) sendQuote(s *series) {

@@ -99,11 +99,13 @@ func (t *tally) working() bool { return t.summary.Open > 0 || t.summary.Unanswer
 
 // settle removes one pending intent and reports whether there was one.
 func (t *tally) settle(key intentKey) bool {
-	if t.pending[key] == 0 {
+	switch n := t.pending[key]; n {
+	case 0:
 		return false
-	}
-	if t.pending[key]--; t.pending[key] == 0 {
+	case 1:
 		delete(t.pending, key)
+	default:
+		t.pending[key] = n - 1
 	}
 	t.summary.Unanswered--
 	return true

@@ -38,15 +38,15 @@ type packedRow [8]int64
 
 var rowKinds = [...]history.Kind{history.Bars, history.Trades, history.Quotes}
 
-func pack(r *history.Row) packedRow {
-	at, start, tag := int64(r.Time), int64(r.Start), int64(r.Series)<<16|int64(r.Aggressor)<<8
-	switch r.Kind {
+func (p *packedRow) pack(r *history.Row) {
+	p[0], p[1] = int64(r.Time), int64(r.Start)
+	switch tag := int64(r.Series)<<16 | int64(r.Aggressor)<<8; r.Kind {
 	case history.Bars:
-		return packedRow{at, start, tag, int64(r.Qty), int64(r.Open), int64(r.High), int64(r.Low), int64(r.Close)}
+		p[2], p[3], p[4], p[5], p[6], p[7] = tag, int64(r.Qty), int64(r.Open), int64(r.High), int64(r.Low), int64(r.Close)
 	case history.Trades:
-		return packedRow{at, start, tag | 1, int64(r.Qty), int64(r.Price)}
+		p[2], p[3], p[4], p[5], p[6], p[7] = tag|1, int64(r.Qty), int64(r.Price), 0, 0, 0
 	default:
-		return packedRow{at, start, tag | 2, int64(r.BidQty), int64(r.Bid), int64(r.AskQty), int64(r.Ask)}
+		p[2], p[3], p[4], p[5], p[6], p[7] = tag|2, int64(r.BidQty), int64(r.Bid), int64(r.AskQty), int64(r.Ask), 0
 	}
 }
 
@@ -68,7 +68,8 @@ func (c *rowCache) add(r *history.Row) {
 	if c.overflowed {
 		return
 	}
-	if c.last = append(c.last, pack(r)); len(c.last) < chunkRows {
+	c.last = slices.Grow(c.last, 1)[:len(c.last)+1]
+	if c.last[len(c.last)-1].pack(r); len(c.last) < chunkRows {
 		return
 	}
 	c.scratch = compress(c.scratch[:0], (*[chunkRows]packedRow)(c.last))
@@ -82,27 +83,25 @@ func (c *rowCache) add(r *history.Row) {
 // smallest one and divided by a power of ten, in as few bytes each as the largest needs. Arithmetic
 // wraps, so every int64 is kept exactly.
 func compress(b []byte, rows *[chunkRows]packedRow) []byte {
-	var steps [chunkRows - 1]uint64
+	var steps [chunkRows - 1]int64
 	for col := range rows[0] {
-		least := rows[1][col] - rows[0][col]
+		least, most := int64(math.MaxInt64), int64(math.MinInt64)
 		for i := range steps {
 			step := rows[i+1][col] - rows[i][col]
-			steps[i], least = uint64(step), min(least, step)
+			steps[i], least, most = step, min(least, step), max(most, step)
 		}
-		unit, most := &powersOfTen[9], uint64(0)
-		for i := range steps {
-			steps[i] -= uint64(least)
-			most = max(most, steps[i])
-			for unit.divide(steps[i]) > unit.most {
-				unit = &powersOfTen[unit.zeros-1]
+		unit := powersOfTen[9]
+		for i := 0; least != most && i < len(steps); i++ {
+			for unit.divide(uint64(steps[i]-least)) > unit.most {
+				unit = powersOfTen[unit.zeros-1]
 			}
 		}
-		width := (bits.Len64(unit.divide(most)) + 7) / 8
+		width := (bits.Len64(unit.divide(uint64(most-least))) + 7) / 8
 		for _, v := range [...]int64{rows[0][col], least, int64(unit.value), int64(width)} {
 			b = binary.AppendVarint(b, v)
 		}
 		for i := 0; width > 0 && i < len(steps); i++ {
-			b = binary.LittleEndian.AppendUint64(b, unit.divide(steps[i]))[:len(b)+width]
+			b = binary.LittleEndian.AppendUint64(b, unit.divide(uint64(steps[i]-least)))[:len(b)+width]
 		}
 	}
 	return binary.LittleEndian.AppendUint64(b, 0) // expand loads eight bytes at a time
@@ -126,7 +125,7 @@ var powersOfTen = func() (all [10]powerOfTen) {
 }()
 
 // divide returns v divided by p, or more than p.most if there is a remainder.
-func (p *powerOfTen) divide(v uint64) uint64 { return bits.RotateLeft64(v*p.inverse, -p.zeros) }
+func (p powerOfTen) divide(v uint64) uint64 { return bits.RotateLeft64(v*p.inverse, -p.zeros) }
 
 // expand is the inverse of compress.
 func expand(rows *[chunkRows]packedRow, b []byte) {
@@ -139,10 +138,12 @@ func expand(rows *[chunkRows]packedRow, b []byte) {
 		v, least, unit, width := head[0], head[1], head[2], head[3]
 		mask := uint64(1)<<(8*width) - 1
 		rows[0][col] = v
-		for i := 1; i < chunkRows; i++ {
-			v += least + unit*int64(binary.LittleEndian.Uint64(b)&mask)
-			rows[i][col], b = v, b[width:]
+		at := int64(0)
+		for i := 1; i < chunkRows; i, at = i+1, at+width {
+			v += least + unit*int64(binary.LittleEndian.Uint64(b[at:at+8])&mask)
+			rows[i][col] = v
 		}
+		b = b[at:]
 	}
 }
 

@@ -137,6 +137,7 @@ func (r *runner) build(log *slog.Logger) (err error) {
 	}
 	env := PaperEnv(r.sys, r.settings.Seed, log, exchange, nil, nil)
 	env.Disk, env.Port = memDisk{journal.NewMemFS(r.settings.Seed)}, rejectReader{env.Port, r.tally.noteReject}
+	env.Trips = &unreadTrips{}
 	r.connectFeeds(&env)
 	if !r.polled {
 		r.usePoller(&env)
@@ -197,6 +198,9 @@ func (r *runner) usePoller(env *node.Env) {
 // connectFeeds adds the channel to the node, and lets a strategy get the current books after a
 // restart or a gap, as on a live node.
 func (r *runner) connectFeeds(env *node.Env) {
+	if h, ok := r.channel.(*historyChannel); ok {
+		env.UpdateBoard = h.updateBoard
+	}
 	var strategies []feeds.Subscriber
 	env.Feeds = func(n *node.Node, subscribers node.Subscribers) (_ []supervision.Child, err error) {
 		if strategies, err = subscribers(0); err != nil {

@@ -48,6 +48,8 @@ type Tracker struct {
 	equity, exposure market.Notional
 	now              market.Timestamp
 	started          bool
+	sampled          bool    // equity and exposure are unchanged since the last sample
+	equityNow        float64 // equity at the last sample
 
 	drawdown    drawdown
 	days        dailyReturns
@@ -180,22 +182,31 @@ func (t *Tracker) revalue(h *holding) {
 	t.equity = m.add(t.equity, m.sub(pnl, h.pnl))
 	t.exposure = m.add(t.exposure, m.sub(worth, h.worth))
 	h.pnl, h.worth, h.unmarked = pnl, worth, false
+	t.sampled = false
 }
 
 // sample records the equity at the end of the current timestamp.
 func (t *Tracker) sample() {
+	if !t.sampled {
+		t.updateExtremes()
+	}
+	t.days.add(t.now, t.equityNow)
+	if t.equityCurve != nil {
+		t.equityCurve.add(Point{t.now, t.equityNow})
+		t.drawdownCurve.add(Point{t.now, t.drawdown.below(&t.math, t.equity)})
+	}
+}
+
+// updateExtremes records a new equity and exposure.
+func (t *Tracker) updateExtremes() {
 	equity := toFloat(t.equity)
-	below := t.drawdown.add(&t.math, t.equity)
-	t.days.add(t.now, equity)
+	t.equityNow, t.sampled = equity, true
+	t.drawdown.add(&t.math, t.equity)
 	t.maxExposure = t.maxExposure.Max(t.exposure)
 	if equity > 0 {
 		t.maxLeverage = max(t.maxLeverage, toFloat(t.exposure)/equity)
 	} else {
 		t.depleted = true
-	}
-	if t.equityCurve != nil {
-		t.equityCurve.add(Point{t.now, equity})
-		t.drawdownCurve.add(Point{t.now, below})
 	}
 }
 
@@ -221,17 +232,22 @@ func (t *Tracker) Finish() (Result, error) {
 // largest ratio may belong to different falls.
 type drawdown struct {
 	peak, amount market.Notional
+	fall         market.Notional // the largest since peak
 	ratio        float64
 }
 
-// add returns how far equity is below its peak, as a ratio of the peak.
-func (d *drawdown) add(m *arithmetic, equity market.Notional) float64 {
+func (d *drawdown) add(m *arithmetic, equity market.Notional) {
 	if equity.Cmp(d.peak) >= 0 {
-		d.peak = equity
+		d.peak, d.fall = equity, market.Notional{}
+	} else if fall := m.sub(d.peak, equity); fall.Cmp(d.fall) > 0 {
+		d.fall, d.amount, d.ratio = fall, d.amount.Max(fall), max(d.ratio, d.below(m, equity))
+	}
+}
+
+// below returns how far equity is below the peak, as a ratio of the peak.
+func (d *drawdown) below(m *arithmetic, equity market.Notional) float64 {
+	if equity.Cmp(d.peak) >= 0 {
 		return 0
 	}
-	fall := m.sub(d.peak, equity)
-	ratio := toFloat(fall) / toFloat(d.peak)
-	d.amount, d.ratio = d.amount.Max(fall), max(d.ratio, ratio)
-	return ratio
+	return toFloat(m.sub(d.peak, equity)) / toFloat(d.peak)
 }

@@ -19,8 +19,8 @@ const earliest = market.Timestamp(math.MinInt64)
 // Paper is a paper trading venue. It fills orders against recorded market data: order books,
 // quotes, trades or bars. It has the same sessions, sequence numbers and audit log as [Engine], and
 // sets Report.Paper. A request arrives at Request.Sent plus the configured latency. Paper remembers
-// only the last Config.Store finished orders. See docs/reference/fill-model.md for when and at what
-// price orders fill.
+// only the last Config.Store finished orders, and with [Paper.HistoryFeed] only those of the last
+// hour. See docs/reference/fill-model.md for when and at what price orders fill.
 //
 // Paper implements Port through its Venue. Orders and market data must come from one goroutine.
 // Without an Exchange actor, the caller must call Tick at the time that Next returns.
@@ -41,7 +41,7 @@ type paperCore struct {
 
 	decided  market.Timestamp // when the request being processed was sent, or 0
 	expiry   market.Timestamp // time of the latest timer for day orders
-	finished []*order         // oldest first
+	finished []finishedOrder  // oldest first
 	inBar    barMatch         // reused for each bar
 }
 

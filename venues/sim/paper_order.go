@@ -176,13 +176,24 @@ func (c *paperCore) dropImmediate(d *recordedBook, why string) {
 	}
 }
 
-// remove deletes a finished order from its book, and forgets the oldest finished order if there are
-// too many.
+// finishedOrder is an order that the venue still answers requests about.
+type finishedOrder struct {
+	*order
+	at market.Timestamp
+}
+
+// historyMemory is how long a venue on historical data remembers a finished order. No session is
+// lost there, so a later request cannot occur, and small maps stay in the processor's cache.
+const historyMemory = market.Timestamp(time.Hour)
+
+// remove deletes a finished order from its book, and forgets the finished orders that are too old
+// or too many.
 func (c *paperCore) remove(o *order) {
 	c.books[o.sym].drop(o)
-	if c.finished = append(c.finished, o); len(c.finished) > c.cfg.Store {
-		c.forget(c.finished[0])
-		c.finished[0], c.finished = nil, c.finished[1:]
+	c.finished = append(c.finished, finishedOrder{o, c.now})
+	for len(c.finished) > c.cfg.Store || c.history && c.now-c.finished[0].at > historyMemory {
+		c.forget(c.finished[0].order)
+		c.finished[0], c.finished = finishedOrder{}, c.finished[1:]
 	}
 }
 
