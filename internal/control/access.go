@@ -43,8 +43,8 @@ func (s *Server) viewer(next func(http.ResponseWriter, *http.Request, identity))
 func (s *Server) requireRole(role Role, next func(http.ResponseWriter, *http.Request, identity)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		id, problem := s.authenticate(r)
-		if problem == nil && !id.may(role) {
-			problem = forbidden(http.StatusForbidden, "%s does not have the role %s", id.name, role)
+		if problem == nil {
+			problem = anyOf{role}.check(id)
 		}
 		if problem == nil {
 			problem = sameOrigin(r)

@@ -32,7 +32,7 @@ func (s *Server) backupRoutes(mux *http.ServeMux) {
 	}
 	running := make(chan struct{}, 1)
 	mux.HandleFunc("POST /api/v1/backups", s.limit(s.all, func(w http.ResponseWriter, r *http.Request, p *slot) {
-		id, problem := s.mutator(r, func(i identity) bool { return i.may(Admin) })
+		id, problem := s.mutator(r, anyOf{Admin})
 		a := s.beginAction(r, id)
 		if problem == nil {
 			body, _ := io.ReadAll(io.LimitReader(r.Body, maxBody)) // a partial body fails to decode

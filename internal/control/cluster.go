@@ -34,16 +34,15 @@ type TransferRequest struct {
 
 // clusterRoutes registers the cluster endpoints.
 func (s *Server) clusterRoutes(mux *http.ServeMux) {
-	admin := func(i identity) bool { return i.may(Admin) }
-	mux.HandleFunc("POST /api/v1/cluster/members", s.limit(s.all, s.mutate(admin, func(ctx context.Context, m mutation) (int, any, error) {
+	mux.HandleFunc("POST /api/v1/cluster/members", s.limit(s.all, s.mutate(anyOf{Admin}, func(ctx context.Context, m mutation) (int, any, error) {
 		var r MemberRequest
 		return changeCluster(ctx, m, &r, func() string { return r.Reason }, func(ctx context.Context) (any, error) { return s.node.AddMember(ctx, r) })
 	})))
-	mux.HandleFunc("POST /api/v1/cluster/members/{id}/remove", s.limit(s.all, s.mutate(admin, func(ctx context.Context, m mutation) (int, any, error) {
+	mux.HandleFunc("POST /api/v1/cluster/members/{id}/remove", s.limit(s.all, s.mutate(anyOf{Admin}, func(ctx context.Context, m mutation) (int, any, error) {
 		r := LeaveRequest{ID: m.pathID}
 		return changeCluster(ctx, m, &r, func() string { return r.Reason }, func(ctx context.Context) (any, error) { return s.node.RemoveMember(ctx, r) })
 	})))
-	mux.HandleFunc("POST /api/v1/cluster/transfer", s.limit(s.all, s.mutate(admin, func(ctx context.Context, m mutation) (int, any, error) {
+	mux.HandleFunc("POST /api/v1/cluster/transfer", s.limit(s.all, s.mutate(anyOf{Admin}, func(ctx context.Context, m mutation) (int, any, error) {
 		var r TransferRequest
 		return changeCluster(ctx, m, &r, func() string { return r.Reason }, func(ctx context.Context) (any, error) { return s.node.Transfer(ctx, r) })
 	})))

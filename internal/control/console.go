@@ -21,8 +21,7 @@ func (s *Server) consoleRoutes(mux *http.ServeMux) {
 	if s.cfg.Demo == nil {
 		return
 	}
-	trader := func(i identity) bool { return i.may(Trader) }
-	mux.HandleFunc("POST /console/demo/crash", s.limit(s.all, s.mutate(trader, func(_ context.Context, m mutation) (int, any, error) {
+	mux.HandleFunc("POST /console/demo/crash", s.limit(s.all, s.mutate(anyOf{Trader}, func(_ context.Context, m mutation) (int, any, error) {
 		var r DumpRequest
 		if err := decodeStrict(m.body, &r); err != nil {
 			return 0, nil, err
@@ -32,7 +31,7 @@ func (s *Server) consoleRoutes(mux *http.ServeMux) {
 		}
 		return http.StatusOK, struct{}{}, nil
 	})))
-	mux.HandleFunc("POST /console/demo/cut-feed", s.limit(s.all, s.mutate(trader, func(context.Context, mutation) (int, any, error) {
+	mux.HandleFunc("POST /console/demo/cut-feed", s.limit(s.all, s.mutate(anyOf{Trader}, func(context.Context, mutation) (int, any, error) {
 		s.cfg.Demo.CutFeed()
 		return http.StatusOK, struct{}{}, nil
 	})))

@@ -17,6 +17,7 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/failshut/failshut/internal/audit"
@@ -239,10 +240,22 @@ func (i identity) may(role Role) bool {
 	return role == Viewer && len(i.roles) > 0
 }
 
-// mayTrip is true for every role above Viewer: stopping trading needs less privilege than resuming
-// it.
-func (i identity) mayTrip() bool {
-	return i.may(Trader) || i.may(Risk) || i.may(Admin)
+// anyOf lists the roles that allow a request. One of them is enough.
+type anyOf []Role
+
+// stoppers is every role above Viewer: stopping trading needs less privilege than resuming it.
+var stoppers = anyOf{Trader, Risk, Admin}
+
+// check returns a refusal that names the roles, unless the caller has one of them.
+func (roles anyOf) check(id identity) *Problem {
+	if slices.ContainsFunc(roles, id.may) {
+		return nil
+	}
+	names := make([]string, len(roles))
+	for i, r := range roles {
+		names[i] = string(r)
+	}
+	return forbidden(http.StatusForbidden, "%s does not have the role %s", id.name, strings.Join(names, " or "))
 }
 
 // byToken finds the token's owner. It compares every digest in constant time to prevent timing

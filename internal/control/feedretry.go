@@ -37,5 +37,5 @@ func (s *Server) feedRoutes(mux *http.ServeMux) {
 		answer, err := node.RetryFeed(r)
 		return http.StatusOK, answer, err
 	}
-	mux.HandleFunc("POST /api/v1/feeds/retry", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, retry)))
+	mux.HandleFunc("POST /api/v1/feeds/retry", s.limit(s.all, s.mutate(anyOf{Risk}, retry)))
 }

@@ -44,5 +44,5 @@ func (s *Server) accountRoutes(mux *http.ServeMux) {
 		answer, err := node.Fence(ctx, r)
 		return doneOr202(answer), answer, err
 	}
-	mux.HandleFunc("POST /api/v1/accounts/fence", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, fence)))
+	mux.HandleFunc("POST /api/v1/accounts/fence", s.limit(s.all, s.mutate(anyOf{Risk}, fence)))
 }

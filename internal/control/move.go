@@ -37,12 +37,11 @@ func (s *Server) moveRoutes(mux *http.ServeMux) {
 	if !ok {
 		return
 	}
-	admin := func(i identity) bool { return i.may(Admin) }
-	mux.HandleFunc("POST /api/v1/accounts/move", s.limit(s.all, s.mutate(admin, func(ctx context.Context, m mutation) (int, any, error) {
+	mux.HandleFunc("POST /api/v1/accounts/move", s.limit(s.all, s.mutate(anyOf{Admin}, func(ctx context.Context, m mutation) (int, any, error) {
 		var r MoveRequest
 		return handOver(ctx, m, &r, &r.Reason, func(ctx context.Context) (any, bool, error) { return node.Move(ctx, r) })
 	})))
-	mux.HandleFunc("POST /api/v1/node/drain", s.limit(s.all, s.mutate(admin, func(ctx context.Context, m mutation) (int, any, error) {
+	mux.HandleFunc("POST /api/v1/node/drain", s.limit(s.all, s.mutate(anyOf{Admin}, func(ctx context.Context, m mutation) (int, any, error) {
 		var r DrainRequest
 		return handOver(ctx, m, &r, &r.Reason, node.Drain)
 	})))

@@ -26,21 +26,21 @@ type change func(ctx context.Context, m mutation) (status int, answer any, err e
 // mutate returns a handler that checks the caller, origin, idempotency key and body, and then calls
 // do. A repeated key gets the first response. The change continues if the client disconnects, so
 // that a retry finds its result.
-func (s *Server) mutate(may func(identity) bool, do change) slotHandler {
-	return s.handlePost(may, do, s.executeOnce)
+func (s *Server) mutate(roles anyOf, do change) slotHandler {
+	return s.handlePost(roles, do, s.executeOnce)
 }
 
 // auditedRead is like mutate, but for read-only requests. It does not cache responses.
-func (s *Server) auditedRead(may func(identity) bool, do change) slotHandler {
-	return s.handlePost(may, do, s.execute)
+func (s *Server) auditedRead(roles anyOf, do change) slotHandler {
+	return s.handlePost(roles, do, s.execute)
 }
 
 // executor runs a change, with or without the idempotency cache.
 type executor func(ctx context.Context, key string, m mutation, do change) (int, []byte, *Problem)
 
-func (s *Server) handlePost(may func(identity) bool, do change, by executor) slotHandler {
+func (s *Server) handlePost(roles anyOf, do change, by executor) slotHandler {
 	return func(w http.ResponseWriter, r *http.Request, p *slot) {
-		id, problem := s.mutator(r, may)
+		id, problem := s.mutator(r, roles)
 		ctx, cancel := mutationContext(r)
 		defer cancel()
 		a := s.beginAction(r, id)
@@ -74,10 +74,10 @@ func (s *Server) handlePost(may func(identity) bool, do change, by executor) slo
 	}
 }
 
-func (s *Server) mutator(r *http.Request, may func(identity) bool) (identity, *Problem) {
+func (s *Server) mutator(r *http.Request, roles anyOf) (identity, *Problem) {
 	id, problem := s.authenticate(r)
-	if problem == nil && !may(id) {
-		problem = forbidden(http.StatusForbidden, "%s does not have a role that allows this request", id.name)
+	if problem == nil {
+		problem = roles.check(id)
 	}
 	if problem == nil {
 		problem = sameOrigin(r)

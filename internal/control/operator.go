@@ -67,13 +67,12 @@ func (s *Server) operatorRoutes(mux *http.ServeMux) {
 	if !ok {
 		return
 	}
-	risk := func(i identity) bool { return i.may(Risk) }
 	mux.HandleFunc("GET /api/v1/strategies", s.query(func(*http.Request) (any, bool, error) { return node.Strategies(), true, nil }))
-	mux.HandleFunc("POST /api/v1/strategies/{id}/stop", s.limit(s.all, s.mutate(identity.mayTrip, operate(node.StopStrategy))))
-	mux.HandleFunc("POST /api/v1/strategies/{id}/start", s.limit(s.all, s.mutate(risk, operate(node.StartStrategy))))
-	mux.HandleFunc("POST /api/v1/strategies/{id}/params", s.limit(s.all, s.mutate(risk, operate(node.SetParams))))
-	mux.HandleFunc("POST /api/v1/orders/{id}/cancel", s.limit(s.all, s.mutate(identity.mayTrip, operate(node.CancelOrder))))
-	mux.HandleFunc("POST /api/v1/flatten", s.limit(s.all, s.mutate(risk, operate(node.Flatten))))
+	mux.HandleFunc("POST /api/v1/strategies/{id}/stop", s.limit(s.all, s.mutate(stoppers, operate(node.StopStrategy))))
+	mux.HandleFunc("POST /api/v1/strategies/{id}/start", s.limit(s.all, s.mutate(anyOf{Risk}, operate(node.StartStrategy))))
+	mux.HandleFunc("POST /api/v1/strategies/{id}/params", s.limit(s.all, s.mutate(anyOf{Risk}, operate(node.SetParams))))
+	mux.HandleFunc("POST /api/v1/orders/{id}/cancel", s.limit(s.all, s.mutate(stoppers, operate(node.CancelOrder))))
+	mux.HandleFunc("POST /api/v1/flatten", s.limit(s.all, s.mutate(anyOf{Risk}, operate(node.Flatten))))
 }
 
 // operate decodes and validates a request for do, and bounds its duration.

@@ -40,5 +40,5 @@ func (s *Server) sessionRoutes(mux *http.ServeMux) {
 		answer, err := node.ResetSession(r)
 		return http.StatusOK, answer, err
 	}
-	mux.HandleFunc("POST /api/v1/sessions/reset", s.limit(s.all, s.mutate(func(i identity) bool { return i.may(Risk) }, reset)))
+	mux.HandleFunc("POST /api/v1/sessions/reset", s.limit(s.all, s.mutate(anyOf{Risk}, reset)))
 }

@@ -74,7 +74,7 @@ func TestPositionAdjustmentIsDurableAndCheckedAgainstVenue(t *testing.T) {
 		{"split with quantity", command("--id X --split 2:1 --qty 1"), 2, "cannot be combined"},
 		{"unknown symbol", command("--id X --split 2:1 --symbol ACNE"), 2, "ACNE"},
 		{"unknown strategy", command("--id X --qty 1 --price 1 --strategy cros1"), 2, "cros1"},
-		{"viewer role", append(command("--id X --split 2:1"), "--addr", "http://"+anonymous), 5, "does not have a role"},
+		{"viewer role", append(command("--id X --split 2:1"), "--addr", "http://"+anonymous), 5, "does not have the role risk"},
 	} {
 		e.check(t)
 	}
