@@ -23,7 +23,7 @@ func (n *Node) AttachAdmin(server supervision.Child, cert *control.ServerTLS, mo
 const observeEvery = 100 * time.Millisecond
 
 // observer wakes waiting admin requests periodically, so that they need no timers of their own. It
-// also samples the time-based metrics.
+// also samples the time-based metrics, and confirms the trips that no request waits for.
 func (n *Node) observer() supervision.Child {
 	c := supervision.DefaultChild("observer", func(_ context.Context, b *supervision.StartContext) error {
 		b.Run(func(ctx context.Context, out actors.Outside) error {
@@ -31,6 +31,7 @@ func (n *Node) observer() supervision.Child {
 				if err := out.Until(ctx, out.Now().Add(observeEvery)); err != nil {
 					return err
 				}
+				n.confirmTrips()
 				n.changes.notify()
 				n.Monitor.Sample()
 			}

@@ -197,12 +197,13 @@ func (n *Node) modeChanged(k risk.Scope, from, to risk.Mode, why risk.Code) {
 // leave working orders alone. Order managers also poll the closed scopes, which covers orders that
 // the venue reports later.
 func (n *Node) onTrip(l risk.Latch) {
+	n.unconfirmed.LoadOrStore(l.ID, n.Now())
 	if p := n.peers.Load(); p != nil {
 		p.begun(l.ID)
 		p.sendTrip(l)
 	}
 	for _, a := range n.OwnedAccounts() {
-		if l.Scope.Account != risk.All && l.Scope.Account != string(a.plan.Account) {
+		if !a.inScope(l.Scope) {
 			continue
 		}
 		scope := orders.Scope{}

@@ -142,6 +142,7 @@ type Node struct {
 	streams        map[string]*eventStream // by strategy
 	boot           atomic.Pointer[bootFailure]
 	changes        changeNotifier
+	unconfirmed    sync.Map // risk.Reading by trip ID: when this process learned of the trip
 	stopping       atomic.Bool
 	pathLabels     atomic.Pointer[telemetry.PathLabels]
 	crashes        crashRecords
@@ -199,6 +200,9 @@ func New(p *nodeplan.Plan, w Env, h Hooks) (*Node, error) {
 	})
 	if err != nil {
 		return nil, fmt.Errorf("create the risk engine: %w", err)
+	}
+	for _, l := range n.Risk.Latches() {
+		n.unconfirmed.Store(l.ID, risk.Reading{}) // restored, so any reconciliation by this process is later
 	}
 	for i := range p.Strategies {
 		s := &p.Strategies[i]

@@ -15,7 +15,7 @@ func (n *Node) AwaitTrip(ctx context.Context, l risk.Latch, at risk.Reading) []T
 	for {
 		rung := n.changes.next()
 		nodes := n.tripNodes(l, at)
-		if !slices.ContainsFunc(nodes, func(n TripNode) bool { return n.State == TripPending }) {
+		if !anyPending(nodes) {
 			return nodes
 		}
 		select {
@@ -24,6 +24,36 @@ func (n *Node) AwaitTrip(ctx context.Context, l risk.Latch, at risk.Reading) []T
 			return n.tripNodes(l, at)
 		}
 	}
+}
+
+// confirmTrips records the trips that have taken effect at the venue, including restored and
+// automatic ones and those of other nodes. A node with no account in a trip's scope has nothing to
+// verify itself, so it waits for the other nodes.
+func (n *Node) confirmTrips() {
+	for id, at := range n.unconfirmed.Range {
+		latches := n.Risk.Latches()
+		i := slices.IndexFunc(latches, func(l risk.Latch) bool { return l.ID == id })
+		if i < 0 { // reset
+			n.unconfirmed.Delete(id)
+			continue
+		}
+		l, nodes := latches[i], n.tripNodes(latches[i], at.(risk.Reading))
+		if slices.ContainsFunc(n.OwnedAccounts(), func(a *Account) bool { return a.inScope(l.Scope) }) {
+			nodes = nodes[:1]
+		}
+		if !anyPending(nodes) {
+			n.Risk.Confirm(l.ID)
+			n.unconfirmed.Delete(id)
+		}
+	}
+}
+
+func anyPending(nodes []TripNode) bool {
+	return slices.ContainsFunc(nodes, func(n TripNode) bool { return n.State == TripPending })
+}
+
+func (a *Account) inScope(k risk.Scope) bool {
+	return k.Account == risk.All || k.Account == string(a.plan.Account)
 }
 
 // tripNodes returns each node's progress on a trip.
@@ -47,7 +77,7 @@ func (n *Node) tripNodes(l risk.Latch, at risk.Reading) []TripNode {
 // CLOSED, has no live orders.
 func (n *Node) tripComplete(scope risk.Scope, mode risk.Mode, at risk.Reading) bool {
 	for _, a := range n.OwnedAccounts() {
-		if scope.Account != risk.All && scope.Account != string(a.plan.Account) {
+		if !a.inScope(scope) {
 			continue
 		}
 		s := a.Status()
