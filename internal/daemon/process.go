@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -134,6 +135,7 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	if err != nil {
 		return err
 	}
+	announceOperatorChanges(n, c.Progress)
 	access.Backup = func(ctx context.Context, w io.Writer) error { return writeBackup(ctx, w, n, c.Dir) }
 	mode, err := strconv.ParseUint(cmp.Or(c.Socket.Mode, "0600"), 8, 32)
 	if err != nil {
@@ -184,6 +186,19 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	n.AttachAdmin(ControlChild(server, s.service), c.TLS, monitors...)
 	s.node = n
 	return n.Start(ctx)
+}
+
+// announceOperatorChanges reports the saved stops and parameters, which the config file does not show.
+func announceOperatorChanges(n *node.Node, progress func(format string, args ...any)) {
+	for _, s := range n.Plan().Strategies {
+		if stops := n.Stops(s.Name); len(stops) > 0 {
+			progress("strategy %s: stopped by %s (%q); resume it with `failshut strategy start %[1]s`",
+				s.Name, stops[0].By, strings.TrimPrefix(stops[0].Reason, node.StopPrefix))
+		}
+		if text := n.Overrides().Of(s.Name); text != "" {
+			progress("strategy %s: parameters overridden with %s; undo that with `failshut strategy set %[1]s --clear`", s.Name, text)
+		}
+	}
 }
 
 // Admin returns the TCP address of the admin API.

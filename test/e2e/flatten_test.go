@@ -158,6 +158,12 @@ func TestOperatorControlsStrategyAndFlattensTrippedFirm(t *testing.T) {
 	h.kill(h.node)
 	h.run()
 	h.node.until(t, "gate: OPEN")
+	for _, want := range []string{"strategy first: stopped by ", `("lunch")`, "strategy first: parameters overridden with {"} {
+		if !strings.Contains(h.node.seen.String(), want) {
+			t.Errorf("the node's startup output lacks %q:\n%s", want, h.node.seen.String())
+		}
+	}
+	h.awaitOutput("gate", `"state":"CONFIRMED"`) // the restored stop, which no request waits for
 	h.expect("strategy list", 0, `"status":"stopped"`, `"stop_reason":"lunch"`, `"params":{"qty":"25"}`)
 	if tree := run(h.args("tree")...).stdout; strings.Contains(tree, "first") {
 		t.Errorf("the stopped strategy runs:\n%s", tree)
