@@ -23,14 +23,17 @@ type archive struct {
 	pages []*page // by number; blotters share the slice, so it is only appended to or replaced
 	index keyIndex
 	due   uint64 // value of Machine.created at which compact runs next
+
+	nextGroup uint64 // where moveNextGroup continues
 }
 
 // page holds closed orders whose serial number divided by pageOrders is number. It is immutable.
 type page struct {
 	number    uint64
-	data      []byte
-	overs     []int64 // the values of order.over, kept apart because each new day changes them
-	firstExec uint64  // lowest arrival number of an execution that is not carried forward
+	data      []byte     // valid only while the page is reachable; do not keep parts of it
+	block     *pageBlock // owns data; nil if data is on the heap
+	overs     []int64    // the values of order.over, kept apart because each new day changes them
+	firstExec uint64     // lowest arrival number of an execution that is not carried forward
 }
 
 const noExecution = math.MaxUint64
@@ -49,6 +52,7 @@ func (a *archive) search(number uint64) (int, bool) {
 func (m *Machine) compact() {
 	if m.compactionDue() && m.packBefore((m.created-recentOrders)/pageOrders*pageOrders) {
 		m.archive.due = m.created + pageOrders
+		m.archive.moveNextGroup()
 	}
 }
 

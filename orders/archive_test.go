@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
-	"runtime"
 	"slices"
 	"strconv"
 	"testing"
@@ -172,22 +171,27 @@ func TestReplayPacksOlderOrders(t *testing.T) {
 	}
 }
 
-// BenchmarkClosedOrders reports the state machine's memory for each filled order, and the time to
-// read all of them, as a strategy's restart does.
+// BenchmarkClosedOrders reports the time to read all filled orders, as a strategy's restart does.
 func BenchmarkClosedOrders(b *testing.B) {
 	const n = 200_000
-	heap := func() float64 {
-		var s runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&s)
-		return float64(s.HeapAlloc)
-	}
-	before := heap()
 	m := filledOrders(n)
-	size := (heap() - before) / n
 	for b.Loop() {
 		m.ExecutionsOf(strategy)
 	}
-	b.ReportMetric(size, "live-B/order")
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/n, "read-ns/order")
+}
+
+// A restored machine must not depend on the checkpoint's buffer, which its owner reuses.
+func TestRestoredPagesOutliveTheirCheckpoint(t *testing.T) {
+	m := filledOrders(6_000)
+	state := m.Encoded()
+	restored, err := m.Loaded(state)
+	if err != nil {
+		t.Fatal(err)
+	}
+	clear(state)
+	if restored.Digest() != m.Digest() || m.PackedOffHeap() != 4_096 || restored.PackedOffHeap() != m.Packed() {
+		t.Errorf("%d orders are outside the heap, and %d after a restore; want one group, then all %d, with the same digest",
+			m.PackedOffHeap(), restored.PackedOffHeap(), m.Packed())
+	}
 }

@@ -2,6 +2,7 @@ package orders
 
 import (
 	"encoding/binary"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -72,7 +73,9 @@ func (r *pageReader) decode(p *page) ([]*order, error) {
 	if len(orders) == 0 {
 		c.Failf("no orders")
 	}
-	return orders, c.End(errState)
+	err := c.End(errState)
+	runtime.KeepAlive(p)
+	return orders, err
 }
 
 // pageCoder reads or writes the orders of a page. Bits are stored eight to a byte, ahead of the

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"hash/maphash"
 	"iter"
+	"runtime"
 	"slices"
+
+	"github.com/failshut/failshut/internal/offheap"
 )
 
 // archiveKey is the hash of a value by which a packed order can be looked up.
@@ -30,9 +33,36 @@ func keyOf[T comparable](kind keyKind, v T) archiveKey {
 
 // keyIndex finds the pages that may hold a key, in six bytes per key. The low bits of the key
 // select a sorted bucket. Entries stay while their page exists, even if the order has left it.
-type keyIndex struct{ buckets [][]indexEntry }
+type keyIndex struct{ shards []indexShard }
 
-const indexBuckets = 1024
+const (
+	indexShards  = 32
+	shardBuckets = 32
+)
+
+// indexShard holds buckets of equal capacity in one block outside the Go heap. Shards grow one at a
+// time, so that no single call copies the whole index.
+type indexShard struct {
+	buckets [shardBuckets][]indexEntry
+	memory  *offheap.Block
+}
+
+// bucket returns the bucket of k and its shard, which must stay reachable while the bucket is used.
+func (x *keyIndex) bucket(k archiveKey) (*[]indexEntry, *indexShard) {
+	s := &x.shards[k%indexShards]
+	return &s.buckets[k/indexShards%shardBuckets], s
+}
+
+// grow enlarges every bucket. The step is small, because unused capacity is resident too.
+func (s *indexShard) grow() {
+	size := cap(s.buckets[0]) + cap(s.buckets[0])/8 + 20
+	entries, memory := offheap.Make[indexEntry](size * shardBuckets)
+	for i, b := range s.buckets {
+		s.buckets[i] = append(entries[i*size:i*size:(i+1)*size], b...)
+	}
+	s.memory.Free()
+	s.memory = memory
+}
 
 // indexEntry holds the high half of a key, and the low 16 bits of a page number.
 type indexEntry struct{ high, low, page uint16 }
@@ -46,8 +76,8 @@ func (k archiveKey) entry(page uint64) indexEntry {
 
 // addPage adds the keys of packed orders.
 func (x *keyIndex) addPage(page uint64, orders []*order) {
-	if x.buckets == nil {
-		x.buckets = make([][]indexEntry, indexBuckets)
+	if x.shards == nil {
+		x.shards = make([]indexShard, indexShards)
 	}
 	for _, o := range orders {
 		for id := range o.clientIDs {
@@ -68,27 +98,29 @@ func (x *keyIndex) addPage(page uint64, orders []*order) {
 }
 
 func (x *keyIndex) add(k archiveKey, page uint64) {
-	b, e := x.buckets[k%indexBuckets], k.entry(page)
-	at, present := slices.BinarySearchFunc(b, e, indexEntry.compare)
-	if present {
-		return
+	b, s := x.bucket(k)
+	if at, present := slices.BinarySearchFunc(*b, k.entry(page), indexEntry.compare); !present {
+		if len(*b) == cap(*b) {
+			s.grow()
+		}
+		*b = slices.Insert(*b, at, k.entry(page))
 	}
-	if len(b) == cap(b) { // append would leave up to half of the space unused
-		b = append(slices.Grow([]indexEntry(nil), len(b)+len(b)/16+8), b...)
-	}
-	x.buckets[k%indexBuckets] = slices.Insert(b, at, e)
+	runtime.KeepAlive(s)
 }
 
-// pagesOf yields the low 16 bits of the number of each page that may hold k.
+// pagesOf yields the low 16 bits of the number of each page that may hold k. The index must not
+// change meanwhile.
 func (x *keyIndex) pagesOf(k archiveKey) iter.Seq[uint16] {
 	return func(yield func(uint16) bool) {
-		b, want := x.buckets[k%indexBuckets], k.entry(0)
-		at, _ := slices.BinarySearchFunc(b, want, indexEntry.compare)
-		for _, e := range b[at:] {
+		b, s := x.bucket(k)
+		want := k.entry(0)
+		at, _ := slices.BinarySearchFunc(*b, want, indexEntry.compare)
+		for _, e := range (*b)[at:] {
 			if e.high != want.high || e.low != want.low || !yield(e.page) {
-				return
+				break
 			}
 		}
+		runtime.KeepAlive(s)
 	}
 }
 
@@ -98,7 +130,11 @@ func (x *keyIndex) keepOnly(pages []*page) {
 	for _, p := range pages {
 		kept[uint16(p.number)] = true
 	}
-	for i, b := range x.buckets {
-		x.buckets[i] = slices.DeleteFunc(b, func(e indexEntry) bool { return !kept[e.page] })
+	for i := range x.shards {
+		buckets := &x.shards[i].buckets
+		for j, b := range buckets {
+			buckets[j] = slices.DeleteFunc(b, func(e indexEntry) bool { return !kept[e.page] })
+		}
 	}
+	runtime.KeepAlive(x)
 }

@@ -113,7 +113,9 @@ func (c *Checkpoint) Parts(size int) iter.Seq2[[]byte, error] {
 		var buf []byte
 		for _, a := range c.Accounts() {
 			buf = c.accounts[a].encode(buf[:0])
-			if err := newAccountState(c.optionsOf(a)).load(buf); err != nil {
+			decoded := newAccountState(c.optionsOf(a))
+			decoded.verifyOnly = true
+			if err := decoded.load(buf); err != nil {
 				yield(nil, fmt.Errorf("account %s: %w", a, err))
 				return
 			}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"runtime"
 	"slices"
 
 	"github.com/failshut/failshut/internal/binenc"
@@ -31,6 +32,10 @@ var (
 type accountState struct {
 	m      *Machine
 	nextIn map[string]uint64
+
+	// verifyOnly makes load leave the pages in its input, without an index. The state is then good
+	// only for its digest.
+	verifyOnly bool
 }
 
 func newAccountState(o Options) *accountState {
@@ -51,8 +56,16 @@ func isOrders(r journal.Record) bool { return r.Kind >= KindIntent && r.Kind <= 
 // three. The digest verifies decoding; the checksum also covers fields that the digest omits.
 const sumSize = sha256.Size
 
+// orderSizeGuess is enough for most encoded orders, with their keys.
+const orderSizeGuess = 512
+
 // encode appends the whole state to buf, which is empty.
 func (p *accountState) encode(buf []byte) []byte {
+	size := 0
+	for _, page := range p.m.archive.pages {
+		size += len(page.data) + 32
+	}
+	buf = slices.Grow(buf, size+orderSizeGuess*len(p.m.orders)) // growing in steps would copy all pages several times
 	s := stateCoder{coder: coder{binenc.Codec{Buf: append(buf, stateVersion)}}, at: map[*order]int64{nil: -1}}
 	for i, o := range p.m.orders {
 		s.at[o] = int64(i)
@@ -88,7 +101,7 @@ func (p *accountState) load(b []byte) error {
 
 // read decodes the fields of a state of the given version.
 func (p *accountState) read(version byte, b []byte) error {
-	s := stateCoder{coder: coder{binenc.Codec{Buf: b, Reading: true}}}
+	s := stateCoder{coder: coder{binenc.Codec{Buf: b, Reading: true}}, verifyOnly: p.verifyOnly}
 	s.state(p)
 	if version == oldestStateVersion {
 		p.m.upgradeVersion4()
@@ -118,6 +131,9 @@ func (p *accountState) read(version byte, b []byte) error {
 		}
 	}
 	p.m.restoreKeys()
+	if !p.verifyOnly {
+		p.m.archive.moveAllGroups()
+	}
 	return nil
 }
 
@@ -141,6 +157,8 @@ type stateCoder struct {
 	at     map[*order]int64 // used when writing
 	orders []*order         // used when reading
 	pages  pageReader
+
+	verifyOnly bool // see accountState
 }
 
 func (s *stateCoder) state(p *accountState) {
@@ -253,16 +271,21 @@ func (s *stateCoder) sinceVersion7(m *Machine) {
 	}
 }
 
-// page reads or writes a page. Reading also validates it and adds its keys to m's index.
+// page reads or writes a page. Reading also validates it and adds its keys to m's index, and
+// leaves its data in the input.
 func (s *stateCoder) page(p *page, m *Machine) {
 	s.uint(&p.number)
 	list(s, &p.overs, s.int)
-	if n := s.Len(len(p.data)); s.Reading {
-		p.data = make([]byte, n)
-	}
-	if s.Fixed(p.data); !s.Reading || s.Err != nil {
+	n := s.Len(len(p.data))
+	if !s.Reading {
+		s.Fixed(p.data)
+		runtime.KeepAlive(p)
 		return
 	}
+	if s.Err != nil {
+		return
+	}
+	p.data, s.Buf = s.Buf[:n], s.Buf[n:]
 	orders, err := s.pages.decode(p)
 	if err != nil {
 		s.Failf("page %d: %w", p.number, err)
@@ -272,7 +295,9 @@ func (s *stateCoder) page(p *page, m *Machine) {
 		m.opt.progress()
 	}
 	p.firstExec = firstExecOf(orders)
-	m.archive.index.addPage(p.number, orders)
+	if !s.verifyOnly {
+		m.archive.index.addPage(p.number, orders)
+	}
 }
 
 // upgradeVersion4 derives the fields that version 4 lacks. It kept neither type nor CumQty of a

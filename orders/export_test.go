@@ -79,6 +79,7 @@ func differ(at string, a, b reflect.Value, seen map[[2]uintptr]bool) string {
 		for i := range a.NumField() {
 			switch name := a.Type().Field(i).Name; name {
 			case "out", "opt": // what was answered last, and what was given
+			case "block": // where the data of a page is stored
 			case "seen": // has no fixed order: Differ compares it
 			case "execKeys", "replaceCauses", "ownsOID", "index": // derived from the Machine's maps and pages
 			default:
@@ -124,6 +125,7 @@ func differ(at string, a, b reflect.Value, seen map[[2]uintptr]bool) string {
 func (m *Machine) Pack() {
 	for !m.packBefore(m.created) {
 	}
+	m.archive.moveNextGroup()
 }
 
 // Pack is Machine.Pack as a tick does it.
@@ -144,9 +146,22 @@ func (m *Machine) Packed() (n int) {
 }
 
 // Checkpointed returns the machine that a checkpoint of m restores.
-func (m *Machine) Checkpointed() (*Machine, error) {
+func (m *Machine) Checkpointed() (*Machine, error) { return m.Loaded(m.Encoded()) }
+
+// Loaded returns a machine with the options of m and the given checkpoint state.
+func (m *Machine) Loaded(state []byte) (*Machine, error) {
 	p := newAccountState(m.opt)
-	return p.m, p.load(m.Encoded())
+	return p.m, p.load(state)
+}
+
+// PackedOffHeap returns the number of packed orders that are outside the Go heap.
+func (m *Machine) PackedOffHeap() (n int) {
+	for _, p := range m.archive.pages {
+		if p.block != nil {
+			n += len(new(pageReader).read(p))
+		}
+	}
+	return n
 }
 
 // DifferUnpacked unpacks all orders of a and names the first field in which one differs from b's.
