@@ -1,14 +1,14 @@
 package cluster
 
 import (
-	"errors"
 	"fmt"
 	"net"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/failshut/failshut/internal/connset"
 )
 
 const (
@@ -51,7 +51,7 @@ type streams struct {
 }
 
 func newStreams(w Wire, log hclog.Logger) streams {
-	c := &conns{wire: w, open: map[*conn]bool{}}
+	c := &conns{wire: w}
 	return streams{conns: c, NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: c, MaxPool: poolMax, Timeout: callMax, MaxRPCsInFlight: 1, Logger: log,
 	})}
@@ -60,52 +60,21 @@ func newStreams(w Wire, log hclog.Logger) streams {
 // Close closes the listener and every connection.
 func (s streams) Close() error {
 	err := s.NetworkTransport.Close()
-	s.conns.end()
+	s.conns.open.Close()
 	return err
 }
 
 // conns adapts a Wire to raft.StreamLayer and tracks the open connections.
 type conns struct {
 	wire Wire
-	mu   sync.Mutex
-	open map[*conn]bool // nil after shutdown
-}
-
-type conn struct {
-	net.Conn
-	of *conns
-}
-
-// Close closes the connection.
-func (c *conn) Close() error {
-	c.of.mu.Lock()
-	delete(c.of.open, c)
-	c.of.mu.Unlock()
-	return c.Conn.Close()
+	open connset.Set
 }
 
 func (c *conns) keep(n net.Conn, err error) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.open == nil {
-		return nil, errors.Join(net.ErrClosed, n.Close())
-	}
-	k := &conn{n, c}
-	c.open[k] = true
-	return k, nil
-}
-
-func (c *conns) end() {
-	c.mu.Lock()
-	open := c.open
-	c.open = nil
-	c.mu.Unlock()
-	for k := range open {
-		_ = k.Conn.Close() // A close error is of no use during shutdown.
-	}
+	return c.open.Add(n)
 }
 
 // Accept implements raft.StreamLayer.

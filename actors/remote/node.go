@@ -64,7 +64,7 @@ func Start(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("remote: %w", err)
 	}
-	n.listener = &listener{Listener: socket, open: map[*accepted]struct{}{}}
+	n.listener = newListener(socket)
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
 	n.server = grpc.NewServer(
 		grpc.Creds(n.serverCredentials()),

@@ -19,6 +19,7 @@ var layers = []struct {
 	{"internal/papers", 0},
 	{"internal/binenc", 0},
 	{"internal/offheap", 0},
+	{"internal/connset", 0},
 	{"internal/texttable", 0},
 	{"internal/meter", 0},
 	{"examples/internal/demo", 14},
