@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"sync"
@@ -19,10 +20,7 @@ const (
 	maxBackoff = time.Second
 )
 
-var (
-	errSilent   = errors.New("the peer did not respond in time")
-	errRejected = errors.New("the peer rejected or ended the connection")
-)
+var errRejected = errors.New("the peer rejected or ended the connection")
 
 // keepConnected connects to the peer, again and again, until it is removed or the node closes.
 func (p *peer) keepConnected() {
@@ -48,13 +46,17 @@ func (p *peer) connect() error {
 	}
 	defer func() { _ = conn.Close() }()
 	ctx, end := context.WithCancelCause(p.ctx)
-	s := &session{peer: p, silence: time.AfterFunc(p.node.connectTimeout(), func() { end(errSilent) })}
-	defer s.silence.Stop()
-	if err := s.open(ctx, conn); err != nil {
+	endAfter := func(d time.Duration) *time.Timer {
+		return time.AfterFunc(d, func() { end(fmt.Errorf("the peer did not respond within %s", d)) })
+	}
+	s, handshake := &session{peer: p}, endAfter(p.node.connectTimeout())
+	err = s.open(ctx, conn)
+	if handshake.Stop(); err != nil {
 		end(err)
 		return context.Cause(ctx)
 	}
-	s.alive()
+	s.silence = endAfter(p.node.cfg.Timeout)
+	defer s.silence.Stop()
 	p.markUp()
 	var reader sync.WaitGroup
 	reader.Go(func() { end(s.read()) })
