@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 
 	"github.com/failshut/failshut/internal/control"
@@ -38,32 +37,20 @@ func (svc *Service) Fence(ctx context.Context, r control.FenceRequest) (any, err
 	if r.Account == "" || r.Node == "" {
 		return nil, badValue("account and node are required")
 	}
-	result := make(chan risk.FenceResult, 1)
-	err := svc.n.Risk.Tell(risk.Fence{
-		Request: risk.FenceRequest{Account: market.Account(r.Account), Node: r.Node, Who: r.Person},
-		Done: func(x risk.FenceResult) {
-			select {
-			case result <- x:
-			default: // already answered
-			}
-		},
-	})
+	request := risk.FenceRequest{Account: market.Account(r.Account), Node: r.Node, Who: r.Person}
+	x, err := askRisk(ctx, svc.n.Risk, "nothing was changed", "the account may or may not have moved",
+		func(done func(risk.FenceResult)) risk.Message { return risk.Fence{Request: request, Done: done} })
 	if err != nil {
-		return nil, &control.Problem{Status: http.StatusServiceUnavailable, Code: "busy", Message: "the risk engine is unavailable; nothing was changed: " + err.Error(), Exit: 6}
+		return nil, err
 	}
-	select {
-	case x := <-result:
-		if x.Err != nil {
-			return nil, refusedBy(x.Err)
-		}
-		a := fenceResponse{Schema: control.FenceSchema, Account: r.Account, Fenced: r.Node, Owner: r.Node, Approval: approvalOf(x.Pending)}
-		if !a.Waits() {
-			a.Owner = svc.n.Plan().Node
-		}
-		return a, nil
-	case <-ctx.Done():
-		return nil, &control.Problem{Status: http.StatusGatewayTimeout, Code: "unreachable", Message: "timed out waiting for the replicated log; the account may or may not have moved", Exit: 4}
+	if x.Err != nil {
+		return nil, refusedBy(x.Err)
 	}
+	a := fenceResponse{Schema: control.FenceSchema, Account: r.Account, Fenced: r.Node, Owner: r.Node, Approval: approvalOf(x.Pending)}
+	if !a.Waits() {
+		a.Owner = svc.n.Plan().Node
+	}
+	return a, nil
 }
 
 const awaitsFence = "account %[1]s is not traded, because its node %[2]s has failed; any open orders stay at the venue. To take it over, " +

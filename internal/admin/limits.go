@@ -107,32 +107,20 @@ func (svc *Service) SetLimit(ctx context.Context, r control.LimitRequest) (any, 
 	if r.DryRun {
 		return svc.wouldSet(limit, expect)
 	}
-	answer := make(chan risk.LimitResult, 1)
-	err = svc.n.Risk.Tell(risk.SetLimit{
-		Request: risk.LimitRequest{Limit: limit, Reason: r.Reason, By: by(r.Who, r.By), Who: r.Person, Expect: expect, For: time.Duration(r.ForMS) * time.Millisecond},
-		Done: func(x risk.LimitResult) {
-			select {
-			case answer <- x:
-			default: // already answered
-			}
-		},
-	})
+	request := risk.LimitRequest{Limit: limit, Reason: r.Reason, By: by(r.Who, r.By), Who: r.Person, Expect: expect, For: time.Duration(r.ForMS) * time.Millisecond}
+	x, err := askRisk(ctx, svc.n.Risk, "no limit was changed", "the limit may or may not have changed",
+		func(done func(risk.LimitResult)) risk.Message { return risk.SetLimit{Request: request, Done: done} })
 	if err != nil {
-		return nil, &control.Problem{Status: http.StatusServiceUnavailable, Code: "busy", Message: "the risk engine is unavailable; no limit was changed: " + err.Error(), Exit: 6}
+		return nil, err
 	}
-	select {
-	case x := <-answer:
-		if x.Err != nil {
-			return nil, svc.limitRejected(limit, x.Err)
-		}
-		a := limitSet("applied", limit, x.Old, x.HadOld, x.Revision, x.Index)
-		if a.Approval = approvalOf(x.Pending); a.Approval != nil {
-			a.State = "pending_approval"
-		}
-		return a, nil
-	case <-ctx.Done():
-		return nil, &control.Problem{Status: http.StatusGatewayTimeout, Code: "unreachable", Message: "timed out waiting for the replicated log; the limit may or may not have changed", Exit: 4}
+	if x.Err != nil {
+		return nil, svc.limitRejected(limit, x.Err)
 	}
+	a := limitSet("applied", limit, x.Old, x.HadOld, x.Revision, x.Index)
+	if a.Approval = approvalOf(x.Pending); a.Approval != nil {
+		a.State = "pending_approval"
+	}
+	return a, nil
 }
 
 // checkLimitScope rejects a new limit whose scope has an unknown name. A misspelt limit would

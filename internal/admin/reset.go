@@ -52,28 +52,16 @@ func (svc *Service) Reset(ctx context.Context, r control.ResetRequest) (any, err
 	if err != nil {
 		return nil, err
 	}
-	answer := make(chan risk.ResetResult, 1)
-	err = svc.n.Risk.Tell(risk.Reset{
-		Request: risk.ResetRequest{Scope: scope, IDs: r.Trips, Reason: r.Reason, By: by(r.Who, r.By), Who: r.Person, Expect: expect},
-		Done: func(x risk.ResetResult) {
-			select {
-			case answer <- x:
-			default: // already answered
-			}
-		},
-	})
+	request := risk.ResetRequest{Scope: scope, IDs: r.Trips, Reason: r.Reason, By: by(r.Who, r.By), Who: r.Person, Expect: expect}
+	x, err := askRisk(ctx, svc.n.Risk, "nothing was reset", "the reset may or may not have been applied",
+		func(done func(risk.ResetResult)) risk.Message { return risk.Reset{Request: request, Done: done} })
 	if err != nil {
-		return nil, &control.Problem{Status: http.StatusServiceUnavailable, Code: "busy", Message: "the risk engine is unavailable; nothing was reset: " + err.Error(), Exit: 6}
+		return nil, err
 	}
-	select {
-	case x := <-answer:
-		if x.Err != nil {
-			return nil, refusedBy(svc.whyNot(r, x.Err))
-		}
-		return svc.resetResponse(scope, x), nil
-	case <-ctx.Done():
-		return nil, &control.Problem{Status: http.StatusGatewayTimeout, Code: "unreachable", Message: "timed out waiting for the replicated log; the reset may or may not have been applied", Exit: 4}
+	if x.Err != nil {
+		return nil, refusedBy(svc.whyNot(r, x.Err))
 	}
+	return svc.resetResponse(scope, x), nil
 }
 
 // refusedBy converts a ledger rejection to an API error. Approving one's own request gives status
