@@ -166,7 +166,7 @@ func (c JournalConfig) syncEvery(ctx context.Context, name string, interval time
 		}
 		took.Record(time.Since(begin).Nanoseconds())
 		if interval > 0 {
-			_ = pause(ctx, time.Until(m.Began.Add(time.Duration(n+1)*interval))) //nolint:gosec // n is small; the loop checks ctx
+			_ = meter.Pause(ctx, time.Until(m.Began.Add(time.Duration(n+1)*interval))) //nolint:gosec // n is small; the loop checks ctx
 		}
 	}
 	row := stopRow(m, max(1, n))

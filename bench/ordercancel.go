@@ -150,18 +150,9 @@ func (c DeskConfig) openOrders(ctx context.Context, r *rig) error {
 				return err
 			}
 		}
-		if err := pause(ctx, 150*time.Millisecond); err != nil { // wait for the account status to update
+		if err := meter.Pause(ctx, 150*time.Millisecond); err != nil { // wait for the account status to update
 			return err
 		}
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
 	}
 }
 

@@ -3,151 +3,161 @@ package bench
 import (
 	"context"
 	"flag"
-	"log/slog"
-	"maps"
-	"math"
-	"path/filepath"
-	"runtime"
+	"fmt"
+	"os"
+	"runtime/debug"
 	"slices"
-	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/bench/internal/tickrig"
 	"github.com/failshut/failshut/internal/config"
-	"github.com/failshut/failshut/internal/daemon"
-	"github.com/failshut/failshut/internal/node"
+	"github.com/failshut/failshut/internal/meter"
 	"github.com/failshut/failshut/internal/nodeplan"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/strategy"
 )
 
-// By default, measuring starts once the strategy's list of 32,768 recent executions is full, and
-// covers one cycle of that list.
-var (
-	ordersBefore   = flag.Int("orders-before", 36_000, "filled orders before BenchmarkClosedOrderMemory starts to measure")
-	ordersMeasured = flag.Int("orders-measured", 16_384, "filled orders that BenchmarkClosedOrderMemory measures")
+// The default spans two journal checkpoints. In a shorter run, the few megabytes that the first one
+// adds for good weigh more.
+var ordersFilled = flag.Int("orders", 360_000, "orders that BenchmarkClosedOrderMemory fills")
+
+const (
+	// By then the node's bounded buffers are full, such as a strategy's 32,768 recent executions.
+	ordersUnmeasured = 40_000
+	ordersPerSample  = 1_000
+	ordersInFlight   = 64 // they share journal syncs
 )
 
-// flipper buys one share and sells it again, as fast as its orders end.
-type flipper struct{}
+// alternator keeps ordersInFlight limit orders working. It buys a stock of shares, and then buys and
+// sells in turn. Each order has a triggering event of its own, and a random price.
+type alternator struct {
+	filled *atomic.Int64
+	sell   bool
+}
 
-func (f *flipper) OnQuote(c *strategy.Context, _ feeds.Quote) error { return f.trade(c) }
+func (s *alternator) OnStart(c *strategy.Context, _ strategy.Start) error {
+	c.Every("refill", 10*time.Millisecond) // starts trading, and resumes it after refusals
+	return nil
+}
 
-func (f *flipper) OnOrder(c *strategy.Context, _ strategy.OrderEvent) error { return f.trade(c) }
+func (s *alternator) OnTimer(c *strategy.Context, _ strategy.Timer) error { return s.place(c) }
 
-func (*flipper) trade(c *strategy.Context) error {
-	switch {
-	case len(c.Working(benchInstrument)) > 0:
-	case c.Position(benchInstrument).Qty > 0:
-		c.Sell(benchInstrument, market.Unit)
-	default:
-		c.Buy(benchInstrument, market.Unit)
+func (s *alternator) OnFill(c *strategy.Context, _ strategy.Fill) error {
+	s.filled.Add(1)
+	return s.place(c)
+}
+
+func (s *alternator) place(c *strategy.Context) error {
+	const cent, mid = 10_000_000, 100_000_000_000
+	i, away := c.Instruments()[0], market.Price(1+c.Rand().IntN(50))*cent
+	if len(c.Working(i)) >= ordersInFlight {
+		return nil
+	}
+	if s.sell = !s.sell && c.Position(i).Qty > 2*ordersInFlight*market.Unit; s.sell {
+		c.Sell(i, market.Unit, strategy.Limit(mid+away))
+	} else {
+		c.Buy(i, market.Unit, strategy.Limit(mid-away))
 	}
 	return nil
 }
 
-// BenchmarkClosedOrderMemory reports how much a node's live heap grows with each filled order. The
-// node runs a strategy and trades over FIX, with metrics, tracing and a journal on disk. The
-// simulated exchange is in the same process, so the heap profile is used to leave it out.
+// BenchmarkClosedOrderMemory reports how much a node's resident memory grows with each filled order,
+// with Go's default garbage collector settings. The node runs a strategy and trades over FIX, with
+// metrics, tracing and a journal on disk. The venue is another process.
+//
+// resident-B/order is the lasting growth. peak-B/order is the growth up to the highest sample, which
+// falls within a checkpoint, when the node holds a second copy of its orders.
 func BenchmarkClosedOrderMemory(b *testing.B) {
-	defer func(rate int) { runtime.MemProfileRate = rate }(runtime.MemProfileRate)
-	runtime.MemProfileRate = profileRate
-	d := openFlipper(b)
-	heapAt := func(fills int) (map[string]float64, float64) {
-		for d.Fills() < uint64(fills) {
-			if err := pause(b.Context(), 10*time.Millisecond); err != nil {
-				b.Fatal(err)
-			}
-		}
-		return liveHeapByPackage(), float64(d.Fills())
+	if _, err := residentBytes(); err != nil {
+		b.Skip(err)
 	}
-	before, from := heapAt(*ordersBefore)
-	after, to := heapAt(int(from) + *ordersMeasured)
-	total := 0.0
-	for _, name := range slices.Sorted(maps.Keys(after)) {
-		growth := (after[name] - before[name]) / (to - from)
-		if total += growth; math.Abs(growth) >= 2 {
-			b.Logf("%7.1f bytes an order in %s", growth, name)
+	if *ordersFilled < 2*ordersUnmeasured {
+		b.Fatalf("-orders is %d, want at least %d", *ordersFilled, 2*ordersUnmeasured)
+	}
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	await := startAlternator(b)
+	var resident []float64
+	for n := ordersUnmeasured; n <= *ordersFilled; n += ordersPerSample {
+		await(n)
+		size, err := residentBytes()
+		if err != nil {
+			b.Fatal(err)
+		}
+		if resident = append(resident, size); n%ordersUnmeasured == 0 {
+			b.Logf("%7d orders: %5.1f MiB", n, size/(1<<20))
 		}
 	}
-	b.ReportMetric(total, "live-B/order")
+	peak := slices.Index(resident, slices.Max(resident[1:]))
+	b.ReportMetric(medianSlope(resident)/ordersPerSample, "resident-B/order")
+	b.ReportMetric((resident[peak]-resident[0])/float64(peak*ordersPerSample), "peak-B/order")
 	b.ReportMetric(0, "ns/op")
 }
 
-func openFlipper(b *testing.B) *daemon.Demo {
-	nodeFile, venueFile, err := exampleFiles("fix")
+// startAlternator starts a venue and a node that trades until b ends. It returns a function that
+// waits for a number of fills.
+func startAlternator(b *testing.B) (await func(fills int)) {
+	cfg := shortTick(b)
+	venue, err := tickrig.StartVenue(context.WithoutCancel(b.Context()), cfg.Venue)
 	if err != nil {
 		b.Fatal(err)
 	}
-	raiseLimits(nodeFile)
-	nodeFile.Node.Orders.AnswerAfter = 5 * time.Second // a request's timer is kept this long
-	nodeFile.Node.Strategies = nodeFile.Node.Strategies[:1]
-	nodeFile.Node.Strategies[0].Use, nodeFile.Node.Strategies[0].Params = "flipper", config.Raw{}
-	venueFile.Exchange.Faults = nil
-	metrics, hooks := node.NewMetrics()
-	d, err := daemon.OpenDemo(b.Context(), daemon.DemoConfig{
-		Node: nodeFile, Venue: venueFile, Seed: 1, Listen: "127.0.0.1:0", Dir: filepath.Join(b.TempDir(), "data"),
-		Defs: strategy.Defs{"flipper": strategy.Define("flipper", func() *flipper { return &flipper{} })},
-		Log:  slog.New(slog.DiscardHandler), Metrics: metrics, Hooks: hooks, Progress: func(string, ...any) {},
+	b.Cleanup(venue.Close)
+	var filled atomic.Int64
+	var refusal atomic.Pointer[error]
+	def := strategy.Define("tick", func() *alternator { return &alternator{filled: &filled} })
+	node, err := tickrig.StartNode(b.Context(), venue.Addresses, 0, tickrig.NodeConfig{
+		Mode: "journal", Dir: cfg.Dir, Strategy: &def, Fail: func(err error) { refusal.Store(&err) },
+		// At the default rate, the 2,048 traces that a node keeps would take 200,000 orders to collect.
+		Settings: "telemetry: {traces: {sample_bps: 1000}}",
 		Change: func(p *nodeplan.Plan) {
-			p.Rate, p.Risk.Controls.VenueRate, p.Orders.TTL = config.Rate{}, 0, time.Minute
-			p.Journal.Segment, p.Supervision.Watchdogs, p.Disk = 64*config.MiB, config.Timeouts{}, config.DiskWatch{}
+			cfg.change(p)
+			p.Journal.Segment, p.Journal.Floor = 64*config.MiB, 128*config.MiB // the default segment size
+			p.Risk.Controls.MaxAge, p.Risk.Controls.DuplicateWindow = time.Hour, time.Millisecond
+			p.Orders.AnswerAfter = 2 * time.Second // the default; a request's timer is kept this long
 		},
 	})
 	if err != nil {
 		b.Fatal(err)
 	}
 	b.Cleanup(func() {
-		d.Shutdown()
-		if _, err := d.Close(context.WithoutCancel(b.Context()), <-d.Ended()); err != nil {
+		if err := node.Close(); err != nil {
 			b.Error(err)
 		}
 	})
-	return d
-}
-
-const profileRate = 2048 // bytes per sample
-
-// liveHeapByPackage estimates the live bytes that each package of the node has allocated.
-func liveHeapByPackage() map[string]float64 {
-	runtime.GC()
-	runtime.GC() // the profile is one collection behind
-	records := make([]runtime.MemProfileRecord, 1<<15)
-	n, _ := runtime.MemProfile(records, false)
-	live := map[string]float64{}
-	for _, r := range records[:n] {
-		if name := allocator(r.Stack()); name != "" {
-			size := float64(r.AllocBytes) / float64(r.AllocObjects)
-			live[name] += float64(r.InUseBytes()) / (1 - math.Exp(-size/profileRate))
+	refusal.Store(new(error))
+	return func(fills int) {
+		ctx, cancel := context.WithTimeout(b.Context(), 5*time.Minute)
+		defer cancel()
+		for filled.Load() < int64(fills) {
+			if err := meter.Pause(ctx, 5*time.Millisecond); err != nil {
+				b.Fatalf("wait for fill %d: %v; last refusal: %v", fills, err, *refusal.Load())
+			}
 		}
 	}
-	return live
 }
 
-// allocator returns the innermost package of this module in a stack, or else the innermost package
-// of all. It returns "" for the exchange and for this benchmark.
-func allocator(stack []uintptr) (name string) {
-	const module = "github.com/failshut/failshut/"
-	innermost, frames := "", runtime.CallersFrames(stack)
-	for more := true; more; {
-		var f runtime.Frame
-		f, more = frames.Next()
-		path, ours := strings.CutPrefix(f.Function, module)
-		path, _, _ = strings.Cut(path, "[")
-		dir, last := filepath.Split(path)
-		last, _, _ = strings.Cut(last, ".")
-		switch pkg := dir + last; {
-		case pkg == "venues/sim", pkg == "venues/fix", pkg == "internal/simserver", strings.HasSuffix(path, "liveHeapByPackage"):
-			return ""
-		case ours && name == "":
-			name = pkg
-		case innermost == "" && pkg != "runtime":
-			innermost = pkg
+// residentBytes returns the resident set size of this process without mapped files. Those hold the
+// program's code, which the kernel loads and evicts at will. It needs Linux.
+func residentBytes() (float64, error) {
+	text, err := os.ReadFile("/proc/self/statm")
+	var total, resident, files int
+	if err == nil {
+		_, err = fmt.Sscan(string(text), &total, &resident, &files)
+	}
+	return float64((resident - files) * os.Getpagesize()), err
+}
+
+// medianSlope returns the median growth per step over all pairs of values (the Theil-Sen
+// estimator), which a short peak barely changes.
+func medianSlope(values []float64) float64 {
+	var slopes []float64
+	for i := range values {
+		for j := range i {
+			slopes = append(slopes, (values[i]-values[j])/float64(i-j))
 		}
 	}
-	if name == "" {
-		return "(" + innermost + ")"
-	}
-	return name
+	slices.Sort(slopes)
+	return slopes[len(slopes)/2]
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/cluster"
+	"github.com/failshut/failshut/internal/meter"
 )
 
 // counter is a state machine that counts committed commands.
@@ -140,7 +141,7 @@ func (r *raftRig) failover(ctx context.Context, leader int) (next int, took time
 		if time.Now().After(end) {
 			return 0, 0, fmt.Errorf("%w: the disconnected member did not rejoin within %v", ErrRaft, electionTimeout)
 		}
-		if err := pause(ctx, 20*time.Millisecond); err != nil {
+		if err := meter.Pause(ctx, 20*time.Millisecond); err != nil {
 			return 0, 0, err
 		}
 		for len(r.elections) > 0 { // the returning member may force another election

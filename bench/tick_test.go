@@ -20,7 +20,7 @@ func TestTickVenue(t *testing.T) {
 	}
 }
 
-func shortTick(t *testing.T) TickConfig {
+func shortTick(t testing.TB) TickConfig {
 	return TickConfig{
 		Venue: []string{os.Args[0], "-test.run=^TestTickVenue$"}, Dir: t.TempDir(), Rate: 200, Duration: 50 * time.Millisecond, Runs: 1,
 		change: func(p *nodeplan.Plan) { // a loaded machine must not close the gate

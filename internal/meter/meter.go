@@ -1,7 +1,8 @@
-// Package meter measures the time and allocations of the process for benchmarks.
+// Package meter measures the time and allocations of the process for benchmarks, and paces them.
 package meter
 
 import (
+	"context"
 	"runtime"
 	"syscall"
 	"time"
@@ -46,4 +47,14 @@ func cpuTime() time.Duration {
 		return 0
 	}
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+}
+
+// Pause waits for d, or returns the error of ctx.
+func Pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/fix44"
+	"github.com/failshut/failshut/internal/meter"
+	"github.com/failshut/failshut/market"
 )
 
 // CompIDs of the FIX session.
@@ -17,10 +19,12 @@ const (
 )
 
 // acceptor is the venue's side of a FIX 4.4 session. It records when each order arrives, and then
-// acknowledges and cancels it. The account never has open orders or positions.
+// acknowledges it. It cancels an immediate-or-cancel order and fills any other, so the account never
+// has open orders.
 type acceptor struct {
 	listener *net.TCPListener
 	seq      int // last outbound sequence number
+	position int // shares
 
 	mu      sync.Mutex
 	arrived []int64
@@ -78,21 +82,52 @@ func (a *acceptor) answer(m []byte, at int64) []byte {
 			fix44.TotNumReports: "0", fix44.LastRptRequested: "Y",
 		})
 	case fix44.MsgRequestForPositions:
-		return a.encode(fix44.MsgRequestForPositionsAck, fields{
-			fix44.PosReqID: fix44.Get(m, fix44.PosReqID), fix44.PosReqResult: fix44.NoPositionsFound,
-		})
+		return a.positions(fix44.Get(m, fix44.PosReqID))
 	case fix44.MsgNewOrderSingle:
 		a.mu.Lock()
 		a.arrived = append(a.arrived, at)
 		a.mu.Unlock()
-		const accepted, cancelled = "0", "4"
-		return append(a.report(m, accepted, fix44.Get(m, fix44.OrderQty)), a.report(m, cancelled, "0")...)
+		const accepted, cancelled, immediateOrCancel = "0", "4", "3"
+		ack := a.encode(fix44.MsgExecutionReport, a.report(m, accepted, fix44.Get(m, fix44.OrderQty)))
+		if fix44.Get(m, fix44.TimeInForce) == immediateOrCancel {
+			return append(ack, a.encode(fix44.MsgExecutionReport, a.report(m, cancelled, "0"))...)
+		}
+		return append(ack, a.fill(m)...)
 	}
 	return nil
 }
 
-// report returns an ExecutionReport on an order. state is both its ExecType and its OrdStatus.
-func (a *acceptor) report(order []byte, state, leaves string) []byte {
+// fill executes a whole order at its limit price.
+func (a *acceptor) fill(order []byte) []byte {
+	const filled, trade, buy = "2", "F", "1"
+	qty, price, body := fix44.Get(order, fix44.OrderQty), fix44.Get(order, fix44.Price), a.report(order, filled, "0")
+	body[fix44.ExecType] = trade
+	body[fix44.LastQty], body[fix44.CumQty], body[fix44.LastPx], body[fix44.AvgPx] = qty, qty, price, price
+	shares, _ := strconv.Atoi(qty) // the lot size is 1
+	if body[fix44.Side] != buy {
+		shares = -shares
+	}
+	a.position += shares
+	return a.encode(fix44.MsgExecutionReport, body)
+}
+
+// positions answers a RequestForPositions.
+func (a *acceptor) positions(request string) []byte {
+	if a.position == 0 {
+		return a.encode(fix44.MsgRequestForPositionsAck, map[int]string{fix44.PosReqID: request, fix44.PosReqResult: fix44.NoPositionsFound})
+	}
+	return a.encode(fix44.MsgPositionReport, map[int]string{
+		fix44.PosReqID: request, fix44.PosReqResult: "0", fix44.TotalNumPosReports: "1", fix44.Symbol: symbol,
+		fix44.SettlPrice: market.Price(bid).String(),
+	},
+		fix44.Field{Tag: fix44.NoPositions, Value: "1"},
+		fix44.Field{Tag: fix44.PosType, Value: fix44.TotalQty},
+		fix44.Field{Tag: fix44.LongQty, Value: strconv.Itoa(max(0, a.position))},
+		fix44.Field{Tag: fix44.ShortQty, Value: strconv.Itoa(max(0, -a.position))})
+}
+
+// report returns the body of an ExecutionReport. state is both its ExecType and its OrdStatus.
+func (a *acceptor) report(order []byte, state, leaves string) map[int]string {
 	body := map[int]string{
 		fix44.OrderID: "V" + fix44.Get(order, fix44.ClOrdID), fix44.ExecID: "E" + strconv.Itoa(a.seq),
 		fix44.ExecType: state, fix44.OrdStatus: state, fix44.LeavesQty: leaves, fix44.CumQty: "0", fix44.AvgPx: "0",
@@ -100,10 +135,11 @@ func (a *acceptor) report(order []byte, state, leaves string) []byte {
 	for _, tag := range []int{fix44.ClOrdID, fix44.Symbol, fix44.Side, fix44.OrderQty, fix44.Price} {
 		body[tag] = fix44.Get(order, tag)
 	}
-	return a.encode(fix44.MsgExecutionReport, body)
+	return body
 }
 
-func (a *acceptor) encode(kind string, body map[int]string) []byte {
+// encode returns the next message. The fields of a repeating group keep their order.
+func (a *acceptor) encode(kind string, body map[int]string, group ...fix44.Field) []byte {
 	a.seq++
 	fields := []fix44.Field{
 		{Tag: fix44.MsgType, Value: kind},
@@ -115,7 +151,7 @@ func (a *acceptor) encode(kind string, body map[int]string) []byte {
 	for tag, value := range body {
 		fields = append(fields, fix44.Field{Tag: tag, Value: value})
 	}
-	return fix44.Encode("FIX.4.4", fields)
+	return fix44.Encode("FIX.4.4", append(fields, group...))
 }
 
 // take waits up to timeout for n orders, and removes and returns the arrival times so far.
@@ -134,7 +170,7 @@ func until(ctx context.Context, holds func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for !holds() {
-		if err := pause(ctx, 5*time.Millisecond); err != nil {
+		if err := meter.Pause(ctx, 5*time.Millisecond); err != nil {
 			return err
 		}
 	}

@@ -42,6 +42,9 @@ type NodeConfig struct {
 	Dir    string               // an empty directory
 	Fail   func(error)          // called when the node refuses or drops an order
 	Change func(*nodeplan.Plan) // lets tests modify the plan; may be nil
+
+	Strategy *strategy.Def // replaces the strategy that answers trades; may be nil
+	Settings string        // more top-level keys for the node file
 }
 
 // StartNode starts a node as `failshut run` does, with metrics and tracing, and waits until it can
@@ -49,8 +52,12 @@ type NodeConfig struct {
 func StartNode(ctx context.Context, venue Addresses, ticks int, cfg NodeConfig) (*Client, error) {
 	var started atomic.Bool
 	defs := strategy.Defs{"tick": strategy.Define("tick", func() *buyer { return &buyer{started: &started} })}
+	if cfg.Strategy != nil {
+		defs["tick"] = *cfg.Strategy
+		started.Store(true)
+	}
 	text := strings.NewReplacer("$MODE", cfg.Mode, "$FIX", venue.FIX, "$FEED", venue.Feed, "$REQUEST", venue.Request).Replace(nodeFile)
-	file, dir := config.Read("node.yaml", []byte(text), defs), filepath.Join(cfg.Dir, "data")
+	file, dir := config.Read("node.yaml", []byte(text+cfg.Settings), defs), filepath.Join(cfg.Dir, "data")
 	if err := file.Err(); err != nil {
 		return nil, err
 	}

@@ -17,6 +17,7 @@ strategies:
 risk:
   first_open: auto
   preset: {name: standard, max_order_value: 25000, max_position_value: 50000000, max_daily_loss: 1000}
-  limits: # the benchmark sends similar orders, quickly and without a fill
-    - {scope: "+/*/*", submit_rate: 1000000, submit_burst: 1000000, max_order_to_trade: 100000000, max_open_orders: 100000}
+  limits: # the benchmarks send similar orders quickly, with no fills or with many
+    - {scope: "+/*/*", submit_rate: 1000000, submit_burst: 1000000, max_order_to_trade: 100000000, max_open_orders: 100000,
+       max_repeat_executions: 100000000}
     - {scope: "+/+/+", max_duplicates: 1000000}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/failshut/failshut/feeds/itch"
 	"github.com/failshut/failshut/feeds/mold"
+	"github.com/failshut/failshut/internal/meter"
 	"github.com/failshut/failshut/market"
 )
 
@@ -80,7 +81,7 @@ func (p *publisher) close() { _ = p.conn.Close() }
 // keepAlive sends heartbeats between runs. Until the first trade it repeats the opening packet,
 // because the client may not be listening yet.
 func (p *publisher) keepAlive(ctx context.Context) {
-	for pause(ctx, 50*time.Millisecond) == nil {
+	for meter.Pause(ctx, 50*time.Millisecond) == nil {
 		p.mu.Lock()
 		if p.trades == 0 {
 			_, _ = p.conn.WriteToUDPAddrPort(p.opening, p.to) // publish reports a broken socket
@@ -105,19 +106,9 @@ func (p *publisher) publish(ctx context.Context, r request) ([]int64, error) {
 		if _, err := p.conn.WriteToUDPAddrPort(packet, p.to); err != nil {
 			return nil, err
 		}
-		if err := pause(ctx, time.Until(start.Add(time.Duration(i+1)*time.Second/time.Duration(r.Rate)))); err != nil {
+		if err := meter.Pause(ctx, time.Until(start.Add(time.Duration(i+1)*time.Second/time.Duration(r.Rate)))); err != nil {
 			return nil, err
 		}
 	}
 	return sent, nil
-}
-
-// pause waits for d, or returns the error of ctx.
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }
