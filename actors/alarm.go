@@ -41,4 +41,35 @@ func (a *Alarm) Stop() {
 	ts.mu.Unlock()
 }
 
+// RunAlarm calls the function of a at once if that call would be the system's next step after the
+// current handler, and reports whether it did. The clock advances as it would for that step. A
+// simulation can thus give an actor a series of events within one message, for as long as nothing
+// else happens in between. Drive does not check its until function or its context meanwhile.
+func (c *Context[M]) RunAlarm(a *Alarm) bool { return a.runAfter(c.cell) }
+
+func (a *Alarm) runAfter(c *cell) bool {
+	s := a.sys
+	if c.sys != s || !c.awaitsMessages() || !s.ordered.idle() {
+		return false
+	}
+	ts := &s.timers
+	ts.mu.Lock()
+	due, seq := a.timer.pos == 0 && a.timer.when <= s.ordered.end, a.timer.seq
+	ts.mu.Unlock()
+	if !due {
+		return false
+	}
+	c.instant = max(c.instant, a.timer.when)
+	s.virtual.now.Store(c.instant)
+	if a.call(); a.timer.seq == seq { // it stayed in the heap, so that setting it again costs little
+		a.Stop()
+	}
+	return true
+}
+
+// awaitsMessages reports whether the actor accepts messages and has none to handle.
+func (c *cell) awaitsMessages() bool {
+	return c.phase == phaseLive && c.open.Load() && !c.lastQueue.Load() && c.due.Load() == 0 && !c.body.pending()
+}
+
 func (a *Alarm) expire(*timer, int64) func() { return a.call }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/actors"
+	"github.com/failshut/failshut/mailbox"
 )
 
 func TestAlarmsFireInOrderOfTimeThenOfSetting(t *testing.T) {
@@ -58,4 +59,89 @@ func ExampleSystem_NewAlarm() {
 	alarm.Set(time.Hour)
 	_ = s.Drive(context.Background(), nil)
 	// Output: rang after 1h0m0s
+}
+
+func TestRunAlarmRunsOnlyTheNextStep(t *testing.T) {
+	for name, tt := range map[string]struct {
+		before func(c *actors.Context[string], other actors.Ref[string])
+		limit  time.Duration // of Advance
+		want   []string
+	}{
+		"nothing else is due": {limit: time.Hour, want: []string{"alarm 2s", "ran true at 2s"}},
+		"beyond Advance":      {limit: time.Second, want: []string{"ran false at 0s"}},
+		"own message": {
+			before: func(c *actors.Context[string], _ actors.Ref[string]) { _ = c.Self().Tell("own") },
+			limit:  time.Hour, want: []string{"ran false at 0s", "own", "alarm 2s"},
+		},
+		"another actor has work": {
+			before: func(_ *actors.Context[string], other actors.Ref[string]) { _ = other.Tell("other") },
+			limit:  time.Hour, want: []string{"ran false at 0s", "other", "alarm 2s"},
+		},
+		"earlier timer": {
+			before: func(c *actors.Context[string], _ actors.Ref[string]) { c.After("t", time.Second, "timer") },
+			limit:  time.Hour, want: []string{"ran false at 0s", "timer", "alarm 2s"},
+		},
+		"timer set later for the same time": {
+			before: func(c *actors.Context[string], _ actors.Ref[string]) { c.After("t", 2*time.Second, "timer") },
+			limit:  time.Hour, want: []string{"alarm 2s", "ran true at 2s", "timer"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, err := actors.New(actors.Config{Name: "alarms", Clock: actors.Virtual(time.Unix(0, 0)), Dispatch: actors.Deterministic()})
+			if err != nil {
+				t.Fatal(err)
+			}
+			var got []string
+			alarm, _ := s.NewAlarm(func() { got = append(got, "alarm "+time.Duration(s.Mono()).String()) })
+			var refs [2]actors.Ref[string]
+			for n := range refs {
+				refs[n], err = actors.Spawn(s, actors.Spec[string]{
+					Name: actors.Name(fmt.Sprint("a", n)), Box: mailbox.One(8, mailbox.Reject),
+					Actor: actors.Func[string](func(c *actors.Context[string], m string) error {
+						if m == "go" {
+							if alarm.Set(2 * time.Second); tt.before != nil {
+								tt.before(c, refs[1])
+							}
+							ran := c.RunAlarm(alarm)
+							m = fmt.Sprintf("ran %t at %v", ran, time.Duration(c.Instant()))
+						}
+						got = append(got, m)
+						return nil
+					}),
+				})
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			if err := errors.Join(s.Advance(t.Context(), 0), refs[0].Tell("go"), s.Advance(t.Context(), tt.limit)); err != nil {
+				t.Fatal(err)
+			}
+			if !slices.Equal(got, tt.want) {
+				t.Errorf("steps = %q, want %q", got, tt.want)
+			}
+			alarm.Stop()
+			if err := s.Stop(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		})
+	}
+}
+
+func TestVirtualClockEqualsStartPlusElapsed(t *testing.T) {
+	for _, start := range []time.Time{{}, time.Unix(-1, 999_999_999).UTC(), time.Date(3000, 1, 1, 0, 0, 0, 7, time.FixedZone("east", 3600))} {
+		s, err := actors.New(actors.Config{Name: "clock", Clock: actors.Virtual(start), Dispatch: actors.Deterministic()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		const elapsed = 100*time.Hour + 999_999_999
+		if err := s.Advance(t.Context(), elapsed); err != nil {
+			t.Fatal(err)
+		}
+		if got, want := s.Now(), start.Add(elapsed); got.String() != want.String() || s.Instant(got) != int64(elapsed) {
+			t.Errorf("Now() = %v, instant %d; want %v, %d", got, s.Instant(got), want, elapsed)
+		}
+		if err := s.Stop(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
 }

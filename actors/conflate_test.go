@@ -231,3 +231,47 @@ func TestAGapOfThatPanicsIsACrash(t *testing.T) {
 		}
 	})
 }
+
+func TestTellDataConflatesAndReportsGapsLikeTell(t *testing.T) {
+	systems(t, actors.Config{}, func(t *testing.T, s *actors.System) {
+		to, reused := actors.Follow[update](s, "tape"), new(update)
+		tell := func(u update) error {
+			*reused = u
+			return to.TellData(reused, u.Description)
+		}
+		if err := tell(tradeOf(1)); !errors.Is(err, actors.ErrUnknown) {
+			t.Errorf("TellData() before Spawn = %v, want ErrUnknown", err)
+		}
+		_, w := spawnTape(t, s, 2, func(*actors.Context[update]) {
+			err := errors.Join(tell(quoteOf(1)), tell(quoteOf(2)), tell(tradeOf(3)))
+			if full := tell(tradeOf(4)); err != nil || !errors.Is(full, actors.ErrGapped) {
+				t.Errorf("TellData() = %v, and %v with a full mailbox; want nil and ErrGapped", err, full)
+			}
+		})
+		w.sees(t, s, "quote 2 +1", "gap 3-4 +0")
+	})
+}
+
+// inPlaceTape reports which of its methods received a message.
+type inPlaceTape struct{ tape }
+
+func (w inPlaceTape) ReceiveInPlace(_ *actors.Context[update], u *update) error {
+	w.saw <- "in place: " + u.text
+	return nil
+}
+
+func TestInPlaceReceiverGetsMessagesOfAPlainLane(t *testing.T) {
+	systems(t, actors.Config{}, func(t *testing.T, s *actors.System) {
+		w := inPlaceTape{tape{saw: make(chan string, 2)}}
+		ref, err := actors.Spawn(s, actors.Spec[update]{Name: "tape", Box: mailbox.One(8, mailbox.Reject), Actor: w})
+		if err != nil {
+			t.Fatal(err)
+		}
+		opened(t, s, ref)
+		second := quoteOf(2)
+		if err := errors.Join(ref.Tell(quoteOf(1)), actors.Follow[update](s, "tape").TellData(&second, second.Description)); err != nil {
+			t.Fatal(err)
+		}
+		w.sees(t, s, "in place: quote 1", "in place: quote 2")
+	})
+}

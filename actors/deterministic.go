@@ -21,6 +21,7 @@ type deterministic struct {
 	drawn   int        // random choices made so far
 	races   bool       // timers may fire ahead of runnable actors
 	waiting []*work    // coroutines blocked on a context other than their own, oldest first
+	end     int64      // the time up to which Drive or Advance runs
 }
 
 func newDeterministic(cfg Config) *deterministic {
@@ -76,6 +77,17 @@ func (d *deterministic) next() runnable {
 	}
 	d.mu.Unlock()
 	return r
+}
+
+// idle reports whether a timer is certain to be the next step.
+func (d *deterministic) idle() bool {
+	if d.races || slices.ContainsFunc(d.waiting, func(w *work) bool { return w.waitsFor.Err() != nil }) {
+		return false
+	}
+	d.mu.Lock()
+	n := d.queue.n
+	d.mu.Unlock()
+	return n == 0
 }
 
 func (d *deterministic) replace() {}
@@ -160,6 +172,7 @@ func goexits(next func() (struct{}, bool)) (lost bool) {
 
 // steps runs until no work is due at or before end.
 func (s *System) steps(ctx context.Context, until func() bool, end int64) error {
+	s.ordered.end = end
 	for n := 0; until == nil || !until(); n++ {
 		if n%driveCheckEvery == 0 && ctx.Err() != nil {
 			return context.Cause(ctx)

@@ -33,10 +33,13 @@ type timers struct {
 
 // arm schedules or reschedules t. The lock must be held.
 func (ts *timers) arm(t *timer, when int64) {
-	ts.disarm(t)
 	ts.seq++
-	t.when, t.seq, t.pos = when, ts.seq, len(ts.heap)
-	ts.heap = append(ts.heap, t)
+	t.when, t.seq = when, ts.seq
+	if t.pos < 0 {
+		t.pos, ts.heap = len(ts.heap), append(ts.heap, t)
+	} else {
+		ts.down(t.pos)
+	}
 	ts.up(t.pos)
 	if t.pos == 0 && ts.moved != nil {
 		ts.moved()

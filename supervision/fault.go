@@ -229,16 +229,20 @@ type faultableActor[M any] struct {
 
 // Receive triggers any pending fault and then forwards the message.
 func (g *faultableActor[M]) Receive(c *actors.Context[M], m M) error {
-	if err := g.b.triggerFault(); err != nil {
-		return err
+	if g.b.fault.Load() != 0 {
+		if err := g.b.triggerFault(); err != nil {
+			return err
+		}
 	}
 	return g.a.Receive(c, m)
 }
 
 // ReceiveInPlace is Receive without the copies of the message.
 func (g *faultableActor[M]) ReceiveInPlace(c *actors.Context[M], m *M) error {
-	if err := g.b.triggerFault(); err != nil {
-		return err
+	if g.b.fault.Load() != 0 {
+		if err := g.b.triggerFault(); err != nil {
+			return err
+		}
 	}
 	if g.inPlace != nil {
 		return g.inPlace.ReceiveInPlace(c, m)
@@ -246,11 +250,8 @@ func (g *faultableActor[M]) ReceiveInPlace(c *actors.Context[M], m *M) error {
 	return g.a.Receive(c, *m)
 }
 
-// triggerFault causes the fault that is waiting for the actor's next message, if any.
+// triggerFault causes the fault that is waiting for the actor's next message.
 func (b *StartContext) triggerFault() error {
-	if b.fault.Load() == 0 {
-		return nil
-	}
 	return b.tree.faults.trigger(Fault(b.fault.Swap(0)))
 }
 
