@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/failshut/failshut/actors"
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
 )
@@ -26,6 +27,18 @@ func (i *inlet) Bar(b feeds.Bar) {
 		i.out.packBar(at.place, &b)
 		_ = i.sendOut() // a full mailbox records a gap
 	}
+}
+
+// ReceiveBar handles b as if the strategy's Inlet had sent it. A backtest calls it instead of the
+// Inlet while the strategy's mailbox is empty and no other actor has work.
+func (s *shell) ReceiveBar(c *actors.Context[Message], b *feeds.Bar) error {
+	n, mine := s.places[b.Instrument]
+	if !mine || !s.cfg.Interest.Wants(feeds.Trades, b.Instrument) {
+		return nil
+	}
+	var m Message
+	m.packBar(uint16(n+1), b) //nolint:gosec // the number of contracts fits in 16 bits
+	return s.ReceiveInPlace(c, &m)
 }
 
 // midOf returns the mid price of q as a trade without quantity, and false if q has none.

@@ -48,6 +48,10 @@ type historyChannel struct {
 	playing   bool
 	ended     bool
 	failed    error
+
+	barsOnly bool       // the data is bars, and the only strategy takes nothing else from it
+	inRun    bool       // a barRunner is playing the current turn
+	handed   *feeds.Bar // the bar that it must deliver; may be nil
 }
 
 // series is the state of one symbol.
@@ -71,6 +75,8 @@ func (h *historyChannel) connect(r *runner, n *node.Node, strategies []feeds.Sub
 	for _, s := range strategies {
 		h.quotes, h.depths = h.quotes || s.Kinds&feeds.Quotes != 0, h.depths || s.Kinds&feeds.Depths != 0
 	}
+	h.barsOnly = h.data.Kind == history.Bars && len(r.plan.Strategies) == 1 && !r.plan.Strategies[0].NoFeeds &&
+		len(strategies) == 1 && strategies[0].Kinds == feeds.Trades && r.events == nil && !h.data.unbatched
 	selected := h.data.source.Symbols
 	for _, y := range h.data.summary.Symbols {
 		s := series{unquoted: y.Kind == history.Bars || y.Kind == history.Trades}
@@ -228,6 +234,10 @@ func (h *historyChannel) showBar() {
 	}
 	b := &h.bars[h.shown]
 	h.shown++
+	if h.inRun {
+		h.handed = &b.Bar
+		return
+	}
 	h.sendQuote(b.series)
 	h.readers.Bar(b.Bar)
 }

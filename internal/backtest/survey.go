@@ -40,6 +40,7 @@ type Data struct {
 	recording *recordingSurvey // nil for history files
 	summary   history.Summary  // of history files
 	cache     rowCache
+	unbatched bool          // every bar goes through the mailbox; set by tests
 	highest   market.Price  // of all prices
 	longest   time.Duration // of the longest bars
 }

@@ -378,6 +378,22 @@ func TestInjectedFillOfAStopIsAtItsStopPrice(t *testing.T) {
 	}
 }
 
+func TestPaperOnHistoryForgetsFinishedOrdersAfterAnHour(t *testing.T) {
+	for wait, known := range map[string]bool{"58m": true, "61m": false} {
+		w := &scripted{paperWorld: openPaper(t), placed: map[string]bool{}}
+		w.feed = w.paper.HistoryFeed()
+		for step := range strings.SplitSeq("bar 9 9 9 9; buy a 1; bar 9 9 9 9; wait "+wait+"; buy b 1; bar 9 9 9 9", ";") {
+			w.step(strings.Fields(step))
+		}
+		w.send("A1", sim.Request{Kind: sim.StatusRequest, ClOrdID: "a", Symbol: "ACME", Side: market.Buy})
+		w.pass(sim.PaperLatency)
+		reports := w.reports("A1")
+		if last := reports[len(reports)-1]; last.Type != sim.ExecStatus || (last.Status == sim.StatusFilled) != known {
+			t.Errorf("status after %s = %+v, want the order to be known: %t", wait, last, known)
+		}
+	}
+}
+
 func TestPaperMemoryDoesNotGrowWithFinishedOrders(t *testing.T) {
 	r := newBarRun(t, 1, 64, start)
 	heapAfter := func(orders int) int64 {
