@@ -12,8 +12,6 @@ import (
 // leaf is the state of the narrowest scope: one strategy in one instrument of an account. The gate
 // writes it, and other goroutines read the copy in out.
 type leaf struct {
-	// There can be hundreds of thousands of leaves. The garbage collector scans only up to the last
-	// pointer, so those come first.
 	line       *instrumentState
 	trader     *trader
 	flags      *leafFlags
@@ -156,14 +154,23 @@ func get(w *[2]atomic.Uint64) market.Notional {
 
 // snapshotLeaves returns a consistent copy of the leaves with a position or live orders, and of each
 // strategy's first leaf. It returns false if every attempt raced with an update.
-func (g *Gate) snapshotLeaves() (out []leafSnapshot, ok bool) {
+func (g *Gate) snapshotLeaves() ([]leafSnapshot, bool) {
+	return g.snapshot(func(f *leafFlags) uint64 { return f.exposed.Load() | f.first.Load() })
+}
+
+// snapshotExposed is like snapshotLeaves, but leaves out first leaves without exposure.
+func (g *Gate) snapshotExposed() ([]leafSnapshot, bool) {
+	return g.snapshot(func(f *leafFlags) uint64 { return f.exposed.Load() })
+}
+
+func (g *Gate) snapshot(pick func(*leafFlags) uint64) (out []leafSnapshot, ok bool) {
 	for range 64 {
 		before := g.turn.Load()
 		if before&1 == 1 {
 			continue
 		}
 		out = out[:0]
-		g.flagged(func(f *leafFlags) uint64 { return f.exposed.Load() | f.first.Load() }, func(l *leaf) {
+		g.flagged(pick, func(l *leaf) {
 			out = append(out, leafSnapshot{
 				l, market.Qty(l.out.pos.Load()), market.Qty(l.out.buys.Load()), market.Qty(l.out.sells.Load()),
 				get(&l.out.longCost), get(&l.out.shortCost), get(&l.out.long), get(&l.out.short),
@@ -218,9 +225,10 @@ func (g *Gate) leaf(strategy string, i market.Instrument) *leaf {
 	if l := g.find(strategy, i); l != nil {
 		return l
 	}
-	leaves := g.addLeaf(*g.leaves.Load(), strategy, i, false)
-	g.leaves.Store(&leaves) // readers of the shorter slice never see the new element
-	l := leaves[len(leaves)-1]
+	l, leaves := &leaf{}, *g.leaves.Load()
+	g.initLeaf(l, len(leaves), strategy, i)
+	leaves = append(leaves, l) // readers of the shorter slice never see the new element
+	g.leaves.Store(&leaves)
 	l.flagIfFirst()
 	g.engine.wake()
 	return l
@@ -233,14 +241,15 @@ func (g *Gate) entitle(all []Entitlement) {
 	for _, e := range all {
 		most += (len(e.Strategies) + len(e.Traders)) * len(e.Instruments)
 	}
-	leaves := make([]*leaf, 0, most)
+	// One block is much cheaper for the garbage collector to mark than as many objects.
+	block, leaves := make([]leaf, most), make([]*leaf, 0, most)
 	g.entitled = make(map[entitledLeaf]*leaf, most)
 	for _, e := range all {
 		for key := range e.leaves() {
 			if g.entitled[key] == nil {
-				leaves = g.addLeaf(leaves, key.strategy, key.instrument, true)
-				l := leaves[len(leaves)-1]
-				g.entitled[key] = l
+				l := &block[len(leaves)]
+				g.initLeaf(l, len(leaves), key.strategy, key.instrument)
+				l.entitled, g.entitled[key], leaves = true, l, append(leaves, l)
 				l.flagIfFirst()
 			}
 		}
@@ -249,13 +258,12 @@ func (g *Gate) entitle(all []Entitlement) {
 	g.layout.extend(leaves) // too slow for a step of the holder
 }
 
-// addLeaf appends a new leaf to leaves. The caller publishes the result, and then calls flagIfFirst.
-func (g *Gate) addLeaf(leaves []*leaf, strategy string, i market.Instrument, entitled bool) []*leaf {
-	l := &leaf{
-		line: g.lines[i], trader: g.traders[strategy], at: int32(len(leaves)),
-		strategy: strategy, instrument: i, entitled: entitled, restricted: g.engine.restricted[i],
-		own: Scope{string(g.account), strategyPart(strategy), i.String()},
-	}
+// initLeaf sets up a new leaf for an index in g.leaves. The caller publishes it there, and then
+// calls flagIfFirst.
+func (g *Gate) initLeaf(l *leaf, at int, strategy string, i market.Instrument) {
+	l.own = Scope{string(g.account), strategyPart(strategy), i.String()}
+	l.line, l.trader, l.at = g.lines[i], g.traders[strategy], int32(at)
+	l.strategy, l.instrument, l.restricted = strategy, i, g.engine.restricted[i]
 	if l.trader == nil {
 		window, scopes := g.engine.cfg.Controls.RepeatWindow, l.scopes()
 		l.trader = &trader{fills: newWindowCounter(window), rejects: newWindowCounter(window), first: l, scopes: [3]Scope(scopes[:3])}
@@ -277,7 +285,6 @@ func (g *Gate) addLeaf(leaves []*leaf, strategy string, i market.Instrument, ent
 		g.flags.Store(&flags)
 	}
 	l.flags = (*g.flags.Load())[l.at/64]
-	return append(leaves, l)
 }
 
 // flagIfFirst sets the leaf's bit in flags.first if it is its strategy's first.

@@ -59,7 +59,7 @@ func (h *Holder) plan(l *ledger, name market.Account) *plan {
 // planOf is like plan, and also computes the usage. It returns false if it could not read the gate
 // consistently.
 func (h *Holder) planOf(l *ledger, name market.Account) (*plan, bool) {
-	all, ok := h.engine.gates[name].snapshotLeaves()
+	all, ok := h.engine.gates[name].snapshotExposed()
 	if !ok {
 		return nil, false
 	}

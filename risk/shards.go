@@ -67,22 +67,24 @@ func (s *shards) ownAt(at int) *shard {
 	return s.parts[at]
 }
 
-func (p *shard) findCell(key row) (int, bool) {
-	return slices.BinarySearchFunc(p.cells, key, func(c *cell, key row) int { return c.key.compare(key) })
+func (p *shard) findCell(key row) (int, bool) { return searchCells(p.cells, key) }
+
+func searchCells(cells []*cell, key row) (int, bool) {
+	return slices.BinarySearchFunc(cells, key, func(c *cell, key row) int { return c.key.compare(key) })
 }
 
-// findCellAt is like findCell, but first tries the position hint. Cells are mostly written in order,
-// and each step of a search in a large shard is a cache miss.
-func (p *shard) findCellAt(hint int, key row) (int, bool) {
-	if hint > 0 && p.cells[hint-1].key.compare(key) < 0 {
-		if hint == len(p.cells) {
-			return hint, false
-		}
-		if order := p.cells[hint].key.compare(key); order >= 0 {
-			return hint, order == 0
-		}
+// findCellNear is like findCell, but searches outward from the position hint. Cells are mostly
+// written near the previous one, and each distant step of a search is a cache miss.
+func (p *shard) findCellNear(hint int, key row) (int, bool) {
+	from, to := hint, hint // the result will be between them, inclusive
+	for step := 1; from > 0 && p.cells[from-1].key.compare(key) >= 0; step *= 2 {
+		from, to = max(0, from-step), from-1
 	}
-	return p.findCell(key)
+	for step := 1; to >= hint && to < len(p.cells) && p.cells[to].key.compare(key) < 0; step *= 2 {
+		from, to = to+1, min(len(p.cells), to+step)
+	}
+	at, found := searchCells(p.cells[from:min(to+1, len(p.cells))], key)
+	return from + at, found
 }
 
 func (p *shard) findLimit(key row) (int, bool) {
@@ -101,7 +103,7 @@ func (s *shards) cell(key row) *cell {
 // write returns a writable cell and whether it was just created.
 func (s *shards) write(key row) (c *cell, isNew bool) {
 	p := s.own(key.scope)
-	at, found := p.findCellAt(p.next, key)
+	at, found := p.findCellNear(p.next, key)
 	p.next = at + 1
 	if !found {
 		c = p.newCell(key)

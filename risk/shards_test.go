@@ -218,3 +218,19 @@ func TestTheDigestIsOfTheThousandthState(t *testing.T) {
 		t.Error("nothing has changed since: the run proves nothing")
 	}
 }
+
+func TestSearchFromAnyHintAgreesWithBinarySearch(t *testing.T) {
+	key := func(n int) row { return row{scope: Scope{Instrument: string(rune('A' + n))}} }
+	var p shard
+	for size := range 20 {
+		for hint := range size + 1 {
+			for n := range 2*size + 1 {
+				want, wantFound := p.findCell(key(n))
+				if got, found := p.findCellNear(hint, key(n)); got != want || found != wantFound {
+					t.Fatalf("%d cells, hint %d, key %d: got %d, %t; want %d, %t", size, hint, n, got, found, want, wantFound)
+				}
+			}
+		}
+		p.cells = append(p.cells, &cell{key: key(2*size + 1)})
+	}
+}
