@@ -49,7 +49,7 @@ func Inlet(to actors.Address[Message], feed uint8, contracts []market.Contract, 
 	if !needs.Depths {
 		needs.Books = nil
 	}
-	i := &inlet{to: to, feed: feed, needs: needs, slots: make(map[market.Instrument]instrumentSlot, len(contracts))}
+	i := &inlet{to: to, feed: feed, needs: needs, slots: make(map[market.Instrument]instrumentSlot, len(contracts)), used: make([]bool, len(contracts)+1)}
 	for n, c := range contracts {
 		if !c.Instrument.Valid() {
 			continue
@@ -69,6 +69,7 @@ type inlet struct {
 	feed  uint8
 	needs Needs
 	slots map[market.Instrument]instrumentSlot
+	used  []bool // by place: a message was sent
 	seq   uint64
 	out   Message   // the message being sent
 	part  *feedPart // nil if the feed carries all contracts
@@ -134,9 +135,9 @@ func (i *inlet) State(c feeds.StateChange) {
 // state invalidates the affected books and forwards a feed state change.
 //
 // A barrier goes first, so that the mailbox accepts the change even after a gap. A channel-wide
-// change is also followed by a barrier for each instrument, so that later gaps are normally
-// reported after it. Only a barrier ends a gap, and the mailbox rejects it until the gap itself is
-// queued.
+// change is also followed by a barrier for each instrument that has had a message, so that later
+// gaps are normally reported after it. Only a barrier ends a gap, and the mailbox rejects it until
+// the gap itself is queued.
 func (i *inlet) state(c feeds.StateChange) {
 	at := i.slots[c.Instrument]
 	if c.Instrument.Valid() && at.place == 0 {
@@ -156,7 +157,14 @@ func (i *inlet) state(c feeds.StateChange) {
 		return
 	}
 	for n := range len(i.slots) {
-		i.barrier(uint16(n+1), live) //nolint:gosec // the number of contracts fits in 16 bits
+		switch {
+		case i.used[n+1]:
+			i.barrier(uint16(n+1), live) //nolint:gosec // the number of contracts fits in 16 bits
+		case i.needs.Books == nil: // no data to separate; keep the numbering, which is part of event IDs
+			i.seq++
+		default:
+			i.seq += 2
+		}
 	}
 }
 
@@ -199,6 +207,6 @@ func (i *inlet) send(m Message) error {
 // sendOut is send for the message in i.out.
 func (i *inlet) sendOut() error {
 	i.seq++
-	i.out.feed, i.out.seq = i.feed, i.seq
+	i.out.feed, i.out.seq, i.used[i.out.place] = i.feed, i.seq, true
 	return i.to.TellData(&i.out, i.out.describe())
 }

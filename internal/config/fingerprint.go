@@ -123,6 +123,9 @@ func canonical(v reflect.Value, sortLists bool) string {
 	case reflect.Struct:
 		parts = canonicalFields(v, sortLists)
 	default:
+		if v.Type() == reflect.TypeFor[Selector]() { // strategies can list hundreds of thousands
+			return strconv.Quote(v.String())
+		}
 		return strconv.Quote(fmt.Sprint(v))
 	}
 	if len(parts) == 0 {
