@@ -95,12 +95,19 @@ func (y *layout) index(k Scope) (int32, bool) {
 
 // find returns the index of a cell, or false if no leaf counts toward it.
 func (y *layout) find(key row) (int32, bool) {
-	n, ok := y.index(key.scope)
+	if n, ok := y.index(key.scope); ok {
+		return y.cellIn(n, key)
+	}
+	return 0, false
+}
+
+// cellIn is like find, given the index of the cell's scope.
+func (y *layout) cellIn(n int32, key row) (int32, bool) {
 	firsts, ms := y.books, requiredInstrument
 	if key.scope.group() {
 		firsts, ms = y.groups, requiredGroup
 	}
-	if !ok || key.measure < ms[0] || key.measure > ms[len(ms)-1] {
+	if key.measure < ms[0] || key.measure > ms[len(ms)-1] {
 		return 0, false
 	}
 	return firsts[n] + int32(key.measure-ms[0]), true

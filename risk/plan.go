@@ -78,11 +78,8 @@ func newPlan(y layout, account string) *plan {
 
 // resolve reads the cells and limits that the ledger has changed since the last call.
 func (p *plan) resolve(l *ledger) {
-	if p.of != l || !l.changes.replay(p.seen, p.follow) {
-		clear(p.cells)
-		for c := range l.scopes.cellsOf(p.account) {
-			p.update(c)
-		}
+	if p.of != l || !l.changes.replay(p.seen, p.update) {
+		p.reread(l)
 	}
 	if p.of != l || p.since != l.limitsAt {
 		limits := l.limits()
@@ -98,22 +95,36 @@ func (p *plan) resolve(l *ledger) {
 	p.of, p.seen, p.since = l, l.changes.count, l.limitsAt
 }
 
-// update records the latest copy of a cell, if the account uses it.
+// reread reads all the account's cells. Those of a scope are adjacent, so one lookup serves them.
+func (p *plan) reread(l *ledger) {
+	clear(p.cells)
+	var scope *Scope
+	var n int32
+	var used bool
+	for c := range l.scopes.cellsOf(p.account) {
+		if scope == nil || *scope != c.key.scope {
+			scope = &c.key.scope
+			n, used = p.index(*scope)
+		}
+		if !used {
+			continue
+		}
+		if at, ok := p.cellIn(n, c.key); ok {
+			p.set(at, c)
+		}
+	}
+}
+
+// update records the latest copy of a cell, if the account uses it. It first tries the next key,
+// because grants arrive in the order of the keys.
 func (p *plan) update(c *cell) {
 	if a := c.key.scope.Account; a != All && a != p.account {
 		return
 	}
-	if at, ok := p.find(c.key); ok {
-		p.set(at, c)
-	}
-}
-
-// follow is like update, but first tries the next key, because grants arrive in their order.
-func (p *plan) follow(c *cell) {
 	if int(p.next) < len(p.keys) && p.keys[p.next].row() == c.key {
 		p.set(p.next, c)
-	} else {
-		p.update(c)
+	} else if at, ok := p.find(c.key); ok {
+		p.set(at, c)
 	}
 }
 
