@@ -1,7 +1,6 @@
 package orders
 
 import (
-	"cmp"
 	"hash/maphash"
 	"iter"
 	"runtime"
@@ -67,8 +66,21 @@ func (s *indexShard) grow() {
 // indexEntry holds the high half of a key, and the low 16 bits of a page number.
 type indexEntry struct{ high, low, page uint16 }
 
-func (e indexEntry) compare(other indexEntry) int { return cmp.Compare(e.rank(), other.rank()) }
-func (e indexEntry) rank() uint64                 { return uint64(e.high)<<32 | uint64(e.low)<<16 | uint64(e.page) }
+func (e indexEntry) rank() uint64 { return uint64(e.high)<<32 | uint64(e.low)<<16 | uint64(e.page) }
+
+// position returns where e belongs in a sorted bucket. Hashes are spread evenly, so a guess from e's
+// value is close, and scanning from there misses the cache less than a binary search does.
+func (e indexEntry) position(bucket []indexEntry) int {
+	rank := e.rank()
+	at := int(rank >> 16 * uint64(len(bucket)) >> 32)
+	for at > 0 && bucket[at-1].rank() >= rank {
+		at--
+	}
+	for at < len(bucket) && bucket[at].rank() < rank {
+		at++
+	}
+	return at
+}
 
 func (k archiveKey) entry(page uint64) indexEntry {
 	return indexEntry{uint16(k >> 48), uint16(k >> 32), uint16(page)}
@@ -99,11 +111,12 @@ func (x *keyIndex) addPage(page uint64, orders []*order) {
 
 func (x *keyIndex) add(k archiveKey, page uint64) {
 	b, s := x.bucket(k)
-	if at, present := slices.BinarySearchFunc(*b, k.entry(page), indexEntry.compare); !present {
+	e := k.entry(page)
+	if at := e.position(*b); at == len(*b) || (*b)[at] != e {
 		if len(*b) == cap(*b) {
 			s.grow()
 		}
-		*b = slices.Insert(*b, at, k.entry(page))
+		*b = slices.Insert(*b, at, e)
 	}
 	runtime.KeepAlive(s)
 }
@@ -114,8 +127,7 @@ func (x *keyIndex) pagesOf(k archiveKey) iter.Seq[uint16] {
 	return func(yield func(uint16) bool) {
 		b, s := x.bucket(k)
 		want := k.entry(0)
-		at, _ := slices.BinarySearchFunc(*b, want, indexEntry.compare)
-		for _, e := range (*b)[at:] {
+		for _, e := range (*b)[want.position(*b):] {
 			if e.high != want.high || e.low != want.low || !yield(e.page) {
 				break
 			}
