@@ -34,9 +34,9 @@ func TestAdjustmentsApplyOnceAcrossRestartAndCheckpoint(t *testing.T) {
 				t.Fatalf("round %d, %s: %+v", round, a.Key, s)
 			}
 		}
-		got := []any{b.desk.Machine().Position(acme)}
-		gate, _ := b.desk.Machine().Restored()
-		for i, p := range b.desk.Blotter().Positions {
+		got := []any{b.manager.Machine().Position(acme)}
+		gate, _ := b.manager.Machine().Restored()
+		for i, p := range b.manager.Blotter().Positions {
 			avg, _ := p.Inventory.Average()
 			realised, _ := p.Inventory.Realised(market.One)
 			got = append(got, fmt.Sprintf("| %s at %s realised %s, gate %s at %s cash %s",
@@ -69,7 +69,7 @@ func TestAdjustmentRefusals(t *testing.T) {
 		{Key: "k", Qty: math.MaxInt64, Price: 1}:           orders.ReasonOverflow,
 		{Key: "k", NewShares: math.MaxInt64, OldShares: 1}: orders.ReasonOverflow,
 	} {
-		if s := b.adjust(a); s.Refused != want || b.desk.Machine().Position(acme) != market.Unit {
+		if s := b.adjust(a); s.Refused != want || b.manager.Machine().Position(acme) != market.Unit {
 			t.Errorf("%+v: %+v, want %s and no change", a, s, want)
 		}
 	}

@@ -69,11 +69,11 @@ func TestAReportThatTheJournalHadNoRoomForIsNotPassedOver(t *testing.T) {
 			}
 			b.commit()
 			b.restart()
-			if next := b.desk.NextIn("S"); next != tt.next {
+			if next := b.manager.NextIn("S"); next != tt.next {
 				t.Errorf("the venue is asked from %d on, want %d", next, tt.next)
 			}
-			if held := len(b.desk.Machine().Positions()) > 0; held != (tt.next == 4) {
-				t.Errorf("positions %v after the restart, want the fill only if it was journalled", b.desk.Machine().Positions())
+			if held := len(b.manager.Machine().Positions()) > 0; held != (tt.next == 4) {
+				t.Errorf("positions %v after the restart, want the fill only if it was journalled", b.manager.Machine().Positions())
 			}
 		})
 	}

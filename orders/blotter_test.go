@@ -16,7 +16,7 @@ import (
 // shown compares a blotter with the machine behind it, which is asked in its owner's turn.
 func (b *bench) shown(what string) *orders.Blotter {
 	b.t.Helper()
-	got, m := b.desk.Blotter(), b.desk.Machine()
+	got, m := b.manager.Blotter(), b.manager.Machine()
 	var want []orders.OrderState
 	for o := range m.Orders() {
 		want = append(want, o)
@@ -64,7 +64,7 @@ func TestABlotterShowsWhatTheMachineHas(t *testing.T) {
 				b.place(byte(1 + i))
 				b.commit()
 			case 1:
-				b.desk.Pack()
+				b.manager.Pack()
 			case 7:
 				if kept != nil && fmt.Sprint(rowsOf(kept)) != was {
 					t.Fatalf("-seed %d, run %d: a blotter has changed", s, run)
@@ -136,10 +136,10 @@ func TestBlotterShowsPackedOrdersAndTheirBusts(t *testing.T) {
 			continue // this one works
 		}
 		b.hear(fill(n, fmt.Sprintf("E%d", i), n.Qty, n.Qty))
-		b.desk.Pack()
+		b.manager.Pack()
 	}
 	names := func() (out []market.ClOrdID) {
-		for r := range b.desk.Blotter().Orders() {
+		for r := range b.manager.Blotter().Orders() {
 			out = append(out, r.ID)
 		}
 		return out
@@ -149,13 +149,13 @@ func TestBlotterShowsPackedOrdersAndTheirBusts(t *testing.T) {
 		t.Fatalf("orders %v, want %v", got, want)
 	}
 	b.commit()
-	if got, want := strings.Join(b.lines(p[2].ID), " "), "intent sent report"; got != want || b.desk.Machine().Packed() != 7 {
-		t.Errorf("history %q with %d orders packed, want %q with 7", got, b.desk.Machine().Packed(), want)
+	if got, want := strings.Join(b.lines(p[2].ID), " "), "intent sent report"; got != want || b.manager.Machine().Packed() != 7 {
+		t.Errorf("history %q with %d orders packed, want %q with 7", got, b.manager.Machine().Packed(), want)
 	}
 	bust := fill(p[2], "B", 9*market.Unit, market.Unit)
 	bust.Type, bust.ExecRef = orders.ExecBust, "E2"
 	b.hear(bust)
-	got := b.desk.Blotter()
+	got := b.manager.Blotter()
 	if _, ok := got.Order(string(p[2].ID)); !ok || got.Positions[0].Inventory.Qty() != 60*market.Unit || got.Positions[0].Executions != 6 {
 		t.Fatalf("after a bust of an order that was packed: %v, %+v, want it shown and a position of 60", names(), got.Positions)
 	}
@@ -164,7 +164,7 @@ func TestBlotterShowsPackedOrdersAndTheirBusts(t *testing.T) {
 // lines reads the history of an order as a node does: from the disk, up to what is durable.
 func (b *bench) lines(id market.ClOrdID) (out []string) {
 	b.t.Helper()
-	r, ok := b.desk.Blotter().Order(string(id))
+	r, ok := b.manager.Blotter().Order(string(id))
 	if !ok {
 		b.t.Fatalf("no order %s", id)
 	}

@@ -43,7 +43,7 @@ func TestBracketOutlivesRetentionAndRestarts(t *testing.T) {
 	b.connect()
 	set(orders.Exits{})
 	age()
-	if _, kept := b.desk.Machine().ByCause(entry.Strategy, entry.Cause); kept || len(recall().Brackets) > 0 {
+	if _, kept := b.manager.Machine().ByCause(entry.Strategy, entry.Cause); kept || len(recall().Brackets) > 0 {
 		t.Error("the entry or its bracket was kept after the bracket ended")
 	}
 }

@@ -17,7 +17,7 @@ func TestCheckpointVersion4StillRecognisesItsFills(t *testing.T) {
 	b := eventful(t)
 	for _, version := range []byte{4, 7} {
 		m, rewritten, err := orders.LoadState(state)
-		if err != nil || state[0] != version || m.Digest() != b.desk.Machine().Digest() {
+		if err != nil || state[0] != version || m.Digest() != b.manager.Machine().Digest() {
 			t.Fatalf("version %d, want %d and the same digest: %v", state[0], version, err)
 		}
 		m.Step(0, fill(b.wire.placed[0], "E1", 4*market.Unit, 4*market.Unit)) // resent

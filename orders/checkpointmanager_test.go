@@ -116,7 +116,7 @@ func wantSameDesk(t *testing.T, b *bench) {
 // TestADeskGoesOnFromACheckpointWhenWhatItCoversIsGone rolls, retires, restarts and goes on trading.
 func TestADeskGoesOnFromACheckpointWhenWhatItCoversIsGone(t *testing.T) {
 	b := eventful(t)
-	want := b.desk.Machine().Position(acme)
+	want := b.manager.Machine().Position(acme)
 	gone := 0
 	for n := 0; gone == 0; n++ {
 		if n == 1000 {
@@ -140,16 +140,16 @@ func TestADeskGoesOnFromACheckpointWhenWhatItCoversIsGone(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.restart()
-	if got := b.desk.Machine().Position(acme); got != want {
+	if got := b.manager.Machine().Position(acme); got != want {
 		t.Fatalf("position %v, want %v", got, want)
 	}
-	if n := b.desk.NextIn("S1"); n != 8 {
+	if n := b.manager.NextIn("S1"); n != 8 {
 		t.Fatalf("the next message is %d, want 8", n)
 	}
 	b.hear(orders.Link{Event: orders.LinkLogon})
 	b.hear(fill(b.wire.placed[0], "E1", 4*market.Unit, 4*market.Unit)) // told again
 	b.hear(fill(b.wire.placed[0], "E3", 10*market.Unit, 6*market.Unit))
-	if got := b.desk.Machine().Position(acme); got != want+6*market.Unit {
+	if got := b.manager.Machine().Position(acme); got != want+6*market.Unit {
 		t.Fatalf("position %v after a fill that was known and one that was not, want %v", got, want+6*market.Unit)
 	}
 }

@@ -101,7 +101,7 @@ func TestCheckpointsStopGrowing(t *testing.T) {
 			}
 			b.night()
 		}
-		if got := b.desk.Machine().Position(acme); got != 0 {
+		if got := b.manager.Machine().Position(acme); got != 0 {
 			t.Fatalf("position %v, want 0", got)
 		}
 		return size, b
@@ -114,7 +114,7 @@ func TestCheckpointsStopGrowing(t *testing.T) {
 		}
 	}
 	n := 0
-	for range b.desk.Machine().Orders() {
+	for range b.manager.Machine().Orders() {
 		n++
 	}
 	if want := (kept + 1) * 3 * perDay; n > want {
@@ -147,7 +147,7 @@ func TestAReportOfAnOrderThatHasLeftCountsOnce(t *testing.T) {
 	if c := b.log.Checkpoint(); c.Covers < covered {
 		t.Fatalf("the checkpoint covers LSN %d, want at least %d: the test proves nothing", c.Covers, covered)
 	}
-	if o, known := b.desk.Machine().Order(orders.Ref{ID: old.ID}); known {
+	if o, known := b.manager.Machine().Order(orders.Ref{ID: old.ID}); known {
 		t.Fatalf("%+v is still there", o)
 	}
 	b.events = nil
@@ -156,13 +156,13 @@ func TestAReportOfAnOrderThatHasLeftCountsOnce(t *testing.T) {
 		b.hear(told)
 	}
 	b.hear(orders.Found(told).About(old.ID, ""))
-	if got := b.desk.Machine().Position(acme); got != old.Qty || len(b.events) != 0 {
+	if got := b.manager.Machine().Position(acme); got != old.Qty || len(b.events) != 0 {
 		t.Errorf("position %v, want %v, and events %v, want none", got, old.Qty, b.events)
 	}
 	b.hear(orders.Found(orders.Report{
 		ID: old.ID, OrderID: told.OrderID, Status: orders.StatusPartFilled, Instrument: acme, Side: old.Side, Qty: 2 * old.Qty, Cum: old.Qty, Leaves: old.Qty,
 	}).About(old.ID, ""))
-	if o := b.order(old.ID); !o.Foreign || o.Held != old.Qty || b.desk.Machine().Position(acme) != old.Qty {
+	if o := b.order(old.ID); !o.Foreign || o.Held != old.Qty || b.manager.Machine().Position(acme) != old.Qty {
 		t.Errorf("an order that works after all is %+v, want it taken up with %v held and nothing counted twice", o, old.Qty)
 	}
 }

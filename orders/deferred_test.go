@@ -59,7 +59,7 @@ func TestAnOrderWaitsForCapacityThatIsOnItsWay(t *testing.T) {
 	}
 	b.place(1) // a strategy that was started again decides the same
 	b.handle(orders.Capacity{})
-	if n, left := b.desk.Short(); n != 2 || left != 50*time.Millisecond {
+	if n, left := b.manager.Short(); n != 2 || left != 50*time.Millisecond {
 		t.Fatalf("%d wait, the first for another %s, want both for 50ms", n, left)
 	}
 	b.risk.Now.Mono += int64(20 * time.Millisecond)
@@ -92,7 +92,7 @@ func TestAnOrderThatWaitsForCapacityEnds(t *testing.T) {
 		"by its cancel":     {func(b *bench) { b.handle(orders.CancelOrder{Strategy: strategy, Cause: risk.Cause{1}}) }, []string{"1 cancelled"}},
 		"by a cancel-all":   {func(b *bench) { b.handle(orders.CancelAll{Why: "t"}) }, []string{"1 cancelled", "2 cancelled"}},
 		"not by another's":  {func(b *bench) { b.handle(orders.CancelAll{Scope: orders.Scope{Strategy: "other"}}) }, nil},
-		"with its owner":    {func(b *bench) { b.desk.Close() }, []string{"1 NO_CAPACITY", "2 NO_CAPACITY"}},
+		"with its owner":    {func(b *bench) { b.manager.Close() }, []string{"1 NO_CAPACITY", "2 NO_CAPACITY"}},
 		"not at a reminder": {func(b *bench) { b.handle(orders.Capacity{}) }, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -126,7 +126,7 @@ func TestATripFindsWhatWaitsForCapacity(t *testing.T) {
 	if len(b.wire.placed) != 0 || !slices.Equal(b.answers(), []string{"1 SHUT"}) {
 		t.Errorf("placed are %v, refused %v, want one SHUT", b.wire.placed, b.answers())
 	}
-	if live, _ := b.desk.Short(); live != 0 || b.desk.Machine().Position(acme) != market.Qty(0) {
+	if live, _ := b.manager.Short(); live != 0 || b.manager.Machine().Position(acme) != market.Qty(0) {
 		t.Errorf("%d still wait", live)
 	}
 }

@@ -143,12 +143,12 @@ func TestAListThatIsShortIsAskedForByTheRules(t *testing.T) {
 	asked := len(b.wire.asked)
 	b.hear(orders.MassEnd{Count: 7}) // and none of them came
 	b.stands(look, risk.Open)
-	if s := b.desk.Status(); !s.ListShort || len(b.wire.asked) != asked {
+	if s := b.manager.Status(); !s.ListShort || len(b.wire.asked) != asked {
 		t.Fatalf("the list is short: %v, and %d questions left since, want it said and none", s.ListShort, len(b.wire.asked)-asked)
 	}
 	var r orders.Rounds
-	_, wait := r.Next(1, b.desk.Status(), 7)
-	if m, _ := r.Next(1+int64(wait), b.desk.Status(), 7); m != (orders.Reconcile{}) {
+	_, wait := r.Next(1, b.manager.Status(), 7)
+	if m, _ := r.Next(1+int64(wait), b.manager.Status(), 7); m != (orders.Reconcile{}) {
 		t.Errorf("then %T is sent, want another question for the list", m)
 	}
 }

@@ -65,10 +65,10 @@ func (b *bench) wantFees(want string) {
 	for step, next := range []func(){b.commit, b.restart, checkpoint, func() { b.connect(); b.night(); b.night() }, checkpoint} {
 		next()
 		var blotter, gate, own market.Notional
-		for _, p := range b.desk.Blotter().Positions {
+		for _, p := range b.manager.Blotter().Positions {
 			blotter = p.Fees
 		}
-		m := b.desk.Machine()
+		m := b.manager.Machine()
 		if restored, _ := m.Restored(); len(restored) > 0 {
 			gate = restored[0].Fees
 		}
@@ -112,7 +112,7 @@ func TestFeeIsReportedOrEstimated(t *testing.T) {
 			if want := name == "other currency" || name == "implausible rebate"; want != (b.ignoredFees > 0) {
 				t.Errorf("FeeIgnored was called %d times", b.ignoredFees)
 			}
-			if kept := len(b.desk.Machine().ExecutionsOf(strategy)); kept != 0 {
+			if kept := len(b.manager.Machine().ExecutionsOf(strategy)); kept != 0 {
 				t.Errorf("%d executions were not retired", kept)
 			}
 		})

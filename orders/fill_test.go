@@ -43,8 +43,8 @@ func TestListedFillAndCursorSurviveACheckpoint(t *testing.T) {
 		f.Report.ID = "renamed by a cancel"
 		b.hear(f)
 	}
-	if got, want := b.desk.Machine().Position(acme), 10*market.Unit-2*feeQty; got != want || b.desk.NextIn("fills") != 1<<61+1 {
-		t.Errorf("position = %s, cursor = %d, want %s and %d", got, b.desk.NextIn("fills"), want, 1<<61+1)
+	if got, want := b.manager.Machine().Position(acme), 10*market.Unit-2*feeQty; got != want || b.manager.NextIn("fills") != 1<<61+1 {
+		t.Errorf("position = %s, cursor = %d, want %s and %d", got, b.manager.NextIn("fills"), want, 1<<61+1)
 	}
 }
 
@@ -58,8 +58,8 @@ func TestFeeOrdersRetire(t *testing.T) {
 		b.handle(orders.Day{})
 	}
 	b.hear(f)
-	_, kept := b.desk.Machine().Order(orders.Ref{ID: fee.Order})
-	if got, want := b.desk.Machine().Position(acme), 10*market.Unit-feeQty; kept || got != want {
+	_, kept := b.manager.Machine().Order(orders.Ref{ID: fee.Order})
+	if got, want := b.manager.Machine().Position(acme), 10*market.Unit-feeQty; kept || got != want {
 		t.Errorf("fee order kept = %t, position = %s, want it retired and %s", kept, got, want)
 	}
 }
@@ -80,7 +80,7 @@ func TestMissingFillIsEstimatedAfterFillsWait(t *testing.T) {
 		b.risk.Pass(time.Second)
 	}
 	b.hear(listed(n, "T1", n.Qty))
-	if got, want := b.desk.Machine().Position(acme), n.Qty-feeQty; got != want || b.order(n.ID).Status != orders.StatusFilled {
+	if got, want := b.manager.Machine().Position(acme), n.Qty-feeQty; got != want || b.order(n.ID).Status != orders.StatusFilled {
 		t.Errorf("position = %s, order is %s, want %s and filled", got, b.order(n.ID).Status, want)
 	}
 }
@@ -96,7 +96,7 @@ func TestFillAfterAManualResolutionTrips(t *testing.T) {
 	b.restart()
 	b.handle(orders.ResolveOrder{Resolve: orders.Resolve{Of: orders.Ref{ID: n.ID}, As: orders.EndingRejected, By: "ann", Why: "not at the venue"}})
 	b.hear(listed(n, "T1", n.Qty))
-	if got := b.desk.Machine().Position(acme); !slices.Equal(trips, []risk.Mode{risk.Closed}) || got != n.Qty-feeQty {
+	if got := b.manager.Machine().Position(acme); !slices.Equal(trips, []risk.Mode{risk.Closed}) || got != n.Qty-feeQty {
 		t.Errorf("trips = %v, position = %s, want CLOSED and the fill booked", trips, got)
 	}
 }

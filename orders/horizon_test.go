@@ -41,14 +41,14 @@ func TestAnOrderLeavesAheadOfTheDiskUnderANameThatIsOnIt(t *testing.T) {
 	}
 	id := b.wire.placed[0].ID
 	b.restart()
-	o, known := b.desk.Machine().Order(orders.Ref{ID: id})
+	o, known := b.manager.Machine().Order(orders.Ref{ID: id})
 	if !known || o.Status != orders.StatusUnknown || o.Held != 0 || o.Instrument.Valid() {
 		t.Fatalf("%s, whose intent was lost: known %v, %+v, want a name that is UNKNOWN and nothing else", id, known, o)
 	}
-	if n, u := b.desk.Machine().Reserved(), b.desk.Machine().Unknown(); n != 8 || u != 8 {
+	if n, u := b.manager.Machine().Reserved(), b.manager.Machine().Unknown(); n != 8 || u != 8 {
 		t.Errorf("%d names are looked up, %d UNKNOWN, want all 8", n, u)
 	}
-	if s := b.desk.Status(); s.Reserved != 8 || s.Live != 0 || s.Unknown != 8 {
+	if s := b.manager.Status(); s.Reserved != 8 || s.Live != 0 || s.Unknown != 8 {
 		t.Errorf("status %+v, want 8 reserved, none live", s)
 	}
 }
@@ -62,13 +62,13 @@ func TestWhatWaitsForTheDiskInHorizonMode(t *testing.T) {
 		},
 		"a held order that is let go": func(b *bench) {
 			b.handle(orders.Place{Intent: intent(1), Held: true})
-			b.handle(orders.Release{ID: b.desk.Machine().Live(orders.Scope{})[0].ID})
+			b.handle(orders.Release{ID: b.manager.Machine().Live(orders.Scope{})[0].ID})
 		},
 		"a replace": func(b *bench) {
 			b.place(1)
 			b.hear(newReport(b.wire.placed[0]))
 			b.wire.placed = nil
-			b.handle(orders.ReplaceOrder{ID: b.desk.Machine().Live(orders.Scope{})[0].ID, Qty: 5 * market.Unit})
+			b.handle(orders.ReplaceOrder{ID: b.manager.Machine().Live(orders.Scope{})[0].ID, Qty: 5 * market.Unit})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -101,7 +101,7 @@ func TestABlockThatIsUsedUpIsFollowedByTheNext(t *testing.T) {
 		t.Fatalf("names came twice: %v", ids)
 	}
 	b.restart()
-	if n := b.desk.Machine().Reserved(); n == 0 || n > 6 {
+	if n := b.manager.Machine().Reserved(); n == 0 || n > 6 {
 		t.Errorf("%d names are looked up, want those of open blocks that no order has, 1 to 6", n)
 	}
 }
@@ -128,8 +128,8 @@ func TestALostOrderThatTheVenueKnowsIsTakenAsItIsAndWithdrawn(t *testing.T) {
 			if !o.Foreign || o.Strategy != "" || o.Instrument != acme || o.Total != 10*market.Unit || o.Held != o.Leaves || o.Leaves == 0 {
 				t.Fatalf("%+v, want an order of no strategy with the venue's terms, held", o)
 			}
-			if want := o.Cum; b.desk.Machine().Position(acme) != want {
-				t.Errorf("position %v, want %v", b.desk.Machine().Position(acme), want)
+			if want := o.Cum; b.manager.Machine().Position(acme) != want {
+				t.Errorf("position %v, want %v", b.manager.Machine().Position(acme), want)
 			}
 			if b.told.held[n.ID] != o.Leaves {
 				t.Errorf("the gate holds %v of it, want %v", b.told.held[n.ID], o.Leaves)
@@ -139,13 +139,13 @@ func TestALostOrderThatTheVenueKnowsIsTakenAsItIsAndWithdrawn(t *testing.T) {
 			if len(b.wire.cancelled) != 1 || b.wire.cancelled[0].Orig != n.ID {
 				t.Errorf("cancelled %+v, want it, once", b.wire.cancelled)
 			}
-			if d := b.desk.Machine().Differences(); len(d) != 1 {
+			if d := b.manager.Machine().Differences(); len(d) != 1 {
 				t.Errorf("differences %q, want it until it has ended", d)
 			}
 			end := newReport(n)
 			end.Type, end.Status, end.Cum, end.Leaves = orders.ExecCanceled, orders.StatusCanceled, o.Cum, 0
 			b.hear(end)
-			if d := b.desk.Machine().Differences(); len(d) != 0 {
+			if d := b.manager.Machine().Differences(); len(d) != 0 {
 				t.Errorf("differences %q behind its end, want none", d)
 			}
 		})
@@ -157,38 +157,38 @@ func TestNothingOpensBeforeEachNameIsKnownNotToBe(t *testing.T) {
 	b.place(1)
 	b.restart()
 	var ids []market.ClOrdID
-	for _, r := range b.desk.Machine().InDoubt() {
+	for _, r := range b.manager.Machine().InDoubt() {
 		ids = append(ids, r.ID)
 	}
 	b.wire.asked = nil
 	b.logon()
 	b.hear(orders.MassEnd{}) // the first time that none is named
-	if s := b.desk.Status(); s.Session != "reconciling" || s.Unknown != 4 {
+	if s := b.manager.Status(); s.Session != "reconciling" || s.Unknown != 4 {
 		t.Fatalf("%+v after one list, want reconciling and 4 UNKNOWN", s)
 	}
 	if n := len(b.wire.asked); n != 5 { // the list, and each name
 		t.Errorf("%d questions, want 5", n)
 	}
 	absentFor(ids, b) // too soon to count
-	if b.desk.Machine().Reserved() != 4 {
+	if b.manager.Machine().Reserved() != 4 {
 		t.Fatal("an answer that came at once counted twice")
 	}
 	b.pass(3 * time.Second)
 	absentFor(ids[:3], b)
-	if s := b.desk.Status(); s.Session != "reconciling" || s.Unknown != 1 {
+	if s := b.manager.Status(); s.Session != "reconciling" || s.Unknown != 1 {
 		t.Fatalf("%+v with one name left, want reconciling", s)
 	}
 	absentFor(ids[3:], b)
-	s := b.desk.Status()
+	s := b.manager.Status()
 	if s.Session != "open" || s.Unknown != 0 || s.Reserved != 0 {
 		t.Fatalf("%+v, want open", s)
 	}
-	if _, known := b.desk.Machine().Order(orders.Ref{ID: ids[0]}); known {
+	if _, known := b.manager.Machine().Order(orders.Ref{ID: ids[0]}); known {
 		t.Error("a name that was never used is still known")
 	}
 	b.events = nil
 	b.hear(fill(orders.New{ID: ids[0], Instrument: acme, Side: market.Buy, Qty: 10 * market.Unit, Price: dollar}, "E9", market.Unit, market.Unit))
-	if d := b.desk.Machine().Differences(); len(d) != 1 {
+	if d := b.manager.Machine().Differences(); len(d) != 1 {
 		t.Errorf("differences %q where the venue contradicts itself, want one", d)
 	}
 }
@@ -196,10 +196,10 @@ func TestNothingOpensBeforeEachNameIsKnownNotToBe(t *testing.T) {
 func TestAnOrderlyEndGivesTheNamesBack(t *testing.T) {
 	b := aheadOf(t, 8)
 	b.place(1)
-	b.desk.Close()
+	b.manager.Close()
 	b.commit()
 	b.restart()
-	if n := b.desk.Machine().Reserved(); n != 0 {
+	if n := b.manager.Machine().Reserved(); n != 0 {
 		t.Fatalf("%d names are looked up, want none", n)
 	}
 	if o := b.order(b.wire.placed[0].ID); o.Status != orders.StatusUnknown || o.Total == 0 {
@@ -216,14 +216,14 @@ func TestANextOwnerInTheSameProcessHasNothingToLookUp(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b.desk = d
+		b.manager = d
 		b.commit()
 		if n := d.Machine().Reserved(); n != 0 {
 			t.Fatalf("%d names are looked up, want none: the life that used them goes on", n)
 		}
 	}
 	b.restart()
-	if n := b.desk.Machine().Reserved(); n != 8 { // of the last owner's block alone
+	if n := b.manager.Machine().Reserved(); n != 8 { // of the last owner's block alone
 		t.Fatalf("%d names are looked up, want 8", n)
 	}
 }
@@ -256,7 +256,7 @@ func TestACheckpointKnowsTheNamesThatAreLookedUp(t *testing.T) {
 	if b.log.Checkpoint().Close == 0 {
 		t.Fatal("the restart did not begin at the checkpoint")
 	}
-	if got := b.desk.Machine().Reserved(); got != 16 { // those of the life before, and of the one that ended now
+	if got := b.manager.Machine().Reserved(); got != 16 { // those of the life before, and of the one that ended now
 		t.Fatalf("%d names are looked up, want 16", got)
 	}
 	b.logon()
@@ -291,12 +291,12 @@ func TestNamesOfManyLivesNeverComeTwice(t *testing.T) {
 		b.open()
 		b.commit()
 		b.logon()
-		for round := 0; b.desk.Status().Session != "open"; round++ {
+		for round := 0; b.manager.Status().Session != "open"; round++ {
 			if round == 10 {
-				t.Fatalf("life %d does not open: %+v", i, b.desk.Status())
+				t.Fatalf("life %d does not open: %+v", i, b.manager.Status())
 			}
 			b.risk.Pass(3 * time.Second)
-			for _, r := range b.desk.Machine().InDoubt() {
+			for _, r := range b.manager.Machine().InDoubt() {
 				b.hear(orders.Absent(r.ID))
 			}
 			b.handle(orders.Reconcile{})

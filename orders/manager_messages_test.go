@@ -86,7 +86,7 @@ func TestNothingOfAStrategyIsLeftWhateverStateItsOrdersAreIn(t *testing.T) {
 			c.before(b)
 			b.handle(all)
 			b.commit()
-			for o := range b.desk.Machine().Orders() {
+			for o := range b.manager.Machine().Orders() {
 				b.handle(orders.Release{ID: o.ID})
 			}
 			b.commit()
@@ -143,10 +143,10 @@ func TestInboundCounterIsWhatTheJournalKnows(t *testing.T) {
 	b.commit()
 	b.hear(orders.MassCancelAck{Origin: orders.Origin{Session: "s1", Seq: 4}})
 	b.restart() // the fourth was not durable
-	if got := b.desk.NextIn("s1"); got != 4 {
+	if got := b.manager.NextIn("s1"); got != 4 {
 		t.Fatalf("NextIn() = %d, want 4", got)
 	}
-	if got := b.desk.NextIn("s2"); got != 1 {
+	if got := b.manager.NextIn("s2"); got != 1 {
 		t.Fatalf("NextIn() of an unknown session = %d, want 1", got)
 	}
 }
@@ -344,7 +344,7 @@ func TestLiveOrdersAreCountedByScope(t *testing.T) {
 	b.hear(orders.Report{
 		ID: "PHONE", OrderID: "V9", Status: orders.StatusNew, Type: orders.ExecNew, ExecID: "E9", Instrument: acme, Side: market.Buy, Qty: market.Unit, Leaves: market.Unit,
 	})
-	s := b.desk.Status()
+	s := b.manager.Status()
 	for scope, want := range map[string]int{
 		"*/*/*": 4, "A/*/*": 4, "B/*/*": 0, "A/*/ACME@SIM": 4, "A/*/ACME": 4, "A/*/BOLT@SIM": 0,
 		"A/s/*": 3, "A/other/ACME@SIM": 2, // and that which may be anybody's
@@ -363,11 +363,11 @@ func TestLiveOrdersAreCountedByScope(t *testing.T) {
 func TestAnOrderThatIsWithdrawnWaitsForTheDiskNoMore(t *testing.T) {
 	b := newBench(t)
 	b.place(1)
-	if n := b.desk.Status().Waiting; n != 1 {
+	if n := b.manager.Status().Waiting; n != 1 {
 		t.Fatalf("%d orders wait for the disk, want 1", n)
 	}
 	b.handle(orders.CancelAll{Why: "shutdown"})
-	if s := b.desk.Status(); s.Waiting != 0 || s.Live != 0 {
+	if s := b.manager.Status(); s.Waiting != 0 || s.Live != 0 {
 		t.Errorf("%d orders wait for the disk and %d are live, want none", s.Waiting, s.Live)
 	}
 	b.commit()

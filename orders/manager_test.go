@@ -67,18 +67,18 @@ func (w *wire) Cancel(c orders.Cancel) error {
 type bench struct {
 	ignoredFees int
 
-	t      testing.TB
-	fs     *journal.MemFS
-	faults *journal.FaultFS
-	log    *journal.Log
-	risk   *risktest.Node
-	quotes risktest.Quotes
-	wire   *wire
-	told   *toldGate
-	events []orders.Event
-	crash  func(int)
-	wrap   func(orders.Deps) orders.Deps
-	desk   *orders.Manager
+	t       testing.TB
+	fs      *journal.MemFS
+	faults  *journal.FaultFS
+	log     *journal.Log
+	risk    *risktest.Node
+	quotes  risktest.Quotes
+	wire    *wire
+	told    *toldGate
+	events  []orders.Event
+	crash   func(int)
+	wrap    func(orders.Deps) orders.Deps
+	manager *orders.Manager
 }
 
 func newBench(t testing.TB, moreTypes ...market.OrderType) *bench {
@@ -111,7 +111,7 @@ func (b *bench) open() {
 	b.t.Helper()
 	b.openLog()
 	var err error
-	b.desk, err = orders.Open(b.parts(), b.risk.Now)
+	b.manager, err = orders.Open(b.parts(), b.risk.Now)
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -155,7 +155,7 @@ func (b *bench) restart() {
 	b.open()
 }
 
-func (b *bench) handle(m orders.Message) { b.desk.Handle(b.risk.Now, m) }
+func (b *bench) handle(m orders.Message) { b.manager.Handle(b.risk.Now, m) }
 func (b *bench) hear(in orders.Inbound)  { b.handle(orders.Received{In: in}) }
 
 // commit makes durable what was appended, and tells the desk.
@@ -191,7 +191,7 @@ func (b *bench) saw(k orders.EventKind) bool {
 
 func (b *bench) order(id market.ClOrdID) orders.OrderState {
 	b.t.Helper()
-	o, ok := b.desk.Machine().Order(orders.Ref{ID: id})
+	o, ok := b.manager.Machine().Order(orders.Ref{ID: id})
 	if !ok {
 		b.t.Fatalf("no order %s", id)
 	}
@@ -294,7 +294,7 @@ func TestWhatChangesWhileTheDiskWritesIsTestedAgain(t *testing.T) {
 			if !b.saw(orders.EventUnsent) {
 				t.Fatalf("no unsent among %v", b.events)
 			}
-			for o := range b.desk.Machine().Orders() {
+			for o := range b.manager.Machine().Orders() {
 				if o.Status != orders.StatusRejected || o.Held != 0 {
 					t.Fatalf("order is %v and holds %v, want REJ and nothing", o.Status, o.Held)
 				}
@@ -343,16 +343,16 @@ func TestRestartIsTheSameOnceTwiceAndThrice(t *testing.T) {
 	b.hear(fill(p[1], "E2", 4*market.Unit, 4*market.Unit))
 	b.handle(orders.CancelOrder{ID: p[2].ID})
 	b.commit()
-	want := b.desk.Machine().Digest()
+	want := b.manager.Machine().Digest()
 	for i := range 3 {
 		b.restart()
-		if got := b.desk.Machine().Digest(); got != want {
+		if got := b.manager.Machine().Digest(); got != want {
 			t.Fatalf("restart %d: digest differs", i+1)
 		}
-		if got := b.desk.Machine().Position(acme); got != 14*market.Unit {
+		if got := b.manager.Machine().Position(acme); got != 14*market.Unit {
 			t.Fatalf("restart %d: position %v, want 14", i+1, got)
 		}
-		if n := b.desk.Machine().Unknown(); n != 4 {
+		if n := b.manager.Machine().Unknown(); n != 4 {
 			t.Fatalf("restart %d: %d UNKNOWN, want 4", i+1, n)
 		}
 		if o := b.order(p[2].ID); !o.Closing {
@@ -361,7 +361,7 @@ func TestRestartIsTheSameOnceTwiceAndThrice(t *testing.T) {
 		b.commit()
 	}
 	b.hear(fill(p[1], "E2", 4*market.Unit, 4*market.Unit))
-	if got := b.desk.Machine().Position(acme); got != 14*market.Unit {
+	if got := b.manager.Machine().Position(acme); got != 14*market.Unit {
 		t.Fatalf("a replayed fill counted twice: position %v", got)
 	}
 }
@@ -374,7 +374,7 @@ func TestHeldOrderIsProvenUnsentByARestart(t *testing.T) {
 		t.Fatal("a held order left")
 	}
 	b.restart()
-	if !b.saw(orders.EventUnsent) || b.desk.Machine().Unknown() != 0 {
+	if !b.saw(orders.EventUnsent) || b.manager.Machine().Unknown() != 0 {
 		t.Fatalf("want unsent and nothing UNKNOWN, got %v", b.events)
 	}
 	b.commit()
@@ -387,7 +387,7 @@ func TestHeldOrderLeavesWhenItsReleaseIsDurable(t *testing.T) {
 	b := newBench(t)
 	b.handle(orders.Place{Intent: intent(1), Held: true})
 	b.commit()
-	for o := range b.desk.Machine().Orders() {
+	for o := range b.manager.Machine().Orders() {
 		b.handle(orders.Release{ID: o.ID})
 	}
 	if len(b.wire.placed) != 0 {
@@ -409,7 +409,7 @@ func TestHeldOrderReleasedAheadOfTheDiskWaitsForItsRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	var id market.ClOrdID
-	for o := range b.desk.Machine().Orders() {
+	for o := range b.manager.Machine().Orders() {
 		id = o.ID
 	}
 	b.handle(orders.Release{ID: id})
@@ -468,8 +468,8 @@ func TestCrashAtEachPoint(t *testing.T) {
 					t.Fatalf("%s is %v after the crash, want UNKNOWN", n.ID, o.Status)
 				}
 			}
-			if unknown[point] && b.desk.Machine().Unknown() < 2 {
-				t.Fatalf("%d UNKNOWN, want 2", b.desk.Machine().Unknown())
+			if unknown[point] && b.manager.Machine().Unknown() < 2 {
+				t.Fatalf("%d UNKNOWN, want 2", b.manager.Machine().Unknown())
 			}
 		})
 	}

@@ -45,7 +45,7 @@ func (b *bench) venueHolds(shares market.Qty, first ...orders.Inbound) orders.Po
 		b.hear(in)
 	}
 	b.hear(orders.PositionReport{Instrument: acme, Qty: shares * market.Unit, Total: 1})
-	return b.desk.Status().PositionCheck.State
+	return b.manager.Status().PositionCheck.State
 }
 
 func (b *bench) acknowledgeAll() {
@@ -87,7 +87,7 @@ func TestPositionReportSettlesForgottenOrders(t *testing.T) {
 			}
 			b.commit()
 			b.restart()
-			if m := b.desk.Machine(); m.Position(acme) != c.own*market.Unit || m.Unknown() != c.unknown {
+			if m := b.manager.Machine(); m.Position(acme) != c.own*market.Unit || m.Unknown() != c.unknown {
 				t.Errorf("position %s with %d UNKNOWN, want %d with %d", m.Position(acme), m.Unknown(), c.own, c.unknown)
 			}
 		})
@@ -131,13 +131,13 @@ func TestLostMessageStartsReconciliation(t *testing.T) {
 	for _, in := range []orders.Inbound{orders.Missed{Why: "reset"}, orders.Garbled("unheard-of")} {
 		b := checkedBench(t, 1)
 		b.hear(in)
-		if s := b.desk.Status(); s.ListWhole || s.Unknown != 1 {
+		if s := b.manager.Status(); s.ListWhole || s.Unknown != 1 {
 			t.Errorf("%T: %+v, want a list outstanding and the order UNKNOWN", in, s)
 		}
 		b.denyAll(3)
 		b.commit()
 		b.restart()
-		if b.desk.Machine().Unknown() != 1 {
+		if b.manager.Machine().Unknown() != 1 {
 			t.Errorf("%T: absence ended an order whose fill may have been the lost message", in)
 		}
 	}
@@ -160,12 +160,12 @@ func TestReservedIDsNeedPositionsOrOperatorAfterLostMessages(t *testing.T) {
 			b.hear(in)
 		}
 		b.risk.Now.Mono += int64(3 * time.Second)
-		for _, of := range b.desk.Machine().InDoubt() {
+		for _, of := range b.manager.Machine().InDoubt() {
 			b.hear(orders.Absent(of.ID))
 		}
 		b.venueHolds(5)
 		b.hear(orders.MassEnd{})
-		s := b.desk.Status()
+		s := b.manager.Status()
 		if s.Session != "reconciling" || s.Reserved != 4 || len(s.Differing) != 1 {
 			t.Fatalf("%+v, want 4 IDs as one difference", s)
 		}
@@ -176,7 +176,7 @@ func TestReservedIDsNeedPositionsOrOperatorAfterLostMessages(t *testing.T) {
 		}
 		b.handle(orders.Reconcile{})
 		b.hear(orders.MassEnd{})
-		if s := b.desk.Status(); s.Session != "open" || s.Reserved != 0 || len(s.Differing) != 0 {
+		if s := b.manager.Status(); s.Session != "open" || s.Reserved != 0 || len(s.Differing) != 0 {
 			t.Errorf("operator %t: %+v, want it open", operator, s)
 		}
 	}
@@ -208,7 +208,7 @@ func TestMismatchSurvivesRestartAndCheckpoint(t *testing.T) {
 	}
 	b.venueHolds(0)
 	b.commit()
-	if b.restart(); b.desk.Status().PositionCheck.State == orders.PositionsMismatch {
+	if b.restart(); b.manager.Status().PositionCheck.State == orders.PositionsMismatch {
 		t.Error("a cleared mismatch came back")
 	}
 }
@@ -221,7 +221,7 @@ func TestEqualPositionDoesNotSettleOffsettingOrders(t *testing.T) {
 	b.acknowledgeAll()
 	b.denyAll(2)
 	b.venueHolds(0)
-	if b.venueHolds(0); b.desk.Machine().Unknown() != 2 {
+	if b.venueHolds(0); b.manager.Machine().Unknown() != 2 {
 		t.Error("settled a buy and a sell that may both have been filled")
 	}
 }
@@ -229,15 +229,15 @@ func TestEqualPositionDoesNotSettleOffsettingOrders(t *testing.T) {
 func TestConfiguredResetIsNoSecondTakeover(t *testing.T) {
 	for _, configured := range []bool{false, true} {
 		b := checkedBench(t, 0)
-		b.desk.Machine().Step(0, orders.TakeOver{Number: 1})
-		b.desk.Machine().Step(0, orders.Inherit{})
+		b.manager.Machine().Step(0, orders.TakeOver{Number: 1})
+		b.manager.Machine().Step(0, orders.Inherit{})
 		b.hear(orders.Link{Event: orders.LinkLogon})
 		if configured {
 			b.hear(orders.Missed{})
 		}
 		b.hear(orders.Link{Origin: orders.Origin{Seq: 1}, Event: orders.LinkReplayed})
-		if b.desk.Status().Heir == configured {
-			t.Errorf("configured reset %t: takeover %t", configured, b.desk.Status().Heir)
+		if b.manager.Status().Heir == configured {
+			t.Errorf("configured reset %t: takeover %t", configured, b.manager.Status().Heir)
 		}
 	}
 }
@@ -258,7 +258,7 @@ func TestDropCopyResetKeepsUnconfirmedFillsInDispute(t *testing.T) {
 				b.handle(orders.Copied{In: orders.Missed{Reset: true}})
 				b.venueHolds(0)
 				b.stands(look, risk.Closed)
-				breaks := b.desk.Status().Differing
+				breaks := b.manager.Status().Differing
 				if len(breaks) != 1 {
 					t.Fatalf("breaks: %v, want one", breaks)
 				}
@@ -325,7 +325,7 @@ func TestOneLaggingReportDoesNotReleaseForgottenOrder(t *testing.T) {
 	b := checkedBench(t, 1)
 	b.acknowledgeAll()
 	b.denyAll(2)
-	if b.venueHolds(0); b.desk.Machine().Unknown() != 1 {
+	if b.venueHolds(0); b.manager.Machine().Unknown() != 1 {
 		t.Fatal("one report released the order")
 	}
 	b.venueHolds(10)

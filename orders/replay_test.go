@@ -177,7 +177,7 @@ func TestWhatCanBeReadBehindAGapIsCancelledToo(t *testing.T) {
 			damage(b, &p)
 			b.wire.cancelled = nil
 			var err error
-			if b.desk, err = orders.OpenToClose(p, b.risk.Now, errDisk); err != nil {
+			if b.manager, err = orders.OpenToClose(p, b.risk.Now, errDisk); err != nil {
 				t.Fatal(err)
 			}
 			b.hear(orders.Link{Event: orders.LinkLogon})
@@ -230,7 +230,7 @@ func TestAccountThatCannotOpenStillCancelsOrders(t *testing.T) {
 				t.Fatal(err)
 			}
 			known := len(d.Machine().Live(orders.Scope{}))
-			b.desk, b.wire.cancelled = d, nil
+			b.manager, b.wire.cancelled = d, nil
 			b.hear(orders.Link{Event: orders.LinkLogon})
 			if len(b.wire.cancelled) != known {
 				t.Errorf("%d cancels left at the logon, want one for each of the %d orders that could be read", len(b.wire.cancelled), known)

@@ -72,15 +72,15 @@ func TestAnOperatorsWordEndsADoubtAndIsKeptOverARestart(t *testing.T) {
 			if s.Refused != "" || s.From != orders.StatusUnknown || s.To != tt.status || s.HeldBefore != q || s.HeldAfter != tt.held || s.LSN == 0 || s.Unknown != 0 {
 				t.Fatalf("%+v, want UNKNOWN to %v, held %v to %v", s, tt.status, q, tt.held)
 			}
-			if got := b.desk.Machine().Position(acme); got != tt.cum {
+			if got := b.manager.Machine().Position(acme); got != tt.cum {
 				t.Errorf("position %v, want %v", got, tt.cum)
 			}
 			if b.told.held[id] != tt.held {
 				t.Errorf("the gate holds %v, want %v", b.told.held[id], tt.held)
 			}
-			digest := b.desk.Machine().Digest()
+			digest := b.manager.Machine().Digest()
 			b.restart()
-			if b.desk.Machine().Digest() != digest {
+			if b.manager.Machine().Digest() != digest {
 				t.Error("the word is another one after a restart")
 			}
 			if o := b.order(id); tt.held == 0 && o.Status != tt.status {
@@ -98,7 +98,7 @@ func TestAnOperatorsWordOpensNothingUntilTheVenueHasListedItsOrders(t *testing.T
 	if e := b.last(); len(b.wire.placed) != 1 || e.Kind != orders.EventRefused || e.Reason != orders.ReasonUnknown {
 		t.Fatalf("%d orders left, last event %v %s; want the new one refused: unknown", len(b.wire.placed), e.Kind, e.Reason)
 	}
-	if s := b.desk.Status(); s.ListWhole {
+	if s := b.manager.Status(); s.ListWhole {
 		t.Fatal("the list is whole, want it asked for anew")
 	}
 	b.handle(orders.Reconcile{})
@@ -120,7 +120,7 @@ func TestEvidenceIsBelievedOverAnOperatorsWord(t *testing.T) {
 	n := b.wire.placed[0]
 	b.resolve(word(id, orders.EndingRejected))
 	b.hear(fill(n, "E1", 4*market.Unit, 4*market.Unit))
-	if got := b.desk.Machine().Position(acme); got != 4*market.Unit {
+	if got := b.manager.Machine().Position(acme); got != 4*market.Unit {
 		t.Errorf("position %v after a fill of what was said to be rejected, want 4", got)
 	}
 	b.handle(orders.Reconcile{})
@@ -139,7 +139,7 @@ func TestAFillThatWasSaidAndIsThenReportedCountsOnce(t *testing.T) {
 	v.Qty = 10 * market.Unit
 	b.resolve(v)
 	b.hear(fill(b.wire.placed[0], "E1", 10*market.Unit, 10*market.Unit))
-	if got := b.desk.Machine().Position(acme); got != 10*market.Unit {
+	if got := b.manager.Machine().Position(acme); got != 10*market.Unit {
 		t.Fatalf("position %v, want 10", got)
 	}
 }
@@ -176,11 +176,11 @@ func TestAWordThatCannotBeIsRefused(t *testing.T) {
 			b, id := doubtful(t)
 			v := word(id, orders.EndingRejected)
 			tt.change(b, &v)
-			before := b.desk.Machine().Digest()
+			before := b.manager.Machine().Digest()
 			if s := b.resolve(v); s.Refused != tt.want {
 				t.Fatalf("refused for %q, want %q", s.Refused, tt.want)
 			}
-			if b.desk.Machine().Digest() != before {
+			if b.manager.Machine().Digest() != before {
 				t.Error("a word that was refused changed something")
 			}
 		})
@@ -207,7 +207,7 @@ func TestADifferenceIsSignedForByItsNumber(t *testing.T) {
 	b.hear(orders.Found(stranger))
 	b.hear(orders.MassEnd{Count: 1})
 	wantSaid(t, "a list with a stranger", said(), [2]int{0, 1})
-	d := b.desk.Status().Differing
+	d := b.manager.Status().Differing
 	if len(d) != 1 || d[0].Number != 1 {
 		t.Fatalf("differences %+v, want one, number 1", d)
 	}
@@ -228,12 +228,12 @@ func TestADifferenceIsSignedForByItsNumber(t *testing.T) {
 	b.hear(orders.MassEnd{Count: 1})
 	wantSaid(t, "the next list", said(), [2]int{0, 0})
 	b.hear(orders.Found(newReport(orders.New{ID: "PHONE2", Instrument: acme, Side: market.Buy, Qty: market.Unit})))
-	if d := b.desk.Status().Differing; len(d) != 1 || d[0].Number != 2 {
+	if d := b.manager.Status().Differing; len(d) != 1 || d[0].Number != 2 {
 		t.Errorf("differences %+v, want another one, number 2", d)
 	}
 	b.commit()
 	b.restart()
-	if d := b.desk.Status().Differing; len(d) != 1 || d[0].Number != 2 {
+	if d := b.manager.Status().Differing; len(d) != 1 || d[0].Number != 2 {
 		t.Errorf("differences %+v after a restart, want number 2 alone", d)
 	}
 }

@@ -57,10 +57,10 @@ func TestAnAccountThatWasElsewhereOpensWhenItIsFlatAndTheVenueHasSaidWhatItHolds
 		t.Fatalf("when nothing works: asked %+v, open %v", q, b.isOpen())
 	}
 	b.hear(orders.PositionReport{Instrument: acme, Qty: -3 * market.Unit, Price: 51 * 1e9, Total: 1})
-	if got := b.desk.Machine().PositionsOf(strategy); len(got) != 1 || got[0].Qty != -3*market.Unit {
+	if got := b.manager.Machine().PositionsOf(strategy); len(got) != 1 || got[0].Qty != -3*market.Unit {
 		t.Errorf("the strategy holds %v, want 3 short", got)
 	}
-	if got := b.desk.Machine().Positions(); len(got) != 1 || got[0].Qty != -3*market.Unit {
+	if got := b.manager.Machine().Positions(); len(got) != 1 || got[0].Qty != -3*market.Unit {
 		t.Errorf("the account holds %v, want 3 short", got)
 	}
 	if n := b.told.deeds[risk.Executed]; n != 0 { // a strategy that trades too often is latched
@@ -71,14 +71,14 @@ func TestAnAccountThatWasElsewhereOpensWhenItIsFlatAndTheVenueHasSaidWhatItHolds
 	}
 	b.commit()
 
-	held := b.desk.Machine().Digest()
+	held := b.manager.Machine().Digest()
 	b.elsewhere(7) // the same takeover: the journal knows all of it
 	if b.told.taken != 1 {
 		t.Errorf("the gate was told %d times to go on with the day of the node before, want once", b.told.taken)
 	}
 	b.hear(orders.MassEnd{})
 	b.handle(orders.AskPositions{})
-	if b.desk.Machine().Digest() != held || len(b.wire.asked) != 1 || !b.isOpen() {
+	if b.manager.Machine().Digest() != held || len(b.wire.asked) != 1 || !b.isOpen() {
 		t.Errorf("after a restart: asked %+v, open %v", b.wire.asked, b.isOpen())
 	}
 	b.elsewhere(9) // another one
@@ -88,7 +88,7 @@ func TestAnAccountThatWasElsewhereOpensWhenItIsFlatAndTheVenueHasSaidWhatItHolds
 	}
 	b.handle(orders.AskPositions{})
 	b.hear(orders.PositionReport{})
-	if got := b.desk.Machine().Positions(); len(got) != 0 && got[0].Qty != 0 || !b.isOpen() {
+	if got := b.manager.Machine().Positions(); len(got) != 0 && got[0].Qty != 0 || !b.isOpen() {
 		t.Errorf("the account holds %v, want nothing, and to be open", got)
 	}
 }
@@ -151,7 +151,7 @@ func TestWhatWasExecutedSinceTheQuestionIsNotCountedTwice(t *testing.T) {
 		b.handle(orders.AskPositions{})
 	}
 	b.hear(orders.PositionReport{Instrument: acme, Qty: 5 * market.Unit, Price: 50 * 1e9, Total: 1})
-	if got := b.desk.Machine().Positions(); len(got) != 1 || got[0].Qty != 5*market.Unit || !b.isOpen() {
+	if got := b.manager.Machine().Positions(); len(got) != 1 || got[0].Qty != 5*market.Unit || !b.isOpen() {
 		t.Errorf("the account holds %v, open %v, want 5 long", got, b.isOpen())
 	}
 }
@@ -166,7 +166,7 @@ func TestAnswersThatContradictEachOtherEndNoTakeover(t *testing.T) {
 	b.hear(orders.PositionReport{Instrument: acme, Qty: market.Unit, Price: 50 * 1e9, Total: 2})
 	b.hear(orders.PositionReport{})
 	if b.isOpen() {
-		t.Errorf("the account is open, and holds %v", b.desk.Machine().Positions())
+		t.Errorf("the account is open, and holds %v", b.manager.Machine().Positions())
 	}
 }
 
@@ -188,11 +188,11 @@ func TestAWordOfTheNodeBeforeHasTheHoldingsAskedForAnew(t *testing.T) {
 	state.Type, state.ExecID = orders.ExecStatus, "0"
 	b.hear(orders.Found(state))
 	if b.isOpen() {
-		t.Errorf("the account is open, and holds %v", b.desk.Machine().Positions())
+		t.Errorf("the account is open, and holds %v", b.manager.Machine().Positions())
 	}
 	b.handle(orders.AskPositions{})
 	b.hear(orders.PositionReport{Instrument: acme, Qty: 3 * market.Unit, Price: 50 * 1e9, Total: 1})
-	if got := b.desk.Machine().Positions(); len(got) != 1 || got[0].Qty != 3*market.Unit || !b.isOpen() {
+	if got := b.manager.Machine().Positions(); len(got) != 1 || got[0].Qty != 3*market.Unit || !b.isOpen() {
 		t.Errorf("the account holds %v, open %v, want 3 long", got, b.isOpen())
 	}
 }
@@ -210,7 +210,7 @@ func TestHoldingsInDoubtShutBesideAnUnknownOrder(t *testing.T) {
 	b.commit()
 	b.risk.Pass(5 * time.Second)
 	b.handle(orders.Tick{})
-	if n := b.desk.Machine().Unknown(); n != 1 || !b.isOpen() {
+	if n := b.manager.Machine().Unknown(); n != 1 || !b.isOpen() {
 		t.Fatalf("%d orders are unknown, open %v, want one, and open", n, b.isOpen())
 	}
 	bust := stranger(orders.StatusCanceled, "E7")
@@ -239,7 +239,7 @@ func TestACopyOwesNothingOfBeforeATakeover(t *testing.T) {
 	b.hear(orders.CancelReject{ID: b.wire.cancelled[0].ID, Status: orders.StatusFilled})
 	b.handle(orders.AskPositions{})
 	b.hear(orders.PositionReport{Instrument: acme, Qty: n.Qty, Price: n.Price, Total: 1})
-	if b.desk.Status().Heir {
+	if b.manager.Status().Heir {
 		t.Fatal("the takeover has not ended")
 	}
 	b.stands(2*time.Second, risk.Open)
@@ -270,7 +270,7 @@ func TestASessionThatBeginsAnewHasTheHoldingsAskedForAgain(t *testing.T) {
 		t.Fatal("the account is open on a session that began anew, and nobody has asked what it holds")
 	}
 	holds(3)
-	if got := b.desk.Machine().Positions(); len(got) != 1 || got[0].Qty != 3*market.Unit || !b.isOpen() {
+	if got := b.manager.Machine().Positions(); len(got) != 1 || got[0].Qty != 3*market.Unit || !b.isOpen() {
 		t.Errorf("the account holds %v, open %v, want 3 long", got, b.isOpen())
 	}
 }
@@ -293,7 +293,7 @@ func TestABustSinceTheQuestionSpoilsItsAnswer(t *testing.T) {
 	b.hear(orders.PositionReport{Instrument: acme, Qty: trade.Qty, Price: 50 * 1e9, Total: 1})
 	b.handle(orders.AskPositions{})
 	b.hear(orders.PositionReport{})
-	if got := b.desk.Machine().Positions(); len(got) != 0 && got[0].Qty != 0 || !b.isOpen() {
+	if got := b.manager.Machine().Positions(); len(got) != 0 && got[0].Qty != 0 || !b.isOpen() {
 		t.Errorf("the account holds %v, open %v, want nothing", got, b.isOpen())
 	}
 }

@@ -31,7 +31,7 @@ func TestMadeUpFillIsTheSameOverRestarts(t *testing.T) {
 		if o := b.order(n.ID); !slices.Equal(o.Executed, want) || o.Held != 6*market.Unit {
 			t.Fatalf("start %d: %+v, held %v, want %+v and 6", i+1, o.Executed, o.Held, want)
 		}
-		if got := b.desk.Machine().Position(acme); got != 4*market.Unit {
+		if got := b.manager.Machine().Position(acme); got != 4*market.Unit {
 			t.Fatalf("start %d: position %v, want 4", i+1, got)
 		}
 		if kept {
@@ -39,7 +39,7 @@ func TestMadeUpFillIsTheSameOverRestarts(t *testing.T) {
 		}
 	}
 	b.hear(fill(n, "E1", 4*market.Unit, 4*market.Unit))
-	if got := b.desk.Machine().Position(acme); got != 4*market.Unit {
+	if got := b.manager.Machine().Position(acme); got != 4*market.Unit {
 		t.Fatalf("position %v after the report that was lost, want 4", got)
 	}
 }
@@ -112,7 +112,7 @@ func TestSameExecutionIDOfTwoAccountsIsTwoExecutions(t *testing.T) {
 	}
 	b.commit()
 	b.restart()
-	if got := b.desk.Machine().Position(acme); got != 4*market.Unit {
+	if got := b.manager.Machine().Position(acme); got != 4*market.Unit {
 		t.Fatalf("position of A %v after a restart, want 4", got)
 	}
 	other := b.parts()

@@ -34,7 +34,7 @@ type house struct {
 	t      *testing.T
 	sys    *actors.System
 	tree   *supervision.Tree
-	desk   *risk.Engine
+	engine *risk.Engine
 	trips  *risk.MemTrips
 	feed   *feed
 	modes  chan change // of the whole node
@@ -54,7 +54,7 @@ func newHouse(t *testing.T, sys *actors.System) *house {
 	began := sys.Now()
 	c := exampleConfig()
 	c.Controls.Entitlements = c.Controls.Entitlements[:1] // A1 alone
-	desk, err := risk.NewEngine(c, risk.Deps{
+	engine, err := risk.NewEngine(c, risk.Deps{
 		Nonce: 7, Catalogue: exampleCatalogue(), Prices: h.feed, Trips: h.trips, OnTrip: func(l risk.Latch) { h.cancel <- l },
 		Events: risk.Events{Mode: func(k risk.Scope, from, to risk.Mode, why risk.Code) {
 			if k == risk.Firm {
@@ -65,9 +65,9 @@ func newHouse(t *testing.T, sys *actors.System) *house {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h.desk = desk
-	log := risk.NewMemoryLog(desk.Machine(), 1)
-	root := supervision.DefaultSpec("root", supervision.SubTree("risk", risk.Spec(desk, risk.HolderOptions{
+	h.engine = engine
+	log := risk.NewMemoryLog(engine.Machine(), 1)
+	root := supervision.DefaultSpec("root", supervision.SubTree("risk", risk.Spec(engine, risk.HolderOptions{
 		Log: func() (risk.Log, error) { return log, nil }, Build: "test",
 	})))
 	if h.tree, err = supervision.Start(t.Context(), sys, root, supervision.Options{}); err != nil {
@@ -78,12 +78,12 @@ func newHouse(t *testing.T, sys *actors.System) *house {
 
 func (h *house) now() risk.Reading { return risk.ReadingOf(h.sys, h.sys.Now()) }
 
-func (h *house) gatez() risk.GatezBody { return h.desk.Gatez(h.now(), "") }
+func (h *house) gatez() risk.GatezBody { return h.engine.Gatez(h.now(), "") }
 
 func (h *house) tell(ms ...risk.Message) {
 	h.t.Helper()
 	for _, m := range ms {
-		if err := h.desk.Tell(m); err != nil {
+		if err := h.engine.Tell(m); err != nil {
 			h.t.Fatalf("Tell(%T) error = %v", m, err)
 		}
 	}
@@ -128,7 +128,7 @@ func (h *house) end() {
 // openUp tells everything that opens account A1, and waits until it is open.
 func (h *house) openUp() {
 	h.t.Helper()
-	h.desk.Gate("A1").Restore(nil, nil)
+	h.engine.Gate("A1").Restore(nil, nil)
 	h.tell(
 		risk.Leading{Term: 1, Yes: true}, risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 1},
 		risk.Session{Account: "A1", Up: true}, risk.Reconciled{Account: "A1", Epoch: 1},
@@ -180,7 +180,7 @@ func TestHolderUnderSupervisionOpensTripsResetsAndShuts(t *testing.T) {
 			t.Fatalf("first word of the node = %+v, want CLOSED from CLOSED", got)
 		}
 		h.openUp()
-		l, err := h.desk.Trip(risk.TripRequest{Scope: risk.AccountScope("A1"), By: "test", Reason: "test"}, h.now())
+		l, err := h.engine.Trip(risk.TripRequest{Scope: risk.AccountScope("A1"), By: "test", Reason: "test"}, h.now())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -204,7 +204,7 @@ func TestHolderThatCrashesComesBackShutAndIsToldNothingTwice(t *testing.T) {
 		if got := h.until(risk.CancelOnly); got.why != risk.CodeSessionDown {
 			t.Fatalf("the next holder is shut for %s, want %s: journal and leader are known, the session is not", got.why, risk.CodeSessionDown)
 		}
-		if _, err := h.desk.Gate("A1").Check(h.order("1"), h.now()); !errors.Is(err, risk.ErrShut) {
+		if _, err := h.engine.Gate("A1").Check(h.order("1"), h.now()); !errors.Is(err, risk.ErrShut) {
 			t.Fatalf("Check() error = %v, want ErrShut", err)
 		}
 		h.tell(risk.Session{Account: "A1", Up: true}, risk.Reconciled{Account: "A1", Epoch: 1})

@@ -33,14 +33,14 @@ func TestTheFirmIsResetByTwoPersons(t *testing.T) {
 		t.Errorf("by the same again: %+v, want ErrSamePerson", r)
 	}
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, ""); body.Open {
+	if body := w.engine.Gatez(w.now, ""); body.Open {
 		t.Fatal("open by one person")
 	}
 	if r := w.resetBy("ben", l.ID); r.Err != nil || len(r.Cleared) != 1 {
 		t.Fatalf("by the second: %+v, want it cleared", r)
 	}
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, ""); !body.Open {
+	if body := w.engine.Gatez(w.now, ""); !body.Open {
 		t.Fatalf("after both: %+v, want it open", body.Why)
 	}
 }
@@ -97,7 +97,7 @@ func TestAnOperatorOpensWhatThePolicyLeavesToOne(t *testing.T) {
 	w.open(1)
 	waits := func() risk.Code {
 		w.pass(time.Second)
-		body := w.desk.Gatez(w.now, "")
+		body := w.engine.Gatez(w.now, "")
 		if body.Open {
 			return ""
 		}
@@ -139,7 +139,7 @@ func TestALimitForATimeGoesBackByItself(t *testing.T) {
 	}
 	holds := func(want string) {
 		t.Helper()
-		for _, r := range w.desk.Limits().Rows {
+		for _, r := range w.engine.Limits().Rows {
 			if r.Scope.String() == "A1/cross1/ACME" && r.Measure == risk.MaxLongQty {
 				if r.Value != money(want) {
 					t.Errorf("the limit is %s, want %s", r.Value, want)

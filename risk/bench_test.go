@@ -20,7 +20,7 @@ func BenchmarkGate(b *testing.B) {
 		w := opened(b, twoOf(controls(func(c *risk.Controls) { c.DuplicateWindow = time.Microsecond }), limits(map[string]string{
 			"+/*/* submit_rate": "1000000000", "+/*/* submit_burst": "100000000", "+/*/* max_order_to_trade": "1000000000000", "+/+/+ max_duplicates": "1000000000",
 		})))
-		g := w.desk.Gate("A1")
+		g := w.engine.Gate("A1")
 		for range 2 * len(ids) { // the table of ids reaches its working size
 			in.ID = ids[w.ids%len(ids)]
 			in.Price = px100 + market.Price(w.ids%100)*10_000_000
@@ -54,7 +54,7 @@ func BenchmarkGate(b *testing.B) {
 	over.Qty = qty("21")
 	b.Run("refused", func(b *testing.B) {
 		w := opened(b, nil)
-		g := w.desk.Gate("A1")
+		g := w.engine.Gate("A1")
 		b.ReportAllocs()
 		for b.Loop() {
 			if _, err := g.Check(over, w.now); err == nil {

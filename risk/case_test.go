@@ -77,7 +77,7 @@ func TestPlainRulesSayWhatTheGateSaysOfEveryControl(t *testing.T) {
 			if c.before != nil {
 				c.before(w)
 			}
-			_, err := judged(t, w.desk).check(w.desk.Gate("A1"), w.order(c.intent), w.now)
+			_, err := judged(t, w.engine).check(w.engine.Gate("A1"), w.order(c.intent), w.now)
 			if (err == nil) != (c.want == "") {
 				t.Fatalf("Check() error = %v, want %q", err, c.want)
 			}

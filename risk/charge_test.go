@@ -11,7 +11,7 @@ import (
 
 // book is a gate under wide limits and a reader of what it has charged.
 func (w *world) charged() (long, short string) {
-	l, s, _, _ := w.desk.Gate("A1").Sums()
+	l, s, _, _ := w.engine.Gate("A1").Sums()
 	return l.String(), s.String()
 }
 
@@ -32,7 +32,7 @@ func executed(id market.ClOrdID, s market.Side, q, p string) risk.Execution {
 
 func TestChargePriceIsKeptForLife(t *testing.T) {
 	w := opened(t, nil)
-	g := w.desk.Gate("A1")
+	g := w.engine.Gate("A1")
 	if _, err := w.check(with(quantity("10"), price("101"), func(in *risk.Intent) { in.ID = "a" })); err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +50,7 @@ func TestChargePriceIsKeptForLife(t *testing.T) {
 
 func TestBustTakesBackAndAReopenedOrderIsChargedAgain(t *testing.T) {
 	w := opened(t, nil)
-	g := w.desk.Gate("A1")
+	g := w.engine.Gate("A1")
 	w.mustCheck("a")
 	g.Execute(executed("a", market.Buy, "1", "100"))
 	g.Hold(hold("a", market.Buy, "0", "100"))
@@ -66,7 +66,7 @@ func TestBustTakesBackAndAReopenedOrderIsChargedAgain(t *testing.T) {
 
 func TestTwoSellsCannotBothLeanOnOneLong(t *testing.T) {
 	w := opened(t, nil)
-	g := w.desk.Gate("A1")
+	g := w.engine.Gate("A1")
 	g.Execute(executed("old", market.Buy, "10", "100"))
 	for n, id := range []market.ClOrdID{"a", "b"} {
 		if _, err := w.check(with(quantity("6"), sell, price([]string{"100", "101"}[n]), func(in *risk.Intent) { in.ID = id })); err != nil {
@@ -81,7 +81,7 @@ func TestTwoSellsCannotBothLeanOnOneLong(t *testing.T) {
 
 func TestReducingOrdersAtDifferentPricesAreFree(t *testing.T) {
 	w := opened(t, nil)
-	g := w.desk.Gate("A1")
+	g := w.engine.Gate("A1")
 	g.Execute(executed("old", market.Sell, "10", "100"))
 	for n, p := range []string{"99", "101"} {
 		if _, err := w.check(with(quantity("5"), price(p), func(in *risk.Intent) { in.ID = market.ClOrdID([]string{"a", "b"}[n]) })); err != nil {
@@ -96,7 +96,7 @@ func TestReducingOrdersAtDifferentPricesAreFree(t *testing.T) {
 
 func TestFreedChargeIsRoundedDownAndNothingIsLeftAtZero(t *testing.T) {
 	w := opened(t, nil)
-	g := w.desk.Gate("A1")
+	g := w.engine.Gate("A1")
 	g.Execute(executed("old", market.Buy, "3", "0.333333333"))
 	g.Execute(risk.Execution{Exec: "p", Order: "old", Strategy: "cross1", Instrument: acme, Side: market.Buy, Qty: 1, Price: 1}) // 1e-18, charged 1e-9
 	w.wantCharged("three and a crumb", "1", "0")
@@ -108,7 +108,7 @@ func TestFreedChargeIsRoundedDownAndNothingIsLeftAtZero(t *testing.T) {
 
 func TestRepeatedHoldsChangeNothingAndAForeignOrderIsCharged(t *testing.T) {
 	w := opened(t, nil)
-	g := w.desk.Gate("A1")
+	g := w.engine.Gate("A1")
 	for range 3 {
 		g.Hold(hold("foreign", market.Sell, "2", "90"))
 	}
@@ -125,11 +125,11 @@ func TestRepeatedHoldsChangeNothingAndAForeignOrderIsCharged(t *testing.T) {
 
 func TestRestoreForgetsAndKeepsWhatTheJournalSays(t *testing.T) {
 	w := opened(t, nil)
-	g := w.desk.Gate("A1")
+	g := w.engine.Gate("A1")
 	w.mustCheck("a")
 	g.Restore([]risk.Position{{Strategy: "cross1", Instrument: acme, Qty: qty("-2"), Price: px("100")}}, []risk.Held{hold("b", market.Buy, "3", "100")})
 	w.wantCharged("restored", "100", "200") // of 3 to buy, 2 reduce
-	if got := w.desk.Positions("A1"); len(got) != 1 || got[0].Qty != qty("-2") || got[0].Instrument != acme {
+	if got := w.engine.Positions("A1"); len(got) != 1 || got[0].Qty != qty("-2") || got[0].Instrument != acme {
 		t.Fatalf("Positions() = %+v", got)
 	}
 }
@@ -138,7 +138,7 @@ func TestRestoredPositionWithoutAPriceShutsUntilThereIsOne(t *testing.T) {
 	w := opened(t, nil)
 	live := w.quotes[bolt]
 	w.quotes[bolt] = risk.Price{}
-	w.desk.Gate("A1").Restore([]risk.Position{{Strategy: "cross1", Instrument: bolt, Qty: qty("2")}}, nil)
+	w.engine.Gate("A1").Restore([]risk.Position{{Strategy: "cross1", Instrument: bolt, Qty: qty("2")}}, nil)
 	if _, err := w.check(nil); !errors.Is(err, risk.ErrStalePrice) {
 		t.Fatalf("Check() error = %v, want ErrStalePrice", err)
 	}
@@ -152,7 +152,7 @@ func TestRestoredPositionWithoutAPriceShutsUntilThereIsOne(t *testing.T) {
 func TestTooManyLiveOrdersCloseGatePermanently(t *testing.T) {
 	w := opened(t, nil)
 	for n := range 257 {
-		w.desk.Gate("A1").Hold(hold(market.ClOrdID([]byte{'f', byte('0' + n/64), byte('0' + n%64)}), market.Buy, "0.001", "1"))
+		w.engine.Gate("A1").Hold(hold(market.ClOrdID([]byte{'f', byte('0' + n/64), byte('0' + n%64)}), market.Buy, "0.001", "1"))
 	}
 	if _, err := w.check(nil); !errors.Is(err, risk.ErrShut) {
 		t.Fatalf("Check() error = %v, want ErrShut", err)
@@ -161,7 +161,7 @@ func TestTooManyLiveOrdersCloseGatePermanently(t *testing.T) {
 
 func TestHugeNumbersAreRefusedOrShutAndNeverWrap(t *testing.T) {
 	w := opened(t, nil)
-	g := w.desk.Gate("A1")
+	g := w.engine.Gate("A1")
 	for n := range 3 {
 		g.Execute(risk.Execution{Exec: "e", Strategy: "cross1", Instrument: acme, Side: market.Buy, Qty: 1<<62 + market.Qty(n), Price: 1 << 62})
 	}
@@ -202,43 +202,43 @@ func TestLimitCutHoldsAtOnceAndALooserOneAfterIt(t *testing.T) {
 
 func TestNewTermEndsLeaseAndRequiresReconciliation(t *testing.T) {
 	w := opened(t, nil)
-	w.desk.Machine().Apply(1_000_000, 2, []byte{1, 4})
+	w.engine.Machine().Apply(1_000_000, 2, []byte{1, 4})
 	if _, err := w.check(nil); !errors.Is(err, risk.ErrNoPermission) && !errors.Is(err, risk.ErrShut) {
 		t.Fatalf("Check() after an entry of a newer term error = %v", err)
 	}
-	w.log = risk.NewMemoryLog(shifted{w.desk.Machine(), 2_000_000}, 2)
-	w.holder = risk.NewHolder(w.desk, w.log, "test")
+	w.log = risk.NewMemoryLog(shifted{w.engine.Machine(), 2_000_000}, 2)
+	w.holder = risk.NewHolder(w.engine, w.log, "test")
 	w.tell(risk.Leading{Term: 2, Yes: true}, risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 1})
-	for _, a := range w.desk.Accounts() {
+	for _, a := range w.engine.Accounts() {
 		w.tell(risk.Session{Account: a, Up: true})
 	}
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, ""); body.Open || body.Term != 2 {
+	if body := w.engine.Gatez(w.now, ""); body.Open || body.Term != 2 {
 		t.Fatalf("gate of the new term = %+v, want shut", body)
 	}
-	for _, a := range w.desk.Accounts() {
+	for _, a := range w.engine.Accounts() {
 		w.tell(risk.Reconciled{Account: a})
 	}
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, ""); !body.Open || body.Incarnation != 1 {
+	if body := w.engine.Gatez(w.now, ""); !body.Open || body.Incarnation != 1 {
 		t.Fatalf("gate after reconciliation in the new term = %+v", body)
 	}
 }
 
 func TestHolderThatFollowsAnotherFindsEverythingShut(t *testing.T) {
 	w := opened(t, nil)
-	w.holder = risk.NewHolder(w.desk, w.log, "test")
+	w.holder = risk.NewHolder(w.engine, w.log, "test")
 	if _, err := w.check(nil); !errors.Is(err, risk.ErrShut) {
 		t.Fatalf("Check() error = %v, want ErrShut", err)
 	}
 	w.tell(risk.Leading{Term: 1, Yes: true}, risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 1}, risk.Session{Account: "A1", Up: true})
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, "A1/*/*"); body.Open {
+	if body := w.engine.Gatez(w.now, "A1/*/*"); body.Open {
 		t.Fatalf("open without a report in this holder's session: %+v", body)
 	}
 	w.tell(risk.Reconciled{Account: "A1"})
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, "A1/*/*"); !body.Open {
+	if body := w.engine.Gatez(w.now, "A1/*/*"); !body.Open {
 		t.Fatalf("gate = %+v, want open", body)
 	}
 }
@@ -247,14 +247,14 @@ func TestExampleOfTheDocumentationIsWhatGatezSays(t *testing.T) {
 	w := opened(t, nil)
 	w.trip("A2/*/*", risk.Closed)
 	w.tell(risk.Wake{})
-	body := w.desk.Gatez(w.now, "")
+	body := w.engine.Gatez(w.now, "")
 	if body.Open || body.Mode != risk.Closed || body.Node != "n1" || body.Term != 1 || body.Incarnation != 1 || body.OpenedAt != nil ||
 		body.ShutAt == nil || !body.Permission.Valid || len(body.Scopes) != 3 || len(body.Latches) != 1 || body.Why[0].Code != risk.CodeTripped ||
 		body.Why[0].Since == nil {
 		t.Fatalf("Gatez() = %+v", body)
 	}
 	for scope, want := range map[string]risk.Mode{"A1/*/*": risk.Open, "A2/*/*": risk.Closed, "A9/*/*": risk.Closed, "nonsense": risk.Closed, "A1/cross1/ACME": risk.Open} {
-		if got := w.desk.Gatez(w.now, scope).Mode; got != want {
+		if got := w.engine.Gatez(w.now, scope).Mode; got != want {
 			t.Errorf("Gatez(%s) = %s, want %s", scope, got, want)
 		}
 	}
@@ -262,8 +262,8 @@ func TestExampleOfTheDocumentationIsWhatGatezSays(t *testing.T) {
 	if latch.State != "PENDING" {
 		t.Fatalf("latch is %s before the venue answered", latch.State)
 	}
-	w.desk.Confirm(latch.TripID)
-	if got := w.desk.Gatez(w.now, "").Latches[0].State; got != "CONFIRMED" {
+	w.engine.Confirm(latch.TripID)
+	if got := w.engine.Gatez(w.now, "").Latches[0].State; got != "CONFIRMED" {
 		t.Fatalf("latch is %s after Confirm", got)
 	}
 }
@@ -290,7 +290,7 @@ func TestALimitOfNothingIsNoLimitToAskFor(t *testing.T) {
 	}
 	set("0", "ann")
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, ""); !body.Open {
+	if body := w.engine.Gatez(w.now, ""); !body.Open {
 		t.Errorf("the node is shut: %+v", body.Why)
 	}
 }

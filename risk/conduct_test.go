@@ -17,10 +17,10 @@ func orders(n int, apart time.Duration, change func(*risk.Intent)) func(*world) 
 		w.t.Helper()
 		for range n {
 			in := w.order(change)
-			if _, err := w.desk.Gate("A1").Check(in, w.now); err != nil {
+			if _, err := w.engine.Gate("A1").Check(in, w.now); err != nil {
 				w.t.Fatalf("Check() of an order before error = %v", err)
 			}
-			w.desk.Gate("A1").Hold(risk.Held{Order: in.ID, Strategy: in.Strategy, Instrument: in.Instrument, Side: in.Side, Price: in.Price})
+			w.engine.Gate("A1").Hold(risk.Held{Order: in.ID, Strategy: in.Strategy, Instrument: in.Instrument, Side: in.Side, Price: in.Price})
 			w.advance(apart)
 		}
 	}
@@ -29,7 +29,7 @@ func orders(n int, apart time.Duration, change func(*risk.Intent)) func(*world) 
 func deeds(n int, d risk.Deed, strategy string) func(*world) {
 	return func(w *world) {
 		for range n {
-			w.desk.Gate("A1").Count(d, strategy, w.now)
+			w.engine.Gate("A1").Count(d, strategy, w.now)
 		}
 	}
 }
@@ -56,7 +56,7 @@ func rest(id market.ClOrdID, change func(*risk.Intent)) func(*world) {
 	}
 }
 
-func ended(id market.ClOrdID) func(*world) { return func(w *world) { w.desk.Gate("A1").Veto(id) } }
+func ended(id market.ClOrdID) func(*world) { return func(w *world) { w.engine.Gate("A1").Veto(id) } }
 
 // amends gives the live order a, of 1 at 100, another price.
 func amends(id market.ClOrdID, to string) func(*risk.Intent) {
@@ -73,7 +73,7 @@ func partOf(whole string) func(*risk.Intent) {
 // filled is an execution of a live order.
 func filled(id market.ClOrdID, n string) func(*world) {
 	return func(w *world) {
-		w.desk.Gate("A1").Execute(risk.Execution{Exec: string(id) + n, Order: id, Strategy: "cross1", Instrument: acme, Side: market.Buy, Qty: qty(n), Price: px("100")})
+		w.engine.Gate("A1").Execute(risk.Execution{Exec: string(id) + n, Order: id, Strategy: "cross1", Instrument: acme, Side: market.Buy, Qty: qty(n), Price: px("100")})
 	}
 }
 
@@ -99,7 +99,7 @@ func conductTable() []control {
 	share := func(from string) func(*risk.Config) {
 		return controls(func(c *risk.Controls) { c.ConcentrationFrom = money(from) })
 	}
-	watch := func(w *world) { w.desk.Gate("A1").Watch(w.now) }
+	watch := func(w *world) { w.engine.Gate("A1").Watch(w.now) }
 	marked := func(at string) func(*world) {
 		return all(quote(func(p *risk.Price) { p.Bid, p.Ask, p.Last = px(at), px(at)+10_000_000, px(at) }), watch)
 	}
@@ -158,14 +158,14 @@ func conductTable() []control {
 		{name: "parent: what was busted does not", before: all(rest("a", with(quantity("3"), partOf("5"))), filled("a", "3"), filled("a", "-3"), ended("a")), intent: with(quantity("3"), partOf("5")), want: ""},
 		{name: "parent: a part of another one", before: rest("a", with(quantity("3"), partOf("5"))), intent: with(quantity("3"), partOf("5"), func(in *risk.Intent) { in.Parent[1]++ }), want: ""},
 		{name: "parent: after a restart", before: func(w *world) {
-			w.desk.Gate("A1").Restore(nil, []risk.Held{{Order: "a", Strategy: "cross1", Instrument: acme, Side: market.Buy, Parent: risk.Cause{1}, Done: qty("3")}})
+			w.engine.Gate("A1").Restore(nil, []risk.Held{{Order: "a", Strategy: "cross1", Instrument: acme, Side: market.Buy, Parent: risk.Cause{1}, Done: qty("3")}})
 			watch(w)
 		}, intent: with(quantity("3"), partOf("5")), want: risk.CodeOverParent},
 		{name: "parent: other terms of its only part", before: rest("a", with(quantity("3"), partOf("5"))), intent: with(quantity("5"), partOf("5"), amends("a", "100")), want: ""},
 		{name: "parent: and more than it is", before: rest("a", with(quantity("3"), partOf("5"))), intent: with(quantity("6"), partOf("5"), amends("a", "100")), want: risk.CodeOverParent},
 
 		{name: "parent: a late execution of an order that is gone", before: func(w *world) {
-			w.desk.Gate("A1").Execute(risk.Execution{Exec: "l", Order: "gone", Strategy: "cross1", Instrument: acme, Side: market.Buy, Qty: qty("3"), Price: px("100"), Parent: risk.Cause{1}})
+			w.engine.Gate("A1").Execute(risk.Execution{Exec: "l", Order: "gone", Strategy: "cross1", Instrument: acme, Side: market.Buy, Qty: qty("3"), Price: px("100"), Parent: risk.Cause{1}})
 			marked("100")(w)
 		}, intent: with(quantity("3"), partOf("5")), want: risk.CodeOverParent},
 		{name: "parent: other terms that make a part larger, and do not name it", before: rest("a", with(quantity("3"), partOf("5"))), intent: with(quantity("4"), amends("a", "100")), want: risk.CodeOverParent},
@@ -206,15 +206,15 @@ func conductTable() []control {
 		{name: "daily loss: a dark book counts at its last price", before: all(marked("100"), fill(market.Buy, acme, "50", "100"), marked("89.99"), dark, wait(time.Minute), watch, live), want: risk.CodeReduceOnly},
 		{name: "daily loss: a restored position without a price", before: func(w *world) {
 			delete(w.quotes, bolt)
-			w.desk.Gate("A1").Restore([]risk.Position{{Strategy: "cross1", Instrument: bolt, Qty: qty("1"), Price: px("50")}}, nil)
+			w.engine.Gate("A1").Restore([]risk.Position{{Strategy: "cross1", Instrument: bolt, Qty: qty("1"), Price: px("50")}}, nil)
 			watch(w)
 		}, want: risk.CodeStalePrice},
 		{name: "daily loss: once it has one", before: func(w *world) {
-			w.desk.Gate("A1").Restore([]risk.Position{{Strategy: "cross1", Instrument: bolt, Qty: qty("1"), Price: px("50")}}, nil)
+			w.engine.Gate("A1").Restore([]risk.Position{{Strategy: "cross1", Instrument: bolt, Qty: qty("1"), Price: px("50")}}, nil)
 			watch(w)
 		}, want: ""},
 		{name: "daily loss: a price is corrected", before: all(marked("100"), fill(market.Buy, acme, "40", "100"), fill(market.Sell, acme, "40", "100"), func(w *world) {
-			w.desk.Gate("A1").Execute(risk.Execution{Strategy: "cross1", Instrument: acme, Side: market.Sell, Price: px("85"), Was: qty("40"), WasPrice: px("100"), Exec: "y", Order: "old"})
+			w.engine.Gate("A1").Execute(risk.Execution{Strategy: "cross1", Instrument: acme, Side: market.Sell, Price: px("85"), Was: qty("40"), WasPrice: px("100"), Exec: "y", Order: "old"})
 		}, marked("100")), want: risk.CodeReduceOnly},
 		{name: "daily loss: a clock that goes ahead and back forgives nothing", before: all(marked("100"), fill(market.Buy, acme, "40", "100"), fill(market.Sell, acme, "40", "89"), marked("100"),
 			func(w *world) { w.now.Wall += int64(24 * time.Hour) }, watch, func(w *world) { w.now.Wall -= int64(24 * time.Hour) }, watch,
@@ -303,7 +303,7 @@ func TestPaceAgreesWithANaiveModel(t *testing.T) {
 	w := opened(t, limits(map[string]string{
 		"+/*/* submit_rate": "20", "+/*/* submit_burst": "6", "+/*/* max_order_to_trade": "1000000", "+/+/+ max_duplicates": "3",
 	}))
-	g := w.desk.Gate("A1")
+	g := w.engine.Gate("A1")
 	const each, burst, same = int64(50 * time.Millisecond), 6, 3
 	type sent struct {
 		at    int64
@@ -356,21 +356,21 @@ func TestPaceAgreesWithANaiveModel(t *testing.T) {
 func TestWhatADayHasLostOutlivesTheProcess(t *testing.T) {
 	life := func(t *testing.T, forget bool) *world {
 		w := opened(t, nil)
-		w.desk.Gate("A1").Watch(w.now)
+		w.engine.Gate("A1").Watch(w.now)
 		fill(market.Buy, acme, "40", "100")(w)
 		fill(market.Sell, acme, "40", "89")(w) // 440 of 500
-		w.desk.Gate("A1").Watch(w.now)
+		w.engine.Gate("A1").Watch(w.now)
 		if forget {
 			w.trips = &risk.MemTrips{}
 		}
 		w.restart(2)
-		for _, a := range w.desk.Accounts() {
-			w.desk.Gate(a).Restore([]risk.Position{{Strategy: "cross1", Instrument: acme, Cash: money("-440")}}, nil)
+		for _, a := range w.engine.Accounts() {
+			w.engine.Gate(a).Restore([]risk.Position{{Strategy: "cross1", Instrument: acme, Cash: money("-440")}}, nil)
 			w.tell(risk.Session{Account: a, Up: true}, risk.Reconciled{Account: a, Epoch: 2})
 		}
 		w.tell(risk.Leading{Term: 1, Yes: true}, risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 2})
 		w.pass(time.Second)
-		w.desk.Gate("A1").Watch(w.now)
+		w.engine.Gate("A1").Watch(w.now)
 		return w
 	}
 	t.Run("kept", func(t *testing.T) {
@@ -379,14 +379,14 @@ func TestWhatADayHasLostOutlivesTheProcess(t *testing.T) {
 			t.Fatalf("Check() at a loss of 440 error = %v, want a permit", err)
 		}
 		fill(market.Buy, acme, "10", "107")(w) // marked at 99.99
-		w.desk.Gate("A1").Watch(w.now)
+		w.engine.Gate("A1").Watch(w.now)
 		if _, err := w.check(nil); !errors.Is(err, risk.ErrShut) {
 			t.Fatalf("Check() at a loss of 510 error = %v, want ErrShut", err)
 		}
 	})
 	t.Run("lost", func(t *testing.T) {
 		w := life(t, true)
-		latches := w.desk.Latches()
+		latches := w.engine.Latches()
 		if len(latches) == 0 || latches[0].Mode != risk.ReduceOnly || !strings.Contains(latches[0].Reason, string(risk.CodeDailyLoss)) {
 			t.Fatalf("latches = %+v, want one to REDUCE_ONLY, for nobody knows what was lost", latches)
 		}
@@ -398,7 +398,7 @@ func TestADayBeginsWithTheLastWorthOfTheDayBefore(t *testing.T) {
 	w := opened(t, nil)
 	look := func(at string) {
 		w.quotes[acme] = risk.Price{Bid: px(at), Ask: px(at), Last: px(at), State: risk.PriceLive, Mono: w.now.Mono}
-		w.desk.Gate("A1").Watch(w.now)
+		w.engine.Gate("A1").Watch(w.now)
 	}
 	fill(market.Buy, acme, "40", "100")(w)
 	look("100")
@@ -406,11 +406,11 @@ func TestADayBeginsWithTheLastWorthOfTheDayBefore(t *testing.T) {
 	look("90")
 	w.pass(3 * time.Second)
 	look("90")
-	if l := w.desk.Latches(); len(l) != 0 {
+	if l := w.engine.Latches(); len(l) != 0 {
 		t.Fatalf("a loss of 400 has latched %+v", l)
 	}
 	look("87")
-	if len(w.desk.Latches()) == 0 {
+	if len(w.engine.Latches()) == 0 {
 		t.Fatal("a loss of 520 since the day before has latched nothing")
 	}
 }

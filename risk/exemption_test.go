@@ -13,7 +13,7 @@ import (
 
 func (w *world) tripFirm() {
 	w.t.Helper()
-	if _, err := w.desk.Trip(risk.TripRequest{Scope: risk.Firm, By: "ann", Reason: "test"}, w.now); err != nil {
+	if _, err := w.engine.Trip(risk.TripRequest{Scope: risk.Firm, By: "ann", Reason: "test"}, w.now); err != nil {
 		w.t.Fatal(err)
 	}
 	w.pass(100 * time.Millisecond)
@@ -22,7 +22,7 @@ func (w *world) tripFirm() {
 // trippedWithPosition returns a tripped node on which a strategy holds 5 ACME.
 func trippedWithPosition(t *testing.T, strategy string) *world {
 	w := opened(t, nil)
-	w.desk.Gate("A1").Restore([]risk.Position{{Strategy: strategy, Instrument: acme, Qty: qty("5"), Price: px("100")}}, nil)
+	w.engine.Gate("A1").Restore([]risk.Position{{Strategy: strategy, Instrument: acme, Qty: qty("5"), Price: px("100")}}, nil)
 	w.pass(time.Second)
 	w.tripFirm()
 	return w
@@ -30,19 +30,19 @@ func trippedWithPosition(t *testing.T, strategy string) *world {
 
 func (w *world) closing(strategy, size string) risk.Intent {
 	return w.order(func(in *risk.Intent) {
-		in.Strategy, in.Side, in.Qty, in.ReduceOnly, in.Exemption = strategy, market.Sell, qty(size), true, w.desk.Exempt()
+		in.Strategy, in.Side, in.Qty, in.ReduceOnly, in.Exemption = strategy, market.Sell, qty(size), true, w.engine.Exempt()
 	})
 }
 
 func TestExemptOrdersOnlyReduce(t *testing.T) {
 	for _, strategy := range []string{"cross1", "removed", ""} {
 		w := trippedWithPosition(t, strategy)
-		rules := judged(t, w.desk)
+		rules := judged(t, w.engine)
 		for _, c := range []struct {
 			size string
 			fits bool
 		}{{"6", false}, {"3", true}, {"3", false}, {"2", true}, {"1", false}} {
-			_, err := rules.check(w.desk.Gate("A1"), w.closing(strategy, c.size), w.now)
+			_, err := rules.check(w.engine.Gate("A1"), w.closing(strategy, c.size), w.now)
 			if no, _ := errors.AsType[risk.Refusal](err); (err == nil) != c.fits || err != nil && no.Code != risk.CodeReduceOnly {
 				t.Errorf("strategy %q, sell %s: %v", strategy, c.size, err)
 			}
@@ -63,12 +63,12 @@ func TestExemptionLiftsOnlyEarlierTrips(t *testing.T) {
 		{"buy", func(_ *world, in *risk.Intent) { in.Side = market.Buy }, risk.CodeReduceOnly},
 		{"later trip", func(w *world, _ *risk.Intent) { w.tripFirm() }, risk.CodeTripped},
 		{"restored node", func(w *world, in *risk.Intent) {
-			_, _ = w.desk.Trip(risk.TripRequest{Scope: risk.Firm, By: "restore"}, w.now)
-			in.Exemption = w.desk.Exempt()
+			_, _ = w.engine.Trip(risk.TripRequest{Scope: risk.Firm, By: "restore"}, w.now)
+			in.Exemption = w.engine.Exempt()
 		}, risk.CodeTripped},
 		{"unexpected order", func(w *world, in *risk.Intent) {
-			w.desk.TripAccount("A1", risk.Closed, "test", w.now)
-			in.Exemption = w.desk.Exempt()
+			w.engine.TripAccount("A1", risk.Closed, "test", w.now)
+			in.Exemption = w.engine.Exempt()
 		}, risk.CodeTripped},
 		{"no lease", func(w *world, _ *risk.Intent) { w.advance(time.Minute) }, risk.CodeNoPermission},
 		{"stale price", func(w *world, _ *risk.Intent) { delete(w.quotes, acme) }, risk.CodeStalePrice},
@@ -82,7 +82,7 @@ func TestExemptionLiftsOnlyEarlierTrips(t *testing.T) {
 			w := trippedWithPosition(t, "cross1")
 			in := w.closing("cross1", "5")
 			c.change(w, &in)
-			_, err := judged(t, w.desk).check(w.desk.Gate("A1"), in, w.now)
+			_, err := judged(t, w.engine).check(w.engine.Gate("A1"), in, w.now)
 			if no, _ := errors.AsType[risk.Refusal](err); no.Code != c.want && no.Why != c.want {
 				t.Errorf("got %v, want %s", err, c.want)
 			}
@@ -92,7 +92,7 @@ func TestExemptionLiftsOnlyEarlierTrips(t *testing.T) {
 
 func TestLaterTripInvalidatesExemptPermit(t *testing.T) {
 	w := trippedWithPosition(t, "cross1")
-	p, err := w.desk.Gate("A1").Check(w.closing("cross1", "5"), w.now)
+	p, err := w.engine.Gate("A1").Check(w.closing("cross1", "5"), w.now)
 	if err := errors.Join(err, p.Test(w.now)); err != nil {
 		t.Fatal(err)
 	}
@@ -105,9 +105,9 @@ func TestLaterTripInvalidatesExemptPermit(t *testing.T) {
 // wantClose checks the gate's answer to an exempt order. An empty code means that it passes.
 func (w *world) wantClose(want risk.Code) {
 	w.t.Helper()
-	w.desk.Gate("A1").Restore([]risk.Position{{Strategy: "cross1", Instrument: acme, Qty: qty("5"), Price: px("100")}}, nil)
+	w.engine.Gate("A1").Restore([]risk.Position{{Strategy: "cross1", Instrument: acme, Qty: qty("5"), Price: px("100")}}, nil)
 	w.pass(time.Second)
-	_, err := judged(w.t.(*testing.T), w.desk).check(w.desk.Gate("A1"), w.closing("cross1", "5"), w.now)
+	_, err := judged(w.t.(*testing.T), w.engine).check(w.engine.Gate("A1"), w.closing("cross1", "5"), w.now)
 	if no, _ := errors.AsType[risk.Refusal](err); cmp.Or(no.Why, no.Code) != want {
 		w.t.Errorf("got %v, want %q", err, want)
 	}
@@ -129,12 +129,12 @@ func TestTripDoesNotReplaceConsentToReopen(t *testing.T) {
 		t.Run(steps, func(t *testing.T) {
 			w := newWorld(t, func(c *risk.Config) { c.Reopen = risk.PolicyOperator })
 			log := &struct{ risk.Log }{w.log} // so that the holder outlasts the term
-			w.log, w.holder = log, risk.NewHolder(w.desk, log, "test")
+			w.log, w.holder = log, risk.NewHolder(w.engine, log, "test")
 			w.open(1)
 			w.resetBy("ann")
 			w.resetBy("ben")
 			w.pass(time.Second)
-			if body := w.desk.Gatez(w.now, ""); !body.Open {
+			if body := w.engine.Gatez(w.now, ""); !body.Open {
 				t.Fatalf("the gate did not open: %+v", body.Why)
 			}
 			for step := range strings.FieldsSeq(steps) {
@@ -142,7 +142,7 @@ func TestTripDoesNotReplaceConsentToReopen(t *testing.T) {
 					w.tripFirm()
 					continue
 				}
-				log.Log = risk.NewMemoryLog(shifted{w.desk.Machine(), 2_000_000}, 2)
+				log.Log = risk.NewMemoryLog(shifted{w.engine.Machine(), 2_000_000}, 2)
 				w.tell(risk.Leading{Term: 2, Yes: true})
 				w.pass(time.Second)
 				w.tell(risk.Reconciled{Account: "A1", Epoch: 1}, risk.Reconciled{Account: "A2", Epoch: 1})
@@ -170,7 +170,7 @@ func TestExemptionLiftsOnlyKnownAutomaticTrips(t *testing.T) {
 		"FROM_A_LATER_RELEASE": risk.CodeTripped,
 	} {
 		w := opened(t, nil)
-		if _, err := w.desk.Hear(risk.Latch{ID: "t-n2-1", Scope: risk.Firm, By: "risk", Reason: string(cause) + ": 5"}); err != nil {
+		if _, err := w.engine.Hear(risk.Latch{ID: "t-n2-1", Scope: risk.Firm, By: "risk", Reason: string(cause) + ": 5"}); err != nil {
 			t.Fatal(err)
 		}
 		w.wantClose(want)

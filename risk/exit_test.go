@@ -50,7 +50,7 @@ func TestExitAcrossWideSpread(t *testing.T) {
 			w.restartWith(exampleConfig(), position)
 			w.wantMode(risk.Open, "")
 			w.quotes[acme] = risk.Price{Bid: px(tt.bid), Ask: px(tt.ask), Last: px(tt.last), State: risk.PriceLive, Mono: w.now.Mono}
-			g, in := w.desk.Gate("A1"), w.order(nil)
+			g, in := w.engine.Gate("A1"), w.order(nil)
 			if in.Side, in.Qty, in.Price = tt.side, qty(tt.qty), px(tt.limit); in.Price == 0 {
 				in.Type = market.Market
 			}
@@ -60,7 +60,7 @@ func TestExitAcrossWideSpread(t *testing.T) {
 			if got := plain.Judge(old).Code; got != tt.oldCode {
 				t.Errorf("version 1 code = %q, want %q", got, tt.oldCode)
 			}
-			p, err := judged(t, w.desk).check(g, in, w.now)
+			p, err := judged(t, w.engine).check(g, in, w.now)
 			got := p.Intent().Price.String()
 			if refusal, ok := errors.AsType[risk.Refusal](err); ok {
 				got = string(refusal.Code)

@@ -41,7 +41,7 @@ func (w *world) again(node string, nonce uint64, accounts ...string) {
 func (w *world) restartAs(c risk.Config, nonce uint64, accounts ...string) {
 	w.t.Helper()
 	var ledger bytes.Buffer
-	if err := w.desk.Machine().Freeze()(&ledger); err != nil {
+	if err := w.engine.Machine().Freeze()(&ledger); err != nil {
 		w.t.Fatal(err)
 	}
 	w.process(c, func(d *risk.Engine) {
@@ -49,7 +49,7 @@ func (w *world) restartAs(c risk.Config, nonce uint64, accounts ...string) {
 			w.t.Fatal(err)
 		}
 	}, nonce)
-	for index, _ := w.desk.Machine().Applied(); index > 0; index-- { // the log goes on behind what the snapshot holds
+	for index, _ := w.engine.Machine().Applied(); index > 0; index-- { // the log goes on behind what the snapshot holds
 		if _, err := w.log.Propose(context.Background(), nil); err != nil {
 			w.t.Fatal(err)
 		}
@@ -60,12 +60,12 @@ func (w *world) restartAs(c risk.Config, nonce uint64, accounts ...string) {
 
 // logon has the sessions of accounts come up and agree with the venue.
 func (w *world) logon(accounts ...string) {
-	for _, a := range w.desk.Accounts() {
+	for _, a := range w.engine.Accounts() {
 		for _, name := range accounts {
 			if name == string(a) {
-				w.desk.Gate(a).Restore(nil, nil)
-				w.desk.Gate(a).TakeOver()
-				w.desk.Gate(a).Watch(w.now)
+				w.engine.Gate(a).Restore(nil, nil)
+				w.engine.Gate(a).TakeOver()
+				w.engine.Gate(a).Watch(w.now)
 				w.tell(risk.Session{Account: a, Up: true}, risk.Reconciled{Account: a, Epoch: 1})
 			}
 		}
@@ -76,45 +76,45 @@ func (w *world) logon(accounts ...string) {
 func TestAnAccountIsTakenOverFromANodeThatIsGivenUp(t *testing.T) {
 	w := newWorld(t, func(c *risk.Config) { *c = withStandby("n1") })
 	w.open(1)
-	if taken, here := w.desk.Granted("A1"); taken != 0 || !here {
+	if taken, here := w.engine.Granted("A1"); taken != 0 || !here {
 		t.Fatalf("at home A1 is on duty %v by takeover %d, want by none", here, taken)
 	}
 
 	w.another("n2", 2, "A2")
-	own := w.desk.Gatez(w.now, "")
-	if _, here := w.desk.Granted("A1"); here || !own.Open || len(own.Scopes) != 2 {
+	own := w.engine.Gatez(w.now, "")
+	if _, here := w.engine.Granted("A1"); here || !own.Open || len(own.Scopes) != 2 {
 		t.Fatalf("while n1 may live n2 trades A1: %v, and answers for %+v", here, own)
 	}
-	if got := w.desk.Gatez(w.now, "A1/*/*"); got.Open || got.Why[0].Code != risk.CodeNoAccount {
+	if got := w.engine.Gatez(w.now, "A1/*/*"); got.Open || got.Why[0].Code != risk.CodeNoAccount {
 		t.Errorf("n2 says of A1 %+v, want NO_ACCOUNT", got)
 	}
 	w.pass(7 * time.Second) // orphan_after and nearly adopt_after
-	if _, here := w.desk.Granted("A1"); here {
+	if _, here := w.engine.Granted("A1"); here {
 		t.Fatal("A1 was taken over before its time")
 	}
 	w.pass(2 * time.Second)
-	taken, here := w.desk.Granted("A1")
+	taken, here := w.engine.Granted("A1")
 	if !here || taken == 0 {
 		t.Fatalf("9 s after n1 fell silent A1 is on duty at n2: %v, by takeover %d", here, taken)
 	}
-	if mode, why := w.desk.Mode("A1", w.now); mode == risk.Open {
+	if mode, why := w.engine.Mode("A1", w.now); mode == risk.Open {
 		t.Errorf("A1 is OPEN before its session was taken: %v", why)
 	}
 	w.logon("A1")
-	if mode, why := w.desk.Mode("A1", w.now); mode != risk.Open {
+	if mode, why := w.engine.Mode("A1", w.now); mode != risk.Open {
 		t.Errorf("A1 is %s once it is reconciled: %v", mode, why)
 	}
 
 	w.another("n2", 3, "A1", "A2") // a new process keeps what was taken over, by the same takeover
-	if again, here := w.desk.Granted("A1"); !here || again != taken {
+	if again, here := w.engine.Granted("A1"); !here || again != taken {
 		t.Errorf("after a restart of n2 A1 is on duty %v by takeover %d, want %d", here, again, taken)
 	}
 	w.another("n1", 4, "A1") // and its home finds it taken, whatever it believes
-	if _, here := w.desk.Granted("A1"); here {
+	if _, here := w.engine.Granted("A1"); here {
 		t.Error("n1 trades A1 while n2 has it")
 	}
 	w.pass(9 * time.Second) // n2 says nothing: its home takes it back
-	if back, here := w.desk.Granted("A1"); !here || back <= taken {
+	if back, here := w.engine.Granted("A1"); !here || back <= taken {
 		t.Errorf("when n2 was given up A1 is on duty at n1: %v, by takeover %d after %d", here, back, taken)
 	}
 }
@@ -123,11 +123,11 @@ func TestAnAccountIsTakenOverFromANodeThatIsGivenUp(t *testing.T) {
 func TestWhatComesBackWaitsForASessionOfItsOwn(t *testing.T) {
 	w := newWorld(t, func(c *risk.Config) { *c = withStandby("n1") })
 	w.open(1)
-	if mode, _ := w.desk.Mode("A1", w.now); mode == risk.Open {
+	if mode, _ := w.engine.Mode("A1", w.now); mode == risk.Open {
 		t.Error("A1 is OPEN, and the log has not heard what its day has lost")
 	}
 	w.logon("A1")
-	if mode, why := w.desk.Mode("A1", w.now); mode != risk.Open {
+	if mode, why := w.engine.Mode("A1", w.now); mode != risk.Open {
 		t.Fatalf("A1 is %s: %v", mode, why)
 	}
 	propose := func(cmds ...[]byte) {
@@ -139,20 +139,20 @@ func TestWhatComesBackWaitsForASessionOfItsOwn(t *testing.T) {
 		}
 	}
 	propose(risk.HelloOf("n2"))
-	propose(risk.Taken(w.desk, "A1", "n2")...)
+	propose(risk.Taken(w.engine, "A1", "n2")...)
 	w.tell(risk.Wake{})
-	if _, here := w.desk.Granted("A1"); here {
+	if _, here := w.engine.Granted("A1"); here {
 		t.Fatal("n1 trades A1, which n2 has taken over")
 	}
 	w.pass(9 * time.Second)
-	if taken, here := w.desk.Granted("A1"); !here || taken == 0 {
+	if taken, here := w.engine.Granted("A1"); !here || taken == 0 {
 		t.Fatalf("when n2 was given up A1 is on duty at n1: %v, by takeover %d", here, taken)
 	}
-	if mode, _ := w.desk.Mode("A1", w.now); mode == risk.Open || !risk.Orphaned(w.desk, "A1") {
-		t.Errorf("before its session was taken A1 is %s, what n2 held is charged: %v", mode, risk.Orphaned(w.desk, "A1"))
+	if mode, _ := w.engine.Mode("A1", w.now); mode == risk.Open || !risk.Orphaned(w.engine, "A1") {
+		t.Errorf("before its session was taken A1 is %s, what n2 held is charged: %v", mode, risk.Orphaned(w.engine, "A1"))
 	}
 	w.logon("A1")
-	if mode, why := w.desk.Mode("A1", w.now); mode != risk.Open {
+	if mode, why := w.engine.Mode("A1", w.now); mode != risk.Open {
 		t.Errorf("A1 is %s once it is reconciled: %v", mode, why)
 	}
 }
@@ -162,7 +162,7 @@ func TestAStandbyGreetsWhatItMayHaveTakenOver(t *testing.T) {
 	w := newWorld(t, func(c *risk.Config) { *c = withStandby("n1") })
 	w.open(1)
 	var ledger bytes.Buffer
-	if err := w.desk.Machine().Freeze()(&ledger); err != nil {
+	if err := w.engine.Machine().Freeze()(&ledger); err != nil {
 		t.Fatal(err)
 	}
 	w.process(withStandby("n2"), func(d *risk.Engine) {
@@ -170,7 +170,7 @@ func TestAStandbyGreetsWhatItMayHaveTakenOver(t *testing.T) {
 			t.Fatal(err)
 		}
 	}, 2)
-	_ = w.desk.Tell(risk.Journal{State: risk.JournalOK, Group: "20", Epoch: 2})
+	_ = w.engine.Tell(risk.Journal{State: risk.JournalOK, Group: "20", Epoch: 2})
 	var greeted []string
 	for _, p := range w.holder.Step(w.now, risk.Wake{}) {
 		greeted = append(greeted, risk.Greeted(p.Command)...)
@@ -187,7 +187,7 @@ func TestADaysLossIsThatOfAllNodesThatTradedTheAccount(t *testing.T) {
 	// hold has the gate of A1 go on with a hundred of ACME, bought at a price, and look at what they are worth at another.
 	hold := func(bought, worth string, taken bool) {
 		w.quotes[acme] = risk.Price{Bid: px(worth), Ask: px(worth), Last: px(worth), State: risk.PriceLive, Mono: w.now.Mono}
-		g := w.desk.Gate("A1")
+		g := w.engine.Gate("A1")
 		cost := money(bought)
 		for range 99 {
 			cost, _ = cost.Add(money(bought))
@@ -199,30 +199,30 @@ func TestADaysLossIsThatOfAllNodesThatTradedTheAccount(t *testing.T) {
 		}
 	}
 	hold("100", "100", false)
-	w.desk.Gate("A1").Watch(w.now)
+	w.engine.Gate("A1").Watch(w.now)
 	w.quotes[acme] = risk.Price{Bid: px("96"), Ask: px("96"), Last: px("96"), State: risk.PriceLive, Mono: w.now.Mono}
-	w.desk.Gate("A1").Watch(w.now)
+	w.engine.Gate("A1").Watch(w.now)
 	w.pass(2 * time.Second)
-	if l := w.desk.Latches(); len(l) != 0 {
+	if l := w.engine.Latches(); len(l) != 0 {
 		t.Fatalf("a loss of 400 has latched %+v", l)
 	}
 	w.another("n2", 2, "A2")
 	w.pass(9 * time.Second)
-	w.desk.Gate("A1").Restore(nil, nil)
-	w.desk.Gate("A1").Watch(w.now) // nobody knows yet what it holds
+	w.engine.Gate("A1").Restore(nil, nil)
+	w.engine.Gate("A1").Watch(w.now) // nobody knows yet what it holds
 	w.tell(risk.Session{Account: "A1", Up: true})
 	hold("96", "96", true)
 	w.tell(risk.Reconciled{Account: "A1", Epoch: 1})
 	w.pass(200 * time.Millisecond)
 	w.again("n2", 3, "A2") // and ends before it has kept anything of the day
 	hold("96", "96", true)
-	w.desk.Gate("A1").Watch(w.now)
-	if l := w.desk.Latches(); len(l) != 0 {
+	w.engine.Gate("A1").Watch(w.now)
+	if l := w.engine.Latches(); len(l) != 0 {
 		t.Fatalf("the takeover has latched %+v", l)
 	}
 	w.quotes[acme] = risk.Price{Bid: px("94.99"), Ask: px("94.99"), Last: px("94.99"), State: risk.PriceLive, Mono: w.now.Mono}
-	w.desk.Gate("A1").Watch(w.now)
-	if l := w.desk.Latches(); len(l) == 0 || l[0].Mode != risk.ReduceOnly || l[0].Scope.Account != "A1" {
+	w.engine.Gate("A1").Watch(w.now)
+	if l := w.engine.Latches(); len(l) == 0 || l[0].Mode != risk.ReduceOnly || l[0].Scope.Account != "A1" {
 		t.Errorf("after 501 in all A1 is latched %+v, want REDUCE_ONLY", l)
 	}
 }
@@ -245,7 +245,7 @@ func TestWhatIsLostWhileNobodyTradesTheAccountCounts(t *testing.T) {
 			w := newWorld(t, func(c *risk.Config) { *c = withStandby("n1") })
 			w.open(1)
 			hold := func(held string, prices ...string) {
-				g := w.desk.Gate("A1")
+				g := w.engine.Gate("A1")
 				g.Restore([]risk.Position{{Strategy: "cross1", Instrument: acme, Qty: qty(held), Price: px("100")}}, nil)
 				g.TakeOver()
 				for _, at := range prices {
@@ -258,7 +258,7 @@ func TestWhatIsLostWhileNobodyTradesTheAccountCounts(t *testing.T) {
 			w.another("n2", 2, "A2")
 			w.pass(9 * time.Second)
 			hold(tt.now, tt.prices...)
-			if l := w.desk.Latches(); len(l) > 0 != tt.latched {
+			if l := w.engine.Latches(); len(l) > 0 != tt.latched {
 				t.Errorf("latches = %+v, want one: %v", l, tt.latched)
 			}
 		})
@@ -277,15 +277,15 @@ func TestWhatAnOldBuildCannotReadWaits(t *testing.T) {
 	}
 	propose(risk.HelloOfBuild("n9", 1, risk.CommandVersion-1))
 	for range 2 {
-		w.desk.Gate("A1").Watch(w.now)
+		w.engine.Gate("A1").Watch(w.now)
 		w.pass(200 * time.Millisecond)
 	}
-	if risk.DayLost(w.desk, "A1") {
+	if risk.DayLost(w.engine, "A1") {
 		t.Error("a command is in the log that n9 does not read")
 	}
 	propose(risk.HelloOfBuild("n9", 2, risk.CommandVersion))
 	w.pass(200 * time.Millisecond)
-	if !risk.DayLost(w.desk, "A1") {
+	if !risk.DayLost(w.engine, "A1") {
 		t.Error("all nodes read the command, and it is not in the log")
 	}
 }
@@ -294,17 +294,17 @@ func TestWhatAnOldBuildCannotReadWaits(t *testing.T) {
 func TestANodeThatNeverHadAPermissionStopsLoggingOn(t *testing.T) {
 	w := newWorld(t, func(c *risk.Config) { *c = withStandby("n1") })
 	w.fail = func() error {
-		if risk.Lives(w.desk, "n1") {
+		if risk.Lives(w.engine, "n1") {
 			return risk.ErrNotAppended
 		}
 		return nil
 	}
 	w.open(1)
-	if !w.desk.MayLogOn("A1", w.now) {
+	if !w.engine.MayLogOn("A1", w.now) {
 		t.Error("n1 may not log on right after its hello")
 	}
 	w.pass(5 * time.Second)
-	if w.desk.MayLogOn("A1", w.now) {
+	if w.engine.MayLogOn("A1", w.now) {
 		t.Error("n1 may log on, and another node may have the session by now")
 	}
 }
@@ -320,7 +320,7 @@ func TestWhatAHelloHasLeftOutIsTakenOverAgain(t *testing.T) {
 	}
 	w.again("n2", 3, "A2")
 	w.pass(9 * time.Second)
-	if _, granted := w.desk.Granted("A1"); !granted {
+	if _, granted := w.engine.Granted("A1"); !granted {
 		t.Error("nobody trades A1")
 	}
 }
@@ -331,15 +331,15 @@ func TestAfterARecoveryAHomeAsksWhatIsHeld(t *testing.T) {
 	w.open(1)
 	var left, recovered bytes.Buffer
 	r := risk.NewRecovery()
-	if err := errors.Join(w.desk.Machine().Freeze()(&left), r.Restore(&left)); err != nil {
+	if err := errors.Join(w.engine.Machine().Freeze()(&left), r.Restore(&left)); err != nil {
 		t.Fatal(err)
 	}
 	_, err := r.Distrust(nil)
-	if err = errors.Join(err, r.Freeze()(&recovered), w.desk.Machine().Restore(&recovered)); err != nil {
+	if err = errors.Join(err, r.Freeze()(&recovered), w.engine.Machine().Restore(&recovered)); err != nil {
 		t.Fatal(err)
 	}
 	w.again("n1", 2)
-	if taken, granted := w.desk.Granted("A1"); !granted || taken == 0 {
+	if taken, granted := w.engine.Granted("A1"); !granted || taken == 0 {
 		t.Errorf("A1 is granted: %v, by takeover %d, want one that its journal does not know", granted, taken)
 	}
 }

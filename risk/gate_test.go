@@ -74,7 +74,7 @@ func quote(change func(*risk.Price)) func(*world) {
 // fill executes one order of A1 whole: a position that limits then count.
 func fill(side market.Side, i market.Instrument, q, at string) func(*world) {
 	return func(w *world) {
-		g := w.desk.Gate("A1")
+		g := w.engine.Gate("A1")
 		e := risk.Execution{Strategy: "cross1", Instrument: i, Side: side, Qty: qty(q), Price: px(at), Exec: "x", Order: "old"}
 		g.Execute(e)
 		w.pass(100 * time.Millisecond)
@@ -171,7 +171,7 @@ func controlTable() []control {
 		{name: "duplicate id", before: func(w *world) { w.mustCheck("dup") }, intent: func(in *risk.Intent) { in.ID = "dup" }, want: risk.CodeDuplicateID},
 		{name: "duplicate id: of an order that ended", before: func(w *world) {
 			w.mustCheck("dup")
-			w.desk.Gate("A1").Veto("dup")
+			w.engine.Gate("A1").Veto("dup")
 		}, intent: func(in *risk.Intent) { in.ID = "dup" }, want: risk.CodeDuplicateID},
 
 		{name: "worst long: at the limit", before: fill(market.Buy, acme, "40", "1"), intent: quantity("20"), want: ""},
@@ -212,15 +212,15 @@ func controlTable() []control {
 		{name: "unknown orders: admitted by the limit", config: limits(map[string]string{"+/*/* max_unknown_orders": "1"}), before: unknownOrder(acme), want: ""},
 		{name: "unknown orders: unset is none", config: limits(map[string]string{"+/*/* max_unknown_orders": ""}), before: unknownOrder(acme), want: risk.CodeUnknownOrders},
 
-		{name: "break: the drop copy knows more", before: func(w *world) { w.desk.Gate("A1").Break(risk.ReduceOnly) }, want: risk.CodeReduceOnly},
+		{name: "break: the drop copy knows more", before: func(w *world) { w.engine.Gate("A1").Break(risk.ReduceOnly) }, want: risk.CodeReduceOnly},
 		{name: "break: and the order reduces", before: func(w *world) {
 			fill(market.Sell, acme, "5", "1")(w)
-			w.desk.Gate("A1").Break(risk.ReduceOnly)
+			w.engine.Gate("A1").Break(risk.ReduceOnly)
 		}, intent: quantity("5"), want: ""},
-		{name: "break: it has lasted", before: func(w *world) { w.desk.Gate("A1").Break(risk.Closed) }, want: risk.CodeShut},
+		{name: "break: it has lasted", before: func(w *world) { w.engine.Gate("A1").Break(risk.Closed) }, want: risk.CodeShut},
 		{name: "break: both agree again", before: func(w *world) {
-			w.desk.Gate("A1").Break(risk.Closed)
-			w.desk.Gate("A1").Break(risk.Open)
+			w.engine.Gate("A1").Break(risk.Closed)
+			w.engine.Gate("A1").Break(risk.Open)
 		}, want: ""},
 
 		{name: "reduce only: adds", intent: func(in *risk.Intent) { in.ReduceOnly = true }, want: risk.CodeReduceOnly},
@@ -235,7 +235,7 @@ func controlTable() []control {
 
 func unknownOrder(i market.Instrument) func(*world) {
 	return func(w *world) {
-		w.desk.Gate("A1").Hold(risk.Held{Order: "lost", Strategy: "cross1", Instrument: i, Side: market.Buy, Qty: qty("1"), Price: px("1"), Unknown: true})
+		w.engine.Gate("A1").Hold(risk.Held{Order: "lost", Strategy: "cross1", Instrument: i, Side: market.Buy, Qty: qty("1"), Price: px("1"), Unknown: true})
 	}
 }
 
@@ -254,7 +254,7 @@ func (w *world) trip(scope string, m risk.Mode) risk.Latch {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	l, err := w.desk.Trip(risk.TripRequest{Scope: k, Mode: m, By: "test", Reason: "test"}, w.now)
+	l, err := w.engine.Trip(risk.TripRequest{Scope: k, Mode: m, By: "test", Reason: "test"}, w.now)
 	if err != nil {
 		w.t.Fatalf("Trip(%s) error = %v", scope, err)
 	}
@@ -347,7 +347,7 @@ func TestHaltVoidsAPermit(t *testing.T) {
 
 func TestAccountsShareTheVenueRate(t *testing.T) {
 	w := opened(t, func(c *risk.Config) { c.Controls.VenueRate = 7 })
-	w.desk.Post(func(risk.Message) error { return nil }) // the world's queue is for one goroutine
+	w.engine.Post(func(risk.Message) error { return nil }) // the world's queue is for one goroutine
 	var permitted atomic.Int32
 	var wg sync.WaitGroup
 	for account, strategy := range map[market.Account]string{"A1": "cross1", "A2": "quoter2"} {
@@ -355,7 +355,7 @@ func TestAccountsShareTheVenueRate(t *testing.T) {
 		wg.Go(func() {
 			for range 5 {
 				in.ID += "x"
-				if _, err := w.desk.Gate(account).Check(in, w.now); err == nil {
+				if _, err := w.engine.Gate(account).Check(in, w.now); err == nil {
 					permitted.Add(1)
 				}
 			}
@@ -368,7 +368,7 @@ func TestAccountsShareTheVenueRate(t *testing.T) {
 }
 
 func TestReusedForeignIDIsChargedToItsNewInstrument(t *testing.T) {
-	g := opened(t, nil).desk.Gate("A1")
+	g := opened(t, nil).engine.Gate("A1")
 	g.Hold(risk.Held{Order: "DESK7", Instrument: acme, Side: market.Buy, Qty: qty("1"), Price: px("100")})
 	g.Hold(risk.Held{Order: "DESK7", Instrument: acme, Side: market.Buy})
 	g.Execute(risk.Execution{Order: "DESK7", Instrument: bolt, Side: market.Sell, Qty: qty("1"), Price: px("60")})
@@ -382,7 +382,7 @@ func TestOrderSizeLimitIsTheTightestLimit(t *testing.T) {
 	w := opened(t, nil)
 	w.quotes[bolt] = risk.Price{Ask: px("495")} // the collar ends at 500, and an order may be worth 2,500
 	for i, want := range map[market.Instrument]market.Qty{acme: qty("10"), bolt: qty("5"), gone: 0} {
-		if got, ok := w.desk.OrderSizeLimit("A1", "cross1", i); got != want || ok != (want > 0) {
+		if got, ok := w.engine.OrderSizeLimit("A1", "cross1", i); got != want || ok != (want > 0) {
 			t.Errorf("OrderSizeLimit(%s) = %s, %v; want %s", i, got, ok, want)
 		}
 	}
@@ -394,11 +394,11 @@ func TestGateAcceptsPriceThatArrivesDuringCheck(t *testing.T) {
 	began := w.now
 	w.now.Mono += 1000
 	quote(func(p *risk.Price) { p.Mono = w.now.Mono })(w)
-	if _, err := w.desk.Gate("A1").Check(w.order(nil), began); err != nil {
+	if _, err := w.engine.Gate("A1").Check(w.order(nil), began); err != nil {
 		t.Errorf("fresh price: Check() error = %v, want a permit", err)
 	}
 	quote(func(p *risk.Price) { p.Mono++ })(w)
-	if _, err := w.desk.Gate("A1").Check(w.order(nil), began); !errors.Is(err, risk.ErrStalePrice) {
+	if _, err := w.engine.Gate("A1").Check(w.order(nil), began); !errors.Is(err, risk.ErrStalePrice) {
 		t.Errorf("future-dated price: Check() error = %v, want ErrStalePrice", err)
 	}
 }

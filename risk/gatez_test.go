@@ -27,7 +27,7 @@ func TestGatezHasTheDocumentedFieldsAndNoOthers(t *testing.T) {
 	w := opened(t, nil)
 	w.trip("A2/*/*", risk.Closed)
 	w.tell(risk.Wake{})
-	raw, err := json.Marshal(w.desk.Gatez(w.now, ""))
+	raw, err := json.Marshal(w.engine.Gatez(w.now, ""))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,7 +70,7 @@ func TestGatezTestsTheDeadlinesAnewWithTheHolderDead(t *testing.T) {
 	w := opened(t, nil)
 	w.advance(time.Second) // asleep: nobody stepped the holder
 	for _, scope := range []string{"", "A1/*/*", "A1/cross1/*"} {
-		body := w.desk.Gatez(w.now, scope)
+		body := w.engine.Gatez(w.now, scope)
 		if body.Open || body.Permission.Valid || body.OpenedAt != nil || body.ShutAt == nil || body.Why[0].Code != risk.CodeNoPermission {
 			t.Errorf("scope %q: gate = %+v, want shut for NO_PERMISSION, opened_at null and shut_at set", scope, body)
 		}
@@ -80,7 +80,7 @@ func TestGatezTestsTheDeadlinesAnewWithTheHolderDead(t *testing.T) {
 func TestGatezOfAScopeThatIsNobodysIsShut(t *testing.T) {
 	w := opened(t, nil)
 	for scope, why := range map[string]risk.Code{"A9/*/*": risk.CodeNoAccount, "nonsense": risk.CodeInvalid, "+/*/*": risk.CodeInvalid} {
-		if body := w.desk.Gatez(w.now, scope); body.Open || body.Mode != risk.Closed || body.Why[0].Code != why {
+		if body := w.engine.Gatez(w.now, scope); body.Open || body.Mode != risk.Closed || body.Why[0].Code != why {
 			t.Errorf("scope %q: gate = %+v, want CLOSED for %s", scope, body, why)
 		}
 	}
@@ -90,7 +90,7 @@ func TestGatezOfAScopeThatIsNobodysIsShut(t *testing.T) {
 func TestModeOfNamesWhatTouchesOneStrategyInOneInstrument(t *testing.T) {
 	w := opened(t, nil)
 	mode := func(strategy string, i market.Instrument) string {
-		m, why := w.desk.ModeOf("A1", strategy, i, w.now)
+		m, why := w.engine.ModeOf("A1", strategy, i, w.now)
 		out := m.String()
 		for _, r := range why {
 			out += fmt.Sprintf(" %s %s", r.Code, r.Scope)
@@ -116,7 +116,7 @@ func TestModeOfNamesWhatTouchesOneStrategyInOneInstrument(t *testing.T) {
 	w.trip("A1/*/*", risk.Closed)
 	tripped = "CLOSED TRIPPED A1/*/*"
 	want("the account", map[string]string{"all": tripped, "acme": tripped, "bolt": tripped, "other": tripped})
-	if m, why := w.desk.ModeOf("A9", "cross1", acme, w.now); m != risk.Closed || why[0].Code != risk.CodeNoAccount {
+	if m, why := w.engine.ModeOf("A9", "cross1", acme, w.now); m != risk.Closed || why[0].Code != risk.CodeNoAccount {
 		t.Errorf("of no account: %s %v, want CLOSED", m, why)
 	}
 }
@@ -124,11 +124,11 @@ func TestModeOfNamesWhatTouchesOneStrategyInOneInstrument(t *testing.T) {
 func TestModeOfALimitThatIsChargedAboveOnlyReduces(t *testing.T) {
 	looked := 0
 	w := opened(t, nil)
-	w.desk.SetLooked(func(risk.Reading) { looked++ })
+	w.engine.SetLooked(func(risk.Reading) { looked++ })
 	fill(market.Buy, acme, "70", "100")(w)
 	w.pass(200 * time.Millisecond)
 	for i, want := range map[market.Instrument]risk.Mode{acme: risk.ReduceOnly, bolt: risk.Open, {}: risk.Open} {
-		m, why := w.desk.ModeOf("A1", "cross1", i, w.now)
+		m, why := w.engine.ModeOf("A1", "cross1", i, w.now)
 		if m != want || m != risk.Open && why[0].Code != risk.CodeBreach {
 			t.Errorf("mode of %s is %s, %v, want %s", i, m, why, want)
 		}

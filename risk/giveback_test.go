@@ -36,7 +36,7 @@ func TestWhatIsGivenBackIsNotUsedAnyMore(t *testing.T) {
 		limits(map[string]string{"*/*/+ max_long_qty": "100", "A1/cross1/ACME max_long_qty": "100", "+/+/+ max_duplicates": "100"})(c)
 		c.Controls.Entitlements = c.Controls.Entitlements[:1]
 	})
-	g := w.desk.Gate("A1")
+	g := w.engine.Gate("A1")
 	buys := func(ids ...market.ClOrdID) (err error) { // 60 in all
 		for _, id := range ids {
 			if err == nil {

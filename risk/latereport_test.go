@@ -23,7 +23,7 @@ func TestAReportThatComesLateKeepsNoAccountShut(t *testing.T) {
 				t.Fatalf("%d commands, want the report alone", len(sent))
 			}
 			w.tell(sent[0].Done(0, risk.ErrFateUnknown), risk.Reconciled{Account: "A1", Epoch: 1})
-			l, err := w.desk.Trip(risk.TripRequest{Scope: risk.AccountScope("A1"), By: "ann", Reason: "drill"}, w.now)
+			l, err := w.engine.Trip(risk.TripRequest{Scope: risk.AccountScope("A1"), By: "ann", Reason: "drill"}, w.now)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -32,7 +32,7 @@ func (h *house) shut(step string, mode risk.Mode, why risk.Code) {
 	if body.Open || body.Mode != mode || len(body.Why) == 0 || body.Why[0].Code != why {
 		h.t.Fatalf("%s: gate is %s for %+v, want %s for %s", step, body.Mode, body.Why, mode, why)
 	}
-	if _, err := h.desk.Gate("A1").Check(h.order(market.ClOrdID(step)), h.now()); !errors.Is(err, risk.ErrShut) {
+	if _, err := h.engine.Gate("A1").Check(h.order(market.ClOrdID(step)), h.now()); !errors.Is(err, risk.ErrShut) {
 		h.t.Fatalf("%s: Check() error = %v, want ErrShut", step, err)
 	}
 }
@@ -43,7 +43,7 @@ func (h *house) admits(id market.ClOrdID) {
 	if body := h.gatez(); !body.Open || body.Permission.LeftMS < 300 {
 		h.t.Fatalf("%s: gate is %s for %+v with %+v, want OPEN, renewed in time", id, body.Mode, body.Why, body.Permission)
 	}
-	g := h.desk.Gate("A1")
+	g := h.engine.Gate("A1")
 	p, err := g.Check(h.order(id), h.now())
 	if err != nil {
 		h.t.Fatalf("%s: Check() error = %v", id, err)
@@ -65,13 +65,13 @@ func TestWholeLifeOnAVirtualClock(t *testing.T) {
 	h.tell(risk.Leading{Term: 1, Yes: true}, risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 1})
 	h.pass(time.Second)
 	h.shut("journal ok", risk.CancelOnly, risk.CodeSessionDown)
-	h.desk.Gate("A1").Restore(nil, nil)
+	h.engine.Gate("A1").Restore(nil, nil)
 	h.tell(risk.Session{Account: "A1", Up: true})
 	h.pass(time.Second)
 	h.shut("session up", risk.CancelOnly, risk.CodeReconciling)
 	h.tell(risk.Reconciled{Account: "A1", Epoch: 1})
 	h.pass(time.Second)
-	if _, err := h.desk.Gate("A1").Check(h.order("unpriced"), h.now()); !errors.Is(err, risk.ErrStalePrice) {
+	if _, err := h.engine.Gate("A1").Check(h.order("unpriced"), h.now()); !errors.Is(err, risk.ErrStalePrice) {
 		t.Fatalf("Check() before prices error = %v, want ErrStalePrice", err)
 	}
 	h.feed.live = true
@@ -104,7 +104,7 @@ func TestWholeLifeOnAVirtualClock(t *testing.T) {
 // tripAndReset latches account A1 for ten minutes, and opens it again by a reset.
 func (h *house) tripAndReset() {
 	h.t.Helper()
-	l, err := h.desk.Trip(risk.TripRequest{Scope: risk.AccountScope("A1"), By: "ann", Reason: "fat finger"}, h.now())
+	l, err := h.engine.Trip(risk.TripRequest{Scope: risk.AccountScope("A1"), By: "ann", Reason: "fat finger"}, h.now())
 	if err != nil {
 		h.t.Fatal(err)
 	}
@@ -114,8 +114,8 @@ func (h *house) tripAndReset() {
 	}
 	h.pass(10 * time.Minute)
 	h.shut("latched", risk.Closed, risk.CodeTripped)
-	if names, err := tripNames(h.trips); err != nil || len(names) != 1 || !h.desk.Status().Logged[l.ID] {
-		h.t.Fatalf("trip files %v (%v), logged %v, want one of each", names, err, h.desk.Status().Logged)
+	if names, err := tripNames(h.trips); err != nil || len(names) != 1 || !h.engine.Status().Logged[l.ID] {
+		h.t.Fatalf("trip files %v (%v), logged %v, want one of each", names, err, h.engine.Status().Logged)
 	}
 	if r := h.reset(l); r.Err != nil || !slices.Equal(r.Cleared, []string{l.ID}) || len(r.Remain) != 0 {
 		h.t.Fatalf("reset = %+v, want %s cleared", r, l.ID)
@@ -153,8 +153,8 @@ func TestTheSameLifeOnAVirtualClockLeavesTheSameLedger(t *testing.T) {
 		h.pass(10 * time.Second)
 		h.admits("one")
 		h.tripAndReset()
-		digest = h.desk.Machine().Digest()
-		index, _ = h.desk.Machine().Applied()
+		digest = h.engine.Machine().Digest()
+		index, _ = h.engine.Machine().Applied()
 		h.end()
 		if err := sys.Stop(t.Context()); err != nil {
 			t.Fatal(err)
@@ -181,26 +181,26 @@ func TestHolderThatEndsAnswersWhoWaitsAndShuts(t *testing.T) {
 	if got == nil || !errors.Is(got.Err, risk.ErrFateUnknown) {
 		t.Fatalf("reset under way = %+v, want ErrFateUnknown", got)
 	}
-	if body := w.desk.Gatez(w.now, "A2/*/*"); body.Mode != risk.Closed || body.Why[0].Code != risk.CodeHolderSilent {
+	if body := w.engine.Gatez(w.now, "A2/*/*"); body.Mode != risk.Closed || body.Why[0].Code != risk.CodeHolderSilent {
 		t.Fatalf("gate without a holder is %s for %+v, want CLOSED for HOLDER_SILENT", body.Mode, body.Why)
 	}
 }
 
 func TestFailedComponentClosesGatesDespiteValidLease(t *testing.T) {
 	w := opened(t, nil)
-	account := w.desk.Accounts()[0]
-	if mode, why := w.desk.Mode(account, w.now); mode != risk.Open {
+	account := w.engine.Accounts()[0]
+	if mode, why := w.engine.Mode(account, w.now); mode != risk.Open {
 		t.Fatalf("the gate is %s for %v before anything fell", mode, why)
 	}
-	w.desk.Fallen(risk.CodeJournalUnknown)
-	if mode, why := w.desk.Mode(account, w.now); mode != risk.Closed || why[0].Code != risk.CodeJournalUnknown {
+	w.engine.Fallen(risk.CodeJournalUnknown)
+	if mode, why := w.engine.Mode(account, w.now); mode != risk.Closed || why[0].Code != risk.CodeJournalUnknown {
 		t.Errorf("the gate is %s for %v, want CLOSED for JOURNAL_UNKNOWN", mode, why)
 	}
-	if _, err := w.desk.Gate(account).Check(risk.Intent{}, w.now); !errors.Is(err, risk.ErrShut) {
+	if _, err := w.engine.Gate(account).Check(risk.Intent{}, w.now); !errors.Is(err, risk.ErrShut) {
 		t.Errorf("an intent is answered %v, want ErrShut", err)
 	}
-	w.desk.Fallen("")
-	if mode, why := w.desk.Mode(account, w.now); mode != risk.Open {
+	w.engine.Fallen("")
+	if mode, why := w.engine.Mode(account, w.now); mode != risk.Open {
 		t.Errorf("the gate is %s for %v when the part is back, want OPEN", mode, why)
 	}
 }
@@ -208,32 +208,32 @@ func TestFailedComponentClosesGatesDespiteValidLease(t *testing.T) {
 func TestFormerHolderDoesNothing(t *testing.T) {
 	w := opened(t, nil)
 	former := w.holder
-	w.holder = risk.NewHolder(w.desk, w.log, "test")
+	w.holder = risk.NewHolder(w.engine, w.log, "test")
 	w.advance(time.Second)
 	if got := former.Step(w.now, risk.Renew{}); len(got) != 0 {
 		t.Fatalf("a former holder proposes %d commands", len(got))
 	}
 	former.Close(w.now)
 	w.open(1)
-	if body := w.desk.Gatez(w.now, ""); !body.Open {
+	if body := w.engine.Gatez(w.now, ""); !body.Open {
 		t.Fatalf("gate = %+v, want the new holder to open it", body.Why)
 	}
 }
 
 func TestWhatTheDeskIsToldHoldsForAHolderThatStartsLater(t *testing.T) {
 	w := newWorld(t, nil)
-	w.desk.Post(func(risk.Message) error { return actors.ErrSuspended })
+	w.engine.Post(func(risk.Message) error { return actors.ErrSuspended })
 	w.holder = nil
 	for _, m := range []risk.Message{risk.Leading{Term: 1, Yes: true}, risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 1}} {
-		if err := w.desk.Tell(m); err != nil {
+		if err := w.engine.Tell(m); err != nil {
 			t.Fatalf("Tell(%T) error = %v", m, err)
 		}
 	}
-	if err := w.desk.Tell(risk.Reset{}); !errors.Is(err, actors.ErrSuspended) {
+	if err := w.engine.Tell(risk.Reset{}); !errors.Is(err, actors.ErrSuspended) {
 		t.Fatalf("Tell(Reset) error = %v, want that of the mailbox", err)
 	}
-	w.holder = risk.NewHolder(w.desk, w.log, "test")
-	w.desk.Gate("A1").Restore(nil, nil)
+	w.holder = risk.NewHolder(w.engine, w.log, "test")
+	w.engine.Gate("A1").Restore(nil, nil)
 	for _, m := range []risk.Message{
 		risk.Session{Account: "A1", Up: true},
 		risk.Reconciled{Account: "A1", Unknown: 1},
@@ -241,19 +241,19 @@ func TestWhatTheDeskIsToldHoldsForAHolderThatStartsLater(t *testing.T) {
 		risk.Session{Account: "A1", Up: true}, // the report was of the session before
 		risk.Session{Account: "nobody", Up: true},
 	} {
-		if err := w.desk.Tell(m); err != nil {
+		if err := w.engine.Tell(m); err != nil {
 			t.Fatalf("Tell(%T) error = %v", m, err)
 		}
 	}
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, "A1/*/*"); body.Why[0].Code != risk.CodeReconciling {
+	if body := w.engine.Gatez(w.now, "A1/*/*"); body.Why[0].Code != risk.CodeReconciling {
 		t.Fatalf("gate is shut for %+v, want RECONCILING", body.Why)
 	}
-	if err := w.desk.Tell(risk.Reconciled{Account: "A1"}); err != nil {
+	if err := w.engine.Tell(risk.Reconciled{Account: "A1"}); err != nil {
 		t.Fatal(err)
 	}
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, "A1/*/*"); !body.Open {
+	if body := w.engine.Gatez(w.now, "A1/*/*"); !body.Open {
 		t.Fatalf("gate = %+v, want OPEN", body.Why)
 	}
 }
@@ -277,7 +277,7 @@ func TestWhatTheLogRefusesIsProposedAgainAfterAWhileAndNotAtOnce(t *testing.T) {
 	}
 	w.fail = nil
 	w.pass(10 * time.Millisecond)
-	if !w.desk.Status().Logged[l.ID] {
+	if !w.engine.Status().Logged[l.ID] {
 		t.Fatal("the log does not know the trip 10 ms after it takes commands again")
 	}
 }

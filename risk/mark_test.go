@@ -16,8 +16,8 @@ func holding(i market.Instrument) risk.Position {
 
 func (w *world) wantMode(want risk.Mode, code risk.Code) {
 	w.t.Helper()
-	w.desk.Gate("A1").Watch(w.now)
-	if mode, why := w.desk.Mode("A1", w.now); mode != want || mode != risk.Open && why[0].Code != code {
+	w.engine.Gate("A1").Watch(w.now)
+	if mode, why := w.engine.Mode("A1", w.now); mode != want || mode != risk.Open && why[0].Code != code {
 		w.t.Fatalf("mode = %s for %v, want %s for %q", mode, why, want, code)
 	}
 }
@@ -25,10 +25,10 @@ func (w *world) wantMode(want risk.Mode, code risk.Code) {
 // restartWith starts a new process on the stored days, with the given positions in A1.
 func (w *world) restartWith(c risk.Config, positions ...risk.Position) {
 	w.process(c, nil, 2)
-	w.desk.Gate("A1").Restore(positions, nil)
-	w.desk.Gate("A2").Restore(nil, nil)
+	w.engine.Gate("A1").Restore(positions, nil)
+	w.engine.Gate("A2").Restore(nil, nil)
 	w.tell(risk.Leading{Term: 1, Yes: true}, risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 2})
-	for _, a := range w.desk.Accounts() {
+	for _, a := range w.engine.Accounts() {
 		w.tell(risk.Session{Account: a, Up: true}, risk.Reconciled{Account: a, Epoch: 2})
 	}
 	w.pass(100 * time.Millisecond)
@@ -41,7 +41,7 @@ func TestPositionWithoutAValueAllowsOnlyExits(t *testing.T) {
 		w.quotes[gone] = w.quotes[acme] // a price is of no use without the multiplier
 		w.restartWith(exampleConfig(), holding(acme), holding(i))
 		w.wantMode(risk.ReduceOnly, code)
-		g, rules := w.desk.Gate("A1"), judged(t, w.desk)
+		g, rules := w.engine.Gate("A1"), judged(t, w.engine)
 		if _, err := rules.check(g, w.order(nil), w.now); !errors.Is(err, risk.ErrStalePrice) {
 			t.Errorf("%s: buy error = %v, want ErrStalePrice", i, err)
 		}
@@ -64,9 +64,9 @@ func TestFirstOrderAfterARestartSeesTheLoss(t *testing.T) {
 func TestAccountOpensOnlyAfterItsFirstDayIsStored(t *testing.T) {
 	w := newWorld(t, nil)
 	var writes []func()
-	w.desk.FileBy(func(f func()) error { writes = append(writes, f); return nil })
+	w.engine.FileBy(func(f func()) error { writes = append(writes, f); return nil })
 	w.open(1)
-	if w.desk.Gatez(w.now, "").Open {
+	if w.engine.Gatez(w.now, "").Open {
 		t.Fatal("the gate opened before the day was stored")
 	}
 	for _, write := range writes {
@@ -93,7 +93,7 @@ func TestChangedRateDoesNotOffsetTheDaysLoss(t *testing.T) {
 	w.restartWith(c, flat)
 	w.wantMode(risk.Open, "")
 	// Buying 5 at 50 above the bid loses another 125 EUR.
-	w.desk.Gate("A1").Execute(risk.Execution{Strategy: "cross1", Instrument: bolt, Side: market.Buy, Qty: qty("5"), Price: px("99.99")})
+	w.engine.Gate("A1").Execute(risk.Execution{Strategy: "cross1", Instrument: bolt, Side: market.Buy, Qty: qty("5"), Price: px("99.99")})
 	w.wantMode(risk.ReduceOnly, risk.CodeTripped)
 }
 
@@ -102,7 +102,7 @@ func TestSplitDropsTheMark(t *testing.T) {
 	w.restartWith(exampleConfig(), holding(acme))
 	delete(w.quotes, acme)
 	w.wantMode(risk.Open, "")
-	w.desk.Gate("A1").Split(acme, 2, 1)
+	w.engine.Gate("A1").Split(acme, 2, 1)
 	w.wantMode(risk.ReduceOnly, risk.CodeStalePrice)
 }
 

@@ -159,7 +159,7 @@ func TestGateAgreesWithANaiveModel(t *testing.T) {
 		"+/*/* submit_rate": "1000000", "+/*/* submit_burst": "1000000", "+/*/* max_order_to_trade": "1000000", // what is about time is not judged here
 		"+/+/+ max_duplicates": "1000000", "*/*/+ max_concentration_bps": "10000",
 	}))
-	g := w.desk.Gate("A1")
+	g := w.engine.Gate("A1")
 	m := &naive{pos: map[string]*big.Int{}, orders: map[market.ClOrdID]*naiveOrder{}}
 	leaves := []string{"cross1/ACME", "cross1/BOLT", "ann/ACME", "ann/BOLT"}
 	limitOf := map[string]market.Qty{"cross1/ACME": qty("60"), "cross1/BOLT": qty("100"), "ann/ACME": qty("100"), "ann/BOLT": qty("100")}

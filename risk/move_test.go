@@ -35,22 +35,22 @@ func (w *world) commit(cmd []byte) {
 
 func (w *world) wantAccountMode(want risk.Mode) {
 	w.t.Helper()
-	if mode, why := w.desk.Mode("A1", w.now); mode != want {
+	if mode, why := w.engine.Mode("A1", w.now); mode != want {
 		w.t.Fatalf("A1 is %s (%v), want %s", mode, why, want)
 	}
 }
 
 func (w *world) wantGranted(want bool) {
 	w.t.Helper()
-	if _, got := w.desk.Granted("A1"); got != want || w.desk.MayLogOn("A1", w.now) != want {
-		w.t.Fatalf("A1 is granted: %v, may log on: %v, want %v", got, w.desk.MayLogOn("A1", w.now), want)
+	if _, got := w.engine.Granted("A1"); got != want || w.engine.MayLogOn("A1", w.now) != want {
+		w.t.Fatalf("A1 is granted: %v, may log on: %v, want %v", got, w.engine.MayLogOn("A1", w.now), want)
 	}
 }
 
 // leave takes a move of A1 to n2 as far as the commit.
 func (w *world) leave() *risk.Move {
 	w.t.Helper()
-	m := w.desk.BeginMove("A1", "n2", bothNodes)
+	m := w.engine.BeginMove("A1", "n2", bothNodes)
 	w.tell()
 	w.wantAccountMode(risk.Closed)
 	w.wantGranted(true) // to cancel
@@ -66,23 +66,23 @@ func TestMoveKeepsCapacityChargedAndIgnoresLateDuplicate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	away := risk.HandOver(w.desk, "A1", "n2")
+	away := risk.HandOver(w.engine, "A1", "n2")
 	m := w.leave()
 	if permit.Test(w.now) == nil {
 		t.Error("an order that was approved before the move can still be sent")
 	}
-	if _, _, err := w.desk.BeginMove("A1", "n2", bothNodes).State(); err == nil {
+	if _, _, err := w.engine.BeginMove("A1", "n2", bothNodes).State(); err == nil {
 		t.Error("a second move of the account was accepted")
 	}
 	m.Commit()
 	w.pass(100 * time.Millisecond)
-	owner, blocked := w.desk.Owner("A1")
-	if _, ended, err := m.State(); !ended || err != nil || owner != "n2" || blocked == "" || !risk.Orphaned(w.desk, "A1") {
+	owner, blocked := w.engine.Owner("A1")
+	if _, ended, err := m.State(); !ended || err != nil || owner != "n2" || blocked == "" || !risk.Orphaned(w.engine, "A1") {
 		t.Fatalf("ended %v, %v; owner %s, blocked by %q; want n2, not yet reconciled", ended, err, owner, blocked)
 	}
 	w.wantGranted(false)
 
-	w.commit(risk.HandOver(w.desk, "A1", "n1"))
+	w.commit(risk.HandOver(w.engine, "A1", "n1"))
 	w.wantGranted(true)
 	w.wantAccountMode(risk.CancelOnly) // the session from before the move does not count
 	w.logon("A1")
@@ -92,12 +92,12 @@ func TestMoveKeepsCapacityChargedAndIgnoresLateDuplicate(t *testing.T) {
 
 func TestCommittedMoveEndsOnlyWhenTheLogDecides(t *testing.T) {
 	w := withTarget(t, risk.HandOverVersion)
-	late := risk.HandOver(w.desk, "A1", "n2")
+	late := risk.HandOver(w.engine, "A1", "n2")
 	m := w.leave()
 	w.fail = func() error { return risk.ErrNotAppended }
 	m.Commit()
 	m.Abort("timeout")
-	w.holder = risk.NewHolder(w.desk, w.log, "test")
+	w.holder = risk.NewHolder(w.engine, w.log, "test")
 	w.tell(risk.Leading{Term: 1, Yes: true}, risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 1})
 	w.pass(200 * time.Millisecond)
 	w.wantGranted(false)
@@ -129,7 +129,7 @@ func TestUnproposedMoveEndsWhenOlderNodeRegisters(t *testing.T) {
 
 func TestProposedMoveStaysPendingWhenOlderNodeRegisters(t *testing.T) {
 	w := withTarget(t, risk.HandOverVersion)
-	late := risk.HandOver(w.desk, "A1", "n2")
+	late := risk.HandOver(w.engine, "A1", "n2")
 	m := w.leave()
 	w.fail = func() error { return context.DeadlineExceeded } // the command may still be applied
 	m.Commit()
@@ -172,7 +172,7 @@ func TestRefusedMoveDoesNotStopTrading(t *testing.T) {
 	} {
 		w := withTarget(t, c.reads)
 		w.pass(c.silent)
-		m := w.desk.BeginMove("A1", c.to, c.members)
+		m := w.engine.BeginMove("A1", c.to, c.members)
 		w.tell()
 		if _, _, err := m.State(); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("got %v, want %q", err, c.want)

@@ -63,7 +63,7 @@ type islander struct {
 	up      bool
 	asleep  int64 // until when the process is paused
 	epoch   uint32
-	desk    *risk.Engine
+	engine  *risk.Engine
 	holder  *risk.Holder
 	queue   []risk.Message
 	applied int
@@ -148,7 +148,7 @@ func (n *islander) start() {
 	c.Controls.Locates = []risk.Locate{{Account: n.account, Instrument: acme, Qty: qty("1000")}, {Account: n.account, Instrument: bolt, Qty: qty("1000")}}
 	n.epoch++
 	var err error
-	n.desk, err = risk.NewEngine(c, risk.Deps{
+	n.engine, err = risk.NewEngine(c, risk.Deps{
 		Nonce: uint64(n.epoch), Catalogue: exampleCatalogue(), Prices: n.book, Trips: &n.trips,
 		Events: risk.Events{Fatal: func(err error) { n.world.t.Errorf("%s: %v", c.Node, err) }},
 	})
@@ -158,14 +158,14 @@ func (n *islander) start() {
 	n.up, n.applied, n.queue, n.permits, n.leads = true, 0, nil, nil, false
 	if n.image != nil { // which is written only now, when much has happened since it was taken
 		var b bytes.Buffer
-		if err := errors.Join(n.image(&b), n.desk.Machine().Restore(&b)); err != nil {
+		if err := errors.Join(n.image(&b), n.engine.Machine().Restore(&b)); err != nil {
 			n.world.t.Fatal(err)
 		}
 		n.applied = n.imaged
 		n.world.seen["snapshots"]++
 	}
-	n.holder = risk.NewHolder(n.desk, n, "test")
-	n.desk.Post(func(m risk.Message) error {
+	n.holder = risk.NewHolder(n.engine, n, "test")
+	n.engine.Post(func(m risk.Message) error {
 		n.queue = append(n.queue, m)
 		return nil
 	})
@@ -189,7 +189,7 @@ func (n *islander) start() {
 			all = append(all, *p)
 		}
 	}
-	n.desk.Gate(n.account).Restore(all, held)
+	n.engine.Gate(n.account).Restore(all, held)
 	n.queue = append(n.queue, risk.Journal{State: risk.JournalOK, Group: fmt.Sprintf("1%d", n.at), Epoch: n.epoch})
 	n.logon = n.world.now + n.world.rng.Int64N(int64(500*time.Millisecond)) + 1
 }
@@ -210,7 +210,7 @@ func (n *islander) held(id market.ClOrdID, o *islandOrder, left market.Qty, doub
 // hear brings what the venue knows of an order into journal and gate.
 func (n *islander) hear(id market.ClOrdID) {
 	o, v := n.journal[id], n.venue[id]
-	g := n.desk.Gate(n.account)
+	g := n.engine.Gate(n.account)
 	if v == nil { // it never came there, and cannot any more
 		o.over = true
 		g.Hold(n.held(id, o, 0, false))
@@ -240,8 +240,8 @@ func (n *islander) connect() {
 			n.hear(id)
 		}
 	}
-	_ = n.desk.Tell(risk.Session{Account: n.account, Up: true})
-	_ = n.desk.Tell(risk.Reconciled{Account: n.account, Epoch: n.epoch})
+	_ = n.engine.Tell(risk.Session{Account: n.account, Up: true})
+	_ = n.engine.Tell(risk.Reconciled{Account: n.account, Epoch: n.epoch})
 }
 
 // turn lets the node do what there is to do now.
@@ -262,10 +262,10 @@ func (n *islander) turn() {
 	}
 	for behind := w.rng.IntN(3); n.applied < len(w.log)-behind; n.applied++ {
 		e := w.log[n.applied]
-		n.desk.Machine().Apply(uint64(n.applied)+1, e.term, e.cmd)
+		n.engine.Machine().Apply(uint64(n.applied)+1, e.term, e.cmd)
 	}
 	if w.rng.IntN(500) == 0 {
-		n.image, n.imaged = n.desk.Machine().Freeze(), n.applied
+		n.image, n.imaged = n.engine.Machine().Freeze(), n.applied
 	}
 	if n.logon != 0 && w.now >= n.logon {
 		n.connect()
@@ -319,7 +319,7 @@ func (n *islander) order() {
 		in.ID = id
 	}
 	n.wants = nil
-	p, err := n.desk.Gate(n.account).Check(in, n.reading())
+	p, err := n.engine.Gate(n.account).Check(in, n.reading())
 	var no risk.Refusal
 	switch {
 	case err == nil:
@@ -344,7 +344,7 @@ func (n *islander) handOver() {
 		return
 	}
 	n.journal[in.ID].over = true
-	n.desk.Gate(n.account).Veto(in.ID)
+	n.engine.Gate(n.account).Veto(in.ID)
 }
 
 // trade is the venue's step: an order arrives, executes or ends, and the node hears of it some time.

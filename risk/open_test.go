@@ -13,7 +13,7 @@ func TestNodeOpensByTheStatedConditionsAndInTheirOrder(t *testing.T) {
 	w := newWorld(t, nil)
 	want := func(step, mode, why string) {
 		t.Helper()
-		body := w.desk.Gatez(w.now, "A1/*/*")
+		body := w.engine.Gatez(w.now, "A1/*/*")
 		got := "none"
 		if len(body.Why) > 0 {
 			got = string(body.Why[0].Code)
@@ -36,10 +36,10 @@ func TestNodeOpensByTheStatedConditionsAndInTheirOrder(t *testing.T) {
 	w.tell(risk.Reconciled{Account: "A1", Epoch: 1})
 	w.pass(time.Second)
 	want("reconciled, but the journal is not replayed into the gate", "CANCEL_ONLY", "RECONCILING")
-	w.desk.Gate("A1").Restore(nil, nil)
+	w.engine.Gate("A1").Restore(nil, nil)
 	w.pass(time.Second)
 	want("restored", "OPEN", "none")
-	if body := w.desk.Gatez(w.now, ""); body.Open {
+	if body := w.engine.Gatez(w.now, ""); body.Open {
 		t.Fatalf("node is open although A2 is not: %+v", body)
 	}
 }
@@ -47,7 +47,7 @@ func TestNodeOpensByTheStatedConditionsAndInTheirOrder(t *testing.T) {
 func TestAccountStaysClosedUntilCleanReconciliation(t *testing.T) {
 	w := newWorld(t, nil)
 	w.tell(risk.Leading{Term: 1, Yes: true}, risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 1})
-	w.desk.Gate("A1").Restore(nil, nil)
+	w.engine.Gate("A1").Restore(nil, nil)
 	w.tell(risk.Session{Account: "A1", Up: true})
 	for _, step := range []struct {
 		report risk.Reconciled
@@ -58,30 +58,30 @@ func TestAccountStaysClosedUntilCleanReconciliation(t *testing.T) {
 	} {
 		w.tell(step.report)
 		w.pass(time.Second)
-		if body := w.desk.Gatez(w.now, "A1/*/*"); body.Open || body.Why[0].Code != step.why {
+		if body := w.engine.Gatez(w.now, "A1/*/*"); body.Open || body.Why[0].Code != step.why {
 			t.Fatalf("after %+v: open %v, why %+v, want %s", step.report, body.Open, body.Why, step.why)
 		}
 	}
 	w.tell(risk.Reconciled{Account: "A1"})
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, "A1/*/*"); !body.Open {
+	if body := w.engine.Gatez(w.now, "A1/*/*"); !body.Open {
 		t.Fatalf("clean report does not open: %+v", body.Why)
 	}
 
 	// From now on UNKNOWN is the matter of max_unknown_orders in its instrument; a difference shuts the account again.
 	w.tell(risk.Reconciled{Account: "A1", Unknown: 1})
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, "A1/*/*"); !body.Open {
+	if body := w.engine.Gatez(w.now, "A1/*/*"); !body.Open {
 		t.Errorf("an order of unknown state in the open shuts the whole account: %+v", body.Why)
 	}
 	w.tell(risk.Reconciled{Account: "A1", Unknown: 1, Differences: []string{"position"}})
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, "A1/*/*"); body.Open || body.Why[0].Code != risk.CodeDifference {
+	if body := w.engine.Gatez(w.now, "A1/*/*"); body.Open || body.Why[0].Code != risk.CodeDifference {
 		t.Errorf("after a difference: open %v, why %+v", body.Open, body.Why)
 	}
 	w.tell(risk.Reconciled{Account: "A1"})
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, "A1/*/*"); !body.Open {
+	if body := w.engine.Gatez(w.now, "A1/*/*"); !body.Open {
 		t.Errorf("a clean report does not open again: %+v", body.Why)
 	}
 }
@@ -89,7 +89,7 @@ func TestAccountStaysClosedUntilCleanReconciliation(t *testing.T) {
 func TestFirstOpenNeedsAnOperatorUnlessTheConfigurationSaysAuto(t *testing.T) {
 	w := newWorld(t, func(c *risk.Config) { c.FirstOpen = risk.PolicyOperator })
 	w.open(1)
-	body := w.desk.Gatez(w.now, "")
+	body := w.engine.Gatez(w.now, "")
 	if body.Open || body.Why[0].Code != risk.CodeNeedsOperator {
 		t.Fatalf("gate = %+v, want NEEDS_OPERATOR", body)
 	}
@@ -139,12 +139,12 @@ func TestEverythingProposedMayFailOrBeOfUnknownFate(t *testing.T) {
 				return nil
 			}
 			w.tell(risk.Leading{Term: 1, Yes: true}, risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 1})
-			for _, a := range w.desk.Accounts() {
-				w.desk.Gate(a).Restore(nil, nil)
+			for _, a := range w.engine.Accounts() {
+				w.engine.Gate(a).Restore(nil, nil)
 				w.tell(risk.Session{Account: a, Up: true}, risk.Reconciled{Account: a})
 			}
 			w.pass(2 * time.Second)
-			if body := w.desk.Gatez(w.now, ""); !body.Open {
+			if body := w.engine.Gatez(w.now, ""); !body.Open {
 				t.Fatalf("gates are not open: %+v", body)
 			}
 			if _, err := w.check(nil); err != nil {
@@ -158,7 +158,7 @@ func TestFullDiskShutsUntilThereIsRoomAgain(t *testing.T) {
 	w := opened(t, nil)
 	journal := risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 1, Full: true}
 	p := w.mustCheck("a")
-	before := w.desk.Gatez(w.now, "")
+	before := w.engine.Gatez(w.now, "")
 	w.tell(journal)
 	var r risk.Refusal
 	if _, err := w.check(nil); !errors.As(err, &r) || r.Code != risk.CodeShut || r.Why != risk.CodeDiskFull {
@@ -168,18 +168,18 @@ func TestFullDiskShutsUntilThereIsRoomAgain(t *testing.T) {
 		t.Fatalf("Test() of a permit from before error = %v, want ErrShut", err)
 	}
 	fill(market.Buy, acme, "3", "100")(w)
-	index := w.desk.Status().Index
+	index := w.engine.Status().Index
 	w.pass(10 * time.Second)
-	body := w.desk.Gatez(w.now, "")
+	body := w.engine.Gatez(w.now, "")
 	if body.Mode != risk.Closed || body.Why[0].Code != risk.CodeDiskFull || body.Why[0].Since == nil {
 		t.Fatalf("gate ten seconds later = %s for %+v, want CLOSED for DISK_FULL", body.Mode, body.Why)
 	}
-	if body.Incarnation != before.Incarnation || !body.Permission.Valid || w.desk.Status().Index == index {
+	if body.Incarnation != before.Incarnation || !body.Permission.Valid || w.engine.Status().Index == index {
 		t.Fatalf("incarnation %d, permission %+v: want the node bound and its facts posted", body.Incarnation, body.Permission)
 	}
 	journal.Full = false
 	w.tell(journal)
-	if body := w.desk.Gatez(w.now, ""); !body.Open {
+	if body := w.engine.Gatez(w.now, ""); !body.Open {
 		t.Fatalf("gate with room again = %s for %+v", body.Mode, body.Why)
 	}
 }
@@ -223,12 +223,12 @@ func TestGateIsClosedWhileDiskHangs(t *testing.T) {
 		if err := p.Test(w.now); !errors.Is(err, risk.ErrShut) {
 			t.Errorf("Test() of a permit from before error = %v, want ErrShut", err)
 		}
-		if body := w.desk.Gatez(w.now, ""); body.Mode != want.mode || body.Why[0].Code != want.why {
+		if body := w.engine.Gatez(w.now, ""); body.Mode != want.mode || body.Why[0].Code != want.why {
 			t.Errorf("gate is %s for %+v, want %s for %s", body.Mode, body.Why, want.mode, want.why)
 		}
 		journal.Stall = risk.StallNone
 		w.tell(journal)
-		if body := w.desk.Gatez(w.now, ""); !body.Open {
+		if body := w.engine.Gatez(w.now, ""); !body.Open {
 			t.Errorf("gate of a disk that answered = %s for %+v", body.Mode, body.Why)
 		}
 	}
@@ -237,7 +237,7 @@ func TestGateIsClosedWhileDiskHangs(t *testing.T) {
 func TestDeadJournalIsNamedBeforeAFullDisk(t *testing.T) {
 	w := opened(t, nil)
 	w.tell(risk.Journal{State: risk.JournalDead, Full: true})
-	if body := w.desk.Gatez(w.now, ""); body.Why[0].Code != risk.CodeJournalDead {
+	if body := w.engine.Gatez(w.now, ""); body.Why[0].Code != risk.CodeJournalDead {
 		t.Fatalf("gate is shut for %+v, want JOURNAL_DEAD", body.Why)
 	}
 }
@@ -246,14 +246,14 @@ func TestDeadJournalIsNamedBeforeAFullDisk(t *testing.T) {
 func TestACleanReportThatFoundNoRoomIsProposedAgain(t *testing.T) {
 	w := newWorld(t, nil)
 	w.tell(risk.Leading{Term: 1, Yes: true}, risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 1})
-	w.desk.Gate("A1").Restore(nil, nil)
+	w.engine.Gate("A1").Restore(nil, nil)
 	w.tell(risk.Session{Account: "A1", Up: true}, risk.Reconciled{Account: "A1", Epoch: 1, Unknown: 1})
 	w.pass(time.Second)
 	for _, p := range w.holder.Step(w.now, risk.Reconciled{Account: "A1", Epoch: 1}) {
 		w.holder.Lost(p)
 	}
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, "A1/*/*"); !body.Open {
+	if body := w.engine.Gatez(w.now, "A1/*/*"); !body.Open {
 		t.Errorf("the account is shut: %+v", body.Why)
 	}
 }
@@ -262,14 +262,14 @@ func TestACleanReportThatFoundNoRoomIsProposedAgain(t *testing.T) {
 func TestACleanReportThatTheLogDidNotTakeIsProposedAgain(t *testing.T) {
 	w := newWorld(t, nil)
 	w.tell(risk.Leading{Term: 1, Yes: true}, risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 1})
-	w.desk.Gate("A1").Restore(nil, nil)
+	w.engine.Gate("A1").Restore(nil, nil)
 	w.tell(risk.Session{Account: "A1", Up: true}, risk.Reconciled{Account: "A1", Epoch: 1, Unknown: 1})
 	w.pass(time.Second)
 	w.fail = func() error { return risk.ErrNotAppended }
 	w.tell(risk.Reconciled{Account: "A1", Epoch: 1})
 	w.fail = nil
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, "A1/*/*"); !body.Open {
+	if body := w.engine.Gatez(w.now, "A1/*/*"); !body.Open {
 		t.Errorf("the account is shut: %+v", body.Why)
 	}
 }

@@ -40,8 +40,8 @@ func TestOperatorFenceMovesAccountAfterTwoApprovals(t *testing.T) {
 		t.Errorf("fence before the eviction: %+v", r)
 	}
 	w.pass(time.Minute)
-	if owner := w.desk.AwaitingFence()["A1"]; owner != "n1" || w.desk.MayLogOn("A1", w.now) {
-		t.Fatalf("after a minute the fence is awaited for %q, and n2 may log on: %v", owner, w.desk.MayLogOn("A1", w.now))
+	if owner := w.engine.AwaitingFence()["A1"]; owner != "n1" || w.engine.MayLogOn("A1", w.now) {
+		t.Fatalf("after a minute the fence is awaited for %q, and n2 may log on: %v", owner, w.engine.MayLogOn("A1", w.now))
 	}
 	if r := w.fence("ann", "n3"); !errors.Is(r.Err, risk.ErrPrecondition) || !strings.Contains(r.Err.Error(), "belongs to node n1") {
 		t.Errorf("fence of the wrong node: %+v", r)
@@ -55,20 +55,20 @@ func TestOperatorFenceMovesAccountAfterTwoApprovals(t *testing.T) {
 	if r := w.fence("ann", "n1"); !errors.Is(r.Err, risk.ErrSamePerson) {
 		t.Errorf("the same operator again: %+v", r)
 	}
-	if _, granted := w.desk.Granted("A1"); granted {
+	if _, granted := w.engine.Granted("A1"); granted {
 		t.Fatal("one operator moved the account")
 	}
 	if r := w.fence("bob", "n1"); r.Err != nil || r.Pending != "" {
 		t.Fatalf("second approval: %+v", r)
 	}
-	if taken, granted := w.desk.Granted("A1"); !granted || taken == 0 || len(w.desk.AwaitingFence()) > 0 {
-		t.Fatalf("granted %v by takeover %d, awaiting %v", granted, taken, w.desk.AwaitingFence())
+	if taken, granted := w.engine.Granted("A1"); !granted || taken == 0 || len(w.engine.AwaitingFence()) > 0 {
+		t.Fatalf("granted %v by takeover %d, awaiting %v", granted, taken, w.engine.AwaitingFence())
 	}
-	if mode, _ := w.desk.Mode("A1", w.now); mode == risk.Open {
+	if mode, _ := w.engine.Mode("A1", w.now); mode == risk.Open {
 		t.Error("A1 is OPEN before it is reconciled")
 	}
 	w.logon("A1")
-	if mode, why := w.desk.Mode("A1", w.now); mode != risk.Open {
+	if mode, why := w.engine.Mode("A1", w.now); mode != risk.Open {
 		t.Errorf("A1 is %s after reconciliation: %v", mode, why)
 	}
 }

@@ -13,7 +13,7 @@ import (
 func (w *world) peer(node string) *world {
 	p := newWorld(w.t, func(c *risk.Config) { c.Node = node })
 	w.log = both{w.log, p.log}
-	w.holder = risk.NewHolder(w.desk, w.log, "test")
+	w.holder = risk.NewHolder(w.engine, w.log, "test")
 	return p
 }
 
@@ -40,7 +40,7 @@ func TestTripInASnapshotCancelsAllOnce(t *testing.T) {
 	w.tell(risk.Wake{})
 	other := newWorld(t, func(c *risk.Config) { c.Node = "n2" })
 	for range 2 {
-		if err := other.desk.Machine().Restore(bytes.NewReader(w.snapshot())); err != nil {
+		if err := other.engine.Machine().Restore(bytes.NewReader(w.snapshot())); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -53,13 +53,13 @@ func TestTripThatTheLogReplaysCancelsAllOnce(t *testing.T) {
 	w := newWorld(t, nil)
 	kept := &record{Log: w.log}
 	w.log = kept
-	w.holder = risk.NewHolder(w.desk, w.log, "test")
+	w.holder = risk.NewHolder(w.engine, w.log, "test")
 	w.open(1)
 	l := w.trip("A1/*/*", risk.Closed)
 	w.tell(risk.Wake{})
 	again := newWorld(t, nil) // another process with an empty trip store
 	for i, cmd := range kept.commands {
-		again.desk.Machine().Apply(uint64(i+1), 1, cmd)
+		again.engine.Machine().Apply(uint64(i+1), 1, cmd)
 	}
 	if !slices.Equal(again.cancels, []risk.Latch{l}) {
 		t.Errorf("told to cancel for %+v, want once for %+v", again.cancels, l)
@@ -86,8 +86,8 @@ func TestTripsOfTwoLivesAtOneInstantAreTwo(t *testing.T) {
 	if a.ID == b.ID {
 		t.Fatalf("two trips are called %s", a.ID)
 	}
-	if mode, _ := w.desk.Mode("A1", w.now); mode != risk.Closed || len(w.desk.Latches()) != 2 {
-		t.Fatalf("mode = %s with latches %+v, want CLOSED by two", mode, w.desk.Latches())
+	if mode, _ := w.engine.Mode("A1", w.now); mode != risk.Closed || len(w.engine.Latches()) != 2 {
+		t.Fatalf("mode = %s with latches %+v, want CLOSED by two", mode, w.engine.Latches())
 	}
 }
 

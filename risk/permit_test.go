@@ -44,7 +44,7 @@ func TestPermitIsVoidAfter(t *testing.T) {
 		"a step of the wall clock":                    {func(w *world) { w.now.Wall += int64(time.Hour) }, risk.ErrPermitExpired},
 		"a pause that only the monotonic clock saw":   {func(w *world) { w.now.Mono += int64(time.Hour) }, risk.ErrPermitExpired},
 		"an entry of a newer term": {func(w *world) {
-			w.desk.Machine().Apply(1_000_000, 2, []byte{1, 4})
+			w.engine.Machine().Apply(1_000_000, 2, []byte{1, 4})
 		}, risk.ErrPermitExpired},
 		"a trip of its leaf":                    {func(w *world) { w.trip("A1/cross1/ACME", risk.Closed) }, risk.ErrShut},
 		"a trip of the firm":                    {func(w *world) { w.trip("*/*/*", risk.CancelOnly) }, risk.ErrShut},
@@ -60,8 +60,8 @@ func TestPermitIsVoidAfter(t *testing.T) {
 		"a cut of the order size":  {func(w *world) { w.cut("A1/cross1/ACME", "max_order_qty", "5") }, risk.ErrPermitExpired},
 		"a cut of the worst case":  {func(w *world) { w.cut("A1/cross1/ACME", "max_long_qty", "50") }, risk.ErrPermitExpired},
 		"a cut of another account": {func(w *world) { w.cut("A2/*/*", "max_live_notional", "5") }, risk.ErrPermitExpired},
-		"a veto":                   {func(w *world) { w.desk.Gate("A1").Veto("a") }, risk.ErrPermitUsed},
-		"a restore of the gate":    {func(w *world) { w.desk.Gate("A1").Restore(nil, nil) }, risk.ErrPermitUsed},
+		"a veto":                   {func(w *world) { w.engine.Gate("A1").Veto("a") }, risk.ErrPermitUsed},
+		"a restore of the gate":    {func(w *world) { w.engine.Gate("A1").Restore(nil, nil) }, risk.ErrPermitUsed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := opened(t, nil)
@@ -136,7 +136,7 @@ func TestPermitOfAnOrderThatReducedIsVoidWhenABustTookThePosition(t *testing.T) 
 			if c.mode == risk.ReduceOnly {
 				w.trip("A1/*/*", risk.ReduceOnly)
 			}
-			w.desk.Gate("A1").Execute(risk.Execution{
+			w.engine.Gate("A1").Execute(risk.Execution{
 				Strategy: "cross1", Instrument: acme, Side: market.Buy, Qty: -qty(c.busted), Price: px("100"), Exec: "x", Order: "old",
 			})
 			var r risk.Refusal
@@ -157,7 +157,7 @@ func TestPermitOfAnOrderThatReducedIsVoidWhenAnotherSellCameToLight(t *testing.T
 		t.Fatalf("Check() error = %v", err)
 	}
 	w.trip("A1/*/*", risk.ReduceOnly)
-	w.desk.Gate("A1").Hold(hold("phone", market.Sell, "5", "100"))
+	w.engine.Gate("A1").Hold(hold("phone", market.Sell, "5", "100"))
 	var r risk.Refusal
 	if err := p.Spend(w.now); !errors.As(err, &r) || r.Code != risk.CodeReduceOnly {
 		t.Errorf("Spend() error = %v, want REDUCE_ONLY: with the other one it would go short", err)
@@ -179,10 +179,10 @@ func (w *world) reduceOnlyByPhase() {
 	w.t.Helper()
 	l := w.trip("A1/*/*", risk.ReduceOnly)
 	w.tell(risk.Wake{}, risk.Leading{Term: 1})
-	if r := w.reset("A1/*/*", l.ID); r.Err != nil || len(w.desk.Latches()) != 0 {
-		w.t.Fatalf("reset = %+v, latches %v", r, w.desk.Latches())
+	if r := w.reset("A1/*/*", l.ID); r.Err != nil || len(w.engine.Latches()) != 0 {
+		w.t.Fatalf("reset = %+v, latches %v", r, w.engine.Latches())
 	}
-	if mode, _ := w.desk.Mode("A1", w.now); mode != risk.ReduceOnly {
+	if mode, _ := w.engine.Mode("A1", w.now); mode != risk.ReduceOnly {
 		w.t.Fatalf("mode = %s, want REDUCE_ONLY by its phase", mode)
 	}
 }
@@ -219,19 +219,19 @@ func TestLeaseStartsWhenRenewalIsSent(t *testing.T) {
 	w.advance(10 * time.Millisecond)
 	w.tell(risk.Renew{})
 	// Sent first at 100 ms, applied at 310 ms: 500 − 210 are left.
-	if left := w.desk.Gatez(w.now, "").Permission.LeftMS; left < 280 || left > 300 {
+	if left := w.engine.Gatez(w.now, "").Permission.LeftMS; left < 280 || left > 300 {
 		t.Fatalf("permission has %d ms left, want what is left since its Sync was first sent, about 290", left)
 	}
 	w.fail = nil
 	w.pass(200 * time.Millisecond)
-	if left := w.desk.Gatez(w.now, "").Permission.LeftMS; left < 300 {
+	if left := w.engine.Gatez(w.now, "").Permission.LeftMS; left < 300 {
 		t.Fatalf("permission has %d ms left after clean renewals", left)
 	}
 }
 
 func TestExpiredLeaseBlocksOrdersThenClosesAndReopens(t *testing.T) {
 	w := opened(t, nil)
-	before := w.desk.Gatez(w.now, "")
+	before := w.engine.Gatez(w.now, "")
 	w.fail = func() error { return risk.ErrNotAppended }
 	w.pass(500 * time.Millisecond)
 	for _, step := range []struct {
@@ -239,13 +239,13 @@ func TestExpiredLeaseBlocksOrdersThenClosesAndReopens(t *testing.T) {
 		want risk.Mode
 	}{{0, risk.CancelOnly}, {4900 * time.Millisecond, risk.CancelOnly}, {200 * time.Millisecond, risk.Closed}} {
 		w.pass(step.wait)
-		if body := w.desk.Gatez(w.now, ""); body.Mode != step.want || body.Permission.Valid {
+		if body := w.engine.Gatez(w.now, ""); body.Mode != step.want || body.Permission.Valid {
 			t.Fatalf("%v later: %s, permission %+v, want %s", step.wait, body.Mode, body.Permission, step.want)
 		}
 	}
 	w.fail = nil
 	w.pass(time.Second)
-	after := w.desk.Gatez(w.now, "")
+	after := w.engine.Gatez(w.now, "")
 	if !after.Open || *after.OpenedAt == *before.OpenedAt {
 		t.Fatalf("after the log is back: open %v, opened at %v, before %v", after.Open, *after.OpenedAt, *before.OpenedAt)
 	}
@@ -254,7 +254,7 @@ func TestExpiredLeaseBlocksOrdersThenClosesAndReopens(t *testing.T) {
 func TestGatezTestsTheDeadlineAtEachRequest(t *testing.T) {
 	w := opened(t, nil)
 	w.now.Wall += int64(time.Minute) // suspended: nobody ran
-	if body := w.desk.Gatez(w.now, ""); body.Open || body.OpenedAt != nil {
+	if body := w.engine.Gatez(w.now, ""); body.Open || body.OpenedAt != nil {
 		t.Fatalf("gate of a node that woke up: %+v", body)
 	}
 }

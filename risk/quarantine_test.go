@@ -10,7 +10,7 @@ import (
 
 func (w *world) withhold(id uint64) risk.Latch {
 	w.t.Helper()
-	l, err := w.desk.Withhold(risk.Evidence{ID: id, Account: "A1", What: "a fill of O1"}, w.now)
+	l, err := w.engine.Withhold(risk.Evidence{ID: id, Account: "A1", What: "a fill of O1"}, w.now)
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -20,7 +20,7 @@ func (w *world) withhold(id uint64) risk.Latch {
 
 func (w *world) wantWaits(when string) {
 	w.t.Helper()
-	mode, why := w.desk.Mode("A1", w.now)
+	mode, why := w.engine.Mode("A1", w.now)
 	found := false
 	for _, r := range why {
 		found = found || r.Code == risk.CodeEvidenceWaits
@@ -40,7 +40,7 @@ func TestQuarantinedReportClosesAccountUntilHandledAndReset(t *testing.T) {
 	if len(w.cancels) != 1 || w.cancels[0].ID != l.ID {
 		t.Errorf("the cancel-all hook was called with %+v, want %s", w.cancels, l.ID)
 	}
-	if body := w.desk.Gatez(w.now, "A2/*/*"); !body.Open {
+	if body := w.engine.Gatez(w.now, "A2/*/*"); !body.Open {
 		t.Errorf("another account is shut too: %+v", body)
 	}
 	other := w.trip("A1/*/*", risk.Closed)
@@ -50,7 +50,7 @@ func TestQuarantinedReportClosesAccountUntilHandledAndReset(t *testing.T) {
 			t.Errorf("reset of %s = %+v, want ErrEvidence and both latches to remain", id, r)
 		}
 	}
-	if !w.desk.Handle(1) || w.desk.Handle(1) || len(w.desk.Withheld()) != 0 {
+	if !w.engine.Handle(1) || w.engine.Handle(1) || len(w.engine.Withheld()) != 0 {
 		t.Fatal("a report is handled once")
 	}
 	if _, err := w.check(nil); !errors.Is(err, risk.ErrShut) {
@@ -60,7 +60,7 @@ func TestQuarantinedReportClosesAccountUntilHandledAndReset(t *testing.T) {
 		t.Fatalf("reset of what was handled = %+v", r)
 	}
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, "A1/*/*"); !body.Open {
+	if body := w.engine.Gatez(w.now, "A1/*/*"); !body.Open {
 		t.Fatalf("gate after the reset = %+v, want OPEN", body)
 	}
 }
@@ -70,13 +70,13 @@ func TestEachReportOfAnAccountIsWaitedFor(t *testing.T) {
 	w := opened(t, nil)
 	w.withhold(1)
 	w.withhold(2)
-	if _, err := w.desk.Withhold(risk.Evidence{ID: 2, Account: "A1"}, w.now); !errors.Is(err, risk.ErrInvalid) {
+	if _, err := w.engine.Withhold(risk.Evidence{ID: 2, Account: "A1"}, w.now); !errors.Is(err, risk.ErrInvalid) {
 		t.Errorf("Withhold() of the same again error = %v, want ErrInvalid", err)
 	}
-	if _, err := w.desk.Withhold(risk.Evidence{ID: 3, Account: "nobody"}, w.now); !errors.Is(err, risk.ErrInvalid) {
+	if _, err := w.engine.Withhold(risk.Evidence{ID: 3, Account: "nobody"}, w.now); !errors.Is(err, risk.ErrInvalid) {
 		t.Errorf("Withhold() of no account error = %v, want ErrInvalid", err)
 	}
-	w.desk.Handle(1)
+	w.engine.Handle(1)
 	w.wantWaits("with one of two handled")
 	if r := w.reset("A1/*/*"); !errors.Is(r.Err, risk.ErrEvidence) {
 		t.Errorf("reset error = %v, want ErrEvidence", r.Err)
@@ -89,11 +89,11 @@ func TestAReportThatWaitsShutsWithADeadDiskAndItsLatchOutlivesTheProcess(t *test
 	l := w.withhold(1)
 	w.process(exampleConfig(), nil, 2)
 	w.open(2)
-	if body := w.desk.Gatez(w.now, "A1/*/*"); body.Mode != risk.Closed || len(body.Latches) != 1 || body.Latches[0].TripID != l.ID {
+	if body := w.engine.Gatez(w.now, "A1/*/*"); body.Mode != risk.Closed || len(body.Latches) != 1 || body.Latches[0].TripID != l.ID {
 		t.Fatalf("gate after the restart = %+v, want the latch %s", body, l.ID)
 	}
 	w.trips.Fail = errors.New("disk is dead")
-	if _, err := w.desk.Withhold(risk.Evidence{ID: 1, Account: "A1", What: "a fill"}, w.now); !errors.Is(err, risk.ErrTripNotKept) {
+	if _, err := w.engine.Withhold(risk.Evidence{ID: 1, Account: "A1", What: "a fill"}, w.now); !errors.Is(err, risk.ErrTripNotKept) {
 		t.Fatalf("Withhold() error = %v, want ErrTripNotKept", err)
 	}
 	w.wantWaits("with a dead disk")

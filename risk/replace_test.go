@@ -53,7 +53,7 @@ func TestReplaceIsChargedForTheWorseOfBothTerms(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := opened(t, nil)
-			g := w.desk.Gate("A1")
+			g := w.engine.Gate("A1")
 			for _, accepted := range []bool{true, false} {
 				g.Restore(nil, nil)
 				live(w)
@@ -87,7 +87,7 @@ func TestReplaceIsChargedForTheWorseOfBothTerms(t *testing.T) {
 
 func TestReplaceOfAPartFilledOrderIsChargedForWhatIsLeft(t *testing.T) {
 	w := opened(t, nil)
-	g := w.desk.Gate("A1")
+	g := w.engine.Gate("A1")
 	live(w)
 	g.Execute(executed("a", market.Buy, "4", "100"))
 	g.Hold(hold("a", market.Buy, "6", "100"))
@@ -144,9 +144,9 @@ func TestReplaceIsJudgedByWhatItAdds(t *testing.T) {
 		"mode: cancel only and it takes back the price": {before: trip(risk.CancelOnly), intent: underWay("2", "99.5"), want: risk.CodeShut},
 		"mode: cancel only and it takes away more":      {before: trip(risk.CancelOnly), intent: underWay("2", "99")},
 		"mode: closed and it takes away":                {before: trip(risk.Closed), intent: other("r", "9", "100", "0"), want: risk.CodeShut},
-		"unknown orders: the order itself":              {before: func(w *world) { h := hold("a", market.Buy, "10", "100"); h.Unknown = true; w.desk.Gate("A1").Hold(h) }, intent: other("r", "11", "100", "0"), want: risk.CodeUnknownOrders},
+		"unknown orders: the order itself":              {before: func(w *world) { h := hold("a", market.Buy, "10", "100"); h.Unknown = true; w.engine.Gate("A1").Hold(h) }, intent: other("r", "11", "100", "0"), want: risk.CodeUnknownOrders},
 		"order: none of that id":                        {intent: with(other("r", "9", "100", "0"), func(in *risk.Intent) { in.Amends.Order = "b" }), want: risk.CodeInvalid},
-		"order: ended":                                  {before: func(w *world) { w.desk.Gate("A1").Hold(hold("a", market.Buy, "0", "100")) }, intent: other("r", "9", "100", "0"), want: risk.CodeInvalid},
+		"order: ended":                                  {before: func(w *world) { w.engine.Gate("A1").Hold(hold("a", market.Buy, "0", "100")) }, intent: other("r", "9", "100", "0"), want: risk.CodeInvalid},
 		"order: of the other side":                      {intent: with(other("r", "11", "100", "0"), sell), want: risk.CodeInvalid},
 		"order: of another instrument":                  {intent: with(other("r", "11", "50", "0"), func(in *risk.Intent) { in.Instrument = bolt }), want: risk.CodeInvalid},
 		"order: of another strategy":                    {intent: with(other("r", "11", "100", "0"), func(in *risk.Intent) { in.Strategy = "ann" }), want: risk.CodeInvalid},
@@ -194,8 +194,8 @@ func TestPermitOfAReplaceIsVoidAfter(t *testing.T) {
 		"a trip, though it takes away":              {other("r", "9", "100", "0"), func(w *world) { w.trip("A1/*/*", risk.Closed) }, risk.ErrShut},
 		"a trip to CANCEL_ONLY when it adds":        {other("r", "11", "100", "0"), func(w *world) { w.trip("A1/*/*", risk.CancelOnly) }, risk.ErrShut},
 		"a trip to REDUCE_ONLY when it adds":        {other("r", "11", "100", "0"), func(w *world) { w.trip("A1/*/*", risk.ReduceOnly) }, risk.ErrShut},
-		"a veto":                                    {other("r", "11", "100", "0"), func(w *world) { w.desk.Gate("A1").Veto("r") }, risk.ErrPermitUsed},
-		"a restore of the gate":                     {other("r", "11", "100", "0"), func(w *world) { w.desk.Gate("A1").Restore(nil, nil) }, risk.ErrPermitUsed},
+		"a veto":                                    {other("r", "11", "100", "0"), func(w *world) { w.engine.Gate("A1").Veto("r") }, risk.ErrPermitUsed},
+		"a restore of the gate":                     {other("r", "11", "100", "0"), func(w *world) { w.engine.Gate("A1").Restore(nil, nil) }, risk.ErrPermitUsed},
 		"its deadline":                              {other("r", "9", "100", "0"), func(w *world) { w.pass(time.Second) }, risk.ErrPermitExpired},
 		"nothing: CANCEL_ONLY admits what it takes": {other("r", "9", "100", "0"), func(w *world) { w.trip("A1/*/*", risk.CancelOnly) }, nil},
 	} {

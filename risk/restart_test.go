@@ -15,7 +15,7 @@ import (
 func (w *world) snapshot() []byte {
 	w.t.Helper()
 	var b bytes.Buffer
-	if err := w.desk.Machine().Freeze()(&b); err != nil {
+	if err := w.engine.Machine().Freeze()(&b); err != nil {
 		w.t.Fatal(err)
 	}
 	return b.Bytes()
@@ -25,14 +25,14 @@ func (w *world) snapshot() []byte {
 func (w *world) restart(nonce uint64) {
 	w.t.Helper()
 	b := w.snapshot()
-	index, _ := w.desk.Machine().Applied()
+	index, _ := w.engine.Machine().Applied()
 	w.process(exampleConfig(), func(d *risk.Engine) {
 		if err := d.Machine().Restore(bytes.NewReader(b)); err != nil {
 			w.t.Fatalf("Restore() error = %v", err)
 		}
 	}, nonce)
-	w.log = &continued{risk.NewMemoryLog(shifted{w.desk.Machine(), index}, 1)}
-	w.holder = risk.NewHolder(w.desk, w.log, "test")
+	w.log = &continued{risk.NewMemoryLog(shifted{w.engine.Machine(), index}, 1)}
+	w.holder = risk.NewHolder(w.engine, w.log, "test")
 }
 
 // continued and shifted make a memory log that begins behind what a snapshot holds.
@@ -50,17 +50,17 @@ func (s shifted) Apply(index, term uint64, cmd []byte) []byte {
 func TestRestoredReplicaIsShutUntilItsOwnLifeIsReconciled(t *testing.T) {
 	w := opened(t, nil)
 	w.restart(2)
-	if body := w.desk.Gatez(w.now, ""); body.Open {
+	if body := w.engine.Gatez(w.now, ""); body.Open {
 		t.Fatal("a restored replica is open")
 	}
 	w.tell(risk.Leading{Term: 1, Yes: true}, risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 2})
 	w.pass(time.Second)
-	body := w.desk.Gatez(w.now, "A1/*/*")
+	body := w.engine.Gatez(w.now, "A1/*/*")
 	if body.Open || body.Incarnation != 2 {
 		t.Fatalf("gate = %+v, want incarnation 2, shut", body)
 	}
 	w.open(2)
-	if body := w.desk.Gatez(w.now, ""); !body.Open {
+	if body := w.engine.Gatez(w.now, ""); !body.Open {
 		t.Fatalf("gate of the reconciled second life = %+v", body)
 	}
 }
@@ -69,7 +69,7 @@ func TestJournalEpochSeenBeforeIsRefusedAndSaysSo(t *testing.T) {
 	w := opened(t, nil)
 	w.restart(2)
 	w.open(1) // a journal copied back, or wiped under the same group
-	body := w.desk.Gatez(w.now, "")
+	body := w.engine.Gatez(w.now, "")
 	if body.Open || body.Why[0].Code != risk.CodeStaleIncarnation {
 		t.Fatalf("gate = %s for %+v, want STALE_INCARNATION", body.Mode, body.Why)
 	}
@@ -77,14 +77,14 @@ func TestJournalEpochSeenBeforeIsRefusedAndSaysSo(t *testing.T) {
 	w.open(1)
 	w.tell(risk.Journal{State: risk.JournalOK, Group: "11", Epoch: 1})
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, ""); body.Incarnation != 2 {
+	if body := w.engine.Gatez(w.now, ""); body.Incarnation != 2 {
 		t.Fatalf("incarnation under a new group = %d (%+v), want 2", body.Incarnation, body.Why)
 	}
 }
 
 func TestWhatAFormerLifeHeldStaysChargedUntilReconciled(t *testing.T) {
 	w := opened(t, nil)
-	g := w.desk.Gate("A1")
+	g := w.engine.Gate("A1")
 	p := w.mustCheck("a")
 	if err := p.Spend(w.now); err != nil {
 		t.Fatal(err)
@@ -93,12 +93,12 @@ func TestWhatAFormerLifeHeldStaysChargedUntilReconciled(t *testing.T) {
 	w.pass(time.Second)
 
 	w.restart(2)
-	g = w.desk.Gate("A1")
+	g = w.engine.Gate("A1")
 	g.Restore([]risk.Position{{Strategy: "cross1", Instrument: acme, Qty: qty("59"), Price: px("100")}},
 		[]risk.Held{{Order: "a", Strategy: "cross1", Instrument: acme, Side: market.Buy, Qty: qty("1"), Price: px("100")}})
-	w.desk.Gate("A2").Restore(nil, nil)
+	w.engine.Gate("A2").Restore(nil, nil)
 	w.tell(risk.Leading{Term: 1, Yes: true}, risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 2})
-	for _, a := range w.desk.Accounts() {
+	for _, a := range w.engine.Accounts() {
 		w.tell(risk.Session{Account: a, Up: true}, risk.Reconciled{Account: a})
 	}
 	w.pass(time.Second)
@@ -130,14 +130,14 @@ func (w *world) arrive(p risk.Proposal) {
 }
 
 func (w *world) left() time.Duration {
-	return time.Duration(w.desk.Gatez(w.now, "").Permission.LeftMS) * time.Millisecond
+	return time.Duration(w.engine.Gatez(w.now, "").Permission.LeftMS) * time.Millisecond
 }
 
 func TestHolderThatFollowsAnotherRenewsFromTheFirstSendingOfItsSync(t *testing.T) {
 	w := opened(t, nil)
 	sent := w.sendSync() // and its holder ends
 	w.holder.Close(w.now)
-	w.holder = risk.NewHolder(w.desk, w.log, "test")
+	w.holder = risk.NewHolder(w.engine, w.log, "test")
 	w.fail = func() error { return risk.ErrNotAppended }
 	w.advance(300 * time.Millisecond)
 	w.tell(risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 1})
@@ -157,7 +157,7 @@ func TestHolderThatFollowsAnotherRepeatsItsSync(t *testing.T) {
 	sent := w.sendSync()
 	fill(market.Buy, acme, "3", "100")(w) // a Sync planned now would be another one under the same number
 	w.holder.Close(w.now)
-	w.holder = risk.NewHolder(w.desk, w.log, "test")
+	w.holder = risk.NewHolder(w.engine, w.log, "test")
 	w.advance(300 * time.Millisecond)
 	out := w.holder.Step(w.now, risk.Journal{State: risk.JournalOK, Group: "10", Epoch: 1})
 	if len(out) != 1 || !bytes.Equal(out[0].Command, sent.Command) {
@@ -210,7 +210,7 @@ func TestSyncUnderWayOutlivesASnapshotThatDoesNotHoldIt(t *testing.T) {
 	before := w.snapshot()
 	sent := w.sendSync()
 	w.advance(100 * time.Millisecond)
-	if err := w.desk.Machine().Restore(bytes.NewReader(before)); err != nil {
+	if err := w.engine.Machine().Restore(bytes.NewReader(before)); err != nil {
 		t.Fatal(err)
 	}
 	if got := w.left(); got != 0 {
@@ -226,7 +226,7 @@ func TestSyncUnderWayOutlivesASnapshotThatDoesNotHoldIt(t *testing.T) {
 // for as long as after any other loss of it.
 func TestSnapshotInMidLifeTakesThePermissionAndClosesLater(t *testing.T) {
 	w := opened(t, nil)
-	if err := w.desk.Machine().Restore(bytes.NewReader(w.snapshot())); err != nil {
+	if err := w.engine.Machine().Restore(bytes.NewReader(w.snapshot())); err != nil {
 		t.Fatal(err)
 	}
 	w.fail = func() error { return risk.ErrNotAppended }
@@ -238,13 +238,13 @@ func TestSnapshotInMidLifeTakesThePermissionAndClosesLater(t *testing.T) {
 		want risk.Mode
 	}{{0, risk.CancelOnly}, {4900 * time.Millisecond, risk.CancelOnly}, {700 * time.Millisecond, risk.Closed}} {
 		w.pass(step.wait)
-		if body := w.desk.Gatez(w.now, ""); body.Mode != step.want || body.Permission.Valid || body.Permission.LeftMS != 0 {
+		if body := w.engine.Gatez(w.now, ""); body.Mode != step.want || body.Permission.Valid || body.Permission.LeftMS != 0 {
 			t.Fatalf("%v later: %s for %+v, permission %+v, want %s", step.wait, body.Mode, body.Why, body.Permission, step.want)
 		}
 	}
 	w.fail = nil
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, ""); !body.Open {
+	if body := w.engine.Gatez(w.now, ""); !body.Open {
 		t.Fatalf("gate with the log back = %s for %+v", body.Mode, body.Why)
 	}
 }
@@ -254,24 +254,24 @@ func TestSnapshotIsRefusedWhenItIsDamagedOrCut(t *testing.T) {
 	w.mustCheck("a")
 	whole := w.snapshot()
 	target := newWorld(t, nil)
-	before := target.desk.Machine().Digest()
+	before := target.engine.Machine().Digest()
 	for at := 0; at < len(whole); at += 7 {
 		damaged := bytes.Clone(whole)
 		damaged[at] ^= 1
-		if err := target.desk.Machine().Restore(bytes.NewReader(damaged)); !errors.Is(err, risk.ErrSnapshot) {
+		if err := target.engine.Machine().Restore(bytes.NewReader(damaged)); !errors.Is(err, risk.ErrSnapshot) {
 			t.Fatalf("byte %d flipped: Restore() error = %v, want ErrSnapshot", at, err)
 		}
-		if err := target.desk.Machine().Restore(bytes.NewReader(whole[:at])); !errors.Is(err, risk.ErrSnapshot) {
+		if err := target.engine.Machine().Restore(bytes.NewReader(whole[:at])); !errors.Is(err, risk.ErrSnapshot) {
 			t.Fatalf("cut at %d: Restore() error = %v, want ErrSnapshot", at, err)
 		}
 	}
-	if target.desk.Machine().Digest() != before {
+	if target.engine.Machine().Digest() != before {
 		t.Fatal("a refused snapshot changed the replica")
 	}
-	if err := target.desk.Machine().Restore(bytes.NewReader(whole)); err != nil {
+	if err := target.engine.Machine().Restore(bytes.NewReader(whole)); err != nil {
 		t.Fatalf("Restore() error = %v", err)
 	}
-	if target.desk.Machine().Digest() != w.desk.Machine().Digest() {
+	if target.engine.Machine().Digest() != w.engine.Machine().Digest() {
 		t.Fatal("the restored replica differs")
 	}
 }
@@ -300,16 +300,16 @@ func TestReplicasThatApplyTheSameEntriesAreEqual(t *testing.T) {
 	w := newWorld(t, nil)
 	twin := newWorld(t, nil)
 	w.log = both{w.log, twin.log}
-	w.holder = risk.NewHolder(w.desk, w.log, "test")
+	w.holder = risk.NewHolder(w.engine, w.log, "test")
 	w.open(1)
 	w.mustCheck("a")
 	w.trip("A2/*/*", risk.CancelOnly)
 	fill(market.Buy, acme, "3", "100")(w)
 	w.pass(2 * time.Second)
-	if w.desk.Machine().Digest() != twin.desk.Machine().Digest() {
+	if w.engine.Machine().Digest() != twin.engine.Machine().Digest() {
 		t.Fatal("digests differ")
 	}
-	if body := twin.desk.Gatez(w.now, ""); body.Open {
+	if body := twin.engine.Gatez(w.now, ""); body.Open {
 		t.Fatal("a replica of another process opened by this one's entries")
 	}
 }

@@ -14,7 +14,7 @@ import (
 // may still change them.
 func TestRestoredPositionsAndOrdersAreReadTogetherOrNotAtAll(t *testing.T) {
 	w := newWorld(t, nil)
-	g := w.desk.Gate("A1")
+	g := w.engine.Gate("A1")
 	journals := [2][]risk.Held{}
 	for n := range journals {
 		for i := range 100 * (n + 1) { // twice as many as the position has, in both

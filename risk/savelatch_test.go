@@ -31,7 +31,7 @@ func TestSavedLatchIsOnlyReasonAfterReconciliation(t *testing.T) {
 		}
 		w.open(1)
 		w.pass(2 * time.Second)
-		gate := w.desk.Gatez(w.now, "")
+		gate := w.engine.Gatez(w.now, "")
 		if gate.Open || len(gate.Latches) != 1 || gate.Latches[0].By != "restore" {
 			t.Fatalf("the gate lacks the saved latch: %+v", gate)
 		}

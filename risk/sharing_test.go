@@ -13,7 +13,7 @@ import (
 
 // trades has an account trade one order, which may wait for capacity as orders do: 50 ms.
 func (w *world) trades(a market.Account, strategy string, side market.Side, q string) (err error) {
-	g := w.desk.Gate(a)
+	g := w.engine.Gate(a)
 	for range 11 {
 		in := w.order(func(in *risk.Intent) {
 			in.Account, in.Strategy, in.Side, in.Qty, in.Confirm = a, strategy, side, qty(q), true
@@ -50,9 +50,9 @@ func wide(shared map[string]string) func(*risk.Config) {
 }
 
 func (w *world) entries(d time.Duration) uint64 {
-	before, _ := w.desk.Machine().Applied()
+	before, _ := w.engine.Machine().Applied()
 	w.pass(d)
-	after, _ := w.desk.Machine().Applied()
+	after, _ := w.engine.Machine().Applied()
 	return after - before
 }
 
@@ -118,7 +118,7 @@ func TestFillsThatComeWithAReconciliationCountOnce(t *testing.T) {
 	}
 	w.tell(risk.Session{Account: "A1"})
 	w.tell(risk.Session{Account: "A1", Up: true})
-	g := w.desk.Gate("A1")
+	g := w.engine.Gate("A1")
 	g.Hold(risk.Held{Order: "x", Strategy: "cross1", Instrument: acme, Side: market.Buy, Qty: qty("20"), Price: px("100")})
 	g.Hold(risk.Held{Order: "x", Strategy: "cross1", Instrument: acme, Side: market.Buy, Price: px("100")})
 	g.Execute(risk.Execution{Exec: "ex", Order: "x", Strategy: "cross1", Instrument: acme, Side: market.Buy, Qty: qty("20"), Price: px("100")})
@@ -159,7 +159,7 @@ func TestAFenceThatComesTwiceDoesNotKeepTheAccountShut(t *testing.T) {
 		w.tell(p.Done(1, nil))
 	}
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, "A1/*/*"); !body.Open {
+	if body := w.engine.Gatez(w.now, "A1/*/*"); !body.Open {
 		t.Errorf("a second later the account is shut for %+v", body.Why)
 	}
 }
@@ -171,15 +171,15 @@ func TestANodeIsGivenUpAfterThreeSeconds(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.pass(2900 * time.Millisecond)
-	if !risk.Lives(w.desk, "n2") {
+	if !risk.Lives(w.engine, "n2") {
 		t.Error("it was given up before its time")
 	}
 	w.pass(300 * time.Millisecond)
-	if risk.Lives(w.desk, "n2") {
+	if risk.Lives(w.engine, "n2") {
 		t.Error("it has said nothing for more than three seconds, and lives")
 	}
 	w.pass(10 * time.Second)
-	if !risk.Lives(w.desk, "n1") {
+	if !risk.Lives(w.engine, "n1") {
 		t.Error("the leader gave itself up")
 	}
 }

@@ -12,7 +12,7 @@ import (
 func (w *world) quoteFor(price string) {
 	for range 3 {
 		w.quotes[acme] = risk.Price{Bid: px(price), Ask: px(price), State: risk.PriceLive, Mono: w.now.Mono}
-		w.desk.Gate("A1").Watch(w.now)
+		w.engine.Gate("A1").Watch(w.now)
 		w.pass(3 * time.Second)
 	}
 }
@@ -35,7 +35,7 @@ func TestSplitLeavesOnlyRealLoss(t *testing.T) {
 				w, p, want := opened(t, nil), holding(acme), "30 70"
 				p.Qty, p.Cash = qty(c.before), money(c.cash)
 				w.quoteFor("100")
-				w.desk.Gate("A1").Restore([]risk.Position{p}, nil)
+				w.engine.Gate("A1").Restore([]risk.Position{p}, nil)
 				for _, price := range c.prices[:3] {
 					w.quoteFor(price)
 				}
@@ -47,7 +47,7 @@ func TestSplitLeavesOnlyRealLoss(t *testing.T) {
 				if restart {
 					w.restartWith(exampleConfig(), p)
 				}
-				g := w.desk.Gate("A1")
+				g := w.engine.Gate("A1")
 				g.Split(acme, c.newShares, c.oldShares)
 				p.Qty = qty(c.after)
 				g.Restore([]risk.Position{p}, nil)
@@ -64,13 +64,13 @@ func TestTakeoverIgnoresGainInOutdatedJournal(t *testing.T) {
 	w := newWorld(t, func(c *risk.Config) { *c = withStandby("n1") })
 	w.open(1)
 	p := holding(acme)
-	w.desk.Gate("A1").Restore([]risk.Position{p}, nil)
+	w.engine.Gate("A1").Restore([]risk.Position{p}, nil)
 	w.quoteFor("100")
 	w.quoteFor("98")
 	w.another("n2", 2, "A2")
 	w.pass(9 * time.Second)
 	p.Cash = money("-600") // the cost in a journal that missed a split
-	g := w.desk.Gate("A1")
+	g := w.engine.Gate("A1")
 	g.Restore([]risk.Position{p}, nil)
 	w.quoteFor("98")
 	g.TakeOver()

@@ -36,14 +36,14 @@ func TestStopOrdersAreCollaredAndValuedAtTheirStopPrice(t *testing.T) {
 			cash := map[string]string{"5": "-500", "0": "0", "-5": "500"}[tt.position]
 			w.restartWith(cfg, risk.Position{Strategy: "cross1", Instrument: acme, Qty: qty(tt.position), Price: px("100"), Cash: money(cash)})
 			w.quotes[acme] = risk.Price{Bid: px("99.99"), Ask: px("100.01"), State: risk.PriceLive, Mono: w.now.Mono}
-			g, in := w.desk.Gate("A1"), w.order(nil)
+			g, in := w.engine.Gate("A1"), w.order(nil)
 			in.Type, in.Side, in.Qty, in.StopPrice, in.Price = market.Stop, tt.side, qty("5"), px(tt.stop), px(tt.limit)
 			old := g.CaseNow(in, w.now)
 			old.Rules = 2
 			if got := plain.Judge(old).Code; got != tt.oldCode {
 				t.Errorf("version 2 code = %q, want %q", got, tt.oldCode)
 			}
-			p, err := judged(t, w.desk).check(g, in, w.now)
+			p, err := judged(t, w.engine).check(g, in, w.now)
 			got := p.Charge().String()
 			if refusal, ok := errors.AsType[risk.Refusal](err); ok {
 				got = string(refusal.Code)
@@ -73,7 +73,7 @@ func TestStopOrderCannotFollowTheMarketOutOfTheCollarWindow(t *testing.T) {
 			w.quotes[acme] = risk.Price{Bid: px(bid), Ask: px(ask), State: risk.PriceLive, Mono: w.now.Mono}
 			in := w.order(nil)
 			in.Type, in.Side, in.Qty, in.StopPrice, in.Price = market.Stop, tt.side, qty("1"), px(stop), 0
-			_, err := judged(t, w.desk).check(w.desk.Gate("A1"), in, w.now)
+			_, err := judged(t, w.engine).check(w.engine.Gate("A1"), in, w.now)
 			refusal, _ := errors.AsType[risk.Refusal](err)
 			return refusal.Code
 		}

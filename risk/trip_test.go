@@ -30,15 +30,15 @@ func (w *world) reset(scope string, ids ...string) risk.ResetResult {
 func TestTripShutsAtOnceWithEverythingElseDead(t *testing.T) {
 	w := opened(t, nil)
 	w.trips.Fail = errors.New("disk is dead")
-	w.desk.Post(func(risk.Message) error { return nil }) // mailbox full: nothing arrives
-	_, err := w.desk.Trip(risk.TripRequest{Scope: risk.Firm, By: "signal", Reason: "signal"}, w.now)
+	w.engine.Post(func(risk.Message) error { return nil }) // mailbox full: nothing arrives
+	_, err := w.engine.Trip(risk.TripRequest{Scope: risk.Firm, By: "signal", Reason: "signal"}, w.now)
 	if !errors.Is(err, risk.ErrTripNotKept) {
 		t.Fatalf("Trip() error = %v, want ErrTripNotKept", err)
 	}
 	if _, err := w.check(nil); !errors.Is(err, risk.ErrShut) {
 		t.Fatalf("Check() error = %v, want ErrShut", err)
 	}
-	if body := w.desk.Gatez(w.now, ""); body.Open || body.Mode != risk.Closed {
+	if body := w.engine.Gatez(w.now, ""); body.Open || body.Mode != risk.Closed {
 		t.Fatalf("gate = %+v, want CLOSED", body)
 	}
 	if len(w.cancels) != 1 || w.cancels[0].Scope != risk.Firm {
@@ -49,7 +49,7 @@ func TestTripShutsAtOnceWithEverythingElseDead(t *testing.T) {
 func TestTripRefusesWhatIsNoTrip(t *testing.T) {
 	w := opened(t, nil)
 	for _, r := range []risk.TripRequest{{}, {Scope: risk.Firm, Mode: risk.Open}, {Scope: risk.Scope{Account: "+", Strategy: "*", Instrument: "*"}}} {
-		if _, err := w.desk.Trip(r, w.now); !errors.Is(err, risk.ErrInvalid) {
+		if _, err := w.engine.Trip(r, w.now); !errors.Is(err, risk.ErrInvalid) {
 			t.Errorf("Trip(%+v) error = %v, want ErrInvalid", r, err)
 		}
 	}
@@ -66,13 +66,13 @@ func TestTripOutlivesTheProcessAndTheLogLearnsOfIt(t *testing.T) {
 		t.Fatalf("Check() in the new process error = %v, want ErrShut", err)
 	}
 	w.open(2)
-	if body := w.desk.Gatez(w.now, "A1/*/*"); body.Mode != risk.Closed || len(body.Latches) != 1 || body.Latches[0].TripID != l.ID {
+	if body := w.engine.Gatez(w.now, "A1/*/*"); body.Mode != risk.Closed || len(body.Latches) != 1 || body.Latches[0].TripID != l.ID {
 		t.Fatalf("gate after the restart = %+v", body)
 	}
-	if !w.desk.Status().Logged[l.ID] {
+	if !w.engine.Status().Logged[l.ID] {
 		t.Fatal("the log does not know the trip")
 	}
-	if body := w.desk.Gatez(w.now, "A2/*/*"); !body.Open {
+	if body := w.engine.Gatez(w.now, "A2/*/*"); !body.Open {
 		t.Fatalf("another account is shut too: %+v", body)
 	}
 }
@@ -87,7 +87,7 @@ func TestUnreadableTripFileIsAFirmTrip(t *testing.T) {
 		}
 		w.process(exampleConfig(), nil, 2)
 		w.open(1)
-		body := w.desk.Gatez(w.now, "")
+		body := w.engine.Gatez(w.now, "")
 		if body.Mode != risk.Closed || len(body.Latches) != 1 || body.Latches[0].Scope != risk.Firm {
 			t.Errorf("%s with %q: gate = %s, latches %+v, want a firm trip", name, content, body.Mode, body.Latches)
 		}
@@ -97,18 +97,18 @@ func TestUnreadableTripFileIsAFirmTrip(t *testing.T) {
 func TestTripFilesOnDiskAreReadBackAndDamageIsSeen(t *testing.T) {
 	dir := t.TempDir()
 	c := exampleConfig()
-	desk := func() *risk.Engine {
+	engine := func() *risk.Engine {
 		d, err := risk.NewEngine(c, risk.Deps{Nonce: 1, Catalogue: exampleCatalogue(), Prices: quotes{}, Trips: risk.NewDirTrips(dir)})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return d
 	}
-	l, err := desk().Trip(risk.TripRequest{Scope: risk.AccountScope("A1"), By: "ann", Reason: "fat finger"}, risk.Reading{Wall: start})
+	l, err := engine().Trip(risk.TripRequest{Scope: risk.AccountScope("A1"), By: "ann", Reason: "fat finger"}, risk.Reading{Wall: start})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := desk().Latches(); len(got) != 1 || got[0] != l {
+	if got := engine().Latches(); len(got) != 1 || got[0] != l {
 		t.Fatalf("Latches() = %+v, want %+v", got, l)
 	}
 	files, err := filepath.Glob(filepath.Join(dir, "*"))
@@ -125,7 +125,7 @@ func TestTripFilesOnDiskAreReadBackAndDamageIsSeen(t *testing.T) {
 		if err := os.WriteFile(files[0], damaged, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		got := desk().Latches()
+		got := engine().Latches()
 		if len(got) != 1 || got[0].Scope != risk.Firm && got[0] != l {
 			t.Fatalf("byte %d flipped: latches %+v, want the trip as it was, or a firm one", at, got)
 		}
@@ -143,14 +143,14 @@ func TestResetClearsOnlyWhatItNamesAndOpensByTheConditions(t *testing.T) {
 		t.Fatalf("reset = %+v, want %s to remain", r, b.ID)
 	}
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, "A1/*/*"); body.Open {
+	if body := w.engine.Gatez(w.now, "A1/*/*"); body.Open {
 		t.Fatal("open although a latch remains")
 	}
 	if r := w.reset("A1/*/*"); r.Err != nil {
 		t.Fatalf("reset error = %v", r.Err)
 	}
 	w.pass(time.Second)
-	if body := w.desk.Gatez(w.now, "A1/*/*"); !body.Open || len(body.Latches) != 0 {
+	if body := w.engine.Gatez(w.now, "A1/*/*"); !body.Open || len(body.Latches) != 0 {
 		t.Fatalf("gate after the reset = %+v", body)
 	}
 	names, err := tripNames(w.trips)
@@ -175,7 +175,7 @@ func TestResetWithoutReasonOrOfAStaleRevisionIsRefused(t *testing.T) {
 	if err := ask(risk.ResetRequest{By: "ann", Reason: "r", Expect: 1}); !errors.Is(err, risk.ErrStaleRevision) {
 		t.Errorf("of revision 1 error = %v, want ErrStaleRevision", err)
 	}
-	if err := ask(risk.ResetRequest{By: "ann", Reason: "r", Expect: w.desk.Gatez(w.now, "").Revision}); err != nil {
+	if err := ask(risk.ResetRequest{By: "ann", Reason: "r", Expect: w.engine.Gatez(w.now, "").Revision}); err != nil {
 		t.Errorf("of the present revision error = %v", err)
 	}
 }

@@ -48,7 +48,7 @@ func onHungDisk(t *testing.T) (*world, *hungTrips) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.desk, w.log, w.queue = d, risk.NewMemoryLog(d.Machine(), 1), nil
+	w.engine, w.log, w.queue = d, risk.NewMemoryLog(d.Machine(), 1), nil
 	w.holder = risk.NewHolder(d, w.log, "test")
 	d.Post(func(m risk.Message) error { w.queue = append(w.queue, m); return nil })
 	w.open(2)
@@ -83,7 +83,7 @@ func TestLeaseRenewalContinuesWhileTripDiskHangs(t *testing.T) {
 		disk.hang()
 		tripped := make(chan risk.Latch, 1)
 		go func() {
-			l, err := w.desk.Trip(risk.TripRequest{Scope: risk.AccountScope("A1"), By: "ann", Reason: "test"}, w.now)
+			l, err := w.engine.Trip(risk.TripRequest{Scope: risk.AccountScope("A1"), By: "ann", Reason: "test"}, w.now)
 			if err != nil {
 				t.Errorf("Trip() error = %v", err)
 			}
@@ -91,10 +91,10 @@ func TestLeaseRenewalContinuesWhileTripDiskHangs(t *testing.T) {
 		}()
 		synctest.Wait()
 		w.pass(time.Second)
-		if s := w.desk.Status(); len(s.Logged) != 1 {
+		if s := w.engine.Status(); len(s.Logged) != 1 {
 			t.Errorf("%d trips are in the log, want the one that is not kept yet", len(s.Logged))
 		}
-		if body := w.desk.Gatez(w.now, "A2/*/*"); !body.Open {
+		if body := w.engine.Gatez(w.now, "A2/*/*"); !body.Open {
 			t.Errorf("the other account is %s for %+v", body.Mode, body.Why)
 		}
 		w.files(0)
@@ -115,7 +115,7 @@ func TestAHolderGoesOnWhileTheDiskHangsAtAReset(t *testing.T) {
 			t.Fatal(r.Err)
 		}
 		w.pass(time.Second)
-		if body := w.desk.Gatez(w.now, ""); !body.Open {
+		if body := w.engine.Gatez(w.now, ""); !body.Open {
 			t.Errorf("the gate is %s for %+v", body.Mode, body.Why)
 		}
 		w.files(1)
@@ -133,7 +133,7 @@ func TestAHolderGoesOnWhileTheDiskHangsAtATripOfTheLog(t *testing.T) {
 		other.trip("A1/*/*", risk.Closed)
 		other.pass(time.Second)
 		disk.hang()
-		if err := w.desk.Machine().Restore(bytes.NewReader(other.snapshot())); err != nil {
+		if err := w.engine.Machine().Restore(bytes.NewReader(other.snapshot())); err != nil {
 			t.Fatal(err)
 		}
 		w.pass(time.Second)

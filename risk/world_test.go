@@ -124,7 +124,7 @@ type world struct {
 	now     risk.Reading
 	quotes  quotes
 	trips   *risk.MemTrips
-	desk    *risk.Engine
+	engine  *risk.Engine
 	log     risk.Log
 	holder  *risk.Holder
 	queue   []risk.Message
@@ -162,7 +162,7 @@ func (w *world) process(c risk.Config, snapshot func(*risk.Engine), nonce uint64
 	if err != nil {
 		w.t.Fatalf("NewDesk() error = %v", err)
 	}
-	w.desk = d
+	w.engine = d
 	if snapshot != nil {
 		snapshot(d)
 	}
@@ -227,8 +227,8 @@ func (w *world) advance(d time.Duration) {
 // open brings the node up: journal, leadership, sessions, reconciliation.
 func (w *world) open(epoch uint32) {
 	w.tell(risk.Leading{Term: 1, Yes: true}, risk.Journal{State: risk.JournalOK, Group: "10", Epoch: epoch})
-	for _, a := range w.desk.Accounts() {
-		w.desk.Gate(a).Restore(nil, nil)
+	for _, a := range w.engine.Accounts() {
+		w.engine.Gate(a).Restore(nil, nil)
 		w.tell(risk.Session{Account: a, Up: true}, risk.Reconciled{Account: a, Epoch: epoch})
 	}
 	w.pass(100 * time.Millisecond)
@@ -237,7 +237,7 @@ func (w *world) open(epoch uint32) {
 func opened(t testing.TB, change func(*risk.Config)) *world {
 	w := newWorld(t, change)
 	w.open(1)
-	if body := w.desk.Gatez(w.now, ""); !body.Open {
+	if body := w.engine.Gatez(w.now, ""); !body.Open {
 		t.Fatalf("gates are not open: %+v", body)
 	}
 	return w
@@ -258,5 +258,5 @@ func (w *world) order(change func(*risk.Intent)) risk.Intent {
 
 func (w *world) check(change func(*risk.Intent)) (risk.Permit, error) {
 	in := w.order(change)
-	return w.desk.Gate("A1").Check(in, w.now)
+	return w.engine.Gate("A1").Check(in, w.now)
 }
