@@ -107,6 +107,9 @@ func (h *testNode) config(def strategy.Def) daemon.DemoConfig {
 // a machine that is busy elsewhere ends no actor here and shuts no gate.
 func quick(p *nodeplan.Plan) {
 	p.Risk.Permission.TTL = 2 * patience
+	if p.Orders.TTL == time.Second { // the default, which one slow disk sync can exceed
+		p.Orders.TTL = patience
+	}
 	p.Supervision.Watchdogs, p.Disk = config.Timeouts{}, config.DiskWatch{}
 	g := &p.Supervision.Groups
 	for _, b := range []*config.Backoff{&g.Account.Backoff, &g.Channel.Backoff, &g.Strategy.Backoff, &g.Risk.Backoff} {

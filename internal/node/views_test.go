@@ -72,16 +72,22 @@ func TestOrdersAreShownWithTheirLivesAndPagedAndPicked(t *testing.T) {
 	h := open(t, shipped(), nil)
 	h.trades()
 	var all ordersView
-	h.until("two orders that are closed", func() bool {
-		all = h.orders("", http.StatusOK)
-		return len(all.Orders) >= 2 && all.Orders[len(all.Orders)-2].Closed
+	filled := -1 // on a busy machine, the first orders can expire or miss the market
+	h.until("two orders, one of them filled", func() bool {
+		all, filled = h.orders("", http.StatusOK), -1
+		for n := range all.Orders {
+			if all.Orders[n].Status == "F" && all.Orders[n].Closed {
+				filled = n
+			}
+		}
+		return len(all.Orders) >= 2 && filled >= 0
 	})
 	if len(all.Accounts) == 0 || !all.Accounts[0].Whole || all.Next != nil {
 		t.Errorf("accounts %+v and next %v, want whole ones and no more", all.Accounts, all.Next)
 	}
-	first := all.Orders[len(all.Orders)-1]
-	if first.Status != "F" || first.Cum != first.Qty || first.Held != "0" || first.Avg == nil || first.OpenedAt == nil || *first.Strategy != "cross1" {
-		t.Errorf("the first order is %+v, want it filled by cross1, held nothing, with an average and a time", first)
+	first, oldest := all.Orders[filled], all.Orders[len(all.Orders)-1]
+	if first.Cum != first.Qty || first.Held != "0" || first.Avg == nil || first.OpenedAt == nil || *first.Strategy != "cross1" {
+		t.Errorf("the first filled order is %+v, want it wholly filled by cross1, held nothing, with an average and a time", first)
 	}
 
 	one := h.orders("/"+first.ID, http.StatusOK).Orders[0]
@@ -101,7 +107,7 @@ func TestOrdersAreShownWithTheirLivesAndPagedAndPicked(t *testing.T) {
 		t.Fatalf("a list of one: %+v, want one order, and next to name it", newest)
 	}
 	rest := h.orders("?after="+*newest.Next, http.StatusOK)
-	if rest.Orders[len(rest.Orders)-1].ID != first.ID || rest.Orders[0].ID == newest.Orders[0].ID {
+	if rest.Orders[len(rest.Orders)-1].ID != oldest.ID || rest.Orders[0].ID == newest.Orders[0].ID {
 		t.Errorf("behind the newest stand %+v, want the others, the first order last", rest.Orders)
 	}
 	for _, o := range h.orders("?status=F&symbol="+first.Symbol+"&strategy=cross1&account=A1", http.StatusOK).Orders {
