@@ -116,9 +116,13 @@ func (e acker) count(n uint64, by int) {
 	for i := range e.all {
 		if e.all[i].N == n {
 			e.all[i].tries += by
+			return
 		}
 	}
 }
+
+// longBacklog is the length above which moving the events costs more than giving up a slot.
+const longBacklog = 8
 
 // Told removes the processed events up to n.
 func (e acker) Told(n uint64) {
@@ -127,5 +131,9 @@ func (e acker) Told(n uint64) {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	if len(e.all) > longBacklog && e.all[0].N == n && e.all[0].id == 0 { // the usual case, without moving the rest
+		e.all[0], e.all = pendingEvent{}, e.all[1:]
+		return
+	}
 	e.forget(func(_ int, x *pendingEvent) bool { return !x.quarantined && (x.N == n || x.N < n && !x.released) })
 }

@@ -94,3 +94,17 @@ func TestAnEventIsToldUntilAnIncarnationHasDealtWithIt(t *testing.T) {
 		t.Errorf("kept %+v, want nothing: it was dealt with", got)
 	}
 }
+
+func TestLongBacklogIsAcknowledgedInOrder(t *testing.T) {
+	const events = 4 * longBacklog
+	u := &eventBacklog{n: &Node{log: slog.New(slog.DiscardHandler)}, name: "s"}
+	for n := range uint64(events) {
+		u.add(n+1, &orders.Event{})
+	}
+	for n := uint64(1); n < events; n++ {
+		acker{u, func() error { return nil }}.Told(n)
+		if got := u.upTo(events); uint64(len(got)) != events-n || got[0].N != n+1 {
+			t.Fatalf("after acknowledging event %d, the backlog is %+v, want events %d to %d", n, got, n+1, events)
+		}
+	}
+}
