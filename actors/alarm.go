@@ -44,7 +44,8 @@ func (a *Alarm) Stop() {
 // RunAlarm calls the function of a at once if that call would be the system's next step after the
 // current handler, and reports whether it did. The clock advances as it would for that step. A
 // simulation can thus give an actor a series of events within one message, for as long as nothing
-// else happens in between. Drive does not check its until function or its context meanwhile.
+// else happens in between. Drive checks its until function and its context only after the
+// handler returns, so keep the series short. A panic in the function fails the calling actor.
 func (c *Context[M]) RunAlarm(a *Alarm) bool { return a.runAfter(c.cell) }
 
 func (a *Alarm) runAfter(c *cell) bool {
@@ -61,9 +62,13 @@ func (a *Alarm) runAfter(c *cell) bool {
 	}
 	c.instant = max(c.instant, a.timer.when)
 	s.virtual.now.Store(c.instant)
-	if a.call(); a.timer.seq == seq { // it stayed in the heap, so that setting it again costs little
-		a.Stop()
-	}
+	s.ordered.unchecked++
+	defer func() {
+		if a.timer.seq == seq { // it stayed in the heap, so that setting it again costs little
+			a.Stop()
+		}
+	}()
+	a.call()
 	return true
 }
 

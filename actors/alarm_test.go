@@ -145,3 +145,29 @@ func TestVirtualClockEqualsStartPlusElapsed(t *testing.T) {
 		}
 	}
 }
+
+func TestPanicUnderRunAlarmFailsTheActorAndUsesUpTheAlarm(t *testing.T) {
+	s, err := actors.New(actors.Config{Name: "alarms", Clock: actors.Virtual(time.Unix(0, 0)), Dispatch: actors.Deterministic()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	calls := 0
+	alarm, _ := s.NewAlarm(func() { calls++; panic("alarm") })
+	ref, err := actors.Spawn(s, actors.Spec[string]{
+		Name: "a", Box: mailbox.One(8, mailbox.Reject),
+		Actor: actors.Func[string](func(c *actors.Context[string], _ string) error {
+			alarm.Set(time.Second)
+			c.RunAlarm(alarm)
+			return nil
+		}),
+	})
+	if err := errors.Join(err, s.Advance(t.Context(), 0), ref.Tell("go"), s.Advance(t.Context(), time.Hour)); err != nil {
+		t.Fatal(err)
+	}
+	if err := ref.Tell("again"); calls != 1 || !errors.Is(err, actors.ErrFenced) {
+		t.Errorf("%d calls, then Tell() = %v; want 1 and ErrFenced", calls, err)
+	}
+	if err := s.Stop(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -21,7 +21,10 @@ type deterministic struct {
 	drawn   int        // random choices made so far
 	races   bool       // timers may fire ahead of runnable actors
 	waiting []*work    // coroutines blocked on a context other than their own, oldest first
-	end     int64      // the time up to which Drive or Advance runs
+
+	// These belong to the goroutine that calls Drive or Advance.
+	end       int64 // the time up to which it runs
+	unchecked int   // steps and calls of RunAlarm since it checked its context
 }
 
 func newDeterministic(cfg Config) *deterministic {
@@ -172,10 +175,12 @@ func goexits(next func() (struct{}, bool)) (lost bool) {
 
 // steps runs until no work is due at or before end.
 func (s *System) steps(ctx context.Context, until func() bool, end int64) error {
-	s.ordered.end = end
-	for n := 0; until == nil || !until(); n++ {
-		if n%driveCheckEvery == 0 && ctx.Err() != nil {
-			return context.Cause(ctx)
+	d := s.ordered
+	for d.end, d.unchecked = end, driveCheckEvery; until == nil || !until(); d.unchecked++ {
+		if d.unchecked >= driveCheckEvery {
+			if d.unchecked = 0; ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
 		}
 		if s.ordered.races && s.fireEarly(end) {
 			continue

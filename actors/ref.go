@@ -160,8 +160,8 @@ func (a Address[M]) TellData(m *M, d mailbox.Description) error {
 	return nil
 }
 
-// retry sends m again if p refused it with err because the incarnation has changed since the address
-// was resolved.
+// retry sends m again if p refused it with err because the incarnation has changed since the
+// address was resolved.
 func (a Address[M]) retry(p *port[M], m *M, h *header, err error) error {
 	if !errors.Is(err, ErrFenced) && !errors.Is(err, ErrClosed) {
 		return err

@@ -30,8 +30,8 @@ const (
 	ordersInFlight   = 64 // they share journal syncs
 )
 
-// alternator keeps ordersInFlight limit orders working. It buys a stock of shares, and then buys and
-// sells in turn. Each order has a triggering event of its own, and a random price.
+// alternator keeps ordersInFlight limit orders working. It buys a stock of shares, and then buys
+// and sells in turn. Each order has a triggering event of its own, and a random price.
 type alternator struct {
 	filled *atomic.Int64
 	sell   bool
@@ -63,12 +63,12 @@ func (s *alternator) place(c *strategy.Context) error {
 	return nil
 }
 
-// BenchmarkClosedOrderMemory reports how much a node's resident memory grows with each filled order,
-// with Go's default garbage collector settings. The node runs a strategy and trades over FIX, with
-// metrics, tracing and a journal on disk. The venue is another process.
+// BenchmarkClosedOrderMemory reports how much a node's resident memory grows with each filled
+// order, with Go's default garbage collector settings. The node runs a strategy and trades over
+// FIX, with metrics, tracing and a journal on disk. The venue is another process.
 //
-// resident-B/order is the lasting growth. peak-B/order is the growth up to the highest sample, which
-// falls within a checkpoint, when the node holds a second copy of its orders.
+// resident-B/order is the lasting growth. peak-B/order is the growth up to the highest sample,
+// which falls within a checkpoint, when the node holds a second copy of its orders.
 func BenchmarkClosedOrderMemory(b *testing.B) {
 	if _, err := residentBytes(); err != nil {
 		b.Skip(err)
@@ -109,7 +109,8 @@ func startAlternator(b *testing.B) (await func(fills int)) {
 	def := strategy.Define("tick", func() *alternator { return &alternator{filled: &filled} })
 	node, err := tickrig.StartNode(b.Context(), venue.Addresses, 0, tickrig.NodeConfig{
 		Mode: "journal", Dir: cfg.Dir, Strategy: &def, Fail: func(err error) { refusal.Store(&err) },
-		// At the default rate, the 2,048 traces that a node keeps would take 200,000 orders to collect.
+		// At the default rate, the 2,048 traces that a node keeps would take 200,000 orders to
+		// collect.
 		Settings: "telemetry: {traces: {sample_bps: 1000}}",
 		Change: func(p *nodeplan.Plan) {
 			cfg.change(p)

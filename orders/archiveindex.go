@@ -68,8 +68,8 @@ type indexEntry struct{ high, low, page uint16 }
 
 func (e indexEntry) rank() uint64 { return uint64(e.high)<<32 | uint64(e.low)<<16 | uint64(e.page) }
 
-// position returns where e belongs in a sorted bucket. Hashes are spread evenly, so a guess from e's
-// value is close, and scanning from there misses the cache less than a binary search does.
+// position returns where e belongs in a sorted bucket. Hashes are spread evenly, so a guess from
+// e's value is close, and scanning from there misses the cache less than a binary search does.
 func (e indexEntry) position(bucket []indexEntry) int {
 	rank := e.rank()
 	at := int(rank >> 16 * uint64(len(bucket)) >> 32)

@@ -8,8 +8,8 @@ import (
 )
 
 // A new page is on the Go heap, where the garbage collector's headroom doubles its cost. It later
-// moves to a block outside the heap that it shares with its neighbours. A block is never changed: if
-// one of its pages is replaced or dropped, the rest move again, so no holes accumulate.
+// moves to a block outside the heap that it shares with its neighbours. A block is never changed:
+// if one of its pages is replaced or dropped, the rest move again, so no holes accumulate.
 
 // groupPages is the number of consecutive page numbers that share a block.
 const groupPages = 32

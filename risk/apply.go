@@ -144,8 +144,8 @@ func (l *ledger) seed(c *seed) code {
 	return resOK
 }
 
-// resolve recomputes the effective limit of the cells selected by which. It must follow every change
-// of the limit table.
+// resolve recomputes the effective limit of the cells selected by which. It must follow every
+// change of the limit table.
 func (l *ledger) resolve(which func(row) bool) {
 	l.resolved = nil
 	limits := l.limits()

@@ -48,8 +48,8 @@ func (d *decoder) end() error         { return d.End(ErrInvalid) }
 
 func (d *decoder) amount() market.Notional { return market.NotionalFromWords(d.int(), d.uint()) }
 
-// stringLike is like string, but for names that repeat. It avoids another copy, and is fastest if the
-// result equals likely.
+// stringLike is like string, but for names that repeat. It avoids another copy, and is fastest if
+// the result equals likely.
 func (d *decoder) stringLike(likely string) string {
 	n := d.Len(0)
 	if d.Err != nil {

@@ -34,7 +34,8 @@ type leaf struct {
 	out  published
 }
 
-// scopeRef returns the nth of the leaf's scopes, in the order of six. It must not be changed.
+// scopeRef returns the nth of the leaf's scopes, in the order that six returns them. It must not be
+// changed.
 func (l *leaf) scopeRef(n int) *Scope {
 	switch {
 	case n < 3:

@@ -147,8 +147,8 @@ func newLedger() *ledger {
 	}
 }
 
-// limits returns the cache of the limit table. It needs the machine's write lock, and is valid until
-// the next call of resolve.
+// limits returns the cache of the limit table. It needs the machine's write lock, and is valid
+// until the next call of resolve.
 func (l *ledger) limits() *limitCache {
 	if l.resolved == nil {
 		l.resolved = newLimitCache(l.table)

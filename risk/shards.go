@@ -119,8 +119,8 @@ type cellWithClaim struct {
 	first [1]claim
 }
 
-// newCell allocates cells in blocks, so that a pass over a large shard reads adjacent memory. A cell
-// that is later copied leaves its place unused, which at most doubles the memory for cells.
+// newCell allocates cells in blocks, so that a pass over a large shard reads adjacent memory. A
+// cell that is later copied leaves its place unused, which at most doubles the memory for cells.
 func (p *shard) newCell(key row) *cell {
 	if len(p.spare) == 0 {
 		p.spare = make([]cellWithClaim, min(1+len(p.cells)/8, 64))

@@ -65,8 +65,8 @@ func (r *root) setData(incarnation uint32, feed uint8, kind byte, epoch uint32, 
 	binary.BigEndian.PutUint16(r[19:], place)
 }
 
-// setTrade identifies a trade. Where trades share a position, a hash of position and trade ID replaces
-// the position, because both do not fit.
+// setTrade identifies a trade. Where trades share a position, a hash of position and trade ID
+// replaces the position, because both do not fit.
 func (r *root) setTrade(incarnation uint32, m *Message) {
 	r.setData(incarnation, m.feed, 'T', m.quote.Epoch, m.quote.Seq, m.place-1)
 	if m.kind == gotMid {
@@ -81,8 +81,8 @@ func (r *root) setTrade(incarnation uint32, m *Message) {
 	}
 }
 
-// setQuote identifies a quote. A book that recovers from silence is quoted again at its old position,
-// and that is a new event, so the count of outages goes into the high bits of the epoch.
+// setQuote identifies a quote. A book that recovers from silence is quoted again at its old
+// position, and that is a new event, so the count of outages goes into the high bits of the epoch.
 func (r *root) setQuote(incarnation uint32, m *Message) {
 	epoch := m.quote.Epoch ^ bits.Reverse32(uint32(m.outages))
 	r.setData(incarnation, m.feed, 'Q', epoch, m.quote.Seq, m.place-1)

@@ -29,7 +29,8 @@ func (m *Message) trade() feeds.Trade {
 
 func (m *Message) tradeID() uint64 { return uint64(m.quote.Ask.Qty) } //nolint:gosec // it was a uint64
 
-// packBar makes m the message for b. It assigns fields, because a composite literal would be copied.
+// packBar makes m the message for b. It assigns fields, because a composite literal would be
+// copied.
 func (m *Message) packBar(place uint16, b *feeds.Bar) {
 	*m = Message{}
 	m.kind, m.place, m.live = gotBar, place, !b.Partial

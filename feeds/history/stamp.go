@@ -289,8 +289,8 @@ func (d *date) resolve(order string) (int64, error) {
 	return t.UnixNano(), nil
 }
 
-// plainClock parses the usual forms of a time of day, "15:04:05" and "15:04:05Z". It returns ok false
-// for any other form.
+// plainClock parses the usual forms of a time of day, "15:04:05" and "15:04:05Z". It returns ok
+// false for any other form.
 func plainClock(b []byte) (clock int64, zoned, ok bool) {
 	if zoned = len(b) == 9 && b[8] == 'Z'; len(b) != 8 && !zoned || b[2] != ':' || b[5] != ':' {
 		return 0, false, false

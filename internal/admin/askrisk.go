@@ -9,7 +9,8 @@ import (
 )
 
 // askRisk sends the risk engine the message that request builds, and waits until it calls done. An
-// error includes the text unsent if the engine refused the message, or uncertain if ctx ended first.
+// error includes the text unsent if the engine refused the message, or uncertain if ctx ended
+// first.
 func askRisk[R any](ctx context.Context, engine *risk.Engine, unsent, uncertain string, request func(done func(R)) risk.Message) (R, error) {
 	var none R
 	result := make(chan R, 1)

@@ -7,7 +7,7 @@ import (
 )
 
 // maxBarRun is the number of steps after which a run of bars returns to the scheduler, which checks
-// for cancellation every thousand messages.
+// for cancellation.
 const maxBarRun = 64
 
 // strategyShell is the actor of strategy.NewShell.
@@ -21,7 +21,7 @@ type strategyShell interface {
 
 // barRunner wraps the only strategy of a backtest. After each message it plays the following bars
 // in the same turn, for as long as nothing else is due. The order of events does not change, and a
-// bar that causes no order is spared the scheduler and the mailbox.
+// bar that causes no order bypasses the scheduler and the mailbox.
 type barRunner struct {
 	strategyShell
 	channel *historyChannel

@@ -1,6 +1,7 @@
 package backtest_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"reflect"
@@ -67,6 +68,7 @@ func TestBarRunsChangeNoEvent(t *testing.T) {
 					logs[n] = append(logs[n], fmt.Sprintf("%s %+v", c.Now().UTC(), what))
 				}}}
 			}))
+			s.Seed = seed / 2
 			if results[n], err = data.Run(t.Context(), s); err != nil {
 				t.Fatal(err)
 			}
@@ -82,5 +84,22 @@ func TestBarRunsChangeNoEvent(t *testing.T) {
 			t.Errorf("seed %d: %d fills, failures %v, and %d steps against %d; the test proves nothing",
 				seed, with.Fills, with.Failures, with.Steps(), without.Steps())
 		}
+	}
+}
+
+func TestCancellationStopsABarRun(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	const cancelAt, most = 100, 1200
+	played := 0
+	s := barSettings(t, func(*strategy.Context, int, feeds.Bar) error {
+		if played++; played == cancelAt {
+			cancel()
+		}
+		return nil
+	})
+	_, err := backtest.Run(ctx, backtest.Config{Source: randomWalk(t, 5000, time.Minute), Settings: s})
+	if !errors.Is(err, context.Canceled) || played > cancelAt+most {
+		t.Errorf("Run() = %v after %d bars, want context.Canceled within %d bars of bar %d", err, played, most, cancelAt)
 	}
 }

@@ -14,5 +14,5 @@ func (memDisk) Free(string) (free, size int64, err error) { return 1 << 40, 1 <<
 // unreadTrips is the risk.TripStore of a node that is never restarted.
 type unreadTrips struct{ risk.MemTrips }
 
-// NeverRead spares the risk engine encoding the daily PnL.
+// NeverRead makes the risk engine skip encoding the daily PnL.
 func (*unreadTrips) NeverRead() {}

@@ -188,7 +188,8 @@ func (s *process) openNode(ctx context.Context, plan *nodeplan.Plan, c nodeOptio
 	return n.Start(ctx)
 }
 
-// announceOperatorChanges reports the saved stops and parameters, which the config file does not show.
+// announceOperatorChanges reports the saved stops and parameters, which the config file does not
+// show.
 func announceOperatorChanges(n *node.Node, progress func(format string, args ...any)) {
 	for _, s := range n.Plan().Strategies {
 		if stops := n.Stops(s.Name); len(stops) > 0 {

@@ -8,9 +8,9 @@ import (
 	"unsafe"
 )
 
-// Block owns the memory of a slice that [Make] returned. The memory is released by Free, or once the
-// Block is unreachable. The slice does not keep its Block reachable: store the two together, and
-// call [runtime.KeepAlive] on their holder after using the slice.
+// Block owns the memory of a slice that [Make] returned. The memory is released by Free, or once
+// the Block is unreachable. The slice does not keep its Block reachable: store the two together,
+// and call [runtime.KeepAlive] on their holder after using the slice.
 type Block struct {
 	mapped  []byte
 	cleanup runtime.Cleanup

@@ -19,8 +19,8 @@ const (
 )
 
 // acceptor is the venue's side of a FIX 4.4 session. It records when each order arrives, and then
-// acknowledges it. It cancels an immediate-or-cancel order and fills any other, so the account never
-// has open orders.
+// acknowledges it. It cancels an immediate-or-cancel order and fills any other, so the account
+// never has open orders.
 type acceptor struct {
 	listener *net.TCPListener
 	seq      int // last outbound sequence number
