@@ -127,7 +127,8 @@ func TakeProfit(price market.Price) PlaceOption {
 }
 
 // Once sets an idempotency key. At most one order is placed per key, even across crashes, for as
-// long as the journal retains the key. The order is refused with NO_MEMORY if the account runs in
+// long as the journal retains the key. A key covers all instruments of the strategy, so include the
+// symbol to place one order in each. The order is refused with NO_MEMORY if the account runs in
 // horizon mode. That mode sends orders before they are journalled, so a crash can lose keys.
 func Once(key string) PlaceOption { return func(p *placeOptions) { p.once = key } }
 

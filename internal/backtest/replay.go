@@ -63,6 +63,10 @@ const tail = 2 * time.Second
 // Replay verifies a recording and then runs it. A failed verification is reported in the summary's
 // Report, not as an error.
 func Replay(ctx context.Context, cfg ReplayConfig) (ReplaySummary, error) {
+	return abandonIfStuck(ctx, func() (ReplaySummary, error) { return replay(ctx, cfg) })
+}
+
+func replay(ctx context.Context, cfg ReplayConfig) (ReplaySummary, error) {
 	found, err := surveyRecording(ctx, cfg.Format, cfg.Files, cfg.Snapshots, nil)
 	if err != nil {
 		return ReplaySummary{}, err

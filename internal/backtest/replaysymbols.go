@@ -33,6 +33,9 @@ func (r *runner) checkSymbols(recorded []market.Instrument, log *slog.Logger) er
 		log.Warn("some configured symbols are not in the data", "missing", symbolList(missing), "found", symbolList(recorded))
 	case found:
 		log.Warn("some configured symbols are not in the recording", "missing", symbolList(missing), "recorded", symbolList(recorded))
+	case r.priceFiles && len(recorded) > 1:
+		return fmt.Errorf("%w: they trade %s; the data has %s; edit instruments in the config file",
+			ErrNoSymbols, symbolList(missing), symbolList(recorded))
 	case r.priceFiles:
 		return fmt.Errorf("%w: they trade %s; the data has %s; name the file's symbol with --symbol, or edit instruments in the config file",
 			ErrNoSymbols, symbolList(missing), symbolList(recorded))

@@ -23,6 +23,7 @@ type StrategyFailure struct {
 	GaveUp     bool   `json:"gave_up"`    // it exceeded its restart limit and did not run again
 	FirstTime  string `json:"first_time"` // market time, RFC 3339
 	FirstError string `json:"first_error"`
+	FirstPanic string `json:"-"` // the handler and line, if the first failure was a panic
 }
 
 type intentKey struct {
@@ -199,7 +200,7 @@ func (t *tally) ended(e supervision.End) {
 			f.Count++
 			return
 		}
-		f := StrategyFailure{Strategy: s.Name, Count: 1, FirstTime: t.now().String(), FirstError: string(e.Reason)}
+		f := StrategyFailure{Strategy: s.Name, Count: 1, FirstTime: t.now().String(), FirstError: string(e.Reason), FirstPanic: handlerIn(e.Stack)}
 		if e.Err != nil {
 			f.FirstError = e.Err.Error()
 		}

@@ -21,6 +21,10 @@ const maxSpan = 200 * 365 * 24 * time.Hour
 
 // Run runs one backtest. A recording without packets gives an empty result, and its Report says so.
 func (d *Data) Run(ctx context.Context, s Settings) (Result, error) {
+	return abandonIfStuck(ctx, func() (Result, error) { return d.run(ctx, s) })
+}
+
+func (d *Data) run(ctx context.Context, s Settings) (Result, error) {
 	if s.Latency < 0 || s.Latency > MaxLatency {
 		return Result{}, fmt.Errorf("%w: latency is %v, want 0 to %v", market.ErrInvalid, s.Latency, MaxLatency)
 	}

@@ -57,6 +57,7 @@ type runner struct {
 	follower *follower
 	unsaved  bool        // the journal discards its records
 	muted    atomic.Bool // nothing more is logged
+	failures int         // abnormal exits of actors
 	broken   error       // an order manager failed
 }
 
@@ -242,6 +243,7 @@ func (r *runner) hooks() node.Hooks {
 	}
 	h.Ended = func(e supervision.End) {
 		r.tally.ended(e)
+		r.limitFailureLogs(e)
 		r.poller.runFor(recovery)
 		if r.unsaved && e.Reason.Abnormal() && strings.HasPrefix(e.Path, node.VenuesPath+"/") && r.broken == nil {
 			r.broken = errors.Join(fmt.Errorf("internal error: %s ended with reason %s at %s", e.Path, e.Reason, r.now()), e.Err)
@@ -251,6 +253,20 @@ func (r *runner) hooks() node.Hooks {
 		return r.changeHooks(r.sys, h)
 	}
 	return h
+}
+
+// maxLoggedFailures is the number of failures after which a backtest on price files stops logging.
+// A strategy that fails on every daily bar stays within its restart limit.
+const maxLoggedFailures = 5
+
+func (r *runner) limitFailureLogs(e supervision.End) {
+	if !r.priceFiles || !e.Reason.Abnormal() {
+		return
+	}
+	if r.failures++; r.failures == maxLoggedFailures+1 && r.settings.Log != nil {
+		r.settings.Log.Warn("too many failures; the rest of the run is not logged")
+		r.muted.Store(true)
+	}
 }
 
 // run plays the data and stops the node.

@@ -43,7 +43,7 @@ func (c *cli) backtest(ctx context.Context, f *backtestFlags, files []string) er
 	}
 	o.Settings.Defs, o.Settings.Log, o.Console = c.defs, c.log(), c.console()
 	if f.config != "" {
-		if o.Settings.Config, err = c.readNodeConfig(f.config); err != nil {
+		if o.Settings.Config, err = c.readNodeConfig(f.config, f.strategy); err != nil {
 			return err
 		}
 	}
@@ -54,6 +54,9 @@ func (c *cli) backtest(ctx context.Context, f *backtestFlags, files []string) er
 		return fmt.Errorf("open market data: %w", err)
 	}
 	out, err := frontend.Run(ctx, o)
+	if stuck, ok := errors.AsType[backtest.StuckError](err); ok {
+		return stuck
+	}
 	if stoppedBy(ctx, err) {
 		return context.Cause(ctx)
 	}
@@ -74,7 +77,17 @@ func (c *cli) backtest(ctx context.Context, f *backtestFlags, files []string) er
 			return err
 		}
 	}
-	return gaveUpError(out.Failures)
+	return failedError(out.Failures)
+}
+
+// failedError returns an error if a strategy failed at all. The restart limit is no guide, because
+// failures on successive bars can be a day apart.
+func failedError(failures []backtest.StrategyFailure) error {
+	if err := gaveUpError(failures); err != nil || len(failures) == 0 {
+		return err
+	}
+	f := failures[0]
+	return exitAfterOutput(ExitTripped, fmt.Sprintf("strategy %s failed at %s: %s", f.Strategy, f.FirstTime, f.FirstError))
 }
 
 func (c *cli) console() frontend.Console { return frontend.Console{Now: c.now, Printf: c.progressf} }

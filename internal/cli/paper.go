@@ -107,7 +107,7 @@ func (c *cli) paperOptions(ctx context.Context, f *paperFlags) (o frontend.Optio
 	o.Settings.Defs, o.Console = c.defs, c.console()
 	if f.trading.config == "" {
 		source, err = c.openFeed(&f.feed)
-	} else if o.Settings.Config, err = c.readNodeConfig(f.trading.config); err == nil {
+	} else if o.Settings.Config, err = c.readNodeConfig(f.trading.config, f.trading.strategy); err == nil {
 		o.Settings.Config, source, err = c.configuredFeed(ctx, &f.feed, o.Settings.Config)
 	}
 	if err != nil {

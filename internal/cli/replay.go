@@ -162,15 +162,22 @@ func (c *cli) configureReplay(cfg *backtest.ReplayConfig, f replayFlags) (err er
 	if f.strategy != "" {
 		return usagef("--strategy cannot be combined with --config: the config file selects the strategies")
 	}
-	cfg.Config, err = c.readNodeConfig(f.config)
+	cfg.Config, err = c.readNodeConfig(f.config, "")
 	return err
 }
 
-// readNodeConfig reads and validates a node file, and prints its warnings.
-func (c *cli) readNodeConfig(name string) (*config.File, error) {
-	file, err := c.readConfig(name)
+// readNodeConfig reads and validates a node file, and prints its warnings. If the strategy named by
+// replacement takes the place of the file's only one, the binary need not contain the latter.
+func (c *cli) readNodeConfig(name, replacement string) (*config.File, error) {
+	src, err := readLimited(name, config.MaxBytes)
 	if err != nil {
-		return nil, err
+		return nil, withExit(ExitFailure, fmt.Errorf("read config file: %w", err))
+	}
+	file := config.ReadWith(name, src, c.defs, c.registry)
+	if n := file.Node; replacement != "" && n != nil && len(n.Strategies) == 1 {
+		if s := n.Strategies[0]; replacement != s.Name && replacement != s.Use {
+			file = config.ReadWith(name, src, nil, c.registry)
+		}
 	}
 	if file.Kind != config.KindNode && len(file.Mistakes) == 0 {
 		return nil, withExit(ExitConfig, fmt.Errorf("%s is a %s file, want a node file (the config of a trading node)", name, file.Kind))

@@ -45,7 +45,7 @@ type bidder struct {
 }
 
 func (b *bidder) OnBar(c *strategy.Context, bar feeds.Bar) error {
-	if b.Fail != "" {
+	if b.Fail != "" && b.Fail != "never" {
 		return errors.New(b.Fail)
 	}
 	if !b.placed {
@@ -171,6 +171,48 @@ func TestBacktestAppliesAConfigFile(t *testing.T) {
 	backtestJSON(t, map[string]any{"gross_pnl": "-200", "fees": "11"}, bars, "--config", node, "--params", "{qty: 1}", "--maker-fee", "0")
 	r := runBacktest(bars, "--config", node, "--strategy", "bidder", "--params", "{price: 1}")
 	requireText(t, r.stdout, "No trades: no order passed", "1 order refused: COLLAR")
+}
+
+func TestBacktestReplacesAStrategyThatTheBinaryLacks(t *testing.T) {
+	bars := write(t, "ACME.csv", fewBars)
+	node := write(t, "node.yaml", strings.Replace(backtestNode, "use: sma", "use: absent", 1))
+	backtestJSON(t, map[string]any{"strategy": "sma", "fills": 2.0}, bars, "--config", node, "--strategy", "sma", "--params", fewParams)
+	for _, extra := range [][]string{nil, {"--strategy", "absent"}} {
+		if r := runBacktest(append(extra, bars, "--config", node)...); r.code != 3 || !strings.Contains(r.stderr, `unknown strategy "absent"`) {
+			t.Errorf("%v: %v, want status 3 for the unknown strategy", extra, r)
+		}
+	}
+}
+
+func TestBacktestFailsIfTheStrategyDoes(t *testing.T) {
+	r := runBacktest(sampleBars, "--strategy", "bidder", "--params", "{fail: broken}")
+	requireText(t, r.stdout, "Strategy bidder failed 1,036 times")
+	if r.code != 70 || strings.Count(r.stderr, "\n") > 20 {
+		t.Errorf("status %d and %d lines on stderr, want 70 and at most 20", r.code, strings.Count(r.stderr, "\n"))
+	}
+	// The failing run ties on PnL and comes first in the grid.
+	r = runBacktest(write(t, "ACME.csv", fewBars), "--strategy", "bidder", "--params", "{price: 1}", "--sweep", "fail=broken,never")
+	if requireText(t, r.stdout, "Rank 2: Strategy bidder failed"); r.code != 70 {
+		t.Errorf("sweep: %v, want status 70", r)
+	}
+}
+
+// onceBuyer requests the same order on every bar.
+type onceBuyer struct{}
+
+func (*onceBuyer) OnBar(c *strategy.Context, b feeds.Bar) error {
+	c.Buy(b.Instrument, market.Unit, strategy.Once("only"))
+	return nil
+}
+
+func TestBacktestCountsRepeatedOrders(t *testing.T) {
+	var out, log bytes.Buffer
+	code := failshut.Run([]string{"backtest", write(t, "ACME.csv", fewBars), "--output", "json"}, &out, &log,
+		failshut.Strategy("once", func() *onceBuyer { return &onceBuyer{} }))
+	if v := object(t, out.String(), "failshut.backtest/1"); code != 0 || v["repeated"] != 4.0 || v["fills"] != 1.0 {
+		t.Errorf("status %d, result %v; want one fill and four repeats", code, v)
+	}
+	requireText(t, log.String(), "4 orders not sent")
 }
 
 func TestBacktestExplainsWhyNothingTraded(t *testing.T) {

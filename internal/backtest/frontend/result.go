@@ -21,6 +21,7 @@ type result struct {
 	Orders     uint64            `json:"orders"`
 	Refused    map[string]uint64 `json:"refused"`
 	Rejected   map[string]uint64 `json:"rejected"`
+	Repeated   uint64            `json:"repeated"` // requests whose idempotency key was already used
 	Lapsed     map[string]uint64 `json:"lapsed"`
 	Unfilled   uint64            `json:"unfilled"`
 	OpenOrders uint64            `json:"open_orders"`
@@ -58,7 +59,7 @@ func newResult(j *job, params, currency string, run backtest.Result, figures per
 	s, contracts := j.settings, withData(run.Contracts, j.data)
 	r := &result{
 		Schema: "failshut.backtest/1", Strategy: j.strategy.name, Params: params, Figures: figures.Figures,
-		Intents: run.Intents, Orders: run.Orders, Unfilled: run.Unfilled, OpenOrders: run.Open,
+		Intents: run.Intents, Orders: run.Orders, Repeated: run.Repeated, Unfilled: run.Unfilled, OpenOrders: run.Open,
 		Refused: counts(run.Refused), Rejected: counts(run.RejectedBy), Lapsed: counts(run.LapsedBy),
 		Symbols: figures.Symbols, Failures: append([]backtest.StrategyFailure{}, run.Failures...),
 		Notices: append(append([]string{}, j.data.Notices...), run.Notices...), Warnings: []string{},

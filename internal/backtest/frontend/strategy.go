@@ -54,7 +54,10 @@ func (j *job) chooseStrategy() (err error) {
 
 // CheckStrategy returns a UsageError unless defs contains the named strategy.
 func CheckStrategy(defs strategy.Defs, name string) error {
-	if names := defs.Names(); !slices.Contains(names, name) {
+	switch names := defs.Names(); {
+	case name == "":
+		return usagef("--strategy is required; this binary has %s", strings.Join(names, ", "))
+	case !slices.Contains(names, name):
 		return usagef("--strategy is %q, want one of %s", name, strings.Join(names, ", "))
 	}
 	return nil

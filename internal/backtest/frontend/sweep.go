@@ -1,6 +1,7 @@
 package frontend
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,7 +57,9 @@ func (j *job) sweep(ctx context.Context) (Outcome, error) {
 		return Outcome{}, err
 	}
 	j.console.Notify(r.Notices[len(j.data.Notices):]...)
-	slices.SortStableFunc(r.Runs, func(a, b *sweepRun) int { return b.NetPnL.Cmp(a.NetPnL) })
+	slices.SortStableFunc(r.Runs, func(a, b *sweepRun) int {
+		return cmp.Or(min(len(a.Failures), 1)-min(len(b.Failures), 1), b.NetPnL.Cmp(a.NetPnL)) // failed runs last
+	})
 	var failures []backtest.StrategyFailure
 	for n, run := range r.Runs {
 		run.Rank, failures = n+1, append(failures, run.Failures...)
@@ -113,6 +116,7 @@ func (j *job) runGrid(ctx context.Context, r *sweepResult) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var next, finished atomic.Int64
+	var stuck atomic.Pointer[backtest.StuckError]
 	var workers sync.WaitGroup
 	size, progress := int64(len(r.Runs)), j.console.newProgress()
 	showProgress := func(float64) {
@@ -125,6 +129,9 @@ func (j *job) runGrid(ctx context.Context, r *sweepResult) error {
 				settings := j.settingsFor(run.Params)
 				settings.Progress, settings.Log = showProgress, nil // logs of parallel runs would mix
 				got, err := j.run(ctx, settings, &observer{cash: j.cash}, run.Params)
+				if e, ok := errors.AsType[backtest.StuckError](err); ok {
+					stuck.Store(&e)
+				}
 				if err != nil {
 					cancel(err)
 					return
@@ -140,5 +147,8 @@ func (j *job) runGrid(ctx context.Context, r *sweepResult) error {
 		})
 	}
 	workers.Wait()
+	if err := stuck.Load(); err != nil {
+		return *err
+	}
 	return context.Cause(ctx)
 }

@@ -120,6 +120,9 @@ func orderWarnings(j *job, run backtest.Result) (out []string) {
 			out = append(out, text+".")
 		}
 	}
+	if run.Repeated > 0 {
+		out = append(out, plural(run.Repeated, "order")+" not sent: the idempotency key was already used (a key of Once covers all symbols).")
+	}
 	if run.Remainders > 0 {
 		fix := "--lot"
 		if j.settings.Config != nil {
@@ -139,6 +142,8 @@ func explainRefusal(reason string, run backtest.Result) string {
 	switch code := risk.Code(reason); {
 	case (code == risk.CodeReduceOnly || code == risk.CodeShut) && slices.ContainsFunc(run.Trips, isLossTrip):
 		return "a loss limit had tripped, so " + hint
+	case code == risk.CodeStalePrice && strings.HasSuffix(first, "unreadable"): // no price had arrived
+		return hint
 	case code == risk.CodeReduceOnly: // its text compares the order with the position, not with a limit
 		return hint
 	}
@@ -181,7 +186,14 @@ func runWarnings(run backtest.Result) (out []string) {
 	}
 	for _, f := range run.Failures {
 		first, _ := market.ParseTimestamp(f.FirstTime) // it is the String form of a Timestamp
-		out = append(out, fmt.Sprintf("Strategy %s failed %s, first at %s: %s", f.Strategy, plural(f.Count, "time"), formatTime(first), f.FirstError))
+		where := formatTime(first)
+		if f.FirstPanic != "" {
+			where += " in " + f.FirstPanic
+		}
+		out = append(out, fmt.Sprintf("Strategy %s failed %s, first at %s: %s", f.Strategy, plural(f.Count, "time"), where, f.FirstError))
+	}
+	if len(run.Failures) > 0 {
+		out = append(out, "A restart resets a strategy's fields, such as its indicators, so failures change the result.")
 	}
 	return out
 }

@@ -22,6 +22,7 @@ var goroutineExceptions = map[string]string{
 	"cluster/node.go":            "Raft futures do not accept a context, but proposals must be cancellable",
 	"cluster/link/goroutines.go": "socket calls block; the group waits for every goroutine it starts",
 
+	"internal/backtest/stuck.go":           "a run whose handler hangs must be abandoned, so that Ctrl-C works",
 	"internal/backtest/frontend/sweep.go":  "each worker runs its own node, and the sweep waits for all of them",
 	"internal/drill/child.go":              "a drill's node must exit when its input closes, even if it is stuck",
 	"internal/telemetry/tracing/export.go": "trace export outlives the supervision tree and must never restart it",
@@ -37,6 +38,7 @@ var clockExceptions = map[string]string{
 	"internal/telemetry/tracing/export.go": "export timeouts use the system clock, like the SDK's own",
 	"cluster/link/timeouts.go":             "socket deadlines use the system clock, even if the node uses a virtual one",
 	"venues/binance/clock.go":              "socket timeouts and Binance's bans run in real time",
+	"internal/backtest/stuck.go":           "a cancelled run gets a few seconds of real time to stop",
 	"venues/clock.go":                      "a venue's rate limits and deadlines run in real time",
 }
 
