@@ -40,6 +40,7 @@ type observer struct {
 	lastFrame []byte
 	ending    bool
 	final     map[market.Symbol]finalBook // the books just before the last disconnect
+	dropped   bool                        // a book stopped being live after that, although it may have recovered since
 }
 
 type finalBook struct {
@@ -69,6 +70,7 @@ func (o *observer) update(f func()) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	f()
+	o.dropped = o.dropped || o.final != nil && !o.live()
 	close(o.changed)
 	o.changed = make(chan struct{})
 }

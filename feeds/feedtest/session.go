@@ -118,7 +118,7 @@ func (r *session) serve(ctx context.Context, s Suite, c scenario) error {
 	// The feed processes the disconnect after all frames, so it marks the end of the run.
 	r.update(func() { r.ending = true })
 	r.server.Cut()
-	if !r.await(ctx, timeout, func() bool { return r.final != nil && !r.live() }) {
+	if !r.await(ctx, timeout, func() bool { return r.dropped }) {
 		return errors.New("the books stayed live after the connection was cut")
 	}
 	return r.checkFinal(s, c)

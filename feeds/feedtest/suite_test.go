@@ -161,3 +161,18 @@ func TestBuggyAdaptersFail(t *testing.T) {
 		}
 	}
 }
+
+func TestObserverRemembersAnOutageThatHasEnded(t *testing.T) {
+	o, x := newObserver([]market.Symbol{"X"}), market.MustListed("TOY", "X")
+	o.State(feeds.StateChange{State: feeds.Live})
+	o.Quote(feeds.Quote{Instrument: x})
+	o.ending = true
+	if o.input(feeds.Input{Kind: feeds.LineDown}); o.dropped {
+		t.Fatal("dropped is set while the book is still live")
+	}
+	o.State(feeds.StateChange{State: feeds.Down})
+	o.State(feeds.StateChange{State: feeds.Live})
+	if o.Quote(feeds.Quote{Instrument: x}); !o.dropped || !o.live() {
+		t.Errorf("after a reconnect, dropped = %t and live = %t, want both", o.dropped, o.live())
+	}
+}
