@@ -39,7 +39,7 @@ func Virtual(start time.Time) Clock {
 	return &virtualClock{start: start.Round(0), sec: start.Unix(), nsec: int64(start.Nanosecond()), zone: start.Location()}
 }
 
-// Now equals start.Add, which takes three times as long.
+// Now returns the start time plus the elapsed virtual time.
 func (c *virtualClock) Now() time.Time {
 	now := c.now.Load()
 	return time.Unix(c.sec+now/1e9, c.nsec+now%1e9).In(c.zone)

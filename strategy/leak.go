@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// Handlers run with pprof labels for the strategy's name and incarnation. Goroutines inherit these
-// labels, so a leaked goroutine can be traced to its strategy.
+// If Events.Goroutines is set, handlers run with pprof labels for the strategy's name and
+// incarnation. Goroutines inherit the labels, so a leaked one can be traced to its strategy.
 
 // noLabels is the label set used outside handlers.
 var noLabels = context.Background()

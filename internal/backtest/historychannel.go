@@ -315,8 +315,8 @@ func (h *historyChannel) setPrice(s *series, pos feeds.Pos, price market.Price, 
 	}
 }
 
-// updateBoard writes the quotes of setPrice to the Board. Most are replaced before anything reads
-// it.
+// updateBoard writes the quotes that setPrice stored to the Board. It is called only before a read,
+// because most quotes are replaced without being read.
 func (h *historyChannel) updateBoard() {
 	for _, s := range h.unwritten {
 		h.page.Quote(s.quote)

@@ -29,9 +29,9 @@ func (e StuckError) Error() string {
 // Unwrap returns the cause of the cancellation.
 func (e StuckError) Unwrap() error { return e.cause }
 
-// abandonIfStuck returns the result of run, or a StuckError if run outlasts ctx by stopGrace. A node
-// on the virtual clock has no watchdog, so a hung handler would otherwise ignore Ctrl-C. The
-// goroutine of an abandoned run is left behind.
+// abandonIfStuck returns the result of run, or a StuckError if run is still going stopGrace after
+// ctx has ended. A node on the virtual clock has no watchdog, so a hung handler would otherwise
+// ignore Ctrl-C. The goroutine of an abandoned run is leaked.
 func abandonIfStuck[T any](ctx context.Context, run func() (T, error)) (T, error) {
 	var result, none T
 	var err error

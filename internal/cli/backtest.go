@@ -80,8 +80,8 @@ func (c *cli) backtest(ctx context.Context, f *backtestFlags, files []string) er
 	return failedError(out.Failures)
 }
 
-// failedError returns an error if a strategy failed at all. The restart limit is no guide, because
-// failures on successive bars can be a day apart.
+// failedError returns an error if a strategy failed at all. A strategy that fails on every daily
+// bar would never reach its restart limit.
 func failedError(failures []backtest.StrategyFailure) error {
 	if err := gaveUpError(failures); err != nil || len(failures) == 0 {
 		return err

@@ -116,7 +116,7 @@ func TestTheGateIsGreenOnlyBetweenReconciliationAndTrip(t *testing.T) {
 	var trip struct {
 		ID string `json:"trip_id"`
 	}
-	answer := post("/api/v1/trips", control.TripRequest{Scope: "A1/*/*", Reason: "test", WaitMS: patience.Milliseconds()})
+	answer := post("/api/v1/trips", control.TripRequest{Scope: "A1/*/*", Reason: "test", WaitMS: waitLimit.Milliseconds()})
 	if err := json.Unmarshal([]byte(answer), &trip); err != nil || trip.ID == "" {
 		t.Fatalf("the trip answers %s: %v", answer, err)
 	}

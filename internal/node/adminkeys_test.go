@@ -74,7 +74,7 @@ func startKeyedDaemon(t *testing.T, set ...string) keyedDaemon {
 		_, err := d.Close(context.WithoutCancel(t.Context()), <-d.Ended())
 		check(err)
 	})
-	for deadline := time.After(patience); d.drawn == 0 || !d.Node().Up(); {
+	for deadline := time.After(waitLimit); d.drawn == 0 || !d.Node().Up(); {
 		select {
 		case d.drawn = <-drawn:
 		case <-time.After(10 * time.Millisecond):

@@ -121,7 +121,7 @@ func (e acker) count(n uint64, by int) {
 	}
 }
 
-// longBacklog is the length above which moving the events costs more than giving up a slot.
+// longBacklog is the length above which Told reslices the backlog instead of shifting its events.
 const longBacklog = 8
 
 // Told removes the processed events up to n.

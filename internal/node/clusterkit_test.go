@@ -210,7 +210,7 @@ func (m *member) until(what string, ok func() bool) time.Duration {
 	m.t.Helper()
 	begin := time.Now()
 	for !ok() {
-		if time.Since(begin) > patience {
+		if time.Since(begin) > waitLimit {
 			log := m.logText()
 			m.t.Fatalf("timed out waiting for %s; %s; log:\n%s", what, m.WhyNotUp(), log[max(0, len(log)-2000):])
 		}

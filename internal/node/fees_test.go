@@ -79,7 +79,7 @@ func TestExchangeChargesFeesOverFIX(t *testing.T) {
 	h := open(t, shipped(), func(c *daemon.DemoConfig) {
 		x, v := c.Venue.Exchange, &c.Node.Node.Venues[0]
 		x.Fees, x.FIX.Sender = config.Fees{Maker: market.Percent, Taker: market.Percent}, "CHARGES"
-		v.Kind, v.Accounts[0].Target, v.Session.Heartbeat = "fix", x.FIX.Sender, patience
+		v.Kind, v.Accounts[0].Target, v.Session.Heartbeat = "fix", x.FIX.Sender, waitLimit
 	})
 	h.until("a fill with a fee of 1%", func() bool {
 		for o := range h.Node().OwnedAccounts()[0].Blotter().Orders() {

@@ -147,7 +147,7 @@ func (n *brokerNode) status() orders.AccountStatus {
 
 func (n *brokerNode) until(what string, ok func() bool) {
 	n.t.Helper()
-	for limit := time.After(patience); !ok(); {
+	for limit := time.After(waitLimit); !ok(); {
 		select {
 		case <-time.After(20 * time.Millisecond):
 		case <-limit:

@@ -143,7 +143,7 @@ func TestAStrategyIsToldWhyItStarts(t *testing.T) {
 	h.Node().Tree().TerminateChild(at, "strategy", func(a supervision.Answer) { stopped <- a })
 	select {
 	case <-stopped:
-	case <-time.After(patience):
+	case <-time.After(waitLimit):
 		t.Fatal("the strategy is not stopped")
 	}
 	h.Node().Tree().RestartChild(at, "strategy", nil)

@@ -142,7 +142,7 @@ func (m *mockFeed) count(text string) int { return strings.Count(m.String(), tex
 
 func (m *mockFeed) until(what string, ok func() bool) {
 	m.t.Helper()
-	for limit, poll := time.After(patience), time.Tick(5*time.Millisecond); !ok(); {
+	for limit, poll := time.After(waitLimit), time.Tick(5*time.Millisecond); !ok(); {
 		select {
 		case <-poll:
 		case <-limit:
@@ -201,7 +201,7 @@ func (m *mockFeed) serveSnapshots(l net.Listener) {
 		if err != nil {
 			return
 		}
-		_ = conn.SetDeadline(time.Now().Add(patience))
+		_ = conn.SetDeadline(time.Now().Add(waitLimit))
 		_, _ = io.CopyN(m, conn, 49) // the login
 		_, _ = conn.Write(lengthPrefixed(nil, fmt.Sprintf("A%s%20d", mockSession, 1)))
 		if m.wantHeartbeat.Load() {

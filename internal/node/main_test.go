@@ -41,8 +41,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// patience bounds every wait of these tests. It is met only where something is wrong.
-const patience = time.Minute
+// waitLimit bounds every wait in these tests. Only a failing test reaches it.
+const waitLimit = time.Minute
 
 // testNode is a demonstration under test, with what it has said so far.
 type testNode struct {
@@ -63,7 +63,7 @@ func open(t *testing.T, def strategy.Def, change func(*daemon.DemoConfig)) *test
 	if change != nil {
 		change(&cfg)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	defer cancel()
 	d, err := daemon.OpenDemo(ctx, cfg)
 	if err != nil {
@@ -106,9 +106,9 @@ func (h *testNode) config(def strategy.Def) daemon.DemoConfig {
 // quick shortens the backoffs, so that a test need not wait for them, takes the watchdogs away, and lets a permission outlast every wait:
 // a machine that is busy elsewhere ends no actor here and shuts no gate.
 func quick(p *nodeplan.Plan) {
-	p.Risk.Permission.TTL = 2 * patience
+	p.Risk.Permission.TTL = 2 * waitLimit
 	if p.Orders.TTL == time.Second { // the default, which one slow disk sync can exceed
-		p.Orders.TTL = patience
+		p.Orders.TTL = waitLimit
 	}
 	p.Supervision.Watchdogs, p.Disk = config.Timeouts{}, config.DiskWatch{}
 	g := &p.Supervision.Groups
@@ -163,7 +163,7 @@ func (h *testNode) since(mark int) []string {
 // until waits for a condition, looked at whenever something was told and now and then.
 func (h *testNode) until(what string, ok func() bool) {
 	h.t.Helper()
-	limit := time.NewTimer(patience)
+	limit := time.NewTimer(waitLimit)
 	defer limit.Stop()
 	for {
 		h.mu.Lock()
@@ -214,7 +214,7 @@ func (h *testNode) end() daemon.DemoSummary {
 	var result supervision.Result
 	select {
 	case result = <-h.Ended():
-	case <-time.After(patience):
+	case <-time.After(waitLimit):
 		h.t.Fatal("the tree does not end")
 	}
 	a, err := h.Close(context.WithoutCancel(h.t.Context()), result)

@@ -133,7 +133,7 @@ func TestMetricsShowGapClosedVenueAndSilentGap(t *testing.T) {
 	n := newMeasuredBrokerNode(t, &fix44test.Broker{})
 	addr := fmt.Sprint("127.0.0.1:", ports.Reserve(t))
 	feed := &n.cfg.File.Node.Feeds[0]
-	feed.Lines, feed.Hold.For, feed.Staleness.Heartbeats = []config.Line{{Name: "a", Group: addr}}, patience, 1000
+	feed.Lines, feed.Hold.For, feed.Staleness.Heartbeats = []config.Line{{Name: "a", Group: addr}}, waitLimit, 1000
 	n.start()
 	conn, err := net.Dial("udp", addr)
 	n.must(err)

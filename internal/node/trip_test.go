@@ -43,7 +43,7 @@ func (h *testNode) trip(scope string, mode risk.Mode) (out admin.TripResponse) {
 		h.t.Fatal(err)
 	}
 	status, body, err := client.Post(h.t.Context(), "/api/v1/trips", control.NewKey(), control.TripRequest{
-		Scope: scope, Mode: mode.String(), Reason: "test", WaitMS: patience.Milliseconds(),
+		Scope: scope, Mode: mode.String(), Reason: "test", WaitMS: waitLimit.Milliseconds(),
 	})
 	if err != nil || status != http.StatusOK {
 		h.t.Fatalf("the trip answers %d %s %v", status, body, err)

@@ -32,7 +32,7 @@ func TestATripIsPendingWhileTheVenueIsSilent(t *testing.T) {
 	})
 	select {
 	case <-sent:
-	case <-time.After(patience):
+	case <-time.After(waitLimit):
 		t.Fatal("no order was sent")
 	}
 	client, err := control.Dial("unix:"+h.Socket(), "")

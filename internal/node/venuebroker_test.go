@@ -34,7 +34,7 @@ func TestNodeTradesOverFIXAtRandomBroker(t *testing.T) {
 				x, v := c.Venue.Exchange, &c.Node.Node.Venues[0]
 				x.Broker, x.FIX.Sender = b, fmt.Sprint("BROKER", seed)
 				v.Kind, v.Accounts[0].Target = "fix", x.FIX.Sender
-				v.Session.Reset.OnLogon, v.Session.Heartbeat = b.ResetRequired, patience
+				v.Session.Reset.OnLogon, v.Session.Heartbeat = b.ResetRequired, waitLimit
 				c.Node.Node.Orders.PositionCheck = 200 * time.Millisecond
 			})
 			h.until("four fills and verified positions", func() bool {

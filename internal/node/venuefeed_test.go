@@ -47,7 +47,7 @@ func (v *liveVenue) retransmissions(n int) (answers int) {
 		v.must(err)
 	}
 	// The server ignores requests for messages that the exchange has not published yet.
-	for end := time.Now().Add(patience); time.Now().Before(end); {
+	for end := time.Now().Add(waitLimit); time.Now().Before(end); {
 		probe := v.udp()
 		send(probe, v.addr[7012], 5, 1)
 		v.must(probe.SetDeadline(time.Now().Add(200 * time.Millisecond)))

@@ -80,14 +80,14 @@ func (v *liveVenue) udp() net.PacketConn {
 	c, err := net.ListenPacket("udp", "127.0.0.1:0")
 	v.must(err)
 	v.t.Cleanup(func() { _ = c.Close() })
-	v.must(c.SetDeadline(time.Now().Add(patience)))
+	v.must(c.SetDeadline(time.Now().Add(waitLimit)))
 	return c
 }
 
 func (v *liveVenue) dial(port int) net.Conn {
 	c, err := net.Dial("tcp", v.addr[port])
 	v.must(err)
-	v.must(c.SetDeadline(time.Now().Add(patience)))
+	v.must(c.SetDeadline(time.Now().Add(waitLimit)))
 	return c
 }
 
