@@ -19,6 +19,10 @@ DATA := $(wildcard ../shared/data/open)
 ifneq ($(DATA),)
 export FAILSHUT_DATA ?= $(abspath $(DATA))
 endif
+REFERENCE := $(wildcard ../shared/*/authoring/expected)
+ifneq ($(REFERENCE),)
+export FAILSHUT_REFERENCE ?= $(abspath $(firstword $(REFERENCE))/../..)
+endif
 
 LINT = $(GO) tool -modfile=tools/go.mod golangci-lint
 
