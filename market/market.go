@@ -6,7 +6,8 @@
 // returns [ErrOverflow] instead of wrapping. The zero Side, Symbol, Venue, Account, Instrument and
 // Price are invalid, so an unset field cannot produce an order.
 //
-// The package uses no floating point, clocks or goroutines, and imports only the standard library.
+// Floating point is used only by conversions such as [Price.Float] and [PriceFromFloat]. The package
+// uses no clocks or goroutines, and imports only the standard library.
 // Everything is safe for concurrent use, except methods that modify their receiver, such as
 // UnmarshalText and [Inventory.Take].
 package market
