@@ -61,6 +61,7 @@ type Summary struct {
 	Gaps        int64            // of all symbols
 	LongestGaps []Gap            // at most five, longest first
 	Notices     []string         // what was rounded, skipped or assumed
+	Zone        *time.Location   // the Series.Zone of all symbols, or UTC if they disagree
 
 	files []*file
 }
@@ -79,6 +80,9 @@ type Series struct {
 	Low, High   market.Price  // range of all prices
 	Volume      market.Notional
 	Gaps        int64
+	// Zone is the time zone of the symbol's days: Options.Timezone, or else the zone of the file's
+	// vendor, or else one with the UTC offsets of the rows, or else UTC.
+	Zone *time.Location
 }
 
 // Gap is a period without data for a symbol: any time between two consecutive bars, or more than an

@@ -106,6 +106,7 @@ func summarize(ctx context.Context, files []*file, visit func(*Row)) (Summary, e
 			return Summary{}, err
 		}
 	}
+	s.setZones(tallies)
 	return s, nil
 }
 
@@ -147,6 +148,7 @@ type tally struct {
 	first, last             int64 // stamps
 	firstOffset, lastOffset int32
 	gaps, weekends          gapList
+	zone                    zoneTally
 	saturdays               bool // the symbol trades at weekends
 }
 
@@ -161,6 +163,7 @@ func newTally(c *cursor) tally {
 	return tally{
 		Series: Series{Symbol: c.Symbol, Venue: c.file.venue, Kind: c.Kind, Start: start, End: start, Tick: cent, Lot: market.Unit},
 		first:  c.stamp, last: c.stamp, firstOffset: c.offset, lastOffset: c.offset,
+		zone: zoneTally{named: c.file.options.Timezone, spans: []offsetSpan{{c.stamp, c.stamp, c.offset}}},
 	}
 }
 
@@ -171,6 +174,9 @@ func (t *tally) add(c *cursor) (fits bool) {
 		t.Kind = mixed
 	}
 	if c.stamp >= t.last {
+		if c.offset != t.lastOffset {
+			t.zone.change(t.last, &c.record)
+		}
 		t.last, t.lastOffset = c.stamp, c.offset
 	} else if c.stamp < t.first {
 		t.first, t.firstOffset = c.stamp, c.offset

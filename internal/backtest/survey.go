@@ -34,6 +34,7 @@ type Data struct {
 	Contracts  []market.Contract // of the selected symbols, sorted
 	Notices    []string          // what was rounded, skipped or assumed
 	Report     *judge.Report     // the verification of a recording; nil for history files
+	Zone       *time.Location    // in which days begin and times are shown; not nil
 
 	source    Source
 	format    judge.Format     // of a recording
@@ -56,7 +57,7 @@ func Survey(ctx context.Context, src Source, progress func(rows int64)) (d *Data
 			return nil, err
 		}
 	}
-	d = &Data{source: src}
+	d = &Data{source: src, Zone: cmp.Or(src.Reader.Timezone, time.UTC)}
 	if src.Format == "" {
 		err = d.surveyHistory(ctx, progress)
 	} else {
@@ -131,6 +132,7 @@ func (d *Data) surveyHistory(ctx context.Context, progress func(int64)) (err err
 	}
 	s := &d.summary
 	d.Format, d.Kind, d.Start, d.End, d.Notices = s.Format, s.Kind, s.Start, s.End, s.Notices
+	d.Zone = s.Zone
 	for _, y := range s.Symbols {
 		i, err := market.Listed(cmp.Or(y.Venue, historyVenue), y.Symbol)
 		if err != nil {
