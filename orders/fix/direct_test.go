@@ -106,6 +106,7 @@ func TestDirectOrderIsRejectedByNumberAndNeverResent(t *testing.T) {
 	if o.engine.Idle() {
 		t.Error("an order would be written directly after the Logout")
 	}
+	v.hang() // otherwise the cleanup waits for the logout timeout
 }
 
 // fillSocket logs on and places large orders, each written directly, until the kernel accepts only a

@@ -105,6 +105,7 @@ func TestEveryRequestMatchesTheDictionary(t *testing.T) {
 		t.Errorf("a Reject that names only the position request's number gave %s", got)
 	}
 	sent("5", o.line.Logout())
+	v.hang() // otherwise the cleanup waits for the logout timeout
 }
 
 func TestLostMessageStartsReconciliation(t *testing.T) {
