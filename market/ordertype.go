@@ -36,24 +36,25 @@ type TIF uint8
 
 // The times in force.
 const (
-	Day TIF = iota + 1 // until the session ends
-	GTC                // good till cancelled
-	IOC                // immediate or cancel: what does not fill at once is cancelled
-	FOK                // fill or kill: all at once, or nothing
+	Day     TIF = iota + 1 // until the session ends
+	GTC                    // good till cancelled
+	IOC                    // immediate or cancel: what does not fill at once is cancelled
+	FOK                    // fill or kill: all at once, or nothing
+	AtClose                // only at the session's close, at the closing price
 )
 
-var tifWords = []string{Day: "day", GTC: "gtc", IOC: "ioc", FOK: "fok"}
+var tifWords = []string{Day: "day", GTC: "gtc", IOC: "ioc", FOK: "fok", AtClose: "cls"}
 
-// ParseTIF parses "day", "gtc", "ioc" or "fok", or returns ErrSyntax.
+// ParseTIF parses "day", "gtc", "ioc", "fok" or "cls", or returns ErrSyntax.
 func ParseTIF(s string) (TIF, error) { return parseWord[TIF]("time in force", tifWords, s) }
 
 // Valid reports whether t is one of the times in force.
-func (t TIF) Valid() bool { return t >= Day && t <= FOK }
+func (t TIF) Valid() bool { return t >= Day && t <= AtClose }
 
-// String returns "day", "gtc", "ioc" or "fok", and "time in force(n)" for an invalid one.
+// String returns "day", "gtc", "ioc", "fok" or "cls", and "time in force(n)" for an invalid one.
 func (t TIF) String() string { return word("time in force", tifWords, t) }
 
-// MarshalText returns "day", "gtc", "ioc" or "fok", or ErrInvalid.
+// MarshalText returns "day", "gtc", "ioc", "fok" or "cls", or ErrInvalid.
 func (t TIF) MarshalText() ([]byte, error) { return marshalWord("time in force", tifWords, t) }
 
 // UnmarshalText parses b with ParseTIF. On error, t is unchanged.

@@ -13,7 +13,7 @@ func TestZeroEnumValuesAreInvalid(t *testing.T) {
 	if market.Side(0).Valid() || market.OrderType(0).Valid() || market.TIF(0).Valid() {
 		t.Error("a zero side, order type or time in force is valid, want invalid")
 	}
-	if market.Side(3).Valid() || market.OrderType(4).Valid() || market.TIF(5).Valid() {
+	if market.Side(3).Valid() || market.OrderType(4).Valid() || market.TIF(6).Valid() {
 		t.Error("a side, order type or time in force past the last is valid, want invalid")
 	}
 }
@@ -42,7 +42,7 @@ func TestEnumsRoundTrip(t *testing.T) {
 	for want, v := range map[string]market.OrderType{"limit": market.Limit, "market": market.Market, "stop": market.Stop} {
 		wordGoesBothWays(t, v, want, market.ParseOrderType)
 	}
-	for want, v := range map[string]market.TIF{"day": market.Day, "gtc": market.GTC, "ioc": market.IOC, "fok": market.FOK} {
+	for want, v := range map[string]market.TIF{"day": market.Day, "gtc": market.GTC, "ioc": market.IOC, "fok": market.FOK, "cls": market.AtClose} {
 		wordGoesBothWays(t, v, want, market.ParseTIF)
 	}
 }
@@ -93,7 +93,7 @@ func TestInvalidEnumsAreNotMarshalled(t *testing.T) {
 		"order type(0)":    market.OrderType(0),
 		"order type(255)":  market.OrderType(255),
 		"time in force(0)": market.TIF(0),
-		"time in force(5)": market.TIF(5),
+		"time in force(6)": market.TIF(6),
 	} {
 		if b, err := v.MarshalText(); b != nil || !errors.Is(err, market.ErrInvalid) {
 			t.Errorf("%s: MarshalText() = %q, %v, want %v", name, b, err, market.ErrInvalid)

@@ -12,7 +12,11 @@ import (
 
 // Exits holds the stop-loss and take-profit prices of a bracket order. A zero price means that the
 // bracket has no such exit.
-type Exits struct{ StopLoss, TakeProfit market.Price }
+type Exits struct {
+	StopLoss, TakeProfit market.Price
+	// Trail is the distance at which the strategy runtime moves StopLoss after the market, or 0.
+	Trail market.Price
+}
 
 // SetExits is a [Message] that journals the stop-loss and take-profit prices of a bracket. Entry is
 // the idempotency key of the entry order. Send SetExits before that order, so that a crash cannot

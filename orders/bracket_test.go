@@ -14,7 +14,7 @@ import (
 
 func TestBracketOutlivesRetentionAndRestarts(t *testing.T) {
 	b := keeping(t, 7*24*time.Hour)
-	entry, levels := intent(1), orders.Exits{StopLoss: 95e9, TakeProfit: 105e9}
+	entry, levels := intent(1), orders.Exits{StopLoss: 95e9, TakeProfit: 105e9, Trail: 5e9}
 	set := func(to orders.Exits) {
 		b.handle(orders.SetExits{Strategy: entry.Strategy, Entry: entry.Cause, Exits: to})
 		b.commit()
@@ -33,6 +33,11 @@ func TestBracketOutlivesRetentionAndRestarts(t *testing.T) {
 	b.commit()
 	n := b.wire.placed[0]
 	b.hear(fill(n, "E1", n.Qty, n.Qty))
+	b.restart()
+	if got := recall().Brackets; len(got) != 1 || got[0].Exits != levels {
+		t.Fatalf("brackets from the journal = %+v, want one with %+v", got, levels)
+	}
+	b.connect()
 	age()
 	b.checkpointed()
 	b.restart()

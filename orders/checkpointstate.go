@@ -290,6 +290,12 @@ func (s *stateCoder) sinceVersion8(m *Machine) {
 	table(s, m.hadStop, positionKey.compare, func(k *positionKey) { code(&s.coder, &k.strategy); s.instrument(&k.instrument) }, s.bool)
 	table(s, m.takeoverFills, market.Instrument.Compare, s.instrument, func(q *market.Qty) { number64(&s.coder, q) })
 	table(s, m.stopCancels, compareKeys, s.key, s.stopCancel)
+	for _, key := range slices.SortedFunc(maps.Keys(m.brackets), compareKeys) {
+		exits := m.brackets[key]
+		if number64(&s.coder, &exits.Trail); s.Reading {
+			m.brackets[key] = exits
+		}
+	}
 }
 
 // page reads or writes a page. Reading also validates it and adds its keys to m's index, and

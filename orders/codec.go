@@ -77,6 +77,7 @@ const (
 	tagStopAssigned
 	tagLots
 	tagStopCancel
+	tagExitsTrail // an exitsSet with a trailing distance
 )
 
 // coder reads or writes one record body. Sharing the code keeps both directions consistent.
@@ -129,6 +130,9 @@ func kindOf(in Input) (journal.Kind, tag) {
 		}
 		return KindIntent, tagChange
 	case exitsSet:
+		if v.Trail != 0 {
+			return KindVerdict, tagExitsTrail
+		}
 		return KindVerdict, tagExits
 	case stopSet:
 		return KindVerdict, tagStop
@@ -301,6 +305,8 @@ func (c *coder) other(t tag, in Input) Input {
 		return with(c, in, func(v *Change) { c.change(v); number64(c, &v.StopPrice) })
 	case tagExits:
 		return with(c, in, func(v *exitsSet) { c.key(&v.entry); c.exits(&v.Exits) })
+	case tagExitsTrail:
+		return with(c, in, func(v *exitsSet) { c.key(&v.entry); c.exits(&v.Exits); number64(c, &v.Trail) })
 	case tagStop:
 		return with(c, in, func(v *stopSet) { c.key(&v.key); c.stop(&v.stop) })
 	case tagStopCancel:

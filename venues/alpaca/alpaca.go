@@ -94,7 +94,7 @@ func (o *Options) Traits() venues.Traits {
 		Fence:             venues.FenceOperator,
 		Production:        o.Environment == "live" || !testEndpoint(o.restURL()) || !testEndpoint(o.streamURL()),
 		Types:             []market.OrderType{market.Limit, market.Market, market.Stop},
-		TIFs:              []market.TIF{market.Day, market.GTC, market.IOC, market.FOK},
+		TIFs:              []market.TIF{market.Day, market.GTC, market.IOC, market.FOK, market.AtClose},
 		Short:             true,
 		NoWashTrades:      true,
 		NoReversal:        true,

@@ -31,7 +31,7 @@ func (h *exchangeState) validateOrder(a *account, o *order, sym market.Symbol) (
 	switch {
 	case slices.Contains(no.Types, o.typ):
 		return OrderUnsupported, fmt.Sprintf("unsupported: %v", o.typ)
-	case slices.Contains(no.TIFs, o.tif):
+	case slices.Contains(no.TIFs, o.tif), o.tif == market.AtClose:
 		return OrderUnsupported, fmt.Sprintf("unsupported: %v", o.tif)
 	case o.post && no.PostOnly:
 		return OrderUnsupported, "unsupported: post_only"

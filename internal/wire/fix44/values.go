@@ -31,7 +31,7 @@ func (t Table[V]) Value(w string) (v V, ok bool) { v, ok = t.value[w]; return v,
 var (
 	Sides      = table(map[market.Side]string{market.Buy: "1", market.Sell: "2"})
 	OrderTypes = table(map[market.OrderType]string{market.Market: "1", market.Limit: "2", market.Stop: "3"})
-	TIFs       = table(map[market.TIF]string{market.Day: "0", market.GTC: "1", market.IOC: "3", market.FOK: "4"})
+	TIFs       = table(map[market.TIF]string{market.Day: "0", market.GTC: "1", market.IOC: "3", market.FOK: "4", market.AtClose: "7"})
 )
 
 // StopLimit is the OrdType (40) of a stop order with a limit price.
