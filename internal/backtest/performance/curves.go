@@ -2,12 +2,14 @@ package performance
 
 import "github.com/failshut/failshut/market"
 
-// Limits on chart data. All are even, because buckets merge in pairs.
+// Limits on chart data. Numbers of buckets are even, because buckets merge in pairs.
 const (
-	maxBuckets    = 2048 // for one series; a bucket yields up to two points
-	minBuckets    = 128  // for the prices of one instrument among thousands
-	sharedBuckets = 8192 // divided among the instruments, within those limits
-	maxCharts     = 6    // instruments whose prices are returned
+	maxBuckets    = 2048    // for one series; a bucket yields one candle, or up to two points
+	plotBuckets   = 512     // for one plot
+	sharedBuckets = 12288   // divided among the charted instruments
+	maxCharts     = 40      // instruments whose prices are returned
+	keptBuckets   = 1 << 18 // divided among all instruments while the run lasts
+	minBuckets    = 64      // for one instrument among thousands
 )
 
 // Point is one value of a time series.
@@ -16,134 +18,174 @@ type Point struct {
 	Value float64
 }
 
-// Curves holds series for charts. Long ones are downsampled to a few thousand points that include
-// the first, the last and the extremes of each period.
+// Curves holds the data of a report. Long series are downsampled to a few thousand points that
+// include the first, the last and the extremes of each period.
 type Curves struct {
-	Equity   []Point
-	Drawdown []Point      // the fall from the peak as a ratio; never negative
-	Prices   []PriceCurve // the few instruments with the highest turnover
+	Equity    []Point
+	Benchmark []Point      // the starting equity, invested in Config.Benchmark
+	Drawdown  []Point      // the fall from the peak as a ratio; never negative
+	Prices    []PriceCurve // the instruments with the highest turnover
+	Plots     []Plot       // in the order of their first values
+	Trips     []Trip       // the first ones to end, then open ones; at most 1,000
+	AllTrips  uint64       // including those left out
 }
 
 // PriceCurve holds the prices and fills of one instrument.
 type PriceCurve struct {
 	Symbol      string
-	Prices      []Point
+	Candles     []Candle
 	Buys, Sells []Point // every nth fill of that side, if there are many
 	Fills       uint64  // including those left out
 }
 
+// Candle summarises a run of consecutive bars or prices.
+type Candle struct {
+	Start, End             market.Timestamp
+	Open, High, Low, Close market.Price
+	Long, Short            market.Qty // the largest position on each side; Short is zero or negative
+}
+
+func (c *Candle) merge(next Candle) {
+	c.End, c.High, c.Low, c.Close = next.End, max(c.High, next.High), min(c.Low, next.Low), next.Close
+	c.Long, c.Short = max(c.Long, next.Long), min(c.Short, next.Short)
+}
+
+// Plot is a series that a strategy recorded.
+type Plot struct {
+	Strategy, Name string
+	Points         []Point
+}
+
+type plotKey struct{ strategy, name string }
+
+// charts collects the data of Curves.
+type charts struct {
+	equity, drawdown *sampler
+	benchmark        *sampler // of gains
+	gains            float64  // the sum of the returns of the benchmark's instruments
+	trips            []Trip
+	plots            map[plotKey]*sampler
+	plotOrder        []plotKey
+}
+
+func newCharts() *charts {
+	return &charts{
+		equity: newSampler(maxBuckets), drawdown: newSampler(maxBuckets), benchmark: newSampler(maxBuckets),
+		plots: map[plotKey]*sampler{},
+	}
+}
+
+// Plot records a finite value for Curves. The caller bounds the number of names.
+func (t *Tracker) Plot(at market.Timestamp, strategy, name string, value float64) {
+	if t.joined != nil {
+		t.joined.Plot(at, strategy, name, value)
+	}
+	c, key := t.charts, plotKey{strategy, name}
+	if c == nil {
+		return
+	}
+	if c.plots[key] == nil {
+		c.plots[key], c.plotOrder = newSampler(plotBuckets), append(c.plotOrder, key)
+	}
+	c.plots[key].add(Point{at, value})
+}
+
+// Bar gives the start and range of the bar whose close is the instrument's next mark.
+func (t *Tracker) Bar(instrument int, start market.Timestamp, open, high, low market.Price) {
+	if t.joined != nil {
+		t.joined.Bar(instrument, start, open, high, low)
+	}
+	if c := t.holdings[instrument].chart; c != nil {
+		c.next.Start, c.next.Open, c.next.High, c.next.Low, c.isBar = start, open, high, low, true
+	}
+}
+
 // curves returns the chart data. The holdings are sorted by turnover. Instruments without fills are
 // charted only if nothing traded.
-func (t *Tracker) curves(holdings []*holding) Curves {
-	c := Curves{Equity: t.equityCurve.points(), Drawdown: t.drawdownCurve.points()}
+func (t *Tracker) curves(holdings []*holding, closedTrips uint64) Curves {
+	c := Curves{
+		Equity: t.charts.equity.points(), Drawdown: t.charts.drawdown.points(),
+		Trips: append(t.charts.trips, t.openTrips(maxTrips-len(t.charts.trips))...), AllTrips: closedTrips + uint64(len(t.Positions())),
+	}
+	var members float64
+	for _, h := range holdings {
+		if h.benchmark && h.first > 0 {
+			members++
+		}
+	}
+	if members > 0 {
+		for _, p := range t.charts.benchmark.points() {
+			c.Benchmark = append(c.Benchmark, Point{p.Time, toFloat(t.cash) * (1 + p.Value/members)})
+		}
+	}
 	for _, h := range holdings[:min(len(holdings), maxCharts)] {
 		if h.totals.Fills > 0 || holdings[0].totals.Fills == 0 {
-			c.Prices = append(c.Prices, PriceCurve{h.Symbol, h.chart.prices.points(), h.chart.buys.kept, h.chart.sells.kept, h.totals.Fills})
+			c.Prices = append(c.Prices, PriceCurve{h.Symbol, h.chart.candles, h.chart.buys.kept, h.chart.sells.kept, h.totals.Fills})
 		}
+	}
+	for _, key := range t.charts.plotOrder {
+		c.Plots = append(c.Plots, Plot{key.strategy, key.name, t.charts.plots[key].points()})
 	}
 	return c
 }
 
+// priceChart downsamples the prices of one instrument as a sampler does.
 type priceChart struct {
-	prices      *sampler
+	candles     []Candle
+	limit       int
+	width, room int
+	next        Candle  // what is known before the next mark
+	isBar       bool    // next has prices
+	gain        float64 // its part of charts.gains
 	buys, sells thinner
 }
 
 func newPriceChart(instruments int) *priceChart {
-	buckets := min(max(sharedBuckets/instruments&^7, minBuckets), maxBuckets)
+	buckets := min(sharedBuckets/min(instruments, maxCharts), max(keptBuckets/instruments, minBuckets), maxBuckets) &^ 7
 	fills := thinner{limit: buckets / 4, stride: 1}
-	return &priceChart{newSampler(buckets), fills, fills}
+	return &priceChart{limit: buckets, width: 1, buys: fills, sells: fills}
 }
 
-func (c *priceChart) addFill(f Fill) {
+func (c *priceChart) addFill(f Fill, position market.Qty) {
 	side := &c.buys
 	if f.Qty < 0 {
 		side = &c.sells
 	}
 	side.add(Point{f.Time, priceToFloat(f.Price)})
+	c.hold(position)
 }
 
-// sampler downsamples a series of unknown length. Each bucket keeps the lowest and highest of a run
-// of consecutive points. When the buckets run out, neighbours merge and the runs double in length.
-type sampler struct {
-	buckets     []bucket
-	limit       int
-	width, room int // points in a full bucket, and points that the last bucket still takes
-	first, last Point
+func (c *priceChart) hold(position market.Qty) {
+	c.next.Long, c.next.Short = max(c.next.Long, position), min(c.next.Short, position)
 }
 
-type bucket struct{ low, high Point }
-
-func (b *bucket) merge(o bucket) {
-	if o.low.Value < b.low.Value {
-		b.low = o.low
+// mark adds the latest price of h to its candles and to the benchmark.
+func (c *charts) mark(at market.Timestamp, h *holding) {
+	p := h.chart
+	p.hold(h.position)
+	if p.next.End, p.next.Close = at, h.last; !p.isBar {
+		p.next.Start, p.next.Open, p.next.High, p.next.Low = at, h.last, h.last, h.last
 	}
-	if o.high.Value >= b.high.Value { // a flat run keeps both its ends
-		b.high = o.high
+	p.add(p.next)
+	p.next, p.isBar = Candle{}, false
+	if h.benchmark && h.first > 0 {
+		gain := h.change()
+		c.gains, p.gain = c.gains+(gain-p.gain), gain
 	}
 }
 
-func newSampler(limit int) *sampler { return &sampler{limit: limit, width: 1} }
-
-func (s *sampler) add(p Point) {
-	s.last = p
-	switch {
-	case s.room > 0:
-		s.buckets[len(s.buckets)-1].merge(bucket{p, p})
-		s.room--
-		return
-	case len(s.buckets) == 0:
-		s.first = p
-	case len(s.buckets) == s.limit:
-		for n := range s.limit / 2 {
-			s.buckets[n] = s.buckets[2*n]
-			s.buckets[n].merge(s.buckets[2*n+1])
-		}
-		s.buckets, s.width = s.buckets[:s.limit/2], 2*s.width
-	}
-	s.buckets, s.room = append(s.buckets, bucket{p, p}), s.width-1
-}
-
-// points returns the kept points in time order.
-func (s *sampler) points() []Point {
-	if len(s.buckets) == 0 {
-		return nil
-	}
-	out := []Point{s.first}
-	keep := func(p Point) {
-		if p != out[len(out)-1] {
-			out = append(out, p)
-		}
-	}
-	for _, b := range s.buckets {
-		if b.high.Time < b.low.Time {
-			b.low, b.high = b.high, b.low
-		}
-		keep(b.low)
-		keep(b.high)
-	}
-	keep(s.last)
-	return out
-}
-
-// thinner keeps every nth point, and doubles n to stay within its limit.
-type thinner struct {
-	kept         []Point
-	limit        int
-	stride, seen uint64
-}
-
-func (t *thinner) add(p Point) {
-	skip := t.seen%t.stride != 0
-	t.seen++
-	if skip {
+func (c *priceChart) add(next Candle) {
+	if c.room > 0 {
+		c.candles[len(c.candles)-1].merge(next)
+		c.room--
 		return
 	}
-	if len(t.kept) == t.limit {
-		for n := range t.limit / 2 {
-			t.kept[n] = t.kept[2*n]
+	if len(c.candles) == c.limit {
+		for n := range c.limit / 2 {
+			c.candles[n] = c.candles[2*n]
+			c.candles[n].merge(c.candles[2*n+1])
 		}
-		t.kept, t.stride = t.kept[:t.limit/2], 2*t.stride
+		c.candles, c.width = c.candles[:c.limit/2], 2*c.width
 	}
-	t.kept = append(t.kept, p)
+	c.candles, c.room = append(c.candles, next), c.width-1
 }

@@ -11,15 +11,14 @@ const (
 	daysPerYear = 365.25
 )
 
-// dailyReturns accumulates the mean and variance of the returns of UTC days that have data, with
-// Welford's algorithm.
+// dailyReturns accumulates the returns of UTC days that have data, for the Sharpe ratio of a run
+// without Config.OneBasis.
 type dailyReturns struct {
 	previous, current float64 // equity at the end of the previous day, and the latest equity
 	firstDay, day     int64
 	open              bool
 
-	count         int64
-	mean, squares float64 // squares is the sum of squared deviations from the mean
+	moments
 
 	// The number of periods in a year is measured over whole weeks, so that it does not depend on
 	// where the weekends fall in a short run.
@@ -36,7 +35,7 @@ func dayOf(t market.Timestamp) int64 {
 	return day
 }
 
-func (d *dailyReturns) add(at market.Timestamp, equity float64) {
+func (d *dailyReturns) mark(at market.Timestamp, equity float64) {
 	switch day := dayOf(at); {
 	case !d.open:
 		d.firstDay, d.day, d.open = day, day, true
@@ -51,12 +50,8 @@ func (d *dailyReturns) add(at market.Timestamp, equity float64) {
 }
 
 func (d *dailyReturns) endDay() {
-	r := d.current/d.previous - 1
+	d.add(d.current/d.previous - 1)
 	d.previous = d.current
-	d.count++
-	delta := r - d.mean
-	d.mean += delta / float64(d.count)
-	d.squares += delta * (r - d.mean)
 }
 
 // sharpe ends the last day and returns the annualised Sharpe ratio with a risk-free rate of zero.
@@ -67,7 +62,5 @@ func (d *dailyReturns) sharpe() (ratio, periodsPerYear float64, ok bool) {
 	}
 	d.endDay()
 	periodsPerYear = float64(d.countInWeeks) / float64(7*d.weeks) * daysPerYear
-	deviation := math.Sqrt(d.squares / float64(d.count-1))
-	// Rounding gives equal returns a deviation near 1e-16.
-	return d.mean / deviation * math.Sqrt(periodsPerYear), periodsPerYear, deviation > 1e-14
+	return d.mean / d.deviation() * math.Sqrt(periodsPerYear), periodsPerYear, d.deviation() > minDeviation
 }

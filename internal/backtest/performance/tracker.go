@@ -1,7 +1,7 @@
 // Package performance computes the results of a backtest from a stream of fills and prices.
 //
 // Money is exact to nine decimal places. Only ratios and chart points use floating point. Memory
-// grows with the number of instruments, not with the length of the run.
+// grows with the number of instruments and days, not with the number of prices or fills.
 package performance
 
 import (
@@ -15,6 +15,17 @@ type Config struct {
 	Cash        market.Notional // starting equity in the base currency; positive
 	Instruments []Instrument    // Mark and Fill refer to these by index
 	Curves      bool            // keep downsampled series for charts
+	Benchmark   string          // symbol of the benchmark curve; empty for equal amounts of all
+
+	Days           Days    // nil for UTC days
+	PeriodsPerYear float64 // of Statistics; 0 derives it from the days that have data
+	// OneBasis gives the Sharpe ratio the days and periods of Statistics. Otherwise it uses UTC days
+	// and their observed number, which keeps it comparable with stored results.
+	OneBasis bool
+
+	// Joined also receives everything that this Tracker records, and so joins consecutive runs of the
+	// same instruments. It may be nil.
+	Joined *Tracker
 }
 
 // Instrument holds the terms that convert prices to money.
@@ -40,10 +51,12 @@ type Fill struct {
 // not show a drawdown between their two marks. A fill enters equity at its instrument's next mark,
 // so that a fill at a bar's open is not valued at the previous close.
 type Tracker struct {
-	cash     market.Notional
-	holdings []holding
-	trips    map[tripKey]*roundTrip
-	math     arithmetic
+	cash       market.Notional
+	holdings   []holding
+	trips      map[tripKey]*roundTrip
+	strategies map[string]*strategyState
+	math       arithmetic
+	joined     *Tracker
 
 	equity, exposure market.Notional
 	now              market.Timestamp
@@ -52,12 +65,15 @@ type Tracker struct {
 	equityNow        float64 // equity at the last sample
 
 	drawdown    drawdown
-	days        dailyReturns
+	daily       dailyEquity
+	utcDays     dailyReturns
+	periods     float64
+	oneBasis    bool
 	maxExposure market.Notional
 	maxLeverage float64
 	depleted    bool
 
-	equityCurve, drawdownCurve *sampler // nil without Config.Curves
+	charts *charts // nil without Config.Curves
 }
 
 // holding is the state of one instrument. Its amounts are in the base currency.
@@ -65,6 +81,8 @@ type holding struct {
 	Instrument
 	position    market.Qty
 	first, last market.Price
+	growth      float64         // shares that one share has become by splits and reinvested dividends
+	benchmark   bool            // it is part of the benchmark curve
 	unmarked    bool            // a fill has arrived since the last mark
 	flow        market.Notional // proceeds less costs and fees
 	pnl, worth  market.Notional // this holding's parts of the tracker's equity and exposure
@@ -72,21 +90,28 @@ type holding struct {
 	chart       *priceChart // nil without Config.Curves
 }
 
+// change returns the result of buying at the first price, which must be positive, and holding.
+func (h *holding) change() float64 { return float64(h.last)/float64(h.first)*h.growth - 1 }
+
 // New returns a Tracker with no positions.
 func New(cfg Config) *Tracker {
 	t := &Tracker{
 		cash: cfg.Cash, equity: cfg.Cash, holdings: make([]holding, len(cfg.Instruments)),
 		trips: map[tripKey]*roundTrip{}, drawdown: drawdown{peak: cfg.Cash},
-		days: dailyReturns{previous: toFloat(cfg.Cash)},
+		strategies: map[string]*strategyState{}, joined: cfg.Joined, periods: cfg.PeriodsPerYear, oneBasis: cfg.OneBasis,
+		daily: dailyEquity{dateOf: cfg.Days}, utcDays: dailyReturns{previous: toFloat(cfg.Cash)},
+	}
+	if cfg.Days == nil {
+		t.daily.dateOf = utcDays
 	}
 	for n, in := range cfg.Instruments {
-		t.holdings[n].Instrument = in
+		t.holdings[n] = holding{Instrument: in, growth: 1, benchmark: cfg.Benchmark == "" || cfg.Benchmark == in.Symbol}
 		if cfg.Curves {
 			t.holdings[n].chart = newPriceChart(len(cfg.Instruments))
 		}
 	}
 	if cfg.Curves {
-		t.equityCurve, t.drawdownCurve = newSampler(maxBuckets), newSampler(maxBuckets)
+		t.charts = newCharts()
 	}
 	return t
 }
@@ -97,9 +122,12 @@ func (t *Tracker) Mark(at market.Timestamp, instrument int, price market.Price) 
 	if !price.Valid() {
 		return
 	}
+	if t.joined != nil {
+		t.joined.Mark(at, instrument, price)
+	}
 	switch {
 	case !t.started:
-		t.now, t.started = at, true
+		t.now, t.drawdown.peakAt, t.started = at, at, true
 	case at > t.now:
 		t.sample()
 		t.now = at
@@ -114,12 +142,15 @@ func (t *Tracker) Mark(at market.Timestamp, instrument int, price market.Price) 
 		t.revalue(h)
 	}
 	if h.chart != nil {
-		h.chart.prices.add(Point{t.now, priceToFloat(price)})
+		t.charts.mark(t.now, h)
 	}
 }
 
 // Fill records an execution and returns its effect.
 func (t *Tracker) Fill(f Fill) Effect {
+	if t.joined != nil {
+		t.joined.Fill(f)
+	}
 	h, m := &t.holdings[f.Instrument], &t.math
 	value, fee := m.worth(h.Instrument, f.Price, f.Qty), m.convert(f.Fee, h.Rate)
 	h.flow = m.sub(h.flow, m.add(value, fee))
@@ -127,28 +158,16 @@ func (t *Tracker) Fill(f Fill) Effect {
 	if h.last == 0 {
 		h.last = f.Price
 	}
-	h.totals.Fills++
-	h.totals.Fees = m.add(h.totals.Fees, fee)
-	h.totals.Turnover = m.add(h.totals.Turnover, m.abs(value))
 	if h.chart != nil {
-		h.chart.addFill(f)
+		h.chart.addFill(f, h.position)
 	}
 
-	key := tripKey{f.Strategy, f.Instrument}
-	trip := t.trips[key]
-	if trip == nil {
-		trip = &roundTrip{}
-		t.trips[key] = trip
-	}
-	effect := Effect{Value: m.abs(value), Fee: fee}
-	effect.TripPnL, effect.EndsTrip = trip.take(m, f.Qty, m.add(value, fee))
+	trip, effect := t.tripOf(f.Strategy, f.Instrument), Effect{Value: m.abs(value), Fee: fee}
+	h.totals.addFill(m, effect)
+	trip.owner.addFill(m, effect)
+	trip.owner.flow = m.sub(trip.owner.flow, m.add(value, fee))
+	effect.TripPnL, effect.EndsTrip = t.take(h, trip, f, m.add(value, fee))
 	effect.Position = trip.position
-	if effect.EndsTrip {
-		h.totals.RoundTrips++
-		if effect.TripPnL.Sign() > 0 {
-			h.totals.Wins++
-		}
-	}
 	return effect
 }
 
@@ -190,10 +209,13 @@ func (t *Tracker) sample() {
 	if !t.sampled {
 		t.updateExtremes()
 	}
-	t.days.add(t.now, t.equityNow)
-	if t.equityCurve != nil {
-		t.equityCurve.add(Point{t.now, t.equityNow})
-		t.drawdownCurve.add(Point{t.now, t.drawdown.below(&t.math, t.equity)})
+	t.drawdown.advance(t.now)
+	t.daily.add(t.now, t.equity)
+	t.utcDays.mark(t.now, t.equityNow)
+	if c := t.charts; c != nil {
+		c.equity.add(Point{t.now, t.equityNow})
+		c.benchmark.add(Point{t.now, c.gains})
+		c.drawdown.add(Point{t.now, t.drawdown.below(&t.math, t.equity)})
 	}
 }
 
@@ -201,7 +223,7 @@ func (t *Tracker) sample() {
 func (t *Tracker) updateExtremes() {
 	equity := toFloat(t.equity)
 	t.equityNow, t.sampled = equity, true
-	t.drawdown.add(&t.math, t.equity)
+	t.drawdown.add(&t.math, t.now, t.equity)
 	t.maxExposure = t.maxExposure.Max(t.exposure)
 	if equity > 0 {
 		t.maxLeverage = max(t.maxLeverage, toFloat(t.exposure)/equity)
@@ -210,44 +232,27 @@ func (t *Tracker) updateExtremes() {
 	}
 }
 
-// Finish values open positions at their last prices and returns the results. It fails only if an
-// amount overflowed. The Tracker must not be used afterwards.
-func (t *Tracker) Finish() (Result, error) {
+// Settle makes the fills since the last marks part of the equity at the latest time, and returns it.
+func (t *Tracker) Settle() market.Notional {
 	for n := range t.holdings {
 		if h := &t.holdings[n]; h.unmarked {
 			t.revalue(h)
 		}
 	}
+	return t.equity
+}
+
+// Finish values open positions at their last prices and returns the results. It fails only if an
+// amount overflowed. The Tracker must not be used afterwards.
+func (t *Tracker) Finish() (Result, error) {
+	t.Settle()
 	if t.started {
 		t.sample()
+		t.drawdown.end(t.now, false)
 	}
 	r := t.result()
 	if t.math.err != nil {
 		return Result{}, fmt.Errorf("compute PnL: %w", t.math.err)
 	}
 	return r, nil
-}
-
-// drawdown tracks the largest fall of equity from an earlier peak. The largest amount and the
-// largest ratio may belong to different falls.
-type drawdown struct {
-	peak, amount market.Notional
-	fall         market.Notional // the largest since peak
-	ratio        float64
-}
-
-func (d *drawdown) add(m *arithmetic, equity market.Notional) {
-	if equity.Cmp(d.peak) >= 0 {
-		d.peak, d.fall = equity, market.Notional{}
-	} else if fall := m.sub(d.peak, equity); fall.Cmp(d.fall) > 0 {
-		d.fall, d.amount, d.ratio = fall, d.amount.Max(fall), max(d.ratio, d.below(m, equity))
-	}
-}
-
-// below returns how far equity is below the peak, as a ratio of the peak.
-func (d *drawdown) below(m *arithmetic, equity market.Notional) float64 {
-	if equity.Cmp(d.peak) >= 0 {
-		return 0
-	}
-	return toFloat(m.sub(d.peak, equity)) / toFloat(d.peak)
 }

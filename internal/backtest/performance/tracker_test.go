@@ -85,7 +85,7 @@ func TestNothingTradedLeavesRatiosUndefined(t *testing.T) {
 		tr.Mark(monday+market.Timestamp(n)*day, 0, price(29+n))
 		tr.Mark(monday+market.Timestamp(n)*day, 1, price(5))
 	}
-	finish(t, tr, `"net_pnl":"0"`, `"win_rate":null,"buy_and_hold_return":0.5,`, `"sharpe":null`, `},[]]`)
+	finish(t, tr, `"net_pnl":"0"`, `"win_rate":null,"profit_factor":null,"average_trade":null,`, `"buy_and_hold_return":0.5,`, `"sharpe":null`, `},[]]`)
 	finish(t, tracker(nil), `"buy_and_hold_return":null`, `"final_equity":"1000"`)
 }
 
@@ -151,7 +151,7 @@ func TestSharpeIsAnnualisedByTheObservedCalendar(t *testing.T) {
 			tr.Mark(start+day, 0, price(p))
 		}
 		r := finish(t, tr)
-		if r.Sharpe == nil || math.Abs(*r.Sharpe-tt.sharpe) > 1e-6 || math.Abs(*r.PeriodsPerYear-tt.periods) > 1e-6 {
+		if r.Sharpe == nil || math.Abs(*r.Sharpe-tt.sharpe) > 1e-6 || math.Abs(*r.SharpePeriods-tt.periods) > 1e-6 {
 			got, _ := json.Marshal(r.Figures)
 			t.Errorf("%s: want Sharpe %v with %v periods, got %s", name, tt.sharpe, tt.periods, got)
 		}
@@ -199,14 +199,24 @@ func TestCurvesAreBoundedAndKeepExtremes(t *testing.T) {
 	if len(c.Prices) != 1 {
 		t.Fatalf("got %d price curves, want only that of the traded symbol", len(c.Prices))
 	}
+	candles, whole := c.Prices[0].Candles, c.Prices[0].Candles[0]
+	for _, k := range candles {
+		whole.High, whole.Low, whole.End, whole.Close = max(whole.High, k.High), min(whole.Low, k.Low), k.End, k.Close
+	}
+	want := performance.Candle{
+		Start: monday, End: monday + marks - 1, Open: price(100), High: price(1100), Low: price(1), Close: price(105), Long: 2 * market.Unit,
+	}
+	if whole != want || len(candles) > 2048 || len(c.Trips) != 1 {
+		t.Errorf("%d candles and %d trips cover %+v, want %+v", len(candles), len(c.Trips), whole, want)
+	}
 	for name, tt := range map[string]struct {
 		points []performance.Point
 		want   map[market.Timestamp]float64
 	}{
-		"equity":   {c.Equity, map[market.Timestamp]float64{0: 1000, spike: 2000, crash: 901, marks - 1: 1005}},
-		"drawdown": {c.Drawdown, map[market.Timestamp]float64{crash: 1099.0 / 2000}},
-		"price":    {c.Prices[0].Prices, map[market.Timestamp]float64{spike: 1100, crash: 1}},
-		"sells":    {c.Prices[0].Sells, map[market.Timestamp]float64{0: 100, 256: 104, 99_840: 106}},
+		"equity":    {c.Equity, map[market.Timestamp]float64{0: 1000, spike: 2000, crash: 901, marks - 1: 1005}},
+		"drawdown":  {c.Drawdown, map[market.Timestamp]float64{crash: 1099.0 / 2000}},
+		"benchmark": {c.Benchmark, map[market.Timestamp]float64{0: 1000, spike: 6000}},
+		"sells":     {c.Prices[0].Sells, map[market.Timestamp]float64{0: 100, 256: 104, 99_840: 106}},
 	} {
 		if len(tt.points) > 4100 || !slices.IsSortedFunc(tt.points, func(a, b performance.Point) int { return int(a.Time - b.Time) }) {
 			t.Errorf("%s: the %d points are too many or out of order", name, len(tt.points))

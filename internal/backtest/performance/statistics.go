@@ -1,0 +1,106 @@
+package performance
+
+import (
+	"math"
+
+	"github.com/failshut/failshut/market"
+)
+
+// Statistics holds the annualised figures of the daily returns, as the Python library empyrical
+// defines them, with a risk-free rate of zero. Each is nil where it is undefined.
+type Statistics struct {
+	CAGR           *float64 `json:"cagr"`
+	Volatility     *float64 `json:"annual_volatility"`
+	Sortino        *float64 `json:"sortino"`
+	Calmar         *float64 `json:"calmar"`
+	DailyDrawdown  *float64 `json:"max_drawdown_daily"` // at the ends of days; the divisor of Calmar
+	PeriodsPerYear *float64 `json:"periods_per_year"`
+
+	sharpe *float64
+}
+
+// minDeviation is above the deviation that rounding gives to equal returns, which is near 1e-16.
+const minDeviation = 1e-14
+
+// statisticsOf computes the figures from equities that are all positive. If periods is zero, it
+// follows from the dates.
+func statisticsOf(cash market.Notional, days []Day, periods float64) (s Statistics) {
+	if periods == 0 {
+		periods = conventional(observedPeriods(days))
+	}
+	if periods == 0 || len(days) < 2 {
+		return s
+	}
+	var returns moments
+	var downside, drawdown float64
+	previous, peak := toFloat(cash), toFloat(cash)
+	for _, d := range days {
+		equity := toFloat(d.Equity)
+		r := equity/previous - 1
+		returns.add(r)
+		downside += min(r, 0) * min(r, 0)
+		previous, peak = equity, max(peak, equity)
+		drawdown = max(drawdown, 1-equity/peak)
+	}
+	count, scale := float64(len(days)), math.Sqrt(periods)
+	cagr := math.Pow(previous/toFloat(cash), periods/count) - 1
+	s = Statistics{
+		CAGR: finite(cagr), Volatility: finite(returns.deviation() * scale), Calmar: finite(cagr / drawdown),
+		Sortino: finite(returns.mean / math.Sqrt(downside/count) * scale), DailyDrawdown: finite(drawdown), PeriodsPerYear: finite(periods),
+	}
+	if returns.deviation() > minDeviation {
+		s.sharpe = finite(returns.mean / returns.deviation() * scale)
+	}
+	return s
+}
+
+// observedPeriods returns the number of days with data in a year, or 0 for a week of data or less.
+// It counts whole weeks, so that it does not depend on where the weekends fall in a short run.
+func observedPeriods(days []Day) float64 {
+	var weeks Date
+	var count int
+	for n, d := range days {
+		if w := (d.Date - days[0].Date) / 7; w > weeks {
+			weeks, count = w, n
+		}
+	}
+	if weeks == 0 {
+		return 0
+	}
+	return float64(count) / float64(7*weeks) * daysPerYear
+}
+
+// conventional returns the customary number of periods for monthly, weekly, weekday or daily data
+// if the observed number fits one, and otherwise the observed number.
+func conventional(observed float64) float64 {
+	for _, c := range []struct{ low, high, periods float64 }{{11, 13.5, 12}, {50, 54, 52}, {230, 266, 252}, {355, 366, 365}} {
+		if c.low <= observed && observed <= c.high {
+			return c.periods
+		}
+	}
+	return observed
+}
+
+// moments accumulates a mean and a variance with Welford's algorithm.
+type moments struct {
+	count         int64
+	mean, squares float64 // squares is the sum of squared deviations from the mean
+}
+
+func (m *moments) add(v float64) {
+	m.count++
+	delta := v - m.mean
+	m.mean += delta / float64(m.count)
+	m.squares += delta * (v - m.mean)
+}
+
+// deviation returns the sample standard deviation.
+func (m *moments) deviation() float64 { return math.Sqrt(m.squares / float64(m.count-1)) }
+
+// finite returns the rounded ratio, or nil if it is infinite or not a number.
+func finite(ratio float64) *float64 {
+	if r := rounded(ratio); !math.IsInf(r, 0) && !math.IsNaN(r) {
+		return &r
+	}
+	return nil
+}
