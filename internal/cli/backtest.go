@@ -144,6 +144,7 @@ type backtestFlags struct {
 	latency                  time.Duration
 	seed                     uint64
 	report, trades           string
+	analysis                 backtesting.Analysis
 }
 
 func (f *backtestFlags) register(cmd *cobra.Command, formats *history.Registry) {
@@ -169,6 +170,7 @@ func (f *backtestFlags) register(cmd *cobra.Command, formats *history.Registry) 
 	flags.Uint64Var(&f.seed, "seed", 0, seedUsage)
 	flags.StringVar(&f.report, "report", "", "write an HTML report with charts to this file")
 	flags.StringVar(&f.trades, "trades", "", "write every fill to this file as CSV")
+	registerAnalysis(cmd, &f.analysis)
 	f.history.register(cmd)
 	f.recording.registerAny(cmd, formats)
 }
@@ -177,7 +179,7 @@ func (f *backtestFlags) register(cmd *cobra.Command, formats *history.Registry) 
 func (f *backtestFlags) options(files []string) (o backtesting.Options, err error) {
 	o = backtesting.Options{
 		Settings: backtest.Settings{Strategy: f.strategy, Params: f.params, Warmup: f.warmup, Latency: f.latency, Seed: f.seed},
-		Sweep:    f.sweep, Report: f.report, Trades: f.trades,
+		Sweep:    f.sweep, Report: f.report, Trades: f.trades, Analysis: f.analysis,
 	}
 	if o.Source, err = f.source(files); err != nil {
 		return o, err

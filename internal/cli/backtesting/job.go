@@ -25,6 +25,7 @@ type Options struct {
 	Equity         market.Notional // starting equity for the figures; positive
 	Sweep          []string        // axes of a grid, such as "fast=5,10,20"
 	Report, Trades string          // output files; may be empty
+	Analysis       Analysis
 	Console        Console
 }
 
@@ -52,6 +53,7 @@ type job struct {
 	planned  *sweepResult // the runs of grid, without results
 	console  Console
 	data     *backtest.Data
+	analysis
 
 	feed      string // the live feed of a paper session
 	neverLive bool   // none of its books was ever live
@@ -98,6 +100,9 @@ func newJob(o Options) (_ *job, err error) {
 	if j.page, err = j.files.create("--report", o.Report); err == nil {
 		j.trades, err = j.files.create("--trades", o.Trades)
 	}
+	if err == nil {
+		err = j.setAnalysis(o.Analysis)
+	}
 	if err != nil {
 		j.files.discard()
 		return nil, err
@@ -140,7 +145,8 @@ func (j *job) runAndSave(ctx context.Context, params string) (*result, error) {
 
 // newObserver returns an observer that collects what the output files need.
 func (j *job) newObserver() *observer {
-	o := &observer{cash: j.cash, curves: j.page != nil}
+	o := &observer{cfg: j.tracking()}
+	o.cfg.Curves = j.page != nil
 	if j.trades != nil {
 		o.trades = newTradesWriter(j.trades)
 	}
@@ -152,6 +158,11 @@ func (j *job) save(r *result, o *observer) error {
 	if j.trades != nil {
 		if err := o.trades.flush(); err != nil {
 			return fmt.Errorf("write --trades: %w", err)
+		}
+	}
+	if j.equity != nil {
+		if err := writeEquity(j.equity, r.days); err != nil {
+			return err
 		}
 	}
 	if j.page != nil {

@@ -135,7 +135,7 @@ func TestSlippageIsShownIfSet(t *testing.T) {
 	if o.Settings.Slippage, err = market.ParseRate("5bps"); err != nil {
 		t.Fatal(err)
 	}
-	wantOutput(t, o, "Slippage      0.05%")
+	wantOutput(t, o, "Slippage          0.05%")
 }
 
 func TestBarsShorterThanTheDataAreABarLengthError(t *testing.T) {

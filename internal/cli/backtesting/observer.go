@@ -9,9 +9,8 @@ import (
 
 // observer passes the fills and prices of one run to its tracker and trades file.
 type observer struct {
-	cash   market.Notional
-	curves bool
-	trades *tradesWriter // may be nil
+	cfg    performance.Config // without instruments
+	trades *tradesWriter      // may be nil
 
 	tracker  *performance.Tracker
 	currency string
@@ -20,7 +19,7 @@ type observer struct {
 
 // Start creates the tracker.
 func (o *observer) Start(contracts []market.Contract, currencies risk.Currencies) {
-	cfg := performance.Config{Cash: o.cash, Curves: o.curves}
+	cfg := o.cfg
 	o.currency, o.name = currencies.Base, backtest.Namer(contracts)
 	for _, k := range contracts {
 		rate, converted := currencies.Rates[k.Currency]

@@ -12,7 +12,7 @@ import (
 func newPage(j *job, r *result) *report.BacktestPage {
 	p := &report.BacktestPage{
 		Title: j.strategy.name + " on " + j.describeFiles(), Subtitle: j.describePeriod(r.Data),
-		Warnings: r.Warnings, Figures: headlineFigures(r), Settings: pageSettings(j, r),
+		Warnings: r.Warnings, Figures: headlineFigures(j, r), Settings: pageSettings(j, r),
 		Charts: report.Charts{Equity: chartLine(r.curves.Equity, 1), Drawdown: chartLine(r.curves.Drawdown, -100), Daily: j.daily()},
 	}
 	if len(r.Params) > len("{}") {
@@ -20,8 +20,12 @@ func newPage(j *job, r *result) *report.BacktestPage {
 	}
 	var marked, fills uint64
 	for _, c := range r.curves.Prices {
+		var closes []performance.Point
+		for _, k := range c.Candles {
+			closes = append(closes, performance.Point{Time: k.End, Value: k.Close.Float()})
+		}
 		p.Charts.Prices = append(p.Charts.Prices, report.PriceChart{
-			Symbol: c.Symbol, Line: chartLine(c.Prices, 1), Buys: chartLine(c.Buys, 1), Sells: chartLine(c.Sells, 1),
+			Symbol: c.Symbol, Line: chartLine(closes, 1), Buys: chartLine(c.Buys, 1), Sells: chartLine(c.Sells, 1),
 		})
 		marked, fills = marked+uint64(len(c.Buys)+len(c.Sells)), fills+c.Fills
 	}

@@ -27,6 +27,7 @@ type result struct {
 	OpenOrders uint64            `json:"open_orders"`
 	NoTrades   *string           `json:"no_trades"` // the cause, if there are no fills
 
+	performance.Breakdown
 	Symbols  []performance.Symbol       `json:"symbols"`
 	Failures []backtest.StrategyFailure `json:"failures"`
 	Warnings []string                   `json:"warnings"`
@@ -36,6 +37,7 @@ type result struct {
 
 	contracts []market.Contract
 	curves    performance.Curves
+	days      []performance.Day
 }
 
 // dataSummary describes the part of the data that was traded.
@@ -94,7 +96,7 @@ func newResult(j *job, params, currency string, run backtest.Result, figures per
 		Notices: append(append([]string{}, j.data.Notices...), run.Notices...), Warnings: []string{},
 		Data:      dataSummary{j.data.Format, string(j.data.Kind), run.Rows, len(contracts), run.Start, run.End},
 		Costs:     costsOf(&s),
-		contracts: contracts, curves: figures.Curves,
+		contracts: contracts, curves: figures.Curves, days: figures.Days, Breakdown: figures.Breakdown,
 	}
 	if s.Config != nil && currency != "" {
 		r.Currency = &currency

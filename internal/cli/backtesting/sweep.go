@@ -64,7 +64,7 @@ func (j *job) sweep(ctx context.Context) (Outcome, error) {
 	for n, run := range r.Runs {
 		run.Rank, failures = n+1, append(failures, run.Failures...)
 	}
-	if j.page != nil || j.trades != nil {
+	if len(j.files.files) > 0 {
 		if _, err := j.runAndSave(ctx, r.Runs[0].Params); err != nil {
 			return Outcome{}, err
 		}
@@ -128,7 +128,7 @@ func (j *job) runGrid(ctx context.Context, r *sweepResult) error {
 				run := r.Runs[n]
 				settings := j.settingsFor(run.Params)
 				settings.Progress, settings.Log = showProgress, nil // logs of parallel runs would mix
-				got, err := j.run(ctx, settings, &observer{cash: j.cash}, run.Params)
+				got, err := j.run(ctx, settings, &observer{cfg: j.tracking()}, run.Params)
 				if e, ok := errors.AsType[backtest.StuckError](err); ok {
 					stuck.Store(&e)
 				}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/internal/backtest"
-	"github.com/failshut/failshut/internal/backtest/performance"
 	"github.com/failshut/failshut/internal/cli/report"
 	"github.com/failshut/failshut/internal/util/safetext"
 	"github.com/failshut/failshut/market"
@@ -27,7 +26,7 @@ func resultText(j *job, r *result) string {
 	var b strings.Builder
 	writeHeading(&b, j, r.Params, r.Data)
 	var rows [][]string
-	for _, f := range headlineFigures(r) {
+	for _, f := range headlineFigures(j, r) {
 		rows = append(rows, []string{f.Label, f.Value, f.Note})
 	}
 	if r.Costs.Slippage != 0 {
@@ -38,6 +37,12 @@ func resultText(j *job, r *result) string {
 		rows = append(rows, []string{"Still held", groupDigits(s.Position.String()), "valued at " + s.LastPrice.String()})
 	}
 	writeColumns(&b, rows)
+	if r.Fills > 0 && len(r.MonthlyReturns) > 1 {
+		writeTable(&b, returnsTable(r.Breakdown, maxTextRows))
+	}
+	if len(r.Strategies) > 1 {
+		writeTable(&b, strategyTable(r.Strategies))
+	}
 	if r.Data.Symbols > 1 && len(r.Symbols) > 0 {
 		writeTable(&b, symbolTable(r.Symbols, maxTextRows))
 	}
@@ -87,30 +92,6 @@ func writeLines(b *strings.Builder, lines []string) {
 	}
 }
 
-// headlineFigures returns the figures that both the terminal and the report show.
-func headlineFigures(r *result) []report.Figure {
-	currency, sharpe, held := "", "needs more than a week of varying, positive equity", "from the first price to the last"
-	if r.Currency != nil {
-		currency = " " + *r.Currency
-	}
-	if r.PeriodsPerYear != nil {
-		sharpe = fmt.Sprintf("annualised, %.0f periods a year", *r.PeriodsPerYear)
-	}
-	if r.Data.Symbols > 1 {
-		held = "equal amounts of each symbol"
-	}
-	return []report.Figure{
-		{Label: "Net PnL", Value: signed(formatMoney(r.NetPnL)) + currency, Note: signed(formatMoney(r.GrossPnL)) + " before fees", Sign: r.NetPnL.Sign()},
-		{Label: "Return", Value: signed(formatPercent(&r.Return)), Note: "on equity of " + formatMoney(r.Cash), Sign: r.NetPnL.Sign()},
-		{Label: "Max drawdown", Value: formatMoney(r.MaxDrawdown), Note: "up to " + formatPercent(&r.MaxDrawdownRatio) + " of peak equity"},
-		{Label: "Sharpe ratio", Value: formatRatio(r.Sharpe), Note: sharpe},
-		{Label: "Win rate", Value: formatPercent(r.WinRate), Note: formatCount(r.Wins) + " of " + plural(r.RoundTrips, "round trip")},
-		{Label: "Fills", Value: formatCount(r.Fills), Note: "turnover of " + formatMoney(r.Turnover)},
-		{Label: "Fees", Value: formatMoney(r.Fees), Note: r.Costs.describeFees()},
-		{Label: "Buy and hold", Value: signed(formatPercent(r.BuyAndHold)), Note: held},
-	}
-}
-
 func (c costs) describeFees() string {
 	if !slices.ContainsFunc(c.Venues, func(v venueFees) bool { return v.fees != c.fees }) {
 		return c.describe()
@@ -130,23 +111,6 @@ func (c fees) describe() string {
 		return "none set; see --fee"
 	}
 	return c.TakerFee.String() + " of each fill"
-}
-
-func symbolTable(symbols []performance.Symbol, limit int) report.Table {
-	t := report.Table{
-		Title:   "Symbols",
-		Columns: []string{"Symbol", "Net PnL", "Fees", "Fills", "Win rate", "Turnover", "Final position", "Buy and hold"},
-	}
-	if len(symbols) > limit {
-		t.Note = fmt.Sprintf("The %d of %s with the highest turnover; --output json lists all.", limit, plural(len(symbols), "traded symbol"))
-	}
-	for _, s := range symbols[:min(len(symbols), limit)] {
-		t.Rows = append(t.Rows, []string{
-			s.Symbol, signed(formatMoney(s.NetPnL)), formatMoney(s.Fees), formatCount(s.Fills), formatPercent(s.WinRate),
-			formatMoney(s.Turnover), s.Position.String(), signed(formatPercent(s.BuyAndHold)),
-		})
-	}
-	return t
 }
 
 // describeFiles names the input without its directories, which a shared report should not reveal.
