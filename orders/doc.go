@@ -50,5 +50,6 @@
 //   - Failover: copy.go, takeover.go, takeoverdoubts.go, takeoverstops.go.
 //   - Operator commands and views: operator.go, resolve.go, adjust.go, accountstatus.go,
 //     blotter.go, history.go.
+//   - Splits and dividends in a backtest: action.go.
 //   - Former names: deprecated.go.
 package orders

@@ -383,6 +383,8 @@ func (d *Manager) Handle(now risk.Reading, m Message) {
 		d.assignStopOnRequest(v)
 	case AdjustPosition:
 		d.adjustPosition(v)
+	case ApplyAction:
+		d.applyAction(v)
 	}
 	d.flushReplies()
 	if d.revealed {

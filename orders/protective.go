@@ -142,6 +142,7 @@ type protection struct {
 
 	bracketStops map[idempotencyKey]*bracketStop // by entry
 	placing      *stopAttempts                   // of the bracket whose stop is being placed, or nil
+	restated     map[idempotencyKey]market.Qty   // by entry; see restateBrackets
 }
 
 // bracketPosition is the signed quantity that a bracket's entry has filled and its exits have not.

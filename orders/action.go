@@ -1,0 +1,148 @@
+package orders
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/risk"
+)
+
+// ApplyAction is a [Message] that applies a split or a dividend in a backtest. Unlike an
+// [Adjustment] it also restates the open orders, which is safe only because the sender changes the
+// venue and the market price in the same instant, with no request in flight. It is not journalled,
+// so only a Manager whose journal discards its records accepts it.
+type ApplyAction struct {
+	Action   market.CorporateAction
+	Contract market.Contract
+	// Reply is called once, with the positions sorted by strategy, before the events of the sale of
+	// fractions. It must not block.
+	Reply func([]Entitlement, error)
+}
+
+func (ApplyAction) orderMessage() {}
+
+// Entitlement is the effect of a corporate action on the position of one strategy.
+type Entitlement struct {
+	Strategy      string
+	Before, After market.Qty
+	Fraction      market.Qty // the part of After that is less than a lot; a fill closes it
+}
+
+func (d *Manager) applyAction(v ApplyAction) {
+	a := v.Action
+	if !d.discards() {
+		v.Reply(nil, errors.New("corporate actions apply only to a backtest"))
+		return
+	}
+	held := d.entitlements(a.Instrument)
+	split := Adjustment{Instrument: a.Instrument, NewShares: a.NewShares, OldShares: a.OldShares}
+	if a.IsSplit() {
+		if _, _, fits := d.m.afterSplit(split); !fits {
+			v.Reply(nil, fmt.Errorf("%w: the position after the split", market.ErrOverflow))
+			return
+		}
+	}
+	for _, e := range held {
+		d.payDividend(a, e)
+	}
+	d.restateOrders(a, v.Contract)
+	if g, ok := d.p.Gate.(splitter); ok {
+		g.Split(a.Instrument, 1, 1) // discards the old prices; no loss figure mixes old and new units
+	}
+	if a.IsSplit() {
+		d.restateBrackets(a, v.Contract, held)
+		d.adjustForAction(split, "")
+		d.restore()
+		for n := range held {
+			e := &held[n]
+			e.After = d.protection.positions[positionKey{e.Strategy, a.Instrument}]
+			e.Fraction = e.After - v.Contract.ToLot(e.After)
+		}
+	}
+	v.Reply(held, nil)
+	for _, e := range held {
+		if e.Fraction != 0 {
+			d.adjustForAction(Adjustment{Instrument: a.Instrument, Qty: -e.Fraction, Price: max(1, a.Price(a.Close))}, e.Strategy)
+		}
+	}
+}
+
+// entitlements returns the open positions in i, unchanged.
+func (d *Manager) entitlements(i market.Instrument) (out []Entitlement) {
+	for key, qty := range d.protection.positions {
+		if key.instrument == i && qty != 0 {
+			out = append(out, Entitlement{Strategy: key.strategy, Before: qty, After: qty})
+		}
+	}
+	slices.SortFunc(out, func(a, b Entitlement) int { return strings.Compare(a.Strategy, b.Strategy) })
+	return out
+}
+
+// payDividend books a dividend as proceeds, or for a short position as a cost, so that the loss
+// limits do not take the fall of the price for a loss.
+func (d *Manager) payDividend(a market.CorporateAction, e Entitlement) {
+	if a.Dividend == 0 {
+		return
+	}
+	side, size := market.Buy, e.Before
+	if size < 0 {
+		side, size = market.Sell, -size
+	}
+	d.m.carriedOf(positionKey{e.Strategy, a.Instrument}).turned(side.Opposite()).cost.add(size, a.Dividend)
+	d.p.Gate.Execute(risk.Execution{Strategy: e.Strategy, Instrument: a.Instrument, Side: side, Was: size, WasPrice: a.Dividend})
+}
+
+// restateOrders gives the open orders the terms that the venue is about to report. What they have
+// executed stays in the old units. The venue cancels an order of which less than a lot is left.
+func (d *Manager) restateOrders(a market.CorporateAction, c market.Contract) {
+	for _, o := range d.m.sweep() {
+		if o.Instrument != a.Instrument || o.closed() {
+			continue
+		}
+		if leaves, limit, stop := a.Order(c, o.Side, o.qty-o.cum, o.px, o.stopPrice(false)); leaves > 0 {
+			o.qty, o.worst, o.px = sumQty(o.cum, leaves), sumQty(o.cum, leaves), limit
+			o.adoptStopPrice(stop)
+		}
+	}
+}
+
+// restateBrackets records what a split adds to the open quantity of each bracket, for a strategy
+// that restarts.
+func (d *Manager) restateBrackets(a market.CorporateAction, c market.Contract, held []Entitlement) {
+	for _, e := range held {
+		for _, b := range d.bracketsOf(e.Strategy) {
+			if b.Instrument != a.Instrument {
+				continue
+			}
+			open := b.Filled
+			for _, exit := range b.Children {
+				open -= exit.Cum
+			}
+			if d.protection.restated == nil {
+				d.protection.restated = map[idempotencyKey]market.Qty{}
+			}
+			d.protection.restated[idempotencyKey{e.Strategy, b.Entry}] += c.ToLot(a.Qty(open)) - open
+		}
+	}
+}
+
+// bracketsOf is like Machine.bracketsOf, with the shares that splits have added.
+func (d *Manager) bracketsOf(strategy string) []Bracket {
+	all := d.m.bracketsOf(strategy)
+	for n := range all {
+		all[n].Filled += d.protection.restated[idempotencyKey{strategy, all[n].Entry}]
+	}
+	return all
+}
+
+// adjustForAction applies an adjustment as an operator's would be, without notifying the node.
+func (d *Manager) adjustForAction(a Adjustment, owner string) {
+	id := d.nextID()
+	a.Key, a.By, a.Why = string(id), "backtest", "corporate action"
+	d.inheriting = true
+	d.step(adjusted{a, id, owner})
+	d.inheriting = false
+}
