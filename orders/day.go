@@ -1,6 +1,10 @@
 package orders
 
-import "time"
+import (
+	"time"
+
+	"github.com/failshut/failshut/market/calendar"
+)
 
 // Calendar defines when a venue's trading days start. With the zero Calendar, a trading day starts
 // only on a [Day] message.
@@ -8,11 +12,16 @@ type Calendar struct {
 	Zone         *time.Location // nil disables the calendar
 	Hour, Minute int            // start of the day in Zone
 	Civil        bool           // not the venue's real schedule: use it only to retire old orders
+	// Sessions, if not nil, replaces Hour and Minute: a day starts when the previous session closes.
+	Sessions *calendar.Calendar
 }
 
 // Begun returns the start of the trading day that contains the given wall-clock time. Both times
 // are Unix nanoseconds.
 func (c Calendar) Begun(wall int64) int64 {
+	if c.Sessions != nil {
+		return c.Sessions.Previous(time.Unix(0, wall)).Close.UnixNano()
+	}
 	t := time.Unix(0, wall).In(c.Zone)
 	begun := time.Date(t.Year(), t.Month(), t.Day(), c.Hour, c.Minute, 0, 0, c.Zone)
 	if begun.After(t) {

@@ -12,6 +12,7 @@ import (
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/mailbox"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/risk"
 )
 
@@ -75,6 +76,8 @@ type Config struct {
 	// BarInterval is zero, the feed's bars are delivered unchanged, and bars built from trades have
 	// the length DefaultBarInterval.
 	BarInterval time.Duration
+	// Calendars holds the trading calendar of each instrument that has one. It is not modified.
+	Calendars map[market.Instrument]*calendar.Calendar
 	// MidBars builds bars from the mid prices of quotes instead of trades.
 	MidBars bool
 	// Warmup holds past bars, trades and quotes in time order. They are replayed to the strategy

@@ -10,6 +10,7 @@ import (
 	"github.com/failshut/failshut/feeds/history"
 	"github.com/failshut/failshut/internal/config"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/strategy"
 )
@@ -25,6 +26,8 @@ type Source struct {
 	Symbols   []market.Symbol // empty selects all
 	Tick      market.Price    // of every symbol; 0 infers it. A node config file overrides it.
 	Lot       market.Qty      // like Tick
+	// Calendar is that of every symbol, in place of those in a node config file. It may be nil.
+	Calendar *calendar.Calendar
 }
 
 // Settings configures one run over the data.

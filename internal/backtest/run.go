@@ -60,6 +60,9 @@ func (d *Data) run(ctx context.Context, s Settings) (Result, error) {
 }
 
 func (d *Data) planFor(s *Settings) (*nodeplan.Plan, error) {
+	if s.Config != nil && d.source.Calendar != nil {
+		s.Config = s.Config.WithCalendar(d.source.Calendar)
+	}
 	switch {
 	case s.Config != nil && d.recording != nil:
 		return nodeplan.PaperFromFile(s.Config, d.format.Venue, s.Defs)
@@ -69,6 +72,9 @@ func (d *Data) planFor(s *Settings) (*nodeplan.Plan, error) {
 	plan, err := nodeplan.Unlimited(cmp.Or(d.format.Venue, historyVenue), d.Contracts, d.highest, s.Strategy, s.Defs)
 	if err != nil {
 		return nil, err
+	}
+	if d.source.Calendar != nil {
+		plan.SetCalendar(d.source.Calendar)
 	}
 	return plan, plan.Strategies[0].SetParams(s.Params, strategy.FromFlag, s.Defs)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/failshut/failshut/internal/cli/backtesting"
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/venues/sim"
 )
 
@@ -134,6 +135,7 @@ type backtestFlags struct {
 	sweep                    []string
 	symbols                  []string
 	from, until              string
+	calendar                 string
 	tick, lot                string
 	bars                     string
 	warmup                   []string
@@ -165,6 +167,7 @@ func (f *backtestFlags) register(cmd *cobra.Command, formats *history.Registry) 
 	flags.StringVar(&f.until, "until", "", "stop before this date or time")
 	flags.StringVar(&f.bars, "bars", "", "length of the bars that the strategy receives, such as 5m or 1d (default: the file's bars, or 1m)")
 	flags.StringArrayVar(&f.warmup, "warmup", nil, "file of earlier data that the strategy sees without trading (repeatable)")
+	flags.StringVar(&f.calendar, "calendar", "", "trading sessions of every symbol: XNYS, XLON, CMES, 24/7, 24/7:ZONE or a calendar file (default: always open)")
 	flags.StringVar(&f.tick, "tick", "", "price increment, if the one inferred from the data is wrong")
 	flags.StringVar(&f.lot, "lot", "", "quantity increment, if the one inferred from the data is wrong")
 	flags.Uint64Var(&f.seed, "seed", 0, seedUsage)
@@ -201,6 +204,11 @@ func (f *backtestFlags) source(files []string) (src backtest.Source, err error) 
 	}
 	if src.Reader, err = f.history.options(); err != nil {
 		return src, err
+	}
+	if f.calendar != "" {
+		if src.Calendar, err = calendar.Load(f.calendar); err != nil {
+			return src, fmt.Errorf("--calendar: %w", err)
+		}
 	}
 	f.recording.applyTo(&src.Reader)
 	if r := f.recording; r.format != "" || len(r.groups)+len(r.ports) > 0 {

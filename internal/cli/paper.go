@@ -19,7 +19,7 @@ import (
 )
 
 // sharedWithBacktest lists the flags that paper takes over from backtest.
-const sharedWithBacktest = "strategy params config cash borrow fee maker-fee taker-fee slippage latency bars warmup tick lot report trades equity"
+const sharedWithBacktest = "strategy params config cash borrow fee maker-fee taker-fee slippage latency bars calendar warmup tick lot report trades equity"
 
 type paperFlags struct {
 	feed    liveFeedFlags

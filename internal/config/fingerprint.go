@@ -30,7 +30,7 @@ var sharedOrderKeys = []string{"answer_after", "absent_needed", "absent_spacing"
 func (f *File) Fingerprint(known Strategies) (map[string]string, error) {
 	n, out := f.Node, map[string]string{}
 	addFingerprints(out, "risk", reflect.ValueOf(n.Risk))
-	addFingerprints(out, "instruments", reflect.ValueOf(n.Instruments))
+	addFingerprints(out, "instruments", reflect.ValueOf(n.comparedInstruments()))
 	for _, k := range fieldsOf(reflect.TypeFor[Orders]()) {
 		if slices.Contains(sharedOrderKeys, k.key) {
 			addFingerprints(out, join("orders", k.key), reflect.ValueOf(n.Orders).FieldByIndex(k.index))

@@ -107,6 +107,7 @@ func (f *File) read(d *decoder, src []byte, strategies Strategies) {
 		d.decodeAdapters(f)
 		d.fillOmitted(f.Node)
 		d.expandPaths(f)
+		d.loadCalendars(f.Node, d.dir)
 		d.checkNode(f, strategies)
 		d.selectLines(f.Node)
 	case KindVenue:

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
 )
 
 // Node is the contents of a node file. The struct tags are described at decoder.
@@ -167,6 +168,11 @@ type Listing struct {
 	// Most stop orders that the venue lets an account have open in the instrument. A backtest cannot
 	// load it from the venue. If the venue reports fewer, that applies.
 	MaxStops int `yaml:"max_stops" min:"1" opt:""`
+	// Trading [calendar](../guides/calendars.md): `XNYS`, `XLON`, `CMES`, `24/7`, `24/7:ZONE` or the
+	// path of a file. If omitted, the market is always open.
+	Calendar string `yaml:"calendar" opt:""`
+	// Sessions is the loaded Calendar, or nil.
+	Sessions *calendar.Calendar `yaml:"-"`
 }
 
 // Strategy is a strategy instance that trades one account at each of its venues.

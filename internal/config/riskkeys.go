@@ -186,7 +186,8 @@ type Locate struct {
 	Qty market.Qty `yaml:"qty" above:"0"`
 }
 
-// Loss defines the trading day for the daily loss and drawdown limits.
+// Loss defines the trading day for the daily loss and drawdown limits. If it is omitted and
+// instruments have a `calendar`, the day ends at their last close.
 type Loss struct {
 	// Start of the trading day, as HH:MM.
 	DayStarts string `yaml:"day_starts"`

@@ -43,7 +43,7 @@ type Venue struct {
 }
 
 // Calendar sets when the venue's trading day starts and its day orders expire. If omitted, the day
-// is that of `risk.controls.loss`.
+// ends at the close of the instruments' `calendar`, or without one is that of `risk.controls.loss`.
 type Calendar struct {
 	// Start of the trading day, as HH:MM.
 	DayStarts string `yaml:"day_starts"`

@@ -80,6 +80,7 @@ func (n *Node) startStrategy(b *supervision.StartContext, p nodeplan.StrategyPla
 
 		BarInterval: p.Bars.Interval, MidBars: p.Bars.Mid, Warmup: p.Bars.Warmup, WarmupUntil: p.Bars.WarmupUntil,
 	}
+	cfg.Calendars = p.Calendars
 	cfg.Ear = acker{n.backlogs[p.Name], b.Fence().Check}
 	if k := n.snapshotStores[p.Name]; k != nil {
 		k.use(n.snapshotIdentity(&p, user))

@@ -79,7 +79,9 @@ func Load(nameOrPath string) (*Calendar, error) {
 	}
 	f, err := os.Open(nameOrPath) //nolint:gosec // The user names the file.
 	if errors.Is(err, fs.ErrNotExist) && filepath.Ext(nameOrPath) == "" {
-		return Lookup(nameOrPath)
+		if _, err := Lookup(filepath.Base(nameOrPath)); err != nil {
+			return nil, err
+		}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read calendar: %w", err)

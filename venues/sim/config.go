@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
 	"github.com/failshut/failshut/orders"
 )
 
@@ -123,6 +124,9 @@ type Config struct {
 	// Calendar defines when day orders expire at the paper trading venue ([Paper]). The zero value
 	// means midnight UTC.
 	Calendar orders.Calendar `json:"-"`
+	// Calendars overrides Calendar for some instruments. Their day orders expire at the close of the
+	// current session, or outside a session at the close of the next.
+	Calendars map[market.Instrument]*calendar.Calendar `json:"-"`
 	// Admit, if not nil, runs the last check on a new order, such as a buying power check. It
 	// returns the reject text, or "" to accept the order. The limit argument is 0 for an order with
 	// no limit price. Admit must be deterministic.

@@ -39,10 +39,10 @@ type paperCore struct {
 	trades  uint64
 	history bool // market data comes from HistoryFeed
 
-	decided  market.Timestamp // when the request being processed was sent, or 0
-	expiry   market.Timestamp // time of the latest timer for day orders
-	finished []finishedOrder  // oldest first
-	inBar    barMatch         // reused for each bar
+	decided  market.Timestamp   // when the request being processed was sent, or 0
+	expiries []market.Timestamp // times of the pending timers for day orders
+	finished []finishedOrder    // oldest first
+	inBar    barMatch           // reused for each bar
 }
 
 // NewPaper returns a paper trading venue, which fills orders against recorded market data. cfg must
@@ -56,7 +56,7 @@ func NewPaper(cfg Config, latency time.Duration, out Outlets) (*Paper, error) {
 	}
 	c := &paperCore{latency: market.Timestamp(latency), bySym: map[market.Symbol]*recordedBook{}, arrival: map[SessionID]market.Timestamp{}}
 	c.exchangeState = *newExchangeState(cfg, c)
-	c.now, c.down, c.expiry = earliest, earliest, earliest
+	c.now, c.down = earliest, earliest
 	c.paper, c.noLedger = true, out.Ledger == nil && out.Line == nil
 	if c.cfg.Calendar.Zone == nil {
 		c.cfg.Calendar.Zone = time.UTC

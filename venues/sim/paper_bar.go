@@ -36,7 +36,7 @@ func (c *paperCore) matchBar(d *recordedBook, b feeds.Bar) {
 	m.begin(d, b)
 	for _, o := range m.orders {
 		if o.tif == market.Day && o.typ != market.Market && o.expires == 0 {
-			o.expires = c.dayEnd(b.Start)
+			o.expires = c.dayEnd(o, b.Start)
 		}
 	}
 	c.expireBy(b.Start)

@@ -217,8 +217,11 @@ func (c *paperCore) move(o *order, change func()) {
 	}
 }
 
-// dayEnd returns the last instant of the trading day that contains t.
-func (c *paperCore) dayEnd(t market.Timestamp) market.Timestamp {
+// dayEnd returns the last instant of the trading day of o's instrument that contains t.
+func (c *paperCore) dayEnd(o *order, t market.Timestamp) market.Timestamp {
+	if sessions := cmp.Or(c.cfg.Calendars[c.symbols[o.sym].c.Instrument], c.cfg.Calendar.Sessions); sessions != nil {
+		return market.StampOf(sessions.Next(t.Time()).Close) - 1
+	}
 	const intoNextDay = int64(36 * time.Hour) // days have 23 to 25 hours
 	return market.Timestamp(c.cfg.Calendar.Begun(c.cfg.Calendar.Begun(int64(t))+intoNextDay)) - 1
 }
@@ -226,15 +229,18 @@ func (c *paperCore) dayEnd(t market.Timestamp) market.Timestamp {
 // scheduleExpiry makes o expire in the last instant of the current day. The client then knows the
 // outcome when its own day changes, and does not have to ask.
 func (c *paperCore) scheduleExpiry(o *order) {
-	if c.expiry < c.now {
-		c.expiry = c.dayEnd(c.now)
-		c.timers.add(c.expiry, c.expireDayOrders)
+	if len(c.expiries) == 1 && c.expiries[0] >= c.now && len(c.cfg.Calendars) == 0 {
+		o.expires = c.expiries[0]
+		return
 	}
-	o.expires = c.expiry
+	if o.expires = c.dayEnd(o, c.now); !slices.Contains(c.expiries, o.expires) {
+		c.expiries = append(c.expiries, o.expires)
+		c.timers.add(o.expires, c.expireDayOrders)
+	}
 }
 
 func (c *paperCore) expireDayOrders() {
-	c.expiry = earliest
+	c.expiries = slices.DeleteFunc(c.expiries, func(at market.Timestamp) bool { return at <= c.now })
 	for _, a := range c.accounts {
 		for _, o := range slices.Clone(a.open) {
 			if o.expires != 0 && o.expires <= c.now && c.books[o.sym].kind != barData {

@@ -21,6 +21,7 @@ type Plan struct {
 	Node        string
 	Group       string // journal group
 	Contracts   []market.Contract
+	Calendars   Calendars
 	Risk        risk.Config
 	Venues      []*VenuePlan // in configuration order; never empty
 	Feeds       []FeedPlan   // the live feeds; empty in a backtest
@@ -72,6 +73,7 @@ type StrategyPlan struct {
 	Params    config.Raw      // overrides of the default parameters
 	From      strategy.Origin // source of Params
 	Bars      Bars
+	Calendars Calendars // shared with the Plan
 }
 
 // FromFile returns the plan for a validated node config file. It includes the accounts for which
@@ -97,7 +99,8 @@ func FromFile(f *config.File, defs strategy.Defs) (*Plan, error) {
 	p.Cluster, p.TripResend, p.SignalQueue = n.Cluster.Name, n.Risk.Trip.Resend, n.Signals.Queue
 	p.NearLimit, p.BreakAfter = n.Risk.NearLimit, n.Risk.Controls.Break.CloseAfter
 	p.SelfTrade = map[string]orders.SelfTrade{"cancel_old": orders.CancelOld, "cancel_both": orders.CancelBoth}[n.Risk.Controls.SelfTrade]
-	days, err := calendarOf(n.Risk.Controls.Loss)
+	p.Calendars = calendarsOf(n, contracts)
+	days, err := lossDays(n)
 	if err != nil {
 		return nil, err
 	}
@@ -118,6 +121,7 @@ func FromFile(f *config.File, defs strategy.Defs) (*Plan, error) {
 			continue
 		}
 		plan := strategyPlan(f, s, index, defs)
+		plan.Calendars = p.Calendars
 		if err := plan.setBarKeys(s, filepath.Dir(f.Name)); err != nil {
 			return nil, &KeyError{Key: fmt.Sprintf("strategies[%d]", i), Err: err}
 		}

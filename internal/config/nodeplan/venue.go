@@ -21,6 +21,7 @@ type VenuePlan struct {
 	Rate               config.Rate     // the venue's message rate limits; zero means unlimited
 	Fees               market.Fees     // estimates the fees that the venue does not report
 	Calendar           orders.Calendar // trading days
+	FixedDay           bool            // Calendar is set explicitly, and overrides the instruments' calendars
 	Driver             venues.Options  // nil for a native venue
 	Traits             venues.Traits   // of Driver
 
@@ -65,11 +66,13 @@ func (p *Plan) addVenues(n *config.Node, days orders.Calendar) error {
 			Venue: v.Name, Kind: v.Kind, Rules: rulesOf(v, n.Instruments), CancelOnDisconnect: v.Session.CancelOnDisconnect,
 			Link: v.Session, Dialect: v.Dialect, Rate: v.Rate, Fees: market.Fees(v.Fees), Calendar: days, Driver: v.Driver, Traits: v.Traits(),
 		}
-		if v.Calendar != (config.Calendar{}) {
+		if plan.FixedDay = v.Calendar != (config.Calendar{}); plan.FixedDay {
 			var err error
 			if plan.Calendar, err = calendarOf(config.Loss(v.Calendar)); err != nil {
 				return err
 			}
+		} else if all := calendarsAt(n, v.Name); all != nil {
+			plan.Calendar = sessionDays(all...)
 		}
 		p.Venues = append(p.Venues, plan)
 		for _, a := range v.Accounts {

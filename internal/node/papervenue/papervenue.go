@@ -31,6 +31,9 @@ func Config(plan *nodeplan.Plan, v *nodeplan.VenuePlan, seed uint64) sim.Config 
 	cfg := sim.DefaultPaperConfig()
 	cfg.Venue, cfg.Seed, cfg.Calendar, cfg.Fees = v.Venue, seed, v.Calendar, v.Fees
 	cfg.Dedupe, cfg.MaxOpenPerAccount = sim.DedupeStrict, max(cfg.MaxOpenPerAccount, plan.Risk.MaxOrders)
+	if !v.FixedDay {
+		cfg.Calendars = plan.Calendars
+	}
 	for _, c := range plan.ContractsAt(v.Venue) {
 		cfg.Listings = append(cfg.Listings, sim.Listing{
 			Contract: c, MinNotional: v.Rules.Terms[c.Instrument.Symbol()].MinValue, WholeShorts: v.Traits.WholeShorts,

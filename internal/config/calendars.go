@@ -1,0 +1,102 @@
+package config
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/market/calendar"
+)
+
+const lossKey = "risk.controls.loss"
+
+var withCalendar = &condition{"without instruments[].calendar", func(_ *decoder, n *Node, _ int) bool {
+	return slices.ContainsFunc(n.Instruments, func(l Listing) bool { return l.Calendar != "" })
+}}
+
+// loadCalendars sets the Sessions of each instrument that names a calendar. Files are relative to dir.
+func (d *decoder) loadCalendars(n *Node, dir string) {
+	loaded := map[string]*calendar.Calendar{}
+	for i := range n.Instruments {
+		l := &n.Instruments[i]
+		c, seen := loaded[l.Calendar]
+		if l.Calendar != "" && !seen {
+			c = d.loadCalendar(fmt.Sprintf("instruments[%d].calendar", i), dir, l.Calendar)
+			loaded[l.Calendar] = c
+		}
+		l.Sessions = c
+	}
+	if len(loaded) > 0 && !d.given(lossKey) {
+		n.Risk.Controls.Loss = Loss{}
+		d.fromPreset = slices.DeleteFunc(d.fromPreset, func(key string) bool { return key == lossKey })
+	}
+}
+
+func (d *decoder) loadCalendar(key, dir, name string) *calendar.Calendar {
+	path := name
+	if !calendar.IsName(name) {
+		if d.expandPath(key, dir, &path); !filepath.IsAbs(path) {
+			path = filepath.Join(dir, path)
+		}
+	}
+	c, err := calendar.Load(path)
+	if err != nil {
+		d.errorf(key, "%s: %v", key, err)
+	}
+	return c
+}
+
+// WithCalendar returns a copy of f in which every instrument has the calendar c.
+func (f *File) WithCalendar(c *calendar.Calendar) *File {
+	out, n := *f, *f.Node
+	n.Instruments = slices.Clone(n.Instruments)
+	for i := range n.Instruments {
+		n.Instruments[i].Calendar, n.Instruments[i].Sessions = c.String(), c
+	}
+	if !f.source.given(lossKey) {
+		n.Risk.Controls.Loss = Loss{}
+	}
+	out.Node = &n
+	return &out
+}
+
+// Calendars returns the distinct calendars of the instruments that keep selects. An instrument
+// without one adds nil, which is always open.
+func (n *Node) Calendars(keep func(Listing) bool) (out []*calendar.Calendar) {
+	for _, l := range n.Instruments {
+		if keep(l) && !slices.Contains(out, l.Sessions) {
+			out = append(out, l.Sessions)
+		}
+	}
+	return out
+}
+
+// comparedInstruments returns the instruments as the nodes of a cluster compare them: a built-in
+// calendar by its standard name, and a file by its sessions, because paths are local to a node.
+func (n *Node) comparedInstruments() []Listing {
+	out, names := slices.Clone(n.Instruments), map[*calendar.Calendar]string{}
+	for i, l := range out {
+		if l.Sessions == nil {
+			continue
+		}
+		if names[l.Sessions] == "" {
+			names[l.Sessions] = identity(l.Sessions)
+		}
+		out[i].Calendar = names[l.Sessions]
+	}
+	return out
+}
+
+func identity(c *calendar.Calendar) string {
+	if calendar.IsName(c.String()) {
+		return c.String()
+	}
+	sum := sha256.New()
+	from := time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC)
+	for _, s := range c.Sessions(from, from.AddDate(40, 0, 0)) {
+		_, _ = fmt.Fprintln(sum, s.Open.Unix(), s.BreakStart.Unix(), s.BreakEnd.Unix(), s.Close.Unix())
+	}
+	return fmt.Sprintf("file %x", sum.Sum(nil)[:8])
+}

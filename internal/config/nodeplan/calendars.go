@@ -1,0 +1,85 @@
+package nodeplan
+
+import (
+	"slices"
+	"time"
+
+	"github.com/failshut/failshut/internal/config"
+	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
+	"github.com/failshut/failshut/orders"
+)
+
+// Calendars holds the calendar of each instrument that has one.
+type Calendars = map[market.Instrument]*calendar.Calendar
+
+// calendarsOf returns nil if no instrument has a calendar. contracts are those of n.Instruments.
+func calendarsOf(n *config.Node, contracts []market.Contract) (out Calendars) {
+	for i, l := range n.Instruments {
+		if l.Sessions == nil {
+			continue
+		}
+		if out == nil {
+			out = Calendars{}
+		}
+		out[contracts[i].Instrument] = l.Sessions
+	}
+	return out
+}
+
+// sessionDays returns trading days that end at the last close of each date, so that they do not
+// turn while one of the markets is in that date's session. A weekend or a holiday belongs to the
+// next session.
+func sessionDays(calendars ...*calendar.Calendar) orders.Calendar {
+	all := calendar.Union(calendars...)
+	return orders.Calendar{Zone: all.Location(), Sessions: all}
+}
+
+// lossDays returns the days of the loss limits. They are the same on every node of a cluster.
+func lossDays(n *config.Node) (orders.Calendar, error) {
+	all := n.Calendars(func(config.Listing) bool { return true })
+	if n.Risk.Controls.Loss.DayStarts == "" && slices.ContainsFunc(all, func(c *calendar.Calendar) bool { return c != nil }) {
+		return sessionDays(all...), nil
+	}
+	return calendarOf(n.Risk.Controls.Loss)
+}
+
+// calendarsAt returns the distinct calendars of a venue's instruments, or nil unless each has one.
+func calendarsAt(n *config.Node, v market.Venue) []*calendar.Calendar {
+	all := n.Calendars(func(l config.Listing) bool { return l.Venue == v })
+	if slices.Contains(all, nil) {
+		return nil
+	}
+	return all
+}
+
+// SetCalendar gives every instrument of a plan without a config file the calendar c.
+func (p *Plan) SetCalendar(c *calendar.Calendar) {
+	p.Calendars = make(Calendars, len(p.Contracts))
+	for _, k := range p.Contracts {
+		p.Calendars[k.Instrument] = c
+	}
+	for i := range p.Strategies {
+		p.Strategies[i].Calendars = p.Calendars
+	}
+	days := sessionDays(c)
+	days.Civil = true // a paper venue reports each expiry
+	p.Risk.Controls.Day = days.Begun
+	for _, v := range p.Venues {
+		v.Calendar = days
+	}
+}
+
+// CalendarWarnings returns a sentence for each calendar that does not know all of from..until.
+func (p *Plan) CalendarWarnings(from, until time.Time) (out []string) {
+	seen := map[*calendar.Calendar]bool{}
+	for _, k := range p.Contracts {
+		if c := p.Calendars[k.Instrument]; !seen[c] {
+			seen[c] = true
+			if text := c.Warning(from, until); text != "" {
+				out = append(out, text)
+			}
+		}
+	}
+	return out
+}
