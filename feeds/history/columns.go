@@ -32,7 +32,10 @@ const (
 	colSide
 	colBuyerMaker
 	colID
-	colClock // a time of day next to a date; has no name of its own
+	colDividend
+	colSplit
+	colAdjusted // the adjusted close, beside the close
+	colClock    // a time of day next to a date; has no name of its own
 	numRoles
 )
 
@@ -61,6 +64,9 @@ var roleNames = [numRoles][]string{
 	colSide:       strings.Fields("side takerside aggressor aggressorside"),
 	colBuyerMaker: strings.Fields("buyer_maker isbuyermaker"),
 	colID:         strings.Fields("id tradeid aggtradeid trdmatchid"),
+	colDividend:   strings.Fields("dividend dividends dividendamount exdividend divcash cashdividend"),
+	colSplit:      strings.Fields("split splits stocksplits stocksplit splitratio splitcoefficient splitfactor"),
+	colAdjusted:   {"adjusted"},
 }
 
 // ranked is the role of a column name, and its position among the names of that role.
@@ -345,6 +351,7 @@ func newLayout(format string, header []string, first [][]byte, pairs map[role]st
 	if kind == Trades && isBookUpdates(header) {
 		return nil, errBookUpdates
 	}
+	c.resolveActions(kind, header, pairs)
 	width := max(min(len(header), len(first)), slices.Max(c[:])+1)
 	return &layout{format: cmp.Or(format, vendorOf(header)), kind: kind, header: header, groups: []group{{columns: c}}, width: width}, nil
 }

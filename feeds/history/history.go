@@ -62,6 +62,9 @@ type Summary struct {
 	LongestGaps []Gap            // at most five, longest first
 	Notices     []string         // what was rounded, skipped or assumed
 	Zone        *time.Location   // the Series.Zone of all symbols, or UTC if they disagree
+	// Actions holds the splits and dividends, in order of Action.Time. The rows are not adjusted for
+	// them, except through Options.Adjusted.
+	Actions []Action
 
 	files []*file
 }

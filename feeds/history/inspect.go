@@ -107,7 +107,8 @@ func summarize(ctx context.Context, files []*file, visit func(*Row)) (Summary, e
 		}
 	}
 	s.setZones(tallies)
-	return s, nil
+	err = s.setActions(tallies, files[0].options.Actions)
+	return s, err
 }
 
 func combine[T ~string](sofar, next T) T {
@@ -149,7 +150,9 @@ type tally struct {
 	firstOffset, lastOffset int32
 	gaps, weekends          gapList
 	zone                    zoneTally
-	saturdays               bool // the symbol trades at weekends
+	actions                 actionTally
+	file                    *file // of the first row
+	saturdays               bool  // the symbol trades at weekends
 }
 
 // cent is the largest tick that is inferred.
@@ -163,6 +166,7 @@ func newTally(c *cursor) tally {
 	return tally{
 		Series: Series{Symbol: c.Symbol, Venue: c.file.venue, Kind: c.Kind, Start: start, End: start, Tick: cent, Lot: market.Unit},
 		first:  c.stamp, last: c.stamp, firstOffset: c.offset, lastOffset: c.offset,
+		file: c.file, actions: actionTally{pending: c.file.options.Actions.of(c.Symbol, c.Series == 0)},
 		zone: zoneTally{named: c.file.options.Timezone, spans: []offsetSpan{{c.stamp, c.stamp, c.offset}}},
 	}
 }
@@ -170,6 +174,7 @@ func newTally(c *cursor) tally {
 // add reports whether the sum of the volumes still fits.
 func (t *tally) add(c *cursor) (fits bool) {
 	t.Rows++
+	t.actions.add(c)
 	if c.Kind != t.Kind {
 		t.Kind = mixed
 	}

@@ -34,6 +34,11 @@ type Options struct {
 	Interval time.Duration
 	// BarTime says whether a bar's time marks its "start", the default, or its "end" (--bar-time).
 	BarTime string
+	// Adjusted scales the prices of each bar by its adjusted close over its close, in files that have
+	// both (--adjusted).
+	Adjusted bool
+	// Actions holds splits and dividends besides those in the files' columns (--actions). It may be nil.
+	Actions *ActionList
 	// Format is the name of the files' format in Formats (--format). It must not be a recording.
 	Format string
 	// Formats holds the formats that can be read. If it is nil, they are the built-in ones.

@@ -22,6 +22,8 @@ type record struct {
 	line   int64
 	symbol int32 // index in pass.symbols
 	offset int32 // of the stamp, in seconds east of UTC
+
+	actions rowActions
 }
 
 // saturate converts a size, to feeds.SaturatedQty if it is too large.

@@ -298,6 +298,7 @@ func (t *tableSource) decodeBar(g *group, r *record) {
 		r.Low = t.price(g, colLow)
 	}
 	r.volume = t.size(g, colVolume)
+	t.decodeActions(g, r)
 }
 
 func (t *tableSource) decodeTrade(g *group, r *record) {

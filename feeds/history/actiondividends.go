@@ -1,0 +1,114 @@
+package history
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/failshut/failshut/market"
+)
+
+// dividendEvidence is what the files of one layout show about their adjustment. One ex-date says
+// little, because a dividend is about as large as an ordinary gap between two days.
+type dividendEvidence struct {
+	score    float64 // logarithm of the odds that the prices fall by the dividends
+	count    int
+	flat     bool // they are adjusted for splits
+	subCents bool // some have more than two decimals, as adjusted prices do
+}
+
+// Limits of dividendEvidence. One ex-date adds at most maxScore to the score, or takes it away.
+const (
+	maxScore   = 2
+	clearScore = 5
+	minExDates = 8
+)
+
+// vendor identifies the layout of the symbol's prices.
+func (y *symbolActions) vendor() string { return fmt.Sprint(y.file.format, y.file.columns) }
+
+// weighDividends converts the dividends to the shares of the prices, and adds them to the evidence.
+func (y *symbolActions) weighDividends(pools map[string]*dividendEvidence) {
+	e := pools[y.vendor()]
+	if e == nil {
+		e = &dividendEvidence{}
+		pools[y.vendor()] = e
+	}
+	e.flat, e.subCents = e.flat || y.flat, e.subCents || y.series.Tick < cent
+	for n := range y.placed {
+		a := &y.placed[n]
+		if a.dividend == 0 || a.status != "" {
+			continue
+		}
+		if a.from != nil {
+			y.convert(a, y.placed[n+1:])
+		}
+		if a.before > 0 && !a.inside && !y.hasSplit(a.time) {
+			yield, fall := float64(a.dividend)/float64(a.before), 1-1/a.fall()
+			e.score += max(-maxScore, min(maxScore, yield*(fall-yield/2)/(a.noise*a.noise)))
+			e.count++
+		}
+	}
+}
+
+// convert restates a dividend from a file of actions for the shares that the prices refer to. Yahoo
+// states both for today's shares, and other sources state what was paid.
+func (y *symbolActions) convert(a *placedAction, later []placedAction) {
+	amount := a.dividend
+	for _, s := range later {
+		if s.split == 0 || s.status == ActionDuplicate {
+			continue
+		}
+		var by market.CorporateAction
+		switch adjusted := s.status == ActionInPrices; {
+		case adjusted && !a.from.yahoo:
+			by.NewShares, by.OldShares = sharesOf(s.split)
+		case !adjusted && a.from.yahoo:
+			by.OldShares, by.NewShares = sharesOf(s.split)
+		}
+		amount = max(1, by.Price(amount))
+	}
+	if a.adjustedStep > 1 && !y.hasSplit(a.time) { // the adjusted close gives the amount
+		if implied := float64(a.before) * (1 - 1/a.adjustedStep); distance(float64(a.dividend), implied) < distance(float64(amount), implied) {
+			return
+		}
+	}
+	if amount != a.dividend {
+		a.dividend, a.note = amount, "the amounts were converted for later splits, to match the prices"
+	}
+}
+
+// judgeDividends marks the dividends that the prices already include.
+func (y *symbolActions) judgeDividends(e *dividendEvidence) {
+	status, note := y.dividendVerdict(e)
+	everyDay := y.paid > minExDates && y.paid > y.series.Rows*9/10
+	for n := range y.placed {
+		switch a := &y.placed[n]; {
+		case a.dividend == 0 || a.status != "":
+		case everyDay && a.from == nil && status == "":
+			a.status, a.note = ActionConflict, "nearly every row has one, so the column is not the amount paid; set --columns dividend=-"
+		case note != "":
+			a.status, a.note = status, note
+		}
+	}
+}
+
+// dividendVerdict returns ActionInPrices and the reason, or no status and perhaps a doubt.
+func (y *symbolActions) dividendVerdict(e *dividendEvidence) (ActionStatus, string) {
+	f := y.file
+	_, hasAdjusted := f.columns["adjusted"]
+	chosen := !slices.Contains([]string{"", "-"}, f.columnSpec().pairs[colDividend])
+	switch layout := f.adjustment(); {
+	case layout == forAll:
+		return ActionInPrices, noteAdjustedClose
+	case hasAdjusted || y.raw || chosen || e.score >= clearScore:
+		return "", ""
+	case layout == forAllUnlessNo:
+		return ActionInPrices, "yfinance has adjusted the prices for them, as the file has no Adj Close; download with auto_adjust=False to receive them in cash"
+	case e.count < minExDates || math.Abs(e.score) < clearScore:
+		return "", ""
+	case e.flat || e.subCents:
+		return ActionInPrices, "the prices do not fall on the ex-dates, so they are already adjusted for dividends"
+	}
+	return "", "the prices do not fall on the ex-dates; if they are already adjusted, the dividends count twice"
+}
