@@ -1,6 +1,7 @@
 package strategy
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/failshut/failshut/market"
@@ -12,11 +13,10 @@ type blotter struct {
 	held   map[market.Instrument]*holding
 	factor func(market.Instrument) market.Factor
 	live   map[Decision]*Working
-	byAge  []Decision // keys of live, oldest first
+	open   openOrders // the entries of live, by age and by instrument
 	// restored are orders of an earlier incarnation that no goal has adopted, oldest first.
 	restored []Decision
 	refused  map[Decision]bool // UNKNOWN orders whose cancel was rejected
-	spare    []*Working        // entries of ended orders, for reuse
 
 	recentOf market.Instrument // of the latest call of position
 	recent   *holding          // held[recentOf]
@@ -52,35 +52,29 @@ func (b *blotter) add(w Working) bool {
 	if _, known := b.live[w.Decision]; known {
 		return false
 	}
-	kept := b.make()
-	*kept = w
-	b.live[w.Decision] = kept
-	b.byAge = append(b.byAge, w.Decision)
+	b.live[w.Decision] = b.open.add(&w)
 	return true
 }
 
-// make allocates an entry, reusing that of an ended order if possible.
-func (b *blotter) make() *Working {
-	n := len(b.spare)
-	if n == 0 {
-		return new(Working)
+// in returns the open orders in i, oldest first. The slice is valid until an order is added or removed.
+func (b *blotter) in(i market.Instrument) []*openOrder { return b.open.byInstrument[i] }
+
+// all yields the open orders, oldest first. None may be removed meanwhile.
+func (b *blotter) all() iter.Seq[*Working] {
+	return func(yield func(*Working) bool) {
+		for o := b.open.oldest; o != nil && yield(&o.Working); {
+			o = o.newer
+		}
 	}
-	w := b.spare[n-1]
-	b.spare = b.spare[:n-1]
-	return w
 }
 
 // remove deletes an order, invalidating any pointers to its entry.
 func (b *blotter) remove(d Decision) {
 	if w := b.live[d]; w != nil {
-		*w = Working{}
-		b.spare = append(b.spare, w)
+		b.open.remove(w)
 	}
 	delete(b.live, d)
 	delete(b.refused, d)
-	if i := slices.Index(b.byAge, d); i >= 0 {
-		b.byAge = slices.Delete(b.byAge, i, i+1)
-	}
 }
 
 func (b *blotter) of(i market.Instrument) *holding {
@@ -126,10 +120,8 @@ func (b *blotter) positions() []Position {
 
 func (b *blotter) working(i market.Instrument) []Working {
 	var out []Working
-	for _, d := range b.byAge {
-		if w := b.live[d]; w.Instrument == i {
-			out = append(out, *w)
-		}
+	for _, w := range b.in(i) {
+		out = append(out, w.Working)
 	}
 	return out
 }
@@ -139,12 +131,7 @@ func (b *blotter) uncertain(i market.Instrument) bool {
 	if a := b.held[i]; a != nil && a.broken != nil {
 		return true
 	}
-	for _, d := range b.byAge {
-		if w := b.live[d]; w.Instrument == i && w.Unknown {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(b.in(i), func(w *openOrder) bool { return w.Unknown })
 }
 
 // apply processes an order event. It returns the event's fill, if any, and whether the order ended.

@@ -197,9 +197,9 @@ func (s *shell) exitView(b *bracket, held, claimed market.Qty) exitView {
 	v.staleLevel = v.onBars && b.levels.StopLoss != 0 && b.carried != b.levels.TakeProfit
 	goal := s.goalsOf(i)[0]
 	var others, target market.Qty // open quantity on the side of the exits
-	for _, d := range s.blotter.byAge {
-		switch w := s.blotter.live[d]; {
-		case w.Instrument != i || w.Side != b.side || d == b.order:
+	for _, w := range s.blotter.in(i) {
+		switch d := w.Decision; {
+		case w.Side != b.side || d == b.order:
 		case goal != nil && goal.hasOrder && goal.order == d:
 			target += w.Leaves
 		default:

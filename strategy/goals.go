@@ -111,9 +111,9 @@ func (s *shell) goalFor(key goalKey, first func() goal) *goalState {
 // adopt assigns an order left working by an earlier incarnation to a new goal, so that the goal
 // does not place a second one. Any further matching orders are cancelled.
 func (s *shell) adopt(a *goalState) {
-	for _, d := range slices.Clone(s.blotter.restored) {
-		w := s.blotter.live[d]
-		if w == nil || w.Closing || w.StopPrice != 0 || w.Instrument != a.key.instrument || (a.key.side != 0 && w.Side != a.key.side) {
+	for _, w := range s.blotter.in(a.key.instrument) {
+		d := w.Decision
+		if w.Closing || w.StopPrice != 0 || (a.key.side != 0 && w.Side != a.key.side) || !slices.Contains(s.blotter.restored, d) {
 			continue // the goal waits for a closing order to end
 		}
 		s.blotter.restored = slices.DeleteFunc(s.blotter.restored, func(x Decision) bool { return x == d })
@@ -371,10 +371,9 @@ func (s *shell) holdReason(a *goalState, q feeds.Quote, known bool, mode risk.Mo
 // waits for either side, because a late fill changes the position. Rest waits only for its own
 // side.
 func (s *shell) closing(a *goalState) bool {
-	for _, d := range s.blotter.byAge {
-		w := s.blotter.live[d]
-		own := a.hasOrder && a.order == d
-		if w.Instrument == a.key.instrument && w.Closing && !own && (a.key.side == 0 || a.key.side == w.Side) {
+	for _, w := range s.blotter.in(a.key.instrument) {
+		own := a.hasOrder && a.order == w.Decision
+		if w.Closing && !own && (a.key.side == 0 || a.key.side == w.Side) {
 			return true
 		}
 	}

@@ -55,9 +55,9 @@ func (s *shell) identify(a *risk.Amends) {
 		return
 	}
 	a.Of = risk.Cause{}
-	for _, d := range s.blotter.byAge {
-		if s.blotter.live[d].Order == a.Order {
-			a.Of = d.cause
+	for w := range s.blotter.all() {
+		if w.Order == a.Order {
+			a.Of = w.Decision.cause
 		}
 	}
 }
@@ -86,9 +86,8 @@ func (s *shell) amendRest(c *Context, a *goalState, m move) {
 
 // crossesOwn reports whether w, moved to price, could trade with another order of the strategy.
 func (s *shell) crossesOwn(w *Working, price market.Price) bool {
-	return slices.ContainsFunc(s.blotter.byAge, func(d Decision) bool {
-		o := s.blotter.live[d]
-		return o.Instrument == w.Instrument && o.Side != w.Side && o.StopPrice == 0 && atOrPast(w.Side, price, o.Price)
+	return slices.ContainsFunc(s.blotter.in(w.Instrument), func(o *openOrder) bool {
+		return o.Side != w.Side && o.StopPrice == 0 && atOrPast(w.Side, price, o.Price)
 	})
 }
 

@@ -292,8 +292,8 @@ func (s *shell) cancelAll() {
 	if err := s.cfg.Desk.CancelAll(s.cfg.Name); err != nil {
 		s.log.Error("failed to submit cancel-all request", "err", err)
 	}
-	for _, d := range s.blotter.byAge {
-		w := s.blotter.live[d]
+	for w := range s.blotter.all() {
+		d := w.Decision
 		s.markClosing(w)
 		if w.Order != "" {
 			continue

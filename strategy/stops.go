@@ -59,9 +59,8 @@ func (s *shell) liftsStops(e *effect) bool {
 		return false
 	}
 	adds := sideOf(held) == in.Side
-	inTheWay := slices.ContainsFunc(s.blotter.byAge, func(d Decision) bool {
-		w := s.blotter.live[d]
-		return w.Instrument == i && s.protects(w) && (adds || s.bracketWithExit(i, d) == nil)
+	inTheWay := slices.ContainsFunc(s.blotter.in(i), func(w *openOrder) bool {
+		return s.protects(&w.Working) && (adds || s.bracketWithExit(i, w.Decision) == nil)
 	})
 	switch {
 	case !inTheWay || !s.mayLiftStops(i, in.Side):
@@ -103,10 +102,7 @@ func (s *shell) protects(w *Working) bool {
 
 // hasOrders reports whether the strategy has an open order in i on side.
 func (s *shell) hasOrders(i market.Instrument, side market.Side) bool {
-	return slices.ContainsFunc(s.blotter.byAge, func(d Decision) bool {
-		w := s.blotter.live[d]
-		return w.Instrument == i && w.Side == side
-	})
+	return slices.ContainsFunc(s.blotter.in(i), func(w *openOrder) bool { return w.Side == side })
 }
 
 // spares reports whether a cancel from the current handler leaves w open. Without that, a restart
@@ -120,12 +116,12 @@ func (c *Context) spares(w *Working) bool {
 // nothing and returns false.
 func (c *Context) cancelUnspared() bool {
 	s := c.s
-	if !slices.ContainsFunc(s.blotter.byAge, func(d Decision) bool { return c.spares(s.blotter.live[d]) }) {
+	if c.trading() || !slices.ContainsFunc(slices.Collect(s.blotter.all()), c.spares) {
 		return false
 	}
-	for _, d := range s.blotter.byAge {
-		if !c.spares(s.blotter.live[d]) {
-			s.cancel(d)
+	for w := range s.blotter.all() {
+		if !c.spares(w) {
+			s.cancel(w.Decision)
 		}
 	}
 	return true
