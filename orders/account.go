@@ -47,6 +47,9 @@ type AccountConfig struct {
 	// LogonTimeout is the logon timeout that the venue session ([Line]) applies itself. The Account
 	// abandons a logon 5 s after that timeout, but always waits at least 10 s.
 	LogonTimeout time.Duration
+	// Instruments is the number of instruments that the account can trade, or 0. The order manager's
+	// mailbox has room for reports in all of them at once.
+	Instruments int
 }
 
 // Account runs one venue account as supervised actors: the venue session, the order manager and the
@@ -164,7 +167,7 @@ func (a *Account) StartOwner(ctx context.Context, b *supervision.StartContext) e
 	}
 	a.publish(b.Epoch(), d)
 	a.publishBlotter(b.Epoch(), d)
-	if _, err := supervision.Spawn(b, &managerActor{account: a, manager: d, barrier: before}, actors.WithBox(managerMailbox()), actors.WithLane(LaneOf), actors.WithKey(sameCancel)); err != nil {
+	if _, err := supervision.Spawn(b, &managerActor{account: a, manager: d, barrier: before}, actors.WithBox(managerMailbox(a.cfg.Instruments)), actors.WithLane(LaneOf), actors.WithKey(sameCancel)); err != nil {
 		return err
 	}
 	to := actors.Follow[Message](b.System(), b.Path())

@@ -36,10 +36,10 @@ func (committed) orderMessage() {}
 // managerMailbox ranks cancels above venue reports, and reports above new orders. A full lane
 // rejects the message instead of blocking; a venue session then logs on again and requests a
 // resend.
-func managerMailbox() mailbox.Config {
+func managerMailbox(instruments int) mailbox.Config {
 	return mailbox.Config{Class: "orders", Lanes: [4]mailbox.LaneConfig{
 		{Cap: 4096, Policy: mailbox.Reject},
-		{Cap: 8192, Policy: mailbox.Reject},
+		{Cap: max(8192, 2*instruments), Policy: mailbox.Reject},
 		{Cap: 1024, Policy: mailbox.Reject},
 		{},
 	}}

@@ -42,6 +42,7 @@ type Gate struct {
 	inSync    atomic.Pointer[setInSync] // the latest request of ProposeInSync
 	withheld  atomic.Int32              // number of quarantined reports; closes the gate while above 0
 	activity  activity
+	shown     accountUsage
 	pnl       pnlState
 	parents   map[parentKey]parentOrder // parent orders that are being executed as child orders
 	inputs    checkInputs               // inputs of the current check

@@ -103,6 +103,9 @@ func (g *Gate) hold(n int32, qty market.Qty, at market.Price, doubt bool) {
 	case !wanted && s.live:
 		g.open--
 	}
+	if g.shown.read.Load() {
+		g.showUsage()
+	}
 	if s.unknown != doubt {
 		s.unknown = doubt
 		if doubt {

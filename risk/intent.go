@@ -47,6 +47,10 @@ type Intent struct {
 	// way of this order. They are placed again afterwards. The strategy runtime sets it, and the gate
 	// ignores it.
 	LiftStops bool
+	// Trim lets the paper trading venue fill only the part of the order that the cash can pay for,
+	// instead of rejecting it. The strategy runtime sets it on orders that are sized by weight, and
+	// the gate ignores it.
+	Trim bool
 	// Exemption is set on an operator's order that closes a position. It has an effect only on a new
 	// order with ReduceOnly set.
 	Exemption *Exemption

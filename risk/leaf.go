@@ -100,6 +100,7 @@ type trader struct {
 	sum exposure
 	schedules
 	fills, rejects windowCounter
+	shown          traderUsage
 	first          *leaf
 	scopes         [levelCount]Scope // firm, account and strategy; never changed
 }

@@ -118,6 +118,7 @@ func (g *Gate) holds(l *leaf) {
 func (g *Gate) Watch(now Reading) { g.watch(now, nil) }
 
 func (g *Gate) watch(now Reading, stops []OpenStop) {
+	g.showUsage()
 	v := g.view.Load()
 	r := &g.pnl
 	worth, known, err := g.revalue()

@@ -150,6 +150,10 @@ func (g *Gate) sent(v *view, r *rule, l *leaf, replace bool, now int64) {
 		l.trader.of(replace).take(r.paces.of(replace), now)
 	}
 	g.activity.messages.add(now, 1)
+	if g.shown.read.Load() {
+		g.showUsage()
+		l.trader.shown.submit.Store(int64(l.trader.submit))
+	}
 }
 
 // Count records a fill, rejection or other order activity, for the order-to-trade ratio and runaway
@@ -171,11 +175,12 @@ func (g *Gate) Count(d Deed, strategy string, now Reading) {
 	if by == nil || v == nil {
 		return
 	}
-	counted, most, why := &by.fills, v.repeatFills, CodeRepeatExecution
+	counted, shown, most, why := &by.fills, &by.shown.fills, v.repeatFills, CodeRepeatExecution
 	if d == Rejected {
-		counted, most, why = &by.rejects, v.repeatRejects, CodeRepeatReject
+		counted, shown, most, why = &by.rejects, &by.shown.rejects, v.repeatRejects, CodeRepeatReject
 	}
 	counted.add(now.Mono, 1)
+	shown.store(counted)
 	if n := counted.count(now.Mono); n > most {
 		k := Scope{string(g.account), strategyPart(strategy), All}
 		g.engine.tripBy(why, k, CancelOnly, text(n)+" within "+g.engine.cfg.Controls.RepeatWindow.String()+", limit "+text(most), now)

@@ -35,7 +35,7 @@
 //   - Limits: limits.go, limitcache.go, limitrows.go, limitgroup.go, usage.go.
 //   - Pre-trade checks: gate.go, bounds.go, shortcut.go, price.go, collar.go, stop.go, exit.go,
 //     phase.go, rate.go, venuerate.go, duplicate.go, selftrade.go, parent.go, replace.go,
-//     ordersize.go, room.go, obstacle.go, permit.go.
+//     ordersize.go, throttles.go, room.go, obstacle.go, permit.go.
 //   - Exposure of an account: exposure.go, leaf.go, reserve.go, hold.go, ids.go, view.go,
 //     layout.go.
 //   - Inputs of a refusal: case.go, caseof.go.

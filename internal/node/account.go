@@ -54,7 +54,7 @@ func newAccount(n *Node, p nodeplan.AccountPlan) (*Account, error) {
 			SelfTrade: n.plan.SelfTrade, BreakAfter: n.plan.BreakAfter, Heir: a.inheritingStrategy, Restoring: a.restoring, Ledger: gate,
 			PositionsEvery: o.PositionCheck, CancelRate: v.Rate.Cancels, QuestionRate: v.Rate.Questions,
 		}),
-		Journal: n.openJournal, Takeover: a.takeover, MayLogOn: a.mayLogOn, Opened: a.opened,
+		Journal: n.openJournal, Takeover: a.takeover, MayLogOn: a.mayLogOn, Opened: a.opened, Instruments: len(n.plan.Contracts),
 		AskAgain: orders.Backoff{Base: o.AskAgain.Base, Cap: o.AskAgain.Cap},
 		Redial:   orders.Backoff{Base: v.Link.Connect.Base, Cap: v.Link.Connect.Cap},
 
