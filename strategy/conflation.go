@@ -6,12 +6,15 @@ import (
 )
 
 // Box returns the mailbox configuration for a strategy with the given numbers of contracts and
-// feeds. It is mailbox.DefaultConfig with conflation enabled for market data.
+// feeds. It is mailbox.DefaultConfig with conflation enabled for market data, and room for order
+// events in all contracts.
 func Box(contracts, feeds int) mailbox.Config {
 	c := mailbox.DefaultConfig("strategy")
 	data := &c.Lanes[mailbox.Data-1]
 	c.MaxKeys = feeds*(2*contracts+1) + 2 // per feed: two streams per contract, plus the channel; gotBarClose and gotSignals
 	data.Policy, data.Cap = mailbox.Conflate, data.Cap+c.MaxKeys
+	reports := &c.Lanes[mailbox.Reports-1]
+	reports.Cap = max(reports.Cap, 4*contracts) // orders in all contracts can fill at once, with several events each
 	return c
 }
 

@@ -19,6 +19,8 @@ const (
 	dayRollover = 2 * time.Second
 	// eventsPerTick is the number of order events after which closed orders are retired.
 	eventsPerTick = 128
+	// eventsPerContract raises that number for a portfolio, because a tick visits every position.
+	eventsPerContract = 4
 	// reconciling is how long the periodic timers run after a status request. A reconciler learns of
 	// the answer only by polling, and would otherwise repeat the request forever.
 	reconciling = 5 * time.Second
@@ -35,6 +37,8 @@ type poller struct {
 	accounts []*node.Account
 	begun    func(wall int64) int64 // start of the trading day; nil if there are no loss limits
 	paced    bool                   // cancels may wait for a tick
+
+	contracts int
 
 	paused  bool
 	events  int   // order events since the last tick
@@ -132,7 +136,7 @@ func (p *poller) orderEvent() {
 	if p == nil {
 		return
 	}
-	if p.events++; p.events >= eventsPerTick {
+	if p.events++; p.events >= max(eventsPerTick, eventsPerContract*p.contracts) {
 		p.tick()
 	}
 	if p.paced {

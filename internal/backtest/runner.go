@@ -146,7 +146,7 @@ func (r *runner) build(log *slog.Logger, complete func(*memNode)) (err error) {
 	}
 	r.node.Risk.Machine().AllowLargeCommands()
 	if r.poller != nil {
-		r.poller.accounts = r.node.ConfiguredAccounts()
+		r.poller.accounts, r.poller.contracts = r.node.ConfiguredAccounts(), len(r.plan.Contracts)
 	}
 	return nil
 }

@@ -52,7 +52,8 @@ func (u *eventBacklog) add(n uint64, e *orders.Event) {
 		if oldest < 0 {
 			return
 		}
-		u.forget(func(i int, _ *pendingEvent) bool { return i == oldest })
+		copy(u.all[1:], u.all[:oldest]) // moves only the quarantined events
+		u.all[0], u.all = pendingEvent{}, u.all[1:]
 	}
 	u.all = append(u.all, pendingEvent{})
 	x := &u.all[len(u.all)-1]
@@ -78,11 +79,11 @@ func (u *eventBacklog) upTo(n uint64) (out []strategy.Untold) {
 
 // forget removes the events for which over returns true, and reports quarantined executions among
 // them to the risk engine as handled.
-func (u *eventBacklog) forget(over func(i int, x *pendingEvent) bool) {
+func (u *eventBacklog) forget(over func(x *pendingEvent) bool) {
 	left := u.all[:0]
 	for i := range u.all {
 		x := &u.all[i]
-		if !over(i, x) {
+		if !over(x) {
 			left = append(left, *x)
 		} else if x.id != 0 && x.trade() {
 			u.n.Risk.Handle(x.id)
@@ -114,8 +115,10 @@ func (e acker) count(n uint64, by int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for i := range e.all {
-		if e.all[i].N == n {
-			e.all[i].tries += by
+		if x := &e.all[i]; x.N >= n {
+			if x.N == n { // otherwise it was dropped on overflow
+				x.tries += by
+			}
 			return
 		}
 	}
@@ -131,9 +134,12 @@ func (e acker) Told(n uint64) {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	if len(e.all) > 0 && e.all[0].N > n { // it was dropped on overflow
+		return
+	}
 	if len(e.all) > longBacklog && e.all[0].N == n && e.all[0].id == 0 { // the usual case, without moving the rest
 		e.all[0], e.all = pendingEvent{}, e.all[1:]
 		return
 	}
-	e.forget(func(_ int, x *pendingEvent) bool { return !x.quarantined && (x.N == n || x.N < n && !x.released) })
+	e.forget(func(x *pendingEvent) bool { return !x.quarantined && (x.N == n || x.N < n && !x.released) })
 }

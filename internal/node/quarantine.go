@@ -67,7 +67,7 @@ func (u *eventBacklog) release(id uint64) (x pendingEvent, found bool) {
 func (u *eventBacklog) discard(id uint64) (found, discarded bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.forget(func(_ int, x *pendingEvent) bool {
+	u.forget(func(x *pendingEvent) bool {
 		if x.id != id || !x.quarantined {
 			return false
 		}
