@@ -77,7 +77,7 @@ func (g *Gate) foreign(h Held) int32 {
 	s := &g.slots[n]
 	s.leaf, s.side, s.short, s.parent = l, h.Side, h.Short, h.Parent
 	s.ticket.Store(s.ticket.Load() | 1)
-	g.open++
+	g.opened(s)
 	return n
 }
 
@@ -99,9 +99,10 @@ func (g *Gate) hold(n int32, qty market.Qty, at market.Price, doubt bool) {
 	switch {
 	case wanted && !s.live:
 		g.revive(n)
-		g.open++
+		g.opened(s)
 	case !wanted && s.live:
-		g.open--
+		g.ended(s)
+		g.retire(n)
 	}
 	if g.shown.read.Load() {
 		g.showUsage()
@@ -121,9 +122,6 @@ func (g *Gate) hold(n int32, qty market.Qty, at market.Price, doubt bool) {
 	}
 	grown := qty > s.leaves
 	g.put(l, s, qty, at, cost)
-	if !wanted && s.live {
-		g.retire(n)
-	}
 	g.settle(l)
 	if grown {
 		l.out.turns.Add(1)
@@ -266,7 +264,7 @@ func (g *Gate) forget() {
 		l.book = book{multiplier: l.multiplier}
 		l.now, l.unpriced, l.marked = exposure{}, false, false
 		l.trader.sum = exposure{}
-		l.line.sum, l.line.unknown, l.line.touch = exposure{}, 0, noTouch
+		l.line.sum, l.line.unknown, l.line.touch, l.line.live = exposure{}, 0, noTouch, nil
 		l.publish()
 	}
 	clear(g.parents)

@@ -84,6 +84,7 @@ type instrumentState struct {
 	sum     exposure
 	unknown int // orders of unknown state
 	touch   touch
+	live    *slot // the first of its live orders, which slot.next links
 	window  collarWindow
 	located market.Qty // quantity located for short sales
 	rate    *venueRate

@@ -40,6 +40,31 @@ type slot struct {
 	cum     market.Qty   // executed quantity
 	price   market.Price // valuation price; never decreases
 	cost    market.Notional
+
+	prev, next *slot // the other live orders of its instrument
+}
+
+// opened counts s as a live order.
+func (g *Gate) opened(s *slot) {
+	g.open++
+	line := s.leaf.line
+	if s.prev, s.next = nil, line.live; s.next != nil {
+		s.next.prev = s
+	}
+	line.live = s
+}
+
+// ended undoes opened.
+func (g *Gate) ended(s *slot) {
+	g.open--
+	if s.prev == nil {
+		s.leaf.line.live = s.next
+	} else {
+		s.prev.next = s.next
+	}
+	if s.next != nil {
+		s.next.prev = s.prev
+	}
 }
 
 func newOrders(n int) orders {
@@ -143,7 +168,7 @@ func (g *Gate) reserve(p *Permit, in *Intent, hash uint32, after *flow, by *side
 	if s.stop = in.Type != market.Limit; !s.stop {
 		l.line.touch.widen(s.side, s.limit)
 	}
-	g.open++
+	g.opened(s)
 	g.live = live
 	return nil
 }

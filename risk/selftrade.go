@@ -53,8 +53,8 @@ func (g *Gate) checkSelfTrade(l *leaf, in *Intent) error {
 		return nil
 	}
 	*t = noTouch
-	for _, n := range g.working {
-		if s := &g.slots[n]; s.leaf.line == l.line && !s.stop && (s.leaves > 0 || s.unknown) {
+	for s := l.line.live; s != nil; s = s.next {
+		if !s.stop && (s.leaves > 0 || s.unknown) {
 			t.widen(s.side, s.limit)
 		}
 	}
