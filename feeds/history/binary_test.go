@@ -144,7 +144,7 @@ func TestParquet(t *testing.T) {
 	check(t, []example{
 		{name: "types, newest first", files: one(whole), want: bars, format: "parquet"},
 		{name: "compressed", files: one(inGzip(t, whole)), want: bars},
-		{name: "dates and floats", files: one(inParquet(t, daily{jan12 / 86400, 0.1, new(0.3), 3e9, true})), want: "X 2024-01-12 2024-01-13 0.1 0.3 0.1 0.3 3000000000\n"},
+		{name: "dates and floats", files: one(inParquet(t, daily{jan12 / 86400, 0.1, new(0.3), 3e9, true})), want: "X 2024-01-12 2024-01-13 0.1 0.3 0.1 0.3 3000000000\n", notice: "no high or low"},
 		{
 			name: "local times", files: one(inParquet(t, trade{jan12*1e9 + 1, 1.5, 2})), options: history.Options{Timezone: time.FixedZone("", 3600)},
 			want: "X 2024-01-11T23:00:00.000000001 2@1.5 +0\n",

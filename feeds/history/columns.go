@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 )
 
 // role is what a column holds.
@@ -53,12 +52,12 @@ var roleNames = [numRoles][]string{
 	colHigh:     strings.Fields("high highprice pricehigh highest pxhigh h max hoch"),
 	colLow:      strings.Fields("low lowprice pricelow lowest pxlow l min tief"),
 	colClose: strings.Fields(`close closeprice priceclose closelast closing closingprice pxlast c schluss schlusskurs
-		clôture cierre adjclose adjustedclose`),
-	colPrice: strings.Fields("price tradeprice last lastprice px p"),
+		clôture cierre adjclose adjustedclose closeadj closeadjusted`),
+	colPrice: strings.Fields("price tradeprice last lastprice lasttradeprice lasttradedprice ltp px p"),
 	colBid:   strings.Fields("bid bidprice bestbid bestbidprice bidpx bidpx00 ratebid bp"),
 	colAsk:   strings.Fields("ask askprice bestask bestaskprice askpx askpx00 rateask offer ap"),
 	colVolume: strings.Fields(`volume tickvol tickvolume vol qty quantity size amount basevolume volumetraded totalvolume
-		volumefrom sharestraded pxvolume v q volumen`),
+		volumefrom sharestraded totaltradedquantity tottrdqty ttltrdqnty noofshares pxvolume v q volumen`),
 	colBidSize:    strings.Fields("bid_size bidamount bidqty bidvolume bidvol bidsz bidsz00 bestbidqty"),
 	colAskSize:    strings.Fields("ask_size askamount askqty askvolume askvol asksz asksz00 bestaskqty"),
 	colSide:       strings.Fields("side takerside aggressor aggressorside"),
@@ -84,22 +83,6 @@ var rolesByName = func() map[string]ranked {
 	}
 	return out
 }()
-
-// decoration matches what surrounds a column name: "1. open", "AAPL.Open", "Open (USD)".
-var decoration = regexp.MustCompile(`^\d+\. |^[A-Z^]+\.|\(.*\)|\[.*\]`)
-
-// normalize reduces a column name to lower-case letters and digits.
-func normalize(name string) string {
-	if bare := decoration.ReplaceAllString(name, ""); bare != "" && !strings.HasPrefix(strings.ToLower(name), "adj") {
-		name = bare
-	}
-	return strings.Map(func(r rune) rune {
-		if unicode.IsLetter(r) || unicode.IsDigit(r) {
-			return unicode.ToLower(r)
-		}
-		return -1
-	}, name)
-}
 
 // columnSpec is the parsed form of Options.Columns. At most one field is set.
 type columnSpec struct {
@@ -153,10 +136,7 @@ func (c *columns) has(r role) bool { return c[r] >= 0 }
 
 // hasPrices reports whether any of the names is that of a price column.
 func hasPrices(header []string) bool {
-	return slices.ContainsFunc(header, func(name string) bool {
-		r, ok := rolesByName[normalize(name)]
-		return ok && r.role >= colOpen && r.role <= colAsk
-	})
+	return slices.ContainsFunc(columnNames(header), isPriceName)
 }
 
 // matchColumns assigns the columns of header to roles, by the user's pairs and then by name.
@@ -164,10 +144,7 @@ func matchColumns(header []string, pairs map[role]string) (c columns, err error)
 	for r := range c {
 		c[r] = -1
 	}
-	names := make([]string, len(header))
-	for i, name := range header {
-		names[i] = normalize(name)
-	}
+	names := columnNames(header)
 	for r := range numRoles {
 		if column, ok := pairs[r]; ok && column != "-" {
 			if c[r], err = findColumn(header, column); err != nil {
@@ -210,8 +187,8 @@ func bestColumn(r role, names, header []string) (int, error) {
 	best, tie, bestRank := -1, -1, len(roleNames[r])+1
 	for i, name := range names {
 		match, ok := rolesByName[name]
-		if !ok && strings.HasPrefix(name, "volume") { // such as "Volume BTC"
-			match, ok = ranked{colVolume, len(roleNames[colVolume])}, true
+		if ok && name == "volume" && assetOf(header[i]) != "" { // see resolveVolume
+			continue
 		}
 		switch {
 		case !ok || match.role != r || match.rank > bestRank:
@@ -222,10 +199,14 @@ func bestColumn(r role, names, header []string) (int, error) {
 		}
 	}
 	if tie >= 0 {
-		return 0, ambiguousf("columns %d (%s) and %d (%s) can both be the %s; choose one with --columns %s=%d",
-			best+1, quote(header[best]), tie+1, quote(header[tie]), roleNames[r][0], roleNames[r][0], best+1)
+		return 0, errTie(r, header, best, tie)
 	}
 	return best, nil
+}
+
+func errTie(r role, header []string, a, b int) error {
+	return ambiguousf("columns %d (%s) and %d (%s) can both be the %s; choose one with --columns %[5]s=%[1]d or %[5]s=%[3]d",
+		a+1, quote(header[a]), b+1, quote(header[b]), roleNames[r][0])
 }
 
 // cellAt returns a cell of row, or nil if the row has no such column.
@@ -292,6 +273,9 @@ func (c *columns) resolveKind(header []string, first [][]byte, pairs map[role]st
 	daily := err == nil && !s.clock && !c.has(colClock) && !c.has(colSide) && !c.has(colID)
 	ranged := c.has(colOpen) || c.has(colHigh) && c.has(colLow)
 	quoted := c.has(colBid) && c.has(colAsk)
+	if c.has(colPrice) && c.has(colClose) && !ranged && !chosen(colClose) && normalize(header[c[colClose]]) == "c" {
+		drop(colClose) // the conditions of a trade
+	}
 	if c.has(colPrice) && (!c.has(colClose) && (ranged || daily && !quoted) || isAdjusted(header, c[colClose]) && !chosen(colClose)) {
 		c[colClose] = c[colPrice]
 	}
@@ -312,7 +296,7 @@ func (c *columns) resolveKind(header []string, first [][]byte, pairs map[role]st
 }
 
 func isAdjusted(header []string, i int) bool {
-	return i >= 0 && strings.HasPrefix(normalize(header[i]), "adj")
+	return i >= 0 && strings.Contains(normalize(header[i]), "adj")
 }
 
 // layout says how to read the rows of a table.
@@ -322,16 +306,22 @@ type layout struct {
 	header []string
 	groups []group // one, unless each symbol has its own columns
 	width  int     // the least number of cells in a row
+
+	vendor
 }
 
 // group is the columns of one symbol.
 type group struct {
 	columns
-	symbol string // empty if it comes from a column or the file name
+	symbol   string // empty if it comes from a column or the file name
+	turnover int    // the number, from 1, of the volume in the quote currency; 0 for none
 }
 
 // newLayout matches header to roles. first is the first row of data, or nil.
 func newLayout(format string, header []string, first [][]byte, pairs map[role]string) (*layout, error) {
+	if _, timed := pairs[colTime]; format == "" && !timed && hasAll(header, "snappedat price") {
+		return coinGeckoLayout(header, first, pairs)
+	}
 	c, err := matchColumns(header, pairs)
 	if err == nil {
 		err = c.resolveTime(header, first, pairs)
@@ -352,8 +342,18 @@ func newLayout(format string, header []string, first [][]byte, pairs map[role]st
 		return nil, errBookUpdates
 	}
 	c.resolveActions(kind, header, pairs)
-	width := max(min(len(header), len(first)), slices.Max(c[:])+1)
-	return &layout{format: cmp.Or(format, vendorOf(header)), kind: kind, header: header, groups: []group{{columns: c}}, width: width}, nil
+	g := group{columns: c}
+	if _, chosen := pairs[colVolume]; !chosen && kind != Quotes {
+		if err := g.resolveVolume(header, first); err != nil {
+			return nil, err
+		}
+	}
+	width := max(min(len(header), len(first)), slices.Max(g.columns[:])+1)
+	l := &layout{format: cmp.Or(format, vendorOf(header)), kind: kind, header: header, groups: []group{g}, width: width}
+	if _, chosen := pairs[colClose]; !chosen && isAdjusted(header, c[colClose]) && c.has(colOpen) {
+		l.assumed = append(l.assumed, noteOnlyAdjusted)
+	}
+	return l, nil
 }
 
 // columnMap returns the name of the column that each role is read from.

@@ -34,7 +34,7 @@ func detectConventions(t table, l *layout, sep byte, o Options) (c conventions, 
 	if o.DateOrder != "" {
 		e.orders = []string{o.DateOrder}
 	}
-	c.zoneName = o.Timezone != nil
+	c.zoneName, c.exponent, c.style, c.midnight = o.Timezone != nil, l.exponent, l.style, l.midnight
 	for rows := 0; rows == 0 || !e.settled(sep, rows); {
 		cells, err := t.next()
 		if errors.Is(err, io.EOF) {
@@ -46,7 +46,7 @@ func detectConventions(t table, l *layout, sep byte, o Options) (c conventions, 
 		if !e.addNumbers(cells, l, t.position()) {
 			continue
 		}
-		if rows++; rows == 1 {
+		if rows++; rows == 1 && c.style != sinceMidnight {
 			var ok bool
 			if c.style, ok = styleOf(when); !ok {
 				return c, t.position(), ambiguousf("%s is not a date or time; name the time column with --columns", quote(when))
@@ -57,7 +57,9 @@ func detectConventions(t table, l *layout, sep byte, o Options) (c conventions, 
 				c.exponent = -9
 			}
 		}
-		e.addDate(when, t.position())
+		if c.style != sinceMidnight {
+			e.addDate(when, t.position())
+		}
 	}
 	if c.mark, err = e.decimalMark(sep); err != nil {
 		return c, e.commaLine, err

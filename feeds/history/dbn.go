@@ -175,7 +175,7 @@ func (d *dbnSource) next(r *record) error {
 	for {
 		d.count++
 		words, err := d.in.ReadByte()
-		if errors.Is(err, io.EOF) && d.rtype == 0 && d.pass.notes[noteOtherRecord].count > 0 {
+		if errors.Is(err, io.EOF) && d.rtype == 0 && d.pass.notes.kinds[noteOtherRecord].count > 0 {
 			d.count = 0
 			return errors.New("the file has no bars or trades; want a Databento DBN file with the schema ohlcv-* or trades")
 		} else if err != nil {

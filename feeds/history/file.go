@@ -40,6 +40,12 @@ type file struct {
 	endStamped bool  // a bar's time marks its end
 	interval   int64 // length of a bar
 	statesEnd  bool  // bars state their start and end
+
+	walls      []int64 // the first few times, as the file's clock shows them
+	localTimes bool    // times are not written in UTC
+	lastDay    bool    // a week or month is dated by its last day
+	workWeek   bool    // and that is a Friday
+	assumed    []note  // about the whole file
 }
 
 // source decodes the records of one open file.
@@ -94,7 +100,11 @@ func detectFiles(ctx context.Context, paths []string, venues []market.Venue, o O
 			files = append(files, f)
 		}
 	}
-	return files, cmp.Or(checkBarOptions(files, o), completeIntervals(files))
+	err := cmp.Or(checkBarOptions(files, o), completeIntervals(files))
+	for _, f := range files {
+		f.inferDating()
+	}
+	return files, err
 }
 
 // readHead returns the start of the file as UTF-8, if it is text.
@@ -135,6 +145,7 @@ func (f *file) useTable(ctx context.Context, l *layout, sep byte, open func(*str
 	g := &l.groups[0]
 	f.format, f.kind, f.columns = l.format, l.kind, l.columnMap()
 	f.multiSymbol = g.has(colSymbol) || len(l.groups) > 1
+	f.useVendor(l)
 	f.endStamped = !g.has(colTime) || f.endStamped && !g.has(colEnd)
 	f.symbol = cmp.Or(f.options.Symbol, symbolFromNames(f.format, f.entry, f.path))
 	s, err := f.open(ctx)
@@ -151,7 +162,7 @@ func (f *file) useTable(ctx context.Context, l *layout, sep byte, open func(*str
 	}
 	f.newSource = func(s *stream, p *pass) (source, error) {
 		t, err := open(s, p.bufferSize)
-		return &tableSource{table: t, layout: l, conventions: c, pass: p, zone: localZone{location: f.options.Timezone}}, err
+		return &tableSource{table: t, layout: l, conventions: c, pass: p, local: localZone{location: f.options.Timezone}}, err
 	}
 	return nil
 }
@@ -180,9 +191,12 @@ func (f *file) survey(ctx context.Context, whole bool) error {
 		s.add(&r, &p.symbols[r.symbol])
 		p.descending = s.descending()
 	}
-	if s.times == 0 {
+	if flawed := p.notes.flawed; s.times == 0 && len(flawed) > 0 {
+		return f.errorAt(flawed[0].line, flawed[0].err) // no option helps if every row is flawed
+	} else if s.times == 0 {
 		return errNoRows
 	}
+	f.walls, f.localTimes = s.walls, !p.zoned || s.offset != 0
 	f.first, f.descending, f.unsorted = s.lowest, s.descending(), s.backward
 	f.naive, f.dateOnly = !p.zoned && f.options.Timezone == nil, !p.clock
 	f.kind, f.symbol = p.kind, p.symbols[0].name
@@ -216,6 +230,8 @@ type sample struct {
 	steps   []int64
 	stepped bool    // the current time has an entry in steps
 	lengths []int64 // of the first bars that state their end
+	walls   []int64 // see file.walls
+	offset  int32   // of the last of walls
 }
 
 func (s *sample) full() bool       { return s.times > sampleSize }
@@ -228,6 +244,9 @@ func (s *sample) add(r *record, symbol *symbolState) {
 	if s.times == 0 || r.key != s.last {
 		s.backward = s.backward || s.times > 0 && r.key < s.last
 		s.times, s.last, s.lowest, s.stepped = s.times+1, r.key, min(s.lowest, r.key), false
+		if len(s.walls) < datingSample {
+			s.walls, s.offset = append(s.walls, r.stamp+int64(r.offset)*second), r.offset
+		}
 	}
 	if r.length > 0 && len(s.lengths) < sampleSize {
 		s.lengths = append(s.lengths, r.length)

@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	extensions = regexp.MustCompile(`(?i)(\.(csv|tsv|tab|txt|dat|prn|parquet|pq|dbn|snappy|gz|gzip|zst|zstd|bz2|zip))+$`)
+	extensions = regexp.MustCompile(`(?i)(\.(csv|json|tsv|tab|txt|dat|prn|parquet|pq|dbn|snappy|gz|gzip|zst|zstd|bz2|zip))+$`)
 	copyMark   = regexp.MustCompile(`\s*\(\d+\)`)
 	nameWord   = regexp.MustCompile(`[A-Za-z0-9^=.&]+`)
 	// mt4Name is a symbol followed by the minutes of a MetaTrader 4 time frame.
@@ -26,6 +26,14 @@ var (
 		`spot|futures|intraday|minute|hourly|daily|weekly|monthly|to|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)$`)
 	yearOrMonth = regexp.MustCompile(`^(19|20)\d\d(0[1-9]|1[0-2])?$`)
 )
+
+// vendorNames matches the part of a vendor's file name that holds the symbol.
+var vendorNames = map[string]*regexp.Regexp{
+	formatHistData:    histDataName,
+	"coingecko":       regexp.MustCompile(`^(.+)-max$`),
+	formatNinjaTrader: regexp.MustCompile(`(?i)^(?:nt[-_])?(.+?)(?:\.(?:last|bid|ask))?$`),
+	formatLean:        regexp.MustCompile(`(?i)^(?:\d{8}_)?(.+?)(?:_(?:minute|second))?(?:_trade(?:_\d+)?)?$`),
+}
 
 func stem(path string) string {
 	return copyMark.ReplaceAllString(extensions.ReplaceAllString(filepath.Base(path), ""), "")
@@ -44,6 +52,11 @@ func symbolFromNames(format string, names ...string) market.Symbol {
 
 // symbolIn returns the first run of words that are not noise, preferring words in upper case.
 func symbolIn(format, name string) string {
+	if m := vendorNames[format]; m != nil {
+		if symbol := m.FindStringSubmatch(name); symbol != nil {
+			name = symbol[1]
+		}
+	}
 	spans := nameWord.FindAllStringIndex(name, -1)
 	plain := func(w string) bool { return !noiseWord.MatchString(w) && !intervalWord.MatchString(w) }
 	upper := func(w string) bool { return w == strings.ToUpper(w) && w != strings.ToLower(w) }

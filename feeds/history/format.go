@@ -62,7 +62,10 @@ var builtin = []Format{
 		Name:   "text",
 		Detect: func([]byte) bool { return true },
 		prepare: func(ctx context.Context, f *file, head []byte) error {
-			text, l, line, err := detectText(head, f.columnSpec())
+			if jsonArrays.Match(head) {
+				return f.detectJSON(ctx, head)
+			}
+			text, l, line, err := detectText(head, f.columnSpec(), f.input)
 			if err != nil {
 				return f.errorAt(line, err)
 			}

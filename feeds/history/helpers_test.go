@@ -108,6 +108,11 @@ type example struct {
 	err     string // part of the error
 }
 
+// namesOption reports whether err names a flag that settles how to read a file.
+func namesOption(err error) bool {
+	return strings.Contains(strings.NewReplacer("--bad-rows", "", "--format-", "").Replace(err.Error()), " --")
+}
+
 func one(content string) []string { return []string{"X.csv", content} }
 
 func check(t *testing.T, examples []example) {
@@ -116,7 +121,7 @@ func check(t *testing.T, examples []example) {
 			got, s, err := read(t, write(t, e.files...), e.options)
 			if e.err != "" {
 				_, located := errors.AsType[*history.Error](err)
-				if !located || !strings.Contains(err.Error(), e.err) || errors.Is(err, history.ErrAmbiguous) != strings.Contains(err.Error(), " --") {
+				if !located || !strings.Contains(err.Error(), e.err) || errors.Is(err, history.ErrAmbiguous) != namesOption(err) {
 					t.Fatalf("got error %v after rows\n%swant a history.Error with %q that is ambiguous if it names a flag", err, got, e.err)
 				}
 				return

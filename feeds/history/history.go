@@ -1,6 +1,6 @@
-// Package history reads files of historical bars, trades and quotes: delimited text, Parquet and
-// Databento DBN, plain or compressed. It detects the format from the content. A [Format] adds
-// another.
+// Package history reads files of historical bars, trades and quotes: delimited text, JSON arrays,
+// Parquet and Databento DBN, plain or compressed. It detects the format from the content. A [Format]
+// adds another.
 //
 // [Open] streams the rows of several files in the order in which they became known, in bounded
 // memory. [Inspect] reads the same rows and describes them. Input that has more than one meaning
@@ -66,7 +66,9 @@ type Summary struct {
 	// them, except through Options.Adjusted.
 	Actions []Action
 
-	files []*file
+	files   []*file
+	flawed  []flawedRow
+	skipped int64 // flawed rows, of which flawed holds the first
 }
 
 // Series describes the rows of one symbol.

@@ -4,6 +4,7 @@ import (
 	"archive/zip"
 	"bufio"
 	"bytes"
+	"cmp"
 	"compress/bzip2"
 	"context"
 	"errors"
@@ -26,6 +27,9 @@ type input struct {
 	entry string // name in the archive
 	index int    // position in the archive
 }
+
+// base returns the name of the entry, or else of the file.
+func (in input) base() string { return cmp.Or(in.entry, in.path) }
 
 // inputsOf returns the file at name, or its entries if it is a zip archive.
 func inputsOf(name string) ([]input, error) {
@@ -82,6 +86,7 @@ func isClutter(entry string) bool {
 	base := strings.ToLower(path.Base(entry))
 	return strings.HasPrefix(entry, "__MACOSX/") || strings.HasPrefix(base, ".") ||
 		strings.HasPrefix(base, "readme") || strings.HasPrefix(base, "license") ||
+		histDataName.MatchString(base) && path.Ext(base) == ".txt" || // a report on the gaps
 		slices.Contains([]string{".checksum", ".json", ".md", ".pdf", ".html", ".db", ".ini"}, path.Ext(base))
 }
 

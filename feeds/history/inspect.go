@@ -20,6 +20,27 @@ const (
 
 // Inspect reads the files completely and returns a summary of their rows.
 func Inspect(ctx context.Context, files []string, o Options) (Summary, error) {
+	return countingFlaws(o, func(o Options) (Summary, error) { return inspect(ctx, files, o) })
+}
+
+// countingFlaws calls read. If flawed rows are an error, it has them skipped first, so that the
+// error can say how many there are.
+func countingFlaws(o Options, read func(Options) (Summary, error)) (Summary, error) {
+	if o.BadRows != "" {
+		return read(o)
+	}
+	o.BadRows = SkipBadRows
+	s, err := read(o)
+	if err = cmp.Or(err, s.CheckRows(0, 0)); err != nil {
+		return Summary{}, err
+	}
+	for _, f := range s.files { // for Summary.Open
+		f.options.BadRows = ""
+	}
+	return s, nil
+}
+
+func inspect(ctx context.Context, files []string, o Options) (Summary, error) {
 	detected, err := detectFiles(ctx, files, nil, o)
 	if err != nil {
 		return Summary{}, err
@@ -49,14 +70,16 @@ func ScanVenues(ctx context.Context, files []string, venues []market.Venue, o Op
 	if venues != nil && len(venues) != len(files) {
 		return Summary{}, fmt.Errorf("history: %d venues for %d files, want one for each", len(venues), len(files))
 	}
-	detected, err := detectFiles(ctx, files, venues, o)
-	if err == nil {
-		_, err = surveyAll(ctx, detected)
-	}
-	if err != nil {
-		return Summary{}, err
-	}
-	return summarize(ctx, detected, visit)
+	return countingFlaws(o, func(o Options) (Summary, error) {
+		detected, err := detectFiles(ctx, files, venues, o)
+		if err == nil {
+			_, err = surveyAll(ctx, detected)
+		}
+		if err != nil {
+			return Summary{}, err
+		}
+		return summarize(ctx, detected, visit)
+	})
 }
 
 // Open returns a Reader for the rows that s describes, without detecting the files' formats again.
@@ -94,7 +117,7 @@ func summarize(ctx context.Context, files []*file, visit func(*Row)) (Summary, e
 			visit(row)
 		}
 	}
-	s := Summary{Notices: r.Notices(), files: files}
+	s := Summary{Notices: r.Notices(), files: files, flawed: r.notes.flawed, skipped: r.notes.kinds[noteSkipped].count}
 	for i, f := range files {
 		s.Files = append(s.Files, File{Name: f.name, Format: f.format, Compression: f.compression, Kind: f.kind, Rows: rows[i], Columns: f.columns})
 		if !f.empty {

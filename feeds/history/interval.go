@@ -101,6 +101,9 @@ func (f *file) span(r *record) (start, end int64) {
 	if !f.endStamped {
 		return r.key, f.shift(r.key, r.offset, f.interval)
 	}
+	if f.lastDay {
+		return f.spanToLastDay(r)
+	}
 	if end = r.key; f.dateOnly {
 		end = f.shift(end, r.offset, day)
 	}

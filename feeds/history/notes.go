@@ -25,6 +25,19 @@ const (
 	noteOtherRecord
 	noteUnmapped
 	noteEmptyFile
+	noteSkipped
+	noteRepaired
+	noteNoRangeColumn
+	noteOnlyAdjusted
+	noteSwappedVolumes
+	noteUnknownSide
+	noteDatedAtEnd
+	noteWeekStart
+	noteDayStart
+	noteNinjaTrader
+	noteHistData
+	noteLeanPrices
+	noteCoinGecko
 	numNotes
 )
 
@@ -45,25 +58,42 @@ var noteTexts = [numNotes]string{
 	noteOtherRecord:    "DBN records other than bars and trades were skipped",
 	noteUnmapped:       "instruments without a symbol mapping are named by their ID",
 	noteEmptyFile:      "files without rows were skipped",
+	noteSkipped:        "flawed rows were skipped",
+	noteRepaired:       "flawed bars were repaired",
+	noteNoRangeColumn:  "no high or low column was found, so the open and close stand in for it",
+	noteOnlyAdjusted:   "the only close is an adjusted one; check that the open, high and low are adjusted too",
+	noteSwappedVolumes: "volume and turnover were in each other's column, and were swapped back",
+	noteUnknownSide:    "sides other than buy and sell were read as unknown",
+	noteDatedAtEnd:     "weeks or months are dated by their last day, and were read as with --bar-time end; if they start on it, set --bar-time start",
+	noteWeekStart:      "weeks were read as starting on their date, which is not a Monday; if they end on it, set --bar-time end",
+	noteDayStart:       "days were read as starting at their time in the afternoon; if that is the close, set --bar-time end",
+	noteNinjaTrader:    "times were read as NinjaTrader exports them, in UTC and at the end of each bar; see --timezone and --bar-time",
+	noteHistData:       "times were read as HistData specifies them, at -05:00 all year; see --timezone",
+	noteLeanPrices:     "prices were divided by 10,000, as in Lean's equity files; set --columns to read them as written",
+	noteCoinGecko:      "each of CoinGecko's prices was read as the close of a bar that ends at its time",
 }
 
 // notes counts each kind of note and remembers its first place.
-type notes [numNotes]struct {
-	count int64
-	file  *file
-	line  int64
+type notes struct {
+	kinds [numNotes]struct {
+		count int64
+		file  *file
+		line  int64
+	}
+	flawed []flawedRow // the first maxFlawedRows rows that were skipped
 }
 
 func (n *notes) add(kind note, f *file, line int64) {
-	if n[kind].count++; n[kind].count == 1 {
-		n[kind].file, n[kind].line = f, line
+	seen := &n.kinds[kind]
+	if seen.count++; seen.count == 1 {
+		seen.file, seen.line = f, line
 	}
 }
 
 // texts returns one notice for each kind that occurred.
 func (n *notes) texts() []string {
 	var out []string
-	for kind, seen := range n {
+	for kind, seen := range n.kinds {
 		if seen.count == 0 {
 			continue
 		}
@@ -73,6 +103,9 @@ func (n *notes) texts() []string {
 		}
 		if seen.count > 1 {
 			where += fmt.Sprintf(" and %d more", seen.count-1)
+		}
+		if note(kind) == noteSkipped {
+			where += "; the first: " + n.flawed[0].err.Error()
 		}
 		out = append(out, fmt.Sprintf("%s (%s)", noteTexts[kind], where))
 	}

@@ -23,7 +23,7 @@ type Options struct {
 	// "close=Last,volume=-".
 	Columns string
 	// Timezone is the time zone for timestamps that do not specify one (--timezone). The default is
-	// UTC.
+	// the zone of the vendor's format, or UTC.
 	Timezone *time.Location
 	// DateOrder is "dmy", "mdy" or "ymd", for dates such as 03/04/2024 (--date-order).
 	DateOrder string
@@ -32,13 +32,18 @@ type Options struct {
 	// Interval is the length of a bar (--interval). It is ignored if the file gives each bar's end
 	// time.
 	Interval time.Duration
-	// BarTime says whether a bar's time marks its "start", the default, or its "end" (--bar-time).
+	// BarTime says whether a bar's time marks its "start" or its "end" (--bar-time). The default is
+	// the start, unless the vendor's format or the dates of weeks and months show otherwise.
 	BarTime string
 	// Adjusted scales the prices of each bar by its adjusted close over its close, in files that have
 	// both (--adjusted).
 	Adjusted bool
 	// Actions holds splits and dividends besides those in the files' columns (--actions). It may be nil.
 	Actions *ActionList
+	// BadRows says what to do with a row whose prices, time or number of cells are invalid
+	// (--bad-rows): [SkipBadRows], or [RepairBadRows], which skips the rows that it cannot repair.
+	// By default such a row is an error.
+	BadRows string
 	// Format is the name of the files' format in Formats (--format). It must not be a recording.
 	Format string
 	// Formats holds the formats that can be read. If it is nil, they are the built-in ones.
@@ -58,6 +63,8 @@ func (o Options) Validate() error {
 		return fmt.Errorf("--decimal is %q, want point or comma", o.Decimal)
 	case !slices.Contains([]string{"", "start", "end"}, o.BarTime):
 		return fmt.Errorf("--bar-time is %q, want start or end", o.BarTime)
+	case !slices.Contains([]string{"", SkipBadRows, RepairBadRows}, o.BadRows):
+		return fmt.Errorf("--bad-rows is %q, want skip or repair", o.BadRows)
 	case o.Interval < 0 || o.Interval > 12*Month:
 		return fmt.Errorf("--interval is %v, want a positive length of at most 1y", o.Interval)
 	}

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,6 +53,10 @@ type pass struct {
 	symbols    []symbolState
 	byText     map[string]int32
 	current    int32
+
+	strict        bool  // a flawed row is an error
+	lastKey       int64 // of the last row that was not flawed
+	rows, misfits int64 // bars, and those whose range does not hold their open and close
 }
 
 func (f *file) begin(ctx context.Context, n *notes, bufferSize int) (*pass, error) {
@@ -60,6 +65,7 @@ func (f *file) begin(ctx context.Context, n *notes, bufferSize int) (*pass, erro
 		return nil, f.errorAt(0, err)
 	}
 	p := &pass{file: f, notes: n, bufferSize: bufferSize, kind: f.kind, descending: f.descending, byText: map[string]int32{}}
+	p.strict = f.options.BadRows == ""
 	if p.source, err = f.newSource(s, p); err != nil {
 		return nil, f.errorAt(0, err)
 	}
@@ -105,43 +111,33 @@ func (p *pass) setSymbol(r *record, text []byte) error {
 	return nil
 }
 
-// decode reads the next record and checks its prices.
+// decode reads the next record that is not skipped, and checks its prices.
 func (p *pass) decode(r *record) error {
-	err := p.source.next(r)
-	switch {
-	case err != nil:
-	case p.kind == Bars:
-		err = p.checkBar(r)
-	case p.kind == Trades && r.Price == 0:
-		err = errors.New("the price is zero, or rounds to zero at nine decimal places")
+	for {
+		err := p.source.next(r)
+		switch {
+		case err != nil:
+		case p.kind == Bars:
+			p.rows++
+			err = p.checkBar(r)
+		case p.kind == Trades && r.Price == 0:
+			err = flawf("the price is zero, or rounds to zero at nine decimal places")
+		}
+		switch {
+		case err == nil:
+			if p.lastKey = r.key; min(r.Low, r.Price, r.Bid, r.Ask) < 0 {
+				p.note(noteNegative, r.line)
+			}
+			return nil
+		case errors.Is(err, io.EOF):
+			return cmp.Or(p.file.errorAt(0, p.checkMisfits()), err)
+		case isFlaw(err) && (r.actions.split != 0 || r.actions.dividend != 0):
+			return p.file.errorAt(r.line, fmt.Errorf("%w; the row states a split or dividend, so it cannot be skipped: "+
+				"correct it, or try --bad-rows repair", err))
+		case !p.skip(r, err):
+			return p.file.errorAt(p.position(), withAdvice(err))
+		}
 	}
-	if err == nil && min(r.Low, r.Price, r.Bid, r.Ask) < 0 {
-		p.note(noteNegative, r.line)
-	}
-	if err == nil || errors.Is(err, io.EOF) {
-		return err
-	}
-	return p.file.errorAt(p.position(), err)
-}
-
-// checkBar widens the range of a bar whose open or close lies a little outside it, as happens in
-// vendors' files through rounding and settlement prices.
-func (p *pass) checkBar(r *record) error {
-	high, low := max(r.Open, r.Close), min(r.Open, r.Close)
-	switch {
-	case r.High < r.Low:
-		return fmt.Errorf("high %s is below low %s", r.High, r.Low)
-	case r.Open == 0 || r.High == 0 || r.Low == 0 || r.Close == 0:
-		return errors.New("the bar's open, high, low or close is zero, or rounds to zero at nine decimal places")
-	case high <= r.High && low >= r.Low:
-		return nil
-	}
-	if slack := max(r.High, -r.Low) / 100; high-slack > r.High || low+slack < r.Low {
-		return fmt.Errorf("open %s or close %s is more than 1%% outside the range from low %s to high %s", r.Open, r.Close, r.Low, r.High)
-	}
-	r.High, r.Low = max(r.High, high), min(r.Low, low)
-	p.note(noteWidened, r.line)
-	return nil
 }
 
 // next is like decode, and also checks that the rows of each symbol keep their direction.

@@ -135,6 +135,9 @@ func (r *Reader) start(index int) error {
 	if err != nil {
 		return err
 	}
+	for _, n := range f.assumed {
+		p.note(n, 0)
+	}
 	c := &cursor{file: f, index: index, pass: p, lastKey: math.MinInt64}
 	if f.unsorted {
 		c.sorted, err = sortPass(p, &r.spool)

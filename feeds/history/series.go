@@ -1,6 +1,7 @@
 package history
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -57,6 +58,12 @@ func (s *series) admitBar(c *cursor) (bool, error) {
 		err := fmt.Errorf("the bar of %s at %s differs from the one on %s", s.symbol, timeText(c.stamp, c.offset), s.where(c.file))
 		if c.file == s.file && c.file.interval <= hour {
 			err = c.file.clockHint(err, 0)
+		}
+		if c.file == s.file && !errors.Is(err, ErrAmbiguous) {
+			if err = (flaw{err}); c.pass.skip(&c.record, err) {
+				return false, nil
+			}
+			err = withAdvice(err)
 		}
 		return false, err
 	case int64(last.Time-start) <= slack(c.file.interval) && start > last.Start && c.Time > last.Time:

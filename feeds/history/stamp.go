@@ -38,17 +38,19 @@ type stamp struct {
 type numberStyle uint8
 
 const (
-	epoch   numberStyle = iota // seconds to nanoseconds since 1970, by magnitude
-	compact                    // YYYYMMDD, with optional HHMM or HHMMSS
-	serial                     // a spreadsheet's days since 1899-12-30
+	epoch         numberStyle = iota // seconds to nanoseconds since 1970, by magnitude
+	compact                          // YYYYMMDD, with optional HHMM or HHMMSS
+	serial                           // a spreadsheet's days since 1899-12-30
+	sinceMidnight                    // milliseconds since timeFormat.midnight
 )
 
 // timeFormat parses the times of one file.
 type timeFormat struct {
 	order    string // of dates that do not start with a four-digit year
 	style    numberStyle
-	mark     byte // decimal mark
-	zoneName bool // zone names are ignored, because the user gave the zone
+	mark     byte  // decimal mark
+	zoneName bool  // zone names are ignored, because the user gave the zone
+	midnight int64 // of the file's only day
 
 	// The last date of the form "2024-01-31T", which most rows share with the one before.
 	lastDate     [11]byte
@@ -126,6 +128,12 @@ func (f *timeFormat) number(b []byte) (stamp, error) {
 	whole, fraction, err := f.split(b)
 	if err != nil {
 		return stamp{}, err
+	}
+	if f.style == sinceMidnight {
+		if whole < 0 || whole >= day/1e6 {
+			return stamp{}, errTime
+		}
+		return stamp{wall: f.midnight + whole*1e6, clock: true}, nil
 	}
 	if f.style == serial {
 		const days1970 = 25569
@@ -321,6 +329,11 @@ func (f *timeFormat) addClock(s *stamp, b []byte) error {
 		h, m, sec, ns = h/1e7, h/1e5%100, h/1e3%100, h%1e3*1e6
 	case width > 4:
 		h, m, sec = h/1e4, h/100%100, h%100
+		if len(b) == 8 && b[0] == ' ' { // NinjaTrader's fraction of seven digits
+			if n, digits, _ := leadingInt(b[1:], 7); digits == 7 {
+				ns, b = 100*n, nil
+			}
+		}
 	case width > 2:
 		h, m = h/100, h%100
 	}
@@ -328,6 +341,9 @@ func (f *timeFormat) addClock(s *stamp, b []byte) error {
 		ns, width, b = leadingInt(b[1:], 9)
 		ns *= int(powersOfTen[9-width])
 		_, _, b = leadingInt(b, 9)
+	}
+	if len(b) == 3 && isAnyOf(b, "-am", "-pm") { // CryptoDataDownload's "08-PM"
+		b = b[1:]
 	}
 	if len(b) > 1 {
 		b, _ = cutAny(b, []string{" ", "\u202f", "\u00a0"})

@@ -24,7 +24,7 @@ type tableSource struct {
 	*layout
 	conventions
 	pass    *pass
-	zone    localZone
+	local   localZone
 	cells   [][]byte
 	pending []group // the groups of cells that are still to be read
 	number  decimal
@@ -43,6 +43,7 @@ func (t *tableSource) next(r *record) error {
 			}
 			if len(t.cells) != t.width || len(t.cells[0]) == 0 || !isDigit(t.cells[0][0]) {
 				if data, err := t.screen(); err != nil {
+					*r = record{line: t.position()}
 					return err
 				} else if !data {
 					continue
@@ -87,9 +88,9 @@ func (t *tableSource) screen() (bool, error) {
 		t.note(noteText)
 		return false, nil
 	case len(t.cells) < t.width && (filled != 1 || len(t.cells) <= 1):
-		return false, fmt.Errorf("the row has %d cells, want %d", len(t.cells), t.width)
+		return false, flawf("the row has %d cells, want %d", len(t.cells), t.width)
 	case filled > len(t.header):
-		return false, fmt.Errorf("the row has %d cells, want %d", filled, len(t.header))
+		return false, flawf("the row has %d cells, want %d", filled, len(t.header))
 	case len(t.cells) < t.width:
 		t.note(noteNull)
 		return false, nil
@@ -109,7 +110,7 @@ func (t *tableSource) allNull(g *group) bool {
 var idSeed = maphash.MakeSeed()
 
 func (t *tableSource) decode(g *group, r *record) {
-	*r = record{line: t.position()}
+	*r, t.err = record{line: t.position()}, nil
 	switch {
 	case g.has(colSymbol):
 		t.err = t.pass.setSymbol(r, t.cells[g.columns[colSymbol]])
@@ -121,7 +122,10 @@ func (t *tableSource) decode(g *group, r *record) {
 	if t.err != nil {
 		return
 	}
-	t.decodeTimes(g, r)
+	if t.decodeTimes(g, r); t.err != nil {
+		r.key = 0
+		return
+	}
 	switch t.kind {
 	case Bars:
 		t.decodeBar(g, r)
@@ -136,6 +140,9 @@ func (t *tableSource) decode(g *group, r *record) {
 func (t *tableSource) fail(g *group, r role, err error) {
 	if t.err == nil {
 		t.err = fmt.Errorf("%s %s %w", g.nameOf(r), quote(t.cells[g.columns[r]]), err)
+		if !errors.Is(err, ErrAmbiguous) {
+			t.err = flaw{t.err}
+		}
 	}
 }
 
@@ -152,10 +159,13 @@ func (t *tableSource) decodeTimes(g *group, r *record) {
 			t.fail(g, colClock, err)
 		}
 	}
+	if t.err != nil {
+		return
+	}
 	if !t.begun {
 		t.begun, t.zoned = true, s.zoned
 		t.pass.zoned, t.pass.clock = s.zoned, s.clock
-		if t.style == serial {
+		if t.timeFormat.style == serial {
 			t.note(noteSerial)
 		}
 		if t.kind != Quotes && !g.has(colVolume) {
@@ -163,10 +173,12 @@ func (t *tableSource) decodeTimes(g *group, r *record) {
 		}
 		if t.kind == Bars && !g.has(colOpen) {
 			t.pass.note(noteNoOpenColumn, 0)
+		} else if t.kind == Bars && (!g.has(colHigh) || !g.has(colLow)) {
+			t.pass.note(noteNoRangeColumn, 0)
 		}
 	}
 	r.stamp, r.offset = t.instant(g, main, s, r)
-	if s.zoned != t.zoned && t.zone.location == nil {
+	if s.zoned != t.zoned && t.local.location == nil {
 		t.fail(g, main, ambiguity("is among times with and without a zone; set --timezone"))
 	}
 	r.key = r.stamp
@@ -209,12 +221,12 @@ func (t *tableSource) stampAt(g *group, r role) stamp {
 // instant returns s in nanoseconds since 1970 UTC, and its offset. Of the two meanings of a time in
 // a repeated hour, it takes the first that keeps the rows of the symbol in order.
 func (t *tableSource) instant(g *group, column role, s stamp, r *record) (int64, int32) {
-	if s.zoned || t.zone.location == nil {
+	if s.zoned || t.local.location == nil {
 		return s.wall - int64(s.offset)*second, s.offset
 	}
-	offset, other, ok := t.zone.offsets(s.wall)
+	offset, other, ok := t.local.offsets(s.wall)
 	if !ok && s.clock && s.wall%day != 0 {
-		t.fail(g, column, ambiguousf("does not exist in %s, where clocks skip that hour; check --timezone", t.zone.location))
+		t.fail(g, column, ambiguousf("does not exist in %s, where clocks skip that hour; check --timezone", t.local.location))
 	}
 	if previous := &t.pass.symbols[r.symbol]; offset != other && previous.line != 0 {
 		sign := int64(1)
@@ -257,6 +269,9 @@ func (t *tableSource) price(g *group, r role) market.Price {
 	if v, ok := plainNumber(t.cells[g.columns[r]], t.mark); ok && t.exponent == 0 {
 		return market.Price(v)
 	}
+	if r <= colLow && t.pass.file.options.BadRows == RepairBadRows && isNull(t.cells[g.columns[r]]) {
+		return 0
+	}
 	v, ok := narrow(t.amount(g, r, t.exponent))
 	if !ok {
 		t.fail(g, r, errRange)
@@ -297,7 +312,9 @@ func (t *tableSource) decodeBar(g *group, r *record) {
 	if r.Low = min(r.Open, r.Close); g.has(colLow) {
 		r.Low = t.price(g, colLow)
 	}
-	r.volume = t.size(g, colVolume)
+	if r.volume = t.size(g, colVolume); g.turnover != 0 {
+		t.unswapVolume(g, r)
+	}
 	t.decodeActions(g, r)
 }
 
@@ -311,6 +328,8 @@ func (t *tableSource) decodeTrade(g *group, r *record) {
 		r.Aggressor = market.Sell
 	} else if isAnyOf(maker, "false", "0") {
 		r.Aggressor = market.Buy
+	} else if !isNull(side) && !isAnyOf(side, "n", "unknown") {
+		t.note(noteUnknownSide)
 	}
 	if id := cellAt(t.cells, g.columns[colID]); !isNull(id) && len(bytes.Trim(id, "0-")) > 0 && !bytes.Contains(id, []byte("E+")) {
 		r.id = maphash.Bytes(idSeed, id) | 1

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"slices"
-	"strings"
 
 	"golang.org/x/text/encoding/unicode"
 )
@@ -16,7 +15,11 @@ const (
 	headRows = 120
 )
 
-var errJSON = errors.New("this is JSON, but not a recording of a known feed; want delimited text, Parquet or DBN")
+var (
+	errJSON    = errors.New("this is JSON, but neither an array of rows as freqtrade writes it nor a recording of a known feed; save it as CSV")
+	errFeather = errors.New("this is a Feather (Arrow) file, which cannot be read; convert freqtrade's candles with " +
+		`"freqtrade convert-data --format-from feather --format-to json", its trades with convert-trade-data, and other files to Parquet`)
+)
 
 // textFormat is the dialect of a delimited text file.
 type textFormat struct {
@@ -61,6 +64,19 @@ type headRow struct {
 	words      int   // other cells that are not null
 }
 
+func newHeadRow(cells [][]byte, line, last int64) headRow {
+	row := headRow{line: line, last: last}
+	for _, cell := range cells {
+		row.cells = append(row.cells, bytes.Clone(cell))
+		if isValue(cell) {
+			row.values++
+		} else if !isNull(cell) {
+			row.words++
+		}
+	}
+	return row
+}
+
 func (r headRow) isData() bool { return r.values >= 2 && r.values >= r.words }
 
 func (r headRow) names() []string {
@@ -87,16 +103,7 @@ func splitHead(head []byte, sep, eol byte) (rows []headRow, values int) {
 		if len(cells) < 2 || bytes.HasPrefix(cells[0], []byte("#")) && !hasPrices(headRow{cells: cells}.names()) {
 			continue
 		}
-		row := headRow{line: s.row, last: s.lines}
-		for _, cell := range cells {
-			row.cells = append(row.cells, bytes.Clone(cell))
-			if isValue(cell) {
-				row.values++
-			} else if !isNull(cell) {
-				row.words++
-			}
-		}
-		if row.values+row.words > 0 {
+		if row := newHeadRow(cells, s.row, s.lines); row.values+row.words > 0 {
 			rows, values = append(rows, row), values+row.values
 		}
 	}
@@ -124,19 +131,21 @@ func detectDialect(head []byte) (t textFormat, rows []headRow) {
 
 // detectText finds the dialect and layout of text that starts with head. On error it also returns
 // the line at fault, or 0.
-func detectText(head []byte, spec columnSpec) (t textFormat, l *layout, line int64, err error) {
+func detectText(head []byte, spec columnSpec, in input) (t textFormat, l *layout, line int64, err error) {
+	switch text := bytes.TrimLeft(head, "\ufeff \t\r\n"); {
+	case len(text) == 0:
+		return t, nil, 0, errNoRows
+	case bytes.HasPrefix(head, []byte("ARROW1\x00")) || bytes.HasPrefix(head, []byte("FEA1\x00")):
+		return t, nil, 0, errFeather
+	case bytes.Count(text, []byte{0}) > len(text)/500+1:
+		return t, nil, 0, errors.New("unknown format; want delimited text, Parquet or DBN, plain or in gzip, zstd, bzip2 or zip")
+	case text[0] == '{' || text[0] == '[' && bytes.HasPrefix(trim(text[1:]), []byte("{")):
+		return t, nil, 0, errJSON
+	}
 	if len(head) >= headSize {
 		if head = head[:bytes.LastIndexAny(head, "\r\n")+1]; len(head) == 0 {
 			return t, nil, 1, errors.New("the line is longer than 64 KiB")
 		}
-	}
-	switch text := bytes.TrimLeft(head, "\ufeff \t\r\n"); {
-	case len(text) == 0:
-		return t, nil, 0, errNoRows
-	case bytes.Count(text, []byte{0}) > len(text)/500+1:
-		return t, nil, 0, errors.New("unknown format; want delimited text, Parquet or DBN, plain or in gzip, zstd, bzip2 or zip")
-	case text[0] == '{' || bytes.HasPrefix(text, []byte("[[")) || bytes.HasPrefix(text, []byte("[{")):
-		return t, nil, 0, errJSON
 	}
 	t, rows := detectDialect(head)
 	if len(rows) == 0 {
@@ -150,7 +159,7 @@ func detectText(head []byte, spec columnSpec) (t textFormat, l *layout, line int
 			return t, l, line, err
 		}
 	}
-	l, line, err = withoutHeader(rows, spec)
+	l, line, err = withoutHeader(rows, spec, origin{in, t.sep})
 	t.skip = line - 1
 	return t, l, line, err
 }
@@ -207,7 +216,7 @@ func findTickerHeader(rows []headRow, pairs map[role]string) (*layout, int64) {
 
 // withoutHeader returns the layout from the user's columns or from the shape of the data, and the
 // first line of data.
-func withoutHeader(rows []headRow, spec columnSpec) (*layout, int64, error) {
+func withoutHeader(rows []headRow, spec columnSpec, from origin) (*layout, int64, error) {
 	start := slices.IndexFunc(rows, headRow.isData)
 	if start < 0 {
 		return nil, rows[0].line, errors.New("none of the first rows of the file has both a time and a price")
@@ -218,37 +227,24 @@ func withoutHeader(rows []headRow, spec columnSpec) (*layout, int64, error) {
 	}
 	first := rows[start]
 	named := start > 0 && rows[start-1].words >= len(first.cells)-1 && len(rows[start-1].cells) == len(first.cells)
-	format, header := "csv", spec.header
+	header := spec.header
 	switch {
 	case header != nil && len(header) > len(first.cells):
 		return nil, first.line, ambiguousf("--columns has %d columns, and the row has %d", len(header), len(first.cells))
 	case header != nil || spec.pairs != nil:
 		header = slices.Concat(header, make([]string, len(first.cells)-len(header)))
 	case named:
-		return nil, rows[start-1].line, ambiguousf("no price among the columns %s; say what they hold with --columns, such as %s",
-			listColumns(rows[start-1].names()), suggestColumns(first.cells))
+		return nil, rows[start-1].line, ambiguousf("no price among the columns %s; say what they hold with --columns%s",
+			listColumns(rows[start-1].names()), suggestColumns(rows[start:]))
 	default:
-		if format, header = knownHeader(slices.DeleteFunc(rows[start:], func(r headRow) bool { return !r.isData() })); header == nil {
-			return nil, first.line, ambiguousf("the file has no header and no known layout; say what its %d columns hold with --columns, such as %s",
-				len(first.cells), suggestColumns(first.cells))
+		rows = slices.DeleteFunc(rows[start:], func(r headRow) bool { return !r.isData() })
+		l, err := knownLayout(rows, from)
+		if l == nil && err == nil {
+			err = ambiguousf("the file has no header and no known layout; say what its %d columns hold with --columns%s",
+				len(first.cells), suggestColumns(rows))
 		}
+		return l, first.line, err
 	}
-	l, err := newLayout(format, header, first.cells, spec.pairs)
+	l, err := newLayout("csv", header, first.cells, spec.pairs)
 	return l, first.line, err
-}
-
-// suggestColumns returns a value for --columns that has as many columns as row.
-func suggestColumns(row [][]byte) string {
-	switch n := len(row); n {
-	case 2:
-		return "time,close"
-	case 3:
-		return "time,price,volume or time,bid,ask"
-	case 4:
-		return "time,price,volume,side"
-	case 5:
-		return "time,open,high,low,close"
-	default:
-		return "time,open,high,low,close" + strings.Repeat(",-", min(n, 20)-6) + ",volume"
-	}
 }

@@ -107,7 +107,8 @@ func savedForms(t testing.TB) []example {
 		{name: "duplicate row", files: one(header + row1 + row2 + row2 + row3), notice: "duplicate rows were skipped (X.csv, line 4)"},
 		{name: "pandas row numbers", files: one("," + header + "45000," + row1 + "45001," + row2 + "45002," + row3)},
 		{name: "pandas unnamed index", files: edit("Date", "")},
-		{name: "decorated names", files: edit("Open", "1. open", "High", "X.High", "Low", "low_price", "Close", "Close (USD)", "Volume", "Volume BTC")},
+		{name: "decorated names", files: edit("Open", "1. open", "High", "High [$]", "Low", "low_price", "Close", "Close (USD)", "Volume", "Volume BTC")},
+		{name: "ticker before each name", files: edit("Open,High,Low,Close,Volume", "MA.Open,MA.High,MA.Low,MA.Close,MA.Volume")},
 		{name: "scientific notation", files: edit("1200.5", "1.2005e3", "1500000", "1.5E+06", ",30", ",300e-1")},
 		{name: "month first", files: dates("1/12/2024", "1/15/2024", "1/16/2024")},
 		{name: "day first", files: dates("12/01/2024 0:00", "15/01/2024 0:00", "16/01/2024 0:00")},
@@ -206,7 +207,7 @@ func TestLayouts(t *testing.T) {
 			files: one("Price,Close,Close,Open,Open,Volume,Volume\nTicker,A,B,A,B,A,B\nDate,,,,,,\n2024-01-11,2,,1,,7,\n2024-01-12,3,30,2,40,8,9\n"),
 		},
 		{
-			name: "yfinance grouped by ticker", want: "A 2024-01-12 2024-01-13 2 3 2 3 8\nB 2024-01-12 2024-01-13 40 40 30 30 9\n",
+			name: "yfinance grouped by ticker", notice: "no high or low column", want: "A 2024-01-12 2024-01-13 2 3 2 3 8\nB 2024-01-12 2024-01-13 40 40 30 30 9\n",
 			files: one("Ticker,A,A,A,B,B,B\nPrice,Open,Close,Volume,Open,Close,Volume\nDate,,,,,,\n2024-01-12,2,3,8,40,30,9\n"),
 		},
 		{

@@ -14,7 +14,7 @@ import (
 
 // historyFlags are the flags of every command that reads history files.
 type historyFlags struct {
-	symbol, columns, timezone, dateOrder, decimal, interval, barTime string
+	symbol, columns, timezone, dateOrder, decimal, interval, barTime, badRows string
 }
 
 func (f *historyFlags) register(cmd *cobra.Command) {
@@ -25,13 +25,15 @@ func (f *historyFlags) register(cmd *cobra.Command) {
 	flags.StringVar(&f.dateOrder, "date-order", "", "how to read dates such as 03/04/2024: dmy, mdy or ymd")
 	flags.StringVar(&f.decimal, "decimal", "", "decimal mark of numbers such as 1,234: point or comma")
 	flags.StringVar(&f.interval, "interval", "", "length of the bars in the files, such as 5m, 1d or 1mo (default: inferred)")
-	flags.StringVar(&f.barTime, "bar-time", "", "whether a bar's timestamp is the bar's start (default) or end")
+	flags.StringVar(&f.barTime, "bar-time", "", "whether a bar's timestamp is the bar's start or end (default: start, unless the file shows otherwise)")
+	flags.StringVar(&f.badRows, "bad-rows", "", "skip or repair rows with invalid prices or times (default: such a row is an error)")
 }
 
 // options returns the reader options, or a usage error.
 func (f *historyFlags) options() (o history.Options, err error) {
 	o = history.Options{
 		Symbol: market.Symbol(f.symbol), Columns: f.columns, DateOrder: f.dateOrder, Decimal: f.decimal, BarTime: f.barTime,
+		BadRows: f.badRows,
 	}
 	if o.Timezone, err = parseZoneFlag(f.timezone); err != nil {
 		return o, err

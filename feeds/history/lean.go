@@ -1,0 +1,78 @@
+package history
+
+import (
+	"errors"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	_ "time/tzdata" // Lean's zones must be known on machines without a zone database
+)
+
+var (
+	// leanDay matches the name of one day of Lean's data, such as 20140605_aapl_minute_trade. A
+	// future also has its expiry.
+	leanDay = regexp.MustCompile(`(?i)^(\d{8})_(.+?)_(minute|second|tick)_(trade|quote|openinterest)(_\d+)?$`)
+	// leanTime matches a time in Lean's hourly and daily files.
+	leanTime = regexp.MustCompile(`^\d{8} \d\d:00$`)
+	// leanFolder matches the asset class and market in the path of a file in Lean's data folder.
+	leanFolder = regexp.MustCompile(`(?i)(?:^|/)(equity|crypto|cryptofuture|future|forex|cfd|index|option|indexoption|futureoption)/([^/]+)/(?:daily|hour|minute|second|tick)/`)
+)
+
+// leanZones holds the time zone of each of Lean's equity markets.
+var leanZones = map[string]string{"usa": "America/New_York", "india": "Asia/Kolkata"}
+
+// leanLayout returns the layout of Lean's trade bars, or nil if the rows are not Lean's.
+func leanLayout(rows []headRow, from origin) (*layout, error) {
+	first := rows[0].cells
+	name := leanDay.FindStringSubmatch(stem(from.base()))
+	class, market := leanClass(rows, from.input, name)
+	switch {
+	case name == nil && (class == "" || !leanTime.Match(first[0])):
+		return nil, nil
+	case len(first) != 6 || name != nil && (strings.EqualFold(name[3], "tick") || !strings.EqualFold(name[4], "trade")):
+		return nil, errors.New("of Lean's data only trade bars can be read, not quotes, ticks or open interest; use the files named *_trade.zip")
+	case !slices.Contains([]string{"equity", "crypto", "cryptofuture", "future"}, class):
+		return nil, errors.New("of Lean's data only equities, futures and crypto can be read, not " + class + " data")
+	}
+	l, err := newLayout(formatLean, strings.Split("time,open,high,low,close,volume", ","), first, nil)
+	if err != nil {
+		return nil, err
+	}
+	if l.zone = time.UTC; class == "equity" {
+		l.exponent, l.zone, l.assumed = -4, nil, []note{noteLeanPrices}
+		if zone, known := leanZones[market]; known {
+			l.zone, err = time.LoadLocation(zone)
+		}
+	}
+	if name == nil || err != nil {
+		return l, err
+	}
+	date, err := (&timeFormat{style: compact}).parse([]byte(name[1]))
+	if err != nil {
+		return nil, errors.New("the name of the file does not start with a date")
+	}
+	l.style, l.midnight, l.interval = sinceMidnight, date.wall, time.Minute
+	if strings.EqualFold(name[3], "second") {
+		l.interval = time.Second
+	}
+	return l, nil
+}
+
+// leanClass returns the asset class and market of a file that may be Lean's, or "". Outside Lean's
+// folders, US equities are told from the other classes by their whole numbers and their names.
+func leanClass(rows []headRow, in input, day []string) (class, market string) {
+	path, _ := filepath.Abs(in.path) // empty on error, which matches nothing
+	if m := leanFolder.FindStringSubmatch(filepath.ToSlash(path) + "/" + in.entry); m != nil {
+		return strings.ToLower(m[1]), strings.ToLower(m[2])
+	}
+	whole := !slices.ContainsFunc(rows, func(r headRow) bool { return !hasShape(r.cells, "?LLLLI") })
+	switch named := strings.ToLower(stem(in.path) + "/" + stem(in.entry)); {
+	case day == nil && (strings.Contains(named, "_trade") || strings.Contains(named, "_quote")), day != nil && (!whole || day[5] != ""):
+		return "future", "" // or crypto, which is read alike
+	case whole:
+		return "equity", "usa"
+	}
+	return "", ""
+}
